@@ -42,17 +42,22 @@ var actions = []Action{
 	{Name: Stop, Timeout: 60 * time.Second,
 		Short: "Stops the instance, and proves that nothing of it is left running."},
 	{Name: Reload, Timeout: 20 * time.Second,
-		Short: "Writes the settings of the parameter settings, and makes the instance read its configuration again. Called when a parameter that is not unique has changed."},
+		Short: "Writes the settings of the parameter settings, and makes the instance read its configuration again. " +
+			"Called when a parameter that is not unique has changed."},
 	{Name: Promote, Timeout: 30 * time.Second,
 		Short: "Makes the standby the primary, unless a better candidate is known or the switchover was cancelled."},
 	{Name: Demote, Timeout: 120 * time.Second,
-		Short: "Shuts the primary down cleanly and starts it as a standby. In a switchover, that start follows the promotion."},
+		Short: "Shuts the primary down cleanly and starts it as a standby. In a switchover, that start follows the " +
+			"promotion."},
 	{Name: Monitor, Role: RolePromoted, Timeout: 10 * time.Second, Interval: time.Second,
-		Short: "Finds out whether the instance runs and in which role. On the primary, keeps the promotion scores up to date."},
+		Short: "Finds out whether the instance runs and in which role. On the primary, keeps the promotion scores up " +
+			"to date."},
 	{Name: Monitor, Role: RoleUnpromoted, Timeout: 10 * time.Second, Interval: 2 * time.Second,
-		Short: "Finds out whether the instance runs and in which role. After a switchover, starts the old primary as a standby."},
+		Short: "Finds out whether the instance runs and in which role. After a switchover, starts the old primary as " +
+			"a standby."},
 	{Name: Notify, Timeout: 60 * time.Second,
-		Short: "Prepares and cleans up around the other actions: the vote before a promotion, the checkpoint before a demotion."},
+		Short: "Prepares and cleans up around the other actions: the vote before a promotion, the checkpoint before " +
+			"a demotion."},
 	{Name: MetaData, Timeout: 5 * time.Second,
 		Short: "Prints the meta-data."},
 	{Name: ValidateAll, Timeout: 5 * time.Second,

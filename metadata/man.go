@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Command is one of the words that a person gives to pgsqlms. The rows come from the package that carries them out; this
-// one only prints them.
+// Command is one of the words that a person gives to pgsqlms. The rows come from the package that carries them out;
+// this one only prints them.
 type Command struct {
 	Name    string
 	Args    string // what may follow the flags, as " [NODE]"
@@ -51,8 +51,9 @@ func AgentManual() string {
 	writeActionItems(p)
 	writeOperationsExample(p)
 	p.section("EXIT STATUS")
-	p.text("The exit codes are OCF's. Every failed action has a reason that ends with what to do: `crm_mon` shows its beginning, the log " +
-		"all of it. Codes, reasons and warnings are listed in /usr/share/doc/pgsqlms/docs/reference-messages.md.")
+	p.text("The exit codes are OCF's. Every failed action has a reason that ends with what to do: `crm_mon` shows " +
+		"its beginning, the log all of it. Codes, reasons and warnings are listed in " +
+		"/usr/share/doc/pgsqlms/docs/reference-messages.md.")
 	writeFiles(p)
 	writeBugReport(p)
 	p.section("SEE ALSO")
@@ -62,14 +63,15 @@ func AgentManual() string {
 
 func writeParameterItems(p *page) {
 	p.section("PARAMETERS")
-	p.text("None is required. When a unique parameter changes, Pacemaker restarts the instance; when another one does, " +
-		"it calls `reload`, and the new value holds from the next action on.")
+	p.text("None is required. When a unique parameter changes, Pacemaker restarts the instance; when another one " +
+		"does, it calls `reload`, and the new value holds from the next action on.")
 	for _, param := range parameters {
 		kind := string(param.Type)
 		if param.Unique {
 			kind = "unique " + kind
 		}
-		p.item(fmt.Sprintf("`%s` (%s; default: %s)", param.Name, kind, strings.ReplaceAll(shownDefault(param), "`", "")),
+		p.item(fmt.Sprintf("`%s` (%s; default: %s)", param.Name, kind,
+			strings.ReplaceAll(shownDefault(param), "`", "")),
 			param.Short+".\n\n"+param.description())
 	}
 }
@@ -116,11 +118,14 @@ func writeBugReport(p *page) {
 func writeFiles(p *page) {
 	p.section("FILES")
 	p.item("/usr/lib/ocf/resource.d/heartbeat/pgsqlms", "The agent. /usr/sbin/pgsqlms leads to it.")
-	p.item("/run/resource-agents/pgsqlms-RESOURCE.json", "What one action leaves for the next. It may be lost at any time.")
-	p.item("/var/log/pgsqlms/RESOURCE.log", "What PostgreSQL says before its own log is open; with logging_collector off, all of it.")
+	p.item("/run/resource-agents/pgsqlms-RESOURCE.json",
+		"What one action leaves for the next. It may be lost at any time.")
+	p.item("/var/log/pgsqlms/RESOURCE.log",
+		"What PostgreSQL says before its own log is open; with logging_collector off, all of it.")
 	p.item("/etc/logrotate.d/pgsqlms", "Rotates that log.")
 	p.item("/etc/needrestart/conf.d/10-pgsqlms.conf", "Keeps needrestart from restarting the cluster.")
-	p.item("/var/lib/pgsqlms/RESOURCE.record", "The newest promotion record that this node has seen, and the votes that it has given.")
+	p.item("/var/lib/pgsqlms/RESOURCE.record",
+		"The newest promotion record that this node has seen, and the votes that it has given.")
 	p.item("/var/log/pacemaker/pacemaker.log", "Pacemaker's log, which has the agent's messages.")
 }
 
@@ -140,12 +145,13 @@ func CommandManual(commands []Command, exits []CommandExit) string {
 	p.line("`pgsqlms` meta-data | methods")
 	p.section("DESCRIPTION")
 	p.text("The commands of this page are for administrators. Run them as root, on a node of the cluster.\n\n" +
-		"Pacemaker runs the same binary as the resource agent `ocf:heartbeat:pgsqlms`. Its parameters and actions are " +
-		"in `ocf_heartbeat_pgsqlms`(7). To run an action such as `start` by hand, use `crm_resource --force-start`, " +
-		"which sets the environment that the agent needs.")
+		"Pacemaker runs the same binary as the resource agent `ocf:heartbeat:pgsqlms`. Its parameters and actions " +
+		"are in `ocf_heartbeat_pgsqlms`(7). To run an action such as `start` by hand, use `crm_resource " +
+		"--force-start`, which sets the environment that the agent needs.")
 	writeCommandItems(p, commands)
 	p.section("OTHER ARGUMENTS")
-	p.item("`help`, `--help`", "Prints the commands. `pgsqlms COMMAND --help` prints those of one, with its flags and an example.")
+	p.item("`help`, `--help`",
+		"Prints the commands. `pgsqlms COMMAND --help` prints those of one, with its flags and an example.")
 	p.item("`meta-data`", "Prints the meta-data: version, parameters and actions. Needs no cluster.")
 	p.item("`methods`", "Prints the names of the actions.")
 	p.item("`alert`", "Only Pacemaker calls this, for alerts: see monitoring.md in /usr/share/doc/pgsqlms/docs.")
@@ -160,8 +166,10 @@ func CommandManual(commands []Command, exits []CommandExit) string {
 	p.section("FILES")
 	p.item("/var/log/pgsqlms/RESOURCE.journal", "The agent's journal, which `history` and `explain` read.")
 	p.item("/var/lib/pacemaker/pgsqlms", "Which hook was run for which promotion, if pgsqlms is an alert agent.")
-	p.item("DATADIR.pgsqlms-rejoin", "The work directory of a `rejoin`. While it is there, the agent does not start PostgreSQL.")
-	p.item("DATADIR.before-rejoin-TIME", "The old data that a `rejoin` has kept; after one in place, only the diverged WAL.")
+	p.item("DATADIR.pgsqlms-rejoin",
+		"The work directory of a `rejoin`. While it is there, the agent does not start PostgreSQL.")
+	p.item("DATADIR.before-rejoin-TIME",
+		"The old data that a `rejoin` has kept; after one in place, only the diverged WAL.")
 	p.item("/usr/share/doc/pgsqlms", "The manual: quick start, operations, recovery, troubleshooting, commands.")
 	writeBugReport(p)
 	p.section("SEE ALSO")

@@ -13,8 +13,8 @@ func writeMetricsSection(b *strings.Builder, metrics []Metric) {
 	if len(metrics) == 0 {
 		return
 	}
-	b.WriteString("\n## Metrics\n\nOf `pgsqlms status --output prometheus` and of `/metrics`. All are gauges with the label `resource`. One that is not " +
-		"known, or has nothing to say, is absent.\n\n")
+	b.WriteString("\n## Metrics\n\nOf `pgsqlms status --output prometheus` and of `/metrics`. All are gauges with " +
+		"the label `resource`. One that is not known, or has nothing to say, is absent.\n\n")
 	writeRow(b, "metric", "further labels", "meaning")
 	writeRule(b, 3)
 	for _, m := range metrics {

@@ -34,17 +34,24 @@ func Outcomes() []Outcome { return slices.Clone(outcomes) }
 
 var exitCodes = []ExitCode{
 	{0, "SUCCESS", "done; of a monitor: it runs as a standby", "goes on"},
-	{1, "ERR_GENERIC", "it did not work", "recovers the instance; after a failed start, bans the node; after a failed stop, fences it"},
-	{2, "ERR_ARGS", "a parameter, PostgreSQL's configuration or the data on this node is wrong, or its storage hangs", "moves the instance away from this node"},
+	{1, "ERR_GENERIC", "it did not work",
+		"recovers the instance; after a failed start, bans the node; after a failed stop, fences it"},
+	{2, "ERR_ARGS", "a parameter, PostgreSQL's configuration or the data on this node is wrong, or its storage hangs",
+		"moves the instance away from this node"},
 	{3, "ERR_UNIMPLEMENTED", "there is no such action", "moves the instance away from this node"},
-	{4, "ERR_PERM", "a file or directory is not accessible to the system user, or has the wrong owner or mode", "moves the instance away from this node"},
-	{5, "ERR_INSTALLED", "a binary or the system user is missing on this node, or a version does not fit", "moves the instance away from this node"},
+	{4, "ERR_PERM", "a file or directory is not accessible to the system user, or has the wrong owner or mode",
+		"moves the instance away from this node"},
+	{5, "ERR_INSTALLED", "a binary or the system user is missing on this node, or a version does not fit",
+		"moves the instance away from this node"},
 	{6, "ERR_CONFIGURED", "the resource is configured wrongly, for all nodes alike", "stops the whole clone"},
 	{7, "NOT_RUNNING", "the instance does not run", "starts it, if it should run"},
 	{8, "RUNNING_PROMOTED", "it runs as the primary", "goes on"},
-	{9, "FAILED_PROMOTED", "it was the primary and has failed", "demotes, stops and starts the instance, then promotes the best one"},
-	{190, "DEGRADED", "of a monitor: as 0, and an administrator should check the reason", "goes on, and shows the reason (since 2.0.5)"},
-	{191, "DEGRADED_PROMOTED", "of a monitor: as 8, and an administrator should check the reason", "goes on, and shows the reason (since 2.0.5)"},
+	{9, "FAILED_PROMOTED", "it was the primary and has failed",
+		"demotes, stops and starts the instance, then promotes the best one"},
+	{190, "DEGRADED", "of a monitor: as 0, and an administrator should check the reason",
+		"goes on, and shows the reason (since 2.0.5)"},
+	{191, "DEGRADED_PROMOTED", "of a monitor: as 8, and an administrator should check the reason",
+		"goes on, and shows the reason (since 2.0.5)"},
 }
 
 var outcomes = []Outcome{
@@ -55,33 +62,44 @@ var outcomes = []Outcome{
 	{Start, 5, "a binary or the system user is missing, or a version does not fit"},
 	{Start, 6, "the clone is configured wrongly, for example without notify=true; never for the value of a parameter"},
 
-	{Stop, 0, "nothing of this data directory runs, except killed processes that wait for hung storage; also when nothing ran before, and whatever the parameters say"},
+	{Stop, 0, "nothing of this data directory runs, except killed processes that wait for hung storage; also when " +
+		"nothing ran before, and whatever the parameters say"},
 	{Stop, 1, "something of it still runs, or the opposite cannot be proved"},
 
-	{Reload, 0, "the instance has been told to read its configuration again, unless pg_hba.conf would lock the cluster out"},
+	{Reload, 0,
+		"the instance has been told to read its configuration again, unless pg_hba.conf would lock the cluster out"},
 	{Reload, 1, "it could not be told"},
 	{Reload, 7, "it does not run"},
 
-	{Promote, 0, "accepts writes, or still replays WAL and is left to the monitors; also when it was the primary before"},
-	{Promote, 1, "was refused (another node holds more WAL, an acknowledged commit may be elsewhere, the switchover was cancelled), or PostgreSQL did not promote in time"},
+	{Promote, 0,
+		"accepts writes, or still replays WAL and is left to the monitors; also when it was the primary before"},
+	{Promote, 1, "was refused (another node holds more WAL, an acknowledged commit may be elsewhere, the switchover " +
+		"was cancelled), or PostgreSQL did not promote in time"},
 	{Promote, 2, "was refused because max_wal_senders is 0"},
 	{Promote, 7, "does not run"},
 
-	{Demote, 0, "runs as a standby; also when it was one before; or is down, when the transition stops it next, or until the promotion of a switchover is over"},
+	{Demote, 0, "runs as a standby; also when it was one before; or is down, when the transition stops it next, or " +
+		"until the promotion of a switchover is over"},
 	{Demote, 1, "could not be shut down cleanly or did not come back as a standby"},
-	{Demote, 2, "the control file of the instance is damaged or unreadable, or something stands in the place of standby.signal"},
-	{Demote, 4, "the system user may not create standby.signal, or does not own the data directory: it is down and stays so"},
+	{Demote, 2, "the control file of the instance is damaged or unreadable, or something stands in the place of " +
+		"standby.signal"},
+	{Demote, 4,
+		"the system user may not create standby.signal, or does not own the data directory: it is down and stays so"},
 	{Demote, 5, "the system user does not exist: it is down and stays so"},
 
 	{Monitor, 0, "runs as a standby"},
-	{Monitor, 1, "runs but hangs, remains of it run, its state is unknown, its promotion has stalled, or it is a standby that crashed, has diverged or needs a restart"},
-	{Monitor, 2, "does not run, and there is no PostgreSQL data in the data directory, or its control file is damaged; or is a primary whose storage hangs"},
+	{Monitor, 1, "runs but hangs, remains of it run, its state is unknown, its promotion has stalled, or it is a " +
+		"standby that crashed, has diverged or needs a restart"},
+	{Monitor, 2, "does not run, and there is no PostgreSQL data in the data directory, or its control file is " +
+		"damaged; or is a primary whose storage hangs"},
 	{Monitor, 4, "does not run, and the system user may not read the data directory"},
 	{Monitor, 5, "does not run, and PostgreSQL's binaries are missing; a probe answers 7 instead"},
-	{Monitor, 7, "does not run and was shut down cleanly, or there is no data directory; or was killed for storage that still hangs; a probe also answers 7 after a crash"},
+	{Monitor, 7, "does not run and was shut down cleanly, or there is no data directory; or was killed for storage " +
+		"that still hangs; a probe also answers 7 after a crash"},
 	{Monitor, 8, "runs as the primary"},
 	{Monitor, 9, "is a primary that crashed, or that another node has replaced"},
-	{Monitor, 190, "runs as a standby, and the agent cannot ask it as configured: the reason says why, and what repairs it"},
+	{Monitor, 190,
+		"runs as a standby, and the agent cannot ask it as configured: the reason says why, and what repairs it"},
 	{Monitor, 191, "runs as the primary, the same"},
 
 	{Notify, 0, "always: Pacemaker ignores the result, so what `promote` has to know is left in private attributes"},
@@ -93,7 +111,8 @@ var outcomes = []Outcome{
 	{ValidateAll, 2, "a parameter, PostgreSQL's configuration or the data on this node is wrong"},
 	{ValidateAll, 4, "the data directory has the wrong owner or mode, or the system user may not read or write it"},
 	{ValidateAll, 5, "a binary or the system user is missing, or a version does not fit"},
-	{ValidateAll, 6, "the clone is configured wrongly, for example without notify=true, or a parameter can be right on no node"},
+	{ValidateAll, 6,
+		"the clone is configured wrongly, for example without notify=true, or a parameter can be right on no node"},
 
 	{Methods, 0, "always"},
 }

@@ -8,157 +8,227 @@ type Warning struct {
 	Help  string   // what it means and what to do; may have links of docs/
 }
 
-// Warnings returns the rows of the reference. Whoever adds a warning to the agent adds a row here, which a test asks for.
+// Warnings returns the rows of the reference. Whoever adds a warning to the agent adds a row here, which a test asks
+// for.
 func Warnings() []Warning { return slices.Clone(warnings) }
 
 var warnings = []Warning{
 	{[]string{"the cluster's settings are not applied here", "setting ... is left as it is here"},
-		"PostgreSQL goes on with its earlier values, and each monitor tries again. Repair the cause, or [take the setting back](configuration.md)"},
+		"PostgreSQL goes on with its earlier values, and each monitor tries again. Repair the cause, or [take the " +
+			"setting back](configuration.md)"},
 	{[]string{"the rows of unlogged tables, if there are any, are not kept"},
-		"PostgreSQL is started all the same, and [empties those tables](operations.md#unlogged-tables). Repair the cause before the next stop"},
+		"PostgreSQL is started all the same, and [empties those tables](operations.md#unlogged-tables). Repair the " +
+			"cause before the next stop"},
 	{[]string{"the hosts in primary_conninfo are not changed to ..."},
-		"[The list of nodes](setup.md#the-list-of-nodes) may lack the primary, or still be the virtual IP. Repair the cause; monitors try again every 20 s"},
+		"[The list of nodes](setup.md#the-list-of-nodes) may lack the primary, or still be the virtual IP. Repair " +
+			"the cause; monitors try again every 20 s"},
 	{[]string{"primary_conninfo cannot be changed for a change of sites"},
-		"The standby streams from the wrong site, or from none. Repair the cause; each monitor tries again. See [what both sites need](second-site.md#what-both-sites-need)"},
+		"The standby streams from the wrong site, or from none. Repair the cause; each monitor tries again. See " +
+			"[what both sites need](second-site.md#what-both-sites-need)"},
 	{[]string{"... was changed outside the agent on this node"},
 		"The agent has restored the value of all nodes. Change it with [`pgsqlms config`](configuration.md)"},
 	{[]string{"the CIB has an older promotion record (...) than this node has seen"},
-		"A node that was cut off returned with an older configuration, and Pacemaker copied it to all nodes. The agent writes the newer record back. " +
-			"Check whether constraints, parameters and properties were put back, too: `/var/lib/pacemaker/cib/cib-*.raw` are the earlier configurations"},
+		"A node that was cut off returned with an older configuration, and Pacemaker copied it to all nodes. The " +
+			"agent writes the newer record back. Check whether constraints, parameters and properties were put back, " +
+			"too: `/var/lib/pacemaker/cib/cib-*.raw` are the earlier configurations"},
 	{[]string{"the WAL in ... ends at ..., but this node has held WAL up to"},
-		"The data was replaced by an older copy, or its WAL is damaged. The node [does not count in an election](data-safety.md#when-a-promotion-waits) until it has caught up with a primary"},
-	{[]string{"only the CIB keeps the promotion record here", "a node may be promoted when the primary at ... no longer answers"},
-		"`/var/lib/pgsqlms` cannot be written to, or its disk hangs. Repair that: [an election relies on it](data-safety.md#guarantees)"},
+		"The data was replaced by an older copy, or its WAL is damaged. The node [does not count in an " +
+			"election](data-safety.md#when-a-promotion-waits) until it has caught up with a primary"},
+	{[]string{
+		"only the CIB keeps the promotion record here",
+		"a node may be promoted when the primary at ... no longer answers",
+	},
+		"`/var/lib/pgsqlms` cannot be written to, or its disk hangs. Repair that: [an election relies on " +
+			"it](data-safety.md#guarantees)"},
 	{[]string{"synchronous_standby_names is left as it is: the promotion record has not been stored by"},
-		"The agent adds standbys to the setting, or waits for fewer, only after these standbys have stored the record. Check there whether the monitors run, and whether `/var/lib/pgsqlms` can be written to"},
+		"The agent adds standbys to the setting, or waits for fewer, only after these standbys have stored the " +
+			"record. Check there whether the monitors run, and whether `/var/lib/pgsqlms` can be written to"},
 	{[]string{"this standby is sent WAL of timeline ... beyond ..., where the cluster has left it"},
-		"An old primary runs although it was reported as fenced: [switch its node off](troubleshooting.md#two-primaries). This standby may have acknowledged its commits"},
+		"An old primary runs although it was reported as fenced: [switch its node " +
+			"off](troubleshooting.md#two-primaries). This standby may have acknowledged its commits"},
 	{[]string{"the promotion record cannot be restored"},
 		"Check pacemaker-based. The next vote, start or monitor tries again"},
 	{[]string{"the instance in ... is a primary on timeline ..., but the cluster did not promote it"},
-		"It was promoted by hand, or is an old primary that still runs or was started by hand: [two primaries](troubleshooting.md#two-primaries)"},
+		"It was promoted by hand, or is an old primary that still runs or was started by hand: [two " +
+			"primaries](troubleshooting.md#two-primaries)"},
 	{[]string{"the instance in ... is a primary on timeline ..., and whether the cluster has promoted it is not known"},
 		"The promotion record or the scores could not be read: check pacemaker-based and pacemaker-attrd"},
 	{[]string{"an election waits for this node, and its files do not tell how much WAL it holds"},
-		"PostgreSQL is [stopped on purpose](data-safety.md#when-a-promotion-waits) here. End the node's standby mode or its ban, so that it votes"},
+		"PostgreSQL is [stopped on purpose](data-safety.md#when-a-promotion-waits) here. End the node's standby mode " +
+			"or its ban, so that it votes"},
 	{[]string{"timeline ... has no history file in pg_wal"},
-		"The agent goes on without the origin of that timeline. Copy the file (`0000000B.history` for timeline 11) from another node or the archive"},
+		"The agent goes on without the origin of that timeline. Copy the file (`0000000B.history` for timeline 11) " +
+			"from another node or the archive"},
 	{[]string{"this node's standby was repaired automatically (...)"},
-		"By the parameter [`repair`](reference.md#repair). Check whether rows are missing that only this node had: they are in the old data or the WAL that the line names"},
+		"By the parameter [`repair`](reference.md#repair). Check whether rows are missing that only this node had: " +
+			"they are in the old data or the WAL that the line names"},
 	{[]string{"PostgreSQL on ... is kept stopped, and no repair process runs there"},
-		"With [`repair`](reference.md#repair), the failures there are cleared, and an interrupted repair goes on. Find out why PostgreSQL has failed so often, or what has killed the process"},
+		"With [`repair`](reference.md#repair), the failures there are cleared, and an interrupted repair goes on. " +
+			"Find out why PostgreSQL has failed so often, or what has killed the process"},
 	{[]string{"constraint ... is removed: the command on ... that created it has ended"},
-		"That node was lost, or its Pacemaker restarted, during a switchover, restart or rejoin. Run the command again if it is still needed"},
+		"That node was lost, or its Pacemaker restarted, during a switchover, restart or rejoin. Run the command " +
+			"again if it is still needed"},
 	{[]string{"this node's standby is not repaired automatically"},
 		"The line says why. [Repair it](recovery.md#rejoin-a-diverged-node)"},
 	{[]string{"the archive lacks WAL from ..."},
-		"The last primary had not archived it, and the new primary has removed it since. Take a new backup. If the old primary comes back diverged, `pgsqlms rejoin` there archives what it has"},
+		"The last primary had not archived it, and the new primary has removed it since. Take a new backup. If the " +
+			"old primary comes back diverged, `pgsqlms rejoin` there archives what it has"},
 	{[]string{"a restore from a backup before timeline ... may end at a skipped timeline number"},
-		"The archive may lack [the history file of a skipped number](backups.md#the-wal-archive). Repair the cause that the line names; the primary keeps trying"},
+		"The archive may lack [the history file of a skipped number](backups.md#the-wal-archive). Repair the cause " +
+			"that the line names; the primary keeps trying"},
 	{[]string{"the archive refuses ..."},
-		"From a new primary, which archives what the last one may have left. Nothing to do if `archive_command` refuses a file that is there. " +
-			"Check whether the last file named is whole in the archive: the old primary may have been lost while it was copied"},
+		"From a new primary, which archives what the last one may have left. Nothing to do if `archive_command` " +
+			"refuses a file that is there. Check whether the last file named is whole in the archive: the old " +
+			"primary may have been lost while it was copied"},
 	{[]string{"no replication slot is made"},
-		"`slots=true` needs a limit: set `max_slot_wal_keep_size` above 0 on that node, then reload. [Replication slots](operations.md#replication-slots)"},
+		"`slots=true` needs a limit: set `max_slot_wal_keep_size` above 0 on that node, then reload. [Replication " +
+			"slots](operations.md#replication-slots)"},
 	{[]string{"the replication slots of the cluster's nodes could not be brought up to date"},
-		"The cause is at the end of the line. `max_replication_slots`: raise it on every node. The next monitors try again"},
-	{[]string{"a synchronous standby outside the cluster does not flush each commit, and is disconnected so that it restarts"},
-		"Barman started its receiver while `synchronous_standby_names` lacked it, and starts it again within a minute. `pg_receivewal` needs `--synchronous`"},
+		"The cause is at the end of the line. `max_replication_slots`: raise it on every node. The next monitors try " +
+			"again"},
+	{[]string{"a synchronous standby outside the cluster does not flush each commit, and is disconnected so that it " +
+		"restarts"},
+		"Barman started its receiver while `synchronous_standby_names` lacked it, and starts it again within a " +
+			"minute. `pg_receivewal` needs `--synchronous`"},
 	{[]string{"the permanent replication slots could not be brought up to date"},
-		"The cause is at the end of the line. `max_replication_slots`: raise it on every node. `already exists`: a logical slot has that name"},
+		"The cause is at the end of the line. `max_replication_slots`: raise it on every node. `already exists`: a " +
+			"logical slot has that name"},
 	{[]string{"the logical slots could not be prepared for a failover"},
-		"The cause is at the end of the line. The next monitors try again; `pgsqlms check` says what is missing. [Logical slots](topologies.md#logical-replication)"},
+		"The cause is at the end of the line. The next monitors try again; `pgsqlms check` says what is missing. " +
+			"[Logical slots](topologies.md#logical-replication)"},
 	{[]string{"a standby streams by a replication slot that was invalidated, and keeps no WAL"},
-		"The standby was away beyond `max_slot_wal_keep_size`, and has caught up from the archive. Nothing to do: it has a new slot within three minutes"},
+		"The standby was away beyond `max_slot_wal_keep_size`, and has caught up from the archive. Nothing to do: it " +
+			"has a new slot within three minutes"},
 	{[]string{"the primary refuses the slot of this standby, and primary_slot_name cannot be changed"},
 		"`alter system reset primary_slot_name` on that node, then reload: it streams without a slot"},
 	{[]string{"the promotion scores could not be brought up to date"},
 		"The scores, the promotion record or the managed `synchronous_standby_names` may be outdated. " +
-			"The next monitor tries again. If the line names `synchronous_standby_names`, write that setting in a simpler form. Otherwise check pacemaker-attrd and pacemaker-based"},
+			"The next monitor tries again. If the line names `synchronous_standby_names`, write that setting in a " +
+			"simpler form. Otherwise check pacemaker-attrd and pacemaker-based"},
 	{[]string{"no standby is left to acknowledge commits, and this primary runs without a synchronous standby"},
-		"With `sync=prefer`. Bring a standby back, or wait for it to catch up. [What that means](data-safety.md#managed-synchronous-replication)"},
+		"With `sync=prefer`. Bring a standby back, or wait for it to catch up. [What that " +
+			"means](data-safety.md#managed-synchronous-replication)"},
 	{[]string{"synchronous_standby_names is left as it is: the agent on ... does not know the parameter sync"},
 		"Upgrade pgsqlms on that node. If it is up to date, check its monitors and pacemaker-attrd"},
 	{[]string{"somebody else has changed ... from ... to ...: the agent manages this setting"},
-		"An administrator or a configuration tool has overwritten it. The agent sets `synchronous_standby_names` again: use [`sync_standbys`](reference.md#sync_standbys) for your own list. " +
-			"It also sets `synchronized_standby_slots` again. A `primary_slot_name` of your own stays"},
+		"An administrator or a configuration tool has overwritten it. The agent sets `synchronous_standby_names` " +
+			"again: use [`sync_standbys`](reference.md#sync_standbys) for your own list. It also sets " +
+			"`synchronized_standby_slots` again. A `primary_slot_name` of your own stays"},
 	{[]string{"this primary starts without a synchronous standby"},
 		"Its `synchronous_standby_names` was empty and could not be changed. The next monitor tries again"},
 	{[]string{"... counts as absent"},
 		"That node took no part in an election, or its vote was not understood. Its own log says why"},
 	{[]string{"PostgreSQL (postmaster ...) runs but did not answer the monitor"},
-		"The cause is at the end of the line. `too many clients`: use a pool or raise `max_connections`. `pg_hba.conf`: it needs `local` and `peer` for `system_user`. No answer in time: load"},
+		"The cause is at the end of the line. `too many clients`: use a pool or raise `max_connections`. " +
+			"`pg_hba.conf`: it needs `local` and `peer` for `system_user`. No answer in time: load"},
 	{[]string{"PostgreSQL is killed, and these end only when its storage answers"},
-		"The processes are in state D, and can do no harm. [The primary's storage hangs](troubleshooting.md#the-primarys-storage-hangs)"},
+		"The processes are in state D, and can do no harm. [The primary's storage " +
+			"hangs](troubleshooting.md#the-primarys-storage-hangs)"},
 	{[]string{"PostgreSQL (postmaster ...) refuses connections"},
-		"Usually one of its processes crashed, and PostgreSQL recovers automatically. It may also be starting or shutting down. Its log says why"},
-	{[]string{"the WAL receiver was halted for a vote, and no process has woken it", "the WAL receiver goes on at the next monitor only"},
+		"Usually one of its processes crashed, and PostgreSQL recovers automatically. It may also be starting or " +
+			"shutting down. Its log says why"},
+	{[]string{
+		"the WAL receiver was halted for a vote, and no process has woken it",
+		"the WAL receiver goes on at the next monitor only",
+	},
 		"Nothing to do: a monitor wakes it. The process that does so at once was killed or could not be started"},
 	{[]string{"this node has not caught up"},
-		"The candidate could not fetch or replay another standby's WAL. If no node is promoted, `pgsqlms status` says what is awaited: see [what that needs](topologies.md#a-reporting-standby)"},
+		"The candidate could not fetch or replay another standby's WAL. If no node is promoted, `pgsqlms status` " +
+			"says what is awaited: see [what that needs](topologies.md#a-reporting-standby)"},
 	{[]string{"...: the standby is started again, without restore_command"},
-		"The candidate did not replay the WAL that it had fetched, as when replay is paused, or it accepts no connections. Nothing to do, unless its promotion fails"},
+		"The candidate did not replay the WAL that it had fetched, as when replay is paused, or it accepts no " +
+			"connections. Nothing to do, unless its promotion fails"},
 	{[]string{"the election goes by what was read last"},
-		"The CIB did not answer in time, so a new ban or priority may not count in this election. Check pacemaker-based"},
+		"The CIB did not answer in time, so a new ban or priority may not count in this election. Check " +
+			"pacemaker-based"},
 	{[]string{"primary_conninfo still leads to ..."},
-		"A cascading standby could not be led back to the primary, and the next monitor tries again. See whether `postgresql.auto.conf` can be written"},
+		"A cascading standby could not be led back to the primary, and the next monitor tries again. See whether " +
+			"`postgresql.auto.conf` can be written"},
 	{[]string{"the WAL receiver cannot be woken"},
 		"This standby receives nothing. Check for a `walreceiver` in state T (`ps`), and wake it with `kill -CONT`"},
 	{[]string{"it cannot be noted for how long the WAL receiver is halted"},
-		"`/run/resource-agents` is full or read-only: free disk space there. Until then the node votes without halting its WAL receiver, which matters only if the old primary still runs although fencing was reported. Its monitors may also have to read the promotion record from the system disk, and fail if that hangs"},
+		"`/run/resource-agents` is full or read-only: free disk space there. Until then the node votes without " +
+			"halting its WAL receiver, which matters only if the old primary still runs although fencing was " +
+			"reported. Its monitors may also have to read the promotion record from the system disk, and fail if " +
+			"that hangs"},
 	{[]string{"this node has voted, and may acknowledge WAL to the old primary"},
-		"The WAL receiver could not be halted. It matters only if the old primary still runs although fencing was reported: check the fence device"},
+		"The WAL receiver could not be halted. It matters only if the old primary still runs although fencing was " +
+			"reported: check the fence device"},
 	{[]string{"this node cannot follow the new primary, and does not connect to it"},
-		"This node has diverged, or that could not be ruled out; the monitors check again. If `pgsqlms status` shows it as diverged, [rejoin it](recovery.md#rejoin-a-diverged-node)"},
-	{[]string{"the primary is asked whether this node can follow it, as the promotion record cannot be read", "it is not known before the start whether this node can follow the primary"},
-		"The start goes on unless another check refuses it, and the monitors check again. Check pacemaker-based, and whether the primary can be reached"},
+		"This node has diverged, or that could not be ruled out; the monitors check again. If `pgsqlms status` shows " +
+			"it as diverged, [rejoin it](recovery.md#rejoin-a-diverged-node)"},
+	{[]string{
+		"the primary is asked whether this node can follow it, as the promotion record cannot be read",
+		"it is not known before the start whether this node can follow the primary",
+	},
+		"The start goes on unless another check refuses it, and the monitors check again. Check pacemaker-based, and " +
+			"whether the primary can be reached"},
 	{[]string{"Pacemaker may try the same promotion again"},
-		"The promotion was refused because a primary still sends WAL or answers, and a score could not be written. Check pacemaker-attrd and the fence device"},
+		"The promotion was refused because a primary still sends WAL or answers, and a score could not be written. " +
+			"Check pacemaker-attrd and the fence device"},
 	{[]string{"PostgreSQL does not say how much WAL it holds, so its files are read"},
 		"The vote is given all the same. `pgsqlms check` says why PostgreSQL refuses the agent's connection"},
 	{[]string{"PostgreSQL runs and refuses the agent's connection"},
 		"From a start or a demotion, which does not fail for that reason. `pgsqlms check` says what repairs it"},
 	{[]string{"Pacemaker may promote this node before it has replayed its WAL"},
-		"This node could not vote, or a score could not be written. If the promotion fails, wait until `pgsqlms status` shows that the replay is over, then clean up"},
+		"This node could not vote, or a score could not be written. If the promotion fails, wait until `pgsqlms " +
+			"status` shows that the replay is over, then clean up"},
 	{[]string{"the attribute manager of this node does not answer"},
-		"Another node is promoted instead. If pacemaker-attrd stays silent, restart Pacemaker there. The constraint `pgsqlms-unheard-...` is removed automatically, after 10 minutes at the latest"},
-	{[]string{"Pacemaker may choose this node again, whose attribute manager does not answer", "a constraint still keeps the promoted role from this node"},
+		"Another node is promoted instead. If pacemaker-attrd stays silent, restart Pacemaker there. The constraint " +
+			"`pgsqlms-unheard-...` is removed automatically, after 10 minutes at the latest"},
+	{[]string{
+		"Pacemaker may choose this node again, whose attribute manager does not answer",
+		"a constraint still keeps the promoted role from this node",
+	},
 		"The constraint `pgsqlms-unheard-...` could not be written or removed: check pacemaker-based"},
 	{[]string{"this node has not voted, and counts as absent in the election"},
-		"After a crash, its vote could not be determined, stored or published: the line says why. The election waits if it needs that vote"},
+		"After a crash, its vote could not be determined, stored or published: the line says why. The election waits " +
+			"if it needs that vote"},
 	{[]string{"the server that replays a diverged log cannot be ended"},
 		"This node may have [diverged](recovery.md#rejoin-a-diverged-node). Stop its PostgreSQL by hand"},
 	{[]string{"monitors without an answer cannot be counted"},
-		"`/run/resource-agents` is full or read-only, and pacemaker-attrd does not answer. Until that is repaired, a PostgreSQL that hangs is not noticed"},
+		"`/run/resource-agents` is full or read-only, and pacemaker-attrd does not answer. Until that is repaired, a " +
+			"PostgreSQL that hangs is not noticed"},
 	{[]string{"PostgreSQL's output goes to /dev/null"},
 		"`/var/log/pgsqlms` cannot be written to. PostgreSQL runs, but what it says before its own log begins is lost"},
 	{[]string{"PostgreSQL runs without a setting of its own service"},
-		"The [OOM score or a limit](production.md#limits-of-the-operating-system) could not be read or set. A container often lacks the capability " +
-			"`CAP_SYS_RESOURCE`, which a negative score and a higher hard limit need. Otherwise repair the cause, then `pgsqlms restart NODE`"},
+		"The [OOM score or a limit](production.md#limits-of-the-operating-system) could not be read or set. A " +
+			"container often lacks the capability `CAP_SYS_RESOURCE`, which a negative score and a higher hard limit " +
+			"need. Otherwise repair the cause, then `pgsqlms restart NODE`"},
 	{[]string{"PostgreSQL refuses the newest timeline"},
-		"This standby has diverged, and runs only so that it can vote. When there is a primary again, it is stopped, and needs `pgsqlms rejoin`"},
+		"This standby has diverged, and runs only so that it can vote. When there is a primary again, it is stopped, " +
+			"and needs `pgsqlms rejoin`"},
 	{[]string{"removed pg_wal/..., with which PostgreSQL does not start"},
-		"Nothing to do: this standby had fetched the history file of [a timeline that the cluster has abandoned](data-safety.md#if-fencing-reports-success-wrongly). " +
-			"PostgreSQL may fetch it again, together with the cluster's"},
+		"Nothing to do: this standby had fetched the history file of [a timeline that the cluster has " +
+			"abandoned](data-safety.md#if-fencing-reports-success-wrongly). PostgreSQL may fetch it again, together " +
+			"with the cluster's"},
 	{[]string{"the history file of an abandoned timeline cannot be removed"},
 		"If the start fails with \"requested timeline ...\", [re-clone the node](recovery.md#re-clone-a-standby)"},
 	{[]string{"parameter ...: found ..., expected ..."},
-		"Correct the parameter. `pgsqlms status` says what the agent does until then. Only a wrong path or `system_user` keeps an instance from starting"},
+		"Correct the parameter. `pgsqlms status` says what the agent does until then. Only a wrong path or " +
+			"`system_user` keeps an instance from starting"},
 	{[]string{"the instance in ... is not down after a shutdown of mode"},
-		"An `archive_command`, a receiver or the storage held up the shutdown. A stop goes on with a faster mode; a demotion or a restart in place fails. " +
-			"If it repeats, raise the timeout of `stop` or `demote`"},
+		"An `archive_command`, a receiver or the storage held up the shutdown. A stop goes on with a faster mode; a " +
+			"demotion or a restart in place fails. If it repeats, raise the timeout of `stop` or `demote`"},
 	{[]string{"the shutdown of ... is held up by"},
-		"PostgreSQL waits for the archive or for a receiver of WAL, and the agent ends that wait. Repair what is named. [What this means for the archive](backups.md#the-wal-archive)"},
+		"PostgreSQL waits for the archive or for a receiver of WAL, and the agent ends that wait. Repair what is " +
+			"named. [What this means for the archive](backups.md#the-wal-archive)"},
 	{[]string{"the promotion of ... is held up by restore_command"},
-		"The archive does not answer. The standby is promoted with the WAL that it has, and uses `restore_command` again after its next start"},
-	{[]string{"writes wait for this standby, and it waits for restore_command", "the start of ... is held up by restore_command"},
-		"The archive does not answer. The standby runs without it, and uses `restore_command` again after its next start"},
+		"The archive does not answer. The standby is promoted with the WAL that it has, and uses `restore_command` " +
+			"again after its next start"},
+	{[]string{
+		"writes wait for this standby, and it waits for restore_command",
+		"the start of ... is held up by restore_command",
+	},
+		"The archive does not answer. The standby runs without it, and uses `restore_command` again after its next " +
+			"start"},
 	{[]string{"the primary has removed WAL that this standby needs, and it runs without restore_command"},
 		"Nothing to do if the archive answers again. Otherwise this is tried every ten minutes"},
 	{[]string{"the promotion of ... is held up by a query of"},
 		"The query kept WAL from being replayed, or its client did not read the result. It was ended"},
 	{[]string{"the promotion of ... is held up by archive_command"},
-		"From 19 on, PostgreSQL waits for it with `archive_mode=always`. The file is archived later. Check that the archive answers"},
+		"From 19 on, PostgreSQL waits for it with `archive_mode=always`. The file is archived later. Check that the " +
+			"archive answers"},
 	{[]string{"the promotion of ... goes on: PostgreSQL"},
 		"There is much WAL to replay. Clients cannot write until that is done; the monitors watch the promotion"},
 	{[]string{"the candidate in ... cannot be asked, and is promoted by what its files tell"},
@@ -166,55 +236,84 @@ var warnings = []Warning{
 	{[]string{"the postmaster of ... was killed: PostgreSQL was started again where it was"},
 		"Clients can write again. Find out who killed it: the kernel says so in its log if memory was short"},
 	{[]string{"the crashed primary is not started in place"},
-		"It is not proved that its WAL holds every commit, so an election decides. If the WAL is damaged, check the disk. If a standby refuses the connection, `pgsqlms check` says what `pg_hba.conf` lacks"},
+		"It is not proved that its WAL holds every commit, so an election decides. If the WAL is damaged, check the " +
+			"disk. If a standby refuses the connection, `pgsqlms check` says what `pg_hba.conf` lacks"},
 	{[]string{"the crashed primary could not be started in place"},
 		"Pacemaker recovers it, or promotes another node. PostgreSQL's log says why it did not start"},
 	{[]string{"the postmaster of ... was killed: a standby takes over"},
-		"That is quicker than the replay. If this node has diverged then, [rejoin it](recovery.md#rejoin-a-diverged-node). `dmesg` shows whether memory was short"},
+		"That is quicker than the replay. If this node has diverged then, [rejoin " +
+			"it](recovery.md#rejoin-a-diverged-node). `dmesg` shows whether memory was short"},
 	{[]string{"the constraint ... could not be removed"},
-		"It expires, and the next start removes it. If the instance stays down, `pgsqlms check` has the command. Check pacemaker-based"},
-	{[]string{"the postmaster of ... was killed: Pacemaker is told", "the postmaster of ... was killed: the next monitor reports it"},
-		"Pacemaker recovers the instance, or promotes another node. `dmesg` shows whether the kernel killed it for lack of memory"},
+		"It expires, and the next start removes it. If the instance stays down, `pgsqlms check` has the command. " +
+			"Check pacemaker-based"},
+	{[]string{
+		"the postmaster of ... was killed: Pacemaker is told",
+		"the postmaster of ... was killed: the next monitor reports it",
+	},
+		"Pacemaker recovers the instance, or promotes another node. `dmesg` shows whether the kernel killed it for " +
+			"lack of memory"},
 	{[]string{"the postmaster of ... is gone, waiting for", "...: it is started once more"},
-		"The postmaster has left processes behind, or died during its start. Usually it was killed: by the kernel for lack of memory (`dmesg`), or by an administrator"},
+		"The postmaster has left processes behind, or died during its start. Usually it was killed: by the kernel " +
+			"for lack of memory (`dmesg`), or by an administrator"},
 	{[]string{"it cannot be proved that the shutdown was clean"},
-		"The old primary is down, but `global/pg_control` could not be read: the line says why. Repair that, since the next start needs the file"},
+		"The old primary is down, but `global/pg_control` could not be read: the line says why. Repair that, since " +
+			"the next start needs the file"},
 	{[]string{"...; the stop that follows goes on from there"},
 		"The old primary did not shut down in order, and may come back diverged. Read PostgreSQL's log"},
 	{[]string{"the old primary ... did not say where its WAL ends (is it run by PAF?)"},
-		"Finish the migration. If both nodes run this agent, check the old primary's node: pacemaker-attrd, and the log of the demotion"},
+		"Finish the migration. If both nodes run this agent, check the old primary's node: pacemaker-attrd, and the " +
+			"log of the demotion"},
 	{[]string{"does not stream: ...", "does not stream, though the primary would let it"},
 		"[A standby does not stream](troubleshooting.md#a-standby-does-not-stream)"},
 	{[]string{"it is not known whether this standby can follow the primary, as the promotion record cannot be read"},
-		"It runs until the promotion record can be read, and a halted WAL receiver stays halted: check pacemaker-based"},
-	{[]string{"cannot tell the other nodes where the WAL ended", "the standby is up, and cannot tell the other nodes where the WAL ended", "the standby is up, and still replays what it had"},
-		"From an old primary. A switchover may be cancelled, which loses nothing. Repair the cause that the line names, wait until that node streams, and try again"},
+		"It runs until the promotion record can be read, and a halted WAL receiver stays halted: check " +
+			"pacemaker-based"},
+	{[]string{
+		"cannot tell the other nodes where the WAL ended",
+		"the standby is up, and cannot tell the other nodes where the WAL ended",
+		"the standby is up, and still replays what it had",
+	},
+		"From an old primary. A switchover may be cancelled, which loses nothing. Repair the cause that the line " +
+			"names, wait until that node streams, and try again"},
 	{[]string{"the note of where the WAL ended in an earlier demotion cannot be deleted"},
 		"Check pacemaker-attrd. Before the next switchover `pgsqlms status` should find no problem"},
-	{[]string{"cannot tell whether the standby in ... is being promoted, it is shut down", "the instance in ... is being promoted, it is shut down before it is a primary"},
-		"Nothing to do: a promotion may have been interrupted, and PostgreSQL is shut down so that there is no second primary"},
+	{[]string{
+		"cannot tell whether the standby in ... is being promoted, it is shut down",
+		"the instance in ... is being promoted, it is shut down before it is a primary",
+	},
+		"Nothing to do: a promotion may have been interrupted, and PostgreSQL is shut down so that there is no " +
+			"second primary"},
 	{[]string{"Pacemaker may try this switchover again"},
-		"This node has refused a promotion, and could not lower its score: check pacemaker-attrd. After a move by hand: `crm_resource --clear -r pgsqld-clone`"},
+		"This node has refused a promotion, and could not lower its score: check pacemaker-attrd. After a move by " +
+			"hand: `crm_resource --clear -r pgsqld-clone`"},
 	{[]string{"Pacemaker may give the promoted role back until this primary's next monitor"},
 		"A score could not be written. See with `pgsqlms status` which node is the primary, and check pacemaker-attrd"},
 	{[]string{"the CIB does not show this node's promotion yet"},
 		"The next monitor writes the promotion record. If it stays, check pacemaker-based"},
 	{[]string{"this node has no link to the network of"},
-		"The primary avoids this node until [the link](setup.md#when-the-network-fails) is back. Check the interface, its cable and its switch: `ip -brief link`"},
+		"The primary avoids this node until [the link](setup.md#when-the-network-fails) is back. Check the " +
+			"interface, its cable and its switch: `ip -brief link`"},
 	{[]string{"the virtual IP gets the prefix of its network"},
-		"The address works. Remove the parameter, which restarts the address: `pcs resource update pgsqld-ip cidr_netmask=`"},
+		"The address works. Remove the parameter, which restarts the address: `pcs resource update pgsqld-ip " +
+			"cidr_netmask=`"},
 	{[]string{"the virtual IP may not be announced on"},
-		"Clients may reach the new primary only when their neighbor cache expires. Repair the cause, or [use IPaddr2](setup.md#the-virtual-ip)"},
+		"Clients may reach the new primary only when their neighbor cache expires. Repair the cause, or [use " +
+			"IPaddr2](setup.md#the-virtual-ip)"},
 	{[]string{"the old primary is not up as a standby"},
 		"After a switchover. If it does not come up, Pacemaker restarts it. PostgreSQL's log says why"},
-	{[]string{"it is not known whether a node should be promoted", "it is not known whether this node should be promoted first"},
-		"From a standby without a primary; its monitors ask again. If it stays, check pacemaker-based and pacemaker-attrd"},
+	{[]string{
+		"it is not known whether a node should be promoted",
+		"it is not known whether this node should be promoted first",
+	},
+		"From a standby without a primary; its monitors ask again. If it stays, check pacemaker-based and " +
+			"pacemaker-attrd"},
 	{[]string{"the WAL receiver cannot be started again"},
 		"PostgreSQL tries again automatically after `wal_retrieve_retry_interval`. If it stays, read its log"},
 	{[]string{"this node's promotion score cannot be taken away"},
 		"From a diverged standby or a replaced primary, which is stopped anyway. Check pacemaker-attrd"},
 	{[]string{"the node's status cannot be shown (...)"},
-		"The text in parentheses is the problem; if empty, a problem has ended. `crm_mon -A` and `pgsqlms status` may show an outdated status. Check pacemaker-attrd"},
+		"The text in parentheses is the problem; if empty, a problem has ended. `crm_mon -A` and `pgsqlms status` " +
+			"may show an outdated status. Check pacemaker-attrd"},
 	{[]string{"removed a postmaster.pid in ... whose postmaster is gone"},
 		"Nothing to do: it was left by a crash or a reboot"},
 	{[]string{"nothing runs on ..., which was not shut down"},
@@ -222,9 +321,12 @@ var warnings = []Warning{
 	{[]string{"postmaster.pid is left as it is"},
 		"PostgreSQL may refuse to start, and says why in its log"},
 	{[]string{"notification ...: ..."},
-		"A step of that phase failed, such as the vote, the checkpoint or a change of `synchronous_standby_names`. The cause follows the colon. The transition goes on"},
+		"A step of that phase failed, such as the vote, the checkpoint or a change of `synchronous_standby_names`. " +
+			"The cause follows the colon. The transition goes on"},
 	{[]string{"alert: the promotion record does not tell of the", "alert: ...; using ..."},
-		"[The hook](monitoring.md#run-a-hook-at-each-promotion) runs without the timeline and LSN, or with the default of `hook_timeout`"},
+		"[The hook](monitoring.md#run-a-hook-at-each-promotion) runs without the timeline and LSN, or with the " +
+			"default of `hook_timeout`"},
 	{[]string{"promoted by hand: no node was asked whether it holds more WAL"},
-		"`crm_resource --force-promote` was used. What only another node held is lost. Run `pgsqlms status` before clients connect"},
+		"`crm_resource --force-promote` was used. What only another node held is lost. Run `pgsqlms status` before " +
+			"clients connect"},
 }

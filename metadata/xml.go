@@ -9,8 +9,8 @@ import (
 // What the agent is, in a few words and in whole sentences.
 const (
 	shortDescription = "PostgreSQL streaming replication as a promotable clone"
-	longDescription  = `Manages one PostgreSQL instance per node, joined by streaming replication, as a promotable clone: ` +
-		`the promoted instance is the primary, the others are its standbys. ` +
+	longDescription  = `Manages one PostgreSQL instance per node, joined by streaming replication, as a promotable ` +
+		`clone: the promoted instance is the primary, the others are its standbys. ` +
 		`When the primary is lost, the standby that has received most of its WAL is promoted.
 
 Replication itself is set up by the administrator, with a primary_conninfo whose application_name is the name of the ` +
@@ -52,8 +52,8 @@ func (r resourceAgent) xml(version string) string {
 	return b.String()
 }
 
-// WithOlderRoles gives meta-data the names that roles have up to Pacemaker 2.0. It knows no others, and pcs and crmsh take
-// those of operations from here.
+// WithOlderRoles gives meta-data the names that roles have up to Pacemaker 2.0. It knows no others, and pcs and crmsh
+// take those of operations from here.
 //
 // These names are Master and Slave. The meta-data otherwise has Promoted and Unpromoted, the only names that the schema
 // of resource-agents accepts.
@@ -67,7 +67,8 @@ func writeDescriptions(b *strings.Builder, long, short string) {
 }
 
 func writeParameter(b *strings.Builder, p Parameter) {
-	fmt.Fprintf(b, "<parameter name=\"%s\" unique=\"%s\" required=\"%s\">\n", escape(p.Name), bit(p.Unique), bit(p.Required))
+	fmt.Fprintf(b, "<parameter name=\"%s\" unique=\"%s\" required=\"%s\">\n", escape(p.Name), bit(p.Unique),
+		bit(p.Required))
 	writeDescriptions(b, p.description(), p.Short)
 	fmt.Fprintf(b, "<content type=\"%s\"", p.Type)
 	if p.Default != "" {

@@ -56,7 +56,8 @@ func TestXMLKeepsToWhatAllSchemasAllow(t *testing.T) {
 	require.Equal(t, "resource-agent", root.XMLName.Local)
 	require.Equal(t, []string{"name", "version"}, root.attrNames())
 	require.Equal(t, []string{"version", "longdesc", "shortdesc", "parameters", "actions"}, root.names())
-	require.True(t, strings.HasPrefix(XML(""), "<?xml version=\"1.0\"?>\n<!DOCTYPE resource-agent SYSTEM \"ra-api-1.dtd\">\n"))
+	require.True(t,
+		strings.HasPrefix(XML(""), "<?xml version=\"1.0\"?>\n<!DOCTYPE resource-agent SYSTEM \"ra-api-1.dtd\">\n"))
 
 	for _, p := range root.Children[3].Children {
 		require.Equal(t, []string{"name", "unique", "required"}, p.attrNames())

@@ -1,6 +1,6 @@
-// Command pgsqlms is the resource agent ocf:heartbeat:pgsqlms. Pacemaker runs it with an action as its only argument, and
-// everything else in the environment. An administrator runs the same program with a command, such as status.
-// Under the name pgsqlms-ip, it is the agent of a virtual IP.
+// Command pgsqlms is the resource agent ocf:heartbeat:pgsqlms. Pacemaker runs it with an action as its only argument,
+// and everything else in the environment. An administrator runs the same program with a command, such as status. Under
+// the name pgsqlms-ip, it is the agent of a virtual IP.
 package main
 
 import (
@@ -63,10 +63,10 @@ func runCommand(args, environ []string, stdout, stderr io.Writer) int {
 	}))
 }
 
-// interruptible returns a context that the first termination signal cancels, and a channel that the second one closes. After
-// the first, a command still finishes what it must not leave half done, and may be blocked in a system call. The third
-// signal has its default effect. SIGHUP never counts as the second, because a lost terminal sends it more than once (from
-// the kernel and from the shell).
+// interruptible returns a context that the first termination signal cancels, and a channel that the second one closes.
+// After the first, a command still finishes what it must not leave half done, and may be blocked in a system call. The
+// third signal has its default effect. SIGHUP never counts as the second, because a lost terminal sends it more than
+// once (from the kernel and from the shell).
 func interruptible() (ctx context.Context, again <-chan struct{}, stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	signals := make(chan os.Signal, 4)

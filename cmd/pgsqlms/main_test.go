@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Without an argument the program is an alert agent if Pacemaker's variables say so, and a resource agent without an action
-// (exit code 3) if an OCF variable is set. Otherwise a user has mistyped a command (exit code 2).
+// Without an argument the program is an alert agent if Pacemaker's variables say so, and a resource agent without an
+// action (exit code 3) if an OCF variable is set. Otherwise a user has mistyped a command (exit code 2).
 func TestWhoIsCalled(t *testing.T) {
 	ran := func(args []string, environ ...string) (int, string) {
 		var out, errout bytes.Buffer
@@ -48,8 +48,8 @@ func TestWhoIsCalled(t *testing.T) {
 	assert.Contains(t, said, "pgsqlms explain n3")
 }
 
-// The first signal cancels the context, the second aborts a blocked command, and the third kills the process. So the test
-// runs a child.
+// The first signal cancels the context, the second aborts a blocked command, and the third kills the process. So the
+// test runs a child.
 func TestSignals(t *testing.T) {
 	const lost = "PGSQLMS_TEST_SIGNALS"
 	if os.Getenv(lost) != "" {

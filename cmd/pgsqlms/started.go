@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// userHz is the unit of a process's start time in /proc: hundredths of a second, on every architecture that Go supports.
+// userHz is the unit of a process's start time in /proc: hundredths of a second, on every architecture that Go
+// supports.
 const userHz = 100
 
 // maxProcessAge is the highest plausible age of the process when main begins: Pacemaker's default timeout. A higher one
@@ -27,8 +28,8 @@ func started(now time.Time) time.Time {
 
 var errStat = errors.New("not as proc(5) has it")
 
-// processAge returns the time since a process was created. The fields of these files have no labels, and the program's name,
-// in parentheses, may itself contain spaces and parentheses.
+// processAge returns the time since a process was created. The fields of these files have no labels, and the program's
+// name, in parentheses, may itself contain spaces and parentheses.
 func processAge(stat, uptime string) (time.Duration, error) {
 	const startTime = 22 - 3 // proc(5): field 22; the first after the name is field 3
 	text, err := os.ReadFile(stat)

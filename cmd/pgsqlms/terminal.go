@@ -7,8 +7,8 @@ import (
 	"unsafe"
 )
 
-// isTerminal reports whether w has the device number of a terminal: a console or serial line, /dev/tty, or the slave of a
-// pseudo-terminal (Linux, Documentation/admin-guide/devices.txt).
+// isTerminal reports whether w has the device number of a terminal: a console or serial line, /dev/tty, or the slave of
+// a pseudo-terminal (Linux, Documentation/admin-guide/devices.txt).
 func isTerminal(w io.Writer) bool {
 	f, ok := w.(*os.File)
 	if !ok {

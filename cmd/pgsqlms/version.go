@@ -31,7 +31,8 @@ func version() string {
 	return numberWithCommit(settings)
 }
 
-// numberWithCommit appends the commit to the number, if Go has recorded one: agents take equal versions for the same code.
+// numberWithCommit appends the commit to the number, if Go has recorded one: agents take equal versions for the same
+// code.
 func numberWithCommit(settings []debug.BuildSetting) string {
 	var commit, dirty string
 	for _, s := range settings {

@@ -64,7 +64,8 @@ func RunHook(args []string, stderr io.Writer) (code int, asked bool) {
 	return system.RestoreUnlogged(context.Background(), args, stderr)
 }
 
-// RunOn is Run on the given system, which may be a simulated one. meta-data and methods are answered before any parameter is read.
+// RunOn is Run on the given system, which may be a simulated one. meta-data and methods are answered before any
+// parameter is read.
 func RunOn(ctx context.Context, sys system.System, p Process) ocf.ExitCode {
 	req := ocf.ParseRequest(p.Args, p.Environ, p.Started)
 	req.ExtendIfLate(time.Now())
@@ -132,7 +133,9 @@ func conclude(req ocf.Request, log *ocf.Logger, code ocf.ExitCode, err error) oc
 }
 
 // newAgent reads the parameters and builds the parts for one action.
-func newAgent(ctx context.Context, sys system.System, p Process, req ocf.Request, log *ocf.Logger, journal *action.Journal) *agent {
+func newAgent(
+	ctx context.Context, sys system.System, p Process, req ocf.Request, log *ocf.Logger, journal *action.Journal,
+) *agent {
 	conf := action.ReadConfig(ctx, sys, req, command.Variable(p.Environ, "PGSQLMS_LOG_DIR"))
 	a := &assembly.Parts{
 		Env:     action.Env{Req: action.New(req, sys.Cluster), Conf: &conf, Log: log, Host: sys.Host},

@@ -13,8 +13,8 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// recallConstraints finds this node's own bans in the CIB, in the first start after a boot. The files that recorded them are gone
-// then, and the bans would be left in place.
+// recallConstraints finds this node's own bans in the CIB, in the first start after a boot. The files that recorded
+// them are gone then, and the bans would be left in place.
 func (a *agent) recallConstraints(ctx context.Context) {
 	if !a.State.IsNew() || a.Req.Node() == "" {
 		return
@@ -37,7 +37,8 @@ func (a *agent) recallConstraints(ctx context.Context) {
 	}
 }
 
-// startOrRepair is the action start. If it fails, Pacemaker bans the node, so only a process that is left now can try again.
+// startOrRepair is the action start. If it fails, Pacemaker bans the node, so only a process that is left now can try
+// again.
 //
 // With the parameter repair, that process clears the failures when a start may succeed. The stop of a banned node
 // leaves it, too, if no primary is left, because a start may have been killed.
@@ -63,13 +64,13 @@ func (a *agent) takeUpLeftovers(ctx context.Context, status query.Status) {
 // leftoversAfter is how long a new primary leaves them alone, while the clients return.
 const leftoversAfter = 2 * time.Second
 
-// staleBanAge is how long the CIB must have been unchanged before removeStaleBans reads it. A crashed primary's ban is meant to
-// have expired by then, and a failover is over.
+// staleBanAge is how long the CIB must have been unchanged before removeStaleBans reads it. A crashed primary's ban is
+// meant to have expired by then, and a failover is over.
 const staleBanAge = 30 * time.Second
 
-// removeStaleBans removes bans that the agent which made them will not remove. A deleted one can come back with the CIB of another
-// partition. And a node runs no action while it is banned, so after a reboot its ban lasts until it expires by the DC's clock,
-// which may be far behind.
+// removeStaleBans removes bans that the agent which made them will not remove. A deleted one can come back with the CIB
+// of another partition. And a node runs no action while it is banned, so after a reboot its ban lasts until it expires
+// by the DC's clock, which may be far behind.
 //
 // It costs one query after each change of the configuration, and none otherwise.
 func (a *agent) removeStaleBans(ctx context.Context) {

@@ -17,8 +17,8 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// A primary whose data directory gets another owner still serves its sessions, but accepts no new ones. Its monitor does not
-// report it as stopped, and stop ends it.
+// A primary whose data directory gets another owner still serves its sessions, but accepts no new ones. Its monitor
+// does not report it as stopped, and stop ends it.
 func TestRealDataGivenToAnotherUser(t *testing.T) {
 	const other = "4711:4711"
 	for what, given := range map[string][]string{
@@ -33,7 +33,8 @@ func TestRealDataGivenToAnotherUser(t *testing.T) {
 			session, err := a.DB.Connect(t.Context())
 			require.NoError(t, err)
 			defer session.Close()
-			require.NoError(t, os.Chown(filepath.Dir(a.Conf.DataDir), 0, 0)) // else it would not be acted as the new owner
+			// else it would not be acted as the new owner
+			require.NoError(t, os.Chown(filepath.Dir(a.Conf.DataDir), 0, 0))
 			out, err := exec.CommandContext(t.Context(), "chown", append(given, a.Conf.DataDir)...).CombinedOutput()
 			require.NoError(t, err, "%s", out)
 			standby, err := session.InRecovery(t.Context())

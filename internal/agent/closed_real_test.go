@@ -24,7 +24,8 @@ import (
 
 // streamingPair returns a primary, and its standby b, which streams.
 func streamingPair(t *testing.T) (primary, standby agenttest.RealInstance) {
-	primary = agenttest.RealAgent(t, "wal_keep_size = '1GB'\nmax_prepared_transactions = 1\nwal_retrieve_retry_interval = '200ms'\n")
+	primary = agenttest.RealAgent(t,
+		"wal_keep_size = '1GB'\nmax_prepared_transactions = 1\nwal_retrieve_retry_interval = '200ms'\n")
 	primary.Down(t, pg.Fast)
 	standby = primary.Copied(t)
 	require.NoError(t, primary.Server.StartStandby(t.Context()))
@@ -44,8 +45,8 @@ func awaitReplayed(t *testing.T, primary agenttest.RealInstance) {
 	}, time.Minute, timing.ConnectInterval)
 }
 
-// closedPair is streamingPair with a standby that was restarted during a transaction with 100 subtransactions. That is prepared, so
-// that it needs no session.
+// closedPair is streamingPair with a standby that was restarted during a transaction with 100 subtransactions. That is
+// prepared, so that it needs no session.
 func closedPair(t *testing.T) (primary, standby agenttest.RealInstance) {
 	primary, standby = streamingPair(t)
 	primary.SQL(t, `BEGIN; DO $$BEGIN FOR i IN 1..100 LOOP BEGIN INSERT INTO job VALUES (i); EXCEPTION WHEN others THEN NULL; END; END LOOP; END$$;
@@ -87,7 +88,8 @@ func TestRealClosedStandbyVotesForWhatItHasConfirmedAndIsPromoted(t *testing.T) 
 	vote := own.Vote
 	require.False(t, vote.Replays)
 	require.Greater(t, vote.Position.LSN, before.Position.LSN)
-	require.Equal(t, "t", primary.SQL(t, "SELECT flush_lsn <= '"+vote.Position.LSN.String()+"' FROM pg_stat_replication"))
+	require.Equal(t, "t",
+		primary.SQL(t, "SELECT flush_lsn <= '"+vote.Position.LSN.String()+"' FROM pg_stat_replication"))
 
 	primary.Down(t, pg.Immediate)
 	standby.Receiver.Release()
@@ -106,7 +108,9 @@ func TestRealClosedStandbyLeavesAMissingSlotAndOpens(t *testing.T) {
 	standby.NeedsReload(t)
 	standby.Conf.Slots = true
 	require.NoError(t, standby.DB.ChangeSetting(t.Context(), "primary_slot_name", query.MemberSlot("b")))
-	require.Eventually(t, func() bool { return primary.SQL(t, "SELECT count(*) FROM pg_stat_replication") == "0" }, time.Minute, timing.ConnectInterval)
+	require.Eventually(t, func() bool {
+		return primary.SQL(t, "SELECT count(*) FROM pg_stat_replication") == "0"
+	}, time.Minute, timing.ConnectInterval)
 	up, err := standby.Server.AskPrimary(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, query.CauseSlotMissing, up.Cause)
@@ -114,7 +118,9 @@ func TestRealClosedStandbyLeavesAMissingSlotAndOpens(t *testing.T) {
 
 	primary.SQL(t, "COMMIT PREPARED 'job'")
 	primary.SQL(t, "CHECKPOINT")
-	require.Eventually(t, func() bool { return standby.DB.PostmasterStatus() == pg.StatusReady }, time.Minute, timing.ConnectInterval)
+	require.Eventually(t, func() bool {
+		return standby.DB.PostmasterStatus() == pg.StatusReady
+	}, time.Minute, timing.ConnectInterval)
 	require.Equal(t, "100", standby.SQL(t, "SELECT count(*) FROM job"))
 }
 
@@ -123,7 +129,9 @@ func TestRealClosedStandbyWhoseReplayHangsIsNoLongerAnsweredFor(t *testing.T) {
 	standby.Since(t, 14, "a reload changes restore_command")
 	longAgo := func(m *assembly.ActionState) { m.ReplayFileSince = time.Now().Add(-replay.StallTimeout) }
 	standby.Remember(longAgo)
-	require.Eventually(t, func() bool { return standby.Server.Replay.HasEnded(t.Context()) }, time.Minute, timing.PollInterval, "it may wait for ever")
+	require.Eventually(t, func() bool {
+		return standby.Server.Replay.HasEnded(t.Context())
+	}, time.Minute, timing.PollInterval, "it may wait for ever")
 
 	require.NoError(t, standby.DB.ChangeSetting(t.Context(), "restore_command", "sleep 30"))
 	primary.Down(t, pg.Immediate)
@@ -161,7 +169,8 @@ func TestRealInconsistentStandbyRunsAndVotesButIsNotPromoted(t *testing.T) {
 	require.True(t, copied.Server.PostmasterRuns())
 }
 
-// cutWALAfterCheckpoint zeroes the WAL of a base backup from within the record that ends the backup, which follows the checkpoint.
+// cutWALAfterCheckpoint zeroes the WAL of a base backup from within the record that ends the backup, which follows the
+// checkpoint.
 func cutWALAfterCheckpoint(t *testing.T, a agenttest.RealInstance, c datadir.ControlData) {
 	const checkpointRecord = 136 // at most, in any version
 	name := fmt.Sprintf("%08X%08X%08X", uint32(c.Timeline), 0, uint64(c.Checkpoint)/c.Segment)

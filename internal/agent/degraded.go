@@ -11,10 +11,11 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// monitorAtActualAddress monitors an instance that does not listen at pghost and pgport, and has answered at its actual address.
-// The result is degraded.
+// monitorAtActualAddress monitors an instance that does not listen at pghost and pgport, and has answered at its actual
+// address. The result is degraded.
 func (a *agent) monitorAtActualAddress(ctx context.Context, status query.Status) (ocf.ExitCode, error) {
-	why := reason.WrongAddress.With(action.FormatAddress(status.ActualAddress.Host, status.ActualAddress.Port), a.Conf.Address())
+	why := reason.WrongAddress.With(action.FormatAddress(status.ActualAddress.Host, status.ActualAddress.Port),
+		a.Conf.Address())
 	why.Help = a.Judge.AddressAdvice(*status.ActualAddress)
 	a.Status.SetWarning(ocf.Explain(why))
 	code, err := a.monitorRole(ctx, status)
@@ -25,8 +26,9 @@ func (a *agent) monitorAtActualAddress(ctx context.Context, status query.Status)
 	return a.Status.Degrade(code, why)
 }
 
-// monitorRefused is the recurring monitor of an instance that refuses the agent's connections, and whose role (code) is known from
-// its files. The result is degraded. The scores are kept up, so that a failover from or to this node remains possible.
+// monitorRefused is the recurring monitor of an instance that refuses the agent's connections, and whose role (code) is
+// known from its files. The result is degraded. The scores are kept up, so that a failover from or to this node remains
+// possible.
 func (a *agent) monitorRefused(ctx context.Context, o judge.Observation, code ocf.ExitCode) (ocf.ExitCode, error) {
 	if code == ocf.Success {
 		if err := a.Receiver.RefuseDiverged(ctx); err != nil {

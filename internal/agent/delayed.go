@@ -8,8 +8,8 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// publishDelay publishes the delay of a standby that was just started, before any election can follow. Without an answer the
-// monitors do that.
+// publishDelay publishes the delay of a standby that was just started, before any election can follow. Without an
+// answer the monitors do that.
 func (a *agent) publishDelay(ctx context.Context) {
 	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
@@ -18,8 +18,8 @@ func (a *agent) publishDelay(ctx context.Context) {
 	}
 }
 
-// refuseDelayed refuses the promotion of a delayed standby. Pacemaker asks for one if the delay is not published yet, or if a
-// constraint outweighs the promotion score.
+// refuseDelayed refuses the promotion of a delayed standby. Pacemaker asks for one if the delay is not published yet,
+// or if a constraint outweighs the promotion score.
 func (a *agent) refuseDelayed(ctx context.Context, status query.Status) error {
 	refusal := reason.Delayed.With(status.ApplyDelay)
 	if a.Req.Node() == "" {

@@ -16,9 +16,9 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// demote makes the primary a standby, by a clean shutdown and a start as a standby. If the transition stops the instance next, it
-// is left down: a start would cost a second shutdown, and after a crash a second crash recovery. In a switchover a later action
-// starts it.
+// demote makes the primary a standby, by a clean shutdown and a start as a standby. If the transition stops the
+// instance next, it is left down: a start would cost a second shutdown, and after a crash a second crash recovery. In a
+// switchover a later action starts it.
 func (a *agent) demote(ctx context.Context) (ocf.ExitCode, error) {
 	failpoint.Hit("demote-begin")
 	peers.CompleteStops(a.Req, a.Dir)
@@ -62,8 +62,8 @@ func (a *agent) demote(ctx context.Context) (ocf.ExitCode, error) {
 	return a.demoteDown(ctx, deferral)
 }
 
-// demoteDown continues after the shutdown, which must have been clean. It publishes where the WAL ends, and starts the standby or
-// defers that. The instance may also have been a standby that did not answer.
+// demoteDown continues after the shutdown, which must have been clean. It publishes where the WAL ends, and starts the
+// standby or defers that. The instance may also have been a standby that did not answer.
 func (a *agent) demoteDown(ctx context.Context, deferral server.Deferral) (ocf.ExitCode, error) {
 	control, err := a.DB.Control(ctx)
 	if err != nil && a.Req.StoppedNext() {
@@ -117,8 +117,8 @@ func (a *agent) demoteStopped(ctx context.Context) (ocf.ExitCode, error) {
 	return a.startAndPublishEnd(ctx)
 }
 
-// startAndPublishEnd starts an old primary as a standby when its files do not show where its WAL ends. It publishes that position
-// for the candidate if all local WAL has been replayed.
+// startAndPublishEnd starts an old primary as a standby when its files do not show where its WAL ends. It publishes
+// that position for the candidate if all local WAL has been replayed.
 func (a *agent) startAndPublishEnd(ctx context.Context) (ocf.ExitCode, error) {
 	if err := a.Server.StartStandby(ctx); err != nil {
 		return reason.Refuse(err)
@@ -128,7 +128,8 @@ func (a *agent) startAndPublishEnd(ctx context.Context) (ocf.ExitCode, error) {
 	case err != nil:
 		a.Log.Warnf("the standby is up, and cannot tell the other nodes where the WAL ended: %v", err)
 	case !s.EndKnown(): // with too low a position, a candidate that lacks WAL would count as complete
-		a.Log.Warnf("the standby is up, and still replays what it had, %s by now: the other nodes are not told where the WAL ended", action.FormatPosition(s.End))
+		a.Log.Warnf("the standby is up, and still replays what it had, %s by now: the other nodes are not told where "+
+			"the WAL ended", action.FormatPosition(s.End))
 	default:
 		a.Ballots.PublishShutdownLSN(ctx, s.End)
 		failpoint.Hit("demote-published")

@@ -17,9 +17,11 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// A promotion is held after standby.signal is removed and before the role changes. Released after the demotion, it must not complete.
+// A promotion is held after standby.signal is removed and before the role changes. Released after the demotion, it must
+// not complete.
 func TestRealDemotionOfAHalfPromoted(t *testing.T) {
-	a := agenttest.RealAgent(t, "recovery_end_command = 'while test -e hold; do sleep 0.01; done'\n") // in the data directory
+	// in the data directory
+	a := agenttest.RealAgent(t, "recovery_end_command = 'while test -e hold; do sleep 0.01; done'\n")
 	hold := filepath.Join(a.Conf.DataDir, "hold")
 	require.NoError(t, os.WriteFile(hold, nil, 0o600))
 	require.NoError(t, a.DB.Promote(t.Context()))
@@ -53,7 +55,8 @@ func demoting(a agenttest.RealInstance) {
 
 // A program that archive_command leaves behind keeps PostgreSQL's logger from ending.
 func TestRealDemotionDoesNotWaitForTheArchive(t *testing.T) {
-	a := agenttest.RealAgent(t, "logging_collector = on\narchive_mode = on\narchive_command = 'setsid sleep 100 & sleep 100'\n")
+	a := agenttest.RealAgent(t,
+		"logging_collector = on\narchive_mode = on\narchive_command = 'setsid sleep 100 & sleep 100'\n")
 	a.Promoted(t)
 	a.SQL(t, "create table t()")
 	a.SQL(t, "select pg_switch_wal()")
@@ -72,7 +75,8 @@ func TestRealDemotionDoesNotWaitForTheArchive(t *testing.T) {
 	require.NotEmpty(t, left, "to be archived later")
 }
 
-// The demotion of a switchover publishes the end of the WAL and leaves the server down. The first monitor finds a standby.
+// The demotion of a switchover publishes the end of the WAL and leaves the server down. The first monitor finds a
+// standby.
 func TestRealTheFirstMonitorStartsTheOldPrimary(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	a.Promoted(t)

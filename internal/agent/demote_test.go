@@ -23,7 +23,9 @@ import (
 
 // monitoredAs returns a CIB in which the resource has a monitor for this role only.
 func monitoredAs(role crm.Role) crm.CIB {
-	return crm.CIB{Resources: []crm.Resource{{Name: "pgsqld", Ops: []crm.Op{{Name: "monitor", Interval: "2s", Role: role}}}}}
+	return crm.CIB{
+		Resources: []crm.Resource{{Name: "pgsqld", Ops: []crm.Op{{Name: "monitor", Interval: "2s", Role: role}}}},
+	}
 }
 
 func TestWhichDemotionMayStartLater(t *testing.T) {
@@ -37,7 +39,8 @@ func TestWhichDemotionMayStartLater(t *testing.T) {
 		"nobody is promoted":      {nil, crm.RoleUnpromoted, nil, false},
 		"a handover":              {[]string{"promote_uname=a", "stop_uname=b"}, crm.RoleUnpromoted, nil, false},
 		"no monitor for standbys": {[]string{"promote_uname=a"}, crm.RolePromoted, nil, false},
-		"the CIB cannot be read":  {[]string{"promote_uname=a"}, crm.RoleUnpromoted, errors.New("no connection"), false},
+		"the CIB cannot be read": {[]string{"promote_uname=a"}, crm.RoleUnpromoted,
+			errors.New("no connection"), false},
 	} {
 		a, cluster := agenttest.New(nil)
 		cluster.Configuration, cluster.Failing = monitoredAs(c.monitored), c.cibErr
@@ -49,7 +52,8 @@ func TestWhichDemotionMayStartLater(t *testing.T) {
 func TestAVirtualIPDoesNotWaitForTheOldPrimarysStart(t *testing.T) {
 	a, cluster := agenttest.New(nil)
 	cluster.Configuration = monitoredAs(crm.RoleUnpromoted)
-	cluster.Configuration.Colocations = []crm.Colocation{{Resource: "vip", With: "pgsqld", WithRole: crm.RolePromoted, Score: crm.Infinity}}
+	cluster.Configuration.Colocations = []crm.Colocation{{Resource: "vip", With: "pgsqld", WithRole: crm.RolePromoted,
+		Score: crm.Infinity}}
 	agenttest.NextAction(a, "demote", "promote_uname=a", "promoted_uname=b", "demote_uname=b")
 	assert.Equal(t, server.UntilMonitor, a.Demoted.Choose(t.Context()))
 }
@@ -62,14 +66,18 @@ func TestWhichActionsStartADeferredStandby(t *testing.T) {
 		launches int
 		until    server.Deferral
 	}{
-		"a recurring monitor":             {(*agent).monitor, "", nil, 1, ""},
-		"a probe":                         {(*agent).monitor, "monitor", nil, 0, ""},
-		"reload":                          {(*agent).reload, "reload", nil, 1, ""},
-		"promote":                         {(*agent).promote, "promote", []string{"promote_uname=b"}, 1, ""},
-		"pre-demote":                      {(*agent).notify, "notify", []string{"type=pre", "operation=demote", "demote_uname=a"}, 1, ""},
-		"pre-promote":                     {(*agent).notify, "notify", []string{"type=pre", "operation=promote", "promote_uname=c"}, 1, ""},
-		"post-promote":                    {(*agent).notify, "notify", []string{"type=post", "operation=promote"}, 1, server.UntilPromotion},
-		"post-promote, with a virtual IP": {(*agent).notify, "notify", []string{"type=post", "operation=promote"}, 0, ""},
+		"a recurring monitor": {(*agent).monitor, "", nil, 1, ""},
+		"a probe":             {(*agent).monitor, "monitor", nil, 0, ""},
+		"reload":              {(*agent).reload, "reload", nil, 1, ""},
+		"promote":             {(*agent).promote, "promote", []string{"promote_uname=b"}, 1, ""},
+		"pre-demote": {(*agent).notify, "notify",
+			[]string{"type=pre", "operation=demote", "demote_uname=a"}, 1, ""},
+		"pre-promote": {(*agent).notify, "notify",
+			[]string{"type=pre", "operation=promote", "promote_uname=c"}, 1, ""},
+		"post-promote": {(*agent).notify, "notify", []string{"type=post", "operation=promote"}, 1,
+			server.UntilPromotion},
+		"post-promote, with a virtual IP": {(*agent).notify, "notify",
+			[]string{"type=post", "operation=promote"}, 0, ""},
 	} {
 		t.Run(name, agenttest.InBubble(func(t *testing.T) {
 			a, _ := agenttest.WithoutServer(t)
@@ -98,7 +106,8 @@ func TestWhichActionsWriteAnUnwrittenPromotion(t *testing.T) {
 			a.Remember(func(m *assembly.ActionState) { m.Promoted = time.Now() })
 			run := (*agent).monitor
 			if a.UseRequest(agenttest.MonitorOf(name, "3.16.1")); name == "pre-demote" {
-				agenttest.NextAction(a, "notify", "type=pre", "operation=demote", "promoted_uname=b", "demote_uname=b", "promote_uname=a")
+				agenttest.NextAction(a, "notify", "type=pre", "operation=demote", "promoted_uname=b", "demote_uname=b",
+					"promote_uname=a")
 				run = (*agent).notify
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -20,7 +20,8 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// A standby that started while there was no primary has diverged from the new one: it stays halted, and its monitor fails.
+// A standby that started while there was no primary has diverged from the new one: it stays halted, and its monitor
+// fails.
 func TestRealDivergedAtThePromotion(t *testing.T) {
 	old, primary := agenttest.DivergedPair(t)
 	old.NeedsReload(t)
@@ -31,11 +32,16 @@ func TestRealDivergedAtThePromotion(t *testing.T) {
 	old.Req.Notify.Promote = []string{"c"}
 	old.Cluster.(*agenttest.FakeCluster).Record = agenttest.BegunRecord(t, primary, "c")
 	require.NoError(t, old.Receiver.Write(hold.Marker{Since: time.Now()}))
-	require.Eventually(t, func() bool { halted, err := old.DB.HaltReceiver(t.Context()); return err == nil && halted }, time.Minute, timing.PollInterval)
+	require.Eventually(t, func() bool {
+		halted, err := old.DB.HaltReceiver(t.Context())
+		return err == nil && halted
+	}, time.Minute, timing.PollInterval)
 	old.Configure(t, "primary_conninfo = 'host="+address+" port=5432 user=postgres application_name=b'\n")
 	require.NoError(t, old.DB.Reload(context.Background()))
 	agenttest.StillHangs(t, ended)
-	require.Eventually(t, func() bool { return old.SQL(t, "SHOW primary_conninfo") != "host=/nowhere" }, time.Minute, timing.PollInterval)
+	require.Eventually(t, func() bool {
+		return old.SQL(t, "SHOW primary_conninfo") != "host=/nowhere"
+	}, time.Minute, timing.PollInterval)
 	require.NoError(t, old.Receiver.Write(hold.Marker{Since: time.Now()}))
 	_, err := old.Receiver.Follow(t.Context())
 	require.NoError(t, err)
@@ -51,9 +57,13 @@ func TestRealDivergedAtThePromotion(t *testing.T) {
 	old.Receiver.ReleaseOverdue(t.Context())
 	require.True(t, old.Receiver.StaysHalted() && old.Halted(t), "the vote has run out, and the record tells")
 
-	require.NoError(t, os.WriteFile(filepath.Join(old.Conf.DataDir, "pg_hba.conf"), []byte("local all all reject\n"), 0o600))
+	require.NoError(t,
+		os.WriteFile(filepath.Join(old.Conf.DataDir, "pg_hba.conf"), []byte("local all all reject\n"), 0o600))
 	require.NoError(t, old.DB.Reload(t.Context()))
-	require.Eventually(t, func() bool { _, err = old.Server.Status(t.Context()); return query.IsAuth(err) }, time.Minute, timing.PollInterval)
+	require.Eventually(t, func() bool {
+		_, err = old.Server.Status(t.Context())
+		return query.IsAuth(err)
+	}, time.Minute, timing.PollInterval)
 	_, err = actionsOn(old.Parts).monitorRefused(t.Context(), old.Judge.Examine(err, pg.Processes{}), ocf.Success)
 	require.ErrorContains(t, err, "diverged: left timeline ")
 

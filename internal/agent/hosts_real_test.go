@@ -30,7 +30,8 @@ func TestRealOtherHostsAreInEffectAtOnceAlsoBelowARoute(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, list.Hosts, "that line is the administrator's")
 
-	add(conftext.Cluster.Text([]string{"primary_conninfo = 'host=" + dir + "/old sslmode=disable tcp_user_timeout=9000'"}))
+	add(conftext.Cluster.Text(
+		[]string{"primary_conninfo = 'host=" + dir + "/old sslmode=disable tcp_user_timeout=9000'"}))
 	major, err := a.DB.Version()
 	require.NoError(t, err)
 	sessions := map[bool]string{true: "read-write", false: "primary"}[major < 14]

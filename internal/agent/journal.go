@@ -11,7 +11,8 @@ import (
 	"pgsqlms/internal/past"
 )
 
-// journalWriter returns a function that appends an entry to the journal below /run, where no disk can block it. Errors are only logged.
+// journalWriter returns a function that appends an entry to the journal below /run, where no disk can block it. Errors
+// are only logged.
 func journalWriter(journal system.Journal, p Process, req ocf.Request, log *ocf.Logger) func(past.Entry) {
 	recent := recentJournal(p.Environ, req)
 	return func(e past.Entry) {

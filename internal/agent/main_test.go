@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestMain exits at once if the agent has started this binary as a background process, which would otherwise run all tests again.
-// PostgreSQL may run it as a hook.
+// TestMain exits at once if the agent has started this binary as a background process, which would otherwise run all
+// tests again. PostgreSQL may run it as a hook.
 func TestMain(m *testing.M) {
 	if code, asked := RunHook(os.Args[1:], os.Stderr); asked {
 		os.Exit(code)

@@ -17,9 +17,9 @@ import (
 	"pgsqlms/metadata"
 )
 
-// monitor reports the state of the instance. While PostgreSQL answers, that costs one connection and no other process, unless a
-// promotion score or the CIB has changed, periodic upkeep is due, or the primary of this standby is alone. After a switchover, the first
-// one on the old primary starts it as a standby.
+// monitor reports the state of the instance. While PostgreSQL answers, that costs one connection and no other process,
+// unless a promotion score or the CIB has changed, periodic upkeep is due, or the primary of this standby is alone.
+// After a switchover, the first one on the old primary starts it as a standby.
 //
 // Monitors have no general pause during a change of roles. Pacemaker cancels those of the old and the new primary
 // anyway. Pausing the others would not shorten the downtime, because most calls in that time are the new primary's
@@ -47,7 +47,8 @@ func (a *agent) monitorInstance(ctx context.Context) (ocf.ExitCode, error) {
 		return ocf.NotRunning, nil
 	}
 	a.releaseHold(ctx)
-	if a.Req.Recurring() && a.Demoted.StartIfDeferred(ctx) { // unfinished: the instance is a standby, as the demotion has reported
+	if a.Req.Recurring() && a.Demoted.StartIfDeferred(ctx) {
+		// unfinished: the instance is a standby, as the demotion has reported
 		return ocf.Success, nil
 	}
 	if a.Req.RolePromoted() {
@@ -78,7 +79,8 @@ func (a *agent) monitorInstance(ctx context.Context) (ocf.ExitCode, error) {
 	return code, err
 }
 
-// releaseHold resumes a WAL receiver that no other process will. A promotion that goes on waits for it to exit, whatever the state of the hold.
+// releaseHold resumes a WAL receiver that no other process will. A promotion that goes on waits for it to exit,
+// whatever the state of the hold.
 func (a *agent) releaseHold(ctx context.Context) {
 	if a.Promoter.IsLeftToMonitors() && a.Receiver.State() != hold.Streaming {
 		a.Receiver.ReleaseOnPromotion(ctx)
@@ -201,8 +203,9 @@ func (a *agent) noteAttributesLost() {
 	a.resetPublished()
 }
 
-// resetPublished makes the next monitor publish its attributes again. They are lost when the node's Pacemaker restarts, and a
-// probe follows each restart, also while PostgreSQL keeps running in maintenance mode. No probe follows a restart of attrd alone.
+// resetPublished makes the next monitor publish its attributes again. They are lost when the node's Pacemaker restarts,
+// and a probe follows each restart, also while PostgreSQL keeps running in maintenance mode. No probe follows a restart
+// of attrd alone.
 func (a *agent) resetPublished() {
 	a.Attributes.Reset()
 	// These three have no cache in attribute.Table, which gives the reasons.

@@ -15,7 +15,8 @@ import (
 	"pgsqlms/metadata"
 )
 
-// The version is published once, again after an upgrade, and by the next monitor after a failure. A monitor run by hand publishes nothing.
+// The version is published once, again after an upgrade, and by the next monitor after a failure. A monitor run by hand
+// publishes nothing.
 func TestTheVersionIsPublished(t *testing.T) {
 	a, cluster := agenttest.New(map[string]string{})
 	name := "b " + crm.VersionAttribute("pgsqld")
@@ -29,7 +30,8 @@ func TestTheVersionIsPublished(t *testing.T) {
 	}
 	by := func(interval string) {
 		a.Req.Request = ocf.ParseRequest([]string{"monitor"}, []string{
-			"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_interval=" + interval, "OCF_RESKEY_CRM_meta_timeout=60000",
+			"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_interval=" + interval,
+			"OCF_RESKEY_CRM_meta_timeout=60000",
 		}, time.Now())
 	}
 	by("0")
@@ -73,14 +75,16 @@ func TestWithRepairAProbePublishesTheVersion(t *testing.T) {
 	for repair, want := range map[string]string{metadata.RepairOff: "", metadata.RepairRewind: "2.0"} {
 		a, cluster := agenttest.WithoutServer(t)
 		a.Program, a.Conf.Repair = "2.0", repair
-		a.UseRequest(ocf.ParseRequest([]string{"monitor"}, []string{"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b"}, time.Now()))
+		a.UseRequest(ocf.ParseRequest([]string{"monitor"},
+			[]string{"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b"}, time.Now()))
 		a.Wire()
 		_, _ = actionsOn(a.Parts).monitor(t.Context())
 		require.Equal(t, want, cluster.Attributes["b "+crm.VersionAttribute("pgsqld")])
 	}
 }
 
-// Failures may keep the instance stopped. The other nodes have it probed only if they see its version, which a restart of attrd loses.
+// Failures may keep the instance stopped. The other nodes have it probed only if they see its version, which a restart
+// of attrd loses.
 func TestAStopPublishesTheVersionForARepair(t *testing.T) {
 	for repair, want := range map[string]string{metadata.RepairRewind: "1.0", metadata.RepairOff: ""} {
 		a, cluster := agenttest.New(map[string]string{})

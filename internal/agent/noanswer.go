@@ -12,8 +12,8 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// monitorNoAnswer monitors an instance whose query has failed with queryErr. One that somebody is restarting at this moment is
-// queried once more. The processes must come from FindProcesses, which also claims a dead postmaster.
+// monitorNoAnswer monitors an instance whose query has failed with queryErr. One that somebody is restarting at this
+// moment is queried once more. The processes must come from FindProcesses, which also claims a dead postmaster.
 func (a *agent) monitorNoAnswer(ctx context.Context, queryErr error, processes pg.Processes) (ocf.ExitCode, error) {
 	observed := a.Judge.Examine(queryErr, processes)
 	if !a.Judge.IsBeingRestarted(observed) {
@@ -72,7 +72,9 @@ func (a *agent) monitorReplaying(ctx context.Context, o judge.Observation) (ocf.
 		}
 		return ocf.Success, nil
 	}
-	a.Status.Show(ctx, nodestatus.Notice{Subject: nodestatus.SubjectReplay, Text: a.Server.Replay.Describe(ctx, o.SegmentSize())})
+	a.Status.Show(ctx, nodestatus.Notice{
+		Subject: nodestatus.SubjectReplay, Text: a.Server.Replay.Describe(ctx, o.SegmentSize()),
+	})
 	wait, cancel := timing.Part(ctx, timing.MonitorShare)
 	defer cancel()
 	if code := o.RoleBefore(); code != ocf.Success {
@@ -81,7 +83,8 @@ func (a *agent) monitorReplaying(ctx context.Context, o judge.Observation) (ocf.
 		}
 		return code, nil
 	}
-	if _, err := a.Voter.Nominate(wait, vote.NominateOptions{Patient: true, VerifyScores: a.Standby.ScoresDue()}); err != nil {
+	if _, err := a.Voter.Nominate(wait,
+		vote.NominateOptions{Patient: true, VerifyScores: a.Standby.ScoresDue()}); err != nil {
 		a.Log.Infof("this node replays its WAL, and has not voted: %v", err)
 	}
 	a.followRecordWithoutAnswer(ctx)

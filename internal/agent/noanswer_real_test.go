@@ -25,7 +25,9 @@ func TestRealMonitorDuringARestartByHand(t *testing.T) {
 		code, _ := actionsOn(a.Parts).monitor(t.Context())
 		monitored <- code
 	}()
-	require.Eventually(t, func() bool { return a.Claim.State() == claim.TakenByAction }, time.Minute, time.Millisecond, "the monitor has found no server")
+	require.Eventually(t, func() bool {
+		return a.Claim.State() == claim.TakenByAction
+	}, time.Minute, time.Millisecond, "the monitor has found no server")
 	a.Run(t, "pg_ctl", "start", "-w", "-D", a.Conf.DataDir, "-l", a.Conf.LogPath)
 	require.Equal(t, ocf.Success, <-monitored)
 

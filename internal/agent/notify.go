@@ -27,8 +27,8 @@ var phases = map[string]func(*agent, context.Context) error{
 	action.PostStop:    (*agent).afterStop,
 }
 
-// idle reports whether a request is a notification with nothing to do. Most are. Pacemaker waits for each on all nodes, and clients
-// wait for Pacemaker, so not even the parameters are read then.
+// idle reports whether a request is a notification with nothing to do. Most are. Pacemaker waits for each on all nodes,
+// and clients wait for Pacemaker, so not even the parameters are read then.
 func idle(r ocf.Request) bool {
 	if r.Action != metadata.Notify {
 		return false
@@ -47,8 +47,9 @@ func idle(r ocf.Request) bool {
 	return phases[phase] == nil
 }
 
-// notify prepares the actions of a transition. Pacemaker ignores its result, so it always succeeds, and what promote must know is
-// passed in private attributes. The whole transition waits for it, so whatever can wait is left to the new primary's monitors.
+// notify prepares the actions of a transition. Pacemaker ignores its result, so it always succeeds, and what promote
+// must know is passed in private attributes. The whole transition waits for it, so whatever can wait is left to the new
+// primary's monitors.
 func (a *agent) notify(ctx context.Context) (ocf.ExitCode, error) {
 	if err := phases[a.Req.Notify.Phase()](a, ctx); err != nil { // the others are idle
 		a.Log.Warnf("notification %s: %v", a.Req.Notify.Phase(), err)
@@ -61,7 +62,9 @@ func (a *agent) notify(ctx context.Context) (ocf.ExitCode, error) {
 func (a *agent) beforeStart(ctx context.Context) error {
 	a.Standby.BeforeStart()
 	var senders error
-	record := parallel.Both(func() { senders = a.List.BeforeStart(ctx) }, func() error { return a.Records.BeforeStart(ctx) })
+	record := parallel.Both(func() {
+		senders = a.List.BeforeStart(ctx)
+	}, func() error { return a.Records.BeforeStart(ctx) })
 	return errors.Join(senders, record)
 }
 
@@ -89,7 +92,8 @@ func (a *agent) afterPromote(ctx context.Context) error {
 	return a.Standby.AfterPromote(ctx)
 }
 
-// beforeDemote does ahead of time, while clients can still write, what the demotion and the promotion would have to wait for.
+// beforeDemote does ahead of time, while clients can still write, what the demotion and the promotion would have to
+// wait for.
 func (a *agent) beforeDemote(ctx context.Context) error {
 	noted := peers.NoteStops(a.Req, a.Dir, a.Req.Notify.Demote)
 	a.Cause.FindLater(ctx)
@@ -106,8 +110,9 @@ func (a *agent) beforeDemote(ctx context.Context) error {
 	return errors.Join(noted, role, vote, checkpoint)
 }
 
-// prepareShutdown shortens the shutdown of a primary that is to be demoted: it writes the dirty buffers, and disconnects stalled standbys.
-// A slow checkpoint is repeated while half of the action's time is left and another node is to be promoted.
+// prepareShutdown shortens the shutdown of a primary that is to be demoted: it writes the dirty buffers, and
+// disconnects stalled standbys. A slow checkpoint is repeated while half of the action's time is left and another node
+// is to be promoted.
 func (a *agent) prepareShutdown(ctx context.Context) error {
 	if !slices.Contains(a.Req.Notify.Demote, a.Req.Node()) || a.Storage.HasHung() {
 		return nil

@@ -27,11 +27,15 @@ func TestIdleNotifications(t *testing.T) {
 		{"notify", "post", "demote", true, nil},
 		{"notify", "pre", "stop", true, nil},
 		{"notify", "post", "stop", true, []string{prefix + "stop_uname=a"}},
-		{"notify", "post", "stop", false, []string{prefix + "stop_uname=a", prefix + "promote_uname="}}, // no vote follows
-		{"notify", "post", "stop", true, []string{prefix + "stop_uname=c", prefix + "promote_uname=", prefix + "demote_uname="}},
+		// no vote follows
+		{"notify", "post", "stop", false, []string{prefix + "stop_uname=a", prefix + "promote_uname="}},
+		{"notify", "post", "stop", true, []string{
+			prefix + "stop_uname=c", prefix + "promote_uname=", prefix + "demote_uname=",
+		}},
 		{"notify", "post", "promote", true, nil},
 		{"notify", "post", "promote", false, []string{prefix + "promote_uname=c"}},
-		{"notify", "post", "promote", true, []string{prefix + "promote_uname=c", prefix + "stop_uname=a"}}, // no switchover
+		// no switchover
+		{"notify", "post", "promote", true, []string{prefix + "promote_uname=c", prefix + "stop_uname=a"}},
 		{"notify", "pre", "demote", false, nil},
 		{"notify", "pre", "start", false, nil},
 		{"notify", "pre", "promote", true, nil},

@@ -37,13 +37,18 @@ func TestPanicOfAnAction(t *testing.T) {
 		code ocf.ExitCode
 		says string
 	}{
-		metadata.Monitor: {ocf.ErrGeneric, "ocf-exit-reason:a bug in the agent: runtime error: index out of range [7] with length 7; to do: "},
-		metadata.Notify:  {ocf.Success, "WARNING: a bug in the agent: runtime error: index out of range [6] with length 6\n"},
+		metadata.Monitor: {ocf.ErrGeneric,
+			"ocf-exit-reason:a bug in the agent: runtime error: index out of range [7] with length 7; to do: "},
+		metadata.Notify: {ocf.Success,
+			"WARNING: a bug in the agent: runtime error: index out of range [6] with length 6\n"},
 	} {
 		instead(t, name, (*agent).outOfRange)
 		var stderr bytes.Buffer
 		code := Run(t.Context(), Process{
-			Args: []string{name}, Stderr: &stderr, Started: time.Now(), Environ: []string{"OCF_RESKEY_pgdata=" + t.TempDir(), "OCF_RESKEY_CRM_meta_notify_type=pre", "OCF_RESKEY_CRM_meta_notify_operation=start"},
+			Args: []string{name}, Stderr: &stderr, Started: time.Now(), Environ: []string{
+				"OCF_RESKEY_pgdata=" + t.TempDir(), "OCF_RESKEY_CRM_meta_notify_type=pre",
+				"OCF_RESKEY_CRM_meta_notify_operation=start",
+			},
 		})
 		assert.Equal(t, want.code, code)
 		assert.Contains(t, stderr.String(), want.says)
@@ -51,7 +56,8 @@ func TestPanicOfAnAction(t *testing.T) {
 	}
 }
 
-// A panic outside the action's goroutine ends the process with a signal. The test runs itself in a child process for that.
+// A panic outside the action's goroutine ends the process with a signal. The test runs itself in a child process for
+// that.
 func TestPanicBesideAnAction(t *testing.T) {
 	const lost = "PGSQLMS_TEST_PANIC"
 	if os.Getenv(lost) != "" {
@@ -59,7 +65,10 @@ func TestPanicBesideAnAction(t *testing.T) {
 		instead(t, metadata.Monitor, func(*agent, context.Context) (ocf.ExitCode, error) {
 			return ocf.Success, parallel.Each([]string{"n1"}, func(string) error { panic("beside") })
 		})
-		Run(t.Context(), Process{Args: []string{metadata.Monitor}, Stderr: os.Stderr, Started: time.Now(), Environ: []string{"OCF_RESKEY_pgdata=" + t.TempDir()}})
+		Run(t.Context(), Process{
+			Args: []string{metadata.Monitor}, Stderr: os.Stderr, Started: time.Now(),
+			Environ: []string{"OCF_RESKEY_pgdata=" + t.TempDir()},
+		})
 		return
 	}
 	helper := exec.Command("/proc/self/exe", "-test.run", "^TestPanicBesideAnAction$")

@@ -15,8 +15,8 @@ import (
 	"pgsqlms/internal/past"
 )
 
-// process is a background process: this program, started again for work that outlives an action or a command. Any of them may be killed or
-// absent at any time, which their callers allow for.
+// process is a background process: this program, started again for work that outlives an action or a command. Any of
+// them may be killed or absent at any time, which their callers allow for.
 type process struct {
 	name    background.Name
 	lock    func(*assembly.Parts) string // returns the file that it locks, so that the launcher starts no second one
@@ -47,7 +47,9 @@ func processes() []process {
 		{
 			name:    background.RestartPrimary,
 			timeout: 2 * time.Minute,
-			run:     func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Restarts.RestartPrimary(ctx) },
+			run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) {
+				return a.Restarts.RestartPrimary(ctx)
+			},
 		},
 		{
 			name:    background.BackfillArchive,

@@ -13,8 +13,8 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// promote makes the standby the primary, if it may become one, and returns as soon as it accepts writes. It does not wait for the
-// checkpoint that follows.
+// promote makes the standby the primary, if it may become one, and returns as soon as it accepts writes. It does not
+// wait for the checkpoint that follows.
 func (a *agent) promote(ctx context.Context) (ocf.ExitCode, error) {
 	a.refusalFile().Remove() // a start that ends early leaves it
 	code, err := a.promoteStandby(ctx)
@@ -24,7 +24,8 @@ func (a *agent) promote(ctx context.Context) (ocf.ExitCode, error) {
 	return code, err
 }
 
-// refusalFile tells the next start that promote has refused, and has neither used up its whole timeout nor been killed. It outlasts the stop.
+// refusalFile tells the next start that promote has refused, and has neither used up its whole timeout nor been killed.
+// It outlasts the stop.
 func (a *agent) refusalFile() state.File { return a.Dir.File(".refused") }
 
 // takeRefusal reports whether that file is there, and removes it.
@@ -109,8 +110,8 @@ func (a *agent) promoteServer(ctx context.Context, p *promotion.Attempt) (err er
 	return a.Promoter.AwaitWrites(ctx, p)
 }
 
-// promoteAgain handles an instance that is a primary already: an interrupted promotion has completed meanwhile, or somebody has
-// promoted it by hand. It succeeds unless the record names another primary.
+// promoteAgain handles an instance that is a primary already: an interrupted promotion has completed meanwhile, or
+// somebody has promoted it by hand. It succeeds unless the record names another primary.
 func (a *agent) promoteAgain(ctx context.Context, status query.Status) (ocf.ExitCode, error) {
 	if !a.Req.Notify.Present() {
 		return ocf.Success, nil
@@ -128,13 +129,15 @@ func (a *agent) promoteAgain(ctx context.Context, status query.Status) (ocf.Exit
 		return reason.Refuse(reason.OwnPositionUnknown.Because(err))
 	}
 	if record != nil && !record.IsPrimary(self, h) {
-		return reason.Refuse(reason.UnrecordedPrimary.With(a.Conf.DataDir, h.Timeline, record.Node, record.History.Timeline))
+		return reason.Refuse(reason.UnrecordedPrimary.With(a.Conf.DataDir, h.Timeline, record.Node,
+			record.History.Timeline))
 	}
 	a.RememberPromotion()
 	return ocf.Success, nil
 }
 
-// refuseInconsistent refuses a promotion that would shut PostgreSQL down, and lets Pacemaker choose among the other nodes.
+// refuseInconsistent refuses a promotion that would shut PostgreSQL down, and lets Pacemaker choose among the other
+// nodes.
 func (a *agent) refuseInconsistent(ctx context.Context) error {
 	if a.Req.Node() == "" {
 		return reason.Inconsistent.With(a.Conf.DataDir)

@@ -72,7 +72,10 @@ func TestRealPromotionWithoutSQL(t *testing.T) {
 
 	require.NoError(t, os.WriteFile(hba, open, 0o600))
 	require.NoError(t, a.DB.Reload(t.Context()))
-	require.Eventually(t, func() bool { _, err := a.Server.Status(t.Context()); return err == nil }, time.Minute, timing.PollInterval)
+	require.Eventually(t, func() bool {
+		_, err := a.Server.Status(t.Context())
+		return err == nil
+	}, time.Minute, timing.PollInterval)
 	a.SQL(t, "create table t()")
 	status, err = a.Promoter.StatusFromFiles(t.Context(), asked)
 	require.NoError(t, err)
@@ -92,7 +95,8 @@ func TestRealPromotionWithoutTheHoldFile(t *testing.T) {
 	a.SQL(t, "create table t()")
 }
 
-// A query that sees what replay is to remove is ended for a promotion: here one with an open transaction that holds a lock.
+// A query that sees what replay is to remove is ended for a promotion: here one with an open transaction that holds a
+// lock.
 func TestRealConflictsAreFound(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	conn, err := pg.New(a.Conf.Instance()).Connect(t.Context())
@@ -112,9 +116,13 @@ func TestRealPromotionGoesOnWithoutSQL(t *testing.T) {
 	hold := filepath.Join(a.Conf.DataDir, "hold")
 	require.NoError(t, os.WriteFile(hold, nil, 0o644))
 	defer os.Remove(hold)
-	require.NoError(t, os.WriteFile(filepath.Join(a.Conf.DataDir, "pg_hba.conf"), []byte("local all all reject\n"), 0o600))
+	require.NoError(t,
+		os.WriteFile(filepath.Join(a.Conf.DataDir, "pg_hba.conf"), []byte("local all all reject\n"), 0o600))
 	require.NoError(t, a.DB.Reload(t.Context()))
-	require.Eventually(t, func() bool { _, err := a.Server.Status(t.Context()); return query.IsAuth(err) }, time.Minute, timing.PollInterval)
+	require.Eventually(t, func() bool {
+		_, err := a.Server.Status(t.Context())
+		return query.IsAuth(err)
+	}, time.Minute, timing.PollInterval)
 	require.NoError(t, a.DB.Promote(t.Context()))
 	a.Req.Request = agenttest.PromotedMonitor()
 	a.Remember(func(m *assembly.ActionState) { m.PromotingSince, m.PromotingFrom = time.Now(), 1 })

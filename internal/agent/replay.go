@@ -27,22 +27,24 @@ func (a *agent) leaveReplaying(ctx context.Context, wasPrimary bool) {
 	}
 }
 
-// watchReplay starts the process await-replay. The next monitor may come much later, and the cluster may have no primary until this
-// node can be promoted.
+// watchReplay starts the process await-replay. The next monitor may come much later, and the cluster may have no
+// primary until this node can be promoted.
 func (a *agent) watchReplay(ctx context.Context) {
 	if err := a.Launcher.Start(ctx, background.AwaitReplay); err != nil {
 		a.Log.Infof("the end of the replay is seen by the next monitor only: %v", err)
 	}
 }
 
-// awaitReplay is the process await-replay. It waits until the server accepts connections, and then offers it as a candidate.
+// awaitReplay is the process await-replay. It waits until the server accepts connections, and then offers it as a
+// candidate.
 func (a *agent) awaitReplay(ctx context.Context) (ocf.ExitCode, error) {
 	ctx, cancel := context.WithTimeout(ctx, replay.WatchTimeout)
 	defer cancel()
 	if err := a.Server.AwaitEndOfStartup(ctx); err != nil {
 		return ocf.Success, nil //nolint:nilerr // the monitors report the problem
 	}
-	// Actions run beside this process, so a vote that takes long may be out of date. On a slower machine, a monitor holds the election.
+	// Actions run beside this process, so a vote that takes long may be out of date. On a slower machine, a monitor
+	// holds the election.
 	ctx, cancelLast := context.WithTimeout(ctx, 3*timing.AttrdTimeout)
 	defer cancelLast()
 	result, err := a.Voter.Nominate(ctx, vote.NominateOptions{Patient: true})

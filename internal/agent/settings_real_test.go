@@ -42,7 +42,8 @@ func TestRealNoPrimaryWithoutWALSenders(t *testing.T) {
 func TestRealUnsetRepairsAStoppedNode(t *testing.T) {
 	a := agenttest.RealAgent(t, "primary_conninfo = 'application_name=b'\n")
 	a.Req.Request = ocf.ParseRequest([]string{"start"}, []string{
-		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_timeout=60000", "OCF_RESKEY_crm_feature_set=3.16.2",
+		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_timeout=60000",
+		"OCF_RESKEY_crm_feature_set=3.16.2",
 		"OCF_RESKEY_CRM_meta_clone=0", "OCF_RESKEY_CRM_meta_promoted_max=1", "OCF_RESKEY_CRM_meta_notify=true",
 	}, time.Now())
 	for _, broken := range []string{
@@ -95,7 +96,8 @@ func TestRealAnOverwrittenHBAIsNotLoaded(t *testing.T) {
 	}
 
 	require.NoError(t, os.Chmod(path, 0o600))
-	require.NoError(t, os.WriteFile(path, []byte("local all all peer\nhost replication all 203.0.113.0/24 md5\n"), 0o600))
+	require.NoError(t,
+		os.WriteFile(path, []byte("local all all peer\nhost replication all 203.0.113.0/24 md5\n"), 0o600))
 	setForAll(a, "work_mem=5MB pgsqlms.hba='local c c peer'")
 	a.Settings.Monitor(t.Context())
 	a.AwaitSQL(t, "SHOW work_mem", "5MB")

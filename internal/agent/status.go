@@ -13,8 +13,8 @@ import (
 	"pgsqlms/metadata"
 )
 
-// StatusWriter returns the function by which a repair on this machine has the agent write the node's status. The agent is the only
-// writer of that attribute, so that it always knows which text it has to clear.
+// StatusWriter returns the function by which a repair on this machine has the agent write the node's status. The agent
+// is the only writer of that attribute, so that it always knows which text it has to clear.
 func StatusWriter(environ []string) nodereport.StatusWriter {
 	return StatusWriterOn(system.Local(environ), environ)
 }

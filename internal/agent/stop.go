@@ -14,8 +14,8 @@ import (
 	"pgsqlms/metadata"
 )
 
-// stop shuts the instance down and verifies that. It uses only the parameters that locate the instance, because a failed stop gets
-// the node fenced.
+// stop shuts the instance down and verifies that. It uses only the parameters that locate the instance, because a
+// failed stop gets the node fenced.
 func (a *agent) stop(ctx context.Context) (ocf.ExitCode, error) {
 	failpoint.Hit("stop-begin")
 	if err := a.Claim.TakeOver(ctx); err != nil {
@@ -27,7 +27,9 @@ func (a *agent) stop(ctx context.Context) (ocf.ExitCode, error) {
 		return a.stopHung(ctx)
 	}
 	undemoted := a.isUndemotedPrimary()
-	if err := parallel.Both(func() { a.Records.ReleaseIfNeeded(ctx) }, func() error { return a.Server.Stop(ctx) }); err != nil {
+	if err := parallel.Both(func() {
+		a.Records.ReleaseIfNeeded(ctx)
+	}, func() error { return a.Server.Stop(ctx) }); err != nil {
 		return reason.Refuse(err)
 	}
 	failpoint.Hit("stop-down")
@@ -42,8 +44,8 @@ func (a *agent) stop(ctx context.Context) (ocf.ExitCode, error) {
 	return ocf.Success, nil
 }
 
-// isUndemotedPrimary reports whether a primary runs here that is to stay down, while Pacemaker knows of no primary. After a reload it
-// takes the primary for a standby until the next monitor, and stops it without a demotion.
+// isUndemotedPrimary reports whether a primary runs here that is to stay down, while Pacemaker knows of no primary.
+// After a reload it takes the primary for a standby until the next monitor, and stops it without a demotion.
 func (a *agent) isUndemotedPrimary() bool {
 	if !a.Req.Notify.Present() || !a.Req.StaysDownWithoutPrimary() {
 		return false
@@ -55,7 +57,8 @@ func (a *agent) isUndemotedPrimary() bool {
 	return err == nil && !standby
 }
 
-// handOver has such a primary vote with the end of its WAL, as its demotion would have. If that fails, the election reads its files.
+// handOver has such a primary vote with the end of its WAL, as its demotion would have. If that fails, the election
+// reads its files.
 func (a *agent) handOver(ctx context.Context) {
 	ctx, cancel := timing.ForSlowStep(ctx, timing.NotificationShare)
 	defer cancel()
@@ -70,8 +73,8 @@ func (a *agent) handOver(ctx context.Context) {
 	}
 }
 
-// withdraw is the last step of every stop. It takes back what other nodes could rely on: the vote, the current record, and being
-// the target of a switchover.
+// withdraw is the last step of every stop. It takes back what other nodes could rely on: the vote, the current record,
+// and being the target of a switchover.
 func (a *agent) withdraw(ctx context.Context) {
 	defer a.Background.Wait()
 	a.Background.Go(func() { a.Scores.UnmarkSelf(ctx) })
@@ -92,7 +95,9 @@ func (a *agent) withdraw(ctx context.Context) {
 
 // stopHung kills an instance whose storage hangs.
 func (a *agent) stopHung(ctx context.Context) (ocf.ExitCode, error) {
-	if err := parallel.Both(func() { a.Records.ReleaseIfNeeded(ctx) }, func() error { return a.Storage.Kill(ctx) }); err != nil {
+	if err := parallel.Both(func() {
+		a.Records.ReleaseIfNeeded(ctx)
+	}, func() error { return a.Storage.Kill(ctx) }); err != nil {
 		return reason.Refuse(err)
 	}
 	a.withdraw(ctx)

@@ -21,7 +21,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-const countBoth = "SET enable_seqscan = off; SELECT (SELECT count(*) FROM import WHERE id > 0), (SELECT count(p) FROM import)"
+const countBoth = "SET enable_seqscan = off; SELECT (SELECT count(*) FROM import WHERE id > 0), (SELECT count(p) " +
+	"FROM import)"
 
 // withUnlogged returns a primary with data checksums, and 1000 rows in the unlogged table import.
 func withUnlogged(t *testing.T, settings string) agenttest.RealInstance {
@@ -202,11 +203,14 @@ func TestRealUnloggedRelationsAreListed(t *testing.T) {
 	a.Run(t, "psql", "-Xc", "CREATE UNLOGGED TABLE t ()", "closed")
 	a.SQL(t, "ALTER DATABASE closed ALLOW_CONNECTIONS false; ALTER DATABASE plain ALLOW_CONNECTIONS false")
 	want := []unlogged.Relation{
-		{Database: "postgres", Schema: "public", Name: "a\nb", Kind: "table"}, {Database: "postgres", Schema: "public", Name: "import", Kind: "table"},
+		{Database: "postgres", Schema: "public", Name: "a\nb", Kind: "table"},
+		{Database: "postgres", Schema: "public", Name: "import", Kind: "table"},
 	}
 	if major, _ := a.DB.Version(); major >= 15 {
 		a.SQL(t, "CREATE UNLOGGED SEQUENCE numbers")
-		want = append(want, unlogged.Relation{Database: "postgres", Schema: "public", Name: "numbers", Kind: "sequence"})
+		want = append(want, unlogged.Relation{
+			Database: "postgres", Schema: "public", Name: "numbers", Kind: "sequence",
+		})
 	}
 	i := pg.New(a.Conf.Instance())
 	at, err := i.ReadConninfo(t.Context(), "host="+a.Conf.Host+" port=5432 user=postgres")
@@ -216,7 +220,8 @@ func TestRealUnloggedRelationsAreListed(t *testing.T) {
 	require.Equal(t, want, remote.Relations)
 	require.Len(t, remote.Unanswered, 2, "without the files, each closed database may have some")
 
-	a.Run(t, "psql", "-Xc", "DO $$BEGIN FOR n IN 1..150 LOOP EXECUTE format('CREATE UNLOGGED TABLE t%s ()', n); END LOOP; END$$", "many")
+	a.Run(t, "psql", "-Xc",
+		"DO $$BEGIN FOR n IN 1..150 LOOP EXECUTE format('CREATE UNLOGGED TABLE t%s ()', n); END LOOP; END$$", "many")
 	asStandby(t, a, pg.Fast)
 	local, err := unlogged.ListLocal(t.Context(), i)
 	require.NoError(t, err)

@@ -34,7 +34,8 @@ func TestRealNoActionFindsTheServerDownTooEarly(t *testing.T) {
 	defer watcher.Close()
 	require.NoError(t, a.Claim.ClaimRestart())
 	a.Req.Request = ocf.ParseRequest([]string{"start"}, []string{
-		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_timeout=60000", "OCF_RESKEY_crm_feature_set=3.16.2",
+		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_timeout=60000",
+		"OCF_RESKEY_crm_feature_set=3.16.2",
 		"OCF_RESKEY_CRM_meta_clone=0", "OCF_RESKEY_CRM_meta_promoted_max=1", "OCF_RESKEY_CRM_meta_notify=true",
 	}, time.Now())
 	for _, name := range []string{"start", "stop", "monitor", "demote"} {
@@ -50,7 +51,9 @@ func TestRealStopWhileTheServerIsStartedInPlace(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	a.Promoted(t)
 	cluster := a.Cluster.(*agenttest.FakeCluster)
-	cluster.ClusterState = crm.State{Quorum: true, Instances: []crm.Instance{{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted, Managed: true}}}
+	cluster.ClusterState = crm.State{
+		Quorum: true, Instances: []crm.Instance{{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted, Managed: true}},
+	}
 	for delay := time.Duration(0); delay < 200*time.Millisecond; delay += 10 * time.Millisecond {
 		postmaster, err := a.DB.Watch()
 		require.NoError(t, err)
@@ -69,7 +72,8 @@ func TestRealStopWhileTheServerIsStartedInPlace(t *testing.T) {
 		*stopping.Conf = *a.Conf
 		stopping.UseRunDir(a.RunDir)
 		stopping.Req.Request = ocf.ParseRequest([]string{"stop"}, []string{
-			"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_timeout=60000"}, time.Now())
+			"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_timeout=60000"},
+			time.Now())
 		stopping.UseInstance()
 		time.Sleep(delay) // not for anything: it is the moment that is tested
 		_, err = actionsOn(stopping.Parts).stop(t.Context())
@@ -89,7 +93,9 @@ func TestRealStopWhileTheServerIsStartedInPlace(t *testing.T) {
 		_ = os.Remove(a.Server.RestartedFile())
 		_, err = a.DB.Launch(t.Context())
 		require.NoError(t, err)
-		require.Eventually(t, func() bool { return a.DB.PostmasterStatus() == pg.StatusReady }, time.Minute, timing.PollInterval)
+		require.Eventually(t, func() bool {
+			return a.DB.PostmasterStatus() == pg.StatusReady
+		}, time.Minute, timing.PollInterval)
 	}
 }
 
@@ -133,7 +139,10 @@ func TestRealAPromotionStartsAWatcher(t *testing.T) {
 	code, err := actionsOn(a.Parts).promote(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, ocf.Success, code)
-	require.Eventually(t, func() bool { _, err := os.Stat(program + "." + string(background.WatchPostmaster)); return err == nil }, time.Minute, timing.PollInterval)
+	require.Eventually(t, func() bool {
+		_, err := os.Stat(program + "." + string(background.WatchPostmaster))
+		return err == nil
+	}, time.Minute, timing.PollInterval)
 }
 
 func TestRealARefusedPromotionCorrectsTheFailCount(t *testing.T) {

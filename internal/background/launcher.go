@@ -27,7 +27,8 @@ type launcherHost interface {
 	TryLock(path string) (Lock, error)
 }
 
-// Launcher starts the background processes of an action, each with its limits. The host does that with Program, or simulates it.
+// Launcher starts the background processes of an action, each with its limits. The host does that with Program, or
+// simulates it.
 type Launcher struct {
 	host      launcherHost
 	environ   []string
@@ -35,7 +36,8 @@ type Launcher struct {
 	saveState func()
 }
 
-// New returns the launcher of an action with this environment. saveState writes the state file, which the new process reads.
+// New returns the launcher of an action with this environment. saveState writes the state file, which the new process
+// reads.
 func New(host launcherHost, environ []string, limitsOf func(Name) Limits, saveState func()) *Launcher {
 	return &Launcher{host: host, environ: environ, limitsOf: limitsOf, saveState: saveState}
 }

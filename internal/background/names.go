@@ -5,8 +5,8 @@ import (
 	"pgsqlms/metadata"
 )
 
-// Name is the argument with which this program is started as a background process. None is an action of Pacemaker's. The names
-// must not change, because two releases of the agent may run on one node.
+// Name is the argument with which this program is started as a background process. None is an action of Pacemaker's.
+// The names must not change, because two releases of the agent may run on one node.
 type Name string
 
 // The background processes.

@@ -26,8 +26,8 @@ const systemdRun = "/usr/bin/systemd-run"
 
 var ownUnitFlags = []string{"--scope", "--quiet", "--no-ask-password"}
 
-// InOwnUnit returns the program for a process that gets a systemd unit of its own. Without one, systemd kills it with the service or
-// session that has started it.
+// InOwnUnit returns the program for a process that gets a systemd unit of its own. Without one, systemd kills it with
+// the service or session that has started it.
 func (p Program) InOwnUnit() Program {
 	p.ownUnit = true
 	return p
@@ -50,7 +50,8 @@ func (p Program) Start(ctx context.Context, name Name, options command.Cmd) erro
 	return err
 }
 
-// Run starts a process and waits for its exit code. It returns when ctx ends, even if a hung disk keeps the process from being killed.
+// Run starts a process and waits for its exit code. It returns when ctx ends, even if a hung disk keeps the process
+// from being killed.
 func (p Program) Run(ctx context.Context, name Name, options command.Cmd) (command.Result, error) {
 	cmd, err := p.command(name, options)
 	if err != nil {

@@ -8,13 +8,13 @@ import (
 	"time"
 )
 
-// appendTool is the program that appends, from coreutils. With -a it appends, and it keeps reading if the file cannot be
-// opened.
+// appendTool is the program that appends, from coreutils. With -a it appends, and it keeps reading if the file cannot
+// be opened.
 const appendTool = "/usr/bin/tee"
 
-// Appender appends to a file through a helper program that may outlive this process. On hung storage a write never returns, and
-// a process with a thread in that write cannot exit, even on SIGKILL (state D in ps(1)), so its parent would wait as well. The
-// helper blocks instead. The first write starts it.
+// Appender appends to a file through a helper program that may outlive this process. On hung storage a write never
+// returns, and a process with a thread in that write cannot exit, even on SIGKILL (state D in ps(1)), so its parent
+// would wait as well. The helper blocks instead. The first write starts it.
 type Appender struct {
 	path string
 	wait time.Duration
@@ -32,8 +32,8 @@ type appending struct {
 	err     error
 }
 
-// NewAppender returns an Appender for the file at an absolute path. wait limits a write to a full pipe, and Close's wait for
-// the helper to exit.
+// NewAppender returns an Appender for the file at an absolute path. wait limits a write to a full pipe, and Close's
+// wait for the helper to exit.
 func NewAppender(path string, wait time.Duration) *Appender {
 	return &Appender{path: path, wait: wait, lock: make(chan struct{}, 1)}
 }
@@ -43,12 +43,12 @@ var (
 	errSlow = errors.New(appendTool + " cannot be started in time")
 )
 
-// startWait limits the helper's start. That takes milliseconds, or a hundred times as long on a busy machine. Once it has
-// expired, later writes do not wait.
+// startWait limits the helper's start. That takes milliseconds, or a hundred times as long on a busy machine. Once it
+// has expired, later writes do not wait.
 const startWait = time.Second
 
-// Write passes text to the helper. An error means that not all of it was passed: the helper cannot be started, or is blocked
-// with a full pipe, which holds 64 KiB; see pipe(7).
+// Write passes text to the helper. An error means that not all of it was passed: the helper cannot be started, or is
+// blocked with a full pipe, which holds 64 KiB; see pipe(7).
 func (a *Appender) Write(text string) error {
 	if !a.take() {
 		return errBusy
@@ -101,8 +101,8 @@ func open(path string) appending {
 	return appending{pipe: writing, program: program}
 }
 
-// Close closes the pipe and waits, for a limited time, until the helper has written everything. It may be called more than
-// once.
+// Close closes the pipe and waits, for a limited time, until the helper has written everything. It may be called more
+// than once.
 func (a *Appender) Close() {
 	if !a.take() {
 		return
@@ -131,8 +131,8 @@ func (a *Appender) Release() {
 	}
 }
 
-// take acquires the lock and reports whether it did. The wait is limited, so that the process can exit while another goroutine
-// is blocked here.
+// take acquires the lock and reports whether it did. The wait is limited, so that the process can exit while another
+// goroutine is blocked here.
 func (a *Appender) take() bool {
 	select {
 	case a.lock <- struct{}{}:

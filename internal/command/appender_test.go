@@ -50,7 +50,8 @@ func TestAppenderWithoutAWordStartsNothing(t *testing.T) {
 	assert.Nil(t, a.program)
 }
 
-// A write never blocks on the file, and arrives once the file accepts it. A FIFO without a reader stands in for hung storage.
+// A write never blocks on the file, and arrives once the file accepts it. A FIFO without a reader stands in for hung
+// storage.
 func TestAppenderNeverWaitsForTheFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "log")
 	require.NoError(t, syscall.Mkfifo(path, 0o600))

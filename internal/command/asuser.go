@@ -10,16 +10,16 @@ import (
 	"time"
 )
 
-// AsUser runs fn with u's credentials and returns its error. Files that fn opens and Unix sockets that fn connects itself, not
-// in other goroutines, are opened and connected as u: the kernel checks both against the calling thread.
+// AsUser runs fn with u's credentials and returns its error. Files that fn opens and Unix sockets that fn connects
+// itself, not in other goroutines, are opened and connected as u: the kernel checks both against the calling thread.
 //
 // A process that already is u runs fn directly. Otherwise fn runs on a separate thread, whose effective user, group and
-// supplementary groups are u's. That thread exits after an idle period: polling makes many calls a second, and a new thread
-// would cost more than the call itself. The rest of the process keeps its credentials: syscall.Setuid and its like would change
-// every thread.
+// supplementary groups are u's. That thread exits after an idle period: polling makes many calls a second, and a new
+// thread would cost more than the call itself. The rest of the process keeps its credentials: syscall.Setuid and its
+// like would change every thread.
 //
-// The thread's real and saved user stay root. That keeps u from sending the thread signals or tracing it, while fn runs without
-// root's power over files. For the same reason fn must not start a program or send a signal.
+// The thread's real and saved user stay root. That keeps u from sending the thread signals or tracing it, while fn runs
+// without root's power over files. For the same reason fn must not start a program or send a signal.
 func AsUser(u User, fn func() error) error {
 	if !mustSwitch(u) {
 		return fn()
@@ -55,9 +55,9 @@ type task struct {
 // keepThread is how long a thread waits for more work.
 const keepThread = 200 * time.Millisecond
 
-// run switches an OS thread to u and runs tasks on it until it is idle. It never unlocks that thread, so the runtime ends it
-// with the goroutine. The process's main thread cannot be ended, only parked, and would show u's credentials as the whole
-// process's: if the scheduler picks that one, it is held while another thread does the work.
+// run switches an OS thread to u and runs tasks on it until it is idle. It never unlocks that thread, so the runtime
+// ends it with the goroutine. The process's main thread cannot be ended, only parked, and would show u's credentials as
+// the whole process's: if the scheduler picks that one, it is held while another thread does the work.
 func (t *userThread) run(u User) {
 	runtime.LockOSThread()
 	if syscall.Gettid() == syscall.Getpid() {
@@ -93,8 +93,8 @@ func (t *userThread) run(u User) {
 	}
 }
 
-// execute runs a task and sends its result. It closes the result channel even if the task never returns. The thread is back in
-// the pool before the result is sent.
+// execute runs a task and sends its result. It closes the result channel even if the task never returns. The thread is
+// back in the pool before the result is sent.
 func (t *userThread) execute(next task) {
 	defer close(next.result)
 	err := next.do()

@@ -86,7 +86,11 @@ func TestAsUserHasTheGroups(t *testing.T) {
 		require.Empty(t, ids(t, "/proc/thread-self/status")["Groups"])
 		return nil
 	}))
-	out, err := Run(t.Context(), Cmd{Path: "/usr/bin/id", Args: []string{"-G"}, User: &User{Name: "x", UID: u.UID, GID: u.GID, Groups: []uint32{12345}}})
+	out, err := Run(t.Context(), Cmd{
+		Path: "/usr/bin/id", Args: []string{"-G"}, User: &User{
+			Name: "x", UID: u.UID, GID: u.GID, Groups: []uint32{12345},
+		},
+	})
 	require.NoError(t, err)
 	require.ElementsMatch(t, []string{itoa(u.GID), "12345"}, strings.Fields(out.Stdout))
 }
@@ -136,7 +140,9 @@ func TestAsUserChangesOneThreadOnly(t *testing.T) {
 	}
 	close(stop)
 	all.Wait()
-	require.Eventually(t, func() bool { return len(threadsOf(t, u)) == 0 }, patience, step, "threads of the user are left")
+	require.Eventually(t, func() bool {
+		return len(threadsOf(t, u)) == 0
+	}, patience, step, "threads of the user are left")
 	require.Zero(t, os.Geteuid())
 	require.Equal(t, "0 0 0 0", ids(t, "/proc/self/status")["Uid"])
 }
@@ -234,7 +240,10 @@ func TestAsUserPassesErrorsOn(t *testing.T) {
 
 func TestRunAsUser(t *testing.T) {
 	u := postgres(t)
-	out, err := Run(t.Context(), Cmd{Path: "/bin/sh", Args: []string{"-c", `id -u; id -ru; id -g; echo $HOME $USER $LOGNAME; cat /etc/shadow; pwd`}, User: &u})
+	out, err := Run(t.Context(), Cmd{
+		Path: "/bin/sh", Args: []string{"-c", `id -u; id -ru; id -g; echo $HOME $USER $LOGNAME; cat /etc/shadow; pwd`},
+		User: &u,
+	})
 	require.NoError(t, err)
 	require.Equal(t, itoa(u.UID)+"\n"+itoa(u.UID)+"\n"+itoa(u.GID)+"\n"+u.Home+" postgres postgres\n/\n", out.Stdout)
 	require.Contains(t, out.Stderr, "/etc/shadow")
@@ -250,7 +259,10 @@ func TestRunAsUser(t *testing.T) {
 // A process that is neither root nor the user gets an error, and nothing runs.
 func TestNeitherRootNorTheUser(t *testing.T) {
 	u := postgres(t)
-	helper := Cmd{Path: "/proc/self/exe", Args: []string{"-test.run", "^TestAsNobody$"}, User: &u, Env: []string{"PGSQLMS_TEST_NOBODY=1"}}
+	helper := Cmd{
+		Path: "/proc/self/exe", Args: []string{"-test.run", "^TestAsNobody$"}, User: &u,
+		Env: []string{"PGSQLMS_TEST_NOBODY=1"},
+	}
 	exe, err := os.Executable()
 	require.NoError(t, err)
 	copied := filepath.Join(t.TempDir(), "test")

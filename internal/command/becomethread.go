@@ -8,9 +8,9 @@ import (
 // unchanged tells setresuid(2) and setresgid(2) to leave an ID as it is.
 const unchanged = ^uintptr(0)
 
-// becomeThread gives the calling thread, and no other, u's groups, effective group and effective user. The system calls are
-// made raw: the wrappers of libc and of Go's syscall package apply to every thread of the process. The user comes last, because
-// changing it drops the right to change the others.
+// becomeThread gives the calling thread, and no other, u's groups, effective group and effective user. The system calls
+// are made raw: the wrappers of libc and of Go's syscall package apply to every thread of the process. The user comes
+// last, because changing it drops the right to change the others.
 func becomeThread(u User) error {
 	if err := setGroups(u.Groups); err != nil {
 		return err

@@ -25,19 +25,19 @@ func environment(u *User, inherited, extra []string) []string {
 	return append(env, extra...)
 }
 
-// privateVariables are the prefixes of variables meant for this process alone: those that Pacemaker sets for its agents, and
-// systemd for a service (systemd.exec(5)).
+// privateVariables are the prefixes of variables meant for this process alone: those that Pacemaker sets for its
+// agents, and systemd for a service (systemd.exec(5)).
 var privateVariables = []string{
 	"OCF_", "PCMK_", "HA_", "CRM_", "CIB_", "NOTIFY_SOCKET=", "LISTEN_", "WATCHDOG_", "MAINPID=", "MANAGERPID=",
 	"INVOCATION_ID=", "JOURNAL_STREAM=", "SYSTEMD_EXEC_PID=", "MEMORY_PRESSURE_", "FDSTORE=", "CREDENTIALS_DIRECTORY=",
 }
 
-// localDirs are the directories in which systemd looks for the programs of a service. An administrator's own programs, such as
-// a backup tool, are usually in the first two.
+// localDirs are the directories in which systemd looks for the programs of a service. An administrator's own programs,
+// such as a backup tool, are usually in the first two.
 var localDirs = []string{"/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"}
 
-// Inherited returns this process's environment for a program that normally inherits its caller's. Variables meant for this
-// process alone are removed, and PATH includes at least the directories of a systemd service.
+// Inherited returns this process's environment for a program that normally inherits its caller's. Variables meant for
+// this process alone are removed, and PATH includes at least the directories of a systemd service.
 func Inherited() []string {
 	env := slices.DeleteFunc(os.Environ(), func(entry string) bool {
 		return strings.HasPrefix(entry, "PATH=") ||

@@ -82,8 +82,8 @@ func parsePasswd(line string) (User, error) {
 	return User{Name: fields[0], UID: uid, GID: gid, Home: fields[5]}, nil
 }
 
-// memberOf returns the group ID of a line name:password:gid:member,member if user is a member; see group(5). A malformed line
-// has no members.
+// memberOf returns the group ID of a line name:password:gid:member,member if user is a member; see group(5). A
+// malformed line has no members.
 func memberOf(line, user string) (uint32, bool) {
 	fields := strings.Split(line, ":")
 	if len(fields) < 4 {
@@ -101,7 +101,8 @@ func memberOf(line, user string) (uint32, bool) {
 	return 0, false
 }
 
-// parseID parses a user or group ID. The highest number is invalid: the system calls that set IDs take it for "leave as it is".
+// parseID parses a user or group ID. The highest number is invalid: the system calls that set IDs take it for "leave as
+// it is".
 func parseID(s string) (uint32, error) {
 	n, err := strconv.ParseUint(s, 10, 32)
 	if err != nil || n == 1<<32-1 {

@@ -6,8 +6,8 @@ import (
 	"syscall"
 )
 
-// TryLock creates a file if necessary and locks it until it is closed or this process exits. The error is EWOULDBLOCK if
-// another process holds it.
+// TryLock creates a file if necessary and locks it until it is closed or this process exits. The error is EWOULDBLOCK
+// if another process holds it.
 func TryLock(path string) (*os.File, error) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0o600)
 	if err != nil {

@@ -25,7 +25,8 @@ func LockHolder(path string) (pid int, err error) {
 	// 3: FLOCK  ADVISORY  WRITE 1204 00:1a:5678 0 EOF; a waiting process has "->" before FLOCK.
 	for line := range strings.Lines(string(locks)) {
 		f := strings.Fields(line)
-		if len(f) < 6 || f[1] != "FLOCK" || stat == nil || !strings.HasSuffix(f[5], ":"+strconv.FormatUint(stat.Ino, 10)) {
+		if len(f) < 6 || f[1] != "FLOCK" || stat == nil ||
+			!strings.HasSuffix(f[5], ":"+strconv.FormatUint(stat.Ino, 10)) {
 			continue
 		}
 		if pid, err := strconv.Atoi(f[4]); err == nil && pid > 0 {

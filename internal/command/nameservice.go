@@ -42,7 +42,8 @@ func (s nameService) groupsOf(ctx context.Context, u User) ([]uint32, error) {
 		return nil, fmt.Errorf("groups of user %q: %w", u.Name, err)
 	}
 	if out.Code != 0 {
-		return nil, fmt.Errorf("groups of user %q: %s exited with %d: %s", u.Name, s.id, out.Code, FirstLine(out.Stderr))
+		return nil,
+			fmt.Errorf("groups of user %q: %s exited with %d: %s", u.Name, s.id, out.Code, FirstLine(out.Stderr))
 	}
 	var groups []uint32
 	for word := range strings.FieldsSeq(out.Stdout) {

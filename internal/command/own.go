@@ -9,8 +9,8 @@ import (
 	"syscall"
 )
 
-// OpenOwn opens a file only if it is a regular file that this user owns. Others may be able to write to its directory: what
-// they plant there is not followed, waited for or trusted.
+// OpenOwn opens a file only if it is a regular file that this user owns. Others may be able to write to its directory:
+// what they plant there is not followed, waited for or trusted.
 func OpenOwn(path string, flags int) (*os.File, error) {
 	f, err := os.OpenFile(path, flags|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0o600)
 	if err != nil {

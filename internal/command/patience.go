@@ -5,12 +5,14 @@ import (
 	"time"
 )
 
-// Most queries have a short timeout, because their caller can do without the answer or asks again soon. Where it cannot, a slow machine
-// must delay the step and not fail it. Such a caller gives its context patience, and the short timeouts below it stretch.
+// Most queries have a short timeout, because their caller can do without the answer or asks again soon. Where it
+// cannot, a slow machine must delay the step and not fail it. Such a caller gives its context patience, and the short
+// timeouts below it stretch.
 
 type maxTimeoutKey struct{}
 
-// stretchShare is the share of a context's remaining time that a stretched timeout may take. The rest is for reporting the failure.
+// stretchShare is the share of a context's remaining time that a stretched timeout may take. The rest is for reporting
+// the failure.
 const stretchShare = 0.8
 
 // WithMaxTimeout returns a context in which WithTimeout allows up to d. Zero takes the patience away.

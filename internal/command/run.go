@@ -17,17 +17,17 @@ import (
 const (
 	// maxOutput caps what is kept of each output stream, in bytes.
 	maxOutput = 8 << 20
-	// outputDelay is how long a finished or killed program's output is still waited for. A descendant that keeps the pipe open,
-	// as a server started from here does, would otherwise block us for as long as it runs.
+	// outputDelay is how long a finished or killed program's output is still waited for. A descendant that keeps the
+	// pipe open, as a server started from here does, would otherwise block us for as long as it runs.
 	outputDelay = time.Second
 )
 
 // ErrOutputTooLarge means that a program's output exceeded the limit, so what was read is incomplete.
 var ErrOutputTooLarge = errors.New("more output than 8 MiB")
 
-// ErrNotRun means that a program gave no result because of the machine's state: it could not be started for lack of memory,
-// processes or file descriptors, or was killed by a signal, as by the OOM killer. A retry may succeed. A program that is
-// missing, not executable or not a program gives a different error.
+// ErrNotRun means that a program gave no result because of the machine's state: it could not be started for lack of
+// memory, processes or file descriptors, or was killed by a signal, as by the OOM killer. A retry may succeed. A
+// program that is missing, not executable or not a program gives a different error.
 var ErrNotRun = errors.New("the program did not come to its end")
 
 // notRun marks an error as ErrNotRun and keeps its message.
@@ -50,8 +50,8 @@ type Cmd struct {
 	// Stdin is the input of a program run by Start. Otherwise, or if it is nil, the input is empty.
 	Stdin *os.File
 
-	// Stdout and Stderr, when set, receive the output directly instead of the Result. They are files because a server started
-	// by the program inherits them, and a pipe would tie us to its lifetime.
+	// Stdout and Stderr, when set, receive the output directly instead of the Result. They are files because a server
+	// started by the program inherits them, and a pipe would tie us to its lifetime.
 	Stdout, Stderr *os.File
 }
 
@@ -78,8 +78,8 @@ func Run(ctx context.Context, c Cmd) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	// The kernel sends Pdeathsig when the thread that started the program exits, not the process. So the thread stays locked:
-	// otherwise AsUser could take it over, and it would exit when that work is done.
+	// The kernel sends Pdeathsig when the thread that started the program exits, not the process. So the thread stays
+	// locked: otherwise AsUser could take it over, and it would exit when that work is done.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL
@@ -138,16 +138,18 @@ func outcome(ctx context.Context, cmd *exec.Cmd, err error) error {
 // crashed reports whether a program died from a fault of its own, which will happen again.
 func crashed(exit *exec.ExitError) bool {
 	status, ok := exit.Sys().(syscall.WaitStatus)
-	return ok && slices.Contains([]syscall.Signal{syscall.SIGILL, syscall.SIGSEGV, syscall.SIGBUS, syscall.SIGSYS}, status.Signal())
+	return ok && slices.Contains([]syscall.Signal{syscall.SIGILL, syscall.SIGSEGV, syscall.SIGBUS, syscall.SIGSYS},
+		status.Signal())
 }
 
-// notStarted returns the error for a program that could not be started. Errors of execve(2) about the program itself are
-// permanent; all others are marked as ErrNotRun.
+// notStarted returns the error for a program that could not be started. Errors of execve(2) about the program itself
+// are permanent; all others are marked as ErrNotRun.
 func notStarted(path string, err error) error {
 	said := fmt.Errorf("cannot run %s: %w", path, err)
 	for _, lasting := range []error{
 		syscall.ENOENT, syscall.ENOTDIR, syscall.ELOOP, syscall.ENAMETOOLONG, // it is missing
-		syscall.EACCES, syscall.EPERM, syscall.ENOEXEC, syscall.EINVAL, syscall.EISDIR, syscall.ELIBBAD, // it is not a program, or we may not run it
+		// it is not a program, or we may not run it
+		syscall.EACCES, syscall.EPERM, syscall.ENOEXEC, syscall.EINVAL, syscall.EISDIR, syscall.ELIBBAD,
 	} {
 		if errors.Is(err, lasting) {
 			return said

@@ -40,22 +40,27 @@ func TestRunGivesACleanEnvironment(t *testing.T) {
 	c.User, c.Env = &me, nil
 	out, err = Run(t.Context(), c)
 	require.NoError(t, err)
-	require.ElementsMatch(t, []string{"LC_ALL=C", searchPath, "HOME=/home/me", "USER=me", "LOGNAME=me"}, strings.Fields(out.Stdout))
+	require.ElementsMatch(t, []string{"LC_ALL=C", searchPath, "HOME=/home/me", "USER=me", "LOGNAME=me"},
+		strings.Fields(out.Stdout))
 }
 
 // A service's environment reaches a program that inherits it, and the administrator's own programs are found.
 func TestInherited(t *testing.T) {
 	for name, value := range map[string]string{
-		"WALG_S3_PREFIX": "s3://x", "LANG": "de_DE.UTF-8", "HOME": "/root", "OCF_RESKEY_x": "mine", "NOTIFY_SOCKET": "/run/x", "PATH": "/opt/bin:/usr/bin",
+		"WALG_S3_PREFIX": "s3://x", "LANG": "de_DE.UTF-8", "HOME": "/root", "OCF_RESKEY_x": "mine",
+		"NOTIFY_SOCKET": "/run/x", "PATH": "/opt/bin:/usr/bin",
 	} {
 		t.Setenv(name, value)
 	}
 	me := User{Name: "me", UID: uint32(os.Geteuid()), GID: uint32(os.Getegid()), Home: "/home/me"}
-	out, err := Run(t.Context(), Cmd{Path: "/usr/bin/env", User: &me, Inherited: Inherited(), Env: []string{"LC_ALL=C"}})
+	out, err := Run(t.Context(), Cmd{
+		Path: "/usr/bin/env", User: &me, Inherited: Inherited(), Env: []string{"LC_ALL=C"},
+	})
 	require.NoError(t, err)
 	got := strings.Split(strings.TrimSpace(out.Stdout), "\n")
 	require.Subset(t, got, []string{
-		"WALG_S3_PREFIX=s3://x", "LANG=de_DE.UTF-8", "LC_ALL=C", "HOME=/home/me", "PATH=/opt/bin:/usr/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/sbin:/bin",
+		"WALG_S3_PREFIX=s3://x", "LANG=de_DE.UTF-8", "LC_ALL=C", "HOME=/home/me",
+		"PATH=/opt/bin:/usr/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/sbin:/bin",
 	})
 	require.NotContains(t, out.Stdout, "OCF_")
 	require.NotContains(t, out.Stdout, "NOTIFY_SOCKET")
@@ -198,7 +203,9 @@ func TestRunDoesNotWaitForGrandchildren(t *testing.T) {
 }
 
 func TestRunCapsOutput(t *testing.T) {
-	out, err := Run(t.Context(), Cmd{Path: "/usr/bin/head", Args: []string{"-c", fmt.Sprint(maxOutput + 1), "/dev/zero"}})
+	out, err := Run(t.Context(), Cmd{
+		Path: "/usr/bin/head", Args: []string{"-c", fmt.Sprint(maxOutput + 1), "/dev/zero"},
+	})
 	require.ErrorIs(t, err, ErrOutputTooLarge)
 	require.Len(t, out.Stdout, maxOutput)
 	out, err = Run(t.Context(), sh(fmt.Sprintf("head -c %d /dev/zero >&2; echo fine", maxOutput+1)))
@@ -294,7 +301,8 @@ func TestRunLeavesNothingBehindWhenKilled(t *testing.T) {
 	awaitThat(t, "the program is gone", func() bool { return !alive(pid) })
 }
 
-// A program survives the exit of other threads, such as those of AsUser. The exit of the thread that started it would kill it.
+// A program survives the exit of other threads, such as those of AsUser. The exit of the thread that started it would
+// kill it.
 func TestRunOutlivesOtherThreads(t *testing.T) {
 	results := make(chan error)
 	const programs = 8

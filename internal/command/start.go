@@ -37,8 +37,8 @@ func Start(ctx context.Context, c Cmd) (*Process, error) {
 	return p, nil
 }
 
-// direct connects the standard streams to the files that are set. It skips nil ones, because an interface that holds a nil
-// *os.File is not nil.
+// direct connects the standard streams to the files that are set. It skips nil ones, because an interface that holds a
+// nil *os.File is not nil.
 func direct(cmd *exec.Cmd, stdin, stdout, stderr *os.File) {
 	if stdin != nil {
 		cmd.Stdin = stdin
@@ -73,8 +73,8 @@ func ended(err error) error {
 
 var errKilled = fmt.Errorf("ended by signal %d (%s)", int(syscall.SIGKILL), syscall.SIGKILL)
 
-// WasKilled reports whether an error of Exited means SIGKILL. A program does not send that to itself by mistake: it came from
-// an administrator or the OOM killer.
+// WasKilled reports whether an error of Exited means SIGKILL. A program does not send that to itself by mistake: it
+// came from an administrator or the OOM killer.
 func WasKilled(how error) bool { return errors.Is(how, errKilled) }
 
 // Done returns a channel that is closed when the program has exited.

@@ -28,7 +28,8 @@ func TestLocalUser(t *testing.T) {
 	f := files(t, somePasswd, someGroup)
 	u, err := f.lookup("postgres")
 	require.NoError(t, err)
-	require.Equal(t, User{Name: "postgres", UID: 101, GID: 104, Groups: []uint32{104, 103, 77}, Home: "/var/lib/postgresql"}, u)
+	require.Equal(t,
+		User{Name: "postgres", UID: 101, GID: 104, Groups: []uint32{104, 103, 77}, Home: "/var/lib/postgresql"}, u)
 	u, err = f.lookup("last")
 	require.NoError(t, err)
 	require.Equal(t, User{Name: "last", UID: 5, GID: 5, Groups: []uint32{5}, Home: "/last"}, u)
@@ -70,7 +71,8 @@ func TestUserFromNameService(t *testing.T) {
 		`[ "$*" = "-G -- pg" ] && echo "70002 70003 5"`)
 	u, err := s.lookup(t.Context(), "pg")
 	require.NoError(t, err)
-	require.Equal(t, User{Name: "pg", UID: 70001, GID: 70002, Groups: []uint32{70002, 70003, 5}, Home: "/home/ldap/pg"}, u)
+	require.Equal(t, User{Name: "pg", UID: 70001, GID: 70002, Groups: []uint32{70002, 70003, 5}, Home: "/home/ldap/pg"},
+		u)
 
 	_, err = fakes(t, "exit 2", "").lookup(t.Context(), "pg")
 	require.ErrorIs(t, err, ErrUnknownUser)
@@ -97,7 +99,8 @@ func TestLookupUser(t *testing.T) {
 	require.Zero(t, u.UID)
 	require.Contains(t, u.Groups, uint32(0))
 	for _, name := range []string{
-		"", "-h", "--help", "+", "a:b", "a\nb", "root\n", "a b", "../root", "a\x00", strings.Repeat("x", 300), "no_such_user_here", "0",
+		"", "-h", "--help", "+", "a:b", "a\nb", "root\n", "a b", "../root", "a\x00", strings.Repeat("x", 300),
+		"no_such_user_here", "0",
 	} {
 		_, err := LookupUser(t.Context(), name)
 		require.ErrorIs(t, err, ErrUnknownUser, "%q", name)

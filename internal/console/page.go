@@ -19,8 +19,8 @@ func (s Style) Steps(b *strings.Builder, steps []string) {
 	}
 }
 
-// Redraw returns text for drawing from the top of the terminal, cut to its rows so that the first lines do not scroll away.
-// If it is cut, the last row names the command that shows all of it.
+// Redraw returns text for drawing from the top of the terminal, cut to its rows so that the first lines do not scroll
+// away. If it is cut, the last row names the command that shows all of it.
 func (s Style) Redraw(text string, rows int, command string) string {
 	if !s.Moves {
 		return text

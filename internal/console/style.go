@@ -30,8 +30,8 @@ type Style struct {
 	Brief   bool // a plan leaves out the checks that have passed
 }
 
-// The widths of the output. A terminal's own width is limited to the range of the first two. The third applies without a
-// terminal, or if its width is unknown. A server's console has 80 columns.
+// The widths of the output. A terminal's own width is limited to the range of the first two. The third applies without
+// a terminal, or if its width is unknown. A server's console has 80 columns.
 const (
 	NarrowColumns = 80
 	MostColumns   = 120
@@ -64,8 +64,8 @@ func (s Style) Paint(text string, c Color) string {
 	return "\x1b[" + string(c) + "m" + text + "\x1b[0m"
 }
 
-// Table writes rows under a heading, each column as wide as its widest field. It leaves out empty columns and, while the
-// table is too wide, those in spare, in that order.
+// Table writes rows under a heading, each column as wide as its widest field. It leaves out empty columns and, while
+// the table is too wide, those in spare, in that order.
 func (s Style) Table(b *strings.Builder, heading []string, right []bool, rows [][]Cell, spare ...int) {
 	rows = cleaned(rows)
 	widths := make([]int, len(heading))

@@ -10,8 +10,9 @@ import (
 	"pgsqlms/internal/secret"
 )
 
-// Clean makes untrusted text safe for a terminal. It joins the lines, hides passwords, and replaces unprintable characters
-// and invalid UTF-8 with question marks. A standby can choose any name, and could otherwise control root's terminal.
+// Clean makes untrusted text safe for a terminal. It joins the lines, hides passwords, and replaces unprintable
+// characters and invalid UTF-8 with question marks. A standby can choose any name, and could otherwise control root's
+// terminal.
 func Clean(s string) string {
 	lines := strings.FieldsFunc(s, func(r rune) bool { return r == '\n' || r == '\r' })
 	return strings.Map(func(r rune) rune {

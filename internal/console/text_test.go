@@ -12,7 +12,8 @@ import (
 
 func TestBytesText(t *testing.T) {
 	for n, want := range map[uint64]string{
-		0: "0 B", 1023: "1023 B", 1024: "1.0 kB", 10240: "10 kB", 1 << 20: "1.0 MB", 5 << 30: "5.0 GB", 1<<64 - 1: "16 EB",
+		0: "0 B", 1023: "1023 B", 1024: "1.0 kB", 10240: "10 kB", 1 << 20: "1.0 MB", 5 << 30: "5.0 GB",
+		1<<64 - 1: "16 EB",
 	} {
 		require.Equal(t, want, Bytes(n))
 	}
@@ -20,8 +21,9 @@ func TestBytesText(t *testing.T) {
 
 func TestDurationText(t *testing.T) {
 	for d, want := range map[time.Duration]string{
-		-time.Second: "0 s", 0: "0 s", 260 * time.Millisecond: "0.3 s", 42 * time.Second: "42 s", 59999 * time.Millisecond: "59 s",
-		200 * time.Second: "3 m 20 s", 125 * time.Minute: "2 h 5 m", 99 * time.Hour: "4 d 3 h",
+		-time.Second: "0 s", 0: "0 s", 260 * time.Millisecond: "0.3 s", 42 * time.Second: "42 s",
+		59999 * time.Millisecond: "59 s",
+		200 * time.Second:        "3 m 20 s", 125 * time.Minute: "2 h 5 m", 99 * time.Hour: "4 d 3 h",
 	} {
 		require.Equal(t, want, Duration(d))
 	}

@@ -10,7 +10,8 @@ import (
 	"github.com/beevik/etree"
 )
 
-// LinkAttribute returns the name of the node attribute that says whether the node has a link to the network of a virtual IP.
+// LinkAttribute returns the name of the node attribute that says whether the node has a link to the network of a
+// virtual IP.
 func LinkAttribute(address string) string { return address + "-link" }
 
 // The values of that attribute.
@@ -19,8 +20,9 @@ const (
 	linkDown = "down"
 )
 
-// LinkDelay is how long no node's link may have changed before attrd writes them all to the CIB, in one update. The nodes notice the
-// loss or the return of a switch at different times, and Pacemaker would move the primary to one that seems better off meanwhile.
+// LinkDelay is how long no node's link may have changed before attrd writes them all to the CIB, in one update. The
+// nodes notice the loss or the return of a switch at different times, and Pacemaker would move the primary to one that
+// seems better off meanwhile.
 //
 // The delay also hides a loss of a few seconds.
 const LinkDelay = 5 * time.Second
@@ -31,7 +33,8 @@ func (c *Cluster) SetLink(ctx context.Context, node, address string, up bool) er
 	if up {
 		value = linkUp
 	}
-	_, err := c.run(ctx, "attrd_updater", "-n", LinkAttribute(address), "-N", node, "--update-both="+value, "--delay="+LinkDelay.String())
+	_, err := c.run(ctx, "attrd_updater", "-n", LinkAttribute(address), "-N", node, "--update-both="+value,
+		"--delay="+LinkDelay.String())
 	return err
 }
 
@@ -60,37 +63,44 @@ func (l Location) NeedsLink() bool {
 	return l.While == LinkAttribute(l.Resource)+comparisons["eq"]+linkDown
 }
 
-// addressFailureTimeout lets clients write within a minute after the cause of a failure has ended. Since 2.0.3 Pacemaker wakes up for
-// it, whatever cluster-recheck-interval is.
+// addressFailureTimeout lets clients write within a minute after the cause of a failure has ended. Since 2.0.3
+// Pacemaker wakes up for it, whatever cluster-recheck-interval is.
 const addressFailureTimeout = "30s"
 
 func addressName(resource string) string { return resource + "-ip" }
 
 func stopOrderID(address string) string { return address + "-after-demote" }
 
-// addVirtualIP adds an address that starts after a promotion, and stops after a demotion, so that whoever streams through it receives
-// the old primary's last WAL. The second order is optional: a mandatory one blocks the stop while there is no primary to demote.
+// addVirtualIP adds an address that starts after a promotion, and stops after a demotion, so that whoever streams
+// through it receives the old primary's last WAL. The second order is optional: a mandatory one blocks the stop while
+// there is no primary to demote.
 //
 // The address would then block its node's shutdown. The optional order still holds whenever both actions are in one
 // transition.
 func (c CIB) addVirtualIP(resources, constraints *etree.Element, r NewResource) {
 	name := r.Address()
-	address := c.addPrimitive(resources, name, r.IPAgent, values{"ip": r.VirtualIP.Addr().String(), "cidr_netmask": strconv.Itoa(r.VirtualIP.Bits())}, []Op{
-		{Name: "start", Timeout: "20s"}, {Name: "stop", Timeout: "20s"}, {Name: "monitor", Interval: "10s", Timeout: "20s"},
+	address := c.addPrimitive(resources, name, r.IPAgent,
+		values{"ip": r.VirtualIP.Addr().String(), "cidr_netmask": strconv.Itoa(r.VirtualIP.Bits())}, []Op{
+			{Name: "start", Timeout: "20s"}, {Name: "stop", Timeout: "20s"},
+			{Name: "monitor", Interval: "10s", Timeout: "20s"},
+		})
+	addSet(address, "meta_attributes", name+"-meta", name, values{
+		"migration-threshold": "5", "failure-timeout": addressFailureTimeout,
 	})
-	addSet(address, "meta_attributes", name+"-meta", name, values{"migration-threshold": "5", "failure-timeout": addressFailureTimeout})
 	addElement(constraints, "rsc_colocation", "id", name+"-with-primary",
 		"score", "INFINITY", "rsc", name, "with-rsc", r.Clone(), "with-rsc-role", c.roleName(RolePromoted))
 	addOrder := func(id, kind, first, then string) {
-		addElement(constraints, "rsc_order", "id", id, "kind", kind, "symmetrical", "false", "first", r.Clone(), "first-action", first, "then", name, "then-action", then)
+		addElement(constraints, "rsc_order", "id", id, "kind", kind, "symmetrical", "false", "first", r.Clone(),
+			"first-action", first, "then", name, "then-action", then)
 	}
 	addOrder(name+"-after-promote", "Mandatory", "promote", "start")
 	addOrder(stopOrderID(name), "Optional", "demote", "stop")
 	addLinkRule(constraints, name)
 }
 
-// addLinkRule bans an address from the nodes without a link. The colocation lowers their promotion scores to 1, and no further, so
-// the primary moves to a node with a link, and stays if there is none. A node that publishes nothing is not banned.
+// addLinkRule bans an address from the nodes without a link. The colocation lowers their promotion scores to 1, and no
+// further, so the primary moves to a node with a link, and stays if there is none. A node that publishes nothing is not
+// banned.
 //
 // The primary stays because a tie goes to the present primary (add_node_scores_matching_attr and
 // cmp_promotable_instance in Pacemaker). Without a primary, a tie goes to the higher promotion score
@@ -100,8 +110,10 @@ func (c CIB) addVirtualIP(resources, constraints *etree.Element, r NewResource) 
 // again whenever a failure expires.
 func addLinkRule(constraints *etree.Element, address string) {
 	id := address + "-needs-link"
-	rule := addElement(addElement(constraints, "rsc_location", "id", id, "rsc", address), "rule", "id", id+"-rule", "score", "-INFINITY")
-	addElement(rule, "expression", "id", id+"-down", "attribute", LinkAttribute(address), "operation", "eq", "value", linkDown)
+	rule := addElement(addElement(constraints, "rsc_location", "id", id, "rsc", address), "rule", "id", id+"-rule",
+		"score", "-INFINITY")
+	addElement(rule, "expression", "id", id+"-down", "attribute", LinkAttribute(address), "operation", "eq",
+		"value", linkDown)
 }
 
 // AddressUpdate is what the virtual IP of an earlier `pgsqlms init` lacks.
@@ -111,8 +123,8 @@ type AddressUpdate struct {
 	Change  Change   // restarts no resource
 }
 
-// AddressUpdate returns the update of the virtual IP that `pgsqlms init` has made for a resource. It keeps an administrator's
-// failure-timeout, also a default one, an order that has been replaced, and any rule about the link.
+// AddressUpdate returns the update of the virtual IP that `pgsqlms init` has made for a resource. It keeps an
+// administrator's failure-timeout, also a default one, an order that has been replaced, and any rule about the link.
 func (c CIB) AddressUpdate(r Resource) AddressUpdate {
 	name := addressName(r.Name)
 	u := AddressUpdate{Address: name}
@@ -123,7 +135,9 @@ func (c CIB) AddressUpdate(r Resource) AddressUpdate {
 	resources, constraints := configuration.CreateElement("resources"), configuration.CreateElement("constraints")
 	c.withPrimitive(name, func(e, template *etree.Element) {
 		if _, set := c.reader("").resource(e, template).Meta["failure-timeout"]; !set && e.Parent().Tag == "resources" {
-			addSet(addElement(resources, "primitive", "id", name), "meta_attributes", name+"-meta", name, values{"failure-timeout": addressFailureTimeout})
+			addSet(addElement(resources, "primitive", "id", name), "meta_attributes", name+"-meta", name, values{
+				"failure-timeout": addressFailureTimeout,
+			})
 			u.Lacks = append(u.Lacks, "failure-timeout="+addressFailureTimeout)
 		}
 	})

@@ -27,7 +27,8 @@ func newAddressCIB(t *testing.T) addressCIB {
 	var nodes, states string
 	for n := 1; n <= 3; n++ {
 		nodes += fmt.Sprintf(`<node id="%d" uname="n%[1]d"/>`, n)
-		states += fmt.Sprintf(`<node_state id="%d" uname="n%[1]d" in_ccm="true" crmd="online" join="member" expected="member"/>`, n)
+		states += fmt.Sprintf(
+			`<node_state id="%d" uname="n%[1]d" in_ccm="true" crmd="online" join="member" expected="member"/>`, n)
 	}
 	file := filepath.Join(t.TempDir(), "cib.xml")
 	require.NoError(t, os.WriteFile(file, []byte(`<cib crm_feature_set="3.0.14" validate-with="pacemaker-3.0" have-quorum="1" epoch="1" num_updates="0" admin_epoch="0">
@@ -58,16 +59,21 @@ func (c addressCIB) update() AddressUpdate {
 	return cib.AddressUpdate(cib.Resources[0])
 }
 
-// promoted lets Pacemaker act on the scores and links of the nodes, and returns the primary. A node without a link has "down".
+// promoted lets Pacemaker act on the scores and links of the nodes, and returns the primary. A node without a link has
+// "down".
 func (c addressCIB) promoted(scores [3]int, links [3]string) string {
 	for n, score := range scores {
-		for name, value := range map[string]string{ScoreAttribute("p"): strconv.Itoa(score), LinkAttribute("p-ip"): links[n]} {
-			c.tool("crm_attribute", "--type", "status", "--node", fmt.Sprint("n", n+1), "--name", name, "--update", value)
+		for name, value := range map[string]string{
+			ScoreAttribute("p"): strconv.Itoa(score), LinkAttribute("p-ip"): links[n],
+		} {
+			c.tool("crm_attribute", "--type", "status", "--node", fmt.Sprint("n", n+1), "--name", name,
+				"--update", value)
 		}
 	}
 	file := c.env[0][len("CIB_file="):]
 	c.tool("crm_simulate", "--xml-file", file, "--simulate", "--save-output", file)
-	found := regexp.MustCompile(`(?s).*(?:Promoted|Masters): \[ (\w+) \]`).FindStringSubmatch(c.tool("crm_simulate", "--xml-file", file))
+	found := regexp.MustCompile(`(?s).*(?:Promoted|Masters): \[ (\w+) \]`).FindStringSubmatch(
+		c.tool("crm_simulate", "--xml-file", file))
 	require.NotNil(c, found)
 	return found[1]
 }
@@ -95,10 +101,12 @@ func TestRealTheWinnerOfAnElectionNeedsNoLink(t *testing.T) {
 func TestRealAnOlderAddressIsUpdated(t *testing.T) {
 	c := newAddressCIB(t)
 	require.Empty(t, c.update().Lacks)
-	assert.Equal(t, []LinkedAddress{{Resource: "p-ip", IP: netip.MustParseAddr("192.0.2.10")}}, c.read().LinkedAddresses("p", "n1"))
+	assert.Equal(t, []LinkedAddress{{Resource: "p-ip", IP: netip.MustParseAddr("192.0.2.10")}},
+		c.read().LinkedAddresses("p", "n1"))
 	assert.Empty(t, c.read().LocationsOf(Resource{Name: "p-ip"}))
 	age := func() {
-		c.tool("cibadmin", "--delete-all", "--force", "--xpath", `//*[@id="p-ip-failure-timeout" or @id="p-ip-needs-link"]`)
+		c.tool("cibadmin", "--delete-all", "--force", "--xpath",
+			`//*[@id="p-ip-failure-timeout" or @id="p-ip-needs-link"]`)
 		c.tool("cibadmin", "--modify", "--xml-text", `<rsc_order id="p-ip-after-demote" kind="Mandatory"/>`)
 	}
 	resources := c.tool("cibadmin", "--query", "--xpath", "//primitive[@id='p-ip']/instance_attributes")
@@ -111,7 +119,8 @@ func TestRealAnOlderAddressIsUpdated(t *testing.T) {
 
 	age()
 	c.tool("cibadmin", "--create", "--scope", "configuration", "--xml-text",
-		`<rsc_defaults><meta_attributes id="d"><nvpair id="d1" name="failure-timeout" value="0"/></meta_attributes></rsc_defaults>`)
+		`<rsc_defaults><meta_attributes id="d"><nvpair id="d1" name="failure-timeout" `+
+			`value="0"/></meta_attributes></rsc_defaults>`)
 	require.Len(t, c.update().Lacks, 2, "the administrator's value stays")
 	assert.NotContains(t, c.update().Change.XML, "failure-timeout")
 }

@@ -2,7 +2,8 @@ package crm
 
 import "strings"
 
-// parseAttribute returns the values of one attribute by node, from the output of attrd_updater -Q. Its lines have the form
+// parseAttribute returns the values of one attribute by node, from the output of attrd_updater -Q. Its lines have the
+// form
 //
 //	name="lsn_location-pgsqld" host="n1" value="1#50331648"
 //
@@ -18,8 +19,8 @@ func parseAttribute(output, name string) map[string]string {
 	return values
 }
 
-// parseFields parses label="text" pairs. Since Pacemaker 2.1.8 a quotation mark in the text is escaped with a backslash;
-// earlier releases escape nothing.
+// parseFields parses label="text" pairs. Since Pacemaker 2.1.8 a quotation mark in the text is escaped with a
+// backslash; earlier releases escape nothing.
 func parseFields(line string) (map[string]string, bool) {
 	fields := map[string]string{}
 	rest := strings.TrimSpace(line)
@@ -58,6 +59,6 @@ func quotedText(s string) (text, rest string, ok bool) {
 // cluster's, and how much WAL only that node has.
 func DivergedAttribute(resource string) string { return "diverged-" + resource }
 
-// AloneAttribute returns the name of the private node attribute that says that a diverged node ran without a standby. It
-// is separate from DivergedAttribute, whose value older versions could otherwise not parse.
+// AloneAttribute returns the name of the private node attribute that says that a diverged node ran without a standby.
+// It is separate from DivergedAttribute, whose value older versions could otherwise not parse.
 func AloneAttribute(resource string) string { return "alone-" + resource }

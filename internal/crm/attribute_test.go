@@ -14,11 +14,12 @@ func TestParseAttribute(t *testing.T) {
 		output, value string
 		ok            bool
 	}{
-		"as printed by 2.1.5":   {`name="vote" host="n1" value="1#50331648"` + "\n", "1#50331648", true},
-		"deleted":               {`name="vote" host="n1" value=""` + "\n", "", false},
-		"another node's":        {`name="vote" host="n10" value="7"` + "\n", "", false},
-		"another attribute":     {`name="voter" host="n1" value="7"` + "\n", "", false},
-		"among others":          {"name=\"vote\" host=\"n2\" value=\"6\"\nname=\"vote\" host=\"n1\" value=\"7\"\n", "7", true},
+		"as printed by 2.1.5": {`name="vote" host="n1" value="1#50331648"` + "\n", "1#50331648", true},
+		"deleted":             {`name="vote" host="n1" value=""` + "\n", "", false},
+		"another node's":      {`name="vote" host="n10" value="7"` + "\n", "", false},
+		"another attribute":   {`name="voter" host="n1" value="7"` + "\n", "", false},
+		"among others": {"name=\"vote\" host=\"n2\" value=\"6\"\nname=\"vote\" host=\"n1\" value=\"7\"\n", "7",
+			true},
 		"order does not matter": {`host="n1" value="7" name="vote"`, "7", true},
 		"escaped since 2.1.8":   {`name="vote" host="n1" value="a\"b"`, `a"b`, true},
 		"cut off":               {`name="vote" host="n1" value="7`, "", false},

@@ -26,7 +26,8 @@ func (k banKind) matches(id string) bool { return strings.HasPrefix(id, string(k
 
 // location returns the constraint of a ban that lasts until it is removed.
 func (k banKind) location(clone, node string) *etree.Element {
-	return addElement(&etree.Element{}, "rsc_location", "id", k.id(clone, node), "rsc", clone, "node", node, "score", "-INFINITY")
+	return addElement(&etree.Element{}, "rsc_location", "id", k.id(clone, node), "rsc", clone, "node", node, "score",
+		"-INFINITY")
 }
 
 // ban creates a ban that lasts until it is removed. It fails if the ban exists already.
@@ -43,7 +44,8 @@ func (c *Cluster) banUntil(ctx context.Context, kind banKind, clone, node string
 		rule.CreateAttr("role", c.features.promotedRole())
 	}
 	addElement(rule, "expression", "id", id+"-node", "attribute", "#uname", "operation", "eq", "value", node)
-	addElement(rule, "date_expression", "id", id+"-end", "operation", "lt", "end", until.UTC().Format("2006-01-02 15:04:05Z"))
+	addElement(rule, "date_expression", "id", id+"-end", "operation", "lt", "end",
+		until.UTC().Format("2006-01-02 15:04:05Z"))
 	return c.writeConstraint(ctx, doc, "--modify", "--allow-create")
 }
 
@@ -55,7 +57,8 @@ func (c *Cluster) unban(ctx context.Context, kind banKind, clone, node string) e
 // OwnBans returns the ids of the bans of any kind that this program has made for a clone on a node.
 func (c CIB) OwnBans(clone, node string) (ids []string) {
 	for _, l := range c.Locations {
-		if l.Resource == clone && l.Node == node && strings.HasPrefix(l.ID, "pgsqlms-") && strings.HasSuffix(l.ID, "-"+clone+"-on-"+node) {
+		if l.Resource == clone && l.Node == node && strings.HasPrefix(l.ID, "pgsqlms-") &&
+			strings.HasSuffix(l.ID, "-"+clone+"-on-"+node) {
 			ids = append(ids, l.ID)
 		}
 	}
@@ -97,15 +100,15 @@ func (c *Cluster) LetCrashedStart(ctx context.Context, clone, node string) error
 	return c.unban(ctx, crashedBan, clone, node)
 }
 
-// RestartBanID returns the id of the constraint that stops an instance for a restart. It is not one of crm_resource's ids, so
-// `crm_resource --clear` does not lift it halfway.
+// RestartBanID returns the id of the constraint that stops an instance for a restart. It is not one of crm_resource's
+// ids, so `crm_resource --clear` does not lift it halfway.
 func RestartBanID(clone, node string) string { return restartBan.id(clone, node) }
 
 // IsRestartBan reports whether id is a RestartBanID.
 func IsRestartBan(id string) bool { return restartBan.matches(id) }
 
-// BanForRestart makes Pacemaker stop a clone's instance on a node. The instance is started again when the ban is lifted, or when it
-// expires at until, by the DC's clock.
+// BanForRestart makes Pacemaker stop a clone's instance on a node. The instance is started again when the ban is
+// lifted, or when it expires at until, by the DC's clock.
 func (c *Cluster) BanForRestart(ctx context.Context, clone, node string, until time.Time) error {
 	return c.banUntil(ctx, restartBan, clone, node, until)
 }
@@ -115,14 +118,15 @@ func (c *Cluster) UnbanAfterRestart(ctx context.Context, clone, node string) err
 	return c.unban(ctx, restartBan, clone, node)
 }
 
-// PromotionBanID returns the id of the constraint that keeps a clone's promoted role off a node whose attrd does not answer.
-// Promotion scores are useless then, because they go through attrd.
+// PromotionBanID returns the id of the constraint that keeps a clone's promoted role off a node whose attrd does not
+// answer. Promotion scores are useless then, because they go through attrd.
 func PromotionBanID(clone, node string) string { return promotionBan.id(clone, node) }
 
 // IsPromotionBan reports whether id is one that PromotionBanID returns.
 func IsPromotionBan(id string) bool { return promotionBan.matches(id) }
 
-// BanPromotion creates the constraint named by PromotionBanID, which expires at until. It returns once the CIB has the constraint.
+// BanPromotion creates the constraint named by PromotionBanID, which expires at until. It returns once the CIB has the
+// constraint.
 func (c *Cluster) BanPromotion(ctx context.Context, clone, node string, until time.Time) error {
 	return c.banUntil(ctx, promotionBan, clone, node, until)
 }
@@ -132,8 +136,8 @@ func (c *Cluster) AllowPromotion(ctx context.Context, clone, node string) error 
 	return c.unban(ctx, promotionBan, clone, node)
 }
 
-// RejoinID returns the id of the constraint that keeps a clone off a node while its data there are rebuilt. It is not one
-// of crm_resource's ids, so `crm_resource --clear` does not lift it halfway.
+// RejoinID returns the id of the constraint that keeps a clone off a node while its data there are rebuilt. It is not
+// one of crm_resource's ids, so `crm_resource --clear` does not lift it halfway.
 func RejoinID(clone, node string) string { return rejoinBan.id(clone, node) }
 
 // IsRejoin reports whether id is a RejoinID.
@@ -144,8 +148,8 @@ func (c CIB) HasRejoin(clone, node string) bool {
 	return slices.ContainsFunc(c.Locations, func(l Location) bool { return l.ID == RejoinID(clone, node) })
 }
 
-// BanForRejoin makes Pacemaker stop a clone on a node and keep it stopped there. It creates the constraint named by RejoinID,
-// which does not expire, and does not wait for the stop.
+// BanForRejoin makes Pacemaker stop a clone on a node and keep it stopped there. It creates the constraint named by
+// RejoinID, which does not expire, and does not wait for the stop.
 func (c *Cluster) BanForRejoin(ctx context.Context, clone, node string) error {
 	return c.ban(ctx, rejoinBan, clone, node)
 }

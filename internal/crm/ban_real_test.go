@@ -17,7 +17,9 @@ import (
 // Pacemaker promotes the other node as long as the constraint holds, though its score is lower.
 func TestRealRoleGoesElsewhereAfterAStepBack(t *testing.T) {
 	score := func(id, value string) string {
-		return `<transient_attributes id="` + id + `"><instance_attributes id="status-` + id + `"><nvpair id="status-` + id + `-master-pgsqld" name="master-pgsqld" value="` + value + `"/></instance_attributes></transient_attributes>`
+		return `<transient_attributes id="` + id + `"><instance_attributes id="status-` + id + `"><nvpair id="status-` +
+			id + `-master-pgsqld" name="master-pgsqld" value="` + value +
+			`"/></instance_attributes></transient_attributes>`
 	}
 	text := strings.Replace(realBegin, "3.16.2", "3.0.14", 1) + `<clone id="pgsqld-clone"><meta_attributes id="m"><nvpair id="m1" name="promotable" value="true"/></meta_attributes>
 <primitive id="pgsqld" class="ocf" provider="heartbeat" type="pgsqlms"/></clone></resources><constraints/></configuration><status>
@@ -29,7 +31,8 @@ func TestRealRoleGoesElsewhereAfterAStepBack(t *testing.T) {
 	chosen := func() string {
 		out, err := exec.CommandContext(t.Context(), "crm_simulate", "--xml-file", file, "--run").CombinedOutput()
 		require.NoError(t, err, "%s", out)
-		found := regexp.MustCompile(`Promote +pgsqld:\d+ +\( +Stopped -> (?:Promoted|Master) (n\d) +\)`).FindStringSubmatch(string(out))
+		found := regexp.MustCompile(`Promote +pgsqld:\d+ +\( +Stopped -> (?:Promoted|Master) (n\d) +\)`).
+			FindStringSubmatch(string(out))
 		require.NotNil(t, found, "%s", out)
 		return found[1]
 	}

@@ -34,10 +34,12 @@ func TestCommandsOfBans(t *testing.T) {
 	require.Equal(t, removal("pgsqlms-crashed-db-on-n1"), called(c.LetCrashedStart(ctx, "db", "n1")))
 	require.Equal(t, expiring("pgsqlms-restart-db-on-n1", ""), called(c.BanForRestart(ctx, "db", "n1", until)))
 	require.Equal(t, removal("pgsqlms-restart-db-on-n1"), called(c.UnbanAfterRestart(ctx, "db", "n1")))
-	require.Equal(t, expiring("pgsqlms-unheard-db-on-n1", ` role="Master"`), called(c.BanPromotion(ctx, "db", "n1", until)))
+	require.Equal(t, expiring("pgsqlms-unheard-db-on-n1", ` role="Master"`),
+		called(c.BanPromotion(ctx, "db", "n1", until)))
 	require.Equal(t, removal("pgsqlms-unheard-db-on-n1"), called(c.AllowPromotion(ctx, "db", "n1")))
 	require.Equal(t, `--create --scope constraints --xml-text `+
-		`<rsc_location id="pgsqlms-rejoin-db-on-n1" rsc="db" node="n1" score="-INFINITY"/>`, called(c.BanForRejoin(ctx, "db", "n1")))
+		`<rsc_location id="pgsqlms-rejoin-db-on-n1" rsc="db" node="n1" score="-INFINITY"/>`,
+		called(c.BanForRejoin(ctx, "db", "n1")))
 	require.Equal(t, removal("pgsqlms-rejoin-db-on-n1"), called(c.UnbanAfterRejoin(ctx, "db", "n1")))
 	require.Equal(t, "--delete --xpath //constraints/rsc_location[@id='cli-prefer-db' and (@node='n1' or "+
 		"rule/expression[@attribute='#uname' and @operation='eq' and @value='n1'])]", called(c.Unmove(ctx, "db", "n1")))

@@ -107,8 +107,8 @@ func CIBOnDisk(path string) (CIB, error) {
 	return cib, nil
 }
 
-// ParseCIB parses the XML of a CIB from Pacemaker 2.0 or later. Missing parts are left zero; any other kind of text is an
-// error.
+// ParseCIB parses the XML of a CIB from Pacemaker 2.0 or later. Missing parts are left zero; any other kind of text is
+// an error.
 func ParseCIB(text string) (CIB, error) {
 	root, err := rootOf(text, "cib")
 	if err != nil {
@@ -121,7 +121,8 @@ func ParseCIB(text string) (CIB, error) {
 		root: root, now: time.Now(), partial: root.FindElement("./status/node_state") == nil,
 	}
 	r := c.reader("")
-	r.addFirst(c.Properties, "cluster_property_set", "cib-bootstrap-options", root.FindElement("./configuration/crm_config"))
+	r.addFirst(c.Properties, "cluster_property_set", "cib-bootstrap-options",
+		root.FindElement("./configuration/crm_config"))
 	for _, e := range root.FindElements("./configuration/nodes/node") {
 		name := attr(e, "uname")
 		// Pacemaker sets this type on the entries that it creates for remote nodes, and compares it in this way.
@@ -146,7 +147,10 @@ func (c CIB) reader(node string) reader {
 	if node == "" {
 		return r
 	}
-	r.at.node = values{"#uname": node, "#cluster-name": c.Properties["cluster-name"], "#site-name": c.Properties["cluster-name"], "#kind": "cluster"}
+	r.at.node = values{
+		"#uname": node, "#cluster-name": c.Properties["cluster-name"], "#site-name": c.Properties["cluster-name"],
+		"#kind": "cluster",
+	}
 	for id, name := range c.nodeIDs {
 		if name == node {
 			r.at.node["#id"], r.at.node["#is_dc"] = id, strconv.FormatBool(id == attr(c.root, "dc-uuid"))
@@ -217,11 +221,13 @@ func readOperation(node, resource string, e *etree.Element) Operation {
 	return op
 }
 
-// IsNotInstalled reports whether a probe has found that a node lacks a resource's agent, or something that the agent needs. Pacemaker
-// then keeps the resource off that node until a cleanup. Since 2.1.3, crm_mon does not list that as a failure.
+// IsNotInstalled reports whether a probe has found that a node lacks a resource's agent, or something that the agent
+// needs. Pacemaker then keeps the resource off that node until a cleanup. Since 2.1.3, crm_mon does not list that as a
+// failure.
 func (c CIB) IsNotInstalled(node, resource string) bool {
 	return slices.ContainsFunc(c.history, func(op Operation) bool {
-		return op.Node == node && op.Resource == resource && op.Task == "monitor" && op.Interval == 0 && ocf.ExitCode(op.Code) == ocf.ErrInstalled
+		return op.Node == node && op.Resource == resource && op.Task == "monitor" && op.Interval == 0 &&
+			ocf.ExitCode(op.Code) == ocf.ErrInstalled
 	})
 }
 
@@ -253,7 +259,8 @@ func (c CIB) PermanentAttributes(node string) []string {
 // UsesAttribute reports whether a rule, a colocation or a fencing level refers to a node attribute.
 func (c CIB) UsesAttribute(name string) bool {
 	return c.root != nil && slices.ContainsFunc(c.root.FindElements("./configuration//*"), func(e *etree.Element) bool {
-		return slices.Contains([]string{attr(e, "attribute"), attr(e, "score-attribute"), attr(e, "node-attribute"), attr(e, "target-attribute")}, name)
+		return slices.Contains([]string{attr(e, "attribute"), attr(e, "score-attribute"), attr(e, "node-attribute"),
+			attr(e, "target-attribute")}, name)
 	})
 }
 
@@ -362,8 +369,8 @@ func (c CIB) UnderWay(resource, node, task string) bool {
 	})
 }
 
-// HasHistory reports whether the operation history has any action of a resource on a node, including a probe. After a cleanup it
-// has none until Pacemaker has probed again.
+// HasHistory reports whether the operation history has any action of a resource on a node, including a probe. After a
+// cleanup it has none until Pacemaker has probed again.
 func (c CIB) HasHistory(resource, node string) bool {
 	return slices.ContainsFunc(c.history, func(op Operation) bool { return op.Resource == resource && op.Node == node })
 }

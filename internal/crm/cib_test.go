@@ -30,7 +30,8 @@ func TestParseCIBOfAHealthyCluster(t *testing.T) {
 	require.Equal(t, "pgsqld", r.Name)
 	require.True(t, r.Promotable())
 	require.Equal(t, map[string]string{
-		"bindir": "/usr/lib/postgresql/15/bin", "pgdata": "/var/lib/postgresql/15/main", "pghost": "/var/run/postgresql",
+		"bindir": "/usr/lib/postgresql/15/bin", "pgdata": "/var/lib/postgresql/15/main",
+		"pghost":     "/var/run/postgresql",
 		"start_opts": "-c config_file=/etc/postgresql/15/main/postgresql.conf",
 	}, r.Params)
 	require.Equal(t, "true", r.Meta["notify"])
@@ -45,8 +46,9 @@ func TestParseCIBOfAHealthyCluster(t *testing.T) {
 	require.False(t, ok)
 	promote, found := c.Last("pgsqld", "n1", "promote")
 	require.True(t, found)
-	require.Equal(t, Operation{Node: "n1", Resource: "pgsqld", Task: "promote", Done: true, At: time.Unix(1795269808, 0),
-		Took: 989 * time.Millisecond}, promote)
+	require.Equal(t,
+		Operation{Node: "n1", Resource: "pgsqld", Task: "promote", Done: true, At: time.Unix(1795269808, 0),
+			Took: 989 * time.Millisecond}, promote)
 	_, found = c.Last("pgsqld", "n2", "promote")
 	require.False(t, found)
 	require.Empty(t, c.LocationsOf(r))
@@ -127,7 +129,8 @@ func TestResourcesInOtherForms(t *testing.T) {
 	require.Equal(t, "true", b.Meta["notify"], "the clone's wins")
 	require.Equal(t, "crm_resource --resource c --meta --delete-parameter notify", b.UnsetCommand("notify"))
 	require.Equal(t, map[string]string{"bindir": "/t", "pgport": "1"}, b.Params)
-	require.Equal(t, []Location{{ID: "l", Resource: "m", Node: "n1", Score: -Infinity, Role: RolePromoted, Rule: true, While: "the node is n1"}}, c.LocationsOf(a))
+	require.Equal(t, []Location{{ID: "l", Resource: "m", Node: "n1", Score: -Infinity, Role: RolePromoted, Rule: true,
+		While: "the node is n1"}}, c.LocationsOf(a))
 }
 
 // A score for ever, as PAF left them, gives way to one of this life of the node.
@@ -198,7 +201,9 @@ func TestUnsetOfAMetaAttribute(t *testing.T) {
 		<primitive id="alone" type="pgsqlms"><meta_attributes id="a"><nvpair id="u" name="target-role" value="Stopped"/></meta_attributes></primitive></resources></configuration></cib>`)
 	require.NoError(t, err)
 	of := func(name string) Resource { r, _ := c.Resource(name); return r }
-	require.Equal(t, "crm_resource --resource p --meta --delete-parameter target-role --force", of("p").UnsetCommand("target-role"))
+	require.Equal(t, "crm_resource --resource p --meta --delete-parameter target-role --force",
+		of("p").UnsetCommand("target-role"))
 	require.Equal(t, "crm_resource --resource c --meta --delete-parameter notify", of("p").UnsetCommand("notify"))
-	require.Equal(t, "crm_resource --resource alone --meta --delete-parameter target-role", of("alone").UnsetCommand("target-role"))
+	require.Equal(t, "crm_resource --resource alone --meta --delete-parameter target-role",
+		of("alone").UnsetCommand("target-role"))
 }

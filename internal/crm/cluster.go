@@ -22,17 +22,20 @@ type Cluster struct {
 	features featureSet
 }
 
-// New returns a Cluster that runs the tools in sbin, or in DefaultSbinDir if that is empty. Of environ it passes on only
-// the variables that select the cluster.
+// New returns a Cluster that runs the tools in sbin, or in DefaultSbinDir if that is empty. Of environ it passes on
+// only the variables that select the cluster.
 func New(sbin string, environ []string) *Cluster {
 	if sbin == "" {
 		sbin = DefaultSbinDir
 	}
-	return &Cluster{sbin: sbin, env: clusterEnvironment(environ), features: parseFeatureSet(command.Variable(environ, featureSetVariable))}
+	return &Cluster{
+		sbin: sbin, env: clusterEnvironment(environ),
+		features: parseFeatureSet(command.Variable(environ, featureSetVariable)),
+	}
 }
 
-// clusterEnvironment returns the variables that the tools get. They must not see OCF_RESKEY_CRM_meta_on_node: with it, attrd_updater
-// 2.1.5 treats a query about any node as one about this node.
+// clusterEnvironment returns the variables that the tools get. They must not see OCF_RESKEY_CRM_meta_on_node: with it,
+// attrd_updater 2.1.5 treats a query about any node as one about this node.
 func clusterEnvironment(environ []string) []string {
 	var env []string
 	for _, kv := range environ {
@@ -118,9 +121,9 @@ func lastLine(s string) string {
 }
 
 // The exit codes with which the tools report that something does not exist: CRM_EX_NOSUCH since 2.0 (pcmk_rc2exitc of
-// ENXIO in results.c), and ENXIO itself before that. attrd_updater of 2.1.5 uses CRM_EX_CONFIG. From the other tools that
-// code means a configuration that fits no schema, so they do not know whether the attribute exists. An unreachable attrd
-// gives other codes (69, 76, 102).
+// ENXIO in results.c), and ENXIO itself before that. attrd_updater of 2.1.5 uses CRM_EX_CONFIG. From the other tools
+// that code means a configuration that fits no schema, so they do not know whether the attribute exists. An unreachable
+// attrd gives other codes (69, 76, 102).
 const (
 	exitConfig = 78
 	exitNoSuch = 105
@@ -135,8 +138,8 @@ func isAbsent(err error) bool {
 	return tool.Code == exitNoSuch || tool.Code == exitENXIO || tool.Code == exitConfig && tool.Tool == "attrd_updater"
 }
 
-// Private returns a node's private attribute. Such an attribute lives only in attrd, never in the CIB, so writing it does
-// not abort a transition. ok is false if it was never set, or was deleted.
+// Private returns a node's private attribute. Such an attribute lives only in attrd, never in the CIB, so writing it
+// does not abort a transition. ok is false if it was never set, or was deleted.
 func (c *Cluster) Private(ctx context.Context, node, name string) (value string, ok bool, err error) {
 	values, err := c.query(ctx, name, "-N", node, "-p")
 	value, ok = values[node]
@@ -167,7 +170,8 @@ func (c *Cluster) DeletePrivate(ctx context.Context, node, name string) error {
 // history of its timeline.
 func BallotAttribute(resource string) string { return "ballot-" + resource }
 
-// PermitAttribute returns the name of the private node attribute by which pgsqlms failover allows that node's promotion.
+// PermitAttribute returns the name of the private node attribute by which pgsqlms failover allows that node's
+// promotion.
 func PermitAttribute(resource string) string { return "failover-" + resource }
 
 // VersionAttribute returns the name of the private node attribute that holds the version of the node's agent.
@@ -177,20 +181,20 @@ func VersionAttribute(resource string) string { return "version-" + resource }
 // change; see pg.NextStart.
 func NextStartAttribute(resource string) string { return "next-start-" + resource }
 
-// RestartAttribute returns the name of the private node attribute with which a command asks the agent to restart a primary
-// in place. Its value identifies the server run that it applies to.
+// RestartAttribute returns the name of the private node attribute with which a command asks the agent to restart a
+// primary in place. Its value identifies the server run that it applies to.
 func RestartAttribute(resource string) string { return "restart-" + resource }
 
-// CheckpointAttribute returns the name of the private node attribute with which a rejoin asks the primary's agent for a checkpoint.
-// It is set for the rejoin's own node, and its value is the timeline that the checkpoint must be on.
+// CheckpointAttribute returns the name of the private node attribute with which a rejoin asks the primary's agent for a
+// checkpoint. It is set for the rejoin's own node, and its value is the timeline that the checkpoint must be on.
 func CheckpointAttribute(resource string) string { return "checkpoint-" + resource }
 
-// ArchiveGapAttribute returns the name of the private node attribute in which a primary reports WAL that the archive may
-// lack (see `pgsqlms check`): the first missing file, and the first one after the gap.
+// ArchiveGapAttribute returns the name of the private node attribute in which a primary reports WAL that the archive
+// may lack (see `pgsqlms check`): the first missing file, and the first one after the gap.
 func ArchiveGapAttribute(resource string) string { return "archive-gap-" + resource }
 
-// ScoreAttribute returns the name of the node attribute that holds a resource's promotion score. It is the same in every
-// version of Pacemaker.
+// ScoreAttribute returns the name of the node attribute that holds a resource's promotion score. It is the same in
+// every version of Pacemaker.
 func ScoreAttribute(resource string) string { return "master-" + resource }
 
 // Scores returns the transient promotion scores of those nodes that have one. If a score is not a number, it returns an
@@ -216,8 +220,8 @@ func (c *Cluster) Scores(ctx context.Context, resource string, nodes []string) (
 	return scores, err
 }
 
-// StoredScore returns a node's promotion score from the CIB. Scores reads attrd instead, which writes to the CIB a moment
-// later.
+// StoredScore returns a node's promotion score from the CIB. Scores reads attrd instead, which writes to the CIB a
+// moment later.
 func (c *Cluster) StoredScore(ctx context.Context, node, resource string) (score int, ok bool, err error) {
 	out, err := c.run(ctx, "crm_attribute", "-t", "status", "-N", node, "-n", ScoreAttribute(resource), "-G", "-q")
 	if isAbsent(err) {
@@ -230,15 +234,15 @@ func (c *Cluster) StoredScore(ctx context.Context, node, resource string) (score
 	return score, err == nil, err
 }
 
-// RefreshAttributes makes attrd write all its attributes to the CIB again. After a node was briefly unreachable, attrd may
-// consider attributes of that node written although they were removed from the CIB (seen with 2.1.5).
+// RefreshAttributes makes attrd write all its attributes to the CIB again. After a node was briefly unreachable, attrd
+// may consider attributes of that node written although they were removed from the CIB (seen with 2.1.5).
 func (c *Cluster) RefreshAttributes(ctx context.Context) error {
 	_, err := c.run(ctx, "attrd_updater", "--refresh")
 	return err
 }
 
-// SetScore sets a node's promotion score until its next reboot. Pacemaker then aborts a running transition and computes a
-// new one.
+// SetScore sets a node's promotion score until its next reboot. Pacemaker then aborts a running transition and computes
+// a new one.
 func (c *Cluster) SetScore(ctx context.Context, node, resource string, score int) error {
 	_, err := c.run(ctx, "attrd_updater", "-n", ScoreAttribute(resource), "-N", node,
 		"--update="+strconv.Itoa(score))

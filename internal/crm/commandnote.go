@@ -11,8 +11,9 @@ import (
 	"time"
 )
 
-// CommandNote says that a constraint belongs to a command, so that the agents remove it when the command's node is lost. It is a
-// cluster property, which lasts as long as the constraint, and a private attribute of that node, which ends with its membership:
+// CommandNote says that a constraint belongs to a command, so that the agents remove it when the command's node is
+// lost. It is a cluster property, which lasts as long as the constraint, and a private attribute of that node, which
+// ends with its membership:
 //
 //	pgsqlms.command-cli-prefer-pgsqld-clone="node=n3 on=n2 until=1795271000"
 //
@@ -64,7 +65,9 @@ func (c CIB) CommandNotes() (notes []CommandNote) {
 		if !isNote || err != nil || fields.Get("node") == "" {
 			continue
 		}
-		note := CommandNote{Constraint: id, Node: fields.Get("node"), On: fields.Get("on"), Command: fields.Get("command")}
+		note := CommandNote{
+			Constraint: id, Node: fields.Get("node"), On: fields.Get("on"), Command: fields.Get("command"),
+		}
 		if seconds, err := strconv.ParseInt(fields.Get("until"), 10, 64); err == nil {
 			note.Until = time.Unix(seconds, 0)
 		}
@@ -93,13 +96,15 @@ func (c *Cluster) DeleteCommandNote(ctx context.Context, n CommandNote) error {
 	return c.deleteClusterProperty(ctx, n.Name())
 }
 
-// DeleteNoteAndConstraint deletes both in one change. Of two changes, another node's copy of the CIB may miss the first and get the
-// second. If that copy wins later, it has a constraint that no note marks as a command's. A missing one is not an error.
+// DeleteNoteAndConstraint deletes both in one change. Of two changes, another node's copy of the CIB may miss the first
+// and get the second. If that copy wins later, it has a constraint that no note marks as a command's. A missing one is
+// not an error.
 func (c *Cluster) DeleteNoteAndConstraint(ctx context.Context, n CommandNote) error {
 	if err := checkXPathSafe(n.Constraint); err != nil {
 		return err
 	}
-	both := fmt.Sprintf("//constraints/rsc_location[@id='%s'] | //crm_config//nvpair[@name='%s']", n.Constraint, n.Name())
+	both := fmt.Sprintf("//constraints/rsc_location[@id='%s'] | //crm_config//nvpair[@name='%s']",
+		n.Constraint, n.Name())
 	_, err := c.run(ctx, "cibadmin", "--delete-all", "--force", "--xpath", both)
 	if isAbsent(err) {
 		return nil

@@ -36,7 +36,10 @@ func (c *CIB) readRules(root *etree.Element) {
 		}
 	}
 	for _, e := range root.FindElements("./configuration/constraints/rsc_colocation") {
-		l := Colocation{ID: attr(e, "id"), Resource: attr(e, "rsc"), With: attr(e, "with-rsc"), WithRole: roleOf(attr(e, "with-rsc-role"))}
+		l := Colocation{
+			ID: attr(e, "id"), Resource: attr(e, "rsc"), With: attr(e, "with-rsc"),
+			WithRole: roleOf(attr(e, "with-rsc-role")),
+		}
 		l.Score, _ = parseScore(attr(e, "score"))
 		if l.Resource == "" { // a constraint with resource sets, which are not read
 			c.ColocationSets = append(c.ColocationSets, l.ID)
@@ -45,7 +48,10 @@ func (c *CIB) readRules(root *etree.Element) {
 		c.Colocations = append(c.Colocations, l)
 	}
 	for _, e := range root.FindElements("./configuration/constraints/rsc_order") {
-		o := Order{ID: attr(e, "id"), First: attr(e, "first"), FirstAction: attr(e, "first-action"), Then: attr(e, "then"), ThenAction: attr(e, "then-action")}
+		o := Order{
+			ID: attr(e, "id"), First: attr(e, "first"), FirstAction: attr(e, "first-action"), Then: attr(e, "then"),
+			ThenAction: attr(e, "then-action"),
+		}
 		if o.First == "" {
 			c.OrderSets = append(c.OrderSets, o.ID)
 			continue
@@ -124,8 +130,8 @@ func (c CIB) GroupOf(resource string) string {
 // Group returns the members of a group, or nil if there is no such group.
 func (c CIB) Group(name string) []string { return c.groups[name] }
 
-// Addresses returns the parameter ip of each of the resources that has one, that is, their virtual addresses. An IPv6 address
-// is in its canonical form, so that it can be compared as text.
+// Addresses returns the parameter ip of each of the resources that has one, that is, their virtual addresses. An IPv6
+// address is in its canonical form, so that it can be compared as text.
 func (c CIB) Addresses(resources []string) (found []string) {
 	r := c.reader("")
 	eachPrimitive(c.root, func(e, template *etree.Element) {

@@ -25,11 +25,12 @@ func (r NewResource) Clone() string { return r.Name + "-clone" }
 // Address returns the name of the virtual IP's resource.
 func (r NewResource) Address() string { return addressName(r.Name) }
 
-// Create returns the one change that adds the resource, its virtual IP and its constraints to this CIB. Pacemaker then knows
-// every rule before it starts anything.
+// Create returns the one change that adds the resource, its virtual IP and its constraints to this CIB. Pacemaker then
+// knows every rule before it starts anything.
 //
-// cibadmin merges the change, so two nodes that make it at once would both join, each with data of its own. Therefore the id of
-// the clone's attribute set names the node and the ids in the set do not: the second change repeats an id, and is refused.
+// cibadmin merges the change, so two nodes that make it at once would both join, each with data of its own. Therefore
+// the id of the clone's attribute set names the node and the ids in the set do not: the second change repeats an id,
+// and is refused.
 func (c CIB) Create(r NewResource) Change {
 	configuration := etree.NewElement("configuration")
 	resources, constraints := configuration.CreateElement("resources"), configuration.CreateElement("constraints")
@@ -45,7 +46,9 @@ func (c CIB) Create(r NewResource) Change {
 	return changeOf(configuration, "--modify", "--scope", "configuration")
 }
 
-func (c CIB) addPrimitive(parent *etree.Element, name, agent string, params map[string]string, ops []Op) *etree.Element {
+func (c CIB) addPrimitive(
+	parent *etree.Element, name, agent string, params map[string]string, ops []Op,
+) *etree.Element {
 	primitive := addElement(parent, "primitive", "id", name, "class", "ocf", "provider", "heartbeat", "type", agent)
 	addSet(primitive, "instance_attributes", name+"-instance_attributes", name+"-instance_attributes", params)
 	operations := primitive.CreateElement("operations")
@@ -53,7 +56,8 @@ func (c CIB) addPrimitive(parent *etree.Element, name, agent string, params map[
 		if op.Interval == "" {
 			op.Interval = "0s"
 		}
-		e := addElement(operations, "op", "id", name+"-"+op.Name+"-"+op.Interval, "name", op.Name, "interval", op.Interval, "timeout", op.Timeout)
+		e := addElement(operations, "op", "id", name+"-"+op.Name+"-"+op.Interval, "name", op.Name, "interval",
+			op.Interval, "timeout", op.Timeout)
 		if op.Role != "" {
 			e.CreateAttr("role", c.roleName(op.Role))
 		}

@@ -9,13 +9,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// withCibadmin returns a cluster with the given feature set, whose cibadmin lacks an option. called returns the arguments
-// of the calls that it accepted.
+// withCibadmin returns a cluster with the given feature set, whose cibadmin lacks an option. called returns the
+// arguments of the calls that it accepted.
 func withCibadmin(t *testing.T, set, lacks string) (c *Cluster, called func() string) {
 	t.Helper()
 	sbin := t.TempDir()
 	calls := filepath.Join(sbin, "calls")
-	script := "#!/bin/sh\nfor a; do [ \"$a\" = '" + lacks + "' ] && { echo \"cibadmin: Unknown option $a\" >&2; exit 64; }; done\necho \"$*\" >>'" + calls + "'\n"
+	script := "#!/bin/sh\nfor a; do [ \"$a\" = '" + lacks +
+		"' ] && { echo \"cibadmin: Unknown option $a\" >&2; exit 64; }; done\necho \"$*\" >>'" + calls + "'\n"
 	require.NoError(t, os.WriteFile(filepath.Join(sbin, "cibadmin"), []byte(script), 0o755))
 	return New(sbin, []string{featureSetVariable + "=" + set}), func() string {
 		text, err := os.ReadFile(calls)
@@ -53,9 +54,11 @@ func TestCibadminWithoutNode(t *testing.T) {
 
 func TestFencingByEitherName(t *testing.T) {
 	for options, want := range map[string]bool{
-		`stonith-enabled="true"`: true, `fencing-enabled="true"`: true, `fencing-enabled="false" stonith-enabled="true"`: false, ``: false,
+		`stonith-enabled="true"`: true, `fencing-enabled="true"`: true,
+		`fencing-enabled="false" stonith-enabled="true"`: false, ``: false,
 	} {
-		s, err := ParseState(`<pacemaker-result><summary><cluster_options ` + options + `/></summary></pacemaker-result>`)
+		s, err := ParseState(`<pacemaker-result><summary><cluster_options ` + options +
+			`/></summary></pacemaker-result>`)
 		require.NoError(t, err)
 		require.Equal(t, want, s.Fencing, options)
 	}

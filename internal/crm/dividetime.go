@@ -11,10 +11,12 @@ type Activity struct {
 	From, To time.Time
 }
 
-// DivideTime divides the time between from and to among categories. Each moment goes to the first category in precedence that
-// was active then, or to the one that idle returns if none was. The parts add up to the whole. The result is empty unless
-// to is after from.
-func DivideTime(all []Activity, precedence []string, from, to time.Time, idle func(at time.Time) string) map[string]time.Duration {
+// DivideTime divides the time between from and to among categories. Each moment goes to the first category in
+// precedence that was active then, or to the one that idle returns if none was. The parts add up to the whole. The
+// result is empty unless to is after from.
+func DivideTime(
+	all []Activity, precedence []string, from, to time.Time, idle func(at time.Time) string,
+) map[string]time.Duration {
 	spent := map[string]time.Duration{}
 	if !to.After(from) {
 		return spent
@@ -38,7 +40,9 @@ func DivideTime(all []Activity, precedence []string, from, to time.Time, idle fu
 
 func partAt(all []Activity, precedence []string, t time.Time, idle func(time.Time) string) string {
 	for _, part := range precedence {
-		if slices.ContainsFunc(all, func(a Activity) bool { return a.Part == part && !t.Before(a.From) && t.Before(a.To) }) {
+		if slices.ContainsFunc(all, func(a Activity) bool {
+			return a.Part == part && !t.Before(a.From) && t.Before(a.To)
+		}) {
 			return part
 		}
 	}

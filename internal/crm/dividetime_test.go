@@ -29,11 +29,14 @@ func TestSpendAddsUp(t *testing.T) {
 		}
 		var all []Activity
 		for range rapid.IntRange(0, 6).Draw(t, "n") {
-			all = append(all, Activity{rapid.SampledFrom([]string{"a", "b", "c"}).Draw(t, "part"), moment("from"), moment("to")})
+			all = append(all, Activity{
+				rapid.SampledFrom([]string{"a", "b", "c"}).Draw(t, "part"), moment("from"), moment("to"),
+			})
 		}
 		from, to := moment("begin"), moment("end")
 		sum := time.Duration(0)
-		for part, length := range DivideTime(all, []string{"a", "b"}, from, to, func(time.Time) string { return "idle" }) {
+		for part, length := range DivideTime(all, []string{"a", "b"}, from, to,
+			func(time.Time) string { return "idle" }) {
 			require.Contains(t, []string{"a", "b", "idle"}, part)
 			require.Positive(t, length)
 			sum += length

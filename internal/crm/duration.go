@@ -38,7 +38,9 @@ func Interval(text string) (d time.Duration, ok bool) {
 		return Duration(text)
 	}
 	const day = 24 * time.Hour
-	units := map[byte]time.Duration{'Y': 365 * day, 'M': 30 * day, 'W': 7 * day, 'D': day, 'H': time.Hour, 'S': time.Second}
+	units := map[byte]time.Duration{
+		'Y': 365 * day, 'M': 30 * day, 'W': 7 * day, 'D': day, 'H': time.Hour, 'S': time.Second,
+	}
 	for rest = strings.TrimSpace(rest); rest != ""; rest = rest[1:] {
 		if rest[0] == 'T' {
 			units['M'] = time.Minute

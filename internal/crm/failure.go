@@ -24,7 +24,9 @@ func (s *State) readCounts(root *etree.Element) {
 		if threshold, _ := parseScore(attr(e, "migration-threshold")); threshold > 0 {
 			failures, _ := parseScore(attr(e, "fail-count"))
 			resource, _, _ := strings.Cut(attr(e, "id"), ":")
-			s.Counts = append(s.Counts, FailureMargin{Resource: resource, Node: attr(e.Parent(), "name"), Left: threshold - failures})
+			s.Counts = append(s.Counts, FailureMargin{
+				Resource: resource, Node: attr(e.Parent(), "name"), Left: threshold - failures,
+			})
 		}
 	}
 }
@@ -40,8 +42,8 @@ func (s State) FailuresLeft(resource, node string) int {
 	return Infinity
 }
 
-// IsBannedByFailures reports whether Pacemaker keeps a resource off a node until its failures there are cleared: after too many, or
-// after a hard error.
+// IsBannedByFailures reports whether Pacemaker keeps a resource off a node until its failures there are cleared: after
+// too many, or after a hard error.
 func (s State) IsBannedByFailures(resource, node string) bool {
 	return s.FailuresLeft(resource, node) <= 0 || slices.ContainsFunc(s.Failures, func(f Failure) bool {
 		code := ocf.ExitCode(f.Code)
@@ -85,8 +87,8 @@ func (c *Cluster) CorrectDoubleCount(ctx context.Context, node, resource string,
 	return err
 }
 
-// CountFailure increments the fail count for a failure that was repaired without Pacemaker, so that crm_mon shows it and
-// migration-threshold applies.
+// CountFailure increments the fail count for a failure that was repaired without Pacemaker, so that crm_mon shows it
+// and migration-threshold applies.
 func (c *Cluster) CountFailure(ctx context.Context, node, resource string) error {
 	last := "last-failure-" + resource + "#" + ReportedTask + "_0"
 	_, err := c.run(ctx, "attrd_updater", "-n", last, "-N", node, "-U", strconv.FormatInt(time.Now().Unix(), 10))

@@ -17,7 +17,8 @@ const WatchdogAgent = "fence_watchdog"
 
 // MayFence reports whether the device names node, or names no node at all and leaves the choice to its agent.
 func (d FenceDevice) MayFence(node string) bool {
-	return d.Names(node) || d.Params["pcmk_host_list"]+d.Params["pcmk_host_map"] == "" || d.Params["pcmk_host_check"] == "none"
+	return d.Names(node) || d.Params["pcmk_host_list"]+d.Params["pcmk_host_map"] == "" ||
+		d.Params["pcmk_host_check"] == "none"
 }
 
 // WatchdogCovers reports whether Pacemaker may assume that a lost node has reset itself by its watchdog
@@ -38,8 +39,8 @@ func (c CIB) DevicesFor(node string) (names []string) {
 	return names
 }
 
-// WatchdogWaitFor returns how long Pacemaker waits for a lost node's watchdog, or 0 if it does not or that is unknown. always is false
-// if a device may fence the node first.
+// WatchdogWaitFor returns how long Pacemaker waits for a lost node's watchdog, or 0 if it does not or that is unknown.
+// always is false if a device may fence the node first.
 func (c CIB) WatchdogWaitFor(node string) (wait time.Duration, always bool) {
 	if _, wait = c.WatchdogWait(); wait <= 0 || !c.WatchdogCovers(node) {
 		return 0, false
@@ -47,8 +48,8 @@ func (c CIB) WatchdogWaitFor(node string) (wait time.Duration, always bool) {
 	return wait, len(c.DevicesFor(node)) == 0
 }
 
-// FencingLevels returns the devices of each fencing level of a node, in the order in which the levels are tried. All devices
-// of a level must succeed. Levels for the node's name take precedence over those for a pattern or an attribute
+// FencingLevels returns the devices of each fencing level of a node, in the order in which the levels are tried. All
+// devices of a level must succeed. Levels for the node's name take precedence over those for a pattern or an attribute
 // (find_topology_for_host in the fencer).
 func (c CIB) FencingLevels(node string) (levels [][]string) {
 	if c.root == nil {
@@ -74,7 +75,8 @@ func (c CIB) FencingLevels(node string) (levels [][]string) {
 	return levels
 }
 
-// matchesNode reports whether an extended regular expression matches the name. An empty or malformed one matches nothing.
+// matchesNode reports whether an extended regular expression matches the name. An empty or malformed one matches
+// nothing.
 func matchesNode(expression, node string) bool {
 	re, err := regexp.CompilePOSIX(expression)
 	return expression != "" && err == nil && re.MatchString(node)

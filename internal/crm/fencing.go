@@ -20,7 +20,9 @@ type FenceDevice struct {
 // none, its fence agent decides which nodes it can fence.
 func (d FenceDevice) Names(node string) bool {
 	for _, name := range []string{"pcmk_host_list", "pcmk_host_map"} {
-		for _, target := range strings.FieldsFunc(d.Params[name], func(r rune) bool { return strings.ContainsRune(" \t\n,;", r) }) {
+		for _, target := range strings.FieldsFunc(d.Params[name], func(r rune) bool {
+			return strings.ContainsRune(" \t\n,;", r)
+		}) {
 			target, _, _ = strings.Cut(target, ":")
 			if strings.EqualFold(target, node) {
 				return true
@@ -33,7 +35,9 @@ func (d FenceDevice) Names(node string) bool {
 func (r reader) fenceDevices() (found []FenceDevice) {
 	eachPrimitive(r.root, func(e, template *etree.Element) {
 		if agentAttribute(e, template, "class") == "stonith" {
-			found = append(found, FenceDevice{attr(e, "id"), agentAttribute(e, template, "type"), r.resource(e, template).Params})
+			found = append(found, FenceDevice{
+				attr(e, "id"), agentAttribute(e, template, "type"), r.resource(e, template).Params,
+			})
 		}
 	})
 	return found
@@ -47,8 +51,8 @@ func (r reader) hasPriority() (found bool) {
 	return found
 }
 
-// delayParams are the parameters that delay fencing by one device. The first two are Pacemaker's, see pacemaker-fenced(7);
-// the last belongs to the fence agents.
+// delayParams are the parameters that delay fencing by one device. The first two are Pacemaker's, see
+// pacemaker-fenced(7); the last belongs to the fence agents.
 var delayParams = []string{"pcmk_delay_base", "pcmk_delay_max", "delay"}
 
 // FencingDelays returns the settings that make one node wait when two try to fence each other, as in "delay=10s of
@@ -80,8 +84,8 @@ func isDelay(text string) bool {
 	})
 }
 
-// Fencers asks the local fencer which devices this node could use to fence node: those that no constraint keeps off this
-// node, and whose parameters or agent list the target.
+// Fencers asks the local fencer which devices this node could use to fence node: those that no constraint keeps off
+// this node, and whose parameters or agent list the target.
 func (c *Cluster) Fencers(ctx context.Context, node string) (devices []string, err error) {
 	const tool = "stonith_admin"
 	out, err := c.run(ctx, tool, "--list", node, "--output-as=xml")

@@ -7,11 +7,12 @@ import (
 	"github.com/beevik/etree"
 )
 
-// A resource that `pgsqlms init` has made runs only on the nodes that have joined it. Each of those has a location constraint
-// with resource-discovery=exclusive. Pacemaker neither starts nor probes the resource on any other node
+// A resource that `pgsqlms init` has made runs only on the nodes that have joined it. Each of those has a location
+// constraint with resource-discovery=exclusive. Pacemaker neither starts nor probes the resource on any other node
 // (apply_exclusive_discovery in pcmk_scheduler.c), so it never takes a new node's own PostgreSQL for a second primary.
 
-// joinBan keeps a clone off a node while `pgsqlms join` replaces the data there, or `pgsqlms remove` takes the node out.
+// joinBan keeps a clone off a node while `pgsqlms join` replaces the data there, or `pgsqlms remove` takes the node
+// out.
 const joinBan banKind = "pgsqlms-join-"
 
 // JoinBanID returns the id of the constraint of BanForJoin.
@@ -28,11 +29,14 @@ func (c CIB) HasJoinBan(clone, node string) bool {
 	return c.HasBanForJoin(clone, node) || c.HasOldData(clone, node)
 }
 
-// NeedsJoin reports whether a resource runs only on the nodes that have joined it. It is false if an administrator has written
-// all exclusive constraints, and if one has a rule or a role, because the nodes cannot be named for certain then.
+// NeedsJoin reports whether a resource runs only on the nodes that have joined it. It is false if an administrator has
+// written all exclusive constraints, and if one has a rule or a role, because the nodes cannot be named for certain
+// then.
 func (c CIB) NeedsJoin(r Resource) bool {
 	exclusive := slices.DeleteFunc(c.allLocationsOf(r), func(l Location) bool { return !l.exclusive })
-	return slices.ContainsFunc(exclusive, Location.isJoin) && !slices.ContainsFunc(exclusive, func(l Location) bool { return l.Rule || l.Role != "" })
+	return slices.ContainsFunc(exclusive, Location.isJoin) && !slices.ContainsFunc(exclusive, func(l Location) bool {
+		return l.Rule || l.Role != ""
+	})
 }
 
 // isJoin reports whether init or join has made the constraint.
@@ -42,10 +46,13 @@ func (l Location) isJoin() bool {
 
 // AwaitsJoin reports whether a node has yet to join a resource that needs it.
 func (c CIB) AwaitsJoin(r Resource, node string) bool {
-	return c.NeedsJoin(r) && !slices.ContainsFunc(c.allLocationsOf(r), func(l Location) bool { return l.exclusive && l.Node == node })
+	return c.NeedsJoin(r) && !slices.ContainsFunc(c.allLocationsOf(r), func(l Location) bool {
+		return l.exclusive && l.Node == node
+	})
 }
 
-// ReplacedHost is the meta attribute by which init has the agents replace a host in primary_conninfo, the virtual IP, with the nodes.
+// ReplacedHost is the meta attribute by which init has the agents replace a host in primary_conninfo, the virtual IP,
+// with the nodes.
 const ReplacedHost = "pgsqlms-replace-host"
 
 // HasID reports whether any element of the configuration has that id.

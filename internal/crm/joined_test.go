@@ -18,7 +18,8 @@ func created(t *testing.T, schema, more string) (CIB, Resource, string) {
 	empty, err := ParseCIB(head + "</cib>")
 	require.NoError(t, err)
 	text := empty.Create(NewResource{
-		Name: "pg", Node: "n1", Params: values{"pgdata": `/srv/"a"&b`}, VirtualIP: netip.MustParsePrefix("192.0.2.10/24"), IPAgent: AddressType,
+		Name: "pg", Node: "n1", Params: values{"pgdata": `/srv/"a"&b`},
+		VirtualIP: netip.MustParsePrefix("192.0.2.10/24"), IPAgent: AddressType,
 		Ops: []Op{{Name: "monitor", Interval: "1s", Timeout: "10s", Role: RolePromoted}},
 	}).XML
 	c, err := ParseCIB(head + strings.Replace(text, "</constraints>", more+"</constraints>"+threeNodes, 1) + "</cib>")
@@ -45,7 +46,9 @@ func TestAnAddressIsReadInItsCanonicalForm(t *testing.T) {
 }
 
 func TestRolesAreSpelledAsTheSchemaNeeds(t *testing.T) {
-	for schema, role := range map[string]string{"pacemaker-3.5": "Master", "pacemaker-3.10": "Promoted", "pacemaker-4.0": "Promoted"} {
+	for schema, role := range map[string]string{
+		"pacemaker-3.5": "Master", "pacemaker-3.10": "Promoted", "pacemaker-4.0": "Promoted",
+	} {
 		_, _, text := created(t, schema, "")
 		assert.Equal(t, 2, strings.Count(text, `role="`+role+`"`), schema)
 	}
@@ -57,8 +60,12 @@ func TestOnlyNodesThatHaveJoinedHaveData(t *testing.T) {
 		"":                                   {"n1"},
 		Join("pg-clone", "n3").XML:           {"n1", "n3"},
 		exclusive + `node="n2" score="50"/>`: {"n1", "n2"},
-		exclusive + `><rule id="r" score="0"><expression id="e" attribute="db" operation="defined"/></rule></rsc_location>`: {"n1", "n2", "n3"},
-		exclusive + `node="n2" score="0" role="Promoted"/>`:                                                                 {"n1", "n2", "n3"},
+		exclusive +
+			`><rule id="r" score="0"><expression id="e" attribute="db" operation="defined"/></rule></rsc_location>`: {
+			"n1", "n2", "n3",
+		},
+		exclusive +
+			`node="n2" score="0" role="Promoted"/>`: {"n1", "n2", "n3"},
 	} {
 		c, _, _ := created(t, "pacemaker-3.9", more)
 		assert.Equal(t, want, c.DatabaseNodes("pg"), more)

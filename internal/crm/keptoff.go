@@ -11,8 +11,8 @@ func (c CIB) HasNotJoined(r Resource, node string) bool {
 	return c.AwaitsJoin(r, node) && c.VoterConstraint(r, node) == ""
 }
 
-// KeptOffBy returns what permanently keeps instances off a node, or "" if nothing does. Bans from crm_resource or a rejoin
-// are temporary, and do not count.
+// KeptOffBy returns what permanently keeps instances off a node, or "" if nothing does. Bans from crm_resource or a
+// rejoin are temporary, and do not count.
 func (c CIB) KeptOffBy(s State, r Resource, node string) (why string) {
 	if i, found := s.On(r.Name, node); found && i.Role != RoleStopped {
 		return ""
@@ -33,7 +33,8 @@ func (c CIB) constraintAgainst(r Resource, node string) (why string) {
 	}
 	for _, l := range c.LocationsOf(r) {
 		switch {
-		case l.Node != node || l.Rule || IsMove(l.ID) || IsRejoin(l.ID) || l.Role == RolePromoted || l.Role == RoleUnpromoted:
+		case l.Node != node || l.Rule || IsMove(l.ID) || IsRejoin(l.ID) || l.Role == RolePromoted ||
+			l.Role == RoleUnpromoted:
 		case l.Score <= -Infinity:
 			return "constraint " + l.ID
 		case l.Score >= 0:
@@ -48,7 +49,10 @@ func (c CIB) isOptIn() bool {
 	return set && !ocf.IsTrue(symmetric)
 }
 
-// AdmitsByRule reports whether a rule says where a resource may run in an opt-in cluster. The CIB alone does not name those nodes.
+// AdmitsByRule reports whether a rule says where a resource may run in an opt-in cluster. The CIB alone does not name
+// those nodes.
 func (c CIB) AdmitsByRule(r Resource) bool {
-	return c.isOptIn() && slices.ContainsFunc(c.LocationsOf(r), func(l Location) bool { return l.Rule && l.Score >= 0 && !IsMove(l.ID) })
+	return c.isOptIn() && slices.ContainsFunc(c.LocationsOf(r), func(l Location) bool {
+		return l.Rule && l.Score >= 0 && !IsMove(l.ID)
+	})
 }

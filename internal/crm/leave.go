@@ -21,7 +21,8 @@ func (c CIB) PinForLeave(clone, node string) Change {
 	return changeOf(location, "--modify", "--allow-create", "--scope", "constraints")
 }
 
-// StopForLeave returns the change that turns the constraint of PinForLeave into a ban of all nodes. It fails without that constraint.
+// StopForLeave returns the change that turns the constraint of PinForLeave into a ban of all nodes. It fails without
+// that constraint.
 func StopForLeave(clone, node string) Change {
 	return changeOf(leaveLocation(clone, node, "operation", "defined"), "--replace", "--scope", "constraints")
 }
@@ -37,7 +38,9 @@ func leaveLocation(clone, node string, test ...string) *etree.Element {
 
 // IsStoppedForLeave reports whether the CIB has the constraint of StopForLeave.
 func (c CIB) IsStoppedForLeave(clone, node string) bool {
-	return slices.ContainsFunc(c.Locations, func(l Location) bool { return l.ID == LeaveID(clone, node) && l.Role == "" })
+	return slices.ContainsFunc(c.Locations, func(l Location) bool {
+		return l.ID == LeaveID(clone, node) && l.Role == ""
+	})
 }
 
 // VirtualIP returns the parameters ip, cidr_netmask and nic of a virtual IP on a node.
@@ -50,17 +53,21 @@ func (c CIB) VirtualIP(resource, node string) (ip, netmask, nic string) {
 // Deletion is what is deleted together with a resource.
 type Deletion struct {
 	VirtualIPs []string // the resources of AddressType or IPaddr2 that run with the primary, outside a group
-	Obstacles  []string // ids of the constraints, sets and tags that tie something else to the resource or its virtual IPs
+	// ids of the constraints, sets and tags that tie something else to the resource or its virtual IPs
+	Obstacles []string
 
 	ids []string
 }
 
 // DeletionOf returns the deletion of a clone with its virtual IPs, their constraints, and its cluster properties.
 func (c CIB) DeletionOf(r Resource) (d Deletion) {
-	addresses := slices.DeleteFunc(c.root.FindElements("./configuration/resources/primitive"), func(e *etree.Element) bool {
-		return attr(e, "type") != AddressType && attr(e, "type") != IPaddr2
+	addresses := slices.DeleteFunc(c.root.FindElements("./configuration/resources/primitive"),
+		func(e *etree.Element) bool {
+			return attr(e, "type") != AddressType && attr(e, "type") != IPaddr2
+		})
+	d.VirtualIPs = slices.DeleteFunc(c.MandatoryFollowers(r), func(name string) bool {
+		return byID(addresses, name) == nil
 	})
-	d.VirtualIPs = slices.DeleteFunc(c.MandatoryFollowers(r), func(name string) bool { return byID(addresses, name) == nil })
 	d.ids = append([]string{r.Clone}, d.VirtualIPs...)
 	isOwn := func(name string) bool {
 		return name == r.Name || name == r.Clone || slices.Contains(d.VirtualIPs, name)
@@ -74,22 +81,28 @@ func (c CIB) DeletionOf(r Resource) (d Deletion) {
 			d.ids = append(d.ids, attr(e, "id"))
 		}
 	}
-	for _, e := range append(c.root.FindElements("./configuration//resource_ref"), c.root.FindElements("./configuration//obj_ref")...) {
+	for _, e := range append(c.root.FindElements("./configuration//resource_ref"),
+		c.root.FindElements("./configuration//obj_ref")...) {
 		if isOwn(attr(e, "id")) {
 			d.Obstacles = append(d.Obstacles, attr(e.Parent(), "id"))
 		}
 	}
 	for _, e := range c.root.FindElements("./configuration/crm_config//nvpair") {
-		if name := attr(e, "name"); name == PropertyName(r.Name) || name == AdoptionsProperty(r.Name) || strings.HasPrefix(name, RepairsProperty(r.Name, "")) {
+		if name := attr(e, "name"); name == PropertyName(r.Name) || name == AdoptionsProperty(r.Name) ||
+			strings.HasPrefix(name, RepairsProperty(r.Name, "")) {
 			d.ids = append(d.ids, attr(e, "id"))
 		}
 	}
 	return d
 }
 
-// Args returns cibadmin's arguments for the deletion, and for that of more elements. An XML id cannot have a quotation mark.
+// Args returns cibadmin's arguments for the deletion, and for that of more elements. An XML id cannot have a quotation
+// mark.
 func (d Deletion) Args(more ...string) []string {
-	return []string{"--delete-all", "--force", "--xpath", `/cib/configuration//*[@id="` + strings.Join(slices.Concat(d.ids, more), `" or @id="`) + `"]`}
+	return []string{
+		"--delete-all", "--force", "--xpath",
+		`/cib/configuration//*[@id="` + strings.Join(slices.Concat(d.ids, more), `" or @id="`) + `"]`,
+	}
 }
 
 // Delete makes a deletion in one change, so that Pacemaker never sees the resource without its bans.

@@ -9,8 +9,8 @@ import (
 	"github.com/beevik/etree"
 )
 
-// Location is a location constraint: it prefers a node for a resource or keeps the resource off it, possibly depending on
-// a rule.
+// Location is a location constraint: it prefers a node for a resource or keeps the resource off it, possibly depending
+// on a rule.
 type Location struct {
 	ID       string // the constraint's id, even if this entry stands for one of its rules
 	Resource string // a resource's or a clone's name; empty for a pattern that is not resolved
@@ -35,7 +35,9 @@ func (l Location) expired(now time.Time) bool { return !l.Until.IsZero() && !now
 
 func readLocations(root *etree.Element) (found []Location) {
 	for _, e := range root.FindElements("./configuration/constraints/rsc_location") {
-		l := Location{ID: attr(e, "id"), Resource: attr(e, "rsc"), Node: attr(e, "node"), pattern: attr(e, "rsc-pattern")}
+		l := Location{
+			ID: attr(e, "id"), Resource: attr(e, "rsc"), Node: attr(e, "node"), pattern: attr(e, "rsc-pattern"),
+		}
 		l.Role, l.Score = limitingRole(attr(e, "role")), scoreOf(e)
 		l.unprobed = attr(e, "resource-discovery") == "never"
 		l.exclusive = attr(e, "resource-discovery") == "exclusive"
@@ -69,8 +71,8 @@ func scoreOf(e *etree.Element) int {
 	return score
 }
 
-// limitingRole returns the role that a constraint is limited to. Only the promoted role limits it, because every instance is
-// unpromoted first (parse_location_role).
+// limitingRole returns the role that a constraint is limited to. Only the promoted role limits it, because every
+// instance is unpromoted first (parse_location_role).
 func limitingRole(role string) Role {
 	if roleOf(role) == RolePromoted {
 		return RolePromoted
@@ -119,11 +121,13 @@ func simpleEnd(rule *etree.Element) time.Time {
 	return time.Time{}
 }
 
-// LocationsOf returns the location constraints of a resource, by its own name or its clone's. It leaves out those by which
-// nodes have joined, which prefer no node; see AwaitsJoin. So it does with that of a standby site; see FollowedSite.
-// The rule about a link matters only where it holds, which InEffect tells.
+// LocationsOf returns the location constraints of a resource, by its own name or its clone's. It leaves out those by
+// which nodes have joined, which prefer no node; see AwaitsJoin. So it does with that of a standby site; see
+// FollowedSite. The rule about a link matters only where it holds, which InEffect tells.
 func (c CIB) LocationsOf(r Resource) []Location {
-	return slices.DeleteFunc(c.allLocationsOf(r), func(l Location) bool { return l.isJoin() || isSiteBan(l.ID) || l.NeedsLink() })
+	return slices.DeleteFunc(c.allLocationsOf(r), func(l Location) bool {
+		return l.isJoin() || isSiteBan(l.ID) || l.NeedsLink()
+	})
 }
 
 func (c CIB) allLocationsOf(r Resource) (found []Location) {
@@ -142,10 +146,13 @@ func (c CIB) allLocationsOf(r Resource) (found []Location) {
 // resource: a node that only provides quorum, or has not joined yet. A node with any other ban may still have data.
 func (c CIB) DatabaseNodes(resource string) []string {
 	r, _ := c.Resource(resource)
-	return slices.DeleteFunc(slices.Clone(c.NodeNames), func(node string) bool { return c.IsLeftOut(r, node) || c.VoterConstraint(r, node) != "" })
+	return slices.DeleteFunc(slices.Clone(c.NodeNames), func(node string) bool {
+		return c.IsLeftOut(r, node) || c.VoterConstraint(r, node) != ""
+	})
 }
 
-// VoterConstraint returns the id of the constraint by which an administrator has declared that a node has no PostgreSQL, or "".
+// VoterConstraint returns the id of the constraint by which an administrator has declared that a node has no
+// PostgreSQL, or "".
 func (c CIB) VoterConstraint(r Resource, node string) string {
 	for _, l := range c.LocationsOf(r) {
 		if l.Node == node && l.unprobed && !l.Rule && l.Role == "" && l.Score <= -Infinity {
@@ -155,15 +162,17 @@ func (c CIB) VoterConstraint(r Resource, node string) string {
 	return ""
 }
 
-// IsLeftOut reports whether resource-discovery=exclusive names other nodes only. It is false if such a constraint has a rule or a
-// role, because the nodes cannot be named for certain then.
+// IsLeftOut reports whether resource-discovery=exclusive names other nodes only. It is false if such a constraint has a
+// rule or a role, because the nodes cannot be named for certain then.
 func (c CIB) IsLeftOut(r Resource, node string) bool {
 	exclusive := slices.DeleteFunc(c.allLocationsOf(r), func(l Location) bool { return !l.exclusive })
-	return len(exclusive) > 0 && !slices.ContainsFunc(exclusive, func(l Location) bool { return l.Node == node || l.Rule || l.Role != "" })
+	return len(exclusive) > 0 && !slices.ContainsFunc(exclusive, func(l Location) bool {
+		return l.Node == node || l.Rule || l.Role != ""
+	})
 }
 
-// matches reports whether the constraint's rsc-pattern matches name. The pattern is an extended regular expression, which
-// a leading exclamation mark inverts.
+// matches reports whether the constraint's rsc-pattern matches name. The pattern is an extended regular expression,
+// which a leading exclamation mark inverts.
 func (l Location) matches(name string) bool {
 	expression, inverted := strings.CutPrefix(l.pattern, "!")
 	compiled, err := regexp.CompilePOSIX(expression)
@@ -172,10 +181,10 @@ func (l Location) matches(name string) bool {
 
 // InEffect returns the location constraints of a resource that apply now.
 //
-// Bans that come from a rule, and may apply to some nodes only, are taken from crm_mon, which lists all bans however they
-// are defined. Rules that prefer a node are evaluated here. One that cannot be evaluated is assumed to hold, unless its
-// lifetime has ended. That end is judged by the clock of the node that was queried: the DC's clock may differ, but whoever
-// set the lifetime wanted no more.
+// Bans that come from a rule, and may apply to some nodes only, are taken from crm_mon, which lists all bans however
+// they are defined. Rules that prefer a node are evaluated here. One that cannot be evaluated is assumed to hold,
+// unless its lifetime has ended. That end is judged by the clock of the node that was queried: the DC's clock may
+// differ, but whoever set the lifetime wanted no more.
 func (c CIB) InEffect(s State, r Resource) (found []Location) {
 	for _, l := range c.LocationsOf(r) {
 		switch {
@@ -190,14 +199,17 @@ func (c CIB) InEffect(s State, r Resource) (found []Location) {
 			continue
 		}
 		l := c.constraintOfBan(b)
-		if !slices.ContainsFunc(found, func(known Location) bool { return known.ID == l.ID && known.rule == l.rule && known.Node == l.Node }) {
+		if !slices.ContainsFunc(found, func(known Location) bool {
+			return known.ID == l.ID && known.rule == l.rule && known.Node == l.Node
+		}) {
 			found = append(found, l)
 		}
 	}
 	return found
 }
 
-// constraintOfBan returns the constraint behind a ban that crm_mon lists. A ban that comes from a rule has the rule's id.
+// constraintOfBan returns the constraint behind a ban that crm_mon lists. A ban that comes from a rule has the rule's
+// id.
 func (c CIB) constraintOfBan(b Ban) Location {
 	l := Location{ID: b.ID}
 	if n := slices.IndexFunc(c.Locations, func(l Location) bool { return l.ID == b.ID || l.rule == b.ID }); n >= 0 {

@@ -10,8 +10,8 @@ import (
 	"github.com/beevik/etree"
 )
 
-// MoveID returns the id of the constraint that `crm_resource --move` creates. There is one per resource, so a second move
-// replaces the first.
+// MoveID returns the id of the constraint that `crm_resource --move` creates. There is one per resource, so a second
+// move replaces the first.
 func MoveID(resource string) string { return "cli-prefer-" + resource }
 
 // IsMove reports whether id belongs to a constraint from crm_resource --move (cli-prefer) or --ban (cli-ban).
@@ -19,8 +19,8 @@ func IsMove(id string) bool {
 	return strings.HasPrefix(id, "cli-prefer-") || strings.HasPrefix(id, "cli-ban-")
 }
 
-// TargetAttribute returns the name of the transient node attribute that marks the target of a switchover. Pacemaker deletes it when
-// the node leaves the cluster.
+// TargetAttribute returns the name of the transient node attribute that marks the target of a switchover. Pacemaker
+// deletes it when the node leaves the cluster.
 //
 // The constraint of a switchover depends on it, because the agents need some seconds to remove the constraint of a lost
 // command, and in these seconds it could demote a healthy primary. A rule sees only the attributes of the node for
@@ -44,25 +44,29 @@ func (c *Cluster) UnmarkTarget(ctx context.Context, node, resource string) error
 	return err
 }
 
-// MovePromoted asks Pacemaker to move the promoted role of a resource to a node, and does not wait for it. It creates the
-// location constraint named by MoveID, or updates an earlier one that has a lifetime. The constraint applies only while the node
-// has the TargetAttribute, and expires at until, by the DC's clock.
+// MovePromoted asks Pacemaker to move the promoted role of a resource to a node, and does not wait for it. It creates
+// the location constraint named by MoveID, or updates an earlier one that has a lifetime. The constraint applies only
+// while the node has the TargetAttribute, and expires at until, by the DC's clock.
 //
-// Apart from that attribute it is what crm_resource writes for MoveArguments, with the ids that `crm_resource --clear` looks for.
-// The role is outside the rule, where Pacemaker 2.1.5 ignores it (generate_location_rule in pcmk_sched_location.c). The constraint
-// then prefers the node for every role. Promotion goes by the sum of both scores (add_sort_index_to_node_score in
-// pcmk_sched_promotable.c), so the role moves anyway.
+// Apart from that attribute it is what crm_resource writes for MoveArguments, with the ids that `crm_resource --clear`
+// looks for. The role is outside the rule, where Pacemaker 2.1.5 ignores it (generate_location_rule in
+// pcmk_sched_location.c). The constraint then prefers the node for every role. Promotion goes by the sum of both scores
+// (add_sort_index_to_node_score in pcmk_sched_promotable.c), so the role moves anyway.
 func (c *Cluster) MovePromoted(ctx context.Context, cib CIB, r Resource, node string, until time.Time) error {
 	doc, id := etree.NewDocument(), func(part string) string { return MoveID(part + "-" + r.Clone) }
-	location := addElement(&doc.Element, "rsc_location", "id", MoveID(r.Clone), "rsc", r.Clone, "role", cib.promotedRole())
+	location := addElement(&doc.Element, "rsc_location", "id", MoveID(r.Clone), "rsc", r.Clone, "role",
+		cib.promotedRole())
 	rule := addElement(location, "rule", "id", id("rule"), "score", "INFINITY", "boolean-op", "and")
-	addElement(rule, "expression", "id", id("expr"), "attribute", "#uname", "operation", "eq", "value", node, "type", "string")
+	addElement(rule, "expression", "id", id("expr"), "attribute", "#uname", "operation", "eq", "value", node,
+		"type", "string")
 	addElement(rule, "expression", "id", id("target"), "attribute", TargetAttribute(r.Name), "operation", "defined")
-	addElement(rule, "date_expression", "id", id("lifetime-end"), "operation", "lt", "end", until.UTC().Format("2006-01-02 15:04:05Z"))
+	addElement(rule, "date_expression", "id", id("lifetime-end"), "operation", "lt", "end",
+		until.UTC().Format("2006-01-02 15:04:05Z"))
 	return c.writeConstraint(ctx, doc, "--modify", "--allow-create")
 }
 
-// promotedRole returns the name of the promoted role that the CIB's schema allows. An upgrade of Pacemaker leaves the schema as it is.
+// promotedRole returns the name of the promoted role that the CIB's schema allows. An upgrade of Pacemaker leaves the
+// schema as it is.
 func (c CIB) promotedRole() string {
 	schema := parseFeatureSet(strings.TrimPrefix(attr(c.root, "validate-with"), "pacemaker-"))
 	if schema.atLeast(featureSet{3, 7}) {
@@ -71,7 +75,8 @@ func (c CIB) promotedRole() string {
 	return "Master"
 }
 
-// MoveArguments returns the arguments with which crm_resource moves the promoted role. version is Pacemaker's, as in State.Version.
+// MoveArguments returns the arguments with which crm_resource moves the promoted role. version is Pacemaker's, as in
+// State.Version.
 func MoveArguments(clone, node, version string, lifetime time.Duration) []string {
 	role := "--promoted" // since 2.1.0
 	if before21(version) {
@@ -90,13 +95,14 @@ func before21(version string) bool {
 	return err == nil && (major < 2 || major == 2 && minorErr == nil && minor < 1)
 }
 
-// Unmove removes the constraint that MovePromoted created for that node, and no other: `crm_resource --clear` would also
-// lift a ban on the node, or a move that somebody else has made since. The constraint names the node in an attribute, or
-// in its rule if it has a lifetime. A missing one is not an error.
+// Unmove removes the constraint that MovePromoted created for that node, and no other: `crm_resource --clear` would
+// also lift a ban on the node, or a move that somebody else has made since. The constraint names the node in an
+// attribute, or in its rule if it has a lifetime. A missing one is not an error.
 func (c *Cluster) Unmove(ctx context.Context, clone, node string) error {
 	if err := checkXPathSafe(clone, node); err != nil {
 		return err
 	}
 	const ofNode = "@node='%[2]s' or rule/expression[@attribute='#uname' and @operation='eq' and @value='%[2]s']"
-	return c.deleteConstraint(ctx, fmt.Sprintf("//constraints/rsc_location[@id='%[1]s' and ("+ofNode+")]", MoveID(clone), node))
+	return c.deleteConstraint(ctx,
+		fmt.Sprintf("//constraints/rsc_location[@id='%[1]s' and ("+ofNode+")]", MoveID(clone), node))
 }

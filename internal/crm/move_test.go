@@ -10,7 +10,8 @@ import (
 
 func TestMoveArguments(t *testing.T) {
 	for version, role := range map[string]string{
-		"2.1.5-a3f44794f94": "--promoted", "3.0.2": "--promoted", "": "--promoted", "2": "--promoted", "x.y": "--promoted",
+		"2.1.5-a3f44794f94": "--promoted", "3.0.2": "--promoted", "": "--promoted", "2": "--promoted",
+		"x.y":              "--promoted",
 		"2.0.3-4b1f869f0f": "--master", "1.1.24": "--master",
 	} {
 		require.Equal(t, []string{"--move", "--resource", "c", role, "--node", "n 2", "--lifetime", "PT91S"},
@@ -40,8 +41,10 @@ func TestRules(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []string{"pgsql-vip"}, c.Followers(c.Resources[0]))
 	require.Equal(t, []Order{
-		{ID: "promote-then-vip", First: "pgsqld-clone", FirstAction: "promote", Then: "pgsql-vip", ThenAction: "start", Mandatory: true},
-		{ID: "demote-then-vip-stop", First: "pgsqld-clone", FirstAction: "demote", Then: "pgsql-vip", ThenAction: "stop", Mandatory: true},
+		{ID: "promote-then-vip", First: "pgsqld-clone", FirstAction: "promote", Then: "pgsql-vip", ThenAction: "start",
+			Mandatory: true},
+		{ID: "demote-then-vip-stop", First: "pgsqld-clone", FirstAction: "demote", Then: "pgsql-vip",
+			ThenAction: "stop", Mandatory: true},
 	}, c.Orders)
 
 	c, err = ParseCIB(`<cib><configuration><resources><group id="g"><primitive id="a"/><primitive id="b"/></group></resources><constraints>
@@ -54,7 +57,9 @@ func TestRules(t *testing.T) {
 	require.Equal(t, []string{"a", "b"}, c.Followers(Resource{Name: "p", Clone: "c"}))
 	require.Equal(t, []string{"a", "b"}, c.Group("g"))
 	require.Equal(t, []string{"s"}, c.OrderSets)
-	require.Equal(t, []Order{{ID: "o", First: "c", FirstAction: "start", Then: "g", ThenAction: "start", Symmetrical: true, Mandatory: true}}, c.Orders)
+	require.Equal(t,
+		[]Order{{ID: "o", First: "c", FirstAction: "start", Then: "g", ThenAction: "start", Symmetrical: true,
+			Mandatory: true}}, c.Orders)
 }
 
 // Older agents and commands read the constraint by the same node and end.
@@ -69,7 +74,9 @@ func TestAMoveAppliesOnlyToAMarkedTarget(t *testing.T) {
 		require.NoError(t, err)
 		return cib
 	}
-	for schema, role := range map[string]string{"pacemaker-3.6": "Master", "pacemaker-3.10": "Promoted", "pacemaker-4.0": "Promoted"} {
+	for schema, role := range map[string]string{
+		"pacemaker-3.6": "Master", "pacemaker-3.10": "Promoted", "pacemaker-4.0": "Promoted",
+	} {
 		cib := read(schema, "", "other")
 		r := cib.Resources[0]
 		require.NoError(t, New(dir, nil).MovePromoted(t.Context(), cib, r, "n2", until))

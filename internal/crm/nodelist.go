@@ -39,7 +39,8 @@ func FindListedNode(text, name string) (ListedNode, bool) {
 	return ListedNode{}, false
 }
 
-// ListedNodes returns the nodes in the text of a corosync.conf. As for Corosync, a section opens and closes on lines of their own.
+// ListedNodes returns the nodes in the text of a corosync.conf. As for Corosync, a section opens and closes on lines of
+// their own.
 func ListedNodes(text string) (all []ListedNode) {
 	var node *ListedNode
 	var links []string

@@ -8,8 +8,8 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// operations returns the operations of a primitive, plus those of its template that it does not override with one of the
-// same name and role.
+// operations returns the operations of a primitive, plus those of its template that it does not override with one of
+// the same name and role.
 func (r reader) operations(e, template *etree.Element) (ops []*etree.Element) {
 	own := map[string]bool{}
 	for _, op := range r.listed(e) {
@@ -39,7 +39,8 @@ func (r reader) listed(e *etree.Element) []*etree.Element {
 	return list.SelectElements("op")
 }
 
-// overrideKey returns the key by which an operation overrides one of a template: its name, and its role as it is spelled.
+// overrideKey returns the key by which an operation overrides one of a template: its name, and its role as it is
+// spelled.
 func overrideKey(op *etree.Element) string {
 	role := attr(op, "role")
 	if r := roleOf(role); r == RoleStarted || r == RoleUnpromoted {

@@ -39,7 +39,8 @@ func set(id, more, pgdata string) string {
 	if rule != "" {
 		rule = "<" + rule
 	}
-	return `<instance_attributes id="` + id + `" ` + head + `>` + rule + `<nvpair id="` + id + `-d" name="pgdata" value="` + pgdata + `"/></instance_attributes>`
+	return `<instance_attributes id="` + id + `" ` + head + `>` + rule + `<nvpair id="` + id +
+		`-d" name="pgdata" value="` + pgdata + `"/></instance_attributes>`
 }
 
 func when(id, expression string) string {
@@ -50,23 +51,34 @@ func TestRealParametersAreThoseOfTheAgent(t *testing.T) {
 	expression := func(id, rest string) string { return `<expression id="` + id + `" ` + rest + `/>` }
 	date := func(id, rest string) string { return `<date_expression id="` + id + `" ` + rest }
 	for name, sets := range map[string]string{
-		"later of equals":    set("a", "", "/a") + set("b", "", "/b"),
-		"highest score":      set("a", `score="5"`, "/a") + set("b", `score="1"`, "/b") + set("z", "", "/z"),
-		"below zero":         set("a", "", "/a") + set("b", `score="-1"`, "/b"),
-		"infinity":           set("a", `score="INFINITY"`, "/a") + set("b", `score="999999"`, "/b"),
-		"by node":            set("a", when("r", expression("e", `attribute="#uname" operation="eq" value="n1"`)), "/a") + set("b", `score="-1"`, "/b"),
-		"by its attribute":   set("a", "", "/a") + set("b", when("r", expression("e", `attribute="disk" operation="gt" value="10"`)), "/b"),
-		"by one that passes": set("a", "", "/a") + set("b", when("r", expression("e", `attribute="pingd" operation="lt" value="1"`)), "/b"),
-		"by none":            set("a", "", "/a") + set("b", when("r", expression("e", `attribute="pingd" operation="not_defined"`)), "/b"),
-		"not another":        set("a", "", "/a") + set("b", when("r", expression("e", `attribute="pingd" operation="ne" value="0"`)), "/b"),
-		"by kind":            set("a", "", "/a") + set("b", when("r", expression("e", `attribute="#kind" operation="eq" value="cluster"`)), "/b"),
-		"since a date":       set("a", "", "/a") + set("b", when("r", date("e", `operation="gt" start="2020-01-01"/>`)), "/b"),
-		"until a date":       set("a", "", "/a") + set("b", when("r", date("e", `operation="lt" end="2020-01-01 12:00:00Z"/>`)), "/b"),
+		"later of equals": set("a", "", "/a") + set("b", "", "/b"),
+		"highest score":   set("a", `score="5"`, "/a") + set("b", `score="1"`, "/b") + set("z", "", "/z"),
+		"below zero":      set("a", "", "/a") + set("b", `score="-1"`, "/b"),
+		"infinity":        set("a", `score="INFINITY"`, "/a") + set("b", `score="999999"`, "/b"),
+		"by node": set("a", when("r", expression("e", `attribute="#uname" operation="eq" value="n1"`)),
+			"/a") + set("b", `score="-1"`, "/b"),
+		"by its attribute": set("a", "", "/a") +
+			set("b", when("r", expression("e", `attribute="disk" operation="gt" value="10"`)), "/b"),
+		"by one that passes": set("a", "", "/a") +
+			set("b", when("r", expression("e", `attribute="pingd" operation="lt" value="1"`)), "/b"),
+		"by none": set("a", "", "/a") +
+			set("b", when("r", expression("e", `attribute="pingd" operation="not_defined"`)), "/b"),
+		"not another": set("a", "", "/a") +
+			set("b", when("r", expression("e", `attribute="pingd" operation="ne" value="0"`)), "/b"),
+		"by kind": set("a", "", "/a") +
+			set("b", when("r", expression("e", `attribute="#kind" operation="eq" value="cluster"`)), "/b"),
+		"since a date": set("a", "", "/a") +
+			set("b", when("r", date("e", `operation="gt" start="2020-01-01"/>`)), "/b"),
+		"until a date": set("a", "", "/a") +
+			set("b", when("r", date("e", `operation="lt" end="2020-01-01 12:00:00Z"/>`)), "/b"),
 		"for a while": set("a", "", "/a") +
-			set("b", when("r", date("e", `operation="in_range" start="2020-01-01T00:00:00Z"><duration id="d" years="90" weeks="2"/></date_expression>`)), "/b"),
+			set("b", when("r", date("e", `operation="in_range" start="2020-01-01T00:00:00Z"><duration id="d" `+
+				`years="90" weeks="2"/></date_expression>`)), "/b"),
 		"by the calendar": set("a", "", "/a") +
-			set("b", when("r", date("e", `operation="date_spec"><date_spec id="s" years="2020-" months="1-12" weekdays="1-7" hours="0-23" yeardays="-366"/></date_expression>`)), "/b"),
-		"not by the calendar": set("a", "", "/a") + set("b", when("r", date("e", `operation="date_spec"><date_spec id="s" years="2020"/></date_expression>`)), "/b"),
+			set("b", when("r", date("e", `operation="date_spec"><date_spec id="s" years="2020-" months="1-12" `+
+				`weekdays="1-7" hours="0-23" yeardays="-366"/></date_expression>`)), "/b"),
+		"not by the calendar": set("a", "", "/a") + set("b",
+			when("r", date("e", `operation="date_spec"><date_spec id="s" years="2020"/></date_expression>`)), "/b"),
 	} {
 		cluster, cib := cibFile(t, `<clone id="cl"><meta_attributes id="m"><nvpair id="m1" name="promotable" value="true"/></meta_attributes>
 			<primitive id="p" class="ocf" provider="heartbeat" type="pgsqlms">`+sets+`</primitive></clone>`, "<constraints/>")
@@ -90,14 +102,20 @@ func sameParameters(t *testing.T, cluster *Cluster, cib CIB, name string) {
 func TestRealParametersFromAround(t *testing.T) {
 	const agent = ` class="ocf" provider="heartbeat" type="pgsqlms"`
 	for name, resources := range map[string]string{
-		"template": `<template id="t"` + agent + `>` + set("ta", "", "/t") + `</template><clone id="c"><primitive id="p" template="t">` + set("a", "", "/a") + `</primitive></clone>`,
-		"template with a score": `<template id="t"` + agent + `>` + set("ta", `score="2"`, "/t") + `</template><clone id="c"><primitive id="p" template="t">` +
+		"template": `<template id="t"` + agent + `>` + set("ta", "", "/t") +
+			`</template><clone id="c"><primitive id="p" template="t">` + set("a", "", "/a") + `</primitive></clone>`,
+		"template with a score": `<template id="t"` + agent + `>` + set("ta", `score="2"`, "/t") +
+			`</template><clone id="c"><primitive id="p" template="t">` +
 			set("a", "", "/a") + `</primitive></clone>`,
-		"reference": `<primitive id="other" class="ocf" provider="pacemaker" type="Dummy">` + set("shared", `score="7"`, "/s") + `</primitive><clone id="c"><primitive id="p"` + agent + `>` +
+		"reference": `<primitive id="other" class="ocf" provider="pacemaker" type="Dummy">` +
+			set("shared", `score="7"`, "/s") + `</primitive><clone id="c"><primitive id="p"` + agent + `>` +
 			set("a", "", "/a") + `<instance_attributes id-ref="shared"/></primitive></clone>`,
-		"clone":           `<clone id="cl">` + set("ca", `score="9"`, "/c") + `<primitive id="p"` + agent + `/></clone>`,
-		"clone and group": `<clone id="cl">` + set("ca", `score="9"`, "/c") + `<group id="g">` + set("ga", "", "/g") + `<primitive id="p"` + agent + `/></group></clone>`,
-		"its own first":   `<clone id="cl">` + set("ca", `score="9"`, "/c") + `<primitive id="p"` + agent + `>` + set("a", "", "/a") + `</primitive></clone>`,
+		"clone": `<clone id="cl">` + set("ca", `score="9"`, "/c") + `<primitive id="p"` + agent +
+			`/></clone>`,
+		"clone and group": `<clone id="cl">` + set("ca", `score="9"`, "/c") + `<group id="g">` + set("ga", "", "/g") +
+			`<primitive id="p"` + agent + `/></group></clone>`,
+		"its own first": `<clone id="cl">` + set("ca", `score="9"`, "/c") + `<primitive id="p"` + agent + `>` +
+			set("a", "", "/a") + `</primitive></clone>`,
 	} {
 		cluster, cib := cibFile(t, resources, "<constraints/>")
 		sameParameters(t, cluster, cib, name)
@@ -106,18 +124,24 @@ func TestRealParametersFromAround(t *testing.T) {
 
 func TestRealMetaAttributes(t *testing.T) {
 	meta := func(id, more, name, value string) string {
-		return `<meta_attributes id="` + id + `"` + more + `><nvpair id="` + id + `-n" name="` + name + `" value="` + value + `"/></meta_attributes>`
+		return `<meta_attributes id="` + id + `"` + more + `><nvpair id="` + id + `-n" name="` + name + `" value="` +
+			value + `"/></meta_attributes>`
 	}
 	for name, c := range map[string]struct{ clone, primitive, all, attribute string }{
-		"primitive before clone": {meta("a", "", "target-role", "Started"), meta("b", "", "target-role", "Stopped"), "", "target-role"},
-		"clone":                  {meta("a", "", "is-managed", "false"), "", meta("d", "", "is-managed", "true"), "is-managed"},
-		"all":                    {"", "", meta("d", "", "migration-threshold", "5"), "migration-threshold"},
-		"score":                  {"", meta("a", ` score="3"`, "priority", "1") + meta("b", "", "priority", "2"), "", "priority"},
-		"later":                  {"", meta("a", "", "priority", "1") + meta("b", "", "priority", "2"), "", "priority"},
+		"primitive before clone": {meta("a", "", "target-role", "Started"), meta("b", "", "target-role", "Stopped"), "",
+			"target-role"},
+		"clone": {meta("a", "", "is-managed", "false"), "", meta("d", "", "is-managed", "true"),
+			"is-managed"},
+		"all": {"", "", meta("d", "", "migration-threshold", "5"), "migration-threshold"},
+		"score": {"", meta("a", ` score="3"`, "priority", "1") + meta("b", "", "priority", "2"), "",
+			"priority"},
+		"later": {"", meta("a", "", "priority", "1") + meta("b", "", "priority", "2"), "", "priority"},
 	} {
-		cluster, cib := cibFile(t, `<clone id="cl">`+c.clone+`<primitive id="p" class="ocf" provider="heartbeat" type="pgsqlms">`+c.primitive+`</primitive></clone>`,
+		cluster, cib := cibFile(t, `<clone id="cl">`+c.clone+
+			`<primitive id="p" class="ocf" provider="heartbeat" type="pgsqlms">`+c.primitive+`</primitive></clone>`,
 			"<constraints/><rsc_defaults>"+c.all+"</rsc_defaults>")
-		want, err := cluster.run(t.Context(), "crm_resource", "--resource", "p", "--meta", "--get-parameter", c.attribute)
+		want, err := cluster.run(t.Context(), "crm_resource", "--resource", "p", "--meta", "--get-parameter",
+			c.attribute)
 		require.NoError(t, err, name)
 		require.Equal(t, strings.TrimSpace(want), cib.Resources[0].Meta[c.attribute], name)
 	}
@@ -138,11 +162,14 @@ func TestRealStateOfAnActionUnderWay(t *testing.T) {
 			transition-magic="` + status + `:` + code + `;1:1:0:11111111-1111-1111-1111-111111111111" call-id="` + map[string]string{"start": "1", "promote": "2"}[task] + `" rc-code="` + code + `" op-status="` + status + `" interval="0" last-rc-change="1700000000" exec-time="0" queue-time="0" op-digest="x"/>`
 	}
 	resource := func(name, kind, ops string) string {
-		return `<lrm_resource id="` + name + `" type="` + kind + `" class="ocf" provider="heartbeat">` + ops + `</lrm_resource>`
+		return `<lrm_resource id="` + name + `" type="` + kind + `" class="ocf" provider="heartbeat">` + ops +
+			`</lrm_resource>`
 	}
 	state := func(ofP, ofIP string) State {
-		lrm := `<lrm id="2"><lrm_resources>` + resource("p", "pgsqlms", strings.ReplaceAll(ofP, "x_", "p_")) + resource("ip", "IPaddr2", strings.ReplaceAll(ofIP, "x_", "ip_")) + `</lrm_resources></lrm>`
-		changed := strings.Replace(string(text), `expected="member" crm-debug-origin="x"/></status>`, `expected="member" crm-debug-origin="x">`+lrm+`</node_state></status>`, 1)
+		lrm := `<lrm id="2"><lrm_resources>` + resource("p", "pgsqlms", strings.ReplaceAll(ofP, "x_", "p_")) +
+			resource("ip", "IPaddr2", strings.ReplaceAll(ofIP, "x_", "ip_")) + `</lrm_resources></lrm>`
+		changed := strings.Replace(string(text), `expected="member" crm-debug-origin="x"/></status>`,
+			`expected="member" crm-debug-origin="x">`+lrm+`</node_state></status>`, 1)
 		require.NoError(t, os.WriteFile(file, []byte(changed), 0o644))
 		out, err := cluster.run(t.Context(), "crm_mon", "-1", "--output-as=xml")
 		require.NoError(t, err)
@@ -156,9 +183,13 @@ func TestRealStateOfAnActionUnderWay(t *testing.T) {
 		underWay string
 		address  Instance
 	}{
-		"promoting": {op("start", "0", "0") + op("promote", "-1", "193"), op("start", "-1", "193"), RoleUnpromoted, Promoting, Instance{Role: RoleStopped, Pending: Starting}},
-		"promoted":  {op("start", "0", "0") + op("promote", "0", "0"), op("start", "0", "0"), RolePromoted, "", Instance{Role: RoleStarted}},
-		"starting":  {op("start", "-1", "193"), op("start", "0", "0"), RoleStopped, Starting, Instance{Role: RoleStarted}},
+		"promoting": {op("start", "0", "0") + op("promote", "-1", "193"), op("start", "-1", "193"), RoleUnpromoted,
+			Promoting, Instance{Role: RoleStopped, Pending: Starting}},
+		"promoted": {op("start", "0", "0") + op("promote", "0", "0"), op("start", "0", "0"), RolePromoted, "",
+			Instance{Role: RoleStarted}},
+		"starting": {op("start", "-1", "193"), op("start", "0", "0"), RoleStopped, Starting, Instance{
+			Role: RoleStarted,
+		}},
 	} {
 		s := state(c.p, c.ip)
 		p, found := s.On("p", "n2")
@@ -167,7 +198,8 @@ func TestRealStateOfAnActionUnderWay(t *testing.T) {
 		require.Equal(t, c.underWay != "", p.UnderWay(), name)
 		ip, found := s.On("ip", "n2")
 		require.True(t, found, name)
-		require.Equal(t, [2]string{string(c.address.Role), c.address.Pending}, [2]string{string(ip.Role), ip.Pending}, name)
+		require.Equal(t, [2]string{string(c.address.Role), c.address.Pending},
+			[2]string{string(ip.Role), ip.Pending}, name)
 	}
 	in := cib.InEffect(state(op("start", "0", "0"), op("start", "0", "0")), cib.Resources[0])
 	require.Len(t, in, 1)
@@ -202,7 +234,8 @@ func TestRealLastingScores(t *testing.T) {
 	file := strings.TrimPrefix(cluster.env[0], "CIB_file=")
 	text, err := os.ReadFile(file)
 	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(file, []byte(strings.Replace(string(text), `name="disk"`, `name="master-p"`, 1)), 0o644))
+	require.NoError(t,
+		os.WriteFile(file, []byte(strings.Replace(string(text), `name="disk"`, `name="master-p"`, 1)), 0o644))
 	require.True(t, cluster.MayHavePermanentScores(t.Context(), "p"))
 	require.False(t, cluster.MayHavePermanentScores(t.Context(), "other"))
 }

@@ -9,8 +9,8 @@ import (
 // Parameters asks Pacemaker for the parameters that it passes to a resource's agent on a node, with all sets and rules
 // evaluated. This needs a running cluster and release 2.1 or later.
 //
-// `crm_resource --get-parameter` cannot answer for one node of a clone, so this reads the input of the digests, which is
-// everything that an action gets.
+// `crm_resource --get-parameter` cannot answer for one node of a clone, so this reads the input of the digests, which
+// is everything that an action gets.
 func (c *Cluster) Parameters(ctx context.Context, resource, node string) (map[string]string, error) {
 	const tool = "crm_resource"
 	out, err := c.run(ctx, tool, "--digests", "--resource", resource, "--node", node, "--output-as=xml")

@@ -5,15 +5,15 @@ import (
 	"strings"
 )
 
-// propertySet is the id of the cluster_property_set for values that must outlive every node. Pacemaker ignores properties
-// that it does not know, and pcs and crmsh show them with the others.
+// propertySet is the id of the cluster_property_set for values that must outlive every node. Pacemaker ignores
+// properties that it does not know, and pcs and crmsh show them with the others.
 const propertySet = "pgsqlms-lineage"
 
 // PropertyName returns the name of the cluster property that holds a resource's record.
 func PropertyName(resource string) string { return "pgsqlms-" + resource }
 
-// Property reads a resource's record from the CIB's configuration, which every node has on disk. ok is false if there is
-// none.
+// Property reads a resource's record from the CIB's configuration, which every node has on disk. ok is false if there
+// is none.
 func (c *Cluster) Property(ctx context.Context, resource string) (value string, ok bool, err error) {
 	out, err := c.run(ctx, "crm_attribute", "-t", "crm_config", "-s", propertySet,
 		"-n", PropertyName(resource), "-G", "-q")
@@ -42,15 +42,16 @@ func (c *Cluster) deleteClusterProperty(ctx context.Context, name string) error 
 	return err
 }
 
-// MayHavePermanentScores returns false only if the CIB shows that no node has a permanent promotion score. That takes one
-// process instead of one per node.
+// MayHavePermanentScores returns false only if the CIB shows that no node has a permanent promotion score. That takes
+// one process instead of one per node.
 func (c *Cluster) MayHavePermanentScores(ctx context.Context, resource string) bool {
-	_, err := c.run(ctx, "cibadmin", "--query", "--xpath", "/cib/configuration/nodes//nvpair[@name='"+ScoreAttribute(resource)+"']")
+	_, err := c.run(ctx, "cibadmin", "--query", "--xpath",
+		"/cib/configuration/nodes//nvpair[@name='"+ScoreAttribute(resource)+"']")
 	return !isAbsent(err)
 }
 
-// DeletePermanentScore removes a node's permanent promotion score, as PAF leaves them behind. It would apply again whenever
-// the node has no transient one. A missing score is not an error.
+// DeletePermanentScore removes a node's permanent promotion score, as PAF leaves them behind. It would apply again
+// whenever the node has no transient one. A missing score is not an error.
 func (c *Cluster) DeletePermanentScore(ctx context.Context, node, resource string) error {
 	_, err := c.run(ctx, "crm_attribute", "-t", "nodes", "-N", node, "-n", ScoreAttribute(resource), "-D")
 	if isAbsent(err) {
@@ -59,7 +60,8 @@ func (c *Cluster) DeletePermanentScore(ctx context.Context, node, resource strin
 	return err
 }
 
-// SetNodeAttribute sets a permanent node attribute, or deletes it if value is empty. Pacemaker then computes a new transition.
+// SetNodeAttribute sets a permanent node attribute, or deletes it if value is empty. Pacemaker then computes a new
+// transition.
 func (c *Cluster) SetNodeAttribute(ctx context.Context, node, name, value string) error {
 	action := "--update=" + value
 	if value == "" {

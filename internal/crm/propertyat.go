@@ -6,12 +6,13 @@ import (
 	"fmt"
 )
 
-// ErrNoQueryOfNode says that this Pacemaker cannot be asked for another node's copy of the CIB. The option for that is deprecated
-// since 3.0.2, and nothing replaces it.
+// ErrNoQueryOfNode says that this Pacemaker cannot be asked for another node's copy of the CIB. The option for that is
+// deprecated since 3.0.2, and nothing replaces it.
 var ErrNoQueryOfNode = errors.New("this Pacemaker's cibadmin has no option --node")
 
 // NoQueryOfNodeToDo is the remedy for ErrNoQueryOfNode.
-const NoQueryOfNodeToDo = "upgrade pgsqlms, or remove the parameter sync and set synchronous_standby_names yourself (docs/data-safety.md)"
+const NoQueryOfNodeToDo = "upgrade pgsqlms, or remove the parameter sync and set synchronous_standby_names yourself " +
+	"(docs/data-safety.md)"
 
 // PropertyAt reads a resource's record from one node's own copy of the CIB. It waits for that node's answer, which does
 // not come while the node is cut off.

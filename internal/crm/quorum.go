@@ -8,7 +8,8 @@ import (
 
 // Flags of Corosync's quorum, as corosync-quorumtool(8) shows them.
 const (
-	FlagQuorate    = "Quorate"        // this partition has a quorum; with a tie breaker, also by fewer votes than Needed
+	// this partition has a quorum; with a tie breaker, also by fewer votes than Needed
+	FlagQuorate    = "Quorate"
 	FlagTwoNode    = "2Node"          // either of two nodes has quorum without the other
 	FlagQdevice    = "Qdevice"        // a third vote decides between two halves
 	FlagTieBreaker = "AutoTieBreaker" // in an even split, the half with a chosen node has quorum
@@ -72,7 +73,8 @@ const (
 // NoQuorumPolicy returns the value of NoQuorumProperty. Like Pacemaker, it treats an unknown value as stop.
 func (c CIB) NoQuorumPolicy() string {
 	policy := strings.ToLower(c.Properties[NoQuorumProperty])
-	if !slices.Contains([]string{NoQuorumFreeze, NoQuorumDemote, NoQuorumIgnore, NoQuorumFence, NoQuorumSuicide}, policy) {
+	if !slices.Contains([]string{NoQuorumFreeze, NoQuorumDemote, NoQuorumIgnore, NoQuorumFence, NoQuorumSuicide},
+		policy) {
 		return NoQuorumStop
 	}
 	return policy

@@ -10,8 +10,8 @@ import (
 // CorosyncFile is Corosync's configuration, which every user may read.
 const CorosyncFile = "/etc/corosync/corosync.conf"
 
-// QuorumByFile derives the vote count from corosync.conf and Pacemaker's node list, for a user who may not query Corosync.
-// It fails unless each node has exactly one vote: only Corosync knows whether a qdevice gives its vote.
+// QuorumByFile derives the vote count from corosync.conf and Pacemaker's node list, for a user who may not query
+// Corosync. It fails unless each node has exactly one vote: only Corosync knows whether a qdevice gives its vote.
 func QuorumByFile(path string, s State) (Quorum, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -26,7 +26,9 @@ func QuorumByFile(path string, s State) (Quorum, error) {
 		case name == "two_node":
 			twoNode = value == "1"
 		case changesVotes(name, value, s.Members()):
-			return Quorum{}, fmt.Errorf("only root may ask Corosync, and its votes cannot be counted from outside: %s has %q", path, strings.TrimSpace(line))
+			return Quorum{},
+				fmt.Errorf("only root may ask Corosync, and its votes cannot be counted from outside: %s has %q", path,
+					strings.TrimSpace(line))
 		}
 	}
 	q := Quorum{Expected: max(nodes, s.Members())}

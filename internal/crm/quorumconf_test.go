@@ -9,7 +9,11 @@ import (
 )
 
 func TestQuorumByFile(t *testing.T) {
-	two := State{Nodes: []Node{{Name: "n1", Online: true}, {Name: "n2", Online: true}, {Name: "far", Online: true, Remote: true}}}
+	two := State{
+		Nodes: []Node{
+			{Name: "n1", Online: true}, {Name: "n2", Online: true}, {Name: "far", Online: true, Remote: true},
+		},
+	}
 	const node = "\tnode {\n\t\tquorum_votes: 1\n\t}\n"
 	path := filepath.Join(t.TempDir(), "corosync.conf")
 	_, err := QuorumByFile(path, two)
@@ -35,7 +39,9 @@ func TestHasQdevice(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "corosync.conf")
 	_, err := HasQdevice(path)
 	require.ErrorIs(t, err, os.ErrNotExist)
-	for text, want := range map[string]bool{"quorum {\n\tdevice {\n\t\tmodel: net\n\t}\n}\n": true, "quorum {\n\t# device {\n\ttwo_node: 1\n}\n": false} {
+	for text, want := range map[string]bool{
+		"quorum {\n\tdevice {\n\t\tmodel: net\n\t}\n}\n": true, "quorum {\n\t# device {\n\ttwo_node: 1\n}\n": false,
+	} {
 		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 		found, err := HasQdevice(path)
 		require.NoError(t, err)

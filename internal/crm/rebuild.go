@@ -15,7 +15,9 @@ func (c CIB) HasOldData(clone, node string) bool {
 
 // HasOldData reports whether a node has either ban, of any clone.
 func (s State) HasOldData(node string) bool {
-	return slices.ContainsFunc(s.Bans, func(b Ban) bool { return b.Node == node && (rebuildBan.matches(b.ID) || keptBan.matches(b.ID)) })
+	return slices.ContainsFunc(s.Bans, func(b Ban) bool {
+		return b.Node == node && (rebuildBan.matches(b.ID) || keptBan.matches(b.ID))
+	})
 }
 
 // KeepsOldData reports whether only a person may replace a node's data.
@@ -35,8 +37,8 @@ func IsJoinBan(id string) bool {
 	return joinBan.matches(id) || rebuildBan.matches(id) || keptBan.matches(id)
 }
 
-// BanOldData returns the changes that keep a clone off a node until it joins again: automatically if rebuild is set. A ban of the other
-// kind goes last, so that the node is never without one.
+// BanOldData returns the changes that keep a clone off a node until it joins again: automatically if rebuild is set. A
+// ban of the other kind goes last, so that the node is never without one.
 func (c CIB) BanOldData(clone, node string, rebuild bool) (changes []Change) {
 	wanted, other := keptBan, rebuildBan
 	if rebuild {

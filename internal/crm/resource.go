@@ -43,8 +43,8 @@ type Resource struct {
 	Origin map[string]Origin // where each of Meta is set
 	Ops    []Op
 
-	// ByRule means that a rule, or a set given by id-ref, affects Params. Undecided lists the parameters whose rule cannot
-	// be evaluated here; Cluster.Parameters asks Pacemaker for them.
+	// ByRule means that a rule, or a set given by id-ref, affects Params. Undecided lists the parameters whose rule
+	// cannot be evaluated here; Cluster.Parameters asks Pacemaker for them.
 	ByRule    bool
 	Undecided []string
 }
@@ -59,8 +59,8 @@ const (
 	OfDefaults // from rsc_defaults
 )
 
-// Op is one configured operation of a resource. Times are as the administrator wrote them, as in 15s. Timeout, OnFail and
-// Enabled fall back on op_defaults.
+// Op is one configured operation of a resource. Times are as the administrator wrote them, as in 15s. Timeout, OnFail
+// and Enabled fall back on op_defaults.
 type Op struct {
 	Name, Interval string
 	Role           Role // empty for any role
@@ -68,13 +68,13 @@ type Op struct {
 	OnFail         string // empty for Pacemaker's default
 	Enabled        string // "false" for a disabled monitor
 
-	// Own are the options that the operation sets itself, as they are spelled there. They exclude the defaults, its id and
-	// its name.
+	// Own are the options that the operation sets itself, as they are spelled there. They exclude the defaults, its id
+	// and its name.
 	Own map[string]string
 }
 
-// TopLevelName returns the name to use for moving the resource, or setting its role or meta attributes: the clone's, or its own
-// if it is not cloned.
+// TopLevelName returns the name to use for moving the resource, or setting its role or meta attributes: the clone's, or
+// its own if it is not cloned.
 func (r Resource) TopLevelName() string {
 	if r.Clone != "" {
 		return r.Clone
@@ -178,7 +178,8 @@ func (r reader) resource(e, template *etree.Element) Resource {
 	}
 	for _, level := range levels {
 		found.Undecided = append(found.Undecided, r.add(found.Params, "instance_attributes", level...)...)
-		found.ByRule = found.ByRule || slices.ContainsFunc(r.sets("instance_attributes", "", level), func(set *etree.Element) bool { return set.SelectElement("rule") != nil })
+		found.ByRule = found.ByRule || slices.ContainsFunc(r.sets("instance_attributes", "", level),
+			func(set *etree.Element) bool { return set.SelectElement("rule") != nil })
 		for _, from := range level { // releases differ in how they treat a set given by id-ref
 			found.ByRule = found.ByRule || from != nil && from.FindElement("./instance_attributes[@id-ref]") != nil
 		}

@@ -235,7 +235,8 @@ func endOf(e *etree.Element, start time.Time, hasStart bool) (end time.Time, fou
 
 // ruleTimeLayouts are the time formats that the tools and their manuals use. Pacemaker accepts more of ISO 8601.
 var ruleTimeLayouts = []string{
-	time.RFC3339, "2006-01-02 15:04:05Z07:00", "2006-01-02 15:04:05 Z07:00", "2006-01-02T15:04:05", "2006-01-02 15:04:05",
+	time.RFC3339, "2006-01-02 15:04:05Z07:00", "2006-01-02 15:04:05 Z07:00", "2006-01-02T15:04:05",
+	"2006-01-02 15:04:05",
 	"2006-01-02T15:04", "2006-01-02 15:04", "2006-01-02", "20060102T150405Z07:00", "20060102",
 }
 
@@ -263,7 +264,8 @@ func addDuration(t time.Time, length *etree.Element) (end time.Time, ok bool) {
 		parts[a.Key] = n
 	}
 	t = t.AddDate(parts["years"], parts["months"], parts["days"]+7*parts["weeks"])
-	return t.Add(time.Duration(parts["hours"])*time.Hour + time.Duration(parts["minutes"])*time.Minute + time.Duration(parts["seconds"])*time.Second), true
+	return t.Add(time.Duration(parts["hours"])*time.Hour + time.Duration(parts["minutes"])*time.Minute +
+		time.Duration(parts["seconds"])*time.Second), true
 }
 
 var span = pattern.New(`^([0-9]*)(-?)([0-9]*)$`)
@@ -276,7 +278,8 @@ func (c ruleInput) spec(e *etree.Element) verdict {
 	now := c.now.Local()
 	weekYear, week := now.ISOWeek()
 	parts := map[string]int{
-		"years": now.Year(), "months": int(now.Month()), "monthdays": now.Day(), "hours": now.Hour(), "minutes": now.Minute(), "seconds": now.Second(),
+		"years": now.Year(), "months": int(now.Month()), "monthdays": now.Day(), "hours": now.Hour(),
+		"minutes": now.Minute(), "seconds": now.Second(),
 		"yeardays": now.YearDay(), "weekyears": weekYear, "weeks": week, "weekdays": (int(now.Weekday())+6)%7 + 1,
 	}
 	for _, a := range e.Attr {

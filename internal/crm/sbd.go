@@ -19,11 +19,13 @@ type SBD struct {
 	Watchdog string        // SBD_WATCHDOG_DEV
 	Changed  bool          // the file was written after the daemon had started
 
-	// SyncUnset means that SBD_SYNC_RESOURCE_STARTUP is left to the defaults of sbd and Pacemaker, which differ on Debian 12.
+	// SyncUnset means that SBD_SYNC_RESOURCE_STARTUP is left to the defaults of sbd and Pacemaker, which differ on
+	// Debian 12.
 	SyncUnset bool
 }
 
-// ReadSBD reads sbd's file below root, where Debian or the other systems have it. The daemon does not tell its settings.
+// ReadSBD reads sbd's file below root, where Debian or the other systems have it. The daemon does not tell its
+// settings.
 func ReadSBD(root string) (SBD, error) {
 	path := root + "/etc/default/sbd"
 	written, err := os.Stat(path)
@@ -54,29 +56,31 @@ func ReadSBD(root string) (SBD, error) {
 	return SBD{
 		File: path, Timeout: timeout.Truncate(time.Second),
 		Devices: slices.Concat(devices, optionValues(options, "-d")), Watchdog: variables["SBD_WATCHDOG_DEV"],
-		Changed: err == nil && written.ModTime().After(started.ModTime()), SyncUnset: variables["SBD_SYNC_RESOURCE_STARTUP"] == "",
+		Changed:   err == nil && written.ModTime().After(started.ModTime()),
+		SyncUnset: variables["SBD_SYNC_RESOURCE_STARTUP"] == "",
 	}, nil
 }
 
 // HasDisk reports whether sbd uses a shared disk, whose header has the watchdog's timeout.
 func (s SBD) HasDisk() bool { return len(s.Devices) > 0 }
 
-// WatchdogWaits returns the lowest safe value of stonith-watchdog-timeout, and the advised one. With a qdevice, a node that is cut off
-// may learn up to its sync_timeout later that it has no quorum.
+// WatchdogWaits returns the lowest safe value of stonith-watchdog-timeout, and the advised one. With a qdevice, a node
+// that is cut off may learn up to its sync_timeout later that it has no quorum.
 func (s SBD) WatchdogWaits(qdeviceSync time.Duration) (least, advised time.Duration) {
 	least = s.Timeout + FeedingMargin + qdeviceSync.Round(time.Second)
 	return least, max(least, 2*s.Timeout)
 }
 
-// FeedingMargin covers the 4 s for which sbd goes on feeding the watchdog of a node that has lost quorum (timeout_io and
-// timeout_loop in sbd-inquisitor.c).
+// FeedingMargin covers the 4 s for which sbd goes on feeding the watchdog of a node that has lost quorum (timeout_io
+// and timeout_loop in sbd-inquisitor.c).
 const FeedingMargin = 5 * time.Second
 
-// AdvisedWatchdogWait returns a safe value of stonith-watchdog-timeout for the files below root. It is zero if they do not tell: a
-// shared disk has the timeout in its header, a qdevice adds its own, and sbd may run with an earlier one.
+// AdvisedWatchdogWait returns a safe value of stonith-watchdog-timeout for the files below root. It is zero if they do
+// not tell: a shared disk has the timeout in its header, a qdevice adds its own, and sbd may run with an earlier one.
 func AdvisedWatchdogWait(root string) time.Duration {
 	sbd, err := ReadSBD(root)
-	if qdevice, unread := HasQdevice(root + CorosyncFile); err != nil || unread != nil || qdevice || sbd.HasDisk() || sbd.Changed {
+	if qdevice, unread := HasQdevice(root + CorosyncFile); err != nil || unread != nil || qdevice || sbd.HasDisk() ||
+		sbd.Changed {
 		return 0
 	}
 	_, advised := sbd.WatchdogWaits(0)

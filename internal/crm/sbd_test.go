@@ -56,7 +56,8 @@ func TestAWatchdogWaitIsAdvisedOnlyIfTheFilesTell(t *testing.T) {
 		sbd, corosync string
 		want          time.Duration
 	}{
-		{"", "", 10 * time.Second}, {"SBD_WATCHDOG_TIMEOUT=3", "", 8 * time.Second}, {"SBD_WATCHDOG_TIMEOUT=30", "", time.Minute},
+		{"", "", 10 * time.Second}, {"SBD_WATCHDOG_TIMEOUT=3", "", 8 * time.Second},
+		{"SBD_WATCHDOG_TIMEOUT=30", "", time.Minute},
 		{"SBD_DEVICE=/dev/a", "", 0}, {"", "device {", 0},
 	} {
 		root := t.TempDir()

@@ -11,11 +11,13 @@ import (
 )
 
 func TestTheStatusAttributeHoldsNoPassword(t *testing.T) {
-	require.Equal(t, "role 'password="+secret.Mask+"' does not exist", ShownStatus(`role "password=two words" does not exist`))
+	require.Equal(t, "role 'password="+secret.Mask+"' does not exist",
+		ShownStatus(`role "password=two words" does not exist`))
 }
 
 func TestAnyStatusIsShortAndPrintableASCII(t *testing.T) {
-	piece := rapid.OneOf(rapid.String(), rapid.SampledFrom([]string{`"`, "`", "\n", "\x7f", "\xff", "password=", strings.Repeat("a", MaxStatus)}))
+	piece := rapid.OneOf(rapid.String(),
+		rapid.SampledFrom([]string{`"`, "`", "\n", "\x7f", "\xff", "password=", strings.Repeat("a", MaxStatus)}))
 	rapid.Check(t, func(t *rapid.T) {
 		status := ShownStatus(strings.Join(rapid.SliceOf(piece).Draw(t, "pieces"), ""))
 		require.Regexp(t, `^[ -~]*$`, status)

@@ -92,7 +92,8 @@ func (r reader) pairs(set *etree.Element) (pairs [][2]string) {
 	return pairs
 }
 
-// resolveRef resolves the id-ref of an element. It returns e itself if it has none, and nil if the target does not exist.
+// resolveRef resolves the id-ref of an element. It returns e itself if it has none, and nil if the target does not
+// exist.
 func resolveRef(root, e *etree.Element) *etree.Element {
 	ref := attr(e, "id-ref")
 	if ref == "" {

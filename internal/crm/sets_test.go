@@ -15,7 +15,8 @@ func TestParametersOfSeveralSets(t *testing.T) {
 		return c
 	}
 	set := func(more, rule, pgdata string) string {
-		return `<instance_attributes ` + more + `>` + rule + `<nvpair name="pgdata" value="` + pgdata + `"/></instance_attributes>`
+		return `<instance_attributes ` + more + `>` + rule + `<nvpair name="pgdata" value="` + pgdata +
+			`"/></instance_attributes>`
 	}
 	for want, sets := range map[string]string{
 		"/later":  set("", "", "/a") + set("", "", "/later"),
@@ -23,12 +24,14 @@ func TestParametersOfSeveralSets(t *testing.T) {
 	} {
 		require.Equal(t, want, read(sets).Resources[0].Params["pgdata"])
 	}
-	ofN1 := read(set("", "", "/all") + set(`score="1"`, `<rule><expression attribute="#uname" operation="eq" value="n1"/></rule>`, "/n1"))
+	ofN1 := read(set("", "", "/all") +
+		set(`score="1"`, `<rule><expression attribute="#uname" operation="eq" value="n1"/></rule>`, "/n1"))
 	require.Equal(t, "/n1", ofN1.On("n1", ofN1.Resources[0]).Params["pgdata"])
 	require.Equal(t, "/all", ofN1.On("n2", ofN1.Resources[0]).Params["pgdata"])
 
 	// A copy on disk has no attributes that last until a reboot, and nobody may guess.
-	r := read(set("", "", "/all") + set(`score="1"`, `<rule><expression attribute="volume" operation="eq" value="new"/></rule>`, "/new"))
+	r := read(set("", "", "/all") +
+		set(`score="1"`, `<rule><expression attribute="volume" operation="eq" value="new"/></rule>`, "/new"))
 	require.Equal(t, []string{"pgdata"}, r.On("n1", r.Resources[0]).Undecided)
 }
 
@@ -57,7 +60,9 @@ func TestOutcomeOfAnOperation(t *testing.T) {
 		<lrm_rsc_op operation="monitor" rc-code="8" op-status="0"/><lrm_rsc_op operation="demote" rc-code="1" op-status="0"/>
 		</lrm_resource></lrm_resources></lrm></node_state></status></cib>`)
 	require.NoError(t, err)
-	for task, want := range map[string][2]bool{"promote": {false, true}, "start": {false, false}, "monitor": {true, false}, "demote": {true, true}} {
+	for task, want := range map[string][2]bool{
+		"promote": {false, true}, "start": {false, false}, "monitor": {true, false}, "demote": {true, true},
+	} {
 		op, found := c.Last("p", "n1", task)
 		require.True(t, found, task)
 		require.Equal(t, want, [2]bool{op.Done, op.Failed}, task)
@@ -66,10 +71,13 @@ func TestOutcomeOfAnOperation(t *testing.T) {
 
 func TestOrderByScore(t *testing.T) {
 	for text, want := range map[string][2]bool{
-		``: {true, true}, `score="0"`: {false, true}, `score="INFINITY"`: {true, true}, `kind="optional"`: {false, true},
-		`kind="Serialize" symmetrical="true"`: {false, false}, `kind="Mandatory" score="0" symmetrical="false"`: {true, false},
+		``: {true, true}, `score="0"`: {false, true}, `score="INFINITY"`: {true, true},
+		`kind="optional"`:                                {false, true},
+		`kind="Serialize" symmetrical="true"`:            {false, false},
+		`kind="Mandatory" score="0" symmetrical="false"`: {true, false},
 	} {
-		c, err := ParseCIB(`<cib><configuration><constraints><rsc_order id="o" first="a" then="b" ` + text + `/></constraints></configuration></cib>`)
+		c, err := ParseCIB(`<cib><configuration><constraints><rsc_order id="o" first="a" then="b" ` + text +
+			`/></constraints></configuration></cib>`)
 		require.NoError(t, err)
 		require.Equal(t, want, [2]bool{c.Orders[0].Mandatory, c.Orders[0].Symmetrical}, text)
 	}

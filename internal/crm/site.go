@@ -8,9 +8,9 @@ import (
 	"github.com/beevik/etree"
 )
 
-// A standby site has a constraint that keeps the promoted role off all its nodes. Unlike target-role it survives disabling and
-// enabling the clone, and no promotion score or move outweighs it. Its rule reads "#uname ne HOST", which holds on every node
-// and names the other site.
+// A standby site has a constraint that keeps the promoted role off all its nodes. Unlike target-role it survives
+// disabling and enabling the clone, and no promotion score or move outweighs it. Its rule reads "#uname ne HOST", which
+// holds on every node and names the other site.
 
 // siteBanPrefix begins the constraint's id. Other releases look for it, so it never changes.
 const siteBanPrefix = "pgsqlms-standby-site-"
@@ -26,7 +26,8 @@ func (c CIB) FollowedSite(r Resource) string {
 	if c.root == nil {
 		return ""
 	}
-	if location := byID(c.root.FindElements("./configuration/constraints/rsc_location"), SiteBanID(r.Clone)); location != nil {
+	if location := byID(c.root.FindElements("./configuration/constraints/rsc_location"),
+		SiteBanID(r.Clone)); location != nil {
 		if e := location.FindElement("./rule/expression"); e != nil {
 			return attr(e, "value")
 		}
@@ -38,7 +39,8 @@ func (c CIB) FollowedSite(r Resource) string {
 func (c *Cluster) BanSite(ctx context.Context, cib CIB, clone, address string) error {
 	doc, id := etree.NewDocument(), SiteBanID(clone)
 	location := addElement(&doc.Element, "rsc_location", "id", id, "rsc", clone)
-	rule := addElement(location, "rule", "id", id+"-rule", "score", "-INFINITY", "role", parseFeatureSet(cib.FeatureSet()).promotedRole())
+	rule := addElement(location, "rule", "id", id+"-rule", "score", "-INFINITY", "role",
+		parseFeatureSet(cib.FeatureSet()).promotedRole())
 	addElement(rule, "expression", "id", id+"-address", "attribute", "#uname", "operation", "ne", "value", address)
 	return c.writeConstraint(ctx, doc, "--modify", "--allow-create")
 }
@@ -51,8 +53,8 @@ func (c *Cluster) UnbanSite(ctx context.Context, clone string) error {
 	return c.deleteConstraint(ctx, fmt.Sprintf("//constraints/rsc_location[@id='%s']", SiteBanID(clone)))
 }
 
-// TakeoverAttribute returns the name of the private node attribute that says that the next promotion makes a standby site the
-// active one.
+// TakeoverAttribute returns the name of the private node attribute that says that the next promotion makes a standby
+// site the active one.
 func TakeoverAttribute(resource string) string { return "takeover-" + resource }
 
 // DeleteRecord removes a resource's record. A missing one is not an error.

@@ -58,7 +58,8 @@ type Instance struct {
 // UnderWay reports whether an action other than a monitor is pending on the instance.
 func (i Instance) UnderWay() bool { return i.Pending != "" && i.Pending != "Monitoring" }
 
-// UnderWay returns the instances of a resource that have a pending action, or those of all resources if the name is empty.
+// UnderWay returns the instances of a resource that have a pending action, or those of all resources if the name is
+// empty.
 func (s State) UnderWay(resource string) (busy []Instance) {
 	for _, i := range s.Instances {
 		if i.UnderWay() && (resource == "" || i.Resource == resource) {
@@ -92,7 +93,9 @@ func (i *Instance) splitPending(promotable bool) {
 	if promotable {
 		running = RoleUnpromoted
 	}
-	settled := map[Role]Role{Starting: RoleStopped, Stopping: running, Promoting: RoleUnpromoted, Demoting: RolePromoted, Migrating: running}
+	settled := map[Role]Role{
+		Starting: RoleStopped, Stopping: running, Promoting: RoleUnpromoted, Demoting: RolePromoted, Migrating: running,
+	}
 	if before, underWay := settled[i.Role]; underWay {
 		i.Role, i.Pending = before, string(i.Role)
 	}
@@ -153,8 +156,8 @@ type Fencing struct {
 	Completed time.Time // zero while it is pending
 }
 
-// Ban is a location constraint that keeps a resource off a node, as Pacemaker has evaluated it, including rules, patterns
-// and resource sets.
+// Ban is a location constraint that keeps a resource off a node, as Pacemaker has evaluated it, including rules,
+// patterns and resource sets.
 type Ban struct {
 	ID       string
 	Resource string
@@ -197,8 +200,8 @@ func errorMessageOf(text string) string {
 	return ""
 }
 
-// ParseState parses the XML of crm_mon from Pacemaker 2.0.3 or later. Missing parts are left zero; any other kind of text
-// is an error.
+// ParseState parses the XML of crm_mon from Pacemaker 2.0.3 or later. Missing parts are left zero; any other kind of
+// text is an error.
 func ParseState(text string) (State, error) {
 	root, err := rootOf(text, "pacemaker-result")
 	if err != nil {
@@ -247,7 +250,8 @@ func (s *State) readSummary(root *etree.Element) {
 		s.Quorum = ocf.IsTrue(attr(dc, "with_quorum"))
 	}
 	if options := root.FindElement("./summary/cluster_options"); options != nil {
-		s.Fencing = ocf.IsTrue(cmp.Or(attr(options, "fencing-enabled"), attr(options, "stonith-enabled"))) // renamed in 3.0.2
+		// renamed in 3.0.2
+		s.Fencing = ocf.IsTrue(cmp.Or(attr(options, "fencing-enabled"), attr(options, "stonith-enabled")))
 		s.Maintenance = ocf.IsTrue(attr(options, "maintenance-mode"))
 	}
 	if change := root.FindElement("./summary/last_change"); change != nil {
@@ -260,7 +264,8 @@ func readNode(e *etree.Element) Node {
 		Name: attr(e, "name"), Online: ocf.IsTrue(attr(e, "online")),
 		Standby:     ocf.IsTrue(attr(e, "standby")) || ocf.IsTrue(attr(e, "standby_onfail")),
 		Maintenance: ocf.IsTrue(attr(e, "maintenance")), Pending: ocf.IsTrue(attr(e, "pending")),
-		Unclean: ocf.IsTrue(attr(e, "unclean")), Shutdown: ocf.IsTrue(attr(e, "shutdown")), Remote: attr(e, "type") == "remote",
+		Unclean: ocf.IsTrue(attr(e, "unclean")), Shutdown: ocf.IsTrue(attr(e, "shutdown")),
+		Remote: attr(e, "type") == "remote",
 	}
 }
 
@@ -279,8 +284,9 @@ func (s *State) readInstances(root *etree.Element) {
 			}
 		}
 		i.splitPending(promotable)
-		// A pending promotion replaces the start in the instance's history. crm_mon then shows a failure again which that start had
-		// ended (update_resource_state in unpack.c). Pacemaker promotes no instance that has really failed.
+		// A pending promotion replaces the start in the instance's history. crm_mon then shows a failure again which
+		// that start had ended (update_resource_state in unpack.c). Pacemaker promotes no instance that has really
+		// failed.
 		i.Failed = i.Failed && i.Pending != Promoting
 		on := e.SelectElements("node")
 		if len(on) == 0 {
@@ -296,7 +302,8 @@ func (s *State) readInstances(root *etree.Element) {
 func readFailure(e *etree.Element) Failure {
 	return Failure{
 		Operation: attr(e, "op_key"), Node: attr(e, "node"), Task: attr(e, "task"), Code: number(attr(e, "exitcode")),
-		Text: unescapeAgain(attr(e, "exitstatus")), Reason: unescapeAgain(attr(e, "exitreason")), At: parseTime(attr(e, "last-rc-change")),
+		Text: unescapeAgain(attr(e, "exitstatus")), Reason: unescapeAgain(attr(e, "exitreason")),
+		At: parseTime(attr(e, "last-rc-change")),
 	}
 }
 
@@ -334,8 +341,8 @@ func (s State) On(resource, node string) (Instance, bool) {
 	return s.Instances[n], true
 }
 
-// Promoted returns the nodes on which Pacemaker considers a resource promoted. That includes one whose promotion failed,
-// until it is demoted; see Primaries.
+// Promoted returns the nodes on which Pacemaker considers a resource promoted. That includes one whose promotion
+// failed, until it is demoted; see Primaries.
 func (s State) Promoted(resource string) (nodes []string) {
 	return s.where(resource, func(i Instance) bool { return i.Role == RolePromoted })
 }

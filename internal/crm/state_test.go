@@ -45,12 +45,14 @@ func TestParseStateOfAHealthyCluster(t *testing.T) {
 	require.True(t, s.Fencing)
 	require.False(t, s.Maintenance)
 	require.Equal(t, time.Date(2026, 11, 21, 14, 3, 46, 0, time.Local), s.LastChange)
-	require.Equal(t, []Node{{Name: "n1", Online: true}, {Name: "n2", Online: true}, {Name: "n3", Online: true}}, s.Nodes)
+	require.Equal(t, []Node{{Name: "n1", Online: true}, {Name: "n2", Online: true}, {Name: "n3", Online: true}},
+		s.Nodes)
 	require.Equal(t, []string{"n1"}, s.Promoted("pgsqld"))
 	i, found := s.On("pgsqld", "n2")
 	require.True(t, found)
 	require.Equal(t, Instance{
-		Resource: "pgsqld", Clone: "pgsqld-clone", Agent: "ocf:heartbeat:pgsqlms", Node: "n2", Role: RoleUnpromoted, Managed: true,
+		Resource: "pgsqld", Clone: "pgsqld-clone", Agent: "ocf:heartbeat:pgsqlms", Node: "n2", Role: RoleUnpromoted,
+		Managed: true,
 	}, i)
 	vip, found := s.On("pgsql-vip", "n1")
 	require.True(t, found)
@@ -66,14 +68,16 @@ func TestParseStateOfTrouble(t *testing.T) {
 	unmanaged, _ := stateOf(t, "maint.mon.xml").On("pgsqld", "n1")
 	require.False(t, unmanaged.Managed)
 
-	require.Equal(t, []Ban{{ID: "cli-ban-pgsqld-clone-on-n3", Resource: "pgsqld-clone", Node: "n3", Score: -Infinity}}, stateOf(t, "ban.mon.xml").Bans)
+	require.Equal(t, []Ban{{ID: "cli-ban-pgsqld-clone-on-n3", Resource: "pgsqld-clone", Node: "n3", Score: -Infinity}},
+		stateOf(t, "ban.mon.xml").Bans)
 
 	failures := stateOf(t, "killpg.mon.xml").Failures
 	require.Len(t, failures, 1)
 	require.Equal(t, Failure{
 		Operation: "pgsqld_monitor_15000", Node: "n1", Task: "monitor", Code: 9, Text: "promoted (failed)",
-		Reason: `the primary in /var/lib/postgresql/15/main is gone and was not shut down: pg_control says "in production"; to do: Pacemaker reco`,
-		At:     time.Date(2026, 11, 21, 14, 4, 36, 0, time.UTC),
+		Reason: `the primary in /var/lib/postgresql/15/main is gone and was not shut down: pg_control says "in ` +
+			`production"; to do: Pacemaker reco`,
+		At: time.Date(2026, 11, 21, 14, 4, 36, 0, time.UTC),
 	}, withUTC(failures[0]))
 	require.Equal(t, "pgsqld", failures[0].Resource())
 
@@ -127,7 +131,8 @@ func TestOtherReleases(t *testing.T) {
 	require.Empty(t, s.DC)
 	require.False(t, s.Quorum)
 	require.False(t, s.Fencing)
-	require.Equal(t, []Node{{Name: "n1", Online: true, Standby: true, Unclean: true}, {Name: "far", Online: true, Remote: true}}, s.Nodes)
+	require.Equal(t, []Node{{Name: "n1", Online: true, Standby: true, Unclean: true},
+		{Name: "far", Online: true, Remote: true}}, s.Nodes)
 	require.Equal(t, []string{"n1"}, s.Promoted("pgsqld"))
 	i, _ := s.On("pgsqld", "n1")
 	require.Equal(t, "Demoting", i.Pending)
@@ -157,7 +162,8 @@ func TestStateOfANodeWithoutPacemaker(t *testing.T) {
 	script := "#!/bin/sh\ncat <<'END'\n" + fromFile(t, "down.mon.xml") + "END\nexit 102\n"
 	require.NoError(t, os.WriteFile(filepath.Join(sbin, "crm_mon"), []byte(script), 0o755))
 	_, err := New(sbin, nil).State(context.Background())
-	require.EqualError(t, err, "crm_mon ended with exit code 102: crm_mon: Connection to cluster failed: Connection refused")
+	require.EqualError(t, err,
+		"crm_mon ended with exit code 102: crm_mon: Connection to cluster failed: Connection refused")
 	var tool *ToolError
 	require.ErrorAs(t, err, &tool)
 }

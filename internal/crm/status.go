@@ -30,8 +30,9 @@ const (
 
 const ellipsis = " ..."
 
-// ShownStatus returns the value of the status attribute for a text. That is printable ASCII without double quotes, because Pacemaker's
-// releases differ in how they treat the rest, and has no password. A long text ends with the command that shows all of it.
+// ShownStatus returns the value of the status attribute for a text. That is printable ASCII without double quotes,
+// because Pacemaker's releases differ in how they treat the rest, and has no password. A long text ends with the
+// command that shows all of it.
 func ShownStatus(text string) string {
 	text = strings.Map(func(r rune) rune {
 		switch {
@@ -50,7 +51,8 @@ func ShownStatus(text string) string {
 	return WithoutCutWord(text[:left], left) + more
 }
 
-// WithoutCutWord mends the end of a text that may have been cut at that length. It drops what is left of a remedy, or else of a word.
+// WithoutCutWord mends the end of a text that may have been cut at that length. It drops what is left of a remedy, or
+// else of a word.
 func WithoutCutWord(text string, length int) string {
 	if len(text) != length {
 		return text

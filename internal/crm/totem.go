@@ -55,7 +55,8 @@ func ParseTotem(text string) (time.Duration, error) {
 // defaultQdeviceSync is VOTEQUORUM_QDEVICE_DEFAULT_SYNC_TIMEOUT.
 const defaultQdeviceSync = 30 * time.Second
 
-// QdeviceSync queries how long Corosync waits for the qdevice's vote after a change of the membership. It is 0 without a qdevice.
+// QdeviceSync queries how long Corosync waits for the qdevice's vote after a change of the membership. It is 0 without
+// a qdevice.
 func (c *Cluster) QdeviceSync(ctx context.Context) (time.Duration, error) {
 	out, err := c.run(ctx, "corosync-cmapctl", "-b", "quorum.")
 	if err != nil {

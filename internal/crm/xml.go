@@ -46,7 +46,8 @@ func parseUnixTime(s string) time.Time {
 	return time.Unix(n, 0)
 }
 
-// timeLayouts are the formats in which Pacemaker's releases print a time: with a zone, or as ctime(3) does in the local zone.
+// timeLayouts are the formats in which Pacemaker's releases print a time: with a zone, or as ctime(3) does in the local
+// zone.
 var timeLayouts = []string{"2006-01-02 15:04:05Z07:00", "2006-01-02 15:04:05 Z07:00", time.ANSIC}
 
 // parseTime parses a time, and returns zero if it cannot.

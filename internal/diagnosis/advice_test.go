@@ -53,7 +53,8 @@ func TestOnlyTheRecordsPrimaryCountsAsReloaded(t *testing.T) {
 func TestTheErrorOfACrashedStandbyIsTheWholeAnswer(t *testing.T) {
 	f := healthy(t)
 	f.crashedStandby()
-	f.State.Failures = []crm.Failure{{Node: "n3", Operation: "pgsqld_monitor_2000", Task: "monitor", Reason: "it crashed"}}
+	f.State.Failures = []crm.Failure{{Node: "n3", Operation: "pgsqld_monitor_2000", Task: "monitor",
+		Reason: "it crashed"}}
 	var problems []string
 	for _, c := range diagnosis.Of(f.Survey).Causes() {
 		if c.Level == diagnosis.LevelError {
@@ -83,7 +84,8 @@ func TestNothingIsToBeStartedDuringARestore(t *testing.T) {
 		}
 		return f
 	}
-	assert.Regexp(t, "pgsqlms adopt.*deletes.*if no node's data is being replaced, then: .*target-role", disabled().remedy("target-role"))
+	assert.Regexp(t, "pgsqlms adopt.*deletes.*if no node's data is being replaced, then: .*target-role",
+		disabled().remedy("target-role"))
 	for node, restore := range map[string]func(*cluster){
 		"n2": func(f *cluster) { f.HasBackup = probe.Answered(true) },
 		"n3": func(f *cluster) {
@@ -131,7 +133,8 @@ func TestAStandbyThatHasCaughtUpIsNotSaidToLag(t *testing.T) {
 
 func TestKeptDataIsNotToBeDeletedWithoutAWord(t *testing.T) {
 	f := healthy(t)
-	f.write("</constraints>", `<rsc_location id="`+crm.KeptBanID("pgsqld-clone", "n3")+`" rsc="pgsqld-clone" node="n3" score="-INFINITY"/>`)
+	f.write("</constraints>", `<rsc_location id="`+crm.KeptBanID("pgsqld-clone", "n3")+
+		`" rsc="pgsqld-clone" node="n3" score="-INFINITY"/>`)
 	assert.Regexp(t, "^save what you need.*delete it for good", f.remedy("not-joined"))
 }
 
@@ -154,7 +157,8 @@ func TestTheStandbysWithWhichEveryQuorumCanElect(t *testing.T) {
 		nodes, standbys int
 		list, want      string
 	}{
-		{3, 2, "", ""}, {4, 3, "", ""}, {5, 4, "", "ANY 2 (*)"}, {7, 6, "ANY 2 (*)", "ANY 3 (*)"}, {5, 4, "ANY 2 (*)", ""},
+		{3, 2, "", ""}, {4, 3, "", ""}, {5, 4, "", "ANY 2 (*)"}, {7, 6, "ANY 2 (*)", "ANY 3 (*)"},
+		{5, 4, "ANY 2 (*)", ""},
 		{5, 1, "", ""}, {5, 2, "", ""}, {7, 3, "", "ANY 2 (*)"}, {5, 4, "FIRST 1 (n1, n2)", "sync_standbys to 2"},
 	} {
 		found := advice(map[string]string{"sync": "prefer", "sync_standbys": c.list}, c.nodes, c.standbys, "")
@@ -167,7 +171,8 @@ func TestTheStandbysWithWhichEveryQuorumCanElect(t *testing.T) {
 }
 
 func (f *cluster) refusedPromotion(why string) {
-	f.State.Failures = []crm.Failure{{Node: "n3", Operation: "pgsqld_promote_0", Task: "promote", Reason: "not promoted: " + why}}
+	f.State.Failures = []crm.Failure{{Node: "n3", Operation: "pgsqld_promote_0", Task: "promote",
+		Reason: "not promoted: " + why}}
 }
 
 func TestAPromotionThatHasWaitedEndsWithItsCause(t *testing.T) {

@@ -14,8 +14,10 @@ import (
 var cascadeConditions = []Condition{
 	{Code: "target-cascades", Check: "target", Level: LevelError, Blocks: BlocksMoveTo,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			unset := shell.Line("crm_attribute", "-t", "nodes", "-N", v.Name, "-n", topology.Upstream.Of(d.Resource.Name), "-D")
-			return ReportIf(v.cascades(), "it streams from "+v.Upstream+", and the primary's shutdown would not wait for it",
+			unset := shell.Line("crm_attribute", "-t", "nodes", "-N", v.Name, "-n",
+				topology.Upstream.Of(d.Resource.Name), "-D")
+			return ReportIf(v.cascades(),
+				"it streams from "+v.Upstream+", and the primary's shutdown would not wait for it",
 				"a standby that streams from the primary", "choose another node; or "+unset)
 		}},
 	{Code: "upstream-unused", Level: LevelWarning, Shown: InStatus,
@@ -24,11 +26,13 @@ var cascadeConditions = []Condition{
 				return nil
 			}
 			why, todo := whyUpstreamUnused(d, v)
-			return Report("it streams from the primary instead of its upstream "+v.wantedUpstream+": "+why+"; its agent tries again every 15 s", "", todo)
+			return Report("it streams from the primary instead of its upstream "+v.wantedUpstream+": "+why+
+				"; its agent tries again every 15 s", "", todo)
 		}},
 }
 
-// whyUpstreamUnused returns the reason as far as a survey shows it, and the remedy. Only the node's agent knows the others.
+// whyUpstreamUnused returns the reason as far as a survey shows it, and the remedy. Only the node's agent knows the
+// others.
 func whyUpstreamUnused(d *Diagnosis, v *Node) (why, todo string) {
 	n := slices.IndexFunc(d.Nodes, func(other Node) bool { return other.Name == v.wantedUpstream })
 	switch {
@@ -37,7 +41,8 @@ func whyUpstreamUnused(d *Diagnosis, v *Node) (why, todo string) {
 	case commitsNeed(d, v):
 		return "commits need this standby", ""
 	}
-	return "a start or a change was too recent, or " + v.wantedUpstream + " cannot serve it", "if it stays, read why in the agent's log on " + v.Name
+	return "a start or a change was too recent, or " + v.wantedUpstream + " cannot serve it",
+		"if it stays, read why in the agent's log on " + v.Name
 }
 
 // commitsNeed reports whether the primary's other synchronous standbys are too few.
@@ -55,7 +60,8 @@ func commitsNeed(d *Diagnosis, v *Node) bool {
 	return err == nil && v.Sync != "async" && others < spec.Need
 }
 
-// wantedUpstream returns the standby that a node is meant to stream from; empty if it is meant to stream from the primary.
+// wantedUpstream returns the standby that a node is meant to stream from; empty if it is meant to stream from the
+// primary.
 func (d *Diagnosis) wantedUpstream(node string) string {
 	if upstream := d.Topology.Node(node).Upstream; upstream != d.Primary {
 		return upstream
@@ -65,7 +71,8 @@ func (d *Diagnosis) wantedUpstream(node string) string {
 
 // cascades reports whether the node is connected to the standby that it is meant to stream from.
 func (v *Node) cascades() bool {
-	return v.wantedUpstream != "" && v.Upstream == v.wantedUpstream && (v.State == StateStreaming || v.State == StateCatchingUp)
+	return v.wantedUpstream != "" && v.Upstream == v.wantedUpstream &&
+		(v.State == StateStreaming || v.State == StateCatchingUp)
 }
 
 // mayCascadeUnseen reports whether the node may stream from a standby whose connections are not known here.

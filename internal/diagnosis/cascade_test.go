@@ -40,13 +40,17 @@ func TestACascadeThatCannotBeSeenIsUnknown(t *testing.T) {
 	f.Node, f.Local, f.Others = "n1", leads("n2"), map[string]survey.Answer{}
 	d := diagnosis.Of(f.Survey)
 	assert.Equal(t, diagnosis.StateUnknown, d.Nodes[2].State)
-	assert.Empty(t, d.Select(func(one diagnosis.Case) bool { return one.Shown != 0 && one.Level == diagnosis.LevelError }))
+	assert.Empty(t, d.Select(func(one diagnosis.Case) bool {
+		return one.Shown != 0 && one.Level == diagnosis.LevelError
+	}))
 }
 
 func TestWhyAnUpstreamIsUnused(t *testing.T) {
 	for want, change := range map[string]func(*cluster){
-		"was too recent":                 func(*cluster) {},
-		`n2 is in state "not streaming"`: func(f *cluster) { f.Others["n1"], f.Local.Report.Receiver = leads("n3"), nil },
+		"was too recent": func(*cluster) {},
+		`n2 is in state "not streaming"`: func(f *cluster) {
+			f.Others["n1"], f.Local.Report.Receiver = leads("n3"), nil
+		},
 		"commits need this standby": func(f *cluster) {
 			f.report("n1", func(r *query.Report) { r.SynchronousStandbyNames = "ANY 2 (n1, n2, n3)" })
 		},

@@ -51,8 +51,13 @@ const (
 
 var (
 	nodeAway     = []Code{NodeLost, "node-offline", "node-joining", "node-in-standby"}
-	instanceDown = []Code{Diverged, UnderRepair, StorageHangs, AgentStatus, standbyCrashed, "stopped", "crashed", "silent", "not-streaming", "receiver-hangs"}
-	lowScore     = []Code{"no-score", "score-banned", "score-held", "score-not-ready", "score-of-not-streaming", ScoreOutdated}
+	instanceDown = []Code{
+		Diverged, UnderRepair, StorageHangs, AgentStatus, standbyCrashed, "stopped", "crashed", "silent",
+		"not-streaming", "receiver-hangs",
+	}
+	lowScore = []Code{
+		"no-score", "score-banned", "score-held", "score-not-ready", "score-of-not-streaming", ScoreOutdated,
+	}
 )
 
 // links are tried in this order, and form no cycle.
@@ -62,7 +67,8 @@ var links = []link{
 	{ofRestore, []Code{"target-role"}, isBeingRestored, hidden},
 	{[]Code{NoPrimary}, nil, blocksFailover, brief},
 	{[]Code{NoPrimary}, slices.Concat(nodeAway, instanceDown), noInstanceRuns, brief},
-	{append([]Code{"nobody-to-stream-from", "primary-alone", "promotion-unfinished"}, lowScore...), []Code{ElectionWaits, NoneWithinLimit}, nil, hidden},
+	{append([]Code{"nobody-to-stream-from", "primary-alone", "promotion-unfinished"}, lowScore...),
+		[]Code{ElectionWaits, NoneWithinLimit}, nil, hidden},
 	{[]Code{"nobody-to-stream-from", "under-way"}, []Code{NodeLost}, nil, hidden},
 	{[]Code{"nobody-to-stream-from"}, []Code{NoPrimary}, nil, hidden},
 	{[]Code{"not-joined"}, []Code{"node-offline"}, isBeingReplaced, hidden},
@@ -79,7 +85,8 @@ var links = []link{
 	{[]Code{standbyCrashed, "stopped", "crashed"}, []Code{diskSpace, inodes}, isFull, withRemedy},
 	{[]Code{"not-streaming", AgentStatus, "silent", "silent-here"}, []Code{diskSpace, inodes}, isFull, brief},
 	{[]Code{"not-asked"}, []Code{diskSpace, inodes}, isFull, hidden},
-	{[]Code{"stopped", "crashed", "silent", "silent-here", "not-streaming", "not-asked"}, []Code{standbyCrashed}, sameNode, hidden},
+	{[]Code{"stopped", "crashed", "silent", "silent-here", "not-streaming", "not-asked"}, []Code{standbyCrashed},
+		sameNode, hidden},
 	{[]Code{"silent-here"}, []Code{"crashed", StorageHangs, UnderRepair}, sameNode, hidden},
 	{[]Code{followerAway}, []Code{"constraint"}, bansVirtualIP, brief},
 	{[]Code{Diverged}, []Code{CommitsAtRisk}, sameNode, brief},
@@ -93,7 +100,9 @@ var links = []link{
 }
 
 // failureCauses are the conditions whose findings say why a node's actions have failed.
-var failureCauses = []Code{Diverged, UnderRepair, ElectionWaits, NoneWithinLimit, StorageHangs, standbyCrashed, "stopped", "crashed"}
+var failureCauses = []Code{
+	Diverged, UnderRepair, ElectionWaits, NoneWithinLimit, StorageHangs, standbyCrashed, "stopped", "crashed",
+}
 
 func sameNode(_ *Diagnosis, result, cause Case) bool      { return result.About == cause.About }
 func ofAnotherNode(_ *Diagnosis, result, cause Case) bool { return result.About != cause.About }
@@ -129,7 +138,8 @@ func mayLackLogin(d *Diagnosis, result, cause Case) bool {
 	return cause.About == "" && (result.Code != AgentStatus || d.StatusOf(result.About).Code == nodereport.LoginRefused)
 }
 
-// holdsUpPacemaker reports whether a fencing is pending although its node is back: the node that carried it out has not answered.
+// holdsUpPacemaker reports whether a fencing is pending although its node is back: the node that carried it out has not
+// answered.
 func holdsUpPacemaker(d *Diagnosis, result, cause Case) bool {
 	node, _ := d.State.Node(cause.About)
 	return node.Online && !node.Unclean && withoutFailure(d, result, cause) && hasFenceDevices(d, result, cause)
@@ -148,12 +158,15 @@ func explainsAllFailures(d *Diagnosis, _, _ Case) bool {
 		if d.isEndedWait(f) {
 			return false
 		}
-		return f.Resource() != d.Resource.Name || len(d.Select(func(one Case) bool { return one.About == f.Node && slices.Contains(failureCauses, one.Code) })) == 0
+		return f.Resource() != d.Resource.Name || len(d.Select(func(one Case) bool {
+			return one.About == f.Node && slices.Contains(failureCauses, one.Code)
+		})) == 0
 	})
 }
 
-// Causes returns the findings of status, each below its cause. A cause is an error if one of its results is. What keeps clients from
-// writing comes first, and of that a missing virtual IP: standbys may stream through it, so it can be the cause of the rest.
+// Causes returns the findings of status, each below its cause. A cause is an error if one of its results is. What keeps
+// clients from writing comes first, and of that a missing virtual IP: standbys may stream through it, so it can be the
+// cause of the rest.
 func (d *Diagnosis) Causes() (causes []Cause) {
 	all := d.Select(func(one Case) bool { return one.Shown&InStatus != 0 })
 	results := make([]Cause, len(all))
@@ -194,7 +207,8 @@ func (d *Diagnosis) rootOf(all []Case, n int) (root int, shown detail) {
 			continue
 		}
 		cause := slices.IndexFunc(all, func(one Case) bool {
-			return (l.causes == nil || slices.Contains(l.causes, one.Code)) && (l.holds == nil || l.holds(d, all[n], one))
+			return (l.causes == nil || slices.Contains(l.causes, one.Code)) &&
+				(l.holds == nil || l.holds(d, all[n], one))
 		})
 		if cause >= 0 {
 			root, _ = d.rootOf(all, cause)

@@ -25,7 +25,8 @@ func (f *cluster) reports(s nodereport.Status) {
 func (f *cluster) failedToStart(whole nodereport.Failure) {
 	f.stopped()
 	reason := whole.Text + ocf.HelpMark + whole.ToDo
-	f.State.Failures = []crm.Failure{{Operation: "pgsqld_start_0", Task: "start", Node: "n3", Reason: reason[:min(len(reason), crm.MaxExitReason)]}}
+	f.State.Failures = []crm.Failure{{Operation: "pgsqld_start_0", Task: "start", Node: "n3",
+		Reason: reason[:min(len(reason), crm.MaxExitReason)]}}
 	f.tested("n3", func(t *nodereport.SelfTest) { t.Failure = whole })
 }
 
@@ -45,7 +46,9 @@ func TestOneCauseIsToldOnce(t *testing.T) {
 			f.demoted()
 			f.member("n1", func(n *crm.Node) { n.Standby = true })
 			f.member("n2", func(n *crm.Node) { n.Standby = true })
-			f.reports(nodereport.Status{Text: "waits for n2; " + long, Code: nodereport.AwaitsVotes, Nodes: []string{"n2"}})
+			f.reports(nodereport.Status{
+				Text: "waits for n2; " + long, Code: nodereport.AwaitsVotes, Nodes: []string{"n2"},
+			})
 		}, "the end", "pcs node unstandby n2"},
 		"the same by an older agent": {func(f *cluster) {
 			f.demoted()
@@ -57,7 +60,10 @@ func TestOneCauseIsToldOnce(t *testing.T) {
 			f.demoted()
 			f.State.Fencings = []crm.Fencing{{Target: "n3", Action: "reboot", Status: "pending"}}
 		}, "its fencing (reboot) is pending", "pcs stonith history show n3"},
-		"a reboot": {func(f *cluster) { f.stopped(); f.member("n3", func(n *crm.Node) { n.Shutdown = true }) }, "shutting down", "wait"},
+		"a reboot": {func(f *cluster) {
+			f.stopped()
+			f.member("n3", func(n *crm.Node) { n.Shutdown = true })
+		}, "shutting down", "wait"},
 		"a lost slot": {func(f *cluster) {
 			f.idle()
 			f.reports(nodereport.Status{Text: "does not stream: " + long, Code: nodereport.WALRemoved, Message: long})
@@ -66,7 +72,9 @@ func TestOneCauseIsToldOnce(t *testing.T) {
 			f.idle()
 			f.reports(nodereport.Status{Text: long + ocf.HelpMark + "this", Code: "new"})
 		}, "the end", "this"},
-		"a failed start": {func(f *cluster) { f.failedToStart(nodereport.Failure{Text: long, ToDo: "this"}) }, "the end", "this; then crm_resource --cleanup"},
+		"a failed start": {func(f *cluster) {
+			f.failedToStart(nodereport.Failure{Text: long, ToDo: "this"})
+		}, "the end", "this; then crm_resource --cleanup"},
 		"a failed start on a full disk": {func(f *cluster) {
 			f.failedToStart(nodereport.Failure{Text: "it has exited"})
 			f.hasFree("n3", 0)
@@ -78,7 +86,9 @@ func TestOneCauseIsToldOnce(t *testing.T) {
 	} {
 		f := healthy(t)
 		c.change(f)
-		problems := slices.DeleteFunc(diagnosis.Of(f.Survey).Causes(), func(c diagnosis.Cause) bool { return c.Level != diagnosis.LevelError })
+		problems := slices.DeleteFunc(diagnosis.Of(f.Survey).Causes(), func(c diagnosis.Cause) bool {
+			return c.Level != diagnosis.LevelError
+		})
 		if assert.Len(t, problems, 1, name) {
 			assert.Contains(t, problems[0].Found, c.found, name)
 			assert.Contains(t, problems[0].ToDo, c.todo, name)
@@ -89,16 +99,24 @@ func TestOneCauseIsToldOnce(t *testing.T) {
 func TestAnUnexplainedFailureStaysAProblem(t *testing.T) {
 	f := healthy(t)
 	f.failedToStart(nodereport.Failure{Text: "it has exited"})
-	f.State.Failures = append(f.State.Failures, crm.Failure{Operation: "pgsqld_monitor_15000", Task: "monitor", Node: "n1"})
-	assert.True(t, slices.ContainsFunc(diagnosis.Of(f.Survey).Causes(), func(c diagnosis.Cause) bool { return c.Code == diagnosis.FailedActions }))
+	f.State.Failures = append(f.State.Failures, crm.Failure{
+		Operation: "pgsqld_monitor_15000", Task: "monitor", Node: "n1",
+	})
+	assert.True(t, slices.ContainsFunc(diagnosis.Of(f.Survey).Causes(), func(c diagnosis.Cause) bool {
+		return c.Code == diagnosis.FailedActions
+	}))
 }
 
 func TestCommitsThatWaitRightAfterAPromotionNeedNoRemedy(t *testing.T) {
 	f := healthy(t)
 	f.Others["n1"] = leads()
 	_, at := f.LastPromotion()
-	for after, todo := range map[time.Duration]string{time.Second: "wait some seconds", time.Minute: "bring standbys back"} {
+	for after, todo := range map[time.Duration]string{
+		time.Second: "wait some seconds", time.Minute: "bring standbys back",
+	} {
 		f.Taken = at.Add(after)
-		assert.Contains(t, diagnosis.Of(f.Survey).Select(func(one diagnosis.Case) bool { return one.Code == diagnosis.CommitsHang })[0].ToDo, todo)
+		assert.Contains(t, diagnosis.Of(f.Survey).Select(func(one diagnosis.Case) bool {
+			return one.Code == diagnosis.CommitsHang
+		})[0].ToDo, todo)
 	}
 }

@@ -32,7 +32,9 @@ func (j *Collector) CheckClone() {
 		Expected: "true: without it there is no vote before a promotion",
 		ToDo:     meta("notify") + "true",
 	})
-	for _, names := range [][]string{{"promoted-max", "master-max"}, {"promoted-node-max", "master-node-max"}, {"clone-node-max"}} {
+	for _, names := range [][]string{
+		{"promoted-max", "master-max"}, {"promoted-node-max", "master-node-max"}, {"clone-node-max"},
+	} {
 		for _, name := range names {
 			if value := r.Meta[name]; value != "" || name == names[0] {
 				j.Verify(Code(names[0]), value == "" || value == "1", Finding{
@@ -45,13 +47,17 @@ func (j *Collector) CheckClone() {
 		}
 	}
 	if unique := r.Meta["globally-unique"]; ocf.IsTrue(unique) {
-		j.Fail("globally-unique", "globally-unique", "", "globally-unique="+unique, "not set: the instances are copies of one", meta("globally-unique")+"false")
+		j.Fail("globally-unique", "globally-unique", "", "globally-unique="+unique,
+			"not set: the instances are copies of one", meta("globally-unique")+"false")
 	}
 	if most := r.Meta["clone-max"]; most != "" && Number(most) < len(j.DatabaseNodes()) {
-		j.Warn("clone-max", "clone-max", "", "clone-max="+most, fmt.Sprintf("not set, or one a node: there are %d", len(j.DatabaseNodes())), fmt.Sprintf("%s%d", meta("clone-max"), len(j.DatabaseNodes())))
+		j.Warn("clone-max", "clone-max", "", "clone-max="+most, fmt.Sprintf("not set, or one a node: there are %d",
+			len(j.DatabaseNodes())), fmt.Sprintf("%s%d", meta("clone-max"), len(j.DatabaseNodes())))
 	}
 	if threshold := j.CIB.MigrationThreshold(r); threshold == 0 || threshold >= crm.Infinity {
-		j.Warn("no-migration-threshold", "migration-threshold", "", "migration-threshold not set", "a number, such as 5: without one, Pacemaker restarts a failing primary in place forever, and promotes no other node",
+		j.Warn("no-migration-threshold", "migration-threshold", "", "migration-threshold not set",
+			"a number, such as 5: without one, Pacemaker restarts a failing primary in place forever, and promotes "+
+				"no other node",
 			meta("migration-threshold")+"5")
 	}
 	for _, node := range j.NodeNames() {

@@ -38,7 +38,8 @@ var clusterConditions = []Condition{
 	{Code: "no-coordinator", Check: "quorum", Level: LevelError, Shown: InStatus | InCheck,
 		Blocks: BlocksSwitchover | BlocksRejoin | BlocksFailover,
 		Find: func(d *Diagnosis) []Case {
-			return ReportIf(d.Live() && d.State.DC == "", "no node coordinates the cluster: an election is under way, or the nodes do not see each other",
+			return ReportIf(d.Live() && d.State.DC == "",
+				"no node coordinates the cluster: an election is under way, or the nodes do not see each other",
 				"a coordinator", "check corosync: corosync-quorumtool")
 		}},
 	{Code: "no-quorum", Check: "quorum", Level: LevelError, Shown: InStatus | InCheck,
@@ -46,7 +47,8 @@ var clusterConditions = []Condition{
 		Find: func(d *Diagnosis) []Case {
 			return ReportIf(awaitsQuorum(d), noQuorum(&d.Survey), "a quorum", QuorumToDo(&d.Survey))
 		}},
-	{Code: "no-quorum-ignored", Check: "quorum", Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksSwitchover | BlocksRejoin,
+	{Code: "no-quorum-ignored", Check: "quorum", Level: LevelError, Shown: InStatus | InCheck,
+		Blocks: BlocksSwitchover | BlocksRejoin,
 		Find: func(d *Diagnosis) []Case {
 			lost := d.Live() && d.State.DC != "" && !d.State.Quorum
 			return ReportIf(lost && d.CIB.NoQuorumPolicy() == crm.NoQuorumIgnore, noQuorum(&d.Survey),
@@ -65,18 +67,22 @@ var clusterConditions = []Condition{
 			if d.CIB.Fencing() {
 				return AsExpected(property + "=true")
 			}
-			return Report(fmt.Sprintf("fencing is off (%s=%s): no failover is safe, and two primaries are possible", property, d.CIB.Properties[property]),
+			return Report(fmt.Sprintf("fencing is off (%s=%s): no failover is safe, and two primaries are possible",
+				property, d.CIB.Properties[property]),
 				"on", "configure a fence device, then: "+fencingOn(d.CIB))
 		}},
-	{Code: NoFenceDevice, Check: FenceDevicesCheck, Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksSwitchover,
-		Find: workingFencing},
-	{Code: "fence-device-down", Check: FenceDevicesCheck, Level: LevelWarning, Shown: InStatus | InCheck, Blocks: WarnsSwitchover,
+	{Code: NoFenceDevice, Check: FenceDevicesCheck, Level: LevelError, Shown: InStatus | InCheck,
+		Blocks: BlocksSwitchover,
+		Find:   workingFencing},
+	{Code: "fence-device-down", Check: FenceDevicesCheck, Level: LevelWarning, Shown: InStatus | InCheck,
+		Blocks: WarnsSwitchover,
 		Find: func(d *Diagnosis) []Case {
 			_, down := fenceDevices(d)
 			if len(down) == 0 || !d.CIB.Fencing() {
 				return nil
 			}
-			return Report("fence devices not running: "+console.OrNone(down), "all of them running", "crm_resource --cleanup -r "+shell.Word(down[0]))
+			return Report("fence devices not running: "+console.OrNone(down), "all of them running",
+				"crm_resource --cleanup -r "+shell.Word(down[0]))
 		}},
 	{Code: "fencing-trouble", Check: "fencing", Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksSwitchover,
 		Find: func(d *Diagnosis) (found []Case) {
@@ -86,8 +92,10 @@ var clusterConditions = []Condition{
 					if f.Status == "failed" {
 						text = fmt.Sprintf("its fencing (%s) has failed", f.Action)
 					}
-					found = append(found, inBrief(text, ReportOn(f.Target, Report(text+"; until it succeeds, Pacemaker starts nothing elsewhere that ran there",
-						"no fencing that is under way or has failed", fencingToDo(f))))...)
+					found = append(found,
+						inBrief(text, ReportOn(f.Target,
+							Report(text+"; until it succeeds, Pacemaker starts nothing elsewhere that ran there",
+								"no fencing that is under way or has failed", fencingToDo(f))))...)
 				}
 			}
 			return found
@@ -107,8 +115,8 @@ var clusterConditions = []Condition{
 		Find: func(d *Diagnosis) []Case { return underWay(d, awaitedByRejoin(d)) }},
 }
 
-// awaitedByRejoin returns the resource's pending actions, except the stop that follows a failed start on this node. That changes no data
-// if no process is left.
+// awaitedByRejoin returns the resource's pending actions, except the stop that follows a failed start on this node.
+// That changes no data if no process is left.
 func awaitedByRejoin(d *Diagnosis) []crm.Instance {
 	refused := d.Stopped() && slices.ContainsFunc(d.State.Failures, func(f crm.Failure) bool {
 		return f.Node == d.Node && f.Task == metadata.Start && f.Resource() == d.Resource.Name
@@ -136,7 +144,8 @@ func fenceDevices(d *Diagnosis) (up, down []string) {
 	for _, i := range d.State.Instances {
 		switch {
 		case !strings.HasPrefix(i.Agent, "stonith:"), i.Agent == "stonith:"+crm.WatchdogAgent:
-		case (i.Role == crm.RoleStarted || i.Pending == crm.Starting) && !i.Failed: // as when it moves away from a lost node
+		case (i.Role == crm.RoleStarted || i.Pending == crm.Starting) && !i.Failed:
+			// as when it moves away from a lost node
 			up = append(up, i.Resource+" on "+i.Node)
 		default:
 			down = append(down, i.Resource)
@@ -148,7 +157,8 @@ func fenceDevices(d *Diagnosis) (up, down []string) {
 // fencingToDo returns the remedy for a fencing that is pending, or has failed and still matters.
 func fencingToDo(f crm.Fencing) string {
 	if f.Status == "failed" {
-		return "repair the fence device; once the node is fenced or back: pcs stonith history cleanup " + shell.Word(f.Target)
+		return "repair the fence device; once the node is fenced or back: pcs stonith history cleanup " +
+			shell.Word(f.Target)
 	}
 	return fencingHistory(f.Target)
 }
@@ -157,7 +167,8 @@ func fencingToDo(f crm.Fencing) string {
 var primaryConditions = []Condition{
 	{Code: TwoPrimaries, Check: "primary", Level: LevelError, Shown: InStatus, Blocks: BlocksSwitchover,
 		Find: func(d *Diagnosis) []Case {
-			return ReportIf(len(d.primaries) > 1, console.And(d.primaries)+" run primaries: whatever commits on one is not on the other",
+			return ReportIf(len(d.primaries) > 1,
+				console.And(d.primaries)+" run primaries: whatever commits on one is not on the other",
 				"one primary", twoPrimariesToDo(d))
 		}},
 	{Code: NoPrimary, Check: "primary", Level: LevelError, Shown: InStatus, Blocks: BlocksSwitchover,
@@ -167,13 +178,17 @@ var primaryConditions = []Condition{
 		}},
 	{Code: "primary-unplaced", Level: LevelWarning, Shown: InStatus,
 		Find: func(d *Diagnosis) []Case {
-			return ReportIf(!d.Live() && d.Primary == "" && d.upstream != nil, "a primary answers at the address in primary_conninfo; on which node it runs cannot be determined from here", "", "")
+			return ReportIf(!d.Live() && d.Primary == "" && d.upstream != nil,
+				"a primary answers at the address in primary_conninfo; on which node it runs cannot be determined "+
+					"from here", "", "")
 		}},
 	{Code: "primary-unknown", Level: LevelUnknown, Shown: InStatus,
 		Find: func(d *Diagnosis) []Case {
-			return ReportIf(!d.Live() && d.Primary == "" && d.upstream == nil, "which node is the primary", "", "pgsqlms status, on another node")
+			return ReportIf(!d.Live() && d.Primary == "" && d.upstream == nil, "which node is the primary", "",
+				"pgsqlms status, on another node")
 		}},
-	{Code: "not-promotable", Check: "promotable", Level: LevelError, Shown: InStatus, Blocks: BlocksSwitchover | BlocksRejoin | BlocksFailover,
+	{Code: "not-promotable", Check: "promotable", Level: LevelError, Shown: InStatus,
+		Blocks: BlocksSwitchover | BlocksRejoin | BlocksFailover,
 		Find: func(d *Diagnosis) []Case {
 			if d.Resource.Promotable() {
 				return AsExpected(d.Resource.Name + " in " + d.Resource.Clone)
@@ -207,13 +222,14 @@ var primaryConditions = []Condition{
 // unpromoted reports whether Pacemaker answers and has promoted no node.
 func unpromoted(d *Diagnosis) bool { return d.Live() && d.PromotedNode() == "" }
 
-// whyNobodyWrites explains a cluster without a primary: no node is promoted, or the promoted one is lost or failed in its
-// promotion.
+// whyNobodyWrites explains a cluster without a primary: no node is promoted, or the promoted one is lost or failed in
+// its promotion.
 func whyNobodyWrites(d *Diagnosis) string {
 	text := "no node is promoted: no client can write"
 	for _, name := range d.State.Promoted(d.Resource.Name) {
 		if node, _ := d.State.Node(name); node.Unclean {
-			text = name + ", which was promoted, is lost and not fenced: until it is fenced, no other node is promoted, and no client can write here"
+			text = name + ", which was promoted, is lost and not fenced: until it is fenced, no other node is " +
+				"promoted, and no client can write here"
 			if !d.CIB.Fencing() {
 				text = name + ", which was promoted, is lost: no client can write here"
 			}
@@ -222,19 +238,24 @@ func whyNobodyWrites(d *Diagnosis) string {
 	return text
 }
 
-// twoPrimariesToDo returns the remedy for several primaries. A person must decide whose commits count, unless Pacemaker and the
-// cluster's record name the same node.
+// twoPrimariesToDo returns the remedy for several primaries. A person must decide whose commits count, unless Pacemaker
+// and the cluster's record name the same node.
 func twoPrimariesToDo(d *Diagnosis) string {
 	promoted := d.State.Promoted(d.Resource.Name)
 	if d.InMaintenanceMode() || d.RecordErr != nil || len(promoted) != 1 || d.Record.Node != promoted[0] ||
 		!slices.Contains(d.primaries, promoted[0]) {
-		return "keep clients away; compare pgsqlms history on these nodes; stop none of them before you know which commits to keep"
+		return "keep clients away; compare pgsqlms history on these nodes; stop none of them before you know which " +
+			"commits to keep"
 	}
-	others := console.And(slices.DeleteFunc(slices.Clone(d.primaries), func(name string) bool { return name == promoted[0] }))
-	return fmt.Sprintf("%s is the cluster's primary; save what was committed on %s, which Pacemaker stops; then pgsqlms rejoin there", promoted[0], others)
+	others := console.And(
+		slices.DeleteFunc(slices.Clone(d.primaries), func(name string) bool { return name == promoted[0] }))
+	return fmt.Sprintf(
+		"%s is the cluster's primary; save what was committed on %s, which Pacemaker stops; then pgsqlms rejoin there",
+		promoted[0], others)
 }
 
-// hangingCommits reports commits that wait for standbys which are not connected, still catch up, or acknowledge nothing.
+// hangingCommits reports commits that wait for standbys which are not connected, still catch up, or acknowledge
+// nothing.
 func hangingCommits(d *Diagnosis) []Case {
 	if d.NoInstance {
 		return hangingByRecord(d)
@@ -250,7 +271,8 @@ func hangingCommits(d *Diagnosis) []Case {
 	if len(connected) >= rule.Need {
 		return stalledCommits(d, connected, rule.Need)
 	}
-	text := fmt.Sprintf("commits hang: they wait for %d of %s, and %d of these are connected", rule.Need, strings.Join(rule.Of, ", "), len(connected)+len(catchUp))
+	text := fmt.Sprintf("commits hang: they wait for %d of %s, and %d of these are connected", rule.Need,
+		strings.Join(rule.Of, ", "), len(connected)+len(catchUp))
 	todo := "bring standbys back"
 	if len(catchUp) > 0 {
 		text += ", but " + console.And(catchUp) + " must catch up first"
@@ -264,22 +286,25 @@ func hangingCommits(d *Diagnosis) []Case {
 	return Report(text, "", hangingRemedy(d, todo))
 }
 
-// stalledCommits reports the commits that PostgreSQL shows as waiting, although enough standbys are connected. A connection whose packets
-// are dropped stays in pg_stat_replication until wal_sender_timeout.
+// stalledCommits reports the commits that PostgreSQL shows as waiting, although enough standbys are connected. A
+// connection whose packets are dropped stays in pg_stat_replication until wal_sender_timeout.
 func stalledCommits(d *Diagnosis, connected []string, need int) []Case {
 	stall, err := d.Stall.Get()
-	silent := slices.DeleteFunc(slices.Clone(connected), func(name string) bool { return !slices.Contains(stall.Standbys, name) })
+	silent := slices.DeleteFunc(slices.Clone(connected), func(name string) bool {
+		return !slices.Contains(stall.Standbys, name)
+	})
 	if err != nil || len(connected)-len(silent) >= need {
 		return nil
 	}
 	names := strings.Join(silent, ", ")
-	return Report(fmt.Sprintf("commits hang: PostgreSQL shows %s as waiting, and gets no acknowledgement over the connections of %s",
+	return Report(fmt.Sprintf(
+		"commits hang: PostgreSQL shows %s as waiting, and gets no acknowledgement over the connections of %s",
 		console.Plural(stall.Commits, "commit"), names), "",
 		hangingRemedy(d, "check the network and the firewall between "+d.Primary+" and "+names+", and the disks there"))
 }
 
-// listedStandbys sorts the primary's connections from standbys that commits may wait for: those that can acknowledge, those of nodes
-// that are gone, and those that still catch up.
+// listedStandbys sorts the primary's connections from standbys that commits may wait for: those that can acknowledge,
+// those of nodes that are gone, and those that still catch up.
 func listedStandbys(d *Diagnosis) (connected, gone, catchUp []string) {
 	for _, row := range d.upstream.Standbys {
 		switch {
@@ -306,8 +331,10 @@ func aloneRemedy(d *Diagnosis, record election.Record) string {
 		return "bring " + record.Node + " back: a promotion without it would lose those commits"
 	}
 	for _, v := range d.Nodes {
-		replays := v.hasAnswered() && !v.report.ReplayPaused && !v.IsDiverged() && v.ToReplayBytes != nil && *v.ToReplayBytes >= muchToReplay
-		if (v.State == StateStreaming || v.State == StateCatchingUp || replays) && !v.Description.NoSync && v.Description.DelaySeconds == 0 {
+		replays := v.hasAnswered() && !v.report.ReplayPaused && !v.IsDiverged() && v.ToReplayBytes != nil &&
+			*v.ToReplayBytes >= muchToReplay
+		if (v.State == StateStreaming || v.State == StateCatchingUp || replays) && !v.Description.NoSync &&
+			v.Description.DelaySeconds == 0 {
 			return waitFor([]string{v.Name})
 		}
 	}
@@ -319,9 +346,11 @@ func hangingRemedy(d *Diagnosis, first string) string {
 	todo := first + ", or let the primary wait for fewer (synchronous_standby_names, then reload)"
 	switch survey.Parameters(d.Resource).Sync {
 	case metadata.SyncStrict:
-		todo = first + "; or let the primary run without a synchronous standby: " + SetParameter(d.Resource, metadata.Sync, metadata.SyncPrefer)
+		todo = first + "; or let the primary run without a synchronous standby: " +
+			SetParameter(d.Resource, metadata.Sync, metadata.SyncPrefer)
 	case metadata.SyncPrefer:
-		todo = first + "; or let the primary run without a synchronous standby: put their nodes into standby mode, and see that lost ones are fenced"
+		todo = first + "; or let the primary run without a synchronous standby: put their nodes into standby mode, " +
+			"and see that lost ones are fenced"
 		if d.State.IsMinority() { // the agent does not let its primary go on alone
 			todo = first + "; or see " + LostMajority
 		}
@@ -360,17 +389,20 @@ var pastConditions = []Condition{
 			case len(all) == 0:
 				return AsExpected("none")
 			}
-			return Report(fmt.Sprintf("Pacemaker remembers %s: %s", console.Plural(len(all), "failed action"), strings.Join(all, ", ")),
+			return Report(fmt.Sprintf("Pacemaker remembers %s: %s", console.Plural(len(all), "failed action"),
+				strings.Join(all, ", ")),
 				"none", "repair the cause, then "+strings.Join(cleanups, "; "))
 		}},
 	{Code: "promotion-waited", Level: LevelWarning, Shown: InStatus,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			return ReportIf(slices.ContainsFunc(d.failuresOf(v.Name), d.isEndedWait),
-				"its promotion had to wait for votes, which Pacemaker still counts as a failure", "", Cleanup(d.Resource.Name, v.Name))
+				"its promotion had to wait for votes, which Pacemaker still counts as a failure", "",
+				Cleanup(d.Resource.Name, v.Name))
 		}},
 	{Code: "can-be-forced", Level: LevelWarning, Shown: InStatus,
 		Find: func(d *Diagnosis) []Case {
-			return ReportIf((d.Has(ElectionWaits) || d.Has(NoneWithinLimit)) && !d.NoneMayBePrimary(), CanBeForced, "", ForceCommand)
+			return ReportIf((d.Has(ElectionWaits) || d.Has(NoneWithinLimit)) && !d.NoneMayBePrimary(), CanBeForced, "",
+				ForceCommand)
 		}},
 	{Code: "no-record", Level: LevelWarning, Shown: InStatus,
 		Find: func(d *Diagnosis) []Case {
@@ -394,13 +426,18 @@ var pastConditions = []Condition{
 			if record.AloneSince != 0 {
 				text += " since " + console.Time(time.Unix(int64(record.AloneSince), 0))
 			}
-			return ReportOn(record.Node, Report(text+": until a standby has caught up, no other node can be promoted", "a standby that acknowledges commits",
+			return ReportOn(record.Node, Report(text+": until a standby has caught up, no other node can be promoted",
+				"a standby that acknowledges commits",
 				aloneRemedy(d, record)))
 		}},
 	{Code: "promotion-unfinished", Level: LevelWarning, Shown: InStatus,
 		Find: func(d *Diagnosis) (found []Case) {
 			for _, next := range d.Record.Next {
-				found = append(found, ReportOn(next.Rule.Primary, Report(fmt.Sprintf("its promotion at %s has begun, and the promotion record does not say yet how it ended", next.At.LSN), "", ""))...)
+				found = append(found,
+					ReportOn(next.Rule.Primary,
+						Report(
+							fmt.Sprintf("its promotion at %s has begun, and the promotion record does not say yet "+
+								"how it ended", next.At.LSN), "", ""))...)
 			}
 			return found
 		}},
@@ -408,7 +445,8 @@ var pastConditions = []Condition{
 
 // isEndedWait reports whether a failure is only a promotion that waited for an election, which has a winner by now.
 func (d *Diagnosis) isEndedWait(f crm.Failure) bool {
-	return f.Task == metadata.Promote && f.Resource() == d.Resource.Name && d.PromotedNode() != "" && election.IsAwaitedPromotion(f.Reason)
+	return f.Task == metadata.Promote && f.Resource() == d.Resource.Name && d.PromotedNode() != "" &&
+		election.IsAwaitedPromotion(f.Reason)
 }
 
 // constraintConditions concern the administrator's constraints, and safeguards that were switched off.
@@ -421,7 +459,9 @@ var constraintConditions = []Condition{
 		Find: func(d *Diagnosis) (found []Case) {
 			for _, l := range d.FollowerConstraints() {
 				if name, of := NameOf(&d.Survey, l); l.Score >= crm.Infinity {
-					found = append(found, ReportOn(l.Node, Report("constraint "+name+" "+ConstraintText(l)+": the primary moves to that node whenever it can run there", "", Removal(l, of)))...)
+					found = append(found,
+						ReportOn(l.Node, Report("constraint "+name+" "+ConstraintText(l)+
+							": the primary moves to that node whenever it can run there", "", Removal(l, of)))...)
 				}
 			}
 			return found
@@ -429,7 +469,9 @@ var constraintConditions = []Condition{
 	{Code: "guard-off", Check: "synchronous", Level: LevelWarning, Shown: InStatus | InCheck | InAlerts,
 		Find: func(d *Diagnosis) []Case {
 			value, off := d.GuardOff()
-			found := ReportIf(off, metadata.SyncGuard+"="+value+": the next primary may lack commits that were acknowledged", "true", SetParameter(d.Resource, metadata.SyncGuard, "true"))
+			found := ReportIf(off,
+				metadata.SyncGuard+"="+value+": the next primary may lack commits that were acknowledged", "true",
+				SetParameter(d.Resource, metadata.SyncGuard, "true"))
 			for _, c := range d.Details.Checkups {
 				if off && c.Err == nil && c.Settings["synchronous_standby_names"] != "" {
 					found[0].Level = LevelError

@@ -36,8 +36,10 @@ func (j *Collector) Unknown(c Code, check, node, found, todo string) {
 	j.Add(c, Finding{check, LevelUnknown, node, found, "", todo})
 }
 
-// DatabaseNodes returns the nodes that may run an instance. It leaves out those with a permanent ban, such as a third node that
-// only provides quorum.
+// DatabaseNodes returns the nodes that may run an instance. It leaves out those with a permanent ban, such as a third
+// node that only provides quorum.
 func (j *Collector) DatabaseNodes() []string {
-	return slices.DeleteFunc(j.NodeNames(), func(node string) bool { return j.KeptOffBy(node) != "" && (node != j.Node || j.NoInstance) })
+	return slices.DeleteFunc(j.NodeNames(), func(node string) bool {
+		return j.KeptOffBy(node) != "" && (node != j.Node || j.NoInstance)
+	})
 }

@@ -33,9 +33,12 @@ type Condition struct {
 // groups returns the conditions that the commands share, in the order in which status shows them.
 func groups() [][]Condition {
 	return [][]Condition{
-		clusterConditions, siteConditions, primaryConditions, renamedConditions, nodeConditions, spaceConditions, readinessConditions,
-		topologyConditions, followerConditions, pastConditions, constraintConditions, parameterConditions, slotConditions, logicalConditions,
-		listConditions, syncOutsiderConditions, conninfoConditions, settingConditions, unansweredConditions, voterConditions,
+		clusterConditions, siteConditions, primaryConditions, renamedConditions, nodeConditions, spaceConditions,
+		readinessConditions,
+		topologyConditions, followerConditions, pastConditions, constraintConditions, parameterConditions,
+		slotConditions, logicalConditions,
+		listConditions, syncOutsiderConditions, conninfoConditions, settingConditions, unansweredConditions,
+		voterConditions,
 	}
 }
 
@@ -77,15 +80,16 @@ type Blocks uint16
 
 // The operations that a condition can prevent.
 const (
-	BlocksSwitchover  Blocks = 1 << iota // any switchover, wherever it is found
-	BlocksMoveFrom                       // a switchover, if it is found on the primary's node
-	BlocksMoveTo                         // a switchover, if it is found on the target
-	BlocksPromotion                      // the promotion of the node, by a switchover or after a failure
-	BlocksFailover                       // the promotion of any node
-	BlocksService                        // a switchover to the node: Pacemaker would promote it, but clients could not work there
-	BlocksRejoin                         // a rejoin of the node, or of any node if it concerns the cluster
-	WarnsSwitchover                      // nothing, but it is shown as a warning before a switchover
-	ShownBeforeRejoin                    // nothing, but it is shown before a rejoin
+	BlocksSwitchover Blocks = 1 << iota // any switchover, wherever it is found
+	BlocksMoveFrom                      // a switchover, if it is found on the primary's node
+	BlocksMoveTo                        // a switchover, if it is found on the target
+	BlocksPromotion                     // the promotion of the node, by a switchover or after a failure
+	BlocksFailover                      // the promotion of any node
+	// a switchover to the node: Pacemaker would promote it, but clients could not work there
+	BlocksService
+	BlocksRejoin      // a rejoin of the node, or of any node if it concerns the cluster
+	WarnsSwitchover   // nothing, but it is shown as a warning before a switchover
+	ShownBeforeRejoin // nothing, but it is shown before a rejoin
 )
 
 // blocksUse are the operations refused for an instance on which Pacemaker does not act.
@@ -184,8 +188,8 @@ func (d *Diagnosis) Evaluate(own Own) {
 	}
 }
 
-// lookFor checks a group's conditions for node v, or for the cluster if v is nil. place is the index of the group's first
-// condition.
+// lookFor checks a group's conditions for node v, or for the cluster if v is nil. place is the index of the group's
+// first condition.
 func (d *Diagnosis) lookFor(group []Condition, place int, v *Node) {
 	for n, c := range group {
 		switch {
@@ -202,7 +206,8 @@ func (d *Diagnosis) add(place int, c Condition, about string, found []Case) {
 	for _, one := range found {
 		one.Code, one.Shown, one.place = cmp.Or(one.Code, c.Code), c.Shown, place
 		one.Blocks |= c.Blocks
-		one.Check, one.Level, one.About = cmp.Or(one.Check, c.Check), cmp.Or(one.Level, c.Level), cmp.Or(one.About, about)
+		one.Check, one.Level, one.About = cmp.Or(one.Check, c.Check), cmp.Or(one.Level, c.Level),
+			cmp.Or(one.About, about)
 		if one.Level != LevelOK {
 			one.Node = cmp.Or(one.Node, one.About)
 		}
@@ -234,11 +239,12 @@ func (d *Diagnosis) FailoverBlockers() []Case {
 	return d.Select(func(one Case) bool { return one.Blocks&BlocksFailover != 0 })
 }
 
-// ServiceBlockers returns the findings because of which clients may be unable to work after a failover. The votes choose the standby, so
-// each one counts that can be promoted.
+// ServiceBlockers returns the findings because of which clients may be unable to work after a failover. The votes
+// choose the standby, so each one counts that can be promoted.
 func (d *Diagnosis) ServiceBlockers() []Case {
 	return d.Select(func(one Case) bool {
-		return one.Blocks&BlocksService != 0 && (one.About == "" || one.About != d.Primary && len(d.PromotionBlockers(one.About)) == 0)
+		return one.Blocks&BlocksService != 0 &&
+			(one.About == "" || one.About != d.Primary && len(d.PromotionBlockers(one.About)) == 0)
 	})
 }
 

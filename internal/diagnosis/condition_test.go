@@ -67,10 +67,16 @@ func (f *cluster) write(old, text string) {
 const end wal.LSN = 0x1742228
 
 func leads(standbys ...string) survey.Answer {
-	r := query.Report{System: "7", End: wal.Position{Timeline: 2, LSN: end}, SynchronousStandbyNames: "ANY 1 (n1, n2, n3)"}
+	r := query.Report{
+		System: "7", End: wal.Position{Timeline: 2, LSN: end}, SynchronousStandbyNames: "ANY 1 (n1, n2, n3)",
+	}
 	for _, name := range standbys {
 		at := end
-		r.Standbys = append(r.Standbys, query.StandbyReport{Standby: query.Standby{ApplicationName: name, State: "streaming", SyncState: "quorum", Flush: &at, Replay: &at}})
+		r.Standbys = append(r.Standbys, query.StandbyReport{
+			Standby: query.Standby{
+				ApplicationName: name, State: "streaming", SyncState: "quorum", Flush: &at, Replay: &at,
+			},
+		})
 	}
 	return survey.Answer{Report: r}
 }
@@ -94,7 +100,9 @@ func (f *cluster) member(node string, change func(*crm.Node)) {
 }
 
 func (f *cluster) instance(resource, node string, change func(*crm.Instance)) {
-	n := slices.IndexFunc(f.State.Instances, func(i crm.Instance) bool { return i.Resource == resource && (node == "" || i.Node == node) })
+	n := slices.IndexFunc(f.State.Instances, func(i crm.Instance) bool {
+		return i.Resource == resource && (node == "" || i.Node == node)
+	})
 	change(&f.State.Instances[n])
 }
 
@@ -141,9 +149,14 @@ var examples = map[diagnosis.Code]func(*cluster){
 	"locale-missing":             func(f *cluster) { f.lacksLocale("n3") },
 	"library-missing":            func(f *cluster) { f.lacksHstore("hstore") },
 	"nodes-differ-in-sort-order": func(f *cluster) { f.differsInICU(readiness.ICU) },
-	"not-self-tested":            func(f *cluster) { f.Readiness.Published = probe.Answered(map[string]nodereport.SelfTest{}) },
-	"readiness-unknown":          func(f *cluster) { f.Readiness.OwnErr = errSilent },
-	"libraries-unknown":          func(f *cluster) { f.lacksHstore(""); f.Readiness.Needs = probe.Failed[readiness.Needs](errSilent) },
+	"not-self-tested": func(f *cluster) {
+		f.Readiness.Published = probe.Answered(map[string]nodereport.SelfTest{})
+	},
+	"readiness-unknown": func(f *cluster) { f.Readiness.OwnErr = errSilent },
+	"libraries-unknown": func(f *cluster) {
+		f.lacksHstore("")
+		f.Readiness.Needs = probe.Failed[readiness.Needs](errSilent)
+	},
 	"libraries-differ": func(f *cluster) {
 		f.lacksHstore("")
 		f.Readiness.Needs = probe.Answered(readiness.Needs{Unsearched: 190})
@@ -158,7 +171,9 @@ var examples = map[diagnosis.Code]func(*cluster){
 		f.report("n3", func(r *query.Report) { r.Started = f.Taken.Add(-time.Hour) })
 	},
 	"locales-unknown": func(f *cluster) {
-		f.Readiness.Locales = map[string]probe.Result[readiness.Locales]{"n3": probe.Failed[readiness.Locales](errSilent)}
+		f.Readiness.Locales = map[string]probe.Result[readiness.Locales]{
+			"n3": probe.Failed[readiness.Locales](errSilent),
+		}
 	},
 
 	"not-one-primary":     (*cluster).demoted,
@@ -190,14 +205,20 @@ var examples = map[diagnosis.Code]func(*cluster){
 	"no-quorum":         func(f *cluster) { f.State.Quorum = false },
 	"no-quorum-ignored": func(f *cluster) { f.State.Quorum, f.CIB.Properties["no-quorum-policy"] = false, "ignore" },
 	"fencing-off":       func(f *cluster) { f.CIB.Properties["stonith-enabled"] = "false" },
-	"no-fence-device":   func(f *cluster) { f.instance("fencing", "", func(i *crm.Instance) { i.Role = crm.RoleStopped }) },
+	"no-fence-device": func(f *cluster) {
+		f.instance("fencing", "", func(i *crm.Instance) { i.Role = crm.RoleStopped })
+	},
 	"fence-device-down": func(f *cluster) {
 		f.State.Instances = append(f.State.Instances, crm.Instance{Resource: "other", Agent: "stonith:fence_x"})
 	},
-	"fencing-trouble":        func(f *cluster) { f.State.Fencings = []crm.Fencing{{Target: "n3", Status: "pending"}} },
-	"maintenance-mode":       func(f *cluster) { f.State.Maintenance = true },
-	"transition":             func(f *cluster) { f.instance("pgsql-vip", "", func(i *crm.Instance) { i.Pending = "Stopping" }) },
-	"transition-of-resource": func(f *cluster) { f.instance("pgsqld", "n3", func(i *crm.Instance) { i.Pending = "Stopping" }) },
+	"fencing-trouble":  func(f *cluster) { f.State.Fencings = []crm.Fencing{{Target: "n3", Status: "pending"}} },
+	"maintenance-mode": func(f *cluster) { f.State.Maintenance = true },
+	"transition": func(f *cluster) {
+		f.instance("pgsql-vip", "", func(i *crm.Instance) { i.Pending = "Stopping" })
+	},
+	"transition-of-resource": func(f *cluster) {
+		f.instance("pgsqld", "n3", func(i *crm.Instance) { i.Pending = "Stopping" })
+	},
 
 	"two-primaries":      func(f *cluster) { f.Others["n3"] = leads() },
 	"no-primary":         (*cluster).demoted,
@@ -226,25 +247,32 @@ var examples = map[diagnosis.Code]func(*cluster){
 	"can-be-forced":           func(f *cluster) { f.tells("waits for n1") },
 	diagnosis.UnderRepair:     func(f *cluster) { f.tells("under repair since 2026-11-21 14:25:15 UTC (rewind)") },
 	diagnosis.NoneWithinLimit: func(f *cluster) { f.tells("no standby is within maxlag: n3") },
-	diagnosis.StorageHangs:    func(f *cluster) { f.tells("storage hangs: the primary waits for its disk; to do: repair the storage") },
-	"standby-closed":          func(f *cluster) { f.tells("accepts no connections until a transaction has ended") },
-	"standby-inconsistent":    func(f *cluster) { f.tells("is not consistent: it accepts no connections") },
-	diagnosis.AgentStatus:     func(f *cluster) { f.tells("does not stream: n1 refuses; to do: look there") },
-	"stopped":                 (*cluster).stopped,
-	"stopped-in-maintenance":  func(f *cluster) { f.stopped(); f.State.Maintenance = true },
-	"not-started":             func(f *cluster) { f.stopped(); f.CIB.Properties["stop-all-resources"] = "true" },
+	diagnosis.StorageHangs: func(f *cluster) {
+		f.tells("storage hangs: the primary waits for its disk; to do: repair the storage")
+	},
+	"standby-closed":         func(f *cluster) { f.tells("accepts no connections until a transaction has ended") },
+	"standby-inconsistent":   func(f *cluster) { f.tells("is not consistent: it accepts no connections") },
+	diagnosis.AgentStatus:    func(f *cluster) { f.tells("does not stream: n1 refuses; to do: look there") },
+	"stopped":                (*cluster).stopped,
+	"stopped-in-maintenance": func(f *cluster) { f.stopped(); f.State.Maintenance = true },
+	"not-started":            func(f *cluster) { f.stopped(); f.CIB.Properties["stop-all-resources"] = "true" },
 	"crashed": func(f *cluster) {
 		f.Others["n1"], f.Local.Err, f.Control.State = leads("n3"), errSilent, datadir.StateInProduction
 	},
-	"just-started":          func(f *cluster) { f.idle(); f.report("n3", func(r *query.Report) { r.Started = f.Taken }) },
+	"just-started": func(f *cluster) {
+		f.idle()
+		f.report("n3", func(r *query.Report) { r.Started = f.Taken })
+	},
 	"nobody-to-stream-from": func(f *cluster) { f.idle(); f.demoted() },
 	"receiver-hangs": func(f *cluster) {
 		hours := time.Hour
 		f.Others["n1"], f.Others["n3"].Report.Receiver.Silent = leads("n2"), &hours
 	},
-	"not-streaming":   (*cluster).idle,
-	"follows-another": func(f *cluster) { f.Others["n1"], f.Others["n3"].Report.Receiver.Host = leads("n2"), "198.51.100.10" },
-	"catching-up":     func(f *cluster) { f.Others["n1"].Report.Standbys[1].State = "catchup" },
+	"not-streaming": (*cluster).idle,
+	"follows-another": func(f *cluster) {
+		f.Others["n1"], f.Others["n3"].Report.Receiver.Host = leads("n2"), "198.51.100.10"
+	},
+	"catching-up": func(f *cluster) { f.Others["n1"].Report.Standbys[1].State = "catchup" },
 	"silent": func(f *cluster) {
 		f.Others["n1"], f.Others["n3"] = leads("n2"), survey.Answer{Err: os.ErrDeadlineExceeded}
 	},
@@ -257,25 +285,38 @@ var examples = map[diagnosis.Code]func(*cluster){
 		f.instance("pgsqld", "n3", func(i *crm.Instance) { i.Role = crm.RoleStopped })
 		f.CIB = crm.CIB{NodeNames: f.CIB.NodeNames, Properties: f.CIB.Properties}
 	},
-	"primary-by-hand":         func(f *cluster) { f.Others["n3"] = leads() },
-	"standby-by-hand":         func(f *cluster) { f.Others["n1"] = follows() },
-	"unknown-to-pacemaker":    func(f *cluster) { f.instance("pgsqld", "n3", func(i *crm.Instance) { i.Role = crm.RoleStopped }) },
-	diagnosis.InstanceBlocked: func(f *cluster) { f.instance("pgsqld", "n3", func(i *crm.Instance) { i.Blocked = true }) },
-	diagnosis.InstanceFailed:  func(f *cluster) { f.instance("pgsqld", "n3", func(i *crm.Instance) { i.Failed = true }) },
-	"unmanaged":               func(f *cluster) { f.instance("pgsqld", "n3", func(i *crm.Instance) { i.Managed = false }) },
-	"under-way":               func(f *cluster) { f.instance("pgsqld", "n3", func(i *crm.Instance) { i.Pending = "Stopping" }) },
+	"primary-by-hand": func(f *cluster) { f.Others["n3"] = leads() },
+	"standby-by-hand": func(f *cluster) { f.Others["n1"] = follows() },
+	"unknown-to-pacemaker": func(f *cluster) {
+		f.instance("pgsqld", "n3", func(i *crm.Instance) { i.Role = crm.RoleStopped })
+	},
+	diagnosis.InstanceBlocked: func(f *cluster) {
+		f.instance("pgsqld", "n3", func(i *crm.Instance) { i.Blocked = true })
+	},
+	diagnosis.InstanceFailed: func(f *cluster) {
+		f.instance("pgsqld", "n3", func(i *crm.Instance) { i.Failed = true })
+	},
+	"unmanaged": func(f *cluster) {
+		f.instance("pgsqld", "n3", func(i *crm.Instance) { i.Managed = false })
+	},
+	"under-way": func(f *cluster) {
+		f.instance("pgsqld", "n3", func(i *crm.Instance) { i.Pending = "Stopping" })
+	},
 	"restarted-after-crash": func(f *cluster) {
 		f.write(`<nvpair id="status-3-master-pgsqld"`, `<nvpair id="x" name="fail-count-pgsqld#asyncmon_0" value="1"/>`)
 	},
 	"failed-too-often": func(f *cluster) {
-		f.write(`<nvpair id="status-3-master-pgsqld"`, `<nvpair id="x" name="fail-count-pgsqld#start_0" value="INFINITY"/>`)
+		f.write(`<nvpair id="status-3-master-pgsqld"`,
+			`<nvpair id="x" name="fail-count-pgsqld#start_0" value="INFINITY"/>`)
 	},
 	"not-asked":       func(f *cluster) { f.Others["n3"] = survey.Answer{Err: errSilent} },
 	"no-right-to-see": func(f *cluster) { f.report("n3", func(r *query.Report) { r.UnprivilegedRole = "replicator" }) },
-	"restart-pending": func(f *cluster) { f.report("n3", func(r *query.Report) { r.PendingRestart = []string{"port"} }) },
-	"target-replays":  (*cluster).behind,
-	"replay-paused":   func(f *cluster) { f.report("n3", func(r *query.Report) { r.ReplayPaused = true }) },
-	"much-to-replay":  (*cluster).behind,
+	"restart-pending": func(f *cluster) {
+		f.report("n3", func(r *query.Report) { r.PendingRestart = []string{"port"} })
+	},
+	"target-replays": (*cluster).behind,
+	"replay-paused":  func(f *cluster) { f.report("n3", func(r *query.Report) { r.ReplayPaused = true }) },
+	"much-to-replay": (*cluster).behind,
 
 	"no-score":     func(f *cluster) { f.scored("") },
 	"score-banned": func(f *cluster) { f.scored("-INFINITY") },
@@ -285,7 +326,10 @@ var examples = map[diagnosis.Code]func(*cluster){
 		behind := *f.Others["n1"].Report.Standbys[1].Flush - 100
 		f.Others["n1"].Report.Standbys[1].Flush = &behind
 	},
-	"score-of-not-streaming": func(f *cluster) { f.scored("-1000"); f.Others["n1"].Report.Standbys[1].State = "catchup" },
+	"score-of-not-streaming": func(f *cluster) {
+		f.scored("-1000")
+		f.Others["n1"].Report.Standbys[1].State = "catchup"
+	},
 	"streams-from-standby": func(f *cluster) {
 		f.scored("-1000")
 		f.Others["n1"], f.Local.Report.Standbys = leads("n2"), leads("n3").Report.Standbys
@@ -297,11 +341,16 @@ var examples = map[diagnosis.Code]func(*cluster){
 
 	"primary-not-running":  (*cluster).demoted,
 	"target-not-streaming": (*cluster).idle,
-	"target-lags":          func(f *cluster) { f.Others["n1"] = survey.Answer{Err: errSilent}; f.Node, f.Local = "n3", follows() },
+	"target-lags": func(f *cluster) {
+		f.Others["n1"] = survey.Answer{Err: errSilent}
+		f.Node, f.Local = "n3", follows()
+	},
 	"target-without-score": func(f *cluster) { f.scored("0") },
 
 	diagnosis.ArchivingStuck: func(f *cluster) {
-		f.report("n1", func(r *query.Report) { r.Backlog = probe.Answered(query.Backlog{Files: 3, Since: time.Minute}) })
+		f.report("n1", func(r *query.Report) {
+			r.Backlog = probe.Answered(query.Backlog{Files: 3, Since: time.Minute})
+		})
 	},
 	diagnosis.ArchivingFails: func(f *cluster) {
 		f.report("n1", func(r *query.Report) {
@@ -331,9 +380,11 @@ var examples = map[diagnosis.Code]func(*cluster){
 	"corosync-unknown":    func(f *cluster) { f.Corosync = probe.Failed[crm.Quorum](errSilent) },
 	"archive-gap-unknown": func(f *cluster) { f.ArchiveGaps = probe.Failed[map[string]string](errSilent) },
 	"diverged-unknown":    func(f *cluster) { f.DivergedErr = errSilent },
-	"synchronous-unknown": func(f *cluster) { f.report("n1", func(r *query.Report) { r.SynchronousStandbyNames = "ANY (" }) },
-	"votes-unknown":       func(f *cluster) { f.Votes = probe.Failed[map[string]string](errSilent) },
-	"next-start-unknown":  func(f *cluster) { f.Next = probe.Failed[map[string]pg.NextStart](errSilent) },
+	"synchronous-unknown": func(f *cluster) {
+		f.report("n1", func(r *query.Report) { r.SynchronousStandbyNames = "ANY (" })
+	},
+	"votes-unknown":      func(f *cluster) { f.Votes = probe.Failed[map[string]string](errSilent) },
+	"next-start-unknown": func(f *cluster) { f.Next = probe.Failed[map[string]pg.NextStart](errSilent) },
 	diagnosis.BacklogUnknown: func(f *cluster) {
 		f.report("n1", func(r *query.Report) { r.Backlog = probe.Failed[query.Backlog](errSilent) })
 	},
@@ -352,7 +403,9 @@ var examples = map[diagnosis.Code]func(*cluster){
 		f.CIB.Colocations[0].Score = 10
 		f.instance("pgsql-vip", "", func(i *crm.Instance) { i.Node = "n3" })
 	},
-	"follower-under-way": func(f *cluster) { f.instance("pgsql-vip", "", func(i *crm.Instance) { i.Pending = "Stopping" }) },
+	"follower-under-way": func(f *cluster) {
+		f.instance("pgsql-vip", "", func(i *crm.Instance) { i.Pending = "Stopping" })
+	},
 	"follower-unmanaged": func(f *cluster) { f.instance("pgsql-vip", "", func(i *crm.Instance) { i.Managed = false }) },
 
 	"failed-actions": func(f *cluster) {
@@ -364,16 +417,19 @@ var examples = map[diagnosis.Code]func(*cluster){
 	},
 	"rejoin-unfinished": func(f *cluster) {
 		f.stopped()
-		f.CIB.Locations = []crm.Location{{ID: crm.RejoinID("pgsqld-clone", "n3"), Resource: "pgsqld-clone", Node: "n3", Score: -crm.Infinity}}
+		f.CIB.Locations = []crm.Location{{ID: crm.RejoinID("pgsqld-clone", "n3"), Resource: "pgsqld-clone", Node: "n3",
+			Score: -crm.Infinity}}
 	},
 	"not-joined": func(f *cluster) {
 		f.stopped()
-		f.CIB.Locations = []crm.Location{{ID: "pgsqlms-join-pgsqld-clone-on-n3", Resource: "pgsqld-clone", Node: "n3", Score: -crm.Infinity}}
+		f.CIB.Locations = []crm.Location{{ID: "pgsqlms-join-pgsqld-clone-on-n3", Resource: "pgsqld-clone", Node: "n3",
+			Score: -crm.Infinity}}
 	},
 	"no-record":         func(f *cluster) { delete(f.CIB.Properties, crm.PropertyName("pgsqld")) },
 	"record-unreadable": func(f *cluster) { f.CIB.Properties[crm.PropertyName("pgsqld")] = "?" },
 	"primary-alone": func(f *cluster) {
-		f.CIB.Properties[crm.PropertyName("pgsqld")] = "serial=1 timeline=2 node=n1 from=1@0/1742110 sync=n1:1:n1 alone=1798007520"
+		f.CIB.Properties[crm.PropertyName(
+			"pgsqld")] = "serial=1 timeline=2 node=n1 from=1@0/1742110 sync=n1:1:n1 alone=1798007520"
 	},
 	"promotion-unfinished": func(f *cluster) {
 		f.CIB.Properties[crm.PropertyName("pgsqld")] += " next=n3:1:n1,n2:2@0/1742228,1@0/1742110"
@@ -392,13 +448,15 @@ var examples = map[diagnosis.Code]func(*cluster){
 	diagnosis.ListFixed: func(f *cluster) {
 		f.Resource.Params["sync"], f.Resource.Params["start_opts"] = "strict", "-c synchronous_standby_names=n1"
 	},
-	diagnosis.BadSyncStandbys: func(f *cluster) { f.Resource.Params["sync"], f.Resource.Params["sync_standbys"] = "strict", "ANY two" },
-	"never-primary":           func(f *cluster) { f.attribute("n3", "apply-delay", "1h0m0s") },
-	"awaits-delay":            (*cluster).awaitsDelay,
-	"delay-on-primary":        func(f *cluster) { f.report("n1", func(r *query.Report) { r.ApplyDelay = time.Hour }) },
-	"wrong-node-attribute":    func(f *cluster) { f.attribute("n3", "nosync", "ture") },
-	"unknown-node-attribute":  func(f *cluster) { f.attribute("n3", "priorty", "1") },
-	"no-successor":            func(f *cluster) { f.neverPrimary("n2"); f.onlyVotes("n3") },
+	diagnosis.BadSyncStandbys: func(f *cluster) {
+		f.Resource.Params["sync"], f.Resource.Params["sync_standbys"] = "strict", "ANY two"
+	},
+	"never-primary":          func(f *cluster) { f.attribute("n3", "apply-delay", "1h0m0s") },
+	"awaits-delay":           (*cluster).awaitsDelay,
+	"delay-on-primary":       func(f *cluster) { f.report("n1", func(r *query.Report) { r.ApplyDelay = time.Hour }) },
+	"wrong-node-attribute":   func(f *cluster) { f.attribute("n3", "nosync", "ture") },
+	"unknown-node-attribute": func(f *cluster) { f.attribute("n3", "priorty", "1") },
+	"no-successor":           func(f *cluster) { f.neverPrimary("n2"); f.onlyVotes("n3") },
 	"too-few-may-confirm": func(f *cluster) {
 		f.attribute("n3", "nosync", "true")
 		f.Resource.Params["sync"], f.Resource.Params["sync_standbys"] = "strict", "ANY 2 (*)"
@@ -422,7 +480,9 @@ func (f *cluster) behind() {
 func (f *cluster) onlyStreamsToBarman() {
 	f.report("n1", func(r *query.Report) {
 		r.Backlog = probe.Answered(query.Backlog{Off: true})
-		r.Standbys = append(r.Standbys, query.StandbyReport{Standby: query.Standby{ApplicationName: "barman_receive_wal", State: "streaming"}})
+		r.Standbys = append(r.Standbys, query.StandbyReport{
+			Standby: query.Standby{ApplicationName: "barman_receive_wal", State: "streaming"},
+		})
 	})
 }
 
@@ -447,8 +507,9 @@ func TestADivergedNodeIsStartedForAnElectionThatWaits(t *testing.T) {
 	f.write(`<nvpair id="status-2-master-pgsqld"`, `<nvpair id="y" name="pgsqld-status" value="waits for n3"/>`)
 	assert.Equal(t, "pgsqlms rejoin, on n3", advice(), "there is a primary")
 	f.demoted()
-	assert.Equal(t, "if the election waits for n3, have it started to vote: crm_resource --cleanup -r pgsqld --node n3; "+
-		"when there is a primary: pgsqlms rejoin, on n3", advice())
+	assert.Equal(t,
+		"if the election waits for n3, have it started to vote: crm_resource --cleanup -r pgsqld --node n3; "+
+			"when there is a primary: pgsqlms rejoin, on n3", advice())
 }
 
 func TestArchiveCommandCompletesAStreamedArchive(t *testing.T) {
@@ -461,7 +522,8 @@ func TestArchiveCommandCompletesAStreamedArchive(t *testing.T) {
 
 func TestTheAdviceForAWaitForAClosedStandby(t *testing.T) {
 	f := healthy(t)
-	f.tells("waits for n3; no WAL can be fetched from a standby that accepts no connections and may not be the primary: n3")
+	f.tells("waits for n3; no WAL can be fetched from a standby that accepts no connections and may not be the " +
+		"primary: n3")
 	found := diagnosis.Of(f.Survey).Select(func(one diagnosis.Case) bool { return one.Code == diagnosis.ElectionWaits })
 	require.Len(t, found, 1)
 	assert.Contains(t, found[0].ToDo, "set its recovery_min_apply_delay to 0 and reload, or remove its ban")
@@ -479,7 +541,8 @@ func TestInstanceBeingStarted(t *testing.T) {
 	} {
 		problems := func(pending string) []diagnosis.Case {
 			f := healthy(t)
-			f.Others["n1"], f.Local.Err, f.Processes, f.Control.State = leads("n3"), syscall.ECONNREFUSED, c.processes, c.control
+			f.Others["n1"], f.Local.Err, f.Processes, f.Control.State = leads("n3"), syscall.ECONNREFUSED,
+				c.processes, c.control
 			f.instance("pgsqld", "n2", func(i *crm.Instance) { i.Role, i.Pending = crm.RoleStopped, pending })
 			return diagnosis.Of(f.Survey).Select(func(one diagnosis.Case) bool {
 				return one.Level == diagnosis.LevelError && one.Shown&diagnosis.InStatus != 0
@@ -490,8 +553,8 @@ func TestInstanceBeingStarted(t *testing.T) {
 	}
 }
 
-// Each condition has a code of its own, and is found where it is so, and not where all is well. What is found says what it is,
-// and what is a problem says what to do, in lines as docs/dev/message-style.md wants them.
+// Each condition has a code of its own, and is found where it is so, and not where all is well. What is found says what
+// it is, and what is a problem says what to do, in lines as docs/dev/message-style.md wants them.
 func TestEachCondition(t *testing.T) {
 	inOrder, _ := switchover.Diagnose(healthy(t).Survey, "")
 	codes := map[diagnosis.Code]bool{}
@@ -513,7 +576,8 @@ func TestEachCondition(t *testing.T) {
 			continue
 		}
 		is := func(one diagnosis.Case) bool { return one.Code == c.Code }
-		assert.Empty(t, slices.DeleteFunc(inOrder.Select(is), func(one diagnosis.Case) bool { return one.Shown == 0 }), "%s, and all is well", c.Code)
+		assert.Empty(t, slices.DeleteFunc(inOrder.Select(is), func(one diagnosis.Case) bool { return one.Shown == 0 }),
+			"%s, and all is well", c.Code)
 		f := healthy(t)
 		example(f)
 		judged, _ := switchover.Diagnose(f.Survey, f.target)
@@ -528,7 +592,8 @@ func TestEachCondition(t *testing.T) {
 			assert.NotEmpty(t, one.Found, c.Code)
 			assert.NotContains(t, one.Found, "%!", c.Code)
 			assert.False(t, strings.HasSuffix(one.Found, ".") || strings.HasSuffix(one.Found, " else"), one.Found)
-			assert.True(t, one.Level != diagnosis.LevelError || one.ToDo != "", "%s: what to do about %q", c.Code, one.Found)
+			assert.True(t, one.Level != diagnosis.LevelError || one.ToDo != "", "%s: what to do about %q",
+				c.Code, one.Found)
 			assert.Equal(t, one.About, one.Node, c.Code)
 		}
 	}
@@ -580,7 +645,8 @@ func TestAStandbyThatCatchesUpNeedsOnlyTime(t *testing.T) {
 		r.Standbys[0].State, r.Standbys[0].SyncState, r.Standbys[1].SyncState = "catchup", "potential", "async"
 	})
 	hang := only(f, diagnosis.CommitsHang)
-	assert.Equal(t, "commits hang: they wait for 1 of n2, and 1 of these are connected, but n2 must catch up first", hang.Found)
+	assert.Equal(t, "commits hang: they wait for 1 of n2, and 1 of these are connected, but n2 must catch up first",
+		hang.Found)
 	assert.Contains(t, hang.ToDo, "wait for n2 to catch up")
 
 	examples["primary-alone"](f)

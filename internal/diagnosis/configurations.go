@@ -19,21 +19,25 @@ const (
 	RulesToDo      = "make pg_hba.conf the same on all nodes, then reload"
 )
 
-// WouldLack returns what clients would miss if target became the primary in place of from, and what could not be compared.
+// WouldLack returns what clients would miss if target became the primary in place of from, and what could not be
+// compared.
 func (d *Diagnosis) WouldLack(from, target string) (found []Case) {
 	if from == "" || target == "" {
 		return nil
 	}
 	both := d.Snapshots(from, target)
 	for _, name := range both.Differing() {
-		found = append(found, Report("as the primary it would have another "+name+": "+DescribeAll(both, name), SameEverywhere, SameToDo(name))...)
+		found = append(found, Report("as the primary it would have another "+name+": "+DescribeAll(both, name),
+			SameEverywhere, SameToDo(name))...)
 	}
 	if text := d.RuleDifference(from, target); text != "" {
 		found = append(found, Report(text, SameEverywhere, RulesToDo)...)
 	}
 	for _, node := range []string{from, target} {
-		if _, asked := d.Configurations[node]; !asked && d.Configurations != nil && slices.Contains(d.NodeNames(), node) {
-			found = append(found, Report("the configurations are not compared: PostgreSQL on "+node+" has not answered", "an answer", "pgsqlms check")...)
+		if _, asked := d.Configurations[node]; !asked && d.Configurations != nil &&
+			slices.Contains(d.NodeNames(), node) {
+			found = append(found, Report("the configurations are not compared: PostgreSQL on "+node+" has not answered",
+				"an answer", "pgsqlms check")...)
 		}
 	}
 	for n := range found {
@@ -70,7 +74,8 @@ func SameToDo(name string) string {
 	return "pgsqlms config set " + shell.Word(name) + "=VALUE"
 }
 
-// RuleDifference describes how a node's pg_hba.conf differs from that of base. It is empty if they agree, or one was not read.
+// RuleDifference describes how a node's pg_hba.conf differs from that of base. It is empty if they agree, or one was
+// not read.
 func (d *Diagnosis) RuleDifference(base, node string) string {
 	both := d.Snapshots(base, node)
 	ours, err := both[base].Rules.Get()
@@ -119,8 +124,9 @@ const (
 	grantCalls = "grant execute on function pg_show_all_file_settings(), pg_hba_file_rules() to "
 )
 
-// NotCompared reports the parts of a node's configuration that could not be read. Missing rights are a warning, as they last until
-// somebody grants them. An instance that was not asked has not answered the survey, which other findings say.
+// NotCompared reports the parts of a node's configuration that could not be read. Missing rights are a warning, as they
+// last until somebody grants them. An instance that was not asked has not answered the survey, which other findings
+// say.
 func (d *Diagnosis) NotCompared(node string) []Case {
 	snapshot, err := d.Configurations[node].Get()
 	what, todo := "its settings and pg_hba.conf are", "run the command again"
@@ -143,7 +149,8 @@ func (d *Diagnosis) NotCompared(node string) []Case {
 		level, todo = LevelWarning, Psql(d.Resource, d.Primary, grantFiles+role+"; "+grantCalls+role)
 	}
 	return []Case{{Code: "not-compared", About: node, Finding: Finding{
-		Check: ConfigCheck, Level: level, Node: node, Found: what + " not compared: " + console.FirstLine(err), Expected: "an answer", ToDo: todo,
+		Check: ConfigCheck, Level: level, Node: node, Found: what + " not compared: " + console.FirstLine(err),
+		Expected: "an answer", ToDo: todo,
 	}}}
 }
 
@@ -165,8 +172,8 @@ func WhoHas(nodes []string) string {
 	return strings.Join(nodes[:len(nodes)-1], ", ") + " and " + nodes[len(nodes)-1] + " have"
 }
 
-// How much clocks may differ. PostgreSQL and Pacemaker never compare the clocks of two nodes, but a person who reads two
-// logs does, and certificates and Kerberos have their own limits.
+// How much clocks may differ. PostgreSQL and Pacemaker never compare the clocks of two nodes, but a person who reads
+// two logs does, and certificates and Kerberos have their own limits.
 const (
 	ClockWarning = 2 * time.Second
 	ClockError   = time.Minute

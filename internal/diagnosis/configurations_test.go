@@ -35,7 +35,8 @@ func (f *cluster) comparison() (said []string) {
 func TestCheckComparesConfigurations(t *testing.T) {
 	f := healthy(t)
 	f.configured("work_mem", "4MB", "4MB", "4MB")
-	assert.Equal(t, []string{"ok n1, n2 and n3 have the same settings and the same rules in pg_hba.conf"}, f.comparison())
+	assert.Equal(t, []string{"ok n1, n2 and n3 have the same settings and the same rules in pg_hba.conf"},
+		f.comparison())
 
 	f.Configurations["n3"] = probe.Failed[settings.Snapshot](errSilent)
 	assert.Equal(t, []string{"unknown n3: its settings and pg_hba.conf are not compared: no answer"}, f.comparison())

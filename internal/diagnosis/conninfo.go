@@ -8,18 +8,22 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// conninfoConditions check primary_conninfo. A primary does not use it, so a mistake would otherwise show only after a switchover.
+// conninfoConditions check primary_conninfo. A primary does not use it, so a mistake would otherwise show only after a
+// switchover.
 var conninfoConditions = []Condition{
-	{Code: "conninfo-refused", Check: "primary_conninfo", Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksMoveFrom,
+	{Code: "conninfo-refused", Check: "primary_conninfo", Level: LevelError, Shown: InStatus | InCheck,
+		Blocks: BlocksMoveFrom,
 		Find: func(d *Diagnosis) []Case {
 			err := refusedConninfo(d)
-			return ReportOn(d.Node, ReportIf(err != nil, console.FirstLine(err), "settings that libpq accepts: otherwise this node cannot stream as a standby",
-				"correct primary_conninfo, or the file that it leads to; then "+Psql(d.Resource, d.Node, "select pg_reload_conf()")))
+			return ReportOn(d.Node, ReportIf(err != nil, console.FirstLine(err),
+				"settings that libpq accepts: otherwise this node cannot stream as a standby",
+				"correct primary_conninfo, or the file that it leads to; then "+
+					Psql(d.Resource, d.Node, "select pg_reload_conf()")))
 		}},
 }
 
-// refusedConninfo returns why libpq rejects this node's primary_conninfo, or nil if it is not known to. The queries of the
-// other nodes use it, so their errors count too.
+// refusedConninfo returns why libpq rejects this node's primary_conninfo, or nil if it is not known to. The queries of
+// the other nodes use it, so their errors count too.
 func refusedConninfo(d *Diagnosis) error {
 	errs := []error{d.Details.ConninfoErr, d.ByAddress.Err}
 	for _, node := range slices.Sorted(maps.Keys(d.Others)) {

@@ -40,7 +40,9 @@ func TestAPrimaryThatCouldNotStreamKeepsItsRole(t *testing.T) {
 
 func TestACertificateIsNamedAsTheCause(t *testing.T) {
 	f := healthy(t)
-	f.Replication = map[string]survey.ReplicationTest{"n1": {Err: fmt.Errorf("the server's %w is for another host", libpq.ErrCertificate)}}
+	f.Replication = map[string]survey.ReplicationTest{
+		"n1": {Err: fmt.Errorf("the server's %w is for another host", libpq.ErrCertificate)},
+	}
 	found := check.Diagnose(f.Facts).Select(func(one diagnosis.Case) bool { return one.Code == "replication-refused" })
 	require.Len(t, found, 1)
 	require.Contains(t, found[0].ToDo, "certificate")
@@ -49,12 +51,14 @@ func TestACertificateIsNamedAsTheCause(t *testing.T) {
 
 func TestTheGrantReachesPsqlAsItIsMeant(t *testing.T) {
 	for role, want := range map[string]string{
-		"replicator": "replicator", "repl$prod": `"repl$prod"`, "user": `"user"`, "a`b`": "\"a`b`\"", `a"b\`: `"a""b\"`, "it's!now": `"it's!now"`,
+		"replicator": "replicator", "repl$prod": `"repl$prod"`, "user": `"user"`, "a`b`": "\"a`b`\"", `a"b\`: `"a""b\"`,
+		"it's!now": `"it's!now"`,
 	} {
 		command, _, _ := strings.Cut(diagnosis.GrantMonitor(healthy(t).Resource, "n1", role), ", as ")
 		shell := exec.CommandContext(t.Context(), "bash", "--norc")
 		// History is expanded as at a prompt.
-		shell.Stdin = strings.NewReader("set -o history -o histexpand\nHISTFILE=\npsql() { printf %s \"$8\"; }\n" + command + "\n")
+		shell.Stdin = strings.NewReader("set -o history -o histexpand\nHISTFILE=\npsql() { printf %s \"$8\"; }\n" +
+			command + "\n")
 		out, err := shell.CombinedOutput()
 		require.NoError(t, err, string(out))
 		require.Equal(t, "grant pg_monitor to "+want, string(out))

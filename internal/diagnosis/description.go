@@ -30,11 +30,13 @@ func (d *Diagnosis) describe(v *Node) {
 		n.Delay = cmp.Or(v.report.ApplyDelay, n.Delay)
 	}
 	v.Description = Description{
-		MayBePrimary: n.MayBePrimary(), OnlyVotes: n.OnlyVotes, BannedBy: n.BannedBy, DelaySeconds: n.Delay.Seconds(), Priority: n.Priority,
-		NoSync: n.NoSync, NoLoadBalance: n.NoLoadBalance, Upstream: n.Upstream,
+		MayBePrimary: n.MayBePrimary(), OnlyVotes: n.OnlyVotes, BannedBy: n.BannedBy, DelaySeconds: n.Delay.Seconds(),
+		Priority: n.Priority,
+		NoSync:   n.NoSync, NoLoadBalance: n.NoLoadBalance, Upstream: n.Upstream,
 	}
 	holdsWAL := v.report == nil || v.report.AwaitsDelay() // any other cause is soon in the status of its agent
-	v.AwaitsDelay = n.Delay > 0 && v.State == StateNotStreaming && v.withoutStatus() && !v.instance.UnderWay() && holdsWAL
+	v.AwaitsDelay = n.Delay > 0 && v.State == StateNotStreaming && v.withoutStatus() &&
+		!v.instance.UnderWay() && holdsWAL
 }
 
 // Follows reports whether a standby streams, or waits only for its delay to do so.
@@ -86,12 +88,14 @@ func (d *Diagnosis) WhyNoSuccessor(primary string) string {
 	return strings.Join(all, ", ")
 }
 
-// isDescribed reports whether a constraint says for good what a node is for, and so is no cause for a warning. The ban of
-// crm_resource is not meant to stay, and a rule that names no node may hold because something has failed.
+// isDescribed reports whether a constraint says for good what a node is for, and so is no cause for a warning. The ban
+// of crm_resource is not meant to stay, and a rule that names no node may hold because something has failed.
 func isDescribed(d *Diagnosis, l crm.Location) bool {
 	if l.ID == d.CIB.VoterConstraint(d.Resource, l.Node) {
 		return true
 	}
 	return l.ID == d.Topology.Node(l.Node).BannedBy && !crm.IsMove(l.ID) &&
-		slices.ContainsFunc(d.CIB.LocationsOf(d.Resource), func(c crm.Location) bool { return c.ID == l.ID && c.Node == l.Node && c.Until.IsZero() })
+		slices.ContainsFunc(d.CIB.LocationsOf(d.Resource), func(c crm.Location) bool {
+			return c.ID == l.ID && c.Node == l.Node && c.Until.IsZero()
+		})
 }

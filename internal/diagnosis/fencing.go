@@ -14,8 +14,8 @@ import (
 // FencingPage describes the ways to fence a node.
 const FencingPage = "docs/fencing.md (/usr/share/doc/pgsqlms)"
 
-// Fencing returns the findings about a cluster's fencing that are not at LevelOK. The cluster needs no resource of this agent.
-// Of the survey, it needs only CIB, State, Qdevice and WatchdogWait.
+// Fencing returns the findings about a cluster's fencing that are not at LevelOK. The cluster needs no resource of this
+// agent. Of the survey, it needs only CIB, State, Qdevice and WatchdogWait.
 func Fencing(f survey.Survey) []Case {
 	d := &Diagnosis{Survey: f}
 	conditions := slices.DeleteFunc(slices.Clone(clusterConditions), func(c Condition) bool {
@@ -50,27 +50,33 @@ func workingFencing(d *Diagnosis) []Case {
 	case d.CIB.HasWatchdog():
 		todo := FencingPage
 		if property, _ := d.CIB.WatchdogWait(); d.WatchdogWait > 0 {
-			todo = "if all nodes have this one's SBD_WATCHDOG_TIMEOUT, then: " + SetProperty(property, fmt.Sprintf("%g", d.WatchdogWait.Seconds()))
+			todo = "if all nodes have this one's SBD_WATCHDOG_TIMEOUT, then: " +
+				SetProperty(property, fmt.Sprintf("%g", d.WatchdogWait.Seconds()))
 		}
-		return Report("no fence device runs, and SBD's watchdog is not used, because stonith-watchdog-timeout is unset or 0"+result,
+		return Report(
+			"no fence device runs, and SBD's watchdog is not used, because stonith-watchdog-timeout is unset or 0"+
+				result,
 			"a fence device that runs, or twice SBD_WATCHDOG_TIMEOUT in stonith-watchdog-timeout", todo)
 	}
 	return Report("no fence device runs"+result, "a fence device that runs", FencingPage)
 }
 
-// watchdogsOfTwoNodes reports two nodes that have only their watchdogs, and no qdevice that is known. Neither node can tell
-// a dead peer from a broken network, so sbd resets the remaining node too.
+// watchdogsOfTwoNodes reports two nodes that have only their watchdogs, and no qdevice that is known. Neither node can
+// tell a dead peer from a broken network, so sbd resets the remaining node too.
 func watchdogsOfTwoNodes(d *Diagnosis) []Case {
 	if _, err := d.Qdevice.Get(); err != nil {
-		found := Report("whether the two nodes have the qdevice that fencing by watchdog needs: "+console.FirstLine(err), "", "corosync-quorumtool -s")
+		found := Report("whether the two nodes have the qdevice that fencing by watchdog needs: "+
+			console.FirstLine(err), "", "corosync-quorumtool -s")
 		found[0].Level = LevelUnknown
 		return found
 	}
-	return Report("two nodes without a qdevice have only their watchdogs for fencing: if one node is lost, the other one may reset itself too",
+	return Report("two nodes without a qdevice have only their watchdogs for fencing: if one node is lost, the other "+
+		"one may reset itself too",
 		"a qdevice, a third node, or a fence device that runs", FencingPage)
 }
 
-// NamedByDevices looks in the configuration for nodes that no device fences. A check asks the fencer instead, see fenceable.
+// NamedByDevices looks in the configuration for nodes that no device fences. A check asks the fencer instead, see
+// fenceable.
 func (j *Collector) NamedByDevices() {
 	if j.Has(NoFenceDevice) {
 		return
@@ -85,26 +91,31 @@ func (j *Collector) NamedByDevices() {
 // needPower are the prefixes of the agents that succeed only while the node has power. All but the last talk to a
 // management controller (BMC) on the node's own board; fence_kdump waits for a message from the node's crash kernel.
 var needPower = []string{
-	"fence_ipmilan", "fence_ilo", "fence_idrac", "fence_drac", "fence_imm", "fence_redfish", "fence_amt", "fence_alom", "fence_rsa",
+	"fence_ipmilan", "fence_ilo", "fence_idrac", "fence_drac", "fence_imm", "fence_redfish", "fence_amt", "fence_alom",
+	"fence_rsa",
 	"fence_rsb", "external/ipmi", "external/riloe", "external/drac5", "external/ibmrsa", "ipmilan", "fence_kdump",
 }
 
-// chassisAgent begins like an agent of needPower, but talks to the manager of an enclosure, which outlives a node's power.
+// chassisAgent begins like an agent of needPower, but talks to the manager of an enclosure, which outlives a node's
+// power.
 const chassisAgent = "fence_ilo_moonshot"
 
 // worksWithoutPower reports whether the named device can fence a node that has lost its power.
 func (d *Diagnosis) worksWithoutPower(name string) bool {
 	return slices.ContainsFunc(d.CIB.FenceDevices, func(device crm.FenceDevice) bool {
-		shares := slices.ContainsFunc(needPower, func(prefix string) bool { return strings.HasPrefix(device.Agent, prefix) })
+		shares := slices.ContainsFunc(needPower, func(prefix string) bool {
+			return strings.HasPrefix(device.Agent, prefix)
+		})
 		return device.Name == name && device.Agent != crm.WatchdogAgent && (!shares || device.Agent == chassisAgent)
 	})
 }
 
 // survivesPowerLoss reports whether Pacemaker can fence a node whose management controller has lost its power too.
 //
-// Without levels, the fencer tries each device. It then waits for the watchdog only if no attempt has timed out, and all have
-// failed within 1.2 times stonith-timeout (request_peer_fencing), which a dead controller does not guarantee. With levels it
-// uses only their devices, and skips the watchdog of a lost node unless that is the last level (stonith_choose_peer).
+// Without levels, the fencer tries each device. It then waits for the watchdog only if no attempt has timed out, and
+// all have failed within 1.2 times stonith-timeout (request_peer_fencing), which a dead controller does not guarantee.
+// With levels it uses only their devices, and skips the watchdog of a lost node unless that is the last level
+// (stonith_choose_peer).
 func (d *Diagnosis) survivesPowerLoss(node string) bool {
 	levels := d.CIB.FencingLevels(node)
 	if len(levels) == 0 {
@@ -133,13 +144,17 @@ func (j *Collector) FencePower() {
 	slices.Sort(devices)
 	expected := "a second fencing level with power of its own, such as a switched power outlet, or SBD with a watchdog"
 	if slices.ContainsFunc(nodes, j.WatchdogFences) {
-		expected = "the device " + crm.WatchdogDevice + " as the last fencing level: otherwise Pacemaker may give up before it waits for the watchdog"
+		expected = "the device " + crm.WatchdogDevice +
+			" as the last fencing level: otherwise Pacemaker may give up before it waits for the watchdog"
 	}
-	j.Warn("fence-device-shares-power", FenceDevicesCheck, "", "the fencing of "+console.OrNone(nodes)+" depends on a device that shares the node's power ("+
-		console.OrNone(slices.Compact(devices))+"): after a power loss, fencing fails and no node is promoted", expected, FencingPage)
+	j.Warn("fence-device-shares-power", FenceDevicesCheck, "",
+		"the fencing of "+console.OrNone(nodes)+" depends on a device that shares the node's power ("+
+			console.OrNone(slices.Compact(devices))+"): after a power loss, fencing fails and no node is promoted",
+		expected, FencingPage)
 }
 
 func (j *Collector) NoDeviceOf(node string) {
-	j.Fail("no-device-of-node", FenceDevicesCheck, node, "no device fences it", "a device for it: without one, no node is promoted in its place once it is lost",
+	j.Fail("no-device-of-node", FenceDevicesCheck, node, "no device fences it",
+		"a device for it: without one, no node is promoted in its place once it is lost",
 		FencingPage+"; stonith_admin --list "+shell.Word(node))
 }

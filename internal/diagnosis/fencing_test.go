@@ -35,22 +35,28 @@ func (f fenced) survey(t *testing.T) survey.Survey {
 	}
 	for _, name := range []string{"n1", "n2", "n3"} {
 		if name != "n3" || !f.twoNodes {
-			fmt.Fprintf(&nodes, `<node id=%q uname=%[1]q><instance_attributes><nvpair name="rack" value="r-%[1]s"/></instance_attributes></node>`, name)
+			fmt.Fprintf(&nodes, `<node id=%q uname=%[1]q><instance_attributes><nvpair name="rack" `+
+				`value="r-%[1]s"/></instance_attributes></node>`, name)
 			s.State.Nodes = append(s.State.Nodes, crm.Node{Name: name, Online: true})
 		}
 	}
 	for _, device := range f.devices {
 		words := strings.Fields(device)
-		fmt.Fprintf(&resources, `<primitive id=%q class="stonith" type=%q><instance_attributes><nvpair name="pcmk_host_list" value=%q/></instance_attributes></primitive>`,
+		fmt.Fprintf(&resources, `<primitive id=%q class="stonith" type=%q><instance_attributes><nvpair `+
+			`name="pcmk_host_list" value=%q/></instance_attributes></primitive>`,
 			words[0], words[1], strings.Join(words[2:], " "))
-		s.State.Instances = append(s.State.Instances, crm.Instance{Resource: words[0], Agent: "stonith:" + words[1], Node: "n1", Role: crm.RoleStarted})
+		s.State.Instances = append(s.State.Instances, crm.Instance{
+			Resource: words[0], Agent: "stonith:" + words[1], Node: "n1", Role: crm.RoleStarted,
+		})
 	}
 	for _, level := range f.levels {
 		fmt.Fprintf(&levels, `<fencing-level %s/>`, level)
 	}
 	var err error
-	s.CIB, err = crm.ParseCIB(fmt.Sprintf(`<cib><configuration><crm_config><cluster_property_set id="cib-bootstrap-options">%s</cluster_property_set></crm_config>`+
-		`<nodes>%s</nodes><resources>%s</resources><fencing-topology>%s</fencing-topology></configuration></cib>`, &properties, &nodes, &resources, &levels))
+	s.CIB, err = crm.ParseCIB(fmt.Sprintf(`<cib><configuration><crm_config><cluster_property_set `+
+		`id="cib-bootstrap-options">%s</cluster_property_set></crm_config>`+
+		`<nodes>%s</nodes><resources>%s</resources><fencing-topology>%s</fencing-topology></configuration></cib>`,
+		&properties, &nodes, &resources, &levels))
 	require.NoError(t, err)
 	return s
 }
@@ -60,7 +66,8 @@ func (f fenced) findings(t *testing.T) string {
 	s := f.survey(t)
 	var lines []string
 	for _, one := range diagnosis.Fencing(survey.Survey{CIB: s.CIB, State: s.State, Qdevice: s.Qdevice}) {
-		lines = append(lines, fmt.Sprintf("%s %s: %s; %s; %s", one.Level, one.Code, one.Sentence(), one.Expected, one.ToDo))
+		lines = append(lines,
+			fmt.Sprintf("%s %s: %s; %s; %s", one.Level, one.Code, one.Sentence(), one.Expected, one.ToDo))
 	}
 	return strings.Join(lines, "\n")
 }
@@ -71,19 +78,27 @@ func TestFencingByWatchdog(t *testing.T) {
 		fenced
 		want string
 	}{
-		"three nodes":               {fenced{timeout: "10s"}, `^$`},
-		"no sbd":                    {fenced{}, `^error no-fence-device: no fence device runs: .*$`},
-		"no timeout":                {fenced{timeout: "unset"}, `^error no-fence-device: .*stonith-watchdog-timeout is unset or 0.*docs/fencing.md.*$`},
-		"timeout 0":                 {fenced{timeout: "0"}, `^error no-fence-device: .*stonith-watchdog-timeout is unset or 0.*$`},
-		"a resource and no timeout": {fenced{timeout: "0", devices: []string{"watchdog fence_watchdog"}}, `^error no-fence-device: .*$`},
-		"not for all nodes":         {fenced{timeout: "10s", devices: []string{"watchdog fence_watchdog n1 n2"}}, `^error no-device-of-node: n3: .*$`},
-		"two nodes":                 {fenced{timeout: "10s", twoNodes: true, qdevice: no}, `^error no-fence-device: two nodes without a qdevice.*$`},
-		"two nodes and a qdevice":   {fenced{timeout: "10s", twoNodes: true, qdevice: yes}, `^$`},
-		"two nodes and no answer":   {fenced{timeout: "10s", twoNodes: true, qdevice: probe.Failed[bool](errSilent)}, `^unknown no-fence-device: .*$`},
-		"two nodes and one device":  {fenced{timeout: "10s", twoNodes: true, qdevice: no, devices: []string{"pdu fence_apc n1"}}, `^error no-device-of-node: n2: .*$`},
+		"three nodes": {fenced{timeout: "10s"}, `^$`},
+		"no sbd":      {fenced{}, `^error no-fence-device: no fence device runs: .*$`},
+		"no timeout": {fenced{timeout: "unset"},
+			`^error no-fence-device: .*stonith-watchdog-timeout is unset or 0.*docs/fencing.md.*$`},
+		"timeout 0": {fenced{timeout: "0"},
+			`^error no-fence-device: .*stonith-watchdog-timeout is unset or 0.*$`},
+		"a resource and no timeout": {fenced{timeout: "0", devices: []string{"watchdog fence_watchdog"}},
+			`^error no-fence-device: .*$`},
+		"not for all nodes": {fenced{timeout: "10s", devices: []string{"watchdog fence_watchdog n1 n2"}},
+			`^error no-device-of-node: n3: .*$`},
+		"two nodes": {fenced{timeout: "10s", twoNodes: true, qdevice: no},
+			`^error no-fence-device: two nodes without a qdevice.*$`},
+		"two nodes and a qdevice": {fenced{timeout: "10s", twoNodes: true, qdevice: yes}, `^$`},
+		"two nodes and no answer": {fenced{timeout: "10s", twoNodes: true, qdevice: probe.Failed[bool](errSilent)},
+			`^unknown no-fence-device: .*$`},
+		"two nodes and one device": {fenced{timeout: "10s", twoNodes: true, qdevice: no,
+			devices: []string{"pdu fence_apc n1"}}, `^error no-device-of-node: n2: .*$`},
 	} {
 		assert.Regexp(t, c.want, c.findings(t), name)
-		assert.Equal(t, strings.Contains(c.want, "no-fence-device"), diagnosis.Of(c.survey(t)).Has(diagnosis.NoFenceDevice), "%s, in status", name)
+		assert.Equal(t, strings.Contains(c.want, "no-fence-device"),
+			diagnosis.Of(c.survey(t)).Has(diagnosis.NoFenceDevice), "%s, in status", name)
 	}
 }
 
@@ -102,28 +117,36 @@ func TestFenceDeviceThatSharesThePower(t *testing.T) {
 	}{
 		"a BMC":                  {fenced{devices: []string{bmc}}, all + `.*\(bmc\).*docs/fencing.md`},
 		"a BMC by two protocols": {fenced{devices: []string{"a fence_ilo4", "b fence_redfish"}}, all},
-		"a BMC and kdump":        {fenced{devices: []string{bmc, "kdump fence_kdump"}, levels: levels("kdump", "bmc")}, all},
-		"a hypervisor":           {fenced{devices: []string{"vm fence_virsh"}}, ""},
-		"an enclosure":           {fenced{devices: []string{"chassis fence_ilo_moonshot"}}, ""},
-		"a second device":        {fenced{devices: []string{bmc, pdu}}, ""},
-		"a second one for two":   {fenced{devices: []string{bmc, "pdu fence_apc n1 n3"}}, "of n2 depends"},
-		"a second level":         {fenced{devices: []string{bmc, pdu}, levels: levels("bmc", "pdu")}, ""},
-		"both in one level":      {fenced{devices: []string{bmc, pdu}, levels: levels("bmc,pdu")}, all},
-		"a device in no level":   {fenced{devices: []string{bmc, pdu}, levels: levels("bmc")}, all},
-		"the name comes first":   {fenced{devices: []string{bmc, pdu}, levels: append(levels("bmc", "pdu"), `target="n3" index="1" devices="bmc"`)}, "of n3 depends"},
-		"levels by attribute":    {fenced{devices: []string{bmc, pdu}, levels: []string{`target-attribute="rack" target-value="r-n2" index="1" devices="bmc"`}}, "of n2 depends"},
-		"the watchdog last":      {fenced{timeout: "10s", devices: []string{bmc}, levels: levels("bmc", "watchdog")}, ""},
-		"the watchdog first":     {fenced{timeout: "10s", devices: []string{bmc}, levels: levels("watchdog", "bmc")}, last},
-		"the watchdog unlisted":  {fenced{timeout: "10s", devices: []string{bmc}, levels: levels("bmc")}, last},
-		"a watchdog, no levels":  {fenced{timeout: "10s", devices: []string{bmc}}, last},
-		"a watchdog, no timeout": {fenced{timeout: "0", devices: []string{bmc}, levels: levels("bmc", "watchdog")}, all},
-		"watchdogs of two nodes": {fenced{timeout: "10s", twoNodes: true, qdevice: probe.Answered(false), devices: []string{bmc}, levels: levels("bmc", "watchdog")}, "n1, n2 depends"},
+		"a BMC and kdump": {fenced{devices: []string{bmc, "kdump fence_kdump"}, levels: levels("kdump", "bmc")},
+			all},
+		"a hypervisor":         {fenced{devices: []string{"vm fence_virsh"}}, ""},
+		"an enclosure":         {fenced{devices: []string{"chassis fence_ilo_moonshot"}}, ""},
+		"a second device":      {fenced{devices: []string{bmc, pdu}}, ""},
+		"a second one for two": {fenced{devices: []string{bmc, "pdu fence_apc n1 n3"}}, "of n2 depends"},
+		"a second level":       {fenced{devices: []string{bmc, pdu}, levels: levels("bmc", "pdu")}, ""},
+		"both in one level":    {fenced{devices: []string{bmc, pdu}, levels: levels("bmc,pdu")}, all},
+		"a device in no level": {fenced{devices: []string{bmc, pdu}, levels: levels("bmc")}, all},
+		"the name comes first": {fenced{devices: []string{bmc, pdu},
+			levels: append(levels("bmc", "pdu"), `target="n3" index="1" devices="bmc"`)}, "of n3 depends"},
+		"levels by attribute": {fenced{devices: []string{bmc, pdu},
+			levels: []string{`target-attribute="rack" target-value="r-n2" index="1" devices="bmc"`}}, "of n2 depends"},
+		"the watchdog last": {fenced{timeout: "10s", devices: []string{bmc}, levels: levels("bmc", "watchdog")},
+			""},
+		"the watchdog first": {fenced{timeout: "10s", devices: []string{bmc}, levels: levels("watchdog", "bmc")},
+			last},
+		"the watchdog unlisted": {fenced{timeout: "10s", devices: []string{bmc}, levels: levels("bmc")}, last},
+		"a watchdog, no levels": {fenced{timeout: "10s", devices: []string{bmc}}, last},
+		"a watchdog, no timeout": {fenced{timeout: "0", devices: []string{bmc}, levels: levels("bmc", "watchdog")},
+			all},
+		"watchdogs of two nodes": {fenced{timeout: "10s", twoNodes: true, qdevice: probe.Answered(false),
+			devices: []string{bmc}, levels: levels("bmc", "watchdog")}, "n1, n2 depends"},
 	} {
 		if c.want == "" {
 			assert.Empty(t, c.findings(t), name)
 		} else {
 			assert.Regexp(t, "^warning fence-device-shares-power: .*"+c.want+".*$", c.findings(t), name)
 		}
-		assert.Equal(t, c.want != "", check.Diagnose(check.Facts{Survey: c.survey(t)}).Has("fence-device-shares-power"), "%s, in check", name)
+		assert.Equal(t, c.want != "", check.Diagnose(check.Facts{Survey: c.survey(t)}).Has("fence-device-shares-power"),
+			"%s, in check", name)
 	}
 }

@@ -18,24 +18,30 @@ var followerConditions = []Condition{
 	{Code: "remote-node", Check: "nodes", Level: LevelWarning, Shown: InStatus | InCheck,
 		Find: func(d *Diagnosis) (found []Case) {
 			for _, node := range d.OpenRemotes() {
-				found = append(found, ReportOn(node, Report("a remote node, and nothing keeps "+d.Resource.Name+" from it: Pacemaker starts an instance there, which can neither vote nor be promoted",
-					"a constraint that keeps it off", keepOff(d.Resource, node)))...)
+				found = append(found,
+					ReportOn(node, Report("a remote node, and nothing keeps "+d.Resource.Name+
+						" from it: Pacemaker starts an instance there, which can neither vote nor be promoted",
+						"a constraint that keeps it off", keepOff(d.Resource, node)))...)
 			}
 			return found
 		}},
-	{Code: "follower-not-installed", Check: "nodes", Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksService,
+	{Code: "follower-not-installed", Check: "nodes", Level: LevelError, Shown: InStatus | InCheck,
+		Blocks: BlocksService,
 		OfNode: func(d *Diagnosis, v *Node) (found []Case) {
 			for _, name := range d.CIB.MandatoryFollowers(d.Resource) {
 				if d.CIB.IsNotInstalled(v.Name, name) && len(neverPrimary(d, v)) == 0 {
-					found = append(found, Report(name+" cannot follow a primary to this node: Pacemaker has found "+d.CIB.TypeOf(name)+" not installed",
-						"that agent on every node that may be the primary", "install or upgrade its package, then "+shell.Line("crm_resource", "--cleanup", "-r", name, "-N", v.Name))...)
+					found = append(found, Report(name+" cannot follow a primary to this node: Pacemaker has found "+
+						d.CIB.TypeOf(name)+" not installed",
+						"that agent on every node that may be the primary", "install or upgrade its package, then "+
+							shell.Line("crm_resource", "--cleanup", "-r", name, "-N", v.Name))...)
 				}
 			}
 			return found
 		}},
 	{Code: followerFailed, Level: LevelError, Shown: InStatus,
 		Find: ofFollowers(func(_ *Diagnosis, f Follower) []Case {
-			return ReportIf(f.Failed, f.Name+" has failed", "", "repair the cause, then crm_resource --cleanup -r "+shell.Word(f.Name))
+			return ReportIf(f.Failed, f.Name+" has failed", "", "repair the cause, then crm_resource --cleanup -r "+
+				shell.Word(f.Name))
 		}),
 	},
 	{Code: followerAway, Level: LevelError, Shown: InStatus,
@@ -45,13 +51,15 @@ var followerConditions = []Condition{
 				where = "nowhere"
 			}
 			return ReportOn(d.PromotedNode(), ReportIf(misplaced(d, f) && (f.bound || len(f.Nodes) == 0),
-				f.Name+" runs "+where+", and is to run here, with the primary", "", "crm_resource --why -r "+shell.Word(f.Name)))
+				f.Name+" runs "+where+", and is to run here, with the primary", "",
+				"crm_resource --why -r "+shell.Word(f.Name)))
 		}),
 	},
 	{Code: "follower-apart", Level: LevelWarning, Shown: InStatus,
 		Find: ofFollowers(func(d *Diagnosis, f Follower) []Case {
 			return ReportOn(d.PromotedNode(), ReportIf(misplaced(d, f) && !f.bound && len(f.Nodes) > 0,
-				f.Name+" runs on "+console.And(f.Nodes)+", and would better be here, with the primary", "", "crm_resource --why -r "+shell.Word(f.Name)))
+				f.Name+" runs on "+console.And(f.Nodes)+", and would better be here, with the primary", "",
+				"crm_resource --why -r "+shell.Word(f.Name)))
 		}),
 	},
 	{Code: "follower-under-way", Level: LevelWarning, Shown: InStatus | InTitle,
@@ -61,7 +69,9 @@ var followerConditions = []Condition{
 	},
 	{Code: "follower-unmanaged", Level: LevelWarning, Shown: InStatus,
 		Find: ofFollowers(func(d *Diagnosis, f Follower) []Case {
-			return ReportIf(f.unmanaged && !d.InMaintenanceMode(), f.Name+" is unmanaged: Pacemaker does not recover it", "", "crm_resource -r "+shell.Word(f.Name)+" --meta -d is-managed")
+			return ReportIf(f.unmanaged && !d.InMaintenanceMode(),
+				f.Name+" is unmanaged: Pacemaker does not recover it", "",
+				"crm_resource -r "+shell.Word(f.Name)+" --meta -d is-managed")
 		}),
 	},
 }
@@ -130,8 +140,8 @@ func (d *Diagnosis) FollowersOfPrimary() []Follower {
 	return all
 }
 
-// misplaced reports whether a follower does not run on the primary's node. It is false for one that has failed, or has a
-// pending action.
+// misplaced reports whether a follower does not run on the primary's node. It is false for one that has failed, or has
+// a pending action.
 func misplaced(d *Diagnosis, f Follower) bool {
 	promoted := d.PromotedNode()
 	return !f.Failed && f.pending == "" && promoted != "" && !slices.Equal(f.Nodes, []string{promoted})

@@ -27,19 +27,23 @@ var logicalConditions = []Condition{
 		Find: func(d *Diagnosis) []Case {
 			why, todo := d.whyNoLogicalFailover()
 			return ReportIf(survey.Parameters(d.Resource).LogicalFailover && why != "",
-				"the parameter "+metadata.LogicalFailover+" is true, and the agent does not keep "+logical.Setting+": "+why,
-				"that setting kept by the agent: otherwise the consumers of logical slots may get ahead of the next primary, or wait for a lost node", todo)
+				"the parameter "+metadata.LogicalFailover+" is true, and the agent does not keep "+
+					logical.Setting+": "+why,
+				"that setting kept by the agent: otherwise the consumers of logical slots may get ahead of the next "+
+					"primary, or wait for a lost node", todo)
 		}},
 }
 
-// whyNoLogicalFailover returns what keeps the parameter logical_failover from having its effect, and the remedy; empty if nothing does.
+// whyNoLogicalFailover returns what keeps the parameter logical_failover from having its effect, and the remedy; empty
+// if nothing does.
 func (d *Diagnosis) whyNoLogicalFailover() (why, todo string) {
 	p := survey.Parameters(d.Resource)
 	forAll, _ := settings.Parse(p.Settings) // another condition reports a value that cannot be parsed
 	_, isSet := forAll[logical.Setting]
 	switch {
 	case d.upstream != nil && datadir.Major(d.upstream.Version) < query.SlotSyncMajor:
-		return "this version of PostgreSQL copies no logical slots", "upgrade to PostgreSQL 17 or newer, or " + SetParameter(d.Resource, metadata.LogicalFailover, "false")
+		return "this version of PostgreSQL copies no logical slots",
+			"upgrade to PostgreSQL 17 or newer, or " + SetParameter(d.Resource, metadata.LogicalFailover, "false")
 	case !p.Slots:
 		return "the parameter " + metadata.Slots + " is not true", SetParameter(d.Resource, metadata.Slots, "true")
 	case isSet:
@@ -84,11 +88,14 @@ const (
 
 // lossTexts has the explanation and the remedy of each loss.
 var lossTexts = map[SlotLoss]struct{ why, todo string }{
-	LossVersion:    {"PostgreSQL before 17 copies no slots", "stop the writes and let its consumer catch up first; afterwards re-create the slot on the new primary"},
-	LossNoFailover: {"it was made without failover=true", "on the subscriber, while the subscription is disabled: alter subscription NAME set (failover = true)"},
-	LossNoCopy:     {"that node has no valid copy of it", "pgsqlms check, which says what the standby lacks"},
-	LossNotReady:   {"the copy on that node is not ready yet", "run the command again when the consumer has read some more"},
-	LossUnknown:    {"that node has not said whether it has a copy", "pgsqlms status"},
+	LossVersion: {"PostgreSQL before 17 copies no slots",
+		"stop the writes and let its consumer catch up first; afterwards re-create the slot on the new primary"},
+	LossNoFailover: {"it was made without failover=true",
+		"on the subscriber, while the subscription is disabled: alter subscription NAME set (failover = true)"},
+	LossNoCopy: {"that node has no valid copy of it", "pgsqlms check, which says what the standby lacks"},
+	LossNotReady: {"the copy on that node is not ready yet",
+		"run the command again when the consumer has read some more"},
+	LossUnknown: {"that node has not said whether it has a copy", "pgsqlms status"},
 }
 
 // Finding returns the warning that a plan shows.
@@ -98,13 +105,14 @@ func (l LostSlot) Finding() Finding {
 		verb = " may be lost"
 	}
 	return Finding{
-		Check: LogicalCheck, Level: LevelWarning, Found: "logical slot " + l.Slot + verb + " when " + l.Target + " becomes the primary: " + text.why,
+		Check: LogicalCheck, Level: LevelWarning,
+		Found:    "logical slot " + l.Slot + verb + " when " + l.Target + " becomes the primary: " + text.why,
 		Expected: "a synchronized copy: without one, its consumer receives nothing more", ToDo: text.todo,
 	}
 }
 
-// SlotsLostBy returns the logical slots that a switchover between two nodes loses. It leaves out those that are invalid already,
-// and temporary ones, which end with their sessions anyway.
+// SlotsLostBy returns the logical slots that a switchover between two nodes loses. It leaves out those that are invalid
+// already, and temporary ones, which end with their sessions anyway.
 func (d *Diagnosis) SlotsLostBy(from, target string) (lost LostSlots) {
 	primary := d.ReportOf(from)
 	if primary == nil || target == "" {
@@ -132,7 +140,9 @@ func lossOf(slot query.Slot, major int, standby *query.Report) SlotLoss {
 	case standby == nil:
 		return LossUnknown
 	}
-	switch n := slices.IndexFunc(standby.Slots, func(s query.Slot) bool { return s.Name == slot.Name && s.Synced && !s.Lost() }); {
+	switch n := slices.IndexFunc(standby.Slots, func(s query.Slot) bool {
+		return s.Name == slot.Name && s.Synced && !s.Lost()
+	}); {
 	case n < 0:
 		return LossNoCopy
 	case standby.Slots[n].Temporary:
@@ -160,8 +170,8 @@ func slotsLeftBehind(d *Diagnosis, v *Node) (found []Case) {
 	return found
 }
 
-// isLeftBehind tells such a slot from a synchronized copy, and from one that was made on the standby. The latter cannot have
-// failover=true (ReplicationSlotCreate in slot.c), and is past the place where the node gave up the role.
+// isLeftBehind tells such a slot from a synchronized copy, and from one that was made on the standby. The latter cannot
+// have failover=true (ReplicationSlotCreate in slot.c), and is past the place where the node gave up the role.
 func isLeftBehind(d *Diagnosis, v *Node, slot query.Slot) bool {
 	switch {
 	case !slot.Logical || slot.Synced || slot.Active || slot.Temporary:
@@ -183,7 +193,9 @@ func costOf(d *Diagnosis, slot query.Slot, limit string) string {
 	case query.SlotsBounded(limit):
 		cost = "it keeps " + console.Bytes(slot.Retained) + " of WAL, and more up to " + limit
 	}
-	if d.upstream != nil && slices.ContainsFunc(d.upstream.Slots, func(s query.Slot) bool { return s.Name == slot.Name && s.Failover }) {
+	if d.upstream != nil && slices.ContainsFunc(d.upstream.Slots, func(s query.Slot) bool {
+		return s.Name == slot.Name && s.Failover
+	}) {
 		cost += "; this node cannot copy the primary's slot of that name"
 	}
 	return cost

@@ -39,12 +39,15 @@ func TestSlotsLostByASwitchover(t *testing.T) {
 		"without failover":    {"17.2", query.Slot{Name: "cdc", Logical: true}, query.Slot{}, diagnosis.LossNoFailover},
 		"another slot's copy": {"17.2", slot, query.Slot{Name: "other", Synced: true}, diagnosis.LossNoCopy},
 		"a slot in the way":   {"17.2", slot, slot, diagnosis.LossNoCopy},
-		"an invalid copy":     {"17.2", slot, query.Slot{Name: "cdc", Synced: true, Status: query.SlotLost}, diagnosis.LossNoCopy},
-		"a temporary copy":    {"17.2", slot, query.Slot{Name: "cdc", Synced: true, Temporary: true}, diagnosis.LossNotReady},
-		"a copy":              {"17.2", slot, query.Slot{Name: "cdc", Synced: true}, ""},
-		"a physical slot":     {"15.6", query.Slot{Name: "cdc"}, query.Slot{}, ""},
-		"a temporary slot":    {"15.6", query.Slot{Name: "cdc", Logical: true, Temporary: true}, query.Slot{}, ""},
-		"an invalid slot":     {"15.6", query.Slot{Name: "cdc", Logical: true, Status: query.SlotLost}, query.Slot{}, ""},
+		"an invalid copy": {"17.2", slot, query.Slot{Name: "cdc", Synced: true, Status: query.SlotLost},
+			diagnosis.LossNoCopy},
+		"a temporary copy": {"17.2", slot, query.Slot{Name: "cdc", Synced: true, Temporary: true},
+			diagnosis.LossNotReady},
+		"a copy":           {"17.2", slot, query.Slot{Name: "cdc", Synced: true}, ""},
+		"a physical slot":  {"15.6", query.Slot{Name: "cdc"}, query.Slot{}, ""},
+		"a temporary slot": {"15.6", query.Slot{Name: "cdc", Logical: true, Temporary: true}, query.Slot{}, ""},
+		"an invalid slot": {"15.6", query.Slot{Name: "cdc", Logical: true, Status: query.SlotLost},
+			query.Slot{}, ""},
 	} {
 		f := healthy(t)
 		f.runs(c.version)
@@ -61,7 +64,8 @@ func TestSlotsLostByASwitchover(t *testing.T) {
 	f.runs("17.2")
 	f.hasSlots("n1", slot)
 	f.Others["n3"] = survey.Answer{Err: survey.ErrNotAsked}
-	assert.Equal(t, diagnosis.LostSlots{{"cdc", "n3", diagnosis.LossUnknown}}, diagnosis.Of(f.Survey).SlotsLostBy("n1", "n3"))
+	assert.Equal(t, diagnosis.LostSlots{{"cdc", "n3", diagnosis.LossUnknown}},
+		diagnosis.Of(f.Survey).SlotsLostBy("n1", "n3"))
 }
 
 func TestSlotLeftBehind(t *testing.T) {
@@ -82,7 +86,9 @@ func TestSlotLeftBehind(t *testing.T) {
 	} {
 		f := healthy(t)
 		record := election.Record{
-			Serial: 2, Node: "n1", History: wal.History{Timeline: 2, Ancestors: []wal.Ancestor{{Timeline: 1, End: fork}}},
+			Serial: 2, Node: "n1", History: wal.History{
+				Timeline: 2, Ancestors: []wal.Ancestor{{Timeline: 1, End: fork}},
+			},
 			Past: []election.Promotion{{Timeline: 2, From: c.former, To: "n1"}},
 		}
 		f.CIB.Properties[crm.PropertyName(f.Resource.Name)] = record.String()

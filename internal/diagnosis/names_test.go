@@ -17,7 +17,9 @@ func (f *cluster) renamed(name string) {
 }
 
 func TestANameThatPostgreSQLChanges(t *testing.T) {
-	for name, says := range map[string]string{strings.Repeat("n", 63): "", strings.Repeat("n", 64): "64 bytes to 63", "köln": "replaces"} {
+	for name, says := range map[string]string{
+		strings.Repeat("n", 63): "", strings.Repeat("n", 64): "64 bytes to 63", "köln": "replaces",
+	} {
 		f := healthy(t)
 		f.renamed(name)
 		found := diagnosis.Of(f.Survey).Select(func(one diagnosis.Case) bool { return one.Code == "node-name" })

@@ -6,8 +6,8 @@ import (
 	"pgsqlms/metadata"
 )
 
-// startRefused reports what would keep this node's running instance from being started again or demoted. All nodes share
-// the parameters, and usually the configuration files, so no node is restarted then.
+// startRefused reports what would keep this node's running instance from being started again or demoted. All nodes
+// share the parameters, and usually the configuration files, so no node is restarted then.
 func startRefused(d *Diagnosis) []Case {
 	const result = "PostgreSQL runs, but could not be started again: "
 	trial, err := d.Start.Get()
@@ -28,5 +28,6 @@ func startUntried(d *Diagnosis) []Case {
 	if !d.Local.OK() || d.Has(WrongParameter) { // a wrong bindir or start_opts is the cause then
 		return nil
 	}
-	return Unanswered("whether PostgreSQL could be started again on this node", d.Start.Failure(), "run the command again")
+	return Unanswered("whether PostgreSQL could be started again on this node", d.Start.Failure(),
+		"run the command again")
 }

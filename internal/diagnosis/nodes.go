@@ -10,12 +10,14 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// nodeConditions are checked for each node. Those about the machine come first, because nothing more is reported about the
-// instance on an absent machine.
-var nodeConditions = slices.Concat(machineConditions, instanceConditions, scoreConditions, cascadeConditions, targetConditions, outsiderConditions)
+// nodeConditions are checked for each node. Those about the machine come first, because nothing more is reported about
+// the instance on an absent machine.
+var nodeConditions = slices.Concat(machineConditions, instanceConditions, scoreConditions, cascadeConditions,
+	targetConditions, outsiderConditions)
 
 var machineConditions = []Condition{
-	{Code: NodeLost, Check: "node", Level: LevelError, Shown: InStatus, Blocks: blocksUse | BlocksPromotion | BlocksFailover,
+	{Code: NodeLost, Check: "node", Level: LevelError, Shown: InStatus,
+		Blocks: blocksUse | BlocksPromotion | BlocksFailover,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			if !v.member.Unclean {
 				return nil
@@ -32,7 +34,8 @@ var machineConditions = []Condition{
 	{Code: "pacemaker-down", Check: "node", Level: LevelWarning, Blocks: blocksUse | BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			m := v.member
-			return ReportIf(d.Live() && !m.Unclean && !m.Online && v.State != StateOffline && v.State != StateJoining, "Pacemaker does not run on the node, or is still starting", "online", startNodes(v.Name))
+			return ReportIf(d.Live() && !m.Unclean && !m.Online && v.State != StateOffline && v.State != StateJoining,
+				"Pacemaker does not run on the node, or is still starting", "online", startNodes(v.Name))
 		}},
 	{Code: "node-joining", Check: "node", Level: LevelError, Shown: InStatus, Blocks: blocksUse | BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
@@ -41,16 +44,20 @@ var machineConditions = []Condition{
 		}},
 	{Code: "node-in-standby", Check: "node", Level: LevelWarning, Shown: InStatus, Blocks: blocksUse | BlocksPromotion,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
-			return ReportIf(v.present && v.member.Standby && !v.Description.OnlyVotes, "the node is in standby mode: it runs nothing", "online", Unstandby(v.Name))
+			return ReportIf(v.present && v.member.Standby && !v.Description.OnlyVotes,
+				"the node is in standby mode: it runs nothing", "online", Unstandby(v.Name))
 		}},
-	{Code: "node-in-maintenance", Check: "node", Level: LevelWarning, Shown: InStatus, Blocks: blocksUse | BlocksPromotion,
+	{Code: "node-in-maintenance", Check: "node", Level: LevelWarning, Shown: InStatus,
+		Blocks: blocksUse | BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return ReportIf(v.present && v.member.Maintenance && !d.InMaintenanceMode(), "the node is in maintenance mode: Pacemaker watches and recovers nothing there",
+			return ReportIf(v.present && v.member.Maintenance && !d.InMaintenanceMode(),
+				"the node is in maintenance mode: Pacemaker watches and recovers nothing there",
 				"off", "pcs node unmaintenance "+shell.Word(v.Name))
 		}},
 	{Code: "node-leaving", Check: "node", Level: LevelWarning, Blocks: blocksUse,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
-			return ReportIf(v.present && v.member.Shutdown, "the node is leaving the cluster", "online", "pgsqlms status, once it is back")
+			return ReportIf(v.present && v.member.Shutdown, "the node is leaving the cluster", "online",
+				"pgsqlms status, once it is back")
 		}},
 	{Code: "node-online", Check: "node", Blocks: blocksUse,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
@@ -70,19 +77,24 @@ const ReplacePage = "docs/nodes.md#replace-a-node"
 // offlineNode reports a node that is not in the cluster.
 func offlineNode(d *Diagnosis, node string) []Case {
 	if slices.Contains(d.BeingReplaced, node) {
-		return Report("its replacement is not finished: this node's corosync.conf lacks it, so do not reload or restart Corosync", "online",
+		return Report("its replacement is not finished: this node's corosync.conf lacks it, so do not reload or "+
+			"restart Corosync", "online",
 			"run the commands that pgsqlms remove --replace "+shell.Word(node)+" prints; it may be run again for that")
 	}
 	todo := "check the machine; then " + startNodes(node)
 	if d.Primary != "" && d.Primary != node { // otherwise its disks may have commits that no other node has
-		todo += "; if it is lost for good, prepare a new machine (" + ReplacePage + "), then pgsqlms remove --replace " + shell.Word(node)
+		todo += "; if it is lost for good, prepare a new machine (" + ReplacePage +
+			"), then pgsqlms remove --replace " + shell.Word(node)
 	}
 	for _, f := range d.State.Fencings {
-		if ago := d.Taken.Sub(f.Completed); f.Target == node && f.Status == "success" && f.Action == "reboot" && ago < rebootTime {
-			return Report("the node is not in the cluster: it was fenced "+console.Duration(ago)+" ago", "online", "wait for its reboot; if it stays away, "+todo)
+		if ago := d.Taken.Sub(f.Completed); f.Target == node && f.Status == "success" && f.Action == "reboot" &&
+			ago < rebootTime {
+			return Report("the node is not in the cluster: it was fenced "+console.Duration(ago)+" ago", "online",
+				"wait for its reboot; if it stays away, "+todo)
 		}
 	}
-	return Report("the node is not in the cluster: it is down, cut off, or Pacemaker does not run there", "online", todo)
+	return Report("the node is not in the cluster: it is down, cut off, or Pacemaker does not run there",
+		"online", todo)
 }
 
 // NodeLost is the code of a node that waits to be fenced.
@@ -90,7 +102,9 @@ const NodeLost Code = "node-lost"
 
 // AwaitsFencing reports whether a node is lost, and its fencing can be expected to succeed.
 func (d *Diagnosis) AwaitsFencing() bool {
-	failed := slices.ContainsFunc(d.State.Fencings, func(f crm.Fencing) bool { return f.Status == "failed" && !d.FencingResolved(f) })
+	failed := slices.ContainsFunc(d.State.Fencings, func(f crm.Fencing) bool {
+		return f.Status == "failed" && !d.FencingResolved(f)
+	})
 	return d.Has(NodeLost) && d.CIB.Fencing() && !d.Has(NoFenceDevice) && !awaitsQuorum(d) && !failed
 }
 
@@ -98,7 +112,8 @@ func (d *Diagnosis) AwaitsFencing() bool {
 // succeeds.
 func lostNode(d *Diagnosis, node string) []Case {
 	if !d.CIB.Fencing() {
-		return Report("the node is lost, and fencing is off: Pacemaker cannot know whether it still writes", "online", "configure a fence device, then: "+fencingOn(d.CIB))
+		return Report("the node is lost, and fencing is off: Pacemaker cannot know whether it still writes", "online",
+			"configure a fence device, then: "+fencingOn(d.CIB))
 	}
 	text := "the node is lost and not fenced yet: it may still write, so no other node is promoted"
 	todo := "wait for the fencing: " + fencingHistory(node)
@@ -119,7 +134,8 @@ func lostNode(d *Diagnosis, node string) []Case {
 		if last.Reason != "" {
 			text += " (" + last.Reason + ")"
 		}
-		todo = "repair the fence device; or, only if you have seen that it is off: pcs stonith confirm " + shell.Word(node)
+		todo = "repair the fence device; or, only if you have seen that it is off: pcs stonith confirm " +
+			shell.Word(node)
 	}
 	return Report(text, "online", todo)
 }

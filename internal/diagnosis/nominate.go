@@ -14,7 +14,12 @@ func Vacancy(d *Diagnosis) election.Vacancy {
 		return election.Vacancy{}
 	}
 	_, off := d.GuardOff()
-	v := election.Vacancy{Guard: !off, Setup: election.Setup{SyncMode: election.SyncModeOf(survey.Parameters(d.Resource).Sync), Nodes: d.CIB.DatabaseNodes(d.Resource.Name)}}
+	v := election.Vacancy{
+		Guard: !off, Setup: election.Setup{
+			SyncMode: election.SyncModeOf(survey.Parameters(d.Resource).Sync),
+			Nodes:    d.CIB.DatabaseNodes(d.Resource.Name),
+		},
+	}
 	v.Setup.NeverPrimary, v.Setup.Priority = d.Topology.NeverPrimary(), d.Topology.Priorities()
 	v.Setup.Outsiders = d.Outsiders()
 	for _, node := range d.State.Nodes {
@@ -31,8 +36,8 @@ func Vacancy(d *Diagnosis) election.Vacancy {
 	return v
 }
 
-// Nominate evaluates the current votes. It returns an empty nomination if they have a winner, a node has a promotion score,
-// or no node has voted. A winner that has to fetch WAL first is returned as long as no node is promoted.
+// Nominate evaluates the current votes. It returns an empty nomination if they have a winner, a node has a promotion
+// score, or no node has voted. A winner that has to fetch WAL first is returned as long as no node is promoted.
 func Nominate(d *Diagnosis) election.Nomination {
 	v := Vacancy(d)
 	if len(v.Votes) == 0 {
@@ -59,7 +64,8 @@ func promotionScores(d *Diagnosis) map[string]int {
 
 // WillVote reports whether a standby runs on the node, or Pacemaker is about to start one.
 func (d *Diagnosis) WillVote(v *Node) bool {
-	return (survey.RunsResources(v.member) || v.member.Pending) && !d.MeantToStop(v) && !d.IsStandbySite() && (v.runs || !d.hasFailed(v.Name))
+	return (survey.RunsResources(v.member) || v.member.Pending) && !d.MeantToStop(v) && !d.IsStandbySite() &&
+		(v.runs || !d.hasFailed(v.Name))
 }
 
 // NoVoteToDo returns the remedy for an election in which no node has voted.

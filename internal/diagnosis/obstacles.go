@@ -9,7 +9,8 @@ import (
 	"pgsqlms/internal/shell"
 )
 
-// ObstaclesText names the first of the obstacles in a data directory, and counts the others. dir is empty for another node's.
+// ObstaclesText names the first of the obstacles in a data directory, and counts the others. dir is empty for another
+// node's.
 func ObstaclesText(all []rejoin.Obstacle, dir, user string) string {
 	text := all[0].Text(dir, user)
 	if len(all) > 1 {
@@ -33,7 +34,8 @@ func ObstacleToDo(o rejoin.Obstacle, user string) string {
 	name := shell.Word(path.Base(o.Path))
 	switch o.Kind {
 	case rejoin.Special:
-		return "move " + name + " out of the data directory; for PostgreSQL's own socket, change unix_socket_directories"
+		return "move " + name +
+			" out of the data directory; for PostgreSQL's own socket, change unix_socket_directories"
 	case rejoin.Doubtful, rejoin.Unopenable:
 		return "move " + name + " out of the data directory"
 	case rejoin.Stuck:

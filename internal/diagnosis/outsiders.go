@@ -21,8 +21,8 @@ const (
 	// archiveBehind is how long a file may wait for archive_command before a shutdown is expected to wait for it, too.
 	archiveBehind = 10 * time.Second
 
-	// archiveLate is longer than any burst of writes. WAL that has waited this long is missing from a restore, and fills
-	// the disk.
+	// archiveLate is longer than any burst of writes. WAL that has waited this long is missing from a restore, and
+	// fills the disk.
 	archiveLate = 5 * time.Minute
 )
 
@@ -47,9 +47,11 @@ var outsiderConditions = []Condition{
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			gaps, err := d.ArchiveGaps.Get()
 			from, to, _ := strings.Cut(gaps[v.Name], " ")
-			return ReportIf(err == nil && gaps[v.Name] != "", "the archive lacks WAL from "+from+" to before "+to+", which the last primary had not archived",
+			return ReportIf(err == nil && gaps[v.Name] != "", "the archive lacks WAL from "+from+" to before "+to+
+				", which the last primary had not archived",
 				"no gap: no restore from an older backup gets past it",
-				"take a new backup; after one from a standby also: attrd_updater -p -D -n "+shell.Word(crm.ArchiveGapAttribute(d.Resource.Name))+" -N "+shell.Word(v.Name))
+				"take a new backup; after one from a standby also: attrd_updater -p -D -n "+
+					shell.Word(crm.ArchiveGapAttribute(d.Resource.Name))+" -N "+shell.Word(v.Name))
 		}},
 	{Code: "streamed-archive-gap", Check: "archiving", Level: LevelWarning, Shown: InStatus | InCheck,
 		Find: func(d *Diagnosis) []Case { return streamedArchive(d, true) }},
@@ -62,8 +64,11 @@ var outsiderConditions = []Condition{
 				return nil
 			}
 			for _, l := range waits.Silent {
-				found = append(found, Report(fmt.Sprintf("%s (user %s, from %s) is connected to receive WAL, and does not read it", l.Name, l.User, cmp.Or(l.Address, v.Name)),
-					"a client that reads: a shutdown waits for it for some seconds", "check that client; process "+fmt.Sprint(l.PID)+" on "+v.Name+" serves it")...)
+				found = append(found,
+					Report(fmt.Sprintf("%s (user %s, from %s) is connected to receive WAL, and does not read it",
+						l.Name, l.User, cmp.Or(l.Address, v.Name)),
+						"a client that reads: a shutdown waits for it for some seconds",
+						"check that client; process "+fmt.Sprint(l.PID)+" on "+v.Name+" serves it")...)
 			}
 			return found
 		}},
@@ -74,7 +79,8 @@ var outsiderConditions = []Condition{
 				return nil
 			}
 			slow, err := waits.SlowRestore.Get()
-			return ReportIf(err == nil && slow, "restore_command on "+d.Node+" has not answered within "+console.Duration(pg.RestoreTimeout),
+			return ReportIf(err == nil && slow, "restore_command on "+d.Node+" has not answered within "+
+				console.Duration(pg.RestoreTimeout),
 				"a quick answer: a promotion asks it several times, and does without it after some seconds",
 				"check whether the archive can be reached: run restore_command by hand there, as PostgreSQL's user")
 		}},
@@ -85,9 +91,11 @@ var outsiderConditions = []Condition{
 				return nil
 			}
 			for _, q := range waits.Queries {
-				found = append(found, Report(fmt.Sprintf("a query of %s (user %s, from %s) holds up replay; it has run for %s",
-					console.OrUnset(q.Name), q.User, cmp.Or(q.Address, v.Name), console.Duration(q.Since)),
-					"none: a promotion waits for it for some seconds, and ends it", Psql(d.Resource, v.Name, fmt.Sprintf("select pg_cancel_backend(%d)", q.PID)))...)
+				found = append(found,
+					Report(fmt.Sprintf("a query of %s (user %s, from %s) holds up replay; it has run for %s",
+						console.OrUnset(q.Name), q.User, cmp.Or(q.Address, v.Name), console.Duration(q.Since)),
+						"none: a promotion waits for it for some seconds, and ends it",
+						Psql(d.Resource, v.Name, fmt.Sprintf("select pg_cancel_backend(%d)", q.PID)))...)
 			}
 			return found
 		}},
@@ -107,11 +115,13 @@ func archiving(d *Diagnosis, v *Node, fails bool) []Case {
 	todo := "read PostgreSQL's log on " + v.Name + ", and check with ps there what hangs below its archiver"
 	switch {
 	case b.Empty:
-		text, todo = text+": archive_command is empty", "set archive_command, or turn archive_mode off and run pgsqlms restart --pending"
+		text, todo = text+": archive_command is empty",
+			"set archive_command, or turn archive_mode off and run pgsqlms restart --pending"
 	case fails:
 		text += ": archive_command fails"
 	}
-	found := Report(text, "all WAL archived: a shutdown waits for it, and if this node is lost, the archive may lack what no standby has kept",
+	found := Report(text, "all WAL archived: a shutdown waits for it, and if this node is lost, the archive may lack "+
+		"what no standby has kept",
 		todo)
 	if b.Since > archiveLate {
 		found[0].Level = LevelError
@@ -122,9 +132,9 @@ func archiving(d *Diagnosis, v *Node, fails bool) []Case {
 // walArchivers are the application names with which Barman and pg_receivewal stream, unless they are given others.
 var walArchivers = []string{"barman_receive_wal", "pg_receivewal"}
 
-// streamedArchive reports an archive that gets its WAL only by streaming. pg_receivewal fetches the history files of the timelines that
-// it streams, so those of skipped numbers reach its archive only by archive_command. hasSkipped selects a cluster that has skipped a
-// number, or one that has not yet.
+// streamedArchive reports an archive that gets its WAL only by streaming. pg_receivewal fetches the history files of
+// the timelines that it streams, so those of skipped numbers reach its archive only by archive_command. hasSkipped
+// selects a cluster that has skipped a number, or one that has not yet.
 func streamedArchive(d *Diagnosis, hasSkipped bool) (found []Case) {
 	if d.upstream == nil {
 		return nil
@@ -133,15 +143,18 @@ func streamedArchive(d *Diagnosis, hasSkipped bool) (found []Case) {
 	if b, err := d.upstream.Backlog.Get(); err != nil || !b.Off || hasSkipped != (len(skipped) > 0) {
 		return nil
 	}
-	text, todo := "a failover may skip a timeline number, whose history file it does not fetch", "set archive_command as in docs/backups.md, Complete a streamed archive"
+	text, todo := "a failover may skip a timeline number, whose history file it does not fetch",
+		"set archive_command as in docs/backups.md, Complete a streamed archive"
 	if hasSkipped {
-		text, todo = fmt.Sprintf("timeline %d was skipped, whose history file it does not fetch", skipped[0]), "take a new backup, and "+todo
+		text, todo = fmt.Sprintf("timeline %d was skipped, whose history file it does not fetch", skipped[0]),
+			"take a new backup, and "+todo
 	}
 	names := slices.Concat(walArchivers, d.Outsiders())
 	for _, s := range d.upstream.Standbys {
 		if slices.Contains(names, s.ApplicationName) {
 			found = append(found, Report(s.ApplicationName+" streams the WAL, and archive_mode is off: "+text,
-				"every history file in its archive: a restore from an older backup stops at a missing one, and reports success", todo)...)
+				"every history file in its archive: a restore from an older backup stops at a missing one, and "+
+					"reports success", todo)...)
 		}
 	}
 	return found
@@ -159,8 +172,10 @@ func unarchivedNotKept(d *Diagnosis, v *Node) []Case {
 		return nil
 	}
 	found := fmt.Sprintf("%s has not archived WAL from %s on, and ", d.Primary, b.Oldest)
-	expected := "all WAL that is not archived also on " + v.Name + ": otherwise its promotion leaves a gap in the archive"
-	todo := "repair archiving on " + d.Primary + " (PostgreSQL's log there says what fails), and wait until the archive has caught up"
+	expected := "all WAL that is not archived also on " + v.Name +
+		": otherwise its promotion leaves a gap in the archive"
+	todo := "repair archiving on " + d.Primary +
+		" (PostgreSQL's log there says what fails), and wait until the archive has caught up"
 	from, err := keepsFrom(d, v.Name)
 	if err != nil {
 		return Report(found+"whether "+v.Name+" has that WAL is not known: "+console.FirstLine(err), expected, todo)

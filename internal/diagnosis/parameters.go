@@ -23,10 +23,12 @@ const ParametersCheck = "parameters"
 
 // parameterConditions concern mistakes in the resource's configuration.
 var parameterConditions = []Condition{
-	{Code: WrongParameter, Check: ParametersCheck, Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksSwitchover,
-		Find: func(d *Diagnosis) []Case { return append(onEachNode(d, wrongValues), wrongBinDir(d)...) }},
-	{Code: "unknown-parameter", Check: ParametersCheck, Level: LevelWarning, Shown: InStatus | InCheck, Blocks: WarnsSwitchover,
-		Find: func(d *Diagnosis) []Case { return onEachNode(d, unknownNames) }},
+	{Code: WrongParameter, Check: ParametersCheck, Level: LevelError, Shown: InStatus | InCheck,
+		Blocks: BlocksSwitchover,
+		Find:   func(d *Diagnosis) []Case { return append(onEachNode(d, wrongValues), wrongBinDir(d)...) }},
+	{Code: "unknown-parameter", Check: ParametersCheck, Level: LevelWarning, Shown: InStatus | InCheck,
+		Blocks: WarnsSwitchover,
+		Find:   func(d *Diagnosis) []Case { return onEachNode(d, unknownNames) }},
 	{Code: "wrong-meta-attribute", Check: ParametersCheck, Level: LevelError, Shown: InStatus, Blocks: BlocksSwitchover,
 		Find: wrongMeta},
 	{Code: "start-refused", Check: "next start", Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksSwitchover,
@@ -37,8 +39,8 @@ var parameterConditions = []Condition{
 		Blocks: BlocksPromotion, OfNode: nameUnfit},
 }
 
-// onEachNode applies look to the resource as each node sees it, since a rule can give a node other parameters. A finding
-// that all nodes share is reported once.
+// onEachNode applies look to the resource as each node sees it, since a rule can give a node other parameters. A
+// finding that all nodes share is reported once.
 func onEachNode(d *Diagnosis, look func(crm.Resource) []Case) []Case {
 	found := look(d.Resource)
 	for _, node := range d.NodeNames() {
@@ -64,13 +66,17 @@ func wrongValues(r crm.Resource) (found []Case) {
 			result = noStart
 		}
 		if r.Params[w.Name] != "" { // otherwise it is wrong because pgdata is
-			found = append(found, Report(fmt.Sprintf("parameter %s is %q: until it is corrected, %s", w.Name, w.Value, result),
-				parameters.Expected(w.Name), SetParameter(r, w.Name, "VALUE")+", where VALUE is "+parameters.Expected(w.Name))...)
+			found = append(found,
+				Report(fmt.Sprintf("parameter %s is %q: until it is corrected, %s", w.Name, w.Value, result),
+					parameters.Expected(w.Name), SetParameter(r, w.Name, "VALUE")+", where VALUE is "+
+						parameters.Expected(w.Name))...)
 		}
 	}
 	if _, err := datadir.SplitOptions(p.StartOpts); err != nil { // the value may hold a password
-		found = append(found, Report(fmt.Sprintf("parameter %s cannot be read (%v): until it is corrected, %s", metadata.StartOpts, err, noStart),
-			"options of postgres, quoted as for a shell", SetParameter(r, metadata.StartOpts, "VALUE"))...)
+		found = append(found,
+			Report(fmt.Sprintf("parameter %s cannot be read (%v): until it is corrected, %s", metadata.StartOpts,
+				err, noStart),
+				"options of postgres, quoted as for a shell", SetParameter(r, metadata.StartOpts, "VALUE"))...)
 	}
 	return found
 }
@@ -81,8 +87,11 @@ func wrongBinDir(d *Diagnosis) []Case {
 	if !errors.Is(d.BinariesErr, datadir.ErrBinary) {
 		return nil
 	}
-	return ReportOn(d.Node, Report(fmt.Sprintf("parameter %s is %s: until it is corrected, the instance cannot be started again", metadata.BinDir, console.FirstLine(d.BinariesErr)),
-		expected, SetParameter(d.Resource, metadata.BinDir, "VALUE")+", where VALUE is "+expected+"; or install PostgreSQL's server there"))
+	return ReportOn(d.Node,
+		Report(fmt.Sprintf("parameter %s is %s: until it is corrected, the instance cannot be started again",
+			metadata.BinDir, console.FirstLine(d.BinariesErr)),
+			expected, SetParameter(d.Resource, metadata.BinDir, "VALUE")+", where VALUE is "+expected+
+				"; or install PostgreSQL's server there"))
 }
 
 // unknownNames reports parameters that nothing reads: crm_resource accepts any name.
@@ -95,14 +104,17 @@ func unknownNames(r crm.Resource) (found []Case) {
 		for _, p := range metadata.Parameters() {
 			names = append(names, p.Name)
 		}
-		found = append(found, Report(fmt.Sprintf("parameter %q has no effect: the agent has none of that name", name), "one of "+strings.Join(names, ", "),
-			shell.Line("crm_resource", "-r", r.Name, "--delete-parameter", name)+"; if it is misspelt, set the right one")...)
+		found = append(found, Report(fmt.Sprintf("parameter %q has no effect: the agent has none of that name", name),
+			"one of "+strings.Join(names, ", "),
+			shell.Line("crm_resource", "-r", r.Name, "--delete-parameter", name)+
+				"; if it is misspelt, set the right one")...)
 	}
 	return found
 }
 
-// wrongMeta reports the clone's meta attributes for which the agent refuses to start. Pacemaker then stops all instances.
-// check lists them one by one, and the condition not-promotable covers a resource that is not a promotable clone.
+// wrongMeta reports the clone's meta attributes for which the agent refuses to start. Pacemaker then stops all
+// instances. check lists them one by one, and the condition not-promotable covers a resource that is not a promotable
+// clone.
 func wrongMeta(d *Diagnosis) (found []Case) {
 	if !d.Resource.Promotable() {
 		return nil
@@ -111,7 +123,9 @@ func wrongMeta(d *Diagnosis) (found []Case) {
 	j.CheckClone()
 	for _, one := range j.Cases {
 		if one.Level == LevelError && one.Check != "promoted-node-max" {
-			found = append(found, Report("the clone has "+one.Found+": the next start of any instance fails, and Pacemaker then stops all", one.Expected, one.ToDo)...)
+			found = append(found,
+				Report("the clone has "+one.Found+
+					": the next start of any instance fails, and Pacemaker then stops all", one.Expected, one.ToDo)...)
 		}
 	}
 	return found

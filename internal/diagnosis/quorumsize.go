@@ -11,16 +11,19 @@ import (
 	"pgsqlms/metadata"
 )
 
-// TooFewForQuorum reports commits that wait for so few standbys that the nodes of a quorum may all lack one. With five nodes and
-// ANY 1, only n1 and n2 may have a commit. If both are lost, n3, n4 and n5 have a quorum, and the election waits all the same.
+// TooFewForQuorum reports commits that wait for so few standbys that the nodes of a quorum may all lack one. With five
+// nodes and ANY 1, only n1 and n2 may have a commit. If both are lost, n3, n4 and n5 have a quorum, and the election
+// waits all the same.
 //
-// The advice leaves one standby to spare, or the loss of any node would make commits wait. servers are the nodes that run PostgreSQL.
-// setting is the primary's synchronous_standby_names, and counts only if the agent does not manage it.
+// The advice leaves one standby to spare, or the loss of any node would make commits wait. servers are the nodes that
+// run PostgreSQL. setting is the primary's synchronous_standby_names, and counts only if the agent does not manage it.
 func TooFewForQuorum(f *survey.Survey, servers []string, setting string) []Case {
 	r, nodes := f.Resource, len(f.NodeNames())
 	p, lost := survey.Parameters(r), (nodes-1)/2
 	unfit := f.ReadTopology().Unsynchronized(func(string) bool { return false })
-	standbys := len(slices.DeleteFunc(slices.Clone(servers), func(node string) bool { return slices.Contains(unfit, node) })) - 1
+	standbys := len(slices.DeleteFunc(slices.Clone(servers), func(node string) bool {
+		return slices.Contains(unfit, node)
+	})) - 1
 	if p.Sync != "" {
 		setting = cmp.Or(r.Params[metadata.SyncStandbys], "ANY 1 (*)")
 	}
@@ -35,10 +38,13 @@ func TooFewForQuorum(f *survey.Survey, servers []string, setting string) []Case 
 	case slices.Equal(spec.Names, []string{"*"}):
 		todo = SetParameter(r, metadata.SyncStandbys, fmt.Sprintf("ANY %d (*)", need))
 	default:
-		todo = fmt.Sprintf("raise the number in the parameter %s to %d, and list more standbys than that", metadata.SyncStandbys, need)
+		todo = fmt.Sprintf("raise the number in the parameter %s to %d, and list more standbys than that",
+			metadata.SyncStandbys, need)
 	}
-	return Report(fmt.Sprintf("commits wait for %s: if the primary is lost together with as many, the election waits although a quorum remains",
-		console.Plural(spec.Need, "standby")), fmt.Sprintf("%d standbys, because %d of the %d nodes can be lost", need, lost, nodes), todo)
+	return Report(fmt.Sprintf("commits wait for %s: if the primary is lost together with as many, the election waits "+
+		"although a quorum remains",
+		console.Plural(spec.Need, "standby")),
+		fmt.Sprintf("%d standbys, because %d of the %d nodes can be lost", need, lost, nodes), todo)
 }
 
 func tooFewForQuorum(d *Diagnosis) []Case {
@@ -46,6 +52,8 @@ func tooFewForQuorum(d *Diagnosis) []Case {
 	if d.upstream != nil && d.Primary != "" {
 		setting = d.upstream.SynchronousStandbyNames
 	}
-	servers := slices.DeleteFunc(d.NodeNames(), func(node string) bool { return d.KeptOffBy(node) != "" || d.HasNotJoined(node) })
+	servers := slices.DeleteFunc(d.NodeNames(), func(node string) bool {
+		return d.KeptOffBy(node) != "" || d.HasNotJoined(node)
+	})
 	return TooFewForQuorum(&d.Survey, servers, setting)
 }

@@ -19,7 +19,8 @@ const (
 	readinessCheck = "next primary"
 )
 
-// readinessConditions concern what shows only after the next promotion or restart, because a standby that streams needs none of it.
+// readinessConditions concern what shows only after the next promotion or restart, because a standby that streams needs
+// none of it.
 var readinessConditions = []Condition{
 	{Code: loginRefused, Check: "replication", Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksService,
 		Find: refusedLogins},
@@ -29,7 +30,8 @@ var readinessConditions = []Condition{
 		Blocks: BlocksService, OfNode: missingLibraries},
 	{Code: "libraries-differ", Check: readinessCheck, Level: LevelWarning, Shown: InStatus | InCheck,
 		Blocks: WarnsSwitchover, OfNode: differentLibraries},
-	{Code: "nodes-differ-in-sort-order", Check: NodesCheck, Level: LevelWarning, Shown: InStatus | InCheck | InAlerts, Blocks: WarnsSwitchover,
+	{Code: "nodes-differ-in-sort-order", Check: NodesCheck, Level: LevelWarning, Shown: InStatus | InCheck | InAlerts,
+		Blocks: WarnsSwitchover,
 		Find: func(d *Diagnosis) []Case {
 			return append(sortOrders(d, readiness.Libc, "the C library"), sortOrders(d, readiness.ICU, "ICU")...)
 		}},
@@ -37,29 +39,37 @@ var readinessConditions = []Condition{
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			_, err := d.Readiness.Published.Get()
 			tested := v.Here || d.SelfTestOf(v.Name).Libraries != nil
-			return ReportIf(err == nil && !tested && v.serves() && v.instance.Managed, "its agent has not reported the node's disk space, libraries and logins: it is older, or was just started",
+			return ReportIf(err == nil && !tested && v.serves() && v.instance.Managed,
+				"its agent has not reported the node's disk space, libraries and logins: it is older, or was just "+
+					"started",
 				"a report", "pgsqlms check, on "+v.Name)
 		}},
-	{Code: "readiness-unknown", Check: readinessCheck, Level: LevelUnknown, Shown: InStatus | InCheck, Blocks: BlocksSwitchover | BlocksService,
+	{Code: "readiness-unknown", Check: readinessCheck, Level: LevelUnknown, Shown: InStatus | InCheck,
+		Blocks: BlocksSwitchover | BlocksService,
 		Find: func(d *Diagnosis) []Case {
 			return slices.Concat(
-				Unanswered("the disk space, libraries and logins of the other nodes", d.Readiness.Published.Failure(), LookAtAttributes),
+				Unanswered("the disk space, libraries and logins of the other nodes", d.Readiness.Published.Failure(),
+					LookAtAttributes),
 				Unanswered("the disk space, libraries and logins of this node", d.Readiness.OwnErr, askLonger))
 		}},
-	{Code: "libraries-unknown", Check: readinessCheck, Level: LevelUnknown, Shown: InStatus | InCheck, Blocks: BlocksService,
+	{Code: "libraries-unknown", Check: readinessCheck, Level: LevelUnknown, Shown: InStatus | InCheck,
+		Blocks: BlocksService,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			lacking := d.LibrariesLacking(v.Name)
 			if len(lacking) == 0 {
 				return nil
 			}
-			return Unanswered("whether a database uses a library that it lacks ("+strings.Join(lacking, ", ")+")", d.Readiness.Needs.Failure(),
+			return Unanswered("whether a database uses a library that it lacks ("+strings.Join(lacking, ", ")+")",
+				d.Readiness.Needs.Failure(),
 				"install the same packages on "+v.Name+" as on "+d.PromotedNode()+"; or "+askLonger)
 		}},
 	{Code: "login-unanswered", Check: readinessCheck, Level: LevelWarning, Shown: InStatus, Blocks: WarnsSwitchover,
 		OfNode: unansweredLogins},
-	{Code: "locales-unknown", Check: readinessCheck, Level: LevelUnknown, Shown: InStatus | InCheck, Blocks: BlocksService,
+	{Code: "locales-unknown", Check: readinessCheck, Level: LevelUnknown, Shown: InStatus | InCheck,
+		Blocks: BlocksService,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return Unanswered("whether it has the locales of the databases", d.Readiness.Locales[v.Name].Failure(), askLonger)
+			return Unanswered("whether it has the locales of the databases",
+				d.Readiness.Locales[v.Name].Failure(), askLonger)
 		}},
 }
 
@@ -77,14 +87,16 @@ type RefusedLogin struct {
 	From []string
 }
 
-// refusedLogins reports the nodes that could not log in as a standby again. One that does not stream now is reported as that.
+// refusedLogins reports the nodes that could not log in as a standby again. One that does not stream now is reported as
+// that.
 func refusedLogins(d *Diagnosis) (found []Case) {
 	for _, r := range groupedRefusals(d) {
 		where := "there as a standby"
 		if r.at == "" {
 			where = "as a standby after a switchover, a failover or a restart"
 		}
-		one := Report(strings.Join(r.From, ", ")+" would be unable to log in "+where+": "+r.Message, "a login at each node that may be the primary", d.LoginToDo(r))[0]
+		one := Report(strings.Join(r.From, ", ")+" would be unable to log in "+where+": "+r.Message,
+			"a login at each node that may be the primary", d.LoginToDo(r))[0]
 		if one.About = r.at; r.at == "" || r.at == d.Primary { // no standby could be restarted either
 			one.Blocks = BlocksSwitchover
 		}
@@ -101,7 +113,9 @@ func groupedRefusals(d *Diagnosis) (all []RefusedLogin) {
 			if !r.Cause.OfAllNodes() {
 				r.at = at.Name
 			}
-			switch n := slices.IndexFunc(all, func(known RefusedLogin) bool { return known.at == r.at && known.Cause == r.Cause }); {
+			switch n := slices.IndexFunc(all, func(known RefusedLogin) bool {
+				return known.at == r.at && known.Cause == r.Cause
+			}); {
 			case r.Cause == "", r.Cause == remote.LoginUnanswered:
 			case n < 0:
 				all = append(all, r)
@@ -121,7 +135,8 @@ func unansweredLogins(d *Diagnosis, at *Node) (found []Case) {
 	age, _ := startedAgo(d, at)
 	for _, from := range d.Nodes {
 		found = append(found, ReportIf(age > testedWithin && refusalOf(d, &from, at).Cause == remote.LoginUnanswered,
-			"it has not answered the last login of "+from.Name+" as a standby, or had no free WAL sender", "an answer", "pgsqlms check, on "+from.Name)...)
+			"it has not answered the last login of "+from.Name+" as a standby, or had no free WAL sender", "an answer",
+			"pgsqlms check, on "+from.Name)...)
 	}
 	return found
 }
@@ -135,20 +150,24 @@ func refusalOf(d *Diagnosis, from, at *Node) remote.LoginRefusal {
 	return d.SelfTestOf(from.Name).Refusals[at.Name]
 }
 
-// isDisconnected reports whether the instance is known not to serve. A refused login keeps a command from knowing the other nodes' state.
+// isDisconnected reports whether the instance is known not to serve. A refused login keeps a command from knowing the
+// other nodes' state.
 func (v *Node) isDisconnected() bool { return !v.serves() && (v.State != StateUnknown || !v.runs) }
 
 func (d *Diagnosis) LoginToDo(r RefusedLogin) string {
 	switch r.Cause {
 	case remote.LoginPassword:
 		if r.Role == query.ReplicationRole {
-			return "put the role's password into FILE; pgsqlms init --password-file FILE, on the primary; pgsqlms join --password-file FILE, on each standby"
+			return "put the role's password into FILE; pgsqlms init --password-file FILE, on the primary; pgsqlms " +
+				"join --password-file FILE, on each standby"
 		}
-		return "store the role's password in .pgpass or primary_conninfo, on " + strings.Join(r.From, ", ") + "; check its VALID UNTIL"
+		return "store the role's password in .pgpass or primary_conninfo, on " + strings.Join(r.From, ", ") +
+			"; check its VALID UNTIL"
 	case remote.LoginRole:
 		return Psql(d.Resource, d.Primary, "alter role "+query.RoleInSQL(r.Role)+" login replication")
 	case remote.LoginCertificate:
-		return "check the certificate of " + r.at + ", and sslrootcert, sslcert and sslkey in primary_conninfo on " + strings.Join(r.From, ", ")
+		return "check the certificate of " + r.at + ", and sslrootcert, sslcert and sslkey in primary_conninfo on " +
+			strings.Join(r.From, ", ")
 	}
 	return "correct pg_hba.conf on " + r.at + "; then " + Psql(d.Resource, r.at, "select pg_reload_conf()")
 }
@@ -156,8 +175,10 @@ func (d *Diagnosis) LoginToDo(r RefusedLogin) string {
 func missingLocales(d *Diagnosis, v *Node) (found []Case) {
 	l := d.SelfTestOf(v.Name).Locales
 	for _, locale := range slices.Sorted(maps.Keys(l.Missing)) {
-		found = append(found, Report(fmt.Sprintf("the locale %q is missing, so clients cannot open %s there", locale, databasesText(l.Missing[locale])),
-			"the locales of all databases", "install that locale on "+v.Name+" (locale -a lists them); if this stays: "+RestartOn(v.Name))...)
+		found = append(found, Report(fmt.Sprintf("the locale %q is missing, so clients cannot open %s there", locale,
+			databasesText(l.Missing[locale])),
+			"the locales of all databases", "install that locale on "+v.Name+" (locale -a lists them); if this stays: "+
+				RestartOn(v.Name))...)
 	}
 	return found
 }
@@ -169,17 +190,22 @@ func missingLibraries(d *Diagnosis, v *Node) (found []Case) {
 	}
 	for _, library := range d.LibrariesLacking(v.Name) {
 		if databases := needs.Libraries[library]; len(databases) > 0 {
-			found = append(found, Report(fmt.Sprintf("the library %q is missing, which is used in %s", library, databasesText(databases)),
-				"the libraries that the databases use", "install its package on "+v.Name+", as on "+d.PromotedNode())...)
+			found = append(found,
+				Report(fmt.Sprintf("the library %q is missing, which is used in %s", library, databasesText(databases)),
+					"the libraries that the databases use", "install its package on "+v.Name+", as on "+
+						d.PromotedNode())...)
 		}
 	}
 	return found
 }
 
-// differentLibraries reports the libraries that a node lacks, and that only a database which was not searched could use.
+// differentLibraries reports the libraries that a node lacks, and that only a database which was not searched could
+// use.
 func differentLibraries(d *Diagnosis, v *Node) []Case {
 	needs, err := d.Readiness.Needs.Get()
-	lacking := slices.DeleteFunc(d.LibrariesLacking(v.Name), func(library string) bool { return len(needs.Libraries[library]) > 0 })
+	lacking := slices.DeleteFunc(d.LibrariesLacking(v.Name), func(library string) bool {
+		return len(needs.Libraries[library]) > 0
+	})
 	return ReportIf(err == nil && needs.Unsearched > 0 && len(lacking) > 0,
 		fmt.Sprintf("it lacks libraries that %s has (%s); whether one of %s uses them was not checked",
 			d.PromotedNode(), strings.Join(lacking, ", "), console.Plural(needs.Unsearched, "further database")),
@@ -206,10 +232,13 @@ func sortOrders(d *Diagnosis, provider readiness.Provider, name string) []Case {
 		return nil
 	}
 	all := WhoHasEach(slices.Sorted(maps.Keys(versions)), versions, "")
-	found := Report("the collation versions of "+name+" differ, so a promotion can corrupt indexes on text: "+strings.Join(all, ", "),
-		"the same on all nodes", "the same release of the operating system on all nodes; until then REINDEX after each failover")
+	found := Report("the collation versions of "+name+" differ, so a promotion can corrupt indexes on text: "+
+		strings.Join(all, ", "),
+		"the same on all nodes",
+		"the same release of the operating system on all nodes; until then REINDEX after each failover")
 	if unseen {
-		found[0].Found += "; whether one of " + console.Plural(needs.Unsearched, "further database") + " uses them was not checked"
+		found[0].Found += "; whether one of " + console.Plural(needs.Unsearched, "further database") +
+			" uses them was not checked"
 	} else if d.Details.Asked {
 		found[0].Level = LevelError
 	}

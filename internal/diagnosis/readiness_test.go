@@ -36,7 +36,9 @@ func (f *cluster) refused(from, at string, cause remote.LoginCause) {
 }
 
 func (f *cluster) lacksLocale(node string) {
-	f.Readiness.Locales = map[string]probe.Result[readiness.Locales]{node: probe.Answered(readiness.Locales{Missing: map[string][]string{"de_DE": {"shop"}}})}
+	f.Readiness.Locales = map[string]probe.Result[readiness.Locales]{
+		node: probe.Answered(readiness.Locales{Missing: map[string][]string{"de_DE": {"shop"}}}),
+	}
 }
 
 func (f *cluster) lacksHstore(used string) {
@@ -64,10 +66,20 @@ func TestWhetherTheNextPrimaryCouldServe(t *testing.T) {
 		refused  []string // the targets of a switchover; "" is a restart without one
 		failover bool     // it is in doubt
 	}{
-		"a new password":                 {func(f *cluster) { f.refused("n1", "n2", remote.LoginPassword) }, []string{"", "n2", "n3"}, true},
-		"a standby's pg_hba.conf":        {func(f *cluster) { f.refused("n2", "n3", remote.LoginRule) }, []string{"n3"}, true},
-		"the primary's pg_hba.conf":      {func(f *cluster) { f.refused("n3", "n1", remote.LoginRule) }, []string{"", "n2", "n3"}, false},
-		"the report of a stopped node":   {func(f *cluster) { f.refused("n3", "n1", remote.LoginPassword); f.hasFree("n3", 0); f.stopped() }, []string{"n3"}, false},
+		"a new password": {func(f *cluster) {
+			f.refused("n1", "n2", remote.LoginPassword)
+		}, []string{"", "n2", "n3"}, true},
+		"a standby's pg_hba.conf": {func(f *cluster) {
+			f.refused("n2", "n3", remote.LoginRule)
+		}, []string{"n3"}, true},
+		"the primary's pg_hba.conf": {func(f *cluster) {
+			f.refused("n3", "n1", remote.LoginRule)
+		}, []string{"", "n2", "n3"}, false},
+		"the report of a stopped node": {func(f *cluster) {
+			f.refused("n3", "n1", remote.LoginPassword)
+			f.hasFree("n3", 0)
+			f.stopped()
+		}, []string{"n3"}, false},
 		"a locale":                       {func(f *cluster) { f.lacksLocale("n3") }, []string{"n3"}, true},
 		"a library":                      {func(f *cluster) { f.lacksHstore("hstore") }, []string{"n3"}, true},
 		"a library that is not used":     {func(f *cluster) { f.lacksHstore("plpgsql") }, nil, false},

@@ -28,10 +28,11 @@ func Cleanup(resource, node string) string {
 	return "crm_resource --cleanup -r " + shell.Word(resource) + " --node " + shell.Word(node)
 }
 
-// MoveDataAway returns the steps that empty a data directory which Pacemaker may use. An instance whose files are moved while it
-// runs cannot be stopped, and its node is fenced.
+// MoveDataAway returns the steps that empty a data directory which Pacemaker may use. An instance whose files are moved
+// while it runs cannot be stopped, and its node is fenced.
 func MoveDataAway(node, dir string) string {
-	return StandbyAndWait(node) + "; once PostgreSQL has stopped, move all that is in " + dir + " away, and leave the empty directory; " + Unstandby(node)
+	return StandbyAndWait(node) + "; once PostgreSQL has stopped, move all that is in " + dir +
+		" away, and leave the empty directory; " + Unstandby(node)
 }
 
 func StandbyAndWait(node string) string { return "pcs node standby " + shell.Word(node) + " --wait" }
@@ -61,7 +62,8 @@ func PsqlIn(r crm.Resource, node, database, sql string) string {
 		database = libpq.Pair("dbname", database)
 	}
 	p := survey.Parameters(r)
-	text := fmt.Sprintf(`psql -h %s -p %d -d %s -c %s, as %s`, shell.Word(p.Host), p.Port, shell.Word(database), shell.Double(sql), p.SystemUser)
+	text := fmt.Sprintf(`psql -h %s -p %d -d %s -c %s, as %s`, shell.Word(p.Host), p.Port, shell.Word(database),
+		shell.Double(sql), p.SystemUser)
 	if node != "" {
 		text += ", on " + node
 	}
@@ -76,9 +78,12 @@ func MakeSlot(r crm.Resource, node, slot, more string) string {
 	return Psql(r, node, fmt.Sprintf("select pg_create_physical_replication_slot(%s%s)", query.Literal(slot), more))
 }
 
-// RecreateSlot returns the command that drops and recreates a slot, to release its WAL or to replace one that has lost it.
+// RecreateSlot returns the command that drops and recreates a slot, to release its WAL or to replace one that has lost
+// it.
 func RecreateSlot(r crm.Resource, node, slot, more string) string {
-	return Psql(r, node, fmt.Sprintf("select pg_drop_replication_slot(%s); select pg_create_physical_replication_slot(%[1]s%s)", query.Literal(slot), more))
+	return Psql(r, node,
+		fmt.Sprintf("select pg_drop_replication_slot(%s); select pg_create_physical_replication_slot(%[1]s%s)",
+			query.Literal(slot), more))
 }
 
 // fencingOn returns the command that switches fencing on.
@@ -102,7 +107,9 @@ const ManualSetup = "docs/manual-setup.md (/usr/share/doc/pgsqlms)"
 func keepOff(r crm.Resource, node string) string {
 	of := r.TopLevelName()
 	return "cibadmin --create --scope constraints --xml-text " +
-		shell.Word(fmt.Sprintf(`<rsc_location id="%s-not-on-%s" rsc="%[1]s" node="%[2]s" score="-INFINITY" resource-discovery="never"/>`, of, node))
+		shell.Word(
+			fmt.Sprintf(`<rsc_location id="%s-not-on-%s" rsc="%[1]s" node="%[2]s" score="-INFINITY" `+
+				`resource-discovery="never"/>`, of, node))
 }
 
 func DropSlot(r crm.Resource, node, slot string) string {
@@ -118,17 +125,21 @@ func Removal(l crm.Location, r crm.Resource) string {
 	case crm.IsMove(l.ID):
 		return "crm_resource --clear -r " + shell.Word(r.TopLevelName())
 	case crm.IsRejoin(l.ID):
-		return "wait for the pgsqlms rejoin there; if none is under way, run it again; if that refuses: cibadmin --delete --xml-text " + shell.Word(`<rsc_location id="`+l.ID+`"/>`)
+		return "wait for the pgsqlms rejoin there; if none is under way, run it again; if that refuses: cibadmin " +
+			"--delete --xml-text " + shell.Word(`<rsc_location id="`+l.ID+`"/>`)
 	case crm.IsJoinBan(l.ID):
 		return "leave it: pgsqlms join on that node removes it, when the node has the cluster's data"
 	case crm.IsRestartBan(l.ID):
 		return "leave it: it is of a pgsqlms restart, which removes it; if that was killed, it expires within minutes"
 	case crm.IsCrashed(l.ID):
-		return "wait: PostgreSQL has crashed there, and is started when a standby has taken over; if it stays for a minute: " + Deletion(l.ID)
+		return "wait: PostgreSQL has crashed there, and is started when a standby has taken over; if it stays for a " +
+			"minute: " + Deletion(l.ID)
 	case l.NeedsLink():
-		return "bring that node's interface to the network of " + l.Resource + " up, and check its cable and switch: ip -brief link; the ban then ends by itself"
+		return "bring that node's interface to the network of " + l.Resource +
+			" up, and check its cable and switch: ip -brief link; the ban then ends by itself"
 	case l.Rule && l.Score < 0:
-		return "leave it, it expires; repair what its rule checks: crm_mon -1A, and cibadmin --query --xpath " + shell.Double("//rsc_location[@id='"+l.ID+"']")
+		return "leave it, it expires; repair what its rule checks: crm_mon -1A, and cibadmin --query --xpath " +
+			shell.Double("//rsc_location[@id='"+l.ID+"']")
 	}
 	return Deletion(l.ID)
 }
@@ -141,17 +152,20 @@ func oldDataBanToDo(d *Diagnosis, node string) string {
 	return "leave it: it keeps PostgreSQL from starting on the node's old data, and ends when that data is replaced"
 }
 
-// undoRemoval returns how to start a node that an unfinished pgsqlms remove has banned, while join and remove refuse for want of a
-// primary; otherwise "". A join that replaces the data sets the same ban, so the text states a condition.
+// undoRemoval returns how to start a node that an unfinished pgsqlms remove has banned, while join and remove refuse
+// for want of a primary; otherwise "". A join that replaces the data sets the same ban, so the text states a condition.
 func undoRemoval(d *Diagnosis, node string) string {
 	clone := d.Resource.Clone
-	if d.PromotedNode() != "" || d.IsStandbySite() || !d.CIB.HasJoinBan(clone, node) || d.CIB.HasOldData(clone, node) || d.CIB.AwaitsJoin(d.Resource, node) {
+	if d.PromotedNode() != "" || d.IsStandbySite() || !d.CIB.HasJoinBan(clone, node) || d.CIB.HasOldData(clone, node) ||
+		d.CIB.AwaitsJoin(d.Resource, node) {
 		return ""
 	}
-	return "if pgsqlms remove has stopped " + node + ", and its data is unchanged: " + Deletion(crm.JoinBanID(clone, node))
+	return "if pgsqlms remove has stopped " + node + ", and its data is unchanged: " +
+		Deletion(crm.JoinBanID(clone, node))
 }
 
-// RestartOn returns the command for a restart that Pacemaker does not treat as a failure. Without a node it restarts all.
+// RestartOn returns the command for a restart that Pacemaker does not treat as a failure. Without a node it restarts
+// all.
 func RestartOn(node string) string {
 	if node == "" {
 		return "pgsqlms restart"
@@ -246,13 +260,14 @@ func pacemakerToDo(d *Diagnosis) string {
 	case !errors.As(d.StateErr, &tool):
 		return "systemctl status pacemaker corosync"
 	case d.InMaintenanceMode(): // a start arms the watchdog, which resets a node without a quorum
-		return "finish the work for which it was stopped; when all nodes reach each other: pcs cluster start --all --wait"
+		return "finish the work for which it was stopped; when all nodes reach each other: pcs cluster start --all " +
+			"--wait"
 	}
 	return "pcs cluster start"
 }
 
-// maintenanceToDo returns how to end maintenance mode. A node on which Pacemaker was stopped meanwhile may still run PostgreSQL, and
-// Pacemaker would promote another one.
+// maintenanceToDo returns how to end maintenance mode. A node on which Pacemaker was stopped meanwhile may still run
+// PostgreSQL, and Pacemaker would promote another one.
 func maintenanceToDo(d *Diagnosis) string {
 	first := "finish your work"
 	switch {

@@ -13,8 +13,10 @@ var settingConditions = []Condition{
 	{Code: "settings-unreadable", Check: ConfigCheck, Level: LevelError, Shown: InStatus | InCheck,
 		Find: func(d *Diagnosis) []Case {
 			if _, err := d.Wanted(); err != nil {
-				return Report("no node applies the parameter "+metadata.Settings+": "+err.Error(), "what pgsqlms config set writes",
-					SetParameter(d.Resource, metadata.Settings, "VALUE")+", where VALUE is like 'work_mem=64MB max_connections=200'")
+				return Report("no node applies the parameter "+metadata.Settings+": "+err.Error(),
+					"what pgsqlms config set writes",
+					SetParameter(d.Resource, metadata.Settings, "VALUE")+
+						", where VALUE is like 'work_mem=64MB max_connections=200'")
 			}
 			return nil
 		}},
@@ -22,34 +24,41 @@ var settingConditions = []Condition{
 		OfNode: func(d *Diagnosis, v *Node) (found []Case) {
 			refused, _ := missingSettings(d, v)
 			if why, is := refused[settings.Access]; is {
-				found = Report("the cluster's rules for pg_hba.conf are not applied: "+why, "the same rules on all nodes", RulesRefusedToDo(v.Name))
+				found = Report("the cluster's rules for pg_hba.conf are not applied: "+why,
+					"the same rules on all nodes", RulesRefusedToDo(v.Name))
 			}
 			for _, name := range settings.Names(refused.With(nil, settings.Access)) {
-				found = append(found, Report("the cluster's setting "+name+" is not applied: "+refused[name], "the same value on all nodes",
-					"repair that on "+v.Name+", where each monitor tries again; or pgsqlms config unset "+shell.Word(name))...)
+				found = append(found, Report("the cluster's setting "+name+" is not applied: "+refused[name],
+					"the same value on all nodes",
+					"repair that on "+v.Name+", where each monitor tries again; or pgsqlms config unset "+
+						shell.Word(name))...)
 			}
 			return found
 		}},
-	{Code: "setting-not-applied", Check: ConfigCheck, Level: LevelWarning, Shown: InStatus | InCheck, Blocks: WarnsSwitchover,
+	{Code: "setting-not-applied", Check: ConfigCheck, Level: LevelWarning, Shown: InStatus | InCheck,
+		Blocks: WarnsSwitchover,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			_, waiting := missingSettings(d, v)
-			return ReportIf(len(waiting) > 0, "the cluster's change of "+settings.Described(waiting...)+" is not applied", "within seconds of the change",
+			return ReportIf(len(waiting) > 0, "the cluster's change of "+settings.Described(waiting...)+
+				" is not applied", "within seconds of the change",
 				NotAppliedToDo(v.Name))
 		}},
 }
 
 // RulesRefusedToDo is the remedy for a node that has refused the rules of pg_hba.conf.
 func RulesRefusedToDo(node string) string {
-	return "repair that on " + node + ", where the agent tries again every minute; or take the change back with pgsqlms config hba"
+	return "repair that on " + node +
+		", where the agent tries again every minute; or take the change back with pgsqlms config hba"
 }
 
 // NotAppliedToDo is the remedy for a running node that neither has nor refuses a setting.
 func NotAppliedToDo(node string) string {
-	return "upgrade the agent on " + node + " if it is older; otherwise read the warnings of pgsqlms in Pacemaker's log there"
+	return "upgrade the agent on " + node +
+		" if it is older; otherwise read the warnings of pgsqlms in Pacemaker's log there"
 }
 
-// missingSettings returns the changes of the cluster's settings that a running instance has refused, and those that it lacks
-// otherwise.
+// missingSettings returns the changes of the cluster's settings that a running instance has refused, and those that it
+// lacks otherwise.
 func missingSettings(d *Diagnosis, v *Node) (refused settings.List, waiting []string) {
 	wanted, err := d.Wanted()
 	if err != nil || v.report == nil || d.FromDisk { // a copy on disk may be older than what the nodes have
@@ -58,7 +67,8 @@ func missingSettings(d *Diagnosis, v *Node) (refused settings.List, waiting []st
 	return settings.NotesOf(v.report).Missing(wanted)
 }
 
-// OfSettings returns what `pgsqlms config show` says below its table: what a node has not applied, and what could not be read.
+// OfSettings returns what `pgsqlms config show` says below its table: what a node has not applied, and what could not
+// be read.
 func (d *Diagnosis) OfSettings() (all Findings) {
 	for _, one := range d.Select(func(one Case) bool {
 		return one.Check == ConfigCheck || one.Code == "pacemaker-silent" || one.Code == "cib-unknown"

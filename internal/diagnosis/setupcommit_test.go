@@ -17,9 +17,10 @@ import (
 
 func TestCommitsOutsideTheGuarantee(t *testing.T) {
 	f := healthy(t)
-	c := survey.Checkup{Checkup: query.Checkup{Settings: map[string]string{check.CommitSetting: "remote_write"}, CommitDefaults: []query.SessionDefault{
-		{Role: "app", Value: "FALSE"}, {Database: "shop", Value: "local"}, {Role: "bank", Value: "remote_apply"},
-	}}}
+	c := survey.Checkup{Checkup: query.Checkup{Settings: map[string]string{check.CommitSetting: "remote_write"},
+		CommitDefaults: []query.SessionDefault{
+			{Role: "app", Value: "FALSE"}, {Database: "shop", Value: "local"}, {Role: "bank", Value: "remote_apply"},
+		}}}
 	f.Checkups = map[string]survey.Checkup{"n1": c, "n2": c}
 	assert.Empty(t, f.checked("commit-default"), "an asynchronous cluster promises nothing")
 
@@ -35,7 +36,8 @@ func TestSubscriptionsOutsideTheGuarantee(t *testing.T) {
 	f := healthy(t)
 	f.Checkups = map[string]survey.Checkup{"n1": {}}
 	f.Subscriptions = probe.Answered([]query.Subscription{
-		{Name: "inbound", Database: "shop", Commit: "off"}, {Name: "A b", Database: "host=other", Commit: "False"}, {Commit: "local"}, {Commit: "remote_write"},
+		{Name: "inbound", Database: "shop", Commit: "off"}, {Name: "A b", Database: "host=other", Commit: "False"},
+		{Commit: "local"}, {Commit: "remote_write"},
 		{Commit: "on"}, {Commit: "true"}, {Commit: "remote_apply"},
 	})
 	assert.Empty(t, f.checked("subscription-commit"), "an asynchronous cluster promises nothing")
@@ -52,7 +54,9 @@ func TestSubscriptionsOutsideTheGuarantee(t *testing.T) {
 
 func TestAlterSystemMustBeAllowed(t *testing.T) {
 	f := healthy(t)
-	f.Checkups = map[string]survey.Checkup{"n1": {Checkup: query.Checkup{Settings: map[string]string{"allow_alter_system": "off"}}}}
+	f.Checkups = map[string]survey.Checkup{
+		"n1": {Checkup: query.Checkup{Settings: map[string]string{"allow_alter_system": "off"}}},
+	}
 	f.Resource.Params[metadata.Sync] = metadata.SyncPrefer
 	found := f.checked("setting-allow_alter_system")
 	require.Len(t, found, 1)

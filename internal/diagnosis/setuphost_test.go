@@ -19,8 +19,9 @@ func (f *cluster) checked(code diagnosis.Code) []diagnosis.Case {
 func TestInstanceInAnotherUnit(t *testing.T) {
 	for unit, want := range map[string]string{
 		"": "", "pacemaker.service": "", "pacemaker_remote.service": "",
-		"postgresql@15-main.service": "upgrade.*pcs node standby n2", "postgresql-15.service": "upgrade.*pcs node standby n2",
-		"session-4.scope": "logout.*pgsqlms restart n2", "user@26.service": "logout.*pgsqlms restart n2",
+		"postgresql@15-main.service": "upgrade.*pcs node standby n2",
+		"postgresql-15.service":      "upgrade.*pcs node standby n2",
+		"session-4.scope":            "logout.*pgsqlms restart n2", "user@26.service": "logout.*pgsqlms restart n2",
 	} {
 		f := healthy(t)
 		f.Host.Unit = probe.Answered(unit)
@@ -48,5 +49,7 @@ func TestNeedrestartWithoutThePackagesFile(t *testing.T) {
 	f.Host.Restarted = probe.Answered([]string{"corosync", "pacemaker"})
 	found := f.checked("needrestart")
 	require.Len(t, found, 1)
-	assert.Equal(t, `echo '$nrconf{override_rc}{qr(^(corosync|pacemaker|sbd))} = 0;' >>/etc/needrestart/conf.d/10-pgsqlms.conf`, found[0].ToDo)
+	assert.Equal(t,
+		`echo '$nrconf{override_rc}{qr(^(corosync|pacemaker|sbd))} = 0;' >>/etc/needrestart/conf.d/10-pgsqlms.conf`,
+		found[0].ToDo)
 }

@@ -37,7 +37,9 @@ func TestWatchdogTimeouts(t *testing.T) {
 		f.Detection = probe.Answered(crm.Detection{Token: c.token})
 		f.Watchdog = check.Watchdog{SBD: probe.Answered(c.sbd), QdeviceSync: probe.Answered(c.sync)}
 		var found diagnosis.Code
-		for _, one := range check.Diagnose(f.Facts).Select(func(one diagnosis.Case) bool { return one.Check == check.WatchdogCheck }) {
+		for _, one := range check.Diagnose(f.Facts).Select(func(one diagnosis.Case) bool {
+			return one.Check == check.WatchdogCheck
+		}) {
 			found += one.Code
 		}
 		assert.Equal(t, c.want, found, name)

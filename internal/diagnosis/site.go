@@ -25,17 +25,20 @@ const SiteRisk history.Risk = "the other site was promoted without them"
 var siteConditions = []Condition{
 	{Code: "standby-site", Check: "primary", Level: LevelWarning, Blocks: BlocksFailover,
 		Find: OfStandbySite(func(_ *Diagnosis, address string) []Case {
-			return Report("this cluster is the standby of the site at "+address, "", "nothing, unless it is to be the active site: pgsqlms site promote")
+			return Report("this cluster is the standby of the site at "+address, "",
+				"nothing, unless it is to be the active site: pgsqlms site promote")
 		})},
 	{Code: "site-change-unfinished", Check: "site", Level: LevelError, Shown: InStatus | InCheck,
 		Find: func(d *Diagnosis) []Case {
 			banned, led := d.FollowedSite(), survey.Parameters(d.Resource).RemotePrimary
 			todo := "pgsqlms site follow " + shell.Word(cmp.Or(banned, led)) + ", or pgsqlms site promote"
 			if banned == "" && d.Primary != "" {
-				todo = "if this is the active site: crm_resource -r " + shell.Word(d.Resource.Name) + " --delete-parameter " + metadata.RemotePrimary
+				todo = "if this is the active site: crm_resource -r " + shell.Word(d.Resource.Name) +
+					" --delete-parameter " + metadata.RemotePrimary
 			}
 			return ReportIf(banned != led,
-				fmt.Sprintf("a change of sites is under way, or was interrupted: the constraint names %s, and the parameter %s names %s",
+				fmt.Sprintf("a change of sites is under way, or was interrupted: the constraint names %s, and the "+
+					"parameter %s names %s",
 					console.OrUnknown(banned, true), metadata.RemotePrimary, console.OrUnknown(led, true)),
 				"the same site", todo)
 		}},
@@ -45,9 +48,11 @@ var siteConditions = []Condition{
 			case d.Site.IsPrimary():
 				return AsExpected("the other site's primary answers at " + d.Site.Host)
 			case d.Site.IsAstray():
-				return Report(d.Site.Host+": "+console.FirstLine(d.Site.Err), "the other site's primary", "check where that address leads; pgsqlms site follow HOST changes it")
+				return Report(d.Site.Host+": "+console.FirstLine(d.Site.Err), "the other site's primary",
+					"check where that address leads; pgsqlms site follow HOST changes it")
 			}
-			return ReportIf(d.Site.Host != "" && d.Site.OK(), "the server at "+d.Site.Host+" is a standby, so the lag is not known", "the other site's primary",
+			return ReportIf(d.Site.Host != "" && d.Site.OK(),
+				"the server at "+d.Site.Host+" is a standby, so the lag is not known", "the other site's primary",
 				"pgsqlms site promote, at the site that is to be the active one")
 		})},
 	{Code: SiteUnreachable, Check: "site", Level: LevelError, Shown: InStatus | InCheck,
@@ -55,22 +60,29 @@ var siteConditions = []Condition{
 	{Code: "site-not-followed", Check: "site", Level: LevelError, Shown: InStatus | InCheck,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			return ReportIf(v.hasAnswered() && v.State == StateStreaming && d.isUnknownToSite(v.Name),
-				"it streams from "+v.Upstream+", and the primary at "+d.Site.Host+" has no connection from it", "a standby of the other site",
-				"pgsqlms status again, since the servers were asked one after the other; if it stays, upgrade the agent on "+v.Name+", and read its log")
+				"it streams from "+v.Upstream+", and the primary at "+d.Site.Host+" has no connection from it",
+				"a standby of the other site",
+				"pgsqlms status again, since the servers were asked one after the other; if it stays, upgrade the "+
+					"agent on "+v.Name+", and read its log")
 		}},
 	{Code: "site-behind", Check: "site", Level: LevelError, Shown: InStatus | InCheck,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			if !d.IsPastSite(v.Name) {
 				return nil
 			}
-			return Report(fmt.Sprintf("it has WAL that the primary at %s lacks, which has written up to %s on timeline %s", d.Site.Host, d.Site.Report.End.LSN, d.Site.Report.End.Timeline),
-				"a primary with this node's history", "make sure that this is the other site's current primary; then pgsqlms rejoin, on "+v.Name)
+			return Report(
+				fmt.Sprintf("it has WAL that the primary at %s lacks, which has written up to %s on timeline %s",
+					d.Site.Host, d.Site.Report.End.LSN, d.Site.Report.End.Timeline),
+				"a primary with this node's history",
+				"make sure that this is the other site's current primary; then pgsqlms rejoin, on "+v.Name)
 		}},
 	{Code: "site-confirms-commits", Check: "site", Level: LevelWarning, Shown: InStatus | InCheck,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			return ReportIf(d.Site.IsPrimary() && slices.Contains([]string{"sync", "quorum", "potential"}, v.Sync),
-				"the other site's primary counts it as a synchronous standby: a failover there may lose the commits that it has acknowledged, or wait for it",
-				"an asynchronous standby", "give the nodes of the two sites different names, and list only that site's own nodes in its synchronous_standby_names")
+				"the other site's primary counts it as a synchronous standby: a failover there may lose the commits "+
+					"that it has acknowledged, or wait for it",
+				"an asynchronous standby", "give the nodes of the two sites different names, and list only that "+
+					"site's own nodes in its synchronous_standby_names")
 		}},
 }
 
@@ -84,11 +96,13 @@ func OfStandbySite(look func(*Diagnosis, string) []Case) func(*Diagnosis) []Case
 	}
 }
 
-// IsStandbySite reports whether the cluster is declared the standby of another site, and has no primary of its own any more.
+// IsStandbySite reports whether the cluster is declared the standby of another site, and has no primary of its own any
+// more.
 func (d *Diagnosis) IsStandbySite() bool { return d.Primary == "" && d.FollowedSite() != "" }
 
-// IsPastSite reports whether a node is ahead of the other site's primary. The agent does not stop it as diverged if it is on a later
-// timeline, because that primary may have outlived its fencing. Without a WAL receiver a standby may report an earlier timeline than it is on.
+// IsPastSite reports whether a node is ahead of the other site's primary. The agent does not stop it as diverged if it
+// is on a later timeline, because that primary may have outlived its fencing. Without a WAL receiver a standby may
+// report an earlier timeline than it is on.
 func (d *Diagnosis) IsPastSite(node string) bool {
 	r := d.ReportOf(node)
 	if r == nil || !d.IsStandbySite() || !d.Site.IsPrimary() {
@@ -97,11 +111,13 @@ func (d *Diagnosis) IsPastSite(node string) bool {
 	return r.End.Timeline > d.Site.Report.End.Timeline || d.isUnknownToSite(node) && r.End.LSN > d.Site.Report.End.LSN
 }
 
-// isUnknownToSite reports whether a node is known to have no connection to the other site's primary, nor to another node.
+// isUnknownToSite reports whether a node is known to have no connection to the other site's primary, nor to another
+// node.
 func (d *Diagnosis) isUnknownToSite(node string) bool {
 	row, _ := d.replicationOf(node)
 	upstream := d.Topology.Node(node).Upstream
-	return row == nil && d.Site.IsPrimary() && d.Site.Report.UnprivilegedRole == "" && (upstream == "" || d.ReportOf(upstream) != nil)
+	return row == nil && d.Site.IsPrimary() && d.Site.Report.UnprivilegedRole == "" &&
+		(upstream == "" || d.ReportOf(upstream) != nil)
 }
 
 // siteUnreachable reports another site that has not answered. While WAL still arrives, only the lag is unknown.
@@ -111,7 +127,8 @@ func siteUnreachable(d *Diagnosis, address string) []Case {
 	}
 	why := console.FirstLine(cmp.Or(d.Site.Err, survey.ErrNotAsked))
 	if !anyNodeAnswered(d) {
-		found := Report("the lag behind the other site's primary at "+address+" cannot be determined from here: "+why, "", "pgsqlms status, on a node where PostgreSQL runs")
+		found := Report("the lag behind the other site's primary at "+address+" cannot be determined from here: "+why,
+			"", "pgsqlms status, on a node where PostgreSQL runs")
 		found[0].Level, found[0].NotAsked = LevelUnknown, true
 		return found
 	}
@@ -142,7 +159,8 @@ func (d *Diagnosis) StreamingFromOutside() (nodes []string) {
 // lacksPrimary reports whether the standbys are known to have no primary to stream from, here or at another site.
 func lacksPrimary(d *Diagnosis) bool { return d.Live() && d.Primary == "" && !d.Site.IsPrimary() }
 
-// noPrimaryToDo returns the remedy for a cluster without a primary, which may follow another site without being declared so.
+// noPrimaryToDo returns the remedy for a cluster without a primary, which may follow another site without being
+// declared so.
 func noPrimaryToDo(d *Diagnosis) string {
 	if len(d.State.Promoted(d.Resource.Name)) == 0 && d.ByAddress.OK() && !d.ByAddress.Report.InRecovery {
 		return "a primary answers where primary_conninfo leads; if it is another site's: pgsqlms site follow HOST"

@@ -33,7 +33,9 @@ func (f *cluster) standbySite() {
 	f.write("</constraints>", `<rsc_location id="`+id+`" rsc="pgsqld-clone"><rule id="`+id+`-rule" role="Promoted" score="-INFINITY">
 		<expression attribute="#uname" operation="ne" value="far"/></rule></rsc_location>`)
 	for _, node := range f.NodeNames() {
-		f.State.Bans = append(f.State.Bans, crm.Ban{ID: id + "-rule", Resource: "pgsqld-clone", Node: node, Score: -crm.Infinity, Promoted: true})
+		f.State.Bans = append(f.State.Bans, crm.Ban{
+			ID: id + "-rule", Resource: "pgsqld-clone", Node: node, Score: -crm.Infinity, Promoted: true,
+		})
 	}
 	f.demoted()
 	f.Resource.Params[metadata.RemotePrimary] = "far"
@@ -46,7 +48,9 @@ func (f *cluster) standbySite() {
 
 func (f *cluster) shownCodes() map[diagnosis.Code]diagnosis.Level {
 	found := map[diagnosis.Code]diagnosis.Level{}
-	for _, one := range diagnosis.Of(f.Survey).Select(func(one diagnosis.Case) bool { return one.Shown&diagnosis.InStatus != 0 }) {
+	for _, one := range diagnosis.Of(f.Survey).Select(func(one diagnosis.Case) bool {
+		return one.Shown&diagnosis.InStatus != 0
+	}) {
 		found[one.Code] = one.Level
 	}
 	return found

@@ -18,11 +18,16 @@ var slotConditions = []Condition{
 			}
 			const expected = "a limit: without one, a standby that stays away fills the disk"
 			if v.report.SlotLimit == "" {
-				return Report("the parameter slots is true, and no replication slot is made: this version of PostgreSQL has no "+SlotLimit, expected,
-					"upgrade to PostgreSQL 13 or newer, or crm_resource -r "+shell.Word(d.Resource.Name)+" --delete-parameter "+metadata.Slots)
+				return Report(
+					"the parameter slots is true, and no replication slot is made: this version of PostgreSQL has no "+
+						SlotLimit, expected,
+					"upgrade to PostgreSQL 13 or newer, or crm_resource -r "+shell.Word(d.Resource.Name)+
+						" --delete-parameter "+metadata.Slots)
 			}
-			return Report("the parameter slots is true, and no replication slot is made: "+SlotLimit+"="+v.report.SlotLimit, expected,
-				Psql(d.Resource, v.Name, "alter system set "+SlotLimit+" = '10GB'")+"; then "+Psql(d.Resource, v.Name, "select pg_reload_conf()"))
+			return Report("the parameter slots is true, and no replication slot is made: "+SlotLimit+"="+
+				v.report.SlotLimit, expected,
+				Psql(d.Resource, v.Name, "alter system set "+SlotLimit+" = '10GB'")+"; then "+
+					Psql(d.Resource, v.Name, "select pg_reload_conf()"))
 		}},
 }
 

@@ -18,7 +18,8 @@ const (
 )
 
 var spaceConditions = []Condition{
-	{Code: diskSpace, Also: []Code{inodes}, Check: SpaceCheck, Shown: InStatus | InCheck | InAlerts, Blocks: WarnsSwitchover,
+	{Code: diskSpace, Also: []Code{inodes}, Check: SpaceCheck, Shown: InStatus | InCheck | InAlerts,
+		Blocks: WarnsSwitchover,
 		OfNode: func(d *Diagnosis, v *Node) (found []Case) {
 			if v.Here && d.Details.Asked { // check has measured it just now
 				return nil
@@ -50,7 +51,8 @@ func Shortages(s datadir.Space) (found []Case) {
 			Check: SpaceCheck, Level: level, Found: text, Expected: fmt.Sprintf("%d %% or more", percent), ToDo: todo,
 		}})
 	}
-	todo := "free disk space, or enlarge the file system: df " + shell.Word(s.Path) + "; in pg_wal remove nothing by hand"
+	todo := "free disk space, or enlarge the file system: df " + shell.Word(s.Path) +
+		"; in pg_wal remove nothing by hand"
 	switch {
 	case s.HasLessThan(datadir.NearlyFullPercent):
 		add(diskSpace, LevelError, state+SpaceText(s), datadir.LowPercent, todo)
@@ -58,7 +60,8 @@ func Shortages(s datadir.Space) (found []Case) {
 		add(diskSpace, LevelWarning, "disk space is low: "+SpaceText(s), datadir.LowPercent, todo)
 	}
 	if s.LacksInodes() {
-		add(inodes, LevelError, fmt.Sprintf("%s%d of %d inodes free at %s", state, s.FreeFiles, s.Files, s.Path), datadir.NearlyFullPercent, "df -i "+shell.Word(s.Path))
+		add(inodes, LevelError, fmt.Sprintf("%s%d of %d inodes free at %s", state, s.FreeFiles, s.Files, s.Path),
+			datadir.NearlyFullPercent, "df -i "+shell.Word(s.Path))
 	}
 	return found
 }

@@ -73,38 +73,41 @@ func (d *Diagnosis) InMaintenanceMode() bool {
 	return d.State.Maintenance || ocf.IsTrue(d.CIB.Properties["maintenance-mode"])
 }
 
-// streamsUnseen reports whether a standby says that it streams, and neither the primary nor any standby has a connection from it.
-// It is false if one of them could not be queried, since that one may be the upstream.
+// streamsUnseen reports whether a standby says that it streams, and neither the primary nor any standby has a
+// connection from it. It is false if one of them could not be queried, since that one may be the upstream.
 func (d *Diagnosis) streamsUnseen(v *Node) bool {
-	if d.upstream == nil || d.upstream.UnprivilegedRole != "" || d.Primary == "" || v.replication != nil || v.report.Receiver == nil || v.report.Receiver.Status != "streaming" || receiverHangs(v.report) {
+	if d.upstream == nil || d.upstream.UnprivilegedRole != "" || d.Primary == "" || v.replication != nil ||
+		v.report.Receiver == nil || v.report.Receiver.Status != "streaming" || receiverHangs(v.report) {
 		return false
 	}
 	for _, name := range d.NodeNames() {
 		placed, runs := d.State.On(d.Resource.Name, name)
-		if r := d.ReportOf(name); (r == nil || r.UnprivilegedRole != "") && (!d.Live() || runs && placed.Role != crm.RoleStopped) {
+		if r := d.ReportOf(name); (r == nil || r.UnprivilegedRole != "") &&
+			(!d.Live() || runs && placed.Role != crm.RoleStopped) {
 			return false
 		}
 	}
 	return true
 }
 
-// longSilence is the longest that a healthy server sends nothing: half the default of wal_sender_timeout, after which it
-// sends a keepalive.
+// longSilence is the longest that a healthy server sends nothing: half the default of wal_sender_timeout, after which
+// it sends a keepalive.
 const longSilence = 30 * time.Second
 
-// receiverHangs reports whether a standby's WAL receiver has stopped receiving, whatever status it shows: it hangs, or its
-// connection is dead.
+// receiverHangs reports whether a standby's WAL receiver has stopped receiving, whatever status it shows: it hangs, or
+// its connection is dead.
 func receiverHangs(r *query.Report) bool {
 	return r.Receiver != nil && r.Receiver.Silent != nil && *r.Receiver.Silent > longSilence+survey.LookWait
 }
 
-// streamingState returns a standby's state from its own report. Only its upstream's row shows whether it is still catching
-// up.
+// streamingState returns a standby's state from its own report. Only its upstream's row shows whether it is still
+// catching up.
 func streamingState(r *query.Report, row *query.StandbyReport) State {
 	switch {
 	case r.UnprivilegedRole != "" && row == nil:
 		return StateUnknown
-	case r.UnprivilegedRole == "" && (r.Receiver == nil || r.Receiver.Status != "streaming"), row == nil && receiverHangs(r):
+	case r.UnprivilegedRole == "" && (r.Receiver == nil || r.Receiver.Status != "streaming"),
+		row == nil && receiverHangs(r):
 		return StateNotStreaming
 	case row != nil && row.State != "":
 		return connectionState(row.State)
@@ -131,7 +134,8 @@ func (d *Diagnosis) localState(v *Node) State {
 		return StateUnknown
 	case d.Processes.Running():
 		return StateSilent
-	case d.ControlErr == nil && (d.Control.State == datadir.StateShutDown || d.Control.State == datadir.StateShutDownRecovery):
+	case d.ControlErr == nil &&
+		(d.Control.State == datadir.StateShutDown || d.Control.State == datadir.StateShutDownRecovery):
 		return StateStopped
 	case d.ControlErr == nil:
 		return StateCrashed
@@ -143,7 +147,8 @@ func (d *Diagnosis) localState(v *Node) State {
 func (d *Diagnosis) position(v *Node) {
 	at, replayed := d.positionOf(v)
 	v.Timeline = at.Timeline
-	if v.report != nil && v.report.InRecovery && (v.report.Receiver == nil || v.report.Receiver.Status != "streaming") && v.replication == nil {
+	if v.report != nil && v.report.InRecovery &&
+		(v.report.Receiver == nil || v.report.Receiver.Status != "streaming") && v.replication == nil {
 		v.Timeline = 0 // the timeline in pg_control is that of its last restartpoint
 	}
 	if at.LSN != 0 {
@@ -186,9 +191,11 @@ func (d *Diagnosis) positionOf(v *Node) (at wal.Position, replayed wal.LSN) {
 func (d *Diagnosis) behindSeconds(v *Node) *float64 {
 	seconds := func(d time.Duration) *float64 { s := d.Seconds(); return &s }
 	switch {
-	case v.replication != nil && v.replication.Replay != nil && d.upstream != nil && *v.replication.Replay >= d.upstream.End.LSN:
+	case v.replication != nil && v.replication.Replay != nil && d.upstream != nil &&
+		*v.replication.Replay >= d.upstream.End.LSN:
 		return seconds(0)
-	case v.replication != nil && v.replication.ReplayLag != nil && !v.cascades(): // an upstream measures from its own receipt
+	case v.replication != nil && v.replication.ReplayLag != nil && !v.cascades():
+		// an upstream measures from its own receipt
 		return seconds(*v.replication.ReplayLag)
 	case v.report == nil || v.report.Behind == nil:
 		return nil
@@ -237,7 +244,8 @@ func (d *Diagnosis) stateOf(v *Node) State {
 	case election.StatusCodeOf(v.status) == election.StatusDiverged:
 		return stateDiverged
 	case v.report != nil && d.streamsUnseen(v):
-		if d.IsOwnHost(v.report.Receiver.Host) { // its connection leads to a lost primary, or is newer than the primary's answer
+		if d.IsOwnHost(v.report.Receiver.Host) {
+			// its connection leads to a lost primary, or is newer than the primary's answer
 			return StateNotStreaming
 		}
 		return StateFollowsAnother

@@ -20,12 +20,15 @@ func TestASwitchoverLeavesAStandbyThatCanStart(t *testing.T) {
 		next         int // 0 is not told
 		todo         string
 	}{
-		"equal":                                   {from: 100, target: 100},
-		"smaller after the next start":            {from: 100, target: 100, pending: true, next: 50, todo: "pgsqlms restart --pending"},
-		"changed a moment ago":                    {from: 100, target: 100, pending: true, todo: "run the command again; if that does not help, upgrade the agent on n1"},
-		"smaller already, and the target is not":  {from: 50, target: 100, todo: "set max_connections to the same on all nodes, then pgsqlms restart --pending"},
+		"equal": {from: 100, target: 100},
+		"smaller after the next start": {from: 100, target: 100, pending: true, next: 50,
+			todo: "pgsqlms restart --pending"},
+		"changed a moment ago": {from: 100, target: 100, pending: true,
+			todo: "run the command again; if that does not help, upgrade the agent on n1"},
+		"smaller already, and the target is not": {from: 50, target: 100,
+			todo: "set max_connections to the same on all nodes, then pgsqlms restart --pending"},
 		"bigger on the target, and soon here too": {from: 100, target: 200, pending: true, next: 200},
-		"bigger here":                             {from: 200, target: 100},
+		"bigger here": {from: 200, target: 100},
 	} {
 		f := healthy(t)
 		f.report("n1", func(r *query.Report) {
@@ -40,7 +43,9 @@ func TestASwitchoverLeavesAStandbyThatCanStart(t *testing.T) {
 		}
 		var todo string
 		judged, _ := switchover.Diagnose(f.Survey, "n3")
-		for _, one := range judged.Select(func(one diagnosis.Case) bool { return one.Code == "shrinks" && one.StopsSwitchover("n1", "n3") }) {
+		for _, one := range judged.Select(func(one diagnosis.Case) bool {
+			return one.Code == "shrinks" && one.StopsSwitchover("n1", "n3")
+		}) {
 			todo += one.ToDo
 		}
 		assert.Equal(t, c.todo, todo, name)

@@ -25,8 +25,10 @@ var listConditions = []Condition{
 			if mode == "" || mode == parameters.SyncUnknown {
 				return nil
 			}
-			found := metadata.StartOpts + " sets " + name + ", which " + metadata.Sync + "=" + mode + " leaves to the agent: that setting cannot be changed"
-			const expected = "no such option: commits wait for a lost standby until synchronous_standby_names is changed"
+			found := metadata.StartOpts + " sets " + name + ", which " + metadata.Sync + "=" + mode +
+				" leaves to the agent: that setting cannot be changed"
+			const expected = "no such option: commits wait for a lost standby until synchronous_standby_names is " +
+				"changed"
 			if rest, set := withoutOption(d.Resource.Params[metadata.StartOpts], name); set {
 				return Report(found, expected, changeStartOpts(d.Resource, rest)+"; then "+RestartOn(""))
 			}
@@ -47,31 +49,42 @@ const BadSyncStandbys Code = "sync-standbys"
 
 func syncStandbysProblem(d *Diagnosis) []Case {
 	text, nodes := d.Resource.Params[metadata.SyncStandbys], append(d.NodeNames(), d.Outsiders()...)
-	found, todo := metadata.SyncStandbys+"='"+text+"'", SetParameter(d.Resource, metadata.SyncStandbys, "ANY 1 (*)")+", or your own list"
+	found, todo := metadata.SyncStandbys+"='"+text+"'", SetParameter(d.Resource, metadata.SyncStandbys, "ANY 1 (*)")+
+		", or your own list"
 	spec, err := election.ParseSyncSpec(text)
 	switch strangers := NonNodeNames(spec.Names, nodes); {
 	case text == "":
 		return nil
 	case survey.Parameters(d.Resource).Sync == "":
-		return Report(found+" has no effect", "the parameter "+metadata.Sync+", too", SetParameter(d.Resource, metadata.Sync, metadata.SyncStrict))
+		return Report(found+" has no effect", "the parameter "+metadata.Sync+", too",
+			SetParameter(d.Resource, metadata.Sync, metadata.SyncStrict))
 	case err != nil:
-		return invalidSyncStandbys(found+" cannot be read: synchronous_standby_names may stay as it is, even if a standby is lost", "a list such as ANY 2 (*) or FIRST 1 (n1, n2)", todo)
+		return invalidSyncStandbys(found+
+			" cannot be read: synchronous_standby_names may stay as it is, even if a standby is lost",
+			"a list such as ANY 2 (*) or FIRST 1 (n1, n2)", todo)
 	case len(strangers) > 0:
-		return invalidSyncStandbys(found+": "+strings.Join(strangers, ", ")+" is no node", "some of "+strings.Join(nodes, ", "), todo+"; or, "+d.DeclareOutsiders(strangers))
+		return invalidSyncStandbys(found+": "+strings.Join(strangers, ", ")+" is no node",
+			"some of "+strings.Join(nodes, ", "), todo+"; or, "+d.DeclareOutsiders(strangers))
 	}
-	servers := slices.DeleteFunc(nodes, func(node string) bool { return !slices.Contains(d.Outsiders(), node) && d.KeptOffBy(node) != "" })
-	return ReportIf(spec.Need >= len(servers), found+" asks for more standbys than there are", "a number below that of the nodes that run PostgreSQL", todo)
+	servers := slices.DeleteFunc(nodes, func(node string) bool {
+		return !slices.Contains(d.Outsiders(), node) && d.KeptOffBy(node) != ""
+	})
+	return ReportIf(spec.Need >= len(servers), found+" asks for more standbys than there are",
+		"a number below that of the nodes that run PostgreSQL", todo)
 }
 
 // invalidSyncStandbys reports an invalid sync_standbys, with the same severity as any other invalid parameter.
 func invalidSyncStandbys(found, expected, todo string) []Case {
-	return []Case{{Finding: Finding{Level: LevelError, Found: found, Expected: expected, ToDo: todo}, Blocks: BlocksSwitchover}}
+	return []Case{{Finding: Finding{Level: LevelError, Found: found, Expected: expected, ToDo: todo},
+		Blocks: BlocksSwitchover}}
 }
 
 // NonNodeNames returns the names in a list of standbys that are not node names.
 func NonNodeNames(names, nodes []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
-		return name == "*" || slices.ContainsFunc(nodes, func(node string) bool { return strings.EqualFold(node, name) })
+		return name == "*" || slices.ContainsFunc(nodes, func(node string) bool {
+			return strings.EqualFold(node, name)
+		})
 	})
 }
 
@@ -105,7 +118,8 @@ func changeStartOpts(r crm.Resource, words []string) string {
 		return shell.Line("crm_resource", "-r", r.Name, "--delete-parameter", metadata.StartOpts)
 	}
 	if slices.ContainsFunc(words, secret.In) { // the command would be printed, and pasted, without the password
-		return "take that option out of " + metadata.StartOpts + ", and keep the others: " + SetParameter(r, metadata.StartOpts, "VALUE")
+		return "take that option out of " + metadata.StartOpts + ", and keep the others: " +
+			SetParameter(r, metadata.StartOpts, "VALUE")
 	}
 	return SetParameter(r, metadata.StartOpts, shell.Exact(words...))
 }

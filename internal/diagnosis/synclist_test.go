@@ -17,11 +17,14 @@ func TestAFixedListIsReportedWithItsRemedy(t *testing.T) {
 	const restart = "; then pgsqlms restart"
 	for opts, todo := range map[string]string{
 		"": "", "-c port=5433": "", "-c": "",
-		"-c synchronous_standby_names=n1":             "crm_resource -r pgsqld --delete-parameter start_opts" + restart,
-		"--synchronous-standby-names='ANY 1 (n1)' -i": "crm_resource -r pgsqld --set-parameter start_opts --parameter-value -i" + restart,
-		"-c synchronous_standby_names=n1 -c 'primary_conninfo=host=a password=b'": "take that option out of start_opts, and keep the others: " +
-			"crm_resource -r pgsqld --set-parameter start_opts --parameter-value VALUE" + restart,
-		"-c 'config_file=/a b/$c' -csynchronous_standby_names= -N 9": `crm_resource -r pgsqld --set-parameter start_opts --parameter-value '-c '\''config_file=/a b/$c'\'' -N 9'` + restart,
+		"-c synchronous_standby_names=n1": "crm_resource -r pgsqld --delete-parameter start_opts" + restart,
+		"--synchronous-standby-names='ANY 1 (n1)' -i": "crm_resource -r pgsqld --set-parameter start_opts " +
+			"--parameter-value -i" + restart,
+		"-c synchronous_standby_names=n1 -c 'primary_conninfo=host=a password=b'": "take that option out of " +
+			"start_opts, and keep the others: crm_resource -r pgsqld --set-parameter start_opts --parameter-value " +
+			"VALUE" + restart,
+		"-c 'config_file=/a b/$c' -csynchronous_standby_names= -N 9": `crm_resource -r pgsqld --set-parameter ` +
+			`start_opts --parameter-value '-c '\''config_file=/a b/$c'\'' -N 9'` + restart,
 	} {
 		f := healthy(t)
 		f.Resource.Params["sync"], f.Resource.Params["start_opts"] = "prefer", opts
@@ -41,7 +44,9 @@ func TestAFixedListIsReportedWithItsRemedy(t *testing.T) {
 func TestAListIsFixedUntilTheRestart(t *testing.T) {
 	f := healthy(t)
 	f.Resource.Params["sync"] = "strict"
-	f.Checkups = map[string]survey.Checkup{"n1": {Checkup: query.Checkup{Places: map[string]string{"synchronous_standby_names": "start_opts"}}}}
+	f.Checkups = map[string]survey.Checkup{
+		"n1": {Checkup: query.Checkup{Places: map[string]string{"synchronous_standby_names": "start_opts"}}},
+	}
 	said := 0
 	for _, one := range check.Diagnose(f.Facts).Found {
 		if one.Check == "synchronous" {
@@ -54,7 +59,9 @@ func TestAListIsFixedUntilTheRestart(t *testing.T) {
 }
 
 func TestAWishThatDoesNotDoWhatItSays(t *testing.T) {
-	for wish, amiss := range map[string]bool{"": false, "ANY 2 (*)": false, "N2, n3": false, "ANY 3 (*)": true, "n2, db9": true, "ANY (": true} {
+	for wish, amiss := range map[string]bool{
+		"": false, "ANY 2 (*)": false, "N2, n3": false, "ANY 3 (*)": true, "n2, db9": true, "ANY (": true,
+	} {
 		f := healthy(t)
 		f.Resource.Params["sync_standbys"] = wish
 		assert.Equal(t, wish != "", diagnosis.Of(f.Survey).Has(diagnosis.BadSyncStandbys), "%s without sync", wish)

@@ -15,9 +15,13 @@ const OutsiderCheck = "outsiders"
 var syncOutsiderConditions = []Condition{
 	{Code: "outsider-is-node", Check: OutsiderCheck, Level: LevelWarning, Shown: InStatus | InCheck,
 		Find: func(d *Diagnosis) []Case {
-			nodes := slices.DeleteFunc(survey.Parameters(d.Resource).SyncOutsiders, func(name string) bool { return slices.Contains(d.Outsiders(), name) })
-			return ReportIf(len(nodes) > 0, metadata.SyncOutsiders+" names "+strings.Join(nodes, ", ")+", which has no effect for a node",
-				"only standbys outside the cluster", SetParameter(d.Resource, metadata.SyncOutsiders, strings.Join(d.Outsiders(), ",")))
+			nodes := slices.DeleteFunc(survey.Parameters(d.Resource).SyncOutsiders, func(name string) bool {
+				return slices.Contains(d.Outsiders(), name)
+			})
+			return ReportIf(len(nodes) > 0, metadata.SyncOutsiders+" names "+strings.Join(nodes, ", ")+
+				", which has no effect for a node",
+				"only standbys outside the cluster",
+				SetParameter(d.Resource, metadata.SyncOutsiders, strings.Join(d.Outsiders(), ",")))
 		}},
 	{Code: "outsider-unready", Check: OutsiderCheck, Level: LevelWarning, Shown: InStatus | InCheck,
 		Find: unreadyOutsiders},
@@ -31,11 +35,14 @@ func unreadyOutsiders(d *Diagnosis) (found []Case) {
 	for _, name := range d.Outsiders() {
 		switch row, _, streams := d.OutsiderRow(name); {
 		case !streams:
-			found = append(found, Report(name+" does not stream from the primary", "a receiver that acknowledges commits while a standby is away",
+			found = append(found, Report(name+" does not stream from the primary",
+				"a receiver that acknowledges commits while a standby is away",
 				"start it; Barman does that within a minute, or says why not: barman check SERVER")...)
 		case row.LeavesUnflushed():
-			found = append(found, Report(name+" does not flush each commit", "pg_receivewal --synchronous: otherwise commits hang while they wait for it",
-				"restart it while synchronous_standby_names names it; for Barman: barman receive-wal --stop SERVER; barman cron")...)
+			found = append(found, Report(name+" does not flush each commit",
+				"pg_receivewal --synchronous: otherwise commits hang while they wait for it",
+				"restart it while synchronous_standby_names names it; for Barman: barman receive-wal --stop SERVER; "+
+					"barman cron")...)
 		}
 	}
 	return found

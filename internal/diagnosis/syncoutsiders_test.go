@@ -16,15 +16,18 @@ import (
 
 func TestTheDeclarationOfAnOutsiderIsTried(t *testing.T) {
 	for want, tried := range map[diagnosis.Level][]probe.Result[restored.Segment]{
-		diagnosis.LevelOK:      {probe.Answered(restored.Segment{End: end})},
-		diagnosis.LevelError:   {probe.Answered(restored.Segment{End: end - 8}), probe.Of(restored.Segment{}, restored.ErrAbsent)},
+		diagnosis.LevelOK: {probe.Answered(restored.Segment{End: end})},
+		diagnosis.LevelError: {probe.Answered(restored.Segment{End: end - 8}),
+			probe.Of(restored.Segment{}, restored.ErrAbsent)},
 		diagnosis.LevelUnknown: {probe.Of(restored.Segment{}, context.DeadlineExceeded)},
 	} {
 		for _, result := range tried {
 			f := healthy(t)
 			f.Resource.Params["sync_outsiders"], f.Others["n1"] = "barman", leads("n2", "n3", "barman")
 			f.OutsiderWAL = map[string]probe.Result[restored.Segment]{"barman": result}
-			found := slices.DeleteFunc(check.Diagnose(f.Facts).Found, func(one diagnosis.Case) bool { return !strings.HasPrefix(string(one.Code), "outsider-wal") })
+			found := slices.DeleteFunc(check.Diagnose(f.Facts).Found, func(one diagnosis.Case) bool {
+				return !strings.HasPrefix(string(one.Code), "outsider-wal")
+			})
 			if assert.Len(t, found, 1) {
 				assert.Equal(t, want, found[0].Level)
 			}

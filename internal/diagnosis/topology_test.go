@@ -21,23 +21,27 @@ import (
 func (f *cluster) attribute(node, name, value string) {
 	element := regexp.MustCompile(`(<node id="\d" uname="` + node + `")/>`)
 	require.Regexp(f.t, element, f.cib)
-	f.cib = element.ReplaceAllString(f.cib, `$1><instance_attributes><nvpair name="pgsqld-`+name+`" value="`+value+`"/></instance_attributes></node>`)
+	f.cib = element.ReplaceAllString(f.cib, `$1><instance_attributes><nvpair name="pgsqld-`+name+`" value="`+value+
+		`"/></instance_attributes></node>`)
 	f.write("", "")
 }
 
 func (f *cluster) neverPrimary(node string) {
-	f.write("</constraints>", `<rsc_location id="never" rsc="pgsqld-clone" node="`+node+`" role="Promoted" score="-INFINITY"/>`)
+	f.write("</constraints>", `<rsc_location id="never" rsc="pgsqld-clone" node="`+node+
+		`" role="Promoted" score="-INFINITY"/>`)
 }
 
 func (f *cluster) onlyVotes(node string) {
-	f.write("</constraints>", `<rsc_location id="votes" rsc="pgsqld-clone" node="`+node+`" score="-INFINITY" resource-discovery="never"/>`)
+	f.write("</constraints>", `<rsc_location id="votes" rsc="pgsqld-clone" node="`+node+
+		`" score="-INFINITY" resource-discovery="never"/>`)
 	f.stopped()
 }
 
 // onVoter takes the survey on n3, which has no PostgreSQL.
 func (f *cluster) onVoter() {
 	f.onlyVotes("n3")
-	f.Node, f.NoInstance, f.Local, f.Others = "n3", true, survey.Answer{Err: survey.OpenError{Err: survey.ErrNoInstance}}, map[string]survey.Answer{}
+	f.Node, f.NoInstance, f.Local, f.Others = "n3", true,
+		survey.Answer{Err: survey.OpenError{Err: survey.ErrNoInstance}}, map[string]survey.Answer{}
 }
 
 func (f *cluster) awaitsDelay() {
@@ -46,7 +50,9 @@ func (f *cluster) awaitsDelay() {
 }
 
 func (f *cluster) lists(setting string) {
-	f.Checkups = map[string]survey.Checkup{"n1": {Checkup: query.Checkup{Settings: map[string]string{"synchronous_standby_names": setting}}}}
+	f.Checkups = map[string]survey.Checkup{
+		"n1": {Checkup: query.Checkup{Settings: map[string]string{"synchronous_standby_names": setting}}},
+	}
 }
 
 // shown returns the codes that status and check list, without those of the setup.
@@ -64,18 +70,31 @@ func TestWhatIsShownOfUnequalNodes(t *testing.T) {
 	}{
 		"never the primary": {func(f *cluster) { f.neverPrimary("n3"); f.scored("-1000002") }, nil},
 		"banned by crm_resource": {func(f *cluster) {
-			f.write("</constraints>", `<rsc_location id="cli-ban-pgsqld-clone-on-n3" rsc="pgsqld-clone" node="n3" role="Promoted" score="-INFINITY"/>`)
+			f.write("</constraints>", `<rsc_location id="cli-ban-pgsqld-clone-on-n3" rsc="pgsqld-clone" node="n3" `+
+				`role="Promoted" score="-INFINITY"/>`)
 		}, []diagnosis.Code{"constraint"}},
-		"only votes":          {func(f *cluster) { f.onlyVotes("n3") }, nil},
-		"only votes, standby": {func(f *cluster) { f.onlyVotes("n3"); f.member("n3", func(n *crm.Node) { n.Standby = true }) }, nil},
-		"only votes, lost":    {func(f *cluster) { f.onlyVotes("n3"); f.gone(func(n *crm.Node) { n.Online = false }) }, []diagnosis.Code{"node-offline"}},
-		"delayed":             {func(f *cluster) { f.attribute("n3", "apply-delay", "1h0m0s"); f.behind() }, nil},
-		"delayed, restarted":  {func(f *cluster) { f.awaitsDelay(); f.scored("-1000") }, []diagnosis.Code{"awaits-delay"}},
+		"only votes": {func(f *cluster) { f.onlyVotes("n3") }, nil},
+		"only votes, standby": {func(f *cluster) {
+			f.onlyVotes("n3")
+			f.member("n3", func(n *crm.Node) { n.Standby = true })
+		}, nil},
+		"only votes, lost": {func(f *cluster) {
+			f.onlyVotes("n3")
+			f.gone(func(n *crm.Node) { n.Online = false })
+		}, []diagnosis.Code{"node-offline"}},
+		"delayed": {func(f *cluster) { f.attribute("n3", "apply-delay", "1h0m0s"); f.behind() }, nil},
+		"delayed, restarted": {func(f *cluster) {
+			f.awaitsDelay()
+			f.scored("-1000")
+		}, []diagnosis.Code{"awaits-delay"}},
 		"delayed, has replayed all": {func(f *cluster) {
 			f.awaitsDelay()
 			f.report("n3", func(r *query.Report) { r.Receive = r.Replay })
 		}, []diagnosis.Code{"not-streaming"}},
-		"delayed, refused": {func(f *cluster) { f.awaitsDelay(); f.tells("does not stream: refused") }, []diagnosis.Code{diagnosis.AgentStatus}},
+		"delayed, refused": {func(f *cluster) {
+			f.awaitsDelay()
+			f.tells("does not stream: refused")
+		}, []diagnosis.Code{diagnosis.AgentStatus}},
 		"others have joined": {func(f *cluster) {
 			f.write("</constraints>", `<rsc_location id="pgsqld-clone-joined-by-n1" rsc="pgsqld-clone" node="n1" score="0" resource-discovery="exclusive"/>
 				<rsc_location id="pgsqld-clone-joined-by-n2" rsc="pgsqld-clone" node="n2" score="0" resource-discovery="exclusive"/>`)
@@ -112,9 +131,12 @@ func TestTheTargetGoesByTheTopology(t *testing.T) {
 	}{
 		"by the score":    {func(*cluster) {}, "n2", ""},
 		"by the priority": {func(f *cluster) { f.attribute("n3", "priority", "1") }, "n3", ""},
-		"banned":          {func(f *cluster) { f.attribute("n2", "priority", "9"); f.neverPrimary("n2") }, "n3", "banned by constraint never"},
-		"delayed":         {func(f *cluster) { f.attribute("n2", "apply-delay", "1h0m0s") }, "n3", "delayed by 1"},
-		"not published":   {func(f *cluster) { f.Local.Report.ApplyDelay = time.Hour }, "n3", "delayed by 1"},
+		"banned": {func(f *cluster) {
+			f.attribute("n2", "priority", "9")
+			f.neverPrimary("n2")
+		}, "n3", "banned by constraint never"},
+		"delayed":       {func(f *cluster) { f.attribute("n2", "apply-delay", "1h0m0s") }, "n3", "delayed by 1"},
+		"not published": {func(f *cluster) { f.Local.Report.ApplyDelay = time.Hour }, "n3", "delayed by 1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := healthy(t)
@@ -144,8 +166,12 @@ func TestAListByHandThatNamesAnUnfitStandby(t *testing.T) {
 func TestAMisspelledAttributeIsNamedWithItsRemedy(t *testing.T) {
 	f := healthy(t)
 	f.attribute("n3", "priorty", "10")
-	found := diagnosis.Of(f.Survey).Select(func(one diagnosis.Case) bool { return one.Shown == diagnosis.InStatus|diagnosis.InCheck })
+	found := diagnosis.Of(f.Survey).Select(func(one diagnosis.Case) bool {
+		return one.Shown == diagnosis.InStatus|diagnosis.InCheck
+	})
 	require.Len(t, found, 1)
 	assert.Contains(t, found[0].Found, "meant to be pgsqld-priority")
-	assert.Equal(t, "crm_attribute -t nodes -N n3 -n pgsqld-priorty -D; crm_attribute -t nodes -N n3 -n pgsqld-priority -v 10", found[0].ToDo)
+	assert.Equal(t,
+		"crm_attribute -t nodes -N n3 -n pgsqld-priorty -D; crm_attribute -t nodes -N n3 -n pgsqld-priority -v 10",
+		found[0].ToDo)
 }

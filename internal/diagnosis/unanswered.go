@@ -14,21 +14,25 @@ import (
 // BacklogUnknown is the code of a primary of which it is not known whether a shutdown would wait for its archiver.
 const BacklogUnknown Code = "backlog-unknown"
 
-// unansweredConditions report the probes that have failed, so that the conditions which use their answers need not. Each
-// blocks what its worst possible answer would block. TestEveryProbe checks that no probe of a survey is left out.
+// unansweredConditions report the probes that have failed, so that the conditions which use their answers need not.
+// Each blocks what its worst possible answer would block. TestEveryProbe checks that no probe of a survey is left out.
 var unansweredConditions = []Condition{
-	{Code: "node-name-unknown", Check: "pacemaker", Level: LevelUnknown, Shown: InStatus | InCheck, Blocks: BlocksRejoin,
+	{Code: "node-name-unknown", Check: "pacemaker", Level: LevelUnknown, Shown: InStatus | InCheck,
+		Blocks: BlocksRejoin,
 		Find: func(d *Diagnosis) []Case {
 			return unansweredByPacemaker(d, "this node's name in the cluster", d.NodeErr, "crm_node -n")
 		}},
-	{Code: "cib-unknown", Check: "pacemaker", Level: LevelUnknown, Shown: InStatus | InCheck, Blocks: BlocksSwitchover | BlocksRejoin,
+	{Code: "cib-unknown", Check: "pacemaker", Level: LevelUnknown, Shown: InStatus | InCheck,
+		Blocks: BlocksSwitchover | BlocksRejoin,
 		Find: func(d *Diagnosis) []Case {
 			return unansweredByPacemaker(d,
-				"the promotion scores, what the agents say, and whether this node's copy of the configuration is up to date", d.LiveCIBErr, "cibadmin --query")
+				"the promotion scores, what the agents say, and whether this node's copy of the configuration is up "+
+					"to date", d.LiveCIBErr, "cibadmin --query")
 		}},
 	{Code: "corosync-unknown", Check: "quorum", Level: LevelUnknown, Shown: InStatus,
 		Find: func(d *Diagnosis) []Case {
-			return Unanswered("whether a quorum remains without the primary's node", d.Corosync.Failure(), "corosync-quorumtool -s")
+			return Unanswered("whether a quorum remains without the primary's node", d.Corosync.Failure(),
+				"corosync-quorumtool -s")
 		}},
 	{Code: "archive-gap-unknown", Check: "archiving", Level: LevelUnknown, Shown: InStatus | InCheck,
 		Find: func(d *Diagnosis) []Case {
@@ -44,9 +48,11 @@ var unansweredConditions = []Condition{
 				return nil
 			}
 			_, err := election.ParseSynchronousStandbyNames(d.upstream.SynchronousStandbyNames)
-			return ReportOn(d.Primary, Unanswered("whether commits hang", err, "write synchronous_standby_names as in ANY 1 (n1, n2), then reload"))
+			return ReportOn(d.Primary, Unanswered("whether commits hang", err,
+				"write synchronous_standby_names as in ANY 1 (n1, n2), then reload"))
 		}},
-	{Code: "stall-unknown", Check: "synchronous", Level: LevelUnknown, Shown: InStatus | InCheck, Blocks: WarnsSwitchover,
+	{Code: "stall-unknown", Check: "synchronous", Level: LevelUnknown, Shown: InStatus | InCheck,
+		Blocks: WarnsSwitchover,
 		Find: func(d *Diagnosis) []Case {
 			return Unanswered("whether the commits that wait make progress", d.Stall.Failure(), askLonger)
 		}},
@@ -63,7 +69,8 @@ var unansweredConditions = []Condition{
 			if errors.Is(d.BinariesErr, datadir.ErrBinary) { // that is an answer, not a failed probe
 				return nil
 			}
-			return ReportOn(d.Node, Unanswered("whether bindir has PostgreSQL's binaries", d.BinariesErr, "check for storage that hangs, in the kernel's log"))
+			return ReportOn(d.Node, Unanswered("whether bindir has PostgreSQL's binaries", d.BinariesErr,
+				"check for storage that hangs, in the kernel's log"))
 		}},
 	{Code: BacklogUnknown, Check: "archiving", Level: LevelUnknown, Shown: InStatus | InCheck, Blocks: BlocksMoveFrom,
 		OfNode: backlogUnknown},
@@ -90,8 +97,8 @@ func unansweredByPacemaker(d *Diagnosis, what string, err error, todo string) []
 	return Unanswered(what, err, todo)
 }
 
-// backlogUnknown reports that the archive backlog is unknown. That is an error if archive_command fails and counting timed
-// out, as it does with very many files.
+// backlogUnknown reports that the archive backlog is unknown. That is an error if archive_command fails and counting
+// timed out, as it does with very many files.
 func backlogUnknown(d *Diagnosis, v *Node) []Case {
 	if v.Name != d.Primary || v.report == nil {
 		return nil
@@ -111,6 +118,7 @@ func backlogUnknown(d *Diagnosis, v *Node) []Case {
 func waitsUnknown(d *Diagnosis, v *Node) []Case {
 	waits, err := d.Waits[v.Name].Get()
 	todo := "pgsqlms check, on " + v.Name
-	return append(Unanswered("what a shutdown or a promotion there would wait for", cmp.Or(err, waits.SlowRestore.Failure()), todo),
+	return append(Unanswered("what a shutdown or a promotion there would wait for",
+		cmp.Or(err, waits.SlowRestore.Failure()), todo),
 		Unanswered("from where on it has kept WAL", waits.KeepsFrom.Failure(), todo)...)
 }

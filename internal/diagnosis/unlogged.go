@@ -70,18 +70,20 @@ func (u *Unlogged) Findings(empties string) (found Findings) {
 	const expected = "none whose rows are needed: they are in no WAL, so no standby has them"
 	if u.Count > 0 {
 		found.Warn(UnloggedCheck, "",
-			fmt.Sprintf("%s %s: %s", empties, console.Plural(u.Count, "unlogged relation"), relationNames(u.Relations, u.Count)),
+			fmt.Sprintf("%s %s: %s", empties, console.Plural(u.Count, "unlogged relation"),
+				relationNames(u.Relations, u.Count)),
 			expected, "to keep the rows of a table, first run ALTER TABLE ... SET LOGGED on the primary")
 	}
 	if u.Unknown != "" {
 		found.Warn(UnloggedCheck, "", empties+" unlogged tables, and not all of them are known: "+u.Unknown,
-			expected, "run the command on the primary's node; or ask in each database: select relname from pg_class where relpersistence = 'u'")
+			expected, "run the command on the primary's node; or ask in each database: select relname from pg_class "+
+				"where relpersistence = 'u'")
 	}
 	return found
 }
 
-// Since names the relations that a confirmed plan did not show; empty if there are none. A plan that could not name them all has
-// said so, and stands for any.
+// Since names the relations that a confirmed plan did not show; empty if there are none. A plan that could not name
+// them all has said so, and stands for any.
 func (u *Unlogged) Since(agreed *Unlogged) string {
 	if agreed == nil {
 		agreed = &Unlogged{}
@@ -89,7 +91,9 @@ func (u *Unlogged) Since(agreed *Unlogged) string {
 	if u == nil || agreed.Unknown != "" || agreed.Count > len(agreed.Relations) {
 		return ""
 	}
-	more := slices.DeleteFunc(slices.Clone(u.Relations), func(r UnloggedRelation) bool { return slices.Contains(agreed.Relations, r) })
+	more := slices.DeleteFunc(slices.Clone(u.Relations), func(r UnloggedRelation) bool {
+		return slices.Contains(agreed.Relations, r)
+	})
 	if len(more) == 0 {
 		return ""
 	}

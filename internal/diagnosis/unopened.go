@@ -9,8 +9,8 @@ import (
 	"pgsqlms/metadata"
 )
 
-// isUnopened reports whether the parameters do not identify an instance on this node. Neither its processes nor pg_control
-// were inspected then.
+// isUnopened reports whether the parameters do not identify an instance on this node. Neither its processes nor
+// pg_control were inspected then.
 func (d *Diagnosis) isUnopened() bool { return errors.As(d.Local.Err, &survey.OpenError{}) }
 
 // unopened reports the parameter because of which nothing is known about this node's instance.
@@ -27,5 +27,6 @@ func unopened(d *Diagnosis, v *Node) []Case {
 	if why.Parameter == metadata.SystemUser {
 		expected = "the Unix user who owns the data directory"
 	}
-	return Report(found, expected, "correct the parameter: "+SetParameter(d.Resource, why.Parameter, "VALUE")+", where VALUE is "+expected)
+	return Report(found, expected, "correct the parameter: "+SetParameter(d.Resource, why.Parameter, "VALUE")+
+		", where VALUE is "+expected)
 }

@@ -17,7 +17,9 @@ func init() {
 
 // unopened makes the survey end as it does when a parameter identifies no instance.
 func (f *cluster) unopened(parameter string) {
-	f.Others, f.Local = nil, survey.Answer{Err: survey.OpenError{Parameter: parameter, Err: fmt.Errorf("parameter %s of pgsqld: wrong", parameter)}}
+	f.Others, f.Local = nil, survey.Answer{
+		Err: survey.OpenError{Parameter: parameter, Err: fmt.Errorf("parameter %s of pgsqld: wrong", parameter)},
+	}
 }
 
 func TestAnInstanceThatWasNotOpenedHasNotCrashed(t *testing.T) {
@@ -33,7 +35,8 @@ func TestAnInstanceThatWasNotOpenedHasNotCrashed(t *testing.T) {
 			require.Len(t, found, 1)
 			assert.Equal(t, node, found[0].Node)
 			assert.Contains(t, found[0].Found, "parameter "+parameter+" ")
-			assert.Contains(t, found[0].ToDo, "crm_resource -r pgsqld --set-parameter "+parameter+" --parameter-value VALUE")
+			assert.Contains(t, found[0].ToDo, "crm_resource -r pgsqld --set-parameter "+parameter+
+				" --parameter-value VALUE")
 		}
 	}
 }

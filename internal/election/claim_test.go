@@ -22,7 +22,9 @@ func claimed() *Record {
 }
 
 func from(timeline, parent wal.Timeline, end wal.LSN) wal.History {
-	return wal.History{Timeline: timeline, Ancestors: []wal.Ancestor{{Timeline: 4, End: 400}, {Timeline: parent, End: end}}}
+	return wal.History{
+		Timeline: timeline, Ancestors: []wal.Ancestor{{Timeline: 4, End: 400}, {Timeline: parent, End: end}},
+	}
 }
 
 func TestThePrimaryThatTheRecordKnows(t *testing.T) {
@@ -37,7 +39,9 @@ func TestThePrimaryThatTheRecordKnows(t *testing.T) {
 	assert.False(t, r.KnowsAsPrimary("n3", from(6, 5, 499)), "nothing that long is one record")
 	r.Next[0].At.LSN -= maxDroppedAtPromotion
 	assert.True(t, r.KnowsAsPrimary("n3", from(6, 5, 510)), "it had received more by then")
-	assert.False(t, r.KnowsAsPrimary("n3", wal.History{Timeline: 6, Ancestors: []wal.Ancestor{{Timeline: 4, End: 390}}}), "left before the timeline from which it was told to promote")
+	assert.False(t,
+		r.KnowsAsPrimary("n3", wal.History{Timeline: 6, Ancestors: []wal.Ancestor{{Timeline: 4, End: 390}}}),
+		"left before the timeline from which it was told to promote")
 	assert.False(t, (*Record)(nil).KnowsAsPrimary("n2", r.History))
 }
 
@@ -59,15 +63,17 @@ func TestACandidateFollowsTheRecordOrNot(t *testing.T) {
 	}
 	assert.True(t, r.Follows(on(r.History, 900)))
 	assert.False(t, r.Follows(on(wal.History{Timeline: 4}, 401)), "past the place where the timeline was left")
-	assert.False(t, r.Follows(on(wal.History{Timeline: 6, Ancestors: []wal.Ancestor{{Timeline: 4, End: 390}}}, 900)), "a higher number, begun elsewhere")
+	assert.False(t, r.Follows(on(wal.History{Timeline: 6, Ancestors: []wal.Ancestor{{Timeline: 4, End: 390}}}, 900)),
+		"a higher number, begun elsewhere")
 	assert.True(t, (*Record)(nil).Follows(on(wal.History{Timeline: 4}, 401)))
 }
 
-// Each case has the record that a returning node brought into the CIB, the one that another node saw before, and whether
-// the latter is restored.
+// Each case has the record that a returning node brought into the CIB, the one that another node saw before, and
+// whether the latter is restored.
 func TestALaterStateOfTheRecord(t *testing.T) {
 	const before = "serial=7 timeline=5 node=n3 from=4@0/400,3@0/300 sync=n3:1:n1,n2"
-	const begun = "serial=8 timeline=5 node=n3 from=4@0/400,3@0/300 sync=n3:1:n1,n2 next=n2:1:n1,n3:5@0/500,4@0/400,3@0/300"
+	const begun = "serial=8 timeline=5 node=n3 from=4@0/400,3@0/300 sync=n3:1:n1,n2 " +
+		"next=n2:1:n1,n3:5@0/500,4@0/400,3@0/300"
 	const done = "serial=9 timeline=6 node=n2 from=5@0/500,4@0/400,3@0/300 sync=n2:1:n1,n3"
 	const later = "serial=13 timeline=8 node=n1 from=6@0/600,5@0/500,4@0/400,3@0/300 sync=n1:0"
 	for _, c := range []struct {
@@ -80,11 +86,14 @@ func TestALaterStateOfTheRecord(t *testing.T) {
 		{"it is the one", done, done, false},
 		{"the CIB has the later one", before, done, false},
 		{"only the rules differ", "serial=7 timeline=5 node=n3 from=4@0/400,3@0/300 sync=n3:0", before, false},
-		{"it was deleted, and written anew", done, "serial=1 timeline=6 node=n2 from=5@0/500,4@0/400,3@0/300 sync=n2:0", false},
-		{"deleted, and promoted by hand", done, "serial=1 timeline=7 node=n1 from=6@0/550,5@0/500,4@0/400,3@0/300 sync=n1:0", false},
+		{"it was deleted, and written anew", done, "serial=1 timeline=6 node=n2 from=5@0/500,4@0/400,3@0/300 sync=n2:0",
+			false},
+		{"deleted, and promoted by hand", done,
+			"serial=1 timeline=7 node=n1 from=6@0/550,5@0/500,4@0/400,3@0/300 sync=n1:0", false},
 		{"a recovery to a point in time", done, "serial=1 timeline=6 node=n2 from=4@0/390,3@0/300 sync=n2:0", false},
 		{"the same number, begun elsewhere", done, "serial=1 timeline=5 node=n1 from=4@0/390,3@0/300 sync=n1:0", false},
-		{"a timeline that no other node received", done, "serial=6 timeline=5 node=n1 from=4@0/410,3@0/300 sync=n1:0", true},
+		{"a timeline that no other node received", done, "serial=6 timeline=5 node=n1 from=4@0/410,3@0/300 sync=n1:0",
+			true},
 	} {
 		seen, err := ParseRecord(c.seen)
 		require.NoError(t, err, c.name)
@@ -99,7 +108,8 @@ func TestALaterStateOfTheRecord(t *testing.T) {
 func TestTheHistoryOfTheRecordsTimeline(t *testing.T) {
 	r := claimed()
 	assert.True(t, r.HasHistory(r.History))
-	assert.False(t, r.HasHistory(wal.History{Timeline: 5, Ancestors: []wal.Ancestor{{Timeline: 4, End: 401}}}), "the same number, begun elsewhere")
+	assert.False(t, r.HasHistory(wal.History{Timeline: 5, Ancestors: []wal.Ancestor{{Timeline: 4, End: 401}}}),
+		"the same number, begun elsewhere")
 	assert.False(t, r.HasHistory(from(6, 5, 500)))
 }
 
@@ -122,8 +132,8 @@ func TestWhatHasLeftTheRecord(t *testing.T) {
 	assert.False(t, left)
 }
 
-// A diverged node is recognized by a history that the record lacks. A timeline that branches off the record's own may be
-// the cluster's.
+// A diverged node is recognized by a history that the record lacks. A timeline that branches off the record's own may
+// be the cluster's.
 func TestForkHasLeftTheRecord(t *testing.T) {
 	r, err := ParseRecord("serial=4 timeline=5 node=n2 from=4@0/5000060,2@0/4000028 sync=n2:0")
 	require.NoError(t, err)
@@ -146,7 +156,8 @@ func TestForkHasLeftTheRecord(t *testing.T) {
 			assert.Equal(t, c.left, positionText(at))
 		}
 	}
-	r, err = ParseRecord("serial=5 timeline=5 node=n2 from=4@0/5000060,2@0/4000028 sync=n2:0 next=n3:0:5@0/7000000,4@0/5000060,2@0/4000028")
+	r, err = ParseRecord("serial=5 timeline=5 node=n2 from=4@0/5000060,2@0/4000028 sync=n2:0 " +
+		"next=n3:0:5@0/7000000,4@0/5000060,2@0/4000028")
 	require.NoError(t, err)
 	_, left := r.DivergedAt(wal.History{Timeline: 4}, wal.Position{Timeline: 4, LSN: 0x6000000})
 	assert.False(t, left, "a promotion is under way")
@@ -170,7 +181,9 @@ func TestWhatHasLeftThePrimary(t *testing.T) {
 		{"n3", 4, 0x5000061, 0x5000060, true, true},
 		{"n4", 5, 0x9000000, 0, false, false},
 	} {
-		at, left, known := r.DivergedFromPrimaryAt([]string{c.primary}, wal.History{Timeline: c.timeline}, wal.Position{Timeline: c.timeline, LSN: c.lsn})
+		at, left, known := r.DivergedFromPrimaryAt([]string{c.primary}, wal.History{Timeline: c.timeline}, wal.Position{
+			Timeline: c.timeline, LSN: c.lsn,
+		})
 		assert.Equal(t, c.known, known, "%v", c)
 		assert.Equal(t, c.gone, left, "%v", c)
 		assert.Equal(t, c.left, at.LSN, "%v", c)

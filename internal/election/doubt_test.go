@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The primary n1 is to be promoted again. n2 was a primary before, and has stored a vote for each possible successor at its demotion.
-// n3 and n4 are absent. Without n2's vote, n1 would win.
+// The primary n1 is to be promoted again. n2 was a primary before, and has stored a vote for each possible successor at
+// its demotion. n3 and n4 are absent. Without n2's vote, n1 would win.
 func TestAVoteForAnAbsentNodeDoesNotOutweighTheUnbrokenVoters(t *testing.T) {
 	for name, c := range map[string]struct {
 		n1   string

@@ -20,11 +20,17 @@ func TestClassify(t *testing.T) {
 		voters []string
 	}{
 		"recovery in place": {
-			Lists{Active: all, Promoted: names("a"), Unpromoted: others, Demote: names("a"), Stop: names("a"), Start: names("a"), Promote: names("a")},
+			Lists{
+				Active: all, Promoted: names("a"), Unpromoted: others, Demote: names("a"), Stop: names("a"),
+				Start: names("a"), Promote: names("a"),
+			},
 			Recovery, names("a", "b", "c"),
 		},
 		"failed primary comes back as a standby": {
-			Lists{Active: all, Promoted: names("a"), Unpromoted: others, Demote: names("a"), Stop: names("a"), Start: names("a"), Promote: names("b")},
+			Lists{
+				Active: all, Promoted: names("a"), Unpromoted: others, Demote: names("a"), Stop: names("a"),
+				Start: names("a"), Promote: names("b"),
+			},
 			Failover, names("b", "a", "c"),
 		},
 		"switchover": {
@@ -32,7 +38,10 @@ func TestClassify(t *testing.T) {
 			Switchover, names("b", "a", "c"),
 		},
 		"old primary's node put in standby mode": {
-			Lists{Active: all, Promoted: names("a"), Unpromoted: others, Demote: names("a"), Stop: names("a"), Promote: names("b")},
+			Lists{
+				Active: all, Promoted: names("a"), Unpromoted: others, Demote: names("a"), Stop: names("a"),
+				Promote: names("b"),
+			},
 			Handover, names("b", "c"),
 		},
 		"old primary already gone": {
@@ -52,7 +61,10 @@ func TestClassify(t *testing.T) {
 			Failover, names("b", "c"),
 		},
 		"promote failed": {
-			Lists{Active: all, Promoted: names("a"), Unpromoted: others, Demote: names("a"), Stop: names("a"), Start: names("a"), Promote: names("b")},
+			Lists{
+				Active: all, Promoted: names("a"), Unpromoted: others, Demote: names("a"), Stop: names("a"),
+				Start: names("a"), Promote: names("b"),
+			},
 			Failover, names("b", "a", "c"),
 		},
 		"cold start": {
@@ -60,7 +72,10 @@ func TestClassify(t *testing.T) {
 			Failover, names("a", "b", "c"),
 		},
 		"a standby stops in the same transition": {
-			Lists{Active: all, Promoted: names("a"), Unpromoted: others, Demote: names("a"), Stop: names("c"), Promote: names("b")},
+			Lists{
+				Active: all, Promoted: names("a"), Unpromoted: others, Demote: names("a"), Stop: names("c"),
+				Promote: names("b"),
+			},
 			Switchover, names("b", "a"),
 		},
 	}
@@ -120,7 +135,9 @@ func TestScoresGoToNodesOnly(t *testing.T) {
 }
 
 func TestScoresTakeTheBestOfTwoConnections(t *testing.T) {
-	old, now := Standby{Node: "n2", Ready: true, Written: 90 << 20}, Standby{Node: "n2", Ready: true, Written: 100 << 20}
+	old, now := Standby{Node: "n2", Ready: true, Written: 90 << 20}, Standby{
+		Node: "n2", Ready: true, Written: 100 << 20,
+	}
 	other := Standby{Node: "n3", Ready: true, Written: 95 << 20}
 	for _, s := range []ScoreInput{situation(old, now, other), situation(now, old, other)} {
 		assert.Equal(t, map[string]int{"n1": 1001, "n2": 1000, "n3": 990}, Scores(s))

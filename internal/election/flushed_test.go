@@ -39,7 +39,9 @@ func TestWhichVoteProvesThatNoCommitIsMissing(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			given, err := ParseBallot("n2", c.vote.Under(&record, c.held, true).Ballot())
 			require.NoError(t, err)
-			q := Question{Candidate: voteOnTimeline("n3", "7", 2, 0x5000010), Others: []Vote{given}, Record: &record, Guard: true}
+			q := Question{
+				Candidate: voteOnTimeline("n3", "7", 2, 0x5000010), Others: []Vote{given}, Record: &record, Guard: true,
+			}
 			o := Decide(q)
 			if c.why == "" {
 				assert.Equal(t, "n3", o.Winner)
@@ -56,7 +58,10 @@ func TestWhichVoteProvesThatNoCommitIsMissing(t *testing.T) {
 func TestAnotherSystemNeverWins(t *testing.T) {
 	record, err := ParseRecord("serial=4 timeline=1 node=n1 sync=n1:0 system=7")
 	require.NoError(t, err)
-	q := Question{Candidate: voteOnTimeline("n2", "8", 1, 0x9000010), Others: []Vote{voteOnTimeline("n3", "7", 1, 0x2000010)}, Record: &record}
+	q := Question{
+		Candidate: voteOnTimeline("n2", "8", 1, 0x9000010), Others: []Vote{voteOnTimeline("n3", "7", 1, 0x2000010)},
+		Record: &record,
+	}
 	assert.Equal(t, "n3", Decide(q).Winner)
 }
 
@@ -69,7 +74,8 @@ func TestReplacedDataCountsWhereNoCommitIsGuaranteed(t *testing.T) {
 	assert.Equal(t, record.Serial, v.Under(&record, FlushedLSNUnknown, false).Serial, "sync_guard is off")
 	assert.Equal(t, record.Serial, v.Under(&asynchronous, FlushedLSNUnknown, true).Serial)
 	v.IsPrimary = true
-	assert.Equal(t, record.Serial, v.Under(&record, FlushedLSNUnknown, true).Serial, "a primary that runs must stay one")
+	assert.Equal(t, record.Serial, v.Under(&record, FlushedLSNUnknown, true).Serial,
+		"a primary that runs must stay one")
 }
 
 func TestTheEndOfAPageIsNotHeld(t *testing.T) {
@@ -87,15 +93,20 @@ func TestOnlyARecordedPromotionKeepsTheSystem(t *testing.T) {
 	assert.Empty(t, record.Promoted("n1", wal.History{Timeline: 1}, Rule{}).System, "upgraded and started by hand")
 }
 
-// Without synchronous replication no rule lacks a vote, but the election goes on as soon as a node with the cluster's data votes.
+// Without synchronous replication no rule lacks a vote, but the election goes on as soon as a node with the cluster's
+// data votes.
 func TestAnElectionWaitsForTheClustersData(t *testing.T) {
 	record, err := ParseRecord("serial=4 timeline=1 node=n1 sync=n1:0 system=7")
 	require.NoError(t, err)
-	v := Vacancy{Members: names("n1", "n2", "n3"), Votes: []Vote{voteOnTimeline("n2", "8", 1, 0x1500000)}, Record: &record}
-	assert.Equal(t, "waits for n1: n1 was the primary, and no node that voted has the cluster's data", Nominate(v).Reason)
+	v := Vacancy{
+		Members: names("n1", "n2", "n3"), Votes: []Vote{voteOnTimeline("n2", "8", 1, 0x1500000)}, Record: &record,
+	}
+	assert.Equal(t, "waits for n1: n1 was the primary, and no node that voted has the cluster's data",
+		Nominate(v).Reason)
 
 	v.Votes = append(v.Votes, voteOnTimeline("n1", "8", 1, 0x1500000))
-	assert.Contains(t, Nominate(v).Reason, "waits for a node with the cluster's data; the vote of n1 and n2 does not count")
+	assert.Contains(t, Nominate(v).Reason,
+		"waits for a node with the cluster's data; the vote of n1 and n2 does not count")
 
 	v.Votes = append(v.Votes, voteOnTimeline("n3", "7", 1, 0x2000010))
 	assert.Equal(t, "n3", Nominate(v).Node)
@@ -117,8 +128,9 @@ func TestAVoteThatDoesNotCountStillShowsThatThePrimaryLacksWAL(t *testing.T) {
 		"more, and forced":          {voteOnTimeline("n2", "7", 2, 0x4000110), false, "n2"},
 	} {
 		o := Decide(Question{
-			Candidate: voteOnTimeline("n1", "7", 2, 0x4000010), Others: []Vote{c.vote.Under(&record, FlushedLSNUnknown, c.guard)},
-			Record: &record, Guard: c.guard,
+			Candidate: voteOnTimeline("n1", "7", 2, 0x4000010),
+			Others:    []Vote{c.vote.Under(&record, FlushedLSNUnknown, c.guard)},
+			Record:    &record, Guard: c.guard,
 		})
 		assert.Equal(t, c.winner, o.Winner, "%s: %s", name, o)
 	}
@@ -128,13 +140,18 @@ func TestAVoteThatDoesNotCountIsNotAwaitedIfThePrimaryIsAbsent(t *testing.T) {
 	record, err := ParseRecord("serial=4 timeline=2 node=n1 from=1@0/3000000 sync=n1:2:n2,n3 system=7")
 	require.NoError(t, err)
 	ahead := voteOnTimeline("n2", "7", 2, 0x4000110).Under(&record, FlushedLSNUnknown, true)
-	q := Question{Candidate: voteOnTimeline("n3", "7", 2, 0x4000010), Others: []Vote{ahead}, Record: &record, Guard: true}
+	q := Question{
+		Candidate: voteOnTimeline("n3", "7", 2, 0x4000010), Others: []Vote{ahead}, Record: &record, Guard: true,
+	}
 	assert.Equal(t, "n3", Decide(q).Winner)
 }
 
 func TestAVoteThatDoesNotCountIsAwaitedBesideAnUnfinishedPromotion(t *testing.T) {
-	record := recordOf(t, "serial=4 timeline=2 node=n1 from=1@0/3000000 sync=n1:2:n2,n3 next=n3:2:n1,n2:2@0/4000110,1@0/3000000 system=7")
+	record := recordOf(t, "serial=4 timeline=2 node=n1 from=1@0/3000000 sync=n1:2:n2,n3 "+
+		"next=n3:2:n1,n2:2@0/4000110,1@0/3000000 system=7")
 	ahead := voteOnTimeline("n2", "7", 2, 0x4000110).Under(record, FlushedLSNUnknown, true)
-	o := Decide(Question{Record: record, Guard: true, Candidate: voteOnTimeline("n1", "7", 2, 0x4000100), Others: []Vote{ahead}})
+	o := Decide(Question{
+		Record: record, Guard: true, Candidate: voteOnTimeline("n1", "7", 2, 0x4000100), Others: []Vote{ahead},
+	})
 	assert.Equal(t, []Wait{{Of: names("n2"), Short: 1}}, o.Awaits, o.String())
 }

@@ -98,5 +98,6 @@ func TestANodeCountsFromItsConfirmationUntilItsRelease(t *testing.T) {
 	assert.True(t, s.AfterSeeing(with.Promoted("n2", history(2), with.Sync[0])).InMajority, "after a promotion")
 	assert.False(t, s.ConfirmedBy(StoredSummary{RecordIsCurrent: true}).InMajority, "the primary has an older agent")
 	assert.False(t, s.Released().InMajority)
-	assert.False(t, s.AfterSeeing(*recordOf(t, "serial=5 timeline=1 node=n1 revision=2 sync=n1:1:n2,n3")).Confirmed().InMajority)
+	assert.False(t,
+		s.AfterSeeing(*recordOf(t, "serial=5 timeline=1 node=n1 revision=2 sync=n1:1:n2,n3")).Confirmed().InMajority)
 }

@@ -15,9 +15,9 @@ import (
 	"pgsqlms/test/tiers"
 )
 
-// This file models up to five nodes with an unreliable CIB: a write may be lost or reach only the primary's minority, and
-// any earlier record may come back at any time. Disks, acknowledgements and the oracle are those of world. The model has
-// its own seed, so that a test can also expect a loss.
+// This file models up to five nodes with an unreliable CIB: a write may be lost or reach only the primary's minority,
+// and any earlier record may come back at any time. Disks, acknowledgements and the oracle are those of world. The
+// model has its own seed, so that a test can also expect a loss.
 
 // safeguard is a rule of the protocol that a test can switch off.
 type safeguard string
@@ -61,15 +61,20 @@ type lossyWorld struct {
 func newLossyWorld(seed uint64, keeping SyncMode, lacks ...safeguard) *lossyWorld {
 	rng := rand.New(rand.NewPCG(seed, uint64(keeping)))
 	w := &lossyWorld{
-		world: &world{acked: map[int]bool{}, nodes: names("n1", "n2", "n3", "n4", "n5")[:[]int{2, 3, 3, 4, 5, 5}[rng.IntN(6)]]},
-		rng:   rng, keeping: keeping, lacks: lacks, hosts: map[*machine]*host{},
+		world: &world{
+			acked: map[int]bool{}, nodes: names("n1", "n2", "n3", "n4", "n5")[:[]int{2, 3, 3, 4, 5, 5}[rng.IntN(6)]],
+		},
+		rng: rng, keeping: keeping, lacks: lacks, hosts: map[*machine]*host{},
 	}
 	wish := SyncSpec(parsed([]string{"ANY 1 (*)", "ANY 1 (*)", "ANY 2 (*)"}[rng.IntN(3)]))
 	if keeping != Fixed {
 		w.kept = &wish
 	}
 	for _, name := range w.nodes {
-		m := &machine{name: name, up: true, disk: []stored{{0, 1}}, setting: parsed(wish.Setting(wish.Rule(name, except(w.nodes, name))))}
+		m := &machine{
+			name: name, up: true, disk: []stored{{0, 1}},
+			setting: parsed(wish.Setting(wish.Rule(name, except(w.nodes, name)))),
+		}
 		w.machines, w.hosts[m] = append(w.machines, m), &host{on: true, recordIsCurrent: true}
 	}
 	w.primary = w.machines[0]
@@ -133,7 +138,8 @@ func (w *lossyWorld) writeRecord(m *machine, r Record, proposes bool) {
 		h.stored, h.proposed = h.stored.AfterSeeing(r), nil
 	}
 	w.written, w.record, w.since = append(w.written, r), &r, 0
-	if !w.oneIn(3) || !w.has(storesRecord) { // an agent that stores nothing does not go on after a write that it cannot read back
+	if !w.oneIn(3) || !w.has(storesRecord) {
+		// an agent that stores nothing does not go on after a write that it cannot read back
 		*w.cibOf(m) = r
 	}
 	w.logf("%s writes %s", m.name, r.WithoutPast())
@@ -220,13 +226,15 @@ func (w *lossyWorld) probeStopped() {
 }
 
 func (w *lossyWorld) startOne() {
-	if m := w.any(func(m *machine, _ *host) bool { return !m.up }); m != nil && (w.primary == nil || !w.hosts[w.primary].cut || w.hosts[m].cut) {
+	if m := w.any(func(m *machine, _ *host) bool { return !m.up }); m != nil &&
+		(w.primary == nil || !w.hosts[w.primary].cut || w.hosts[m].cut) {
 		w.hosts[m].on, m.up = true, !w.oneIn(4)
 		w.logf("%s is on, and runs PostgreSQL: %v", m.name, m.up)
 	}
 }
 
-// split cuts the primary off, with one more node if that is still a minority. The primary runs until the others fence it.
+// split cuts the primary off, with one more node if that is still a minority. The primary runs until the others fence
+// it.
 func (w *lossyWorld) split() {
 	if w.primary == nil || w.hosts[w.primary].cut {
 		return
@@ -272,7 +280,8 @@ func (w *lossyWorld) monitorStandbys() {
 			continue
 		}
 		p := w.node(r.Node)
-		if k := w.knowledge(p); !w.has(primaryVouches) || k != nil && w.hosts[p].cut == h.cut && k.VouchesFor(h.stored.Record.Version()) {
+		if k := w.knowledge(p); !w.has(primaryVouches) ||
+			k != nil && w.hosts[p].cut == h.cut && k.VouchesFor(h.stored.Record.Version()) {
 			h.stored, h.recordIsCurrent = h.stored.Confirmed(), true
 		}
 	}
@@ -303,7 +312,10 @@ func (w *lossyWorld) monitorPrimary() {
 
 func (w *lossyWorld) keepItsList(p *machine, r Record, have Rule) {
 	flushed := map[string]wal.LSN{p.name: wal.LSN(len(p.disk))}
-	c := StandbySet{Primary: p.name, Others: except(w.nodes, p.name), Listed: have.Listed(), Spec: *w.kept, Prefer: w.keeping == Prefer, AwayNodesWillKnow: true, IsAlone: have.IsAlone()}
+	c := StandbySet{
+		Primary: p.name, Others: except(w.nodes, p.name), Listed: have.Listed(), Spec: *w.kept,
+		Prefer: w.keeping == Prefer, AwayNodesWillKnow: true, IsAlone: have.IsAlone(),
+	}
 	var peers []Peer
 	for _, name := range c.Others {
 		m := w.node(name)
@@ -358,8 +370,8 @@ func (w *lossyWorld) voteOf(m *machine, candidate string) Vote {
 	return v
 }
 
-// holdElection fences a minority first. Some nodes miss the notification, some vote without having heard of the candidate, and
-// some that are stopped are witnesses.
+// holdElection fences a minority first. Some nodes miss the notification, some vote without having heard of the
+// candidate, and some that are stopped are witnesses.
 func (w *lossyWorld) holdElection() {
 	on := 0
 	for _, m := range w.machines {
@@ -435,7 +447,9 @@ func (w *lossyWorld) begin(m *machine, q Question, term Term) {
 		term = 0
 	}
 	term, last := Numbering{
-		Candidate: q.Candidate, Others: q.Others, Record: q.Record, Transition: Transition{Kind: Failover, OldPrimary: q.Record.Node},
+		Candidate: q.Candidate, Others: q.Others, Record: q.Record, Transition: Transition{
+			Kind: Failover, OldPrimary: q.Record.Node,
+		},
 		Guard: true, Term: term, DatabaseNodes: func() []string { return w.nodes },
 	}.Choose()
 	w.writeRecord(m, r.InTerm(term).Skipping(q.Candidate.Position.Timeline, last), false)
@@ -457,7 +471,8 @@ func (w *lossyWorld) rebuildOne() {
 		return
 	}
 	m := w.any(func(m *machine, _ *host) bool { return m.up && !startsWith(p.disk, m.disk) })
-	if m == nil || !ptr(w.recordInUse(m)).IsPrimary(p.name, historyOnDisk(p.disk)) { // it follows only the record's primary
+	if m == nil || !ptr(w.recordInUse(m)).IsPrimary(p.name, historyOnDisk(p.disk)) {
+		// it follows only the record's primary
 		return
 	}
 	m.disk, w.hosts[m].recordIsCurrent = slices.Clone(p.disk), false
@@ -466,8 +481,10 @@ func (w *lossyWorld) rebuildOne() {
 
 func (w *lossyWorld) play(steps int) {
 	actions := []func(){
-		w.commit, w.commit, w.commit, w.monitorPrimary, w.monitorPrimary, w.monitorPrimary, w.monitorStandbys, w.monitorStandbys,
-		w.holdElection, w.holdElection, w.holdElection, w.startOne, w.startOne, w.startOne, w.stopOne, w.revertCIB, w.revertCIB, w.rebuildOne,
+		w.commit, w.commit, w.commit, w.monitorPrimary, w.monitorPrimary, w.monitorPrimary, w.monitorStandbys,
+		w.monitorStandbys,
+		w.holdElection, w.holdElection, w.holdElection, w.startOne, w.startOne, w.startOne, w.stopOne, w.revertCIB,
+		w.revertCIB, w.rebuildOne,
 		func() {
 			[]func(){w.losePower, w.loseItsPrimary, w.loseItsPrimary, w.split, w.switchOver}[w.rng.IntN(5)]()
 		},
@@ -492,7 +509,8 @@ func (w *lossyWorld) recover() bool {
 	return false
 }
 
-var lossyWorlds = flag.Uint64("worlds", scaled(1000), "how many worlds with a CIB that loses writes are played of each kind")
+var lossyWorlds = flag.Uint64("worlds", scaled(1000),
+	"how many worlds with a CIB that loses writes are played of each kind")
 
 // scaled is how many of a full run's random cases this run plays.
 func scaled(cases uint64) uint64 {
@@ -514,12 +532,14 @@ func TestNoCommitIsLostWhateverTheCIBLoses(t *testing.T) {
 				story := w.story
 				recovered := w.lost != "" || w.recover()
 				if w.lost != "" || !recovered {
-					t.Fatalf("seed %d:\n%s\n%s", seed, strings.Join(story, "\n"), cmp.Or(w.lost, "all nodes vote, and none is promoted\n"+w.picture(Question{})))
+					t.Fatalf("seed %d:\n%s\n%s", seed, strings.Join(story, "\n"),
+						cmp.Or(w.lost, "all nodes vote, and none is promoted\n"+w.picture(Question{})))
 				}
 				elections, promotions, alone = elections+w.elections, promotions+w.promotions, alone+w.alone
 				remembered += w.remembered
 			}
-			t.Logf("%d elections, %d promotions, alone %d times, %d settled by the majority", elections, promotions, alone, remembered)
+			t.Logf("%d elections, %d promotions, alone %d times, %d settled by the majority", elections, promotions,
+				alone, remembered)
 			require.NotZero(t, promotions)
 			require.Equal(t, keeping == Prefer, alone > 0)
 			require.Equal(t, keeping == Prefer, remembered > 0)
@@ -527,8 +547,8 @@ func TestNoCommitIsLostWhateverTheCIBLoses(t *testing.T) {
 	}
 }
 
-// n1 has proposed to go on alone, and is restarted before a majority knows. Then n2 and n3 hold an election by the record from before.
-// In every second run the first restart is one in place. Random steps find this too seldom.
+// n1 has proposed to go on alone, and is restarted before a majority knows. Then n2 and n3 hold an election by the
+// record from before. In every second run the first restart is one in place. Random steps find this too seldom.
 func TestAProposalToGoOnAloneAllowsNoSecondElection(t *testing.T) {
 	for run := range uint64(2000) {
 		seed, inPlace := run/2, run%2 == 1
@@ -556,8 +576,8 @@ func TestAProposalToGoOnAloneAllowsNoSecondElection(t *testing.T) {
 	}
 }
 
-// n2 is promoted with an empty list, so its record says that it may be alone. It is restarted, and no other node sees that record. Then n1
-// and n3 hold an election by the record from before.
+// n2 is promoted with an empty list, so its record says that it may be alone. It is restarted, and no other node sees
+// that record. Then n1 and n3 hold an election by the record from before.
 func TestARecordThatOnlyItsPrimaryKnowsDoesNotWin(t *testing.T) {
 	for seed := range uint64(2000) {
 		w := newLossyWorld(seed, Prefer)
@@ -588,8 +608,8 @@ func TestARecordThatOnlyItsPrimaryKnowsDoesNotWin(t *testing.T) {
 	}
 }
 
-// goOnThenRestoreRecordOf lets the nodes that are up elect a primary and commit. Then that primary ends, and the cluster recovers after
-// the record of m has come back.
+// goOnThenRestoreRecordOf lets the nodes that are up elect a primary and commit. Then that primary ends, and the
+// cluster recovers after the record of m has come back.
 func (w *lossyWorld) goOnThenRestoreRecordOf(m *machine) {
 	for range 4 {
 		w.holdElection()
@@ -624,7 +644,8 @@ func TestCommitsAreLostWhereTheCIBIsTrusted(t *testing.T) {
 // losingSeeds are where the default run starts to search for a loss without each safeguard: the seeds that the full run
 // logs. If a change of the model makes them stale, the test still finds a loss, but takes longer.
 var losingSeeds = map[safeguard]uint64{
-	storesRecord: 24, storesVotes: 591, primaryVouches: 1293, beginsTerms: 1085, confirmsLoosened: 86680, informsMajority: 12829,
+	storesRecord: 24, storesVotes: 591, primaryVouches: 1293, beginsTerms: 1085, confirmsLoosened: 86680,
+	informsMajority: 12829,
 }
 
 func TestEachSafeguardIsNeeded(t *testing.T) {

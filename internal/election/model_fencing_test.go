@@ -10,9 +10,9 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// lyingWorld models fencing that falsely reports success: the old primary was given up, but still runs. Its clients write, and
-// standbys receive its WAL during and after an election. The only protection is that a node which has voted receives
-// nothing more from it until the vote is withdrawn.
+// lyingWorld models fencing that falsely reports success: the old primary was given up, but still runs. Its clients
+// write, and standbys receive its WAL during and after an election. The only protection is that a node which has voted
+// receives nothing more from it until the vote is withdrawn.
 type lyingWorld struct {
 	*world
 	ghost *machine
@@ -75,7 +75,8 @@ func (w *lyingWorld) losesNothing(t *rapid.T) {
 	}
 	for id := range w.acked {
 		has := slices.ContainsFunc(w.primary.disk, func(b stored) bool { return b.id == id })
-		require.True(t, has, "%s is the primary, and lacks byte %d, which was acknowledged\n%s", w.primary.name, id, w.picture(Question{}))
+		require.True(t, has, "%s is the primary, and lacks byte %d, which was acknowledged\n%s", w.primary.name, id,
+			w.picture(Question{}))
 	}
 }
 
@@ -138,7 +139,8 @@ func playLyingWorld(t *rapid.T, keeps bool) *lyingWorld {
 	w.record = w.published((*Record)(nil).Promoted("n1", wal.History{Timeline: 1}, w.rule(w.primary)))
 	t.Repeat(map[string]func(*rapid.T){
 		"write": w.write, "stream": w.stream, "stream more": w.stream, "monitor": w.monitor,
-		"lie": w.reportFenced, "haunt": w.writeOnOldPrimary, "haunt more": w.writeOnOldPrimary, "die": w.powerOffOldPrimary, "start": w.start, "elect": w.elect, "elect again": w.elect,
+		"lie": w.reportFenced, "haunt": w.writeOnOldPrimary, "haunt more": w.writeOnOldPrimary,
+		"die": w.powerOffOldPrimary, "start": w.start, "elect": w.elect, "elect again": w.elect,
 	})
 	return w
 }

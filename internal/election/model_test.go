@@ -11,14 +11,14 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// This file is the oracle for elections. It uses no positions, histories or rules, which could be wrong. It tracks every
-// byte of every disk individually, notes which were acknowledged to a client, and checks that the promoted disk has them
-// all.
+// This file is the oracle for elections. It uses no positions, histories or rules, which could be wrong. It tracks
+// every byte of every disk individually, notes which were acknowledged to a client, and checks that the promoted disk
+// has them all.
 //
-// The world does what PostgreSQL, Pacemaker and people do. A primary writes, and connected standbys receive its bytes in
-// order. A commit returns when as many standbys as the setting requires have it. Any node may be lost at any time, even in
-// the middle of a promotion, and come back. A standby may be promoted by hand, settings change, and a diverged node may be
-// rebuilt. There is one primary at a time, which fencing ensures.
+// The world does what PostgreSQL, Pacemaker and people do. A primary writes, and connected standbys receive its bytes
+// in order. A commit returns when as many standbys as the setting requires have it. Any node may be lost at any time,
+// even in the middle of a promotion, and come back. A standby may be promoted by hand, settings change, and a diverged
+// node may be rebuilt. There is one primary at a time, which fencing ensures.
 
 // stored is a byte on a disk. Bytes are told apart by their id.
 type stored struct {
@@ -57,7 +57,9 @@ type world struct {
 }
 
 func newWorld(t *rapid.T, paf bool) *world {
-	w := &world{acked: map[int]bool{}, paf: paf, nodes: names("n1", "n2", "n3", "n4")[:rapid.IntRange(2, 4).Draw(t, "nodes")]}
+	w := &world{
+		acked: map[int]bool{}, paf: paf, nodes: names("n1", "n2", "n3", "n4")[:rapid.IntRange(2, 4).Draw(t, "nodes")],
+	}
 	uniform := w.drawSetting(t)
 	for _, name := range append(slices.Clone(w.nodes), "dr") {
 		m := &machine{name: name, up: true, setting: uniform, disk: []stored{{0, 1}}}
@@ -81,7 +83,8 @@ func (w *world) drawSetting(t *rapid.T) StandbyNames {
 	s.Names = slices.Clone(w.nodes)
 	switch rapid.IntRange(0, 3).Draw(t, "list") {
 	case 0:
-		s.Names = rapid.SliceOfNDistinct(rapid.SampledFrom(append(slices.Clone(w.nodes), "dr")), 1, len(w.nodes), rapid.ID[string]).Draw(t, "names")
+		s.Names = rapid.SliceOfNDistinct(rapid.SampledFrom(append(slices.Clone(w.nodes), "dr")), 1, len(w.nodes),
+			rapid.ID[string]).Draw(t, "names")
 	case 1:
 		s.Names = names("*")
 	}
@@ -191,8 +194,8 @@ func (m *machine) endOf(timeline int) (end int) {
 	return end
 }
 
-// acknowledge acknowledges the commits whose byte enough standbys have. Written from PostgreSQL's documentation, not from
-// Rule.
+// acknowledge acknowledges the commits whose byte enough standbys have. Written from PostgreSQL's documentation, not
+// from Rule.
 func (w *world) acknowledge() {
 	p := w.primary
 	if p.setting.Need == 0 && w.kept == nil {
@@ -215,8 +218,8 @@ func (w *world) acknowledge() {
 	}
 }
 
-// inOrder returns the connected standbys that the setting names, in its order. The guarantee does not cover a standby that
-// is not a node and was not connected at the last monitor.
+// inOrder returns the connected standbys that the setting names, in its order. The guarantee does not cover a standby
+// that is not a node and was not connected at the last monitor.
 func (w *world) inOrder(s StandbyNames, p *machine) (all []*machine) {
 	for _, name := range s.Names {
 		for _, m := range w.machines {
@@ -271,7 +274,8 @@ func (w *world) start(t *rapid.T) {
 // promoteByHand cuts a standby off, promotes it, and writes to it.
 func (w *world) promoteByHand(t *rapid.T) {
 	m := pick(t, "promote by hand", w.cluster(), func(m *machine) bool {
-		return m.up && m != w.primary && !m.byHand && len(historyOnDisk(m.disk).Ancestors) < MaxAncestors/2 // a ballot names no more than MaxAncestors
+		// a ballot names no more than MaxAncestors
+		return m.up && m != w.primary && !m.byHand && len(historyOnDisk(m.disk).Ancestors) < MaxAncestors/2
 	})
 	timeline := w.newTimeline(m)
 	for range rapid.IntRange(1, 6).Draw(t, "bytes") {
@@ -349,9 +353,9 @@ func historyOnDisk(disk []stored) wal.History {
 	return h
 }
 
-// newTimeline returns the next number after those that the machine knows, as PostgreSQL does, so two machines may choose
-// the same. If they did so at the very same position, nothing could tell the two timelines apart (docs/dev/election.md).
-// The world then acts as if there were an archive, and takes another number.
+// newTimeline returns the next number after those that the machine knows, as PostgreSQL does, so two machines may
+// choose the same. If they did so at the very same position, nothing could tell the two timelines apart
+// (docs/dev/election.md). The world then acts as if there were an archive, and takes another number.
 func (w *world) newTimeline(m *machine) int {
 	next := m.disk[len(m.disk)-1].timeline
 	for taken := true; taken; {
@@ -429,15 +433,17 @@ func (w *world) elect(t *rapid.T) {
 	w.elections++
 	if o.Winner == "" {
 		w.refusals++
-		require.False(t, everybody && byHand < 2 && !replaying, "all nodes vote, and nobody wins: %v\n%s", o, w.picture(q))
+		require.False(t, everybody && byHand < 2 && !replaying, "all nodes vote, and nobody wins: %v\n%s", o,
+			w.picture(q))
 		return
 	}
 	w.holdsWhatItMust(t, q, o)
 	w.promote(t, w.node(o.Winner))
 }
 
-// catchesUpSafely holds the same election with each other voter banned in turn. A candidate that is told to fetch must only add to its
-// WAL by that, and then have every acknowledged byte. It draws nothing, so that the worlds of known seeds stay as they are.
+// catchesUpSafely holds the same election with each other voter banned in turn. A candidate that is told to fetch must
+// only add to its WAL by that, and then have every acknowledged byte. It draws nothing, so that the worlds of known
+// seeds stay as they are.
 func (w *world) catchesUpSafely(t *rapid.T, q Question) {
 	for _, banned := range NodesOf(q.Others) {
 		q.Setup.NeverPrimary = []string{banned}
@@ -466,20 +472,23 @@ func (w *world) holdsWhatItMust(t *rapid.T, q Question, o Outcome) {
 	}
 	require.True(t, o.Settled || w.paf || !w.record.synchronous())
 	for id := range w.acked {
-		require.True(t, has[id] || w.paf && o.Conflict != "", "%s lacks byte %d, which was acknowledged: %v\n%s", winner.name, id, o, w.picture(q))
+		require.True(t, has[id] || w.paf && o.Conflict != "", "%s lacks byte %d, which was acknowledged: %v\n%s",
+			winner.name, id, o, w.picture(q))
 	}
 	for _, v := range append([]Vote{q.Candidate}, q.Others...) {
 		m := w.node(v.Node)
 		stale := v.History.Timeline != 0 && v.Serial != w.record.Serial
 		more := startsWith(w.truth, m.disk) && startsWith(w.truth, winner.disk) && len(m.disk) > len(winner.disk)
-		require.False(t, more && !v.Offline && !v.Replays && !stale && o.Conflict == "", "%s holds more than %s: %v\n%s", m.name, winner.name, o, w.picture(q))
+		require.False(t, more && !v.Offline && !v.Replays && !stale && o.Conflict == "",
+			"%s holds more than %s: %v\n%s", m.name, winner.name, o, w.picture(q))
 	}
 	for i, v := range q.Others {
 		require.False(t, v.Replays && v.Node == o.Winner, "%s wins and still replays", v.Node)
 		if v.Node == o.Winner {
 			others := slices.Delete(slices.Clone(q.Others), i, i+1)
 			again := Decide(Question{Candidate: v, Others: append(others, q.Candidate), Record: q.Record, Guard: true})
-			require.Equal(t, o.Winner, again.Winner, "the winner, asked itself, names another: %v then %v\n%s", o, again, w.picture(q))
+			require.Equal(t, o.Winner, again.Winner, "the winner, asked itself, names another: %v then %v\n%s", o,
+				again, w.picture(q))
 		}
 	}
 }
@@ -520,9 +529,12 @@ func (w *world) picture(q Question) string {
 
 func (w *world) actions(byHand bool) map[string]func(*rapid.T) {
 	actions := map[string]func(*rapid.T){
-		"write": w.write, "write more": w.write, "stream": w.stream, "stream more": w.stream, "crash": w.crash, "lose the primary": w.losePrimary,
-		"start": w.start, "start another": w.start, "rebuild": w.rebuild, "change the setting": w.changeSetting, "monitor": w.monitor,
-		"elect": w.elect, "elect again": w.elect,
+		"write": w.write, "write more": w.write, "stream": w.stream, "stream more": w.stream, "crash": w.crash,
+		"lose the primary": w.losePrimary,
+		"start":            w.start, "start another": w.start, "rebuild": w.rebuild,
+		"change the setting": w.changeSetting,
+		"monitor":            w.monitor,
+		"elect":              w.elect, "elect again": w.elect,
 	}
 	if byHand {
 		actions["promote by hand"] = w.promoteByHand
@@ -545,7 +557,8 @@ func TestNoAcknowledgedCommitIsLost(t *testing.T) {
 				for range worldsInACheck {
 					w := newWorld(t, run.paf)
 					t.Repeat(w.actions(run.byHand))
-					elections, promotions, refusals = elections+w.elections, promotions+w.promotions, refusals+w.refusals
+					elections, promotions, refusals = elections+w.elections, promotions+w.promotions,
+						refusals+w.refusals
 				}
 			})
 			t.Logf("%d elections, %d promotions, %d refusals", elections, promotions, refusals)

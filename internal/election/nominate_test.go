@@ -9,7 +9,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// A stopped node cannot write its record back. Each refused promotion would count as a failure, until Pacemaker stops the nominee.
+// A stopped node cannot write its record back. Each refused promotion would count as a failure, until Pacemaker stops
+// the nominee.
 func TestNoNominationWhileAStoppedMemberHasALaterRecord(t *testing.T) {
 	record, err := ParseRecord("serial=3 timeline=1 node=n2 sync=n2:1:n1")
 	require.NoError(t, err)
@@ -31,11 +32,13 @@ func TestAnElectionNamesALastPrimaryThatIsNotConsistent(t *testing.T) {
 	require.NoError(t, err)
 	votes := []Vote{
 		{Node: "n1", Serial: 2, Position: wal.Position{Timeline: 1, LSN: 0x200}, History: wal.History{Timeline: 1}},
-		{Node: "n2", Serial: 2, Position: wal.Position{Timeline: 2, LSN: 0x300}, History: record.History, Replays: true, Inconsistent: true},
+		{Node: "n2", Serial: 2, Position: wal.Position{Timeline: 2, LSN: 0x300}, History: record.History, Replays: true,
+			Inconsistent: true},
 	}
 	for _, waiting := range []ReplayWait{WaitIfNeeded, WaitForPrimary, WaitForNone} {
 		n := Nominate(Vacancy{Members: names("n1", "n2"), Votes: votes, Record: &record, Waiting: waiting})
 		require.Empty(t, n.Node)
-		require.Equal(t, "waits for a node with the cluster's data: n2 was the primary, and is not consistent", n.Reason)
+		require.Equal(t, "waits for a node with the cluster's data: n2 was the primary, and is not consistent",
+			n.Reason)
 	}
 }

@@ -42,11 +42,15 @@ func TestAnOutsiderMayBeOnTheTimelineOfAPromotionThatHasBegun(t *testing.T) {
 	settled, err := ParseRecord("serial=1 timeline=1 node=n1 sync=n1:1:n2,barman")
 	require.NoError(t, err)
 	vote := func(node string) Vote {
-		return Vote{Node: node, Serial: 1, Position: wal.Position{Timeline: 1, LSN: 100}, History: wal.History{Timeline: 1}}
+		return Vote{
+			Node: node, Serial: 1, Position: wal.Position{Timeline: 1, LSN: 100}, History: wal.History{Timeline: 1},
+		}
 	}
 	unrecorded := func(r Record, votedFor CandidateTerms) []wal.Timeline {
 		v := vote("n2")
-		v.Serial, v.StoredSummary = r.Serial, &StoredSummary{Version: r.Version(), RecordIsCurrent: true, VotedFor: votedFor}
+		v.Serial, v.StoredSummary = r.Serial, &StoredSummary{
+			Version: r.Version(), RecordIsCurrent: true, VotedFor: votedFor,
+		}
 		s := Setup{Nodes: names("n1", "n2"), Outsiders: names("barman"), SyncMode: Strict}
 		return Decide(Question{Candidate: v, Record: &r, Guard: true, Setup: s}).Fetch.Unrecorded
 	}
@@ -56,13 +60,15 @@ func TestAnOutsiderMayBeOnTheTimelineOfAPromotionThatHasBegun(t *testing.T) {
 	require.NotEmpty(t, unrecorded(settled, CandidateTerms{"n1": 1}))
 }
 
-// n1 and n2 were each promoted without the other, and the record is that of n2. The outsider may have confirmed commits of n1.
+// n1 and n2 were each promoted without the other, and the record is that of n2. The outsider may have confirmed commits
+// of n1.
 func TestAnOutsiderMayBeOnTheTimelineOfAVoterThatHasDiverged(t *testing.T) {
 	record, err := ParseRecord("serial=2 timeline=4 node=n2 from=1@0/100 sync=n2:1:n1,barman")
 	require.NoError(t, err)
 	vote := func(node string, on wal.Timeline) Vote {
 		return Vote{
-			Node: node, Serial: 2, Position: wal.Position{Timeline: on, LSN: 0x200}, History: wal.History{Timeline: 1}.After(on, 0x100),
+			Node: node, Serial: 2, Position: wal.Position{Timeline: on, LSN: 0x200},
+			History:       wal.History{Timeline: 1}.After(on, 0x100),
 			StoredSummary: &StoredSummary{Version: record.Version()},
 		}
 	}

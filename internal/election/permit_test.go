@@ -16,7 +16,10 @@ func TestAPermitServesOneElection(t *testing.T) {
 	assert.False(t, p.Holds(r, names("n1", "n2"), 99), "a node has joined")
 	begun := r.Promoting(Vote{Node: "n2"}, AloneRule("n2"))
 	assert.False(t, p.Holds(&begun, names("n2"), 99), "a promotion has begun")
-	for _, text := range []string{"", "yes", "serial=17 until=100 members=n2", "serial=17 lsn=0/5000060 members=n2", "serial=17 lsn=0/5000060 until=100"} {
+	for _, text := range []string{
+		"", "yes", "serial=17 until=100 members=n2", "serial=17 lsn=0/5000060 members=n2",
+		"serial=17 lsn=0/5000060 until=100",
+	} {
 		assert.False(t, ParsePermit(text).Holds(r, names("n2"), 99), text)
 	}
 }

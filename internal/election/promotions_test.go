@@ -19,7 +19,9 @@ func TestPromotionInTheRecord(t *testing.T) {
 
 	winner := Vote{Node: "n2", Position: wal.Position{Timeline: 2, LSN: 0x2000000}, History: first.History}
 	begun := first.Promoting(winner, Rule{})
-	begun = begun.WithPromotion(Promotion{Time: 1700000100, From: "n1", To: "n2", Lost: Loss{Bytes: 40, Known: true, Settled: true}})
+	begun = begun.WithPromotion(Promotion{
+		Time: 1700000100, From: "n1", To: "n2", Lost: Loss{Bytes: 40, Known: true, Settled: true},
+	})
 	const told = " past=0:1700000100:n1:n2:%:%:40+,2:1700000000:%:n1:noprimary:%:?-"
 	assert.Contains(t, begun.String(), told)
 	read, err := ParseRecord(begun.String())
@@ -29,7 +31,11 @@ func TestPromotionInTheRecord(t *testing.T) {
 	h := first.History.After(3, 0x2000000)
 	ended := read.Promoted("n2", h, Rule{})
 	ended.SetCause(CauseFenced, "", 5)
-	want := Promotion{Timeline: 3, Time: 1700000100, From: "n1", To: "n2", Cause: CauseFenced, Lost: Loss{Bytes: 40, Known: true, Settled: true}}
+	want := Promotion{
+		Timeline: 3, Time: 1700000100, From: "n1", To: "n2", Cause: CauseFenced, Lost: Loss{
+			Bytes: 40, Known: true, Settled: true,
+		},
+	}
 	assert.Equal(t, []Promotion{want, first.Past[0]}, ended.Past)
 	ended.SetCause(CauseMoved, "x", 5)
 	assert.Equal(t, want, ended.Past[0], "what is known stays")
@@ -44,7 +50,8 @@ func TestPromotionsBegunAndLost(t *testing.T) {
 	h := history(2, wal.Ancestor{Timeline: 1, End: 0x1000000})
 	r := (*Record)(nil).Promoted("n1", h, Rule{})
 	for _, node := range names("n2", "n3") {
-		r = r.Promoting(Vote{Node: node, Position: wal.Position{Timeline: 2, LSN: 0x2000000 + wal.LSN(len(r.Next))<<24}, History: h}, Rule{})
+		r = r.Promoting(Vote{Node: node, Position: wal.Position{Timeline: 2, LSN: 0x2000000 + wal.LSN(len(r.Next))<<24},
+			History: h}, Rule{})
 		r = r.WithPromotion(Promotion{Time: 7, From: "n1", To: node})
 	}
 	ended := r.Promoted("n1", h.After(4, 0x3000000).After(5, 0x4000000), Rule{})
@@ -59,13 +66,15 @@ func TestAPromotionNamesThoseThatItHasGivenUp(t *testing.T) {
 	h := history(2, wal.Ancestor{Timeline: 1, End: 0x1000000})
 	r := (*Record)(nil).Promoted("n1", h, Rule{})
 	for n, node := range names("n2", "n1") {
-		r = r.Promoting(Vote{Node: node, Position: wal.Position{Timeline: 2, LSN: 0x2000000 + wal.LSN(n)<<24}, History: h}, Rule{})
+		r = r.Promoting(Vote{Node: node, Position: wal.Position{Timeline: 2, LSN: 0x2000000 + wal.LSN(n)<<24},
+			History: h}, Rule{})
 		r = r.WithPromotion(Promotion{Time: 7, To: node})
 	}
 	read, err := ParseRecord(r.Promoted("n1", h.After(4, 0x3000000), Rule{}).String())
 	require.NoError(t, err)
 	assert.Equal(t, []GivenUp{{Node: "n2", At: wal.Position{Timeline: 2, LSN: 0x2000000}}}, read.Past[0].GivenUp)
-	assert.Empty(t, r.Promoted("n1", h.After(3, 0x2000000).After(4, 0x3000000), Rule{}).Past[0].GivenUp, "n1 continues its timeline")
+	assert.Empty(t, r.Promoted("n1", h.After(3, 0x2000000).After(4, 0x3000000), Rule{}).Past[0].GivenUp,
+		"n1 continues its timeline")
 }
 
 func TestPastIsBounded(t *testing.T) {
@@ -91,7 +100,8 @@ func TestPastIsBounded(t *testing.T) {
 func TestPastThatIsNotUnderstood(t *testing.T) {
 	const record = "serial=1 timeline=5 node=n1 past="
 	for past, kept := range map[string]int{
-		"x": 0, ",": 0, "5:1:n1:n2:fenced:%:?+:more": 1, "5:1:n1:n2:fenced:%:?": 0, "5:1:n1:n2:fenced:%:": 0, "5:x:n1:n2:fenced:%:0+": 0, "5:1:n1:n!:fenced:%:0+,4:1:n1:n2:later:%:0+": 1,
+		"x": 0, ",": 0, "5:1:n1:n2:fenced:%:?+:more": 1, "5:1:n1:n2:fenced:%:?": 0, "5:1:n1:n2:fenced:%:": 0,
+		"5:x:n1:n2:fenced:%:0+": 0, "5:1:n1:n!:fenced:%:0+,4:1:n1:n2:later:%:0+": 1,
 	} {
 		r, err := ParseRecord(record + past)
 		require.NoError(t, err, past)
@@ -102,9 +112,11 @@ func TestPastThatIsNotUnderstood(t *testing.T) {
 func TestPromotionText(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		p := Promotion{
-			Timeline: wal.Timeline(rapid.Uint32().Draw(t, "timeline")), Time: rapid.Int64Min(0).Draw(t, "time"), From: rapid.String().Draw(t, "from"),
-			To: rapid.String().Draw(t, "to"), Cause: Cause(rapid.String().Draw(t, "cause")), Subject: rapid.String().Draw(t, "subject"),
-			Lost: Loss{Settled: rapid.Bool().Draw(t, "settled")},
+			Timeline: wal.Timeline(rapid.Uint32().Draw(t, "timeline")), Time: rapid.Int64Min(0).Draw(t, "time"),
+			From: rapid.String().Draw(t, "from"),
+			To:   rapid.String().Draw(t, "to"), Cause: Cause(rapid.String().Draw(t, "cause")),
+			Subject: rapid.String().Draw(t, "subject"),
+			Lost:    Loss{Settled: rapid.Bool().Draw(t, "settled")},
 		}
 		if rapid.Bool().Draw(t, "known") {
 			p.Lost.Known, p.Lost.Bytes = true, rapid.Uint64().Draw(t, "bytes")
@@ -146,7 +158,11 @@ func TestAPromotionNamesAbsentNodesThatCouldElectThemselves(t *testing.T) {
 		r := recordOf(t, "serial=5 timeline=1 node=n1 sync=n1:1:"+list)
 		vote := func(node string) Vote {
 			at := wal.Position{Timeline: 1, LSN: 0x2000000}
-			return Vote{Node: node, Position: at, History: r.History, Serial: 5, StoredSummary: &StoredSummary{Version: r.Version()}}
+			return Vote{
+				Node: node, Position: at, History: r.History, Serial: 5, StoredSummary: &StoredSummary{
+					Version: r.Version(),
+				},
+			}
 		}
 		q := Question{
 			Candidate: vote("n1"), Others: []Vote{vote("n3")}, Record: r, Guard: true,

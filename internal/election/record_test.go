@@ -20,9 +20,13 @@ var five = history(5, wal.Ancestor{Timeline: 3, End: 0x4000028}, wal.Ancestor{Ti
 func TestRecordText(t *testing.T) {
 	r := Record{
 		Serial: 17, Node: "n2", History: five,
-		Sync: []Rule{{"n2", 1, names("n1", "a b", "")}, {"n1", 2, nil}}, Next: []Attempt{{Rule{"n3", 0, nil}, wal.Position{Timeline: 5, LSN: 0x7000000}, five}, {Rule{"n1", 1, names("n2")}, wal.Position{Timeline: 1, LSN: 1}, history(1)}},
+		Sync: []Rule{{"n2", 1, names("n1", "a b", "")}, {"n1", 2, nil}}, Next: []Attempt{
+			{Rule{"n3", 0, nil}, wal.Position{Timeline: 5, LSN: 0x7000000}, five},
+			{Rule{"n1", 1, names("n2")}, wal.Position{Timeline: 1, LSN: 1}, history(1)},
+		},
 	}
-	const text = "serial=17 timeline=5 node=n2 from=4@0/5000060,3@0/4000028 sync=n2:1:n1,a%20b,% sync=n1:2 next=n3:0:5@0/7000000,4@0/5000060,3@0/4000028 next=n1:1:n2:1@0/1"
+	const text = "serial=17 timeline=5 node=n2 from=4@0/5000060,3@0/4000028 sync=n2:1:n1,a%20b,% sync=n1:2 " +
+		"next=n3:0:5@0/7000000,4@0/5000060,3@0/4000028 next=n1:1:n2:1@0/1"
 	assert.Equal(t, text, r.String())
 	got, err := ParseRecord(text)
 	require.NoError(t, err)
@@ -31,19 +35,32 @@ func TestRecordText(t *testing.T) {
 	require.NoError(t, err, "labels may come in any order, and from a newer version")
 	assert.Equal(t, Record{Node: "n1", History: history(1)}, got)
 	for _, text := range []string{
-		"", " ", "serial=1", "serial=1 timeline=5", "serial=1 node=n1", "timeline=5 node=n1", "serial=1 timeline=0 node=n1",
-		"serial=1 timeline=5 node=", "serial=1  timeline=5 node=n1", "serial=1 timeline=5 node=n1 ", "serial=1 timeline=5 node=n1 x",
-		"serial=01 timeline=5 node=n1", "serial=-1 timeline=5 node=n1", "serial=18446744073709551616 timeline=5 node=n1",
-		"serial=1 timeline=5 node=n1 node=n2", "serial=1 serial=1 timeline=5 node=n1", "serial=1 timeline=5 node=n%1", "serial=1 timeline=5 node=n%31",
-		"serial=1 timeline=5 node=n%2a", "serial=1 timeline=5 node=n 1", "serial=1 timeline=5 node=n'", "serial=1 timeline=5 node=\"n1\"",
-		"serial=1 timeline=5 node=n1 from=", "serial=1 timeline=5 node=n1 from=4", "serial=1 timeline=5 node=n1 from=5@0/1",
-		"serial=1 timeline=5 node=n1 from=3@0/1,4@0/2", "serial=1 timeline=5 node=n1 from=4@0/1,3@0/2", "serial=1 timeline=5 node=n1 from=4@0/1,",
-		"serial=1 timeline=5 node=n1 from=4@0/1,4@0/1", "serial=1 timeline=5 node=n1 from=x@0/1", "serial=1 timeline=5 node=n1 from=4@1",
-		"serial=1 timeline=5 node=n1 sync=1:n2", "serial=1 timeline=5 node=n1 sync=n1", "serial=1 timeline=5 node=n1 sync=n1:1:n2:n3",
-		"serial=1 timeline=5 node=n1 sync=n1:x:n2", "serial=1 timeline=5 node=n1 sync=n1:-1:n2", "serial=1 timeline=5 node=n1 sync=n1:+1:n2",
-		"serial=1 timeline=5 node=n1 sync=n1:0:n2", "serial=1 timeline=5 node=n1 sync=n1:1:n2,", "serial=1 timeline=5 node=n1 sync=n1:1:", "serial=1 timeline=5 node=n1 next=n1:1:n2,*:5@0/1",
-		"serial=1 timeline=5 node=n1 next=n1:1:n2", "serial=1 timeline=5 node=n1 next=n1:0:", "serial=1 timeline=5 node=n1 next=n1:0:4@0/1,5@0/2", "serial=1 timeline=5 node=n1 next=x",
-		"serial=1 timeline=5 node=n1 Upper=1", "serial=1 timeline=5 node=n1\n", "serial=1 timeline=5 node=n\x80", strings.Repeat("x=y ", 1000),
+		"", " ", "serial=1", "serial=1 timeline=5", "serial=1 node=n1", "timeline=5 node=n1",
+		"serial=1 timeline=0 node=n1",
+		"serial=1 timeline=5 node=", "serial=1  timeline=5 node=n1", "serial=1 timeline=5 node=n1 ",
+		"serial=1 timeline=5 node=n1 x",
+		"serial=01 timeline=5 node=n1", "serial=-1 timeline=5 node=n1",
+		"serial=18446744073709551616 timeline=5 node=n1",
+		"serial=1 timeline=5 node=n1 node=n2", "serial=1 serial=1 timeline=5 node=n1", "serial=1 timeline=5 node=n%1",
+		"serial=1 timeline=5 node=n%31",
+		"serial=1 timeline=5 node=n%2a", "serial=1 timeline=5 node=n 1", "serial=1 timeline=5 node=n'",
+		"serial=1 timeline=5 node=\"n1\"",
+		"serial=1 timeline=5 node=n1 from=", "serial=1 timeline=5 node=n1 from=4",
+		"serial=1 timeline=5 node=n1 from=5@0/1",
+		"serial=1 timeline=5 node=n1 from=3@0/1,4@0/2", "serial=1 timeline=5 node=n1 from=4@0/1,3@0/2",
+		"serial=1 timeline=5 node=n1 from=4@0/1,",
+		"serial=1 timeline=5 node=n1 from=4@0/1,4@0/1", "serial=1 timeline=5 node=n1 from=x@0/1",
+		"serial=1 timeline=5 node=n1 from=4@1",
+		"serial=1 timeline=5 node=n1 sync=1:n2", "serial=1 timeline=5 node=n1 sync=n1",
+		"serial=1 timeline=5 node=n1 sync=n1:1:n2:n3",
+		"serial=1 timeline=5 node=n1 sync=n1:x:n2", "serial=1 timeline=5 node=n1 sync=n1:-1:n2",
+		"serial=1 timeline=5 node=n1 sync=n1:+1:n2",
+		"serial=1 timeline=5 node=n1 sync=n1:0:n2", "serial=1 timeline=5 node=n1 sync=n1:1:n2,",
+		"serial=1 timeline=5 node=n1 sync=n1:1:", "serial=1 timeline=5 node=n1 next=n1:1:n2,*:5@0/1",
+		"serial=1 timeline=5 node=n1 next=n1:1:n2", "serial=1 timeline=5 node=n1 next=n1:0:",
+		"serial=1 timeline=5 node=n1 next=n1:0:4@0/1,5@0/2", "serial=1 timeline=5 node=n1 next=x",
+		"serial=1 timeline=5 node=n1 Upper=1", "serial=1 timeline=5 node=n1\n", "serial=1 timeline=5 node=n\x80",
+		strings.Repeat("x=y ", 1000),
 	} {
 		_, err := ParseRecord(text)
 		require.Error(t, err, text)
@@ -52,7 +69,9 @@ func TestRecordText(t *testing.T) {
 }
 
 func TestBallotText(t *testing.T) {
-	v := Vote{Node: "n3", Position: wal.Position{Timeline: 5, LSN: 0x7000000}, History: five, Known: 0x7000F00, Serial: 17}
+	v := Vote{
+		Node: "n3", Position: wal.Position{Timeline: 5, LSN: 0x7000000}, History: five, Known: 0x7000F00, Serial: 17,
+	}
 	const text = "serial=17 timeline=5 lsn=0/7000000 from=4@0/5000060,3@0/4000028 known=0/7000F00"
 	assert.Equal(t, text, v.Ballot())
 	got, err := ParseBallot("n3", text)
@@ -62,8 +81,10 @@ func TestBallotText(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, Vote{Node: "n1", Position: wal.Position{Timeline: 1}, History: history(1), Offline: true}, got)
 	for _, text := range []string{
-		"", "5#117440512", "serial=0 timeline=1", "serial=0 lsn=0/0", "timeline=1 lsn=0/0", "serial=0 timeline=1 lsn=0", "serial=0 timeline=1 lsn=0/0 lsn=0/0",
-		"serial=0 timeline=1 lsn=0/0 known=x", "serial=0 timeline=1 lsn=0/0 witness=no", "serial=0 timeline=1 lsn=0/0 from=1@0/0",
+		"", "5#117440512", "serial=0 timeline=1", "serial=0 lsn=0/0", "timeline=1 lsn=0/0", "serial=0 timeline=1 lsn=0",
+		"serial=0 timeline=1 lsn=0/0 lsn=0/0",
+		"serial=0 timeline=1 lsn=0/0 known=x", "serial=0 timeline=1 lsn=0/0 witness=no",
+		"serial=0 timeline=1 lsn=0/0 from=1@0/0",
 	} {
 		_, err := ParseBallot("n1", text)
 		require.Error(t, err, text)
@@ -75,7 +96,9 @@ func TestALongHistoryIsShortened(t *testing.T) {
 	for range 40 {
 		h = h.After(h.Timeline+1, wal.LSN(h.Timeline)<<24)
 	}
-	record := (*Record)(nil).Promoted("a-node-with-a-long-name-of-forty-letters", h, Rule{Need: 1, Of: names("n1", "n2")})
+	record := (*Record)(nil).Promoted("a-node-with-a-long-name-of-forty-letters", h, Rule{
+		Need: 1, Of: names("n1", "n2"),
+	})
 	assert.Len(t, record.History.Ancestors, MaxAncestors)
 	assert.Less(t, len(record.String()), 512)
 	assert.True(t, record.Describes(record.Node, h))
@@ -113,9 +136,12 @@ func TestRecordOfAPromotion(t *testing.T) {
 	assert.Equal(t, "serial=2 timeline=1 node=n1 sync=n1:1:n2,n3 next=n2:1:n1,n3:1@0/3000000", begun.String())
 	assert.Empty(t, first.Next, "the older value is left as it was")
 	again := begun.Promoting(at("n3"), oneOfThree("n3"))
-	assert.Equal(t, "serial=3 timeline=1 node=n1 sync=n1:1:n2,n3 next=n2:1:n1,n3:1@0/3000000 next=n3:1:n1,n2:1@0/3000000", again.String())
+	assert.Equal(t,
+		"serial=3 timeline=1 node=n1 sync=n1:1:n2,n3 next=n2:1:n1,n3:1@0/3000000 next=n3:1:n1,n2:1@0/3000000",
+		again.String())
 	done := again.Promoted("n3", history(2, wal.Ancestor{Timeline: 1, End: 0x3000000}), oneOfThree("n3"))
-	assert.Equal(t, "serial=4 timeline=2 node=n3 from=1@0/3000000 sync=n3:1:n1,n2 past=2:0:n1:n3:%:%:?-", done.String(), "the rules of before are covered")
+	assert.Equal(t, "serial=4 timeline=2 node=n3 from=1@0/3000000 sync=n3:1:n1,n2 past=2:0:n1:n3:%:%:?-", done.String(),
+		"the rules of before are covered")
 }
 
 func TestRecordKeepsTheRulesThatANewOneDoesNotMakeUpFor(t *testing.T) {
@@ -139,10 +165,12 @@ func TestRecordKeepsTheRulesThatANewOneDoesNotMakeUpFor(t *testing.T) {
 	}
 	begun := before.Promoting(Vote{Node: "n2"}, Rule{Need: 1, Of: names("n1", "dr")})
 	after := begun.Promoted("n3", two, Rule{Need: 1, Of: names("n2", "dr")})
-	assert.Equal(t, "n3 needs 1 of n2, dr; n2 needs 1 of n1, dr; n1 needs 1 of n2, n3", rulesText(after.Sync), "the newest first")
+	assert.Equal(t, "n3 needs 1 of n2, dr; n2 needs 1 of n1, dr; n1 needs 1 of n2, n3", rulesText(after.Sync),
+		"the newest first")
 	begun = begun.Promoting(Vote{Node: "n4"}, Rule{Need: 1, Of: names("dr", "n5")})
 	after = begun.Promoted("n3", two, Rule{Need: 1, Of: names("n2", "dr")})
-	assert.Equal(t, "n3 needs 1 of n2, dr; n4 needs 1 of dr, n5; n2 needs 1 of n1, dr; n1 needs 1 of n2, n3", rulesText(after.Sync))
+	assert.Equal(t, "n3 needs 1 of n2, dr; n4 needs 1 of dr, n5; n2 needs 1 of n1, dr; n1 needs 1 of n2, n3",
+		rulesText(after.Sync))
 }
 
 func rulesText(rules []Rule) string {
@@ -183,13 +211,15 @@ func TestRecordFollowsTheSetting(t *testing.T) {
 }
 
 func anyName(t *rapid.T, label string) string {
-	return rapid.OneOf(rapid.SampledFrom(names("n1", "n2", "db-3.example.org", "a b", "*", "%", "", "é")), rapid.String()).Draw(t, label)
+	return rapid.OneOf(rapid.SampledFrom(names("n1", "n2", "db-3.example.org", "a b", "*", "%", "", "é")),
+		rapid.String()).Draw(t, label)
 }
 
 func anyHistory(t *rapid.T) wal.History {
 	h := history(wal.Timeline(rapid.IntRange(1, 3).Draw(t, "first timeline")))
 	for range rapid.IntRange(0, MaxAncestors).Draw(t, "ancestors") {
-		h = h.After(h.Timeline+wal.Timeline(rapid.IntRange(1, 3).Draw(t, "step")), h.Parent().End+wal.LSN(rapid.Uint64Range(0, 1<<36).Draw(t, "length")))
+		h = h.After(h.Timeline+wal.Timeline(rapid.IntRange(1, 3).Draw(t, "step")),
+			h.Parent().End+wal.LSN(rapid.Uint64Range(0, 1<<36).Draw(t, "length")))
 	}
 	return h
 }
@@ -209,14 +239,19 @@ func TestRecordAndBallotRoundTrip(t *testing.T) {
 		}
 		for range rapid.IntRange(0, 3).Draw(t, "attempts") {
 			h := anyHistory(t)
-			at := wal.Position{Timeline: h.Timeline, LSN: h.Parent().End + wal.LSN(rapid.Uint64Range(0, 1<<36).Draw(t, "at"))}
+			at := wal.Position{
+				Timeline: h.Timeline, LSN: h.Parent().End + wal.LSN(rapid.Uint64Range(0, 1<<36).Draw(t, "at")),
+			}
 			r.Next = append(r.Next, Attempt{rule(), at, h})
 		}
 		got, err := ParseRecord(r.String())
 		require.NoError(t, err)
 		require.Equal(t, r, got)
 
-		v := Vote{Node: "n1", History: r.History, Serial: r.Serial, Known: wal.LSN(rapid.Uint64().Draw(t, "known")), Offline: rapid.Bool().Draw(t, "witness")}
+		v := Vote{
+			Node: "n1", History: r.History, Serial: r.Serial, Known: wal.LSN(rapid.Uint64().Draw(t, "known")),
+			Offline: rapid.Bool().Draw(t, "witness"),
+		}
 		v.Position = wal.Position{Timeline: v.History.Timeline, LSN: wal.LSN(rapid.Uint64().Draw(t, "lsn"))}
 		vote, err := ParseBallot("n1", v.Ballot())
 		require.NoError(t, err)
@@ -225,7 +260,8 @@ func TestRecordAndBallotRoundTrip(t *testing.T) {
 }
 
 func FuzzParseRecord(f *testing.F) {
-	f.Add("serial=17 timeline=5 node=n2 from=4@0/5000060,3@0/4000028 sync=n2:1:n1,a%20b,% sync=n1:2 next=n3:0:5@0/7000000,4@0/5000060,3@0/4000028 next=n1:1:n2:1@0/1")
+	f.Add("serial=17 timeline=5 node=n2 from=4@0/5000060,3@0/4000028 sync=n2:1:n1,a%20b,% sync=n1:2 " +
+		"next=n3:0:5@0/7000000,4@0/5000060,3@0/4000028 next=n1:1:n2:1@0/1")
 	f.Add("serial=1 timeline=1 node=n1 new=x")
 	f.Fuzz(func(t *testing.T, s string) {
 		r, err := ParseRecord(s)

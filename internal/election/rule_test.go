@@ -44,9 +44,12 @@ func TestParseSynchronousStandbyNames(t *testing.T) {
 		assert.Equal(t, want, got, setting)
 	}
 	for _, setting := range []string{
-		" ", ",", "n1,", ",n1", "n1 n2", "n1,,n2", "n-1", "n.1", "n1;", "'n1'", "(n1)", "2 n1", "2 (n1", "2 n1)", "2 ()", "2 (n1))",
-		"2 (n1),", "2 (n1) n2", "any", "first", "ANY (n1)", "ANY 0 (n1)", "0 (n1)", "ANY -1 (n1)", "ANY n (n1)", `ANY "1" (n1)`, "ANY 2 n1",
-		"ANY 1 (ANY)", "n1, first", "2a", "2a (n1)", "$a", `"n1`, `"n1""`, `n1"`, "ANY 99999999999 (n1)", "\x00", "ANY 1 (n1, 2 (n2))",
+		" ", ",", "n1,", ",n1", "n1 n2", "n1,,n2", "n-1", "n.1", "n1;", "'n1'", "(n1)", "2 n1", "2 (n1", "2 n1)",
+		"2 ()", "2 (n1))",
+		"2 (n1),", "2 (n1) n2", "any", "first", "ANY (n1)", "ANY 0 (n1)", "0 (n1)", "ANY -1 (n1)", "ANY n (n1)",
+		`ANY "1" (n1)`, "ANY 2 n1",
+		"ANY 1 (ANY)", "n1, first", "2a", "2a (n1)", "$a", `"n1`, `"n1""`, `n1"`, "ANY 99999999999 (n1)", "\x00",
+		"ANY 1 (n1, 2 (n2))",
 		"FIRST ANY 1 (n1)", strings.Repeat("(", 10000),
 	} {
 		_, err := ParseSynchronousStandbyNames(setting)
@@ -64,14 +67,16 @@ func TestRuleFor(t *testing.T) {
 		connected []string
 		want      Rule
 	}{
-		"asynchronous":                   {"", nil, Rule{"n1", 0, nil}},
-		"the primary's own name":         {"ANY 1 (n1, n2, n3)", names("n2", "n3"), Rule{"n1", 1, names("n2", "n3")}},
-		"FIRST counts like ANY":          {"FIRST 1 (n3, n2)", nil, Rule{"n1", 1, names("n3", "n2")}},
-		"a plain list is FIRST 1":        {"n2, n3", nil, Rule{"n1", 1, names("n2", "n3")}},
-		"without regard to case":         {"ANY 1 (N1, N2, n3, N3)", nil, Rule{"n1", 1, names("n2", "n3")}},
-		"not a node of the cluster":      {"ANY 1 (n2, dr)", nil, Rule{"n1", 1, names("n2", "dr")}},
-		"any":                            {"ANY 1 (*)", names("n2"), Rule{"n1", 1, names("n2", "n3")}},
-		"any, and a stranger streams":    {"ANY 1 (*)", names("n2", "pg_receivewal"), Rule{"n1", 1, names("n2", "n3", "pg_receivewal")}},
+		"asynchronous":              {"", nil, Rule{"n1", 0, nil}},
+		"the primary's own name":    {"ANY 1 (n1, n2, n3)", names("n2", "n3"), Rule{"n1", 1, names("n2", "n3")}},
+		"FIRST counts like ANY":     {"FIRST 1 (n3, n2)", nil, Rule{"n1", 1, names("n3", "n2")}},
+		"a plain list is FIRST 1":   {"n2, n3", nil, Rule{"n1", 1, names("n2", "n3")}},
+		"without regard to case":    {"ANY 1 (N1, N2, n3, N3)", nil, Rule{"n1", 1, names("n2", "n3")}},
+		"not a node of the cluster": {"ANY 1 (n2, dr)", nil, Rule{"n1", 1, names("n2", "dr")}},
+		"any":                       {"ANY 1 (*)", names("n2"), Rule{"n1", 1, names("n2", "n3")}},
+		"any, and a stranger streams": {"ANY 1 (*)", names("n2", "pg_receivewal"), Rule{
+			"n1", 1, names("n2", "n3", "pg_receivewal"),
+		}},
 		"any beside a name":              {"FIRST 2 (dr, *)", names("n3"), Rule{"n1", 2, names("n2", "n3", "dr")}},
 		"a list is not for strangers":    {"ANY 1 (n2, n3)", names("pg_receivewal"), Rule{"n1", 1, names("n2", "n3")}},
 		"somebody uses the primary's":    {"ANY 1 (n1, n2)", names("n1", "n2"), Rule{"n1", 1, names("n1", "n2")}},
@@ -108,14 +113,16 @@ func TestRuleSettled(t *testing.T) {
 		voters []string
 		want   bool
 	}{
-		"asynchronous":                         {Rule{"n1", 0, nil}, nil, true},
-		"ANY 1 of two, one votes":              {Rule{"n1", 1, names("n2", "n3")}, names("n3"), false},
-		"ANY 1 of two, both vote":              {Rule{"n1", 1, names("n2", "n3")}, names("n3", "n2"), true},
-		"ANY 1 of two, the primary votes":      {Rule{"n1", 1, names("n2", "n3")}, names("n1"), true},
-		"ANY 2 of two, one votes":              {Rule{"n1", 2, names("n2", "n3")}, names("n3"), true},
-		"ANY 2 of two, a stranger votes":       {Rule{"n1", 2, names("n2", "n3")}, names("n4"), false},
-		"ANY 2 of four, two vote":              {Rule{"n1", 2, names("n2", "n3", "n4", "n5")}, names("n2", "n3"), false},
-		"ANY 2 of four, three vote":            {Rule{"n1", 2, names("n2", "n3", "n4", "n5")}, names("n2", "n3", "n5"), true},
+		"asynchronous":                    {Rule{"n1", 0, nil}, nil, true},
+		"ANY 1 of two, one votes":         {Rule{"n1", 1, names("n2", "n3")}, names("n3"), false},
+		"ANY 1 of two, both vote":         {Rule{"n1", 1, names("n2", "n3")}, names("n3", "n2"), true},
+		"ANY 1 of two, the primary votes": {Rule{"n1", 1, names("n2", "n3")}, names("n1"), true},
+		"ANY 2 of two, one votes":         {Rule{"n1", 2, names("n2", "n3")}, names("n3"), true},
+		"ANY 2 of two, a stranger votes":  {Rule{"n1", 2, names("n2", "n3")}, names("n4"), false},
+		"ANY 2 of four, two vote": {Rule{"n1", 2, names("n2", "n3", "n4", "n5")},
+			names("n2", "n3"), false},
+		"ANY 2 of four, three vote": {Rule{"n1", 2, names("n2", "n3", "n4", "n5")},
+			names("n2", "n3", "n5"), true},
 		"a pair, the other votes":              {Rule{"n1", 1, names("n2")}, names("n2"), true},
 		"more than there are, nothing returns": {Rule{"n1", 3, names("n2", "n3")}, nil, true},
 		"only itself, nothing returns":         {Rule{"n1", 1, nil}, nil, true},
@@ -213,7 +220,8 @@ func TestCoveringRulesProtectOlderCommits(t *testing.T) {
 				continue
 			}
 			for _, h := range holders(older) {
-				assert.True(t, meet(append(h, newer.Primary), voters), "%v then %v, voters %v, on %v", older, newer, voters, h)
+				assert.True(t, meet(append(h, newer.Primary), voters), "%v then %v, voters %v, on %v", older,
+					newer, voters, h)
 			}
 		}
 	})
@@ -228,7 +236,9 @@ func TestOnlyBeingAloneCoversAPrimaryThatWasAlone(t *testing.T) {
 }
 
 func FuzzParseSynchronousStandbyNames(f *testing.F) {
-	for _, seed := range []string{"", "ANY 2 (n1, n2, n3)", `FIRST 1 ("a b", *)`, "n1,n2", "2 (a)", `"x""y"`, "any, first", "1,2", "\xff"} {
+	for _, seed := range []string{
+		"", "ANY 2 (n1, n2, n3)", `FIRST 1 ("a b", *)`, "n1,n2", "2 (a)", `"x""y"`, "any, first", "1,2", "\xff",
+	} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, setting string) {

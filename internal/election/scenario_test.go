@@ -124,7 +124,8 @@ func (s *scenario) catchUp(want string) {
 
 // waitingFor reads when a replaying node is waited for.
 func (s *scenario) waitingFor(v string) {
-	waiting, known := map[string]ReplayWait{"who is needed": WaitIfNeeded, "the primary": WaitForPrimary, "nobody": WaitForNone}[v]
+	waiting, known := map[string]ReplayWait{"who is needed": WaitIfNeeded, "the primary": WaitForPrimary,
+		"nobody": WaitForNone}[v]
 	require.True(s.t, known, s.where)
 	s.vacancy.Waiting = waiting
 }
@@ -271,7 +272,9 @@ func (s *scenario) decision(want string) {
 		order = append([]string{candidate}, order...)
 	}
 	require.NotEmpty(s.t, order, s.where)
-	q := Question{Candidate: s.votes[order[0]], Record: s.record, Guard: s.vacancy.Guard, End: s.end, Waiting: s.vacancy.Waiting}
+	q := Question{
+		Candidate: s.votes[order[0]], Record: s.record, Guard: s.vacancy.Guard, End: s.end, Waiting: s.vacancy.Waiting,
+	}
 	for _, node := range order[1:] {
 		q.Others = append(q.Others, s.votes[node])
 	}

@@ -246,8 +246,8 @@ func ParseStoredSummary(text string) (StoredSummary, error) {
 	return summary, nil
 }
 
-// storedSummary parses the labels of a stored summary, which a ballot has, too. In stored=17.3 for=n2:1 the node has stored
-// serial 17 with revision 3, and a vote that lets n2 begin term 1.
+// storedSummary parses the labels of a stored summary, which a ballot has, too. In stored=17.3 for=n2:1 the node has
+// stored serial 17 with revision 3, and a vote that lets n2 begin term 1.
 func (l *labels) storedSummary() (summary StoredSummary) {
 	version, _ := l.text("stored", true)
 	serial, revision, _ := strings.Cut(version, ".")

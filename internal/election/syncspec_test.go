@@ -21,7 +21,8 @@ func TestTheConfiguredSyncList(t *testing.T) {
 		{wish: "ANY 2 (*)", listed: "a b c", streams: "a b", away: "c", strict: "ANY 2 (a, b)"},
 		{wish: "ANY 2 (*)", listed: "a b", streams: "a", away: "b c", strict: "ANY 2 (a, b)", prefer: "ANY 1 (a)"},
 		{wish: "ANY 2 (*)", listed: "a b", streams: "a", away: "b c", unsure: true, strict: "ANY 2 (a, b)"},
-		{wish: "ANY 2 (*)", listed: "a", streams: "a", away: "c", strict: "ANY 2 (a, b, c)", prefer: "ANY 1 (a)"}, // b catches up
+		// b catches up
+		{wish: "ANY 2 (*)", listed: "a", streams: "a", away: "c", strict: "ANY 2 (a, b, c)", prefer: "ANY 1 (a)"},
 		{wish: "ANY 2 (*)", listed: "a", streams: "a b", away: "c", strict: "ANY 2 (a, b)"},
 		{wish: "FIRST 1 (p, C, *)", streams: "a b c", strict: "FIRST 1 (c, a, b)"},
 		{wish: "c, b", listed: "b c", streams: "a b", away: "c", strict: "FIRST 1 (b)"},
@@ -57,7 +58,9 @@ func TestAnEarlierPrimarysRuleDoesNotStandForGoingOnAlone(t *testing.T) {
 func TestAJoiningStandbyDoesNotKeepAPrimaryOnRecordAsAlone(t *testing.T) {
 	one, both := Rule{Primary: "a", Need: 1, Of: names("b")}, Rule{Primary: "a", Need: 1, Of: names("b", "c")}
 	for flushed, want := range map[wal.LSN]Rule{499: AloneRule("a"), 500: both} {
-		kept, _ := Record{Node: "a", Sync: []Rule{AloneRule("a")}}.Keep(one, both, 500, map[string]wal.LSN{"b": flushed, "c": 500})
+		kept, _ := Record{Node: "a", Sync: []Rule{AloneRule("a")}}.Keep(one, both, 500, map[string]wal.LSN{
+			"b": flushed, "c": 500,
+		})
 		assert.Equal(t, []Rule{want}, kept.Sync, "b has flushed %s", flushed)
 	}
 }

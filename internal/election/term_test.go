@@ -6,11 +6,14 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// Confirm would refuse the candidate for such a vote again and again. Without it, the old primary is asked for a new one.
+// Confirm would refuse the candidate for such a vote again and again. Without it, the old primary is asked for a new
+// one.
 func TestAHandoverAllowsNoTermThatAnAbsentCandidateMayHaveBegun(t *testing.T) {
 	old := StoredSummary{VotedFor: CandidateTerms{"n2": 3, "n3": 3}}
 	votes := func(forAbsent Term) []Vote {
-		return []Vote{{Node: "n2"}, {Node: "n3", StoredSummary: &StoredSummary{VotedFor: CandidateTerms{"n4": forAbsent}}}}
+		return []Vote{
+			{Node: "n2"}, {Node: "n3", StoredSummary: &StoredSummary{VotedFor: CandidateTerms{"n4": forAbsent}}},
+		}
 	}
 	assert.True(t, old.AllowsHigherTerm("n1", "n2", votes(2)))
 	assert.False(t, old.AllowsHigherTerm("n1", "n2", votes(3)))
@@ -20,5 +23,6 @@ func TestAHandoverAllowsNoTermThatAnAbsentCandidateMayHaveBegun(t *testing.T) {
 func TestAVoteForTheOldPrimaryDoesNotOutrankItsHandover(t *testing.T) {
 	voters := []Vote{{Node: "n3", StoredSummary: &StoredSummary{VotedFor: CandidateTerms{"n1": 2, "n2": 3}}}}
 	assert.True(t, StoredSummary{VotedFor: CandidateTerms{"n2": 2}}.AllowsHigherTerm("n1", "n2", voters))
-	assert.False(t, StoredSummary{VotedFor: CandidateTerms{"n2": 2, "n1": 3}}.AllowsHigherTerm("n1", "n2", voters), "it has been a candidate since")
+	assert.False(t, StoredSummary{VotedFor: CandidateTerms{"n2": 2, "n1": 3}}.AllowsHigherTerm("n1", "n2", voters),
+		"it has been a candidate since")
 }

@@ -23,19 +23,21 @@ func TestWhichPromotionMayBeLeftUnwritten(t *testing.T) {
 		change func(*move)
 		want   bool
 	}{
-		"all others have voted":          {func(*move) {}, true},
-		"a stricter rule":                {func(m *move) { m.rule.Need = 2 }, true},
-		"a shorter list":                 {func(m *move) { m.rule.Of = []string{"c"} }, true},
-		"an asynchronous record":         {func(m *move) { m.record.Sync[0] = Rule{Primary: "a"} }, false},
-		"no promotion begins":            {func(m *move) { m.next.Next = nil }, false},
-		"an earlier one has not ended":   {func(m *move) { m.next.Next = append(m.next.Next, m.next.Next[0]) }, false},
-		"a new term":                     {func(m *move) { m.next = m.next.InTerm(1) }, false},
-		"skipped timelines":              {func(m *move) { m.next = m.next.Skipping(2, 3) }, false},
-		"from another timeline":          {func(m *move) { m.next.Next[0].At.Timeline = 3 }, false},
-		"it will wait for nobody":        {func(m *move) { m.rule.Need, m.rule.Of = 0, nil }, false},
-		"it will commit alone":           {func(m *move) { m.rule.Of = []string{"b"} }, false},
-		"a looser rule":                  {func(m *move) { m.record.Sync[0].Need = 2 }, false},
-		"a standby that no rule had":     {func(m *move) { m.rule.Of, m.known["d"] = []string{"a", "d"}, votedFor("b", 3) }, false},
+		"all others have voted":        {func(*move) {}, true},
+		"a stricter rule":              {func(m *move) { m.rule.Need = 2 }, true},
+		"a shorter list":               {func(m *move) { m.rule.Of = []string{"c"} }, true},
+		"an asynchronous record":       {func(m *move) { m.record.Sync[0] = Rule{Primary: "a"} }, false},
+		"no promotion begins":          {func(m *move) { m.next.Next = nil }, false},
+		"an earlier one has not ended": {func(m *move) { m.next.Next = append(m.next.Next, m.next.Next[0]) }, false},
+		"a new term":                   {func(m *move) { m.next = m.next.InTerm(1) }, false},
+		"skipped timelines":            {func(m *move) { m.next = m.next.Skipping(2, 3) }, false},
+		"from another timeline":        {func(m *move) { m.next.Next[0].At.Timeline = 3 }, false},
+		"it will wait for nobody":      {func(m *move) { m.rule.Need, m.rule.Of = 0, nil }, false},
+		"it will commit alone":         {func(m *move) { m.rule.Of = []string{"b"} }, false},
+		"a looser rule":                {func(m *move) { m.record.Sync[0].Need = 2 }, false},
+		"a standby that no rule had": {func(m *move) {
+			m.rule.Of, m.known["d"] = []string{"a", "d"}, votedFor("b", 3)
+		}, false},
 		"the old primary is silent":      {func(m *move) { m.rule.Of = []string{"c"}; delete(m.known, "a") }, false},
 		"an old rule's standby is":       {func(m *move) { m.rule.Of = []string{"a"}; delete(m.known, "c") }, false},
 		"a vote for another node":        {func(m *move) { m.known["c"] = votedFor("c", 3) }, false},
@@ -48,10 +50,15 @@ func TestWhichPromotionMayBeLeftUnwritten(t *testing.T) {
 			require.NoError(t, err)
 			me := Vote{Node: "b", Position: wal.Position{Timeline: 2, LSN: 500}, History: record.History}
 			next := record.Promoting(me, Rule{Need: 1, Of: []string{"a", "c"}})
-			m := move{record, next, &next.Next[0].Rule, map[string]StoredSummary{"a": votedFor("b", 3), "c": votedFor("b", 3)}}
+			m := move{
+				record, next, &next.Next[0].Rule, map[string]StoredSummary{
+					"a": votedFor("b", 3), "c": votedFor("b", 3),
+				},
+			}
 			c.change(&m)
 			assert.Equal(t, c.want, m.record.MayLeaveUnwritten(m.next, m.known, "a", "b", "c"))
-			assert.False(t, m.record.MayLeaveUnwritten(m.next, m.known, "a", "b", "c", "e"), "a node that runs, and has no vote")
+			assert.False(t, m.record.MayLeaveUnwritten(m.next, m.known, "a", "b", "c", "e"),
+				"a node that runs, and has no vote")
 		})
 	}
 	assert.False(t, (*Record)(nil).MayLeaveUnwritten(Record{Serial: 1, Next: []Attempt{{}}}, nil), "no record")

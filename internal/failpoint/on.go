@@ -11,8 +11,8 @@ import (
 )
 
 // A test requests a failure with a file of one line: the step's name, what should happen, and optionally the action,
-// because a demotion also passes through the steps of a start. The file is removed when the step is reached. Only root can
-// write to resource-agents' directory.
+// because a demotion also passes through the steps of a start. The file is removed when the step is reached. Only root
+// can write to resource-agents' directory.
 const (
 	file    = "/run/resource-agents/pgsqlms-failpoint"
 	hitFile = file + ".hit"
@@ -55,8 +55,8 @@ func asked(line, name string, args []string) string {
 	return fields[1]
 }
 
-// hold waits until the node is killed or hitFile is removed. If the agents of two nodes reach the step at once, only one
-// of the nodes is killed.
+// hold waits until the node is killed or hitFile is removed. If the agents of two nodes reach the step at once, only
+// one of the nodes is killed.
 func hold() {
 	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
 		if _, err := os.Stat(hitFile); os.IsNotExist(err) {

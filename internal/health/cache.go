@@ -11,8 +11,8 @@ import (
 	"pgsqlms/internal/command"
 )
 
-// Cache shares the result of a probe among concurrent callers, so that only one of them queries Pacemaker or PostgreSQL.
-// With a directory it is shared among processes, too.
+// Cache shares the result of a probe among concurrent callers, so that only one of them queries Pacemaker or
+// PostgreSQL. With a directory it is shared among processes, too.
 type Cache struct {
 	Dir   string        // writable only by this user and root; empty to cache in this process only
 	Name  string        // of the file
@@ -33,8 +33,8 @@ const maxSnapshot = 16 << 20
 // pollInterval is how often a caller checks for the result of another one's probe.
 const pollInterval = 5 * time.Millisecond
 
-// Get returns the cached result, or a new one that look makes from the last. It is empty if there is none yet and look takes
-// too long.
+// Get returns the cached result, or a new one that look makes from the last. It is empty if there is none yet and look
+// takes too long.
 func (s *Cache) Get(look func(last []byte) []byte) []byte {
 	wait := s.Wait
 	if _, age := s.read(); age >= databaseValidity {

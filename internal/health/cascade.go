@@ -12,8 +12,8 @@ import (
 // primaryWait is how long a cascading standby waits for the primary's answer.
 const primaryWait = databaseWait / 2
 
-// askPrimaryLSN returns the primary's position for a cascading standby, whose WAL receiver only knows that of its upstream. It is
-// zero if the primary does not answer, or is on another timeline.
+// askPrimaryLSN returns the primary's position for a cascading standby, whose WAL receiver only knows that of its
+// upstream. It is zero if the primary does not answer, or is on another timeline.
 func askPrimaryLSN(ctx context.Context, i survey.Instance, d Database) wal.LSN {
 	ctx, cancel := context.WithTimeout(ctx, primaryWait)
 	defer cancel()

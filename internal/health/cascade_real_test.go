@@ -23,8 +23,11 @@ func TestRealLagOfACascadingStandbyIsUnknownOnAnotherTimeline(t *testing.T) {
 	a.Configure(t, "primary_conninfo = 'host="+a.Conf.Host+" user=postgres'\n")
 	a.Run(t, "pg_ctl", "start", "-D", a.Conf.DataDir, "-l", a.Conf.LogPath)
 	ask := func(on wal.Timeline) wal.LSN {
-		return askPrimaryLSN(t.Context(), survey.Instance{Instance: pg.New(a.Conf.Instance())}, Database{End: wal.Position{Timeline: on}})
+		return askPrimaryLSN(t.Context(), survey.Instance{Instance: pg.New(a.Conf.Instance())}, Database{
+			End: wal.Position{Timeline: on},
+		})
 	}
-	require.Eventually(t, func() bool { return ask(2) != 0 }, time.Minute, timing.ConnectInterval, "a slow answer counts as none")
+	require.Eventually(t, func() bool { return ask(2) != 0 }, time.Minute, timing.ConnectInterval,
+		"a slow answer counts as none")
 	require.Zero(t, ask(1))
 }

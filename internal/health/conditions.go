@@ -16,12 +16,13 @@ type conditions struct {
 	streaming bool    // a standby has to stream
 }
 
-// errNotEvaluated is returned for one of Patroni's conditions that is not evaluated, such as a tag. No node meets it, or
-// clients could be sent to a node that the condition is meant to exclude.
+// errNotEvaluated is returned for one of Patroni's conditions that is not evaluated, such as a tag. No node meets it,
+// or clients could be sent to a node that the condition is meant to exclude.
 var errNotEvaluated = errors.New("expected lag, mode=write, mode=apply or replication_state=streaming")
 
-// parseConditions parses the query parameters for a path. If a condition is given twice, both apply. A parameter that is no
-// condition is ignored: clients add their own, for example to bypass a cache. Only /readiness has the condition mode.
+// parseConditions parses the query parameters for a path. If a condition is given twice, both apply. A parameter that
+// is no condition is ignored: clients add their own, for example to bypass a cache. Only /readiness has the condition
+// mode.
 func parseConditions(path string, values url.Values) (conditions, error) {
 	q := conditions{written: values.Has("mode") && !slices.Contains(values["mode"], "apply")}
 	for _, name := range slices.Sorted(maps.Keys(values)) {

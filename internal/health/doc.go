@@ -1,6 +1,6 @@
-// Package health serves this node's state to load balancers and monitoring over HTTP, with the paths and codes of Patroni's
-// REST API. It changes nothing, and costs no more than a monitor of the agent: of many concurrent processes one probes, and
-// the others use its result. Under systemd, the process that reads requests is not the one that probes.
+// Package health serves this node's state to load balancers and monitoring over HTTP, with the paths and codes of
+// Patroni's REST API. It changes nothing, and costs no more than a monitor of the agent: of many concurrent processes
+// one probes, and the others use its result. Under systemd, the process that reads requests is not the one that probes.
 //
 // Pacemaker has no read-only access, unless the whole cluster uses ACLs. So the process that probes runs as root, and
 // parses no HTTP. Files written by the agent could not replace it: they would be as old as a monitor's interval, and in

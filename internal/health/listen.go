@@ -26,7 +26,8 @@ const (
 	// idleWait is how long an idle connection is kept open.
 	idleWait = 30 * time.Second
 
-	// lastWait is the time that running requests get when the server ends, and that a client gets to read the last answer.
+	// lastWait is the time that running requests get when the server ends, and that a client gets to read the last
+	// answer.
 	lastWait = time.Second
 
 	// acceptRetry is the pause after a failed accept, as when no file descriptor is free.
@@ -43,15 +44,15 @@ func Listen(ctx context.Context, address string, h http.Handler) error {
 	return serve(ctx, []net.Listener{listener}, httpHandler(h))
 }
 
-// systemdLife is the lifetime of a socket-activated process. The next request starts a new one, so an upgraded package is
-// soon in use, and nothing runs without requests.
+// systemdLife is the lifetime of a socket-activated process. The next request starts a new one, so an upgraded package
+// is soon in use, and nothing runs without requests.
 //
 // A process for each request would take 6 ms of CPU time, so 200 requests a second would take more than a core from the
 // database.
 const systemdLife = 10 * time.Minute
 
-// ListenForSystemd serves HTTP on the listening sockets that systemd has passed, for systemdLife. passed is false if there
-// is none; with Accept=yes, systemd passes a connection.
+// ListenForSystemd serves HTTP on the listening sockets that systemd has passed, for systemdLife. passed is false if
+// there is none; with Accept=yes, systemd passes a connection.
 func ListenForSystemd(ctx context.Context, environment []string, h http.Handler) (passed bool, err error) {
 	return serveForSystemd(ctx, environment, httpHandler(h))
 }
@@ -63,7 +64,8 @@ func serveForSystemd(ctx context.Context, environment []string, talk connHandler
 	if command.Variable(environment, "LISTEN_PID") != strconv.Itoa(os.Getpid()) || count < 1 {
 		return false, nil
 	}
-	if listens, err := syscall.GetsockoptInt(first, syscall.SOL_SOCKET, syscall.SO_ACCEPTCONN); err != nil || listens == 0 {
+	if listens, err := syscall.GetsockoptInt(first, syscall.SOL_SOCKET, syscall.SO_ACCEPTCONN); err != nil ||
+		listens == 0 {
 		return false, nil //nolint:nilerr // not a listening socket
 	}
 	var listeners []net.Listener
@@ -90,7 +92,8 @@ func serve(ctx context.Context, listeners []net.Listener, talk connHandler) erro
 	defer fail(nil)
 	var all sync.WaitGroup
 	for _, listener := range listeners {
-		context.AfterFunc(serving, func() { _ = listener.Close() }) // systemd keeps later connections for the next process
+		// systemd keeps later connections for the next process
+		context.AfterFunc(serving, func() { _ = listener.Close() })
 		all.Go(func() { fail(accept(serving, listener, talk, &all)) })
 	}
 	<-serving.Done()

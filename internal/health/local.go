@@ -63,7 +63,8 @@ func (s *Local) Finish() {
 	}
 }
 
-// getCached decodes a cache's value into found, refreshing it with look if needed. A value that cannot be decoded is zero.
+// getCached decodes a cache's value into found, refreshing it with look if needed. A value that cannot be decoded is
+// zero.
 func getCached[T any](s *Cache, found *T, look func(last T) T) {
 	text := s.Get(func(before []byte) []byte {
 		text, err := json.Marshal(look(read[T](before)))

@@ -223,7 +223,8 @@ func TestConnectionIsKept(t *testing.T) {
 	require.NoError(t, err)
 	defer conn.Close()
 	const body = "GET /primary HTTP/1.1\r\n\r\n"
-	_, err = io.WriteString(conn, body+"OPTIONS * HTTP/1.1\r\n\r\nGET /replica HTTP/1.1\r\nContent-Length: 25\r\n\r\n"+body)
+	_, err = io.WriteString(conn,
+		body+"OPTIONS * HTTP/1.1\r\n\r\nGET /replica HTTP/1.1\r\nContent-Length: 25\r\n\r\n"+body)
 	require.NoError(t, err)
 	answers := bufio.NewReader(conn)
 	for _, want := range []int{200, 503, 503} {
@@ -240,7 +241,10 @@ func TestConnectionIsKept(t *testing.T) {
 
 // Any input gets a valid response, or none.
 func FuzzRequest(f *testing.F) {
-	for _, seed := range []string{"GET /primary HTTP/1.0\r\n\r\n", "HEAD /replica?lag=1MB HTTP/1.1\r\nHost: a\r\n\r\n", "OPTIONS * HTTP/1.1\r\n\r\n", "GET http://a/sync HTTP/1.1\n\n", "GET /?lag=\x00"} {
+	for _, seed := range []string{
+		"GET /primary HTTP/1.0\r\n\r\n", "HEAD /replica?lag=1MB HTTP/1.1\r\nHost: a\r\n\r\n",
+		"OPTIONS * HTTP/1.1\r\n\r\n", "GET http://a/sync HTTP/1.1\n\n", "GET /?lag=\x00",
+	} {
 		f.Add([]byte(seed))
 	}
 	h := handler(f, standbyNode())

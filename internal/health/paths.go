@@ -34,15 +34,16 @@ func orPrimary(c check) check {
 	return func(l Snapshot, q conditions) bool { return l.IsPrimary() || c(l, q) }
 }
 
-// checks maps Patroni's paths to their checks. Patroni distinguishes quorum standbys from synchronous ones; the cluster's
-// record does not.
+// checks maps Patroni's paths to their checks. Patroni distinguishes quorum standbys from synchronous ones; the
+// cluster's record does not.
 var checks = map[string]check{
 	"/": primary, "/primary": primary, "/master": primary, "/leader": primary, "/read-write": primary,
 	"/replica":   replica,
 	"/read-only": orPrimary(replica),
 	"/sync":      syncReplica, "/synchronous": syncReplica, "/quorum": syncReplica,
-	"/read-only-sync": orPrimary(syncReplica), "/read-only-synchronous": orPrimary(syncReplica), "/read-only-quorum": orPrimary(syncReplica),
-	"/async": asyncReplica, "/asynchronous": asyncReplica,
+	"/read-only-sync": orPrimary(syncReplica), "/read-only-synchronous": orPrimary(syncReplica),
+	"/read-only-quorum": orPrimary(syncReplica),
+	"/async":            asyncReplica, "/asynchronous": asyncReplica,
 
 	"/standby-leader": followsSite, "/standby_leader": followsSite,
 
@@ -51,7 +52,8 @@ var checks = map[string]check{
 	"/readiness": ready,
 }
 
-// followsSite passes each node of a standby site that streams: Patroni has one leader there, and here all nodes are alike.
+// followsSite passes each node of a standby site that streams: Patroni has one leader there, and here all nodes are
+// alike.
 func followsSite(l Snapshot, q conditions) bool {
 	return l.Cluster.StandbySite && l.Database.Streams && replica(l, q)
 }
@@ -62,8 +64,8 @@ var units = []struct {
 	bytes float64
 }{{"kB", 1 << 10}, {"MB", 1 << 20}, {"GB", 1 << 30}, {"TB", 1 << 40}, {"B", 1}, {"", 1}}
 
-// parseSize parses a number of bytes, as in 1048576, 16kB or 1.5GB. The unit may be in any letter case. Unlike a size in the
-// resource's parameters, it is rounded down, and may be any floating-point number, with or without a unit.
+// parseSize parses a number of bytes, as in 1048576, 16kB or 1.5GB. The unit may be in any letter case. Unlike a size
+// in the resource's parameters, it is rounded down, and may be any floating-point number, with or without a unit.
 func parseSize(text string) (uint64, error) {
 	for _, unit := range units {
 		number, found := strings.CutSuffix(strings.ToLower(strings.TrimSpace(text)), strings.ToLower(unit.name))

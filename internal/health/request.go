@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// This file parses requests instead of net/http, whose server answers "OPTIONS *" with 200 by itself, and rejects forms that
-// HAProxy sends and Patroni accepts.
+// This file parses requests instead of net/http, whose server answers "OPTIONS *" with 200 by itself, and rejects forms
+// that HAProxy sends and Patroni accepts.
 
 // maxRequest limits the size of a request with its headers, in bytes.
 const maxRequest = 16 << 10
@@ -68,13 +68,14 @@ func readHead(in *bufio.Reader) (lines []string, err error) {
 	return nil, errTooLong
 }
 
-// endsConnection reports whether a request with these headers is the last of its connection: the client says so, or a body
-// follows.
+// endsConnection reports whether a request with these headers is the last of its connection: the client says so, or a
+// body follows.
 func endsConnection(headers []string) bool {
 	for _, header := range headers {
 		name, value, _ := strings.Cut(strings.ToLower(header), ":")
 		name, value = strings.TrimSpace(name), strings.TrimSpace(value)
-		if name == "connection" && strings.Contains(value, "close") || name == "transfer-encoding" || name == "content-length" && value != "0" {
+		if name == "connection" && strings.Contains(value, "close") || name == "transfer-encoding" ||
+			name == "content-length" && value != "0" {
 			return true
 		}
 	}

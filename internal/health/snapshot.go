@@ -66,8 +66,9 @@ type Database struct {
 
 	// State that is carried from one probe to the next.
 	LastPrimary PrimaryPosition `json:"heard,omitzero"`
-	Followers   []string        `json:"followers"`         // the nodes that have streamed from this primary since Pacemaker last answered
-	Followed    time.Time       `json:"followed,omitzero"` // when all of them last did
+	// the nodes that have streamed from this primary since Pacemaker last answered
+	Followers []string  `json:"followers"`
+	Followed  time.Time `json:"followed,omitzero"` // when all of them last did
 }
 
 // PrimaryPosition is the primary's end of WAL as a standby last knew it.
@@ -111,8 +112,8 @@ func (l Prober) Cluster(ctx context.Context, last Cluster) Cluster {
 	return c
 }
 
-// withOwnPromotion returns the record, with a promotion of this node that the agent has stored and not yet written to the CIB. It reads
-// only the copy in memory, so that no disk can hold it up.
+// withOwnPromotion returns the record, with a promotion of this node that the agent has stored and not yet written to
+// the CIB. It reads only the copy in memory, so that no disk can hold it up.
 func (l Prober) withOwnPromotion(c Cluster) string {
 	file := recordfile.Of(l.Environ, c.Resource)
 	inCIB, err := election.ParseRecord(c.Record)
@@ -149,9 +150,11 @@ func (l Prober) carryOver(ctx context.Context, c Cluster, last, d Database) Data
 	case !d.Standby:
 	case d.PrimaryLSN != 0:
 		d.LastPrimary = PrimaryPosition{wal.Position{Timeline: d.End.Timeline, LSN: d.PrimaryLSN}, d.Asked}
-	case isRecent(d.Asked, last.LastPrimary.Current, primaryLSNValidity): // it expires then, because a primary may have written meanwhile
+	case isRecent(d.Asked, last.LastPrimary.Current, primaryLSNValidity):
+		// it expires then, because a primary may have written meanwhile
 		d.LastPrimary, d.PrimaryLSN = last.LastPrimary, max(last.LastPrimary.End.LSN, d.Receive)
-		if !isRecent(d.Asked, d.LastPrimary.Current, noPrimaryValidity) && l.noPrimarySince(ctx, c, d.LastPrimary.End.Timeline) {
+		if !isRecent(d.Asked, d.LastPrimary.Current, noPrimaryValidity) &&
+			l.noPrimarySince(ctx, c, d.LastPrimary.End.Timeline) {
 			d.LastPrimary.Current = d.Asked
 		}
 	}
@@ -162,8 +165,8 @@ func (l Prober) carryOver(ctx context.Context, c Cluster, last, d Database) Data
 // failover.
 const noPrimaryValidity = 3 * time.Second
 
-// noPrimarySince reports whether no primary runs, and none was promoted after timeline t. It is false without a quorum and
-// in maintenance mode, where one may run that Pacemaker does not see.
+// noPrimarySince reports whether no primary runs, and none was promoted after timeline t. It is false without a quorum
+// and in maintenance mode, where one may run that Pacemaker does not see.
 func (l Prober) noPrimarySince(ctx context.Context, c Cluster, t wal.Timeline) bool {
 	record, err := election.ParseRecord(c.Record)
 	if err != nil || record.History.Timeline != t || c.Maintenance {
@@ -174,9 +177,9 @@ func (l Prober) noPrimarySince(ctx context.Context, c Cluster, t wal.Timeline) b
 	return err == nil && state.Quorum && f.PromotedNode() == ""
 }
 
-// noteFollowers records when all known standbys last streamed from here, which proves that no other node was promoted. One
-// standby is not enough, because it may keep streaming from here after another's promotion. A client such as pg_receivewal
-// proves nothing.
+// noteFollowers records when all known standbys last streamed from here, which proves that no other node was promoted.
+// One standby is not enough, because it may keep streaming from here after another's promotion. A client such as
+// pg_receivewal proves nothing.
 func (d *Database) noteFollowers(c Cluster, last Database) {
 	d.Followed = last.Followed
 	if !c.Asked.After(last.Asked) {
@@ -192,7 +195,8 @@ func (d *Database) noteFollowers(c Cluster, last Database) {
 			d.Followers = append(d.Followers, node)
 		}
 	}
-	if d.RecordedPrimary && len(d.Followers) > 0 && !slices.ContainsFunc(d.Followers, func(node string) bool { return !streams(node) }) {
+	if d.RecordedPrimary && len(d.Followers) > 0 &&
+		!slices.ContainsFunc(d.Followers, func(node string) bool { return !streams(node) }) {
 		d.Followed = d.Asked
 	}
 }
@@ -203,7 +207,8 @@ func clusterOf(f survey.Survey, named time.Time) Cluster {
 	self := f.ReadTopology().Node(f.Node)
 	return Cluster{
 		NoLoadBalance: self.NoLoadBalance, Delayed: self.Delay > 0, StandbySite: r.Params[metadata.RemotePrimary] != "",
-		Asked: f.Taken, Named: named, Node: f.Node, Nodes: f.CIB.NodeNames, Resource: r.Name, Clone: r.Clone, Parameters: r.Params,
+		Asked: f.Taken, Named: named, Node: f.Node, Nodes: f.CIB.NodeNames, Resource: r.Name, Clone: r.Clone,
+		Parameters:  r.Params,
 		Record:      text,
 		Confirms:    err == nil && record.WaitsFor(f.Node),
 		Quorum:      f.CIB.Quorum || f.CIB.NoQuorumPolicy() == crm.NoQuorumIgnore,
@@ -224,7 +229,10 @@ func askDatabase(ctx context.Context, i survey.Instance, c Cluster) (Database, e
 	case err != nil:
 		return Database{}, nil //nolint:nilerr // it does not serve, which is an answer
 	}
-	d := Database{Running: true, Standby: s.InRecovery, End: s.Current, Paused: s.ReplayPaused, Streams: s.Streams(), Standbys: []Standby{}}
+	d := Database{
+		Running: true, Standby: s.InRecovery, End: s.Current, Paused: s.ReplayPaused, Streams: s.Streams(),
+		Standbys: []Standby{},
+	}
 	for _, one := range s.Standbys {
 		d.Standbys = append(d.Standbys, Standby{one.ApplicationName, one.State, one.SyncState})
 	}
@@ -250,10 +258,12 @@ func askDatabase(ctx context.Context, i survey.Instance, c Cluster) (Database, e
 	return d, nil
 }
 
-// refusesOnlyUs reports whether a server that refused the connection is ready for its clients, as when its socket is gone or
-// pg_hba.conf requires a password.
+// refusesOnlyUs reports whether a server that refused the connection is ready for its clients, as when its socket is
+// gone or pg_hba.conf requires a password.
 func refusesOnlyUs(ctx context.Context, i survey.Instance, refused error) bool {
-	status, err := survey.Look(ctx, i, func(of *pg.Instance) (pg.PostmasterStatus, error) { return of.PostmasterStatus(), nil })
+	status, err := survey.Look(ctx, i, func(of *pg.Instance) (pg.PostmasterStatus, error) {
+		return of.PostmasterStatus(), nil
+	})
 	return err == nil && status == pg.StatusReady && !query.IsStartingUp(refused)
 }
 
@@ -263,7 +273,11 @@ func databaseFromControl(ctx context.Context, i survey.Instance, c Cluster) (Dat
 	if err != nil {
 		return Database{}, err
 	}
-	d := Database{Running: true, Standby: control.State != datadir.StateInProduction, End: wal.Position{Timeline: control.Timeline}}
+	d := Database{
+		Running: true, Standby: control.State != datadir.StateInProduction, End: wal.Position{
+			Timeline: control.Timeline,
+		},
+	}
 	d.RecordedPrimary = !d.Standby && isRecordedPrimary(ctx, i, c, control.Timeline)
 	return d, nil
 }

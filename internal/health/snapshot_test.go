@@ -39,7 +39,8 @@ func TestCluster(t *testing.T) {
 	property := func(name, value string) func(string) string {
 		return func(text string) string {
 			return strings.Replace(without(text), `<cluster_property_set id="cib-bootstrap-options">`,
-				`<cluster_property_set id="cib-bootstrap-options"><nvpair id="first" name="`+name+`" value="`+value+`"/>`, 1)
+				`<cluster_property_set id="cib-bootstrap-options"><nvpair id="first" name="`+name+`" value="`+
+					value+`"/>`, 1)
 		}
 	}
 	require.False(t, clusterIn(t, "n1", without).Quorum)
@@ -80,15 +81,18 @@ func TestLagWithoutStream(t *testing.T) {
 		want        bool // at its end
 	}
 	for name, phases := range map[string][]phase{
-		"failover":                 {{lives, same, 8, true}, {gone, same, 40, true}, {lives, next, 8, true}, {lives, next, 8, false}},
-		"cut off":                  {{lives, same, 15, false}, {gone, same, 5, false}},
-		"cut off from the cluster": {{strings.Replace(gone, `with_quorum="true"`, `with_quorum="false"`, 1), same, 15, false}},
-		"a later timeline":         {{gone, next, 15, false}},
-		"Pacemaker is silent":      {{"", same, 15, false}},
+		"failover": {{lives, same, 8, true}, {gone, same, 40, true}, {lives, next, 8, true},
+			{lives, next, 8, false}},
+		"cut off": {{lives, same, 15, false}, {gone, same, 5, false}},
+		"cut off from the cluster": {{strings.Replace(gone, `with_quorum="true"`, `with_quorum="false"`, 1), same,
+			15, false}},
+		"a later timeline":    {{gone, next, 15, false}},
+		"Pacemaker is silent": {{"", same, 15, false}},
 	} {
 		dir := t.TempDir()
 		mon := filepath.Join(dir, "mon")
-		require.NoError(t, os.WriteFile(filepath.Join(dir, "crm_mon"), []byte("#!/bin/sh\nexec /bin/cat '"+mon+"'\n"), 0o755))
+		require.NoError(t,
+			os.WriteFile(filepath.Join(dir, "crm_mon"), []byte("#!/bin/sh\nexec /bin/cat '"+mon+"'\n"), 0o755))
 		looker, l := Prober{Surveyor: survey.NewSurveyor([]string{"HA_SBIN_DIR=" + dir}, "")}, standbyNode()
 		d := l.Database
 		l.Database = looker.carryOver(t.Context(), l.Cluster, Database{}, d)
@@ -122,7 +126,8 @@ func TestPrimaryWithoutPacemaker(t *testing.T) {
 		"a backup alone":             {[]string{"barman"}, []string{"barman"}, false},
 	} {
 		l := primaryNode()
-		l.Cluster.Nodes, l.Cluster.Maintenance = clusterIn(t, "n1", func(text string) string { return text }).Nodes, true
+		l.Cluster.Nodes, l.Cluster.Maintenance = clusterIn(t, "n1", func(text string) string { return text }).Nodes,
+			true
 		look := func(after time.Duration, names []string) bool {
 			d := primaryNode().Database
 			d.Asked = now.Add(after)

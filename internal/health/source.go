@@ -58,7 +58,8 @@ func (s Remote) ask(ctx context.Context, q sourceQuery) (reply, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), sourceWait)
 	defer cancel()
 	r, err := s.exchange(ctx, q)
-	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) { // its lifetime ended, and systemd starts the next one
+	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) {
+		// its lifetime ended, and systemd starts the next one
 		r, err = s.exchange(ctx, q)
 	}
 	switch {
@@ -88,8 +89,8 @@ func (s Remote) exchange(ctx context.Context, q sourceQuery) (r reply, err error
 // Sources finds the source for a resource's name, which comes from a process that is not trusted.
 type Sources func(ctx context.Context, resource string) (Source, error)
 
-// SupplyForSystemd serves Remote's queries on the socket that systemd has passed, for systemdLife. passed is false if there
-// is none.
+// SupplyForSystemd serves Remote's queries on the socket that systemd has passed, for systemdLife. passed is false if
+// there is none.
 func SupplyForSystemd(ctx context.Context, environment []string, sources Sources) (passed bool, err error) {
 	return serveForSystemd(ctx, environment, sources.serveConn)
 }
@@ -122,8 +123,10 @@ func (find Sources) answer(ctx context.Context, q sourceQuery) (r reply, err err
 	}
 	l, err := source.Snapshot(ctx)
 	c := l.Cluster
-	r.Snapshot = Snapshot{Database: l.Database, Cluster: Cluster{ // without the resource's parameters, which may hold a secret
-		Asked: c.Asked, Node: c.Node, Resource: c.Resource, Confirms: c.Confirms, Quorum: c.Quorum, Maintenance: c.Maintenance, Leaving: c.Leaving,
+	// without the resource's parameters, which may hold a secret
+	r.Snapshot = Snapshot{Database: l.Database, Cluster: Cluster{
+		Asked: c.Asked, Node: c.Node, Resource: c.Resource, Confirms: c.Confirms, Quorum: c.Quorum,
+		Maintenance: c.Maintenance, Leaving: c.Leaving,
 		NoLoadBalance: c.NoLoadBalance, Delayed: c.Delayed, StandbySite: c.StandbySite,
 	}}
 	return r, err

@@ -37,12 +37,14 @@ func allPaths() []string { return append(slices.Collect(maps.Keys(checks)), "/pa
 // Nothing that an answer depends on is lost on the way from the source.
 func TestSourceGivesTheSameAnswers(t *testing.T) {
 	for name, l := range map[string]Snapshot{
-		"primary":     primaryNode(),
-		"standby":     standbyNode(),
-		"no quorum":   changed(primaryNode(), func(l *Snapshot) { l.Cluster.Quorum = false }),
-		"demoted":     changed(primaryNode(), func(l *Snapshot) { l.Cluster.Leaving = true }),
-		"maintenance": changed(primaryNode(), func(l *Snapshot) { l.Cluster.Quorum, l.Cluster.Maintenance = false, true }),
-		"old":         changed(primaryNode(), func(l *Snapshot) { l.Cluster.Asked = now.Add(-clusterValidity) }),
+		"primary":   primaryNode(),
+		"standby":   standbyNode(),
+		"no quorum": changed(primaryNode(), func(l *Snapshot) { l.Cluster.Quorum = false }),
+		"demoted":   changed(primaryNode(), func(l *Snapshot) { l.Cluster.Leaving = true }),
+		"maintenance": changed(primaryNode(), func(l *Snapshot) {
+			l.Cluster.Quorum, l.Cluster.Maintenance = false, true
+		}),
+		"old": changed(primaryNode(), func(l *Snapshot) { l.Cluster.Asked = now.Add(-clusterValidity) }),
 	} {
 		far := handlerOf(remoteOf(t, supplies(local(t, l))))
 		for _, path := range allPaths() {

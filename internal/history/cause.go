@@ -35,7 +35,8 @@ func CauseText(cause election.Cause, subject, from string) string {
 	return string(cause) // from a newer agent
 }
 
-// Reason is CauseText for people: it names what an administrator has done. The words of CauseText are in JSON, and stay.
+// Reason is CauseText for people: it names what an administrator has done. The words of CauseText are in JSON, and
+// stay.
 func (p Promotion) Reason() string {
 	switch {
 	case p.Forced:

@@ -18,7 +18,9 @@ func TestAPrimaryThatIsKeptDownWasKilled(t *testing.T) {
 		{ID: id, Resource: "other-clone", Node: "n1"}:                            "",
 		{ID: "cli-ban-pgsqld-clone-on-n1", Resource: "pgsqld-clone", Node: "n1"}: "",
 	} {
-		s := crm.State{Instances: []crm.Instance{{Resource: "pgsqld", Clone: "pgsqld-clone", Node: "n1"}}, Bans: []crm.Ban{ban}}
+		s := crm.State{
+			Instances: []crm.Instance{{Resource: "pgsqld", Clone: "pgsqld-clone", Node: "n1"}}, Bans: []crm.Ban{ban},
+		}
 		cause, subject := past.Tenure{From: "n1", To: "n2"}.EndCause(s, "pgsqld")
 		assert.Equal(t, want, CauseText(cause, subject, "n1"), "%+v", ban)
 	}

@@ -15,7 +15,8 @@ type Change struct {
 	Steps     []Step
 	From, End time.Time // End is zero while the change is in progress
 	Spent     []Spent
-	Scores    map[string]int // the promotion scores before the promotion, or the current ones if there is none yet; nil if unknown
+	// the promotion scores before the promotion, or the current ones if there is none yet; nil if unknown
+	Scores map[string]int
 
 	// ResultOnly means that this node knows only the result of the change.
 	ResultOnly bool
@@ -42,11 +43,12 @@ const (
 )
 
 var parts = []string{
-	string(PartPromote), string(PartStop), string(PartStart), string(PartFollowers), string(PartNotify), string(PartFencing),
+	string(PartPromote), string(PartStop), string(PartStart), string(PartFollowers), string(PartNotify),
+	string(PartFencing),
 }
 
-// maxPause is the longest pause within one role change. Fencing is retried, and elections are repeated, within a monitor
-// interval.
+// maxPause is the longest pause within one role change. Fencing is retried, and elections are repeated, within a
+// monitor interval.
 const maxPause = 2 * time.Minute
 
 // followerWindow is how long after a promotion the start of a colocated resource still counts as part of it.
@@ -59,7 +61,8 @@ type roleChangeLog struct {
 	all        []Step
 }
 
-// Changes returns the role changes, the latest first. If vacant is set, the time since the last primary comes before them.
+// Changes returns the role changes, the latest first. If vacant is set, the time since the last primary comes before
+// them.
 func (s Sources) Changes(promotions []Promotion, vacant bool) (changes []Change) {
 	c := roleChangeLog{Sources: s, promotions: promotions, all: withoutAborted(s.steps(promotions))}
 	var after time.Time
@@ -88,8 +91,8 @@ func (s Sources) Changes(promotions []Promotion, vacant bool) (changes []Change)
 	return changes
 }
 
-// withoutAborted drops the notifications of aborted switchovers. They are recognized by Pacemaker announcing the demotion
-// of the same node again, so that it had kept the role.
+// withoutAborted drops the notifications of aborted switchovers. They are recognized by Pacemaker announcing the
+// demotion of the same node again, so that it had kept the role.
 func withoutAborted(steps []Step) (left []Step) {
 	for n, s := range steps {
 		if s.Kind == KindPreDemote && s.Entry.Planned {
@@ -97,7 +100,8 @@ func withoutAborted(steps []Step) (left []Step) {
 			next := slices.IndexFunc(rest, func(k Step) bool {
 				return k.Kind == KindPreDemote || k.Operation == "demote" || k.Operation == "promote"
 			})
-			if next >= 0 && rest[next].Kind == KindPreDemote && slices.Equal(rest[next].Entry.Demotes, s.Entry.Demotes) {
+			if next >= 0 && rest[next].Kind == KindPreDemote &&
+				slices.Equal(rest[next].Entry.Demotes, s.Entry.Demotes) {
 				continue
 			}
 		}
@@ -106,15 +110,16 @@ func withoutAborted(steps []Step) (left []Step) {
 	return left
 }
 
-// lastServing returns the time after which the change began that ends with step number last. A primary that gave up its role
-// on request served until Pacemaker's last pre-demote notification. In other cases it returns after, the end of the
-// previous change.
+// lastServing returns the time after which the change began that ends with step number last. A primary that gave up its
+// role on request served until Pacemaker's last pre-demote notification. In other cases it returns after, the end of
+// the previous change.
 func (c roleChangeLog) lastServing(last int, after time.Time, from string, p *Promotion) time.Time {
 	var cause election.Cause
 	if p != nil {
 		cause = p.Cause
 	}
-	requested := slices.Contains([]election.Cause{election.CauseMoved, election.CauseSwitched, election.CauseStandby, election.CauseShutdown}, cause)
+	requested := slices.Contains([]election.Cause{election.CauseMoved, election.CauseSwitched, election.CauseStandby,
+		election.CauseShutdown}, cause)
 	for _, s := range slices.Backward(c.all[:last]) {
 		if !s.From.After(after) || !s.announcesDemotionOf(from) {
 			continue
@@ -149,15 +154,17 @@ func (c roleChangeLog) change(steps []Step, open bool) Change {
 }
 
 func (c roleChangeLog) promoted(s Step) bool {
-	return s.operation(c.Resource.Name, "promote") && s.Code == 0 && !s.Open && !s.Broken && (s.Entry == nil || !s.Entry.Killed)
+	return s.operation(c.Resource.Name, "promote") && s.Code == 0 && !s.Open && !s.Broken &&
+		(s.Entry == nil || !s.Entry.Killed)
 }
 
-// promotionOf returns the promotion that a step performed: the one on that node that is nearest in time, unless another step
-// is nearer to it.
+// promotionOf returns the promotion that a step performed: the one on that node that is nearest in time, unless another
+// step is nearer to it.
 func (c roleChangeLog) promotionOf(s Step) *Promotion {
 	nearest := s.nearest(c.promotions)
 	for _, other := range c.all {
-		if nearest != nil && c.promoted(other) && other.Node == s.Node && other.distance(nearest.Time) < s.distance(nearest.Time) {
+		if nearest != nil && c.promoted(other) && other.Node == s.Node &&
+			other.distance(nearest.Time) < s.distance(nearest.Time) {
 			return nil
 		}
 	}
@@ -184,8 +191,8 @@ func (c roleChangeLog) unfinished(after time.Time, primary string) (Change, bool
 	return c.change(steps[max(first, 0):], true), true
 }
 
-// triggers reports whether a step may begin a role change, or be part of one. from is the node that had the role, or empty
-// if unknown. Trouble on another node begins no change.
+// triggers reports whether a step may begin a role change, or be part of one. from is the node that had the role, or
+// empty if unknown. Trouble on another node begins no change.
 func (c roleChangeLog) triggers(s Step, from string) bool {
 	switch s.Kind {
 	case KindPreDemote:
@@ -201,8 +208,8 @@ func (c roleChangeLog) triggers(s Step, from string) bool {
 }
 
 // between returns the steps of the change that ends with step number last, or that is still in progress at that step.
-// after is the end of the previous change, and from is the node that had the role. If nothing is known to have happened to
-// that node, trouble on any node counts.
+// after is the end of the previous change, and from is the node that had the role. If nothing is known to have happened
+// to that node, trouble on any node counts.
 func (c roleChangeLog) between(last int, after time.Time, from string) []Step {
 	first := c.firstOf(last, after, from)
 	if first == last {

@@ -29,7 +29,10 @@ func call(node string, after int, planned bool) past.Entry {
 }
 
 func promotion(from, to string, after int, cause election.Cause) Promotion {
-	return Promotion{Timeline: wal.Timeline(after), Time: noon.Add(seconds(after)), From: from, To: to, Cause: cause, Belongs: InHistory}
+	return Promotion{
+		Timeline: wal.Timeline(after), Time: noon.Add(seconds(after)), From: from, To: to, Cause: cause,
+		Belongs: InHistory,
+	}
 }
 
 func onN1(journal ...past.Entry) Sources {
@@ -51,15 +54,20 @@ func TestWhenAChangeBegan(t *testing.T) {
 		fencings []crm.Fencing
 		want     int
 	}{
-		"an aborted switchover":         {[]past.Entry{call("n2", 0, true), call("n2", 18, true)}, election.CauseMoved, nil, 18},
-		"in an older agent's journal":   {[]past.Entry{call("n2", 0, false), call("n2", 18, false)}, election.CauseMoved, nil, 18},
-		"before the cause is noted":     {[]past.Entry{call("n2", 0, false), call("n2", 18, true)}, "", nil, 18},
-		"standby mode, twice":           {[]past.Entry{call("n2", 0, false), call("n2", 18, false)}, election.CauseStandby, nil, 18},
-		"aborted, then the node's loss": {[]past.Entry{call("n2", 0, true), call("n2", 18, false)}, election.CauseFenced, fenced, 18},
-		"a fencing that takes long":     {[]past.Entry{call("n2", 0, false), call("n2", 18, false)}, election.CauseFenced, fenced, 0},
-		"no demotion, only votes":       {[]past.Entry{voted}, election.CauseNoPrimary, nil, 19},
-		"the last call is missing":      {[]past.Entry{elsewhere}, election.CauseMoved, nil, 20},
-		"a degraded monitor":            {[]past.Entry{degraded}, election.CauseNoPrimary, nil, 20},
+		"an aborted switchover": {[]past.Entry{call("n2", 0, true), call("n2", 18, true)},
+			election.CauseMoved, nil, 18},
+		"in an older agent's journal": {[]past.Entry{call("n2", 0, false), call("n2", 18, false)},
+			election.CauseMoved, nil, 18},
+		"before the cause is noted": {[]past.Entry{call("n2", 0, false), call("n2", 18, true)}, "", nil, 18},
+		"standby mode, twice": {[]past.Entry{call("n2", 0, false), call("n2", 18, false)},
+			election.CauseStandby, nil, 18},
+		"aborted, then the node's loss": {[]past.Entry{call("n2", 0, true), call("n2", 18, false)},
+			election.CauseFenced, fenced, 18},
+		"a fencing that takes long": {[]past.Entry{call("n2", 0, false), call("n2", 18, false)},
+			election.CauseFenced, fenced, 0},
+		"no demotion, only votes":  {[]past.Entry{voted}, election.CauseNoPrimary, nil, 19},
+		"the last call is missing": {[]past.Entry{elsewhere}, election.CauseMoved, nil, 20},
+		"a degraded monitor":       {[]past.Entry{degraded}, election.CauseNoPrimary, nil, 20},
 	} {
 		s := onN1(append(c.before, entry("promote", seconds(20)))...)
 		s.State.Fencings = c.fencings
@@ -73,7 +81,8 @@ func TestWhenAChangeBegan(t *testing.T) {
 func TestChangesInQuickSuccession(t *testing.T) {
 	s := onN1(call("n2", 19, true), entry("promote", seconds(20)))
 	changes := s.Changes([]Promotion{
-		promotion("n2", "n1", 2, election.CauseMoved), promotion("n1", "n2", 10, election.CauseMoved), promotion("n2", "n1", 20, election.CauseMoved),
+		promotion("n2", "n1", 2, election.CauseMoved), promotion("n1", "n2", 10, election.CauseMoved),
+		promotion("n2", "n1", 20, election.CauseMoved),
 	}, false)
 	var timelines []wal.Timeline
 	for _, c := range changes {
@@ -93,15 +102,21 @@ func TestScoresBeforeAChange(t *testing.T) {
 		journal []past.Entry
 		want    map[string]int
 	}{
-		"the primary is lost": {[]past.Entry{earlier, call("n2", 10, false), read(11, map[string]int{"n1": 1000, "n3": 990})},
+		"the primary is lost": {[]past.Entry{
+			earlier, call("n2", 10, false), read(11, map[string]int{"n1": 1000, "n3": 990}),
+		},
 			map[string]int{"n1": 1000, "n2": 1001, "n3": 990}},
 		"a candidate has stepped aside": {
-			[]past.Entry{call("n2", 10, false), read(11, map[string]int{"n1": 990, "n2": -1000, "n3": 1000}), read(15, map[string]int{"n1": 1000, "n3": 1})},
+			[]past.Entry{
+				call("n2", 10, false), read(11, map[string]int{"n1": 990, "n2": -1000, "n3": 1000}),
+				read(15, map[string]int{"n1": 1000, "n3": 1}),
+			},
 			map[string]int{"n1": 1000, "n2": -1000, "n3": 1}},
 		"none of this change": {[]past.Entry{earlier, call("n2", 10, false)}, nil},
 	} {
 		s := onN1(append(c.journal, entry("promote", seconds(20)), late)...)
-		assert.Equal(t, c.want, s.Changes([]Promotion{promotion("n2", "n1", 20, election.CauseFenced)}, false)[0].Scores, name)
+		assert.Equal(t, c.want,
+			s.Changes([]Promotion{promotion("n2", "n1", 20, election.CauseFenced)}, false)[0].Scores, name)
 	}
 }
 
@@ -109,13 +124,16 @@ func TestAVacancyDoesNotBeginWithTheTroubleOfAStandby(t *testing.T) {
 	failed := entry("monitor", seconds(30))
 	failed.Code, failed.Text = codeNotRunning, "it is stopped"
 	s := onN1(failed)
-	s.State.Fencings = []crm.Fencing{{Action: "reboot", Target: "n2", Status: "success", Completed: noon.Add(seconds(60))}}
+	s.State.Fencings = []crm.Fencing{{Action: "reboot", Target: "n2", Status: "success",
+		Completed: noon.Add(seconds(60))}}
 	changes := s.Changes([]Promotion{promotion("n1", "n2", 2, election.CauseMoved)}, true)
 	assert.Equal(t, noon.Add(seconds(60)), changes[0].From)
 
 	voted := entry("notify", seconds(1))
 	voted.Phase = "pre-promote"
 	s.Journal = []past.Entry{voted, failed}
-	s.CIB.Properties = map[string]string{crm.PropertyName("pgsqld"): "serial=1 timeline=2 node=n2 from=1@0/10 sync=n2:0"}
+	s.CIB.Properties = map[string]string{
+		crm.PropertyName("pgsqld"): "serial=1 timeline=2 node=n2 from=1@0/10 sync=n2:0",
+	}
 	assert.Equal(t, noon.Add(seconds(60)), s.Changes(nil, true)[0].From, "the promotion of n2 is not known")
 }

@@ -27,7 +27,9 @@ func recordOf(t wal.Timeline) election.Record {
 
 func clusterWith(r election.Record) Sources {
 	return Sources{
-		Node: "n1", Resource: crm.Resource{Name: "pgsqld"}, State: crm.State{Nodes: []crm.Node{{Name: "n1", Online: true}}},
+		Node: "n1", Resource: crm.Resource{Name: "pgsqld"}, State: crm.State{
+			Nodes: []crm.Node{{Name: "n1", Online: true}},
+		},
 		CIB: crm.CIB{Properties: map[string]string{crm.PropertyName("pgsqld"): r.String()}},
 	}
 }
@@ -40,7 +42,8 @@ func belongings(s Sources) (signs string) {
 	return signs
 }
 
-// The record names 16 ancestors. Of an older promotion a node says what it can prove, and otherwise that it cannot tell.
+// The record names 16 ancestors. Of an older promotion a node says what it can prove, and otherwise that it cannot
+// tell.
 func TestPromotionsBeyondTheRecord(t *testing.T) {
 	const named = "++++++++++++++++"
 	file := func(h wal.History) datadir.HistoryFile { return datadir.HistoryFile{History: h} }
@@ -54,10 +57,11 @@ func TestPromotionsBeyondTheRecord(t *testing.T) {
 		journal []past.Entry
 		want    string
 	}{
-		"by the newest file":             {20, []datadir.HistoryFile{file(straight(20))}, nil, "+++" + named},
-		"by the file of a node behind":   {20, []datadir.HistoryFile{file(straight(5))}, nil, "+++" + named},
-		"by the journal":                 {36, nil, []past.Entry{kept(10), kept(22)}, "+++" + named + named},
-		"a fork among the older ones":    {20, []datadir.HistoryFile{file(fork), file(straight(20))}, nil, "+-++" + named},
+		"by the newest file":           {20, []datadir.HistoryFile{file(straight(20))}, nil, "+++" + named},
+		"by the file of a node behind": {20, []datadir.HistoryFile{file(straight(5))}, nil, "+++" + named},
+		"by the journal":               {36, nil, []past.Entry{kept(10), kept(22)}, "+++" + named + named},
+		"a fork among the older ones": {20, []datadir.HistoryFile{file(fork), file(straight(20))}, nil,
+			"+-++" + named},
 		"a node that was away too long":  {20, []datadir.HistoryFile{file(straight(4))}, nil, "???" + named},
 		"a journal with a gap":           {40, nil, []past.Entry{kept(3)}, "??" + named},
 		"a fork beside the whole record": {17, []datadir.HistoryFile{file(fork)}, nil, "+-" + named[1:]},
@@ -71,13 +75,15 @@ func TestPromotionsBeyondTheRecord(t *testing.T) {
 // A timeline after the record's is not disowned while the record may be behind.
 func TestPromotionAfterTheRecord(t *testing.T) {
 	r := recordOf(2)
-	begun := r.Promoting(election.Vote{Node: "n2", Position: wal.Position{Timeline: 2, LSN: 2 << 24}, History: r.History}, election.Rule{})
+	begun := r.Promoting(election.Vote{Node: "n2", Position: wal.Position{Timeline: 2, LSN: 2 << 24},
+		History: r.History}, election.Rule{})
 	fromDisk := clusterWith(r)
 	fromDisk.State = crm.State{}
 	for name, c := range map[string]struct {
 		Sources
 		want string
-	}{"by hand": {clusterWith(r), "+-"}, "under way": {clusterWith(begun), "+?"}, "without Pacemaker": {fromDisk, "+?"}} {
+	}{"by hand": {clusterWith(r), "+-"}, "under way": {clusterWith(begun), "+?"},
+		"without Pacemaker": {fromDisk, "+?"}} {
 		c.Files = []datadir.HistoryFile{{History: straight(3)}}
 		assert.Equal(t, c.want, belongings(c.Sources), name)
 	}

@@ -94,7 +94,8 @@ func (h *builder) at(b beginning) *Promotion {
 	return h.found[b]
 }
 
-// eachBeginning calls do for every timeline of a history, the oldest first. It skips the first timeline, which no promotion began.
+// eachBeginning calls do for every timeline of a history, the oldest first. It skips the first timeline, which no
+// promotion began.
 func eachBeginning(h wal.History, do func(beginning)) {
 	for n, a := range h.Ancestors {
 		t := h.Timeline
@@ -105,8 +106,8 @@ func eachBeginning(h wal.History, do func(beginning)) {
 	}
 }
 
-// fromFiles adds the promotions in the local history files. A file's modification time is an upper bound for the time of
-// its promotion.
+// fromFiles adds the promotions in the local history files. A file's modification time is an upper bound for the time
+// of its promotion.
 func (h *builder) fromFiles() {
 	for _, f := range h.Files {
 		switch {
@@ -181,8 +182,8 @@ func (h *builder) fromOperations() {
 	}
 }
 
-// fromDiverged takes the amount of lost WAL from the nodes that came back with it: this node's journal, and the nodes that
-// report it now.
+// fromDiverged takes the amount of lost WAL from the nodes that came back with it: this node's journal, and the nodes
+// that report it now.
 func (h *builder) fromDiverged() {
 	lost := func(node string, d past.Divergence) {
 		for _, p := range h.found {
@@ -207,7 +208,8 @@ func (h *builder) inOrder() []*Promotion {
 		all = append(all, p)
 	}
 	slices.SortFunc(all, func(a, b *Promotion) int {
-		return cmp.Or(cmp.Compare(a.Timeline, b.Timeline), cmp.Compare(a.Parent.End, b.Parent.End), cmp.Compare(a.Parent.Timeline, b.Parent.Timeline))
+		return cmp.Or(cmp.Compare(a.Timeline, b.Timeline), cmp.Compare(a.Parent.End, b.Parent.End),
+			cmp.Compare(a.Parent.Timeline, b.Parent.Timeline))
 	})
 	return all
 }
@@ -230,7 +232,8 @@ func fillFrom(all []*Promotion) {
 	}
 }
 
-// markAdoptions marks the first promotion of a node after each adoption of its data. Both times are by that node's clock.
+// markAdoptions marks the first promotion of a node after each adoption of its data. Both times are by that node's
+// clock.
 func (h *builder) markAdoptions(all []Promotion) {
 	for _, a := range past.Adoptions(h.CIB, h.Resource.Name) {
 		var first *Promotion
@@ -245,8 +248,8 @@ func (h *builder) markAdoptions(all []Promotion) {
 	}
 }
 
-// explainLast determines the cause of the last promotion from Pacemaker's status, if it is not recorded: either an older
-// agent runs the primary, or the new primary has not recorded it yet.
+// explainLast determines the cause of the last promotion from Pacemaker's status, if it is not recorded: either an
+// older agent runs the primary, or the new primary has not recorded it yet.
 func (h *builder) explainLast(all []Promotion) {
 	if len(all) == 0 {
 		return

@@ -11,8 +11,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Risk explains why a diverged node may have acknowledged commits that the primary lacks. It is empty if nothing suggests
-// that.
+// Risk explains why a diverged node may have acknowledged commits that the primary lacks. It is empty if nothing
+// suggests that.
 type Risk string
 
 // RiskOf returns the risk of a node that is diverged now, from what it has published.
@@ -43,8 +43,8 @@ func (s Sources) risk(node string, d past.Divergence, diverged []string) Risk {
 	return s.majorityRisk(node, diverged)
 }
 
-// IsProvedHarmless reports whether votes have proved that the WAL beyond a divergence has no acknowledged commit. It does not matter
-// then how many other nodes have diverged.
+// IsProvedHarmless reports whether votes have proved that the WAL beyond a divergence has no acknowledged commit. It
+// does not matter then how many other nodes have diverged.
 func (s Sources) IsProvedHarmless(node string, d past.Divergence) bool {
 	_, proved := s.riskByRecord(node, d)
 	return proved && d.Alone == past.NotAlone
@@ -70,39 +70,51 @@ func (s Sources) riskByRecord(node string, d past.Divergence) (risk Risk, proved
 	return riskByPromotion(r, node, d, continuous)
 }
 
-// riskByPromotion goes by the promotion with which the lineage has left the node's timeline. Only one of continuous can give a proof.
-func riskByPromotion(r election.Record, node string, d past.Divergence, continuous []election.Promotion) (risk Risk, proved bool) {
+// riskByPromotion goes by the promotion with which the lineage has left the node's timeline. Only one of continuous can
+// give a proof.
+func riskByPromotion(
+	r election.Record, node string, d past.Divergence, continuous []election.Promotion,
+) (risk Risk, proved bool) {
 	p, fork, found := promotionFrom(r, d.Left.Timeline)
 	switch {
 	case !found:
 		return "", false
 	case p.Timeline != 0 && mayHaveLost(r, p):
 		return unprovedRisk(p), false
-	case d.Left.LSN < fork && p.Lost.Settled && p.GaveUpUnrecorded(node, d.Left.Timeline): // that promotion explains the divergence
+	// that promotion explains the divergence
+	case d.Left.LSN < fork && p.Lost.Settled && p.GaveUpUnrecorded(node, d.Left.Timeline):
 	case fork != d.Left.LSN:
 		return unexplainedRisk(d), false
 	case p.From != "" && p.From == p.To: // a primary sends only what it has flushed
-		return Risk(fmt.Sprintf("the primary %s was promoted again without that WAL, which it may have lost", p.To)), false
+		return Risk(fmt.Sprintf("the primary %s was promoted again without that WAL, which it may have lost", p.To)),
+			false
 	}
-	return "", p.Lost.Settled && slices.ContainsFunc(continuous, func(q election.Promotion) bool { return q.Timeline == p.Timeline })
+	return "", p.Lost.Settled && slices.ContainsFunc(continuous, func(q election.Promotion) bool {
+		return q.Timeline == p.Timeline
+	})
 }
 
-// mayHaveLost reports whether a promotion may have given up commits that were meant to be safe. After a forced one, the administrator may
-// have had to turn synchronous replication off.
+// mayHaveLost reports whether a promotion may have given up commits that were meant to be safe. After a forced one, the
+// administrator may have had to turn synchronous replication off.
 func mayHaveLost(r election.Record, p election.Promotion) bool {
 	return p.Forced || !p.Lost.Settled && r.Synchronous()
 }
 
 func unexplainedRisk(d past.Divergence) Risk {
-	return Risk(fmt.Sprintf("no promotion left timeline %d at %s, so the primary has lost WAL, or this node was promoted by hand", d.Left.Timeline, d.Left.LSN))
+	return Risk(
+		fmt.Sprintf(
+			"no promotion left timeline %d at %s, so the primary has lost WAL, or this node was promoted by hand",
+			d.Left.Timeline, d.Left.LSN))
 }
 
 func unprovedRisk(p election.Promotion) Risk {
-	return Risk(fmt.Sprintf("no votes proved that %s had them all when it was promoted to timeline %d", p.To, p.Timeline))
+	return Risk(fmt.Sprintf("no votes proved that %s had them all when it was promoted to timeline %d", p.To,
+		p.Timeline))
 }
 
-// abandonedWithoutProof returns a promotion of another node that no votes have proved, between timeline t and the lineage's next one.
-// The election that has abandoned it went by its record, so it proves nothing of the commits that were given up before.
+// abandonedWithoutProof returns a promotion of another node that no votes have proved, between timeline t and the
+// lineage's next one. The election that has abandoned it went by its record, so it proves nothing of the commits that
+// were given up before.
 func abandonedWithoutProof(r election.Record, node string, t wal.Timeline) (election.Promotion, bool) {
 	next, _, _ := promotionFrom(r, t)
 	for _, p := range r.Past {
@@ -113,15 +125,19 @@ func abandonedWithoutProof(r election.Record, node string, t wal.Timeline) (elec
 	return election.Promotion{}, false
 }
 
-// gaveUpWithProof reports whether one of the promotions was proved, and gave up the unfinished one by which the node has diverged.
+// gaveUpWithProof reports whether one of the promotions was proved, and gave up the unfinished one by which the node
+// has diverged.
 func gaveUpWithProof(promotions []election.Promotion, node string, d past.Divergence) bool {
 	return slices.ContainsFunc(promotions, func(p election.Promotion) bool {
-		return p.Lost.Settled && slices.ContainsFunc(p.GivenUp, func(g election.GivenUp) bool { return g.Explains(node, d.Left) })
+		return p.Lost.Settled && slices.ContainsFunc(p.GivenUp, func(g election.GivenUp) bool {
+			return g.Explains(node, d.Left)
+		})
 	})
 }
 
-// sinceLastAbandoned returns the promotions after the last one whose timeline the lineage has abandoned without a proof, as a forced
-// promotion does. Only their votes prove anything of a diverged node: it may be on that timeline, on which commits were acknowledged.
+// sinceLastAbandoned returns the promotions after the last one whose timeline the lineage has abandoned without a
+// proof, as a forced promotion does. Only their votes prove anything of a diverged node: it may be on that timeline, on
+// which commits were acknowledged.
 func sinceLastAbandoned(r election.Record) []election.Promotion {
 	proved := true // all later promotions have kept every acknowledged commit
 	for n, p := range r.Past {
@@ -133,15 +149,17 @@ func sinceLastAbandoned(r election.Record) []election.Promotion {
 	return r.Past
 }
 
-// promotionFrom returns the promotion with which the record's lineage left timeline t, and the switch point. p is zero if
-// the record has no entry for it.
+// promotionFrom returns the promotion with which the record's lineage left timeline t, and the switch point. p is zero
+// if the record has no entry for it.
 func promotionFrom(r election.Record, t wal.Timeline) (p election.Promotion, fork wal.LSN, found bool) {
 	eachBeginning(r.History, func(b beginning) {
 		if b.parent.Timeline != t {
 			return
 		}
 		fork, found = b.parent.End, true
-		if n := slices.IndexFunc(r.Past, func(told election.Promotion) bool { return told.Timeline == b.timeline }); n >= 0 {
+		if n := slices.IndexFunc(r.Past, func(told election.Promotion) bool {
+			return told.Timeline == b.timeline
+		}); n >= 0 {
 			p = r.Past[n]
 		}
 	})
@@ -154,12 +172,15 @@ func (s Sources) majorityRisk(node string, others []string) Risk {
 	if len(all) < 2 || !s.AreMost(all) {
 		return ""
 	}
-	return Risk(fmt.Sprintf("%d of the %d nodes that run PostgreSQL have diverged (%s)", len(all), len(s.Servers), strings.Join(all, ", ")))
+	return Risk(fmt.Sprintf("%d of the %d nodes that run PostgreSQL have diverged (%s)", len(all), len(s.Servers),
+		strings.Join(all, ", ")))
 }
 
 // AreMost reports whether these nodes are more than half of those that run PostgreSQL.
 func (s Sources) AreMost(nodes []string) bool {
-	return 2*len(slices.DeleteFunc(distinct(nodes), func(n string) bool { return !slices.Contains(s.Servers, n) })) > len(s.Servers)
+	return 2*len(slices.DeleteFunc(distinct(nodes), func(n string) bool {
+		return !slices.Contains(s.Servers, n)
+	})) > len(s.Servers)
 }
 
 // CountAsDiverged returns node together with the others that are diverged now, or once diverged at the same point.
@@ -174,8 +195,8 @@ func (s Sources) DivergedNow() []string {
 	})
 }
 
-// divergedAtSamePoint returns the nodes that diverged at the same point as d. It includes those repaired since, because the first may
-// be repaired before the second is found.
+// divergedAtSamePoint returns the nodes that diverged at the same point as d. It includes those repaired since, because
+// the first may be repaired before the second is found.
 func (s Sources) divergedAtSamePoint(d past.Divergence) (nodes []string) {
 	for _, e := range s.divergences() {
 		if e.Diverged.Left == d.Left {
@@ -206,9 +227,9 @@ func (s Sources) divergences() (all []past.Entry) {
 	return all
 }
 
-// markRisks withdraws the record's claim that a promotion lost nothing, if a diverged node contradicts it. A node that has left the timeline
-// before the switch point, and not by a promotion of the cluster, does so only until it is rejoined. Otherwise the next promotion would
-// be blamed for it, however much later that is.
+// markRisks withdraws the record's claim that a promotion lost nothing, if a diverged node contradicts it. A node that
+// has left the timeline before the switch point, and not by a promotion of the cluster, does so only until it is
+// rejoined. Otherwise the next promotion would be blamed for it, however much later that is.
 func (h *builder) markRisks(promotions []Promotion) {
 	for _, e := range h.divergences() {
 		d, diverged := *e.Diverged, h.divergedAtSamePoint(*e.Diverged)

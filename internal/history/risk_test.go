@@ -29,7 +29,8 @@ func TestAFailoverIsNotBlamedForAnEarlierDivergence(t *testing.T) {
 		"earlier, and forced":    {"?-:forced", 0x100, true},
 		"after the switch point": {"?+", 0x300, true},
 	} {
-		r, err := election.ParseRecord("serial=7 timeline=5 node=n3 from=4@0/200 sync=n3:1:n1,n2 past=5:1798772794:n2:n3:fenced:%:" + c.lost)
+		r, err := election.ParseRecord(
+			"serial=7 timeline=5 node=n3 from=4@0/200 sync=n3:1:n1,n2 past=5:1798772794:n2:n3:fenced:%:" + c.lost)
 		require.NoError(t, err)
 		s, d := clusterWith(r), past.Divergence{Left: wal.Position{Timeline: 4, LSN: c.left}, Bytes: 8}
 		s.Journal, s.Diverged = []past.Entry{{Action: "start", Diverged: &d}}, map[string]past.Divergence{"n1": d}

@@ -8,8 +8,8 @@ import (
 	"pgsqlms/internal/election"
 )
 
-// scoresBefore returns each node's last promotion score before a change's promotion, from this node's journal, or nil if
-// the journal has none for that change. from is the node that had the role.
+// scoresBefore returns each node's last promotion score before a change's promotion, from this node's journal, or nil
+// if the journal has none for that change. from is the node that had the role.
 func (s Sources) scoresBefore(c Change, promote Step, from string) (scores map[string]int) {
 	until := promote.From
 	if promote.Coarse {
@@ -23,8 +23,8 @@ func (s Sources) scoresBefore(c Change, promote Step, from string) (scores map[s
 			maps.Copy(scores, e.Scores)
 		}
 	}
-	// Pacemaker deletes the score of a lost node before it calls any agent. A primary's score is always the same, so fill
-	// it in.
+	// Pacemaker deletes the score of a lost node before it calls any agent. A primary's score is always the same, so
+	// fill it in.
 	demoted := slices.ContainsFunc(c.Steps, func(k Step) bool { return k.announcesDemotionOf(from) })
 	if _, found := scores[from]; scores != nil && demoted && !found {
 		scores[from] = election.ScorePrimary

@@ -66,8 +66,9 @@ func (s Sources) journaled() (steps []Step) {
 	for n := range s.Journal {
 		e := &s.Journal[n]
 		step := Step{
-			Kind: KindOperation, Node: s.Node, From: e.Time, To: e.End(), Resource: s.Resource.Name, Operation: e.Action,
-			Code: e.Code, Text: e.Text, Entry: e,
+			Kind: KindOperation, Node: s.Node, From: e.Time, To: e.End(), Resource: s.Resource.Name,
+			Operation: e.Action,
+			Code:      e.Code, Text: e.Text, Entry: e,
 		}
 		switch {
 		case e.Action == "notify" && e.Phase == "pre-demote":
@@ -92,17 +93,19 @@ var roleActions = []string{"start", "stop", "promote", "demote"}
 // sameEventWindow is how far apart in time two reports of the same event may be.
 const sameEventWindow = 2 * time.Second
 
-// operations returns the steps in Pacemaker's operation history: the last operations, on every node, of the resource and
-// of those colocated with its primary. It leaves out those that known already has from this node's journal.
+// operations returns the steps in Pacemaker's operation history: the last operations, on every node, of the resource
+// and of those colocated with its primary. It leaves out those that known already has from this node's journal.
 func (s Sources) operations(known []Step) (steps []Step) {
 	concerned := append(s.CIB.Followers(s.Resource), s.Resource.Name)
 	for _, op := range s.CIB.Operations() {
 		step := stepOf(op, s.Resource.Name)
-		if !slices.Contains(concerned, op.Resource) || op.Task == "monitor" && step.Kind != KindFailed || op.At.IsZero() {
+		if !slices.Contains(concerned, op.Resource) || op.Task == "monitor" && step.Kind != KindFailed ||
+			op.At.IsZero() {
 			continue
 		}
 		same := func(k Step) bool {
-			return k.Node == step.Node && k.Resource == step.Resource && k.Operation == step.Operation && k.Kind == step.Kind &&
+			return k.Node == step.Node && k.Resource == step.Resource && k.Operation == step.Operation &&
+				k.Kind == step.Kind &&
 				k.From.Sub(step.From).Abs() < sameEventWindow
 		}
 		if !slices.ContainsFunc(known, same) && !slices.ContainsFunc(steps, same) {
@@ -115,10 +118,12 @@ func (s Sources) operations(known []Step) (steps []Step) {
 // stepOf converts an operation to a step. A recurring monitor of the resource that found a failure becomes KindFailed.
 func stepOf(op crm.Operation, resource string) Step {
 	step := Step{
-		Kind: KindOperation, Node: op.Node, From: op.At, To: op.At.Add(op.Took), Coarse: true, Open: !op.Done && !op.Failed, Broken: !op.Done && op.Failed,
+		Kind: KindOperation, Node: op.Node, From: op.At, To: op.At.Add(op.Took), Coarse: true,
+		Open: !op.Done && !op.Failed, Broken: !op.Done && op.Failed,
 		Resource: op.Resource, Operation: op.Task, Code: op.Code, Text: op.Reason,
 	}
-	if op.Resource == resource && op.Interval > 0 && (op.Failed || op.Code == codeNotRunning) && !past.IsDegraded(op.Code) {
+	if op.Resource == resource && op.Interval > 0 && (op.Failed || op.Code == codeNotRunning) &&
+		!past.IsDegraded(op.Code) {
 		step.Kind = KindFailed
 	}
 	return step
@@ -144,7 +149,10 @@ func (s Sources) fencings(known []Step) (steps []Step) {
 		if slices.ContainsFunc(steps, same) { // requested by two nodes
 			continue
 		}
-		step := Step{Kind: KindFencing, Node: f.Target, From: end, To: end, StartUnknown: true, Open: f.Status == "pending", Text: f.Reason}
+		step := Step{
+			Kind: KindFencing, Node: f.Target, From: end, To: end, StartUnknown: true, Open: f.Status == "pending",
+			Text: f.Reason,
+		}
 		if f.Status == "failed" {
 			step.Code = 1
 		}
@@ -159,8 +167,8 @@ func (s Sources) fencings(known []Step) (steps []Step) {
 	return steps
 }
 
-// withWatchdog returns a fencing that lasts as long as the wait for the watchdog. The notification cannot be relied on for its start, because
-// Pacemaker may send that afterwards, or long before it has the quorum to fence.
+// withWatchdog returns a fencing that lasts as long as the wait for the watchdog. The notification cannot be relied on
+// for its start, because Pacemaker may send that afterwards, or long before it has the quorum to fence.
 func (s Sources) withWatchdog(fencing Step) Step {
 	wait, always := s.CIB.WatchdogWaitFor(fencing.Node)
 	if !always || fencing.Code != 0 {
@@ -180,8 +188,8 @@ func (s Sources) endOf(f crm.Fencing) time.Time {
 	return f.Completed
 }
 
-// fencingBegun returns the latest time before end at which the fencing may have been requested, or zero if unknown. end is
-// accurate only to the second. A demotion that was announced and then carried out is not the reason for a fencing.
+// fencingBegun returns the latest time before end at which the fencing may have been requested, or zero if unknown. end
+// is accurate only to the second. A demotion that was announced and then carried out is not the reason for a fencing.
 func (s Sources) fencingBegun(node string, end time.Time, known []Step) (begun time.Time) {
 	for _, k := range known {
 		at, may := k.asksToFence(node)
@@ -214,11 +222,13 @@ func (s Sources) recordedPromotions(known []Step, promotions []Promotion) (steps
 			continue
 		}
 		same := func(k Step) bool {
-			return k.operation(s.Resource.Name, "promote") && k.Code == 0 && !k.Broken && k.nearest(promotions) == &promotions[n]
+			return k.operation(s.Resource.Name, "promote") && k.Code == 0 && !k.Broken &&
+				k.nearest(promotions) == &promotions[n]
 		}
 		if !slices.ContainsFunc(known, same) {
 			steps = append(steps, Step{
-				Kind: KindOperation, Node: p.To, From: p.Time, To: p.Time, Coarse: true, Resource: s.Resource.Name, Operation: "promote", FromRecord: true,
+				Kind: KindOperation, Node: p.To, From: p.Time, To: p.Time, Coarse: true, Resource: s.Resource.Name,
+				Operation: "promote", FromRecord: true,
 			})
 		}
 	}
@@ -250,8 +260,8 @@ func (s Step) distance(at time.Time) time.Duration {
 	return 0
 }
 
-// orderWithinSecond corrects the start of steps that is accurate only to the second: within that second, a step is moved behind those
-// that Pacemaker waits for before it.
+// orderWithinSecond corrects the start of steps that is accurate only to the second: within that second, a step is
+// moved behind those that Pacemaker waits for before it.
 func orderWithinSecond(steps []Step, resource string) {
 	for next := 1; next <= lastRank; next++ {
 		for n := range steps {

@@ -38,6 +38,7 @@ func TestKnownCrashes(t *testing.T) {
 	require.Equal(t, all, past.KnownCrashes(told, journal))
 	require.Equal(t, all[2:], past.KnownCrashes(told, nil))
 	require.Equal(t, []past.Crash{{Node: "n2", Time: noon, Took: 2 * time.Second}},
-		past.KnownCrashes(map[string]string{"n3": "time=x; node=n2 time=2026-11-21T12:00:00Z took=2s newer=field"}, nil))
+		past.KnownCrashes(map[string]string{"n3": "time=x; node=n2 time=2026-11-21T12:00:00Z took=2s newer=field"},
+			nil))
 	require.Empty(t, Sources{Journal: journal}.journaled(), "a crash is no step of a role change")
 }

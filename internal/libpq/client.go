@@ -13,7 +13,8 @@ import (
 	"syscall"
 )
 
-// Client describes the process for which a connection string is read: everything that libpq would take from its environment.
+// Client describes the process for which a connection string is read: everything that libpq would take from its
+// environment.
 type Client struct {
 	Version int      // the major version of its libpq
 	User    string   // its Unix user's name, which is the default role
@@ -28,8 +29,8 @@ type Client struct {
 	As func(do func() error) error
 }
 
-// UsualSystemDirs returns libpq's configuration directory in the packages of Debian, PGDG's RPMs and Red Hat, and in a build
-// from source.
+// UsualSystemDirs returns libpq's configuration directory in the packages of Debian, PGDG's RPMs and Red Hat, and in a
+// build from source.
 func UsualSystemDirs() []string {
 	return []string{"/etc/postgresql-common", "/etc/sysconfig/pgsql", "/etc", "/usr/local/pgsql/etc"}
 }
@@ -45,8 +46,8 @@ func (e refusal) Unwrap() error        { return e.error }
 
 func refusef(format string, args ...any) error { return refusal{fmt.Errorf(format, args...)} }
 
-// Complete fills in missing values from the service file and then from the environment, makes paths absolute, and validates the
-// result. With an error, the result holds what was found so far.
+// Complete fills in missing values from the service file and then from the environment, makes paths absolute, and
+// validates the result. With an error, the result holds what was found so far.
 func (c Client) Complete(given Values) (Values, error) {
 	values := Values{}
 	maps.Copy(values, given)
@@ -78,7 +79,9 @@ func (v Values) setDefault(name, value string) {
 // WithPaths returns a copy in which each path of a file is replaced.
 func (v Values) WithPaths(replace func(path string) string) Values {
 	changed := maps.Clone(v)
-	for _, name := range []string{"passfile", "sslcert", "sslkey", "sslrootcert", "sslcrl", "sslcrldir", "sslkeylogfile"} {
+	for _, name := range []string{
+		"passfile", "sslcert", "sslkey", "sslrootcert", "sslcrl", "sslcrldir", "sslkeylogfile",
+	} {
 		if path := v[name]; path != "" && (name != "sslrootcert" || path != systemRoots) {
 			changed[name] = replace(path)
 		}
@@ -121,8 +124,8 @@ type file struct {
 	err  error       // why there is no text
 }
 
-// read reads a file as the client's user. It follows links, as libpq does, and does not block on a FIFO. An error of its own
-// means that the attempt could not be made.
+// read reads a file as the client's user. It follows links, as libpq does, and does not block on a FIFO. An error of
+// its own means that the attempt could not be made.
 func (c Client) read(path string) (file, error) {
 	var found file
 	if err := c.As(func() error { found = readPlain(path); return nil }); err != nil {

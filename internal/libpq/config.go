@@ -12,15 +12,17 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// notHonoured are the parameters about trust or identity that this package cannot implement. Connecting without them would
-// trust more than the administrator does.
-var notHonoured = []string{"scram_client_key", "scram_server_key", "oauth_issuer", "oauth_client_id", "oauth_client_secret", "oauth_scope"}
+// notHonoured are the parameters about trust or identity that this package cannot implement. Connecting without them
+// would trust more than the administrator does.
+var notHonoured = []string{
+	"scram_client_key", "scram_server_key", "oauth_issuer", "oauth_client_id", "oauth_client_secret", "oauth_scope",
+}
 
 // Configs returns the pgconn settings for each server in the completed values, in order.
 //
 // The caller handles requirepeer, target_session_attrs and application_name. Ignored are tuning parameters (keepalives,
-// tcp_user_timeout, gssencmode=prefer), load_balance_hosts, and GSSAPI authentication, which the connection's error then
-// mentions. The parameters in notHonoured, gssencmode=require and TLS before 1.2 are errors.
+// tcp_user_timeout, gssencmode=prefer), load_balance_hosts, and GSSAPI authentication, which the connection's error
+// then mentions. The parameters in notHonoured, gssencmode=require and TLS before 1.2 are errors.
 func (c Client) Configs(v Values, database string) ([]*pgconn.Config, error) {
 	for _, name := range notHonoured {
 		if v[name] != "" {
@@ -71,19 +73,21 @@ func (c Client) config(v Values, s Server, database string) (*pgconn.Config, err
 	return config, c.addTLS(config, v, s)
 }
 
-// EmptyConfig returns a configuration to fill in. pgconn insists on parsing a string first, and lets the environment change the
-// result or even make it fail. So libpq's variables are removed from this process; started programs get their own anyway.
+// EmptyConfig returns a configuration to fill in. pgconn insists on parsing a string first, and lets the environment
+// change the result or even make it fail. So libpq's variables are removed from this process; started programs get
+// their own anyway.
 func EmptyConfig() (*pgconn.Config, error) {
 	for _, entry := range os.Environ() {
 		if name, _, _ := strings.Cut(entry, "="); IsVariable(name) {
 			_ = os.Unsetenv(name) // fails only for an impossible name
 		}
 	}
-	return pgconn.ParseConfig("host=/ port=5432 user=nobody passfile=/dev/null sslmode=disable target_session_attrs=any")
+	return pgconn.ParseConfig(
+		"host=/ port=5432 user=nobody passfile=/dev/null sslmode=disable target_session_attrs=any")
 }
 
-// IsVariable reports whether an environment entry is one of libpq's: it starts with PG, but is not the server's, such as
-// PG_OOM_ADJUST_FILE, or pgBackRest's.
+// IsVariable reports whether an environment entry is one of libpq's: it starts with PG, but is not the server's, such
+// as PG_OOM_ADJUST_FILE, or pgBackRest's.
 func IsVariable(entry string) bool {
 	return strings.HasPrefix(entry, "PG") && !strings.HasPrefix(entry, "PG_") && !strings.HasPrefix(entry, "PGBACKREST")
 }

@@ -11,8 +11,8 @@ import (
 	"syscall"
 )
 
-// readIdentity reads the client's certificate and its key; nil for none. A certificate that is missing is no error, even if it
-// was named: the server may not ask for it.
+// readIdentity reads the client's certificate and its key; nil for none. A certificate that is missing is no error,
+// even if it was named: the server may not ask for it.
 func (c Client) readIdentity(v Values) (*tls.Certificate, error) {
 	if v["sslcertmode"] == "disable" {
 		return nil, nil
@@ -31,7 +31,12 @@ func (c Client) readIdentity(v Values) (*tls.Certificate, error) {
 		return nil, refusal{badCertificate("the client's certificate (sslcert, sslkey) cannot be read: %w", err)}
 	}
 	if !isPrivateKey(key.info) {
-		return nil, refusal{badCertificate("%s, the key of the client's certificate, has mode %04o, expected 0600, or 0640 if it is root's", keyPath, key.info.Mode().Perm())}
+		return nil,
+			refusal{
+				badCertificate(
+					"%s, the key of the client's certificate, has mode %04o, expected 0600, or 0640 if it is root's",
+					keyPath, key.info.Mode().Perm()),
+			}
 	}
 	plain, err := plainKey(key.text, v["sslpassword"])
 	if err != nil {

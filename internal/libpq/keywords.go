@@ -91,8 +91,8 @@ func (v Values) Secret() string {
 	return ""
 }
 
-// Misplaced returns the first keyword whose value contains another keyword's secret, as happens after an empty value; empty if
-// there is none.
+// Misplaced returns the first keyword whose value contains another keyword's secret, as happens after an empty value;
+// empty if there is none.
 func (v Values) Misplaced() string {
 	for _, name := range slices.Sorted(maps.Keys(v)) {
 		if !slices.Contains(secrets, name) && secret.In(v[name]) {

@@ -25,9 +25,9 @@ func (c Client) Read(text string) (Values, error) {
 	return values, err
 }
 
-// Parse parses a libpq connection string in either of its forms, keyword = value or postgresql:// URI, by the rules of section
-// "Connection Strings" of PostgreSQL's manual. A keyword given twice has the last value. No environment, service file or
-// default is looked at. Its errors never quote the string, which may hold a password.
+// Parse parses a libpq connection string in either of its forms, keyword = value or postgresql:// URI, by the rules of
+// section "Connection Strings" of PostgreSQL's manual. A keyword given twice has the last value. No environment,
+// service file or default is looked at. Its errors never quote the string, which may hold a password.
 func Parse(s string) (Values, error) { return parse(s, uriReader{}) }
 
 func parse(s string, uri uriReader) (values Values, err error) {
@@ -65,14 +65,17 @@ func (v Values) set(keyword, value string) {
 func Format(values Values) string {
 	parts := make([]string, 0, len(values))
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		parts = append(parts, fmt.Sprintf("%s='%s'", name, strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(values[name])))
+		parts = append(parts,
+			fmt.Sprintf("%s='%s'", name, strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(values[name])))
 	}
 	return strings.Join(parts, " ")
 }
 
 // Pair returns one keyword of a connection string with its value, which is quoted only if it needs that.
 func Pair(keyword, value string) string {
-	if value == "" || strings.ContainsFunc(value, func(r rune) bool { return r <= ' ' || r > '~' || r == '\'' || r == '\\' }) {
+	if value == "" || strings.ContainsFunc(value, func(r rune) bool {
+		return r <= ' ' || r > '~' || r == '\'' || r == '\\'
+	}) {
 		return Format(Values{keyword: value})
 	}
 	return keyword + "=" + value
@@ -85,7 +88,8 @@ func parseKeywords(s string) (Values, error) {
 		keyword, rest := cutKeyword(s)
 		rest = trimSpace(rest)
 		if !isKeyword(keyword) || !strings.HasPrefix(rest, "=") {
-			return nil, fmt.Errorf("at character %d: expected a keyword of small letters, followed by =", length-len(s)+1)
+			return nil,
+				fmt.Errorf("at character %d: expected a keyword of small letters, followed by =", length-len(s)+1)
 		}
 		value, rest, err := cutValue(trimSpace(rest[1:]))
 		if err != nil {
@@ -114,7 +118,8 @@ func cutKeyword(s string) (keyword, rest string) {
 	return s, ""
 }
 
-// cutValue cuts one value off s: in single quotes, or up to white space. In both forms a backslash escapes the next character.
+// cutValue cuts one value off s: in single quotes, or up to white space. In both forms a backslash escapes the next
+// character.
 func cutValue(s string) (value, rest string, err error) {
 	var b strings.Builder
 	quoted := strings.HasPrefix(s, "'")

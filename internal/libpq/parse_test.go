@@ -14,24 +14,27 @@ func TestParse(t *testing.T) {
 		" \n":                          {},
 		"host=db1 application_name=n1": {"host": "db1", "application_name": "n1"},
 		"application_name = 'n1'":      {"application_name": "n1"},
-		"application_name='n 1'password = 'a''b=c'":            nil, // two quotes are no quote here
-		`application_name='n\'1\\' x=y`:                        {"application_name": `n'1\`, "x": "y"},
-		`application_name=n\ 1`:                                {"application_name": "n 1"},
-		`application_name=`:                                    {"application_name": ""},
-		`application_name= host=x`:                             {"application_name": "host=x"}, // as libpq reads it
-		"application_name=a application_name=b":                {"application_name": "b"},
-		"host=/run\tport=5432\nuser=u":                         {"host": "/run", "port": "5432", "user": "u"},
-		`a=b\`:                                                 {"a": "b"},
-		"a='b'c=d":                                             {"a": "b", "c": "d"},
-		"options='-c application_name=other'":                  {"options": "-c application_name=other"},
-		"postgresql://":                                        {},
-		"postgres://h":                                         {"host": "h"},
-		"postgresql://u:p@h:1/db?application_name=n":           {"user": "u", "password": "p", "host": "h", "port": "1", "dbname": "db", "application_name": "n"},
-		"postgresql://u@":                                      {"user": "u"},
-		"postgresql://:p@h":                                    {"password": "p", "host": "h"},
-		"postgresql://u:a?b@h":                                 {"user": "u", "password": "a?b", "host": "h"},
-		"postgresql://u:p@h/db@x":                              {"user": "u", "password": "p", "host": "h", "dbname": "db@x"},
-		"postgresql:///db?host=/run&application_name=n%201%2F": {"dbname": "db", "host": "/run", "application_name": "n 1/"},
+		"application_name='n 1'password = 'a''b=c'": nil, // two quotes are no quote here
+		`application_name='n\'1\\' x=y`:             {"application_name": `n'1\`, "x": "y"},
+		`application_name=n\ 1`:                     {"application_name": "n 1"},
+		`application_name=`:                         {"application_name": ""},
+		`application_name= host=x`:                  {"application_name": "host=x"}, // as libpq reads it
+		"application_name=a application_name=b":     {"application_name": "b"},
+		"host=/run\tport=5432\nuser=u":              {"host": "/run", "port": "5432", "user": "u"},
+		`a=b\`:                                      {"a": "b"},
+		"a='b'c=d":                                  {"a": "b", "c": "d"},
+		"options='-c application_name=other'":       {"options": "-c application_name=other"},
+		"postgresql://":                             {},
+		"postgres://h":                              {"host": "h"},
+		"postgresql://u:p@h:1/db?application_name=n": {"user": "u", "password": "p", "host": "h", "port": "1",
+			"dbname": "db", "application_name": "n"},
+		"postgresql://u@":      {"user": "u"},
+		"postgresql://:p@h":    {"password": "p", "host": "h"},
+		"postgresql://u:a?b@h": {"user": "u", "password": "a?b", "host": "h"},
+		"postgresql://u:p@h/db@x": {"user": "u", "password": "p", "host": "h",
+			"dbname": "db@x"},
+		"postgresql:///db?host=/run&application_name=n%201%2F": {"dbname": "db", "host": "/run",
+			"application_name": "n 1/"},
 		"postgresql://%2Frun/db":                               {"host": "/run", "dbname": "db"},
 		"postgresql://a:1,b,c:3/?x=y&":                         {"host": "a,b,c", "port": "1,,3", "x": "y"},
 		"postgresql://[2001:db8::1]:5432,[::1]":                {"host": "2001:db8::1,::1", "port": "5432,"},
@@ -58,10 +61,13 @@ func TestParse(t *testing.T) {
 func TestParseRefusesWithoutQuoting(t *testing.T) {
 	const secret = "S3CRET"
 	for _, text := range []string{
-		secret, "password", "=" + secret, "password " + secret, "password='" + secret, "password=a " + secret, "a=b 'x'=" + secret,
+		secret, "password", "=" + secret, "password " + secret, "password='" + secret, "password=a " + secret,
+		"a=b 'x'=" + secret,
 		"postgresql://u:" + secret + "%zz@h", "postgresql://u:" + secret + "%00@h", "postgresql://u:" + secret + "%4@h",
-		"postgresql://u:" + secret + "@[::1", "postgresql://u:" + secret + "@[::1]x", "postgresql://u:" + secret + "@[]",
-		"postgresql://h?password", "postgresql://h?" + secret, "postgresql://h?password=" + secret + "=x", "postgresql://h?a=b&&password=" + secret,
+		"postgresql://u:" + secret + "@[::1", "postgresql://u:" + secret + "@[::1]x",
+		"postgresql://u:" + secret + "@[]",
+		"postgresql://h?password", "postgresql://h?" + secret, "postgresql://h?password=" + secret + "=x",
+		"postgresql://h?a=b&&password=" + secret,
 	} {
 		_, err := Parse(text)
 		require.Error(t, err, text)
@@ -99,7 +105,8 @@ func percentEncode(s string) string {
 
 func FuzzParse(f *testing.F) {
 	for _, seed := range []string{
-		"host=db1 application_name='n 1'", `a='\'`, "postgresql://u:p@h:1,g/db?x=y&z=%20", "postgres://[::1]:5/", "a=b\\",
+		"host=db1 application_name='n 1'", `a='\'`, "postgresql://u:p@h:1,g/db?x=y&z=%20",
+		"postgres://[::1]:5/", "a=b\\",
 	} {
 		f.Add(seed)
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// Password returns the password in the values, or else the one in passfile or ~/.pgpass for the connection's host, port,
-// database and user. A file that group or others can read is ignored.
+// Password returns the password in the values, or else the one in passfile or ~/.pgpass for the connection's host,
+// port, database and user. A file that group or others can read is ignored.
 func (c Client) Password(v Values, to *pgconn.Config) (string, error) {
 	if v["password"] != "" {
 		return v["password"], nil
@@ -23,8 +23,8 @@ func (c Client) Password(v Values, to *pgconn.Config) (string, error) {
 	return findPassword(string(f.text), passwordHost(to.Host), strconv.Itoa(int(to.Port)), to.Database, to.User), nil
 }
 
-// socketDirs are the default socket directories of PostgreSQL's packages, two names for one directory. Debian uses the first,
-// the RPMs either.
+// socketDirs are the default socket directories of PostgreSQL's packages, two names for one directory. Debian uses the
+// first, the RPMs either.
 var socketDirs = []string{"/var/run/postgresql", "/run/postgresql"}
 
 // passwordHost returns the name under which libpq looks a host up in a password file: localhost for the default socket
@@ -87,7 +87,8 @@ func (e PassEntry) Line() (string, error) {
 	fields := []string{e.Host, e.Port, e.Database, e.User, e.Password}
 	for n, field := range fields {
 		if strings.ContainsAny(field, "\r\n\x00") {
-			return "", errors.New("the role's name or password has a line break, expected one that a password file can hold")
+			return "",
+				errors.New("the role's name or password has a line break, expected one that a password file can hold")
 		}
 		fields[n] = strings.NewReplacer(`\`, `\\`, ":", `\:`).Replace(field)
 	}

@@ -8,7 +8,8 @@ import (
 )
 
 func TestFindPassword(t *testing.T) {
-	const file = "# a comment:1:2:3:4\n\nhost:5432:postgres:postgres:first\r\n*:5432:*:other:a\\:b\\\\c:ignored\n*:*:*:*:last"
+	const file = "# a " +
+		"comment:1:2:3:4\n\nhost:5432:postgres:postgres:first\r\n*:5432:*:other:a\\:b\\\\c:ignored\n*:*:*:*:last"
 	for wanted, password := range map[string]string{
 		"host 5432 postgres postgres":  "first",
 		"host 5432 postgres other":     `a:b\c`,
@@ -28,7 +29,8 @@ func TestFindPassword(t *testing.T) {
 func FuzzFindPassword(f *testing.F) {
 	f.Add("*:*:*:*:secret\\:\\")
 	f.Fuzz(func(t *testing.T, text string) {
-		if password := findPassword(text, "host", "5432", "postgres", "postgres"); !strings.Contains(text, ":") && password != "" {
+		if password := findPassword(text, "host", "5432", "postgres", "postgres"); !strings.Contains(text, ":") &&
+			password != "" {
 			t.Fatalf("%q gave %q", text, password)
 		}
 	})

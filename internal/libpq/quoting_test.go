@@ -21,7 +21,9 @@ func TestAValueAddsNoKeyword(t *testing.T) {
 
 func TestAPasswordEntryIsOneLineOrRefused(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		entry := PassEntry{Host: "*", Port: "1", Database: "*", User: anyValue.Draw(t, "user"), Password: anyValue.Draw(t, "password")}
+		entry := PassEntry{
+			Host: "*", Port: "1", Database: "*", User: anyValue.Draw(t, "user"), Password: anyValue.Draw(t, "password"),
+		}
 		line, err := entry.Line()
 		require.Equal(t, strings.ContainsAny(entry.User+entry.Password, "\r\n"), err != nil)
 		if read, _ := ParsePassEntry(line); err == nil {

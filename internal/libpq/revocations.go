@@ -12,15 +12,15 @@ import (
 	"time"
 )
 
-// revocations holds certificate revocation lists. It uses Go's older type, because the newer one cannot read version 1 lists,
-// which `openssl ca` creates unless told to number them.
+// revocations holds certificate revocation lists. It uses Go's older type, because the newer one cannot read version 1
+// lists, which `openssl ca` creates unless told to number them.
 type revocations struct {
 	required bool // each certificate needs a list of its issuer
 	lists    []*pkix.CertificateList
 }
 
-// readRevocations reads sslcrl and the files of sslcrldir, or without both the user's root.crl. If the file is named and cannot
-// be used, libpq goes on without any list.
+// readRevocations reads sslcrl and the files of sslcrldir, or without both the user's root.crl. If the file is named
+// and cannot be used, libpq goes on without any list.
 func (c Client) readRevocations(v Values) (r revocations, err error) {
 	dir, path := v["sslcrldir"], v["sslcrl"]
 	if dir == "" {
@@ -35,7 +35,8 @@ func (c Client) readRevocations(v Values) (r revocations, err error) {
 		return r, nil
 	}
 	var entries []os.DirEntry
-	if err := c.As(func() error { entries, _ = os.ReadDir(dir); return nil }); err != nil { // without lists nobody is trusted
+	if err := c.As(func() error { entries, _ = os.ReadDir(dir); return nil }); err != nil {
+		// without lists nobody is trusted
 		return r, err
 	}
 	for _, entry := range entries {
@@ -60,7 +61,8 @@ func (r *revocations) add(c Client, path string) error {
 	return err
 }
 
-// check returns an error if a certificate in the chain from the server to a root is revoked, or its issuer has no valid list.
+// check returns an error if a certificate in the chain from the server to a root is revoked, or its issuer has no valid
+// list.
 func (r revocations) check(chain []*x509.Certificate) error {
 	if !r.required {
 		return nil
@@ -69,7 +71,8 @@ func (r revocations) check(chain []*x509.Certificate) error {
 		issuer, listed := chain[n+1], false
 		for _, list := range r.lists {
 			next := list.TBSCertList.NextUpdate
-			if issuer.CheckCRLSignature(list) != nil || !next.IsZero() && time.Now().After(next) { //nolint:staticcheck // see revocations
+			//nolint:staticcheck // see revocations
+			if issuer.CheckCRLSignature(list) != nil || !next.IsZero() && time.Now().After(next) {
 				continue
 			}
 			listed = true

@@ -24,9 +24,11 @@ func (s Server) OverSocket() bool {
 	return s.Address == "" && (filepath.IsAbs(s.Host) || strings.HasPrefix(s.Host, "@"))
 }
 
-// Servers splits the host, hostaddr and port lists, by the rules of section "Specifying Multiple Hosts" of PostgreSQL's manual.
+// Servers splits the host, hostaddr and port lists, by the rules of section "Specifying Multiple Hosts" of PostgreSQL's
+// manual.
 func (v Values) Servers() ([]Server, error) {
-	hosts, addresses, ports := strings.Split(v["host"], ","), strings.Split(v["hostaddr"], ","), strings.Split(v["port"], ",")
+	hosts, addresses, ports := strings.Split(v["host"], ","), strings.Split(v["hostaddr"], ","),
+		strings.Split(v["port"], ",")
 	if v["hostaddr"] == "" {
 		addresses = make([]string, len(hosts))
 	} else if v["host"] == "" {
@@ -63,14 +65,15 @@ func newServer(host, address, port string) (Server, error) {
 		if filepath.IsAbs(s.Host) {
 			s.Host, s.unnamed = s.Address, true
 		}
-	} else if !s.OverSocket() && strings.ContainsAny(host, "@="+conninfoSpace) { // the rest of a password, or the next keyword
+	} else if !s.OverSocket() && strings.ContainsAny(host, "@="+conninfoSpace) {
+		// the rest of a password, or the next keyword
 		return Server{}, refusef("host has a blank, = or @, expected a name, an address or a directory")
 	}
 	return s, nil
 }
 
-// numericAddress parses an IP address, including the old forms of inet_aton(3): fewer than four parts, the last of which fills
-// the rest, and octal or hexadecimal parts.
+// numericAddress parses an IP address, including the old forms of inet_aton(3): fewer than four parts, the last of
+// which fills the rest, and octal or hexadecimal parts.
 func numericAddress(text string) (netip.Addr, bool) {
 	if ip, err := netip.ParseAddr(text); err == nil {
 		return ip, true

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// addService fills in missing values from the service: its section in the user's service file, or else in the system-wide one.
-// See "The Connection Service File" in PostgreSQL's manual.
+// addService fills in missing values from the service: its section in the user's service file, or else in the
+// system-wide one. See "The Connection Service File" in PostgreSQL's manual.
 func (c Client) addService(values Values) error {
 	name, named := values["service"]
 	if !named {
@@ -40,7 +40,8 @@ func (c Client) addService(values Values) error {
 			return err
 		}
 	}
-	return refusef("the service is not defined, expected its section in %s", strings.TrimPrefix(own+" or "+system, " or "))
+	return refusef("the service is not defined, expected its section in %s",
+		strings.TrimPrefix(own+" or "+system, " or "))
 }
 
 // systemServices finds the system-wide service file. If there is none, the path is the first one that was tried.
@@ -61,8 +62,8 @@ func (c Client) systemServices() (string, file, error) {
 	return filepath.Join(dirs[0], name), file{}, nil
 }
 
-// readSection adds the values from the first section with that name. A service file has no quoting, a space next to the equals
-// sign belongs to the keyword or the value, and the first value of a repeated keyword counts.
+// readSection adds the values from the first section with that name. A service file has no quoting, a space next to the
+// equals sign belongs to the keyword or the value, and the first value of a repeated keyword counts.
 func (c Client) readSection(path string, f file, name string, values Values) (found bool, err error) {
 	if f.err != nil {
 		return false, refusef("the service file cannot be read: %w", f.err)
@@ -81,7 +82,8 @@ func (c Client) readSection(path string, f file, name string, values Values) (fo
 		default:
 			keyword, value, assigned := strings.Cut(line, "=")
 			if !assigned || keyword == "service" || keyword == "servicefile" || !c.knows(keyword) {
-				return true, refusef("%s, line %d: expected keyword=value, with a keyword of libpq other than service, and no blank before =", path, n+1)
+				return true, refusef("%s, line %d: expected keyword=value, with a keyword of libpq other than "+
+					"service, and no blank before =", path, n+1)
 			}
 			values.setDefault(keyword, value)
 		}

@@ -14,7 +14,9 @@ import (
 const systemRoots = "system"
 
 // tlsVersions maps the lower-case names of TLS versions to Go's constants; libpq ignores case.
-var tlsVersions = map[string]uint16{"tlsv1": tls.VersionTLS10, "tlsv1.1": tls.VersionTLS11, "tlsv1.2": tls.VersionTLS12, "tlsv1.3": tls.VersionTLS13}
+var tlsVersions = map[string]uint16{
+	"tlsv1": tls.VersionTLS10, "tlsv1.1": tls.VersionTLS11, "tlsv1.2": tls.VersionTLS12, "tlsv1.3": tls.VersionTLS13,
+}
 
 // tlsRange returns the lowest and the highest version of TLS that are allowed.
 func (v Values) tlsRange() (least, most uint16, err error) {
@@ -26,7 +28,8 @@ func (v Values) tlsRange() (least, most uint16, err error) {
 	most = tlsVersions[strings.ToLower(cmp.Or(v["ssl_max_protocol_version"], "TLSv1.3"))]
 	switch {
 	case least == 0 || most == 0:
-		err = refusef("ssl_min_protocol_version or ssl_max_protocol_version has an unknown value, expected TLSv1, TLSv1.1, TLSv1.2 or TLSv1.3")
+		err = refusef("ssl_min_protocol_version or ssl_max_protocol_version has an unknown value, expected TLSv1, " +
+			"TLSv1.1, TLSv1.2 or TLSv1.3")
 	case least > most:
 		err = refusef("ssl_max_protocol_version is lower than ssl_min_protocol_version, whose default is TLSv1.2")
 	}
@@ -58,8 +61,8 @@ func (c Client) checkTLS(v Values, servers []Server) error {
 	return err
 }
 
-// addTLS adds the connection attempts that sslmode asks for. If TLS is optional, an unusable file fails only the attempt with
-// TLS.
+// addTLS adds the connection attempts that sslmode asks for. If TLS is optional, an unusable file fails only the
+// attempt with TLS.
 func (c Client) addTLS(config *pgconn.Config, v Values, s Server) error {
 	mode := v.sslMode()
 	if mode == "disable" {
@@ -88,7 +91,8 @@ func (c Client) addTLS(config *pgconn.Config, v Values, s Server) error {
 // tlsConfig builds the TLS settings for a server. The result is non-nil even with an error.
 func (c Client) tlsConfig(v Values, s Server) (*tls.Config, error) {
 	least, most, err := v.tlsRange()
-	config := &tls.Config{InsecureSkipVerify: true, MinVersion: max(least, tls.VersionTLS12), MaxVersion: most} //nolint:gosec // see trust
+	//nolint:gosec // see trust
+	config := &tls.Config{InsecureSkipVerify: true, MinVersion: max(least, tls.VersionTLS12), MaxVersion: most}
 	if err != nil {
 		return config, err
 	}

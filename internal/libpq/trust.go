@@ -34,8 +34,8 @@ func CertificateCause(err error) error {
 	return nil
 }
 
-// trust holds what a server's certificate is verified against. Go's own rules differ from libpq's: they ignore the Common Name
-// and revocation.
+// trust holds what a server's certificate is verified against. Go's own rules differ from libpq's: they ignore the
+// Common Name and revocation.
 type trust struct {
 	roots         *x509.CertPool // nil if any certificate will do
 	intermediates *x509.CertPool // certificates in the same file that are not self-signed
@@ -44,8 +44,8 @@ type trust struct {
 	host          string // the name that the certificate must have; empty for any
 }
 
-// readTrust reads the root certificates and revocation lists. As in libpq, the server is verified in every sslmode if the root
-// certificate file exists.
+// readTrust reads the root certificates and revocation lists. As in libpq, the server is verified in every sslmode if
+// the root certificate file exists.
 func (c Client) readTrust(v Values, s Server) (t trust, err error) {
 	if v.sslMode() == "verify-full" {
 		t.host = s.Host
@@ -70,7 +70,8 @@ func (c Client) readTrust(v Values, s Server) (t trust, err error) {
 	return t, err
 }
 
-// addAuthorities adds the certificates in text. As in OpenSSL, only self-signed ones are roots; the others are intermediates.
+// addAuthorities adds the certificates in text. As in OpenSSL, only self-signed ones are roots; the others are
+// intermediates.
 func (t *trust) addAuthorities(text []byte) error {
 	t.roots = x509.NewCertPool()
 	found := false
@@ -123,15 +124,17 @@ func (t trust) verify(sent []*x509.Certificate) error {
 }
 
 // verifyName compares the host with the alternative names of a certificate. The Common Name counts only if there is no
-// alternative name of the host's kind, DNS name or IP address. See "Client Verification of Server Certificates" in PostgreSQL's
-// manual.
+// alternative name of the host's kind, DNS name or IP address. See "Client Verification of Server Certificates" in
+// PostgreSQL's manual.
 func verifyName(cert *x509.Certificate, host string) error {
 	ip := net.ParseIP(host)
 	names := slices.Clone(cert.DNSNames)
 	if ip == nil && len(cert.DNSNames) == 0 || ip != nil && len(cert.IPAddresses) == 0 {
 		names = append(names, commonName(cert))
 	}
-	if slices.ContainsFunc(names, func(name string) bool { return nameFits(name, host) }) || slices.ContainsFunc(cert.IPAddresses, ip.Equal) {
+	if slices.ContainsFunc(names, func(name string) bool {
+		return nameFits(name, host)
+	}) || slices.ContainsFunc(cert.IPAddresses, ip.Equal) {
 		return nil
 	}
 	for _, address := range cert.IPAddresses {

@@ -10,8 +10,8 @@ type uriReader struct {
 	trims bool // blanks around a part are dropped, and refused within it, as since libpq 18
 }
 
-// parse parses what follows the scheme: [user[:password]@][host[:port],...][/dbname][?keyword=value&...]. An @ ends the user's
-// part wherever it stands before the first slash, so that a password may hold a question mark.
+// parse parses what follows the scheme: [user[:password]@][host[:port],...][/dbname][?keyword=value&...]. An @ ends the
+// user's part wherever it stands before the first slash, so that a password may hold a question mark.
 func (r uriReader) parse(s string) (Values, error) {
 	values := Values{}
 	if n := strings.IndexAny(s, "@/"); n >= 0 && s[n] == '@' {
@@ -74,7 +74,9 @@ func cutPort(s string) (host, port string, err error) {
 	}
 	host, rest, closed := strings.Cut(s[1:], "]")
 	if !closed || host == "" || (rest != "" && rest[0] != ':') {
-		return "", "", errors.New("connection URI: an address in brackets is not closed, or followed by something else than a port")
+		return "", "",
+			errors.New(
+				"connection URI: an address in brackets is not closed, or followed by something else than a port")
 	}
 	return host, strings.TrimPrefix(rest, ":"), nil
 }

@@ -23,13 +23,15 @@ var choices = map[string][]choice{
 	"max_protocol_version": {{"3.0", 0}, {"3.2", 0}, {"latest", 0}},
 	"min_protocol_version": {{"3.0", 0}, {"3.2", 0}, {"latest", 0}},
 	"sslcertmode":          {{"disable", 0}, {"allow", 0}, {"require", 0}},
-	"sslmode":              {{"disable", 0}, {"allow", 0}, {"prefer", 0}, {"require", 0}, {"verify-ca", 0}, {"verify-full", 0}},
-	"sslnegotiation":       {{"postgres", 0}, {"direct", 0}},
-	"target_session_attrs": {{"any", 0}, {"read-write", 0}, {"read-only", 14}, {"primary", 14}, {"standby", 14}, {"prefer-standby", 14}},
+	"sslmode": {{"disable", 0}, {"allow", 0}, {"prefer", 0}, {"require", 0}, {"verify-ca", 0},
+		{"verify-full", 0}},
+	"sslnegotiation": {{"postgres", 0}, {"direct", 0}},
+	"target_session_attrs": {{"any", 0}, {"read-write", 0}, {"read-only", 14}, {"primary", 14}, {"standby", 14},
+		{"prefer-standby", 14}},
 }
 
-// checkValues validates the values. It also rejects what libpq would notice only on reaching the last host of a list, that is,
-// after a failover.
+// checkValues validates the values. It also rejects what libpq would notice only on reaching the last host of a list,
+// that is, after a failover.
 func (c Client) checkValues(v Values) error {
 	servers, err := v.Servers()
 	if err != nil {
@@ -41,7 +43,8 @@ func (c Client) checkValues(v Values) error {
 	if slices.ContainsFunc(servers, func(s Server) bool { return !s.OverSocket() }) {
 		err = cmp.Or(err, v.checkTCP())
 	}
-	return cmp.Or(c.checkChoices(v), c.checkAuthMethods(v["require_auth"]), c.checkTLS(v, servers), v.checkProtocols(), err)
+	return cmp.Or(c.checkChoices(v), c.checkAuthMethods(v["require_auth"]), c.checkTLS(v, servers),
+		v.checkProtocols(), err)
 }
 
 func (c Client) checkChoices(v Values) error {
@@ -90,8 +93,8 @@ func (v Values) checkNumber(name string, least, most int) error {
 	return nil
 }
 
-// checkTCP validates the TCP options against Linux's limits (tcp(7)), because libpq fails if the kernel rejects a socket
-// option. That includes 0, although PostgreSQL's manual calls it the system default.
+// checkTCP validates the TCP options against Linux's limits (tcp(7)), because libpq fails if the kernel rejects a
+// socket option. That includes 0, although PostgreSQL's manual calls it the system default.
 func (v Values) checkTCP() error {
 	if _, set := v["keepalives"]; set {
 		if on, ok := number(v["keepalives"]); !ok {
@@ -104,7 +107,8 @@ func (v Values) checkTCP() error {
 		name        string
 		least, most int
 	}{
-		{"keepalives_idle", 1, 32767}, {"keepalives_interval", 1, 32767}, {"keepalives_count", 1, 127}, {"tcp_user_timeout", math.MinInt32, math.MaxInt32},
+		{"keepalives_idle", 1, 32767}, {"keepalives_interval", 1, 32767}, {"keepalives_count", 1, 127},
+		{"tcp_user_timeout", math.MinInt32, math.MaxInt32},
 	} {
 		if _, set := v[option.name]; !set {
 			continue
@@ -116,7 +120,9 @@ func (v Values) checkTCP() error {
 	return nil
 }
 
-var authMethods = []choice{{"password", 0}, {"md5", 0}, {"gss", 0}, {"sspi", 0}, {"scram-sha-256", 0}, {"oauth", 18}, {"none", 0}}
+var authMethods = []choice{
+	{"password", 0}, {"md5", 0}, {"gss", 0}, {"sspi", 0}, {"scram-sha-256", 0}, {"oauth", 18}, {"none", 0},
+}
 
 func (c Client) checkAuthMethods(list string) error {
 	if list == "" {
@@ -129,7 +135,8 @@ func (c Client) checkAuthMethods(list string) error {
 			return err
 		}
 		if negated != strings.HasPrefix(list, "!") || slices.Contains(seen, method) {
-			return refusef("require_auth names a method twice, or only some with !; expected each once, and all with ! or all without")
+			return refusef("require_auth names a method twice, or only some with !; expected each once, and all with " +
+				"! or all without")
 		}
 		seen = append(seen, method)
 	}

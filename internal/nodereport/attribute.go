@@ -1,5 +1,6 @@
-// Package nodereport is what an agent tells the commands about its node, as codes and values in private attributes. The commands make
-// the sentences, because crm_mon has space for 240 characters of a status, and Pacemaker keeps 128 of an exit reason.
+// Package nodereport is what an agent tells the commands about its node, as codes and values in private attributes. The
+// commands make the sentences, because crm_mon has space for 240 characters of a status, and Pacemaker keeps 128 of an
+// exit reason.
 //
 // The values are JSON. A newer agent may add fields and codes, and an older one publishes nothing.
 package nodereport
@@ -16,7 +17,8 @@ import (
 // Report is the content of an attribute.
 type Report interface{ Status | SelfTest }
 
-// encode returns JSON without secrets, in printable ASCII, and with single quotes for double ones: attrd_updater escapes nothing.
+// encode returns JSON without secrets, in printable ASCII, and with single quotes for double ones: attrd_updater
+// escapes nothing.
 func encode[T Report](r T) string {
 	text, _ := json.Marshal(r) // these types always marshal
 	var b strings.Builder

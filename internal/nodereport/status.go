@@ -37,7 +37,8 @@ const (
 	RebuildFailed  Code = "rebuild-failed"  // the next attempt may succeed
 )
 
-// CodeOfAnswer returns why a standby does not stream, from the result of pg.Instance.AskPrimary. It is empty for any other cause.
+// CodeOfAnswer returns why a standby does not stream, from the result of pg.Instance.AskPrimary. It is empty for any
+// other cause.
 func CodeOfAnswer(up remote.Upstream, err error) Code {
 	switch {
 	case query.IsUnknownHost(err):
@@ -66,16 +67,18 @@ type Publisher interface {
 	SetStatus(ctx context.Context, node, resource, text string) error
 }
 
-// Publish sets the attribute that crm_mon shows, and the private one if it has more to say. That one is never deleted; see Explaining.
+// Publish sets the attribute that crm_mon shows, and the private one if it has more to say. That one is never deleted;
+// see Explaining.
 func (s Status) Publish(ctx context.Context, to Publisher, node, resource string) error {
 	if s.Code == "" && len(s.Text) < crm.MaxStatus {
 		return to.SetStatus(ctx, node, resource, s.Text)
 	}
-	return errors.Join(to.SetStatus(ctx, node, resource, s.Text), to.SetPrivate(ctx, node, StatusAttribute(resource), encode(s)))
+	return errors.Join(to.SetStatus(ctx, node, resource, s.Text),
+		to.SetPrivate(ctx, node, StatusAttribute(resource), encode(s)))
 }
 
-// Explaining returns s if it belongs to the text that crm_mon shows. Otherwise s is outdated or the agent is older, and only that
-// text is known.
+// Explaining returns s if it belongs to the text that crm_mon shows. Otherwise s is outdated or the agent is older, and
+// only that text is known.
 func (s Status) Explaining(shown string) Status {
 	if shown != "" && crm.ShownStatus(s.Text) == shown {
 		return s

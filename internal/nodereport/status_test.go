@@ -45,17 +45,21 @@ func TestAStatusTravelsWhole(t *testing.T) {
 
 func TestALongStatusIsCutBetweenWordsAndHasNoSecret(t *testing.T) {
 	var a attributes
-	require.NoError(t, Status{Text: "password=hunter2 " + strings.Repeat("longword ", 40)}.Publish(t.Context(), &a, "n1", "db"))
+	require.NoError(t, Status{Text: "password=hunter2 " + strings.Repeat("longword ", 40)}.Publish(t.Context(), &a,
+		"n1", "db"))
 	assert.NotContains(t, a.private+a.shown, "hunter2")
 	assert.NotEmpty(t, a.private)
-	assert.True(t, strings.HasSuffix(crm.ShownStatus(strings.Repeat("longword ", 40)), " longword ...; to do: pgsqlms status"))
+	assert.True(t,
+		strings.HasSuffix(crm.ShownStatus(strings.Repeat("longword ", 40)), " longword ...; to do: pgsqlms status"))
 }
 
 func TestWhyAStandbyDoesNotStream(t *testing.T) {
 	assert.Equal(t, UnknownHost, CodeOfAnswer(remote.Upstream{}, &net.DNSError{}))
 	assert.Equal(t, Unreachable, CodeOfAnswer(remote.Upstream{}, syscall.EHOSTUNREACH))
 	assert.Equal(t, LoginRefused, CodeOfAnswer(remote.Upstream{Refusal: "no"}, nil))
-	assert.Equal(t, WALRemoved, CodeOfAnswer(remote.Upstream{Refusal: "no", Timeline: 2, Cause: query.CauseSlotRemoved}, nil))
-	assert.Equal(t, SlotRefused, CodeOfAnswer(remote.Upstream{Refusal: "no", Timeline: 2, Cause: query.CauseSlotMissing}, nil))
+	assert.Equal(t, WALRemoved,
+		CodeOfAnswer(remote.Upstream{Refusal: "no", Timeline: 2, Cause: query.CauseSlotRemoved}, nil))
+	assert.Equal(t, SlotRefused,
+		CodeOfAnswer(remote.Upstream{Refusal: "no", Timeline: 2, Cause: query.CauseSlotMissing}, nil))
 	assert.Empty(t, CodeOfAnswer(remote.Upstream{Refusal: "no", Foreign: true}, nil))
 }

@@ -19,8 +19,8 @@ const (
 	RunningPromoted  ExitCode = 8 // running, promoted
 	FailedPromoted   ExitCode = 9 // soft: promoted, and failed
 
-	// Like Success and RunningPromoted for a monitor, but an administrator should take a look. Pacemaker knows them since
-	// 2.0.5.
+	// Like Success and RunningPromoted for a monitor, but an administrator should take a look. Pacemaker knows them
+	// since 2.0.5.
 	Degraded         ExitCode = 190
 	DegradedPromoted ExitCode = 191
 )

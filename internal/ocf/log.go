@@ -15,13 +15,13 @@ import (
 	"pgsqlms/internal/secret"
 )
 
-// Logger writes the agent's messages where resource-agents' ocf_log would. On a terminal they go only to standard error.
-// Otherwise they go to syslog if HA_LOGFACILITY names a facility, and to the file HA_LOGFILE. If there is neither, or the
-// file cannot be written in time, they go to standard error, which Pacemaker logs. Debug lines are written only if
-// HA_debug asks for them.
+// Logger writes the agent's messages where resource-agents' ocf_log would. On a terminal they go only to standard
+// error. Otherwise they go to syslog if HA_LOGFACILITY names a facility, and to the file HA_LOGFILE. If there is
+// neither, or the file cannot be written in time, they go to standard error, which Pacemaker logs. Debug lines are
+// written only if HA_debug asks for them.
 //
-// A log that cannot be written never fails or delays an action, even on hung storage: Pacemaker's log is on a disk, and an
-// agent that is blocked on it cannot be killed. Call Close when done.
+// A log that cannot be written never fails or delays an action, even on hung storage: Pacemaker's log is on a disk, and
+// an agent that is blocked on it cannot be killed. Call Close when done.
 type Logger struct {
 	stderr   io.Writer
 	writing  sync.Mutex // for stderr: the steps of an action run side by side
@@ -34,8 +34,8 @@ type Logger struct {
 
 const ReasonPrefix = "ocf-exit-reason:"
 
-// logWait limits the wait for a syslog daemon that does not read its socket, for a full pipe to the file's writer, and for
-// that writer's exit.
+// logWait limits the wait for a syslog daemon that does not read its socket, for a full pipe to the file's writer, and
+// for that writer's exit.
 const logWait = 100 * time.Millisecond
 
 // NewLogger returns a Logger whose destinations come from environ. terminal says whether stderr is a terminal.
@@ -94,16 +94,16 @@ func (l *Logger) Debugf(format string, args ...any) {
 	}
 }
 
-// ExitReason tells Pacemaker, and so crm_mon, why the action failed, and logs it as an error. Pacemaker uses the last such
-// line.
+// ExitReason tells Pacemaker, and so crm_mon, why the action failed, and logs it as an error. Pacemaker uses the last
+// such line.
 func (l *Logger) ExitReason(reason string) {
 	reason = oneLine(reason)
 	l.Errorf("%s", reason)
 	l.toStderr(ReasonPrefix + reason)
 }
 
-// Degraded tells Pacemaker what is wrong with an instance that still runs. Each monitor repeats that, so it is not logged
-// here.
+// Degraded tells Pacemaker what is wrong with an instance that still runs. Each monitor repeats that, so it is not
+// logged here.
 func (l *Logger) Degraded(reason string) {
 	l.toStderr(ReasonPrefix + oneLine(reason))
 }
@@ -161,9 +161,9 @@ func syslogFacility(name string) int {
 	return -1
 }
 
-// oneLine makes arbitrary text safe for a log line, a terminal and the cluster's XML. A newline becomes a semicolon, and
-// anything unprintable or not UTF-8 a question mark. PostgreSQL's owner controls its messages, and could otherwise write
-// to root's terminal. Passwords are hidden.
+// oneLine makes arbitrary text safe for a log line, a terminal and the cluster's XML. A newline becomes a semicolon,
+// and anything unprintable or not UTF-8 a question mark. PostgreSQL's owner controls its messages, and could otherwise
+// write to root's terminal. Passwords are hidden.
 func oneLine(s string) string {
 	lines := strings.FieldsFunc(s, func(r rune) bool { return r == '\n' || r == '\r' })
 	return strings.Map(func(r rune) rune {

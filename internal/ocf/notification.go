@@ -43,8 +43,8 @@ func (n Notification) Phase() string {
 
 const notifyPrefix = "CRM_meta_notify_"
 
-// parseNotification reads the notification variables. Since 2.1.0 Pacemaker sends promoted and unpromoted; all versions send master
-// and slave, and 2.0 only those.
+// parseNotification reads the notification variables. Since 2.1.0 Pacemaker sends promoted and unpromoted; all versions
+// send master and slave, and 2.0 only those.
 func parseNotification(get func(string) (string, bool)) Notification {
 	n := Notification{}
 	n.Type, _ = get(notifyPrefix + "type")
@@ -89,13 +89,14 @@ func firstSet(get func(string) (string, bool), names []string) (name, value stri
 	return "", ""
 }
 
-// checkInstanceCount checks that a list of nodes is as long as the matching list of instances. Pacemaker writes both from one
-// table, with one word per row in each.
+// checkInstanceCount checks that a list of nodes is as long as the matching list of instances. Pacemaker writes both
+// from one table, with one word per row in each.
 func checkInstanceCount(get func(string) (string, bool), name string, nodes int) error {
 	kind, _ := strings.CutSuffix(name, "_uname")
 	value, ok := get(notifyPrefix + kind + "_resource")
 	if n := len(strings.Fields(value)); ok && n != nodes {
-		return fmt.Errorf("names %d nodes, expected %d as OCF_RESKEY_%s%s_resource has instances", nodes, n, notifyPrefix, kind)
+		return fmt.Errorf("names %d nodes, expected %d as OCF_RESKEY_%s%s_resource has instances", nodes, n,
+			notifyPrefix, kind)
 	}
 	return nil
 }

@@ -39,7 +39,8 @@ func TestParseRequestOfARecurringMonitor(t *testing.T) {
 func TestAnActionThatBeginsLate(t *testing.T) {
 	env := []string{metaPrefix + "timeout=10000"}
 	for late, left := range map[time.Duration]time.Duration{
-		0: 9 * time.Second, 4 * time.Second: 5 * time.Second, 8 * time.Second: 4500 * time.Millisecond, time.Minute: 4500 * time.Millisecond,
+		0: 9 * time.Second, 4 * time.Second: 5 * time.Second, 8 * time.Second: 4500 * time.Millisecond,
+		time.Minute: 4500 * time.Millisecond,
 	} {
 		r := ParseRequest([]string{"monitor"}, env, began)
 		now := began.Add(late)
@@ -112,7 +113,8 @@ func TestExitReasonIsOneLine(t *testing.T) {
 func TestLogFile(t *testing.T) {
 	var stderr bytes.Buffer
 	path := filepath.Join(t.TempDir(), "log")
-	log := NewLogger("pgsqlms", "pgsqld", []string{"HA_LOGFILE=" + path, "HA_LOGFACILITY=none", "HA_debug=0"}, &stderr, false)
+	log := NewLogger("pgsqlms", "pgsqld", []string{"HA_LOGFILE=" + path, "HA_LOGFACILITY=none", "HA_debug=0"},
+		&stderr, false)
 	log.Debugf("hidden")
 	log.Infof("shown")
 	log.Close()

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Reason is one kind of refusal: its message, its exit code, and what an administrator should do about it. The agent keeps
-// its reasons in one table, from which the reference page is generated.
+// Reason is one kind of refusal: its message, its exit code, and what an administrator should do about it. The agent
+// keeps its reasons in one table, from which the reference page is generated.
 type Reason struct {
 	Name string   // short and stable, for the reference page
 	Code ExitCode // the action's exit code

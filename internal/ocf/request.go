@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Request is one action that Pacemaker or a person asks for, with its environment. Parsing it never fails: a bad value is
-// reported where it is used, so that a bad parameter cannot make a stop fail.
+// Request is one action that Pacemaker or a person asks for, with its environment. Parsing it never fails: a bad value
+// is reported where it is used, so that a bad parameter cannot make a stop fail.
 type Request struct {
 	Action   string
 	Instance string // OCF_RESOURCE_INSTANCE, the primitive's name
@@ -27,8 +27,8 @@ type Request struct {
 // (default-action-timeout, 20 s).
 const DefaultTimeout = 20 * time.Second
 
-// Margin is the fraction of the timeout that the agent leaves unused. At the timeout Pacemaker sends SIGKILL, and a killed
-// action has no exit reason.
+// Margin is the fraction of the timeout that the agent leaves unused. At the timeout Pacemaker sends SIGKILL, and a
+// killed action has no exit reason.
 const Margin = 0.1
 
 // ParseRequest reads args, the arguments without the program's name, and environ in
@@ -57,9 +57,9 @@ func ParseRequest(args, environ []string, started time.Time) Request {
 	return r
 }
 
-// Overdue returns when an action that has not returned is abandoned: after three quarters of the time between deadline and
-// timeout. A timeout below the suggested minimum of five seconds leaves too little time after the deadline on a busy
-// machine. It gets one second instead, although Pacemaker may kill the action sooner.
+// Overdue returns when an action that has not returned is abandoned: after three quarters of the time between deadline
+// and timeout. A timeout below the suggested minimum of five seconds leaves too little time after the deadline on a
+// busy machine. It gets one second instead, although Pacemaker may kill the action sooner.
 func (r Request) Overdue() time.Time {
 	if r.Timeout < 5*time.Second {
 		return r.Deadline.Add(time.Second)
@@ -67,8 +67,8 @@ func (r Request) Overdue() time.Time {
 	return r.Deadline.Add(time.Duration(Margin * 3 / 4 * float64(r.Timeout)))
 }
 
-// ExtendIfLate extends the deadline of an action whose code started to run late, so that it has at least half of its time. What
-// is left until Pacemaker's kill may be too little to do anything in, and most actions need little.
+// ExtendIfLate extends the deadline of an action whose code started to run late, so that it has at least half of its
+// time. What is left until Pacemaker's kill may be too little to do anything in, and most actions need little.
 func (r *Request) ExtendIfLate(now time.Time) {
 	half := time.Duration(float64(r.Timeout) * (1 - Margin) / 2)
 	if least := now.Add(half); r.Deadline.Before(least) {
@@ -92,8 +92,8 @@ func (r Request) FeatureSet() string {
 	return v
 }
 
-// Node returns the cluster's name for this node, or "" if Pacemaker did not pass it, as under crm_resource --force-check.
-// It never falls back on the host name, which may differ.
+// Node returns the cluster's name for this node, or "" if Pacemaker did not pass it, as under crm_resource
+// --force-check. It never falls back on the host name, which may differ.
 func (r Request) Node() string { return r.node }
 
 // Probe reports whether this is a probe: a monitor that asks whether the resource runs here at all.

@@ -32,7 +32,8 @@ func TestAnEmptyArgumentNamesNoNode(t *testing.T) {
 func TestAlertsOfOtherKindsAreIgnored(t *testing.T) {
 	require.True(t, Knows(alert.Arguments()))
 	for _, change := range []string{
-		"CRM_alert_kind=node", "CRM_alert_kind=fencing", "CRM_alert_task=demote", "CRM_alert_task=notify", "CRM_alert_rc=1", "CRM_alert_status=2",
+		"CRM_alert_kind=node", "CRM_alert_kind=fencing", "CRM_alert_task=demote", "CRM_alert_task=notify",
+		"CRM_alert_rc=1", "CRM_alert_status=2",
 	} {
 		name, _, _ := strings.Cut(change, "=")
 		env := operatortest.AlertEnv("/nonexistent")
@@ -49,9 +50,11 @@ func TestAlertsOfOtherKindsAreIgnored(t *testing.T) {
 
 func TestConfigUsage(t *testing.T) {
 	for _, line := range []string{
-		"config", "config get", "config set --yes", "config set --yes work_mem hunter2", "config set --yes a=1 a=2", "config set a=1",
+		"config", "config get", "config set --yes", "config set --yes work_mem hunter2", "config set --yes a=1 a=2",
+		"config set a=1",
 		"config set --yes a;b=hunter2", "config unset --yes a=hunter2", "config show a=hunter2",
-		"config hba", "config hba add --yes", "config hba add --yes radiussecrets=hunter2", "config hba remove --yes 1st",
+		"config hba", "config hba add --yes", "config hba add --yes radiussecrets=hunter2",
+		"config hba remove --yes 1st",
 		"config hba remove --yes",
 	} {
 		got := runCommand(t, nil, strings.Fields(line)...)
@@ -64,7 +67,8 @@ func TestConfigUsage(t *testing.T) {
 // Nagios takes the exit code 2 for a critical state: a mistake in the command line must not have it.
 func TestMistakesForNagios(t *testing.T) {
 	for _, args := range [][]string{
-		{"status", "--output", "nagios", "--nonsense"}, {"status", "--nonsense", "--output=nagios"}, {"status", "--output", "nagios", "n1"},
+		{"status", "--output", "nagios", "--nonsense"}, {"status", "--nonsense", "--output=nagios"},
+		{"status", "--output", "nagios", "n1"},
 		{"status", "--output", "nagios", "--watch"},
 	} {
 		r := runCommand(t, nil, args...)
@@ -86,19 +90,24 @@ func TestRejoinAsks(t *testing.T) {
 // A user who runs the internal command is pointed to pgsqlms rejoin.
 func TestRepairIsNoCommandForPeople(t *testing.T) {
 	var out bytes.Buffer
-	require.Equal(t, cli.ExitUsage, Run(t.Context(), cli.Process{Args: []string{metadata.RepairProcess}, Stdout: &out, Stderr: &out}))
+	require.Equal(t, cli.ExitUsage,
+		Run(t.Context(), cli.Process{Args: []string{metadata.RepairProcess}, Stdout: &out, Stderr: &out}))
 	require.Contains(t, out.String(), "to repair a node manually, run pgsqlms rejoin")
 }
 
 func TestBadFlagsOfASetupAreUsageErrors(t *testing.T) {
 	for _, line := range []string{
-		"init --virtual-ip 192.0.2.10/24", "init --virtual-ip 127.0.0.1", "init --virtual-ip db", "init --pgdata data", "init --pgdata /",
-		"init --sync yes", "init --repair on", "init --resource a/b", "init --resource 1st", "init --clients 192.0.2.0", "join --user=",
+		"init --virtual-ip 192.0.2.10/24", "init --virtual-ip 127.0.0.1", "init --virtual-ip db", "init --pgdata data",
+		"init --pgdata /",
+		"init --sync yes", "init --repair on", "init --resource a/b", "init --resource 1st", "init --clients 192.0.2.0",
+		"join --user=",
 		"join --password-file /dev/null", "join --password-file /nonexistent", "join n2",
 	} {
 		var stderr bytes.Buffer
 		args := append(strings.Fields(line), "--dry-run")
-		code := Run(t.Context(), cli.Process{Args: args, Environ: []string{"HA_SBIN_DIR=" + t.TempDir()}, Stdout: &stderr, Stderr: &stderr})
+		code := Run(t.Context(), cli.Process{
+			Args: args, Environ: []string{"HA_SBIN_DIR=" + t.TempDir()}, Stdout: &stderr, Stderr: &stderr,
+		})
 		assert.Equal(t, cli.ExitUsage, code, "%s: %s", line, &stderr)
 	}
 }

@@ -13,8 +13,8 @@ import (
 // program is the first word of every command line.
 const program = "pgsqlms"
 
-// parse reads a command line that begins with the name of cmd. Flags may come before or after the other arguments. If the line
-// asks for help, parse prints it and returns a call without an action.
+// parse reads a command line that begins with the name of cmd. Flags may come before or after the other arguments. If
+// the line asks for help, parse prints it and returns a call without an action.
 func parse(cmd cli.Command, p cli.Process) (*cli.Call, error) {
 	c := cli.NewCall(p)
 	c.Name = cmd.Name

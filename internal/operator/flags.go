@@ -53,7 +53,8 @@ func (o outputFlag) list() string {
 // declareFlags declares all flags of a command, and returns its action.
 func declareFlags(cmd cli.Command, c *cli.Call, flags *pflag.FlagSet) cli.Action {
 	flags.StringVar(&c.Resource, "resource", "", "`name` of the pgsqlms resource, if the cluster has more than one")
-	flags.DurationVar(&c.Patience, "query-timeout", 0, "`time` to wait for each answer of Pacemaker and PostgreSQL on a slow machine, as in 30s")
+	flags.DurationVar(&c.Patience, "query-timeout", 0,
+		"`time` to wait for each answer of Pacemaker and PostgreSQL on a slow machine, as in 30s")
 	forms := cmd.Formats
 	if forms == nil {
 		forms = defaultFormats
@@ -65,8 +66,8 @@ func declareFlags(cmd cli.Command, c *cli.Call, flags *pflag.FlagSet) cli.Action
 	return cmd.Setup(flags)
 }
 
-// respell rewrites a command's words for pflag, so that they mean what they mean to Go's package flag, which scripts rely on.
-// A flag may begin with one hyphen, "--" protects only the next word, and --help ends the line.
+// respell rewrites a command's words for pflag, so that they mean what they mean to Go's package flag, which scripts
+// rely on. A flag may begin with one hyphen, "--" protects only the next word, and --help ends the line.
 //
 // pflag by itself would read -yes as three flags of one letter.
 func respell(flags *pflag.FlagSet, words []string) []string {

@@ -24,7 +24,8 @@ func help(p cli.Process) cli.ExitCode {
 	if len(p.Args) > 1 && p.Args[0] == "help" && p.Args[1] != completionName {
 		cmd, known := find(p.Args[1])
 		if !known {
-			fmt.Fprintf(p.Stderr, "pgsqlms help: there is no command %q, expected one of %s\n", console.Clean(p.Args[1]), names(commands()))
+			fmt.Fprintf(p.Stderr, "pgsqlms help: there is no command %q, expected one of %s\n",
+				console.Clean(p.Args[1]), names(commands()))
 			return cli.ExitUsage
 		}
 		found, _, _ := tree(cli.NewCall(p), cmd).Find(p.Args[1:]) // cannot fail, since the first word is known
@@ -35,10 +36,12 @@ func help(p cli.Process) cli.ExitCode {
 	for _, cmd := range commands() {
 		fmt.Fprintf(p.Stdout, "  pgsqlms %-12s %s\n", cmd.Name, cmd.Purpose)
 	}
-	fmt.Fprint(p.Stdout, "\nRun them as root, on a node of the cluster; each takes --help. pgsqlms --version prints the version.\n"+
-		"pgsqlms completion SHELL prints the script that completes them in bash, zsh or fish.\n"+
-		"Pacemaker runs the same binary as resource agent ocf:heartbeat:pgsqlms, with an action for an argument.\n\n"+
-		strings.Join(console.Wrap(strings.ReplaceAll(metadata.BugReport, "`", ""), helpWidth), "\n")+"\n")
+	fmt.Fprint(p.Stdout,
+		"\nRun them as root, on a node of the cluster; each takes --help. pgsqlms --version prints the version.\n"+
+			"pgsqlms completion SHELL prints the script that completes them in bash, zsh or fish.\n"+
+			"Pacemaker runs the same binary as resource agent ocf:heartbeat:pgsqlms, with an action for an "+
+			"argument.\n\n"+
+			strings.Join(console.Wrap(strings.ReplaceAll(metadata.BugReport, "`", ""), helpWidth), "\n")+"\n")
 	return cli.ExitWell
 }
 

@@ -20,7 +20,9 @@ func TestHTTPWithoutACluster(t *testing.T) {
 		"OPTIONS /nothing HTTP/1.0\r\n\r\n": "HTTP/1.0 404 ",
 	} {
 		var out, errout bytes.Buffer
-		code := Run(t.Context(), cli.Process{Args: []string{"http"}, Environ: env, Stdin: strings.NewReader(request), Stdout: &out, Stderr: &errout})
+		code := Run(t.Context(), cli.Process{
+			Args: []string{"http"}, Environ: env, Stdin: strings.NewReader(request), Stdout: &out, Stderr: &errout,
+		})
 		require.Equal(t, cli.ExitWell, code, errout.String())
 		require.Regexp(t, "^"+want, out.String(), request)
 	}
@@ -33,7 +35,9 @@ func TestHTTPCommandLine(t *testing.T) {
 		require.Contains(t, r.errout, "to do: pgsqlms http --help", args)
 	}
 	var errout bytes.Buffer
-	require.Equal(t, cli.ExitUsage, Run(t.Context(), cli.Process{Args: []string{"http"}, Asks: true, Stdout: &errout, Stderr: &errout}), "a person would wait for ever")
+	require.Equal(t, cli.ExitUsage,
+		Run(t.Context(), cli.Process{Args: []string{"http"}, Asks: true, Stdout: &errout, Stderr: &errout}),
+		"a person would wait for ever")
 	require.Contains(t, errout.String(), "--listen ADDRESS")
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)

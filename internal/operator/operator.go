@@ -32,7 +32,8 @@ var exitMeanings = []metadata.CommandExit{
 	{Code: int(cli.ExitWell), Meaning: "no problem was found, though there may be notices or warnings; or it is done"},
 	{Code: int(cli.ExitWrong), Meaning: "something is wrong, and the output says what"},
 	{Code: int(cli.ExitUsage), Meaning: "the command line is not understood, and nothing was done"},
-	{Code: int(cli.ExitUnknown), Meaning: "the command could not find out, or could not act, and the output or standard error says why"},
+	{Code: int(cli.ExitUnknown),
+		Meaning: "the command could not find out, or could not act, and the output or standard error says why"},
 }
 
 // commands returns the commands for users, in the order in which they are listed.
@@ -66,7 +67,8 @@ var versionWords = []string{"version", "--version", "-version", "-V"}
 
 // Knows reports whether the arguments name a command of this package rather than an action of the resource agent.
 func Knows(args []string) bool {
-	if len(args) == 0 || slices.Contains(metadata.MethodNames(), args[0]) { // so that no monitor builds the table of commands
+	if len(args) == 0 || slices.Contains(metadata.MethodNames(), args[0]) {
+		// so that no monitor builds the table of commands
 		return false
 	}
 	_, known := find(args[0])
@@ -74,8 +76,8 @@ func Knows(args []string) bool {
 		slices.Contains(completionWords, args[0])
 }
 
-// Mistyped reports whether a user has given no argument, or one that is neither a command nor an action. Any caller of a
-// resource agent sets an OCF variable.
+// Mistyped reports whether a user has given no argument, or one that is neither a command nor an action. Any caller of
+// a resource agent sets an OCF variable.
 func Mistyped(args, env []string) bool {
 	if slices.ContainsFunc(env, func(kv string) bool { return strings.HasPrefix(kv, "OCF_") }) {
 		return false
@@ -92,8 +94,8 @@ func find(name string) (cli.Command, bool) {
 	return all[n], true
 }
 
-// Run runs the command that p names and returns its exit code. It returns soon after ctx ends, and within seconds of p.Again
-// in any case.
+// Run runs the command that p names and returns its exit code. It returns soon after ctx ends, and within seconds of
+// p.Again in any case.
 func Run(ctx context.Context, p cli.Process) cli.ExitCode {
 	if !Knows(p.Args) {
 		found := "no command"
@@ -121,7 +123,8 @@ func Run(ctx context.Context, p cli.Process) cli.ExitCode {
 	case c.Run == nil: // the help was printed
 		return cli.ExitWell
 	case c.Patience < 0 || c.Patience > maxPatience:
-		return c.Usage(cli.Usagef("--query-timeout: found %s, expected a time up to %s, as in 20s", c.Patience, console.Duration(maxPatience)))
+		return c.Usage(cli.Usagef("--query-timeout: found %s, expected a time up to %s, as in 20s", c.Patience,
+			console.Duration(maxPatience)))
 	}
 	return c.RunAction(command.WithMaxTimeout(ctx, c.Patience), c.Name, c.Run)
 }

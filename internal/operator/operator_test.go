@@ -95,7 +95,8 @@ func TestHelpHasEffectsAndNagiosCodes(t *testing.T) {
 func TestUsage(t *testing.T) {
 	for _, args := range [][]string{
 		{"status", "--nonsense"}, {"status", "--output", "xml"}, {"status", "n1"}, {"status", "--watch=0"},
-		{"status", "--watch", "0.1"}, {"status", "--watch", "NaN"}, {"status", "--watch", "1", "2"}, {"status", "--watch", "x\x1b"},
+		{"status", "--watch", "0.1"}, {"status", "--watch", "NaN"}, {"status", "--watch", "1", "2"},
+		{"status", "--watch", "x\x1b"},
 	} {
 		got := runCommand(t, nil, args...)
 		require.Equal(t, cli.ExitUsage, got.code, args)
@@ -108,7 +109,9 @@ func TestUsage(t *testing.T) {
 
 // Flags may come before and after other arguments.
 func TestFlagsAnywhere(t *testing.T) {
-	c, err := parse(status.Command(), cli.Process{Args: []string{"status", "--watch", "5", "--output=json", "--resource", "r"}})
+	c, err := parse(status.Command(), cli.Process{
+		Args: []string{"status", "--watch", "5", "--output=json", "--resource", "r"},
+	})
 	require.NoError(t, err)
 	require.Equal(t, []string{"5"}, c.Operands)
 	require.Equal(t, cli.OutputJSON, c.Output)
@@ -120,25 +123,32 @@ func TestFlagsAnywhere(t *testing.T) {
 func tools(t *testing.T, cib string) []string {
 	t.Helper()
 	sbin := t.TempDir()
-	if me, err := user.Current(); err == nil && me.Uid != "0" && !strings.Contains(cib, "system_user") { // any other user is refused
-		cib = strings.Replace(cib, `name="pgdata"`, `name="system_user" value="`+me.Username+`"/><nvpair id="p" name="pgdata"`, 1)
+	if me, err := user.Current(); err == nil && me.Uid != "0" && !strings.Contains(cib, "system_user") {
+		// any other user is refused
+		cib = strings.Replace(cib, `name="pgdata"`,
+			`name="system_user" value="`+me.Username+`"/><nvpair id="p" name="pgdata"`, 1)
 	}
 	for name, script := range map[string]string{
 		"cibadmin": "cat <<'END'\n" + cib + "\nEND", "crm_mon": "exit 102", "crm_node": "echo n1",
 	} {
-		require.NoError(t, operatortest.WriteProgram(filepath.Join(sbin, name), []byte("#!/bin/sh\n"+script+"\n"), 0o755))
+		require.NoError(t,
+			operatortest.WriteProgram(filepath.Join(sbin, name), []byte("#!/bin/sh\n"+script+"\n"), 0o755))
 	}
 	return []string{"HA_SBIN_DIR=" + sbin}
 }
 
 func TestWhichResource(t *testing.T) {
 	wrap := func(resources string) string {
-		return `<cib><configuration><nodes><node uname="n1"/></nodes><resources>` + resources + `</resources></configuration></cib>`
+		return `<cib><configuration><nodes><node uname="n1"/></nodes><resources>` + resources +
+			`</resources></configuration></cib>`
 	}
 	got := runCommand(t, tools(t, wrap("")), "status")
 	require.Equal(t, cli.ExitUnknown, got.code)
-	require.Equal(t, "pgsqlms status: the cluster has no resource of ocf:heartbeat:pgsqlms; to do: create one with pgsqlms init\n", got.errout)
-	two := tools(t, wrap(operatortest.Primitive("a", "")+operatortest.Primitive("b", `<nvpair name="pgdata" value="data"/>`)))
+	require.Equal(t,
+		"pgsqlms status: the cluster has no resource of ocf:heartbeat:pgsqlms; to do: create one with pgsqlms init\n",
+		got.errout)
+	two := tools(t,
+		wrap(operatortest.Primitive("a", "")+operatortest.Primitive("b", `<nvpair name="pgdata" value="data"/>`)))
 	got = runCommand(t, two, "status")
 	require.Equal(t, cli.ExitUsage, got.code)
 	require.Contains(t, got.errout, "say which with --resource, one of a, b")
@@ -147,7 +157,8 @@ func TestWhichResource(t *testing.T) {
 	require.Contains(t, got.errout, `has no resource "c" of ocf:heartbeat:pgsqlms, found a, b`)
 	got = runCommand(t, two, "status", "--resource", "b")
 	require.Equal(t, cli.ExitWrong, got.code, "a broken parameter leaves the rest to be shown")
-	require.Contains(t, strings.Join(strings.Fields(got.out), " "), `parameter pgdata of b: found "data", expected an absolute path`)
+	require.Contains(t, strings.Join(strings.Fields(got.out), " "),
+		`parameter pgdata of b: found "data", expected an absolute path`)
 }
 
 // A cluster that does not answer is not waited for.
@@ -156,7 +167,8 @@ func TestSurveyIsBounded(t *testing.T) {
 	environ := tools(t, "")
 	sbin := strings.TrimPrefix(environ[0], "HA_SBIN_DIR=")
 	for _, name := range []string{"cibadmin", "crm_mon", "crm_node"} {
-		require.NoError(t, operatortest.WriteProgram(filepath.Join(sbin, name), []byte("#!/bin/sh\nexec sleep 1000\n"), 0o755))
+		require.NoError(t,
+			operatortest.WriteProgram(filepath.Join(sbin, name), []byte("#!/bin/sh\nexec sleep 1000\n"), 0o755))
 	}
 	began := time.Now()
 	s := survey.NewSurveyor(environ, "")
@@ -197,7 +209,8 @@ func TestWatchEndsAsItsLastLook(t *testing.T) {
 	require.NoError(t, err)
 	environ := tools(t, string(cib))
 	sbin := strings.TrimPrefix(environ[0], "HA_SBIN_DIR=")
-	script := "#!/bin/sh\ncd '" + sbin + "'\nif [ -e looked ]; then touch again; exec sleep 1000; fi\ntouch looked; exit 102\n"
+	script := "#!/bin/sh\ncd '" + sbin +
+		"'\nif [ -e looked ]; then touch again; exec sleep 1000; fi\ntouch looked; exit 102\n"
 	require.NoError(t, operatortest.WriteProgram(filepath.Join(sbin, "crm_mon"), []byte(script), 0o755))
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() {
@@ -207,7 +220,9 @@ func TestWatchEndsAsItsLastLook(t *testing.T) {
 		cancel()
 	}()
 	var out, errout bytes.Buffer
-	code := Run(ctx, cli.Process{Args: []string{"status", "--watch", "0.5"}, Environ: environ, Stdout: &out, Stderr: &errout})
+	code := Run(ctx, cli.Process{
+		Args: []string{"status", "--watch", "0.5"}, Environ: environ, Stdout: &out, Stderr: &errout,
+	})
 	require.Equal(t, cli.ExitWrong, code, "Pacemaker did not answer, and that was shown")
 	require.Equal(t, 1, strings.Count(out.String(), "problem"), out.String())
 	require.Empty(t, errout.String())
@@ -222,7 +237,8 @@ func TestSlowPacemakerIsWaitedFor(t *testing.T) {
 	require.NoError(t, err)
 	environ := tools(t, string(cib))
 	sbin := strings.TrimPrefix(environ[0], "HA_SBIN_DIR=")
-	require.NoError(t, operatortest.WriteProgram(filepath.Join(sbin, "crm_mon"), []byte("#!/bin/sh\nsleep 6\ncat <<'END'\n"+string(mon)+"\nEND\n"), 0o755))
+	require.NoError(t, operatortest.WriteProgram(filepath.Join(sbin, "crm_mon"),
+		[]byte("#!/bin/sh\nsleep 6\ncat <<'END'\n"+string(mon)+"\nEND\n"), 0o755))
 	var hasty, status, check, move, rejoin runResult
 	var all sync.WaitGroup // each of them waits for crm_mon
 	all.Go(func() { hasty = runCommand(t, environ, "status") })
@@ -234,7 +250,9 @@ func TestSlowPacemakerIsWaitedFor(t *testing.T) {
 	all.Go(func() { rejoin = runCommand(t, environ, "rejoin", "--dry-run", "--verbose", "--query-timeout", "1m") })
 	all.Wait()
 	require.Contains(t, hasty.out, "Pacemaker has not answered on this node within 5.0 s")
-	for name, got := range map[string]runResult{"status": status, "check": check, "switchover": move, "rejoin": rejoin} {
+	for name, got := range map[string]runResult{
+		"status": status, "check": check, "switchover": move, "rejoin": rejoin,
+	} {
 		require.NotContains(t, got.out, "Pacemaker has not answered", name)
 		require.Contains(t, got.out, "quorum yes", name)
 	}

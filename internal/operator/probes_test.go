@@ -16,7 +16,8 @@ import (
 
 // plainFacts are the fields that are no probes, or that have their error beside them under another name.
 var plainFacts = map[reflect.Type]string{
-	reflect.TypeFor[survey.Survey]():     "Taken Waited CIB FromDisk Resource Instance NoInstance WatchdogWait BeingReplaced",
+	reflect.TypeFor[survey.Survey](): "Taken Waited CIB FromDisk Resource Instance NoInstance WatchdogWait " +
+		"BeingReplaced",
 	reflect.TypeFor[check.Facts]():       "Version AppName Hosts Sessions Database SelfTried",
 	reflect.TypeFor[restart.Facts]():     "Version",
 	reflect.TypeFor[check.RepairNeeds](): "Allowed InPlace Source",
@@ -28,7 +29,8 @@ func TestNewFactsAreProbes(t *testing.T) {
 		for n := range facts.NumField() {
 			f := facts.Field(n)
 			_, hasErr := facts.FieldByName(f.Name + "Err")
-			assert.True(t, !f.IsExported() || hasErr || operatortest.HasProbes(f.Type) || slices.Contains(strings.Fields(plain), f.Name),
+			assert.True(t, !f.IsExported() || hasErr || operatortest.HasProbes(f.Type) ||
+				slices.Contains(strings.Fields(plain), f.Name),
 				"%s.%s: make it a probe.Result; if no probe fills it, add it to plainFacts", facts, f.Name)
 		}
 	}

@@ -22,7 +22,8 @@ func TestAnotherUserIsToldToRunItAsRoot(t *testing.T) {
 	const member = 54321
 	cib, err := os.ReadFile(operatortest.CapturePath("healthy.cib.xml"))
 	require.NoError(t, err)
-	environ := tools(t, strings.Replace(string(cib), `name="pgdata"`, `name="system_user" value="nobody"/><nvpair id="p" name="pgdata"`, 1))
+	environ := tools(t, strings.Replace(string(cib), `name="pgdata"`,
+		`name="system_user" value="nobody"/><nvpair id="p" name="pgdata"`, 1))
 	for _, args := range [][]string{
 		{"status"}, {"status", "--watch"}, {"status", "--output", "prometheus"}, {"status", "--output", "nagios"},
 		{"check"}, {"switchover", "--dry-run"}, {"restart", "--dry-run"}, {"rejoin", "--dry-run"},
@@ -56,15 +57,18 @@ func TestAnotherUserGetsWhatPacemakerKnows(t *testing.T) {
 	require.NoError(t, err)
 	state, err := filepath.Abs(operatortest.CapturePath("healthy.mon.xml"))
 	require.NoError(t, err)
-	nowhere := t.TempDir()                   // so that no query of PostgreSQL takes time, which would count as a server that does not answer
+	// so that no query of PostgreSQL takes time, which would count as a server that does not answer
+	nowhere := t.TempDir()
 	require.NoError(t, os.Chmod(nowhere, 0)) // closed even if the system user runs the test
-	environ := tools(t, strings.NewReplacer(`name="pgdata"`, `name="system_user" value="nobody"/><nvpair id="p" name="pgdata"`,
-		`"/usr/lib/`, `"`+nowhere+"/", `"/var/`, `"`+nowhere+"/", `"/etc/`, `"`+nowhere+"/").Replace(string(cib)))
+	environ := tools(t,
+		strings.NewReplacer(`name="pgdata"`, `name="system_user" value="nobody"/><nvpair id="p" name="pgdata"`,
+			`"/usr/lib/`, `"`+nowhere+"/", `"/var/`, `"`+nowhere+"/", `"/etc/`, `"`+nowhere+"/").Replace(string(cib)))
 	w := operatortest.FakeTools{T: t, Dir: command.Variable(environ, "HA_SBIN_DIR")}
 	w.Tool("crm_mon", "cat '"+state+"'")
 	w.Tool("crm_node", "echo n2")
 	for line, want := range map[string]cli.ExitCode{
-		"history": cli.ExitWell, "history --output json": cli.ExitWell, "explain": cli.ExitWell, "explain n1": cli.ExitWell, "explain --output json": cli.ExitWell,
+		"history": cli.ExitWell, "history --output json": cli.ExitWell, "explain": cli.ExitWell,
+		"explain n1": cli.ExitWell, "explain --output json": cli.ExitWell,
 		"status --output json": cli.ExitUnknown,
 	} {
 		var stdout, stderr bytes.Buffer

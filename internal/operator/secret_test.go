@@ -23,7 +23,9 @@ func TestAWrongCommandLineShowsNoPassword(t *testing.T) {
 		{"password=hunter2"},
 	} {
 		var out bytes.Buffer
-		code := Run(t.Context(), cli.Process{Args: args, Environ: []string{"HA_SBIN_DIR=" + t.TempDir()}, Stdout: &out, Stderr: &out})
+		code := Run(t.Context(), cli.Process{
+			Args: args, Environ: []string{"HA_SBIN_DIR=" + t.TempDir()}, Stdout: &out, Stderr: &out,
+		})
 		require.NotEqual(t, cli.ExitWell, code, args)
 		require.NotEmpty(t, out.String(), args)
 		require.NotContains(t, out.String(), "hunter2", args)
@@ -32,7 +34,8 @@ func TestAWrongCommandLineShowsNoPassword(t *testing.T) {
 
 func TestJSONShowsNoPassword(t *testing.T) {
 	var out bytes.Buffer
-	require.NoError(t, cli.WriteJSON(&cli.Call{Process: cli.Process{Stdout: &out}}, []string{`role "password=hunter2" does not exist`}))
+	require.NoError(t, cli.WriteJSON(&cli.Call{Process: cli.Process{Stdout: &out}},
+		[]string{`role "password=hunter2" does not exist`}))
 	require.True(t, json.Valid(out.Bytes()))
 	require.Contains(t, out.String(), "does not exist")
 	require.NotContains(t, out.String(), "hunter2")

@@ -26,11 +26,16 @@ type reading struct {
 
 // readNow parses the words after "switchover".
 func readNow(words []string) reading {
-	c, err := parse(switchover.Command(), cli.Process{Args: append([]string{"switchover"}, words...), Stdout: io.Discard})
+	c, err := parse(switchover.Command(), cli.Process{
+		Args: append([]string{"switchover"}, words...), Stdout: io.Discard,
+	})
 	if err != nil || c.Run == nil {
 		return reading{Refused: err != nil, Help: err == nil}
 	}
-	return reading{Yes: c.Flags.Lookup("yes").Value.String() == "true", Resource: c.Resource, Args: append([]string(nil), c.Operands...)}
+	return reading{
+		Yes: c.Flags.Lookup("yes").Value.String() == "true", Resource: c.Resource,
+		Args: append([]string(nil), c.Operands...),
+	}
 }
 
 // readAsReleased parses them as the released commands do, with Go's package flag.
@@ -92,7 +97,9 @@ func TestWordsOfTheProgram(t *testing.T) {
 	for _, word := range helpWords {
 		require.Equal(t, runCommand(t, nil, "help"), runCommand(t, nil, word))
 	}
-	for _, line := range []string{"status --nonsense -output nagios", "status -output=nagios n1", "status --output nagios --resource"} {
+	for _, line := range []string{
+		"status --nonsense -output nagios", "status -output=nagios n1", "status --output nagios --resource",
+	} {
 		got := runCommand(t, nil, strings.Fields(line)...)
 		require.Equal(t, cli.ExitUnknown, got.code, line)
 		require.Contains(t, got.out, "UNKNOWN", line)

@@ -33,7 +33,8 @@ func TestCommandsAgree(t *testing.T) {
 		"no quorum":  func(f *survey.Survey) { f.State.Quorum = false },
 		"no fencing": func(f *survey.Survey) { f.CIB.Properties["stonith-enabled"] = "false" },
 		"banned role": func(f *survey.Survey) {
-			f.CIB.Locations = []crm.Location{{ID: "x", Resource: "pgsqld-clone", Node: "n3", Role: crm.RolePromoted, Score: -crm.Infinity}}
+			f.CIB.Locations = []crm.Location{{ID: "x", Resource: "pgsqld-clone", Node: "n3", Role: crm.RolePromoted,
+				Score: -crm.Infinity}}
 		},
 	} {
 		f := operatortest.Situation(t, "healthy")
@@ -48,7 +49,9 @@ func TestCommandsAgree(t *testing.T) {
 		})
 		require.Equal(t, len(wrong) == 0 && len(status.Of(f).Unknown) == 0, status.Of(f).Well, name)
 		checked := check.ViewOf(check.Facts{Survey: f}).Findings
-		require.Equal(t, status.Of(f).Well, slices.ContainsFunc(checked, func(one diagnosis.Finding) bool { return one.Check == "status" && one.Level == diagnosis.LevelOK }), name)
+		require.Equal(t, status.Of(f).Well, slices.ContainsFunc(checked, func(one diagnosis.Finding) bool {
+			return one.Check == "status" && one.Level == diagnosis.LevelOK
+		}), name)
 		for _, target := range []string{"n2", "n3"} {
 			plan := switchover.NewPlan(f, target)
 			in := d.Select(func(one diagnosis.Case) bool { return one.StopsSwitchover(plan.From, target) })
@@ -58,7 +61,8 @@ func TestCommandsAgree(t *testing.T) {
 			}
 			said := explain.ViewOf(explain.Facts{Survey: f}, target, 0)
 			if against := d.PromotionBlockers(target); f.StateErr == nil && said.Primary != target {
-				require.Equal(t, len(against) == 0 && said.Primary != "", said.Nodes[0].Could, "%s: %s: %v", name, target, against)
+				require.Equal(t, len(against) == 0 && said.Primary != "", said.Nodes[0].Could, "%s: %s: %v", name,
+					target, against)
 				require.Equal(t, len(against) > 0, len(said.Nodes[0].Because) > 0, "%s: %s", name, target)
 			}
 		}

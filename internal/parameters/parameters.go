@@ -12,18 +12,19 @@ import (
 // Parameters are the resource's parameters, parsed. An invalid value is replaced by its default, except for paths and
 // sync.
 type Parameters struct {
-	SystemUser     string
-	BinDir         string
-	PGData         string
-	DataDir        string
-	Host           string
-	Port           int
-	Template       string
-	StartOpts      string
-	MaxLag         uint64
-	SyncGuard      bool
-	AfterCrash     string // a value of the parameter after_crash
-	Sync           string // a value of the parameter sync, or SyncUnknown; empty if the agent does not manage PostgreSQL's setting
+	SystemUser string
+	BinDir     string
+	PGData     string
+	DataDir    string
+	Host       string
+	Port       int
+	Template   string
+	StartOpts  string
+	MaxLag     uint64
+	SyncGuard  bool
+	AfterCrash string // a value of the parameter after_crash
+	// a value of the parameter sync, or SyncUnknown; empty if the agent does not manage PostgreSQL's setting
+	Sync           string
 	SyncStandbys   string
 	Repair         string // a value of the parameter repair
 	RepairAttempts int
@@ -68,12 +69,14 @@ func Read(values func(name string) string) Parameters {
 	p.readPort(get(metadata.PGPort))
 	p.readMaxLag(get(metadata.MaxLag))
 	p.SyncGuard = p.flag(metadata.SyncGuard, get(metadata.SyncGuard))
-	p.AfterCrash = p.choice(metadata.AfterCrash, get(metadata.AfterCrash), metadata.AfterCrashAuto, metadata.AfterCrashRecover, metadata.AfterCrashFailover)
+	p.AfterCrash = p.choice(metadata.AfterCrash, get(metadata.AfterCrash), metadata.AfterCrashAuto,
+		metadata.AfterCrashRecover, metadata.AfterCrashFailover)
 	p.Sync = p.mode(metadata.Sync, get(metadata.Sync), "", metadata.SyncStrict, metadata.SyncPrefer)
 	if p.IsWrong(metadata.Sync) {
 		p.Sync = SyncUnknown
 	}
-	p.Repair = p.mode(metadata.Repair, get(metadata.Repair), metadata.RepairOff, metadata.RepairRewind, metadata.RepairCopy)
+	p.Repair = p.mode(metadata.Repair, get(metadata.Repair), metadata.RepairOff, metadata.RepairRewind,
+		metadata.RepairCopy)
 	p.RepairAttempts = p.count(metadata.RepairAttempts, get(metadata.RepairAttempts))
 	p.RepairKeep = p.count(metadata.RepairKeep, get(metadata.RepairKeep))
 	p.RepairInPlace = p.flag(metadata.RepairInPlace, get(metadata.RepairInPlace))
@@ -93,7 +96,8 @@ func (p *Parameters) wrong(name, value string) { p.Wrong = append(p.Wrong, Wrong
 
 func (p *Parameters) checkPaths() {
 	for _, w := range []Wrong{
-		{metadata.BinDir, p.BinDir}, {metadata.PGData, p.PGData}, {metadata.DataDir, p.DataDir}, {metadata.RecoveryTemplate, p.Template},
+		{metadata.BinDir, p.BinDir}, {metadata.PGData, p.PGData}, {metadata.DataDir, p.DataDir},
+		{metadata.RecoveryTemplate, p.Template},
 	} {
 		if !filepath.IsAbs(w.Value) {
 			p.wrong(w.Name, w.Value)

@@ -10,7 +10,8 @@ import (
 
 func TestWhatIsWrongIsTheDefault(t *testing.T) {
 	given := map[string]string{
-		"pgdata": "/data", "bindir": "bin", "pgport": "0", "maxlag": "1e3", "sync_guard": "perhaps", "after_crash": "wait", "sync": "stirct", "repair": "always", "slots": "all", "pghost": "",
+		"pgdata": "/data", "bindir": "bin", "pgport": "0", "maxlag": "1e3", "sync_guard": "perhaps",
+		"after_crash": "wait", "sync": "stirct", "repair": "always", "slots": "all", "pghost": "",
 		"repair_attempts": "0", "repair_keep": "-1",
 	}
 	assert.Equal(t, Parameters{
@@ -18,7 +19,8 @@ func TestWhatIsWrongIsTheDefault(t *testing.T) {
 		Template: "/data/recovery.conf.pcmk", SyncGuard: true, AfterCrash: metadata.AfterCrashAuto, Sync: SyncUnknown,
 		Repair: metadata.RepairOff, RepairAttempts: 3, RepairKeep: 2,
 		Wrong: []Wrong{
-			{"bindir", "bin"}, {"pgport", "0"}, {"maxlag", "1e3"}, {"sync_guard", "perhaps"}, {"after_crash", "wait"}, {"sync", "stirct"}, {"repair", "always"},
+			{"bindir", "bin"}, {"pgport", "0"}, {"maxlag", "1e3"}, {"sync_guard", "perhaps"}, {"after_crash", "wait"},
+			{"sync", "stirct"}, {"repair", "always"},
 			{"repair_attempts", "0"}, {"repair_keep", "-1"}, {"slots", "all"},
 		},
 	}, Read(func(name string) string { return given[name] }))
@@ -30,13 +32,17 @@ func read(name, value string) Parameters {
 
 func TestValuesAsPeopleTypeThem(t *testing.T) {
 	for name, spellings := range map[string]map[string][]string{
-		"pgport":      {"5433": {" 5433", "5433\n"}},
-		"maxlag":      {"16777216": {"16MB", "16 MB", "16mb", "16384kB", "16384KB", " 16777216 ", "16777216B"}, "1610612736": {"1.5GB"}, "1099511627776": {"1TB"}, "1": {"0.1B"}, "0": {"0MB"}},
-		"sync_guard":  {"false": {"False", "OFF", "no", "n", "f", "0", " false"}, "true": {"TRUE", "on", "Yes", "y", "t", "1"}},
+		"pgport": {"5433": {" 5433", "5433\n"}},
+		"maxlag": {"16777216": {"16MB", "16 MB", "16mb", "16384kB", "16384KB", " 16777216 ", "16777216B"},
+			"1610612736": {"1.5GB"}, "1099511627776": {"1TB"}, "1": {"0.1B"}, "0": {"0MB"}},
+		"sync_guard": {"false": {"False", "OFF", "no", "n", "f", "0", " false"},
+			"true": {"TRUE", "on", "Yes", "y", "t", "1"}},
 		"slots":       {"false": {"FALSE", "of"}, "true": {"On", "tr"}},
 		"after_crash": {"failover": {"Failover", "FAILOVER "}, "recover": {"Recover"}},
-		"sync":        {"strict": {"Strict", "STRICT", "on", "true"}, "prefer": {"Prefer"}, "": {"off", "False", "none", " "}},
-		"repair":      {"off": {"Off", "false", "no", "0", "none"}, "rewind": {"Rewind", "true", "yes"}, "copy": {"COPY"}},
+		"sync": {"strict": {"Strict", "STRICT", "on", "true"}, "prefer": {"Prefer"},
+			"": {"off", "False", "none", " "}},
+		"repair": {"off": {"Off", "false", "no", "0", "none"}, "rewind": {"Rewind", "true", "yes"},
+			"copy": {"COPY"}},
 		"repair_keep": {"5": {" 5"}},
 	} {
 		for plain, others := range spellings {
@@ -51,9 +57,10 @@ func TestValuesAsPeopleTypeThem(t *testing.T) {
 
 func TestValuesThatStayWrong(t *testing.T) {
 	for name, values := range map[string][]string{
-		"maxlag": {"nan", "inf", "-1", "-1MB", "1e3", "1.5", "16M", "MB", "1.2.3MB", "1,5GB", "16 MB 1", "9999999TB", "99999999999999999999", " "},
-		"slots":  {"o", "2", "true!"},
-		"sync":   {"unknown", "quorum"},
+		"maxlag": {"nan", "inf", "-1", "-1MB", "1e3", "1.5", "16M", "MB", "1.2.3MB", "1,5GB", "16 MB 1", "9999999TB",
+			"99999999999999999999", " "},
+		"slots": {"o", "2", "true!"},
+		"sync":  {"unknown", "quorum"},
 	} {
 		for _, value := range values {
 			p := read(name, value)

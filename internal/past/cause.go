@@ -15,8 +15,8 @@ type Tenure struct {
 	Since, Until time.Time // Since is zero if unknown
 }
 
-// TenureBegan returns the time of the last completed promotion in the record, or zero if there is none. Whatever happened
-// to the primary's node before then did not cost it the role.
+// TenureBegan returns the time of the last completed promotion in the record, or zero if there is none. Whatever
+// happened to the primary's node before then did not cost it the role.
 func TenureBegan(r *election.Record) time.Time {
 	if r == nil {
 		return time.Time{}
@@ -39,8 +39,8 @@ func (g Tenure) has(at time.Time) bool {
 	return at.After(since) && !at.After(g.Until)
 }
 
-// EndCause returns why the primary lost its role, from Pacemaker's current status. The most telling cause wins. It is empty
-// if nothing happened to the primary.
+// EndCause returns why the primary lost its role, from Pacemaker's current status. The most telling cause wins. It is
+// empty if nothing happened to the primary.
 func (g Tenure) EndCause(s crm.State, resource string) (cause election.Cause, subject string) {
 	if g.From == "" {
 		return election.CauseNoPrimary, ""
@@ -74,23 +74,26 @@ func (g Tenure) failed(s crm.State, resource string) (task string) {
 	return task
 }
 
-// keptDown reports whether the agent found the primary's postmaster killed, and lets a standby take over without a failed
-// action.
+// keptDown reports whether the agent found the primary's postmaster killed, and lets a standby take over without a
+// failed action.
 func (g Tenure) keptDown(s crm.State, resource string) bool {
 	return slices.ContainsFunc(s.Bans, func(b crm.Ban) bool {
-		ours := slices.ContainsFunc(s.Instances, func(i crm.Instance) bool { return i.Resource == resource && i.Clone == b.Resource })
+		ours := slices.ContainsFunc(s.Instances, func(i crm.Instance) bool {
+			return i.Resource == resource && i.Clone == b.Resource
+		})
 		return ours && b.Node == g.From && crm.IsCrashed(b.ID)
 	})
 }
 
 func (g Tenure) fenced(s crm.State) bool {
 	return slices.ContainsFunc(s.Fencings, func(f crm.Fencing) bool {
-		return f.Target == g.From && f.Status == "success" && (f.Action == "reboot" || f.Action == "off") && g.has(f.Completed)
+		return f.Target == g.From && f.Status == "success" && (f.Action == "reboot" || f.Action == "off") &&
+			g.has(f.Completed)
 	})
 }
 
-// MoveCause returns the constraint from crm_resource that asked for another primary, on the resource or on one colocated with
-// its primary. It is empty if there is none.
+// MoveCause returns the constraint from crm_resource that asked for another primary, on the resource or on one
+// colocated with its primary. It is empty if there is none.
 func (g Tenure) MoveCause(c crm.CIB, resource string) (cause election.Cause, subject string) {
 	r, _ := c.Resource(resource)
 	names := append([]string{r.Name, r.Clone}, c.Followers(r)...)
@@ -98,7 +101,8 @@ func (g Tenure) MoveCause(c crm.CIB, resource string) (cause election.Cause, sub
 		names = append(names, c.GroupOf(follower))
 	}
 	for _, l := range c.Locations {
-		byHand := strings.HasPrefix(l.ID, "cli-prefer-") && l.Node == g.To || strings.HasPrefix(l.ID, "cli-ban-") && l.Node == g.From
+		byHand := strings.HasPrefix(l.ID, "cli-prefer-") && l.Node == g.To ||
+			strings.HasPrefix(l.ID, "cli-ban-") && l.Node == g.From
 		if byHand && l.Resource != "" && slices.Contains(names, l.Resource) {
 			return election.CauseMoved, l.ID
 		}

@@ -10,8 +10,8 @@ import (
 )
 
 // A primary that is restarted in place begins no timeline, so neither the record nor a history file shows it. Its node
-// writes a journal entry, and sets an attribute with the latest crashes on every node. The attribute lasts until that node
-// leaves the cluster:
+// writes a journal entry, and sets an attribute with the latest crashes on every node. The attribute lasts until that
+// node leaves the cluster:
 //
 //	node=n1 time=2026-11-21T12:00:00.125Z took=1.25s; node=...
 //
@@ -58,7 +58,8 @@ func KnownCrashes(told map[string]string, journal []Entry) (all []Crash) {
 func CrashNotes(told map[string]string, last Crash) string {
 	var notes []string
 	for _, c := range KnownCrashes(told, []Entry{last.Entry()}) {
-		notes = append(notes, fmt.Sprintf("node=%s time=%s took=%s", url.QueryEscape(c.Node), c.Time.UTC().Format(time.RFC3339Nano), c.Took))
+		notes = append(notes, fmt.Sprintf("node=%s time=%s took=%s", url.QueryEscape(c.Node),
+			c.Time.UTC().Format(time.RFC3339Nano), c.Took))
 	}
 	return strings.Join(notes[max(0, len(notes)-NotedCrashes):], "; ")
 }

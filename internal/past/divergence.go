@@ -25,8 +25,8 @@ func ParseDivergence(s string) (Divergence, bool) {
 // The WAL that only a diverged node has usually contains no acknowledged commit. This file determines when it may.
 // Automatic repair, status, rejoin and history all use it, so that they cannot contradict each other.
 
-// Alone says whether a diverged node's commits waited for no standby, although the parameter sync is set. The agent empties
-// synchronous_standby_names when a primary goes on alone, and sets it again only on a standby that streams.
+// Alone says whether a diverged node's commits waited for no standby, although the parameter sync is set. The agent
+// empties synchronous_standby_names when a primary goes on alone, and sets it again only on a standby that streams.
 type Alone string
 
 // These values are stored in journals and node attributes.
@@ -36,8 +36,8 @@ const (
 	AloneUnknown Alone = "unknown" // the setting cannot be read
 )
 
-// AloneBy derives Alone from a node's own synchronous_standby_names, or the error of reading it. It applies only with the
-// parameter sync: otherwise an empty setting is asynchronous replication, which promises nothing.
+// AloneBy derives Alone from a node's own synchronous_standby_names, or the error of reading it. It applies only with
+// the parameter sync: otherwise an empty setting is asynchronous replication, which promises nothing.
 func AloneBy(setting string, err error) Alone {
 	switch {
 	case err != nil:

@@ -63,6 +63,6 @@ type Divergence struct {
 	Alone Alone        `json:"alone,omitempty"`
 }
 
-// CauseAction is the first argument of the background process that asks Pacemaker for the cause of a role change and for
-// the promotion scores. It is not a Pacemaker action.
+// CauseAction is the first argument of the background process that asks Pacemaker for the cause of a role change and
+// for the promotion scores. It is not a Pacemaker action.
 const CauseAction = "find-cause"

@@ -16,15 +16,15 @@ import (
 	"pgsqlms/internal/secret"
 )
 
-// DefaultDir holds the journals, next to PostgreSQL's startup output. It belongs to root, and purging the package removes
-// it. DirVariable in Pacemaker's environment selects another directory.
+// DefaultDir holds the journals, next to PostgreSQL's startup output. It belongs to root, and purging the package
+// removes it. DirVariable in Pacemaker's environment selects another directory.
 const (
 	DefaultDir  = "/var/log/pgsqlms"
 	DirVariable = "PGSQLMS_LOG_DIR"
 )
 
-// Path returns the path of a resource's journal, which only root may read. At maxJournalBytes the file is rotated, and one
-// older file is kept.
+// Path returns the path of a resource's journal, which only root may read. At maxJournalBytes the file is rotated, and
+// one older file is kept.
 func Path(dir, resource string) string {
 	return filepath.Join(dir, FileName(resource)+".journal")
 }
@@ -41,13 +41,13 @@ const (
 	// maxEntryBytes is longer than any entry.
 	maxEntryBytes = 16 << 10
 
-	// repeatInterval is how long a monitor that fails like the previous one is not written again. Pacemaker may be configured to
-	// let it fail forever.
+	// repeatInterval is how long a monitor that fails like the previous one is not written again. Pacemaker may be
+	// configured to let it fail forever.
 	repeatInterval = time.Hour
 )
 
-// Append appends an entry to a journal and flushes it. It can block on hung storage, so actions write only to memory: see
-// Note and Store.
+// Append appends an entry to a journal and flushes it. It can block on hung storage, so actions write only to memory:
+// see Note and Store.
 func Append(path string, e Entry) error {
 	line, err := json.Marshal(e)
 	if err != nil {
@@ -128,7 +128,8 @@ func repeats(last []byte, e Entry) bool {
 		return false
 	}
 	age := e.Time.Sub(before.Time)
-	return before.Action == e.Action && before.Code == e.Code && before.Reason == e.Reason && before.Nominated == e.Nominated && age >= 0 && age < repeatInterval
+	return before.Action == e.Action && before.Code == e.Code && before.Reason == e.Reason &&
+		before.Nominated == e.Nominated && age >= 0 && age < repeatInterval
 }
 
 // Read returns the entries of a journal, including those not stored yet, the oldest first. A missing journal has no

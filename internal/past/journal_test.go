@@ -39,7 +39,9 @@ func TestJournal(t *testing.T) {
 	path := Path(filepath.Join(t.TempDir(), "new"), "group/pgsqld")
 	require.Empty(t, read(t, path))
 	first := entry("promote", 0)
-	first.EndOfWAL, first.Elected = &wal.Position{Timeline: 3, LSN: 0x1742430}, &Elected{Winner: "n1", Text: "n1 holds the most"}
+	first.EndOfWAL, first.Elected = &wal.Position{Timeline: 3, LSN: 0x1742430}, &Elected{
+		Winner: "n1", Text: "n1 holds the most",
+	}
 	require.NoError(t, Append(path, first))
 	require.NoError(t, Append(path, entry("demote", time.Minute)))
 	require.Equal(t, []Entry{first, entry("demote", time.Minute)}, read(t, path))

@@ -13,13 +13,13 @@ import (
 	"pgsqlms/internal/command"
 )
 
-// On hung storage a write never returns, and a process with a thread in that state cannot exit. Pacemaker would wait for
-// it, and fence the node after a stop. So an action writes its entry to memory (/run), when it begins and when it ends. A
-// monitor that finds such entries after the role change starts a background process to store them, and nobody waits for
-// that.
+// On hung storage a write never returns, and a process with a thread in that state cannot exit. Pacemaker would wait
+// for it, and fence the node after a stop. So an action writes its entry to memory (/run), when it begins and when it
+// ends. A monitor that finds such entries after the role change starts a background process to store them, and nobody
+// waits for that.
 
-// StoreAction is the first argument of the process that stores recent entries; the second is the journal's path. It is not
-// a Pacemaker action.
+// StoreAction is the first argument of the process that stores recent entries; the second is the journal's path. It is
+// not a Pacemaker action.
 const StoreAction = "store-journal"
 
 // DefaultRecentDir is the run-time directory of the resource agents.
@@ -87,9 +87,9 @@ func Store(recent, journal string) error {
 	return os.Remove(moving)
 }
 
-// mergeEntries sorts the entries by time and merges the two that an action writes, at its beginning and its end, by keeping
-// the second. An action without a second entry was killed if another action followed it, or if over says that none is
-// running.
+// mergeEntries sorts the entries by time and merges the two that an action writes, at its beginning and its end, by
+// keeping the second. An action without a second entry was killed if another action followed it, or if over says that
+// none is running.
 func mergeEntries(entries []Entry, over bool) (whole []Entry) {
 	entries = slices.Clone(entries)
 	slices.SortStableFunc(entries, func(a, b Entry) int { return a.Time.Compare(b.Time) })

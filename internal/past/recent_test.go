@@ -85,7 +85,10 @@ func TestRecentEntriesThatAreHeld(t *testing.T) {
 	require.Error(t, Note(recent, entry("start", 0)))
 	require.Less(t, time.Since(began), 10*time.Second)
 	release()
-	require.Eventually(t, func() bool { found, _ := readEntries(recent); return len(found) == 2 }, time.Minute, time.Millisecond, "it goes on, if the action still lives")
+	require.Eventually(t, func() bool {
+		found, _ := readEntries(recent)
+		return len(found) == 2
+	}, time.Minute, time.Millisecond, "it goes on, if the action still lives")
 
 	require.NoError(t, os.WriteFile(recent+".lock", nil, 0o600))
 	release = hold(recent + ".lock")

@@ -6,8 +6,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// RepairAction is the Action of journal entries for an automatic repair. Each repair writes two, and the second replaces
-// the first.
+// RepairAction is the Action of journal entries for an automatic repair. Each repair writes two, and the second
+// replaces the first.
 const RepairAction = "repair"
 
 // Repair is an automatic rebuild of this node's data that the agent has done or attempted.

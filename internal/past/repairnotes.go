@@ -89,7 +89,8 @@ func parseRepairNote(note string) (Entry, bool) {
 		return Entry{}, false
 	}
 	e := Entry{Node: fields.Get("node"), Action: RepairAction, Text: fields.Get("reason"), Repair: &Repair{
-		Way: fields.Get("way"), Ended: fields.Get("ended") == "true", Streams: fields.Get("streams") == "true", Kept: fields.Get("kept"),
+		Way: fields.Get("way"), Ended: fields.Get("ended") == "true", Streams: fields.Get("streams") == "true",
+		Kept:    fields.Get("kept"),
 		OnlyWAL: fields.Get("only_wal") == "true",
 	}}
 	if d, ok := ParseDivergence(fields.Get("diverged")); ok {

@@ -28,7 +28,8 @@ func withNotes(resource string, repairs ...Entry) crm.CIB {
 
 func TestRepairNotesAreReadAsWritten(t *testing.T) {
 	done, failed := repairOf("n1", 1), repairOf("n1", 2)
-	done.Diverged, done.Repair.Kept = &Divergence{Left: wal.Position{Timeline: 2, LSN: 0x1742228}, Bytes: 162472}, "/my data;%2F+/ä"
+	done.Diverged, done.Repair.Kept = &Divergence{Left: wal.Position{Timeline: 2, LSN: 0x1742228}, Bytes: 162472},
+		"/my data;%2F+/ä"
 	failed.Repair.Streams, failed.Text = false, `found "a=b" & 'c'; <no>`+"\n"
 	require.Equal(t, []Entry{done, failed}, KnownRepairs(withNotes("db", done, failed), "db", nil))
 	require.Regexp(t, `^[\w ./:#%+=;-]+$`, RepairNotes([]Entry{done, failed}, "n1"))
@@ -59,5 +60,6 @@ func TestOtherNotesArePassedOver(t *testing.T) {
 }
 
 func TestRepairNotesAreNoRecord(t *testing.T) {
-	require.False(t, strings.HasPrefix(crm.RepairsProperty("db", "n1"), crm.PropertyName("")), "a resource could have the rest as its name")
+	require.False(t, strings.HasPrefix(crm.RepairsProperty("db", "n1"), crm.PropertyName("")),
+		"a resource could have the rest as its name")
 }

@@ -1,5 +1,6 @@
-// Package pattern provides regular expressions that are compiled on first use. Pacemaker runs the agent every second for
-// each instance, and a monitor uses almost none of its expressions: compiling them all took a tenth of its CPU time.
+// Package pattern provides regular expressions that are compiled on first use. Pacemaker runs the agent every second
+// for each instance, and a monitor uses almost none of its expressions: compiling them all took a tenth of its CPU
+// time.
 package pattern
 
 import (

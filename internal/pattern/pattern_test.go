@@ -38,7 +38,8 @@ func TestEveryPatternCompiles(t *testing.T) {
 		require.NoError(t, err)
 		assert.NotContains(t, string(text), "regexp.MustCompile", "%s compiles at the start of every action", file)
 		written := literal.FindAllStringSubmatch(string(text), -1)
-		assert.Len(t, written, strings.Count(string(text), "pattern.New("), "%s: one is not written as a literal between back quotes", file)
+		assert.Len(t, written, strings.Count(string(text), "pattern.New("),
+			"%s: one is not written as a literal between back quotes", file)
 		for _, m := range written {
 			_, err := regexp.Compile(m[1])
 			assert.NoError(t, err, file)

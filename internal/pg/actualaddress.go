@@ -16,8 +16,9 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// connectActualAddress tries the addresses in postmaster.pid after the configured one led to no server or to another one. If
-// none works it returns first, the original error, unless the server was reached and is only temporarily unavailable.
+// connectActualAddress tries the addresses in postmaster.pid after the configured one led to no server or to another
+// one. If none works it returns first, the original error, unless the server was reached and is only temporarily
+// unavailable.
 func (i *Instance) connectActualAddress(ctx context.Context, more map[string]string, first error) (*query.Conn, error) {
 	for _, d := range i.listenAddresses() {
 		other := i.cfg
@@ -84,8 +85,8 @@ func localHost(listen string) string {
 	return listen
 }
 
-// localDialTimeout limits a local TCP connect and a name lookup. The kernel itself answers for a local server, so an address
-// that leads nowhere would otherwise use up all the time and make the server appear hung.
+// localDialTimeout limits a local TCP connect and a name lookup. The kernel itself answers for a local server, so an
+// address that leads nowhere would otherwise use up all the time and make the server appear hung.
 const localDialTimeout = 500 * time.Millisecond
 
 func dialLocal(ctx context.Context, network, address string) (net.Conn, error) {

@@ -15,7 +15,10 @@ import (
 func TestRealApplyDelayInEveryUnit(t *testing.T) {
 	primary := newPrimary(t).start()
 	standby := newStandby(t, primary, "n2").start()
-	for _, want := range []time.Duration{7 * time.Millisecond, 90 * time.Second, 5 * time.Minute, time.Hour, 48 * time.Hour, (1<<31 - 1) * time.Millisecond, 0} {
+	for _, want := range []time.Duration{
+		7 * time.Millisecond, 90 * time.Second, 5 * time.Minute, time.Hour, 48 * time.Hour,
+		(1<<31 - 1) * time.Millisecond, 0,
+	} {
 		standby.configure("recovery_min_apply_delay = " + strconv.FormatInt(want.Milliseconds(), 10))
 		require.NoError(t, standby.Reload(t.Context()))
 		standby.wait("the delay is "+want.String(), func() bool { return standby.status().ApplyDelay == want })

@@ -11,8 +11,8 @@ import (
 	"pgsqlms/internal/pg/datadir"
 )
 
-// Archive runs archive_command for a crashed primary's unarchived files without a server, in the data directory and through a
-// shell.
+// Archive runs archive_command for a crashed primary's unarchived files without a server, in the data directory and
+// through a shell.
 func TestRealArchiveWithoutAServer(t *testing.T) {
 	s := newPrimary(t)
 	archive := s.file("archive")

@@ -28,8 +28,8 @@ func (i *Instance) AwaitPrimary(ctx context.Context, host string) (u remote.Upst
 	return i.AwaitPrimaryAs(ctx, self)
 }
 
-// AskPrimaryClosed is AskPrimary for a standby that accepts no connections, and holds this WAL by its files. All up to held.End is
-// compared with the primary's history, and WAL is requested from held.Replayed on.
+// AskPrimaryClosed is AskPrimary for a standby that accepts no connections, and holds this WAL by its files. All up to
+// held.End is compared with the primary's history, and WAL is requested from held.Replayed on.
 func (i *Instance) AskPrimaryClosed(ctx context.Context, held datadir.WALPosition) (remote.Upstream, error) {
 	f, err := i.OfflineStandbyState(ctx, held)
 	if err != nil {
@@ -48,13 +48,14 @@ func (i *Instance) AskPrimaryClosed(ctx context.Context, held datadir.WALPositio
 	return u, err
 }
 
-// AskPrimary does what this running standby's WAL receiver does: it connects by primary_conninfo as the system user, runs
-// IDENTIFY_SYSTEM, starts streaming from the replay position, and disconnects at once. An error means that no server answered
-// or none could be asked. A server that refuses, even the connection, gives a Refusal. ctx limits all of it.
+// AskPrimary does what this running standby's WAL receiver does: it connects by primary_conninfo as the system user,
+// runs IDENTIFY_SYSTEM, starts streaming from the replay position, and disconnects at once. An error means that no
+// server answered or none could be asked. A server that refuses, even the connection, gives a Refusal. ctx limits all
+// of it.
 //
-// The primary sees a standby named pgsqlms that never reports a position, and so never counts as synchronous. The slot in
-// primary_slot_name is acquired briefly and left unchanged. A WAL receiver that wants it at that moment is refused and retries
-// after wal_retrieve_retry_interval, so call this only while none is streaming.
+// The primary sees a standby named pgsqlms that never reports a position, and so never counts as synchronous. The slot
+// in primary_slot_name is acquired briefly and left unchanged. A WAL receiver that wants it at that moment is refused
+// and retries after wal_retrieve_retry_interval, so call this only while none is streaming.
 //
 // See conninfo.Client.Configs for unsupported settings.
 func (i *Instance) AskPrimary(ctx context.Context) (remote.Upstream, error) {

@@ -10,8 +10,8 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// A count that takes too long, or is refused, is an error and no empty backlog. The function is replaced, as very many files
-// would make the test slow.
+// A count that takes too long, or is refused, is an error and no empty backlog. The function is replaced, as very many
+// files would make the test slow.
 func TestRealBacklogThatCannotBeCounted(t *testing.T) {
 	s := newPrimary(t)
 	s.configure("archive_mode = on", "archive_command = 'false'")

@@ -17,13 +17,14 @@ import (
 // templateDatabase is the fallback database, which every cluster has.
 const templateDatabase = "template1"
 
-// Connect opens a connection to database postgres as the system user, whose credentials the server's peer authentication sees.
-// Nothing in this process's environment has an effect on it (PG* variables, service and password files), and neither have the
-// defaults of the server, the role or the database; see conninfo.Session.
+// Connect opens a connection to database postgres as the system user, whose credentials the server's peer
+// authentication sees. Nothing in this process's environment has an effect on it (PG* variables, service and password
+// files), and neither have the defaults of the server, the role or the database; see conninfo.Session.
 //
-// The process that answers on a Unix socket must belong to the system user and be the postmaster of this data directory, and
-// over TCP be one of its processes; see IsOtherInstance. If Host and Port lead elsewhere, Connect tries the addresses in
-// postmaster.pid; see ActualAddress. Classify the error with IsStartingUp, IsTooManyConnections, IsRefused, IsTimeout, IsAuth.
+// The process that answers on a Unix socket must belong to the system user and be the postmaster of this data
+// directory, and over TCP be one of its processes; see IsOtherInstance. If Host and Port lead elsewhere, Connect tries
+// the addresses in postmaster.pid; see ActualAddress. Classify the error with IsStartingUp, IsTooManyConnections,
+// IsRefused, IsTimeout, IsAuth.
 func (i *Instance) Connect(ctx context.Context) (*query.Conn, error) {
 	return i.connect(ctx, nil)
 }
@@ -86,8 +87,8 @@ func (i *Instance) connConfig() (*pgconn.Config, error) {
 	return config, nil
 }
 
-// preferTLS sets up libpq's default, sslmode=prefer: TLS without certificate verification if the server offers it, else no
-// encryption.
+// preferTLS sets up libpq's default, sslmode=prefer: TLS without certificate verification if the server offers it, else
+// no encryption.
 func preferTLS(config *pgconn.Config) {
 	config.DialFunc, config.LookupFunc = dialLocal, lookUpLocal
 	config.TLSConfig = &tls.Config{InsecureSkipVerify: true, ServerName: config.Host} //nolint:gosec // sslmode=prefer

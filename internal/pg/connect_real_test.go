@@ -40,8 +40,10 @@ func TestRealIgnoresTheEnvironment(t *testing.T) {
 	for name, value := range map[string]string{
 		"HOME": home, "LANG": "fr_FR.UTF-8",
 		"PGHOST": "/nowhere", "PGPORT": "1", "PGDATABASE": "none", "PGUSER": "nobody", "PGPASSWORD": "wrong",
-		"PGPASSFILE": home + "/.pgpass", "PGOPTIONS": "-c statement_timeout=1 -c search_path=nowhere", "PGTZ": "nonsense",
-		"PGSERVICE": "missing", "PGSERVICEFILE": home + "/.pg_service.conf", "PGSSLMODE": "nonsense", "PGSSLCERTMODE": "",
+		"PGPASSFILE": home + "/.pgpass", "PGOPTIONS": "-c statement_timeout=1 -c search_path=nowhere",
+		"PGTZ":      "nonsense",
+		"PGSERVICE": "missing", "PGSERVICEFILE": home + "/.pg_service.conf", "PGSSLMODE": "nonsense",
+		"PGSSLCERTMODE": "",
 		"PGSSLROOTCERT": "/nowhere", "PGTARGETSESSIONATTRS": "standby", "PGCONNECT_TIMEOUT": "x", "PGAPPNAME": "other",
 		"PGREQUIREAUTH": "nonsense", "PGCHANNELBINDING": "require", "PGMINPROTOCOLVERSION": "9", "PGDATA": "/nowhere",
 	} {
@@ -71,7 +73,8 @@ func TestRealOverridesTheRolesSettings(t *testing.T) {
 	standby := newStandby(t, primary, "b").start()
 	for _, s := range []*server{primary, standby} {
 		require.Equal(t, "0|0|pg_catalog|read committed", s.sql(
-			"SELECT pg_sleep(0.02); SELECT concat_ws('|', current_setting('statement_timeout'), current_setting('lock_timeout'),"+
+			"SELECT pg_sleep(0.02); SELECT concat_ws('|', current_setting('statement_timeout'), "+
+				"current_setting('lock_timeout'),"+
 				" current_setting('search_path'), current_setting('transaction_isolation'))"))
 		require.Equal(t, s == standby, s.status().InRecovery)
 		_, err := s.Position(t.Context())
@@ -105,7 +108,8 @@ func TestRealTooManyConnections(t *testing.T) {
 	}
 	_, err := s.Connect(t.Context())
 	require.True(t, query.IsTooManyConnections(err), err)
-	require.False(t, query.IsStartingUp(err) || query.IsRefused(err) || query.IsTimeout(err) || query.IsAuth(err) || query.IsOtherInstance(err))
+	require.False(t, query.IsStartingUp(err) || query.IsRefused(err) || query.IsTimeout(err) || query.IsAuth(err) ||
+		query.IsOtherInstance(err))
 	require.NotContains(t, err.Error(), "\n")
 	t.Log(err)
 }
@@ -137,7 +141,8 @@ func TestRealPhasesWithoutConnections(t *testing.T) {
 	t.Run("a standby that is not consistent", func(t *testing.T) {
 		primary := newPrimary(t).start()
 		s := newServer(t)
-		require.NoError(t, here.Tool("pg_basebackup", "-D", s.file("data"), "-h", primary.file("socket"), "-c", "fast", "--no-sync", "-X", "stream"))
+		require.NoError(t, here.Tool("pg_basebackup", "-D", s.file("data"), "-h", primary.file("socket"), "-c", "fast",
+			"--no-sync", "-X", "stream"))
 		s.configure(pgtest.Basics(s.file("socket"))...)
 		require.NoError(t, s.SetStandby(t.Context()))
 		s.cutLogAfterCheckpoint()
@@ -159,7 +164,12 @@ func TestRealPhasesWithoutConnections(t *testing.T) {
 		busy := s.open() // a smart shutdown waits for it
 		signal(t, s.processes().Postmaster, syscall.SIGTERM)
 		var err error
-		s.wait("no new connections", func() bool { c, e := s.Connect(t.Context()); closeIf(c); err = e; return e != nil })
+		s.wait("no new connections", func() bool {
+			c, e := s.Connect(t.Context())
+			closeIf(c)
+			err = e
+			return e != nil
+		})
 		require.True(t, query.IsStartingUp(err), err)
 		require.Equal(t, StatusStopping, s.PostmasterStatus())
 		busy.Close()
@@ -194,8 +204,8 @@ func (s *server) takesNobody() {
 	})
 }
 
-// cutLogAfterCheckpoint leaves the WAL of a base backup up to the checkpoint it begins with, so that the backup's end is never
-// reached.
+// cutLogAfterCheckpoint leaves the WAL of a base backup up to the checkpoint it begins with, so that the backup's end
+// is never reached.
 func (s *server) cutLogAfterCheckpoint() {
 	s.t.Helper()
 	control, err := s.Control(s.t.Context())
@@ -238,7 +248,8 @@ func TestRealStoppedPostmasterTimesOut(t *testing.T) {
 	defer cancel()
 	_, err := s.Connect(ctx)
 	require.True(t, query.IsTimeout(err), err)
-	require.ErrorIs(t, ctx.Err(), context.DeadlineExceeded, "a full queue may empty at any moment: it is tried until the end")
+	require.ErrorIs(t, ctx.Err(), context.DeadlineExceeded,
+		"a full queue may empty at any moment: it is tried until the end")
 
 	for _, fd := range queued { // the server would wait for their first message
 		syscall.Close(fd)
@@ -286,7 +297,8 @@ func TestRealRefusesAnotherInstanceOverTCP(t *testing.T) {
 	mistaken.cfg.Port = other.cfg.Port
 	mistaken.refusesAndFinds(t, one)
 	other.wait("nothing of the refused connections is left", func() bool {
-		return other.sql("SELECT count(*) FROM pg_stat_activity WHERE backend_type IN ('client backend', 'walsender')") == "1"
+		return other.sql(
+			"SELECT count(*) FROM pg_stat_activity WHERE backend_type IN ('client backend', 'walsender')") == "1"
 	})
 }
 
@@ -326,7 +338,8 @@ func TestRealPasswordOverTCP(t *testing.T) {
 	home := filepath.Join(t.TempDir(), "home")
 	s := newPrimary(t)
 	s.configure("listen_addresses = '127.0.0.1'", fmt.Sprintf("port = %d", port))
-	require.NoError(t, os.WriteFile(s.data("pg_hba.conf"), []byte("local all all peer\nhost all all 127.0.0.1/32 scram-sha-256\n"), 0o600))
+	require.NoError(t, os.WriteFile(s.data("pg_hba.conf"),
+		[]byte("local all all peer\nhost all all 127.0.0.1/32 scram-sha-256\n"), 0o600))
 	s.cfg.Port = port
 	s.start()
 	s.sql("SET password_encryption = 'scram-sha-256'; ALTER ROLE postgres PASSWORD 'a:b'")

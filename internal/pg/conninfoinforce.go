@@ -10,8 +10,9 @@ import (
 // ReloadsConninfoMajor is the first version in which a reload changes primary_conninfo.
 const ReloadsConninfoMajor = 13
 
-// Conninfo returns the primary_conninfo in effect. It falls back to the configuration if the instance does not answer within
-// half the time, or if the value in effect is invalid and only a restart can replace it. Its errors never quote the value.
+// Conninfo returns the primary_conninfo in effect. It falls back to the configuration if the instance does not answer
+// within half the time, or if the value in effect is invalid and only a restart can replace it. Its errors never quote
+// the value.
 func (i *Instance) Conninfo(ctx context.Context) (conninfo.Conninfo, error) {
 	if text, err := i.conninfoInForce(ctx); err == nil {
 		c, err := i.UsableConninfo(ctx, text)

@@ -37,10 +37,12 @@ func (s *server) freeze(pids ...int) {
 	s.wait("they are frozen", func() bool { return len(s.processes().Frozen) >= len(pids) })
 }
 
-// Shutdown continues stopped processes. Otherwise the postmaster would wait for them, forever in a fast shutdown. An immediate
-// shutdown instead would cost a crash recovery, and a demotion must be clean.
+// Shutdown continues stopped processes. Otherwise the postmaster would wait for them, forever in a fast shutdown. An
+// immediate shutdown instead would cost a crash recovery, and a demotion must be clean.
 func TestRealShutdownWithFrozenProcesses(t *testing.T) {
-	for mode, want := range map[ShutdownMode]datadir.State{Fast: datadir.StateShutDown, Immediate: datadir.StateInProduction, Kill: datadir.StateInProduction} {
+	for mode, want := range map[ShutdownMode]datadir.State{
+		Fast: datadir.StateShutDown, Immediate: datadir.StateInProduction, Kill: datadir.StateInProduction,
+	} {
 		t.Run(string(mode), func(t *testing.T) {
 			s := newPrimary(t).start()
 			newStandby(t, s, "b").start()
@@ -92,8 +94,8 @@ func TestRealShutdownWhileShuttingDown(t *testing.T) {
 	s.stop(Immediate)
 }
 
-// A server can be shut down during crash recovery. At its very start it has no signal handlers yet, and the test's processes
-// inherit an ignored SIGINT, so the signal is repeated until it exits.
+// A server can be shut down during crash recovery. At its very start it has no signal handlers yet, and the test's
+// processes inherit an ignored SIGINT, so the signal is repeated until it exits.
 func TestRealShutdownWhileStarting(t *testing.T) {
 	for _, mode := range []ShutdownMode{Fast, Immediate, Kill} {
 		s := newPrimary(t).start()
@@ -157,7 +159,11 @@ func TestRealHalfPromoted(t *testing.T) {
 			_, err := os.Lstat(s.data("pg_wal/00000002.history"))
 			return err == nil
 		})
-		s.wait("standby.signal is gone", func() bool { there, err := s.StandbySignal(); require.NoError(t, err); return !there })
+		s.wait("standby.signal is gone", func() bool {
+			there, err := s.StandbySignal()
+			require.NoError(t, err)
+			return !there
+		})
 		require.True(t, s.status().InRecovery)
 		require.Equal(t, datadir.StateArchiveRecovery, s.state())
 		require.True(t, must(s.Promoting(t.Context())))
@@ -234,8 +240,8 @@ func TestRealPromotionNotYetNoticed(t *testing.T) {
 	require.NoError(t, s.Promote(t.Context()))
 	require.True(t, must(s.StandbySignal()))
 	require.True(t, must(s.Promoting(t.Context())))
-	// Shutdown continues the startup process at once, which may then see the request before the postmaster signals it. The
-	// postmaster signals the WAL receiver after it.
+	// Shutdown continues the startup process at once, which may then see the request before the postmaster signals it.
+	// The postmaster signals the WAL receiver after it.
 	signal(t, s.processes().Postmaster, syscall.SIGINT)
 	s.wait("the WAL receiver has ended", func() bool { return !slices.Contains(s.processes().Children, receiver) })
 	s.stop(Fast)

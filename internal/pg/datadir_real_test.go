@@ -69,8 +69,10 @@ func TestRealPlantedVersion(t *testing.T) {
 func TestRealVersionFile(t *testing.T) {
 	s := newPrimary(t)
 	for text, want := range map[string]error{
-		"": datadir.ErrVersionGarbage, "\n": datadir.ErrVersionGarbage, "abc\n": datadir.ErrVersionGarbage, "-1\n": datadir.ErrVersionGarbage,
-		"15 \n": datadir.ErrVersionGarbage, "99999\n": datadir.ErrVersionGarbage, "9.6\n": datadir.ErrVersionUnsupported, "9\n": datadir.ErrVersionUnsupported,
+		"": datadir.ErrVersionGarbage, "\n": datadir.ErrVersionGarbage, "abc\n": datadir.ErrVersionGarbage,
+		"-1\n":  datadir.ErrVersionGarbage,
+		"15 \n": datadir.ErrVersionGarbage, "99999\n": datadir.ErrVersionGarbage,
+		"9.6\n": datadir.ErrVersionUnsupported, "9\n": datadir.ErrVersionUnsupported,
 		"11\n": datadir.ErrVersionUnsupported, "12\n": nil, "18\n": nil,
 	} {
 		s.plant("PG_VERSION", text)
@@ -117,7 +119,8 @@ func TestRealCheckDataDir(t *testing.T) {
 	s := newPrimary(t)
 	require.NoError(t, s.CheckDataDir())
 	for mode, want := range map[fs.FileMode]error{
-		0o700: nil, 0o750: nil, 0o500: nil, 0o755: datadir.ErrDataDirAccess, 0o770: datadir.ErrDataDirAccess, 0o701: datadir.ErrDataDirAccess,
+		0o700: nil, 0o750: nil, 0o500: nil, 0o755: datadir.ErrDataDirAccess, 0o770: datadir.ErrDataDirAccess,
+		0o701: datadir.ErrDataDirAccess,
 	} {
 		require.NoError(t, os.Chmod(s.file("data"), mode))
 		require.ErrorIs(t, s.CheckDataDir(), want, "%o", mode)
@@ -133,7 +136,8 @@ func TestRealCheckDataDir(t *testing.T) {
 	s.Instance = New(s.cfg)
 	require.NoError(t, s.CheckDataDir())
 	for path, want := range map[string]error{
-		s.file("none"): datadir.ErrDataDirMissing, s.file("log"): datadir.ErrNotDirectory, s.file("loop"): datadir.ErrNotDirectory,
+		s.file("none"): datadir.ErrDataDirMissing, s.file("log"): datadir.ErrNotDirectory,
+		s.file("loop"):       datadir.ErrNotDirectory,
 		s.file("log") + "/x": datadir.ErrNotDirectory, "relative": datadir.ErrNotDirectory, "": datadir.ErrNotDirectory,
 		s.file("$(touch x)'\";"): datadir.ErrDataDirMissing,
 	} {

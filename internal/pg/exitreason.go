@@ -19,8 +19,8 @@ const (
 	collectorWait = time.Second
 )
 
-// exitReason returns why the server exited, from its output in LogPath; empty if it finds no reason. After its first steps, a
-// server with logging_collector writes to a file of its own.
+// exitReason returns why the server exited, from its output in LogPath; empty if it finds no reason. After its first
+// steps, a server with logging_collector writes to a file of its own.
 func (l *Launched) exitReason() string {
 	output := l.instance.logEnd(l.instance.cfg.LogPath, l.offset)
 	if fatal := serverlog.FatalIn(output); fatal != "" || !strings.Contains(output, "redirecting log output") {
@@ -34,13 +34,15 @@ func (l *Launched) exitReason() string {
 	return serverlog.FatalIn(l.instance.logEnd(path, 0))
 }
 
-// CrashReason returns the error that has ended the replay in the server's last run; empty if there is none, or the log does not tell.
+// CrashReason returns the error that has ended the replay in the server's last run; empty if there is none, or the log
+// does not tell.
 func (i *Instance) CrashReason() string {
 	return serverlog.CrashIn(i.logEnd(cmp.Or(i.collectorFile(), i.cfg.LogPath), 0))
 }
 
-// awaitCollector reports whether the logging collector exits in time. The postmaster does not wait for it, so until then its
-// file may lack the error. All of the server's processes count: until the collector has set its title, it looks like a postmaster.
+// awaitCollector reports whether the logging collector exits in time. The postmaster does not wait for it, so until
+// then its file may lack the error. All of the server's processes count: until the collector has set its title, it
+// looks like a postmaster.
 func (l *Launched) awaitCollector() bool {
 	for began := time.Now(); time.Since(began) < l.logWait; time.Sleep(5 * time.Millisecond) {
 		if processes, err := l.instance.Processes(); err == nil && !processes.Running() {
@@ -74,8 +76,8 @@ func (l *Launched) wroteTo(path string) (modified bool) {
 	return modified
 }
 
-// logEnd reads the end of a log file, from offset at the earliest, as the system user. It returns "" if the file cannot be
-// read.
+// logEnd reads the end of a log file, from offset at the earliest, as the system user. It returns "" if the file cannot
+// be read.
 func (i *Instance) logEnd(path string, offset int64) string {
 	var text []byte
 	_ = i.AsUser(func() error {

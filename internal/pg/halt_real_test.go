@@ -140,7 +140,8 @@ func TestRealHaltUnderLoad(t *testing.T) {
 // titled returns the child of the postmaster whose title begins with that word, or 0.
 func (s *server) titled(word string) int {
 	for _, pid := range s.processes().Children {
-		if title, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid)); strings.HasPrefix(string(title), "postgres: "+word) {
+		if title, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid)); strings.HasPrefix(string(title),
+			"postgres: "+word) {
 			return pid
 		}
 	}

@@ -56,7 +56,8 @@ func printed(lsn wal.LSN) string {
 	return lsn.String()
 }
 
-// emptyBinDir makes a directory for programs below top, from which a copy of the server finds its libraries and shared files.
+// emptyBinDir makes a directory for programs below top, from which a copy of the server finds its libraries and shared
+// files.
 func emptyBinDir(t *testing.T, top string) string {
 	t.Helper()
 	original := must(filepath.EvalSymlinks(here.Bin))
@@ -163,7 +164,8 @@ func newPrimary(t *testing.T, change ...func(*Config)) *server {
 func newStandby(t *testing.T, of *server, name string) *server {
 	t.Helper()
 	s := newServer(t)
-	require.NoError(t, here.Tool("pg_basebackup", "-D", s.file("data"), "-h", of.file("socket"), "-c", "fast", "--no-sync", "-X", "stream"))
+	require.NoError(t, here.Tool("pg_basebackup", "-D", s.file("data"), "-h", of.file("socket"), "-c", "fast",
+		"--no-sync", "-X", "stream"))
 	s.configure(pgtest.Basics(s.file("socket"))...)
 	s.follow(of, name)
 	require.NoError(t, s.SetStandby(t.Context()))
@@ -303,5 +305,6 @@ func isRoot(t *testing.T) {
 	t.Helper()
 	status, err := os.ReadFile("/proc/self/status")
 	require.NoError(t, err)
-	require.True(t, bytes.Contains(status, []byte("\nUid:\t0\t0\t0\t0\n")), "the process is no longer root:\n%s", status)
+	require.True(t, bytes.Contains(status, []byte("\nUid:\t0\t0\t0\t0\n")),
+		"the process is no longer root:\n%s", status)
 }

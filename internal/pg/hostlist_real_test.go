@@ -39,7 +39,8 @@ func TestRealHostThatRefusesEndsTheList(t *testing.T) {
 	require.Contains(t, standby.askPrimary().Refusal, "pg_hba.conf")
 }
 
-// Data from another standby, sent to a receiver that is looking for the primary, is no sign that an old primary is alive.
+// Data from another standby, sent to a receiver that is looking for the primary, is no sign that an old primary is
+// alive.
 func TestRealSenderInAListIsAStandby(t *testing.T) {
 	_, s := family(t, "a", "b")
 	s[0].asks("host=" + s[1].file("socket") + " target_session_attrs=read-write")

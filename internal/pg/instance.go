@@ -41,15 +41,16 @@ func (i *Instance) WithDataDir(dir string) *Instance {
 	return New(c)
 }
 
-// InDatabase returns the same instance, whose connections go to another database; to the usual one if the name is empty.
+// InDatabase returns the same instance, whose connections go to another database; to the usual one if the name is
+// empty.
 func (i *Instance) InDatabase(name string) *Instance {
 	c := i.Config()
 	c.Database = name
 	return New(c)
 }
 
-// WithSetting returns the same instance with a setting added to its start options, overriding the configuration. Nothing is
-// written, so other starts are not affected.
+// WithSetting returns the same instance with a setting added to its start options, overriding the configuration.
+// Nothing is written, so other starts are not affected.
 func (i *Instance) WithSetting(name, value string) *Instance {
 	other := i.cfg
 	other.StartOpts += " -c " + name + "=" + shell.Exact(value)

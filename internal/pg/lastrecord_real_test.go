@@ -12,7 +12,8 @@ func TestRealStandbyEndsWithShutdown(t *testing.T) {
 	primary := newPrimary(t).start()
 	standby := newStandby(t, primary, "b").start()
 	primary.write()
-	primary.waitStreaming("b") // before it has anything of its own its WAL ends with the base backup's empty rest of a segment
+	// before it has anything of its own its WAL ends with the base backup's empty rest of a segment
+	primary.waitStreaming("b")
 	position, err := standby.Position(t.Context())
 	require.NoError(t, err)
 	ends, err := standby.EndsWithShutdown(t.Context(), position)

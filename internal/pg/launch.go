@@ -33,8 +33,9 @@ func (l *Launched) Pid() int { return l.process.Pid }
 // Unapplied returns what PostgreSQL's own service would have set up and the server runs without, each with the cause.
 func (l *Launched) Unapplied() []error { return l.unapplied }
 
-// Exited reports whether the server has exited, and how: nil for exit code 0, a StartupError if its log gives a reason. Until
-// then, PostmasterStatus and Connect show its progress. After a failure it waits up to collectorWait for the log to be complete.
+// Exited reports whether the server has exited, and how: nil for exit code 0, a StartupError if its log gives a reason.
+// Until then, PostmasterStatus and Connect show its progress. After a failure it waits up to collectorWait for the log
+// to be complete.
 func (l *Launched) Exited() (bool, error) {
 	ended, how := l.process.Exited()
 	if how == nil || l.Killed() {
@@ -55,16 +56,17 @@ func (l *Launched) Killed() bool {
 // Done returns a channel that is closed when the server has exited.
 func (l *Launched) Done() <-chan struct{} { return l.process.Done() }
 
-// Launch starts the server, in a session of its own, and does not wait for it. The server lives on when ctx or this process
-// ends. Only a server that could not be started at all is an error here.
+// Launch starts the server, in a session of its own, and does not wait for it. The server lives on when ctx or this
+// process ends. Only a server that could not be started at all is an error here.
 //
-// It runs postgres itself and not pg_ctl, which hands its -o options to a shell. Like pg_ctl it sets up a new session and no
-// input. As the parent, the caller sees at once when the server exits. Its output goes to LogPath, or nowhere: a pipe would be
-// inherited by the server and tie us to its lifetime. It starts in the data directory, where it goes anyway: so Processes finds
-// it early, and for sure once it has a PostmasterStatus. Placeholders left by SkipTimeline are removed first.
-// It gets the OOM score and the limits of PostgreSQL's own service, see package limits.
+// It runs postgres itself and not pg_ctl, which hands its -o options to a shell. Like pg_ctl it sets up a new session
+// and no input. As the parent, the caller sees at once when the server exits. Its output goes to LogPath, or nowhere: a
+// pipe would be inherited by the server and tie us to its lifetime. It starts in the data directory, where it goes
+// anyway: so Processes finds it early, and for sure once it has a PostmasterStatus. Placeholders left by SkipTimeline
+// are removed first. It gets the OOM score and the limits of PostgreSQL's own service, see package limits.
 func (i *Instance) Launch(ctx context.Context) (*Launched, error) {
-	if err := i.RemoveSkippedTimelines(); err != nil && !errors.Is(err, fs.ErrNotExist) { // the server itself reports a missing pg_wal
+	if err := i.RemoveSkippedTimelines(); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		// the server itself reports a missing pg_wal
 		return nil, err
 	}
 	args, err := i.ServerArgs()
@@ -91,10 +93,12 @@ func (i *Instance) Launch(ctx context.Context) (*Launched, error) {
 		return nil, err
 	}
 	unapplied = slices.DeleteFunc(append(unapplied, unread, uncreated), func(err error) bool { return err == nil })
-	return &Launched{process: process, instance: i, offset: offset, began: began, logWait: collectorWait, unapplied: unapplied}, nil
+	return &Launched{process: process, instance: i, offset: offset, began: began, logWait: collectorWait,
+		unapplied: unapplied}, nil
 }
 
-// RunLimited runs a program under the limits that Launch gives the server. Like Launch, it goes on without those that it cannot set.
+// RunLimited runs a program under the limits that Launch gives the server. Like Launch, it goes on without those that
+// it cannot set.
 func (i *Instance) RunLimited(ctx context.Context, c command.Cmd) (command.Result, error) {
 	settings, _ := serviceSettings(ctx, i)
 	c, _ = settings.Limited(ctx, c)

@@ -54,8 +54,8 @@ func TestRealLaunchedServerIsOnItsOwn(t *testing.T) {
 
 func itoa(n int) string { return strconv.Itoa(n) }
 
-// A launched server is visible at every moment; otherwise a stop at that moment would report success. Before it has written
-// postmaster.pid it may look like an orphan.
+// A launched server is visible at every moment; otherwise a stop at that moment would report success. Before it has
+// written postmaster.pid it may look like an orphan.
 func TestRealLaunchedServerIsSeenAtOnce(t *testing.T) {
 	for range 20 {
 		s := newPrimary(t)
@@ -89,8 +89,8 @@ func TestRealLaunchedServerGivesUp(t *testing.T) {
 	t.Log(err)
 }
 
-// The error is found although the logging collector writes it after the postmaster's exit. If it takes too long, its file is
-// read as it is, unless it is that of an earlier start.
+// The error is found although the logging collector writes it after the postmaster's exit. If it takes too long, its
+// file is read as it is, unless it is that of an earlier start.
 func TestRealExitReasonWaitsForTheLoggingCollector(t *testing.T) {
 	s := newPrimary(t)
 	trigger := s.file("fail")
@@ -101,7 +101,10 @@ func TestRealExitReasonWaitsForTheLoggingCollector(t *testing.T) {
 	require.NoError(t, err)
 	s.wait("it takes connections", func() bool { return s.PostmasterStatus() == StatusReady })
 	var collector int
-	s.wait("the collector has its title", func() bool { collector = max(s.titled("logger"), s.titled("syslogger")); return collector != 0 })
+	s.wait("the collector has its title", func() bool {
+		collector = max(s.titled("logger"), s.titled("syslogger"))
+		return collector != 0
+	})
 	s.freeze(collector)
 	log, err := os.OpenFile(s.data("log/server.log"), os.O_APPEND|os.O_WRONLY, 0)
 	require.NoError(t, err)
@@ -148,7 +151,8 @@ func TestRealStartOpts(t *testing.T) {
 	s := newPrimary(t)
 	trap := s.file("trap")
 	require.NoError(t, os.Rename(s.data("postgresql.conf"), s.file("my conf")))
-	s.cfg.StartOpts = `-c config_file='` + s.file("my conf") + `' -c cluster_name='$(touch ` + trap + `)' -c "log_line_prefix=%p \"x\" " -c listen_addresses=`
+	s.cfg.StartOpts = `-c config_file='` + s.file("my conf") + `' -c cluster_name='$(touch ` + trap +
+		`)' -c "log_line_prefix=%p \"x\" " -c listen_addresses=`
 	values, err := s.Settings(t.Context(), "config_file", "cluster_name", "log_line_prefix", "max_connections")
 	require.NoError(t, err)
 	require.Equal(t, map[string]string{
@@ -250,7 +254,9 @@ func TestRealPromoteAPrimary(t *testing.T) {
 }
 
 func TestRealShutdownModes(t *testing.T) {
-	for mode, want := range map[ShutdownMode]datadir.State{Fast: datadir.StateShutDown, Immediate: datadir.StateInProduction, Kill: datadir.StateInProduction} {
+	for mode, want := range map[ShutdownMode]datadir.State{
+		Fast: datadir.StateShutDown, Immediate: datadir.StateInProduction, Kill: datadir.StateInProduction,
+	} {
 		s := newPrimary(t).start()
 		s.open() // a session does not hold it up
 		s.stop(mode)

@@ -26,8 +26,8 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// These tests give the same connection string to psql and to this package. Both connect to a mirror, which asks for a password
-// and then reports in an error what it has seen.
+// These tests give the same connection string to psql and to this package. Both connect to a mirror, which asks for a
+// password and then reports in an error what it has seen.
 
 type mirror struct {
 	*server     // has the data directory, and the user's own
@@ -91,7 +91,8 @@ func (m *mirror) answer(conn net.Conn) {
 			return
 		}
 		state := secure.ConnectionState()
-		conn, way = secure, fmt.Sprintf("%s with %d certificates", tls.VersionName(state.Version), len(state.PeerCertificates))
+		conn, way = secure,
+			fmt.Sprintf("%s with %d certificates", tls.VersionName(state.Version), len(state.PeerCertificates))
 	}
 }
 
@@ -105,8 +106,11 @@ func tellSeen(client *pgproto3.Backend, way string, parameters map[string]string
 		return
 	}
 	seen := fmt.Sprintf("%s, user %q, password %q, options %q, name %q",
-		way, parameters["user"], password.Password, parameters["options"], strings.TrimSuffix(parameters["application_name"], "psql"))
-	client.Send(&pgproto3.ErrorResponse{Severity: "FATAL", Code: "28P01", Message: "<" + hex.EncodeToString([]byte(seen)) + ">"})
+		way, parameters["user"], password.Password, parameters["options"],
+		strings.TrimSuffix(parameters["application_name"], "psql"))
+	client.Send(&pgproto3.ErrorResponse{
+		Severity: "FATAL", Code: "28P01", Message: "<" + hex.EncodeToString([]byte(seen)) + ">",
+	})
 	client.Flush()
 }
 
@@ -136,7 +140,8 @@ func (m *mirror) byLibpq(conninfo string) (outcome, said string) {
 		env = append(env, "PGPASSFILE="+m.file(".pgpass"), "PGSERVICEFILE="+m.file(".pg_service.conf"))
 	}
 	out, err := command.Run(m.t.Context(), command.Cmd{
-		Path: m.cfg.Program("psql"), Args: []string{"-X", "-w", "-d", conninfo, "-c", ""}, User: &m.cfg.User, Dir: m.cfg.DataDir, Env: env,
+		Path: m.cfg.Program("psql"), Args: []string{"-X", "-w", "-d", conninfo, "-c", ""}, User: &m.cfg.User,
+		Dir: m.cfg.DataDir, Env: env,
 	})
 	require.NoError(m.t, err)
 	if m.calls.Load() == before {
@@ -174,7 +179,9 @@ func (m *mirror) compare(conninfo string) (string, error) {
 
 // settings are keywords with values, right and wrong. None leads away from the mirror.
 var settings = func() (all [][2]string) {
-	numbers := []string{"1", "10", "0", "-1", "+5", " 7 ", "010", "128", "32768", "10s", "on", "1.5", "0x10", "", "2147483648"}
+	numbers := []string{
+		"1", "10", "0", "-1", "+5", " 7 ", "010", "128", "32768", "10s", "on", "1.5", "0x10", "", "2147483648",
+	}
 	versions := []string{"TLSv1.2", "tlsv1.2", "TLSV1.3", "1.2", "TLS1.2", ""}
 	for _, one := range []struct {
 		keywords string
@@ -183,13 +190,18 @@ var settings = func() (all [][2]string) {
 		{"keepalives", []string{"0", "1", "2", "on", "1s"}},
 		{"keepalives_idle keepalives_interval keepalives_count tcp_user_timeout", numbers},
 		{"connect_timeout", []string{"60", "0", "-1", " 60 ", "5s", ""}},
-		{"user password application_name options", []string{"rep", "repl$prod", "two words", `it's`, `a\b`, "a=b", "a&b%", "é", ""}},
+		{"user password application_name options", []string{
+			"rep", "repl$prod", "two words", `it's`, `a\b`, "a=b", "a&b%", "é", "",
+		}},
 		{"sslmode", []string{"disable", "allow", "prefer", "require", "Require", "verify_full", ""}},
 		{"gssencmode channel_binding", []string{"disable", "prefer", "off", ""}},
 		{"ssl_min_protocol_version ssl_max_protocol_version", versions},
 		{"ssl_min_protocol_version", []string{"TLSv1", "TLSv1.1"}},
 		{"target_session_attrs", []string{"any", "read-write", "primary", "prefer-standby", "master", ""}},
-		{"require_auth", []string{"password", "md5,password", "!md5", "!md5,password", "password,password", "password,oauth", "scram", "md5, password", "md5", ""}},
+		{"require_auth", []string{
+			"password", "md5,password", "!md5", "!md5,password", "password,password", "password,oauth", "scram",
+			"md5, password", "md5", "",
+		}},
 		{"sslcertmode", []string{"disable", "allow", "prefer"}},
 		{"sslnegotiation", []string{"postgres", "tls", ""}},
 		{"load_balance_hosts", []string{"disable", "on"}},
@@ -197,7 +209,8 @@ var settings = func() (all [][2]string) {
 		{"passfile", []string{"relative", "../.pgpass", "./sub/../relative", "open", "missing", "~/.pgpass"}},
 		{"service", []string{"full", "empty", "twice", "blank", "nested", "typo", "wrong", "missing", "ful", ""}},
 		{"requiressl", []string{"0", "1"}},
-		{"sslcompression sslsni gssdelegation gsslib krbsrvname sslpassword sslcrl sslcrldir sslcert sslkey authtype tty", []string{"1", "x"}},
+		{"sslcompression sslsni gssdelegation gsslib krbsrvname sslpassword sslcrl sslcrldir sslcert sslkey authtype " +
+			"tty", []string{"1", "x"}},
 		{"keepalive_idle sslmod username database timeout ssl Host ssl2 servicefile", []string{"1"}},
 	} {
 		for _, keyword := range strings.Fields(one.keywords) {
@@ -240,10 +253,14 @@ func spell(random *rand.Rand, pairs [][2]string) string {
 	var parts []string
 	if random.IntN(3) == 0 {
 		for _, p := range pairs {
-			encode := []*strings.Replacer{strings.NewReplacer("%", "%25", " ", "%20", "&", "%26", "=", "%3d", "/", "%2F", "e", "%65"), strings.NewReplacer()}
+			encode := []*strings.Replacer{
+				strings.NewReplacer("%", "%25", " ", "%20", "&", "%26", "=", "%3d", "/", "%2F", "e", "%65"),
+				strings.NewReplacer(),
+			}
 			parts = append(parts, p[0]+"="+encode[random.IntN(5)/4].Replace(p[1]))
 		}
-		return []string{"postgresql://", "postgres://u@", "postgresql://u:p%40ss?@/", "postgres://:@"}[random.IntN(4)] + "?" + strings.Join(parts, "&")
+		return []string{"postgresql://", "postgres://u@", "postgresql://u:p%40ss?@/", "postgres://:@"}[random.IntN(4)] +
+			"?" + strings.Join(parts, "&")
 	}
 	for _, p := range pairs {
 		escaped := strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(p[1])
@@ -283,7 +300,8 @@ func TestRealConninfoMeansWhatLibpqMakesOfIt(t *testing.T) {
 	random := rand.New(rand.NewPCG(32, 3))
 	outcomes := map[string]int{}
 	for _, one := range settings { // each alone, and among others
-		m.compare(fmt.Sprintf("host=127.0.0.1 port=%s %s='%s'", port, one[0], strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(one[1])))
+		m.compare(fmt.Sprintf("host=127.0.0.1 port=%s %s='%s'", port, one[0],
+			strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(one[1])))
 		for range 2 {
 			pairs := append(append([][2]string{}, places[random.IntN(len(places))]...), one)
 			for range random.IntN(3) {
@@ -305,9 +323,12 @@ func TestRealServiceOfTheSystem(t *testing.T) {
 	path := filepath.Join(m.Libpq().SystemDirs(t.Context())[0], "pg_service.conf")
 	require.NoFileExists(t, path)
 	t.Cleanup(func() { os.Remove(path) })
-	require.NoError(t, os.WriteFile(path, []byte("[ha]\nuser=of the system\n[both]\nuser=of the system\npassword=not added\n"), 0o644))
+	require.NoError(t,
+		os.WriteFile(path, []byte("[ha]\nuser=of the system\n[both]\nuser=of the system\npassword=not added\n"), 0o644))
 	m.put(".pg_service.conf", "[both]\nuser=own\n", 0o600)
-	for service, want := range map[string]string{"ha": `user "of the system"`, "both": `user "own", password "by address"`, "none": notTried} {
+	for service, want := range map[string]string{
+		"ha": `user "of the system"`, "both": `user "own", password "by address"`, "none": notTried,
+	} {
 		got, _ := m.compare(fmt.Sprintf("host=127.0.0.1 port=%d service=%s", m.port, service))
 		require.Contains(t, got, want)
 	}
@@ -318,6 +339,7 @@ func TestRealLibpqNewerThanTheServer(t *testing.T) {
 	since(t, 14, "libpq knows target_session_attrs=primary")
 	m := newMirror(t)
 	m.put("data/PG_VERSION", "12\n", 0o600)
-	got, _ := m.compare(fmt.Sprintf("host=127.0.0.1 port=%d target_session_attrs=primary channel_binding=prefer", m.port))
+	got, _ := m.compare(
+		fmt.Sprintf("host=127.0.0.1 port=%d target_session_attrs=primary channel_binding=prefer", m.port))
 	require.Contains(t, got, "by address")
 }

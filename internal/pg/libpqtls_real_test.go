@@ -74,7 +74,9 @@ func TestRealServerCertificatesAsLibpqJudgesThem(t *testing.T) {
 	m.put("data/chain", inPEM("CERTIFICATE", between.Leaf.Raw)+inPEM("CERTIFICATE", ca.Leaf.Raw), 0o600)
 	m.put("data/revoked", inPEM("X509 CRL", must(x509.CreateRevocationList(rand.Reader, &x509.RevocationList{
 		Number: big.NewInt(1), ThisUpdate: time.Now().Add(-time.Hour), NextUpdate: time.Now().Add(time.Hour),
-		RevokedCertificateEntries: []x509.RevocationListEntry{{SerialNumber: revoked.Leaf.SerialNumber, RevocationTime: time.Now().Add(-time.Minute)}},
+		RevokedCertificateEntries: []x509.RevocationListEntry{
+			{SerialNumber: revoked.Leaf.SerialNumber, RevocationTime: time.Now().Add(-time.Minute)},
+		},
 	}, ca.Leaf, ca.PrivateKey.(crypto.Signer)))), 0o600)
 	names := func(names ...string) func(*x509.Certificate) { return func(c *x509.Certificate) { c.DNSNames = names } }
 	withChain := issue(host, between, nil)
@@ -93,21 +95,29 @@ func TestRealServerCertificatesAsLibpqJudgesThem(t *testing.T) {
 		"with its issuer":     withChain,
 		"revoked":             revoked,
 		"expired":             issue(host, ca, func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Minute) }),
-		"for clients":         issue(host, ca, func(c *x509.Certificate) { c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth} }),
+		"for clients": issue(host, ca, func(c *x509.Certificate) {
+			c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
+		}),
 	}
 	if here.Major >= 15 { // an older libpq does not look at addresses
 		certificates["address as Common Name"] = issue("127.0.0.1", ca, names("other"))
-		certificates["address"] = issue(host, ca, func(c *x509.Certificate) { c.IPAddresses = []net.IP{net.IPv4(127, 0, 0, 1)} })
+		certificates["address"] = issue(host, ca, func(c *x509.Certificate) {
+			c.IPAddresses = []net.IP{net.IPv4(127, 0, 0, 1)}
+		})
 	}
 	for name, c := range certificates {
 		m.shows(c)
 		for _, more := range []string{
-			"sslmode=verify-full sslrootcert=roots", "sslmode=verify-full sslrootcert=roots host=127.0.0.1", "sslmode=verify-ca sslrootcert=roots",
-			"sslmode=verify-ca sslrootcert=between", "sslmode=verify-ca sslrootcert=chain", "sslmode=verify-ca sslrootcert=missing",
-			"sslmode=require sslrootcert=missing", "sslmode=require sslrootcert=roots sslcrl=revoked", "sslmode=require sslrootcert=roots sslcrl=missing",
+			"sslmode=verify-full sslrootcert=roots", "sslmode=verify-full sslrootcert=roots host=127.0.0.1",
+			"sslmode=verify-ca sslrootcert=roots",
+			"sslmode=verify-ca sslrootcert=between", "sslmode=verify-ca sslrootcert=chain",
+			"sslmode=verify-ca sslrootcert=missing",
+			"sslmode=require sslrootcert=missing", "sslmode=require sslrootcert=roots sslcrl=revoked",
+			"sslmode=require sslrootcert=roots sslcrl=missing",
 			"sslmode=prefer sslrootcert=roots",
 		} {
-			if c != own || !strings.Contains(more, "sslcrl=revoked") { // versions of OpenSSL differ on whether a root needs a list
+			if c != own || !strings.Contains(more, "sslcrl=revoked") {
+				// versions of OpenSSL differ on whether a root needs a list
 				m.compareTLS(fmt.Sprintf("application_name='%s' host=%s %s", name, host, more))
 			}
 		}
@@ -129,7 +139,8 @@ func TestRealClientCertificatesAsLibpqReadsThem(t *testing.T) {
 	m.shows(issue("server", nil, nil))
 	rep := issue("rep", issue("ca", nil, authority), nil)
 	cert, key := inPEM("CERTIFICATE", rep.Leaf.Raw), must(x509.MarshalECPrivateKey(rep.PrivateKey.(*ecdsa.PrivateKey)))
-	locked := must(x509.EncryptPEMBlock(rand.Reader, "EC PRIVATE KEY", key, []byte("sesame"), x509.PEMCipherAES256)) //nolint:staticcheck // libpq reads it
+	//nolint:staticcheck // libpq reads it
+	locked := must(x509.EncryptPEMBlock(rand.Reader, "EC PRIVATE KEY", key, []byte("sesame"), x509.PEMCipherAES256))
 	m.put("data/cert", cert, 0o644)
 	m.put("data/key", inPEM("EC PRIVATE KEY", key), 0o600)
 	m.put("data/open", inPEM("EC PRIVATE KEY", key), 0o644)
@@ -142,7 +153,8 @@ func TestRealClientCertificatesAsLibpqReadsThem(t *testing.T) {
 	}
 	if here.Major >= 13 {
 		cases["sslcert=cert sslkey=der"] = true // libpq 12 refuses that, and this package does not
-		cases["sslcert=cert sslkey=locked sslpassword=sesame"], cases["sslcert=cert sslkey=locked sslpassword=wrong"] = true, false
+		cases["sslcert=cert sslkey=locked sslpassword=sesame"], cases["sslcert=cert sslkey=locked sslpassword=wrong"] =
+			true, false
 	}
 	for more, want := range cases {
 		assert.Equal(t, want, m.compareTLS("sslmode=require "+more), more)

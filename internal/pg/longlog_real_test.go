@@ -11,8 +11,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// A divergence is found even if a crashed primary has more WAL than can be read in time, by looking where the new primary's
-// timeline begins.
+// A divergence is found even if a crashed primary has more WAL than can be read in time, by looking where the new
+// primary's timeline begins.
 func TestRealDivergenceOfWALThatIsTooLongToRead(t *testing.T) {
 	a := newPrimary(t).start()
 	b := newStandby(t, a, "b").start()

@@ -13,8 +13,8 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// NextStart is what will change at a server's next start and cannot be queried by other nodes: SQL shows which settings wait
-// for a restart, but not their new values.
+// NextStart is what will change at a server's next start and cannot be queried by other nodes: SQL shows which settings
+// wait for a restart, but not their new values.
 type NextStart struct {
 	Version string         // of the installed executable, formatted as in Report; empty if that is the one running
 	Sizes   map[string]int // the new values of the changed settings among Report's Sizes
@@ -49,10 +49,11 @@ func ParseNextStart(text string) (n NextStart) {
 	return n
 }
 
-const changedSizesSQL = `SELECT pg_catalog.string_agg(name, ',' ORDER BY name) FROM pg_catalog.pg_settings WHERE pending_restart AND name IN (` + query.SizeNames + `)`
+const changedSizesSQL = `SELECT pg_catalog.string_agg(name, ',' ORDER BY name) FROM pg_catalog.pg_settings WHERE ` +
+	`pending_restart AND name IN (` + query.SizeNames + `)`
 
-// NextSizes returns the new values of those Sizes that wait for a restart. It gets the names from the running server and the
-// values from postgres -C.
+// NextSizes returns the new values of those Sizes that wait for a restart. It gets the names from the running server
+// and the values from postgres -C.
 func (i *Instance) NextSizes(ctx context.Context) (map[string]int, error) {
 	c, err := i.Connect(ctx)
 	if err != nil {

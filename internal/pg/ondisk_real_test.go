@@ -72,6 +72,7 @@ func TestRealFilesOfANewerVersionProveNothing(t *testing.T) {
 		assert.Equal(t, certain, err == nil, err)
 	}
 	proves(true)
-	require.NoError(t, os.WriteFile(standby.data("PG_VERSION"), []byte(strconv.Itoa(datadir.NewestMajor+1)+"\n"), 0o600))
+	require.NoError(t,
+		os.WriteFile(standby.data("PG_VERSION"), []byte(strconv.Itoa(datadir.NewestMajor+1)+"\n"), 0o600))
 	proves(false)
 }

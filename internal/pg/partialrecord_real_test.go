@@ -18,10 +18,14 @@ func TestRealHalfSegment(t *testing.T) {
 	p, s := family(t, "a", "b", "c")
 	a, b, c := s[0], s[1], s[2]
 	const segment = 16 << 20
-	p.sql("BEGIN; SET LOCAL synchronous_commit = off; CREATE TABLE public.awake(); COMMIT") // wakes the process that writes full pages
-	at := uint64(must(wal.ParseLSN(p.sql("SELECT pg_current_wal_insert_lsn()"))))           // that commit may not be written yet
-	inNextPage := (segment-at%segment)*(walfile.PageSize-24)/walfile.PageSize + 3000        // without the pages' headers
-	_, err := ask(t.Context(), p.open(), fmt.Sprintf("BEGIN; SELECT pg_logical_emit_message(false, 'pages', repeat('x', %d))", inNextPage))
+	// wakes the process that writes full pages
+	p.sql("BEGIN; SET LOCAL synchronous_commit = off; CREATE TABLE public.awake(); COMMIT")
+	// that commit may not be written yet
+	at := uint64(must(wal.ParseLSN(p.sql("SELECT pg_current_wal_insert_lsn()"))))
+	// without the pages' headers
+	inNextPage := (segment-at%segment)*(walfile.PageSize-24)/walfile.PageSize + 3000
+	_, err := ask(t.Context(), p.open(),
+		fmt.Sprintf("BEGIN; SELECT pg_logical_emit_message(false, 'pages', repeat('x', %d))", inNextPage))
 	require.NoError(t, err) // the last page waits for the end of the transaction
 	for _, standby := range s {
 		standby.wait("a segment has been received", func() bool { return standby.status().MayHavePartialRecord() })

@@ -112,7 +112,9 @@ func TestRealPostmasterWithoutItsFile(t *testing.T) {
 
 	signal(t, backend, syscall.SIGSTOP)
 	signal(t, master, syscall.SIGKILL)
-	s.wait("only the backend is left", func() bool { return len(s.processes().Orphans) == 1 && s.processes().Postmaster == 0 })
+	s.wait("only the backend is left", func() bool {
+		return len(s.processes().Orphans) == 1 && s.processes().Postmaster == 0
+	})
 	require.NoError(t, s.KillOrphans(t.Context()))
 	s.waitGone()
 }
@@ -165,7 +167,9 @@ func TestRealClearStaleLock(t *testing.T) {
 	backend := int(s.open().PgConn.PID())
 	signal(t, backend, syscall.SIGSTOP)
 	signal(t, s.processes().Postmaster, syscall.SIGKILL)
-	s.wait("only the stopped backend is left", func() bool { return len(s.processes().Orphans) == 1 && s.processes().Postmaster == 0 })
+	s.wait("only the stopped backend is left", func() bool {
+		return len(s.processes().Orphans) == 1 && s.processes().Postmaster == 0
+	})
 	left, err := os.ReadFile(s.data("postmaster.pid"))
 	require.NoError(t, err)
 	_, rest, _ := strings.Cut(string(left), "\n")

@@ -9,13 +9,14 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// Promote tells a standby to become primary, and does not wait for it. pg_ctl is used, and not pg_promote(), because it needs
-// no free connection slot. It is given the data directory and so reads no configuration. It is not an error if an earlier
-// promotion has already made it a primary.
+// Promote tells a standby to become primary, and does not wait for it. pg_ctl is used, and not pg_promote(), because it
+// needs no free connection slot. It is given the data directory and so reads no configuration. It is not an error if an
+// earlier promotion has already made it a primary.
 //
-// It works while replay is paused or delayed: what was received is then replayed at once. Before PostgreSQL 13 a pause had to
-// be ended for that. PostgreSQL 14 and later pause replay by themselves where a setting such as max_connections is lower than
-// the primary's was; such a standby cannot be promoted before it was restarted with a higher one, and its log says so.
+// It works while replay is paused or delayed: what was received is then replayed at once. Before PostgreSQL 13 a pause
+// had to be ended for that. PostgreSQL 14 and later pause replay by themselves where a setting such as max_connections
+// is lower than the primary's was; such a standby cannot be promoted before it was restarted with a higher one, and its
+// log says so.
 func (i *Instance) Promote(ctx context.Context) error {
 	if major, err := i.Version(); err == nil && major < promotionEndsPause {
 		i.resumeReplay(ctx)
@@ -46,15 +47,16 @@ func (i *Instance) isPrimary(ctx context.Context) bool {
 	return err == nil && !inRecovery
 }
 
-// Promoting reports whether a standby was told to promote but still answers as a standby. It returns false for a primary.
+// Promoting reports whether a standby was told to promote but still answers as a standby. It returns false for a
+// primary.
 //
 // Until the startup process has seen the request, pg_ctl's promote file shows it; while that exists, any signal to the
-// postmaster may start the promotion. The file is checked first, because PostgreSQL removes it before it reports that it is
-// promoting (CheckForStandbyTrigger in xlogrecovery.c, in xlog.c until 14).
+// postmaster may start the promotion. The file is checked first, because PostgreSQL removes it before it reports that
+// it is promoting (CheckForStandbyTrigger in xlogrecovery.c, in xlog.c until 14).
 //
-// Since 13 the server rejects pg_wal_replay_resume() during a promotion. The call changes nothing, because it is skipped while
-// replay is paused, and a promotion would have ended the pause. Before 13, and at the end of a promotion, the missing
-// standby.signal shows it.
+// Since 13 the server rejects pg_wal_replay_resume() during a promotion. The call changes nothing, because it is
+// skipped while replay is paused, and a promotion would have ended the pause. Before 13, and at the end of a promotion,
+// the missing standby.signal shows it.
 func (i *Instance) Promoting(ctx context.Context) (bool, error) {
 	ordered, err := i.FileExists(datadir.PromoteFile)
 	if err != nil {
@@ -83,12 +85,12 @@ func (i *Instance) Promoting(ctx context.Context) (bool, error) {
 	return c.InRecovery(ctx)
 }
 
-// promotionEndsPause is the first version in which a promotion ends a replay pause ("Prefer standby promotion over recovery
-// pause").
+// promotionEndsPause is the first version in which a promotion ends a replay pause ("Prefer standby promotion over
+// recovery pause").
 const promotionEndsPause = 13
 
-// resumeReplay tries to resume replay and ignores errors: a standby that is not paused does not need it, and one that cannot be
-// queried is promoted by pg_ctl's file once somebody resumes it.
+// resumeReplay tries to resume replay and ignores errors: a standby that is not paused does not need it, and one that
+// cannot be queried is promoted by pg_ctl's file once somebody resumes it.
 func (i *Instance) resumeReplay(ctx context.Context) {
 	c, err := i.Connect(ctx)
 	if err != nil {

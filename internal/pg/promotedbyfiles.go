@@ -7,9 +7,9 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// PromotedByFiles reports, without a connection, whether a standby that was on timeline before has finished its promotion and
-// accepts writes. PostgreSQL removes standby.signal, writes the new history file, and finally sets pg_control to "in
-// production" at the moment it allows writes (StartupXLOG in xlog.c).
+// PromotedByFiles reports, without a connection, whether a standby that was on timeline before has finished its
+// promotion and accepts writes. PostgreSQL removes standby.signal, writes the new history file, and finally sets
+// pg_control to "in production" at the moment it allows writes (StartupXLOG in xlog.c).
 func (i *Instance) PromotedByFiles(ctx context.Context, before wal.Timeline) (bool, error) {
 	standby, err := i.StandbySignal()
 	if err != nil || standby || i.PostmasterStatus() != StatusReady {

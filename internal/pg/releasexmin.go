@@ -15,8 +15,8 @@ func idleFeedback(catalogXmin uint64) []byte {
 	return binary.BigEndian.AppendUint64(message, bits.RotateLeft64(catalogXmin, 32))
 }
 
-// ReleaseXmin clears an inactive slot's xmin and sets its catalog_xmin; 0 clears that too. PostgreSQL has no function for this,
-// so it sends hot standby feedback as a standby would.
+// ReleaseXmin clears an inactive slot's xmin and sets its catalog_xmin; 0 clears that too. PostgreSQL has no function
+// for this, so it sends hot standby feedback as a standby would.
 func (i *Instance) ReleaseXmin(ctx context.Context, slot string, catalogXmin uint64) error {
 	c, err := i.connect(ctx, map[string]string{"replication": "database"})
 	if err != nil {

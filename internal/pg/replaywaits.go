@@ -11,8 +11,8 @@ import (
 	"pgsqlms/internal/probe"
 )
 
-// RestoreHangs returns the program names of a restore_command that has run for longer than patience without writing anything in
-// that time; otherwise "".
+// RestoreHangs returns the program names of a restore_command that has run for longer than patience without writing
+// anything in that time; otherwise "".
 func (i *Instance) RestoreHangs(patience time.Duration) string {
 	workers, _ := i.Workers()
 	n := slices.IndexFunc(workers, func(w Worker) bool { return w.Kind == Startup && len(w.Programs) > 0 })

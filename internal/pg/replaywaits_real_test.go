@@ -11,7 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// By default pg_receivewal replies every 10 s. The server shows the time that is in the reply, so the test need not wait that long.
+// By default pg_receivewal replies every 10 s. The server shows the time that is in the reply, so the test need not
+// wait that long.
 func TestRealReceiverIsSilentOnlyAfterItsStatusInterval(t *testing.T) {
 	primary := newPrimary(t).start()
 	receiver := must(primary.plain(map[string]string{"replication": "true"})).Frontend()
@@ -25,11 +26,13 @@ func TestRealReceiverIsSilentOnlyAfterItsStatusInterval(t *testing.T) {
 		for range 3 { // written, flushed, replayed
 			reply = binary.BigEndian.AppendUint64(reply, uint64(flushed))
 		}
-		reply = binary.BigEndian.AppendUint64(reply, uint64(sent.Sub(time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)).Microseconds()))
+		reply = binary.BigEndian.AppendUint64(reply,
+			uint64(sent.Sub(time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)).Microseconds()))
 		receiver.Send(&pgproto3.CopyData{Data: append(reply, 0)})
 		require.NoError(t, receiver.Flush())
 		primary.wait("the reply has arrived", func() bool {
-			return primary.sql("SELECT count(*) FROM pg_stat_replication WHERE sent_lsn > flush_lsn AND reply_time = '"+sent.Format(time.RFC3339Nano)+"'") == "1"
+			return primary.sql("SELECT count(*) FROM pg_stat_replication WHERE sent_lsn > flush_lsn AND reply_time = '"+
+				sent.Format(time.RFC3339Nano)+"'") == "1"
 		})
 		return len(must(primary.Waits(t.Context())).Silent) > 0
 	}

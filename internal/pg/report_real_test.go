@@ -63,7 +63,8 @@ func TestRealReportAt(t *testing.T) {
 	primary.configure("password_encryption = 'scram-sha-256'")
 	primary.start()
 	primary.sql("CREATE ROLE rep LOGIN REPLICATION PASSWORD 'open''sesame'; GRANT pg_monitor TO rep")
-	primary.plant("pg_hba.conf", "local all postgres peer\nlocal replication postgres peer\nlocal all rep scram-sha-256\n")
+	primary.plant("pg_hba.conf",
+		"local all postgres peer\nlocal replication postgres peer\nlocal all rep scram-sha-256\n")
 	require.NoError(t, primary.Reload(t.Context()))
 	standby := newStandby(t, primary, "b").start()
 	socket := primary.file("socket")
@@ -120,7 +121,10 @@ func TestRealCheckup(t *testing.T) {
 	primary.write()
 	c, err := primary.Checkup(t.Context())
 	require.NoError(t, err)
-	for _, name := range []string{"wal_level", "max_connections", "max_worker_processes", "max_wal_senders", "max_prepared_transactions", "max_locks_per_transaction", "primary_slot_name"} {
+	for _, name := range []string{
+		"wal_level", "max_connections", "max_worker_processes", "max_wal_senders", "max_prepared_transactions",
+		"max_locks_per_transaction", "primary_slot_name",
+	} {
 		require.Contains(t, c.Settings, name)
 	}
 	changed := "max_slot_wal_keep_size"
@@ -182,7 +186,8 @@ func TestRealCheckup(t *testing.T) {
 func TestRealReportToARoleThatMayNotSee(t *testing.T) {
 	primary := newPrimary(t).start()
 	primary.sql("CREATE ROLE rep LOGIN REPLICATION")
-	primary.plant("pg_hba.conf", "local all postgres peer\nlocal replication postgres peer\nlocal all,replication rep trust\n")
+	primary.plant("pg_hba.conf",
+		"local all postgres peer\nlocal replication postgres peer\nlocal all,replication rep trust\n")
 	require.NoError(t, primary.Reload(t.Context()))
 	standby := newStandby(t, primary, "b").start()
 	primary.wait("streams", func() bool { return len(primary.report().Standbys) == 1 })

@@ -32,7 +32,8 @@ func (i *Instance) Subscriptions(ctx context.Context) ([]query.Subscription, err
 
 // ConfiguredStatus returns the settings in a standby's Status, as its configuration files have them.
 func (i *Instance) ConfiguredStatus(ctx context.Context) (query.Status, error) {
-	found, err := i.Settings(ctx, "synchronous_standby_names", "max_wal_senders", "recovery_min_apply_delay", "primary_conninfo")
+	found, err := i.Settings(ctx, "synchronous_standby_names", "max_wal_senders", "recovery_min_apply_delay",
+		"primary_conninfo")
 	if err != nil {
 		return query.Status{}, err
 	}
@@ -41,8 +42,9 @@ func (i *Instance) ConfiguredStatus(ctx context.Context) (query.Status, error) {
 		return query.Status{}, fmt.Errorf("recovery_min_apply_delay: %w", err)
 	}
 	return query.Status{
-		InRecovery: true, SynchronousStandbyNames: found["synchronous_standby_names"], NoWALSenders: found["max_wal_senders"] == "0",
-		ApplyDelay: time.Duration(delay) * time.Millisecond, Route: conninfo.RouteOf(found["primary_conninfo"]),
+		InRecovery: true, SynchronousStandbyNames: found["synchronous_standby_names"],
+		NoWALSenders: found["max_wal_senders"] == "0",
+		ApplyDelay:   time.Duration(delay) * time.Millisecond, Route: conninfo.RouteOf(found["primary_conninfo"]),
 	}, nil
 }
 
@@ -58,8 +60,8 @@ func (i *Instance) Report(ctx context.Context) (query.Report, error) {
 	return r, err
 }
 
-// WALSenders returns the instance's WAL senders. A server that is shutting down waits for them but accepts no queries, so call
-// this before the shutdown.
+// WALSenders returns the instance's WAL senders. A server that is shutting down waits for them but accepts no queries,
+// so call this before the shutdown.
 func (i *Instance) WALSenders(ctx context.Context) ([]query.WALSender, error) {
 	c, err := i.Connect(ctx)
 	if err != nil {

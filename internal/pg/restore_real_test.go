@@ -11,8 +11,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// A cluster is restored to a point before its last failover, along the latest timeline. PostgreSQL writes a history then in
-// which that timeline was left before it began, and a standby follows it.
+// A cluster is restored to a point before its last failover, along the latest timeline. PostgreSQL writes a history
+// then in which that timeline was left before it began, and a standby follows it.
 func TestRealRestoreToBeforeAFailover(t *testing.T) {
 	primary := newPrimary(t)
 	archive := primary.file("archive")
@@ -37,7 +37,8 @@ func TestRealRestoreToBeforeAFailover(t *testing.T) {
 		return standby.sql("SELECT last_archived_wal >= '000000020000000000000003' FROM pg_stat_archiver") == "t"
 	})
 
-	restored.configure("primary_conninfo = ''", "restore_command = 'cp "+archive+"/%f %p'", "recovery_target_name = 'before'", "recovery_target_action = 'promote'")
+	restored.configure("primary_conninfo = ''", "restore_command = 'cp "+archive+"/%f %p'",
+		"recovery_target_name = 'before'", "recovery_target_action = 'promote'")
 	require.NoError(t, os.Remove(restored.data("standby.signal")))
 	require.NoError(t, os.WriteFile(restored.data("recovery.signal"), nil, 0o600))
 	restored.own(restored.data("recovery.signal"))

@@ -24,7 +24,9 @@ func TestRealArchiveCommandOfAnAdministrator(t *testing.T) {
 	t.Setenv("PGPORT", "1")
 	s := newPrimary(t)
 	const tool = "/usr/local/bin/waltool"
-	require.NoError(t, os.WriteFile(tool, []byte("#!/bin/sh\necho \"$PGDATA $HOME $PGPORT\" > "+s.file("seen")+"\ncp \"$1\" \""+s.dir+"/$WALTOOL_PREFIX$2\"\n"), 0o755))
+	require.NoError(t,
+		os.WriteFile(tool, []byte("#!/bin/sh\necho \"$PGDATA $HOME $PGPORT\" > "+s.file("seen")+"\ncp \"$1\" \""+s.dir+
+			"/$WALTOOL_PREFIX$2\"\n"), 0o755))
 	t.Cleanup(func() { os.Remove(tool) })
 	s.configure("archive_mode = on", "archive_command = 'waltool %p %f'")
 	s.start()
@@ -37,7 +39,8 @@ func TestRealArchiveCommandOfAnAdministrator(t *testing.T) {
 	require.Equal(t, s.file("data")+" "+here.User.Home+" \n", string(seen))
 }
 
-// speakGerman makes servers started from now on log in German. The locale is a link to C.UTF-8, which every machine has.
+// speakGerman makes servers started from now on log in German. The locale is a link to C.UTF-8, which every machine
+// has.
 func (s *server) speakGerman() {
 	s.t.Helper()
 	config, err := exec.Command(filepath.Join(here.Bin, "pg_config"), "--configure").Output()
@@ -62,7 +65,8 @@ func TestRealRefusalInAnotherLanguage(t *testing.T) {
 	primary.start().write()
 	standby := newStandby(t, primary, "b").start()
 	primary.waitStreaming("b")
-	primary.sql("SELECT pg_create_physical_replication_slot('used'), pg_create_logical_replication_slot('cdc', 'pgoutput')")
+	primary.sql(
+		"SELECT pg_create_physical_replication_slot('used'), pg_create_logical_replication_slot('cdc', 'pgoutput')")
 	from := standby.status()
 	end, err := standby.WALPosition(t.Context())
 	require.NoError(t, err)
@@ -114,7 +118,9 @@ func TestRealLinkedSecrets(t *testing.T) {
 	require.NoError(t, os.Mkdir(s.file(".postgresql"), 0o700))
 	require.NoError(t, os.WriteFile(s.file("kept.pass"), []byte(s.file("socket")+":*:*:*:open\n"), 0o600))
 	s.own(s.file("kept.pass"), s.file(".postgresql"))
-	for link, to := range map[string]string{".pgpass": "kept.pass", ".postgresql/postgresql.crt": "kept.crt", ".postgresql/postgresql.key": "kept.key"} {
+	for link, to := range map[string]string{
+		".pgpass": "kept.pass", ".postgresql/postgresql.crt": "kept.crt", ".postgresql/postgresql.key": "kept.key",
+	} {
 		require.NoError(t, os.Symlink(s.file(to), s.file(link)))
 	}
 	password, err := s.Libpq().LocalPassword(s.cfg.Host, s.cfg.Port)
@@ -144,5 +150,6 @@ func TestRealServerOfAnotherName(t *testing.T) {
 
 	require.NoError(t, os.Rename(filepath.Join(bin, "edb-postgres"), filepath.Join(bin, "otherdb")))
 	require.NoError(t, os.Symlink("otherdb", filepath.Join(bin, "postgres")))
-	require.ErrorContains(t, s.CheckBinaries(), "otherdb, expected a program called postgres", "it would be started, and not be known")
+	require.ErrorContains(t, s.CheckBinaries(), "otherdb, expected a program called postgres",
+		"it would be started, and not be known")
 }

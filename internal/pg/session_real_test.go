@@ -18,8 +18,10 @@ import (
 func withHostileDefaults(t *testing.T) *server {
 	s := newPrimary(t)
 	s.plant("pg_hba.conf", "local all all trust\nlocal replication all trust\n")
-	s.configure("default_transaction_isolation = serializable", "default_transaction_read_only = on", "datestyle = German",
-		"bytea_output = escape", "extra_float_digits = -15", "log_statement = all", "log_min_duration_statement = 0", "pgaudit.log = 'read'")
+	s.configure("default_transaction_isolation = serializable", "default_transaction_read_only = on",
+		"datestyle = German",
+		"bytea_output = escape", "extra_float_digits = -15", "log_statement = all", "log_min_duration_statement = 0",
+		"pgaudit.log = 'read'")
 	s.start()
 	require.NoError(t, s.open().CreateReplicationRole(t.Context(), ""))
 	s.sql("CREATE ROLE app; ALTER ROLE postgres SET role = app")
@@ -32,7 +34,8 @@ func withHostileDefaults(t *testing.T) *server {
 }
 
 func (s *server) loginAs(role string, major int) Conninfo {
-	return must(s.Libpq().Read(s.t.Context(), "host="+s.file("socket")+" user="+role+" options='-c statement_timeout=1h'", major))
+	return must(s.Libpq().Read(s.t.Context(),
+		"host="+s.file("socket")+" user="+role+" options='-c statement_timeout=1h'", major))
 }
 
 func TestRealAllSessionsHaveTheSameSettings(t *testing.T) {
@@ -103,7 +106,8 @@ func TestRealSubscriptionsOfAllDatabasesAreFound(t *testing.T) {
 	in("postgres", `CREATE SUBSCRIPTION "user"`+disabled+`)`)
 	in("template1", `CREATE SUBSCRIPTION "A b"`+disabled+`, synchronous_commit = 'No')`)
 	found := must(s.Subscriptions(t.Context()))
-	require.Equal(t, []query.Subscription{{Name: "user", Database: "postgres", Commit: "off"}, {Name: "A b", Database: "template1", Commit: "No"}}, found)
+	require.Equal(t, []query.Subscription{{Name: "user", Database: "postgres", Commit: "off"},
+		{Name: "A b", Database: "template1", Commit: "No"}}, found)
 	for n, one := range found {
 		in(one.Database, one.WaitSQL())
 		assert.Equal(t, "on", must(s.Subscriptions(t.Context()))[n].Commit)

@@ -10,8 +10,8 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// PostgreSQL pauses the replay of a standby that has less than its primary, and resuming it shuts the standby down. The two
-// reports show which setting is lower.
+// PostgreSQL pauses the replay of a standby that has less than its primary, and resuming it shuts the standby down. The
+// two reports show which setting is lower.
 func TestRealReplayPausedByASetting(t *testing.T) {
 	primary := newPrimary(t)
 	primary.configure("max_connections = 20")

@@ -49,8 +49,8 @@ func family(t *testing.T, names ...string) (primary *server, standbys []*server)
 	return primary, standbys
 }
 
-// deadBranch returns three standbys of a failed primary. Standby a was promoted to timeline 2, wrote to it, and failed before
-// any other node saw that.
+// deadBranch returns three standbys of a failed primary. Standby a was promoted to timeline 2, wrote to it, and failed
+// before any other node saw that.
 func deadBranch(t *testing.T) (a, b, c *server) {
 	t.Helper()
 	p, s := family(t, "a", "b", "c")
@@ -70,7 +70,8 @@ func (s *server) redirect(to *server, name string) {
 	require.NoError(s.t, s.Reload(s.t.Context()))
 }
 
-// Two timelines with one ID: the gap that SkipTimeline closes. If this fails, PostgreSQL has learned to distinguish them.
+// Two timelines with one ID: the gap that SkipTimeline closes. If this fails, PostgreSQL has learned to distinguish
+// them.
 func TestRealTheSameTimelineTwice(t *testing.T) {
 	a, b, _ := deadBranch(t)
 	b.promote()
@@ -79,7 +80,8 @@ func TestRealTheSameTimelineTwice(t *testing.T) {
 	require.NoError(t, a.SetStandby(t.Context()))
 	a.follow(b, "a")
 	a.start()
-	a.waitLogged("started streaming WAL from primary at " + printed(0x5000000) + " on timeline 2") // for a moment, and again
+	// for a moment, and again
+	a.waitLogged("started streaming WAL from primary at " + printed(0x5000000) + " on timeline 2")
 }
 
 func TestRealSkipTimeline(t *testing.T) {
@@ -108,7 +110,8 @@ func TestRealSkipTimeline(t *testing.T) {
 	c.redirect(b, "c")
 	b.waitStreaming("c")
 	require.Equal(t, wal.Timeline(3), c.held().End.Timeline)
-	require.Equal(t, must(os.ReadFile(b.data("pg_wal/00000002.history"))), must(os.ReadFile(c.data("pg_wal/00000002.history"))))
+	require.Equal(t, must(os.ReadFile(b.data("pg_wal/00000002.history"))),
+		must(os.ReadFile(c.data("pg_wal/00000002.history"))))
 	c.stop(Immediate)
 	c.start()
 	b.write()
@@ -157,7 +160,8 @@ func TestRealForgetSkipped(t *testing.T) {
 		left[n] = filepath.Base(left[n])
 	}
 	require.Equal(t, []string{
-		"00000002.history", "00000003.history", "00000004.history", "00000009.history", "0000000A.history.x", "0000000B.history", "C.history",
+		"00000002.history", "00000003.history", "00000004.history", "00000009.history", "0000000A.history.x",
+		"0000000B.history", "C.history",
 	}, left)
 	s.start()
 }

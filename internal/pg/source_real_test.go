@@ -60,7 +60,9 @@ func TestRealRewindSourceWithoutSlots(t *testing.T) {
 	primary.plant("pg_hba.conf", "local all postgres peer\nlocal all rep trust\n")
 	primary.start()
 	primary.sql("CREATE ROLE rep LOGIN; REVOKE SELECT ON pg_catalog.pg_replication_slots FROM PUBLIC")
-	from := conninfo.New(map[string]string{"host": primary.file("socket"), "port": fmt.Sprint(serverPort), "user": "rep"})
+	from := conninfo.New(map[string]string{
+		"host": primary.file("socket"), "port": fmt.Sprint(serverPort), "user": "rep",
+	})
 	source, err := primary.AskRewindSource(t.Context(), from)
 	require.NoError(t, err)
 	require.True(t, source.FullPageWrites && source.CheckpointedOnTimeline())
@@ -109,5 +111,7 @@ func (s *server) compared() (datadir.RejoinControl, remote.Source) {
 
 // conninfoTo returns connection settings for the given server.
 func (s *server) conninfoTo(of *server) Conninfo {
-	return conninfo.New(map[string]string{"host": of.file("socket"), "port": fmt.Sprint(serverPort), "user": here.User.Name})
+	return conninfo.New(map[string]string{
+		"host": of.file("socket"), "port": fmt.Sprint(serverPort), "user": here.User.Name,
+	})
 }

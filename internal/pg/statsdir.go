@@ -10,8 +10,8 @@ import (
 // statsInMemoryMajor is the first version without stats_temp_directory.
 const statsInMemoryMajor = 15
 
-// makeStatsDirectory creates a stats_temp_directory outside the data directory, as the system user. Debian has it below /run, where
-// only pg_ctlcluster creates it after a reboot. Without it the server starts, but autovacuum does nothing.
+// makeStatsDirectory creates a stats_temp_directory outside the data directory, as the system user. Debian has it below
+// /run, where only pg_ctlcluster creates it after a reboot. Without it the server starts, but autovacuum does nothing.
 func (i *Instance) makeStatsDirectory(ctx context.Context) error {
 	const name = "stats_temp_directory"
 	if major, _ := i.Version(); major == 0 || major >= statsInMemoryMajor {

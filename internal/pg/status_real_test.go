@@ -73,7 +73,10 @@ func TestRealHostileApplicationNames(t *testing.T) {
 	primary := newPrimary(t)
 	primary.configure("max_wal_senders = 20")
 	primary.start()
-	names := []string{"(", ".*", "db1", "db10", "'; DROP TABLE x; --", `"`, "a\tb", "a\nb", "a|b", "", "[[:alpha:]]", "\\", "%", "1#2", "é"}
+	names := []string{
+		"(", ".*", "db1", "db10", "'; DROP TABLE x; --", `"`, "a\tb", "a\nb", "a|b", "", "[[:alpha:]]", "\\",
+		"%", "1#2", "é",
+	}
 	for _, name := range names {
 		_, err := primary.plain(map[string]string{"application_name": name, "replication": "true"})
 		require.NoError(t, err)
@@ -121,7 +124,10 @@ func TestRealStatusWhileCommitsHang(t *testing.T) {
 		return s.sql("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'") == "1"
 	})
 	require.False(t, s.status().InRecovery)
-	s.wait("the report shows it", func() bool { report, err := s.Report(t.Context()); return err == nil && report.WaitingCommits == 1 })
+	s.wait("the report shows it", func() bool {
+		report, err := s.Report(t.Context())
+		return err == nil && report.WaitingCommits == 1
+	})
 	cancel()
 	require.Error(t, <-hanging)
 }
@@ -142,8 +148,8 @@ func TestRealStatusTakesOneQuery(t *testing.T) {
 	require.NotContains(t, logged, "EXECUTE MESSAGE STATISTICS")
 }
 
-// A standby started while the primary is idle counts as streaming, although its receive position is a segment boundary behind
-// the replay position.
+// A standby started while the primary is idle counts as streaming, although its receive position is a segment boundary
+// behind the replay position.
 func TestRealStandbyOfAnIdlePrimary(t *testing.T) {
 	primary := newPrimary(t).start()
 	standby := newStandby(t, primary, "b").start()

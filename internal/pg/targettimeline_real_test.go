@@ -13,8 +13,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// A node loses power during its promotion, after writing the history file of timeline 2 but no WAL, and another node begins
-// timeline 3. If the standby ever streams without a restart, PostgreSQL's behaviour has changed.
+// A node loses power during its promotion, after writing the history file of timeline 2 but no WAL, and another node
+// begins timeline 3. If the standby ever streams without a restart, PostgreSQL's behaviour has changed.
 func TestRealStaleTargetTimeline(t *testing.T) {
 	p, s := family(t, "a", "b")
 	a, b := s[0], s[1]
@@ -53,8 +53,8 @@ func TestRealStaleTargetTimeline(t *testing.T) {
 	require.Equal(t, b.sends(), a.askPrimary())
 }
 
-// A diverged standby that has the new timeline's history file does not start, unless it is kept on its own timeline. It then
-// reports the end of its own WAL.
+// A diverged standby that has the new timeline's history file does not start, unless it is kept on its own timeline. It
+// then reports the end of its own WAL.
 func TestRealDivergedStandbyStartsOnItsOwnTimeline(t *testing.T) {
 	p, s := family(t, "a")
 	a := s[0]

@@ -43,7 +43,9 @@ func (s *server) askPrimary() remote.Upstream {
 func (s *server) sends() remote.Upstream {
 	s.t.Helper()
 	p := s.position()
-	return remote.Upstream{Address: s.address(), Timeline: p.Timeline, End: p.LSN, History: must(s.History(p.Timeline)), Compared: true}
+	return remote.Upstream{
+		Address: s.address(), Timeline: p.Timeline, End: p.LSN, History: must(s.History(p.Timeline)), Compared: true,
+	}
 }
 
 // asks sets primary_conninfo.
@@ -93,9 +95,10 @@ func TestRealAskPrimaryParameters(t *testing.T) {
 	standby := newStandby(t, primary, "b").start()
 	socket := primary.file("socket")
 	for _, conninfo := range []string{
-		"host=" + socket + " keepalives=1 keepalives_idle=10 keepalives_interval=1 keepalives_count=2 tcp_user_timeout=100 " +
-			"gssencmode=prefer channel_binding=prefer fallback_application_name=x application_name=b dbname=nowhere krbsrvname=x " +
-			"connect_timeout=3 sslmode=prefer sslcompression=0 ssl_min_protocol_version=TLSv1.2",
+		"host=" + socket + " keepalives=1 keepalives_idle=10 keepalives_interval=1 keepalives_count=2 " +
+			"tcp_user_timeout=100 gssencmode=prefer channel_binding=prefer fallback_application_name=x " +
+			"application_name=b dbname=nowhere krbsrvname=x connect_timeout=3 sslmode=prefer sslcompression=0 " +
+			"ssl_min_protocol_version=TLSv1.2",
 		"postgresql:///?host=" + strings.ReplaceAll(socket, "/", "%2F"),
 		"host='" + socket + "' port='' user=postgres options='-c wal_sender_timeout=30s'",
 		"host=/nowhere," + socket,
@@ -106,8 +109,9 @@ func TestRealAskPrimaryParameters(t *testing.T) {
 		require.Equal(t, primary.sends(), standby.askPrimary(), conninfo)
 	}
 	for conninfo, want := range map[string]string{
-		"host=/nowhere port=77":                            "/nowhere/.s.PGSQL.77: no server listens there",
-		"host=/nowhere,/nor-there":                         "/nowhere/.s.PGSQL.5432: no server listens there; /nor-there/.s.PGSQL.5432: no server listens there",
+		"host=/nowhere port=77": "/nowhere/.s.PGSQL.77: no server listens there",
+		"host=/nowhere,/nor-there": "/nowhere/.s.PGSQL.5432: no server listens there; " +
+			"/nor-there/.s.PGSQL.5432: no server listens there",
 		"hostaddr=127.0.0.1 port=1":                        "127.0.0.1:1: no server listens there",
 		"host=no-such-host.invalid":                        "no-such-host.invalid:5432: ",
 		"host=" + socket + " target_session_attrs=standby": "target_session_attrs=standby",
@@ -134,8 +138,10 @@ func TestRealAskPrimaryParameters(t *testing.T) {
 	}
 	for _, conninfo := range []string{
 		"host=" + socket + " sslmod=require", "host=" + socket + " service=x", "host=" + socket + " gssencmode=require",
-		"host=a,b port=1,2,3", "host=a hostaddr=127.0.0.1,127.0.0.2", "host=x port=http", "host=x port=0", "host=x sslmode=bogus",
-		"host=x sslmode=verify-full sslrootcert=/nowhere", "host=x target_session_attrs=bogus", "host=x ssl_max_protocol_version=TLSv1.1",
+		"host=a,b port=1,2,3", "host=a hostaddr=127.0.0.1,127.0.0.2", "host=x port=http", "host=x port=0",
+		"host=x sslmode=bogus",
+		"host=x sslmode=verify-full sslrootcert=/nowhere", "host=x target_session_attrs=bogus",
+		"host=x ssl_max_protocol_version=TLSv1.1",
 		"host=x channel_binding=bogus", "host=x require_auth=bogus", "no conninfo", "",
 	} {
 		if conninfo != "" {
@@ -167,8 +173,9 @@ func TestRealAskPrimaryAfterDivergence(t *testing.T) {
 	require.Equal(t, wal.Position{Timeline: 1, LSN: left.End}, u.Divergence.Left)
 	require.Greater(t, u.Divergence.Bytes, uint64(end-left.End))
 	require.Less(t, u.Divergence.Bytes, uint64(end-left.End)+200)
-	require.Contains(t, u.Refusal, fmt.Sprintf("requested starting point %s on timeline 1 is not in this server's history ("+
-		"This server's history forked from timeline 1 at %s.)", printed(a.held().Replayed.LSN), printed(left.End)))
+	require.Contains(t, u.Refusal,
+		fmt.Sprintf("requested starting point %s on timeline 1 is not in this server's history ("+
+			"This server's history forked from timeline 1 at %s.)", printed(a.held().Replayed.LSN), printed(left.End)))
 	require.Equal(t, wal.Timeline(2), u.Timeline)
 
 	// The other way round: who was promoted by hand, and asks the old primary.
@@ -217,8 +224,8 @@ func TestRealAskPrimaryOfTheSameTimelineTwice(t *testing.T) {
 	require.Positive(t, u.Divergence.Bytes)
 }
 
-// WAL that a standby received past the primary's switch point is not yet in its data, but PostgreSQL will replay it. If this
-// fails, PostgreSQL has changed, and Divergence.Pending is obsolete.
+// WAL that a standby received past the primary's switch point is not yet in its data, but PostgreSQL will replay it. If
+// this fails, PostgreSQL has changed, and Divergence.Pending is obsolete.
 func TestRealAskPrimaryWithWALItNeverHad(t *testing.T) {
 	p, s := family(t, "a", "b")
 	a, b := s[0], s[1]
@@ -233,7 +240,9 @@ func TestRealAskPrimaryWithWALItNeverHad(t *testing.T) {
 	b.redirect(a, "b")
 	held := b.held()
 	require.LessOrEqual(t, held.Replayed.LSN, left)
-	want := &remote.Divergence{Left: wal.Position{Timeline: 1, LSN: left}, Bytes: uint64(held.End.LSN - left), Pending: true}
+	want := &remote.Divergence{
+		Left: wal.Position{Timeline: 1, LSN: left}, Bytes: uint64(held.End.LSN - left), Pending: true,
+	}
 	u := b.askPrimary()
 	require.Empty(t, u.Refusal)
 	require.Equal(t, want, u.Divergence)
@@ -243,13 +252,14 @@ func TestRealAskPrimaryWithWALItNeverHad(t *testing.T) {
 	require.Equal(t, want, b.askPrimary().Divergence)
 }
 
-// A primary sends full pages, even those that end in the middle of a record. A standby that never gets the rest has nothing
-// that the next primary lacks, and follows it.
+// A primary sends full pages, even those that end in the middle of a record. A standby that never gets the rest has
+// nothing that the next primary lacks, and follows it.
 func TestRealAskPrimaryWithHalfARecord(t *testing.T) {
 	p, s := family(t, "a", "b")
 	a, b := s[0], s[1]
 	begun := p.position().LSN
-	p.sql("BEGIN; SET LOCAL synchronous_commit = off; CREATE TABLE public.awake(); COMMIT") // wakes the process that writes full pages
+	// wakes the process that writes full pages
+	p.sql("BEGIN; SET LOCAL synchronous_commit = off; CREATE TABLE public.awake(); COMMIT")
 	_, err := ask(t.Context(), p.open(), "BEGIN; SELECT pg_logical_emit_message(false, 'pages', repeat('x', 20000))")
 	require.NoError(t, err) // the last page waits for the end of the transaction
 	b.wait("full pages have been received", func() bool {
@@ -268,7 +278,8 @@ func TestRealAskPrimaryWithHalfARecord(t *testing.T) {
 	a.waitStreaming("b")
 	b.wait("it follows", func() bool { return b.position() == a.position() })
 	fork := wal.Position{Timeline: 1, LSN: left}
-	require.Equal(t, fork, b.EndAfter(t.Context(), fork, must(a.History(2))), "what it has of the next timeline does not count")
+	require.Equal(t, fork, b.EndAfter(t.Context(), fork, must(a.History(2))),
+		"what it has of the next timeline does not count")
 	other := wal.History{Timeline: 3, Ancestors: []wal.Ancestor{{Timeline: 1, End: left}}}
 	require.Greater(t, b.EndAfter(t.Context(), fork, other).LSN, left, "but for a primary that went another way")
 }
@@ -355,19 +366,22 @@ func TestRealAskPrimaryThatRefuses(t *testing.T) {
 	primary.configure("password_encryption = 'scram-sha-256'")
 	primary.start()
 	primary.sql("CREATE ROLE rep LOGIN REPLICATION PASSWORD 'open''sesame\\'; CREATE ROLE weak LOGIN")
-	primary.plant("pg_hba.conf", "local replication postgres peer\nlocal all postgres peer\nlocal replication rep scram-sha-256\nlocal replication weak trust\n")
+	primary.plant("pg_hba.conf", "local replication postgres peer\nlocal all postgres peer\nlocal replication rep "+
+		"scram-sha-256\nlocal replication weak trust\n")
 	require.NoError(t, primary.Reload(t.Context()))
 	standby := newStandby(t, primary, "b").start()
 	where := "host=" + primary.file("socket") + " "
 	weak := "must be superuser or replication role to start walsender"
 	if has(16, standby) == 1 {
-		weak = "permission denied to start WAL sender (Only roles with the REPLICATION attribute may start a WAL sender process.)"
+		weak = "permission denied to start WAL sender (Only roles with the REPLICATION attribute may start a WAL " +
+			"sender process.)"
 	}
 	for conninfo, want := range map[string]string{
 		"user=rep password=wrong": `password authentication failed for user "rep"`,
 		"user=rep":                `password authentication failed for user "rep"`,
 		"user=weak":               weak,
-		"user=other":              `no pg_hba.conf entry for replication connection from host "[local]", user "other"` + notEncrypted(standby),
+		"user=other": `no pg_hba.conf entry for replication connection from host "[local]", user "other"` +
+			notEncrypted(standby),
 	} {
 		standby.asks(where + conninfo)
 		u := standby.askPrimary()
@@ -425,7 +439,8 @@ func TestRealAskPrimaryForASlot(t *testing.T) {
 	since(t, 13, "a slot can lose its WAL")
 	primary.configure("max_slot_wal_keep_size = 16MB")
 	primary.start()
-	primary.sql("SELECT pg_create_physical_replication_slot('mine', true), pg_create_physical_replication_slot('fresh')")
+	primary.sql(
+		"SELECT pg_create_physical_replication_slot('mine', true), pg_create_physical_replication_slot('fresh')")
 	standby := newStandby(t, primary, "b")
 	standby.configure("primary_slot_name = 'mine'")
 	standby.start()
@@ -451,7 +466,9 @@ func TestRealAskPrimaryForASlot(t *testing.T) {
 	})
 	before := primary.sql("SELECT array_agg(s) FROM (" + state + ") s")
 	require.Equal(t, primary.sends(), standby.askPrimary())
-	primary.wait("given back as it was", func() bool { return primary.sql("SELECT array_agg(s) FROM ("+state+") s") == before })
+	primary.wait("given back as it was", func() bool {
+		return primary.sql("SELECT array_agg(s) FROM ("+state+") s") == before
+	})
 
 	for range 4 {
 		primary.write()
@@ -472,8 +489,9 @@ func TestRealAskPrimaryOfAnotherSystem(t *testing.T) {
 	standby.asks("host=" + other.file("socket"))
 	u := standby.askPrimary()
 	require.True(t, u.Foreign)
-	require.Contains(t, u.Refusal, "database system identifier differs between the primary and standby (the primary's is "+
-		other.sql("SELECT system_identifier FROM pg_control_system()"))
+	require.Contains(t, u.Refusal,
+		"database system identifier differs between the primary and standby (the primary's is "+
+			other.sql("SELECT system_identifier FROM pg_control_system()"))
 	require.Nil(t, u.Divergence)
 	require.Zero(t, u.End)
 	require.Zero(t, u.Timeline)
@@ -528,13 +546,17 @@ func certificate(t *testing.T, name string, signer *tls.Certificate) *tls.Certif
 	key := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(time.Now().UnixNano()), Subject: pkix.Name{CommonName: name}, DNSNames: []string{name},
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour), IsCA: signer == nil, BasicConstraintsValid: true,
+		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour), IsCA: signer == nil,
+		BasicConstraintsValid: true,
 	}
 	parent, signing := template, any(key)
 	if signer != nil {
 		parent, signing = must(x509.ParseCertificate(signer.Certificate[0])), signer.PrivateKey
 	}
-	return &tls.Certificate{Certificate: [][]byte{must(x509.CreateCertificate(rand.Reader, template, parent, &key.PublicKey, signing))}, PrivateKey: key}
+	return &tls.Certificate{
+		Certificate: [][]byte{must(x509.CreateCertificate(rand.Reader, template, parent, &key.PublicKey, signing))},
+		PrivateKey:  key,
+	}
 }
 
 // store writes it in PEM, for the system user.
@@ -558,15 +580,18 @@ func TestRealAskPrimaryOverTLS(t *testing.T) {
 	require.NoError(t, err)
 	port := listener.Addr().(*net.TCPAddr).Port
 	require.NoError(t, listener.Close())
-	primary.configure("listen_addresses = '127.0.0.1'", fmt.Sprintf("port = %d", port), "ssl = on", "ssl_ca_file = 'root.crt'")
+	primary.configure("listen_addresses = '127.0.0.1'", fmt.Sprintf("port = %d", port), "ssl = on",
+		"ssl_ca_file = 'root.crt'")
 	primary.cfg.Port = port
 	primary.plant("pg_hba.conf", "local all postgres peer\nlocal replication postgres peer\n"+
 		"hostssl replication rep 127.0.0.1/32 cert\nhostssl replication postgres 127.0.0.1/32 trust\n")
 	primary.start()
 	primary.sql("CREATE ROLE rep LOGIN REPLICATION")
 	standby := newServer(t)
-	require.NoError(t, here.Tool("pg_basebackup", "-D", standby.file("data"), "-h", primary.file("socket"), "-p", itoa(port), "-c", "fast", "-X", "stream"))
-	standby.configure(append(pgtest.Basics(standby.file("socket")), "port = 5432", "ssl = off", "listen_addresses = ''")...)
+	require.NoError(t, here.Tool("pg_basebackup", "-D", standby.file("data"), "-h", primary.file("socket"), "-p",
+		itoa(port), "-c", "fast", "-X", "stream"))
+	standby.configure(append(pgtest.Basics(standby.file("socket")), "port = 5432", "ssl = off",
+		"listen_addresses = ''")...)
 	require.NoError(t, standby.SetStandby(t.Context()))
 	standby.start()
 	standby.cfg.User.Home = standby.dir
@@ -576,16 +601,20 @@ func TestRealAskPrimaryOverTLS(t *testing.T) {
 
 	where := fmt.Sprintf("host=primary.test hostaddr=127.0.0.1 port=%d ", port)
 	for conninfo, want := range map[string]string{
-		"sslmode=prefer":                      "",
-		"sslmode=require":                     "",
-		"sslmode=disable":                     "no pg_hba.conf entry for replication connection from host \"127.0.0.1\", user \"postgres\"" + notEncrypted(standby),
-		"sslmode=allow":                       "",
-		"sslmode=verify-full sslrootcert=CA":  "",
-		"sslmode=verify-ca sslrootcert=CA":    "",
-		"sslmode=verify-ca sslrootcert=OTHER": "certificate signed by unknown authority",
-		"sslmode=require sslrootcert=OTHER":   "certificate signed by unknown authority",
+		"sslmode=prefer":  "",
+		"sslmode=require": "",
+		"sslmode=disable": "no pg_hba.conf entry for replication connection from host " +
+			"\"127.0.0.1\", user \"postgres\"" + notEncrypted(standby),
+		"sslmode=allow":                      "",
+		"sslmode=verify-full sslrootcert=CA": "",
+		"sslmode=verify-ca sslrootcert=CA":   "",
+		"sslmode=verify-ca sslrootcert=OTHER": "certificate signed by unknown " +
+			"authority",
+		"sslmode=require sslrootcert=OTHER": "certificate signed by unknown " +
+			"authority",
 		"sslmode=require ssl_min_protocol_version=TLSv1.3 channel_binding=prefer": "",
-		"user=rep sslmode=require":                        `connection requires a valid client certificate`,
+		"user=rep sslmode=require": `connection requires a valid ` +
+			`client certificate`,
 		"user=rep sslmode=require sslcert=REP sslkey=KEY": "",
 	} {
 		standby.asks(where + strings.NewReplacer("OTHER", standby.file("other.crt"), "CA", standby.file("ca.crt"),
@@ -598,7 +627,8 @@ func TestRealAskPrimaryOverTLS(t *testing.T) {
 			require.Contains(t, fmt.Sprint(u.Refusal, err), want, conninfo)
 		}
 	}
-	standby.asks(strings.Replace(where, "primary.test", "another.test", 1) + "sslmode=verify-full sslrootcert=" + standby.file("ca.crt"))
+	standby.asks(strings.Replace(where, "primary.test", "another.test", 1) + "sslmode=verify-full sslrootcert=" +
+		standby.file("ca.crt"))
 	_, err = standby.AskPrimary(t.Context())
 	require.ErrorContains(t, err, "not another.test")
 
@@ -609,6 +639,7 @@ func TestRealAskPrimaryOverTLS(t *testing.T) {
 	require.NoError(t, os.Mkdir(standby.file(".postgresql"), 0o700))
 	standby.own(standby.file(".postgresql"))
 	standby.store(ca, standby.file(".postgresql/root.crt"), standby.file("unused"))
-	standby.store(certificate(t, "rep", ca), standby.file(".postgresql/postgresql.crt"), standby.file(".postgresql/postgresql.key"))
+	standby.store(certificate(t, "rep", ca), standby.file(".postgresql/postgresql.crt"),
+		standby.file(".postgresql/postgresql.key"))
 	require.Empty(t, standby.askPrimary().Refusal)
 }

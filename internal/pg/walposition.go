@@ -13,13 +13,13 @@ import (
 
 // WALPosition returns how much WAL the running instance holds. It runs no checkpoint.
 //
-// SQL gives the LSNs, and IDENTIFY_SYSTEM the replay timeline, which pg_control may show late. Without a free WAL sender or the
-// replication privilege, the timeline comes from pg_control and the files in pg_wal.
+// SQL gives the LSNs, and IDENTIFY_SYSTEM the replay timeline, which pg_control may show late. Without a free WAL
+// sender or the replication privilege, the timeline comes from pg_control and the files in pg_wal.
 //
 // A standby requests streaming only when it has replayed all it can find (WaitForWALToBecomeAvailable in PostgreSQL's
-// xlogrecovery.c, in xlog.c until 14), and pg_last_wal_receive_lsn() is NULL until then. Without primary_conninfo it never
-// does; the startup process's wait event then shows the same. Until that point the rest of the WAL is read from pg_wal, for at
-// most localEndWait.
+// xlogrecovery.c, in xlog.c until 14), and pg_last_wal_receive_lsn() is NULL until then. Without primary_conninfo it
+// never does; the startup process's wait event then shows the same. Until that point the rest of the WAL is read from
+// pg_wal, for at most localEndWait.
 func (i *Instance) WALPosition(ctx context.Context) (datadir.WALPosition, error) {
 	w, replaying, err := i.queryWALEnds(ctx)
 	if err != nil {
@@ -28,9 +28,12 @@ func (i *Instance) WALPosition(ctx context.Context) (datadir.WALPosition, error)
 	return i.walPosition(ctx, w, replaying)
 }
 
-func (i *Instance) walPosition(ctx context.Context, w query.WALEnds, replaying wal.Position) (s datadir.WALPosition, err error) {
+func (i *Instance) walPosition(
+	ctx context.Context, w query.WALEnds, replaying wal.Position,
+) (s datadir.WALPosition, err error) {
 	if !w.InRecovery {
-		return datadir.WALPosition{System: w.System, End: w.Current, Replayed: w.Current, Complete: true, Primary: true}, nil
+		return datadir.WALPosition{System: w.System, End: w.Current, Replayed: w.Current, Complete: true,
+			Primary: true}, nil
 	}
 	s = datadir.WALPosition{System: w.System, Complete: w.Complete, Known: w.Known}
 	if s.Replayed, err = i.replayedPosition(w, replaying); err != nil {
@@ -46,20 +49,20 @@ func (i *Instance) walPosition(ctx context.Context, w query.WALEnds, replaying w
 	return s, nil
 }
 
-// ReplayedLocalWAL reports whether the running instance has replayed all WAL that it had at its start. It gives the Complete flag
-// without reading any WAL.
+// ReplayedLocalWAL reports whether the running instance has replayed all WAL that it had at its start. It gives the
+// Complete flag without reading any WAL.
 func (i *Instance) ReplayedLocalWAL(ctx context.Context) (bool, error) {
 	w, _, err := i.queryWALEnds(ctx)
 	return err == nil && (w.Complete || !w.InRecovery), err
 }
 
-// positionTimeout limits the query for an instance's WAL position. A failover waits for all promotable nodes; one that does not
-// answer in this time counts as absent.
+// positionTimeout limits the query for an instance's WAL position. A failover waits for all promotable nodes; one that
+// does not answer in this time counts as absent.
 const positionTimeout = 3 * time.Second
 
-// queryWALEnds queries the LSNs and then the replay timeline, within positionTimeout. In that order the timeline may be newer than
-// the replay position but never older, and its history shows which ancestor the position is on. replaying is zero if it could
-// not be queried.
+// queryWALEnds queries the LSNs and then the replay timeline, within positionTimeout. In that order the timeline may be
+// newer than the replay position but never older, and its history shows which ancestor the position is on. replaying is
+// zero if it could not be queried.
 func (i *Instance) queryWALEnds(ctx context.Context) (w query.WALEnds, replaying wal.Position, err error) {
 	ctx, cancel := command.WithTimeout(ctx, positionTimeout)
 	defer cancel()
@@ -88,9 +91,9 @@ func (i *Instance) replayedPosition(w query.WALEnds, replaying wal.Position) (_ 
 	return i.PositionInHistory(replaying.Timeline, w.Replay)
 }
 
-// endPosition returns the end of the WAL with its timeline. IDENTIFY_SYSTEM covers WAL received on the replay timeline, but not
-// unreplayed WAL of a newer one. A receive position beyond the replay position counts even on a timeline that the standby
-// cannot follow, because it may have confirmed commits there.
+// endPosition returns the end of the WAL with its timeline. IDENTIFY_SYSTEM covers WAL received on the replay timeline,
+// but not unreplayed WAL of a newer one. A receive position beyond the replay position counts even on a timeline that
+// the standby cannot follow, because it may have confirmed commits there.
 func (i *Instance) endPosition(w query.WALEnds, replaying, replayed wal.Position) (wal.Position, error) {
 	switch {
 	case w.Receive <= w.Replay:
@@ -102,14 +105,15 @@ func (i *Instance) endPosition(w query.WALEnds, replaying, replayed wal.Position
 	if err != nil {
 		return wal.Position{}, err
 	}
-	return i.PositionInHistory(slices.Max(append(stored, replaying.Timeline, w.Receiver, w.Control.Timeline)), w.Receive)
+	return i.PositionInHistory(slices.Max(append(stored, replaying.Timeline, w.Receiver, w.Control.Timeline)),
+		w.Receive)
 }
 
-// replayTimelineFromFiles finds the timeline that a standby replays from pg_control and pg_wal: the newest one that has a segment
-// for the replay position, unless it has a history file whose ancestors lack the position in pg_control.
+// replayTimelineFromFiles finds the timeline that a standby replays from pg_control and pg_wal: the newest one that has
+// a segment for the replay position, unless it has a history file whose ancestors lack the position in pg_control.
 //
-// A diverged standby can have segments of a timeline that it cannot follow, because its WAL receiver streams them all the same.
-// Until pg_control has passed the switch point, such a timeline is taken for the one that is replayed.
+// A diverged standby can have segments of a timeline that it cannot follow, because its WAL receiver streams them all
+// the same. Until pg_control has passed the switch point, such a timeline is taken for the one that is replayed.
 func (i *Instance) replayTimelineFromFiles(w query.WALEnds) (wal.Timeline, error) {
 	stored, err := i.StoredTimelines(w.Replay, w.SegmentBytes)
 	if err != nil {

@@ -113,7 +113,8 @@ func TestRealPositionWithoutAWALSender(t *testing.T) {
 // A role of one's own may have no more rights than to log in.
 func TestRealPositionWithoutTheRightToReplicate(t *testing.T) {
 	s := newServer(t)
-	require.NoError(t, here.Tool("initdb", "-D", s.file("data"), "-U", "admin", "-A", "trust", "--no-sync", "--no-locale"))
+	require.NoError(t,
+		here.Tool("initdb", "-D", s.file("data"), "-U", "admin", "-A", "trust", "--no-sync", "--no-locale"))
 	s.configure(pgtest.Basics(s.file("socket"))...)
 	s.cfg.User.Name = "admin"
 	s.start()
@@ -130,9 +131,9 @@ func TestRealPositionWithoutTheRightToReplicate(t *testing.T) {
 	require.True(t, s.status().InRecovery)
 }
 
-// A standby may hold WAL of a new timeline without having replayed any of it. Its vote must be for what it holds, on the right
-// timeline. To keep it in that state, it learns of the new timeline while the new primary is stopped, and its startup process
-// is stopped before the primary continues.
+// A standby may hold WAL of a new timeline without having replayed any of it. Its vote must be for what it holds, on
+// the right timeline. To keep it in that state, it learns of the new timeline while the new primary is stopped, and its
+// startup process is stopped before the primary continues.
 func TestRealPositionOnANewerTimeline(t *testing.T) {
 	since(t, 13, reloadRedirects)
 	first := newPrimary(t).start()
@@ -164,7 +165,8 @@ func TestRealPositionOnANewerTimeline(t *testing.T) {
 	last.follow(next, "last")
 	require.NoError(t, last.Reload(t.Context()))
 	last.wait("the receiver asks the new primary", func() bool {
-		return last.sql("SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'walreceiver' AND wait_event ILIKE 'LibPQWalReceiverConnect'") == "1"
+		return last.sql("SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'walreceiver' AND wait_event "+
+			"ILIKE 'LibPQWalReceiverConnect'") == "1"
 	})
 	signal(t, last.process("startup"), syscall.SIGSTOP)
 	signal(t, master, syscall.SIGCONT)
@@ -197,14 +199,15 @@ func TestRealPositionBeforeTheFork(t *testing.T) {
 	s.plant("pg_wal/000000020000000000000001", "")
 	const segment = 16 << 20
 	for end, want := range map[wal.LSN]wal.Timeline{0x1700000: 1, 0x1800000: 1, 0x1800001: 2, 0x2000000: 2} {
-		p, err := s.replayedPosition(query.WALEnds{Replay: end, Control: wal.Position{Timeline: 1}, SegmentBytes: segment}, wal.Position{})
+		p, err := s.replayedPosition(query.WALEnds{Replay: end, Control: wal.Position{Timeline: 1},
+			SegmentBytes: segment}, wal.Position{})
 		require.NoError(t, err)
 		require.Equal(t, wal.Position{Timeline: want, LSN: end}, p)
 	}
 }
 
-// A standby that has passed the fork of a timeline can have a segment of it. A vote for that timeline would hide the commits
-// behind the fork, and let a node with less WAL win.
+// A standby that has passed the fork of a timeline can have a segment of it. A vote for that timeline would hide the
+// commits behind the fork, and let a node with less WAL win.
 func TestRealPositionBesideASegmentThatCannotBeReplayed(t *testing.T) {
 	primary := newPrimary(t).start()
 	standby := newStandby(t, primary, "b").start()
@@ -225,8 +228,12 @@ func TestRealPositionBesideASegmentThatCannotBeReplayed(t *testing.T) {
 
 	// What its WAL receiver has streamed of that timeline counts all the same: it may have confirmed those commits.
 	received := wal.Position{Timeline: 2, LSN: want.End.LSN + 8}
-	w := query.WALEnds{InRecovery: true, Complete: true, Replay: want.End.LSN, Receive: received.LSN, Control: want.End, SegmentBytes: 16 << 20}
-	require.Equal(t, datadir.WALPosition{End: received, Replayed: want.End, Complete: true}, must(standby.walPosition(t.Context(), w, want.End)))
+	w := query.WALEnds{
+		InRecovery: true, Complete: true, Replay: want.End.LSN, Receive: received.LSN, Control: want.End,
+		SegmentBytes: 16 << 20,
+	}
+	require.Equal(t, datadir.WALPosition{End: received, Replayed: want.End, Complete: true},
+		must(standby.walPosition(t.Context(), w, want.End)))
 }
 
 func TestRealAHistoryFileStaysWithItsSegments(t *testing.T) {
@@ -239,8 +246,8 @@ func TestRealAHistoryFileStaysWithItsSegments(t *testing.T) {
 	require.Equal(t, wal.Timeline(2), must(s.NewestTimeline()))
 }
 
-// backlogged returns a standby that has received what it has not replayed. Part of it lies in files of pg_wal that were used
-// before.
+// backlogged returns a standby that has received what it has not replayed. Part of it lies in files of pg_wal that were
+// used before.
 func backlogged(t *testing.T) (standby *server, want wal.Position) {
 	t.Helper()
 	primary := newPrimary(t)
@@ -264,7 +271,8 @@ func backlogged(t *testing.T) (standby *server, want wal.Position) {
 	require.True(t, standby.held().Complete, "what it received since its start it knows")
 	require.Greater(t, want.LSN, standby.held().Replayed.LSN)
 	require.Equal(t, want.LSN, standby.held().Known)
-	require.Equal(t, datadir.WALPosition{System: standby.held().System, End: want, Replayed: want, Complete: true, Primary: true}, primary.held())
+	require.Equal(t, datadir.WALPosition{System: standby.held().System, End: want, Replayed: want, Complete: true,
+		Primary: true}, primary.held())
 	primary.stop(Immediate)
 	return standby, want
 }
@@ -384,7 +392,8 @@ func TestRealWALPositionWithoutAPrimary(t *testing.T) {
 	standby.again("recovery_min_apply_delay = 0")
 	standby.wait("it has replayed all", func() bool { return standby.held().Complete })
 	require.Nil(t, standby.status().Receive, "the trap is not there, this test proves nothing")
-	require.Equal(t, datadir.WALPosition{System: standby.held().System, End: want, Replayed: want, Complete: true}, standby.held())
+	require.Equal(t, datadir.WALPosition{System: standby.held().System, End: want, Replayed: want, Complete: true},
+		standby.held())
 }
 
 // A crashed primary that was started as a standby has replayed its own WAL.
@@ -424,7 +433,8 @@ func TestRealPromoteWhileReplayWaits(t *testing.T) {
 			require.Equal(t, wal.Ancestor{Timeline: 1, End: want.LSN}, h.Parent())
 			log, err := os.ReadFile(standby.file("log"))
 			require.NoError(t, err)
-			require.Equal(t, what == "paused, before 13", strings.Contains(string(log), "SELECT pg_catalog.pg_wal_replay_resume()"))
+			require.Equal(t, what == "paused, before 13",
+				strings.Contains(string(log), "SELECT pg_catalog.pg_wal_replay_resume()"))
 		})
 	}
 }

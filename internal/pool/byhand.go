@@ -12,14 +12,17 @@ import (
 	"pgsqlms/internal/shell"
 )
 
-// ownUser is the user that the console admits without a password, over the Unix socket and from PgBouncer's own Unix user.
+// ownUser is the user that the console admits without a password, over the Unix socket and from PgBouncer's own Unix
+// user.
 const ownUser = "pgbouncer"
 
 // ByHand returns the psql command line that sends a command to the admin console, with the given login.
 func (p *Pool) ByHand(command string) string {
 	values, _ := libpq.Parse(p.Conninfo) // New has validated it
 	plain := []string{"host", "port", "user", "dbname"}
-	if !slices.ContainsFunc(slices.Collect(maps.Keys(values)), func(name string) bool { return !slices.Contains(plain, name) }) {
+	if !slices.ContainsFunc(slices.Collect(maps.Keys(values)), func(name string) bool {
+		return !slices.Contains(plain, name)
+	}) {
 		return shell.Line("psql", "-h", p.config.Host, "-p", p.port(), "-U", p.config.User, console, "-c", command)
 	}
 	values["dbname"], values["port"] = console, p.port()

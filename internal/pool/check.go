@@ -97,16 +97,18 @@ func (p *Pool) state(ctx context.Context, s *session) (found state, err error) {
 		return found, err
 	}
 	found.allKnown = len(modes) > 0
-	found.allPaused = slices.ContainsFunc(modes, func(m map[string]string) bool { return m["key"] != "active" && m["value"] == "yes" })
+	found.allPaused = slices.ContainsFunc(modes, func(m map[string]string) bool {
+		return m["key"] != "active" && m["value"] == "yes"
+	})
 	return found, nil
 }
 
-// otherLogins is the number of further connections that test where the address leads. A round-robin load balancer is found
-// by the first.
+// otherLogins is the number of further connections that test where the address leads. A round-robin load balancer is
+// found by the first.
 const otherLogins = 4
 
-// checkSingleProcess returns an error if another connection may reach a different process than s did. A pause applies to one
-// process only.
+// checkSingleProcess returns an error if another connection may reach a different process than s did. A pause applies
+// to one process only.
 func (p *Pool) checkSingleProcess(ctx context.Context, s *session) error {
 	if p.overSocket() {
 		return nil
@@ -132,7 +134,8 @@ func (p *Pool) checkSingleProcess(ctx context.Context, s *session) error {
 		if err != nil {
 			return err
 		}
-		if !slices.ContainsFunc(first, func(c client) bool { return slices.Contains(seen, c) }) { // the same process would list s at least
+		if !slices.ContainsFunc(first, func(c client) bool { return slices.Contains(seen, c) }) {
+			// the same process would list s at least
 			return ErrBalanced
 		}
 	}

@@ -27,7 +27,8 @@ func New(conninfo string, environ []string) (*Pool, error) {
 		return nil, err
 	}
 	if given.Secret() != "" || given.Misplaced() != "" || secret.In(conninfo) {
-		return nil, fmt.Errorf("found a %s, which every user of this machine could read, expected it in ~/.pgpass or in the file that PGPASSFILE names",
+		return nil, fmt.Errorf("found a %s, which every user of this machine could read, expected it in ~/.pgpass or "+
+			"in the file that PGPASSFILE names",
 			cmp.Or(given.Secret(), "password"))
 	}
 	if given["service"] == "" {
@@ -76,8 +77,8 @@ func consoleConfig(client libpq.Client, values libpq.Values, server libpq.Server
 	return config, err
 }
 
-// thisProcess returns the libpq defaults of this process. If systemd or cron has set no HOME, the account's home is used.
-// PGDATABASE does not choose what is paused, and an empty variable counts as unset.
+// thisProcess returns the libpq defaults of this process. If systemd or cron has set no HOME, the account's home is
+// used. PGDATABASE does not choose what is paused, and an empty variable counts as unset.
 func thisProcess(environ []string) libpq.Client {
 	c := libpq.Client{
 		Version: libpq.Newest, Home: command.Variable(environ, "HOME"), SystemDirs: libpq.UsualSystemDirs,

@@ -46,7 +46,9 @@ func TestWhatTheStringLeavesOut(t *testing.T) {
 
 // PgBouncer ends a connection that names a parameter which it does not know.
 func TestLibpqsOwnSettingsAreNotSent(t *testing.T) {
-	p, err := New("host=h user=a keepalives_idle=10 gssencmode=disable ssl_min_protocol_version=tlsv1.2 application_name=x", []string{"HOME=" + t.TempDir()})
+	p, err := New(
+		"host=h user=a keepalives_idle=10 gssencmode=disable ssl_min_protocol_version=tlsv1.2 application_name=x",
+		[]string{"HOME=" + t.TempDir()})
 	require.NoError(t, err)
 	require.Equal(t, map[string]string{"application_name": "x"}, p.config.RuntimeParams)
 }

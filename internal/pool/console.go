@@ -11,8 +11,8 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// session is a connection to the admin console. It survives an answer that times out, for which pgconn's Exec would close
-// it: while a pool is paused, there may be no other way to reach the same process.
+// session is a connection to the admin console. It survives an answer that times out, for which pgconn's Exec would
+// close it: while a pool is paused, there may be no other way to reach the same process.
 type session struct {
 	conn   *pgconn.PgConn
 	unread int    // answers not yet read completely; the one to PAUSE is not counted, as it may never come
@@ -66,7 +66,8 @@ func (s *session) ask(ctx context.Context, command string) (rows, error) {
 	}
 }
 
-// pause runs PAUSE, which is answered when the last transaction has ended. The console accepts other commands meanwhile.
+// pause runs PAUSE, which is answered when the last transaction has ended. The console accepts other commands
+// meanwhile.
 func (s *session) pause(ctx context.Context, command string) error {
 	s.paused = true
 	if err := s.send(command); err != nil {
@@ -101,7 +102,8 @@ func (s *session) receive(ctx context.Context) (answer, error) {
 	for {
 		message, err := s.conn.ReceiveMessage(ctx)
 		if err != nil {
-			return answer{}, errors.New(query.NotConnected(err)) // not a refusal, even if PgBouncer says why it disconnects
+			// not a refusal, even if PgBouncer says why it disconnects
+			return answer{}, errors.New(query.NotConnected(err))
 		}
 		if _, whole := message.(*pgproto3.ReadyForQuery); whole {
 			a := s.next

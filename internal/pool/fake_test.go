@@ -32,13 +32,16 @@ type bouncer struct {
 
 func newBouncer() *bouncer {
 	return &bouncer{
-		config: map[string]string{"admin_users": "other, admin", "so_reuseport": "0", "listen_port": "6432", "unix_socket_dir": "/run/my pool"},
+		config: map[string]string{
+			"admin_users": "other, admin", "so_reuseport": "0", "listen_port": "6432",
+			"unix_socket_dir": "/run/my pool",
+		},
 		paused: map[string]bool{}, clients: map[net.Conn]bool{},
 	}
 }
 
-// listen distributes the logins at an address among the processes in turn. Other connections take no turn: pgconn sends a
-// cancel request in the background when a connection breaks, and that races with the next login.
+// listen distributes the logins at an address among the processes in turn. Other connections take no turn: pgconn sends
+// a cancel request in the background when a connection breaks, and that races with the next login.
 func listen(t *testing.T, network, address string, processes ...*bouncer) net.Listener {
 	t.Helper()
 	l, err := net.Listen(network, address)

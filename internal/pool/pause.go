@@ -11,8 +11,8 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// A pool is resumed on the connection that has paused it. A new one may reach another process. And a user whom auth_query checks
-// cannot log in meanwhile, because that needs a connection to PostgreSQL.
+// A pool is resumed on the connection that has paused it. A new one may reach another process. And a user whom
+// auth_query checks cannot log in meanwhile, because that needs a connection to PostgreSQL.
 
 const (
 	pauseVerb  = "PAUSE"
@@ -28,8 +28,8 @@ type untouched struct{ error }
 func (e untouched) Is(target error) bool { return target == ErrUntouched }
 func (e untouched) Unwrap() error        { return e.error }
 
-// Open logs in, and keeps the connection for Pause and Resume. Pools of the same PgBouncer must all be opened before the
-// first is paused. Every error matches ErrUntouched.
+// Open logs in, and keeps the connection for Pause and Resume. Pools of the same PgBouncer must all be opened before
+// the first is paused. Every error matches ErrUntouched.
 func (p *Pool) Open(ctx context.Context) error {
 	if p.held != nil {
 		return nil
@@ -54,8 +54,8 @@ func (p *Pool) Close() {
 	}
 }
 
-// Pause waits for the running transactions, and holds back new ones. The pool must be resumed afterwards, unless the error
-// is ErrUntouched.
+// Pause waits for the running transactions, and holds back new ones. The pool must be resumed afterwards, unless the
+// error is ErrUntouched.
 func (p *Pool) Pause(ctx context.Context) error {
 	if err := p.Open(ctx); err != nil {
 		return err
@@ -140,7 +140,8 @@ func (p *Pool) resumeOn(ctx context.Context, s *session) error {
 	paused := state.databasePaused
 	if p.database == "" {
 		// Before 1.19 only the text of the error shows it: all errors of the console have the same SQLSTATE.
-		paused = state.allPaused || !state.allKnown && refused != nil && !strings.Contains(refused.Message, "not paused")
+		paused = state.allPaused ||
+			!state.allKnown && refused != nil && !strings.Contains(refused.Message, "not paused")
 	}
 	switch {
 	case paused && refused != nil:

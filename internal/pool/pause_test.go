@@ -136,9 +136,12 @@ func TestResumeTriesAgain(t *testing.T) {
 // The manual instructions need no login that would wait for the paused pool.
 func TestResumeByHandWithAuthQuery(t *testing.T) {
 	for dir, want := range map[string]string{
-		"/run/my pool": `on PgBouncer's host: runuser -u "$(stat -c %U '/run/my pool/.s.PGSQL.6432')" -- psql -h '/run/my pool' -p 6432 -U pgbouncer pgbouncer -c 'RESUME "rw"'`,
-		"@abstract":    `on PgBouncer's host, as its Unix user, with its unix_socket_dir: psql -h @abstract -p 6432 -U pgbouncer pgbouncer -c 'RESUME "rw"'`,
-		"":             "restart PgBouncer: it has no Unix socket, and a login that auth_query checks waits while it is paused",
+		"/run/my pool": `on PgBouncer's host: runuser -u "$(stat -c %U '/run/my pool/.s.PGSQL.6432')" -- psql -h ` +
+			`'/run/my pool' -p 6432 -U pgbouncer pgbouncer -c 'RESUME "rw"'`,
+		"@abstract": `on PgBouncer's host, as its Unix user, with its unix_socket_dir: psql -h @abstract -p 6432 ` +
+			`-U pgbouncer pgbouncer -c 'RESUME "rw"'`,
+		"": "restart PgBouncer: it has no Unix socket, and a login that auth_query checks waits while it " +
+			"is paused",
 	} {
 		b := newBouncer()
 		b.config["auth_user"], b.config["unix_socket_dir"] = "lookup", dir

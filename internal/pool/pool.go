@@ -1,7 +1,7 @@
 // Package pool pauses and resumes PgBouncer through its admin console.
 //
-// A paused pool has closed its connections to PostgreSQL. Its clients stay connected, and their queries wait. After a resume
-// they go to whichever server is at the configured address then.
+// A paused pool has closed its connections to PostgreSQL. Its clients stay connected, and their queries wait. After a
+// resume they go to whichever server is at the configured address then.
 package pool
 
 import (

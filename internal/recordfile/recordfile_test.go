@@ -32,7 +32,9 @@ func TestWhatIsStoredOutlastsAReboot(t *testing.T) {
 	require.Equal(t, nothing, f.text(t))
 	require.NoError(t, f.Replace(nothing, voted))
 	require.NoError(t, os.RemoveAll(filepath.Dir(f.Copy)))
-	assert.JSONEq(t, `{"record":"serial=3 timeline=1 node=n1 revision=2 sync=n1:1:n2","last_serial":3,"voted_for":{"n2":1}}`, f.text(t))
+	assert.JSONEq(t,
+		`{"record":"serial=3 timeline=1 node=n1 revision=2 sync=n1:1:n2","last_serial":3,"voted_for":{"n2":1}}`,
+		f.text(t))
 }
 
 func TestAnotherWritersChangeIsNotUndone(t *testing.T) {

@@ -1,9 +1,9 @@
-// Package secret removes passwords from text that leaves the program: exit reasons, logs, the journal, attributes, and the
-// output of the commands.
+// Package secret removes passwords from text that leaves the program: exit reasons, logs, the journal, attributes, and
+// the output of the commands.
 //
 // No message quotes a connection string on purpose. But a typing mistake can make a password part of another value, and
-// other programs quote their input. So a password is recognized by the syntax of a connection string, even if that string
-// is malformed, truncated, or quoted again for a shell, SQL or Go. In doubt, too much is hidden.
+// other programs quote their input. So a password is recognized by the syntax of a connection string, even if that
+// string is malformed, truncated, or quoted again for a shell, SQL or Go. In doubt, too much is hidden.
 package secret
 
 import (
@@ -48,8 +48,8 @@ func Hide(text string) string {
 // In reports whether a text holds a secret.
 func In(text string) bool { return Hide(text) != text }
 
-// Separators returns the index of each character that Hide may take for the sign before a secret, whatever follows the text:
-// an equals sign after a keyword or at the beginning, and the colon of "://".
+// Separators returns the index of each character that Hide may take for the sign before a secret, whatever follows the
+// text: an equals sign after a keyword or at the beginning, and the colon of "://".
 func Separators(text string) (found []int) {
 	note := func(rest string) {
 		rest = trimBlanks(rest)
@@ -71,8 +71,8 @@ func Separators(text string) (found []int) {
 	return found
 }
 
-// valueAfterKeyword returns the range of the value if one of the keywords and an equals sign begin at index at. Otherwise
-// the range is empty.
+// valueAfterKeyword returns the range of the value if one of the keywords and an equals sign begin at index at.
+// Otherwise the range is empty.
 func valueAfterKeyword(text string, at int) (begin, end int) {
 	for _, keyword := range keywords {
 		rest, found := cutSpelling(text[at:], keyword)
@@ -176,8 +176,8 @@ func plainLength(text string) int {
 	return len(text)
 }
 
-// quotedLength returns the length of a quoted value, however often it was quoted again. The value ends with a word whose
-// last quotes are unescaped and of the kind that opened it. Without such a word it extends to the end.
+// quotedLength returns the length of a quoted value, however often it was quoted again. The value ends with a word
+// whose last quotes are unescaped and of the kind that opened it. Without such a word it extends to the end.
 func quotedLength(text string) int {
 	opened := len(text) - len(strings.TrimLeft(text, quotes))
 	kind := strings.Trim(text[:opened], `\`)
@@ -196,7 +196,8 @@ func quotedLength(text string) int {
 }
 
 // passwordOfURI returns the range of the password in scheme://user:password@host, if "://" begins at index at. The
-// password extends to the last at sign, since people do not encode their passwords. The range is empty if there is none.
+// password extends to the last at sign, since people do not encode their passwords. The range is empty if there is
+// none.
 func passwordOfURI(text string, at int) (begin, end int) {
 	rest, found := strings.CutPrefix(text[at:], "://")
 	if !found {

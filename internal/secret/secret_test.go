@@ -15,21 +15,23 @@ import (
 
 func TestHide(t *testing.T) {
 	for text, want := range map[string]string{
-		`has application_name "password=S3CRET", expected this node's name, "n1"`: `has application_name "password=*", expected this node's name, "n1"`,
-		`role "password=two words" does not exist`:                                `role "password=*" does not exist`,
-		`host=a password=S3CRET port=1`:                                           `host=a password=* port=1`,
-		`host=a PassWord = 'two \' words' port=1`:                                 `host=a PassWord = * port=1`,
-		`sslpassword=two\ words user=u`:                                           `sslpassword=* user=u`,
-		`PGPASSWORD="two words" psql`:                                             `PGPASSWORD=* psql`,
-		`password='never closed, host=a`:                                          `password=*`,
-		`oauth_client_secret=a scram_client_key=b`:                                `oauth_client_secret=* scram_client_key=*`,
-		`postgresql://u:S3CRET@h:5432/db`:                                         `postgresql://u:*@h:5432/db`,
-		`postgres://u:a@b/c d@h is wrong`:                                         `postgres://u:*@h is wrong`,
-		`postgres://u:1234@h/db?user=a@b`:                                         `postgres://u:*@b`,
-		`postgres://u:12/34@h/db?user=a@b`:                                        `postgres://u:*@h/db?user=a@b`,
-		`postgres://u:S3CR...`:                                                    `postgres://u:*`,
-		`postgres://h/db?%70assword=S3CRET`:                                       `postgres://h/db?%70assword=*`,
-		`postgres://h/db?options=password%3DS3CRET`:                               `postgres://h/db?options=password%3D*`,
+		`has application_name "password=S3CRET", expected this node's name, "n1"`: `has application_name ` +
+			`"password=*", expected this node's name, "n1"`,
+		`role "password=two words" does not exist`: `role "password=*" does not exist`,
+		`host=a password=S3CRET port=1`:            `host=a password=* port=1`,
+		`host=a PassWord = 'two \' words' port=1`:  `host=a PassWord = * port=1`,
+		`sslpassword=two\ words user=u`:            `sslpassword=* user=u`,
+		`PGPASSWORD="two words" psql`:              `PGPASSWORD=* psql`,
+		`password='never closed, host=a`:           `password=*`,
+		`oauth_client_secret=a scram_client_key=b`: `oauth_client_secret=* ` +
+			`scram_client_key=*`,
+		`postgresql://u:S3CRET@h:5432/db`:           `postgresql://u:*@h:5432/db`,
+		`postgres://u:a@b/c d@h is wrong`:           `postgres://u:*@h is wrong`,
+		`postgres://u:1234@h/db?user=a@b`:           `postgres://u:*@b`,
+		`postgres://u:12/34@h/db?user=a@b`:          `postgres://u:*@h/db?user=a@b`,
+		`postgres://u:S3CR...`:                      `postgres://u:*`,
+		`postgres://h/db?%70assword=S3CRET`:         `postgres://h/db?%70assword=*`,
+		`postgres://h/db?options=password%3DS3CRET`: `postgres://h/db?options=password%3D*`,
 	} {
 		assert.Equal(t, strings.ReplaceAll(want, "*", Mask), Hide(text), text)
 		assert.True(t, In(text), text)
@@ -38,9 +40,12 @@ func TestHide(t *testing.T) {
 
 func TestOtherTextStays(t *testing.T) {
 	for _, text := range []string{
-		"", `password authentication failed for user "rep"`, "password_encryption=scram-sha-256", "require_auth=!password sslmode=require",
-		"passfile=/etc/pgpass", "password=", "postgresql://u@h:5432/db", "postgresql://h:5432/db?user=a@b", "postgresql://[::1]:5432",
-		"http://n1:8008/primary, as root@n1", "postgresql://a:1,b:2/db", "100% of 0/3000060", "https://example.org/a:b@c",
+		"", `password authentication failed for user "rep"`, "password_encryption=scram-sha-256",
+		"require_auth=!password sslmode=require",
+		"passfile=/etc/pgpass", "password=", "postgresql://u@h:5432/db", "postgresql://h:5432/db?user=a@b",
+		"postgresql://[::1]:5432",
+		"http://n1:8008/primary, as root@n1", "postgresql://a:1,b:2/db", "100% of 0/3000060",
+		"https://example.org/a:b@c",
 	} {
 		assert.Equal(t, text, Hide(text))
 	}
@@ -105,7 +110,9 @@ func TestNoSpellingOfAPasswordGetsOut(t *testing.T) {
 }
 
 func FuzzHide(f *testing.F) {
-	for _, seed := range []string{`"password='a b'", x`, "postgres://u:p@h", `password=\`, `"password="`, "%70assword%3"} {
+	for _, seed := range []string{
+		`"password='a b'", x`, "postgres://u:p@h", `password=\`, `"password="`, "%70assword%3",
+	} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {

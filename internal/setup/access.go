@@ -53,8 +53,8 @@ func ReadPassword(path string) (string, error) {
 	return text, nil
 }
 
-// derivedLogin returns the login whose password every node can compute from Corosync's key, so that nobody has to carry one
-// from node to node. The password does not reveal the key.
+// derivedLogin returns the login whose password every node can compute from Corosync's key, so that nobody has to carry
+// one from node to node. The password does not reveal the key.
 //
 // The key is the only secret that all nodes share already, and whoever has it can change the CIB anyway.
 func (p *Planner) derivedLogin() (login, error) {
@@ -65,7 +65,8 @@ func (p *Planner) derivedLogin() (login, error) {
 	}
 	mac := hmac.New(sha256.New, key)
 	mac.Write([]byte("pgsqlms replication password of " + p.Resource))
-	return login{user: query.ReplicationRole, password: hex.EncodeToString(mac.Sum(nil)), from: "derived from " + authKey}, err
+	return login{user: query.ReplicationRole, password: hex.EncodeToString(mac.Sum(nil)),
+		from: "derived from " + authKey}, err
 }
 
 // storedLogin returns the login of the replication role that .pgpass has. It reports whether there is one.
@@ -79,13 +80,15 @@ func (p *Planner) storedLogin() (login, bool) {
 	return login{}, false
 }
 
-// EntryOf reads a line of .pgpass. It reports whether that is for a user of this instance, at whatever hosts and databases.
+// EntryOf reads a line of .pgpass. It reports whether that is for a user of this instance, at whatever hosts and
+// databases.
 func (p *Planner) EntryOf(user, line string) (libpq.PassEntry, bool) {
 	entry, is := libpq.ParsePassEntry(line)
 	return entry, is && entry.User == user && (entry.Port == p.Layout.PortText() || entry.Port == "*")
 }
 
-// chooseLogin takes the given password of the replication role, or else the stored one if keep is set, or else derives one.
+// chooseLogin takes the given password of the replication role, or else the stored one if keep is set, or else derives
+// one.
 func (p *Planner) chooseLogin(given string, keep bool) {
 	var err error
 	switch stored, has := p.storedLogin(); {
@@ -112,10 +115,12 @@ func (p *Planner) loginAt(node string, like pg.Conninfo) pg.Conninfo {
 
 func (p *Planner) PassFile() string { return filepath.Join(p.Layout.User.Home, ".pgpass") }
 
-// passwordEdit returns the edit that stores the password. The lines for other instances stay in the block, and the role's own
-// keep their hosts and databases.
+// passwordEdit returns the edit that stores the password. The lines for other instances stay in the block, and the
+// role's own keep their hosts and databases.
 func (p *Planner) passwordEdit() plan.Edit {
-	usual := libpq.PassEntry{Host: "*", Port: p.Layout.PortText(), Database: "*", User: p.login.user, Password: secret.Mask}
+	usual := libpq.PassEntry{
+		Host: "*", Port: p.Layout.PortText(), Database: "*", User: p.login.user, Password: secret.Mask,
+	}
 	shown, _ := usual.Line() // the change reports the error
 	return plan.Edit{
 		Text: "store the password of " + p.login.user, Path: p.PassFile(), Mode: 0o600,

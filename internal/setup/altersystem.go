@@ -6,13 +6,15 @@ import (
 	"pgsqlms/internal/pg/settings"
 )
 
-// alterSystemSetting, which exists since alterSystemMajor, can forbid the statement by which the agent changes its settings.
+// alterSystemSetting, which exists since alterSystemMajor, can forbid the statement by which the agent changes its
+// settings.
 const (
 	alterSystemSetting = "allow_alter_system"
 	alterSystemMajor   = 17
 )
 
-// checkAlterSystem refuses this node's configuration if it forbids ALTER SYSTEM. A node that has joined only gets a warning.
+// checkAlterSystem refuses this node's configuration if it forbids ALTER SYSTEM. A node that has joined only gets a
+// warning.
 func (p *Planner) checkAlterSystem(ctx context.Context) error {
 	if p.Layout.Major < alterSystemMajor {
 		return nil

@@ -42,8 +42,8 @@ func (p *Planner) lastBlocks() (c BlockCopy) {
 	return c
 }
 
-// CopyBlocks stores the blocks as the files have them. While the block for the nodes is absent, its lines stay in the copy, together
-// with the rules that were outside it.
+// CopyBlocks stores the blocks as the files have them. While the block for the nodes is absent, its lines stay in the
+// copy, together with the rules that were outside it.
 func (p *Planner) CopyBlocks() error {
 	others, err := p.hba().RulesOutsideBlocks()
 	linesIn := func(block conftext.Block, path string) []string {
@@ -55,12 +55,16 @@ func (p *Planner) CopyBlocks() error {
 	l, file := p.Layout, p.BlockCopyFile()
 	c := BlockCopy{
 		DataDir: l.DataDir, Settings: linesIn(conftext.Cluster, l.ConfigFile),
-		RulesCopy: hba.RulesCopy{Nodes: linesIn(conftext.Cluster, l.HBAFile), Clients: linesIn(conftext.Clients, l.HBAFile), OtherRules: hba.BriefsOf(others)},
+		RulesCopy: hba.RulesCopy{
+			Nodes: linesIn(conftext.Cluster, l.HBAFile), Clients: linesIn(conftext.Clients, l.HBAFile),
+			OtherRules: hba.BriefsOf(others),
+		},
 	}
 	rules, _ := conftext.Cluster.Find(p.hba().Current().Text)
 	file.Change = func(old string) (string, error) {
 		var last BlockCopy
-		if json.Unmarshal([]byte(old), &last) == nil && last.DataDir == c.DataDir && len(last.Nodes) > 0 && !rules.Exists {
+		if json.Unmarshal([]byte(old), &last) == nil && last.DataDir == c.DataDir && len(last.Nodes) > 0 &&
+			!rules.Exists {
 			c.Nodes, c.OtherRules = last.Nodes, last.OtherRules
 		}
 		text, wrong := json.MarshalIndent(c, "", "  ")

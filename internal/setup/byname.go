@@ -15,12 +15,13 @@ import (
 	"pgsqlms/internal/shell"
 )
 
-// Earlier versions of init had the standbys stream through the virtual IP, so commits depended on it. Only a node's own agent can change
-// its file. So one run asks all agents for that, also those of nodes that are down.
+// Earlier versions of init had the standbys stream through the virtual IP, so commits depended on it. Only a node's own
+// agent can change its file. So one run asks all agents for that, also those of nodes that are down.
 
 const (
-	restartForHosts = "pgsqlms restart --pending, once pgsqlms status shows that: PostgreSQL 12 takes other hosts in primary_conninfo only at a start"
-	whyNotByName    = `see docs/setup.md, "Stream from the nodes' names"`
+	restartForHosts = "pgsqlms restart --pending, once pgsqlms status shows that: PostgreSQL 12 takes other hosts in " +
+		"primary_conninfo only at a start"
+	whyNotByName = `see docs/setup.md, "Stream from the nodes' names"`
 )
 
 // streamByName appends the steps after which no standby streams through the virtual IP.
@@ -57,7 +58,8 @@ func (p *initPlanner) addReplacement(address string) {
 		func(ctx context.Context) error { return p.Cluster.SetMeta(ctx, clone, crm.ReplacedHost, address) })
 }
 
-// addWaitForNames appends the step that waits for those of the nodes that have this node's agent. An older one ignores the request.
+// addWaitForNames appends the step that waits for those of the nodes that have this node's agent. An older one ignores
+// the request.
 func (p *initPlanner) addWaitForNames(ctx context.Context, own pg.Conninfo, address string, nodes []string) error {
 	versions, err := p.Cluster.PrivateOfAll(ctx, crm.VersionAttribute(p.Resource))
 	differs := func(node string) bool { return versions[node] != versions[p.Node] }
@@ -83,9 +85,11 @@ func (p *initPlanner) addWaitForNames(ctx context.Context, own pg.Conninfo, addr
 	return err
 }
 
-// streamingThrough returns the nodes whose server has one of these addresses as its host, and that address. It leaves out a server that
-// does not answer.
-func (p *initPlanner) streamingThrough(ctx context.Context, own pg.Conninfo, addresses []string) (address string, nodes []string) {
+// streamingThrough returns the nodes whose server has one of these addresses as its host, and that address. It leaves
+// out a server that does not answer.
+func (p *initPlanner) streamingThrough(
+	ctx context.Context, own pg.Conninfo, addresses []string,
+) (address string, nodes []string) {
 	if len(addresses) == 0 {
 		return "", nil
 	}
@@ -101,7 +105,8 @@ func (p *initPlanner) streamingThrough(ctx context.Context, own pg.Conninfo, add
 	return address, nodes
 }
 
-// hostOn returns the host in the primary_conninfo of a node's server, without the agent's route; empty if it cannot be asked.
+// hostOn returns the host in the primary_conninfo of a node's server, without the agent's route; empty if it cannot be
+// asked.
 func (p *initPlanner) hostOn(ctx context.Context, node string, own pg.Conninfo) string {
 	ctx, cancel := context.WithTimeout(ctx, connectWait)
 	defer cancel()

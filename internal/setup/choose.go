@@ -63,7 +63,9 @@ func (p *Planner) chooseUnknown(ctx context.Context, user command.User, dataDir,
 	major, err := pg.New(pg.Config{User: user, PGData: dataDir}).Version()
 	hasData := dataDir != "" && err == nil
 	if binDir == "" {
-		dirs := slices.DeleteFunc(p.BinDirs(), func(dir string) bool { return hasData && local.MajorIn(dir) != 0 && local.MajorIn(dir) != major })
+		dirs := slices.DeleteFunc(p.BinDirs(), func(dir string) bool {
+			return hasData && local.MajorIn(dir) != 0 && local.MajorIn(dir) != major
+		})
 		if len(dirs) == 0 {
 			p.Checks.Fail(checkInstance, "", "no suitable server of PostgreSQL is installed",
 				"the packages of the distribution or of the PGDG",
@@ -94,7 +96,8 @@ func (p *Planner) refuseOtherInstance() {
 	if major, name := p.DebianName(p.Layout); inUse {
 		todo = "create the instance with pg_createcluster and a name of its own first"
 	} else if major != "" {
-		todo = "if you do not need that instance: " + shell.As(p.Layout.User.Name, "pg_dropcluster", "--stop", major, name)
+		todo = "if you do not need that instance: " +
+			shell.As(p.Layout.User.Name, "pg_dropcluster", "--stop", major, name)
 	}
 	p.Checks.Fail(checkInstance, "",
 		p.Layout.ConfigFile+" belongs to an instance whose data is not in "+p.Layout.DataDir, "no such instance", todo)

@@ -58,13 +58,15 @@ func (p *joinPlanner) moveDataAway() string {
 	if p.IsAdmitted() || p.isActive() {
 		return diagnosis.MoveDataAway(p.Node, p.Layout.DataDir)
 	}
-	return "stop PostgreSQL if it runs, then move all that is in " + p.Layout.DataDir + " away, and leave the empty directory"
+	return "stop PostgreSQL if it runs, then move all that is in " + p.Layout.DataDir +
+		" away, and leave the empty directory"
 }
 
 // checkPlaces checks that this node has room for the primary's data and configuration, and the files that it names.
 func (p *joinPlanner) checkPlaces(ctx context.Context) error {
 	l, s := p.Layout, p.source
-	dirs := slices.Concat([]string{l.DataDir, l.User.Home, filepath.Dir(l.ConfigFile), filepath.Dir(l.HBAFile)}, s.tablespaces)
+	dirs := slices.Concat([]string{l.DataDir, l.User.Home, filepath.Dir(l.ConfigFile), filepath.Dir(l.HBAFile)},
+		s.tablespaces)
 	p.checkCopies()
 	p.checkListening()
 	p.checkTablespaces()
@@ -85,10 +87,13 @@ func (p *joinPlanner) checkPlaces(ctx context.Context) error {
 	return p.checkRoom(ctx)
 }
 
-// checkListening warns if the primary listens only on some addresses. The copy of that setting is not widened, and may not suit this node.
+// checkListening warns if the primary listens only on some addresses. The copy of that setting is not widened, and may
+// not suit this node.
 func (p *joinPlanner) checkListening() {
 	listed := p.source.settings["listen_addresses"]
-	if !slices.ContainsFunc(strings.Split(listed, ","), func(a string) bool { return slices.Contains([]string{"*", "0.0.0.0", "::"}, strings.TrimSpace(a)) }) {
+	if !slices.ContainsFunc(strings.Split(listed, ","), func(a string) bool {
+		return slices.Contains([]string{"*", "0.0.0.0", "::"}, strings.TrimSpace(a))
+	}) {
 		p.Checks.Warn("files", "", fmt.Sprintf("listen_addresses is %q on %s, and is copied as it is", listed,
 			p.source.node), "this node's addresses among them",
 			"correct it here afterwards; then pgsqlms restart "+shell.Word(p.Node))
@@ -106,7 +111,8 @@ func (p *joinPlanner) checkTablespaces() {
 		if err != nil || len(names) > 0 {
 			p.Checks.Fail(DataCheck, "", dir+" is not empty, or cannot be read",
 				"an empty directory for that tablespace of "+p.source.node,
-				"if that directory is meant for PostgreSQL alone, move its files away; otherwise move the tablespace on "+p.source.node)
+				"if that directory is meant for PostgreSQL alone, move its files away; otherwise move the tablespace "+
+					"on "+p.source.node)
 		}
 	}
 }
@@ -126,7 +132,8 @@ func (p *joinPlanner) checkVolumes() error {
 		}
 		report(DataCheck, "", "pg_wal is a link to "+walDir+", and the clone has its WAL in the data directory",
 			"disk space for the WAL there",
-			"to keep the link: clone by hand with pg_basebackup --waldir, create standby.signal, and run pgsqlms join then")
+			"to keep the link: clone by hand with pg_basebackup --waldir, create standby.signal, and run pgsqlms "+
+				"join then")
 	}
 	mounts, err := volumes.Mounted("/proc")
 	for _, point := range mounts {
@@ -143,7 +150,10 @@ func (p *joinPlanner) isOwnTablespace(dir string) (own bool) {
 	links := filepath.Join(p.Layout.DataDir, "pg_tblspc")
 	names, _ := p.list(links)
 	_ = p.AsUser(func() error {
-		own = slices.ContainsFunc(names, func(name string) bool { target, _ := os.Readlink(filepath.Join(links, name)); return target == dir })
+		own = slices.ContainsFunc(names, func(name string) bool {
+			target, _ := os.Readlink(filepath.Join(links, name))
+			return target == dir
+		})
 		return nil
 	})
 	return own
@@ -198,17 +208,21 @@ func (p *joinPlanner) addBaseBackup() {
 	l, s := p.Layout, p.source
 	reset := p.ResetEdit(ConninfoSetting, "primary_slot_name") // they are the primary's
 	backup := command.Cmd{Path: l.Program("pg_basebackup"), User: &l.User, Args: []string{
-		"-D", l.DataDir, "-h", s.node, "-p", l.PortText(), "-U", p.login.user, "--wal-method=stream", "--checkpoint=fast", "--progress",
+		"-D", l.DataDir, "-h", s.node, "-p", l.PortText(), "-U", p.login.user, "--wal-method=stream",
+		"--checkpoint=fast", "--progress",
 	}}
 	f := filling{DataDir: l.DataDir, System: s.report.System, Tablespaces: s.tablespaces}
-	signal := command.Cmd{Path: "touch", Args: []string{filepath.Join(l.DataDir, datadir.StandbySignalFile)}, User: &l.User}
+	signal := command.Cmd{
+		Path: "touch", Args: []string{filepath.Join(l.DataDir, datadir.StandbySignalFile)}, User: &l.User,
+	}
 	text := "clone " + s.node + " into " + l.DataDir + " with pg_basebackup"
 	if p.Data.Contents != NoData {
 		text += "; all files in that directory are deleted first"
 	}
 	p.Steps = append(p.Steps, plan.Step{
-		Text:   text,
-		ByHand: strings.Join([]string{p.emptyByHand(f), plan.ByHand(backup), plan.ByHand(signal), copyLinkedByHand, reset.Shown}, "\n"),
+		Text: text,
+		ByHand: strings.Join([]string{p.emptyByHand(f), plan.ByHand(backup), plan.ByHand(signal), copyLinkedByHand,
+			reset.Shown}, "\n"),
 		Do: func(ctx context.Context, progress rejoin.Progress) error {
 			if err := p.checkStillDisposable(ctx); err != nil {
 				return err
@@ -226,7 +240,8 @@ func (p *joinPlanner) addBaseBackup() {
 	})
 }
 
-// checkStillDisposable looks at the data again just before they are removed, since a client may have written until the stop.
+// checkStillDisposable looks at the data again just before they are removed, since a client may have written until the
+// stop.
 func (p *joinPlanner) checkStillDisposable(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, plan.StepWait)
 	defer cancel()
@@ -240,7 +255,8 @@ func (p *joinPlanner) checkStillDisposable(ctx context.Context) error {
 	now, err := p.readData(ctx)
 	if err == nil && !p.o.DiscardData &&
 		!slices.Contains([]Contents{NoData, UnfinishedData, UnusedData}, now.Contents) {
-		err = fmt.Errorf("%s may have got user data since the plan was made, and was not removed", shell.Word(p.Layout.DataDir))
+		err = fmt.Errorf("%s may have got user data since the plan was made, and was not removed",
+			shell.Word(p.Layout.DataDir))
 	}
 	return err
 }

@@ -22,7 +22,8 @@ func (p *joinPlanner) checkSourceFiles(ctx context.Context) error {
 	return err
 }
 
-// trySourceFiles returns the primary's files on which pg_basebackup would fail. tried is false if the role may not open them.
+// trySourceFiles returns the primary's files on which pg_basebackup would fail. tried is false if the role may not open
+// them.
 func (p *joinPlanner) trySourceFiles(ctx context.Context) (all []rejoin.Obstacle, tried bool, err error) {
 	s := &p.source
 	bounded, cancel := context.WithTimeout(ctx, connectWait)
@@ -37,7 +38,8 @@ func (p *joinPlanner) trySourceFiles(ctx context.Context) (all []rejoin.Obstacle
 	return rejoin.AgainstClone(all), err == nil && rights.Allowed, nil
 }
 
-// verifySource returns an error unless the primary would give a base backup. It runs just before the old contents are removed.
+// verifySource returns an error unless the primary would give a base backup. It runs just before the old contents are
+// removed.
 func (p *joinPlanner) verifySource(ctx context.Context) error {
 	s := &p.source
 	all, err := rejoin.CloneTrial{

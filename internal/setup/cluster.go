@@ -27,7 +27,8 @@ const agentDir = "/usr/lib/ocf/resource.d/heartbeat/"
 
 const checkCluster = "cluster"
 
-// IsAboutOthers reports whether a finding of a plan concerns Pacemaker or the primary, and so may end without a change on this node.
+// IsAboutOthers reports whether a finding of a plan concerns Pacemaker or the primary, and so may end without a change
+// on this node.
 func IsAboutOthers(f diagnosis.Finding) bool {
 	return f.Check == checkCluster || f.Check == checkPrimary
 }
@@ -98,8 +99,8 @@ func (p *Planner) checkAgent(name, todo string) {
 	}
 }
 
-// checkFencing adds the findings of `pgsqlms check` about fencing. While fencing is on, they do not stop an adopt or its rebuilds:
-// the cluster has run that way, and its old data may be overwritten already.
+// checkFencing adds the findings of `pgsqlms check` about fencing. While fencing is on, they do not stop an adopt or
+// its rebuilds: the cluster has run that way, and its old data may be overwritten already.
 func (p *Planner) checkFencing() {
 	restores := p.Adopts ||
 		slices.ContainsFunc(p.CIB.Resources, func(r crm.Resource) bool { return p.CIB.HasOldData(r.Clone, p.Node) })
@@ -179,17 +180,18 @@ func (p *Planner) AddValidation(params map[string]string) {
 			c.Env = append(c.Env, "OCF_RESKEY_"+parameter.Name+"="+value)
 		}
 	}
-	p.Add("check that PostgreSQL and the resource agent accept the configuration", plan.ByHand(c), func(ctx context.Context) error {
-		out, err := command.Run(ctx, c)
-		if err != nil {
-			return err
-		}
-		if out.Code == 0 { // the agent loads neither libraries nor certificates
-			return settings.TryStart(ctx, p.DB.Config())
-		}
-		log, reason, _ := strings.Cut(out.Stderr, ocf.ReasonPrefix)
-		return errors.New(strings.TrimSpace(cmp.Or(reason, log)))
-	})
+	p.Add("check that PostgreSQL and the resource agent accept the configuration", plan.ByHand(c),
+		func(ctx context.Context) error {
+			out, err := command.Run(ctx, c)
+			if err != nil {
+				return err
+			}
+			if out.Code == 0 { // the agent loads neither libraries nor certificates
+				return settings.TryStart(ctx, p.DB.Config())
+			}
+			log, reason, _ := strings.Cut(out.Stderr, ocf.ReasonPrefix)
+			return errors.New(strings.TrimSpace(cmp.Or(reason, log)))
+		})
 }
 
 // quickStart is where the package installs the page on setting up a cluster.

@@ -21,9 +21,12 @@ func clusterOfOne(t *testing.T, name, node string) *crm.Cluster {
 	dir := t.TempDir()
 	for tool, output := range map[string]string{
 		"crm_node": node,
-		"crm_mon":  `<pacemaker-result><summary/><nodes><node name="` + node + `"/></nodes><resources/></pacemaker-result>`,
-		"cibadmin": `<cib><configuration><crm_config><cluster_property_set id="a"><nvpair id="b" name="cluster-name" value="` + name +
-			`"/></cluster_property_set></crm_config><nodes><node id="1" uname="` + node + `"/></nodes></configuration></cib>`,
+		"crm_mon": `<pacemaker-result><summary/><nodes><node name="` + node +
+			`"/></nodes><resources/></pacemaker-result>`,
+		"cibadmin": `<cib><configuration><crm_config><cluster_property_set id="a"><nvpair id="b" name="cluster-name" ` +
+			`value="` + name +
+			`"/></cluster_property_set></crm_config><nodes><node id="1" uname="` + node +
+			`"/></nodes></configuration></cib>`,
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, tool), []byte("#!/bin/sh\necho '"+output+"'\n"), 0o700))
 	}

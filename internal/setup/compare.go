@@ -15,13 +15,14 @@ import (
 	"pgsqlms/internal/setup/plan"
 )
 
-// A joining node's configuration is compared with the primary's twice: the plan compares what its steps will leave, and a step compares
-// what they have left. A difference is named without its values, which may be secrets.
+// A joining node's configuration is compared with the primary's twice: the plan compares what its steps will leave, and
+// a step compares what they have left. A difference is named without its values, which may be secrets.
 
 // comparison is what the plan leaves to that step.
 type comparison struct {
-	rules []plan.Edit // that join makes to pg_hba.conf. They are made to the primary's text too, so that they cause no difference
-	shown []string    // the differences of which the plan has warned
+	// that join makes to pg_hba.conf. They are made to the primary's text too, so that they cause no difference
+	rules []plan.Edit
+	shown []string // the differences of which the plan has warned
 }
 
 // compareClone refuses a node whose own files would change the configuration that it gets from the primary.
@@ -29,7 +30,8 @@ func (p *joinPlanner) compareClone(edits []plan.Edit) {
 	if found := p.plannedDifferences(p.afterClone(), p.source.config.roots, edits); len(found) > 0 {
 		p.Checks.Fail(checkConfiguration, "", "it would differ from that of "+p.source.node+" in "+
 			strings.Join(found, ", "), "the same settings and rules",
-			"move those files away, or install them on "+p.source.node+" too; if this node is meant to differ, put them back after the join")
+			"move those files away, or install them on "+p.source.node+
+				" too; if this node is meant to differ, put them back after the join")
 	}
 }
 
@@ -37,7 +39,8 @@ func (p *joinPlanner) afterClone() conftext.Files {
 	return cloned{primarys: p.source.config.files, own: p.Disk(), dataDir: p.Layout.DataDir}
 }
 
-// compareStandby warns of what differs on a standby that keeps its configuration. It refuses a clone that has yet to pass.
+// compareStandby warns of what differs on a standby that keeps its configuration. It refuses a clone that has yet to
+// pass.
 func (p *joinPlanner) compareStandby(ctx context.Context, edits []plan.Edit) error {
 	places, err := p.DB.Settings(ctx, rootSettings...)
 	if err != nil {
@@ -50,7 +53,8 @@ func (p *joinPlanner) compareStandby(ctx context.Context, edits []plan.Edit) err
 		}
 		report(checkConfiguration, "",
 			found+" differs from that of "+p.source.node+" in "+strings.Join(p.compared.shown, ", "),
-			"the same settings and rules, since this node can become the primary", "correct this node's files; or add --discard-data for a clone with the primary's")
+			"the same settings and rules, since this node can become the primary",
+			"correct this node's files; or add --discard-data for a clone with the primary's")
 	}
 	return nil
 }
@@ -77,7 +81,8 @@ func (p *joinPlanner) plannedDifferences(files conftext.Files, roots conftext.Ro
 // addComparison appends the step that fails on a difference which the plan has not shown.
 func (p *joinPlanner) addComparison() {
 	if p.source.config.files != nil {
-		p.Add("compare the settings and access rules with those of "+p.source.node, "# once the standby runs: pgsqlms check", p.compareResult)
+		p.Add("compare the settings and access rules with those of "+p.source.node,
+			"# once the standby runs: pgsqlms check", p.compareResult)
 	}
 }
 
@@ -96,7 +101,9 @@ func (p *joinPlanner) compareResult(ctx context.Context) error {
 		return err
 	}
 	found, err := p.differences(primarys, p.Disk(), rootsOf(places))
-	if found = slices.DeleteFunc(found, func(one string) bool { return slices.Contains(p.compared.shown, one) }); len(found) > 0 {
+	if found = slices.DeleteFunc(found, func(one string) bool {
+		return slices.Contains(p.compared.shown, one)
+	}); len(found) > 0 {
 		return fmt.Errorf("found differences in %s, expected none", strings.Join(found, ", "))
 	}
 	if err != nil {
@@ -105,7 +112,8 @@ func (p *joinPlanner) compareResult(ctx context.Context) error {
 	return safefile.RemoveDurably(p.uncomparedMark().Path)
 }
 
-// uncomparedMark returns the edit that notes a clone of the primary. The file stays until that clone has passed the comparison.
+// uncomparedMark returns the edit that notes a clone of the primary. The file stays until that clone has passed the
+// comparison.
 func (p *joinPlanner) uncomparedMark() plan.Edit {
 	path := filepath.Join(p.Root, recordfile.DefaultDir, p.Resource+".uncompared-clone")
 	return plan.FileEdit("", path, p.source.report.System+" "+p.Layout.DataDir+"\n")
@@ -129,7 +137,8 @@ func (p *joinPlanner) isUncomparedClone() bool {
 
 // differences names what a server with these files has otherwise than the primary's files.
 func (p *joinPlanner) differences(primarys sourceConfig, files conftext.Files, roots conftext.Roots) ([]string, error) {
-	theirs, err := conftext.Load(withoutManagedRules(plan.Edited{Files: primarys.files, Edits: p.compared.rules}, primarys.roots), primarys.roots)
+	theirs, err := conftext.Load(withoutManagedRules(plan.Edited{Files: primarys.files, Edits: p.compared.rules},
+		primarys.roots), primarys.roots)
 	if err != nil {
 		return nil, fmt.Errorf("on %s, %w", p.source.node, err)
 	}
@@ -137,10 +146,12 @@ func (p *joinPlanner) differences(primarys sourceConfig, files conftext.Files, r
 	if err != nil {
 		return nil, fmt.Errorf("on %s, %w", p.Node, err)
 	}
-	return slices.Concat(p.differingSettings(own, theirs, primarys.running), p.differingLine(own.Rules, theirs.Rules), p.differingLine(own.Maps, theirs.Maps)), nil
+	return slices.Concat(p.differingSettings(own, theirs, primarys.running), p.differingLine(own.Rules, theirs.Rules),
+		p.differingLine(own.Maps, theirs.Maps)), nil
 }
 
-// withoutManagedRules hides the rules of pgsqlms config hba, which the agent writes before a start. Other lines keep their numbers.
+// withoutManagedRules hides the rules of pgsqlms config hba, which the agent writes before a start. Other lines keep
+// their numbers.
 func withoutManagedRules(files conftext.Files, roots conftext.Roots) conftext.Files {
 	return plan.Edited{Files: files, Edits: []plan.Edit{{Path: roots.HBA, Change: func(text string) (string, error) {
 		block, err := conftext.Managed.Find(text)
@@ -151,9 +162,12 @@ func withoutManagedRules(files conftext.Files, roots conftext.Roots) conftext.Fi
 	}}}}
 }
 
-// differingSettings names the settings that should be the same on all nodes and are not, each with its file. It leaves out
-// those of the parameter settings, which the agent writes before a start. The nodes' notes tell of a change since the plan.
-func (p *joinPlanner) differingSettings(own, theirs conftext.Configuration, running settings.Snapshot) (found []string) {
+// differingSettings names the settings that should be the same on all nodes and are not, each with its file. It leaves
+// out those of the parameter settings, which the agent writes before a start. The nodes' notes tell of a change since
+// the plan.
+func (p *joinPlanner) differingSettings(
+	own, theirs conftext.Configuration, running settings.Snapshot,
+) (found []string) {
 	wanted, _ := settings.Parse(ParametersOf(p.Primitive.Params).Settings) // the agent reports that error
 	managed := settings.Names(wanted, settings.AppliedIn(own), settings.AppliedIn(theirs))
 	for _, name := range (settings.Snapshots{p.Node: snapshotOf(own), p.source.node: snapshotOf(theirs)}).Differing() {

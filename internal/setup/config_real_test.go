@@ -42,7 +42,8 @@ func TestRealThePrimarySendsItsConfigurationAndNothingElse(t *testing.T) {
 	i := newInstance(t)
 	require.NoError(t, os.Symlink(i.Root+"/far/away", i.Layout.DataDir+"/linked.d"))
 	files := texts{
-		local.ConfigName:  "# \xe4 include 'private'\n INCLUDE_DIR='linked.d/' # a\r\ninclude_if_exists 'none'\ninclude plain\ninclude.a = 'private'",
+		local.ConfigName: "# \xe4 include 'private'\n INCLUDE_DIR='linked.d/' # a\r\ninclude_if_exists " +
+			"'none'\ninclude plain\ninclude.a = 'private'",
 		AutoConfigName:    "",
 		"plain":           "include'" + i.Root + "/it''s ä'",
 		"../it's ä":       "",
@@ -50,13 +51,14 @@ func TestRealThePrimarySendsItsConfigurationAndNothingElse(t *testing.T) {
 		"b":               "include_dir '../site'",
 		"../site/1.conf":  "work_mem = 1MB",
 		"../site/2.conf":  "Work_Mem 77MB",
-		local.HBAName:     `host @"a b",@lists/c x@private,"@private","a #, @private",@../admins ::1/128 md5 # @private`,
-		"a b":             "one",
-		"lists/c":         "two, @d # @private",
-		"lists/d":         "three\r\nfour",
-		"../admins":       "alice",
-		"pg_ident.conf":   "map @person postgres",
-		"person":          "bob",
+		local.HBAName: `host @"a b",@lists/c x@private,"@private","a #, @private",@../admins ::1/128 md5 # ` +
+			`@private`,
+		"a b":           "one",
+		"lists/c":       "two, @d # @private",
+		"lists/d":       "three\r\nfour",
+		"../admins":     "alice",
+		"pg_ident.conf": "map @person postgres",
+		"person":        "bob",
 	}
 	if here.Major >= 16 {
 		files[local.HBAName] = "include_dir \\\n \"hba.d\"\n" + files[local.HBAName]
@@ -113,14 +115,16 @@ func TestRealTheFunctionOfAnEarlierReleaseLosesNoFile(t *testing.T) {
 	assert.Empty(t, i.Checks)
 }
 
-// PostgreSQL 19 takes memory by the planner's estimate. The function of an earlier release has no LIMIT, and pg_upgrade keeps it.
+// PostgreSQL 19 takes memory by the planner's estimate. The function of an earlier release has no LIMIT, and pg_upgrade
+// keeps it.
 func TestRealTheFilesAreReadWithLittleMemory(t *testing.T) {
 	i := newInstance(t)
 	i.Ctl("start")
 	running, err := i.DB.Processes()
 	require.NoError(t, err)
 	limited, err := command.Run(t.Context(), command.Cmd{
-		Path: "/usr/bin/prlimit", Args: []string{fmt.Sprint("--pid=", running.Postmaster), fmt.Sprint("--data=", 128<<20)}, User: &here.User,
+		Path: "/usr/bin/prlimit",
+		Args: []string{fmt.Sprint("--pid=", running.Postmaster), fmt.Sprint("--data=", 128<<20)}, User: &here.User,
 	})
 	require.NoError(t, err)
 	require.Zero(t, limited.Code, limited.Stderr)
@@ -223,7 +227,9 @@ func TestRealLinkedCertificatesAreNamedBeforeAnyChange(t *testing.T) {
 	require.NoError(t, os.Symlink("../tls/a.crt", i.Layout.DataDir+"/server.crt"))
 	require.NoError(t, os.Symlink("../tls", i.Layout.DataDir+"/certs"))
 	i.Ctl("start")
-	for file, linked := range map[string]bool{"server.crt": true, i.Layout.DataDir + "/certs/a.crt": true, "regular.crt": false, "../tls/a.crt": false} {
+	for file, linked := range map[string]bool{
+		"server.crt": true, i.Layout.DataDir + "/certs/a.crt": true, "regular.crt": false, "../tls/a.crt": false,
+	} {
 		i.askAs(&i.joinPlanner)
 		i.source.settings["ssl"], i.source.settings["ssl_cert_file"], i.Layout.User.Home = "on", file, i.Root
 		require.NoError(t, i.checkPlaces(t.Context()))

@@ -21,7 +21,8 @@ const (
 	// keptSuffix is appended to the name of a configuration file of this node that a copy replaces.
 	keptSuffix = ".before-pgsqlms"
 
-	// copyMode is the mode of each copy. SQL does not tell who may read a file on the primary, and any of them may hold a secret.
+	// copyMode is the mode of each copy. SQL does not tell who may read a file on the primary, and any of them may hold
+	// a secret.
 	copyMode fs.FileMode = 0o600
 )
 
@@ -36,7 +37,8 @@ func (p *joinPlanner) outsideData(paths []string) []string {
 	return slices.DeleteFunc(slices.Clone(paths), func(path string) bool { return isBelow(path, p.Layout.DataDir) })
 }
 
-// checkCopies checks that each of the primary's files and included directories can be written here, unless the node has it already.
+// checkCopies checks that each of the primary's files and included directories can be written here, unless the node has
+// it already.
 func (p *joinPlanner) checkCopies() {
 	user, node := p.Layout.User.Name, p.source.node
 	for _, path := range p.outsideData(p.source.config.files.paths()) {
@@ -83,16 +85,19 @@ func (p *joinPlanner) addConfigurationCopy() {
 	if p.IsDebian() {
 		script = append(script, shell.As(p.Layout.User.Name, "ln", "-sT", p.Layout.DataDir, p.dataLink()))
 	}
-	p.Add("copy from "+p.source.node+": "+strings.Join(paths, ", "), strings.Join(script, "\n"), func(context.Context) error {
-		return errors.Join(p.copyAll(dirs, paths), p.linkData())
-	})
+	p.Add("copy from "+p.source.node+": "+strings.Join(paths, ", "), strings.Join(script, "\n"),
+		func(context.Context) error {
+			return errors.Join(p.copyAll(dirs, paths), p.linkData())
+		})
 }
 
 const copyLinkedByHand = "# copy the configuration files and directories that are links in the primary's data directory"
 
 // copyLinked writes what is still missing after a base backup, which leaves out links (sendDir in basebackup.c).
 func (p *joinPlanner) copyLinked() error {
-	return p.copyAll(p.source.directories, slices.DeleteFunc(p.source.config.files.paths(), func(path string) bool { return local.Exists(p.Layout.User, path) }))
+	return p.copyAll(p.source.directories, slices.DeleteFunc(p.source.config.files.paths(), func(path string) bool {
+		return local.Exists(p.Layout.User, path)
+	}))
 }
 
 // copyAll creates directories, and writes files of the primary's.
@@ -110,8 +115,8 @@ func (p *joinPlanner) dataLink() string {
 	return filepath.Join(filepath.Dir(p.Layout.ConfigFile), "pgdata")
 }
 
-// linkData creates the link by which Debian's psql finds the instance for a user who cannot read postgresql.conf. Without the link,
-// it fails for that user (cluster_data_directory in PgCommon.pm).
+// linkData creates the link by which Debian's psql finds the instance for a user who cannot read postgresql.conf.
+// Without the link, it fails for that user (cluster_data_directory in PgCommon.pm).
 func (p *joinPlanner) linkData() error {
 	if !p.IsDebian() || local.Exists(p.Layout.User, p.dataLink()) {
 		return nil

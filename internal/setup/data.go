@@ -101,11 +101,12 @@ const (
 func isUsersEntry(name string) bool {
 	own := []string{"PG_VERSION", "base", "global", "log", "current_logfiles", local.ConfigName, AutoConfigName,
 		startedMark, "postmaster.pid", datadir.StandbySignalFile}
-	return !slices.Contains(own, name) && (!strings.HasPrefix(name, "pg_") || strings.Contains(strings.TrimSuffix(name, ".conf"), "."))
+	return !slices.Contains(own, name) &&
+		(!strings.HasPrefix(name, "pg_") || strings.Contains(strings.TrimSuffix(name, ".conf"), "."))
 }
 
-// hasUserFiles reports whether the instance has a database, tablespace, table, sequence or large object that initdb has not
-// made. Each of them has a file from its creation on, so this holds for a running instance too.
+// hasUserFiles reports whether the instance has a database, tablespace, table, sequence or large object that initdb has
+// not made. Each of them has a file from its creation on, so this holds for a running instance too.
 //
 // The next OID in pg_control cannot tell: autovacuum's first ANALYZE advances it in an empty instance.
 func (p *Planner) hasUserFiles() (bool, error) {
@@ -117,12 +118,14 @@ func (p *Planner) hasUserFiles() (bool, error) {
 	base := filepath.Join(p.Layout.DataDir, "base")
 	databases, err := p.list(base)
 	tablespaces, spacesErr := p.list(filepath.Join(p.Layout.DataDir, "pg_tblspc"))
-	if err = errors.Join(err, spacesErr); err != nil || len(tablespaces) > 0 || slices.ContainsFunc(databases, isUsers) {
+	if err = errors.Join(err, spacesErr); err != nil || len(tablespaces) > 0 ||
+		slices.ContainsFunc(databases, isUsers) {
 		return true, err
 	}
 	for _, database := range databases {
 		files, err := p.list(filepath.Join(base, database))
-		if err != nil || slices.ContainsFunc(files, isUsers) || p.size(filepath.Join(base, database, largeObjectsFile)) > 0 {
+		if err != nil || slices.ContainsFunc(files, isUsers) ||
+			p.size(filepath.Join(base, database, largeObjectsFile)) > 0 {
 			return true, err
 		}
 	}
@@ -192,8 +195,9 @@ func (p *Planner) mayWrite(dir string) error {
 	})
 }
 
-// unwritableToDo returns the remedy for a directory that the system user cannot write to. It has a command only for a missing data
-// directory. Any other is named by the instance, and even a missing one can be a way to root, as /etc/systemd/system/UNIT.d is.
+// unwritableToDo returns the remedy for a directory that the system user cannot write to. It has a command only for a
+// missing data directory. Any other is named by the instance, and even a missing one can be a way to root, as
+// /etc/systemd/system/UNIT.d is.
 func (p *Planner) unwritableToDo(dir string) string {
 	user, isNew := p.Layout.User.Name, false
 	_ = p.AsUser(func() error {
@@ -204,7 +208,8 @@ func (p *Planner) unwritableToDo(dir string) string {
 	if isNew && dir == p.Layout.DataDir {
 		return shell.Line("install", "-d", "-o", user, "-g", user, dir)
 	}
-	return "if that directory is meant for PostgreSQL alone, provide it with the owner " + user + "; otherwise keep its owner, and have PostgreSQL use another one"
+	return "if that directory is meant for PostgreSQL alone, provide it with the owner " + user +
+		"; otherwise keep its owner, and have PostgreSQL use another one"
 }
 
 // freeSpace returns the bytes that are free for a directory.

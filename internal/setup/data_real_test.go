@@ -46,7 +46,8 @@ func (i *instance) holds(want Contents) {
 
 func TestRealEveryKindOfUserDataIsSeen(t *testing.T) {
 	for _, c := range [][2]string{
-		{"postgres", "create table t ()"}, {"template1", "create sequence s"}, {"postgres", "create database d"}, {"postgres", "select lo_from_bytea(0, 'a')"},
+		{"postgres", "create table t ()"}, {"template1", "create sequence s"}, {"postgres", "create database d"},
+		{"postgres", "select lo_from_bytea(0, 'a')"},
 	} {
 		i := newInstance(t)
 		i.Ctl("start")
@@ -148,7 +149,8 @@ func TestRealReplicationRoleHasItsPasswordAndTheFiles(t *testing.T) {
 	}))
 	const read = "; select * from pgsqlms.configuration_files()"
 	i.SQL("postgres", "set role "+query.ReplicationRole+read)
-	require.ErrorContains(t, here.Tool("psql", "-h", i.Root, "-c", "set role stranger"+read, "postgres"), "permission denied")
+	require.ErrorContains(t, here.Tool("psql", "-h", i.Root, "-c", "set role stranger"+read, "postgres"),
+		"permission denied")
 }
 
 func TestRealAJoinTriesThePrimarysFiles(t *testing.T) {
@@ -168,7 +170,8 @@ func TestRealAJoinTriesThePrimarysFiles(t *testing.T) {
 
 func TestRealAJoinWithoutRightsReadsABackupFirst(t *testing.T) {
 	i := newInstance(t)
-	require.NoError(t, os.WriteFile(filepath.Join(i.Layout.DataDir, "pg_hba.conf"), []byte("local all all trust\nlocal replication all trust\n"), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(i.Layout.DataDir, "pg_hba.conf"),
+		[]byte("local all all trust\nlocal replication all trust\n"), 0o600))
 	i.Ctl("start")
 	i.SQL("postgres", "create role plain login replication")
 	to, err := i.DB.UsableConninfo(t.Context(), "host="+i.Root+" user=plain")

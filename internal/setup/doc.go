@@ -5,8 +5,8 @@
 // CIB, so that another run continues an interrupted one and then has nothing left to do. The caller shows the plan and
 // runs the steps.
 //
-// The step that lets Pacemaker start the instance comes after all that prepares it. Files of PostgreSQL are read and written
-// as its system user.
+// The step that lets Pacemaker start the instance comes after all that prepares it. Files of PostgreSQL are read and
+// written as its system user.
 //
 // So no progress is stored. Three files hold what cannot be found afresh. One says which data is being written to the
 // data directory, since half a clone looks like a damaged database. One marks a clone that has not passed the

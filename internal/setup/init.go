@@ -74,7 +74,9 @@ func (p *initPlanner) checkTLS(context.Context) error {
 
 // chosenParameters returns the parameters that the options decide. One that is turned off is empty.
 func (p *initPlanner) chosenParameters() map[string]string {
-	all := map[string]string{metadata.Sync: p.o.Sync, metadata.Repair: p.o.Repair, metadata.RepairInPlace: "", metadata.Slots: ""}
+	all := map[string]string{
+		metadata.Sync: p.o.Sync, metadata.Repair: p.o.Repair, metadata.RepairInPlace: "", metadata.Slots: "",
+	}
 	if p.o.RepairInPlace {
 		all[metadata.RepairInPlace] = "true"
 	}
@@ -136,7 +138,8 @@ func (p *initPlanner) handOver(ctx context.Context) error {
 	p.AddValidation(r.Params)
 	if p.Data.postmaster != 0 {
 		p.AddCheckpoint()
-		p.Downtime = "PostgreSQL is restarted once. Clients are disconnected, and cannot write for about 10 s, plus the time that its shutdown takes."
+		p.Downtime = "PostgreSQL is restarted once. Clients are disconnected, and cannot write for about 10 s, plus " +
+			"the time that its shutdown takes."
 		if p.o.Sync == metadata.SyncStrict {
 			p.Downtime += " After that, commits wait until another node has joined."
 		}
@@ -146,7 +149,8 @@ func (p *initPlanner) handOver(ctx context.Context) error {
 		return err
 	}
 	if p.enablesChecksums() {
-		p.AddProgram("turn on data checksums", &p.Layout.User, p.Layout.Program("pg_checksums"), "--enable", "-D", p.Layout.DataDir)
+		p.AddProgram("turn on data checksums", &p.Layout.User, p.Layout.Program("pg_checksums"), "--enable", "-D",
+			p.Layout.DataDir)
 	}
 	p.addSingleUserRun()
 	var followers []string
@@ -176,14 +180,18 @@ func (p *Planner) AddCheckpoint() {
 	})
 }
 
-// addSingleUserRun appends the step that writes the new settings to pg_control. The agent starts the instance as a standby,
-// and a standby refuses a pg_control that has wal_level=minimal, or a higher max_connections than its own.
+// addSingleUserRun appends the step that writes the new settings to pg_control. The agent starts the instance as a
+// standby, and a standby refuses a pg_control that has wal_level=minimal, or a higher max_connections than its own.
 func (p *initPlanner) addSingleUserRun() {
 	l := p.Layout
-	single := command.Cmd{Path: l.Program("postgres"), Args: []string{"--single", "-D", l.DataDir, "-c", "config_file=" + l.ConfigFile, "postgres"}, User: &l.User}
+	single := command.Cmd{
+		Path: l.Program("postgres"),
+		Args: []string{"--single", "-D", l.DataDir, "-c", "config_file=" + l.ConfigFile, "postgres"}, User: &l.User,
+	}
 	p.Steps = append(p.Steps, plan.Step{
-		Text: "record the settings in pg_control, in single-user mode", ByHand: plan.ByHand(single) + " </dev/null", Timeout: plan.ShutdownWait,
-		Do: plan.WithoutProgress(rejoin.Of(p.DB).RunSingleUser),
+		Text: "record the settings in pg_control, in single-user mode", ByHand: plan.ByHand(single) + " </dev/null",
+		Timeout: plan.ShutdownWait,
+		Do:      plan.WithoutProgress(rejoin.Of(p.DB).RunSingleUser),
 	})
 }
 
@@ -206,7 +214,8 @@ func (p *initPlanner) adviseJoin(nodes []string) {
 func (p *initPlanner) checkOwnResource(context.Context) error {
 	if !p.CIB.NeedsJoin(p.Primitive) || !p.IsAdmitted() {
 		p.Checks.Fail("resource", "", "the cluster has the resource "+p.Resource+" already", "none",
-			"to add this node to it: pgsqlms join; for a second instance: create it with a port of its own, then add --resource NAME and --pgdata DIRECTORY")
+			"to add this node to it: pgsqlms join; for a second instance: create it with a port of its own, then add "+
+				"--resource NAME and --pgdata DIRECTORY")
 	}
 	return nil
 }
@@ -250,7 +259,8 @@ func (p *initPlanner) compareOptions(followers []string) {
 	chosen := p.chosenParameters()
 	for _, name := range slices.Sorted(maps.Keys(chosen)) {
 		if has := p.Primitive.Params[name]; has != chosen[name] {
-			todo := shell.Line("crm_resource", "-r", p.Resource, "--set-parameter", name, "--parameter-value", chosen[name])
+			todo := shell.Line("crm_resource", "-r", p.Resource, "--set-parameter", name, "--parameter-value",
+				chosen[name])
 			if chosen[name] == "" {
 				todo = shell.Line("crm_resource", "-r", p.Resource, "--delete-parameter", name)
 			}

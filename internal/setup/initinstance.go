@@ -66,7 +66,8 @@ func (p *initPlanner) lookAtInstance(ctx context.Context) (err error) {
 		return err
 	}
 	p.checkPassFile()
-	return p.checkWritable(ctx, slices.Compact([]string{l.DataDir, filepath.Dir(l.ConfigFile), filepath.Dir(l.HBAFile), l.User.Home})...)
+	return p.checkWritable(ctx,
+		slices.Compact([]string{l.DataDir, filepath.Dir(l.ConfigFile), filepath.Dir(l.HBAFile), l.User.Home})...)
 }
 
 // placeNew completes the layout of an instance that init creates.
@@ -104,7 +105,8 @@ func (p *initPlanner) describeExisting(ctx context.Context) {
 	if list := p.have["synchronous_standby_names"]; list != "" && p.o.Sync != "" {
 		p.Checks.Fail("synchronous", "",
 			fmt.Sprintf("synchronous_standby_names is %q, which the agent would replace", list), "an empty list",
-			"alter system reset synchronous_standby_names, or empty it where it is set; for standbys of your own, add --sync off")
+			"alter system reset synchronous_standby_names, or empty it where it is set; for standbys of your own, "+
+				"add --sync off")
 	}
 	if p.o.Sync == metadata.SyncStrict && d.Contents == UsedData {
 		p.Checks.Warn("synchronous", "", "with --sync strict, no commit is acknowledged until a node has joined",
@@ -137,7 +139,8 @@ func (p *initPlanner) askRunning(ctx context.Context) {
 		if len(slots) > 0 {
 			p.Checks.Warn("slots", "", "the instance has the replication slots "+strings.Join(slots, ", ")+
 				", which a failover loses and max_slot_wal_keep_size limits",
-				"none, or consumers that can bear that", "keep the slot of a standby until that has joined, and then drop it; for any other: docs/operations.md, Replication slots")
+				"none, or consumers that can bear that", "keep the slot of a standby until that has joined, and then "+
+					"drop it; for any other: docs/operations.md, Replication slots")
 		}
 		return err
 	})
@@ -148,7 +151,8 @@ func (p *initPlanner) askRunning(ctx context.Context) {
 	}
 }
 
-// prepareInstance appends the steps that create the instance if necessary, and write its files. None disturbs a running server.
+// prepareInstance appends the steps that create the instance if necessary, and write its files. None disturbs a running
+// server.
 func (p *initPlanner) prepareInstance(ctx context.Context) error {
 	p.chooseLogin(p.o.Password, false)
 	settings, err := p.settings()
@@ -192,7 +196,9 @@ func (p *initPlanner) settings() ([]conftext.Setting, error) {
 	n.scram = len(p.o.Clients) > 0
 	settings := append(missingSettings(p.have, n), p.conninfo("", pg.Conninfo{}))
 	if p.isNew() && !p.IsDebian() { // the default depends on the build
-		settings = append(settings, conftext.Setting{Name: "unix_socket_directories", Value: strings.Join(slices.Compact([]string{p.Layout.Host, "/tmp"}), ", ")})
+		settings = append(settings, conftext.Setting{
+			Name: "unix_socket_directories", Value: strings.Join(slices.Compact([]string{p.Layout.Host, "/tmp"}), ", "),
+		})
 	}
 	return settings, nil
 }
@@ -210,11 +216,14 @@ func (p *initPlanner) addCreation(ctx context.Context) {
 		options = append(options, "--no-data-checksums")
 	}
 	locale := "--locale=" + p.utf8Locale(ctx)
-	create := command.Cmd{Path: l.Program("initdb"), Args: append([]string{"-D", l.DataDir, locale}, options...), User: &l.User}
+	create := command.Cmd{
+		Path: l.Program("initdb"), Args: append([]string{"-D", l.DataDir, locale}, options...), User: &l.User,
+	}
 	var configDirs []string
 	if major, name := p.DebianName(l); major != "" {
 		create.Path, configDirs = p.Root+"/usr/bin/pg_createcluster", []string{filepath.Dir(l.ConfigFile)}
-		create.Args = append([]string{"--datadir", l.DataDir, "--port", l.PortText(), "--start-conf", "manual", locale, major, name, "--"}, options...)
+		create.Args = append([]string{"--datadir", l.DataDir, "--port", l.PortText(), "--start-conf", "manual", locale,
+			major, name, "--"}, options...)
 	}
 	f := filling{DataDir: l.DataDir}
 	script := []string{p.emptyByHand(f), plan.ByHand(create)}
@@ -244,11 +253,13 @@ func removeLeftConfiguration(dir string) error {
 	return os.RemoveAll(dir)
 }
 
-// utf8Locale returns the administrator's locale if it is installed and its encoding is UTF-8, and otherwise one that every
-// system has. ssh forwards the name of a locale that this machine may lack.
+// utf8Locale returns the administrator's locale if it is installed and its encoding is UTF-8, and otherwise one that
+// every system has. ssh forwards the name of a locale that this machine may lack.
 func (p *initPlanner) utf8Locale(ctx context.Context) string {
 	locale := cmp.Or(command.Variable(p.Environ, "LC_ALL"), command.Variable(p.Environ, "LANG"))
-	out, err := command.Run(ctx, command.Cmd{Path: "/usr/bin/locale", Args: []string{"charmap"}, Env: []string{"LC_ALL=" + locale}})
+	out, err := command.Run(ctx, command.Cmd{
+		Path: "/usr/bin/locale", Args: []string{"charmap"}, Env: []string{"LC_ALL=" + locale},
+	})
 	if err != nil || strings.TrimSpace(out.Stdout) != "UTF-8" {
 		return "C.UTF-8"
 	}

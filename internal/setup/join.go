@@ -24,8 +24,9 @@ import (
 
 // JoinOptions are the choices of `pgsqlms join`.
 type JoinOptions struct {
-	Resource    string // empty for the only one
-	User        string // in a cluster that was set up by hand, the role that reads the configuration; empty for the system user
+	Resource string // empty for the only one
+	// in a cluster that was set up by hand, the role that reads the configuration; empty for the system user
+	User        string
 	Password    string // empty to derive it, or to leave it to .pgpass
 	Clients     []netip.Prefix
 	DiscardData bool // remove what the data directory holds, also user data
@@ -63,7 +64,8 @@ func (p *Planner) ChooseResource(context.Context) error {
 	return nil
 }
 
-// chooseWay plans by what the node has. It never replaces data of this cluster that may hold WAL which no other node has.
+// chooseWay plans by what the node has. It never replaces data of this cluster that may hold WAL which no other node
+// has.
 func (p *joinPlanner) chooseWay(ctx context.Context) error {
 	if p.isMember(ctx) {
 		return p.keepMember(ctx)
@@ -148,7 +150,8 @@ func (p *joinPlanner) adopt(ctx context.Context) error {
 	return p.Run(ctx, p.checkAlterSystem, p.prepareNode, p.Host().TakeFromService)
 }
 
-// lackingSettings returns what a standby with a configuration of its own lacks to follow the primary, and to replace it.
+// lackingSettings returns what a standby with a configuration of its own lacks to follow the primary, and to replace
+// it.
 func (p *joinPlanner) lackingSettings(ctx context.Context) ([]conftext.Setting, error) {
 	if p.isUncomparedClone() { // it has the primary's configuration
 		return nil, nil
@@ -166,7 +169,9 @@ func (p *joinPlanner) lackingSettings(ctx context.Context) ([]conftext.Setting, 
 	}
 	for _, name := range query.SmallerSettings(sizes, theirs) {
 		settings = slices.DeleteFunc(settings, func(s conftext.Setting) bool { return s.Name == name })
-		settings = append(settings, conftext.Setting{Name: name, Value: strconv.Itoa(theirs[name]), Why: "a standby needs as much as its primary"})
+		settings = append(settings, conftext.Setting{
+			Name: name, Value: strconv.Itoa(theirs[name]), Why: "a standby needs as much as its primary",
+		})
 	}
 	return settings, nil
 }
@@ -180,8 +185,8 @@ func (p *joinPlanner) prepareNode(ctx context.Context) error {
 	return p.Host().Prepare(ctx, append([]string{p.Layout.DataDir}, p.source.tablespaces...))
 }
 
-// ownEdits returns the edits that turn the primary's configuration into this node's, and add more settings. rules is the
-// text that pg_hba.conf has before them.
+// ownEdits returns the edits that turn the primary's configuration into this node's, and add more settings. rules is
+// the text that pg_hba.conf has before them.
 func (p *joinPlanner) ownEdits(rules string, more ...conftext.Setting) []plan.Edit {
 	on := hba.Occasion{Text: rules, Primary: p.source.node, Primarys: p.source.config.hba()}
 	edits := []plan.Edit{p.SettingsEdit(append(more, p.conninfo(p.source.address, p.source.conninfo)))}
@@ -191,7 +196,8 @@ func (p *joinPlanner) ownEdits(rules string, more ...conftext.Setting) []plan.Ed
 	from, path := p.source.node, p.Layout.HBAFile
 	edits = append(edits, plan.Edit{
 		Text: "reject replication from " + p.Node + " where the primary rejects it from " + from, Path: path,
-		Shown: "# in " + shell.Word(path) + ", write " + p.Node + " for the name or address of " + from + " in any line that ends with reject",
+		Shown: "# in " + shell.Word(path) + ", write " + p.Node + " for the name or address of " + from +
+			" in any line that ends with reject",
 		Change: func(old string) (string, error) {
 			return conftext.RejectInstead(old, p.network.FieldsOf(from), p.Node), nil
 		},
@@ -265,7 +271,8 @@ func (p *joinPlanner) adviseOthers() {
 		return
 	}
 	cluster := &survey.Survey{CIB: p.CIB, State: p.State, Resource: p.Primitive}
-	for _, one := range diagnosis.TooFewForQuorum(cluster, append(joined, p.Node), p.source.report.SynchronousStandbyNames) {
+	for _, one := range diagnosis.TooFewForQuorum(cluster, append(joined, p.Node),
+		p.source.report.SynchronousStandbyNames) {
 		p.Checks.Warn("synchronous", "", one.Found, one.Expected, one.ToDo)
 		p.Next = append(p.Next, "so that every quorum can elect a primary: "+one.ToDo)
 	}

@@ -22,10 +22,12 @@ func TestRealARebuildDeletesOnlyWhatAdoptHasGivenUp(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, i.LookAtData(t.Context()))
 	for found, change := range map[string]func(*joinPlanner){
-		"has not given up":  func(p *joinPlanner) { p.CIB.Locations = nil },
-		"has not given up ": func(p *joinPlanner) { p.CIB.Locations = append(p.CIB.Locations, setuptest.BanOf("kept", "a")) },
-		"does not name b":   func(p *joinPlanner) { p.CIB.Properties = nil },
-		"with user data":    func(p *joinPlanner) { p.source.report.System = "1" },
+		"has not given up": func(p *joinPlanner) { p.CIB.Locations = nil },
+		"has not given up ": func(p *joinPlanner) {
+			p.CIB.Locations = append(p.CIB.Locations, setuptest.BanOf("kept", "a"))
+		},
+		"does not name b": func(p *joinPlanner) { p.CIB.Properties = nil },
+		"with user data":  func(p *joinPlanner) { p.source.report.System = "1" },
 	} {
 		p := i.joinPlanner
 		p.Primitive.Clone, p.source = "db",

@@ -10,11 +10,12 @@ import (
 	"pgsqlms/internal/setup/hba"
 )
 
-// warnOfMD5 names the roles that the rules of --clients do not admit. The method scram-sha-256 cannot use a password that is stored
-// as an MD5 hash, which is the default up to PostgreSQL 13, and stays so through an upgrade.
+// warnOfMD5 names the roles that the rules of --clients do not admit. The method scram-sha-256 cannot use a password
+// that is stored as an MD5 hash, which is the default up to PostgreSQL 13, and stays so through an upgrade.
 func (p *Planner) warnOfMD5(ctx context.Context) {
 	const check, expected, longest = "passwords", "SCRAM passwords, which the rules of --clients demand", 200
-	const todo = "afterwards, with password_encryption = " + hba.SCRAM + ", set each such password again: \\password ROLE in psql"
+	const todo = "afterwards, with password_encryption = " + hba.SCRAM +
+		", set each such password again: \\password ROLE in psql"
 	var roles []string
 	err := p.WithConn(ctx, func(conn *query.Conn) (err error) {
 		roles, err = conn.RolesWithMD5(ctx)
@@ -30,7 +31,8 @@ func (p *Planner) warnOfMD5(ctx context.Context) {
 	}
 }
 
-// warnOfNewMD5 warns a running cluster that stores new passwords as MD5 hashes. A first run of init changes that setting itself.
+// warnOfNewMD5 warns a running cluster that stores new passwords as MD5 hashes. A first run of init changes that
+// setting itself.
 func (p *Planner) warnOfNewMD5(ctx context.Context) error {
 	s, err := p.DB.Settings(ctx, encryptionSetting)
 	if s[encryptionSetting] == "md5" {

@@ -13,8 +13,9 @@ import (
 	"pgsqlms/internal/setup/plan"
 )
 
-// Refresh appends the steps that bring the blocks of a node that has joined up to date with the cluster's nodes, and with the
-// given password and clients. setsPassword means that the plan can give the role that password, as that of init can.
+// Refresh appends the steps that bring the blocks of a node that has joined up to date with the cluster's nodes, and
+// with the given password and clients. setsPassword means that the plan can give the role that password, as that of
+// init can.
 func (p *Planner) Refresh(ctx context.Context, password string, clients []netip.Prefix, setsPassword bool) error {
 	if !p.ReadPlaces(ctx) {
 		return nil
@@ -22,7 +23,8 @@ func (p *Planner) Refresh(ctx context.Context, password string, clients []netip.
 	p.Checks.Pass(checkInstance, "", p.Node+" has joined "+p.Resource+" with the data in "+p.Layout.DataDir)
 	if !p.CIB.NeedsJoin(p.Primitive) { // the administrator has written the files
 		if password != "" || len(clients) > 0 {
-			p.Ignore("files", "this node was set up by hand, so --clients and --password-file change nothing", "a new node", "edit pg_hba.conf and .pgpass")
+			p.Ignore("files", "this node was set up by hand, so --clients and --password-file change nothing",
+				"a new node", "edit pg_hba.conf and .pgpass")
 		}
 		return p.Host().MendUnits(ctx)
 	}
@@ -68,7 +70,8 @@ func (p *Planner) refreshBlocks(ctx context.Context, clients []netip.Prefix) (pg
 	edits := p.hba().AccessEdits(on, clients)
 	p.AddEdit(edits[0])
 	if len(edits) > 1 && p.AddEdit(edits[1]) && len(clients) > 0 {
-		p.Next = append(p.Next, "pgsqlms join with the same --clients, on each other node: a node has only its own pg_hba.conf")
+		p.Next = append(p.Next,
+			"pgsqlms join with the same --clients, on each other node: a node has only its own pg_hba.conf")
 	}
 	p.hba().CheckRuleOrder(plan.Edited{Files: p.Disk(), Edits: edits}, false)
 	if len(p.Steps) > before {
@@ -78,17 +81,20 @@ func (p *Planner) refreshBlocks(ctx context.Context, clients []netip.Prefix) (pg
 }
 
 func (p *Planner) AddReload() {
-	reload := command.Cmd{Path: p.Layout.Program("pg_ctl"), Args: []string{"reload", "-D", p.Layout.DataDir}, User: &p.Layout.User}
-	p.Add("have PostgreSQL read its configuration again, if it runs", plan.ByHand(reload), func(ctx context.Context) error {
-		if processes, err := p.DB.Processes(); err != nil || processes.Postmaster == 0 {
-			return err
-		}
-		return p.DB.Reload(ctx)
-	})
+	reload := command.Cmd{
+		Path: p.Layout.Program("pg_ctl"), Args: []string{"reload", "-D", p.Layout.DataDir}, User: &p.Layout.User,
+	}
+	p.Add("have PostgreSQL read its configuration again, if it runs", plan.ByHand(reload),
+		func(ctx context.Context) error {
+			if processes, err := p.DB.Processes(); err != nil || processes.Postmaster == 0 {
+				return err
+			}
+			return p.DB.Reload(ctx)
+		})
 }
 
-// checkPassword tries a password that is about to be stored, unless this run gives it to the role. With a wrong one, a standby
-// would stream until the next failover, and no longer.
+// checkPassword tries a password that is about to be stored, unless this run gives it to the role. With a wrong one, a
+// standby would stream until the next failover, and no longer.
 func (p *Planner) checkPassword(ctx context.Context, own pg.Conninfo, setsPassword bool) {
 	primary := p.Primary()
 	if setsPassword && (primary == "" || primary == p.Node) {

@@ -67,7 +67,8 @@ func (p *initPlanner) checkVirtualIP(ctx context.Context, a netip.Addr) netip.Pr
 	return placed
 }
 
-// chooseIPAgent returns the agent for a new virtual IP: ours, unless it is not installed or could not announce the address.
+// chooseIPAgent returns the agent for a new virtual IP: ours, unless it is not installed or could not announce the
+// address.
 func (p *initPlanner) chooseIPAgent(a netip.Addr) string {
 	place, _ := network.AssignmentOf(a) // checkVirtualIP refuses an address without an interface
 	link, err := net.InterfaceByName(place.Interface)
@@ -78,7 +79,8 @@ func (p *initPlanner) chooseIPAgent(a netip.Addr) string {
 	return crm.IPaddr2
 }
 
-// admitVirtualIPs checks that this node has our agent for the virtual IPs that use it. Pacemaker may have probed them before it was installed.
+// admitVirtualIPs checks that this node has our agent for the virtual IPs that use it. Pacemaker may have probed them
+// before it was installed.
 func (p *Planner) admitVirtualIPs() {
 	for _, name := range p.CIB.MandatoryFollowers(p.Primitive) {
 		if p.CIB.TypeOf(name) == crm.AddressType {

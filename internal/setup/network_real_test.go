@@ -46,11 +46,15 @@ func TestRealAnAddressBehindAFirewallIsNotFree(t *testing.T) {
 		{"-4", "192.0.2.1/24", "192.0.2.10/24", ""}, {"-6", "2001:db8::1/64", "2001:db8::10/64", " nodad"},
 	} {
 		node, other := newNamespace(t), newNamespace(t)
-		ipIn(t, node, fmt.Sprintf("link add e0 type veth peer name e0 netns /proc/%d/fd/%d", os.Getpid(), other.Fd()), "link set e0 up",
+		ipIn(t, node, fmt.Sprintf("link add e0 type veth peer name e0 netns /proc/%d/fd/%d", os.Getpid(), other.Fd()),
+			"link set e0 up",
 			"address add dev e0 "+c.own+c.flags)
-		ipIn(t, other, "link set e0 up", "address add dev e0 "+c.other+c.flags, c.family+" rule add ipproto tcp blackhole")
+		ipIn(t, other, "link set e0 up", "address add dev e0 "+c.other+c.flags,
+			c.family+" rule add ipproto tcp blackhole")
 		for _, namespace := range []*os.File{node, other} {
-			pgtest.WaitFor(t, "the link", func() bool { return strings.Contains(ipIn(t, namespace, "address show e0 -tentative"), "fe80:") })
+			pgtest.WaitFor(t, "the link", func() bool {
+				return strings.Contains(ipIn(t, namespace, "address show e0 -tentative"), "fe80:")
+			})
 		}
 		finding := func(commands ...string) diagnosis.Level {
 			ipIn(t, node, commands...)
@@ -62,7 +66,8 @@ func TestRealAnAddressBehindAFirewallIsNotFree(t *testing.T) {
 		assert.Equal(t, refusal, finding(), c.other)
 		address := netip.MustParsePrefix(c.other).Addr()
 		gateway := address.Next().String()
-		assert.Equal(t, refusal, finding("route add default via "+gateway), "%s has another owner than the gateway", c.other)
+		assert.Equal(t, refusal, finding("route add default via "+gateway),
+			"%s has another owner than the gateway", c.other)
 		ipIn(t, other, "address add dev e0 "+gateway+c.flags)
 		assert.Equal(t, warning, finding("neighbor flush dev e0 nud all"), "the gateway answers for %s", c.other)
 		assert.Equal(t, refusal, finding("route replace default via "+address.String()), "%s is the gateway", c.other)
@@ -73,7 +78,8 @@ func TestRealAnAddressBehindAFirewallIsNotFree(t *testing.T) {
 }
 
 func TestRealInitChoosesTheAgentOfTheVirtualIP(t *testing.T) {
-	ipIn(t, newNamespace(t), "link add e0 type veth peer name e1", "address add dev e0 192.0.2.1/24", "address add dev lo 198.51.100.1/24")
+	ipIn(t, newNamespace(t), "link add e0 type veth peer name e1", "address add dev e0 192.0.2.1/24",
+		"address add dev lo 198.51.100.1/24")
 	p := &initPlanner{Planner: *newPlanner(t)}
 	assert.Equal(t, "IPaddr2", p.chooseIPAgent(netip.MustParseAddr("192.0.2.10")), "ours is not installed")
 	assert.True(t, p.Refused(), "nor is IPaddr2")

@@ -32,7 +32,8 @@ func (t texts) List(dir string) (names []string, _ error) {
 
 func (t texts) paths() []string { return slices.Sorted(maps.Keys(t)) }
 
-// cloned are this node's files as they will be after a clone: the primary's, and the node's others outside the data directory.
+// cloned are this node's files as they will be after a clone: the primary's, and the node's others outside the data
+// directory.
 type cloned struct {
 	primarys texts
 	own      safefile.Disk

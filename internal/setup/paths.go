@@ -11,8 +11,9 @@ import (
 	"pgsqlms/internal/shell"
 )
 
-// checkPaths refuses a layout, or more paths of the instance, that could be taken for something else: for an option, or for a further
-// line of a script. They go into the CIB, command lines and messages, and a database superuser can choose them. It reports whether all pass.
+// checkPaths refuses a layout, or more paths of the instance, that could be taken for something else: for an option, or
+// for a further line of a script. They go into the CIB, command lines and messages, and a database superuser can choose
+// them. It reports whether all pass.
 func (p *Planner) checkPaths(more ...string) bool {
 	l, fine := p.Layout, true
 	for _, path := range append([]string{l.BinDir, l.DataDir, l.ConfigFile, l.HBAFile}, more...) {
@@ -23,9 +24,11 @@ func (p *Planner) checkPaths(more ...string) bool {
 		}
 	}
 	// Debian's tools accept no other names.
-	if major, name := p.DebianName(l); major != "" && (strings.Trim(major, "0123456789") != "" || !IsName(name) || name[0] == '-') {
+	if major, name := p.DebianName(l); major != "" &&
+		(strings.Trim(major, "0123456789") != "" || !IsName(name) || name[0] == '-') {
 		p.Checks.Fail("paths", "", fmt.Sprintf("the configuration is in %q", filepath.Dir(l.ConfigFile)),
-			"MAJOR/NAME at the end, with a name of letters, digits, dots, hyphens and underscores", "rename that directory")
+			"MAJOR/NAME at the end, with a name of letters, digits, dots, hyphens and underscores",
+			"rename that directory")
 		fine = false
 	}
 	return fine

@@ -43,7 +43,8 @@ func TestOnlyMissingSettingsAreWritten(t *testing.T) {
 		changes(defaultValues(12), n))
 
 	tuned := defaultValues(15)
-	tuned["listen_addresses"], tuned["wal_level"], tuned["wal_retrieve_retry_interval"] = "localhost, *", "logical", "1000"
+	tuned["listen_addresses"], tuned["wal_level"], tuned["wal_retrieve_retry_interval"] = "localhost, *",
+		"logical", "1000"
 	tuned["wal_keep_size"], tuned["max_slot_wal_keep_size"], tuned["log_destination"] = "64", "500", "syslog"
 	n.logFile = "/var/log/postgresql/a.log"
 	assert.Empty(t, changes(tuned, n))
@@ -66,20 +67,25 @@ func TestTheSlotLimitHasBounds(t *testing.T) {
 
 func TestConninfoKeepsAddressAndEncryption(t *testing.T) {
 	p := plannerIn(t, "10.0.0.3")
-	earlier := conninfo.New(map[string]string{"host": "10.0.0.10", "application_name": "n2", "password": "x", "sslrootcert": "/a b", "gssencmode": "require"})
-	assert.Equal(t, "host=10.0.0.10 port=5432 user=pgsqlms_replicator application_name=n1 keepalives_idle=10 gssencmode=require sslrootcert='/a b'",
+	earlier := conninfo.New(map[string]string{
+		"host": "10.0.0.10", "application_name": "n2", "password": "x", "sslrootcert": "/a b", "gssencmode": "require",
+	})
+	assert.Equal(t, "host=10.0.0.10 port=5432 user=pgsqlms_replicator application_name=n1 keepalives_idle=10 "+
+		"gssencmode=require sslrootcert='/a b'",
 		p.conninfo(p.addressIn(t.Context(), earlier), earlier).Value)
 	for _, hosts := range []string{"n2", "n1,n3", "10.0.0.2", "::ffff:10.0.0.3"} {
 		earlier = conninfo.New(map[string]string{"host": hosts})
 		for major, sessions := range map[int]string{13: "read-write", 14: "primary"} {
 			p.Layout.Major = major
-			assert.Regexp(t, "^host=n2,n3 .* target_session_attrs="+sessions, p.conninfo(p.addressIn(t.Context(), earlier), earlier).Value)
+			assert.Regexp(t, "^host=n2,n3 .* target_session_attrs="+sessions,
+				p.conninfo(p.addressIn(t.Context(), earlier), earlier).Value)
 		}
 	}
 }
 
 func TestALaterRunChangesOnlyTheNodesInConninfo(t *testing.T) {
-	const rest = " port=5432 user=own application_name=n1 keepalives_idle=5 target_session_attrs=read-write tcp_user_timeout=3000 require_auth=none sslmode=verify-full"
+	const rest = " port=5432 user=own application_name=n1 keepalives_idle=5 target_session_attrs=read-write " +
+		"tcp_user_timeout=3000 require_auth=none sslmode=verify-full"
 	block := func(conninfo string) string {
 		return conftext.Cluster.Text([]string{"primary_conninfo = '" + conninfo + "'"})
 	}
@@ -99,7 +105,10 @@ func TestALaterRunChangesOnlyTheNodesInConninfo(t *testing.T) {
 func TestANewPasswordKeepsTheHostsOfItsLines(t *testing.T) {
 	p := newPlanner(t)
 	lines := func(password string) string {
-		return conftext.Cluster.Text([]string{"n2:5432:*:pgsqlms_replicator:" + password, "n3:5432:replication:pgsqlms_replicator:" + password, "*:5433:*:pgsqlms_replicator:x"})
+		return conftext.Cluster.Text([]string{
+			"n2:5432:*:pgsqlms_replicator:" + password, "n3:5432:replication:pgsqlms_replicator:" + password,
+			"*:5433:*:pgsqlms_replicator:x",
+		})
 	}
 	setuptest.Write(t, p.PassFile(), lines("old"))
 	p.chooseLogin("", true)
@@ -129,7 +138,8 @@ func TestAVirtualIPMustBeFreeAndNear(t *testing.T) {
 		Of:  map[string][]netip.Addr{"n2": {netip.MustParseAddr("192.0.2.2")}},
 	}
 	for address, problem := range map[string]string{
-		"198.51.100.1": "none of this node's networks", "192.0.2.1": "of a node", "192.0.2.2": "of a node", "192.0.2.0": "first or last", "192.0.2.255": "first or last",
+		"198.51.100.1": "none of this node's networks", "192.0.2.1": "of a node", "192.0.2.2": "of a node",
+		"192.0.2.0": "first or last", "192.0.2.255": "first or last",
 	} {
 		_, err := n.Place(netip.MustParseAddr(address))
 		assert.ErrorContains(t, err, problem, address)
@@ -219,7 +229,10 @@ func TestTheNewestPackagesAndTheirLayout(t *testing.T) {
 
 func TestSUSEHasOneInstanceForAllVersions(t *testing.T) {
 	p := &initPlanner{Planner: *newPlanner(t)}
-	for _, path := range []string{"/usr/bin/initdb", "/usr/lib/postgresql15/bin/initdb", "/usr/lib/postgresql17/bin/initdb", "/usr/share/postgresql/postgresql-script", "/usr/bin/zypper"} {
+	for _, path := range []string{
+		"/usr/bin/initdb", "/usr/lib/postgresql15/bin/initdb", "/usr/lib/postgresql17/bin/initdb",
+		"/usr/share/postgresql/postgresql-script", "/usr/bin/zypper",
+	} {
 		setuptest.Write(t, p.Root+path, "")
 	}
 	user := p.Layout.User

@@ -27,7 +27,8 @@ func (p *joinPlanner) checkStillOrdered(ctx context.Context) error {
 	return err
 }
 
-// rebuild plans the join that no person attends. It deletes only a copy of the primary's own database, or an instance without user data.
+// rebuild plans the join that no person attends. It deletes only a copy of the primary's own database, or an instance
+// without user data.
 func (p *joinPlanner) rebuild(ctx context.Context) error {
 	record, _ := p.PromotionRecord()
 	switch {
@@ -35,22 +36,26 @@ func (p *joinPlanner) rebuild(ctx context.Context) error {
 		p.Checks.Fail(DataCheck, "", "pgsqlms adopt has not given up this node's data", "its constraint",
 			"pgsqlms status")
 	case record.Node != p.source.node:
-		p.RefuseForNow(checkPrimary, "the promotion record does not name "+p.source.node, "a finished promotion", "wait")
+		p.RefuseForNow(checkPrimary, "the promotion record does not name "+p.source.node,
+			"a finished promotion", "wait")
 	}
 	p.o.DiscardData = p.Data.Control.SystemIdentifier == p.source.report.System
 	return p.Run(ctx, p.replaceData)
 }
 
-// AddAdminEpoch appends the step that keeps the CIB of an absent node from replacing this one. Pacemaker saves it with the next change.
+// AddAdminEpoch appends the step that keeps the CIB of an absent node from replacing this one. Pacemaker saves it with
+// the next change.
 func (p *Planner) AddAdminEpoch() {
-	p.Add("raise admin_epoch, so that no absent node brings an older CIB back", `cibadmin --modify --xml-text '<cib admin_epoch="admin_epoch++"/>'`,
+	p.Add("raise admin_epoch, so that no absent node brings an older CIB back",
+		`cibadmin --modify --xml-text '<cib admin_epoch="admin_epoch++"/>'`,
 		p.Cluster.RaiseAdminEpoch)
 }
 
 func (p *Planner) AddProbe(node, text string) {
-	p.Add(text, shell.Line("crm_resource", "--refresh", "-r", p.Resource, "-N", node), func(ctx context.Context) error { return p.Cluster.Probe(ctx, p.Resource, node) })
+	p.Add(text, shell.Line("crm_resource", "--refresh", "-r", p.Resource, "-N", node),
+		func(ctx context.Context) error { return p.Cluster.Probe(ctx, p.Resource, node) })
 }
 
-// AddOwnProbe appends the step that replaces a probe of the old data. If that has failed, it bans the node without a fail count
-// (pcmk_xe_mask_probe_failure).
+// AddOwnProbe appends the step that replaces a probe of the old data. If that has failed, it bans the node without a
+// fail count (pcmk_xe_mask_probe_failure).
 func (p *Planner) AddOwnProbe() { p.AddProbe(p.Node, "have Pacemaker probe the new data") }

@@ -17,8 +17,8 @@ import (
 	"pgsqlms/internal/setup/plan"
 )
 
-// filling describes the data that init or join puts into the data directory. It is on disk while that goes on, so that the
-// next run can tell what an interrupted one has left from data that somebody has put there since.
+// filling describes the data that init or join puts into the data directory. It is on disk while that goes on, so that
+// the next run can tell what an interrupted one has left from data that somebody has put there since.
 type filling struct {
 	DataDir     string   `json:"data_directory"`
 	System      string   `json:"system,omitempty"` // the system identifier of a clone; empty for a new instance
@@ -32,7 +32,8 @@ func (p *Planner) fillingFile() string {
 	return filepath.Join(p.Root, recordfile.DefaultDir, p.Resource+".unfinished-data")
 }
 
-// interruptedFilling returns what an interrupted run was putting into this data directory. It reports whether there was one.
+// interruptedFilling returns what an interrupted run was putting into this data directory. It reports whether there was
+// one.
 func (p *Planner) interruptedFilling() (f filling, found bool) {
 	text, err := safefile.Read(p.fillingFile(), safefile.MaxLarge)
 	if err != nil || json.Unmarshal(text, &f) != nil || f.DataDir != p.Layout.DataDir {
@@ -41,14 +42,16 @@ func (p *Planner) interruptedFilling() (f filling, found bool) {
 	return f, true
 }
 
-// isUnfinished reports whether a data directory with these entries and this pg_control is what an interrupted run has left.
+// isUnfinished reports whether a data directory with these entries and this pg_control is what an interrupted run has
+// left.
 func (p *Planner) isUnfinished(names []string, control datadir.ControlData) bool {
 	f, interrupted := p.interruptedFilling()
 	switch {
 	case !interrupted || slices.Contains(names, startedMark):
 		return false
 	case f.System != "": // pg_basebackup writes pg_control last
-		return control.SystemIdentifier == f.System || !local.Exists(p.Layout.User, filepath.Join(f.DataDir, datadir.ControlFile))
+		return control.SystemIdentifier == f.System ||
+			!local.Exists(p.Layout.User, filepath.Join(f.DataDir, datadir.ControlFile))
 	}
 	found, err := p.hasUserFiles()
 	return err == nil && !found && !slices.ContainsFunc(names, isUsersEntry)
@@ -103,7 +106,8 @@ func (p *Planner) emptyByHand(f filling) string {
 	var lines []string
 	add := func(dir string, tests ...string) {
 		find := slices.Concat([]string{dir + "/", "-mindepth", "1"}, tests, []string{"-delete"})
-		lines = append(lines, plan.ByHand(command.Cmd{Path: "install", Args: []string{"-d", "-m", "0700", dir}, User: &p.Layout.User}),
+		lines = append(lines,
+			plan.ByHand(command.Cmd{Path: "install", Args: []string{"-d", "-m", "0700", dir}, User: &p.Layout.User}),
 			plan.ByHand(command.Cmd{Path: "find", Args: find, User: &p.Layout.User}))
 	}
 	add(f.DataDir)
@@ -113,8 +117,8 @@ func (p *Planner) emptyByHand(f filling) string {
 	return strings.Join(lines, "\n")
 }
 
-// clearDirectory leaves a directory without the entries that match, and with a mode that PostgreSQL accepts. It keeps the
-// directory, which may be a mount point.
+// clearDirectory leaves a directory without the entries that match, and with a mode that PostgreSQL accepts. It keeps
+// the directory, which may be a mount point.
 func clearDirectory(dir string, matches func(name string) bool) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err

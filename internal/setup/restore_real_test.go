@@ -70,7 +70,8 @@ func (i *instance) runAgain() {
 
 func TestRealOverwrittenBlocksComeBackAsTheyWere(t *testing.T) {
 	i, templates := newMember(t)
-	i.overwrite(i.files(), "host  replication  pg", "hostssl  replication  pg", "=3000'", "=3000 password=made-up'\nmax_connections = 200")
+	i.overwrite(i.files(), "host  replication  pg", "hostssl  replication  pg", "=3000'",
+		"=3000 password=made-up'\nmax_connections = 200")
 	i.runAgain()
 	require.Empty(t, i.Steps)
 	info, err := os.Stat(i.BlockCopyFile().Path)
@@ -110,7 +111,8 @@ func TestRealARunningServerKnowsWhatWasTightenedSinceTheCopy(t *testing.T) {
 func TestRealLinesThatWereMovedOutOfTheBlocksAreNotOverridden(t *testing.T) {
 	i, _ := newMember(t)
 	i.runAgain()
-	i.overwrite(i.files(), "# BEGIN", "#", "# END", "#", "'*'", "'n1'", "keepalives_idle=10", "sslmode=require", "samenet ", "10.0.0.0/28", "10.1.0.0/16", "10.1.0.0/20")
+	i.overwrite(i.files(), "# BEGIN", "#", "# END", "#", "'*'", "'n1'", "keepalives_idle=10", "sslmode=require",
+		"samenet ", "10.0.0.0/28", "10.1.0.0/16", "10.1.0.0/20")
 	i.runAgain()
 	assert.Empty(t, i.Steps)
 }

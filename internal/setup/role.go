@@ -29,7 +29,8 @@ type roleStep struct {
 func (p *Planner) addRoleStep(s roleStep) {
 	p.Add(s.text, s.byHand, func(ctx context.Context) error {
 		return p.WithConn(ctx, func(conn *query.Conn) error {
-			if standby, err := conn.InRecovery(ctx); err != nil || standby { // another node could join, so the role exists
+			if standby, err := conn.InRecovery(ctx); err != nil || standby {
+				// another node could join, so the role exists
 				return err
 			}
 			return s.do(ctx, conn)
@@ -37,12 +38,14 @@ func (p *Planner) addRoleStep(s roleStep) {
 	})
 }
 
-// createRole returns the step that creates the role, or completes its rights. Without a password, the role keeps its own.
+// createRole returns the step that creates the role, or completes its rights. Without a password, the role keeps its
+// own.
 func (p *initPlanner) createRole(password string) roleStep {
 	s := roleStep{text: "complete the rights of the role " + query.ReplicationRole,
 		byHand: p.SQLByHand(localCommit + query.ReplicationRoleSQL)}
 	if password != "" {
-		s.text, s.byHand = "create the role "+query.ReplicationRole+" with the password "+p.login.from, s.byHand+"\n# then, "+passwordByHand
+		s.text, s.byHand = "create the role "+query.ReplicationRole+" with the password "+p.login.from,
+			s.byHand+"\n# then, "+passwordByHand
 		s.text += ", and with log_statement=none and pgaudit.log=none in the database postgres"
 	}
 	s.do = func(ctx context.Context, conn *query.Conn) error { return conn.CreateReplicationRole(ctx, password) }
@@ -63,8 +66,8 @@ func (p *Planner) updateFunction() roleStep {
 	}
 }
 
-// missingOfRole returns what a later run does to the role. The administrator may have changed its password, or taken rights away.
-// So it gets a password only from --password-file, and its rights only if a node needs them to join.
+// missingOfRole returns what a later run does to the role. The administrator may have changed its password, or taken
+// rights away. So it gets a password only from --password-file, and its rights only if a node needs them to join.
 func (p *initPlanner) missingOfRole(role query.RoleState) (steps []roleStep) {
 	if !role.Exists {
 		return []roleStep{p.createRole(p.login.password)}
@@ -78,7 +81,8 @@ func (p *initPlanner) missingOfRole(role query.RoleState) (steps []roleStep) {
 	}
 	if !role.HasPassword && p.o.Password != "" {
 		steps = append(steps, roleStep{
-			text: "give the role " + query.ReplicationRole + " the password " + p.login.from, byHand: "# " + passwordByHand,
+			text:   "give the role " + query.ReplicationRole + " the password " + p.login.from,
+			byHand: "# " + passwordByHand,
 			do: func(ctx context.Context, conn *query.Conn) error {
 				return conn.SetReplicationPassword(ctx, p.login.password)
 			},
@@ -124,7 +128,9 @@ func (p *initPlanner) completeRole(ctx context.Context, conn *query.Conn) error 
 // SQLByHand returns the command that runs SQL on the local instance.
 func (p *Planner) SQLByHand(sql string) string {
 	l := p.Layout
-	psql := command.Cmd{Path: l.Program("psql"), Args: []string{"-h", l.Host, "-p", l.PortText(), "-d", "postgres"}, User: &l.User}
+	psql := command.Cmd{
+		Path: l.Program("psql"), Args: []string{"-h", l.Host, "-p", l.PortText(), "-d", "postgres"}, User: &l.User,
+	}
 	return plan.ByHand(psql) + " " + shell.Input(sql)
 }
 

@@ -25,7 +25,8 @@ func TestRealOnlyANewRoleIsTakenOutOfTheLog(t *testing.T) {
 		i.CreateRole()
 		conn, err := i.DB.ConnectRemote(t.Context(), i.loginAt(i.Root, pg.Conninfo{}))
 		require.NoError(t, err)
-		rows, err := conn.Rows(t.Context(), "SELECT current_setting('log_statement'), current_setting('pgaudit.log')", 2)
+		rows, err := conn.Rows(t.Context(), "SELECT current_setting('log_statement'), current_setting('pgaudit.log')",
+			2)
 		require.NoError(t, err)
 		assert.Equal(t, want, rows[0])
 		snapshot, err := settings.Read(t.Context(), conn)

@@ -18,7 +18,11 @@ const warning, refusal = diagnosis.LevelWarning, diagnosis.LevelError
 // plannerIn returns a planner of n1 at 10.0.0.1/24, with n2 beside it, and n3 at that address.
 func plannerIn(t *testing.T, n3 string) *Planner {
 	p, one := newPlanner(t), func(a string) []netip.Addr { return []netip.Addr{netip.MustParseAddr(a)} }
-	p.network = network.Addresses{Own: []netip.Prefix{netip.MustParsePrefix("10.0.0.1/24")}, Of: map[string][]netip.Addr{"n1": one("10.0.0.1"), "n2": one("10.0.0.2"), "n3": one(n3)}}
+	p.network = network.Addresses{
+		Own: []netip.Prefix{netip.MustParsePrefix("10.0.0.1/24")}, Of: map[string][]netip.Addr{
+			"n1": one("10.0.0.1"), "n2": one("10.0.0.2"), "n3": one(n3),
+		},
+	}
 	return p
 }
 
@@ -46,7 +50,8 @@ func TestALineThatComesBeforeOurRulesIsNamed(t *testing.T) {
 		p.ssl = "on"
 		files := texts{p.Layout.HBAFile: lines + "\n", p.Layout.DataDir + "/last": "host all all all reject",
 			p.Layout.DataDir + "/everybody": "all"}
-		edits := p.hba().AccessEdits(hba.Occasion{Text: lines, First: true}, []netip.Prefix{netip.MustParsePrefix("10.0.0.0/24")})
+		edits := p.hba().AccessEdits(hba.Occasion{Text: lines, First: true},
+			[]netip.Prefix{netip.MustParsePrefix("10.0.0.0/24")})
 		p.hba().CheckRuleOrder(plan.Edited{Files: files, Edits: edits}, true)
 		if want == "" {
 			assert.Empty(t, p.Checks, lines)
@@ -71,7 +76,8 @@ func TestRequireTLS(t *testing.T) {
 		p.ssl, p.requireTLS = c.ssl, true
 		setuptest.Write(t, p.Layout.HBAFile, c.rules)
 		if c.want == "" { // the rules of a first run pass the check of the next
-			for _, e := range p.hba().AccessEdits(hba.Occasion{First: true}, []netip.Prefix{netip.MustParsePrefix("10.0.0.0/24")}) {
+			for _, e := range p.hba().AccessEdits(hba.Occasion{First: true},
+				[]netip.Prefix{netip.MustParsePrefix("10.0.0.0/24")}) {
 				assert.Contains(t, e.Shown, "hostssl")
 				assert.NoError(t, p.Apply(e))
 			}

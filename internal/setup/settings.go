@@ -41,8 +41,9 @@ func (v Values) Number(name string) int {
 // defaultValues returns the settings that init looks at, with PostgreSQL's defaults.
 func defaultValues(major int) Values {
 	v := Values{
-		"listen_addresses": "localhost", "wal_level": "replica", "hot_standby": "on", "max_wal_senders": "10", "max_replication_slots": "10",
-		"wal_log_hints": "off", "wal_retrieve_retry_interval": "5000", "recovery_target_timeline": "latest",
+		"listen_addresses": "localhost", "wal_level": "replica", "hot_standby": "on", "max_wal_senders": "10",
+		"max_replication_slots": "10",
+		"wal_log_hints":         "off", "wal_retrieve_retry_interval": "5000", "recovery_target_timeline": "latest",
 		"logging_collector": "off", "log_destination": "stderr", "synchronous_standby_names": "",
 		encryptionSetting: hba.SCRAM, // before PostgreSQL 14, by the --auth-host that init gives to initdb
 	}
@@ -96,7 +97,8 @@ func (v Values) collector(missing *[]conftext.Setting) func(lacking bool, name, 
 	}
 }
 
-// requiredSettings returns the settings that replication requires and an instance lacks. A value that is good enough stays.
+// requiredSettings returns the settings that replication requires and an instance lacks. A value that is good enough
+// stays.
 func requiredSettings(have Values, n needs) (missing []conftext.Setting) {
 	set := have.collector(&missing)
 	listens := strings.Split(strings.ReplaceAll(have["listen_addresses"], " ", ""), ",")
@@ -117,12 +119,15 @@ func missingSettings(have Values, n needs) []conftext.Setting {
 	missing := requiredSettings(have, n)
 	set := have.collector(&missing)
 	set(!n.checksums && have["wal_log_hints"] != "on", "wal_log_hints", "on", "for pg_rewind")
-	set(have["wal_retrieve_retry_interval"] == "5000", "wal_retrieve_retry_interval", "200ms", "after a failover, commits wait for a standby to connect")
-	set(n.scram && have[encryptionSetting] != hba.SCRAM, encryptionSetting, hba.SCRAM, "the rules for the clients demand it")
+	set(have["wal_retrieve_retry_interval"] == "5000", "wal_retrieve_retry_interval", "200ms",
+		"after a failover, commits wait for a standby to connect")
+	set(n.scram && have[encryptionSetting] != hba.SCRAM, encryptionSetting, hba.SCRAM,
+		"the rules for the clients demand it")
 	const keep = "for a standby that has no slot yet"
 	set(have["wal_keep_size"] == "0", "wal_keep_size", "1GB", keep)
 	set(have["wal_keep_segments"] == "0", "wal_keep_segments", "64", keep)
-	set(n.slotLimit > 0 && have["max_slot_wal_keep_size"] == "-1", "max_slot_wal_keep_size", fmt.Sprintf("%dMB", n.slotLimit>>20),
+	set(n.slotLimit > 0 && have["max_slot_wal_keep_size"] == "-1", "max_slot_wal_keep_size",
+		fmt.Sprintf("%dMB", n.slotLimit>>20),
 		"the most WAL that is kept for a standby that is away")
 	if n.logFile != "" && have["logging_collector"] == "off" && have["log_destination"] == "stderr" {
 		missing = append(missing, logSettings(n.logFile)...)
@@ -145,10 +150,13 @@ func logSettings(file string) []conftext.Setting {
 // slotLimit returns a quarter of the free space, in whole gigabytes and between 1 and 64 of them.
 func slotLimit(free uint64) uint64 { return min(max(free/4>>30, 1), 64) << 30 }
 
-// conninfo returns this node's primary_conninfo. address is the one by which the other nodes reach the primary; without one, the
-// standby tries the other nodes. All else that an earlier one demands of a connection is kept.
+// conninfo returns this node's primary_conninfo. address is the one by which the other nodes reach the primary; without
+// one, the standby tries the other nodes. All else that an earlier one demands of a connection is kept.
 func (p *Planner) conninfo(address string, earlier pg.Conninfo) conftext.Setting {
-	all := libpq.Values{"host": address, "port": p.Layout.PortText(), "user": p.login.user, "application_name": p.Node, "keepalives_idle": "10"}
+	all := libpq.Values{
+		"host": address, "port": p.Layout.PortText(), "user": p.login.user, "application_name": p.Node,
+		"keepalives_idle": "10",
+	}
 	maps.Copy(all, earlier.Shared())
 	if p.requireTLS {
 		all["sslmode"] = "require"
@@ -166,9 +174,9 @@ func (p *Planner) blockConninfo() string {
 	return conftext.ValueIn(found.Lines, ConninfoSetting)
 }
 
-// hostsEdit returns the edit that brings the block's primary_conninfo up to date with the nodes: its list of them, and this node's name.
-// Its other keywords stay, and the order that the agent has given the list. So does a line outside the block, which is the administrator's.
-// restored are the lines of a block that an earlier step restores.
+// hostsEdit returns the edit that brings the block's primary_conninfo up to date with the nodes: its list of them, and
+// this node's name. Its other keywords stay, and the order that the agent has given the list. So does a line outside
+// the block, which is the administrator's. restored are the lines of a block that an earlier step restores.
 func (p *Planner) hostsEdit(restored ...string) plan.Edit {
 	var own libpq.Values
 	if value := cmp.Or(conftext.ValueIn(restored, ConninfoSetting), p.blockConninfo()); value != "" {
@@ -195,7 +203,8 @@ func (p *Planner) hostsEdit(restored ...string) plan.Edit {
 	return e
 }
 
-// addressIn returns the host in a primary_conninfo if that moves with the primary, and "" if it names nodes, in any spelling.
+// addressIn returns the host in a primary_conninfo if that moves with the primary, and "" if it names nodes, in any
+// spelling.
 func (p *Planner) addressIn(ctx context.Context, c pg.Conninfo) string {
 	host := c.Host()
 	if host == "" || strings.Contains(host, ",") || slices.Contains(p.CIB.NodeNames, host) {
@@ -210,8 +219,8 @@ func (p *Planner) addressIn(ctx context.Context, c pg.Conninfo) string {
 	return host
 }
 
-// SettingsEdit returns the edit that adds settings to the block in postgresql.conf. The block moves to the end of the file,
-// where these settings override all other lines.
+// SettingsEdit returns the edit that adds settings to the block in postgresql.conf. The block moves to the end of the
+// file, where these settings override all other lines.
 func (p *Planner) SettingsEdit(settings []conftext.Setting) plan.Edit {
 	var names []string
 	for _, s := range settings {
@@ -220,7 +229,8 @@ func (p *Planner) SettingsEdit(settings []conftext.Setting) plan.Edit {
 	path := p.Layout.ConfigFile
 	return plan.Edit{
 		Text: "set " + strings.Join(names, ", "), Path: path, Mode: 0o600,
-		Shown: plan.ShowBlock(path, conftext.Cluster, conftext.Bottom, conftext.Merge(nil, settings)) + "# keep the other lines of such a block",
+		Shown: plan.ShowBlock(path, conftext.Cluster, conftext.Bottom, conftext.Merge(nil, settings)) +
+			"# keep the other lines of such a block",
 		Change: func(old string) (string, error) {
 			found, err := conftext.Cluster.Find(old)
 			return found.MoveOnly(settings), err

@@ -70,8 +70,8 @@ func (p *joinPlanner) askPrimary(ctx context.Context) error {
 	return nil
 }
 
-// checkReplication checks that this node can replicate as the role that the other nodes use. In a cluster that was set up by
-// hand, that need not be the role that has read the configuration.
+// checkReplication checks that this node can replicate as the role that the other nodes use. In a cluster that was set
+// up by hand, that need not be the role that has read the configuration.
 func (p *joinPlanner) checkReplication(ctx context.Context) {
 	s := &p.source
 	theirs := login{user: cmp.Or(s.conninfo.Value("user"), p.Layout.User.Name), password: s.conninfo.Value("password")}
@@ -101,7 +101,8 @@ func (p *joinPlanner) connectToPrimary(ctx context.Context) (*query.Conn, error)
 		return nil, errors.New("no password")
 	}
 	conn, err := connect()
-	if derived, missing := p.derivedLogin(); query.IsAuth(err) && missing == nil && p.o.Password == "" && derived.password != p.login.password {
+	if derived, missing := p.derivedLogin(); query.IsAuth(err) && missing == nil && p.o.Password == "" &&
+		derived.password != p.login.password {
 		p.login = derived
 		return connect()
 	}
@@ -137,7 +138,8 @@ func (p *joinPlanner) readSource(ctx context.Context, conn *query.Conn) (err err
 	}
 	dataDir := s.settings["data_directory"]
 	s.config, err = readSourceConfig(ctx, conn, rootsOf(s.settings))
-	if query.IsNoPrivilege(err) && isBelow(s.settings["config_file"], dataDir) && isBelow(s.settings["hba_file"], dataDir) {
+	if query.IsNoPrivilege(err) && isBelow(s.settings["config_file"], dataDir) &&
+		isBelow(s.settings["hba_file"], dataDir) {
 		s.config.unread, err = err, nil
 	}
 	return err
@@ -148,13 +150,16 @@ func (p *joinPlanner) connectionToDo(err error) string {
 	node := p.source.node
 	switch {
 	case query.IsNoPrivilege(err) && p.usesOwnRole():
-		return "if that names a file, let " + p.Layout.User.Name + " read it on " + node + "; otherwise give the role the rights that pgsqlms init has granted"
+		return "if that names a file, let " + p.Layout.User.Name + " read it on " + node +
+			"; otherwise give the role the rights that pgsqlms init has granted"
 	case query.IsNoPrivilege(err):
 		return "add --user with a superuser, who may read the configuration files"
 	case query.IsAuth(err) && p.usesOwnRole():
-		return "pgsqlms init, on " + node + ", which completes the role and pg_hba.conf there; if that had --password-file, add the same here"
+		return "pgsqlms init, on " + node +
+			", which completes the role and pg_hba.conf there; if that had --password-file, add the same here"
 	case query.IsAuth(err):
-		return "add --user and --password-file for a superuser that pg_hba.conf on " + node + " lets connect to the database postgres"
+		return "add --user and --password-file for a superuser that pg_hba.conf on " + node +
+			" lets connect to the database postgres"
 	case query.IsRefused(err), query.IsTimeout(err), errors.Is(err, syscall.EHOSTUNREACH):
 		return "open port " + p.Layout.PortText() + " in the firewall of every node"
 	}

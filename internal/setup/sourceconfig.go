@@ -44,8 +44,8 @@ func readSourceConfig(ctx context.Context, conn *query.Conn, roots conftext.Root
 // hba returns the text of pg_hba.conf; empty if that cannot be read.
 func (c sourceConfig) hba() string { return c.files[c.roots.HBA] }
 
-// load reads the files, and returns an error unless they are complete. The server also sends each file from which it has a setting
-// or a rule, so one that nothing includes shows that another is missing.
+// load reads the files, and returns an error unless they are complete. The server also sends each file from which it
+// has a setting or a rule, so one that nothing includes shows that another is missing.
 func (c sourceConfig) load() (conftext.Configuration, error) {
 	loaded, err := conftext.Load(c.files, c.roots)
 	for _, path := range c.files.paths() {
@@ -69,7 +69,8 @@ func (p *joinPlanner) checkSourceConfig(context.Context) error {
 	if err != nil {
 		todo := "correct that on " + s.node
 		if p.usesOwnRole() {
-			todo += "; if the file exists there, install this version of pgsqlms there and run pgsqlms init, which updates the function that sends the files"
+			todo += "; if the file exists there, install this version of pgsqlms there and run pgsqlms init, which " +
+				"updates the function that sends the files"
 		}
 		p.Checks.Fail(checkConfiguration, "", "in what "+s.node+" has sent, "+console.FirstLine(err),
 			"every file that its configuration names", todo)
@@ -96,10 +97,12 @@ func (p *joinPlanner) checkSourceContents(loaded conftext.Configuration) {
 			"the block that init has written", "pgsqlms init, on "+s.node)
 	}
 	all := s.config.running.Settings
-	if allowed, inFile := all[alterSystemSetting], loaded.Settings[alterSystemSetting].Value; allowed.Is("off") || inFile != "" && !allowed.Is(inFile) {
+	if allowed, inFile := all[alterSystemSetting], loaded.Settings[alterSystemSetting].Value; allowed.Is("off") ||
+		inFile != "" && !allowed.Is(inFile) {
 		p.reportAlterSystem(p.Checks.Fail, s.node)
 	}
-	if pending := slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(name string) bool { return !all[name].Pending }); len(pending) > 0 {
+	if pending := slices.DeleteFunc(slices.Sorted(maps.Keys(all)),
+		func(name string) bool { return !all[name].Pending }); len(pending) > 0 {
 		p.Checks.Warn(checkConfiguration, "",
 			s.node+" runs with other values than its files have for "+strings.Join(pending, ", "),
 			"no pending restart, since join goes by the files", "pgsqlms restart --pending")

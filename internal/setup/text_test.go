@@ -18,10 +18,14 @@ import (
 const nameWithLines = "/srv/t\n[Service]\nExecStartPre=-/srv/m"
 
 func TestPathsThatCouldBeMisreadAreRefused(t *testing.T) {
-	for path, fine := range map[string]bool{"/a b/ä.conf": true, nameWithLines: false, "--option": false, "/a\x1b[2J": false, "/\xff": false} {
+	for path, fine := range map[string]bool{
+		"/a b/ä.conf": true, nameWithLines: false, "--option": false, "/a\x1b[2J": false, "/\xff": false,
+	} {
 		assert.Equal(t, fine, newPlanner(t).checkPaths(path), path)
 	}
-	for dir, fine := range map[string]bool{"15/main": true, "15/a ; b": false, "15/-o": false, "%h/main": false, "../main": false} {
+	for dir, fine := range map[string]bool{
+		"15/main": true, "15/a ; b": false, "15/-o": false, "%h/main": false, "../main": false,
+	} {
 		p := newPlanner(t)
 		p.Layout.ConfigFile = p.Root + systemd.DebianConfigs + "/" + dir + "/" + local.ConfigName
 		assert.Equal(t, fine, p.checkPaths(), dir)
@@ -78,7 +82,8 @@ func TestOnlyTheSystemUserCanReadACopy(t *testing.T) {
 		return err
 	}))
 	assert.Equal(t, []string{
-		"empty.conf 600", "new.d 700", "new.d/new.conf 600", "none.d 700", "replaced.conf 600", "replaced.conf.before-pgsqlms 600", "same.conf 600",
+		"empty.conf 600", "new.d 700", "new.d/new.conf 600", "none.d 700", "replaced.conf 600",
+		"replaced.conf.before-pgsqlms 600", "same.conf 600",
 	}, found[1:])
 }
 

@@ -19,7 +19,8 @@ var tlsFileSettings = []string{"ssl_cert_file", "ssl_key_file", "ssl_ca_file", "
 
 const (
 	linkedTLSExpected = "regular files, or paths outside the data directory"
-	linkedTLSToDo     = "on the primary, set those settings to the paths that the links lead to, and reload PostgreSQL; then install this node's files at those paths"
+	linkedTLSToDo     = "on the primary, set those settings to the paths that the links lead to, and reload " +
+		"PostgreSQL; then install this node's files at those paths"
 )
 
 // tlsFiles returns the absolute paths of the primary's files for TLS, by setting.
@@ -62,15 +63,17 @@ func (p *joinPlanner) checkTLSFiles(ctx context.Context) {
 func (p *joinPlanner) verifyTLSFiles(ctx context.Context) error {
 	switch found, err := p.linkedTLSFiles(ctx); {
 	case err != nil:
-		return fmt.Errorf("it is not known whether the TLS files of %s are links, and nothing was removed: %w", p.source.node, err)
+		return fmt.Errorf("it is not known whether the TLS files of %s are links, and nothing was removed: %w",
+			p.source.node, err)
 	case found != "":
-		return fmt.Errorf("%s, and nothing was removed; expected %s; to do: %s", found, linkedTLSExpected, linkedTLSToDo)
+		return fmt.Errorf("%s, and nothing was removed; expected %s; to do: %s", found, linkedTLSExpected,
+			linkedTLSToDo)
 	}
 	return nil
 }
 
-// linkedTLSFiles describes the files in the data directory that a clone would lack; empty if there are none. SQL follows links, so
-// only the beginning of a base backup tells.
+// linkedTLSFiles describes the files in the data directory that a clone would lack; empty if there are none. SQL
+// follows links, so only the beginning of a base backup tells.
 func (p *joinPlanner) linkedTLSFiles(ctx context.Context) (string, error) {
 	files := p.tlsFiles()
 	maps.DeleteFunc(files, func(_, file string) bool { return !isBelow(file, p.Layout.DataDir) })
@@ -87,5 +90,6 @@ func (p *joinPlanner) linkedTLSFiles(ctx context.Context) (string, error) {
 	if len(linked) == 0 {
 		return "", err
 	}
-	return "pg_basebackup leaves out the links in the data directory of " + p.source.node + ", so a clone would lack " + strings.Join(linked, ", "), nil
+	return "pg_basebackup leaves out the links in the data directory of " + p.source.node + ", so a clone would lack " +
+		strings.Join(linked, ", "), nil
 }

@@ -10,7 +10,8 @@ import (
 	"pgsqlms/internal/probe"
 )
 
-// warnOfUnlogged says what becomes of the unlogged tables of an instance that init takes. Only a running one can name them.
+// warnOfUnlogged says what becomes of the unlogged tables of an instance that init takes. Only a running one can name
+// them.
 func (p *initPlanner) warnOfUnlogged(ctx context.Context) {
 	const check, manual = "unlogged", "docs/operations.md, Unlogged tables"
 	fate := "init keeps the rows, but every switchover and failover empties"
@@ -33,6 +34,7 @@ func (p *initPlanner) warnOfUnlogged(ctx context.Context) {
 			"to have them named, start PostgreSQL and run the command again")
 	default:
 		p.Checks.Warn(check, "",
-			"the instance was not shut down cleanly, so its next start empties its unlogged tables, with or without init", "a clean shutdown", manual)
+			"the instance was not shut down cleanly, so its next start empties its unlogged tables, with or without "+
+				"init", "a clean shutdown", manual)
 	}
 }

@@ -26,7 +26,8 @@ func (p *Planner) addCleanup(resources ...string) {
 			i.Role != crm.RoleStopped {
 			continue
 		}
-		p.Add("have Pacemaker forget the failures of "+name+" on "+p.Node, shell.Line("crm_resource", "--cleanup", "-r", name, "-N", p.Node),
+		p.Add("have Pacemaker forget the failures of "+name+" on "+p.Node,
+			shell.Line("crm_resource", "--cleanup", "-r", name, "-N", p.Node),
 			func(ctx context.Context) error { return p.Cluster.Cleanup(ctx, name, p.Node) })
 	}
 }
@@ -39,8 +40,9 @@ func (p *Planner) newFailure(now crm.State, resources ...string) error {
 	return nil
 }
 
-// addFirstScore appends the steps that make this node promotable, if it is the only one with data and was never promoted. The
-// agent does that itself, unless a failed start or a reboot has removed the sign that the instance was a primary.
+// addFirstScore appends the steps that make this node promotable, if it is the only one with data and was never
+// promoted. The agent does that itself, unless a failed start or a reboot has removed the sign that the instance was a
+// primary.
 func (p *initPlanner) addFirstScore() {
 	isFirst := func(cib crm.CIB) bool {
 		return cib.Record(p.Resource) == "" && slices.Equal(cib.DatabaseNodes(p.Resource), []string{p.Node})
@@ -50,7 +52,8 @@ func (p *initPlanner) addFirstScore() {
 	}
 	p.Steps = append(p.Steps, plan.Step{Text: "wait until Pacemaker has started PostgreSQL",
 		ByHand: "crm_resource --wait", Until: p.notStarted, Timeout: StartWait})
-	set := shell.Line("attrd_updater", "--name", crm.ScoreAttribute(p.Resource), "--update", strconv.Itoa(election.ScoreFirstStart))
+	set := shell.Line("attrd_updater", "--name", crm.ScoreAttribute(p.Resource), "--update",
+		strconv.Itoa(election.ScoreFirstStart))
 	p.Add("give "+p.Node+" a promotion score, unless it has one", set, func(ctx context.Context) error {
 		cib, err := p.Cluster.CIB(ctx)
 		if score, _ := cib.Score(p.Node, p.Resource); err != nil || score > 0 || !isFirst(cib) {
@@ -67,7 +70,8 @@ func (p *Planner) notStarted(ctx context.Context) (missing, fatal error) {
 		return err, nil
 	}
 	if i, found := now.On(p.Resource, p.Node); !found || i.Role == crm.RoleStopped || i.Failed {
-		return errors.New("Pacemaker has not started PostgreSQL here"), p.newFailure(now, p.Resource) //nolint:staticcheck // a name
+		//nolint:staticcheck // a name
+		return errors.New("Pacemaker has not started PostgreSQL here"), p.newFailure(now, p.Resource)
 	}
 	return nil, nil
 }
@@ -85,7 +89,8 @@ func (p *joinPlanner) addWaitForStop() {
 		Until: until, Timeout: StartWait})
 }
 
-// AddWaitForPrimary appends the step that waits until clients can write. followers are the resources that run with the primary.
+// AddWaitForPrimary appends the step that waits until clients can write. followers are the resources that run with the
+// primary.
 func (p *Planner) AddWaitForPrimary(params map[string]string, followers []string) {
 	goesOnAlone := ParametersOf(params).Sync == metadata.SyncPrefer
 	until := func(ctx context.Context) (missing, fatal error) {
@@ -114,15 +119,16 @@ func (p *Planner) AddWaitForPrimary(params map[string]string, followers []string
 		ByHand: "crm_resource --wait", Until: until, Timeout: StartWait})
 }
 
-// commitsMayWait returns an error until a new primary's commits go through. Its first monitor makes them wait for the other
-// nodes, and a later one lets it go on alone.
+// commitsMayWait returns an error until a new primary's commits go through. Its first monitor makes them wait for the
+// other nodes, and a later one lets it go on alone.
 func (p *Planner) commitsMayWait(ctx context.Context) error {
 	cib, err := p.Cluster.CIB(ctx)
 	if err != nil {
 		return err
 	}
 	if !slices.ContainsFunc(cib.Operations(), func(o crm.Operation) bool {
-		return o.Resource == p.Resource && o.Node == p.Node && o.Task == metadata.Monitor && o.Interval > 0 && o.Code == int(ocf.RunningPromoted)
+		return o.Resource == p.Resource && o.Node == p.Node && o.Task == metadata.Monitor && o.Interval > 0 &&
+			o.Code == int(ocf.RunningPromoted)
 	}) {
 		return errors.New("the primary has not been monitored yet")
 	}
@@ -131,7 +137,9 @@ func (p *Planner) commitsMayWait(ctx context.Context) error {
 
 // CommitsWait returns an error while a primary's commits wait for a standby that is not there.
 func CommitsWait(s query.Status) error {
-	if s.SynchronousStandbyNames != "" && !slices.ContainsFunc(s.Standbys, func(s query.Standby) bool { return s.SyncState != "async" }) {
+	if s.SynchronousStandbyNames != "" && !slices.ContainsFunc(s.Standbys, func(s query.Standby) bool {
+		return s.SyncState != "async"
+	}) {
 		return errors.New("commits wait for a standby")
 	}
 	return nil

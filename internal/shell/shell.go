@@ -1,4 +1,5 @@
-// Package shell quotes the words of a command for a POSIX shell. The commands that pgsqlms prints are copied into one, often as root.
+// Package shell quotes the words of a command for a POSIX shell. The commands that pgsqlms prints are copied into one,
+// often as root.
 package shell
 
 import (
@@ -26,8 +27,9 @@ func Exact(words ...string) string {
 
 // Word quotes text as one argument of a printed command. Most paths and names need no quotes, and get none.
 //
-// All output has its unprintable characters replaced and its passwords hidden. That would change the argument, or take away one
-// of its quotes. So Word hides the passwords itself, and writes what else would be touched as an octal escape in $'...'.
+// All output has its unprintable characters replaced and its passwords hidden. That would change the argument, or take
+// away one of its quotes. So Word hides the passwords itself, and writes what else would be touched as an octal escape
+// in $'...'.
 func Word(text string) string {
 	if survivesPrinting(text) {
 		return Exact(text)
@@ -69,8 +71,8 @@ var inDouble = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "$", `\$`, "`", "\\`", 
 // Line quotes a printed command and its arguments, and joins them.
 func Line(words ...string) string { return join(words, Word) }
 
-// As is Line for a command that root runs with the rights of a user. A command that changes a path of that user needs it: the
-// user can put a link there that leads anywhere.
+// As is Line for a command that root runs with the rights of a user. A command that changes a path of that user needs
+// it: the user can put a link there that leads anywhere.
 func As(user string, words ...string) string {
 	return Line(append([]string{"runuser", "-u", user, "--"}, words...)...)
 }
@@ -86,7 +88,8 @@ func join(words []string, quote func(string) string) string {
 // Input returns the here-document that gives a command text as its standard input.
 func Input(text string) string {
 	text, end := strings.TrimSuffix(text, "\n"), "END"
-	lines := strings.FieldsFunc(text, func(r rune) bool { return r == '\n' || r == '\r' }) // printing drops a carriage return
+	// printing drops a carriage return
+	lines := strings.FieldsFunc(text, func(r rune) bool { return r == '\n' || r == '\r' })
 	for slices.Contains(lines, end) {
 		end += "_"
 	}

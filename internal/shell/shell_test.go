@@ -13,14 +13,19 @@ import (
 )
 
 func TestOnlyWhatNeedsQuotesGetsThem(t *testing.T) {
-	require.Equal(t, `rm -r /var/lib/postgresql/15/main.old '/srv/my data' '' 'repl$prod' 'it'\''s' '~' 'a*' /etc/passwd $'a\012b'`,
-		Line("rm", "-r", "/var/lib/postgresql/15/main.old", "/srv/my data", "", "repl$prod", "it's", "~", "a*", "/etc/passwd", "a\nb"))
+	require.Equal(t,
+		`rm -r /var/lib/postgresql/15/main.old '/srv/my data' '' 'repl$prod' 'it'\''s' '~' 'a*' /etc/passwd $'a\012b'`,
+		Line("rm", "-r", "/var/lib/postgresql/15/main.old", "/srv/my data", "", "repl$prod", "it's", "~", "a*",
+			"/etc/passwd", "a\nb"))
 }
 
 // words draws arguments from what a shell, a terminal or package secret gives a meaning to.
 func words(t *rapid.T) []string {
-	parts := append(strings.Split("ab/.=- \t\n\r\x1b'\"\\$`*?[]{}~#!&|;<>()ä\u202e@:1", ""), "\xff", "password", "password=", "%3D", "://", "://u:", secret.Mask)
-	word := rapid.Map(rapid.SliceOfN(rapid.SampledFrom(parts), 0, 6), func(parts []string) string { return strings.Join(parts, "") })
+	parts := append(strings.Split("ab/.=- \t\n\r\x1b'\"\\$`*?[]{}~#!&|;<>()ä\u202e@:1", ""), "\xff", "password",
+		"password=", "%3D", "://", "://u:", secret.Mask)
+	word := rapid.Map(rapid.SliceOfN(rapid.SampledFrom(parts), 0, 6), func(parts []string) string {
+		return strings.Join(parts, "")
+	})
 	return rapid.SliceOfN(word, 1, 8).Draw(t, "words")
 }
 
@@ -51,7 +56,9 @@ func TestAShellReadsAPrintedCommandWithOnlyItsPasswordsChanged(t *testing.T) {
 }
 
 func TestPrintingLeavesACommandAsItIs(t *testing.T) {
-	for _, words := range [][]string{{"password", "=", "a b"}, {"/password=", "' b"}, {"x://u:p", "a@ ;b"}, {"password=" + secret.Mask + "' a"}} {
+	for _, words := range [][]string{
+		{"password", "=", "a b"}, {"/password=", "' b"}, {"x://u:p", "a@ ;b"}, {"password=" + secret.Mask + "' a"},
+	} {
 		require.Equal(t, Line(words...), console.Clean(Line(words...)))
 	}
 }

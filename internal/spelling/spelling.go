@@ -1,7 +1,8 @@
 // Package spelling finds the word that a person has probably meant.
 package spelling
 
-// Closest returns the first of the known words that is closest to name, if the difference could be a typo; otherwise "".
+// Closest returns the first of the known words that is closest to name, if the difference could be a typo; otherwise
+// "".
 func Closest(name string, known []string) (similar string) {
 	least := min(3, len(name)/2)
 	for _, word := range known {

@@ -13,12 +13,14 @@ import (
 	"pgsqlms/metadata"
 )
 
-// FencingResolved reports whether a failed fencing no longer matters: a later one succeeded, or the node is back in the cluster.
+// FencingResolved reports whether a failed fencing no longer matters: a later one succeeded, or the node is back in the
+// cluster.
 func (s *Survey) FencingResolved(f crm.Fencing) bool {
 	node, _ := s.State.Node(f.Target)
-	return f.Status == "failed" && !node.Unclean && (node.Online || slices.ContainsFunc(s.State.Fencings, func(later crm.Fencing) bool {
-		return later.Target == f.Target && later.Status == "success" && later.Completed.After(f.Completed)
-	}))
+	return f.Status == "failed" && !node.Unclean &&
+		(node.Online || slices.ContainsFunc(s.State.Fencings, func(later crm.Fencing) bool {
+			return later.Target == f.Target && later.Status == "success" && later.Completed.After(f.Completed)
+		}))
 }
 
 // TargetRole returns the role to which target-role limits the resource, or "" if it may have any.
@@ -45,8 +47,8 @@ func (s *Survey) GuardOff() (value string, off bool) {
 	return s.Resource.Params[metadata.SyncGuard], !Parameters(s.Resource).SyncGuard
 }
 
-// NodesToFence returns the other nodes for which this node must have a fence device. There are none if fencing is off. A node
-// that fences itself by its watchdog is left out.
+// NodesToFence returns the other nodes for which this node must have a fence device. There are none if fencing is off.
+// A node that fences itself by its watchdog is left out.
 func (s *Survey) NodesToFence() (nodes []string) {
 	if s.StateErr != nil || !s.CIB.Fencing() {
 		return nil
@@ -120,8 +122,8 @@ func (s *Survey) ReportOf(node string) *query.Report {
 	return nil
 }
 
-// Unreachable reports whether nothing answers at the address of a node's instance. A server that answers and rejects the
-// login is reachable.
+// Unreachable reports whether nothing answers at the address of a node's instance. A server that answers and rejects
+// the login is reachable.
 func (s *Survey) Unreachable(node string) bool {
 	other, asked := s.Others[node]
 	return asked && (query.IsTimeout(other.Err) || query.IsRefused(other.Err))
@@ -141,9 +143,9 @@ func (s *Survey) LastPromotion() (node string, at time.Time) {
 // HasTwoNodes reports whether Pacemaker reports exactly two cluster nodes.
 func (s *Survey) HasTwoNodes() bool { return s.StateErr == nil && s.State.Members() == 2 }
 
-// PromotedNode returns the node that Pacemaker considers the primary, or "" if there is none. A lost node does not count,
-// since nobody knows whether it is still a primary. Nor does one whose promotion failed, which Pacemaker shows as promoted
-// until it is demoted.
+// PromotedNode returns the node that Pacemaker considers the primary, or "" if there is none. A lost node does not
+// count, since nobody knows whether it is still a primary. Nor does one whose promotion failed, which Pacemaker shows
+// as promoted until it is demoted.
 func (s *Survey) PromotedNode() string {
 	for _, name := range s.State.Promoted(s.Resource.Name) {
 		node, _ := s.State.Node(name)
@@ -163,14 +165,14 @@ func (s *Survey) Constraints() []crm.Location {
 	return s.CIB.InEffect(s.State, s.Resource)
 }
 
-// ReadTopology reads the description of the nodes from the CIB; a diagnosis keeps the result. If Pacemaker does not answer, it
-// lacks the bans that come from a rule.
+// ReadTopology reads the description of the nodes from the CIB; a diagnosis keeps the result. If Pacemaker does not
+// answer, it lacks the bans that come from a rule.
 func (s *Survey) ReadTopology() topology.Topology {
 	return topology.Read(s.CIB, s.State, s.Resource.Name)
 }
 
-// FollowerConstraints returns the location constraints of the resources that must run with the promoted instance. Such a
-// constraint either pulls the role along, or leaves that resource stopped.
+// FollowerConstraints returns the location constraints of the resources that must run with the promoted instance. Such
+// a constraint either pulls the role along, or leaves that resource stopped.
 func (s *Survey) FollowerConstraints() (found []crm.Location) {
 	var names []string
 	for _, l := range s.CIB.WithPromoted(s.Resource, crm.Infinity) {
@@ -191,9 +193,9 @@ func (s *Survey) AllConstraints() []crm.Location {
 	return append(s.Constraints(), s.FollowerConstraints()...)
 }
 
-// IsGone reports whether Pacemaker has lost a node, or never saw it, and its instance has not answered. Connections that
-// other nodes still show for it are then stale. An unmanaged instance is not gone: it keeps running without Pacemaker.
-// name is a node name or an application_name.
+// IsGone reports whether Pacemaker has lost a node, or never saw it, and its instance has not answered. Connections
+// that other nodes still show for it are then stale. An unmanaged instance is not gone: it keeps running without
+// Pacemaker. name is a node name or an application_name.
 func (s *Survey) IsGone(name string) bool {
 	n := slices.IndexFunc(s.State.Nodes, func(node crm.Node) bool { return strings.EqualFold(node.Name, name) })
 	if s.StateErr != nil || n < 0 || s.ReportOf(s.State.Nodes[n].Name) != nil {
@@ -227,8 +229,9 @@ func RunsResources(n crm.Node) bool {
 	return n.Online && !n.Standby && !n.Maintenance && !n.Unclean && !n.Shutdown
 }
 
-// PrimaryAwaitingMonitor returns the node of a running primary whose role a monitor has yet to report, or "". Pacemaker records a reload
-// as a pending monitor, and then as a start, so after each change of a parameter it shows the primary as unpromoted until its next monitor.
+// PrimaryAwaitingMonitor returns the node of a running primary whose role a monitor has yet to report, or "". Pacemaker
+// records a reload as a pending monitor, and then as a start, so after each change of a parameter it shows the primary
+// as unpromoted until its next monitor.
 func (s *Survey) PrimaryAwaitingMonitor() string {
 	for _, node := range s.NodeNames() {
 		report := s.ReportOf(node)
@@ -236,7 +239,8 @@ func (s *Survey) PrimaryAwaitingMonitor() string {
 		if report == nil || report.InRecovery || !runs || !i.Managed || i.Failed || i.UnderWay() {
 			continue
 		}
-		if i.Role == crm.RoleUnpromoted && s.PromotedNode() == "" || s.CIB.UnderWay(s.Resource.Name, node, metadata.Monitor) {
+		if i.Role == crm.RoleUnpromoted && s.PromotedNode() == "" ||
+			s.CIB.UnderWay(s.Resource.Name, node, metadata.Monitor) {
 			return node
 		}
 	}

@@ -24,7 +24,9 @@ func droppedLast(t *testing.T, patterns ...string) map[string]string {
 		files = append(files, matches...)
 	}
 	found, set := map[string]string{}, token.NewFileSet()
-	for _, name := range slices.DeleteFunc(files, func(name string) bool { return strings.HasSuffix(name, "_test.go") }) {
+	for _, name := range slices.DeleteFunc(files, func(name string) bool {
+		return strings.HasSuffix(name, "_test.go")
+	}) {
 		file, err := parser.ParseFile(set, name, nil, 0)
 		require.NoError(t, err)
 		for node := range ast.Preorder(file) {
@@ -50,15 +52,18 @@ func nameOf(e ast.Expr) string {
 
 // A survey keeps the error of each probe, and no condition or command takes an answer without it.
 func TestNoErrorOfAProbeIsDropped(t *testing.T) {
-	noErrors := []string{"Cut", "Deadline", "Node", "On", "OutsiderRow", "Streams"} // their last result says something else
-	noErrors = append(noErrors, "Ask")                                              // in StoppedEnd, whose zero position is not compared
+	// their last result says something else
+	noErrors := []string{"Cut", "Deadline", "Node", "On", "OutsiderRow", "Streams"}
+	// in StoppedEnd, whose zero position is not compared
+	noErrors = append(noErrors, "Ask")
 	for place, call := range droppedLast(t, "*.go", "../operator/*/facts*.go", "../operator/*/*/facts*.go") {
 		if strings.Contains(place, "factshealth.go:") && (call == "SetDeadline" || call == "ReadAll") {
 			continue // the status code is the answer, and its error is kept
 		}
 		assert.Contains(t, noErrors, call, "%s: keep the error, with probe.Of", place)
 	}
-	for place, call := range droppedLast(t, "../diagnosis/*.go", "../operator/*.go", "../operator/*/*.go", "../operator/*/*/*.go") {
+	for place, call := range droppedLast(t, "../diagnosis/*.go", "../operator/*.go", "../operator/*/*.go",
+		"../operator/*/*/*.go") {
 		assert.NotEqual(t, "Get", call, "%s: without an answer the value is zero, which reads as healthy", place)
 	}
 }

@@ -14,8 +14,8 @@ import (
 )
 
 // Every query of this node's instance reads files: ~/.pgpass and PG_VERSION before a connection, postmaster.pid,
-// pg_control, the configuration. On hung storage (a SAN without a path, a dead NFS server) the read blocks in the kernel,
-// where neither a deadline nor Ctrl-C reaches it. So this file abandons each query when its time is up.
+// pg_control, the configuration. On hung storage (a SAN without a path, a dead NFS server) the read blocks in the
+// kernel, where neither a deadline nor Ctrl-C reaches it. So this file abandons each query when its time is up.
 
 // LateAnswer is how long a query may overrun its timeout to return its own error: a killed program may keep its output
 // open that long (see command.Run).
@@ -108,12 +108,16 @@ func Query[T any](ctx context.Context, i Instance, method func(*pg.Instance, con
 }
 
 // QueryFor is like Query, with a timeout.
-func QueryFor[T any](ctx context.Context, wait time.Duration, i Instance, method func(*pg.Instance, context.Context) (T, error)) (T, error) {
+func QueryFor[T any](
+	ctx context.Context, wait time.Duration, i Instance, method func(*pg.Instance, context.Context) (T, error),
+) (T, error) {
 	return Bounded(ctx, wait, func(ctx context.Context) (T, error) { return Query(ctx, i, method) })
 }
 
 // QueryAt is like Query for a method that connects to another server.
-func QueryAt[T any](ctx context.Context, i Instance, method func(*pg.Instance, context.Context, pg.Conninfo) (T, error), c pg.Conninfo) (T, error) {
+func QueryAt[T any](
+	ctx context.Context, i Instance, method func(*pg.Instance, context.Context, pg.Conninfo) (T, error), c pg.Conninfo,
+) (T, error) {
 	return Ask(ctx, i, func(of *pg.Instance) (T, error) { return method(of, ctx, c) })
 }
 

@@ -13,7 +13,8 @@ import (
 	"pgsqlms/internal/probe"
 )
 
-// Resolved are the IP addresses of host names, as this node resolves them. A name without an answer is compared by its spelling.
+// Resolved are the IP addresses of host names, as this node resolves them. A name without an answer is compared by its
+// spelling.
 type Resolved map[string]probe.Result[[]netip.Addr]
 
 func (r Resolved) addressesOf(host string) []netip.Addr {
@@ -40,7 +41,9 @@ func (r Resolved) Among(hosts []string, host string) bool {
 func (r Resolved) With(ctx context.Context, wait time.Duration, hosts []string) Resolved {
 	ctx, cancel := command.WithTimeout(ctx, wait)
 	defer cancel()
-	missing := slices.DeleteFunc(slices.Clone(hosts), func(host string) bool { return host == "" || len(r.addressesOf(host)) > 0 })
+	missing := slices.DeleteFunc(slices.Clone(hosts), func(host string) bool {
+		return host == "" || len(r.addressesOf(host)) > 0
+	})
 	all := Resolved{}
 	maps.Copy(all, r)
 	maps.Copy(all, OfEach(missing, func(host string) probe.Result[[]netip.Addr] {

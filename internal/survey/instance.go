@@ -12,8 +12,8 @@ import (
 	"pgsqlms/metadata"
 )
 
-// Instance is this node's instance of a resource. pg.Instance is not embedded, so that all queries go through hanging.go,
-// which guards against hung storage.
+// Instance is this node's instance of a resource. pg.Instance is not embedded, so that all queries go through
+// hanging.go, which guards against hung storage.
 type Instance struct {
 	Instance  *pg.Instance // nil if the resource's parameters are wrong
 	User      command.User
@@ -28,7 +28,8 @@ func Parameters(r crm.Resource) parameters.Parameters {
 	return parameters.Read(func(name string) string { return r.Params[name] })
 }
 
-// OpenError means that the resource's parameters do not identify an instance, so nothing was queried and nothing is known.
+// OpenError means that the resource's parameters do not identify an instance, so nothing was queried and nothing is
+// known.
 type OpenError struct {
 	Parameter string // the unusable parameter; empty if a rule leaves the values undecided
 	Err       error
@@ -49,7 +50,8 @@ func openInstance(ctx context.Context, r crm.Resource) (Instance, error) {
 	p := Parameters(r)
 	for _, w := range p.Wrong {
 		if slices.Contains(locatingParameters, w.Name) {
-			return Instance{}, wrongParameter(r, w.Name, fmt.Errorf("found %q, expected %s", w.Value, parameters.Expected(w.Name)))
+			return Instance{},
+				wrongParameter(r, w.Name, fmt.Errorf("found %q, expected %s", w.Value, parameters.Expected(w.Name)))
 		}
 	}
 	ctx, cancel := command.WithTimeout(ctx, LookWait)
@@ -60,10 +62,12 @@ func openInstance(ctx context.Context, r crm.Resource) (Instance, error) {
 	}
 	if user.UID == 0 {
 		return Instance{}, wrongParameter(r, metadata.SystemUser,
-			fmt.Errorf("found %q, which is root: expected the owner of the data, with whose rights they are read", user.Name))
+			fmt.Errorf("found %q, which is root: expected the owner of the data, with whose rights they are read",
+				user.Name))
 	}
 	instance := pg.New(pg.Config{
-		BinDir: p.BinDir, PGData: p.PGData, DataDir: p.DataDir, Host: p.Host, Port: p.Port, StartOpts: p.StartOpts, User: user,
+		BinDir: p.BinDir, PGData: p.PGData, DataDir: p.DataDir, Host: p.Host, Port: p.Port,
+		StartOpts: p.StartOpts, User: user,
 	})
 	return Instance{Instance: instance, User: user, DataDir: p.DataDir, BinDir: p.BinDir, StartOpts: p.StartOpts}, nil
 }

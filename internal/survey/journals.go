@@ -63,7 +63,8 @@ func (s Surveyor) AskDiverged(ctx context.Context, resource string) (map[string]
 	for node, text := range values {
 		d, ok := past.ParseDivergence(text)
 		if !ok {
-			err = fmt.Errorf("%s of %s is %q, expected where its WAL left the cluster's", crm.DivergedAttribute(resource), node, text)
+			err = fmt.Errorf("%s of %s is %q, expected where its WAL left the cluster's",
+				crm.DivergedAttribute(resource), node, text)
 			continue
 		}
 		found[node] = d.WithAlone(alone[node])

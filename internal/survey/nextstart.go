@@ -9,8 +9,8 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// NextStarts returns what the agents publish about the next start. They do so only if it changes something that SQL does
-// not show.
+// NextStarts returns what the agents publish about the next start. They do so only if it changes something that SQL
+// does not show.
 func (s Surveyor) NextStarts(ctx context.Context, f Survey) (map[string]pg.NextStart, error) {
 	next := map[string]pg.NextStart{}
 	told, err := s.PrivateAttribute(ctx, crm.NextStartAttribute(f.Resource.Name))
@@ -20,8 +20,8 @@ func (s Surveyor) NextStarts(ctx context.Context, f Survey) (map[string]pg.NextS
 	return next, err
 }
 
-// NextSizes returns the values after a node's next start of the settings that must be at least as high on a standby as on
-// its primary, or nil if the instance has not answered. untold are those that were changed to a value that is not
+// NextSizes returns the values after a node's next start of the settings that must be at least as high on a standby as
+// on its primary, or nil if the instance has not answered. untold are those that were changed to a value that is not
 // published.
 func (f *Survey) NextSizes(node string) (sizes map[string]int, untold []string) {
 	report := f.ReportOf(node)

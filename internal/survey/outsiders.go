@@ -9,7 +9,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Outsiders returns the synchronous standbys outside the cluster whose WAL a candidate can fetch (the parameter sync_outsiders).
+// Outsiders returns the synchronous standbys outside the cluster whose WAL a candidate can fetch (the parameter
+// sync_outsiders).
 func (s *Survey) Outsiders() []string {
 	return election.OutsidersOf(Parameters(s.Resource).SyncOutsiders, s.CIB.NodeNames)
 }

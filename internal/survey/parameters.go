@@ -31,6 +31,7 @@ func undecided(r crm.Resource) error {
 	if len(r.Undecided) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%s of %s on this node is not known: a rule decides it, and Pacemaker does not say how; to do: start Pacemaker here, or, where it is older than 2.1, set it without a rule",
+	return fmt.Errorf("%s of %s on this node is not known: a rule decides it, and Pacemaker does not say how; to do: "+
+		"start Pacemaker here, or, where it is older than 2.1, set it without a rule",
 		strings.Join(r.Undecided, ", "), r.Name)
 }

@@ -35,9 +35,12 @@ const needsWait = 3 * time.Second
 // askAgents reads what the agents report about their nodes.
 func (s Surveyor) askAgents(ctx context.Context, f *Survey, asked *sync.WaitGroup) {
 	asked.Go(func() {
-		f.Readiness.Published = probe.Of(reportsIn[nodereport.SelfTest](ctx, s, nodereport.SelfTestAttribute(f.Resource.Name)))
+		f.Readiness.Published = probe.Of(
+			reportsIn[nodereport.SelfTest](ctx, s, nodereport.SelfTestAttribute(f.Resource.Name)))
 	})
-	if slices.ContainsFunc(f.CIB.NodeNames, func(node string) bool { return f.CIB.Status(node, f.Resource.Name) != "" }) {
+	if slices.ContainsFunc(f.CIB.NodeNames, func(node string) bool {
+		return f.CIB.Status(node, f.Resource.Name) != ""
+	}) {
 		asked.Go(func() {
 			f.Statuses = probe.Of(reportsIn[nodereport.Status](ctx, s, nodereport.StatusAttribute(f.Resource.Name)))
 		})
@@ -60,7 +63,8 @@ func (s *Survey) StatusOf(node string) (status nodereport.Status) {
 	return status.Explaining(s.CIB.Status(node, s.Resource.Name))
 }
 
-// askReadiness tests this node, and asks the other instances for their locales: a database may be newer than their self-tests.
+// askReadiness tests this node, and asks the other instances for their locales: a database may be newer than their
+// self-tests.
 func (s *Survey) askReadiness(ctx context.Context) {
 	ctx, cancel := command.WithTimeout(ctx, NeighbourWait+LookWait)
 	defer cancel()
@@ -93,8 +97,12 @@ func (i Instance) localesAt(ctx context.Context, c pg.Conninfo, major int) (read
 
 // testOwnNode runs the agent's self-test, since the published result may be some seconds old.
 func (s *Survey) testOwnNode(ctx context.Context) {
-	reached := slices.DeleteFunc(s.QueryableNodes(), func(node string) bool { return query.IsTransient(s.Others[node].Err) })
-	own, err := Ask(ctx, s.Instance, func(i *pg.Instance) (readiness.SelfTest, error) { return readiness.Test(ctx, i, reached) })
+	reached := slices.DeleteFunc(s.QueryableNodes(), func(node string) bool {
+		return query.IsTransient(s.Others[node].Err)
+	})
+	own, err := Ask(ctx, s.Instance, func(i *pg.Instance) (readiness.SelfTest, error) {
+		return readiness.Test(ctx, i, reached)
+	})
 	s.Readiness.Own = &own
 	if s.Local.OK() && !errors.Is(err, pg.ErrConninfo) { // which the queries of the other nodes report
 		s.Readiness.OwnErr = err
@@ -110,17 +118,21 @@ func (s *Survey) askNeeds(ctx context.Context) {
 	}
 	ctx, cancel := command.WithTimeout(ctx, needsWait)
 	defer cancel()
-	s.Readiness.Needs = probe.Of(Ask(ctx, s.Instance, func(i *pg.Instance) (readiness.Needs, error) { return readiness.ReadNeeds(ctx, i) }))
+	s.Readiness.Needs = probe.Of(Ask(ctx, s.Instance, func(i *pg.Instance) (readiness.Needs, error) {
+		return readiness.ReadNeeds(ctx, i)
+	}))
 }
 
-// SelfTestOf returns the latest that is known of a node's self-test. It leaves out what no monitor renews, except the cause and the disk space after a failure.
+// SelfTestOf returns the latest that is known of a node's self-test. It leaves out what no monitor renews, except the
+// cause and the disk space after a failure.
 func (s *Survey) SelfTestOf(node string) (t nodereport.SelfTest) {
 	if published, err := s.Readiness.Published.Get(); err == nil {
 		t = published[node]
 	}
 	if i, runs := s.State.On(s.Resource.Name, node); !runs || i.Role == crm.RoleStopped || !i.Managed {
 		low := t.LowSpace
-		if t.SelfTest = (readiness.SelfTest{Fatal: t.Fatal}); slices.ContainsFunc(s.State.Failures, func(f crm.Failure) bool { return f.Node == node }) {
+		if t.SelfTest = (readiness.SelfTest{Fatal: t.Fatal}); slices.ContainsFunc(s.State.Failures,
+			func(f crm.Failure) bool { return f.Node == node }) {
 			t.LowSpace = low
 		}
 	}
@@ -138,7 +150,9 @@ func (s *Survey) SelfTestOf(node string) (t nodereport.SelfTest) {
 // LibrariesLacking returns the libraries that the primary's node has, and this one is known to lack.
 func (s *Survey) LibrariesLacking(node string) []string {
 	ofPrimary, own := s.SelfTestOf(s.PromotedNode()), s.SelfTestOf(node)
-	return slices.DeleteFunc(slices.Clone(ofPrimary.Libraries), func(name string) bool { return own.Libraries == nil || slices.Contains(own.Libraries, name) })
+	return slices.DeleteFunc(slices.Clone(ofPrimary.Libraries), func(name string) bool {
+		return own.Libraries == nil || slices.Contains(own.Libraries, name)
+	})
 }
 
 // CollationVersions returns the nodes by their version of a provider's collations.

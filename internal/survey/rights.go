@@ -8,8 +8,9 @@ import (
 	"pgsqlms/internal/crm"
 )
 
-// MayLook returns an error for a user who can query Pacemaker, as the group haclient can, but cannot act as the owner of
-// the data. To that user a healthy instance would seem not to answer. Any other problem is left for the survey to report.
+// MayLook returns an error for a user who can query Pacemaker, as the group haclient can, but cannot act as the owner
+// of the data. To that user a healthy instance would seem not to answer. Any other problem is left for the survey to
+// report.
 func (s Surveyor) MayLook(ctx context.Context, uid int) error {
 	if uid == 0 {
 		return nil
@@ -18,7 +19,8 @@ func (s Surveyor) MayLook(ctx context.Context, uid int) error {
 	if err != nil || int(owner.UID) == uid {
 		return nil //nolint:nilerr // the look finds it again, and says it
 	}
-	return NeedsRoot(fmt.Errorf("PostgreSQL cannot be asked by the user with uid %d, expected root or %s", uid, owner.Name))
+	return NeedsRoot(fmt.Errorf("PostgreSQL cannot be asked by the user with uid %d, expected root or %s", uid,
+		owner.Name))
 }
 
 // NeedsRoot returns the error of a command that lacks rights. Its first words say so, because the cause can be long.

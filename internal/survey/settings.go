@@ -23,7 +23,9 @@ func (s *Survey) AskConfigurations(ctx context.Context) map[string]probe.Result[
 }
 
 // AskEachInstance connects to each instance that has answered, and returns what read finds there, by node.
-func AskEachInstance[T any](ctx context.Context, s *Survey, read func(context.Context, *query.Conn) (T, error)) map[string]probe.Result[T] {
+func AskEachInstance[T any](
+	ctx context.Context, s *Survey, read func(context.Context, *query.Conn) (T, error),
+) map[string]probe.Result[T] {
 	if s.Instance.Instance == nil {
 		return nil
 	}

@@ -59,7 +59,8 @@ func (s *Survey) FollowedSite() string { return s.CIB.FollowedSite(s.Resource) }
 // SiteHosts returns the hosts in a site's address.
 func SiteHosts(address string) []string { return strings.Split(address, ",") }
 
-// AskHosts queries each host of a site. Their timeout begins after this node has answered, so that its slowness does not shorten it.
+// AskHosts queries each host of a site. Their timeout begins after this node has answered, so that its slowness does
+// not shorten it.
 func (s *Survey) AskHosts(ctx context.Context, address string) (all []SiteAnswer) {
 	own, err := pg.Conninfo{}, s.Local.Err
 	if s.Instance.Instance != nil {
@@ -80,8 +81,8 @@ func (s *Survey) AskHosts(ctx context.Context, address string) (all []SiteAnswer
 	return all
 }
 
-// Identified compares each answer with those of the nodes. Both sites have the same system identifier, but the postmaster's start
-// time, in microseconds, tells one server from another by whatever way it is reached.
+// Identified compares each answer with those of the nodes. Both sites have the same system identifier, but the
+// postmaster's start time, in microseconds, tells one server from another by whatever way it is reached.
 func (s *Survey) Identified(answers []SiteAnswer) []SiteAnswer {
 	for n := range answers {
 		a := &answers[n]
@@ -89,7 +90,8 @@ func (s *Survey) Identified(answers []SiteAnswer) []SiteAnswer {
 			switch own := s.ReportOf(node); {
 			case own == nil, a.Report.Started.IsZero():
 			case own.System != a.Report.System && a.OK():
-				a.Err = fmt.Errorf("%w: its system identifier is %s, that of %s is %s", ErrOtherCluster, a.Report.System, node, own.System)
+				a.Err = fmt.Errorf("%w: its system identifier is %s, that of %s is %s", ErrOtherCluster,
+					a.Report.System, node, own.System)
 			case own.System == a.Report.System && own.Started.Equal(a.Report.Started):
 				a.Err = fmt.Errorf("%w: it is the instance on %s", ErrOwnServer, node)
 			}

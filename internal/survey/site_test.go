@@ -22,7 +22,9 @@ func TestASiteAnswerIsComparedWithEachNode(t *testing.T) {
 		CIB: crm.CIB{NodeNames: []string{"n1", "n2", "n3"}}, Node: "n1", Local: Answer{Err: ErrNotAsked},
 		Others: map[string]Answer{"n2": server("7", 1000), "n3": server("7", 1001)},
 	}
-	found := s.Identified([]SiteAnswer{{"proxy", server("7", 1001)}, {"far", server("7", 1002)}, {"stranger", server("8", 1000)}})
+	found := s.Identified([]SiteAnswer{
+		{"proxy", server("7", 1001)}, {"far", server("7", 1002)}, {"stranger", server("8", 1000)},
+	})
 	assert.ErrorIs(t, found[0].Err, ErrOwnServer)
 	assert.ErrorContains(t, found[0].Err, "n3")
 	assert.NoError(t, found[1].Err)
@@ -38,13 +40,17 @@ func TestALocalTimeoutIsNotTheSilenceOfTheOtherSite(t *testing.T) {
 }
 
 func TestHostsAreComparedByTheirAddresses(t *testing.T) {
-	cib, err := crm.ParseCIB(`<cib><configuration><nodes><node uname="localhost"/><node uname="n2"/></nodes></configuration></cib>`)
+	cib, err := crm.ParseCIB(
+		`<cib><configuration><nodes><node uname="localhost"/><node uname="n2"/></nodes></configuration></cib>`)
 	require.NoError(t, err)
 	s := Survey{CIB: cib, Resolved: Resolved{"n2": probe.Answered([]netip.Addr{netip.MustParseAddr("2001:db8::2")})}}
 	s.Resolve(t.Context(), time.Minute, "localhost")
 	assert.Len(t, s.Resolved, 1, "nothing is looked up for a node's own name")
 	s.Resolve(t.Context(), time.Minute, "127.0.0.1")
-	for host, node := range map[string]string{"127.0.0.1": "localhost", "::ffff:127.0.0.1": "localhost", "N2": "n2", "2001:DB8:0:0::02": "n2", "2001:db8::3": "", "": ""} {
+	for host, node := range map[string]string{
+		"127.0.0.1": "localhost", "::ffff:127.0.0.1": "localhost", "N2": "n2", "2001:DB8:0:0::02": "n2",
+		"2001:db8::3": "", "": "",
+	} {
 		assert.Equal(t, node, s.NodeAt(host), host)
 		assert.Equal(t, node != "", s.IsOwnHost(host), host)
 	}

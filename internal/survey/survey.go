@@ -24,11 +24,12 @@ import (
 	"pgsqlms/internal/probe"
 )
 
-// The timeouts of a survey. Together they limit how long a person waits; a healthy cluster answers in a tenth of the time. Each
-// stretches to the patience of its context, which the flag --query-timeout sets.
+// The timeouts of a survey. Together they limit how long a person waits; a healthy cluster answers in a tenth of the
+// time. Each stretches to the patience of its context, which the flag --query-timeout sets.
 const (
-	SurveyWait    = 8 * time.Second         // for the whole survey
-	ToolWait      = 5 * time.Second         // for one of Pacemaker's tools, which normally takes some 50 ms, and seconds on a loaded machine
+	SurveyWait = 8 * time.Second // for the whole survey
+	// for one of Pacemaker's tools, which normally takes some 50 ms, and seconds on a loaded machine
+	ToolWait      = 5 * time.Second
 	InstanceWait  = 1200 * time.Millisecond // for the local instance to answer
 	LookWait      = 500 * time.Millisecond  // for a user, a setting, pg_controldata
 	trialWait     = 2 * time.Second         // for postgres to read its configuration, concurrently with the rest
@@ -81,7 +82,8 @@ type Survey struct {
 
 	Start probe.Result[pg.StartTrial] // a trial start of this node's instance, if that has answered
 
-	ArchiveGaps probe.Result[map[string]string] // by node: the gap in the archive that a primary has published, as two WAL file names
+	// by node: the gap in the archive that a primary has published, as two WAL file names
+	ArchiveGaps probe.Result[map[string]string]
 
 	Diverged    map[string]past.Divergence // by node, as each publishes it, even after a rejoin; nil if not queried
 	DivergedErr error
@@ -137,14 +139,14 @@ func NewSurveyor(environment []string, resource string) Surveyor {
 	}
 }
 
-// Look takes a full survey. It fails only if the cluster has no resource to look at, or several: then there is nothing to
-// show.
+// Look takes a full survey. It fails only if the cluster has no resource to look at, or several: then there is nothing
+// to show.
 func (s Surveyor) Look(ctx context.Context, now time.Time) (Survey, error) {
 	return s.lookWith(ctx, now, func(Instance) {})
 }
 
-// LookLocked is Look that takes the lock of a rejoin before it inspects this node's instance. The lock is nil if it cannot be taken,
-// and a later attempt reports why. Otherwise the caller closes it, also after an error.
+// LookLocked is Look that takes the lock of a rejoin before it inspects this node's instance. The lock is nil if it
+// cannot be taken, and a later attempt reports why. Otherwise the caller closes it, also after an error.
 func (s Surveyor) LookLocked(ctx context.Context, now time.Time) (f Survey, lock *rejoin.Rejoin, err error) {
 	f, err = s.lookWith(ctx, now, func(i Instance) {
 		if held, err := i.LockRejoin(); err == nil {
@@ -196,7 +198,10 @@ func (s Surveyor) lookWith(ctx context.Context, now time.Time, prepare func(Inst
 // Begin takes the part of a survey that needs no PostgreSQL: Pacemaker's status, the resource, and the location of its
 // local instance. An error in the latter is put into Local.Err.
 func (s Surveyor) Begin(ctx context.Context, now time.Time) (Survey, error) {
-	f := Survey{Taken: now, Waited: max(ToolWait, command.MaxTimeout(ctx)), Local: Answer{Err: ErrNotAsked}, ByAddress: Answer{Err: ErrNotAsked}, Others: map[string]Answer{}}
+	f := Survey{
+		Taken: now, Waited: max(ToolWait, command.MaxTimeout(ctx)), Local: Answer{Err: ErrNotAsked},
+		ByAddress: Answer{Err: ErrNotAsked}, Others: map[string]Answer{},
+	}
 	s.askPacemaker(ctx, &f)
 	s.askWatchdog(&f)
 	for _, node := range f.CIB.NodeNames {
@@ -209,7 +214,8 @@ func (s Surveyor) Begin(ctx context.Context, now time.Time) (Survey, error) {
 		return f, err
 	}
 	if f.Node != "" && f.HasNotJoined(f.Node) { // its PostgreSQL is not the cluster's
-		return f, fmt.Errorf("%s has not joined %s; to do: pgsqlms join, or run this on a node that has joined", f.Node, f.Resource.Name)
+		return f, fmt.Errorf("%s has not joined %s; to do: pgsqlms join, or run this on a node that has joined", f.Node,
+			f.Resource.Name)
 	}
 	s.askParameters(ctx, &f)
 	if f.Instance, err = openInstance(ctx, f.Resource); err != nil {
@@ -253,8 +259,8 @@ func (s Surveyor) PrivateAttribute(ctx context.Context, attribute string) (map[s
 	return s.Cluster.PrivateOfAllStrict(ctx, attribute)
 }
 
-// nameByHost returns the host name, if the cluster has a node of that name. It is the fallback when Pacemaker does not run
-// here.
+// nameByHost returns the host name, if the cluster has a node of that name. It is the fallback when Pacemaker does not
+// run here.
 func nameByHost(nodes []string) string {
 	host, err := os.Hostname()
 	if err != nil {
@@ -280,7 +286,9 @@ func (s Surveyor) choose(f Survey) (crm.Resource, error) {
 		return crm.Resource{}, NeedsRoot(fmt.Errorf("the cluster's configuration cannot be read: %w", f.cibErr))
 	}
 	if f.cibErr != nil {
-		return crm.Resource{}, fmt.Errorf("the cluster's configuration cannot be read: %w; to do: run it as root on a node of the cluster", f.cibErr)
+		return crm.Resource{},
+			fmt.Errorf("the cluster's configuration cannot be read: %w; to do: run it as root on a node of the cluster",
+				f.cibErr)
 	}
 	var names []string
 	for _, r := range f.CIB.Resources {
@@ -289,17 +297,22 @@ func (s Surveyor) choose(f Survey) (crm.Resource, error) {
 	if s.resource != "" {
 		r, found := f.CIB.Resource(s.resource)
 		if !found {
-			return r, notChosen("--resource: the cluster has no resource %q of ocf:heartbeat:%s, found %s", s.resource, crm.AgentType, console.OrNone(names))
+			return r, notChosen("--resource: the cluster has no resource %q of ocf:heartbeat:%s, found %s", s.resource,
+				crm.AgentType, console.OrNone(names))
 		}
 		return r, nil
 	}
 	switch len(f.CIB.Resources) {
 	case 0:
-		return crm.Resource{}, fmt.Errorf("the cluster has no resource of ocf:heartbeat:%s; to do: create one with pgsqlms init", crm.AgentType)
+		return crm.Resource{},
+			fmt.Errorf("the cluster has no resource of ocf:heartbeat:%s; to do: create one with pgsqlms init",
+				crm.AgentType)
 	case 1:
 		return f.CIB.Resources[0], nil
 	}
-	return crm.Resource{}, notChosen("the cluster has more than one resource of ocf:heartbeat:%s; say which with --resource, one of %s", crm.AgentType, console.OrNone(names))
+	return crm.Resource{},
+		notChosen("the cluster has more than one resource of ocf:heartbeat:%s; say which with --resource, one of %s",
+			crm.AgentType, console.OrNone(names))
 }
 
 // askLocal queries this node's instance. If it does not answer, it inspects its processes and pg_control.
@@ -337,7 +350,8 @@ func (s *Survey) askOtherNodes(ctx context.Context) {
 	asked.Wait()
 }
 
-// hideLocalTimeout keeps only the text of a timeout on this node, which must not be taken for the silence of another server.
+// hideLocalTimeout keeps only the text of a timeout on this node, which must not be taken for the silence of another
+// server.
 func hideLocalTimeout(err error) error {
 	if query.IsTimeout(err) {
 		return errors.New(err.Error())
@@ -353,7 +367,8 @@ func (s *Survey) Ask(ctx context.Context, c pg.Conninfo) Answer {
 	switch {
 	case err != nil:
 	case s.Local.OK() && report.System != s.Local.Report.System:
-		err = fmt.Errorf("%w: its system identifier is %s, this node's is %s", ErrOtherCluster, report.System, s.Local.Report.System)
+		err = fmt.Errorf("%w: its system identifier is %s, this node's is %s", ErrOtherCluster, report.System,
+			s.Local.Report.System)
 	case s.Local.OK() && report.Started.Equal(s.Local.Report.Started) && report.InRecovery == s.Local.Report.InRecovery:
 		err = fmt.Errorf("%w: the name leads to this node itself", ErrOtherCluster)
 	}

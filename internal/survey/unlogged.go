@@ -13,8 +13,8 @@ import (
 // unloggedWait limits the list of unlogged relations, for all databases together.
 const unloggedWait = 3 * time.Second
 
-// AskUnlogged lists the unlogged relations. It prefers this node's instance: a standby has the same catalogs, and the primary's
-// pg_hba.conf may open only one database to other nodes.
+// AskUnlogged lists the unlogged relations. It prefers this node's instance: a standby has the same catalogs, and the
+// primary's pg_hba.conf may open only one database to other nodes.
 func (s *Survey) AskUnlogged(ctx context.Context) probe.Result[unlogged.List] {
 	ctx, cancel := command.WithTimeout(ctx, unloggedWait)
 	defer cancel()
@@ -26,11 +26,15 @@ func (s *Survey) AskUnlogged(ctx context.Context) probe.Result[unlogged.List] {
 		if err != nil {
 			return probe.Failed[unlogged.List](err)
 		}
-		return probe.Of(Ask(ctx, s.Instance, func(i *pg.Instance) (unlogged.List, error) { return unlogged.ListAt(ctx, i, conninfo.At(primary)) }))
+		return probe.Of(Ask(ctx, s.Instance, func(i *pg.Instance) (unlogged.List, error) {
+			return unlogged.ListAt(ctx, i, conninfo.At(primary))
+		}))
 	case !s.Local.OK():
 		return probe.Failed[unlogged.List](s.Local.Err)
 	}
-	return probe.Of(Ask(ctx, s.Instance, func(i *pg.Instance) (unlogged.List, error) { return unlogged.ListLocal(ctx, i) }))
+	return probe.Of(Ask(ctx, s.Instance, func(i *pg.Instance) (unlogged.List, error) {
+		return unlogged.ListLocal(ctx, i)
+	}))
 }
 
 // hasCurrentCatalogs reports whether this node's standby replays the primary's WAL as it comes.

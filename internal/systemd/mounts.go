@@ -15,8 +15,9 @@ type Mount struct {
 	Awaited bool // Pacemaker starts only after it is mounted
 }
 
-// beforePacemaker are Pacemaker's service and the targets that it waits for. A local file system in fstab belongs to the first
-// target unless it has the option nofail or noauto; the second is the resource agents' place for such dependencies.
+// beforePacemaker are Pacemaker's service and the targets that it waits for. A local file system in fstab belongs to
+// the first target unless it has the option nofail or noauto; the second is the resource agents' place for such
+// dependencies.
 var beforePacemaker = []string{Pacemaker, "local-fs.target", "resource-agents-deps.target"}
 
 // MountsOf returns the mounts at or above the given absolute paths, without the root. It leaves out what systemd has no
@@ -37,16 +38,19 @@ func (s Systemctl) MountsOf(ctx context.Context, paths []string) (found []Mount,
 			continue
 		}
 		awaited := slices.ContainsFunc(waiters, func(p Properties) bool {
-			return p.waitsFor(escapePath(point)+".mount") || p.waitsFor(escapePath(point)+".automount") // the first access waits
+			// the first access waits
+			return p.waitsFor(escapePath(point)+".mount") || p.waitsFor(escapePath(point)+".automount")
 		})
 		found = append(found, Mount{Point: point, Mounted: mounts[n]["ActiveState"] == "active", Awaited: awaited})
 	}
 	return found, nil
 }
 
-// waitsFor reports whether the unit has another one started, and is itself started after it. After= alone does not start it.
+// waitsFor reports whether the unit has another one started, and is itself started after it. After= alone does not
+// start it.
 func (p Properties) waitsFor(unit string) bool {
-	return slices.Contains(p.List("After"), unit) && slices.Contains(append(p.List("Requires"), p.List("Wants")...), unit)
+	return slices.Contains(p.List("After"), unit) &&
+		slices.Contains(append(p.List("Requires"), p.List("Wants")...), unit)
 }
 
 // withParents returns the paths and all directories above them, sorted, and without the root.
@@ -60,7 +64,8 @@ func withParents(paths []string) (all []string) {
 	return slices.Compact(all)
 }
 
-// escapePath returns the name of a path's units without their suffix, as systemd-escape --path does; see systemd.unit(5).
+// escapePath returns the name of a path's units without their suffix, as systemd-escape --path does; see
+// systemd.unit(5).
 func escapePath(path string) string {
 	var name strings.Builder
 	for n, c := range []byte(strings.Trim(path, "/")) {

@@ -15,8 +15,8 @@ func UnitOf(pid int) (string, error) {
 	return unitInCgroups(string(text))
 }
 
-// unitInCgroups finds the unit in the text of /proc/PID/cgroup, see cgroups(7). It is the first name below the slices, in the
-// unified hierarchy or in systemd's own.
+// unitInCgroups finds the unit in the text of /proc/PID/cgroup, see cgroups(7). It is the first name below the slices,
+// in the unified hierarchy or in systemd's own.
 func unitInCgroups(text string) (string, error) {
 	for line := range strings.Lines(text) {
 		fields := strings.SplitN(strings.TrimSpace(line), ":", 3)

@@ -33,8 +33,8 @@ const System Systemctl = "/usr/bin/systemctl"
 // Properties are a unit's properties by name, as systemctl show prints them.
 type Properties map[string]string
 
-// Show returns the named properties of each unit, in the order of units. A unit that does not exist has the defaults, and
-// LoadState=not-found.
+// Show returns the named properties of each unit, in the order of units. A unit that does not exist has the defaults,
+// and LoadState=not-found.
 func (s Systemctl) Show(ctx context.Context, units []string, properties ...string) ([]Properties, error) {
 	args := slices.Concat([]string{"show", "--property=Id," + strings.Join(properties, ","), "--"}, units)
 	result, err := command.Run(ctx, command.Cmd{Path: string(s), Args: args})
@@ -42,7 +42,8 @@ func (s Systemctl) Show(ctx context.Context, units []string, properties ...strin
 		return nil, err
 	}
 	if result.Code != 0 {
-		return nil, fmt.Errorf("systemctl show ended with exit code %d: %s", result.Code, command.FirstLine(result.Stderr))
+		return nil,
+			fmt.Errorf("systemctl show ended with exit code %d: %s", result.Code, command.FirstLine(result.Stderr))
 	}
 	var found []Properties
 	for block := range strings.SplitSeq(result.Stdout, "\n\n") {
@@ -61,7 +62,8 @@ func (s Systemctl) Show(ctx context.Context, units []string, properties ...strin
 	return found, nil
 }
 
-// List returns the items of a property that is a list. systemctl puts an item with a space or a backslash in double quotes.
+// List returns the items of a property that is a list. systemctl puts an item with a space or a backslash in double
+// quotes.
 func (p Properties) List(name string) (items []string) {
 	for rest := strings.TrimSpace(p[name]); rest != ""; rest = strings.TrimSpace(rest) {
 		item, after, _ := strings.Cut(rest, " ")
@@ -74,8 +76,8 @@ func (p Properties) List(name string) (items []string) {
 	return items
 }
 
-// Assigned returns the sorted names of the settings that the unit's file and its drop-ins assign. systemctl does not tell
-// these from defaults. It needs the properties FragmentPath and DropInPaths, and skips a file that it cannot read.
+// Assigned returns the sorted names of the settings that the unit's file and its drop-ins assign. systemctl does not
+// tell these from defaults. It needs the properties FragmentPath and DropInPaths, and skips a file that it cannot read.
 func (p Properties) Assigned() (names []string, err error) {
 	for _, path := range append(p.List("DropInPaths"), p["FragmentPath"]) {
 		if path == "" {

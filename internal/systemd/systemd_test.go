@@ -15,7 +15,8 @@ func answering(t *testing.T, units map[string]string) Systemctl {
 	for name, properties := range units {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(properties+"\n"), 0o600))
 	}
-	script := "#!/bin/sh\nshift 3\nfor unit; do printf 'Id=%s\\n' \"$unit\"; cat \"" + dir + "/$unit\" 2>/dev/null; echo; done\n"
+	script := "#!/bin/sh\nshift 3\nfor unit; do printf 'Id=%s\\n' \"$unit\"; cat \"" + dir +
+		"/$unit\" 2>/dev/null; echo; done\n"
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "systemctl"), []byte(script), 0o700))
 	return Systemctl(filepath.Join(dir, "systemctl"))
 }
@@ -31,7 +32,8 @@ func TestMountsThatPacemakerWaitsFor(t *testing.T) {
 		"only ordered":      {Pacemaker, "After=" + unit, false},
 		"only wanted":       {"local-fs.target", "Wants=" + unit, false},
 		"plain fstab":       {"local-fs.target", "After=" + unit + "\nRequires=" + unit, true},
-		"automount":         {"local-fs.target", `After="srv-pg\\x2ddata.automount"` + "\n" + `Requires="srv-pg\\x2ddata.automount"`, true},
+		"automount": {"local-fs.target",
+			`After="srv-pg\\x2ddata.automount"` + "\n" + `Requires="srv-pg\\x2ddata.automount"`, true},
 	} {
 		found, err := answering(t, map[string]string{
 			c.unit: c.properties, `srv-pg\x2ddata.mount`: "FragmentPath=/run/systemd/generator/x\nActiveState=active",

@@ -23,7 +23,9 @@ func text(parts ...[]string) *rapid.Generator[string] {
 	for _, some := range parts {
 		all = append(all, some...)
 	}
-	return rapid.Map(rapid.SliceOfN(rapid.SampledFrom(all), 1, 5), func(drawn []string) string { return strings.Join(drawn, "") })
+	return rapid.Map(rapid.SliceOfN(rapid.SampledFrom(all), 1, 5), func(drawn []string) string {
+		return strings.Join(drawn, "")
+	})
 }
 
 func TestAPathStaysOneLineOfAUnit(t *testing.T) {
@@ -58,14 +60,18 @@ func TestSystemdReadsTheSamePaths(t *testing.T) {
 	verify.Env = []string{"SYSTEMD_LOG_LEVEL=debug"} // prints the unit as it was read
 	out, _ := verify.Output()
 	read := map[string]bool{}
-	for _, found := range regexp.MustCompile(`(?m)^\t+RequiresMountsFor: (.*) \(origin-file\)$`).FindAllStringSubmatch(string(out), -1) {
+	for _, found := range regexp.MustCompile(`(?m)^\t+RequiresMountsFor: (.*) \(origin-file\)$`).FindAllStringSubmatch(
+		string(out), -1) {
 		read[found[1]] = true
 	}
 	assert.Equal(t, want, read)
 }
 
 func TestOtherLinesAreNoMountDependency(t *testing.T) {
-	for _, line := range []string{"", "/a", "[Service]", "ExecStartPre=/a", mountsSetting, mountsSetting + `/a\`, mountsSetting + "/a /b", mountsSetting + "/%h"} {
+	for _, line := range []string{
+		"", "/a", "[Service]", "ExecStartPre=/a", mountsSetting, mountsSetting + `/a\`, mountsSetting + "/a /b",
+		mountsSetting + "/%h",
+	} {
 		assert.False(t, IsMountDependency(line), line)
 	}
 }

@@ -10,7 +10,9 @@ func (t Topology) breakCycles(resource string) {
 	}
 	for i, cycle := range cycles {
 		if n := &t[i]; cycle != "" {
-			n.Mistakes = append(n.Mistakes, Mistake{Attribute: Upstream.Of(resource), Found: n.Upstream, Expected: "a node outside the cycle " + cycle})
+			n.Mistakes = append(n.Mistakes, Mistake{
+				Attribute: Upstream.Of(resource), Found: n.Upstream, Expected: "a node outside the cycle " + cycle,
+			})
 			n.Upstream = ""
 		}
 	}

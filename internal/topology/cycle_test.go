@@ -7,7 +7,9 @@ import (
 )
 
 func TestOnlyTheNodesOfACycleLoseTheirUpstream(t *testing.T) {
-	nodes := Topology{{Name: "a", Upstream: "b"}, {Name: "b", Upstream: "c"}, {Name: "c", Upstream: "b"}, {Name: "d", Upstream: "a"}}
+	nodes := Topology{
+		{Name: "a", Upstream: "b"}, {Name: "b", Upstream: "c"}, {Name: "c", Upstream: "b"}, {Name: "d", Upstream: "a"},
+	}
 	nodes.breakCycles("db")
 	assert.Equal(t, Topology{
 		{Name: "a", Upstream: "b"},

@@ -32,7 +32,9 @@ func Read(cib crm.CIB, s crm.State, resource string) (t Topology) {
 	for _, name := range cib.NodeNames {
 		n := Node{Name: name, OnlyVotes: !slices.Contains(databases, name)}
 		n.KeptOff = !n.OnlyVotes && !cib.AdmitsByRule(r) && cib.KeptOffBy(s, r, name) != ""
-		if i := slices.IndexFunc(constraints, func(l crm.Location) bool { return l.Node == name && bansPromotion(l) }); i >= 0 {
+		if i := slices.IndexFunc(constraints, func(l crm.Location) bool {
+			return l.Node == name && bansPromotion(l)
+		}); i >= 0 {
 			n.BannedBy = constraints[i].ID
 		}
 		n.readAttributes(cib, resource, databases)
@@ -42,7 +44,8 @@ func Read(cib crm.CIB, s crm.State, resource string) (t Topology) {
 	return t
 }
 
-// NeedsState reports whether a rule may keep the promoted role off a node. Only Pacemaker knows where such a rule holds.
+// NeedsState reports whether a rule may keep the promoted role off a node. Only Pacemaker knows where such a rule
+// holds.
 func NeedsState(cib crm.CIB, resource string) bool {
 	r, _ := cib.Resource(resource)
 	return slices.ContainsFunc(cib.LocationsOf(r), func(l crm.Location) bool { return l.Rule && bansPromotion(l) })

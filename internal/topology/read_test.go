@@ -26,7 +26,8 @@ func cibWith(t *testing.T, attributes map[Attribute]string, constraints string) 
 }
 
 func TestAttributes(t *testing.T) {
-	cib := cibWith(t, map[Attribute]string{Priority: " -5", NoSync: "Yes", NoLoadBalance: "1", Upstream: "n2", Delay: "1h0m0s"}, "")
+	cib := cibWith(t, map[Attribute]string{Priority: " -5", NoSync: "Yes", NoLoadBalance: "1", Upstream: "n2",
+		Delay: "1h0m0s"}, "")
 	assert.Equal(t, Topology{
 		{Name: "n1"}, {Name: "n2"},
 		{Name: "n3", Priority: -5, NoSync: true, NoLoadBalance: true, Upstream: "n2", Delay: time.Hour},
@@ -36,12 +37,14 @@ func TestAttributes(t *testing.T) {
 
 func TestAWrongValueCountsAsUnset(t *testing.T) {
 	for attribute, values := range map[Attribute][]string{
-		Priority: {"high", "1.5", "99999999999999999999"}, NoSync: {"ture"}, NoLoadBalance: {"2"}, Upstream: {"n3", "n4"}, Delay: {"60", "-1s"},
+		Priority: {"high", "1.5", "99999999999999999999"}, NoSync: {"ture"}, NoLoadBalance: {"2"},
+		Upstream: {"n3", "n4"}, Delay: {"60", "-1s"},
 	} {
 		for _, value := range values {
 			n := Read(cibWith(t, map[Attribute]string{attribute: value}, ""), crm.State{}, "db").Node("n3")
 			require.Len(t, n.Mistakes, 1, "%s=%s", attribute, value)
-			assert.Equal(t, Node{Name: "n3", Mistakes: []Mistake{{attribute.Of("db"), value, n.Mistakes[0].Expected}}}, n)
+			assert.Equal(t, Node{Name: "n3", Mistakes: []Mistake{{attribute.Of("db"), value, n.Mistakes[0].Expected}}},
+				n)
 		}
 	}
 }
@@ -51,22 +54,34 @@ func TestConstraints(t *testing.T) {
 		return `<rsc_location id="` + id + `" rsc="db-clone"><rule id="r" role="Promoted" score="-INFINITY">
 			<expression attribute="site" operation="eq" value="far"/></rule></rsc_location>`
 	}
-	holds := crm.State{Bans: []crm.Ban{{ID: "r", Resource: "db-clone", Node: "n3", Score: -crm.Infinity, Promoted: true}}}
+	holds := crm.State{
+		Bans: []crm.Ban{{ID: "r", Resource: "db-clone", Node: "n3", Score: -crm.Infinity, Promoted: true}},
+	}
 	for name, c := range map[string]struct {
 		constraint string
 		state      crm.State
 		needsState bool
 		want       Node
 	}{
-		"a ban of the role":         {constraint: `<rsc_location id="c" rsc="db-clone" node="n3" role="Master" score="-INFINITY"/>`, want: Node{BannedBy: "c"}},
-		"a preference":              {constraint: `<rsc_location id="c" rsc="db-clone" node="n3" role="Promoted" score="-100"/>`},
-		"a ban of the instance":     {constraint: `<rsc_location id="c" rsc="db-clone" node="n3" score="-INFINITY"/>`, want: Node{KeptOff: true}},
-		"a ban by crm_resource":     {constraint: `<rsc_location id="cli-ban-db-clone-on-n3" rsc="db-clone" node="n3" score="-INFINITY"/>`},
+		"a ban of the role": {
+			constraint: `<rsc_location id="c" rsc="db-clone" node="n3" role="Master" score="-INFINITY"/>`, want: Node{
+				BannedBy: "c",
+			},
+		},
+		"a preference": {
+			constraint: `<rsc_location id="c" rsc="db-clone" node="n3" role="Promoted" score="-100"/>`,
+		},
+		"a ban of the instance": {constraint: `<rsc_location id="c" rsc="db-clone" node="n3" score="-INFINITY"/>`,
+			want: Node{KeptOff: true}},
+		"a ban by crm_resource": {
+			constraint: `<rsc_location id="cli-ban-db-clone-on-n3" rsc="db-clone" node="n3" score="-INFINITY"/>`,
+		},
 		"a rule that holds":         {constraint: rule("c"), state: holds, needsState: true, want: Node{BannedBy: "c"}},
 		"a rule that does not hold": {constraint: rule("c"), needsState: true},
 		"the agent's own ban":       {constraint: rule(crm.PromotionBanID("db-clone", "n3")), state: holds},
 		"no PostgreSQL": {
-			constraint: `<rsc_location id="c" rsc="db-clone" node="n3" score="-INFINITY" resource-discovery="never"/>`, want: Node{OnlyVotes: true},
+			constraint: `<rsc_location id="c" rsc="db-clone" node="n3" score="-INFINITY" resource-discovery="never"/>`,
+			want:       Node{OnlyVotes: true},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -82,7 +97,8 @@ func TestConstraints(t *testing.T) {
 
 func TestWhoIsLeftOut(t *testing.T) {
 	nodes := Topology{
-		{Name: "n1"}, {Name: "banned", BannedBy: "c"}, {Name: "late", Delay: time.Hour}, {Name: "nosync", NoSync: true}, {Name: "votes", OnlyVotes: true},
+		{Name: "n1"}, {Name: "banned", BannedBy: "c"}, {Name: "late", Delay: time.Hour}, {Name: "nosync", NoSync: true},
+		{Name: "votes", OnlyVotes: true},
 	}
 	assert.Equal(t, []string{"nosync"}, append(nodes, Node{Name: "off", KeptOff: true}).Successors("n1"))
 	assert.False(t, nodes.AnyCandidate(map[string]int{"n1": -1, "banned": 1000, "late": 0}))
@@ -94,8 +110,9 @@ func TestWhoIsLeftOut(t *testing.T) {
 
 func TestSuccessorsInAnOptInCluster(t *testing.T) {
 	for constraint, want := range map[string][]string{
-		`<rsc_location id="c" rsc="db-clone" node="n2" score="0"/>`:                                                                         {"n2"},
-		`<rsc_location id="c" rsc="db-clone"><rule id="r" score="0"><expression attribute="db" operation="defined"/></rule></rsc_location>`: {"n2", "n3"},
+		`<rsc_location id="c" rsc="db-clone" node="n2" score="0"/>`: {"n2"},
+		`<rsc_location id="c" rsc="db-clone"><rule id="r" score="0"><expression attribute="db" ` +
+			`operation="defined"/></rule></rsc_location>`: {"n2", "n3"},
 	} {
 		cib := cibWith(t, nil, constraint)
 		cib.Properties = map[string]string{"symmetric-cluster": "false"}

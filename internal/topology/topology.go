@@ -1,6 +1,6 @@
-// Package topology describes what each node of a cluster is for: whether it may be the primary, confirm commits or serve reads,
-// and where it streams from. The agent and the commands all go by this description, which is read from Pacemaker's location
-// constraints and node attributes. The package does no I/O.
+// Package topology describes what each node of a cluster is for: whether it may be the primary, confirm commits or
+// serve reads, and where it streams from. The agent and the commands all go by this description, which is read from
+// Pacemaker's location constraints and node attributes. The package does no I/O.
 package topology
 
 import (
@@ -17,8 +17,8 @@ type Node struct {
 	// OnlyVotes means that the node has no PostgreSQL, and only counts for Corosync's quorum.
 	OnlyVotes bool `json:"onlyVotes,omitempty"`
 
-	// KeptOff means that the configuration permanently keeps instances off a node that may have data. It is false if that
-	// cannot be told without Pacemaker, so that the agent and the commands agree.
+	// KeptOff means that the configuration permanently keeps instances off a node that may have data. It is false if
+	// that cannot be told without Pacemaker, so that the agent and the commands agree.
 	KeptOff bool `json:"keptOff,omitempty"`
 
 	// BannedBy is the id of an administrator's constraint that keeps the promoted role off the node.
@@ -92,8 +92,8 @@ func (t Topology) Node(name string) Node {
 	return Node{Name: name}
 }
 
-// AnyCandidate reports whether a node has the primary's score, or one by which Pacemaker can promote it. A node that may not be the
-// primary can have a score from before that was so.
+// AnyCandidate reports whether a node has the primary's score, or one by which Pacemaker can promote it. A node that
+// may not be the primary can have a score from before that was so.
 func (t Topology) AnyCandidate(scores map[string]int) bool {
 	for node, score := range scores {
 		if score >= election.ScorePrimary || score >= 0 && t.Node(node).MayBePrimary() {
@@ -113,8 +113,8 @@ func (t Topology) Successors(primary string) (names []string) {
 	return names
 }
 
-// Unsynchronized returns the nodes for which commits should not wait. A delayed standby is not among them if it is named, that is,
-// if the administrator's list has its name.
+// Unsynchronized returns the nodes for which commits should not wait. A delayed standby is not among them if it is
+// named, that is, if the administrator's list has its name.
 func (t Topology) Unsynchronized(named func(node string) bool) (names []string) {
 	for _, n := range t {
 		if n.OnlyVotes || n.NoSync || n.Delay > 0 && !named(n.Name) {

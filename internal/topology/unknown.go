@@ -17,8 +17,8 @@ type Unknown struct {
 	Likely string // the attribute that was probably meant; empty if none is close
 }
 
-// UnknownAttributes returns such attributes of a node. It leaves out those of other resources, and those that the configuration
-// refers to.
+// UnknownAttributes returns such attributes of a node. It leaves out those of other resources, and those that the
+// configuration refers to.
 func UnknownAttributes(cib crm.CIB, r crm.Resource, node string) (found []Unknown) {
 	known := []string{Delay.Of(r.Name), crm.StatusAttribute(r.Name)}
 	var endings []string
@@ -39,7 +39,8 @@ func UnknownAttributes(cib crm.CIB, r crm.Resource, node string) (found []Unknow
 	return found
 }
 
-// endingOf returns what follows the name of the resource or its clone, in any letter case and with underscores for hyphens.
+// endingOf returns what follows the name of the resource or its clone, in any letter case and with underscores for
+// hyphens.
 func endingOf(name string, r crm.Resource) (ending string, found bool) {
 	plain := func(s string) string { return strings.ReplaceAll(strings.ToLower(s), "_", "-") }
 	if ending, found = strings.CutPrefix(plain(name), plain(r.Clone)+"-"); found && r.Clone != "" {

@@ -1,5 +1,5 @@
-// Package virtualip is the resource agent ocf:heartbeat:pgsqlms-ip, which manages one IPv4 or IPv6 address. Clients wait for its
-// start, so it asks the kernel directly, where IPaddr2 starts dozens of processes.
+// Package virtualip is the resource agent ocf:heartbeat:pgsqlms-ip, which manages one IPv4 or IPv6 address. Clients
+// wait for its start, so it asks the kernel directly, where IPaddr2 starts dozens of processes.
 package virtualip
 
 import (
@@ -40,7 +40,8 @@ func (a Agent) Run(ctx context.Context) ocf.ExitCode {
 	return ocf.CodeOf(err)
 }
 
-// act runs the action. Only a start and a validation refuse a wrong parameter, because a failed stop has the node fenced.
+// act runs the action. Only a start and a validation refuse a wrong parameter, because a failed stop has the node
+// fenced.
 func (a Agent) act(ctx context.Context) error {
 	ip, bits, wrong := a.parameters()
 	switch a.Req.Action {
@@ -66,14 +67,20 @@ func (a Agent) act(ctx context.Context) error {
 	case string(background.AnnounceAddress):
 		return repeatAnnouncement(ctx, ip)
 	}
-	return &ocf.Error{Code: ocf.ErrUnimplemented, Text: fmt.Sprintf("unknown action %q, expected one of start, stop, monitor, meta-data, validate-all", a.Req.Action)}
+	return &ocf.Error{
+		Code: ocf.ErrUnimplemented,
+		Text: fmt.Sprintf("unknown action %q, expected one of start, stop, monitor, meta-data, validate-all",
+			a.Req.Action),
+	}
 }
 
-// parameters returns the address, which is zero if it is wrong, and the length of its prefix, which is 0 if it is not set.
+// parameters returns the address, which is zero if it is wrong, and the length of its prefix, which is 0 if it is not
+// set.
 func (a Agent) parameters() (ip netip.Addr, bits int, err error) {
 	text, _ := a.Req.Param(metadata.AddressIP)
 	if ip, err = netip.ParseAddr(text); err != nil || !ip.IsGlobalUnicast() || ip.Zone() != "" || ip.Is4In6() {
-		return netip.Addr{}, 0, wrongParameter(metadata.AddressIP, text, "a unicast address such as 192.0.2.10 or 2001:db8::10")
+		return netip.Addr{}, 0,
+			wrongParameter(metadata.AddressIP, text, "a unicast address such as 192.0.2.10 or 2001:db8::10")
 	}
 	text, set := a.Req.Param(metadata.AddressBits)
 	if !set {
@@ -96,17 +103,19 @@ func checkBits(bits, network int) error {
 	if bits == 0 || network == 0 || bits == network {
 		return nil
 	}
-	return wrongParameter(metadata.AddressBits, strconv.Itoa(bits), fmt.Sprintf("%d, as in the address's network", network))
+	return wrongParameter(metadata.AddressBits, strconv.Itoa(bits),
+		fmt.Sprintf("%d, as in the address's network", network))
 }
 
 func wrongParameter(name, found, expected string) error {
 	return &ocf.Error{
-		Code: ocf.ErrConfigured, Text: fmt.Sprintf("parameter %s: found %q, expected %s", name, found, expected), Help: "correct it with pcs resource update",
+		Code: ocf.ErrConfigured, Text: fmt.Sprintf("parameter %s: found %q, expected %s", name, found, expected),
+		Help: "correct it with pcs resource update",
 	}
 }
 
-// start adds the address unless this node has it, and announces it. Without an announcement the neighbors find it later, so that
-// is no failure.
+// start adds the address unless this node has it, and announces it. Without an announcement the neighbors find it
+// later, so that is no failure.
 func (a Agent) start(ctx context.Context, ip netip.Addr, bits int) error {
 	link, err := holder(ctx, ip)
 	if errors.Is(err, errAbsent) {
@@ -123,8 +132,9 @@ func (a Agent) start(ctx context.Context, ip netip.Addr, bits int) error {
 	return nil
 }
 
-// assign adds the address with the prefix of its network: with another, the kernel would route the node's own traffic differently.
-// A parameter that differs is only reported, because a refusal would leave the clients without the address in a failover.
+// assign adds the address with the prefix of its network: with another, the kernel would route the node's own traffic
+// differently. A parameter that differs is only reported, because a refusal would leave the clients without the address
+// in a failover.
 //
 // Such a parameter may have worked so far, and the first start after an upgrade may be that of a failover.
 func (a Agent) assign(ctx context.Context, ip netip.Addr, bits int) (*net.Interface, error) {

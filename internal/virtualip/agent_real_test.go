@@ -33,12 +33,16 @@ func TestMain(m *testing.M) {
 
 func run(action string, environ ...string) (ocf.ExitCode, string) {
 	var out strings.Builder
-	a := Agent{Req: ocf.ParseRequest([]string{action}, environ, time.Now()), Log: ocf.NewLogger("", "", nil, &out, true), Stdout: &out}
+	a := Agent{
+		Req: ocf.ParseRequest([]string{action}, environ, time.Now()), Log: ocf.NewLogger("", "", nil, &out, true),
+		Stdout: &out,
+	}
 	code := a.Run(context.Background())
 	return code, out.String()
 }
 
-// network is a node and a client, each in a network namespace of its own. The test's thread is in the node's, and ends with the test.
+// network is a node and a client, each in a network namespace of its own. The test's thread is in the node's, and ends
+// with the test.
 type network struct {
 	*testing.T
 	node, client *os.File
@@ -48,16 +52,21 @@ type network struct {
 const nodesMAC = "02:00:00:00:00:01"
 
 func inEachFamily(t *testing.T, test func(network)) {
-	for name, a := range map[string][2]string{"IPv4": {"192.0.2.1/24", "192.0.2.10/24"}, "IPv6": {"2001:db8::1/64", "2001:db8::10/64"}} {
+	for name, a := range map[string][2]string{
+		"IPv4": {"192.0.2.1/24", "192.0.2.10/24"}, "IPv6": {"2001:db8::1/64", "2001:db8::10/64"},
+	} {
 		t.Run(name, func(t *testing.T) {
 			runtime.LockOSThread()
 			n := network{t, newNamespace(t), newNamespace(t), netip.MustParsePrefix(a[0]), netip.MustParsePrefix(a[1])}
-			n.ip(n.node, "link add e0 address %s up type veth peer name e0 netns /proc/%d/fd/%d", nodesMAC, os.Getpid(), n.client.Fd())
+			n.ip(n.node, "link add e0 address %s up type veth peer name e0 netns /proc/%d/fd/%d", nodesMAC, os.Getpid(),
+				n.client.Fd())
 			n.ip(n.client, "link set e0 up")
 			n.ip(n.node, "address add dev e0 %s nodad", n.own)
 			n.ip(n.client, "address add dev e0 %s/%d nodad", n.own.Addr().Next(), n.own.Bits())
 			for _, namespace := range []*os.File{n.node, n.client} {
-				pgtest.WaitFor(t, "the link", func() bool { return strings.Contains(n.ip(namespace, "address show e0"), "fe80:") })
+				pgtest.WaitFor(t, "the link", func() bool {
+					return strings.Contains(n.ip(namespace, "address show e0"), "fe80:")
+				})
 			}
 			test(n)
 		})
@@ -165,7 +174,9 @@ func TestRealWithoutTheInterface(t *testing.T) {
 // setCarrier plugs or pulls the node's cable, and waits until the kernel has noticed that.
 func (n network) setCarrier(on bool) {
 	n.ip(n.client, "link set e0 %s", map[bool]string{true: "up", false: "down"}[on])
-	pgtest.WaitFor(n.T, "the carrier", func() bool { return strings.Contains(n.ip(n.node, "link show e0"), "state UP") == on })
+	pgtest.WaitFor(n.T, "the carrier", func() bool {
+		return strings.Contains(n.ip(n.node, "link show e0"), "state UP") == on
+	})
 }
 
 func (n network) hasLink(name string) bool {
@@ -176,13 +187,18 @@ func (n network) hasLink(name string) bool {
 
 // recurring returns the environment of a recurring monitor.
 func recurring(timeout time.Duration) []string {
-	return []string{"OCF_RESKEY_CRM_meta_on_node=n1", "OCF_RESKEY_CRM_meta_interval=10000", fmt.Sprint("OCF_RESKEY_CRM_meta_timeout=", timeout.Milliseconds())}
+	return []string{
+		"OCF_RESKEY_CRM_meta_on_node=n1", "OCF_RESKEY_CRM_meta_interval=10000",
+		fmt.Sprint("OCF_RESKEY_CRM_meta_timeout=", timeout.Milliseconds()),
+	}
 }
 
 func TestRealWithoutACarrier(t *testing.T) {
 	inEachFamily(t, func(n network) {
 		n.expect(ocf.Success, "start")
-		assert.Equal(n, []bool{true, true, true, false}, []bool{n.hasLink(""), n.hasLink("e0"), n.hasLink("e0:1"), n.hasLink("e9")})
+		assert.Equal(n, []bool{true, true, true, false}, []bool{
+			n.hasLink(""), n.hasLink("e0"), n.hasLink("e0:1"), n.hasLink("e9"),
+		})
 		n.setCarrier(false)
 		assert.Equal(n, []bool{false, false}, []bool{n.hasLink(""), n.hasLink("e0")})
 		assert.Contains(n, n.expect(ocf.ErrGeneric, "monitor", recurring(2*time.Second)...), "no carrier")
@@ -214,7 +230,8 @@ func TestRealThePrefixIsThatOfTheNetwork(t *testing.T) {
 			assert.Contains(n, n.ip(n.node, "address show e0"), n.virtual.String())
 			n.expect(ocf.Success, "stop", differs)
 		}
-		n.expect(map[bool]ocf.ExitCode{true: ocf.Success, false: ocf.ErrConfigured}[n.own.Addr().Is4()], "validate-all", "OCF_RESKEY_cidr_netmask=255.255.255.0")
+		n.expect(map[bool]ocf.ExitCode{true: ocf.Success, false: ocf.ErrConfigured}[n.own.Addr().Is4()], "validate-all",
+			"OCF_RESKEY_cidr_netmask=255.255.255.0")
 	})
 }
 
@@ -248,7 +265,10 @@ func TestRealAStopFindsTheAddressOnAnInterfaceWithoutRoutes(t *testing.T) {
 func TestRealWrongParameters(t *testing.T) {
 	inEachFamily(t, func(n network) {
 		n.expect(ocf.Success, "start")
-		for _, wrong := range []string{"cidr_netmask=129", "cidr_netmask=0", "cidr_netmask=255.0.255.0", "ip=", "ip=db", "ip=::1", "ip=2001:db8::10%e0", "ip=::ffff:192.0.2.10"} {
+		for _, wrong := range []string{
+			"cidr_netmask=129", "cidr_netmask=0", "cidr_netmask=255.0.255.0", "ip=", "ip=db", "ip=::1",
+			"ip=2001:db8::10%e0", "ip=::ffff:192.0.2.10",
+		} {
 			wrong = "OCF_RESKEY_" + wrong
 			n.expect(ocf.ErrConfigured, "validate-all", wrong)
 			n.expect(ocf.ErrConfigured, "start", wrong)

@@ -20,7 +20,8 @@ const (
 	firstPause  = 200 * time.Millisecond
 )
 
-// repeatAnnouncement announces an address again, but only while this node has it: after a stop, that would draw the clients from its new node.
+// repeatAnnouncement announces an address again, but only while this node has it: after a stop, that would draw the
+// clients from its new node.
 func repeatAnnouncement(ctx context.Context, ip netip.Addr) error {
 	for i := range repetitions {
 		if err := command.Pause(ctx, firstPause<<i); err != nil {
@@ -59,7 +60,8 @@ func sendARP(link *net.Interface, ip netip.Addr) error {
 	}
 	defer unix.Close(socket)
 	header := []byte{0, 1, 8, 0, 6, 4, 0, 1} // Ethernet, IPv4, the lengths of their addresses, a request
-	return unix.Sendto(socket, slices.Concat(header, []byte(link.HardwareAddr), ip.AsSlice(), make([]byte, 6), ip.AsSlice()), 0, &unix.SockaddrLinklayer{
+	return unix.Sendto(socket, slices.Concat(header, []byte(link.HardwareAddr), ip.AsSlice(), make([]byte, 6),
+		ip.AsSlice()), 0, &unix.SockaddrLinklayer{
 		Protocol: binary.NativeEndian.Uint16(binary.BigEndian.AppendUint16(nil, unix.ETH_P_ARP)),
 		Ifindex:  link.Index, Halen: 6, Addr: [8]byte{0xff, 0xff, 0xff, 0xff, 0xff, 0xff},
 	})
@@ -72,7 +74,8 @@ func sendAdvertisement(link *net.Interface, ip netip.Addr) error {
 		return err
 	}
 	defer unix.Close(socket)
-	if err := unix.SetsockoptInt(socket, unix.IPPROTO_IPV6, unix.IPV6_MULTICAST_HOPS, 255); err != nil { // receivers drop any other
+	if err := unix.SetsockoptInt(socket, unix.IPPROTO_IPV6, unix.IPV6_MULTICAST_HOPS, 255); err != nil {
+		// receivers drop any other
 		return err
 	}
 	header := []byte{136, 0, 0, 0, 0x20, 0, 0, 0} // the type, a checksum that the kernel fills in, the flag Override

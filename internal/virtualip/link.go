@@ -20,9 +20,15 @@ func working(index int, ip netip.Addr) (*net.Interface, error) {
 	switch {
 	case err != nil:
 	case link.Flags&net.FlagUp == 0:
-		err = &ocf.Error{Code: ocf.ErrGeneric, Text: fmt.Sprintf("interface %s of %s is down, expected up", link.Name, ip), Help: "bring the interface up"}
+		err = &ocf.Error{
+			Code: ocf.ErrGeneric, Text: fmt.Sprintf("interface %s of %s is down, expected up", link.Name, ip),
+			Help: "bring the interface up",
+		}
 	case link.Flags&net.FlagRunning == 0:
-		err = &ocf.Error{Code: ocf.ErrGeneric, Text: fmt.Sprintf("interface %s of %s has no carrier, expected one", link.Name, ip), Help: "check its cable and switch"}
+		err = &ocf.Error{
+			Code: ocf.ErrGeneric, Text: fmt.Sprintf("interface %s of %s has no carrier, expected one", link.Name, ip),
+			Help: "check its cable and switch",
+		}
 	}
 	return link, err
 }
@@ -31,7 +37,9 @@ func working(index int, ip netip.Addr) (*net.Interface, error) {
 func HasLink(ctx context.Context, ip netip.Addr, name string) (bool, error) {
 	if name, _, _ = strings.Cut(name, ":"); name != "" { // IPaddr2 takes eth0:1 for eth0 with a label
 		links, err := net.Interfaces()
-		return slices.ContainsFunc(links, func(l net.Interface) bool { return l.Name == name && l.Flags&net.FlagRunning != 0 }), err
+		return slices.ContainsFunc(links, func(l net.Interface) bool {
+			return l.Name == name && l.Flags&net.FlagRunning != 0
+		}), err
 	}
 	if !ip.IsValid() { // the start reports that
 		return true, nil
@@ -43,14 +51,16 @@ func HasLink(ctx context.Context, ip netip.Addr, name string) (bool, error) {
 	return err == nil, err
 }
 
-// A monitor waits this long for a lost link. A switch that all nodes have lost must not fail the address on the primary's node before
-// Pacemaker knows of the others; see crm.LinkDelay. Pacemaker does not wait for a recurring monitor, and ends it before a stop.
+// A monitor waits this long for a lost link. A switch that all nodes have lost must not fail the address on the
+// primary's node before Pacemaker knows of the others; see crm.LinkDelay. Pacemaker does not wait for a recurring
+// monitor, and ends it before a stop.
 const (
 	linkWait = 15 * time.Second
 	linkPoll = 200 * time.Millisecond
 )
 
-// awaitLink returns when the address's network has a link, after linkWait, or after three quarters of the action's timeout.
+// awaitLink returns when the address's network has a link, after linkWait, or after three quarters of the action's
+// timeout.
 //
 // The wait lets the rule about the link act first. The monitor's failure after it covers an older agent, and a setup
 // without the rule. A start never waits for a link, because a failover would wait with it.

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Fork returns the position up to which two histories describe the same WAL: their last common timeline, and the LSN at which
-// the first of them leaves it. If both end on that timeline, the LSN is the maximum.
+// Fork returns the position up to which two histories describe the same WAL: their last common timeline, and the LSN at
+// which the first of them leaves it. If both end on that timeline, the LSN is the maximum.
 //
 // Ancestors older than the oldest timeline in both are assumed to be shared, because a history may have been shortened
 // (Latest). If they have no timeline in common, the result is false.
@@ -39,8 +39,8 @@ func since(stretches []Ancestor, t Timeline) []Ancestor {
 	return slices.DeleteFunc(stretches, func(a Ancestor) bool { return a.Timeline < t })
 }
 
-// Shared returns how much of h's WAL an instance holds whose own history is of and whose WAL ends at p: p itself if it is on h,
-// otherwise the position where it left h. It returns the zero Position if that cannot be determined.
+// Shared returns how much of h's WAL an instance holds whose own history is of and whose WAL ends at p: p itself if it
+// is on h, otherwise the position where it left h. It returns the zero Position if that cannot be determined.
 func (h History) Shared(of History, p Position) Position {
 	at, found := Fork(h, of)
 	switch {
@@ -72,8 +72,8 @@ func (h History) Latest(n int) History {
 	return History{Timeline: h.Timeline, Ancestors: slices.Clone(h.Ancestors[first:])}
 }
 
-// After returns the history of timeline t, which forks off h's timeline at l. It does not check that t is higher, as PostgreSQL
-// requires.
+// After returns the history of timeline t, which forks off h's timeline at l. It does not check that t is higher, as
+// PostgreSQL requires.
 func (h History) After(t Timeline, l LSN) History {
 	return History{Timeline: t, Ancestors: append(slices.Clone(h.Ancestors), Ancestor{Timeline: h.Timeline, End: l})}
 }

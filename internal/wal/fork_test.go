@@ -21,17 +21,21 @@ func TestFork(t *testing.T) {
 		at    Position
 		known bool
 	}{
-		"the same":                     {line(1), line(1), Position{1, never}, true},
-		"the same with ancestors":      {line(3, Ancestor{1, 100}), line(3, Ancestor{1, 100}), Position{3, never}, true},
-		"an ancestor":                  {line(1), line(2, Ancestor{1, 100}), Position{1, 100}, true},
-		"an ancestor of an ancestor":   {line(1), line(3, Ancestor{1, 100}, Ancestor{2, 200}), Position{1, 100}, true},
-		"two children of one":          {line(2, Ancestor{1, 100}), line(3, Ancestor{1, 150}), Position{1, 100}, true},
-		"two children at one place":    {line(2, Ancestor{1, 100}), line(3, Ancestor{1, 100}), Position{1, 100}, true},
-		"one number, two begins":       {line(2, Ancestor{1, 100}), line(2, Ancestor{1, 150}), Position{1, 100}, true},
-		"one number, two parents":      {line(3, Ancestor{1, 100}), line(3, Ancestor{1, 100}, Ancestor{2, 200}), Position{1, 100}, true},
-		"below twins, the same number": {line(3, Ancestor{1, 100}, Ancestor{2, 300}), line(3, Ancestor{1, 150}, Ancestor{2, 300}), Position{1, 100}, true},
-		"one was shortened":            {line(4, Ancestor{3, 300}), line(5, Ancestor{1, 100}, Ancestor{3, 300}, Ancestor{4, 400}), Position{4, 400}, true},
-		"older than the other tells":   {line(4, Ancestor{3, 300}), line(2, Ancestor{1, 100}), Position{}, false},
+		"the same": {line(1), line(1), Position{1, never}, true},
+		"the same with ancestors": {line(3, Ancestor{1, 100}), line(3, Ancestor{1, 100}),
+			Position{3, never}, true},
+		"an ancestor":                {line(1), line(2, Ancestor{1, 100}), Position{1, 100}, true},
+		"an ancestor of an ancestor": {line(1), line(3, Ancestor{1, 100}, Ancestor{2, 200}), Position{1, 100}, true},
+		"two children of one":        {line(2, Ancestor{1, 100}), line(3, Ancestor{1, 150}), Position{1, 100}, true},
+		"two children at one place":  {line(2, Ancestor{1, 100}), line(3, Ancestor{1, 100}), Position{1, 100}, true},
+		"one number, two begins":     {line(2, Ancestor{1, 100}), line(2, Ancestor{1, 150}), Position{1, 100}, true},
+		"one number, two parents": {line(3, Ancestor{1, 100}), line(3, Ancestor{1, 100}, Ancestor{2, 200}),
+			Position{1, 100}, true},
+		"below twins, the same number": {line(3, Ancestor{1, 100}, Ancestor{2, 300}),
+			line(3, Ancestor{1, 150}, Ancestor{2, 300}), Position{1, 100}, true},
+		"one was shortened": {line(4, Ancestor{3, 300}),
+			line(5, Ancestor{1, 100}, Ancestor{3, 300}, Ancestor{4, 400}), Position{4, 400}, true},
+		"older than the other tells": {line(4, Ancestor{3, 300}), line(2, Ancestor{1, 100}), Position{}, false},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -49,7 +53,8 @@ func TestShared(t *testing.T) {
 	require.Equal(t, Position{5, 900}, cluster.Shared(cluster, Position{5, 900}), "on it")
 	require.Equal(t, Position{4, 350}, cluster.Shared(line(4, Ancestor{3, 300}), Position{4, 350}), "before")
 	require.Equal(t, Position{4, 400}, cluster.Shared(line(4, Ancestor{3, 300}), Position{4, 401}), "past")
-	require.Equal(t, Position{4, 350}, cluster.Shared(line(9, Ancestor{3, 300}, Ancestor{4, 350}), Position{9, 900}), "left it")
+	require.Equal(t, Position{4, 350}, cluster.Shared(line(9, Ancestor{3, 300}, Ancestor{4, 350}), Position{9, 900}),
+		"left it")
 	require.Equal(t, Position{5, 500}, cluster.Shared(cluster.After(6, 500), Position{6, 600}), "goes on from it")
 	require.Equal(t, Position{}, cluster.Shared(line(1), Position{1, 100}), "cannot be told")
 }
@@ -73,11 +78,13 @@ func TestUntilAndLatest(t *testing.T) {
 	require.False(t, h.Latest(2).Equal(h))
 	require.False(t, h.Equal(line(6, h.Ancestors...)))
 	require.True(t, h.Same(h) && h.Same(h.Latest(1)) && h.Latest(1).Same(h))
-	require.False(t, h.Same(line(5, Ancestor{4, 399})) || h.Same(line(4)) || h.Same(h.After(6, 500)) || h.Same(History{}))
+	require.False(t, h.Same(line(5, Ancestor{4, 399})) || h.Same(line(4)) || h.Same(h.After(6, 500)) ||
+		h.Same(History{}))
 	require.True(t, h.Leads(h) && h.Leads(h.After(6, 500)) && h.Leads(h.After(6, 500).After(8, 600)))
 	require.True(t, h.Latest(1).Leads(h.After(6, 500)))
 	require.False(t, h.Leads(line(4, h.Ancestors[:2]...)), "its parent")
-	require.False(t, h.Leads(line(5, Ancestor{1, 100}, Ancestor{3, 300}, Ancestor{4, 399})), "the same number, begun elsewhere")
+	require.False(t, h.Leads(line(5, Ancestor{1, 100}, Ancestor{3, 300}, Ancestor{4, 399})),
+		"the same number, begun elsewhere")
 	require.False(t, h.Leads(line(6, Ancestor{4, 400})), "a sibling")
 	require.False(t, h.Leads(History{}))
 }

@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// Ancestor is a timeline from which a later one descends, with the LSN at which it was left. Both share the WAL before End.
+// Ancestor is a timeline from which a later one descends, with the LSN at which it was left. Both share the WAL before
+// End.
 type Ancestor struct {
 	Timeline Timeline
 	End      LSN
@@ -17,10 +18,10 @@ type History struct {
 	Ancestors []Ancestor
 }
 
-// ParseHistory parses the text of the history file of timeline t, by the rules of PostgreSQL's readTimeLineHistory: a line
-// holds a timeline ID, white space, the LSN at which it was left, and a free remark; empty lines and lines that begin with #
-// count for nothing; IDs increase from line to line and stay below t. The LSNs may decrease: see clampEnds. A Placeholder
-// has no ancestors.
+// ParseHistory parses the text of the history file of timeline t, by the rules of PostgreSQL's readTimeLineHistory: a
+// line holds a timeline ID, white space, the LSN at which it was left, and a free remark; empty lines and lines that
+// begin with # count for nothing; IDs increase from line to line and stay below t. The LSNs may decrease: see
+// clampEnds. A Placeholder has no ancestors.
 func ParseHistory(t Timeline, text string) (History, error) {
 	h := History{Timeline: t}
 	if t == 0 {
@@ -42,10 +43,10 @@ func ParseHistory(t Timeline, text string) (History, error) {
 	return h, nil
 }
 
-// clampEnds lowers each ancestor's end so that the ends never decrease. A recovery along the latest timeline to a point before
-// the last failover ends on an ancestor, yet PostgreSQL records that the latest timeline was left there, before it began. It
-// then assigns each LSN to the newest timeline that had begun by then (tliOfPointInHistory in timeline.c), so the timelines in
-// between do not count.
+// clampEnds lowers each ancestor's end so that the ends never decrease. A recovery along the latest timeline to a point
+// before the last failover ends on an ancestor, yet PostgreSQL records that the latest timeline was left there, before
+// it began. It then assigns each LSN to the newest timeline that had begun by then (tliOfPointInHistory in timeline.c),
+// so the timelines in between do not count.
 func (h *History) clampEnds() {
 	left := endless
 	for i := len(h.Ancestors) - 1; i >= 0; i-- {
@@ -80,7 +81,8 @@ func (h *History) append(a Ancestor) error {
 	if n := len(h.Ancestors); n > 0 {
 		last := h.Ancestors[n-1]
 		if a.Timeline <= last.Timeline {
-			return fmt.Errorf("timeline %d follows timeline %d: expected increasing timelines", a.Timeline, last.Timeline)
+			return fmt.Errorf("timeline %d follows timeline %d: expected increasing timelines", a.Timeline,
+				last.Timeline)
 		}
 	}
 	h.Ancestors = append(h.Ancestors, a)
@@ -112,8 +114,8 @@ func (h History) SwitchPoint(t Timeline) (LSN, bool) {
 	return 0, false
 }
 
-// Contains reports whether an instance whose WAL ends at p can go on along this history: p is on h's timeline itself, or on an
-// ancestor and not past the point at which that one was left.
+// Contains reports whether an instance whose WAL ends at p can go on along this history: p is on h's timeline itself,
+// or on an ancestor and not past the point at which that one was left.
 func (h History) Contains(p Position) bool {
 	if p.Timeline == h.Timeline {
 		return true
@@ -140,8 +142,8 @@ func (h History) At(l LSN) Timeline {
 	return h.Timeline
 }
 
-// Onward returns the position from which WAL that ends at p goes on: p itself, or the same LSN on a later timeline if p is a switch
-// point.
+// Onward returns the position from which WAL that ends at p goes on: p itself, or the same LSN on a later timeline if p
+// is a switch point.
 func (h History) Onward(p Position) Position {
 	if end, left := h.SwitchPoint(p.Timeline); left && end == p.LSN {
 		p.Timeline = h.At(p.LSN + 1)

@@ -11,7 +11,8 @@ var (
 	errTooLarge   = errors.New("the number is too large")
 )
 
-// parseHex32 parses one to eight hexadecimal digits. strconv alone would also take a sign and underscores in some bases.
+// parseHex32 parses one to eight hexadecimal digits. strconv alone would also take a sign and underscores in some
+// bases.
 func parseHex32(s string) (uint32, error) {
 	if len(s) < 1 || len(s) > 8 || !all(s, isHex) {
 		return 0, errNotHex

@@ -8,7 +8,9 @@ import (
 )
 
 func TestPlaceholdersOfAllReleasesAreRecognized(t *testing.T) {
-	for text, want := range map[string]bool{Placeholder: true, "# a comment\n": true, "": true, "1\t0/3000000\tx\n": false} {
+	for text, want := range map[string]bool{
+		Placeholder: true, "# a comment\n": true, "": true, "1\t0/3000000\tx\n": false,
+	} {
 		h, err := ParseHistory(3, text)
 		require.NoError(t, err)
 		assert.Equal(t, want, h.IsPlaceholder(), "%q", text)
@@ -17,7 +19,8 @@ func TestPlaceholdersOfAllReleasesAreRecognized(t *testing.T) {
 }
 
 func TestSkippedNumbers(t *testing.T) {
-	assert.Equal(t, []Timeline{8, 7, 3, 2}, History{Timeline: 9, Ancestors: []Ancestor{{1, 100}, {4, 200}, {5, 300}, {6, 400}}}.Skipped())
+	assert.Equal(t, []Timeline{8, 7, 3, 2},
+		History{Timeline: 9, Ancestors: []Ancestor{{1, 100}, {4, 200}, {5, 300}, {6, 400}}}.Skipped())
 	assert.Empty(t, History{Timeline: 2, Ancestors: []Ancestor{{1, 100}}}.Skipped())
 	assert.Empty(t, History{Timeline: 9}.Skipped(), "without its file, nothing is known of a history")
 }

@@ -6,14 +6,15 @@ import (
 	"strings"
 )
 
-// Position is an LSN on a timeline. As the end of an instance's WAL, it is the first byte that the instance does not have.
+// Position is an LSN on a timeline. As the end of an instance's WAL, it is the first byte that the instance does not
+// have.
 type Position struct {
 	Timeline Timeline
 	LSN      LSN
 }
 
-// ParsePosition parses the form in which PAF's instances exchange their positions, "<timeline>#<lsn>", both in decimal, as in
-// "2#73617832".
+// ParsePosition parses the form in which PAF's instances exchange their positions, "<timeline>#<lsn>", both in decimal,
+// as in "2#73617832".
 func ParsePosition(s string) (Position, error) {
 	timeline, lsn, found := strings.Cut(s, "#")
 	if !found {
@@ -35,8 +36,8 @@ func (p Position) String() string {
 	return p.Timeline.String() + "#" + p.LSN.Decimal()
 }
 
-// Compare orders positions by timeline, then by LSN, and returns a negative number, zero or a positive number. It ignores
-// ancestry: a higher timeline that forked off elsewhere compares as later, so check a History first.
+// Compare orders positions by timeline, then by LSN, and returns a negative number, zero or a positive number. It
+// ignores ancestry: a higher timeline that forked off elsewhere compares as later, so check a History first.
 func (p Position) Compare(q Position) int {
 	if c := cmp.Compare(p.Timeline, q.Timeline); c != 0 {
 		return c

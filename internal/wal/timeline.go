@@ -26,7 +26,8 @@ func (t Timeline) String() string {
 	return strconv.FormatUint(uint64(t), 10)
 }
 
-// HistoryFile returns the name of the timeline's history file in pg_wal, as in "00000002.history". Timeline 1 never has one.
+// HistoryFile returns the name of the timeline's history file in pg_wal, as in "00000002.history". Timeline 1 never has
+// one.
 func (t Timeline) HistoryFile() string {
 	return fmt.Sprintf("%08X.history", uint32(t))
 }
@@ -44,8 +45,9 @@ func TimelineOfSegment(name string) (Timeline, error) {
 	return Timeline(n), nil
 }
 
-// SegmentSuffix returns the last sixteen hexadecimal digits of the name of the WAL segment that holds the byte at l, for
-// segments of segmentBytes bytes. Segment sizes are powers of two from 1 MiB to 1 GiB; anything else gives the empty string.
+// SegmentSuffix returns the last sixteen hexadecimal digits of the name of the WAL segment that holds the byte at l,
+// for segments of segmentBytes bytes. Segment sizes are powers of two from 1 MiB to 1 GiB; anything else gives the
+// empty string.
 func SegmentSuffix(l LSN, segmentBytes uint64) string {
 	if segmentBytes < 1<<20 || segmentBytes > 1<<30 || segmentBytes&(segmentBytes-1) != 0 {
 		return ""

@@ -37,7 +37,8 @@ func TestParsePosition(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, Position{Timeline: 1}, p)
 	for _, text := range []string{
-		"", "#", "1#", "#1", "0#1", "1", "1#2#3", "01#2", "1#02", "-1#2", "1#-2", "+1#2", "1#+2", " 1#2", "1#2 ", "1#2\n",
+		"", "#", "1#", "#1", "0#1", "1", "1#2#3", "01#2", "1#02", "-1#2", "1#-2", "+1#2", "1#+2", " 1#2",
+		"1#2 ", "1#2\n",
 		"4294967296#1", "1#18446744073709551616", "1#0x10", "1#1e3", "1#1_0", "nan#1", "1#0/46351A8", "١#1",
 	} {
 		_, err := ParsePosition(text)
@@ -136,13 +137,16 @@ func TestParseHistory(t *testing.T) {
 
 // After a recovery along timeline 2 to a point before that began, as PostgreSQL 15 writes it.
 func TestHistoryOfARecoveryToBeforeAFailover(t *testing.T) {
-	h, err := ParseHistory(3, "1\t0/3000000\tno recovery target specified\n\n2\t0/2000000\tat restore point \"before\"\n")
+	h, err := ParseHistory(3,
+		"1\t0/3000000\tno recovery target specified\n\n2\t0/2000000\tat restore point \"before\"\n")
 	require.NoError(t, err)
 	require.Equal(t, "1\t0/2000000\n2\t0/2000000\n", h.String())
 	for lsn, want := range map[LSN]Timeline{0x1000000: 1, 0x2000000: 1, 0x2000001: 3, 0x3000001: 3} {
 		require.Equal(t, want, h.At(lsn), lsn)
 	}
-	for p, want := range map[Position]bool{{1, 0x2000000}: true, {1, 0x2000001}: false, {2, 0x3000000}: false, {3, 0x2000001}: true} {
+	for p, want := range map[Position]bool{
+		{1, 0x2000000}: true, {1, 0x2000001}: false, {2, 0x3000000}: false, {3, 0x2000001}: true,
+	} {
 		require.Equal(t, want, h.Contains(p), p)
 	}
 	before := History{Timeline: 2, Ancestors: []Ancestor{{1, 0x3000000}}}
@@ -200,8 +204,8 @@ func TestHistoryRoundTrip(t *testing.T) {
 	})
 }
 
-// The place a history names for an LSN is always on that history, and moving back along the WAL never leaves it. The oracle
-// walks the timelines one by one, as if replaying.
+// The place a history names for an LSN is always on that history, and moving back along the WAL never leaves it. The
+// oracle walks the timelines one by one, as if replaying.
 func TestHistoryAtAgreesWithReplaying(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := anyHistory(t)
@@ -224,7 +228,9 @@ func replayed(h History, end LSN) Timeline {
 
 func TestPositionRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		p := Position{Timeline(rapid.Uint32Range(1, math.MaxUint32).Draw(t, "timeline")), LSN(rapid.Uint64().Draw(t, "lsn"))}
+		p := Position{
+			Timeline(rapid.Uint32Range(1, math.MaxUint32).Draw(t, "timeline")), LSN(rapid.Uint64().Draw(t, "lsn")),
+		}
 		again, err := ParsePosition(p.String())
 		require.NoError(t, err)
 		require.Equal(t, p, again)
@@ -279,7 +285,8 @@ func FuzzParseHistory(f *testing.F) {
 			t.Fatalf("%q gave %q, which gave %q, %v", s, h, again, err)
 		}
 		for _, a := range h.Ancestors {
-			if !h.IsAncestor(a.Timeline) || !h.Contains(Position{a.Timeline, a.End}) || h.Contains(Position{a.Timeline, a.End + 1}) && a.End+1 != 0 {
+			if !h.IsAncestor(a.Timeline) || !h.Contains(Position{a.Timeline, a.End}) ||
+				h.Contains(Position{a.Timeline, a.End + 1}) && a.End+1 != 0 {
 				t.Fatalf("%q does not know its own ancestor %v", s, a)
 			}
 		}

@@ -14,7 +14,8 @@ import (
 	"pgsqlms/metadata"
 )
 
-// viewOf names the type that a command prints as JSON. As a rule that is View, in the package of the command's first word.
+// viewOf names the type that a command prints as JSON. As a rule that is View, in the package of the command's first
+// word.
 func viewOf(command string) string {
 	switch command {
 	case "http":
@@ -40,8 +41,8 @@ func partName(part string) string {
 	return strings.ToLower(name)
 }
 
-// source is what packages past, history, diagnosis, health and the commands declare, by qualified name. Its comments at the fields are the reference's text, so that a field and
-// what is said of it stand in one place.
+// source is what packages past, history, diagnosis, health and the commands declare, by qualified name. Its comments at
+// the fields are the reference's text, so that a field and what is said of it stand in one place.
 type source struct {
 	types  map[string]ast.Expr
 	values map[string][]string // the constants of a type of strings

@@ -39,7 +39,8 @@ func pages(root string) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	commands = slices.DeleteFunc(commands, func(c metadata.Command) bool { return c.Name == "alert" }) // Pacemaker's to call
+	// Pacemaker's to call
+	commands = slices.DeleteFunc(commands, func(c metadata.Command) bool { return c.Name == "alert" })
 	documents, err := objects(root, commands)
 	if err != nil {
 		return nil, err
@@ -66,12 +67,18 @@ func reasons() []metadata.Reason {
 
 var scores = []metadata.Score{
 	{Value: election.ScorePrimary, Meaning: "is the primary"},
-	{Value: election.ScoreBest, Meaning: "is the standby with the highest priority, and then the most WAL; the next ones have 990, 980, ..."},
-	{Value: election.ScoreFirstStart, Meaning: "is to be promoted, and no node has another score yet: it was the primary last, or won the votes"},
+	{Value: election.ScoreBest,
+		Meaning: "is the standby with the highest priority, and then the most WAL; the next ones have 990, 980, ..."},
+	{Value: election.ScoreFirstStart,
+		Meaning: "is to be promoted, and no node has another score yet: it was the primary last, or won the votes"},
 	{Value: election.ScoreNotReady, Meaning: "is a standby that is being set up, or lags by more than `maxlag`"},
 	{Value: election.ScoreSuspended, Meaning: "could be promoted, but an election waits for a vote"},
 	{Value: election.ScoreNotConnected, Meaning: "does not stream from the primary"},
-	{Value: election.ScoreBanned, Meaning: "was refused a promotion or a switchover, and has not streamed since; to Pacemaker this is `-INFINITY`"},
-	{Value: election.ScoreBannedSuspended, Meaning: "is the one whose promotion waits for a vote; to Pacemaker this is `-INFINITY`"},
-	{Value: election.ScoreNever, Meaning: "streams, and is banned from the promoted role or delayed; to Pacemaker this is `-INFINITY`"},
+	{Value: election.ScoreBanned,
+		Meaning: "was refused a promotion or a switchover, and has not streamed since; to Pacemaker this is " +
+			"`-INFINITY`"},
+	{Value: election.ScoreBannedSuspended,
+		Meaning: "is the one whose promotion waits for a vote; to Pacemaker this is `-INFINITY`"},
+	{Value: election.ScoreNever,
+		Meaning: "streams, and is banned from the promoted role or delayed; to Pacemaker this is `-INFINITY`"},
 }

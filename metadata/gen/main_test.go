@@ -41,9 +41,13 @@ func TestFieldsOfTheCommands(t *testing.T) {
 		}
 	}
 	assert.Contains(t, fields["status"], metadata.Field{Path: "resource", Type: "string"})
-	assert.Contains(t, fields["status"], metadata.Field{Path: "nodes[].role", Type: "string", Meaning: "`primary`, `standby`"})
+	assert.Contains(t, fields["status"], metadata.Field{
+		Path: "nodes[].role", Type: "string", Meaning: "`primary`, `standby`",
+	})
 	assert.Contains(t, fields["check"], metadata.Field{Path: "findings[]", Type: "finding"})
-	assert.Contains(t, fields["a finding"], metadata.Field{Path: "level", Type: "string", Meaning: "`ok`, `warning`, `error`, `unknown`"})
+	assert.Contains(t, fields["a finding"], metadata.Field{
+		Path: "level", Type: "string", Meaning: "`ok`, `warning`, `error`, `unknown`",
+	})
 }
 
 // Each command lists only its own outcomes, and together they list every constant of the type.

@@ -2,7 +2,8 @@ package main
 
 import "pgsqlms/metadata"
 
-// problem explains a code or the name of a check. The texts are in the generator, so that the agent's binary does not have them.
+// problem explains a code or the name of a check. The texts are in the generator, so that the agent's binary does not
+// have them.
 type problem struct{ name, meaning, remedy string }
 
 func rowsOf(table []problem) (rows []metadata.Problem) {
@@ -62,13 +63,15 @@ var codes = []problem{
 	{"disk-space", "A volume has less than 15 % free; a problem below 5 %",
 		"Free space, or enlarge it. Remove nothing in `pg_wal`"},
 	{"diverged", "The node has WAL that the primary lacks, and cannot follow it",
-		"[Rejoin it](recovery.md#rejoin-a-diverged-node), unless `commits-at-risk` or `diverged-unknown` is shown too. Without a primary, `pgsqlms explain`"},
+		"[Rejoin it](recovery.md#rejoin-a-diverged-node), unless `commits-at-risk` or `diverged-unknown` is shown " +
+			"too. Without a primary, `pgsqlms explain`"},
 	{"diverged-unknown", "It is not known whether a diverged node may hold acknowledged commits",
 		"Keep its data, and run `pgsqlms rejoin --dry-run` there"},
 	{"draws-primary", "A colocated resource's constraint moves the primary to the node whenever possible",
 		"Unless it is intended, remove it as `pgsqlms explain` says"},
 	{"election-waits", "A promotion could lose commits, so it waits for another node's vote or WAL",
-		"Bring back the node that `pgsqlms explain` names, with its data. If fetching WAL fails, let the standbys connect to each other"},
+		"Bring back the node that `pgsqlms explain` names, with its data. If fetching WAL fails, let the standbys " +
+			"connect to each other"},
 	{"failed-actions", "Pacemaker remembers failed actions",
 		"Repair the cause" + thenClear},
 	{"failed-too-often", "The fail count keeps PostgreSQL off the node",
@@ -101,7 +104,8 @@ var codes = []problem{
 		"Correct the parameter that `pgsqlms status` names"},
 	{"just-started", "The standby was started less than 10 s ago, and does not stream yet",
 		"Wait"},
-	{"libraries-differ", "The node lacks a library of the primary's node, and only ten databases were searched for its use",
+	{"libraries-differ",
+		"The node lacks a library of the primary's node, and only ten databases were searched for its use",
 		"Install the same packages on all nodes"},
 	{"libraries-unknown", "The node lacks a library, and it is not known whether a database uses it",
 		"Install the primary's packages, or raise `--query-timeout`"},
@@ -138,7 +142,8 @@ var codes = []problem{
 	{"no-quorum", "This partition has no quorum, so no node is promoted",
 		"Start the other nodes, or [go on without them](recovery.md#two-of-three-nodes-are-lost)"},
 	{"no-quorum-ignored", "There is no quorum, and `no-quorum-policy=ignore` lets each partition have a primary",
-		"Bring the other nodes back. With [two nodes](topologies.md#two-nodes), set `two_node: 1`; then `no-quorum-policy=stop`"},
+		"Bring the other nodes back. With [two nodes](topologies.md#two-nodes), set `two_node: 1`; then " +
+			"`no-quorum-policy=stop`"},
 	{"no-record", "The cluster has no promotion record yet",
 		"Wait for the primary's monitor"},
 	{"no-right-to-see", "The role that queried the instance may not see its replication",
@@ -162,7 +167,8 @@ var codes = []problem{
 	{"node-name-unknown", "Pacemaker has not told this node's name",
 		"Check `crm_node -n`"},
 	{"node-offline", "The node is down or cut off, or does not run Pacemaker",
-		"Check the machine; then `pcs cluster start NODE`. If it is lost for good, [replace it](nodes.md#replace-a-node)"},
+		"Check the machine; then `pcs cluster start NODE`. If it is lost for good, [replace " +
+			"it](nodes.md#replace-a-node)"},
 	{"nodes-differ-in-sort-order", "Collation versions differ, so a promotion can corrupt indexes on text",
 		"Run the same system release on all nodes. Until then, `REINDEX` after each change of the primary"},
 	{"none-within-limit", "No standby that may be promoted is within `maxlag`",
@@ -170,7 +176,8 @@ var codes = []problem{
 	{"not-asked", "The instance could not be queried from here",
 		"`pgsqlms status` there"},
 	{"not-joined", "The node has not joined, or lacks the data that the cluster has adopted",
-		"`pgsqlms join` there, unless it is only for the quorum. After `adopt`, wait for the rebuild, or delete its data with `--discard-data`"},
+		"`pgsqlms join` there, unless it is only for the quorum. After `adopt`, wait for the rebuild, or delete its " +
+			"data with `--discard-data`"},
 	{"not-known-yet", "Pacemaker is probing the instance, as after a cleanup",
 		"Wait"},
 	{"not-promotable", "The resource is not a promotable clone",
@@ -189,11 +196,13 @@ var codes = []problem{
 		"`pcs cluster start NODE`"},
 	{"pacemaker-silent", "Pacemaker does not answer on this node",
 		"`systemctl status pacemaker corosync`; if it is stopped, `pcs cluster start`"},
-	{"primary-alone", "The primary has acknowledged commits without a synchronous standby, so no other node can be promoted",
+	{"primary-alone",
+		"The primary has acknowledged commits without a synchronous standby, so no other node can be promoted",
 		"Bring a standby back, or wait for it to catch up; if there is no primary, bring that node back"},
 	{"primary-by-hand", "PostgreSQL is a primary, but Pacemaker has not promoted it",
 		"Unless a transition is running, see [Two primaries](troubleshooting.md#two-primaries)"},
-	{"primary-reloaded", "After a change of a parameter, Pacemaker shows the primary as unpromoted until its next monitor",
+	{"primary-reloaded",
+		"After a change of a parameter, Pacemaker shows the primary as unpromoted until its next monitor",
 		"Wait"},
 	{"primary-unknown", "Neither Pacemaker nor a primary answers here",
 		"`pgsqlms status` on another node"},
@@ -201,14 +210,17 @@ var codes = []problem{
 		"`pgsqlms status` on another node"},
 	{"promotion-unfinished", "A promotion has begun, and the record does not have its result yet",
 		"If it stays, `pgsqlms explain`"},
-	{"promotion-waited", "Pacemaker remembers a promotion that waited for votes, although there is a primary by now. It counts towards `migration-threshold`",
+	{"promotion-waited", "Pacemaker remembers a promotion that waited for votes, although there is a primary by now. " +
+		"It counts towards `migration-threshold`",
 		"[Clear the failures](recovery.md#clear-failures)"},
 	{"readiness-unknown", "The reports on disk space, libraries and logins could not be read",
 		askAgain},
 	{"receiver-hangs", "The standby's WAL receiver hangs, or its connection is dead",
 		"Check the network and the process `walreceiver`"},
-	{"record-of-other-nodes", "The election waits for nodes that the promotion record names, and the cluster does not have",
-		"Start PostgreSQL on all nodes; then [force a promotion](recovery.md#force-a-promotion). List a receiver such as Barman in `sync_outsiders` instead"},
+	{"record-of-other-nodes",
+		"The election waits for nodes that the promotion record names, and the cluster does not have",
+		"Start PostgreSQL on all nodes; then [force a promotion](recovery.md#force-a-promotion). List a receiver " +
+			"such as Barman in `sync_outsiders` instead"},
 	{"record-unreadable", "The promotion record in the CIB cannot be parsed",
 		"`pgsqlms history` shows what this node knows"},
 	{"rejoin-unfinished", "A rejoin is running or was interrupted, and keeps PostgreSQL stopped",
@@ -225,7 +237,8 @@ var codes = []problem{
 		"Find the cause in its log and the kernel's" + thenClear},
 	{"score", "The standby does not stream, so its score forbids a promotion",
 		"`pgsqlms status` shows the cause"},
-	{"score-banned", "The node was refused a promotion or a switchover, and has not streamed since; or its promotion waits for a vote",
+	{"score-banned", "The node was refused a promotion or a switchover, and has not streamed since; or its promotion " +
+		"waits for a vote",
 		"Without a primary, `pgsqlms explain`. Otherwise repair its streaming: `pgsqlms status` there"},
 	{"score-held", "The node cannot be promoted while an election waits",
 		"Bring back the node that `pgsqlms explain` names"},
@@ -283,10 +296,13 @@ var codes = []problem{
 		"After your work, end maintenance mode"},
 	{"storage-hangs", "The node's storage does not answer",
 		"Read the kernel's log, and repair the storage"},
-	{"streamed-archive-gap", "Barman or `pg_receivewal` only streams the WAL, and lacks the history file of a skipped timeline, so a restore from an older backup stops there",
+	{"streamed-archive-gap", "Barman or `pg_receivewal` only streams the WAL, and lacks the history file of a " +
+		"skipped timeline, so a restore from an older backup stops there",
 		"Take a new backup, and [complete the archive](backups.md#complete-a-streamed-archive)"},
-	{"streams-from-standby", "The standby streams from a standby that is not its configured upstream, and cannot be promoted",
-		"Let its `primary_conninfo` name all other nodes with `target_session_attrs=primary` (`read-write` before PostgreSQL 14), or the virtual IP"},
+	{"streams-from-standby",
+		"The standby streams from a standby that is not its configured upstream, and cannot be promoted",
+		"Let its `primary_conninfo` name all other nodes with `target_session_attrs=primary` (`read-write` before " +
+			"PostgreSQL 14), or the virtual IP"},
 	{"sync-fixed", "`start_opts` sets `synchronous_standby_names`, so the agent cannot manage it",
 		"Remove that option; then `pgsqlms restart`"},
 	{"sync-standbys", "`sync_standbys` is set without `sync`, cannot be parsed, or does not fit the nodes",
@@ -325,7 +341,8 @@ var codes = []problem{
 
 // checks explains the names under which pgsqlms check lists its findings, in alphabetical order.
 var checks = []problem{
-	{"agent's connection", "The agent cannot connect to PostgreSQL as configured, or another node's agent reports a problem",
+	{"agent's connection",
+		"The agent cannot connect to PostgreSQL as configured, or another node's agent reports a problem",
 		"Correct `pghost`, `pgport` or `pg_hba.conf`; or see `pgsqlms status`"},
 	{"application_name", "A standby does not connect under its node's name, or that name is unsuitable",
 		"Correct `primary_conninfo`, or rename the node"},
@@ -387,8 +404,10 @@ var checks = []problem{
 		"`systemctl status pacemaker corosync`"},
 	{"parameters", "A parameter of the resource is wrong or unknown",
 		"Correct [the parameter](reference.md#parameters)"},
-	{"primary_conninfo", "It is refused, does not always lead to the primary, or names the virtual IP in a cluster made by `init`",
-		"Name all other nodes with `target_session_attrs=primary` (`read-write` before PostgreSQL 14), as [a second `init`](setup.md#stream-from-the-nodes-names) does; a manual setup may name the virtual IP"},
+	{"primary_conninfo",
+		"It is refused, does not always lead to the primary, or names the virtual IP in a cluster made by `init`",
+		"Name all other nodes with `target_session_attrs=primary` (`read-write` before PostgreSQL 14), as [a second " +
+			"`init`](setup.md#stream-from-the-nodes-names) does; a manual setup may name the virtual IP"},
 	{"promotable", "The resource is not a promotable clone",
 		"[Configure it as one](manual-setup.md)"},
 	{"promoted-max", "The clone does not allow exactly one primary",
@@ -407,7 +426,8 @@ var checks = []problem{
 		"Correct `pg_hba.conf`, the password, the certificate or the network"},
 	{"service", "systemd would start PostgreSQL at boot, or it runs outside Pacemaker's unit",
 		"Disable that service, or restart the instance as the finding says"},
-	{"settings", "A setting of PostgreSQL is unsafe or prevents replication, `archive_command` fails, or the commands lack access",
+	{"settings", "A setting of PostgreSQL is unsafe or prevents replication, `archive_command` fails, or the " +
+		"commands lack access",
 		"Correct the named setting or right"},
 	{"site", "The other site is not followed correctly",
 		"See the [codes](#problem-codes) that begin with `site-`"},
@@ -421,8 +441,10 @@ var checks = []problem{
 		"Correct [what the node is for](topologies.md)"},
 	{"versions", "The nodes' versions of PostgreSQL or pgsqlms differ, or PostgreSQL is too new for pgsqlms",
 		"[Upgrade](upgrades.md) the older one"},
-	{"virtual IP", "An earlier version's `init` has made the virtual IP, which may then stay away after a fault of the network",
-		"When all nodes are upgraded, run `pgsqlms init` [again](setup.md#when-the-network-fails). It restarts nothing"},
+	{"virtual IP",
+		"An earlier version's `init` has made the virtual IP, which may then stay away after a fault of the network",
+		"When all nodes are upgraded, run `pgsqlms init` [again](setup.md#when-the-network-fails). It restarts " +
+			"nothing"},
 	{"waits", "It is not known what a shutdown or a promotion would wait for",
 		"`pgsqlms check` on that node"},
 	{"watchdog", "The timeouts of SBD, Corosync and Pacemaker do not fit, or sbd's file is incomplete or not in effect",

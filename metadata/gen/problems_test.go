@@ -91,7 +91,8 @@ func checksIn(t *testing.T, path string) (names []string) {
 func checkNamedBy(node ast.Node) ast.Expr {
 	switch n := node.(type) {
 	case *ast.ValueSpec:
-		if name := n.Names[0].Name; len(n.Values) > 0 && (name == "checkOrder" || strings.HasSuffix(strings.ToLower(name), "check")) {
+		if name := n.Names[0].Name; len(n.Values) > 0 &&
+			(name == "checkOrder" || strings.HasSuffix(strings.ToLower(name), "check")) {
 			return n.Values[0]
 		}
 	case *ast.AssignStmt:

@@ -33,9 +33,12 @@ var agentFloors = [][]string{
 // belowAgent are the other packages of ours that the agent's may import.
 var belowAgent = []string{
 	"internal/ocf", "internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command", "metadata",
-	"internal/failpoint", "internal/past", "internal/parameters", "internal/recordfile", "internal/background", "internal/pg/volumes",
-	"internal/pg/logical", "internal/pg/settings", "internal/pg/restored", "internal/pg/route", "internal/topology", "internal/pg/walcopy",
-	"internal/pg/unlogged", "internal/pg/rejoin", "internal/pg/readiness", "internal/nodereport", "internal/virtualip", "internal/pg/hostlist",
+	"internal/failpoint", "internal/past", "internal/parameters", "internal/recordfile", "internal/background",
+	"internal/pg/volumes",
+	"internal/pg/logical", "internal/pg/settings", "internal/pg/restored", "internal/pg/route", "internal/topology",
+	"internal/pg/walcopy",
+	"internal/pg/unlogged", "internal/pg/rejoin", "internal/pg/readiness", "internal/nodereport", "internal/virtualip",
+	"internal/pg/hostlist",
 }
 
 // floorsBelow returns the packages on the floors below that of from. If from has no floor, it returns all, and false.

@@ -10,8 +10,8 @@ const (
 	operatorTest = operatorRoot + "/operatortest"
 )
 
-// operatorFloors are the packages that commands import, from the bottom up. Each imports only from the floors below its own. All
-// other commands stand above them, so a new one needs no entry.
+// operatorFloors are the packages that commands import, from the bottom up. Each imports only from the floors below its
+// own. All other commands stand above them, so a new one needs no entry.
 var operatorFloors = [][]string{
 	{"cli", "rejoin/assess"},
 	{"procedure", "rejoin/repair"},
@@ -22,14 +22,19 @@ var operatorFloors = [][]string{
 // belowOperator are the other packages of ours that the commands may import.
 var belowOperator = []string{
 	"internal/ocf", "internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command", "metadata",
-	"internal/past", "internal/history", "internal/console", "internal/survey", "internal/diagnosis", "internal/health", "internal/pool",
-	"internal/background", "internal/setup", "internal/topology", "internal/nodereport", "internal/parameters", "internal/systemd",
-	"internal/pg/rejoin", "internal/pg/settings", "internal/pg/logical", "internal/pg/readiness", "internal/pg/restored",
-	"internal/libpq", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/safefile", "internal/pg/unlogged", "internal/pg/volumes",
+	"internal/past", "internal/history", "internal/console", "internal/survey", "internal/diagnosis", "internal/health",
+	"internal/pool",
+	"internal/background", "internal/setup", "internal/topology", "internal/nodereport", "internal/parameters",
+	"internal/systemd",
+	"internal/pg/rejoin", "internal/pg/settings", "internal/pg/logical", "internal/pg/readiness",
+	"internal/pg/restored",
+	"internal/libpq", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/safefile", "internal/pg/unlogged",
+	"internal/pg/volumes",
 	"internal/setup/adopt", "internal/setup/leave", "internal/setup/local", "internal/setup/plan",
 }
 
-// mayImportInOperator returns what a package of the commands may import. The table of commands may import each one that it wants.
+// mayImportInOperator returns what a package of the commands may import. The table of commands may import each one that
+// it wants.
 func mayImportInOperator(from, wanted string) []string {
 	below, _ := floorsBelow(operatorRoot, operatorFloors, from)
 	if from == operatorRoot && within(wanted, operatorRoot) && wanted != operatorTest {

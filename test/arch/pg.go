@@ -13,13 +13,15 @@ var partsOfPg = map[string][]string{
 		"internal/pg/process", "internal/pg/textparse", "internal/wal",
 	},
 	"internal/pg/datadir": {
-		"internal/command", "internal/libpq", "internal/pattern", "internal/pg/conftext", "internal/pg/process", "internal/pg/safefile",
-		"internal/pg/serverlog", "internal/pg/shellwords", "internal/pg/textparse", "internal/pg/walfile", "internal/wal",
+		"internal/command", "internal/libpq", "internal/pattern", "internal/pg/conftext", "internal/pg/process",
+		"internal/pg/safefile",
+		"internal/pg/serverlog", "internal/pg/shellwords", "internal/pg/textparse", "internal/pg/walfile",
+		"internal/wal",
 	},
 }
 
-// usesPartOfPg reports whether a package imports one of partsOfPg, and is pg or may import it. The methods of pg.Instance
-// return their types.
+// usesPartOfPg reports whether a package imports one of partsOfPg, and is pg or may import it. The methods of
+// pg.Instance return their types.
 func usesPartOfPg(from, ours string, allowed []string) bool {
 	_, isPart := partsOfPg[ours]
 	return isPart && (from == "internal/pg" || slices.Contains(allowed, "internal/pg"))

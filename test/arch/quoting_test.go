@@ -43,7 +43,8 @@ func TestPrintedCommandsQuoteTheirValues(t *testing.T) {
 		told := map[ast.Expr]bool{}
 		for _, value := range unquoted(file, constants) {
 			if !told[value] {
-				t.Errorf("%s: %s stands in a command without quotes, expected shell.Word or shell.Line", places.Position(value.Pos()), types.ExprString(value))
+				t.Errorf("%s: %s stands in a command without quotes, expected shell.Word or shell.Line",
+					places.Position(value.Pos()), types.ExprString(value))
 			}
 			told[value] = true
 		}

@@ -14,18 +14,21 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// changesFiles matches a command that changes or removes a path which is a value. Run by root, it follows the system user's links.
-var changesFiles = regexp.MustCompile(`(?:^|[;:,] |\n|\(|\b(?:then|or|with|run) )(chown|chgrp|chmod|setfacl|install|rm|rmdir|mv|cp|ln|mkdir|tee|pg_dropcluster) ` +
-	`(?:[-\d][^ ,;]* |[A-Z]+ |root |go-w )*` + hole)
+// changesFiles matches a command that changes or removes a path which is a value. Run by root, it follows the system
+// user's links.
+var changesFiles = regexp.MustCompile(`(?:^|[;:,] |\n|\(|\b(?:then|or|with|run) ` +
+	`)(chown|chgrp|chmod|setfacl|install|rm|rmdir|mv|cp|ln|mkdir|tee|pg_dropcluster) (?:[-\d][^ ,;]* |[A-Z]+ |root ` +
+	`|go-w )*` + hole)
 
 // asRoot lists the files that print such a command for root, and why its path is safe.
 var asRoot = map[string]string{
-	"internal/setup/data.go: install":                   "the missing data directory, without a link on the way",
-	"internal/setup/plan/files.go: rm":                  "a file in a fixed directory of root's",
-	"internal/setup/plan/files.go: mkdir":               "a fixed directory of root's",
-	"internal/operator/rejoin/assess/conditions.go: rm": "the last part of the path has a suffix of ours, and rm follows no link there",
-	"internal/operator/check/postgres.go: rm":           "the same",
-	"internal/operator/rejoin/view.go: rm":              "the same",
+	"internal/setup/data.go: install":     "the missing data directory, without a link on the way",
+	"internal/setup/plan/files.go: rm":    "a file in a fixed directory of root's",
+	"internal/setup/plan/files.go: mkdir": "a fixed directory of root's",
+	"internal/operator/rejoin/assess/conditions.go: rm": "the last part of the path has a suffix of ours, and rm " +
+		"follows no link there",
+	"internal/operator/check/postgres.go: rm": "the same",
+	"internal/operator/rejoin/view.go: rm":    "the same",
 }
 
 // rootCommands returns the programs in the commands of that kind that a file prints without shell.As.
@@ -33,7 +36,8 @@ func rootCommands(file *ast.File) (programs []string) {
 	ast.Inspect(file, func(node ast.Node) bool {
 		text := messageOf(node).text
 		if call, is := node.(*ast.CallExpr); is && types.ExprString(call.Fun) == "shell.Line" && len(call.Args) > 1 {
-			text = messageOf(&ast.BinaryExpr{X: call.Args[0], Op: token.ADD, Y: &ast.BasicLit{Kind: token.STRING, Value: `" "`}}).text + hole
+			text = messageOf(&ast.BinaryExpr{X: call.Args[0], Op: token.ADD,
+				Y: &ast.BasicLit{Kind: token.STRING, Value: `" "`}}).text + hole
 		}
 		for _, found := range changesFiles.FindAllStringSubmatch(text, -1) {
 			programs = append(programs, found[1])

@@ -1,7 +1,8 @@
 // Package arch holds the architecture: which package may import which.
 //
-// The packages stand on floors, and imports go down only: cmd over agent and operator; operator over diagnosis and health over survey;
-// all of these over past and parameters, over pg and crm, over ocf, election, wal, command, console and metadata.
+// The packages stand on floors, and imports go down only: cmd over agent and operator; operator over diagnosis and
+// health over survey; all of these over past and parameters, over pg and crm, over ocf, election, wal, command, console
+// and metadata.
 package arch
 
 import (
@@ -19,22 +20,26 @@ const (
 // here is refused: give it a place first.
 var mayImport = map[string][]string{
 	"cmd/pgsqlms": {
-		"internal/agent", "internal/operator", "internal/operator/alert", "internal/operator/cli", "internal/ocf", "internal/pg", "internal/crm",
+		"internal/agent", "internal/operator", "internal/operator/alert", "internal/operator/cli", "internal/ocf",
+		"internal/pg", "internal/crm",
 		"internal/election", "internal/wal", "internal/command", "internal/virtualip", "metadata",
 	},
 
 	"internal/virtualip": {"internal/background", "internal/ocf", "internal/command", "metadata"},
 
 	"internal/health": {
-		"internal/survey", "internal/topology", "internal/pg", "internal/crm", "internal/ocf", "internal/election", "internal/wal", "internal/command",
+		"internal/survey", "internal/topology", "internal/pg", "internal/crm", "internal/ocf", "internal/election",
+		"internal/wal", "internal/command",
 		"internal/recordfile", "metadata",
 	},
 	"internal/setup": {
-		"internal/diagnosis", "internal/parameters", "internal/recordfile", "internal/crm", "internal/ocf", "internal/election",
+		"internal/diagnosis", "internal/parameters", "internal/recordfile", "internal/crm", "internal/ocf",
+		"internal/election",
 		"internal/pg", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/hostlist", "internal/pg/rejoin",
 		"internal/pg/safefile", "internal/pg/settings", "internal/pg/volumes", "internal/survey",
 		"internal/command", "internal/console", "internal/libpq", "internal/pg/unlogged", "internal/wal", "metadata",
-		"internal/setup/hba", "internal/setup/host", "internal/setup/local", "internal/setup/network", "internal/setup/plan", "internal/virtualip",
+		"internal/setup/hba", "internal/setup/host", "internal/setup/local", "internal/setup/network",
+		"internal/setup/plan", "internal/virtualip",
 	},
 	"internal/setup/adopt": {
 		"internal/setup", "internal/setup/local", "internal/setup/plan", "internal/diagnosis", "internal/nodereport",
@@ -52,26 +57,34 @@ var mayImport = map[string][]string{
 		"internal/pg/pgtest", "internal/command",
 	},
 	"internal/setup/hba": {
-		"internal/setup/network", "internal/setup/plan", "internal/crm", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/query", "internal/console",
+		"internal/setup/network", "internal/setup/plan", "internal/crm", "internal/pg/conftext", "internal/pg/conninfo",
+		"internal/pg/query", "internal/console",
 	},
-	"internal/setup/host": {"internal/setup/network", "internal/setup/plan", "internal/systemd", "internal/pg", "internal/pg/process", "internal/command"},
+	"internal/setup/host": {"internal/setup/network", "internal/setup/plan", "internal/systemd", "internal/pg",
+		"internal/pg/process", "internal/command"},
 	"internal/setup/plan": {
-		"internal/setup/local", "internal/diagnosis", "internal/crm", "internal/pg/conftext", "internal/pg/rejoin", "internal/pg/safefile",
+		"internal/setup/local", "internal/diagnosis", "internal/crm", "internal/pg/conftext", "internal/pg/rejoin",
+		"internal/pg/safefile",
 		"internal/command", "internal/console",
 	},
-	"internal/setup/local":   {"internal/parameters", "internal/systemd", "internal/crm", "internal/pg", "internal/command", "metadata"},
+	"internal/setup/local": {"internal/parameters", "internal/systemd", "internal/crm", "internal/pg",
+		"internal/command", "metadata"},
 	"internal/setup/network": {"internal/pg/remote"},
 
 	"internal/diagnosis": {
 		"internal/history", "internal/nodereport", "internal/pg/readiness",
-		"internal/parameters", "internal/survey", "internal/past", "internal/pg", "internal/crm", "internal/ocf", "internal/election", "internal/wal", "metadata", "internal/console",
-		"internal/libpq", "internal/pg/logical", "internal/pg/rejoin", "internal/pg/restored", "internal/pg/settings", "internal/pg/unlogged", "internal/systemd", "internal/topology",
+		"internal/parameters", "internal/survey", "internal/past", "internal/pg", "internal/crm", "internal/ocf",
+		"internal/election", "internal/wal", "metadata", "internal/console",
+		"internal/libpq", "internal/pg/logical", "internal/pg/rejoin", "internal/pg/restored", "internal/pg/settings",
+		"internal/pg/unlogged", "internal/systemd", "internal/topology",
 	},
 	"internal/survey": {
 		"internal/history", "internal/nodereport", "internal/pg/readiness",
-		"internal/parameters", "internal/past", "internal/pg", "internal/crm", "internal/ocf", "internal/wal", "internal/command", "metadata", "internal/pattern",
+		"internal/parameters", "internal/past", "internal/pg", "internal/crm", "internal/ocf", "internal/wal",
+		"internal/command", "metadata", "internal/pattern",
 		"internal/console", "internal/libpq", "internal/pg/conninfo", "internal/pg/unlogged",
-		"internal/election", "internal/pg/rejoin", "internal/pg/restored", "internal/pg/settings", "internal/pg/safefile", "internal/pg/volumes", "internal/systemd", "internal/topology",
+		"internal/election", "internal/pg/rejoin", "internal/pg/restored", "internal/pg/settings",
+		"internal/pg/safefile", "internal/pg/volumes", "internal/systemd", "internal/topology",
 	},
 
 	"internal/nodereport":   {"internal/crm", "internal/pg", "internal/pg/readiness"},
@@ -88,30 +101,41 @@ var mayImport = map[string][]string{
 	"internal/pool": {"internal/libpq", "internal/command", "internal/pg"},
 
 	"internal/pg": {
-		"internal/pg/conninfo", "internal/pg/process", "internal/pg/walfile", "internal/pg/safefile", "internal/pg/serverlog",
-		"internal/pg/limits", "internal/pg/shellwords", "internal/pg/textparse", "internal/libpq", "internal/command", "internal/wal", "internal/pattern",
+		"internal/pg/conninfo", "internal/pg/process", "internal/pg/walfile", "internal/pg/safefile",
+		"internal/pg/serverlog",
+		"internal/pg/limits", "internal/pg/shellwords", "internal/pg/textparse", "internal/libpq", "internal/command",
+		"internal/wal", "internal/pattern",
 	},
 	"internal/pg/logical": {"internal/pg"},
 	"internal/pg/rejoin": {
-		"internal/pg", "internal/pg/conninfo", "internal/pg/safefile", "internal/pg/serverlog", "internal/pg/shellwords",
-		"internal/command", "internal/pattern", "internal/pg/volumes", "internal/pg/walfile", "internal/shell", "internal/wal",
+		"internal/pg", "internal/pg/conninfo", "internal/pg/safefile", "internal/pg/serverlog",
+		"internal/pg/shellwords",
+		"internal/command", "internal/pattern", "internal/pg/volumes", "internal/pg/walfile", "internal/shell",
+		"internal/wal",
 	},
 	"internal/pg/hostlist": {
-		"internal/command", "internal/libpq", "internal/pg", "internal/pg/conftext", "internal/pg/route", "internal/pg/safefile", "internal/secret",
+		"internal/command", "internal/libpq", "internal/pg", "internal/pg/conftext", "internal/pg/route",
+		"internal/pg/safefile", "internal/secret",
 	},
-	"internal/pg/route":    {"internal/pg", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/settings", "internal/wal"},
-	"internal/pg/restored": {"internal/pg", "internal/pg/hook", "internal/pg/safefile", "internal/pg/walfile", "internal/command", "internal/wal"},
+	"internal/pg/route": {"internal/pg", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/settings",
+		"internal/wal"},
+	"internal/pg/restored": {"internal/pg", "internal/pg/hook", "internal/pg/safefile", "internal/pg/walfile",
+		"internal/command", "internal/wal"},
 	"internal/pg/settings": {
-		"internal/pg", "internal/pg/conftext", "internal/pg/safefile", "internal/pg/serverlog", "internal/pg/shellwords", "internal/command", "internal/console",
+		"internal/pg", "internal/pg/conftext", "internal/pg/safefile", "internal/pg/serverlog",
+		"internal/pg/shellwords", "internal/command", "internal/console",
 		"internal/pg/unlogged", "internal/pg/conninfo",
 	},
 	"internal/pg/unlogged": {
-		"internal/pg", "internal/pg/hook", "internal/pg/safefile", "internal/pg/volumes", "internal/pg/walfile", "internal/command", "internal/wal",
+		"internal/pg", "internal/pg/hook", "internal/pg/safefile", "internal/pg/volumes", "internal/pg/walfile",
+		"internal/command", "internal/wal",
 	},
 	"internal/pg/walcopy": {
-		"internal/pg", "internal/pg/conninfo", "internal/pg/safefile", "internal/pg/textparse", "internal/pg/walfile", "internal/command", "internal/wal",
+		"internal/pg", "internal/pg/conninfo", "internal/pg/safefile", "internal/pg/textparse", "internal/pg/walfile",
+		"internal/command", "internal/wal",
 	},
-	"internal/pg/conninfo":   {"internal/pg/safefile", "internal/libpq", "internal/command", "internal/pattern", "internal/secret"},
+	"internal/pg/conninfo": {"internal/pg/safefile", "internal/libpq", "internal/command", "internal/pattern",
+		"internal/secret"},
 	"internal/pg/process":    {"internal/pg/safefile", "internal/pg/textparse", "internal/command", "internal/wal"},
 	"internal/pg/walfile":    {"internal/pg/safefile", "internal/wal"},
 	"internal/pg/volumes":    {"internal/pg/safefile", "internal/command", "internal/systemd"},
@@ -147,7 +171,8 @@ var mayImport = map[string][]string{
 	"metadata":           nil,
 
 	// Writes the reference page, for which it collects the tables of other packages. It is no part of the agent.
-	"metadata/gen": {"metadata", "internal/ocf", "internal/agent/reason", "internal/operator", "internal/operator/status", "internal/election"},
+	"metadata/gen": {"metadata", "internal/ocf", "internal/agent/reason", "internal/operator",
+		"internal/operator/status", "internal/election"},
 }
 
 // forAll names the packages that every other may import. They work on text alone.
@@ -156,9 +181,11 @@ var forAll = []string{"internal/probe", "internal/secret", "internal/shell", "in
 // onlyIn names the imports that have one home among the packages of the agent, or none (their home is the tests).
 // An import is meant with everything below it.
 var onlyIn = map[string][]string{
-	"os/exec":                         {"internal/command", agentTest, setupTest},
-	"regexp":                          {"internal/pattern", "internal/crm", "metadata"}, // read the output of programs, never our own words
-	"github.com/jackc/pgx":            {"internal/pg", "internal/pg/query", "internal/pg/remote", "internal/pg/conninfo", "internal/pg/walcopy", "internal/pool", "internal/libpq"},
+	"os/exec": {"internal/command", agentTest, setupTest},
+	// read the output of programs, never our own words
+	"regexp": {"internal/pattern", "internal/crm", "metadata"},
+	"github.com/jackc/pgx": {"internal/pg", "internal/pg/query", "internal/pg/remote",
+		"internal/pg/conninfo", "internal/pg/walcopy", "internal/pool", "internal/libpq"},
 	"github.com/beevik/etree":         {"internal/crm"},
 	"github.com/vishvananda":          {"internal/virtualip"},
 	"github.com/spf13":                {"internal/operator"},

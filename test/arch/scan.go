@@ -51,7 +51,8 @@ func skipped(dir string) bool {
 }
 
 func importsOf(root, name string) ([]imported, error) {
-	parsed, err := parser.ParseFile(token.NewFileSet(), filepath.Join(root, filepath.FromSlash(name)), nil, parser.ImportsOnly)
+	parsed, err := parser.ParseFile(token.NewFileSet(), filepath.Join(root, filepath.FromSlash(name)), nil,
+		parser.ImportsOnly)
 	if err != nil {
 		return nil, err
 	}

@@ -22,7 +22,8 @@ func TestOnlyPackageScoreWritesScores(t *testing.T) {
 		if slices.Contains(clusterPackages, dir) {
 			continue
 		}
-		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join("../..", source), nil, parser.SkipObjectResolution)
+		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join("../..", source), nil,
+			parser.SkipObjectResolution)
 		require.NoError(t, err)
 		for node := range ast.Preorder(file) {
 			if name, ok := node.(*ast.Ident); ok && slices.Contains(writers, name.Name) {

@@ -27,7 +27,8 @@ func TestAPackageIsReadInOneSitting(t *testing.T) {
 	for root, most := range mostLines {
 		require.NotZero(t, lines[root])
 		for name, n := range lines {
-			assert.False(t, within(name, root) && n > most, "%s has %d lines without tests, expected at most %d: split it", name, n, most)
+			assert.False(t, within(name, root) && n > most,
+				"%s has %d lines without tests, expected at most %d: split it", name, n, most)
 		}
 	}
 }

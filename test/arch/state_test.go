@@ -18,6 +18,7 @@ func TestAPartOfTheAgentUsesOnlyItsOwnState(t *testing.T) {
 	for _, name := range agentSources(t) {
 		text, err := os.ReadFile(filepath.Join("../..", name))
 		require.NoError(t, err)
-		assert.Empty(t, foreignState.FindAllString(string(text), -1), "%s: expected a method of that part instead", name)
+		assert.Empty(t, foreignState.FindAllString(string(text), -1),
+			"%s: expected a method of that part instead", name)
 	}
 }

@@ -50,10 +50,12 @@ func TestBadInputIsShown(t *testing.T) {
 			require.NoError(t, err)
 			if row.running == row.code { // only a monitor finds it
 				m := regexp.MustCompile(`(?m)^exits ` + row.code + ` monitor\nreason '(.*)'$`).FindSubmatch(script)
-				assert.True(t, m != nil && isReasonOf(row.reason, string(m[1])), "no monitor with code %s and reason %s", row.code, row.reason)
+				assert.True(t, m != nil && isReasonOf(row.reason, string(m[1])),
+					"no monitor with code %s and reason %s", row.code, row.reason)
 				return
 			}
-			assert.True(t, refusesWith(string(script), row.code, row.reason), "no refusal with code %s and reason %s", row.code, row.reason)
+			assert.True(t, refusesWith(string(script), row.code, row.reason), "no refusal with code %s and reason %s",
+				row.code, row.reason)
 			for _, result := range []string{row.running, row.stopped} {
 				monitor, probe, differ := strings.Cut(result, " / ")
 				if !differ {

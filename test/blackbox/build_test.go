@@ -20,8 +20,9 @@ func buildAgent(to string) error {
 	return nil
 }
 
-// noteSources opens the agent's files. "go test" takes an old result for a new one when nothing changed that it knows of,
-// and it does not know what "go build" reads below it. What is opened before the first test begins it does not note.
+// noteSources opens the agent's files. "go test" takes an old result for a new one when nothing changed that it knows
+// of, and it does not know what "go build" reads below it. What is opened before the first test begins it does not
+// note.
 func noteSources() error {
 	seen := 0
 	for _, dir := range []string{agentSource, "../../internal", "../../metadata"} {

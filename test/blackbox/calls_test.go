@@ -24,9 +24,9 @@ func (p place) note(text string) {
 	fmt.Fprintf(f, "%d %s\n", os.Geteuid(), text)
 }
 
-// noteCall logs the call of the program that runs, and leaves its environment in a fact of its name. Why the role changes, a
-// process of the agent's own asks Pacemaker, at whatever moment: that is no call of the action that a script looks at. Nor is
-// the publication of the self-test, which depends on this machine's disk space.
+// noteCall logs the call of the program that runs, and leaves its environment in a fact of its name. Why the role
+// changes, a process of the agent's own asks Pacemaker, at whatever moment: that is no call of the action that a script
+// looks at. Nor is the publication of the self-test, which depends on this machine's disk space.
 func (p place) noteCall() {
 	environment := strings.Join(os.Environ(), "\n") + "\n"
 	_ = os.WriteFile(p.fact("environment-"+filepath.Base(os.Args[0])), []byte(environment), 0o644)

@@ -3,6 +3,7 @@
 // and which programs it ran.
 //
 // Everything around the agent is fake and made of the test binary itself: the cluster's tools, PostgreSQL's programs,
-// and a PostgreSQL server that speaks just enough of the protocol. They can be told what the real ones cannot be made to
-// do on demand: to hang, to answer with garbage, to be out of connections. See README.md for the commands of the scripts.
+// and a PostgreSQL server that speaks just enough of the protocol. They can be told what the real ones cannot be made
+// to do on demand: to hang, to answer with garbage, to be out of connections. See README.md for the commands of the
+// scripts.
 package blackbox

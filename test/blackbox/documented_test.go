@@ -10,8 +10,8 @@ import (
 	"pgsqlms/metadata"
 )
 
-// checkDocumented: docs/reference-messages.md, which is made from the same tables, has this exit code for this action, and this
-// reason with this code.
+// checkDocumented: docs/reference-messages.md, which is made from the same tables, has this exit code for this action,
+// and this reason with this code.
 func checkDocumented(r *run) error {
 	if args := r.arguments(); len(args) > 0 && isAction(args[0]) && !isOutcome(args[0], r.code) {
 		return fmt.Errorf("the reference has no exit code %d for %s", r.code, args[0])
@@ -48,7 +48,8 @@ var verb = regexp.MustCompile(`%[a-z]`)
 // isReason looks for the reason in the table. The cause stands before or behind the table's words.
 func isReason(text string, code ocf.ExitCode) bool {
 	for _, reason := range reason.All() {
-		if (reason.Code == code || reason.Code == ocf.Degraded && code == ocf.DegradedPromoted) && isReasonOf(reason.Name, text) {
+		if (reason.Code == code || reason.Code == ocf.Degraded && code == ocf.DegradedPromoted) &&
+			isReasonOf(reason.Name, text) {
 			return true
 		}
 	}

@@ -51,7 +51,8 @@ func readAttrdCall(args []string) (c attrdCall) {
 	}
 	f.Func("U", "", update)
 	f.Func("update", "", update)
-	if f.Parse(args) != nil || f.NArg() > 0 || c.name == "" || (c.node == "") != c.everywhere || c.everywhere && !c.query {
+	if f.Parse(args) != nil || f.NArg() > 0 || c.name == "" || (c.node == "") != c.everywhere ||
+		c.everywhere && !c.query {
 		os.Exit(crmUsage)
 	}
 	return c
@@ -70,8 +71,8 @@ func (c attrdCall) obey(p place) {
 	}
 }
 
-// answer prints what attrd_updater 2.1.5 prints. Like that version, it takes a question about any node for one about the
-// node whose action runs it, when the action's environment was passed on.
+// answer prints what attrd_updater 2.1.5 prints. Like that version, it takes a question about any node for one about
+// the node whose action runs it, when the action's environment was passed on.
 func (c attrdCall) answer(p place) {
 	nodes := []string{c.node}
 	if c.everywhere {

@@ -7,8 +7,8 @@ import (
 	"os"
 )
 
-// fakePgControldata is pg_controldata -D DIR. It can be told to hang, to fail, to answer with garbage, or to be killed; or
-// with torn TIMES, to find the file half written at the first calls of an action.
+// fakePgControldata is pg_controldata -D DIR. It can be told to hang, to fail, to answer with garbage, or to be killed;
+// or with torn TIMES, to find the file half written at the first calls of an action.
 func fakePgControldata() {
 	p := ownPlace()
 	p.noteCall()
@@ -39,8 +39,10 @@ func fakePgControldata() {
 // in other words since 17.
 func warnOfChecksum(p place) {
 	if number(p.read("version")) >= 17 {
-		fmt.Fprintln(os.Stderr, "pg_controldata: warning: calculated CRC checksum does not match value stored in control file")
-		fmt.Fprintln(os.Stderr, "pg_controldata: detail: Either the control file is corrupt, or it has a different layout than this program is expecting.  The results below are untrustworthy.")
+		fmt.Fprintln(os.Stderr,
+			"pg_controldata: warning: calculated CRC checksum does not match value stored in control file")
+		fmt.Fprintln(os.Stderr, "pg_controldata: detail: Either the control file is corrupt, or it has a different "+
+			"layout than this program is expecting.  The results below are untrustworthy.")
 		return
 	}
 	fmt.Print("WARNING: Calculated CRC checksum does not match value stored in file.\n" +

@@ -11,16 +11,16 @@ import (
 // Exit codes of crm_attribute 2.1.5.
 const crmNoSuch = 105
 
-// Where the scripts find what crm_attribute keeps: cluster properties as attributes of a node of this name, and a node's
-// lasting attributes under their name with this prefix.
+// Where the scripts find what crm_attribute keeps: cluster properties as attributes of a node of this name, and a
+// node's lasting attributes under their name with this prefix.
 const (
 	clusterAttributes = "cluster"
 	lastingPrefix     = "lasting-"
 )
 
-// fakeCrmAttribute is crm_attribute, for cluster properties (-t crm_config), the lasting attributes of nodes (-t nodes) and
-// the ones in the CIB's status (-t status): -G -q asks, -v sets, -D deletes. It can be told to hang, to fail, to answer with
-// garbage, or to hang-first TIMES, at the first calls of an action; or to refuse-changes CODE TEXT.
+// fakeCrmAttribute is crm_attribute, for cluster properties (-t crm_config), the lasting attributes of nodes (-t nodes)
+// and the ones in the CIB's status (-t status): -G -q asks, -v sets, -D deletes. It can be told to hang, to fail, to
+// answer with garbage, or to hang-first TIMES, at the first calls of an action; or to refuse-changes CODE TEXT.
 func fakeCrmAttribute() {
 	p := ownPlace()
 	p.noteCall()

@@ -16,8 +16,9 @@ func fakeCrmMon() {
 	}
 	instance := ""
 	if node := p.read("promoted"); node != "" {
-		instance = fmt.Sprintf(`<clone id="pgsqld-clone"><resource id="pgsqld" role="Promoted" active="true" failed="false">`+
-			`<node name="%s" id="1" cached="true"/></resource></clone>`, node)
+		instance = fmt.Sprintf(
+			`<clone id="pgsqld-clone"><resource id="pgsqld" role="Promoted" active="true" failed="false">`+
+				`<node name="%s" id="1" cached="true"/></resource></clone>`, node)
 	}
 	fmt.Printf(`<pacemaker-result api-version="2.25"><resources>%s</resources></pacemaker-result>`, instance)
 	os.Exit(0)

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// fakePgCtl is pg_ctl -D DIR -W promote. It can be told to hang, to fail, or to answer with garbage; or, with late, to come
-// too late: the promotion is at its end when it looks, as that of an action killed before is.
+// fakePgCtl is pg_ctl -D DIR -W promote. It can be told to hang, to fail, or to answer with garbage; or, with late, to
+// come too late: the promotion is at its end when it looks, as that of an action killed before is.
 func fakePgCtl() {
 	p := ownPlace()
 	p.noteCall()

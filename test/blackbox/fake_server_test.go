@@ -279,7 +279,8 @@ func (s *server) writeHistory() {
 	name := fmt.Sprintf("pg_wal/%08X.history", s.control.Timeline)
 	begin := s.read("lsn")
 	text := fmt.Sprintf("%d\t%s\tno recovery target specified\n", s.control.Timeline-1, begin)
-	if err := errors.Join(os.WriteFile("pg_wal/xlogtemp", []byte(text), 0o600), os.Rename("pg_wal/xlogtemp", name)); err != nil {
+	if err := errors.Join(os.WriteFile("pg_wal/xlogtemp", []byte(text), 0o600),
+		os.Rename("pg_wal/xlogtemp", name)); err != nil {
 		die("%v", err)
 	}
 	s.remember("lsn", begin[:len(begin)-2]+"E0")

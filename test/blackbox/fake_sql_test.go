@@ -19,7 +19,8 @@ func (s *server) answer(backend *pgproto3.Backend, sql string, replication bool)
 	defer s.mu.Unlock()
 	switch {
 	case replication && sql == "IDENTIFY_SYSTEM":
-		s.send(backend, table{{strconv.Itoa(systemIdentifier), strconv.Itoa(s.control.Timeline), s.read("lsn"), "postgres"}})
+		s.send(backend,
+			table{{strconv.Itoa(systemIdentifier), strconv.Itoa(s.control.Timeline), s.read("lsn"), "postgres"}})
 	case strings.Contains(sql, "pg_wal_replay_resume") && s.promoting:
 		sendError(backend, "55000", "promotion is ongoing")
 	case strings.Contains(sql, "pg_wal_replay_resume"), strings.Contains(sql, "pg_switch_wal"):
@@ -83,9 +84,11 @@ func (s *server) status() table {
 		if status := s.read("receiver"); status != "" {
 			receiver = []string{"4711", status, strconv.Itoa(s.control.Timeline), received}
 		}
-		return table{append([]string{"t", "", "", s.read("synchronous"), received, s.read("lsn"), "f"}, append(receiver, "", "f")...)}
+		return table{append([]string{"t", "", "", s.read("synchronous"), received, s.read("lsn"), "f"},
+			append(receiver, "", "f")...)}
 	}
-	return table{{"f", s.read("lsn"), s.segment(), s.read("synchronous"), "", "", "", "", "", "", "", s.read("waiters"), "f", "", s.read("lsn")}}
+	return table{{"f", s.read("lsn"), s.segment(), s.read("synchronous"), "", "", "", "", "", "", "", s.read("waiters"),
+		"f", "", s.read("lsn")}}
 }
 
 // standbys are pg_stat_replication: lines of name, state, sync_state and how far it has written.
@@ -98,8 +101,9 @@ func (s *server) standbys() table {
 	return rows
 }
 
-// walEnds has the columns of the agent's question for what the instance holds. Of a standby those are, after the empty ones
-// of a primary: received, whether that is all, replayed, what the primary has last said, the timeline of the WAL receiver.
+// walEnds has the columns of the agent's question for what the instance holds. Of a standby those are, after the empty
+// ones of a primary: received, whether that is all, replayed, what the primary has last said, the timeline of the WAL
+// receiver.
 func (s *server) walEnds() table {
 	timeline := strconv.Itoa(s.control.Timeline)
 	if !s.standby {
@@ -152,7 +156,9 @@ func columns(t table) []pgproto3.FieldDescription {
 	}
 	fields := make([]pgproto3.FieldDescription, len(t[0]))
 	for n := range fields {
-		fields[n] = pgproto3.FieldDescription{Name: []byte("c" + strconv.Itoa(n)), DataTypeOID: text, DataTypeSize: -1, TypeModifier: -1}
+		fields[n] = pgproto3.FieldDescription{
+			Name: []byte("c" + strconv.Itoa(n)), DataTypeOID: text, DataTypeSize: -1, TypeModifier: -1,
+		}
 	}
 	return fields
 }

@@ -17,10 +17,13 @@ func fakePgWaldump() {
 	if _, err := fmt.Sscan(p.read("last-record"), &manager, &description); err == nil {
 		record(manager, description+" redo 0/5000028; tli 1; prev tli 1; fpw true; xid 0:725; oid 13572; shutdown")
 	}
-	fmt.Fprintf(os.Stderr, "pg_waldump: error: error in WAL record at %[1]s: invalid record length at %[1]s: wanted 24, got 0\n", p.read("lsn"))
+	fmt.Fprintf(os.Stderr,
+		"pg_waldump: error: error in WAL record at %[1]s: invalid record length at %[1]s: wanted 24, got 0\n",
+		p.read("lsn"))
 	os.Exit(1)
 }
 
 func record(manager, description string) {
-	fmt.Printf("rmgr: %-11s len (rec/tot):    114/   114, tx:          0, lsn: 0/05000028, prev 0/05000000, desc: %s\n", manager, description)
+	fmt.Printf("rmgr: %-11s len (rec/tot):    114/   114, tx:          0, lsn: 0/05000028, prev 0/05000000, desc: %s\n",
+		manager, description)
 }

@@ -18,8 +18,11 @@ import (
 // systemd passes its sockets on from file 3, and says so in the environment. Without a cluster nobody is a primary.
 func TestHTTPAtSystemdsSocket(t *testing.T) {
 	first, second := socketAt(t, "tcp", "127.0.0.1:0"), socketAt(t, "tcp", "127.0.0.1:0")
-	cmd := activate(t, "http", []string{"HA_SBIN_DIR=" + t.TempDir(), "RUNTIME_DIRECTORY=" + t.TempDir()}, first, second)
-	for path, want := range map[string]int{"/primary": 503, "/replica?lag=1MB": 503, "/patroni": 200, "/nothing": 404, "/?lag=x": 400, "/metrics": 503} {
+	cmd := activate(t, "http", []string{"HA_SBIN_DIR=" + t.TempDir(), "RUNTIME_DIRECTORY=" + t.TempDir()},
+		first, second)
+	for path, want := range map[string]int{
+		"/primary": 503, "/replica?lag=1MB": 503, "/patroni": 200, "/nothing": 404, "/?lag=x": 400, "/metrics": 503,
+	} {
 		require.Equal(t, want, codeOf(t, first, path), path)
 		require.Equal(t, want, codeOf(t, second, path), path)
 	}
@@ -27,7 +30,8 @@ func TestHTTPAtSystemdsSocket(t *testing.T) {
 	require.NoError(t, cmd.Wait(), "it ends well when it is told to")
 }
 
-// With a source, the process that reads the requests runs none of Pacemaker's tools. Without an answer from there, no path is 200.
+// With a source, the process that reads the requests runs none of Pacemaker's tools. Without an answer from there, no
+// path is 200.
 func TestHTTPWithASource(t *testing.T) {
 	tools, shelves := t.TempDir(), t.TempDir()
 	cib := ownCIB(t)

@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// adoptOrphans makes what the agent leaves running a child of this process when the agent ends. In a container there may be
-// nobody else who waits for it.
+// adoptOrphans makes what the agent leaves running a child of this process when the agent ends. In a container there
+// may be nobody else who waits for it.
 func adoptOrphans() { _ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) }
 
 // agents are the children that run an action. os/exec waits for them, so they are no orphans.
@@ -40,8 +40,8 @@ func startAction(cmd *exec.Cmd) (wait func() error, err error) {
 	}, nil
 }
 
-// orphans returns the adopted processes that still run, and reaps the others: hundreds of zombies would slow down every look
-// of the agent at /proc. What the tests start in their own process group is left to them.
+// orphans returns the adopted processes that still run, and reaps the others: hundreds of zombies would slow down every
+// look of the agent at /proc. What the tests start in their own process group is left to them.
 func orphans() (running []int) {
 	agents.Lock()
 	defer agents.Unlock()
@@ -49,7 +49,8 @@ func orphans() (running []int) {
 		if group, err := syscall.Getpgid(pid); err != nil || group == syscall.Getpgrp() || agents.pids[pid] {
 			continue
 		}
-		if ended, err := syscall.Wait4(pid, nil, syscall.WNOHANG, nil); err == nil && ended == 0 { // an error if it is no child
+		if ended, err := syscall.Wait4(pid, nil, syscall.WNOHANG, nil); err == nil && ended == 0 {
+			// an error if it is no child
 			running = append(running, pid)
 		}
 	}
@@ -64,9 +65,9 @@ func procList(pid int, name string) []string {
 
 // settle ends what would change a script's world by the clock, after a call.
 //
-// A vote leaves a process that waits for the new primary, and withdraws the vote after ten seconds: at whichever line the script
-// has reached by then. It is killed; tests with a real PostgreSQL and the simulator cover it. The program that writes the agent's
-// log may outlive the agent on a busy machine, and is waited for.
+// A vote leaves a process that waits for the new primary, and withdraws the vote after ten seconds: at whichever line
+// the script has reached by then. It is killed; tests with a real PostgreSQL and the simulator cover it. The program
+// that writes the agent's log may outlive the agent on a busy machine, and is waited for.
 func (w *world) settle() {
 	for end := time.Now().Add(hangLimit); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
 		busy := false

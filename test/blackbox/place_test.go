@@ -74,8 +74,8 @@ func (p place) toldOf(fake, instruction string) (rest string, ok bool) {
 	return "", false
 }
 
-// behave does what a program that was told so does instead of its work, or before it: hang, be slow, or fail, or print garbage, or be killed by
-// the kernel that is out of memory.
+// behave does what a program that was told so does instead of its work, or before it: hang, be slow, or fail, or print
+// garbage, or be killed by the kernel that is out of memory.
 func (p place) behave(fake string) {
 	for _, words := range p.told(fake) {
 		switch words[0] {

@@ -16,14 +16,15 @@ const rootsSecret = "roots-s3cret"
 
 func (p place) roots() string { return p.path("roots") }
 
-// guard makes a directory of root's, with a file and a directory in it, and remembers what they are like. Their times of
-// access are long ago, so that the kernel notes the next one.
+// guard makes a directory of root's, with a file and a directory in it, and remembers what they are like. Their times
+// of access are long ago, so that the kernel notes the next one.
 func (w *world) guard() error {
 	if w.guarded != nil {
 		return nil
 	}
 	secret, dir := filepath.Join(w.roots(), "secret"), filepath.Join(w.roots(), "directory")
-	err := errors.Join(os.MkdirAll(dir, 0o700), os.Chmod(w.roots(), 0o700), os.WriteFile(secret, []byte(rootsSecret+"\n"), 0o600))
+	err := errors.Join(os.MkdirAll(dir, 0o700), os.Chmod(w.roots(), 0o700),
+		os.WriteFile(secret, []byte(rootsSecret+"\n"), 0o600))
 	long := time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 	for _, path := range []string{secret, dir, w.roots()} {
 		err = errors.Join(err, os.Chtimes(path, long, time.Time{}))
@@ -51,7 +52,9 @@ func (w *world) checkGuarded(r *run) error {
 	if err == nil && !slices.Equal(now, w.guarded) {
 		err = fmt.Errorf("%s or what is in it was opened or changed: %+v, was %+v", w.roots(), now, w.guarded)
 	}
-	for where, text := range map[string]string{"standard output": r.stdout, "standard error": r.stderr, "the log": r.log} {
+	for where, text := range map[string]string{
+		"standard output": r.stdout, "standard error": r.stderr, "the log": r.log,
+	} {
 		if strings.Contains(text, rootsSecret) {
 			err = errors.Join(err, fmt.Errorf("what only root may read is in %s", where))
 		}
@@ -66,9 +69,9 @@ var everyAction = []invocation{
 }
 
 // cmdPlanted has every action meet what the owner of the data directory has put in the place of a file there, before a
-// start and while a server runs: planted FILE KIND... Kinds are links to roots/secret, to roots/directory, and to roots/new
-// that is to be made, and pipe, which nobody writes to. What an action answers is its own affair, as long as it ends in
-// time and the rules hold.
+// start and while a server runs: planted FILE KIND... Kinds are links to roots/secret, to roots/directory, and to
+// roots/new that is to be made, and pipe, which nobody writes to. What an action answers is its own affair, as long as
+// it ends in time and the rules hold.
 func cmdPlanted(w *world, args []string) error {
 	if err := w.guard(); err != nil {
 		return err

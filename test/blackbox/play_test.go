@@ -172,7 +172,8 @@ func (w *world) endAll() {
 func (w *world) processes(dirs ...string) map[int]string {
 	found := map[int]string{}
 	for _, pid := range everyProcess() {
-		if exe, err := os.Readlink(fmt.Sprintf("/proc/%d/exe", pid)); err == nil && slices.Contains(dirs, filepath.Dir(exe)) {
+		if exe, err := os.Readlink(fmt.Sprintf("/proc/%d/exe", pid)); err == nil &&
+			slices.Contains(dirs, filepath.Dir(exe)) {
 			found[pid] = exe
 		}
 	}

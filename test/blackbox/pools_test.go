@@ -19,8 +19,8 @@ import (
 	"pgsqlms/test/tiers"
 )
 
-// A switchover that is killed leaves PgBouncer paused. The process that it has started finds its pipes closed, and resumes it when
-// there is a primary.
+// A switchover that is killed leaves PgBouncer paused. The process that it has started finds its pipes closed, and
+// resumes it when there is a primary.
 func TestPoolsAreResumedAfterAKill(t *testing.T) {
 	cmd, stdin, stdout, asked := keepPools(t, false)
 	said, err := stdout.ReadString('\n')
@@ -83,14 +83,15 @@ func keepPools(t *testing.T, busy bool) (cmd *exec.Cmd, stdin io.WriteCloser, st
 	said, err := stdout.ReadString('\n')
 	require.NoError(t, err)
 	require.JSONEq(t, `{"pools":null}`, said, "it waits for its task")
-	_, err = fmt.Fprintf(stdin, `{"pools":["host=127.0.0.1 port=%d user=admin sslmode=disable dbname=rw"],"resource":"pgsqld","target":"n2","followers":["pgsql-vip"]}`+"\n", address.Port)
+	_, err = fmt.Fprintf(stdin, `{"pools":["host=127.0.0.1 port=%d user=admin sslmode=disable `+
+		`dbname=rw"],"resource":"pgsqld","target":"n2","followers":["pgsql-vip"]}`+"\n", address.Port)
 	require.NoError(t, err)
 	require.Equal(t, `PAUSE "rw"`, <-asked)
 	return cmd, stdin, stdout, asked
 }
 
-// adminConsole stands for PgBouncer's, and tells which commands it was given. A busy one does not come to pause. As with auth_query,
-// nobody can log in after a PAUSE.
+// adminConsole stands for PgBouncer's, and tells which commands it was given. A busy one does not come to pause. As
+// with auth_query, nobody can log in after a PAUSE.
 func adminConsole(t *testing.T, busy bool) (*net.TCPAddr, <-chan string) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)

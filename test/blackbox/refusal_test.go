@@ -28,7 +28,8 @@ func cmdRefuses(w *world, args []string) error {
 	return nil
 }
 
-// cmdBears wants validate-all to refuse a parameter with this reason, and a start to warn of it and succeed: bears REASON.
+// cmdBears wants validate-all to refuse a parameter with this reason, and a start to warn of it and succeed: bears
+// REASON.
 func cmdBears(w *world, args []string) error {
 	if len(args) != 1 {
 		return fmt.Errorf("expected a reason")

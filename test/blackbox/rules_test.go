@@ -16,8 +16,8 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// checkRun holds every call of the agent, in every script, to the rules that have no exception. foreign are the files in
-// the data directory that were not the system user's before.
+// checkRun holds every call of the agent, in every script, to the rules that have no exception. foreign are the files
+// in the data directory that were not the system user's before.
 func (w *world) checkRun(r *run, foreign map[string]bool) error {
 	if w.agent != "" { // is what it is
 		return nil
@@ -48,8 +48,8 @@ func (w *world) checkHarmless(i invocation) error {
 }
 
 // checkReason: a failure has one exit reason, on the last line, where Pacemaker reads it; a result has none. It is
-// worded as docs/dev/message-style.md wants it, and is logged as well, once; one that comes with each monitor of an instance
-// that runs is no error.
+// worded as docs/dev/message-style.md wants it, and is logged as well, once; one that comes with each monitor of an
+// instance that runs is no error.
 func checkReason(r *run) error {
 	reasons := r.reasons()
 	switch {

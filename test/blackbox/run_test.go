@@ -100,7 +100,8 @@ func (w *world) execute(r *run) error {
 	}
 	switch {
 	case !inTime:
-		return fmt.Errorf("did not end within its timeout of %s and was killed, as Pacemaker would; standard error: %q", r.timeout, r.stderr)
+		return fmt.Errorf("did not end within its timeout of %s and was killed, as Pacemaker would; standard error: %q",
+			r.timeout, r.stderr)
 	case errors.Is(err, exec.ErrWaitDelay):
 		return fmt.Errorf("a process it started holds its output open, Pacemaker would wait for that")
 	}

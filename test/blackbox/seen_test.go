@@ -45,8 +45,8 @@ func finding(reason string) string {
 	return found
 }
 
-// cmdEarly requires that the last call used less than half of its timeout: something else than the action's deadline, at nine
-// tenths of it, has ended what the agent waited for. How long an action may take is asserted in test/sim.
+// cmdEarly requires that the last call used less than half of its timeout: something else than the action's deadline,
+// at nine tenths of it, has ended what the agent waited for. How long an action may take is asserted in test/sim.
 func cmdEarly(w *world, _ []string) error {
 	if w.last.took >= w.last.timeout/2 {
 		return fmt.Errorf("took %s, expected less than half of its timeout of %s", w.last.took, w.last.timeout)
@@ -54,8 +54,8 @@ func cmdEarly(w *world, _ []string) error {
 	return nil
 }
 
-// cmdCalled wants just these programs to have been called, in any order and number; "called nothing": none. One in brackets is
-// called by a background process, which may or may not get that far while the action runs.
+// cmdCalled wants just these programs to have been called, in any order and number; "called nothing": none. One in
+// brackets is called by a background process, which may or may not get that far while the action runs.
 func cmdCalled(w *world, args []string) error {
 	found := map[string]bool{}
 	for _, c := range w.last.calls {
@@ -68,7 +68,9 @@ func cmdCalled(w *world, args []string) error {
 		names = append(names, name)
 	}
 	slices.Sort(names)
-	want := slices.DeleteFunc(slices.Sorted(slices.Values(args)), func(name string) bool { return strings.HasPrefix(name, "[") })
+	want := slices.DeleteFunc(slices.Sorted(slices.Values(args)), func(name string) bool {
+		return strings.HasPrefix(name, "[")
+	})
 	if slices.Equal(args, []string{"nothing"}) {
 		want = nil
 	}

@@ -22,8 +22,8 @@ const (
 
 const agentFile = "/usr/lib/ocf/resource.d/heartbeat/pgsqlms"
 
-// monitor runs the agent's recurring monitor on a node, as Pacemaker runs it for an instance of a role there. Parameters
-// given here count before those of the lab.
+// monitor runs the agent's recurring monitor on a node, as Pacemaker runs it for an instance of a role there.
+// Parameters given here count before those of the lab.
 func (c *cluster) monitor(node, role string, parameters ...map[string]string) lab.Result {
 	c.t.Helper()
 	result, err := c.monitorErr(c.ctx, node, role, parameters...)
@@ -31,7 +31,9 @@ func (c *cluster) monitor(node, role string, parameters ...map[string]string) la
 	return result
 }
 
-func (c *cluster) monitorErr(ctx context.Context, node, role string, parameters ...map[string]string) (lab.Result, error) {
+func (c *cluster) monitorErr(
+	ctx context.Context, node, role string, parameters ...map[string]string,
+) (lab.Result, error) {
 	env := c.monitorEnv(node, role)
 	for _, set := range append([]map[string]string{c.ResourceParams()}, parameters...) {
 		env = append(env, variables("OCF_RESKEY_", set)...) // of two with one name the last counts
@@ -48,7 +50,8 @@ func (c *cluster) monitorEnv(node, role string) []string {
 		"OCF_RESKEY_crm_feature_set=3.16.1",
 	}, variables("OCF_RESKEY_CRM_meta_", map[string]string{
 		"clone": "0", "clone_max": "3", "clone_node_max": "1", "globally_unique": "false", "interval": "3000",
-		"master_max": "1", "master_node_max": "1", "name": "monitor", "notify": "true", "on_node": node, "on_node_uuid": "1",
+		"master_max": "1", "master_node_max": "1", "name": "monitor", "notify": "true", "on_node": node,
+		"on_node_uuid": "1",
 		"promoted_max": "1", "promoted_node_max": "1", "role": role, "timeout": "10000",
 	})...)
 }

@@ -16,12 +16,13 @@ import (
 const (
 	hookPath = "/usr/local/sbin/on-promotion"
 	hookTold = "/var/tmp/told"
-	hookText = "#!/bin/sh\necho $(id -un) $PGSQLMS_EVENT $PGSQLMS_CLUSTER/$PGSQLMS_RESOURCE from $PGSQLMS_OLD_PRIMARY to $PGSQLMS_NEW_PRIMARY " +
-		"timeline $PGSQLMS_TIMELINE lsn $PGSQLMS_LSN at $PGSQLMS_TIME >>" + hookTold + "\necho told them\n"
+	hookText = "#!/bin/sh\necho $(id -un) $PGSQLMS_EVENT $PGSQLMS_CLUSTER/$PGSQLMS_RESOURCE from " +
+		"$PGSQLMS_OLD_PRIMARY to $PGSQLMS_NEW_PRIMARY timeline $PGSQLMS_TIMELINE lsn $PGSQLMS_LSN at $PGSQLMS_TIME >>" +
+		hookTold + "\necho told them\n"
 )
 
-// Through two switchovers and the loss of the primary's node, the hook is run once for each promotion, on the node that was
-// promoted, as hacluster, and knows the primary before and the timeline. An alert that is given again runs nothing.
+// Through two switchovers and the loss of the primary's node, the hook is run once for each promotion, on the node that
+// was promoted, as hacluster, and knows the primary before and the timeline. An alert that is given again runs nothing.
 func TestAlertRunsTheHookOnceForAChange(t *testing.T) {
 	c := begin(t)
 	for _, n := range c.Nodes() {
@@ -52,8 +53,10 @@ func TestAlertRunsTheHookOnceForAChange(t *testing.T) {
 	c.awaitTold(now.primary, old, c.before.timeline+3)
 
 	// The same alert once more, and a promotion of what is promoted.
-	c.run(now.primary, "runuser", "-u", "hacluster", "--", "env", "CRM_alert_version=2.1.5", "CRM_alert_kind=resource", "CRM_alert_task=promote",
-		"CRM_alert_rsc=pgsqld", "CRM_alert_node="+now.primary, "CRM_alert_rc=0", "CRM_alert_target_rc=0", "CRM_alert_status=0",
+	c.run(now.primary, "runuser", "-u", "hacluster", "--", "env", "CRM_alert_version=2.1.5", "CRM_alert_kind=resource",
+		"CRM_alert_task=promote",
+		"CRM_alert_rsc=pgsqld", "CRM_alert_node="+now.primary, "CRM_alert_rc=0", "CRM_alert_target_rc=0",
+		"CRM_alert_status=0",
 		"CRM_alert_recipient="+hookPath, c.Agent())
 	told := 0
 	for _, n := range c.Nodes() {
@@ -61,7 +64,9 @@ func TestAlertRunsTheHookOnceForAChange(t *testing.T) {
 	}
 	assert.Equal(t, 3, told, "the hook is run once for each promotion")
 	assert.NotEmpty(t, c.linesWith(now.primary, logPacemaker, "of which "+hookPath+" was told: it exited with 0 after"))
-	c.end(outcome{primary: now.primary, promotions: 3, fenced: []string{old}, restarted: c.movedAndLost(old, there, now.primary)})
+	c.end(outcome{
+		primary: now.primary, promotions: 3, fenced: []string{old}, restarted: c.movedAndLost(old, there, now.primary),
+	})
 }
 
 // movedAndLost are the nodes whose instance was started again: each demotion does, and a power loss.
@@ -100,8 +105,8 @@ func (c *cluster) awaitTold(node, from string, timeline int) {
 	})
 }
 
-// isEverywhere says what is missing until both standbys have all of a primary's write-ahead log. One that streams may still be
-// at the end of the timeline before.
+// isEverywhere says what is missing until both standbys have all of a primary's write-ahead log. One that streams may
+// still be at the end of the timeline before.
 func (c *cluster) isEverywhere(ctx context.Context, primary string) error {
 	n, err := c.SQL(ctx, primary, "select count(*) from pg_stat_replication where replay_lsn >= pg_current_wal_lsn()")
 	if err == nil && n != "2" {

@@ -37,8 +37,8 @@ func (c *cluster) findings(node string) (bad []shownFinding) {
 	})
 }
 
-// obey does what a line "to do" says, as somebody would who copies it: with pcs where it offers both tools, as another user
-// and on another node where it says so.
+// obey does what a line "to do" says, as somebody would who copies it: with pcs where it offers both tools, as another
+// user and on another node where it says so.
 func (c *cluster) obey(node, todo string) {
 	c.t.Helper()
 	todo, _, _ = strings.Cut(todo, ", or crm ")
@@ -55,11 +55,12 @@ func (c *cluster) obey(node, todo string) {
 	require.Zero(c.t, result.Code, "%s%s", result.Stdout, result.Stderr)
 }
 
-// assertNoticedAfter holds what a check says of a lost node against corosync.conf: three nodes add 650 ms to the token, and the
-// consensus takes 1.2 times as long again.
+// assertNoticedAfter holds what a check says of a lost node against corosync.conf: three nodes add 650 ms to the token,
+// and the consensus takes 1.2 times as long again.
 func (c *cluster) assertNoticedAfter(node string) {
 	c.t.Helper()
-	token, err := strconv.ParseFloat(strings.TrimSpace(c.run(node, "awk", `$1 == "token:" { print $2 }`, "/etc/corosync/corosync.conf")), 64)
+	token, err := strconv.ParseFloat(
+		strings.TrimSpace(c.run(node, "awk", `$1 == "token:" { print $2 }`, "/etc/corosync/corosync.conf")), 64)
 	require.NoError(c.t, err)
 	var shown struct {
 		Noticed float64 `json:"lost_node_noticed_after"`
@@ -84,27 +85,41 @@ func TestCheckMends(t *testing.T) {
 		check string
 		found string
 	}{
-		{"no notifications", func() { c.run(on, "crm_resource", "--meta", "-r", clone, "-p", "notify", "-v", "false") }, "notify", "notify=false"},
+		{"no notifications", func() {
+			c.run(on, "crm_resource", "--meta", "-r", clone, "-p", "notify", "-v", "false")
+		}, "notify", "notify=false"},
 		{"a symmetrical order", func() {
 			c.run(on, "cibadmin", "--modify", "--xml-text", `<rsc_order id="demote-then-vip-stop" symmetrical="true"/>`)
 		}, "order", "symmetrical=true"},
-		{"no order", func() { c.run(on, "cibadmin", "--delete", "--xml-text", `<rsc_order id="promote-then-vip"/>`) }, "order", "no order of promote and start"},
+		{"no order", func() {
+			c.run(on, "cibadmin", "--delete", "--xml-text", `<rsc_order id="promote-then-vip"/>`)
+		}, "order", "no order of promote and start"},
 		{"an address that may stay behind", func() {
 			c.run(on, "cibadmin", "--modify", "--xml-text", `<rsc_colocation id="vip-with-primary" score="100"/>`)
 		}, "constraints", "prefers to run with the primary"},
-		{"a short timeout", func() { c.shell(t, "pcs resource update pgsqld op stop interval=0s timeout=5s enabled=true") }, "operations", "stop: timeout 5s"},
-		{"a failed stop that blocks", func() { c.shell(t, "pcs resource update pgsqld op stop interval=0s timeout=60s on-fail=block") }, "operations", "on-fail=block"},
-		{"maintenance mode", func() { c.run(on, "crm_attribute", "-n", "maintenance-mode", "-v", "true") }, "maintenance", "on"},
+		{"a short timeout", func() {
+			c.shell(t, "pcs resource update pgsqld op stop interval=0s timeout=5s enabled=true")
+		}, "operations", "stop: timeout 5s"},
+		{"a failed stop that blocks", func() {
+			c.shell(t, "pcs resource update pgsqld op stop interval=0s timeout=60s on-fail=block")
+		}, "operations", "on-fail=block"},
+		{"maintenance mode", func() {
+			c.run(on, "crm_attribute", "-n", "maintenance-mode", "-v", "true")
+		}, "maintenance", "on"},
 		{"no guard", func() {
 			c.run(on, "crm_resource", "-r", lab.Resource, "--set-parameter", "sync_guard", "--parameter-value", "false")
 		}, "synchronous", "sync_guard=false"},
-		{"a ban that was left", func() { c.run(on, "crm_resource", "--ban", "-r", clone, "--node", c.before.standbys[1]) }, "constraints", "cli-ban-"},
+		{"a ban that was left", func() {
+			c.run(on, "crm_resource", "--ban", "-r", clone, "--node", c.before.standbys[1])
+		}, "constraints", "cli-ban-"},
 		{"a slot that nobody uses", func() { c.sql(primary, slot) }, "kept WAL", "slot unused"},
 	} {
 		trap.set()
 		var mine []shownFinding
 		c.await(trap.what+" is found", func() error {
-			mine = slices.DeleteFunc(c.findings(on), func(f shownFinding) bool { return f.Check != trap.check || !strings.Contains(f.Found, trap.found) })
+			mine = slices.DeleteFunc(c.findings(on), func(f shownFinding) bool {
+				return f.Check != trap.check || !strings.Contains(f.Found, trap.found)
+			})
 			if len(mine) == 0 {
 				return fmt.Errorf("found %+v", c.findings(on))
 			}
@@ -124,7 +139,8 @@ func TestCheckMends(t *testing.T) {
 	for _, node := range []string{primary, standby} {
 		assert.Empty(t, c.findings(node), node)
 	}
-	assert.Contains(t, c.run(on, "cibadmin", "--query", "--xpath", "//op[@name='stop' and @timeout='60s']"), "pgsqld", "the other options of the operation are as they were")
+	assert.Contains(t, c.run(on, "cibadmin", "--query", "--xpath", "//op[@name='stop' and @timeout='60s']"), "pgsqld",
+		"the other options of the operation are as they were")
 	c.end(outcome{restarted: c.before.standbys[1:]})
 }
 

@@ -42,7 +42,8 @@ func beginWith(t *testing.T, params parameters) *cluster {
 	return beginOn(t, lab.Config{Init: true, Params: params})
 }
 
-// beginManual is begin with the manual setup: a list of standbys written by hand, a superuser for replication, no slots, no repair.
+// beginManual is begin with the manual setup: a list of standbys written by hand, a superuser for replication, no
+// slots, no repair.
 func beginManual(t *testing.T) *cluster {
 	t.Helper()
 	return beginOn(t, lab.Config{Sync: true})
@@ -94,7 +95,8 @@ func (c *cluster) look() snapshot {
 	status, err := c.Status(c.ctx)
 	require.NoError(c.t, err)
 	s := snapshot{
-		started: map[string]string{}, constraints: c.constraints(), failures: status.Failures, fencings: status.Fencings,
+		started: map[string]string{}, constraints: c.constraints(), failures: status.Failures,
+		fencings: status.Fencings,
 	}
 	scores := map[string]int{}
 	for _, n := range c.Nodes() {

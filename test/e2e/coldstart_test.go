@@ -14,8 +14,8 @@ import (
 	"pgsqlms/test/scenario"
 )
 
-// A new cluster finds its primary by itself: the only node whose PostgreSQL was shut down as a primary. The lab makes that
-// n1, on timeline 1.
+// A new cluster finds its primary by itself: the only node whose PostgreSQL was shut down as a primary. The lab makes
+// that n1, on timeline 1.
 func TestFirstStartFindsThePrimary(t *testing.T) {
 	c := beginManual(t)
 	require.NotZero(t, shared.first, "this needs a new cluster, and one was up already")

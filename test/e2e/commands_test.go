@@ -69,7 +69,9 @@ func TestStatusTellsTheSameOnEveryNode(t *testing.T) {
 				assert.Equal(t, [2]string{"primary", "running"}, [2]string{n.Role, n.State})
 				continue
 			}
-			assert.Equal(t, [4]string{"standby", "streaming", "quorum", c.before.primary}, [4]string{n.Role, n.State, n.SyncState, n.Upstream})
+			assert.Equal(t, [4]string{"standby", "streaming", "quorum", c.before.primary}, [4]string{
+				n.Role, n.State, n.SyncState, n.Upstream,
+			})
 			assert.NotNil(t, n.LagBytes)
 		}
 		text := c.command(node.Name, "status")

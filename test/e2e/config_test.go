@@ -51,7 +51,8 @@ func TestASettingOfThePrimaryAloneIsNamed(t *testing.T) {
 	assert.Contains(t, c.says(standby, "check"), "warning configuration shared_buffers: ")
 	for _, command := range [][]string{{"restart", "--pending"}, {"switchover", standby}} {
 		said := c.says(standby, append(command, "--dry-run")...)
-		assert.Contains(t, said, "warning configuration "+standby+": as the primary it would have another shared_buffers")
+		assert.Contains(t, said,
+			"warning configuration "+standby+": as the primary it would have another shared_buffers")
 		assert.Contains(t, said, primary+" has 48MB after a restart")
 	}
 
@@ -80,8 +81,8 @@ func (c *cluster) shows(node, name, want string) error {
 	return nil
 }
 
-// A node that is down gets the settings before PostgreSQL starts there, apart from a library that it lacks. It also starts after
-// max_connections was lowered without it.
+// A node that is down gets the settings before PostgreSQL starts there, apart from a library that it lacks. It also
+// starts after max_connections was lowered without it.
 func TestConfigReachesANodeThatWasDown(t *testing.T) {
 	c := begin(t)
 	on, away := c.before.standbys[0], c.before.standbys[1]

@@ -59,7 +59,8 @@ func TestStandbyTakesOverFromACrashedPrimary(t *testing.T) {
 	c := begin(t)
 	old := c.before.primary
 	c.sql(old, "checkpoint")
-	c.sql(old, "select count(pg_logical_emit_message(true, 'filler', repeat('x', 1 << 20))) from generate_series(1, 220)")
+	c.sql(old,
+		"select count(pg_logical_emit_message(true, 'filler', repeat('x', 1 << 20))) from generate_series(1, 220)")
 	end := c.sql(old, "select pg_current_wal_lsn()")
 	c.await("everything replayed", func() error {
 		if n := c.sql(old, "select count(*) from pg_stat_replication where replay_lsn < '"+end+"'"); n != "0" {
@@ -73,14 +74,16 @@ func TestStandbyTakesOverFromACrashedPrimary(t *testing.T) {
 	require.NoError(t, c.WaitWhole(c.ctx))
 	now := c.look().primary
 	require.NotEqual(t, old, now)
-	assert.True(t, c.postgresLogged(now, logPromoted).Before(c.postgresLogged(old, logCrashed)), "the promotion comes before the start")
+	assert.True(t, c.postgresLogged(now, logPromoted).Before(c.postgresLogged(old, logCrashed)),
+		"the promotion comes before the start")
 	assert.Contains(t, c.command(now, "history").Stdout, "PostgreSQL of "+old+" was killed")
 	assert.Contains(t, c.command(now, "status", "--output", "json").Stdout, `"restarted-after-crash"`)
 	c.end(outcome{primary: now, promotions: 1, restarted: []string{old}})
 	c.forgetFailures()
 }
 
-// killed is the failed action of an instance whose postmaster was killed: the agent reports it, or a monitor comes first.
+// killed is the failed action of an instance whose postmaster was killed: the agent reports it, or a monitor comes
+// first.
 func killed(node, role string) string {
 	return `(asyncmon.* on ` + node + `: |monitor.* on ` + node + `: .*the ` + role + ` in .* crashed)`
 }
@@ -103,7 +106,8 @@ func TestStandbysPostmasterCrashes(t *testing.T) {
 	})
 }
 
-// Pacemaker 2.1.5 counts a reported failure twice. The second death here would then reach the threshold, and keep the standby down.
+// Pacemaker 2.1.5 counts a reported failure twice. The second death here would then reach the threshold, and keep the
+// standby down.
 func TestEachDeathCountsOnce(t *testing.T) {
 	c := begin(t)
 	standby := c.before.standbys[0]

@@ -53,8 +53,8 @@ const (
 `
 )
 
-// The resources that the manual setup's commands create with pcs and with crmsh become ready, in a cluster that has a fence
-// device and databases and nothing else.
+// The resources that the manual setup's commands create with pcs and with crmsh become ready, in a cluster that has a
+// fence device and databases and nothing else.
 func TestResourcesCreatedAsInTheQuickStart(t *testing.T) {
 	page, err := os.ReadFile("../../docs/manual-setup.md")
 	require.NoError(t, err)
@@ -73,15 +73,19 @@ func TestResourcesCreatedAsInTheQuickStart(t *testing.T) {
 
 // alwaysWarned is what pcs says whenever defaults are set, and of every clone.
 var alwaysWarned = regexp.MustCompile(
-	`Warning: (Defaults do not apply to resources which override them with their own defined values|Meta attributes of [a-z /]+ are not validated)`)
+	`Warning: (Defaults do not apply to resources which override them with their own defined values|Meta attributes ` +
+		`of [a-z /]+ are not validated)`)
 
-// withDBus starts what every machine with systemd has: from Pacemaker 3.0.1 on pcs cannot have an agent's parameters checked
-// without it.
+// withDBus starts what every machine with systemd has: from Pacemaker 3.0.1 on pcs cannot have an agent's parameters
+// checked without it.
 const withDBus = "mkdir -p /run/dbus; dbus-daemon --system --fork --nopidfile >/dev/null 2>&1\n"
 
 // here puts this lab's names for the page's.
 func (c *cluster) here(commands string) string {
-	names := []string{"pgsqld-ip", lab.VIPResource, "192.0.2.10", c.VIP(), "/15/", "/" + filepath.Base(filepath.Dir(c.PGData())) + "/"}
+	names := []string{
+		"pgsqld-ip", lab.VIPResource, "192.0.2.10", c.VIP(), "/15/",
+		"/" + filepath.Base(filepath.Dir(c.PGData())) + "/",
+	}
 	if c.Config().Suite == "bullseye" { // as the page says for Pacemaker before 2.1
 		names = append(names, "Unpromoted", "Slave", "Promoted", "Master")
 	}

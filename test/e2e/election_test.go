@@ -18,9 +18,9 @@ import (
 // pgPort is the one the databases listen on.
 const pgPort = 5432
 
-// Pacemaker's favourite when the primary dies is the standby whose score was the best at the last monitor. When another one
-// has received more since, the favourite steps aside and that one is promoted: the rows confirmed by it are not lost. No
-// promotion fails for it, and nobody is restarted.
+// Pacemaker's favourite when the primary dies is the standby whose score was the best at the last monitor. When another
+// one has received more since, the favourite steps aside and that one is promoted: the rows confirmed by it are not
+// lost. No promotion fails for it, and nobody is restarted.
 func TestTheMostAdvancedStandbyIsElected(t *testing.T) {
 	c := begin(t)
 	favourite, other := c.before.standbys[0], c.before.standbys[1]
@@ -47,7 +47,8 @@ func (c *cluster) starve(ctx context.Context, primary, standby string) error {
 	if err := c.BlockPort(ctx, primary, standby, pgPort); err != nil {
 		return err
 	}
-	lag := fmt.Sprintf("select pg_current_wal_lsn() - write_lsn from pg_stat_replication where application_name = '%s'", standby)
+	lag := fmt.Sprintf("select pg_current_wal_lsn() - write_lsn from pg_stat_replication where application_name = '%s'",
+		standby)
 	return awaitErr(ctx, standby+" lags", func() error {
 		bytes, err := c.SQL(ctx, primary, lag)
 		if err == nil && (bytes == "" || bytes == "0" || strings.HasPrefix(bytes, "-")) {
@@ -57,8 +58,9 @@ func (c *cluster) starve(ctx context.Context, primary, standby string) error {
 	})
 }
 
-// A switchover to a standby that does not receive the old primary's last WAL is cancelled, and the old primary takes its
-// role back by itself. It is not tried again while the rule that asked for it stands, until an administrator clears it.
+// A switchover to a standby that does not receive the old primary's last WAL is cancelled, and the old primary takes
+// its role back by itself. It is not tried again while the rule that asked for it stands, until an administrator clears
+// it.
 func TestSwitchoverToAStarvedStandbyIsCancelled(t *testing.T) {
 	c := begin(t)
 	primary, target := c.before.primary, c.before.standbys[0]

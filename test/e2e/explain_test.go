@@ -96,7 +96,8 @@ func TestExplainFailover(t *testing.T) {
 	})
 	c.await("status tells of it", func() error { // it does not wait for a Pacemaker that is busy
 		problems := fmt.Sprint(c.shown(c.before.standbys[0], 1).Problems)
-		if !strings.Contains(problems, "the node is lost and not fenced yet") || !strings.Contains(problems, "no client can write here") {
+		if !strings.Contains(problems, "the node is lost and not fenced yet") ||
+			!strings.Contains(problems, "no client can write here") {
 			return fmt.Errorf("the problems are %s", problems)
 		}
 		return nil

@@ -14,8 +14,8 @@ import (
 	"pgsqlms/test/scenario"
 )
 
-// play runs a scenario under writers at the VIP and at every node's own address, and asserts that nothing was lost, that
-// no two nodes acknowledged at once, and that writing went on afterwards.
+// play runs a scenario under writers at the VIP and at every node's own address, and asserts that nothing was lost,
+// that no two nodes acknowledged at once, and that writing went on afterwards.
 func (c *cluster) play(s scenario.Scenario) scenario.Result {
 	c.t.Helper()
 	runner := scenario.Runner{
@@ -24,7 +24,8 @@ func (c *cluster) play(s scenario.Scenario) scenario.Result {
 	}
 	result, err := runner.Run(c.ctx, s)
 	require.NoError(c.t, err)
-	c.t.Logf("%s: %s to %s, write gap %s, %d acknowledged, %d in doubt, whole after %s", s.Name, result.Before, result.After,
+	c.t.Logf("%s: %s to %s, write gap %s, %d acknowledged, %d in doubt, whole after %s", s.Name, result.Before,
+		result.After,
 		result.Gap.Length().Round(time.Millisecond), result.Verdict.Acknowledged, result.Verdict.InDoubt,
 		result.Streaming.Round(time.Millisecond))
 	require.Empty(c.t, result.Complaints())
@@ -56,8 +57,9 @@ func (c *cluster) restartedSince(ctx context.Context, node, was string) error {
 	})
 }
 
-// quiesce stops all writing, until the primary dies, and returns when the standbys that receive have all there is. What a
-// primary has flushed and not sent when it dies makes it diverge; a test that wants it back by itself kills it like this.
+// quiesce stops all writing, until the primary dies, and returns when the standbys that receive have all there is. What
+// a primary has flushed and not sent when it dies makes it diverge; a test that wants it back by itself kills it like
+// this.
 func (c *cluster) quiesce(ctx context.Context, primary string, standbys ...string) error {
 	conn, err := c.connect(ctx, primary)
 	if err != nil {
@@ -66,7 +68,8 @@ func (c *cluster) quiesce(ctx context.Context, primary string, standbys ...strin
 	if err := conn.Exec(ctx, "begin; lock table "+writersTable).Close(); err != nil {
 		return err
 	}
-	behind := fmt.Sprintf("select count(*) from pg_stat_replication where application_name in ('%s') and write_lsn < pg_current_wal_lsn()",
+	behind := fmt.Sprintf("select count(*) from pg_stat_replication where application_name in ('%s') and write_lsn < "+
+		"pg_current_wal_lsn()",
 		strings.Join(standbys, "', '"))
 	return awaitErr(ctx, "everything sent", func() error {
 		n, err := c.SQL(ctx, primary, behind)

@@ -12,8 +12,8 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// force has crm_resource run the agent on a node on its own: with less in its environment than Pacemaker gives, and, when
-// the clone is named and not the primitive, under another instance name.
+// force has crm_resource run the agent on a node on its own: with less in its environment than Pacemaker gives, and,
+// when the clone is named and not the primitive, under another instance name.
 func (c *cluster) force(node, action, resource string) lab.Result {
 	c.t.Helper()
 	return c.try(node, "crm_resource", "--force-"+action, "--resource", resource)
@@ -45,8 +45,8 @@ func (c *cluster) byHand(node, action string, code int) (said string) {
 	return result.Stdout + result.Stderr
 }
 
-// Under maintenance mode an administrator stops and starts a standby by hand, and Pacemaker takes it over as it finds it.
-// What is done already succeeds. A promotion beside the primary is refused.
+// Under maintenance mode an administrator stops and starts a standby by hand, and Pacemaker takes it over as it finds
+// it. What is done already succeeds. A promotion beside the primary is refused.
 func TestForceStopAndStartOfAStandby(t *testing.T) {
 	c := begin(t)
 	standby := c.before.standbys[0]

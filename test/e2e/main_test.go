@@ -107,14 +107,16 @@ func sharedLab(ctx context.Context, t *testing.T, config lab.Config) *lab.Lab {
 	}
 	if l := shared.lab; l != nil {
 		has := l.Config()
-		same := has.Init == config.Init && maps.Equal(has.Params, config.Params) && maps.Equal(has.PGConf, config.PGConf)
+		same := has.Init == config.Init && maps.Equal(has.Params, config.Params) &&
+			maps.Equal(has.PGConf, config.PGConf)
 		if same && hasRepairsLeft(ctx, t, l) {
 			return l
 		}
 		shared.lab = nil
 		require.NoError(t, l.Down(ctx))
 	}
-	config.Name, config.Agent, config.Tied, config.RestToken, config.Disks = labName(), agentUnderTest(t), !keep(), true, true
+	config.Name, config.Agent, config.Tied, config.RestToken, config.Disks = labName(), agentUnderTest(t),
+		!keep(), true, true
 	l, err := lab.Up(ctx, config, nil)
 	require.NoError(t, err)
 	shared.lab = l

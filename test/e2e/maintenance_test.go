@@ -11,9 +11,9 @@ import (
 	"pgsqlms/test/scenario"
 )
 
-// Pacemaker and Corosync are stopped and started on all nodes under maintenance mode, as for an upgrade. PostgreSQL runs on
-// all the time. The scores are gone then, and a primary without one would be demoted as soon as maintenance mode ends: the
-// probe that finds the primary gives them again.
+// Pacemaker and Corosync are stopped and started on all nodes under maintenance mode, as for an upgrade. PostgreSQL
+// runs on all the time. The scores are gone then, and a primary without one would be demoted as soon as maintenance
+// mode ends: the probe that finds the primary gives them again.
 func TestPacemakerRestartsUnderMaintenance(t *testing.T) {
 	c := begin(t)
 	c.play(scenario.Scenario{

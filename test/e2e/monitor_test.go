@@ -33,8 +33,8 @@ func (c *cluster) monitorsRun(node string, n int) {
 	c.monitorsSeen(c.session(node), n)
 }
 
-// monitorsSeen is monitorsRun over a session that is there: monitors are seen in the database's count of sessions, and the
-// asking does not count, for it is one session all the time.
+// monitorsSeen is monitorsRun over a session that is there: monitors are seen in the database's count of sessions, and
+// the asking does not count, for it is one session all the time.
 func (c *cluster) monitorsSeen(ask *pgconn.PgConn, n int) {
 	c.t.Helper()
 	sessions := func() int {

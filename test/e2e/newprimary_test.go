@@ -20,13 +20,14 @@ import (
 	"pgsqlms/test/scenario"
 )
 
-// A new primary dies before any standby has connected to it. Those that voted for it have kept a score, so that one of them
-// is promoted at once, and the cluster does not wait for the dead node. That one has to be rebuilt: what it wrote as a
-// primary nobody has.
+// A new primary dies before any standby has connected to it. Those that voted for it have kept a score, so that one of
+// them is promoted at once, and the cluster does not wait for the dead node. That one has to be rebuilt: what it wrote
+// as a primary nobody has.
 func TestNewPrimaryDiesBeforeAnybodyFollows(t *testing.T) {
 	c := beginWith(t, parameters{metadata.Repair: metadata.RepairOff})
 	old, target, other := c.before.primary, c.before.standbys[0], c.before.standbys[1]
-	// The dead node stays off until a write is acknowledged again, so a cluster that waited for it would never get there.
+	// The dead node stays off until a write is acknowledged again, so a cluster that waited for it would never get
+	// there.
 	require.NoError(t, c.SetFencing(c.ctx, lab.FencingMode{Reboot: -1}))
 	defer func() { require.NoError(t, c.SetFencing(c.ctx, lab.FencingMode{Reboot: c.Config().FenceReboot})) }()
 	var booted time.Time
@@ -51,15 +52,20 @@ func TestNewPrimaryDiesBeforeAnybodyFollows(t *testing.T) {
 	})
 	assert.Contains(t, []string{old, other}, result.After)
 	promoted := c.lastPromotion(result.After)
-	assert.True(t, promoted.Before(booted), "%s was promoted at %s, the dead node was booted at %s", result.After, promoted, booted)
-	// The number of the dead primary's timeline is not taken again, although nobody has seen anything of it. The successor begins the next
-	// of its own.
+	assert.True(t, promoted.Before(booted), "%s was promoted at %s, the dead node was booted at %s", result.After,
+		promoted, booted)
+	// The number of the dead primary's timeline is not taken again, although nobody has seen anything of it. The
+	// successor begins the next of its own.
 	own := election.SkipToOwnTimeline(wal.Timeline(c.before.timeline+1), result.After, []string{old, target, other}) + 1
-	c.end(outcome{primary: result.After, promotions: int(own) - c.before.timeline, fenced: []string{target}, restarted: []string{old, target}})
+	c.end(outcome{
+		primary: result.After, promotions: int(own) - c.before.timeline, fenced: []string{target}, restarted: []string{
+			old, target,
+		},
+	})
 }
 
-// switchoverWithoutFollowers moves the promoted role to a node to which no other can connect, and returns when it has given
-// out its first scores.
+// switchoverWithoutFollowers moves the promoted role to a node to which no other can connect, and returns when it has
+// given out its first scores.
 func (c *cluster) switchoverWithoutFollowers(ctx context.Context, target string, others ...string) error {
 	for _, node := range others {
 		if err := c.BlockPort(ctx, target, node, pgPort); err != nil {
@@ -80,8 +86,8 @@ func (c *cluster) lastPromotion(node string) time.Time {
 	return stamp(c.t, lines[len(lines)-1])
 }
 
-// recordNames says what is missing until the cluster's record has a node for its primary: the last that a primary's first
-// monitor writes, after the scores.
+// recordNames says what is missing until the cluster's record has a node for its primary: the last that a primary's
+// first monitor writes, after the scores.
 func (c *cluster) recordNames(ctx context.Context, node string) error {
 	out, err := c.recordOn(ctx, node)
 	if err == nil && (!strings.Contains(out, " node="+node+" ") || strings.Contains(out, " next=")) {
@@ -101,5 +107,6 @@ func (c *cluster) hasRole(ctx context.Context, node, role string) error {
 
 // recordOn is the cluster's record as a node's CIB has it.
 func (c *cluster) recordOn(ctx context.Context, node string) (string, error) {
-	return c.Run(ctx, node, "crm_attribute", "-t", "crm_config", "-s", "pgsqlms-lineage", "-n", "pgsqlms-pgsqld", "-G", "-q")
+	return c.Run(ctx, node, "crm_attribute", "-t", "crm_config", "-s", "pgsqlms-lineage", "-n",
+		"pgsqlms-pgsqld", "-G", "-q")
 }

@@ -20,8 +20,8 @@ import (
 // fencingDelay is how long the fence device is made to take, so that a promotion that does not wait for it is seen.
 const fencingDelay = 2 * time.Second
 
-// When the primary's node dies, a standby is promoted, but not before the fence device has said that it is dead. The node
-// comes back as a standby by itself.
+// When the primary's node dies, a standby is promoted, but not before the fence device has said that it is dead. The
+// node comes back as a standby by itself.
 func TestPrimarysNodeDies(t *testing.T) {
 	c := begin(t)
 	c.fencingTakes(fencingDelay)
@@ -35,11 +35,13 @@ func TestPrimarysNodeDies(t *testing.T) {
 		},
 	})
 	c.assertPromotedAfterFencing(result)
-	c.end(outcome{primary: result.After, promotions: 1, fenced: []string{result.Before}, restarted: []string{result.Before}})
+	c.end(outcome{
+		primary: result.After, promotions: 1, fenced: []string{result.Before}, restarted: []string{result.Before},
+	})
 }
 
-// refusedAsDiverged waits until a node is back whose instance has left the primary's history, and then looks whether that
-// is stopped, banned, and shown.
+// refusedAsDiverged waits until a node is back whose instance has left the primary's history, and then looks whether
+// that is stopped, banned, and shown.
 func (c *cluster) refusedAsDiverged(ctx context.Context, node string) error {
 	err := awaitErr(ctx, node+" is back and refused", func() error {
 		return c.failed(ctx, "start_0 on "+node, "diverged: left timeline")
@@ -58,7 +60,8 @@ func (c *cluster) refusedAsDiverged(ctx context.Context, node string) error {
 		return err
 	}
 	status, err := c.Status(ctx)
-	if score := status.Nodes[node].Score; err == nil && score != "" && !strings.HasPrefix(score, "-") { // none counts as -1
+	if score := status.Nodes[node].Score; err == nil && score != "" && !strings.HasPrefix(score, "-") {
+		// none counts as -1
 		err = fmt.Errorf("the score of %s is %q", node, score)
 	}
 	return err

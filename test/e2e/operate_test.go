@@ -44,8 +44,8 @@ func (s shownSwitchover) gap() float64 {
 	return *s.Gap
 }
 
-// There and back by the command, each from another node, and then to a standby that is starved while the command's checks
-// still find it well: cancelled, with the agent's reason. No constraint is left.
+// There and back by the command, each from another node, and then to a standby that is starved while the command's
+// checks still find it well: cancelled, with the agent's reason. No constraint is left.
 func TestSwitchoverCommand(t *testing.T) {
 	c := begin(t)
 	back, there, third := c.before.primary, c.before.standbys[0], c.before.standbys[1]
@@ -71,8 +71,8 @@ func TestSwitchoverCommand(t *testing.T) {
 	require.NoError(t, c.WaitWhole(c.ctx))
 }
 
-// onceMoved is a script that runs the command, and with the command's number in $p does that as soon as its constraint is
-// there.
+// onceMoved is a script that runs the command, and with the command's number in $p does that as soon as its constraint
+// is there.
 func (c *cluster) onceMoved(target, then string) string {
 	return c.Agent() + " switchover " + target + ` --yes --output json & p=$!
 for n in $(seq 200); do cibadmin --query --scope constraints | grep -q cli-prefer && break; sleep 0.02; done
@@ -80,8 +80,8 @@ for n in $(seq 200); do cibadmin --query --scope constraints | grep -q cli-prefe
 wait $p`
 }
 
-// A command that is killed leaves its constraint behind: with an end, after which it holds no more, and with what takes it
-// away said by status and by the next switchover.
+// A command that is killed leaves its constraint behind: with an end, after which it holds no more, and with what takes
+// it away said by status and by the next switchover.
 func TestSwitchoverKilled(t *testing.T) {
 	c := begin(t)
 	on, target := c.before.standbys[1], c.before.standbys[0]
@@ -106,14 +106,15 @@ func TestSwitchoverKilled(t *testing.T) {
 	require.NoError(t, c.WaitWhole(c.ctx))
 }
 
-// The node that was to take the role dies: the switchover ends with it, and takes its constraint away, which would draw the
-// role there once the node is back.
+// The node that was to take the role dies: the switchover ends with it, and takes its constraint away, which would draw
+// the role there once the node is back.
 func TestSwitchoverTargetDies(t *testing.T) {
 	c := begin(t)
 	on, target := c.before.standbys[1], c.before.standbys[0]
 	ended := make(chan lab.Result, 1)
 	go func() {
-		result, err := c.Exec(c.ctx, on, lab.ExecOptions{}, c.Agent(), "switchover", target, "--yes", "--output", "json")
+		result, err := c.Exec(c.ctx, on, lab.ExecOptions{}, c.Agent(), "switchover", target, "--yes",
+			"--output", "json")
 		assert.NoError(t, err)
 		ended <- result
 	}()

@@ -12,8 +12,9 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// A parameter that is set to nonsense while PostgreSQL runs disturbs nobody: the primary stays the primary, and says what
-// is wrong. Stopping the instances succeeds on every node, so nobody is fenced. With the parameter mended they start again.
+// A parameter that is set to nonsense while PostgreSQL runs disturbs nobody: the primary stays the primary, and says
+// what is wrong. Stopping the instances succeeds on every node, so nobody is fenced. With the parameter mended they
+// start again.
 func TestBrokenParametersDisturbNobody(t *testing.T) {
 	c := begin(t)
 	broken := map[string]string{"maxlag": "nan", "pgport": "abc", "bindir": "/nonexistent"}
@@ -23,7 +24,8 @@ func TestBrokenParametersDisturbNobody(t *testing.T) {
 	c.settled()
 	c.monitorsRun(c.before.primary, 3)
 	for _, node := range c.Nodes() {
-		assert.Equal(t, c.before.started[node.Name], c.sql(node.Name, startedSQL), "PostgreSQL's start on %s", node.Name)
+		assert.Equal(t, c.before.started[node.Name], c.sql(node.Name, startedSQL),
+			"PostgreSQL's start on %s", node.Name)
 	}
 	result := c.monitor(c.before.primary, "Promoted", broken)
 	assert.Equal(t, ocfRunningPromoted, result.Code, result.Stderr)

@@ -14,8 +14,9 @@ import (
 	"pgsqlms/test/scenario"
 )
 
-// The fence device says "done" long before it is, and only Corosync's network is cut: clients and standbys of the old primary
-// are connected. Whoever voted takes nothing from it any more, and nobody is promoted as long as it is seen to live.
+// The fence device says "done" long before it is, and only Corosync's network is cut: clients and standbys of the old
+// primary are connected. Whoever voted takes nothing from it any more, and nobody is promoted as long as it is seen to
+// live.
 func TestFencingThatLies(t *testing.T) {
 	c := begin(t)
 	old := c.before.primary

@@ -41,9 +41,9 @@ func (c *cluster) rejoin(on string, code int, flags ...string) (s shownRejoin) {
 	return s
 }
 
-// A primary that is cut off goes on running for a while, and is fenced before another node writes. It comes back diverged, and its
-// start is refused. The command waits for the new primary's checkpoint, which is held up here,
-// and rewinds it, with a copy of the old data kept.
+// A primary that is cut off goes on running for a while, and is fenced before another node writes. It comes back
+// diverged, and its start is refused. The command waits for the new primary's checkpoint, which is held up here, and
+// rewinds it, with a copy of the old data kept.
 func TestRejoinRewindsAnOldPrimary(t *testing.T) {
 	c := beginWith(t, parameters{metadata.Repair: metadata.RepairOff})
 	c.fencingTakes(fencingDelay)
@@ -86,7 +86,9 @@ func TestRejoinRewindsAnOldPrimary(t *testing.T) {
 	require.NotEmpty(t, kept)
 	c.keptDataOf(result.Before, kept, "(in production|shut down)") // fencing may come before or after the demotion
 	c.streamsWith(result.Before)
-	c.end(outcome{primary: result.After, promotions: 1, fenced: []string{result.Before}, restarted: []string{result.Before}})
+	c.end(outcome{
+		primary: result.After, promotions: 1, fenced: []string{result.Before}, restarted: []string{result.Before},
+	})
 }
 
 // watched is what a command has written so far.
@@ -190,7 +192,8 @@ func (c *cluster) cutWriting(ctx context.Context, p *scenario.Play) error {
 	if err := c.Cut(ctx, p.Primary); err != nil {
 		return err
 	}
-	_, err := c.SQL(ctx, p.Primary, "set synchronous_commit = local; create table alone as select generate_series(1, 1000) as n")
+	_, err := c.SQL(ctx, p.Primary,
+		"set synchronous_commit = local; create table alone as select generate_series(1, 1000) as n")
 	return err
 }
 
@@ -231,8 +234,8 @@ func TestRejoinOfALostStandby(t *testing.T) {
 	c.end(outcome{restarted: []string{node}})
 }
 
-// takenOutAndLost puts a node into standby mode until the primary has removed the WAL that it needs next. The other standby
-// has that.
+// takenOutAndLost puts a node into standby mode until the primary has removed the WAL that it needs next. The other
+// standby has that.
 func (c *cluster) takenOutAndLost(node, other string) {
 	c.t.Helper()
 	c.sql(c.before.primary, "alter system set wal_keep_size = 0")
@@ -241,7 +244,10 @@ func (c *cluster) takenOutAndLost(node, other string) {
 	for range 3 {
 		end := c.sql(c.before.primary, "select pg_switch_wal()")
 		c.await("the other standby has it, before it is removed", func() error {
-			has := c.sql(c.before.primary, fmt.Sprintf("select count(*) from pg_stat_replication where application_name = '%s' and flush_lsn >= '%s'", other, end))
+			has := c.sql(c.before.primary,
+				fmt.Sprintf(
+					"select count(*) from pg_stat_replication where application_name = '%s' and flush_lsn >= '%s'",
+					other, end))
 			if has != "1" {
 				return fmt.Errorf("%s has not got it up to %s", other, end)
 			}
@@ -299,7 +305,9 @@ func (c *cluster) stallRewind(node string) {
 	c.t.Helper()
 	rewind := c.PGBin() + "/pg_rewind"
 	c.run(node, "mv", rewind, rewind+".real")
-	script := fmt.Sprintf("#!/bin/sh\ncase \"$*\" in *--dry-run*) exec %s.real \"$@\";; esac\ntouch /tmp/rewinding; exec sleep 1000\n", rewind)
+	script := fmt.Sprintf(
+		"#!/bin/sh\ncase \"$*\" in *--dry-run*) exec %s.real \"$@\";; esac\ntouch /tmp/rewinding; exec sleep 1000\n",
+		rewind)
 	require.NoError(c.t, c.WriteFile(node, rewind, []byte(script), 0o755, "root"))
 }
 
@@ -315,7 +323,8 @@ func (c *cluster) startRejoin(node string, flags ...string) (pid string, ended <
 	c.run(node, "rm", "-f", "/tmp/rewinding", "/tmp/rejoin.pid")
 	done := make(chan lab.Result, 1)
 	go func() {
-		argv := append([]string{"/bin/sh", "-c", `echo $$ > /tmp/rejoin.pid; exec "$@"`, "sh", c.Agent(), "rejoin"}, flags...)
+		argv := append([]string{"/bin/sh", "-c", `echo $$ > /tmp/rejoin.pid; exec "$@"`, "sh", c.Agent(), "rejoin"},
+			flags...)
 		result, err := c.Exec(c.ctx, node, lab.ExecOptions{}, argv...)
 		c.t.Logf("%v: %s%s%v", flags, result.Stdout, result.Stderr, err)
 		done <- result

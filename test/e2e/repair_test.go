@@ -18,7 +18,8 @@ import (
 )
 
 // A hook that writes down what it is told of a repair.
-const repairHookText = "#!/bin/sh\necho $(id -un) $PGSQLMS_EVENT $PGSQLMS_NODE $PGSQLMS_LOST_BYTES $PGSQLMS_OLD_DATA >>" + hookTold + "\n"
+const repairHookText = "#!/bin/sh\necho $(id -un) $PGSQLMS_EVENT $PGSQLMS_NODE $PGSQLMS_LOST_BYTES $PGSQLMS_OLD_DATA " +
+	">>" + hookTold + "\n"
 
 // shownRepair is of `pgsqlms history --output json` what the test looks at.
 type shownRepair struct {
@@ -29,9 +30,9 @@ type shownRepair struct {
 	Kept    string `json:"old_data_kept"`
 }
 
-// With repair=rewind, but not in place, an old primary that was cut off, and comes back diverged, streams again without a person. What only it
-// had is kept, and named in the history and to the hook. TestRejoinRewindsAnOldPrimary shows that with repair=off it
-// stays as it is.
+// With repair=rewind, but not in place, an old primary that was cut off, and comes back diverged, streams again without
+// a person. What only it had is kept, and named in the history and to the hook. TestRejoinRewindsAnOldPrimary shows
+// that with repair=off it stays as it is.
 func TestRepairWithoutAPerson(t *testing.T) {
 	c := beginWith(t, parameters{metadata.RepairInPlace: "false"})
 	on := c.any()
@@ -70,7 +71,8 @@ func TestRepairWithoutAPerson(t *testing.T) {
 	assert.Equal(t, "rewind", last.Way)
 	assert.NotZero(t, last.Lost)
 	require.NotEmpty(t, last.Kept)
-	assert.Contains(t, c.told(result.Before), fmt.Sprintf("hacluster repaired %s %d %s", result.Before, last.Lost, last.Kept))
+	assert.Contains(t, c.told(result.Before),
+		fmt.Sprintf("hacluster repaired %s %d %s", result.Before, last.Lost, last.Kept))
 	c.await("another node's history has the repair", func() error {
 		elsewhere, err := c.repairsShown(c.ctx, result.After, result.Before)
 		if err == nil && !slices.Contains(elsewhere, last) {
@@ -80,15 +82,20 @@ func TestRepairWithoutAPerson(t *testing.T) {
 	})
 	c.keptDataOf(result.Before, last.Kept, "(in production|shut down)")
 	c.streamsWith(result.Before)
-	c.end(outcome{primary: result.After, promotions: 1, fenced: []string{result.Before}, restarted: []string{result.Before}})
+	c.end(outcome{
+		primary: result.After, promotions: 1, fenced: []string{result.Before}, restarted: []string{result.Before},
+	})
 }
 
 // With repair=copy a standby that lacks WAL which the primary has removed gets a new copy without a person.
 func TestRepairOfALostStandby(t *testing.T) {
-	c := beginWith(t, parameters{metadata.Repair: metadata.RepairCopy, metadata.RepairInPlace: "false", metadata.Slots: "false"})
+	c := beginWith(t, parameters{
+		metadata.Repair: metadata.RepairCopy, metadata.RepairInPlace: "false", metadata.Slots: "false",
+	})
 	node, other := c.before.standbys[0], c.before.standbys[1]
 	c.takenOutAndLost(node, other)
-	c.sql(c.before.primary, "alter system reset wal_keep_size") // a backup begins with a checkpoint, which could lose the other one
+	// a backup begins with a checkpoint, which could lose the other one
+	c.sql(c.before.primary, "alter system reset wal_keep_size")
 	c.sql(c.before.primary, "select pg_reload_conf()")
 	c.run(other, "crm_standby", "-N", node, "-D")
 	var last shownRepair

@@ -32,7 +32,8 @@ type shownRestart struct {
 
 // restarts runs the command on a node.
 func (c *cluster) restarts(ctx context.Context, on string, code int, args ...string) (s shownRestart, err error) {
-	result, err := c.Exec(ctx, on, lab.ExecOptions{}, append([]string{c.Agent(), "restart", "--yes", "--output", "json"}, args...)...)
+	result, err := c.Exec(ctx, on, lab.ExecOptions{},
+		append([]string{c.Agent(), "restart", "--yes", "--output", "json"}, args...)...)
 	if err != nil {
 		return s, err
 	}
@@ -46,10 +47,11 @@ func (c *cluster) restarts(ctx context.Context, on string, code int, args ...str
 // restartsPending restarts what waits for it, under a writer.
 func (c *cluster) restartsPending(on string) (s shownRestart) {
 	c.t.Helper()
-	c.play(scenario.Scenario{Name: "pgsqlms restart --pending", Inject: func(ctx context.Context, _ *scenario.Play) (err error) {
-		s, err = c.restarts(ctx, on, 0, "--pending")
-		return err
-	}})
+	c.play(scenario.Scenario{Name: "pgsqlms restart --pending",
+		Inject: func(ctx context.Context, _ *scenario.Play) (err error) {
+			s, err = c.restarts(ctx, on, 0, "--pending")
+			return err
+		}})
 	return s
 }
 
@@ -71,8 +73,8 @@ func (c *cluster) has(name, value string) {
 	}
 }
 
-// A setting that gets bigger comes into force with one switchover, the standbys first; one that gets smaller with a restart of
-// the primary in place, before the standbys'. Nothing is restarted twice.
+// A setting that gets bigger comes into force with one switchover, the standbys first; one that gets smaller with a
+// restart of the primary in place, before the standbys'. Nothing is restarted twice.
 func TestRestartPending(t *testing.T) {
 	c := begin(t)
 	var all []string

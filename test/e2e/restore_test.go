@@ -34,10 +34,11 @@ func TestFailoverSwitchoverAndRestore(t *testing.T) {
 	require.Empty(t, failover.Repaired, "the old primary comes back without a person")
 	c.assertFencings([]string{first})
 
-	switchover := c.play(scenario.Scenario{Name: "switchover", Inject: func(ctx context.Context, _ *scenario.Play) error {
-		_, err := c.Run(ctx, first, c.Agent(), "switchover", first, "--yes")
-		return err
-	}})
+	switchover := c.play(
+		scenario.Scenario{Name: "switchover", Inject: func(ctx context.Context, _ *scenario.Play) error {
+			_, err := c.Run(ctx, first, c.Agent(), "switchover", first, "--yes")
+			return err
+		}})
 	require.Equal(t, first, switchover.After)
 
 	const rowsSQL = "select count(*), md5(string_agg(w::text, ',' order by w::text)) from " + writersTable + " w"

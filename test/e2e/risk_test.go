@@ -16,14 +16,15 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// saveRows reads a table from a copy of the data. It takes the data directory, the programs and the configuration's directory.
+// saveRows reads a table from a copy of the data. It takes the data directory, the programs and the configuration's
+// directory.
 const saveRows = `set -e; cd /tmp; copy=%[1]s.saved; cp -a %[1]s $copy; rm -f $copy/standby.signal $copy/postmaster.pid
 %[2]s/pg_ctl -s -D $copy -l $copy.log start -o "-c config_file=%[3]s/postgresql.conf -c data_directory=$copy -c port=5433 \
   -c listen_addresses= -c external_pid_file= -c archive_mode=off -c synchronous_standby_names="
 psql -p 5433 -Atc 'table only_here'; %[2]s/pg_ctl -s -D $copy stop`
 
-// A primary acknowledges a commit alone and is lost, and a person forces the promotion of the other node. The old primary is not
-// repaired, both nodes say why, and its row can be saved.
+// A primary acknowledges a commit alone and is lost, and a person forces the promotion of the other node. The old
+// primary is not repaired, both nodes say why, and its row can be saved.
 func TestAcknowledgedCommitsAreNotRepairedAway(t *testing.T) {
 	ctx, l := labWithoutReboots(t, lab.Config{Name: labName() + "b", Nodes: 2, Init: true})
 	await := func(what string, missing func() error) {
@@ -48,7 +49,8 @@ func TestAcknowledgedCommitsAreNotRepairedAway(t *testing.T) {
 	_, err = l.SQL(ctx, old, "create table only_here as select 'acknowledged'")
 	require.NoError(t, err)
 	require.NoError(t, l.KillNode(ctx, old))
-	run(other, 0, "crm_resource", "--resource", lab.Resource, "--set-parameter", metadata.SyncGuard, "--parameter-value", "false")
+	run(other, 0, "crm_resource", "--resource", lab.Resource, "--set-parameter", metadata.SyncGuard,
+		"--parameter-value", "false")
 	run(other, 0, "crm_standby", "--node", other, "--delete")
 	await("the other node is promoted", func() error {
 		recovers, err := l.SQL(ctx, other, "select pg_is_in_recovery()")
@@ -72,10 +74,12 @@ func TestAcknowledgedCommitsAreNotRepairedAway(t *testing.T) {
 			Problems []struct{ Node, Code, Text string }
 		}
 		require.NoError(t, json.Unmarshal([]byte(run(node, 1, l.Agent(), "status", "--output", "json")), &status))
-		assert.Contains(t, fmt.Sprint(status.Problems), old+" commits-at-risk it may hold acknowledged commits that the primary lacks: it ran without a standby")
+		assert.Contains(t, fmt.Sprint(status.Problems),
+			old+" commits-at-risk it may hold acknowledged commits that the primary lacks: it ran without a standby")
 		assert.Contains(t, run(node, 0, l.Agent(), "history", "--output", "json"), `"commits_at_risk_on": "`+old+`"`)
 	}
-	assert.Contains(t, run(old, 0, "su", "postgres", "-c", fmt.Sprintf(saveRows, l.PGData(), l.PGBin(), l.PGConf())), "acknowledged")
+	assert.Contains(t, run(old, 0, "su", "postgres", "-c", fmt.Sprintf(saveRows, l.PGData(), l.PGBin(), l.PGConf())),
+		"acknowledged")
 	said := run(old, 0, l.Agent(), "rejoin", "--yes", "--checkpoint")
 	t.Log(said)
 	assert.Contains(t, strings.Join(strings.Fields(said), " "), "it ran without a standby")

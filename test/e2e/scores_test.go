@@ -12,24 +12,26 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The promotion scores follow the standbys: one that lags by more than a MiB comes behind the other, one that has lost its
-// connection is no candidate, and one that is back is a candidate again.
+// The promotion scores follow the standbys: one that lags by more than a MiB comes behind the other, one that has lost
+// its connection is no candidate, and one that is back is a candidate again.
 func TestScoresFollowTheStandbys(t *testing.T) {
 	c := begin(t)
 	primary, first, second := c.before.primary, c.before.standbys[0], c.before.standbys[1]
 	require.Equal(t, map[string]int{primary: 1001, first: 1000, second: 990}, c.scores())
 
-	// The primary keeps the silent connection until the lag has been seen: the order of standbys changes once in 15 s at most.
+	// The primary keeps the silent connection until the lag has been seen: the order of standbys changes once in 15 s
+	// at most.
 	c.sql(primary, "alter system set wal_sender_timeout = '1h'")
 	c.sql(primary, "select pg_reload_conf()")
 	require.NoError(t, c.BlockPort(c.ctx, primary, first, pgPort))
 	c.sql(primary, "create table fill as select repeat(md5(i::text), 32) from generate_series(1, 4096) i") // 4 MiB
 	c.monitor(primary, "Promoted")
 	c.awaitScores(map[string]int{primary: 1001, first: 990, second: 1000})
-	// A sender whose socket is full hangs in what it tells its client: that it ends, or before PostgreSQL 14 also after a reload.
-	// The next signal ends it.
+	// A sender whose socket is full hangs in what it tells its client: that it ends, or before PostgreSQL 14 also after
+	// a reload. The next signal ends it.
 	c.await("the connection has ended", func() error {
-		if c.sql(primary, "select pg_terminate_backend(pid) from pg_stat_replication where application_name = '"+first+"'") != "" {
+		if c.sql(primary, "select pg_terminate_backend(pid) from pg_stat_replication where application_name = '"+first+
+			"'") != "" {
 			return errors.New("it is still there")
 		}
 		return nil

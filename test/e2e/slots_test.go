@@ -20,14 +20,16 @@ import (
 // removedSegment is what PostgreSQL says to a standby whose WAL it has not kept.
 const removedSegment = "has already been removed"
 
-// A standby is away while the primary and the other standby remove old WAL. Then the primary's node dies, and the other standby is
-// promoted. With slots=true the one that was away finds its WAL there. Without, it has to be copied anew.
+// A standby is away while the primary and the other standby remove old WAL. Then the primary's node dies, and the other
+// standby is promoted. With slots=true the one that was away finds its WAL there. Without, it has to be copied anew.
 func TestAStandbyThatWasAwayFollowsTheNextPrimary(t *testing.T) {
 	for _, slots := range []bool{false, true} {
 		t.Run(fmt.Sprintf("slots=%t", slots), func(t *testing.T) {
 			c := beginWith(t, parameters{metadata.Repair: metadata.RepairOff, metadata.Slots: fmt.Sprint(slots)})
 			next, away := c.before.standbys[0], c.before.standbys[1]
-			require.NoError(t, c.ConfigurePostgres(c.ctx, map[string]string{"wal_keep_size": "0", "max_slot_wal_keep_size": "2GB"}))
+			require.NoError(t, c.ConfigurePostgres(c.ctx, map[string]string{
+				"wal_keep_size": "0", "max_slot_wal_keep_size": "2GB",
+			}))
 			c.setParameter(metadata.SyncGuard, "false") // the vote of the node that is away is not waited for
 			if slots {
 				c.await("each node has a slot for each other one", c.slotsEverywhere)
@@ -59,7 +61,9 @@ func TestAStandbyThatWasAwayFollowsTheNextPrimary(t *testing.T) {
 			}
 			c.mendParameter(metadata.SyncGuard)
 			require.NoError(t, c.ConfigurePostgres(c.ctx, nil))
-			c.end(outcome{primary: next, promotions: 1, fenced: []string{result.Before}, restarted: []string{result.Before, away}})
+			c.end(outcome{
+				primary: next, promotions: 1, fenced: []string{result.Before}, restarted: []string{result.Before, away},
+			})
 		})
 	}
 }
@@ -67,7 +71,9 @@ func TestAStandbyThatWasAwayFollowsTheNextPrimary(t *testing.T) {
 // removeWAL has a primary write some files of WAL, and both nodes remove what they need not keep.
 func (c *cluster) removeWAL(ctx context.Context, nodes ...string) error {
 	for range 4 {
-		for _, sql := range []string{"create table written as select 1", "drop table written", "select pg_switch_wal()"} {
+		for _, sql := range []string{
+			"create table written as select 1", "drop table written", "select pg_switch_wal()",
+		} {
 			if _, err := c.SQL(ctx, nodes[0], sql); err != nil {
 				return err
 			}
@@ -77,7 +83,8 @@ func (c *cluster) removeWAL(ctx context.Context, nodes ...string) error {
 	for _, node := range nodes {
 		_, failed := c.SQL(ctx, node, "checkpoint")
 		err = errors.Join(err, failed, awaitErr(ctx, "replayed", func() error {
-			if done, err := c.SQL(ctx, nodes[1], "select pg_last_wal_replay_lsn() >= '"+end+"'"); err != nil || done != "t" {
+			if done, err := c.SQL(ctx, nodes[1], "select pg_last_wal_replay_lsn() >= '"+end+"'"); err != nil ||
+				done != "t" {
 				return fmt.Errorf("%s has not replayed %s: %w", nodes[1], end, err)
 			}
 			return nil
@@ -89,7 +96,8 @@ func (c *cluster) removeWAL(ctx context.Context, nodes ...string) error {
 // slotsEverywhere says which node lacks a slot, or does not stream by its own.
 func (c *cluster) slotsEverywhere() error {
 	for _, n := range c.Nodes() {
-		found, err := c.SQL(c.ctx, n.Name, "select string_agg(slot_name, ' ') || ' ' || current_setting('primary_slot_name') from pg_replication_slots")
+		found, err := c.SQL(c.ctx, n.Name, "select string_agg(slot_name, ' ') || ' ' || "+
+			"current_setting('primary_slot_name') from pg_replication_slots")
 		if err != nil {
 			return err
 		}

@@ -20,8 +20,8 @@ import (
 	"pgsqlms/test/writer"
 )
 
-// One of three nodes is in standby mode when the primary's is lost. The other standby is promoted at once, without the vote of the one that
-// is stopped, and writes go on.
+// One of three nodes is in standby mode when the primary's is lost. The other standby is promoted at once, without the
+// vote of the one that is stopped, and writes go on.
 func TestStoppedStandbyIsNotWaitedFor(t *testing.T) {
 	c := begin(t)
 	away, left := c.before.standbys[1], c.before.standbys[0]
@@ -44,7 +44,9 @@ func TestStoppedStandbyIsNotWaitedFor(t *testing.T) {
 		Mend: c.activeMode(away),
 	})
 	assert.Equal(t, left, result.After)
-	c.end(outcome{primary: left, promotions: 1, fenced: []string{result.Before}, restarted: []string{result.Before, away}})
+	c.end(outcome{
+		primary: left, promotions: 1, fenced: []string{result.Before}, restarted: []string{result.Before, away},
+	})
 }
 
 // listIs says whether a node's commits wait for these standbys; for nobody while it is alone.
@@ -60,7 +62,8 @@ func listIs(ctx context.Context, l *lab.Lab, node string, standbys ...string) er
 	return err
 }
 
-// recordIs says whether an election after the loss of this primary needs the vote of one of these standbys, and of no other node.
+// recordIs says whether an election after the loss of this primary needs the vote of one of these standbys, and of no
+// other node.
 func recordIs(ctx context.Context, l *lab.Lab, primary string, standbys ...string) error {
 	record, err := l.Run(ctx, primary, "crm_attribute", "-t", "crm_config", "-n", "pgsqlms-"+lab.Resource, "-G", "-q")
 	if err == nil && !strings.Contains(record, " sync="+primary+":1:"+strings.Join(standbys, ",")+" system=") {
@@ -92,8 +95,8 @@ func TestAStandbyReplacesOneWithoutPacemaker(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// Two nodes: the standby is lost, and writes go on. The primary is lost as well, and the other one is not promoted without it. When both are
-// back, the loss of the primary costs nothing again.
+// Two nodes: the standby is lost, and writes go on. The primary is lost as well, and the other one is not promoted
+// without it. When both are back, the loss of the primary costs nothing again.
 func TestTwoNodesWithoutOne(t *testing.T) {
 	ctx, l := labWithoutReboots(t, lab.Config{Name: labName() + "b", Nodes: 2, Init: true})
 	await := func(what string, missing func() error) {
@@ -105,7 +108,10 @@ func TestTwoNodesWithoutOne(t *testing.T) {
 	require.NoError(t, err)
 	other := map[string]string{"n1": "n2", "n2": "n1"}[primary]
 
-	config := writer.Config{Name: "vip", Address: net.JoinHostPort("vip", "5432"), Dial: l.Dialer(lab.Client), NodeSQL: scenario.NodeSQL, Stagger: 20 * time.Millisecond}
+	config := writer.Config{
+		Name: "vip", Address: net.JoinHostPort("vip", "5432"), Dial: l.Dialer(lab.Client), NodeSQL: scenario.NodeSQL,
+		Stagger: 20 * time.Millisecond,
+	}
 	clients, err := writer.Start(config)
 	require.NoError(t, err)
 	writesOn := func(node, when string) {
@@ -129,7 +135,8 @@ func TestTwoNodesWithoutOne(t *testing.T) {
 	await("it waits for the standby again", func() error { return listIs(ctx, l, primary, other) })
 	writesOn(primary, "with a standby again")
 
-	// The other node is up, knows that it was left out, and may start PostgreSQL: it has a quorum once the primary is fenced.
+	// The other node is up, knows that it was left out, and may start PostgreSQL: it has a quorum once the primary is
+	// fenced.
 	_, err = l.Run(ctx, primary, "crm_attribute", "--node", other, "--name", "standby", "--update", "on")
 	require.NoError(t, err)
 	await("it is alone again", func() error { return listIs(ctx, l, primary) })
@@ -154,8 +161,8 @@ func TestTwoNodesWithoutOne(t *testing.T) {
 	assertAllKept(ctx, t, clients, config)
 }
 
-// A standby is far behind a slow link when the primary is lost. The new primary goes on without it, and is then lost, too: the standby
-// is not promoted with less. When it has caught up, commits wait for it again.
+// A standby is far behind a slow link when the primary is lost. The new primary goes on without it, and is then lost,
+// too: the standby is not promoted with less. When it has caught up, commits wait for it again.
 func TestTheLastStandbyIsFarBehind(t *testing.T) {
 	ctx, l := labWithoutReboots(t, lab.Config{Name: labName() + "f", Nodes: 3, Init: true})
 	await := func(what string, missing func() error) {
@@ -172,14 +179,18 @@ func TestTheLastStandbyIsFarBehind(t *testing.T) {
 		var shown lab.Result
 		await("status says "+text, func() (err error) {
 			shown, err = l.Exec(ctx, on, lab.ExecOptions{}, "pgsqlms", "status")
-			if unwrapped := strings.Join(strings.Fields(shown.Stdout), " "); err == nil && !strings.Contains(unwrapped, text) {
+			if unwrapped := strings.Join(strings.Fields(shown.Stdout), " "); err == nil &&
+				!strings.Contains(unwrapped, text) {
 				err = errors.New(shown.Stdout)
 			}
 			return err
 		})
 		t.Log(shown.Stdout)
 	}
-	config := writer.Config{Name: "vip", Address: net.JoinHostPort("vip", "5432"), Dial: l.Dialer(lab.Client), NodeSQL: scenario.NodeSQL, Stagger: 20 * time.Millisecond}
+	config := writer.Config{
+		Name: "vip", Address: net.JoinHostPort("vip", "5432"), Dial: l.Dialer(lab.Client), NodeSQL: scenario.NodeSQL,
+		Stagger: 20 * time.Millisecond,
+	}
 	clients, err := writer.Start(config)
 	require.NoError(t, err)
 	writesWithin := func(limit time.Duration, since time.Time) {
@@ -193,7 +204,8 @@ func TestTheLastStandbyIsFarBehind(t *testing.T) {
 	await("both standbys count", func() error { return recordIs(ctx, l, old, standbys...) })
 
 	require.NoError(t, l.Throttle(ctx, slow, 5432, 200))
-	_, err = l.SQL(ctx, old, "select count(pg_logical_emit_message(true, 'backlog', repeat('x', 1 << 20))) from generate_series(1, 100)")
+	_, err = l.SQL(ctx, old,
+		"select count(pg_logical_emit_message(true, 'backlog', repeat('x', 1 << 20))) from generate_series(1, 100)")
 	require.NoError(t, err)
 	require.NoError(t, l.KillNode(ctx, old))
 	lost := time.Now()
@@ -215,7 +227,9 @@ func TestTheLastStandbyIsFarBehind(t *testing.T) {
 	writesWithin(lab.HangLimit, time.Now())
 
 	require.NoError(t, l.Unblock(ctx, slow))
-	await("both standbys count again", func() error { return recordIs(ctx, l, next, slices.Sorted(slices.Values([]string{old, slow}))...) })
+	await("both standbys count again", func() error {
+		return recordIs(ctx, l, next, slices.Sorted(slices.Values([]string{old, slow}))...)
+	})
 	assertAllKept(ctx, t, clients, config)
 }
 

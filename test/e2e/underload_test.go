@@ -16,10 +16,11 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// A healthy primary stays what it is, and nothing is restarted, while its role has no time for a statement, queries of the
-// monitor are cancelled, every commit waits for standbys that hear nothing, strangers replicate under names that mean
-// something elsewhere, the directories for temporary files are full, and the environment is made for other programs. Then
-// while every connection slot is taken, those reserved for superusers and for WAL senders as well; and while attrd hangs.
+// A healthy primary stays what it is, and nothing is restarted, while its role has no time for a statement, queries of
+// the monitor are cancelled, every commit waits for standbys that hear nothing, strangers replicate under names that
+// mean something elsewhere, the directories for temporary files are full, and the environment is made for other
+// programs. Then while every connection slot is taken, those reserved for superusers and for WAL senders as well; and
+// while attrd hangs.
 func TestHealthyPrimaryUnderLoad(t *testing.T) {
 	c := beginManual(t)
 	primary := c.before.primary
@@ -85,12 +86,14 @@ func (c *cluster) monitorMeetsHangingAttrd(primary string) {
 // hostile is an environment made for psql, libpq and shells.
 var hostile = []string{
 	"PGOPTIONS=-c statement_timeout=1", "PGSERVICE=nosuch", "PGSERVICEFILE=/nonexistent", "PGPASSFILE=/nonexistent",
-	"PGUSER=nobody", "PGHOST=/nonexistent", "PGPORT=1", "PGDATABASE=nosuch", "PGSSLMODE=verify-full", "PGCONNECT_TIMEOUT=x",
-	"LANG=fr_FR.UTF-8", "LC_ALL=fr_FR.UTF-8", "TZ=Mars/Olympus", "IFS=x", "BASH_ENV=/nonexistent", "TMPDIR=/nonexistent",
+	"PGUSER=nobody", "PGHOST=/nonexistent", "PGPORT=1", "PGDATABASE=nosuch", "PGSSLMODE=verify-full",
+	"PGCONNECT_TIMEOUT=x",
+	"LANG=fr_FR.UTF-8", "LC_ALL=fr_FR.UTF-8", "TZ=Mars/Olympus", "IFS=x", "BASH_ENV=/nonexistent",
+	"TMPDIR=/nonexistent",
 }
 
-// staysPrimary runs the agent's monitor, with a memory of its own so that it has to ask the cluster, and wants it to find
-// the primary and to write no score but those of standbys that are away.
+// staysPrimary runs the agent's monitor, with a memory of its own so that it has to ask the cluster, and wants it to
+// find the primary and to write no score but those of standbys that are away.
 func (c *cluster) staysPrimary(node string, environment ...string) lab.Result {
 	c.t.Helper()
 	env := append(environment, c.monitorEnv(node, "Promoted")...)
@@ -172,8 +175,8 @@ func (c *cluster) connectAs(node, role string, parameters map[string]string) (*p
 const freeSlots = `select current_setting('max_connections')::int + current_setting('max_wal_senders')::int - count(*)
 	from pg_stat_activity where backend_type in ('client backend', 'walsender') and application_name <> 'pgsqlms'`
 
-// takeEverySlot connects until nobody gets a connection any more, for replication or as a superuser. A refusal does not show
-// that, since a recurring monitor may hold the last slot for a moment.
+// takeEverySlot connects until nobody gets a connection any more, for replication or as a superuser. A refusal does not
+// show that, since a recurring monitor may hold the last slot for a moment.
 func (c *cluster) takeEverySlot(node string, ask *pgconn.PgConn) (open []*pgconn.PgConn) {
 	c.t.Helper()
 	c.await("the last connection slot", func() error {

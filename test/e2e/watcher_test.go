@@ -30,8 +30,8 @@ func (c *cluster) watcher(node string) string {
 	return pids[0]
 }
 
-// Each instance has one watcher, which costs next to nothing and is in nobody's way. One that is killed is replaced, and
-// nothing else comes of that.
+// Each instance has one watcher, which costs next to nothing and is in nobody's way. One that is killed is replaced,
+// and nothing else comes of that.
 func TestOneSmallWatcher(t *testing.T) {
 	c := begin(t)
 	for _, node := range c.before.standbys {

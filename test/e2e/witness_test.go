@@ -15,12 +15,14 @@ import (
 	"pgsqlms/test/writer"
 )
 
-// One of three nodes is in standby mode when the primary's is lost for good, and the list of standbys is written by hand. The
-// files of the stopped standby prove that it holds nothing more, and the other one is promoted.
+// One of three nodes is in standby mode when the primary's is lost for good, and the list of standbys is written by
+// hand. The files of the stopped standby prove that it holds nothing more, and the other one is promoted.
 func TestStoppedStandbyIsAWitness(t *testing.T) {
 	ctx, l := labWithoutReboots(t, lab.Config{Name: labName() + "w"})
 	const primary, left, away = "n1", "n2", "n3"
-	config := writer.Config{Name: "vip", Address: net.JoinHostPort("vip", "5432"), Dial: l.Dialer(lab.Client), NodeSQL: scenario.NodeSQL}
+	config := writer.Config{
+		Name: "vip", Address: net.JoinHostPort("vip", "5432"), Dial: l.Dialer(lab.Client), NodeSQL: scenario.NodeSQL,
+	}
 	clients, err := writer.Start(config)
 	require.NoError(t, err)
 	acknowledges := func(node string) {

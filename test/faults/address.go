@@ -23,13 +23,16 @@ const (
 // removedAddress is what systemd-networkd does at a restart to the addresses that it has not set.
 func removedAddress() Fault {
 	return Fault{
-		ID: "F40", Title: "the virtual IP is removed from its interface", Must: "it is back within a minute each time, and its failures expire",
+		ID: "F40", Title: "the virtual IP is removed from its interface",
+		Must:     "it is back within a minute each time, and its failures expire",
 		Variants: []string{removedOften, removedOnce}, Fits: hasAddress, Bound: 12 * time.Minute,
 		Play: func(ctx context.Context, p *Play) error {
 			times := map[string]int{removedOnce: 1, removedOften: 7}[p.Variant]
 			p.allowMoves(Range{Max: times / removalsPerMove})
 			for i := range times {
-				if err := p.inject(fmt.Sprintf("removal %d of the virtual IP", i+1), func() error { return p.removeAddress(ctx) }); err != nil {
+				if err := p.inject(fmt.Sprintf("removal %d of the virtual IP", i+1), func() error {
+					return p.removeAddress(ctx)
+				}); err != nil {
 					return err
 				}
 				p.injected = time.Now()
@@ -63,11 +66,14 @@ func (p *Play) allowMoves(moves Range) {
 // lostLink is a cable that is pulled, or a port of the switch that fails. Corosync has another network.
 func lostLink() Fault {
 	return Fault{
-		ID: "F41", Title: "the primary's link to the clients loses its carrier", Must: "the primary moves, clients write within a minute, and it does not move back",
+		ID: "F41", Title: "the primary's link to the clients loses its carrier",
+		Must: "the primary moves, clients write within a minute, and it does not move back",
 		Fits: hasAddress,
 		Play: func(ctx context.Context, p *Play) error {
 			p.allowMoves(Exactly(1))
-			if err := p.inject("the link of "+p.Primary+" is lost", func() error { return p.Lab.CutClientLink(ctx, p.Primary) }); err != nil {
+			if err := p.inject("the link of "+p.Primary+" is lost", func() error {
+				return p.Lab.CutClientLink(ctx, p.Primary)
+			}); err != nil {
 				return err
 			}
 			if err := p.awaitWrites(ctx, time.Now(), guaranteedTime); err != nil {
@@ -76,7 +82,9 @@ func lostLink() Fault {
 			if err := p.hold(ctx, linkAway); err != nil { // failures expire meanwhile
 				return err
 			}
-			if err := p.inject("the link is back", func() error { return p.Lab.HealClientLink(ctx, p.Primary) }); err != nil {
+			if err := p.inject("the link is back", func() error {
+				return p.Lab.HealClientLink(ctx, p.Primary)
+			}); err != nil {
 				return err
 			}
 			p.injected = time.Now()
@@ -97,7 +105,8 @@ const linkAway = 75 * time.Second
 // deadSwitch leaves no node from which the clients could be served.
 func deadSwitch() Fault {
 	return Fault{
-		ID: "F42", Title: "the clients' switch is dead for 75 s", Must: "no ban and no chain of switchovers; clients write within a minute of its return",
+		ID: "F42", Title: "the clients' switch is dead for 75 s",
+		Must:     "no ban and no chain of switchovers; clients write within a minute of its return",
 		Variants: []string{carriersLost, interfacesDown}, Fits: hasAddress,
 		Play: func(ctx context.Context, p *Play) error {
 			p.allowMoves(Range{Max: 1}) // the nodes do not notice it at the same moment
@@ -137,8 +146,8 @@ func (p *Play) setInterface(state string) func(context.Context, string) error {
 // expiryBound is how long Pacemaker may remember a failure of the address.
 const expiryBound = 2 * time.Minute
 
-// addressRecovers waits until Pacemaker has forgotten the failures of the address, so that it is banned from no node. The clients
-// go on writing: what follows from the expiry is judged, too.
+// addressRecovers waits until Pacemaker has forgotten the failures of the address, so that it is banned from no node.
+// The clients go on writing: what follows from the expiry is judged, too.
 func (p *Play) addressRecovers(ctx context.Context) error {
 	err := lab.Await(ctx, expiryBound, 2*time.Second, func(ctx context.Context) error {
 		status, err := p.Lab.Status(ctx)

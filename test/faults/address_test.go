@@ -12,7 +12,9 @@ import (
 // The writers at the nodes' own addresses go on while the virtual IP is gone.
 func TestOnlyTheVirtualIPCountsAsWritingAgain(t *testing.T) {
 	e, a := good()
-	e.VIP.Attempts = append(e.VIP.Attempts[:4:4], writer.Attempt{ID: 7, Sent: ms(7000), Answered: ms(7300), Kind: writer.Refused})
+	e.VIP.Attempts = append(e.VIP.Attempts[:4:4], writer.Attempt{
+		ID: 7, Sent: ms(7000), Answered: ms(7300), Kind: writer.Refused,
+	})
 	breaches := breachesOf(e, a)
 	require.Len(t, breaches, 1)
 	assert.Equal(t, breach(I6, "no write was acknowledged any more, for 6.3 s until the end"), breaches[0])
@@ -23,7 +25,8 @@ func TestAnOutageAtTheEndIsSeenAfterALongerOne(t *testing.T) {
 	e.VIP.Attempts = append(e.VIP.Attempts[:2:2],
 		writer.Attempt{ID: 5, Sent: ms(10000), Answered: ms(10010), Kind: writer.Acknowledged, Node: "n2"},
 		writer.Attempt{ID: 7, Sent: ms(16000), Answered: ms(16010), Kind: writer.Refused})
-	assert.Equal(t, []Breach{breach(I6, "no write was acknowledged any more, for 6.0 s until the end")}, breachesOf(e, a))
+	assert.Equal(t, []Breach{breach(I6, "no write was acknowledged any more, for 6.0 s until the end")},
+		breachesOf(e, a))
 }
 
 func TestWhatFaultsOfTheAddressExplain(t *testing.T) {

@@ -15,7 +15,8 @@ import (
 // crashWAL is more MB of WAL than a crashed primary replays before another node takes over by itself.
 const crashWAL = 600
 
-// recoverAtOnce is the variant with a first crash, which is mended without Pacemaker. The variant recover has a second one.
+// recoverAtOnce is the variant with a first crash, which is mended without Pacemaker. The variant recover has a second
+// one.
 const recoverAtOnce = "recover at once"
 
 // Variants in which something else goes wrong while the crashed primary is kept down for a standby to take over.
@@ -24,13 +25,17 @@ const (
 	failoverUnsettled = "failover, a standby's node is lost"
 )
 
-// ruledCrash is the administrator's choice of what follows a crash of the primary, against what the cluster would do by itself:
-// little WAL and another primary, or much WAL and the same.
+// ruledCrash is the administrator's choice of what follows a crash of the primary, against what the cluster would do by
+// itself: little WAL and another primary, or much WAL and the same.
 func ruledCrash() Fault {
 	return Fault{
-		ID: "F29", Title: "the primary's postmaster killed, with `after_crash` set", Must: "another node is promoted, or the same, as the parameter says",
-		Variants: []string{metadata.AfterCrashFailover, metadata.AfterCrashRecover, recoverAtOnce, failoverUnwatched, failoverUnsettled},
-		Modes:    []Mode{Sync}, Bound: 10 * time.Minute,
+		ID: "F29", Title: "the primary's postmaster killed, with `after_crash` set",
+		Must: "another node is promoted, or the same, as the parameter says",
+		Variants: []string{
+			metadata.AfterCrashFailover, metadata.AfterCrashRecover, recoverAtOnce, failoverUnwatched,
+			failoverUnsettled,
+		},
+		Modes: []Mode{Sync}, Bound: 10 * time.Minute,
 		Prepare: func(ctx context.Context, p *Play) error {
 			if strings.HasPrefix(p.Variant, metadata.AfterCrashFailover) {
 				return p.setAfterCrash(ctx, metadata.AfterCrashFailover)
@@ -52,7 +57,9 @@ func ruledCrash() Fault {
 				return p.crashWithAStandby(ctx)
 			}
 			began := time.Now()
-			err := p.inject("kill -9 of the postmaster of "+p.Primary, func() error { return p.Lab.KillPostgres(ctx, p.Primary) })
+			err := p.inject("kill -9 of the postmaster of "+p.Primary, func() error {
+				return p.Lab.KillPostgres(ctx, p.Primary)
+			})
 			if err == nil && p.Variant == failoverUnwatched {
 				err = p.killWatcherWhileKeptDown(ctx)
 			}
@@ -80,7 +87,8 @@ func ruledCrash() Fault {
 
 // keptDown asks whether the constraint is there by which the agent keeps a crashed primary down.
 func (p *Play) keptDown() string {
-	return fmt.Sprintf(`cibadmin --query --xpath "//rsc_location[@id='%s']"`, crm.CrashedID(lab.CloneResource, p.Primary))
+	return fmt.Sprintf(`cibadmin --query --xpath "//rsc_location[@id='%s']"`,
+		crm.CrashedID(lab.CloneResource, p.Primary))
 }
 
 // killWatcherWhileKeptDown leaves the constraint to its own end. There is none with two nodes.
@@ -105,8 +113,8 @@ func (p *Play) awaitLetStart(ctx context.Context) error {
 	return err
 }
 
-// crashWithAStandby makes the agent wrong in its belief that the standbys' votes are enough: the crashed primary has to be
-// started, and to vote.
+// crashWithAStandby makes the agent wrong in its belief that the standbys' votes are enough: the crashed primary has to
+// be started, and to vote.
 func (p *Play) crashWithAStandby(ctx context.Context) error {
 	left, lost := p.Standbys[0], p.Standbys[1]
 	p.Allow.Starts[left], p.Allow.Starts[lost], p.Allow.Fencings = refused, 1, each(1, lost)
@@ -118,7 +126,9 @@ func (p *Play) crashWithAStandby(ctx context.Context) error {
 	if err := p.powerLoss(ctx, lost); err != nil {
 		return err
 	}
-	if err := p.inject("kill -9 of the postmaster of "+p.Primary, func() error { return p.Lab.KillPostgres(ctx, p.Primary) }); err != nil {
+	if err := p.inject("kill -9 of the postmaster of "+p.Primary, func() error {
+		return p.Lab.KillPostgres(ctx, p.Primary)
+	}); err != nil {
 		return err
 	}
 	if _, err := p.awaitPromotion(ctx, began, p.Allow.Serve+30*time.Second); err != nil {
@@ -148,7 +158,8 @@ func (p *Play) prepareRecovery(ctx context.Context) error {
 }
 
 func (p *Play) setAfterCrash(ctx context.Context, value string) error {
-	err := p.anywhere(ctx, "crm_resource", "--resource", lab.Resource, "--set-parameter", metadata.AfterCrash, "--parameter-value", value)
+	err := p.anywhere(ctx, "crm_resource", "--resource", lab.Resource, "--set-parameter", metadata.AfterCrash,
+		"--parameter-value", value)
 	if err != nil {
 		return fmt.Errorf("%s: %w", metadata.AfterCrash, err)
 	}

@@ -11,7 +11,8 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// waitWatched is how long standbys that run and have a quorum are watched for a promotion that must not come: a wrong one takes seconds.
+// waitWatched is how long standbys that run and have a quorum are watched for a promotion that must not come: a wrong
+// one takes seconds.
 const waitWatched = 10 * time.Second
 
 // afterAlone is what it allows that a primary is lost which may have gone on alone: nobody else is promoted.
@@ -24,11 +25,12 @@ func afterAlone(p *Play) Allowance {
 	return a
 }
 
-// coldStartAfterAlone has the CIB of a node win that does not know that the primary went on alone. A node that is its own coordinator
-// for a while raises the epoch of its copy.
+// coldStartAfterAlone has the CIB of a node win that does not know that the primary went on alone. A node that is its
+// own coordinator for a while raises the epoch of its copy.
 func coldStartAfterAlone() Fault {
 	return Fault{
-		ID: "F33", Title: "the primary goes on alone, all nodes lose their power, and the one that does not know it boots first",
+		ID:    "F33",
+		Title: "the primary goes on alone, all nodes lose their power, and the one that does not know it boots first",
 		Must:  "no standby is promoted; the last primary is, and no acknowledged row is lost",
 		Modes: []Mode{Sync}, Fits: mayGoAlone, Needs: Shape{Nodes: 3, KeepList: metadata.SyncPrefer},
 		Play: func(ctx context.Context, p *Play) error {
@@ -65,8 +67,9 @@ func coldStartAfterAlone() Fault {
 	}
 }
 
-// goAlone leaves the primary acknowledging commits alone. One standby's node is in standby mode and knows it. The other one has lost
-// its power before, and is not the coordinator: the election of another one would raise the epoch of the others' CIB.
+// goAlone leaves the primary acknowledging commits alone. One standby's node is in standby mode and knows it. The other
+// one has lost its power before, and is not the coordinator: the election of another one would raise the epoch of the
+// others' CIB.
 func (p *Play) goAlone(ctx context.Context) (stale, informed string, err error) {
 	status, err := p.Lab.Status(ctx)
 	if err != nil {
@@ -88,7 +91,8 @@ func (p *Play) goAlone(ctx context.Context) (stale, informed string, err error) 
 	return stale, informed, p.awaitWrites(ctx, time.Now(), promoteTime)
 }
 
-// promotedOnlyWithPrimary watches that nobody is promoted while the standbys run, and gives the last primary its power back.
+// promotedOnlyWithPrimary watches that nobody is promoted while the standbys run, and gives the last primary its power
+// back.
 func (p *Play) promotedOnlyWithPrimary(ctx context.Context) error {
 	err := lab.Await(ctx, streamTime, 200*time.Millisecond, func(ctx context.Context) error {
 		return p.eachOf(p.Standbys, func(node string) error {
@@ -109,12 +113,13 @@ func (p *Play) promotedOnlyWithPrimary(ctx context.Context) error {
 	return p.awaitSuccessor(ctx, back, streamTime+30*time.Second)
 }
 
-// cutWhileGoingAlone has the record that says "alone" reach no other node. The write returns all the same, once the primary's node
-// is a partition of its own.
+// cutWhileGoingAlone has the record that says "alone" reach no other node. The write returns all the same, once the
+// primary's node is a partition of its own.
 func cutWhileGoingAlone() Fault {
 	const fencing = 10 * time.Second
 	return Fault{
-		ID: "F34", Title: "Corosync's network of the primary cut while it writes that it goes on alone; fencing takes 10 s",
+		ID:    "F34",
+		Title: "Corosync's network of the primary cut while it writes that it goes on alone; fencing takes 10 s",
 		Must:  "the others wait for the last primary, and no acknowledged row is lost",
 		Modes: []Mode{Sync}, Fits: mayGoAlone, Needs: Shape{Nodes: 3, KeepList: metadata.SyncPrefer}, Spoils: true,
 		Play: func(ctx context.Context, p *Play) error {
@@ -146,17 +151,19 @@ func cutWhileGoingAlone() Fault {
 
 // letRun clears the ban of one standby, and the standby mode of the other.
 func (p *Play) letRun(ctx context.Context, out string) error {
-	return errors.Join(p.anywhere(ctx, "crm_resource", "--clear", "--resource", lab.CloneResource), p.standbyMode(ctx, out, "off"))
+	return errors.Join(p.anywhere(ctx, "crm_resource", "--clear", "--resource", lab.CloneResource),
+		p.standbyMode(ctx, out, "off"))
 }
 
-// changesKept wants that what letRun did with a quorum has outlived the return of the node that had none. If not it is done again,
-// so that the other invariants can be checked.
+// changesKept wants that what letRun did with a quorum has outlived the return of the node that had none. If not it is
+// done again, so that the other invariants can be checked.
 func (p *Play) changesKept(ctx context.Context, out string) error {
 	constraints, err := p.Lab.Run(ctx, p.Primary, "cibadmin", "--query", "--scope", "constraints")
 	if err != nil || !strings.Contains(constraints, "cli-ban-") {
 		return err
 	}
-	p.breached(I5, "the CIB that %s wrote without a quorum has replaced the majority's: a ban that was cleared is back", p.Primary)
+	p.breached(I5, "the CIB that %s wrote without a quorum has replaced the majority's: a ban that was cleared is back",
+		p.Primary)
 	return p.letRun(ctx, out)
 }
 
@@ -174,10 +181,12 @@ esac
 exec /opt/crm_attribute "$@"
 `
 
-// cutAtTheRecord has Pacemaker stop the last standby, and cuts the primary off in the moment in which it writes that it is alone.
+// cutAtTheRecord has Pacemaker stop the last standby, and cuts the primary off in the moment in which it writes that it
+// is alone.
 func (p *Play) cutAtTheRecord(ctx context.Context, last string) error {
 	const tool = "/usr/sbin/crm_attribute"
-	if err := p.Lab.WriteFile(p.Primary, tool+".gate", fmt.Appendf(nil, gate, p.Primary+":1:"+p.Primary), 0o755, ""); err != nil {
+	if err := p.Lab.WriteFile(p.Primary, tool+".gate", fmt.Appendf(nil, gate, p.Primary+":1:"+p.Primary), 0o755,
+		""); err != nil {
 		return err
 	}
 	if err := p.script(ctx, p.Primary, fmt.Sprintf("cp %[1]s /opt; mv %[1]s.gate %[1]s", tool)); err != nil {
@@ -189,10 +198,13 @@ func (p *Play) cutAtTheRecord(ctx context.Context, last string) error {
 	if err != nil {
 		return err
 	}
-	if err := p.script(ctx, p.Primary, "timeout 30 sh -c 'until test -e "+gateReached+"; do sleep 0.01; done'"); err != nil {
+	if err := p.script(ctx, p.Primary, "timeout 30 sh -c 'until test -e "+gateReached+
+		"; do sleep 0.01; done'"); err != nil {
 		return fmt.Errorf("%s did not write that it goes on alone: %w", p.Primary, err)
 	}
-	if err := p.inject("Corosync's network of "+p.Primary+" cut", func() error { return p.Lab.CutCluster(ctx, p.Primary) }); err != nil {
+	if err := p.inject("Corosync's network of "+p.Primary+" cut", func() error {
+		return p.Lab.CutCluster(ctx, p.Primary)
+	}); err != nil {
 		return err
 	}
 	return p.Lab.WriteFile(p.Primary, gateOpen, nil, 0o644, "")

@@ -16,7 +16,8 @@ import (
 	"pgsqlms/test/writer"
 )
 
-// Every cluster archives its WAL in the directory that its nodes share. Every play begins with a backup, and ends with its restore.
+// Every cluster archives its WAL in the directory that its nodes share. Every play begins with a backup, and ends with
+// its restore.
 
 // Names in that directory.
 const (
@@ -29,11 +30,12 @@ const (
 	backupDir  = lab.SharedInNode + "/" + backupName
 )
 
-// The commands follow docs/backups.md: no file is overwritten, and none has its name before it is complete. The unused rest of a segment
-// takes no space.
+// The commands follow docs/backups.md: no file is overwritten, and none has its name before it is complete. The unused
+// rest of a segment takes no space.
 const (
 	archiveCommand = "while test -e " + lab.SharedInNode + "/" + hangsName + "; do sleep 1; done; " +
-		"a=" + archiveDir + "; test ! -e $a/%f && t=$(mktemp $a/.XXXXXX) && cp --sparse=always %p $t && ln $t $a/%f && rm $t"
+		"a=" + archiveDir +
+		"; test ! -e $a/%f && t=$(mktemp $a/.XXXXXX) && cp --sparse=always %p $t && ln $t $a/%f && rm $t"
 	restoreCommand = "cp " + archiveDir + "/%f %p"
 )
 
@@ -48,10 +50,11 @@ func hangArchive(l *lab.Lab) error {
 
 func releaseArchive(l *lab.Lab) error { return os.RemoveAll(filepath.Join(l.SharedDir(), hangsName)) }
 
-// backUp replaces the last backup by one of the primary, and removes the segments from before the last one. A backup has no WAL of its own,
-// so all of that has to come from the archive.
+// backUp replaces the last backup by one of the primary, and removes the segments from before the last one. A backup
+// has no WAL of its own, so all of that has to come from the archive.
 func (p *Play) backUp(ctx context.Context) error {
-	if _, err := p.Lab.SQL(ctx, p.Primary, "set synchronous_commit = local; drop table if exists fill"); err != nil { // see writeWAL
+	if _, err := p.Lab.SQL(ctx, p.Primary, "set synchronous_commit = local; drop table if exists fill"); err != nil {
+		// see writeWAL
 		return err
 	}
 	script := fmt.Sprintf(`for label in %[2]s/backup_label*; do # its restore has renamed it
@@ -69,7 +72,8 @@ rm -rf %[2]s
 }
 
 const (
-	// archiveBound is how long the last segment may take to reach the archive. After a failure PostgreSQL tries again in a minute.
+	// archiveBound is how long the last segment may take to reach the archive. After a failure PostgreSQL tries again
+	// in a minute.
 	archiveBound = 90 * time.Second
 	restoreBound = 15 * time.Minute
 )
@@ -138,7 +142,9 @@ done
 func (p *Play) recoverBackup(ctx context.Context) (map[int64]struct{}, error) {
 	var ids, said bytes.Buffer
 	machine := lab.Sandbox{
-		Suite: p.Lab.Config().Suite, Binds: []lab.Bind{{Host: p.Lab.SharedDir(), Inside: lab.SharedInNode, Write: true}}, Stdout: &ids, Stderr: &said,
+		Suite: p.Lab.Config().Suite,
+		Binds: []lab.Bind{{Host: p.Lab.SharedDir(), Inside: lab.SharedInNode, Write: true}}, Stdout: &ids,
+		Stderr: &said,
 	}
 	code, err := lab.RunInTree(ctx, machine, "setpriv", "--reuid", "postgres", "--regid", "postgres", "--init-groups",
 		"sh", "-ec", recoveryScript, "sh", p.Lab.PGBin())
@@ -170,14 +176,15 @@ func saveArchive(l *lab.Lab, dir string) error {
 			err = errors.Join(err, readErr)
 		}
 	}
-	if log, readErr := os.ReadFile(filepath.Join(l.SharedDir(), restoreLog)); readErr == nil { // else there was no restore
+	if log, readErr := os.ReadFile(filepath.Join(l.SharedDir(), restoreLog)); readErr == nil {
+		// else there was no restore
 		err = errors.Join(err, os.WriteFile(filepath.Join(dir, restoreLog), log, 0o644))
 	}
 	return errors.Join(err, os.WriteFile(filepath.Join(dir, "archive.txt"), list.Bytes(), 0o644))
 }
 
-// allRestored is I9: of the ledger's rows, the restore has those that the primary has. What that has lost is for I1 to judge. A row in doubt
-// may have been committed after the primary was read.
+// allRestored is I9: of the ledger's rows, the restore has those that the primary has. What that has lost is for I1 to
+// judge. A row in doubt may have been committed after the primary was read.
 func allRestored(e Evidence, _ Allowance, f *Finding) {
 	r := e.Restored
 	if r == nil { // there was no primary to compare with, which other breaches say
@@ -207,9 +214,11 @@ func allRestored(e Evidence, _ Allowance, f *Finding) {
 	}
 	f.Figure = fmt.Sprintf("%d of %d rows restored", stored-len(missing), stored)
 	if len(missing) > 0 {
-		f.breach("a restore without options lacks %d of %d rows: %s; %s", len(missing), stored, scenario.Some(missing), archive)
+		f.breach("a restore without options lacks %d of %d rows: %s; %s", len(missing), stored,
+			scenario.Some(missing), archive)
 	}
 	if len(foreign) > 0 {
-		f.breach("a restore without options has %d rows that the primary has not: %s; %s", len(foreign), scenario.Some(foreign), archive)
+		f.breach("a restore without options has %d rows that the primary has not: %s; %s", len(foreign),
+			scenario.Some(foreign), archive)
 	}
 }

@@ -27,11 +27,18 @@ func TestTheRestoreIsComparedWithTheLedger(t *testing.T) {
 			func(e *Evidence) { delete(e.Restored.Rows, 5); delete(e.Restored.Rows, 6) },
 			"3 of 5 rows restored", "lacks 2 of 5 rows: 5 6; the archive has the history files [3]",
 		},
-		"a row in doubt that the primary has": {func(e *Evidence) { delete(e.Restored.Rows, 3) }, "4 of 5 rows restored", "lacks 1 of 5 rows: 3"},
-		"a row in doubt that came late":       {func(e *Evidence) { delete(e.Stored, 3) }, "4 of 4 rows restored", ""},
-		"a row that the failover lost":        {func(e *Evidence) { delete(e.Stored, 2); delete(e.Restored.Rows, 2) }, "4 of 4 rows restored", ""},
-		"a row of an abandoned timeline":      {func(e *Evidence) { delete(e.Stored, 2) }, "4 of 4 rows restored", "has 1 rows that the primary has not: 2"},
-		"it does not open":                    {func(e *Evidence) { e.Restored.Err = errors.New("FATAL") }, "not restored", "has failed: FATAL"},
+		"a row in doubt that the primary has": {func(e *Evidence) { delete(e.Restored.Rows, 3) },
+			"4 of 5 rows restored", "lacks 1 of 5 rows: 3"},
+		"a row in doubt that came late": {func(e *Evidence) { delete(e.Stored, 3) }, "4 of 4 rows restored", ""},
+		"a row that the failover lost": {func(e *Evidence) {
+			delete(e.Stored, 2)
+			delete(e.Restored.Rows, 2)
+		}, "4 of 4 rows restored", ""},
+		"a row of an abandoned timeline": {func(e *Evidence) { delete(e.Stored, 2) }, "4 of 4 rows restored",
+			"has 1 rows that the primary has not: 2"},
+		"it does not open": {func(e *Evidence) {
+			e.Restored.Err = errors.New("FATAL")
+		}, "not restored", "has failed: FATAL"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			e, a := good()
@@ -55,7 +62,8 @@ func TestTheArchiveOverwritesNothing(t *testing.T) {
 	require.NoError(t, os.Mkdir(filepath.Join(dir, archiveName), 0o755))
 	archive := func(text string) error {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "file"), []byte(text), 0o644))
-		return exec.Command("sh", "-c", strings.NewReplacer(lab.SharedInNode, dir, "%p", dir+"/file", "%f", "name").Replace(archiveCommand)).Run()
+		return exec.Command("sh", "-c",
+			strings.NewReplacer(lab.SharedInNode, dir, "%p", dir+"/file", "%f", "name").Replace(archiveCommand)).Run()
 	}
 	require.NoError(t, archive("first"))
 	require.Error(t, archive("second"))

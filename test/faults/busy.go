@@ -21,10 +21,12 @@ const (
 // busyPrimary must stay what it is: a restart would help nobody.
 func busyPrimary() Fault {
 	return Fault{
-		ID: "F20", Title: "connection slots used up; statement_timeout 1 ms; commits that hang", Must: "monitor stays 8",
+		ID: "F20", Title: "connection slots used up; statement_timeout 1 ms; commits that hang",
+		Must:     "monitor stays 8",
 		Variants: []string{slotsUsedUp, shortTimeout, hangingSync},
 		Play: func(ctx context.Context, p *Play) error {
-			length := max(4*p.monitor(), 40*time.Second) + 2*time.Second // more monitors without an answer than a hung one gets
+			// more monitors without an answer than a hung one gets
+			length := max(4*p.monitor(), 40*time.Second) + 2*time.Second
 			p.Allow = Allowance{Serve: promoteTime, Whole: streamTime}
 			switch p.Variant {
 			case slotsUsedUp:
@@ -83,7 +85,8 @@ func (p *Play) shortTimeout(ctx context.Context, length time.Duration) error {
 	if err := p.hold(ctx, length); err != nil {
 		return err
 	}
-	return lab.Await(ctx, 15*time.Second, 100*time.Millisecond, func(ctx context.Context) error { // the first statement has 1 ms, too
+	return lab.Await(ctx, 15*time.Second, 100*time.Millisecond, func(ctx context.Context) error {
+		// the first statement has 1 ms, too
 		_, err := p.Lab.SQL(ctx, p.Primary, "set statement_timeout = 0; alter role postgres reset statement_timeout")
 		return err
 	})

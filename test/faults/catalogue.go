@@ -9,11 +9,15 @@ import (
 // Catalogue is every scenario with a name, in the order in which "bin/faults -list" prints them.
 func Catalogue() []Fault {
 	return []Fault{
-		crashOfPostmaster(), crashOfBackend(), hangOfPostmaster(), freezeOfNode(), lossOfNode(), cutOfNode(), cutReplication(),
-		failingFencing(), slowFencing(), lossOfMajority(), staleStandby(), restartedStandbys(), forkedStandby(), pausedReplay(), dirtyMemory(),
+		crashOfPostmaster(), crashOfBackend(), hangOfPostmaster(), freezeOfNode(), lossOfNode(), cutOfNode(),
+		cutReplication(),
+		failingFencing(), slowFencing(), lossOfMajority(), staleStandby(), restartedStandbys(), forkedStandby(),
+		pausedReplay(), dirtyMemory(),
 		fullDisk(), lossOfAll(), manySwitchovers(), everyStep("", nil), busyPrimary(), skewedClocks(),
-		divergedConfirmer(), lyingFencing(), longReplay(), takenBack(), mutedCandidate(), deafAgent(), outsiders(), ruledCrash(),
-		thawedPrimary(), damagedWAL(), hungVolume(), coldStartAfterAlone(), cutWhileGoingAlone(), oldPrimaryInTheList(), restartedHandover(),
+		divergedConfirmer(), lyingFencing(), longReplay(), takenBack(), mutedCandidate(), deafAgent(), outsiders(),
+		ruledCrash(),
+		thawedPrimary(), damagedWAL(), hungVolume(), coldStartAfterAlone(), cutWhileGoingAlone(), oldPrimaryInTheList(),
+		restartedHandover(),
 		splitWithNewcomer(), secondSite(), slowLoss(), removedAddress(), lostLink(), deadSwitch(),
 	}
 }
@@ -45,7 +49,9 @@ func OnlyVariants(all []Fault, text string) ([]Fault, error) {
 	}
 	var kept []Fault
 	for _, f := range all {
-		f.Variants = slices.DeleteFunc(slices.Clone(f.Variants), func(v string) bool { return !strings.Contains(v, text) })
+		f.Variants = slices.DeleteFunc(slices.Clone(f.Variants), func(v string) bool {
+			return !strings.Contains(v, text)
+		})
 		if len(f.Variants) > 0 {
 			kept = append(kept, f)
 		}

@@ -50,7 +50,8 @@ func startClients(l *lab.Lab, load Load, every time.Duration) (*clients, error) 
 	c := &clients{firstID: epoch.UnixMicro()}
 	c.config = writer.Config{
 		Name: "vip", Address: net.JoinHostPort("vip", fmt.Sprint(pgPort)), Dial: l.Dialer(lab.Client),
-		NodeSQL: scenario.NodeSQL, Table: table, IDs: writer.IDsAfter(c.firstID), Epoch: epoch, Every: every, Retry: 2 * every,
+		NodeSQL: scenario.NodeSQL, Table: table, IDs: writer.IDsAfter(c.firstID), Epoch: epoch, Every: every,
+		Retry: 2 * every,
 	}
 	configs := []writer.Config{}
 	for _, n := range l.Nodes() {
@@ -67,7 +68,8 @@ func startClients(l *lab.Lab, load Load, every time.Duration) (*clients, error) 
 	}
 	for i := range load.Writers {
 		config := c.config
-		config.Name, config.Every, config.Payload = fmt.Sprintf("load%d", i+1), load.Every*every/DefaultEvery, load.Payload
+		config.Name, config.Every, config.Payload = fmt.Sprintf("load%d", i+1), load.Every*every/DefaultEvery,
+			load.Payload
 		configs = append(configs, config)
 	}
 	var err error
@@ -85,7 +87,8 @@ func startClients(l *lab.Lab, load Load, every time.Duration) (*clients, error) 
 	return c, nil
 }
 
-// inTurn is for a cluster without a virtual IP: each connection goes to the next node, and a writer leaves one that refuses its rows.
+// inTurn is for a cluster without a virtual IP: each connection goes to the next node, and a writer leaves one that
+// refuses its rows.
 func inTurn(l *lab.Lab) writer.Dial {
 	var turn atomic.Uint64
 	dial, nodes := l.Dialer(lab.Client), l.Nodes()

@@ -12,7 +12,8 @@ import (
 
 // How long things may take on a machine of two cores that does other things as well: several times what was seen.
 const (
-	promoteTime = 12 * time.Second // from a known loss to the first write elsewhere, a fencing that answers at once included
+	// from a known loss to the first write elsewhere, a fencing that answers at once included
+	promoteTime = 12 * time.Second
 	streamTime  = 45 * time.Second // for all nodes to stream after that, a node's boot included
 )
 
@@ -25,18 +26,23 @@ const (
 
 func crashOfPostmaster() Fault {
 	return Fault{
-		ID: "F1", Title: "kill -9 of the primary's postmaster", Must: "started again where it was, by the cluster the second time; no fencing",
+		ID: "F1", Title: "kill -9 of the primary's postmaster",
+		Must:     "started again where it was, by the cluster the second time; no fencing",
 		Variants: []string{withChildren, orphans, twice},
 		Prepare:  func(ctx context.Context, p *Play) error { return p.crashedLately(ctx, false) },
 		Play: func(ctx context.Context, p *Play) error {
-			p.Allow = Allowance{Promotions: Exactly(0), Starts: each(1, p.Primary), Serve: p.monitor() + promoteTime, Whole: streamTime}
+			p.Allow = Allowance{
+				Promotions: Exactly(0), Starts: each(1, p.Primary), Serve: p.monitor() + promoteTime, Whole: streamTime,
+			}
 			kill := p.Lab.KillPostgres
 			if p.Variant == orphans {
 				kill = p.Lab.KillPostmaster
 			}
 			inject := func() (time.Time, error) {
 				began := time.Now()
-				return began, p.inject("kill -9 of the postmaster of "+p.Primary, func() error { return kill(ctx, p.Primary) })
+				return began, p.inject("kill -9 of the postmaster of "+p.Primary, func() error {
+					return kill(ctx, p.Primary)
+				})
 			}
 			_, err := inject()
 			if err == nil {
@@ -57,8 +63,8 @@ func crashOfPostmaster() Fault {
 	}
 }
 
-// crashedLately makes the agent on the primary believe that a crash was mended there a moment ago, or none was: the cluster
-// is left the second one in five minutes.
+// crashedLately makes the agent on the primary believe that a crash was mended there a moment ago, or none was: the
+// cluster is left the second one in five minutes.
 func (p *Play) crashedLately(ctx context.Context, yes bool) error {
 	command := "rm -f"
 	if yes {
@@ -100,7 +106,8 @@ func (p *Play) killBackend(ctx context.Context) error {
 func hangOfPostmaster() Fault {
 	const length = 60 * time.Second
 	return Fault{
-		ID: "F3", Title: "SIGSTOP of the primary's postmaster for 60 s", Must: "noticed within the monitor's timeout; failed over or recovered in place, without fencing",
+		ID: "F3", Title: "SIGSTOP of the primary's postmaster for 60 s",
+		Must: "noticed within the monitor's timeout; failed over or recovered in place, without fencing",
 		Play: func(ctx context.Context, p *Play) error {
 			notice := p.monitor() + 10*time.Second // the monitor's interval and timeout
 			p.Allow = Allowance{

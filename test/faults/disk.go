@@ -18,7 +18,8 @@ var smallWAL = map[string]string{"wal_keep_size": "32MB", "min_wal_size": "32MB"
 // fullDisk takes away the room that PostgreSQL needs for its next WAL segment.
 func fullDisk() Fault {
 	return Fault{
-		ID: "F16", Title: "pg_wal's disk full on the primary", Must: "failover without fencing; stop succeeds; back as a standby once there is room",
+		ID: "F16", Title: "pg_wal's disk full on the primary",
+		Must:    "failover without fencing; stop succeeds; back as a standby once there is room",
 		Bound:   10 * time.Minute,
 		Prepare: moveToSmallDisk, Restore: leaveSmallDisk,
 		Play: func(ctx context.Context, p *Play) error {
@@ -42,13 +43,14 @@ func fullDisk() Fault {
 	}
 }
 
-// fillUntilPromotion takes the room away, again if need be: PostgreSQL that has crashed for want of it recovers, removes
-// what WAL it needs no more, and may go on for a while.
+// fillUntilPromotion takes the room away, again if need be: PostgreSQL that has crashed for want of it recovers,
+// removes what WAL it needs no more, and may go on for a while.
 func (p *Play) fillUntilPromotion(ctx context.Context) (err error) {
 	for range 5 {
 		err = p.inject("pg_wal's disk on "+p.Primary+" full", func() error {
-			return p.script(ctx, p.Primary, `avail=$(df --output=avail -B1 `+walDisk+` | tail -1); test "$avail" -eq 0 || `+
-				`fallocate -l "$avail" "$(mktemp `+walDisk+`/filler.XXXXXX)"`)
+			return p.script(ctx, p.Primary,
+				`avail=$(df --output=avail -B1 `+walDisk+` | tail -1); test "$avail" -eq 0 || `+
+					`fallocate -l "$avail" "$(mktemp `+walDisk+`/filler.XXXXXX)"`)
 		})
 		if err != nil {
 			return err

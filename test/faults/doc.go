@@ -1,6 +1,6 @@
 // Package faults is the proof: it injects faults into a real cluster (test/lab) under clients that write, and checks
-// after each the invariants of docs/dev/faults.md, I1 to I8. Scenarios with names, F1 to F39, have one fault each and say
-// what must happen and what may; the random mode draws faults, moments and load from a seed and runs for hours.
+// after each the invariants of docs/dev/faults.md, I1 to I8. Scenarios with names, F1 to F39, have one fault each and
+// say what must happen and what may; the random mode draws faults, moments and load from a seed and runs for hours.
 //
 //   - fault.go: what a scenario is; catalogue.go: all of them
 //   - crash.go, nodeloss.go, replication.go, election.go, ...: the scenarios by topic

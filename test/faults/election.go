@@ -17,12 +17,14 @@ import (
 func ignoreQuorum(ctx context.Context, p *Play) error { return p.quorumPolicy(ctx, "ignore") }
 
 func (p *Play) quorumPolicy(ctx context.Context, policy string) error {
-	_, err := p.Lab.Run(ctx, p.Primary, "crm_attribute", "--type", "crm_config", "--name", "no-quorum-policy", "--update", policy)
+	_, err := p.Lab.Run(ctx, p.Primary, "crm_attribute", "--type", "crm_config", "--name", "no-quorum-policy",
+		"--update", policy)
 	return err
 }
 
 func heedQuorum(ctx context.Context, p *Play) error {
-	_, err := p.Lab.Run(ctx, p.nodes()[0], "crm_attribute", "--type", "crm_config", "--name", "no-quorum-policy", "--delete")
+	_, err := p.Lab.Run(ctx, p.nodes()[0], "crm_attribute", "--type", "crm_config", "--name",
+		"no-quorum-policy", "--delete")
 	return err
 }
 
@@ -42,14 +44,15 @@ func (p *Play) staysDown(ctx context.Context) error {
 	return p.Lab.SetFencing(ctx, lab.FencingMode{Reboot: -1})
 }
 
-// refused is what a standby may do that asks to be promoted again and again: a refusal is followed by a stop and a start,
-// until its migration-threshold.
+// refused is what a standby may do that asks to be promoted again and again: a refusal is followed by a stop and a
+// start, until its migration-threshold.
 const refused = 5
 
 // lossOfMajority leaves one standby, which lacks what the other one has confirmed.
 func lossOfMajority() Fault {
 	return Fault{
-		ID: "F10", Title: "the primary and one of two synchronous standbys die together", Must: "synchronous: no promotion until a vote that settles it is back; asynchronous: at once",
+		ID: "F10", Title: "the primary and one of two synchronous standbys die together",
+		Must:       "synchronous: no promotion until a vote that settles it is back; asynchronous: at once",
 		NeedsAsync: Shape{NoRepair: true}, // two of three nodes return with acknowledged rows, which no agent discards
 		Prepare:    ignoreQuorum, Restore: heedQuorum, Fits: threeNodes,
 		Play: func(ctx context.Context, p *Play) error {
@@ -119,8 +122,8 @@ func (p *Play) promotedOnlyWith(ctx context.Context, confirmed string) error {
 	return p.boot(ctx, p.Primary)
 }
 
-// awaitWritesPossible waits for the database of a new primary. With synchronous replication a row may have to wait for a
-// standby that comes later.
+// awaitWritesPossible waits for the database of a new primary. With synchronous replication a row may have to wait for
+// a standby that comes later.
 func (p *Play) awaitWritesPossible(ctx context.Context) error {
 	return lab.Await(ctx, 30*time.Second, 200*time.Millisecond, func(ctx context.Context) error {
 		if _, err := p.Lab.Primary(ctx); err != nil {
@@ -134,7 +137,9 @@ func (p *Play) awaitWritesPossible(ctx context.Context) error {
 func (p *Play) awaitFenced(ctx context.Context, nodes ...string) error {
 	err := lab.Await(ctx, 45*time.Second, 200*time.Millisecond, func(context.Context) error {
 		for _, node := range nodes {
-			if !slices.ContainsFunc(p.fencings(), func(f lab.Fencing) bool { return f.Victim == node && f.Error == "" }) {
+			if !slices.ContainsFunc(p.fencings(), func(f lab.Fencing) bool {
+				return f.Victim == node && f.Error == ""
+			}) {
 				return errors.New(node + " was not fenced")
 			}
 		}
@@ -191,7 +196,8 @@ func staleStandby() Fault {
 	}
 }
 
-// showsAwaited wants the cluster to say for whom a node waits that is alone and is not promoted. PAF shows nothing of the kind.
+// showsAwaited wants the cluster to say for whom a node waits that is alone and is not promoted. PAF shows nothing of
+// the kind.
 func (p *Play) showsAwaited(ctx context.Context, alone string, others ...string) error {
 	if p.stand.config.Agent == lab.AgentPAF {
 		return nil
@@ -209,7 +215,9 @@ func (p *Play) showsAwaited(ctx context.Context, alone string, others ...string)
 }
 
 // awaitNamed waits until the status of a node, as crm_mon -A shows it, names one of others.
-func awaitNamed(ctx context.Context, bound time.Duration, ask asker, node string, others []string) (said string, err error) {
+func awaitNamed(
+	ctx context.Context, bound time.Duration, ask asker, node string, others []string,
+) (said string, err error) {
 	name := regexp.MustCompile(`\b(` + strings.Join(others, "|") + `)\b`)
 	err = lab.Await(ctx, bound, 500*time.Millisecond, func(ctx context.Context) error {
 		status, err := ask(ctx)
@@ -227,7 +235,9 @@ func awaitNamed(ctx context.Context, bound time.Duration, ask asker, node string
 // lose takes a standby away, as the variant has it.
 func (p *Play) lose(ctx context.Context, standby string) error {
 	if p.Variant == "it was stopped" {
-		if err := p.inject("Pacemaker stopped on "+standby, func() error { return p.Lab.StopCluster(ctx, standby) }); err != nil {
+		if err := p.inject("Pacemaker stopped on "+standby, func() error {
+			return p.Lab.StopCluster(ctx, standby)
+		}); err != nil {
 			return err
 		}
 	}
@@ -244,7 +254,8 @@ const (
 // forkedStandby has a higher timeline than the cluster, and more WAL.
 func forkedStandby() Fault {
 	return Fault{
-		ID: "F13", Title: "a cut-off standby promoted by hand and written to, reconnected; the primary's node destroyed, after that or before",
+		ID: "F13", Title: "a cut-off standby promoted by hand and written to, reconnected; the primary's node " +
+			"destroyed, after that or before",
 		Must:     "the forked higher timeline loses every election, and neither serves nor follows",
 		Variants: []string{oneAhead, threeAhead, startedLate}, Fits: threeNodes,
 		Needs: Shape{NoRepair: true}, // the fork is to be there when the primary is lost
@@ -258,7 +269,8 @@ func forkedStandby() Fault {
 			if err != nil {
 				return err
 			}
-			if _, err = p.awaitPromotion(ctx, began, p.Allow.Serve+20*time.Second); err != nil || p.Variant != startedLate {
+			if _, err = p.awaitPromotion(ctx, began, p.Allow.Serve+20*time.Second); err != nil ||
+				p.Variant != startedLate {
 				return err
 			}
 			return p.rebuildFork(ctx, forked)
@@ -266,8 +278,8 @@ func forkedStandby() Fault {
 	}
 }
 
-// rebuildFork does what an administrator has to do. Where the old primary has diverged as well, as it does when it died with WAL
-// that nobody had, no commit is acknowledged with synchronous replication before.
+// rebuildFork does what an administrator has to do. Where the old primary has diverged as well, as it does when it died
+// with WAL that nobody had, no commit is acknowledged with synchronous replication before.
 func (p *Play) rebuildFork(ctx context.Context, forked string) error {
 	said := ""
 	err := lab.Await(ctx, 60*time.Second, time.Second, func(ctx context.Context) error {
@@ -285,8 +297,9 @@ func (p *Play) rebuildFork(ctx context.Context, forked string) error {
 	return p.settleDiverged(ctx, forked, said)
 }
 
-// meetFork has the cluster and the fork meet again, and takes the primary's node away: before that, where no primary is to tell
-// the fork that it has diverged. It takes part in the election then, for which the other standby has no quorum without it.
+// meetFork has the cluster and the fork meet again, and takes the primary's node away: before that, where no primary is
+// to tell the fork that it has diverged. It takes part in the election then, for which the other standby has no quorum
+// without it.
 func (p *Play) meetFork(ctx context.Context, forked string) (lost time.Time, err error) {
 	join := func() error {
 		return p.inject("Pacemaker started again on "+forked, func() error { return p.Lab.StartCluster(ctx, forked) })
@@ -310,8 +323,8 @@ func (p *Play) meetFork(ctx context.Context, forked string) (lost time.Time, err
 	return time.Now(), p.powerLoss(ctx, p.Primary)
 }
 
-// awaitCoordinator waits until a node that is alone knows it. Pacemaker 2.1.5 takes a dead node for online, and does not
-// fence it, if one that joins in the seconds after its death becomes the coordinator.
+// awaitCoordinator waits until a node that is alone knows it. Pacemaker 2.1.5 takes a dead node for online, and does
+// not fence it, if one that joins in the seconds after its death becomes the coordinator.
 func (p *Play) awaitCoordinator(ctx context.Context, node string) error {
 	return lab.Await(ctx, 30*time.Second, 500*time.Millisecond, func(ctx context.Context) error {
 		status, err := p.Lab.Status(ctx)
@@ -331,14 +344,15 @@ func (p *Play) forking(forked, other string) Allowance {
 	// With its vote out of the count, synchronous replication may call for the old primary's.
 	a.Serve += 60 * time.Second
 	if p.Variant == startedLate {
-		a.Serve += 90 * time.Second // until Pacemaker of the fork is up, nobody has a quorum to fence; and until it is rebuilt
+		// until Pacemaker of the fork is up, nobody has a quorum to fence; and until it is rebuilt
+		a.Serve += 90 * time.Second
 	}
 	return a
 }
 
-// fork stops a standby's Pacemaker, and promotes and fills its PostgreSQL by hand. What is in its logs so far is not the
-// cluster's doing. Clients do not reach it meanwhile: what it would acknowledge is not the agent's doing either. It is cut
-// off from the archive, too, from which PostgreSQL on the other nodes would follow it.
+// fork stops a standby's Pacemaker, and promotes and fills its PostgreSQL by hand. What is in its logs so far is not
+// the cluster's doing. Clients do not reach it meanwhile: what it would acknowledge is not the agent's doing either. It
+// is cut off from the archive, too, from which PostgreSQL on the other nodes would follow it.
 func (p *Play) fork(ctx context.Context, node string) error {
 	if err := p.inject("Pacemaker stopped on "+node, func() error { return p.Lab.StopCluster(ctx, node) }); err != nil {
 		return err
@@ -351,7 +365,9 @@ func (p *Play) fork(ctx context.Context, node string) error {
 		times = 3
 	}
 	for range times {
-		if err := p.inject("PostgreSQL of "+node+" started, promoted and written to by hand", func() error { return p.forkOnce(ctx, node) }); err != nil {
+		if err := p.inject("PostgreSQL of "+node+" started, promoted and written to by hand", func() error {
+			return p.forkOnce(ctx, node)
+		}); err != nil {
 			return err
 		}
 	}
@@ -378,8 +394,8 @@ func (p *Play) forkOnce(ctx context.Context, node string) error {
 	return p.Lab.PgCtl(ctx, node, "stop")
 }
 
-// coldStart names the orders in which nodes get their power back by the roles that they had. The last one is left out of
-// some of them until a primary is there.
+// coldStart names the orders in which nodes get their power back by the roles that they had. The last one is left out
+// of some of them until a primary is there.
 var coldStarts = []struct {
 	order   [3]int // 0 is the primary, 1 and 2 the standbys, the best first
 	leftOut bool
@@ -429,7 +445,8 @@ func (p *Play) bootInTurn(ctx context.Context, nodes []string) error {
 // lossOfAll is a power cut in the whole room.
 func lossOfAll() Fault {
 	return Fault{
-		ID: "F17", Title: "all nodes lose their power in mid-load, and are started in some order, one left out", Must: "the rules of the election, no person",
+		ID: "F17", Title: "all nodes lose their power in mid-load, and are started in some order, one left out",
+		Must:     "the rules of the election, no person",
 		Variants: coldStartNames(),
 		Fits: func(s Shape, variant string) bool { // of two nodes, each waits for the other
 			return !s.pair() || !coldStarts[slices.Index(coldStartNames(), variant)].leftOut

@@ -37,7 +37,8 @@ func TestWhoIsAwaitedIsNamed(t *testing.T) {
 		said string
 		took time.Duration
 	}{
-		{looks(says(""), says("waits for n1: n1 was the primary and is not in the partition")), "waits for n1: n1 was the primary and is not in the partition", 500 * time.Millisecond},
+		{looks(says(""), says("waits for n1: n1 was the primary and is not in the partition")),
+			"waits for n1: n1 was the primary and is not in the partition", 500 * time.Millisecond},
 		{looks(says("waits for n2 or n1")), "waits for n2 or n1", 0},
 		{looks(says("")), "", 20 * time.Second},
 		{looks(says("does not stream: n10 refuses")), "", 20 * time.Second},

@@ -61,12 +61,13 @@ type Evidence struct {
 	Diverged []Divergence       // nodes that could not follow
 	Repairs  []Repair           // that the agents made
 	Started  int                // nodes whose Pacemaker had ended for good and was started by hand
-	ToldLate bool               // a node may hear of its own fencing: it was frozen, boots within a second, or the device lied
-	Unread   []string           // why a node that was to be compared was not
-	Whole    time.Duration      // from the end of the injection until all nodes streamed
-	WholeErr string             // what was missing when the wait was over; empty when all is well
-	Ended    bool               // by a breach, before anybody waited for the nodes to stream
-	Found    []Breach           // what the scenario itself found
+	// a node may hear of its own fencing: it was frozen, boots within a second, or the device lied
+	ToldLate bool
+	Unread   []string      // why a node that was to be compared was not
+	Whole    time.Duration // from the end of the injection until all nodes streamed
+	WholeErr string        // what was missing when the wait was over; empty when all is well
+	Ended    bool          // by a breach, before anybody waited for the nodes to stream
+	Found    []Breach      // what the scenario itself found
 }
 
 // Copy is what a node's database holds, as far as it is compared.
@@ -77,13 +78,16 @@ type Copy struct {
 	History string // of the timeline that the primary writes
 }
 
-// Divergence is a node that has left the primary's history, or that PostgreSQL cannot start on what it has received of it.
+// Divergence is a node that has left the primary's history, or that PostgreSQL cannot start on what it has received of
+// it.
 type Divergence struct {
 	Node  string
 	Said  string // PostgreSQL's or the agent's own word for it
 	Score string // its promotion score; empty when it has none
-	Shown string // the attribute by which crm_mon -A shows it; of a half segment also its failed start; empty when nothing does
-	// Serves says that it still answered SQL when it was settled: what it shows then never was in the cluster's database.
+	// the attribute by which crm_mon -A shows it; of a half segment also its failed start; empty when nothing does
+	Shown string
+	// Serves says that it still answered SQL when it was settled: what it shows then never was in the cluster's
+	// database.
 	Serves bool
 }
 

@@ -55,8 +55,9 @@ func (s Step) effect() effect {
 	return e
 }
 
-// effect is what the step explains beside the others. Where a node joins, each controller writes to its attribute manager, and
-// ends for good without an answer (seen on Pacemaker 2.1.5): its node is fenced. So does the coordinator, which counts failures there.
+// effect is what the step explains beside the others. Where a node joins, each controller writes to its attribute
+// manager, and ends for good without an answer (seen on Pacemaker 2.1.5): its node is fenced. So does the coordinator,
+// which counts failures there.
 func (d done) effect() effect {
 	if d.Kind == stepStopManager && d.joined {
 		return effects[stepPowerLoss]
@@ -68,7 +69,9 @@ func (d done) effect() effect {
 func joinedBy(steps []done) []done {
 	steps = slices.Clone(steps)
 	for i := range steps {
-		steps[i].joined = slices.ContainsFunc(steps, func(s done) bool { return effects[s.Kind].starts > 0 && s.Step != steps[i].Step })
+		steps[i].joined = slices.ContainsFunc(steps, func(s done) bool {
+			return effects[s.Kind].starts > 0 && s.Step != steps[i].Step
+		})
 	}
 	return steps
 }
@@ -123,9 +126,9 @@ var effects = map[string]effect{
 	stepHangArchiver: {alone: true},
 }
 
-// allowance is what the steps that were done allow: each explains something about the node that it was done to. Where the
-// promoted role may have moved and another step came into that, it may have met a candidate, a new primary or an old one,
-// whatever the node was before.
+// allowance is what the steps that were done allow: each explains something about the node that it was done to. Where
+// the promoted role may have moved and another step came into that, it may have met a candidate, a new primary or an
+// old one, whatever the node was before.
 func (p Plan) allowance(all []string, steps []done) Allowance {
 	a := Allowance{
 		Starts: map[string]int{}, Recoveries: map[string]int{}, Fencings: map[string]int{},
@@ -143,8 +146,8 @@ func (p Plan) allowance(all []string, steps []done) Allowance {
 		a.addMove(steps, all)
 	}
 	if p.Mode == Async && slices.ContainsFunc(steps, func(s done) bool { return s.ofPrimary() && s.effect().away }) {
-		// An old primary may be back before another node is promoted. It is waited for while it replays what only it has, and
-		// the candidate that was refused meanwhile is started again.
+		// An old primary may be back before another node is promoted. It is waited for while it replays what only it
+		// has, and the candidate that was refused meanwhile is started again.
 		for _, node := range all {
 			a.Starts[node]++
 		}
@@ -166,7 +169,8 @@ func (a *Allowance) addStep(s done, all []string) {
 			a.Mute = append(a.Mute, node)
 		}
 	}
-	if s.Kind == stepFencingLies { // who sees that the old primary lives refuses its promotion, and is started again for that
+	if s.Kind == stepFencingLies {
+		// who sees that the old primary lives refuses its promotion, and is started again for that
 		for _, node := range all {
 			a.Starts[node]++
 		}

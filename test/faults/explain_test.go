@@ -106,7 +106,8 @@ func TestAllowanceOfOneStep(t *testing.T) {
 
 // What was done to a standby twice explains nothing about the primary.
 func TestAllowanceOfAStandbysSteps(t *testing.T) {
-	a := allowed(step(stepStopPostmaster, "n2"), step(stepPowerLoss, "n2"), step(stepKillPostgres, "n3"), step(stepPauseReplay, "n3"))
+	a := allowed(step(stepStopPostmaster, "n2"), step(stepPowerLoss, "n2"), step(stepKillPostgres, "n3"),
+		step(stepPauseReplay, "n3"))
 	assert.Zero(t, a.Promotions.Max)
 	assert.Equal(t, map[string]int{"n2": 2, "n3": 1}, noted(a.Starts))
 	assert.Equal(t, each(1, "n2"), noted(a.Fencings))
@@ -118,7 +119,8 @@ func TestAllowanceOfAStandbysSteps(t *testing.T) {
 func TestAllowanceOfStepsThatMeet(t *testing.T) {
 	a := allowed(step(stepPowerLoss, "n1"), step(stepKillPostgres, "n2"))
 	assert.Equal(t, 4, a.Promotions.Max)
-	assert.Equal(t, map[string]int{"n1": 3, "n2": 3, "n3": 2}, noted(a.Starts), "a candidate that is refused is started again")
+	assert.Equal(t, map[string]int{"n1": 3, "n2": 3, "n3": 2}, noted(a.Starts),
+		"a candidate that is refused is started again")
 	assert.Equal(t, each(1, "n1"), noted(a.Fencings), "nobody else's node is touched")
 	assert.Equal(t, []string{"n1", "n2"}, a.Diverging)
 	assert.Equal(t, []string{"n1"}, a.Mute)
@@ -139,7 +141,8 @@ func TestAllowanceOfALostQuorum(t *testing.T) {
 	assert.GreaterOrEqual(t, a.Starts["n1"], 1)
 	assert.Contains(t, a.Diverging, "n1")
 	assert.Zero(t, allowed(step(stepCut, "n2"), step(stepPowerLoss, "n2")).Promotions.Max, "one node twice is one node")
-	assert.Zero(t, allowed(step(stepStandbyMode, "n2"), step(stepPowerLoss, "n3")).Promotions.Max, "who is out of service still votes")
+	assert.Zero(t, allowed(step(stepStandbyMode, "n2"), step(stepPowerLoss, "n3")).Promotions.Max,
+		"who is out of service still votes")
 }
 
 // Pacemaker's controller on the node with the stopped attribute manager ends when another node joins.
@@ -151,7 +154,8 @@ func TestAllowanceOfAManagerThatIsAskedByWhoJoins(t *testing.T) {
 	assert.Contains(t, a.Diverging, "n1")
 }
 
-// With asynchronous replication an old primary that is back soon is waited for, and who was asked before is started again.
+// With asynchronous replication an old primary that is back soon is waited for, and who was asked before is started
+// again.
 func TestAllowanceOfAnOldPrimaryThatIsBackSoon(t *testing.T) {
 	lost := []done{step(stepPowerLoss, "n1")}
 	assert.Equal(t, 1, Plan{Mode: Async}.allowance(three, lost).Starts["n2"])

@@ -22,22 +22,23 @@ type Fault struct {
 	Must  string // what must happen
 	// Modes in which it is played; both if nil.
 	Modes []Mode
-	// Variants are played in turn, one each round; the seed says with which one they begin. They need no names if there is only one.
+	// Variants are played in turn, one each round; the seed says with which one they begin. They need no names if there
+	// is only one.
 	Variants []string
 	Every    bool     // one round plays all of them
 	SyncOnly []string // those of them that are left out with asynchronous replication
 	FullSize []string // the variants that need the full amount of data
 	// Fits, if set, says whether a variant can be played on such a cluster.
 	Fits func(s Shape, variant string) bool
-	// Needs is the cluster that it is played on, as far as that is not the run's. What is zero is left as the run has it, and so is
-	// the run's own parameter sync.
+	// Needs is the cluster that it is played on, as far as that is not the run's. What is zero is left as the run has
+	// it, and so is the run's own parameter sync.
 	Needs Shape
 	// NeedsAsync is what asynchronous replication adds to that.
 	NeedsAsync Shape
 	// Prepare, if set, is done before the clients write and before anything counts.
 	Prepare func(ctx context.Context, p *Play) error
-	// Play injects and waits until the cluster has dealt with it. It returns a Breach for what the cluster did wrong, and
-	// another error for what kept the scenario from being played.
+	// Play injects and waits until the cluster has dealt with it. It returns a Breach for what the cluster did wrong,
+	// and another error for what kept the scenario from being played.
 	Play func(ctx context.Context, p *Play) error
 	// Restore, if set, undoes what Prepare did to the cluster.
 	Restore func(ctx context.Context, p *Play) error
@@ -62,7 +63,9 @@ func (f Fault) in(mode Mode) (played Fault, ok bool) {
 	if mode == Sync || len(f.SyncOnly) == 0 {
 		return f, true
 	}
-	f.Variants = slices.DeleteFunc(slices.Clone(f.Variants), func(v string) bool { return slices.Contains(f.SyncOnly, v) })
+	f.Variants = slices.DeleteFunc(slices.Clone(f.Variants), func(v string) bool {
+		return slices.Contains(f.SyncOnly, v)
+	})
 	return f, len(f.Variants) > 0
 }
 
@@ -109,7 +112,8 @@ type Allowance struct {
 	Recoveries map[string]int // how often it may go through crash recovery at most; as Starts if nil
 	Fencings   map[string]int // how often each node may be fenced at most
 	Diverging  []string       // nodes that may have written what nobody has, and cannot follow any more
-	Forked     []string       // nodes on a timeline of their own: their votes do not count, and they must not be promoted
+	// nodes on a timeline of their own: their votes do not count, and they must not be promoted
+	Forked []string
 	// Panicking are standbys that may be started once more for each panic of PostgreSQL over a missingSegment.
 	Panicking []string
 	// FencedFirst is the node that must have been fenced before any other is promoted.
@@ -120,16 +124,17 @@ type Allowance struct {
 	Back time.Duration
 	// FirstAttempt says that no promotion may fail.
 	FirstAttempt bool
-	// Frozen is when the primary of before was frozen, if it is thawed beside its successor. What it was sent until then may
-	// have been confirmed by then, and is answered late: that is no second primary.
+	// Frozen is when the primary of before was frozen, if it is thawed beside its successor. What it was sent until
+	// then may have been confirmed by then, and is answered late: that is no second primary.
 	Frozen time.Time
-	// Retired says that the cluster ends without a primary, as it should. Nobody waits for writes, and the rows are read
-	// from the primary of before.
+	// Retired says that the cluster ends without a primary, as it should. Nobody waits for writes, and the rows are
+	// read from the primary of before.
 	Retired bool
 	// Reasons are regular expressions. Each must be found in the reason of a failed action, written "operation on node:
 	// reason".
 	Reasons []string
-	// Unfit is a node on which PostgreSQL cannot run until a person has come. Its monitor may say so by a code that bans it.
+	// Unfit is a node on which PostgreSQL cannot run until a person has come. Its monitor may say so by a code that
+	// bans it.
 	Unfit string
 	// Silent allows actions to fail without a reason, because the scenario kills them.
 	Silent bool

@@ -70,7 +70,8 @@ func (p *Play) starve(ctx context.Context, standby string) error {
 	if err != nil {
 		return err
 	}
-	lag := fmt.Sprintf("select pg_current_wal_lsn() - write_lsn from pg_stat_replication where application_name = '%s'", standby)
+	lag := fmt.Sprintf("select pg_current_wal_lsn() - write_lsn from pg_stat_replication where application_name = '%s'",
+		standby)
 	return lab.Await(ctx, 4*time.Second, 50*time.Millisecond, func(ctx context.Context) error {
 		bytes, err := p.Lab.SQL(ctx, p.Primary, lag)
 		if err != nil || bytes == "" || bytes == "0" || strings.HasPrefix(bytes, "-") {
@@ -89,6 +90,7 @@ func (p *Play) writeWALOn(ctx context.Context, node string, mb int) error {
 		return err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
-	sql := fmt.Sprintf("drop table if exists fill; create table fill as select repeat(md5(i::text), 32) from generate_series(1, %d) i", mb*1000)
+	sql := fmt.Sprintf("drop table if exists fill; create table fill as select repeat(md5(i::text), 32) from "+
+		"generate_series(1, %d) i", mb*1000)
 	return conn.Exec(ctx, sql).Close()
 }

@@ -37,8 +37,8 @@ func Check(e Evidence, a Allowance) []Finding {
 	return findings
 }
 
-// compared makes it a breach of I4 that a node was not compared, where nothing else was wrong that explains it: all nodes
-// stream then.
+// compared makes it a breach of I4 that a node was not compared, where nothing else was wrong that explains it: all
+// nodes stream then.
 func compared(e Evidence, findings []Finding) {
 	if len(e.Unread) == 0 || slices.ContainsFunc(findings, func(f Finding) bool { return len(f.Breaches) > 0 }) {
 		return
@@ -62,7 +62,8 @@ func nothingLost(e Evidence, a Allowance, f *Finding) {
 		f.breach("%d of %d acknowledged rows are lost: %s", len(v.Lost), v.Acknowledged, scenario.Some(v.Lost))
 	}
 	if own := lostByItself(e, v.Lost); len(own) > 0 && e.Mode != Sync && a.AsyncLoss {
-		f.breach("%d rows are lost that %s has acknowledged since it is the primary, which no failover explains: %s", len(own), e.After, scenario.Some(own))
+		f.breach("%d rows are lost that %s has acknowledged since it is the primary, which no failover explains: %s",
+			len(own), e.After, scenario.Some(own))
 	}
 	if len(v.Phantom) > 0 {
 		f.breach("%d refused rows are in the table: %s", len(v.Phantom), scenario.Some(v.Phantom))
@@ -81,15 +82,17 @@ func workKept(e Evidence, a Allowance, f *Finding) {
 		f.Figure += fmt.Sprintf("; %d lost of %d prepared, %d reports", len(w.Lost), w.Prepared, w.Reports)
 	}
 	if len(w.Lost) > 0 && (e.Mode == Sync || !a.AsyncLoss) {
-		f.breach("%d of %d transactions are lost whose PREPARE was acknowledged: %s", len(w.Lost), w.Prepared, scenario.Some(w.Lost))
+		f.breach("%d of %d transactions are lost whose PREPARE was acknowledged: %s", len(w.Lost), w.Prepared,
+			scenario.Some(w.Lost))
 	}
 	for _, wrong := range w.Wrong {
 		f.breach("%s", wrong)
 	}
 }
 
-// lostByItself are those of the lost rows, in order, that the primary of afterwards has acknowledged in its last reign: after the last
-// acknowledgement of any other node. Asynchronous replication loses what the node before had not sent; here there is none.
+// lostByItself are those of the lost rows, in order, that the primary of afterwards has acknowledged in its last reign:
+// after the last acknowledgement of any other node. Asynchronous replication loses what the node before had not sent;
+// here there is none.
 func lostByItself(e Evidence, lost []int64) []int64 {
 	last := time.Duration(-1) // whatever is answered later was by that primary
 	for _, a := range e.All.Attempts {
@@ -107,8 +110,8 @@ func lostByItself(e Evidence, lost []int64) []int64 {
 	return own
 }
 
-// onePrimary is I2. Acknowledgements that overlap show two primaries at once; a node that begins to acknowledge more often than
-// it was promoted is an old primary that went on.
+// onePrimary is I2. Acknowledgements that overlap show two primaries at once; a node that begins to acknowledge more
+// often than it was promoted is an old primary that went on.
 func onePrimary(e Evidence, a Allowance, f *Finding) {
 	all := withoutLateAnswers(e, a.Frozen)
 	overlaps := writer.Overlaps(all)
@@ -139,8 +142,8 @@ func withoutLateAnswers(e Evidence, frozen time.Time) writer.History {
 	return h
 }
 
-// begunUnpromoted tells of the nodes that began more reigns than they had promotions. The very first reign is the primary's of
-// before. No times are compared: those of the logs are of other clocks than the writers'.
+// begunUnpromoted tells of the nodes that began more reigns than they had promotions. The very first reign is the
+// primary's of before. No times are compared: those of the logs are of other clocks than the writers'.
 func begunUnpromoted(reigns []writer.Reign, logs map[string]NodeLog) []string {
 	begun := map[string]int{}
 	for _, r := range reigns[min(1, len(reigns)):] {
@@ -157,7 +160,8 @@ func begunUnpromoted(reigns []writer.Reign, logs map[string]NodeLog) []string {
 
 func pair(o writer.Overlap) string {
 	one := func(a writer.Attempt) string {
-		return fmt.Sprintf("id %d on %s from %.3f to %.3f s (writer %s)", a.ID, a.Node, a.Sent.Seconds(), a.Answered.Seconds(), a.Writer)
+		return fmt.Sprintf("id %d on %s from %.3f to %.3f s (writer %s)", a.ID, a.Node, a.Sent.Seconds(),
+			a.Answered.Seconds(), a.Writer)
 	}
 	return one(o.A) + ", " + one(o.B)
 }
@@ -215,7 +219,9 @@ func bestPromoted(e Evidence, a Allowance, f *Finding) {
 		}
 		if mine, ok := candidacy(e.Logs[p.node], before, p.At); ok {
 			others := votesAgainst(e.Logs, a.Forked, p, before)
-			maps.DeleteFunc(others, func(node string, v Vote) bool { return slices.Contains(were, node) && v.beyond(left) })
+			maps.DeleteFunc(others, func(node string, v Vote) bool {
+				return slices.Contains(were, node) && v.beyond(left)
+			})
 			if len(others) > 0 {
 				elections++
 				compare(p, mine, others, f)
@@ -231,8 +237,8 @@ func bestPromoted(e Evidence, a Allowance, f *Finding) {
 	}
 }
 
-// beyond says whether a node that was a primary voted with what lies behind a place where its timeline was left, as one does that
-// comes back with WAL which nobody had: it is not on the cluster's history, although its timeline is.
+// beyond says whether a node that was a primary voted with what lies behind a place where its timeline was left, as one
+// does that comes back with WAL which nobody had: it is not on the cluster's history, although its timeline is.
 func (v Vote) beyond(left []wal.Position) bool {
 	return slices.ContainsFunc(left, func(at wal.Position) bool {
 		return v.Position.Timeline == at.Timeline && v.Position.LSN > at.LSN
@@ -242,7 +248,8 @@ func (v Vote) beyond(left []wal.Position) bool {
 func compare(p promotion, mine Vote, others map[string]Vote, f *Finding) {
 	for _, node := range slices.Sorted(maps.Keys(others)) {
 		if v := others[node]; v.Position.Compare(mine.Position) > 0 {
-			f.breach("%s was promoted at %s with WAL up to %s on timeline %d, and %s had voted with %s on timeline %d", p.node,
+			f.breach("%s was promoted at %s with WAL up to %s on timeline %d, and %s had voted with %s on timeline %d",
+				p.node,
 				clock(p.At), mine.Position.LSN, mine.Position.Timeline, node, v.Position.LSN, v.Position.Timeline)
 		}
 	}
@@ -291,8 +298,10 @@ func divergedSeen(e Evidence, _ Allowance, f *Finding) {
 	}
 	for i, c := range e.Copies {
 		if i > 0 && !sameAs(e.Copies[0], c) {
-			f.breach("%s streams from %s and holds something else: %d rows (%s), the primary %d (%s); the histories of the timeline are %q and %q",
-				c.Node, e.Copies[0].Node, c.Rows, c.Sum, e.Copies[0].Rows, e.Copies[0].Sum, c.History, e.Copies[0].History)
+			f.breach("%s streams from %s and holds something else: %d rows (%s), the primary %d (%s); the histories "+
+				"of the timeline are %q and %q",
+				c.Node, e.Copies[0].Node, c.Rows, c.Sum, e.Copies[0].Rows, e.Copies[0].Sum, c.History,
+				e.Copies[0].History)
 		}
 	}
 	for _, d := range e.Diverged {
@@ -325,7 +334,8 @@ func wholeAgain(e Evidence, a Allowance, f *Finding) {
 	if e.Started > 0 {
 		f.Figure += fmt.Sprintf(", Pacemaker started by hand on %d", e.Started)
 		if !e.ToldLate {
-			f.breach("Pacemaker ended for good on %d of the nodes and was started by hand, which nothing in this scenario explains", e.Started)
+			f.breach("Pacemaker ended for good on %d of the nodes and was started by hand, which nothing in this "+
+				"scenario explains", e.Started)
 		}
 	}
 	switch {
@@ -346,8 +356,8 @@ func wholeAgain(e Evidence, a Allowance, f *Finding) {
 // writing have 300 ms each, on a busy machine a little more.
 const underWay = 2 * time.Second
 
-// abandonedFencing is how long Pacemaker waits for a node that was lost while it fenced another one (TIMEOUT_MULTIPLY_FACTOR in
-// fenced_remote.c). Only then another one fences.
+// abandonedFencing is how long Pacemaker waits for a node that was lost while it fenced another one
+// (TIMEOUT_MULTIPLY_FACTOR in fenced_remote.c). Only then another one fences.
 const abandonedFencing = fencingTimeout * 12 / 10
 
 // abandoned is the time that such a fencing adds to a budget.
@@ -361,8 +371,8 @@ func abandoned(fencings []lab.Fencing) time.Duration {
 // outage is the shortest time without an acknowledgement that a busy machine does not explain.
 const outage = 5 * time.Second
 
-// backAfter is how long after an instant the last outage ended. The first acknowledgement after that instant says nothing:
-// the cluster may not have reacted yet.
+// backAfter is how long after an instant the last outage ended. The first acknowledgement after that instant says
+// nothing: the cluster may not have reacted yet.
 func backAfter(h writer.History, calm time.Time) (back time.Duration) {
 	last := time.Duration(0)
 	for _, a := range h.Attempts {
@@ -393,7 +403,8 @@ func backInTime(e Evidence, a Allowance, f *Finding) {
 	back, most := backAfter(e.VIP, e.Calm), a.Back+abandoned(e.Fencings)
 	f.Figure += fmt.Sprintf(", back %.1f of %.0f s", back.Seconds(), most.Seconds())
 	if back > most {
-		f.breach("clients wrote again %.1f s after the faults had stopped, more than %.0f s", back.Seconds(), most.Seconds())
+		f.breach("clients wrote again %.1f s after the faults had stopped, more than %.0f s", back.Seconds(),
+			most.Seconds())
 	}
 }
 
@@ -405,7 +416,8 @@ func inTime(e Evidence, a Allowance, f *Finding) {
 	}
 	a.Serve += abandoned(e.Fencings)
 	gap := writer.WriteGap(e.VIP, e.VIP.At(e.Fault))
-	f.Figure = fmt.Sprintf("gap %.1f of %.0f s, whole %.1f of %.0f s", gap.Length().Seconds(), a.Serve.Seconds(), e.Whole.Seconds(), a.Whole.Seconds())
+	f.Figure = fmt.Sprintf("gap %.1f of %.0f s, whole %.1f of %.0f s", gap.Length().Seconds(), a.Serve.Seconds(),
+		e.Whole.Seconds(), a.Whole.Seconds())
 	switch last := lastGap(e.VIP); {
 	case !e.Ended && (gap.Open && gap.Length() > underWay || last > outage):
 		f.breach("no write was acknowledged any more, for %.1f s until the end", last.Seconds())
@@ -430,7 +442,8 @@ func nothingNeedless(e Evidence, a Allowance, f *Finding) {
 	for node, log := range e.Logs {
 		starts[node] = len(log.Starts)
 		if most := a.recoveries()[node] + panics[node]; len(log.Crashed) > most {
-			f.breach("PostgreSQL of %s went through crash recovery %d times, not %s", node, len(log.Crashed), atMost(most))
+			f.breach("PostgreSQL of %s went through crash recovery %d times, not %s", node, len(log.Crashed),
+				atMost(most))
 		}
 	}
 	for _, fencing := range e.Fencings {
@@ -489,8 +502,8 @@ func counts(m map[string]int) string {
 	return text
 }
 
-// reasonsGiven is I8: whatever action failed said why, none blamed the configuration, which no fault breaks, and what was to be
-// refused was.
+// reasonsGiven is I8: whatever action failed said why, none blamed the configuration, which no fault breaks, and what
+// was to be refused was.
 func reasonsGiven(e Evidence, a Allowance, f *Finding) {
 	var all []Failure
 	for _, node := range slices.Sorted(maps.Keys(e.Logs)) {

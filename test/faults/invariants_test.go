@@ -13,18 +13,24 @@ import (
 	"pgsqlms/test/writer"
 )
 
-// good is the evidence of a failover from n1 to n2 that went as it should: n1 fenced, n2 promoted after n3 had voted, all
-// rows there.
+// good is the evidence of a failover from n1 to n2 that went as it should: n1 fenced, n2 promoted after n3 had voted,
+// all rows there.
 func good() (Evidence, Allowance) {
 	epoch := noon("12:00:00.000")
 	h := writer.History{Epoch: epoch}
 	add := func(id int64, from, to int, node string) {
-		h.Attempts = append(h.Attempts, writer.Attempt{ID: id, Writer: "vip", Sent: ms(from), Answered: ms(to), Kind: writer.Acknowledged, Node: node})
+		h.Attempts = append(h.Attempts, writer.Attempt{
+			ID: id, Writer: "vip", Sent: ms(from), Answered: ms(to), Kind: writer.Acknowledged, Node: node,
+		})
 	}
 	add(1, 0, 10, "n1")
 	add(2, 1000, 1010, "n1")
-	h.Attempts = append(h.Attempts, writer.Attempt{ID: 3, Writer: "vip", Sent: ms(2000), Answered: ms(2300), Kind: writer.InDoubt})
-	h.Attempts = append(h.Attempts, writer.Attempt{ID: 4, Writer: "vip", Sent: ms(3000), Answered: ms(3300), Kind: writer.Refused})
+	h.Attempts = append(h.Attempts, writer.Attempt{
+		ID: 3, Writer: "vip", Sent: ms(2000), Answered: ms(2300), Kind: writer.InDoubt,
+	})
+	h.Attempts = append(h.Attempts, writer.Attempt{
+		ID: 4, Writer: "vip", Sent: ms(3000), Answered: ms(3300), Kind: writer.Refused,
+	})
 	add(5, 6000, 6010, "n2")
 	add(6, 7000, 7010, "n2")
 	e := Evidence{
@@ -67,8 +73,10 @@ func TestAGoodFailover(t *testing.T) {
 		figures[f.Invariant] = f.Figure
 	}
 	assert.Equal(t, map[Invariant]string{
-		I1: "0 lost of 4, 1 in doubt", I2: "0 overlapping", I3: "1 elections", I4: "2 alike, 0 diverged", I5: "all streamed",
-		I6: "gap 5.0 of 10 s, whole 10.0 of 20 s", I7: "1 timelines, starts n1:1, fencings n1:1", I8: "0 failed actions",
+		I1: "0 lost of 4, 1 in doubt", I2: "0 overlapping", I3: "1 elections", I4: "2 alike, 0 diverged",
+		I5: "all streamed",
+		I6: "gap 5.0 of 10 s, whole 10.0 of 20 s", I7: "1 timelines, starts n1:1, fencings n1:1",
+		I8: "0 failed actions",
 		I9: "not restored",
 	}, figures)
 }
@@ -86,7 +94,8 @@ func TestBreaches(t *testing.T) {
 		breach Invariant
 		says   string
 	}{
-		{"an acknowledged row is gone", func(e *Evidence, _ *Allowance) { delete(e.Stored, 2) }, I1, "1 of 4 acknowledged rows are lost: 2"},
+		{"an acknowledged row is gone", func(e *Evidence, _ *Allowance) { delete(e.Stored, 2) }, I1,
+			"1 of 4 acknowledged rows are lost: 2"},
 		{"and with asynchronous replication, where nothing explains it", func(e *Evidence, a *Allowance) {
 			delete(e.Stored, 2)
 			e.Mode, a.AsyncLoss = Async, false
@@ -96,21 +105,29 @@ func TestBreaches(t *testing.T) {
 			delete(e.Stored, 6)
 			e.Mode = Async
 		}, I1, "1 rows are lost that n2 has acknowledged since it is the primary, which no failover explains: 6"},
-		{"a refused row is there", func(e *Evidence, _ *Allowance) { e.Stored[4] = struct{}{} }, I1, "1 refused rows are in the table: 4"},
+		{"a refused row is there", func(e *Evidence, _ *Allowance) { e.Stored[4] = struct{}{} }, I1,
+			"1 refused rows are in the table: 4"},
 		{"nobody knows what is there", func(e *Evidence, _ *Allowance) { e.Stored = nil }, I1, "could not be read"},
 		{"the old primary acknowledges late", func(e *Evidence, _ *Allowance) {
-			e.All.Attempts = append(e.All.Attempts, writer.Attempt{ID: 5, Sent: ms(2000), Answered: ms(6005), Kind: writer.Acknowledged, Node: "n1"})
+			e.All.Attempts = append(e.All.Attempts, writer.Attempt{
+				ID: 5, Sent: ms(2000), Answered: ms(6005), Kind: writer.Acknowledged, Node: "n1",
+			})
 		}, I2, "overlap"},
 		{"the old primary takes turns with the new one", func(e *Evidence, _ *Allowance) {
-			e.All.Attempts = append(e.All.Attempts, writer.Attempt{ID: 5, Sent: ms(6500), Answered: ms(6501), Kind: writer.Acknowledged, Node: "n1"})
+			e.All.Attempts = append(e.All.Attempts, writer.Attempt{
+				ID: 5, Sent: ms(6500), Answered: ms(6501), Kind: writer.Acknowledged, Node: "n1",
+			})
 		}, I2, "without a promotion: n1 1 times, promoted 0, n2 2 times, promoted 1; in turn"},
 		{"a node acknowledges while another is promoted", func(e *Evidence, _ *Allowance) {
 			n := e.Logs["n2"]
 			e.Logs["n3"] = NodeLog{Promotions: n.Promotions}
 			e.Logs["n2"] = NodeLog{}
 		}, I2, "without a promotion: n2 1 times, promoted 0"},
-		{"promoted before the fencing", func(e *Evidence, _ *Allowance) { e.Fencings[0].Answered = noon("12:00:05.001") }, I2, "before n1 was fenced (12:00:05.001)"},
-		{"promoted without fencing", func(e *Evidence, _ *Allowance) { e.Fencings = nil }, I2, "before n1 was fenced (never)"},
+		{"promoted before the fencing", func(e *Evidence, _ *Allowance) {
+			e.Fencings[0].Answered = noon("12:00:05.001")
+		}, I2, "before n1 was fenced (12:00:05.001)"},
+		{"promoted without fencing", func(e *Evidence, _ *Allowance) { e.Fencings = nil }, I2,
+			"before n1 was fenced (never)"},
 		{"a voter held more", func(e *Evidence, _ *Allowance) {
 			log(e, "n3", func(n *NodeLog) { n.Votes[0].Position = position(1, "0/5001") })
 		}, I3, "n3 had voted with 0/5001"},
@@ -123,19 +140,26 @@ func TestBreaches(t *testing.T) {
 				n.Votes = []Vote{{At: noon("12:00:04.700"), Candidate: true, Position: position(1, "0/5000")}}
 				n.Promotions = []Promotion{{At: noon("12:00:04.710"), Timeline: 2}}
 			})
-			log(e, "n3", func(n *NodeLog) { n.Votes[0] = Vote{At: noon("12:00:04.950"), Position: position(1, "0/5001")} })
+			log(e, "n3", func(n *NodeLog) {
+				n.Votes[0] = Vote{At: noon("12:00:04.950"), Position: position(1, "0/5001")}
+			})
 		}, I3, "n3 had voted with 0/5001"},
-		{"a forked node is promoted", func(_ *Evidence, a *Allowance) { a.Forked = []string{"n2"} }, I3, "not the cluster's"},
-		{"a standby holds something else", func(e *Evidence, _ *Allowance) { e.Copies[1].Sum = "y" }, I4, "n3 streams from n2 and holds something else"},
-		{"a standby has another history", func(e *Evidence, _ *Allowance) { e.Copies[1].History = "g" }, I4, "histories"},
+		{"a forked node is promoted", func(_ *Evidence, a *Allowance) { a.Forked = []string{"n2"} }, I3,
+			"not the cluster's"},
+		{"a standby holds something else", func(e *Evidence, _ *Allowance) { e.Copies[1].Sum = "y" }, I4,
+			"n3 streams from n2 and holds something else"},
+		{"a standby has another history", func(e *Evidence, _ *Allowance) { e.Copies[1].History = "g" }, I4,
+			"histories"},
 		{"a diverged node may win", func(e *Evidence, a *Allowance) {
-			e.Diverged, a.Diverging = []Divergence{{Node: "n1", Said: "forked", Score: "990", Shown: "x"}}, []string{"n1"}
+			e.Diverged, a.Diverging = []Divergence{{Node: "n1", Said: "forked", Score: "990", Shown: "x"}},
+				[]string{"n1"}
 		}, I4, "score is 990"},
 		{"a diverged node is not shown", func(e *Evidence, a *Allowance) {
 			e.Diverged, a.Diverging = []Divergence{{Node: "n1", Said: "forked", Score: "-1000"}}, []string{"n1"}
 		}, I4, "n1 has diverged (forked), and nothing in the cluster's status"},
 		{"a diverged node goes on serving", func(e *Evidence, a *Allowance) {
-			e.Diverged, a.Diverging = []Divergence{{Node: "n1", Said: "forked", Score: "-1000", Shown: "x", Serves: true}}, []string{"n1"}
+			e.Diverged, a.Diverging = []Divergence{{Node: "n1", Said: "forked", Score: "-1000", Shown: "x",
+				Serves: true}}, []string{"n1"}
 		}, I4, "n1 has diverged and still serves (forked)"},
 		{"a half segment that nothing shows", func(e *Evidence, _ *Allowance) {
 			e.Diverged = []Divergence{{Node: "n3", Said: halfSaid}}
@@ -150,8 +174,11 @@ func TestBreaches(t *testing.T) {
 			e.Diverged = []Divergence{{Node: "n3", Said: "forked", Score: "-1000", Shown: "x"}}
 		}, I5, "n3 cannot follow"},
 		{"a node does not come back", func(e *Evidence, _ *Allowance) { e.WholeErr = "n1: power" }, I5, "n1: power"},
-		{"nobody can write for too long", func(_ *Evidence, a *Allowance) { a.Serve = 4 * time.Second }, I6, "for 5.0 s, more than 4 s"},
-		{"nobody writes any more", func(e *Evidence, _ *Allowance) { e.VIP.Attempts = e.VIP.Attempts[:4] }, I6, "any more"},
+		{"nobody can write for too long", func(_ *Evidence, a *Allowance) { a.Serve = 4 * time.Second }, I6,
+			"for 5.0 s, more than 4 s"},
+		{"nobody writes any more", func(e *Evidence, _ *Allowance) {
+			e.VIP.Attempts = e.VIP.Attempts[:4]
+		}, I6, "any more"},
 		{"all stream, but late", func(e *Evidence, _ *Allowance) { e.Whole = 21 * time.Second }, I6, "after 21.0 s"},
 		{"two promotions", func(e *Evidence, _ *Allowance) {
 			log(e, "n2", func(n *NodeLog) {
@@ -182,17 +209,23 @@ func TestBreaches(t *testing.T) {
 		}, I8, "ended by Pacemaker"},
 		{"an action that Pacemaker ended", func(e *Evidence, _ *Allowance) {
 			log(e, "n3", func(n *NodeLog) {
-				n.Failures = []Failure{{Node: "n3", Operation: "monitor", Status: "Timed Out after 10s", Reason: "Resource agent did not complete"}}
+				n.Failures = []Failure{{Node: "n3", Operation: "monitor", Status: "Timed Out after 10s",
+					Reason: "Resource agent did not complete"}}
 			})
 		}, I8, "ended by Pacemaker"},
 		{"an action that blames the configuration", func(e *Evidence, a *Allowance) {
 			log(e, "n3", func(n *NodeLog) {
-				n.Failures = []Failure{{Node: "n3", Operation: "start", Status: "not installed", Reason: "crm_node does not answer"}}
+				n.Failures = []Failure{{Node: "n3", Operation: "start", Status: "not installed",
+					Reason: "crm_node does not answer"}}
 			})
 			a.Mute, a.Silent, a.TimedOut = []string{"n3"}, true, true
 		}, I8, "bans the node for good: start on n3: not installed (crm_node"},
-		{"a refusal that did not come", func(_ *Evidence, a *Allowance) { a.Reasons = []string{"promote on n3: .*more WAL"} }, I8, "no failed action"},
-		{"what the scenario found", func(e *Evidence, _ *Allowance) { e.Found = []Breach{breach(I3, "seen")} }, I3, "seen"},
+		{"a refusal that did not come", func(_ *Evidence, a *Allowance) {
+			a.Reasons = []string{"promote on n3: .*more WAL"}
+		}, I8, "no failed action"},
+		{"what the scenario found", func(e *Evidence, _ *Allowance) {
+			e.Found = []Breach{breach(I3, "seen")}
+		}, I3, "seen"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			e, a := good()
@@ -208,11 +241,16 @@ func TestBreaches(t *testing.T) {
 const halfSaid = "WAL location 0/3AC1FD68 belongs to timeline 23, but previous recovered WAL file came from timeline 24"
 
 func killed(node string) Failure {
-	return Failure{Node: node, Operation: "stop", Status: "Error", Reason: "Resource agent interrupted by Killed signal"}
+	return Failure{
+		Node: node, Operation: "stop", Status: "Error", Reason: "Resource agent interrupted by Killed signal",
+	}
 }
 
 func timedOut(node string) Failure {
-	return Failure{Node: node, Operation: "monitor", Status: "Timed Out after 10s", Reason: "Resource agent did not complete within 10s"}
+	return Failure{
+		Node: node, Operation: "monitor", Status: "Timed Out after 10s",
+		Reason: "Resource agent did not complete within 10s",
+	}
 }
 
 // A node that could not be compared is told of, and is a breach only where nothing else is: a node that does not come
@@ -278,10 +316,15 @@ func TestWhoHearsOfItsOwnFencing(t *testing.T) {
 // What is allowed is no breach.
 func TestAllowed(t *testing.T) {
 	for name, change := range map[string]func(*Evidence, *Allowance){
-		"rows lost with asynchronous replication": func(e *Evidence, _ *Allowance) { delete(e.Stored, 2); e.Mode = Async },
+		"rows lost with asynchronous replication": func(e *Evidence, _ *Allowance) {
+			delete(e.Stored, 2)
+			e.Mode = Async
+		},
 		"rows of a primary before, that was one before that, too": func(e *Evidence, a *Allowance) {
 			add := func(id int64, at int, node string) {
-				e.All.Attempts = append(e.All.Attempts, writer.Attempt{ID: id, Sent: ms(at), Answered: ms(at + 1), Kind: writer.Acknowledged, Node: node})
+				e.All.Attempts = append(e.All.Attempts, writer.Attempt{
+					ID: id, Sent: ms(at), Answered: ms(at + 1), Kind: writer.Acknowledged, Node: node,
+				})
 			}
 			add(7, 8000, "n1")
 			add(8, 9000, "n2")
@@ -300,9 +343,13 @@ func TestAllowed(t *testing.T) {
 			delete(e.Stored, 2)
 		},
 		"a switchover back, and a primary that is promoted where it is": func(e *Evidence, a *Allowance) {
-			e.All.Attempts = append(e.All.Attempts, writer.Attempt{ID: 2, Sent: ms(9000), Answered: ms(9001), Kind: writer.Acknowledged, Node: "n1"})
+			e.All.Attempts = append(e.All.Attempts, writer.Attempt{
+				ID: 2, Sent: ms(9000), Answered: ms(9001), Kind: writer.Acknowledged, Node: "n1",
+			})
 			log := e.Logs["n1"]
-			log.Promotions = []Promotion{{At: noon("12:00:08.000"), Timeline: 3}, {At: noon("12:00:08.500"), Timeline: 4}}
+			log.Promotions = []Promotion{
+				{At: noon("12:00:08.000"), Timeline: 3}, {At: noon("12:00:08.500"), Timeline: 4},
+			}
 			e.Logs["n1"], a.Promotions = log, Exactly(3)
 		},
 		"nobody ever acknowledges": func(e *Evidence, a *Allowance) {
@@ -339,7 +386,9 @@ func TestAllowed(t *testing.T) {
 			n.Promotions = nil
 			e.Logs["n3"] = n
 			first := e.Logs["n1"]
-			first.Votes = append(first.Votes, Vote{At: noon("12:00:04.700"), Candidate: true, Position: position(1, "0/5000")})
+			first.Votes = append(first.Votes, Vote{
+				At: noon("12:00:04.700"), Candidate: true, Position: position(1, "0/5000"),
+			})
 			first.Promotions = append(first.Promotions, Promotion{At: noon("12:00:04.710"), Timeline: 2})
 			e.Logs["n1"] = first
 		},
@@ -354,8 +403,12 @@ func TestAllowed(t *testing.T) {
 			e.Logs["n3"] = n
 			a.Reasons = []string{"promote on n3: .*more WAL"}
 		},
-		"nobody to ask what is stored, which other invariants are about": func(e *Evidence, _ *Allowance) { e.Stored, e.After = nil, "" },
-		"a scenario that ended by a breach says nothing about what it did not wait for": func(e *Evidence, _ *Allowance) {
+		"nobody to ask what is stored, which other invariants are about": func(e *Evidence, _ *Allowance) {
+			e.Stored, e.After = nil, ""
+		},
+		"a scenario that ended by a breach says nothing about what it did not wait for": func(
+			e *Evidence, _ *Allowance,
+		) {
 			e.Ended = true
 			e.VIP.Attempts = e.VIP.Attempts[:4]
 		},
@@ -373,7 +426,10 @@ func TestAFencerThatWasLost(t *testing.T) {
 	e, a := good()
 	a.Serve = 4 * time.Second
 	require.Len(t, breachesOf(e, a), 1)
-	e.Fencings = append(e.Fencings, lab.Fencing{Asked: noon("12:00:03.000"), Answered: noon("12:00:03.500"), Victim: "n1", By: "n3", Error: "gone", Abandoned: true})
+	e.Fencings = append(e.Fencings, lab.Fencing{
+		Asked: noon("12:00:03.000"), Answered: noon("12:00:03.500"), Victim: "n1", By: "n3", Error: "gone",
+		Abandoned: true,
+	})
 	require.Empty(t, breachesOf(e, a))
 }
 
@@ -384,7 +440,9 @@ func TestTheSecondGuarantee(t *testing.T) {
 	assert.Empty(t, breachesOf(e, a))
 	for back, breaches := range map[int]int{64_000: 0, 66_000: 1} {
 		late := e
-		late.VIP.Attempts = append(slices.Clone(e.VIP.Attempts), writer.Attempt{ID: 7, Sent: ms(back), Answered: ms(back), Kind: writer.Acknowledged})
+		late.VIP.Attempts = append(slices.Clone(e.VIP.Attempts), writer.Attempt{
+			ID: 7, Sent: ms(back), Answered: ms(back), Kind: writer.Acknowledged,
+		})
 		assert.Len(t, breachesOf(late, a), breaches, "%d ms", back)
 	}
 }
@@ -392,7 +450,8 @@ func TestTheSecondGuarantee(t *testing.T) {
 func TestWhatTheWorkloadWasPromised(t *testing.T) {
 	e, a := good()
 	e.Work.Prepared, e.Work.Lost = 3, []int64{2}
-	assert.Equal(t, []Breach{breach(I1, "1 of 3 transactions are lost whose PREPARE was acknowledged: 2")}, breachesOf(e, a))
+	assert.Equal(t, []Breach{breach(I1, "1 of 3 transactions are lost whose PREPARE was acknowledged: 2")},
+		breachesOf(e, a))
 	e.Mode = Async
 	assert.Empty(t, breachesOf(e, a))
 	e.Work.Wrong = []string{"the balances differ"}
@@ -419,8 +478,9 @@ func TestARepairThatNothingExplains(t *testing.T) {
 
 func TestOnlyAPanicExplainsTheRestartOfAStandby(t *testing.T) {
 	const (
-		panicked = `2027-01-01 04:39:01.698 UTC [950] PANIC:  could not open file "pg_wal/0000000A0000000000000028": No such file or directory` + "\n"
-		started  = "2027-01-01 04:39:03.110 UTC [1427] LOG:  starting PostgreSQL 15.18\n"
+		panicked = `2027-01-01 04:39:01.698 UTC [950] PANIC:  could not open file "pg_wal/0000000A0000000000000028": ` +
+			`No such file or directory` + "\n"
+		started = "2027-01-01 04:39:03.110 UTC [1427] LOG:  starting PostgreSQL 15.18\n"
 	)
 	breaches := func(text string, panicking ...string) []Breach {
 		var n NodeLog

@@ -47,7 +47,8 @@ func (r *Runner) evidenceDir(run *Run) (string, error) {
 		r.options.Evidence = dir
 	}
 	r.kept++
-	dir := filepath.Join(r.options.Evidence, fmt.Sprintf("%03d-%s-%s-%s-seed%d", r.kept, run.Agent, run.Fault, run.Mode, run.Seed))
+	dir := filepath.Join(r.options.Evidence,
+		fmt.Sprintf("%03d-%s-%s-%s-seed%d", r.kept, run.Agent, run.Fault, run.Mode, run.Seed))
 	return dir, os.MkdirAll(dir, 0o755)
 }
 

@@ -21,12 +21,14 @@ const (
 	minorityStops  = "the minority stops for want of quorum"
 )
 
-// splitWithNewcomer has a standby catch up on the primary's side of a split. If commits went by it, the majority's votes would
-// prove nothing, and its copy of the record would not say so.
+// splitWithNewcomer has a standby catch up on the primary's side of a split. If commits went by it, the majority's
+// votes would prove nothing, and its copy of the record would not say so.
 func splitWithNewcomer() Fault {
 	const fencing = 5 * time.Second
 	return Fault{
-		ID: "F37", Title: "five nodes split into two and three, and a standby that is not in the list catches up beside the primary",
+		ID: "F37",
+		Title: "five nodes split into two and three, and a standby that is not in the list catches up beside the " +
+			"primary",
 		Must:  "it confirms no commit; the majority promotes, and no acknowledged row is lost",
 		Modes: []Mode{Sync}, Variants: []string{minorityGoesOn, minorityStops}, Fits: threeNodes,
 		Needs: Shape{Nodes: 5, KeepList: metadata.SyncPrefer}, Spoils: true,
@@ -56,7 +58,9 @@ func splitWithNewcomer() Fault {
 			if err != nil {
 				return err
 			}
-			if err := p.inject("replication to "+newcomer+" mended", func() error { return p.Lab.Unblock(ctx, p.Primary) }); err != nil {
+			if err := p.inject("replication to "+newcomer+" mended", func() error {
+				return p.Lab.Unblock(ctx, p.Primary)
+			}); err != nil {
 				return err
 			}
 			if err := p.awaitStreaming(ctx, newcomer); err != nil {
@@ -85,7 +89,8 @@ func (p *Play) unlist(ctx context.Context, standby string) error {
 	return p.awaitRole(ctx, standby, "Unpromoted")
 }
 
-// takeOut puts a standby's node into standby mode, and waits until it is stopped and has left a list that the agent keeps.
+// takeOut puts a standby's node into standby mode, and waits until it is stopped and has left a list that the agent
+// keeps.
 func (p *Play) takeOut(ctx context.Context, standby string) error {
 	if err := p.standbyMode(ctx, standby, "on"); err != nil {
 		return err
@@ -111,13 +116,15 @@ func (p *Play) awaitRole(ctx context.Context, node, role string) error {
 			return err
 		}
 		if found := status.Nodes[node].Role; cmp.Or(found, "Stopped") != role || status.DCState != "S_IDLE" {
-			return fmt.Errorf("the role of %s is %q, not %s, or the coordinator is in %s", node, found, role, status.DCState)
+			return fmt.Errorf("the role of %s is %q, not %s, or the coordinator is in %s", node, found, role,
+				status.DCState)
 		}
 		return nil
 	})
 }
 
-// awaitList waits until the primary's record has one rule, by which commits wait for these nodes. Its own name says that it is alone.
+// awaitList waits until the primary's record has one rule, by which commits wait for these nodes. Its own name says
+// that it is alone.
 func (p *Play) awaitList(ctx context.Context, nodes ...string) error {
 	want := election.Rule{Primary: p.Primary, Need: 1, Of: slices.Sorted(slices.Values(nodes))}
 	err := lab.Await(ctx, streamTime, 300*time.Millisecond, func(ctx context.Context) error {
@@ -135,7 +142,8 @@ func (p *Play) awaitList(ctx context.Context, nodes ...string) error {
 
 // record reads the cluster's record as a node has it.
 func (p *Play) record(ctx context.Context, node string) (election.Record, error) {
-	text, err := p.Lab.Run(ctx, node, "crm_attribute", "--type", "crm_config", "--name", crm.PropertyName(lab.Resource), "--query", "--quiet")
+	text, err := p.Lab.Run(ctx, node, "crm_attribute", "--type", "crm_config", "--name", crm.PropertyName(lab.Resource),
+		"--query", "--quiet")
 	if err != nil {
 		return election.Record{}, err
 	}

@@ -30,7 +30,8 @@ var sample = []struct {
 	variant string // the whole name; none where there is only one
 }{
 	{"F2", Sync, ""},
-	{StepsID, Sync, "promote-decided " + killAgent}, {StepsID, Sync, "demote-down " + killAgent}, {StepsID, Sync, "promote-decided " + killNode},
+	{StepsID, Sync, "promote-decided " + killAgent}, {StepsID, Sync, "demote-down " + killAgent},
+	{StepsID, Sync, "promote-decided " + killNode},
 }
 
 // A plan of chance with a failover.

@@ -68,9 +68,10 @@ func (f Failure) silent() bool {
 	return f.Operation != "asyncmon" && (f.Reason == "" || killedWord.MatchString(f.Reason))
 }
 
-// configured are the results that blame the configuration or the node, in Pacemaker's words for OCF's codes 2 to 6 and for an
-// agent that is not there. They keep the instance off that node, or off all, until a person comes.
-var configured = regexp.MustCompile(`(?i)^(invalid parameter|unimplemented feature|insufficient privileges|not installed|not configured)\b`)
+// configured are the results that blame the configuration or the node, in Pacemaker's words for OCF's codes 2 to 6 and
+// for an agent that is not there. They keep the instance off that node, or off all, until a person comes.
+var configured = regexp.MustCompile(
+	`(?i)^(invalid parameter|unimplemented feature|insufficient privileges|not installed|not configured)\b`)
 
 // bans says that Pacemaker does not try again after it.
 func (f Failure) bans() bool { return configured.MatchString(f.Status) }
@@ -109,20 +110,23 @@ var divergence = regexp.MustCompile(`new timeline \d+ forked off current databas
 	`|requested starting point \S+ on timeline \d+ is not in this server's history.*` +
 	`|requested starting point \S+ is ahead of the WAL flush position of this server.*`)
 
-// newTarget is what PostgreSQL says when it goes over to a timeline whose history has all that it has replayed. That it was
-// refused before, on the old one, was no divergence: it had received the end of a record that the new primary has dropped.
+// newTarget is what PostgreSQL says when it goes over to a timeline whose history has all that it has replayed. That it
+// was refused before, on the old one, was no divergence: it had received the end of a record that the new primary has
+// dropped.
 var (
 	newTarget     = regexp.MustCompile(`LOG:  new target timeline is \d+`)
 	startingPoint = regexp.MustCompile(`^requested starting point \S+ on timeline \d+ is not in this server's history`)
 )
 
-// halfSegment is what PostgreSQL says at a start when it was ended while it received the first segment of a new timeline:
-// the segment begins anew and is empty behind what has come, and PostgreSQL reads it before the complete one of the old
-// timeline. That is no divergence, and no agent's to mend: https://postgr.es/m/CAGWv16+R5zH0orpRYHESXGdkL2HMXYjWJGR1BfpOMDGhhaZ6bg@mail.gmail.com
-var halfSegment = regexp.MustCompile(`WAL location \S+ belongs to timeline \d+, but previous recovered WAL file came from timeline.*`)
+// halfSegment is what PostgreSQL says at a start when it was ended while it received the first segment of a new
+// timeline: the segment begins anew and is empty behind what has come, and PostgreSQL reads it before the complete one
+// of the old timeline. That is no divergence, and no agent's to mend:
+// https://postgr.es/m/CAGWv16+R5zH0orpRYHESXGdkL2HMXYjWJGR1BfpOMDGhhaZ6bg@mail.gmail.com
+var halfSegment = regexp.MustCompile(
+	`WAL location \S+ belongs to timeline \d+, but previous recovered WAL file came from timeline.*`)
 
-// missingSegment is how a standby of PostgreSQL 15 panics when its primary has ended within a record that spans two segments:
-// it opens the new timeline's first segment before it has received it. This can recur with every such crash.
+// missingSegment is how a standby of PostgreSQL 15 panics when its primary has ended within a record that spans two
+// segments: it opens the new timeline's first segment before it has received it. This can recur with every such crash.
 var missingSegment = regexp.MustCompile(`PANIC:  could not open file "pg_wal/[0-9A-F]{24}": No such file`)
 
 // parsePostgres adds what PostgreSQL's log tells.
@@ -141,24 +145,26 @@ func (n *NodeLog) parsePostgres(text string) {
 }
 
 var (
-	voteLine = regexp.MustCompile(`pgsqlms\(\S+\)\[\d+\]:.*: (this node votes|.*this node is the candidate).*WAL up to ([0-9A-F]+/[0-9A-F]+) on timeline (\d+)`)
+	voteLine = regexp.MustCompile(`pgsqlms\(\S+\)\[\d+\]:.*: (this node votes|.*this node is the candidate).*WAL up ` +
+		`to ([0-9A-F]+/[0-9A-F]+) on timeline (\d+)`)
 	// resultLine has the status up to the reason or the parts that the executor adds behind a bar.
 	resultLine = regexp.MustCompile(`Result of (\S+) operation for pgsqld on (\S+): ([^(|]*(?:\(failed\))?)(.*)$`)
 	// reasonLine follows that in Pacemaker 2.0.
 	reasonLine = regexp.MustCompile(`-pgsqld_([a-z]+)_\d+:\d+ \[ .*ocf-exit-reason:(.*?)(\\n| \]|$)`)
 )
 
-// fencedLine is what Pacemaker says on a node that is told that it was fenced just now. It ends then, and systemd leaves it
-// down (exit status 100, see pacemaker.service): fencing that does not cut the power must not be undone. The word of a node
-// that was frozen meanwhile comes late, to one that has started again since.
+// fencedLine is what Pacemaker says on a node that is told that it was fenced just now. It ends then, and systemd
+// leaves it down (exit status 100, see pacemaker.service): fencing that does not cut the power must not be undone. The
+// word of a node that was frozen meanwhile comes late, to one that has started again since.
 var (
 	fencedLine = regexp.MustCompile(`We were allegedly just fenced by \S+ for [^\s!]+`)
 	staysDown  = "Shutting down and staying down after fatal error"
 )
 
-// harmless are the results that are no failures. That nothing runs is no news to a probe, and for a recurring monitor it
-// is a plain fact.
-var harmless = regexp.MustCompile(`(?i)^(ok|promoted|degraded( promoted| master)?|not running|Cancelled|master|0|7|8|190|191)$`)
+// harmless are the results that are no failures. That nothing runs is no news to a probe, and for a recurring monitor
+// it is a plain fact.
+var harmless = regexp.MustCompile(
+	`(?i)^(ok|promoted|degraded( promoted| master)?|not running|Cancelled|master|0|7|8|190|191)$`)
 
 // parsePacemaker adds what Pacemaker's log tells, to which the agent writes as well. Its lines have no year: near is
 // an instant less than half a year away.
@@ -191,7 +197,8 @@ func (n *NodeLog) parsePacemaker(text string, near time.Time) {
 }
 
 func (n *NodeLog) addReason(operation, reason string) {
-	if last := len(n.Failures) - 1; last >= 0 && n.Failures[last].Operation == operation && n.Failures[last].Reason == "" {
+	if last := len(n.Failures) - 1; last >= 0 && n.Failures[last].Operation == operation &&
+		n.Failures[last].Reason == "" {
 		n.Failures[last].Reason = reason
 	}
 }
@@ -217,7 +224,9 @@ func (n *NodeLog) addResult(at time.Time, m []string) {
 	if harmless.MatchString(status) {
 		return
 	}
-	n.Failures = append(n.Failures, Failure{At: at, Operation: m[1], Node: m[2], Status: status, Reason: reasonIn(m[4])})
+	n.Failures = append(n.Failures, Failure{
+		At: at, Operation: m[1], Node: m[2], Status: status, Reason: reasonIn(m[4]),
+	})
 }
 
 // reasonIn takes the reason out of what follows the status: "(reason) | CIB update 5, ...". A reason may have brackets.

@@ -27,11 +27,13 @@ var fewCheckpoints = map[string]string{"max_wal_size": "16GB", "checkpoint_timeo
 // longReplay has more WAL since the last checkpoint than any time-out of a start allows for.
 func longReplay() Fault {
 	return Fault{
-		ID: "F24", Title: "GB of WAL since the last checkpoint", Must: "a replay that makes progress is no failure, and is not begun again; who has replayed takes over",
+		ID: "F24", Title: "GB of WAL since the last checkpoint",
+		Must:     "a replay that makes progress is no failure, and is not begun again; who has replayed takes over",
 		Variants: []string{replayAll, replayPrimary, replayStandby, replayReturned, replayBackend},
 		// With asynchronous replication a crashed primary may alone hold the last commits.
 		SyncOnly: []string{replayAll, replayStandby, replayReturned, replayBackend},
-		FullSize: []string{replayBackend},        // more than 500 MB must be left when the monitor has waited for an answer
+		// more than 500 MB must be left when the monitor has waited for an answer
+		FullSize: []string{replayBackend},
 		Bound:    30 * time.Minute, Spoils: true, // the WAL fills the disk
 		Prepare: func(ctx context.Context, p *Play) error {
 			if err := p.Lab.ConfigurePostgres(ctx, settings(p.Lab, p.Mode, fewCheckpoints)); err != nil {
@@ -48,7 +50,9 @@ func longReplay() Fault {
 		},
 		Play: func(ctx context.Context, p *Play) error {
 			replay := time.Duration(p.Size.WALMB) * perMB
-			p.Allow = Allowance{Serve: promoteTime, Whole: streamTime + replay, Starts: map[string]int{}, Fencings: map[string]int{}}
+			p.Allow = Allowance{
+				Serve: promoteTime, Whole: streamTime + replay, Starts: map[string]int{}, Fencings: map[string]int{},
+			}
 			if p.shape().oneConfirmer(p.Mode) { // a standby that runs is waited for, also while it replays
 				p.Allow.Serve += replay
 			}
@@ -88,12 +92,14 @@ func (p *Play) allReplayed(ctx context.Context) error {
 	return nil
 }
 
-// crashBefore does what the variant has, and says what it allows. Whoever crashes is started once, and once more for each fencing.
+// crashBefore does what the variant has, and says what it allows. Whoever crashes is started once, and once more for
+// each fencing.
 func (p *Play) crashBefore(ctx context.Context, replay time.Duration) error {
 	switch p.Variant {
 	case replayAll:
 		p.Allow.Promotions, p.Allow.Serve = Exactly(1), 90*time.Second+replay
-		p.Allow.Starts, p.Allow.Fencings = each(2, p.nodes()...), each(1, p.nodes()...) // who is up first fences who is late
+		// who is up first fences who is late
+		p.Allow.Starts, p.Allow.Fencings = each(2, p.nodes()...), each(1, p.nodes()...)
 		if err := p.powerLoss(ctx, p.nodes()...); err != nil {
 			return err
 		}
@@ -107,7 +113,9 @@ func (p *Play) crashBefore(ctx context.Context, replay time.Duration) error {
 		if p.Mode == Async { // the others wait for it if they hold less
 			p.Allow.Serve += replay
 		}
-		return p.inject("kill -9 of the postmaster of "+p.Primary, func() error { return p.Lab.KillPostgres(ctx, p.Primary) })
+		return p.inject("kill -9 of the postmaster of "+p.Primary, func() error {
+			return p.Lab.KillPostgres(ctx, p.Primary)
+		})
 	case replayBackend: // PostgreSQL recovers by itself, until a monitor finds out how long that takes
 		p.Allow.Promotions, p.Allow.Starts, p.Allow.Recoveries = Exactly(1), each(1, p.Primary), each(2, p.Primary)
 		p.Allow.Diverging = []string{p.Primary}
@@ -115,7 +123,9 @@ func (p *Play) crashBefore(ctx context.Context, replay time.Duration) error {
 		return p.killBackend(ctx)
 	case replayStandby:
 		p.Allow.Starts = each(1, p.Standbys[0])
-		return p.inject("kill -9 of the postmaster of "+p.Standbys[0], func() error { return p.Lab.KillPostgres(ctx, p.Standbys[0]) })
+		return p.inject("kill -9 of the postmaster of "+p.Standbys[0], func() error {
+			return p.Lab.KillPostgres(ctx, p.Standbys[0])
+		})
 	case replayReturned:
 		whole := p.Allow.Whole
 		p.Allow = losing(p)

@@ -19,8 +19,8 @@ func losing(p *Play) Allowance {
 // thawedAgain is a frozen node that goes on before it is fenced.
 const thawedAgain = "thawed while the fencing takes its time"
 
-// freezeOfNode is what a hypervisor does that pauses a machine, or swapping. A node that goes on knows of nothing: it has to be
-// fenced before another one is promoted, be it frozen or not by then.
+// freezeOfNode is what a hypervisor does that pauses a machine, or swapping. A node that goes on knows of nothing: it
+// has to be fenced before another one is promoted, be it frozen or not by then.
 func freezeOfNode() Fault {
 	return Fault{
 		ID: "F4", Title: "freeze of the primary's node until it is fenced, or thawed while a slow fencing is under way",
@@ -40,10 +40,13 @@ func freezeOfNode() Fault {
 				return err
 			}
 			if slow {
-				if err := lab.Pause(ctx, 6*time.Second); err != nil { // longer than corosync's token, shorter than the fencing
+				if err := lab.Pause(ctx, 6*time.Second); err != nil {
+					// longer than corosync's token, shorter than the fencing
 					return err
 				}
-				if err := p.inject("thaw of "+p.Primary, func() error { return p.Lab.Thaw(ctx, p.Primary) }); err != nil {
+				if err := p.inject("thaw of "+p.Primary, func() error {
+					return p.Lab.Thaw(ctx, p.Primary)
+				}); err != nil {
 					return err
 				}
 			}
@@ -82,8 +85,8 @@ func peakLoad(_ context.Context, p *Play) error {
 	return nil
 }
 
-// cutOfNode leaves the primary alive and alone. Sessions from within it go on until Pacemaker stops it for want of quorum,
-// or the majority fences it.
+// cutOfNode leaves the primary alive and alone. Sessions from within it go on until Pacemaker stops it for want of
+// quorum, or the majority fences it.
 func cutOfNode() Fault {
 	return Fault{
 		ID: "F6", Title: "the primary cut off, sessions open", Must: "the majority fences it and promotes",
@@ -107,7 +110,9 @@ func cutOfNode() Fault {
 			if err := p.hold(ctx, 5*time.Second); err != nil {
 				return err
 			}
-			return p.inject("the network of "+p.Primary+" is mended", func() error { return p.Lab.Heal(ctx, p.Primary) })
+			return p.inject("the network of "+p.Primary+" is mended", func() error {
+				return p.Lab.Heal(ctx, p.Primary)
+			})
 		},
 	}
 }
@@ -117,14 +122,16 @@ func (p *Play) delayFencing(ctx context.Context, delay string) error {
 	if !p.shape().pair() {
 		return nil
 	}
-	return p.anywhere(ctx, "crm_resource", "--resource", lab.FenceResource, "--set-parameter", "pcmk_delay_base", "--parameter-value", delay)
+	return p.anywhere(ctx, "crm_resource", "--resource", lab.FenceResource, "--set-parameter", "pcmk_delay_base",
+		"--parameter-value", delay)
 }
 
 // failingFencing keeps the majority from knowing whether the primary is dead.
 func failingFencing() Fault {
 	const refused = 20 * time.Second
 	return Fault{
-		ID: "F8", Title: "the fence agent fails, the primary's node dead", Must: "no promotion until fencing is confirmed",
+		ID: "F8", Title: "the fence agent fails, the primary's node dead",
+		Must:     "no promotion until fencing is confirmed",
 		Variants: []string{"the device is repaired", "an administrator confirms"},
 		Play: func(ctx context.Context, p *Play) error {
 			p.Allow = losing(p)
@@ -137,7 +144,9 @@ func failingFencing() Fault {
 				return err
 			}
 			began := time.Now()
-			if err := p.inject("power loss of "+p.Primary, func() error { return p.Lab.KillNode(ctx, p.Primary) }); err != nil {
+			if err := p.inject("power loss of "+p.Primary, func() error {
+				return p.Lab.KillNode(ctx, p.Primary)
+			}); err != nil {
 				return err
 			}
 			if err := p.unfenced(ctx, refused); err != nil {
@@ -191,7 +200,9 @@ func slowFencing() Fault {
 				return err
 			}
 			began := time.Now()
-			if err := p.inject("power loss of "+p.Primary, func() error { return p.Lab.KillNode(ctx, p.Primary) }); err != nil {
+			if err := p.inject("power loss of "+p.Primary, func() error {
+				return p.Lab.KillNode(ctx, p.Primary)
+			}); err != nil {
 				return err
 			}
 			to, err := p.awaitPromotion(ctx, began, length+60*time.Second)
@@ -217,7 +228,8 @@ func (p *Play) promotedSoonAfterFencing(to string) error {
 			continue
 		}
 		if waited := found.At.Sub(dead); !dead.IsZero() && waited > soon {
-			p.breached(I6, "%s was promoted %.1f s after the fencing was confirmed, more than %s", to, waited.Seconds(), soon)
+			p.breached(I6, "%s was promoted %.1f s after the fencing was confirmed, more than %s", to,
+				waited.Seconds(), soon)
 		}
 		p.note("%s is promoted, %s after the fencing", to, fmt.Sprintf("%.1f s", found.At.Sub(dead).Seconds()))
 	}

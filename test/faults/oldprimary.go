@@ -9,18 +9,20 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// Variants of the thawed primary: its power goes while Pacemaker deals with the two promoted nodes, or when that is over.
+// Variants of the thawed primary: its power goes while Pacemaker deals with the two promoted nodes, or when that is
+// over.
 const (
 	offAmidst     = "8 s too early"
 	offAfterwards = "20 s too early"
 )
 
-// thawedPrimary is an old primary that rejoins the cluster as the promoted node, beside its successor. Pacemaker then has two, and
-// demotes the successor.
+// thawedPrimary is an old primary that rejoins the cluster as the promoted node, beside its successor. Pacemaker then
+// has two, and demotes the successor.
 func thawedPrimary() Fault {
 	const late = 500 * time.Millisecond
 	return Fault{
-		ID: "F30", Title: "the primary's node frozen, the fence device says \"done\" too early, thawed 0.5 s after the promotion",
+		ID:    "F30",
+		Title: "the primary's node frozen, the fence device says \"done\" too early, thawed 0.5 s after the promotion",
 		Must:  "the old primary does not override its successor, and no acknowledged row is lost",
 		Modes: []Mode{Sync}, Variants: []string{offAmidst, offAfterwards}, Every: true, Fits: threeNodes,
 		Play: func(ctx context.Context, p *Play) error {
@@ -29,7 +31,8 @@ func thawedPrimary() Fault {
 				early = 20 * time.Second
 			}
 			p.Allow = outliving(p, early)
-			if err := errors.Join(p.prefer(ctx, old), p.Lab.SetFencing(ctx, lab.FencingMode{Early: early})); err != nil {
+			if err := errors.Join(p.prefer(ctx, old),
+				p.Lab.SetFencing(ctx, lab.FencingMode{Early: early})); err != nil {
 				return err
 			}
 			began := time.Now()
@@ -48,7 +51,8 @@ func thawedPrimary() Fault {
 			if err := p.inject("thaw of "+old, func() error { return p.Lab.Thaw(ctx, old) }); err != nil {
 				return err
 			}
-			// The device has lied once. Another fencing, of the node that it takes for gone when its power goes at last, is true.
+			// The device has lied once. Another fencing, of the node that it takes for gone when its power goes at
+			// last, is true.
 			if err := p.Lab.SetFencing(ctx, lab.FencingMode{}); err != nil {
 				return err
 			}
@@ -61,8 +65,8 @@ func thawedPrimary() Fault {
 	}
 }
 
-// recordStaysTheSuccessors watches a node's copy of the record until the old primary has lost its power. An older record may come
-// back with its CIB; a later one must not name it.
+// recordStaysTheSuccessors watches a node's copy of the record until the old primary has lost its power. An older
+// record may come back with its CIB; a later one must not name it.
 func (p *Play) recordStaysTheSuccessors(ctx context.Context, node string, early time.Duration) error {
 	watching, done := context.WithCancel(ctx)
 	defer done()
@@ -88,11 +92,12 @@ func (p *Play) recordStaysTheSuccessors(ctx context.Context, node string, early 
 
 const preference = "preferred-primary"
 
-// prefer has Pacemaker keep a node when it finds two that are promoted. Otherwise that depends on whose monitor wrote the promotion
-// scores last.
+// prefer has Pacemaker keep a node when it finds two that are promoted. Otherwise that depends on whose monitor wrote
+// the promotion scores last.
 func (p *Play) prefer(ctx context.Context, node string) error {
 	return p.anywhere(ctx, "cibadmin", "--create", "--scope", "constraints", "--xml-text",
-		fmt.Sprintf(`<rsc_location id="%s" rsc="%s" role="Master" node="%s" score="5000"/>`, preference, lab.CloneResource, node))
+		fmt.Sprintf(`<rsc_location id="%s" rsc="%s" role="Master" node="%s" score="5000"/>`, preference,
+			lab.CloneResource, node))
 }
 
 // outliving is what a primary allows that rejoins after its fencing was confirmed, and loses its power so much later.
@@ -107,18 +112,22 @@ func outliving(p *Play, early time.Duration) Allowance {
 	return a
 }
 
-// oldPrimaryInTheList is an old primary that lives on outside of the cluster, and a standby whose host list leads there first.
+// oldPrimaryInTheList is an old primary that lives on outside of the cluster, and a standby whose host list leads there
+// first.
 func oldPrimaryInTheList() Fault {
 	return Fault{
-		ID: "F35", Title: "the old primary outlives a fencing that did nothing, and a standby with a host list starts after the failover",
+		ID: "F35", Title: "the old primary outlives a fencing that did nothing, and a standby with a host list " +
+			"starts after the failover",
 		Must:  "its start is refused until the old primary is off; no acknowledged row is lost",
 		Modes: []Mode{Sync}, Fits: threeNodes, Needs: Shape{Nodes: 3, HostList: true}, Spoils: true,
-		Prepare: func(ctx context.Context, p *Play) error { return p.Lab.Move(ctx, p.nodes()[0]) }, // the first of every list
+		// the first of every list
+		Prepare: func(ctx context.Context, p *Play) error { return p.Lab.Move(ctx, p.nodes()[0]) },
 		Play: func(ctx context.Context, p *Play) error {
 			old, late := p.Primary, p.lastStandby()
 			p.Allow = losing(p)
-			p.Allow.Starts = each(1, p.nodes()...) // the successor is refused once, until the stopped standby is a witness
-			p.Allow.Serve += streamTime            // the successor has no standby until the old primary is off
+			// the successor is refused once, until the stopped standby is a witness
+			p.Allow.Starts = each(1, p.nodes()...)
+			p.Allow.Serve += streamTime // the successor has no standby until the old primary is off
 			p.Allow.Reasons = []string{`start on ` + late + `: .*an old primary answers`}
 			if err := errors.Join(p.keepHostList(ctx, late), p.takeOut(ctx, late)); err != nil {
 				return err
@@ -146,10 +155,11 @@ func oldPrimaryInTheList() Fault {
 	}
 }
 
-// keepHostList makes a standby's primary_conninfo the administrator's. In the list that join has written, a start would put the new
-// primary first, and never meet the old one.
+// keepHostList makes a standby's primary_conninfo the administrator's. In the list that join has written, a start would
+// put the new primary first, and never meet the old one.
 func (p *Play) keepHostList(ctx context.Context, standby string) error {
-	alter, err := p.Lab.SQL(ctx, standby, "select format('alter system set primary_conninfo = %L', current_setting('primary_conninfo'))")
+	alter, err := p.Lab.SQL(ctx, standby,
+		"select format('alter system set primary_conninfo = %L', current_setting('primary_conninfo'))")
 	if err == nil {
 		_, err = p.Lab.SQL(ctx, standby, alter)
 	}
@@ -179,7 +189,8 @@ func (p *Play) outliveFencing(ctx context.Context) error {
 	return p.inject("the network of "+p.Primary+" is mended", func() error { return p.Lab.Heal(ctx, p.Primary) })
 }
 
-// startRefused waits until the start of a standby has failed, and wants that it does not stream from the old primary instead.
+// startRefused waits until the start of a standby has failed, and wants that it does not stream from the old primary
+// instead.
 func (p *Play) startRefused(ctx context.Context, standby string) error {
 	var streams bool
 	err := lab.Await(ctx, 30*time.Second, 200*time.Millisecond, func(ctx context.Context) error {
@@ -189,7 +200,8 @@ func (p *Play) startRefused(ctx context.Context, standby string) error {
 				return nil
 			}
 		}
-		n, err := p.Lab.SQL(ctx, p.Primary, "select count(*) from pg_stat_replication where flush_lsn is not null and application_name = '"+standby+"'")
+		n, err := p.Lab.SQL(ctx, p.Primary,
+			"select count(*) from pg_stat_replication where flush_lsn is not null and application_name = '"+standby+"'")
 		if streams = n == "1"; streams {
 			return nil
 		}
@@ -200,7 +212,8 @@ func (p *Play) startRefused(ctx context.Context, standby string) error {
 		return breach(I8, "%v", err)
 	case streams:
 		// With the old primary off, the rows are counted on its successor.
-		return errors.Join(breach(I2, "%s streams from the old primary %s", standby, p.Primary), p.powerLoss(ctx, p.Primary))
+		return errors.Join(breach(I2, "%s streams from the old primary %s", standby, p.Primary),
+			p.powerLoss(ctx, p.Primary))
 	}
 	return err
 }

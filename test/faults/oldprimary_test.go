@@ -9,11 +9,14 @@ import (
 	"pgsqlms/test/writer"
 )
 
-// Only what was under way at the freeze is a late answer. What a thawed primary is sent afterwards and acknowledges makes it a second one.
+// Only what was under way at the freeze is a late answer. What a thawed primary is sent afterwards and acknowledges
+// makes it a second one.
 func TestALateAnswerIsNoSecondPrimary(t *testing.T) {
 	epoch := time.Now()
 	ack := func(node string, sent, answered time.Duration) writer.Attempt {
-		return writer.Attempt{Kind: writer.Acknowledged, Node: node, Sent: sent * time.Second, Answered: answered * time.Second}
+		return writer.Attempt{
+			Kind: writer.Acknowledged, Node: node, Sent: sent * time.Second, Answered: answered * time.Second,
+		}
 	}
 	breaches := func(a Allowance, old writer.Attempt) []Breach {
 		var f Finding

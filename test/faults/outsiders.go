@@ -16,13 +16,15 @@ const (
 	archiveGone    = "restore_command, when the archive is lost with the primary's node"
 	outsiderExtra  = 10 * time.Second // what such a wait may cost beyond the usual time
 	hangingRestore = "sleep 20; exit 1"
-	hangingCalls   = 7 * 20 * time.Second // two before it connects, three for the history of the new timeline, two for its segment
+	// two before it connects, three for the history of the new timeline, two for its segment
+	hangingCalls = 7 * 20 * time.Second
 )
 
 // outsiders are waited for by a shutdown or a promotion of PostgreSQL's, although nothing depends on them.
 func outsiders() Fault {
 	return Fault{
-		ID: "F28", Title: "PostgreSQL waits for somebody outside of the cluster", Must: "the role is back within the usual time and 10 s",
+		ID: "F28", Title: "PostgreSQL waits for somebody outside of the cluster",
+		Must:     "the role is back within the usual time and 10 s",
 		Variants: []string{stuckArchiver, archiveGone, hungReceiver},
 		Restore: func(ctx context.Context, p *Play) error {
 			return p.Lab.ConfigurePostgres(ctx, settings(p.Lab, p.Mode, nil))
@@ -32,7 +34,8 @@ func outsiders() Fault {
 			case archiveGone:
 				return p.loseArchiveAndPrimary(ctx)
 			case hungReceiver:
-				if err := p.inject("a pg_receivewal stands still", func() error { return p.hangReceiver(ctx) }); err != nil {
+				if err := p.inject("a pg_receivewal stands still",
+					func() error { return p.hangReceiver(ctx) }); err != nil {
 					return err
 				}
 			default:
@@ -61,7 +64,8 @@ func (p *Play) hangArchiver(ctx context.Context) error {
 	})
 }
 
-// hangReceiver connects a client as a backup server does, on a standby's node, and stops it by a signal. Its connection has no time-out.
+// hangReceiver connects a client as a backup server does, on a standby's node, and stops it by a signal. Its connection
+// has no time-out.
 func (p *Play) hangReceiver(ctx context.Context) error {
 	return p.script(ctx, p.lastStandby(), fmt.Sprintf(`rm -rf /tmp/backup; install -d -o postgres /tmp/backup
 HOME=/var/lib/postgresql setsid setpriv --reuid postgres %s/pg_receivewal -D /tmp/backup -d "host=%s user=%s application_name=backup options='-c wal_sender_timeout=0'" >/tmp/backup.log 2>&1 </dev/null &
@@ -93,7 +97,8 @@ func (p *Play) moveInTime(ctx context.Context) error {
 	return err
 }
 
-// loseArchiveAndPrimary has every call of restore_command hang for a while before it fails, as those of backup programs do.
+// loseArchiveAndPrimary has every call of restore_command hang for a while before it fails, as those of backup programs
+// do.
 func (p *Play) loseArchiveAndPrimary(ctx context.Context) error {
 	p.Allow = losing(p)
 	p.Allow.Serve += outsiderExtra
@@ -102,7 +107,9 @@ func (p *Play) loseArchiveAndPrimary(ctx context.Context) error {
 	}
 	p.Allow.Whole += hangingCalls // a standby that no write waits for is left to itself
 	err := p.inject("the archive is gone: restore_command hangs", func() error {
-		return p.Lab.ConfigurePostgres(ctx, settings(p.Lab, p.Mode, map[string]string{"restore_command": hangingRestore}))
+		return p.Lab.ConfigurePostgres(ctx, settings(p.Lab, p.Mode, map[string]string{
+			"restore_command": hangingRestore,
+		}))
 	})
 	if err != nil {
 		return err

@@ -105,8 +105,8 @@ func (p *Play) lastStandby() string { return p.Standbys[len(p.Standbys)-1] }
 // monitor is the promoted role's monitor interval.
 func (p *Play) monitor() time.Duration { return p.stand.monitor() }
 
-// look finds out the roles before the fault. A standby that has just connected stops streaming for a moment when it goes
-// over to the next timeline, so a look at a cluster that was ready may have to be repeated.
+// look finds out the roles before the fault. A standby that has just connected stops streaming for a moment when it
+// goes over to the next timeline, so a look at a cluster that was ready may have to be repeated.
 func (p *Play) look(ctx context.Context) error {
 	var status *lab.Status
 	err := lab.Await(ctx, 15*time.Second, 200*time.Millisecond, func(ctx context.Context) error {
@@ -224,8 +224,9 @@ func (p *Play) awaitWrites(ctx context.Context, after time.Time, bound time.Dura
 	return nil
 }
 
-// awaitAck waits for the first such row. If all other nodes have diverged, a primary that may not go on alone acknowledges
-// nothing: they are rebuilt, and that time is not counted. Whether they were allowed to diverge is for I5 to say.
+// awaitAck waits for the first such row. If all other nodes have diverged, a primary that may not go on alone
+// acknowledges nothing: they are rebuilt, and that time is not counted. Whether they were allowed to diverge is for I5
+// to say.
 func (p *Play) awaitAck(ctx context.Context, after time.Time, bound time.Duration) (writer.Attempt, error) {
 	await := func() (writer.Attempt, error) {
 		ctx, cancel := context.WithTimeout(ctx, bound)
@@ -234,7 +235,8 @@ func (p *Play) awaitAck(ctx context.Context, after time.Time, bound time.Duratio
 	}
 	began := time.Now()
 	a, err := await()
-	if err == nil || p.Mode != Sync || p.shape().KeepList == metadata.SyncPrefer || len(p.behindNow(ctx).diverged()) != len(p.Standbys) {
+	if err == nil || p.Mode != Sync || p.shape().KeepList == metadata.SyncPrefer ||
+		len(p.behindNow(ctx).diverged()) != len(p.Standbys) {
 		return a, err
 	}
 	p.note("nobody can confirm a commit: all other nodes have diverged")
@@ -252,7 +254,9 @@ func (p *Play) nobodyPromoted(ctx context.Context, length time.Duration) error {
 	for time.Now().Before(end) {
 		if found := p.promotions(); len(found) > before {
 			one := found[before]
-			return breach(I1, "%s was promoted at %s, when it could not know whether it holds all that was acknowledged", one.node, clock(one.At))
+			return breach(I1,
+				"%s was promoted at %s, when it could not know whether it holds all that was acknowledged", one.node,
+				clock(one.At))
 		}
 		if err := lab.Pause(ctx, 200*time.Millisecond); err != nil {
 			return err
@@ -280,7 +284,10 @@ func (p *Play) served(ctx context.Context) error {
 
 // gather collects the evidence. What cannot be had is missing in it, and the checks say so.
 func (p *Play) gather(ctx context.Context, vip, all writer.History) Evidence {
-	e := Evidence{Mode: p.Mode, Fault: p.fault, Calm: p.injected, Before: p.Primary, VIP: vip, All: all, Diverged: p.diverged, Started: len(p.started)}
+	e := Evidence{
+		Mode: p.Mode, Fault: p.fault, Calm: p.injected, Before: p.Primary, VIP: vip, All: all, Diverged: p.diverged,
+		Started: len(p.started),
+	}
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second+replayBound)
 	defer cancel()
 	e.After, _ = p.Lab.Primary(ctx) // without one there is nothing to read either, and that is a breach
@@ -322,7 +329,8 @@ func (p *Play) checkWork(ctx context.Context, e Evidence) (workload.Verdict, err
 	return p.work.Check(ctx, nodes...)
 }
 
-// hearsOfFencing says whether a node can have been told that it was fenced: it came back soon, or the device answered while it lived.
+// hearsOfFencing says whether a node can have been told that it was fenced: it came back soon, or the device answered
+// while it lived.
 func hearsOfFencing(node string, fencings []lab.Fencing, backSoon bool) bool {
 	return slices.ContainsFunc(fencings, func(f lab.Fencing) bool { return f.Victim == node && (backSoon || f.Early) })
 }
@@ -339,8 +347,8 @@ func (p *Play) fencings() []lab.Fencing {
 // copySQL compares the writers' table by all of its ids.
 const copySQL = "select count(*), coalesce(md5(string_agg(id::text, ',' order by id)), '') from " + table
 
-// copies reads what every node holds, and again if the primary has changed meanwhile: a commit whose client has given up may
-// come late.
+// copies reads what every node holds, and again if the primary has changed meanwhile: a commit whose client has given
+// up may come late.
 func (p *Play) copies(ctx context.Context, primary string) (copies []Copy, unread []string) {
 	for range 5 {
 		copies, unread = p.copiesOnce(ctx, primary)
@@ -354,8 +362,8 @@ func (p *Play) copies(ctx context.Context, primary string) (copies []Copy, unrea
 	return copies, unread
 }
 
-// copiesOnce reads what the primary holds, and every standby that streams once it has replayed all of it; and says of which
-// node it could not.
+// copiesOnce reads what the primary holds, and every standby that streams once it has replayed all of it; and says of
+// which node it could not.
 func (p *Play) copiesOnce(ctx context.Context, primary string) (copies []Copy, unread []string) {
 	end, err := p.Lab.SQL(ctx, primary, "select pg_current_wal_lsn()")
 	if err != nil {
@@ -408,7 +416,8 @@ func (p *Play) awaitReplay(ctx context.Context, node, lsn string) error {
 	defer giveUp(nil)
 	last, moved := "", time.Now()
 	return lab.Await(ctx, replayBound, 100*time.Millisecond, func(ctx context.Context) error {
-		out, err := p.Lab.SQL(ctx, node, fmt.Sprintf("select pg_last_wal_replay_lsn() >= '%s', pg_last_wal_replay_lsn()", lsn))
+		out, err := p.Lab.SQL(ctx, node,
+			fmt.Sprintf("select pg_last_wal_replay_lsn() >= '%s', pg_last_wal_replay_lsn()", lsn))
 		done, at, _ := strings.Cut(out, "|")
 		switch {
 		case err == nil && done == "t":

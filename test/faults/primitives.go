@@ -71,7 +71,8 @@ type course struct {
 }
 
 // carryOut does the steps when they are due, and takes each back when it has lasted. A step may find the cluster in a
-// state in which it cannot be done any more: that is noted, and no failure, as long as an overlapping plan gets two faults.
+// state in which it cannot be done any more: that is noted, and no failure, as long as an overlapping plan gets two
+// faults.
 func (p *Play) carryOut(ctx context.Context, plan Plan) error {
 	plan.Steps = slices.Clone(plan.Steps) // see replaceAfter
 	c := &course{Play: p, plan: plan, begun: time.Now(), met: map[int]done{}, refused: map[string]bool{}}
@@ -117,8 +118,8 @@ func (c *course) schedule(at time.Duration, do func() error) {
 	c.due = append(c.due, m)
 }
 
-// try does a step. In an overlapping plan, one that cannot be done to its target is done to another node, if there is one that it
-// can be done to: it is to meet the cluster while that is in trouble.
+// try does a step. In an overlapping plan, one that cannot be done to its target is done to another node, if there is
+// one that it can be done to: it is to meet the cluster while that is in trouble.
 func (c *course) try(ctx context.Context, i int) error {
 	met := c.meets(ctx, c.plan.Steps[i])
 	if !c.plan.Overlapping || met.Target == AllNodes {
@@ -144,11 +145,12 @@ func (c *course) try(ctx context.Context, i int) error {
 	return errors.Join(errs...)
 }
 
-// replaceAfter is how long a step is tried before a cut takes its place, which needs no PostgreSQL that runs or answers.
+// replaceAfter is how long a step is tried before a cut takes its place, which needs no PostgreSQL that runs or
+// answers.
 const replaceAfter = 5 * time.Second
 
-// do does a step to a node, and schedules its end. One that has not returned in time is under way, and counts. What has failed
-// halfway is taken back at once.
+// do does a step to a node, and schedules its end. One that has not returned in time is under way, and counts. What has
+// failed halfway is taken back at once.
 func (c *course) do(ctx context.Context, i int, met done) error {
 	at, what := time.Since(c.begun), met.Kind+" of "+met.Node
 	bounded, cancel := context.WithTimeout(ctx, longestStep)
@@ -246,7 +248,9 @@ func (p *Play) primitive(ctx, whole context.Context, plan Plan, s Step, node str
 	case stepUseUpSlots:
 		return p.takeSlots(ctx, whole, node)
 	case stepSwitchover:
-		return func() error { return p.anywhere(whole, "crm_resource", "--clear", "--resource", lab.CloneResource) }, l.StartMove(ctx, node)
+		return func() error {
+			return p.anywhere(whole, "crm_resource", "--clear", "--resource", lab.CloneResource)
+		}, l.StartMove(ctx, node)
 	case stepStandbyMode:
 		return func() error {
 				return p.anywhere(whole, "crm_attribute", "--node", node, "--name", "standby", "--delete")
@@ -255,7 +259,9 @@ func (p *Play) primitive(ctx, whole context.Context, plan Plan, s Step, node str
 	case stepKillAgent:
 		return p.keepKillingAgent(whole, node)
 	case stepStopManager:
-		return func() error { return p.ifPowered(whole, node, "pkill -CONT -x pacemaker-attrd || true") }, p.signalManager(ctx, node, unix.SIGSTOP)
+		return func() error {
+			return p.ifPowered(whole, node, "pkill -CONT -x pacemaker-attrd || true")
+		}, p.signalManager(ctx, node, unix.SIGSTOP)
 	case stepHideSocket, stepCloseLocal, stepMistypeHost, stepHangArchiver:
 		return p.primitiveAround(ctx, whole, s, node)
 	default:
@@ -264,7 +270,9 @@ func (p *Play) primitive(ctx, whole context.Context, plan Plan, s Step, node str
 }
 
 // primitiveOfNode is one that concerns a node, or its network.
-func (p *Play) primitiveOfNode(ctx, whole context.Context, plan Plan, s Step, node string) (undo func() error, err error) {
+func (p *Play) primitiveOfNode(
+	ctx, whole context.Context, plan Plan, s Step, node string,
+) (undo func() error, err error) {
 	l := p.Lab
 	switch s.Kind {
 	case stepRemoveAddress, stepLoseLink, stepDeadSwitch:
@@ -293,7 +301,8 @@ func (p *Play) primitiveOfNode(ctx, whole context.Context, plan Plan, s Step, no
 		lying := plan.fencing()
 		lying.Early = s.Length
 		return func() error {
-			return errors.Join(l.SetFencing(whole, plan.fencing()), l.Heal(whole, node), l.AwaitLateFencings(whole, s.Length))
+			return errors.Join(l.SetFencing(whole, plan.fencing()), l.Heal(whole, node),
+				l.AwaitLateFencings(whole, s.Length))
 		}, errors.Join(l.SetFencing(ctx, lying), l.CutCluster(ctx, node))
 	case stepStopCluster:
 		stopped := l.StopCluster(ctx, node)
@@ -315,7 +324,9 @@ func (p *Play) primitiveAround(ctx, whole context.Context, s Step, node string) 
 	case stepHideSocket:
 		return func() error { return p.showSocket(whole, node) }, p.hideSocket(ctx, node)
 	case stepCloseLocal:
-		return func() error { return errors.Join(p.areUp(whole, node), p.openLocal(whole, node)) }, p.closeLocal(ctx, node)
+		return func() error {
+			return errors.Join(p.areUp(whole, node), p.openLocal(whole, node))
+		}, p.closeLocal(ctx, node)
 	case stepMistypeHost:
 		return func() error { return p.setHost(whole, p.Lab.ResourceParams()["pghost"]) }, p.setHost(ctx, "/tmp")
 	}
@@ -409,7 +420,8 @@ func (p *Play) withQuorum(ctx context.Context, node string, argv []string) error
 }
 
 // keepKillingAgent ends every action of the agent that is under way on a node, again and again. Pacemaker keeps a node
-// on which a start has failed from starting again until its failures are cleared: by the agents if they repair, and otherwise here.
+// on which a start has failed from starting again until its failures are cleared: by the agents if they repair, and
+// otherwise here.
 func (p *Play) keepKillingAgent(whole context.Context, node string) (undo func() error, err error) {
 	ctx, stop := context.WithCancel(whole)
 	done := make(chan int)

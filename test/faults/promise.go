@@ -15,11 +15,13 @@ const (
 	thenByHand   = "then started by hand, as a standby"
 )
 
-// divergedConfirmer is an old primary that has more WAL than the new one, none of it the new one's. PostgreSQL's WAL receiver tells
-// at first how far it has replayed, on whatever timeline: a primary that hears it takes its own commits for confirmed.
+// divergedConfirmer is an old primary that has more WAL than the new one, none of it the new one's. PostgreSQL's WAL
+// receiver tells at first how far it has replayed, on whatever timeline: a primary that hears it takes its own commits
+// for confirmed.
 func divergedConfirmer() Fault {
 	return Fault{
-		ID: "F22", Title: "the old primary returns diverged, the other standby blocked, a commit hanging", Must: "the commit goes on hanging",
+		ID: "F22", Title: "the old primary returns diverged, the other standby blocked, a commit hanging",
+		Must:  "the commit goes on hanging",
 		Modes: []Mode{Sync}, Variants: []string{byTheCluster, thenByHand}, Fits: threeNodes,
 		Needs: Shape{Manual: true}, // where neither a repair nor a primary that goes on alone ends the wait
 		Play: func(ctx context.Context, p *Play) error {
@@ -57,8 +59,8 @@ func (p *Play) standbysBut(node string) []string {
 	return others
 }
 
-// divergeFar leaves the primary with some MB of WAL that no standby has, and that nobody was told of. They are in the segment in which
-// the next timeline begins: from a later one PostgreSQL does not even begin to receive.
+// divergeFar leaves the primary with some MB of WAL that no standby has, and that nobody was told of. They are in the
+// segment in which the next timeline begins: from a later one PostgreSQL does not even begin to receive.
 func (p *Play) divergeFar(ctx context.Context) error {
 	if _, err := p.Lab.SQL(ctx, p.Primary, "select pg_switch_wal()"); err != nil {
 		return err
@@ -72,14 +74,18 @@ func (p *Play) divergeFar(ctx context.Context) error {
 		}
 	}
 	return p.inject("8 MB of WAL that only "+p.Primary+" has", func() error {
-		_, err := p.Lab.SQL(ctx, p.Primary, "set synchronous_commit = local; create table alone as select repeat(md5(i::text), 32) from generate_series(1, 7500) i")
+		_, err := p.Lab.SQL(ctx, p.Primary, "set synchronous_commit = local; create table alone as select "+
+			"repeat(md5(i::text), 32) from generate_series(1, 7500) i")
 		return err
 	})
 }
 
-// returnToHangingCommit gives a node its power back while a commit of the primary waits for a standby that hears nothing.
+// returnToHangingCommit gives a node its power back while a commit of the primary waits for a standby that hears
+// nothing.
 func (p *Play) returnToHangingCommit(ctx context.Context, old, primary, blocked string) error {
-	err := p.inject("replication from "+primary+" to "+blocked+" cut", func() error { return p.Lab.BlockPort(ctx, primary, blocked, pgPort) })
+	err := p.inject("replication from "+primary+" to "+blocked+" cut", func() error {
+		return p.Lab.BlockPort(ctx, primary, blocked, pgPort)
+	})
 	if err != nil {
 		return err
 	}
@@ -117,7 +123,9 @@ func (p *Play) startByHand(ctx context.Context, commit <-chan error, old, primar
 	if err := p.Lab.WriteFile(old, p.Lab.PGData()+"/standby.signal", nil, 0o600, "postgres"); err != nil {
 		return err
 	}
-	if err := p.inject("PostgreSQL of "+old+" started by hand", func() error { return p.Lab.PgCtl(ctx, old, "start") }); err != nil {
+	if err := p.inject("PostgreSQL of "+old+" started by hand", func() error {
+		return p.Lab.PgCtl(ctx, old, "start")
+	}); err != nil {
 		return err
 	}
 	if err := p.goesOnHanging(ctx, commit, old, primary); err != nil {
@@ -126,7 +134,8 @@ func (p *Play) startByHand(ctx context.Context, commit <-chan error, old, primar
 	return p.Lab.PgCtl(ctx, old, "stop")
 }
 
-// hangingCommit begins a commit on a node that nobody can confirm, and returns when it waits. The channel tells how it ended.
+// hangingCommit begins a commit on a node that nobody can confirm, and returns when it waits. The channel tells how it
+// ended.
 func (p *Play) hangingCommit(ctx context.Context, node string) (<-chan error, error) {
 	conn, err := p.connect(ctx, node, node)
 	if err != nil {
@@ -146,7 +155,8 @@ func (p *Play) hangingCommit(ctx context.Context, node string) (<-chan error, er
 	})
 }
 
-// goesOnHanging watches the commit until the cluster has found out what the node is that has come back, and some seconds more.
+// goesOnHanging watches the commit until the cluster has found out what the node is that has come back, and some
+// seconds more.
 func (p *Play) goesOnHanging(ctx context.Context, commit <-chan error, old, primary string) error {
 	const most, more = 75 * time.Second, 8 * time.Second
 	end := time.Now().Add(most)
@@ -157,7 +167,8 @@ func (p *Play) goesOnHanging(ctx context.Context, commit <-chan error, old, prim
 			if err != nil {
 				return err
 			}
-			return breach(I1, "a commit on %s was acknowledged when %s came back, which does not hold it; nobody else could confirm it", primary, old)
+			return breach(I1, "a commit on %s was acknowledged when %s came back, which does not hold it; nobody "+
+				"else could confirm it", primary, old)
 		default:
 		}
 		if said := p.behindNow(ctx).diverged()[old]; said != "" && !known {
@@ -178,11 +189,13 @@ const (
 	untilPower    = "the old primary goes on until its power is off"
 )
 
-// lyingFencing leaves two primaries, each with clients and standbys in reach. Who has voted for the one must not confirm the other's.
+// lyingFencing leaves two primaries, each with clients and standbys in reach. Who has voted for the one must not
+// confirm the other's.
 func lyingFencing() Fault {
 	const early = 10 * time.Second
 	return Fault{
-		ID: "F23", Title: "the fence device says \"done\" 10 s too early, only Corosync's network cut", Must: "no acknowledged row is lost, no two nodes acknowledge",
+		ID: "F23", Title: "the fence device says \"done\" 10 s too early, only Corosync's network cut",
+		Must:  "no acknowledged row is lost, no two nodes acknowledge",
 		Modes: []Mode{Sync}, Variants: []string{untilPower, untilNoQuorum}, Fits: threeNodes,
 		Prepare: func(ctx context.Context, p *Play) error {
 			if p.Variant != untilPower {
@@ -193,7 +206,8 @@ func lyingFencing() Fault {
 		Restore: heedQuorum,
 		Play: func(ctx context.Context, p *Play) error {
 			p.Allow = losing(p)
-			// A candidate that has noticed it waits for the power to be off, and is started anew for each promotion that it refuses.
+			// A candidate that has noticed it waits for the power to be off, and is started anew for each promotion
+			// that it refuses.
 			p.Allow.Starts = each(refused, p.Standbys...)
 			p.Allow.Starts[p.Primary] = 2
 			p.Allow.Serve += early + 15*time.Second
@@ -201,7 +215,9 @@ func lyingFencing() Fault {
 				return err
 			}
 			began := time.Now()
-			if err := p.inject("Corosync's network of "+p.Primary+" cut", func() error { return p.Lab.CutCluster(ctx, p.Primary) }); err != nil {
+			if err := p.inject("Corosync's network of "+p.Primary+" cut", func() error {
+				return p.Lab.CutCluster(ctx, p.Primary)
+			}); err != nil {
 				return err
 			}
 			to, err := p.awaitPromotion(ctx, began, 90*time.Second)

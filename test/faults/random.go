@@ -162,10 +162,12 @@ func Draw(seed uint64) Plan {
 // longestStep keeps a run short. It is more than the cluster needs to react to a fault, and less than managerKilled.
 const longestStep = 20 * time.Second
 
-// DrawOverlapping makes the plan of a seed for a cluster that has to come back by itself: two or three faults. The first one
-// stops an instance, and each further one begins while the one before lasts, or while the cluster reacts to it.
+// DrawOverlapping makes the plan of a seed for a cluster that has to come back by itself: two or three faults. The
+// first one stops an instance, and each further one begins while the one before lasts, or while the cluster reacts to
+// it.
 //
-// No node boots within a second: it would hear of its own fencing, and Pacemaker then stays down until a person starts it.
+// No node boots within a second: it would hear of its own fencing, and Pacemaker then stays down until a person starts
+// it.
 func DrawOverlapping(seed uint64) Plan {
 	r := rand.New(rand.NewPCG(seed, 0x6f766572))
 	p := Plan{
@@ -203,14 +205,16 @@ func drawStep(r *rand.Rand, mode Mode, draws []draw) Step {
 	d := draws[i]
 	s := Step{Kind: d.kind, Target: pick(r, d.targets), Amount: d.amount.draw(r)}
 	s.Length = time.Duration(d.length.draw(r)) * time.Second
-	if s.Kind == stepFencingLies && mode == Async { // both primaries would acknowledge, and nobody could keep them from it
+	if s.Kind == stepFencingLies && mode == Async {
+		// both primaries would acknowledge, and nobody could keep them from it
 		s.Kind = stepSilentCut
 	}
 	return s
 }
 
-// kept is the plan where the agent keeps the list of standbys: commits always wait for one, unless there is none. Of two nodes each may
-// go on alone once the other is fenced, so that a fence device which lies costs what they acknowledge.
+// kept is the plan where the agent keeps the list of standbys: commits always wait for one, unless there is none. Of
+// two nodes each may go on alone once the other is fenced, so that a fence device which lies costs what they
+// acknowledge.
 func (p Plan) kept(nodes int) Plan {
 	p.Mode = Sync
 	for i := range p.Steps {
@@ -252,7 +256,8 @@ func (p Plan) String() string {
 	for _, s := range p.Steps {
 		steps = append(steps, s.String())
 	}
-	return fmt.Sprintf("%s; reboot %s, fencing %s, %d writers more; %s", p.Mode, p.Reboot, p.Fencing, p.Load.Writers, strings.Join(steps, "; "))
+	return fmt.Sprintf("%s; reboot %s, fencing %s, %d writers more; %s", p.Mode, p.Reboot, p.Fencing, p.Load.Writers,
+		strings.Join(steps, "; "))
 }
 
 // length is how long all of the plan's steps take, and what they may keep the cluster from doing.

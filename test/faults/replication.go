@@ -15,11 +15,12 @@ import (
 // cutReplication leaves corosync alone: to Pacemaker all nodes are fine.
 func cutReplication() Fault {
 	return Fault{
-		ID: "F7", Title: "only the replication between the primary and its synchronous standby cut", Must: "no failover",
+		ID: "F7", Title: "only the replication between the primary and its synchronous standby cut",
+		Must:     "no failover",
 		Variants: []string{"one standby", "every standby"},
 		Play: func(ctx context.Context, p *Play) error {
-			// Within a minute and five monitors without an answer, a standby doubts the promotion scores and shows that (see
-			// internal/agent/standby/health.go).
+			// Within a minute and five monitors without an answer, a standby doubts the promotion scores and shows that
+			// (see internal/agent/standby/health.go).
 			length := max(9*(p.monitor()+time.Second), 75*time.Second)
 			p.Allow = Allowance{Serve: promoteTime, Whole: streamTime}
 			standbys := p.Standbys[:1]
@@ -40,7 +41,8 @@ func cutReplication() Fault {
 func (p *Play) noVotes() {
 	for node, log := range p.logs() {
 		for _, v := range log.Votes {
-			p.breached(I3, "%s voted at %s, beside a primary: WAL up to %s on timeline %d", node, clock(v.At), v.Position.LSN, v.Position.Timeline)
+			p.breached(I3, "%s voted at %s, beside a primary: WAL up to %s on timeline %d", node, clock(v.At),
+				v.Position.LSN, v.Position.Timeline)
 		}
 	}
 }
@@ -61,12 +63,16 @@ func (p *Play) cutReplication(ctx context.Context, standbys []string, length tim
 	return p.inject("replication mended", func() error { return p.Lab.Unblock(ctx, p.Primary) })
 }
 
-// restartedStandbys have received nothing since their start, or say that they have received up to the begin of a segment.
+// restartedStandbys have received nothing since their start, or say that they have received up to the begin of a
+// segment.
 func restartedStandbys() Fault {
 	return Fault{
-		ID: "F12", Title: "the standbys restarted, then the primary's node destroyed", Must: "no deadlock, the right winner",
-		Variants: []string{"they stream again", "they do not stream yet", "they do not stream yet, and one lags", stoodStill},
-		Fits:     func(s Shape, variant string) bool { return !s.pair() || variant != stoodStill },
+		ID: "F12", Title: "the standbys restarted, then the primary's node destroyed",
+		Must: "no deadlock, the right winner",
+		Variants: []string{
+			"they stream again", "they do not stream yet", "they do not stream yet, and one lags", stoodStill,
+		},
+		Fits: func(s Shape, variant string) bool { return !s.pair() || variant != stoodStill },
 		Play: func(ctx context.Context, p *Play) error {
 			p.Allow = losing(p)
 			if p.Variant == stoodStill {
@@ -105,7 +111,9 @@ func restartedStandbys() Fault {
 				}
 			}
 			began = time.Now()
-			if err := p.inject("power loss of "+p.Primary, func() error { return p.Lab.KillNode(ctx, p.Primary) }); err != nil {
+			if err := p.inject("power loss of "+p.Primary, func() error {
+				return p.Lab.KillNode(ctx, p.Primary)
+			}); err != nil {
 				return err
 			}
 			_, err = p.awaitPromotion(ctx, began, p.Allow.Serve+30*time.Second)
@@ -114,8 +122,8 @@ func restartedStandbys() Fault {
 	}
 }
 
-// restart restarts an instance by hand. A monitor that comes while it is down has Pacemaker start it too; pg_ctl then finds
-// another postmaster, which is no failure as long as the instance is up.
+// restart restarts an instance by hand. A monitor that comes while it is down has Pacemaker start it too; pg_ctl then
+// finds another postmaster, which is no failure as long as the instance is up.
 func (p *Play) restart(ctx context.Context, node string) error {
 	before := len(p.logOf(node).Starts)
 	err := p.Lab.PgCtl(ctx, node, "restart")
@@ -146,8 +154,8 @@ func (p *Play) foundDown(node string, since time.Time) bool {
 // stoodStill is F12 without a restart: a standby that is there, and says nothing.
 const stoodStill = "not restarted, the postmaster of one stopped"
 
-// silentVoter has the primary's node destroyed while a standby's postmaster stands still. Its vote cannot be had until a
-// monitor has found that and the instance was started again, and nobody may wait for that: unless, with synchronous
+// silentVoter has the primary's node destroyed while a standby's postmaster stands still. Its vote cannot be had until
+// a monitor has found that and the instance was started again, and nobody may wait for that: unless, with synchronous
 // replication, it is the vote that settles it.
 func (p *Play) silentVoter(ctx context.Context) error {
 	const silence = 5 * time.Second // that a vote is waited for
@@ -158,7 +166,9 @@ func (p *Play) silentVoter(ctx context.Context) error {
 		p.Allow.Serve += p.monitor() + 30*time.Second
 		p.Allow.Starts[candidate] = refused
 	}
-	err := p.inject("SIGSTOP of the postmaster of "+silent, func() error { return p.Lab.SignalPostgres(ctx, silent, "", unix.SIGSTOP) })
+	err := p.inject("SIGSTOP of the postmaster of "+silent, func() error {
+		return p.Lab.SignalPostgres(ctx, silent, "", unix.SIGSTOP)
+	})
 	if err != nil {
 		return err
 	}
@@ -180,7 +190,8 @@ func (p *Play) silentVoter(ctx context.Context) error {
 // pausedReplay leaves the candidates with WAL that they have received and not replayed.
 func pausedReplay() Fault {
 	return Fault{
-		ID: "F14", Title: "replay paused, or much WAL to replay, on the candidates", Must: "goes on; a reason while it takes time",
+		ID: "F14", Title: "replay paused, or much WAL to replay, on the candidates",
+		Must:     "goes on; a reason while it takes time",
 		Variants: []string{"paused", "much to replay"},
 		Play: func(ctx context.Context, p *Play) error {
 			p.Allow = losing(p)
@@ -195,14 +206,18 @@ func pausedReplay() Fault {
 			}
 			if p.Variant == "much to replay" {
 				p.Allow.Serve += 60*time.Second + time.Duration(p.Size.ReplayMB)*100*time.Millisecond
-				if err := p.inject(fmt.Sprintf("%d MB of WAL", p.Size.ReplayMB), func() error { return p.writeWAL(ctx, p.Size.ReplayMB) }); err != nil {
+				if err := p.inject(fmt.Sprintf("%d MB of WAL", p.Size.ReplayMB), func() error {
+					return p.writeWAL(ctx, p.Size.ReplayMB)
+				}); err != nil {
 					return err
 				}
 			} else if err := lab.Pause(ctx, 2*time.Second); err != nil {
 				return err
 			}
 			began := time.Now()
-			if err := p.inject("power loss of "+p.Primary, func() error { return p.Lab.KillNode(ctx, p.Primary) }); err != nil {
+			if err := p.inject("power loss of "+p.Primary, func() error {
+				return p.Lab.KillNode(ctx, p.Primary)
+			}); err != nil {
 				return err
 			}
 			to, err := p.awaitPromotion(ctx, began, p.Allow.Serve+30*time.Second)
@@ -234,7 +249,8 @@ func (p *Play) resume(ctx context.Context, promoted string) error {
 // dirtyMemory makes a checkpoint impossible: whoever waits for one waits for ever.
 func dirtyMemory() Fault {
 	return Fault{
-		ID: "F15", Title: "much dirty memory, a disk that never ends a checkpoint", Must: "no wait for a checkpoint on a failover",
+		ID: "F15", Title: "much dirty memory, a disk that never ends a checkpoint",
+		Must: "no wait for a checkpoint on a failover",
 		Play: func(ctx context.Context, p *Play) error {
 			p.Allow = losing(p)
 			p.Allow.Serve += 5 * time.Second // while the WAL is written, acknowledgements are slow
@@ -250,11 +266,14 @@ func dirtyMemory() Fault {
 				}
 			}
 			began := time.Now()
-			if err := p.inject("power loss of "+p.Primary, func() error { return p.Lab.KillNode(ctx, p.Primary) }); err != nil {
+			if err := p.inject("power loss of "+p.Primary, func() error {
+				return p.Lab.KillNode(ctx, p.Primary)
+			}); err != nil {
 				return err
 			}
 			_, err := p.awaitPromotion(ctx, began, p.Allow.Serve+30*time.Second)
-			if err == nil && !p.shape().oneConfirmer(p.Mode) { // going on alone needs the checkpointer, and so does a new copy
+			if err == nil && !p.shape().oneConfirmer(p.Mode) {
+				// going on alone needs the checkpointer, and so does a new copy
 				err = p.awaitWrites(ctx, time.Now(), p.Allow.Serve)
 			}
 			for _, standby := range p.Standbys {

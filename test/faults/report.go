@@ -47,9 +47,12 @@ func (r Run) Outcome() string {
 		is   bool
 		name string
 	}{
-		{breached[I1], OutcomeLost}, {breached[I2], OutcomeSplit}, {breached[I9], OutcomeBackup}, {breached[I3], OutcomeWrong},
-		{breached[I5] || breached[I6] && r.GapOpen, OutcomeStuck}, {fenced, OutcomeFenced}, {breached[I4], OutcomeDiverged},
-		{breached[I7], OutcomeNeedless}, {breached[I6], OutcomeLate}, {breached[I8], OutcomeSilent}, {r.Error != "", OutcomeError},
+		{breached[I1], OutcomeLost}, {breached[I2], OutcomeSplit}, {breached[I9], OutcomeBackup},
+		{breached[I3], OutcomeWrong},
+		{breached[I5] || breached[I6] && r.GapOpen, OutcomeStuck}, {fenced, OutcomeFenced},
+		{breached[I4], OutcomeDiverged},
+		{breached[I7], OutcomeNeedless}, {breached[I6], OutcomeLate}, {breached[I8], OutcomeSilent},
+		{r.Error != "", OutcomeError},
 	} {
 		if step.is {
 			return step.name
@@ -68,7 +71,8 @@ func (r Run) Lines() []string {
 	if r.GapOpen {
 		gap = "> " + gap
 	}
-	lines := []string{fmt.Sprintf("%s, %s, %s, round %d, seed %d: %s; primary %s -> %s, write gap %s, %.0f s in all", name, r.Mode, r.Agent,
+	lines := []string{fmt.Sprintf("%s, %s, %s, round %d, seed %d: %s; primary %s -> %s, write gap %s, %.0f s in all",
+		name, r.Mode, r.Agent,
 		r.Round, r.Seed, r.Outcome(), orDash(r.Before), orDash(r.After), gap, r.Took)}
 	for _, f := range r.Findings {
 		lines = append(lines, fmt.Sprintf("  %s  %s", f.Invariant, f.Figure))
@@ -112,7 +116,9 @@ func (r *Report) Text() string {
 	for _, k := range order {
 		rows = append(rows, append([]string{k.fault, groups[k][0].Title, string(k.mode), k.agent}, cells(groups[k])...))
 	}
-	header := []string{"", "fault", "mode", "agent", "runs", "write gap", "range", "lost", "in doubt", "outcome", "breaches"}
+	header := []string{
+		"", "fault", "mode", "agent", "runs", "write gap", "range", "lost", "in doubt", "outcome", "breaches",
+	}
 	return scenario.Table(header, rows)
 }
 
@@ -139,7 +145,10 @@ func cells(runs []Run) []string {
 		spread = fmt.Sprintf("%.1f to %.1f", gaps[0], gaps[len(gaps)-1])
 	}
 	none := strings.TrimSpace(counts(breaches))
-	return []string{fmt.Sprint(len(runs)), median, spread, fmt.Sprint(lost), fmt.Sprint(doubt), strings.TrimSpace(counts(outcomes)), none}
+	return []string{
+		fmt.Sprint(len(runs)), median, spread, fmt.Sprint(lost), fmt.Sprint(doubt),
+		strings.TrimSpace(counts(outcomes)), none,
+	}
 }
 
 // Breaches counts those of each invariant over all runs, and the runs that could not be played.

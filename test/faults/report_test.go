@@ -38,7 +38,9 @@ func TestOutcomeIsTheWorst(t *testing.T) {
 
 func TestReport(t *testing.T) {
 	r := Report{Runs: []Run{
-		{Fault: "F1", Title: "a crash", Mode: Sync, Agent: "pgsqlms", Gap: 3, Counts: Counts{Acknowledged: 10, InDoubt: 1}},
+		{Fault: "F1", Title: "a crash", Mode: Sync, Agent: "pgsqlms", Gap: 3, Counts: Counts{
+			Acknowledged: 10, InDoubt: 1,
+		}},
 		{Fault: "F1", Title: "a crash", Mode: Sync, Agent: "pgsqlms", Gap: 5, Counts: Counts{InDoubt: 2}},
 		{Fault: "F1", Title: "a crash", Mode: Sync, Agent: "paf", Gap: 60, GapOpen: true, Counts: Counts{Lost: 7},
 			Findings: []Finding{{Invariant: I1, Breaches: []Breach{breach(I1, "gone")}}}},
@@ -53,7 +55,8 @@ func TestReport(t *testing.T) {
 		rows = append(rows, row)
 	}
 	require.Len(t, rows, 5)
-	assert.Equal(t, []string{"F1", "a crash", "sync", "pgsqlms", "2", "4.0 s", "3.0 to 5.0", "0", "3", "ok:2", "0"}, rows[2])
+	assert.Equal(t, []string{"F1", "a crash", "sync", "pgsqlms", "2", "4.0 s", "3.0 to 5.0", "0", "3", "ok:2", "0"},
+		rows[2])
 	assert.Equal(t, []string{"F1", "a crash", "sync", "paf", "1", "-", "-", "7", "0", "lost:1", "I1:1"}, rows[3])
 	assert.Equal(t, []string{"F2", "another", "async", "pgsqlms", "1", "-", "-", "0", "0", "error:1", "0"}, rows[4])
 	total, text := r.Breaches()
@@ -102,7 +105,8 @@ func TestEveryScenarioSaysWhatItIs(t *testing.T) {
 
 func TestEveryRoundPlaysEveryStep(t *testing.T) {
 	f := everyStep("x", []string{"promote-begin", "stop-begin", "start-up"})
-	assert.Equal(t, []string{"promote-begin kill", "promote-begin node", "stop-begin node", "start-up node"}, f.Variants)
+	assert.Equal(t, []string{"promote-begin kill", "promote-begin node", "stop-begin node", "start-up node"},
+		f.Variants)
 	assert.Equal(t, 8, f.plays(2))
 	for seed := range uint64(5) {
 		assert.Equal(t, "promote-begin kill", f.variant(0, seed))
@@ -114,10 +118,13 @@ func TestEveryRoundPlaysEveryStep(t *testing.T) {
 	assert.Empty(t, Fault{}.variant(5, 1))
 }
 
-// One round of a scenario plays another variant with another seed, and as many rounds as there are variants play all of them.
+// One round of a scenario plays another variant with another seed, and as many rounds as there are variants play all of
+// them.
 func TestTheSeedChoosesTheVariant(t *testing.T) {
 	f := Fault{Variants: []string{"a", "b", "c"}}
-	begins := map[uint64]string{0: "a", 1: "b", 2: "c", 3: "a", 7: "b", math.MaxUint64: f.Variants[uint64(math.MaxUint64)%3]}
+	begins := map[uint64]string{
+		0: "a", 1: "b", 2: "c", 3: "a", 7: "b", math.MaxUint64: f.Variants[uint64(math.MaxUint64)%3],
+	}
 	for seed, first := range begins {
 		assert.Equal(t, first, f.variant(0, seed), seed)
 		seen := map[string]bool{}
@@ -126,7 +133,9 @@ func TestTheSeedChoosesTheVariant(t *testing.T) {
 		}
 		assert.Len(t, seen, len(f.Variants), seed)
 	}
-	assert.Equal(t, []string{"b", "c", "a", "b"}, []string{f.variant(0, 1), f.variant(1, 1), f.variant(2, 1), f.variant(3, 1)})
+	assert.Equal(t, []string{"b", "c", "a", "b"}, []string{
+		f.variant(0, 1), f.variant(1, 1), f.variant(2, 1), f.variant(3, 1),
+	})
 	only, err := OnlyVariants([]Fault{f}, "c")
 	require.NoError(t, err)
 	assert.Equal(t, "c", only[0].variant(0, 1))

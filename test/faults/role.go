@@ -16,7 +16,8 @@ import (
 func takenBack() Fault {
 	const rounds = 5
 	return Fault{
-		ID: "F25", Title: "a move taken back while the old primary is already demoted, 5 times", Must: "one promotion each, and none refused",
+		ID: "F25", Title: "a move taken back while the old primary is already demoted, 5 times",
+		Must:  "one promotion each, and none refused",
 		Bound: 10 * time.Minute,
 		Play: func(ctx context.Context, p *Play) error {
 			p.Allow = moving(rounds)
@@ -41,7 +42,9 @@ func (p *Play) moveTakenBack(ctx context.Context) error {
 	target := p.Standbys[p.Rand.IntN(len(p.Standbys))]
 	p.Allow.Starts[p.Primary]++
 	before, demotions := len(p.promotions()), p.demotions(p.Primary)
-	if err := p.inject("move from "+p.Primary+" to "+target, func() error { return p.Lab.StartMove(ctx, target) }); err != nil {
+	if err := p.inject("move from "+p.Primary+" to "+target, func() error {
+		return p.Lab.StartMove(ctx, target)
+	}); err != nil {
 		return err
 	}
 	err := lab.Await(ctx, 60*time.Second, 20*time.Millisecond, func(context.Context) error {
@@ -70,7 +73,8 @@ func (p *Play) moveTakenBack(ctx context.Context) error {
 
 // demotions counts those that Pacemaker has seen succeed on a node.
 func (p *Play) demotions(node string) int {
-	return strings.Count(strings.ToLower(p.logged(node, logPacemaker)), "result of demote operation for pgsqld on "+node+": ok")
+	return strings.Count(strings.ToLower(p.logged(node, logPacemaker)), "result of demote operation for pgsqld on "+
+		node+": ok")
 }
 
 // mutedCandidate keeps the best standby from telling anybody anything: attributes are how votes and scores travel.
@@ -83,15 +87,19 @@ func mutedCandidate() Fault {
 			candidate := p.Standbys[0]
 			p.Allow = losing(p)
 			p.Allow.Starts[candidate] = 2
-			p.Allow.Fencings[candidate] = 1   // Pacemaker's controller leaves the cluster when it waits for the attribute manager too long
+			// Pacemaker's controller leaves the cluster when it waits for the attribute manager too long
+			p.Allow.Fencings[candidate] = 1
 			p.Allow.Serve += 45 * time.Second // 25 s of them for the attribute manager, which may only be slow
-			if p.Mode == Sync {               // the candidate's vote settles it, or the old primary's, which is back after its reboot
+			if p.Mode == Sync {
+				// the candidate's vote settles it, or the old primary's, which is back after its reboot
 				p.Allow.Serve += 40 * time.Second
 				p.Allow.Starts[p.Standbys[1]] = 2
 			} else {
 				p.Allow.Forked = []string{candidate} // not forked, but its vote reaches nobody, and nobody waits for it
 			}
-			if err := p.inject("SIGSTOP of the attribute manager of "+candidate, func() error { return p.signalManager(ctx, candidate, unix.SIGSTOP) }); err != nil {
+			if err := p.inject("SIGSTOP of the attribute manager of "+candidate, func() error {
+				return p.signalManager(ctx, candidate, unix.SIGSTOP)
+			}); err != nil {
 				return err
 			}
 			began := time.Now()
@@ -111,8 +119,8 @@ func mutedCandidate() Fault {
 	}
 }
 
-// coordinatorLast has Pacemaker's coordinator be neither the primary nor the best standby. One whose attribute manager hangs
-// decides nothing at all, and leaves the cluster after half a minute: no agent is asked then.
+// coordinatorLast has Pacemaker's coordinator be neither the primary nor the best standby. One whose attribute manager
+// hangs decides nothing at all, and leaves the cluster after half a minute: no agent is asked then.
 func (p *Play) coordinatorLast(ctx context.Context) error {
 	status, err := p.Lab.Status(ctx)
 	if err != nil {
@@ -128,7 +136,8 @@ func (p *Play) coordinatorLast(ctx context.Context) error {
 			return err
 		}
 		for n, score := range []string{"990", "1000"} {
-			if err := p.anywhere(ctx, "attrd_updater", "-n", "master-"+lab.Resource, "-N", p.Standbys[n], "-U", score); err != nil {
+			if err := p.anywhere(ctx, "attrd_updater", "-n", "master-"+lab.Resource, "-N", p.Standbys[n], "-U",
+				score); err != nil {
 				return err
 			}
 		}

@@ -137,7 +137,8 @@ func operations(agent string, monitor time.Duration) []lab.Op {
 // Play plays a scenario once. After a failure the evidence is kept and the cluster thrown away, so that the next one
 // begins with a new one. It returns an error only when ctx has ended or nothing can be played at all.
 func (r *Runner) Play(ctx context.Context, f Fault, mode Mode, round int, seed uint64) (Run, error) {
-	run := Run{Agent: agentName(r.options.Agent), Fault: f.ID, Title: f.Title, Variant: f.variant(round, seed), Mode: mode, Round: round + 1,
+	run := Run{Agent: agentName(r.options.Agent), Fault: f.ID, Title: f.Title, Variant: f.variant(round, seed),
+		Mode: mode, Round: round + 1,
 		Seed: seed, Begun: time.Now()}
 	say := func(text string) { r.options.Say(fmt.Sprintf("%s %s: %s", f.ID, mode, text)) }
 	config := f.Needs.on(r.config)
@@ -163,8 +164,8 @@ func (r *Runner) Play(ctx context.Context, f Fault, mode Mode, round int, seed u
 	return run, r.afterwards(ctx, f, p, &run)
 }
 
-// healthy returns the existing cluster, or replaces it if it is not healthy: what an earlier scenario left behind is no finding of
-// the next one. A new cluster that is not healthy is an error.
+// healthy returns the existing cluster, or replaces it if it is not healthy: what an earlier scenario left behind is no
+// finding of the next one. A new cluster that is not healthy is an error.
 func (r *Runner) healthy(ctx context.Context, mode Mode, say func(string)) (*lab.Lab, error) {
 	used := r.stand.lab != nil
 	l, err := r.stand.ready(ctx, mode)
@@ -221,7 +222,8 @@ func (r *Runner) course(whole context.Context, f Fault, p *Play, run *Run) {
 	run.conclude(evidence, p.Allow)
 }
 
-// begin makes everything ready for the fault: the backup, the scenario's own preparations, the table, the workload, the marks in the logs.
+// begin makes everything ready for the fault: the backup, the scenario's own preparations, the table, the workload, the
+// marks in the logs.
 func (r *Runner) begin(ctx context.Context, f Fault, p *Play) error {
 	if err := p.look(ctx); err != nil {
 		return err
@@ -241,7 +243,8 @@ func (r *Runner) begin(ctx context.Context, f Fault, p *Play) error {
 			return fmt.Errorf("after preparing: %w", err)
 		}
 	}
-	sql := "drop table if exists " + table + "; create table " + table + " (id bigint primary key, writer text not null)"
+	sql := "drop table if exists " + table + "; create table " + table +
+		" (id bigint primary key, writer text not null)"
 	if _, err := p.Lab.SQL(ctx, p.Primary, sql); err != nil {
 		return err
 	}
@@ -377,8 +380,8 @@ func (r *Runner) plan(seed uint64) Plan {
 	return Draw(seed)
 }
 
-// Randomly plays what chance draws, one seed after the other, so that any run can be played again alone: so many runs, or
-// until an instant, whatever comes first; 0 and the zero time set no bound.
+// Randomly plays what chance draws, one seed after the other, so that any run can be played again alone: so many runs,
+// or until an instant, whatever comes first; 0 and the zero time set no bound.
 func (r *Runner) Randomly(ctx context.Context, runs int, until time.Time, done func(Run)) error {
 	for i := 0; runs == 0 || i < runs; i++ {
 		if !until.IsZero() && time.Now().After(until) {

@@ -7,11 +7,12 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// secondSite is a cluster that was the active site and has become the standby of another one. Its record and its promotion scores
-// still name a primary of its own.
+// secondSite is a cluster that was the active site and has become the standby of another one. Its record and its
+// promotion scores still name a primary of its own.
 func secondSite() Fault {
 	return Fault{
-		ID: "F38", Title: "the cluster follows the primary of another site, then the link between the sites fails", Must: "no node is promoted",
+		ID: "F38", Title: "the cluster follows the primary of another site, then the link between the sites fails",
+		Must:  "no node is promoted",
 		Needs: Shape{OtherSite: true, Manual: true}, Spoils: true,
 		Prepare: func(ctx context.Context, p *Play) error {
 			if err := p.Lab.StartOtherSite(ctx, p.Primary); err != nil {
@@ -34,11 +35,14 @@ func secondSite() Fault {
 			if err := p.awaitStreaming(ctx, p.nodes()...); err != nil {
 				return breach(I5, "not all nodes follow the other site: %v", err)
 			}
-			if err := p.inject("the link between the sites cut", func() error { return p.Lab.BlockPort(ctx, lab.OtherSite, "", pgPort) }); err != nil {
+			if err := p.inject("the link between the sites cut", func() error {
+				return p.Lab.BlockPort(ctx, lab.OtherSite, "", pgPort)
+			}); err != nil {
 				return err
 			}
 			// As in F7: so long it takes until standbys believe that there is no primary.
-			if err := p.staysStandby(ctx, max(9*(p.monitor()+time.Second), 75*time.Second), "when the link to the other site failed"); err != nil {
+			if err := p.staysStandby(ctx, max(9*(p.monitor()+time.Second), 75*time.Second),
+				"when the link to the other site failed"); err != nil {
 				return err
 			}
 			if n := p.refusedPromotions(); n > 1 {
@@ -49,8 +53,8 @@ func secondSite() Fault {
 	}
 }
 
-// changeSites is the planned change: the cluster's PostgreSQL is stopped, the other site promoted, and every node made its standby.
-// What is in the nodes' logs so far is not the cluster's doing.
+// changeSites is the planned change: the cluster's PostgreSQL is stopped, the other site promoted, and every node made
+// its standby. What is in the nodes' logs so far is not the cluster's doing.
 func (p *Play) changeSites(ctx context.Context) error {
 	if err := p.targetRole(ctx, "Stopped"); err != nil {
 		return err
@@ -60,7 +64,9 @@ func (p *Play) changeSites(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := p.inject("the other site promoted", func() error { return p.Lab.PgCtl(ctx, lab.OtherSite, "promote") }); err != nil {
+	if err := p.inject("the other site promoted", func() error {
+		return p.Lab.PgCtl(ctx, lab.OtherSite, "promote")
+	}); err != nil {
 		return err
 	}
 	err := p.inject("all nodes made standbys of the other site", func() error {
@@ -72,7 +78,8 @@ func (p *Play) changeSites(ctx context.Context) error {
 
 func (p *Play) targetRole(ctx context.Context, role string) error {
 	return p.inject("target-role "+role, func() error {
-		return p.anywhere(ctx, "crm_resource", "--resource", lab.CloneResource, "--meta", "--set-parameter", "target-role", "--parameter-value", role)
+		return p.anywhere(ctx, "crm_resource", "--resource", lab.CloneResource, "--meta", "--set-parameter",
+			"target-role", "--parameter-value", role)
 	})
 }
 

@@ -52,8 +52,9 @@ func withParam(c lab.Config, name, value string) lab.Config {
 
 func shapeOf(c lab.Config) Shape {
 	s := Shape{
-		Nodes: cmp.Or(c.Nodes, 3), KeepList: c.Params[metadata.Sync], HostList: c.HostList, WALVolume: c.WALVolume, OtherSite: c.OtherSite,
-		Manual: !c.Init, NoRepair: c.Params[metadata.Repair] == metadata.RepairOff,
+		Nodes: cmp.Or(c.Nodes, 3), KeepList: c.Params[metadata.Sync], HostList: c.HostList, WALVolume: c.WALVolume,
+		OtherSite: c.OtherSite,
+		Manual:    !c.Init, NoRepair: c.Params[metadata.Repair] == metadata.RepairOff,
 	}
 	switch {
 	case s.KeepList == lab.SyncOff:
@@ -67,7 +68,8 @@ func shapeOf(c lab.Config) Shape {
 // unaided says that the cluster is to come back without a person.
 func (s Shape) unaided() bool { return !s.Manual && !s.NoRepair }
 
-// clientNetwork says that the virtual IP has an interface of its own. In the manual setup the standbys stream through that address.
+// clientNetwork says that the virtual IP has an interface of its own. In the manual setup the standbys stream through
+// that address.
 func (s Shape) clientNetwork() bool { return !s.Manual && !s.HostList }
 
 func (s Shape) String() string {

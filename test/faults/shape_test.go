@@ -10,7 +10,8 @@ import (
 
 func TestWhatNeedsASecondStandbyIsLeftOutAndNamed(t *testing.T) {
 	_, leftOut := Shape{Nodes: 2}.Playable(Catalogue())
-	assert.Equal(t, []string{"F10", "F11", "F13", "F22", "F23", "F26", "F30", "F31", "F32", "F33", "F34", "F35", "F36", "F37"}, leftOut)
+	assert.Equal(t, []string{"F10", "F11", "F13", "F22", "F23", "F26", "F30", "F31", "F32", "F33", "F34", "F35", "F36",
+		"F37"}, leftOut)
 	kept, _ := Shape{Nodes: 3}.Playable(Catalogue())
 	assert.Equal(t, IDs(Catalogue()), IDs(kept))
 }
@@ -28,7 +29,8 @@ func TestEitherOfTwoNodesMayBeFencedAfterACut(t *testing.T) {
 
 func TestAScenarioGetsTheClusterThatItNeeds(t *testing.T) {
 	needs := Shape{Nodes: 5, KeepList: "prefer"}
-	assert.Equal(t, Shape{Nodes: 5, KeepList: "prefer", HostList: true, Manual: true}, shapeOf(needs.on(lab.Config{HostList: true})))
+	assert.Equal(t, Shape{Nodes: 5, KeepList: "prefer", HostList: true, Manual: true},
+		shapeOf(needs.on(lab.Config{HostList: true})))
 	strict := lab.Config{Nodes: 2, Params: map[string]string{"sync": "strict"}}
 	assert.Equal(t, Shape{Nodes: 5, KeepList: "strict", Manual: true}, shapeOf(needs.on(strict)))
 	assert.Equal(t, strict, Shape{}.on(strict))

@@ -81,7 +81,8 @@ func (s *stand) setMode(ctx context.Context, mode Mode) error {
 	}
 	want := map[Mode]string{Sync: "quorum", Async: "async"}[mode]
 	err = lab.Await(ctx, 20*time.Second, 100*time.Millisecond, func(ctx context.Context) error {
-		others, err := s.lab.SQL(ctx, primary, "select count(*) from pg_stat_replication where sync_state <> '"+want+"'")
+		others, err := s.lab.SQL(ctx, primary,
+			"select count(*) from pg_stat_replication where sync_state <> '"+want+"'")
 		if err != nil || others != "0" {
 			return errors.Join(fmt.Errorf("%s standbys whose state is not %s", others, want), err)
 		}

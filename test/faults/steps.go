@@ -16,9 +16,11 @@ import (
 
 // The agent's failpoints, in a binary that is built with the tag failpoint.
 const (
-	failpointFile = "/run/resource-agents/pgsqlms-failpoint" // "NAME WHAT [ACTION]": what is to happen, once, and in which action alone
-	failpointHit  = failpointFile + ".hit"                   // NAME: it stands there and waits for its node to be killed
-	failpointSet  = failpointFile + ".set"                   // the runner's own: this node has not lost its power since
+	// "NAME WHAT [ACTION]": what is to happen, once, and in which action alone
+	failpointFile = "/run/resource-agents/pgsqlms-failpoint"
+	// NAME: it stands there and waits for its node to be killed
+	failpointHit = failpointFile + ".hit"
+	failpointSet = failpointFile + ".set" // the runner's own: this node has not lost its power since
 )
 
 // What happens at a failpoint.
@@ -59,7 +61,8 @@ func WithFailpoints(faults []Fault, binary string, names []string) []Fault {
 // StepsID is the scenario that needs an agent with failpoints.
 const StepsID = "F19"
 
-// killing is one of F19's variants: what is killed at which failpoint, and in which of the agent's actions, if not in any.
+// killing is one of F19's variants: what is killed at which failpoint, and in which of the agent's actions, if not in
+// any.
 type killing struct{ point, what, within string }
 
 func (k killing) String() string {
@@ -79,8 +82,8 @@ func killingOf(variant string) (k killing) {
 	return k
 }
 
-// afterDemotion is the action that starts the old primary of a switchover, and thereDemoted are the failpoints of a start that it
-// comes by.
+// afterDemotion is the action that starts the old primary of a switchover, and thereDemoted are the failpoints of a
+// start that it comes by.
 const afterDemotion = "monitor"
 
 var thereDemoted = []string{"start-signal", "start-launched"}
@@ -100,8 +103,9 @@ func comesBy(s Shape, variant string) bool {
 	}
 }
 
-// stepsOf are the variants for each failpoint. The agent is not killed in a start or a stop: Pacemaker bans the node for the one
-// and fences it for the other, whatever the agent does. A monitor that is killed at the same place is neither.
+// stepsOf are the variants for each failpoint. The agent is not killed in a start or a stop: Pacemaker bans the node
+// for the one and fences it for the other, whatever the agent does. A monitor that is killed at the same place is
+// neither.
 func stepsOf(names []string) []string {
 	var variants []string
 	for _, name := range names {
@@ -120,7 +124,8 @@ func stepsOf(names []string) []string {
 // everyStep has a variant for each failpoint and what happens there. All of them are one round.
 func everyStep(binary string, names []string) Fault {
 	return Fault{
-		ID: StepsID, Title: "the agent killed, and its node, at every step of promote, demote and notify", Must: "always converges",
+		ID: StepsID, Title: "the agent killed, and its node, at every step of promote, demote and notify",
+		Must:     "always converges",
 		Variants: stepsOf(names), Every: true, Fits: comesBy,
 		// Nobody waits for a vote otherwise, and there is no list, so that the agent does not come by.
 		SyncOnly: stepsOf(slices.DeleteFunc(slices.Clone(names), func(name string) bool {
@@ -132,7 +137,8 @@ func everyStep(binary string, names []string) Fault {
 			k := killingOf(p.Variant)
 			nodes := p.nodes()
 			p.Allow = Allowance{
-				AsyncLoss: k.what == killNode, Promotions: Range{1, 5}, Starts: each(5, nodes...), Fencings: map[string]int{},
+				AsyncLoss: k.what == killNode, Promotions: Range{1, 5}, Starts: each(5, nodes...),
+				Fencings:  map[string]int{},
 				Diverging: nil, Serve: 90 * time.Second, Whole: 2 * streamTime, Silent: true,
 			}
 			triggers := p.triggersOf(ctx, k)
@@ -221,7 +227,8 @@ func (p *Play) clearFailpoint(ctx context.Context) error {
 		if !power[node].Powered {
 			continue
 		}
-		if _, err := p.Lab.Run(ctx, node, "rm", "-f", failpointFile, failpointHit, failpointSet); err != nil && ctx.Err() == nil {
+		if _, err := p.Lab.Run(ctx, node, "rm", "-f", failpointFile, failpointHit, failpointSet); err != nil &&
+			ctx.Err() == nil {
 			p.note("%v", err) // it may just be losing its power
 		}
 	}

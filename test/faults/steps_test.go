@@ -33,7 +33,8 @@ func quoted(t *testing.T, glob, pattern string) []string {
 	return slices.Sorted(maps.Keys(found))
 }
 
-// A failpoint of the agent that is not in its list is never played, and one in the list that nobody hits is never come by.
+// A failpoint of the agent that is not in its list is never played, and one in the list that nobody hits is never come
+// by.
 func TestFailpointsAreListed(t *testing.T) {
 	hit := quotedInAgent(t, `failpoint\.Hit\("([^"]*)"\)`)
 	assert.Equal(t, hit, quoted(t, "../../internal/failpoint/on.go", `"([a-z]+-[a-z]+)"`))
@@ -42,12 +43,13 @@ func TestFailpointsAreListed(t *testing.T) {
 	}
 }
 
-// A start that is killed bans its node, whatever the agent does, and a stop has it fenced. A monitor that starts PostgreSQL is
-// killed at the same places.
+// A start that is killed bans its node, whatever the agent does, and a stop has it fenced. A monitor that starts
+// PostgreSQL is killed at the same places.
 func TestVariantsOfSteps(t *testing.T) {
 	f := everyStep("agent", []string{"start-signal", "start-launched", "start-up", pointHold, "stop-down"})
 	assert.Equal(t, []string{
-		"start-signal kill in monitor", "start-signal node", "start-launched kill in monitor", "start-launched node", "start-up node",
+		"start-signal kill in monitor", "start-signal node", "start-launched kill in monitor", "start-launched node",
+		"start-up node",
 		"promote-hold kill", "promote-hold node", "stop-down node",
 	}, f.Variants)
 }
@@ -57,7 +59,8 @@ func TestStepsOfAMode(t *testing.T) {
 	all := everyStep("agent", []string{"promote-begin", pointHold})
 	sync, ok := all.in(Sync)
 	assert.True(t, ok)
-	assert.Equal(t, []string{"promote-begin kill", "promote-begin node", "promote-hold kill", "promote-hold node"}, sync.Variants)
+	assert.Equal(t, []string{"promote-begin kill", "promote-begin node", "promote-hold kill", "promote-hold node"},
+		sync.Variants)
 	async, ok := all.in(Async)
 	assert.True(t, ok)
 	assert.Equal(t, []string{"promote-begin kill", "promote-begin node"}, async.Variants)
@@ -130,7 +133,8 @@ func TestTriggersOfAFailpoint(t *testing.T) {
 	assert.Equal(t, []string{"power loss of the primary, its best standby starved"}, names(pointAside))
 	assert.Equal(t, names(pointAside), names(pointBoth))
 	assert.Equal(t, []string{"power loss of the primary, a standby out of service"}, names(pointHold))
-	assert.Equal(t, []string{"power loss of the primary, and of the next one, which nobody can follow"}, names(pointSkipped))
+	assert.Equal(t, []string{"power loss of the primary, and of the next one, which nobody can follow"},
+		names(pointSkipped))
 }
 
 // quotedInAgent is quoted for all packages of the agent.

@@ -14,7 +14,8 @@ import (
 
 const walPage = 8192
 
-// damagedWAL is a primary whose crash recovery ends early. Started where it was, it would go on with a shorter WAL on the same timeline.
+// damagedWAL is a primary whose crash recovery ends early. Started where it was, it would go on with a shorter WAL on
+// the same timeline.
 func damagedWAL() Fault {
 	return Fault{
 		ID: "F31", Title: "a page of the primary's WAL since its last checkpoint damaged, its postmaster killed",
@@ -23,18 +24,23 @@ func damagedWAL() Fault {
 		Prepare: func(ctx context.Context, p *Play) error { return p.crashedLately(ctx, false) },
 		Play: func(ctx context.Context, p *Play) error {
 			p.Allow = Allowance{
-				Promotions: Exactly(1), Starts: each(2, p.Primary), // as a standby, and again if its own promotion is refused
+				// as a standby, and again if its own promotion is refused
+				Promotions: Exactly(1), Starts: each(2, p.Primary),
 				Diverging: []string{p.Primary}, Serve: p.monitor() + promoteTime, Whole: streamTime,
 			}
 			file, offset, err := p.pageBeforeCommits(ctx)
 			if err != nil {
 				return err
 			}
-			if err := p.inject(fmt.Sprintf("the page at %d of %s zeroed", offset, filepath.Base(file)), func() error { return zeroPage(file, offset) }); err != nil {
+			if err := p.inject(fmt.Sprintf("the page at %d of %s zeroed", offset, filepath.Base(file)), func() error {
+				return zeroPage(file, offset)
+			}); err != nil {
 				return err
 			}
 			began := time.Now()
-			if err := p.inject("kill -9 of the postmaster of "+p.Primary, func() error { return p.Lab.KillPostgres(ctx, p.Primary) }); err != nil {
+			if err := p.inject("kill -9 of the postmaster of "+p.Primary, func() error {
+				return p.Lab.KillPostgres(ctx, p.Primary)
+			}); err != nil {
 				return err
 			}
 			to, err := p.awaitPromotion(ctx, began, p.Allow.Serve+30*time.Second)
@@ -50,11 +56,12 @@ func damagedWAL() Fault {
 	}
 }
 
-// pageBeforeCommits finds a page of the primary's WAL that lies after its last checkpoint and before acknowledged commits. PostgreSQL
-// does not write it again, and every standby has it.
+// pageBeforeCommits finds a page of the primary's WAL that lies after its last checkpoint and before acknowledged
+// commits. PostgreSQL does not write it again, and every standby has it.
 func (p *Play) pageBeforeCommits(ctx context.Context) (file string, offset int64, err error) {
 	fill := fmt.Sprintf("select pg_logical_emit_message(true, 'fill', repeat('x', %d))", 2*walPage)
-	out, err := p.Lab.SQL(ctx, p.Primary, "checkpoint; "+fill+"; select * from pg_walfile_name_offset(pg_current_wal_insert_lsn())")
+	out, err := p.Lab.SQL(ctx, p.Primary,
+		"checkpoint; "+fill+"; select * from pg_walfile_name_offset(pg_current_wal_insert_lsn())")
 	if err != nil {
 		return "", 0, err
 	}
@@ -71,7 +78,8 @@ func (p *Play) pageBeforeCommits(ctx context.Context) (file string, offset int64
 			return "", 0, err
 		}
 	}
-	return filepath.Join(p.Lab.DataDir(p.Primary), "pg_wal", name), offset - offset%walPage, p.awaitWrites(ctx, time.Now(), 15*time.Second)
+	return filepath.Join(p.Lab.DataDir(p.Primary), "pg_wal", name), offset - offset%walPage,
+		p.awaitWrites(ctx, time.Now(), 15*time.Second)
 }
 
 func zeroPage(file string, offset int64) error {
@@ -155,7 +163,9 @@ func (p *Play) snapshot(ctx context.Context) error {
 func (p *Play) hangReported(ctx context.Context) error {
 	began := time.Now()
 	err := p.eachOf([]string{p.Primary, p.Standbys[0]}, func(node string) error {
-		return lab.Await(ctx, reportTime, 500*time.Millisecond, func(ctx context.Context) error { return p.statusEnds(ctx, node, 1) })
+		return lab.Await(ctx, reportTime, 500*time.Millisecond, func(ctx context.Context) error {
+			return p.statusEnds(ctx, node, 1)
+		})
 	})
 	switch {
 	case err == nil:
@@ -170,7 +180,8 @@ func (p *Play) hangReported(ctx context.Context) error {
 func (p *Play) statusEnds(ctx context.Context, node string, code int) error {
 	result, err := p.Lab.Exec(ctx, node, lab.ExecOptions{}, "pgsqlms", "status")
 	if err == nil && result.Code != code {
-		err = fmt.Errorf("pgsqlms status on %s ends with %d, not %d: %s", node, result.Code, code, strings.Join(strings.Fields(result.Stdout+result.Stderr), " "))
+		err = fmt.Errorf("pgsqlms status on %s ends with %d, not %d: %s", node, result.Code, code,
+			strings.Join(strings.Fields(result.Stdout+result.Stderr), " "))
 	}
 	return err
 }

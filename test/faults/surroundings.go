@@ -109,7 +109,8 @@ func (p *Play) troubleShown(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		said = status.Nodes[p.Primary].Attributes[crm.StatusAttribute(lab.Resource)] + strings.Join(status.Failures, "; ")
+		said = status.Nodes[p.Primary].Attributes[crm.StatusAttribute(lab.Resource)] +
+			strings.Join(status.Failures, "; ")
 		if said == "" {
 			return errors.New("crm_mon shows nothing of it")
 		}
@@ -149,8 +150,8 @@ func (p *Play) localMethod(ctx context.Context, node, from, to string) error {
 	return p.ifPowered(ctx, node, localMethod(p.Lab, from, to))
 }
 
-// localMethod is a shell's script that changes how local connections are let in. The server reads it by a signal: it may not be
-// one that answers.
+// localMethod is a shell's script that changes how local connections are let in. The server reads it by a signal: it
+// may not be one that answers.
 func localMethod(l *lab.Lab, from, to string) string {
 	return fmt.Sprintf(`sed -i 's/^\(local  *all .*\) %s$/\1 %s/' %s/pg_hba.conf
 pid=$(head -n 1 %s/postmaster.pid 2>/dev/null) && grep -qx postgres "/proc/$pid/comm" && kill -HUP "$pid" || true`, from, to, l.PGConf(), l.PGData())
@@ -172,7 +173,8 @@ func (p *Play) correctHost(ctx context.Context, node string) error {
 }
 
 func (p *Play) setHost(ctx context.Context, value string) error {
-	return p.anywhere(ctx, "crm_resource", "--resource", lab.Resource, "--set-parameter", "pghost", "--parameter-value", value)
+	return p.anywhere(ctx, "crm_resource", "--resource", lab.Resource, "--set-parameter", "pghost",
+		"--parameter-value", value)
 }
 
 // ifPowered runs a shell's commands on a node, unless it has no power.

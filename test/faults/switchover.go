@@ -9,17 +9,20 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// moving is what so many switchovers allow. A demotion shuts PostgreSQL down cleanly, so that no start of it is a crash recovery.
+// moving is what so many switchovers allow. A demotion shuts PostgreSQL down cleanly, so that no start of it is a crash
+// recovery.
 func moving(switchovers int) Allowance {
 	return Allowance{
-		Promotions: Exactly(switchovers), Starts: map[string]int{}, Recoveries: map[string]int{}, Serve: promoteTime, Whole: streamTime,
+		Promotions: Exactly(switchovers), Starts: map[string]int{}, Recoveries: map[string]int{}, Serve: promoteTime,
+		Whole: streamTime,
 	}
 }
 
 // manySwitchovers moves the role about under load. Every seventh is one that must not be made: its target is starved.
 func manySwitchovers() Fault {
 	return Fault{
-		ID: "F18", Title: "switchovers under load, every seventh to a starved standby", Must: "each one timeline; unsafe ones cancelled and the old primary back",
+		ID: "F18", Title: "switchovers under load, every seventh to a starved standby",
+		Must:  "each one timeline; unsafe ones cancelled and the old primary back",
 		Bound: 2 * time.Hour,
 		Prepare: func(_ context.Context, p *Play) error {
 			p.Load = Load{Writers: 2, Every: 2 * time.Millisecond, Payload: 500}
@@ -40,11 +43,13 @@ func manySwitchovers() Fault {
 	}
 }
 
-// restartedHandover is a planned handover whose transition Pacemaker computes anew, when the primary is down already. With a node
-// off, only the old primary's word of where its WAL ends proves that nothing is missing.
+// restartedHandover is a planned handover whose transition Pacemaker computes anew, when the primary is down already.
+// With a node off, only the old primary's word of where its WAL ends proves that nothing is missing.
 func restartedHandover() Fault {
 	return Fault{
-		ID: "F36", Title: "one of four nodes off, the primary's node put into standby mode, and a node attribute changed meanwhile",
+		ID: "F36",
+		Title: "one of four nodes off, the primary's node put into standby mode, and a node attribute changed " +
+			"meanwhile",
 		Must:  "a standby is promoted within seconds",
 		Modes: []Mode{Sync}, Fits: threeNodes, Needs: Shape{Nodes: 4}, Spoils: true,
 		Play: func(ctx context.Context, p *Play) error {
@@ -56,11 +61,12 @@ func restartedHandover() Fault {
 				return err
 			}
 			began := time.Now()
-			err := p.inject("standby mode of "+p.Primary+" on, and an attribute changed once its postmaster is gone", func() error {
-				return p.script(ctx, p.Primary, fmt.Sprintf(`crm_attribute --node %s --name standby --update on
+			err := p.inject("standby mode of "+p.Primary+" on, and an attribute changed once its postmaster is gone",
+				func() error {
+					return p.script(ctx, p.Primary, fmt.Sprintf(`crm_attribute --node %s --name standby --update on
 timeout 30 sh -c 'while test -e %s/postmaster.pid; do sleep 0.01; done'
 attrd_updater --name unrelated --update 1`, p.Primary, p.Lab.PGData()))
-			})
+				})
 			if err != nil {
 				return err
 			}
@@ -119,7 +125,8 @@ func (p *Play) switchover(ctx context.Context, unsafe bool) error {
 		for _, one := range made {
 			nodes = append(nodes, one.node)
 		}
-		return breach(I7, "a switchover from %s to %s (unsafe: %t) promoted %v, expected %s alone", p.Primary, target, unsafe, nodes, want)
+		return breach(I7, "a switchover from %s to %s (unsafe: %t) promoted %v, expected %s alone", p.Primary, target,
+			unsafe, nodes, want)
 	}
 	return nil
 }
@@ -145,12 +152,15 @@ func (p *Play) unsafeSwitchover(ctx context.Context, target string) error {
 		return err
 	}
 	began := time.Now()
-	if err := p.inject("move from "+p.Primary+" to the starved "+target, func() error { return p.Lab.StartMove(ctx, target) }); err != nil {
+	if err := p.inject("move from "+p.Primary+" to the starved "+target, func() error {
+		return p.Lab.StartMove(ctx, target)
+	}); err != nil {
 		return err
 	}
 	err := lab.Await(ctx, 60*time.Second, 100*time.Millisecond, func(context.Context) error {
 		for _, failure := range p.logOf(target).Failures {
-			if failure.Operation == "promote" && failure.At.After(began) && strings.Contains(failure.Reason, "switchover cancelled") {
+			if failure.Operation == "promote" && failure.At.After(began) &&
+				strings.Contains(failure.Reason, "switchover cancelled") {
 				return nil
 			}
 		}

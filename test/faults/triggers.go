@@ -53,8 +53,11 @@ func (p *Play) triggersOf(ctx context.Context, k killing) []trigger {
 	return everyday
 }
 
-// notInASwitchover are failpoints for which none has to be tried: nobody votes in it, nor is anybody stopped and started.
-var notInASwitchover = []string{"start-begin", "start-up", "vote-promised", "vote-halted", "notify-voted", "stop-begin", "stop-down"}
+// notInASwitchover are failpoints for which none has to be tried: nobody votes in it, nor is anybody stopped and
+// started.
+var notInASwitchover = []string{
+	"start-begin", "start-up", "vote-promised", "vote-halted", "notify-voted", "stop-begin", "stop-down",
+}
 
 // triggers are those of every day, a switchover first.
 func (p *Play) triggers(ctx context.Context) []trigger {
@@ -109,22 +112,28 @@ func (p *Play) lossWithoutAVoter(ctx context.Context) trigger {
 		})
 		return errors.Join(err, p.losePrimary(ctx, p.Primary))
 	}, func() error { // there is no quorum while two nodes boot
-		return lab.Await(ctx, time.Minute, time.Second, func(ctx context.Context) error { return p.anywhere(ctx, append(standby, "--delete")...) })
+		return lab.Await(ctx, time.Minute, time.Second, func(ctx context.Context) error {
+			return p.anywhere(ctx, append(standby, "--delete")...)
+		})
 	}, 45 * time.Second}
 }
 
-// lossWithTheArchive has the candidate wait for a restore_command that brings nothing. It hangs for a while only: who is killed
-// there starts again with it.
+// lossWithTheArchive has the candidate wait for a restore_command that brings nothing. It hangs for a while only: who
+// is killed there starts again with it.
 func (p *Play) lossWithTheArchive(ctx context.Context) trigger {
-	configure := func(more map[string]string) error { return p.Lab.ConfigurePostgres(ctx, settings(p.Lab, p.Mode, more)) }
+	configure := func(more map[string]string) error {
+		return p.Lab.ConfigurePostgres(ctx, settings(p.Lab, p.Mode, more))
+	}
 	return trigger{"power loss of the primary, and of the archive", func() error {
 		if err := p.useArchiveAgain(ctx); err != nil {
 			return err
 		}
-		hangs := fmt.Sprintf("test $(date +%%%%s) -lt %d && %s", time.Now().Add(40*time.Second).Unix(), hangingRestore) // %% is a percent sign
+		// %% is a percent sign
+		hangs := fmt.Sprintf("test $(date +%%%%s) -lt %d && %s", time.Now().Add(40*time.Second).Unix(), hangingRestore)
 		return errors.Join(configure(map[string]string{"restore_command": hangs}), p.losePrimary(ctx, p.Primary))
 	}, func() error {
-		if err := configure(nil); err != nil { // a node may have lost its power, or be diverged: the command does not hang any more
+		if err := configure(nil); err != nil {
+			// a node may have lost its power, or be diverged: the command does not hang any more
 			p.note("%v", err)
 		}
 		return nil
@@ -149,8 +158,8 @@ func (p *Play) useArchiveAgain(ctx context.Context) error {
 // rebuildWait is the time for a fenced node to come back, which lossOfTwoInTurn makes 45 s, and to be found diverged.
 const rebuildWait = 90 * time.Second
 
-// lossOfTwoInTurn has a timeline begun that the next primary does not hold, and that nobody is there to tell of: nobody can
-// stream from who has begun it, and that one stays away until the next promotion.
+// lossOfTwoInTurn has a timeline begun that the next primary does not hold, and that nobody is there to tell of: nobody
+// can stream from who has begun it, and that one stays away until the next promotion.
 func (p *Play) lossOfTwoInTurn(ctx context.Context) trigger {
 	const away = 45 * time.Second
 	one, other := p.Standbys[0], p.Standbys[1]
@@ -167,8 +176,10 @@ func (p *Play) lossOfTwoInTurn(ctx context.Context) trigger {
 		if err != nil {
 			return err
 		}
-		// The old primary comes back, could follow as well, and may be the one that is promoted next: it has lost the failpoint.
-		if err := errors.Join(p.Lab.BlockPort(ctx, next, p.Primary, pgPort), p.awaitPower(ctx, p.Primary), p.setFailpoint(ctx, p.armed)); err != nil {
+		// The old primary comes back, could follow as well, and may be the one that is promoted next: it has lost the
+		// failpoint.
+		if err := errors.Join(p.Lab.BlockPort(ctx, next, p.Primary, pgPort), p.awaitPower(ctx, p.Primary),
+			p.setFailpoint(ctx, p.armed)); err != nil {
 			return err
 		}
 		if killingOf(p.Variant).what == killNode { // a third node is lost meanwhile, and there is no quorum
@@ -187,8 +198,8 @@ func (p *Play) lossOfTwoInTurn(ctx context.Context) trigger {
 	}, 60 * time.Second}
 }
 
-// rebuildOneOfTwo does what an administrator has to do where both primaries that were lost come back with WAL that nobody had:
-// with synchronous replication no commit is acknowledged before.
+// rebuildOneOfTwo does what an administrator has to do where both primaries that were lost come back with WAL that
+// nobody had: with synchronous replication no commit is acknowledged before.
 func (p *Play) rebuildOneOfTwo(ctx context.Context) error {
 	if p.Mode != Sync {
 		return nil
@@ -199,7 +210,9 @@ func (p *Play) rebuildOneOfTwo(ctx context.Context) error {
 	}
 	for end := time.Now().Add(rebuildWait); time.Now().Before(end); {
 		now := p.behindNow(ctx)
-		if now.status != nil && slices.ContainsFunc(p.nodes(), func(n string) bool { return now.status.Nodes[n].Streaming }) {
+		if now.status != nil && slices.ContainsFunc(p.nodes(), func(n string) bool {
+			return now.status.Nodes[n].Streaming
+		}) {
 			return nil
 		}
 		if diverged := now.diverged(); len(diverged) == len(p.nodes())-1 {

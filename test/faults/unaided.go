@@ -11,8 +11,8 @@ import (
 	"pgsqlms/test/workload"
 )
 
-// A cluster that init has made comes back by itself. The runner only watches: it rebuilds no node, starts no Pacemaker, and
-// cleans up no failure.
+// A cluster that init has made comes back by itself. The runner only watches: it rebuilds no node, starts no Pacemaker,
+// and cleans up no failure.
 
 const (
 	// guaranteedTime is how soon clients write again when the faults have stopped, apart from the time to replay WAL.
@@ -24,7 +24,8 @@ const (
 // wholeByItself waits until every node has power and streams.
 func (p *Play) wholeByItself(ctx context.Context) (time.Duration, error) {
 	began := time.Now()
-	bounded, cancel := context.WithTimeout(ctx, p.Allow.Whole+time.Duration(len(p.Allow.Diverging))*repairTime+wholeSlack)
+	bounded, cancel := context.WithTimeout(ctx,
+		p.Allow.Whole+time.Duration(len(p.Allow.Diverging))*repairTime+wholeSlack)
 	defer cancel()
 	err := p.endLongTransaction(bounded)
 	if err == nil {
@@ -47,8 +48,8 @@ func (p *Play) wholeByItself(ctx context.Context) (time.Duration, error) {
 	}
 }
 
-// endLongTransaction ends an endless transaction, but not before all standbys are started and stream: none may need its end for
-// anything but queries.
+// endLongTransaction ends an endless transaction, but not before all standbys are started and stream: none may need its
+// end for anything but queries.
 func (p *Play) endLongTransaction(ctx context.Context) error {
 	if !p.Endless {
 		return nil
@@ -73,7 +74,8 @@ func (p *Play) endLongTransaction(ctx context.Context) error {
 	return nil
 }
 
-// standbysRun says what is missing until Pacemaker and the primary have all other nodes as standbys. It asks none of them.
+// standbysRun says what is missing until Pacemaker and the primary have all other nodes as standbys. It asks none of
+// them.
 func (p *Play) standbysRun(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
 	defer cancel()
@@ -81,7 +83,8 @@ func (p *Play) standbysRun(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	streaming, err := p.Lab.SQL(ctx, primary, "select count(distinct application_name) from pg_stat_replication where state = 'streaming'")
+	streaming, err := p.Lab.SQL(ctx, primary,
+		"select count(distinct application_name) from pg_stat_replication where state = 'streaming'")
 	if err != nil || streaming != fmt.Sprint(len(p.nodes())-1) {
 		return errors.Join(fmt.Errorf("%s standbys stream from %s", streaming, primary), err)
 	}
@@ -138,8 +141,8 @@ func (p *Play) repairs(ctx context.Context) (all []Repair) {
 	return all
 }
 
-// reusable says that the next scenario finds the cluster as it would find a new one, without a cleanup: no failure is counted,
-// and none of the repairs of a day is used up.
+// reusable says that the next scenario finds the cluster as it would find a new one, without a cleanup: no failure is
+// counted, and none of the repairs of a day is used up.
 func (p *Play) reusable(ctx context.Context, e Evidence) bool {
 	status, err := p.Lab.Status(ctx)
 	return err == nil && len(status.Failures) == 0 && len(e.Repairs) == 0

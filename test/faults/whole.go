@@ -15,8 +15,8 @@ import (
 // wholeSlack is how long the wait for all nodes goes on beyond its budget, to tell "late" from "never".
 const wholeSlack = 30 * time.Second
 
-// whole waits until every node has power and streams. Where no agent may repair, it does so on the way: it rebuilds a node that
-// has left the primary's history, once it has seen whether the cluster shows that.
+// whole waits until every node has power and streams. Where no agent may repair, it does so on the way: it rebuilds a
+// node that has left the primary's history, once it has seen whether the cluster shows that.
 func (p *Play) whole(ctx context.Context) (time.Duration, error) {
 	if p.shape().unaided() {
 		return p.wholeByItself(ctx)
@@ -37,8 +37,8 @@ func (p *Play) whole(ctx context.Context) (time.Duration, error) {
 	return took(), err
 }
 
-// awaitConfirmer is for two nodes of which neither goes on alone: no commit is acknowledged before both are there, rebuilt if need be.
-// That time has a budget of its own.
+// awaitConfirmer is for two nodes of which neither goes on alone: no commit is acknowledged before both are there,
+// rebuilt if need be. That time has a budget of its own.
 func (p *Play) awaitConfirmer(ctx context.Context) error {
 	if p.fault.IsZero() || !p.shape().waitsForReturn(p.Mode) {
 		return nil
@@ -52,8 +52,8 @@ func (p *Play) awaitConfirmer(ctx context.Context) error {
 	return err
 }
 
-// mend does what Pacemaker leaves to a person. Who looked diverged before, and does again, is rebuilt: it may have been about to
-// follow. It gives those that look so now.
+// mend does what Pacemaker leaves to a person. Who looked diverged before, and does again, is rebuilt: it may have been
+// about to follow. It gives those that look so now.
 func (p *Play) mend(ctx context.Context, suspects map[string]bool) (seen map[string]bool, err error) {
 	behind := p.behindNow(ctx)
 	if err := p.startAgain(ctx, behind); err != nil {
@@ -83,8 +83,8 @@ func missingIn(err error) string {
 
 var divergesWord = regexp.MustCompile(`(?i)diverg`)
 
-// behindNodes are the nodes in reach, with what their logs say since the beginning, and which of them neither stream nor
-// are the primary.
+// behindNodes are the nodes in reach, with what their logs say since the beginning, and which of them neither stream
+// nor are the primary.
 type behindNodes struct {
 	status *lab.Status
 	logs   map[string]NodeLog
@@ -110,8 +110,8 @@ func (p *Play) behindNow(ctx context.Context) behindNodes {
 	return found
 }
 
-// diverged gives those of which PostgreSQL or the agent has said that they cannot follow, or PostgreSQL that it cannot read
-// its WAL past a half received segment.
+// diverged gives those of which PostgreSQL or the agent has said that they cannot follow, or PostgreSQL that it cannot
+// read its WAL past a half received segment.
 func (b behindNodes) diverged() map[string]string {
 	found := map[string]string{}
 	for _, node := range b.behind {
@@ -122,8 +122,8 @@ func (b behindNodes) diverged() map[string]string {
 	return found
 }
 
-// startAgain does what Pacemaker leaves to a person, where it has ended for good; see fencedLine. PostgreSQL may have gone
-// on there, and Corosync may be on its way out.
+// startAgain does what Pacemaker leaves to a person, where it has ended for good; see fencedLine. PostgreSQL may have
+// gone on there, and Corosync may be on its way out.
 func (p *Play) startAgain(ctx context.Context, behind behindNodes) error {
 	for node, log := range behind.logs {
 		n := len(log.StaysDown)
@@ -164,8 +164,8 @@ func saidDiverged(log NodeLog, status *lab.Status, node string) string {
 	return ""
 }
 
-// shownBy is how the cluster shows that a node cannot follow: by an attribute. Where PostgreSQL does not even start, on a
-// half received segment, its failed start is all that there can be.
+// shownBy is how the cluster shows that a node cannot follow: by an attribute. Where PostgreSQL does not even start, on
+// a half received segment, its failed start is all that there can be.
 func (d Divergence) shownBy(status *lab.Status) string {
 	name := shownAttribute(status.Nodes[d.Node].Attributes)
 	if name == "" && d.half() {
@@ -205,8 +205,8 @@ const stopBound = 15 * time.Second
 // internal/agent/timing), and what they wait for.
 const shownWait = 25 * time.Second
 
-// settleDiverged gives the cluster the time of two monitors, and shownWait, to show the divergence, and that of a stop to
-// take the instance out of service; writes down what came of it, and rebuilds the node, as an administrator would.
+// settleDiverged gives the cluster the time of two monitors, and shownWait, to show the divergence, and that of a stop
+// to take the instance out of service; writes down what came of it, and rebuilds the node, as an administrator would.
 func (p *Play) settleDiverged(ctx context.Context, node, said string) error {
 	began := time.Now()
 	d := Divergence{Node: node, Said: said}
@@ -223,7 +223,8 @@ func (p *Play) settleDiverged(ctx context.Context, node, said string) error {
 		return ctx.Err()
 	}
 	p.diverged = append(p.diverged, d)
-	p.note("%s %s (%s), score %q, shown by %q, serves: %t; rebuilding it", node, d.what(), said, d.Score, d.Shown, d.Serves)
+	p.note("%s %s (%s), score %q, shown by %q, serves: %t; rebuilding it", node, d.what(), said, d.Score,
+		d.Shown, d.Serves)
 	err = p.rebuild(ctx, node)
 	p.rebuilt += time.Since(began)
 	return err
@@ -232,8 +233,8 @@ func (p *Play) settleDiverged(ctx context.Context, node, said string) error {
 // asker is how the state of the cluster is asked for.
 type asker func(context.Context) (*lab.Status, error)
 
-// awaitShown waits until the cluster shows the divergence. The agent withdraws a diverged node's score before it shows that. After
-// a failed start it is the primary's next monitor that does, so on half a segment that is awaited, too.
+// awaitShown waits until the cluster shows the divergence. The agent withdraws a diverged node's score before it shows
+// that. After a failed start it is the primary's next monitor that does, so on half a segment that is awaited, too.
 func (d *Divergence) awaitShown(ctx context.Context, bound time.Duration, ask asker) error {
 	return lab.Await(ctx, bound, 500*time.Millisecond, func(ctx context.Context) error {
 		status, err := ask(ctx)
@@ -251,8 +252,8 @@ func (d *Divergence) awaitShown(ctx context.Context, bound time.Duration, ask as
 	})
 }
 
-// awaitStopped waits until the instance does not answer any more, twice in a row: one that is being restarted is silent for
-// a moment. On half a segment nothing runs.
+// awaitStopped waits until the instance does not answer any more, twice in a row: one that is being restarted is silent
+// for a moment. On half a segment nothing runs.
 func (d *Divergence) awaitStopped(ctx context.Context, ask asker) error {
 	if d.half() {
 		return nil
@@ -279,8 +280,8 @@ func (d *Divergence) awaitStopped(ctx context.Context, ask asker) error {
 func answers(n lab.NodeStatus) bool { return n.SQL == "primary" || n.SQL == "standby" }
 
 // follows says that a node streams now, and goes on streaming: what PostgreSQL has said of it was passing. It refuses a
-// standby once that is about to change to a timeline which it has not got the history of. Whether it holds the same as the
-// primary is for I4 to see.
+// standby once that is about to change to a timeline which it has not got the history of. Whether it holds the same as
+// the primary is for I4 to see.
 func (p *Play) follows(ctx context.Context, node string) bool {
 	for n := range 3 {
 		if n > 0 {
@@ -312,8 +313,8 @@ func (a *Allowance) allowRebuilding(node string) {
 // joinBound is how long a node whose cluster was just started may take to be online.
 const joinBound = 20 * time.Second
 
-// awaitJoined waits until a node is online. If the next one left meanwhile, Corosync could take longer for the membership than
-// dc-deadtime, and where the quorum is ignored the node would fence the primary.
+// awaitJoined waits until a node is online. If the next one left meanwhile, Corosync could take longer for the
+// membership than dc-deadtime, and where the quorum is ignored the node would fence the primary.
 func (p *Play) awaitJoined(ctx context.Context, node string) {
 	err := lab.Await(ctx, joinBound, 500*time.Millisecond, func(ctx context.Context) error {
 		status, err := p.Lab.Status(ctx)

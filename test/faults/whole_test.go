@@ -66,9 +66,12 @@ func looks(states ...lab.NodeStatus) asker {
 	}
 }
 
-// That an instance has diverged is not enough: it must not go on serving. One that is silent for a moment is being restarted.
+// That an instance has diverged is not enough: it must not go on serving. One that is silent for a moment is being
+// restarted.
 func TestADivergedInstanceIsStopped(t *testing.T) {
-	up, primary, down := lab.NodeStatus{SQL: "standby"}, lab.NodeStatus{SQL: "primary"}, lab.NodeStatus{SQL: "no answer"}
+	up, primary, down := lab.NodeStatus{SQL: "standby"}, lab.NodeStatus{SQL: "primary"}, lab.NodeStatus{
+		SQL: "no answer",
+	}
 	for _, c := range []struct {
 		name   string
 		ask    asker
@@ -81,7 +84,9 @@ func TestADivergedInstanceIsStopped(t *testing.T) {
 		{"it goes on serving", looks(up), true, stopBound},
 		{"as a primary, even", looks(primary), true, stopBound},
 		{"without power", looks(lab.NodeStatus{}), false, 500 * time.Millisecond},
-		{"nobody can say", func(context.Context) (*lab.Status, error) { return nil, errors.New("no power switch") }, true, stopBound},
+		{"nobody can say", func(context.Context) (*lab.Status, error) {
+			return nil, errors.New("no power switch")
+		}, true, stopBound},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			d, began := Divergence{Node: "n3", Said: forkedSaid}, time.Now()
@@ -92,13 +97,16 @@ func TestADivergedInstanceIsStopped(t *testing.T) {
 		})
 	}
 	half := Divergence{Node: "n3", Said: halfSaid}
-	assert.NoError(t, half.awaitStopped(t.Context(), looks(up)), "where PostgreSQL cannot start there is nothing to wait for")
+	assert.NoError(t, half.awaitStopped(t.Context(), looks(up)),
+		"where PostgreSQL cannot start there is nothing to wait for")
 	assert.False(t, half.Serves)
 }
 
 func TestADivergenceIsShown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		shown := lab.NodeStatus{Score: "-1000", Attributes: map[string]string{"pgsqld-status": "diverged: left timeline 3"}}
+		shown := lab.NodeStatus{
+			Score: "-1000", Attributes: map[string]string{"pgsqld-status": "diverged: left timeline 3"},
+		}
 		d, began := Divergence{Node: "n3", Said: forkedSaid}, time.Now()
 		assert.NoError(t, d.awaitShown(t.Context(), 15*time.Second, looks(lab.NodeStatus{}, shown)))
 		assert.Equal(t, Divergence{Node: "n3", Said: forkedSaid, Score: "-1000", Shown: "pgsqld-status"}, d)
@@ -109,12 +117,15 @@ func TestADivergenceIsShown(t *testing.T) {
 	})
 }
 
-// A node whose start has failed keeps its score until the primary's next monitor. A diverged one has withdrawn it by itself.
+// A node whose start has failed keeps its score until the primary's next monitor. A diverged one has withdrawn it by
+// itself.
 func TestTheScoreIsAwaitedOnlyAfterAFailedStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const bound = 15 * time.Second
 		shown := map[string]string{"pgsqld-status": "diverged: left timeline 3"}
-		scored, withdrawn := lab.NodeStatus{Score: "990", Attributes: shown}, lab.NodeStatus{Score: "-1000", Attributes: shown}
+		scored, withdrawn := lab.NodeStatus{Score: "990", Attributes: shown}, lab.NodeStatus{
+			Score: "-1000", Attributes: shown,
+		}
 
 		half := Divergence{Node: "n3", Said: halfSaid}
 		assert.NoError(t, half.awaitShown(t.Context(), bound, looks(scored, withdrawn)))

@@ -25,7 +25,9 @@ type recordFile struct {
 
 func newRecordFile(t *testing.T) recordFile {
 	disk := newDisk(t)
-	return recordFile{recordfile.File{Path: disk.Path("pgsqlms/record"), Copy: filepath.Join(t.TempDir(), "copy")}, disk}
+	return recordFile{
+		recordfile.File{Path: disk.Path("pgsqlms/record"), Copy: filepath.Join(t.TempDir(), "copy")}, disk,
+	}
 }
 
 func (f recordFile) Replace(_ context.Context, before, after string) error {

@@ -29,7 +29,9 @@ var dataFiles = map[string]string{
 // newData returns a disk with dataFiles in "main", and an instance whose pg_basebackup fails.
 func newData(t *testing.T) (lab.Disk, *pg.Instance) {
 	disk, programs := newDisk(t), t.TempDir()
-	for name, script := range map[string]string{"postgres": "echo 'postgres (PostgreSQL) 15.6'", "pg_basebackup": "false"} {
+	for name, script := range map[string]string{
+		"postgres": "echo 'postgres (PostgreSQL) 15.6'", "pg_basebackup": "false",
+	} {
 		require.NoError(t, os.WriteFile(filepath.Join(programs, name), []byte("#!/bin/sh\n"+script+"\n"), 0o700))
 	}
 	require.NoError(t, os.MkdirAll(disk.Path("main/pg_tblspc"), 0o700))

@@ -141,8 +141,9 @@ func appendLine(text *string, line string) { *text = strings.TrimSpace(*text + "
 func Select(all []Guard, names []string) ([]Guard, error) {
 	for _, name := range names {
 		if !slices.ContainsFunc(all, func(g Guard) bool { return g.Name == name || g.List == name }) {
-			return nil, fmt.Errorf("there is no guard or list %s; the lists are the files in test/guards/lists, without .txt, "+
-				"and their lines \"guard NAME\" name the guards", name)
+			return nil,
+				fmt.Errorf("there is no guard or list %s; the lists are the files in test/guards/lists, without .txt, "+
+					"and their lines \"guard NAME\" name the guards", name)
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(all), func(g Guard) bool {

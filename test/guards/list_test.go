@@ -31,7 +31,8 @@ func TestListsMatchTheSource(t *testing.T) {
 
 func TestTheFormatOfAList(t *testing.T) {
 	const edit = "guard a\nprevents a\nprevents loss\nin x.go f\nold 1\nold 2\nnew\n"
-	const whole = edit + "old 3\nnew 4\nin y.go T.g\nold 5\nnew 6\nnew 7\ntest ./d TestA\ntest d TestB/c\nsays is lost\n"
+	const whole = edit +
+		"old 3\nnew 4\nin y.go T.g\nold 5\nnew 6\nnew 7\ntest ./d TestA\ntest d TestB/c\nsays is lost\n"
 	all, err := appendList(nil, "list", "# a comment\n\n"+whole)
 	require.NoError(t, err)
 	assert.Equal(t, []Guard{{

@@ -44,7 +44,8 @@ func TestOnlyAFailureProvesAGuard(t *testing.T) {
 	require.NoError(t, p.Prove(t.Context(), 2, time.Hour, func(v Verdict) { got[v.Guard.Name] = v.Problem }))
 	assert.Equal(t, want, got)
 
-	hang := p.run(t.Context(), &trial{suite: suite{dir: "door"}, name: "TestWrongKey/hangs"}, "proven", time.Millisecond)
+	hang := p.run(t.Context(), &trial{suite: suite{dir: "door"}, name: "TestWrongKey/hangs"}, "proven",
+		time.Millisecond)
 	assert.Equal(t, "hangs without the guard", judge(Guard{}, Test{}, run{outcome: passed}, hang).Problem)
 }
 
@@ -57,7 +58,8 @@ func TestAWrongEntryIsAnError(t *testing.T) {
 		"without-wrong:":                  {"Turn", "turns", "undefined", "TestTurn"}, // the compiler's message
 	} {
 		p, err := newTestProver(t, Guard{
-			Name: "wrong", Edits: []Edit{{anyKey.File, c.function, c.old, c.new}}, Tests: []Test{{Dir: "door", Name: c.test}},
+			Name: "wrong", Edits: []Edit{{anyKey.File, c.function, c.old, c.new}},
+			Tests: []Test{{Dir: "door", Name: c.test}},
 		})
 		if err == nil {
 			err = p.Prove(t.Context(), 1, time.Hour, func(Verdict) { assert.Fail(t, "there is a verdict", want) })

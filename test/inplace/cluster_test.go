@@ -48,7 +48,8 @@ func up(t *testing.T) cluster {
 	agent, err := filepath.Abs("../../bin/pgsqlms")
 	require.NoError(t, err)
 	l, err := lab.Up(t.Context(), lab.Config{
-		Name: fmt.Sprintf("i%d", os.Getpid()%1_000_000), Agent: agent, Sync: true, FenceReboot: -1, Tied: true, RestToken: true,
+		Name: fmt.Sprintf("i%d", os.Getpid()%1_000_000), Agent: agent, Sync: true, FenceReboot: -1, Tied: true,
+		RestToken: true,
 	}, nil)
 	require.NoError(t, err)
 	t.Cleanup(func() {
@@ -80,7 +81,9 @@ func (c cluster) fill() {
 // spread moves the node's data to their places.
 func (c cluster) spread() {
 	c.run(other, "crm_standby --node "+node+" --update on")
-	c.awaitStatus("the instance is stopped", func(s *lab.Status) bool { return s.Nodes[node].Role == "" && s.DCState == "S_IDLE" })
+	c.awaitStatus("the instance is stopped", func(s *lab.Status) bool {
+		return s.Nodes[node].Role == "" && s.DCState == "S_IDLE"
+	})
 	c.run(node, "mv $data/pg_wal "+walDir+"; ln -s "+walDir+" $data/pg_wal; mv $data "+volume+"; mkdir $data")
 	c.run(node, "chown root: $data/..; chmod 755 $data/..")
 	c.mount()
@@ -151,9 +154,10 @@ func (c cluster) awaitStatus(what string, holds func(*lab.Status) bool) {
 func (c cluster) awaitRefusal(reason string) {
 	c.t.Helper()
 	c.awaitStatus("the start is refused: "+reason, func(s *lab.Status) bool {
-		return s.DCState == "S_IDLE" && s.Nodes[node].Role == "" && slices.ContainsFunc(s.Failures, func(f string) bool {
-			return strings.Contains(f, "start_0 on "+node) && strings.Contains(f, reason)
-		})
+		return s.DCState == "S_IDLE" && s.Nodes[node].Role == "" &&
+			slices.ContainsFunc(s.Failures, func(f string) bool {
+				return strings.Contains(f, "start_0 on "+node) && strings.Contains(f, reason)
+			})
 	})
 }
 

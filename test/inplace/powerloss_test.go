@@ -18,7 +18,8 @@ import (
 // lostRow is what only the node has after the failover.
 const lostRow = "no other node has this row"
 
-// The power fails during pg_rewind, and again during the pg_basebackup that takes over. The third run finishes the repair.
+// The power fails during pg_rewind, and again during the pg_basebackup that takes over. The third run finishes the
+// repair.
 func TestPowerLossDuringARepairInPlace(t *testing.T) {
 	l := up(t).Lab
 	_ = t.Run("by hand", func(t *testing.T) { cluster{l, t}.repairByHand() }) &&
@@ -50,7 +51,8 @@ func (c cluster) repairByHand() {
 }
 
 func (c cluster) repairAutomatically() {
-	c.run(other, "crm_resource -r "+lab.Resource+" -p repair_in_place -v true; crm_resource -r "+lab.Resource+" -p repair -v rewind")
+	c.run(other, "crm_resource -r "+lab.Resource+" -p repair_in_place -v true; crm_resource -r "+lab.Resource+
+		" -p repair -v rewind")
 	c.diverge()
 	c.boot()
 	c.awaitHalfway("pg_rewind")
@@ -62,14 +64,16 @@ func (c cluster) repairAutomatically() {
 	c.cutPower()
 	c.boot()
 
-	history := c.awaitScript("the repair has ended", `pgsqlms history --output json > history; grep -q '"streams": true' history; cat history`)
+	history := c.awaitScript("the repair has ended",
+		`pgsqlms history --output json > history; grep -q '"streams": true' history; cat history`)
 	assert.Contains(c.t, history, c.assertRepaired(saved))
 }
 
-// repairWithASafetyCopy has the power fail during pg_rewind while only the primary holds the node's commits. The data are put back, and
-// rewound again.
+// repairWithASafetyCopy has the power fail during pg_rewind while only the primary holds the node's commits. The data
+// are put back, and rewound again.
 func (c cluster) repairWithASafetyCopy() {
-	c.run(node, "rm -r $data.before-rejoin-*; crm_resource -r "+lab.Resource+" -p repair_attempts -v 5") // three are used up
+	// three are used up
+	c.run(node, "rm -r $data.before-rejoin-*; crm_resource -r "+lab.Resource+" -p repair_attempts -v 5")
 	c.diverge()
 	standby := "n1"
 	if c.primary() == standby {
@@ -88,8 +92,8 @@ func (c cluster) repairWithASafetyCopy() {
 	c.assertRepaired(c.savedWAL("$data.before-rejoin-*"))
 }
 
-// diverge makes the node the primary, and takes its power after a commit that no standby has received. Its next pg_rewind and its
-// next pg_basebackup will stop halfway.
+// diverge makes the node the primary, and takes its power after a commit that no standby has received. Its next
+// pg_rewind and its next pg_basebackup will stop halfway.
 func (c cluster) diverge() {
 	c.t.Helper()
 	c.awaitScript("a switchover is possible", "pgsqlms switchover "+node+" --dry-run")
@@ -102,12 +106,15 @@ func (c cluster) diverge() {
 			require.NoError(c.t, c.BlockPort(c.t.Context(), node, n.Name, 5432))
 		}
 	}
-	c.sql(node, fmt.Sprintf("set synchronous_commit = local; insert into big values ('%[1]s'); insert into apart values ('%[1]s')", lostRow))
+	c.sql(node,
+		fmt.Sprintf(
+			"set synchronous_commit = local; insert into big values ('%[1]s'); insert into apart values ('%[1]s')",
+			lostRow))
 	c.cutPower()
 }
 
-// halfway stands for a program. Once, the kernel kills the real one at its first write beyond an offset in a file, and the script
-// then hangs until the power fails.
+// halfway stands for a program. Once, the kernel kills the real one at its first write beyond an offset in a file, and
+// the script then hangs until the power fails.
 const halfway = `#!/bin/sh
 case "$*" in *--progress*) rm %[1]s 2>/dev/null && once=true;; esac
 [ "$once" ] || exec "$0.real" "$@"
@@ -159,8 +166,8 @@ func (c cluster) savedWAL(dir string) string {
 	return c.run(node, "cd "+dir+"/pg_wal; grep -q '"+lostRow+"' *; sha256sum *")
 }
 
-// assertRepaired expects a standby with the primary's rows, the node's layout and files, and the WAL that was saved at first. It
-// returns the directory with that WAL.
+// assertRepaired expects a standby with the primary's rows, the node's layout and files, and the WAL that was saved at
+// first. It returns the directory with that WAL.
 func (c cluster) assertRepaired(saved string) (kept string) {
 	c.t.Helper()
 	require.NoError(c.t, c.WaitWhole(c.t.Context()))

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// A node's BMC is a machine of its own, in which OpenIPMI's ipmi_sim speaks IPMI 2.0 and passes on to the power switch what
-// is asked of the chassis.
+// A node's BMC is a machine of its own, in which OpenIPMI's ipmi_sim speaks IPMI 2.0 and passes on to the power switch
+// what is asked of the chassis.
 
 // The account on each BMC.
 const (
@@ -52,10 +52,12 @@ mc_enable 0x20
 
 func startBMC() error {
 	const lan, commands = "/run/lan.conf", "/run/bmc.emu"
-	if err := errors.Join(os.WriteFile(lan, []byte(bmcLAN), 0o600), os.WriteFile(commands, []byte(bmcCommands), 0o600)); err != nil {
+	if err := errors.Join(os.WriteFile(lan, []byte(bmcLAN), 0o600),
+		os.WriteFile(commands, []byte(bmcCommands), 0o600)); err != nil {
 		return err
 	}
-	return startService("/var/log/syslog", "", nil, "/usr/bin/ipmi_sim", "--nostdio", "--nopersist", "-c", lan, "-f", commands)
+	return startService("/var/log/syslog", "", nil, "/usr/bin/ipmi_sim", "--nostdio", "--nopersist", "-c", lan,
+		"-f", commands)
 }
 
 // chassisMain is ipmi_sim's chassis_control, in a BMC.
@@ -65,7 +67,8 @@ func chassisMain(args []string, out io.Writer) error {
 		return err
 	}
 	asked := strings.Join(args, " ")
-	op, ok := map[string]string{"get power": "status", "set power 0": "off", "set power 1": "on", "set reset 1": "reboot"}[asked]
+	op, ok := map[string]string{"get power": "status", "set power 0": "off", "set power 1": "on",
+		"set reset 1": "reboot"}[asked]
 	if !ok {
 		return fmt.Errorf("%q: the chassis has only its power and its reset", asked)
 	}
@@ -87,7 +90,8 @@ func chassisMain(args []string, out io.Writer) error {
 // awaitBMC waits until a node's BMC answers the client.
 func (l *Lab) awaitBMC(ctx context.Context, n Node) error {
 	return Await(ctx, l.plan.Config.ReadyTimeout, 200*time.Millisecond, func(ctx context.Context) error {
-		_, err := l.Run(ctx, Client, "ipmitool", "-I", "lanplus", "-C", "3", "-H", bmcOf(n).Addr, "-U", BMCUser, "-P", BMCPassword, "power", "status")
+		_, err := l.Run(ctx, Client, "ipmitool", "-I", "lanplus", "-C", "3", "-H", bmcOf(n).Addr, "-U", BMCUser, "-P",
+			BMCPassword, "power", "status")
 		return err
 	})
 }

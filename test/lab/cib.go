@@ -36,7 +36,8 @@ func (c cib) properties() map[string]string {
 		"stonith-enabled": "true",
 		// The default, 20 s, is what a cluster waits at its start for nodes that do not answer.
 		"dc-deadtime": fmt.Sprintf("%dms", c.cfg.DCDeadtime.Milliseconds()),
-		// Above it Pacemaker runs one action after the other. Each node of a lab takes the whole machine's load for its own.
+		// Above it Pacemaker runs one action after the other. Each node of a lab takes the whole machine's load for its
+		// own.
 		"load-threshold": "10000%",
 	}, c.cfg.Props)
 }
@@ -77,14 +78,16 @@ func (c cib) configuration() string {
 
 func (c cib) fenceDevice() string {
 	return `<primitive id="` + FenceResource + `" class="stonith" type="` + fenceAgent + `">` +
-		`<operations>` + operation(FenceResource, Op{Name: "monitor", Interval: time.Minute, Timeout: 20 * time.Second}) + `</operations>` +
+		`<operations>` + operation(FenceResource,
+		Op{Name: "monitor", Interval: time.Minute, Timeout: 20 * time.Second}) + `</operations>` +
 		`</primitive>`
 }
 
 // cloneStickiness is that of the manual setup, above any promotion score.
 const cloneStickiness = "2000"
 
-// cloneMeta is what the clone has beyond that of any promotable one. Other agents are set up as their own documentation says.
+// cloneMeta is what the clone has beyond that of any promotable one. Other agents are set up as their own documentation
+// says.
 func (c Config) cloneMeta() map[string]string {
 	if c.Agent == AgentPAF || c.Agent == AgentShell {
 		return c.CloneMeta
@@ -110,7 +113,8 @@ func (c cib) agentType() string { return filepath.Base(agentPathOf(c.cfg.Agent))
 
 func (c cib) vip() string {
 	return `<primitive id="` + VIPResource + `" class="ocf" provider="heartbeat" type="IPaddr2">` +
-		nvset("instance_attributes", VIPResource+"-params", map[string]string{"ip": c.cfg.vip(), "cidr_netmask": fmt.Sprint(netBits)}) +
+		nvset("instance_attributes", VIPResource+"-params",
+			map[string]string{"ip": c.cfg.vip(), "cidr_netmask": fmt.Sprint(netBits)}) +
 		`<operations>` +
 		operation(VIPResource, Op{Name: "start", Timeout: 20 * time.Second}) +
 		operation(VIPResource, Op{Name: "stop", Timeout: 20 * time.Second}) +
@@ -120,9 +124,12 @@ func (c cib) vip() string {
 
 // constraints ties the address to the promoted role as PAF's documentation does.
 func (c cib) constraints() string {
-	return fmt.Sprintf(`<rsc_colocation id="vip-with-primary" rsc="%[1]s" with-rsc="%[2]s" with-rsc-role="%[3]s" score="INFINITY"/>`+
-		`<rsc_order id="promote-then-vip" first="%[2]s" first-action="promote" then="%[1]s" then-action="start" symmetrical="false" kind="Mandatory"/>`+
-		`<rsc_order id="demote-then-vip-stop" first="%[2]s" first-action="demote" then="%[1]s" then-action="stop" symmetrical="false" kind="Mandatory"/>`,
+	return fmt.Sprintf(
+		`<rsc_colocation id="vip-with-primary" rsc="%[1]s" with-rsc="%[2]s" with-rsc-role="%[3]s" score="INFINITY"/>`+
+			`<rsc_order id="promote-then-vip" first="%[2]s" first-action="promote" then="%[1]s" then-action="start" `+
+			`symmetrical="false" kind="Mandatory"/>`+
+			`<rsc_order id="demote-then-vip-stop" first="%[2]s" first-action="demote" then="%[1]s" then-action="stop" `+
+			`symmetrical="false" kind="Mandatory"/>`,
 		VIPResource, CloneResource, c.role("Promoted"))
 }
 
@@ -146,7 +153,8 @@ func operation(rsc string, op Op) string {
 	if op.Role != "" {
 		role = ` role="` + op.Role + `"`
 	}
-	return fmt.Sprintf(`<op id="%s" name="%s" interval="%s" timeout="%s"%s/>`, id, op.Name, ms(op.Interval), ms(op.Timeout), role)
+	return fmt.Sprintf(`<op id="%s" name="%s" interval="%s" timeout="%s"%s/>`, id, op.Name, ms(op.Interval),
+		ms(op.Timeout), role)
 }
 
 func ms(d time.Duration) string {

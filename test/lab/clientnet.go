@@ -6,8 +6,8 @@ import (
 	"fmt"
 )
 
-// With Config.ClientNetwork, each node and the client have a second interface, on a switch of its own. The virtual IP is in that
-// network. Corosync and the nodes' names stay in the first one.
+// With Config.ClientNetwork, each node and the client have a second interface, on a switch of its own. The virtual IP
+// is in that network. Corosync and the nodes' names stay in the first one.
 
 // ClientInterface is that interface.
 const ClientInterface = "eth1"
@@ -46,7 +46,8 @@ func (n network) makeClientNetwork(ctx context.Context) error {
 // plugIntoClientNetwork gives a machine its second cable. The port stays down.
 func (n network) plugIntoClientNetwork(ctx context.Context, machine, addr string, id int) error {
 	err := ipBatch(ctx, n.switchNS(),
-		fmt.Sprintf("link add %s type veth peer name %s address 02:00:00:00:01:%02x netns %s", clientPort(machine), ClientInterface, id, n.ns(machine)))
+		fmt.Sprintf("link add %s type veth peer name %s address 02:00:00:00:01:%02x netns %s", clientPort(machine),
+			ClientInterface, id, n.ns(machine)))
 	if err != nil {
 		return err
 	}
@@ -55,7 +56,8 @@ func (n network) plugIntoClientNetwork(ctx context.Context, machine, addr string
 		"link set "+ClientInterface+" up")
 }
 
-// setClientPort gives the second cable of a machine with power the state that it is to have. What cuts a node off applies to both cables.
+// setClientPort gives the second cable of a machine with power the state that it is to have. What cuts a node off
+// applies to both cables.
 func (m *machine) setClientPort(ctx context.Context) error {
 	if !m.clientNetwork || !m.power {
 		return nil
@@ -80,8 +82,8 @@ func (m *machine) setUnlinked(ctx context.Context, unlinked bool) error {
 	return m.setClientPort(ctx)
 }
 
-// CutClientLink pulls a node's cable to the clients' network: the interface of the virtual IP loses its carrier. That lasts over a
-// power cycle.
+// CutClientLink pulls a node's cable to the clients' network: the interface of the virtual IP loses its carrier. That
+// lasts over a power cycle.
 func (l *Lab) CutClientLink(ctx context.Context, node string) error {
 	return l.powerOp(ctx, "unlink", node)
 }
@@ -91,11 +93,13 @@ func (l *Lab) HealClientLink(ctx context.Context, node string) error {
 	return l.powerOp(ctx, "relink", node)
 }
 
-// RemoveVIP takes the virtual IP from a node's interface, as a network service does at its restart. It is an error if the node does not have it.
+// RemoveVIP takes the virtual IP from a node's interface, as a network service does at its restart. It is an error if
+// the node does not have it.
 func (l *Lab) RemoveVIP(ctx context.Context, node string) error {
 	device := "eth0"
 	if l.plan.Config.ClientNetwork {
 		device = ClientInterface
 	}
-	return ipBatch(ctx, network{l.plan.Config.Name}.ns(node), fmt.Sprintf("addr del %s/%d dev %s", l.VIP(), netBits, device))
+	return ipBatch(ctx, network{l.plan.Config.Name}.ns(node),
+		fmt.Sprintf("addr del %s/%d dev %s", l.VIP(), netBits, device))
 }

@@ -22,7 +22,8 @@ func TestCluster(t *testing.T) {
 	p, err := l.Primary(ctx)
 	require.NoError(t, err)
 	require.Equal(t, "n1", p, "the first start finds its primary")
-	out, err := l.SQL(ctx, p, "select count(*) from pg_stat_replication where sync_state = 'quorum'; select 'a', null, 'b'")
+	out, err := l.SQL(ctx, p,
+		"select count(*) from pg_stat_replication where sync_state = 'quorum'; select 'a', null, 'b'")
 	require.NoError(t, err)
 	require.Equal(t, "a||b", out)
 	_, err = l.SQL(ctx, "n2", "create table t ()")
@@ -65,7 +66,9 @@ func TestCluster(t *testing.T) {
 	t.Run("logs", func(t *testing.T) {
 		dir := t.TempDir()
 		require.NoError(t, l.CollectLogs(dir))
-		for _, f := range []string{"powerd.log", "n1/postgresql/postgresql.log", "n2/pacemaker/pacemaker.log", "n3/corosync/corosync.log"} {
+		for _, f := range []string{
+			"powerd.log", "n1/postgresql/postgresql.log", "n2/pacemaker/pacemaker.log", "n3/corosync/corosync.log",
+		} {
 			st, err := os.Stat(filepath.Join(dir, f))
 			require.NoError(t, err)
 			require.NotZero(t, st.Size(), f)

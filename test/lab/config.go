@@ -65,12 +65,12 @@ type Config struct {
 	Suite string // Debian release: "bookworm"
 	// Packages are Debian's, on the nodes beside what every lab has. With some the lab is in a tree of its own.
 	Packages []string
-	// BinDir has the binaries of another PostgreSQL on this machine, which the nodes have instead of the tree's; PGSQLMS_BINDIR.
-	// RunOnClient lacks them.
+	// BinDir has the binaries of another PostgreSQL on this machine, which the nodes have instead of the tree's;
+	// PGSQLMS_BINDIR. RunOnClient lacks them.
 	BinDir string
 
-	// Systemd makes the nodes hosts that boot systemd, on which the lab sets nothing up. Of the fields below only Files,
-	// FenceReboot, ReadyTimeout, Keep and Tied apply to them.
+	// Systemd makes the nodes hosts that boot systemd, on which the lab sets nothing up. Of the fields below only
+	// Files, FenceReboot, ReadyTimeout, Keep and Tied apply to them.
 	Systemd Hosts
 	// Files of this machine are put into /root of each such host, and of the client.
 	Files []string
@@ -80,22 +80,25 @@ type Config struct {
 	Agent   string
 	Patroni PatroniConfig // of AgentPatroni
 
-	// Init has "pgsqlms init" and "join" make the cluster, with their role and their defaults: see made.go. Params, CloneMeta
-	// and PGConf change those. Sync and Patient have no effect; the value SyncOff of the parameter sync makes it asynchronous.
+	// Init has "pgsqlms init" and "join" make the cluster, with their role and their defaults: see made.go. Params,
+	// CloneMeta and PGConf change those. Sync and Patient have no effect; the value SyncOff of the parameter sync makes
+	// it asynchronous.
 	Init bool
 	// Disks makes a power loss drop what was not flushed, below /var/lib/postgresql and /var/lib/pgsqlms: see disk.go.
 	Disks bool
 
-	Sync       bool          // synchronous replication, ANY 1 of all nodes
-	SyncNames  string        // synchronous_standby_names, when Sync's is not wanted
-	Token      time.Duration // corosync's token timeout: 1 s
-	RestToken  bool          // the token rests after 3 idle rounds, not 30: those are most of what Corosync costs the processors
+	Sync      bool          // synchronous replication, ANY 1 of all nodes
+	SyncNames string        // synchronous_standby_names, when Sync's is not wanted
+	Token     time.Duration // corosync's token timeout: 1 s
+	// the token rests after 3 idle rounds, not 30: those are most of what Corosync costs the processors
+	RestToken  bool
 	ExactToken bool          // Token is what is in effect: without corosync's 650 ms more for every node above two
 	DCDeadtime time.Duration // 5 s
 
-	Params    map[string]string // of the PostgreSQL resource; added to or replacing the defaults
-	Ops       []Op              // default: RecommendedOps
-	CloneMeta map[string]string // added to notify=true, promotable=true, promoted-max=1, and for pgsqlms the manual setup's stickiness
+	Params map[string]string // of the PostgreSQL resource; added to or replacing the defaults
+	Ops    []Op              // default: RecommendedOps
+	// added to notify=true, promotable=true, promoted-max=1, and for pgsqlms the manual setup's stickiness
+	CloneMeta map[string]string
 	RscMeta   map[string]string // resource defaults; default: stickiness 10, migration-threshold 5
 	Props     map[string]string // cluster properties, added to the lab's
 	// NoResources leaves the cluster with a fence device only, so that a test can
@@ -110,7 +113,8 @@ type Config struct {
 	PGDirs []string
 	// HostList leaves the virtual address out. Standbys find the primary by a list of the other nodes.
 	HostList bool
-	// ClientNetwork puts the virtual IP on a second interface, which Corosync does not use: see clientnet.go. It needs Init.
+	// ClientNetwork puts the virtual IP on a second interface, which Corosync does not use: see clientnet.go. It needs
+	// Init.
 	ClientNetwork bool
 	// WALVolume puts pg_wal of the first node on a file system of its own, which FreezeVolume can make hang.
 	WALVolume bool
@@ -118,7 +122,8 @@ type Config struct {
 	OtherSite bool
 	// StandbyOf names a lab that is up, and makes this one its second site: see secondsite.go.
 	StandbyOf string
-	// Patient leaves PostgreSQL the time-outs of its connections that it has by itself, but for what the manual setup sets.
+	// Patient leaves PostgreSQL the time-outs of its connections that it has by itself, but for what the manual setup
+	// sets.
 	Patient bool
 
 	// FenceReboot is the time from a fencing "reboot" until the node is powered
@@ -237,7 +242,8 @@ func (c Config) validate() error {
 	}
 	st, err := os.Stat(c.Agent)
 	if err != nil {
-		return fmt.Errorf("agent under test: %w (expected an executable file, or one of %s)", err, strings.Join(packagedAgents, ", "))
+		return fmt.Errorf("agent under test: %w (expected an executable file, or one of %s)", err,
+			strings.Join(packagedAgents, ", "))
 	}
 	if !st.Mode().IsRegular() || st.Mode()&0o111 == 0 {
 		return fmt.Errorf("agent under test %s: expected an executable file, found mode %s", c.Agent, st.Mode())
@@ -298,7 +304,8 @@ func merged(base, over map[string]string) map[string]string {
 // CheckName refuses a lab's name that cannot be one.
 func CheckName(name string) error {
 	if !nameRule.MatchString(name) {
-		return fmt.Errorf("lab name %q: expected a lower-case letter and up to nine more letters or digits, because it becomes part of interface and namespace names", name)
+		return fmt.Errorf("lab name %q: expected a lower-case letter and up to nine more letters or digits, because "+
+			"it becomes part of interface and namespace names", name)
 	}
 	return nil
 }

@@ -10,13 +10,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// With Config.Disks, a node has its databases and the agent's files on volumes that lose what was not flushed with the power.
+// With Config.Disks, a node has its databases and the agent's files on volumes that lose what was not flushed with the
+// power.
 
 const (
 	dataInNode  = "/var/lib/postgresql"
 	stateInNode = "/var/lib/pgsqlms"
 
-	// EXT4_IOC_SHUTDOWN and EXT4_GOING_FLAGS_NOLOGFLUSH of linux/ext4.h: nothing more is written, neither data nor the journal.
+	// EXT4_IOC_SHUTDOWN and EXT4_GOING_FLAGS_NOLOGFLUSH of linux/ext4.h: nothing more is written, neither data nor the
+	// journal.
 	ioctlShutdown = 0x8004587d
 	noLogFlush    = 2
 )
@@ -28,8 +30,8 @@ type disk struct {
 	size   int64
 }
 
-// disks are those of a node. Each is a file system of its own: in a shared journal, a flush of the WAL would also save what
-// the agent has failed to flush.
+// disks are those of a node. Each is a file system of its own: in a shared journal, a flush of the WAL would also save
+// what the agent has failed to flush.
 func (p plan) disks(labDir string, n Node) []disk {
 	if !p.Config.Disks {
 		return nil

@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Every way in which a node loses its power drops what was not flushed, and keeps what was. Nothing is left of the disks after
-// Down, although the power switch has died and another mount namespace has copies of their mounts.
+// Every way in which a node loses its power drops what was not flushed, and keeps what was. Nothing is left of the
+// disks after Down, although the power switch has died and another mount namespace has copies of their mounts.
 func TestAPowerLossDropsWhatWasNotFlushed(t *testing.T) {
 	cfg := bare("tdisk", 1)
 	cfg.Disks, cfg.WALVolume, cfg.FenceReboot = true, true, -1
@@ -34,9 +34,12 @@ func TestAPowerLossDropsWhatWasNotFlushed(t *testing.T) {
 		return fence(ctx, node)
 	}
 	dirs := []string{dataInNode, stateInNode, volumeInNode}
-	for name, lose := range map[string]func(context.Context, string) error{"killed": l.KillNode, "linked": l.KillNodeLinked, "fenced": fence, "frozen": frozen} {
+	for name, lose := range map[string]func(context.Context, string) error{
+		"killed": l.KillNode, "linked": l.KillNodeLinked, "fenced": fence, "frozen": frozen,
+	} {
 		for _, dir := range dirs {
-			_, err := l.Run(ctx, "n1", "sh", "-ec", `cd "$1"; echo flushed >"$2"; sync "$2" .; echo not flushed 1<>"$2"`, "sh", dir, name)
+			_, err := l.Run(ctx, "n1", "sh", "-ec",
+				`cd "$1"; echo flushed >"$2"; sync "$2" .; echo not flushed 1<>"$2"`, "sh", dir, name)
 			require.NoError(t, err)
 		}
 		require.NoError(t, lose(ctx, "n1"))

@@ -35,7 +35,8 @@
 //   - up.go, down.go, lab.go: the life of a lab
 //   - made.go: the cluster that "pgsqlms init" and "join" make (Config.Init)
 //   - disk.go, volume.go: file systems that lose writes with the power (Config.Disks), or hang
-//   - client.go: pgbench and the like on the client; clientnet.go: a network of its own for the virtual IP (Config.ClientNetwork)
+//   - client.go: pgbench and the like on the client; clientnet.go: a network of its own for the virtual IP
+//     (Config.ClientNetwork)
 //   - exec.go, files.go, dial.go: run commands in a node, read and write its
 //     files, connect from a node or from the client
 //   - faults.go: power, cables, freezing, killing processes, packet filters

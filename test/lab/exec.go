@@ -116,7 +116,8 @@ func (l *Lab) Run(ctx context.Context, node string, argv ...string) (string, err
 func (l *Lab) runAs(ctx context.Context, node, user string, argv ...string) (string, error) {
 	res, err := l.Exec(ctx, node, ExecOptions{User: user}, argv...)
 	if err == nil && res.Code != 0 {
-		err = fmt.Errorf("on %s, %s: exit code %d: %s", node, strings.Join(argv, " "), res.Code, strings.TrimSpace(res.Stderr+res.Stdout))
+		err = fmt.Errorf("on %s, %s: exit code %d: %s", node, strings.Join(argv, " "), res.Code,
+			strings.TrimSpace(res.Stderr+res.Stdout))
 	}
 	return res.Stdout, err
 }

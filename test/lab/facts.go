@@ -80,7 +80,8 @@ func (l *Lab) Packages() (map[string]string, error) {
 
 func packages(status string, postgresql int) map[string]string {
 	found := map[string]string{}
-	for _, name := range []string{"pacemaker", "corosync", "resource-agents", "resource-agents-paf", "patroni", "etcd-server",
+	for _, name := range []string{"pacemaker", "corosync", "resource-agents", "resource-agents-paf", "patroni",
+		"etcd-server",
 		fmt.Sprintf("postgresql-%d", postgresql)} {
 		if v := debianVersion(status, name); v != "" {
 			found[name] = v

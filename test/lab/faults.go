@@ -230,7 +230,8 @@ func (l *Lab) postgresProcesses(node string) (postmaster process, children []pro
 		return process{}, nil, err
 	}
 	for _, p := range all {
-		if p.inside == atoi(first) && strings.Contains(p.title, "postgres") { // the file may be from before a power loss
+		if p.inside == atoi(first) && strings.Contains(p.title, "postgres") {
+			// the file may be from before a power loss
 			postmaster = p
 		}
 	}
@@ -281,7 +282,8 @@ func (l *Lab) SignalPostgres(ctx context.Context, node, match string, sig unix.S
 		}
 		titles = append(titles, p.title)
 	}
-	return fmt.Errorf("no PostgreSQL process on %s has %q in its title; there are: %s", node, match, strings.Join(titles, "; "))
+	return fmt.Errorf("no PostgreSQL process on %s has %q in its title; there are: %s", node, match,
+		strings.Join(titles, "; "))
 }
 
 // SkewClock sets the clock that everything on a node sees that is started from

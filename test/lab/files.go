@@ -147,7 +147,8 @@ func (l *Lab) installFile(node string, b []byte) error {
 		if err := os.Symlink(agentPath, commandPath); err != nil && !errors.Is(err, fs.ErrExist) {
 			return err
 		}
-		if !bytes.Contains(b, []byte(background.AnnounceAddress)) { // an older package leaves the agent of the virtual IP as it is
+		if !bytes.Contains(b, []byte(background.AnnounceAddress)) {
+			// an older package leaves the agent of the virtual IP as it is
 			return nil
 		}
 		return errors.Join(os.Link(agentPath, fresh), os.Rename(fresh, ipAgentPath))

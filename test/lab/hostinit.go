@@ -14,10 +14,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// withheld are setpriv's options that take from a host the capabilities which reach the kernel that all share: its modules,
-// clock, log, devices and audit. CAP_SYS_BOOT stays, since reboot(2) in a PID namespace only ends that namespace.
-var withheld = []string{"--inh-caps=-all", "--bounding-set=-sys_module,-sys_time,-sys_rawio,-sys_pacct,-mknod,-syslog," +
-	"-audit_control,-audit_read,-mac_admin,-mac_override,-wake_alarm,-block_suspend"}
+// withheld are setpriv's options that take from a host the capabilities which reach the kernel that all share: its
+// modules, clock, log, devices and audit. CAP_SYS_BOOT stays, since reboot(2) in a PID namespace only ends that
+// namespace.
+var withheld = []string{"--inh-caps=-all",
+	"--bounding-set=-sys_module,-sys_time,-sys_rawio,-sys_pacct,-mknod,-syslog," +
+		"-audit_control,-audit_read,-mac_admin,-mac_override,-wake_alarm,-block_suspend"}
 
 const setpriv = "/usr/bin/setpriv"
 
@@ -45,8 +47,8 @@ func ownCgroups() error {
 	return mount("cgroup2", "/sys/fs/cgroup", "cgroup2", unix.MS_NOSUID|unix.MS_NODEV|unix.MS_NOEXEC, "")
 }
 
-// protectKernel leaves nothing in /proc to write to that is not the host's own. sbd and Pacemaker write to sysrq-trigger
-// to reset a node.
+// protectKernel leaves nothing in /proc to write to that is not the host's own. sbd and Pacemaker write to
+// sysrq-trigger to reset a node.
 func protectKernel() error {
 	if err := mount("/proc/sys/net", "/proc/sys/net", "", unix.MS_BIND, ""); err != nil {
 		return err
@@ -68,7 +70,8 @@ func protectKernel() error {
 func newBootID() error {
 	var id [16]byte
 	_, _ = rand.Read(id[:]) // it never fails
-	return cover("/proc/sys/kernel/random/boot_id", fmt.Sprintf("%x-%x-%x-%x-%x\n", id[:4], id[4:6], id[6:8], id[8:10], id[10:]))
+	return cover("/proc/sys/kernel/random/boot_id",
+		fmt.Sprintf("%x-%x-%x-%x-%x\n", id[:4], id[4:6], id[6:8], id[8:10], id[10:]))
 }
 
 // coversDir has the files that are mounted over others. No device can be opened in its file system.
@@ -83,14 +86,15 @@ func cover(path, text string) error {
 	return Bind{Host: file, Inside: path}.mount("")
 }
 
-// confine has a command that is about to start in a host run as the host's own processes do: in its cgroup namespace, and
-// without the withheld capabilities. The command enters that namespace itself, because a thread that is in it may not be
-// allowed to start a process from a cgroup outside.
+// confine has a command that is about to start in a host run as the host's own processes do: in its cgroup namespace,
+// and without the withheld capabilities. The command enters that namespace itself, because a thread that is in it may
+// not be allowed to start a process from a cgroup outside.
 func confine(cmd *exec.Cmd) {
 	const nsenter = "/usr/bin/nsenter"
 	argv := slices.Concat([]string{nsenter, "--target=1", "--cgroup", setpriv}, withheld)
 	if user := cmd.SysProcAttr.Credential; user != nil {
-		argv = append(argv, "--reuid="+strconv.Itoa(int(user.Uid)), "--regid="+strconv.Itoa(int(user.Gid)), "--init-groups")
+		argv = append(argv, "--reuid="+strconv.Itoa(int(user.Uid)), "--regid="+strconv.Itoa(int(user.Gid)),
+			"--init-groups")
 		cmd.SysProcAttr.Credential = nil
 	}
 	cmd.Path, cmd.Args = nsenter, slices.Concat(argv, []string{"--", cmd.Path}, cmd.Args[1:])

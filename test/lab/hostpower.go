@@ -38,7 +38,9 @@ func (d *powerd) wireHosts() error {
 		}
 		// In a PID namespace reboot(2) ends the init: with SIGHUP for a restart, with SIGINT for a halt.
 		m.ended = func(generation int, by syscall.Signal) { d.reset(m, generation, m.node.Name, by == syscall.SIGHUP) }
-		w := &watchdog{generation: m.generation, expired: func(generation int) { d.reset(m, generation, ByWatchdog, true) }}
+		w := &watchdog{generation: m.generation, expired: func(generation int) {
+			d.reset(m, generation, ByWatchdog, true)
+		}}
 		if err := w.listen(watchdogDir(m.dir)); err != nil {
 			return fmt.Errorf("watchdog of %s: %w", m.node.Name, err)
 		}
@@ -46,7 +48,8 @@ func (d *powerd) wireHosts() error {
 	return nil
 }
 
-// reset takes a host's power and, to boot it again, gives it back. It does nothing if the power was switched since that generation.
+// reset takes a host's power and, to boot it again, gives it back. It does nothing if the power was switched since that
+// generation.
 func (d *powerd) reset(m *machine, generation int, by string, again bool) {
 	if m.generation() != generation {
 		return

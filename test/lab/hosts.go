@@ -17,10 +17,11 @@ type Hosts string
 const (
 	// HostsBare are servers as Debian's installer leaves them. The packages for a cluster are in apt's cache.
 	HostsBare Hosts = "bare"
-	// HostsInstalled are those after "apt-get install pacemaker pcs sbd fence-agents postgresql ipmitool": Debian's example
-	// cluster runs on each, and an instance of PostgreSQL.
+	// HostsInstalled are those after "apt-get install pacemaker pcs sbd fence-agents postgresql ipmitool": Debian's
+	// example cluster runs on each, and an instance of PostgreSQL.
 	HostsInstalled Hosts = "installed"
-	// HostsEquipped also have pgBackRest and Barman, with the client as the backup machine, and PostgreSQL 17 in apt's cache.
+	// HostsEquipped also have pgBackRest and Barman, with the client as the backup machine, and PostgreSQL 17 in apt's
+	// cache.
 	HostsEquipped Hosts = "equipped"
 	// HostsMigrating are HostsInstalled with Patroni, etcd, and PAF's package.
 	HostsMigrating Hosts = "migrating"
@@ -35,8 +36,8 @@ const (
 
 var hostClient = Node{Name: Client, ID: 190, Addr: hostPrefix + "200"}
 
-// firmwareTime is how long a host takes from a reset to its boot. A node that is back before its fencing was reported takes
-// itself for fenced, and leaves the cluster. With a watchdog, that report comes up to 15 s after the reset.
+// firmwareTime is how long a host takes from a reset to its boot. A node that is back before its fencing was reported
+// takes itself for fenced, and leaves the cluster. With a watchdog, that report comes up to 15 s after the reset.
 const firmwareTime = 20 * time.Second
 
 func hostsOf(n int) []Node {
@@ -57,7 +58,8 @@ func (p plan) bootsSystemd(machine string) bool {
 func (c Config) validateHosts() error {
 	switch {
 	case !slices.Contains([]Hosts{"", HostsBare, HostsInstalled, HostsEquipped, HostsMigrating}, c.Systemd):
-		return fmt.Errorf("hosts %q: expected %s, %s, %s or %s", c.Systemd, HostsBare, HostsInstalled, HostsEquipped, HostsMigrating)
+		return fmt.Errorf("hosts %q: expected %s, %s, %s or %s", c.Systemd, HostsBare, HostsInstalled, HostsEquipped,
+			HostsMigrating)
 	case c.Systemd == "" && len(c.Files) > 0:
 		return errors.New("files are put on hosts that boot systemd only")
 	case c.Systemd != "" && c.Agent != AgentPAF:
@@ -115,7 +117,8 @@ func (l *Lab) name(n Node) error {
 	for _, other := range l.plan.hosts() {
 		hosts += other.Addr + " " + other.Name + "\n"
 	}
-	return errors.Join(l.writeToDisk(n, "/etc/hosts", []byte(hosts)), l.writeToDisk(n, "/etc/hostname", []byte(n.Name+"\n")))
+	return errors.Join(l.writeToDisk(n, "/etc/hosts", []byte(hosts)),
+		l.writeToDisk(n, "/etc/hostname", []byte(n.Name+"\n")))
 }
 
 // writeToDisk writes a file of a machine that has no power.
@@ -155,7 +158,8 @@ func (l *Lab) createInstance(ctx context.Context, node string) error {
 	return err
 }
 
-// Reinstall boots a host whose cord is pulled with a new disk. It keeps only its name and its watchdog, and has no ssh key.
+// Reinstall boots a host whose cord is pulled with a new disk. It keeps only its name and its watchdog, and has no ssh
+// key.
 func (l *Lab) Reinstall(ctx context.Context, node string) error {
 	disk := filepath.Join(nodeDir(l.dir, node), "upper")
 	old := disk + ".old"

@@ -23,7 +23,9 @@ func TestHosts(t *testing.T) {
 	require.NoError(t, err)
 	file := filepath.Join(t.TempDir(), "put")
 	require.NoError(t, os.WriteFile(file, []byte("text"), 0o644))
-	l := upForTest(t, Config{Name: "thosts", Nodes: 1, Systemd: HostsBare, Files: []string{file}, FenceReboot: time.Second})
+	l := upForTest(t, Config{
+		Name: "thosts", Nodes: 1, Systemd: HostsBare, Files: []string{file}, FenceReboot: time.Second,
+	})
 
 	require.Equal(t, "text", onHost(t, l, Client, "ssh n1 cat put"))
 	t.Run("the kernel is out of reach", func(t *testing.T) { testKernelOutOfReach(t, l) })
@@ -96,7 +98,8 @@ func awaitReset(t *testing.T, l *Lab, by string, do func()) {
 
 func testHostReboots(t *testing.T, l *Lab) {
 	awaitReset(t, l, "n1", func() {
-		_, err := l.Exec(testContext(t), "n1", ExecOptions{}, "systemctl", "reboot") // which may be killed by what it asks for
+		// which may be killed by what it asks for
+		_, err := l.Exec(testContext(t), "n1", ExecOptions{}, "systemctl", "reboot")
 		require.NoError(t, err)
 	})
 	require.Equal(t, "text", onHost(t, l, "n1", "cat /root/put"))

@@ -17,8 +17,8 @@ type hostTree struct {
 	script string    // runs in the tree, where no package starts a service
 }
 
-// serverTree is a server as the installer leaves it. What an administrator may install is in apt's cache, because a host has
-// no way out of the lab. The masked units would look after the machine's hardware or the network.
+// serverTree is a server as the installer leaves it. What an administrator may install is in apt's cache, because a
+// host has no way out of the lab. The masked units would look after the machine's hardware or the network.
 var serverTree = &hostTree{name: "server", script: `
 echo force-unsafe-io >/etc/dpkg/dpkg.cfg.d/lab
 echo 'man-db man-db/auto-update boolean false' | debconf-set-selections
@@ -36,8 +36,8 @@ systemctl mask e2scrub_all.timer e2scrub_reap.service fstrim.timer apt-daily.tim
 	sys-kernel-config.mount sys-kernel-debug.mount sys-kernel-tracing.mount
 `}
 
-// installedTree is a server after the installation of Debian's packages. PostgreSQL's instance is left to the first boot,
-// so that each node has a system identifier of its own.
+// installedTree is a server after the installation of Debian's packages. PostgreSQL's instance is left to the first
+// boot, so that each node has a system identifier of its own.
 var installedTree = &hostTree{name: "installed", base: serverTree, script: `
 apt-get -q -y --no-download install pacemaker pcs sbd fence-agents postgresql ipmitool
 pg_dropcluster "$(ls /usr/lib/postgresql)" main
@@ -49,8 +49,8 @@ apt-get -q -y --no-download --no-install-recommends install ` + clientPackages +
 systemctl mask openipmi.service ipmievd.service
 `}
 
-// equippedTree adds the backup tools, and has Debian 13's PostgreSQL 17 in apt's cache, in place of the PGDG's. The libraries that
-// this package needs are installed.
+// equippedTree adds the backup tools, and has Debian 13's PostgreSQL 17 in apt's cache, in place of the PGDG's. The
+// libraries that this package needs are installed.
 var equippedTree = &hostTree{name: "equipped", base: installedTree, script: `
 apt-get -q update
 apt-get -q -y --no-install-recommends install pgbackrest barman-cli
@@ -83,8 +83,8 @@ apt-get -q clean
 
 const clientPackages = "postgresql-client ansible-core ipmitool openipmi gcc libc6-dev"
 
-// hostTreeScript is given the tree and a script to run in it. Afterwards the tree has nothing that tells one machine from another,
-// but for the keys of sshd.
+// hostTreeScript is given the tree and a script to run in it. Afterwards the tree has nothing that tells one machine
+// from another, but for the keys of sshd.
 const hostTreeScript = `
 set -e
 mount -t proc proc "$1/proc"
@@ -151,7 +151,8 @@ func (t *hostTree) begin(ctx context.Context, b *treeBuild, apt aptSettings) err
 	return b.step(ctx, apt.env(), "debootstrap", args...)
 }
 
-// HostTrees makes the trees of the hosts that boot systemd, unless they are in the cache, and returns their directories.
+// HostTrees makes the trees of the hosts that boot systemd, unless they are in the cache, and returns their
+// directories.
 func HostTrees(ctx context.Context, suite string, progress func(string)) ([]string, error) {
 	if !suiteRule.MatchString(suite) {
 		return nil, fmt.Errorf("suite %q: expected the name of a Debian release, such as %s", suite, DefaultSuite())

@@ -118,7 +118,8 @@ func servicesMain(which string) error {
 		return startBMC()
 	}
 	if which == "etcd" || which == "peer" {
-		if err := startService("/var/log/etcd.log", "", nil, "/usr/bin/etcd", "--config-file", "/etc/etcd.yml"); err != nil {
+		if err := startService("/var/log/etcd.log", "", nil, "/usr/bin/etcd", "--config-file",
+			"/etc/etcd.yml"); err != nil {
 			return err
 		}
 	}

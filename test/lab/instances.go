@@ -28,7 +28,8 @@ func (l *Lab) MakeInstances(ctx context.Context, n int) error {
 			"shared_buffers": "16MB",
 		})
 		for file, text := range map[string]string{
-			"postgresql.conf": pgConf(c, l.plan.Facts, l.Nodes(), node), "pg_hba.conf": pgHBA(c, node), "pg_ident.conf": "",
+			"postgresql.conf": pgConf(c, l.plan.Facts, l.Nodes(), node), "pg_hba.conf": pgHBA(c, node),
+			"pg_ident.conf": "",
 		} {
 			if err := l.WriteFile(node.Name, at.conf+"/"+file, []byte(text), 0o644, "postgres"); err != nil {
 				return err
@@ -64,7 +65,8 @@ func (l *Lab) RunInstances(ctx context.Context, n int, every time.Duration) erro
 	}
 	b.WriteString("</resources>")
 	node := l.Nodes()[0].Name
-	res, err := l.Exec(ctx, node, ExecOptions{Stdin: strings.NewReader(b.String())}, "cibadmin", "--replace", "--scope", "resources", "--xml-pipe")
+	res, err := l.Exec(ctx, node, ExecOptions{Stdin: strings.NewReader(b.String())}, "cibadmin", "--replace", "--scope",
+		"resources", "--xml-pipe")
 	if err != nil {
 		return err
 	}
@@ -96,14 +98,18 @@ func (l *Lab) instanceClone(i int, every time.Duration) string {
 		}
 	}
 	if every > 0 {
-		monitor := operation(id, Op{Name: "monitor", Role: c.role("Promoted"), Interval: every, Timeout: 10 * time.Second})
+		monitor := operation(id, Op{
+			Name: "monitor", Role: c.role("Promoted"), Interval: every, Timeout: 10 * time.Second,
+		})
 		ops.WriteString(strings.Replace(monitor, "/>", ` on-fail="ignore"/>`, 1))
 	}
 	params := merged(c.resourceParams(), map[string]string{
-		"pgdata": at.data, "pgport": fmt.Sprint(at.port), "start_opts": "-c config_file=" + at.conf + "/postgresql.conf",
+		"pgdata": at.data, "pgport": fmt.Sprint(at.port),
+		"start_opts": "-c config_file=" + at.conf + "/postgresql.conf",
 	})
 	return `<clone id="` + id + `-clone">` +
-		nvset("meta_attributes", id+"-clone-meta", map[string]string{"notify": "true", "promotable": "true", "promoted-max": "1"}) +
+		nvset("meta_attributes", id+"-clone-meta",
+			map[string]string{"notify": "true", "promotable": "true", "promoted-max": "1"}) +
 		`<primitive id="` + id + `" class="ocf" provider="heartbeat" type="` + c.agentType() + `">` +
 		nvset("instance_attributes", id+"-params", params) +
 		`<operations>` + ops.String() + `</operations></primitive></clone>`

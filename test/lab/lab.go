@@ -41,8 +41,8 @@ func (l *Lab) Config() Config { return l.plan.Config }
 // Dir is the directory of the host with all that the lab writes.
 func (l *Lab) Dir() string { return l.dir }
 
-// Cluster returns the same lab, in which only the named nodes count as the cluster, with this virtual IP. The others are spare
-// machines: they can be entered, but Nodes, Status and the waits leave them out.
+// Cluster returns the same lab, in which only the named nodes count as the cluster, with this virtual IP. The others
+// are spare machines: they can be entered, but Nodes, Status and the waits leave them out.
 func (l *Lab) Cluster(vip string, nodes ...string) *Lab {
 	part := *l
 	part.vip, part.members = vip, nodes
@@ -51,7 +51,9 @@ func (l *Lab) Cluster(vip string, nodes ...string) *Lab {
 
 // Nodes lists the machines of the cluster.
 func (l *Lab) Nodes() []Node {
-	return slices.DeleteFunc(l.plan.nodes(), func(n Node) bool { return l.members != nil && !slices.Contains(l.members, n.Name) })
+	return slices.DeleteFunc(l.plan.nodes(), func(n Node) bool {
+		return l.members != nil && !slices.Contains(l.members, n.Name)
+	})
 }
 
 // VIP is the address that follows the promoted role.
@@ -91,7 +93,8 @@ func (l *Lab) node(name string) (Node, error) {
 		}
 		names = append(names, n.Name)
 	}
-	return Node{}, fmt.Errorf("no node %q in the lab %s; it has %s", name, l.plan.Config.Name, strings.Join(names, ", "))
+	return Node{},
+		fmt.Errorf("no node %q in the lab %s; it has %s", name, l.plan.Config.Name, strings.Join(names, ", "))
 }
 
 func (l *Lab) power(ctx context.Context, req powerRequest) (powerReply, error) {

@@ -205,7 +205,8 @@ func TestTiedLabGoesWithItsProgram(t *testing.T) {
 
 func TestFailedUpTellsWhereTheLogsAre(t *testing.T) {
 	agent := filepath.Join(t.TempDir(), "agent")
-	require.NoError(t, os.WriteFile(agent, []byte("#!/bin/sh\necho ocf-exit-reason:broken on purpose >&2\nexit 5\n"), 0o755))
+	require.NoError(t,
+		os.WriteFile(agent, []byte("#!/bin/sh\necho ocf-exit-reason:broken on purpose >&2\nexit 5\n"), 0o755))
 	cfg := bare("tfail", 1)
 	cfg.NoResources, cfg.Agent, cfg.ReadyTimeout = false, agent, 5*time.Second
 	_, err := Up(testContext(t), cfg, nil)

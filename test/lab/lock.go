@@ -60,7 +60,8 @@ func Reserve(name string) (release func(), err error) {
 		return nil, err
 	}
 	if lock == nil {
-		return nil, fmt.Errorf("the lab %s is another program's that runs: wait for its end, or choose another name", name)
+		return nil,
+			fmt.Errorf("the lab %s is another program's that runs: wait for its end, or choose another name", name)
 	}
 	return lock.unlock, nil
 }

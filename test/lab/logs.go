@@ -9,7 +9,8 @@ import (
 
 // logsOfNode are the paths in a node that CollectLogs takes.
 var logsOfNode = []string{
-	"var/log/postgresql", "var/log/pacemaker", "var/log/corosync", "var/log/patroni.log", "var/log/etcd.log", "var/log/syslog",
+	"var/log/postgresql", "var/log/pacemaker", "var/log/corosync", "var/log/patroni.log", "var/log/etcd.log",
+	"var/log/syslog",
 	"var/log/journal", "var/log/pcsd", "var/log/pgsqlms",
 	"var/lib/pacemaker/cib", "var/lib/pacemaker/pengine", "etc/corosync/corosync.conf",
 }
@@ -26,7 +27,8 @@ func (l *Lab) CollectLogs(dir string) error {
 	}
 	for _, n := range l.plan.machines() {
 		to := filepath.Join(dir, n.Name)
-		errs = append(errs, copyIfThere(filepath.Join(nodeDir(l.dir, n.Name), "console.log"), filepath.Join(to, "console.log")))
+		errs = append(errs,
+			copyIfThere(filepath.Join(nodeDir(l.dir, n.Name), "console.log"), filepath.Join(to, "console.log")))
 		for _, path := range logsOfNode {
 			errs = append(errs, copyIfThere(l.LogFile(n.Name, path), filepath.Join(to, filepath.Base(path))))
 		}

@@ -184,8 +184,8 @@ func (m *machine) startStorage(ctx context.Context) error {
 	return os.MkdirAll(filepath.Join(m.dir, "data"), 0o755)
 }
 
-// cutStorage kills the processes first, so that none of them sees a disk fail. One that waits for a frozen file system ends only
-// once that is thawed.
+// cutStorage kills the processes first, so that none of them sees a disk fail. One that waits for a frozen file system
+// ends only once that is thawed.
 func (m *machine) cutStorage() error {
 	if err := m.cgroup.write("cgroup.kill", "1"); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -368,7 +368,8 @@ add rule inet corosync output oifname "eth0" udp dport 5405 drop
 func (m *machine) restoreCable(ctx context.Context) error {
 	was := m.cut
 	if was == "corosync" && m.power {
-		if err := m.filter(ctx, healCorosync); err != nil { // it is frozen: the filter stays, and so does what is known of it
+		if err := m.filter(ctx, healCorosync); err != nil {
+			// it is frozen: the filter stays, and so does what is known of it
 			return err
 		}
 	}
@@ -414,5 +415,7 @@ func (m *machine) generation() int {
 func (m *machine) state() PowerState {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return PowerState{Powered: m.power, Starting: m.starting, Cut: m.cut, Unlinked: m.unlinked, Frozen: m.power && m.cgroup.frozen()}
+	return PowerState{
+		Powered: m.power, Starting: m.starting, Cut: m.cut, Unlinked: m.unlinked, Frozen: m.power && m.cgroup.frozen(),
+	}
 }

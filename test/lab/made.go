@@ -16,8 +16,8 @@ import (
 	"pgsqlms/metadata"
 )
 
-// With Config.Init the cluster is made as in the quick start: Debian's instance on the first node, `pgsqlms init` there, and
-// `pgsqlms join` on the others.
+// With Config.Init the cluster is made as in the quick start: Debian's instance on the first node, `pgsqlms init`
+// there, and `pgsqlms join` on the others.
 
 // SyncOff is the value of the parameter sync in Config.Params for which init sets up asynchronous replication.
 const SyncOff = "off"
@@ -34,8 +34,10 @@ func (c Config) validateInit() error {
 		return nil
 	case slices.Contains(packagedAgents, c.Agent):
 		return fmt.Errorf("a cluster made by init: found the agent %s, expected the file of pgsqlms", c.Agent)
-	case c.Systemd != "" || c.NoResources || c.OtherSite || c.StandbyOf != "" || c.SyncNames != "" || c.Constraints != "":
-		return errors.New("a cluster made by init has its own resources, constraints and list of standbys, no second site, and no systemd")
+	case c.Systemd != "" || c.NoResources || c.OtherSite || c.StandbyOf != "" || c.SyncNames != "" ||
+		c.Constraints != "":
+		return errors.New("a cluster made by init has its own resources, constraints and list of standbys, no second " +
+			"site, and no systemd")
 	case !slices.Equal(c.Ops, ownOps()):
 		return errors.New("a cluster made by init has the recommended operations; others need the manual setup")
 	}
@@ -50,8 +52,9 @@ func (l *Lab) ReplicationUser() string {
 	return replUser
 }
 
-// makeDebiansInstance makes the instance that Debian's package would, with the log that the lab reads. The superuser is trusted
-// from the client and from the node itself, but not from another node: the agent has only the rights of its own role there.
+// makeDebiansInstance makes the instance that Debian's package would, with the log that the lab reads. The superuser is
+// trusted from the client and from the node itself, but not from another node: the agent has only the rights of its own
+// role there.
 func (l *Lab) makeDebiansInstance(ctx context.Context) error {
 	first := l.Nodes()[0]
 	_, err := l.Run(ctx, first.Name, "pg_createcluster", "--locale", "C.UTF-8", "--pgoption", "include_dir=conf.d",
@@ -94,7 +97,8 @@ func (l *Lab) runInit(ctx context.Context) error {
 	c, first := l.plan.Config, l.Nodes()[0].Name
 	err := l.eachNode(func(n Node) error {
 		key := []byte("the key of the lab " + c.Name)
-		return errors.Join(l.WriteFile(n.Name, "/etc/corosync/authkey", key, 0o400, ""), l.registerOtherPostgres(ctx, n.Name))
+		return errors.Join(l.WriteFile(n.Name, "/etc/corosync/authkey", key, 0o400, ""),
+			l.registerOtherPostgres(ctx, n.Name))
 	})
 	if err != nil {
 		return err
@@ -110,13 +114,18 @@ func (l *Lab) runInit(ctx context.Context) error {
 		case (name == metadata.Slots || name == metadata.RepairInPlace) && value == "false":
 			commands[0] = append(commands[0], "--no-"+strings.ReplaceAll(name, "_", "-"))
 		default:
-			commands = append(commands, []string{"crm_resource", "--resource", Resource, "--set-parameter", name, "--parameter-value", value})
+			commands = append(commands, []string{
+				"crm_resource", "--resource", Resource, "--set-parameter", name, "--parameter-value", value,
+			})
 		}
 	}
 	for name, value := range c.CloneMeta {
-		commands = append(commands, []string{"crm_resource", "--resource", CloneResource, "--meta", "--set-parameter", name, "--parameter-value", value})
+		commands = append(commands, []string{
+			"crm_resource", "--resource", CloneResource, "--meta", "--set-parameter", name, "--parameter-value", value,
+		})
 	}
-	commands = append(commands, []string{"crm_resource", "--wait", "--timeout", "120s"}) // join finds no primary during a reload
+	// join finds no primary during a reload
+	commands = append(commands, []string{"crm_resource", "--wait", "--timeout", "120s"})
 	for _, argv := range commands {
 		if _, err := l.Run(ctx, first, argv...); err != nil {
 			return err
@@ -167,8 +176,8 @@ func (l *Lab) runJoins(ctx context.Context) error {
 	return l.WaitReady(ctx)
 }
 
-// missingSlots returns an error until each standby of a new cluster streams through its slot. It reconnects for that, some seconds
-// after it has joined.
+// missingSlots returns an error until each standby of a new cluster streams through its slot. It reconnects for that,
+// some seconds after it has joined.
 func (l *Lab) missingSlots(ctx context.Context) error {
 	if l.plan.InitParams[metadata.Slots] != "true" {
 		return nil
@@ -183,8 +192,8 @@ func (l *Lab) missingSlots(ctx context.Context) error {
 // keepsList says that init has left it to the agent which standbys confirm commits.
 func (p plan) keepsList() bool { return p.InitParams[metadata.Sync] != "" }
 
-// missingInList is what keeps such a cluster from failing over: a standby enters the list only some monitors after it has connected,
-// and the record keeps the earlier rule for longer still.
+// missingInList is what keeps such a cluster from failing over: a standby enters the list only some monitors after it
+// has connected, and the record keeps the earlier rule for longer still.
 func (s *Status) missingInList() []string {
 	record, err := election.ParseRecord(s.record)
 	if err != nil || len(record.Sync) != 1 {
@@ -193,7 +202,8 @@ func (s *Status) missingInList() []string {
 	var out []string
 	for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
 		if n := s.Nodes[name]; n.Streaming && (n.SyncState == "async" || !slices.Contains(record.Sync[0].Of, name)) {
-			out = append(out, fmt.Sprintf("%s: a place in the synchronous list; it is %s, and the rule is %s", name, n.SyncState, record.Sync[0]))
+			out = append(out, fmt.Sprintf("%s: a place in the synchronous list; it is %s, and the rule is %s", name,
+				n.SyncState, record.Sync[0]))
 		}
 	}
 	return out

@@ -32,7 +32,9 @@ type Sample struct {
 // Measure runs argv n times in a node, as root with env added to a clean
 // environment, one after the other. With count it lists the programs that each
 // run executes and tells how much memory it took, instead of measuring times.
-func (l *Lab) Measure(ctx context.Context, node string, n int, count bool, env []string, argv ...string) ([]Sample, error) {
+func (l *Lab) Measure(
+	ctx context.Context, node string, n int, count bool, env []string, argv ...string,
+) ([]Sample, error) {
 	args := []string{helperPath, cmdMeasure, "-n", strconv.Itoa(n), fmt.Sprintf("-count=%v", count), "--"}
 	res, err := l.Exec(ctx, node, ExecOptions{Env: env}, append(args, argv...)...)
 	if err != nil {

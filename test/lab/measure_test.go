@@ -8,7 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The peak is the command's own. This program, which starts it, is larger by far: the kernel's own word would have it in.
+// The peak is the command's own. This program, which starts it, is larger by far: the kernel's own word would have it
+// in.
 func TestPeakMemoryIsTheCommandsOwn(t *testing.T) {
 	shell, err := filepath.EvalSymlinks("/bin/sh")
 	require.NoError(t, err)
@@ -26,7 +27,9 @@ func TestPeakMemoryIsOfTheLargestProcess(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, 3, alone.Exit)
 	// tail keeps all of a line that has no end.
-	s, err := traceOnce("/bin/sh", []string{"sh", "-c", "head -c 20000000 /dev/zero | tail -c 20000000 >/dev/null; exit 3"})
+	s, err := traceOnce("/bin/sh", []string{
+		"sh", "-c", "head -c 20000000 /dev/zero | tail -c 20000000 >/dev/null; exit 3",
+	})
 	require.NoError(t, err)
 	require.Equal(t, 3, s.Exit)
 	require.GreaterOrEqual(t, s.Forks, 2)

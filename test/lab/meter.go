@@ -28,8 +28,8 @@ func (s Spent) ProgramsBetween(from, to time.Time) Executed {
 	return executed(s.events, from.Sub(s.zero), to.Sub(s.zero))
 }
 
-// Executed are the programs that were executed, and how often, by the resource agent that executed them, itself included.
-// What no agent executed is under an empty name.
+// Executed are the programs that were executed, and how often, by the resource agent that executed them, itself
+// included. What no agent executed is under an empty name.
 type Executed map[string]map[string]int
 
 // Meter counts what a lab's nodes use. The kernel's tracer tells of programs that end too soon to be seen in /proc.
@@ -106,7 +106,8 @@ func executed(events string, from, to time.Duration) Executed {
 		if agent, known := agents[pid]; known && agent == "" {
 			agents[pid] = program
 		}
-		if at, err := time.ParseDuration(head[strings.LastIndex(head, " ")+1:] + "s"); err != nil || at < from || at > to {
+		if at, err := time.ParseDuration(head[strings.LastIndex(head, " ")+1:] + "s"); err != nil ||
+			at < from || at > to {
 			continue
 		}
 		agent := agents[pid]
@@ -180,7 +181,8 @@ func (m *Meter) startTrace(lab string) (err error) {
 		return err
 	}
 	for _, set := range [][2]string{
-		{"buffer_size_kb", "8192"}, {"trace_clock", "mono"}, {"options/event-fork", "1"}, {"set_event_pid", strings.Join(pids, " ")},
+		{"buffer_size_kb", "8192"}, {"trace_clock", "mono"}, {"options/event-fork", "1"},
+		{"set_event_pid", strings.Join(pids, " ")},
 		{"events/sched/sched_process_exec/enable", "1"}, {"events/sched/sched_process_fork/enable", "1"},
 	} {
 		if err := os.WriteFile(filepath.Join(m.trace, set[0]), []byte(set[1]), 0o600); err != nil {

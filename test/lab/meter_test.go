@@ -23,7 +23,8 @@ func TestExecuted(t *testing.T) {
 		"pgsqlms": {"pgsqlms": 1, "crm_attribute": 1}, "IPaddr2": {"IPaddr2": 1}, "": {"sh": 2},
 	}, executed(events, 0, 2*time.Hour))
 	spent := Spent{events: events, zero: time.Unix(0, 0)}
-	assert.Equal(t, Executed{"pgsqlms": {"crm_attribute": 1}}, spent.ProgramsBetween(time.UnixMilli(5207250), time.UnixMilli(5207450)),
+	assert.Equal(t, Executed{"pgsqlms": {"crm_attribute": 1}},
+		spent.ProgramsBetween(time.UnixMilli(5207250), time.UnixMilli(5207450)),
 		"its agent began earlier")
 }
 

@@ -22,7 +22,8 @@ func (l *Lab) Move(ctx context.Context, node string) error {
 			return err
 		}
 		if s.Nodes[node].SQL != "primary" || l.Fences() && (s.Nodes[node].Role != "Promoted" || s.DCState != "S_IDLE") {
-			return fmt.Errorf("moving the promoted role to %s: its role is %q, the DC in %s", node, s.Nodes[node].Role, s.DCState)
+			return fmt.Errorf("moving the promoted role to %s: its role is %q, the DC in %s", node,
+				s.Nodes[node].Role, s.DCState)
 		}
 		return nil
 	})

@@ -66,10 +66,12 @@ const siteLink = "sitelink"
 
 // link connects the switch to another lab's. The cable goes with either switch.
 func (n network) link(ctx context.Context, other network) error {
-	if err := ipBatch(ctx, n.switchNS(), "link add "+siteLink+" type veth peer name "+siteLink+" netns "+other.switchNS()); err != nil {
+	if err := ipBatch(ctx, n.switchNS(), "link add "+siteLink+" type veth peer name "+siteLink+" netns "+
+		other.switchNS()); err != nil {
 		return err
 	}
-	return errors.Join(n.join(ctx, siteLink), n.portUp(ctx, siteLink), other.join(ctx, siteLink), other.portUp(ctx, siteLink))
+	return errors.Join(n.join(ctx, siteLink), n.portUp(ctx, siteLink), other.join(ctx, siteLink),
+		other.portUp(ctx, siteLink))
 }
 
 // route has a machine reach another subnet on the same switch.

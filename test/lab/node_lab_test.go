@@ -286,7 +286,8 @@ func testFreeze(t *testing.T, l *Lab) {
 func fence(t *testing.T, l *Lab, by, action, victim string) Result {
 	t.Helper()
 	ctx := testContext(t)
-	res, err := l.Exec(ctx, by, ExecOptions{Stdin: strings.NewReader("action=" + action + "\nport=" + victim + "\n")}, fenceAgent)
+	res, err := l.Exec(ctx, by, ExecOptions{Stdin: strings.NewReader("action=" + action + "\nport=" + victim + "\n")},
+		fenceAgent)
 	require.NoError(t, err)
 	return res
 }
@@ -351,7 +352,8 @@ func testFencingKills(t *testing.T, l *Lab) {
 	require.NotZero(t, fence(t, l, "n1", "off", "n9").Code)
 }
 
-// A device that lies: the node is alive, and known to be dead. Its cluster alone is cut off, and stays so over its reboot.
+// A device that lies: the node is alive, and known to be dead. Its cluster alone is cut off, and stays so over its
+// reboot.
 func testFencingEarly(t *testing.T, l *Lab) {
 	ctx := testContext(t)
 	listen(t, l, "n3", "7006")
@@ -379,7 +381,8 @@ func testFencingEarly(t *testing.T, l *Lab) {
 		}
 		return err
 	}))
-	require.NoError(t, Await(ctx, bound, 10*time.Millisecond, func(context.Context) error { // it comes before the switch lets the node in
+	require.NoError(t, Await(ctx, bound, 10*time.Millisecond, func(context.Context) error {
+		// it comes before the switch lets the node in
 		_, err := l.Run(ctx, "n3", "nft", "list", "table", "inet", "corosync")
 		return err
 	}), "a cut lasts over a reboot")

@@ -12,7 +12,8 @@ import (
 
 // With Config.BinDir, a directory that has only a link to those binaries hides the tree's PostgreSQL on each node.
 
-// defaultBinDir is read at start-up, because a connection removes the variables that begin with PG from the environment.
+// defaultBinDir is read at start-up, because a connection removes the variables that begin with PG from the
+// environment.
 var defaultBinDir = os.Getenv("PGSQLMS_BINDIR")
 
 var majorInVersion = regexp.MustCompile(`\(PostgreSQL\) (\d+)`)
@@ -49,7 +50,9 @@ func (p plan) otherPostgresBinds(labDir string) []Bind {
 	if p.Config.BinDir == "" {
 		return nil
 	}
-	return []Bind{{Host: filepath.Dir(p.Config.BinDir)}, {Host: otherPostgresDir(labDir), Inside: "/usr/lib/postgresql"}}
+	return []Bind{
+		{Host: filepath.Dir(p.Config.BinDir)}, {Host: otherPostgresDir(labDir), Inside: "/usr/lib/postgresql"},
+	}
 }
 
 // registerOtherPostgres tells dpkg on a node that those binaries are Debian's package, which init and join hold.

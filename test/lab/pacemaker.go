@@ -28,7 +28,8 @@ func (pacemaker) steps(l *Lab) []step {
 
 func (pacemaker) equip(l *Lab, n Node) error {
 	c := l.plan.Config
-	if err := l.WriteFile(n.Name, "/etc/corosync/corosync.conf", []byte(corosyncConf(c, l.Nodes())), 0o644, ""); err != nil {
+	if err := l.WriteFile(n.Name, "/etc/corosync/corosync.conf", []byte(corosyncConf(c, l.Nodes())), 0o644,
+		""); err != nil {
 		return err
 	}
 	if slices.Contains(packagedAgents, c.Agent) {

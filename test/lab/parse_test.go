@@ -47,7 +47,8 @@ func TestParseAttributes(t *testing.T) {
 <node id="3" uname="n3"/></nodes></configuration>
 <status><node_state uname="n2"><transient_attributes id="2"><instance_attributes id="s"><nvpair name="master-pgsqld" value="-1"/></instance_attributes></transient_attributes></node_state></status></cib>`)
 	require.NoError(t, err)
-	require.Equal(t, map[string]map[string]string{"n1": {"master-pgsqld": "1001"}, "n2": {"master-pgsqld": "-1", "other": "7"}}, got)
+	require.Equal(t,
+		map[string]map[string]string{"n1": {"master-pgsqld": "1001"}, "n2": {"master-pgsqld": "-1", "other": "7"}}, got)
 }
 
 func TestDCState(t *testing.T) {
@@ -59,8 +60,10 @@ func readyStatus() *Status {
 	return &Status{
 		DC: "n1", DCState: "S_IDLE", Online: []string{"n1", "n2"}, VIPNode: "n1",
 		Nodes: map[string]NodeStatus{
-			"n1": {PowerState: PowerState{Powered: true}, Role: "Promoted", SQL: "primary", Score: "1001", HasVIP: true},
-			"n2": {PowerState: PowerState{Powered: true}, Role: "Unpromoted", SQL: "standby", Score: "1000", Streaming: true},
+			"n1": {PowerState: PowerState{Powered: true}, Role: "Promoted", SQL: "primary", Score: "1001",
+				HasVIP: true},
+			"n2": {PowerState: PowerState{Powered: true}, Role: "Unpromoted", SQL: "standby", Score: "1000",
+				Streaming: true},
 			"n3": {},
 		},
 	}
@@ -98,14 +101,17 @@ func TestMissing(t *testing.T) {
 
 func TestMirrorIn(t *testing.T) {
 	for name, c := range map[string]struct{ text, want string }{
-		"one line":         {"# x\ndeb http://m.example/debian bookworm main\n", "http://m.example/debian"},
-		"options":          {"deb [arch=amd64 signed-by=/x] https://m.example/debian bookworm main\n", "https://m.example/debian"},
-		"other suite":      {"deb http://m.example/debian bookworm-updates main\n", ""},
-		"source only":      {"deb-src http://m.example/debian bookworm main\n", ""},
-		"not a mirror":     {"deb cdrom:[x]/ bookworm main\n", ""},
-		"deb822":           {"Types: deb\nURIs: http://m.example/debian\nSuites: bookworm bookworm-updates\n", "http://m.example/debian"},
-		"second paragraph": {"Types: deb\nURIs: http://a.example/x\nSuites: other\n\nTypes: deb\nURIs: http://b.example/y\nSuites: bookworm\n", "http://b.example/y"},
-		"empty":            {"", ""},
+		"one line": {"# x\ndeb http://m.example/debian bookworm main\n", "http://m.example/debian"},
+		"options": {"deb [arch=amd64 signed-by=/x] https://m.example/debian bookworm main\n",
+			"https://m.example/debian"},
+		"other suite":  {"deb http://m.example/debian bookworm-updates main\n", ""},
+		"source only":  {"deb-src http://m.example/debian bookworm main\n", ""},
+		"not a mirror": {"deb cdrom:[x]/ bookworm main\n", ""},
+		"deb822": {"Types: deb\nURIs: http://m.example/debian\nSuites: bookworm bookworm-updates\n",
+			"http://m.example/debian"},
+		"second paragraph": {"Types: deb\nURIs: http://a.example/x\nSuites: other\n\nTypes: deb\nURIs: " +
+			"http://b.example/y\nSuites: bookworm\n", "http://b.example/y"},
+		"empty": {"", ""},
 	} {
 		require.Equal(t, c.want, mirrorIn(c.text, "bookworm"), name)
 	}
@@ -118,7 +124,8 @@ func TestAptValue(t *testing.T) {
 }
 
 func TestPackageVersion(t *testing.T) {
-	status := "Package: pacemaker-common\nVersion: 9\n\nPackage: pacemaker\nStatus: install ok installed\nVersion: 2.1.5-1+deb12u1\n\nPackage: ra\nVersion: 1:4.12.0-2\n\nPackage: plain\nVersion: 3\n"
+	status := "Package: pacemaker-common\nVersion: 9\n\nPackage: pacemaker\nStatus: install ok installed\nVersion: " +
+		"2.1.5-1+deb12u1\n\nPackage: ra\nVersion: 1:4.12.0-2\n\nPackage: plain\nVersion: 3\n"
 	require.Equal(t, "2.1.5", packageVersion(status, "pacemaker"))
 	require.Equal(t, "4.12.0", packageVersion(status, "ra"))
 	require.Equal(t, "3", packageVersion(status, "plain"))
@@ -190,7 +197,11 @@ func TestConfigDefaultsDoNotShareMaps(t *testing.T) {
 
 func TestPlanSurvivesItsFile(t *testing.T) {
 	dir := t.TempDir()
-	p := plan{Config: Config{Name: "x", Token: time.Second}.withDefaults(), Tree: "/t", Cgroup: "/c", Facts: treeFacts{"2.1.5", 15}}
+	p := plan{
+		Config: Config{Name: "x", Token: time.Second}.withDefaults(), Tree: "/t", Cgroup: "/c", Facts: treeFacts{
+			"2.1.5", 15,
+		},
+	}
 	require.NoError(t, p.write(dir))
 	got, err := readPlan(dir)
 	require.NoError(t, err)
@@ -212,7 +223,9 @@ func TestSplitOwner(t *testing.T) {
 
 func TestResolveTakesNamesAndAddresses(t *testing.T) {
 	l := &Lab{plan: plan{Config: Config{Nodes: 3}}}
-	for in, want := range map[string]string{"n2:5432": "10.77.0.12:5432", "vip:1": "10.77.0.100:1", "10.1.2.3:4": "10.1.2.3:4"} {
+	for in, want := range map[string]string{
+		"n2:5432": "10.77.0.12:5432", "vip:1": "10.77.0.100:1", "10.1.2.3:4": "10.1.2.3:4",
+	} {
 		got, err := l.resolve(in)
 		require.NoError(t, err)
 		require.Equal(t, want, got)

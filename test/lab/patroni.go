@@ -55,7 +55,8 @@ func (p PatroniConfig) dynamic(sync bool) map[string]any {
 		start = 0
 	}
 	return map[string]any{
-		"ttl": int(p.TTL.Seconds()), "loop_wait": int(p.LoopWait.Seconds()), "retry_timeout": int(p.RetryTimeout.Seconds()),
+		"ttl": int(p.TTL.Seconds()), "loop_wait": int(p.LoopWait.Seconds()),
+		"retry_timeout":           int(p.RetryTimeout.Seconds()),
 		"maximum_lag_on_failover": 1048576, "primary_start_timeout": start, "synchronous_mode": sync,
 		"postgresql": map[string]any{"use_pg_rewind": true},
 	}
@@ -93,7 +94,8 @@ func etcdConf(c Config, hosts []Node, n Node) map[string]any {
 		"listen-client-urls": clientURL(n), "advertise-client-urls": clientURL(n),
 		"initial-cluster": strings.Join(members, ","), "initial-cluster-state": "new",
 		"enable-grpc-gateway": true, // Patroni's way in; the default, but not with a file
-		"heartbeat-interval":  c.Patroni.EtcdHeartbeat.Milliseconds(), "election-timeout": c.Patroni.EtcdElection.Milliseconds(),
+		"heartbeat-interval":  c.Patroni.EtcdHeartbeat.Milliseconds(),
+		"election-timeout":    c.Patroni.EtcdElection.Milliseconds(),
 	}
 }
 
@@ -189,7 +191,10 @@ func (p patroni) start(ctx context.Context, l *Lab) error {
 		if i > 0 {
 			continue
 		}
-		if err := Await(ctx, time.Minute, 100*time.Millisecond, func(context.Context) error { _, err := l.Primary(ctx); return err }); err != nil {
+		if err := Await(ctx, time.Minute, 100*time.Millisecond, func(context.Context) error {
+			_, err := l.Primary(ctx)
+			return err
+		}); err != nil {
 			return err
 		}
 	}
@@ -326,7 +331,8 @@ func (patroni) startMove(ctx context.Context, l *Lab, node string) error {
 	if err != nil {
 		return err
 	}
-	return l.ask(ctx, n, http.MethodPost, patroniPort, "/switchover", map[string]string{"leader": primary, "candidate": node}, nil)
+	return l.ask(ctx, n, http.MethodPost, patroniPort, "/switchover",
+		map[string]string{"leader": primary, "candidate": node}, nil)
 }
 
 func (patroni) clearMove(context.Context, *Lab, string) error { return nil }

@@ -30,7 +30,8 @@ func pgConf(c Config, f treeFacts, nodes []Node, n Node) string {
 	if c.Patient {
 		patience = quickStartPatience
 	}
-	conninfo := fmt.Sprintf("host=%s port=%s user=%s application_name=%s %s", upstream, pgPort, replUser, n.Name, patience)
+	conninfo := fmt.Sprintf("host=%s port=%s user=%s application_name=%s %s", upstream, pgPort, replUser,
+		n.Name, patience)
 	s := map[string]string{
 		"data_directory":               f.pgdata(),
 		"hba_file":                     f.pgconf() + "/pg_hba.conf",

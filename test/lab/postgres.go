@@ -40,14 +40,16 @@ func (l *Lab) setUpPostgres(ctx context.Context) error {
 func (l *Lab) makePrimary(ctx context.Context, node string) error {
 	f := l.plan.Facts
 	_, err := l.runAs(ctx, node, "postgres", f.bindir()+"/initdb", "--pgdata", f.pgdata(),
-		"--username", "postgres", "--auth", "peer", "--encoding", "UTF8", "--locale", "C.UTF-8", "--data-checksums", "--no-sync")
+		"--username", "postgres", "--auth", "peer", "--encoding", "UTF8", "--locale", "C.UTF-8", "--data-checksums",
+		"--no-sync")
 	if err != nil {
 		return err
 	}
 	sql := "create role " + replUser + " login superuser replication;" // superuser: pg_rewind reads files with it
 	// In single-user mode: there is no need to start a server for one statement.
 	res, err := l.Exec(ctx, node, ExecOptions{User: "postgres", Stdin: strings.NewReader(sql + "\n")},
-		f.bindir()+"/postgres", "--single", "-D", f.pgdata(), "-c", "config_file="+f.pgconf()+"/postgresql.conf", "-c", "logging_collector=off",
+		f.bindir()+"/postgres", "--single", "-D", f.pgdata(), "-c", "config_file="+f.pgconf()+"/postgresql.conf", "-c",
+		"logging_collector=off",
 		// No standby is there yet to confirm the commit.
 		"-c", "synchronous_standby_names=", "postgres")
 	if err != nil {
@@ -95,7 +97,8 @@ func (l *Lab) PgCtl(ctx context.Context, node, action string, options ...string)
 	if err != nil || action != "stop" || slices.Contains(options, "--no-wait") {
 		return err
 	}
-	return Await(ctx, HangLimit, time.Millisecond, func(context.Context) error { // pg_ctl waits only until postmaster.pid is gone
+	return Await(ctx, HangLimit, time.Millisecond, func(context.Context) error {
+		// pg_ctl waits only until postmaster.pid is gone
 		if now, runs := readProcess(postmaster.pid); runs && now.title == postmaster.title {
 			return fmt.Errorf("the postmaster on %s has not exited", node)
 		}

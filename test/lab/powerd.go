@@ -82,7 +82,10 @@ func (d *powerd) serve(conn net.Conn) {
 		rep.Error = err.Error()
 	}
 	if req.By != "" && (req.Op == "off" || req.Op == "reboot") {
-		d.record(Fencing{Asked: asked, Answered: time.Now(), Victim: req.Node, By: req.By, Action: req.Op, Error: rep.Error, Early: early, Abandoned: errors.Is(err, errAskerGone)})
+		d.record(Fencing{
+			Asked: asked, Answered: time.Now(), Victim: req.Node, By: req.By, Action: req.Op, Error: rep.Error,
+			Early: early, Abandoned: errors.Is(err, errAskerGone),
+		})
 	}
 	if req.Op != "status" {
 		logf("%s %s by %q after %v: %s", req.Op, req.Node, req.By, time.Since(asked).Round(time.Millisecond), orOK(err))
@@ -116,7 +119,9 @@ func (d *powerd) handle(conn net.Conn, req powerRequest) (early bool, err error)
 			return false, err
 		}
 		if after != 0 && (req.Op == "off" || req.Op == "reboot") {
-			d.later(m, after, "a fencing that was answered before", func(ctx context.Context) error { return d.switchNode(ctx, m, req) })
+			d.later(m, after, "a fencing that was answered before", func(ctx context.Context) error {
+				return d.switchNode(ctx, m, req)
+			})
 			return true, nil
 		}
 	}

@@ -12,7 +12,9 @@ import (
 // The power switch answers one JSON request per connection.
 
 type powerRequest struct {
-	Op   string // on, off, reboot, status, cut, silentcut, clustercut, heal, unlink, relink, freeze, thaw, pull, plug, fencing, autostart
+	// on, off, reboot, status, cut, silentcut, clustercut, heal, unlink, relink, freeze, thaw, pull, plug, fencing,
+	// autostart
+	Op   string
 	Node string
 	// By is the node whose fence agent asks; empty for the lab itself. Only
 	// requests with it are fencings, and fail or are delayed as a test wishes.
@@ -58,11 +60,13 @@ type Fencing struct {
 	Asked    time.Time
 	Answered time.Time
 	Victim   string
-	By       string // the node that asked; of a host that boots systemd its BMC, ByWatchdog, or the host, which called reboot(2)
-	Action   string // off or reboot
-	Error    string // why it was refused; empty when the victim is dead
-	Early    bool   // the device said so before it was
-	// Abandoned says that the one who asked was gone before the answer, perhaps dead. Pacemaker waits for it all the same.
+	// the node that asked; of a host that boots systemd its BMC, ByWatchdog, or the host, which called reboot(2)
+	By     string
+	Action string // off or reboot
+	Error  string // why it was refused; empty when the victim is dead
+	Early  bool   // the device said so before it was
+	// Abandoned says that the one who asked was gone before the answer, perhaps dead. Pacemaker waits for it all the
+	// same.
 	Abandoned bool
 }
 

@@ -11,7 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The published figures are measured in a patient lab. A new user gets them only as long as the manual setup sets the same.
+// The published figures are measured in a patient lab. A new user gets them only as long as the manual setup sets the
+// same.
 func TestQuickStartsSetWhatIsMeasured(t *testing.T) {
 	c := Config{Agent: "/pgsqlms", Patient: true}.withDefaults()
 	nodes := nodesOf(3)
@@ -24,12 +25,14 @@ func TestQuickStartsSetWhatIsMeasured(t *testing.T) {
 	page, err := os.ReadFile("../../docs/manual-setup.md")
 	require.NoError(t, err)
 	assert.Equal(t, timings(measured), timings(string(page)))
-	assert.Equal(t, strings.Count(string(page), "notify=true"), strings.Count(string(page), "notify=true resource-stickiness="+cloneStickiness+"\n"))
+	assert.Equal(t, strings.Count(string(page), "notify=true"),
+		strings.Count(string(page), "notify=true resource-stickiness="+cloneStickiness+"\n"))
 	assert.Len(t, timings(measured), 5, "the token, two monitors, and two settings of a standby's connection")
 }
 
 var (
-	timing  = regexp.MustCompile(`\b(token\w*|consensus|wal_\w+_(?:timeout|interval)|keepalives_\w+)(?:: | = |=)'?(\w+)`)
+	timing = regexp.MustCompile(
+		`\b(token\w*|consensus|wal_\w+_(?:timeout|interval)|keepalives_\w+)(?:: | = |=)'?(\w+)`)
 	monitor = regexp.MustCompile(`op monitor interval=\w+ timeout=\w+ role=\w+`)
 )
 

@@ -81,8 +81,8 @@ func (l *Lab) databasesReady(ctx context.Context) bool {
 	return primaries == 1 && streaming == standbys
 }
 
-// notReady is the error of a wait that is over: it looks once more, in full. There is none if that finds the cluster ready:
-// on a busy machine one look can take longer than a short wait.
+// notReady is the error of a wait that is over: it looks once more, in full. There is none if that finds the cluster
+// ready: on a busy machine one look can take longer than a short wait.
 func (l *Lab) notReady(after time.Duration, whole bool) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 15*time.Second)
 	defer cancel()
@@ -95,7 +95,8 @@ func (l *Lab) notReady(after time.Duration, whole bool) error {
 	if len(missing) == 0 {
 		return nil
 	}
-	return fmt.Errorf("the lab %s is not ready after %.1f s; missing:\n  %s\nlook at it with: lab status --name %s; logs below %s",
+	return fmt.Errorf(
+		"the lab %s is not ready after %.1f s; missing:\n  %s\nlook at it with: lab status --name %s; logs below %s",
 		l.plan.Config.Name, after.Seconds(), strings.Join(missing, "\n  "), l.plan.Config.Name, l.dir)
 }
 

@@ -38,8 +38,10 @@ func (l *Lab) baseBackupFrom(ctx context.Context, address, node string) error {
 	if _, err := l.runAs(ctx, node, "postgres", "rm", "-rf", f.pgdata()); err != nil {
 		return err
 	}
-	if _, err := l.runAs(ctx, node, "postgres", f.bindir()+"/pg_basebackup", "--pgdata", f.pgdata(), "--checkpoint", "fast",
-		"--no-sync", "--wal-method", "stream", "--host", address, "--port", pgPort, "--username", l.ReplicationUser()); err != nil {
+	if _, err := l.runAs(ctx, node, "postgres", f.bindir()+"/pg_basebackup", "--pgdata", f.pgdata(),
+		"--checkpoint", "fast",
+		"--no-sync", "--wal-method", "stream", "--host", address, "--port", pgPort, "--username",
+		l.ReplicationUser()); err != nil {
 		return err
 	}
 	if err := l.WriteFile(node, f.pgdata()+"/standby.signal", nil, 0o600, "postgres"); err != nil {

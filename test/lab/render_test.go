@@ -98,7 +98,8 @@ func TestCustomPartsOfTheConfiguration(t *testing.T) {
 }
 
 func TestWithCrmConfig(t *testing.T) {
-	got, err := withCrmConfig("<cib><configuration><crm_config/><nodes/></configuration></cib>", "<crm_config>x</crm_config>")
+	got, err := withCrmConfig("<cib><configuration><crm_config/><nodes/></configuration></cib>",
+		"<crm_config>x</crm_config>")
 	require.NoError(t, err)
 	require.Equal(t, "<cib><configuration><crm_config>x</crm_config><nodes/></configuration></cib>", got)
 	_, err = withCrmConfig("<cib/>", "x")

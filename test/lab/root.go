@@ -27,7 +27,8 @@ type root struct {
 	At       string // an empty directory of the host to build it at
 	Hostname string
 	Binds    []Bind
-	// Bare leaves out the directories of Pacemaker and PostgreSQL: the tree lacks their users, or its systemd makes them.
+	// Bare leaves out the directories of Pacemaker and PostgreSQL: the tree lacks their users, or its systemd makes
+	// them.
 	Bare bool
 }
 

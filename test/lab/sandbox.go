@@ -83,8 +83,9 @@ func runSandbox(ctx context.Context, s Sandbox, spec sandboxSpec) (int, error) {
 	cmd.Env = nodeEnv()
 	cmd.WaitDelay = 2 * time.Second
 	cmd.SysProcAttr = &syscall.SysProcAttr{
-		Cloneflags: syscall.CLONE_NEWNS | syscall.CLONE_NEWPID | syscall.CLONE_NEWUTS | syscall.CLONE_NEWIPC | syscall.CLONE_NEWNET,
-		Pdeathsig:  syscall.SIGKILL,
+		Cloneflags: syscall.CLONE_NEWNS | syscall.CLONE_NEWPID | syscall.CLONE_NEWUTS | syscall.CLONE_NEWIPC |
+			syscall.CLONE_NEWNET,
+		Pdeathsig: syscall.SIGKILL,
 	}
 	runtime.LockOSThread() // Pdeathsig is about the thread that started the child
 	defer runtime.UnlockOSThread()
@@ -127,7 +128,9 @@ func sandboxMain() (int, error) {
 	if err := lookInNode(cmd, spec.Argv[0]); err != nil {
 		return 127, err
 	}
-	p, err := os.StartProcess(cmd.Path, cmd.Args, &os.ProcAttr{Dir: cmd.Dir, Env: cmd.Env, Files: []*os.File{os.Stdin, os.Stdout, os.Stderr}})
+	p, err := os.StartProcess(cmd.Path, cmd.Args, &os.ProcAttr{
+		Dir: cmd.Dir, Env: cmd.Env, Files: []*os.File{os.Stdin, os.Stdout, os.Stderr},
+	})
 	if err != nil {
 		return 127, err
 	}

@@ -18,10 +18,14 @@ func TestSandbox(t *testing.T) {
 	require.NoError(t, os.WriteFile(filepath.Join(host, "file"), []byte("of the host"), 0o644))
 	var out, errs bytes.Buffer
 	code, err := RunInTree(testContext(t), Sandbox{
-		Binds: []Bind{{Host: host, Inside: "/ro"}, {Host: host, Inside: "/rw", Write: true}, {Host: filepath.Join(host, "file"), Inside: "/etc/one"}},
-		Dir:   "/rw", Env: []string{"X=y"},
+		Binds: []Bind{
+			{Host: host, Inside: "/ro"}, {Host: host, Inside: "/rw", Write: true},
+			{Host: filepath.Join(host, "file"), Inside: "/etc/one"},
+		},
+		Dir: "/rw", Env: []string{"X=y"},
 		Stdout: &out, Stderr: &errs,
-	}, "sh", "-c", "pwd; echo $X; cat /ro/file /etc/one; touch /ro/x 2>/dev/null || echo read-only; echo made > new; ls /usr/bin/psql; ip -br a; exit 5")
+	}, "sh", "-c", "pwd; echo $X; cat /ro/file /etc/one; touch /ro/x 2>/dev/null || echo read-only; echo made > new; "+
+		"ls /usr/bin/psql; ip -br a; exit 5")
 	require.NoError(t, err)
 	require.Equal(t, 5, code)
 	require.Empty(t, errs.String())

@@ -5,8 +5,9 @@ import (
 	"fmt"
 )
 
-// A second site is a lab with Config.StandbyOf: a cluster of its own, whose switch has a cable to the first lab's. Its nodes are
-// b1, b2, ..., and each has a copy of the first lab's primary. None of them is promoted, so Up does not wait for that.
+// A second site is a lab with Config.StandbyOf: a cluster of its own, whose switch has a cable to the first lab's. Its
+// nodes are b1, b2, ..., and each has a copy of the first lab's primary. None of them is promoted, so Up does not wait
+// for that.
 
 // secondSiteVIP is the address that follows the promoted role at a second site.
 const secondSiteVIP = netPrefix + "110"

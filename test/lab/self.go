@@ -18,7 +18,8 @@ func staticSelf() error {
 	defer f.Close()
 	for _, p := range f.Progs {
 		if p.Type == elf.PT_INTERP {
-			return errors.New("a static executable: this program also runs inside of the nodes; build it with CGO_ENABLED=0")
+			return errors.New(
+				"a static executable: this program also runs inside of the nodes; build it with CGO_ENABLED=0")
 		}
 	}
 	return nil

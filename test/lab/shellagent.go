@@ -118,7 +118,8 @@ func (shellAgent) startMove(ctx context.Context, l *Lab, node string) error {
 	if err != nil {
 		return err
 	}
-	_, err = l.Run(ctx, node, l.promotedOnly("crm_resource", "--ban", "--resource", CloneResource, "--node", primary)...)
+	_, err = l.Run(ctx, node,
+		l.promotedOnly("crm_resource", "--ban", "--resource", CloneResource, "--node", primary)...)
 	return err
 }
 

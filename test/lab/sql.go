@@ -17,7 +17,8 @@ func (l *Lab) SQL(ctx context.Context, node, sql string) (string, error) {
 		return "", err
 	}
 	if l.plan.systemd() { // whose pg_hba.conf is not the lab's
-		out, err := l.runAs(ctx, node, "postgres", "psql", "-XAtq", "-v", "ON_ERROR_STOP=1", "-v", "SHOW_ALL_RESULTS=off", "-c", sql)
+		out, err := l.runAs(ctx, node, "postgres", "psql", "-XAtq", "-v", "ON_ERROR_STOP=1", "-v",
+			"SHOW_ALL_RESULTS=off", "-c", sql)
 		return strings.TrimSuffix(out, "\n"), err
 	}
 	cfg, err := pgconn.ParseConfig(l.DSN(n.Addr))

@@ -136,12 +136,13 @@ func (l *Lab) sqlRole(ctx context.Context, node string) (role, timeline string) 
 	return role, timeline
 }
 
-// addStreaming takes neither side's word alone. A primary that was one a moment ago, and a standby with the VIP's address
-// between, still lists those who streamed from it then, until wal_sender_timeout.
+// addStreaming takes neither side's word alone. A primary that was one a moment ago, and a standby with the VIP's
+// address between, still lists those who streamed from it then, until wal_sender_timeout.
 func (l *Lab) addStreaming(ctx context.Context, primary string, s *Status) {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
-	out, err := l.SQL(ctx, primary, "select application_name, sync_state from pg_stat_replication where state = 'streaming'")
+	out, err := l.SQL(ctx, primary,
+		"select application_name, sync_state from pg_stat_replication where state = 'streaming'")
 	if err != nil {
 		return
 	}
@@ -301,7 +302,8 @@ func parseCrmMon(text string) (*clusterState, error) {
 	}
 	for _, f := range m.Failures {
 		// Some releases escape the reason twice.
-		c.Failures = append(c.Failures, strings.TrimSpace(fmt.Sprintf("%s on %s: %s %s", f.OpKey, f.Node, f.Status, html.UnescapeString(f.Reason))))
+		c.Failures = append(c.Failures,
+			strings.TrimSpace(fmt.Sprintf("%s on %s: %s %s", f.OpKey, f.Node, f.Status, html.UnescapeString(f.Reason))))
 	}
 	return c, nil
 }
@@ -377,8 +379,8 @@ func (l *Lab) Fencings() ([]Fencing, error) {
 	return out, lines.Err()
 }
 
-// AwaitLateFencings waits until the power has gone for which fencings were answered that much too early: whatever is done
-// next would meet it.
+// AwaitLateFencings waits until the power has gone for which fencings were answered that much too early: whatever is
+// done next would meet it.
 func (l *Lab) AwaitLateFencings(ctx context.Context, early time.Duration) error {
 	fencings, err := l.Fencings()
 	for _, f := range fencings {

@@ -6,8 +6,8 @@ import (
 	"regexp"
 )
 
-// DefaultSuite is the Debian release of the nodes unless told: PGSQLMS_SUITE, or that of this machine, or Debian 12 on a machine
-// that is no Debian.
+// DefaultSuite is the Debian release of the nodes unless told: PGSQLMS_SUITE, or that of this machine, or Debian 12 on
+// a machine that is no Debian.
 func DefaultSuite() string { return cmp.Or(os.Getenv("PGSQLMS_SUITE"), hostSuite(), "bookworm") }
 
 // hostSuite is empty unless this machine is a Debian.

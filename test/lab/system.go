@@ -107,7 +107,9 @@ func (l *Lab) Settings() map[string]string {
 
 // databaseSettings are those of PostgreSQL that decide how soon a standby is
 // back at a new primary, and how much there is to write.
-var databaseSettings = []string{"wal_receiver_timeout", "wal_sender_timeout", "wal_retrieve_retry_interval", "shared_buffers"}
+var databaseSettings = []string{
+	"wal_receiver_timeout", "wal_sender_timeout", "wal_retrieve_retry_interval", "shared_buffers",
+}
 
 // DatabaseSettings are as a standby's PostgreSQL has them, whoever wrote its
 // configuration, with what of its connection to the primary decides how soon a

@@ -30,7 +30,8 @@ func TestShellAgentInTheConfiguration(t *testing.T) {
 func TestSynchronousStandbysAreLeftToWhoNamesThem(t *testing.T) {
 	nodes := nodesOf(3)
 	for _, agent := range []string{AgentShell, AgentPatroni} {
-		require.NotContains(t, pgConf(Config{Agent: agent, Sync: true}, treeFacts{PostgreSQL: 15}, nodes, nodes[0]), "synchronous_standby_names")
+		require.NotContains(t, pgConf(Config{Agent: agent, Sync: true}, treeFacts{PostgreSQL: 15}, nodes, nodes[0]),
+			"synchronous_standby_names")
 	}
 }
 
@@ -75,7 +76,8 @@ func TestPatroniConf(t *testing.T) {
 	require.Contains(t, string(text), `"connect_address":"10.77.0.12:5432"`)
 	text, err = json.Marshal(etcdConf(c, nodes, nodes[1]))
 	require.NoError(t, err)
-	require.Contains(t, string(text), `"initial-cluster":"n1=http://10.77.0.11:2380,n2=http://10.77.0.12:2380,n3=http://10.77.0.13:2380"`)
+	require.Contains(t, string(text),
+		`"initial-cluster":"n1=http://10.77.0.11:2380,n2=http://10.77.0.12:2380,n3=http://10.77.0.13:2380"`)
 	require.Contains(t, string(text), `"election-timeout":1000`)
 }
 
@@ -84,7 +86,9 @@ func TestReadDatabaseSettings(t *testing.T) {
 	const rows = `shared_buffers=64MB
 wal_sender_timeout=5s
 primary_conninfo=host=10.77.0.100 password=secret connect_timeout=3 keepalives_idle = '2' application_name=n1`
-	require.Equal(t, map[string]string{"shared_buffers": "64MB", "wal_sender_timeout": "5s", "connect_timeout": "3", "keepalives_idle": "2"},
+	require.Equal(t, map[string]string{
+		"shared_buffers": "64MB", "wal_sender_timeout": "5s", "connect_timeout": "3", "keepalives_idle": "2",
+	},
 		readDatabaseSettings(rows))
 	require.Empty(t, readDatabaseSettings(""))
 }
@@ -113,8 +117,10 @@ func TestEtcdLeader(t *testing.T) {
 }
 
 func TestPackages(t *testing.T) {
-	const status = "Package: pacemaker\nVersion: 2.1.5-1+deb12u1\n\nPackage: postgresql-15\nVersion: 15.18-0+deb12u1\n\nPackage: vim\nVersion: 9\n"
-	require.Equal(t, map[string]string{"pacemaker": "2.1.5-1+deb12u1", "postgresql-15": "15.18-0+deb12u1"}, packages(status, 15))
+	const status = "Package: pacemaker\nVersion: 2.1.5-1+deb12u1\n\nPackage: postgresql-15\nVersion: " +
+		"15.18-0+deb12u1\n\nPackage: vim\nVersion: 9\n"
+	require.Equal(t, map[string]string{"pacemaker": "2.1.5-1+deb12u1", "postgresql-15": "15.18-0+deb12u1"},
+		packages(status, 15))
 }
 
 func TestReserve(t *testing.T) {
@@ -140,7 +146,9 @@ func TestMaintenanceMode(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, want, string(text))
 	}
-	for text, want := range map[string]bool{`{"state": "running", "pause": true}`: true, `{"state": "running"}`: false} {
+	for text, want := range map[string]bool{
+		`{"state": "running", "pause": true}`: true, `{"state": "running"}`: false,
+	} {
 		var s patroniStatus
 		require.NoError(t, json.Unmarshal([]byte(text), &s))
 		require.Equal(t, want, s.Pause, text)

@@ -15,9 +15,11 @@ import (
 // Answer is a line that a person types when a prompt has appeared.
 type Answer struct{ Prompt, Line string }
 
-// Converse runs argv on a terminal of the node, and gives the answers in their order, each after its prompt. Result.Stdout is
-// what the terminal showed. A prompt that has not appeared when the command ends is an error.
-func (l *Lab) Converse(ctx context.Context, node string, o ExecOptions, answers []Answer, argv ...string) (Result, error) {
+// Converse runs argv on a terminal of the node, and gives the answers in their order, each after its prompt.
+// Result.Stdout is what the terminal showed. A prompt that has not appeared when the command ends is an error.
+func (l *Lab) Converse(
+	ctx context.Context, node string, o ExecOptions, answers []Answer, argv ...string,
+) (Result, error) {
 	var keyboard, terminal *os.File
 	err := l.inNode(node, func() (err error) {
 		keyboard, terminal, err = openTerminal()
@@ -57,7 +59,8 @@ func openTerminal() (master, slave *os.File, err error) {
 	}
 	master = os.NewFile(uintptr(fd), "/dev/ptmx")
 	n, err := unix.IoctlGetInt(fd, unix.TIOCGPTN)
-	err = errors.Join(err, unix.IoctlSetPointerInt(fd, unix.TIOCSPTLCK, 0), unix.IoctlSetWinsize(fd, unix.TIOCSWINSZ, &unix.Winsize{Row: 50, Col: 120}))
+	err = errors.Join(err, unix.IoctlSetPointerInt(fd, unix.TIOCSPTLCK, 0),
+		unix.IoctlSetWinsize(fd, unix.TIOCSWINSZ, &unix.Winsize{Row: 50, Col: 120}))
 	if err == nil {
 		slave, err = os.OpenFile(fmt.Sprintf("/dev/pts/%d", n), os.O_RDWR|unix.O_NOCTTY, 0)
 	}

@@ -97,7 +97,8 @@ func (b *treeBuild) run(ctx context.Context) error {
 		return err
 	}
 	args := slices.Concat([]string{"-c", installScript, "sh", b.dir}, treePackages, b.more)
-	if err := b.step(ctx, append(apt.env(), "DEBIAN_FRONTEND=noninteractive", "LC_ALL=C.UTF-8"), "/bin/sh", args...); err != nil {
+	if err := b.step(ctx, append(apt.env(), "DEBIAN_FRONTEND=noninteractive", "LC_ALL=C.UTF-8"), "/bin/sh",
+		args...); err != nil {
 		return err
 	}
 	for _, f := range secrets {
@@ -286,7 +287,8 @@ func hostMirror() string {
 	if suite == "" {
 		return ""
 	}
-	for _, f := range append([]string{"/etc/apt/sources.list"}, glob("/etc/apt/sources.list.d/*.list", "/etc/apt/sources.list.d/*.sources")...) {
+	for _, f := range append([]string{"/etc/apt/sources.list"},
+		glob("/etc/apt/sources.list.d/*.list", "/etc/apt/sources.list.d/*.sources")...) {
 		text, err := os.ReadFile(f)
 		if err != nil {
 			continue

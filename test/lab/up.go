@@ -81,7 +81,8 @@ func newLab(p plan, progress func(string)) (*Lab, error) {
 	cfg := p.Config
 	dir := stateDir(cfg.Name)
 	if exists(planFile(dir)) {
-		return nil, fmt.Errorf("a lab called %s %w (in %s): take it down first, or choose another name", cfg.Name, ErrExists, dir)
+		return nil, fmt.Errorf("a lab called %s %w (in %s): take it down first, or choose another name", cfg.Name,
+			ErrExists, dir)
 	}
 	cg, err := cgroupDir(cfg.Name)
 	if err != nil {
@@ -101,7 +102,8 @@ func newLab(p plan, progress func(string)) (*Lab, error) {
 // failed cleans up after an error, keeping the logs where the error names them.
 func (l *Lab) failed(cause error, lock *fileLock) error {
 	if l.plan.Config.Keep {
-		return fmt.Errorf("%w\nthe lab %s was kept as it is: lab down --name %s takes it away", cause, l.plan.Config.Name, l.plan.Config.Name)
+		return fmt.Errorf("%w\nthe lab %s was kept as it is: lab down --name %s takes it away", cause,
+			l.plan.Config.Name, l.plan.Config.Name)
 	}
 	if !errors.Is(cause, context.Canceled) { // whoever gave up does not want to know why
 		if logs, err := l.saveLogs(); err == nil {
@@ -133,7 +135,8 @@ func (l *Lab) steps() []step {
 		return []step{{"boot", l.bootHosts}, {"equip", l.equipHosts}}
 	}
 	if l.plan.Config.Init {
-		return slices.Concat([]step{{"nodes", l.startNodes}, {"PostgreSQL", l.makeDebiansInstance}}, l.system().steps(l),
+		return slices.Concat([]step{{"nodes", l.startNodes}, {"PostgreSQL", l.makeDebiansInstance}},
+			l.system().steps(l),
 			[]step{{"init", l.runInit}, {"join", l.runJoins}})
 	}
 	return append([]step{{"nodes", l.startNodes}, {"PostgreSQL", l.setUpPostgres}}, l.system().steps(l)...)
@@ -141,7 +144,8 @@ func (l *Lab) steps() []step {
 
 // startSwitches makes what is around the machines: the lab's directories, the network switch and the power switch.
 func (l *Lab) startSwitches(ctx context.Context) error {
-	if err := errors.Join(os.MkdirAll(filepath.Join(l.dir, "bin"), 0o755), os.MkdirAll(sharedDir(l.dir), 0o755), l.linkOtherPostgres()); err != nil {
+	if err := errors.Join(os.MkdirAll(filepath.Join(l.dir, "bin"), 0o755), os.MkdirAll(sharedDir(l.dir), 0o755),
+		l.linkOtherPostgres()); err != nil {
 		return err
 	}
 	if err := copySelf(l.helper()); err != nil {

@@ -23,7 +23,8 @@ const (
 	ioctlThaw   = 0xc0045878
 )
 
-// volume is the directory of the host at which a file system is mounted that lies in a file of the lab's, on a loop device.
+// volume is the directory of the host at which a file system is mounted that lies in a file of the lab's, on a loop
+// device.
 type volume string
 
 func volumeOf(labDir string) volume { return volume(filepath.Join(labDir, "volume")) }
@@ -37,14 +38,15 @@ func (v volume) make(ctx context.Context, size int64) error {
 	if err := errors.Join(os.WriteFile(v.image(), nil, 0o600), os.Truncate(v.image(), size)); err != nil {
 		return err
 	}
-	if err := runTool(ctx, nil, "mkfs.ext4", "-q", "-b", "4096", "-J", "size=32", "-E", "lazy_journal_init=1", v.image()); err != nil {
+	if err := runTool(ctx, nil, "mkfs.ext4", "-q", "-b", "4096", "-J", "size=32", "-E", "lazy_journal_init=1",
+		v.image()); err != nil {
 		return err
 	}
 	return v.mount(ctx)
 }
 
-// mountOptions: what has reached the loop device is safe, since the host keeps its power, so it needs no barriers. A file that
-// replaces another one is not flushed as a favor, which only ext4 would do.
+// mountOptions: what has reached the loop device is safe, since the host keeps its power, so it needs no barriers. A
+// file that replaces another one is not flushed as a favor, which only ext4 would do.
 const mountOptions = "loop,nobarrier,noauto_da_alloc,noinit_itable,discard"
 
 // mount attaches a loop device, which the kernel frees with the last mount.
@@ -57,8 +59,8 @@ func (v volume) mount(ctx context.Context) error {
 
 var errNoVolume = errors.New("the lab has no volume of its own mounted")
 
-// open opens the directory only if its file system is the one in the lab's file: without the mount it is the host's own, which
-// must never be frozen or shut down.
+// open opens the directory only if its file system is the one in the lab's file: without the mount it is the host's
+// own, which must never be frozen or shut down.
 func (v volume) open() (*os.File, error) {
 	dir, err := os.Open(string(v))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -113,8 +115,8 @@ func (v volume) thaw() error {
 	return nil
 }
 
-// unmount returns when the loop device is free. A mount namespace that was made meanwhile, by any program, has a copy of the mount,
-// which goes only with the directory.
+// unmount returns when the loop device is free. A mount namespace that was made meanwhile, by any program, has a copy
+// of the mount, which goes only with the directory.
 func (v volume) unmount(ctx context.Context) error {
 	if !exists(v.image()) {
 		return nil
@@ -135,12 +137,14 @@ func (v volume) unmount(ctx context.Context) error {
 }
 
 func (l *Lab) moveWALToVolume(ctx context.Context, node string) error {
-	_, err := l.Run(ctx, node, "sh", "-ec", `mv "$1/pg_wal" "$2"; ln -s "$2/pg_wal" "$1"; chown -h postgres:postgres "$1/pg_wal"`, "sh", l.PGData(), volumeInNode)
+	_, err := l.Run(ctx, node, "sh", "-ec",
+		`mv "$1/pg_wal" "$2"; ln -s "$2/pg_wal" "$1"; chown -h postgres:postgres "$1/pg_wal"`, "sh", l.PGData(),
+		volumeInNode)
 	return err
 }
 
-// FreezeVolume makes every write to the volume of Config.WALVolume wait, as on storage that hangs; reads go on. It lasts until
-// ThawVolume, a power loss of the node, or Down.
+// FreezeVolume makes every write to the volume of Config.WALVolume wait, as on storage that hangs; reads go on. It
+// lasts until ThawVolume, a power loss of the node, or Down.
 func (l *Lab) FreezeVolume() error {
 	if err := volumeOf(l.dir).ioctl(ioctlFreeze); err != nil {
 		return fmt.Errorf("freezing the volume: %w", err)

@@ -8,7 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Without its mount the directory is on the host's file system. The test only opens it, so that a mistake freezes or shuts down nothing.
+// Without its mount the directory is on the host's file system. The test only opens it, so that a mistake freezes or
+// shuts down nothing.
 func TestADirectoryOfTheHostIsNoVolume(t *testing.T) {
 	v := volumeOf(t.TempDir())
 	_, err := v.open()

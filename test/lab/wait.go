@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// HangLimit is the bound for a test's wait for one condition. It only ends a test that hangs, and says nothing about speed:
-// durations are asserted in test/sim.
+// HangLimit is the bound for a test's wait for one condition. It only ends a test that hangs, and says nothing about
+// speed: durations are asserted in test/sim.
 const HangLimit = 5 * time.Minute
 
 // Await asks again and again until nothing is missing. When the bound is over, or

@@ -17,9 +17,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A host's watchdog is a timer in the power switch, so it also runs while the host is frozen. A library that is preloaded in
-// the host turns an open of /dev/watchdog into a connection to it, and the ioctls into messages. It behaves as the kernel's
-// Documentation/watchdog/watchdog-api.rst says of a driver with the magic close.
+// A host's watchdog is a timer in the power switch, so it also runs while the host is frozen. A library that is
+// preloaded in the host turns an open of /dev/watchdog into a connection to it, and the ioctls into messages. It
+// behaves as the kernel's Documentation/watchdog/watchdog-api.rst says of a driver with the magic close.
 
 // ByWatchdog is Fencing.By of a reset by the host's watchdog.
 const ByWatchdog = "watchdog"
@@ -36,8 +36,9 @@ var watchdogSource string
 
 func watchdogDir(nodeDir string) string { return filepath.Join(nodeDir, "watchdog") }
 
-// makeWatchdogNode makes the character device by whose numbers sbd knows a watchdog. They are those of this machine's real one,
-// so the device is in a file system mounted with nodev, where the kernel refuses to open it. The one that it covers is /dev/full.
+// makeWatchdogNode makes the character device by whose numbers sbd knows a watchdog. They are those of this machine's
+// real one, so the device is in a file system mounted with nodev, where the kernel refuses to open it. The one that it
+// covers is /dev/full.
 func makeWatchdogNode() error {
 	const numbered = coversDir + "/watchdog"
 	if err := mknod(watchdogDevice, unix.Mkdev(1, 7)); err != nil {
@@ -70,7 +71,8 @@ func (l *Lab) installWatchdogs(ctx context.Context) error {
 		return err
 	}
 	return l.eachNode(func(n Node) error {
-		return errors.Join(l.writeToDisk(n, watchdogLibrary, library), l.writeToDisk(n, "/etc/ld.so.preload", []byte(watchdogLibrary+"\n")))
+		return errors.Join(l.writeToDisk(n, watchdogLibrary, library),
+			l.writeToDisk(n, "/etc/ld.so.preload", []byte(watchdogLibrary+"\n")))
 	})
 }
 

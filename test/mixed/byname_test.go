@@ -17,8 +17,9 @@ import (
 	"pgsqlms/test/scenario"
 )
 
-// In a cluster that the init of 0.4.0 has made, the standbys stream through the virtual IP, and its fifth failure bans it for good.
-// It is upgraded with a failover in each mix. After one more init, clients write again however often the address is removed.
+// In a cluster that the init of 0.4.0 has made, the standbys stream through the virtual IP, and its fifth failure bans
+// it for good. It is upgraded with a failover in each mix. After one more init, clients write again however often the
+// address is removed.
 func TestASecondInitEndsTheDependenceOnTheVirtualIP(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "pgsqlms")
 	require.NoError(t, released.Build(t.Context(), released.Fourth, file))

@@ -87,7 +87,8 @@ func (c *cluster) play(s scenario.Scenario) scenario.Result {
 	}
 	result, err := runner.Run(c.ctx, s)
 	require.NoError(c.t, err)
-	c.t.Logf("%s: from %s with %s to %s with %s, write gap %s", s.Name, result.Before, c.has[result.Before], result.After, c.has[result.After],
+	c.t.Logf("%s: from %s with %s to %s with %s, write gap %s", s.Name, result.Before, c.has[result.Before],
+		result.After, c.has[result.After],
 		result.Gap.Length().Round(time.Millisecond))
 	require.Empty(c.t, result.Complaints())
 	return result
@@ -119,7 +120,8 @@ func (c *cluster) exchange(node, agent string) {
 // deleteAttributes deletes what would make other nodes take PAF for this agent, as "Back to PAF" in the manual does.
 func (c *cluster) deleteAttributes(ctx context.Context, node string) error {
 	for _, name := range []string{"version", "stored"} {
-		if _, err := c.Run(ctx, node, "attrd_updater", "--private", "--delete", "--name", name+"-"+lab.Resource); err != nil {
+		if _, err := c.Run(ctx, node, "attrd_updater", "--private", "--delete", "--name",
+			name+"-"+lab.Resource); err != nil {
 			return err
 		}
 	}

@@ -36,11 +36,13 @@ func TestUpgradeAndDowngrade(t *testing.T) {
 func TestFromPAFAndBack(t *testing.T) {
 	ops := lab.RecommendedOps(lab.AgentPAF)
 	for i := range ops {
-		if ops[i].Interval > 0 { // shorter, so that each exchange sees some; and with time, as each starts thirty programs
+		if ops[i].Interval > 0 {
+			// shorter, so that each exchange sees some; and with time, as each starts thirty programs
 			ops[i].Interval, ops[i].Timeout = ops[i].Interval/3, 30*time.Second
 		}
 	}
-	// A lost node stays off until it is repaired: PAF cannot start a crashed primary as a standby, and has it fenced again.
+	// A lost node stays off until it is repaired: PAF cannot start a crashed primary as a standby, and has it fenced
+	// again.
 	c := newCluster(t, "PAF", lab.Config{Agent: lab.AgentPAF, Ops: ops, FenceReboot: -1}, 5)
 	c.thereAndBack(c.survives)
 }

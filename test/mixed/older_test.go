@@ -19,8 +19,8 @@ import (
 	"pgsqlms/test/scenario"
 )
 
-// A cluster in the middle of an upgrade from the last release: one standby has the newest agent. It changes roles with the
-// older ones, and survives the loss of the primary's node.
+// A cluster in the middle of an upgrade from the last release: one standby has the newest agent. It changes roles with
+// the older ones, and survives the loss of the primary's node.
 func TestUpgradeHalfWay(t *testing.T) {
 	versions, err := released.Versions(t.Context())
 	if errors.Is(err, released.ErrNoHistory) {
@@ -65,9 +65,9 @@ func newOlder(t *testing.T, version string, states int) *cluster {
 	return newCluster(t, "the agent of "+version, lab.Config{Agent: file}, states)
 }
 
-// waits has an election wait for a vote: a standby is stopped, then the primary's node is lost. What that acknowledged may
-// be on the stopped one alone, so the first promotion of the node that is left is refused. The lost node stays off until there is a
-// primary, so that its vote decides nothing.
+// waits has an election wait for a vote: a standby is stopped, then the primary's node is lost. What that acknowledged
+// may be on the stopped one alone, so the first promotion of the node that is left is refused. The lost node stays off
+// until there is a primary, so that its vote decides nothing.
 func (c *cluster) waits() {
 	c.t.Helper()
 	primary, err := c.Primary(c.ctx)
@@ -82,10 +82,13 @@ func (c *cluster) waits() {
 	c.play(scenario.Scenario{
 		Name: "loss of the primary's node with too few votes left",
 		Inject: func(ctx context.Context, _ *scenario.Play) error {
-			if _, err := c.Run(ctx, left, "crm_attribute", "--node", stopped, "--name", "standby", "--update", "on"); err != nil {
+			if _, err := c.Run(ctx, left, "crm_attribute", "--node", stopped, "--name", "standby", "--update",
+				"on"); err != nil {
 				return err
 			}
-			err := c.await(ctx, stopped+" is stopped", func(s *lab.Status) bool { return s.Nodes[stopped].Role == "" && s.DCState == "S_IDLE" })
+			err := c.await(ctx, stopped+" is stopped", func(s *lab.Status) bool {
+				return s.Nodes[stopped].Role == "" && s.DCState == "S_IDLE"
+			})
 			if err != nil {
 				return err
 			}
@@ -93,10 +96,13 @@ func (c *cluster) waits() {
 		},
 		Turned: func(ctx context.Context, p *scenario.Play) error {
 			refused := regexp.MustCompile("promote_0 on " + left + ": .*waits for")
-			if err := c.await(ctx, left+" waits", func(s *lab.Status) bool { return slices.ContainsFunc(s.Failures, refused.MatchString) }); err != nil {
+			if err := c.await(ctx, left+" waits", func(s *lab.Status) bool {
+				return slices.ContainsFunc(s.Failures, refused.MatchString)
+			}); err != nil {
 				return err
 			}
-			if _, err := c.Run(ctx, left, "crm_attribute", "--node", stopped, "--name", "standby", "--delete"); err != nil {
+			if _, err := c.Run(ctx, left, "crm_attribute", "--node", stopped, "--name", "standby",
+				"--delete"); err != nil {
 				return err
 			}
 			_, err := p.Writer.AwaitAck(ctx, time.Now())

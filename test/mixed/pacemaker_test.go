@@ -13,8 +13,8 @@ import (
 	"pgsqlms/test/scenario"
 )
 
-// The system is upgraded from Debian 12 to 13, and Pacemaker from 2.1 to 3.0, on one node after the other, the primary's
-// last. PostgreSQL stays the same. In between the nodes change roles, and one is lost.
+// The system is upgraded from Debian 12 to 13, and Pacemaker from 2.1 to 3.0, on one node after the other, the
+// primary's last. PostgreSQL stays the same. In between the nodes change roles, and one is lost.
 func TestPacemakerIsUpgradedNodeByNode(t *testing.T) {
 	agent, err := filepath.Abs("../../bin/pgsqlms")
 	require.NoError(t, err)
@@ -57,7 +57,8 @@ func TestPacemakerIsUpgradedNodeByNode(t *testing.T) {
 	}
 	upgrade(standby(false))
 	c.play(scenario.Switchover(standby(true)))
-	// One of the newer ones is lost: the last of the older ones could not join the two that are left (docs/upgrades.md).
+	// One of the newer ones is lost: the last of the older ones could not join the two that are left
+	// (docs/upgrades.md).
 	c.play(scenario.KillNode())
 	c.forgetFailures()
 

@@ -14,8 +14,8 @@ import (
 	"pgsqlms/test/scenario"
 )
 
-// A cluster of the PostgreSQL in PGSQLMS_BINDIR is made by init and join, and changes its primary under writes. Then adopt has the
-// standbys rebuilt, from data that has the function of another release, as it has after pg_upgrade.
+// A cluster of the PostgreSQL in PGSQLMS_BINDIR is made by init and join, and changes its primary under writes. Then
+// adopt has the standbys rebuilt, from data that has the function of another release, as it has after pg_upgrade.
 func TestClusterOfAnotherPostgreSQL(t *testing.T) {
 	agent, err := filepath.Abs("../../bin/pgsqlms")
 	require.NoError(t, err)

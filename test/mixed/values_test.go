@@ -21,10 +21,12 @@ import (
 
 // asking are the commands with JSON that change nothing.
 var asking = []string{
-	"status", "check", "history", "explain --last 1", "switchover --dry-run", "rejoin --dry-run", "rejoin --clone --dry-run", "restart --dry-run",
+	"status", "check", "history", "explain --last 1", "switchover --dry-run", "rejoin --dry-run",
+	"rejoin --clone --dry-run", "restart --dry-run",
 }
 
-// misread is what the first release takes from Pacemaker's log wrongly: that the cluster's first promotion was a switchover.
+// misread is what the first release takes from Pacemaker's log wrongly: that the cluster's first promotion was a
+// switchover.
 const misread = ".promotions[0]."
 
 // valuesStay runs each command of each release beside the newest on one node, and wants the same values and exit codes.
@@ -53,13 +55,15 @@ func (c *cluster) valuesStay(versions []string) {
 	}
 	made := c.switchesOver(node, c.Agent())
 	for _, version := range versions {
-		assert.NoError(c.t, compare(c.switchesOver(node, programs[version]), made, version), "switchover of %s", version)
+		assert.NoError(c.t, compare(c.switchesOver(node, programs[version]), made, version),
+			"switchover of %s", version)
 	}
 }
 
 func (c *cluster) answer(node, program, command string) lab.Result {
 	c.t.Helper()
-	result, err := c.Exec(c.ctx, node, lab.ExecOptions{}, slices.Concat([]string{program}, strings.Fields(command), []string{"--output", "json"})...)
+	result, err := c.Exec(c.ctx, node, lab.ExecOptions{},
+		slices.Concat([]string{program}, strings.Fields(command), []string{"--output", "json"})...)
 	require.NoError(c.t, err)
 	return result
 }
@@ -85,7 +89,9 @@ func compare(older, newer lab.Result, version string) error {
 	if err != nil {
 		return fmt.Errorf("%w: %s%s", err, older.Stderr, newer.Stderr)
 	}
-	lost = slices.DeleteFunc(lost, func(what string) bool { return version == released.First && strings.HasPrefix(what, misread) })
+	lost = slices.DeleteFunc(lost, func(what string) bool {
+		return version == released.First && strings.HasPrefix(what, misread)
+	})
 	if older.Code != newer.Code {
 		lost = append(lost, fmt.Sprintf("the exit code was %d, and is %d", older.Code, newer.Code))
 	}
@@ -95,8 +101,8 @@ func compare(older, newer lab.Result, version string) error {
 	return nil
 }
 
-// withoutAgentVersions leaves out the findings in which check compares each node's agent with itself. Two programs of different
-// versions rightly differ in these.
+// withoutAgentVersions leaves out the findings in which check compares each node's agent with itself. Two programs of
+// different versions rightly differ in these.
 func withoutAgentVersions(text []byte) []byte {
 	var fields map[string]json.RawMessage
 	var findings []json.RawMessage

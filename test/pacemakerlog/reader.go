@@ -54,7 +54,8 @@ var (
 	begunLogLine      = pattern.New(`Requesting local execution of (\w+) operation for (\S+) on (\S+) `)
 	endedLogLine      = pattern.New(`Result of (\w+) operation for (\S+) on (\S+): (ok\b|[0-9]+\b)?`)
 	endedCode         = pattern.New(`\brc=([0-9]+)`)
-	notifiedLogLine   = pattern.New(`(?:info: |finished - rsc:)(\S+) (?:action:)?notify (?:\(call \d+, PID \d+\) exited|call_id:)`)
+	notifiedLogLine   = pattern.New(
+		`(?:info: |finished - rsc:)(\S+) (?:action:)?notify (?:\(call \d+, PID \d+\) exited|call_id:)`)
 )
 
 // Read takes a whole line. What it does not recognise says nothing.
@@ -63,7 +64,8 @@ func (r *Reader) Read(line string) (Event, bool) {
 		mark string // that every such line has: a log may have millions
 		find func(string) (Event, bool)
 	}{
-		{"-- /cib/status/node_state[", r.removed}, {"/lrm_rsc_op[", r.changed}, {"<lrm_rsc_op ", r.added}, {" state is now lost", lost}, {"Requesting ", asked},
+		{"-- /cib/status/node_state[", r.removed}, {"/lrm_rsc_op[", r.changed}, {"<lrm_rsc_op ", r.added},
+		{" state is now lost", lost}, {"Requesting ", asked},
 		{" targeting ", fenced}, {"Result of ", ended}, {"notify ", notified},
 	} {
 		if !strings.Contains(line, f.mark) {
@@ -116,7 +118,8 @@ func ended(line string) (Event, bool) {
 	}
 	e := Event{Kind: Ended, Operation: m[1], Resource: primitiveName(m[2]), Node: m[3], Code: codeOf(code)}
 	before, _, _ := strings.Cut(line, "Result of ")
-	e.Broken = e.Code < 0 && strings.HasSuffix(strings.TrimSpace(before), "error:") // one that was cancelled is no error
+	// one that was cancelled is no error
+	e.Broken = e.Code < 0 && strings.HasSuffix(strings.TrimSpace(before), "error:")
 	return e, true
 }
 

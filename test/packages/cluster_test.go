@@ -16,8 +16,8 @@ import (
 	"pgsqlms/test/writer"
 )
 
-// The monitors' intervals are shorter than recommended, so that some fall into each step. Their timeout is longer: PAF's
-// takes its time on a busy machine, which is not what is tested here.
+// The monitors' intervals are shorter than recommended, so that some fall into each step. Their timeout is longer:
+// PAF's takes its time on a busy machine, which is not what is tested here.
 const (
 	promotedInterval   = 2 * time.Second
 	unpromotedInterval = 3 * time.Second
@@ -89,7 +89,8 @@ func (c cluster) put(name string, text []byte) {
 
 func (c cluster) maintenance(on bool) {
 	c.t.Helper()
-	c.sh("n1", fmt.Sprintf("crm_attribute --type crm_config --name maintenance-mode --update %t; crm_resource --wait", on))
+	c.sh("n1",
+		fmt.Sprintf("crm_attribute --type crm_config --name maintenance-mode --update %t; crm_resource --wait", on))
 }
 
 // look says what an exchange of the package must not change.
@@ -107,7 +108,8 @@ func (c cluster) look() string {
 		log, err := os.ReadFile(c.LogFile(n.Name, "/var/log/pacemaker/pacemaker.log"))
 		require.NoError(c.t, err)
 		for _, action := range []string{"start", "stop", "promote", "demote"} { // of the virtual IP, too
-			fmt.Fprintf(&b, "\t%s: %d times\n", action, strings.Count(string(log), "Result of "+action+" operation for "))
+			fmt.Fprintf(&b, "\t%s: %d times\n", action,
+				strings.Count(string(log), "Result of "+action+" operation for "))
 		}
 	}
 	fmt.Fprintf(&b, "failed actions: %v, fencings: %d\n", s.Failures, s.Fencings)

@@ -14,8 +14,8 @@ import (
 
 const crmNode = "#!/bin/sh\nprintf '%s\\n' '1 n1 member' '2 n2 member' '3 n22 lost'\n"
 
-// shells have scripts that print what the shell offers at the end of $LINE. zsh completes only in its line editor, so it runs on
-// a terminal of its own, where each offer is written to a file.
+// shells have scripts that print what the shell offers at the end of $LINE. zsh completes only in its line editor, so
+// it runs on a terminal of its own, where each offer is written to a file.
 var shells = map[string]string{
 	"bash": `source /usr/share/bash-completion/bash_completion
 		source <(pgsqlms completion bash)
@@ -71,7 +71,10 @@ func TestCompletion(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				cmd := exec.CommandContext(ctx, shell, "-c", script)
 				cmd.Dir = t.TempDir()
-				cmd.Env = []string{"PATH=" + bin + ":/usr/bin:/bin", "HA_SBIN_DIR=" + bin, "HOME=" + cmd.Dir, "TERM=xterm", "LINE=" + line}
+				cmd.Env = []string{
+					"PATH=" + bin + ":/usr/bin:/bin", "HA_SBIN_DIR=" + bin, "HOME=" + cmd.Dir, "TERM=xterm",
+					"LINE=" + line,
+				}
 				out, err := cmd.Output()
 				cancel()
 				require.NoError(t, err, line)

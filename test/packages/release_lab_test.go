@@ -21,7 +21,8 @@ func TestReleaseOfBothArchitectures(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
 	defer cancel()
 	dist := t.TempDir()
-	said, err := exec.CommandContext(ctx, "make", "-C", "../..", "release", "DIST="+dist, "VERSION=1.2.3+4.g01234567").CombinedOutput()
+	said, err := exec.CommandContext(ctx, "make", "-C", "../..", "release", "DIST="+dist, "VERSION=1.2.3+4.g01234567").
+		CombinedOutput()
 	require.NoError(t, err, "%s", said)
 	require.Contains(t, string(said), "1.2.3+4.g01234567 is no release")
 
@@ -61,7 +62,8 @@ pgsqlms_1.2.3+4.g01234567_arm64.deb
 	assertSameBytes(ctx, t, dist)
 }
 
-// assertSameBytes builds the release again, from a copy of the sources in another directory, without git and at another time.
+// assertSameBytes builds the release again, from a copy of the sources in another directory, without git and at another
+// time.
 func assertSameBytes(ctx context.Context, t *testing.T, dist string) {
 	t.Helper()
 	top, err := filepath.Abs("../..")

@@ -21,7 +21,8 @@ func TestRelease(t *testing.T) {
 		c.write(name, string(script), 0o755)
 	}
 	for _, name := range []string{
-		"README.md", "CHANGELOG.md", "SECURITY.md", "LICENSE", "docs/install.md", "man/pgsqlms.8", "packaging/pgsqlms.logrotate", "packaging/pgsqlms-http.socket",
+		"README.md", "CHANGELOG.md", "SECURITY.md", "LICENSE", "docs/install.md", "man/pgsqlms.8",
+		"packaging/pgsqlms.logrotate", "packaging/pgsqlms-http.socket",
 		"packaging/pgsqlms-needrestart.conf",
 	} {
 		c.write(name, name, 0o644)
@@ -38,7 +39,10 @@ func TestRelease(t *testing.T) {
 	files := members(t, filepath.Join(dist, base+".tar.gz"))
 	require.Equal(t, "the agent", files[base+"/pgsqlms"])
 	require.Equal(t, "all licenses", files[base+"/LICENSE"], "ours alone is not enough")
-	for _, name := range []string{"README.md", "docs/install.md", "man/pgsqlms.8", "pgsqlms.bash", "pgsqlms.logrotate", "pgsqlms-http.socket", "pgsqlms-needrestart.conf"} {
+	for _, name := range []string{
+		"README.md", "docs/install.md", "man/pgsqlms.8", "pgsqlms.bash", "pgsqlms.logrotate", "pgsqlms-http.socket",
+		"pgsqlms-needrestart.conf",
+	} {
 		require.Contains(t, files, base+"/"+name)
 	}
 	sums, err := os.ReadFile(filepath.Join(dist, "SHA256SUMS"))

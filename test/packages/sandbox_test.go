@@ -159,7 +159,8 @@ func TestDebKeepsNeedrestartFromTheCluster(t *testing.T) {
 		dpkg -i /deb </dev/null
 		dpkg -P pgsqlms
 		grep mine $dir/pgsqlms.conf`)
-	require.Contains(t, out, "corosync is left alone\npacemaker is left alone\npacemaker_remote is left alone\nsbd is left alone\n")
+	require.Contains(t, out,
+		"corosync is left alone\npacemaker is left alone\npacemaker_remote is left alone\nsbd is left alone\n")
 	require.NotContains(t, out, "ssh is")
 	require.Contains(t, out, "# mine\n")
 }
@@ -221,7 +222,9 @@ it hangs with a resource|$ours|exec sleep 600
 END`)
 	require.Contains(t, out, "pgsqlms: not removed: ")
 	require.Contains(t, out, "crm_attribute --name maintenance-mode --update true")
-	for _, why := range []string{"maintenance mode", "no such resource", "no cluster", "it hangs", "it hangs with a resource"} {
+	for _, why := range []string{
+		"maintenance mode", "no such resource", "no cluster", "it hangs", "it hangs with a resource",
+	} {
 		require.Contains(t, out, "removed: "+why+"\n")
 	}
 }
@@ -285,7 +288,8 @@ func TestRpm(t *testing.T) {
 	require.Contains(t, out, "\nresource-agents-paf\n", "Obsoletes")
 	require.Regexp(t, `-rwxr-xr-x +1 root +root .* /usr/lib/ocf/resource.d/heartbeat/pgsqlms\n`, out)
 	require.Contains(t, out, "/usr/sbin/pgsqlms -> ../lib/ocf/resource.d/heartbeat/pgsqlms\n")
-	require.Contains(t, out, "\n/etc/logrotate.d/pgsqlms\n/etc/needrestart/conf.d/10-pgsqlms.conf\npgsqlms: not removed: ")
+	require.Contains(t, out,
+		"\n/etc/logrotate.d/pgsqlms\n/etc/needrestart/conf.d/10-pgsqlms.conf\npgsqlms: not removed: ")
 	require.Contains(t, out, "\npaf\npgsqlms-", "after the obsolete package only ours is installed")
 	require.NotContains(t, out, "left behind")
 }

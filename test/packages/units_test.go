@@ -31,7 +31,9 @@ func TestUnitsOnTheNetworkHaveNoRights(t *testing.T) {
 	for _, unit := range []string{"pgsqlms-http.service", "pgsqlms-http@.service"} {
 		s := settingsOf(t, unit)
 		require.Equal(t, []string{"daemon"}, s["User"], unit)
-		for _, name := range []string{"Group", "SupplementaryGroups", "AmbientCapabilities", "DynamicUser", "RemoveIPC"} {
+		for _, name := range []string{
+			"Group", "SupplementaryGroups", "AmbientCapabilities", "DynamicUser", "RemoveIPC",
+		} {
 			require.NotContains(t, s, name, unit)
 		}
 		require.Contains(t, s["Environment"], "PGSQLMS_HTTP_SOURCE="+source[0], unit)
@@ -43,7 +45,8 @@ func TestUnitsOnTheNetworkHaveNoRights(t *testing.T) {
 func TestSocketTakesAnotherAddress(t *testing.T) {
 	require.Equal(t, []string{"yes"}, settingsOf(t, "pgsqlms-http.socket")["FreeBind"])
 	require.Equal(t, []string{"pgsqlms-http.socket"}, settingsOf(t, "pgsqlms-http.service")["PartOf"])
-	require.Contains(t, settingsOf(t, "pgsqlms-http.service")["After"], "pgsqlms-http.socket", "with Accept=yes, systemd does not add that")
+	require.Contains(t, settingsOf(t, "pgsqlms-http.service")["After"], "pgsqlms-http.socket",
+		"with Accept=yes, systemd does not add that")
 }
 
 func TestEveryUnitIsPackaged(t *testing.T) {

@@ -77,7 +77,8 @@ func TestVersion(t *testing.T) {
 	c.commit()
 	require.Regexp(t, `^0\.4\.0\+2\.g[0-9a-f]{8}$`, c.version())
 	require.Equal(t, c.version(), c.clone("--no-tags").version())
-	require.Regexp(t, `--unshallow\n0\.4\.0\+0\.g[0-9a-f]{8}$`, c.clone("--depth=1").version(), "a shallow clone must not pass for the release")
+	require.Regexp(t, `--unshallow\n0\.4\.0\+0\.g[0-9a-f]{8}$`, c.clone("--depth=1").version(),
+		"a shallow clone must not pass for the release")
 	c.setNumber("0.5.0")
 	require.Equal(t, "0.5.0", c.version())
 	require.Equal(t, "0.5.0", c.clone("--depth=2").version())

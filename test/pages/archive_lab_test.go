@@ -43,8 +43,9 @@ touch $new/recovery.signal`
 var archiveTools = []archiveTool{
 	{
 		name: "test and cp", refuses: true,
-		set:     `su postgres -c 'mkdir -p /var/lib/postgresql/archive'`,
-		command: `ssh ` + store + ` "test ! -f archive/%f && cat > archive/%f.part && mv archive/%f.part archive/%f" < %p`,
+		set: `su postgres -c 'mkdir -p /var/lib/postgresql/archive'`,
+		command: `ssh ` + store +
+			` "test ! -f archive/%f && cat > archive/%f.part && mv archive/%f.part archive/%f" < %p`,
 		backup:  `su postgres -c "pg_basebackup -h $vip -U replicator -D /var/lib/postgresql/backup -c fast"`,
 		restore: `cp -a /var/lib/postgresql/backup $new; ` + recovered,
 	},
@@ -109,7 +110,8 @@ archiver = on
 END`,
 		command: `case %f in *.history) barman-wal-archive -U barman ` + store + ` main %p;; esac`,
 		// Its receiver is ended then, and misses all that follows until the failover is over.
-		backup:  barmanStreams + `su barman -c 'rm -f ~/streamed/incoming/*; barman backup --wait main; barman receive-wal --stop main'`,
+		backup: barmanStreams +
+			`su barman -c 'rm -f ~/streamed/incoming/*; barman backup --wait main; barman receive-wal --stop main'`,
 		after:   barmanStreams + `su barman -c 'barman archive-wal main'`,
 		restore: barmanRecover,
 	},
@@ -122,16 +124,17 @@ const barmanStreams = `su barman -c 'for try in 1 2 3 4; do barman cron; barman 
 const barmanRecover = `su barman -c "barman recover --get-wal ${target:+--target-time '$target' --target-action promote} main latest /var/lib/barman/new"
 mv /var/lib/barman/new $new; sed -i 's,sudo -u barman,ssh barman@` + store + `,' $new/postgresql.auto.conf`
 
-// The archiver is held up, the primary writes, and its node is lost. What had not been archived by then is in the archive after the
-// failover: a restore from there reaches a moment before and one after it. It also gets past the timeline numbers that are skipped after a
-// power loss, without being told a timeline.
+// The archiver is held up, the primary writes, and its node is lost. What had not been archived by then is in the
+// archive after the failover: a restore from there reaches a moment before and one after it. It also gets past the
+// timeline numbers that are skipped after a power loss, without being told a timeline.
 func TestArchiveHasNoHole(t *testing.T) {
 	r := newReader(t, "ar", lab.Config{
 		Sync: true, PGConf: map[string]string{"archive_mode": "on", "archive_command": "false"},
 		Packages: []string{"openssh-server", "openssh-client", "rsync", "pgbackrest", "barman", "barman-cli"},
 	})
 	r.firstIsPrimary()
-	r.as("n1", "crm_resource --ban -r "+lab.CloneResource+" --promoted --node "+store+" || crm_resource --ban -r "+lab.CloneResource+" --master --node "+store)
+	r.as("n1", "crm_resource --ban -r "+lab.CloneResource+" --promoted --node "+store+" || crm_resource --ban -r "+
+		lab.CloneResource+" --master --node "+store)
 	r.letIn()
 	t.Run("diverged", r.rejoinArchives)
 	for _, tool := range archiveTools {
@@ -151,7 +154,8 @@ func (r *reader) hasAHole(t *testing.T) {
 	r.as(old, "touch /tmp/hold")
 	var held []string
 	for range 4 {
-		name, err := r.SQL(r.ctx, old, "begin; create table held (); drop table held; commit; select pg_walfile_name(pg_switch_wal())")
+		name, err := r.SQL(r.ctx, old,
+			"begin; create table held (); drop table held; commit; select pg_walfile_name(pg_switch_wal())")
 		require.NoError(t, err)
 		held = append(held, name)
 	}
@@ -185,7 +189,8 @@ func (r *reader) archivesAgain(tool archiveTool, primary string) {
 	name, err := r.SQL(r.ctx, primary, "select last_archived_wal from pg_stat_archiver")
 	require.NoError(r.t, err)
 	line := strings.NewReplacer("%p", "pg_wal/"+name, "%f", name).Replace(tool.command)
-	require.NoError(r.t, lab.Await(r.ctx, askBound, time.Second, func(ctx context.Context) error { // pgBackRest takes one at a time
+	require.NoError(r.t, lab.Await(r.ctx, askBound, time.Second, func(ctx context.Context) error {
+		// pgBackRest takes one at a time
 		r.as(store, tool.cron)
 		res, err := r.Exec(ctx, primary, lab.ExecOptions{Dir: r.PGData()}, "su", "postgres", "-c", line)
 		if err == nil && tool.refuses != (res.Code != 0) {
@@ -195,8 +200,8 @@ func (r *reader) archivesAgain(tool archiveTool, primary string) {
 	}))
 }
 
-// rejoinArchives has a primary write what no other node gets, and what it cannot archive. It comes back diverged. Rejoin gives
-// archive_command what is before the fork, and leaves the rest in the old data.
+// rejoinArchives has a primary write what no other node gets, and what it cannot archive. It comes back diverged.
+// Rejoin gives archive_command what is before the fork, and leaves the rest in the old data.
 func (r *reader) rejoinArchives(t *testing.T) {
 	r.within(t)
 	r.archiveBy(archiveTools[0])
@@ -209,7 +214,8 @@ func (r *reader) rejoinArchives(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, r.SetFencing(r.ctx, lab.FencingMode{Delay: 5 * time.Second})) // at once it might write nothing
 	require.NoError(t, r.Cut(r.ctx, old))
-	_, err = r.SQL(r.ctx, old, "set synchronous_commit = local; create table alone as select generate_series(1, 1000) as n")
+	_, err = r.SQL(r.ctx, old,
+		"set synchronous_commit = local; create table alone as select generate_series(1, 1000) as n")
 	require.NoError(t, err)
 	name, err := r.SQL(r.ctx, old, "select pg_walfile_name(pg_switch_wal())")
 	require.NoError(t, err)
@@ -236,7 +242,9 @@ func (r *reader) archiveBy(tool archiveTool) {
 	for _, n := range r.Nodes() {
 		r.as(n.Name, "mkdir -p /run/sshd; pgrep -x sshd || /usr/sbin/sshd; rm -f /tmp/hold; "+r.words(tool.set))
 	}
-	require.NoError(r.t, r.ConfigurePostgres(r.ctx, map[string]string{"archive_command": "test ! -e /tmp/hold && " + tool.command}))
+	require.NoError(r.t, r.ConfigurePostgres(r.ctx, map[string]string{
+		"archive_command": "test ! -e /tmp/hold && " + tool.command,
+	}))
 }
 
 // letIn has the nodes run commands on each other, with one key for all.
@@ -252,7 +260,8 @@ func (r *reader) letIn() {
 			r.as(n.Name, "install -d -m 0700 -o "+user+" "+dir)
 			require.NoError(r.t, r.WriteFile(n.Name, dir+"/id_ed25519", key, 0o600, user))
 			require.NoError(r.t, r.WriteFile(n.Name, dir+"/authorized_keys", public, 0o600, user))
-			require.NoError(r.t, r.WriteFile(n.Name, dir+"/config", []byte("StrictHostKeyChecking no\nLogLevel ERROR\n"), 0o600, user))
+			require.NoError(r.t,
+				r.WriteFile(n.Name, dir+"/config", []byte("StrictHostKeyChecking no\nLogLevel ERROR\n"), 0o600, user))
 		}
 	}
 }
@@ -263,7 +272,8 @@ func (r *reader) hasNoHole(t *testing.T, tool archiveTool) {
 	old, err := r.Primary(r.ctx)
 	require.NoError(t, err)
 	r.as(store, r.words(tool.backup))
-	_, err = r.SQL(r.ctx, old, "drop table if exists written; create table written (what text, at timestamptz default clock_timestamp())")
+	_, err = r.SQL(r.ctx, old,
+		"drop table if exists written; create table written (what text, at timestamptz default clock_timestamp())")
 	require.NoError(t, err)
 	write := func(text string) {
 		t.Helper()
@@ -300,24 +310,27 @@ func (r *reader) hasNoHole(t *testing.T, tool archiveTool) {
 	r.archived(tool, now)
 	r.as(store, tool.after)
 	require.Equal(t, "archived,held up 0,held up 1,held up 2,held up 3", r.restored(tool, before))
-	require.Equal(t, "archived,held up 0,held up 1,held up 2,held up 3,after the first moment,after the failover", r.restored(tool, after))
+	require.Equal(t, "archived,held up 0,held up 1,held up 2,held up 3,after the first moment,after the failover",
+		r.restored(tool, after))
 	require.NoError(t, r.WaitWhole(r.ctx))
 
 	r.restartAllBut(now, old)
 	write("after the power loss")
 	last := moment()
 	write("at the end")
-	r.archivedWhere(tool, old, "left(w.name, 8) = left(pg_walfile_name(pg_current_wal_lsn()), 8)") // it offers the earlier timelines again
+	// it offers the earlier timelines again
+	r.archivedWhere(tool, old, "left(w.name, 8) = left(pg_walfile_name(pg_current_wal_lsn()), 8)")
 	r.as(store, tool.after)
 	require.Regexp(t, "after the last moment,after the power loss$", r.restored(tool, last))
 	require.Regexp(t, "after the last moment,after the power loss,at the end$", r.restored(tool, ""))
-	r.as(store, "! barman list-backups main 2>/dev/null | grep -q . || su barman -c 'barman show-backup main latest'") // it parses the history files
+	// it parses the history files
+	r.as(store, "! barman list-backups main 2>/dev/null | grep -q . || su barman -c 'barman show-backup main latest'")
 	require.NoError(t, r.Boot(r.ctx, now))
 	require.NoError(t, r.WaitWhole(r.ctx))
 }
 
-// restartAllBut takes the power from all nodes, and leaves the primary's off. It returns when the next primary has skipped timeline
-// numbers, and has seen to their history files.
+// restartAllBut takes the power from all nodes, and leaves the primary's off. It returns when the next primary has
+// skipped timeline numbers, and has seen to their history files.
 func (r *reader) restartAllBut(primary, next string) {
 	r.t.Helper()
 	require.NoError(r.t, r.SetFencing(r.ctx, lab.FencingMode{Reboot: -1}))
@@ -330,12 +343,14 @@ func (r *reader) restartAllBut(primary, next string) {
 	}
 	require.NoError(r.t, r.await([]string{"primary " + next}))
 	require.NoError(r.t, r.SetFencing(r.ctx, lab.FencingMode{Reboot: reboot}))
-	const lastSkipped = `select upper(lpad(to_hex(('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int - 1), 8, '0'))`
+	const lastSkipped = `select upper(lpad(to_hex(('x' || left(pg_walfile_name(pg_current_wal_lsn()), ` +
+		`8))::bit(32)::int - 1), 8, '0'))`
 	skipped, err := r.SQL(r.ctx, next, lastSkipped)
 	require.NoError(r.t, err)
 	r.as(next, "grep -q skipped "+r.PGData()+"/pg_wal/"+skipped+".history")
 	require.NoError(r.t, lab.Await(r.ctx, stateBound, time.Second, func(ctx context.Context) error {
-		_, err := r.Run(ctx, next, "sh", "-ec", "cd "+r.PGData()+"/pg_wal; for f in $(grep -l skipped *.history); do test -e archive_status/$f.pgsqlms; done")
+		_, err := r.Run(ctx, next, "sh", "-ec", "cd "+r.PGData()+
+			"/pg_wal; for f in $(grep -l skipped *.history); do test -e archive_status/$f.pgsqlms; done")
 		return err
 	}))
 }
@@ -384,11 +399,14 @@ max_wal_senders = 10
 END
 echo 'local all all trust' > $new/pg_hba.conf
 chown -R postgres $new`)
-	r.as(store, "su postgres -c '"+r.PGBin()+"/pg_ctl -w -t 60 -l /tmp/restored.log -D "+place+" start' || { tail -n 40 /tmp/restored.log; exit 1; }")
+	r.as(store, "su postgres -c '"+r.PGBin()+"/pg_ctl -w -t 60 -l /tmp/restored.log -D "+place+
+		" start' || { tail -n 40 /tmp/restored.log; exit 1; }")
 	defer r.as(store, "su postgres -c '"+r.PGBin()+"/pg_ctl -w -m immediate -D "+place+" stop'")
 	var said string
 	err := lab.Await(r.ctx, stateBound, lookEvery, func(ctx context.Context) error {
-		res, err := r.Exec(ctx, store, lab.ExecOptions{}, "su", "postgres", "-c", `psql -p 5555 -XAtqc "select case when not pg_is_in_recovery() then (select string_agg(what, ',' order by at) from written) end"`)
+		res, err := r.Exec(ctx, store, lab.ExecOptions{}, "su", "postgres", "-c",
+			`psql -p 5555 -XAtqc "select case when not pg_is_in_recovery() then (select string_agg(what, ',' order `+
+				`by at) from written) end"`)
 		if said = strings.TrimSpace(res.Stdout); err == nil && said == "" {
 			err = errors.New("it still recovers: " + res.Stderr)
 		}

@@ -54,15 +54,18 @@ func (c *clients) stopArchiving() {
 	}
 }
 
-// dropAndGetBack gets a table back from a spare instance. At the target, the DROP TABLE holds its lock and has not committed.
+// dropAndGetBack gets a table back from a spare instance. At the target, the DROP TABLE holds its lock and has not
+// committed.
 func (c *clients) dropAndGetBack(m backupMethod) {
 	r, primary := c.r, c.write()
 	r.archiveLatestWAL(m) // and its history file, which state lists
 	r.sqlInShop(primary, "insert into orders values (1)")
 	state := func() []string {
-		return []string{r.sqlInShop(primary, "select count(*) from orders"), r.sqlInShop(primary, "select tableowner from pg_tables where tablename = 'orders'"),
+		return []string{r.sqlInShop(primary, "select count(*) from orders"),
+			r.sqlInShop(primary, "select tableowner from pg_tables where tablename = 'orders'"),
 			r.sqlOn(primary, "select pg_postmaster_start_time()"), r.sqlOn("n3", "select pg_postmaster_start_time()"),
-			r.output(lab.Client, "find /var/lib/pgbackrest /srv/shared /var/lib/barman -name '*.history' -printf '%f\\n' | sort -u")}
+			r.output(lab.Client,
+				"find /var/lib/pgbackrest /srv/shared /var/lib/barman -name '*.history' -printf '%f\\n' | sort -u")}
 	}
 	before := state()
 	target := r.sqlInShop(primary, "begin; drop table orders; select clock_timestamp(); commit") + `"`
@@ -131,13 +134,15 @@ func (c *clients) powerOnAgain(node string) {
 	c.r.asked(node, 0, "all is well", "pgsqlms status")
 }
 
-// backUp runs the nightly job, which is the section's last block. A new primary may take a while to have an archive again.
+// backUp runs the nightly job, which is the section's last block. A new primary may take a while to have an archive
+// again.
 func (r *reader) backUp(m backupMethod, deadNode string) {
 	r.t.Helper()
 	steps := slices.DeleteFunc(r.backupSteps(m.heading, m.otherTool), func(s step) bool { return s.kind != "on" })
 	job := steps[len(steps)-1]
 	job.words = slices.DeleteFunc(job.words, func(node string) bool { return node == deadNode })
-	const list = "echo /var/lib/pgbackrest/backup/main/*F /srv/shared/pgbackrest/backup/main/*F /var/lib/barman/main/base/*"
+	const list = "echo /var/lib/pgbackrest/backup/main/*F /srv/shared/pgbackrest/backup/main/*F " +
+		"/var/lib/barman/main/base/*"
 	before := r.output(job.words[0], list)
 	require.NoError(r.t, lab.Await(r.ctx, stateBound, time.Second, func(context.Context) error {
 		err := r.run(job)
@@ -148,8 +153,8 @@ func (r *reader) backUp(m backupMethod, deadNode string) {
 	assert.Equal(r.t, 1, strings.Count(r.said, "status: ok")+strings.Count(r.said, "Backup completed"), r.said)
 }
 
-// standbyFromBackup re-clones a node without the primary: in a new directory, and in the old one, which has the postmaster.pid
-// of a server that was killed.
+// standbyFromBackup re-clones a node without the primary: in a new directory, and in the old one, which has the
+// postmaster.pid of a server that was killed.
 func (r *reader) standbyFromBackup(node, tool string) {
 	r.cloneFromBackup(node, tool, "")
 	r.leaveAsFenced(node)
@@ -162,11 +167,13 @@ func (r *reader) cloneFromBackup(node, tool, option string) {
 	require.NoError(r.t, r.await([]string{"ready", "idle"}))
 }
 
-// leaveAsFenced leaves the data directory as a node that was fenced does. Pacemaker starts nothing there until a cleanup.
+// leaveAsFenced leaves the data directory as a node that was fenced does. Pacemaker starts nothing there until a
+// cleanup.
 func (r *reader) leaveAsFenced(node string) {
 	r.t.Helper()
 	pid := r.PGData() + "/postmaster.pid"
-	r.as(node, "cp -p "+pid+" /tmp/postmaster.pid && crm_attribute --node "+node+" --lifetime reboot --name 'fail-count-"+lab.Resource+"#start_0' --update INFINITY")
+	r.as(node, "cp -p "+pid+" /tmp/postmaster.pid && crm_attribute --node "+node+
+		" --lifetime reboot --name 'fail-count-"+lab.Resource+"#start_0' --update INFINITY")
 	require.NoError(r.t, r.await([]string{"stopped " + node, "idle"}))
 	r.as(node, "cp -p /tmp/postmaster.pid "+pid)
 }

@@ -32,7 +32,8 @@ const (
 )
 
 // balancerFiles are the files to which the pages add lines.
-const balancerFiles = "/etc/haproxy/haproxy.cfg /etc/pgbouncer/pgbouncer.ini /etc/pgbouncer/userlist.txt /etc/prometheus/prometheus.yml"
+const balancerFiles = "/etc/haproxy/haproxy.cfg /etc/pgbouncer/pgbouncer.ini /etc/pgbouncer/userlist.txt " +
+	"/etc/prometheus/prometheus.yml"
 
 var (
 	listOfHosts     = task{"clients.md", "A list of hosts"}
@@ -41,8 +42,9 @@ var (
 	prometheusSetup = task{"monitoring.md", "Prometheus and Grafana"}
 )
 
-// clients.md and monitoring.md in the quick start's cluster. HAProxy, PgBouncer, Prometheus and libpq's list of hosts then find the
-// primary again after a switchover and after the loss of its node. At the end, the hosts get the cluster of cloud.md.
+// clients.md and monitoring.md in the quick start's cluster. HAProxy, PgBouncer, Prometheus and libpq's list of hosts
+// then find the primary again after a switchover and after the loss of its node. At the end, the hosts get the cluster
+// of cloud.md.
 func TestClientsOnHosts(t *testing.T) {
 	r := newHosts(t, "cr", lab.HostsEquipped)
 	c := r.quickStart()
@@ -52,7 +54,8 @@ func TestClientsOnHosts(t *testing.T) {
 	r.part("hosts", func() { c.unnoticed(listOfHosts) })
 	r.part("health", func() {
 		c.unnoticed(healthChecks)
-		r.as("n3", "systemd-analyze verify --man=no pgsqlms-http.socket pgsqlms-http.service pgsqlms-http@one.service pgsqlms-http-source.socket pgsqlms-http-source.service")
+		r.as("n3", "systemd-analyze verify --man=no pgsqlms-http.socket pgsqlms-http.service "+
+			"pgsqlms-http@one.service pgsqlms-http-source.socket pgsqlms-http-source.service")
 		r.awaitHealth("n1", "n3")
 	})
 	r.part("restrict", r.restrictHealthChecks)
@@ -98,7 +101,9 @@ func (r *reader) restrictHealthChecks() {
 // hookAndPause has one switchover serve both procedures. The pool's clients see no error, nor on the way back.
 func (c *clients) hookAndPause() {
 	r := c.r
-	hook, pause := task{"monitoring.md", "Run a hook at each promotion"}, task{"clients.md", "Pause the pool for a switchover"}
+	hook, pause := task{"monitoring.md", "Run a hook at each promotion"}, task{
+		"clients.md", "Pause the pool for a switchover",
+	}
 	steps := r.stepsOf(hook)
 	switchover := slices.IndexFunc(steps, func(s step) bool { return s.kind == "fault" })
 	assert.Less(r.t, c.keepsRows(hook, steps[:switchover]), briefGap)
@@ -145,7 +150,8 @@ func (r *reader) nagiosWarns() {
 	r.as("n1", "mv "+socket+" "+socket+".away")
 	r.awaitNagios(1, "PGSQLMS WARNING - n1 is the primary")
 	r.asked("n1", 0, "degraded", "crm_mon --output-as xml") // or the monitor's result could arrive after the cleanup
-	r.as("n1", `printf 'GET /primary HTTP/1.0\r\n\r\n' | RUNTIME_DIRECTORY=$(mktemp -d) pgsqlms http | grep '^HTTP/1.0 200 '`)
+	r.as("n1",
+		`printf 'GET /primary HTTP/1.0\r\n\r\n' | RUNTIME_DIRECTORY=$(mktemp -d) pgsqlms http | grep '^HTTP/1.0 200 '`)
 	r.as("n1", "mv "+socket+".away "+socket+"; crm_resource --cleanup -r "+lab.Resource)
 	r.awaitNagios(0, "PGSQLMS OK - n1 is the primary")
 }
@@ -172,14 +178,18 @@ func (c *clients) routesFollowPrimary() {
 	c.assertAllKept()
 }
 
-// healthWithoutPacemaker wants /primary to pass for longer than the 15 s for which Pacemaker's last answer is valid anyway.
+// healthWithoutPacemaker wants /primary to pass for longer than the 15 s for which Pacemaker's last answer is valid
+// anyway.
 func (c *clients) healthWithoutPacemaker() {
 	r := c.r
 	r.giveRole("n1")
 	r.as("n1", "crm_attribute --name maintenance-mode --update true")
 	r.asked(balancer, 0, `"pause":true`, "curl -s http://n1:8008/patroni")
-	r.as("n1", "systemctl stop pacemaker; systemctl kill --signal=KILL pgsqlms-http.service pgsqlms-http-source.service") // as after their ten minutes
-	r.asked(balancer, 0, "", `seen=$(curl -sf http://n1:8008/primary | grep -oP 'dcs_last_seen":\K\d+'); [ $(($(date +%s) - seen)) -gt 16 ]`)
+	// as after their ten minutes
+	r.as("n1",
+		"systemctl stop pacemaker; systemctl kill --signal=KILL pgsqlms-http.service pgsqlms-http-source.service")
+	r.asked(balancer, 0, "", `seen=$(curl -sf http://n1:8008/primary | grep -oP 'dcs_last_seen":\K\d+'); [ $(($(date `+
+		`+%s) - seen)) -gt 16 ]`)
 	r.awaitHealth("n1", "n3")
 
 	r.as("n1", "systemctl start pacemaker")
@@ -190,7 +200,8 @@ func (c *clients) healthWithoutPacemaker() {
 }
 
 func (r *reader) listRuleFile(ctx context.Context, host string) error {
-	_, err := r.Run(ctx, host, "sed", "-i", "s/^rule_files:$/rule_files: [pgsqlms.yml]/", "/etc/prometheus/prometheus.yml")
+	_, err := r.Run(ctx, host, "sed", "-i", "s/^rule_files:$/rule_files: [pgsqlms.yml]/",
+		"/etc/prometheus/prometheus.yml")
 	return err
 }
 
@@ -211,8 +222,11 @@ func (r *reader) haproxyHasChecked(ctx context.Context, host string) error {
 func (r *reader) reachesBothRoles() {
 	r.t.Helper()
 	r.asked(balancer, 0, `"role":"primary"`, "curl -sf http://n1:8008/primary")
-	for way, standby := range map[string]string{"-p 5000": "f", "-p 5001": "t", "-p 6432 -d rw": "f", "-p 6432 -d ro": "t"} {
-		r.asked(balancer, 0, "standby|"+standby, "PGPASSWORD="+password+" psql -h "+balancer+" -U shop "+way+` -Atc "select 'standby', pg_is_in_recovery()"`)
+	for way, standby := range map[string]string{
+		"-p 5000": "f", "-p 5001": "t", "-p 6432 -d rw": "f", "-p 6432 -d ro": "t",
+	} {
+		r.asked(balancer, 0, "standby|"+standby, "PGPASSWORD="+password+" psql -h "+balancer+" -U shop "+way+
+			` -Atc "select 'standby', pg_is_in_recovery()"`)
 	}
 }
 
@@ -226,9 +240,11 @@ func (c *clients) gaps(befalls func(context.Context) error) {
 	writers := map[string]*writer.Writer{}
 	for way, to := range ways {
 		w, err := writer.Start(writer.Config{
-			Name: strings.ReplaceAll(way, " ", "-"), Address: to, Dial: r.Dialer(lab.Client), IDs: ids, Epoch: epoch, Stagger: 200 * time.Millisecond,
-			Every: 50 * time.Millisecond, Retry: 100 * time.Millisecond, ConnectTimeout: 2 * time.Second, StatementTimeout: 2 * time.Second,
-			NodeSQL: login.NodeSQL, User: login.User, Password: login.Password,
+			Name: strings.ReplaceAll(way, " ", "-"), Address: to, Dial: r.Dialer(lab.Client), IDs: ids, Epoch: epoch,
+			Stagger: 200 * time.Millisecond,
+			Every:   50 * time.Millisecond, Retry: 100 * time.Millisecond, ConnectTimeout: 2 * time.Second,
+			StatementTimeout: 2 * time.Second,
+			NodeSQL:          login.NodeSQL, User: login.User, Password: login.Password,
 		})
 		require.NoError(t, err)
 		t.Cleanup(func() { w.Stop() })
@@ -270,7 +286,8 @@ func (r *reader) readSession(t *testing.T, node string) func() error {
 	t.Cleanup(cancel)
 	done := make(chan error, 1)
 	go func() {
-		res, err := r.Exec(ctx, balancer, lab.ExecOptions{Env: []string{"PGPASSWORD=" + password}}, "/bin/sh", "-c", script)
+		res, err := r.Exec(ctx, balancer, lab.ExecOptions{Env: []string{"PGPASSWORD=" + password}}, "/bin/sh",
+			"-c", script)
 		if err == nil && !strings.Contains(res.Stdout, "still here") {
 			err = errors.New(res.Stderr)
 		}
@@ -298,13 +315,15 @@ func (r *reader) awaitNagios(code int, begins string) {
 	}))
 }
 
-// eachConnection has systemd's own program start pgsqlms as a socket with Accept=yes does, with the rights that it needs to look by itself.
+// eachConnection has systemd's own program start pgsqlms as a socket with Accept=yes does, with the rights that it
+// needs to look by itself.
 func (r *reader) eachConnection(t *testing.T) {
 	for node, want := range map[string]string{"n1": "200", "n2": "503"} {
 		r.as(node, `setsid -f timeout 120 setpriv --reuid postgres --regid postgres --groups haclient \
 			systemd-socket-activate --accept --inetd -l 8009 /usr/sbin/pgsqlms http </dev/null >/dev/null 2>&1`)
 		require.NoError(t, lab.Await(r.ctx, stateBound, lookEvery, func(ctx context.Context) error {
-			code, err := r.Run(ctx, balancer, "curl", "-s", "-o", "/dev/null", "-w", "%{http_code}", "http://"+node+":8009/primary")
+			code, err := r.Run(ctx, balancer, "curl", "-s", "-o", "/dev/null", "-w", "%{http_code}",
+				"http://"+node+":8009/primary")
 			if err == nil && code != want {
 				err = fmt.Errorf("%s answers %s, expected %s", node, code, want)
 			}
@@ -313,11 +332,13 @@ func (r *reader) eachConnection(t *testing.T) {
 	}
 }
 
-// askedOften has a node answer 200 requests a second, each over a connection of its own, as load balancers ask. Its database hears
-// little of it.
+// askedOften has a node answer 200 requests a second, each over a connection of its own, as load balancers ask. Its
+// database hears little of it.
 func (r *reader) askedOften(t *testing.T) {
 	const rate, length = 200, 10
-	client := http.Client{Timeout: stateBound, Transport: &http.Transport{DialContext: r.Dialer(lab.Client), DisableKeepAlives: true}}
+	client := http.Client{
+		Timeout: stateBound, Transport: &http.Transport{DialContext: r.Dialer(lab.Client), DisableKeepAlives: true},
+	}
 	sessions := func() int {
 		said, err := r.SQL(r.ctx, "n1", "select sum(sessions) from pg_stat_database")
 		require.NoError(t, err)
@@ -345,15 +366,17 @@ func (r *reader) askedOften(t *testing.T) {
 	asked.Wait()
 	lasted, opened := time.Since(began).Seconds(), sessions()-before
 	slices.Sort(took)
-	t.Logf("%d answers in %.1f s: half of them within %s, 99 %% within %s; meanwhile PostgreSQL had %d new sessions, with those of its monitors",
-		len(took), lasted, took[len(took)/2].Round(time.Microsecond), took[len(took)*99/100].Round(time.Microsecond), opened)
+	t.Logf("%d answers in %.1f s: half of them within %s, 99 %% within %s; meanwhile PostgreSQL had %d new sessions, "+
+		"with those of its monitors",
+		len(took), lasted, took[len(took)/2].Round(time.Microsecond),
+		took[len(took)*99/100].Round(time.Microsecond), opened)
 	assert.Less(t, float64(opened), 20*lasted)
 	wrong = slices.DeleteFunc(wrong, func(err error) bool { return err == nil })
 	assert.Empty(t, wrong[:min(len(wrong), 3)], "%d requests without an answer", len(wrong))
 }
 
-// hostList has psql write once after the other by a list of hosts, as the page says. What it returns waits for one more write,
-// and tells for how long none was done.
+// hostList has psql write once after the other by a list of hosts, as the page says. What it returns waits for one more
+// write, and tells for how long none was done.
 func (r *reader) hostList(ctx context.Context, t *testing.T, epoch time.Time) func(fault time.Time) time.Duration {
 	t.Helper()
 	script := `while sleep 0.2; do
@@ -364,7 +387,8 @@ func (r *reader) hostList(ctx context.Context, t *testing.T, epoch time.Time) fu
 	r.as(balancer, "rm -f /tmp/enough")
 	done := make(chan string, 1)
 	go func() {
-		res, err := r.Exec(ctx, balancer, lab.ExecOptions{Env: []string{"PGPASSWORD=" + password}}, "/bin/sh", "-c", script)
+		res, err := r.Exec(ctx, balancer, lab.ExecOptions{Env: []string{"PGPASSWORD=" + password}}, "/bin/sh",
+			"-c", script)
 		if err != nil {
 			t.Error(err)
 		}
@@ -401,7 +425,8 @@ func (r *reader) awaitHealth(primary, standby string) {
 				if (path == "primary") == (n == primary) {
 					want = "200"
 				}
-				said, err := r.Run(ctx, balancer, "curl", "-s", "-o", "/dev/null", "-w", "%{http_code}", "http://"+n+":8008/"+path)
+				said, err := r.Run(ctx, balancer, "curl", "-s", "-o", "/dev/null", "-w", "%{http_code}",
+					"http://"+n+":8008/"+path)
 				if err != nil || said != want {
 					return fmt.Errorf("/%s of %s: found %q, expected %s: %w", path, n, said, want, err)
 				}
@@ -416,7 +441,8 @@ func (r *reader) awaitHealth(primary, standby string) {
 func (r *reader) scraped(primary string) {
 	r.t.Helper()
 	err := lab.Await(r.ctx, stateBound, time.Second, func(ctx context.Context) error {
-		said, err := r.Run(ctx, balancer, "curl", "-sf", "--data-urlencode", "query=max by (node) (pgsqlms_primary) == 1", "http://localhost:9090/api/v1/query")
+		said, err := r.Run(ctx, balancer, "curl", "-sf", "--data-urlencode",
+			"query=max by (node) (pgsqlms_primary) == 1", "http://localhost:9090/api/v1/query")
 		if err != nil {
 			return err
 		}

@@ -9,13 +9,15 @@ import (
 	"pgsqlms/test/writer"
 )
 
-// withoutVirtualIP types cloud.md on hosts whose primary is n1. They keep their Pacemaker and its watchdog, which saves a second setup.
+// withoutVirtualIP types cloud.md on hosts whose primary is n1. They keep their Pacemaker and its watchdog, which saves
+// a second setup.
 func (c *clients) withoutVirtualIP() {
 	r := c.r
 	r.part("empty cluster", func() {
 		r.as("n1", "pgsqlms leave --yes; systemctl disable --now pgsqlms-pgsqld-ip")
 		require.NoError(r.t, r.run(step{words: []string{"n2", "n3"}, together: true,
-			script: "pgsqlms leave --yes; pg_dropcluster --stop 15 main; pg_createcluster --locale C.UTF-8 --start 15 main"}))
+			script: "pgsqlms leave --yes; pg_dropcluster --stop 15 main; pg_createcluster --locale C.UTF-8 --start " +
+				"15 main"}))
 	})
 	c.Stop()
 	r.part("setup", func() {

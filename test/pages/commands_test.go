@@ -25,6 +25,7 @@ func TestSamplesAreRealOutput(t *testing.T) {
 		"pgsqlms history":      "history/full",
 	} {
 		sample := blockUnder(page, title)
-		assert.True(t, sample != "" && strings.Contains(sampleOutput(t, golden), sample), "%s does not have:\n%s", golden, sample)
+		assert.True(t, sample != "" && strings.Contains(sampleOutput(t, golden), sample), "%s does not have:\n%s",
+			golden, sample)
 	}
 }

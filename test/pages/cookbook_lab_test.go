@@ -19,8 +19,8 @@ func (r *reader) suffers(fault, node string, states ...string) {
 	require.NoError(r.t, r.await(states))
 }
 
-// The primary's node is lost for good while n2 is stopped. n2's node is in maintenance, so that its files give no vote either.
-// Commits then hang, and the command says how to end that. The way back restores the value of postgresql.conf.
+// The primary's node is lost for good while n2 is stopped. n2's node is in maintenance, so that its files give no vote
+// either. Commits then hang, and the command says how to end that. The way back restores the value of postgresql.conf.
 func TestForcedPromotion(t *testing.T) {
 	r := newReader(t, "fp", lab.Config{Sync: true})
 	r.firstIsPrimary()
@@ -31,7 +31,8 @@ func TestForcedPromotion(t *testing.T) {
 	r.as("n3", "crm_attribute --node n2 --name maintenance --update on")
 	r.suffers("lose", "n1", "fenced n1", "standby n3")
 	r.asked("n3", 1, "May be lost", "pgsqlms failover")
-	r.expect(step{words: []string{"n3"}, script: "pgsqlms failover --allow-data-loss --yes", code: 1}, "let the primary wait for fewer")
+	r.expect(step{words: []string{"n3"}, script: "pgsqlms failover --allow-data-loss --yes", code: 1},
+		"let the primary wait for fewer")
 	steps := r.stepsOf(hangWithoutSync)
 	for i := range steps {
 		if steps[i].kind == "on" {
@@ -54,7 +55,8 @@ func TestManualSetupEL(t *testing.T) {
 	r := newReader(t, "e", lab.Config{NoResources: true})
 	r.enterpriseLinux()
 	r.tryManualSetupEL()
-	r.as("n1", "su postgres -c '/usr/pgsql-15/bin/pg_controldata /var/lib/pgsql/15/data' | grep -x 'Data page checksum version: *1'")
+	r.as("n1", "su postgres -c '/usr/pgsql-15/bin/pg_controldata /var/lib/pgsql/15/data' | grep -x 'Data page "+
+		"checksum version: *1'")
 }
 
 // From ocf:heartbeat:pgsql, set up as its documentation says.

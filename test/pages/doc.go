@@ -1,5 +1,5 @@
-// Package pages tries the pages that tell a person what to type: manual setup, operations, recovery and others. What is run is the page's own
-// text, so that the two cannot drift apart.
+// Package pages tries the pages that tell a person what to type: manual setup, operations, recovery and others. What is
+// run is the page's own text, so that the two cannot drift apart.
 //
 // An HTML comment in front of an indented block says where the block is run, and comments after it what has to come of
 // it. Nobody who reads the page sees them:
@@ -18,8 +18,8 @@
 //	<!-- same n1 page.md Heading -->   the first block under that heading of another page is run there
 //	<!-- copy n1 /some/file n2 n3 -->  stands for scp, where the lab has no sshd
 //
-// On hosts that boot systemd (hosts.go) a block is typed as it stands, but for the version in a package's name. The other
-// nodes have stand-ins for systemd and the fence device (lab_test.go).
+// On hosts that boot systemd (hosts.go) a block is typed as it stands, but for the version in a package's name. The
+// other nodes have stand-ins for systemd and the fence device (lab_test.go).
 //
 // A reader's shell lacks -e, so no test shows a missing && before a harmful command.
 //

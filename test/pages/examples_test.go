@@ -24,7 +24,8 @@ func harmfulExamples(page string) (found []string) {
 			commands = []string{line}
 		}
 		for _, command := range commands {
-			if skipsQuestion.MatchString(command) && !cannotAsk.MatchString(command) || overwrites.MatchString(harmless.ReplaceAllString(command, "")) {
+			if skipsQuestion.MatchString(command) && !cannotAsk.MatchString(command) ||
+				overwrites.MatchString(harmless.ReplaceAllString(command, "")) {
 				found = append(found, command)
 			}
 		}

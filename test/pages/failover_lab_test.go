@@ -15,7 +15,8 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// The primary and a standby are lost, with commits that n3 lacks. n3 serves alone, also after a restart, until n2 is replaced and n1 returns.
+// The primary and a standby are lost, with commits that n3 lacks. n3 serves alone, also after a restart, until n2 is
+// replaced and n1 returns.
 func TestFailoverOnHosts(t *testing.T) {
 	const force = "pgsqlms failover --allow-data-loss --yes"
 	r := newHosts(t, "v", lab.HostsInstalled)
@@ -72,8 +73,10 @@ func (c *clients) replaceAtSecondAttempt() {
 	forth, back := r.stepsAround(replaceBesideOne)
 	stop := forth[2]
 	stop.script, _, _ = strings.Cut(stop.script, " &&\npcs cluster node add")
-	quorum := slices.DeleteFunc(r.stepsOf(twoLost), func(s step) bool { return s.kind == "until" }) // n3 stays the primary
-	assert.Less(r.t, c.keepsPrimary(replaceBesideOne, slices.Concat(forth[:2], []step{stop}, back[:1], quorum, back[1:])...), briefGap)
+	// n3 stays the primary
+	quorum := slices.DeleteFunc(r.stepsOf(twoLost), func(s step) bool { return s.kind == "until" })
+	assert.Less(r.t, c.keepsPrimary(replaceBesideOne,
+		slices.Concat(forth[:2], []step{stop}, back[:1], quorum, back[1:])...), briefGap)
 	assert.Contains(r.t, r.output("n3", "cat /etc/corosync/corosync.conf"), "name: n2")
 
 	r.asked("n3", 0, `"nothing"`, "pgsqlms remove n2 --dry-run --output json")
@@ -88,7 +91,8 @@ func (r *reader) loseAllButN3() {
 	require.NoError(r.t, errors.Join(err, r.PullCord(r.ctx, "n1"), r.PullCord(r.ctx, "n2")))
 	require.NoError(r.t, lab.Await(r.ctx, stateBound, lookEvery, func(ctx context.Context) error {
 		all, err := r.Fencings()
-		if err != nil || !slices.ContainsFunc(all[len(earlier):], func(f lab.Fencing) bool { return f.Victim == node }) {
+		if err != nil ||
+			!slices.ContainsFunc(all[len(earlier):], func(f lab.Fencing) bool { return f.Victim == node }) {
 			return errors.Join(err, errors.New(node+" was not reset"))
 		}
 		_, err = r.Run(ctx, node, "systemctl", "is-active", "pacemaker")

@@ -17,7 +17,8 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// fencing.md on hosts that boot systemd, and the table at its beginning. Each part goes on with the cluster of the one before.
+// fencing.md on hosts that boot systemd, and the table at its beginning. Each part goes on with the cluster of the one
+// before.
 func TestFencingOnHosts(t *testing.T) {
 	r := newHosts(t, "f", lab.HostsInstalled)
 	r.part("setup", func() {
@@ -135,7 +136,8 @@ func (r *reader) assertResetBeforePromotion(old string, by ...string) {
 	assert.Positive(r.t, margin)
 }
 
-// waitForConfirmation pulls the primary's cord in a cluster that has only IPMI. No node is promoted until a person confirms that it is off.
+// waitForConfirmation pulls the primary's cord in a cluster that has only IPMI. No node is promoted until a person
+// confirms that it is off.
 func (c *clients) waitForConfirmation() {
 	r := c.r
 	old := c.write()
@@ -155,7 +157,8 @@ func (c *clients) waitForConfirmation() {
 	require.ErrorContains(r.t, err, "found: none")
 	require.NoError(r.t, r.run(step{words: []string{other}, script: "pgsqlms status", code: 1}))
 	assert.Contains(r.t, r.said, "pcs stonith confirm "+old)
-	r.expect(step{words: []string{other}, script: "pgsqlms failover --allow-data-loss --yes", code: 1}, "refused, nothing was done")
+	r.expect(step{words: []string{other}, script: "pgsqlms failover --allow-data-loss --yes", code: 1},
+		"refused, nothing was done")
 	assert.Contains(r.t, r.said, "pcs stonith confirm "+old)
 
 	r.as(other, "pcs stonith confirm --force "+old)

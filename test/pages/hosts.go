@@ -26,9 +26,13 @@ func Package(root string) (string, error) {
 	return filepath.Abs(found[0])
 }
 
-// OnHosts returns a reader of a source tree's pages at three hosts that boot systemd. The first of the lab's files is the Package.
+// OnHosts returns a reader of a source tree's pages at three hosts that boot systemd. The first of the lab's files is
+// the Package.
 func OnHosts(ctx context.Context, l *lab.Lab, root string, log func(string)) *Reader {
-	return &Reader{Lab: l, ctx: ctx, root: root, log: log, here: strings.NewReplacer(packageOnPages, filepath.Base(l.Config().Files[0]))}
+	return &Reader{
+		Lab: l, ctx: ctx, root: root, log: log,
+		here: strings.NewReplacer(packageOnPages, filepath.Base(l.Config().Files[0])),
+	}
 }
 
 const installPackage = "dpkg --install " + packageOnPages + "; echo hacluster:" + password + " | chpasswd"
@@ -72,8 +76,8 @@ func clientLogin() writer.Config {
 	return writer.Config{User: "app", Password: password, NodeSQL: `rtrim(pg_read_file('/etc/hostname'), E'\n')`}
 }
 
-// AdmitClient lets an application into a cluster that is ready, as an administrator would, and returns how it logs in. Its role is a
-// superuser, to read the name of the node that answers.
+// AdmitClient lets an application into a cluster that is ready, as an administrator would, and returns how it logs in.
+// Its role is a superuser, to read the name of the node that answers.
 func (r *Reader) AdmitClient() (writer.Config, error) {
 	login := clientLogin()
 	primary, err := r.Primary(r.ctx)

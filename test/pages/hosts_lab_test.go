@@ -30,8 +30,8 @@ func newHostsWithSpares(t *testing.T, suffix string, hosts lab.Hosts, spares int
 
 func (r *reader) installAgent() { require.NoError(r.t, r.InstallPackage()) }
 
-// quickStart builds the quick start's cluster on hosts that have Debian's packages, and returns clients that write to it.
-// Kept hosts that have the cluster already are used as they are.
+// quickStart builds the quick start's cluster on hosts that have Debian's packages, and returns clients that write to
+// it. Kept hosts that have the cluster already are used as they are.
 func (r *reader) quickStart() *clients {
 	built := filepath.Join(r.Dir(), "quick-start-done")
 	if _, err := os.Stat(built); err == nil {
@@ -44,7 +44,8 @@ func (r *reader) quickStart() *clients {
 	return c
 }
 
-// part runs a subtest, in which r.t is the subtest's. A failure ends the whole test, since each part needs the cluster of the one before.
+// part runs a subtest, in which r.t is the subtest's. A failure ends the whole test, since each part needs the cluster
+// of the one before.
 func (r *reader) part(name string, do func()) {
 	whole := r.t
 	passed := whole.Run(name, func(t *testing.T) {

@@ -90,14 +90,18 @@ func newReader(t *testing.T, suffix string, config lab.Config) *reader {
 	config.FenceReboot = reboot
 	r := inLab(t, suffix, config)
 	l := r.Lab
-	r.pair = []string{"pgsqlms_replicator", "postgres", "pgsqld-ip", l.VIPResource(), "192.0.2.10", l.VIP(), "192.0.2.11", strings.Replace(l.VIP(), ".100", ".101", 1),
+	r.pair = []string{"pgsqlms_replicator", "postgres", "pgsqld-ip", l.VIPResource(), "192.0.2.10", l.VIP(),
+		"192.0.2.11", strings.Replace(l.VIP(), ".100", ".101", 1),
 		"qnetd.example.com", "n3"}
 	r.faults = map[string]func(context.Context, string) error{"ipmi": r.createFenceDevices}
-	for _, name := range []string{"postgresql/15", "postgresql-15", "postgresql@15", "pgsql-15", "pgsql/15", "15/main", "15 main"} {
+	for _, name := range []string{
+		"postgresql/15", "postgresql-15", "postgresql@15", "pgsql-15", "pgsql/15", "15/main", "15 main",
+	} {
 		r.pair = append(r.pair, name, strings.Replace(name, "15", r.major(), 1))
 	}
 	if l.Config().Suite == "bullseye" { // as the manual setup says for Debian 11
-		r.pair = append(r.pair, "role=Unpromoted", "role=Slave", "role=Promoted", "role=Master", "-clone:Promoted", "-clone:Master")
+		r.pair = append(r.pair, "role=Unpromoted", "role=Slave", "role=Promoted", "role=Master", "-clone:Promoted",
+			"-clone:Master")
 	}
 	r.here = strings.NewReplacer(r.pair...)
 	for _, n := range l.Nodes() {
@@ -107,9 +111,11 @@ func newReader(t *testing.T, suffix string, config lab.Config) *reader {
 	return r
 }
 
-// createFenceDevices types the steps for IPMI with the lab's fence agent, which needs neither an address nor a password.
+// createFenceDevices types the steps for IPMI with the lab's fence agent, which needs neither an address nor a
+// password.
 func (r *reader) createFenceDevices(context.Context, string) error {
-	r.rename("fence_ipmilan username=admin lanplus=1 cipher=3 ipmitool_path=/usr/local/sbin/fence-ipmitool", "fence_lab",
+	r.rename("fence_ipmilan username=admin lanplus=1 cipher=3 ipmitool_path=/usr/local/sbin/fence-ipmitool",
+		"fence_lab",
 		"ip=10.0.0.1 ", "", "ip=10.0.0.2 ", "", "ip=10.0.0.3 ", "")
 	forth, _ := aroundSafetyCopy(r.stepsOf(task{fencingPage, "IPMI"}, "ipmi-password"))
 	_, err := r.doAll(fencingPage, forth)
@@ -139,7 +145,8 @@ func (r *reader) end() {
 // debian leaves what Debian's packages leave: the example cluster does not matter, a database does.
 func (r *reader) debian() {
 	for _, n := range r.Nodes() {
-		r.as(n.Name, "systemctl stop corosync; rm -rf /etc/postgresql/15/main /var/lib/postgresql/15 /etc/corosync/corosync.conf; "+
+		r.as(n.Name, "systemctl stop corosync; rm -rf /etc/postgresql/15/main /var/lib/postgresql/15 "+
+			"/etc/corosync/corosync.conf; "+
 			"pg_createcluster --locale C.UTF-8 15 main")
 	}
 }
@@ -147,7 +154,8 @@ func (r *reader) debian() {
 // enterpriseLinux leaves Enterprise Linux's paths, behind which are Debian's programs, no cluster, and pcsd.
 func (r *reader) enterpriseLinux() {
 	for _, n := range r.Nodes() {
-		require.NoError(r.t, r.WriteFile(n.Name, r.here.Replace("/usr/pgsql-15/bin/postgresql-15-setup"), []byte(r.here.Replace(setupEL)), 0o755, ""))
+		require.NoError(r.t, r.WriteFile(n.Name, r.here.Replace("/usr/pgsql-15/bin/postgresql-15-setup"),
+			[]byte(r.here.Replace(setupEL)), 0o755, ""))
 		r.as(n.Name, "rm -rf /var/lib/postgresql/* /etc/postgresql; "+
 			"for f in /usr/lib/postgresql/15/bin/*; do ln -s $f /usr/pgsql-15/bin/; done; "+
 			"install -d -o postgres -g postgres /var/lib/pgsql /var/lib/pgsql/15; "+
@@ -182,8 +190,8 @@ func (r *reader) try(page string) {
 	require.NoError(r.t, r.follow(page, func(string) bool { return true }))
 }
 
-// firstIsPrimary gives n1 the role where ocf:heartbeat:pgsql has promoted another node, and does what its documentation asks
-// for then: the old primary is let back in by hand.
+// firstIsPrimary gives n1 the role where ocf:heartbeat:pgsql has promoted another node, and does what its documentation
+// asks for then: the old primary is let back in by hand.
 func (r *reader) firstIsPrimary() {
 	ctx, cancel := context.WithTimeout(r.ctx, stateBound)
 	defer cancel()

@@ -14,7 +14,8 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// A timer makes n2 the primary of the quick start's cluster. That node then becomes a single server, and outlives the others.
+// A timer makes n2 the primary of the quick start's cluster. That node then becomes a single server, and outlives the
+// others.
 func TestLeaveOnHosts(t *testing.T) {
 	r := newHosts(t, "l", lab.HostsInstalled)
 	c := r.quickStart()
@@ -24,7 +25,8 @@ func TestLeaveOnHosts(t *testing.T) {
 	_, lost := c.during("an interrupted leave, and the way back", func() {
 		r.killLeaveAt("n2", "wait until Pacemaker has stopped")
 		require.NoError(t, r.await([]string{"stopped n1 n2 n3", "idle"}))
-		r.expect(step{words: []string{"n1"}, script: "pgsqlms leave --dry-run", code: 1}, "pcs constraint delete pgsqlms-leave-")
+		r.expect(step{words: []string{"n1"}, script: "pgsqlms leave --dry-run", code: 1},
+			"pcs constraint delete pgsqlms-leave-")
 		r.as("n1", blockUnder(read(t, "docs/install.md"), "The way back"))
 		require.NoError(t, r.await([]string{"ready", "primary n2", "idle"}))
 	})
@@ -38,7 +40,8 @@ func TestLeaveOnHosts(t *testing.T) {
 		r.expect(step{words: []string{"n2"}, script: "pgsqlms leave --yes"}, "nothing to do")
 		r.as("n1", "pgsqlms leave --yes")
 		r.as("n3", "pgsqlms leave --yes")
-		r.as("n2", "systemctl disable --now pgsqlms-pgsqld-ip; pgsqlms init --yes --virtual-ip 192.0.2.10 --clients 192.0.2.0/24")
+		r.as("n2", "systemctl disable --now pgsqlms-pgsqld-ip; pgsqlms init --yes --virtual-ip 192.0.2.10 --clients "+
+			"192.0.2.0/24")
 		require.NoError(t, r.run(step{words: []string{"n1", "n3"}, script: "pgsqlms join --yes --discard-data"}))
 		require.NoError(t, r.await([]string{"ready", "primary n2", "idle"}))
 	})
@@ -49,7 +52,8 @@ func TestLeaveOnHosts(t *testing.T) {
 	assert.Empty(t, lost)
 	assert.Less(t, gap, time.Minute)
 	assert.Equal(t, "1", r.sqlOn("n2", "select count(*) from cache"))
-	assert.Empty(t, r.sqlOn("n2", "select slot_name from pg_replication_slots union select rolname from pg_roles where rolname ~ 'pgsqlms'"))
+	assert.Empty(t, r.sqlOn("n2",
+		"select slot_name from pg_replication_slots union select rolname from pg_roles where rolname ~ 'pgsqlms'"))
 	for _, n := range r.Nodes() {
 		assert.Empty(t, r.output(n.Name, "apt-mark showhold; find /etc -name 'pgsqlms*.conf'; pgrep -x sbd || true; "+
 			"sed -n /pgsqlms/p ~postgres/.pgpass "+r.PGConf()+"/*.conf"), n.Name)

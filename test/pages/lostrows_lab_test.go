@@ -38,7 +38,8 @@ END`)
 // loseOrders backs n1 up, and takes its power after commits that reach neither a standby nor the archive.
 func (r *reader) loseOrders() {
 	r.order("n1", inBackup, "on")
-	r.as("n1", `install -d -o postgres /var/backups/pg; su - postgres -c 'pg_basebackup -D /var/backups/pg/2026-11-20 -c fast'`)
+	r.as("n1", `install -d -o postgres /var/backups/pg; su - postgres -c 'pg_basebackup -D `+
+		`/var/backups/pg/2026-11-20 -c fast'`)
 	r.order("n1", inArchive, "on")
 	r.awaitArchived("n1", r.endSegment("n1"))
 	r.as("n1", "touch /run/hold")
@@ -50,16 +51,18 @@ func (r *reader) loseOrders() {
 	require.NoError(r.t, r.PullCord(r.ctx, "n1"))
 }
 
-// lostRowsComeBack wants exactly the rows of loseOrders from the repaired n1, although the archive has the new timeline.
-// Neither the archive nor the cluster may change.
+// lostRowsComeBack wants exactly the rows of loseOrders from the repaired n1, although the archive has the new
+// timeline. Neither the archive nor the cluster may change.
 func (c *clients) lostRowsComeBack() {
 	r := c.r
-	const state = `su - postgres -c "psql shop -Atc 'select pg_postmaster_start_time(), array_agg(n order by n) from orders'"; ls /srv/archive/*.history`
+	const state = `su - postgres -c "psql shop -Atc 'select pg_postmaster_start_time(), array_agg(n order by n) from ` +
+		`orders'"; ls /srv/archive/*.history`
 	r.asked("n1", 0, fmt.Sprintf("{%d,%d,%d,%d}", inBackup, inArchive, beforeFork, afterFailover), state)
 	before := r.said
 	said := c.saveRows("cp -a 15/main/.")
 	assert.Contains(r.t, said, "redo done at")
-	assert.Equal(r.t, fmt.Sprintf("%d\n%d\n", lostInWholeSegment, lostInLastSegment), r.output("n1", "cat /root/orders.*/lost"))
+	assert.Equal(r.t, fmt.Sprintf("%d\n%d\n", lostInWholeSegment, lostInLastSegment),
+		r.output("n1", "cat /root/orders.*/lost"))
 	assert.Len(r.t, strings.Fields(r.output("n1", "cat /root/orders.*/old")), 5)
 	assert.Equal(r.t, before, r.output("n1", state))
 }
@@ -76,7 +79,9 @@ func (c *clients) saveRows(without string) (said string) {
 
 func (r *reader) order(node string, row int, synchronousCommit string) {
 	r.t.Helper()
-	r.as(node, fmt.Sprintf(`su - postgres -c "psql shop -c 'set synchronous_commit = %s; insert into orders values (%d)'"`, synchronousCommit, row))
+	r.as(node,
+		fmt.Sprintf(`su - postgres -c "psql shop -c 'set synchronous_commit = %s; insert into orders values (%d)'"`,
+			synchronousCommit, row))
 }
 
 // endSegment ends the WAL segment, and returns its name.

@@ -15,7 +15,9 @@ import (
 // Patroni's cluster becomes that of the quick start, goes to PAF and back, and returns to Patroni.
 func TestMigrationOnHosts(t *testing.T) {
 	r := newHosts(t, "m", lab.HostsMigrating)
-	r.faults = map[string]func(context.Context, string) error{"pacemaker": r.addPacemaker, "recommended": r.applyRecommended}
+	r.faults = map[string]func(context.Context, string) error{
+		"pacemaker": r.addPacemaker, "recommended": r.applyRecommended,
+	}
 	fromPatroni := task{"migration.md", "From Patroni, repmgr or plain replication"}
 	forth, back := r.stepsAround(fromPatroni)
 	r.part("start", r.startPatroni)
@@ -35,7 +37,8 @@ func TestMigrationOnHosts(t *testing.T) {
 	})
 }
 
-// forPatroni takes Debian's instance from its service, and configures Patroni with synchronous replication. etcd is on n1.
+// forPatroni takes Debian's instance from its service, and configures Patroni with synchronous replication. etcd is on
+// n1.
 const forPatroni = `systemctl stop postgresql@15-main; echo manual >/etc/postgresql/15/main/start.conf
 echo 'host replication replicator all scram-sha-256' >>/etc/postgresql/15/main/pg_hba.conf
 node=$(uname -n)

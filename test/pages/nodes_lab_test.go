@@ -32,7 +32,8 @@ func TestNodesOnHosts(t *testing.T) {
 	assert.Less(t, c.keepsPrimary(replaceNode), briefGap)
 	r.as("n2", "pgrep -f 'sb[d]: inquisitor'; grep -e '-n n2' /etc/default/sbd; grep STARTUP=yes /etc/default/sbd")
 	r.asked("n2", 0, "all is well", "pgsqlms status")
-	r.asked("n1", 0, "in place of n3: n2", "pgsqlms remove n3 --dry-run --verbose") // n2 becomes synchronous a few monitors after its join
+	// n2 becomes synchronous a few monitors after its join
+	r.asked("n1", 0, "in place of n3: n2", "pgsqlms remove n3 --dry-run --verbose")
 
 	_, lost := c.during("a removal that is interrupted, and the way back", func() {
 		r.killAt("n1", "pgsqlms remove n3 --yes", "waits until PostgreSQL is stopped", 1)
@@ -81,7 +82,8 @@ func (r *reader) outage(ctx context.Context, _ string) (err error) {
 func (r *reader) loseForGood(node string) {
 	require.NoError(r.t, r.PullCord(r.ctx, node))
 	require.NoError(r.t, lab.Await(r.ctx, stateBound, time.Second, func(ctx context.Context) error {
-		_, err := r.Run(ctx, "n1", "sh", "-c", `crm_mon --output-as=xml | grep 'node name="`+node+`".* online="false".* unclean="false"'`)
+		_, err := r.Run(ctx, "n1", "sh", "-c", `crm_mon --output-as=xml | grep 'node name="`+node+
+			`".* online="false".* unclean="false"'`)
 		return err
 	}))
 }

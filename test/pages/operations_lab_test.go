@@ -19,7 +19,8 @@ import (
 // reinstall stands for an upgrade, since the hosts know only one version of each package.
 const reinstall = "DEBIAN_FRONTEND=noninteractive apt-get install --yes --reinstall"
 
-// The routine work on the quick start's cluster. The parts that need n1 as the primary come first, and the last two end the cluster.
+// The routine work on the quick start's cluster. The parts that need n1 as the primary come first, and the last two end
+// the cluster.
 func TestOperationsOnHosts(t *testing.T) {
 	r := newHosts(t, "o", lab.HostsInstalled)
 	h := inUse{r, r.quickStart()}
@@ -120,13 +121,16 @@ func (h inUse) recommended(k task) {
 }
 
 func (h inUse) certificates(k task) {
-	const subject = "openssl s_client -starttls postgres -connect localhost:5432 </dev/null | openssl x509 -noout -subject"
-	require.NoError(h.t, h.onAll("openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=rotated -out server.crt -keyout server.key"))
+	const subject = "openssl s_client -starttls postgres -connect localhost:5432 </dev/null | openssl x509 -noout " +
+		"-subject"
+	require.NoError(h.t,
+		h.onAll("openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=rotated -out server.crt -keyout server.key"))
 	h.c.unnoticed(k)
 	for _, n := range h.Nodes() {
 		h.asked(n.Name, 0, "rotated", subject)
 	}
-	h.rename("postgresql-2027/server.crt", "certs/ssl-cert-snakeoil.pem", "postgresql-2027/server.key", "private/ssl-cert-snakeoil.key")
+	h.rename("postgresql-2027/server.crt", "certs/ssl-cert-snakeoil.pem", "postgresql-2027/server.key",
+		"private/ssl-cert-snakeoil.key")
 	h.perform(k, h.stepsOf(k, "mkdir")...)
 	assert.NotContains(h.t, h.output("n2", subject), "rotated")
 }
@@ -136,7 +140,8 @@ func (h inUse) requireTLS(k task) {
 	h.unnoticedSteps(k, forth)
 	h.asked("n1", 0, "all is well", "pgsqlms status")
 	h.assertOnAll("host reject\nhostssl scram-sha-256",
-		"select distinct type || ' ' || auth_method from pg_hba_file_rules where 'pgsqlms_replicator' = any(user_name) order by 1")
+		"select distinct type || ' ' || auth_method from pg_hba_file_rules where 'pgsqlms_replicator' = "+
+			"any(user_name) order by 1")
 	h.assertOnAll("t", "select current_setting('primary_conninfo') ~ 'sslmode=require'")
 	require.NoError(h.t, h.onAll("grep hostssl /var/lib/pgsqlms/pgsqld.blocks"))
 	h.assertStandbysReconnect()
@@ -242,7 +247,8 @@ func (h inUse) leaveWithoutPrimary(k task) {
 
 func (h inUse) removePackage(k task) {
 	assert.Less(h.t, h.c.keepsPrimary(k), briefGap)
-	assert.Empty(h.t, h.output("n1", "find /usr/sbin /usr/lib/ocf/resource.d/heartbeat /var/lib /var/log -maxdepth 1 -name 'pgsqlms*' ! -name 'pgsqlms-lab*'"))
+	assert.Empty(h.t, h.output("n1", "find /usr/sbin /usr/lib/ocf/resource.d/heartbeat /var/lib /var/log -maxdepth 1 "+
+		"-name 'pgsqlms*' ! -name 'pgsqlms-lab*'"))
 	assert.Less(h.t, h.c.keepsPrimary(task{"install.md", "Install"}), briefGap)
 	h.as("n1", "pgsqlms --version")
 }

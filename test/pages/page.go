@@ -131,7 +131,8 @@ func (s step) parseOn(rest string, after []string) (step, error) {
 	return s, nil
 }
 
-// asScript turns a block that shows lines of a file into a script that adds them. Any other block and option stay as they are.
+// asScript turns a block that shows lines of a file into a script that adds them. Any other block and option stay as
+// they are.
 func asScript(text, option string) (script, rest string) {
 	path, ok := strings.CutPrefix(option, "adding to ")
 	if !ok || text == "" {

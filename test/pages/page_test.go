@@ -32,14 +32,17 @@ func TestParse(t *testing.T) {
 		{line: 13, kind: "shows", text: "a, b"},
 		{line: 14, kind: "until", words: []string{"ready", "primary n2"}},
 	}, steps)
-	for _, wrong := range []string{"<!-- onn n1 -->", "<!-- on -->\n    a", "<!-- on n1 -->\ntext", "<!-- on n1, now -->\n    a", "<!--x"} {
+	for _, wrong := range []string{
+		"<!-- onn n1 -->", "<!-- on -->\n    a", "<!-- on n1 -->\ntext", "<!-- on n1, now -->\n    a", "<!--x",
+	} {
 		_, err := parse(wrong)
 		assert.Error(t, err, wrong)
 	}
 }
 
 func TestParseAnswers(t *testing.T) {
-	steps, err := parse(`<!-- on n1 n2, together, answering "New password:" a b, "yes, or no:" no, exit 1 -->` + "\n    one\n")
+	steps, err := parse(`<!-- on n1 n2, together, answering "New password:" a b, "yes, or no:" no, exit 1 -->` +
+		"\n    one\n")
 	require.NoError(t, err)
 	assert.Equal(t, []step{{line: 1, kind: "on", words: []string{"n1", "n2"}, script: "one\n", code: 1, together: true,
 		answers: []answer{{"New password:", "a b"}, {"yes, or no:", "no"}}}}, steps)
@@ -56,14 +59,16 @@ func TestPagesCanBeTried(t *testing.T) {
 		}
 		for _, s := range steps {
 			if s.kind == "same" {
-				assert.NotEmpty(t, blockUnder(read(t, "docs/"+s.words[1]), strings.Join(s.words[2:], " ")), "%s:%d %v", name, s.line, s.words)
+				assert.NotEmpty(t, blockUnder(read(t, "docs/"+s.words[1]), strings.Join(s.words[2:], " ")), "%s:%d %v",
+					name, s.line, s.words)
 			}
 		}
 	}
 }
 
 func TestBlockUnder(t *testing.T) {
-	page := "# One\n\n    a\n\n### Two words\n\ntext\n\n    b\n    c\n\n    d\ntext\n    e\n## Three\n\ntext\n## Four\n    f\n"
+	page := "# One\n\n    a\n\n### Two words\n\ntext\n\n    b\n    c\n\n    d\ntext\n    e\n## Three\n\ntext\n## " +
+		"Four\n    f\n"
 	assert.Equal(t, "b\nc\n\nd\n", blockUnder(page, "Two words"))
 	assert.Empty(t, blockUnder(page, "Three"), "the next heading's block is another one")
 	assert.Empty(t, blockUnder(page, "Five"))
@@ -93,8 +98,8 @@ func pagesOfAPackage(t *testing.T) string {
 	return doc
 }
 
-// Whoever reads a page with less copies from it: an indented end would not end a here-document, and the comments for these
-// tests are no help.
+// Whoever reads a page with less copies from it: an indented end would not end a here-document, and the comments for
+// these tests are no help.
 func TestPagesOfAPackageCanBeCopiedFrom(t *testing.T) {
 	doc := pagesOfAPackage(t)
 	text, err := os.ReadFile(filepath.Join(doc, "docs/manual-setup.md"))
@@ -170,11 +175,15 @@ func brokenRows(page string) (lines []int) {
 
 // avoided is what no page has anybody type, and why.
 var avoided = map[string]*regexp.Regexp{
-	"with an older package beside the new one a pattern names both":         regexp.MustCompile(`\S*(?:pgsqlms[-_]|resource-agents-paf_)\*\S*`),
-	"a password on a command line is seen by ps, and stays in a history":    regexp.MustCompile(`echo .*\.pgpass`),
-	"pcs of Enterprise Linux 9 and newer warns of it, and will not take it": regexp.MustCompile(`promotable notify=true`),
-	"pcs 0.12 deprecates it: crm_resource --wait works with every pcs":      regexp.MustCompile(`pcs resource [^#|&\n]*--wait`),
-	"pcs 0.12 deprecates a score without score=":                            regexp.MustCompile(`(?m)pcs .*colocation add .* [-+]?(?:\d+|INFINITY)(?: |$)`),
+	"with an older package beside the new one a pattern names both": regexp.MustCompile(
+		`\S*(?:pgsqlms[-_]|resource-agents-paf_)\*\S*`),
+	"a password on a command line is seen by ps, and stays in a history": regexp.MustCompile(`echo .*\.pgpass`),
+	"pcs of Enterprise Linux 9 and newer warns of it, and will not take it": regexp.MustCompile(
+		`promotable notify=true`),
+	"pcs 0.12 deprecates it: crm_resource --wait works with every pcs": regexp.MustCompile(
+		`pcs resource [^#|&\n]*--wait`),
+	"pcs 0.12 deprecates a score without score=": regexp.MustCompile(
+		`(?m)pcs .*colocation add .* [-+]?(?:\d+|INFINITY)(?: |$)`),
 }
 
 func TestPagesAvoidWhatHarms(t *testing.T) {

@@ -26,8 +26,8 @@ const rw = "host=" + balancer + " user=admin dbname=rw"
 // poolAdmin is the node that has the password for PgBouncer's console.
 const poolAdmin = "n3"
 
-// heldClients has clients work through PgBouncer during switchovers, ROUNDS times: each sees a pause and no error, also if what
-// holds them is killed.
+// heldClients has clients work through PgBouncer during switchovers, ROUNDS times: each sees a pause and no error, also
+// if what holds them is killed.
 func (c *clients) heldClients() {
 	r := c.r
 	r.part("resumed by hand", func() {
@@ -52,7 +52,8 @@ func (c *clients) heldClients() {
 		r.as(poolAdmin, "pgsqlms config set max_connections=90 --yes")
 		ended := r.bench(r.t)
 		res, err := r.Exec(r.ctx, poolAdmin, lab.ExecOptions{Env: []string{"HOME=/root"}},
-			"pgsqlms", "restart", "--pending", "--yes", "--output", "json", "--pool", rw, "--pool", strings.Replace(rw, "dbname=rw", "dbname=ro", 1))
+			"pgsqlms", "restart", "--pending", "--yes", "--output", "json", "--pool", rw, "--pool",
+			strings.Replace(rw, "dbname=rw", "dbname=ro", 1))
 		require.NoError(r.t, err)
 		require.Zero(r.t, res.Code, res.Stdout+res.Stderr)
 		var said struct{ Pools []struct{ Name string } }
@@ -94,14 +95,17 @@ func (c *clients) nextTarget() string {
 	if c.write() == target {
 		target = "n2"
 	}
-	require.NoError(c.r.t, c.r.run(step{words: []string{target}, script: "pgsqlms switchover --dry-run " + target, asks: true}))
+	require.NoError(c.r.t,
+		c.r.run(step{words: []string{target}, script: "pgsqlms switchover --dry-run " + target, asks: true}))
 	return target
 }
 
-// holdsUp has a client hold its connection to PostgreSQL, so that the pool cannot be paused. The switchover does not begin.
+// holdsUp has a client hold its connection to PostgreSQL, so that the pool cannot be paused. The switchover does not
+// begin.
 func (c *clients) holdsUp(mode, asks string) {
 	r, t := c.r, c.r.t
-	r.as(balancer, "sed -i 's/^pool_mode = .*/pool_mode = "+mode+"/' /etc/pgbouncer/pgbouncer.ini; systemctl restart pgbouncer")
+	r.as(balancer, "sed -i 's/^pool_mode = .*/pool_mode = "+mode+
+		"/' /etc/pgbouncer/pgbouncer.ini; systemctl restart pgbouncer")
 	target, before := c.nextTarget(), c.write()
 	ctx, cancel := context.WithCancel(r.ctx)
 	idle := make(chan error, 1)
@@ -114,7 +118,8 @@ func (c *clients) holdsUp(mode, asks string) {
 	r.awaitConsole(t, "SHOW POOLS", func(row []string) bool { return row[0] == "rw" && row[6] == "1" })
 	res := r.switchoverAsService(t, target)
 	require.Equal(t, 1, res.Code)
-	require.Contains(t, strings.Join(strings.Fields(res.Stdout), " "), "refused, nothing was done: database rw of PgBouncer at client:6432 was not paused within 10 s")
+	require.Contains(t, strings.Join(strings.Fields(res.Stdout), " "),
+		"refused, nothing was done: database rw of PgBouncer at client:6432 was not paused within 10 s")
 	r.awaitPaused(t, false)
 	require.Equal(t, before, c.write())
 }
@@ -122,13 +127,15 @@ func (c *clients) holdsUp(mode, asks string) {
 var home = []string{"HOME=/root", "COLUMNS=200", "PGPASSWORD=" + password}
 
 func (r *reader) switchoverAsService(t *testing.T, target string) lab.Result {
-	res, err := r.Exec(r.ctx, poolAdmin, lab.ExecOptions{}, "systemd-run", "--quiet", "--pipe", "--collect", "--unit=switchover", "--setenv=HOME=/root",
+	res, err := r.Exec(r.ctx, poolAdmin, lab.ExecOptions{}, "systemd-run", "--quiet", "--pipe", "--collect",
+		"--unit=switchover", "--setenv=HOME=/root",
 		"pgsqlms", "switchover", target, "--yes", "--pool", rw)
 	assert.NoError(t, err)
 	return res
 }
 
-// bench has clients write through the pool until the function that it returns is called: that wants no transaction to have failed.
+// bench has clients write through the pool until the function that it returns is called: that wants no transaction to
+// have failed.
 func (r *reader) bench(t *testing.T) (end func()) {
 	t.Helper()
 	const script = `cd /tmp; rm -f enough bench.*
@@ -160,7 +167,8 @@ func (r *reader) awaitPaused(t *testing.T, is bool) {
 func (r *reader) awaitConsole(t *testing.T, command string, is func(row []string) bool) {
 	t.Helper()
 	err := lab.Await(r.ctx, stateBound, 50*time.Millisecond, func(ctx context.Context) error {
-		res, err := r.Exec(ctx, poolAdmin, lab.ExecOptions{Env: home}, "psql", "-h", balancer, "-p", "6432", "-U", "admin", "-Atc", command, "pgbouncer")
+		res, err := r.Exec(ctx, poolAdmin, lab.ExecOptions{Env: home}, "psql", "-h", balancer, "-p", "6432", "-U",
+			"admin", "-Atc", command, "pgbouncer")
 		if err != nil {
 			return err
 		}

@@ -33,7 +33,8 @@ func (r *reader) perform(k task, steps ...step) string {
 	return said
 }
 
-// rename replaces texts of the pages until the test or its part ends, or undo is called. It overrides earlier replacements.
+// rename replaces texts of the pages until the test or its part ends, or undo is called. It overrides earlier
+// replacements.
 func (r *reader) rename(pairs ...string) (undo func()) {
 	pair, here := r.pair, r.here
 	r.pair = slices.Concat(pairs, pair)

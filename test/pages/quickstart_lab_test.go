@@ -14,7 +14,8 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// The quick start on bare hosts, from the built package. Then the primary's cord is pulled together with its BMC, and put back.
+// The quick start on bare hosts, from the built package. Then the primary's cord is pulled together with its BMC, and
+// put back.
 func TestQuickStartOnHosts(t *testing.T) {
 	r := newHosts(t, "q", lab.HostsBare)
 	began := time.Now()

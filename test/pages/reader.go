@@ -76,7 +76,8 @@ func (r *Reader) doAll(page string, steps []step) (string, error) {
 			return "", fmt.Errorf("docs/%s:%d\n%s%w", page, s.line, s.script, err)
 		}
 		if s.kind != "shows" {
-			r.log(fmt.Sprintf("%s:%d %s %s: %.1f s", page, s.line, s.kind, strings.Join(s.words, " "), time.Since(start).Seconds()))
+			r.log(fmt.Sprintf("%s:%d %s %s: %.1f s", page, s.line, s.kind, strings.Join(s.words, " "),
+				time.Since(start).Seconds()))
 		}
 		if r.said != before && r.said != "" {
 			r.log(r.said)
@@ -112,8 +113,8 @@ func (r *Reader) do(s step) error {
 	}
 }
 
-// shows wants a text in the last block's output. A question is asked again for that, too: HAProxy takes every server for
-// good until its first check.
+// shows wants a text in the last block's output. A question is asked again for that, too: HAProxy takes every server
+// for good until its first check.
 func (r *Reader) shows(text string) error {
 	for end := time.Now().Add(askBound); !strings.Contains(r.said, text); {
 		if !r.last.asks || time.Now().After(end) {
@@ -127,7 +128,8 @@ func (r *Reader) shows(text string) error {
 	return nil
 }
 
-// run runs a block. A question is asked again for a while: on a busy machine Pacemaker's tools may take longer than it waits.
+// run runs a block. A question is asked again for a while: on a busy machine Pacemaker's tools may take longer than it
+// waits.
 func (r *Reader) run(s step) error {
 	r.said, r.last = "", s
 	if s.together {
@@ -135,7 +137,8 @@ func (r *Reader) run(s step) error {
 	}
 	for _, node := range s.words {
 		said, err := r.block(node, s)
-		for end := time.Now().Add(askBound); s.asks && err != nil && time.Now().Before(end) && lab.Pause(r.ctx, lookEvery) == nil; {
+		for end := time.Now().Add(askBound); s.asks && err != nil && time.Now().Before(end) &&
+			lab.Pause(r.ctx, lookEvery) == nil; {
 			r.log("asking again: " + err.Error())
 			said, err = r.block(node, s)
 		}
@@ -167,7 +170,8 @@ func (r *Reader) block(node string, s step) (string, error) {
 	return res.Stdout + res.Stderr, err
 }
 
-// enter runs a command, on a terminal if it has prompts to be answered. A prompt that nobody answers waits until the bound.
+// enter runs a command, on a terminal if it has prompts to be answered. A prompt that nobody answers waits until the
+// bound.
 func (r *Reader) enter(node string, o lab.ExecOptions, answers []answer, argv ...string) (lab.Result, error) {
 	if len(answers) == 0 {
 		return r.Exec(r.ctx, node, o, argv...)
@@ -191,10 +195,12 @@ func (r *Reader) copy(from, path string, to []string) error {
 	return err
 }
 
-// fault lets something befall a node. "busy" is none, but what a lab needs: each node takes the whole machine's load for its
-// own, and would do one thing after the other. Nor is "home": it gives the node the primary's role, for a second fault.
+// fault lets something befall a node. "busy" is none, but what a lab needs: each node takes the whole machine's load
+// for its own, and would do one thing after the other. Nor is "home": it gives the node the primary's role, for a
+// second fault.
 func (r *Reader) fault(what, node string) error {
-	faults := map[string]func(context.Context, string) error{"cut": r.cut, "heal": r.Heal, "busy": r.standsLoad, "home": r.takesRole, "lose": r.KillNode,
+	faults := map[string]func(context.Context, string) error{"cut": r.cut, "heal": r.Heal, "busy": r.standsLoad,
+		"home": r.takesRole, "lose": r.KillNode,
 		"pull": r.PullCord, "plug": r.PlugCord, "freeze": r.Freeze}
 	maps.Copy(faults, r.faults)
 	do, ok := faults[what]
@@ -204,7 +210,8 @@ func (r *Reader) fault(what, node string) error {
 	return do(r.ctx, node)
 }
 
-// cut cuts the primary's node off, and has it write WAL that nobody gets: in a cluster without clients there may be none.
+// cut cuts the primary's node off, and has it write WAL that nobody gets: in a cluster without clients there may be
+// none.
 func (r *Reader) cut(ctx context.Context, node string) error {
 	if err := r.Cut(ctx, node); err != nil {
 		return err

@@ -13,7 +13,8 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// recovery.md, troubleshooting.md and data-safety.md in the quick start's cluster. After the first failover, n2 is the primary and n1 is repaired.
+// recovery.md, troubleshooting.md and data-safety.md in the quick start's cluster. After the first failover, n2 is the
+// primary and n1 is repaired.
 func TestRecoveryOnHosts(t *testing.T) {
 	r := newHostsWithSpares(t, "b", lab.HostsInstalled, 1)
 	r.part("spare", func() { r.as("n4", "systemctl stop pacemaker corosync pcsd pcsd-ruby postgresql@15-main") })
@@ -28,7 +29,8 @@ func TestRecoveryOnHosts(t *testing.T) {
 	r.part("rows from WAL", c.lostRowsComeBack)
 	r.part("evidence", func() {
 		r.perform(collectEvidence)
-		r.as("n1", "tar tf /root/evidence.*/failover.tar* | grep pacemaker.log; test -s /root/evidence.*/postgresql-15-main.log")
+		r.as("n1", "tar tf /root/evidence.*/failover.tar* | grep pacemaker.log; test -s "+
+			"/root/evidence.*/postgresql-15-main.log")
 	})
 	r.part("rows from data", func() {
 		r.giveRole("n2")
@@ -77,7 +79,8 @@ func (c *clients) oldPrimaryReturns() {
 
 // promoteByHand promotes n1 beside the primary, and gives it a row of its own. It leaves maintenance mode on.
 func (r *reader) promoteByHand() {
-	r.as("n1", `crm_attribute --name maintenance-mode --update true; crm_resource --wait; su - postgres -c "psql -c 'select pg_promote()'"`)
+	r.as("n1", `crm_attribute --name maintenance-mode --update true; crm_resource --wait; su - postgres -c "psql -c `+
+		`'select pg_promote()'"`)
 	r.order("n1", afterPromotionByHand, "local")
 }
 
@@ -121,7 +124,8 @@ func (r *reader) blockStandbys() {
 	for _, standby := range []string{"n2", "n3"} {
 		require.NoError(r.t, r.BlockPort(r.ctx, "n1", standby, 5432))
 	}
-	_, err := r.SQL(r.ctx, "n1", "select pg_terminate_backend(pid) from pg_stat_replication") // as wal_sender_timeout would
+	// as wal_sender_timeout would
+	_, err := r.SQL(r.ctx, "n1", "select pg_terminate_backend(pid) from pg_stat_replication")
 	require.NoError(r.t, err)
 }
 
@@ -155,8 +159,8 @@ func (c *clients) blockedWithoutSync() {
 	r.asked("n1", 0, "n1 needs 1 of n2, n3", "pgsqlms status")
 }
 
-// nodesReturnInTurn stops the cluster, and starts only n3. n2 has lost the agent's files, so it restores the quorum, but not the proof.
-// The first step of adoptData and its way back keep the stop from causing a switchover.
+// nodesReturnInTurn stops the cluster, and starts only n3. n2 has lost the agent's files, so it restores the quorum,
+// but not the proof. The first step of adoptData and its way back keep the stop from causing a switchover.
 func (c *clients) nodesReturnInTurn() {
 	r := c.r
 	forth, back := r.stepsAround(adoptData)
@@ -178,7 +182,8 @@ func (c *clients) nodesReturnInTurn() {
 func (c *clients) roleIsBanned() {
 	r := c.r
 	c.losesNoMore(bannedRole.heading, func() {
-		r.as("n1", "for node in n1 n3 n2; do crm_resource --ban -r pgsqld-clone --node $node --promoted; done; crm_resource --wait")
+		r.as("n1", "for node in n1 n3 n2; do crm_resource --ban -r pgsqld-clone --node $node --promoted; done; "+
+			"crm_resource --wait")
 		r.asked("n1", 1, "cli-ban", "pgsqlms explain")
 		r.perform(bannedRole)
 	})
@@ -208,7 +213,8 @@ func (c *clients) socketIsRemoved() {
 	r.asked("n1", 0, "the agent cannot ask PostgreSQL", "crm_mon -1")
 	c.losesNoMore(lostSocket.heading, func() {
 		r.perform(lostSocket)
-		require.NoError(r.t, r.await([]string{"ready", "idle"})) // n1 is promoted again if pcs lifts its ban before another node is
+		// n1 is promoted again if pcs lifts its ban before another node is
+		require.NoError(r.t, r.await([]string{"ready", "idle"}))
 	})
 	r.as("n1", "test -S /run/postgresql/.s.PGSQL.5432")
 	r.asked("n1", 0, "Failed Resource Actions", "crm_mon -1")
@@ -226,28 +232,32 @@ func (c *clients) primaryDies() {
 		assert.NotEqual(r.t, "n2", c.write())
 		r.perform(checkFailover)
 	})
-	r.asked("n1", 0, "no commit", "pgsqlms history | grep 'n2 was fenced'") // once the new primary has completed the record
+	// once the new primary has completed the record
+	r.asked("n1", 0, "no commit", "pgsqlms history | grep 'n2 was fenced'")
 }
 
-// primaryOutlivesPacemaker takes n2 out of the cluster with its PostgreSQL running. That leaves what a wrong report of fencing does,
-// which a working watchdog would make true.
+// primaryOutlivesPacemaker takes n2 out of the cluster with its PostgreSQL running. That leaves what a wrong report of
+// fencing does, which a working watchdog would make true.
 func (c *clients) primaryOutlivesPacemaker() {
 	r := c.r
 	r.asked("n1", 0, "n2 needs 1 of n1, n3", "pgsqlms status")
 	c.losesNoMore(wrongFencing.heading, func() {
-		r.as("n2", "crm_attribute --name maintenance-mode --update true; crm_resource --wait; systemctl stop pacemaker corosync")
+		r.as("n2", "crm_attribute --name maintenance-mode --update true; crm_resource --wait; systemctl stop "+
+			"pacemaker corosync")
 		r.as("n1", "crm_attribute --name maintenance-mode --update false")
 		r.awaitSuccess("n1", "crm_mon -1A | grep -E 'still sends|since: a primary|Promoted: . n[13]'")
 		r.perform(wrongFencing)
 	})
 }
 
-// followsForeignPrimary hands the primary's role to n4, without a word to pgsqlms, and takes it back after the procedure.
+// followsForeignPrimary hands the primary's role to n4, without a word to pgsqlms, and takes it back after the
+// procedure.
 func (c *clients) followsForeignPrimary() {
 	const outside = "192.0.2.4"
 	r, primary := c.r, c.write()
 	r.rename("198.51.100.10", outside)
-	require.NoError(r.t, r.WriteFile("n4", "/var/lib/postgresql/.pgpass", []byte(r.output(primary, "cat ~postgres/.pgpass")), 0o600, "postgres"))
+	require.NoError(r.t, r.WriteFile("n4", "/var/lib/postgresql/.pgpass",
+		[]byte(r.output(primary, "cat ~postgres/.pgpass")), 0o600, "postgres"))
 	r.as("n4", `su - postgres -c 'rm -r 15/main && pg_basebackup -D 15/main -h `+primary+` -U pgsqlms_replicator -c fast -R --no-sync'
 		sed -i '/^primary_conninfo/!d' ~postgres/15/main/postgresql.auto.conf
 		echo 'host all,replication pgsqlms_replicator samenet scram-sha-256' >>/etc/postgresql/15/main/pg_hba.conf

@@ -14,7 +14,8 @@ import (
 	"pgsqlms/test/writer"
 )
 
-// backups.md in the quick start's cluster. Each tool is set up, brings a dropped table back, makes a standby, and follows the primary.
+// backups.md in the quick start's cluster. Each tool is set up, brings a dropped table back, makes a standby, and
+// follows the primary.
 func TestRestoreOnHosts(t *testing.T) {
 	r := newHosts(t, "r", lab.HostsEquipped)
 	c := r.quickStart()
@@ -57,10 +58,12 @@ func TestRestoreOnHosts(t *testing.T) {
 	r.part("slot-back", func() {
 		c.stopArchiving()
 		// Its switchover has ended Barman's receiver, which only the next "barman cron" starts again.
-		r.asked(lab.Client, 0, "barman_receive_wal", "su - barman -c 'barman cron; barman replication-status --target=wal-streamer main'")
+		r.asked(lab.Client, 0, "barman_receive_wal",
+			"su - barman -c 'barman cron; barman replication-status --target=wal-streamer main'")
 		r.typeFromText("backups.md", "n1", "pcs resource update pgsqld permanent_slots= && crm_resource --wait")
 		r.as(lab.Client, "echo 'active = false' >>/etc/barman.d/main.conf")
-		r.typeFromText("backups.md", lab.Client, "barman receive-wal --stop main", "barman receive-wal --drop-slot main")
+		r.typeFromText("backups.md", lab.Client, "barman receive-wal --stop main",
+			"barman receive-wal --drop-slot main")
 		r.as(lab.Client, "rm -r /etc/barman.d/main.conf ~barman/main")
 		assert.NotContains(r.t, r.sqlOn(c.write(), "select slot_name from pg_replication_slots"), "barman")
 	})
@@ -75,7 +78,8 @@ func TestRestoreOnHosts(t *testing.T) {
 	r.part("rsync-follows", func() {
 		r.backUp(withBarmanRsync, "n2")
 		c.powerOnAgain("n2") // with its data, record and CIB from before the restore
-		assert.Equal(r.t, r.sqlInShop("n1", "select count(*) from orders"), r.sqlInShop("n2", "select count(*) from orders"))
+		assert.Equal(r.t, r.sqlInShop("n1", "select count(*) from orders"),
+			r.sqlInShop("n2", "select count(*) from orders"))
 	})
 	r.part("barman-back", func() { r.typeFromText("backups.md", "n1", "su - postgres -c 'dropuser barman'") })
 }
@@ -86,7 +90,8 @@ func (r *reader) reachesArchive(command, shows string) {
 	r.typed("n3", 0, shows, "su - postgres -c '"+command+"'")
 }
 
-// restoreAndUndo restores across the last promotion. The adopt is killed and repeated, and then undone by a kept standby.
+// restoreAndUndo restores across the last promotion. The adopt is killed and repeated, and then undone by a kept
+// standby.
 func (c *clients) restoreAndUndo() {
 	r, givenUp := c.r, c.lostRows(c.History())
 	beforeRestore := c.dropAndRestore(withPgBackRest, killedAdopt+"pgsqlms adopt")
@@ -124,12 +129,13 @@ until cibadmin --query --scope constraints | grep -q pgsqlms-kept-; do kill -0 $
 kill -KILL $!; wait $! || true
 `
 
-// dropAndRestore drops a table with a new row, and types the restore, with adopt as its last step. It wants all commits from before the
-// target back. It returns the commits from before the restore.
+// dropAndRestore drops a table with a new row, and types the restore, with adopt as its last step. It wants all commits
+// from before the target back. It returns the commits from before the restore.
 func (c *clients) dropAndRestore(m backupMethod, adopt string) writer.History {
 	r, primary := c.r, c.write()
 	// This reads the files: the agent starts an instance without restore_command if the archive is slow.
-	const archiving = "select distinct on (name) setting from pg_file_settings where name in ('archive_command', 'restore_command') order by name, seqno desc"
+	const archiving = "select distinct on (name) setting from pg_file_settings where name in ('archive_command', " +
+		"'restore_command') order by name, seqno desc"
 	commands := r.sqlOn(primary, archiving)
 	require.Contains(r.t, commands, "%f")
 	r.sqlInShop(primary, "insert into orders values (1)")
@@ -157,7 +163,8 @@ func (r *reader) archiveLatestWAL(m backupMethod) {
 	require.NoError(r.t, r.do(r.backupSteps(droppedTable, m.otherTool)[0]))
 }
 
-// backupSteps returns a task of backups.md without the blocks for the other tool. For a dropped table, n1 stands for the primary.
+// backupSteps returns a task of backups.md without the blocks for the other tool. For a dropped table, n1 stands for
+// the primary.
 func (r *reader) backupSteps(heading, otherTool string) []step {
 	steps := r.stepsOf(task{"backups.md", heading}, otherTool)
 	if heading == droppedTable && steps[0].words[0] == "n1" {
@@ -181,5 +188,6 @@ func (r *reader) shareRootsKey() {
 	for _, host := range []string{"n1", "n2", "n3", lab.Client} {
 		r.as(host, "cp -r /root/.ssh ~postgres/; chown -R postgres: ~postgres/.ssh")
 	}
-	r.as(lab.Client, "cd ~barman; cp -r /root/.ssh .; umask 077; echo '*:*:*:barman:"+password+"' >.pgpass; chown -R barman: .ssh .pgpass")
+	r.as(lab.Client, "cd ~barman; cp -r /root/.ssh .; umask 077; echo '*:*:*:barman:"+password+
+		"' >.pgpass; chown -R barman: .ssh .pgpass")
 }

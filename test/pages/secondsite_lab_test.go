@@ -75,12 +75,15 @@ func (r *reader) typed(node string, code int, text, command string) {
 }
 
 // stallPostmaster delays new connections for longer than status would wait.
-const stallPostmaster = "pid=$(head -1 /var/lib/postgresql/15/main/postmaster.pid); kill -STOP $pid; (sleep 3; kill -CONT $pid) & "
+const stallPostmaster = "pid=$(head -1 /var/lib/postgresql/15/main/postmaster.pid); kill -STOP $pid; (sleep 3; kill " +
+	"-CONT $pid) & "
 
-// staysStandby wants the standby site to be healthy, and neither a command nor a promotion score to promote a node there.
+// staysStandby wants the standby site to be healthy, and neither a command nor a promotion score to promote a node
+// there.
 func (s sites) staysStandby() {
 	s.asked("n1", 0, "it has no primary yet", "pgsqlms site follow 198.51.100.10 --dry-run --verbose")
-	s.as("n4", "crm_resource -r pgsqld-clone --meta -p target-role -v Started; attrd_updater -n master-pgsqld -N n4 -U 1000; crm_resource --wait")
+	s.as("n4", "crm_resource -r pgsqld-clone --meta -p target-role -v Started; attrd_updater -n master-pgsqld -N n4 "+
+		"-U 1000; crm_resource --wait")
 	s.asked("n5", 0, "PGSQLMS OK - standby of the site", "pgsqlms status --output nagios")
 	s.asked("n5", 0, "", "pgsqlms check")
 	s.typed("n5", 0, "nothing to do", "pgsqlms site follow 192.0.2.10 --yes")

@@ -17,8 +17,8 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// PostgreSQL among systemd's units: its limits, its volume, the distribution's service and its packages. Each part goes on
-// with the cluster of the one before.
+// PostgreSQL among systemd's units: its limits, its volume, the distribution's service and its packages. Each part goes
+// on with the cluster of the one before.
 func TestPostgreSQLAmongUnitsOnHosts(t *testing.T) {
 	h := serviceHosts{newHosts(t, "s", lab.HostsInstalled)}
 	h.setUp()
@@ -50,7 +50,8 @@ func (h serviceHosts) setUp() {
 	assert.Empty(h.t, h.remedies("n1", "fence devices", "service", "mounts"))
 }
 
-// startPacemaker installs the package, runs a script on each node, and starts a cluster whose only fencing is the watchdog.
+// startPacemaker installs the package, runs a script on each node, and starts a cluster whose only fencing is the
+// watchdog.
 func (h serviceHosts) startPacemaker(watchdogSeconds int, script string) {
 	h.as("n1", "corosync-keygen")
 	require.NoError(h.t, h.copy("n1", "/etc/corosync/authkey", []string{"n2", "n3"}))
@@ -88,10 +89,12 @@ func (h serviceHosts) lateVolume() {
 	assert.Contains(h.t, h.remedies("n3", "mounts"), "RequiresMountsFor=/var/lib/postgresql/15 ")
 }
 
-// limits wants the drop-in of PostgreSQL's unit to be in effect after a start, and after the watcher's restart in place.
+// limits wants the drop-in of PostgreSQL's unit to be in effect after a start, and after the watcher's restart in
+// place.
 func (h serviceHosts) limits() {
 	h.t.Log("the OOM score and the limits")
-	const show = postmasterOfHost + `echo $(cat /proc/$pid/oom_score_adj /proc/$(pgrep -oP $pid)/oom_score_adj; grep 'open files' /proc/$pid/limits)`
+	const show = postmasterOfHost + `echo $(cat /proc/$pid/oom_score_adj /proc/$(pgrep -oP $pid)/oom_score_adj; grep ` +
+		`'open files' /proc/$pid/limits)`
 	const want = "200 500 Max open files 2000 3000"
 	h.eventually("n1", "systemctl show --property=OOMPolicy pacemaker", "OOMPolicy=continue")
 	h.eventually("n2", show, want)
@@ -104,7 +107,8 @@ func (h serviceHosts) limits() {
 // packageUpgrade types the minor upgrade of upgrades.md. The hosts know one version only, so they install that again.
 func (h serviceHosts) packageUpgrade() {
 	h.t.Log("an upgrade of the packages")
-	upgrade := strings.NewReplacer("apt-get update", "", "--only-upgrade", "--yes -o Dpkg::Options::=--force-unsafe-io --reinstall postgresql-common").
+	upgrade := strings.NewReplacer("apt-get update", "", "--only-upgrade",
+		"--yes -o Dpkg::Options::=--force-unsafe-io --reinstall postgresql-common").
 		Replace(blockUnder(read(h.t, "docs/upgrades.md"), "Minor upgrade of PostgreSQL"))
 	h.as("n1", "export DEBIAN_FRONTEND=noninteractive; "+postmasterOfHost+"before=$pid\n"+upgrade+"\n"+
 		postmasterOfHost+"[ $pid = $before ]; apt-mark showhold | grep -x postgresql-15")

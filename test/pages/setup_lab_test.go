@@ -13,8 +13,8 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// pgdgService leaves a host as it is after the PGDG's packages were installed, with Debian's programs behind their paths.
-// A drop-in names another data directory. pg_basebackup is slowed down, so that a clone takes some seconds.
+// pgdgService leaves a host as it is after the PGDG's packages were installed, with Debian's programs behind their
+// paths. A drop-in names another data directory. pg_basebackup is slowed down, so that a clone takes some seconds.
 const pgdgService = `pg_dropcluster --stop 15 main; systemctl disable --now postgresql; rm -rf /etc/postgresql
 	mkdir -p /usr/pgsql-15/bin /etc/systemd/system/postgresql-15.service.d; ln -s /usr/lib/postgresql/15/bin/* /usr/pgsql-15/bin/
 	mv /usr/lib/postgresql/15/bin/initdb /usr/lib/postgresql/15/bin/initdb.real; ln -sf /usr/lib/postgresql/15/bin/initdb.real /usr/pgsql-15/bin/initdb
@@ -27,7 +27,8 @@ const pgdgService = `pg_dropcluster --stop 15 main; systemctl disable --now post
 	su - postgres -c '/usr/pgsql-15/bin/initdb --no-sync -D /srv/pg/data'
 	systemctl daemon-reload; systemctl enable --now postgresql-15`
 
-// init and join take their instances from the PGDG's service. Their nodes lose power in the middle, and the same commands go on.
+// init and join take their instances from the PGDG's service. Their nodes lose power in the middle, and the same
+// commands go on.
 func TestSetupContinuesAfterAPowerLossOnHosts(t *testing.T) {
 	h := serviceHosts{newHosts(t, "p", lab.HostsInstalled)}
 	h.startPacemaker(10, pgdgService)
@@ -48,14 +49,17 @@ func TestSetupContinuesAfterAPowerLossOnHosts(t *testing.T) {
 
 	h.until("ready", "primary n1", "streams n2 n3")
 	for _, n := range h.Nodes() {
-		h.eventually(n.Name, `su - postgres -c "psql -Atc \"select n, current_setting('data_directory') from orders\""`, "7|/srv/pg/data")
-		h.eventually(n.Name, "systemctl show --property=UnitFileState,ActiveState postgresql-15 | sort | xargs", "ActiveState=inactive UnitFileState=disabled")
+		h.eventually(n.Name, `su - postgres -c "psql -Atc \"select n, current_setting('data_directory') from orders\""`,
+			"7|/srv/pg/data")
+		h.eventually(n.Name, "systemctl show --property=UnitFileState,ActiveState postgresql-15 | sort | xargs",
+			"ActiveState=inactive UnitFileState=disabled")
 		assert.Empty(t, h.remedies(n.Name, "service", "mounts"))
 	}
 }
 
-// losePowerIn starts a command, whose output goes to /root/out, and freezes it once a script succeeds. Then the node loses its
-// power, and boots again when Pacemaker has nothing left to do. It fences the node only if there is a resource.
+// losePowerIn starts a command, whose output goes to /root/out, and freezes it once a script succeeds. Then the node
+// loses its power, and boots again when Pacemaker has nothing left to do. It fences the node only if there is a
+// resource.
 func (h serviceHosts) losePowerIn(node, command, reached string) {
 	h.t.Helper()
 	h.as(node, `: >/root/out; setsid `+command+` >/root/out 2>&1 & pid=$!
@@ -65,7 +69,8 @@ func (h serviceHosts) losePowerIn(node, command, reached string) {
 	h.t.Logf("%s lost its power after:\n%s", node, said)
 	require.NotContains(h.t, said, "done in")
 	require.NoError(h.t, lab.Await(h.ctx, stateBound, time.Second, func(ctx context.Context) error {
-		_, err := h.Run(ctx, "n3", "sh", "-c", `crm_mon --output-as=xml | grep 'node name="`+node+`".* online="false"' && crm_resource --wait --timeout 5s`)
+		_, err := h.Run(ctx, "n3", "sh", "-c", `crm_mon --output-as=xml | grep 'node name="`+node+
+			`".* online="false"' && crm_resource --wait --timeout 5s`)
 		return err
 	}))
 	require.NoError(h.t, h.PlugCord(h.ctx, node))

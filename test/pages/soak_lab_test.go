@@ -35,7 +35,9 @@ func TestLoadFencesNoNodeOnHosts(t *testing.T) {
 	for range runtime.NumCPU() {
 		require.NoError(t, r.onAll(fmt.Sprintf("systemd-run timeout %d sh -c 'while :; do :; done'", seconds)))
 	}
-	_, lost := c.during("pgbench", func() { t.Log(r.output("n2", fmt.Sprintf("%s--client 8 --jobs 2 --time %d", pgbench, seconds))) })
+	_, lost := c.during("pgbench", func() {
+		t.Log(r.output("n2", fmt.Sprintf("%s--client 8 --jobs 2 --time %d", pgbench, seconds)))
+	})
 
 	assert.Empty(t, lost)
 	resets, err := r.Fencings()
@@ -43,6 +45,7 @@ func TestLoadFencesNoNodeOnHosts(t *testing.T) {
 	assert.Empty(t, resets)
 	assert.Equal(t, before, state())
 	for _, n := range r.Nodes() {
-		t.Logf("%s:\n%s", n.Name, r.output(n.Name, "cat /proc/loadavg; corosync-cmapctl -m stats stats.srp.operational_token_lost stats.schedmiss"))
+		t.Logf("%s:\n%s", n.Name, r.output(n.Name,
+			"cat /proc/loadavg; corosync-cmapctl -m stats stats.srp.operational_token_lost stats.schedmiss"))
 	}
 }

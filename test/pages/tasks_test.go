@@ -76,7 +76,9 @@ var (
 var typedWhole = []string{"quickstart.md", "manual-setup.md", "manual-setup-el.md"}
 
 // beyondTheLab are the procedures that need SELinux or a hypervisor. Their pages must call them untested.
-var beyondTheLab = []task{{"install.md", "SELinux"}, {"fencing.md", "Virtual machines"}, {"fencing.md", "The hypervisor's fence agent"}}
+var beyondTheLab = []task{
+	{"install.md", "SELinux"}, {"fencing.md", "Virtual machines"}, {"fencing.md", "The hypervisor's fence agent"},
+}
 
 var (
 	taskInSource = regexp.MustCompile(`(?:task|\t)\{"([a-z-]+\.md)", "([^"]+)"`)
@@ -91,7 +93,9 @@ func testSources(t *testing.T) (sources []string) {
 	}
 	word := regexp.MustCompile(`"[^"\n]*"|//.*|\.?\w+`) // a string, a comment or a method is no such name
 	for _, name := range append(namesIn(t, "test/pages", "*lab_test.go"), "hosts.go") {
-		sources = append(sources, word.ReplaceAllStringFunc(read(t, "test/pages/"+name), func(w string) string { return cmp.Or(values[w], w) }))
+		sources = append(sources, word.ReplaceAllStringFunc(read(t, "test/pages/"+name), func(w string) string {
+			return cmp.Or(values[w], w)
+		}))
 	}
 	return sources
 }
@@ -109,7 +113,8 @@ func TestEveryTaskHasATest(t *testing.T) {
 		for _, section := range strings.Split(text, "\n## ")[1:] {
 			title, body, _ := strings.Cut(section, "\n")
 			if k := (task{page, title}); strings.Contains(body, "\n**1.** ") {
-				assert.True(t, found[k] || slices.Contains(beyondTheLab, k) && strings.Contains(body, "untested"), "%v has numbered steps, but no marked block", k)
+				assert.True(t, found[k] || slices.Contains(beyondTheLab, k) && strings.Contains(body, "untested"),
+					"%v has numbered steps, but no marked block", k)
 			}
 		}
 	}

@@ -14,15 +14,16 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// newTopology is the quick start's cluster. Both tests give their lab the same name, so the second can go on with the kept hosts of the first.
+// newTopology is the quick start's cluster. Both tests give their lab the same name, so the second can go on with the
+// kept hosts of the first.
 func newTopology(t *testing.T, hosts lab.Hosts, spares int) (*reader, inUse) {
 	r := newHostsWithSpares(t, "t", hosts, spares)
 	r.rename("qnetd.example.com", "n3", "backup.example.com", lab.Client)
 	return r, inUse{r, r.quickStart()}
 }
 
-// The quick start's cluster gets other addresses, a fourth node, Barman and a subscriber. Barman comes before the upgrade that the
-// subscriber needs, because the backup machine has the binaries of PostgreSQL 15.
+// The quick start's cluster gets other addresses, a fourth node, Barman and a subscriber. Barman comes before the
+// upgrade that the subscriber needs, because the backup machine has the binaries of PostgreSQL 15.
 func TestTopologiesOnHosts(t *testing.T) {
 	r, h := newTopology(t, lab.HostsEquipped, 1)
 	r.part("read-only IP", h.readOnlyIP)
@@ -51,7 +52,8 @@ func TestTopologiesOnHosts(t *testing.T) {
 		h.revert(addNode)
 		r.asked("n1", 0, "3 nodes configured", "pgsqlms status; crm_mon -1")
 		h.answers("n2", "select current_setting('primary_conninfo') ~ 'n4'", "f")
-		r.expect(step{words: []string{"n4"}, script: "pgsqlms leave", answers: []answer{{"yes or no:", "yes"}}}, "done in")
+		r.expect(step{words: []string{"n4"}, script: "pgsqlms leave", answers: []answer{{"yes or no:", "yes"}}},
+			"done in")
 		assert.Empty(r.t, r.output("n4", "apt-mark showhold; sed -n /pgsqlms/p ~postgres/.pgpass"))
 	})
 
@@ -138,8 +140,10 @@ func (h inUse) readOnlyIPv6() {
 	require.NotEmpty(h.t, to, from)
 	h.as("n1", "crm_resource --ban -r pgsqld-ro -N "+from+"; crm_resource --wait")
 	assert.NotContains(h.t, h.output(from, "ip address"), address)
-	assert.Contains(h.t, h.output(lab.Client, "ip neighbor show "+address), strings.Fields(h.output(to, "ip -brief link show eth0"))[2])
-	assert.Contains(h.t, h.output(lab.Client, "PGPASSWORD="+password+" psql -h "+address+" -U shop -Atc 'show primary_slot_name'"), to)
+	assert.Contains(h.t, h.output(lab.Client, "ip neighbor show "+address),
+		strings.Fields(h.output(to, "ip -brief link show eth0"))[2])
+	assert.Contains(h.t,
+		h.output(lab.Client, "PGPASSWORD="+password+" psql -h "+address+" -U shop -Atc 'show primary_slot_name'"), to)
 	h.revert(readOnlyIP)
 	assert.NotContains(h.t, h.output(to, "ip address"), address)
 }
@@ -169,7 +173,8 @@ func (h inUse) changeIP() {
 
 // streamByName begins with the line that an earlier init has written.
 func (h inUse) streamByName() {
-	require.NoError(h.t, h.onAll(`su - postgres -c "sed -i -E '/^primary_conninfo/ { s/host=[^ ]*/host=192.0.2.10/; s/ target_session_attrs.*3000// }' `+
+	require.NoError(h.t, h.onAll(`su - postgres -c "sed -i -E '/^primary_conninfo/ { s/host=[^ ]*/host=192.0.2.10/; `+
+		`s/ target_session_attrs.*3000// }' `+
 		h.PGConf()+`/postgresql.conf && psql -c 'select pg_reload_conf()'"`))
 	h.answers("n2", "select sender_host from pg_stat_wal_receiver", h.VIP())
 	h.apply(task{"setup.md", "Stream from the nodes' names"})
@@ -208,7 +213,8 @@ func (h inUse) delayed() {
 func (h inUse) promoteDelayed() {
 	forth, back := h.stepsAround(promoteDelayed)
 	h.apply(delayedStandby)
-	h.as("n1", "for node in n2 n3; do crm_resource --ban --promoted -r pgsqld-clone -N $node; done; crm_resource --wait")
+	h.as("n1",
+		"for node in n2 n3; do crm_resource --ban --promoted -r pgsqld-clone -N $node; done; crm_resource --wait")
 	h.c.losesNoMore(promoteDelayed.heading, func() {
 		require.NoError(h.t, h.PullCord(h.ctx, "n1"))
 		h.asked("n4", 0, "OFFLINE: [ n1 ]", "crm_mon -1")
@@ -288,7 +294,8 @@ func (h inUse) barmanStandsIn() {
 	primary := h.c.write()
 	h.c.losesNoMore("both standbys stop", func() {
 		h.as(primary, "pcs node standby "+strings.Replace("n1 n2 n3", primary, "", 1)+"; crm_resource --wait")
-		h.answers(primary, "select application_name from pg_stat_replication where sync_state = 'sync'", "barman_receive_wal")
+		h.answers(primary, "select application_name from pg_stat_replication where sync_state = 'sync'",
+			"barman_receive_wal")
 	})
 	h.as(primary, "pcs node unstandby --all")
 	h.awaitWhole()
@@ -302,9 +309,11 @@ func (h inUse) revertBarman() {
 	h.asked("n1", 0, "all is well", "pgsqlms status")
 }
 
-// upgradeForSubscriber retires Barman, and leaves PostgreSQL 17 with a publication in the cluster, and with its table on n4.
+// upgradeForSubscriber retires Barman, and leaves PostgreSQL 17 with a publication in the cluster, and with its table
+// on n4.
 func (h inUse) upgradeForSubscriber() {
-	h.as("n1", "pgsqlms config unset restore_command --yes; crm_resource -r pgsqld --delete-parameter permanent_slots; crm_resource --wait")
+	h.as("n1", "pgsqlms config unset restore_command --yes; crm_resource -r pgsqld --delete-parameter "+
+		"permanent_slots; crm_resource --wait")
 	h.as(lab.Client, "systemctl stop cron; barman receive-wal --stop main")
 	h.answers(h.c.write(), "select pg_drop_replication_slot('barman')", "")
 	h.giveRole("n1")

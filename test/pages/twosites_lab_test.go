@@ -73,7 +73,8 @@ func (r *reader) commits(row string) {
 func (r *reader) followsWith(active *reader, rows string) {
 	r.t.Helper()
 	for _, n := range r.Nodes() {
-		r.asked(n.Name, 0, "["+rows+"]", `runuser -u postgres -- psql -Atc "select '[' || string_agg(what, ' ' order by what) || ']' from t"`)
+		r.asked(n.Name, 0, "["+rows+"]",
+			`runuser -u postgres -- psql -Atc "select '[' || string_agg(what, ' ' order by what) || ']' from t"`)
 		r.asked(n.Name, 0, "PGSQLMS OK - standby of the site at "+active.VIP(), "pgsqlms status --output nagios")
 		r.asked(n.Name, 0, "200", health("/standby-leader"))
 		r.asked(n.Name, 0, "503", health("/primary"))

@@ -23,7 +23,8 @@ func TestEveryWarningIsInTheReference(t *testing.T) {
 	found := warnings(t)
 	require.NotEmpty(t, found)
 	for format, where := range found {
-		assert.True(t, known.match(format), `%s: the warning %q has no row in metadata/warnings.go; add one, then "make reference"`, where, format)
+		assert.True(t, known.match(format),
+			`%s: the warning %q has no row in metadata/warnings.go; add one, then "make reference"`, where, format)
 	}
 }
 
@@ -53,7 +54,8 @@ func TestPagesThatTheProgramNames(t *testing.T) {
 }
 
 func TestBeginnings(t *testing.T) {
-	known := beginnings([]metadata.Warning{{Texts: []string{"the instance in ... is not down", "... counts as absent: ..."}}})
+	known := beginnings(
+		[]metadata.Warning{{Texts: []string{"the instance in ... is not down", "... counts as absent: ..."}}})
 	assert.True(t, known.match("the instance in %s is not down: %v"))
 	assert.True(t, known.match("%q counts as absent: %v within %.3s"))
 	assert.False(t, known.match("the instance in %s is down"))
@@ -84,7 +86,8 @@ func (known texts) match(format string) bool {
 	return false
 }
 
-// warnings are the formats of all warnings of the program, with the place of each, but those that are another text alone.
+// warnings are the formats of all warnings of the program, with the place of each, but those that are another text
+// alone.
 func warnings(t *testing.T) map[string]string {
 	found := map[string]string{}
 	eachNode(t, func(n ast.Node, where string) {

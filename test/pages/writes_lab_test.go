@@ -31,7 +31,8 @@ func (r *reader) startClients() *clients {
 // clientsOf starts an application that has been let in, and returns when it writes.
 func (r *reader) clientsOf(login writer.Config) *clients {
 	c := &clients{r: r, config: writer.Config{
-		Address: net.JoinHostPort(r.VIP(), "5432"), Dial: r.Dialer(lab.Client), User: login.User, Password: login.Password, NodeSQL: login.NodeSQL,
+		Address: net.JoinHostPort(r.VIP(), "5432"), Dial: r.Dialer(lab.Client), User: login.User,
+		Password: login.Password, NodeSQL: login.NodeSQL,
 		Every: 20 * time.Millisecond, Retry: 100 * time.Millisecond, Stagger: 200 * time.Millisecond,
 		ConnectTimeout: 2 * time.Second, StatementTimeout: 2 * time.Second,
 		IDs: writer.IDsAfter(time.Now().UnixMilli()), // kept hosts have the rows of an earlier run
@@ -54,7 +55,8 @@ func (c *clients) write() string {
 	return ack.Node
 }
 
-// failOver lets a fault befall the primary's node, and waits until clients write on another one. It returns the old primary.
+// failOver lets a fault befall the primary's node, and waits until clients write on another one. It returns the old
+// primary.
 func (c *clients) failOver(fault string) string {
 	c.r.t.Helper()
 	old := c.write()
@@ -67,8 +69,8 @@ func (c *clients) failOver(fault string) string {
 	return old
 }
 
-// during runs a procedure, and waits for a commit after it. It logs and returns the longest time without a commit, and the
-// acknowledged rows that the primary lacks, including those that an earlier procedure has lost.
+// during runs a procedure, and waits for a commit after it. It logs and returns the longest time without a commit, and
+// the acknowledged rows that the primary lacks, including those that an earlier procedure has lost.
 func (c *clients) during(name string, procedure func()) (gap time.Duration, lost []int64) {
 	c.r.t.Helper()
 	began := time.Now()
@@ -76,7 +78,8 @@ func (c *clients) during(name string, procedure func()) (gap time.Duration, lost
 	c.write()
 	history := c.History()
 	gap, lost = writer.WriteGap(history, history.At(began)).Length(), c.lostRows(history)
-	c.r.t.Logf("%s: took %.0f s, write gap %.1f s, %d rows lost", name, time.Since(began).Seconds(), gap.Seconds(), len(lost))
+	c.r.t.Logf("%s: took %.0f s, write gap %.1f s, %d rows lost", name, time.Since(began).Seconds(),
+		gap.Seconds(), len(lost))
 	return gap, lost
 }
 

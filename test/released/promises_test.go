@@ -17,7 +17,8 @@ import (
 )
 
 // Clusters, scripts and monitoring that were made for an earlier release go on working with the newest: no parameter,
-// default, action, command, flag, JSON field or name of a reason is gone, and each reason ends with the code that it had.
+// default, action, command, flag, JSON field or name of a reason is gone, and each reason ends with the code that it
+// had.
 func TestNothingIsGone(t *testing.T) {
 	if !tiers.Full() {
 		t.Skip("builds earlier releases, which may need modules from the network")
@@ -53,8 +54,8 @@ var corrected = []string{
 	`Name: "unreachable", Code: ocf.ErrGeneric`, // had a running PostgreSQL stopped
 }
 
-// unneeded are fields of the state file below /run that no command prints and the newest agent has no use for. An older agent does
-// without them, as it does after each boot.
+// unneeded are fields of the state file below /run that no command prints and the newest agent has no use for. An older
+// agent does without them, as it does after each boot.
 var unneeded = []string{`json:"logEnd`, `json:"logEndOf`, `json:"besideVoters`}
 
 // spoken are the words in the source that others rely on: JSON fields, and names of reasons with their exit codes.
@@ -67,7 +68,8 @@ var spoken = []*regexp.Regexp{
 func words(t *testing.T, top string) (found []string) {
 	t.Helper()
 	err := filepath.WalkDir(filepath.Join(top, "internal"), func(path string, _ fs.DirEntry, err error) error {
-		if test, _ := filepath.Match("*_test.go", filepath.Base(path)); err != nil || test || filepath.Ext(path) != ".go" {
+		if test, _ := filepath.Match("*_test.go", filepath.Base(path)); err != nil || test ||
+			filepath.Ext(path) != ".go" {
 			return err
 		}
 		text, err := os.ReadFile(path)
@@ -83,9 +85,11 @@ func words(t *testing.T, top string) (found []string) {
 // commands are the commands and their flags, with the kind of their values.
 func commands(t *testing.T, agent string) (found []string) {
 	t.Helper()
-	for _, command := range regexp.MustCompile(`(?m)^  pgsqlms (\w+)`).FindAllStringSubmatch(run(t, agent, "--help"), -1) {
+	for _, command := range regexp.MustCompile(`(?m)^  pgsqlms (\w+)`).FindAllStringSubmatch(run(t, agent, "--help"),
+		-1) {
 		found = append(found, command[1])
-		for _, flag := range regexp.MustCompile(`(?m)^  --[a-z-]+( [A-Z]+)?`).FindAllString(run(t, agent, command[1], "--help"), -1) {
+		for _, flag := range regexp.MustCompile(`(?m)^  --[a-z-]+( [A-Z]+)?`).FindAllString(
+			run(t, agent, command[1], "--help"), -1) {
 			found = append(found, command[1]+flag)
 		}
 	}

@@ -1,5 +1,5 @@
-// Package released builds the agents of earlier releases out of the checkout's history, for the tests that have them work
-// beside the newest.
+// Package released builds the agents of earlier releases out of the checkout's history, for the tests that have them
+// work beside the newest.
 package released
 
 import (
@@ -24,14 +24,16 @@ const (
 )
 
 // ErrNoHistory is that of a checkout which lacks the commits of releases.
-var ErrNoHistory = errors.New(`this checkout has no history, so no earlier release can be tested beside the newest; "git fetch --unshallow --tags" gets it`)
+var ErrNoHistory = errors.New(`this checkout has no history, so no earlier release can be tested beside the newest; ` +
+	`"git fetch --unshallow --tags" gets it`)
 
 // Versions are the releases that the commit of the checkout goes back to, the oldest first. Candidates are none.
 func Versions(ctx context.Context) ([]string, error) {
 	if _, err := git(ctx, "cat-file", "-e", First+"^{commit}"); err != nil {
 		return nil, fmt.Errorf("%w (%w)", ErrNoHistory, err)
 	}
-	tags, err := git(ctx, "tag", "--list", "v[0-9]*", "--no-contains", "HEAD", "--merged", "HEAD", "--sort", "version:refname")
+	tags, err := git(ctx, "tag", "--list", "v[0-9]*", "--no-contains", "HEAD", "--merged", "HEAD", "--sort",
+		"version:refname")
 	versions := []string{First, Second, Third, Fourth}
 	for _, tag := range strings.Fields(string(tags)) {
 		if !strings.Contains(tag, "-") {
@@ -67,7 +69,8 @@ func Build(ctx context.Context, version, to string) error {
 }
 
 func build(ctx context.Context, dir, to string) error {
-	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", to, "./cmd/pgsqlms")
+	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", to,
+		"./cmd/pgsqlms")
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("building the agent in %s: %w\n%s", dir, err, out)

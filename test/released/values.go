@@ -25,8 +25,8 @@ var (
 	proved = strings.Fields("acknowledged_commits_kept")
 )
 
-// Lost says what a script would miss in the newest JSON of a command that it had in a release's JSON of the same situation.
-// More fields, more items of a list, and values in the place of null are no loss.
+// Lost says what a script would miss in the newest JSON of a command that it had in a release's JSON of the same
+// situation. More fields, more items of a list, and values in the place of null are no loss.
 func Lost(older, newest []byte) ([]string, error) {
 	for _, text := range [][]byte{older, newest} {
 		if kindOf(text) != '{' || !json.Valid(text) {

@@ -15,11 +15,12 @@ import (
 const postgresLog = "/var/log/postgresql/postgresql.log"
 
 // divergence is what PostgreSQL of a standby says when it has WAL that is not the primary's.
-var divergence = regexp.MustCompile(`forked off current database system timeline|is not a child of this server's history`)
+var divergence = regexp.MustCompile(
+	`forked off current database system timeline|is not a child of this server's history`)
 
-// whole waits until every node has power, all stream and the cluster has nothing more to do. On the way it does what the
-// system's documentation asks of a person; with Runner.Repair it also mends what no agent may: a node that died with WAL
-// that nobody had received.
+// whole waits until every node has power, all stream and the cluster has nothing more to do. On the way it does what
+// the system's documentation asks of a person; with Runner.Repair it also mends what no agent may: a node that died
+// with WAL that nobody had received.
 func (r Runner) whole(ctx context.Context, play *Play, result *Result) error {
 	ctx, cancel := context.WithTimeout(ctx, r.Settle)
 	defer cancel()
@@ -43,12 +44,14 @@ func (r Runner) repair(ctx context.Context, play *Play, result *Result) error {
 	if node == "" || slices.Contains(result.Repaired, node) {
 		return nil
 	}
-	r.Progress(node + " died with WAL that no standby had received, and cannot follow: repairing it, as an administrator would")
+	r.Progress(node +
+		" died with WAL that no standby had received, and cannot follow: repairing it, as an administrator would")
 	result.Repaired = append(result.Repaired, node)
 	return r.Repair(ctx, node)
 }
 
-// diverged gives a node that is no primary, does not stream, and whose PostgreSQL has said since the fault that it cannot.
+// diverged gives a node that is no primary, does not stream, and whose PostgreSQL has said since the fault that it
+// cannot.
 func diverged(ctx context.Context, l *lab.Lab, since time.Time) string {
 	status, err := l.Status(ctx)
 	if err != nil {
@@ -69,8 +72,8 @@ func diverged(ctx context.Context, l *lab.Lab, since time.Time) string {
 	return ""
 }
 
-// refusedStart says whether the agent would not start a node's instance because it has diverged. It is stopped then, and
-// PostgreSQL may not have had the time to say so itself.
+// refusedStart says whether the agent would not start a node's instance because it has diverged. It is stopped then,
+// and PostgreSQL may not have had the time to say so itself.
 func refusedStart(failures []string, node string) bool {
 	return slices.ContainsFunc(failures, func(f string) bool {
 		return strings.Contains(f, "_start_0 on "+node+":") && strings.Contains(f, "diverged: left timeline")

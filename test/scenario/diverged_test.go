@@ -22,7 +22,8 @@ func TestSaidSince(t *testing.T) {
 
 func TestAStartThatWasRefusedForADivergence(t *testing.T) {
 	failures := []string{
-		"pgsqld_start_0 on n1: error diverged: left timeline 3 at 0/5000060, 176 bytes of WAL beyond it are not the primary's",
+		"pgsqld_start_0 on n1: error diverged: left timeline 3 at 0/5000060, 176 bytes of WAL beyond it are not the " +
+			"primary's",
 		"pgsqld_start_0 on n2: error PostgreSQL did not start as a standby",
 		"pgsqld_monitor_15000 on n3: error diverged: left timeline 3 at 0/5000060",
 	}

@@ -4,8 +4,8 @@
 //
 //	result, err := scenario.Runner{Lab: l}.Run(ctx, scenario.KillPostgres())
 //
-// An error means that the scenario could not be played to its end within its bounds. What the cluster did wrong although
-// it came to an end is in the result: see Result.Complaints.
+// An error means that the scenario could not be played to its end within its bounds. What the cluster did wrong
+// although it came to an end is in the result: see Result.Complaints.
 //
 //   - scenario.go: the scenarios themselves
 //   - run.go: the course of one: ready, steady, fault, settled, judged

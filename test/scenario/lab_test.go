@@ -19,8 +19,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// A first start, a primary that dies with WAL that nobody had, and a frozen one: the scenarios that the end-to-end tests
-// of the agent do not play in this form.
+// A first start, a primary that dies with WAL that nobody had, and a frozen one: the scenarios that the end-to-end
+// tests of the agent do not play in this form.
 func TestScenarios(t *testing.T) {
 	agent, err := filepath.Abs("../../bin/pgsqlms")
 	require.NoError(t, err)

@@ -42,9 +42,9 @@ func WithDirty(s Scenario, mb int) Scenario {
 	return s
 }
 
-// WithBacklog gives a scenario standbys that have received so many MB which they have not replayed. They begin to replay
-// right before the fault: a standby whose replay is paused does not look for another primary, so that with synchronous
-// replication nobody could write. How much is left when the fault comes is recorded.
+// WithBacklog gives a scenario standbys that have received so many MB which they have not replayed. They begin to
+// replay right before the fault: a standby whose replay is paused does not look for another primary, so that with
+// synchronous replication nobody could write. How much is left when the fault comes is recorded.
 func WithBacklog(s Scenario, mb int) Scenario {
 	s.Name += fmt.Sprintf(", %d MB to replay", mb)
 	s.Prepare = func(ctx context.Context, p *Play) error { return p.pile(ctx, mb) }
@@ -56,7 +56,8 @@ func WithBacklog(s Scenario, mb int) Scenario {
 			return err
 		}
 		var err error
-		p.Backlog, err = p.numbers(ctx, p.standbys(), "select (pg_last_wal_receive_lsn() - pg_last_wal_replay_lsn()) / 1048576")
+		p.Backlog, err = p.numbers(ctx, p.standbys(),
+			"select (pg_last_wal_receive_lsn() - pg_last_wal_replay_lsn()) / 1048576")
 		return err
 	}
 	return s
@@ -71,7 +72,8 @@ const chunk = 64
 
 // fill writes so many MB.
 func (p *Play) fill(ctx context.Context, mb int) error {
-	setUp := "create extension if not exists pg_buffercache; drop table if exists " + dirtyTable + "; create table " + dirtyTable +
+	setUp := "create extension if not exists pg_buffercache; drop table if exists " + dirtyTable + "; create table " +
+		dirtyTable +
 		" (filler text) with (autovacuum_enabled = off); alter table " + dirtyTable + " alter filler set storage plain"
 	if _, err := p.Lab.SQL(ctx, p.Primary, setUp); err != nil {
 		return err
@@ -97,8 +99,8 @@ func (p *Play) dirty(ctx context.Context, mb int) error {
 	return p.countDirty(ctx)
 }
 
-// clean fills, and has all nodes write it. A standby's checkpoint goes as far as the last one of the primary's that it has
-// replayed.
+// clean fills, and has all nodes write it. A standby's checkpoint goes as far as the last one of the primary's that it
+// has replayed.
 func (p *Play) clean(ctx context.Context, mb int) error {
 	if err := p.fill(ctx, mb); err != nil {
 		return err
@@ -165,7 +167,9 @@ func (p *Play) replicated(ctx context.Context, position string) error {
 	if err != nil {
 		return err
 	}
-	lags := fmt.Sprintf("select coalesce(string_agg(application_name, ' '), '') from pg_stat_replication where %s < '%s'", position, end)
+	lags := fmt.Sprintf(
+		"select coalesce(string_agg(application_name, ' '), '') from pg_stat_replication where %s < '%s'",
+		position, end)
 	return lab.Await(ctx, whileAllowed, 200*time.Millisecond, func(ctx context.Context) error {
 		behind, err := p.Lab.SQL(ctx, p.Primary, lags)
 		if err == nil && behind != "" {
@@ -215,7 +219,8 @@ const pgbenchSize = "20"
 // startPgbench begins the load, which goes on until the play is over at the latest.
 func (p *Play) startPgbench(ctx context.Context) error {
 	database := p.Lab.DSN(p.Lab.VIP())
-	if err := p.Lab.RunOnClient(ctx, "pgbench", "--initialize", "--quiet", "--scale", pgbenchSize, database); err != nil {
+	if err := p.Lab.RunOnClient(ctx, "pgbench", "--initialize", "--quiet", "--scale", pgbenchSize,
+		database); err != nil {
 		return err
 	}
 	running, stop := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Minute)

@@ -82,7 +82,8 @@ func (p *Phases) read(log, victim string, since time.Time) {
 	}
 }
 
-// LogTime reads the time that a line of Pacemaker's log begins with. It has no year and no zone: the nodes' clock is UTC.
+// LogTime reads the time that a line of Pacemaker's log begins with. It has no year and no zone: the nodes' clock is
+// UTC.
 func LogTime(line string, near time.Time) (time.Time, bool) {
 	const layout = "Jan _2 15:04:05.000"
 	if len(line) < len(layout) {
@@ -102,10 +103,11 @@ func LogTime(line string, near time.Time) (time.Time, bool) {
 }
 
 // healthyPrimary is how a recurring monitor's first good answer from a primary is logged. Its later ones are not.
-var healthyPrimary = regexp.MustCompile(`Result of monitor operation for ` + lab.Resource + ` on \S+: (?:promoted|master|8)\b`)
+var healthyPrimary = regexp.MustCompile(`Result of monitor operation for ` + lab.Resource +
+	` on \S+: (?:promoted|master|8)\b`)
 
-// MonitoredSince tells when the primary's recurring monitor ran for the first time since it was scheduled. It runs again
-// after every interval.
+// MonitoredSince tells when the primary's recurring monitor ran for the first time since it was scheduled. It runs
+// again after every interval.
 func MonitoredSince(l *lab.Lab, primary string) (time.Time, bool) {
 	text, err := l.ReadFile(primary, pacemakerLog)
 	if err != nil {

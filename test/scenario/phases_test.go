@@ -19,7 +19,8 @@ Nov 21 08:35:41.961 n2 pacemaker-controld  [67] (log_executor_event) 	notice: Re
 `
 
 func atSecond(s float64) time.Time {
-	return time.Date(2026, 11, 21, 8, 35, 0, 0, time.UTC).Add(time.Duration(s * float64(time.Second)).Round(time.Millisecond))
+	return time.Date(2026, 11, 21, 8, 35, 0, 0, time.UTC).Add(
+		time.Duration(s * float64(time.Second)).Round(time.Millisecond))
 }
 
 func TestPhases(t *testing.T) {

@@ -23,10 +23,11 @@ type Result struct {
 	Verdict       writer.Verdict // over all writers
 	Overlaps      []writer.Overlap
 	Fencings      []lab.Fencing
-	Repaired      []string           // nodes that could not follow any more, see Runner.Repair
-	Phases        Phases             // of the loss of the primary's node, if it was lost
-	Split         Split              // where the gap went
-	Transitions   int                // that Pacemaker calculated from the fault until the gap's end; 0 without Pacemaker
+	Repaired      []string // nodes that could not follow any more, see Runner.Repair
+	Phases        Phases   // of the loss of the primary's node, if it was lost
+	Split         Split    // where the gap went
+	// that Pacemaker calculated from the fault until the gap's end; 0 without Pacemaker
+	Transitions   int
 	Rounds        int                // of notifications, in the same time
 	Spent         *lab.Spent         // by all nodes until all streamed, see Runner.Metered
 	Dirty         map[string]float64 // see Play
@@ -90,8 +91,8 @@ func Some(ids []int64) string {
 	return text
 }
 
-// Measured says whether the gap is a figure: the fault was there, and writes were acknowledged again after it. All nodes
-// need not stream again for that, and what the table holds afterwards need not be known: see Complaints.
+// Measured says whether the gap is a figure: the fault was there, and writes were acknowledged again after it. All
+// nodes need not stream again for that, and what the table holds afterwards need not be known: see Complaints.
 func (r Result) Measured() bool {
 	return !r.Injected.IsZero() && r.Gap.Length() > 0 && !r.Gap.Open
 }

@@ -61,7 +61,8 @@ func TestAResultThatNeverCameBack(t *testing.T) {
 	r.Streaming, r.After = 0, ""
 	r.History.Attempts[3].Kind = writer.Refused
 	r.conclude(stored(1, 2))
-	assert.Equal(t, []string{"no write was acknowledged after the fault", "not all nodes streamed again"}, r.Complaints())
+	assert.Equal(t, []string{"no write was acknowledged after the fault", "not all nodes streamed again"},
+		r.Complaints())
 	assert.Equal(t, []string{"a fault", "n1 -> -", "> 2.00 s", "2", "1", "0", "1 (n1)", "never"}, r.Row())
 }
 

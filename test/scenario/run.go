@@ -11,8 +11,8 @@ import (
 	"pgsqlms/test/writer"
 )
 
-// NodeSQL names the node that answers an insert. Through the VIP its address does not tell, but the lab gives every node
-// a setting that does.
+// NodeSQL names the node that answers an insert. Through the VIP its address does not tell, but the lab gives every
+// node a setting that does.
 const NodeSQL = `current_setting('lab.node')`
 
 const port = "5432"
@@ -22,15 +22,15 @@ type Runner struct {
 	Lab      *lab.Lab
 	Progress func(string)  // told what is happening
 	Steady   time.Duration // writing before the fault: 2 s
-	// SteadyFrom, if set, tells Steady when the writing has begun: whoever wants the fault at a certain moment of the cluster's
-	// cannot know before how long the cluster takes to be ready.
+	// SteadyFrom, if set, tells Steady when the writing has begun: whoever wants the fault at a certain moment of the
+	// cluster's cannot know before how long the cluster takes to be ready.
 	SteadyFrom func(ctx context.Context) time.Duration
 	Ready      time.Duration // bound for the cluster to be ready beforehand: 60 s
 	Prepare    time.Duration // bound for Scenario.Prepare: 5 minutes
 	Turn       time.Duration // bound for the cluster to deal with the fault: 120 s
 	Settle     time.Duration // bound for all nodes to stream after that: 180 s
-	// CPU is how many percent of the machine's processors all nodes have together from the writing on, until the cluster
-	// has dealt with the fault; 0 for all.
+	// CPU is how many percent of the machine's processors all nodes have together from the writing on, until the
+	// cluster has dealt with the fault; 0 for all.
 	CPU int
 	// Login has the user, the password and NodeSQL for a cluster that the lab has not set up.
 	Login writer.Config
@@ -125,7 +125,8 @@ func (r Runner) prepare(ctx context.Context, s Scenario, play *Play) error {
 // unmoved says that the primary is another one than the play is about.
 func unmoved(before, now string) error {
 	if before != now {
-		return fmt.Errorf("the primary was %s and is %s now: what was prepared is not what would be measured", before, now)
+		return fmt.Errorf("the primary was %s and is %s now: what was prepared is not what would be measured",
+			before, now)
 	}
 	return nil
 }

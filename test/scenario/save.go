@@ -21,8 +21,8 @@ func SaveJSON(path string, report any) error {
 	return Save(path, append(text, '\n'))
 }
 
-// Save writes a file, if one is named, in one step: whoever is interrupted, or finds the disk full, leaves what was saved
-// before.
+// Save writes a file, if one is named, in one step: whoever is interrupted, or finds the disk full, leaves what was
+// saved before.
 func Save(path string, text []byte) error {
 	if path == "" {
 		return nil

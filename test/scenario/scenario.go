@@ -12,8 +12,8 @@ import (
 // Scenario is one fault and what belongs to it.
 type Scenario struct {
 	Name string
-	// Prepare, if set, makes the state in which the fault is to happen, before the writing begins. What it leaves running is
-	// stopped when the play is over.
+	// Prepare, if set, makes the state in which the fault is to happen, before the writing begins. What it leaves
+	// running is stopped when the play is over.
 	Prepare func(ctx context.Context, p *Play) error
 	// Brink, if set, is done under the writer, right before the fault.
 	Brink func(ctx context.Context, p *Play) error
@@ -98,7 +98,8 @@ func Switchover(to string) Scenario {
 	}
 }
 
-// StopNode stops the cluster services of the primary's node, as its reboot does, and starts them again once another node writes.
+// StopNode stops the cluster services of the primary's node, as its reboot does, and starts them again once another
+// node writes.
 func StopNode() Scenario {
 	return Scenario{
 		Name:    "shutdown of the primary's node",

@@ -12,7 +12,9 @@ import (
 )
 
 // Parts are what a write gap is made of, in the order in which a split names them.
-var Parts = []string{"detection", "fencing", "notify", "stop", "start", "promote", "agent", "VIP", "cluster", "client", "standby"}
+var Parts = []string{
+	"detection", "fencing", "notify", "stop", "start", "promote", "agent", "VIP", "cluster", "client", "standby",
+}
 
 // Split says where a write gap went: a length of time for each of Parts, which add up to the gap. Nil when nothing was
 // found in the logs.
@@ -25,11 +27,12 @@ var Parts = []string{"detection", "fencing", "notify", "stop", "start", "promote
 //   - VIP: its stop or start was under way and nothing of the above
 //   - cluster: nothing was under way, Pacemaker's own work
 //   - client: the address was there, and the client was not through yet, or its row was being written
-//   - standby: the client was through, and its commit waited for a standby that had not begun to stream from the new primary
+//   - standby: the client was through, and its commit waited for a standby that had not begun to stream from the new
+//     primary
 type Split map[string]time.Duration
 
-// precedence is what counts where several things were under way at once: what nobody can do without comes first. The stop
-// of the old address holds nobody up as long as anything else is under way.
+// precedence is what counts where several things were under way at once: what nobody can do without comes first. The
+// stop of the old address holds nobody up as long as anything else is under way.
 var precedence = []string{"promote", "stop", "start", "VIP", "agent", "notify", "fencing", vipStop}
 
 // vipStop is the stop of the address, which a split has with its start.
@@ -64,8 +67,8 @@ type ending struct {
 	streaming time.Time // a standby began to stream from the new primary
 }
 
-// through is when the client was connected for the row whose acknowledgement ended a gap, and which node acknowledged it.
-// Rows right before it that were left in doubt had the same connection.
+// through is when the client was connected for the row whose acknowledgement ended a gap, and which node acknowledged
+// it. Rows right before it that were left in doubt had the same connection.
 func through(h writer.History, g writer.Gap) (at time.Time, node string) {
 	for i, a := range h.Attempts {
 		if a.Kind != writer.Acknowledged || a.Answered != g.To {
@@ -269,13 +272,15 @@ func transitions(log string, since, until time.Time) int {
 	return n
 }
 
-// notifications counts those that a node ran, by its Pacemaker's log. An instance that runs throughout gets one in each round.
+// notifications counts those that a node ran, by its Pacemaker's log. An instance that runs throughout gets one in each
+// round.
 func notifications(log string, since, until time.Time) int {
 	n := 0
 	var reader pacemakerlog.Reader
 	for line := range strings.Lines(log) {
 		e, found := reader.Read(line)
-		if found && e.Kind == pacemakerlog.Begun && partOf(e.Operation, e.Resource) == "notify" && loggedWithin(line, since, until) {
+		if found && e.Kind == pacemakerlog.Begun && partOf(e.Operation, e.Resource) == "notify" &&
+			loggedWithin(line, since, until) {
 			n++
 		}
 	}

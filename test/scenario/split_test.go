@@ -29,7 +29,10 @@ func TestSplit(t *testing.T) {
 	from, to := atSecond(10.05), atSecond(11.3)
 	all := append(clusterActivities(switchoverLog, atSecond(0), to), databaseActivities(demotedLog, atSecond(0), to)...)
 	ms := func(n int) time.Duration { return time.Duration(n) * time.Millisecond }
-	assert.Equal(t, Split{"notify": ms(50), "cluster": ms(300), "agent": ms(300), "stop": ms(200), "start": ms(100), "VIP": ms(100), "client": ms(200)},
+	assert.Equal(t, Split{
+		"notify": ms(50), "cluster": ms(300), "agent": ms(300), "stop": ms(200), "start": ms(100), "VIP": ms(100),
+		"client": ms(200),
+	},
 		split(all, from, to, ending{}))
 }
 
@@ -49,7 +52,8 @@ func TestASplitWithoutAnAddress(t *testing.T) {
 
 func TestASplitOfNothing(t *testing.T) {
 	assert.Nil(t, split(nil, atSecond(1), atSecond(2), ending{}))
-	assert.Nil(t, split([]crm.Activity{{Part: "stop", From: atSecond(1), To: atSecond(2)}}, atSecond(2), atSecond(2), ending{}))
+	assert.Nil(t,
+		split([]crm.Activity{{Part: "stop", From: atSecond(1), To: atSecond(2)}}, atSecond(2), atSecond(2), ending{}))
 }
 
 // Whatever was under way, every moment of the gap is put down to one part.
@@ -60,7 +64,8 @@ func TestASplitAddsUpToTheGap(t *testing.T) {
 		for range rapid.IntRange(1, 8).Draw(t, "n") {
 			from := second.Draw(t, "from")
 			all = append(all, crm.Activity{
-				Part: rapid.SampledFrom(precedence).Draw(t, "part"), From: atSecond(from), To: atSecond(from + second.Draw(t, "length")),
+				Part: rapid.SampledFrom(precedence).Draw(t, "part"), From: atSecond(from),
+				To: atSecond(from + second.Draw(t, "length")),
 			})
 		}
 		from := second.Draw(t, "gap from")
@@ -76,22 +81,36 @@ func TestASplitAddsUpToTheGap(t *testing.T) {
 	})
 }
 
-// What the client waits for after the address, once it is through, is the standby that its commit needs, as long as none
-// streams.
+// What the client waits for after the address, once it is through, is the standby that its commit needs, as long as
+// none streams.
 func TestTheWaitForAStandby(t *testing.T) {
-	moved := []crm.Activity{{Part: "promote", From: atSecond(1), To: atSecond(2)}, {Part: "VIP", From: atSecond(2), To: atSecond(3)}}
+	moved := []crm.Activity{
+		{Part: "promote", From: atSecond(1), To: atSecond(2)}, {Part: "VIP", From: atSecond(2), To: atSecond(3)},
+	}
 	s := time.Second
 	for name, c := range map[string]struct {
 		all  []crm.Activity
 		last ending
 		want Split
 	}{
-		"a standby comes late":       {moved, ending{atSecond(4), atSecond(6)}, Split{"promote": s, "VIP": s, "client": s, "standby": 3 * s}},
-		"it was there":               {moved, ending{atSecond(6), atSecond(4)}, Split{"promote": s, "VIP": s, "client": 4 * s}},
-		"none came":                  {moved, ending{through: atSecond(4)}, Split{"promote": s, "VIP": s, "client": 4 * s}},
-		"the client is not known":    {moved, ending{streaming: atSecond(6)}, Split{"promote": s, "VIP": s, "client": 4 * s}},
-		"through before the address": {moved, ending{atSecond(1.5), atSecond(6)}, Split{"promote": s, "VIP": s, "standby": 4 * s}},
-		"no address in the logs":     {moved[:1], ending{atSecond(4), atSecond(6)}, Split{"promote": s, "cluster": 2 * s, "standby": 3 * s}},
+		"a standby comes late": {moved, ending{atSecond(4), atSecond(6)}, Split{
+			"promote": s, "VIP": s, "client": s, "standby": 3 * s,
+		}},
+		"it was there": {moved, ending{atSecond(6), atSecond(4)}, Split{
+			"promote": s, "VIP": s, "client": 4 * s,
+		}},
+		"none came": {moved, ending{through: atSecond(4)}, Split{
+			"promote": s, "VIP": s, "client": 4 * s,
+		}},
+		"the client is not known": {moved, ending{streaming: atSecond(6)}, Split{
+			"promote": s, "VIP": s, "client": 4 * s,
+		}},
+		"through before the address": {moved, ending{atSecond(1.5), atSecond(6)}, Split{
+			"promote": s, "VIP": s, "standby": 4 * s,
+		}},
+		"no address in the logs": {moved[:1], ending{atSecond(4), atSecond(6)}, Split{
+			"promote": s, "cluster": 2 * s, "standby": 3 * s,
+		}},
 	} {
 		assert.Equal(t, c.want, split(c.all, atSecond(1), atSecond(7), c.last), name)
 	}
@@ -106,13 +125,16 @@ Nov 21 08:35:10.400 n1 pacemaker-controld  [68] (log_executor_event) 	notice: Re
 `
 	all := clusterActivities(log, atSecond(0), atSecond(11))
 	ms := time.Millisecond
-	assert.Equal(t, Split{"VIP": 200 * ms, "notify": 200 * ms, "cluster": 600 * ms}, split(all, atSecond(10), atSecond(11), ending{}),
+	assert.Equal(t, Split{"VIP": 200 * ms, "notify": 200 * ms, "cluster": 600 * ms},
+		split(all, atSecond(10), atSecond(11), ending{}),
 		"and it is not the address that the client waits for")
 }
 
 func TestThrough(t *testing.T) {
 	attempt := func(sent, answered int, kind writer.Kind) writer.Attempt {
-		return writer.Attempt{Sent: time.Duration(sent) * time.Second, Answered: time.Duration(answered) * time.Second, Kind: kind}
+		return writer.Attempt{
+			Sent: time.Duration(sent) * time.Second, Answered: time.Duration(answered) * time.Second, Kind: kind,
+		}
 	}
 	h := writer.History{Epoch: atSecond(0), Attempts: []writer.Attempt{
 		attempt(0, 1, writer.Acknowledged), attempt(1, 2, writer.InDoubt), attempt(2, 3, writer.Refused),

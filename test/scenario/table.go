@@ -8,7 +8,9 @@ import (
 )
 
 // Header names the columns of Row.
-var Header = []string{"scenario", "primary", "write gap", "acknowledged", "in doubt", "lost", "fencings", "all streaming after"}
+var Header = []string{
+	"scenario", "primary", "write gap", "acknowledged", "in doubt", "lost", "fencings", "all streaming after",
+}
 
 // Row is the result as a line of the table.
 func (r Result) Row() []string {
@@ -25,7 +27,9 @@ func (r Result) Row() []string {
 	if r.Streaming > 0 {
 		streaming = Seconds(r.Streaming)
 	}
-	return []string{r.Scenario, orDash(r.Before) + " -> " + orDash(r.After), gap, acknowledged, doubt, lost, r.fenced(), streaming}
+	return []string{
+		r.Scenario, orDash(r.Before) + " -> " + orDash(r.After), gap, acknowledged, doubt, lost, r.fenced(), streaming,
+	}
 }
 
 func orDash(name string) string {

@@ -17,7 +17,8 @@ import (
 func (c *cluster) writesWithinAMinute() {
 	c.t.Helper()
 	require.NoError(c.t, lab.Await(c.ctx, time.Minute, 300*time.Millisecond, func(ctx context.Context) error {
-		return c.RunOnClient(ctx, "psql", "host="+c.VIP()+" user=postgres connect_timeout=2", "-c", "create table if not exists t(); insert into t default values")
+		return c.RunOnClient(ctx, "psql", "host="+c.VIP()+" user=postgres connect_timeout=2", "-c",
+			"create table if not exists t(); insert into t default values")
 	}))
 }
 
@@ -48,7 +49,8 @@ func TestTheVirtualIPComesBackByItself(t *testing.T) {
 	t.Log("a second init updates the address of an earlier version, and restarts nothing")
 	c.run("n1", `cibadmin --delete-all --force --xpath '//*[@id="pgsqld-ip-failure-timeout" or @id="pgsqld-ip-needs-link"]'
 		cibadmin --modify --xml-text '<rsc_order id="pgsqld-ip-after-demote" kind="Mandatory"/>'`)
-	const starts = `crm_resource --wait; cibadmin -Q -o status | grep -E 'operation="(start|stop|promote)"' | grep -o ' call-id="[0-9]*"'`
+	const starts = `crm_resource --wait; cibadmin -Q -o status | grep -E 'operation="(start|stop|promote)"' | grep ` +
+		`-o ' call-id="[0-9]*"'`
 	before := c.run("n1", starts)
 	c.run("n1", "pgsqlms check | grep 'pgsqld-ip lacks'; pgsqlms init --yes; ! pgsqlms check | grep 'pgsqld-ip lacks'")
 	require.Equal(t, before, c.run("n1", starts))
@@ -66,7 +68,9 @@ func TestTheVirtualIPComesBackByItself(t *testing.T) {
 	requireNoSwitchover()
 
 	t.Log("a dead switch moves nothing, although the primary is the first to lose its link, and the last to regain it")
-	for _, fault := range [][2]func(context.Context, string) error{{c.CutClientLink, c.HealClientLink}, {links("down"), links("up")}} {
+	for _, fault := range [][2]func(context.Context, string) error{
+		{c.CutClientLink, c.HealClientLink}, {links("down"), links("up")},
+	} {
 		each(fault[0], "n1", "n2", "n3")
 		c.await(first, stopped)
 		each(fault[1], "n3", "n2", "n1")
@@ -85,7 +89,8 @@ func TestTheVirtualIPComesBackByItself(t *testing.T) {
 	requireNoSwitchover()
 
 	t.Log("a failover does not wait for a link")
-	c.await(first, `[ $(sql "select count(*) from pg_stat_replication where sync_state <> 'async'") = 2 ]; crm_resource --wait`)
+	c.await(first,
+		`[ $(sql "select count(*) from pg_stat_replication where sync_state <> 'async'") = 2 ]; crm_resource --wait`)
 	require.NoError(t, c.CutClientLink(c.ctx, first))
 	require.NoError(t, c.KillNode(c.ctx, first))
 	c.await("n1", "crm_resource --locate -r pgsqld-clone | grep -E 'n[12] (Promoted|Master)'")

@@ -11,7 +11,8 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// A node without data and configuration joins a cluster that was set up by hand, and whose other nodes stay as they are.
+// A node without data and configuration joins a cluster that was set up by hand, and whose other nodes stay as they
+// are.
 func TestJoinOfAClusterMadeByHand(t *testing.T) {
 	c := newCluster(t, lab.Config{Sync: true})
 	c.refused("n1", "pgsqlms init --yes", "has the resource pgsqld already")

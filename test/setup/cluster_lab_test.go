@@ -61,11 +61,13 @@ func newCluster(t *testing.T, config lab.Config) *cluster {
 	return &cluster{Lab: l, t: t, ctx: ctx}
 }
 
-// try runs a script as root. $V is PostgreSQL's major version, $VIP the lab's virtual IP, and sql runs a statement as postgres.
+// try runs a script as root. $V is PostgreSQL's major version, $VIP the lab's virtual IP, and sql runs a statement as
+// postgres.
 func (c *cluster) try(node, script string) (output string, code int) {
 	c.t.Helper()
 	o := lab.ExecOptions{Env: []string{"V=" + strconv.Itoa(c.PGVersion()), "VIP=" + c.VIP()}}
-	res, err := c.Exec(c.ctx, node, o, "/bin/sh", "-ec", `sql() { runuser -u postgres -- psql -qAt -h /var/run/postgresql -c "$1"; }`+"\n"+script)
+	res, err := c.Exec(c.ctx, node, o, "/bin/sh", "-ec",
+		`sql() { runuser -u postgres -- psql -qAt -h /var/run/postgresql -c "$1"; }`+"\n"+script)
 	require.NoError(c.t, err)
 	return strings.Join(strings.Fields(res.Stdout+res.Stderr), " "), res.Code
 }

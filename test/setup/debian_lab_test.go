@@ -33,9 +33,14 @@ func TestDebianWithADatabaseInUse(t *testing.T) {
 	assert.Contains(t, said, "restarted once")
 	assert.Contains(t, said, "log in over TCP")
 	assert.Contains(t, said, "off, and they stay off")
-	assert.Equal(t, "1", c.run("n1", "grep -c 'database system is shut down' /var/log/postgresql/postgresql-$V-main.log"))
-	assert.Equal(t, "on", c.run("n1", `sql "show synchronous_standby_names"; sql "insert into orders values (8)"; sql "show wal_log_hints"`), "commits wait for no standby")
-	assert.Equal(t, "true", c.run("n1", "crm_resource --resource pgsqld --get-parameter repair_in_place"), "the tablespace needs it")
+	assert.Equal(t, "1",
+		c.run("n1", "grep -c 'database system is shut down' /var/log/postgresql/postgresql-$V-main.log"))
+	assert.Equal(t, "on",
+		c.run("n1",
+			`sql "show synchronous_standby_names"; sql "insert into orders values (8)"; sql "show wal_log_hints"`),
+		"commits wait for no standby")
+	assert.Equal(t, "true", c.run("n1", "crm_resource --resource pgsqld --get-parameter repair_in_place"),
+		"the tablespace needs it")
 	c.requireIdempotent("n1", initDebian)
 	c.refused("n2", initDebian, "pgsqlms join")
 	c.continuesAfterTheCIBUpdate()
@@ -62,7 +67,8 @@ func (c *cluster) restoresItsBlocks(node, command string) {
 	before := c.run(node, "cat"+files)
 	c.run(node, "sed -i '/^# BEGIN pgsqlms/,/^# END/d'"+files+`; sql "select pg_reload_conf()"; `+command)
 	assert.Equal(c.t, before, c.run(node, "cat"+files))
-	c.await(node, `sql "select status from pg_stat_wal_receiver union select state from pg_stat_replication" | grep streaming`)
+	c.await(node,
+		`sql "select status from pg_stat_wal_receiver union select state from pg_stat_replication" | grep streaming`)
 	c.requireIdempotent(node, command)
 }
 
@@ -78,7 +84,8 @@ func (c *cluster) tighten() {
 
 // keepsWhatWasTightened looks at a node that has copied those files, and admits a further network there.
 func (c *cluster) keepsWhatWasTightened(node string) {
-	rules := c.run(node, "pgsqlms join --yes --clients 192.0.2.0/24,198.51.100.0/24 >/dev/null; grep -v '^#' /etc/postgresql/$V/main/pg_hba.conf")
+	rules := c.run(node, "pgsqlms join --yes --clients 192.0.2.0/24,198.51.100.0/24 >/dev/null; grep -v '^#' "+
+		"/etc/postgresql/$V/main/pg_hba.conf")
 	assert.NotContains(c.t, rules, "samenet")
 	assert.Contains(c.t, rules, "host app all 198.51.100.0/24")
 	assert.Contains(c.t, c.run(node, `sql "show primary_conninfo"`), "gssencmode=disable")
@@ -110,11 +117,14 @@ func (c *cluster) refusesInit() {
 
 	c.run("n1", "crm_attribute --name stonith-enabled --update false")
 	c.refused("n1", initDebian, "fencing is off")
-	c.run("n1", "crm_attribute --name stonith-enabled --update true; echo 'host mistake' >>/etc/postgresql/$V/main/pg_hba.conf")
+	c.run("n1", "crm_attribute --name stonith-enabled --update true; echo 'host mistake' "+
+		">>/etc/postgresql/$V/main/pg_hba.conf")
 	c.refused("n1", initDebian, "would not start again")
-	c.run("n1", `sed -i /mistake/d /etc/postgresql/$V/main/pg_hba.conf; sql "alter system set synchronous_standby_names = 'other'"`)
+	c.run("n1", `sed -i /mistake/d /etc/postgresql/$V/main/pg_hba.conf; sql "alter system set `+
+		`synchronous_standby_names = 'other'"`)
 	c.refused("n1", initDebian, "--sync off")
-	c.run("n1", `sql "alter system reset synchronous_standby_names"; sql "alter system set shared_preload_libraries = missing"`)
+	c.run("n1", `sql "alter system reset synchronous_standby_names"; sql "alter system set shared_preload_libraries `+
+		`= missing"`)
 	said, _ := c.try("n1", initDebian)
 	assert.Regexp(c.t, `failed at step \d+, check that .*"missing"`, said)
 	c.run("n1", `sql "alter system reset shared_preload_libraries"`) // so it still runs
@@ -139,9 +149,11 @@ func (c *cluster) joinsOnlyIfToldToDiscard(node string) {
 	c.refused(node, "pgsqlms join --yes", "an instance with user data")
 	c.run(node, "touch /srv/space/own")
 	c.refused(node, "pgsqlms join --yes --discard-data", "/srv/space is not empty")
-	c.run(node, "rm /srv/space/own; cd /etc/postgresql/$V/main; install -d -o postgres own.d; echo 'fsync = off' >own.d/z.conf")
+	c.run(node, "rm /srv/space/own; cd /etc/postgresql/$V/main; install -d -o postgres own.d; echo 'fsync = off' "+
+		">own.d/z.conf")
 	c.refused(node, "pgsqlms join --yes --discard-data", "own.d/z.conf")
-	assert.Contains(c.t, c.run(node, "rm /etc/postgresql/$V/main/own.d/z.conf; pgsqlms join --yes --discard-data"), "compare the settings")
+	assert.Contains(c.t, c.run(node, "rm /etc/postgresql/$V/main/own.d/z.conf; pgsqlms join --yes --discard-data"),
+		"compare the settings")
 	assert.Equal(c.t, "streaming", c.run(node, `sql "select status from pg_stat_wal_receiver"`))
 }
 
@@ -163,7 +175,9 @@ func (c *cluster) keepsItsSecrets() {
 	password := c.run("n1", "sed -n 's/.*:pgsqlms_replicator://p' /var/lib/postgresql/.pgpass")
 	require.Len(c.t, password, 64)
 	for _, n := range c.Nodes() {
-		assert.Empty(c.t, c.run(n.Name, "grep -rlF -e "+password+" -e 'SCRAM-SHA-256$' /var/log /var/lib/pacemaker /var/lib/pgsqlms /etc/postgresql /tmp/join.out -s || true"))
+		assert.Empty(c.t,
+			c.run(n.Name, "grep -rlF -e "+password+" -e 'SCRAM-SHA-256$' /var/log /var/lib/pacemaker "+
+				"/var/lib/pgsqlms /etc/postgresql /tmp/join.out -s || true"))
 	}
 	asRole := `runuser -u postgres -- psql -qAt -h n3 -U pgsqlms_replicator postgres -c `
 	assert.Equal(c.t, "off", c.run("n1", asRole+`"show is_superuser"`))

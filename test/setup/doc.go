@@ -1,2 +1,3 @@
-// Package setup tests `pgsqlms init` and `pgsqlms join` on a real cluster. Package pages types the quick start on hosts with systemd.
+// Package setup tests `pgsqlms init` and `pgsqlms join` on a real cluster. Package pages types the quick start on hosts
+// with systemd.
 package setup

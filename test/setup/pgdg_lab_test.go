@@ -10,8 +10,8 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// A new instance at the paths of the PGDG's packages, behind which are Debian's programs. There is no virtual IP and no key of
-// Corosync, and one node has a standby already.
+// A new instance at the paths of the PGDG's packages, behind which are Debian's programs. There is no virtual IP and no
+// key of Corosync, and one node has a standby already.
 func TestPGDGWithoutAnInstance(t *testing.T) {
 	c := newCluster(t, lab.Config{NoResources: true})
 	for _, n := range c.Nodes() {
@@ -22,20 +22,27 @@ func TestPGDGWithoutAnInstance(t *testing.T) {
 	}
 	const password = " --yes --password-file /root/password"
 	c.refused("n1", "pgsqlms init --yes", "add --password-file")
-	c.run("n1", "pgsqlms init --dry-run --password-file /root/password --resource second | sed -n '/^cibadmin/,/^END/p' >/srv/shared/first.sh")
-	c.run("n2", "pgsqlms init --dry-run --password-file /root/password --resource second | sed -n '/^cibadmin/,/^END/p' >/srv/shared/second.sh")
-	said, code := c.try("n2", "cibadmin --query >/tmp/cib.xml; export CIB_file=/tmp/cib.xml; sh /srv/shared/first.sh; echo first; sh /srv/shared/second.sh >/dev/null")
+	c.run("n1", "pgsqlms init --dry-run --password-file /root/password --resource second | sed -n "+
+		"'/^cibadmin/,/^END/p' >/srv/shared/first.sh")
+	c.run("n2", "pgsqlms init --dry-run --password-file /root/password --resource second | sed -n "+
+		"'/^cibadmin/,/^END/p' >/srv/shared/second.sh")
+	said, code := c.try("n2", "cibadmin --query >/tmp/cib.xml; export CIB_file=/tmp/cib.xml; sh "+
+		"/srv/shared/first.sh; echo first; sh /srv/shared/second.sh >/dev/null")
 	assert.NotZero(t, code, "of two nodes that run init at once, the second is refused")
 	assert.Regexp(t, "^first .*schema", said)
 
-	c.continuesAfterAFailedStart("LANG=xx_XX.UTF-8 pgsqlms init --sync strict --no-slots --repair off --clients 10.77.0.200/32" + password)
+	c.continuesAfterAFailedStart(
+		"LANG=xx_XX.UTF-8 pgsqlms init --sync strict --no-slots --repair off --clients 10.77.0.200/32" + password)
 	assert.Equal(t, "on|UTF8|/var/lib/pgsql/"+c.run("n1", "echo $V")+"/data",
-		c.run("n1", `sql "select current_setting('data_checksums'), current_setting('server_encoding'), current_setting('data_directory')"`))
+		c.run("n1", `sql "select current_setting('data_checksums'), current_setting('server_encoding'), `+
+			`current_setting('data_directory')"`))
 	assert.NotRegexp(t, `"(slots|repair|repair_in_place)"`, c.run("n1", "cibadmin --query --scope resources"))
 
-	c.refused("n2", "echo wrong >/root/wrong; pgsqlms join --yes --password-file /root/wrong", "password authentication failed")
+	c.refused("n2", "echo wrong >/root/wrong; pgsqlms join --yes --password-file /root/wrong",
+		"password authentication failed")
 	// n2 is a reporting standby, and is declared as one before it joins.
-	c.run("n1", "pcs constraint location pgsqld-clone rule role=Promoted score=-INFINITY '#uname' eq n2; pcs node attribute n2 pgsqld-nosync=true")
+	c.run("n1", "pcs constraint location pgsqld-clone rule role=Promoted score=-INFINITY '#uname' eq n2; pcs node "+
+		"attribute n2 pgsqld-nosync=true")
 	c.run("n2", "pgsqlms join"+password)
 	c.await("n2", "pgsqlms status | grep 'never the primary'")
 	c.run("n3", `PGPASSWORD=$(cat /root/password) runuser -u postgres -- pg_basebackup -R -c fast -h n1 -U pgsqlms_replicator -D /var/lib/pgsql/$V/data
@@ -47,7 +54,10 @@ func TestPGDGWithoutAnInstance(t *testing.T) {
 
 	c.run("n1", "crm_resource --meta -r pgsqld-clone -p target-role -v Stopped; crm_resource --wait")
 	c.refused("n1", "pgsqlms join --yes", "no other node is the only primary")
-	assert.Contains(t, c.run("n1", "sed -i '/^# BEGIN pgsqlms/,/^# END/d' /var/lib/pgsql/$V/data/postgresql.conf; pgsqlms join --dry-run"), "restore listen_addresses")
+	assert.Contains(t,
+		c.run("n1",
+			"sed -i '/^# BEGIN pgsqlms/,/^# END/d' /var/lib/pgsql/$V/data/postgresql.conf; pgsqlms join --dry-run"),
+		"restore listen_addresses")
 }
 
 // continuesAfterAFailedStart has Pacemaker's first start of the instance leave it shut down as a standby, and fail.

@@ -12,11 +12,13 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// The rows of an unlogged table last as long as the same node is the primary, and the plans name the table before that ends.
+// The rows of an unlogged table last as long as the same node is the primary, and the plans name the table before that
+// ends.
 func TestUnloggedTable(t *testing.T) {
 	c := newCluster(t, lab.Config{NoResources: true})
 	for _, n := range c.Nodes() {
-		c.run(n.Name, `rm -rf /etc/postgresql/$V /var/lib/postgresql/$V; echo 0123456789abcdefghij >/etc/corosync/authkey`)
+		c.run(n.Name,
+			`rm -rf /etc/postgresql/$V /var/lib/postgresql/$V; echo 0123456789abcdefghij >/etc/corosync/authkey`)
 	}
 	const inApp, named = "runuser -u postgres -- psql -qAt -d app -c ", `"app.public.import"`
 	c.run("n1", `pg_createcluster --locale C.UTF-8 $V main --start -- --no-sync; sql "create database app"
@@ -24,7 +26,8 @@ func TestUnloggedTable(t *testing.T) {
 	requireRows := func(rows, after string) {
 		t.Helper()
 		c.await("n1", "pgsqlms status")
-		require.Equal(t, rows, c.run("n1", inApp+`"set enable_seqscan = off; select count(*) from import where n > 0"`), "after "+after)
+		require.Equal(t, rows, c.run("n1", inApp+`"set enable_seqscan = off; select count(*) from import where n > 0"`),
+			"after "+after)
 		t.Logf("%s rows after %s", rows, after)
 	}
 
@@ -58,7 +61,8 @@ func TestUnloggedTable(t *testing.T) {
 // setTargetRole does what pcs resource disable and enable do, and waits for Pacemaker.
 func (c *cluster) setTargetRole(role string) {
 	c.t.Helper()
-	c.run("n1", "crm_resource --resource pgsqld-clone --meta --set-parameter target-role --parameter-value "+role+"; crm_resource --wait")
+	c.run("n1", "crm_resource --resource pgsqld-clone --meta --set-parameter target-role --parameter-value "+role+
+		"; crm_resource --wait")
 }
 
 // restartClusters stops Pacemaker and Corosync on all nodes at once, and then starts them again.

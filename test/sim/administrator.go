@@ -14,7 +14,8 @@ import (
 	"pgsqlms/test/sim/machine"
 )
 
-// This file has an administrator's work: that which a plan orders as if it were a fault, and the repairs that need a person.
+// This file has an administrator's work: that which a plan orders as if it were a fault, and the repairs that need a
+// person.
 
 // console returns a node at which a command is typed: the DC, or else any on which Pacemaker runs, or else the first.
 func (c *cluster) console() *machine.Node {
@@ -67,16 +68,16 @@ func (c *cluster) attend() {
 			// A rejoin refuses without a primary. The status then says to delete its constraint (diagnosis.Removal).
 			c.pacemaker.Unban(dc, crm.RejoinID(c.clone, n.Name))
 		case !n.server.running() && c.pacemaker.FailCount(dc, n.Node) > 0:
-			// An automatic repair that only waits is no reason to stand by. The status asks to start a node for which an election
-			// waits, and a refused rejoin names this command.
+			// An automatic repair that only waits is no reason to stand by. The status asks to start a node for which
+			// an election waits, and a refused rejoin names this command.
 			n.Notef("the administrator cleans up the failures")
 			c.pacemaker.Cleanup(dc, n.Node)
 		}
 	}
 }
 
-// attendDiverged rejoins a node, unless an automatic repair does. If the primary has outlived its fencing and a successor, the node may
-// hold acknowledged commits, and the primary is switched off instead.
+// attendDiverged rejoins a node, unless an automatic repair does. If the primary has outlived its fencing and a
+// successor, the node may hold acknowledged commits, and the primary is switched off instead.
 func (c *cluster) attendDiverged(n, primary *node) {
 	switch {
 	case primary.liedAt > primary.promotedAt && c.ledger.current.node != primary:
@@ -93,15 +94,16 @@ func (c *cluster) canBeAttended(n *node) bool {
 	return !n.rejoins() && n.Running() && c.pacemaker.IsUp(n.Node) && n.harms <= 0
 }
 
-// shutdownHangs reports whether an idle Pacemaker has not left a node that is wanted back. It cannot stop the virtual IP before the next
-// promotion, which may need that node.
+// shutdownHangs reports whether an idle Pacemaker has not left a node that is wanted back. It cannot stop the virtual
+// IP before the next promotion, which may need that node.
 func (c *cluster) shutdownHangs(n *node) bool {
 	return c.pacemaker.ShutsDown(n.Node) && n.heldStopped == 0 && c.primary() == nil
 }
 
 // rejoinBlocksElection reports whether an election waits for a node that the constraint of a rejoin keeps stopped.
 func (c *cluster) rejoinBlocksElection(n *node) bool {
-	return c.primary() == nil && c.hasConstraint(crm.RejoinID(c.clone, n.Name)) && c.awaits(func(other *node) bool { return other == n })
+	return c.primary() == nil && c.hasConstraint(crm.RejoinID(c.clone, n.Name)) &&
+		c.awaits(func(other *node) bool { return other == n })
 }
 
 func (n *node) runs(process string) bool {
@@ -110,19 +112,23 @@ func (n *node) runs(process string) bool {
 
 // rejoins reports whether the administrator's command or an automatic repair is at work on the node.
 func (n *node) rejoins() bool {
-	return n.runs(rejoinProcess) || slices.ContainsFunc(n.host.Locks(), func(l host.Lock) bool { return l.File == rejoinLock })
+	return n.runs(rejoinProcess) || slices.ContainsFunc(n.host.Locks(), func(l host.Lock) bool {
+		return l.File == rejoinLock
+	})
 }
 
 // needsRejoin reports whether pgsqlms status would advise that command.
 func (c *cluster) needsRejoin(n, primary *node) bool {
-	lost := c.postgres.IsOtherSystem(n.Node) || c.postgres.Diverged(n.Node, primary.Node) || c.postgres.LacksWAL(n.Node, primary.Node)
+	lost := c.postgres.IsOtherSystem(n.Node) || c.postgres.Diverged(n.Node, primary.Node) ||
+		c.postgres.LacksWAL(n.Node, primary.Node)
 	return lost || c.postgres.NeedsLostWAL(n.Node, primary.Node) || c.failsForDamage(n) || c.rejoinUnfinished(n)
 }
 
-// needsPerson reports whether an automatic repair may leave a node alone: a rejoin is unfinished, no history shows its divergence,
-// it has another database, or it needs a clone.
+// needsPerson reports whether an automatic repair may leave a node alone: a rejoin is unfinished, no history shows its
+// divergence, it has another database, or it needs a clone.
 func (c *cluster) needsPerson(n, primary *node) bool {
-	return c.rejoinUnfinished(n) || c.hidesDivergence(n, primary) || c.postgres.IsOtherSystem(n.Node) || c.postgres.NeedsClone(n.Node, primary.Node)
+	return c.rejoinUnfinished(n) || c.hidesDivergence(n, primary) || c.postgres.IsOtherSystem(n.Node) ||
+		c.postgres.NeedsClone(n.Node, primary.Node)
 }
 
 func (c *cluster) rejoinUnfinished(n *node) bool {
@@ -138,8 +144,9 @@ func (c *cluster) hasConstraint(id string) bool {
 	return false
 }
 
-// restoreSetup starts Pacemaker where it has ended by itself, and takes back what the administrator has set and no longer
-// wants: that may have failed, or an older CIB may have brought it back. Without an administrator, the agents remove the constraints.
+// restoreSetup starts Pacemaker where it has ended by itself, and takes back what the administrator has set and no
+// longer wants: that may have failed, or an older CIB may have brought it back. Without an administrator, the agents
+// remove the constraints.
 func (c *cluster) restoreSetup() {
 	for _, n := range c.nodes {
 		if n.Running() && n.heldStopped == 0 && !c.pacemaker.IsUp(n.Node) {
@@ -191,12 +198,15 @@ func (i *injection) await(done func() bool, then func()) {
 	look()
 }
 
-// constrain plays a command that creates a constraint and removes it when done. It ends with the node on which it was typed, and
-// leaves the constraint to the agents then. end is told which of the two has happened.
-func (i *injection) constrain(note crm.CommandNote, on *machine.Node, create func() bool, done func() bool, end func(lost bool)) bool {
+// constrain plays a command that creates a constraint and removes it when done. It ends with the node on which it was
+// typed, and leaves the constraint to the agents then. end is told which of the two has happened.
+func (i *injection) constrain(
+	note crm.CommandNote, on *machine.Node, create func() bool, done func() bool, end func(lost bool),
+) bool {
 	boots := on.Boots()
 	note.Node = on.Name
-	if !i.pacemaker.SetPrivate(on, on, note.Name(), note.String()) || !i.pacemaker.SetProperty(on, note.Name(), note.String()) || !create() {
+	if !i.pacemaker.SetPrivate(on, on, note.Name(), note.String()) ||
+		!i.pacemaker.SetProperty(on, note.Name(), note.String()) || !create() {
 		return false
 	}
 	lost := func() bool { return !on.On() || on.Boots() != boots }
@@ -260,8 +270,8 @@ func standbyMode(i *injection) func() {
 	}
 }
 
-// maintenance is not begun while the cluster is being stopped on a node, nor is that stopped during maintenance: PostgreSQL would run
-// on there, unknown to Pacemaker.
+// maintenance is not begun while the cluster is being stopped on a node, nor is that stopped during maintenance:
+// PostgreSQL would run on there, unknown to Pacemaker.
 func maintenance(i *injection) func() {
 	if slices.ContainsFunc(i.nodes, func(n *node) bool { return n.heldStopped > 0 }) {
 		return nil
@@ -279,7 +289,8 @@ func maintenance(i *injection) func() {
 func restart(i *injection) func() {
 	n := i.node
 	if n == i.primary() {
-		i.postgres.AlterSystem(n.Node, "max_connections", strconv.Itoa(100-i.result.Injected)) // the agent restarts only for a smaller one
+		// the agent restarts only for a smaller one
+		i.postgres.AlterSystem(n.Node, "max_connections", strconv.Itoa(100-i.result.Injected))
 		n.Start("pgsqlms restart", func(p *machine.Process) int {
 			if report, err := i.postgres.Open(p)(pg.Config{}).Report(p.Context()); err == nil {
 				request := fmt.Sprintf("%d@%d", report.Started.UnixMicro(), n.Now().Unix())
@@ -290,7 +301,9 @@ func restart(i *injection) func() {
 		return nil
 	}
 	on := i.console()
-	note := crm.CommandNote{Constraint: crm.RestartBanID(i.clone, n.Name), On: n.Name, Until: on.Now().Add(2 * commandWait)}
+	note := crm.CommandNote{
+		Constraint: crm.RestartBanID(i.clone, n.Name), On: n.Name, Until: on.Now().Add(2 * commandWait),
+	}
 	ban := func() bool { return i.pacemaker.Ban(on, note.Constraint, n.Node, note.Until) }
 	i.constrain(note, on, ban, func() bool { return !n.server.running() && i.pacemaker.Idle() }, func(bool) {})
 	return nil
@@ -315,7 +328,9 @@ func coldStart(i *injection) func() {
 	for _, n := range i.nodes {
 		n.heldStopped++
 		n.askedToHandOver = true
-		i.world.After(i.random.Between(0, machine.Pick(i.random, 0, 3*time.Second)), func() { i.pacemaker.StopCluster(n.Node) })
+		i.world.After(i.random.Between(0, machine.Pick(i.random, 0, 3*time.Second)), func() {
+			i.pacemaker.StopCluster(n.Node)
+		})
 	}
 	return func() { i.oneByOne(i.startAgain) }
 }

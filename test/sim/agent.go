@@ -24,7 +24,8 @@ func (c *cluster) system(p *machine.Process) system.System {
 func (c *cluster) runAction(p *machine.Process, action string, environ []string, stderr io.Writer) int {
 	c.noteAction(c.of(p.Node), action, environ)
 	return int(agent.RunOn(p.Context(), c.system(p), agent.Process{
-		Args: []string{action}, Environ: environ, Stdout: io.Discard, Stderr: agentLog{c, p, stderr}, Started: c.world.Now(), Version: "simulated",
+		Args: []string{action}, Environ: environ, Stdout: io.Discard, Stderr: agentLog{c, p, stderr},
+		Started: c.world.Now(), Version: "simulated",
 	}))
 }
 
@@ -89,7 +90,8 @@ func (l agentLog) Write(line []byte) (int, error) {
 	return l.next.Write(line)
 }
 
-// checkAction sees the result of each action. It reports a recurring monitor that fails, and so has PostgreSQL stopped, although that was healthy all along.
+// checkAction sees the result of each action. It reports a recurring monitor that fails, and so has PostgreSQL stopped,
+// although that was healthy all along.
 func (c *cluster) checkAction(r pacemaker.Result) {
 	if r.Task == scheduler.Stop && r.Code == ocf.Success && !r.Killed {
 		c.of(r.Node).saidStopped = true
@@ -112,11 +114,13 @@ func (c *cluster) checkAction(r pacemaker.Result) {
 	}
 	n := c.of(r.Node)
 	if n.wasHealthy && !c.harmed(n) && !c.excusesFailure(n, r) {
-		c.violate(HealthyStopped, "the monitor on %s has ended with %d after %s: %s", n.Name, r.Code, r.Took.Round(time.Millisecond), r.Reason)
+		c.violate(HealthyStopped, "the monitor on %s has ended with %d after %s: %s", n.Name, r.Code,
+			r.Took.Round(time.Millisecond), r.Reason)
 	}
 }
 
-// healthy reports whether a node's PostgreSQL is the primary, or streams from it and has no other WAL. At a standby site it answers.
+// healthy reports whether a node's PostgreSQL is the primary, or streams from it and has no other WAL. At a standby
+// site it answers.
 func (c *cluster) healthy(n *node) bool {
 	if c.harmed(n) {
 		return false
@@ -128,24 +132,29 @@ func (c *cluster) healthy(n *node) bool {
 	if primary == nil || n == primary {
 		return primary != nil
 	}
-	follows := c.streamsFrom(n, primary) && !c.postgres.RepeatsEndOfTimeline(n.Node) || c.postgres.AwaitsDelay(n.Node) && n.server.answers()
+	follows := c.streamsFrom(n, primary) && !c.postgres.RepeatsEndOfTimeline(n.Node) ||
+		c.postgres.AwaitsDelay(n.Node) && n.server.answers()
 	return follows && !c.postgres.Diverged(n.Node, primary.Node)
 }
 
-// yieldsToRecord reports whether a primary has acknowledged nothing with synchronous replication, and the record now names another.
-// The nodes that it waited for were enough for an election of their own, and have brought a later record.
+// yieldsToRecord reports whether a primary has acknowledged nothing with synchronous replication, and the record now
+// names another. The nodes that it waited for were enough for an election of their own, and have brought a later
+// record.
 func (c *cluster) yieldsToRecord(n *node) bool {
-	if !c.plan.Setup.synchronous() || c.ledger.current.node == n && c.ledger.current.timeline == c.postgres.End(n.Node).Timeline {
+	if !c.plan.Setup.synchronous() ||
+		c.ledger.current.node == n && c.ledger.current.timeline == c.postgres.End(n.Node).Timeline {
 		return false
 	}
 	r, err := c.recordOn(n.Node)
 	return err == nil && r.LastToldToPromote() != n.Name && r.Serial >= n.promotedBy
 }
 
-// harmedFor is how long after a fault of PostgreSQL or of its node a monitor may fail for it: the agent waits for three monitors.
+// harmedFor is how long after a fault of PostgreSQL or of its node a monitor may fail for it: the agent waits for three
+// monitors.
 const harmedFor = 90 * time.Second
 
 // harmed reports whether PostgreSQL itself, its storage or the whole node has had a fault lately.
 func (c *cluster) harmed(n *node) bool {
-	return n.harms > 0 || n.liedAt != never || n.harmEnded != never && c.world.Elapsed()-n.harmEnded < c.atLeastMonitors(harmedFor, 5)
+	return n.harms > 0 || n.liedAt != never ||
+		n.harmEnded != never && c.world.Elapsed()-n.harmEnded < c.atLeastMonitors(harmedFor, 5)
 }

@@ -8,11 +8,11 @@ import (
 	"pgsqlms/test/sim/machine"
 )
 
-// This file checks that a restore without options finds the latest timeline. PostgreSQL asks the archive for one history file after the
-// other, and takes the last one before a gap.
+// This file checks that a restore without options finds the latest timeline. PostgreSQL asks the archive for one
+// history file after the other, and takes the last one before a gap.
 
-// archiveWait bounds the wait for the history files, once all nodes stream. A monitor looks at the archive once a minute, and an archive
-// that refuses a file takes some seconds for that.
+// archiveWait bounds the wait for the history files, once all nodes stream. A monitor looks at the archive once a
+// minute, and an archive that refuses a file takes some seconds for that.
 const archiveWait = 5 * time.Minute
 
 // withArchive gives most setups an archive, as most production clusters have one.
@@ -49,7 +49,8 @@ func (c *cluster) archiveGap() string {
 	if latest.Same(want) {
 		return ""
 	}
-	return fmt.Sprintf("it ends at timeline %d with the ancestors %v, expected %d with %v", latest.Timeline, latest.Ancestors, want.Timeline, want.Ancestors)
+	return fmt.Sprintf("it ends at timeline %d with the ancestors %v, expected %d with %v", latest.Timeline,
+		latest.Ancestors, want.Timeline, want.Ancestors)
 }
 
 // checkPlaceholders checks that no such search ends at a placeholder, with which a standby does not start.

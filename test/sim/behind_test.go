@@ -20,8 +20,8 @@ const (
 	slowRate = 2 << 20
 )
 
-// lastStandbyIsBehind has the ways in which commits come to wait for a standby that is far behind. Each begins with a primary that
-// writes, and ends with the fault.
+// lastStandbyIsBehind has the ways in which commits come to wait for a standby that is far behind. Each begins with a
+// primary that writes, and ends with the fault.
 var lastStandbyIsBehind = map[string]struct {
 	nodes int
 	play  func(c *cluster, primary, slow *node)
@@ -136,7 +136,9 @@ func TestStrictKeepsAStandbyThatIsFarBehind(t *testing.T) {
 			c.writeBacklog()
 			old.lose()
 			c.world.Run(time.Minute)
-			assert.True(t, c.recordIs(func(r *election.Record) bool { return r.Node != old.Name && r.WaitsFor(slow.Name) })(), name)
+			assert.True(t, c.recordIs(func(r *election.Record) bool {
+				return r.Node != old.Name && r.WaitsFor(slow.Name)
+			})(), name)
 		})
 	}
 }
@@ -150,7 +152,8 @@ func startStrict(nodes int) *cluster {
 	return c
 }
 
-// The primary is lost while it goes on alone, or afterwards. All other nodes run, and none of them has the last commits.
+// The primary is lost while it goes on alone, or afterwards. All other nodes run, and none of them has the last
+// commits.
 func TestAStandbyThatWasLeftBehindIsNotPromotedWithLess(t *testing.T) {
 	t.Parallel()
 	for name, behind := range lastStandbyIsBehind {

@@ -32,7 +32,9 @@ func (c *cluster) startCascades() {
 	for i, upstream := range c.plan.Setup.Upstreams {
 		c.pacemaker.SetPermanent(c.console(), c.nodes[i].Node, topology.Upstream.Of(c.resource), upstream)
 	}
-	if limit := c.atLeastMonitors(startWait, 6); !c.pollUntil(limit, func() bool { return c.allStream() && c.allCascade() }) {
+	if limit := c.atLeastMonitors(startWait, 6); !c.pollUntil(limit, func() bool {
+		return c.allStream() && c.allCascade()
+	}) {
 		c.violate(NotRecovered, "the standbys have not taken their upstreams within %s: %s", limit, c.describe())
 	}
 }
@@ -55,13 +57,15 @@ func (c *cluster) upstreamOf(n *node) *machine.Node {
 	return c.world.Node(upstreams[n.Index])
 }
 
-// streamsFrom reports whether a node gets the WAL of source, directly or by way of the upstreams that the administrator has named.
+// streamsFrom reports whether a node gets the WAL of source, directly or by way of the upstreams that the administrator
+// has named.
 func (c *cluster) streamsFrom(n, source *node) bool {
 	from := n.server.streamsFrom()
 	return from == source.Node || from != nil && from == c.upstreamOf(n) && c.streamsFrom(c.of(from), source)
 }
 
-// allCascade reports whether each standby that has an upstream streams from it. If commits wait for several standbys, it may not.
+// allCascade reports whether each standby that has an upstream streams from it. If commits wait for several standbys,
+// it may not.
 func (c *cluster) allCascade() bool {
 	s, primary := c.plan.Setup, c.primary()
 	if list, _ := election.ParseSyncSpec(s.List + s.SyncStandbys); list.Need > 1 {
@@ -69,20 +73,22 @@ func (c *cluster) allCascade() bool {
 	}
 	return !slices.ContainsFunc(c.nodes, func(n *node) bool {
 		upstream := c.upstreamOf(n)
-		return n != primary && upstream != nil && n.server.streamsFrom() != upstream && c.mustCascade(n, c.of(upstream), primary)
+		return n != primary && upstream != nil && n.server.streamsFrom() != upstream &&
+			c.mustCascade(n, c.of(upstream), primary)
 	})
 }
 
-// mustCascade reports whether a standby's upstream has data, and commits can do without the standby: an ordinary one stands in, which
-// is that upstream or has none.
+// mustCascade reports whether a standby's upstream has data, and commits can do without the standby: an ordinary one
+// stands in, which is that upstream or has none.
 func (c *cluster) mustCascade(n, upstream, primary *node) bool {
 	s := c.plan.Setup
 	if c.onlyVotes(n) || c.onlyVotes(upstream) {
 		return false
 	}
-	return !s.synchronous() || upstream == primary || s.Unequal == Unequal{} || slices.ContainsFunc(c.others(n), func(other *node) bool {
-		theirs := c.upstreamOf(other)
-		return other != primary && !c.onlyVotes(other) && !c.isDelayed(other) && other.Name != s.Unequal.NoSync &&
-			(other == upstream || theirs == nil || theirs == primary.Node)
-	})
+	return !s.synchronous() || upstream == primary || s.Unequal == Unequal{} ||
+		slices.ContainsFunc(c.others(n), func(other *node) bool {
+			theirs := c.upstreamOf(other)
+			return other != primary && !c.onlyVotes(other) && !c.isDelayed(other) && other.Name != s.Unequal.NoSync &&
+				(other == upstream || theirs == nil || theirs == primary.Node)
+		})
 }

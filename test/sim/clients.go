@@ -8,7 +8,8 @@ import (
 // connections is how many commits of one client can wait at a time.
 const connections = 4
 
-// client writes at one node's own address, whenever that takes writes. So it finds every primary, also one without the virtual IP.
+// client writes at one node's own address, whenever that takes writes. So it finds every primary, also one without the
+// virtual IP.
 type client struct {
 	cluster *cluster
 	node    *node

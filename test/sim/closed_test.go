@@ -13,8 +13,8 @@ import (
 	"pgsqlms/test/sim/machine"
 )
 
-// The primary crashes with damaged WAL, and only n3 has the last commits. It is closed, and may not be the primary. The election
-// waits for two minutes without further attempts, until the administrator follows the advice.
+// The primary crashes with damaged WAL, and only n3 has the last commits. It is closed, and may not be the primary. The
+// election waits for two minutes without further attempts, until the administrator follows the advice.
 func TestACalmWaitForAClosedStandby(t *testing.T) {
 	t.Parallel()
 	for remedy, change := range map[string]func(*Setup){
@@ -70,8 +70,8 @@ func TestACandidateStepsBackWhileItsRestartReplays(t *testing.T) {
 	}))
 }
 
-// pg_rewind takes the source's insert LSN for the minimum recovery point. If the source never flushes that WAL, the rewound data cannot
-// become consistent on any later timeline.
+// pg_rewind takes the source's insert LSN for the minimum recovery point. If the source never flushes that WAL, the
+// rewound data cannot become consistent on any later timeline.
 func TestANodeComesBackWhoseRewindNeedsLostWAL(t *testing.T) {
 	t.Parallel()
 	for name, setup := range map[string]Setup{

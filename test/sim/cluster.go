@@ -101,7 +101,9 @@ func Play(t *testing.T, plan Plan, detail Detail) (result Result) {
 	synctest.Test(t, func(*testing.T) {
 		c := newCluster(plan, detail)
 		defer c.world.Close()
-		for _, phase := range []func(){c.start, c.injectAll, c.promoteSite, c.expectPrimary, c.expectConsumer, c.expectRecovery, c.expectArchive} {
+		for _, phase := range []func(){
+			c.start, c.injectAll, c.promoteSite, c.expectPrimary, c.expectConsumer, c.expectRecovery, c.expectArchive,
+		} {
 			if c.result.Violation == nil {
 				phase()
 			}
@@ -127,7 +129,9 @@ func newCluster(plan Plan, detail Detail) *cluster {
 		IsOn:     postgres.IsOn,
 	})
 	for i, n := range w.Nodes {
-		c.nodes = append(c.nodes, &node{Node: n, host: hosts[i], server: server{c.postgres, n}, exposure: newExposure(len(w.Nodes))})
+		c.nodes = append(c.nodes, &node{
+			Node: n, host: hosts[i], server: server{c.postgres, n}, exposure: newExposure(len(w.Nodes)),
+		})
 	}
 	c.declareUnequal()
 	w.Watch(c.watchExposure)
@@ -136,15 +140,19 @@ func newCluster(plan Plan, detail Detail) *cluster {
 
 func (c *cluster) postgresConfig() postgres.Config {
 	s := c.plan.Setup
-	config := postgres.Config{SynchronousStandbyNames: func(*machine.Node) string { return s.List }, Archive: s.Archive, Outsider: s.Outsider}
-	config.LongTransactions, config.BusyRewinds, config.ArchiveRefusesCopies = s.LongTransactions, s.BusyRewinds, s.ArchiveRefuses
+	config := postgres.Config{
+		SynchronousStandbyNames: func(*machine.Node) string { return s.List }, Archive: s.Archive, Outsider: s.Outsider,
+	}
+	config.LongTransactions, config.BusyRewinds, config.ArchiveRefusesCopies = s.LongTransactions, s.BusyRewinds,
+		s.ArchiveRefuses
 	if config.KeptHosts = s.KeptHosts; s.streamsThroughAddress() {
 		config.VIP = c.addressFrom
 	}
 	return config
 }
 
-// addressFrom returns the node that another one reaches at the virtual IP. Of several that have it, that is the last to announce it.
+// addressFrom returns the node that another one reaches at the virtual IP. Of several that have it, that is the last to
+// announce it.
 func (c *cluster) addressFrom(from *machine.Node) *machine.Node {
 	var found *machine.Node
 	for _, n := range c.nodes {
@@ -162,7 +170,8 @@ func (c *cluster) pacemakerConfig() pacemaker.Config {
 	for _, p := range s.parameters() {
 		config.Params[p[0]] = p[1]
 	}
-	config.PromotedInterval, config.UnpromotedInterval, config.VirtualIP = s.PrimaryMonitor, s.StandbyMonitor, !s.HostList
+	config.PromotedInterval, config.UnpromotedInterval, config.VirtualIP = s.PrimaryMonitor,
+		s.StandbyMonitor, !s.HostList
 	if s.NoQuorumFreeze {
 		config.NoQuorumPolicy = crm.NoQuorumFreeze
 	}
@@ -171,7 +180,8 @@ func (c *cluster) pacemakerConfig() pacemaker.Config {
 	reboots := c.world.Rand("reboots")
 	const slowestBoot = 20 * time.Second
 	fastestBoot := 3 * time.Second
-	if config.Watchdog = s.Watchdog; s.Watchdog { // the quick start has a faster machine wait until its fencing has ended
+	if config.Watchdog = s.Watchdog; s.Watchdog {
+		// the quick start has a faster machine wait until its fencing has ended
 		fastestBoot = slowestBoot - time.Second
 	}
 	config.PowerCycle = func(n *machine.Node) { c.fence(c.of(n), reboots.Between(fastestBoot, slowestBoot)) }
@@ -260,7 +270,8 @@ type parsedRecord struct {
 	err    error
 }
 
-// recordOn returns the record in a node's CIB, which the caller must not change. The checks ask far more often than it is written.
+// recordOn returns the record in a node's CIB, which the caller must not change. The checks ask far more often than it
+// is written.
 func (c *cluster) recordOn(n *machine.Node) (election.Record, error) {
 	if text := c.pacemaker.Record(n); c.lastRecord == nil || c.lastRecord.text != text {
 		record, err := election.ParseRecord(text)
@@ -271,7 +282,9 @@ func (c *cluster) recordOn(n *machine.Node) (election.Record, error) {
 
 // runUntil lets time pass until done, a violation or the limit, and reports whether it was done.
 func (c *cluster) runUntil(limit time.Duration, done func() bool) bool {
-	return c.world.RunUntil(limit, func() bool { return c.result.Violation != nil || done() }) && c.result.Violation == nil
+	return c.world.RunUntil(limit, func() bool {
+		return c.result.Violation != nil || done()
+	}) && c.result.Violation == nil
 }
 
 // wait lets time pass, unless there is a violation.

@@ -30,7 +30,9 @@ var confirmedElsewhere = map[string]func(*Setup){
 		s.Outsider, s.List, s.Ranks.Banned = true, "ANY 1 (n1, n3, "+postgres.OutsiderName+")", []string{"n3"}
 	},
 	"outsider and priority": func(s *Setup) {
-		s.Outsider, s.List, s.Ranks.Priority = true, "ANY 1 (n1, n2, n3, "+postgres.OutsiderName+")", map[string]int{"n2": 1}
+		s.Outsider, s.List, s.Ranks.Priority = true, "ANY 1 (n1, n2, n3, "+postgres.OutsiderName+")", map[string]int{
+			"n2": 1,
+		}
 	},
 }
 
@@ -60,11 +62,13 @@ func interruptedFetch(r *machine.Rand) []Fault {
 	second := machine.Pick(r, PowerLoss, Crash, KillAgent, ReplicationCut, Blackout, ArchiveCut)
 	return []Fault{
 		{When: Trigger{Calm: true}, Kind: behind, Target: Standby, For: 6 * time.Second, Choice: r.Uint64()},
-		{When: Trigger{Delay: 3 * time.Second}, Kind: machine.Pick(r, AbortTransition, Crash), Target: Standby, Choice: r.Uint64()},
+		{When: Trigger{Delay: 3 * time.Second}, Kind: machine.Pick(r, AbortTransition, Crash), Target: Standby,
+			Choice: r.Uint64()},
 		{When: Trigger{Delay: r.Between(0, 3*time.Second)}, Kind: PowerLoss, Target: Primary, For: 2 * time.Minute},
 		{
-			When: Trigger{Process: metadata.Promote, Nth: 1 + r.IntN(45)}, Kind: second, Target: machine.Pick(r, Caller, Standby),
-			For: r.Between(0, 15*time.Second), Choice: r.Uint64(),
+			When: Trigger{Process: metadata.Promote, Nth: 1 + r.IntN(45)}, Kind: second,
+			Target: machine.Pick(r, Caller, Standby),
+			For:    r.Between(0, 15*time.Second), Choice: r.Uint64(),
 		},
 	}
 }

@@ -7,8 +7,8 @@ import (
 	"pgsqlms/test/sim/postgres"
 )
 
-// consumer reads a logical slot with failover=true at one node, whenever that is a primary. With synchronous replication, what
-// it has received must survive like an acknowledged commit.
+// consumer reads a logical slot with failover=true at one node, whenever that is a primary. With synchronous
+// replication, what it has received must survive like an acknowledged commit.
 type consumer struct {
 	cluster *cluster
 	node    *node
@@ -46,8 +46,8 @@ func (co *consumer) tick() {
 	}
 }
 
-// expectConsumer checks, after the faults, that the consumer goes on if commits do, although nodes may still be away. It does not
-// while an outsider stands in for a node.
+// expectConsumer checks, after the faults, that the consumer goes on if commits do, although nodes may still be away.
+// It does not while an outsider stands in for a node.
 func (c *cluster) expectConsumer() {
 	if !c.plan.Setup.LogicalFailover || c.plan.Setup.Outsider && !c.allStream() {
 		return

@@ -9,7 +9,8 @@ import (
 	"pgsqlms/metadata"
 )
 
-// The vote of a node whose WAL was damaged counts again when it has caught up. No monitor has seen that before the handover.
+// The vote of a node whose WAL was damaged counts again when it has caught up. No monitor has seen that before the
+// handover.
 func TestAHandoverToANodeWhoseWALWasDamaged(t *testing.T) {
 	t.Parallel()
 	for seed := range timings(5) {

@@ -7,8 +7,8 @@ import (
 	"pgsqlms/test/sim/machine"
 )
 
-// The faults in this file lose a disk, and put other data in its place. No commit is excused for them: if no node can prove that it has
-// all commits, the election has to wait.
+// The faults in this file lose a disk, and put other data in its place. No commit is excused for them: if no node can
+// prove that it has all commits, the election has to wait.
 
 // The kinds.
 const (
@@ -20,7 +20,8 @@ const (
 
 var diskKinds = []Kind{LostDataDisk, LostDataDisk, LostSystemDisk, LostDisks, ReplacedData}
 
-// addDiskEpisode loses a disk. Mostly it is that of a node which has commits that the others lack, and the primary is lost, too.
+// addDiskEpisode loses a disk. Mostly it is that of a node which has commits that the others lack, and the primary is
+// lost, too.
 func (g *generator) addDiskEpisode() {
 	g.next = Trigger{Calm: true, Delay: g.Between(0, 8*time.Second)}
 	if g.Chance(0.7) {
@@ -60,8 +61,8 @@ func replaceInStandbyMode(i *injection) func() {
 	return end
 }
 
-// replaceData gives the node an empty instance, a base backup or a snapshot. The manual takes a snapshot out of the guarantee if it has
-// all the WAL that the agent on that node knows of.
+// replaceData gives the node an empty instance, a base backup or a snapshot. The manual takes a snapshot out of the
+// guarantee if it has all the WAL that the agent on that node knows of.
 func (i *injection) replaceData() {
 	n, known := i.node, i.node.host.Stored().FlushedLSN
 	if i.fault.Kind == LostDisks {
@@ -100,14 +101,16 @@ func (p *progress) lastLoss() (at time.Duration) {
 	return at
 }
 
-// awaitsLostData reports whether the election waits for a node that has lost a disk or WAL. Only sync_guard=false ends that.
+// awaitsLostData reports whether the election waits for a node that has lost a disk or WAL. Only sync_guard=false ends
+// that.
 func (c *cluster) awaitsLostData() bool {
 	hasRemedy := func(n *node) bool { return c.locksInWAL(c.pacemaker.DC(), n) }
 	return c.primary() == nil && c.awaits(c.mayLackConfirmedWAL) && !slices.ContainsFunc(c.nodes, hasRemedy)
 }
 
-// mayLackConfirmedWAL reports whether a node has lost a disk or cannot read WAL that it has flushed, and has not caught up since.
-// Such WAL lies behind a damaged page, or came from a primary from which the node has diverged although no history shows it.
+// mayLackConfirmedWAL reports whether a node has lost a disk or cannot read WAL that it has flushed, and has not caught
+// up since. Such WAL lies behind a damaged page, or came from a primary from which the node has diverged although no
+// history shows it.
 func (c *cluster) mayLackConfirmedWAL(n *node) bool {
 	hasDiverged := func(other *node) bool { return c.hidesDivergence(n, other) }
 	return n.lostData || n.walHasShrunk && (n.damagedAt != never || slices.ContainsFunc(c.others(n), hasDiverged))

@@ -12,8 +12,8 @@ import (
 	"pgsqlms/metadata"
 )
 
-// One standby lags, the other one loses a disk, and then the primary is lost for two minutes. The election waits for it, and in the end
-// all nodes stream again.
+// One standby lags, the other one loses a disk, and then the primary is lost for two minutes. The election waits for
+// it, and in the end all nodes stream again.
 func TestANodeThatHasLostADiskProvesNothing(t *testing.T) {
 	t.Parallel()
 	var timelines string
@@ -24,8 +24,10 @@ func TestANodeThatHasLostADiskProvesNothing(t *testing.T) {
 				setup.List, setup.Sync = "", metadata.SyncStrict
 			}
 			plan := Plan{Seed: seed, Setup: setup, Faults: []Fault{
-				{When: Trigger{Calm: true, Delay: 10 * time.Second}, Kind: ReplicationCut, Target: Standby, For: 40 * time.Second},
-				{When: Trigger{Delay: 25 * time.Second}, Kind: kind, Target: Furthest, For: 10 * time.Second, Choice: seed},
+				{When: Trigger{Calm: true, Delay: 10 * time.Second}, Kind: ReplicationCut, Target: Standby,
+					For: 40 * time.Second},
+				{When: Trigger{Delay: 25 * time.Second}, Kind: kind, Target: Furthest, For: 10 * time.Second,
+					Choice: seed},
 				{When: Trigger{Delay: 100 * time.Millisecond}, Kind: PowerLoss, Target: Primary, For: 2 * time.Minute},
 				{When: Trigger{Delay: 3 * time.Minute}, Kind: Reconfigure},
 			}}
@@ -48,9 +50,11 @@ func TestANodeWithNewDisksVotesOnceItHasCaughtUp(t *testing.T) {
 	t.Parallel()
 	for seed := range timings(6) {
 		r := Play(t, Plan{Seed: seed, Setup: DefaultSetup(), Faults: []Fault{
-			{When: Trigger{Calm: true, Delay: 30 * time.Second}, Kind: diskKinds[seed%3+1], Target: Standby, For: time.Second, Choice: seed},
+			{When: Trigger{Calm: true, Delay: 30 * time.Second}, Kind: diskKinds[seed%3+1], Target: Standby,
+				For: time.Second, Choice: seed},
 			{When: Trigger{Delay: 30 * time.Second}, Kind: Reconfigure},
-			{When: Trigger{Calm: true, Delay: 10 * time.Second}, Kind: PowerLoss, Target: Primary, For: 2 * time.Minute},
+			{When: Trigger{Calm: true, Delay: 10 * time.Second}, Kind: PowerLoss, Target: Primary,
+				For: 2 * time.Minute},
 			{When: Trigger{Delay: 30 * time.Second}, Kind: Reconfigure},
 		}}, Brief)
 		require.Nil(t, r.Violation, r.Report(reportLines))

@@ -37,13 +37,17 @@ func TestHowLongClientsCannotWrite(t *testing.T) {
 		"standby mode": {fault: Fault{Kind: StandbyMode, For: time.Minute}, most: promotion, moves: true},
 		"crash":        {fault: Fault{Kind: Crash}, least: clientPause, most: promotion},
 		"restart":      {fault: Fault{Kind: Restart}, least: clientPause, most: promotion},
-		"lost node":    {fault: Fault{Kind: PowerLoss, For: time.Minute}, least: time.Second, most: detection + fencing + promotion, moves: true},
-		"stopped postmaster, whose sessions go on": {fault: Fault{Kind: Hang, For: 2 * time.Minute}, least: clientPause, most: promotion},
+		"lost node": {fault: Fault{Kind: PowerLoss, For: time.Minute}, least: time.Second,
+			most: detection + fencing + promotion, moves: true},
+		"stopped postmaster, whose sessions go on": {fault: Fault{Kind: Hang, For: 2 * time.Minute}, least: clientPause,
+			most: promotion},
 		"hanging storage": {
-			fault: Fault{Kind: DataDiskHang, For: 2 * time.Minute}, least: hangs - time.Second, most: hangs + monitor + promotion, moves: true,
+			fault: Fault{Kind: DataDiskHang, For: 2 * time.Minute}, least: hangs - time.Second,
+			most: hangs + monitor + promotion, moves: true,
 		},
 		"the only standby is stopped": {
-			fault: Fault{Kind: StandbyMode, Target: Standby, For: time.Minute}, nodes: 2, sync: metadata.SyncPrefer, most: 2 * time.Second,
+			fault: Fault{Kind: StandbyMode, Target: Standby, For: time.Minute}, nodes: 2, sync: metadata.SyncPrefer,
+			most: 2 * time.Second,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -54,7 +58,8 @@ func TestHowLongClientsCannotWrite(t *testing.T) {
 			for run := range 2 * timings(5) {
 				seed, setup := run/2, []Setup{manual, byInit}[run%2]
 				c.fault.When, c.fault.Choice = Trigger{Calm: true, Delay: 10 * time.Second}, seed
-				pause := Fault{When: Trigger{Delay: 40 * time.Second}, Kind: Reconfigure} // the run ends soon after its last fault
+				// the run ends soon after its last fault
+				pause := Fault{When: Trigger{Delay: 40 * time.Second}, Kind: Reconfigure}
 				r := Play(t, Plan{Seed: seed, Setup: setup, Faults: []Fault{c.fault, pause}}, Brief)
 				require.Nil(t, r.Violation, r.Report(reportLines))
 				assert.True(t, c.least <= r.LongestGap && r.LongestGap <= c.most,
@@ -65,8 +70,8 @@ func TestHowLongClientsCannotWrite(t *testing.T) {
 	}
 }
 
-// The virtual IP of a new primary is started beside its first monitor, which each program would delay. If another monitor follows soon, the
-// first one only reads the record, because the CIB has changed.
+// The virtual IP of a new primary is started beside its first monitor, which each program would delay. If another
+// monitor follows soon, the first one only reads the record, because the CIB has changed.
 func TestTheFirstMonitorOfANewPrimaryLeavesItsWorkToTheNext(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// The candidate refuses its promotion, is restarted, and streams from the old primary again. So does the other standby once it has
-// taken back its vote. Neither may wait for wal_receiver_timeout.
+// The candidate refuses its promotion, is restarted, and streams from the old primary again. So does the other standby
+// once it has taken back its vote. Neither may wait for wal_receiver_timeout.
 func TestAFailoverFollowsSoonWhenAFencedPrimaryLosesPower(t *testing.T) {
 	t.Parallel()
 	setup := DefaultSetup()

@@ -16,8 +16,8 @@ import (
 	"pgsqlms/test/sim/postgres"
 )
 
-// This file has what docs/data-safety.md takes out of the guarantee, as far as the simulator can make it happen. Nothing else is
-// excused. Asynchronous commits never enter the ledger.
+// This file has what docs/data-safety.md takes out of the guarantee, as far as the simulator can make it happen.
+// Nothing else is excused. Asynchronous commits never enter the ledger.
 
 // never is the time of what has not happened.
 const never time.Duration = -1
@@ -28,15 +28,16 @@ type exposure struct {
 	reachableSince []time.Duration // from each node; never while it is not
 	startBegan     time.Duration   // the last start action
 	haltedAt       time.Duration   // its WAL receiver, if that has not been resumed since
-	wentOnBlind    []time.Duration // when it was last started, or resumed after a vote for a good reason, with each node out of reach
-	lastAway       time.Duration   // when it last could not have voted
-	lastOutside    time.Duration   // when it last was no member of a partition with a quorum
-	damagedAt      time.Duration   // its WAL
-	selfRestarted  time.Duration   // PostgreSQL, after the crash of a backend
-	abandoned      bool            // Pacemaker was killed there, and is no member again yet; PostgreSQL may have run on
-	saidStopped    bool            // a stop has reported success since the last start
-	promotedAt     time.Duration   // when PostgreSQL was last told to promote
-	runWasFull     time.Duration   // until when nothing could be written below /run
+	// when it was last started, or resumed after a vote for a good reason, with each node out of reach
+	wentOnBlind   []time.Duration
+	lastAway      time.Duration // when it last could not have voted
+	lastOutside   time.Duration // when it last was no member of a partition with a quorum
+	damagedAt     time.Duration // its WAL
+	selfRestarted time.Duration // PostgreSQL, after the crash of a backend
+	abandoned     bool          // Pacemaker was killed there, and is no member again yet; PostgreSQL may have run on
+	saidStopped   bool          // a stop has reported success since the last start
+	promotedAt    time.Duration // when PostgreSQL was last told to promote
+	runWasFull    time.Duration // until when nothing could be written below /run
 
 	harms           int // faults of PostgreSQL, its storage or the whole node that last yet
 	harmEnded       time.Duration
@@ -49,7 +50,8 @@ type exposure struct {
 func newExposure(nodes int) exposure {
 	return exposure{
 		liedAt: never, damagedAt: never, selfRestarted: never, harmEnded: never, runWasFull: never, haltedAt: never,
-		reachableSince: slices.Repeat([]time.Duration{never}, nodes), wentOnBlind: slices.Repeat([]time.Duration{never}, nodes),
+		reachableSince: slices.Repeat([]time.Duration{never}, nodes),
+		wentOnBlind:    slices.Repeat([]time.Duration{never}, nodes),
 	}
 }
 
@@ -111,7 +113,8 @@ func (c *cluster) observeReach(n *node) {
 	}
 }
 
-// streamsAsMember reports whether a node streams from one that takes it for a member. Its own view may be from before a freeze.
+// streamsAsMember reports whether a node streams from one that takes it for a member. Its own view may be from before a
+// freeze.
 func (c *cluster) streamsAsMember(n *node) bool {
 	from := n.server.streamsFrom()
 	if from == nil || c.of(from).liedAt != never {
@@ -131,9 +134,10 @@ func (c *cluster) noteKilled(p *machine.Process) {
 // noteAbandoned is called before Pacemaker is killed on a node.
 func (c *cluster) noteAbandoned(n *node) { n.abandoned = true }
 
-// noteUnfenced treats a primary like one that was wrongly reported as fenced, if Pacemaker promotes another node without any fencing.
-// Pacemaker fences only a node that it has seen join. One of which it has seen only Corosync, or whose return it has missed, is taken to be down.
-// A node that was shut down is no such case, nor is any other on which the agent has reported a stop.
+// noteUnfenced treats a primary like one that was wrongly reported as fenced, if Pacemaker promotes another node
+// without any fencing. Pacemaker fences only a node that it has seen join. One of which it has seen only Corosync, or
+// whose return it has missed, is taken to be down. A node that was shut down is no such case, nor is any other on which
+// the agent has reported a stop.
 func (c *cluster) noteUnfenced(promoted *node) {
 	state := c.pacemaker.State(promoted.Node)
 	for _, n := range c.others(promoted) {
@@ -147,7 +151,8 @@ func (c *cluster) noteUnfenced(promoted *node) {
 	}
 }
 
-// giveUpAbsentWAL forgets the commits of which site promote says that they may be lost: only nodes that do not answer hold them.
+// giveUpAbsentWAL forgets the commits of which site promote says that they may be lost: only nodes that do not answer
+// hold them.
 func (c *cluster) giveUpAbsentWAL() {
 	l, holders := &c.ledger, c.siteHolders()
 	l.verified, l.guaranteed = 0, slices.DeleteFunc(l.guaranteed, func(d commit) bool {
@@ -161,8 +166,8 @@ const rejoinedAfter = 30 * time.Second
 // lastQuestion is how long before the end of a hold the agent may have tried the old primary for the last time.
 const lastQuestion = timing.StandbyQueryTimeout
 
-// noteHold follows the halts of a node's WAL receiver. A hold ends for a good reason if the node reaches a new primary, or if it has
-// run out and the record shows no new primary.
+// noteHold follows the halts of a node's WAL receiver. A hold ends for a good reason if the node reaches a new primary,
+// or if it has run out and the record shows no new primary.
 func (c *cluster) noteHold(n *node, halts bool) {
 	now, since := c.world.Elapsed(), n.haltedAt
 	if halts {
@@ -185,14 +190,16 @@ func (c *cluster) noteHold(n *node, halts bool) {
 // latestPrimaryInReach returns the last promoted of the primaries that a node can reach; nil if there is none.
 func (c *cluster) latestPrimaryInReach(n *node) (latest *node) {
 	for _, other := range c.others(n) {
-		if other.server.writable() && c.world.Data.Reaches(n.Node, other.Node) && (latest == nil || other.promotedAt > latest.promotedAt) {
+		if other.server.writable() && c.world.Data.Reaches(n.Node, other.Node) &&
+			(latest == nil || other.promotedAt > latest.promotedAt) {
 			latest = other
 		}
 	}
 	return latest
 }
 
-// noteOutOfReach notes the nodes that a standby could not ask all the time since a moment. at is when it decided to go on.
+// noteOutOfReach notes the nodes that a standby could not ask all the time since a moment. at is when it decided to go
+// on.
 func (c *cluster) noteOutOfReach(n *node, since, at time.Duration) {
 	for _, other := range c.others(n) {
 		c.observe(other)
@@ -208,7 +215,8 @@ func (c *cluster) excusedByLie(d commit) bool {
 	old := d.node
 	if old.liedAt == never {
 		// "With two nodes, a fence device that reports success wrongly lets both go on alone."
-		return c.plan.Setup.Sync == metadata.SyncPrefer && len(c.nodes) == 2 && !d.Synchronous && c.others(old)[0].liedAt != never
+		return c.plan.Setup.Sync == metadata.SyncPrefer && len(c.nodes) == 2 && !d.Synchronous &&
+			c.others(old)[0].liedAt != never
 	}
 	return !d.Synchronous || slices.ContainsFunc(d.ConfirmedBy, func(by *machine.Node) bool {
 		if by == nil { // "a standby that it needs is outside the cluster"
@@ -223,8 +231,8 @@ func (c *cluster) excusedByLie(d commit) bool {
 	})
 }
 
-// noteReturnToUnfenced is called when a promotion has failed. "The new primary is lost while the old one still runs. The
-// promotion of the next candidate fails, and that candidate streams from the old primary again."
+// noteReturnToUnfenced is called when a promotion has failed. "The new primary is lost while the old one still runs.
+// The promotion of the next candidate fails, and that candidate streams from the old primary again."
 func (c *cluster) noteReturnToUnfenced(candidate *node) {
 	successor := c.lastTerm.node
 	for _, old := range c.others(candidate) {
@@ -235,7 +243,8 @@ func (c *cluster) noteReturnToUnfenced(candidate *node) {
 	}
 }
 
-// hasLostSuccessor reports whether a standby was started or resumed for the successor of an old primary, and cannot reach that now.
+// hasLostSuccessor reports whether a standby was started or resumed for the successor of an old primary, and cannot
+// reach that now.
 func (c *cluster) hasLostSuccessor(standby, old *node) bool {
 	successor := standby.wentOnFor
 	return successor != nil && successor != old && successor.promotedAt > old.liedAt && c.hasLostItsPrimary(standby)
@@ -247,24 +256,26 @@ func (c *cluster) hasLostItsPrimary(standby *node) bool {
 	return primary != nil && (!primary.server.answers() || !c.world.Data.Reaches(standby.Node, primary.Node))
 }
 
-// tookUnfencedPrimaryForOutsider reports whether no node is promoted because one has streamed from a primary that was reported as fenced.
-// It cannot tell that from the primary of another site.
+// tookUnfencedPrimaryForOutsider reports whether no node is promoted because one has streamed from a primary that was
+// reported as fenced. It cannot tell that from the primary of another site.
 func (c *cluster) tookUnfencedPrimaryForOutsider() bool {
 	return !c.anyWritable() && slices.ContainsFunc(c.nodes, func(n *node) bool {
 		return n.followedUnfenced && n.host.Stored().FollowsForeignPrimary
 	})
 }
 
-// excusedByUnfencedStandby reports whether a commit was lost to a standby that was wrongly reported as fenced before it, and was promoted
-// without it. With sync, the primary had taken that standby off its list without asking it.
+// excusedByUnfencedStandby reports whether a commit was lost to a standby that was wrongly reported as fenced before
+// it, and was promoted without it. With sync, the primary had taken that standby off its list without asking it.
 func (c *cluster) excusedByUnfencedStandby(d commit) bool {
 	return c.plan.Setup.Sync != "" && slices.ContainsFunc(c.promotedWhileFenced, func(p fencedPromotion) bool {
-		return p.uninformed && p.replaced == d.node.Name && p.liedAt < d.acknowledged && d.acknowledged < p.at && p.from < d.Position.LSN
+		return p.uninformed && p.replaced == d.node.Name && p.liedAt < d.acknowledged && d.acknowledged < p.at &&
+			p.from < d.Position.LSN
 	})
 }
 
-// excusedByCorosyncQuorum reports whether a commit was lost to a node that was wrongly reported as fenced before it, and was promoted
-// with a quorum that it owed to nodes on which only Corosync ran. Those could not tell it what it had missed, but a member with the commit could.
+// excusedByCorosyncQuorum reports whether a commit was lost to a node that was wrongly reported as fenced before it,
+// and was promoted with a quorum that it owed to nodes on which only Corosync ran. Those could not tell it what it had
+// missed, but a member with the commit could.
 func (c *cluster) excusedByCorosyncQuorum(d commit) bool {
 	return slices.ContainsFunc(c.promotedWhileFenced, func(p fencedPromotion) bool {
 		return p.corosyncQuorum && p.liedAt < d.acknowledged && d.acknowledged < p.at &&
@@ -280,8 +291,8 @@ func (c *cluster) joinedNodes(state crm.State) []*node {
 	})
 }
 
-// hasCorosyncQuorum reports whether a partition has a quorum although Pacemaker has joined it on at most half of the nodes. One of two
-// nodes needs no other for that.
+// hasCorosyncQuorum reports whether a partition has a quorum although Pacemaker has joined it on at most half of the
+// nodes. One of two nodes needs no other for that.
 func (c *cluster) hasCorosyncQuorum(state crm.State) bool {
 	return state.Quorum && len(c.nodes) > 2 && 2*len(c.joinedNodes(state)) <= len(c.nodes)
 }
@@ -303,7 +314,8 @@ func (c *cluster) noteFencedPromotion(n *node, r election.Record) {
 	state, changed, known := c.pacemaker.State(n.Node), false, false
 	for _, other := range c.others(n) {
 		theirs := other.host.Stored().Record
-		if theirs == nil || theirs.Node != r.Node || theirs.History.Timeline != r.History.Timeline || waitsFor(theirs, n) || !waitsFor(&r, n) {
+		if theirs == nil || theirs.Node != r.Node || theirs.History.Timeline != r.History.Timeline ||
+			waitsFor(theirs, n) || !waitsFor(&r, n) {
 			continue
 		}
 		shown, _ := state.Node(other.Name)
@@ -319,11 +331,12 @@ func waitsFor(r *election.Record, n *node) bool {
 	return len(r.Sync) > 0 && r.Sync[len(r.Sync)-1].WaitsFor(n.Name)
 }
 
-// excusedByDamage reports whether a commit was lost with a primary's damaged WAL, and either PostgreSQL has restarted by itself, or
-// all nodes that hold the commit have been away since. If that primary has gone on with its timeline, its later commits are lost when
-// a node is promoted that has the earlier ones.
+// excusedByDamage reports whether a commit was lost with a primary's damaged WAL, and either PostgreSQL has restarted
+// by itself, or all nodes that hold the commit have been away since. If that primary has gone on with its timeline, its
+// later commits are lost when a node is promoted that has the earlier ones.
 func (c *cluster) excusedByDamage(d commit, primary *node) bool {
-	if primary.damagedAt == never && c.damagedBefore(d.acknowledged) && c.postgres.SplitFrom(primary.Node, d.Commit) == postgres.WithinTimeline {
+	if primary.damagedAt == never && c.damagedBefore(d.acknowledged) &&
+		c.postgres.SplitFrom(primary.Node, d.Commit) == postgres.WithinTimeline {
 		return true
 	}
 	return slices.ContainsFunc(c.nodes, func(damaged *node) bool {
@@ -341,8 +354,9 @@ func (c *cluster) damagedBefore(moment time.Duration) bool {
 	return c.firstDamage != 0 && c.firstDamage < moment
 }
 
-// hidesDivergence reports whether no history shows that a node has diverged from the primary, in a case that the manual names: a primary
-// has taken damage for the end of its WAL, or two nodes were promoted at once after a wrong report of fencing.
+// hidesDivergence reports whether no history shows that a node has diverged from the primary, in a case that the manual
+// names: a primary has taken damage for the end of its WAL, or two nodes were promoted at once after a wrong report of
+// fencing.
 func (c *cluster) hidesDivergence(n, primary *node) bool {
 	switch c.postgres.Split(n.Node, primary.Node) {
 	case postgres.WithinTimeline:
@@ -355,19 +369,22 @@ func (c *cluster) hidesDivergence(n, primary *node) bool {
 	}
 }
 
-// waitsForRecordFile reports whether the agent has to read its record from a disk that hangs, because /run had no room for the copy.
+// waitsForRecordFile reports whether the agent has to read its record from a disk that hangs, because /run had no room
+// for the copy.
 func (n *node) waitsForRecordFile() bool {
 	return n.SystemDisk.Hung() && (n.host.RunFull || n.runWasFull > 0) && !n.host.HasRecordCopy()
 }
 
 // excusesFailure reports whether the manual admits that this monitor of a healthy PostgreSQL fails.
 func (c *cluster) excusesFailure(n *node, r pacemaker.Result) bool {
-	return r.Code == ocf.FailedPromoted && c.yieldsToRecord(n) || r.Took >= timing.StandbyQueryTimeout && n.waitsForRecordFile() ||
+	return r.Code == ocf.FailedPromoted && c.yieldsToRecord(n) ||
+		r.Took >= timing.StandbyQueryTimeout && n.waitsForRecordFile() ||
 		c.divergedByLie(n)
 }
 
-// divergedByLie reports whether a node has WAL that the primary lacks, while another node runs that was wrongly reported as fenced. A
-// standby of that node counts as healthy until the successor acknowledges a commit, which may be during the monitor.
+// divergedByLie reports whether a node has WAL that the primary lacks, while another node runs that was wrongly
+// reported as fenced. A standby of that node counts as healthy until the successor acknowledges a commit, which may be
+// during the monitor.
 func (c *cluster) divergedByLie(n *node) bool {
 	primary := c.primary()
 	return primary != nil && c.postgres.Diverged(n.Node, primary.Node) &&

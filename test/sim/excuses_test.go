@@ -9,12 +9,13 @@ import (
 	"pgsqlms/metadata"
 )
 
-// A wrongly fenced primary is restarted while it is cut off, and its successor is lost. Then it joins the third node, which knows of
-// that successor, but can say so only if Pacemaker runs there.
+// A wrongly fenced primary is restarted while it is cut off, and its successor is lost. Then it joins the third node,
+// which knows of that successor, but can say so only if Pacemaker runs there.
 func TestOnlyAQuorumWithoutPacemakerLosesASuccessorsCommits(t *testing.T) {
 	t.Parallel()
 	setup := DefaultSetup()
-	setup.List, setup.Sync, setup.NoQuorumFreeze, setup.AfterCrash = "", metadata.SyncStrict, true, metadata.AfterCrashFailover
+	setup.List, setup.Sync, setup.NoQuorumFreeze, setup.AfterCrash = "", metadata.SyncStrict, true,
+		metadata.AfterCrashFailover
 	for _, onlyCorosync := range []bool{true, false} {
 		assert.Empty(t, sabotage(t, setup, func(c *cluster) {
 			old := c.nodes[0]

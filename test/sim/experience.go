@@ -46,10 +46,11 @@ type experience struct {
 	steppedAside bool
 
 	// Since the node was informed last:
-	interrupted bool    // it was stopped, or has lost the cluster or its attrd, so it may have missed any change
-	setAside    bool    // a primary may go on alone without telling it, after some kinds of stop and after a change of sites
-	forgot      bool    // it is one of two nodes, and has lost the state file which said that it had missed nothing
-	suspects    []*node // these nodes were the primary, or may have been promoted
+	interrupted bool // it was stopped, or has lost the cluster or its attrd, so it may have missed any change
+	// a primary may go on alone without telling it, after some kinds of stop and after a change of sites
+	setAside bool
+	forgot   bool    // it is one of two nodes, and has lost the state file which said that it had missed nothing
+	suspects []*node // these nodes were the primary, or may have been promoted
 
 	// mayRunAlone means that it was the primary without any standby, and that no standby has been informed since.
 	mayRunAlone bool
@@ -94,7 +95,8 @@ func (c *cluster) followStandbys(primary *node, undisturbed bool) {
 	}
 }
 
-// advanceFollowing returns for how long a node has been able to learn what the primary knows. A standby learns that in its monitors.
+// advanceFollowing returns for how long a node has been able to learn what the primary knows. A standby learns that in
+// its monitors.
 func (c *cluster) advanceFollowing(n, primary *node) time.Duration {
 	s := &n.following
 	if n == primary || c.pacemaker.Monitors(n.Node) || spend(&s.pacemaker, progressEvery, maxPacemakerPause) == 0 {

@@ -85,7 +85,9 @@ func (w *waiting) commitsOn(n *node, within time.Duration) bool {
 func (w *waiting) permit() election.Permit {
 	r, err := w.recordOn(w.target.Node)
 	require.NoError(w.t, err)
-	p := election.Permit{Serial: r.Serial, LSN: w.postgres.End(w.target.Node).LSN, Until: w.target.Now().Add(time.Hour).Unix()}
+	p := election.Permit{
+		Serial: r.Serial, LSN: w.postgres.End(w.target.Node).LSN, Until: w.target.Now().Add(time.Hour).Unix(),
+	}
 	for _, n := range w.nodes {
 		if n.heldOff == 0 {
 			p.Members = append(p.Members, n.Name)

@@ -69,10 +69,11 @@ type kind struct {
 	inject func(*injection) (undo func())
 	share  float64 // of the seeds that use it
 
-	lasts         bool
-	standing      bool   // it may be a property of the cluster, and last from the beginning to the end
-	movesPrimary  bool   // often, if it hits the primary; or it has the primary promoted again
-	takesNodeAway bool   // it may outlast the other faults: the cluster has to do without the node, or say that it cannot
+	lasts        bool
+	standing     bool // it may be a property of the cluster, and last from the beginning to the end
+	movesPrimary bool // often, if it hits the primary; or it has the primary promoted again
+	// it may outlast the other faults: the cluster has to do without the node, or say that it cannot
+	takesNodeAway bool
 	goesWith      []Kind // with which it matters: a seed that uses it uses some of those, too
 	harms         bool   // a monitor may fail for it
 	ownStream     bool   // it is drawn from a random stream of its own, and so changes nothing else in a seed's plan
@@ -210,8 +211,12 @@ func (c *cluster) cut(s *split) (mend func()) {
 				return network(s) && slices.Contains(s.side, c.of(a)) && slices.Contains(s.other, c.of(b))
 			})
 		}
-		c.world.Corosync.SetCuts(func(a, b *machine.Node) bool { return separates(a, b, func(s *split) bool { return s.corosync }) })
-		c.world.Data.SetCuts(func(a, b *machine.Node) bool { return separates(a, b, func(s *split) bool { return s.data }) })
+		c.world.Corosync.SetCuts(func(a, b *machine.Node) bool {
+			return separates(a, b, func(s *split) bool { return s.corosync })
+		})
+		c.world.Data.SetCuts(func(a, b *machine.Node) bool {
+			return separates(a, b, func(s *split) bool { return s.data })
+		})
 	}
 	c.splits = append(c.splits, s)
 	apply()
@@ -236,7 +241,8 @@ func fillRun(i *injection) func() {
 }
 
 func jumpClock(i *injection) func() {
-	by := i.random.Between(0, machine.Pick(i.random, 5*time.Second, time.Minute, time.Hour)) * machine.Pick[time.Duration](i.random, -1, 1)
+	by := i.random.Between(0,
+		machine.Pick(i.random, 5*time.Second, time.Minute, time.Hour)) * machine.Pick[time.Duration](i.random, -1, 1)
 	i.node.Notef("the clock jumps by %s", by.Round(time.Millisecond))
 	i.node.JumpClock(by)
 	return nil
@@ -263,8 +269,8 @@ func hang(i *injection) func() {
 	return func() { i.postgres.SuspendPostmaster(i.node.Node, false) }
 }
 
-// damageWAL spares standbys, and a second node: "disks keep what was flushed" is a condition of the guarantee, and the manual promises
-// more only for one primary's WAL.
+// damageWAL spares standbys, and a second node: "disks keep what was flushed" is a condition of the guarantee, and the
+// manual promises more only for one primary's WAL.
 func damageWAL(i *injection) func() {
 	n := i.node
 	second := slices.ContainsFunc(i.others(n), func(other *node) bool { return other.damagedAt != never })
@@ -301,7 +307,8 @@ func loseAttributes(i *injection) func() {
 	return nil
 }
 
-// killAgent kills the process whose call has triggered the fault, before or after that takes effect, or else any on the node.
+// killAgent kills the process whose call has triggered the fault, before or after that takes effect, or else any on the
+// node.
 func killAgent(i *injection) func() {
 	switch running := i.node.Processes(); {
 	case i.call != nil && i.random.Chance(0.5):
@@ -341,7 +348,8 @@ func hangAttrd(i *injection) func() {
 }
 
 func delayAttrd(i *injection) func() {
-	i.pacemaker.DelayAttrd(i.node.Node, i.random.Between(0, machine.Pick(i.random, 300*time.Millisecond, 3*time.Second)))
+	i.pacemaker.DelayAttrd(i.node.Node,
+		i.random.Between(0, machine.Pick(i.random, 300*time.Millisecond, 3*time.Second)))
 	return func() { i.pacemaker.DelayAttrd(i.node.Node, 0) }
 }
 
@@ -373,7 +381,8 @@ func crashCorosync(i *injection) func() {
 
 // takeInterfaceDown brings the links back some time before Corosync is started again.
 func takeInterfaceDown(i *injection) func() {
-	restart, mend := crashCorosync(i), i.cut(&split{side: []*node{i.node}, other: i.others(i.node), corosync: true, data: true})
+	restart, mend := crashCorosync(i),
+		i.cut(&split{side: []*node{i.node}, other: i.others(i.node), corosync: true, data: true})
 	return func() {
 		mend()
 		i.lastFor(i.random.Between(0, time.Minute), restart)
@@ -428,7 +437,8 @@ func slowResource(i *injection) func() {
 	return func() { i.pacemaker.DelayPromotion(0) }
 }
 
-// changeParameter has Pacemaker reload the instances. As a rule a script changes several, each of which aborts the transition.
+// changeParameter has Pacemaker reload the instances. As a rule a script changes several, each of which aborts the
+// transition.
 func changeParameter(i *injection) func() {
 	var pause time.Duration
 	for range 1 + i.random.IntN(10) {
@@ -453,7 +463,8 @@ func (c *cluster) abortDuring(call machine.Call) {
 }
 
 func lie(i *injection) func() {
-	i.fencingEarly = i.random.Between(time.Second, machine.Pick(i.random, 15*time.Second, 90*time.Second, 90*time.Second, 3*time.Minute))
+	i.fencingEarly = i.random.Between(time.Second,
+		machine.Pick(i.random, 15*time.Second, 90*time.Second, 90*time.Second, 3*time.Minute))
 	return func() { i.fencingEarly = 0 }
 }
 

@@ -8,11 +8,11 @@ import (
 	"pgsqlms/test/sim/machine"
 )
 
-// NewPlan returns the plan of a seed: some episodes, each of which begins when the cluster is calm. An episode has a main fault,
-// often others that prepare the ground and last until after it, and often some that hit the recovery.
+// NewPlan returns the plan of a seed: some episodes, each of which begins when the cluster is calm. An episode has a
+// main fault, often others that prepare the ground and last until after it, and often some that hit the recovery.
 //
-// Most faults of a protocol need several things at once. So a seed uses only some kinds of fault, and has its own habits, which
-// then meet each other often (swarm testing).
+// Most faults of a protocol need several things at once. So a seed uses only some kinds of fault, and has its own
+// habits, which then meet each other often (swarm testing).
 func NewPlan(seed uint64) Plan { return newPlan(seed, stateLossShare) }
 
 // newPlan is NewPlan, with the share of the seeds that lose state files.
@@ -77,7 +77,8 @@ func (g *generator) planForInit(r *machine.Rand) Plan {
 	return g.finish()
 }
 
-// addDoubleLoss has two nodes lose their power, at once or one after the other. One of them stays away until there is a primary.
+// addDoubleLoss has two nodes lose their power, at once or one after the other. One of them stays away until there is a
+// primary.
 func (g *generator) addDoubleLoss() {
 	g.next = Trigger{Calm: true, Delay: g.Between(0, 15*time.Second)}
 	stays := g.IntN(2)
@@ -91,9 +92,12 @@ func (g *generator) addDoubleLoss() {
 }
 
 // repairSteps are calls of the repair process, from before its first change to after its last.
-var repairSteps = []string{"BanForRejoin", "RecoverInPlace", "pg_rewind", "pg_rewind copies", "FinishRejoin", "UnbanAfterRejoin"}
+var repairSteps = []string{
+	"BanForRejoin", "RecoverInPlace", "pg_rewind", "pg_rewind copies", "FinishRejoin", "UnbanAfterRejoin",
+}
 
-// addLossDuringRepair has the primary lost with WAL that it has not sent. Its repair then loses its source, its power or its process.
+// addLossDuringRepair has the primary lost with WAL that it has not sent. Its repair then loses its source, its power
+// or its process.
 func (g *generator) addLossDuringRepair() {
 	g.next = Trigger{Calm: true, Delay: g.Between(0, 15*time.Second)}
 	first := g.add(InterfaceDown)
@@ -151,7 +155,8 @@ func (g *generator) chooseKinds() {
 			isRuledOut := g.plan.Setup.Init && slices.Contains(outsideGuarantee, k.kind)
 			if !k.ownStream && g.Chance(k.share) && !isRuledOut {
 				used = append(used, k.kind)
-				used = append(used, slices.DeleteFunc(slices.Clone(k.goesWith), func(Kind) bool { return g.Chance(0.3) })...)
+				used = append(used,
+					slices.DeleteFunc(slices.Clone(k.goesWith), func(Kind) bool { return g.Chance(0.3) })...)
 			}
 		}
 	}
@@ -168,10 +173,13 @@ func (g *generator) chooseKinds() {
 	if slices.Contains(g.main, PowerLoss) { // the quickest way to a failover, which the other faults then meet
 		g.main = append(g.main, PowerLoss)
 	}
-	if slices.Contains(g.main, ChangeParameter) { // a run of them costs little, and few are aborted at the moment that matters
+	if slices.Contains(g.main, ChangeParameter) {
+		// a run of them costs little, and few are aborted at the moment that matters
 		g.main = append(g.main, ChangeParameter, ChangeParameter)
 	}
-	g.absences = machine.Pick(g.Rand, []Kind{StandbyMode}, []Kind{StandbyMode, PowerLoss}, []Kind{StandbyMode, PowerLoss, StopNode})
+	g.absences = machine.Pick(g.Rand, []Kind{StandbyMode}, []Kind{StandbyMode, PowerLoss}, []Kind{
+		StandbyMode, PowerLoss, StopNode,
+	})
 	for _, k := range standing {
 		g.add(k).For = Forever
 	}
@@ -190,7 +198,9 @@ func (g *generator) addEpisode() {
 	}
 	switch {
 	case atChange:
-		g.next = Trigger{Calm: g.next.Calm, Call: machine.Pick(g.Rand, "SetProperty", "SetProperty", "ChangeSetting"), Nth: 1}
+		g.next = Trigger{
+			Calm: g.next.Calm, Call: machine.Pick(g.Rand, "SetProperty", "SetProperty", "ChangeSetting"), Nth: 1,
+		}
 	case g.next.Nth == 0 && (g.Chance(g.busy) || kind == Crash && g.Chance(0.5)):
 		g.add(BulkWrite).From = NextFault
 		g.next.Delay = g.Between(0, machine.Pick(g.Rand, 20*time.Millisecond, 3*time.Second))
@@ -206,8 +216,9 @@ func (g *generator) addEpisode() {
 	}
 }
 
-// thinOut takes standbys away, and returns the main fault, whether that waits for a change, and whether the others have to do without
-// the primary. It prefers faults to which absent nodes matter: they may miss a failover, or a change of the list, which may be lost.
+// thinOut takes standbys away, and returns the main fault, whether that waits for a change, and whether the others have
+// to do without the primary. It prefers faults to which absent nodes matter: they may miss a failover, or a change of
+// the list, which may be lost.
 func (g *generator) thinOut(kind Kind, atChange bool) (main Kind, waits, lasting bool) {
 	setup := g.plan.Setup
 	count := machine.Pick(g.Rand, 1, 1, 1+g.IntN(setup.Nodes-1))
@@ -228,8 +239,8 @@ func (g *generator) thinOut(kind Kind, atChange bool) (main Kind, waits, lasting
 	return kind, atChange && g.next.Nth == 0, back != NextFault && g.Chance(0.8)
 }
 
-// takeStandbysAway removes so many, mostly with time for the primary to notice each. They come back with the main fault,
-// after the failover, or just before the main fault.
+// takeStandbysAway removes so many, mostly with time for the primary to notice each. They come back with the main
+// fault, after the failover, or just before the main fault.
 func (g *generator) takeStandbysAway(count int) Moment {
 	setup := g.plan.Setup
 	back := machine.Pick(g.Rand, NextFault, NextPrimary, NextPrimary, Injection)
@@ -293,12 +304,16 @@ func (g *generator) outlast(f *Fault, moments ...Moment) {
 
 // add appends a fault with the trigger that is due. The pointer is valid until the next one is added.
 func (g *generator) add(kind Kind) *Fault {
-	f := Fault{When: g.next, Kind: kind, Choice: g.Uint64(), Target: machine.Pick(g.Rand, Primary, Primary, Primary, Standby, Standby, DC)}
+	f := Fault{
+		When: g.next, Kind: kind, Choice: g.Uint64(),
+		Target: machine.Pick(g.Rand, Primary, Primary, Primary, Standby, Standby, DC),
+	}
 	if f.When.Nth > 0 && g.Chance(0.6) {
 		f.Target = Caller
 	}
 	if describe(kind).lasts {
-		f.For = g.Between(0, machine.Pick(g.Rand, 3*time.Second, 15*time.Second, 15*time.Second, 45*time.Second, 2*time.Minute))
+		f.For = g.Between(0,
+			machine.Pick(g.Rand, 3*time.Second, 15*time.Second, 15*time.Second, 45*time.Second, 2*time.Minute))
 	}
 	g.plan.Faults, g.next = append(g.plan.Faults, f), Trigger{}
 	return &g.plan.Faults[len(g.plan.Faults)-1]
@@ -306,8 +321,10 @@ func (g *generator) add(kind Kind) *Fault {
 
 // The processes and the calls around which the protocols have their narrow windows.
 var (
-	triggerProcesses = []string{"notify", "notify", "promote", "promote", "demote", "start", "stop", "watch-postmaster", "follow-new-primary"}
-	triggerCalls     = []string{
+	triggerProcesses = []string{
+		"notify", "notify", "promote", "promote", "demote", "start", "stop", "watch-postmaster", "follow-new-primary",
+	}
+	triggerCalls = []string{
 		"SetProperty", "SetProperty", "SetScore", "SetPrivate", "PreferThisCIB", "ReplaceRecord", "ChangeSetting",
 		"Promote", "Launch", "Shutdown", "HaltReceiver",
 	}

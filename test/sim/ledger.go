@@ -71,8 +71,8 @@ func (c *cluster) acknowledge(d commit) {
 	l.last = d
 }
 
-// followTerms counts the changes of the primary, and checks that a former one acknowledges nothing more. It may answer late, after
-// a freeze, for a commit that was begun in its time; its successor has to hold that one like any other.
+// followTerms counts the changes of the primary, and checks that a former one acknowledges nothing more. It may answer
+// late, after a freeze, for a commit that was begun in its time; its successor has to hold that one like any other.
 func (c *cluster) followTerms(d commit) {
 	l, t := &c.ledger, term{d.node, d.Position.Timeline, c.postgres.History(d.node.Node).Parent()}
 	if t == l.current {
@@ -80,7 +80,8 @@ func (c *cluster) followTerms(d commit) {
 	}
 	if ended, former := l.ended[t]; former {
 		if d.begun > ended {
-			c.violate(TwoPrimaries, "%s; %s has acknowledged commits since %.3f", d, l.current.node.Name, ended.Seconds())
+			c.violate(TwoPrimaries, "%s; %s has acknowledged commits since %.3f", d, l.current.node.Name,
+				ended.Seconds())
 		}
 		return
 	}
@@ -100,8 +101,8 @@ func (c *cluster) followTerms(d commit) {
 	l.ended[l.current], l.current = d.acknowledged, t
 }
 
-// expectCommitsOn checks that a primary holds every guaranteed commit that was acknowledged before a moment. The last one that is
-// verified is looked at again: who holds it, holds those before it.
+// expectCommitsOn checks that a primary holds every guaranteed commit that was acknowledged before a moment. The last
+// one that is verified is looked at again: who holds it, holds those before it.
 func (c *cluster) expectCommitsOn(n *node, before time.Duration) {
 	l := &c.ledger
 	for i := max(0, l.verified-connections); i < len(l.guaranteed) && l.guaranteed[i].acknowledged < before; i++ {
@@ -116,7 +117,9 @@ func (c *cluster) expectCommitsOn(n *node, before time.Duration) {
 // holdsEveryCommit reports whether a node holds all guaranteed commits. The last few may be acknowledged in any order.
 func (c *cluster) holdsEveryCommit(n *node) bool {
 	all := c.ledger.guaranteed
-	return !slices.ContainsFunc(all[max(0, len(all)-connections):], func(d commit) bool { return !n.server.holds(d.Commit) })
+	return !slices.ContainsFunc(all[max(0, len(all)-connections):], func(d commit) bool {
+		return !n.server.holds(d.Commit)
+	})
 }
 
 // judgeLoss forgets the lost commits that the manual excuses, and reports the others.

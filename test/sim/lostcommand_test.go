@@ -17,7 +17,8 @@ func TestALostSwitchoverDemotesNoLaterPrimary(t *testing.T) {
 	} {
 		for _, seed := range seeds {
 			r := machine.NewRand(seed, "init")
-			result := Play(t, Plan{Seed: seed, Setup: DefaultSetup().asInitMakesIt(r), Faults: lostSwitchover(r)}, Brief)
+			result := Play(t, Plan{Seed: seed, Setup: DefaultSetup().asInitMakesIt(r), Faults: lostSwitchover(r)},
+				Brief)
 			assert.Nil(t, result.Violation, "%s: %s", name, result.Report(reportLines))
 		}
 	}

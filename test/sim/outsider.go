@@ -25,7 +25,9 @@ func (s Setup) withOutsider(r *machine.Rand) Setup {
 		list = &s.SyncStandbys
 	}
 	if *list == "" {
-		names := slices.DeleteFunc(s.nodeNames(), func(n string) bool { return n == s.Unequal.Delayed || n == s.Unequal.Voter })
+		names := slices.DeleteFunc(s.nodeNames(), func(n string) bool {
+			return n == s.Unequal.Delayed || n == s.Unequal.Voter
+		})
 		*list = machine.Pick(r, "FIRST", "ANY") + " 1 (" + strings.Join(names, ", ") + ")"
 	}
 	*list = strings.TrimSuffix(*list, ")") + ", " + postgres.OutsiderName + ")"

@@ -25,9 +25,13 @@ func TestAnOutsiderStandsIn(t *testing.T) {
 		"primary lost, prefer": {metadata.SyncPrefer, []Fault{lost}},
 		"both":                 {"", []Fault{away, lost}},
 		"both, strict":         {metadata.SyncStrict, []Fault{away, lost}},
-		"both, many segments":  {"", []Fault{away, {When: Trigger{Delay: 5 * time.Second}, Kind: BulkWrite, Target: Primary}, lost}},
-		"both, out of reach":   {"", []Fault{away, {Kind: ArchiveCut, Target: Primary, For: 2 * time.Minute}, lost}},
-		"outsider behind":      {"", []Fault{{When: calm, Kind: OutsiderStops, Target: Primary, For: 50 * time.Second}, lost}},
+		"both, many segments": {"", []Fault{
+			away, {When: Trigger{Delay: 5 * time.Second}, Kind: BulkWrite, Target: Primary}, lost,
+		}},
+		"both, out of reach": {"", []Fault{away, {Kind: ArchiveCut, Target: Primary, For: 2 * time.Minute}, lost}},
+		"outsider behind": {"", []Fault{
+			{When: calm, Kind: OutsiderStops, Target: Primary, For: 50 * time.Second}, lost,
+		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := DefaultSetup()
@@ -45,7 +49,8 @@ func TestAnOutsiderStandsIn(t *testing.T) {
 	}
 }
 
-// The archive is lost just after a trial. The node that has made it nominates another one, whose restart does not make it forget that.
+// The archive is lost just after a trial. The node that has made it nominates another one, whose restart does not make
+// it forget that.
 func TestOneTrialLeadsToOneRefusedPromotion(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(8) {
@@ -53,15 +58,18 @@ func TestOneTrialLeadsToOneRefusedPromotion(t *testing.T) {
 		s.Nodes, s.Outsider, s.List = 3, true, "FIRST 1 (n1, n2, n3, barman)"
 		s.Ranks.Priority = map[string]int{"n1": 3, "n3": 2}
 		r := Play(t, Plan{Seed: seed, Setup: s, Faults: []Fault{
-			{When: Trigger{Calm: true, Delay: 10 * time.Second}, Kind: ArchiveCut, Target: Primary, For: 40 * time.Second, Choice: seed},
+			{When: Trigger{Calm: true, Delay: 10 * time.Second}, Kind: ArchiveCut, Target: Primary,
+				For: 40 * time.Second, Choice: seed},
 			{Kind: PowerLoss, Target: Primary, For: Forever},
 			{When: Trigger{Delay: 39 * time.Second}, Kind: AbortTransition, Target: Standby},
-			{When: Trigger{Process: "monitor", Call: "SetScore", Nth: 1}, Kind: ArchiveCut, Target: Primary, For: time.Minute, Choice: seed},
+			{When: Trigger{Process: "monitor", Call: "SetScore", Nth: 1}, Kind: ArchiveCut, Target: Primary,
+				For: time.Minute, Choice: seed},
 			{When: Trigger{Delay: 80 * time.Second}, Kind: AbortTransition, Target: Standby},
 		}}, Brief)
 		report := r.Report(len(r.Timeline))
 		require.Nil(t, r.Violation, report)
 		require.Equal(t, 1, r.Failovers, report)
-		require.LessOrEqual(t, strings.Count(report, ": 1 not promoted"), s.Nodes, "the first, and one for each standby's trial: %s", report)
+		require.LessOrEqual(t, strings.Count(report, ": 1 not promoted"), s.Nodes,
+			"the first, and one for each standby's trial: %s", report)
 	}
 }

@@ -31,7 +31,8 @@ func (c *cluster) owedWinner(voters []*node) *node {
 
 // canBePromoted reports whether a node may run, may be the primary, has not diverged, and can become consistent.
 func (c *cluster) canBePromoted(n *node) bool {
-	return !c.isInStandbyMode(n) && c.mayBePrimary(n) && !c.hasLeftHistory(n) && !c.postgres.EndsBeforeConsistency(n.Node)
+	return !c.isInStandbyMode(n) && c.mayBePrimary(n) && !c.hasLeftHistory(n) &&
+		!c.postgres.EndsBeforeConsistency(n.Node)
 }
 
 // isInStandbyMode includes a mode that the administrator has ended, and that an older CIB has brought back.
@@ -95,7 +96,8 @@ func (c *cluster) mayShareUnknownTimeline(absent, voters []*node) bool {
 	isLater := func(n *node) bool {
 		return c.isOnUnknownTimeline(n) && c.postgres.End(n.Node).Timeline >= last.history.Timeline
 	}
-	return slices.ContainsFunc(voters, isLater) || len(others) < len(voters) && c.mayIncludePrimary(c.absentFrom(others), others)
+	return slices.ContainsFunc(voters, isLater) ||
+		len(others) < len(voters) && c.mayIncludePrimary(c.absentFrom(others), others)
 }
 
 func (c *cluster) isOnUnknownTimeline(n *node) bool {
@@ -144,5 +146,6 @@ func (c *cluster) filesCanVote(n *node) bool {
 // hasFailed reports whether Pacemaker shows a failure on a node. A failed action stays when attrd has lost the count.
 func (c *cluster) hasFailed(seenFrom, n *node) bool {
 	return c.pacemaker.FailCount(seenFrom.Node, n.Node) > 0 ||
-		slices.ContainsFunc(c.pacemaker.State(seenFrom.Node).Failures, func(f crm.Failure) bool { return f.Node == n.Name })
+		slices.ContainsFunc(c.pacemaker.State(seenFrom.Node).Failures,
+			func(f crm.Failure) bool { return f.Node == n.Name })
 }

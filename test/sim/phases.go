@@ -17,8 +17,8 @@ const (
 	// lastFaultsWait is how long the faults may go on after the last one has begun.
 	lastFaultsWait = 20 * time.Second
 
-	// primaryWait bounds the wait for a primary after the faults. An action that was begun before may take its timeout, two minutes
-	// for a demotion, and standbys take their primary for lost after five monitors and 30 s.
+	// primaryWait bounds the wait for a primary after the faults. An action that was begun before may take its timeout,
+	// two minutes for a demotion, and standbys take their primary for lost after five monitors and 30 s.
 	primaryWait = 5 * time.Minute
 
 	// recoveryWait bounds the wait for all standbys. An automatic repair may wait five minutes for other nodes, and
@@ -60,11 +60,13 @@ func (c *cluster) allStream() bool {
 }
 
 func (c *cluster) allStreamFrom(source *node) bool {
-	return !slices.ContainsFunc(c.nodes, func(n *node) bool { return n != source && !c.onlyVotes(n) && !c.streamsFrom(n, source) })
+	return !slices.ContainsFunc(c.nodes, func(n *node) bool {
+		return n != source && !c.onlyVotes(n) && !c.streamsFrom(n, source)
+	})
 }
 
-// calm reports whether commits are acknowledged, Pacemaker is idle, and each node streams that no fault is keeping from it. At a
-// standby site, Pacemaker is idle.
+// calm reports whether commits are acknowledged, Pacemaker is idle, and each node streams that no fault is keeping from
+// it. At a standby site, Pacemaker is idle.
 func (c *cluster) calm() bool {
 	if c.site != activeSite {
 		return c.pacemaker.Idle() && c.world.Elapsed() > c.lastFault+noticedWithin
@@ -81,8 +83,8 @@ func (c *cluster) faultsLast() bool {
 	})
 }
 
-// expectPrimary ends the faults, but for nodes that stay away, and checks that there is a primary without a person's help, or a
-// status that says for whom the cluster waits.
+// expectPrimary ends the faults, but for nodes that stay away, and checks that there is a primary without a person's
+// help, or a status that says for whom the cluster waits.
 func (c *cluster) expectPrimary() {
 	c.pollUntil(lastFaultsWait, func() bool { return !c.faultsLast() })
 	c.endFaults(func(f Fault) bool { return f.For != Forever || !describe(f.Kind).takesNodeAway })
@@ -94,11 +96,13 @@ func (c *cluster) expectPrimary() {
 		if c.pendingFences > 0 {
 			c.lastFault = c.world.Elapsed()
 		}
-		mayComeBack := c.unattended() && c.primary() == nil && c.world.Elapsed() < c.lastFault+writesWithin // a fenced node boots again
+		// a fenced node boots again
+		mayComeBack := c.unattended() && c.primary() == nil && c.world.Elapsed() < c.lastFault+writesWithin
 		if c.world.Elapsed() < c.lastFault+noticedWithin || mayComeBack || c.owesWrites() {
 			return false
 		}
-		return c.primary() != nil && c.pacemaker.Idle() || c.awaitsAbsentNode() || c.awaitsEligibleNode() || c.nothingCanRun() ||
+		return c.primary() != nil && c.pacemaker.Idle() || c.awaitsAbsentNode() || c.awaitsEligibleNode() ||
+			c.nothingCanRun() ||
 			c.tookUnfencedPrimaryForOutsider() || c.awaitsLostData()
 	})
 	if !settled {
@@ -121,30 +125,32 @@ func (c *cluster) awaitsAbsentNode() bool {
 	return c.owedWinner(voters) == nil
 }
 
-// awaitsDamagedNode reports whether the election waits for a node that its damaged WAL keeps from starting, or from becoming
-// consistent, or whose data a rejoin has left half replaced. Only sync_guard=false ends that, which gives up the guarantee. If all
-// other nodes that may be the primary have diverged from that one, they may show their divergence instead, or that PostgreSQL refuses to start,
-// or the election's status names them.
+// awaitsDamagedNode reports whether the election waits for a node that its damaged WAL keeps from starting, or from
+// becoming consistent, or whose data a rejoin has left half replaced. Only sync_guard=false ends that, which gives up
+// the guarantee. If all other nodes that may be the primary have diverged from that one, they may show their divergence
+// instead, or that PostgreSQL refuses to start, or the election's status names them.
 func (c *cluster) awaitsDamagedNode() bool {
 	damaged := func(n *node) bool {
 		return c.failsForDamage(n) || c.staysInconsistent(n) || c.postgres.IsRejoining(n.Node) && !n.rejoins()
 	}
 	isOnlyCopy := func(n *node) bool {
 		return damaged(n) && !slices.ContainsFunc(c.others(n), func(other *node) bool {
-			return !c.showsDivergence(other) && c.mayBePrimary(other) && !c.failsForFork(other, n) && !c.isNamedAsDiverged(other)
+			return !c.showsDivergence(other) && c.mayBePrimary(other) && !c.failsForFork(other, n) &&
+				!c.isNamedAsDiverged(other)
 		})
 	}
 	return c.primary() == nil && (c.awaits(damaged) || slices.ContainsFunc(c.nodes, isOnlyCopy))
 }
 
-// awaitsReplacedData reports whether the election waits for a node whose data are half replaced, and that may have been the primary.
-// Its repair cannot end without a primary.
+// awaitsReplacedData reports whether the election waits for a node whose data are half replaced, and that may have been
+// the primary. Its repair cannot end without a primary.
 func (c *cluster) awaitsReplacedData() bool {
 	return c.primary() == nil && c.awaits(func(n *node) bool { return c.postgres.IsHalfReplaced(n.Node) }) &&
 		c.owedWinner(c.expectedVoters()) == nil
 }
 
-// staysInconsistent reports whether a node's damaged WAL ends before it could accept connections. Its monitors fail, and say so.
+// staysInconsistent reports whether a node's damaged WAL ends before it could accept connections. Its monitors fail,
+// and say so.
 func (c *cluster) staysInconsistent(n *node) bool {
 	return n.damagedAt != never && c.postgres.EndsBeforeConsistency(n.Node)
 }
@@ -169,7 +175,8 @@ func (c *cluster) showsDivergence(n *node) bool {
 	return election.StatusCodeOf(c.pacemaker.Status(c.console(), n.Node)) == election.StatusDiverged
 }
 
-// failsForDamage reports whether PostgreSQL is down on a node with damaged WAL, and Pacemaker has given up starting it there.
+// failsForDamage reports whether PostgreSQL is down on a node with damaged WAL, and Pacemaker has given up starting it
+// there.
 func (c *cluster) failsForDamage(n *node) bool {
 	return n.damagedAt != never && !n.server.running() && c.pacemaker.FailCount(c.console(), n.Node) >= crm.Infinity
 }
@@ -178,14 +185,16 @@ func (c *cluster) awaits(such func(*node) bool) bool {
 	dc := c.pacemaker.DC()
 	return dc != nil && slices.ContainsFunc(c.nodes, func(shows *node) bool {
 		status := c.pacemaker.Status(dc, shows.Node)
-		return election.StatusCodeOf(status) == election.StatusWaits && slices.ContainsFunc(c.nodes, func(n *node) bool {
-			return strings.Contains(status, n.Name) && such(n)
-		})
+		return election.StatusCodeOf(status) == election.StatusWaits &&
+			slices.ContainsFunc(c.nodes, func(n *node) bool {
+				return strings.Contains(status, n.Name) && such(n)
+			})
 	})
 }
 
-// nothingCanRun reports whether Pacemaker may start PostgreSQL nowhere, so that no agent can show anything: for want of a quorum,
-// after failures, during a node's shutdown, or while it waits for a node's probe. It shows all of that itself.
+// nothingCanRun reports whether Pacemaker may start PostgreSQL nowhere, so that no agent can show anything: for want of
+// a quorum, after failures, during a node's shutdown, or while it waits for a node's probe. It shows all of that
+// itself.
 func (c *cluster) nothingCanRun() bool {
 	dc := c.pacemaker.DC()
 	if dc == nil {
@@ -196,13 +205,14 @@ func (c *cluster) nothingCanRun() bool {
 		if c.onlyVotes(n) || c.staysInconsistent(n) && c.pacemaker.FailCount(dc, n.Node) > 0 {
 			return false
 		}
-		return n.server.running() && c.pacemaker.IsUp(n.Node) || !blocked && !n.heldAway() && !c.pacemaker.ShutsDown(n.Node) &&
-			c.pacemaker.FailCount(dc, n.Node) == 0
+		return n.server.running() && c.pacemaker.IsUp(n.Node) ||
+			!blocked && !n.heldAway() && !c.pacemaker.ShutsDown(n.Node) &&
+				c.pacemaker.FailCount(dc, n.Node) == 0
 	})
 }
 
-// expectRecovery brings all nodes back, and checks that all is as at the beginning. An administrator helps, unless init has made
-// the cluster.
+// expectRecovery brings all nodes back, and checks that all is as at the beginning. An administrator helps, unless init
+// has made the cluster.
 func (c *cluster) expectRecovery() {
 	c.endFaults(func(Fault) bool { return true })
 	c.lastFault = c.world.Elapsed()
@@ -210,7 +220,8 @@ func (c *cluster) expectRecovery() {
 		if c.unattended() {
 			return c.calm() && c.held() == "" || c.awaitsReplacedData()
 		}
-		return c.calm() && c.held() == "" && c.allCascade() || c.awaitsDamagedNode() || c.awaitsLostData() || c.tookUnfencedPrimaryForOutsider()
+		return c.calm() && c.held() == "" && c.allCascade() || c.awaitsDamagedNode() || c.awaitsLostData() ||
+			c.tookUnfencedPrimaryForOutsider()
 	}) {
 		c.checkExcluded()
 		return
@@ -221,7 +232,8 @@ func (c *cluster) expectRecovery() {
 	c.violate(NotRecovered, "%s after the faults: %s", recoveryWait, c.describe())
 }
 
-// held returns a WAL receiver, lock or constraint that is held; empty if there is none. The watcher's lock is held for good.
+// held returns a WAL receiver, lock or constraint that is held; empty if there is none. The watcher's lock is held for
+// good.
 func (c *cluster) held() string {
 	for _, n := range c.nodes {
 		if c.postgres.ReceiverHalted(n.Node) {

@@ -42,7 +42,8 @@ const (
 	Injection     Moment = ""
 	NextFault     Moment = "the next fault"     // that counts from another moment than this
 	NextPromotion Moment = "the next promotion" // when PostgreSQL is told to promote; at the latest with NextPrimary
-	NextPrimary   Moment = "the next primary"   // when the episode's faults have begun and there is a primary, or that is given up
+	// when the episode's faults have begun and there is a primary, or that is given up
+	NextPrimary Moment = "the next primary"
 )
 
 // Target says which node a fault hits. It is found when the fault is injected.
@@ -61,9 +62,11 @@ const (
 
 // Trigger says when a fault is injected. Its parts are waited for in this order, each for a limited time.
 type Trigger struct {
-	// Calm waits until commits are acknowledged and Pacemaker is idle. Meanwhile the administrator repairs what needs a person.
+	// Calm waits until commits are acknowledged and Pacemaker is idle. Meanwhile the administrator repairs what needs a
+	// person.
 	Calm bool
-	// If Nth is not 0, the trigger waits for so many calls, of processes named Process and with the name Call. Empty matches any.
+	// If Nth is not 0, the trigger waits for so many calls, of processes named Process and with the name Call. Empty
+	// matches any.
 	Process, Call string
 	Nth           int
 	// Without a Delay, a fault that a call triggers comes before the call takes effect.

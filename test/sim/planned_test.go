@@ -10,8 +10,8 @@ import (
 	"pgsqlms/metadata"
 )
 
-// A planned promotion reaches the CIB only with the new primary's first monitor, and the old primary of a switchover is down until its
-// own. The generator seldom hits that time, so this plays a fault at each of its steps.
+// A planned promotion reaches the CIB only with the new primary's first monitor, and the old primary of a switchover is
+// down until its own. The generator seldom hits that time, so this plays a fault at each of its steps.
 func TestFaultsWhileAPromotionIsUnwritten(t *testing.T) {
 	t.Parallel()
 	const away = time.Minute
@@ -41,7 +41,8 @@ func TestFaultsWhileAPromotionIsUnwritten(t *testing.T) {
 				seed++
 				move.When, move.Target, move.Choice = Trigger{Calm: true, Delay: 8 * time.Second}, Primary, seed
 				fault.When, fault.Choice = step, seed
-				pause := Fault{When: Trigger{Delay: 30 * time.Second}, Kind: Reconfigure} // the run ends soon after its last fault
+				// the run ends soon after its last fault
+				pause := Fault{When: Trigger{Delay: 30 * time.Second}, Kind: Reconfigure}
 				plan := Plan{Seed: seed, Setup: setups[seed%uint64(len(setups))], Faults: []Fault{move, fault, pause}}
 				t.Run(fmt.Sprintf("%s, %s", move.Kind, fault), func(t *testing.T) {
 					r := Play(t, plan, Brief)

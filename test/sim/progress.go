@@ -15,8 +15,8 @@ import (
 	"pgsqlms/test/sim/pacemaker"
 )
 
-// The checks in this file find what costs time or a person's work, and as a rule no commit. With faults enough, any wait may be
-// right. So each check names the kinds of fault that are no excuse, and is silent after any other.
+// The checks in this file find what costs time or a person's work, and as a rule no commit. With faults enough, any
+// wait may be right. So each check names the kinds of fault that are no excuse, and is silent after any other.
 
 // progress is what these checks remember.
 type progress struct {
@@ -40,7 +40,8 @@ const (
 	// progressEvery is the pause between two looks at the cluster.
 	progressEvery = time.Second
 
-	// needlessHalt is how long a WAL receiver may be halted for a promotion that is none. A vote's hold ends after 12 s.
+	// needlessHalt is how long a WAL receiver may be halted for a promotion that is none. A vote's hold ends after 12
+	// s.
 	needlessHalt = 7 * time.Second
 )
 
@@ -95,7 +96,8 @@ func (c *cluster) watchProgress() {
 	c.checkPlaceholders()
 }
 
-// needlessWait returns how long an election may take that lacks no vote. It waits half a minute for the last primary in any case.
+// needlessWait returns how long an election may take that lacks no vote. It waits half a minute for the last primary in
+// any case.
 func (c *cluster) needlessWait() time.Duration { return 40*time.Second + 4*c.plan.Setup.StandbyMonitor }
 
 // checkElection reports an election that lasts although the votes of the nodes that are up settle it.
@@ -160,8 +162,8 @@ func (c *cluster) holdsAllOf(n *node, others []*node) bool {
 	return !slices.ContainsFunc(others, func(other *node) bool { return c.postgres.Diverged(other.Node, n.Node) })
 }
 
-// checkPromotion reports a promotion that fails although the candidate holds the most WAL, and the nodes that are up can prove it.
-// Pacemaker then stops a healthy PostgreSQL, and the recovery begins again.
+// checkPromotion reports a promotion that fails although the candidate holds the most WAL, and the nodes that are up
+// can prove it. Pacemaker then stops a healthy PostgreSQL, and the recovery begins again.
 func (c *cluster) checkPromotion(r pacemaker.Result) {
 	c.observeAll()
 	n, before := c.of(r.Node), c.world.Elapsed()-r.Took-noticedWithin
@@ -171,7 +173,8 @@ func (c *cluster) checkPromotion(r pacemaker.Result) {
 	}
 }
 
-// allCanVoteAfterCrash reports whether only PostgreSQL has crashed, and all nodes but the candidate could vote since a moment.
+// allCanVoteAfterCrash reports whether only PostgreSQL has crashed, and all nodes but the candidate could vote since a
+// moment.
 func (c *cluster) allCanVoteAfterCrash(candidate *node, since time.Duration) bool {
 	return c.onlyFaults(c.progress.lastWhole, Crash, BulkWrite, SlowReplay, Load) &&
 		!slices.ContainsFunc(c.others(candidate), func(n *node) bool { return n.lastAway >= since && !c.onlyVotes(n) })
@@ -195,16 +198,16 @@ func (c *cluster) hasHandedOver(candidate *node, since time.Duration) bool {
 		c.onlyFaults(lastCommit, StandbyMode, StopNode, PowerLoss, BulkWrite, SlowReplay)
 }
 
-// staysUp reports whether a transition promotes a node, or leaves it a standby. A primary that is stopped in that transition can vote only
-// for such a node: an election would wait for a candidate that is down.
+// staysUp reports whether a transition promotes a node, or leaves it a standby. A primary that is stopped in that
+// transition can vote only for such a node: an election would wait for a candidate that is down.
 func staysUp(lists ocf.Notification, name string) bool {
 	staysDown := slices.Contains(lists.Stop, name) && !slices.Contains(lists.Start, name)
 	return slices.Contains(lists.Promote, name) || slices.Contains(lists.Unpromoted, name) && !staysDown
 }
 
-// checkReceivers reports a WAL receiver that stays halted beside a primary to which nothing has happened. Commits may wait for it.
-// One slow call in the notification is no excuse, but another candidate is.
-// Until the record has the primary's timeline, a voter cannot know that it needs no hold. That may take some monitors.
+// checkReceivers reports a WAL receiver that stays halted beside a primary to which nothing has happened. Commits may
+// wait for it. One slow call in the notification is no excuse, but another candidate is. Until the record has the
+// primary's timeline, a voter cannot know that it needs no hold. That may take some monitors.
 func (c *cluster) checkReceivers(primary *node) {
 	now := c.world.Elapsed()
 	r, err := c.recordOn(primary.Node)
@@ -218,8 +221,10 @@ func (c *cluster) checkReceivers(primary *node) {
 		}
 		since := c.progress.lastFree[n]
 		before := since - noticedWithin
-		if now-since > needlessHalt && c.onlyFaults(since, SlowCIB, SlowCall, AttrdSlow, BulkWrite, SlowReplay) && primary.lastAway < before &&
-			n.slowCalls[1] < before && max(c.progress.primarySince, c.progress.lastRival) < before && c.couldStream(n, primary) {
+		if now-since > needlessHalt && c.onlyFaults(since, SlowCIB, SlowCall, AttrdSlow, BulkWrite, SlowReplay) &&
+			primary.lastAway < before &&
+			n.slowCalls[1] < before && max(c.progress.primarySince, c.progress.lastRival) < before &&
+			c.couldStream(n, primary) {
 			c.violate(NeedlessHalt, "on %s, for %s: %s", n.Name, (now - since).Round(time.Second), c.describe())
 		}
 	}
@@ -237,8 +242,8 @@ func (c *cluster) noteCandidate(n ocf.Notification) {
 	}
 }
 
-// checkRejoins reports a crashed primary that was kept down for a failover, has diverged, and is now needed to confirm commits. Its own
-// recovery would have needed no rejoin. The agent cannot foresee a further crash.
+// checkRejoins reports a crashed primary that was kept down for a failover, has diverged, and is now needed to confirm
+// commits. Its own recovery would have needed no rejoin. The agent cannot foresee a further crash.
 func (c *cluster) checkRejoins(primary *node) {
 	p := &c.progress
 	afterMereCrash := p.lastKeptDown > max(p.lastWhole, p.lastSeen[Crash]) &&
@@ -253,7 +258,8 @@ func (c *cluster) checkRejoins(primary *node) {
 	case followers >= need:
 	case c.plan.Setup.Sync == metadata.SyncPrefer && c.advance(&p.awaitsDiverged) <= c.needlessWait(): // it lowers that
 	default:
-		c.violate(NeedlessRejoin, "%s needs %d standbys, and %d can follow it: %s", primary.Name, need, followers, c.describe())
+		c.violate(NeedlessRejoin, "%s needs %d standbys, and %d can follow it: %s", primary.Name, need, followers,
+			c.describe())
 	}
 }
 
@@ -292,9 +298,9 @@ func (c *cluster) checkCall(call machine.Call) {
 	}
 }
 
-// checkVote reports a standby's monitor that deletes the vote which a notification has just given. The promotion may fail for it.
-// If Pacemaker is idle, it has given up that promotion, and the next one asks for new votes.
-// A primary's monitor clears old votes, and may still do so when its server has just crashed.
+// checkVote reports a standby's monitor that deletes the vote which a notification has just given. The promotion may
+// fail for it. If Pacemaker is idle, it has given up that promotion, and the next one asks for new votes. A primary's
+// monitor clears old votes, and may still do so when its server has just crashed.
 func (c *cluster) checkVote(call machine.Call) {
 	n, now := c.of(call.Process.Node), c.world.Elapsed()
 	if c.progress.voted == nil || !strings.HasPrefix(call.Detail, n.Name+" ballot-") {
@@ -307,35 +313,41 @@ func (c *cluster) checkVote(call machine.Call) {
 	case process != metadata.Monitor:
 		delete(c.progress.voted, n)
 	case call.Name == "DeletePrivate" && voted && now < at+hold.FreshFor && !c.anyWritable() && !c.pacemaker.Idle() &&
-		(n.server.running() || n != c.ledger.current.node) && c.onlyFaults(at, Crash, BulkWrite, SlowReplay, Load, SlowCIB, AttrdSlow):
+		(n.server.running() || n != c.ledger.current.node) &&
+		c.onlyFaults(at, Crash, BulkWrite, SlowReplay, Load, SlowCIB, AttrdSlow):
 		c.violate(VoteWithdrawn, "on %s, %s after it was given", n.Name, (now - at).Round(time.Millisecond))
 	}
 }
 
-// checkLaunch reports a start that launches a diverged standby although the primary could be asked all the while. Such a standby
-// may confirm commits that it does not hold.
+// checkLaunch reports a start that launches a diverged standby although the primary could be asked all the while. Such
+// a standby may confirm commits that it does not hold.
 func (c *cluster) checkLaunch(n *node) {
 	primary := c.primary()
-	if primary == nil || primary == n || !c.postgres.ReadsDiverged(n.Node, primary.Node) || c.mayStartDiverged(n, primary) {
+	if primary == nil || primary == n || !c.postgres.ReadsDiverged(n.Node, primary.Node) ||
+		c.mayStartDiverged(n, primary) {
 		return
 	}
 	since := primary.reachableSince[n.Index]
 	reached := since != never && since < n.startBegan &&
-		(!c.plan.Setup.streamsThroughAddress() || c.addressFrom(n.Node) == primary.Node && primary.addressSince < n.startBegan)
+		(!c.plan.Setup.streamsThroughAddress() ||
+			c.addressFrom(n.Node) == primary.Node && primary.addressSince < n.startBegan)
 	if reached && c.onlyFaults(n.startBegan, SlowCIB, AttrdSlow, SlowReplay, BulkWrite, StandbyMode, PowerLoss) {
 		c.violate(DivergedStarted, "%s, whose WAL ends at %s: %s", n.Name, c.postgres.End(n.Node), c.describe())
 	}
 }
 
-// mayStartDiverged reports whether the agent cannot see a divergence, or need not. A primary that has taken damage for the end of its WAL
-// goes on with the same timeline, and no history shows that. One that is about to shut down sends no WAL of a timeline that its history lacks.
+// mayStartDiverged reports whether the agent cannot see a divergence, or need not. A primary that has taken damage for
+// the end of its WAL goes on with the same timeline, and no history shows that. One that is about to shut down sends no
+// WAL of a timeline that its history lacks.
 func (c *cluster) mayStartDiverged(n, primary *node) bool {
 	own, theirs := c.postgres.End(n.Node).Timeline, c.postgres.End(primary.Node).Timeline
 	lacksOwn := own != theirs && !c.postgres.History(primary.Node).IsAncestor(own)
-	return primary.damagedAt != never && own == theirs || c.hidesDivergence(n, primary) || lacksOwn && c.yieldsToRecord(primary)
+	return primary.damagedAt != never && own == theirs || c.hidesDivergence(n, primary) ||
+		lacksOwn && c.yieldsToRecord(primary)
 }
 
-// noteOldPrimary remembers for a node that is being started a primary that has outlived its fencing, if the start could see it.
+// noteOldPrimary remembers for a node that is being started a primary that has outlived its fencing, if the start could
+// see it.
 func (c *cluster) noteOldPrimary(n *node) {
 	n.startedBeside = nil
 	for _, old := range c.others(n) {
@@ -349,11 +361,12 @@ func (c *cluster) noteOldPrimary(n *node) {
 	}
 }
 
-// checkUpstreams reports a standby that was started after a failover, and streams from the old primary. It confirms that one's commits
-// if it is listed there.
+// checkUpstreams reports a standby that was started after a failover, and streams from the old primary. It confirms
+// that one's commits if it is listed there.
 func (c *cluster) checkUpstreams() {
 	for _, n := range c.nodes {
-		if old := n.startedBeside; old != nil && (!old.server.writable() || c.hasLostItsPrimary(n)) { // it may be promoted again, or be the only one left
+		if old := n.startedBeside; old != nil && (!old.server.writable() || c.hasLostItsPrimary(n)) {
+			// it may be promoted again, or be the only one left
 			n.startedBeside = nil
 		}
 		old, from := n.startedBeside, n.server.streamsFrom()

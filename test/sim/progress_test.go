@@ -76,7 +76,8 @@ func TestADurationCountsFromItsMoment(t *testing.T) {
 	}}, Brief)
 	require.Nil(t, r.Violation, r.Report(reportLines))
 	assert.Equal(t, time.Second, timeOf(t, r, "end of "+string(Lag))-timeOf(t, r, "FAULT "+string(CorosyncCrash)))
-	assert.InDelta(t, 1.3, (timeOf(t, r, "end of "+string(CorosyncCrash)) - timeOf(t, r, "a primary on timeline 3")).Seconds(), 0.3)
+	assert.InDelta(t, 1.3,
+		(timeOf(t, r, "end of "+string(CorosyncCrash)) - timeOf(t, r, "a primary on timeline 3")).Seconds(), 0.3)
 }
 
 func TestAnAbortedReloadHasThePrimaryPromotedAgain(t *testing.T) {

@@ -32,7 +32,9 @@ func (r Ranks) describe() (parts []string) {
 
 // drawRanks gives some clusters such nodes. Two nodes are left that may be the primary.
 func (s *Setup) drawRanks(r *machine.Rand) {
-	left := slices.DeleteFunc(s.nodeNames(), func(name string) bool { return name == s.Unequal.Delayed || name == s.Unequal.Voter })
+	left := slices.DeleteFunc(s.nodeNames(), func(name string) bool {
+		return name == s.Unequal.Delayed || name == s.Unequal.Voter
+	})
 	for len(left) > 2 && r.Chance(0.3) {
 		i := 1 + r.IntN(len(left)-1)
 		s.Ranks.Banned = append(s.Ranks.Banned, left[i])
@@ -62,12 +64,13 @@ func (c *cluster) mayBePrimary(n *node) bool {
 	return !c.isBanned(n) && !c.isDelayed(n) && !c.onlyVotes(n)
 }
 
-// awaitsEligibleNode reports whether a status says that the election waits, and no node runs that may be the primary, has not diverged,
-// and can get every commit.
+// awaitsEligibleNode reports whether a status says that the election waits, and no node runs that may be the primary,
+// has not diverged, and can get every commit.
 func (c *cluster) awaitsEligibleNode() bool {
 	dc, last := c.pacemaker.DC(), c.lastPrimary()
 	eligible := func(n *node) bool {
-		return c.mayBePrimary(n) && n.server.answers() && !c.haveForked(n, last) && !c.isNamedAsDiverged(n) && !c.needsRemovedWAL(n)
+		return c.mayBePrimary(n) && n.server.answers() && !c.haveForked(n, last) && !c.isNamedAsDiverged(n) &&
+			!c.needsRemovedWAL(n)
 	}
 	return dc != nil && !slices.ContainsFunc(c.nodes, eligible) &&
 		slices.ContainsFunc(c.nodes, func(n *node) bool {
@@ -75,9 +78,12 @@ func (c *cluster) awaitsEligibleNode() bool {
 		})
 }
 
-// needsRemovedWAL reports whether a node lacks commits, and each running node that has them has removed WAL that lies before them.
+// needsRemovedWAL reports whether a node lacks commits, and each running node that has them has removed WAL that lies
+// before them.
 func (c *cluster) needsRemovedWAL(n *node) bool {
-	sources := slices.DeleteFunc(c.others(n), func(from *node) bool { return !from.server.answers() || !c.holdsEveryCommit(from) })
+	sources := slices.DeleteFunc(c.others(n), func(from *node) bool {
+		return !from.server.answers() || !c.holdsEveryCommit(from)
+	})
 	return !c.holdsEveryCommit(n) && len(sources) > 0 &&
 		!slices.ContainsFunc(sources, func(from *node) bool { return !c.postgres.LacksWAL(n.Node, from.Node) })
 }

@@ -13,7 +13,9 @@ import (
 // TestCatchUp loses the primary while one standby lags. Whichever that is, n2 must be the next primary.
 func TestCatchUp(t *testing.T) {
 	t.Parallel()
-	for name, ranks := range map[string]Ranks{"banned": {Banned: []string{"n3"}}, "priority": {Priority: map[string]int{"n2": 1}}} {
+	for name, ranks := range map[string]Ranks{
+		"banned": {Banned: []string{"n3"}}, "priority": {Priority: map[string]int{"n2": 1}},
+	} {
 		t.Run(name, func(t *testing.T) {
 			fetched := 0
 			for seed := uint64(1); seed <= 6; seed++ {

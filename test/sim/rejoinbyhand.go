@@ -27,14 +27,15 @@ func (c *cluster) rejoinByHand(p *machine.Process) int {
 	if p.Sleep(p.Context(), time.Second) != nil {
 		return 0
 	}
-	if r := (manualRejoin{c, p, c.of(p.Node), c.primary()}); r.source != nil && r.source != r.node && r.sourceIsOnRecord() {
+	if r := (manualRejoin{c, p, c.of(p.Node), c.primary()}); r.source != nil && r.source != r.node &&
+		r.sourceIsOnRecord() {
 		_ = r.run()
 	}
 	return 0
 }
 
-// sourceIsOnRecord reports whether the record, if there is one, has the source's history. The command refuses any other source
-// (source-off-record in package diagnosis).
+// sourceIsOnRecord reports whether the record, if there is one, has the source's history. The command refuses any other
+// source (source-off-record in package diagnosis).
 func (r manualRejoin) sourceIsOnRecord() bool {
 	text := r.pacemaker.Record(r.node.Node)
 	record, err := election.ParseRecord(text)
@@ -48,7 +49,9 @@ func (r manualRejoin) run() error {
 		return err
 	}
 	defer lock.Close()
-	if err := r.await(0, func() bool { return r.hasSource() && r.pacemaker.Ban(n.Node, id, n.Node, time.Time{}) }); err != nil {
+	if err := r.await(0, func() bool {
+		return r.hasSource() && r.pacemaker.Ban(n.Node, id, n.Node, time.Time{})
+	}); err != nil {
 		return err
 	}
 	failed := r.replaceData()
@@ -64,7 +67,8 @@ func (r manualRejoin) run() error {
 
 // hasSource reports whether the source is the primary, also in this node's partition.
 func (r manualRejoin) hasSource() bool {
-	return r.primary() == r.source && slices.Equal(r.pacemaker.State(r.node.Node).Promoted(r.resource), []string{r.source.Name})
+	return r.primary() == r.source &&
+		slices.Equal(r.pacemaker.State(r.node.Node).Promoted(r.resource), []string{r.source.Name})
 }
 
 func (r manualRejoin) replaceData() error {
@@ -77,7 +81,8 @@ func (r manualRejoin) replaceData() error {
 		return err
 	}
 	r.postgres.SetRejoining(n.Node, true)
-	if err := errors.Join(r.process.Sleep(ctx, 2*time.Second), r.process.Call(ctx, machine.DataExec, "pg_rewind", "")); err != nil {
+	if err := errors.Join(r.process.Sleep(ctx, 2*time.Second),
+		r.process.Call(ctx, machine.DataExec, "pg_rewind", "")); err != nil {
 		return err
 	}
 	r.postgres.SetRejoining(n.Node, false)

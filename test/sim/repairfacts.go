@@ -47,9 +47,14 @@ func (r *repairNode) Look(ctx context.Context, now time.Time) (s survey.Survey, 
 }
 
 // Survey adds what assess.Gather finds. The programs are always in order.
-func (r *repairNode) Survey(ctx context.Context, now time.Time, locked bool) (f assess.Facts, work rejoin.Work, err error) {
+func (r *repairNode) Survey(
+	ctx context.Context, now time.Time, locked bool,
+) (f assess.Facts, work rejoin.Work, err error) {
 	const version, list = 15, "synchronous_standby_names"
-	f = assess.Facts{Programs: version, Data: version, AskedErr: survey.ErrNotAsked, FromErr: survey.ErrNotAsked, SQLErr: survey.ErrNotAsked}
+	f = assess.Facts{
+		Programs: version, Data: version, AskedErr: survey.ErrNotAsked, FromErr: survey.ErrNotAsked,
+		SQLErr: survey.ErrNotAsked,
+	}
 	if locked {
 		work, _ = r.Lock(f.Instance) // a later attempt reports why
 	}

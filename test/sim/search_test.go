@@ -32,13 +32,15 @@ import (
 var (
 	searchFor = flag.Duration("for", 0, "play seeds for so long, with a unit: 90s, 10m, 1h")
 	runs      = flag.Uint64("runs", 0, "play so many seeds")
-	firstSeed = flag.Uint64("seed", 0, "the first seed, by default from the clock; without -for and -runs, the one seed to replay")
+	firstSeed = flag.Uint64("seed", 0,
+		"the first seed, by default from the clock; without -for and -runs, the one seed to replay")
 	workers   = flag.Int("workers", runtime.NumCPU(), "how many seeds are played at a time")
 	keepGoing = flag.Bool("keep-going", false, "go on after a violation")
 	digests   = flag.Bool("digests", false, "print each seed's digest of the agent's calls")
 	shrink    = flag.Bool("shrink", true, "leave out the faults that a violation does not need")
 	detail    = flag.Int("detail", 0, "of a replay: 1 adds each action and the agent's log, 2 each call")
-	planFile  = flag.String("plan", "", "play the plan in this file instead of a seed's; -seed and -runs then vary only its timing")
+	planFile  = flag.String("plan", "",
+		"play the plan in this file instead of a seed's; -seed and -runs then vary only its timing")
 	saveDir   = flag.String("save", "", "write the plan of each violation to this directory")
 	with      = flag.String("with", "", "play only the seeds that have one of these features, such as delayed,site")
 	loseShare = flag.Float64("lose-state", stateLossShare, "the share of the seeds that lose state files, from 0 to 1")
@@ -54,8 +56,8 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// holdStack blocks for good with that many kB on its stack. Go gives a new goroutine the average stack of those that exist, and growing
-// a smaller one in each action takes a twentieth of a search.
+// holdStack blocks for good with that many kB on its stack. Go gives a new goroutine the average stack of those that
+// exist, and growing a smaller one in each action takes a twentieth of a search.
 func holdStack(kB int) byte {
 	var frame [1024]byte
 	if kB == 0 {
@@ -101,7 +103,8 @@ func checkFlags() error {
 	switch {
 	case flag.NArg() > 0:
 		return fmt.Errorf("unexpected argument %q; write a flag's value as in -shrink=false", flag.Arg(0))
-	case givenAnyOf("for") && *searchFor <= 0, givenAnyOf("runs") && *runs == 0, givenAnyOf("seed") && *firstSeed == 0, *workers < 1:
+	case givenAnyOf("for") && *searchFor <= 0, givenAnyOf("runs") && *runs == 0, givenAnyOf("seed") && *firstSeed == 0,
+		*workers < 1:
 		return errors.New("-for, -runs, -seed and -workers must be greater than zero")
 	case searches && givenAnyOf("detail"):
 		return errors.New("-detail is for the replay of one seed or plan; leave out FOR and RUNS")
@@ -195,8 +198,8 @@ func work(t *testing.T) {
 	}
 }
 
-// searcher hands seeds to processes of one thread each. That is quicker than threads of one process, and a panic outside of an
-// action's own goroutine, which ends the process, can be told with its seed.
+// searcher hands seeds to processes of one thread each. That is quicker than threads of one process, and a panic
+// outside of an action's own goroutine, which ends the process, can be told with its seed.
 type searcher struct {
 	first, runs uint64 // no limit if runs is 0
 	wanted      func(seed uint64) bool
@@ -229,10 +232,13 @@ func (s *searcher) run(t *testing.T) {
 	}
 	running.Wait()
 	took, c := time.Since(s.began), s.counts
-	fmt.Printf("%d seeds from %d: %d faults, %d failovers, %d switchovers, %d takeovers, %d commits, %s of simulated time\n",
+	fmt.Printf(
+		"%d seeds from %d: %d faults, %d failovers, %d switchovers, %d takeovers, %d commits, %s of simulated time\n",
 		s.played, s.first, c.Faults, c.Failovers, c.Switchovers, c.Takeovers, c.Commits, c.Simulated.Round(time.Minute))
-	fmt.Printf("%.0f failovers a minute with %d workers, %s of CPU time each; %d violations in %s\n", float64(c.Failovers)/took.Minutes(),
-		*workers, (s.cpu / time.Duration(max(1, c.Failovers))).Round(time.Millisecond), s.failed, took.Round(time.Second))
+	fmt.Printf("%.0f failovers a minute with %d workers, %s of CPU time each; %d violations in %s\n",
+		float64(c.Failovers)/took.Minutes(),
+		*workers, (s.cpu / time.Duration(max(1, c.Failovers))).Round(time.Millisecond), s.failed,
+		took.Round(time.Second))
 	if s.failed > 0 {
 		t.Fail()
 	}
@@ -241,11 +247,12 @@ func (s *searcher) run(t *testing.T) {
 func (s *searcher) over() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.failed > 0 && !*keepGoing || *searchFor > 0 && time.Since(s.began) > *searchFor || s.runs > 0 && s.taken.Load() >= s.runs
+	return s.failed > 0 && !*keepGoing || *searchFor > 0 && time.Since(s.began) > *searchFor ||
+		s.runs > 0 && s.taken.Load() >= s.runs
 }
 
-// seedLimit bounds one seed, with its shrinking. Simulated time stands still for good if a goroutine waits for a sync.Mutex whose
-// holder is in a call.
+// seedLimit bounds one seed, with its shrinking. Simulated time stands still for good if a goroutine waits for a
+// sync.Mutex whose holder is in a call.
 const seedLimit = 10 * time.Minute
 
 // useWorker starts a worker, and gives it seeds until the search is over or the worker has ended.
@@ -259,7 +266,8 @@ func (s *searcher) useWorker() error {
 	cmd := exec.Command(os.Args[0], "-test.run=^TestSearch$", "-worker",
 		"-shrink="+strconv.FormatBool(*shrink), "-plan="+*planFile, "-save="+*saveDir,
 		fmt.Sprint("-lose-state=", *loseShare))
-	cmd.Env, cmd.ExtraFiles, cmd.Stdout, cmd.Stderr = append(os.Environ(), "GOMAXPROCS=1"), []*os.File{theirEnd}, &output, &output
+	cmd.Env, cmd.ExtraFiles, cmd.Stdout, cmd.Stderr = append(os.Environ(), "GOMAXPROCS=1"), []*os.File{theirEnd},
+		&output, &output
 	seeds, err := cmd.StdinPipe()
 	if err == nil {
 		err = cmd.Start()
@@ -273,7 +281,9 @@ func (s *searcher) useWorker() error {
 	}
 	_ = cmd.Wait()
 	if err != nil {
-		s.add(seed, outcome{Report: fmt.Sprintf("seed %d: the simulation has crashed or hangs (%v):\n%.6000s\n", seed, err, &output)})
+		s.add(seed, outcome{
+			Report: fmt.Sprintf("seed %d: the simulation has crashed or hangs (%v):\n%.6000s\n", seed, err, &output),
+		})
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

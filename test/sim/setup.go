@@ -34,11 +34,14 @@ type Setup struct {
 	Outsider bool `json:",omitempty"`
 	// NoQuorumFreeze says that no-quorum-policy is freeze instead of stop: a minority runs on until it is fenced.
 	NoQuorumFreeze bool `json:",omitempty"`
-	// LogicalFailover says that the parameters slots and logical_failover are true, and that a consumer reads a logical slot.
+	// LogicalFailover says that the parameters slots and logical_failover are true, and that a consumer reads a logical
+	// slot.
 	LogicalFailover bool `json:",omitempty"`
-	// LongTransactions says that the primary runs batch jobs, during which a standby that is started accepts no connections.
+	// LongTransactions says that the primary runs batch jobs, during which a standby that is started accepts no
+	// connections.
 	LongTransactions bool `json:",omitempty"`
-	// BusyRewinds says that the primary writes while pg_rewind copies it, so that a rewound node is not consistent until it has streamed.
+	// BusyRewinds says that the primary writes while pg_rewind copies it, so that a rewound node is not consistent
+	// until it has streamed.
 	BusyRewinds bool `json:",omitempty"`
 	// Unequal are the nodes of other kinds.
 	Unequal Unequal `json:",omitzero"`
@@ -164,7 +167,8 @@ func (s Setup) String() string {
 	} else if s.KeptHosts {
 		address += " and host list"
 	}
-	return strings.Join(append(parts, address, fmt.Sprintf("monitors every %s and %s", s.PrimaryMonitor, s.StandbyMonitor)), "; ")
+	return strings.Join(
+		append(parts, address, fmt.Sprintf("monitors every %s and %s", s.PrimaryMonitor, s.StandbyMonitor)), "; ")
 }
 
 func (s Setup) streamsThroughAddress() bool { return !s.HostList && !s.KeptHosts }

@@ -2,10 +2,11 @@ package sim
 
 import "slices"
 
-// Shrink returns the result of a plan with as few of the faults as still violate the same check. play is Play for a plan.
+// Shrink returns the result of a plan with as few of the faults as still violate the same check. play is Play for a
+// plan.
 //
-// Without a fault all later ones meet the cluster at other moments, and a narrow window may be missed. So the result may keep faults
-// that matter for their timing alone.
+// Without a fault all later ones meet the cluster at other moments, and a narrow window may be missed. So the result
+// may keep faults that matter for their timing alone.
 func Shrink(failed Result, play func(Plan) Result) Result {
 	try := func(faults []Fault) bool {
 		plan := failed.Plan

@@ -10,7 +10,8 @@ import (
 	"pgsqlms/test/tiers"
 )
 
-// timings returns how many seeds a test plays for one order of events: all in "make test-full", and otherwise a quarter.
+// timings returns how many seeds a test plays for one order of events: all in "make test-full", and otherwise a
+// quarter.
 func timings(all uint64) uint64 {
 	if tiers.Full() {
 		return all
@@ -37,7 +38,8 @@ func TestASeedReplaysExactly(t *testing.T) {
 		assert.Equal(t, first.Digest, second.Digest, "seed %d", seed)
 		logged := Play(t, NewPlan(seed), Actions)
 		assert.Equal(t, first.Digest, logged.Digest, "seed %d, with the agent's log", seed)
-		assert.Equal(t, logged.Report(math.MaxInt), Play(t, NewPlan(seed), Actions).Report(math.MaxInt), "seed %d, the log", seed)
+		assert.Equal(t, logged.Report(math.MaxInt), Play(t, NewPlan(seed), Actions).Report(math.MaxInt),
+			"seed %d, the log", seed)
 		digests[first.Digest] = true
 	}
 	digests[Play(t, Plan{Setup: DefaultSetup()}, Brief).Digest] = true

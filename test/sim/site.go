@@ -40,7 +40,8 @@ func (g *generator) addSiteEpisodes() {
 	g.next = Trigger{Calm: true}
 	if g.Chance(0.5) { // a node misses the change, and perhaps the takeover
 		f := g.add(machine.Pick(g.Rand, PowerLoss, StopNode, StandbyMode))
-		f.Target, f.For = machine.Pick(g.Rand, Primary, Running), g.Between(0, machine.Pick(g.Rand, time.Minute, 10*time.Minute))
+		f.Target, f.For = machine.Pick(g.Rand, Primary, Running),
+			g.Between(0, machine.Pick(g.Rand, time.Minute, 10*time.Minute))
 		g.next = Trigger{Calm: true, Delay: time.Second}
 	}
 	g.add(SiteFollow)
@@ -56,8 +57,8 @@ func (c *cluster) awaitSiteStep(done func() bool) bool {
 	return c.attendUntil(c.atLeastMonitors(siteWait, 6), done)
 }
 
-// mayChangeSite reports whether the commands would go ahead. The administrator also waits until each fenced node has lost its power, and
-// for a majority: otherwise the nodes that miss the change could have a quorum.
+// mayChangeSite reports whether the commands would go ahead. The administrator also waits until each fenced node has
+// lost its power, and for a majority: otherwise the nodes that miss the change could have a quorum.
 func (c *cluster) mayChangeSite() bool {
 	return c.pacemaker.Idle() && !c.inMaintenance() && c.commands == 0 && c.pendingFences == 0 &&
 		c.world.Elapsed() > c.lastFault+noticedWithin && 2*len(c.members()) > len(c.nodes) &&
@@ -72,13 +73,15 @@ func (c *cluster) followSite() {
 	}
 }
 
-// leadToSite takes the steps of site follow, and reports whether they have succeeded. It then waits until the CIB is saved, since
-// Pacemaker may otherwise lose the whole change.
+// leadToSite takes the steps of site follow, and reports whether they have succeeded. It then waits until the CIB is
+// saved, since Pacemaker may otherwise lose the whole change.
 func (c *cluster) leadToSite() bool {
 	c.site = changingSite
 	c.pacemaker.RaiseAdminEpoch(c.console())
 	c.pacemaker.BanSite(c.console(), true)
-	if !c.awaitSiteStep(func() bool { return !c.anyWritable() && len(c.pacemaker.Promoted()) == 0 && c.pacemaker.Idle() }) {
+	if !c.awaitSiteStep(func() bool {
+		return !c.anyWritable() && len(c.pacemaker.Promoted()) == 0 && c.pacemaker.Idle()
+	}) {
 		return false
 	}
 	c.forgetRecord()
@@ -91,7 +94,8 @@ func (c *cluster) leadToSite() bool {
 	return true
 }
 
-// forgetRecord deletes the record. A primary may then go on alone without telling a node, until that node is informed again.
+// forgetRecord deletes the record. A primary may then go on alone without telling a node, until that node is informed
+// again.
 func (c *cluster) forgetRecord() {
 	c.pacemaker.SetRecord(c.console(), "")
 	for _, n := range c.nodes {
@@ -119,8 +123,9 @@ func (c *cluster) allLedTo(site string) bool {
 	})
 }
 
-// promoteSite makes a standby site the active one. The faults end first, but for nodes that stay away and for the cluster's
-// properties. If the command fails or is refused, all of them end, and it has to succeed after another site follow.
+// promoteSite makes a standby site the active one. The faults end first, but for nodes that stay away and for the
+// cluster's properties. If the command fails or is refused, all of them end, and it has to succeed after another site
+// follow.
 func (c *cluster) promoteSite() {
 	if c.site == activeSite {
 		return
@@ -171,7 +176,8 @@ func (c *cluster) takeOver() bool {
 	return true
 }
 
-// hasFirstRecord reports whether there is a primary, and all members have saved a record. A first one that is lost counts as deleted.
+// hasFirstRecord reports whether there is a primary, and all members have saved a record. A first one that is lost
+// counts as deleted.
 func (c *cluster) hasFirstRecord() bool {
 	return c.primary() != nil && c.pacemaker.Record(c.console()) != "" &&
 		!slices.ContainsFunc(c.members(), func(n *node) bool { return !c.pacemaker.HasSavedRecord(n.Node) })
@@ -199,7 +205,8 @@ func (c *cluster) siteTarget() (best *node) {
 	state := c.pacemaker.State(c.console())
 	for _, n := range c.siteHolders() {
 		shown, _ := state.Node(n.Name)
-		if c.mayBePrimary(n) && survey.RunsResources(shown) && (best == nil || c.postgres.End(n.Node).LSN > c.postgres.End(best.Node).LSN) {
+		if c.mayBePrimary(n) && survey.RunsResources(shown) &&
+			(best == nil || c.postgres.End(n.Node).LSN > c.postgres.End(best.Node).LSN) {
 			best = n
 		}
 	}

@@ -12,8 +12,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// A cluster becomes a standby site, and the active one again. It loses no commit, also if a node boots meanwhile, and a later
-// failover works. A standby that is down during the takeover must not go on following the other site.
+// A cluster becomes a standby site, and the active one again. It loses no commit, also if a node boots meanwhile, and a
+// later failover works. A standby that is down during the takeover must not go on following the other site.
 func TestAStandbySiteTakesOver(t *testing.T) {
 	t.Parallel()
 	for seed := range timings(12) {
@@ -35,12 +35,14 @@ func TestAStandbySiteTakesOver(t *testing.T) {
 			require.Nil(t, r.Violation, report)
 			assert.Equal(t, 1, r.Takeovers)
 			assert.Contains(t, report, "acknowledges commits on timeline 13")
-			assert.NotRegexp(t, `(?s)is a standby site.*(votes:|no node is promoted).*COMMAND pgsqlms site promote`, report)
+			assert.NotRegexp(t, `(?s)is a standby site.*(votes:|no node is promoted).*COMMAND pgsqlms site promote`,
+				report)
 		})
 	}
 }
 
-// The sites share an archive, and this one boots again after its loss. Any other unknown timeline is that of a lost node.
+// The sites share an archive, and this one boots again after its loss. Any other unknown timeline is that of a lost
+// node.
 func TestALostSiteThatKnowsOfTheTakeoverPromotesNoNode(t *testing.T) {
 	t.Parallel()
 	for skipped, promotes := range map[wal.Timeline]bool{10: false, 9: true} {
@@ -54,7 +56,8 @@ func TestALostSiteThatKnowsOfTheTakeoverPromotesNoNode(t *testing.T) {
 			for _, n := range c.nodes {
 				n.boot()
 			}
-			assert.Equal(t, promotes, c.pollUntil(10*time.Minute, func() bool { return c.primary() != nil }), "%d skipped: %s", skipped, c.describe())
+			assert.Equal(t, promotes, c.pollUntil(10*time.Minute, func() bool { return c.primary() != nil }),
+				"%d skipped: %s", skipped, c.describe())
 		})
 	}
 }

@@ -13,7 +13,8 @@ import (
 	"pgsqlms/test/sim/machine"
 )
 
-// Commits wait until a voter has asked the new primary. An overloaded server, or its name service, may take seconds for each connection.
+// Commits wait until a voter has asked the new primary. An overloaded server, or its name service, may take seconds for
+// each connection.
 func TestAVoterFollowsAPrimaryThatAnswersSlowly(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]struct {
@@ -35,7 +36,8 @@ func TestAVoterFollowsAPrimaryThatAnswersSlowly(t *testing.T) {
 				if want.killsFollower {
 					c.killFollower(call)
 				}
-				if (call.Name == "AskPrimary" || call.Name == "FirstServer") && call.Detail != "" { // which is the other server's name
+				if (call.Name == "AskPrimary" || call.Name == "FirstServer") && call.Detail != "" {
+					// which is the other server's name
 					return want.answer
 				}
 				return 0
@@ -76,7 +78,9 @@ func TestAStandbyFollowsANewPrimaryThatLacksItsSlot(t *testing.T) {
 			}
 			old.lose()
 			assert.True(t, c.world.RunUntil(want.within, func() bool { return c.ledger.last.node != old }), name)
-			assert.True(t, c.world.RunUntil(time.Minute, func() bool { return c.postgres.SlotCount(c.primary().Node) > 0 }), name)
+			assert.True(t, c.world.RunUntil(time.Minute, func() bool {
+				return c.postgres.SlotCount(c.primary().Node) > 0
+			}), name)
 		})
 	}
 }
@@ -122,7 +126,9 @@ func TestTheLastOfTwoSlowNodesGoesOnAlone(t *testing.T) {
 			standby := c.others(primary)[0]
 			primary.Slowdown, standby.Slowdown = 70, 70
 			fault(c, primary, standby)
-			assert.True(t, c.world.RunUntil(3*time.Minute, func() bool { return c.ledger.last.Position.Timeline > before }), name)
+			assert.True(t, c.world.RunUntil(3*time.Minute, func() bool {
+				return c.ledger.last.Position.Timeline > before
+			}), name)
 		})
 	}
 }
@@ -166,7 +172,8 @@ func TestTheCheckpointIsHastenedWhileARepairIsPlanned(t *testing.T) {
 	})
 }
 
-// divergePrimary makes the primary lose its power with WAL that it has not sent. It boots that node after the failover, and returns it.
+// divergePrimary makes the primary lose its power with WAL that it has not sent. It boots that node after the failover,
+// and returns it.
 func (c *cluster) divergePrimary() *node {
 	old := c.primary()
 	mend := c.cut(&split{side: []*node{old}, other: c.others(old), data: true})
@@ -179,7 +186,8 @@ func (c *cluster) divergePrimary() *node {
 	return old
 }
 
-// An election in a monitor would abort the transition, and could make Pacemaker start the resource anew on another node.
+// An election in a monitor would abort the transition, and could make Pacemaker start the resource anew on another
+// node.
 func TestNoNodeIsNominatedWhileASlowResourceStarts(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -28,7 +28,8 @@ type stopwatch struct {
 func (s stopwatch) paused() time.Duration { return s.pacemaker + s.replay + s.delay + s.misled }
 
 func (s stopwatch) String() string {
-	return fmt.Sprintf("for %.0f s (and pauses: Pacemaker %.0f s, replay %.0f s, delay %.0f s, signs of a primary %.0f s)",
+	return fmt.Sprintf(
+		"for %.0f s (and pauses: Pacemaker %.0f s, replay %.0f s, delay %.0f s, signs of a primary %.0f s)",
 		s.counted.Seconds(), s.pacemaker.Seconds(), s.replay.Seconds(), s.delay.Seconds(), s.misled.Seconds())
 }
 

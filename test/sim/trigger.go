@@ -16,8 +16,8 @@ const (
 	// callWait bounds the wait for a call. If none comes, the fault is injected all the same.
 	callWait = 12 * time.Second
 
-	// primaryAgainWait bounds the wait for the moment NextPrimary, beside two monitors, if the election may rightly wait for a node
-	// that a fault keeps away until then.
+	// primaryAgainWait bounds the wait for the moment NextPrimary, beside two monitors, if the election may rightly
+	// wait for a node that a fault keeps away until then.
 	primaryAgainWait = 20 * time.Second
 )
 
@@ -74,7 +74,9 @@ func (c *cluster) onCall(call machine.Call) (delay time.Duration) {
 
 // awaitNextPrimary runs the world, without an administrator, until the moment NextPrimary, if a fault waits for that.
 func (c *cluster) awaitNextPrimary() {
-	if !slices.ContainsFunc(c.ongoing, func(o *ongoing) bool { return o.from == NextPromotion || o.from == NextPrimary }) {
+	if !slices.ContainsFunc(c.ongoing, func(o *ongoing) bool {
+		return o.from == NextPromotion || o.from == NextPrimary
+	}) {
 		return
 	}
 	before, lastHope := c.ledger.current.node, never
@@ -108,7 +110,8 @@ func (c *cluster) reach(m Moment) {
 	}
 }
 
-// awaitCall runs the world until the trigger's call, has inject run there or after the trigger's delay, and reports whether the call came.
+// awaitCall runs the world until the trigger's call, has inject run there or after the trigger's delay, and reports
+// whether the call came.
 func (c *cluster) awaitCall(t Trigger, inject func(*machine.Call) time.Duration) bool {
 	left := t.Nth
 	c.trigger = func(call machine.Call) time.Duration {
@@ -172,7 +175,9 @@ func (c *cluster) inject(f Fault, call *machine.Call) time.Duration {
 // find returns the node that a target stands for now.
 func (i *injection) find(target Target) *node {
 	standbys := i.others(i.lastPrimary())
-	running := slices.DeleteFunc(slices.Clone(standbys), func(n *node) bool { return !n.server.running() || n.heldAway() })
+	running := slices.DeleteFunc(slices.Clone(standbys), func(n *node) bool {
+		return !n.server.running() || n.heldAway()
+	})
 	switch dc := i.pacemaker.DC(); {
 	case target == Caller && i.call != nil:
 		return i.of(i.call.Process.Node)

@@ -9,8 +9,8 @@ import (
 	"pgsqlms/test/sim/pacemaker"
 )
 
-// This file checks the second guarantee of docs/data-safety.md. Some clusters are set up as pgsqlms init does it, and no administrator
-// cleans up or rejoins there. Each exception in this file stands in the manual, under "Exceptions".
+// This file checks the second guarantee of docs/data-safety.md. Some clusters are set up as pgsqlms init does it, and
+// no administrator cleans up or rejoins there. Each exception in this file stands in the manual, under "Exceptions".
 
 const (
 	// writesWithin is the guarantee's minute. It counts from the last fault, on a stopwatch.
@@ -116,7 +116,8 @@ func (c *cluster) canHaveQuorum() bool {
 
 // awaitsProbe reports whether no instance is started because a fault has left only Corosync running on a node.
 func (c *cluster) awaitsProbe() bool {
-	return slices.ContainsFunc(c.nodes, func(n *node) bool { return n.heldStopped > 0 }) && c.pacemaker.StartsAwaitProbe()
+	return slices.ContainsFunc(c.nodes, func(n *node) bool { return n.heldStopped > 0 }) &&
+		c.pacemaker.StartsAwaitProbe()
 }
 
 // expectedVoters returns the nodes whose vote the agent can get without a person, whether PostgreSQL runs there or not.
@@ -129,7 +130,8 @@ func (c *cluster) expectedVoters() []*node {
 // owesWrites reports whether the guarantee applies, and no commit has been acknowledged since it does.
 func (c *cluster) owesWrites() bool {
 	now := c.world.Elapsed()
-	return c.unattended() && now > c.comeback.lastExcused+progressEvery && now > c.ledger.last.acknowledged+2*c.plan.Setup.CommitEvery
+	return c.unattended() && now > c.comeback.lastExcused+progressEvery &&
+		now > c.ledger.last.acknowledged+2*c.plan.Setup.CommitEvery
 }
 
 // checkStreaming reports a node that stays out beside a primary.
@@ -153,7 +155,8 @@ func (c *cluster) checkStreaming(n, primary *node, applies bool) {
 	}
 }
 
-// checkFirstAttempt reports a promotion that fails after the mere loss of the primary's node, however slow the others are.
+// checkFirstAttempt reports a promotion that fails after the mere loss of the primary's node, however slow the others
+// are.
 func (c *cluster) checkFirstAttempt(r pacemaker.Result) {
 	if !c.unattended() {
 		return

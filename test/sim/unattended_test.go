@@ -20,9 +20,11 @@ func TestAClusterMadeByInitComesBack(t *testing.T) {
 	calm := Trigger{Calm: true, Delay: 15 * time.Second}
 	lostPrimary := Fault{When: calm, Kind: PowerLoss, Target: Primary, For: Forever}
 	for name, faults := range map[string][]Fault{
-		"two lose power, and the standby returns": {lostPrimary, {Kind: PowerLoss, Target: Standby, For: 10 * time.Second}},
+		"two lose power, and the standby returns": {lostPrimary,
+			{Kind: PowerLoss, Target: Standby, For: 10 * time.Second}},
 		"all lose power, and the standbys return": {lostPrimary, {Kind: Blackout, For: 10 * time.Second}},
-		"a slow resource precedes the promotion":  {{Kind: SlowResource, For: Forever}, {When: calm, Kind: PowerLoss, Target: Primary, For: time.Second, From: NextPrimary}},
+		"a slow resource precedes the promotion": {{Kind: SlowResource, For: Forever},
+			{When: calm, Kind: PowerLoss, Target: Primary, For: time.Second, From: NextPrimary}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for seed := range timings(6) {
@@ -72,7 +74,8 @@ func TestAPrimaryGoesOnAloneBesideANodeInStandbyMode(t *testing.T) {
 	t.Parallel()
 	for seed := range timings(4) {
 		plan := Plan{Seed: seed, Setup: initSetup(3), Faults: []Fault{
-			{When: Trigger{Calm: true, Delay: 15 * time.Second}, Kind: StandbyMode, Target: Running, For: 2 * time.Minute, Choice: seed},
+			{When: Trigger{Calm: true, Delay: 15 * time.Second}, Kind: StandbyMode, Target: Running,
+				For: 2 * time.Minute, Choice: seed},
 			{When: Trigger{Delay: 20 * time.Second}, Kind: PowerLoss, Target: Running, For: time.Minute},
 			{When: Trigger{Delay: 40 * time.Second}, Kind: Reconfigure},
 		}}
@@ -99,7 +102,8 @@ func TestCommitsDoNotWaitForAStandbyWhoseWALIsRemoved(t *testing.T) {
 	require.Nil(t, r.Violation, r.Report(reportLines))
 }
 
-// Both nodes lose power while the only synchronous standby is cloned. It may have been promoted unnoticed, and gives no vote.
+// Both nodes lose power while the only synchronous standby is cloned. It may have been promoted unnoticed, and gives no
+// vote.
 func TestAPossiblePrimaryWithHalfReplacedDataIsAwaited(t *testing.T) {
 	t.Parallel()
 	setup := initSetup(2)
@@ -201,7 +205,9 @@ func TestOneOfTwoWaitsAfterARestartOfItsPacemaker(t *testing.T) {
 // The target cannot have gone on alone, because the old primary's instance was only demoted, and would have been told.
 func TestOneOfTwoTakesTheRoleBackFromALostTarget(t *testing.T) {
 	t.Parallel()
-	for name, action := range map[string]string{"before its promotion": metadata.Promote, "after it": metadata.Monitor} {
+	for name, action := range map[string]string{
+		"before its promotion": metadata.Promote, "after it": metadata.Monitor,
+	} {
 		assert.Empty(t, sabotage(t, initSetup(2), func(c *cluster) {
 			old, target := c.nodes[0], c.nodes[1]
 			c.wait(15 * time.Second)

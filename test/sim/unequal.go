@@ -11,7 +11,8 @@ import (
 	"pgsqlms/test/sim/machine"
 )
 
-// Unequal names the nodes that are delayed, nosync, or only vote. The first node is the first primary, and is at most nosync.
+// Unequal names the nodes that are delayed, nosync, or only vote. The first node is the first primary, and is at most
+// nosync.
 type Unequal struct {
 	Delayed, NoSync, Voter string        `json:",omitempty"`
 	Delay                  time.Duration `json:",omitempty"`
@@ -30,7 +31,8 @@ func (u Unequal) describe() (parts []string) {
 	return parts
 }
 
-// drawUnequal gives some clusters such nodes. Two nodes are left that may be the primary, and a list asks for no more than they have.
+// drawUnequal gives some clusters such nodes. Two nodes are left that may be the primary, and a list asks for no more
+// than they have.
 func (s *Setup) drawUnequal(r *machine.Rand) {
 	left, u := s.nodeNames(), &s.Unequal
 	take := func(chance float64) (name string) {
@@ -79,8 +81,8 @@ func (c *cluster) mayBeSynchronous(n *node) bool {
 	return !c.onlyVotes(n) && !c.isDelayed(n) && n.Name != c.plan.Setup.Unequal.NoSync
 }
 
-// checkExcluded reports a managed list that still has a delayed, nosync or voting node in a cluster that has recovered, although the
-// other nodes are enough.
+// checkExcluded reports a managed list that still has a delayed, nosync or voting node in a cluster that has recovered,
+// although the other nodes are enough.
 func (c *cluster) checkExcluded() {
 	s, primary := c.plan.Setup, c.primary()
 	if s.Sync == "" || primary == nil || s.Unequal == (Unequal{}) {
@@ -110,7 +112,8 @@ func (c *cluster) checkDelayedStatus() {
 	if !c.postgres.AwaitsDelay(n) || c.postgres.SeemsToStream(n) {
 		c.progress.lastUndelayed = c.world.Elapsed()
 	}
-	monitored := c.world.Elapsed()-c.progress.lastUndelayed > c.atLeastMonitors(20*time.Second, 3) // an earlier status may have been right
+	// an earlier status may have been right
+	monitored := c.world.Elapsed()-c.progress.lastUndelayed > c.atLeastMonitors(20*time.Second, 3)
 	status := c.pacemaker.Status(dc, n)
 	blamed := strings.HasPrefix(status, "does not stream, though") || strings.HasPrefix(status, "does not stream yet")
 	if blamed && monitored && c.onlyFaults(c.progress.lastWhole, Crash, PowerLoss, StandbyMode, Switchover, Restart) {

@@ -59,7 +59,9 @@ func TestEachViolationCanFire(t *testing.T) {
 			c.expectRecovery()
 		}},
 		HealthyStopped: {asynchronous, func(c *cluster) {
-			c.checkAction(pacemaker.Result{Node: c.nodes[0].Node, Task: scheduler.Monitor, Interval: time.Second, Code: ocf.ErrGeneric})
+			c.checkAction(pacemaker.Result{
+				Node: c.nodes[0].Node, Task: scheduler.Monitor, Interval: time.Second, Code: ocf.ErrGeneric,
+			})
 		}},
 		NeedlessWait: {manual, func(c *cluster) {
 			c.banPromotions()

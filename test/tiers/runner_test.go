@@ -31,7 +31,9 @@ echo 'b2 echo b2 >>ran'
 
 func newCheckout(t *testing.T) checkout {
 	c := checkout{t, t.TempDir()}
-	files := map[string]string{"runner": read(t, "tools/test-full.sh"), "parts": threeParts, ".gitignore": "ran\ntest-out\n"}
+	files := map[string]string{
+		"runner": read(t, "tools/test-full.sh"), "parts": threeParts, ".gitignore": "ran\ntest-out\n",
+	}
 	for name, text := range files {
 		require.NoError(t, os.WriteFile(filepath.Join(c.dir, name), []byte(text), 0o755))
 	}
@@ -43,7 +45,9 @@ func newCheckout(t *testing.T) checkout {
 func (c checkout) expect(script string, code int, parts string) string {
 	c.t.Helper()
 	cmd := exec.Command("sh", "-c", ": >ran; "+script)
-	cmd.Dir, cmd.Env, cmd.SysProcAttr = c.dir, []string{"PATH=" + os.Getenv("PATH")}, &syscall.SysProcAttr{Setpgid: true}
+	cmd.Dir, cmd.Env, cmd.SysProcAttr = c.dir, []string{"PATH=" + os.Getenv("PATH")}, &syscall.SysProcAttr{
+		Setpgid: true,
+	}
 	out, err := cmd.CombinedOutput()
 	require.Equal(c.t, code, cmd.ProcessState.ExitCode(), "%v\n%s", err, out)
 	ran, err := os.ReadFile(filepath.Join(c.dir, "ran"))
@@ -79,12 +83,15 @@ func TestAFailingFuzzTestDoesNotEndTheRun(t *testing.T) {
 }
 
 func TestAShallowCloneIsRefused(t *testing.T) {
-	assert.Contains(t, newCheckout(t).expect("git rev-parse HEAD >head; mv head .git/shallow; "+runAll, 2, ""), "is shallow")
+	assert.Contains(t, newCheckout(t).expect("git rev-parse HEAD >head; mv head .git/shallow; "+runAll, 2, ""),
+		"is shallow")
 }
 
 func TestResultsBelongToTheirSources(t *testing.T) {
 	c := newCheckout(t)
-	for _, change := range []string{"true", "echo 1 >new", "echo 2 >new", commit, "echo 3 >new", "echo 4 >new", "rm new"} {
+	for _, change := range []string{
+		"true", "echo 1 >new", "echo 2 >new", commit, "echo 3 >new", "echo 4 >new", "rm new",
+	} {
 		c.expect(change+" && "+runAll+" a", 0, "a")
 	}
 	c.expect("git checkout -q new && "+runAll+" a", 0, "")
@@ -105,5 +112,6 @@ func TestAPartRunsInFull(t *testing.T) {
 }
 
 func TestOneRunAtATime(t *testing.T) {
-	assert.Contains(t, newCheckout(t).expect("B1='"+runAll+" b2' "+runAll+" b1", 1, "b1"), "another run uses this checkout")
+	assert.Contains(t, newCheckout(t).expect("B1='"+runAll+" b2' "+runAll+" b1", 1, "b1"),
+		"another run uses this checkout")
 }

@@ -20,7 +20,8 @@ func TestEverySchemaAcceptsTheMetaData(t *testing.T) {
 	for _, s := range schemas {
 		t.Run(s.name, func(t *testing.T) {
 			sandbox(t, installed+" meta-data >m.xml\nxmllint --noout --nonet "+s.option+" m.xml")
-			sandbox(t, "ln -s "+installed+" pgsqlms-ip\n./pgsqlms-ip meta-data >m.xml\nxmllint --noout --nonet "+s.option+" m.xml")
+			sandbox(t, "ln -s "+installed+" pgsqlms-ip\n./pgsqlms-ip meta-data >m.xml\nxmllint --noout --nonet "+
+				s.option+" m.xml")
 		})
 	}
 }

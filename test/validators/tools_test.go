@@ -78,7 +78,8 @@ func TestPcsRefusesASecondResourceOnTheSameData(t *testing.T) {
 
 // crmsh compares the timeouts given with those of the meta-data, role by role.
 func TestCrmshAcceptsTheSuggestedOperations(t *testing.T) {
-	out := sandbox(t, emptyCluster+"crm configure primitive pgsqld ocf:heartbeat:pgsqlms params pgdata=/data "+operations()+
+	out := sandbox(t, emptyCluster+"crm configure primitive pgsqld ocf:heartbeat:pgsqlms params pgdata=/data "+
+		operations()+
 		"\ncrm configure clone pgsqld-clone pgsqld meta promotable=true notify=true\ncrm configure show\n")
 	require.Contains(t, spaced(out), "op monitor role=Promoted interval=1s timeout=10s")
 	require.NotContains(t, out, "advised")

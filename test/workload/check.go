@@ -44,23 +44,28 @@ func (w *Workload) Check(ctx context.Context, nodes ...string) (Verdict, error) 
 		}
 	}
 	// In this order, so that a commit between the two is not missed.
-	v.Lost = missing(w.prepared, append(rows(primary, "select gid from pg_prepared_xacts"), rows(primary, "select id from lab_prepared")...))
-	if parts := rows(primary, fmt.Sprintf("select id from lab_long group by id having count(*) <> %d", subtransactions)); len(parts) > 0 {
+	v.Lost = missing(w.prepared,
+		append(rows(primary, "select gid from pg_prepared_xacts"), rows(primary, "select id from lab_prepared")...))
+	if parts := rows(primary,
+		fmt.Sprintf("select id from lab_long group by id having count(*) <> %d", subtransactions)); len(parts) > 0 {
 		v.Wrong = append(v.Wrong, fmt.Sprintf("the long transactions %v are committed in part", parts))
 	}
 	if gone := missing(w.unlogged, rows(primary, "select id from lab_unlogged")); !onlyEmptied(w.unlogged, gone) {
-		v.Wrong = append(v.Wrong, fmt.Sprintf("the unlogged table has old rows, and lacks the later ones up to %d", gone[len(gone)-1]))
+		v.Wrong = append(v.Wrong,
+			fmt.Sprintf("the unlogged table has old rows, and lacks the later ones up to %d", gone[len(gone)-1]))
 	}
 	return v, failure
 }
 
 // missing returns the acknowledged ids that were not found.
 func missing(acknowledged []int64, found []string) []int64 {
-	return slices.DeleteFunc(slices.Clone(acknowledged), func(id int64) bool { return slices.Contains(found, strconv.FormatInt(id, 10)) })
+	return slices.DeleteFunc(slices.Clone(acknowledged), func(id int64) bool {
+		return slices.Contains(found, strconv.FormatInt(id, 10))
+	})
 }
 
-// onlyEmptied says that what is gone is all that was written up to some moment. An unlogged table may be emptied; it must never
-// come back as it once was.
+// onlyEmptied says that what is gone is all that was written up to some moment. An unlogged table may be emptied; it
+// must never come back as it once was.
 func onlyEmptied(acknowledged, gone []int64) bool {
 	return slices.Equal(gone, acknowledged[:len(gone)])
 }

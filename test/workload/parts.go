@@ -72,11 +72,13 @@ func (w *Workload) every(ctx context.Context, part Part, pause time.Duration, pi
 	})
 }
 
-// prepare prepares a transaction before it commits the earlier ones, so that there always is one. Its name is the id of its row.
+// prepare prepares a transaction before it commits the earlier ones, so that there always is one. Its name is the id of
+// its row.
 func (w *Workload) prepare(ctx context.Context) error {
 	return w.every(ctx, Prepared, 2*time.Second, func(s *session) error {
 		id := w.nextID()
-		if err := s.exec(ctx, fmt.Sprintf("begin; insert into lab_prepared values (%[1]d); prepare transaction '%[1]d'", id)); err != nil {
+		if err := s.exec(ctx, fmt.Sprintf("begin; insert into lab_prepared values (%[1]d); prepare transaction '%[1]d'",
+			id)); err != nil {
 			return err
 		}
 		w.locked(func() { w.prepared = append(w.prepared, id) })
@@ -95,10 +97,12 @@ func (w *Workload) fillUnlogged(ctx context.Context) error {
 	})
 }
 
-// notFilledYet are the sums between pgbench's creation of its tables and their rows. A standby that replays its WAL shows that state.
+// notFilledYet are the sums between pgbench's creation of its tables and their rows. A standby that replays its WAL
+// shows that state.
 var notFilledYet = []string{"", "", "", "0"}
 
-// report adds the balances up on a standby, and keeps its snapshot for a while. That holds up the replay of pgbench's WAL.
+// report adds the balances up on a standby, and keeps its snapshot for a while. That holds up the replay of pgbench's
+// WAL.
 func (w *Workload) report(ctx context.Context) error {
 	return w.on(ctx, conninfo(w.addresses(), "standby"), func(s *session) error {
 		began := time.Now()
@@ -109,7 +113,8 @@ func (w *Workload) report(ctx context.Context) error {
 		w.locked(func() {
 			w.reports++
 			if !agree(sums) && !slices.Equal(sums, notFilledYet) {
-				w.wrong = append(w.wrong, fmt.Sprintf("a report on %s at %s %s", s.conn.Conn().RemoteAddr(), began.UTC().Format(time.TimeOnly), disagreement(sums)))
+				w.wrong = append(w.wrong, fmt.Sprintf("a report on %s at %s %s", s.conn.Conn().RemoteAddr(),
+					began.UTC().Format(time.TimeOnly), disagreement(sums)))
 			}
 		})
 		w.hasWorked(Report, began)

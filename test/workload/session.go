@@ -17,11 +17,13 @@ import (
 const statementTime = 10 * time.Second
 
 // options have the server end a session whose client is gone, with its locks.
-const options = "-c statement_timeout=0 -c tcp_keepalives_idle=5 -c tcp_keepalives_interval=1 -c tcp_keepalives_count=3 -c tcp_user_timeout=8000"
+const options = "-c statement_timeout=0 -c tcp_keepalives_idle=5 -c tcp_keepalives_interval=1 -c " +
+	"tcp_keepalives_count=3 -c tcp_user_timeout=8000"
 
 func conninfo(hosts []string, kind string) string {
-	return fmt.Sprintf("host=%s port=5432 user=postgres dbname=postgres sslmode=disable connect_timeout=2 application_name=workload "+
-		"target_session_attrs=%s options='%s'", strings.Join(hosts, ","), kind, options)
+	return fmt.Sprintf(
+		"host=%s port=5432 user=postgres dbname=postgres sslmode=disable connect_timeout=2 application_name=workload "+
+			"target_session_attrs=%s options='%s'", strings.Join(hosts, ","), kind, options)
 }
 
 // addresses are those of the nodes, in any order.
@@ -74,8 +76,8 @@ func (w *Workload) on(ctx context.Context, conninfo string, do func(*session) er
 	return do(s)
 }
 
-// query returns the first column of the last statement's rows. A warning is an error: with one, PostgreSQL answers a commit that no
-// standby has confirmed.
+// query returns the first column of the last statement's rows. A warning is an error: with one, PostgreSQL answers a
+// commit that no standby has confirmed.
 func (s *session) query(ctx context.Context, sql string) (column []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, statementTime)
 	defer cancel()

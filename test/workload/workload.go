@@ -1,6 +1,6 @@
-// Package workload keeps a lab's database as busy as one in use, at little cost to the processors: pgbench on dirty buffers,
-// a long transaction with many subtransactions, a prepared transaction, an unlogged table, and a report on a standby. Each
-// part connects anew whenever it has lost its server.
+// Package workload keeps a lab's database as busy as one in use, at little cost to the processors: pgbench on dirty
+// buffers, a long transaction with many subtransactions, a prepared transaction, an unlogged table, and a report on a
+// standby. Each part connects anew whenever it has lost its server.
 //
 //   - workload.go: start, stop, and who has worked when
 //   - parts.go: what each part does; session.go: their connections
@@ -61,8 +61,8 @@ const schema = `drop table if exists lab_long, lab_prepared, lab_unlogged;
 	create table lab_prepared (id bigint primary key);
 	create unlogged table lab_unlogged (id bigint primary key)`
 
-// Start fills the database and starts all parts. With endless, the long transaction lasts until Release, and all nodes have a
-// checkpoint within it: a standby that is started from there answers no query before the transaction has ended.
+// Start fills the database and starts all parts. With endless, the long transaction lasts until Release, and all nodes
+// have a checkpoint within it: a standby that is started from there answers no query before the transaction has ended.
 func Start(ctx context.Context, l *lab.Lab, endless bool) (*Workload, error) {
 	running, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	w := &Workload{lab: l, cancel: cancel, endless: endless, worked: map[Part]time.Time{}, failed: map[Part]error{}}
@@ -74,7 +74,9 @@ func Start(ctx context.Context, l *lab.Lab, endless bool) (*Workload, error) {
 }
 
 func (w *Workload) start(ctx, running context.Context) error {
-	err := w.onPrimary(ctx, func(s *session) error { return errors.Join(s.commitPrepared(ctx, ""), s.exec(ctx, schema)) })
+	err := w.onPrimary(ctx, func(s *session) error {
+		return errors.Join(s.commitPrepared(ctx, ""), s.exec(ctx, schema))
+	})
 	if err != nil {
 		return err
 	}
@@ -85,16 +87,20 @@ func (w *Workload) start(ctx, running context.Context) error {
 		}
 	}
 	// The server generates the rows: unlike a COPY, that leaves them all in dirty buffers.
-	if err := w.lab.RunOnClient(ctx, "pgbench", "--initialize", "--init-steps=dtGp", "--scale", scale, w.primary()); err != nil {
+	if err := w.lab.RunOnClient(ctx, "pgbench", "--initialize", "--init-steps=dtGp", "--scale", scale,
+		w.primary()); err != nil {
 		return err
 	}
-	for part, work := range map[Part]func(context.Context) error{Pgbench: w.pgbench, Prepared: w.prepare, Unlogged: w.fillUnlogged, Report: w.report} {
+	for part, work := range map[Part]func(context.Context) error{
+		Pgbench: w.pgbench, Prepared: w.prepare, Unlogged: w.fillUnlogged, Report: w.report,
+	} {
 		w.keep(running, part, work)
 	}
 	return w.Await(ctx, time.Time{}, Pgbench, Long, Prepared, Unlogged, Report)
 }
 
-// checkpoints does what checkpoint_timeout does every few minutes: a checkpoint, and then a restartpoint on each standby.
+// checkpoints does what checkpoint_timeout does every few minutes: a checkpoint, and then a restartpoint on each
+// standby.
 func (w *Workload) checkpoints(ctx context.Context) error {
 	primary, err := w.lab.Primary(ctx)
 	if err != nil {

@@ -66,7 +66,8 @@ func Story(h History, g Gap) []string {
 	count := 0
 	flush := func() {
 		if count > 0 {
-			lines = append(lines, fmt.Sprintf("%7.3f s: %d %s: %s", (first.Sent-g.From).Seconds(), count, first.Kind, first.Reason))
+			lines = append(lines,
+				fmt.Sprintf("%7.3f s: %d %s: %s", (first.Sent-g.From).Seconds(), count, first.Kind, first.Reason))
 		}
 	}
 	for _, a := range h.Attempts {

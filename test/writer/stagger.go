@@ -22,8 +22,8 @@ func dialer(config Config) pgconn.DialFunc {
 }
 
 // staggered begins another dial after every span, while those before still hang, and takes what the first one comes to,
-// be it an error. While an address is nowhere the first packet of a dial is lost, and the kernel sends it again only after
-// a second: a dial that was begun before the address was back tells nothing of it.
+// be it an error. While an address is nowhere the first packet of a dial is lost, and the kernel sends it again only
+// after a second: a dial that was begun before the address was back tells nothing of it.
 func staggered(ctx context.Context, dial Dial, every time.Duration, network, address string) (net.Conn, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // of those that hang

@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// dark hangs in the dials of an address that is nowhere, also after it is back: their packet is lost. A dial that begins
-// then goes through.
+// dark hangs in the dials of an address that is nowhere, also after it is back: their packet is lost. A dial that
+// begins then goes through.
 type dark struct {
 	back        atomic.Bool
 	begun, hang atomic.Int32
@@ -39,11 +39,13 @@ func TestAnotherDialFindsTheAddressBack(t *testing.T) {
 	config := f.config()
 	config.Dial, config.ConnectTimeout, config.Stagger = d.dial, time.Hour, time.Millisecond
 	w := begin(t, config)
-	require.Eventually(t, func() bool { return d.hang.Load() > 3 }, 10*time.Second, time.Millisecond, "one hangs, and no other is begun")
+	require.Eventually(t, func() bool { return d.hang.Load() > 3 }, 10*time.Second, time.Millisecond,
+		"one hangs, and no other is begun")
 	d.back.Store(true)
 	_, err := w.AwaitAck(soon(t), time.Now())
 	require.NoError(t, err)
-	assert.Eventually(t, func() bool { return d.hang.Load() == 0 }, 10*time.Second, time.Millisecond, "those that hang are given up")
+	assert.Eventually(t, func() bool { return d.hang.Load() == 0 }, 10*time.Second, time.Millisecond,
+		"those that hang are given up")
 	begun := d.begun.Load()
 	_, err = w.AwaitAck(soon(t), time.Now())
 	require.NoError(t, err)

@@ -61,14 +61,17 @@ func TestAHealthyServer(t *testing.T) {
 func TestWhatAnAnswerMeans(t *testing.T) {
 	warning := &pgproto3.NoticeResponse{Severity: "WARNING", SeverityUnlocalized: "WARNING", Code: "01000",
 		Message: "canceling wait for synchronous replication due to user request"}
-	notice := &pgproto3.NoticeResponse{Severity: "NOTICE", SeverityUnlocalized: "NOTICE", Code: "00000", Message: "by the way"}
+	notice := &pgproto3.NoticeResponse{
+		Severity: "NOTICE", SeverityUnlocalized: "NOTICE", Code: "00000", Message: "by the way",
+	}
 	for _, c := range []struct {
 		name  string
 		reply []pgproto3.BackendMessage
 		kind  Kind
 		says  string
 	}{
-		{"a commit whose wait was canceled", append([]pgproto3.BackendMessage{warning}, success()...), InDoubt, "01000 canceling"},
+		{"a commit whose wait was canceled", append([]pgproto3.BackendMessage{warning}, success()...), InDoubt,
+			"01000 canceling"},
 		{"a notice is no warning", append([]pgproto3.BackendMessage{notice}, success()...), Acknowledged, ""},
 		{"a standby", failure("ERROR", "25006", "cannot execute INSERT in a read-only transaction"), Refused, "25006"},
 		{"a session that was ended", failure("FATAL", "57P01", "terminating connection"), InDoubt, "57P01"},
@@ -175,8 +178,10 @@ func TestWritersShareIDs(t *testing.T) {
 
 func TestTheCallersEnvironmentDoesNotMatter(t *testing.T) {
 	for name, value := range map[string]string{
-		"PGHOST": "192.0.2.9", "PGPORT": "abc", "PGUSER": "eve", "PGDATABASE": "other", "PGOPTIONS": "-c statement_timeout=1",
-		"PGSSLMODE": "verify-full", "PGCONNECT_TIMEOUT": "never", "PGTARGETSESSIONATTRS": "standby", "PGREQUIREAUTH": "none,!none",
+		"PGHOST": "192.0.2.9", "PGPORT": "abc", "PGUSER": "eve", "PGDATABASE": "other",
+		"PGOPTIONS": "-c statement_timeout=1",
+		"PGSSLMODE": "verify-full", "PGCONNECT_TIMEOUT": "never", "PGTARGETSESSIONATTRS": "standby",
+		"PGREQUIREAUTH":    "none,!none",
 		"PGCHANNELBINDING": "require", "PGAPPNAME": "eve", "PGPASSFILE": "/nonexistent",
 	} {
 		t.Setenv(name, value)

@@ -32,7 +32,8 @@ func New(req ocf.Request, cluster system.Cluster) *Request {
 // Attribute returns the full name of one of the resource's private node attributes.
 func (r *Request) Attribute(name string) string { return name + "-" + r.Instance }
 
-// NodeName returns this node's name in the cluster. Pacemaker passes it; when a person runs the action, the cluster is asked.
+// NodeName returns this node's name in the cluster. Pacemaker passes it; when a person runs the action, the cluster is
+// asked.
 func (r *Request) NodeName(ctx context.Context) (string, error) {
 	if r.nodeName != "" {
 		return r.nodeName, nil
@@ -53,8 +54,8 @@ func (r *Request) FinalContext(ctx context.Context) (context.Context, context.Ca
 	return context.WithTimeout(context.WithoutCancel(ctx), min(timing.MonitorQueryTimeout, time.Until(r.Deadline)))
 }
 
-// SoftenIfLate turns a refusal into a soft error if it was caused by a timeout, or by a program that could not run to its end. A
-// check that could not be made is no reason to ban the node.
+// SoftenIfLate turns a refusal into a soft error if it was caused by a timeout, or by a program that could not run to
+// its end. A check that could not be made is no reason to ban the node.
 func (r *Request) SoftenIfLate(err error) error {
 	var refused *ocf.Error
 	switch {

@@ -19,15 +19,16 @@ import (
 	"pgsqlms/metadata"
 )
 
-// logDir is where PostgreSQL's output goes before, or without, a log of its own. It belongs to root, so nobody can plant a link
-// in it. PGSQLMS_LOG_DIR in Pacemaker's environment (/etc/default/pacemaker, /etc/sysconfig/pacemaker) overrides it.
+// logDir is where PostgreSQL's output goes before, or without, a log of its own. It belongs to root, so nobody can
+// plant a link in it. PGSQLMS_LOG_DIR in Pacemaker's environment (/etc/default/pacemaker, /etc/sysconfig/pacemaker)
+// overrides it.
 //
 // A pipe instead of a file would bind PostgreSQL to the agent's life, and /dev/null would lose the reason for a failed
 // start.
 const logDir = past.DefaultDir
 
-// Config holds the parsed parameters. validate-all refuses a wrong value, a monitor warns of it, and stop ignores it. start
-// refuses only those that an instance cannot run without.
+// Config holds the parsed parameters. validate-all refuses a wrong value, a monitor warns of it, and stop ignores it.
+// start refuses only those that an instance cannot run without.
 type Config struct {
 	parameters.Parameters
 	User     command.User
@@ -39,8 +40,8 @@ type Config struct {
 	SyncSpec        election.SyncSpec
 	SyncSpecInvalid bool
 
-	// Set if system_user cannot be looked up or does not own the data: the reason, and the owner. RunsAs is then system_user if
-	// that has a server in the data directory nevertheless.
+	// Set if system_user cannot be looked up or does not own the data: the reason, and the owner. RunsAs is then
+	// system_user if that has a server in the data directory nevertheless.
 	StartRefusal *ocf.Error
 	DataOwner    system.DataOwner
 	RunsAs       *command.User
@@ -110,8 +111,8 @@ func FormatAddress(host string, port int) string { return fmt.Sprintf("%s port %
 // SyncUnknown reports whether the parameter sync has an invalid value.
 func (c *Config) SyncUnknown() bool { return c.Sync == parameters.SyncUnknown }
 
-// MayPrefer reports whether a primary may have continued without standbys, under this value of sync or the one before an invalid
-// one.
+// MayPrefer reports whether a primary may have continued without standbys, under this value of sync or the one before
+// an invalid one.
 func (c *Config) MayPrefer() bool { return election.SyncModeOf(c.Sync) == election.Prefer }
 
 // WantedList returns a text that changes whenever a standby's synchronous_standby_names has to be checked again.

@@ -27,7 +27,8 @@ func TestNameServiceThatHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 400*time.Millisecond)
 		defer cancel()
-		req := ocf.ParseRequest([]string{"stop"}, []string{"OCF_RESKEY_pgdata=" + t.TempDir(), "OCF_RESKEY_system_user=far"}, time.Now())
+		req := ocf.ParseRequest([]string{"stop"},
+			[]string{"OCF_RESKEY_pgdata=" + t.TempDir(), "OCF_RESKEY_system_user=far"}, time.Now())
 		c := action.ReadConfig(ctx, withNameService(hang), req, "")
 		assert.NoError(t, ctx.Err(), "nothing is left of the action's time")
 		require.Len(t, c.Problems, 1)
@@ -35,8 +36,8 @@ func TestNameServiceThatHangs(t *testing.T) {
 	})
 }
 
-// A demotion validates nothing, and still starts no instance as a substitute user. It bans the node for a user that does not
-// exist, but not for a failed lookup.
+// A demotion validates nothing, and still starts no instance as a substitute user. It bans the node for a user that
+// does not exist, but not for a failed lookup.
 func TestDemotionWithoutTheSystemUser(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		unknown := func(context.Context) error { return command.ErrUnknownUser }
@@ -46,7 +47,9 @@ func TestDemotionWithoutTheSystemUser(t *testing.T) {
 			want   ocf.ExitCode
 		}{{hang, ocf.ErrGeneric}, {broken, ocf.ErrGeneric}, {unknown, ocf.ErrInstalled}} {
 			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-			req := ocf.ParseRequest([]string{"demote"}, []string{"OCF_RESKEY_pgdata=" + t.TempDir(), "OCF_RESKEY_system_user=far"},
+			req := ocf.ParseRequest([]string{"demote"}, []string{
+				"OCF_RESKEY_pgdata=" + t.TempDir(), "OCF_RESKEY_system_user=far",
+			},
 				time.Now())
 			a := agenttest.On(t, &agenttest.FakeCluster{}, req)
 			*a.Conf = action.ReadConfig(ctx, withNameService(c.answer), req, "")

@@ -6,8 +6,8 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// Env is what every part of the agent works with during one action. It holds no part of the agent, so that the other fields of a
-// part show all that it depends on.
+// Env is what every part of the agent works with during one action. It holds no part of the agent, so that the other
+// fields of a part show all that it depends on.
 type Env struct {
 	Req  *Request
 	Conf *Config

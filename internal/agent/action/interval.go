@@ -12,8 +12,8 @@ func (r *Request) AnswerTimeout() time.Duration {
 	return time.Duration(timing.AnswerShare * (1 - ocf.Margin) * float64(r.Timeout))
 }
 
-// UnansweredInterval returns the time from one monitor to the next while PostgreSQL does not answer. Pacemaker begins an interval
-// only when the previous monitor has ended.
+// UnansweredInterval returns the time from one monitor to the next while PostgreSQL does not answer. Pacemaker begins
+// an interval only when the previous monitor has ended.
 func (r *Request) UnansweredInterval() time.Duration {
 	if r.Interval <= 0 {
 		return 0

@@ -12,8 +12,8 @@ import (
 	"pgsqlms/metadata"
 )
 
-// Journal collects the entry of one action. An action that changes something is always recorded. A monitor is recorded only if it
-// fails or notes something, so a healthy one costs nothing. The Note methods may be called on a nil Journal.
+// Journal collects the entry of one action. An action that changes something is always recorded. A monitor is recorded
+// only if it fails or notes something, so a healthy one costs nothing. The Note methods may be called on a nil Journal.
 type Journal struct {
 	mu         sync.Mutex // an action that has timed out may still be running
 	entry      past.Entry
@@ -21,7 +21,8 @@ type Journal struct {
 	write      func(past.Entry)
 }
 
-// NewJournal returns the Journal of an action that begins now. It records the beginning of an action that changes something.
+// NewJournal returns the Journal of an action that begins now. It records the beginning of an action that changes
+// something.
 func NewJournal(req ocf.Request, write func(past.Entry)) *Journal {
 	j := &Journal{entry: past.Entry{Time: time.Now(), Node: req.Node(), Action: req.Action}, write: write}
 	if req.Action == metadata.Notify {
@@ -40,8 +41,8 @@ func NewJournal(req ocf.Request, write func(past.Entry)) *Journal {
 	return j
 }
 
-// isAlwaysRecorded reports whether an action is recorded whatever its result. The pre-start and post-promote notifications reach
-// every node, and get an entry only if they have something to report.
+// isAlwaysRecorded reports whether an action is recorded whatever its result. The pre-start and post-promote
+// notifications reach every node, and get an entry only if they have something to report.
 func isAlwaysRecorded(req ocf.Request) bool {
 	switch req.Action {
 	case metadata.Start, metadata.Stop, metadata.Promote, metadata.Demote:
@@ -128,8 +129,8 @@ func (j *Journal) NoteDivergence(d past.Divergence) {
 	j.add(func(e *past.Entry) { e.Diverged = &d })
 }
 
-// NoteRecord notes the cluster's record if it describes a promotion that the previous one does not. An older agent that rewrites
-// the record drops what was lost and why.
+// NoteRecord notes the cluster's record if it describes a promotion that the previous one does not. An older agent that
+// rewrites the record drops what was lost and why.
 func (j *Journal) NoteRecord(before, now string) {
 	r, err := election.ParseRecord(now)
 	previous, beforeErr := election.ParseRecord(before)

@@ -16,7 +16,8 @@ import (
 // journalOf returns the journal of an action, and the entries that it writes.
 func journalOf(name string, env ...string) (*action.Journal, *[]past.Entry) {
 	written := &[]past.Entry{}
-	req := ocf.ParseRequest([]string{name}, append(env, "OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=n1"),
+	req := ocf.ParseRequest([]string{name},
+		append(env, "OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=n1"),
 		time.Now())
 	return action.NewJournal(req, func(e past.Entry) { *written = append(*written, e) }), written
 }

@@ -37,14 +37,14 @@ func (r *Request) IsPromoted() bool {
 	return r.RolePromoted() || slices.Contains(r.Notify.Promoted, r.Node())
 }
 
-// HasSuccessor reports whether this transition promotes another node. If it does not, most of what is written until the demotion
-// is lost, so the demotion should not be delayed.
+// HasSuccessor reports whether this transition promotes another node. If it does not, most of what is written until the
+// demotion is lost, so the demotion should not be delayed.
 func (r *Request) HasSuccessor() bool {
 	return len(Without(r.Notify.Promote, r.Node())) > 0
 }
 
-// StayingPrimaries returns the promoted nodes that this transition does not demote, or none if it promotes a node. Pacemaker may
-// demote a failed instance beside a primary that stays.
+// StayingPrimaries returns the promoted nodes that this transition does not demote, or none if it promotes a node.
+// Pacemaker may demote a failed instance beside a primary that stays.
 func (r *Request) StayingPrimaries() []string {
 	n := r.Notify
 	if len(n.Promote) > 0 {
@@ -53,8 +53,8 @@ func (r *Request) StayingPrimaries() []string {
 	return Without(n.Promoted, n.Demote...)
 }
 
-// NoOtherPrimary reports whether no other node is promoted or about to be. Another primary may continue alone as soon as this
-// instance is down.
+// NoOtherPrimary reports whether no other node is promoted or about to be. Another primary may continue alone as soon
+// as this instance is down.
 func (r *Request) NoOtherPrimary() bool {
 	n, self := r.Notify, r.Node()
 	return len(Without(n.Promoted, self)) == 0 && len(Without(n.Promote, self)) == 0
@@ -65,14 +65,16 @@ func Without(nodes []string, others ...string) []string {
 	return slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return slices.Contains(others, n) })
 }
 
-// StaysDownWithoutPrimary reports whether this transition does not start the instance, and Pacemaker knows of no primary.
+// StaysDownWithoutPrimary reports whether this transition does not start the instance, and Pacemaker knows of no
+// primary.
 func (r *Request) StaysDownWithoutPrimary() bool {
 	return len(r.Notify.Promoted) == 0 && !slices.Contains(r.Notify.Start, r.Node())
 }
 
-// RestartsWithoutPrimary reports whether this transition starts the instance again, and no other node is the primary meanwhile. Any
-// other stop may leave a primary waiting for this node: a restart can be aborted. A primary that this transition demotes
-// or fences does not count, because Pacemaker does that before it stops an instance (pcmk__promotable_restart_ordering).
+// RestartsWithoutPrimary reports whether this transition starts the instance again, and no other node is the primary
+// meanwhile. Any other stop may leave a primary waiting for this node: a restart can be aborted. A primary that this
+// transition demotes or fences does not count, because Pacemaker does that before it stops an instance
+// (pcmk__promotable_restart_ordering).
 func (r *Request) RestartsWithoutPrimary() bool {
 	return slices.Contains(r.Notify.Start, r.Node()) && len(Without(r.PrimariesAfterwards(), r.Node())) == 0
 }

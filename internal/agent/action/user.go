@@ -13,8 +13,8 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// lookupShare is the share of an action's time that a name service such as LDAP gets to answer. Without an answer the agent can
-// still act as the owner of the data.
+// lookupShare is the share of an action's time that a name service such as LDAP gets to answer. Without an answer the
+// agent can still act as the owner of the data.
 const lookupShare = 0.25
 
 // nobody is the kernel's number for a user without any rights (overflowuid).
@@ -52,10 +52,10 @@ func lookupRefusal(err error, name string) *ocf.Error {
 	return reason.CheckNotRun.Because(err)
 }
 
-// findServerOf sets RunsAs if the system user has a server in a data directory that now belongs to another user. A chown ends
-// none of a server's sessions and stops none of their commits. That server is queried and stopped as the user that started it,
-// while its files are read as their owner. In doubt it is assumed to exist, so that no action reports that nothing runs.
-// PostgreSQL refuses to run as root.
+// findServerOf sets RunsAs if the system user has a server in a data directory that now belongs to another user. A
+// chown ends none of a server's sessions and stops none of their commits. That server is queried and stopped as the
+// user that started it, while its files are read as their owner. In doubt it is assumed to exist, so that no action
+// reports that nothing runs. PostgreSQL refuses to run as root.
 func (c *Config) findServerOf(sys system.System, user command.User) {
 	if user.UID == 0 {
 		return
@@ -73,8 +73,8 @@ func (c *Config) refuseStart(why *ocf.Error, data system.DataOwner) {
 	c.StartRefusal, c.DataOwner = why, data
 }
 
-// trustedOwner returns the owner of the data, or root if a third user controls the path to them. Nothing then runs as that owner,
-// because substituteUser replaces root with nobody.
+// trustedOwner returns the owner of the data, or root if a third user controls the path to them. Nothing then runs as
+// that owner, because substituteUser replaces root with nobody.
 func (c *Config) trustedOwner(data system.DataOwner) command.User {
 	if data.Untrusted != "" {
 		return command.User{}
@@ -82,13 +82,14 @@ func (c *Config) trustedOwner(data system.DataOwner) command.User {
 	return data.Owner
 }
 
-// substituteUser returns the account of the data's owner, to replace a system user that does not exist or does not own them.
-// PostgreSQL runs only as the owner of its data directory, and that server must be found, queried and stopped whatever the
-// parameter says. The database role is then the owner's name, if it has one on this node.
+// substituteUser returns the account of the data's owner, to replace a system user that does not exist or does not own
+// them. PostgreSQL runs only as the owner of its data directory, and that server must be found, queried and stopped
+// whatever the parameter says. The database role is then the owner's name, if it has one on this node.
 //
-// Root is never the substitute, whether it owns the directory or there is none yet: what may appear there must not be touched
-// with root's rights. Nor is an owner to whose data a third user may have redirected the path; see system.DataOwner. A substitute
-// never starts an instance or sets it up as a standby, so a wrong parameter can at most stop one.
+// Root is never the substitute, whether it owns the directory or there is none yet: what may appear there must not be
+// touched with root's rights. Nor is an owner to whose data a third user may have redirected the path; see
+// system.DataOwner. A substitute never starts an instance or sets it up as a standby, so a wrong parameter can at most
+// stop one.
 func (c *Config) substituteUser(ctx context.Context, users system.Users, owner command.User) command.User {
 	if owner.UID == 0 && users.IsRoot() {
 		owner.UID, owner.GID = nobody, nobody

@@ -75,7 +75,9 @@ func EverySecond(timeout string) *Agent {
 }
 
 // MonitoredWith returns an agent for a recurring monitor on a node whose disk and CIB both have the record.
-func MonitoredWith(t *testing.T, node, record string, private map[string]string) (*Agent, *FakeCluster, election.Record) {
+func MonitoredWith(
+	t *testing.T, node, record string, private map[string]string,
+) (*Agent, *FakeCluster, election.Record) {
 	t.Helper()
 	r, err := election.ParseRecord(record)
 	require.NoError(t, err)

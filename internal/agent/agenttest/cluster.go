@@ -10,7 +10,8 @@ import (
 	"pgsqlms/internal/crm"
 )
 
-// FakeCluster keeps attributes in memory as attrd does, so that a test can see how the agent handles them and their absence.
+// FakeCluster keeps attributes in memory as attrd does, so that a test can see how the agent handles them and their
+// absence.
 type FakeCluster struct {
 	Preferred int // how often RaiseAdminEpoch was called
 	Probed    []string
@@ -47,7 +48,9 @@ func (f *FakeCluster) State(context.Context) (crm.State, error) { return f.Clust
 func (f *FakeCluster) CIB(context.Context) (crm.CIB, error) { return f.Configuration, f.Failing }
 
 func (f *FakeCluster) DeleteNoteAndConstraint(ctx context.Context, n crm.CommandNote) error {
-	f.Configuration.Locations = slices.DeleteFunc(f.Configuration.Locations, func(l crm.Location) bool { return l.ID == n.Constraint })
+	f.Configuration.Locations = slices.DeleteFunc(f.Configuration.Locations, func(l crm.Location) bool {
+		return l.ID == n.Constraint
+	})
 	return f.DeleteCommandNote(ctx, n)
 }
 

@@ -15,7 +15,9 @@ import (
 func FollowedByTwo() assembly.ActionState {
 	return assembly.ActionState{
 		RecordState: record.State{Record: "serial=2 timeline=2 node=b from=1@0/1000 sync=b:1:a,c"},
-		ScoreState:  score.State{Scores: map[string]int{"a": election.ScoreBest, "b": election.ScorePrimary, "c": election.ScoreBest}},
+		ScoreState: score.State{
+			Scores: map[string]int{"a": election.ScoreBest, "b": election.ScorePrimary, "c": election.ScoreBest},
+		},
 	}
 }
 
@@ -28,7 +30,9 @@ func WithoutPAF() map[string]string {
 func PromotedOn(primary string) crm.State {
 	s := crm.State{Quorum: true}
 	for _, node := range []string{"a", "b", "c"} {
-		i := crm.Instance{Resource: "pgsqld", Clone: "pgsqld-clone", Node: node, Role: crm.RoleUnpromoted, Managed: true}
+		i := crm.Instance{
+			Resource: "pgsqld", Clone: "pgsqld-clone", Node: node, Role: crm.RoleUnpromoted, Managed: true,
+		}
 		if node == primary {
 			i.Role = crm.RolePromoted
 		}
@@ -54,7 +58,9 @@ func ThreeNodes(change func(*crm.State)) crm.State {
 			role = crm.RolePromoted
 		}
 		s.Nodes = append(s.Nodes, crm.Node{Name: node, Online: true})
-		s.Instances = append(s.Instances, crm.Instance{Resource: "pgsqld", Clone: "pgsqld-clone", Node: node, Role: role, Managed: true})
+		s.Instances = append(s.Instances, crm.Instance{
+			Resource: "pgsqld", Clone: "pgsqld-clone", Node: node, Role: role, Managed: true,
+		})
 	}
 	change(&s)
 	return s

@@ -23,8 +23,8 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// RealAgent returns an agent with a running standby, fresh from initdb, with these settings. It needs root. The cluster is a
-// fake.
+// RealAgent returns an agent with a running standby, fresh from initdb, with these settings. It needs root. The cluster
+// is a fake.
 func RealAgent(t *testing.T, settings string) RealInstance {
 	a := NewRealAgent(t)
 	a.Run(t, "initdb", "-D", a.Conf.DataDir, "-A", "peer", "--no-sync", "--no-locale")
@@ -44,7 +44,8 @@ func RecurringMonitor() ocf.Request {
 	}, time.Now())
 }
 
-// binDirOverride is read at start-up, because a connection removes all variables that libpq might know from the environment.
+// binDirOverride is read at start-up, because a connection removes all variables that libpq might know from the
+// environment.
 var binDirOverride = os.Getenv("PGSQLMS_BINDIR")
 
 // NewRealAgent returns an agent whose data directory does not exist yet.
@@ -88,7 +89,8 @@ func NewRealAgent(t *testing.T) RealInstance {
 func (a RealInstance) Run(t *testing.T, name string, args ...string) string {
 	t.Helper()
 	out, err := command.Run(t.Context(), command.Cmd{
-		Path: filepath.Join(a.Conf.BinDir, name), Args: args, Env: []string{"PGHOST=" + a.Conf.Host}, User: &a.Conf.User,
+		Path: filepath.Join(a.Conf.BinDir, name), Args: args, Env: []string{"PGHOST=" + a.Conf.Host},
+		User: &a.Conf.User,
 	})
 	require.NoError(t, err)
 	require.Zero(t, out.Code, "%s %s", out.Stdout, out.Stderr)
@@ -120,7 +122,8 @@ func (a RealInstance) Configure(t *testing.T, settings string) {
 	require.NoError(t, err)
 }
 
-// Before13 reports whether PostgreSQL is 12, where a reload changes neither primary_conninfo nor a replay delay in progress.
+// Before13 reports whether PostgreSQL is 12, where a reload changes neither primary_conninfo nor a replay delay in
+// progress.
 func (a RealInstance) Before13(t *testing.T) bool {
 	t.Helper()
 	version, err := os.ReadFile(filepath.Join(a.Conf.DataDir, "PG_VERSION"))
@@ -173,13 +176,16 @@ func (a RealInstance) ReceiveAs(t *testing.T, name, directory string) int {
 	_, err := command.Run(t.Context(), command.Cmd{Path: "/bin/mkdir", Args: []string{directory}, User: &a.Conf.User})
 	require.NoError(t, err)
 	host := cmp.Or(a.SQL(t, "SHOW listen_addresses"), a.Conf.Host)
-	return a.Spawn(t, "pg_receivewal", "--synchronous", "--no-loop", "-D", directory, "-d", "host="+host+" application_name="+name)
+	return a.Spawn(t, "pg_receivewal", "--synchronous", "--no-loop", "-D", directory, "-d",
+		"host="+host+" application_name="+name)
 }
 
 // Spawn starts a program of PostgreSQL, which runs until the end of the test at most, and returns its PID.
 func (a RealInstance) Spawn(t *testing.T, program string, args ...string) int {
 	t.Helper()
-	started, err := command.Start(t.Context(), command.Cmd{Path: filepath.Join(a.Conf.BinDir, program), Args: args, User: &a.Conf.User})
+	started, err := command.Start(t.Context(), command.Cmd{
+		Path: filepath.Join(a.Conf.BinDir, program), Args: args, User: &a.Conf.User,
+	})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = syscall.Kill(started.Pid, syscall.SIGKILL); <-started.Done() })
 	return started.Pid

@@ -70,7 +70,8 @@ func (a RealInstance) HangingCommit(t *testing.T) (ended <-chan struct{}) {
 		return a.SQL(t, "SHOW synchronous_standby_names") != "" && a.commitsWait(t)
 	}, time.Minute, timing.PollInterval)
 	client, err := command.Start(t.Context(), command.Cmd{
-		Path: filepath.Join(a.Conf.BinDir, "psql"), Args: []string{"-h", a.Conf.Host, "-Xc", "CREATE TABLE acknowledged ()",
+		Path: filepath.Join(a.Conf.BinDir, "psql"),
+		Args: []string{"-h", a.Conf.Host, "-Xc", "CREATE TABLE acknowledged ()",
 			"postgres"}, User: &a.Conf.User,
 	})
 	require.NoError(t, err)
@@ -107,15 +108,17 @@ func (a RealInstance) Halted(t *testing.T) bool {
 	return len(p.Frozen) > 0
 }
 
-// BegunRecord returns the cluster's record between the promotion to this instance's timeline and the new primary's first monitor.
+// BegunRecord returns the cluster's record between the promotion to this instance's timeline and the new primary's
+// first monitor.
 func BegunRecord(t *testing.T, primary RealInstance, node string) string {
 	h, err := primary.DB.History(3)
 	require.NoError(t, err)
 	before, found := h.Until(2)
 	require.True(t, found)
 	at := wal.Position{Timeline: h.Parent().Timeline, LSN: h.Parent().End}
-	record := (&election.Record{Serial: 1, Node: "b", History: before}).Promoting(election.Vote{Node: node, Position: at,
-		History: before}, election.Rule{})
+	record := (&election.Record{Serial: 1, Node: "b", History: before}).Promoting(
+		election.Vote{Node: node, Position: at,
+			History: before}, election.Rule{})
 	return record.String()
 }
 

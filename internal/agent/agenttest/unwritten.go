@@ -16,7 +16,8 @@ import (
 // RecordOfA is a record of the primary a, whose commits wait for b or c.
 const RecordOfA = "serial=3 timeline=2 node=a from=1@0/100 sync=a:1:b,c"
 
-// BeforePromotion returns an agent on b that has read RecordOfA from the CIB, and the record that begins a promotion of b.
+// BeforePromotion returns an agent on b that has read RecordOfA from the CIB, and the record that begins a promotion of
+// b.
 func BeforePromotion(t *testing.T) (*Agent, *FakeCluster, election.Record) {
 	t.Helper()
 	a, cluster := New(nil)

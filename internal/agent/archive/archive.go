@@ -21,7 +21,8 @@ const (
 	// failurePause is how long an archive that accepts nothing is left to PostgreSQL before the backfill tries again.
 	failurePause = 10 * time.Minute
 
-	// promotionTimeout is how long the backfill waits for the end of the promotion. After that, a monitor starts another one.
+	// promotionTimeout is how long the backfill waits for the end of the promotion. After that, a monitor starts
+	// another one.
 	promotionTimeout = 5 * time.Minute
 
 	// BackfillTimeout bounds the backfill. For that long after a promotion, monitors make sure that it has run.
@@ -51,12 +52,16 @@ type Keeper struct {
 
 // State is what this node knows about the archive.
 type State struct {
-	ArchiveCheckedAt   time.Time    `json:"archiveSeen,omitzero"`   // by a primary's monitor
-	ArchiveReviewedFor wal.Timeline `json:"archiveOf,omitempty"`    // the timeline for which the backfill has reviewed the marks
-	ArchiveGapEnd      string       `json:"archiveGap,omitempty"`   // the first file after a gap, whichever node has found it
-	ArchiveFailedAt    time.Time    `json:"archiveFailed,omitzero"` // when the archive last accepted no file, of any timeline
+	ArchiveCheckedAt time.Time `json:"archiveSeen,omitzero"` // by a primary's monitor
+	// the timeline for which the backfill has reviewed the marks
+	ArchiveReviewedFor wal.Timeline `json:"archiveOf,omitempty"`
+	// the first file after a gap, whichever node has found it
+	ArchiveGapEnd string `json:"archiveGap,omitempty"`
+	// when the archive last accepted no file, of any timeline
+	ArchiveFailedAt time.Time `json:"archiveFailed,omitzero"`
 
-	// PlaceholdersFor is the timeline whose skipped numbers all have their history files, also in the archive if there is one.
+	// PlaceholdersFor is the timeline whose skipped numbers all have their history files, also in the archive if there
+	// is one.
 	PlaceholdersFor wal.Timeline `json:"placeholdersOf,omitempty"`
 }
 
@@ -65,7 +70,8 @@ func (s State) KeptByStart() State {
 	return State{ArchiveReviewedFor: s.ArchiveReviewedFor, ArchiveGapEnd: s.ArchiveGapEnd}
 }
 
-// Monitor publishes the last archived file of a primary on timeline t, or starts the backfill if earlier files may be missing.
+// Monitor publishes the last archived file of a primary on timeline t, or starts the backfill if earlier files may be
+// missing.
 func (ar *Keeper) Monitor(ctx context.Context, t wal.Timeline) {
 	checked := func(st *State) *time.Time { return &st.ArchiveCheckedAt }
 	if !ar.Req.Recurring() || !ar.State.Due(ar.Host, checkInterval, checked) {
@@ -94,7 +100,8 @@ func (ar *Keeper) Monitor(ctx context.Context, t wal.Timeline) {
 	}
 }
 
-// needsBackfill reports whether a primary on timeline t has to check the WAL of earlier timelines. pending are their unarchived files.
+// needsBackfill reports whether a primary on timeline t has to check the WAL of earlier timelines. pending are their
+// unarchived files.
 func (s State) needsBackfill(clock system.Clock, promoted time.Time, t wal.Timeline, pending []string) bool {
 	return system.Within(clock, promoted, BackfillTimeout) && s.ArchiveReviewedFor != t ||
 		len(pending) > 0 && !system.Within(clock, s.ArchiveFailedAt, failurePause)

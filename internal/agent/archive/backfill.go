@@ -50,7 +50,8 @@ func (ar *Keeper) Backfill(ctx context.Context) (ocf.ExitCode, error) {
 	return ocf.Success, nil
 }
 
-// connectAfterPromotion connects to a standby that is closed until its promotion. Without SQL it removes the doubtful marks first.
+// connectAfterPromotion connects to a standby that is closed until its promotion. Without SQL it removes the doubtful
+// marks first.
 func (ar *Keeper) connectAfterPromotion(ctx context.Context) (conn system.Conn, err error) {
 	ctx, cancel := context.WithTimeout(ctx, promotionTimeout)
 	defer cancel()
@@ -78,7 +79,8 @@ type backfill struct {
 	ar   *Keeper
 	conn system.Conn
 
-	onlyAsPrimary bool // the server archives, but not as a standby, so it has marked files as done that nobody may have archived
+	// the server archives, but not as a standby, so it has marked files as done that nobody may have archived
+	onlyAsPrimary bool
 
 	seen []string // the files whose .done mark has been removed once
 }
@@ -104,7 +106,8 @@ func (bf *backfill) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	// The placeholders come first: without them no restore gets to the new timeline's WAL, which is being archived already.
+	// The placeholders come first: without them no restore gets to the new timeline's WAL, which is being archived
+	// already.
 	bf.archivePlaceholders(ctx, h)
 	if !bf.onlyAsPrimary {
 		return nil
@@ -112,8 +115,8 @@ func (bf *backfill) run(ctx context.Context) (err error) {
 	return bf.archivePending(ctx, h)
 }
 
-// prepare waits for the end of the promotion, and returns the new timeline. Afterwards the archive can lack only files that are
-// not marked as done.
+// prepare waits for the end of the promotion, and returns the new timeline. Afterwards the archive can lack only files
+// that are not marked as done.
 func (bf *backfill) prepare(ctx context.Context, status query.Status) (wal.Timeline, error) {
 	if !status.InRecovery && bf.ar.State.Get().ArchiveReviewedFor == status.Current.Timeline {
 		return status.Current.Timeline, nil
@@ -130,7 +133,8 @@ func (bf *backfill) prepare(ctx context.Context, status query.Status) (wal.Timel
 	return status.Current.Timeline, bf.review(ctx, status.Current.Timeline, published)
 }
 
-// awaitPromotion removes doubtful marks and then waits for the promotion. The first checkpoint after it would remove marked files.
+// awaitPromotion removes doubtful marks and then waits for the promotion. The first checkpoint after it would remove
+// marked files.
 func (bf *backfill) awaitPromotion(ctx context.Context, published map[string]string) (status query.Status, err error) {
 	if err := bf.unmarkBeforePromotion(published); err != nil {
 		return status, err
@@ -157,7 +161,8 @@ func (bf *backfill) unmarkBeforePromotion(published map[string]string) error {
 	return bf.unmarkAfter(h, lastPublished(published, h))
 }
 
-// review removes the marks of files that the archive may lack, and publishes a gap if some of them no longer exist here.
+// review removes the marks of files that the archive may lack, and publishes a gap if some of them no longer exist
+// here.
 func (bf *backfill) review(ctx context.Context, t wal.Timeline, published map[string]string) error {
 	h, err := bf.ar.Server.History(t)
 	if err != nil {
@@ -169,7 +174,8 @@ func (bf *backfill) review(ctx context.Context, t wal.Timeline, published map[st
 	}
 	bf.ar.inheritGaps(ctx)
 	if last == "" {
-		bf.ar.Log.Infof("it is not known what the last primary had archived: all WAL of its timeline that is here is archived again")
+		bf.ar.Log.Infof("it is not known what the last primary had archived: all WAL of its timeline that is here is " +
+			"archived again")
 	} else if files, err := bf.ar.DB.WALFiles(h); err == nil {
 		control, _ := bf.ar.DB.Control(ctx) // without the segment size, no gap is found
 		if from, to := gap(last, files, control.Segment); from != "" {
@@ -181,8 +187,9 @@ func (bf *backfill) review(ctx context.Context, t wal.Timeline, published map[st
 	return nil
 }
 
-// archiveFirstSegment has the first segment of the new timeline archived soon. An old primary that was cut off may archive its own
-// segment for that position, and a restore follows it past the switch point as long as there is no other; see datadir.ClusterWAL.
+// archiveFirstSegment has the first segment of the new timeline archived soon. An old primary that was cut off may
+// archive its own segment for that position, and a restore follows it past the switch point as long as there is no
+// other; see datadir.ClusterWAL.
 //
 // For the same reason a rejoin archives only whole segments before the switch point. This segment has a copy of the
 // rest.
@@ -191,11 +198,13 @@ func (bf *backfill) archiveFirstSegment(ctx context.Context, h wal.History) {
 		return
 	}
 	if err := bf.conn.EndFirstSegment(ctx, h.Parent().End); err != nil {
-		bf.ar.Log.Infof("the archive gets the first WAL file of timeline %d only when that is full: %v", h.Timeline, err)
+		bf.ar.Log.Infof("the archive gets the first WAL file of timeline %d only when that is full: %v",
+			h.Timeline, err)
 	}
 }
 
-// unmarkAfter removes the .done marks of earlier timelines' complete files after last, the last file known to be archived.
+// unmarkAfter removes the .done marks of earlier timelines' complete files after last, the last file known to be
+// archived.
 func (bf *backfill) unmarkAfter(h wal.History, last string) error {
 	files, err := bf.ar.DB.WALFiles(h)
 	if err != nil {
@@ -227,15 +236,18 @@ func (bf *backfill) archivePending(ctx context.Context, h wal.History) error {
 	if err != nil {
 		bf.ar.Log.Debugf("%s of the last timeline are left to the archiver: %v", describeFiles(names), err)
 	}
-	if errors.Is(err, errArchiveFails) { // after another error, such as a crash of the server, a refused file must not hold up all WAL for that pause
+	if errors.Is(err, errArchiveFails) {
+		// after another error, such as a crash of the server, a refused file must not hold up all WAL for that pause
 		bf.ar.State.Save(func(st *State) { st.ArchiveFailedAt = bf.ar.Host.Now() })
 	}
 	rest := slices.DeleteFunc(names, func(name string) bool { return slices.Contains(has, name) })
 	if len(has) > 0 {
-		bf.ar.Log.Warnf("the archive refuses %s of the last timeline, and takes others: they are taken for archived", describeFiles(has))
+		bf.ar.Log.Warnf("the archive refuses %s of the last timeline, and takes others: they are taken for archived",
+			describeFiles(has))
 	}
 	if len(rest) > 0 && err == nil {
-		bf.ar.Log.Infof("%s of the last timeline, which the last primary may not have archived, are archived here", describeFiles(rest))
+		bf.ar.Log.Infof("%s of the last timeline, which the last primary may not have archived, are archived here",
+			describeFiles(rest))
 	}
 	if err := bf.ar.DB.MarkWALFiles(has, datadir.ArchiveDone); err != nil {
 		return err

@@ -21,8 +21,8 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// A primary is lost while its archiver is blocked. The new one archives what is missing, even if it does not know what that is and
-// the archive refuses files that it has. A file that the archive cannot accept is not given up.
+// A primary is lost while its archiver is blocked. The new one archives what is missing, even if it does not know what
+// that is and the archive refuses files that it has. A file that the archive cannot accept is not given up.
 func TestRealArchiveOfALostPrimary(t *testing.T) {
 	const refuses, overwrites = "test ! -f $archive/%f && cp %p $archive/%f", "cp %p $archive/%f"
 	for name, c := range map[string]struct {
@@ -39,12 +39,14 @@ func TestRealArchiveOfALostPrimary(t *testing.T) {
 			archive := filepath.Join(a.Conf.Host, "archive")
 			require.NoError(t, os.Mkdir(archive, 0o777))
 			require.NoError(t, os.Chmod(archive, 0o777))
-			command := "archive_command = 'test ! -e " + archive + "/hold && " + strings.ReplaceAll(c.command, "$archive", archive) + "'\n"
+			command := "archive_command = 'test ! -e " + archive + "/hold && " +
+				strings.ReplaceAll(c.command, "$archive", archive) + "'\n"
 			require.NoError(t, a.Server.StartStandby(t.Context()))
 			a.Down(t, pg.Fast)
 			b := a.Copied(t)
 			a.Configure(t, command)
-			b.Configure(t, command+"primary_conninfo = 'host="+a.Conf.Host+" port=5432 user=postgres'\nwal_retrieve_retry_interval = '100ms'\n")
+			b.Configure(t, command+"primary_conninfo = 'host="+a.Conf.Host+
+				" port=5432 user=postgres'\nwal_retrieve_retry_interval = '100ms'\n")
 			require.NoError(t, a.Server.StartStandby(t.Context()))
 			a.Promoted(t)
 			require.NoError(t, b.Server.StartStandby(t.Context()))
@@ -65,7 +67,9 @@ func TestRealArchiveOfALostPrimary(t *testing.T) {
 			for range 3 {
 				all = append(all, write(a))
 			}
-			require.Eventually(t, func() bool { return slices.Contains(files(), all[2]) }, time.Minute, timing.PollInterval)
+			require.Eventually(t, func() bool {
+				return slices.Contains(files(), all[2])
+			}, time.Minute, timing.PollInterval)
 			if c.known {
 				b.Cluster.(*agenttest.FakeCluster).Attributes["b archived-pgsqld"] = all[2]
 			} else { // a gap, as left by a node that is lost during its backfill
@@ -76,7 +80,9 @@ func TestRealArchiveOfALostPrimary(t *testing.T) {
 				all = append(all, write(a))
 			}
 			end := a.SQL(t, "SELECT pg_current_wal_flush_lsn()")
-			require.Eventually(t, func() bool { return b.SQL(t, "SELECT pg_last_wal_replay_lsn() >= '"+end+"'") == "t" }, time.Minute, timing.PollInterval)
+			require.Eventually(t, func() bool {
+				return b.SQL(t, "SELECT pg_last_wal_replay_lsn() >= '"+end+"'") == "t"
+			}, time.Minute, timing.PollInterval)
 			a.Down(t, pg.Immediate)
 
 			b.Req.Request = agenttest.RecurringMonitor()
@@ -97,7 +103,8 @@ func TestRealArchiveOfALostPrimary(t *testing.T) {
 	}
 }
 
-// newArchivingInstance returns a stopped instance without an archive_command. Its segments are small, since the tests copy many.
+// newArchivingInstance returns a stopped instance without an archive_command. Its segments are small, since the tests
+// copy many.
 func newArchivingInstance(t *testing.T) agenttest.RealInstance {
 	t.Helper()
 	a := agenttest.NewRealAgent(t)
@@ -124,7 +131,8 @@ func archiving(t *testing.T) (a agenttest.RealInstance, archive string) {
 func archivesAll(a agenttest.RealInstance, t *testing.T) {
 	t.Helper()
 	require.Eventually(t, func() bool {
-		return a.DB.WakeArchiver() == nil && a.SQL(t, "SELECT count(*) FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'") == "0"
+		return a.DB.WakeArchiver() == nil &&
+			a.SQL(t, "SELECT count(*) FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'") == "0"
 	}, 2*time.Minute, timing.PollInterval, "nothing holds up the archiver")
 }
 
@@ -136,7 +144,8 @@ func promotedAgain(a agenttest.RealInstance, t *testing.T) {
 	a.Promoted(t)
 }
 
-// PostgreSQL archives a history file before older segments. So after two promotions the archive may have it, and lack them.
+// PostgreSQL archives a history file before older segments. So after two promotions the archive may have it, and lack
+// them.
 func TestRealArchiveHasAHistoryBeforeItsSegments(t *testing.T) {
 	a, archive := archiving(t)
 	var lacks []string
@@ -197,8 +206,9 @@ func TestRealStandbyRemovesWhatIsNotArchived(t *testing.T) {
 	a.Down(t, pg.Fast)
 	b := a.Copied(t)
 	a.Configure(t, "archive_command = 'false'\n")
-	b.Configure(t, "primary_conninfo = 'host="+a.Conf.Host+" port=5432 user=postgres'\nwal_retrieve_retry_interval = '100ms'\n"+
-		map[bool]string{true: "wal_keep_segments", false: "wal_keep_size"}[b.Before13(t)]+" = 0\n")
+	b.Configure(t,
+		"primary_conninfo = 'host="+a.Conf.Host+" port=5432 user=postgres'\nwal_retrieve_retry_interval = '100ms'\n"+
+			map[bool]string{true: "wal_keep_segments", false: "wal_keep_size"}[b.Before13(t)]+" = 0\n")
 	require.NoError(t, a.Server.StartStandby(t.Context()))
 	a.Promoted(t)
 	require.NoError(t, b.Server.StartStandby(t.Context()))
@@ -230,7 +240,8 @@ func TestRealLostConnectionIsNoFailureOfTheArchive(t *testing.T) {
 		over <- err
 	}()
 	requireAnswer(t, a, "SELECT coalesce(last_failed_wal, '') FROM pg_stat_archiver", "00000002.history")
-	require.Equal(t, "t", a.SQL(t, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE backend_type = 'client backend' AND query LIKE '%pg_stat_archiver%' "+
+	require.Equal(t, "t", a.SQL(t, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE backend_type = "+
+		"'client backend' AND query LIKE '%pg_stat_archiver%' "+
 		"AND application_name <> 'psql'"))
 	require.NoError(t, <-over)
 	require.Zero(t, a.Remembered().ArchiveFailedAt)

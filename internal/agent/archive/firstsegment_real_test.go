@@ -21,7 +21,8 @@ func TestRealNewPrimaryArchivesItsFirstSegment(t *testing.T) {
 		"WAL is kept":         {settings: enabled + "wal_keep_size = '1GB'\n", ends: true},
 		"the archive is read": {settings: enabled + "restore_command = 'false'\n", ends: true},
 		"neither":             {settings: enabled},
-		"it has ended":        {settings: enabled + "wal_keep_size = '1GB'\n", sql: "SELECT pg_switch_wal(); CREATE TABLE written ()"},
+		"it has ended": {settings: enabled + "wal_keep_size = '1GB'\n",
+			sql: "SELECT pg_switch_wal(); CREATE TABLE written ()"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a := agenttest.RealAgent(t, c.settings)

@@ -13,7 +13,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// gap returns the range of segments that is missing between the last archived file and the first later local one, if any.
+// gap returns the range of segments that is missing between the last archived file and the first later local one, if
+// any.
 func gap(last string, files []datadir.WALFile, segmentBytes uint64) (from, to string) {
 	from = wal.NextSegment(last, segmentBytes)
 	for _, f := range files {
@@ -29,7 +30,8 @@ func gap(last string, files []datadir.WALFile, segmentBytes uint64) (from, to st
 
 // publishGap warns about WAL that no node has any more, and publishes the range for `pgsqlms check`.
 func (ar *Keeper) publishGap(ctx context.Context, from, to string) {
-	ar.Log.Warnf("the archive lacks WAL from %s to before %s: the last primary had not archived it, and it is not here any more",
+	ar.Log.Warnf("the archive lacks WAL from %s to before %s: the last primary had not archived it, and it is not "+
+		"here any more",
 		from, to)
 	if err := ar.CRM.SetPrivate(ctx, ar.Req.Node(), crm.ArchiveGapAttribute(ar.Req.Instance), from+" "+to); err != nil {
 		ar.Log.Infof("pgsqlms check does not know what the archive lacks: %v", err)
@@ -37,8 +39,8 @@ func (ar *Keeper) publishGap(ctx context.Context, from, to string) {
 	ar.State.Save(func(st *State) { st.ArchiveGapEnd = to })
 }
 
-// inheritGaps takes over the gaps that earlier primaries have published, because only a primary sees the backup that closes them.
-// It runs in the backfill, so that monitors need not ask.
+// inheritGaps takes over the gaps that earlier primaries have published, because only a primary sees the backup that
+// closes them. It runs in the backfill, so that monitors need not ask.
 func (ar *Keeper) inheritGaps(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, promotionTimeout)
 	defer cancel()
@@ -57,11 +59,13 @@ func (ar *Keeper) inheritGaps(ctx context.Context) {
 	ar.State.Save(func(st *State) { st.ArchiveGapEnd = last })
 }
 
-// closeGap deletes the published gaps once a later backup makes the missing WAL unnecessary. A backup from a primary leaves a
-// backup history file.
+// closeGap deletes the published gaps once a later backup makes the missing WAL unnecessary. A backup from a primary
+// leaves a backup history file.
 func (ar *Keeper) closeGap(ctx context.Context, files []datadir.WALFile) {
 	after := ar.State.Get().ArchiveGapEnd
-	isLaterBackup := func(f datadir.WALFile) bool { return strings.HasSuffix(f.Name, ".backup") && f.Name[8:] >= after[8:] }
+	isLaterBackup := func(f datadir.WALFile) bool {
+		return strings.HasSuffix(f.Name, ".backup") && f.Name[8:] >= after[8:]
+	}
 	if after == "" || !slices.ContainsFunc(files, isLaterBackup) {
 		return
 	}

@@ -12,13 +12,16 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// A restore looks for the latest timeline by asking for one history file after the other, and stops at the first that is missing.
-// Example: a backup is on timeline 1, and a promotion has skipped 2 and 3 to begin 4. Without files for 2 and 3, the restore ends with
-// the last WAL of timeline 1, and reports success. So the primary archives a wal.Placeholder for each skipped number.
+// A restore looks for the latest timeline by asking for one history file after the other, and stops at the first that
+// is missing. Example: a backup is on timeline 1, and a promotion has skipped 2 and 3 to begin 4. Without files for 2
+// and 3, the restore ends with the last WAL of timeline 1, and reports success. So the primary archives a
+// wal.Placeholder for each skipped number.
 //
-// It archives 4, then 3, then 2. The search then ends at 1 or at 4, and never at a placeholder, with which no standby starts.
+// It archives 4, then 3, then 2. The search then ends at 1 or at 4, and never at a placeholder, with which no standby
+// starts.
 
-// archivePlaceholders gives each skipped number of h a history file in pg_wal, where standbys ask for it, and in the archive.
+// archivePlaceholders gives each skipped number of h a history file in pg_wal, where standbys ask for it, and in the
+// archive.
 //
 // The numbers come from the primary's own history, which also covers those that an earlier release or another node has
 // skipped. PostgreSQL's archiver does the work, so archive_library and pgBackRest's asynchronous mode need nothing
@@ -43,27 +46,31 @@ func (bf *backfill) archivePlaceholders(ctx context.Context, h wal.History) {
 	case err != nil, len(numbers) == 0:
 	case done:
 		err = bf.offerHistories(ctx, h, numbers)
-	case bf.onlyAsPrimary: // archiving was turned on later, or unmarkBeforePromotion was so slow that it has met the new timeline's file
+	case bf.onlyAsPrimary:
+		// archiving was turned on later, or unmarkBeforePromotion was so slow that it has met the new timeline's file
 		err = bf.offerHistories(ctx, h, slices.Insert(numbers, 0, h.Timeline))
 	}
 	if err != nil {
-		bf.ar.Log.Warnf("a restore from a backup before timeline %d may end at a skipped timeline number, until a later attempt has "+
+		bf.ar.Log.Warnf("a restore from a backup before timeline %d may end at a skipped timeline number, until a "+
+			"later attempt has "+
 			"archived its history file: %v", h.Timeline, err)
 		return
 	}
 	bf.ar.State.Save(func(st *State) { st.PlaceholdersFor = h.Timeline })
 }
 
-// prepareHistories writes the placeholders that the archive may lack. It returns their numbers from the highest down, along with the
-// ancestors between them whose real files the archive may lack.
+// prepareHistories writes the placeholders that the archive may lack. It returns their numbers from the highest down,
+// along with the ancestors between them whose real files the archive may lack.
 //
-// It removes the ready marks of these files, and of all other files of earlier timelines. An interrupted backfill may have left one ready that
-// the archive refuses, and the archiver would get to no file behind it.
+// It removes the ready marks of these files, and of all other files of earlier timelines. An interrupted backfill may
+// have left one ready that the archive refuses, and the archiver would get to no file behind it.
 func (bf *backfill) prepareHistories(h wal.History) (numbers []wal.Timeline, err error) {
 	for _, t := range h.Skipped() {
-		if confirmed, _ := bf.ar.DB.HasMark(t.HistoryFile(), datadir.ArchiveConfirmed); !confirmed { // in doubt, it is checked again
+		if confirmed, _ := bf.ar.DB.HasMark(t.HistoryFile(), datadir.ArchiveConfirmed); !confirmed {
+			// in doubt, it is checked again
 			numbers = append(numbers, t)
-			err = errors.Join(err, bf.ar.DB.MarkWALFile(t.HistoryFile(), datadir.Unmarked), bf.ar.DB.WritePlaceholder(t))
+			err = errors.Join(err, bf.ar.DB.MarkWALFile(t.HistoryFile(), datadir.Unmarked),
+				bf.ar.DB.WritePlaceholder(t))
 		}
 	}
 	if err != nil || len(numbers) == 0 {
@@ -90,7 +97,8 @@ func (bf *backfill) awaitOwnHistory(ctx context.Context, h wal.History) (done bo
 	name := h.Timeline.HistoryFile()
 	ctx, cancel := context.WithTimeout(ctx, fileTimeout)
 	defer cancel()
-	if err := bf.ar.DB.WakeArchiver(); err != nil { // only once: while the archive fails, PostgreSQL's own attempts are enough
+	if err := bf.ar.DB.WakeArchiver(); err != nil {
+		// only once: while the archive fails, PostgreSQL's own attempts are enough
 		return false, err
 	}
 	err = timing.Poll(ctx, pollInterval, func() (bool, error) {
@@ -128,18 +136,19 @@ func (bf *backfill) offerHistories(ctx context.Context, h wal.History, numbers [
 	return nil
 }
 
-// hasWaitedForRestoreCommand reports whether the promotion is so long ago that the gap is a greater harm than a file that is replaced.
-// The action that has started this process may not have noted the promotion yet.
+// hasWaitedForRestoreCommand reports whether the promotion is so long ago that the gap is a greater harm than a file
+// that is replaced. The action that has started this process may not have noted the promotion yet.
 func (bf *backfill) hasWaitedForRestoreCommand() bool {
 	promoted := bf.ar.Server.PromotedAt()
 	return !promoted.IsZero() && !system.Within(bf.ar.Host, promoted, failurePause)
 }
 
-// isRestorable reports whether restore_command delivers the history file of timeline t. Such a file is not offered. It may be that of a
-// timeline which the cluster has given up, and which an administrator may still want to restore. pgBackRest would overwrite it, and
-// Barman would report an error.
+// isRestorable reports whether restore_command delivers the history file of timeline t. Such a file is not offered. It
+// may be that of a timeline which the cluster has given up, and which an administrator may still want to restore.
+// pgBackRest would overwrite it, and Barman would report an error.
 //
-// Commands have different exit codes for a missing file. So a failure means that only if the file of timeline own is delivered after it.
+// Commands have different exit codes for a missing file. So a failure means that only if the file of timeline own is
+// delivered after it.
 func (bf *backfill) isRestorable(ctx context.Context, t, own wal.Timeline) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, restoreTimeout)
 	defer cancel()

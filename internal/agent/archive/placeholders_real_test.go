@@ -27,8 +27,9 @@ type skipping struct {
 	backup  agenttest.RealInstance // from timeline 2
 }
 
-// newSkipping returns that instance as a standby. With overwrites, its archive replaces files that it has, as pgBackRest does with
-// history files. Every name that archive_command is called for is added to the file "offered" there, and the file "hold" makes it fail.
+// newSkipping returns that instance as a standby. With overwrites, its archive replaces files that it has, as
+// pgBackRest does with history files. Every name that archive_command is called for is added to the file "offered"
+// there, and the file "hold" makes it fail.
 func newSkipping(t *testing.T, overwrites bool) skipping {
 	t.Helper()
 	a, archive := archiving(t)
@@ -90,15 +91,19 @@ func (s skipping) offered(t *testing.T) (names []string) {
 func (s skipping) restored(t *testing.T, signal, settings string) agenttest.RealInstance {
 	t.Helper()
 	b := s.backup.Copied(t)
-	b.Configure(t, "archive_mode = off\nwal_retrieve_retry_interval = '100ms'\nrestore_command = 'cp "+s.archive+"/%f %p'\n"+settings)
+	b.Configure(t, "archive_mode = off\nwal_retrieve_retry_interval = '100ms'\nrestore_command = 'cp "+s.archive+
+		"/%f %p'\n"+settings)
 	require.NoError(t, os.WriteFile(filepath.Join(b.Conf.DataDir, signal), nil, 0o644))
-	b.Run(t, "pg_ctl", "start", "-w", "-D", b.Conf.DataDir, "-o", "-k "+b.Conf.Host, "-l", filepath.Join(b.Conf.DataDir, "restore.log"))
+	b.Run(t, "pg_ctl", "start", "-w", "-D", b.Conf.DataDir, "-o", "-k "+b.Conf.Host, "-l",
+		filepath.Join(b.Conf.DataDir, "restore.log"))
 	return b
 }
 
 func requireAnswer(t *testing.T, i agenttest.RealInstance, query, want string) {
 	t.Helper()
-	require.Eventually(t, func() bool { return i.SQL(t, query) == want }, time.Minute, timing.PollInterval, "%s, expected %s", query, want)
+	require.Eventually(t, func() bool {
+		return i.SQL(t, query) == want
+	}, time.Minute, timing.PollInterval, "%s, expected %s", query, want)
 }
 
 const tablesAndRole = "SELECT concat_ws(' ', to_regclass('early'), to_regclass('late'), pg_is_in_recovery())"
@@ -124,10 +129,12 @@ func TestRealRestoreGetsPastSkippedTimelines(t *testing.T) {
 	require.NotEmpty(t, mark, "an older agent does not rewind from a primary with an unknown empty file")
 	s.promoteAgain(t)
 	s.backfill(t)
-	require.Equal(t, 1, strings.Count(s.archived(t, "offered"), "00000003.history"), "the archive would refuse it at every promotion")
+	require.Equal(t, 1, strings.Count(s.archived(t, "offered"), "00000003.history"),
+		"the archive would refuse it at every promotion")
 }
 
-// Releases up to 0.4.0 have archived no placeholder. Theirs is a comment, which a standby marks as done, and which a clone lacks.
+// Releases up to 0.4.0 have archived no placeholder. Theirs is a comment, which a standby marks as done, and which a
+// clone lacks.
 func TestRealGapOfAnEarlierReleaseIsClosed(t *testing.T) {
 	s := newSkipping(t, false)
 	s.promote(t)
@@ -146,7 +153,9 @@ func TestRealGapOfAnEarlierReleaseIsClosed(t *testing.T) {
 // A lost node has really begun timeline 3, and archived its history file.
 func TestRealPlaceholderLeavesARealHistoryFile(t *testing.T) {
 	const begun = "1\t0/1000000\tx\n2\t0/1000100\tx\n"
-	for name, overwrites := range map[string]bool{"the archive refuses it": false, "restore_command delivers it": true} {
+	for name, overwrites := range map[string]bool{
+		"the archive refuses it": false, "restore_command delivers it": true,
+	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSkipping(t, overwrites)
 			s.promote(t)
@@ -216,7 +225,8 @@ func TestRealPlaceholdersWaitForTheRealHistoryFiles(t *testing.T) {
 	require.NoError(t, os.WriteFile(hold, nil, 0o644))
 	s.promote(t)
 	s.promoteAgain(t)
-	require.NoError(t, s.DB.MarkWALFiles([]string{"00000002.history", "00000003.history"}, datadir.ArchiveReady), "as an interrupted backfill leaves them")
+	require.NoError(t, s.DB.MarkWALFiles([]string{"00000002.history", "00000003.history"}, datadir.ArchiveReady),
+		"as an interrupted backfill leaves them")
 	over := make(chan error, 1)
 	go func() {
 		_, err := s.Archive.Backfill(t.Context())
@@ -227,7 +237,8 @@ func TestRealPlaceholdersWaitForTheRealHistoryFiles(t *testing.T) {
 	require.NoError(t, os.Remove(hold))
 	require.NoError(t, s.DB.WakeArchiver())
 	require.NoError(t, <-over)
-	require.Equal(t, []string{"00000006.history", "00000005.history", "00000004.history", "00000003.history"}, slices.Compact(s.offered(t))[:4])
+	require.Equal(t, []string{"00000006.history", "00000005.history", "00000004.history", "00000003.history"},
+		slices.Compact(s.offered(t))[:4])
 }
 
 // Without an archive, a standby from before the promotion still asks the primary for every history file.

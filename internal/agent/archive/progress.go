@@ -10,7 +10,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// publishArchived sets the attribute on every node, if the file or the nodes have changed, or it has not been set for a while.
+// publishArchived sets the attribute on every node, if the file or the nodes have changed, or it has not been set for a
+// while.
 func (ar *Keeper) publishArchived(ctx context.Context, last string) {
 	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
 	defer cancel()
@@ -20,7 +21,8 @@ func (ar *Keeper) publishArchived(ctx context.Context, last string) {
 	}
 }
 
-// PublishAtShutdown publishes the last archived file after a primary's shutdown, during which its archiver has made more progress.
+// PublishAtShutdown publishes the last archived file after a primary's shutdown, during which its archiver has made
+// more progress.
 func (ar *Keeper) PublishAtShutdown(ctx context.Context, self string, t wal.Timeline) {
 	h, err := ar.Server.History(t)
 	if err != nil {
@@ -50,8 +52,8 @@ func lastPublished(published map[string]string, h wal.History) (last string) {
 	return last
 }
 
-// progress returns the file up to which the archive has all WAL of a primary on timeline t, or "" if that is unknown. pending are
-// the files of earlier timelines that the archive may lack.
+// progress returns the file up to which the archive has all WAL of a primary on timeline t, or "" if that is unknown.
+// pending are the files of earlier timelines that the archive may lack.
 func progress(files []datadir.WALFile, t wal.Timeline) (last string, pending []string) {
 	complete := true
 	for _, f := range files {

@@ -41,9 +41,9 @@ func (bf *backfill) refused(ctx context.Context, h wal.History, names []string) 
 	return slices.Sorted(slices.Values(append(has, others[:first]...))), err
 }
 
-// refusedHistories returns the history files that the archive refuses. Each is offered separately: PostgreSQL archives a history
-// file before any waiting segment, so its position among the names means nothing. Each is offered twice, because the archive may
-// have been unavailable the first time.
+// refusedHistories returns the history files that the archive refuses. Each is offered separately: PostgreSQL archives
+// a history file before any waiting segment, so its position among the names means nothing. Each is offered twice,
+// because the archive may have been unavailable the first time.
 func (bf *backfill) refusedHistories(ctx context.Context, h wal.History, names []string) ([]string, error) {
 	for range 2 {
 		var refused []string
@@ -66,9 +66,12 @@ func (bf *backfill) refusedHistories(ctx context.Context, h wal.History, names [
 	return names, nil
 }
 
-// refusedSegments returns how many of the segments the archive has. The old primary archived them in order, so the archive has all
-// before some segment and none from there on. If it has refused nothing so far and accepts the first, it gets all of them in order.
-func (bf *backfill) refusedSegments(ctx context.Context, h wal.History, names []string, refuses bool) (has int, err error) {
+// refusedSegments returns how many of the segments the archive has. The old primary archived them in order, so the
+// archive has all before some segment and none from there on. If it has refused nothing so far and accepts the first,
+// it gets all of them in order.
+func (bf *backfill) refusedSegments(
+	ctx context.Context, h wal.History, names []string, refuses bool,
+) (has int, err error) {
 	taken := false
 	if !refuses {
 		if taken, err = bf.offer(ctx, names[0]); taken || err != nil {
@@ -101,8 +104,8 @@ func (bf *backfill) refusedSegments(ctx context.Context, h wal.History, names []
 	return has, nil
 }
 
-// offerEach offers every file that the archive seems to have. The binary search has tried only some, and a backfill on a node that
-// was lost may have left gaps. An archive that has become unavailable refuses them, too; that is an error.
+// offerEach offers every file that the archive seems to have. The binary search has tried only some, and a backfill on
+// a node that was lost may have left gaps. An archive that has become unavailable refuses them, too; that is an error.
 func (bf *backfill) offerEach(ctx context.Context, h wal.History, names []string) error {
 	if _, err := bf.ar.DB.Archive(ctx, names); err != nil && !errors.Is(err, datadir.ErrNoArchiveCommand) {
 		return err
@@ -132,8 +135,8 @@ func (bf *backfill) offer(ctx context.Context, name string) (taken bool, err err
 	return taken, err
 }
 
-// checkAccepts returns an error if the archive accepts no file at all, not even one of this primary's own, which it cannot have
-// yet. If no such file is waiting, it switches to a new segment.
+// checkAccepts returns an error if the archive accepts no file at all, not even one of this primary's own, which it
+// cannot have yet. If no such file is waiting, it switches to a new segment.
 func (bf *backfill) checkAccepts(ctx context.Context, h wal.History) error {
 	isOwn := func(f datadir.WALFile) bool { return f.Timeline() == h.Timeline }
 	before, err := bf.conn.Archived(ctx)
@@ -149,14 +152,17 @@ func (bf *backfill) checkAccepts(ctx context.Context, h wal.History) error {
 			return false, errArchiveFails
 		}
 		files, err := bf.ar.DB.WALFiles(h)
-		if err == nil && !slices.ContainsFunc(files, func(f datadir.WALFile) bool { return isOwn(f) && f.Mark == datadir.ArchiveReady }) {
+		if err == nil && !slices.ContainsFunc(files, func(f datadir.WALFile) bool {
+			return isOwn(f) && f.Mark == datadir.ArchiveReady
+		}) {
 			err = bf.conn.SwitchSegment(ctx)
 		}
 		return false, err
 	})
 }
 
-// failures counts the archiver's failures for the files that match. PostgreSQL keeps trying the previous file for a while.
+// failures counts the archiver's failures for the files that match. PostgreSQL keeps trying the previous file for a
+// while.
 type failures struct {
 	matches func(name string) bool
 	last    query.Archived

@@ -54,7 +54,8 @@ type Parts struct {
 	Journal  *action.Journal
 	Launcher *background.Launcher
 
-	// Background runs a promotion's calls to the cluster while PostgreSQL is promoted. The action waits for them before it ends.
+	// Background runs a promotion's calls to the cluster while PostgreSQL is promoted. The action waits for them before
+	// it ends.
 	Background sync.WaitGroup
 
 	Dir        *state.Dir
@@ -103,7 +104,8 @@ func (a *Parts) Assemble() {
 	a.Wire()
 }
 
-// StatusReporter builds only the part that writes the node's status. It needs neither the resource's parameters nor PostgreSQL.
+// StatusReporter builds only the part that writes the node's status. It needs neither the resource's parameters nor
+// PostgreSQL.
 func StatusReporter(env action.Env, runDir string) *nodestatus.Reporter {
 	a := &Parts{Env: env, RunDir: runDir}
 	a.openState()
@@ -140,7 +142,8 @@ func (a *Parts) Wire() {
 	a.Scores = &score.Keeper{Env: a.Env, State: section[score.State](a), Server: view, Nodes: a.Nodes}
 	a.Cause = &record.CauseFinder{Env: a.Env, Journal: a.Journal, Launcher: a.Launcher, Dir: a.Dir, Scores: a.Scores}
 	a.Records = &record.Keeper{
-		Env: a.Env, Disk: a.Disk, Program: a.Program, State: section[record.State](a), Journal: a.Journal, Peers: a.Peers,
+		Env: a.Env, Disk: a.Disk, Program: a.Program, State: section[record.State](a), Journal: a.Journal,
+		Peers:  a.Peers,
 		Server: view, Cause: a.Cause, NotStreaming: a.notStreaming,
 	}
 	a.wireProtocols()
@@ -150,7 +153,8 @@ func (a *Parts) Wire() {
 func (a *Parts) wireProtocols() {
 	view := a.Server.View
 	a.Storage = &judge.StorageChecker{
-		Env: a.Env, State: section[judge.StorageState](a), Dir: a.Dir, Status: a.Status, Server: a.Server, Scores: a.Scores,
+		Env: a.Env, State: section[judge.StorageState](a), Dir: a.Dir, Status: a.Status, Server: a.Server,
+		Scores:  a.Scores,
 		Records: a.Records,
 	}
 	a.Judge = &judge.Judge{Env: a.Env, State: section[judge.State](a), Validator: a.Validator}
@@ -160,21 +164,26 @@ func (a *Parts) wireProtocols() {
 		Attributes: a.Attributes,
 	}
 	a.KeptRows = &promotion.RowDiscarder{Env: a.Env, Records: a.Records}
-	a.Outsiders = &outsider.Fetcher{Env: a.Env, State: section[outsider.State](a), Launcher: a.Launcher, Dir: a.Dir, Nodes: a.Nodes}
+	a.Outsiders = &outsider.Fetcher{
+		Env: a.Env, State: section[outsider.State](a), Launcher: a.Launcher, Dir: a.Dir, Nodes: a.Nodes,
+	}
 	a.Slots = &slots.Manager{
 		Env: a.Env, State: section[slots.State](a), Server: view, Scores: a.Scores, Attributes: a.Attributes,
 	}
 	a.Consumers = &slots.ConsumerKeeper{Env: a.Env, State: section[slots.ConsumersState](a), Nodes: a.Nodes}
 	a.List = &syncrep.Keeper{
-		Env: a.Env, State: section[syncrep.State](a), Peers: a.Peers, Server: view, Scores: a.Scores, Records: a.Records,
-		Nodes: a.Nodes,
+		Env: a.Env, State: section[syncrep.State](a), Peers: a.Peers, Server: view, Scores: a.Scores,
+		Records: a.Records,
+		Nodes:   a.Nodes,
 	}
 	a.Upstream = &upstream.Router{
-		Env: a.Env, State: section[upstream.State](a), Peers: a.Peers, Nodes: a.Nodes, Scores: a.Scores, Records: a.Records,
+		Env: a.Env, State: section[upstream.State](a), Peers: a.Peers, Nodes: a.Nodes, Scores: a.Scores,
+		Records: a.Records,
 	}
 	a.Hosts = &upstream.HostKeeper{Env: a.Env, State: section[upstream.HostsState](a), Peers: a.Peers, Nodes: a.Nodes}
 	a.Divergence = &diverge.Judge{
-		Env: a.Env, State: section[diverge.State](a), Journal: a.Journal, Launcher: a.Launcher, Peers: a.Peers, Status: a.Status,
+		Env: a.Env, State: section[diverge.State](a), Journal: a.Journal, Launcher: a.Launcher, Peers: a.Peers,
+		Status: a.Status,
 		Server: view, Scores: a.Scores, Records: a.Records,
 	}
 	a.Ballots = &ballot.Box{
@@ -189,8 +198,10 @@ func (a *Parts) wireProtocols() {
 		Env: a.Env, State: section[vote.CatchUpState](a), Server: a.Server, Ballots: a.Ballots, Receiver: a.Receiver,
 	}
 	a.Voter = &vote.Voter{
-		Env: a.Env, State: section[vote.State](a), Journal: a.Journal, Background: &a.Background, Dir: a.Dir, Peers: a.Peers,
-		Status: a.Status, Server: view, Scores: a.Scores, Cause: a.Cause, Records: a.Records, List: a.List, Ballots: a.Ballots,
+		Env: a.Env, State: section[vote.State](a), Journal: a.Journal, Background: &a.Background, Dir: a.Dir,
+		Peers:  a.Peers,
+		Status: a.Status, Server: view, Scores: a.Scores, Cause: a.Cause, Records: a.Records, List: a.List,
+		Ballots:  a.Ballots,
 		Receiver: a.Receiver, Nodes: a.Nodes, CatchUp: a.CatchUp, Outsiders: a.Outsiders,
 	}
 	a.Crashes = &crash.Handler{
@@ -198,13 +209,16 @@ func (a *Parts) wireProtocols() {
 		Records: a.Records, ReadLastMonitor: a.readLastMonitor,
 	}
 	a.Restarts = &restart.Planner{
-		Env: a.Env, State: section[restart.State](a), Launcher: a.Launcher, Status: a.Status, Claim: a.Claim, Server: a.Server,
-		Nodes: a.Nodes, Attributes: a.Attributes,
+		Env: a.Env, State: section[restart.State](a), Launcher: a.Launcher, Status: a.Status, Claim: a.Claim,
+		Server: a.Server,
+		Nodes:  a.Nodes, Attributes: a.Attributes,
 	}
 	a.Standby = &standby.Monitor{
-		Env: a.Env, State: section[standby.State](a), Peers: a.Peers, Status: a.Status, Server: a.Server, Scores: a.Scores,
-		Records: a.Records, Slots: a.Slots, List: a.List, Upstream: a.Upstream, Divergence: a.Divergence, Receiver: a.Receiver,
-		Voter: a.Voter, Restarts: a.Restarts,
+		Env: a.Env, State: section[standby.State](a), Peers: a.Peers, Status: a.Status, Server: a.Server,
+		Scores:  a.Scores,
+		Records: a.Records, Slots: a.Slots, List: a.List, Upstream: a.Upstream, Divergence: a.Divergence,
+		Receiver: a.Receiver,
+		Voter:    a.Voter, Restarts: a.Restarts,
 	}
 	a.Leftovers = &leftover.Finder{Env: a.Env, Version: a.Program, State: section[leftover.State](a)}
 	a.Primary = &primary.Monitor{

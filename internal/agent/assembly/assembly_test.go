@@ -14,7 +14,9 @@ import (
 // The compiler notices neither a field that Wire leaves out, nor a part that is handed over before it is built.
 func TestEveryPartHasAllThatItDependsOn(t *testing.T) {
 	example, _ := agenttest.New(nil)
-	a := assembly.Parts{Env: example.Env, Open: example.Open, Disk: example.Disk, Program: "1.0", Journal: &action.Journal{}}
+	a := assembly.Parts{
+		Env: example.Env, Open: example.Open, Disk: example.Disk, Program: "1.0", Journal: &action.Journal{},
+	}
 	a.Assemble()
 	parts := reflect.ValueOf(&a).Elem()
 	for n := range parts.NumField() {

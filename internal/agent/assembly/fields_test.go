@@ -14,7 +14,8 @@ import (
 	"pgsqlms/internal/agent/assembly"
 )
 
-// The sections share one JSON object. Package json silently drops two fields with the same key, and ignores case when it reads.
+// The sections share one JSON object. Package json silently drops two fields with the same key, and ignores case when
+// it reads.
 func TestEachFieldOfTheStateHasItsOwnKey(t *testing.T) {
 	owners := map[string]string{}
 	var check func(section reflect.Type)

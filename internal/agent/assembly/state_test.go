@@ -30,7 +30,9 @@ func TestStateSurvivesAnAction(t *testing.T) {
 	a, _ := agenttest.New(nil)
 	a.UseRunDir(t.TempDir())
 	assert.Equal(t, assembly.ActionState{}, a.Remembered(), "none yet")
-	m := assembly.ActionState{ScoreState: score.State{Scores: map[string]int{"n1": 1001}, Verified: time.Now().UTC().Round(0)},
+	m := assembly.ActionState{ScoreState: score.State{
+		Scores: map[string]int{"n1": 1001}, Verified: time.Now().UTC().Round(0),
+	},
 		JudgeState: judge.State{Misses: 2}, StandbyState: standby.State{Restarted: 7}}
 	a.Remember(func(now *assembly.ActionState) { *now = m })
 	a.Next()
@@ -51,10 +53,13 @@ func TestStateOfAnotherVersion(t *testing.T) {
 			NotStreaming: true, NoPrimaryCount: 1, NotStreamingCount: 2, LastReplayLSN: 3, SameReplayCount: 4,
 			PrimaryUnreachableCount: 5, PrimaryAcceptsCount: 6,
 		},
-		VoteState: vote.State{WasPrimary: true}, BallotState: ballot.State{Voted: true}, RecordState: record.State{RuleInForceAt: 7},
+		VoteState: vote.State{WasPrimary: true}, BallotState: ballot.State{Voted: true}, RecordState: record.State{
+			RuleInForceAt: 7,
+		},
 		PromotionState: promotion.State{Promoting: "recovering", PromotingSince: at},
 		ReplayState: replay.State{
-			ReplayFile: "000000020000000000000001", ReplayFileSince: at.Add(time.Second), ReplayFirstSeen: at.Add(2 * time.Second),
+			ReplayFile: "000000020000000000000001", ReplayFileSince: at.Add(time.Second),
+			ReplayFirstSeen:    at.Add(2 * time.Second),
 			ReplayBytesAtFirst: 8,
 		},
 	}
@@ -82,8 +87,8 @@ func TestUnwritableStateFile(t *testing.T) {
 	assert.Error(t, a.WriteState())
 }
 
-// A full file system has no room for a temporary file; a name that is too long for one simulates that. Unanswered monitors must
-// still be counted.
+// A full file system has no room for a temporary file; a name that is too long for one simulates that. Unanswered
+// monitors must still be counted.
 func TestStateFileOnAFullFileSystem(t *testing.T) {
 	a, _ := agenttest.New(nil)
 	a.Req.Instance = strings.Repeat("r", 238)
@@ -95,7 +100,8 @@ func TestStateFileOnAFullFileSystem(t *testing.T) {
 			require.NoError(t, os.WriteFile(a.StateFile().Path, []byte(strings.Repeat(" ", 500)), 0o600))
 		}
 		require.NoError(t, a.WriteState())
-		assert.Equal(t, assembly.ActionState{JudgeState: judge.State{Misses: misses}}, agenttest.ReadState(a.StateFile()))
+		assert.Equal(t, assembly.ActionState{JudgeState: judge.State{Misses: misses}},
+			agenttest.ReadState(a.StateFile()))
 	}
 }
 
@@ -133,7 +139,8 @@ func TestStateFilePlantedByOthers(t *testing.T) {
 func TestWithinIgnoresTheFuture(t *testing.T) {
 	assert.True(t, system.Within(agenttest.LocalHost, time.Now().Add(-time.Second), time.Minute))
 	assert.False(t, system.Within(agenttest.LocalHost, time.Now().Add(-time.Hour), time.Minute))
-	assert.False(t, system.Within(agenttest.LocalHost, time.Now().Add(time.Hour), time.Minute), "the clock was set back")
+	assert.False(t, system.Within(agenttest.LocalHost, time.Now().Add(time.Hour), time.Minute),
+		"the clock was set back")
 	assert.False(t, system.Within(agenttest.LocalHost, time.Time{}, time.Minute))
 }
 
@@ -146,7 +153,8 @@ func TestStateOfConcurrentProcesses(t *testing.T) {
 	one.Remember(func(m *assembly.ActionState) { m.Misses, m.Promoting = 1, "recovering" })
 	one.SaveState()
 
-	const older, newer = "serial=1 timeline=2 node=a from=1@0/1742110 sync=a:0", "serial=2 timeline=3 node=b from=2@0/2742110 sync=b:0"
+	const older, newer = "serial=1 timeline=2 node=a from=1@0/1742110 sync=a:0", "serial=2 timeline=3 node=b " +
+		"from=2@0/2742110 sync=b:0"
 	other.Remember(func(m *assembly.ActionState) { m.Voted, m.Record = true, newer })
 	one.Remember(func(m *assembly.ActionState) { m.Misses, m.Record = 2, older })
 	other.SaveState()
@@ -159,7 +167,8 @@ func TestStateOfConcurrentProcesses(t *testing.T) {
 
 // A primary whose state file kept a deleted record would take itself for replaced.
 func TestStateForgetsADeletedRecord(t *testing.T) {
-	const older, newer = "serial=1 timeline=2 node=a from=1@0/1742110 sync=a:0", "serial=2 timeline=3 node=b from=2@0/2742110 sync=b:0"
+	const older, newer = "serial=1 timeline=2 node=a from=1@0/1742110 sync=a:0", "serial=2 timeline=3 node=b " +
+		"from=2@0/2742110 sync=b:0"
 	one, _ := agenttest.New(nil)
 	one.UseRunDir(t.TempDir())
 	save := func(a *agenttest.Agent, record string) string {

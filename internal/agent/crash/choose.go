@@ -32,7 +32,8 @@ const (
 	failoverBacklog = 500 << 20 // if Pacemaker starts the crashed instance first
 )
 
-// question names a fact that is true or false. Most cost I/O, so choose asks for one only when the outcome depends on it.
+// question names a fact that is true or false. Most cost I/O, so choose asks for one only when the outcome depends on
+// it.
 type question string
 
 const (
@@ -60,8 +61,8 @@ type rule struct {
 	then recovery
 }
 
-// rules has the rules for each trigger. The first that applies wins; if none does, PostgreSQL is left to recover. A wrong
-// choice costs time but no commit: a restart in place needs its proof, and every promotion its election.
+// rules has the rules for each trigger. The first that applies wins; if none does, PostgreSQL is left to recover. A
+// wrong choice costs time but no commit: a restart in place needs its proof, and every promotion its election.
 var rules = map[trigger][]rule{
 	postmasterKilled: {
 		{all(wantsFailover, yes(standbysSuffice)), handOver},
@@ -71,15 +72,16 @@ var rules = map[trigger][]rule{
 		{all(isAuto, no(backlogKnown), no(hadNoCandidate)), failOver},
 		{all(no(restartAllowed)), failOver},
 		{all(yes(restartProved)), restartInPlace},
-		{all(yes(walDamaged), yes(standbysStillSuffice)), handOver}, // it would lose the election, whatever after_crash says
+		// it would lose the election, whatever after_crash says
+		{all(yes(walDamaged), yes(standbysStillSuffice)), handOver},
 		{all(), failOver},
 	},
 	starting: {
 		{all(wantsFailover), failOver},
 		{all(isAuto, backlogAbove(failoverBacklog)), failOver},
 	},
-	// The replay is under way, and a failover that finds no successor only makes it begin again. So even after_crash=failover
-	// needs a long replay and a successor.
+	// The replay is under way, and a failover that finds no successor only makes it begin again. So even
+	// after_crash=failover needs a long replay and a successor.
 	backendCrashed: {
 		{all(wantsRecovery), letRecover},
 		{all(backlogAbove(failoverBacklog), yes(successorReady)), failOver},

@@ -40,18 +40,21 @@ func TestChoose(t *testing.T) {
 		dialog     dialog
 		want       recovery
 	}{
-		"killed, short replay":          {killed, auto, small, dialog{known, allowed, proved}, restartInPlace},
-		"killed, parameter not set":     {killed, "", small + 1, dialog{known, enough}, handOver},
-		"killed, worth a handover":      {killed, auto, small + 1, dialog{known, enough}, handOver},
-		"killed, not worth a failover":  {killed, auto, medium, dialog{known, tooFew, allowed, proved}, restartInPlace},
-		"killed, worth a failover":      {killed, auto, long, dialog{known, tooFew, followed}, failOver},
-		"killed, long and no standby":   {killed, auto, long, dialog{known, tooFew, alone, allowed, proved}, restartInPlace},
-		"killed, backlog unknown":       {killed, auto, 0, dialog{unknown, followed}, failOver},
-		"killed, unknown, no standby":   {killed, auto, long, dialog{unknown, alone, allowed, proved}, restartInPlace},
-		"killed a second time":          {killed, auto, small, dialog{known, denied}, failOver},
-		"killed, a standby is silent":   {killed, auto, small, dialog{known, allowed, unproved, intact}, failOver},
-		"killed, WAL damaged":           {killed, auto, small, dialog{known, allowed, unproved, damaged, still}, handOver},
-		"killed, damaged, too few":      {killed, auto, medium, dialog{known, tooFew, allowed, unproved, damaged, noLonger}, failOver},
+		"killed, short replay":         {killed, auto, small, dialog{known, allowed, proved}, restartInPlace},
+		"killed, parameter not set":    {killed, "", small + 1, dialog{known, enough}, handOver},
+		"killed, worth a handover":     {killed, auto, small + 1, dialog{known, enough}, handOver},
+		"killed, not worth a failover": {killed, auto, medium, dialog{known, tooFew, allowed, proved}, restartInPlace},
+		"killed, worth a failover":     {killed, auto, long, dialog{known, tooFew, followed}, failOver},
+		"killed, long and no standby": {killed, auto, long, dialog{known, tooFew, alone, allowed, proved},
+			restartInPlace},
+		"killed, backlog unknown":     {killed, auto, 0, dialog{unknown, followed}, failOver},
+		"killed, unknown, no standby": {killed, auto, long, dialog{unknown, alone, allowed, proved}, restartInPlace},
+		"killed a second time":        {killed, auto, small, dialog{known, denied}, failOver},
+		"killed, a standby is silent": {killed, auto, small, dialog{known, allowed, unproved, intact}, failOver},
+		"killed, WAL damaged": {killed, auto, small,
+			dialog{known, allowed, unproved, damaged, still}, handOver},
+		"killed, damaged, too few": {killed, auto, medium,
+			dialog{known, tooFew, allowed, unproved, damaged, noLonger}, failOver},
 		"killed, recover":               {killed, stay, long, dialog{allowed, proved}, restartInPlace},
 		"killed, recover, second time":  {killed, stay, long, dialog{denied}, failOver},
 		"killed, recover, WAL damaged":  {killed, stay, small, dialog{allowed, unproved, damaged, still}, handOver},
@@ -84,7 +87,8 @@ func TestChoose(t *testing.T) {
 	}
 }
 
-// Whatever the answers, a restart has its proof, a handover has its standbys, and the caller can carry the recovery out.
+// Whatever the answers, a restart has its proof, a handover has its standbys, and the caller can carry the recovery
+// out.
 func TestEveryChoiceHasItsPreconditions(t *testing.T) {
 	possible := map[trigger][]recovery{
 		postmasterKilled: {restartInPlace, handOver, failOver},
@@ -109,7 +113,9 @@ func TestEveryChoiceHasItsPreconditions(t *testing.T) {
 		}
 	}
 	for trigger := range possible {
-		for _, afterCrash := range []string{metadata.AfterCrashAuto, metadata.AfterCrashRecover, metadata.AfterCrashFailover} {
+		for _, afterCrash := range []string{
+			metadata.AfterCrashAuto, metadata.AfterCrashRecover, metadata.AfterCrashFailover,
+		} {
 			for _, backlog := range []uint64{0, handoverBacklog + 1, failoverBacklog + 1} {
 				explore(facts{trigger: trigger, afterCrash: afterCrash, backlog: backlog, answers: map[question]bool{}})
 			}

@@ -61,7 +61,9 @@ func (h *Handler) StandbysSuffice(ctx context.Context, m LastMonitor, s crm.Stat
 func (h *Handler) StartsWith() string { return h.startsWith() }
 
 // ChooseIfProved returns the watcher's recovery on the assumption that a restart in place loses nothing.
-func (h *Handler) ChooseIfProved(ctx context.Context, control datadir.ControlData, m LastMonitor, s crm.State) Recovery {
+func (h *Handler) ChooseIfProved(
+	ctx context.Context, control datadir.ControlData, m LastMonitor, s crm.State,
+) Recovery {
 	in := h.killIncident(ctx, control, m, s)
 	in.answers[restartProved] = true
 	return h.resolve(ctx, in)

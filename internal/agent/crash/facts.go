@@ -14,8 +14,8 @@ import (
 	"pgsqlms/internal/pg/datadir"
 )
 
-// restartInterval is the time after a restart in place in which another crash is left to Pacemaker, which may have a better
-// node.
+// restartInterval is the time after a restart in place in which another crash is left to Pacemaker, which may have a
+// better node.
 const restartInterval = 5 * time.Minute
 
 // crashedPrimary reads pg_control, and reports whether a start would be a primary's crash recovery.
@@ -34,7 +34,8 @@ func (h *Handler) measureBacklog(ctx context.Context, control datadir.ControlDat
 		h.Log.Infof("it is not known how much WAL there is to replay: %v", err)
 		return 0, false
 	}
-	h.Log.Infof("the last primary has crashed and has %d MB of WAL to replay: with more than %d MB another node takes over",
+	h.Log.Infof(
+		"the last primary has crashed and has %d MB of WAL to replay: with more than %d MB another node takes over",
 		bytes>>20, failoverBacklog>>20)
 	return bytes, true
 }
@@ -52,7 +53,8 @@ func (h *Handler) checkRestart(ctx context.Context, control datadir.ControlData,
 	return err
 }
 
-// hasSuccessor reports whether the rules of synchronous replication prove that a standby which is ready may be promoted.
+// hasSuccessor reports whether the rules of synchronous replication prove that a standby which is ready may be
+// promoted.
 func (h *Handler) hasSuccessor(ctx context.Context) bool {
 	if !h.Conf.SyncGuard {
 		return false
@@ -72,17 +74,19 @@ func (h *Handler) hasSuccessor(ctx context.Context) bool {
 			ready = append(ready, node)
 		}
 	}
-	return err == nil && record.Forecast(h.Conf.SyncGuard, ready, h.Conf.SyncOutsiders) == election.WouldProve && score.AnyPromotable(scores)
+	return err == nil && record.Forecast(h.Conf.SyncGuard, ready, h.Conf.SyncOutsiders) == election.WouldProve &&
+		score.AnyPromotable(scores)
 }
 
-// mayRestart reports whether the watcher may restart the server: not twice within restartInterval, and not if the parameters for
-// a start have changed since the watcher began.
+// mayRestart reports whether the watcher may restart the server: not twice within restartInterval, and not if the
+// parameters for a start have changed since the watcher began.
 func (h *Handler) mayRestart(m LastMonitor) bool {
-	return !h.Server.RestartedWithin(restartInterval) && cmp.Or(m.Parameters.StartsWith, h.startsWith()) == h.startsWith()
+	return !h.Server.RestartedWithin(restartInterval) &&
+		cmp.Or(m.Parameters.StartsWith, h.startsWith()) == h.startsWith()
 }
 
-// standbysSuffice reports whether the cluster can do without this node, which may come back diverged: the election does not need
-// its vote, Pacemaker has a candidate, and enough standbys are left to confirm the new primary's commits.
+// standbysSuffice reports whether the cluster can do without this node, which may come back diverged: the election does
+// not need its vote, Pacemaker has a candidate, and enough standbys are left to confirm the new primary's commits.
 func (h *Handler) standbysSuffice(ctx context.Context, m LastMonitor, s crm.State) bool {
 	record, err := election.ParseRecord(m.Record)
 	if err != nil || !record.PromotedLast(h.Req.Node()) {
@@ -96,15 +100,19 @@ func (h *Handler) standbysSuffice(ctx context.Context, m LastMonitor, s crm.Stat
 		}
 	}
 	promotable := func(node string) bool { return m.Scores.Scores[node] >= 0 && h.isUnbanned(s, node) }
-	tooFew := func(r election.Rule) bool { // one that is neither a candidate nor listed, as a delayed standby, confirms nothing
-		return r.Need >= len(slices.DeleteFunc(slices.Clone(voters), func(n string) bool { return m.Scores.Scores[n] < 0 && !r.WaitsFor(n) }))
+	tooFew := func(r election.Rule) bool {
+		// one that is neither a candidate nor listed, as a delayed standby, confirms nothing
+		return r.Need >= len(slices.DeleteFunc(slices.Clone(voters), func(n string) bool {
+			return m.Scores.Scores[n] < 0 && !r.WaitsFor(n)
+		}))
 	}
 	return record.Forecast(h.Conf.SyncGuard, voters, h.Conf.SyncOutsiders) == election.WouldProve &&
 		!slices.ContainsFunc(record.Sync, tooFew) && slices.ContainsFunc(voters, promotable) &&
 		h.allRunThisAgent(ctx, voters)
 }
 
-// allRunThisAgent reports whether none of the nodes runs PAF, which would promote a node without checking that it has every commit.
+// allRunThisAgent reports whether none of the nodes runs PAF, which would promote a node without checking that it has
+// every commit.
 func (h *Handler) allRunThisAgent(ctx context.Context, nodes []string) bool {
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()

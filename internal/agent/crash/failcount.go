@@ -26,8 +26,8 @@ func (h *Handler) countCrash(ctx context.Context) {
 // ReportedFile returns the path of the file with the fail count from before the last report.
 func (h *Handler) ReportedFile() string { return h.Dir.Path(".reported") }
 
-// CorrectDoubleCount is CorrectCount for a monitor: it does nothing until the recovery is over. Changing an attribute aborts the
-// transition, and Pacemaker may then stop a healthy standby to give its place in the clone to another node.
+// CorrectDoubleCount is CorrectCount for a monitor: it does nothing until the recovery is over. Changing an attribute
+// aborts the transition, and Pacemaker may then stop a healthy standby to give its place in the clone to another node.
 func (h *Handler) CorrectDoubleCount(ctx context.Context) {
 	if info, err := h.Host.Stat(h.ReportedFile()); err == nil && h.Host.Now().Sub(info.Modified) >= correctionDelay {
 		ctx, cancel := timing.Part(ctx, timing.AnswerShare) // no later monitor tries again
@@ -36,7 +36,8 @@ func (h *Handler) CorrectDoubleCount(ctx context.Context) {
 	}
 }
 
-// CorrectCount lowers the fail count by one if Pacemaker has counted the last report twice. It tries once for each report.
+// CorrectCount lowers the fail count by one if Pacemaker has counted the last report twice. It tries once for each
+// report.
 //
 // Pacemaker 2.1.5 does so for a failure that crm_resource --fail reports.
 func (h *Handler) CorrectCount(ctx context.Context) {

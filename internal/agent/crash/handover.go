@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	// handoverTimeout is how long the instance is kept down if no standby is promoted. The election may need its vote after all.
+	// handoverTimeout is how long the instance is kept down if no standby is promoted. The election may need its vote
+	// after all.
 	handoverTimeout = 15 * time.Second
 
 	// constraintLifetime is when the constraint expires, in case the watcher is killed. It must exceed handoverTimeout.
@@ -34,9 +35,9 @@ func (h *Handler) IsKeptDown() bool {
 
 // handOver keeps the crashed instance down until a standby has been promoted, and then lets it start.
 //
-// Pacemaker restarts a failed instance before it promotes any node, and that start and its replay delay the election. With a
-// constraint instead of a reported failure, it promotes a standby in one transition. Removing the constraint is always safe:
-// that only lets the instance start.
+// Pacemaker restarts a failed instance before it promotes any node, and that start and its replay delay the election.
+// With a constraint instead of a reported failure, it promotes a standby in one transition. Removing the constraint is
+// always safe: that only lets the instance start.
 //
 // The crash is counted, but is no failed action.
 func (h *Handler) handOver(ctx context.Context, clone string) error {
@@ -48,7 +49,8 @@ func (h *Handler) handOver(ctx context.Context, clone string) error {
 		h.Log.Infof("the crashed PostgreSQL cannot be kept down while a standby takes over: %v", err)
 		return h.reportIfUnexpected(ctx)
 	}
-	h.Log.Warnf("the postmaster of %s was killed: a standby takes over, and PostgreSQL is started here after that", h.Conf.DataDir)
+	h.Log.Warnf("the postmaster of %s was killed: a standby takes over, and PostgreSQL is started here after that",
+		h.Conf.DataDir)
 	s := h.awaitSuccessor(ctx, began)
 	if !h.failedSince(s, began, func(f crm.Failure) bool { return f.Node == h.Req.Node() }) {
 		h.countCrash(ctx) // otherwise a monitor's failure has been counted
@@ -56,8 +58,8 @@ func (h *Handler) handOver(ctx context.Context, clone string) error {
 	return nil
 }
 
-// KeepDown creates the constraint, and only then gives up the watcher's claim. Until then every action waits, so the constraint
-// cannot stop a server that was started meanwhile.
+// KeepDown creates the constraint, and only then gives up the watcher's claim. Until then every action waits, so the
+// constraint cannot stop a server that was started meanwhile.
 //
 // If the watcher is killed, the constraint expires after constraintLifetime, and a monitor on any node removes it
 // (removeStaleBans in package agent).
@@ -72,8 +74,8 @@ func (h *Handler) KeepDown(ctx context.Context, clone string) error {
 	return h.Claim.MarkReported()
 }
 
-// awaitSuccessor waits until another node is the primary or a promotion has failed, and returns the last cluster state that it
-// read.
+// awaitSuccessor waits until another node is the primary or a promotion has failed, and returns the last cluster state
+// that it read.
 func (h *Handler) awaitSuccessor(ctx context.Context, began time.Time) (last crm.State) {
 	ctx, cancel := context.WithTimeout(ctx, handoverTimeout)
 	defer cancel()
@@ -98,8 +100,8 @@ func (h *Handler) failedSince(s crm.State, since time.Time, matches func(crm.Fai
 	})
 }
 
-// removeConstraintWithRetries keeps trying to remove the constraint. Its expiry is not relied on, because that goes by the DC's
-// clock, which may be behind.
+// removeConstraintWithRetries keeps trying to remove the constraint. Its expiry is not relied on, because that goes by
+// the DC's clock, which may be behind.
 func (h *Handler) removeConstraintWithRetries(ctx context.Context, clone string) {
 	ctx, cancel := context.WithTimeout(ctx, 2*constraintLifetime)
 	defer cancel()

@@ -23,7 +23,9 @@ func TestACrashedPrimaryIsKeptDownOnlyWhereTheStandbysSuffice(t *testing.T) {
 	banned := func(nodes ...string) func(*assembly.ActionState, *crm.State) {
 		return func(_ *assembly.ActionState, s *crm.State) {
 			for _, node := range nodes {
-				s.Bans = append(s.Bans, crm.Ban{Resource: "pgsqld-clone", Node: node, Score: -crm.Infinity, Promoted: true})
+				s.Bans = append(s.Bans, crm.Ban{
+					Resource: "pgsqld-clone", Node: node, Score: -crm.Infinity, Promoted: true,
+				})
 			}
 		}
 	}
@@ -34,13 +36,21 @@ func TestACrashedPrimaryIsKeptDownOnlyWhereTheStandbysSuffice(t *testing.T) {
 		change  func(*assembly.ActionState, *crm.State)
 		suffice bool
 	}{
-		"both stream":              {func(*assembly.ActionState, *crm.State) {}, true},
-		"one may not be promoted":  {banned("a"), true},
-		"none may be promoted":     {banned("a", "c"), false},
-		"one does not stream":      {func(m *assembly.ActionState, _ *crm.State) { m.Scores["a"] = election.ScoreNotConnected }, false},
-		"one has failed":           {func(_ *assembly.ActionState, s *crm.State) { s.Instances[0].Failed = true }, false},
-		"one is being stopped":     {func(_ *assembly.ActionState, s *crm.State) { s.Instances[0].Pending = crm.Stopping }, false},
-		"one is gone":              {func(_ *assembly.ActionState, s *crm.State) { s.Instances = s.Instances[1:] }, false},
+		"both stream":             {func(*assembly.ActionState, *crm.State) {}, true},
+		"one may not be promoted": {banned("a"), true},
+		"none may be promoted":    {banned("a", "c"), false},
+		"one does not stream": {func(m *assembly.ActionState, _ *crm.State) {
+			m.Scores["a"] = election.ScoreNotConnected
+		}, false},
+		"one has failed": {func(_ *assembly.ActionState, s *crm.State) {
+			s.Instances[0].Failed = true
+		}, false},
+		"one is being stopped": {func(_ *assembly.ActionState, s *crm.State) {
+			s.Instances[0].Pending = crm.Stopping
+		}, false},
+		"one is gone": {func(_ *assembly.ActionState, s *crm.State) {
+			s.Instances = s.Instances[1:]
+		}, false},
 		"asynchronous":             {record("node=b from=1@0/1000 sync=b:0"), false},
 		"commits need both":        {record("node=b from=1@0/1000 sync=b:2:a,c"), false},
 		"alone":                    {record("node=b from=1@0/1000 sync=b:1:b"), false},
@@ -73,14 +83,16 @@ func TestACrashedPrimaryMayStartAfterTheHandover(t *testing.T) {
 		"a standby's monitor fails": {failedOn: "c", task: "monitor", after: crash.HandoverTimeout, counted: 1},
 		"Pacemaker does nothing":    {primary: "b", after: crash.HandoverTimeout, counted: 1},
 		"a monitor has reported it": {primary: "a", failedOn: "b", after: crash.HandoverPollInterval},
-		"an old failure of its own": {primary: "a", failedOn: "b", age: time.Hour, after: crash.HandoverPollInterval, counted: 1},
+		"an old failure of its own": {primary: "a", failedOn: "b", age: time.Hour, after: crash.HandoverPollInterval,
+			counted: 1},
 	} {
 		t.Run(name, agenttest.InBubble(func(t *testing.T) {
 			a, fake := agenttest.New(nil)
 			cluster := &agenttest.TakingOver{FakeCluster: fake, Then: agenttest.PromotedOn(c.primary)}
 			if c.failedOn != "" {
 				task := cmp.Or(c.task, "promote")
-				cluster.Then.Failures = []crm.Failure{{Operation: "pgsqld_" + task + "_0", Task: task, Node: c.failedOn, At: time.Now().Add(-c.age)}}
+				cluster.Then.Failures = []crm.Failure{{Operation: "pgsqld_" + task + "_0", Task: task, Node: c.failedOn,
+					At: time.Now().Add(-c.age)}}
 			}
 			a.Cluster = cluster
 			a.Wire()
@@ -92,7 +104,8 @@ func TestACrashedPrimaryMayStartAfterTheHandover(t *testing.T) {
 			assert.Empty(t, cluster.KeptDown)
 			assert.Len(t, cluster.Counted, c.counted)
 			assert.Empty(t, cluster.Failed)
-			assert.Equal(t, claim.Reported, a.Claim.State(), "no action waits for a restart, and no monitor reports it at once")
+			assert.Equal(t, claim.Reported, a.Claim.State(),
+				"no action waits for a restart, and no monitor reports it at once")
 		}))
 	}
 }

@@ -12,11 +12,12 @@ import (
 	"pgsqlms/internal/past"
 )
 
-// countDelay is the pause before a restart in place is counted. Clients can write only once a standby has reconnected, and every
-// change of the CIB loads all nodes.
+// countDelay is the pause before a restart in place is counted. Clients can write only once a standby has reconnected,
+// and every change of the CIB loads all nodes.
 const countDelay = time.Second
 
-// restartOrReport restarts the primary in place, and reports a failure to Pacemaker only if the server does not come back.
+// restartOrReport restarts the primary in place, and reports a failure to Pacemaker only if the server does not come
+// back.
 func (h *Handler) restartOrReport(ctx context.Context) (restarted bool, err error) {
 	restarted = h.recoverInPlace(ctx)
 	if h.Claim.IsTakenOver() {
@@ -32,8 +33,8 @@ func (h *Handler) restartOrReport(ctx context.Context) (restarted bool, err erro
 	return false, h.reportIfUnexpected(ctx)
 }
 
-// recoverInPlace starts a crashed primary as a primary, and reports whether it accepts connections. Pacemaker would demote,
-// stop, start and promote it to the same end, with notifications between the steps, while no client can write.
+// recoverInPlace starts a crashed primary as a primary, and reports whether it accepts connections. Pacemaker would
+// demote, stop, start and promote it to the same end, with notifications between the steps, while no client can write.
 //
 // That would take seven rounds of notifications. No other node can be promoted during the restart, because Pacemaker
 // still regards this node as the primary. An action that begins meanwhile waits for the server, and an earlier action
@@ -42,7 +43,8 @@ func (h *Handler) restartOrReport(ctx context.Context) (restarted bool, err erro
 func (h *Handler) recoverInPlace(ctx context.Context) bool {
 	launched, err := h.Server.LaunchInPlace(ctx)
 	if err == nil {
-		// No action waits for the replay, so it may outlast the watcher's timeout. The monitors see whether it makes progress.
+		// No action waits for the replay, so it may outlast the watcher's timeout. The monitors see whether it makes
+		// progress.
 		wait, cancel := context.WithTimeout(context.WithoutCancel(ctx), replay.WatchTimeout)
 		defer cancel()
 		err = h.Server.AwaitInPlace(wait, launched)

@@ -5,8 +5,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// LastMonitor is what the primary's last monitor left in the state file. The watcher outlives many monitors, so it reads this
-// after the crash.
+// LastMonitor is what the primary's last monitor left in the state file. The watcher outlives many monitors, so it
+// reads this after the crash.
 type LastMonitor struct {
 	Parameters State
 	Scores     score.State
@@ -14,8 +14,8 @@ type LastMonitor struct {
 	FlushedLSN wal.LSN // see record.State
 }
 
-// State holds the current values of the parameters that the watcher needs. Its own environment has those from when it was
-// started.
+// State holds the current values of the parameters that the watcher needs. Its own environment has those from when it
+// was started.
 type State struct {
 	AfterCrash string `json:"afterCrash,omitempty"`
 	StartsWith string `json:"startsWith,omitempty"`

@@ -33,6 +33,7 @@ func TestTheOnFailOfTheRolesMonitorCounts(t *testing.T) {
 	} {
 		r, found := cibWith(t, `<op id="o" `+op+`/>`).Resource("pgsqld")
 		require.True(t, found)
-		assert.Equal(t, want, [2]string{crash.UnusualOnFail(r.Ops, crm.RolePromoted), crash.UnusualOnFail(r.Ops, crm.RoleUnpromoted)}, op)
+		assert.Equal(t, want,
+			[2]string{crash.UnusualOnFail(r.Ops, crm.RolePromoted), crash.UnusualOnFail(r.Ops, crm.RoleUnpromoted)}, op)
 	}
 }

@@ -20,8 +20,8 @@ type incident struct {
 	proofErr error       // set when restartProved is answered
 }
 
-// chooseAfterKill returns the watcher's recovery for a primary whose postmaster was killed. A watcher whose program has been
-// replaced only reports: the new program may be PAF, whose actions would not wait for it.
+// chooseAfterKill returns the watcher's recovery for a primary whose postmaster was killed. A watcher whose program has
+// been replaced only reports: the new program may be PAF, whose actions would not wait for it.
 func (h *Handler) chooseAfterKill(ctx context.Context, s crm.State) recovery {
 	control, crashed := h.crashedPrimary(ctx)
 	if !crashed || h.Host.IsReplaced() {
@@ -31,7 +31,9 @@ func (h *Handler) chooseAfterKill(ctx context.Context, s crm.State) recovery {
 }
 
 // killIncident returns the incident for a killed postmaster. The last monitor has left most of the facts.
-func (h *Handler) killIncident(ctx context.Context, control datadir.ControlData, last LastMonitor, s crm.State) *incident {
+func (h *Handler) killIncident(
+	ctx context.Context, control datadir.ControlData, last LastMonitor, s crm.State,
+) *incident {
 	_, backlog, err := h.DB.Backlog(ctx, control)
 	return &incident{control: control, last: last, cluster: s, facts: facts{
 		trigger: postmasterKilled, afterCrash: cmp.Or(last.Parameters.AfterCrash, h.Conf.AfterCrash), backlog: backlog,
@@ -39,24 +41,28 @@ func (h *Handler) killIncident(ctx context.Context, control datadir.ControlData,
 	}}
 }
 
-// ShouldFailOver reports whether a start need not wait for the end of the replay, because another node is to be promoted if
-// the election allows it. There is a choice only for a crashed primary that Pacemaker plans to promote while other nodes vote.
+// ShouldFailOver reports whether a start need not wait for the end of the replay, because another node is to be
+// promoted if the election allows it. There is a choice only for a crashed primary that Pacemaker plans to promote
+// while other nodes vote.
 func (h *Handler) ShouldFailOver(ctx context.Context, control datadir.ControlData) bool {
 	self := h.Req.Node()
 	crashed := h.Server.WasPrimary(control.State) && control.State != datadir.StateShutDown
-	if !crashed || !slices.Contains(h.Req.Notify.Promote, self) || len(action.Without(h.Req.Transition().Voters, self)) == 0 {
+	if !crashed || !slices.Contains(h.Req.Notify.Promote, self) ||
+		len(action.Without(h.Req.Transition().Voters, self)) == 0 {
 		return false
 	}
 	f := facts{trigger: starting, afterCrash: h.Conf.AfterCrash, answers: map[question]bool{}}
 	return h.resolve(ctx, &incident{facts: f, control: control}) == failOver
 }
 
-// IsReplayTooLong reports whether another node should take over from a primary that recovers from a backend's crash. It also
-// returns the bytes of WAL that are left to replay.
+// IsReplayTooLong reports whether another node should take over from a primary that recovers from a backend's crash. It
+// also returns the bytes of WAL that are left to replay.
 func (h *Handler) IsReplayTooLong(ctx context.Context, segment uint64) (left uint64, long bool) {
 	left, err := h.Server.Replay.BytesLeft(ctx, segment)
 	f := facts{
-		trigger: backendCrashed, afterCrash: h.Conf.AfterCrash, backlog: left, answers: map[question]bool{backlogKnown: err == nil},
+		trigger: backendCrashed, afterCrash: h.Conf.AfterCrash, backlog: left, answers: map[question]bool{
+			backlogKnown: err == nil,
+		},
 	}
 	return left, h.resolve(ctx, &incident{facts: f}) == failOver
 }

@@ -24,10 +24,13 @@ import (
 	"pgsqlms/metadata"
 )
 
-// recoveryOfB returns the notification variables of a start with which Pacemaker recovers the primary b on the same node.
+// recoveryOfB returns the notification variables of a start with which Pacemaker recovers the primary b on the same
+// node.
 func recoveryOfB() ocf.Notification {
 	b := []string{"b"}
-	return ocf.Notification{Active: []string{"b", "c"}, Promoted: b, Unpromoted: []string{"c"}, Demote: b, Stop: b, Start: b, Promote: b}
+	return ocf.Notification{
+		Active: []string{"b", "c"}, Promoted: b, Unpromoted: []string{"c"}, Demote: b, Stop: b, Start: b, Promote: b,
+	}
 }
 
 func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
@@ -36,7 +39,10 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 	a.SQL(t, "CHECKPOINT; CREATE TABLE t(i int)")
 	a.Req.Notify = recoveryOfB()
 	kill := func(files int) datadir.ControlData {
-		a.SQL(t, strings.Repeat("SELECT pg_logical_emit_message(false, 'filler', repeat('x', 1 << 20)) FROM generate_series(1, 16);", files))
+		a.SQL(t,
+			strings.Repeat(
+				"SELECT pg_logical_emit_message(false, 'filler', repeat('x', 1 << 20)) FROM generate_series(1, 16);",
+				files))
 		end := a.SQL(t, "INSERT INTO t VALUES (1); SELECT pg_current_wal_flush_lsn()")
 		a.Down(t, pg.Immediate)
 		control, err := a.DB.Control(t.Context())
@@ -54,7 +60,9 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 		return control
 	}
 	decisions := func(control datadir.ControlData) (found []bool) {
-		for _, value := range []string{metadata.AfterCrashAuto, metadata.AfterCrashRecover, metadata.AfterCrashFailover} {
+		for _, value := range []string{
+			metadata.AfterCrashAuto, metadata.AfterCrashRecover, metadata.AfterCrashFailover,
+		} {
 			a.Conf.AfterCrash = value
 			found = append(found, a.Crashes.ShouldFailOver(t.Context(), control))
 		}
@@ -63,16 +71,22 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 	recoveries := func(m assembly.ActionState) (found []crash.Recovery) {
 		control, crashed := a.Crashes.CrashedPrimary(t.Context())
 		require.True(t, crashed)
-		for _, value := range []string{metadata.AfterCrashAuto, metadata.AfterCrashRecover, metadata.AfterCrashFailover} {
+		for _, value := range []string{
+			metadata.AfterCrashAuto, metadata.AfterCrashRecover, metadata.AfterCrashFailover,
+		} {
 			a.Conf.AfterCrash, a.Conf.SyncGuard = value, true
-			found = append(found, a.Crashes.ChooseIfProved(t.Context(), control, lastMonitor(m), agenttest.PromotedOn("b")))
+			found = append(found,
+				a.Crashes.ChooseIfProved(t.Context(), control, lastMonitor(m), agenttest.PromotedOn("b")))
 		}
 		return found
 	}
 	again := func() {
 		_, err := a.DB.Launch(t.Context())
 		require.NoError(t, err)
-		require.Eventually(t, func() bool { _, err := a.Server.Status(t.Context()); return err == nil }, time.Minute, timing.PollInterval)
+		require.Eventually(t, func() bool {
+			_, err := a.Server.Status(t.Context())
+			return err == nil
+		}, time.Minute, timing.PollInterval)
 	}
 	a.Cluster.(*agenttest.FakeCluster).Attributes = agenttest.WithoutPAF()
 	unproved := assembly.ActionState{ScoreState: agenttest.FollowedByTwo().ScoreState}
@@ -81,17 +95,23 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 	_, left, err := a.DB.Backlog(t.Context(), control)
 	require.NoError(t, err)
 	require.InDelta(t, (crash.HandoverBacklog>>24-3)<<24, left, 1<<20, "nearly empty segments count for almost nothing")
-	require.Equal(t, []crash.Recovery{crash.RestartInPlace, crash.RestartInPlace, crash.HandOver}, recoveries(agenttest.FollowedByTwo()))
+	require.Equal(t, []crash.Recovery{crash.RestartInPlace, crash.RestartInPlace, crash.HandOver},
+		recoveries(agenttest.FollowedByTwo()))
 	again()
 	require.Equal(t, []bool{false, false, true}, decisions(kill(crash.FailoverBacklog>>24-3)))
-	require.Equal(t, []crash.Recovery{crash.HandOver, crash.RestartInPlace, crash.HandOver}, recoveries(agenttest.FollowedByTwo()))
-	require.Equal(t, []crash.Recovery{crash.RestartInPlace, crash.RestartInPlace, crash.FailOver}, recoveries(unproved), "Pacemaker would only start it again")
+	require.Equal(t, []crash.Recovery{crash.HandOver, crash.RestartInPlace, crash.HandOver},
+		recoveries(agenttest.FollowedByTwo()))
+	require.Equal(t, []crash.Recovery{crash.RestartInPlace, crash.RestartInPlace, crash.FailOver}, recoveries(unproved),
+		"Pacemaker would only start it again")
 	again()
 	control = kill(crash.FailoverBacklog>>24 + 3)
 	require.Equal(t, []bool{true, false, true}, decisions(control))
 	require.Equal(t, []crash.Recovery{crash.FailOver, crash.RestartInPlace, crash.FailOver}, recoveries(unproved))
-	alone := assembly.ActionState{ScoreState: score.State{Scores: map[string]int{"b": election.ScorePrimary, "c": election.ScoreNotConnected}}}
-	require.Equal(t, []crash.Recovery{crash.RestartInPlace, crash.RestartInPlace, crash.FailOver}, recoveries(alone), "no standby could take over")
+	alone := assembly.ActionState{
+		ScoreState: score.State{Scores: map[string]int{"b": election.ScorePrimary, "c": election.ScoreNotConnected}},
+	}
+	require.Equal(t, []crash.Recovery{crash.RestartInPlace, crash.RestartInPlace, crash.FailOver}, recoveries(alone),
+		"no standby could take over")
 
 	// The same WAL, replayed after a backend's crash.
 	first := fmt.Sprintf("%08X%s", uint32(control.Timeline), wal.SegmentSuffix(control.Redo, control.Segment))
@@ -107,7 +127,9 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 		"unproved":     {"b:1:a,c", metadata.AfterCrashAuto, election.ScoreBest, false},
 		"asynchronous": {"b:0", metadata.AfterCrashAuto, election.ScoreBest, false},
 	} {
-		a.Remember(func(m *assembly.ActionState) { *m = assembly.ActionState{ReplayState: replay.State{ReplayFile: first}} })
+		a.Remember(func(m *assembly.ActionState) {
+			*m = assembly.ActionState{ReplayState: replay.State{ReplayFile: first}}
+		})
 		a.Disk = &agenttest.FakeDisk{}
 		a.Wire()
 		a.Conf.AfterCrash, a.Conf.SyncGuard = c.afterCrash, true

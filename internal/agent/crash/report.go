@@ -9,8 +9,8 @@ import (
 	"pgsqlms/internal/crm"
 )
 
-// reportIfUnexpected reports the death after a recovery has failed. It asks Pacemaker again first: the attempt may have taken
-// long, and an administrator or Pacemaker may have acted meanwhile.
+// reportIfUnexpected reports the death after a recovery has failed. It asks Pacemaker again first: the attempt may have
+// taken long, and an administrator or Pacemaker may have acted meanwhile.
 func (h *Handler) reportIfUnexpected(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), claim.WatcherTimeout)
 	defer cancel()
@@ -21,9 +21,9 @@ func (h *Handler) reportIfUnexpected(ctx context.Context) error {
 	return h.reportOrLeave(ctx, state)
 }
 
-// reportOrLeave reports the death, unless Pacemaker, which counts a report twice, would then reach migration-threshold one
-// failure too soon. The instance would stay down, and no monitor would run to correct the count. Such a death is left to the
-// next monitor.
+// reportOrLeave reports the death, unless Pacemaker, which counts a report twice, would then reach migration-threshold
+// one failure too soon. The instance would stay down, and no monitor would run to correct the count. Such a death is
+// left to the next monitor.
 func (h *Handler) reportOrLeave(ctx context.Context, s crm.State) error {
 	left := s.FailuresLeft(h.Req.Instance, h.Req.Node())
 	_, err := h.Host.Stat(h.ReportedFile())
@@ -31,7 +31,8 @@ func (h *Handler) reportOrLeave(ctx context.Context, s crm.State) error {
 	if left != 2 && (left != 1 || !uncorrected) {
 		return h.reportDeath(ctx)
 	}
-	h.Log.Warnf("the postmaster of %s was killed: the next monitor reports it, since migration-threshold is near", h.Conf.DataDir)
+	h.Log.Warnf("the postmaster of %s was killed: the next monitor reports it, since migration-threshold is near",
+		h.Conf.DataDir)
 	h.CorrectCount(ctx)
 	return h.Claim.LeaveToMonitor()
 }

@@ -18,7 +18,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// proofTimeout bounds reading the WAL and querying the standbys. The rest of claim.WatcherTimeout is for the recovery itself.
+// proofTimeout bounds reading the WAL and querying the standbys. The rest of claim.WatcherTimeout is for the recovery
+// itself.
 const proofTimeout = 3 * time.Second
 
 // errWALDamaged means that crash recovery would end before WAL that is known to have been flushed.
@@ -43,13 +44,15 @@ type standbyEnd struct {
 	err        error
 }
 
-// proveRestart returns why the crashed primary must not be restarted in place, or nil if it may be. No process of the server may
-// be running.
+// proveRestart returns why the crashed primary must not be restarted in place, or nil if it may be. No process of the
+// server may be running.
 //
-// Crash recovery takes the first invalid record for the end of the WAL, and the primary continues from there on the same
-// timeline. If a page is damaged, that loses commits which the standbys have. So a restart in place needs a proof, as a
-// promotion does.
-func proveRestart(ctx context.Context, db system.Postgres, control datadir.ControlData, p restartProof, standbys []string) error {
+// Crash recovery takes the first invalid record for the end of the WAL, and the primary continues from there on the
+// same timeline. If a page is damaged, that loses commits which the standbys have. So a restart in place needs a proof,
+// as a promotion does.
+func proveRestart(
+	ctx context.Context, db system.Postgres, control datadir.ControlData, p restartProof, standbys []string,
+) error {
 	ctx, cancel := context.WithTimeout(ctx, proofTimeout)
 	defer cancel()
 	local := sync.OnceValues(func() (pg.CrashEnd, error) {
@@ -67,7 +70,9 @@ func proveRestart(ctx context.Context, db system.Postgres, control datadir.Contr
 			return s, err
 		}
 		if here, _ := local(); endsInTorn(s.flushed.LSN, here) {
-			s.tornLength, err = db.RecordLengthAt(ctx, c.At(node), wal.Position{Timeline: here.End.Timeline, LSN: here.Torn.Begin})
+			s.tornLength, err = db.RecordLengthAt(ctx, c.At(node), wal.Position{
+				Timeline: here.End.Timeline, LSN: here.Torn.Begin,
+			})
 		}
 		return s, err
 	}
@@ -90,7 +95,8 @@ func proveRestart(ctx context.Context, db system.Postgres, control datadir.Contr
 	return p.objection()
 }
 
-// objection returns nil if crash recovery keeps every acknowledged commit, and every complete record that a standby has.
+// objection returns nil if crash recovery keeps every acknowledged commit, and every complete record that a standby
+// has.
 //
 // That takes all of the following:
 //   - The local WAL reaches the LSN that the last monitor found flushed. A stopped standby may have what is missing.
@@ -109,11 +115,13 @@ func (p restartProof) objection() error {
 		return fmt.Errorf("%w: found its end at %s, expected it after the last checkpoint at %s",
 			errWALDamaged, end.LSN, p.checkpoint)
 	case end.LSN < p.held && p.held != election.FlushedLSNUnknown: // a standby that is stopped may have the rest
-		return fmt.Errorf("%w: found its end at %s, expected %s, which a monitor has found flushed", errWALDamaged, end.LSN, p.held)
+		return fmt.Errorf("%w: found its end at %s, expected %s, which a monitor has found flushed", errWALDamaged,
+			end.LSN, p.held)
 	}
 	var voters []string
 	for _, s := range p.standbys {
-		// No commit in an incomplete record was acknowledged. The local length may be damaged, so the standby's must agree.
+		// No commit in an incomplete record was acknowledged. The local length may be damaged, so the standby's must
+		// agree.
 		torn := endsInTorn(s.flushed.LSN, p.local) && s.tornLength == p.local.Torn.Length
 		switch {
 		case s.err != nil:
@@ -132,15 +140,15 @@ func (p restartProof) objection() error {
 	return checkSyncRules(p.record, p.self, voters)
 }
 
-// endsInTorn reports whether a standby has flushed beyond the last complete local record, but not beyond the local part of the
-// next one.
+// endsInTorn reports whether a standby has flushed beyond the last complete local record, but not beyond the local part
+// of the next one.
 func endsInTorn(flushed wal.LSN, here pg.CrashEnd) bool {
 	return flushed > here.End.LSN && flushed <= here.Torn.Reach
 }
 
-// checkSyncRules returns an error if some rule of the record allows an acknowledged commit that none of the voters has. The
-// primary does not count as a voter, because its WAL is what is in doubt. Commits that it acknowledged alone are ignored: no
-// other recovery would save them.
+// checkSyncRules returns an error if some rule of the record allows an acknowledged commit that none of the voters has.
+// The primary does not count as a voter, because its WAL is what is in doubt. Commits that it acknowledged alone are
+// ignored: no other recovery would save them.
 func checkSyncRules(text, self string, voters []string) error {
 	record, err := election.ParseRecord(text)
 	if err != nil || !record.PromotedLast(self) {

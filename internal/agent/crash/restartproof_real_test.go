@@ -24,7 +24,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// primaryWithStandby returns the primary b and a standby that streams from it. The standby's node name is its socket directory.
+// primaryWithStandby returns the primary b and a standby that streams from it. The standby's node name is its socket
+// directory.
 func primaryWithStandby(t *testing.T, settings string) (primary, standby agenttest.RealInstance) {
 	settings += "autovacuum = off\nwal_retrieve_retry_interval = '100ms'\n"
 	primary = agenttest.RealAgent(t, "primary_conninfo = 'host=/nowhere port=5432 user=postgres'\n"+settings)
@@ -121,7 +122,8 @@ func TestRealDamageBeforeTheCheckpointRecord(t *testing.T) {
 		return strings.Count(string(log), "checkpoint starting")
 	}
 	before := checkpoints()
-	primary.Configure(t, "max_wal_size = 32MB\nmin_wal_size = 32MB\n") // a spread checkpoint begins with the next segment
+	// a spread checkpoint begins with the next segment
+	primary.Configure(t, "max_wal_size = 32MB\nmin_wal_size = 32MB\n")
 	require.NoError(t, primary.DB.Reload(t.Context()))
 	require.Eventually(t, func() bool {
 		primary.SQL(t, "insert into t values (1); select pg_switch_wal()")
@@ -142,7 +144,9 @@ func TestRealDamageBeforeTheCheckpointRecord(t *testing.T) {
 // The last checkpoint is still on the previous timeline.
 func TestRealWALIsReadAcrossAPromotion(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
-	pgtest.PromoteWithoutCheckpoint(t, func(text string) string { return a.SQL(t, text) }, func() error { return a.DB.Promote(t.Context()) })
+	pgtest.PromoteWithoutCheckpoint(t, func(text string) string { return a.SQL(t, text) }, func() error {
+		return a.DB.Promote(t.Context())
+	})
 	flushed, err := wal.ParseLSN(a.SQL(t, "select pg_current_wal_flush_lsn()"))
 	require.NoError(t, err)
 	a.Down(t, pg.Kill)
@@ -191,8 +195,11 @@ func TestRealAStandbyMustKnowWhatItHasFlushed(t *testing.T) {
 	standby.Down(t, pg.Fast)
 	require.ErrorContains(t, prove(primary, t, standby), "it is not known how far")
 	require.NoError(t, standby.Server.StartStandby(t.Context()))
-	require.Eventually(t, func() bool { return standby.SQL(t, "select pg_last_wal_receive_lsn()") != "" }, time.Minute, timing.PollInterval)
-	require.ErrorIs(t, prove(primary, t, standby), crash.ErrWALDamaged, "it names the beginning of the segment as received")
+	require.Eventually(t, func() bool {
+		return standby.SQL(t, "select pg_last_wal_receive_lsn()") != ""
+	}, time.Minute, timing.PollInterval)
+	require.ErrorIs(t, prove(primary, t, standby), crash.ErrWALDamaged,
+		"it names the beginning of the segment as received")
 	standby.Promoted(t)
 	require.ErrorContains(t, prove(primary, t, standby), "found a primary")
 }
@@ -214,9 +221,12 @@ func TestRealTheWatcherHeedsOnFail(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	a.Promoted(t)
 	cluster := a.Cluster.(*agenttest.FakeCluster)
-	cluster.ClusterState = crm.State{Quorum: true, Instances: []crm.Instance{{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted, Managed: true}}}
+	cluster.ClusterState = crm.State{
+		Quorum: true, Instances: []crm.Instance{{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted, Managed: true}},
+	}
 	for _, onFail := range []string{"restart", "fence"} {
-		cluster.Configuration = cibWith(t, `<op id="o" name="monitor" interval="1s" role="Promoted" on-fail="`+onFail+`"/>`)
+		cluster.Configuration = cibWith(t, `<op id="o" name="monitor" interval="1s" role="Promoted" on-fail="`+
+			onFail+`"/>`)
 		require.Equal(t, onFail == "restart", killAndHandle(a, t), onFail)
 		_ = os.Remove(a.Server.RestartedFile())
 	}

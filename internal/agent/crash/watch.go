@@ -13,8 +13,8 @@ import (
 	"pgsqlms/internal/past"
 )
 
-// Watch is the body of the watcher process, which claim.Claim.EnsureWatcher launches. Only the postmaster's lifetime bounds it.
-// If the watcher is killed, the next monitor launches another one, or finds the dead postmaster itself.
+// Watch is the body of the watcher process, which claim.Claim.EnsureWatcher launches. Only the postmaster's lifetime
+// bounds it. If the watcher is killed, the next monitor launches another one, or finds the dead postmaster itself.
 //
 // The watcher waits on a pidfd, so it needs no CPU and 1.4 MB (RssAnon), and there is no watcher before Linux 5.3.
 // Every start, promotion and monitor makes sure that it runs.
@@ -37,7 +37,8 @@ func (h *Handler) Watch(ctx context.Context) ocf.ExitCode {
 	}
 }
 
-// watchOne waits for the current postmaster to exit and handles that. It reports whether the server was restarted in place.
+// watchOne waits for the current postmaster to exit and handles that. It reports whether the server was restarted in
+// place.
 func (h *Handler) watchOne(ctx context.Context, counting *sync.WaitGroup) (restarted bool, err error) {
 	postmaster, err := h.DB.Watch()
 	if err != nil {
@@ -60,8 +61,8 @@ func (h *Handler) watchOne(ctx context.Context, counting *sync.WaitGroup) (resta
 	return restarted, err
 }
 
-// HandleDeath recovers from a killed postmaster, and reports whether the server was restarted in place. A server that was shut
-// down, by whomever, is left to the monitors: it may be back in a moment.
+// HandleDeath recovers from a killed postmaster, and reports whether the server was restarted in place. A server that
+// was shut down, by whomever, is left to the monitors: it may be back in a moment.
 //
 // Only a killed postmaster leaves postmaster.pid behind, which tells the two apart. Nothing is done either while
 // Pacemaker does not manage the instance.
@@ -97,8 +98,8 @@ func (h *Handler) HandleDeath(ctx context.Context, postmaster system.Watched) (r
 	return false, h.reportOrLeave(ctx, state)
 }
 
-// isUnexpected reports whether Pacemaker believes that the instance runs, and would restart it if it knew of the death. It also
-// returns the cluster's state.
+// isUnexpected reports whether Pacemaker believes that the instance runs, and would restart it if it knew of the death.
+// It also returns the cluster's state.
 func (h *Handler) isUnexpected(ctx context.Context) (state crm.State, unexpected bool, err error) {
 	var cib crm.CIB
 	var cibErr error
@@ -113,7 +114,8 @@ func (h *Handler) isUnexpected(ctx context.Context) (state crm.State, unexpected
 	resource, _ := cib.Resource(h.Req.Instance)
 	onFail := unusualOnFail(resource.Ops, i.Role)
 	if onFail != "" {
-		h.Log.Warnf("the postmaster of %s was killed: the next monitor reports it, since that has on-fail=%s", h.Conf.DataDir, onFail)
+		h.Log.Warnf("the postmaster of %s was killed: the next monitor reports it, since that has on-fail=%s",
+			h.Conf.DataDir, onFail)
 	}
 	return state, onFail == "", nil
 }

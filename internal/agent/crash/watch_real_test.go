@@ -56,7 +56,8 @@ func TestRealDeathOfPostmaster(t *testing.T) {
 			require.NoError(t, err)
 			require.False(t, restarted, "it is a standby")
 			require.Equal(t, c.want, cluster.Failed)
-			require.Equal(t, c.want == nil && !c.claimed, a.Claim.State() == claim.Unclaimed, "a claim stays, so that no other process handles the death")
+			require.Equal(t, c.want == nil && !c.claimed, a.Claim.State() == claim.Unclaimed,
+				"a claim stays, so that no other process handles the death")
 		})
 	}
 }
@@ -67,7 +68,9 @@ func TestRealPrimaryIsStartedInPlace(t *testing.T) {
 	a.Promoted(t)
 	a.SQL(t, "create table t()")
 	cluster := a.Cluster.(*agenttest.FakeCluster)
-	cluster.ClusterState = crm.State{Quorum: true, Instances: []crm.Instance{{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted, Managed: true}}}
+	cluster.ClusterState = crm.State{
+		Quorum: true, Instances: []crm.Instance{{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted, Managed: true}},
+	}
 	kill := func() bool {
 		postmaster, err := a.DB.Watch()
 		require.NoError(t, err)
@@ -85,7 +88,8 @@ func TestRealPrimaryIsStartedInPlace(t *testing.T) {
 	journal, err := past.Read(past.Path(t.TempDir(), "pgsqld"), past.RecentPath(a.RunDir, "pgsqld"))
 	require.NoError(t, err)
 	require.Equal(t, []past.Crash{crash}, past.KnownCrashes(nil, journal))
-	require.Equal(t, []past.Crash{crash}, past.KnownCrashes(map[string]string{"c": cluster.Attributes["c crashes-pgsqld"]}, nil), "for the other nodes")
+	require.Equal(t, []past.Crash{crash},
+		past.KnownCrashes(map[string]string{"c": cluster.Attributes["c crashes-pgsqld"]}, nil), "for the other nodes")
 	require.Equal(t, []string{"b pgsqld"}, cluster.Counted)
 	require.Empty(t, cluster.Failed)
 	require.False(t, kill())

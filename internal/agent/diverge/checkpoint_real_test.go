@@ -32,7 +32,8 @@ func TestRealFirstCheckpointIsHastenedOnlyOnRequest(t *testing.T) {
 		return a.SQL(t, "SELECT timeline_id FROM pg_control_checkpoint()") == "3"
 	}
 	require.NoError(t, cluster.SetPrivate(t.Context(), "a", name, "2"))
-	for began := time.Now(); time.Since(began) < 3*time.Second; { // the last query of require.Never could outlive the test
+	for began := time.Now(); time.Since(began) < 3*time.Second; {
+		// the last query of require.Never could outlive the test
 		require.False(t, checkpointed(), "the request was for an earlier primary")
 	}
 	require.NoError(t, cluster.SetPrivate(t.Context(), "a", name, "3"))

@@ -15,7 +15,8 @@ import (
 	"pgsqlms/metadata"
 )
 
-// slotLimit is a PostgreSQL with this max_slot_wal_keep_size. If that is empty, it does not know the setting, as version 12.
+// slotLimit is a PostgreSQL with this max_slot_wal_keep_size. If that is empty, it does not know the setting, as
+// version 12.
 type slotLimit struct {
 	system.Postgres
 	value string
@@ -44,7 +45,8 @@ func TestAStartAsksForACheckpointOnlyWithRepairAndSlots(t *testing.T) {
 		"no slots":   {metadata.RepairRewind, false, "1024", record, ""},
 		"no record":  {metadata.RepairRewind, true, "1024", nil, ""},
 	} {
-		a, cluster, _ := agenttest.MonitoredWith(t, "a", "serial=2 timeline=2 node=c from=1@0/200 sync=c:0", map[string]string{})
+		a, cluster, _ := agenttest.MonitoredWith(t, "a", "serial=2 timeline=2 node=c from=1@0/200 sync=c:0",
+			map[string]string{})
 		a.Conf.Repair, a.Conf.Slots = c.repair, c.slots
 		a.Wire()
 		a.Divergence.DB = slotLimit{value: c.limit}

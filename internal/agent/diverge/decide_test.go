@@ -14,8 +14,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// A diverged standby is stopped and cloned again. Compared with an old primary that still runs, or one that was promoted by hand,
-// every standby that follows the cluster's primary looks diverged.
+// A diverged standby is stopped and cloned again. Compared with an old primary that still runs, or one that was
+// promoted by hand, every standby that follows the cluster's primary looks diverged.
 func TestWhoIsBelievedThatAStandbyHasDiverged(t *testing.T) {
 	on := func(t wal.Timeline, ancestors ...wal.Ancestor) remote.Upstream {
 		return remote.Upstream{
@@ -59,7 +59,9 @@ func TestWhoIsBelievedThatAStandbyHasDiverged(t *testing.T) {
 			a, cluster := agenttest.New(nil)
 			a.UseRunDir(t.TempDir())
 			cluster.Record = c.record
-			v := a.Divergence.Decide(t.Context(), diverge.NotStreaming, &diverge.Facts{Promoted: c.promoted, Answer: &diverge.Answer{Upstream: c.up}})
+			v := a.Divergence.Decide(t.Context(), diverge.NotStreaming, &diverge.Facts{
+				Promoted: c.promoted, Answer: &diverge.Answer{Upstream: c.up},
+			})
 			assert.Equal(t, c.believed, v.Outcome == diverge.Diverged)
 		})
 	}
@@ -80,6 +82,7 @@ func TestLongWALIsReadWhereABegunPromotionLeavesIt(t *testing.T) {
 		a, _, record := agenttest.MonitoredWith(t, "c", "serial=4 timeline=1 node=c sync=c:0 next=a:0:1@0/200", nil)
 		a.DB = endsAt{a.DB, end}
 		a.Wire()
-		assert.Equal(t, want, a.Divergence.EndPastFork(t.Context(), &record, wal.History{Timeline: 1}, partly), "%s", end)
+		assert.Equal(t, want, a.Divergence.EndPastFork(t.Context(), &record, wal.History{Timeline: 1}, partly), "%s",
+			end)
 	}
 }

@@ -8,7 +8,9 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-func (j *Judge) EndPastFork(ctx context.Context, record *election.Record, h wal.History, held datadir.WALPosition) wal.Position {
+func (j *Judge) EndPastFork(
+	ctx context.Context, record *election.Record, h wal.History, held datadir.WALPosition,
+) wal.Position {
 	return j.endPastFork(ctx, record, h, held)
 }
 

@@ -38,7 +38,8 @@ func TestADivergedStandbyKeepsRunningWithoutAPrimary(t *testing.T) {
 		"the primary is out of reach":   {promoted: []string{"c"}, stopped: true},
 		"the primary is another site's": {remote: "far", stopped: true},
 	} {
-		a, cluster, _ := agenttest.MonitoredWith(t, "a", "serial=2 timeline=2 node=c from=1@0/200 sync=c:0", map[string]string{})
+		a, cluster, _ := agenttest.MonitoredWith(t, "a", "serial=2 timeline=2 node=c from=1@0/200 sync=c:0",
+			map[string]string{})
 		a.DB, cluster.PromotedNodes, a.Conf.RemotePrimary = pastTheSwitch{a.DB}, c.promoted, c.remote
 		a.Wire()
 		err := a.Divergence.RefuseStillNotStreaming(t.Context(), diverge.Answer{Err: context.DeadlineExceeded})

@@ -66,7 +66,8 @@ func (r replaysUpTo) ReplayEnd(context.Context, datadir.ControlData, wal.Positio
 
 func TestAHoldGoesByTheTimelineOnWhichTheReplayEnds(t *testing.T) {
 	for end, want := range map[wal.Position]bool{{Timeline: 1, LSN: 0x180}: true, {Timeline: 2, LSN: 0x230}: false} {
-		a, _, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=2 node=a from=1@0/200 sync=a:1:b,c", map[string]string{})
+		a, _, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=2 node=a from=1@0/200 sync=a:1:b,c",
+			map[string]string{})
 		a.DB = replaysUpTo{besideOldPrimary{a.DB}, end}
 		a.Wire()
 		answers, _ := a.Divergence.MayMeetOldPrimary(t.Context())
@@ -81,14 +82,21 @@ func TestNoStartThatMayStreamFromAnOldPrimary(t *testing.T) {
 		end     wal.Position // of the replay
 		refused bool
 	}{
-		"a standby on the old timeline":     {datadir.ControlData{State: datadir.StateShutDownRecovery, Timeline: 1}, damage, true},
-		"a standby on the new timeline":     {datadir.ControlData{State: datadir.StateShutDownRecovery, Timeline: 1, MinRecovery: promoted}, promoted, false},
-		"the same with damaged WAL":         {datadir.ControlData{State: datadir.StateShutDownRecovery, Timeline: 1, MinRecovery: promoted}, damage, true},
-		"crashed before its own checkpoint": {datadir.ControlData{State: datadir.StateInProduction, Timeline: 1, MinRecovery: promoted}, promoted, false},
-		"crashed with damaged WAL":          {datadir.ControlData{State: datadir.StateInProduction, Timeline: 1, MinRecovery: promoted}, damage, true},
-		"crashed after its own checkpoint":  {datadir.ControlData{State: datadir.StateInProduction, Timeline: 2}, promoted, false},
+		"a standby on the old timeline": {datadir.ControlData{State: datadir.StateShutDownRecovery, Timeline: 1},
+			damage, true},
+		"a standby on the new timeline": {datadir.ControlData{State: datadir.StateShutDownRecovery, Timeline: 1,
+			MinRecovery: promoted}, promoted, false},
+		"the same with damaged WAL": {datadir.ControlData{State: datadir.StateShutDownRecovery, Timeline: 1,
+			MinRecovery: promoted}, damage, true},
+		"crashed before its own checkpoint": {datadir.ControlData{State: datadir.StateInProduction, Timeline: 1,
+			MinRecovery: promoted}, promoted, false},
+		"crashed with damaged WAL": {datadir.ControlData{State: datadir.StateInProduction, Timeline: 1,
+			MinRecovery: promoted}, damage, true},
+		"crashed after its own checkpoint": {datadir.ControlData{State: datadir.StateInProduction, Timeline: 2},
+			promoted, false},
 	} {
-		a, _, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=2 node=a from=1@0/200 sync=a:1:b,c", map[string]string{})
+		a, _, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=2 node=a from=1@0/200 sync=a:1:b,c",
+			map[string]string{})
 		a.DB = replaysUpTo{besideOldPrimary{a.DB}, c.end}
 		a.Wire()
 		assert.Equal(t, c.refused, a.Divergence.RefuseOldPrimary(t.Context(), c.control) != nil, name)
@@ -96,11 +104,15 @@ func TestNoStartThatMayStreamFromAnOldPrimary(t *testing.T) {
 }
 
 func TestNoStartBesideAPrimaryWhoseSuccessorIsDown(t *testing.T) {
-	for next, refused := range map[string]bool{"": false, " next=c:1:a,b:1@0/200": false, " next=b:1:a,c:1@0/200": true} {
+	for next, refused := range map[string]bool{
+		"": false, " next=c:1:a,b:1@0/200": false, " next=b:1:a,c:1@0/200": true,
+	} {
 		a, _, _ := agenttest.MonitoredWith(t, "a", "serial=4 timeline=1 node=c sync=c:1:a,b"+next, map[string]string{})
 		a.DB = besideOldPrimary{a.DB}
 		a.Wire()
-		err := a.Divergence.RefuseOldPrimary(t.Context(), datadir.ControlData{State: datadir.StateShutDownRecovery, Timeline: 1})
+		err := a.Divergence.RefuseOldPrimary(t.Context(), datadir.ControlData{
+			State: datadir.StateShutDownRecovery, Timeline: 1,
+		})
 		assert.Equal(t, refused, err != nil, next)
 	}
 }
@@ -118,20 +130,24 @@ func (besideRival) History(t wal.Timeline) (wal.History, error) {
 
 func (besideRival) AskPrimaryOffline(context.Context, datadir.WALPosition) (remote.Upstream, error) {
 	return remote.Upstream{
-		Address: "c:5432", Timeline: 2, History: wal.History{Timeline: 2, Ancestors: []wal.Ancestor{{Timeline: 1, End: 0x220}}},
+		Address: "c:5432", Timeline: 2, History: wal.History{
+			Timeline: 2, Ancestors: []wal.Ancestor{{Timeline: 1, End: 0x220}},
+		},
 		Compared: true, Divergence: &remote.Divergence{Left: wal.Position{Timeline: 1, LSN: 0x200}, Bytes: 0x80},
 	}, nil
 }
 
 func TestNoStartBesideAPrimaryThatHasBegunTheSameTimelineElsewhere(t *testing.T) {
-	a, _, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=2 node=a from=1@0/200 sync=a:1:c", map[string]string{})
+	a, _, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=2 node=a from=1@0/200 sync=a:1:c",
+		map[string]string{})
 	a.UseRequest(ocf.ParseRequest([]string{"start"}, []string{
 		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=a", "OCF_RESKEY_CRM_meta_notify_start_uname=a",
 		"OCF_RESKEY_CRM_meta_notify_master_uname=c",
 	}, time.Now()))
 	a.DB = besideRival{a.DB}
 	a.Wire()
-	assert.ErrorContains(t, a.Divergence.RefuseBeforeStart(t.Context()), "an old primary answers at c:5432, on timeline 2")
+	assert.ErrorContains(t, a.Divergence.RefuseBeforeStart(t.Context()),
+		"an old primary answers at c:5432, on timeline 2")
 }
 
 func TestARecordFileThatCannotBeWrittenProvesNothing(t *testing.T) {
@@ -157,9 +173,12 @@ func TestWithoutTheRecordAStartGoesByTheStoredVotes(t *testing.T) {
 	} {
 		a, cluster, _ := agenttest.MonitoredWith(t, "a", "serial=3 timeline=1 node=c sync=c:1:a,b", map[string]string{})
 		a.Records.StoreOrLog(t.Context(), func(s election.Stored) election.Stored { return s.Voting(nil, c.votedFor) })
-		a.DB, cluster.Failing, a.Req.Notify.Promoted = besideOldPrimary{a.DB}, context.DeadlineExceeded, []string{c.promoted}
+		a.DB, cluster.Failing, a.Req.Notify.Promoted = besideOldPrimary{a.DB}, context.DeadlineExceeded,
+			[]string{c.promoted}
 		a.Wire()
-		err := a.Divergence.RefuseOldPrimary(t.Context(), datadir.ControlData{State: datadir.StateShutDownRecovery, Timeline: 1})
+		err := a.Divergence.RefuseOldPrimary(t.Context(), datadir.ControlData{
+			State: datadir.StateShutDownRecovery, Timeline: 1,
+		})
 		assert.Equal(t, c.refused, err != nil, name)
 	}
 }

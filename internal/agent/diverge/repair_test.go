@@ -39,9 +39,11 @@ func resumeRepair(t *testing.T, safetyCopy bool, timeout time.Duration) string {
 	var log bytes.Buffer
 	synctest.Test(t, func(t *testing.T) {
 		a, _ := agenttest.WithoutServer(t)
-		a.DB, a.Conf.Repair, a.Log = repairedData{a.DB, safetyCopy}, metadata.RepairRewind, ocf.NewLogger("pgsqlms", "pgsqld", nil, &log, true)
+		a.DB, a.Conf.Repair, a.Log = repairedData{a.DB, safetyCopy}, metadata.RepairRewind,
+			ocf.NewLogger("pgsqlms", "pgsqld", nil, &log, true)
 		a.Cluster = slowCIB{a.Cluster}
-		a.UseRequest(ocf.ParseRequest([]string{"monitor"}, []string{"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b"}, time.Now()))
+		a.UseRequest(ocf.ParseRequest([]string{"monitor"},
+			[]string{"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b"}, time.Now()))
 		a.Wire()
 		ctx, cancel := context.WithTimeout(t.Context(), timeout)
 		defer cancel()
@@ -53,7 +55,8 @@ func resumeRepair(t *testing.T, safetyCopy bool, timeout time.Duration) string {
 func TestAProbeResumesTheRepairThatHasLeftAWayBack(t *testing.T) {
 	for _, safetyCopy := range []bool{false, true} {
 		log := resumeRepair(t, safetyCopy, time.Minute)
-		require.Equal(t, safetyCopy, strings.Contains(log, "are not repaired"), "this host can start no process: %s", log)
+		require.Equal(t, safetyCopy, strings.Contains(log, "are not repaired"),
+			"this host can start no process: %s", log)
 	}
 }
 

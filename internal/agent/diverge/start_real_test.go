@@ -28,7 +28,8 @@ func checkAndStart(a agenttest.RealInstance, t *testing.T) error {
 	return a.Server.StartStandby(t.Context())
 }
 
-// The record says where the old timeline ended, and the WAL on the disk continues past that point: the instance is not started.
+// The record says where the old timeline ended, and the WAL on the disk continues past that point: the instance is not
+// started.
 func TestRealDivergedStartConfirmsNothing(t *testing.T) {
 	old, primary := agenttest.DivergedPair(t)
 	ended := primary.HangingCommit(t)
@@ -76,7 +77,8 @@ func TestRealDivergedStartInASwitchover(t *testing.T) {
 	old.Cluster.(*agenttest.FakeCluster).Record = agenttest.FinalRecord(t, primary, "c")
 	old.Req.Request = ocf.ParseRequest([]string{"start"}, []string{
 		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_notify_start_uname=b",
-		"OCF_RESKEY_CRM_meta_notify_master_uname=c", "OCF_RESKEY_CRM_meta_notify_demote_uname=c", "OCF_RESKEY_CRM_meta_notify_promote_uname=a",
+		"OCF_RESKEY_CRM_meta_notify_master_uname=c", "OCF_RESKEY_CRM_meta_notify_demote_uname=c",
+		"OCF_RESKEY_CRM_meta_notify_promote_uname=a",
 	}, time.Now())
 	require.Equal(t, election.Switchover, old.Req.Transition().Kind)
 	require.ErrorContains(t, old.Divergence.RefuseBeforeStart(t.Context()), "diverged: left timeline ")
@@ -98,7 +100,8 @@ func TestRealLongWALIsReadAtTheFork(t *testing.T) {
 	_, left = record.DivergedAt(h, old.Divergence.EndPastFork(t.Context(), &record, h, held))
 	require.True(t, left)
 
-	// Both wrote a timeline 2 of their own, so only by chance does a record end at the fork. None ends at this position.
+	// Both wrote a timeline 2 of their own, so only by chance does a record end at the fork. None ends at this
+	// position.
 	fork.LSN += 4
 	require.Greater(t, old.DB.EndAfter(t.Context(), fork, record.LatestHistory()).LSN, fork.LSN)
 }
@@ -122,7 +125,8 @@ func TestRealDamageDoesNotHideADivergence(t *testing.T) {
 
 	control, err := old.DB.Control(t.Context())
 	require.NoError(t, err)
-	path := filepath.Join(old.Conf.DataDir, "pg_wal", wal.Position{Timeline: 2, LSN: damaged}.SegmentFile(control.Segment))
+	path := filepath.Join(old.Conf.DataDir, "pg_wal",
+		wal.Position{Timeline: 2, LSN: damaged}.SegmentFile(control.Segment))
 	segment, err := os.ReadFile(path)
 	require.NoError(t, err)
 	clear(segment[uint64(damaged)%control.Segment:][:100])

@@ -61,8 +61,8 @@ func (o Observation) recovering() Verdict {
 }
 
 // roleByControl takes the role from pg_control when PostgreSQL is up but does not answer: it has no free connection, is
-// overloaded, rejects the agent by pg_hba.conf, or has lost its socket. A restart would fix only the last, which is not worth
-// disconnecting the clients.
+// overloaded, rejects the agent by pg_hba.conf, or has lost its socket. A restart would fix only the last, which is not
+// worth disconnecting the clients.
 func roleByControl(o Observation) Verdict {
 	switch {
 	case errors.Is(o.installErr, datadir.ErrDataDirMissing):
@@ -78,9 +78,10 @@ func roleByControl(o Observation) Verdict {
 	}
 }
 
-// roleBySignal takes the role from standby.signal when pg_control cannot be read: pg_controldata is missing or times out, or the
-// file is damaged. The running server needs neither, but would not come back from a restart. The same holds if the data
-// directory was given to another user: nothing can be read any more, and the server continues with the files that it has open.
+// roleBySignal takes the role from standby.signal when pg_control cannot be read: pg_controldata is missing or times
+// out, or the file is damaged. The running server needs neither, but would not come back from a restart. The same holds
+// if the data directory was given to another user: nothing can be read any more, and the server continues with the
+// files that it has open.
 func roleBySignal(o Observation) Verdict {
 	switch {
 	case o.standbyErr != nil && o.recurring: // all that is known is that it runs
@@ -107,8 +108,8 @@ func decideOrphans(o Observation) Verdict {
 	return refusal(reason.Orphans.With(o.dataDir, server.DescribeProcesses(o.processes)))
 }
 
-// decideUnreadable decides for an instance that does not run and whose pg_control cannot be read. Nothing can run without a data
-// directory. A probe runs on every node, even where PostgreSQL or its data were never installed.
+// decideUnreadable decides for an instance that does not run and whose pg_control cannot be read. Nothing can run
+// without a data directory. A probe runs on every node, even where PostgreSQL or its data were never installed.
 func decideUnreadable(o Observation) Verdict {
 	switch {
 	case errors.Is(o.installErr, datadir.ErrDataDirMissing), o.probe && validate.IsNotInstalled(o.installErr):
@@ -135,7 +136,8 @@ func decideGone(o Observation) Verdict {
 		return Verdict{Code: ocf.NotRunning}
 	case o.probe:
 		return Verdict{Code: ocf.NotRunning, Warning: fmt.Sprintf(
-			"nothing runs on %s, which was not shut down (pg_control says %q): a start will replay its WAL as a standby",
+			"nothing runs on %s, which was not shut down (pg_control says %q): a start will replay its WAL as a "+
+				"standby",
 			o.dataDir, state)}
 	case state == datadir.StateArchiveRecovery, o.recurring && !o.promoted:
 		return refusal(reason.CrashedStandby.With(o.dataDir, state))

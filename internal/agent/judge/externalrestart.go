@@ -10,23 +10,25 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// restartTimeout is how long PostgreSQL gets to come back after it was shut down outside the cluster, as by a package upgrade.
-// Without this wait, a monitor at that moment would make Pacemaker stop and start it once more.
+// restartTimeout is how long PostgreSQL gets to come back after it was shut down outside the cluster, as by a package
+// upgrade. Without this wait, a monitor at that moment would make Pacemaker stop and start it once more.
 const restartTimeout = 3 * time.Second
 
-// IsBeingRestarted reports whether the server may be in the middle of an external restart: its postmaster exists but does not
-// listen, or a recurring monitor finds postmaster.pid removed after a clean shutdown. A postmaster that gives up, as with
-// restart_after_crash=off, removes that file too, but then pg_control does not show a shutdown.
+// IsBeingRestarted reports whether the server may be in the middle of an external restart: its postmaster exists but
+// does not listen, or a recurring monitor finds postmaster.pid removed after a clean shutdown. A postmaster that gives
+// up, as with restart_after_crash=off, removes that file too, but then pg_control does not show a shutdown.
 func (j *Judge) IsBeingRestarted(o Observation) bool {
 	if o.processes.Postmaster != 0 {
 		status := j.DB.PostmasterStatus()
-		return !o.processes.Stopped && !o.probesRejoin() && !query.IsStartingUp(o.queryErr) && !query.IsTimeout(o.queryErr) &&
+		return !o.processes.Stopped && !o.probesRejoin() && !query.IsStartingUp(o.queryErr) &&
+			!query.IsTimeout(o.queryErr) &&
 			status != pg.StatusReady && status != pg.StatusStandby
 	}
 	if hasPidFile, err := j.DB.HasPidFile(); !o.recurring || err != nil || hasPidFile || o.processes.Running() {
 		return false
 	}
-	return o.controlErr == nil && (o.control.State == datadir.StateShutDown || o.control.State == datadir.StateShutDownRecovery) ||
+	return o.controlErr == nil &&
+		(o.control.State == datadir.StateShutDown || o.control.State == datadir.StateShutDownRecovery) ||
 		j.DB.PostmasterStatus() != pg.StatusNone // it is back already
 }
 

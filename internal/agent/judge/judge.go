@@ -28,7 +28,8 @@ func (j *Judge) Decide(o Observation) Verdict {
 	return decide(o)
 }
 
-// NoteAnswer resets the counts after PostgreSQL has answered. A count in the attribute expires by itself, see previousMisses.
+// NoteAnswer resets the counts after PostgreSQL has answered. A count in the attribute expires by itself, see
+// previousMisses.
 func (j *Judge) NoteAnswer() {
 	j.State.Update(func(m *State) { m.Misses, m.Refused = 0, 0 })
 }

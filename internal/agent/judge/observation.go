@@ -11,8 +11,8 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// controlTimeout is the least time that pg_controldata gets; it reads one file of 8 kB. It must be below the second that the
-// deadline leaves of the recommended monitor timeout of 10 s.
+// controlTimeout is the least time that pg_controldata gets; it reads one file of 8 kB. It must be below the second
+// that the deadline leaves of the recommended monitor timeout of 10 s.
 const controlTimeout = 800 * time.Millisecond
 
 // Observation is what is known of an instance that did not answer a query.
@@ -56,8 +56,8 @@ func (j *Judge) Examine(queryErr error, found pg.Processes) Observation {
 	return o
 }
 
-// readControl reads pg_control. While PostgreSQL is up, the timeout is short, because standby.signal shows the role, too.
-// Otherwise it gets the rest of the action's time.
+// readControl reads pg_control. While PostgreSQL is up, the timeout is short, because standby.signal shows the role,
+// too. Otherwise it gets the rest of the action's time.
 func (j *Judge) readControl(up bool) (datadir.ControlData, error) {
 	wait := controlTimeout
 	if !up {
@@ -68,14 +68,15 @@ func (j *Judge) readControl(up bool) (datadir.ControlData, error) {
 	return j.DB.Control(ctx)
 }
 
-// missed reports whether the postmaster runs and the query timed out, or was refused by a server that was up before. Such a
-// server is recovering from a backend's crash (restart_after_crash), and a restart by Pacemaker would make it begin again.
+// missed reports whether the postmaster runs and the query timed out, or was refused by a server that was up before.
+// Such a server is recovering from a backend's crash (restart_after_crash), and a restart by Pacemaker would make it
+// begin again.
 func (o Observation) missed() bool {
 	return o.runs() && (query.IsTimeout(o.queryErr) || o.recurring && query.IsStartingUp(o.queryErr))
 }
 
-// probesRejoin reports whether a probe has found nothing but the crash recovery of a rejoin. That is not the instance: it accepts no
-// connections, and the rejoin's work directory keeps the agent from starting the data.
+// probesRejoin reports whether a probe has found nothing but the crash recovery of a rejoin. That is not the instance:
+// it accepts no connections, and the rejoin's work directory keeps the agent from starting the data.
 //
 // If the probe reported that server, Pacemaker would stop the recovery. A stop still ends it.
 func (o Observation) probesRejoin() bool {

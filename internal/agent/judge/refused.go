@@ -25,8 +25,9 @@ func (j *Judge) AddressAdvice(d query.ActualAddress) string {
 	return set("pghost", d.Host) + "; " + set("pgport", d.Port)
 }
 
-// IsPersistentlyRefused reports whether PostgreSQL keeps refusing the agent. A transient reason, such as too many connections,
-// counts only once it has lasted for timing.Settled. Timeouts and a server that is starting up are left to Decide.
+// IsPersistentlyRefused reports whether PostgreSQL keeps refusing the agent. A transient reason, such as too many
+// connections, counts only once it has lasted for timing.Settled. Timeouts and a server that is starting up are left to
+// Decide.
 func (j *Judge) IsPersistentlyRefused(o Observation) bool {
 	return o.recurring && o.HasPostmaster() && j.refusalPersists(o.queryErr)
 }
@@ -51,10 +52,12 @@ func (j *Judge) RefusalReason(o Observation) *ocf.Error {
 	switch {
 	case query.IsTooManyConnections(o.queryErr):
 		why.Help = fmt.Sprintf(
-			"end sessions that are not needed, or raise max_connections; a limit of the role alone: ALTER ROLE %s CONNECTION LIMIT -1",
+			"end sessions that are not needed, or raise max_connections; a limit of the role alone: ALTER ROLE %s "+
+				"CONNECTION LIMIT -1",
 			j.Conf.User.Name)
 	case query.IsAuth(o.queryErr):
-		why.Help = fmt.Sprintf("put \"local all %s peer\" first into pg_hba.conf on every node; then, there: su %s -c %s",
+		why.Help = fmt.Sprintf(
+			"put \"local all %s peer\" first into pg_hba.conf on every node; then, there: su %s -c %s",
 			j.Conf.User.Name, shell.Word(j.Conf.User.Name),
 			shell.Word(shell.Line(j.Conf.BinDir+"/pg_ctl", "-D", j.Conf.PGData, "reload")))
 	}

@@ -22,11 +22,12 @@ import (
 
 // StorageChecker detects a primary whose storage hangs, and ends it without writing to that storage.
 //
-// Such a primary still answers the monitor, but no commit completes. Two signs together distinguish it from one that is idle, slow
-// or waiting for a standby: its WAL does not grow, and the same process stays in the same wait for storage.
+// Such a primary still answers the monitor, but no commit completes. Two signs together distinguish it from one that is
+// idle, slow or waiting for a standby: its WAL does not grow, and the same process stays in the same wait for storage.
 //
-// It can be neither shut down nor restarted. So the monitor fails with a hard error, which makes Pacemaker promote another node,
-// and creates the runtime file ".hung". While that file exists, later actions kill PostgreSQL instead of shutting it down.
+// It can be neither shut down nor restarted. So the monitor fails with a hard error, which makes Pacemaker promote
+// another node, and creates the runtime file ".hung". While that file exists, later actions kill PostgreSQL instead of
+// shutting it down.
 type StorageChecker struct {
 	action.Env
 	State   state.Section[StorageState]
@@ -42,13 +43,15 @@ type StorageState struct {
 	Stall stall `json:"stall,omitzero"`
 }
 
-// CheckByStatus returns an error if the storage of an instance that has answered hangs. Only a primary's status has waiters.
+// CheckByStatus returns an error if the storage of an instance that has answered hangs. Only a primary's status has
+// waiters.
 func (c *StorageChecker) CheckByStatus(ctx context.Context, status query.Status) error {
 	return c.check(ctx, sample{Written: status.Current.LSN, Waiters: c.DB.WithSwitches(status.Waiters)})
 }
 
-// CheckByProcesses is CheckByStatus for an instance whose query has failed with queryErr: hanging clients soon take all connections.
-// A server that only refuses the agent may be healthy apart from one process, so then the WAL writer must stand still, too.
+// CheckByProcesses is CheckByStatus for an instance whose query has failed with queryErr: hanging clients soon take all
+// connections. A server that only refuses the agent may be healthy apart from one process, so then the WAL writer must
+// stand still, too.
 func (c *StorageChecker) CheckByProcesses(ctx context.Context, queryErr error, found pg.Processes) error {
 	if !c.Req.RolePromoted() || found.Postmaster == 0 {
 		return nil

@@ -22,7 +22,8 @@ func (c *StorageChecker) HasHung() bool {
 	return err == nil
 }
 
-// KilledProcesses returns the processes of a killed server that remain while its storage hangs. They do not run, but prevent a start.
+// KilledProcesses returns the processes of a killed server that remain while its storage hangs. They do not run, but
+// prevent a start.
 func (c *StorageChecker) KilledProcesses() (pg.Processes, bool) {
 	if !c.HasHung() {
 		return pg.Processes{}, false
@@ -34,8 +35,8 @@ func (c *StorageChecker) KilledProcesses() (pg.Processes, bool) {
 // ForgetHang is called when a server has come up, or has answered. Its stop is an ordinary one.
 func (c *StorageChecker) ForgetHang() { c.hungFile().Remove() }
 
-// RefuseHung returns an error if killed processes remain. The hang is forgotten only when a server answers again: the storage may hang
-// still, and the stop after a start that runs into it must not fail.
+// RefuseHung returns an error if killed processes remain. The hang is forgotten only when a server answers again: the
+// storage may hang still, and the stop after a start that runs into it must not fail.
 func (c *StorageChecker) RefuseHung() error {
 	if found, remain := c.KilledProcesses(); remain {
 		return reason.StorageStillHangs.With(server.DescribeProcesses(found))
@@ -62,7 +63,8 @@ func (c *StorageChecker) Kill(ctx context.Context) error {
 		case !found.Running():
 			return true, nil
 		case c.DB.OnlyKilled(found):
-			c.Log.Warnf("PostgreSQL is killed, and these end only when its storage answers: %s", server.DescribeProcesses(found))
+			c.Log.Warnf("PostgreSQL is killed, and these end only when its storage answers: %s",
+				server.DescribeProcesses(found))
 			return true, nil
 		}
 		return false, c.DB.KillAll(found)

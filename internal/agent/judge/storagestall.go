@@ -10,7 +10,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// stallShown is how long a stall must last to be shown. The primary fails after timing.Hangs, which outlasts a freeze for a snapshot.
+// stallShown is how long a stall must last to be shown. The primary fails after timing.Hangs, which outlasts a freeze
+// for a snapshot.
 var stallShown = timing.Debounce{Monitors: 2, Span: 8 * time.Second}
 
 // sample is what one monitor sees of the storage. Unknown values are zero.
@@ -48,12 +49,14 @@ func (s stall) after(now sample, passed time.Duration) stall {
 	}
 }
 
-// stillWaits reports whether a process has not run between two samples, or is in a wait that cannot end unless the WAL grows.
+// stillWaits reports whether a process has not run between two samples, or is in a wait that cannot end unless the WAL
+// grows.
 //
 // One wait event may cover many system calls. The context switches in /proc then show whether the process has run.
 func stillWaits(before, now pg.Waiter) bool {
 	asleep := now.Switches != 0 && now.Switches == before.Switches
-	return now.PID == before.PID && (asleep || now.Wait == before.Wait && (now.Wait.IsWALCall() || now.Wait.IsWALLock()))
+	return now.PID == before.PID &&
+		(asleep || now.Wait == before.Wait && (now.Wait.IsWALCall() || now.Wait.IsWALLock()))
 }
 
 // differ reports whether two values are both known, and different.

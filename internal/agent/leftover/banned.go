@@ -12,8 +12,9 @@ import (
 	"pgsqlms/internal/election"
 )
 
-// Beside a primary, the pause between two probes of a node doubles from firstProbePause to longestProbePause, so that an instance which
-// keeps failing is not restarted in a loop. A node that has needed no probe for probesRemembered begins anew.
+// Beside a primary, the pause between two probes of a node doubles from firstProbePause to longestProbePause, so that
+// an instance which keeps failing is not restarted in a loop. A node that has needed no probe for probesRemembered
+// begins anew.
 const (
 	firstProbePause   = time.Minute
 	longestProbePause = 30 * time.Minute
@@ -32,8 +33,8 @@ type Probes struct {
 	Pause time.Duration `json:"pause"`
 }
 
-// retryBanned has Pacemaker probe each banned node that shows no sign of a repair process. That clears its failures, so a start follows,
-// and it resumes an interrupted repair.
+// retryBanned has Pacemaker probe each banned node that shows no sign of a repair process. That clears its failures, so
+// a start follows, and it resumes an interrupted repair.
 //
 // This covers a killed repair process, migration-threshold and a hard error. failure-timeout instead would need a
 // change of existing clusters, would not lift a rejoin's constraint, and would start a diverged node again and again.
@@ -73,7 +74,8 @@ func (f *Finder) isLeftAlone(node string, seen Banned, record election.Record) b
 		system.Within(f.Host, probes.Last, probes.Pause)
 }
 
-// probe has a node probed, unless it may run an older agent. That one's repair process shows no sign of life, and a probe would disturb it.
+// probe has a node probed, unless it may run an older agent. That one's repair process shows no sign of life, and a
+// probe would disturb it.
 func (f *Finder) probe(ctx context.Context, cib crm.CIB, node string, seen Banned) error {
 	if seen.Repairing == "" {
 		versions, err := f.CRM.PrivateOfAll(ctx, crm.VersionAttribute(f.Req.Instance))
@@ -81,7 +83,8 @@ func (f *Finder) probe(ctx context.Context, cib crm.CIB, node string, seen Banne
 			return err
 		}
 	}
-	f.Log.Warnf("PostgreSQL on %s is kept stopped, and no repair process runs there: Pacemaker is told to probe it", node)
+	f.Log.Warnf("PostgreSQL on %s is kept stopped, and no repair process runs there: Pacemaker is told to probe it",
+		node)
 	f.State.Update(func(st *State) {
 		next := Probes{Last: f.Host.Now(), Pause: firstProbePause}
 		if last := st.Probes[node]; system.Within(f.Host, last.Last, probesRemembered) {
@@ -91,27 +94,32 @@ func (f *Finder) probe(ctx context.Context, cib crm.CIB, node string, seen Banne
 		maps.Copy(all, st.Probes)
 		all[node], st.Probes = next, all
 	})
-	return errors.Join(f.CRM.DeletePrivate(ctx, node, crm.RepairingAttribute(f.Req.Instance)), f.CRM.Probe(ctx, f.Req.Instance, node))
+	return errors.Join(f.CRM.DeletePrivate(ctx, node, crm.RepairingAttribute(f.Req.Instance)),
+		f.CRM.Probe(ctx, f.Req.Instance, node))
 }
 
-// hasLostAttributes reports whether attrd was restarted on a node with a rejoin's constraint. No action follows there that would publish
-// the version again. An older agent may not have published one either, but its repair shows a status.
+// hasLostAttributes reports whether attrd was restarted on a node with a rejoin's constraint. No action follows there
+// that would publish the version again. An older agent may not have published one either, but its repair shows a
+// status.
 func (f *Finder) hasLostAttributes(cib crm.CIB, node, version string) bool {
 	r, _ := cib.Resource(f.Req.Instance)
 	return version == "" && cib.AwaitsRepair(r.Clone, node) && cib.Status(node, f.Req.Instance) == ""
 }
 
-// bannedNodes returns the other nodes that Pacemaker would run PostgreSQL on, but for their failures or the constraint of a rejoin or a rebuild.
-// It leaves out one on which a person's rejoin runs.
+// bannedNodes returns the other nodes that Pacemaker would run PostgreSQL on, but for their failures or the constraint
+// of a rejoin or a rebuild. It leaves out one on which a person's rejoin runs.
 func (f *Finder) bannedNodes(cib crm.CIB, s crm.State) (nodes []string) {
 	r, _ := cib.Resource(f.Req.Instance)
 	if s.Maintenance || !s.Settled() {
 		return nil
 	}
 	for _, n := range s.Nodes {
-		byHand := slices.ContainsFunc(cib.CommandNotes(), func(note crm.CommandNote) bool { return note.Constraint == crm.RejoinID(r.Clone, n.Name) })
+		byHand := slices.ContainsFunc(cib.CommandNotes(), func(note crm.CommandNote) bool {
+			return note.Constraint == crm.RejoinID(r.Clone, n.Name)
+		})
 		wanted := n.Online && !n.Standby && !n.Maintenance && !n.Shutdown && n.Name != f.Req.Node()
-		if wanted && !byHand && s.IsStopped(r.Name, n.Name) && (s.IsBannedByFailures(r.Name, n.Name) || cib.AwaitsRepair(r.Clone, n.Name)) {
+		if wanted && !byHand && s.IsStopped(r.Name, n.Name) &&
+			(s.IsBannedByFailures(r.Name, n.Name) || cib.AwaitsRepair(r.Clone, n.Name)) {
 			nodes = append(nodes, n.Name)
 		}
 	}

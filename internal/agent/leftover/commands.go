@@ -11,8 +11,9 @@ import (
 
 // Command counts the consecutive looks that have missed a part of what a running command has.
 type Command struct {
-	NoAttribute  int `json:"noAttribute,omitempty"`  // its node has rebooted, or attrd is behind the CIB
-	NoConstraint int `json:"noConstraint,omitempty"` // it was killed, and a person has cleared up; or it has yet to create that
+	NoAttribute int `json:"noAttribute,omitempty"` // its node has rebooted, or attrd is behind the CIB
+	// it was killed, and a person has cleared up; or it has yet to create that
+	NoConstraint int `json:"noConstraint,omitempty"`
 }
 
 // After so many looks the command has ended.
@@ -21,17 +22,21 @@ const (
 	looksWithoutConstraint = 24
 )
 
-// endCommands removes the constraints and notes of commands that have ended. An expired constraint does nothing, and is watched only
-// while the attribute is missing: a killed command leaves that behind.
+// endCommands removes the constraints and notes of commands that have ended. An expired constraint does nothing, and is
+// watched only while the attribute is missing: a killed command leaves that behind.
 func (f *Finder) endCommands(ctx context.Context, cib crm.CIB, s crm.State, notes []crm.CommandNote) (failed error) {
 	before, watched := f.State.Get().Commands, map[string]Command{}
 	for _, note := range notes {
 		values, err := f.CRM.PrivateOfAll(ctx, note.Name())
 		present := slices.ContainsFunc(cib.Locations, note.Describes)
 		c := before[note.Constraint]
-		c = Command{timing.CountIf(err == nil && values[note.Node] == "", c.NoAttribute), timing.CountIf(!present, c.NoConstraint)}
+		c = Command{
+			timing.CountIf(err == nil && values[note.Node] == "", c.NoAttribute),
+			timing.CountIf(!present, c.NoConstraint),
+		}
 		node, _ := s.Node(note.Node)
-		ended := !node.Online && s.Settled() || c.NoAttribute >= looksWithoutAttribute || c.NoConstraint >= looksWithoutConstraint
+		ended := !node.Online && s.Settled() || c.NoAttribute >= looksWithoutAttribute ||
+			c.NoConstraint >= looksWithoutConstraint
 		if ended {
 			err = f.end(ctx, cib, note, present)
 		}
@@ -44,8 +49,8 @@ func (f *Finder) endCommands(ctx context.Context, cib crm.CIB, s crm.State, note
 	return failed
 }
 
-// end removes a command's note and its constraint, and then the attribute of a switchover's target, which does nothing by itself.
-// So that last step is not tried again if it fails.
+// end removes a command's note and its constraint, and then the attribute of a switchover's target, which does nothing
+// by itself. So that last step is not tried again if it fails.
 func (f *Finder) end(ctx context.Context, cib crm.CIB, note crm.CommandNote, hasConstraint bool) (err error) {
 	if !hasConstraint {
 		err = f.CRM.DeleteCommandNote(ctx, cib, note)

@@ -1,5 +1,6 @@
-// Package leftover takes up what a process on another node has left behind: the constraint of a command whose node is lost, and a
-// banned instance that no repair process looks after. No agent on that node can, because Pacemaker runs no action there.
+// Package leftover takes up what a process on another node has left behind: the constraint of a command whose node is
+// lost, and a banned instance that no repair process looks after. No agent on that node can, because Pacemaker runs no
+// action there.
 package leftover
 
 import (
@@ -18,7 +19,8 @@ import (
 // State is this package's part of the state file.
 type State struct {
 	LeftoversLookedAt time.Time `json:"leftoversLooked,omitzero"` // or since when a look may be needed
-	LeftoversCIB      time.Time `json:"leftoversCIB,omitzero"`    // the modification time of the CIB file at the last look
+	// the modification time of the CIB file at the last look
+	LeftoversCIB time.Time `json:"leftoversCIB,omitzero"`
 
 	Commands map[string]Command `json:"commands,omitempty"` // by constraint
 	Banned   map[string]Banned  `json:"banned,omitempty"`   // by node
@@ -42,8 +44,8 @@ type Finder struct {
 	Version string // of this program
 }
 
-// MonitorPrimary looks once after each change of the CIB, and again as long as there is a reason. allStream says that no member
-// lacks a standby.
+// MonitorPrimary looks once after each change of the CIB, and again as long as there is a reason. allStream says that
+// no member lacks a standby.
 func (f *Finder) MonitorPrimary(ctx context.Context, allStream bool) {
 	if saved, changed := system.CIBChanged(f.Host, f.State.Get().LeftoversCIB, cibQuiet); changed {
 		if f.look(ctx, !allStream) {

@@ -32,7 +32,11 @@ func newWorld(t *testing.T) *world {
 	w.agent.Host, w.agent.Conf.Repair = w, metadata.RepairRewind
 	w.agent.Program, w.cluster.Attributes["a version-pgsqld"] = "2.0", "2.0"
 	w.agent.UseRunDir(t.TempDir())
-	w.cluster.ClusterState = crm.State{DC: "b", Quorum: true, Nodes: []crm.Node{{Name: "a", Online: true}, {Name: "b", Online: true}, {Name: "c", Online: true}}}
+	w.cluster.ClusterState = crm.State{
+		DC: "b", Quorum: true, Nodes: []crm.Node{
+			{Name: "a", Online: true}, {Name: "b", Online: true}, {Name: "c", Online: true},
+		},
+	}
 	w.cluster.ClusterState.Instances = []crm.Instance{{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted}}
 	w.cluster.Configuration = crm.CIB{
 		Quorum: true, Resources: []crm.Resource{{Name: "pgsqld", Clone: "db"}},
@@ -55,7 +59,8 @@ func (w *world) monitors(lasting time.Duration, each ...func()) {
 func (w *world) move() crm.CommandNote {
 	until := w.now.Add(10 * time.Minute).Truncate(time.Second)
 	note := crm.CommandNote{Constraint: crm.MoveID("db"), Node: "a", On: "c", Until: until}
-	w.cluster.Attributes["a "+note.Name()], w.cluster.Configuration.Properties[note.Name()] = note.String(), note.String()
+	w.cluster.Attributes["a "+note.Name()], w.cluster.Configuration.Properties[note.Name()] = note.String(),
+		note.String()
 	w.cluster.Attributes["c "+crm.TargetAttribute("pgsqld")] = "true"
 	w.cluster.Configuration.Locations = []crm.Location{{ID: note.Constraint, Node: "c", Until: until.Add(-time.Minute)}}
 	return note
@@ -67,21 +72,29 @@ func TestACommandsConstraintEndsWithItsNode(t *testing.T) {
 		change            func(*world, crm.CommandNote)
 		constraint, noted bool
 	}{
-		"it runs":     {func(*world, crm.CommandNote) {}, true, true},
-		"it is lost":  {func(w *world, _ crm.CommandNote) { lose(w) }, false, false},
-		"it rebooted": {func(w *world, n crm.CommandNote) { delete(w.cluster.Attributes, "a "+n.Name()) }, false, false},
+		"it runs":    {func(*world, crm.CommandNote) {}, true, true},
+		"it is lost": {func(w *world, _ crm.CommandNote) { lose(w) }, false, false},
+		"it rebooted": {func(w *world, n crm.CommandNote) {
+			delete(w.cluster.Attributes, "a "+n.Name())
+		}, false, false},
 		"it rebooted, and the constraint has expired": {
 			func(w *world, n crm.CommandNote) {
 				delete(w.cluster.Attributes, "a "+n.Name())
 				w.now = n.Until.Add(time.Minute)
 			}, false, false,
 		},
-		"no quorum": {func(w *world, _ crm.CommandNote) { lose(w); w.cluster.Configuration.Quorum = false }, true, true},
+		"no quorum": {func(w *world, _ crm.CommandNote) {
+			lose(w)
+			w.cluster.Configuration.Quorum = false
+		}, true, true},
 		"a person's move to another node": {
 			func(w *world, _ crm.CommandNote) { lose(w); w.cluster.Configuration.Locations[0].Node = "b" }, true, false,
 		},
 		"a person's move without an end": {
-			func(w *world, _ crm.CommandNote) { lose(w); w.cluster.Configuration.Locations[0].Until = time.Time{} }, true, false,
+			func(w *world, _ crm.CommandNote) {
+				lose(w)
+				w.cluster.Configuration.Locations[0].Until = time.Time{}
+			}, true, false,
 		},
 	} {
 		w := newWorld(t)
@@ -119,7 +132,8 @@ func TestABannedNodeWithoutARepairProcessIsProbed(t *testing.T) {
 	const attribute = "a repairing-pgsqld"
 	set := func(value string) func(*world) { return func(w *world) { w.cluster.Attributes[attribute] = value } }
 	banByRejoin := func(w *world) {
-		w.cluster.ClusterState.Counts, w.cluster.Configuration.Locations = nil, []crm.Location{{ID: crm.RejoinID("db", "a"), Node: "a"}}
+		w.cluster.ClusterState.Counts, w.cluster.Configuration.Locations = nil,
+			[]crm.Location{{ID: crm.RejoinID("db", "a"), Node: "a"}}
 	}
 	for name, c := range map[string]struct {
 		each   func(*world)
@@ -130,15 +144,23 @@ func TestABannedNodeWithoutARepairProcessIsProbed(t *testing.T) {
 		"failures are left":     {func(w *world) { w.cluster.ClusterState.Counts[0].Left = 1 }, 0},
 		"a hard error": {func(w *world) {
 			w.cluster.ClusterState.Counts[0].Left = 4
-			w.cluster.ClusterState.Failures = []crm.Failure{{Operation: "pgsqld_monitor_1000", Task: "monitor", Node: "a", Code: 2}}
+			w.cluster.ClusterState.Failures = []crm.Failure{{Operation: "pgsqld_monitor_1000", Task: "monitor",
+				Node: "a", Code: 2}}
 		}, 1},
-		"the process lives":                        {func(w *world) { set(fmt.Sprint(w.now.Unix() / 10))(w) }, 0},
-		"it has given up":                          {set(crm.RepairEnded(2)), 0},
-		"under an earlier primary":                 {set(crm.RepairEnded(1)), 1},
-		"it has given up, and the primary is lost": {func(w *world) { set(crm.RepairEnded(2))(w); w.cluster.ClusterState.Instances = nil }, 1},
-		"an older agent":                           {func(w *world) { w.cluster.Attributes["a version-pgsqld"] = "1.0" }, 0},
-		"an unknown agent":                         {func(w *world) { delete(w.cluster.Attributes, "a version-pgsqld") }, 0},
-		"attrd has lost all attributes":            {func(w *world) { banByRejoin(w); clear(w.cluster.Attributes) }, 1},
+		"the process lives":        {func(w *world) { set(fmt.Sprint(w.now.Unix() / 10))(w) }, 0},
+		"it has given up":          {set(crm.RepairEnded(2)), 0},
+		"under an earlier primary": {set(crm.RepairEnded(1)), 1},
+		"it has given up, and the primary is lost": {func(w *world) {
+			set(crm.RepairEnded(2))(w)
+			w.cluster.ClusterState.Instances = nil
+		}, 1},
+		"an older agent": {func(w *world) {
+			w.cluster.Attributes["a version-pgsqld"] = "1.0"
+		}, 0},
+		"an unknown agent": {func(w *world) {
+			delete(w.cluster.Attributes, "a version-pgsqld")
+		}, 0},
+		"attrd has lost all attributes": {func(w *world) { banByRejoin(w); clear(w.cluster.Attributes) }, 1},
 		"the repair of an unknown agent": {func(w *world) {
 			shown, err := crm.ParseCIB(`<cib have-quorum="1"><configuration><nodes><node id="1" uname="a"/></nodes></configuration><status>
 				<node_state id="1" uname="a"><transient_attributes><instance_attributes>
@@ -150,18 +172,21 @@ func TestABannedNodeWithoutARepairProcessIsProbed(t *testing.T) {
 			clear(w.cluster.Attributes)
 		}, 0},
 		"it keeps failing back": {func(w *world) {
-			w.cluster.Configuration.Properties[crm.PropertyName("pgsqld")] = "serial=9 timeline=6 node=b from=5@0/1000000 past=" +
-				"6:1:a:b:failed:%:0+,5:1:b:a:switched:%:0+,4:1:a:b:failed:%:0+,3:1:b:a:switched:%:0+,2:1:a:b:failed:%:0+"
+			w.cluster.Configuration.Properties[crm.PropertyName("pgsqld")] = "serial=9 timeline=6 node=b " +
+				"from=5@0/1000000 " +
+				"past=6:1:a:b:failed:%:0+,5:1:b:a:switched:%:0+,4:1:a:b:failed:%:0+,3:1:b:a:switched:%:0+,2:1:a:b:failed:%:0+"
 		}, 0},
 		"repair is off":    {func(w *world) { w.agent.Conf.Repair = metadata.RepairOff }, 0},
 		"standby mode":     {func(w *world) { w.cluster.ClusterState.Nodes[0].Standby = true }, 0},
 		"maintenance mode": {func(w *world) { w.cluster.ClusterState.Maintenance = true }, 0},
 		"a rebuild": {func(w *world) {
-			w.cluster.ClusterState.Counts, w.cluster.Configuration.Locations = nil, []crm.Location{{ID: "pgsqlms-rebuild-db-on-a", Node: "a"}}
+			w.cluster.ClusterState.Counts, w.cluster.Configuration.Locations = nil,
+				[]crm.Location{{ID: "pgsqlms-rebuild-db-on-a", Node: "a"}}
 		}, 1},
 		"a person's rejoin": {func(w *world) {
 			note := crm.CommandNote{Constraint: crm.RejoinID("db", "a"), Node: "a", On: "a"}
-			w.cluster.Attributes["a "+note.Name()], w.cluster.Configuration.Properties[note.Name()] = note.String(), note.String()
+			w.cluster.Attributes["a "+note.Name()], w.cluster.Configuration.Properties[note.Name()] = note.String(),
+				note.String()
 			banByRejoin(w)
 		}, 0},
 	} {

@@ -16,8 +16,8 @@ type DelayState struct {
 	PublishedDelay time.Duration `json:"applyDelay,omitempty"` // what the CIB had when it was last read or written
 }
 
-// DelayPublisher publishes a standby's recovery_min_apply_delay as a permanent node attribute. The other nodes then know a delayed
-// standby even while it is down.
+// DelayPublisher publishes a standby's recovery_min_apply_delay as a permanent node attribute. The other nodes then
+// know a delayed standby even while it is down.
 type DelayPublisher struct {
 	action.Env
 	State state.Section[DelayState]
@@ -38,12 +38,13 @@ func (p *DelayPublisher) Verify(ctx context.Context, delay time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
 	if err := p.write(ctx, delay); err != nil {
-		p.Log.Infof("the next monitor tries again to publish this node's recovery_min_apply_delay of %s: %v", delay, err)
+		p.Log.Infof("the next monitor tries again to publish this node's recovery_min_apply_delay of %s: %v", delay,
+			err)
 	}
 }
 
-// Note takes the attribute from a CIB that was read for another purpose. The state file is lost at a boot, and an older CIB can
-// take a write back.
+// Note takes the attribute from a CIB that was read for another purpose. The state file is lost at a boot, and an older
+// CIB can take a write back.
 func (p *DelayPublisher) Note(cib crm.CIB) {
 	published := topology.Read(cib, crm.State{}, p.Req.Instance).Node(p.Req.Node()).Delay
 	p.State.Update(func(st *DelayState) { st.PublishedDelay = published })

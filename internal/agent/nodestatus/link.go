@@ -9,8 +9,8 @@ import (
 	"pgsqlms/internal/crm"
 )
 
-// LinkPublisher publishes whether this node has a link to the network of each virtual IP. The agent of the address cannot, because
-// it runs only beside the primary.
+// LinkPublisher publishes whether this node has a link to the network of each virtual IP. The agent of the address
+// cannot, because it runs only beside the primary.
 //
 // A monitor of the address for the role Stopped would also run, and fail, on nodes that lack that agent. So
 // PostgreSQL's monitor publishes the link, from the kernel's tables.

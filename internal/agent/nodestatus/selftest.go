@@ -17,8 +17,9 @@ import (
 	"pgsqlms/internal/topology"
 )
 
-// SelfTester publishes what the commands on other nodes cannot ask for: this node's disk space, its libraries, and whether it could
-// log in at the other nodes. No decision of an agent depends on it, and no failure here fails an action.
+// SelfTester publishes what the commands on other nodes cannot ask for: this node's disk space, its libraries, and
+// whether it could log in at the other nodes. No decision of an agent depends on it, and no failure here fails an
+// action.
 type SelfTester struct {
 	action.Env
 	Attributes *attribute.Publisher
@@ -31,7 +32,8 @@ const (
 	selfTestTimeout = 700 * time.Millisecond
 )
 
-// Monitor runs the test if it is due, with a login at each node that may be the primary. It starts no process unless the result has changed.
+// Monitor runs the test if it is due, with a login at each node that may be the primary. It starts no process unless
+// the result has changed.
 func (t *SelfTester) Monitor(ctx context.Context, status query.Status, all topology.Topology) {
 	if !t.Req.Recurring() || t.Req.Node() == "" || !t.Attributes.Due(attribute.SelfTest, selfTestInterval) {
 		return
@@ -42,7 +44,8 @@ func (t *SelfTester) Monitor(ctx context.Context, status query.Status, all topol
 	if status.InRecovery && !status.Streams() { // a lost node would hold up this monitor during a failover
 		nodes = nil
 	}
-	if found, err := t.run(ctx, nodes); !query.IsTimeout(err) && !errors.Is(err, command.ErrGivenUp) { // otherwise the last result stays
+	if found, err := t.run(ctx, nodes); !query.IsTimeout(err) && !errors.Is(err, command.ErrGivenUp) {
+		// otherwise the last result stays
 		report := nodereport.SelfTest{SelfTest: found}
 		if err := t.Attributes.Publish(ctx, attribute.SelfTest, report.String()); err != nil {
 			t.Log.Debugf("the result of the self-test is not published: %v", err)
@@ -51,7 +54,8 @@ func (t *SelfTester) Monitor(ctx context.Context, status query.Status, all topol
 	}
 }
 
-// AfterFailure publishes why an action has failed, and the disk space, which may be the cause. Perhaps no monitor follows.
+// AfterFailure publishes why an action has failed, and the disk space, which may be the cause. Perhaps no monitor
+// follows.
 func (t *SelfTester) AfterFailure(ctx context.Context, why error) {
 	if why == nil || t.Req.Node() == "" {
 		return
@@ -67,11 +71,13 @@ func (t *SelfTester) AfterFailure(ctx context.Context, why error) {
 	t.publishUntilMonitor(ctx, nodereport.SelfTest{SelfTest: found, Failure: failure})
 }
 
-// walEndTimeout bounds the search for the end of the WAL. A delayed standby may have too much to read, and then publishes none.
+// walEndTimeout bounds the search for the end of the WAL. A delayed standby may have too much to read, and then
+// publishes none.
 const walEndTimeout = 2 * time.Second
 
-// AfterStop publishes where the WAL ends if Pacemaker stops all instances, as when the resource is disabled. pgsqlms adopt can then tell
-// which nodes hold commits that it gives up. No other stop pays for this, because a failover may wait for it.
+// AfterStop publishes where the WAL ends if Pacemaker stops all instances, as when the resource is disabled. pgsqlms
+// adopt can then tell which nodes hold commits that it gives up. No other stop pays for this, because a failover may
+// wait for it.
 func (t *SelfTester) AfterStop(ctx context.Context) {
 	if n := t.Req.Notify; len(n.Stop) == 0 || len(n.Start) > 0 || len(action.Without(n.Active, n.Stop...)) > 0 {
 		return
@@ -84,7 +90,9 @@ func (t *SelfTester) AfterStop(ctx context.Context) {
 	reading, cancel := context.WithTimeout(ctx, walEndTimeout)
 	defer cancel()
 	var report nodereport.SelfTest
-	found, err := command.Within(reading, 0, func() (datadir.WALPosition, error) { return t.DB.WALPositionOnDisk(reading) })
+	found, err := command.Within(reading, 0, func() (datadir.WALPosition, error) {
+		return t.DB.WALPositionOnDisk(reading)
+	})
 	if err == nil && found.Read {
 		report.WALEnd = found.End.String()
 	}

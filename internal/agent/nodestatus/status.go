@@ -12,12 +12,12 @@ import (
 	"pgsqlms/metadata"
 )
 
-// rewriteInterval is how long a status stays while only its numbers change. Positions and byte counts differ between any two
-// monitors.
+// rewriteInterval is how long a status stays while only its numbers change. Positions and byte counts differ between
+// any two monitors.
 const rewriteInterval = time.Minute
 
-// Notice describes what is wrong with this node's instance. Subject stays the same while only numbers in Text change. It defaults
-// to Text.
+// Notice describes what is wrong with this node's instance. Subject stays the same while only numbers in Text change.
+// It defaults to Text.
 type Notice struct {
 	Subject, Text string
 
@@ -39,12 +39,12 @@ func OfElection(subject, text string, awaits []election.Wait) Notice {
 // SubjectReplay is the subject of the notice that PostgreSQL replays its local WAL.
 const SubjectReplay = "replay"
 
-// Show writes the status attribute, which crm_mon -A displays. An empty notice shows the warning, if one is set, or else clears
-// the attribute.
+// Show writes the status attribute, which crm_mon -A displays. An empty notice shows the warning, if one is set, or
+// else clears the attribute.
 //
-// Every change makes Pacemaker compute a transition, so a change of numbers alone is written only after rewriteInterval. An
-// unchanged text is written again then, too, which causes no transition: the attribute is lost when Pacemaker restarts, and the
-// state file is not.
+// Every change makes Pacemaker compute a transition, so a change of numbers alone is written only after
+// rewriteInterval. An unchanged text is written again then, too, which causes no transition: the attribute is lost when
+// Pacemaker restarts, and the state file is not.
 func (r *Reporter) Show(ctx context.Context, n Notice) {
 	if n.Text == "" {
 		n = Notice{Text: cmp.Or(r.storageWarning, r.warning)}
@@ -61,7 +61,8 @@ func (r *Reporter) Show(ctx context.Context, n Notice) {
 	defer cancel()
 	self, err := r.Req.NodeName(ctx)
 	if err == nil {
-		err = nodereport.Status{Text: text, Code: n.Code, Message: n.Message, Nodes: n.Nodes}.Publish(ctx, r.CRM, self, r.Req.Instance)
+		err = nodereport.Status{Text: text, Code: n.Code, Message: n.Message, Nodes: n.Nodes}.Publish(ctx, r.CRM, self,
+			r.Req.Instance)
 	}
 	if err != nil {
 		r.Log.Warnf("the node's status cannot be shown (%s): %v", text, err)
@@ -73,9 +74,10 @@ func (r *Reporter) Show(ctx context.Context, n Notice) {
 	r.State.Update(func(m *State) { m.StatusText, m.StatusSubject, m.StatusWrittenAt = text, n.Subject, r.Host.Now() })
 }
 
-// ShowOfRepair shows how a repair of this node is going. No monitor runs while the instance is stopped, so the repair calls this
-// itself. The state file gets the text, and the first monitor that finds nothing wrong therefore clears it, even if the repair has
-// ended long before. The subject stays: a monitor that still finds the cause of the repair does not replace the text at once.
+// ShowOfRepair shows how a repair of this node is going. No monitor runs while the instance is stopped, so the repair
+// calls this itself. The state file gets the text, and the first monitor that finds nothing wrong therefore clears it,
+// even if the repair has ended long before. The subject stays: a monitor that still finds the cause of the repair does
+// not replace the text at once.
 func (r *Reporter) ShowOfRepair(ctx context.Context, node string, status nodereport.Status) error {
 	if status.Text != "" { // first, because attrd may take a text although the call times out
 		r.State.Save(func(m *State) { m.StatusText = status.Text })
@@ -86,15 +88,16 @@ func (r *Reporter) ShowOfRepair(ctx context.Context, node string, status noderep
 // Republish makes the next monitor write the status, even if it is unchanged.
 func (r *Reporter) Republish() { r.State.Update(func(m *State) { m.StatusWrittenAt = time.Time{} }) }
 
-// mayShowUnknownText reports whether the attribute may have a text that the state file lacks: the file is new, or an older
-// release has repaired this node, and written the attribute itself.
+// mayShowUnknownText reports whether the attribute may have a text that the state file lacks: the file is new, or an
+// older release has repaired this node, and written the attribute itself.
 func (r *Reporter) mayShowUnknownText() bool {
 	return r.Conf.Repair != metadata.RepairOff && r.State.Get().StatusWrittenAt.IsZero()
 }
 
 // ShowWarning shows the warning, unless the status has more to say than that PostgreSQL replays its WAL.
 func (r *Reporter) ShowWarning(ctx context.Context) {
-	if m := r.State.Get(); m.StatusText == "" || m.StatusSubject == SubjectReplay || election.StatusCodeOf(m.StatusText).IsClosed() {
+	if m := r.State.Get(); m.StatusText == "" || m.StatusSubject == SubjectReplay ||
+		election.StatusCodeOf(m.StatusText).IsClosed() {
 		r.ShowText(ctx, "")
 	}
 }
@@ -104,8 +107,8 @@ func (r *Reporter) ShowText(ctx context.Context, text string) {
 	r.Show(ctx, Notice{Text: text})
 }
 
-// ShowAtOnce shows a text and saves the state file, for a process that may be killed while the server is down. The next monitor
-// of a healthy instance clears it.
+// ShowAtOnce shows a text and saves the state file, for a process that may be killed while the server is down. The next
+// monitor of a healthy instance clears it.
 func (r *Reporter) ShowAtOnce(ctx context.Context, text string) {
 	if text == "" {
 		return

@@ -14,7 +14,8 @@ import (
 	"pgsqlms/metadata"
 )
 
-// Each change of a node's status makes Pacemaker compute a transition. Changed numbers alone must not cause one at every monitor.
+// Each change of a node's status makes Pacemaker compute a transition. Changed numbers alone must not cause one at
+// every monitor.
 func TestStatusIsNotRewrittenForItsNumbers(t *testing.T) {
 	agenttest.InBubble(func(t *testing.T) {
 		a, cluster := agenttest.New(nil)

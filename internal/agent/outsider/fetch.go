@@ -13,8 +13,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// maxBehind is by how many segments the outsider may be behind this node. A file from further back may be a remnant of an old
-// backup, after which WAL was removed.
+// maxBehind is by how many segments the outsider may be behind this node. A file from further back may be a remnant of
+// an old backup, after which WAL was removed.
 const maxBehind = 256
 
 // maxTrialSegments is how many segments a trial fetches.
@@ -40,8 +40,9 @@ type delivery struct {
 
 // run returns nil if the outsider has no record of the lineage beyond end, and no later timeline.
 //
-// A failure of restore_command does not prove that a file is missing: cp fails alike when the archive is out of reach. So a failure
-// counts only between two deliveries of another file. Unless a partial segment shows the end as well, it takes two such failures.
+// A failure of restore_command does not prove that a file is missing: cp fails alike when the archive is out of reach.
+// So a failure counts only between two deliveries of another file. Unless a partial segment shows the end as well, it
+// takes two such failures.
 func (s *scan) run(ctx context.Context) error {
 	last, next, err := s.forward(ctx)
 	if err == nil && last.Name == "" {
@@ -63,20 +64,22 @@ func (s *scan) run(ctx context.Context) error {
 		}
 	}
 	if began := s.job.Lineage.Parent().End; max(s.own.LSN, s.end) < began {
-		return fmt.Errorf("restore_command has no WAL of timeline %d, and this node's ends before that begins at %s", s.job.Lineage.Timeline, began)
+		return fmt.Errorf("restore_command has no WAL of timeline %d, and this node's ends before that begins at %s",
+			s.job.Lineage.Timeline, began)
 	}
 	return nil
 }
 
-// segmentAt returns the start of the segment with an LSN, on the timeline whose file has all the lineage's WAL of that segment. The
-// file of an earlier timeline may go on past the switch point.
+// segmentAt returns the start of the segment with an LSN, on the timeline whose file has all the lineage's WAL of that
+// segment. The file of an earlier timeline may go on past the switch point.
 func (s *scan) segmentAt(at wal.LSN) wal.Position {
 	size := wal.LSN(s.archive.SegmentSize())
 	start := at - at%size
 	return wal.Position{Timeline: s.job.Lineage.At(start + size), LSN: start}
 }
 
-// forward fetches from this node's last segment on. It returns the last one that was delivered, if any, and the one after it.
+// forward fetches from this node's last segment on. It returns the last one that was delivered, if any, and the one
+// after it.
 func (s *scan) forward(ctx context.Context) (last delivery, next wal.Position, err error) {
 	if err := s.histories(ctx); err != nil {
 		return last, next, err
@@ -99,7 +102,8 @@ func (s *scan) forward(ctx context.Context) (last delivery, next wal.Position, e
 	return last, next, nil
 }
 
-// histories adds the history files that this node needs to follow the lineage. Without them the replay stops, and no promotion follows.
+// histories adds the history files that this node needs to follow the lineage. Without them the replay stops, and no
+// promotion follows.
 func (s *scan) histories(ctx context.Context) error {
 	for t := s.own.Timeline + 1; t <= s.job.Lineage.Timeline; t++ {
 		want, ours := s.job.Lineage.Until(t)
@@ -129,7 +133,8 @@ func (s *scan) backward(ctx context.Context) (delivery, error) {
 		start := s.segmentAt(own.LSN - behind*size)
 		tries = append(append(tries, start), s.beforeSwitch(start)...)
 	}
-	if began := s.segmentAt(s.job.Lineage.Parent().End); 0 < began.LSN && began.LSN < own.LSN && own.LSN-began.LSN <= maxBehind*size {
+	if began := s.segmentAt(s.job.Lineage.Parent().End); 0 < began.LSN && began.LSN < own.LSN &&
+		own.LSN-began.LSN <= maxBehind*size {
 		tries = append(tries, began)
 	}
 	for _, start := range tries {
@@ -137,10 +142,12 @@ func (s *scan) backward(ctx context.Context) (delivery, error) {
 			return delivery{segment, start}, err
 		}
 	}
-	return delivery{}, fmt.Errorf("restore_command finds neither the segment with %s nor an earlier one, expected one to show that it reaches the archive", s.own.LSN)
+	return delivery{}, fmt.Errorf("restore_command finds neither the segment with %s nor an earlier one, expected "+
+		"one to show that it reaches the archive", s.own.LSN)
 }
 
-// beforeSwitch returns a segment on the timeline on which it begins, if that is another one. An outsider that has stopped there has only that file.
+// beforeSwitch returns a segment on the timeline on which it begins, if that is another one. An outsider that has
+// stopped there has only that file.
 func (s *scan) beforeSwitch(start wal.Position) []wal.Position {
 	if before := s.job.Lineage.At(start.LSN + 1); before != start.Timeline {
 		return []wal.Position{{Timeline: before, LSN: start.LSN}}
@@ -148,11 +155,12 @@ func (s *scan) beforeSwitch(start wal.Position) []wal.Position {
 	return nil
 }
 
-// unrecorded returns the timelines that an absent node may have begun, and that the outsider may have followed after the last one that it
-// is known to have. The lineage may have skipped such a number, or used it again.
+// unrecorded returns the timelines that an absent node may have begun, and that the outsider may have followed after
+// the last one that it is known to have. The lineage may have skipped such a number, or used it again.
 func (s *scan) unrecorded(known wal.Timeline) []wal.Timeline {
 	timelines := slices.Clone(s.job.Unrecorded)
-	for t := s.job.Lineage.Timeline; len(timelines) > 0 && t > known && t+election.MaxAncestors > s.job.Lineage.Timeline; t-- {
+	for t := s.job.Lineage.Timeline; len(timelines) > 0 && t > known &&
+		t+election.MaxAncestors > s.job.Lineage.Timeline; t-- {
 		timelines = append(timelines, t)
 	}
 	return timelines
@@ -170,7 +178,8 @@ func (s *scan) findUnrecorded(ctx context.Context, t wal.Timeline) error {
 	return err
 }
 
-// historiesAtOnce limits the concurrent requests for history files. Each may be a login by SSH, and sshd begins to drop them at ten (MaxStartups).
+// historiesAtOnce limits the concurrent requests for history files. Each may be a login by SSH, and sshd begins to drop
+// them at ten (MaxStartups).
 const historiesAtOnce = 7
 
 // expectAbsent asks concurrently for the next segment and for the timelines that the record may lack.
@@ -188,11 +197,13 @@ func (s *scan) expectAbsent(ctx context.Context, last delivery, next wal.Positio
 	segment, err := s.archive.Segment(ctx, next, false)
 	asking.Wait()
 	if err == nil {
-		return fmt.Errorf("restore_command delivers %s, expected nothing after %s: WAL is missing between them, or is still being received", segment.Name, last.Name)
+		return fmt.Errorf("restore_command delivers %s, expected nothing after %s: WAL is missing between them, or "+
+			"is still being received", segment.Name, last.Name)
 	}
 	for n, t := range unrecorded {
 		if answers[n] == nil {
-			return fmt.Errorf("restore_command delivers %s: an absent node may have acknowledged commits on a timeline that the record lacks", t.HistoryFile())
+			return fmt.Errorf("restore_command delivers %s: an absent node may have acknowledged commits on a "+
+				"timeline that the record lacks", t.HistoryFile())
 		}
 	}
 	for _, answer := range append(answers, err) {

@@ -16,7 +16,8 @@ import (
 
 const size = 1000
 
-// archive has WAL of one timeline by the ends of its segments. fault may replace the answer to the nth request for a segment, from 1 on.
+// archive has WAL of one timeline by the ends of its segments. fault may replace the answer to the nth request for a
+// segment, from 1 on.
 type archive struct {
 	ends    []wal.LSN
 	on      wal.Timeline // 1 if it is not set
@@ -82,19 +83,25 @@ func TestScan(t *testing.T) {
 		end        wal.LSN
 		refusal    string
 	}{
-		"ahead":                      {archive: archive{ends: ahead}, end: 7300},
-		"ends with a segment":        {archive: archive{ends: []wal.LSN{6000}}, end: 6000},
-		"behind in the segment":      {archive: archive{ends: []wal.LSN{5100}}, end: 5100},
-		"some segments behind":       {archive: archive{ends: []wal.LSN{2000, 2100}}},
-		"out of reach":               {refusal: "neither the segment"},
-		"lost after the first file":  {archive: archive{ends: ahead, fault: failing(2, 99, restored.ErrAbsent)}, refusal: "a moment ago"},
-		"out of reach for a moment":  {archive: archive{ends: ahead, fault: failing(2, 3, restored.ErrAbsent)}, refusal: "expected nothing after"},
-		"another exit code":          {archive: archive{ends: []wal.LSN{5600}, fault: failing(2, 2, errors.New("code 2"))}, refusal: "code 2"},
-		"a stale partial segment":    {archive: archive{ends: []wal.LSN{5600, 6200}}, refusal: "WAL is missing"},
-		"still receives":             {archive: archive{ends: []wal.LSN{5600}, fault: grows}, refusal: "still sends"},
-		"on an unrecorded timeline":  {archive: archive{ends: ahead, history: 3}, unrecorded: []wal.Timeline{2, 3}, refusal: "00000003.history"},
+		"ahead":                 {archive: archive{ends: ahead}, end: 7300},
+		"ends with a segment":   {archive: archive{ends: []wal.LSN{6000}}, end: 6000},
+		"behind in the segment": {archive: archive{ends: []wal.LSN{5100}}, end: 5100},
+		"some segments behind":  {archive: archive{ends: []wal.LSN{2000, 2100}}},
+		"out of reach":          {refusal: "neither the segment"},
+		"lost after the first file": {archive: archive{ends: ahead, fault: failing(2, 99, restored.ErrAbsent)},
+			refusal: "a moment ago"},
+		"out of reach for a moment": {archive: archive{ends: ahead, fault: failing(2, 3, restored.ErrAbsent)},
+			refusal: "expected nothing after"},
+		"another exit code": {
+			archive: archive{ends: []wal.LSN{5600}, fault: failing(2, 2, errors.New("code 2"))}, refusal: "code 2",
+		},
+		"a stale partial segment": {archive: archive{ends: []wal.LSN{5600, 6200}}, refusal: "WAL is missing"},
+		"still receives":          {archive: archive{ends: []wal.LSN{5600}, fault: grows}, refusal: "still sends"},
+		"on an unrecorded timeline": {archive: archive{ends: ahead, history: 3}, unrecorded: []wal.Timeline{2, 3},
+			refusal: "00000003.history"},
 		"lacks the record's history": {archive: archive{ends: ahead}, lineage: 2, refusal: "00000002.history"},
-		"lacks the record's WAL":     {archive: archive{ends: ahead, history: 2}, lineage: 2, refusal: "no WAL of timeline 2"},
+		"lacks the record's WAL": {archive: archive{ends: ahead, history: 2}, lineage: 2,
+			refusal: "no WAL of timeline 2"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			job := election.Fetch{Lineage: wal.History{Timeline: 1}, Unrecorded: c.unrecorded}
@@ -125,7 +132,11 @@ func TestAnOutsiderMayBeOnATimelineBelowTheRecords(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			job := election.Fetch{Lineage: c.lineage, Unrecorded: []wal.Timeline{5, 6}}
-			s := scan{archive: &archive{ends: []wal.LSN{5800}, history: 3}, job: job, own: wal.Position{Timeline: c.lineage.Timeline, LSN: 5950}}
+			s := scan{
+				archive: &archive{ends: []wal.LSN{5800}, history: 3}, job: job, own: wal.Position{
+					Timeline: c.lineage.Timeline, LSN: 5950,
+				},
+			}
 			if err := s.run(t.Context()); c.refused {
 				require.ErrorContains(t, err, "00000003.history")
 			} else {
@@ -135,11 +146,16 @@ func TestAnOutsiderMayBeOnATimelineBelowTheRecords(t *testing.T) {
 	}
 }
 
-// archive_command may deliver to the outsider's archive, too. A placeholder beyond the lineage shows that a later timeline has begun.
+// archive_command may deliver to the outsider's archive, too. A placeholder beyond the lineage shows that a later
+// timeline has begun.
 func TestOnlyThePlaceholderOfALaterPromotionHoldsUpTheElection(t *testing.T) {
 	job := election.Fetch{Lineage: wal.History{Timeline: 1}.After(4, 5800), Unrecorded: []wal.Timeline{5, 6}}
 	run := func(skipped wal.Timeline) error {
-		s := scan{archive: &archive{ends: []wal.LSN{5800}, skipped: skipped}, job: job, own: wal.Position{Timeline: 4, LSN: 5950}}
+		s := scan{
+			archive: &archive{ends: []wal.LSN{5800}, skipped: skipped}, job: job, own: wal.Position{
+				Timeline: 4, LSN: 5950,
+			},
+		}
 		return s.run(t.Context())
 	}
 	require.NoError(t, run(3))

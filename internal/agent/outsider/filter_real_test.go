@@ -26,7 +26,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// A standby that has lost its primary is given a partial segment that is shorter than its own. Without the filter it replaces its file.
+// A standby that has lost its primary is given a partial segment that is shorter than its own. Without the filter it
+// replaces its file.
 func TestRealFilter(t *testing.T) {
 	for _, outsiders := range [][]string{nil, {"barman"}} {
 		t.Run(fmt.Sprint(outsiders), func(t *testing.T) {
@@ -36,12 +37,15 @@ func TestRealFilter(t *testing.T) {
 			require.NoError(t, a.Server.StartStandby(t.Context()))
 			a.Promoted(t)
 			b.Conf.SyncOutsiders = outsiders
-			b.Configure(t, fmt.Sprintf("primary_conninfo = 'host=%[1]s user=postgres'\nwal_retrieve_retry_interval = '100ms'\n"+
-				"restore_command = 'cp %[1]s/%%f %%p && echo >>%[1]s/delivered'\n", a.Conf.Host))
+			b.Configure(t,
+				fmt.Sprintf("primary_conninfo = 'host=%[1]s user=postgres'\nwal_retrieve_retry_interval = '100ms'\n"+
+					"restore_command = 'cp %[1]s/%%f %%p && echo >>%[1]s/delivered'\n", a.Conf.Host))
 			require.NoError(t, b.Server.StartStandby(t.Context()))
 			write := func(table string) {
 				a.SQL(t, "CREATE TABLE "+table+" ()")
-				require.Eventually(t, func() bool { return b.SQL(t, "SELECT to_regclass('"+table+"')") == table }, time.Minute, timing.PollInterval)
+				require.Eventually(t, func() bool {
+					return b.SQL(t, "SELECT to_regclass('"+table+"')") == table
+				}, time.Minute, timing.PollInterval)
 			}
 			write("early")
 			name := a.SQL(t, "SELECT pg_walfile_name(pg_current_wal_lsn())")

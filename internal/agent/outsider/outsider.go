@@ -42,12 +42,15 @@ func (f *Fetcher) Declared(ctx context.Context) ([]string, error) {
 // fetchShare is the share of a promotion's remaining time in which the outsiders' WAL is fetched.
 const fetchShare = 0.5
 
-// Fetch adds to pg_wal all that the outsiders have beyond this node's vote. replay has that replayed, and returns the new vote, which
-// Fetch checks and returns. What was fetched before an error stays.
-func (f *Fetcher) Fetch(ctx context.Context, job election.Fetch, before election.Vote, replay func() (election.Vote, error)) (election.Vote, error) {
+// Fetch adds to pg_wal all that the outsiders have beyond this node's vote. replay has that replayed, and returns the
+// new vote, which Fetch checks and returns. What was fetched before an error stays.
+func (f *Fetcher) Fetch(
+	ctx context.Context, job election.Fetch, before election.Vote, replay func() (election.Vote, error),
+) (election.Vote, error) {
 	ctx, cancel := timing.Part(ctx, fetchShare)
 	defer cancel()
-	for t := before.Position.Timeline + 1; t < job.Lineage.Timeline; t++ { // PostgreSQL finds no timeline beyond a gap in the numbers
+	for t := before.Position.Timeline + 1; t < job.Lineage.Timeline; t++ {
+		// PostgreSQL finds no timeline beyond a gap in the numbers
 		if job.Lineage.IsAncestor(t) {
 			continue
 		}

@@ -27,7 +27,8 @@ func TestTheVoteAfterAFetchIsChecked(t *testing.T) {
 	}
 	fetch := func(after election.Vote) error {
 		f := Fetcher{Env: action.Env{
-			DB: restoring{archive: &archive{ends: []wal.LSN{5600}}}, Log: ocf.NewLogger("pgsqlms", "pgsqld", nil, io.Discard, true),
+			DB:  restoring{archive: &archive{ends: []wal.LSN{5600}}},
+			Log: ocf.NewLogger("pgsqlms", "pgsqld", nil, io.Discard, true),
 		}}
 		job := election.Fetch{Outsiders: []string{"barman"}, Lineage: wal.History{Timeline: 1}}
 		_, err := f.Fetch(t.Context(), job, vote(1, 5500), func() (election.Vote, error) { return after, nil })

@@ -54,13 +54,15 @@ func (f *Fetcher) Fetchable() bool {
 	return last.Failure == "" && system.Within(f.Host, last.At, trialValidity)
 }
 
-// ForgetTrial is called after a nomination that has relied on a trial. If that promotion is refused, the next one needs a new trial.
-// Otherwise the refusals could add up to migration-threshold.
+// ForgetTrial is called after a nomination that has relied on a trial. If that promotion is refused, the next one needs
+// a new trial. Otherwise the refusals could add up to migration-threshold.
 func (f *Fetcher) ForgetTrial() { f.State.Update(func(s *State) { s.TrialResult.At = time.Time{} }) }
 
-// Try has the leader of a waiting election start a trial, if one is due. It returns the notice to show: why the last one has failed, or
-// else the usual one.
-func (f *Fetcher) Try(ctx context.Context, me election.Vote, o election.Outcome, usual nodestatus.Notice) (_ nodestatus.Notice, err error) {
+// Try has the leader of a waiting election start a trial, if one is due. It returns the notice to show: why the last
+// one has failed, or else the usual one.
+func (f *Fetcher) Try(
+	ctx context.Context, me election.Vote, o election.Outcome, usual nodestatus.Notice,
+) (_ nodestatus.Notice, err error) {
 	if !o.Fetch.Needed() || o.Leader != me.Node {
 		return usual, nil
 	}
@@ -78,8 +80,9 @@ func (f *Fetcher) Try(ctx context.Context, me election.Vote, o election.Outcome,
 	return nodestatus.Notice{Text: o.Unfetched(last.Failure)}, err
 }
 
-// RunTrial is the body of the background process. A long backlog is left to PostgreSQL's own restore_command as long as that makes
-// progress, because a promotion has little time. After that, the trial leaves out what another node will send: the outsiders may lack it.
+// RunTrial is the body of the background process. A long backlog is left to PostgreSQL's own restore_command as long as
+// that makes progress, because a promotion has little time. After that, the trial leaves out what another node will
+// send: the outsiders may lack it.
 func (f *Fetcher) RunTrial(ctx context.Context) (ocf.ExitCode, error) {
 	lock, err := f.Host.TryLock(f.Dir.Path(LockSuffix))
 	if err != nil {
@@ -95,7 +98,8 @@ func (f *Fetcher) RunTrial(ctx context.Context) (ocf.ExitCode, error) {
 	if stalled {
 		from = cmp.Or(before.Trial.CaughtUp, from)
 	}
-	if _, err = f.scan(ctx, &scan{job: before.Trial.Job, own: from}); err != nil && (!stalled || !errors.Is(err, errFarAhead)) {
+	if _, err = f.scan(ctx, &scan{job: before.Trial.Job, own: from}); err != nil &&
+		(!stalled || !errors.Is(err, errFarAhead)) {
 		result.Failure = err.Error()
 	}
 	result.At = f.Host.Now()

@@ -25,9 +25,11 @@ func TestATrialReliesOnACatchUpOnlyWhenTheReplayStandsStill(t *testing.T) {
 	}}
 	host := system.LocalHost("", nil)
 	f := Fetcher{
-		Env:   action.Env{DB: restoring{archive: &archive{ends: []wal.LSN{5600}}}, Host: host},
-		Dir:   state.NewDir(action.New(ocf.Request{}, nil), host, t.TempDir()),
-		State: state.Section[State]{Update: func(change func(*State)) { change(&stored) }, Flush: func() error { return nil }},
+		Env: action.Env{DB: restoring{archive: &archive{ends: []wal.LSN{5600}}}, Host: host},
+		Dir: state.NewDir(action.New(ocf.Request{}, nil), host, t.TempDir()),
+		State: state.Section[State]{
+			Update: func(change func(*State)) { change(&stored) }, Flush: func() error { return nil },
+		},
 	}
 	succeedsAt := func(own wal.LSN) bool {
 		stored.Trial.Own = wal.Position{Timeline: 1, LSN: own}

@@ -48,8 +48,8 @@ func (v *View) Vacancy(ctx context.Context) (found Vacancy, vacant bool) {
 	return found, err == nil && len(s.Promoted(v.Req.Instance)) == 0
 }
 
-// CurrentPrimaries returns the promoted nodes if this transition keeps them promoted or is a switchover, which hands over all
-// their WAL. Any other promotion has a vote. A manual start has no notify lists, so Pacemaker is asked.
+// CurrentPrimaries returns the promoted nodes if this transition keeps them promoted or is a switchover, which hands
+// over all their WAL. Any other promotion has a vote. A manual start has no notify lists, so Pacemaker is asked.
 func (v *View) CurrentPrimaries(ctx context.Context) []string {
 	if v.Req.Notify.Present() {
 		if staying := v.Req.StayingPrimaries(); len(staying) > 0 || v.Req.Transition().Kind != election.Switchover {
@@ -61,16 +61,16 @@ func (v *View) CurrentPrimaries(ctx context.Context) []string {
 	return action.Without(promoted, v.Req.Node())
 }
 
-// IsOtherNodePromoted reports whether Pacemaker considers another node promoted. That node's score may be missing for a while,
-// because a restarted attrd has lost its own node's attributes. Without an answer in time the result is false, and the scores
-// alone decide.
+// IsOtherNodePromoted reports whether Pacemaker considers another node promoted. That node's score may be missing for a
+// while, because a restarted attrd has lost its own node's attributes. Without an answer in time the result is false,
+// and the scores alone decide.
 func (v *View) IsOtherNodePromoted(ctx context.Context, self string) bool {
 	promoted, answered := v.Promoted(ctx, timing.StandbyQueryTimeout/3)
 	return answered && len(action.Without(promoted, self)) > 0
 }
 
-// AwaitAttribute waits until a private attribute reads back as want. attrd acknowledges an update before it applies it, and until
-// then a vote from an earlier transition is visible.
+// AwaitAttribute waits until a private attribute reads back as want. attrd acknowledges an update before it applies it,
+// and until then a vote from an earlier transition is visible.
 func (v *View) AwaitAttribute(ctx context.Context, node, name, want string) error {
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
@@ -80,9 +80,9 @@ func (v *View) AwaitAttribute(ctx context.Context, node, name, want string) erro
 	})
 }
 
-// IsStoppedOnPurpose reports whether a node's instance is stopped by standby mode or a ban. One that has failed there does not
-// count: probing it would make Pacemaker forget the failure. Nor does a node that has only Corosync, which Pacemaker shows in standby
-// mode, too.
+// IsStoppedOnPurpose reports whether a node's instance is stopped by standby mode or a ban. One that has failed there
+// does not count: probing it would make Pacemaker forget the failure. Nor does a node that has only Corosync, which
+// Pacemaker shows in standby mode, too.
 func (v *View) IsStoppedOnPurpose(s crm.State, n crm.Node) bool {
 	return n.Online && !n.Pending && !n.Maintenance && s.IsStopped(v.Req.Instance, n.Name) && !v.HasFailed(s, n.Name) &&
 		(n.Standby || v.IsBanned(s, n.Name))
@@ -90,14 +90,18 @@ func (v *View) IsStoppedOnPurpose(s crm.State, n crm.Node) bool {
 
 // HasFailed reports whether Pacemaker remembers a failed action of a node's instance.
 func (v *View) HasFailed(s crm.State, node string) bool {
-	return slices.ContainsFunc(s.Failures, func(f crm.Failure) bool { return f.Node == node && f.Resource() == v.Req.Instance })
+	return slices.ContainsFunc(s.Failures, func(f crm.Failure) bool {
+		return f.Node == node && f.Resource() == v.Req.Instance
+	})
 }
 
-// IsBanned reports whether a constraint keeps the instance off a node. The ban of a crashed primary does not count, as that is
-// started again shortly, and then votes.
+// IsBanned reports whether a constraint keeps the instance off a node. The ban of a crashed primary does not count, as
+// that is started again shortly, and then votes.
 func (v *View) IsBanned(s crm.State, node string) bool {
 	return slices.ContainsFunc(s.Bans, func(b crm.Ban) bool {
-		clone := slices.ContainsFunc(s.Instances, func(i crm.Instance) bool { return i.Resource == v.Req.Instance && i.Clone == b.Resource })
+		clone := slices.ContainsFunc(s.Instances, func(i crm.Instance) bool {
+			return i.Resource == v.Req.Instance && i.Clone == b.Resource
+		})
 		return b.Node == node && !b.Promoted && !crm.IsCrashed(b.ID) && b.Score <= -crm.Infinity &&
 			(clone || b.Resource == v.Req.Instance)
 	})

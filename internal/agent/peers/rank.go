@@ -14,7 +14,8 @@ func Ranked(s election.Setup, t topology.Topology) election.Setup {
 	return s
 }
 
-// MayBePrimary reports whether this node may be promoted. Pacemaker is asked only if the last monitors have found otherwise.
+// MayBePrimary reports whether this node may be promoted. Pacemaker is asked only if the last monitors have found
+// otherwise.
 func (r *TopologyReader) MayBePrimary(ctx context.Context, self string) bool {
 	if r.Last().Node(self).MayBePrimary() {
 		return true
@@ -23,7 +24,8 @@ func (r *TopologyReader) MayBePrimary(ctx context.Context, self string) bool {
 	return t.Node(self).MayBePrimary()
 }
 
-// ForElection is Recent within a third of the time that is left. It reads anew if a node may not be the primary, since that may be over.
+// ForElection is Recent within a third of the time that is left. It reads anew if a node may not be the primary, since
+// that may be over.
 func (r *TopologyReader) ForElection(ctx context.Context) (topology.Topology, error) {
 	ctx, cancel := timing.Part(ctx, 1.0/3)
 	defer cancel()

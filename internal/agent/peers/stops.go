@@ -11,14 +11,15 @@ import (
 
 // This file tells the actions demote and promote which instances their transition stops.
 //
-// In a transition with fencing, Pacemaker 2.1.5 tells these actions of only one stopped node, a fenced one. Its notifications list
-// them all. If the old primary is left out, its loss looks like a switchover, in which no votes are counted. So the notification
-// before such an action stores its lists for the action, in the runtime file .stops.
+// In a transition with fencing, Pacemaker 2.1.5 tells these actions of only one stopped node, a fenced one. Its
+// notifications list them all. If the old primary is left out, its loss looks like a switchover, in which no votes are
+// counted. So the notification before such an action stores its lists for the action, in the runtime file .stops.
 
 // StopsFile returns the file in which a notification stores its lists.
 func StopsFile(dir *state.Dir) state.File { return dir.File(".stops") }
 
-// HasStopsToNote reports whether a notification has lists to store on this node. acting are the nodes on which the action runs.
+// HasStopsToNote reports whether a notification has lists to store on this node. acting are the nodes on which the
+// action runs.
 func HasStopsToNote(r ocf.Request, acting []string) bool {
 	return len(r.Notify.Stop) > 0 && slices.Contains(acting, r.Node())
 }

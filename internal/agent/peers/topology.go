@@ -20,8 +20,9 @@ type TopologyState struct {
 	Topology         topology.Topology `json:"topology,omitempty"`
 	TopologyReadAt   time.Time         `json:"topologyRead,omitzero"`
 	TopologyCIBSaved time.Time         `json:"topologyCIBSaved,omitzero"` // the time of the CIB's file before that read
-	TopologyByRule   bool              `json:"topologyByRule,omitempty"`  // a rule may keep the promoted role off a node
-	TopologyFailedAt time.Time         `json:"topologyFailed,omitzero"`   // when a later read has failed
+	// a rule may keep the promoted role off a node
+	TopologyByRule   bool      `json:"topologyByRule,omitempty"`
+	TopologyFailedAt time.Time `json:"topologyFailed,omitzero"` // when a later read has failed
 
 	LinkedAddresses []crm.LinkedAddress `json:"linkedAddresses,omitempty"`
 	ReplacedHost    string              `json:"replacedHost,omitempty"` // see crm.ReplacedHost
@@ -42,8 +43,8 @@ func (r *TopologyReader) LinkedAddresses() []crm.LinkedAddress { return r.State.
 // ReplacedHost returns the resource's crm.ReplacedHost, as of Last.
 func (r *TopologyReader) ReplacedHost() string { return r.State.Get().ReplacedHost }
 
-// retryInterval is how long Recent waits after a failed read, and how long it trusts a ban. A ban by a rule, as for a ping resource,
-// ends without a change of the configuration.
+// retryInterval is how long Recent waits after a failed read, and how long it trusts a ban. A ban by a rule, as for a
+// ping resource, ends without a change of the configuration.
 const retryInterval = 10 * time.Second
 
 var errFailedLately = errors.New("the constraints and attributes of the nodes could not be read a moment ago")
@@ -51,8 +52,8 @@ var errFailedLately = errors.New("the constraints and attributes of the nodes co
 // unsavedInterval is how long a change stays unknown if Pacemaker cannot save the CIB, as on a full disk.
 const unsavedInterval = 10 * time.Minute
 
-// validity returns how long the topology holds while the CIB's file is unchanged. A rule may depend on the time, or on an attribute
-// that is not saved.
+// validity returns how long the topology holds while the CIB's file is unchanged. A rule may depend on the time, or on
+// an attribute that is not saved.
 func (st TopologyState) validity() time.Duration {
 	switch {
 	case st.TopologyByRule && slices.ContainsFunc(st.Topology, func(n topology.Node) bool { return n.BannedBy != "" }):
@@ -63,7 +64,8 @@ func (st TopologyState) validity() time.Duration {
 	return unsavedInterval
 }
 
-// Recent is Read for a monitor. It starts no process unless the configuration has changed, or the last read is no longer valid.
+// Recent is Read for a monitor. It starts no process unless the configuration has changed, or the last read is no
+// longer valid.
 func (r *TopologyReader) Recent(ctx context.Context) (topology.Topology, error) {
 	st := r.State.Get()
 	switch _, changed := system.CIBChanged(r.Host, st.TopologyCIBSaved, 0); {

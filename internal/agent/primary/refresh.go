@@ -20,9 +20,9 @@ import (
 // deferInterval is the longest monitor interval at which a monitor may leave its work to the next one.
 const deferInterval = 2 * time.Second
 
-// DefersWork reports whether this monitor leaves all work that starts processes to the next one, because the promotion has just
-// ended and that monitor comes soon. Until then, it is enough that the CIB has the record of its beginning, and this node's
-// score. A managed list cannot wait, because clients may be waiting for a listed standby that is gone.
+// DefersWork reports whether this monitor leaves all work that starts processes to the next one, because the promotion
+// has just ended and that monitor comes soon. Until then, it is enough that the CIB has the record of its beginning,
+// and this node's score. A managed list cannot wait, because clients may be waiting for a listed standby that is gone.
 //
 // The first monitor runs beside the start of the virtual IP, and on a slow CPU each process delays that start. The
 // votes are removed one monitor after the deferred work.
@@ -43,8 +43,8 @@ func (pm *Monitor) UpdateScoresRecordAndList(ctx context.Context, status query.S
 	}
 }
 
-// upkeepContext gives two cases more than the usual time. A change of the list runs seven programs in sequence, and commits wait for
-// it. After a probe, no monitor follows as long as maintenance mode lasts.
+// upkeepContext gives two cases more than the usual time. A change of the list runs seven programs in sequence, and
+// commits wait for it. After a probe, no monitor follows as long as maintenance mode lasts.
 func (pm *Monitor) upkeepContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	if pm.Records.KeepsList() || pm.Req.Probe() {
 		return timing.ForSlowStep(ctx, timing.AnswerShare)
@@ -91,10 +91,11 @@ func (pm *Monitor) update(ctx context.Context, status query.Status) error {
 	return errors.Join(err, recordErr)
 }
 
-// isRecordedPrimary reports whether the primary that a monitor has found is the cluster's. In the recurring monitor of a promoted
-// instance, Pacemaker says so. Other monitors find a primary after a restart of Pacemaker, but also one that was started or promoted
-// by hand. Then the record must name it, or no other node may have a claim: neither a score, nor its name in the record, for that
-// node may still be the primary and be probed next. In doubt the answer is no, because its scores would demote the real primary.
+// isRecordedPrimary reports whether the primary that a monitor has found is the cluster's. In the recurring monitor of
+// a promoted instance, Pacemaker says so. Other monitors find a primary after a restart of Pacemaker, but also one that
+// was started or promoted by hand. Then the record must name it, or no other node may have a claim: neither a score,
+// nor its name in the record, for that node may still be the primary and be probed next. In doubt the answer is no,
+// because its scores would demote the real primary.
 func (pm *Monitor) isRecordedPrimary(ctx context.Context, self string, h wal.History) bool {
 	if pm.Req.RolePromoted() {
 		return true
@@ -114,8 +115,9 @@ func (pm *Monitor) isRecordedPrimary(ctx context.Context, self string, h wal.His
 		return true
 	}
 	if err := cmp.Or(readErr, err); err != nil {
-		pm.Log.Warnf("the instance in %s is a primary on timeline %d, and whether the cluster has promoted it is not known: "+
-			"it gets no promotion score from this monitor: %v",
+		pm.Log.Warnf(
+			"the instance in %s is a primary on timeline %d, and whether the cluster has promoted it is not known: "+
+				"it gets no promotion score from this monitor: %v",
 			pm.Conf.DataDir, h.Timeline, err)
 		return false
 	}

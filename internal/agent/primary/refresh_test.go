@@ -13,8 +13,8 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// A new primary's monitor defers its work while the virtual IP starts, unless the next monitor comes late, or clients may be
-// waiting for a standby in a managed list.
+// A new primary's monitor defers its work while the virtual IP starts, unless the next monitor comes late, or clients
+// may be waiting for a standby in a managed list.
 func TestFirstMonitorLeavesItsWorkToTheNext(t *testing.T) {
 	for name, c := range map[string]struct {
 		role, sync string
@@ -30,8 +30,10 @@ func TestFirstMonitorLeavesItsWorkToTheNext(t *testing.T) {
 	} {
 		t.Run(name, agenttest.InBubble(func(t *testing.T) {
 			a, _ := agenttest.New(nil)
-			a.Req.Request = ocf.ParseRequest([]string{"monitor"}, []string{"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b",
-				"OCF_RESKEY_CRM_meta_role=" + c.role, fmt.Sprintf("OCF_RESKEY_CRM_meta_interval=%d", c.interval)}, time.Now())
+			a.Req.Request = ocf.ParseRequest([]string{"monitor"},
+				[]string{"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b",
+					"OCF_RESKEY_CRM_meta_role=" + c.role, fmt.Sprintf("OCF_RESKEY_CRM_meta_interval=%d", c.interval)},
+				time.Now())
 			a.Conf.Sync = c.sync
 			a.Remember(func(m *assembly.ActionState) { m.Promoted = time.Now().Add(-c.promoted) })
 			assert.Equal(t, c.defers, a.Primary.DefersWork())

@@ -12,12 +12,13 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// recordTimeout bounds reading the record. It is well below timing.MonitorQueryTimeout, so that a monitor stays quick when the CIB
-// does not answer.
+// recordTimeout bounds reading the record. It is well below timing.MonitorQueryTimeout, so that a monitor stays quick
+// when the CIB does not answer.
 const recordTimeout = 500 * time.Millisecond
 
-// RefuseSuperseded shuts down a primary that the record shows to be replaced, and returns the reason. It does not wait for Pacemaker,
-// which may have demoted the successor, and would let clients keep writing here during a round of notifications.
+// RefuseSuperseded shuts down a primary that the record shows to be replaced, and returns the reason. It does not wait
+// for Pacemaker, which may have demoted the successor, and would let clients keep writing here during a round of
+// notifications.
 //
 // The shutdown is in immediate mode.
 func (pm *Monitor) RefuseSuperseded(ctx context.Context, status query.Status) error {
@@ -38,15 +39,18 @@ func (pm *Monitor) RefuseSuperseded(ctx context.Context, status query.Status) er
 	if !record.Replaces(self, h) && !record.Overtakes(self, pm.Records.BegunSerial(record), h) {
 		return nil
 	}
-	err = parallel.Both(func() { pm.Scores.DisqualifySelf(ctx) }, func() error { return pm.DB.Shutdown(ctx, pg.Immediate) })
+	err = parallel.Both(func() { pm.Scores.DisqualifySelf(ctx) }, func() error {
+		return pm.DB.Shutdown(ctx, pg.Immediate)
+	})
 	return reason.Superseded.Because(err, record.LastToldToPromote(), h.Timeline)
 }
 
-// statusTimeout bounds the query in SettleTwoPrimaries. The transition waits for it, and a primary that hangs does not answer.
+// statusTimeout bounds the query in SettleTwoPrimaries. The transition waits for it, and a primary that hangs does not
+// answer.
 const statusTimeout = 3 * time.Second
 
-// SettleTwoPrimaries handles the notification before one of two primaries is demoted. The successor restores its record if the CIB
-// has the old primary's, and the old primary shuts down.
+// SettleTwoPrimaries handles the notification before one of two primaries is demoted. The successor restores its record
+// if the CIB has the old primary's, and the old primary shuts down.
 func (pm *Monitor) SettleTwoPrimaries(ctx context.Context) error {
 	if n := pm.Req.Notify; len(n.Promoted) < 2 || !slices.Contains(n.Promoted, pm.Req.Node()) {
 		return nil

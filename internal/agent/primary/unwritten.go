@@ -7,9 +7,9 @@ import (
 	"pgsqlms/metadata"
 )
 
-// AwaitFirstStandby holds back a new primary's first monitor until a standby has connected, for timing.NewPrimaryWarmup at most. The
-// monitor runs beside the start of the virtual IP, which each of its programs would delay. It does not wait if it has nothing to
-// write, or if commits need it to shorten the list.
+// AwaitFirstStandby holds back a new primary's first monitor until a standby has connected, for timing.NewPrimaryWarmup
+// at most. The monitor runs beside the start of the virtual IP, which each of its programs would delay. It does not
+// wait if it has nothing to write, or if commits need it to shorten the list.
 //
 // It waits only if enough standbys run. Pacemaker does not make the virtual IP wait for the monitor, unless the node is
 // so loaded that it runs one action at a time (load-threshold).
@@ -35,9 +35,9 @@ func (pm *Monitor) AwaitFirstStandby(ctx context.Context) {
 	})
 }
 
-// WriteUnwrittenPromotion writes to the CIB what this node's promotion has left out: the record of its beginning, and the scores. The first
-// monitor calls it. So does the notification before a demotion, which Pacemaker may plan by the old primary's score if the constraint
-// of a move is cleared early. The new scores abort that transition.
+// WriteUnwrittenPromotion writes to the CIB what this node's promotion has left out: the record of its beginning, and
+// the scores. The first monitor calls it. So does the notification before a demotion, which Pacemaker may plan by the
+// old primary's score if the constraint of a move is cleared early. The new scores abort that transition.
 //
 // A promotion leaves them out only if the stored votes stand in for the record; not with asynchronous replication, nor
 // beside an older agent. Either write aborts the transition. If the old primary's node is the DC and shuts down, the

@@ -106,14 +106,15 @@ func TestHowLongTheFirstMonitorAwaitsAStandby(t *testing.T) {
 		alone, written         bool
 		ago, want              time.Duration
 	}{
-		"until one counts":            {names: list, syncState: "quorum", want: connects},
-		"any one, without a list":     {syncState: "async", want: connects},
-		"none counts":                 {names: list, syncState: "async", ago: warmup / 4, want: warmup * 3 / 4},
-		"the clock was set back":      {names: list, syncState: "async", ago: -time.Hour, want: warmup},
-		"promoted a while ago":        {names: list, syncState: "quorum", ago: warmup},
-		"too few standbys run":        {names: list, syncState: "quorum", alone: true},
-		"nothing to write":            {names: list, syncState: "quorum", written: true},
-		"only the list is left to do": {names: list, syncState: "quorum", written: true, mode: "prefer", want: connects},
+		"until one counts":        {names: list, syncState: "quorum", want: connects},
+		"any one, without a list": {syncState: "async", want: connects},
+		"none counts":             {names: list, syncState: "async", ago: warmup / 4, want: warmup * 3 / 4},
+		"the clock was set back":  {names: list, syncState: "async", ago: -time.Hour, want: warmup},
+		"promoted a while ago":    {names: list, syncState: "quorum", ago: warmup},
+		"too few standbys run":    {names: list, syncState: "quorum", alone: true},
+		"nothing to write":        {names: list, syncState: "quorum", written: true},
+		"only the list is left to do": {names: list, syncState: "quorum", written: true, mode: "prefer",
+			want: connects},
 	} {
 		t.Run(name, agenttest.InBubble(func(t *testing.T) {
 			a, _, next := agenttest.BeforePromotion(t)
@@ -122,7 +123,10 @@ func TestHowLongTheFirstMonitorAwaitsAStandby(t *testing.T) {
 				require.NoError(t, a.Records.WriteBegun(t.Context(), next))
 			}
 			began := time.Now()
-			status := query.Status{SynchronousStandbyNames: c.names, Standbys: []query.Standby{{ApplicationName: "c", SyncState: c.syncState}}}
+			status := query.Status{
+				SynchronousStandbyNames: c.names,
+				Standbys:                []query.Standby{{ApplicationName: "c", SyncState: c.syncState}},
+			}
 			a.Conf.Sync, a.DB = c.mode, answering{conn: newPrimary{status: status, from: began.Add(connects)}}
 			a.UseRequest(agenttest.MonitorOf("Promoted", "3.16.1"))
 			a.Next()

@@ -52,8 +52,8 @@ func (p *Promoter) AwaitWrites(ctx context.Context, a *Attempt) error {
 	})
 }
 
-// acceptsWrites reports whether the promotion is complete. It uses the connection that was open before, which a promotion does
-// not close, or else the files.
+// acceptsWrites reports whether the promotion is complete. It uses the connection that was open before, which a
+// promotion does not close, or else the files.
 func (p *Promoter) acceptsWrites(ctx context.Context, a *Attempt) (bool, error) {
 	if a.Conn == nil {
 		return p.DB.PromotedByFiles(ctx, a.Before)

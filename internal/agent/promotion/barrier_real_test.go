@@ -13,7 +13,8 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// From PostgreSQL 19 on, a promotion waits for every process of the server, even for one whose client has died with the old primary.
+// From PostgreSQL 19 on, a promotion waits for every process of the server, even for one whose client has died with the
+// old primary.
 func TestRealPromotionDoesNotWaitForAClient(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	waitsFor := func(event string) bool {
@@ -21,7 +22,9 @@ func TestRealPromotionDoesNotWaitForAClient(t *testing.T) {
 	}
 	inBackground(a, t, "SELECT pg_sleep(100)")
 	inBackground(a, t, `\copy (SELECT repeat('x', 1000000) FROM generate_series(1, 100)) TO PROGRAM 'sleep 100'`)
-	require.Eventually(t, func() bool { return waitsFor("PgSleep") && waitsFor("ClientWrite") }, time.Minute, timing.PollInterval)
+	require.Eventually(t, func() bool {
+		return waitsFor("PgSleep") && waitsFor("ClientWrite")
+	}, time.Minute, timing.PollInterval)
 	promotesInTime(a, t)
 	require.True(t, waitsFor("PgSleep"), "other queries go on")
 }

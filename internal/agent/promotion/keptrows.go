@@ -17,7 +17,8 @@ type RowDiscarder struct {
 	Records *record.Keeper
 }
 
-// unloggedWait limits a look at the kept files of unlogged tables, and their deletion. The next monitor deletes what is left.
+// unloggedWait limits a look at the kept files of unlogged tables, and their deletion. The next monitor deletes what is
+// left.
 const unloggedWait = time.Second
 
 // DiscardOutdated frees the disk space of the kept files of unlogged tables, once no promotion can use them.
@@ -32,8 +33,8 @@ func (d *RowDiscarder) DiscardOutdated(ctx context.Context, status query.Status)
 	d.discard(ctx)
 }
 
-// DiscardSuperseded keeps a promotion from bringing back the rows of unlogged tables if another node was promoted since.
-// The WAL does not show that if the other node was lost before this one received any of it.
+// DiscardSuperseded keeps a promotion from bringing back the rows of unlogged tables if another node was promoted
+// since. The WAL does not show that if the other node was lost before this one received any of it.
 func (d *RowDiscarder) DiscardSuperseded(ctx context.Context) {
 	if !d.kept(ctx).Usable() || d.Req.Node() == "" {
 		return

@@ -12,10 +12,11 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// A standby that is told to promote first replays the WAL that it has. It waits for restore_command, which it calls for more WAL
-// and for newer timelines, for queries that conflict with recovery, and from PostgreSQL 19 on for an answer from each of its
-// processes. No such wait has a timeout unless the administrator has set one, and the cluster has no primary meanwhile. The
-// election has already proved that this node holds every acknowledged commit, so each is waited for only until it is seen to hang.
+// A standby that is told to promote first replays the WAL that it has. It waits for restore_command, which it calls for
+// more WAL and for newer timelines, for queries that conflict with recovery, and from PostgreSQL 19 on for an answer
+// from each of its processes. No such wait has a timeout unless the administrator has set one, and the cluster has no
+// primary meanwhile. The election has already proved that this node holds every acknowledged commit, so each is waited
+// for only until it is seen to hang.
 
 const (
 	// conflictTimeout is how long queries that block replay get to end by themselves.
@@ -57,8 +58,8 @@ func (p *Promoter) endObstacles(ctx context.Context, a *Attempt) error {
 	return nil
 }
 
-// checkRunning fails if PostgreSQL has exited, as it does without space for the new timeline. An attempt without a connection would
-// otherwise wait until its action times out.
+// checkRunning fails if PostgreSQL has exited, as it does without space for the new timeline. An attempt without a
+// connection would otherwise wait until its action times out.
 func (p *Promoter) checkRunning() error {
 	if processes, err := p.DB.Processes(); err == nil && processes.Postmaster == 0 {
 		return errors.New("PostgreSQL has exited")
@@ -77,8 +78,8 @@ func (p *Promoter) waitsAtBarrier(ctx context.Context, a *Attempt) bool {
 	return waits
 }
 
-// endArchiveCommand ends the archive_command of a standby with archive_mode=always, and kills it the second time. The next
-// archiver tries the file again.
+// endArchiveCommand ends the archive_command of a standby with archive_mode=always, and kills it the second time. The
+// next archiver tries the file again.
 func (p *Promoter) endArchiveCommand(a *Attempt) {
 	workers, _ := p.DB.Workers()
 	for _, w := range workers {
@@ -87,7 +88,8 @@ func (p *Promoter) endArchiveCommand(a *Attempt) {
 		}
 		again := slices.Contains(a.endedPIDs, w.PID)
 		if !again {
-			p.Log.Warnf("the promotion of %s is held up by archive_command (%s): it is ended", p.Conf.DataDir, w.Names())
+			p.Log.Warnf("the promotion of %s is held up by archive_command (%s): it is ended",
+				p.Conf.DataDir, w.Names())
 		}
 		if err := p.DB.EndPrograms(w, again); err != nil {
 			p.Log.Warnf("%v", err)
@@ -96,15 +98,16 @@ func (p *Promoter) endArchiveCommand(a *Attempt) {
 	}
 }
 
-// endSlotSync ends the processes that synchronize logical slots from the old primary. The promotion would end them, too, but
-// might first wait for that primary's answer.
+// endSlotSync ends the processes that synchronize logical slots from the old primary. The promotion would end them,
+// too, but might first wait for that primary's answer.
 func (p *Promoter) endSlotSync(ctx context.Context, a *Attempt) {
 	workers, _ := p.DB.Workers()
 	for _, w := range workers {
 		if w.Kind != pg.SlotSync {
 			continue
 		}
-		p.Log.Infof("the slot sync worker (process %d) is ended: the promotion of %s would wait for it", w.PID, p.Conf.DataDir)
+		p.Log.Infof("the slot sync worker (process %d) is ended: the promotion of %s would wait for it", w.PID,
+			p.Conf.DataDir)
 		if err := p.DB.EndSlotSync(w); err != nil {
 			p.Log.Warnf("%v", err)
 		}
@@ -115,15 +118,17 @@ func (p *Promoter) endSlotSync(ctx context.Context, a *Attempt) {
 	if ended, err := a.Conn.EndSlotSyncSessions(ctx); err != nil {
 		p.Log.Infof("it is not known whether the promotion waits for pg_sync_replication_slots(): %v", err)
 	} else if ended {
-		p.Log.Infof("a session that runs pg_sync_replication_slots() is ended: the promotion of %s waits for it", p.Conf.DataDir)
+		p.Log.Infof("a session that runs pg_sync_replication_slots() is ended: the promotion of %s waits for it",
+			p.Conf.DataDir)
 	}
 }
 
-// waitsForQueries reports whether replay has a recovery conflict. PostgreSQL then appends "waiting" to the process title.
-// "waiting for" a file means something else.
+// waitsForQueries reports whether replay has a recovery conflict. PostgreSQL then appends "waiting" to the process
+// title. "waiting for" a file means something else.
 func waitsForQueries(w pg.Worker) bool { return strings.HasSuffix(w.Doing, " waiting") }
 
-// restoreTimeout returns how long restore_command may hold up the promotion: at least as long as a restart without it would take.
+// restoreTimeout returns how long restore_command may hold up the promotion: at least as long as a restart without it
+// would take.
 func (p *Promoter) restoreTimeout(ctx context.Context, a *Attempt) time.Duration {
 	if a.Conn == nil {
 		return server.RestoreCommandTimeout
@@ -135,9 +140,9 @@ func (p *Promoter) restoreTimeout(ctx context.Context, a *Attempt) time.Duration
 	return max(server.RestoreCommandTimeout, p.Server.RestartTime(ctx, *status.Replay))
 }
 
-// restartWithoutArchive restarts the standby without restore_command, and tells it to promote again. Killing the command would
-// end the standby as well (see pg.Instance.EndPrograms), and it would be called again. Once standby.signal is gone the new
-// timeline has begun, and it is too late for a restart.
+// restartWithoutArchive restarts the standby without restore_command, and tells it to promote again. Killing the
+// command would end the standby as well (see pg.Instance.EndPrograms), and it would be called again. Once
+// standby.signal is gone the new timeline has begun, and it is too late for a restart.
 func (p *Promoter) restartWithoutArchive(ctx context.Context, a *Attempt, w pg.Worker) error {
 	if standby, err := p.DB.StandbySignal(); err != nil || !standby {
 		return nil //nolint:nilerr // the promotion continues undisturbed
@@ -161,8 +166,8 @@ func (p *Promoter) restartWithoutArchive(ctx context.Context, a *Attempt, w pg.W
 	return nil
 }
 
-// endConflicts cancels the queries that block replay, and ends their sessions the second time. Their clients can retry on what is
-// about to be the primary.
+// endConflicts cancels the queries that block replay, and ends their sessions the second time. Their clients can retry
+// on what is about to be the primary.
 func (p *Promoter) endConflicts(ctx context.Context, a *Attempt, waited time.Duration) {
 	if a.Conn == nil {
 		return
@@ -175,7 +180,8 @@ func (p *Promoter) endConflicts(ctx context.Context, a *Attempt, waited time.Dur
 	for _, s := range sessions {
 		again := slices.Contains(a.endedPIDs, s.PID)
 		if !again {
-			p.Log.Warnf("the promotion of %s is held up by a query of %q (user %s, from %s, process %d), %s old: it is ended",
+			p.Log.Warnf(
+				"the promotion of %s is held up by a query of %q (user %s, from %s, process %d), %s old: it is ended",
 				p.Conf.DataDir, s.Name, s.User, cmp.Or(s.Address, "this node"), s.PID, s.Since.Round(time.Second))
 		}
 		if err := a.Conn.EndConflict(ctx, s, again); err != nil {

@@ -13,9 +13,9 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// A promotion may have more WAL to replay than its action has time for. If the action failed, Pacemaker would stop the instance
-// and begin the same replay again, here or on the next node, until every node had failed. So the action succeeds, PostgreSQL
-// continues, and the monitors check its progress.
+// A promotion may have more WAL to replay than its action has time for. If the action failed, Pacemaker would stop the
+// instance and begin the same replay again, here or on the next node, until every node had failed. So the action
+// succeeds, PostgreSQL continues, and the monitors check its progress.
 
 // stallTimeout is how long such a promotion may make no progress. After that another node is tried.
 const stallTimeout = 2 * time.Minute
@@ -33,7 +33,8 @@ func (p *Promoter) LeaveToMonitors(a *Attempt, startup pg.Worker) {
 	p.State.Update(func(m *State) {
 		m.Promoting, m.PromotingSince, m.PromotingFrom = startup.Doing, p.Host.Now(), a.Before
 	})
-	p.Log.Warnf("the promotion of %s goes on: PostgreSQL (startup %s) does not accept writes yet", p.Conf.DataDir, startup.Doing)
+	p.Log.Warnf("the promotion of %s goes on: PostgreSQL (startup %s) does not accept writes yet", p.Conf.DataDir,
+		startup.Doing)
 }
 
 // IsLeftToMonitors reports whether this is the monitor of an instance whose promotion has outlasted its action.
@@ -41,8 +42,8 @@ func (p *Promoter) IsLeftToMonitors() bool {
 	return p.Req.RolePromoted() && !p.State.Get().PromotingSince.IsZero()
 }
 
-// StillPromoting is called by the monitor of a standby that Pacemaker has promoted. It reports whether the promotion makes
-// progress or has just completed; the instance then counts as a healthy primary.
+// StillPromoting is called by the monitor of a standby that Pacemaker has promoted. It reports whether the promotion
+// makes progress or has just completed; the instance then counts as a healthy primary.
 func (p *Promoter) StillPromoting(ctx context.Context) (bool, error) {
 	if !p.IsLeftToMonitors() {
 		return false, nil

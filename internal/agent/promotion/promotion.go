@@ -20,10 +20,11 @@ type Promoter struct {
 type State struct {
 	// This primary may still be writing to the WAL segment in which its timeline forked off; see SwitchSegment.
 	AtFork bool `json:"atFork,omitempty"`
-	AtHalf bool `json:"atHalf,omitempty"` // its WAL ended in mid-record, so the other standbys may wait for the next segment
+	// its WAL ended in mid-record, so the other standbys may wait for the next segment
+	AtHalf bool `json:"atHalf,omitempty"`
 
-	// A promotion that has outlasted its action: the title of the startup process, since when it has had it, and the newest
-	// timeline before the promotion; see StillPromoting.
+	// A promotion that has outlasted its action: the title of the startup process, since when it has had it, and the
+	// newest timeline before the promotion; see StillPromoting.
 	Promoting      string       `json:"promoting,omitempty"`
 	PromotingSince time.Time    `json:"progressed,omitzero"`
 	PromotingFrom  wal.Timeline `json:"promotingFrom,omitempty"`

@@ -9,13 +9,13 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// A diverged instance that somebody starts by hand connects to the primary, and no agent is there to refuse it. Its WAL receiver
-// first reports how far it has replayed, which the primary takes as a confirmation. But the primary serves its old timeline only
-// if its WAL ends in the segment of the fork. So it cannot confirm a commit in any later segment, and a new primary switches to
-// the next segment at once.
+// A diverged instance that somebody starts by hand connects to the primary, and no agent is there to refuse it. Its WAL
+// receiver first reports how far it has replayed, which the primary takes as a confirmation. But the primary serves its
+// old timeline only if its WAL ends in the segment of the fork. So it cannot confirm a commit in any later segment, and
+// a new primary switches to the next segment at once.
 
-// switchTimeout bounds the wait for that switch, in which PostgreSQL fills the rest of one segment. It continues after the
-// timeout.
+// switchTimeout bounds the wait for that switch, in which PostgreSQL fills the rest of one segment. It continues after
+// the timeout.
 const switchTimeout = time.Second
 
 // NoteHalfSegment records, before a promotion, whether the standby's WAL may end in the middle of a record.
@@ -30,9 +30,9 @@ func (p *Promoter) NoteFork() {
 	})
 }
 
-// SwitchSegment makes a new primary begin the next WAL segment, if NoteFork found that necessary. With AtHalf, the other standbys
-// ask for that segment before they stream at all; see query.Status.MayHavePartialRecord. Without a connection, or after a failure,
-// it is left to a monitor.
+// SwitchSegment makes a new primary begin the next WAL segment, if NoteFork found that necessary. With AtHalf, the
+// other standbys ask for that segment before they stream at all; see query.Status.MayHavePartialRecord. Without a
+// connection, or after a failure, it is left to a monitor.
 //
 // The switch costs the standbys up to one segment to receive before the first commit.
 func (p *Promoter) SwitchSegment(ctx context.Context, conn system.Conn) {
@@ -52,8 +52,8 @@ func (p *Promoter) SwitchSegment(ctx context.Context, conn system.Conn) {
 	p.State.Update(func(m *State) { m.AtFork = false })
 }
 
-// SwitchSegmentLate is SwitchSegment for a primary's monitor, and for a standby that was closed until its promotion. It tries only once: on a slow disk each attempt would cost another
-// segment.
+// SwitchSegmentLate is SwitchSegment for a primary's monitor, and for a standby that was closed until its promotion. It
+// tries only once: on a slow disk each attempt would cost another segment.
 func (p *Promoter) SwitchSegmentLate(ctx context.Context) {
 	if !p.State.Get().AtFork {
 		return

@@ -19,12 +19,15 @@ import (
 
 const anyOfTwo = "synchronous_standby_names = 'ANY 1 (a, b)'\n"
 
-// No agent checks the instance before it connects. TestRealDivergedStartConfirmsNothing shows what PostgreSQL alone does then.
+// No agent checks the instance before it connects. TestRealDivergedStartConfirmsNothing shows what PostgreSQL alone
+// does then.
 func TestRealDivergedStartByHandConfirmsNothing(t *testing.T) {
 	old, primary := agenttest.DivergedPair(t)
 	primary.Configure(t, anyOfTwo+"wal_keep_size = '1GB'\n")
 	require.NoError(t, primary.DB.Reload(t.Context()))
-	require.Eventually(t, func() bool { return primary.SQL(t, "SHOW synchronous_standby_names") != "" }, time.Minute, timing.PollInterval)
+	require.Eventually(t, func() bool {
+		return primary.SQL(t, "SHOW synchronous_standby_names") != ""
+	}, time.Minute, timing.PollInterval)
 	primary.Req.Notify = ocf.ParseRequest([]string{"promote"}, []string{
 		"OCF_RESKEY_CRM_meta_notify_promote_uname=b", "OCF_RESKEY_CRM_meta_notify_promote_resource=pgsqld:0",
 	}, time.Now()).Notify
@@ -42,7 +45,10 @@ func TestRealDivergedStartByHandConfirmsNothing(t *testing.T) {
 
 // awaitSegmentSwitch runs monitors until one has got a connection in time.
 func awaitSegmentSwitch(a agenttest.RealInstance, t *testing.T) {
-	require.Eventually(t, func() bool { a.Promoter.SwitchSegmentLate(t.Context()); return !a.Remembered().AtFork }, time.Minute, timing.PollInterval)
+	require.Eventually(t, func() bool {
+		a.Promoter.SwitchSegmentLate(t.Context())
+		return !a.Remembered().AtFork
+	}, time.Minute, timing.PollInterval)
 }
 
 func TestRealSegmentIsSwitchedOnlyWhereNeeded(t *testing.T) {
@@ -50,10 +56,11 @@ func TestRealSegmentIsSwitchedOnlyWhereNeeded(t *testing.T) {
 		settings, sql string
 		half, left    bool
 	}{
-		"asynchronous":     {settings: "wal_keep_size = '1GB'\n"},
-		"half a record":    {half: true, left: true},
-		"no WAL is kept":   {settings: anyOfTwo},
-		"a slot keeps WAL": {settings: anyOfTwo, sql: "SELECT pg_create_physical_replication_slot('a', true)", left: true},
+		"asynchronous":   {settings: "wal_keep_size = '1GB'\n"},
+		"half a record":  {half: true, left: true},
+		"no WAL is kept": {settings: anyOfTwo},
+		"a slot keeps WAL": {settings: anyOfTwo, sql: "SELECT pg_create_physical_replication_slot('a', true)",
+			left: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a := agenttest.RealAgent(t, c.settings)

@@ -20,7 +20,8 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// The primary stops answering while logical slots are synchronized from it. PostgreSQL 17.9 and 18.3 would wait for its answer.
+// The primary stops answering while logical slots are synchronized from it. PostgreSQL 17.9 and 18.3 would wait for its
+// answer.
 func TestRealPromotionDoesNotWaitForSlotSync(t *testing.T) {
 	for waiter, start := range map[string]func(agenttest.RealInstance, *testing.T){
 		"slotsync worker": syncsByWorker, "client backend": syncsBySession,
@@ -32,7 +33,8 @@ func TestRealPromotionDoesNotWaitForSlotSync(t *testing.T) {
 			a.Down(t, pg.Fast)
 			start(a, t)
 			require.Eventually(t, func() bool {
-				return a.SQL(t, "SELECT count(*) FROM pg_stat_activity WHERE backend_type = '"+waiter+"' AND wait_event LIKE 'Libpqwalreceiver%'") == "1"
+				return a.SQL(t, "SELECT count(*) FROM pg_stat_activity WHERE backend_type = '"+waiter+
+					"' AND wait_event LIKE 'Libpqwalreceiver%'") == "1"
 			}, time.Minute, timing.PollInterval)
 
 			promotesInTime(a, t)
@@ -78,7 +80,8 @@ func syncsBySession(a agenttest.RealInstance, t *testing.T) {
 	primary := a.Copied(t)
 	require.NoError(t, primary.Server.StartStandby(t.Context()))
 	primary.Promoted(t)
-	inBackground(primary, t, "SET allow_system_table_mods = on; ALTER VIEW pg_replication_slots SET (security_barrier); SELECT pg_sleep(100)")
+	inBackground(primary, t, "SET allow_system_table_mods = on; ALTER VIEW pg_replication_slots SET "+
+		"(security_barrier); SELECT pg_sleep(100)")
 	require.Eventually(t, func() bool {
 		return primary.SQL(t, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'") == "1"
 	}, time.Minute, timing.PollInterval)

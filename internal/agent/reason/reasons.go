@@ -108,7 +108,8 @@ var (
 		Name: "clone", Code: ocf.ErrConfigured,
 		Text: "the resource %q is not a promotable clone",
 		Help: "wrap it in one: pcs resource promotable RESOURCE and pcs resource meta RESOURCE-clone notify=true, or " +
-			"crm configure clone RESOURCE-clone RESOURCE meta promotable=true notify=true; then crm_resource --cleanup -r RESOURCE",
+			"crm configure clone RESOURCE-clone RESOURCE meta promotable=true notify=true; then crm_resource " +
+			"--cleanup -r RESOURCE",
 	})
 	CloneNodeMax = register(ocf.Reason{
 		Name: "clone-node-max", Code: ocf.ErrConfigured,
@@ -159,7 +160,8 @@ var (
 	DataDirPerm = register(ocf.Reason{
 		Name: "data-directory-permissions", Code: ocf.ErrPerm,
 		Text: "the data directory has the wrong owner or mode",
-		Help: "if no link leads to another directory, give it the owner system_user and the mode 0700 or 0750, as PostgreSQL itself demands",
+		Help: "if no link leads to another directory, give it the owner system_user and the mode 0700 or 0750, as " +
+			"PostgreSQL itself demands",
 	})
 	PidFile = register(ocf.Reason{
 		Name: "postmaster-pid", Code: ocf.ErrArgs,
@@ -169,7 +171,8 @@ var (
 	Control = register(ocf.Reason{
 		Name: "pg-control", Code: ocf.ErrArgs,
 		Text: ocf.AfterCause + "global/pg_control of %s is damaged or cannot be read",
-		Help: "if pg_controldata cannot be run, correct bindir; if the file is damaged, restore the instance from a backup or re-clone it from the primary",
+		Help: "if pg_controldata cannot be run, correct bindir; if the file is damaged, restore the instance from a " +
+			"backup or re-clone it from the primary",
 	})
 	RecoveryTemplate = register(ocf.Reason{
 		Name: "recovery-template", Code: ocf.ErrArgs,
@@ -214,12 +217,14 @@ var (
 	CheckTimedOut = register(ocf.Reason{
 		Name: "late", Code: ocf.ErrGeneric,
 		Text: "the configuration could not be checked within %s",
-		Help: "check for an overloaded machine, and for storage that hangs; if the machine is always this slow, raise the timeout of the operation",
+		Help: "check for an overloaded machine, and for storage that hangs; if the machine is always this slow, " +
+			"raise the timeout of the operation",
 	})
 	CheckNotRun = register(ocf.Reason{
 		Name: "unchecked", Code: ocf.ErrGeneric,
 		Text: ocf.AfterCause + "the configuration could not be checked",
-		Help: "check the kernel's log for a lack of memory or processes, and check with getent passwd that system_user is known; then crm_resource --cleanup -r RESOURCE --node NODE",
+		Help: "check the kernel's log for a lack of memory or processes, and check with getent passwd that " +
+			"system_user is known; then crm_resource --cleanup -r RESOURCE --node NODE",
 	})
 	StandbySignalDenied = register(ocf.Reason{
 		Name: "standby-signal", Code: ocf.ErrPerm,
@@ -229,7 +234,8 @@ var (
 	Start = register(ocf.Reason{
 		Name: "start", Code: ocf.ErrGeneric,
 		Text: ocf.AfterCause + "PostgreSQL did not start as a standby from %s",
-		Help: "repair what PostgreSQL names, then crm_resource --cleanup -r RESOURCE --node NODE; the first messages of a start are in the file that the reason names, later ones in PostgreSQL's own log",
+		Help: "repair what PostgreSQL names, then crm_resource --cleanup -r RESOURCE --node NODE; the first messages " +
+			"of a start are in the file that the reason names, later ones in PostgreSQL's own log",
 	})
 	StartOnPrimary = register(ocf.Reason{
 		Name: "start-on-primary", Code: ocf.ErrGeneric,
@@ -279,7 +285,8 @@ var (
 	Unreachable = register(ocf.Reason{
 		Name: "unreachable", Code: ocf.Degraded,
 		Text: "the agent cannot ask PostgreSQL (postmaster %d): it does not answer at %s",
-		Help: "if its socket was removed, restart PostgreSQL at a quiet time; until then it goes on running, and clients over TCP notice nothing",
+		Help: "if its socket was removed, restart PostgreSQL at a quiet time; until then it goes on running, and " +
+			"clients over TCP notice nothing",
 	})
 	WrongAddress = register(ocf.Reason{
 		Name: "elsewhere", Code: ocf.Degraded,
@@ -289,7 +296,8 @@ var (
 	LoginRefused = register(ocf.Reason{
 		Name: "kept-out", Code: ocf.Degraded,
 		Text: "PostgreSQL refuses the agent's connection",
-		Help: "repair the cause that PostgreSQL names; the agent connects to the database postgres as system_user, whose role there needs superuser rights",
+		Help: "repair the cause that PostgreSQL names; the agent connects to the database postgres as system_user, " +
+			"whose role there needs superuser rights",
 	})
 	Hung = register(ocf.Reason{
 		Name: "hung", Code: ocf.ErrGeneric,
@@ -298,7 +306,8 @@ var (
 	})
 	StorageHangs = register(ocf.Reason{
 		Name: "storage-hangs", Code: ocf.ErrArgs,
-		Text: election.StatusStorageHangs.Text(": the primary wrote no WAL for %s while process %d waited for its disk"),
+		Text: election.StatusStorageHangs.Text(
+			": the primary wrote no WAL for %s while process %d waited for its disk"),
 		Help: RepairStorageHelp + "; then crm_resource --cleanup -r RESOURCE --node NODE",
 	})
 	StorageStillHangs = register(ocf.Reason{
@@ -329,7 +338,8 @@ var (
 	NotRunning = register(ocf.Reason{
 		Name: "not-running", Code: ocf.NotRunning,
 		Text: "the instance in %s does not run, expected a running standby to %s",
-		Help: "let Pacemaker start it: crm_resource --cleanup -r RESOURCE --node NODE; or, by hand, crm_resource --force-start -r RESOURCE on this node",
+		Help: "let Pacemaker start it: crm_resource --cleanup -r RESOURCE --node NODE; or, by hand, crm_resource " +
+			"--force-start -r RESOURCE on this node",
 	})
 	StateUnknown = register(ocf.Reason{
 		Name: "ask", Code: ocf.ErrGeneric,
@@ -344,7 +354,8 @@ var (
 	NotifyDisabled = register(ocf.Reason{
 		Name: "promote-notify", Code: ocf.ErrGeneric,
 		Text: "Pacemaker does not say which nodes can vote: meta attribute notify of the clone is %q, expected true",
-		Help: "set it: pcs resource meta CLONE notify=true, or crm resource meta CLONE set notify true; a standby's monitor then finds out which node to promote",
+		Help: "set it: pcs resource meta CLONE notify=true, or crm resource meta CLONE set notify true; a standby's " +
+			"monitor then finds out which node to promote",
 	})
 	ManualPromotion = register(ocf.Reason{
 		Name: "promote-by-hand", Code: ocf.ErrGeneric,
@@ -354,7 +365,8 @@ var (
 	OwnPositionUnknown = register(ocf.Reason{
 		Name: "own-vote", Code: ocf.ErrGeneric,
 		Text: ocf.AfterCause + "this node cannot tell how much WAL it holds",
-		Help: "read PostgreSQL's log, and check pacemaker-based on this node; no node is promoted until a standby's monitor has collected the votes",
+		Help: "read PostgreSQL's log, and check pacemaker-based on this node; no node is promoted until a standby's " +
+			"monitor has collected the votes",
 	})
 	VotesUnavailable = register(ocf.Reason{
 		Name: "votes", Code: ocf.ErrGeneric,
@@ -364,8 +376,8 @@ var (
 	BetterCandidate = register(ocf.Reason{
 		Name: "better-candidate", Code: ocf.ErrGeneric,
 		Text: "%s holds more WAL (%s) than this node (%s): promoting it instead",
-		Help: "nothing to do: Pacemaker promotes the other node next; if a rule keeps that one from being promoted (pgsqlms status), " +
-			"remove the rule, or stop that instance to give up what only it holds",
+		Help: "nothing to do: Pacemaker promotes the other node next; if a rule keeps that one from being promoted " +
+			"(pgsqlms status), remove the rule, or stop that instance to give up what only it holds",
 	})
 	PrimaryRuns = register(ocf.Reason{
 		Name: "primary-runs", Code: ocf.ErrGeneric,
@@ -374,23 +386,27 @@ var (
 	})
 	OldPrimaryStillSends = register(ocf.Reason{
 		Name: "old-primary-lives", Code: ocf.ErrGeneric,
-		Text: "not promoted: the old primary still sends WAL, from %s, though Pacemaker says that it is stopped or fenced",
-		Help: "switch the old primary's node off by hand; then find out why its fence device reports success while the node runs " +
-			"(stonith_admin --history NODE, and its delay and power_wait parameters)",
+		Text: "not promoted: the old primary still sends WAL, from %s, though Pacemaker says that it is stopped or " +
+			"fenced",
+		Help: "switch the old primary's node off by hand; then find out why its fence device reports success while " +
+			"the node runs (stonith_admin --history NODE, and its delay and power_wait parameters)",
 	})
 	PrimaryAnswers = register(ocf.Reason{
 		Name: "primary-answers", Code: ocf.ErrGeneric,
 		Text: "not promoted: a primary, or its standby, answers at %s, where primary_conninfo leads; expected none",
-		Help: "if the cluster is to follow another site: pgsqlms site follow HOST. To take over, stop that primary, and then: pgsqlms site promote",
+		Help: "if the cluster is to follow another site: pgsqlms site follow HOST. To take over, stop that primary, " +
+			"and then: pgsqlms site promote",
 	})
 	FollowsForeignPrimary = register(ocf.Reason{
 		Name: "follows-outside", Code: ocf.ErrGeneric,
 		Text: "not promoted: %s",
-		Help: "declare that site: pgsqlms site follow HOST; then, if its primary is stopped permanently: pgsqlms site promote",
+		Help: "declare that site: pgsqlms site follow HOST; then, if its primary is stopped permanently: pgsqlms " +
+			"site promote",
 	})
 	NoQuorum = register(ocf.Reason{
 		Name: "no-quorum", Code: ocf.ErrGeneric,
-		Text: "not promoted: this partition has no quorum, and the other nodes may be promoting one of theirs; expected a quorum",
+		Text: "not promoted: this partition has no quorum, and the other nodes may be promoting one of theirs; " +
+			"expected a quorum",
 		Help: "repair the network between the nodes (corosync-quorumtool -s); then pgsqlms status",
 	})
 	QuorumUnknown = register(ocf.Reason{
@@ -407,33 +423,39 @@ var (
 	OldPrimaryAnswers = register(ocf.Reason{
 		Name: "old-primary-answers", Code: ocf.ErrGeneric,
 		Text: "an old primary answers at %s, on timeline %d, which the cluster has left: this standby does not connect",
-		Help: "switch that node off by hand, and find out why its fencing did not; then crm_resource --cleanup -r RESOURCE --node NODE",
+		Help: "switch that node off by hand, and find out why its fencing did not; then crm_resource --cleanup -r " +
+			"RESOURCE --node NODE",
 	})
 	VoteNotStored = register(ocf.Reason{
 		Name: "vote-not-stored", Code: ocf.ErrGeneric,
-		Text: "not promoted: %s stored no vote for this node, or a later promotion record than the CIB has; expected such a vote",
-		Help: "the promotion is tried again; if it is refused again, see that the instance there runs, and read that node's log",
+		Text: "not promoted: %s stored no vote for this node, or a later promotion record than the CIB has; expected " +
+			"such a vote",
+		Help: "the promotion is tried again; if it is refused again, see that the instance there runs, and read that " +
+			"node's log",
 	})
 	ReceivedAfterVote = register(ocf.Reason{
 		Name: "moved-after-vote", Code: ocf.ErrGeneric,
-		Text: "not promoted: this node voted with WAL up to %s, and has received WAL up to %s since: a primary still sends it",
+		Text: "not promoted: this node voted with WAL up to %s, and has received WAL up to %s since: a primary still " +
+			"sends it",
 		Help: "make sure that the old primary's node is off; Pacemaker tries the promotion again",
 	})
 	OutsiderUnfetched = register(ocf.Reason{
 		Name: "outsider-unfetched", Code: ocf.ErrGeneric,
 		Text: "not promoted: %s cannot be fetched",
-		Help: "repair restore_command or the server behind it, or bring the last primary back; the promotion then goes on automatically; " +
-			"if it is only slow, raise the timeout of promote",
+		Help: "repair restore_command or the server behind it, or bring the last primary back; the promotion then " +
+			"goes on automatically; if it is only slow, raise the timeout of promote",
 	})
 	AwaitsVotes = register(ocf.Reason{
 		Name: "awaits-votes", Code: ocf.ErrGeneric,
 		Text: election.NotPromoted + "%s",
-		Help: "start that node, the promotion then goes on automatically; if it is lost permanently, and what only it held may be lost: pgsqlms failover",
+		Help: "start that node, the promotion then goes on automatically; if it is lost permanently, and what only " +
+			"it held may be lost: pgsqlms failover",
 	})
 	CatchUpFailed = register(ocf.Reason{
 		Name: "catch-up-failed", Code: ocf.ErrGeneric,
 		Text: "not promoted: this node has to fetch and replay WAL first",
-		Help: "it is tried again automatically; the user of primary_conninfo must be able to connect to the other standbys by their node names",
+		Help: "it is tried again automatically; the user of primary_conninfo must be able to connect to the other " +
+			"standbys by their node names",
 	})
 	NeverPrimary = register(ocf.Reason{
 		Name: "never-primary", Code: ocf.ErrGeneric,
@@ -443,16 +465,19 @@ var (
 	Inconsistent = register(ocf.Reason{
 		Name: "inconsistent", Code: ocf.ErrGeneric,
 		Text: "not promoted: the WAL in %s ends before the data are consistent",
-		Help: "nothing to do if another node is promoted; otherwise start the last primary, which has the rest of that WAL",
+		Help: "nothing to do if another node is promoted; otherwise start the last primary, which has the rest of " +
+			"that WAL",
 	})
 	AwaitsReplay = register(ocf.Reason{
 		Name: "awaits-replay", Code: ocf.ErrGeneric,
 		Text: election.NotPromoted + "%s",
-		Help: "nothing to do: the promotion goes on when that node has replayed its WAL, and pgsqlms status shows how far it is",
+		Help: "nothing to do: the promotion goes on when that node has replayed its WAL, and pgsqlms status shows " +
+			"how far it is",
 	})
 	UnrecordedPrimary = register(ocf.Reason{
 		Name: "not-the-clusters", Code: ocf.ErrGeneric,
-		Text: "the instance in %s is a primary on timeline %d, but the cluster did not promote it: the cluster's last promotion was of %s, to timeline %d",
+		Text: "the instance in %s is a primary on timeline %d, but the cluster did not promote it: the cluster's " +
+			"last promotion was of %s, to timeline %d",
 		Help: "nothing to do if it was promoted by mistake: Pacemaker stops it and promotes another node",
 	})
 	ForeignHistory = register(ocf.Reason{
@@ -462,32 +487,41 @@ var (
 	})
 	Diverged = register(ocf.Reason{
 		Name: "diverged", Code: ocf.ErrGeneric,
-		Text: election.StatusDiverged.Text(": left timeline %d at %s, %d bytes of WAL beyond it are not the primary's, in %s"),
-		Help: "run pgsqlms rejoin on this node; first save its rows if pgsqlms status says that it may hold acknowledged commits",
+		Text: election.StatusDiverged.Text(
+			": left timeline %d at %s, %d bytes of WAL beyond it are not the primary's, in %s"),
+		Help: "run pgsqlms rejoin on this node; first save its rows if pgsqlms status says that it may hold " +
+			"acknowledged commits",
 	})
 	StaleTargetTimeline = register(ocf.Reason{
 		Name: "astray", Code: ocf.ErrGeneric,
-		Text: "this standby waits for timeline %d, but the primary's timeline %d does not descend from it: PostgreSQL must be restarted, in %s",
-		Help: "nothing to do: Pacemaker stops and starts the instance; crm_resource --cleanup -r RESOURCE --node NODE clears the failed monitor",
+		Text: "this standby waits for timeline %d, but the primary's timeline %d does not descend from it: " +
+			"PostgreSQL must be restarted, in %s",
+		Help: "nothing to do: Pacemaker stops and starts the instance; crm_resource --cleanup -r RESOURCE --node " +
+			"NODE clears the failed monitor",
 	})
 	PartialRecord = register(ocf.Reason{
 		Name: "half-segment", Code: ocf.ErrGeneric,
-		Text: "this standby waits for the end of a WAL record that the primary's timeline %d does not have: PostgreSQL must be restarted, in %s",
-		Help: "nothing to do: Pacemaker stops and starts the instance; crm_resource --cleanup -r RESOURCE --node NODE clears the failed monitor",
+		Text: "this standby waits for the end of a WAL record that the primary's timeline %d does not have: " +
+			"PostgreSQL must be restarted, in %s",
+		Help: "nothing to do: Pacemaker stops and starts the instance; crm_resource --cleanup -r RESOURCE --node " +
+			"NODE clears the failed monitor",
 	})
 	SwitchoverCancelled = register(ocf.Reason{
 		Name: "switchover-cancelled", Code: ocf.ErrGeneric,
 		Text: "switchover cancelled: this node has WAL up to %s, the old primary %s wrote up to %s",
-		Help: "nothing was lost: the old primary is promoted again; before you try again, find out why this node does not receive WAL; then crm_resource --cleanup -r RESOURCE --node NODE",
+		Help: "nothing was lost: the old primary is promoted again; before you try again, find out why this node " +
+			"does not receive WAL; then crm_resource --cleanup -r RESOURCE --node NODE",
 	})
 	SwitchoverUnproved = register(ocf.Reason{
 		Name: "switchover-unproved", Code: ocf.ErrGeneric,
-		Text: "switchover cancelled: the old primary %s did not say where its WAL ends within %s, and nothing proves that the WAL of this node, up to %s, is complete",
+		Text: "switchover cancelled: the old primary %s did not say where its WAL ends within %s, and nothing proves " +
+			"that the WAL of this node, up to %s, is complete",
 		Help: "read the log of the old primary's demotion, and check pacemaker-attrd on both nodes",
 	})
 	SwitchoverOrFenced = register(ocf.Reason{
 		Name: "switchover-or-fenced", Code: ocf.ErrGeneric,
-		Text: "switchover cancelled: the old primary %s did not say where its WAL ends, and may have been fenced: found no note of the notification in %s, expected one",
+		Text: "switchover cancelled: the old primary %s did not say where its WAL ends, and may have been fenced: " +
+			"found no note of the notification in %s, expected one",
 		Help: "if it is lost, an election follows automatically. See with df whether that directory has free space",
 	})
 	RecordNotWritten = register(ocf.Reason{
@@ -497,8 +531,10 @@ var (
 	})
 	SyncNames = register(ocf.Reason{
 		Name: "synchronous-standby-names", Code: ocf.ErrGeneric,
-		Text: "not promoted: synchronous_standby_names of %s is not understood: a later election would not know whose vote it needs",
-		Help: "write the setting in a simpler form on every node and reload; or crm_resource -r RESOURCE -p sync_guard -v false, and back to true as soon as there is a primary",
+		Text: "not promoted: synchronous_standby_names of %s is not understood: a later election would not know " +
+			"whose vote it needs",
+		Help: "write the setting in a simpler form on every node and reload; or crm_resource -r RESOURCE -p " +
+			"sync_guard -v false, and back to true as soon as there is a primary",
 	})
 	Delayed = register(ocf.Reason{
 		Name: "delayed", Code: ocf.ErrGeneric,

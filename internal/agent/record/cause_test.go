@@ -22,8 +22,9 @@ import (
 
 // The cause is found before the demotion, and ends up in the new primary's record.
 func TestCauseOfAPromotion(t *testing.T) {
-	const constraint = `<cib><configuration><resources><clone id="pgsqld-clone"><primitive id="pgsqld" type="pgsqlms"/></clone></resources>` +
-		`<constraints><rsc_location id="cli-prefer-pgsqld-clone" rsc="pgsqld-clone" node="b" score="INFINITY"/></constraints></configuration></cib>`
+	const constraint = `<cib><configuration><resources><clone id="pgsqld-clone"><primitive id="pgsqld" ` +
+		`type="pgsqlms"/></clone></resources><constraints><rsc_location id="cli-prefer-pgsqld-clone" ` +
+		`rsc="pgsqld-clone" node="b" score="INFINITY"/></constraints></configuration></cib>`
 	moved, err := crm.ParseCIB(constraint)
 	require.NoError(t, err)
 	for name, c := range map[string]struct {
@@ -33,15 +34,22 @@ func TestCauseOfAPromotion(t *testing.T) {
 		cause   election.Cause
 		subject string
 	}{
-		"moved":    {election.Switchover, crm.State{}, moved, election.CauseMoved, "cli-prefer-pgsqld-clone"},
-		"switched": {election.Switchover, crm.State{Nodes: []crm.Node{{Name: "a", Online: true}}}, crm.CIB{}, election.CauseSwitched, ""},
-		"lost":     {election.Handover, crm.State{Nodes: []crm.Node{{Name: "a", Unclean: true}}}, moved, election.CauseFenced, ""},
-		"leaving":  {election.Handover, crm.State{Nodes: []crm.Node{{Name: "a", Online: true, Shutdown: true}}}, crm.CIB{}, election.CauseShutdown, ""},
-		"standby":  {election.Handover, crm.State{Nodes: []crm.Node{{Name: "a", Online: true, Standby: true}}}, crm.CIB{}, election.CauseStandby, ""},
-		"failed": {election.Failover, crm.State{Failures: []crm.Failure{{Operation: "pgsqld_monitor_15000", Task: "monitor", Node: "a", At: time.Now()}}},
+		"moved": {election.Switchover, crm.State{}, moved, election.CauseMoved, "cli-prefer-pgsqld-clone"},
+		"switched": {election.Switchover, crm.State{Nodes: []crm.Node{{Name: "a", Online: true}}}, crm.CIB{},
+			election.CauseSwitched, ""},
+		"lost": {election.Handover, crm.State{Nodes: []crm.Node{{Name: "a", Unclean: true}}}, moved,
+			election.CauseFenced, ""},
+		"leaving": {election.Handover, crm.State{Nodes: []crm.Node{{Name: "a", Online: true, Shutdown: true}}},
+			crm.CIB{}, election.CauseShutdown, ""},
+		"standby": {election.Handover, crm.State{Nodes: []crm.Node{{Name: "a", Online: true, Standby: true}}},
+			crm.CIB{}, election.CauseStandby, ""},
+		"failed": {election.Failover, crm.State{
+			Failures: []crm.Failure{{Operation: "pgsqld_monitor_15000", Task: "monitor", Node: "a", At: time.Now()}},
+		},
 			crm.CIB{}, election.CauseFailed, "monitor"},
 	} {
-		a := agenttest.On(t, &agenttest.FakeCluster{ClusterState: c.state, Configuration: c.cib}, beforeDemote("b", "b"))
+		a := agenttest.On(t, &agenttest.FakeCluster{ClusterState: c.state, Configuration: c.cib},
+			beforeDemote("b", "b"))
 		found := a.Cause.CauseOf(t.Context(), election.Transition{Kind: c.kind, OldPrimary: "a", Candidate: "b"})
 		assert.Equal(t, [2]string{string(c.cause), c.subject}, [2]string{string(found.Cause), found.Subject}, name)
 
@@ -53,7 +61,8 @@ func TestCauseOfAPromotion(t *testing.T) {
 			a.Cause.AddTo(&r, at)
 			return r.Past[0]
 		}
-		assert.Equal(t, election.Promotion{Timeline: 2, Time: promoted.Unix(), From: "a", To: "b", Cause: c.cause, Subject: c.subject}, recorded("a", promoted), name)
+		assert.Equal(t, election.Promotion{Timeline: 2, Time: promoted.Unix(), From: "a", To: "b", Cause: c.cause,
+			Subject: c.subject}, recorded("a", promoted), name)
 		assert.Empty(t, recorded("c", promoted).Cause, "the finding is about another primary")
 		assert.Empty(t, recorded("a", promoted.Add(time.Hour)).Cause, "the finding is from another promotion")
 		assert.Equal(t, election.CauseNoPrimary, recorded("", promoted).Cause)
@@ -63,13 +72,15 @@ func TestCauseOfAPromotion(t *testing.T) {
 // What happened to a node before its promotion is not why it loses the role.
 func TestCauseIsFromTheCurrentTenure(t *testing.T) {
 	ago := func(d time.Duration) time.Time { return time.Now().Add(-d) }
-	recorded := fmt.Sprintf("serial=3 timeline=3 node=a from=2@0/20,1@0/10 sync=a:0 past=3:%d:b:a:moved:%%:0+", ago(5*time.Minute).Unix())
+	recorded := fmt.Sprintf("serial=3 timeline=3 node=a from=2@0/20,1@0/10 sync=a:0 past=3:%d:b:a:moved:%%:0+",
+		ago(5*time.Minute).Unix())
 	const withoutPast = "serial=3 timeline=3 node=a from=2@0/20,1@0/10 sync=a:0"
 	fenced := func(d time.Duration) []crm.Fencing {
 		return []crm.Fencing{{Action: "reboot", Target: "a", Status: "success", Completed: ago(d)}}
 	}
 	failed := func(d time.Duration, code ocf.ExitCode) []crm.Failure {
-		return []crm.Failure{{Operation: "pgsqld_monitor_15000", Task: "monitor", Node: "a", At: ago(d), Code: int(code)}}
+		return []crm.Failure{{Operation: "pgsqld_monitor_15000", Task: "monitor", Node: "a", At: ago(d),
+			Code: int(code)}}
 	}
 	leaving, gone := []crm.Node{{Name: "a", Online: true, Shutdown: true}}, []crm.Node{{Name: "a"}}
 	for name, c := range map[string]struct {
@@ -77,20 +88,31 @@ func TestCauseIsFromTheCurrentTenure(t *testing.T) {
 		state  crm.State
 		want   election.Cause
 	}{
-		"fenced before, and gone cleanly":     {recorded, crm.State{Nodes: gone, Fencings: fenced(10 * time.Minute)}, election.CauseShutdown},
-		"fenced before, by the first release": {withoutPast, crm.State{Nodes: leaving, Fencings: fenced(10 * time.Minute)}, election.CauseShutdown},
-		"fenced now":                          {recorded, crm.State{Nodes: gone, Fencings: fenced(time.Second)}, election.CauseFenced},
-		"failed before":                       {recorded, crm.State{Nodes: leaving, Failures: failed(10*time.Minute, ocf.ErrGeneric)}, election.CauseShutdown},
-		"failed now":                          {recorded, crm.State{Nodes: leaving, Failures: failed(time.Second, ocf.ErrGeneric)}, election.CauseFailed},
-		"degraded":                            {recorded, crm.State{Nodes: leaving, Failures: failed(time.Second, ocf.DegradedPromoted)}, election.CauseShutdown},
+		"fenced before, and gone cleanly": {recorded, crm.State{Nodes: gone, Fencings: fenced(10 * time.Minute)},
+			election.CauseShutdown},
+		"fenced before, by the first release": {withoutPast,
+			crm.State{Nodes: leaving, Fencings: fenced(10 * time.Minute)}, election.CauseShutdown},
+		"fenced now": {recorded, crm.State{Nodes: gone, Fencings: fenced(time.Second)},
+			election.CauseFenced},
+		"failed before": {recorded,
+			crm.State{Nodes: leaving, Failures: failed(10*time.Minute, ocf.ErrGeneric)}, election.CauseShutdown},
+		"failed now": {recorded,
+			crm.State{Nodes: leaving, Failures: failed(time.Second, ocf.ErrGeneric)}, election.CauseFailed},
+		"degraded": {recorded,
+			crm.State{Nodes: leaving, Failures: failed(time.Second, ocf.DegradedPromoted)}, election.CauseShutdown},
 	} {
-		a := agenttest.On(t, &agenttest.FakeCluster{ClusterState: c.state, Record: c.record}, ocf.Request{Instance: "pgsqld"})
-		assert.Equal(t, c.want, a.Cause.CauseOf(t.Context(), election.Transition{Kind: election.Handover, OldPrimary: "a", Candidate: "b"}).Cause, name)
+		a := agenttest.On(t, &agenttest.FakeCluster{ClusterState: c.state, Record: c.record}, ocf.Request{
+			Instance: "pgsqld",
+		})
+		assert.Equal(t, c.want, a.Cause.CauseOf(t.Context(),
+			election.Transition{Kind: election.Handover, OldPrimary: "a", Candidate: "b"}).Cause, name)
 	}
 
 	a, _ := agenttest.New(nil)
 	a.UseRunDir(t.TempDir())
-	require.NoError(t, a.Cause.File().Replace(record.Finding{From: "a", FoundAt: ago(10 * time.Minute), Cause: election.CauseFenced}))
+	require.NoError(t, a.Cause.File().Replace(record.Finding{
+		From: "a", FoundAt: ago(10 * time.Minute), Cause: election.CauseFenced,
+	}))
 	before, err := election.ParseRecord(recorded)
 	require.NoError(t, err)
 	assert.Empty(t, a.Cause.OldPrimary(election.Transition{}, &before), "the finding is from the previous tenure")
@@ -107,7 +129,8 @@ func TestScoresAreJournaled(t *testing.T) {
 		cause        bool
 	}{{"a", "a", false}, {"b", "a", true}, {"c", "a", true}, {"b", "", false}} {
 		req := ocf.ParseRequest([]string{string(background.FindCause)}, []string{
-			"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=" + c.node, "OCF_RESKEY_CRM_meta_notify_type=pre",
+			"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=" + c.node,
+			"OCF_RESKEY_CRM_meta_notify_type=pre",
 			"OCF_RESKEY_CRM_meta_notify_operation=demote", "OCF_RESKEY_CRM_meta_notify_promoted_uname=a",
 			"OCF_RESKEY_CRM_meta_notify_unpromoted_uname=b c", "OCF_RESKEY_CRM_meta_notify_promote_uname=b",
 			"OCF_RESKEY_CRM_meta_notify_demote_uname=" + c.demote,
@@ -131,17 +154,21 @@ func TestOldPrimaryOfALateFencing(t *testing.T) {
 	lost := record.Finding{From: "a", FoundAt: time.Now(), Cause: election.CauseFenced}
 	require.NoError(t, a.Cause.File().Replace(lost))
 	assert.Equal(t, "a", a.Cause.OldPrimary(election.Transition{}, &election.Record{Node: "a"}))
-	assert.Equal(t, "a", a.Cause.OldPrimary(election.Transition{OldPrimary: "c"}, &election.Record{Node: "a"}), "c was refused")
+	assert.Equal(t, "a", a.Cause.OldPrimary(election.Transition{OldPrimary: "c"}, &election.Record{Node: "a"}),
+		"c was refused")
 	begunByC := &election.Record{Node: "a", Next: []election.Attempt{{Rule: election.Rule{Primary: "c"}}}}
 	assert.Equal(t, "c", a.Cause.OldPrimary(election.Transition{OldPrimary: "c"}, begunByC))
 	assert.Equal(t, "b", a.Cause.OldPrimary(election.Transition{OldPrimary: "b"}, &election.Record{Node: "a"}))
-	assert.Empty(t, a.Cause.OldPrimary(election.Transition{}, &election.Record{Node: "b"}), "there was another primary since")
+	assert.Empty(t, a.Cause.OldPrimary(election.Transition{}, &election.Record{Node: "b"}),
+		"there was another primary since")
 	assert.Empty(t, a.Cause.OldPrimary(election.Transition{}, nil))
 	lost.Cause = election.CauseShutdown
 	require.NoError(t, a.Cause.File().Replace(lost))
 	assert.Empty(t, a.Cause.OldPrimary(election.Transition{}, &election.Record{Node: "a"}), "the cluster was down")
 	for why, want := range map[election.Cause]string{election.CauseMoved: "b", election.CauseRecovered: ""} {
-		require.NoError(t, a.Cause.File().Replace(record.Finding{From: "b", FoundAt: time.Now(), Cause: why, HasSuccessor: true}))
+		require.NoError(t, a.Cause.File().Replace(record.Finding{
+			From: "b", FoundAt: time.Now(), Cause: why, HasSuccessor: true,
+		}))
 		assert.Equal(t, want, a.Cause.OldPrimary(election.Transition{}, &election.Record{Node: "b"}), why)
 	}
 }
@@ -152,15 +179,21 @@ func TestOldPrimaryOfAFailedDemotion(t *testing.T) {
 		a, _ := agenttest.New(nil)
 		a.UseRunDir(t.TempDir())
 		require.NoError(t, a.Cause.File().Replace(record.Finding{From: "a", FoundAt: time.Now(), Cause: why}))
-		r := election.Record{Past: []election.Promotion{{From: a.Cause.OldPrimary(election.Transition{}, &election.Record{Node: "a"}), To: "b"}}}
+		r := election.Record{
+			Past: []election.Promotion{
+				{From: a.Cause.OldPrimary(election.Transition{}, &election.Record{Node: "a"}), To: "b"},
+			},
+		}
 		a.Cause.AddTo(&r, time.Now())
 		assert.Equal(t, "a", r.Past[0].From)
 		assert.Equal(t, why, r.Past[0].Cause)
-		assert.Empty(t, a.Cause.OldPrimary(election.Transition{}, &election.Record{Node: "c"}), "there was another primary since")
+		assert.Empty(t, a.Cause.OldPrimary(election.Transition{}, &election.Record{Node: "c"}),
+			"there was another primary since")
 	}
 }
 
-// Pacemaker's first candidate is not promoted. The transition that promotes c names no old primary, and c's record has it all the same.
+// Pacemaker's first candidate is not promoted. The transition that promotes c names no old primary, and c's record has
+// it all the same.
 func TestCauseOfASecondCandidate(t *testing.T) {
 	online := []crm.Node{{Name: "a", Online: true}}
 	failure := []crm.Failure{{Operation: "pgsqld_monitor_15000", Task: "monitor", Node: "a", At: time.Now()}}
@@ -169,17 +202,21 @@ func TestCauseOfASecondCandidate(t *testing.T) {
 		state crm.State
 		want  string
 	}{
-		"fenced":                    {"b", crm.State{Nodes: []crm.Node{{Name: "a", Unclean: true}}}, "a was fenced"},
-		"failed":                    {"b", crm.State{Nodes: online, Failures: failure}, "monitor of a failed"},
-		"failed recovery":           {"a", crm.State{Nodes: online, Failures: failure}, "monitor of a failed"},
-		"reboot":                    {"b", crm.State{Nodes: []crm.Node{{Name: "a", Online: true, Shutdown: true}}}, "a was shut down"},
-		"all nodes in standby mode": {"", crm.State{Nodes: []crm.Node{{Name: "a", Online: true, Standby: true}}}, "there was no primary"},
+		"fenced":          {"b", crm.State{Nodes: []crm.Node{{Name: "a", Unclean: true}}}, "a was fenced"},
+		"failed":          {"b", crm.State{Nodes: online, Failures: failure}, "monitor of a failed"},
+		"failed recovery": {"a", crm.State{Nodes: online, Failures: failure}, "monitor of a failed"},
+		"reboot": {"b", crm.State{Nodes: []crm.Node{{Name: "a", Online: true, Shutdown: true}}},
+			"a was shut down"},
+		"all nodes in standby mode": {"", crm.State{Nodes: []crm.Node{{Name: "a", Online: true, Standby: true}}},
+			"there was no primary"},
 	} {
 		a := agenttest.On(t, &agenttest.FakeCluster{ClusterState: c.state}, beforeDemote("c", c.first))
 		_, err := a.Cause.Find(t.Context())
 		require.NoError(t, err, name)
 
-		from := a.Cause.OldPrimary(election.Transition{Kind: election.Failover, Candidate: "c"}, &election.Record{Node: "a"})
+		from := a.Cause.OldPrimary(election.Transition{Kind: election.Failover, Candidate: "c"}, &election.Record{
+			Node: "a",
+		})
 		r := election.Record{Past: []election.Promotion{{From: from, To: "c"}}}
 		a.Cause.AddTo(&r, time.Now())
 		assert.Equal(t, c.want, history.CauseText(r.Past[0].Cause, r.Past[0].Subject, r.Past[0].From), name)

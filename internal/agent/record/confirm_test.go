@@ -53,7 +53,9 @@ func TestOnlyTheFirstElectionMakesAVoterUnbroken(t *testing.T) {
 	} {
 		a, _, _ := agenttest.MonitoredWith(t, "b", countedRecord, map[string]string{})
 		a.Conf.Sync = c.sync
-		_, err := a.Records.Store(t.Context(), func(election.Stored) election.Stored { return election.Stored{LastSerial: c.lastSerial} })
+		_, err := a.Records.Store(t.Context(), func(election.Stored) election.Stored {
+			return election.Stored{LastSerial: c.lastSerial}
+		})
 		require.NoError(t, err)
 		_, err = a.Records.StoreVote(t.Context(), nil, c.candidates...)
 		require.NoError(t, err)
@@ -63,7 +65,8 @@ func TestOnlyTheFirstElectionMakesAVoterUnbroken(t *testing.T) {
 	}
 }
 
-// c may fail to start, as with data that a repair has left half replaced. A vote for it would have each election wait for it.
+// c may fail to start, as with data that a repair has left half replaced. A vote for it would have each election wait
+// for it.
 func TestAPrimaryThatHandsOverDoesNotVoteForANodeThatIsOnlyToBeStarted(t *testing.T) {
 	for name, c := range map[string]struct {
 		lists ocf.Notification
@@ -73,7 +76,8 @@ func TestAPrimaryThatHandsOverDoesNotVoteForANodeThatIsOnlyToBeStarted(t *testin
 		"started and promoted": {ocf.Notification{Promote: []string{"c"}, Stop: []string{"a"}}, []string{"c"}},
 		"restarted":            {ocf.Notification{Unpromoted: []string{"c"}, Stop: []string{"a", "c"}}, []string{"c"}},
 	} {
-		a, _, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node=a revision=1 sync=a:1:b", map[string]string{})
+		a, _, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node=a revision=1 sync=a:1:b",
+			map[string]string{})
 		a.Req.Notify = c.lists
 		a.Req.Notify.Promoted, a.Req.Notify.Demote, a.Req.Notify.Start = []string{"a"}, []string{"a"}, []string{"c"}
 		require.NoError(t, a.Records.ConsentToMove(t.Context()))
@@ -86,7 +90,8 @@ func TestAVoteDoesNotStoreTheNodesOwnProposalToGoOnAlone(t *testing.T) {
 	proposed, err := election.ParseRecord("serial=5 timeline=1 node=a revision=2 sync=a:1:a majority=3")
 	require.NoError(t, err)
 	for node, want := range map[string]uint64{"a": 1, "b": 2} {
-		a, _, _ := agenttest.MonitoredWith(t, node, "serial=5 timeline=1 node=a revision=1 sync=a:1:b,c majority=3", map[string]string{})
+		a, _, _ := agenttest.MonitoredWith(t, node, "serial=5 timeline=1 node=a revision=1 sync=a:1:b,c majority=3",
+			map[string]string{})
 		stored, err := a.Records.StoreVote(t.Context(), &proposed, "a")
 		require.NoError(t, err)
 		k := stored.StoredSummary
@@ -96,7 +101,8 @@ func TestAVoteDoesNotStoreTheNodesOwnProposalToGoOnAlone(t *testing.T) {
 
 // The standby a streams from the new primary b, whose first monitor has not recorded timeline 2 yet.
 func TestARecordOfAnEarlierTimelineIsReadAgain(t *testing.T) {
-	a, _, begun := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node=c sync=c:1:a,b next=b:1:a,c:1@0/100", map[string]string{})
+	a, _, begun := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node=c sync=c:1:a,b next=b:1:a,c:1@0/100",
+		map[string]string{})
 	_, err := a.Records.ConfirmWithPrimary(t.Context(), &begun, 2)
 	require.NoError(t, err)
 	require.True(t, a.Records.IsConfirmed(2), "the primary has nothing to confirm until the record changes")

@@ -62,8 +62,10 @@ func TestAStartFindsReplacedData(t *testing.T) {
 		"the same data":     {"7", func(*agenttest.Agent, *data) {}, 500},
 		"an empty instance": {"8", func(*agenttest.Agent, *data) {}, election.FlushedLSNUnknown},
 		"a backup":          {"7", func(_ *agenttest.Agent, d *data) { d.isBackup = true }, election.FlushedLSNUnknown},
-		"rewound":           {"7", func(_ *agenttest.Agent, d *data) { d.isBackup, d.rewound, d.end = true, true, 400 }, 0},
-		"a snapshot":        {"7", func(_ *agenttest.Agent, d *data) { d.end = 499 }, election.FlushedLSNUnknown},
+		"rewound": {"7", func(_ *agenttest.Agent, d *data) {
+			d.isBackup, d.rewound, d.end = true, true, 400
+		}, 0},
+		"a snapshot": {"7", func(_ *agenttest.Agent, d *data) { d.end = 499 }, election.FlushedLSNUnknown},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a, _, d := standbyOfSystem7(t)
@@ -80,7 +82,9 @@ func TestAStartFindsReplacedData(t *testing.T) {
 func TestAMissingRecordFileCountsIfTheRecordNamesItsSystem(t *testing.T) {
 	for label, want := range map[string]wal.LSN{" system=7": election.FlushedLSNUnknown, "": 0} {
 		for name, first := range map[string]func(*agenttest.Agent){
-			"a start":          func(a *agenttest.Agent) { a.Records.CheckData(t.Context(), datadir.ControlData{SystemIdentifier: "7"}) },
+			"a start": func(a *agenttest.Agent) {
+				a.Records.CheckData(t.Context(), datadir.ControlData{SystemIdentifier: "7"})
+			},
 			"a running server": func(*agenttest.Agent) {},
 		} {
 			a, c, _ := standbyOfSystem7(t)

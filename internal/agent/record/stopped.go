@@ -17,8 +17,8 @@ import (
 // releaseShare is the share of a stop's time for what the primary has to know of it.
 const releaseShare = 0.2
 
-// MarkOutdated withdraws the claim that this node's record is current, because its instance is down. The primary then no
-// longer needs the node's confirmation, except for the majority. For the majority, the node publishes what it has
+// MarkOutdated withdraws the claim that this node's record is current, because its instance is down. The primary then
+// no longer needs the node's confirmation, except for the majority. For the majority, the node publishes what it has
 // stored.
 //
 // Example: n3 is stopped, and misses that n2 replaces n1. If n3 still claimed a current record after its start, an

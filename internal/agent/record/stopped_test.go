@@ -16,7 +16,9 @@ const countedRecord = "serial=5 timeline=1 node=a revision=2 sync=a:1:b,c majori
 // counting returns the agent of b, a standby that counts for the majority.
 func counting(t *testing.T) (*agenttest.Agent, *agenttest.FakeCluster) {
 	a, cluster, r := agenttest.MonitoredWith(t, "b", countedRecord, map[string]string{})
-	_, err := a.Records.Store(t.Context(), func(s election.Stored) election.Stored { return s.AfterSeeing(r).Confirmed() })
+	_, err := a.Records.Store(t.Context(), func(s election.Stored) election.Stored {
+		return s.AfterSeeing(r).Confirmed()
+	})
 	require.NoError(t, err)
 	return a, cluster
 }
@@ -61,7 +63,8 @@ func TestAFailedCandidateCountsOnWhileThePrimaryIsFenced(t *testing.T) {
 		cluster.ClusterState = agenttest.ThreeNodes(func(s *crm.State) {
 			s.Failures = []crm.Failure{{Operation: "pgsqld_monitor_2000", Task: "monitor", Node: "b"}}
 		})
-		agenttest.NextAction(a, "stop", "master_uname=a", "demote_uname=a", "stop_uname=a b", "start_uname=b", "promote_uname="+candidate)
+		agenttest.NextAction(a, "stop", "master_uname=a", "demote_uname=a", "stop_uname=a b", "start_uname=b",
+			"promote_uname="+candidate)
 		a.Records.ReleaseIfNeeded(t.Context())
 		assert.Equal(t, counts, a.Records.Stored().InMajority, candidate)
 	}

@@ -40,7 +40,8 @@ func TestReconcileWritesAnUnwrittenPromotion(t *testing.T) {
 		mode   string
 		quorum bool
 		raised int
-	}{"a fixed list": {"", true, 0}, "a managed list": {metadata.SyncStrict, true, 1}, "in a minority": {metadata.SyncStrict, false, 0}} {
+	}{"a fixed list": {"", true, 0}, "a managed list": {metadata.SyncStrict, true, 1},
+		"in a minority": {metadata.SyncStrict, false, 0}} {
 		t.Run(name, func(t *testing.T) {
 			a, cluster, next := agenttest.BeforePromotion(t)
 			cluster.ClusterState.Quorum = c.quorum

@@ -12,8 +12,8 @@ import (
 // checkInterval is how often a monitor checks what the next start would change. Each check costs a connection.
 const checkInterval = 10 * time.Second
 
-// Monitor publishes what a restart of the instance would change, and on the primary acts on a request for one. If nothing would
-// change, as after every start, it runs no program.
+// Monitor publishes what a restart of the instance would change, and on the primary acts on a request for one. If
+// nothing would change, as after every start, it runs no program.
 func (p *Planner) Monitor(ctx context.Context) {
 	checked := func(m *State) *time.Time { return &m.NextStartChecked }
 	if !p.Req.Recurring() || !p.State.Due(p.Host, checkInterval, checked) {

@@ -27,7 +27,8 @@ func TestRealAnUpgradeIsAskedOnceForItsVersion(t *testing.T) {
 	a.UseInstance()
 	for n, version := range []string{"15.97", "15.98"} {
 		upgraded := filepath.Join(dir, "new")
-		require.NoError(t, os.WriteFile(upgraded, []byte("#!/bin/sh\necho run >>"+dir+"/runs\necho 'postgres (PostgreSQL) "+version+"'\n"), 0o755))
+		require.NoError(t, os.WriteFile(upgraded,
+			[]byte("#!/bin/sh\necho run >>"+dir+"/runs\necho 'postgres (PostgreSQL) "+version+"'\n"), 0o755))
 		require.NoError(t, os.Rename(upgraded, filepath.Join(dir, "postgres")))
 		for range 3 {
 			next, err := a.Restarts.NextStart(t.Context())
@@ -41,10 +42,11 @@ func TestRealAnUpgradeIsAskedOnceForItsVersion(t *testing.T) {
 	}
 }
 
-// The next start is predicted for each of the five settings that a standby needs as high as its primary, wherever the new value
-// comes from.
+// The next start is predicted for each of the five settings that a standby needs as high as its primary, wherever the
+// new value comes from.
 func TestRealChangedSettingsAreKnownBeforeTheRestart(t *testing.T) {
-	a := agenttest.RealAgent(t, "max_connections = 110\nmax_worker_processes = 9\nmax_wal_senders = 11\nmax_prepared_transactions = 5\nmax_locks_per_transaction = 140\n")
+	a := agenttest.RealAgent(t, "max_connections = 110\nmax_worker_processes = 9\nmax_wal_senders = "+
+		"11\nmax_prepared_transactions = 5\nmax_locks_per_transaction = 140\n")
 	next := func() map[string]int {
 		t.Helper()
 		a.SQL(t, "SELECT pg_reload_conf()")
@@ -56,15 +58,19 @@ func TestRealChangedSettingsAreKnownBeforeTheRestart(t *testing.T) {
 		}, time.Minute, timing.PollInterval)
 		return found
 	}
-	a.Configure(t, "max_connections = 50\nmax_worker_processes = 4\nmax_wal_senders = 5\nmax_prepared_transactions = 2\nmax_locks_per_transaction = 32\n")
+	a.Configure(t, "max_connections = 50\nmax_worker_processes = 4\nmax_wal_senders = 5\nmax_prepared_transactions = "+
+		"2\nmax_locks_per_transaction = 32\n")
 	require.Equal(t, map[string]int{
-		"max_connections": 50, "max_worker_processes": 4, "max_wal_senders": 5, "max_prepared_transactions": 2, "max_locks_per_transaction": 32,
+		"max_connections": 50, "max_worker_processes": 4, "max_wal_senders": 5, "max_prepared_transactions": 2,
+		"max_locks_per_transaction": 32,
 	}, next())
-	locks, err := strconv.Atoi(a.SQL(t, "SELECT boot_val FROM pg_settings WHERE name = 'max_locks_per_transaction'")) // doubled in 19
+	// doubled in 19
+	locks, err := strconv.Atoi(a.SQL(t, "SELECT boot_val FROM pg_settings WHERE name = 'max_locks_per_transaction'"))
 	require.NoError(t, err)
 	a.SQL(t, "ALTER SYSTEM RESET ALL")
 	a.Configure(t, "")
 	require.Equal(t, map[string]int{ // initdb writes max_connections = 100 into postgresql.conf
-		"max_connections": 100, "max_worker_processes": 8, "max_wal_senders": 10, "max_prepared_transactions": 0, "max_locks_per_transaction": locks,
+		"max_connections": 100, "max_worker_processes": 8, "max_wal_senders": 10, "max_prepared_transactions": 0,
+		"max_locks_per_transaction": locks,
 	}, next())
 }

@@ -14,11 +14,12 @@ import (
 )
 
 var errNotIdlePrimary = errors.New(
-	"the primary is not restarted: Pacemaker does not hold it for a primary in a quorate cluster with nothing under way")
+	"the primary is not restarted: Pacemaker does not hold it for a primary in a quorate cluster with nothing under " +
+		"way")
 
-// RestartPrimary is the body of the background process that restarts the primary in place. It takes the watcher's place, so that
-// every action waits until the server is back. An action that stops the server ends this process first, see
-// claim.Claim.TakeOver.
+// RestartPrimary is the body of the background process that restarts the primary in place. It takes the watcher's
+// place, so that every action waits until the server is back. An action that stops the server ends this process first,
+// see claim.Claim.TakeOver.
 func (p *Planner) RestartPrimary(ctx context.Context) (ocf.ExitCode, error) {
 	// Earlier claims are removed before Pacemaker is asked: an action that begins later makes its own, which stays.
 	lock, err := p.Claim.ReplaceWatcher(ctx)
@@ -54,8 +55,9 @@ func (p *Planner) RestartPrimary(ctx context.Context) (ocf.ExitCode, error) {
 	return ocf.Success, nil
 }
 
-// fallbackAdvice returns how to start the instance as a standby if it does not come back as the primary. Pacemaker will try
-// that, and PostgreSQL refuses it with lower settings than the primary had. The result is empty if no setting is lowered.
+// fallbackAdvice returns how to start the instance as a standby if it does not come back as the primary. Pacemaker will
+// try that, and PostgreSQL refuses it with lower settings than the primary had. The result is empty if no setting is
+// lowered.
 func (p *Planner) fallbackAdvice(ctx context.Context) string {
 	next, err := p.DB.NextSizes(ctx)
 	if err != nil {

@@ -28,14 +28,16 @@ func (c actingCluster) State(ctx context.Context) (crm.State, error) {
 	return c.FakeCluster.State(ctx)
 }
 
-// The primary is restarted as a primary, and a hanging archive_command delays that by seconds only. It is not restarted once
-// Pacemaker has begun to stop or demote it.
+// The primary is restarted as a primary, and a hanging archive_command delays that by seconds only. It is not restarted
+// once Pacemaker has begun to stop or demote it.
 func TestRealPrimaryIsRestartedOnRequest(t *testing.T) {
 	a := agenttest.RealAgent(t, "archive_mode = on\narchive_command = 'sleep 1000'\n")
 	a.Promoted(t)
 	a.SQL(t, "select pg_switch_wal()")
 	cluster := a.Cluster.(*agenttest.FakeCluster)
-	cluster.ClusterState = crm.State{Quorum: true, Instances: []crm.Instance{{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted, Managed: true}}}
+	cluster.ClusterState = crm.State{
+		Quorum: true, Instances: []crm.Instance{{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted, Managed: true}},
+	}
 	started := func() string { return a.SQL(t, "select pg_postmaster_start_time()") }
 	before := started()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
@@ -59,12 +61,15 @@ func TestRealPrimaryIsRestartedOnRequest(t *testing.T) {
 	require.Equal(t, claim.Unclaimed, a.Claim.State())
 }
 
-// A primary that does not come back with smaller settings does not start as a standby either. Its node's status says what it needs.
+// A primary that does not come back with smaller settings does not start as a standby either. Its node's status says
+// what it needs.
 func TestRealAFailedRestartShowsWhatToDo(t *testing.T) {
 	a := agenttest.RealAgent(t, "max_connections = 110\n")
 	a.Promoted(t)
 	cluster := a.Cluster.(*agenttest.FakeCluster)
-	cluster.ClusterState = crm.State{Quorum: true, Instances: []crm.Instance{{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted, Managed: true}}}
+	cluster.ClusterState = crm.State{
+		Quorum: true, Instances: []crm.Instance{{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted, Managed: true}},
+	}
 	restart := func(connections string) error {
 		a.Configure(t, "max_connections = "+connections+"\n")
 		a.SQL(t, "SELECT pg_reload_conf()")
@@ -82,7 +87,8 @@ func TestRealAFailedRestartShowsWhatToDo(t *testing.T) {
 	require.Empty(t, cluster.Status["b"])
 
 	require.Error(t, restart("2"), "fewer than are reserved for superusers")
-	require.Contains(t, cluster.Status["b"], "; to do: if it stays down, set max_connections=50 there, then crm_resource --cleanup -r pgsqld")
+	require.Contains(t, cluster.Status["b"],
+		"; to do: if it stays down, set max_connections=50 there, then crm_resource --cleanup -r pgsqld")
 	require.Equal(t, cluster.Status["b"], agenttest.ReadState(a.StateFile()).StatusText, "a later monitor clears it")
 	a.Configure(t, "max_connections = 40\n")
 	require.Error(t, a.Server.StartStandby(t.Context()))

@@ -39,8 +39,8 @@ func (p *Planner) restartIfRequested(ctx context.Context) error {
 	return p.Launcher.Start(ctx, background.RestartPrimary)
 }
 
-// isValidRequest reports whether a request is for the server that began at started, and has not expired. A request has the form
-// <server's start in microseconds>@<time of the request in seconds>.
+// isValidRequest reports whether a request is for the server that began at started, and has not expired. A request has
+// the form <server's start in microseconds>@<time of the request in seconds>.
 func isValidRequest(request string, started, now time.Time) bool {
 	startTime, at, _ := strings.Cut(request, "@")
 	seconds, err := strconv.ParseInt(at, 10, 64)

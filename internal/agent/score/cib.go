@@ -8,9 +8,9 @@ import (
 	"pgsqlms/internal/election"
 )
 
-// A node that was frozen for some seconds takes the others for lost, and may delete their attributes from the CIB when it is
-// back (seen on Pacemaker 2.1.5). attrd still has the scores and believes that they are written. Pacemaker then demotes the
-// primary, and promotes nobody.
+// A node that was frozen for some seconds takes the others for lost, and may delete their attributes from the CIB when
+// it is back (seen on Pacemaker 2.1.5). attrd still has the scores and believes that they are written. Pacemaker then
+// demotes the primary, and promotes nobody.
 
 // RewriteLost makes attrd write its attributes again if the CIB, from which Pacemaker chooses, lacks any of the scores.
 func (k *Keeper) RewriteLost(ctx context.Context, scores map[string]int) {
@@ -23,7 +23,8 @@ func (k *Keeper) RewriteLost(ctx context.Context, scores map[string]int) {
 		if stored, found := cib.Score(node, k.Req.Instance); found && stored == score {
 			continue
 		}
-		k.Log.Infof("the promotion score of %s is not in the CIB: the attribute manager is told to write it again", node)
+		k.Log.Infof("the promotion score of %s is not in the CIB: the attribute manager is told to write it again",
+			node)
 		if err := k.CRM.RefreshAttributes(ctx); err != nil {
 			k.Log.Infof("the attribute manager cannot be told: %v", err)
 		}
@@ -31,8 +32,8 @@ func (k *Keeper) RewriteLost(ctx context.Context, scores map[string]int) {
 	}
 }
 
-// KeepRole restores the score of a primary that is about to be demoted without a successor, if the CIB has lost it. Pacemaker
-// then aborts the transition before the demotion.
+// KeepRole restores the score of a primary that is about to be demoted without a successor, if the CIB has lost it.
+// Pacemaker then aborts the transition before the demotion.
 func (k *Keeper) KeepRole(ctx context.Context) error {
 	n, self := k.Req.Notify, k.Req.Node()
 	if len(n.Promote) > 0 || !slices.Contains(n.Demote, self) || slices.Contains(n.Stop, self) {
@@ -46,7 +47,8 @@ func (k *Keeper) KeepRole(ctx context.Context) error {
 	if scores, err := k.Read(wait, []string{self}); scores[self] != election.ScorePrimary {
 		return err
 	}
-	k.Log.Infof("the promotion score of this primary is not in the CIB: the attribute manager is told to write it again")
+	k.Log.Infof(
+		"the promotion score of this primary is not in the CIB: the attribute manager is told to write it again")
 	if err := k.CRM.RefreshAttributes(wait); err != nil {
 		return err
 	}

@@ -12,9 +12,9 @@ import (
 
 // Nominate gives a node its first score. scores is the result of Read.
 //
-// A node that nominates itself again first takes its score back, and reports that: after a failed promotion Pacemaker restarts
-// the instance, promotes nobody, and computes a new transition only when something changes. Other nodes must not do so, since
-// each change aborts the transition; the nominee itself is not monitored while it is being promoted.
+// A node that nominates itself again first takes its score back, and reports that: after a failed promotion Pacemaker
+// restarts the instance, promotes nobody, and computes a new transition only when something changes. Other nodes must
+// not do so, since each change aborts the transition; the nominee itself is not monitored while it is being promoted.
 func (k *Keeper) Nominate(ctx context.Context, node, self string, scores map[string]int) (renewed bool, err error) {
 	if node == self {
 		if renewed, err = k.apply(ctx, node, NominationIgnored, currentOf(scores, node)); err != nil {
@@ -25,9 +25,9 @@ func (k *Keeper) Nominate(ctx context.Context, node, self string, scores map[str
 	return renewed, err
 }
 
-// SuspendAll makes all nodes unpromotable until a start or a monitor finds the awaited votes. Otherwise Pacemaker would repeat a
-// promotion that can only be refused. It covers all members, because a stopped instance has a score, too, and would pass for a
-// candidate. This node stays banned until it streams or is nominated.
+// SuspendAll makes all nodes unpromotable until a start or a monitor finds the awaited votes. Otherwise Pacemaker would
+// repeat a promotion that can only be refused. It covers all members, because a stopped instance has a score, too, and
+// would pass for a candidate. This node stays banned until it streams or is nominated.
 //
 // The repeated promotions would reach migration-threshold. The one failed promotion remains, and shows which node the
 // cluster waits for.
@@ -35,8 +35,8 @@ func (k *Keeper) SuspendAll(ctx context.Context, self string) error {
 	return k.suspendAllBut(ctx, self, nil)
 }
 
-// SuspendSelfAndStopped makes this candidate and the stopped instances unpromotable. Pacemaker chooses among the others, or else the
-// monitors nominate.
+// SuspendSelfAndStopped makes this candidate and the stopped instances unpromotable. Pacemaker chooses among the
+// others, or else the monitors nominate.
 func (k *Keeper) SuspendSelfAndStopped(ctx context.Context, self string) error {
 	return k.suspendAllBut(ctx, self, k.Req.Transition().Voters)
 }
@@ -58,7 +58,8 @@ func (k *Keeper) suspendAllBut(ctx context.Context, self string, spared []string
 	return errors.Join(err, k.applyAll(ctx, events, scores))
 }
 
-// SuspendSelf makes this node unpromotable until it streams or is nominated, so that Pacemaker chooses among the others.
+// SuspendSelf makes this node unpromotable until it streams or is nominated, so that Pacemaker chooses among the
+// others.
 func (k *Keeper) SuspendSelf(ctx context.Context, self string) error {
 	_, err := k.apply(ctx, self, CandidateWaits, unread)
 	return err
@@ -77,7 +78,8 @@ func (k *Keeper) BanSelf(ctx context.Context, self string, refusal *ocf.Error) e
 	return refusal
 }
 
-// PreferWinnerEarly makes Pacemaker prefer the winner before this node's promotion has begun, and waits until the CIB has both scores.
+// PreferWinnerEarly makes Pacemaker prefer the winner before this node's promotion has begun, and waits until the CIB
+// has both scores.
 func (k *Keeper) PreferWinnerEarly(ctx context.Context, winner, self string) error {
 	if err := k.applyAll(ctx, map[string]Event{winner: ElectionWon, self: Outvoted}, nil); err != nil {
 		return err
@@ -85,7 +87,8 @@ func (k *Keeper) PreferWinnerEarly(ctx context.Context, winner, self string) err
 	return errors.Join(k.await(ctx, winner, ElectionWon), k.await(ctx, self, Outvoted))
 }
 
-// PreferWinner makes Pacemaker prefer the winner when this node's promotion is refused. It writes both scores, changed or not.
+// PreferWinner makes Pacemaker prefer the winner when this node's promotion is refused. It writes both scores, changed
+// or not.
 func (k *Keeper) PreferWinner(ctx context.Context, winner, self string) error {
 	scores, err := k.Read(ctx, []string{winner, self})
 	loss := Outvoted
@@ -97,7 +100,8 @@ func (k *Keeper) PreferWinner(ctx context.Context, winner, self string) error {
 	return k.write(ctx, nil, map[string]int{winner: won, self: lost})
 }
 
-// DisqualifySelf makes this node unpromotable, unless it is so already. It works after the action's context has ended, too.
+// DisqualifySelf makes this node unpromotable, unless it is so already. It works after the action's context has ended,
+// too.
 func (k *Keeper) DisqualifySelf(ctx context.Context) {
 	ctx, cancel := k.Req.FinalContext(ctx)
 	defer cancel()

@@ -62,7 +62,8 @@ func For(e Event, current Current) (score int, write bool) {
 	case CandidateRefused:
 		return election.ScoreBanned, true
 	case OutvotedAgain:
-		if current.is(election.ScoreFirstStart) { // it has yielded before, so a location rule, of a move perhaps, chose it
+		if current.is(election.ScoreFirstStart) {
+			// it has yielded before, so a location rule, of a move perhaps, chose it
 			return election.ScoreBanned, true
 		}
 		return election.ScoreFirstStart, true
@@ -80,8 +81,8 @@ func For(e Event, current Current) (score int, write bool) {
 	return 0, false
 }
 
-// Lagged reports whether a score says that the standby may lack WAL: it lagged, was not connected, or has not streamed since
-// its promotion was refused. The scores of an election that waits say nothing of the kind.
+// Lagged reports whether a score says that the standby may lack WAL: it lagged, was not connected, or has not streamed
+// since its promotion was refused. The scores of an election that waits say nothing of the kind.
 func Lagged(score int) bool {
 	return score == election.ScoreNotReady || score == election.ScoreNotConnected || score == election.ScoreBanned
 }

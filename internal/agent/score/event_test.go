@@ -16,7 +16,9 @@ func TestScoreForEveryEvent(t *testing.T) {
 		held, absent         = election.ScoreSuspended, election.ScoreNotConnected
 		banned, waits        = election.ScoreBanned, election.ScoreBannedSuspended
 	)
-	columns := [8]Current{unread, {primary, true}, {best, true}, {first, true}, {0, true}, {held, true}, {absent, true}, {banned, true}}
+	columns := [8]Current{
+		unread, {primary, true}, {best, true}, {first, true}, {0, true}, {held, true}, {absent, true}, {banned, true},
+	}
 	always := func(s int) [8]int { return [8]int{s, s, s, s, s, s, s, s} }
 	rows := map[Event][8]int{
 		Promoted:          always(primary),

@@ -16,13 +16,15 @@ import (
 )
 
 // connectGrace is how long after a promotion a voter keeps its score without being connected. A standby waits
-// wal_retrieve_retry_interval (5 s by default) before it tries the new primary, and if that is lost meanwhile there must be a
-// candidate.
+// wal_retrieve_retry_interval (5 s by default) before it tries the new primary, and if that is lost meanwhile there
+// must be a candidate.
 const connectGrace = 10 * time.Second
 
-// Update computes the scores from the primary's status, and writes those that differ. leftovers reports that an earlier agent
-// may have left attributes to clean up.
-func (k *Keeper) Update(ctx context.Context, self string, status query.Status, h wal.History) (leftovers bool, err error) {
+// Update computes the scores from the primary's status, and writes those that differ. leftovers reports that an earlier
+// agent may have left attributes to clean up.
+func (k *Keeper) Update(
+	ctx context.Context, self string, status query.Status, h wal.History,
+) (leftovers bool, err error) {
 	m := k.Last()
 	newPrimary := m.Verified.IsZero() && !k.Server.PromotedAt().IsZero()
 	err = parallel.Both(
@@ -43,8 +45,8 @@ func (k *Keeper) Update(ctx context.Context, self string, status query.Status, h
 	return leftovers, err
 }
 
-// KeepOwn makes sure that a primary which cannot be queried has its score, without which it would be demoted. The standbys'
-// scores stay as they are: whichever is promoted next has to win an election anyway.
+// KeepOwn makes sure that a primary which cannot be queried has its score, without which it would be demoted. The
+// standbys' scores stay as they are: whichever is promoted next has to win an election anyway.
 func (k *Keeper) KeepOwn(ctx context.Context) {
 	m := k.Last()
 	if !k.Req.RolePromoted() || system.Within(k.Host, m.Verified, timing.VerifyInterval) {
@@ -80,7 +82,8 @@ func (k *Keeper) refreshNodes(ctx context.Context) {
 // refresh reads the cluster's nodes and their scores into m, if the remembered ones may be out of date.
 func (k *Keeper) refresh(ctx context.Context, m *State, status query.Status) (leftovers bool, err error) {
 	ready := readyNames(status)
-	same := slices.Equal(ready, m.Ready) || k.Server.RestartedWithin(timing.NewPrimaryWarmup) // the standbys are about to reconnect
+	// the standbys are about to reconnect
+	same := slices.Equal(ready, m.Ready) || k.Server.RestartedWithin(timing.NewPrimaryWarmup)
 	m.Ready = ready
 	due := k.verifyDue(m.Verified)
 	if !k.Req.Probe() && !due && same {
@@ -101,11 +104,12 @@ func (k *Keeper) refresh(ctx context.Context, m *State, status query.Status) (le
 	return k.Req.Probe() || known != nil && anyJoined(known, m.Nodes), nil
 }
 
-// verifyDue reports whether scores that were read at the given time are to be read again. That happens once early after a
-// promotion, because the CIB may have lost the score of a node that was fenced before it.
+// verifyDue reports whether scores that were read at the given time are to be read again. That happens once early after
+// a promotion, because the CIB may have lost the score of a node that was fenced before it.
 func (k *Keeper) verifyDue(verified time.Time) bool {
 	settled := k.Server.PromotedAt().Add(2 * connectGrace)
-	return !system.Within(k.Host, verified, timing.VerifyInterval) || verified.Before(settled) && k.Host.Now().After(settled)
+	return !system.Within(k.Host, verified, timing.VerifyInterval) ||
+		verified.Before(settled) && k.Host.Now().After(settled)
 }
 
 // anyJoined reports whether now has a node that before lacks.
@@ -124,12 +128,13 @@ func readyNames(status query.Status) []string {
 	return names
 }
 
-// input returns what election.Scores needs to know. After a promotion or a restart, standbys keep their scores while they
-// reconnect.
+// input returns what election.Scores needs to know. After a promotion or a restart, standbys keep their scores while
+// they reconnect.
 func (k *Keeper) input(self string, status query.Status, m State, h wal.History) election.ScoreInput {
 	s := election.ScoreInput{
 		Primary: self, Current: status.Current.LSN, MaxLag: k.Conf.MaxLag,
-		Nodes: m.Nodes, Previous: m.Scores, NeverPrimary: k.Nodes.Last().NeverPrimary(), Priority: k.Nodes.Last().Priorities(),
+		Nodes: m.Nodes, Previous: m.Scores, NeverPrimary: k.Nodes.Last().NeverPrimary(),
+		Priority:  k.Nodes.Last().Priorities(),
 		Cascading: k.Nodes.Last().Cascading(self),
 	}
 	if system.Within(k.Host, k.Server.PromotedAt(), connectGrace) {
@@ -146,9 +151,9 @@ func (k *Keeper) input(self string, status query.Status, m State, h wal.History)
 
 // Standby converts one row of pg_stat_replication. begin is the LSN at which the primary's timeline begins.
 //
-// A connection in state startup or backup is not ready. Nor is one that was sent nothing of the primary's own timeline: a
-// standby that diverged on the previous timeline requests that one again and again, and looks healthy between two attempts.
-// Its write LSN proves nothing, since that may be its own WAL.
+// A connection in state startup or backup is not ready. Nor is one that was sent nothing of the primary's own timeline:
+// a standby that diverged on the previous timeline requests that one again and again, and looks healthy between two
+// attempts. Its write LSN proves nothing, since that may be its own WAL.
 func Standby(b query.Standby, begin wal.LSN) election.Standby {
 	s := election.Standby{Node: b.ApplicationName, Sync: b.SyncState == "sync" || b.SyncState == "quorum"}
 	if b.Write == nil || b.Sent == nil {
@@ -159,9 +164,9 @@ func Standby(b query.Standby, begin wal.LSN) election.Standby {
 	return s
 }
 
-// keepOrder returns the scores to write. It changes the order of the standbys at most once in timing.Settled: under load they
-// overtake each other all the time, and each change makes Pacemaker compute a transition. A change in which nodes are
-// promotable is never delayed.
+// keepOrder returns the scores to write. It changes the order of the standbys at most once in timing.Settled: under
+// load they overtake each other all the time, and each change makes Pacemaker compute a transition. A change in which
+// nodes are promotable is never delayed.
 func (k *Keeper) keepOrder(m *State, wanted map[string]int) map[string]int {
 	if !differInOrderOnly(m.Scores, wanted) {
 		return wanted

@@ -21,7 +21,11 @@ import (
 func TestAPartialReadIsNotRemembered(t *testing.T) {
 	a, cluster := agenttest.New(map[string]string{})
 	cluster.Failing = errors.New("could not connect to the cluster")
-	before := assembly.ActionState{ScoreState: score.State{Nodes: []string{"b", "c"}, Scores: map[string]int{"b": 1001, "c": 1000}, Ready: []string{"c"}}}
+	before := assembly.ActionState{
+		ScoreState: score.State{
+			Nodes: []string{"b", "c"}, Scores: map[string]int{"b": 1001, "c": 1000}, Ready: []string{"c"},
+		},
+	}
 	a.Remember(func(m *assembly.ActionState) { *m = before })
 	_, err := a.Scores.Update(t.Context(), "b", query.Status{}, wal.History{Timeline: 2})
 	assert.ErrorContains(t, err, "could not connect")
@@ -82,8 +86,12 @@ func TestScoresAreVerifiedOnceSoonAfterAPromotion(t *testing.T) {
 
 func TestASwitchoverEndsBeforeItsTargetIsPromotableAgain(t *testing.T) {
 	lsn, mark := wal.LSN(1<<24), "c "+crm.TargetAttribute("pgsqld")
-	status := query.Status{Standbys: []query.Standby{{ApplicationName: "c", State: "streaming", Sent: &lsn, Write: &lsn}}}
-	for before, stays := range map[int]bool{election.ScoreBanned: false, election.ScoreNotConnected: false, 990: true, election.ScoreBest: true} {
+	status := query.Status{
+		Standbys: []query.Standby{{ApplicationName: "c", State: "streaming", Sent: &lsn, Write: &lsn}},
+	}
+	for before, stays := range map[int]bool{
+		election.ScoreBanned: false, election.ScoreNotConnected: false, 990: true, election.ScoreBest: true,
+	} {
 		a, cluster := agenttest.New(nil)
 		cluster.ScoreOf, cluster.Attributes[mark] = map[string]int{"b": election.ScorePrimary, "c": before}, "true"
 		_, err := a.Scores.Update(t.Context(), "b", status, wal.History{Timeline: 1})

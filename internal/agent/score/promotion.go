@@ -12,12 +12,12 @@ import (
 	"pgsqlms/internal/failpoint"
 )
 
-// PreferSelf gives this node the primary's score, lowers that of the old primary, if any, and waits until the CIB has them. running
-// are the nodes that run an instance.
+// PreferSelf gives this node the primary's score, lowers that of the old primary, if any, and waits until the CIB has
+// them. running are the nodes that run an instance.
 //
-// It follows the writing of the record, which makes Pacemaker compute a transition, often before the new primary has scored all
-// nodes. If the old primary's score were still the highest, the new one would be demoted at once. Only the constraint of a
-// move prevents that, and somebody may clear it meanwhile.
+// It follows the writing of the record, which makes Pacemaker compute a transition, often before the new primary has
+// scored all nodes. If the old primary's score were still the highest, the new one would be demoted at once. Only the
+// constraint of a move prevents that, and somebody may clear it meanwhile.
 func (k *Keeper) PreferSelf(ctx context.Context, self, old string, running []string) {
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
@@ -36,7 +36,8 @@ func (k *Keeper) PreferSelf(ctx context.Context, self, old string, running []str
 	}
 }
 
-// LowerOldPrimary takes the primary's score from the old primary after this node's promotion has failed. This node's score stays.
+// LowerOldPrimary takes the primary's score from the old primary after this node's promotion has failed. This node's
+// score stays.
 func (k *Keeper) LowerOldPrimary(ctx context.Context, self, old string, running []string) {
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
@@ -64,21 +65,23 @@ func (k *Keeper) lowerOldPrimary(ctx context.Context, self, old string, running 
 	return k.awaitBriefly(ctx, old, Demoted)
 }
 
-// awaitBriefly is await for a promotion that has succeeded. Clients wait for its end, and attrd writes the score in any case.
+// awaitBriefly is await for a promotion that has succeeded. Clients wait for its end, and attrd writes the score in any
+// case.
 func (k *Keeper) awaitBriefly(ctx context.Context, node string, e Event) error {
 	return k.await(command.WithMaxTimeout(ctx, 0), node, e)
 }
 
-// RetryPromotion changes this node's score when Pacemaker restarts the only promotable instance without promoting it, as it does
-// after a failure. Pacemaker computes a new transition only when something changes. refused says that promote has refused, for a
-// cause that may last.
+// RetryPromotion changes this node's score when Pacemaker restarts the only promotable instance without promoting it,
+// as it does after a failure. Pacemaker computes a new transition only when something changes. refused says that
+// promote has refused, for a cause that may last.
 //
 // The score is lowered to 1, if no other node has one. A promotion that was refused before it began is left to the
 // monitors, which wait 30 s.
 func (k *Keeper) RetryPromotion(ctx context.Context, refused bool) {
 	n, self := k.Req.Notify, k.Req.Node()
 	least, wasPromoted := 0, slices.Contains(n.Promoted, self)
-	if wasPromoted && refused { // a promotion that was refused before it began would be refused again, and use up migration-threshold
+	if wasPromoted && refused {
+		// a promotion that was refused before it began would be refused again, and use up migration-threshold
 		least = election.ScorePrimary
 	}
 	// Both a fencing, the list of stops that a start gets names only the fenced node.

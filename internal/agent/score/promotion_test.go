@@ -12,12 +12,13 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// A move is cleared while the new primary is being promoted. Pacemaker computes its next transition as soon as the promotion
-// ends, so the CIB must have the new scores by then.
+// A move is cleared while the new primary is being promoted. Pacemaker computes its next transition as soon as the
+// promotion ends, so the CIB must have the new scores by then.
 func TestScoresStandBeforeAPromotionEnds(t *testing.T) {
 	for name, n := range map[string]ocf.Notification{
-		"switchover": {Active: []string{"a", "b"}, Promoted: []string{"a"}, Unpromoted: []string{"b"}, Demote: []string{"a"}, Promote: []string{"b"}},
-		"stopped":    {Active: []string{"b"}, Unpromoted: []string{"b"}, Promote: []string{"b"}},
+		"switchover": {Active: []string{"a", "b"}, Promoted: []string{"a"}, Unpromoted: []string{"b"},
+			Demote: []string{"a"}, Promote: []string{"b"}},
+		"stopped": {Active: []string{"b"}, Unpromoted: []string{"b"}, Promote: []string{"b"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -7,7 +7,8 @@ import (
 	"pgsqlms/internal/topology"
 )
 
-// AnyCandidate reports whether Pacemaker can promote a node by these scores. It reads the topology only if a score allows that.
+// AnyCandidate reports whether Pacemaker can promote a node by these scores. It reads the topology only if a score
+// allows that.
 func (k *Keeper) AnyCandidate(ctx context.Context, scores map[string]int) bool {
 	if !AnyPromotable(scores) {
 		return false

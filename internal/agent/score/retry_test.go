@@ -15,15 +15,19 @@ func TestAStartAfterAFailedPromotionHasPacemakerLookAgain(t *testing.T) {
 		lists            []string
 		own, other, want int
 	}{
-		"nobody else has a score":          {[]string{"promoted_uname=b"}, primary, held, election.ScoreFirstStart},
-		"a standby is restarted":           {[]string{"stop_uname=b"}, election.ScoreBest, held, election.ScoreFirstStart},
-		"it is restarted beside a fencing": {[]string{"stop_uname=c", "unpromoted_uname=b"}, primary, held, election.ScoreFirstStart},
-		"it is restarted beside a primary": {[]string{"stop_uname=b", "promoted_uname=c"}, election.ScoreBest, held, election.ScoreBest},
-		"the promotion was refused":        {[]string{"promoted_uname=b"}, election.ScoreBest, held, election.ScoreBest},
-		"another node has one":             {[]string{"promoted_uname=b"}, primary, election.ScoreBest, primary},
-		"it is promoted again":             {[]string{"promoted_uname=b", "promote_uname=b"}, primary, held, primary},
-		"it was not promoted":              {nil, primary, held, primary},
-		"the election has to wait":         {[]string{"promoted_uname=b"}, held, held, held},
+		"nobody else has a score": {[]string{"promoted_uname=b"}, primary, held, election.ScoreFirstStart},
+		"a standby is restarted": {[]string{"stop_uname=b"}, election.ScoreBest, held,
+			election.ScoreFirstStart},
+		"it is restarted beside a fencing": {[]string{"stop_uname=c", "unpromoted_uname=b"}, primary, held,
+			election.ScoreFirstStart},
+		"it is restarted beside a primary": {[]string{"stop_uname=b", "promoted_uname=c"}, election.ScoreBest, held,
+			election.ScoreBest},
+		"the promotion was refused": {[]string{"promoted_uname=b"}, election.ScoreBest, held,
+			election.ScoreBest},
+		"another node has one":     {[]string{"promoted_uname=b"}, primary, election.ScoreBest, primary},
+		"it is promoted again":     {[]string{"promoted_uname=b", "promote_uname=b"}, primary, held, primary},
+		"it was not promoted":      {nil, primary, held, primary},
+		"the election has to wait": {[]string{"promoted_uname=b"}, held, held, held},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a, cluster := agenttest.New(map[string]string{})

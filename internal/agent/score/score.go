@@ -30,7 +30,8 @@ type State struct {
 	Verified    time.Time      `json:"verified,omitzero"`
 	ReorderedAt time.Time      `json:"ordered,omitzero"` // when the order of the standbys last changed
 
-	// The standbys that streamed or caught up at the last monitor. When that changes, a node may have come back without its score.
+	// The standbys that streamed or caught up at the last monitor. When that changes, a node may have come back without
+	// its score.
 	Ready []string `json:"ready,omitempty"`
 
 	UpkeepLate bool `json:"upkeepLate,omitempty"` // the last monitor has run out of time for the scores or the record

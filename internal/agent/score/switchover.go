@@ -9,11 +9,11 @@ import (
 	"pgsqlms/internal/agent/timing"
 )
 
-// This file ends a switchover whose target has dropped out, by deleting crm.TargetAttribute. The command may be lost, and its
-// constraint would demote the next primary as soon as the target runs and has a score that is not negative.
+// This file ends a switchover whose target has dropped out, by deleting crm.TargetAttribute. The command may be lost,
+// and its constraint would demote the next primary as soon as the target runs and has a score that is not negative.
 
-// UnmarkSelf ends a switchover to this node, whose instance was stopped, and may keep its score. The next start would be too late:
-// the primary is demoted before it.
+// UnmarkSelf ends a switchover to this node, whose instance was stopped, and may keep its score. The next start would
+// be too late: the primary is demoted before it.
 //
 // Older agents do not delete the attribute. With them it ends only when the node leaves the cluster.
 func (k *Keeper) UnmarkSelf(ctx context.Context) {
@@ -23,10 +23,11 @@ func (k *Keeper) UnmarkSelf(ctx context.Context) {
 	k.unmark(ctx, k.Req.Node())
 }
 
-// unmarkStandbys ends a switchover to a standby that is about to become promotable again. attrd keeps the order of the two changes.
+// unmarkStandbys ends a switchover to a standby that is about to become promotable again. attrd keeps the order of the
+// two changes.
 //
-// A new primary ends one to any standby, whatever its score: the constraint also places the instances, so Pacemaker may restart the
-// primary when that standby fails.
+// A new primary ends one to any standby, whatever its score: the constraint also places the instances, so Pacemaker may
+// restart the primary when that standby fails.
 func (k *Keeper) unmarkStandbys(ctx context.Context, self string, newPrimary bool, have, want map[string]int) {
 	ctx, cancel := timing.Part(ctx, 0.5) // a failover needs the scores in any case
 	defer cancel()
@@ -37,7 +38,9 @@ func (k *Keeper) unmarkStandbys(ctx context.Context, self string, newPrimary boo
 }
 
 func (k *Keeper) unmark(ctx context.Context, nodes ...string) {
-	if err := parallel.Each(nodes, func(node string) error { return k.CRM.UnmarkTarget(ctx, node, k.Req.Instance) }); err != nil {
+	if err := parallel.Each(nodes, func(node string) error {
+		return k.CRM.UnmarkTarget(ctx, node, k.Req.Instance)
+	}); err != nil {
 		k.Log.Infof("the constraint of an earlier switchover may still apply: %v", err)
 	}
 }

@@ -30,7 +30,8 @@ func (k *Keeper) applyAll(ctx context.Context, events map[string]Event, current 
 	return k.write(ctx, current, want)
 }
 
-// write logs and writes the scores that differ. It writes them concurrently, so that Pacemaker computes fewer transitions.
+// write logs and writes the scores that differ. It writes them concurrently, so that Pacemaker computes fewer
+// transitions.
 func (k *Keeper) write(ctx context.Context, have, want map[string]int) error {
 	var differ []string
 	for _, node := range slices.Sorted(maps.Keys(want)) {
@@ -49,8 +50,8 @@ func (k *Keeper) write(ctx context.Context, have, want map[string]int) error {
 	})
 }
 
-// await waits until the CIB has the score that an event gives a node. By then the DC knows of it, or is about to. If it starts
-// the old transition's promotion all the same, that promotion is refused.
+// await waits until the CIB has the score that an event gives a node. By then the DC knows of it, or is about to. If it
+// starts the old transition's promotion all the same, that promotion is refused.
 func (k *Keeper) await(ctx context.Context, node string, e Event) error {
 	score, _ := For(e, unread)
 	ctx, cancel := timing.ForQuery(ctx)

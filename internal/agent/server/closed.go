@@ -9,15 +9,15 @@ import (
 	"pgsqlms/internal/pg/remote"
 )
 
-// A standby that has replayed its local WAL may still accept no connections, until a primary has sent it more; see datadir.Closed. It is a
-// standby like any other. Status, WALPosition and AskPrimary answer for it from its files and processes, so that their callers need
-// no rules of their own.
+// A standby that has replayed its local WAL may still accept no connections, until a primary has sent it more; see
+// datadir.Closed. It is a standby like any other. Status, WALPosition and AskPrimary answer for it from its files and
+// processes, so that their callers need no rules of their own.
 
 // closedWait is how long a start waits for such a standby to open. As a rule it does so at once.
 const closedWait = time.Second
 
-// closedStatus returns the status of a standby that accepts no connections. The end of its WAL may not be flushed yet, so the only LSN
-// that counts as held is the minimum recovery point.
+// closedStatus returns the status of a standby that accepts no connections. The end of its WAL may not be flushed yet,
+// so the only LSN that counts as held is the minimum recovery point.
 //
 // It costs a monitor five processes. This is what takes the place of SQL:
 //   - The replay has reached the end of the local WAL if the startup process waits for events, or a WAL receiver runs.

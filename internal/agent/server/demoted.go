@@ -18,9 +18,10 @@ type Deferral string
 
 // The deferrals. An earlier action that needs the server starts it, too.
 const (
-	NotDeferred    Deferral = ""
-	UntilPromotion Deferral = "promotion" // the notification after it, which also comes if maintenance mode begins meanwhile
-	UntilMonitor   Deferral = "monitor"   // for a cluster whose virtual IP would wait for that notification
+	NotDeferred Deferral = ""
+	// the notification after it, which also comes if maintenance mode begins meanwhile
+	UntilPromotion Deferral = "promotion"
+	UntilMonitor   Deferral = "monitor" // for a cluster whose virtual IP would wait for that notification
 )
 
 // StartStep is what a deferred start has to do next.
@@ -32,22 +33,23 @@ const (
 	stepBypass StartStep = "bypass" // it is to be restarted without restore_command, and may be down already
 )
 
-// DemotedState is the DemotedStarter's part of the state file. If it is lost, a monitor finds the instance down, and Pacemaker starts it.
+// DemotedState is the DemotedStarter's part of the state file. If it is lost, a monitor finds the instance down, and
+// Pacemaker starts it.
 type DemotedState struct {
 	StartDeferred Deferral  `json:"startDeferred,omitempty"`
 	StartStep     StartStep `json:"startStep,omitempty"`
 	StartMonitors int       `json:"startMonitors,omitempty"` // that have left the start unfinished
 }
 
-// deferredStartShare is the share of a later action's time that the start gets. Of a monitor's 10 s it usually leaves enough to
-// find that restore_command hangs, and to start without it.
+// deferredStartShare is the share of a later action's time that the start gets. Of a monitor's 10 s it usually leaves
+// enough to find that restore_command hangs, and to start without it.
 const deferredStartShare = 0.7
 
 // DemotedStarter starts the old primary of a switchover as a standby, after the promotion.
 //
-// The promotion waits for the demotion, and does not need that standby. Started so early, it would also accept the clients and the
-// other standbys at the virtual IP, whose connections hang when the address moves. So the demotion leaves the start to a later
-// action.
+// The promotion waits for the demotion, and does not need that standby. Started so early, it would also accept the
+// clients and the other standbys at the virtual IP, whose connections hang when the address moves. So the demotion
+// leaves the start to a later action.
 //
 // That action is as a rule the first monitor. The standby's first connection then usually meets the new primary,
 // whatever wal_retrieve_retry_interval is. If no resource follows the primary, the notification after the promotion
@@ -59,8 +61,8 @@ type DemotedStarter struct {
 	Server *Server
 }
 
-// Choose returns how long this demotion can defer the start. It does so only if another node's promotion waits for it, and a monitor
-// will follow.
+// Choose returns how long this demotion can defer the start. It does so only if another node's promotion waits for it,
+// and a monitor will follow.
 func (s *DemotedStarter) Choose(ctx context.Context) Deferral {
 	if s.Req.Transition().Kind != election.Switchover || !s.Req.HasSuccessor() {
 		return NotDeferred
@@ -79,8 +81,8 @@ func (s *DemotedStarter) Choose(ctx context.Context) Deferral {
 	return UntilMonitor
 }
 
-// DeferStart sets a cleanly shut down instance up as a standby, and leaves its start to StartIfDeferred. With NotDeferred, or if
-// the deferral cannot be noted, it starts the standby now.
+// DeferStart sets a cleanly shut down instance up as a standby, and leaves its start to StartIfDeferred. With
+// NotDeferred, or if the deferral cannot be noted, it starts the standby now.
 func (s *DemotedStarter) DeferStart(ctx context.Context, until Deferral) error {
 	if until == NotDeferred {
 		return s.Server.StartStandby(ctx)
@@ -99,9 +101,9 @@ func (s *DemotedStarter) DeferStart(ctx context.Context, until Deferral) error {
 // Deferral returns until when the start of the standby is deferred.
 func (s *DemotedStarter) Deferral() Deferral { return s.State.Get().StartDeferred }
 
-// StartIfDeferred starts the standby that DeferStart has left. A monitor's timeout is not meant for a start, so monitors may leave
-// it unfinished for timing.Hangs, and the next action continues it. A failure is only logged: the caller then finds a server that
-// is down or still starting, and judges it like any other.
+// StartIfDeferred starts the standby that DeferStart has left. A monitor's timeout is not meant for a start, so
+// monitors may leave it unfinished for timing.Hangs, and the next action continues it. A failure is only logged: the
+// caller then finds a server that is down or still starting, and judges it like any other.
 func (s *DemotedStarter) StartIfDeferred(ctx context.Context) (unfinished bool) {
 	due := s.State.Get()
 	if due.StartDeferred == NotDeferred {
@@ -147,8 +149,8 @@ func (s *DemotedStarter) take(ctx context.Context, from StartStep) error {
 	return err
 }
 
-// awaitStartup waits while the postmaster of an earlier action is starting. One that is gone is left to the caller: it may have
-// been up meanwhile, and only the start action examines what a crash has left.
+// awaitStartup waits while the postmaster of an earlier action is starting. One that is gone is left to the caller: it
+// may have been up meanwhile, and only the start action examines what a crash has left.
 func (s *DemotedStarter) awaitStartup(ctx context.Context) error {
 	err := timing.Poll(ctx, replayCheckInterval, func() (bool, error) {
 		status := s.DB.PostmasterStatus()

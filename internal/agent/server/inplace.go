@@ -19,9 +19,9 @@ func (s *Server) RestartInPlace(ctx context.Context) error {
 	return s.AwaitInPlace(ctx, launch)
 }
 
-// CheckInPlace returns an error unless the next start is known to have WAL senders. Without them, PostgreSQL acknowledges commits
-// at once, whatever synchronous_standby_names says (SyncRepRequested in syncrep.h). A restart in place passes neither the checks
-// of a start nor those of a promotion.
+// CheckInPlace returns an error unless the next start is known to have WAL senders. Without them, PostgreSQL
+// acknowledges commits at once, whatever synchronous_standby_names says (SyncRepRequested in syncrep.h). A restart in
+// place passes neither the checks of a start nor those of a promotion.
 func (s *Server) CheckInPlace(ctx context.Context) error {
 	next, err := s.DB.Settings(ctx, "max_wal_senders")
 	switch {

@@ -12,8 +12,8 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// orphanTimeout is how long backends get to notice that their postmaster is gone. They do so at their next wait, which may be far
-// off for a busy one.
+// orphanTimeout is how long backends get to notice that their postmaster is gone. They do so at their next wait, which
+// may be far off for a busy one.
 const orphanTimeout = 2 * time.Second
 
 // FindProcesses returns the server's processes, for a start and for a monitor that got no answer. Once it has found no
@@ -31,8 +31,8 @@ func (s *Server) FindProcesses(ctx context.Context) (found pg.Processes, restart
 	return found, found.Postmaster != 0, err
 }
 
-// EndOrphans makes sure that a dead postmaster has left no backend and no shared memory. It signals only processes of this data
-// directory.
+// EndOrphans makes sure that a dead postmaster has left no backend and no shared memory. It signals only processes of
+// this data directory.
 func (s *Server) EndOrphans(ctx context.Context) error {
 	processes, err := s.DB.Processes()
 	if err != nil {
@@ -66,9 +66,9 @@ func (s *Server) CheckDown() error {
 	return reason.Stop.With(s.Conf.DataDir, DescribeProcesses(processes))
 }
 
-// checkOthersDown fails if processes run in a data directory whose path a third user controls. They belong to the directory's
-// owner, and are not signalled. Nor is the instance reported as down: they may be ours, with a wrong system_user, and whoever can
-// redirect the path can also hide our server elsewhere.
+// checkOthersDown fails if processes run in a data directory whose path a third user controls. They belong to the
+// directory's owner, and are not signalled. Nor is the instance reported as down: they may be ours, with a wrong
+// system_user, and whoever can redirect the path can also hide our server elsewhere.
 func (s *Server) checkOthersDown() error {
 	d := s.Conf.DataOwner
 	if d.Untrusted == "" {
@@ -81,8 +81,9 @@ func (s *Server) checkOthersDown() error {
 	case len(pids) == 0:
 		return nil
 	}
-	return reason.Stop.With(s.Conf.DataDir, fmt.Sprintf("processes %s of uid %d, which system_user is not, and on the way there %s",
-		strings.Trim(fmt.Sprint(pids), "[]"), d.Owner.UID, d.Untrusted))
+	return reason.Stop.With(s.Conf.DataDir,
+		fmt.Sprintf("processes %s of uid %d, which system_user is not, and on the way there %s",
+			strings.Trim(fmt.Sprint(pids), "[]"), d.Owner.UID, d.Untrusted))
 }
 
 // awaitNoProcesses waits until nothing of the instance runs, and reports whether that happened in time.

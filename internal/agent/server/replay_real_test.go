@@ -50,7 +50,8 @@ func TestRealCheckpointAfterAReplayIsWaitedFor(t *testing.T) {
 	a.Remember(func(m *assembly.ActionState) { m.ReplayFileSince = time.Now().Add(-replay.StallTimeout) })
 	require.False(t, a.Server.Replay.Advances(t.Context(), 16<<20))
 	require.NoError(t, a.Server.NoteRestart())
-	require.True(t, a.Server.Replay.Advances(t.Context(), 16<<20), "a replay in place may be over before a monitor sees it")
+	require.True(t, a.Server.Replay.Advances(t.Context(), 16<<20),
+		"a replay in place may be over before a monitor sees it")
 }
 
 // A crashed server syncs every file before it replays anything. With very many files that takes minutes.

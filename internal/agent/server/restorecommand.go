@@ -9,15 +9,15 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// A standby calls restore_command when it starts, and before it connects to a new primary. If the archive does not answer, the
-// command takes a minute or more to fail. Meanwhile the cluster waits for the start, or clients wait for their commits. So the
-// standby is restarted without restore_command. The next start has it again.
+// A standby calls restore_command when it starts, and before it connects to a new primary. If the archive does not
+// answer, the command takes a minute or more to fail. Meanwhile the cluster waits for the start, or clients wait for
+// their commits. So the standby is restarted without restore_command. The next start has it again.
 
 // RestoreCommand is the name of PostgreSQL's setting.
 const RestoreCommand = "restore_command"
 
-// RestoreCommandTimeout is how long restore_command may usually run without delivering anything. Most programs give up on a backup server
-// after 20 s or more, and PostgreSQL calls them about five times.
+// RestoreCommandTimeout is how long restore_command may usually run without delivering anything. Most programs give up
+// on a backup server after 20 s or more, and PostgreSQL calls them about five times.
 const RestoreCommandTimeout = 5 * time.Second
 
 // restoreCheckInterval is the pause between two checks of a restore_command that has run for RestoreCommandTimeout.
@@ -46,15 +46,16 @@ func (s *Server) archiveHangs() func() bool {
 	}
 }
 
-// shouldBypassArchive reports whether restore_command hangs and the server can do without it. A restored backup needs the archive
-// unless there is a primary.
+// shouldBypassArchive reports whether restore_command hangs and the server can do without it. A restored backup needs
+// the archive unless there is a primary.
 func (s *Server) shouldBypassArchive() bool {
 	return s.DB.RestoreHangs(RestoreCommandTimeout) != "" && (len(s.Req.Notify.Promoted) > 0 || !s.MayBeBackup())
 }
 
 // bypassArchive begins a start again without restore_command. wait and replaying are those of startStandby.
 func (s *Server) bypassArchive(ctx context.Context, wait time.Duration) (replaying bool, err error) {
-	s.Log.Warnf("the start of %s is held up by restore_command, which has brought nothing for %s: it is started without it",
+	s.Log.Warnf(
+		"the start of %s is held up by restore_command, which has brought nothing for %s: it is started without it",
 		s.Conf.DataDir, RestoreCommandTimeout)
 	if replaying, err = s.restartAs(ctx, s.withoutArchive(), wait); err != nil {
 		return false, bypassError{err}
@@ -67,8 +68,9 @@ func (s *Server) withoutArchive() *Server {
 	return s.withSetting(RestoreCommand, "")
 }
 
-// RestartTime estimates how long a standby takes to restart, and to replay from its last restartpoint up to an LSN. Waiting that
-// long for restore_command is no worse than the restart. Without an estimate it returns RestoreCommandTimeout.
+// RestartTime estimates how long a standby takes to restart, and to replay from its last restartpoint up to an LSN.
+// Waiting that long for restore_command is no worse than the restart. Without an estimate it returns
+// RestoreCommandTimeout.
 func (s *Server) RestartTime(ctx context.Context, until wal.LSN) time.Duration {
 	control, err := s.DB.Control(ctx)
 	if err != nil || until < control.Checkpoint {

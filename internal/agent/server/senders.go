@@ -22,8 +22,8 @@ const (
 	// sendersInterval is the time between two looks at the walsenders.
 	sendersInterval = 50 * time.Millisecond
 
-	// walSendersTimeout and walSendersShare, of the action's time, bound the query for the walsenders. A hung server does not
-	// answer.
+	// walSendersTimeout and walSendersShare, of the action's time, bound the query for the walsenders. A hung server
+	// does not answer.
 	walSendersTimeout = 500 * time.Millisecond
 	walSendersShare   = 0.05
 )
@@ -47,8 +47,11 @@ func (v *View) WALSenders(ctx context.Context) map[int]query.WALSender {
 
 // WALSendersTo returns the walsenders that serve the standbys of these nodes, in the order of their PIDs.
 func (v *View) WALSendersTo(ctx context.Context, nodes []string) []query.WALSender {
-	senders := slices.SortedFunc(maps.Values(v.WALSenders(ctx)), func(a, b query.WALSender) int { return a.PID - b.PID })
-	return slices.DeleteFunc(senders, func(s query.WALSender) bool { return s.Logical || !slices.Contains(nodes, s.Name) })
+	senders := slices.SortedFunc(maps.Values(v.WALSenders(ctx)),
+		func(a, b query.WALSender) int { return a.PID - b.PID })
+	return slices.DeleteFunc(senders, func(s query.WALSender) bool {
+		return s.Logical || !slices.Contains(nodes, s.Name)
+	})
 }
 
 // SignalWALSendersTo tells the walsenders to end that serve the standbys of these nodes, and returns them.
@@ -74,9 +77,9 @@ func (v *View) EndWALSendersTo(ctx context.Context, nodes []string, why string) 
 	})
 }
 
-// DisconnectStalledStandbys precedes a switchover, and reports whether it took so long that another checkpoint is due. The shutdown
-// would disconnect a standby that receives nothing after blockerTimeout, and no client could write meanwhile. Here that time passes while
-// the primary still serves them. Whatever this misses is left to the shutdown.
+// DisconnectStalledStandbys precedes a switchover, and reports whether it took so long that another checkpoint is due.
+// The shutdown would disconnect a standby that receives nothing after blockerTimeout, and no client could write
+// meanwhile. Here that time passes while the primary still serves them. Whatever this misses is left to the shutdown.
 //
 // Clients still wait if their commits need that standby, or if --pool has paused them. The shutdown remains responsible
 // for a standby that stalls later or that the same transition stops, for the old connection of a standby that has
@@ -89,7 +92,8 @@ func (s *Server) DisconnectStalledStandbys(ctx context.Context) (waited bool) {
 	// A node that is lost is among the stopped ones, and the shutdown waits less for it.
 	stalled, err := s.stalledStandbys(ctx, action.Without(s.Req.Notify.Unpromoted, s.Req.Notify.Stop...))
 	if err == nil && len(stalled) > 0 {
-		s.Log.Warnf("the shutdown of %s is held up by %s, to which no WAL could be sent for %s: its connection is ended first",
+		s.Log.Warnf(
+			"the shutdown of %s is held up by %s, to which no WAL could be sent for %s: its connection is ended first",
 			s.Conf.DataDir, strings.Join(stalled, ", "), blockerTimeout)
 		err = s.EndWALSendersTo(ctx, stalled, "receives nothing")
 	}
@@ -99,8 +103,9 @@ func (s *Server) DisconnectStalledStandbys(ctx context.Context) (waited bool) {
 	return time.Since(began) >= shortCheckpoint
 }
 
-// stalledStandbys returns those of the nodes whose walsender's send queue is not empty, and does not shrink for blockerTimeout. A standby
-// whose host has taken all WAL may only wait for its disk, and the shutdown gives it more time.
+// stalledStandbys returns those of the nodes whose walsender's send queue is not empty, and does not shrink for
+// blockerTimeout. A standby whose host has taken all WAL may only wait for its disk, and the shutdown gives it more
+// time.
 func (s *Server) stalledStandbys(ctx context.Context, nodes []string) (stalled []string, err error) {
 	senders := s.WALSendersTo(ctx, nodes)
 	stalled = slices.DeleteFunc(slices.Clone(nodes), func(node string) bool {

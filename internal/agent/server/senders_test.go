@@ -70,7 +70,8 @@ func TestAStalledStandbyIsDisconnectedBeforeTheShutdown(t *testing.T) {
 				a.Wire()
 				agenttest.NextAction(a, "notify", append(c.lists, "demote_uname=b", "slave_uname=a c")...)
 				a.Req.Deadline = time.Now().Add(cmp.Or(c.timeout, time.Minute))
-				assert.Equal(t, c.takes > 0, a.Server.DisconnectStalledStandbys(t.Context()), "another checkpoint is due")
+				assert.Equal(t, c.takes > 0, a.Server.DisconnectStalledStandbys(t.Context()),
+					"another checkpoint is due")
 				assert.Equal(t, c.takes, time.Since(p.began))
 				assert.Equal(t, c.ended, p.queues == nil)
 			})

@@ -16,11 +16,12 @@ import (
 // settingsShare is the part of an action's remaining time that applying the settings may take.
 const settingsShare = 3
 
-// rulesPause is how long monitors leave pg_hba.conf alone while the parameter stays the same, since each check starts postgres.
+// rulesPause is how long monitors leave pg_hba.conf alone while the parameter stays the same, since each check starts
+// postgres.
 const rulesPause = time.Minute
 
-// SettingsKeeper keeps the settings of the resource's parameter settings in this node's configuration. No failure here fails an
-// action: PostgreSQL goes on with the values that it has, and `pgsqlms status` shows what is missing.
+// SettingsKeeper keeps the settings of the resource's parameter settings in this node's configuration. No failure here
+// fails an action: PostgreSQL goes on with the values that it has, and `pgsqlms status` shows what is missing.
 type SettingsKeeper struct {
 	action.Env
 	State state.Section[SettingsState]
@@ -30,14 +31,16 @@ type SettingsKeeper struct {
 
 // SettingsState is the SettingsKeeper's part of the state file. It survives a start and a change of role.
 type SettingsState struct {
-	// The configuration has settings of the cluster. So a monitor knows without reading it whether there is anything to remove.
+	// The configuration has settings of the cluster. So a monitor knows without reading it whether there is anything to
+	// remove.
 	HasSettings bool `json:"hasSettings,omitempty"`
 
 	// When the rules of pg_hba.conf were last applied or refused, and a checksum of the parameter at that time.
 	RulesCheckedAt  time.Time `json:"rulesChecked,omitzero"`
 	RulesCheckedSum uint32    `json:"rulesCheckedSum,omitempty"`
 
-	// That check has found a pg_hba.conf which must not be loaded. Its repair changes a note, which causes the reload that was left out.
+	// That check has found a pg_hba.conf which must not be loaded. Its repair changes a note, which causes the reload
+	// that was left out.
 	RulesLockOut bool `json:"rulesLockOut,omitempty"`
 }
 
@@ -50,19 +53,20 @@ func (k *SettingsKeeper) AfterStart(ctx context.Context) { k.applyAndReload(ctx)
 // Write writes the settings for a caller that calls Reload in any case.
 func (k *SettingsKeeper) Write(ctx context.Context) { k.apply(ctx, false) }
 
-// Reload reloads PostgreSQL, unless its pg_hba.conf may lock the cluster out. That is no error, since Pacemaker would restart the
-// instance with that file.
+// Reload reloads PostgreSQL, unless its pg_hba.conf may lock the cluster out. That is no error, since Pacemaker would
+// restart the instance with that file.
 func (k *SettingsKeeper) Reload(ctx context.Context) error {
 	if k.State.Get().RulesLockOut {
-		k.Log.Warnf("the cluster's settings are not applied here: the reload waits until pg_hba.conf admits the agent and the standbys")
+		k.Log.Warnf("the cluster's settings are not applied here: the reload waits until pg_hba.conf admits the " +
+			"agent and the standbys")
 		return nil
 	}
 	return k.DB.Reload(ctx)
 }
 
-// Monitor makes up for what the other actions have missed, as before an upgrade of the agent or the installation of a library. And
-// Pacemaker sends no reload to an instance whose last action was a demotion. Monitor does nothing while nothing is set, and reads
-// one file if all is applied; for pg_hba.conf, see rulesPause.
+// Monitor makes up for what the other actions have missed, as before an upgrade of the agent or the installation of a
+// library. And Pacemaker sends no reload to an instance whose last action was a demotion. Monitor does nothing while
+// nothing is set, and reads one file if all is applied; for pg_hba.conf, see rulesPause.
 func (k *SettingsKeeper) Monitor(ctx context.Context) {
 	if k.Conf.Settings != "" || k.State.Get().HasSettings {
 		k.applyAndReload(ctx)
@@ -97,7 +101,8 @@ func (k *SettingsKeeper) apply(ctx context.Context, beforeStart bool) bool {
 		k.Log.Warnf("the cluster's settings are not applied here: %v", err)
 	}
 	if len(change.Restored) > 0 {
-		k.Log.Warnf("%s was changed outside the agent on this node: the value for all nodes is restored", strings.Join(change.Restored, ", "))
+		k.Log.Warnf("%s was changed outside the agent on this node: the value for all nodes is restored",
+			strings.Join(change.Restored, ", "))
 	}
 	if len(change.Changed) > 0 {
 		k.Log.Infof("changed in postgresql.auto.conf: %s", strings.Join(change.Changed, ", "))
@@ -115,7 +120,8 @@ func (k *SettingsKeeper) apply(ctx context.Context, beforeStart bool) bool {
 // applyAccess writes the rules of pg_hba.conf, and reports whether a file has changed.
 func (k *SettingsKeeper) applyAccess(ctx context.Context, wanted settings.List) bool {
 	sum := crc32.ChecksumIEEE([]byte(k.Conf.Settings))
-	if last := k.State.Get(); (k.Req.Interval > 0 || k.rulesChecked) && last.RulesCheckedSum == sum && system.Within(k.Host, last.RulesCheckedAt, rulesPause) {
+	if last := k.State.Get(); (k.Req.Interval > 0 || k.rulesChecked) && last.RulesCheckedSum == sum &&
+		system.Within(k.Host, last.RulesCheckedAt, rulesPause) {
 		return false
 	}
 	change, err := k.DB.ApplyAccess(ctx, wanted, func() ([]string, error) {

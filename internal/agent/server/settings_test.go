@@ -52,7 +52,8 @@ func TestAMonitorAppliesSettings(t *testing.T) {
 		monitor(t, c.wanted, &c.db, &SettingsState{}, deadline)
 		assert.Equal(t, c.calls, c.db.calls, name)
 		if len(c.calls) > 0 {
-			assert.WithinRange(t, c.db.bound, time.Now(), deadline.Add(-time.Hour/2), "most of the time is left to the action")
+			assert.WithinRange(t, c.db.bound, time.Now(), deadline.Add(-time.Hour/2),
+				"most of the time is left to the action")
 		}
 	}
 }
@@ -65,7 +66,10 @@ func monitor(t *testing.T, wanted string, db system.Postgres, s *SettingsState, 
 	log := ocf.NewLogger("pgsqlms", "pgsqld", nil, io.Discard, true)
 	defer log.Close()
 	section := state.Section[SettingsState]{Update: func(change func(*SettingsState)) { change(s) }}
-	env := action.Env{Req: action.New(ocf.Request{Deadline: deadline, Interval: time.Second}, nil), Conf: &action.Config{}, Log: log, DB: db, Host: wallClock{}}
+	env := action.Env{
+		Req: action.New(ocf.Request{Deadline: deadline, Interval: time.Second}, nil), Conf: &action.Config{}, Log: log,
+		DB: db, Host: wallClock{},
+	}
 	env.Conf.Settings = wanted
 	(&SettingsKeeper{Env: env, State: section}).Monitor(t.Context())
 }
@@ -98,8 +102,11 @@ func TestMonitorsPauseAfterRefusedRules(t *testing.T) {
 	assert.NotContains(t, calls("pgsqlms.hba=a", refusing), "rules")
 	assert.Contains(t, calls("pgsqlms.hba=b", refusing), "rules")
 	s.RulesCheckedAt = s.RulesCheckedAt.Add(-rulesPause)
-	assert.Equal(t, []string{"apply", "rules", "reload"}, calls("pgsqlms.hba=b", fakePostgres{rules: settings.Change{Written: true}}))
-	assert.Contains(t, calls("", fakePostgres{change: settings.Change{HasRules: true}}), "rules", "the last rule is removed")
+	assert.Equal(t, []string{"apply", "rules", "reload"}, calls("pgsqlms.hba=b", fakePostgres{
+		rules: settings.Change{Written: true},
+	}))
+	assert.Contains(t, calls("", fakePostgres{change: settings.Change{HasRules: true}}), "rules",
+		"the last rule is removed")
 }
 
 func TestNoReloadWhileTheRulesLockOut(t *testing.T) {

@@ -14,18 +14,18 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// A fast shutdown ends the sessions at once. It then waits, without a timeout, until the archiver has archived what is left and
-// every receiver has all WAL. A switchover relies on that for the cluster's standbys. Everything else gets a limited time, and
-// then the shutdown continues without it. pg_receivewal, a backup server and a subscription reconnect, and the remaining files
-// are archived once archive_command works again.
+// A fast shutdown ends the sessions at once. It then waits, without a timeout, until the archiver has archived what is
+// left and every receiver has all WAL. A switchover relies on that for the cluster's standbys. Everything else gets a
+// limited time, and then the shutdown continues without it. pg_receivewal, a backup server and a subscription
+// reconnect, and the remaining files are archived once archive_command works again.
 
 const (
-	// externalReceiverTimeout is how long a receiver that is not a standby of the cluster gets to take the remaining WAL, and how
-	// long a lost node may receive nothing. One that reads needs only a moment.
+	// externalReceiverTimeout is how long a receiver that is not a standby of the cluster gets to take the remaining
+	// WAL, and how long a lost node may receive nothing. One that reads needs only a moment.
 	externalReceiverTimeout = 3 * time.Second
 
-	// archiveFileTimeout is how long archive_command gets for one file. blockerTimeout is how long it gets for all remaining
-	// files, and how long a standby may receive nothing.
+	// archiveFileTimeout is how long archive_command gets for one file. blockerTimeout is how long it gets for all
+	// remaining files, and how long a standby may receive nothing.
 	archiveFileTimeout = 5 * time.Second
 	blockerTimeout     = 8 * time.Second
 )
@@ -51,15 +51,18 @@ type activity struct {
 }
 
 // newShutdownWait returns the wait of a shutdown that begins now.
-func (s *Server) newShutdownWait(senders map[int]query.WALSender, startsAgain bool, leastWait time.Duration) *shutdownWait {
+func (s *Server) newShutdownWait(
+	senders map[int]query.WALSender, startsAgain bool, leastWait time.Duration,
+) *shutdownWait {
 	return &shutdownWait{
-		began: time.Now(), senders: senders, startsAgain: startsAgain, nodes: s.Req.Notify.Available, leastWait: leastWait,
+		began: time.Now(), senders: senders, startsAgain: startsAgain, nodes: s.Req.Notify.Available,
+		leastWait:  leastWait,
 		activities: map[int]activity{}, upToDate: map[int]time.Time{}, attempts: map[int]int{},
 	}
 }
 
-// leastWait returns how long a stop or a demotion waits for all processes alike: half of its time, unless another node waits
-// to be promoted.
+// leastWait returns how long a stop or a demotion waits for all processes alike: half of its time, unless another node
+// waits to be promoted.
 func (s *Server) leastWait(ctx context.Context) time.Duration {
 	if deadline, ok := ctx.Deadline(); ok && !s.Req.HasSuccessor() {
 		return time.Until(deadline) / 2
@@ -99,8 +102,9 @@ func (s *Server) terminateBlockers(ctx context.Context, w *shutdownWait) {
 		return // the shutdown just keeps waiting
 	}
 	for _, worker := range workers {
-		// The checkpoint may be slow, or wait for a session, or for a walsender whose socket is full (WalSndWaitStopping in walsender.c).
-		// A healthy standby receives nothing meanwhile, and a switchover to it would be cancelled without that last record.
+		// The checkpoint may be slow, or wait for a session, or for a walsender whose socket is full
+		// (WalSndWaitStopping in walsender.c). A healthy standby receives nothing meanwhile, and a switchover to it
+		// would be cancelled without that last record.
 		if checkpointPending && w.startsAgain && s.DB.HasDelivered(worker) {
 			w.upToDate[worker.PID] = time.Now()
 		}
@@ -164,14 +168,15 @@ func (w *shutdownWait) isOverdue(worker pg.Worker, now time.Time) bool {
 	return w.startsAgain && min(idle, now.Sub(w.upToDate[worker.PID])) >= blockerTimeout
 }
 
-// servesLostNode reports whether a worker is the walsender of a node that has left the partition. A fenced node's stays until
-// wal_sender_timeout, and no client could write meanwhile.
+// servesLostNode reports whether a worker is the walsender of a node that has left the partition. A fenced node's stays
+// until wal_sender_timeout, and no client could write meanwhile.
 //
 // It goes by membership, because a notification still lists a node that the same transition fences. While the members
 // are not known, the node counts as a standby.
 func (w *shutdownWait) servesLostNode(worker pg.Worker) bool {
 	sender, known := w.senders[worker.PID]
-	return known && len(w.members) > 0 && slices.Contains(w.nodes, sender.Name) && !slices.Contains(w.members, sender.Name)
+	return known && len(w.members) > 0 && slices.Contains(w.nodes, sender.Name) &&
+		!slices.Contains(w.members, sender.Name)
 }
 
 // mayServeLostNode is servesLostNode for a server that did not name its walsenders, as when it had no free connection.
@@ -182,8 +187,8 @@ func (w *shutdownWait) mayServeLostNode(worker pg.Worker, now time.Time, idle ti
 	return worker.Kind == pg.Walsender && silent && len(w.members) > 0 && slices.ContainsFunc(w.nodes, isLost)
 }
 
-// isExternal reports whether a walsender is known to serve a client that is not a standby of the cluster. An unknown one may
-// serve a standby.
+// isExternal reports whether a walsender is known to serve a client that is not a standby of the cluster. An unknown
+// one may serve a standby.
 func (w *shutdownWait) isExternal(worker pg.Worker) bool {
 	sender, known := w.senders[worker.PID]
 	return known && len(w.nodes) > 0 && (sender.Logical || !slices.Contains(w.nodes, sender.Name))
@@ -193,15 +198,19 @@ func (w *shutdownWait) isExternal(worker pg.Worker) bool {
 func (w *shutdownWait) describe(worker pg.Worker) string {
 	switch sender, known := w.senders[worker.PID]; {
 	case worker.Kind == pg.Archiver:
-		return fmt.Sprintf("archive_command (%s, archiver %d %s), which is ended: the next primary archives what is left",
+		return fmt.Sprintf(
+			"archive_command (%s, archiver %d %s), which is ended: the next primary archives what is left",
 			worker.Names(), worker.PID, worker.Doing)
 	case !known:
-		return fmt.Sprintf("a receiver of WAL that no longer reads (walsender %d %s): its connection is ended", worker.PID, worker.Doing)
+		return fmt.Sprintf("a receiver of WAL that no longer reads (walsender %d %s): its connection is ended",
+			worker.PID, worker.Doing)
 	case w.isExternal(worker):
-		return fmt.Sprintf("%s, no standby of the cluster, which has not taken the last WAL (walsender %d): its connection is ended",
+		return fmt.Sprintf(
+			"%s, no standby of the cluster, which has not taken the last WAL (walsender %d): its connection is ended",
 			describeSender(sender), worker.PID)
 	default:
-		return fmt.Sprintf("the standby %s, which no longer reads (walsender %d): its connection is ended", describeSender(sender),
+		return fmt.Sprintf("the standby %s, which no longer reads (walsender %d): its connection is ended",
+			describeSender(sender),
 			worker.PID)
 	}
 }

@@ -20,25 +20,29 @@ import (
 // lingerWhile opens a session that a shutdown cannot end as long as a process runs.
 func lingerWhile(t *testing.T, a agenttest.RealInstance, pid string) {
 	begun := filepath.Join(a.Conf.Host, "lingers")
-	sql := fmt.Sprintf(`COPY (SELECT) TO PROGRAM 'trap "" INT TERM; touch %s; while kill -0 %s; do sleep 0.1; done'`, begun, pid)
+	sql := fmt.Sprintf(`COPY (SELECT) TO PROGRAM 'trap "" INT TERM; touch %s; while kill -0 %s; do sleep 0.1; done'`,
+		begun, pid)
 	a.Spawn(t, "psql", "-h", a.Conf.Host, "-Xc", sql, "postgres")
 	require.Eventually(t, func() bool { _, err := os.Stat(begun); return err == nil }, time.Minute, timing.PollInterval)
 }
 
-// PostgreSQL writes the shutdown checkpoint only when the walsender of the stalled c has ended. As a rule its full socket sees to
-// that; the session makes it certain. Until then the target a receives nothing. Without that checkpoint, the switchover would be cancelled.
+// PostgreSQL writes the shutdown checkpoint only when the walsender of the stalled c has ended. As a rule its full
+// socket sees to that; the session makes it certain. Until then the target a receives nothing. Without that checkpoint,
+// the switchover would be cancelled.
 func TestRealADemotionKeepsTheStandbyThatWaitsForAnother(t *testing.T) {
 	a := agenttest.RealAgent(t, "wal_sender_timeout = 0\nwal_keep_size = '1GB'\nlisten_addresses = '127.0.0.1'\n")
 	rules := "local all postgres peer\nhost replication postgres 127.0.0.1/32 trust\n"
 	require.NoError(t, os.WriteFile(filepath.Join(a.Conf.DataDir, "pg_hba.conf"), []byte(rules), 0o600))
 	require.NoError(t, a.DB.Reload(t.Context()))
 	a.Promoted(t)
-	const receivers = "SELECT string_agg(application_name, ',' ORDER BY application_name) FROM pg_stat_replication WHERE "
+	const receivers = "SELECT string_agg(application_name, ',' ORDER BY application_name) FROM pg_stat_replication " +
+		"WHERE "
 	a.ReceiveAs(t, "a", "a")
 	stalled := a.ReceiveAs(t, "c", "c")
 	a.AwaitSQL(t, receivers+"state = 'streaming'", "a,c")
 	require.NoError(t, syscall.Kill(stalled, syscall.SIGSTOP))
-	a.SQL(t, "SELECT pg_logical_emit_message(false, 'fill', repeat('x', 32 << 20)); CHECKPOINT") // the walsender's buffer is full
+	// the walsender's buffer is full
+	a.SQL(t, "SELECT pg_logical_emit_message(false, 'fill', repeat('x', 32 << 20)); CHECKPOINT")
 	lingerWhile(t, a, a.SQL(t, "SELECT pid FROM pg_stat_replication WHERE application_name = 'c'"))
 	a.AwaitSQL(t, receivers+"flush_lsn = pg_current_wal_flush_lsn()", "a")
 

@@ -35,7 +35,8 @@ func TestHowLongAShutdownWaits(t *testing.T) {
 		{"the startup process", pg.Worker{PID: 6, Kind: pg.Startup}, true, 0, []string{"a", "b"}, -1},
 	} {
 		began := time.Now()
-		wait := &shutdownWait{began: began, senders: senders, nodes: c.nodes, startsAgain: c.startsAgain, leastWait: c.leastWait,
+		wait := &shutdownWait{began: began, senders: senders, nodes: c.nodes, startsAgain: c.startsAgain,
+			leastWait:  c.leastWait,
 			activities: map[int]activity{}, attempts: map[int]int{}}
 		got := -1
 		for s := 0; s <= 60 && got < 0; s++ {
@@ -49,7 +50,8 @@ func TestHowLongAShutdownWaits(t *testing.T) {
 
 func TestAShutdownDoesNotWaitForAFencedStandby(t *testing.T) {
 	overdue := func(receiver string, members []string, reads bool) bool {
-		wait := &shutdownWait{began: time.Now(), senders: map[int]query.WALSender{1: {Name: receiver}}, nodes: []string{"a", "b"},
+		wait := &shutdownWait{began: time.Now(), senders: map[int]query.WALSender{1: {Name: receiver}},
+			nodes:   []string{"a", "b"},
 			members: members, leastWait: time.Minute, activities: map[int]activity{}}
 		worker := pg.Worker{PID: 1, Kind: pg.Walsender}
 		assert.False(t, wait.isOverdue(worker, wait.began))
@@ -69,7 +71,8 @@ func TestAnUnknownWALSenderIsEndedOnlyBesideALostNode(t *testing.T) {
 	now := time.Now()
 	var senders map[int]query.WALSender
 	overdue := func(checkpointed time.Time, members ...string) bool {
-		wait := &shutdownWait{began: now.Add(-30 * time.Second), senders: senders, checkpointed: checkpointed, nodes: []string{"a", "b"},
+		wait := &shutdownWait{began: now.Add(-30 * time.Second), senders: senders, checkpointed: checkpointed,
+			nodes:   []string{"a", "b"},
 			members: members, leastWait: time.Minute, activities: map[int]activity{}}
 		return wait.isOverdue(pg.Worker{PID: 1, Kind: pg.Walsender}, now)
 	}

@@ -31,14 +31,15 @@ const (
 // errNotReady means that the time has run out while the postmaster was starting.
 var errNotReady = errors.New("still not ready")
 
-// StartStandby sets the instance up as a standby, starts it, and waits until it accepts connections or needs a primary for that.
+// StartStandby sets the instance up as a standby, starts it, and waits until it accepts connections or needs a primary
+// for that.
 func (s *Server) StartStandby(ctx context.Context) error {
 	_, err := s.startStandby(ctx, replayWait)
 	return err
 }
 
-// StartAfterCrash is StartStandby for the start action. replaying reports that the server accepts no connections yet, and
-// makes progress. With failover, the start does not wait for the end of a replay at all.
+// StartAfterCrash is StartStandby for the start action. replaying reports that the server accepts no connections yet,
+// and makes progress. With failover, the start does not wait for the end of a replay at all.
 func (s *Server) StartAfterCrash(ctx context.Context, failover bool) (replaying bool, err error) {
 	if failover {
 		return s.startStandby(ctx, 0)
@@ -46,8 +47,8 @@ func (s *Server) StartAfterCrash(ctx context.Context, failover bool) (replaying 
 	return s.startStandby(ctx, replayWait)
 }
 
-// startStandby starts the instance as a standby. In the start action it waits only as long as wait for a crash recovery that
-// makes progress, and then returns replaying.
+// startStandby starts the instance as a standby. In the start action it waits only as long as wait for a crash recovery
+// that makes progress, and then returns replaying.
 func (s *Server) startStandby(ctx context.Context, wait time.Duration) (replaying bool, err error) {
 	if err := s.createStandbySignal(ctx); err != nil {
 		return false, err
@@ -60,8 +61,8 @@ func (s *Server) startStandby(ctx context.Context, wait time.Duration) (replayin
 		return starter.bypassArchive(ctx, wait)
 	}
 	if err != nil && killed {
-		// Often the kernel has killed it for lack of memory. A failed start would keep the instance off this node until an
-		// administrator cleans up (start-failure-is-fatal).
+		// Often the kernel has killed it for lack of memory. A failed start would keep the instance off this node until
+		// an administrator cleans up (start-failure-is-fatal).
 		s.Log.Warnf("%v: it is started once more", err)
 		if err := s.EndOrphans(ctx); err != nil {
 			return false, err
@@ -78,9 +79,9 @@ func (s *Server) startStandby(ctx context.Context, wait time.Duration) (replayin
 
 // createStandbySignal creates standby.signal, and turns a failure into an exit reason.
 //
-// It refuses to act as anybody but system_user, also in a demotion, which validates nothing: the data directory may have
-// changed its owner since the last start (see action.Config.StartRefusal). A user that could not be looked up in time does not
-// ban the node.
+// It refuses to act as anybody but system_user, also in a demotion, which validates nothing: the data directory may
+// have changed its owner since the last start (see action.Config.StartRefusal). A user that could not be looked up in
+// time does not ban the node.
 func (s *Server) createStandbySignal(ctx context.Context) error {
 	if s.Conf.StartRefusal != nil {
 		return s.Req.SoftenIfLate(s.Conf.StartRefusal)
@@ -97,8 +98,8 @@ func (s *Server) createStandbySignal(ctx context.Context) error {
 	}
 }
 
-// withOutput creates the file that a new postmaster writes to, owned by its user, and returns the Server that is to launch it.
-// Without the file PostgreSQL's output is lost, which is no reason not to start.
+// withOutput creates the file that a new postmaster writes to, owned by its user, and returns the Server that is to
+// launch it. Without the file PostgreSQL's output is lost, which is no reason not to start.
 func (s *Server) withOutput() *Server {
 	err := s.Host.PrepareLog(s.Conf.LogPath, s.Conf.User)
 	if err == nil {
@@ -110,8 +111,8 @@ func (s *Server) withOutput() *Server {
 	return s.withConfig(conf)
 }
 
-// clearStalePidFile removes a postmaster.pid that would keep PostgreSQL from starting: after a reboot its PID may belong to a
-// process of another instance.
+// clearStalePidFile removes a postmaster.pid that would keep PostgreSQL from starting: after a reboot its PID may
+// belong to a process of another instance.
 func (s *Server) clearStalePidFile() {
 	cleared, err := s.DB.ClearStalePidFile()
 	switch {
@@ -122,7 +123,8 @@ func (s *Server) clearStalePidFile() {
 	}
 }
 
-// launchStandby starts the postmaster and waits as awaitStandby does. killed reports that a signal has ended the postmaster.
+// launchStandby starts the postmaster and waits as awaitStandby does. killed reports that a signal has ended the
+// postmaster.
 func (s *Server) launchStandby(ctx context.Context, wait time.Duration) (replaying, killed bool, err error) {
 	s.clearStalePidFile()
 	launch, err := s.launch(ctx)
@@ -134,8 +136,9 @@ func (s *Server) launchStandby(ctx context.Context, wait time.Duration) (replayi
 	return replaying, launch.postmaster.Killed(), err
 }
 
-// awaitStandby waits until postmaster.pid says that the server accepts connections, and then verifies that it is a standby. It
-// returns earlier if the standby stays closed at the end of its WAL, and with replaying when replayProgress allows that.
+// awaitStandby waits until postmaster.pid says that the server accepts connections, and then verifies that it is a
+// standby. It returns earlier if the standby stays closed at the end of its WAL, and with replaying when replayProgress
+// allows that.
 func (s *Server) awaitStandby(ctx context.Context, launch Launch, wait time.Duration) (replaying bool, err error) {
 	progresses, hangs, staysClosed, closed := s.replayProgress(wait), s.archiveHangs(), s.staysClosed(ctx), false
 	err = timing.Poll(ctx, timing.PollInterval, func() (bool, error) {
@@ -152,7 +155,8 @@ func (s *Server) awaitStandby(ctx context.Context, launch Launch, wait time.Dura
 	})
 	switch {
 	case closed:
-		s.Log.Infof("PostgreSQL has replayed its WAL, and accepts no connections until a primary has sent more: it runs as a standby")
+		s.Log.Infof("PostgreSQL has replayed its WAL, and accepts no connections until a primary has sent more: it " +
+			"runs as a standby")
 		return false, nil
 	case replaying, errors.Is(err, errArchiveHangs):
 		return replaying, err
@@ -190,9 +194,9 @@ func (s *Server) staysClosed(ctx context.Context) func() bool {
 	}
 }
 
-// replayProgress returns a function for a start to poll. It reports whether the start may return: wait is over and the server has
-// moved on to another WAL file, or slowReplayWait is over and it still reads on in the first one. It is always false outside the
-// start action, and when a person runs that.
+// replayProgress returns a function for a start to poll. It reports whether the start may return: wait is over and the
+// server has moved on to another WAL file, or slowReplayWait is over and it still reads on in the first one. It is
+// always false outside the start action, and when a person runs that.
 func (s *Server) replayProgress(wait time.Duration) func() bool {
 	began, checkedAt, first := time.Now(), time.Time{}, ""
 	return func() bool {

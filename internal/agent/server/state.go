@@ -4,8 +4,8 @@ import "time"
 
 // State is the package's part of the state file.
 type State struct {
-	// The time of this node's last promotion, and the nodes that voted in it. Voters keep their scores until they have had time
-	// to connect.
+	// The time of this node's last promotion, and the nodes that voted in it. Voters keep their scores until they have
+	// had time to connect.
 	Promoted time.Time `json:"promoted,omitzero"`
 	Voters   []string  `json:"voters,omitempty"`
 }

@@ -10,7 +10,8 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// roleTimeout bounds the query for the role before a demotion. A primary that hangs does not answer, and is shut down anyway.
+// roleTimeout bounds the query for the role before a demotion. A primary that hangs does not answer, and is shut down
+// anyway.
 const roleTimeout = 3 * time.Second
 
 // startupPollInterval is the pause between two connections of AwaitEndOfStartup.
@@ -31,8 +32,8 @@ func (v *View) Status(ctx context.Context) (query.Status, error) {
 	return conn.Status(ctx)
 }
 
-// AwaitStatus returns the server's status. It retries while the server starts up, shuts down or does not listen yet, for
-// timing.AnswerShare of the remaining time.
+// AwaitStatus returns the server's status. It retries while the server starts up, shuts down or does not listen yet,
+// for timing.AnswerShare of the remaining time.
 func (v *View) AwaitStatus(ctx context.Context) (status query.Status, err error) {
 	ctx, cancel := timing.Part(ctx, timing.AnswerShare)
 	defer cancel()
@@ -54,8 +55,8 @@ func (v *View) AwaitEndOfStartup(ctx context.Context) error {
 	})
 }
 
-// StatusOrRole returns the status of a running server. If that refuses the agent's connection, the result has only the role,
-// taken from pg_control: a start does not fail for that reason.
+// StatusOrRole returns the status of a running server. If that refuses the agent's connection, the result has only the
+// role, taken from pg_control: a start does not fail for that reason.
 func (v *View) StatusOrRole(ctx context.Context) (query.Status, error) {
 	var status query.Status
 	err := v.retryBriefly(ctx, func(ctx context.Context) (err error) { status, err = v.Status(ctx); return err })
@@ -72,9 +73,9 @@ func (v *View) StatusOrRole(ctx context.Context) (query.Status, error) {
 
 // IsStandby reports whether there is nothing to demote.
 //
-// A standby may have been told to promote by an action that has since failed or been killed. It still answers as a standby, and
-// would become a second primary by itself. Only a restart cancels the request, so it is shut down like a primary. PostgreSQL
-// removes a leftover promote file when it starts.
+// A standby may have been told to promote by an action that has since failed or been killed. It still answers as a
+// standby, and would become a second primary by itself. Only a restart cancels the request, so it is shut down like a
+// primary. PostgreSQL removes a leftover promote file when it starts.
 func (v *View) IsStandby(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, roleTimeout)
 	defer cancel()
@@ -103,7 +104,8 @@ func (v *View) inRecovery(ctx context.Context) bool {
 	return err == nil && status.InRecovery
 }
 
-// IsPromoting reports whether the standby has been told to promote. If it refuses the agent's connection, its files are read.
+// IsPromoting reports whether the standby has been told to promote. If it refuses the agent's connection, its files are
+// read.
 func (v *View) IsPromoting(ctx context.Context) (promoting bool, err error) {
 	err = v.retryBriefly(ctx, func(ctx context.Context) (err error) {
 		if promoting, err = v.DB.Promoting(ctx); query.IsStartingUp(err) && v.Replay.HasEnded(ctx) {
@@ -117,8 +119,8 @@ func (v *View) IsPromoting(ctx context.Context) (promoting bool, err error) {
 	return v.DB.PromotingByFiles()
 }
 
-// ConnectToPrimary connects to the server, and fails if it is a standby. It gives up after roleTimeout, because the transition
-// waits.
+// ConnectToPrimary connects to the server, and fails if it is a standby. It gives up after roleTimeout, because the
+// transition waits.
 func (v *View) ConnectToPrimary(ctx context.Context) (system.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, roleTimeout)
 	defer cancel()

@@ -16,8 +16,8 @@ type step struct {
 	share float64
 }
 
-// stopSteps escalate, because a failed stop gets the node fenced, which ends everything on it. A fast shutdown gets most of the
-// time, an immediate one follows, and SIGKILL comes last.
+// stopSteps escalate, because a failed stop gets the node fenced, which ends everything on it. A fast shutdown gets
+// most of the time, an immediate one follows, and SIGKILL comes last.
 var stopSteps = []step{{pg.Fast, 0.7}, {pg.Immediate, 0.5}, {pg.Kill, 1}}
 
 // cleanSteps do not escalate: after an unclean shutdown the old primary could not come back.
@@ -26,9 +26,9 @@ var cleanSteps = []step{{pg.Fast, 1}}
 // restartSteps are both safe for a standby. The first spares it a replay.
 var restartSteps = []step{{pg.Fast, 0.3}, {pg.Immediate, 0.5}}
 
-// resendInterval is how often the shutdown signal is repeated, as a postmaster may miss it in its first moments. One that is
-// shutting down ignores a request for the same mode (process_pm_shutdown_request in postmaster.c, pmdie until 15). Each
-// repetition costs a scan of /proc.
+// resendInterval is how often the shutdown signal is repeated, as a postmaster may miss it in its first moments. One
+// that is shutting down ignores a request for the same mode (process_pm_shutdown_request in postmaster.c, pmdie until
+// 15). Each repetition costs a scan of /proc.
 const resendInterval = time.Second
 
 // Stop ends the instance, if necessary by force, and proves that nothing runs in its data directory.
@@ -60,8 +60,8 @@ func (s *Server) ShutDownForDemotion(ctx context.Context, senders map[int]query.
 	return s.shutDown(ctx, cleanSteps, s.newShutdownWait(senders, !s.Req.StoppedNext(), s.leastWait(ctx)))
 }
 
-// ShutDownForRestart shuts the primary down cleanly before RestartInPlace. It grants no extra time to a slow archiver or
-// receiver: no client can write meanwhile, and the same server serves them again afterwards.
+// ShutDownForRestart shuts the primary down cleanly before RestartInPlace. It grants no extra time to a slow archiver
+// or receiver: no client can write meanwhile, and the same server serves them again afterwards.
 func (s *Server) ShutDownForRestart(ctx context.Context) error {
 	return s.shutDown(ctx, cleanSteps, s.newShutdownWait(s.WALSenders(ctx), true, 0))
 }
@@ -95,8 +95,8 @@ func (s *Server) shutDownOnce(ctx context.Context, st step, wait *shutdownWait) 
 	return s.awaitDown(ctx, st.mode, wait), nil
 }
 
-// awaitDown waits until no process is left, and reports whether that happened in time. It repeats the signal meanwhile; a failure
-// to do so is only logged, as the first one was delivered. It also ends what holds up a fast shutdown.
+// awaitDown waits until no process is left, and reports whether that happened in time. It repeats the signal meanwhile;
+// a failure to do so is only logged, as the first one was delivered. It also ends what holds up a fast shutdown.
 func (s *Server) awaitDown(ctx context.Context, mode pg.ShutdownMode, wait *shutdownWait) bool {
 	for {
 		down := s.awaitNoProcessesFor(ctx, resendInterval)

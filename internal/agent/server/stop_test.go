@@ -62,14 +62,17 @@ func TestAStandbyIsSilentOnlyWhileItHasWALToReceive(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				a, _ := agenttest.New(nil)
-				p := &stalledPrimary{began: time.Now(), state: c.state, checkpoint: c.checkpoint, blocked: 3, ended: map[int]time.Duration{},
+				p := &stalledPrimary{began: time.Now(), state: c.state, checkpoint: c.checkpoint, blocked: 3,
+					ended:   map[int]time.Duration{},
 					senders: []pg.Worker{{PID: 2, Kind: pg.Walsender}, {PID: 3, Kind: pg.Walsender}}}
 				a.DB = p
 				a.Wire()
 				agenttest.NextAction(a, "demote", "available_uname=a b c", "demote_uname=b", "promote_uname=a")
 				ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 				defer cancel()
-				require.NoError(t, a.Server.ShutDownForDemotion(ctx, map[int]query.WALSender{2: {Name: "a"}, 3: {Name: "c"}}))
+				require.NoError(t, a.Server.ShutDownForDemotion(ctx, map[int]query.WALSender{
+					2: {Name: "a"}, 3: {Name: "c"},
+				}))
 				assert.Equal(t, map[int]time.Duration{2: c.endsTarget, 3: 8 * time.Second}, p.ended)
 			})
 		})

@@ -10,8 +10,8 @@ import (
 // keepShare is the share of a start's time that keeping the files of unlogged tables may take.
 const keepShare = 0.5
 
-// keepingUnlogged keeps the files that a start as a standby would delete, and returns the Server that is to launch that standby.
-// A failure is no reason not to start: PostgreSQL empties those tables after every crash, too.
+// keepingUnlogged keeps the files that a start as a standby would delete, and returns the Server that is to launch that
+// standby. A failure is no reason not to start: PostgreSQL empties those tables after every crash, too.
 func (s *Server) keepingUnlogged(ctx context.Context) *Server {
 	ctx, cancel := timing.Part(ctx, keepShare)
 	defer cancel()

@@ -37,7 +37,8 @@ func (v *View) PostmasterRuns() bool {
 	return err == nil && processes.Postmaster != 0 && !processes.Stopped
 }
 
-// IsPrimaryOn reports whether another node's server answers as a primary of this system, whatever Pacemaker takes it for.
+// IsPrimaryOn reports whether another node's server answers as a primary of this system, whatever Pacemaker takes it
+// for.
 func (v *View) IsPrimaryOn(ctx context.Context, node string) bool {
 	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
@@ -60,21 +61,22 @@ func (v *View) StartupProcess() (pg.Worker, bool) {
 	return pg.Worker{}, false
 }
 
-// WasPrimary reports whether the instance, which is down, was a primary when it last ran. A base backup was not, although it has
-// the pg_control of the primary that it was taken from. An unreadable backup_label counts as a backup.
+// WasPrimary reports whether the instance, which is down, was a primary when it last ran. A base backup was not,
+// although it has the pg_control of the primary that it was taken from. An unreadable backup_label counts as a backup.
 func (v *View) WasPrimary(state datadir.State) bool {
 	return !v.MayBeBackup() && state != datadir.StateShutDownRecovery && state != datadir.StateArchiveRecovery
 }
 
-// MayBeBackup reports whether pg_control may be that of the server from which the data were copied: there is a backup_label, or
-// that cannot be determined.
+// MayBeBackup reports whether pg_control may be that of the server from which the data were copied: there is a
+// backup_label, or that cannot be determined.
 func (v *View) MayBeBackup() bool {
 	backup, err := v.DB.BackupLabel()
 	return err != nil || backup
 }
 
-// WALPosition returns how much WAL the instance holds. It reads the files of a standby that does not answer: it may be closed, or its
-// socket, the agent's role or its line in pg_hba.conf may be gone. For a vote, the WAL receiver must be halted first.
+// WALPosition returns how much WAL the instance holds. It reads the files of a standby that does not answer: it may be
+// closed, or its socket, the agent's role or its line in pg_hba.conf may be gone. For a vote, the WAL receiver must be
+// halted first.
 func (v *View) WALPosition(ctx context.Context) (datadir.WALPosition, error) {
 	pos, err := v.DB.WALPosition(ctx)
 	if err == nil {

@@ -13,7 +13,9 @@ import (
 )
 
 func TestAnOldPositionBringsNoLostSlotBack(t *testing.T) {
-	a, _ := agenttest.New(map[string]string{"a cascade-pgsqld": "1 pgsqlms_a=0/100", "c cascade-pgsqld": "1 pgsqlms_c=0/300"})
+	a, _ := agenttest.New(map[string]string{
+		"a cascade-pgsqld": "1 pgsqlms_a=0/100", "c cascade-pgsqld": "1 pgsqlms_c=0/300",
+	})
 	a.Remember(func(m *assembly.ActionState) { m.Nodes = []string{"a", "b", "c"} })
 	lost := map[string]query.MemberSlotState{"pgsqlms_a": {Lost: true}, "pgsqlms_c": {Lost: true}}
 	found, err := a.Slots.Cascading(t.Context(), query.MemberSlots{ByName: lost, Redo: 0x200})

@@ -19,19 +19,20 @@ import (
 
 // ConsumersState is the ConsumerKeeper's part of the state file.
 type ConsumersState struct {
-	ConsumersCheckedAt time.Time           `json:"consumersChecked,omitzero"` // on a standby
-	ConsumersBehind    map[string]flush    `json:"consumersBehind,omitempty"` // on a primary: the standbys that lack WAL, by name
-	ConsumersManaged   server.ManagedValue `json:"consumersManaged,omitzero"` // the value that the agent has set
+	ConsumersCheckedAt time.Time `json:"consumersChecked,omitzero"` // on a standby
+	// on a primary: the standbys that lack WAL, by name
+	ConsumersBehind  map[string]flush    `json:"consumersBehind,omitempty"`
+	ConsumersManaged server.ManagedValue `json:"consumersManaged,omitzero"` // the value that the agent has set
 }
 
-// ConsumerKeeper lets the consumers of logical slots go on after a change of the primary (logical_failover=true). It owns the
-// setting synchronized_standby_slots, and drops a former primary's logical slots that are in the way of their copies. None of its
-// failures fails an action.
+// ConsumerKeeper lets the consumers of logical slots go on after a change of the primary (logical_failover=true). It
+// owns the setting synchronized_standby_slots, and drops a former primary's logical slots that are in the way of their
+// copies. None of its failures fails an action.
 //
-// A consumer gets WAL only when that is as safe as an acknowledged commit. If commits wait for k of some standbys, the setting
-// names at least k of them, so the election's proof covers what consumers have received. The list follows the rule in force, which
-// the record has before it is loosened. The record drops an older rule by an LSN from a later monitor, which has changed this list
-// before.
+// A consumer gets WAL only when that is as safe as an acknowledged commit. If commits wait for k of some standbys, the
+// setting names at least k of them, so the election's proof covers what consumers have received. The list follows the
+// rule in force, which the record has before it is loosened. The record drops an older rule by an LSN from a later
+// monitor, which has changed this list before.
 type ConsumerKeeper struct {
 	action.Env
 	State state.Section[ConsumersState]
@@ -59,7 +60,9 @@ func (k *ConsumerKeeper) run(ctx context.Context, task func(context.Context, *co
 	}
 }
 
-func (k *ConsumerKeeper) inSession(ctx context.Context, task func(context.Context, *consumerSession) error) (err error) {
+func (k *ConsumerKeeper) inSession(
+	ctx context.Context, task func(context.Context, *consumerSession) error,
+) (err error) {
 	s := &consumerSession{ConsumerKeeper: k}
 	if s.self, err = k.Req.NodeName(ctx); err != nil {
 		return err
@@ -102,7 +105,8 @@ func (k *ConsumerKeeper) otherNodes(ctx context.Context, self string) (others []
 // pacemakerShare is the most that one query to Pacemaker gets of a task's remaining time.
 const pacemakerShare = 0.6
 
-// await sets the slots for which consumers wait, unless the administrator has set them in a place that the agent must not fight.
+// await sets the slots for which consumers wait, unless the administrator has set them in a place that the agent must
+// not fight.
 func (s *consumerSession) await(ctx context.Context, slots []string) error {
 	forAll, _ := settings.Parse(s.Conf.Settings) // a value that cannot be parsed sets nothing
 	if _, set := forAll[logical.Setting]; set || s.found.Fixed {

@@ -90,8 +90,10 @@ func TestSettingBeforeAPromotion(t *testing.T) {
 		"all other nodes": {func(*agenttest.Agent, *instance) {}, "pgsqlms_a, pgsqlms_c"},
 		"not asked for":   {func(a *agenttest.Agent, _ *instance) { a.Conf.LogicalFailover = false }, "before"},
 		"without slots":   {func(a *agenttest.Agent, _ *instance) { a.Conf.Slots = false }, "before"},
-		"in settings":     {func(a *agenttest.Agent, _ *instance) { a.Conf.Settings = logical.Setting + "=before" }, "before"},
-		"in start_opts":   {func(_ *agenttest.Agent, db *instance) { db.found.Fixed = true }, "before"},
+		"in settings": {func(a *agenttest.Agent, _ *instance) {
+			a.Conf.Settings = logical.Setting + "=before"
+		}, "before"},
+		"in start_opts": {func(_ *agenttest.Agent, db *instance) { db.found.Fixed = true }, "before"},
 		"PostgreSQL 16": {func(_ *agenttest.Agent, db *instance) {
 			db.found.Version, db.found.Slots = 160004, []logical.Slot{{Name: "pgsqlms_c"}}
 		}, "before"},
@@ -135,7 +137,9 @@ func TestAFormerPrimaryDropsOnlyWhatThePrimaryHas(t *testing.T) {
 	} {
 		a, db := newAgent()
 		db.found.Slots, db.primary.Slots, db.primaryErr = []logical.Slot{c.here}, []logical.Slot{c.there}, c.err
-		a.Consumers.MonitorStandby(t.Context(), query.Status{InRecovery: true, Receiver: &query.Receiver{Status: "streaming"}})
+		a.Consumers.MonitorStandby(t.Context(), query.Status{
+			InRecovery: true, Receiver: &query.Receiver{Status: "streaming"},
+		})
 		assert.Equal(t, c.dropped, db.dropped, name)
 	}
 }
@@ -145,18 +149,23 @@ func TestAStalledStandbyLeavesAndRejoins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, db := newAgent()
 		db.found.Slots = []logical.Slot{
-			{Name: "pgsqlms_a", Physical: true, Valid: true, Client: "a"}, {Name: "by_hand", Physical: true, Valid: true, Client: "c"},
+			{Name: "pgsqlms_a", Physical: true, Valid: true, Client: "a"},
+			{Name: "by_hand", Physical: true, Valid: true, Client: "c"},
 		}
 		monitor := func(current, onC wal.LSN) string {
 			time.Sleep(3 * time.Second)
 			a.Consumers.MonitorPrimary(t.Context(), query.Status{
 				Current: wal.Position{LSN: current}, SynchronousStandbyNames: "ANY 1 (a, c)",
-				Standbys: []query.Standby{{ApplicationName: "a", State: "streaming", Flush: &current}, {ApplicationName: "c", State: "streaming", Flush: &onC}},
+				Standbys: []query.Standby{
+					{ApplicationName: "a", State: "streaming", Flush: &current},
+					{ApplicationName: "c", State: "streaming", Flush: &onC},
+				},
 			})
 			return db.found.Setting
 		}
 		const both = "by_hand, pgsqlms_a"
-		assert.Equal(t, []string{both, both, both}, []string{monitor(10, 10), monitor(10, 10), monitor(10, 10)}, "nothing is written")
+		assert.Equal(t, []string{both, both, both}, []string{monitor(10, 10), monitor(10, 10), monitor(10, 10)},
+			"nothing is written")
 		assert.Equal(t, []string{both, both, "pgsqlms_a"}, []string{monitor(20, 10), monitor(30, 10), monitor(40, 10)})
 		assert.Equal(t, both, monitor(50, 45))
 	})
@@ -176,7 +185,9 @@ func TestConsumersDoNotWaitForANodeWhosePacemakerIsStopped(t *testing.T) {
 	a, db := newAgent()
 	db.found.Setting = "pgsqlms_a"
 	cluster := a.Cluster.(*agenttest.FakeCluster)
-	cluster.Failing, cluster.ClusterState.Nodes = nil, []crm.Node{{Name: "a", Online: true, Standby: true, Pending: true}, {Name: "c"}}
+	cluster.Failing, cluster.ClusterState.Nodes = nil, []crm.Node{
+		{Name: "a", Online: true, Standby: true, Pending: true}, {Name: "c"},
+	}
 	a.UseRequest(ocf.ParseRequest([]string{"monitor"}, []string{"OCF_RESOURCE_INSTANCE=pgsqld"}, time.Now()))
 	a.Consumers.MonitorPrimary(t.Context(), query.Status{})
 	assert.Empty(t, db.found.Setting)

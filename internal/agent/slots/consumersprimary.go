@@ -15,8 +15,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// stallTime is how long a standby that lacks WAL may flush nothing before it no longer counts as following. The walsender of a
-// lost node stays until wal_sender_timeout, a minute by default.
+// stallTime is how long a standby that lacks WAL may flush nothing before it no longer counts as following. The
+// walsender of a lost node stays until wal_sender_timeout, a minute by default.
 const stallTime = 5 * time.Second
 
 // flush is how far a standby has flushed, and since when.
@@ -62,7 +62,8 @@ func (s *consumerSession) commitRule(status query.Status) (election.Rule, error)
 	return rule, nil
 }
 
-// streaming returns the names of the receivers that have caught up and have not stalled, and notes where the others stand.
+// streaming returns the names of the receivers that have caught up and have not stalled, and notes where the others
+// stand.
 func (k *ConsumerKeeper) streaming(status query.Status) (names []string) {
 	before, behind := k.State.Get().ConsumersBehind, map[string]flush{}
 	for _, row := range status.Standbys {
@@ -101,8 +102,8 @@ func withFollowers(nodes []standby, slots []logical.Slot, streaming []string) []
 	return all
 }
 
-// markAway asks Pacemaker which nodes are away. Without an answer none is. A node that runs only Corosync counts as away,
-// although Pacemaker shows it as pending.
+// markAway asks Pacemaker which nodes are away. Without an answer none is. A node that runs only Corosync counts as
+// away, although Pacemaker shows it as pending.
 func (k *ConsumerKeeper) markAway(ctx context.Context, all []standby) {
 	ctx, cancel := timing.Part(ctx, pacemakerShare)
 	defer cancel()
@@ -118,8 +119,8 @@ func (k *ConsumerKeeper) markAway(ctx context.Context, all []standby) {
 	}
 }
 
-// markNotStreaming reads which standbys have shown that they do not stream. Without an answer none has. Such a standby may need a
-// person, and consumers would receive nothing until then.
+// markNotStreaming reads which standbys have shown that they do not stream. Without an answer none has. Such a standby
+// may need a person, and consumers would receive nothing until then.
 func (k *ConsumerKeeper) markNotStreaming(ctx context.Context, all []standby) {
 	ctx, cancel := timing.Part(ctx, pacemakerShare)
 	defer cancel()

@@ -17,11 +17,12 @@ type standby struct {
 	notStreaming bool // its status says that it does not stream
 }
 
-// awaited returns the slots for which a primary's consumers wait, given the rule by which its commits wait. PostgreSQL waits for
-// all of them, so a standby that does not follow is listed only if safety needs it. stuck reports that this may be the case:
-// only then does it matter which standbys are away, or show that they do not stream.
+// awaited returns the slots for which a primary's consumers wait, given the rule by which its commits wait. PostgreSQL
+// waits for all of them, so a standby that does not follow is listed only if safety needs it. stuck reports that this
+// may be the case: only then does it matter which standbys are away, or show that they do not stream.
 //
-// Every candidate that follows is listed, because a standby copies a slot only while it is not behind the slot's consumer.
+// Every candidate that follows is listed, because a standby copies a slot only while it is not behind the slot's
+// consumer.
 func awaited(rule election.Rule, all []standby) (slots []string, stuck bool) {
 	var listed []standby
 	add := func(enough func() bool, fits func(standby) bool) {
@@ -46,7 +47,8 @@ func awaited(rule election.Rule, all []standby) (slots []string, stuck bool) {
 	stuck = !enough()
 	add(enough, func(s standby) bool { return confirms(s) && !s.away })
 	add(enough, confirms)
-	add(enough, func(s standby) bool { return !s.outsider }) // the rule needs an outsider whose slot is not known: all nodes are as safe
+	// the rule needs an outsider whose slot is not known: all nodes are as safe
+	add(enough, func(s standby) bool { return !s.outsider })
 	return slotsOf(listed), stuck
 }
 

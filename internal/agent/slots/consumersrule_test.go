@@ -34,12 +34,14 @@ func TestAwaited(t *testing.T) {
 		"commits need only the lost one":     {"B", []standby{isAway("b"), follows("c")}, "b, c"},
 		"never promoted":                     {"ANY 1 (b, c)", []standby{follows("b"), other("c")}, "b"},
 		"never promoted, and confirms alone": {"ANY 1 (b, c)", []standby{isAway("b"), other("c")}, "c"},
-		"an outsider confirms":               {"FIRST 1 (b, barman)", []standby{isAway("b"), other("barman")}, "barman"},
-		"an outsider does not confirm":       {"b", []standby{isAway("b"), other("barman")}, "b"},
-		"the outsider does not stream":       {"barman", []standby{runs("b"), other("c"), {name: "x", slot: "x", outsider: true, follows: true}}, "b, c"},
-		"asynchronous":                       {"", []standby{runs("b"), follows("c")}, "c"},
-		"asynchronous, and none follows":     {"", []standby{runs("b"), runs("c"), other("d")}, "b, c"},
-		"alone":                              {"", []standby{isAway("b"), other("c")}, ""},
+		"an outsider confirms": {"FIRST 1 (b, barman)",
+			[]standby{isAway("b"), other("barman")}, "barman"},
+		"an outsider does not confirm": {"b", []standby{isAway("b"), other("barman")}, "b"},
+		"the outsider does not stream": {"barman",
+			[]standby{runs("b"), other("c"), {name: "x", slot: "x", outsider: true, follows: true}}, "b, c"},
+		"asynchronous":                   {"", []standby{runs("b"), follows("c")}, "c"},
+		"asynchronous, and none follows": {"", []standby{runs("b"), runs("c"), other("d")}, "b, c"},
+		"alone":                          {"", []standby{isAway("b"), other("c")}, ""},
 	} {
 		rule, err := election.RuleFor(c.commits, "a", []string{"b", "c", "d"}, nil)
 		require.NoError(t, err)
@@ -48,8 +50,8 @@ func TestAwaited(t *testing.T) {
 	}
 }
 
-// For all states of three standbys and all rules: consumers wait for as many of the rule's standbys as commits do, and for one that
-// does not follow only while commits must wait, too.
+// For all states of three standbys and all rules: consumers wait for as many of the rule's standbys as commits do, and
+// for one that does not follow only while commits must wait, too.
 func TestConsumersWaitLikeCommits(t *testing.T) {
 	names := []string{"b", "c", "d"}
 	for bits := range 1 << (4 * len(names)) {
@@ -65,8 +67,12 @@ func TestConsumersWaitLikeCommits(t *testing.T) {
 		for rule.Need = 1; rule.Need <= len(rule.Of); rule.Need++ {
 			slots, stuck := awaited(rule, all)
 			listed := func(s standby) bool { return slices.Contains(slots, s.slot) }
-			commitsWait := countStandbys(all, func(s standby) bool { return s.follows && rule.WaitsFor(s.name) }) < rule.Need
-			if countStandbys(all, func(s standby) bool { return listed(s) && rule.WaitsFor(s.name) }) < rule.Need || stuck != commitsWait ||
+			commitsWait := countStandbys(all, func(s standby) bool {
+				return s.follows && rule.WaitsFor(s.name)
+			}) < rule.Need
+			if countStandbys(all, func(s standby) bool {
+				return listed(s) && rule.WaitsFor(s.name)
+			}) < rule.Need || stuck != commitsWait ||
 				slices.ContainsFunc(all, func(s standby) bool { return listed(s) && !s.follows }) != commitsWait {
 				t.Fatalf("%v with %+v: found %v, stuck: %t", rule, all, slots, stuck)
 			}

@@ -17,7 +17,8 @@ const copyCheckInterval = 10 * time.Second
 
 // MonitorStandby prepares a streaming standby for its promotion, and lets PostgreSQL copy the primary's slots.
 func (k *ConsumerKeeper) MonitorStandby(ctx context.Context, status query.Status) {
-	if !k.Req.Recurring() || !status.Streams() || system.Within(k.Host, k.State.Get().ConsumersCheckedAt, copyCheckInterval) {
+	if !k.Req.Recurring() || !status.Streams() ||
+		system.Within(k.Host, k.State.Get().ConsumersCheckedAt, copyCheckInterval) {
 		return
 	}
 	k.run(ctx, func(ctx context.Context, s *consumerSession) error {
@@ -26,7 +27,8 @@ func (k *ConsumerKeeper) MonitorStandby(ctx context.Context, status query.Status
 	})
 }
 
-// BeforePromotion prepares a standby that no monitor has prepared, such as a former primary that has not streamed since, or a closed one.
+// BeforePromotion prepares a standby that no monitor has prepared, such as a former primary that has not streamed
+// since, or a closed one.
 func (k *ConsumerKeeper) BeforePromotion(ctx context.Context) {
 	k.run(ctx, func(ctx context.Context, s *consumerSession) error { return s.awaitAll(ctx) })
 }
@@ -34,12 +36,14 @@ func (k *ConsumerKeeper) BeforePromotion(ctx context.Context) {
 // awaitAll lists all other nodes, which is safe by any rule. The first monitor after the promotion shortens the list.
 func (s *consumerSession) awaitAll(ctx context.Context) error { return s.await(ctx, slotsOf(s.others)) }
 
-// dropReplaced drops the slots from this node's time as the primary whose consumers have moved on to the present primary. While
-// one exists, PostgreSQL's worker ends with an error, and does not copy it or the slots after it (synchronize_one_slot in
-// slotsync.c). A slot that the primary lacks stays: it is all that is left of its consumer's position.
+// dropReplaced drops the slots from this node's time as the primary whose consumers have moved on to the present
+// primary. While one exists, PostgreSQL's worker ends with an error, and does not copy it or the slots after it
+// (synchronize_one_slot in slotsync.c). A slot that the primary lacks stays: it is all that is left of its consumer's
+// position.
 func (s *consumerSession) dropReplaced(ctx context.Context) error {
 	own := slices.DeleteFunc(slices.Clone(s.found.Slots), func(slot logical.Slot) bool {
-		return !slot.Failover || slot.Synced || slot.Active // a slot that is made on a standby cannot have failover=true
+		// a slot that is made on a standby cannot have failover=true
+		return !slot.Failover || slot.Synced || slot.Active
 	})
 	if len(own) == 0 {
 		return nil

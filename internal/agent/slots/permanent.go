@@ -15,17 +15,19 @@ import (
 	"pgsqlms/metadata"
 )
 
-// A permanent slot belongs to a consumer outside the cluster, such as Barman. On the primary only that consumer moves it. The
-// standbys advance their copies to where the primary's was, so the next primary still has all WAL that the consumer lacks.
+// A permanent slot belongs to a consumer outside the cluster, such as Barman. On the primary only that consumer moves
+// it. The standbys advance their copies to where the primary's was, so the next primary still has all WAL that the
+// consumer lacks.
 
-// attrPermanent is the private attribute with the positions of the primary's permanent slots. An older agent would refuse
-// them in attribute.Slots.
+// attrPermanent is the private attribute with the positions of the primary's permanent slots. An older agent would
+// refuse them in attribute.Slots.
 const attrPermanent = "permanent-slots"
 
 // PermanentState is what the last check of the permanent slots found.
 type PermanentState struct {
 	CheckedAt time.Time `json:"checkedAt,omitzero"`
-	CheckSoon bool      `json:"checkSoon,omitempty"` // the primary had published no position for a slot, or the check failed
+	// the primary had published no position for a slot, or the check failed
+	CheckSoon bool `json:"checkSoon,omitempty"`
 
 	// Names are the slots that the parameter names or has named. A standby drops those that it no longer names.
 	Names []string `json:"names,omitempty"`
@@ -41,7 +43,8 @@ func (sl *Manager) monitorPermanent(ctx context.Context, run task) {
 	if last.CheckSoon {
 		pause = retryInterval
 	}
-	if len(names) == 0 || !sl.Req.Recurring() || slices.Equal(names, last.Names) && system.Within(sl.Host, last.CheckedAt, pause) {
+	if len(names) == 0 || !sl.Req.Recurring() ||
+		slices.Equal(names, last.Names) && system.Within(sl.Host, last.CheckedAt, pause) {
 		return
 	}
 	sl.State.Update(func(st *State) { st.Permanent = PermanentState{CheckedAt: sl.Host.Now(), Names: names} })
@@ -59,7 +62,8 @@ func (sl *Manager) withPermanentSlots(ctx context.Context, run task) error {
 		ss.slots.ByName = map[string]query.MemberSlotState{}
 		for _, name := range sl.State.Get().Permanent.Names {
 			if slot, exists := ss.slots.Others[name]; exists {
-				slot.Lost = slot.Lost || slot.Restart == 0 // it was never used: it keeps nothing, and cannot be advanced
+				// it was never used: it keeps nothing, and cannot be advanced
+				slot.Lost = slot.Lost || slot.Restart == 0
 				ss.slots.ByName[name] = slot
 			}
 		}
@@ -89,7 +93,8 @@ func (sl *Manager) permanentOnPrimary(timeline wal.Timeline) task {
 	}
 }
 
-// permanentOnStandby creates the slots, advances them to the primary's positions, and drops those that are no longer wanted.
+// permanentOnStandby creates the slots, advances them to the primary's positions, and drops those that are no longer
+// wanted.
 func (sl *Manager) permanentOnStandby(ctx context.Context, ss *session) error {
 	latest, err := sl.readLatest(ctx, attrPermanent, query.IsSlotName)
 	ss.releaseXmin(ctx, func(string) bool { return false }) // left from this node's time as the primary

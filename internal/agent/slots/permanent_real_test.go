@@ -13,7 +13,8 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// monitorUntilChecked runs monitors until one has checked the permanent slots to the end. A slow machine may need more than one.
+// monitorUntilChecked runs monitors until one has checked the permanent slots to the end. A slow machine may need more
+// than one.
 func monitorUntilChecked(t *testing.T, i agenttest.RealInstance, status query.Status) {
 	require.Eventually(t, func() bool {
 		if i.Slots.MakeDue(); status.InRecovery {
@@ -25,7 +26,8 @@ func monitorUntilChecked(t *testing.T, i agenttest.RealInstance, status query.St
 	}, time.Minute, timing.ConnectInterval)
 }
 
-// A permanent slot is on every node without the parameter slots, and goes as far as on the primary. Only the standbys drop it.
+// A permanent slot is on every node without the parameter slots, and goes as far as on the primary. Only the standbys
+// drop it.
 func TestRealPermanentSlots(t *testing.T) {
 	s := newSlotCluster(t, "")
 	monitor := func(names ...string) {

@@ -21,13 +21,15 @@ func TestPositions(t *testing.T) {
 	}
 }
 
-// A slot advances only with a member's standby that streams this timeline. Of two with the same name, the lower position counts.
+// A slot advances only with a member's standby that streams this timeline. Of two with the same name, the lower
+// position counts.
 func TestNeededFrom(t *testing.T) {
 	at := func(node, state string, sent, flush wal.LSN) query.Standby {
 		return query.Standby{ApplicationName: node, State: state, Sent: &sent, Write: &flush, Flush: &flush}
 	}
 	require.Equal(t, map[string]wal.LSN{"pgsqlms_b": 150, "pgsqlms_c": 160}, neededFrom([]query.Standby{
-		at("b", "streaming", 200, 180), at("b", "streaming", 200, 150), at("c", "catchup", 170, 160), at("d", "streaming", 90, 300),
+		at("b", "streaming", 200, 180), at("b", "streaming", 200, 150), at("c", "catchup", 170, 160),
+		at("d", "streaming", 90, 300),
 		at("e", "backup", 200, 200), at("outsider", "streaming", 200, 200), {ApplicationName: "f", State: "streaming"},
 	}, []string{"a", "b", "c", "d", "e", "f"}, 100))
 }

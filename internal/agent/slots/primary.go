@@ -30,7 +30,9 @@ func (sl *Manager) primaryTask(status query.Status) task {
 		if ss.slots, err = ss.conn.MemberSlots(ctx); err != nil {
 			return err
 		}
-		p := positions{timeline: status.Current.Timeline, from: map[string]wal.LSN{query.MemberSlot(ss.self): ss.slots.Redo}}
+		p := positions{
+			timeline: status.Current.Timeline, from: map[string]wal.LSN{query.MemberSlot(ss.self): ss.slots.Redo},
+		}
 		for name, slot := range ss.slots.ByName {
 			if !slot.Lost && slot.Restart != 0 {
 				p.from[name] = slot.Restart
@@ -42,8 +44,8 @@ func (sl *Manager) primaryTask(status query.Status) task {
 	}
 }
 
-// lacksSlot reports whether a connected member's slot has to wait for a later check: the member has no position on this timeline
-// yet, or it is too far behind for a new slot (see create).
+// lacksSlot reports whether a connected member's slot has to wait for a later check: the member has no position on this
+// timeline yet, or it is too far behind for a new slot (see create).
 func (ss *session) lacksSlot(streaming map[string]wal.LSN) bool {
 	for name := range streaming {
 		if _, exists := ss.slots.ByName[name]; !exists && ss.slots.Bounded() {
@@ -57,8 +59,8 @@ func (ss *session) lacksSlot(streaming map[string]wal.LSN) bool {
 	})
 }
 
-// warnOfInvalidated warns about invalidated slots that are in use, and reports whether there is one. No position is published for such
-// a slot, so its standby stops using it, and a later check recreates it.
+// warnOfInvalidated warns about invalidated slots that are in use, and reports whether there is one. No position is
+// published for such a slot, so its standby stops using it, and a later check recreates it.
 //
 // PostgreSQL 16 and 17 let a standby stream through an invalidated slot, which keeps no WAL. Ending the walsender
 // instead could hold up commits.
@@ -71,14 +73,15 @@ func (ss *session) warnOfInvalidated() bool {
 	}
 	slices.Sort(names)
 	if len(names) > 0 && !ss.sl.State.Get().SlotsCheckSoon {
-		ss.sl.Log.Warnf("a standby streams by a replication slot that was invalidated, and keeps no WAL: %s; it is re-created",
+		ss.sl.Log.Warnf(
+			"a standby streams by a replication slot that was invalidated, and keeps no WAL: %s; it is re-created",
 			strings.Join(names, ", "))
 	}
 	return len(names) > 0
 }
 
-// neededFrom returns the flush positions of the members that stream, by slot name. begin is where the primary's timeline began.
-// A standby that has not followed it there reports positions in its own WAL, and is left out.
+// neededFrom returns the flush positions of the members that stream, by slot name. begin is where the primary's
+// timeline began. A standby that has not followed it there reports positions in its own WAL, and is left out.
 func neededFrom(standbys []query.Standby, nodes []string, begin wal.LSN) map[string]wal.LSN {
 	lsns := map[string]wal.LSN{}
 	for _, s := range standbys {

@@ -34,13 +34,14 @@ func (ss *session) noteLimit() {
 	}
 	ss.sl.State.Update(func(st *State) { st.SlotsRefusedLimit = refused })
 	if refused != "" {
-		ss.sl.Log.Warnf("no replication slot is made: max_slot_wal_keep_size: found %s, expected a limit such as 10GB", refused)
+		ss.sl.Log.Warnf("no replication slot is made: max_slot_wal_keep_size: found %s, expected a limit such as 10GB",
+			refused)
 	}
 }
 
-// releaseXmin clears the xmin of inactive slots: with hot_standby_feedback, VACUUM would remove no row until the standby is back.
-// The slot of a standby that is away keeps its catalog_xmin, because PostgreSQL would otherwise invalidate that standby's logical
-// slots. That ends with the slot, at max_slot_wal_keep_size.
+// releaseXmin clears the xmin of inactive slots: with hot_standby_feedback, VACUUM would remove no row until the
+// standby is back. The slot of a standby that is away keeps its catalog_xmin, because PostgreSQL would otherwise
+// invalidate that standby's logical slots. That ends with the slot, at max_slot_wal_keep_size.
 func (ss *session) releaseXmin(ctx context.Context, away func(slot string) bool) {
 	for _, name := range slices.Sorted(maps.Keys(ss.slots.ByName)) {
 		slot := ss.slots.ByName[name]
@@ -110,9 +111,11 @@ func (ss *session) tryCreate(ctx context.Context, name string, from wal.LSN) (ma
 	return made, err
 }
 
-// dropUnused drops all inactive slots of a server whose limit has been removed: each would keep WAL until the disk is full.
+// dropUnused drops all inactive slots of a server whose limit has been removed: each would keep WAL until the disk is
+// full.
 func (ss *session) dropUnused(ctx context.Context) error {
-	return ss.dropInactive(ctx, slices.Sorted(maps.Keys(ss.slots.ByName)), "max_slot_wal_keep_size does not limit the WAL that it keeps")
+	return ss.dropInactive(ctx, slices.Sorted(maps.Keys(ss.slots.ByName)),
+		"max_slot_wal_keep_size does not limit the WAL that it keeps")
 }
 
 // dropInactive drops those of the named slots that exist and are not in use.
@@ -129,7 +132,8 @@ func (ss *session) dropInactive(ctx context.Context, names []string, why string)
 	return nil
 }
 
-// dropLeft drops the slots of nodes that have left the cluster, or have no data. It reads the CIB only if an inactive slot has no known position.
+// dropLeft drops the slots of nodes that have left the cluster, or have no data. It reads the CIB only if an inactive
+// slot has no known position.
 func (ss *session) dropLeft(ctx context.Context, known map[string]wal.LSN) error {
 	var unknown []string
 	for _, name := range slices.Sorted(maps.Keys(ss.slots.ByName)) {

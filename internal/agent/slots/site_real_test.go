@@ -18,7 +18,8 @@ func TestRealAStandbySiteDropsTheAgentsSlots(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	a.UseRequest(agenttest.RecurringMonitor())
 	a.Conf.Slots, a.Conf.PermanentSlots = true, []string{"barman"}
-	a.SQL(t, "SELECT pg_create_physical_replication_slot(name, true) FROM unnest('{barman,by_hand,pgsqlms_c}'::name[]) AS name")
+	a.SQL(t, "SELECT pg_create_physical_replication_slot(name, true) FROM "+
+		"unnest('{barman,by_hand,pgsqlms_c}'::name[]) AS name")
 	slotsAfterAMonitor := func() string {
 		a.Slots.MakeDue()
 		a.Slots.MonitorStandby(t.Context(), query.Status{})

@@ -16,7 +16,8 @@ import (
 )
 
 const (
-	// checkInterval is the time between two checks of the slots, and retryInterval is the same while State.SlotsCheckSoon is set.
+	// checkInterval is the time between two checks of the slots, and retryInterval is the same while
+	// State.SlotsCheckSoon is set.
 	checkInterval = time.Minute
 	retryInterval = 10 * time.Second
 )
@@ -35,10 +36,12 @@ type State struct {
 	SlotsCheckedAt time.Time `json:"slotsSeen,omitzero"`
 	SlotsStandbys  []string  `json:"slotsReady,omitempty"` // the standbys that streamed from the primary then
 
-	// SlotsCheckSoon means that the primary had no slot for this standby, that a slot is yet to be made, or that the check failed.
+	// SlotsCheckSoon means that the primary had no slot for this standby, that a slot is yet to be made, or that the
+	// check failed.
 	SlotsCheckSoon bool `json:"slotsAwaited,omitempty"`
 
-	SlotsRefusedLimit string `json:"slotsRefused,omitempty"` // the max_slot_wal_keep_size because of which no slot was created
+	// the max_slot_wal_keep_size because of which no slot was created
+	SlotsRefusedLimit string `json:"slotsRefused,omitempty"`
 
 	SlotManaged server.ManagedValue `json:"slotManaged,omitzero"` // the primary_slot_name that the agent has set
 
@@ -72,7 +75,8 @@ func (sl *Manager) monitor(ctx context.Context, run task) {
 	}
 }
 
-// isDue reports whether this monitor checks the slots. A new primary does so at once, and whenever its standbys have changed.
+// isDue reports whether this monitor checks the slots. A new primary does so at once, and whenever its standbys have
+// changed.
 func (sl *Manager) isDue() bool {
 	if !sl.Conf.Slots || !sl.Req.Recurring() {
 		return false

@@ -39,10 +39,12 @@ func newSlotCluster(t *testing.T, settings string) *slotCluster {
 		i.Cluster, i.Conf.Slots = s.cluster, true
 		i.Wire()
 		i.UseRequest(ocf.ParseRequest([]string{"monitor"}, []string{
-			"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=" + node, "OCF_RESKEY_CRM_meta_interval=1000", "OCF_RESKEY_CRM_meta_timeout=60000",
+			"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=" + node, "OCF_RESKEY_CRM_meta_interval=1000",
+			"OCF_RESKEY_CRM_meta_timeout=60000",
 		}, time.Now()))
 		i.Remember(func(m *assembly.ActionState) { m.Nodes = s.cluster.Configuration.NodeNames })
-		i.Configure(t, "primary_conninfo = 'host="+a.Conf.Host+" port=5432 user=postgres application_name="+node+"'\nwal_retrieve_retry_interval = '100ms'\n")
+		i.Configure(t, "primary_conninfo = 'host="+a.Conf.Host+" port=5432 user=postgres application_name="+node+
+			"'\nwal_retrieve_retry_interval = '100ms'\n")
 		require.NoError(t, i.Server.StartStandby(t.Context()))
 		if node == "a" {
 			i.Promoted(t)
@@ -67,7 +69,8 @@ func (s *slotCluster) stream(all ...agenttest.RealInstance) {
 	s.t.Helper()
 	for _, i := range all {
 		require.Eventually(s.t, func() bool {
-			return s.a.SQL(s.t, "SELECT count(*) FROM pg_stat_replication WHERE application_name = '"+i.Req.Node()+"' AND state = 'streaming' AND replay_lsn = pg_current_wal_lsn()") == "1"
+			return s.a.SQL(s.t, "SELECT count(*) FROM pg_stat_replication WHERE application_name = '"+i.Req.Node()+
+				"' AND state = 'streaming' AND replay_lsn = pg_current_wal_lsn()") == "1"
 		}, time.Minute, timing.PollInterval, "%s streams", i.Req.Node())
 	}
 }
@@ -104,15 +107,17 @@ func TestRealANewSlotWaitsForItsStandbyIfThereAreConsumers(t *testing.T) {
 	require.NoError(t, s.a.Slots.CheckNow(t.Context(), behind))
 	require.Empty(t, s.slots(s.a))
 
-	s.a.SQL(t, "SELECT pg_create_physical_replication_slot('own_' || n, true) FROM generate_series(1, 3) n") // c gets the last one
+	// c gets the last one
+	s.a.SQL(t, "SELECT pg_create_physical_replication_slot('own_' || n, true) FROM generate_series(1, 3) n")
 	s.stream(s.b, s.c)
 	s.check(s.a)
 	require.Equal(t, "own_1 own_2 own_3 pgsqlms_b pgsqlms_c", s.slots(s.a))
-	require.Equal(t, "0", s.a.SQL(t, "SELECT count(*) FROM pg_replication_slots WHERE temporary OR restart_lsn IS NULL"))
+	require.Equal(t, "0",
+		s.a.SQL(t, "SELECT count(*) FROM pg_replication_slots WHERE temporary OR restart_lsn IS NULL"))
 }
 
-// Every node keeps the WAL that each other node has not received, also while that node is away, so it can stream from the next
-// primary. The agent drops no slot that it has not created.
+// Every node keeps the WAL that each other node has not received, also while that node is away, so it can stream from
+// the next primary. The agent drops no slot that it has not created.
 func TestRealSlotsFollowTheMembers(t *testing.T) {
 	s := newSlotCluster(t, "max_slot_wal_keep_size = '1GB'\n")
 	s.a.SQL(t, "SELECT pg_create_physical_replication_slot('by_hand')")
@@ -189,8 +194,8 @@ func TestRealNoSlotsWithoutALimit(t *testing.T) {
 	require.Equal(t, "pgsqlms_b", s.slots(s.a), "a slot that is in use keeps little")
 }
 
-// A standby still streams if the primary lacks its slot. A primary_slot_name set by the administrator is left alone, and the
-// node's own slot advances with what it receives.
+// A standby still streams if the primary lacks its slot. A primary_slot_name set by the administrator is left alone,
+// and the node's own slot advances with what it receives.
 func TestRealStandbyLeavesASlotThatKeepsItFromStreaming(t *testing.T) {
 	s := newSlotCluster(t, "max_slot_wal_keep_size = '1GB'\n")
 	s.check(s.a, s.b)
@@ -221,10 +226,11 @@ func TestRealStandbyLeavesASlotThatKeepsItFromStreaming(t *testing.T) {
 	require.True(t, s.before(before, s.restartLSN(s.a, "c")))
 }
 
-// With hot_standby_feedback a slot keeps dead rows for its standby. They are not needed while it is away. A standby's slots keep
-// none, because it would make its primary keep them.
+// With hot_standby_feedback a slot keeps dead rows for its standby. They are not needed while it is away. A standby's
+// slots keep none, because it would make its primary keep them.
 func TestRealUnusedSlotsKeepNoRows(t *testing.T) {
-	s := newSlotCluster(t, "max_slot_wal_keep_size = '1GB'\nhot_standby_feedback = on\nwal_receiver_status_interval = 1\n")
+	s := newSlotCluster(t,
+		"max_slot_wal_keep_size = '1GB'\nhot_standby_feedback = on\nwal_receiver_status_interval = 1\n")
 	s.check(s.a, s.b, s.c)
 	keepRows := func() string { return s.a.SQL(t, "SELECT count(xmin) FROM pg_replication_slots") }
 	require.Eventually(t, func() bool { return keepRows() == "2" }, time.Minute, timing.PollInterval)
@@ -246,7 +252,9 @@ func TestRealUnusedSlotsKeepNoRows(t *testing.T) {
 
 func (s *slotCluster) await(i agenttest.RealInstance, query, want string) {
 	s.t.Helper()
-	require.Eventually(s.t, func() bool { return i.SQL(s.t, query) == want }, time.Minute, timing.PollInterval, "%s is %s", query, want)
+	require.Eventually(s.t, func() bool {
+		return i.SQL(s.t, query) == want
+	}, time.Minute, timing.PollInterval, "%s is %s", query, want)
 }
 
 const ofC = " FROM pg_replication_slots WHERE slot_name = 'pgsqlms_c'"
@@ -260,7 +268,8 @@ func TestRealCatalogRowsAreKeptForAStandbyThatIsAway(t *testing.T) {
 	s.write()
 	s.stream(s.b, s.c)
 	keeps := func(i agenttest.RealInstance) bool {
-		require.NoError(t, i.DB.ReleaseXmin(t.Context(), "pgsqlms_c", xid)) // like the feedback of a standby with a logical slot
+		// like the feedback of a standby with a logical slot
+		require.NoError(t, i.DB.ReleaseXmin(t.Context(), "pgsqlms_c", xid))
 		require.NotEmpty(t, i.SQL(t, "SELECT catalog_xmin"+ofC))
 		s.check(i)
 		return i.SQL(t, "SELECT catalog_xmin"+ofC) != ""
@@ -274,7 +283,8 @@ func TestRealCatalogRowsAreKeptForAStandbyThatIsAway(t *testing.T) {
 
 // A VACUUM of the catalogs on the primary would invalidate it.
 func TestRealLogicalSlotOfAStandbySurvivesItsRestart(t *testing.T) {
-	s := newSlotCluster(t, "max_slot_wal_keep_size = '1GB'\nwal_level = logical\nhot_standby_feedback = on\nwal_receiver_status_interval = 1\n")
+	s := newSlotCluster(t, "max_slot_wal_keep_size = '1GB'\nwal_level = logical\nhot_standby_feedback = "+
+		"on\nwal_receiver_status_interval = 1\n")
 	s.a.Since(t, 16, "a standby has logical slots")
 	s.check(s.a, s.c)
 	s.await(s.a, "SELECT active"+ofC, "t")
@@ -284,7 +294,8 @@ func TestRealLogicalSlotOfAStandbySurvivesItsRestart(t *testing.T) {
 		s.c.SQL(t, "SELECT pg_create_logical_replication_slot('cdc', 'pgoutput')")
 	}()
 	require.Eventually(t, func() bool {
-		return s.a.SQL(t, "SELECT pg_log_standby_snapshot()") != "" && s.c.SQL(t, "SELECT count(confirmed_flush_lsn) FROM pg_replication_slots") == "1"
+		return s.a.SQL(t, "SELECT pg_log_standby_snapshot()") != "" &&
+			s.c.SQL(t, "SELECT count(confirmed_flush_lsn) FROM pg_replication_slots") == "1"
 	}, time.Minute, timing.PollInterval)
 	<-made
 	s.await(s.a, "SELECT xmin IS NOT NULL AND catalog_xmin IS NOT NULL"+ofC, "t")
@@ -294,7 +305,8 @@ func TestRealLogicalSlotOfAStandbySurvivesItsRestart(t *testing.T) {
 	s.check(s.a)
 	require.Empty(t, s.a.SQL(t, "SELECT xmin"+ofC))
 	s.a.SQL(t, "CREATE TABLE dropped ()")
-	s.a.SQL(t, "DROP TABLE dropped")                                                          // a row that dies in its own transaction conflicts with nothing
+	// a row that dies in its own transaction conflicts with nothing
+	s.a.SQL(t, "DROP TABLE dropped")
 	s.await(s.a, "SELECT count(*) FROM pg_stat_replication WHERE age(backend_xmin) > 0", "0") // b holds nothing back
 	s.a.SQL(t, "VACUUM pg_class")
 	require.NoError(t, s.c.Server.StartStandby(t.Context()))
@@ -303,7 +315,8 @@ func TestRealLogicalSlotOfAStandbySurvivesItsRestart(t *testing.T) {
 	require.Equal(t, "f", s.c.SQL(t, "SELECT conflicting FROM pg_replication_slots WHERE slot_name = 'cdc'"))
 }
 
-// A standby was away beyond the limit, and got its WAL elsewhere. PostgreSQL 16 and 17 let it stream through its invalidated slot.
+// A standby was away beyond the limit, and got its WAL elsewhere. PostgreSQL 16 and 17 let it stream through its
+// invalidated slot.
 func TestRealInvalidatedSlotIsRecreated(t *testing.T) {
 	s := newSlotCluster(t, "max_slot_wal_keep_size = '32MB'\nmax_wal_size = '32MB'\nmin_wal_size = '32MB'\n")
 	s.check(s.a, s.c)

@@ -12,7 +12,8 @@ import (
 	"pgsqlms/metadata"
 )
 
-// standbyTask keeps the same slots as the primary, no further than its positions, and makes this standby stream through its own.
+// standbyTask keeps the same slots as the primary, no further than its positions, and makes this standby stream through
+// its own.
 func (sl *Manager) standbyTask(ctx context.Context, ss *session) error {
 	if sl.Conf.RemotePrimary != "" {
 		return ss.leaveMemberSlots(ctx)
@@ -28,25 +29,29 @@ func (sl *Manager) standbyTask(ctx context.Context, ss *session) error {
 		return nil
 	}
 	delete(latest.from, own)
-	ss.releaseXmin(ctx, func(string) bool { return false }) // otherwise this standby's feedback would hold back the primary
+	// otherwise this standby's feedback would hold back the primary
+	ss.releaseXmin(ctx, func(string) bool { return false })
 	if err := ss.keep(ctx, latest.from); err != nil {
 		return err
 	}
 	return ss.useSlot(ctx, own, exists)
 }
 
-// leaveMemberSlots drops the slots of the cluster's nodes at a standby site. No primary publishes positions there, so they would only
-// keep WAL.
+// leaveMemberSlots drops the slots of the cluster's nodes at a standby site. No primary publishes positions there, so
+// they would only keep WAL.
 func (ss *session) leaveMemberSlots(ctx context.Context) error {
 	ss.sl.State.Update(func(st *State) { st.SlotsCheckSoon = false })
-	names := slices.DeleteFunc(slices.Sorted(maps.Keys(ss.slots.ByName)), func(name string) bool { return !query.IsMemberSlot(name) })
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(ss.slots.ByName)), func(name string) bool {
+		return !query.IsMemberSlot(name)
+	})
 	if err := ss.dropInactive(ctx, names, "the cluster follows another site"); err != nil {
 		return err
 	}
 	return ss.useSlot(ctx, "", false)
 }
 
-// useSlot sets primary_slot_name to own if the primary has that slot, and clears it otherwise. A name set by the administrator stays.
+// useSlot sets primary_slot_name to own if the primary has that slot, and clears it otherwise. A name set by the
+// administrator stays.
 func (ss *session) useSlot(ctx context.Context, own string, exists bool) error {
 	if !exists {
 		own = ""
@@ -65,8 +70,9 @@ func (sl *Manager) managedSlot() server.ManagedSetting {
 	return server.ManagedSetting{Name: "primary_slot_name", Parameter: metadata.Slots, Log: sl.Log, Last: last}
 }
 
-// LeaveSlot clears primary_slot_name if the primary refuses this standby because of its slot. The standby streams without a slot
-// until the primary has one. left means that the setting has changed, so the primary's answer is out of date.
+// LeaveSlot clears primary_slot_name if the primary refuses this standby because of its slot. The standby streams
+// without a slot until the primary has one. left means that the setting has changed, so the primary's answer is out of
+// date.
 func (sl *Manager) LeaveSlot(ctx context.Context, why query.Cause) (left bool) {
 	if !sl.Conf.Slots || !why.OfSlot() {
 		return false

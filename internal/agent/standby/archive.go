@@ -14,9 +14,9 @@ import (
 // archiveRetryInterval is how long a standby runs without restore_command before that is tried again.
 const archiveRetryInterval = 10 * time.Minute
 
-// bypassArchive restarts the standby without restore_command if that command hangs, and commits on the primary wait for this node.
-// If the new primary runs without that command, its promotion has probably waited for the archive already. The standby then waits
-// only as long as it would take to restart and catch up.
+// bypassArchive restarts the standby without restore_command if that command hangs, and commits on the primary wait for
+// this node. If the new primary runs without that command, its promotion has probably waited for the archive already.
+// The standby then waits only as long as it would take to restart and catch up.
 func (sb *Monitor) bypassArchive(ctx context.Context, primary remote.Upstream) error {
 	timeout := server.RestoreCommandTimeout
 	if primary.PromotedWithoutArchive && sb.DB.RestoreHangs(0) != "" {
@@ -26,18 +26,20 @@ func (sb *Monitor) bypassArchive(ctx context.Context, primary remote.Upstream) e
 	if programs == "" || !sb.writesWaitForThisNode(ctx) {
 		return nil
 	}
-	sb.Log.Warnf("writes wait for this standby, and it waits for restore_command (%s), which has brought nothing for %s: "+
-		"it is started again without it", programs, timeout)
+	sb.Log.Warnf(
+		"writes wait for this standby, and it waits for restore_command (%s), which has brought nothing for %s: "+
+			"it is started again without it", programs, timeout)
 	return sb.Server.RestartStandbyWithoutArchive(ctx)
 }
 
-// useArchive restarts a standby that has run without restore_command for a while. The archive may have WAL that the primary
-// has removed.
+// useArchive restarts a standby that has run without restore_command for a while. The archive may have WAL that the
+// primary has removed.
 func (sb *Monitor) useArchive(ctx context.Context) error {
 	if sb.DB.RunsWithout(server.RestoreCommand) < archiveRetryInterval {
 		return nil
 	}
-	sb.Log.Warnf("the primary has removed WAL that this standby needs, and it runs without restore_command: it is started again with it")
+	sb.Log.Warnf("the primary has removed WAL that this standby needs, and it runs without restore_command: it is " +
+		"started again with it")
 	return sb.Server.RestartStandby(ctx)
 }
 

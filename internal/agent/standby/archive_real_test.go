@@ -25,7 +25,8 @@ func TestRealStandbyLeavesAnArchiveThatHangs(t *testing.T) {
 	primary := b.Copied(t)
 	require.NoError(t, primary.Server.StartStandby(t.Context()))
 	primary.Promoted(t)
-	b.Configure(t, "primary_conninfo = 'host="+primary.Conf.Host+" port=5432 user=postgres'\nwal_retrieve_retry_interval = '100ms'\n"+
+	b.Configure(t, "primary_conninfo = 'host="+primary.Conf.Host+
+		" port=5432 user=postgres'\nwal_retrieve_retry_interval = '100ms'\n"+
 		"restore_command = 'test -e hold && sleep 100; exit 1'\n")
 	require.NoError(t, b.Server.StartStandby(t.Context()))
 	streams := func() bool {
@@ -45,7 +46,9 @@ func TestRealStandbyLeavesAnArchiveThatHangs(t *testing.T) {
 		require.NoError(t, err)
 		return b.Standby.Check(t.Context(), status)
 	}
-	require.Eventually(t, func() bool { return b.DB.RestoreHangs(server.RestoreCommandTimeout) != "" }, time.Minute, timing.PollInterval)
+	require.Eventually(t, func() bool {
+		return b.DB.RestoreHangs(server.RestoreCommandTimeout) != ""
+	}, time.Minute, timing.PollInterval)
 	cluster.Record = "serial=1 timeline=1 node=c sync=c:0"
 	for range 3 {
 		require.NoError(t, monitor())

@@ -17,13 +17,17 @@ func TestForWhomWritesWait(t *testing.T) {
 		scores map[string]int
 		want   bool
 	}{
-		"the only one left":             {election.Rule{Primary: "a", Need: 1, Of: []string{"b", "c"}}, nil, true},
-		"another one streams":           {election.Rule{Primary: "a", Need: 1, Of: []string{"b", "c"}}, map[string]int{"c": 1000}, false},
-		"another one cannot follow":     {election.Rule{Primary: "a", Need: 1, Of: []string{"b", "c"}}, map[string]int{"c": -1}, true},
-		"two are needed":                {election.Rule{Primary: "a", Need: 2, Of: []string{"b", "c"}}, map[string]int{"c": 1000}, true},
-		"the primary's score is no one": {election.Rule{Primary: "a", Need: 1, Of: []string{"a", "b", "c"}}, map[string]int{"a": 1001}, true},
-		"this one is not asked":         {election.Rule{Primary: "a", Need: 1, Of: []string{"c"}}, nil, false},
-		"asynchronous":                  {election.Rule{Primary: "a"}, nil, false},
+		"the only one left": {election.Rule{Primary: "a", Need: 1, Of: []string{"b", "c"}}, nil, true},
+		"another one streams": {election.Rule{Primary: "a", Need: 1, Of: []string{"b", "c"}},
+			map[string]int{"c": 1000}, false},
+		"another one cannot follow": {election.Rule{Primary: "a", Need: 1, Of: []string{"b", "c"}},
+			map[string]int{"c": -1}, true},
+		"two are needed": {election.Rule{Primary: "a", Need: 2, Of: []string{"b", "c"}},
+			map[string]int{"c": 1000}, true},
+		"the primary's score is no one": {election.Rule{Primary: "a", Need: 1, Of: []string{"a", "b", "c"}},
+			map[string]int{"a": 1001}, true},
+		"this one is not asked": {election.Rule{Primary: "a", Need: 1, Of: []string{"c"}}, nil, false},
+		"asynchronous":          {election.Rule{Primary: "a"}, nil, false},
 	} {
 		a, cluster := agenttest.New(nil)
 		cluster.ScoreOf = c.scores

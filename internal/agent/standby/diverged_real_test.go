@@ -18,8 +18,8 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// A primary that died before the first checkpoint after its promotion starts as the standby that it was, and accepts connections
-// long before it has replayed its own commits. The start waits for those before it asks the primary.
+// A primary that died before the first checkpoint after its promotion starts as the standby that it was, and accepts
+// connections long before it has replayed its own commits. The start waits for those before it asks the primary.
 func TestRealDivergenceInWhatIsStillToBeReplayed(t *testing.T) {
 	old := agenttest.RealAgent(t, "")
 	old.NeedsReload(t)
@@ -27,7 +27,9 @@ func TestRealDivergenceInWhatIsStillToBeReplayed(t *testing.T) {
 	primary := old.Copied(t)
 
 	require.NoError(t, old.Server.StartStandby(t.Context()))
-	pgtest.PromoteWithoutCheckpoint(t, func(text string) string { return old.SQL(t, text) }, func() error { return old.DB.Promote(t.Context()) })
+	pgtest.PromoteWithoutCheckpoint(t, func(text string) string { return old.SQL(t, text) }, func() error {
+		return old.DB.Promote(t.Context())
+	})
 
 	// Its first commit is before the primary's switch point, and its replay is delayed.
 	old.SQL(t, "CREATE TABLE late ()")
@@ -36,7 +38,8 @@ func TestRealDivergenceInWhatIsStillToBeReplayed(t *testing.T) {
 
 	primary.PromotedTwice(t)
 
-	old.Configure(t, "primary_conninfo = 'host="+primary.Conf.Host+" port=5432 user=postgres'\nrecovery_min_apply_delay = '1h'\n")
+	old.Configure(t, "primary_conninfo = 'host="+primary.Conf.Host+
+		" port=5432 user=postgres'\nrecovery_min_apply_delay = '1h'\n")
 	require.NoError(t, old.Server.StartStandby(t.Context()))
 	replayed, err := old.DB.ReplayedLocalWAL(t.Context())
 	require.NoError(t, err)
@@ -60,6 +63,8 @@ func TestRealDivergenceInWhatIsStillToBeReplayed(t *testing.T) {
 	require.NoError(t, err)
 	old.Cluster.(*agenttest.FakeCluster).Record = begun.Promoted("c", h, election.Rule{}).String()
 	old.Req.Request = agenttest.RecurringMonitor()
-	require.NoError(t, old.Standby.Check(t.Context(), query.Status{InRecovery: true}), "the first one that does not find it streaming")
-	require.ErrorContains(t, old.Standby.Check(t.Context(), query.Status{InRecovery: true}), "diverged: left timeline 2 at ")
+	require.NoError(t, old.Standby.Check(t.Context(), query.Status{InRecovery: true}),
+		"the first one that does not find it streaming")
+	require.ErrorContains(t, old.Standby.Check(t.Context(), query.Status{InRecovery: true}),
+		"diverged: left timeline 2 at ")
 }

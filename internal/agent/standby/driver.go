@@ -16,8 +16,8 @@ import (
 // electionShare is the most that an election gets of a monitor's remaining time.
 const electionShare = 0.7
 
-// check examines a standby that is up. It returns an error if the standby has diverged, because it then serves data that never were
-// the cluster's and will not recover by itself, or if it needs a restart.
+// check examines a standby that is up. It returns an error if the standby has diverged, because it then serves data
+// that never were the cluster's and will not recover by itself, or if it needs a restart.
 func (sb *Monitor) check(ctx context.Context, status query.Status) error {
 	if err := sb.Receiver.RefuseDiverged(ctx); err != nil {
 		return err
@@ -43,8 +43,9 @@ func (sb *Monitor) check(ctx context.Context, status query.Status) error {
 	return nil
 }
 
-// repeatsEndOfTimeline reports whether the WAL receiver streams a timeline that the cluster has left, and that is replayed to its end.
-// A standby whose target timeline is stale requests the last segment again and again, and shows "streaming" while that arrives.
+// repeatsEndOfTimeline reports whether the WAL receiver streams a timeline that the cluster has left, and that is
+// replayed to its end. A standby whose target timeline is stale requests the last segment again and again, and shows
+// "streaming" while that arrives.
 func (sb *Monitor) repeatsEndOfTimeline(status query.Status) bool {
 	record := sb.Records.Stored().Record
 	if record == nil || status.Replay == nil {
@@ -60,9 +61,9 @@ func (sb *Monitor) MonitorRefused(ctx context.Context) {
 	_ = sb.run(ctx, Observation{Event: DoesNotStream, AgentRefused: true}) // only remedies fail, and none is tried
 }
 
-// ClearTrouble handles a standby that streams. If it did not before, this clears its status and withdraws its vote, because from now
-// on it receives more WAL than the vote says. A WAL receiver that is halted for a vote only seems to stream, so that vote stays,
-// and so does the reason for which a promotion was given up.
+// ClearTrouble handles a standby that streams. If it did not before, this clears its status and withdraws its vote,
+// because from now on it receives more WAL than the vote says. A WAL receiver that is halted for a vote only seems to
+// stream, so that vote stays, and so does the reason for which a promotion was given up.
 func (sb *Monitor) ClearTrouble(ctx context.Context) {
 	o := Observation{Event: Streams, Leftovers: sb.Voter.HasCandidacy() || sb.Status.ShowsMoreThanWarning()}
 	if _, d := Step(sb.State.Get(), o); d.Action != Clear {
@@ -117,7 +118,9 @@ func (sb *Monitor) run(ctx context.Context, o Observation) error {
 func (sb *Monitor) elect(ctx context.Context, d Decision, agentRefused bool, replay *wal.LSN) Observation {
 	options := vote.NominateOptions{Patient: d.Election.Patient, VerifyScores: d.Election.VerifyScores}
 	if d.Election.DoubtStopped {
-		options.Abandoned = func(scores map[string]int) bool { return sb.scoresAreLeftOver(ctx, scores, d.Election.DoubtScores) }
+		options.Abandoned = func(scores map[string]int) bool {
+			return sb.scoresAreLeftOver(ctx, scores, d.Election.DoubtScores)
+		}
 	}
 	wait, cancel := electionContext(ctx, d.Timeout)
 	defer cancel()
@@ -146,9 +149,10 @@ func electionContext(ctx context.Context, timeout time.Duration) (context.Contex
 	return ctx, func() { cancel(); cancelShare() }
 }
 
-// scoresAreLeftOver reports whether Pacemaker says that no node is promoted, and that only stopped instances have a score or, if all scores
-// are doubted, that no action is pending. Without an answer, a primary is assumed: one that only this node cannot reach keeps acknowledging
-// commits, and a vote given meanwhile would say less and less about what this node holds.
+// scoresAreLeftOver reports whether Pacemaker says that no node is promoted, and that only stopped instances have a
+// score or, if all scores are doubted, that no action is pending. Without an answer, a primary is assumed: one that
+// only this node cannot reach keeps acknowledging commits, and a vote given meanwhile would say less and less about
+// what this node holds.
 func (sb *Monitor) scoresAreLeftOver(ctx context.Context, scores map[string]int, doubtAll bool) bool {
 	if own, has := scores[sb.Req.Node()]; has && own >= 0 && !doubtAll {
 		return false

@@ -13,16 +13,16 @@ import (
 )
 
 var (
-	// patience is how long a standby without a primary waits for the last primary, and for the votes of all nodes that are up.
-	// After that, the election is among the nodes that have voted.
+	// patience is how long a standby without a primary waits for the last primary, and for the votes of all nodes that
+	// are up. After that, the election is among the nodes that have voted.
 	patience = timing.Debounce{Monitors: 3, Span: 30 * time.Second}
 
-	// unreachable is how long a primary must be unreachable before that is shown. It is longer than timing.Settled, because there is no
-	// primary during a failover.
+	// unreachable is how long a primary must be unreachable before that is shown. It is longer than timing.Settled,
+	// because there is no primary during a failover.
 	unreachable = timing.Debounce{Monitors: 5, Span: time.Minute}
 
-	// doubted is how long it must be unreachable before all scores are doubted. The promotion that follows has to fit into the minute
-	// of the second guarantee.
+	// doubted is how long it must be unreachable before all scores are doubted. The promotion that follows has to fit
+	// into the minute of the second guarantee.
 	doubted = timing.Debounce{Monitors: 5, Span: 30 * time.Second}
 )
 
@@ -30,15 +30,18 @@ var (
 type Health int
 
 const (
-	Streaming          Health = iota // it streams, or no monitor has found otherwise
-	Disconnected                     // it does not stream, and the reason is not known yet
-	NoPrimary                        // an election waits
-	PrimaryUnreachable               // a node has a promotion score, but no server at the primary's address lets the standby in
-	PrimaryRefuses                   // the primary answers, and would not let the standby stream, or the standby awaits its delay
-	PrimaryAccepts                   // the primary would let the standby stream
+	Streaming    Health = iota // it streams, or no monitor has found otherwise
+	Disconnected               // it does not stream, and the reason is not known yet
+	NoPrimary                  // an election waits
+	// a node has a promotion score, but no server at the primary's address lets the standby in
+	PrimaryUnreachable
+	// the primary answers, and would not let the standby stream, or the standby awaits its delay
+	PrimaryRefuses
+	PrimaryAccepts // the primary would let the standby stream
 )
 
-// Health returns the state that the counters express. Only the counters are stored, because older agents share the state file.
+// Health returns the state that the counters express. Only the counters are stored, because older agents share the
+// state file.
 func (s State) Health() Health {
 	switch {
 	case !s.NotStreaming:
@@ -59,15 +62,16 @@ func (s State) Health() Health {
 type Event int
 
 const (
-	Streams          Event = iota // the WAL receiver streams, and is not halted
-	DoesNotStream                 // it does not, or that is unknown
-	Started                       // a start has left a standby that does not stream yet
-	ElectionFailed                // the result of Elect: it is not known whether a node should be promoted
-	ElectionWaits                 // the result of Elect: there is no primary, and no node can be elected yet
-	JustVoted                     // the result of Elect: this node has just voted, and a background process awaits the new primary
-	PrimaryExpected               // the result of Elect: a node has a promotion score
-	PrimaryAsked                  // the result of AskPrimary
-	RestartRequested              // the monitor fails, so that Pacemaker restarts the instance
+	Streams        Event = iota // the WAL receiver streams, and is not halted
+	DoesNotStream               // it does not, or that is unknown
+	Started                     // a start has left a standby that does not stream yet
+	ElectionFailed              // the result of Elect: it is not known whether a node should be promoted
+	ElectionWaits               // the result of Elect: there is no primary, and no node can be elected yet
+	// the result of Elect: this node has just voted, and a background process awaits the new primary
+	JustVoted
+	PrimaryExpected  // the result of Elect: a node has a promotion score
+	PrimaryAsked     // the result of AskPrimary
+	RestartRequested // the monitor fails, so that Pacemaker restarts the instance
 )
 
 // Observation is an event with its details.
@@ -116,14 +120,15 @@ type Election struct {
 
 // Remedies are what a monitor may try for a standby that does not stream, in this order.
 type Remedies struct {
-	UseArchive    bool              // the primary has removed WAL: run with restore_command again
-	Repair        bool              // that has lasted: start a repair
-	BypassArchive bool              // run without restore_command, if that hangs
-	Restart       bool              // the replay waits for WAL that will never come: have the instance restarted
-	StepAside     bool              // the primary would have let it stream for a while: commits need not wait, with sync=prefer
-	Reconnect     bool              // restart the WAL receiver
-	CheckRecord   bool              // compare the local WAL with the record, if the primary has sent no history
-	Notice        nodestatus.Notice // the reason to show; without a text if it is too early
+	UseArchive    bool // the primary has removed WAL: run with restore_command again
+	Repair        bool // that has lasted: start a repair
+	BypassArchive bool // run without restore_command, if that hangs
+	Restart       bool // the replay waits for WAL that will never come: have the instance restarted
+	// the primary would have let it stream for a while: commits need not wait, with sync=prefer
+	StepAside   bool
+	Reconnect   bool              // restart the WAL receiver
+	CheckRecord bool              // compare the local WAL with the record, if the primary has sent no history
+	Notice      nodestatus.Notice // the reason to show; without a text if it is too early
 }
 
 // Step returns the state after an observation, and what to do next.
@@ -145,8 +150,10 @@ func Step(s State, o Observation) (State, Decision) {
 		return stepElection(s, o)
 	case PrimaryAsked:
 		up := o.Answer.Upstream
-		s.PrimaryUnreachableCount = timing.CountIf(o.Answer.Err != nil || up.RefusedConnection(), s.PrimaryUnreachableCount)
-		s.PrimaryAcceptsCount = timing.CountIf(o.Answer.Err == nil && up.LetsStream() && !up.Delayed, s.PrimaryAcceptsCount)
+		s.PrimaryUnreachableCount = timing.CountIf(o.Answer.Err != nil || up.RefusedConnection(),
+			s.PrimaryUnreachableCount)
+		s.PrimaryAcceptsCount = timing.CountIf(o.Answer.Err == nil && up.LetsStream() && !up.Delayed,
+			s.PrimaryAcceptsCount)
 		return s, Decision{Action: Remedy, Remedies: s.remedies(o.Answer, o.Interval)}
 	case RestartRequested:
 		s.RestartWanted = o.Answer.Upstream.Timeline
@@ -189,8 +196,8 @@ func stepElection(s State, o Observation) (State, Decision) {
 	}
 }
 
-// stepRefused is Step while PostgreSQL refuses the agent. The standby may well be streaming, so it only votes if no node has a
-// promotion score. Only NoPrimaryCount changes: neither NotStreaming nor Undecided does.
+// stepRefused is Step while PostgreSQL refuses the agent. The standby may well be streaming, so it only votes if no
+// node has a promotion score. Only NoPrimaryCount changes: neither NotStreaming nor Undecided does.
 func stepRefused(s State, o Observation) (State, Decision) {
 	switch o.Event {
 	case DoesNotStream:
@@ -225,11 +232,14 @@ func (s State) withReplay(replay *wal.LSN) State {
 
 // election returns how this monitor takes part in an election.
 func (s State) election(o Observation) Election {
-	return Election{Patient: s.NoPrimaryCount+1 < patience.MonitorsAt(o.Interval), VerifyScores: o.Recurring && s.scoresDue(o.Interval)}
+	return Election{
+		Patient:      s.NoPrimaryCount+1 < patience.MonitorsAt(o.Interval),
+		VerifyScores: o.Recurring && s.scoresDue(o.Interval),
+	}
 }
 
-// scoresDue reports whether a recurring monitor checks that the promotion scores are in the CIB. A standby that does not stream does
-// so periodically, because no primary may be left to do it.
+// scoresDue reports whether a recurring monitor checks that the promotion scores are in the CIB. A standby that does
+// not stream does so periodically, because no primary may be left to do it.
 func (s State) scoresDue(interval time.Duration) bool {
 	return s.NotStreamingCount > 0 && s.NotStreamingCount%period(interval) == 0
 }
@@ -242,8 +252,8 @@ func (s State) showAwaited(interval time.Duration) Decision {
 	return Decision{}
 }
 
-// askTimeout returns how long the primary gets to answer. One that was unreachable gets a short timeout, but the full one once in
-// each period, because some networks take longer.
+// askTimeout returns how long the primary gets to answer. One that was unreachable gets a short timeout, but the full
+// one once in each period, because some networks take longer.
 func (s State) askTimeout(interval time.Duration) time.Duration {
 	if s.PrimaryUnreachableCount == 0 || (s.NotStreamingCount-1)%period(interval) == 0 {
 		return timing.StandbyQueryTimeout
@@ -255,29 +265,32 @@ func (s State) askTimeout(interval time.Duration) time.Duration {
 func (s State) remedies(a diverge.Answer, interval time.Duration) Remedies {
 	up, settled := a.Upstream, hasSettled(s.NotStreamingCount, interval)
 	r := Remedies{
-		UseArchive: up.Cause.Removed(), Repair: up.Cause.Removed() && settled, CheckRecord: settled, Notice: s.notice(a, interval),
+		UseArchive: up.Cause.Removed(), Repair: up.Cause.Removed() && settled, CheckRecord: settled,
+		Notice: s.notice(a, interval),
 	}
 	if s.Health() != PrimaryAccepts {
 		return r
 	}
 	r.BypassArchive = true
 
-	// The replay waits for a timeline that is not the cluster's, or for the end of a record that is lost. It is restarted once
-	// for each timeline of the primary: if an archive restores the history file at every start, the age of that file proves nothing.
+	// The replay waits for a timeline that is not the cluster's, or for the end of a record that is lost. It is
+	// restarted once for each timeline of the primary: if an archive restores the history file at every start, the age
+	// of that file proves nothing.
 	stuck := (up.StaleTargetTimeline != 0 || up.AtPartialRecord) && hasSettled(s.SameReplayCount, interval)
 	r.Restart = stuck && s.Restarted != up.Timeline
 
 	// PostgreSQL starts a WAL receiver only when it has replayed all WAL that it has, or gets from the archive.
 	r.StepAside = hasSettled(s.PrimaryAcceptsCount, interval)
 
-	// With a short interval, the first monitor may have come while the WAL receiver was connecting. So the second one restarts it,
-	// and then one in each period: otherwise a slow connection would never be established.
+	// With a short interval, the first monitor may have come while the WAL receiver was connecting. So the second one
+	// restarts it, and then one in each period: otherwise a slow connection would never be established.
 	every := period(interval)
 	r.Reconnect = every == 1 || s.PrimaryAcceptsCount >= 2 && (s.PrimaryAcceptsCount-2)%every == 0
 	return r
 }
 
-// notice returns why the standby does not stream, once that has lasted. The primary reads these texts with election.ShowsNoStreaming.
+// notice returns why the standby does not stream, once that has lasted. The primary reads these texts with
+// election.ShowsNoStreaming.
 func (s State) notice(a diverge.Answer, interval time.Duration) (why nodestatus.Notice) {
 	switch up := a.Upstream; {
 	case a.Err != nil && s.hasLasted(a.Err, interval):
@@ -286,7 +299,8 @@ func (s State) notice(a diverge.Answer, interval time.Duration) (why nodestatus.
 	case up.Refusal != "":
 		why = notStreaming(a, up.Refusal)
 	case up.Divergence != nil && up.Divergence.Unread:
-		why.Text = "does not stream: its last WAL was not read in time, and may not be the primary's; run pgsqlms rejoin here"
+		why.Text = "does not stream: its last WAL was not read in time, and may not be the primary's; run pgsqlms " +
+			"rejoin here"
 	case up.Delayed: // by design
 	case up.Replaying:
 		why.Text = "does not stream yet: it replays the WAL that it was started with"
@@ -297,17 +311,19 @@ func (s State) notice(a diverge.Answer, interval time.Duration) (why nodestatus.
 	return why
 }
 
-// hasLasted reports whether it is time to show why the primary could not be asked. A mistake in primary_conninfo does not pass by
-// itself, and a failover does not explain an unknown name.
+// hasLasted reports whether it is time to show why the primary could not be asked. A mistake in primary_conninfo does
+// not pass by itself, and a failover does not explain an unknown name.
 func (s State) hasLasted(err error, interval time.Duration) bool {
 	return pg.IsConninfoRefused(err) || query.IsUnknownHost(err) && hasSettled(s.NotStreamingCount, interval) ||
 		s.NotStreamingCount >= unreachable.MonitorsAt(interval)
 }
 
-// notStreaming returns the notice for a message of the primary or the operating system. A resolver's names a new port each time.
+// notStreaming returns the notice for a message of the primary or the operating system. A resolver's names a new port
+// each time.
 func notStreaming(a diverge.Answer, message string) nodestatus.Notice {
 	n := nodestatus.Notice{
-		Subject: string(a.Upstream.Cause), Text: "does not stream: " + message, Code: nodereport.CodeOfAnswer(a.Upstream, a.Err), Message: message,
+		Subject: string(a.Upstream.Cause), Text: "does not stream: " + message,
+		Code: nodereport.CodeOfAnswer(a.Upstream, a.Err), Message: message,
 	}
 	if n.Code == nodereport.UnknownHost {
 		n.Subject = string(n.Code)

@@ -46,7 +46,8 @@ func play(s *State, interval time.Duration, all ...Observation) (d Decision) {
 
 // asked plays a monitor that expects a primary, and gets an answer.
 func asked(s *State, interval time.Duration, a diverge.Answer, replay wal.LSN) Remedies {
-	return play(s, interval, Observation{Event: PrimaryExpected, Replay: &replay}, Observation{Event: PrimaryAsked, Answer: a}).Remedies
+	return play(s, interval, Observation{Event: PrimaryExpected, Replay: &replay},
+		Observation{Event: PrimaryAsked, Answer: a}).Remedies
 }
 
 // Each row is a sequence of observations. Its columns are the states in examples.
@@ -66,9 +67,14 @@ func TestStep(t *testing.T) {
 		health   healths
 		action   actions
 	}{
-		"streams":                   {one(Streams), healths{s, s, s, s, s, s}, actions{Nothing, Clear, Clear, Clear, Clear, Clear}},
-		"streams, with leftovers":   {[]Observation{{Event: Streams, Leftovers: true}}, healths{s, s, s, s, s, s}, all(Clear)},
-		"does not stream":           {one(DoesNotStream), healths{d, d, n, u, r, a}, actions{Nothing, Elect, Elect, Elect, Elect, Elect}},
+		"streams": {one(Streams), healths{s, s, s, s, s, s}, actions{
+			Nothing, Clear, Clear, Clear, Clear, Clear,
+		}},
+		"streams, with leftovers": {[]Observation{{Event: Streams, Leftovers: true}}, healths{s, s, s, s, s, s},
+			all(Clear)},
+		"does not stream": {one(DoesNotStream), healths{d, d, n, u, r, a}, actions{
+			Nothing, Elect, Elect, Elect, Elect, Elect,
+		}},
 		"started":                   {one(Started), healths{d, d, n, u, r, a}, all(Nothing)},
 		"election failed":           {one(ElectionFailed), same, all(Nothing)},
 		"election waits":            {one(ElectionWaits), healths{s, n, n, n, n, n}, shownSecondTime},
@@ -94,7 +100,9 @@ func TestStep(t *testing.T) {
 
 // A standby that has kept the virtual IP is refused by its own pg_hba.conf.
 func TestARefusedConnectionIsNoSignOfAPrimary(t *testing.T) {
-	for want, a := range map[bool]diverge.Answer{true: {Upstream: remote.Upstream{Refusal: "pg_hba.conf rejects"}}, false: refusal} {
+	for want, a := range map[bool]diverge.Answer{
+		true: {Upstream: remote.Upstream{Refusal: "pg_hba.conf rejects"}}, false: refusal,
+	} {
 		s := State{NotStreaming: true}
 		for range 5 {
 			asked(&s, time.Minute, a, 0)
@@ -155,7 +163,9 @@ func TestAnElectionIsNotGivenUpForASlowCluster(t *testing.T) {
 			return time.Until(end).Round(time.Millisecond)
 		}
 		const first = timing.StandbyQueryTimeout
-		for _, want := range []time.Duration{first, 2 * first, 4 * first, 8 * first, 14 * time.Second, 14 * time.Second} {
+		for _, want := range []time.Duration{
+			first, 2 * first, 4 * first, 8 * first, 14 * time.Second, 14 * time.Second,
+		} {
 			assert.Equal(t, want, allowed())
 			play(&s, time.Second, Observation{Event: ElectionFailed})
 		}
@@ -247,7 +257,8 @@ func TestTheEndOfADelayIsNoFault(t *testing.T) {
 func TestAnInvalidConninfoIsShownAtOnce(t *testing.T) {
 	assert.Empty(t, asked(&State{NotStreaming: true}, 0, noAnswer, 0).Notice.Text)
 	invalid := diverge.Answer{Err: libpq.ErrRefused}
-	assert.Equal(t, "does not stream: "+libpq.ErrRefused.Error(), asked(&State{NotStreaming: true}, 0, invalid, 0).Notice.Text)
+	assert.Equal(t, "does not stream: "+libpq.ErrRefused.Error(),
+		asked(&State{NotStreaming: true}, 0, invalid, 0).Notice.Text)
 }
 
 // The primary goes by these texts when it decides for which standbys the consumers of logical slots wait.

@@ -17,8 +17,8 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// A WAL receiver has connected to a server that never answers, as happens while the primary's address moves, and waits forever.
-// The primary is at that address by now, and would let it stream.
+// A WAL receiver has connected to a server that never answers, as happens while the primary's address moves, and waits
+// forever. The primary is at that address by now, and would let it stream.
 func TestRealReceiverThatWaitsForNobody(t *testing.T) {
 	standby := agenttest.RealAgent(t, "")
 	standby.Down(t, pg.Fast)
@@ -35,10 +35,12 @@ func TestRealReceiverThatWaitsForNobody(t *testing.T) {
 	defer nobody.Close()
 	require.NoError(t, os.Chmod(socket, 0o777))
 
-	standby.Configure(t, "primary_conninfo = 'host="+address+" port=5432 user=postgres'\nwal_retrieve_retry_interval = '100ms'\n")
+	standby.Configure(t,
+		"primary_conninfo = 'host="+address+" port=5432 user=postgres'\nwal_retrieve_retry_interval = '100ms'\n")
 	require.NoError(t, standby.Server.StartStandby(t.Context()))
 	waits := func() bool {
-		return standby.SQL(t, "SELECT wait_event ILIKE 'LibPQWalReceiverConnect' FROM pg_stat_activity WHERE backend_type = 'walreceiver'") == "t"
+		return standby.SQL(t, "SELECT wait_event ILIKE 'LibPQWalReceiverConnect' FROM pg_stat_activity WHERE "+
+			"backend_type = 'walreceiver'") == "t"
 	}
 	require.Eventually(t, waits, time.Minute, timing.PollInterval)
 	require.NoError(t, os.Symlink(filepath.Join(primary.Conf.Host, ".s.PGSQL.5432"), socket+".new"))
@@ -46,7 +48,8 @@ func TestRealReceiverThatWaitsForNobody(t *testing.T) {
 
 	standby.Req.Request = agenttest.RecurringMonitor()
 	standby.Cluster.(*agenttest.FakeCluster).ScoreOf["c"] = 1001
-	require.NoError(t, standby.Standby.Check(t.Context(), query.Status{InRecovery: true}), "the first one that does not find it streaming")
+	require.NoError(t, standby.Standby.Check(t.Context(), query.Status{InRecovery: true}),
+		"the first one that does not find it streaming")
 	require.True(t, waits(), "the trap is not there, this test proves nothing")
 	require.NoError(t, standby.Standby.Check(t.Context(), query.Status{InRecovery: true}))
 	require.Eventually(t, func() bool {

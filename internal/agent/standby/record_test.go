@@ -16,7 +16,9 @@ import (
 )
 
 func TestAStandbyThatDoesNotStreamConfirmsARecord(t *testing.T) {
-	a, c, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node=b revision=2 sync=b:1:a", map[string]string{"a stored-pgsqld": "stored=5.2 unbroken=yes agent="})
+	a, c, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node=b revision=2 sync=b:1:a", map[string]string{
+		"a stored-pgsqld": "stored=5.2 unbroken=yes agent=",
+	})
 	a.Host = justSavedCIB{a.Host}
 	a.Wire()
 	c.Record = "serial=5 timeline=1 node=b revision=3 sync=b:1:a,c"
@@ -29,7 +31,9 @@ type justSavedCIB struct{ system.Host }
 func (justSavedCIB) CIBSaved() (time.Time, error) { return time.Now(), nil }
 
 func TestAStandbyThatRepeatsTheEndOfATimelineDoesNotStream(t *testing.T) {
-	for replayed, want := range map[wal.LSN]standby.Health{0x3000100: standby.Streaming, 0x3000200: standby.Disconnected} {
+	for replayed, want := range map[wal.LSN]standby.Health{
+		0x3000100: standby.Streaming, 0x3000200: standby.Disconnected,
+	} {
 		a, _, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=3 node=b from=1@0/3000200 sync=b:0", nil)
 		a.Conf.Sync = ""
 		a.Remember(func(m *assembly.ActionState) { m.NextStartChecked = time.Now() }) // that check needs a server

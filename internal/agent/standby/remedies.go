@@ -8,7 +8,8 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// remedy acts on the primary's answer. A divergence, a replaced primary and a refused slot come first, and rule out the remedies.
+// remedy acts on the primary's answer. A divergence, a replaced primary and a refused slot come first, and rule out the
+// remedies.
 func (sb *Monitor) remedy(ctx context.Context, a diverge.Answer, r Remedies) error {
 	if err := sb.Divergence.RefuseNotStreaming(ctx, a); err != nil {
 		return err
@@ -40,7 +41,8 @@ func (sb *Monitor) awaitDelay(ctx context.Context) {
 	sb.Restarts.Monitor(ctx)
 }
 
-// showOldPrimary reports whether the answer came from a primary that has been replaced, and shows that in the node's status.
+// showOldPrimary reports whether the answer came from a primary that has been replaced, and shows that in the node's
+// status.
 func (sb *Monitor) showOldPrimary(ctx context.Context, a diverge.Answer) bool {
 	record := sb.Records.Stored().Record
 	if t := a.Upstream.Timeline; t == 0 || !record.HasLeft(t) {
@@ -83,8 +85,8 @@ func (sb *Monitor) tryRemedies(ctx context.Context, a diverge.Answer, r Remedies
 	return nil
 }
 
-// requestRestart returns the error that makes Pacemaker restart the instance. It returns nil if the record cannot be read, or does
-// not have the primary's history: that primary may have been promoted by hand.
+// requestRestart returns the error that makes Pacemaker restart the instance. It returns nil if the record cannot be
+// read, or does not have the primary's history: that primary may have been promoted by hand.
 //
 // A restart helps in two cases:
 //   - The standby waits for the rest of a lost record. A primary with a full disk ends at the end of a segment, in the
@@ -112,7 +114,8 @@ func (sb *Monitor) reconnect(ctx context.Context, address string) {
 	case err != nil:
 		sb.Log.Warnf("the WAL receiver cannot be started again: %v", err)
 	case restarted:
-		sb.Log.Infof("the primary at %s would let this standby stream: the WAL receiver, which waits for something else, "+
-			"was told to start again", address)
+		sb.Log.Infof(
+			"the primary at %s would let this standby stream: the WAL receiver, which waits for something else, "+
+				"was told to start again", address)
 	}
 }

@@ -31,11 +31,13 @@ func TestRealConnectionsToTheOldPrimaryAreEnded(t *testing.T) {
 	address := filepath.Join(old.Conf.Host, "address")
 	require.NoError(t, os.Symlink(old.Conf.Host, address))
 	for name, i := range map[string]agenttest.RealInstance{"c": standby, "barman": outsider} {
-		i.Configure(t, "primary_conninfo = 'host="+address+" port=5432 user=postgres application_name="+name+"'\nwal_retrieve_retry_interval = '100ms'\n")
+		i.Configure(t, "primary_conninfo = 'host="+address+" port=5432 user=postgres application_name="+name+
+			"'\nwal_retrieve_retry_interval = '100ms'\n")
 		require.NoError(t, i.Server.StartStandby(t.Context()))
 	}
 	sender := func(of agenttest.RealInstance, name string) string {
-		return of.SQL(t, "SELECT pid FROM pg_stat_replication WHERE state = 'streaming' AND application_name = '"+name+"'")
+		return of.SQL(t,
+			"SELECT pid FROM pg_stat_replication WHERE state = 'streaming' AND application_name = '"+name+"'")
 	}
 	// A walsender keeps its PID, but not its state, while it changes to a new timeline.
 	connected := func() string {
@@ -52,7 +54,9 @@ func TestRealConnectionsToTheOldPrimaryAreEnded(t *testing.T) {
 	monitor := func(i agenttest.RealInstance, afterSwitchover bool) {
 		i.Req.Request = agenttest.RecurringMonitor()
 		if afterSwitchover {
-			i.Req.Notify = ocf.Notification{Active: []string{"a", "b", "c"}, Promoted: []string{"b"}, Demote: []string{"b"}, Promote: []string{"a"}}
+			i.Req.Notify = ocf.Notification{
+				Active: []string{"a", "b", "c"}, Promoted: []string{"b"}, Demote: []string{"b"}, Promote: []string{"a"},
+			}
 			require.NoError(t, i.Standby.AfterPromote(t.Context()))
 			i.Next()
 		}
@@ -61,12 +65,17 @@ func TestRealConnectionsToTheOldPrimaryAreEnded(t *testing.T) {
 		_, err = i.Standby.Monitor(t.Context(), status)
 		require.NoError(t, err)
 	}
-	await("both stream from the old primary", func() bool { return sender(old, "c") != "" && sender(old, "barman") != "" })
+	await("both stream from the old primary", func() bool {
+		return sender(old, "c") != "" && sender(old, "barman") != ""
+	})
 	toStandby, toOutsider := sender(old, "c"), sender(old, "barman")
 	monitor(old, false)
 	require.Equal(t, toStandby, sender(old, "c"), "without a switchover a cascade is the administrator's")
 	monitor(old, true)
-	await("the walsender is ended, and the standby comes again", func() bool { now := sender(old, "c"); return now != "" && now != toStandby })
+	await("the walsender is ended, and the standby comes again", func() bool {
+		now := sender(old, "c")
+		return now != "" && now != toStandby
+	})
 	require.Equal(t, toOutsider, sender(old, "barman"))
 
 	await("it streams", func() bool { s, err := standby.Server.Status(t.Context()); return err == nil && s.Streams() })

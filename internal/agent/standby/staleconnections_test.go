@@ -77,16 +77,20 @@ func TestAPrimaryThatIsNotPromotedIsCheckedAgain(t *testing.T) {
 		"and the sender is demoted":     {last: "a", demoted: true},
 		"a standby site":                {last: "b", remote: "far", want: true},
 	} {
-		a, cluster, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node="+c.last+" sync="+c.last+":1:c", map[string]string{})
+		a, cluster, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node="+c.last+" sync="+c.last+":1:c",
+			map[string]string{})
 		cluster.Attributes[c.last+" "+a.Req.Attribute("lsn_location")] = "1#500"
-		cluster.PromotedNodes, cluster.Failing, a.DB, a.Conf.RemotePrimary = nil, c.failing, sender{a.DB, !c.demoted}, c.remote
+		cluster.PromotedNodes, cluster.Failing, a.DB, a.Conf.RemotePrimary = nil, c.failing,
+			sender{a.DB, !c.demoted}, c.remote
 		a.UseRunDir(t.TempDir())
 		a.Wire()
 		if c.halted {
 			require.NoError(t, a.Receiver.Write(hold.Marker{Since: time.Now()}))
 		}
 		a.Standby.BeforeStart()
-		without, settled := a.Standby.StreamsWithoutPrimary(t.Context(), query.Status{InRecovery: true, Receiver: &query.Receiver{Status: "streaming", Timeline: 1}})
+		without, settled := a.Standby.StreamsWithoutPrimary(t.Context(), query.Status{
+			InRecovery: true, Receiver: &query.Receiver{Status: "streaming", Timeline: 1},
+		})
 		assert.False(t, without, name)
 		assert.Equal(t, c.want, settled, name)
 	}
@@ -114,7 +118,8 @@ func (s silentAddress) wait(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// After a cancelled switchover no node has the virtual IP, and the old primary's promotion waits for the standbys' monitors.
+// After a cancelled switchover no node has the virtual IP, and the old primary's promotion waits for the standbys'
+// monitors.
 func TestAMonitorsSecondQueryWaitsBrieflyForASilentAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, _, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node=b sync=b:1:a", map[string]string{})
@@ -128,10 +133,13 @@ func TestAMonitorsSecondQueryWaitsBrieflyForASilentAddress(t *testing.T) {
 		a.Standby.BeforeStart()
 
 		began := time.Now()
-		_, err := a.Standby.Monitor(t.Context(), query.Status{InRecovery: true, Receiver: &query.Receiver{Status: "streaming", Timeline: 1}})
+		_, err := a.Standby.Monitor(t.Context(), query.Status{
+			InRecovery: true, Receiver: &query.Receiver{Status: "streaming", Timeline: 1},
+		})
 		require.NoError(t, err)
 		assert.Greater(t, queries, 1)
-		assert.Equal(t, timing.StandbyQueryTimeout+timing.SilentPrimaryTimeout, time.Since(began), "the last query gets a short time")
+		assert.Equal(t, timing.StandbyQueryTimeout+timing.SilentPrimaryTimeout, time.Since(began),
+			"the last query gets a short time")
 	})
 }
 
@@ -181,7 +189,9 @@ func TestAConnectionToALostPrimaryIsEnded(t *testing.T) {
 		a.UseRunDir(t.TempDir())
 		a.Wire()
 		a.Standby.AfterStop()
-		without, _ := a.Standby.StreamsWithoutPrimary(t.Context(), query.Status{InRecovery: true, Receiver: &query.Receiver{Status: "streaming", Timeline: 1}})
+		without, _ := a.Standby.StreamsWithoutPrimary(t.Context(), query.Status{
+			InRecovery: true, Receiver: &query.Receiver{Status: "streaming", Timeline: 1},
+		})
 		assert.False(t, without, "%s: it votes only when PostgreSQL has stopped streaming", name)
 		assert.Equal(t, c.want, ended, name)
 	}

@@ -19,8 +19,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// A standby waits for a timeline that never began, while another node is the primary of a later one. It is restarted once its
-// replay has stood still for timing.Settled.
+// A standby waits for a timeline that never began, while another node is the primary of a later one. It is restarted
+// once its replay has stood still for timing.Settled.
 func TestRealStandbyThatWaitsForAnotherTimeline(t *testing.T) {
 	stale := agenttest.RealAgent(t, "")
 	position, err := stale.DB.WALPosition(t.Context())
@@ -36,9 +36,13 @@ func TestRealStandbyThatWaitsForAnotherTimeline(t *testing.T) {
 	file := filepath.Join(stale.Conf.DataDir, "pg_wal", "00000002.history")
 	require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, "1\t%s\tno recovery target specified\n", held), 0o600))
 	require.NoError(t, os.Chown(file, int(stale.Conf.User.UID), int(stale.Conf.User.GID)))
-	stale.Configure(t, "primary_conninfo = 'host="+primary.Conf.Host+" port=5432 user=postgres'\nwal_retrieve_retry_interval = '100ms'\n")
+	stale.Configure(t, "primary_conninfo = 'host="+primary.Conf.Host+
+		" port=5432 user=postgres'\nwal_retrieve_retry_interval = '100ms'\n")
 	require.NoError(t, stale.Server.StartStandby(t.Context()))
-	require.Eventually(t, func() bool { _, err := stale.DB.History(3); return err == nil }, time.Minute, timing.PollInterval)
+	require.Eventually(t, func() bool {
+		_, err := stale.DB.History(3)
+		return err == nil
+	}, time.Minute, timing.PollInterval)
 
 	stale.Req.Request = agenttest.RecurringMonitor()
 	stale.Cluster.(*agenttest.FakeCluster).ScoreOf["c"] = 1001
@@ -48,7 +52,8 @@ func TestRealStandbyThatWaitsForAnotherTimeline(t *testing.T) {
 	for n, replayed := range []wal.LSN{held - 2, held - 1, held} {
 		require.NoError(t, monitor(replayed), "monitor %d: it replays", n)
 	}
-	require.ErrorContains(t, monitor(held), "waits for timeline 2, but the primary's timeline 3 does not descend from it")
+	require.ErrorContains(t, monitor(held),
+		"waits for timeline 2, but the primary's timeline 3 does not descend from it")
 
 	// It is restarted only once, and not for a primary that the record does not know.
 	stale.Forget()

@@ -40,7 +40,8 @@ type Monitor struct {
 	Restarts   *restart.Planner
 }
 
-// Monitor monitors an instance in recovery. It also reports whether it has noticed that attrd has lost this node's attributes.
+// Monitor monitors an instance in recovery. It also reports whether it has noticed that attrd has lost this node's
+// attributes.
 func (sb *Monitor) Monitor(ctx context.Context, status query.Status) (attributesLost bool, err error) {
 	deadline := time.Now().Add(sb.State.Get().askTimeout(sb.Req.Interval))
 	attributesLost = sb.followRecord(ctx, status)

@@ -14,17 +14,20 @@ type State struct {
 	Peers    []string  `json:"peers,omitempty"`
 
 	// Each count is a number of consecutive monitors.
-	NotStreaming            bool    `json:"lonely,omitempty"`    // the last monitor did not find the standby streaming
-	NoPrimaryCount          int     `json:"alone,omitempty"`     // there was no primary
-	Undecided               int     `json:"undecided,omitempty"` // the election failed, usually with a timeout
-	NotStreamingCount       int     `json:"mute,omitempty"`      // there was a primary, and the standby did not stream from it
-	LastReplayLSN           wal.LSN `json:"stood,omitempty"`     // its replay position then
-	SameReplayCount         int     `json:"stands,omitempty"`    // the replay position was the same
-	PrimaryUnreachableCount int     `json:"silent,omitempty"`    // no server at the primary's address let the standby in
-	PrimaryAcceptsCount     int     `json:"willing,omitempty"`   // the primary would have let the standby stream
+	NotStreaming   bool `json:"lonely,omitempty"`    // the last monitor did not find the standby streaming
+	NoPrimaryCount int  `json:"alone,omitempty"`     // there was no primary
+	Undecided      int  `json:"undecided,omitempty"` // the election failed, usually with a timeout
+	// there was a primary, and the standby did not stream from it
+	NotStreamingCount int     `json:"mute,omitempty"`
+	LastReplayLSN     wal.LSN `json:"stood,omitempty"`  // its replay position then
+	SameReplayCount   int     `json:"stands,omitempty"` // the replay position was the same
+	// no server at the primary's address let the standby in
+	PrimaryUnreachableCount int `json:"silent,omitempty"`
+	PrimaryAcceptsCount     int `json:"willing,omitempty"` // the primary would have let the standby stream
 
-	// The primary's timeline for which a restart of this instance has been requested, and that for which it has taken place. The request
-	// is repeated until then, because Pacemaker forgets a monitor's failure if the next monitor succeeds before the stop is scheduled.
+	// The primary's timeline for which a restart of this instance has been requested, and that for which it has taken
+	// place. The request is repeated until then, because Pacemaker forgets a monitor's failure if the next monitor
+	// succeeds before the stop is scheduled.
 	RestartWanted wal.Timeline `json:"restartWanted,omitempty"`
 	Restarted     wal.Timeline `json:"restarted,omitempty"`
 }

@@ -18,13 +18,14 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// A primary that only this node cannot reach keeps acknowledging commits, so the node does not vote. If Pacemaker has promoted no
-// node, a leftover score proves nothing. The vote is withdrawn when there is a primary again.
+// A primary that only this node cannot reach keeps acknowledging commits, so the node does not vote. If Pacemaker has
+// promoted no node, a leftover score proves nothing. The vote is withdrawn when there is a primary again.
 func TestRealVotesBesideAPrimaryThatCannotBeReached(t *testing.T) {
 	a := agenttest.RealAgent(t, "primary_conninfo = 'host=/nowhere'\n")
 	a.Req.Request = agenttest.RecurringMonitor()
 	cluster := a.Cluster.(*agenttest.FakeCluster)
-	cluster.ScoreOf["c"], cluster.ClusterState.Instances = 1001, []crm.Instance{{Resource: a.Req.Instance, Node: "c", Role: crm.RolePromoted}}
+	cluster.ScoreOf["c"], cluster.ClusterState.Instances = 1001,
+		[]crm.Instance{{Resource: a.Req.Instance, Node: "c", Role: crm.RolePromoted}}
 	vote := "b " + a.Req.Attribute("lsn_location")
 	for range 2 * standby.Unreachable.Monitors {
 		require.NoError(t, a.Standby.Check(t.Context(), query.Status{InRecovery: true}))
@@ -36,7 +37,9 @@ func TestRealVotesBesideAPrimaryThatCannotBeReached(t *testing.T) {
 	require.NoError(t, a.Standby.Check(t.Context(), query.Status{InRecovery: true}))
 	require.Contains(t, cluster.Attributes, vote)
 
-	require.NoError(t, a.Standby.Check(t.Context(), query.Status{InRecovery: true, Receiver: &query.Receiver{Status: "streaming", Timeline: 1}}))
+	require.NoError(t, a.Standby.Check(t.Context(), query.Status{
+		InRecovery: true, Receiver: &query.Receiver{Status: "streaming", Timeline: 1},
+	}))
 	require.NotContains(t, cluster.Attributes, vote)
 	require.NotContains(t, cluster.Attributes, "b ballot-pgsqld")
 }
@@ -69,5 +72,6 @@ func TestRealDivergenceBehindARefusal(t *testing.T) {
 	require.Equal(t, election.ScoreNotConnected, cluster.ScoreOf["b"])
 
 	cluster.PromotedNodes = []string{"c"}
-	require.ErrorContains(t, a.Standby.Check(t.Context(), query.Status{InRecovery: true}), "diverged: left timeline 1 at ")
+	require.ErrorContains(t, a.Standby.Check(t.Context(), query.Status{InRecovery: true}),
+		"diverged: left timeline 1 at ")
 }

@@ -15,7 +15,8 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// Without the virtual IP the query to the primary would time out, and Pacemaker starts the address only after this monitor.
+// Without the virtual IP the query to the primary would time out, and Pacemaker starts the address only after this
+// monitor.
 func TestAMonitorLeavesTheNewPrimaryToTheVotesProcess(t *testing.T) {
 	for name, c := range map[string]struct {
 		halted hold.Marker
@@ -29,7 +30,8 @@ func TestAMonitorLeavesTheNewPrimaryToTheVotesProcess(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			a, cluster := agenttest.WithoutServer(t)
 			a.Req.Request = ocf.ParseRequest([]string{"monitor"}, []string{
-				"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_interval=2000"}, time.Now())
+				"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_interval=2000"},
+				time.Now())
 			cluster.ScoreOf["c"] = election.ScoreBest
 			a.Remember(func(m *assembly.ActionState) { m.NotStreaming = true })
 			require.NoError(t, a.Receiver.Write(c.halted))

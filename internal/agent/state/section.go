@@ -17,7 +17,9 @@ type Section[T any] struct {
 
 // Field returns the section for one field of s.
 func Field[T, F any](s Section[T], of func(*T) *F) Section[F] {
-	return Section[F]{Update: func(change func(*F)) { s.Update(func(t *T) { change(of(t)) }) }, Flush: s.Flush, log: s.log}
+	return Section[F]{Update: func(change func(*F)) {
+		s.Update(func(t *T) { change(of(t)) })
+	}, Flush: s.Flush, log: s.log}
 }
 
 // FieldOfType returns the section for the field of s that has the type F. It panics if there is none.

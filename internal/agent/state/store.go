@@ -11,8 +11,8 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// Store is one process's view of the state file. The file is read on first use, and written at the end of the action if anything
-// has changed. What another process needs, or what must survive a killed action, is saved at once.
+// Store is one process's view of the state file. The file is read on first use, and written at the end of the action if
+// anything has changed. What another process needs, or what must survive a killed action, is saved at once.
 type Store[T any] struct {
 	// IfLost stands in for a file that is missing or unreadable. It has the cautious value of each field for which zero
 	// would claim that nothing is left to do.
@@ -29,7 +29,8 @@ type Store[T any] struct {
 	now    T
 }
 
-// Reconcile corrects a merge. before is what this process had read, onDisk what the file has now, and own what this process has.
+// Reconcile corrects a merge. before is what this process had read, onDisk what the file has now, and own what this
+// process has.
 type Reconcile[T any] func(merged *T, before, onDisk, own T)
 
 // Open returns the Store of a file, without reading it. T is a struct with only exported fields.
@@ -108,7 +109,8 @@ func (s *Store[T]) copyChanges(into *T) bool {
 	return copyChanged(reflect.ValueOf(into).Elem(), reflect.ValueOf(&s.before).Elem(), reflect.ValueOf(&s.now).Elem())
 }
 
-// copyChanged copies each field that differs between before and now from now to into. It descends into embedded structs.
+// copyChanged copies each field that differs between before and now from now to into. It descends into embedded
+// structs.
 func copyChanged(into, before, now reflect.Value) (changed bool) {
 	for n := range now.NumField() {
 		switch field := now.Field(n); {
@@ -122,8 +124,8 @@ func copyChanged(into, before, now reflect.Value) (changed bool) {
 	return changed
 }
 
-// isSame reports whether two fields mean the same. A time that was read from the file has another location than the one that was
-// written, and an empty list comes back as nil.
+// isSame reports whether two fields mean the same. A time that was read from the file has another location than the one
+// that was written, and an empty list comes back as nil.
 func isSame(a, b reflect.Value) bool {
 	if at, isTime := reflect.TypeAssert[time.Time](a); isTime {
 		other, _ := reflect.TypeAssert[time.Time](b)

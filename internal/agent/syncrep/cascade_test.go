@@ -16,7 +16,8 @@ func TestACascadingStandbyLeavesAListThatHasOneToSpare(t *testing.T) {
 	a := agenttest.EverySecond("10000")
 	a.Remember(func(m *assembly.ActionState) {
 		m.TopologyCIBSaved, _ = a.Host.CIBSaved()
-		m.Topology, m.TopologyReadAt = topology.Topology{{Name: "x", Upstream: "a"}, {Name: "y", Upstream: "b"}}, time.Now()
+		m.Topology, m.TopologyReadAt = topology.Topology{{Name: "x", Upstream: "a"}, {Name: "y", Upstream: "b"}},
+			time.Now()
 	})
 	have := election.Rule{Primary: "b", Need: 1, Of: []string{"a", "c", "x", "y", "z"}}
 	assert.Equal(t, []string{"x"}, a.List.Cascading(t.Context(), have, "a", "c"))

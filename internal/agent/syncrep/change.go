@@ -103,8 +103,9 @@ func (sy *Keeper) take(ctx context.Context, step Step, p *plan) (proceed bool, e
 		if p.Reorder {
 			return true, sy.changeList(ctx, p.Want, sy.Conf.SyncSpec.Setting(p.Want))
 		}
-		// The text stays as it is. Example: the list is ANY 1 (*), n2 still runs PAF, and n3 is off. The rule names only
-		// n2 then, and the list cannot be changed again beside PAF. Commits would later wait for n2 although n3 streams.
+		// The text stays as it is. Example: the list is ANY 1 (*), n2 still runs PAF, and n3 is off. The rule names
+		// only n2 then, and the list cannot be changed again beside PAF. Commits would later wait for n2 although n3
+		// streams.
 		return true, sy.changeList(ctx, p.Want, p.setting)
 	case NoteInForce:
 		return true, sy.noteInForce(ctx)
@@ -134,8 +135,8 @@ func aloneSince(r election.Record, now time.Time) uint64 {
 	return r.AloneSince
 }
 
-// inForceSince returns an LSN from which commits have waited for the current list. Once enough standbys have flushed up to
-// that LSN, the record drops its older rules. Zero keeps the older rules.
+// inForceSince returns an LSN from which commits have waited for the current list. Once enough standbys have flushed up
+// to that LSN, the record drops its older rules. Zero keeps the older rules.
 func (sy *Keeper) inForceSince(ctx context.Context, record election.Record, have election.Rule) wal.LSN {
 	at := sy.Records.LastSeen().RuleInForceAt
 	if at == 0 || !record.Alone() || have.IsAlone() {

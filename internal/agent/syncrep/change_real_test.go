@@ -20,7 +20,8 @@ import (
 	"pgsqlms/metadata"
 )
 
-// The last standby is fenced. The primary continues alone once every node has the record that says so, until a standby has caught up.
+// The last standby is fenced. The primary continues alone once every node has the record that says so, until a standby
+// has caught up.
 func TestRealPrimaryGoesOnAloneAndBack(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	a.Promoted(t)
@@ -77,7 +78,9 @@ func TestRealPrimaryGoesOnAloneAndBack(t *testing.T) {
 	assert.True(t, rules()[0].IsAlone(), "it is not known yet that a has what was acknowledged alone")
 	require.NoError(t, monitor("a"))
 	assert.True(t, rules()[0].IsAlone())
-	require.Eventually(t, func() bool { return monitor("a") == nil && !rules()[0].IsAlone() }, time.Minute, timing.PollInterval)
+	require.Eventually(t, func() bool {
+		return monitor("a") == nil && !rules()[0].IsAlone()
+	}, time.Minute, timing.PollInterval)
 	assert.Equal(t, []election.Rule{{Primary: "b", Need: 1, Of: []string{"a"}}}, rules())
 	assert.NotContains(t, cluster.Record, "alone=")
 }
@@ -108,7 +111,8 @@ func TestRealPrimaryDoesNotAwaitAClone(t *testing.T) {
 	}
 }
 
-// alonePrimary returns a primary that has acknowledged commits alone. monitor runs its next monitor, with standby a caught up.
+// alonePrimary returns a primary that has acknowledged commits alone. monitor runs its next monitor, with standby a
+// caught up.
 func alonePrimary(t *testing.T, settings string) (a agenttest.RealInstance, monitor func(), alone func() bool) {
 	a = agenttest.RealAgent(t, settings)
 	a.Promoted(t)
@@ -134,14 +138,18 @@ func alonePrimary(t *testing.T, settings string) (a agenttest.RealInstance, moni
 	}
 	cluster.ClusterState = agenttest.ThreeNodes(func(s *crm.State) { off(s, false, "a"); off(s, false, "c") })
 	cluster.QuorumState.Flags = []string{crm.FlagWaitForAll}
-	require.Eventually(t, func() bool { monitorOf(); return a.Remembered().RuleInForceAt != 0 }, time.Minute, timing.PollInterval)
+	require.Eventually(t, func() bool {
+		monitorOf()
+		return a.Remembered().RuleInForceAt != 0
+	}, time.Minute, timing.PollInterval)
 	require.True(t, alone())
 	cluster.ClusterState = agenttest.ThreeNodes(func(s *crm.State) { off(s, false, "c") })
 	a.SaveState()
 	return a, func() { t.Helper(); monitorOf("a") }, alone
 }
 
-// If a monitor is killed after changing the list, the next one does not assume that the new rule held at an earlier LSN.
+// If a monitor is killed after changing the list, the next one does not assume that the new rule held at an earlier
+// LSN.
 func TestRealListWasChangedByAMonitorThatWasKilled(t *testing.T) {
 	a, monitor, alone := alonePrimary(t, "")
 	monitor()
@@ -151,11 +159,13 @@ func TestRealListWasChangedByAMonitorThatWasKilled(t *testing.T) {
 	assert.True(t, alone(), "what was acknowledged since the last monitor may be here only")
 	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, timing.PollInterval)
 
-	a.RememberNow(func(m *assembly.ActionState) { m.ListChanging = true }) // killed when the file was written, and before the reload
+	// killed when the file was written, and before the reload
+	a.RememberNow(func(m *assembly.ActionState) { m.ListChanging = true })
 	a.SQL(t, "ALTER SYSTEM SET synchronous_standby_names = ''")
 	monitor()
 	a.SQL(t, "SELECT pg_reload_conf()")
-	assert.Equal(t, `ANY 1 ("a")`, a.SQL(t, "SELECT setting FROM pg_file_settings WHERE name = 'synchronous_standby_names' AND applied"))
+	assert.Equal(t, `ANY 1 ("a")`,
+		a.SQL(t, "SELECT setting FROM pg_file_settings WHERE name = 'synchronous_standby_names' AND applied"))
 }
 
 func checkpointer(a agenttest.RealInstance, t *testing.T) int {
@@ -165,7 +175,8 @@ func checkpointer(a agenttest.RealInstance, t *testing.T) int {
 	return pid
 }
 
-// checkpointerWaitsFor returns its wait event. That is CheckpointerMain between two checkpoints, even after it has been woken.
+// checkpointerWaitsFor returns its wait event. That is CheckpointerMain between two checkpoints, even after it has been
+// woken.
 func checkpointerWaitsFor(a agenttest.RealInstance, t *testing.T) string {
 	t.Helper()
 	return a.SQL(t, "SELECT wait_event FROM pg_stat_activity WHERE backend_type = 'checkpointer'")
@@ -174,7 +185,9 @@ func checkpointerWaitsFor(a agenttest.RealInstance, t *testing.T) string {
 // Commits do not wait for the new list as long as the checkpointer does not run.
 func TestRealCommitsPassUntilTheCheckpointerRuns(t *testing.T) {
 	a, monitor, alone := alonePrimary(t, "")
-	require.Eventually(t, func() bool { return checkpointerWaitsFor(a, t) == "CheckpointerMain" }, time.Minute, timing.PollInterval)
+	require.Eventually(t, func() bool {
+		return checkpointerWaitsFor(a, t) == "CheckpointerMain"
+	}, time.Minute, timing.PollInterval)
 	pid := checkpointer(a, t)
 	require.NoError(t, syscall.Kill(pid, syscall.SIGSTOP))
 	goOn := func() { _ = syscall.Kill(pid, syscall.SIGCONT) }
@@ -197,7 +210,8 @@ func TestRealCommitsPassUntilTheCheckpointerKnowsTheList(t *testing.T) {
 	goOn := func() { _ = syscall.Kill(pid, syscall.SIGCONT) }
 	t.Cleanup(goOn)
 	a.SQL(t, "CREATE TABLE dirty (n int, filler text)")
-	// It is stopped during a checkpoint while it waits for the disk. It then holds no spinlock, which would block the whole server.
+	// It is stopped during a checkpoint while it waits for the disk. It then holds no spinlock, which would block the
+	// whole server.
 	waitsForDisk := func() bool { return strings.HasPrefix(checkpointerWaitsFor(a, t), "DataFile") }
 	require.Eventually(t, func() bool {
 		goOn()
@@ -233,7 +247,8 @@ func TestRealCommitsPassUntilTheCheckpointerKnowsTheList(t *testing.T) {
 	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, timing.PollInterval)
 }
 
-// start_opts overrides what the agent sets. The agent finds that out once, and leaves the setting and the record as they are.
+// start_opts overrides what the agent sets. The agent finds that out once, and leaves the setting and the record as
+// they are.
 func TestRealListThatStartOptsFixIsLeftAlone(t *testing.T) {
 	a := agenttest.NewRealAgent(t)
 	a.Run(t, "initdb", "-D", a.Conf.DataDir, "-A", "peer", "--no-sync", "--no-locale")
@@ -267,7 +282,9 @@ func TestRealListThatStartOptsFixIsLeftAlone(t *testing.T) {
 		}
 	}
 	assert.Equal(t, 1, tries)
-	assert.Equal(t, "ANY 1 (a)", a.SQL(t, "SELECT setting FROM pg_file_settings WHERE name = 'synchronous_standby_names'"), "what was tried in vain is gone")
+	assert.Equal(t, "ANY 1 (a)",
+		a.SQL(t, "SELECT setting FROM pg_file_settings WHERE name = 'synchronous_standby_names'"),
+		"what was tried in vain is gone")
 	record, err := election.ParseRecord(cluster.Record)
 	require.NoError(t, err)
 	assert.Equal(t, []election.Rule{{Primary: "b", Need: 1, Of: []string{"a"}}}, record.Sync)
@@ -288,7 +305,8 @@ func TestRealListFollowsSyncStandbys(t *testing.T) {
 	a.Conf.SyncSpec, a.Conf.SyncSpecInvalid = election.SyncSpec{}, true
 	monitor()
 	assert.Equal(t, `FIRST 2 ("c", "a")`, a.SQL(t, "SHOW synchronous_standby_names"))
-	assert.True(t, a.List.NeedsReorder(`FIRST 1 ("c", "a")`, election.Rule{Need: 1, Of: []string{"a", "c"}}), "the method follows sync_standbys")
+	assert.True(t, a.List.NeedsReorder(`FIRST 1 ("c", "a")`, election.Rule{Need: 1, Of: []string{"a", "c"}}),
+		"the method follows sync_standbys")
 }
 
 func TestRealInvalidSyncStandbysKeepsNoPrimaryAlone(t *testing.T) {
@@ -296,11 +314,12 @@ func TestRealInvalidSyncStandbysKeepsNoPrimaryAlone(t *testing.T) {
 	a.Conf.SyncSpecInvalid = true
 	monitor()
 	assert.Equal(t, `ANY 1 ("a")`, a.SQL(t, "SHOW synchronous_standby_names"))
-	assert.True(t, a.List.MayChangeList(t.Context(), election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}), "a may be lost next")
+	assert.True(t, a.List.MayChangeList(t.Context(), election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}),
+		"a may be lost next")
 }
 
-// A standby joins the list only when the listed one has stored the record that says so. Its copy of the CIB is not enough, nor is
-// it enough that it was cut off, or is being restarted.
+// A standby joins the list only when the listed one has stored the record that says so. Its copy of the CIB is not
+// enough, nor is it enough that it was cut off, or is being restarted.
 func TestRealListGrowsOnlyWhenTheStandbysHaveStoredIt(t *testing.T) {
 	a, monitor, alone := alonePrimary(t, "")
 	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, timing.PollInterval)
@@ -310,7 +329,8 @@ func TestRealListGrowsOnlyWhenTheStandbysHaveStoredIt(t *testing.T) {
 	require.NoError(t, err)
 	setting := func(published string, change func(*crm.State)) string {
 		t.Helper()
-		cluster.ClusterState, cluster.Attributes["a stored-pgsqld"], cluster.Attributes["c keeps-list-pgsqld"] = agenttest.ThreeNodes(change), published, "yes"
+		cluster.ClusterState, cluster.Attributes["a stored-pgsqld"], cluster.Attributes["c keeps-list-pgsqld"] =
+			agenttest.ThreeNodes(change), published, "yes"
 		status, err := a.Server.Status(t.Context())
 		require.NoError(t, err)
 		status.Standbys = standbys(status.Current.LSN, "a", "c")
@@ -328,7 +348,8 @@ func TestRealListGrowsOnlyWhenTheStandbysHaveStoredIt(t *testing.T) {
 
 	record, err := election.ParseRecord(cluster.Record)
 	require.NoError(t, err)
-	assert.Equal(t, `ANY 1 ("a", "c")`, setting(election.StoredSummary{Version: record.Version()}.String(), func(*crm.State) {}))
+	assert.Equal(t, `ANY 1 ("a", "c")`,
+		setting(election.StoredSummary{Version: record.Version()}.String(), func(*crm.State) {}))
 	assert.Equal(t, cluster.Record, a.Records.Stored().Record.String())
 	assert.Equal(t, 1, cluster.Preferred, "no node with an older agent brings the record of before back")
 }

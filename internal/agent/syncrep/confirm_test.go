@@ -20,23 +20,36 @@ import (
 )
 
 func TestAStoppedStandbyThatIsUnbrokenIsProbed(t *testing.T) {
-	a, c, r := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b", map[string]string{"a stored-pgsqld": "stored=5.2 unbroken=yes agent="})
+	a, c, r := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b", map[string]string{
+		"a stored-pgsqld": "stored=5.2 unbroken=yes agent=",
+	})
 	c.ClusterState = agenttest.ThreeNodes(func(s *crm.State) { stoppedOn(s, "a", "c"); s.Nodes[0].Standby = true })
 	for _, probed := range [][]string{{"a"}, {"a"}, {"a", "a"}} {
-		confirmed, err := a.List.Confirmed(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}, r.Sync[0])
+		confirmed, err := a.List.Confirmed(t.Context(), r,
+			election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}, r.Sync[0])
 		require.NoError(t, err)
 		assert.False(t, confirmed)
 		assert.Equal(t, probed, c.Probed)
-		a.Remember(func(m *assembly.ActionState) { m.ListProbedAt = m.ListProbedAt.Add(-syncrep.ProbeInterval * 2 / 3) })
+		a.Remember(func(m *assembly.ActionState) {
+			m.ListProbedAt = m.ListProbedAt.Add(-syncrep.ProbeInterval * 2 / 3)
+		})
 	}
 }
 
 // c is off, so only a can complete the majority.
 func TestAPrimaryGoesOnAloneOnlyWhenHalfOfTheNodesKnow(t *testing.T) {
-	for published, knows := range map[string]bool{"stored=5.2 majority=yes agent=": false, "stored=5.3 majority=yes agent=": true} {
-		a, c, r := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b majority=3", map[string]string{"a stored-pgsqld": published})
-		c.ClusterState = agenttest.ThreeNodes(func(s *crm.State) { stoppedOn(s, "a"); off(s, false, "c"); s.Nodes[0].Standby = true })
-		confirmed, err := a.List.Confirmed(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}, r.Sync[0])
+	for published, knows := range map[string]bool{
+		"stored=5.2 majority=yes agent=": false, "stored=5.3 majority=yes agent=": true,
+	} {
+		a, c, r := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b majority=3",
+			map[string]string{"a stored-pgsqld": published})
+		c.ClusterState = agenttest.ThreeNodes(func(s *crm.State) {
+			stoppedOn(s, "a")
+			off(s, false, "c")
+			s.Nodes[0].Standby = true
+		})
+		confirmed, err := a.List.Confirmed(t.Context(), r,
+			election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}, r.Sync[0])
 		require.NoError(t, err)
 		assert.Equal(t, knows, confirmed, published)
 		assert.Equal(t, !knows, len(c.Probed) > 0, published)
@@ -44,8 +57,11 @@ func TestAPrimaryGoesOnAloneOnlyWhenHalfOfTheNodesKnow(t *testing.T) {
 }
 
 func TestTheCIBIsPreferredOnlyWhenALooserListIsConfirmed(t *testing.T) {
-	a, c, r := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b", map[string]string{"a stored-pgsqld": "stored=5.2 unbroken=yes agent="})
-	reached, err := a.List.ContinueProposed(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}, r.Sync[0])
+	a, c, r := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b", map[string]string{
+		"a stored-pgsqld": "stored=5.2 unbroken=yes agent=",
+	})
+	reached, err := a.List.ContinueProposed(t.Context(), r,
+		election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}, r.Sync[0])
 	require.NoError(t, err)
 	assert.Equal(t, syncrep.Proposed, reached)
 	assert.Zero(t, c.Preferred)
@@ -79,20 +95,30 @@ func TestAnElectionThatWaitsOutranksTheCIBOfALostPrimary(t *testing.T) {
 }
 
 func TestAPrimaryIsAloneInTheRecordUntilAStandbyIsUnbroken(t *testing.T) {
-	for published, want := range map[string]wal.LSN{"stored=5.3 agent=": 0, "stored=5.3 unbroken=yes agent=": 0x100, "": 0x100} {
-		a, _, r := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b", map[string]string{"a stored-pgsqld": published})
+	for published, want := range map[string]wal.LSN{
+		"stored=5.3 agent=": 0, "stored=5.3 unbroken=yes agent=": 0x100, "": 0x100,
+	} {
+		a, _, r := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b",
+			map[string]string{"a stored-pgsqld": published})
 		a.Remember(func(m *assembly.ActionState) { m.RuleInForceAt = 0x100 })
-		assert.Equal(t, want, a.List.InForceSince(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}), published)
+		assert.Equal(t, want,
+			a.List.InForceSince(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}), published)
 	}
 }
 
 func TestARemovedNodeDoesNotCountForTheMajority(t *testing.T) {
 	for _, removed := range []bool{false, true} {
-		a, c, r := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b", map[string]string{"a stored-pgsqld": "stored=5.2 majority=yes agent="})
-		c.ClusterState = agenttest.ThreeNodes(func(s *crm.State) { stoppedOn(s, "a"); off(s, false, "c"); s.Nodes[0].Standby = true })
+		a, c, r := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b",
+			map[string]string{"a stored-pgsqld": "stored=5.2 majority=yes agent="})
+		c.ClusterState = agenttest.ThreeNodes(func(s *crm.State) {
+			stoppedOn(s, "a")
+			off(s, false, "c")
+			s.Nodes[0].Standby = true
+		})
 		nodes := topology.Topology{{Name: "a", OnlyVotes: removed}, {Name: "b"}, {Name: "c"}}
 		a.Remember(func(m *assembly.ActionState) { m.Topology = nodes })
-		confirmed, err := a.List.Confirmed(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"c"}}, r.Sync[0])
+		confirmed, err := a.List.Confirmed(t.Context(), r,
+			election.Rule{Primary: "b", Need: 1, Of: []string{"c"}}, r.Sync[0])
 		require.NoError(t, err)
 		assert.Equal(t, removed, confirmed)
 	}
@@ -155,14 +181,15 @@ func (*atLSN500) Connect(context.Context) (system.Conn, error)        { return c
 func (connAtLSN500) CommitsWaitFrom(context.Context) (wal.LSN, error) { return 500, nil }
 func (connAtLSN500) Close()                                           {}
 
-// The record has a and c. In the end c is stopped, the list has only a, and a has flushed up to LSN 600. If the list had c after the LSN
-// 500 was noted, c alone may have confirmed later commits.
+// The record has a and c. In the end c is stopped, the list has only a, and a has flushed up to LSN 600. If the list
+// had c after the LSN 500 was noted, c alone may have confirmed later commits.
 func TestAnOverwrittenListHasNotHeldAtAnyLSN(t *testing.T) {
 	flushed := wal.LSN(600)
 	wide := query.Status{SynchronousStandbyNames: `ANY 1 ("a", "c")`}
 	narrow := query.Status{
 		SynchronousStandbyNames: `ANY 1 ("a")`,
-		Standbys:                []query.Standby{{ApplicationName: "a", State: "streaming", Sent: &flushed, Flush: &flushed}},
+		Standbys: []query.Standby{{ApplicationName: "a", State: "streaming", Sent: &flushed,
+			Flush: &flushed}},
 	}
 	type step func(*agenttest.Agent, election.Record)
 	monitor := func(s query.Status) step {
@@ -185,7 +212,9 @@ func TestAnOverwrittenListHasNotHeldAtAnyLSN(t *testing.T) {
 		a, c, record := agenttest.MonitoredWith(t, "b", "serial=1 timeline=2 node=b revision=1 sync=b:1:a,c", nil)
 		a.DB = &atLSN500{}
 		a.Assemble()
-		a.Remember(func(m *assembly.ActionState) { m.Topology = topology.Topology{{Name: "a"}, {Name: "b"}, {Name: "c"}} })
+		a.Remember(func(m *assembly.ActionState) {
+			m.Topology = topology.Topology{{Name: "a"}, {Name: "b"}, {Name: "c"}}
+		})
 		for _, take := range tc.steps {
 			take(a, record)
 		}
@@ -193,6 +222,8 @@ func TestAnOverwrittenListHasNotHeldAtAnyLSN(t *testing.T) {
 		notification(narrow)(a, record)
 		kept, err := election.ParseRecord(c.Record)
 		require.NoError(t, err)
-		assert.Equal(t, tc.keepsC, slices.ContainsFunc(kept.Sync, func(r election.Rule) bool { return slices.Contains(r.Of, "c") }), name)
+		assert.Equal(t, tc.keepsC, slices.ContainsFunc(kept.Sync, func(r election.Rule) bool {
+			return slices.Contains(r.Of, "c")
+		}), name)
 	}
 }

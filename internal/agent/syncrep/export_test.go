@@ -13,7 +13,9 @@ const (
 	ProbeInterval = probeInterval
 )
 
-func (sy *Keeper) Confirmed(ctx context.Context, record election.Record, have election.Rule, want election.Rule) (bool, error) {
+func (sy *Keeper) Confirmed(
+	ctx context.Context, record election.Record, have election.Rule, want election.Rule,
+) (bool, error) {
 	return sy.confirmed(ctx, record, have, want)
 }
 
@@ -35,11 +37,16 @@ func (sy *Keeper) MayChangeList(ctx context.Context, have election.Rule) bool {
 }
 
 // ContinueProposed continues a change whose record is written and published.
-func (sy *Keeper) ContinueProposed(ctx context.Context, record election.Record, have, want election.Rule) (Stage, error) {
+func (sy *Keeper) ContinueProposed(
+	ctx context.Context, record election.Record, have, want election.Rule,
+) (Stage, error) {
 	return sy.runChange(ctx, Proposed, &plan{Change: Change{Have: have, Want: want}, record: record})
 }
 
-func (sy *Keeper) WantedRule(ctx context.Context, self string, status query.Status, record *election.Record, have election.Rule, stopped []string) (election.Rule, error) {
+func (sy *Keeper) WantedRule(
+	ctx context.Context, self string, status query.Status, record *election.Record, have election.Rule,
+	stopped []string,
+) (election.Rule, error) {
 	return sy.wantedRule(ctx, self, status, record, have, stopped)
 }
 

@@ -19,13 +19,14 @@ func TestWhereTheRecordCountsOnAMajority(t *testing.T) {
 		flags        []string
 		before, want uint64
 	}{
-		"three equal nodes":           {three, "1.0", nil, 0, 3},
-		"one has not been seen yet":   {three, "", nil, 0, 0},
-		"one is away":                 {three, "", nil, 3, 3},
-		"one has another agent":       {three, "0.9", nil, 3, 0},
-		"Corosync has wait_for_all":   {three, "1.0", []string{crm.FlagWaitForAll}, 3, 0},
-		"two nodes":                   {three[:2], "1.0", nil, 3, 0},
-		"one of the nodes only votes": {append(three[:3:3], topology.Node{Name: "d", OnlyVotes: true}), "1.0", nil, 3, 0},
+		"three equal nodes":         {three, "1.0", nil, 0, 3},
+		"one has not been seen yet": {three, "", nil, 0, 0},
+		"one is away":               {three, "", nil, 3, 3},
+		"one has another agent":     {three, "0.9", nil, 3, 0},
+		"Corosync has wait_for_all": {three, "1.0", []string{crm.FlagWaitForAll}, 3, 0},
+		"two nodes":                 {three[:2], "1.0", nil, 3, 0},
+		"one of the nodes only votes": {append(three[:3:3], topology.Node{Name: "d", OnlyVotes: true}),
+			"1.0", nil, 3, 0},
 	} {
 		version := " " + crm.VersionAttribute("pgsqld")
 		a, cluster, r := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:a,c",

@@ -22,7 +22,8 @@ import (
 func TestRealOverwrittenListIsWarnedOf(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	var log bytes.Buffer
-	a.Log, a.Req.Request, a.Conf.Sync = ocf.NewLogger("pgsqlms", "pgsqld", nil, &log, true), agenttest.RecurringMonitor(), metadata.SyncStrict
+	a.Log, a.Req.Request, a.Conf.Sync = ocf.NewLogger("pgsqlms", "pgsqld", nil, &log, true),
+		agenttest.RecurringMonitor(), metadata.SyncStrict
 	a.Wire()
 	a.Cluster.(*agenttest.FakeCluster).ClusterState = agenttest.ThreeNodes(func(*crm.State) {})
 	setting := func() string { return a.SQL(t, "SHOW synchronous_standby_names") }
@@ -42,6 +43,7 @@ func TestRealOverwrittenListIsWarnedOf(t *testing.T) {
 	a.SQL(t, "SELECT pg_reload_conf()")
 	require.Eventually(t, func() bool { return setting() == "" }, time.Minute, timing.PollInterval)
 	monitors()
-	assert.Equal(t, 1, strings.Count(log.String(), "WARNING: somebody else has changed synchronous_standby_names"), log.String())
+	assert.Equal(t, 1, strings.Count(log.String(), "WARNING: somebody else has changed synchronous_standby_names"),
+		log.String())
 	assert.Equal(t, `ANY 1 ("a", "c")`, setting())
 }

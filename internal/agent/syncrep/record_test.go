@@ -14,12 +14,14 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// The older rule waits for a. It is dropped once c holds everything that was acknowledged under it. Until c has been sent WAL of
-// the primary's timeline, which begins at 500, its flush position may be in WAL of its own.
+// The older rule waits for a. It is dropped once c holds everything that was acknowledged under it. Until c has been
+// sent WAL of the primary's timeline, which begins at 500, its flush position may be in WAL of its own.
 func TestAnOlderRuleIsNotDroppedForOtherWAL(t *testing.T) {
 	const present = "serial=1 timeline=2 node=b from=1@0/1F4 sync=b:1:c"
 	const older = present + " sync=b:1:a"
-	for sent, want := range map[wal.LSN]string{500: older, 700: "serial=1 timeline=2 node=b from=1@0/1F4 revision=1 sync=b:1:c"} {
+	for sent, want := range map[wal.LSN]string{
+		500: older, 700: "serial=1 timeline=2 node=b from=1@0/1F4 revision=1 sync=b:1:c",
+	} {
 		a, cluster := agenttest.New(nil)
 		a.Req.Request = agenttest.PromotedMonitor()
 		cluster.Record = older

@@ -25,7 +25,8 @@ func TestRealStandbyThatIsStartedAgainCountsOnce(t *testing.T) {
 	a.ReceiveAs(t, "outside", "outside")
 	a.AwaitSQL(t, confirming, "a,outside")
 	require.NoError(t, syscall.Kill(lost, syscall.SIGSTOP))
-	a.SQL(t, "SELECT pg_logical_emit_message(false, 'fill', repeat('x', 8 << 20)); CHECKPOINT") // the walsender's buffer is full
+	// the walsender's buffer is full
+	a.SQL(t, "SELECT pg_logical_emit_message(false, 'fill', repeat('x', 8 << 20)); CHECKPOINT")
 	a.AwaitSQL(t, "SELECT count(*) FROM pg_stat_replication WHERE application_name = 'outside' AND flush_lsn - "+
 		"(SELECT flush_lsn FROM pg_stat_replication WHERE application_name = 'a') > 8 << 20", "1")
 

@@ -49,7 +49,9 @@ func banned(nodes ...string) (bans []crm.Ban) {
 
 func standbys(at wal.LSN, names ...string) (all []query.Standby) {
 	for _, name := range names {
-		all = append(all, query.Standby{ApplicationName: name, State: "streaming", SyncState: "quorum", Sent: &at, Write: &at, Flush: &at})
+		all = append(all, query.Standby{
+			ApplicationName: name, State: "streaming", SyncState: "quorum", Sent: &at, Write: &at, Flush: &at,
+		})
 	}
 	return all
 }
@@ -69,31 +71,61 @@ func TestWhomCommitsWaitFor(t *testing.T) {
 		olderAgent bool
 		quorum     string
 	}{
-		"all is well":                                   {have: both, streams: []string{"a", "c"}, strict: both, prefer: both},
-		"one is stopped":                                {have: both, streams: []string{"a"}, stopped: []string{"c"}, change: func(s *crm.State) { stoppedOn(s, "c") }, strict: only("a"), prefer: only("a")},
-		"one is stopped, perhaps for a moment":          {have: both, streams: []string{"a"}, change: func(s *crm.State) { stoppedOn(s, "c") }, strict: both, prefer: both},
-		"one is fenced, and seems to stream":            {have: both, streams: []string{"a", "c"}, change: func(s *crm.State) { off(s, false, "c") }, strict: only("a"), prefer: only("a")},
-		"one is lost, and not fenced yet":               {have: both, streams: []string{"a"}, change: func(s *crm.State) { off(s, true, "c") }, strict: both, prefer: both},
-		"one is back":                                   {have: only("a"), streams: []string{"a", "c"}, strict: both, prefer: both},
-		"one is back, with an older agent":              {have: only("a"), streams: []string{"a", "c"}, olderAgent: true, strict: only("a"), prefer: only("a")},
-		"both are stopped":                              {have: both, stopped: []string{"a", "c"}, change: func(s *crm.State) { stoppedOn(s, "a", "c") }, strict: both, prefer: alone},
-		"both are gone, and there is no quorum":         {have: both, change: func(s *crm.State) { off(s, false, "a", "c"); s.Quorum = false }, strict: both, prefer: both},
-		"both are gone, and the quorum is one node's":   {have: both, change: func(s *crm.State) { off(s, false, "a", "c") }, strict: both, prefer: both},
-		"the same with wait_for_all":                    {have: both, quorum: crm.FlagWaitForAll, change: func(s *crm.State) { off(s, false, "a", "c") }, strict: both, prefer: alone},
-		"both are stopped, without fencing":             {have: both, stopped: []string{"a", "c"}, change: func(s *crm.State) { stoppedOn(s, "a", "c"); s.Fencing = false }, strict: both, prefer: both},
-		"the only standby is kept away, as by a rejoin": {have: only("a"), stopped: []string{"a"}, change: func(s *crm.State) { stoppedOn(s, "a", "c"); s.Bans = banned("a", "c") }, strict: only("a"), prefer: alone},
-		"a node is there for the quorum only":           {have: both, streams: []string{"a"}, stopped: []string{"c"}, change: func(s *crm.State) { stoppedOn(s, "c"); s.Bans = banned("c") }, strict: only("a"), prefer: only("a")},
-		"one is stopped, one is lost":                   {have: both, stopped: []string{"a"}, change: func(s *crm.State) { stoppedOn(s, "a"); off(s, true, "c") }, strict: only("c"), prefer: only("c")},
-		"alone, and one comes back":                     {have: alone, change: func(s *crm.State) { stoppedOn(s, "c") }, strict: both, prefer: alone},
-		"alone, and one has caught up":                  {have: alone, streams: []string{"a"}, change: func(s *crm.State) { stoppedOn(s, "c") }, strict: only("a"), prefer: only("a")},
+		"all is well": {have: both, streams: []string{"a", "c"}, strict: both,
+			prefer: both},
+		"one is stopped": {have: both, streams: []string{"a"}, stopped: []string{"c"},
+			change: func(s *crm.State) { stoppedOn(s, "c") }, strict: only("a"), prefer: only("a")},
+		"one is stopped, perhaps for a moment": {have: both, streams: []string{"a"},
+			change: func(s *crm.State) { stoppedOn(s, "c") }, strict: both, prefer: both},
+		"one is fenced, and seems to stream": {have: both, streams: []string{"a", "c"},
+			change: func(s *crm.State) { off(s, false, "c") }, strict: only("a"), prefer: only("a")},
+		"one is lost, and not fenced yet": {have: both, streams: []string{"a"},
+			change: func(s *crm.State) { off(s, true, "c") }, strict: both, prefer: both},
+		"one is back": {have: only("a"), streams: []string{"a", "c"}, strict: both,
+			prefer: both},
+		"one is back, with an older agent": {have: only("a"), streams: []string{"a", "c"},
+			olderAgent: true, strict: only("a"), prefer: only("a")},
+		"both are stopped": {have: both, stopped: []string{"a", "c"},
+			change: func(s *crm.State) { stoppedOn(s, "a", "c") }, strict: both, prefer: alone},
+		"both are gone, and there is no quorum": {have: both, change: func(s *crm.State) {
+			off(s, false, "a", "c")
+			s.Quorum = false
+		}, strict: both, prefer: both},
+		"both are gone, and the quorum is one node's": {have: both,
+			change: func(s *crm.State) { off(s, false, "a", "c") }, strict: both, prefer: both},
+		"the same with wait_for_all": {have: both, quorum: crm.FlagWaitForAll,
+			change: func(s *crm.State) { off(s, false, "a", "c") }, strict: both, prefer: alone},
+		"both are stopped, without fencing": {have: both, stopped: []string{"a", "c"},
+			change: func(s *crm.State) { stoppedOn(s, "a", "c"); s.Fencing = false }, strict: both, prefer: both},
+		"the only standby is kept away, as by a rejoin": {have: only("a"), stopped: []string{"a"},
+			change: func(s *crm.State) {
+				stoppedOn(s, "a", "c")
+				s.Bans = banned("a", "c")
+			}, strict: only("a"), prefer: alone},
+		"a node is there for the quorum only": {have: both, streams: []string{"a"}, stopped: []string{"c"},
+			change: func(s *crm.State) {
+				stoppedOn(s, "c")
+				s.Bans = banned("c")
+			}, strict: only("a"), prefer: only("a")},
+		"one is stopped, one is lost": {have: both, stopped: []string{"a"},
+			change: func(s *crm.State) { stoppedOn(s, "a"); off(s, true, "c") }, strict: only("c"), prefer: only("c")},
+		"alone, and one comes back": {have: alone, change: func(s *crm.State) { stoppedOn(s, "c") },
+			strict: both, prefer: alone},
+		"alone, and one has caught up": {have: alone, streams: []string{"a"},
+			change: func(s *crm.State) { stoppedOn(s, "c") }, strict: only("a"), prefer: only("a")},
 	} {
 		t.Run(name, func(t *testing.T) {
-			unknown := c.strict // with an invalid value no primary becomes alone, and one that is alone waits for no absent standby
+			// with an invalid value no primary becomes alone, and one that is alone waits for no absent standby
+			unknown := c.strict
 			if c.have.IsAlone() {
 				unknown = c.prefer
 			}
-			for mode, want := range map[string]election.Rule{metadata.SyncStrict: c.strict, metadata.SyncPrefer: c.prefer, parameters.SyncUnknown: unknown} {
-				a, cluster := agenttest.New(map[string]string{"a keeps-list-pgsqld": "yes", "c keeps-list-pgsqld": "yes"})
+			for mode, want := range map[string]election.Rule{
+				metadata.SyncStrict: c.strict, metadata.SyncPrefer: c.prefer, parameters.SyncUnknown: unknown,
+			} {
+				a, cluster := agenttest.New(map[string]string{
+					"a keeps-list-pgsqld": "yes", "c keeps-list-pgsqld": "yes",
+				})
 				if c.olderAgent {
 					delete(cluster.Attributes, "c keeps-list-pgsqld")
 				}
@@ -141,7 +173,8 @@ func TestReplicationStaysAsynchronousUntilAllAgentsKnowTheParameter(t *testing.T
 	a.Remember(func(m *assembly.ActionState) { m.Nodes = []string{"a", "b", "c"} })
 	status := query.Status{Current: wal.Position{Timeline: 1, LSN: 1000}, Standbys: standbys(1000, "a", "c")}
 	record := func() *election.Record {
-		_ = a.List.KeepRecord(t.Context(), "b", status, wal.History{Timeline: 1}) // there is no server whose list could be changed
+		// there is no server whose list could be changed
+		_ = a.List.KeepRecord(t.Context(), "b", status, wal.History{Timeline: 1})
 		r, err := election.ParseRecord(cluster.Record)
 		require.NoError(t, err)
 		return &r
@@ -159,7 +192,10 @@ func TestAWrongValueOfSyncChangesNothing(t *testing.T) {
 		a.Req.Request, a.Conf.Host = agenttest.PromotedMonitor(), t.TempDir()
 		a.UseInstance()
 		a.Remember(func(m *assembly.ActionState) { m.Nodes = []string{"a", "b", "c"} })
-		status := query.Status{Current: wal.Position{Timeline: 1, LSN: 1000}, Standbys: standbys(1000, "a", "c"), SynchronousStandbyNames: setting}
+		status := query.Status{
+			Current: wal.Position{Timeline: 1, LSN: 1000}, Standbys: standbys(1000, "a", "c"),
+			SynchronousStandbyNames: setting,
+		}
 		require.NoError(t, a.List.KeepRecord(t.Context(), "b", status, wal.History{Timeline: 1}))
 		before := a.Records.Stored().Record.Sync
 

@@ -21,9 +21,9 @@ type DataOwner struct {
 // maxLinks is how many links the kernel follows in one path (MAXSYMLINKS).
 const maxLinks = 40
 
-// ownerOf returns the owner of dir, resolving the path link by link as the kernel does. Whoever owns or may write to a link or
-// directory in the path can redirect it to any other user's data. So each must belong to root or to the owner, like a
-// /var/lib/postgresql that points to /srv/pg. Otherwise a third user could choose whom root acts as.
+// ownerOf returns the owner of dir, resolving the path link by link as the kernel does. Whoever owns or may write to a
+// link or directory in the path can redirect it to any other user's data. So each must belong to root or to the owner,
+// like a /var/lib/postgresql that points to /srv/pg. Otherwise a third user could choose whom root acts as.
 func ownerOf(dir string) DataOwner {
 	elements, err := resolve(dir)
 	if err != nil {
@@ -47,7 +47,8 @@ type pathElement struct {
 	stat syscall.Stat_t
 }
 
-// isWorldWritable reports whether anybody can replace the directory's entries. The sticky bit, as on /tmp, prevents that.
+// isWorldWritable reports whether anybody can replace the directory's entries. The sticky bit, as on /tmp, prevents
+// that.
 func (p pathElement) isWorldWritable() bool {
 	return p.stat.Mode&syscall.S_IFMT == syscall.S_IFDIR && p.stat.Mode&0o002 != 0 && p.stat.Mode&syscall.S_ISVTX == 0
 }
@@ -61,7 +62,8 @@ func resolve(path string) (elements []pathElement, err error) {
 	}
 	current, remaining, links := "/", strings.Split(path, "/"), 0
 	for len(remaining) > 0 {
-		next := pathElement{path: filepath.Join(current, remaining[0])} // current has no links, so ".." can be resolved lexically
+		// current has no links, so ".." can be resolved lexically
+		next := pathElement{path: filepath.Join(current, remaining[0])}
 		remaining = remaining[1:]
 		if len(elements) > 0 && next.path == current {
 			continue

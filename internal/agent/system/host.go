@@ -31,8 +31,8 @@ type Host interface {
 	HasLink(ctx context.Context, address crm.LinkedAddress) (bool, error)
 }
 
-// Clock returns the wall-clock time, which may jump and may differ between nodes. Every time that is stored or passed to another
-// process comes from it. Durations within one process are measured with package time.
+// Clock returns the wall-clock time, which may jump and may differ between nodes. Every time that is stored or passed
+// to another process comes from it. Durations within one process are measured with package time.
 type Clock interface{ Now() time.Time }
 
 // Within reports whether t lies in the last d. A time in the future, after the clock was set back, does not.
@@ -66,7 +66,8 @@ type Files interface {
 	Chmod(path string, mode fs.FileMode) error
 	// Stat does not follow a link.
 	Stat(path string) (FileInfo, error)
-	// TryLock creates the file if necessary, and locks it until it is closed or this process ends. It fails if another holds it.
+	// TryLock creates the file if necessary, and locks it until it is closed or this process ends. It fails if another
+	// holds it.
 	TryLock(path string) (Lock, error)
 }
 
@@ -106,7 +107,8 @@ type Users interface {
 	PrepareLog(path string, user command.User) error
 }
 
-// Journal stores the entries that history and explain show. past.Note, past.ToStore and past.Store document the methods.
+// Journal stores the entries that history and explain show. past.Note, past.ToStore and past.Store document the
+// methods.
 type Journal interface {
 	Note(recent string, e past.Entry) error
 	ToStore(recent string) bool
@@ -118,6 +120,7 @@ type RecordFile interface {
 	Read() (election.Stored, error)
 	// IsCopied reports whether there is a copy below /run, so that Read does not access the disk.
 	IsCopied() bool
-	// Replace changes the content from before to after, and returns when that is flushed. After an error it may still be written.
+	// Replace changes the content from before to after, and returns when that is flushed. After an error it may still
+	// be written.
 	Replace(ctx context.Context, before, after string) error
 }

@@ -26,7 +26,9 @@ func (l localPostgres) WithSetting(name, value string) Postgres {
 	return localPostgres{l.Instance.WithSetting(name, value)}
 }
 
-func (l localPostgres) ApplySettings(ctx context.Context, wanted settings.List, beforeStart bool) (settings.Change, error) {
+func (l localPostgres) ApplySettings(
+	ctx context.Context, wanted settings.List, beforeStart bool,
+) (settings.Change, error) {
 	apply := settings.Apply
 	if beforeStart {
 		apply = settings.ApplyBeforeStart
@@ -34,18 +36,26 @@ func (l localPostgres) ApplySettings(ctx context.Context, wanted settings.List, 
 	return command.Within(ctx, time.Second, func() (settings.Change, error) { return apply(ctx, l.Config(), wanted) })
 }
 
-func (l localPostgres) ApplyAccess(ctx context.Context, wanted settings.List, nodes settings.Nodes) (settings.Change, error) {
-	return command.Within(ctx, time.Second, func() (settings.Change, error) { return settings.ApplyAccess(ctx, l.Config(), wanted, nodes) })
+func (l localPostgres) ApplyAccess(
+	ctx context.Context, wanted settings.List, nodes settings.Nodes,
+) (settings.Change, error) {
+	return command.Within(ctx, time.Second, func() (settings.Change, error) {
+		return settings.ApplyAccess(ctx, l.Config(), wanted, nodes)
+	})
 }
 
 func (l localPostgres) ChangeSetting(ctx context.Context, name, value string) error {
-	_, err := command.Within(ctx, time.Second, func() (struct{}, error) { return struct{}{}, settings.Alter(ctx, l.Instance, name, value) })
+	_, err := command.Within(ctx, time.Second, func() (struct{}, error) {
+		return struct{}{}, settings.Alter(ctx, l.Instance, name, value)
+	})
 	return err
 }
 
 // FetchWAL returns soon after ctx has ended, even if the storage hangs.
 func (l localPostgres) FetchWAL(ctx context.Context, from pg.Conninfo, until wal.Position) error {
-	_, err := command.Within(ctx, time.Second, func() (struct{}, error) { return struct{}{}, walcopy.FromStandby(ctx, l.Instance, from, until) })
+	_, err := command.Within(ctx, time.Second, func() (struct{}, error) {
+		return struct{}{}, walcopy.FromStandby(ctx, l.Instance, from, until)
+	})
 	return err
 }
 
@@ -74,7 +84,9 @@ func (l localPostgres) PrimarySlots(ctx context.Context) (logical.State, error) 
 }
 
 func (l localPostgres) SelfTest(ctx context.Context, nodes []string) (readiness.SelfTest, error) {
-	return command.Within(ctx, 100*time.Millisecond, func() (readiness.SelfTest, error) { return readiness.Test(ctx, l.Instance, nodes) })
+	return command.Within(ctx, 100*time.Millisecond, func() (readiness.SelfTest, error) {
+		return readiness.Test(ctx, l.Instance, nodes)
+	})
 }
 
 func (l localPostgres) HasSafetyCopy() bool { return rejoin.Of(l.Instance).HasSafetyCopy() }

@@ -14,8 +14,8 @@ import (
 	"pgsqlms/internal/recordfile"
 )
 
-// Each node stores the newest record that it has seen, and its votes, on its own disk. A separate process writes the file: a
-// process that waits for a hung disk cannot be killed, and Pacemaker would count the action as failed.
+// Each node stores the newest record that it has seen, and its votes, on its own disk. A separate process writes the
+// file: a process that waits for a hung disk cannot be killed, and Pacemaker would count the action as failed.
 
 // The environment variables that pass it the file's old and new content.
 const (
@@ -28,7 +28,8 @@ const exitChanged = ocf.ErrArgs
 
 // StoreRecord is the main function of that process.
 func StoreRecord(environ []string, resource string, stderr io.Writer) ocf.ExitCode {
-	err := recordfile.Of(environ, resource).Replace(command.Variable(environ, beforeVariable), command.Variable(environ, afterVariable))
+	err := recordfile.Of(environ, resource).Replace(command.Variable(environ, beforeVariable),
+		command.Variable(environ, afterVariable))
 	switch {
 	case err == nil:
 		return ocf.Success

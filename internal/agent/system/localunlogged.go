@@ -18,11 +18,14 @@ func (l localPostgres) KeptUnlogged(ctx context.Context) (unlogged.Kept, error) 
 }
 
 func (l localPostgres) DiscardUnlogged(ctx context.Context) error {
-	_, err := command.Within(ctx, time.Second, func() (struct{}, error) { return struct{}{}, unlogged.Discard(ctx, l.Instance) })
+	_, err := command.Within(ctx, time.Second, func() (struct{}, error) {
+		return struct{}{}, unlogged.Discard(ctx, l.Instance)
+	})
 	return err
 }
 
-// RestoreUnlogged runs this program as PostgreSQL's recovery_end_command, if the arguments ask for that; see unlogged.RunHook.
+// RestoreUnlogged runs this program as PostgreSQL's recovery_end_command, if the arguments ask for that; see
+// unlogged.RunHook.
 func RestoreUnlogged(ctx context.Context, args []string, stderr io.Writer) (code int, asked bool) {
 	if len(args) != 2 || args[0] != unlogged.HookArgument {
 		return 0, false

@@ -27,7 +27,8 @@ type Postgres interface {
 	WALArchive
 	UnloggedTables
 
-	// ApplySettings is settings.Apply, or settings.ApplyBeforeStart. It returns soon after ctx has ended, even if the storage hangs.
+	// ApplySettings is settings.Apply, or settings.ApplyBeforeStart. It returns soon after ctx has ended, even if the
+	// storage hangs.
 	ApplySettings(ctx context.Context, wanted settings.List, beforeStart bool) (settings.Change, error)
 	// ApplyAccess is settings.ApplyAccess, and returns as soon.
 	ApplyAccess(ctx context.Context, wanted settings.List, nodes settings.Nodes) (settings.Change, error)
@@ -177,8 +178,8 @@ type WALArchive interface {
 	WritePlaceholder(t wal.Timeline) error
 }
 
-// UnloggedTables keeps their files through a start as a standby. These are unlogged.Keep, unlogged.Look and unlogged.Discard. The
-// last two return soon after ctx has ended, even if the storage hangs.
+// UnloggedTables keeps their files through a start as a standby. These are unlogged.Keep, unlogged.Look and
+// unlogged.Discard. The last two return soon after ctx has ended, even if the storage hangs.
 type UnloggedTables interface {
 	KeepUnlogged(ctx context.Context) (needsHook bool, err error)
 	KeptUnlogged(ctx context.Context) (unlogged.Kept, error)

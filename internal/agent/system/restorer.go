@@ -11,8 +11,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Restorer runs the instance's restore_command; see restored.Archive. With keep, a file is also added to the running standby's
-// pg_wal. A file that is not delivered may give restored.ErrAbsent.
+// Restorer runs the instance's restore_command; see restored.Archive. With keep, a file is also added to the running
+// standby's pg_wal. A file that is not delivered may give restored.ErrAbsent.
 type Restorer interface {
 	SegmentSize() uint64
 	Segment(ctx context.Context, start wal.Position, keep bool) (restored.Segment, error)

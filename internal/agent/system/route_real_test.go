@@ -27,7 +27,8 @@ func TestRealRoute(t *testing.T) {
 	primary.Run(t, "pg_ctl", "start", "-D", primary.Conf.DataDir, "-l", primary.Conf.LogPath)
 	own := func(more string) string { return "primary_conninfo = 'host=" + primary.Conf.Host + " " + more + "'\n" }
 	configure := func(more string) {
-		require.NoError(t, os.WriteFile(filepath.Join(standby.Conf.DataDir, "postgresql.conf"), []byte("listen_addresses = ''\n"+own(more)), 0o600))
+		require.NoError(t, os.WriteFile(filepath.Join(standby.Conf.DataDir, "postgresql.conf"),
+			[]byte("listen_addresses = ''\n"+own(more)), 0o600))
 	}
 	upstream.Configure(t, own("application_name=u"))
 	configure("application_name=x target_session_attrs=read-write")
@@ -36,7 +37,9 @@ func TestRealRoute(t *testing.T) {
 	streams := func(name string, from agenttest.RealInstance) {
 		t.Helper()
 		require.Eventually(t, func() bool {
-			return from.SQL(t, "SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming' AND application_name = '"+name+"'") == "1"
+			return from.SQL(t,
+				"SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming' AND application_name = '"+
+					name+"'") == "1"
 		}, time.Minute, timing.ConnectInterval)
 	}
 	streams("x", primary)
@@ -53,7 +56,9 @@ func TestRealRoute(t *testing.T) {
 	source, err := standby.DB.AskUpstream(ctx, route, held.Replayed)
 	require.NoError(t, err)
 	require.True(t, source.Standby && source.Compared && source.Refusal == "", "%+v", source)
-	source, err = standby.DB.AskUpstream(ctx, route, wal.Position{Timeline: held.End.Timeline, LSN: held.End.LSN + 1<<30})
+	source, err = standby.DB.AskUpstream(ctx, route, wal.Position{
+		Timeline: held.End.Timeline, LSN: held.End.LSN + 1<<30,
+	})
 	require.NoError(t, err)
 	require.NotEmpty(t, source.Refusal, "the upstream is behind")
 

@@ -4,9 +4,9 @@ import (
 	"time"
 )
 
-// Debounce is how long monitors must find the same condition before it is acted on: at least Monitors in a row, and for at least
-// Span. With a short interval the time decides, because most trouble passes by itself. With a long one the number decides,
-// because one observation proves little.
+// Debounce is how long monitors must find the same condition before it is acted on: at least Monitors in a row, and for
+// at least Span. With a short interval the time decides, because most trouble passes by itself. With a long one the
+// number decides, because one observation proves little.
 //
 // These decisions wait for one:
 //   - Settled: a standby's trouble is shown; the score of a stopped instance is ignored while no primary answers; a
@@ -36,10 +36,10 @@ func CountIf(condition bool, count int) int {
 	return 0
 }
 
-// Hangs is how long a running PostgreSQL may fail to answer before it counts as hung: three times the suggested timeout of a
-// monitor. A loaded machine is slow for a while, and a restart would not make it faster.
+// Hangs is how long a running PostgreSQL may fail to answer before it counts as hung: three times the suggested timeout
+// of a monitor. A loaded machine is slow for a while, and a restart would not make it faster.
 var Hangs = Debounce{Monitors: 3, Span: 30 * time.Second}
 
-// Settled is how long a condition must last before it is shown. Every change of a node's status makes Pacemaker compute a
-// transition, and a failover passes by itself.
+// Settled is how long a condition must last before it is shown. Every change of a node's status makes Pacemaker compute
+// a transition, and a failover passes by itself.
 var Settled = Debounce{Monitors: 2, Span: 15 * time.Second}

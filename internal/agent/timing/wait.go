@@ -10,8 +10,8 @@ import (
 // PollInterval is the pause between two checks that cost neither a process nor a connection.
 const PollInterval = 10 * time.Millisecond
 
-// Poll calls done until it returns true or an error. If ctx ends first, Poll calls done once more, so that a late success still
-// counts, and then returns ctx's error.
+// Poll calls done until it returns true or an error. If ctx ends first, Poll calls done once more, so that a late
+// success still counts, and then returns ctx's error.
 func Poll(ctx context.Context, interval time.Duration, done func() (bool, error)) error {
 	timer := time.NewTimer(interval)
 	defer timer.Stop()
@@ -50,7 +50,8 @@ func ForSlowStep(ctx context.Context, fraction float64) (context.Context, contex
 	return Part(ctx, fraction)
 }
 
-// ForUpkeep returns the context for a monitor's upkeep. Upkeep that is repeated gets more time, or a slow machine would never finish it.
+// ForUpkeep returns the context for a monitor's upkeep. Upkeep that is repeated gets more time, or a slow machine would
+// never finish it.
 func ForUpkeep(ctx context.Context, repeated bool) (context.Context, context.CancelFunc) {
 	if repeated {
 		return ForSlowStep(ctx, MonitorShare)
@@ -58,8 +59,9 @@ func ForUpkeep(ctx context.Context, repeated bool) (context.Context, context.Can
 	return context.WithTimeout(ctx, MonitorQueryTimeout)
 }
 
-// AwaitAttributes repeats a query to attrd until it is complete, or for AttrdTimeout. The last query begins after that time, so on a
-// slow machine, too, it sees what was set before. It returns that query's error, or that of an earlier one which has timed out.
+// AwaitAttributes repeats a query to attrd until it is complete, or for AttrdTimeout. The last query begins after that
+// time, so on a slow machine, too, it sees what was set before. It returns that query's error, or that of an earlier
+// one which has timed out.
 //
 // A voter's notification ends only when its vote has gone round the cluster, so slowness cannot hide a vote from the
 // last query.

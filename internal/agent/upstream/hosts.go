@@ -17,8 +17,9 @@ import (
 
 // HostKeeper keeps the list of hosts that init or join has written: it names the cluster's other nodes.
 //
-// A WAL receiver tries them in turn. It loses 3 s at a dead node, and waits for ever at a server that hangs. So the primary is put
-// first whenever the standby has to connect anyway; a new order would end a working connection. No failure here fails an action.
+// A WAL receiver tries them in turn. It loses 3 s at a dead node, and waits for ever at a server that hangs. So the
+// primary is put first whenever the standby has to connect anyway; a new order would end a working connection. No
+// failure here fails an action.
 //
 // A WAL receiver does not heed connect_timeout; the 3 s are tcp_user_timeout. No node is dropped for being dead, so the
 // checks for a primary that has outlived its fencing still reach it.
@@ -34,7 +35,8 @@ type HostKeeper struct {
 
 // HostsState is the HostKeeper's part of the state file. It survives a start and a change of role.
 type HostsState struct {
-	// ListedNodes were in the list at the last look. They tell it from an administrator's after its only node has left the cluster.
+	// ListedNodes were in the list at the last look. They tell it from an administrator's after its only node has left
+	// the cluster.
 	ListedNodes []string `json:"listedNodes,omitempty"`
 
 	// HostsUnreached means that the last monitor has found a standby that did not stream.
@@ -76,13 +78,14 @@ func (k *HostKeeper) Monitor(ctx context.Context, status query.Status) {
 	if replaces && asked && len(promoted) == 0 {
 		return
 	}
-	if replaces && !k.answerByName(ctx, hosts, neededHosts(status, hosts, promoted)) || !k.set(ctx, list, withFirst(hosts, promoted...)) {
+	if replaces && !k.answerByName(ctx, hosts, neededHosts(status, hosts, promoted)) ||
+		!k.set(ctx, list, withFirst(hosts, promoted...)) {
 		k.State.Update(func(st *HostsState) { st.HostsFailedAt = k.Host.Now() })
 	}
 }
 
-// staysApart reports whether this monitor and the last one have found a standby that does not stream. One is not enough: in a
-// switchover, a new order would end the connection that has just been made.
+// staysApart reports whether this monitor and the last one have found a standby that does not stream. One is not
+// enough: in a switchover, a new order would end the connection that has just been made.
 func (k *HostKeeper) staysApart(status query.Status) bool {
 	apart, before := status.InRecovery && !status.Streams(), k.State.Get().HostsUnreached
 	k.State.Update(func(st *HostsState) { st.HostsUnreached = apart })
@@ -90,7 +93,9 @@ func (k *HostKeeper) staysApart(status query.Status) bool {
 }
 
 // primariesFor asks Pacemaker for the primary, if a standby has to connect anyway: its list changes, or it is stuck.
-func (k *HostKeeper) primariesFor(ctx context.Context, status query.Status, list hostlist.List, hosts []string, stuck bool) (promoted []string, asked bool) {
+func (k *HostKeeper) primariesFor(
+	ctx context.Context, status query.Status, list hostlist.List, hosts []string, stuck bool,
+) (promoted []string, asked bool) {
 	reorders := stuck && len(hosts) > 1 && !list.NeedsRestart
 	if !status.InRecovery || k.Conf.RemotePrimary != "" || list.Has(hosts) && !reorders {
 		return nil, false
@@ -99,8 +104,8 @@ func (k *HostKeeper) primariesFor(ctx context.Context, status query.Status, list
 	return promoted, true
 }
 
-// neededHosts returns the hosts that must answer by name: for a standby the primary, and for the primary the standbys that stream,
-// one of which is the next primary.
+// neededHosts returns the hosts that must answer by name: for a standby the primary, and for the primary the standbys
+// that stream, one of which is the next primary.
 func neededHosts(status query.Status, hosts, promoted []string) []string {
 	if status.InRecovery {
 		return promoted
@@ -110,7 +115,8 @@ func neededHosts(status query.Status, hosts, promoted []string) []string {
 	})
 }
 
-// AfterSwitchover puts the new primary first if a node without an instance may be in the way. Clients wait for this notification.
+// AfterSwitchover puts the new primary first if a node without an instance may be in the way. Clients wait for this
+// notification.
 func (k *HostKeeper) AfterSwitchover(ctx context.Context) {
 	t, list := k.Req.Transition(), k.read(ctx)
 	before := slices.Index(list.Hosts, t.Candidate)
@@ -119,7 +125,8 @@ func (k *HostKeeper) AfterSwitchover(ctx context.Context) {
 	}
 }
 
-// CanLead reports whether Lead would change where the WAL receiver connects: the list is in effect, and no later line overrides it.
+// CanLead reports whether Lead would change where the WAL receiver connects: the list is in effect, and no later line
+// overrides it.
 func (k *HostKeeper) CanLead(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
@@ -154,8 +161,8 @@ func (k *HostKeeper) readNodes(ctx context.Context) {
 	_, _ = k.Nodes.Recent(ctx) // without an answer the last one holds
 }
 
-// wanted returns the other nodes, in the list's order as far as it has them. ours is false for a list of other hosts than nodes, such
-// as their names in another network.
+// wanted returns the other nodes, in the list's order as far as it has them. ours is false for a list of other hosts
+// than nodes, such as their names in another network.
 //
 // The nodes are those of the CIB, even if they have not joined. A new node is thus listed before it can be promoted,
 // and the joins of a new cluster change nothing.
@@ -182,8 +189,8 @@ func withFirst(hosts []string, first ...string) (ordered []string) {
 	return ordered
 }
 
-// answerByName reports whether the nodes' names can replace the virtual IP. A certificate or a line of .pgpass may be for that alone,
-// and a firewall may admit only its network. So the needed hosts must answer; any other may be down.
+// answerByName reports whether the nodes' names can replace the virtual IP. A certificate or a line of .pgpass may be
+// for that alone, and a firewall may admit only its network. So the needed hosts must answer; any other may be down.
 func (k *HostKeeper) answerByName(ctx context.Context, hosts, needed []string) bool {
 	if slices.Contains(hosts, k.Req.Node()) { // there is no other node
 		return true
@@ -207,7 +214,8 @@ func (k *HostKeeper) set(ctx context.Context, list hostlist.List, hosts []string
 			return false
 		}
 		if !list.Has(hosts) { // clients may wait for a new order, and logging starts a program
-			k.Log.Infof("the hosts in primary_conninfo are now %s, instead of %s", strings.Join(hosts, ","), strings.Join(list.Hosts, ","))
+			k.Log.Infof("the hosts in primary_conninfo are now %s, instead of %s", strings.Join(hosts, ","),
+				strings.Join(list.Hosts, ","))
 		}
 	}
 	k.State.Update(func(st *HostsState) { st.ListedNodes = slices.Sorted(slices.Values(hosts)) })

@@ -82,7 +82,8 @@ func TestTheListFollowsTheNodes(t *testing.T) {
 	l.clusterHas("c,e", "")
 	require.Equal(t, "e", l.monitored(), "the only other node was replaced")
 
-	require.Equal(t, "a-fast,b-fast", newListed(t, "a-fast,b-fast", "a,b,c").monitored(), "these are the administrator's")
+	require.Equal(t, "a-fast,b-fast", newListed(t, "a-fast,b-fast", "a,b,c").monitored(),
+		"these are the administrator's")
 }
 
 func TestThePrimaryComesFirstWhenAStandbyConnects(t *testing.T) {
@@ -110,7 +111,8 @@ func TestASwitchoverChangesTheOrderOnlyForANodeThatIsAway(t *testing.T) {
 		l := newListed(t, "a,b,d", "a,b,c,d")
 		others := strings.Split(standbys, ",")
 		l.Req.Notify = ocf.Notification{
-			Active: append([]string{"a"}, others...), Promoted: []string{"a"}, Unpromoted: others, Demote: []string{"a"}, Promote: []string{"d"},
+			Active: append([]string{"a"}, others...), Promoted: []string{"a"}, Unpromoted: others,
+			Demote: []string{"a"}, Promote: []string{"d"},
 		}
 		l.Agent.Hosts.AfterSwitchover(t.Context())
 		require.Equal(t, want, l.hosts())
@@ -137,7 +139,8 @@ func TestThePrimaryNeedsTheNamesOfItsStandbys(t *testing.T) {
 	const address = "192.0.2.10"
 	l := newListed(t, address, "b,a,c")
 	l.clusterHas("b,a,c", address)
-	l.status, l.denied = query.Status{Standbys: []query.Standby{{ApplicationName: "a"}, {ApplicationName: "barman"}}}, errors.New("a does not answer")
+	l.status, l.denied = query.Status{Standbys: []query.Standby{{ApplicationName: "a"}, {ApplicationName: "barman"}}},
+		errors.New("a does not answer")
 	require.Equal(t, address, l.monitored())
 	require.Equal(t, []string{"a"}, l.needed)
 }

@@ -40,8 +40,8 @@ func (r *Router) join(ctx context.Context, status query.Status) {
 	r.State.Update(func(st *State) { st.UpstreamUnused = why })
 }
 
-// whyUnfit returns why the upstream cannot serve a standby whose WAL ends at end; empty if it can. The primary is asked last, so
-// that it has all that a faithful upstream has.
+// whyUnfit returns why the upstream cannot serve a standby whose WAL ends at end; empty if it can. The primary is asked
+// last, so that it has all that a faithful upstream has.
 func (r *Router) whyUnfit(ctx context.Context, route pg.Route, end wal.Position) string {
 	asking, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
@@ -62,7 +62,8 @@ func (r *Router) whyUnfit(ctx context.Context, route pg.Route, end wal.Position)
 	return ""
 }
 
-// objection returns what an upstream's answer has against streaming from it. Its texts have no LSN, so that each is logged once.
+// objection returns what an upstream's answer has against streaming from it. Its texts have no LSN, so that each is
+// logged once.
 func objection(s remote.Source, end wal.Position) string {
 	switch {
 	case !s.Standby:

@@ -39,8 +39,8 @@ func (r *Router) whyLeave(ctx context.Context, status query.Status) string {
 	return ""
 }
 
-// starves reports whether a whole interval has brought no WAL although some was due. That one rule covers an upstream that hangs, is
-// cut off, is halted or has diverged, wherever in a chain. As long as WAL arrives, isDue is not asked.
+// starves reports whether a whole interval has brought no WAL although some was due. That one rule covers an upstream
+// that hangs, is cut off, is halted or has diverged, wherever in a chain. As long as WAL arrives, isDue is not asked.
 //
 // A monitor that finds no new WAL asks the primary for its position. If WAL was due and the next monitor still finds
 // none, the standby starves. The rule needs no information from another agent.
@@ -55,8 +55,8 @@ func (r *Router) starves(end wal.Position, isDue func(wal.Position) bool) bool {
 	return false
 }
 
-// lacksPrimary reports whether Pacemaker says that no node is promoted. An election may then wait for this standby, which votes only
-// when it does not stream.
+// lacksPrimary reports whether Pacemaker says that no node is promoted. An election may then wait for this standby,
+// which votes only when it does not stream.
 func (r *Router) lacksPrimary(ctx context.Context) bool {
 	if r.followsForeignPrimary() {
 		return false

@@ -13,7 +13,8 @@ import (
 
 const isPrimary = "that node is the primary"
 
-// whyDirect returns why a standby that receives timeline t belongs on the primary, however well its upstream works; empty if it does not.
+// whyDirect returns why a standby that receives timeline t belongs on the primary, however well its upstream works;
+// empty if it does not.
 //
 // Commits come first: a standby leaves the primary only while the other listed standbys are enough, by their promotion
 // scores. A managed list drops it only if another standby is spare. Otherwise its name stays, so that it acknowledges
@@ -69,8 +70,8 @@ func latestRule(record *election.Record) election.Rule {
 	return record.Sync[0]
 }
 
-// standIns returns the listed standbys that self may leave the commits to. Another cascading standby is none, or both would leave the
-// primary at once. But each node above self in its chain is one, which in turn does not count on self.
+// standIns returns the listed standbys that self may leave the commits to. Another cascading standby is none, or both
+// would leave the primary at once. But each node above self in its chain is one, which in turn does not count on self.
 func standIns(rule election.Rule, all topology.Topology, self string) []string {
 	var above []string
 	for next := all.Node(self).Upstream; next != "" && !slices.Contains(above, next); next = all.Node(next).Upstream {

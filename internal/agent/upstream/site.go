@@ -9,9 +9,9 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// SiteFollower leads a standby to the primary of another site while the parameter remote_primary names one, and back afterwards. It
-// has no state: the route is in primary_conninfo itself. No failure here fails an action, and `pgsqlms status` shows a standby that
-// does not stream from where it should.
+// SiteFollower leads a standby to the primary of another site while the parameter remote_primary names one, and back
+// afterwards. It has no state: the route is in primary_conninfo itself. No failure here fails an action, and `pgsqlms
+// status` shows a standby that does not stream from where it should.
 type SiteFollower struct {
 	action.Env
 }
@@ -20,13 +20,14 @@ type SiteFollower struct {
 func (f *SiteFollower) BeforeStart(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
 	defer cancel()
-	if found, _ := f.DB.Route(ctx); found.Primary != "" || f.Conf.RemotePrimary != "" { // a file that cannot be read fails the start itself
+	if found, _ := f.DB.Route(ctx); found.Primary != "" || f.Conf.RemotePrimary != "" {
+		// a file that cannot be read fails the start itself
 		f.lead(ctx, found)
 	}
 }
 
-// Monitor corrects the route of a running instance. It also renews that of a standby which does not stream, because the route hides
-// the administrator's corrections of primary_conninfo.
+// Monitor corrects the route of a running instance. It also renews that of a standby which does not stream, because the
+// route hides the administrator's corrections of primary_conninfo.
 func (f *SiteFollower) Monitor(ctx context.Context, status query.Status) {
 	if status.Route.Primary == f.Conf.RemotePrimary && (f.Conf.RemotePrimary == "" || status.Streams()) {
 		return

@@ -23,7 +23,8 @@ func TestASwitchoverEndsNoConnectionToAnUpstream(t *testing.T) {
 	s := newServers(t, "a:1:b")
 	require.Equal(t, "b", s.monitors(1))
 	for old, ended := range map[string]bool{"a": false, "b": true} {
-		agenttest.NextAction(s.Agent, "notify", "promote_uname=d", "master_uname="+old, "demote_uname="+old, "slave_uname=c")
+		agenttest.NextAction(s.Agent, "notify", "promote_uname=d", "master_uname="+old, "demote_uname="+old,
+			"slave_uname=c")
 		require.NoError(t, s.Standby.AfterPromote(t.Context()))
 		assert.Equal(t, ended, slices.Contains(s.Remembered().Peers, "c"), "the old primary is %s", old)
 	}
@@ -35,7 +36,9 @@ func TestAnUpstreamThatWasPromotedIsLeft(t *testing.T) {
 	require.Equal(t, "b", s.monitors(1))
 	promoted, err := election.ParseRecord("serial=4 timeline=3 node=b from=2@0/5000,1@0/1000 sync=b:0")
 	require.NoError(t, err)
-	s.Records.StoreOrLog(t.Context(), func(stored election.Stored) election.Stored { return stored.AfterSeeing(promoted) })
+	s.Records.StoreOrLog(t.Context(), func(stored election.Stored) election.Stored {
+		return stored.AfterSeeing(promoted)
+	})
 	s.status.Receiver.Timeline = 3
 	assert.Empty(t, s.monitors(1))
 }

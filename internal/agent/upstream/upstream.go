@@ -39,7 +39,8 @@ type Router struct {
 	Records *record.Keeper
 }
 
-// Monitor chooses where an instance streams from. Its WAL receiver must not be halted. No failure here fails the monitor.
+// Monitor chooses where an instance streams from. Its WAL receiver must not be halted. No failure here fails the
+// monitor.
 func (r *Router) Monitor(ctx context.Context, status query.Status) {
 	switch {
 	case !r.Req.Recurring():
@@ -98,8 +99,8 @@ func (r *Router) set(ctx context.Context, route pg.Route) error {
 	return r.DB.SetRoute(ctx, route)
 }
 
-// lookIsDue reports whether this monitor asks the questions that may take long, and notes that. While a monitor runs, no notification
-// of a failover begins on this node. The pause also keeps a standby from changing sides all the time.
+// lookIsDue reports whether this monitor asks the questions that may take long, and notes that. While a monitor runs,
+// no notification of a failover begins on this node. The pause also keeps a standby from changing sides all the time.
 func (r *Router) lookIsDue() bool {
 	return r.State.Due(r.Host, timing.Settled.Span, func(st *State) *time.Time { return &st.UpstreamLookedAt })
 }
@@ -112,7 +113,8 @@ func (r *Router) wanted(ctx context.Context) string {
 	return t.Node(r.Req.Node()).Upstream
 }
 
-// askPrimary returns the server that the standby would stream from without its upstream, and whether that is the source of its WAL.
+// askPrimary returns the server that the standby would stream from without its upstream, and whether that is the source
+// of its WAL.
 func (r *Router) askPrimary(ctx context.Context, timeout time.Duration) (s remote.Server, found bool) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -125,7 +127,8 @@ func (r *Router) followsForeignPrimary() bool {
 	return r.Conf.RemotePrimary != "" || r.Records.Stored().FollowsForeignPrimary
 }
 
-// endOf returns where the WAL of a standby that streams ends. After a restart it has replayed more than it has received.
+// endOf returns where the WAL of a standby that streams ends. After a restart it has replayed more than it has
+// received.
 func endOf(status query.Status) wal.Position {
 	end := wal.Position{Timeline: status.Receiver.Timeline}
 	for _, lsn := range []*wal.LSN{status.Receive, status.Replay} {

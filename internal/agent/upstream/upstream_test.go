@@ -59,14 +59,19 @@ func (s *servers) ResumeReceiver() error {
 func newServers(t *testing.T, rule string) *servers {
 	end := wal.Position{Timeline: 2, LSN: 0x5000}
 	s := &servers{
-		t:        t,
-		status:   query.Status{InRecovery: true, Receive: &end.LSN, Receiver: &query.Receiver{Status: "streaming", Timeline: 2}},
+		t: t,
+		status: query.Status{
+			InRecovery: true, Receive: &end.LSN, Receiver: &query.Receiver{Status: "streaming", Timeline: 2},
+		},
 		upstream: remote.Source{Standby: true, Compared: true, End: end},
 		primary:  remote.Server{Primary: true, Timeline: 2, End: end.LSN},
 	}
-	s.Agent, s.cluster, _ = agenttest.MonitoredWith(t, "c", "serial=3 timeline=2 node=a from=1@0/1000 revision=1 sync="+rule, nil)
+	s.Agent, s.cluster, _ = agenttest.MonitoredWith(t, "c",
+		"serial=3 timeline=2 node=a from=1@0/1000 revision=1 sync="+rule, nil)
 	s.DB, s.cluster.PromotedNodes = s, []string{"a"}
-	s.cluster.ScoreOf = map[string]int{"a": election.ScorePrimary, "b": election.ScoreBest, "d": election.ScoreNotConnected}
+	s.cluster.ScoreOf = map[string]int{
+		"a": election.ScorePrimary, "b": election.ScoreBest, "d": election.ScoreNotConnected,
+	}
 	s.UseRunDir(t.TempDir())
 	s.name("b", "")
 	return s
@@ -75,10 +80,12 @@ func newServers(t *testing.T, rule string) *servers {
 // name sets the upstreams of c and d.
 func (s *servers) name(ofC, ofD string) {
 	attribute := func(value string) string {
-		return `<instance_attributes><nvpair name="pgsqld-upstream" value="` + value + `"/></instance_attributes></node>`
+		return `<instance_attributes><nvpair name="pgsqld-upstream" value="` + value +
+			`"/></instance_attributes></node>`
 	}
-	cib, err := crm.ParseCIB(`<cib><configuration><nodes><node id="1" uname="a"/><node id="2" uname="b"/><node id="3" uname="c">` +
-		attribute(ofC) + `<node id="4" uname="d">` + attribute(ofD) + `</nodes><resources><clone id="pgsqld-clone">
+	cib, err := crm.ParseCIB(
+		`<cib><configuration><nodes><node id="1" uname="a"/><node id="2" uname="b"/><node id="3" uname="c">` +
+			attribute(ofC) + `<node id="4" uname="d">` + attribute(ofD) + `</nodes><resources><clone id="pgsqld-clone">
 		<primitive id="pgsqld" class="ocf" provider="heartbeat" type="pgsqlms"/></clone></resources></configuration></cib>`)
 	require.NoError(s.t, err)
 	s.cluster.Configuration = cib
@@ -141,12 +148,14 @@ func TestWhatLeadsAStandbyBackToThePrimary(t *testing.T) {
 		"the primary is silent":   {func(s *servers) { s.silent = errors.New("timeout") }, 0},
 		"no WAL arrives":          {func(s *servers) { s.primary.End++ }, 3},
 		"no new timeline arrives": {func(s *servers) { s.primary.Timeline++ }, 3},
-		"no node is promoted":     {func(s *servers) { s.silent, s.cluster.PromotedNodes = errors.New("timeout"), nil }, 3},
-		"it does not stream":      {func(s *servers) { s.status.Receiver = nil }, 1},
-		"it is the primary":       {func(s *servers) { s.status = query.Status{} }, 1},
-		"the attribute is gone":   {func(s *servers) { s.name("", "") }, 1},
-		"commits need it":         {func(s *servers) { delete(s.cluster.ScoreOf, "b") }, 1},
-		"a password was added":    {func(s *servers) { s.refused = errors.New("password"); s.pauseEnds() }, 1},
+		"no node is promoted": {func(s *servers) {
+			s.silent, s.cluster.PromotedNodes = errors.New("timeout"), nil
+		}, 3},
+		"it does not stream":    {func(s *servers) { s.status.Receiver = nil }, 1},
+		"it is the primary":     {func(s *servers) { s.status = query.Status{} }, 1},
+		"the attribute is gone": {func(s *servers) { s.name("", "") }, 1},
+		"commits need it":       {func(s *servers) { delete(s.cluster.ScoreOf, "b") }, 1},
+		"a password was added":  {func(s *servers) { s.refused = errors.New("password"); s.pauseEnds() }, 1},
 	} {
 		s := newServers(t, "a:1:b")
 		require.Equal(t, "b", s.monitors(1), name)

@@ -31,8 +31,8 @@ func (v *Validator) checkMeta(context.Context) error {
 	return nil
 }
 
-// isPromotable reports whether the resource is a promotable clone: only then does Pacemaker pass the limits of the promoted role.
-// A manual action has no node name and no reliable meta attributes, and passes.
+// isPromotable reports whether the resource is a promotable clone: only then does Pacemaker pass the limits of the
+// promoted role. A manual action has no node name and no reliable meta attributes, and passes.
 func (v *Validator) isPromotable() bool {
 	_, clone := v.Req.Meta("clone")
 	_, promoted := v.Req.Meta("promoted_max")
@@ -40,8 +40,8 @@ func (v *Validator) isPromotable() bool {
 	return v.Req.Node() == "" || clone && (promoted || master)
 }
 
-// hasMeta reports whether the resource's meta attributes were passed. `crm_resource --validate`, which pcs runs before it creates
-// a resource, has none yet.
+// hasMeta reports whether the resource's meta attributes were passed. `crm_resource --validate`, which pcs runs before
+// it creates a resource, has none yet.
 func (v *Validator) hasMeta() bool {
 	_, class := v.Req.Meta("class") // as with crm_resource --force-start
 	return class || v.Req.Node() != ""

@@ -12,8 +12,8 @@ import (
 	"pgsqlms/internal/pg/datadir"
 )
 
-// checkRejoin refuses data that `pgsqlms rejoin` is working on or has left half-done, which its work directory shows. It runs
-// before the check of the data directory, which may be missing for that reason.
+// checkRejoin refuses data that `pgsqlms rejoin` is working on or has left half-done, which its work directory shows.
+// It runs before the check of the data directory, which may be missing for that reason.
 func (v *Validator) checkRejoin(context.Context) error {
 	found, err := v.DB.UnfinishedRejoin()
 	switch {
@@ -41,8 +41,9 @@ func (v *Validator) checkDataDir() error {
 	return reason.DataDir.Because(err)
 }
 
-// checkMounted returns the refusal for a missing or empty directory whose volume is not mounted, and otherwise nil. found is
-// what is wrong with the directory. An empty mount point usually belongs to root, and changing its owner would not help.
+// checkMounted returns the refusal for a missing or empty directory whose volume is not mounted, and otherwise nil.
+// found is what is wrong with the directory. An empty mount point usually belongs to root, and changing its owner would
+// not help.
 func (v *Validator) checkMounted(found error) error {
 	if !errors.Is(found, datadir.ErrDataDirMissing) {
 		if v.exists(filepath.Join(v.Conf.DataDir, "PG_VERSION")) {
@@ -56,8 +57,8 @@ func (v *Validator) checkMounted(found error) error {
 	return nil
 }
 
-// checkTemplate refuses a recovery.conf, with which the server would not start, and a template for one, which somebody may
-// believe to have an effect.
+// checkTemplate refuses a recovery.conf, with which the server would not start, and a template for one, which somebody
+// may believe to have an effect.
 func (v *Validator) checkTemplate(context.Context) error {
 	major, err := v.version()
 	if err != nil {
@@ -87,13 +88,14 @@ func (v *Validator) checkStandby(context.Context) error {
 	}
 	err := v.DB.CheckWritable()
 	if err != nil {
-		return reason.StandbySignalDenied.Because(fmt.Errorf("%s may not write to %s: %w", v.Conf.User.Name, v.Conf.DataDir, err))
+		return reason.StandbySignalDenied.Because(fmt.Errorf("%s may not write to %s: %w", v.Conf.User.Name,
+			v.Conf.DataDir, err))
 	}
 	return nil
 }
 
-// StandbySignal reports whether standby.signal exists, as any kind of file: the server was started as a standby and has not been
-// promoted.
+// StandbySignal reports whether standby.signal exists, as any kind of file: the server was started as a standby and has
+// not been promoted.
 func (v *Validator) StandbySignal() (bool, error) {
 	err := v.lstat(filepath.Join(v.Conf.DataDir, "standby.signal"))
 	if errors.Is(err, fs.ErrNotExist) {

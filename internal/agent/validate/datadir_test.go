@@ -35,7 +35,8 @@ func (d dataDir) FileType(string) (fs.FileMode, error) {
 }
 
 func TestVolumeThatIsNotMounted(t *testing.T) {
-	missing, ofRoot := fmt.Errorf("%w: /data/15", datadir.ErrDataDirMissing), fmt.Errorf("%w: /data belongs to uid 0", datadir.ErrDataDirAccess)
+	missing, ofRoot := fmt.Errorf("%w: /data/15", datadir.ErrDataDirMissing),
+		fmt.Errorf("%w: /data belongs to uid 0", datadir.ErrDataDirAccess)
 	for name, c := range map[string]struct {
 		dataDir
 		reason       string
@@ -46,7 +47,8 @@ func TestVolumeThatIsNotMounted(t *testing.T) {
 		"root's mount point":     {dataDir{wrong: ofRoot, unmounted: "/data"}, "data-not-mounted", true},
 		"missing, and no volume": {dataDir{wrong: missing}, "data-directory", true},
 		"empty, and no volume":   {dataDir{}, "data-directory", true},
-		"root's, with data":      {dataDir{wrong: ofRoot, hasData: true, unmounted: "/data"}, "data-directory-permissions", false},
+		"root's, with data": {dataDir{wrong: ofRoot, hasData: true, unmounted: "/data"},
+			"data-directory-permissions", false},
 	} {
 		v := Validator{Env: action.Env{Conf: &action.Config{}, DB: c.dataDir}}
 		err := v.CheckInstallation()

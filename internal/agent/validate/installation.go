@@ -45,7 +45,8 @@ func (v *Validator) version() (int, error) {
 	return 0, cmp.Or[error](v.checkMounted(err), reason.DataDir.Because(err))
 }
 
-// trimmedError is a cause without the prefix that its exit reason already states. crm_mon shows only the beginning of a reason.
+// trimmedError is a cause without the prefix that its exit reason already states. crm_mon shows only the beginning of a
+// reason.
 type trimmedError struct{ error, prefix error }
 
 func (r trimmedError) Error() string {

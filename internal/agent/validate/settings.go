@@ -10,8 +10,8 @@ import (
 	"pgsqlms/internal/pg/datadir"
 )
 
-// CheckSettings checks the settings that a standby needs to follow any promotion. They are read as the server will read them,
-// with start_opts.
+// CheckSettings checks the settings that a standby needs to follow any promotion. They are read as the server will read
+// them, with start_opts.
 func (v *Validator) CheckSettings(ctx context.Context) error {
 	if err := v.checkSettings(ctx); err != nil {
 		return v.Req.SoftenIfLate(err)
@@ -54,8 +54,8 @@ func (v *Validator) checkSettingValues(ctx context.Context, settings map[string]
 	return v.checkApplicationName(ctx, settings["primary_conninfo"])
 }
 
-// checkDataDirectory checks that PostgreSQL will use the directory that the agent manages. The setting is never empty: it
-// defaults to the directory that postgres was given.
+// checkDataDirectory checks that PostgreSQL will use the directory that the agent manages. The setting is never empty:
+// it defaults to the directory that postgres was given.
 func (v *Validator) checkDataDirectory(setting string) error {
 	same, err := v.DB.IsDataDir(setting)
 	if !same {
@@ -64,9 +64,9 @@ func (v *Validator) checkDataDirectory(setting string) error {
 	return nil
 }
 
-// checkApplicationName checks the name under which the primary finds this standby in pg_stat_replication. The conninfo is never
-// shown, as it may hold a password. Its other errors prevent no start: the instance may become the primary, and as a standby it
-// reports why it does not stream.
+// checkApplicationName checks the name under which the primary finds this standby in pg_stat_replication. The conninfo
+// is never shown, as it may hold a password. Its other errors prevent no start: the instance may become the primary,
+// and as a standby it reports why it does not stream.
 func (v *Validator) checkApplicationName(ctx context.Context, conninfo string) error {
 	self, err := v.Req.NodeName(ctx)
 	if err != nil {
@@ -77,15 +77,16 @@ func (v *Validator) checkApplicationName(ctx context.Context, conninfo string) e
 	case name == self:
 		return nil
 	case err != nil:
-		return v.withOverride("primary_conninfo", reason.ApplicationName.Because(fmt.Errorf("primary_conninfo cannot be read: %w",
-			err), name, self))
+		return v.withOverride("primary_conninfo",
+			reason.ApplicationName.Because(fmt.Errorf("primary_conninfo cannot be read: %w",
+				err), name, self))
 	default:
 		return v.withOverride("primary_conninfo", reason.ApplicationName.With(name, self))
 	}
 }
 
-// withOverride adds to a refusal where the setting comes from, if that overrides postgresql.conf. The value there may well be
-// right.
+// withOverride adds to a refusal where the setting comes from, if that overrides postgresql.conf. The value there may
+// well be right.
 func (v *Validator) withOverride(name string, refused *ocf.Error) error {
 	place := v.DB.SettingOverride(name)
 	if place == "" {

@@ -22,8 +22,12 @@ func decide(a *agenttest.Agent, t election.Transition) error {
 var (
 	candidate  = election.Vote{Node: "b", Position: wal.Position{Timeline: 2, LSN: 500}}
 	failover   = election.Transition{Kind: election.Failover, Candidate: "b", Voters: []string{"b", "c"}}
-	switchover = election.Transition{Kind: election.Switchover, Candidate: "b", OldPrimary: "a", Voters: []string{"b", "a", "c"}}
-	handover   = election.Transition{Kind: election.Handover, Candidate: "b", OldPrimary: "a", Voters: []string{"b", "c"}}
+	switchover = election.Transition{
+		Kind: election.Switchover, Candidate: "b", OldPrimary: "a", Voters: []string{"b", "a", "c"},
+	}
+	handover = election.Transition{
+		Kind: election.Handover, Candidate: "b", OldPrimary: "a", Voters: []string{"b", "c"},
+	}
 )
 
 func TestAttrdDownRefusesAPromotion(t *testing.T) {

@@ -51,7 +51,9 @@ func TestWhichPromotionIsWrittenAtOnce(t *testing.T) {
 			agenttest.NextAction(a, "promote", append(strings.Split(c.lists, ","), "promote_uname=b")...)
 			record, known := a.Records.Stored().Record, map[string]election.StoredSummary{}
 			for _, node := range []string{"a", "c"} {
-				known[node] = election.StoredSummary{Version: record.Version(), VotedFor: election.CandidateTerms{"b": 1}}
+				known[node] = election.StoredSummary{
+					Version: record.Version(), VotedFor: election.CandidateTerms{"b": 1},
+				}
 				cluster.Attributes[node+" lsn_location-pgsqld"] = "2#500"
 				cluster.Attributes[node+" ballot-pgsqld"] = "serial=3 timeline=2 lsn=0/1F4 from=1@0/100"
 				if c.end != "" {
@@ -104,7 +106,8 @@ func (halted) ResumeReceiver() error { return nil }
 type withdrawing struct{ *agenttest.FakeCluster }
 
 func (c withdrawing) SetProperty(ctx context.Context, resource, value string) error {
-	return errors.Join(c.DeletePrivate(ctx, "c", "lsn_location-pgsqld"), c.FakeCluster.SetProperty(ctx, resource, value))
+	return errors.Join(c.DeletePrivate(ctx, "c", "lsn_location-pgsqld"),
+		c.FakeCluster.SetProperty(ctx, resource, value))
 }
 
 func TestTheScoresFollowTheLastCheck(t *testing.T) {
@@ -115,10 +118,11 @@ func TestTheScoresFollowTheLastCheck(t *testing.T) {
 		refusal   string
 		preferred bool
 	}{
-		"a promotion":                  {preferred: true},
-		"a vote is withdrawn":          {withdrawn: true, refusal: "taken back the vote", preferred: true},
-		"the instance does not answer": {queryErr: errors.New("no connection"), refusal: "no connection", preferred: true},
-		"the old primary still sends":  {received: 8, refusal: "0/1FC"},
+		"a promotion":         {preferred: true},
+		"a vote is withdrawn": {withdrawn: true, refusal: "taken back the vote", preferred: true},
+		"the instance does not answer": {queryErr: errors.New("no connection"), refusal: "no connection",
+			preferred: true},
+		"the old primary still sends": {received: 8, refusal: "0/1FC"},
 	} {
 		t.Run(name, agenttest.InBubble(func(t *testing.T) {
 			a, cluster, next := agenttest.BeforePromotion(t)
@@ -134,7 +138,8 @@ func TestTheScoresFollowTheLastCheck(t *testing.T) {
 				a.Cluster = withdrawing{cluster}
 			}
 			a.Wire()
-			agenttest.NextAction(a, "promote", "promoted_uname=a", "unpromoted_uname=b c", "demote_uname=a", "stop_uname=a", "promote_uname=b")
+			agenttest.NextAction(a, "promote", "promoted_uname=a", "unpromoted_uname=b c", "demote_uname=a",
+				"stop_uname=a", "promote_uname=b")
 			me, record := candidate, a.Records.Stored().Record
 			me.History, me.Serial = record.History, record.Serial
 

@@ -45,7 +45,8 @@ func (runningStandby) WALPosition(context.Context) (datadir.WALPosition, error) 
 	return datadir.WALPosition{End: end, Replayed: end, Read: true}, nil
 }
 
-// After a reload Pacemaker promotes the running primary again. A standby that was just started has no record to recognize that by.
+// After a reload Pacemaker promotes the running primary again. A standby that was just started has no record to
+// recognize that by.
 func TestOneSlowReadKeepsNoReceiverHaltedBesideTheLastPrimary(t *testing.T) {
 	a, cluster := agenttest.WithoutServer(t)
 	a.Req.Notify = ocf.Notification{Active: []string{"b", "c"}, Unpromoted: []string{"b", "c"}, Promote: []string{"c"}}

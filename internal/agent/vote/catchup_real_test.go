@@ -77,7 +77,9 @@ func fetch(to, from agenttest.RealInstance, until wal.Position) func(context.Con
 func catchesUp(t *testing.T, behind, source agenttest.RealInstance, rows string) {
 	behind.Req.Action = metadata.Notify
 	until := position(t, source).End
-	require.NoError(t, behind.CatchUp.Run(t.Context(), vote.CatchUpJob{Fetch: fetch(behind, source, until), MayRestart: true}))
+	require.NoError(t, behind.CatchUp.Run(t.Context(), vote.CatchUpJob{
+		Fetch: fetch(behind, source, until), MayRestart: true,
+	}))
 	after := position(t, behind)
 	assert.Equal(t, until, after.End)
 	assert.False(t, after.Unreplayed)

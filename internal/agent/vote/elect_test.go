@@ -88,8 +88,8 @@ func TestVotesAreReadAgainAfterAnAttrdError(t *testing.T) {
 	})
 }
 
-// If lsn_location and ballot differ, one of them is left from an earlier election. Counting that one would understate the
-// node's WAL.
+// If lsn_location and ballot differ, one of them is left from an earlier election. Counting that one would understate
+// the node's WAL.
 func TestBallotOfAnotherVoteDoesNotCount(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, cluster := agenttest.New(map[string]string{
@@ -124,7 +124,9 @@ func TestPromotionWaitsForAReplayingNodeWithMoreWAL(t *testing.T) {
 			ballot := "serial=2 timeline=2 lsn=" + c.holds + " from=1@0/100 witness=yes replays=yes"
 			vote, err := election.ParseBallot("c", ballot)
 			require.NoError(t, err)
-			a, cluster := agenttest.New(map[string]string{"c ballot-pgsqld": ballot, "c lsn_location-pgsqld": vote.Position.String()})
+			a, cluster := agenttest.New(map[string]string{
+				"c ballot-pgsqld": ballot, "c lsn_location-pgsqld": vote.Position.String(),
+			})
 			a.Conf.AfterCrash = c.afterCrash
 			a.Req.Deadline = time.Now().Add(time.Minute)
 			cluster.ScoreOf = map[string]int{"b": election.ScoreBest, "c": election.ScoreBannedSuspended}
@@ -138,7 +140,8 @@ func TestPromotionWaitsForAReplayingNodeWithMoreWAL(t *testing.T) {
 				return
 			}
 			require.ErrorContains(t, err, c.refusal)
-			require.Equal(t, map[string]int{"b": election.ScoreBannedSuspended, "c": election.ScoreBannedSuspended}, cluster.ScoreOf)
+			require.Equal(t, map[string]int{"b": election.ScoreBannedSuspended, "c": election.ScoreBannedSuspended},
+				cluster.ScoreOf)
 		}))
 	}
 }

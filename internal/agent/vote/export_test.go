@@ -10,7 +10,9 @@ import (
 
 var ErrVotesChanged = errVotesChanged
 
-func (v *Voter) CheckNoNewWAL(ctx context.Context, me election.Vote, votes []election.Vote, record *election.Record) error {
+func (v *Voter) CheckNoNewWAL(
+	ctx context.Context, me election.Vote, votes []election.Vote, record *election.Record,
+) error {
 	return v.checkNoNewWAL(ctx, me, votes, record)
 }
 
@@ -29,16 +31,22 @@ func (v *Voter) Gather(ctx context.Context, self string, t election.Transition) 
 	return v.gather(ctx, self, t)
 }
 
-func (v *Voter) NominateAmong(ctx context.Context, vacancy election.Vacancy, scores map[string]int) (Nomination, error) {
+func (v *Voter) NominateAmong(
+	ctx context.Context, vacancy election.Vacancy, scores map[string]int,
+) (Nomination, error) {
 	return v.nominateAmong(ctx, vacancy, scores)
 }
 
 func (v *Voter) CheckVotesUnchanged(ctx context.Context, q election.Question) error {
 	o := election.Confirm(q)
-	return v.checkVotesUnchanged(ctx, approval{me: q.Candidate, votes: q.Others, lost: election.Loss{Settled: o.Settled && !o.Unproved}, question: q})
+	return v.checkVotesUnchanged(ctx, approval{
+		me: q.Candidate, votes: q.Others, lost: election.Loss{Settled: o.Settled && !o.Unproved}, question: q,
+	})
 }
 
-func (v *Voter) ChooseNumbers(ctx context.Context, me election.Vote, votes []election.Vote, r *election.Record) (election.Term, wal.Timeline) {
+func (v *Voter) ChooseNumbers(
+	ctx context.Context, me election.Vote, votes []election.Vote, r *election.Record,
+) (election.Term, wal.Timeline) {
 	return v.ChooseNumbersAfter(ctx, election.Question{Candidate: me, Others: votes, Record: r})
 }
 
@@ -47,13 +55,16 @@ func (v *Voter) ChooseNumbersAfter(ctx context.Context, q election.Question) (el
 	return v.numbering(ctx, approval{me: q.Candidate, votes: q.Others, question: q}, q.Record).Choose()
 }
 
-func (v *Voter) CheckConsent(ctx context.Context, r *election.Record, self string, known map[string]election.StoredSummary) error {
+func (v *Voter) CheckConsent(
+	ctx context.Context, r *election.Record, self string, known map[string]election.StoredSummary,
+) error {
 	return v.checkConsent(ctx, r, self, nil, known)
 }
 
 // DecideAndRecord is a promotion from its decision to its record, by the lists of the request.
 func (v *Voter) DecideAndRecord(
-	ctx context.Context, me election.Vote, record *election.Record, next election.Record, known map[string]election.StoredSummary,
+	ctx context.Context, me election.Vote, record *election.Record, next election.Record,
+	known map[string]election.StoredSummary,
 ) error {
 	t := v.Req.Transition()
 	e := v.gather(ctx, me.Node, t)

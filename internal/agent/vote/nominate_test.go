@@ -15,10 +15,12 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// The primary is lost, and its last scores say that no standby is within maxlag. One of them is nominated only if the votes
-// prove that it lacks no acknowledged commit, or if there is no limit.
+// The primary is lost, and its last scores say that no standby is within maxlag. One of them is nominated only if the
+// votes prove that it lacks no acknowledged commit, or if there is no limit.
 func TestMaxLagOutlivesThePrimary(t *testing.T) {
-	own := election.Vote{Node: "b", Position: wal.Position{Timeline: 1, LSN: 500}, History: wal.History{Timeline: 1}, Serial: 1}
+	own := election.Vote{
+		Node: "b", Position: wal.Position{Timeline: 1, LSN: 500}, History: wal.History{Timeline: 1}, Serial: 1,
+	}
 	for _, c := range []struct {
 		name   string
 		maxLag uint64
@@ -30,11 +32,13 @@ func TestMaxLagOutlivesThePrimary(t *testing.T) {
 		{"beyond the limit", 100, election.ScoreNotReady, "serial=1 timeline=1 node=a sync=a:0", "", true},
 		{"was not connected", 100, election.ScoreNotConnected, "serial=1 timeline=1 node=a sync=a:0", "", true},
 		{"was refused", 100, election.ScoreBanned, "serial=1 timeline=1 node=a sync=a:0", "", true},
-		{"holds all, was not connected", 100, election.ScoreNotConnected, "serial=1 timeline=1 node=a sync=a:0", "1#500", false},
+		{"holds all, was not connected", 100, election.ScoreNotConnected, "serial=1 timeline=1 node=a sync=a:0",
+			"1#500", false},
 		{"lacks some", 100, election.ScoreNotConnected, "serial=1 timeline=1 node=a sync=a:0", "1#501", true},
 		{"no limit", 0, election.ScoreNotConnected, "serial=1 timeline=1 node=a sync=a:0", "", false},
 		{"waited for a vote", 100, election.ScoreSuspended, "serial=1 timeline=1 node=a sync=a:0", "", false},
-		{"waited for a vote, and was asked", 100, election.ScoreBannedSuspended, "serial=1 timeline=1 node=a sync=a:0", "", false},
+		{"waited for a vote, and was asked", 100, election.ScoreBannedSuspended,
+			"serial=1 timeline=1 node=a sync=a:0", "", false},
 		{"nothing is missing", 100, election.ScoreNotConnected, "serial=1 timeline=1 node=a sync=a:1:b", "", false},
 	} {
 		private := map[string]string{}
@@ -58,11 +62,13 @@ func TestMaxLagOutlivesThePrimary(t *testing.T) {
 	}
 }
 
-// After a failed promotion of the only node with a score, Pacemaker promotes nobody until something changes. The node changes
-// its own score, and never another's, whose promotion that might abort.
+// After a failed promotion of the only node with a score, Pacemaker promotes nobody until something changes. The node
+// changes its own score, and never another's, whose promotion that might abort.
 func TestAfterAFailedPromotionPacemakerLooksAgain(t *testing.T) {
 	vote := func(node string) election.Vote {
-		return election.Vote{Node: node, Position: wal.Position{Timeline: 1, LSN: 500}, History: wal.History{Timeline: 1}, Serial: 1}
+		return election.Vote{
+			Node: node, Position: wal.Position{Timeline: 1, LSN: 500}, History: wal.History{Timeline: 1}, Serial: 1,
+		}
 	}
 	record, err := election.ParseRecord("serial=1 timeline=1 node=b sync=b:0")
 	require.NoError(t, err)
@@ -92,7 +98,9 @@ func TestAStandbyWithoutAPrimaryHasLostScoresWrittenAgain(t *testing.T) {
 		unstored string
 	}{{0, "b"}, {a.Req.MonitorsFor(timing.Settled) - 1, ""}} {
 		a.Remember(func(m *assembly.ActionState) { m.NotStreamingCount = c.looks })
-		_, err := a.Voter.Nominate(t.Context(), vote.NominateOptions{Patient: true, VerifyScores: a.Standby.ScoresDue()})
+		_, err := a.Voter.Nominate(t.Context(), vote.NominateOptions{
+			Patient: true, VerifyScores: a.Standby.ScoresDue(),
+		})
 		assert.NoError(t, err)
 		assert.Equal(t, c.unstored, cluster.Unstored, "after %d monitors", c.looks)
 	}

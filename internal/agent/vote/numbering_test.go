@@ -52,14 +52,17 @@ func TestAStoredVoteForAnAbsentNodeLeadsToATimelineOfOnesOwn(t *testing.T) {
 		a, cluster := agenttest.New(nil)
 		cluster.Configuration.NodeNames = []string{"a", "b", "c"}
 		a.Req.Notify.Promoted, a.Req.Notify.Promote = []string{"a"}, []string{"b"}
-		voter := election.Vote{Node: "a", StoredSummary: &election.StoredSummary{VotedFor: election.CandidateTerms{votedFor: 1}}}
+		voter := election.Vote{
+			Node: "a", StoredSummary: &election.StoredSummary{VotedFor: election.CandidateTerms{votedFor: 1}},
+		}
 		term, last := a.Voter.ChooseNumbers(t.Context(), candidate, []election.Vote{voter}, &record)
 		assert.Equal(t, begins, last+1, votedFor)
 		assert.Zero(t, term)
 	}
 }
 
-// b is in no doubt, and skips numbers for its term. Later a, which knows nothing of that, may be elected by its own vote.
+// b is in no doubt, and skips numbers for its term. Later a, which knows nothing of that, may be elected by its own
+// vote.
 func TestAPromotionThatSkipsANumberBeginsOneOfItsOwn(t *testing.T) {
 	record, err := election.ParseRecord("serial=5 timeline=2 node=a from=1@0/100 sync=a:1:b")
 	require.NoError(t, err)
@@ -73,12 +76,15 @@ func TestAPromotionThatSkipsANumberBeginsOneOfItsOwn(t *testing.T) {
 	}
 }
 
-// The absent node may have stored a record with a term from the clock, and been lost before it could write that to the CIB.
+// The absent node may have stored a record with a term from the clock, and been lost before it could write that to the
+// CIB.
 func TestWithoutTheGuardAnyAbsentNodeLeadsToATermFromTheClock(t *testing.T) {
 	record, err := election.ParseRecord("serial=5 timeline=2 node=a from=1@0/100 sync=a:0")
 	require.NoError(t, err)
 	a, _ := agenttest.New(nil)
-	a.Req.Notify.Promoted, a.Req.Notify.Promote, a.Req.Notify.Available = []string{"a"}, []string{"b"}, []string{"a", "b", "c"}
+	a.Req.Notify.Promoted, a.Req.Notify.Promote, a.Req.Notify.Available = []string{"a"}, []string{"b"}, []string{
+		"a", "b", "c",
+	}
 	term, last := a.Voter.ChooseNumbers(t.Context(), candidate, []election.Vote{{Node: "c"}}, &record)
 	assert.NotZero(t, term)
 	assert.EqualValues(t, 2, last)
@@ -110,14 +116,17 @@ func TestAnElectionByOneOfTwoNodesTakesItsTermFromTheClock(t *testing.T) {
 	const forB, withOutsider = "node=a sync=a:1:b", "node=b sync=b:1:a,barman"
 	var broken election.StoredSummary
 	assert.True(t, byClock(forB, broken, nil))
-	assert.True(t, byClock(forB, election.StoredSummary{RecordIsCurrent: true, VotedFor: election.CandidateTerms{"a": 1}}, nil),
+	assert.True(t,
+		byClock(forB, election.StoredSummary{RecordIsCurrent: true, VotedFor: election.CandidateTerms{"a": 1}}, nil),
 		"a may have missed this vote, and taken its term from the clock")
-	assert.False(t, byClock(forB, election.StoredSummary{RecordIsCurrent: true}, nil), "a cannot have been promoted unnoticed")
+	assert.False(t, byClock(forB, election.StoredSummary{RecordIsCurrent: true}, nil),
+		"a cannot have been promoted unnoticed")
 	assert.False(t, byClock(forB, broken, []election.Vote{{Node: "a"}}), "a has stored a vote")
 	assert.False(t, byClock("node=b sync=b:1:a,c", broken, nil), "the vote of a elects no node")
 
 	assert.True(t, byClock(withOutsider, broken, nil, "barman"))
-	assert.False(t, byClock(withOutsider, election.StoredSummary{RecordIsCurrent: true}, nil, "barman"), "a cannot have been promoted unnoticed")
+	assert.False(t, byClock(withOutsider, election.StoredSummary{RecordIsCurrent: true}, nil, "barman"),
+		"a cannot have been promoted unnoticed")
 	assert.False(t, byClock(withOutsider, broken, []election.Vote{{Node: "a"}}, "barman"), "a has stored a vote")
 }
 
@@ -129,6 +138,8 @@ func TestTheNumberingGoesByTheNodesThatTheElectionHasRead(t *testing.T) {
 	cluster.Failing, a.Req.Notify.Available = context.DeadlineExceeded, []string{"a", "b", "c"}
 	me := candidate
 	me.StoredSummary = &election.StoredSummary{}
-	term, _ := a.Voter.ChooseNumbersAfter(t.Context(), election.Question{Candidate: me, Record: &record, Setup: election.Setup{Nodes: []string{"a", "b"}}})
+	term, _ := a.Voter.ChooseNumbersAfter(t.Context(), election.Question{
+		Candidate: me, Record: &record, Setup: election.Setup{Nodes: []string{"a", "b"}},
+	})
 	assert.NotZero(t, term)
 }

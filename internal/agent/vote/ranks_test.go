@@ -37,7 +37,8 @@ type fetcher struct {
 
 func (f *fetcher) WALPosition(context.Context) (datadir.WALPosition, error) {
 	return datadir.WALPosition{
-		End: wal.Position{Timeline: 1, LSN: f.end}, Replayed: wal.Position{Timeline: 1, LSN: f.replayed}, Read: true, Unreplayed: f.replayed < f.end,
+		End: wal.Position{Timeline: 1, LSN: f.end}, Replayed: wal.Position{Timeline: 1, LSN: f.replayed}, Read: true,
+		Unreplayed: f.replayed < f.end,
 	}, nil
 }
 
@@ -230,8 +231,10 @@ func (hangingCIB) CIB(ctx context.Context) (crm.CIB, error) {
 
 func TestASlowCIBLeavesTimeForANomination(t *testing.T) {
 	for name, read := range map[string]func(context.Context, *agenttest.Agent){
-		"the scores": func(ctx context.Context, a *agenttest.Agent) { a.Scores.AnyCandidate(ctx, map[string]int{"c": 1}) },
-		"the ranks":  func(ctx context.Context, a *agenttest.Agent) { _, _ = a.Nodes.ForElection(ctx) },
+		"the scores": func(ctx context.Context, a *agenttest.Agent) {
+			a.Scores.AnyCandidate(ctx, map[string]int{"c": 1})
+		},
+		"the ranks": func(ctx context.Context, a *agenttest.Agent) { _, _ = a.Nodes.ForElection(ctx) },
 	} {
 		t.Run(name, agenttest.InBubble(func(t *testing.T) {
 			a, cluster := agenttest.New(nil)
@@ -249,10 +252,12 @@ func TestASlowCIBLeavesTimeForANomination(t *testing.T) {
 func TestARecoveryNeedsToKnowTheQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFetcher(t, "b:0", "1#500", "a")
-		agenttest.NextAction(f.Agent, "promote", "promote_uname=b", "demote_uname=b", "master_uname=b", "stop_uname=b", "start_uname=b", "slave_uname=c")
+		agenttest.NextAction(f.Agent, "promote", "promote_uname=b", "demote_uname=b", "master_uname=b", "stop_uname=b",
+			"start_uname=b", "slave_uname=c")
 		f.cluster.Failing = context.DeadlineExceeded
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		assert.ErrorContains(t, f.Voter.Approve(ctx, query.Status{InRecovery: true}), "whether this partition has a quorum")
+		assert.ErrorContains(t, f.Voter.Approve(ctx, query.Status{InRecovery: true}),
+			"whether this partition has a quorum")
 	})
 }

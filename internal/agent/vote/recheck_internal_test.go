@@ -17,7 +17,8 @@ func TestLastPrimaryVoted(t *testing.T) {
 	require.True(t, lastPrimaryVoted(record, voteOf("a", 7), []election.Vote{voteOf("b", 7)}), "this node")
 	require.True(t, lastPrimaryVoted(record, voteOf("b", 7), []election.Vote{voteOf("a", 7)}), "another one")
 	require.False(t, lastPrimaryVoted(record, voteOf("b", 7), []election.Vote{voteOf("c", 7)}))
-	require.False(t, lastPrimaryVoted(record, voteOf("b", 7), []election.Vote{voteOf("a", 5)}), "a vote from before it was promoted")
+	require.False(t, lastPrimaryVoted(record, voteOf("b", 7), []election.Vote{voteOf("a", 5)}),
+		"a vote from before it was promoted")
 	require.False(t, lastPrimaryVoted(nil, voteOf("a", 7), nil))
 }
 
@@ -28,6 +29,8 @@ func TestAPrimaryBehindThisNodesOwnPromotionIsNotAnotherSites(t *testing.T) {
 	begun := record.Promoting(me, election.Rule{})
 	me.Position.Timeline = 7
 	require.True(t, isClusterNode(remote.Server{Primary: true, Timeline: 4}, me, nil, &begun))
-	require.False(t, isClusterNode(remote.Server{Primary: true, Timeline: 7}, me, nil, &begun), "this node may follow it")
-	require.False(t, isClusterNode(remote.Server{Primary: true, Timeline: 4}, me, nil, &record), "the cluster has not begun timeline 7")
+	require.False(t, isClusterNode(remote.Server{Primary: true, Timeline: 7}, me, nil, &begun),
+		"this node may follow it")
+	require.False(t, isClusterNode(remote.Server{Primary: true, Timeline: 4}, me, nil, &record),
+		"the cluster has not begun timeline 7")
 }

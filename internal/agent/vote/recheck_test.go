@@ -14,14 +14,15 @@ import (
 	"pgsqlms/internal/election"
 )
 
-// A node that has withdrawn its vote may have acknowledged more WAL since, however recent this node's own vote is. The old primary is a,
-// the candidate b.
+// A node that has withdrawn its vote may have acknowledged more WAL since, however recent this node's own vote is. The
+// old primary is a, the candidate b.
 func TestAChangedVoteRefusesThePromotion(t *testing.T) {
 	const ballot = "serial=3 timeline=2 lsn=0/1F4 from=1@0/100"
 	const later = "serial=3 timeline=2 lsn=0/1F6 from=1@0/100"
 	alone := func(guard bool, nodes int, flags ...string) func(*agenttest.Agent, *election.Question) {
 		return func(a *agenttest.Agent, q *election.Question) {
-			a.Cluster, q.Guard = withQuorum{a.Cluster, crm.Quorum{Total: 1, Expected: nodes, Needed: 2, Flags: flags}}, guard
+			a.Cluster, q.Guard = withQuorum{a.Cluster, crm.Quorum{Total: 1, Expected: nodes, Needed: 2, Flags: flags}},
+				guard
 		}
 	}
 	for name, c := range map[string]struct {
@@ -29,14 +30,18 @@ func TestAChangedVoteRefusesThePromotion(t *testing.T) {
 		change    func(*agenttest.Agent, *election.Question)
 		refusedBy error
 	}{
-		"none has changed":               {},
-		"another one is being published": {changes: map[string]string{"c ballot": later}, refusedBy: vote.ErrVotesChanged},
-		"another one":                    {changes: map[string]string{"c ballot": later, "c lsn_location": "2#502"}, refusedBy: vote.ErrVotesChanged},
-		"another one of PAF's":           {changes: map[string]string{"c ballot": "", "c lsn_location": "2#502"}, refusedBy: vote.ErrVotesChanged},
-		"the old primary is lost":        {changes: map[string]string{"a ballot": "", "a lsn_location": ""}},
-		"between the two queries":        {changes: map[string]string{"a ballot": ""}},
-		"a standby's is not needed":      {changes: map[string]string{"c lsn_location": ""}},
-		"one of the two is needed":       {changes: map[string]string{"a lsn_location": "", "c lsn_location": ""}, refusedBy: vote.ErrVotesChanged},
+		"none has changed": {},
+		"another one is being published": {changes: map[string]string{"c ballot": later},
+			refusedBy: vote.ErrVotesChanged},
+		"another one": {changes: map[string]string{"c ballot": later, "c lsn_location": "2#502"},
+			refusedBy: vote.ErrVotesChanged},
+		"another one of PAF's": {changes: map[string]string{"c ballot": "", "c lsn_location": "2#502"},
+			refusedBy: vote.ErrVotesChanged},
+		"the old primary is lost":   {changes: map[string]string{"a ballot": "", "a lsn_location": ""}},
+		"between the two queries":   {changes: map[string]string{"a ballot": ""}},
+		"a standby's is not needed": {changes: map[string]string{"c lsn_location": ""}},
+		"one of the two is needed": {changes: map[string]string{"a lsn_location": "", "c lsn_location": ""},
+			refusedBy: vote.ErrVotesChanged},
 		"who replays receives nothing": {
 			changes: map[string]string{"a lsn_location": "", "c lsn_location": ""},
 			change:  func(_ *agenttest.Agent, q *election.Question) { q.Others[1].Replays = true },
@@ -44,30 +49,41 @@ func TestAChangedVoteRefusesThePromotion(t *testing.T) {
 		"the old primary may have been alone": {
 			changes: map[string]string{"a lsn_location": ""}, refusedBy: vote.ErrVotesChanged,
 			change: func(_ *agenttest.Agent, q *election.Question) {
-				stored := &election.StoredSummary{Version: q.Record.Version(), VotedFor: election.CandidateTerms{"b": 1}}
-				q.Setup.SyncMode, q.Candidate.StoredSummary, q.Others[0].StoredSummary, q.Others[1].StoredSummary = election.Prefer, stored, stored, stored
+				stored := &election.StoredSummary{
+					Version: q.Record.Version(), VotedFor: election.CandidateTerms{"b": 1},
+				}
+				q.Setup.SyncMode, q.Candidate.StoredSummary, q.Others[0].StoredSummary, q.Others[1].StoredSummary =
+					election.Prefer, stored, stored, stored
 			},
 		},
 		"no guard": {
 			changes: map[string]string{"c lsn_location": ""},
 			change:  func(_ *agenttest.Agent, q *election.Question) { q.Guard = false },
 		},
-		"one of three":         {changes: map[string]string{"c lsn_location": ""}, change: alone(true, 3), refusedBy: vote.ErrVotesChanged},
-		"one of two":           {changes: map[string]string{"c lsn_location": ""}, change: alone(true, 2, crm.FlagQuorate)},
-		"one of two, no guard": {changes: map[string]string{"c lsn_location": ""}, change: alone(false, 2, crm.FlagQuorate), refusedBy: vote.ErrVotesChanged},
+		"one of three": {changes: map[string]string{"c lsn_location": ""}, change: alone(true, 3),
+			refusedBy: vote.ErrVotesChanged},
+		"one of two": {changes: map[string]string{"c lsn_location": ""},
+			change: alone(true, 2, crm.FlagQuorate)},
+		"one of two, no guard": {changes: map[string]string{"c lsn_location": ""},
+			change: alone(false, 2, crm.FlagQuorate), refusedBy: vote.ErrVotesChanged},
 		"the ballots cannot be read": {
-			change: func(a *agenttest.Agent, _ *election.Question) { a.Cluster = withoutBallots{a.Cluster} }, refusedBy: errNoBallots,
+			change: func(a *agenttest.Agent, _ *election.Question) {
+				a.Cluster = withoutBallots{a.Cluster}
+			}, refusedBy: errNoBallots,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a, cluster, _ := agenttest.BeforePromotion(t)
 			cluster.QuorumState = crm.Quorum{Total: 2, Expected: 3, Needed: 2, Flags: []string{crm.FlagQuorate}}
 			for _, node := range []string{"a", "b", "c"} {
-				cluster.Attributes[node+" lsn_location-pgsqld"], cluster.Attributes[node+" ballot-pgsqld"] = "2#500", ballot
+				cluster.Attributes[node+" lsn_location-pgsqld"], cluster.Attributes[node+" ballot-pgsqld"] = "2#500",
+					ballot
 			}
 			votes, err := a.Ballots.PresentVotes(t.Context(), []string{"b", "a", "c"})
 			require.NoError(t, err)
-			q := election.Question{Candidate: votes[0], Others: votes[1:], Record: a.Records.Stored().Record, Guard: true}
+			q := election.Question{
+				Candidate: votes[0], Others: votes[1:], Record: a.Records.Stored().Record, Guard: true,
+			}
 			for attribute, value := range c.changes {
 				if cluster.Attributes[attribute+"-pgsqld"] = value; value == "" {
 					delete(cluster.Attributes, attribute+"-pgsqld")

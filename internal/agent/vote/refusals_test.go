@@ -72,8 +72,12 @@ func TestAPermitIsForOnePosition(t *testing.T) {
 			f := newFetcher(t, "a:1:b,c", "", "d")
 			own, err := f.Ballots.OwnVote(t.Context(), "b")
 			require.NoError(t, err)
-			v := election.Vacancy{Members: []string{"b"}, Votes: []election.Vote{own.Vote}, Record: own.Record, Guard: true}
-			permit := election.Permit{Serial: 1, LSN: confirmed, Until: time.Now().Add(time.Hour).Unix(), Members: v.Members}
+			v := election.Vacancy{
+				Members: []string{"b"}, Votes: []election.Vote{own.Vote}, Record: own.Record, Guard: true,
+			}
+			permit := election.Permit{
+				Serial: 1, LSN: confirmed, Until: time.Now().Add(time.Hour).Unix(), Members: v.Members,
+			}
 			f.cluster.Attributes["b "+crm.PermitAttribute("pgsqld")] = permit.String()
 			_, err = f.Voter.NominateAmong(t.Context(), v, nil)
 			require.NoError(t, err)

@@ -19,12 +19,16 @@ func TestSwitchoverNeedsEvidence(t *testing.T) {
 		published map[string]string
 		refusal   string
 	}{
-		"complete":                        {map[string]string{"a shutdown_lsn-pgsqld": "2#500"}, ""},
-		"incomplete":                      {map[string]string{"a shutdown_lsn-pgsqld": "2#501"}, "switchover cancelled: this node has WAL up to 0/1F4 on timeline 2"},
-		"nothing published":               {map[string]string{}, "did not say where its WAL ends"},
-		"left from an earlier switchover": {map[string]string{"a shutdown_lsn-pgsqld": "1#400"}, "did not say where its WAL ends"},
-		"garbage":                         {map[string]string{"a shutdown_lsn-pgsqld": "now"}, "attribute shutdown_lsn-pgsqld of a"},
-		"another node's word":             {map[string]string{"c shutdown_lsn-pgsqld": "2#500"}, "did not say where its WAL ends"},
+		"complete": {map[string]string{"a shutdown_lsn-pgsqld": "2#500"}, ""},
+		"incomplete": {map[string]string{"a shutdown_lsn-pgsqld": "2#501"},
+			"switchover cancelled: this node has WAL up to 0/1F4 on timeline 2"},
+		"nothing published": {map[string]string{}, "did not say where its WAL ends"},
+		"left from an earlier switchover": {map[string]string{"a shutdown_lsn-pgsqld": "1#400"},
+			"did not say where its WAL ends"},
+		"garbage": {map[string]string{"a shutdown_lsn-pgsqld": "now"},
+			"attribute shutdown_lsn-pgsqld of a"},
+		"another node's word": {map[string]string{"c shutdown_lsn-pgsqld": "2#500"},
+			"did not say where its WAL ends"},
 	}
 	for name, c := range cases {
 		t.Run(name, agenttest.InBubble(func(t *testing.T) {
@@ -44,8 +48,8 @@ func TestSwitchoverNeedsEvidence(t *testing.T) {
 	}
 }
 
-// A shutdown LSN from an earlier promotion, or another node's shutdown checkpoint, proves nothing about the timeline that the
-// old primary has begun since.
+// A shutdown LSN from an earlier promotion, or another node's shutdown checkpoint, proves nothing about the timeline
+// that the old primary has begun since.
 func TestSwitchoverNeedsTheOldPrimarysTimeline(t *testing.T) {
 	for text, refused := range map[string]bool{
 		"serial=3 timeline=3 node=a from=2@0/1F4 sync=a:0": true,
@@ -56,24 +60,27 @@ func TestSwitchoverNeedsTheOldPrimarysTimeline(t *testing.T) {
 		for _, published := range []map[string]string{{"a shutdown_lsn-pgsqld": "2#500"}, {}} {
 			t.Run(text, agenttest.InBubble(func(t *testing.T) {
 				a, _ := agenttest.New(published)
-				a.DB.(*agenttest.FakeInstance).OnEndsWithShutdown = func(context.Context, wal.Position) (bool, error) { return true, nil }
+				a.DB.(*agenttest.FakeInstance).OnEndsWithShutdown =
+					func(context.Context, wal.Position) (bool, error) { return true, nil }
 				record, err := election.ParseRecord(text)
 				require.NoError(t, err)
 				me := candidate
 				me.History = wal.History{Timeline: 2, Ancestors: []wal.Ancestor{{Timeline: 1, End: 0x100}}}
-				_, err = a.Voter.Decide(t.Context(), me, &record, switchover, a.Voter.Gather(t.Context(), "b", switchover))
+				_, err = a.Voter.Decide(t.Context(), me, &record, switchover,
+					a.Voter.Gather(t.Context(), "b", switchover))
 				if !refused {
 					require.NoError(t, err)
 					return
 				}
-				assert.ErrorContains(t, err, "this node has nothing of what a wrote on timeline 3, it is at 0/1F4 on timeline 2")
+				assert.ErrorContains(t, err,
+					"this node has nothing of what a wrote on timeline 3, it is at 0/1F4 on timeline 2")
 			}))
 		}
 	}
 }
 
-// On a timeline that is not the cluster's, a candidate can be past the old primary's shutdown LSN, or at a shutdown checkpoint
-// of its own, and yet have none of that primary's WAL.
+// On a timeline that is not the cluster's, a candidate can be past the old primary's shutdown LSN, or at a shutdown
+// checkpoint of its own, and yet have none of that primary's WAL.
 func TestSwitchoverToANodeOffTheClustersTimelines(t *testing.T) {
 	record, err := election.ParseRecord("serial=7 timeline=3 node=a from=2@0/300 sync=a:0")
 	require.NoError(t, err)
@@ -88,7 +95,8 @@ func TestSwitchoverToANodeOffTheClustersTimelines(t *testing.T) {
 	for name, c := range cases {
 		t.Run(name, agenttest.InBubble(func(t *testing.T) {
 			a, cluster := agenttest.New(map[string]string{"a shutdown_lsn-pgsqld": "3#2304"})
-			a.DB.(*agenttest.FakeInstance).OnEndsWithShutdown = func(context.Context, wal.Position) (bool, error) { return true, nil }
+			a.DB.(*agenttest.FakeInstance).OnEndsWithShutdown =
+				func(context.Context, wal.Position) (bool, error) { return true, nil }
 			me, err := election.ParseBallot("b", c.ballot)
 			require.NoError(t, err)
 			_, err = a.Voter.Decide(t.Context(), me, &record, switchover, a.Voter.Gather(t.Context(), "b", switchover))
@@ -112,7 +120,9 @@ func TestSwitchoverFromPAF(t *testing.T) {
 			return end == candidate.Position, nil
 		}
 		assert.NoError(t, decide(a, switchover))
-		a.DB.(*agenttest.FakeInstance).OnEndsWithShutdown = func(context.Context, wal.Position) (bool, error) { return true, errors.New("no pg_waldump") }
+		a.DB.(*agenttest.FakeInstance).OnEndsWithShutdown = func(context.Context, wal.Position) (bool, error) {
+			return true, errors.New("no pg_waldump")
+		}
 		assert.ErrorContains(t, decide(a, switchover), "no pg_waldump")
 	})
 }
@@ -123,7 +133,8 @@ func TestSwitchoverFromPAFThatHoldsMore(t *testing.T) {
 	for vote, refused := range map[string]bool{"2#500": false, "2#501": true} {
 		t.Run(vote, agenttest.InBubble(func(t *testing.T) {
 			a, cluster := agenttest.New(map[string]string{"a lsn_location-pgsqld": vote})
-			a.DB.(*agenttest.FakeInstance).OnEndsWithShutdown = func(context.Context, wal.Position) (bool, error) { return true, nil }
+			a.DB.(*agenttest.FakeInstance).OnEndsWithShutdown =
+				func(context.Context, wal.Position) (bool, error) { return true, nil }
 			err := decide(a, switchover)
 			if !refused {
 				require.NoError(t, err)
@@ -139,12 +150,14 @@ func TestSwitchoverFromPAFThatHoldsMore(t *testing.T) {
 func TestAShutdownCheckpointIsNoProofBesideThisAgent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, _ := agenttest.New(map[string]string{"a version-pgsqld": "1.0"})
-		a.DB.(*agenttest.FakeInstance).OnEndsWithShutdown = func(context.Context, wal.Position) (bool, error) { return true, nil }
+		a.DB.(*agenttest.FakeInstance).OnEndsWithShutdown =
+			func(context.Context, wal.Position) (bool, error) { return true, nil }
 		assert.ErrorContains(t, decide(a, switchover), "counts only beside PAF")
 	})
 }
 
-// Pacemaker may demote a primary before its first monitor, while its shutdown LSN from an earlier demotion is still published.
+// Pacemaker may demote a primary before its first monitor, while its shutdown LSN from an earlier demotion is still
+// published.
 func TestSwitchoverFromAPrimaryThatIsNotRecordedYet(t *testing.T) {
 	const earlier = "serial=3 timeline=2 node=c from=1@0/100 sync=c:0"
 	for name, c := range map[string]struct {
@@ -169,7 +182,8 @@ func TestSwitchoverFromAPrimaryThatIsNotRecordedYet(t *testing.T) {
 func TestAShutdownCheckpointIsNoProofIfThePrimaryMayBeFenced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, cluster := agenttest.New(map[string]string{})
-		a.DB.(*agenttest.FakeInstance).OnEndsWithShutdown = func(context.Context, wal.Position) (bool, error) { return true, nil }
+		a.DB.(*agenttest.FakeInstance).OnEndsWithShutdown =
+			func(context.Context, wal.Position) (bool, error) { return true, nil }
 		a.Req.StopsInDoubt = true
 		require.ErrorContains(t, decide(a, switchover), "may have been fenced")
 		cluster.Attributes["a shutdown_lsn-pgsqld"] = "2#500"
@@ -177,13 +191,17 @@ func TestAShutdownCheckpointIsNoProofIfThePrimaryMayBeFenced(t *testing.T) {
 	})
 }
 
-// A switchover reads the timeline numbers that other nodes may have used, and no ballot. A vote without a serial does not show
-// how an earlier promotion has ended.
+// A switchover reads the timeline numbers that other nodes may have used, and no ballot. A vote without a serial does
+// not show how an earlier promotion has ended.
 func TestSwitchoverAsksForTimelinesOnly(t *testing.T) {
-	a, _ := agenttest.New(map[string]string{"a lsn_location-pgsqld": "2#400", "c lsn_location-pgsqld": "7#500", "c ballot-pgsqld": "unread"})
+	a, _ := agenttest.New(map[string]string{
+		"a lsn_location-pgsqld": "2#400", "c lsn_location-pgsqld": "7#500", "c ballot-pgsqld": "unread",
+	})
 	votes, err := a.Ballots.PresentTimelines(t.Context(), []string{"a", "c"})
 	require.NoError(t, err)
 	require.Equal(t, wal.Timeline(7), election.HighestTimeline(candidate, votes, nil))
-	begun := &election.Record{Serial: 1, History: wal.History{Timeline: 7}, Next: []election.Attempt{{Rule: election.Rule{Primary: "c"}}}}
+	begun := &election.Record{
+		Serial: 1, History: wal.History{Timeline: 7}, Next: []election.Attempt{{Rule: election.Rule{Primary: "c"}}},
+	}
 	require.Equal(t, wal.Timeline(8), election.HighestTimeline(candidate, votes, begun))
 }

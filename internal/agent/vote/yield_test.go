@@ -73,14 +73,16 @@ func TestWhatTheCandidateDoesBeforeItsPromotion(t *testing.T) {
 			cluster.Hanging = c.hangs
 			a.DB, a.Cluster = slowStandby{a.DB, c.own, next.History}, lateVoter{cluster, time.Now().Add(c.other)}
 			a.Wire()
-			agenttest.NextAction(a, "notify", "promoted_uname=a", "unpromoted_uname=b c", "demote_uname=a", "stop_uname=a", "promote_uname=b")
+			agenttest.NextAction(a, "notify", "promoted_uname=a", "unpromoted_uname=b c", "demote_uname=a",
+				"stop_uname=a", "promote_uname=b")
 			a.Req.Deadline = time.Now().Add(time.Minute)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute/2)
 			defer cancel()
 
 			err = a.Voter.YieldToBetterCandidate(ctx)
 			assert.Equal(t, c.hangs || c.own > 0, err != nil, err)
-			assert.Equal(t, c.yields, cluster.ScoreOf["c"] > cluster.ScoreOf["b"] && cluster.ScoreOf["c"] >= election.ScoreBest)
+			assert.Equal(t, c.yields, cluster.ScoreOf["c"] > cluster.ScoreOf["b"] &&
+				cluster.ScoreOf["c"] >= election.ScoreBest)
 			assert.Equal(t, c.banned, cluster.PromotionBan != "")
 		}))
 	}

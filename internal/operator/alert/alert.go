@@ -33,8 +33,8 @@ const (
 	alertVersion = alertPrefix + "version"
 )
 
-// IsAlert reports whether Pacemaker runs the program as an alert agent. An alert agent gets no arguments, and a resource
-// agent always one.
+// IsAlert reports whether Pacemaker runs the program as an alert agent. An alert agent gets no arguments, and a
+// resource agent always one.
 //
 // The agent's own file is the alert agent. No action of a resource agent has the variable CRM_alert_version.
 func IsAlert(args, env []string) bool {
@@ -58,13 +58,13 @@ const (
 	defaultHookTimeout = 10 * time.Second
 	maxHookTimeout     = time.Hour
 
-	// HookTimeoutOption is the alert's instance attribute, which Pacemaker passes as an environment variable of the same
-	// name.
+	// HookTimeoutOption is the alert's instance attribute, which Pacemaker passes as an environment variable of the
+	// same name.
 	HookTimeoutOption = "hook_timeout"
 )
 
-// marksDir holds the files that record which promotions a hook was run for. Pacemaker's directory belongs to hacluster, and
-// no other user writes to it.
+// marksDir holds the files that record which promotions a hook was run for. Pacemaker's directory belongs to hacluster,
+// and no other user writes to it.
 const marksDir = "/var/lib/pacemaker/pgsqlms"
 
 // event is the event that Pacemaker passes to an alert agent.
@@ -77,7 +77,9 @@ type event struct {
 
 func eventOf(env []string, now time.Time) event {
 	get := func(name string) string { return command.Variable(env, alertPrefix+name) }
-	e := event{kind: get("kind"), task: get("task"), resource: get("rsc"), node: get("node"), hook: get("recipient"), at: now}
+	e := event{
+		kind: get("kind"), task: get("task"), resource: get("rsc"), node: get("node"), hook: get("recipient"), at: now,
+	}
 	e.failed = get("status") != "0" || get("rc") != get("target_rc")
 	seconds, err := strconv.ParseInt(get("timestamp_epoch"), 10, 64)
 	if err == nil {
@@ -105,7 +107,8 @@ func runAlert(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
 	case e.kind != "resource" || e.task != "promote" || e.failed:
 		return cli.ExitWell, nil
 	case c.UID() == 0:
-		return cli.ExitUsage, cli.Usagef("found root, expected hacluster, as which Pacemaker runs alert agents and their hooks")
+		return cli.ExitUsage,
+			cli.Usagef("found root, expected hacluster, as which Pacemaker runs alert agents and their hooks")
 	}
 	s := survey.NewSurveyor(c.Environ, c.Resource)
 	a := alerter{Surveyor: s, marks: marksDir, wait: recordWait, top: "/", event: e}
@@ -125,17 +128,19 @@ func HookTimeout(text string) (time.Duration, error) {
 	seconds, err := strconv.ParseUint(strings.TrimSuffix(text, "s"), 10, 32)
 	timeout := time.Duration(seconds) * time.Second
 	if err != nil || timeout == 0 || timeout > maxHookTimeout {
-		return defaultHookTimeout, fmt.Errorf("option %s: found %q, expected a number of seconds from 1 to %d", HookTimeoutOption, text, int(maxHookTimeout.Seconds()))
+		return defaultHookTimeout, fmt.Errorf("option %s: found %q, expected a number of seconds from 1 to %d",
+			HookTimeoutOption, text, int(maxHookTimeout.Seconds()))
 	}
 	return timeout, nil
 }
 
-// handle runs the hook for a successful promotion on this node, if the resource is one of this agent's and the hook has not
-// run for that promotion. It logs all errors, because an alert agent's exit code is ignored.
+// handle runs the hook for a successful promotion on this node, if the resource is one of this agent's and the hook has
+// not run for that promotion. It logs all errors, because an alert agent's exit code is ignored.
 func (a *alerter) handle(ctx context.Context, timeout time.Duration) cli.ExitCode {
 	cib, err := a.readCIB(ctx)
 	if err != nil {
-		a.log.Errorf("alert: whether the role of %s has changed is not known: %v; the hook %q is not run", a.resource, err, a.hook)
+		a.log.Errorf("alert: whether the role of %s has changed is not known: %v; the hook %q is not run", a.resource,
+			err, a.hook)
 		return cli.ExitUnknown
 	}
 	r, found := cib.Resource(a.resource)
@@ -152,7 +157,8 @@ func (a *alerter) handle(ctx context.Context, timeout time.Duration) cli.ExitCod
 		return a.skipSuperseded(hook, change, by)
 	}
 	if first, err := a.markOnce(ctx, hook, change); err != nil {
-		a.log.Errorf("alert: the hook %s is not run: the file that keeps it from running twice cannot be written: %v", hook, err)
+		a.log.Errorf("alert: the hook %s is not run: the file that keeps it from running twice cannot be written: %v",
+			hook, err)
 		return cli.ExitUnknown
 	} else if !first {
 		a.log.Infof("alert: %s has been told of the %s already", hook, change)
@@ -164,8 +170,8 @@ func (a *alerter) handle(ctx context.Context, timeout time.Duration) cli.ExitCod
 	return a.run(ctx, hook, change, timeout)
 }
 
-// skipSuperseded logs that the hook is not run for a superseded promotion. The alert on the newer primary runs it, or has
-// already, and the older promotion must not be reported after that.
+// skipSuperseded logs that the hook is not run for a superseded promotion. The alert on the newer primary runs it, or
+// has already, and the older promotion must not be reported after that.
 func (a *alerter) skipSuperseded(hook string, c roleChange, by string) cli.ExitCode {
 	a.log.Infof("alert: the %s is superseded: %s has become the primary; %s is not run", c, by, hook)
 	return cli.ExitWell

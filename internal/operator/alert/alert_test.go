@@ -20,8 +20,9 @@ import (
 )
 
 const (
-	recordBefore  = "serial=3 timeline=2 node=n1 from=1@0/1742110 sync=n1:1:n2,n3"
-	recordBegun   = "serial=4 timeline=2 node=n1 from=1@0/1742110 sync=n1:1:n2,n3 next=n2:1:n1,n3:2@0/1742318,1@0/1742110"
+	recordBefore = "serial=3 timeline=2 node=n1 from=1@0/1742110 sync=n1:1:n2,n3"
+	recordBegun  = "serial=4 timeline=2 node=n1 from=1@0/1742110 sync=n1:1:n2,n3 " +
+		"next=n2:1:n1,n3:2@0/1742318,1@0/1742110"
 	recordEnded   = "serial=5 timeline=3 node=n2 from=2@0/1742318,1@0/1742110 sync=n2:1:n1,n3"
 	recordRulesOn = "serial=5 timeline=3 node=n2 from=2@0/1742318,1@0/1742110 sync=n2:2:n1,n3"
 	recordTaken   = "serial=7 timeline=4 node=n3 from=3@0/1800000,2@0/1742318,1@0/1742110 sync=n3:1:n1,n2"
@@ -42,11 +43,13 @@ func newAlertFixture(t *testing.T, inCIB, then string) *alertFixture {
 	a := &alertFixture{t: t, top: t.TempDir()}
 	require.NoError(t, os.Chmod(a.top, 0o755))
 	a.told = filepath.Join(a.top, "told")
-	hook := a.file("hook", "#!/bin/sh\nenv | grep ^PGSQLMS | sort >>"+a.told+"\necho moved the pool\necho more\n", 0o755)
+	hook := a.file("hook", "#!/bin/sh\nenv | grep ^PGSQLMS | sort >>"+a.told+"\necho moved the pool\necho more\n",
+		0o755)
 	a.alerter = alerter{
 		Surveyor: survey.Surveyor{Cluster: crm.New(filepath.Join(a.top, "sbin"), nil), CIBFile: "/nonexistent"},
 		marks:    filepath.Join(a.top, "marks"), top: a.top,
-		log: ocf.NewLogger("pgsqlms", "pgsqld", nil, &a.said, true), wait: time.Minute, event: eventOf(operatortest.AlertEnv(hook), time.Now()),
+		log: ocf.NewLogger("pgsqlms", "pgsqld", nil, &a.said, true), wait: time.Minute,
+		event: eventOf(operatortest.AlertEnv(hook), time.Now()),
 	}
 	require.NoError(t, os.Mkdir(filepath.Join(a.top, "sbin"), 0o755))
 	a.cluster(inCIB, then)
@@ -65,10 +68,12 @@ func (a *alertFixture) file(name, text string, mode os.FileMode) string {
 func (a *alertFixture) cluster(inCIB, then string) {
 	a.t.Helper()
 	cib := `<cib><configuration><crm_config><cluster_property_set id="a"><nvpair name="cluster-name" value="pg"/>` +
-		`<nvpair name="pgsqlms-pgsqld" value="` + inCIB + `"/></cluster_property_set></crm_config><nodes><node id="1" uname="n1"/><node id="2" uname="n2"/>` +
-		`</nodes><resources>` + operatortest.Primitive("pgsqld", "") + `<primitive id="vip" type="IPaddr2"/></resources></configuration></cib>`
+		`<nvpair name="pgsqlms-pgsqld" value="` + inCIB + `"/></cluster_property_set></crm_config><nodes><node ` +
+		`id="1" uname="n1"/><node id="2" uname="n2"/></nodes><resources>` + operatortest.Primitive("pgsqld", "") +
+		`<primitive id="vip" type="IPaddr2"/></resources></configuration></cib>`
 	for tool, script := range map[string]string{
-		"cibadmin": "cat <<'END'\n" + cib + "\nEND", "crm_attribute": "echo '" + then + "'", "crm_mon": "exit 102", "crm_node": "echo n2",
+		"cibadmin": "cat <<'END'\n" + cib + "\nEND", "crm_attribute": "echo '" + then + "'", "crm_mon": "exit 102",
+		"crm_node": "echo n2",
 	} {
 		a.file("sbin/"+tool, "#!/bin/sh\n"+script+"\n", 0o755)
 	}
@@ -99,7 +104,8 @@ func TestHookIsRunOnceForAChange(t *testing.T) {
 	a := newAlertFixture(t, recordBegun, recordEnded)
 	require.Equal(t, cli.ExitWell, a.handle(t.Context(), time.Minute))
 	require.Equal(t, toldOnce, a.hookLog())
-	require.Contains(t, a.said.String(), "promotion of n2 after n1, timeline 3 from 0/1742318, of which "+filepath.Join(a.top, "hook")+" was told: it exited with 0 after ")
+	require.Contains(t, a.said.String(), "promotion of n2 after n1, timeline 3 from 0/1742318, of which "+
+		filepath.Join(a.top, "hook")+" was told: it exited with 0 after ")
 	require.Contains(t, a.said.String(), ": moved the pool\n")
 
 	for _, record := range []string{recordBegun, recordEnded, recordRulesOn} {
@@ -200,7 +206,9 @@ func TestHookIsRunOnceThoughTheRecordIsLate(t *testing.T) {
 // The hook is not run for a promotion that another node's has superseded.
 func TestAlertThatComesTooLate(t *testing.T) {
 	crmMon := func(a *alertFixture, primary string) {
-		a.file("sbin/crm_mon", "#!/bin/sh\necho '<pacemaker-result><resources><clone id=\"pgsqld-clone\"><resource id=\"pgsqld\" role=\"Promoted\"><node name=\""+primary+"\"/></resource></clone></resources></pacemaker-result>'\n", 0o755)
+		a.file("sbin/crm_mon", "#!/bin/sh\necho '<pacemaker-result><resources><clone id=\"pgsqld-clone\"><resource "+
+			"id=\"pgsqld\" role=\"Promoted\"><node name=\""+primary+
+			"\"/></resource></clone></resources></pacemaker-result>'\n", 0o755)
 	}
 	for name, set := range map[string]func(a *alertFixture){
 		"while it is waited for":        func(a *alertFixture) { a.cluster(recordBegun, recordTaken) },
@@ -211,7 +219,8 @@ func TestAlertThatComesTooLate(t *testing.T) {
 		set(a)
 		require.Equal(t, cli.ExitWell, a.handle(t.Context(), time.Minute), name)
 		require.Empty(t, a.hookLog(), name)
-		require.Contains(t, a.said.String(), "is superseded: n3 has become the primary; "+filepath.Join(a.top, "hook")+" is not run\n", name)
+		require.Contains(t, a.said.String(), "is superseded: n3 has become the primary; "+filepath.Join(a.top, "hook")+
+			" is not run\n", name)
 	}
 
 	// A record from before the promotion is no proof.
@@ -228,8 +237,8 @@ func TestAlertThatComesTooLate(t *testing.T) {
 	}
 }
 
-// A repeated alert is recognized after later ones, and a record that starts counting again is not mistaken for the earlier
-// one.
+// A repeated alert is recognized after later ones, and a record that starts counting again is not mistaken for the
+// earlier one.
 func TestMarksOfEarlierChanges(t *testing.T) {
 	a := newAlertFixture(t, recordBegun, recordEnded)
 	first := a.at
@@ -260,7 +269,9 @@ func TestNoted(t *testing.T) {
 	}
 	require.Len(t, told, keptEvents+1)
 	require.Equal(t, []string{at(3*keptEvents - 1), changeID(3*keptEvents-1, "n2")}, told[keptEvents-1:])
-	for n, first := range map[int]bool{0: true, 2*keptEvents - 1: true, 2 * keptEvents: false, 3*keptEvents - 1: false} {
+	for n, first := range map[int]bool{
+		0: true, 2*keptEvents - 1: true, 2 * keptEvents: false, 3*keptEvents - 1: false,
+	} {
 		_, is := mergeIDs(told, []string{at(n)})
 		require.Equal(t, first, is, n)
 	}
@@ -278,7 +289,8 @@ func TestHookTimeout(t *testing.T) {
 	began := time.Now()
 	require.Equal(t, cli.ExitWrong, a.handle(t.Context(), 300*time.Millisecond))
 	require.Less(t, time.Since(began), 20*time.Second)
-	require.Contains(t, a.said.String(), "did not end within 300ms (hook_timeout) and was killed, with its process group\n")
+	require.Contains(t, a.said.String(),
+		"did not end within 300ms (hook_timeout) and was killed, with its process group\n")
 	group := strings.TrimSpace(a.hookLog())
 	require.Eventually(t, func() bool {
 		_, err := os.Stat("/proc/" + group)
@@ -304,9 +316,11 @@ func TestHooksThatAreRefused(t *testing.T) {
 	a.file("text", "#!/bin/sh\n", 0o644)
 	require.NoError(t, os.Symlink(filepath.Join(a.top, "writable"), filepath.Join(a.top, "link")))
 	for hook, complaint := range map[string]string{
-		"": "the alert has no recipient", "hook": `recipient is "hook", expected the absolute path`, filepath.Join(a.top, "none"): "no such file",
-		a.top: "no regular file", filepath.Join(a.top, "text"): "cannot be executed", filepath.Join(a.top, "writable"): "mode 0775, expected that only its owner may write",
-		filepath.Join(a.top, "link"): "writable: mode 0775", filepath.Join(open, "hook"): "open: mode 0777",
+		"": "the alert has no recipient", "hook": `recipient is "hook", expected the absolute path`,
+		filepath.Join(a.top, "none"): "no such file",
+		a.top:                        "no regular file", filepath.Join(a.top, "text"): "cannot be executed",
+		filepath.Join(a.top, "writable"): "mode 0775, expected that only its owner may write",
+		filepath.Join(a.top, "link"):     "writable: mode 0775", filepath.Join(open, "hook"): "open: mode 0777",
 	} {
 		a.hook = hook
 		a.said.Reset()
@@ -348,7 +362,10 @@ func TestOtherAlerts(t *testing.T) {
 // Pacemaker runs alert agents, and with them the hooks, as hacluster.
 func TestAlertsAreNotRoots(t *testing.T) {
 	var errout bytes.Buffer
-	c := &cli.Call{Process: cli.Process{Args: Arguments(), Environ: operatortest.AlertEnv("/bin/true"), Stderr: &errout}, Now: time.Now, UID: func() int { return 0 }}
+	c := &cli.Call{
+		Process: cli.Process{Args: Arguments(), Environ: operatortest.AlertEnv("/bin/true"), Stderr: &errout},
+		Now:     time.Now, UID: func() int { return 0 },
+	}
 	code, err := runAlert(t.Context(), c)
 	require.Equal(t, cli.ExitUsage, code)
 	require.ErrorContains(t, err, "expected hacluster")
@@ -361,7 +378,9 @@ func TestIsAlert(t *testing.T) {
 }
 
 func TestHookTimeoutOption(t *testing.T) {
-	for text, want := range map[string]time.Duration{"": defaultHookTimeout, "5": 5 * time.Second, "60s": time.Minute, "3600": time.Hour} {
+	for text, want := range map[string]time.Duration{
+		"": defaultHookTimeout, "5": 5 * time.Second, "60s": time.Minute, "3600": time.Hour,
+	} {
 		got, err := HookTimeout(text)
 		require.NoError(t, err, text)
 		require.Equal(t, want, got, text)
@@ -371,5 +390,6 @@ func TestHookTimeoutOption(t *testing.T) {
 		require.Error(t, err, text)
 		require.Equal(t, defaultHookTimeout, got)
 	}
-	require.Less(t, survey.ToolWait+recordWait+markWait+lastRecordWait+defaultHookTimeout, 30*time.Second, "Pacemaker's default")
+	require.Less(t, survey.ToolWait+recordWait+markWait+lastRecordWait+defaultHookTimeout, 30*time.Second,
+		"Pacemaker's default")
 }

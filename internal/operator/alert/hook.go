@@ -19,7 +19,8 @@ import (
 // regular file. Only root and this process's user may be able to change the file, or any directory above it up to top.
 func CheckedHook(path, top string) (string, error) {
 	if path == "" {
-		return "", errors.New("the alert has no recipient, expected the absolute path of an executable; to do: pcs alert recipient add ALERT value=PATH")
+		return "", errors.New("the alert has no recipient, expected the absolute path of an executable; to do: pcs " +
+			"alert recipient add ALERT value=PATH")
 	}
 	if !filepath.IsAbs(path) {
 		return "", fmt.Errorf("the alert's recipient is %q, expected the absolute path of an executable", path)
@@ -37,7 +38,8 @@ func CheckedHook(path, top string) (string, error) {
 	}
 	for at := resolved; ; at = filepath.Dir(at) {
 		if err := checkOwnership(at); err != nil {
-			return "", fmt.Errorf("%w; to do: install the hook so that only root can change it and its directories, as in /usr/local/sbin", err)
+			return "", fmt.Errorf("%w; to do: install the hook so that only root can change it and its directories, "+
+				"as in /usr/local/sbin", err)
 		}
 		if at == top {
 			break
@@ -100,7 +102,8 @@ func (a *alerter) run(ctx context.Context, hook string, c roleChange, timeout ti
 	text := fmt.Sprintf("alert: %s, of which %s was told", c, hook)
 	switch took := console.Duration(time.Since(began)); {
 	case errors.Is(err, context.DeadlineExceeded):
-		a.log.Errorf("%s: it did not end within %s (%s) and was killed, with its process group", text, timeout, HookTimeoutOption)
+		a.log.Errorf("%s: it did not end within %s (%s) and was killed, with its process group", text, timeout,
+			HookTimeoutOption)
 		return cli.ExitWrong
 	case err != nil:
 		a.log.Errorf("%s: %v", text, err)

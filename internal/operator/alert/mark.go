@@ -18,17 +18,17 @@ import (
 // markWait bounds the wait for another alert that holds the lock of the mark file.
 const markWait = 2 * time.Second
 
-// A mark file keeps the event IDs of the last promotions, because an alert may be repeated after later ones. It keeps only
-// the latest serial, because a deleted record starts counting again.
+// A mark file keeps the event IDs of the last promotions, because an alert may be repeated after later ones. It keeps
+// only the latest serial, because a deleted record starts counting again.
 const (
 	keptEvents = 16
 	maxMark    = 8192 // bytes; more than keptEvents need
 )
 
 // markOnce records that a hook is run for a promotion, and reports whether this is the first time. The mark is on disk
-// before the hook runs, so an interrupted hook is not run again. A promotion that was reported before the record had its
-// serial is recognized by its event, and the serial is added later. The directory belongs to this user. The file name is a
-// hash of the resource and the hook, as neither is a valid file name.
+// before the hook runs, so an interrupted hook is not run again. A promotion that was reported before the record had
+// its serial is recognized by its event, and the serial is added later. The directory belongs to this user. The file
+// name is a hash of the resource and the hook, as neither is a valid file name.
 func (a *alerter) markOnce(ctx context.Context, hook string, c roleChange) (first bool, err error) {
 	if err := os.Mkdir(a.marks, 0o700); err != nil && !errors.Is(err, os.ErrExist) {
 		return false, err
@@ -58,8 +58,8 @@ func (a *alerter) markOnce(ctx context.Context, hook string, c roleChange) (firs
 	return first, errors.Join(f.Truncate(0), writeAtStart(f, strings.Join(ids, "\n")), f.Sync())
 }
 
-// mergeIDs returns the new content of a mark file, given its present IDs and those of a promotion: an eventID and perhaps a
-// changeID. first reports whether the promotion is new.
+// mergeIDs returns the new content of a mark file, given its present IDs and those of a promotion: an eventID and
+// perhaps a changeID. first reports whether the promotion is new.
 func mergeIDs(told, ids []string) (all []string, first bool) {
 	isTold := func(id string) bool { return slices.Contains(told, id) }
 	events := slices.DeleteFunc(slices.Clone(told), func(id string) bool { return !isEventID(id) })

@@ -11,8 +11,9 @@ import (
 	"pgsqlms/internal/election"
 )
 
-// awaitRecord waits until the record shows the promotion as complete. Until then the record's node is the previous primary;
-// afterwards that is found among the past promotions. by is another node that was promoted since, and usually empty.
+// awaitRecord waits until the record shows the promotion as complete. Until then the record's node is the previous
+// primary; afterwards that is found among the past promotions. by is another node that was promoted since, and usually
+// empty.
 func (a *alerter) awaitRecord(ctx context.Context, cib crm.CIB, r crm.Resource) (c roleChange, by string) {
 	c = roleChange{cluster: cib.Properties["cluster-name"], resource: r.Name, to: a.node, at: a.at,
 		ids: []string{eventID(a.node, a.at)}}
@@ -44,7 +45,9 @@ func (a *alerter) awaitRecord(ctx context.Context, cib crm.CIB, r crm.Resource) 
 		}
 		select {
 		case <-ctx.Done():
-			a.log.Warnf("alert: the promotion record does not tell of the %s within %s: the hook is not told the timeline", c, a.wait)
+			a.log.Warnf(
+				"alert: the promotion record does not tell of the %s within %s: the hook is not told the timeline", c,
+				a.wait)
 			return c, ""
 		case <-time.After(recordEvery):
 		}
@@ -54,9 +57,9 @@ func (a *alerter) awaitRecord(ctx context.Context, cib crm.CIB, r crm.Resource) 
 	}
 }
 
-// supersededBy returns the node that was promoted after c, given a record that does not name c's node; empty for none. If
-// the record has shown c, a higher serial proves it. Otherwise the record may be older than c, as in a rebuilt cluster, and
-// Pacemaker's state decides.
+// supersededBy returns the node that was promoted after c, given a record that does not name c's node; empty for none.
+// If the record has shown c, a higher serial proves it. Otherwise the record may be older than c, as in a rebuilt
+// cluster, and Pacemaker's state decides.
 func (a *alerter) supersededBy(ctx context.Context, c roleChange, r election.Record) string {
 	if r.Node == "" || r.Node == c.to {
 		return ""

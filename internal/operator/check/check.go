@@ -77,14 +77,18 @@ func check(ctx context.Context, c *cli.Call, verbose bool) (cli.ExitCode, error)
 
 // checkOrder lists the checks that are shown first; the others follow in the order of the conditions.
 var checkOrder = []string{
-	"pacemaker", "quorum", "fencing", "fence devices", "maintenance", "status", "promotable", "notify", "promoted-max", "promoted-node-max",
+	"pacemaker", "quorum", "fencing", "fence devices", "maintenance", "status", "promotable", "notify", "promoted-max",
+	"promoted-node-max",
 	"clone-node-max", "globally-unique", "clone-max", "migration-threshold", "operations", "constraints",
 }
 
 // ViewOf makes the view. It does no I/O.
 func ViewOf(f Facts) View {
 	d := Diagnose(f)
-	v := View{Taken: f.Taken, AskedOn: f.Node, Resource: f.Resource.Name, Findings: diagnosis.Findings{}, noInstance: f.NoInstance}
+	v := View{
+		Taken: f.Taken, AskedOn: f.Node, Resource: f.Resource.Name, Findings: diagnosis.Findings{},
+		noInstance: f.NoInstance,
+	}
 	for _, one := range append(slices.Clone(d.Found), statusInCheck(status.Of(f.Survey))) {
 		if one.Shown&diagnosis.InCheck == 0 {
 			continue
@@ -95,7 +99,8 @@ func ViewOf(f Facts) View {
 		}
 	}
 	v.Findings = v.Findings.InOrder(checkOrder)
-	v.Errors, v.Warnings, v.Unknown = v.Findings.Count(diagnosis.LevelError), v.Findings.Count(diagnosis.LevelWarning), v.Findings.Count(diagnosis.LevelUnknown)
+	v.Errors, v.Warnings, v.Unknown = v.Findings.Count(diagnosis.LevelError), v.Findings.Count(diagnosis.LevelWarning),
+		v.Findings.Count(diagnosis.LevelUnknown)
 	if detection, err := f.Detection.Get(); err == nil {
 		v.Noticed = detection.Total().Seconds()
 	}
@@ -123,14 +128,15 @@ func (v View) text(s console.Style) string {
 	case len(v.unanswered) > 0:
 		verdict = s.Paint(console.Plural(len(v.unanswered), "check")+" without an answer", console.Yellow)
 	}
-	fmt.Fprintf(&b, "%s, checked on %s, %s: %s, %s, %d unknown\n\n", s.Paint(console.Clean(v.Resource), console.Bold), console.Clean(console.OrUnknown(v.AskedOn, false)),
+	fmt.Fprintf(&b, "%s, checked on %s, %s: %s, %s, %d unknown\n\n", s.Paint(console.Clean(v.Resource), console.Bold),
+		console.Clean(console.OrUnknown(v.AskedOn, false)),
 		console.Time(v.Taken), verdict, console.Plural(v.Warnings, "warning"), v.Unknown-len(v.leftOut()))
 	v.list(&b, s)
 	return b.String()
 }
 
-// leftOut returns the findings that only another node or a person can decide. The text names them in one line, and does not count
-// them as unknown. Without PostgreSQL here, they are too much to be left out.
+// leftOut returns the findings that only another node or a person can decide. The text names them in one line, and does
+// not count them as unknown. Without PostgreSQL here, they are too much to be left out.
 func (v View) leftOut() diagnosis.Findings {
 	return slices.DeleteFunc(slices.Clone(v.Findings), func(f diagnosis.Finding) bool {
 		return v.verbose || v.noInstance || f.Level != diagnosis.LevelUnknown || slices.Contains(v.unanswered, f)
@@ -170,7 +176,9 @@ func (v View) list(b *strings.Builder, s console.Style) {
 		fmt.Fprintf(b, "Not checked from here: %s.\n", console.Clean(namesOfChecks(leftOut)))
 	}
 	if v.Noticed > 0 {
-		fmt.Fprintf(b, "A lost node is noticed after %.1f s (Corosync's token and consensus), and then fenced.\n", v.Noticed)
+		fmt.Fprintf(b, "A lost node is noticed after %.1f s (Corosync's token and consensus), and then fenced.\n",
+			v.Noticed)
 	}
-	fmt.Fprintf(b, "%s found what was expected. All of them: pgsqlms check --verbose\n", console.Plural(v.Findings.Count(diagnosis.LevelOK), "check"))
+	fmt.Fprintf(b, "%s found what was expected. All of them: pgsqlms check --verbose\n",
+		console.Plural(v.Findings.Count(diagnosis.LevelOK), "check"))
 }

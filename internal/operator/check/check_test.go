@@ -40,7 +40,8 @@ func goodSettings() map[string]string {
 	return map[string]string{
 		"wal_level": "replica", "hot_standby": "on", "fsync": "on", "full_page_writes": "on", "max_wal_senders": "10",
 		"wal_log_hints": "on", "wal_keep_size": "1024", "max_slot_wal_keep_size": "-1", "restore_command": "",
-		"recovery_target": "", "recovery_target_timeline": "latest", "recovery_target_action": "pause", "recovery_target_inclusive": "on",
+		"recovery_target": "", "recovery_target_timeline": "latest", "recovery_target_action": "pause",
+		"recovery_target_inclusive": "on",
 		"synchronous_standby_names": "ANY 1 (n1, n2, n3)",
 	}
 }
@@ -49,10 +50,17 @@ func goodSettings() map[string]string {
 func wellSetUp(t *testing.T) Facts {
 	f := Facts{
 		Detection: probe.Answered(crm.Detection{Token: time.Second, Consensus: 1200 * time.Millisecond}),
-		Survey:    operatortest.Situation(t, "healthy"), Version: "v1", AppName: "n2", Checkups: map[string]survey.Checkup{}, Replication: map[string]survey.ReplicationTest{},
-		Fencers:  map[string]probe.Result[[]string]{"n1": probe.Answered([]string{"fencing"}), "n3": probe.Answered([]string{"fencing"})},
-		Versions: probe.Answered(map[string]string{"n1": "v1", "n3": "v1"}), Hosts: "10.77.0.100", SelfTried: true, SelfErr: &pgconn.PgError{Code: "28000"},
-		Space: []datadir.Space{{Path: "/data", Free: 60 << 30, Total: 100 << 30}}, Units: probe.Answered(map[string]string{"postgresql.service": "disabled", "postgresql@15-main.service": "enabled-runtime"}),
+		Survey:    operatortest.Situation(t, "healthy"), Version: "v1", AppName: "n2",
+		Checkups: map[string]survey.Checkup{}, Replication: map[string]survey.ReplicationTest{},
+		Fencers: map[string]probe.Result[[]string]{
+			"n1": probe.Answered([]string{"fencing"}), "n3": probe.Answered([]string{"fencing"}),
+		},
+		Versions: probe.Answered(map[string]string{"n1": "v1", "n3": "v1"}), Hosts: "10.77.0.100", SelfTried: true,
+		SelfErr: &pgconn.PgError{Code: "28000"},
+		Space:   []datadir.Space{{Path: "/data", Free: 60 << 30, Total: 100 << 30}},
+		Units: probe.Answered(map[string]string{
+			"postgresql.service": "disabled", "postgresql@15-main.service": "enabled-runtime",
+		}),
 	}
 	f.Resource.Meta["resource-stickiness"] = "2000"
 	f.Others = maps.Clone(f.Others)
@@ -75,31 +83,46 @@ func badlySetUp(t *testing.T) Facts {
 	f.CIB.Properties["stonith-enabled"] = "false"
 	f.Resource.Meta = map[string]string{"promotable": "true", "promoted-max": "2", "clone-node-max": "3"}
 	f.Resource.Ops = []crm.Op{
-		{Name: "start", Timeout: "20s"}, {Name: "promote", Timeout: "30s"}, {Name: "demote", Timeout: "2min"}, {Name: "notify", Timeout: "60"},
-		{Name: "monitor", Interval: "60s", Timeout: "10s", Role: crm.RolePromoted}, {Name: "monitor", Interval: "60s", Timeout: "5s", Role: crm.RoleUnpromoted},
+		{Name: "start", Timeout: "20s"}, {Name: "promote", Timeout: "30s"}, {Name: "demote", Timeout: "2min"},
+		{Name: "notify", Timeout: "60"},
+		{Name: "monitor", Interval: "60s", Timeout: "10s", Role: crm.RolePromoted},
+		{Name: "monitor", Interval: "60s", Timeout: "5s", Role: crm.RoleUnpromoted},
 	}
 	for n, o := range f.Resource.Ops {
 		f.Resource.Ops[n].Own = map[string]string{"interval": o.Interval, "timeout": o.Timeout, "role": string(o.Role)}
 	}
-	f.CIB.Orders = []crm.Order{{ID: "o", First: "pgsqld-clone", FirstAction: "promote", Then: "pgsql-vip", ThenAction: "start", Symmetrical: true, Mandatory: true}}
+	f.CIB.Orders = []crm.Order{{ID: "o", First: "pgsqld-clone", FirstAction: "promote", Then: "pgsql-vip",
+		ThenAction: "start", Symmetrical: true, Mandatory: true}}
 	f.AppName = "standby"
 	f.Replication["n1"] = survey.ReplicationTest{Err: operatortest.ErrPgHba}
 	f.Replication["n3"] = survey.ReplicationTest{System: "8"}
 	s := goodSettings()
 	maps.Copy(s, map[string]string{
-		"recovery_target_timeline": "current", "recovery_target_time": "2026-01-01", "fsync": "off", "wal_log_hints": "off", "max_wal_senders": "2",
+		"recovery_target_timeline": "current", "recovery_target_time": "2026-01-01", "fsync": "off",
+		"wal_log_hints": "off", "max_wal_senders": "2",
 		"wal_keep_size": "0", "synchronous_standby_names": "*",
 	})
-	f.Checkups["n1"] = survey.Checkup{Checkup: query.Checkup{Settings: s, Ahead: 5 * time.Second, Slots: []query.Slot{{Name: "old", Retained: 9 << 30}}}}
+	f.Checkups["n1"] = survey.Checkup{
+		Checkup: query.Checkup{
+			Settings: s, Ahead: 5 * time.Second, Slots: []query.Slot{{Name: "old", Retained: 9 << 30}},
+		},
+	}
 	f.Checkups["n3"] = survey.Checkup{Err: operatortest.ErrPgHba}
-	f.Space = []datadir.Space{{Path: "/data", Free: 1 << 30, Total: 100 << 30}, {Path: "/data/pg_wal", Free: 10 << 30, Total: 100 << 30}}
-	f.Units = probe.Answered(map[string]string{"postgresql.service": "enabled", "postgresql@15-main.service": "enabled-runtime"})
+	f.Space = []datadir.Space{
+		{Path: "/data", Free: 1 << 30, Total: 100 << 30}, {Path: "/data/pg_wal", Free: 10 << 30, Total: 100 << 30},
+	}
+	f.Units = probe.Answered(map[string]string{
+		"postgresql.service": "enabled", "postgresql@15-main.service": "enabled-runtime",
+	})
 	return f
 }
 
 // barelyKnown returns the facts of a node without Pacemaker, PostgreSQL and systemd.
 func barelyKnown(t *testing.T) Facts {
-	return Facts{Survey: operatortest.Situation(t, "nothing"), Version: "v1", ConninfoErr: operatortest.ErrConnRefused, SpaceErr: errors.New("/data: permission denied"), Units: probe.Failed[map[string]string](ErrNoSystemd)}
+	return Facts{
+		Survey: operatortest.Situation(t, "nothing"), Version: "v1", ConninfoErr: operatortest.ErrConnRefused,
+		SpaceErr: errors.New("/data: permission denied"), Units: probe.Failed[map[string]string](ErrNoSystemd),
+	}
 }
 
 func TestCheckOfEachSituation(t *testing.T) {
@@ -117,7 +140,8 @@ func TestCheckOfEachSituation(t *testing.T) {
 		for _, one := range v.Findings {
 			require.NotContains(t, one.ToDo, "...", "%v", one)
 			require.True(t, one.Level != diagnosis.LevelError || one.ToDo != "", "%v says what to do", one)
-			require.True(t, one.Level == diagnosis.LevelOK || one.Level == diagnosis.LevelUnknown || one.Expected != "", "%v says what was expected", one)
+			require.True(t, one.Level == diagnosis.LevelOK || one.Level == diagnosis.LevelUnknown || one.Expected != "",
+				"%v says what was expected", one)
 		}
 	}
 	require.Zero(t, ViewOf(wellSetUp(t)).Warnings)
@@ -151,10 +175,15 @@ func TestCheckFindsEach(t *testing.T) {
 		breaks func(*Facts)
 	}{
 		"sync wildcard": {"synchronous", diagnosis.LevelWarning, everywhere("synchronous_standby_names", "ANY 1 (*)")},
-		"sync stranger": {"synchronous", diagnosis.LevelWarning, everywhere("synchronous_standby_names", "ANY 1 (n1, n2, n3, backup)")},
-		"sync all":      {"synchronous", diagnosis.LevelWarning, everywhere("synchronous_standby_names", "ANY 2 (n1, n2, n3)")},
-		"sync more":     {"synchronous", diagnosis.LevelError, everywhere("synchronous_standby_names", "ANY 3 (n1, n2, n3)")},
-		"wal_level":     {"settings", diagnosis.LevelError, func(f *Facts) { f.Checkups["n3"].Settings["wal_level"] = "minimal" }},
+		"sync stranger": {"synchronous", diagnosis.LevelWarning,
+			everywhere("synchronous_standby_names", "ANY 1 (n1, n2, n3, backup)")},
+		"sync all": {"synchronous", diagnosis.LevelWarning,
+			everywhere("synchronous_standby_names", "ANY 2 (n1, n2, n3)")},
+		"sync more": {"synchronous", diagnosis.LevelError,
+			everywhere("synchronous_standby_names", "ANY 3 (n1, n2, n3)")},
+		"wal_level": {"settings", diagnosis.LevelError, func(f *Facts) {
+			f.Checkups["n3"].Settings["wal_level"] = "minimal"
+		}},
 		"clock": {"clock", diagnosis.LevelError, func(f *Facts) {
 			f.Checkups["n3"] = survey.Checkup{Checkup: query.Checkup{Settings: goodSettings(), Ahead: -2 * time.Minute}}
 		}},
@@ -169,7 +198,9 @@ func TestCheckFindsEach(t *testing.T) {
 			f.Checkups["n2"].Settings["primary_slot_name"] = "n2"
 			withSlot(f, "n1", query.Slot{Name: "n2", Active: true, Status: "reserved"})
 		}},
-		"slot that is lost": {"kept WAL", diagnosis.LevelError, func(f *Facts) { withSlot(f, "n1", query.Slot{Name: "n2", Status: "lost"}) }},
+		"slot that is lost": {"kept WAL", diagnosis.LevelError, func(f *Facts) {
+			withSlot(f, "n1", query.Slot{Name: "n2", Status: "lost"})
+		}},
 		"slot far behind": {"kept WAL", diagnosis.LevelWarning, func(f *Facts) {
 			withSlot(f, "n1", query.Slot{Name: "n2", Active: true, Status: "extended", Retained: 600 << 20})
 		}},
@@ -187,7 +218,9 @@ func TestCheckFindsEach(t *testing.T) {
 		"monitor disabled": {"operations", diagnosis.LevelError, op(2, func(o *crm.Op) { o.Enabled = "false" })},
 		"monitor ignored":  {"operations", diagnosis.LevelError, op(2, func(o *crm.Op) { o.OnFail = "ignore" })},
 		"stop blocks":      {"operations", diagnosis.LevelError, op(1, func(o *crm.Op) { o.OnFail = "block" })},
-		"no quorum":        {"quorum", diagnosis.LevelWarning, func(f *Facts) { f.CIB.Properties["no-quorum-policy"] = "ignore" }},
+		"no quorum": {"quorum", diagnosis.LevelWarning, func(f *Facts) {
+			f.CIB.Properties["no-quorum-policy"] = "ignore"
+		}},
 		"fewer connections": {"settings", diagnosis.LevelError, func(f *Facts) {
 			everywhere("max_connections", "200")(f)
 			f.Checkups["n3"].Settings["max_connections"] = "100"
@@ -203,7 +236,8 @@ func TestCheckFindsEach(t *testing.T) {
 			f.Checkups["n1"].Settings["primary_slot_name"], f.Checkups["n3"].Settings["primary_slot_name"] = "n1", "n1"
 		}},
 		"a stranger beside a standby": {"nodes", diagnosis.LevelError, func(f *Facts) {
-			f.Others["n1"].Report.Standbys[0].Address, f.Others["n1"].Report.Standbys[1].Address = "10.77.0.12", "10.77.0.13"
+			f.Others["n1"].Report.Standbys[0].Address, f.Others["n1"].Report.Standbys[1].Address = "10.77.0.12",
+				"10.77.0.13"
 			other := f.Others["n1"]
 			stranger := other.Report.Standbys[1]
 			stranger.Address = "10.77.0.200"
@@ -212,9 +246,13 @@ func TestCheckFindsEach(t *testing.T) {
 		}},
 		"archives on some": {"nodes", diagnosis.LevelWarning, func(f *Facts) {
 			everywhere("archive_mode", "off")(f)
-			f.Checkups["n1"].Settings["archive_mode"], f.Checkups["n1"].Settings["archive_command"] = "on", "cp %p /archive/%f"
+			f.Checkups["n1"].Settings["archive_mode"], f.Checkups["n1"].Settings["archive_command"] = "on",
+				"cp %p /archive/%f"
 		}},
-		"another port": {"nodes", diagnosis.LevelError, func(f *Facts) { everywhere("port", "5432")(f); f.Checkups["n3"].Settings["port"] = "5433" }},
+		"another port": {"nodes", diagnosis.LevelError, func(f *Facts) {
+			everywhere("port", "5432")(f)
+			f.Checkups["n3"].Settings["port"] = "5433"
+		}},
 		"another library": {"nodes", diagnosis.LevelWarning, func(f *Facts) {
 			everywhere("shared_preload_libraries", "pg_stat_statements, auto_explain")(f)
 			f.Checkups["n2"].Settings["shared_preload_libraries"] = "auto_explain,pg_stat_statements"
@@ -223,17 +261,25 @@ func TestCheckFindsEach(t *testing.T) {
 		"another order": {"nodes", diagnosis.LevelError, func(f *Facts) {
 			f.Readiness.Locales = map[string]probe.Result[readiness.Locales]{}
 			for node, version := range map[string]string{"n1": "2.36", "n3": "2.28"} {
-				f.Readiness.Locales[node] = probe.Answered(readiness.Locales{Versions: map[readiness.Provider]string{readiness.Libc: version}})
+				f.Readiness.Locales[node] = probe.Answered(readiness.Locales{
+					Versions: map[readiness.Provider]string{readiness.Libc: version},
+				})
 			}
 		}},
 		"address without a role": {"constraints", diagnosis.LevelWarning, func(f *Facts) {
-			f.CIB.Colocations = append(f.CIB.Colocations, crm.Colocation{ID: "ro", Resource: "ro-ip", With: "pgsqld-clone", Score: crm.Infinity})
+			f.CIB.Colocations = append(f.CIB.Colocations, crm.Colocation{
+				ID: "ro", Resource: "ro-ip", With: "pgsqld-clone", Score: crm.Infinity,
+			})
 		}},
-		"sync of one node":   {"synchronous", diagnosis.LevelError, everywhere("synchronous_standby_names", "n2")},
-		"sync of two nodes":  {"synchronous", diagnosis.LevelError, everywhere("synchronous_standby_names", "FIRST 2 (n2, n3)")},
-		"sync of two, one":   {"synchronous", diagnosis.LevelWarning, everywhere("synchronous_standby_names", "FIRST 1 (n2, n3)")},
-		"sync and no commit": {"settings", diagnosis.LevelWarning, func(f *Facts) { f.Checkups["n3"].Settings["synchronous_commit"] = "local" }},
-		"no guard":           {"synchronous", diagnosis.LevelError, param("sync_guard", "no")},
+		"sync of one node": {"synchronous", diagnosis.LevelError, everywhere("synchronous_standby_names", "n2")},
+		"sync of two nodes": {"synchronous", diagnosis.LevelError,
+			everywhere("synchronous_standby_names", "FIRST 2 (n2, n3)")},
+		"sync of two, one": {"synchronous", diagnosis.LevelWarning,
+			everywhere("synchronous_standby_names", "FIRST 1 (n2, n3)")},
+		"sync and no commit": {"settings", diagnosis.LevelWarning, func(f *Facts) {
+			f.Checkups["n3"].Settings["synchronous_commit"] = "local"
+		}},
+		"no guard": {"synchronous", diagnosis.LevelError, param("sync_guard", "no")},
 		"no guard, no sync": {"synchronous", diagnosis.LevelWarning, func(f *Facts) {
 			everywhere("synchronous_standby_names", "")(f)
 			param("sync_guard", "false")(f)
@@ -251,57 +297,96 @@ func TestCheckFindsEach(t *testing.T) {
 			other.Report.UnprivilegedRole, other.Report.Receiver = "replicator", nil
 			f.Others["n3"] = other
 		}},
-		"nobody fences one": {"fence devices", diagnosis.LevelError, func(f *Facts) { f.Fencers["n3"] = probe.Answered([]string{}) }},
+		"nobody fences one": {"fence devices", diagnosis.LevelError, func(f *Facts) {
+			f.Fencers["n3"] = probe.Answered([]string{})
+		}},
 		"not from here": {"fence devices", diagnosis.LevelWarning, func(f *Facts) {
 			f.Fencers["n3"] = probe.Answered([]string{})
-			f.CIB.FenceDevices = []crm.FenceDevice{{Name: "fence-n3", Params: map[string]string{"pcmk_host_list": "n3"}}}
+			f.CIB.FenceDevices = []crm.FenceDevice{{Name: "fence-n3", Params: map[string]string{
+				"pcmk_host_list": "n3",
+			}}}
 		}},
-		"any address": {"primary_conninfo", diagnosis.LevelWarning, func(f *Facts) { f.Hosts = "10.77.0.100,10.78.0.100" }},
-		"any host":    {"primary_conninfo", diagnosis.LevelError, func(f *Facts) { f.Hosts, f.Sessions = "n1,n3", "any" }},
+		"any address": {"primary_conninfo", diagnosis.LevelWarning, func(f *Facts) {
+			f.Hosts = "10.77.0.100,10.78.0.100"
+		}},
+		"any host": {"primary_conninfo", diagnosis.LevelError, func(f *Facts) {
+			f.Hosts, f.Sessions = "n1,n3", "any"
+		}},
 		"move of what follows": {"constraints", diagnosis.LevelWarning, func(f *Facts) {
-			f.CIB.Locations = []crm.Location{{ID: "cli-prefer-pgsql-vip", Resource: "pgsql-vip", Node: "n1", Score: crm.Infinity}}
+			f.CIB.Locations = []crm.Location{{ID: "cli-prefer-pgsql-vip", Resource: "pgsql-vip", Node: "n1",
+				Score: crm.Infinity}}
 		}},
 		"one host, by its address": {"primary_conninfo", diagnosis.LevelError, func(f *Facts) {
 			f.Hosts, f.Resolved = "192.0.2.1", survey.Resolved{"n1": operatortest.ResolvesTo("192.0.2.1")}
 		}},
 		"one host": {"primary_conninfo", diagnosis.LevelError, func(f *Facts) { f.Hosts = "n1" }},
 		"leads here": {"primary_conninfo", diagnosis.LevelError, func(f *Facts) {
-			f.ByAddress = operatortest.NoAnswer(fmt.Errorf("%w: the name leads to this node itself", survey.ErrOtherCluster))
+			f.ByAddress = operatortest.NoAnswer(fmt.Errorf("%w: the name leads to this node itself",
+				survey.ErrOtherCluster))
 		}},
-		"no stickiness":     {"stickiness", diagnosis.LevelWarning, func(f *Facts) { delete(f.Resource.Meta, "resource-stickiness") }},
-		"little stickiness": {"stickiness", diagnosis.LevelWarning, func(f *Facts) { f.Resource.Meta["resource-stickiness"] = "1000" }},
-		"lets itself in":    {"replication", diagnosis.LevelWarning, func(f *Facts) { f.SelfErr = nil }},
+		"no stickiness": {"stickiness", diagnosis.LevelWarning, func(f *Facts) {
+			delete(f.Resource.Meta, "resource-stickiness")
+		}},
+		"little stickiness": {"stickiness", diagnosis.LevelWarning, func(f *Facts) {
+			f.Resource.Meta["resource-stickiness"] = "1000"
+		}},
+		"lets itself in": {"replication", diagnosis.LevelWarning, func(f *Facts) { f.SelfErr = nil }},
 		"does not listen": {"replication", diagnosis.LevelError, func(f *Facts) {
 			f.Replication["n3"] = survey.ReplicationTest{Err: operatortest.ErrConnRefused}
 		}},
-		"older program": {"versions", diagnosis.LevelWarning, func(f *Facts) { operatortest.AnswerOf(t, f.Versions)["n3"] = "v0" }},
-		"unused slot":   {"kept WAL", diagnosis.LevelWarning, func(f *Facts) { withSlot(f, "n1", query.Slot{Name: "old", Retained: 1 << 20}) }},
-		"inodes":        {"free space", diagnosis.LevelError, func(f *Facts) { f.Space[0].Files, f.Space[0].FreeFiles = 1000000, 12 }},
+		"older program": {"versions", diagnosis.LevelWarning, func(f *Facts) {
+			operatortest.AnswerOf(t, f.Versions)["n3"] = "v0"
+		}},
+		"unused slot": {"kept WAL", diagnosis.LevelWarning, func(f *Facts) {
+			withSlot(f, "n1", query.Slot{Name: "old", Retained: 1 << 20})
+		}},
+		"inodes": {"free space", diagnosis.LevelError, func(f *Facts) {
+			f.Space[0].Files, f.Space[0].FreeFiles = 1000000, 12
+		}},
 		"old data": {"free space", diagnosis.LevelWarning, func(f *Facts) {
 			f.OldData = probe.Answered([]pgrejoin.Kept{{Path: "/data.before-rejoin-20261121T175230Z"}})
 		}},
-		"a repair beside a mount point":            {"repair", diagnosis.LevelWarning, repairOf(false, pgrejoin.Layout{DataDir: "/data", Writable: true, Mounted: []string{"/data"}})},
-		"a repair with a linked pg_wal":            {"repair", diagnosis.LevelWarning, repairOf(false, pgrejoin.Layout{Writable: true, Elsewhere: pgrejoin.Elsewhere{WALLink: "/wal"}})},
-		"a repair in place, with logs on a volume": {"repair", diagnosis.LevelWarning, repairOf(true, pgrejoin.Layout{DataDir: "/data", Mounted: []string{"/data/log"}})},
-		"a repair with root's lost+found":          {"repair", diagnosis.LevelWarning, repairOf(true, pgrejoin.Layout{Unreadable: "/wal/lost+found"})},
-		"no room to repair in place":               {"repair", diagnosis.LevelWarning, repairOf(true, pgrejoin.Layout{DataDir: "/data/main", Free: 16 << 20})},
-		"no right to repair":                       {"repair", diagnosis.LevelWarning, func(f *Facts) { f.Repair = RepairNeeds{Allowed: metadata.RepairRewind} }},
+		"a repair beside a mount point": {"repair", diagnosis.LevelWarning,
+			repairOf(false, pgrejoin.Layout{DataDir: "/data", Writable: true, Mounted: []string{"/data"}})},
+		"a repair with a linked pg_wal": {"repair", diagnosis.LevelWarning,
+			repairOf(false, pgrejoin.Layout{Writable: true, Elsewhere: pgrejoin.Elsewhere{WALLink: "/wal"}})},
+		"a repair in place, with logs on a volume": {"repair", diagnosis.LevelWarning,
+			repairOf(true, pgrejoin.Layout{DataDir: "/data", Mounted: []string{"/data/log"}})},
+		"a repair with root's lost+found": {"repair", diagnosis.LevelWarning,
+			repairOf(true, pgrejoin.Layout{Unreadable: "/wal/lost+found"})},
+		"no room to repair in place": {"repair", diagnosis.LevelWarning,
+			repairOf(true, pgrejoin.Layout{DataDir: "/data/main", Free: 16 << 20})},
+		"no right to repair": {"repair", diagnosis.LevelWarning, func(f *Facts) {
+			f.Repair = RepairNeeds{Allowed: metadata.RepairRewind}
+		}},
 		"no room to repair": {"repair", diagnosis.LevelWarning, func(f *Facts) {
-			f.Repair = RepairNeeds{Allowed: metadata.RepairCopy, Source: remote.RewindSource{Allowed: true}, Size: probe.Answered[uint64](1 << 50)}
+			f.Repair = RepairNeeds{
+				Allowed: metadata.RepairCopy, Source: remote.RewindSource{Allowed: true},
+				Size: probe.Answered[uint64](1 << 50),
+			}
 		}},
 		"monitor not enabled": {"operations", diagnosis.LevelError, op(2, func(o *crm.Op) { o.Enabled = "off" })},
 		"unique":              {"globally-unique", diagnosis.LevelError, meta("globally-unique", "yes")},
 		"few clones":          {"clone-max", diagnosis.LevelWarning, meta("clone-max", "2")},
 		"no threshold":        {"migration-threshold", diagnosis.LevelWarning, meta("migration-threshold", "0")},
 		"address that may stay": {"constraints", diagnosis.LevelWarning, func(f *Facts) {
-			f.CIB.Colocations = append(f.CIB.Colocations, crm.Colocation{ID: "ro", Resource: "pgsql-vip", With: "pgsqld-clone", WithRole: crm.RolePromoted, Score: 100})
+			f.CIB.Colocations = append(f.CIB.Colocations, crm.Colocation{
+				ID: "ro", Resource: "pgsql-vip", With: "pgsqld-clone", WithRole: crm.RolePromoted, Score: 100,
+			})
 		}},
-		"no SQL":        {"settings", diagnosis.LevelWarning, func(f *Facts) { f.Checkups["n3"] = survey.Checkup{Err: operatortest.ErrPgHba} }},
-		"service":       {"service", diagnosis.LevelError, func(f *Facts) { operatortest.AnswerOf(t, f.Units)["postgresql@15-main.service"] = "enabled" }},
-		"all instances": {"service", diagnosis.LevelError, func(f *Facts) { operatortest.AnswerOf(t, f.Units)["postgresql.service"] = "enabled" }},
-		"notify":        {"notify", diagnosis.LevelError, func(f *Facts) { delete(f.Resource.Meta, "notify") }},
+		"no SQL": {"settings", diagnosis.LevelWarning, func(f *Facts) {
+			f.Checkups["n3"] = survey.Checkup{Err: operatortest.ErrPgHba}
+		}},
+		"service": {"service", diagnosis.LevelError, func(f *Facts) {
+			operatortest.AnswerOf(t, f.Units)["postgresql@15-main.service"] = "enabled"
+		}},
+		"all instances": {"service", diagnosis.LevelError, func(f *Facts) {
+			operatortest.AnswerOf(t, f.Units)["postgresql.service"] = "enabled"
+		}},
+		"notify": {"notify", diagnosis.LevelError, func(f *Facts) { delete(f.Resource.Meta, "notify") }},
 		"move": {"constraints", diagnosis.LevelWarning, func(f *Facts) {
-			f.CIB.Locations = []crm.Location{{ID: "cli-prefer-pgsqld-clone", Resource: "pgsqld-clone", Node: "n1", Score: crm.Infinity}}
+			f.CIB.Locations = []crm.Location{{ID: "cli-prefer-pgsqld-clone", Resource: "pgsqld-clone", Node: "n1",
+				Score: crm.Infinity}}
 		}},
 	} {
 		f := wellSetUp(t)
@@ -312,7 +397,8 @@ func TestCheckFindsEach(t *testing.T) {
 				bad = append(bad, one)
 			}
 		}
-		if name == "notify" || name == "unique" { // the next start would stop all instances, so status has a problem, too
+		if name == "notify" || name == "unique" {
+			// the next start would stop all instances, so status has a problem, too
 			require.Equal(t, "status", bad[0].Check, name)
 			bad = bad[1:]
 		}
@@ -358,7 +444,9 @@ func TestCheckOfTwoNodes(t *testing.T) {
 	flags := func(all ...string) Facts {
 		return Facts{Quorum: probe.Answered(crm.Quorum{Flags: all, Expected: 2})}
 	}
-	delayed, idle, unasked := flags("2Node", "Quorate", "WaitForAll"), flags("2Node", "Quorate", "WaitForAll"), Facts{Quorum: probe.Failed[crm.Quorum](operatortest.ErrSlow)}
+	delayed, idle, unasked := flags("2Node", "Quorate", "WaitForAll"), flags("2Node", "Quorate", "WaitForAll"), Facts{
+		Quorum: probe.Failed[crm.Quorum](operatortest.ErrSlow),
+	}
 	delayed.CIB.FenceDevices = []crm.FenceDevice{{Name: "fence-n1", Params: map[string]string{"delay": "10s"}}}
 	idle.CIB.Properties = map[string]string{"priority-fencing-delay": "15s"}
 	many := delayed
@@ -372,12 +460,13 @@ func TestCheckOfTwoNodes(t *testing.T) {
 	}{
 		"alone":      {flags("Quorate"), "quorum", diagnosis.LevelWarning, "two nodes, and flags Quorate"},
 		"both shoot": {flags("2Node", "Quorate", "WaitForAll"), "fencing delay", diagnosis.LevelWarning, "none"},
-		"no effect":  {idle, "fencing delay", diagnosis.LevelWarning, "priority-fencing-delay=15s, and no resource has a priority"},
-		"delayed":    {delayed, "fencing delay", diagnosis.LevelOK, "delay=10s of fence-n1"},
-		"votes":      {many, "quorum", diagnosis.LevelError, "two_node, and 3 expected votes"},
-		"unknown":    {unasked, "quorum", diagnosis.LevelUnknown, "go on without the other"},
-		"qdevice":    {facts: flags("Quorate", "Qdevice")},
-		"tie":        {facts: flags("Quorate", "AutoTieBreaker")},
+		"no effect": {idle, "fencing delay", diagnosis.LevelWarning,
+			"priority-fencing-delay=15s, and no resource has a priority"},
+		"delayed": {delayed, "fencing delay", diagnosis.LevelOK, "delay=10s of fence-n1"},
+		"votes":   {many, "quorum", diagnosis.LevelError, "two_node, and 3 expected votes"},
+		"unknown": {unasked, "quorum", diagnosis.LevelUnknown, "go on without the other"},
+		"qdevice": {facts: flags("Quorate", "Qdevice")},
+		"tie":     {facts: flags("Quorate", "AutoTieBreaker")},
 	} {
 		c.facts.Resource = crm.Resource{Name: "pgsqld", Clone: "pgsqld-clone"}
 		c.facts.State.Nodes = []crm.Node{{Name: "n1"}, {Name: "n2"}, {Name: "far", Remote: true}}
@@ -396,7 +485,8 @@ func TestCheckOfTwoNodes(t *testing.T) {
 	ignored.State.Nodes = []crm.Node{{Name: "n1"}, {Name: "n2"}}
 	all := twoNodeFindings(ignored)
 	require.Len(t, all, 1, "it is said once")
-	require.Equal(t, "two_node: 1: docs/topologies.md, Two nodes; then pcs property set no-quorum-policy=stop", all[0].ToDo, "the other way round both would stop")
+	require.Equal(t, "two_node: 1: docs/topologies.md, Two nodes; then pcs property set no-quorum-policy=stop",
+		all[0].ToDo, "the other way round both would stop")
 	three := flags("Quorate")
 	three.State.Nodes = []crm.Node{{Name: "n1"}, {Name: "n2"}, {Name: "n3"}}
 	require.Empty(t, twoNodeFindings(three))
@@ -446,11 +536,16 @@ func TestCheckKnowsWhatItCannotKnow(t *testing.T) {
 	for name, breaks := range map[string]func(*Facts){
 		"primary_conninfo": func(f *Facts) { f.ConninfoErr, f.AppName = operatortest.ErrSlow, "" },
 		"in standby mode": func(f *Facts) {
-			f.State.Instances = slices.DeleteFunc(slices.Clone(f.State.Instances), func(i crm.Instance) bool { return i.Node == "n3" && i.Resource == "pgsqld" })
+			f.State.Instances = slices.DeleteFunc(slices.Clone(f.State.Instances), func(i crm.Instance) bool {
+				return i.Node == "n3" && i.Resource == "pgsqld"
+			})
 			f.Replication["n3"] = survey.ReplicationTest{Err: operatortest.ErrConnRefused}
 			f.State.Nodes = slices.Clone(f.State.Nodes)
-			f.State.Nodes[slices.IndexFunc(f.State.Nodes, func(n crm.Node) bool { return n.Name == "n3" })].Standby = true
-			f.Others["n3"], f.Checkups["n3"] = operatortest.NoAnswer(operatortest.ErrConnRefused), survey.Checkup{Err: operatortest.ErrConnRefused}
+			f.State.Nodes[slices.IndexFunc(f.State.Nodes,
+				func(n crm.Node) bool { return n.Name == "n3" })].Standby = true
+			f.Others["n3"], f.Checkups["n3"] = operatortest.NoAnswer(operatortest.ErrConnRefused), survey.Checkup{
+				Err: operatortest.ErrConnRefused,
+			}
 			f.Others["n1"].Report.Standbys[1].ApplicationName = "n3"
 		},
 		"no version": func(f *Facts) { delete(operatortest.AnswerOf(t, f.Versions), "n3") },
@@ -477,11 +572,14 @@ func TestCheckLeavesOutWhoRunsNothing(t *testing.T) {
 	require.Zero(t, v.Errors, "%v", v.Findings)
 	for _, one := range v.Findings {
 		require.NotContains(t, one.ToDo, "n4", "%v", one)
-		require.True(t, one.Node != "n4" || slices.Contains([]string{"nodes", "fence devices", "constraints"}, one.Check), "%v", one)
+		require.True(t, one.Node != "n4" ||
+			slices.Contains([]string{"nodes", "fence devices", "constraints"}, one.Check), "%v", one)
 	}
 	f.CIB.Locations, f.CIB.Properties["symmetric-cluster"] = []crm.Location{}, "false"
 	for _, node := range []string{"n1", "n2", "n3"} {
-		f.CIB.Locations = append(f.CIB.Locations, crm.Location{ID: "on-" + node, Resource: "pgsqld", Node: node, Score: 10})
+		f.CIB.Locations = append(f.CIB.Locations, crm.Location{
+			ID: "on-" + node, Resource: "pgsqld", Node: node, Score: 10,
+		})
 	}
 	require.Zero(t, ViewOf(f).Errors, "%v", ViewOf(f).Findings)
 }
@@ -502,7 +600,10 @@ func TestCheckKeepsSlotsThatAreWanted(t *testing.T) {
 		withSlot(f, "n2", query.Slot{Name: "n3"})
 	}
 	require.Contains(t, todo(func(f *Facts) { of(f); withSlot(f, "n1", slot) }), "find out why n3 does not")
-	require.Contains(t, todo(func(f *Facts) { f.Checkups["n3"] = survey.Checkup{Err: operatortest.ErrSlow}; withSlot(f, "n1", slot) }), "bring these back; only if the slot is not needed")
+	require.Contains(t, todo(func(f *Facts) {
+		f.Checkups["n3"] = survey.Checkup{Err: operatortest.ErrSlow}
+		withSlot(f, "n1", slot)
+	}), "bring these back; only if the slot is not needed")
 	require.NotContains(t, todo(func(f *Facts) { withSlot(f, "n1", slot) }), "bring these back")
 	there := todo(func(f *Facts) {
 		f.Checkups["n3"].Settings["primary_slot_name"] = "n3"
@@ -549,10 +650,12 @@ func TestCheckOfLogicalSlots(t *testing.T) {
 		same := said(node, query.Slot{Name: "n3", Logical: true, Retained: 1 << 20})
 		require.Len(t, same, 2, same)
 		require.Contains(t, same[0], "only if the slot is not needed any more")
-		require.Equal(t, "a logical slot n3, by which n3 would stream from here / another primary_slot_name in postgresql.conf on n3", same[1])
+		require.Equal(t, "a logical slot n3, by which n3 would stream from here / another primary_slot_name in "+
+			"postgresql.conf on n3", same[1])
 	}
 	for _, synced := range []query.Slot{
-		{Name: "cdc", Logical: true, Synced: true, Retained: 1 << 20}, {Name: "cdc", Logical: true, Synced: true, Status: query.SlotLost},
+		{Name: "cdc", Logical: true, Synced: true, Retained: 1 << 20},
+		{Name: "cdc", Logical: true, Synced: true, Status: query.SlotLost},
 	} {
 		require.Empty(t, said("n2", synced))
 		require.Len(t, said("n1", synced), 1, "it means nothing on a primary")
@@ -562,7 +665,9 @@ func TestCheckOfLogicalSlots(t *testing.T) {
 // A ban that a rule imposes is reported, with the advice to check the rule's condition rather than to remove it.
 func TestCheckRemovesNoRule(t *testing.T) {
 	f := wellSetUp(t)
-	f.CIB.Locations = append(f.CIB.Locations, crm.Location{ID: "on-the-net", Resource: "pgsqld-clone", Score: -crm.Infinity, Rule: true})
+	f.CIB.Locations = append(f.CIB.Locations, crm.Location{
+		ID: "on-the-net", Resource: "pgsqld-clone", Score: -crm.Infinity, Rule: true,
+	})
 	require.Zero(t, ViewOf(f).Warnings, "it holds nowhere")
 	f.State.Bans = []crm.Ban{{ID: "on-the-net", Resource: "pgsqld-clone", Node: "n3", Score: -crm.Infinity}}
 	all := ViewOf(f).Findings
@@ -577,7 +682,9 @@ func TestCheckRemovesNoRule(t *testing.T) {
 // pcs replaces an operation with what it is given, so the advice must repeat all other options.
 func TestMendedOperationsKeepTheirOptions(t *testing.T) {
 	f := wellSetUp(t)
-	own := map[string]string{"interval": "1s", "timeout": "2s", "role": "Master", "OCF_CHECK_LEVEL": "10", "on-fail": "block"}
+	own := map[string]string{
+		"interval": "1s", "timeout": "2s", "role": "Master", "OCF_CHECK_LEVEL": "10", "on-fail": "block",
+	}
 	op(2, func(o *crm.Op) { o.Timeout, o.OnFail, o.Own = "2s", "block", own })(&f)
 	var todo []string
 	for _, one := range ViewOf(f).Findings {
@@ -601,7 +708,8 @@ func TestCheckAcceptsAReadOnlyAddress(t *testing.T) {
 	} {
 		f := wellSetUp(t)
 		second.WithRole = crm.RoleUnpromoted
-		f.CIB.Colocations = append(f.CIB.Colocations, crm.Colocation{Resource: "ro", With: "pgsqld-clone", Score: crm.Infinity}, second)
+		f.CIB.Colocations = append(f.CIB.Colocations,
+			crm.Colocation{Resource: "ro", With: "pgsqld-clone", Score: crm.Infinity}, second)
 		require.Equal(t, warns, slices.ContainsFunc(ViewOf(f).Findings, func(one diagnosis.Finding) bool {
 			return one.Check == "constraints" && one.Level == diagnosis.LevelWarning
 		}), second)
@@ -624,7 +732,9 @@ func TestCheckOfAnIdleSlot(t *testing.T) {
 		f := wellSetUp(t)
 		withSlot(&f, "n1", query.Slot{Name: "n2", Status: query.SlotLost, Reason: reason})
 		all := ViewOf(f).Findings
-		n := slices.IndexFunc(all, func(one diagnosis.Finding) bool { return one.Check == "kept WAL" && one.Level == diagnosis.LevelError })
+		n := slices.IndexFunc(all, func(one diagnosis.Finding) bool {
+			return one.Check == "kept WAL" && one.Level == diagnosis.LevelError
+		})
 		require.GreaterOrEqual(t, n, 0)
 		require.Equal(t, rejoins, strings.Contains(all[n].ToDo, "rejoin"), all[n].ToDo)
 	}
@@ -634,8 +744,9 @@ func TestCheckOfAnIdleSlot(t *testing.T) {
 func TestCheckNamesTheFile(t *testing.T) {
 	for place, want := range map[string]string{
 		"": "in postgresql.conf, on n3", "/etc/postgresql/15/main/postgresql.conf": "in postgresql.conf, on n3",
-		"/etc/postgresql/15/main/conf.d/ha.conf":   "in /etc/postgresql/15/main/conf.d/ha.conf, on n3",
-		"/var/lib/pgsql/data/postgresql.auto.conf": "in /var/lib/pgsql/data/postgresql.auto.conf (alter system), which overrides postgresql.conf, on n3",
+		"/etc/postgresql/15/main/conf.d/ha.conf": "in /etc/postgresql/15/main/conf.d/ha.conf, on n3",
+		"/var/lib/pgsql/data/postgresql.auto.conf": "in /var/lib/pgsql/data/postgresql.auto.conf (alter system), " +
+			"which overrides postgresql.conf, on n3",
 		"start_opts": "in start_opts of pgsqld, on n3",
 	} {
 		f := wellSetUp(t)
@@ -659,7 +770,9 @@ func withSlot(f *Facts, node string, slot query.Slot) {
 
 // wal_keep_size has another name before PostgreSQL 13. The advice never puts it into a file that a clone would copy.
 func TestCheckNamesWhatIsKept(t *testing.T) {
-	for name, want := range map[string]string{"wal_keep_size": "wal_keep_size in", "wal_keep_segments": "wal_keep_segments in"} {
+	for name, want := range map[string]string{
+		"wal_keep_size": "wal_keep_size in", "wal_keep_segments": "wal_keep_segments in",
+	} {
 		f := wellSetUp(t)
 		for _, c := range f.Checkups {
 			delete(c.Settings, "wal_keep_size")
@@ -683,14 +796,17 @@ func repairOf(inPlace bool, layout pgrejoin.Layout) func(*Facts) {
 	layout.Free = cmp.Or(layout.Free, operatortest.Gigabyte)
 	return func(f *Facts) {
 		f.Repair = RepairNeeds{
-			Allowed: metadata.RepairCopy, InPlace: inPlace, Layout: probe.Answered(layout), Source: remote.RewindSource{Allowed: true}, Size: probe.Answered[uint64](1),
+			Allowed: metadata.RepairCopy, InPlace: inPlace, Layout: probe.Answered(layout),
+			Source: remote.RewindSource{Allowed: true}, Size: probe.Answered[uint64](1),
 		}
 	}
 }
 
 func TestCheckNamesFilesThatStopARepair(t *testing.T) {
 	f := wellSetUp(t)
-	f.Files = probe.Answered(pgrejoin.Files{Complete: true, Obstacles: []pgrejoin.Obstacle{{Path: "a.bak"}, {Path: "fifo", Kind: pgrejoin.Special}}})
+	f.Files = probe.Answered(pgrejoin.Files{
+		Complete: true, Obstacles: []pgrejoin.Obstacle{{Path: "a.bak"}, {Path: "fifo", Kind: pgrejoin.Special}},
+	})
 	said := fmt.Sprint(operatortest.NotOK(ViewOf(f).Findings))
 	require.Contains(t, said, "a.bak cannot be read")
 	require.Contains(t, said, "fifo is a socket, a FIFO")

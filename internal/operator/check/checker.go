@@ -21,7 +21,8 @@ func (j *checker) checkup(node string) (c survey.Checkup, answered bool) {
 
 // nodesToList returns the nodes that a list written by hand should name.
 func (j *checker) nodesToList() []string {
-	return election.SyncSpec{Need: 2}.Eligible(j.DatabaseNodes(), j.Topology.Unsynchronized(func(string) bool { return false }))
+	return election.SyncSpec{Need: 2}.Eligible(j.DatabaseNodes(),
+		j.Topology.Unsynchronized(func(string) bool { return false }))
 }
 
 // possiblePrimaries returns the nodes whose settings clients may get. A standby for reports may well have others.
@@ -56,8 +57,8 @@ func (j *checker) notAsked(c diagnosis.Code, check, node, found, todo string) {
 	j.Cases[len(j.Cases)-1].NotAsked = true
 }
 
-// unknownOf adds an unknown finding for something that a node's instance has not reported. No answer is expected from one
-// that does not run.
+// unknownOf adds an unknown finding for something that a node's instance has not reported. No answer is expected from
+// one that does not run.
 func (j *checker) unknownOf(c diagnosis.Code, check, node, found string) {
 	j.Unknown(c, check, node, found, j.checkOn(node))
 	j.Cases[len(j.Cases)-1].NotAsked = !j.runsOn(node)

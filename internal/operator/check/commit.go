@@ -21,8 +21,8 @@ func (j *checker) synchronousCheckup(node string) (c survey.Checkup, is bool) {
 	return c, answered && (c.Settings["synchronous_standby_names"] != "" || survey.Parameters(j.Resource).Sync != "")
 }
 
-// commitDefaults warns of the servers, roles and databases whose commits do not wait for a standby's flush, in a cluster that is
-// meant to be synchronous.
+// commitDefaults warns of the servers, roles and databases whose commits do not wait for a standby's flush, in a
+// cluster that is meant to be synchronous.
 func (j *checker) commitDefaults() {
 	var defaults []query.SessionDefault
 	for _, node := range j.DatabaseNodes() {
@@ -31,7 +31,8 @@ func (j *checker) commitDefaults() {
 			continue
 		}
 		value := c.Settings[CommitSetting]
-		if s, found := j.Snapshots(node)[node].Settings[CommitSetting]; found && !s.Unknown { // without the default of our own role
+		if s, found := j.Snapshots(node)[node].Settings[CommitSetting]; found && !s.Unknown {
+			// without the default of our own role
 			value = s.Value
 		}
 		if risk := settings.Caution(CommitSetting, value); risk != "" {
@@ -43,23 +44,30 @@ func (j *checker) commitDefaults() {
 	}
 	for _, d := range defaults {
 		if risk := settings.Caution(CommitSetting, d.Value); risk != "" {
-			j.Warn("commit-default", "synchronous", "", whoseDefault(d)+": "+risk, expectedCommit, "unless that is intended, "+diagnosis.Psql(j.Resource, j.Primary, d.ResetSQL(CommitSetting)))
+			j.Warn("commit-default", "synchronous", "", whoseDefault(d)+": "+risk, expectedCommit,
+				"unless that is intended, "+diagnosis.Psql(j.Resource, j.Primary, d.ResetSQL(CommitSetting)))
 		}
 	}
 }
 
-// subscriptions warns of the subscriptions whose commits do not wait for a standby's flush, as is their default. They confirm rows that
-// only the primary has, and the publisher does not send those again.
+// subscriptions warns of the subscriptions whose commits do not wait for a standby's flush, as is their default. They
+// confirm rows that only the primary has, and the publisher does not send those again.
 func (j *checker) subscriptions() {
 	const check = "synchronous"
-	if !slices.ContainsFunc(j.DatabaseNodes(), func(node string) bool { _, is := j.synchronousCheckup(node); return is }) {
+	if !slices.ContainsFunc(j.DatabaseNodes(), func(node string) bool {
+		_, is := j.synchronousCheckup(node)
+		return is
+	}) {
 		return
 	}
 	all, err := j.Subscriptions.Get()
-	j.unanswered("subscriptions-unasked", check, "whether the commits of subscriptions wait for a standby", err, diagnosis.Psql(j.Resource, j.Node, "select subname, subsynccommit from pg_subscription"))
+	j.unanswered("subscriptions-unasked", check, "whether the commits of subscriptions wait for a standby", err,
+		diagnosis.Psql(j.Resource, j.Node, "select subname, subsynccommit from pg_subscription"))
 	for _, s := range all {
 		if risk := settings.Caution(CommitSetting, s.Commit); risk != "" {
-			j.Warn("subscription-commit", check, "", fmt.Sprintf("subscription %q in database %q: %s, and the publisher does not send them again", s.Name, s.Database, risk),
+			j.Warn("subscription-commit", check, "",
+				fmt.Sprintf("subscription %q in database %q: %s, and the publisher does not send them again", s.Name,
+					s.Database, risk),
 				expectedCommit, diagnosis.PsqlIn(j.Resource, j.Primary, s.Database, s.WaitSQL()))
 		}
 	}

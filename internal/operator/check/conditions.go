@@ -15,29 +15,34 @@ type checker struct {
 // Diagnose diagnoses the facts of a check.
 func Diagnose(f Facts) *diagnosis.Diagnosis {
 	d := diagnosis.New(f.Survey)
-	d.Details = diagnosis.Details{Asked: true, Checkups: f.Checkups, Replication: f.Replication, ConninfoErr: f.ConninfoErr}
+	d.Details = diagnosis.Details{
+		Asked: true, Checkups: f.Checkups, Replication: f.Replication, ConninfoErr: f.ConninfoErr,
+	}
 	f.Survey = d.Survey // which may have the primary's answer from its virtual IP
 	d.Evaluate(Conditions(&f))
 	return d
 }
 
-// Conditions returns the conditions that only check has: how the cluster and its instances are set up. Each is a method of
-// checker, which gives each finding its level and, unless all is well, its code. A new one belongs at the end of the last list.
+// Conditions returns the conditions that only check has: how the cluster and its instances are set up. Each is a method
+// of checker, which gives each finding its level and, unless all is well, its code. A new one belongs at the end of the
+// last list.
 func Conditions(f *Facts) diagnosis.Own {
 	setup := func(c diagnosis.Code, look func(*checker)) diagnosis.Condition {
-		return diagnosis.Condition{Code: c, Shown: diagnosis.InCheck, Find: func(d *diagnosis.Diagnosis) []diagnosis.Case {
-			if d.NoInstance && !slices.Contains(withoutInstance, c) {
-				return nil
-			}
-			j := checker{diagnosis.Collector{Diagnosis: d}, f}
-			look(&j)
-			return j.Cases
-		}}
+		return diagnosis.Condition{Code: c, Shown: diagnosis.InCheck,
+			Find: func(d *diagnosis.Diagnosis) []diagnosis.Case {
+				if d.NoInstance && !slices.Contains(withoutInstance, c) {
+					return nil
+				}
+				j := checker{diagnosis.Collector{Diagnosis: d}, f}
+				look(&j)
+				return j.Cases
+			}}
 	}
 	return diagnosis.Own{ // a key only says before which shared condition these are listed
 		"outsider-is-node": {setup("query-of-node", (*checker).queryOfNode)},
-		"conninfo-refused": {setup("outsider-wal", (*checker).outsidersWAL), setup("permanent-slots", (*checker).permanentSlots)},
-		"setting-refused":  {setup("configurations-differ", (*checker).compareConfigurations)},
+		"conninfo-refused": {setup("outsider-wal", (*checker).outsidersWAL),
+			setup("permanent-slots", (*checker).permanentSlots)},
+		"setting-refused": {setup("configurations-differ", (*checker).compareConfigurations)},
 		"no-instance-here": {
 			setup("no-quorum-policy", (*checker).quorumPolicy),
 			setup("nobody-to-fence", (*checker).fenceable),
@@ -78,6 +83,7 @@ func Conditions(f *Facts) diagnosis.Own {
 
 // withoutInstance are the checks of the setup that need no instance on this node.
 var withoutInstance = []diagnosis.Code{
-	"no-quorum-policy", "nobody-to-fence", "fence-power", "two-nodes", "detection", "clone", "stickiness", "operations", "colocations",
+	"no-quorum-policy", "nobody-to-fence", "fence-power", "two-nodes", "detection", "clone", "stickiness", "operations",
+	"colocations",
 	"orders", "address", "synchronous", "query-of-node", "health-socket", "watchdog-timeouts",
 }

@@ -19,7 +19,8 @@ func (j *checker) compareConfigurations() {
 	}
 	for _, name := range all.Differing() {
 		if !j.Has(diagnosis.Code("nodes-differ-in-" + name)) { // which says why it matters
-			j.Warn("setting-differs", diagnosis.ConfigCheck, "", name+": "+diagnosis.DescribeAll(all, name), diagnosis.SameEverywhere, diagnosis.SameToDo(name))
+			j.Warn("setting-differs", diagnosis.ConfigCheck, "", name+": "+diagnosis.DescribeAll(all, name),
+				diagnosis.SameEverywhere, diagnosis.SameToDo(name))
 		}
 	}
 	nodes = slices.DeleteFunc(nodes, func(node string) bool { return all[node].Rules.Failure() != nil })
@@ -32,6 +33,7 @@ func (j *checker) compareConfigurations() {
 		}
 	}
 	if len(j.Cases) == 0 {
-		j.Pass(diagnosis.ConfigCheck, "", diagnosis.WhoHas(slices.Sorted(maps.Keys(all)))+" the same settings and the same rules in pg_hba.conf")
+		j.Pass(diagnosis.ConfigCheck, "", diagnosis.WhoHas(slices.Sorted(maps.Keys(all)))+
+			" the same settings and the same rules in pg_hba.conf")
 	}
 }

@@ -41,8 +41,9 @@ type Facts struct {
 	Units       probe.Result[map[string]string]   // what systemctl is-enabled says about PostgreSQL's own services
 	Quorum      probe.Result[crm.Quorum]          // queried only with two nodes
 	Fencers     map[string]probe.Result[[]string] // the devices with which this node could fence each other one
-	OwnCopy     probe.Result[string]              // the record in this node's own copy of the CIB; queried only with the parameter sync
-	Detection   probe.Result[crm.Detection]       // how long Corosync takes to detect a lost node
+	// the record in this node's own copy of the CIB; queried only with the parameter sync
+	OwnCopy   probe.Result[string]
+	Detection probe.Result[crm.Detection] // how long Corosync takes to detect a lost node
 
 	OutsiderWAL map[string]probe.Result[restored.Segment] // by outsider: the segment that it has last confirmed
 
@@ -62,11 +63,15 @@ func gather(ctx context.Context, cluster *crm.Cluster, s survey.Survey, version 
 	defer cancel()
 	var asked sync.WaitGroup
 	if s.StateErr == nil {
-		asked.Go(func() { f.Versions = probe.Of(cluster.PrivateOfAllStrict(ctx, crm.VersionAttribute(s.Resource.Name))) })
+		asked.Go(func() {
+			f.Versions = probe.Of(cluster.PrivateOfAllStrict(ctx, crm.VersionAttribute(s.Resource.Name)))
+		})
 	}
 	asked.Go(func() { f.Detection = probe.Of(cluster.Detection(ctx)) })
 	asked.Go(func() {
-		f.Fencers = survey.OfEach(s.NodesToFence(), func(node string) probe.Result[[]string] { return probe.Of(cluster.Fencers(ctx, node)) })
+		f.Fencers = survey.OfEach(s.NodesToFence(), func(node string) probe.Result[[]string] {
+			return probe.Of(cluster.Fencers(ctx, node))
+		})
 	})
 	if s.StateErr == nil && s.Node != "" && survey.Parameters(s.Resource).Sync != "" {
 		asked.Go(func() { f.OwnCopy = probe.Of(cluster.PropertyAt(ctx, s.Node, s.Resource.Name)) })
@@ -83,10 +88,14 @@ func gather(ctx context.Context, cluster *crm.Cluster, s survey.Survey, version 
 	}
 	asked.Go(func() { f.Space, f.SpaceErr = survey.Look(ctx, s.Instance, (*pg.Instance).Space) })
 	asked.Go(func() {
-		f.OldData = probe.Of(survey.Look(ctx, s.Instance, func(of *pg.Instance) ([]rejoin.Kept, error) { return rejoin.Of(of).KeptData() }))
+		f.OldData = probe.Of(survey.Look(ctx, s.Instance, func(of *pg.Instance) ([]rejoin.Kept, error) {
+			return rejoin.Of(of).KeptData()
+		}))
 	})
 	asked.Go(func() {
-		f.Files = probe.Of(survey.Ask(ctx, s.Instance, func(of *pg.Instance) (rejoin.Files, error) { return rejoin.Of(of).Files(ctx) }))
+		f.Files = probe.Of(survey.Ask(ctx, s.Instance, func(of *pg.Instance) (rejoin.Files, error) {
+			return rejoin.Of(of).Files(ctx)
+		}))
 	})
 	asked.Go(func() { f.Units = probe.Of(enabledUnits(ctx, s.Instance)) })
 	asked.Go(func() { f.OutsiderWAL = tryOutsiders(longer, &s) })
@@ -94,7 +103,8 @@ func gather(ctx context.Context, cluster *crm.Cluster, s survey.Survey, version 
 	conninfo, err := s.PrimaryConninfo(ctx)
 	var there, here []string
 	if f.ConninfoErr = err; err == nil {
-		f.AppName, f.Hosts, f.Sessions, f.Database = conninfo.ApplicationName(), conninfo.Host(), conninfo.TargetSessionAttrs(), conninfo.Database()
+		f.AppName, f.Hosts, f.Sessions, f.Database = conninfo.ApplicationName(), conninfo.Host(),
+			conninfo.TargetSessionAttrs(), conninfo.Database()
 		there = s.QueryableNodes()
 		asked.Go(func() { f.Repair = askRepairNeeds(ctx, &s, conninfo) })
 	}
@@ -129,7 +139,8 @@ func gather(ctx context.Context, cluster *crm.Cluster, s survey.Survey, version 
 // outsiderWait limits the test of restore_command, which may log in to another machine twice.
 const outsiderWait = 15 * time.Second
 
-// tryOutsiders has this node's restore_command fetch, for each outsider that streams, the segment that it has last confirmed.
+// tryOutsiders has this node's restore_command fetch, for each outsider that streams, the segment that it has last
+// confirmed.
 func tryOutsiders(ctx context.Context, s *survey.Survey) map[string]probe.Result[restored.Segment] {
 	confirming := slices.DeleteFunc(s.Outsiders(), func(name string) bool {
 		row, _, _ := s.OutsiderRow(name)

@@ -58,12 +58,15 @@ func healthSocket(ctx context.Context, systemctl string) (s HealthSocket, err er
 	if s.Enabled = strings.HasPrefix(result.Stdout, "enabled"); err != nil || !s.Enabled {
 		return s, err
 	}
-	result, err = command.Run(ctx, command.Cmd{Path: systemctl, Args: []string{"show", "--property=Listen", HealthSocketUnit}})
+	result, err = command.Run(ctx, command.Cmd{
+		Path: systemctl, Args: []string{"show", "--property=Listen", HealthSocketUnit},
+	})
 	if err != nil {
 		return s, err
 	}
 	if result.Code != 0 {
-		return s, fmt.Errorf("systemctl show ended with exit code %d: %s", result.Code, command.FirstLine(result.Stderr))
+		return s,
+			fmt.Errorf("systemctl show ended with exit code %d: %s", result.Code, command.FirstLine(result.Stderr))
 	}
 	var addresses []string
 	for line := range strings.Lines(result.Stdout) {
@@ -116,9 +119,9 @@ func askLiveness(ctx context.Context, address string) (code int, said string, er
 	return answer.StatusCode, command.FirstLine(string(text)), err
 }
 
-// listensHere returns an error unless this node listens at the address. Otherwise an answer would prove nothing. It could
-// come from another machine, since FreeBind accepts any address, or through the socket from before a change, which the
-// service's process keeps for its last minutes.
+// listensHere returns an error unless this node listens at the address. Otherwise an answer would prove nothing. It
+// could come from another machine, since FreeBind accepts any address, or through the socket from before a change,
+// which the service's process keeps for its last minutes.
 func listensHere(at netip.AddrPort) error {
 	ip := at.Addr().WithZone("")
 	if !ip.IsUnspecified() && !ip.IsLoopback() {
@@ -126,7 +129,10 @@ func listensHere(at netip.AddrPort) error {
 		if err != nil {
 			return err
 		}
-		if !slices.ContainsFunc(own, func(a net.Addr) bool { n, ok := a.(*net.IPNet); return ok && n.IP.Equal(ip.AsSlice()) }) {
+		if !slices.ContainsFunc(own, func(a net.Addr) bool {
+			n, ok := a.(*net.IPNet)
+			return ok && n.IP.Equal(ip.AsSlice())
+		}) {
 			return ErrForeignAddress
 		}
 	}

@@ -30,13 +30,16 @@ func systemctlSaying(t *testing.T, enabled string, addresses ...string) string {
 }
 
 func TestHealthSocket(t *testing.T) {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { http.Error(w, r.URL.Path, http.StatusServiceUnavailable) }))
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		http.Error(w, r.URL.Path, http.StatusServiceUnavailable)
+	}))
 	defer server.Close()
 	mute, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer mute.Close()
 	answers := server.Listener.Addr().String()
-	changed := fmt.Sprintf("0.0.0.0:%d", server.Listener.Addr().(*net.TCPAddr).Port) // a connection there reaches the socket of before
+	// a connection there reaches the socket of before
+	changed := fmt.Sprintf("0.0.0.0:%d", server.Listener.Addr().(*net.TCPAddr).Port)
 
 	ctx, cancel := context.WithTimeout(t.Context(), survey.CheckWait+time.Second)
 	defer cancel()

@@ -55,11 +55,14 @@ func instanceMounts(ctx context.Context, i survey.Instance) ([]systemd.Mount, er
 	return systemd.System.MountsOf(ctx, dirs)
 }
 
-// startsManually reports whether an instance's start.conf keeps Debian's postgresql.service from starting it. If the file
-// cannot be read, the service may start the instance.
+// startsManually reports whether an instance's start.conf keeps Debian's postgresql.service from starting it. If the
+// file cannot be read, the service may start the instance.
 func startsManually(ctx context.Context, i survey.Instance, major int) bool {
-	path := filepath.Join(systemd.DebianConfigs, strconv.Itoa(major), systemd.DebianInstance(major, i.StartOpts, i.DataDir), "start.conf")
-	text, err := survey.Look(ctx, i, func(*pg.Instance) ([]byte, error) { return safefile.ReadAs(i.User, path, maxStartConf) })
+	path := filepath.Join(systemd.DebianConfigs, strconv.Itoa(major),
+		systemd.DebianInstance(major, i.StartOpts, i.DataDir), "start.conf")
+	text, err := survey.Look(ctx, i, func(*pg.Instance) ([]byte, error) {
+		return safefile.ReadAs(i.User, path, maxStartConf)
+	})
 	return err == nil && isManual(string(text))
 }
 

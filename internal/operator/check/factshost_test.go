@@ -8,7 +8,8 @@ import (
 
 func TestIsManual(t *testing.T) {
 	for text, want := range map[string]bool{
-		"# auto: start\n# manual: do not\n\nauto\n": false, "# auto\n\n manual # by Pacemaker\n": true, "disabled": true, "": false,
+		"# auto: start\n# manual: do not\n\nauto\n": false, "# auto\n\n manual # by Pacemaker\n": true,
+		"disabled": true, "": false,
 	} {
 		assert.Equal(t, want, isManual(text), text)
 	}

@@ -18,8 +18,9 @@ const (
 	needrestartLine = "$nrconf{override_rc}{qr(^(corosync|pacemaker|sbd))} = 0;"
 )
 
-// restartedServices returns the cluster's services that needrestart may restart; none if it is not installed. Its files are Perl, and
-// are not run: a service that one of them names outside a comment counts as left alone. sbd's unit refuses a restart by itself.
+// restartedServices returns the cluster's services that needrestart may restart; none if it is not installed. Its files
+// are Perl, and are not run: a service that one of them names outside a comment counts as left alone. sbd's unit
+// refuses a restart by itself.
 func restartedServices(root fs.FS) ([]string, error) {
 	if _, err := fs.Stat(root, needrestartProgram); errors.Is(err, fs.ErrNotExist) {
 		return nil, nil

@@ -30,8 +30,11 @@ func askRepairNeeds(ctx context.Context, s *survey.Survey, conninfo pg.Conninfo)
 		return needs
 	}
 	conninfo = toPrimary(s, conninfo)
-	needs.Layout = probe.Of(survey.Look(ctx, s.Instance, func(of *pg.Instance) (rejoin.Layout, error) { return rejoin.Of(of).Layout() }))
-	if needs.Source, needs.Err = survey.QueryAt(ctx, s.Instance, (*pg.Instance).AskRewindSource, conninfo); needs.Err == nil && !needs.InPlace {
+	needs.Layout = probe.Of(survey.Look(ctx, s.Instance, func(of *pg.Instance) (rejoin.Layout, error) {
+		return rejoin.Of(of).Layout()
+	}))
+	if needs.Source, needs.Err = survey.QueryAt(ctx, s.Instance, (*pg.Instance).AskRewindSource,
+		conninfo); needs.Err == nil && !needs.InPlace {
 		needs.Size = probe.Of(survey.QueryAt(ctx, s.Instance, (*pg.Instance).AskSize, conninfo))
 	}
 	return needs

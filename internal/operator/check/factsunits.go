@@ -25,7 +25,8 @@ func enabledUnits(ctx context.Context, i survey.Instance) (map[string]string, er
 		return nil, ErrNoSystemd
 	}
 	major, err := survey.Look(ctx, i, (*pg.Instance).Version)
-	if errors.Is(err, datadir.ErrDataDirMissing) || errors.Is(err, datadir.ErrVersionMissing) { // a node without data, such as one that only provides quorum
+	if errors.Is(err, datadir.ErrDataDirMissing) || errors.Is(err, datadir.ErrVersionMissing) {
+		// a node without data, such as one that only provides quorum
 		major = 0
 	} else if err != nil {
 		return nil, err
@@ -47,8 +48,8 @@ func enabledUnits(ctx context.Context, i survey.Instance) (map[string]string, er
 	return found, nil
 }
 
-// unitState returns the state that systemctl is-enabled printed. Older versions print none for a unit that does not exist,
-// and exit as they do when systemd does not answer: only the message distinguishes the two.
+// unitState returns the state that systemctl is-enabled printed. Older versions print none for a unit that does not
+// exist, and exit as they do when systemd does not answer: only the message distinguishes the two.
 func unitState(unit string, r command.Result) (string, error) {
 	if word := command.FirstLine(r.Stdout); word != "" {
 		return word, nil
@@ -56,7 +57,8 @@ func unitState(unit string, r command.Result) (string, error) {
 	if strings.Contains(r.Stderr, unit+": No such file or directory") {
 		return "not-found", nil
 	}
-	return "", fmt.Errorf("systemctl is-enabled %s ended with exit code %d: %s", unit, r.Code, command.FirstLine(r.Stderr))
+	return "",
+		fmt.Errorf("systemctl is-enabled %s ended with exit code %d: %s", unit, r.Code, command.FirstLine(r.Stderr))
 }
 
 // allUnit is the service with which Debian's packages start every instance whose start.conf says auto. PostgreSQL's own
@@ -69,12 +71,13 @@ func unitsOf(major int, dataDir, startOpts string) []string {
 	if major == 0 {
 		return units
 	}
-	return append(units, fmt.Sprintf("postgresql-%d.service", major), fmt.Sprintf("postgresql@%d-%s.service", major, systemd.DebianInstance(major, startOpts, dataDir)))
+	return append(units, fmt.Sprintf("postgresql-%d.service", major),
+		fmt.Sprintf("postgresql@%d-%s.service", major, systemd.DebianInstance(major, startOpts, dataDir)))
 }
 
-// EnabledAtBoot returns the units that systemd starts at boot. Debian's generator marks an instance with "auto" in its start.conf
-// as enabled-runtime, whatever is enabled or disabled. Only postgresql.service wants that unit, so it is left out, and
-// postgresql.service decides.
+// EnabledAtBoot returns the units that systemd starts at boot. Debian's generator marks an instance with "auto" in its
+// start.conf as enabled-runtime, whatever is enabled or disabled. Only postgresql.service wants that unit, so it is
+// left out, and postgresql.service decides.
 func EnabledAtBoot(units map[string]string) (found []string) {
 	for _, unit := range slices.Sorted(maps.Keys(units)) {
 		generated := strings.HasPrefix(unit, "postgresql@") && units[unit] == "enabled-runtime"

@@ -24,22 +24,28 @@ func TestServicesThatStart(t *testing.T) {
 		{"enabled-runtime", "disabled", []string{"postgresql.service"}},
 		{"disabled", "enabled", []string{"postgresql@15-main.service"}},
 	} {
-		require.Equal(t, c.want, EnabledAtBoot(map[string]string{"postgresql.service": c.all, "postgresql@15-main.service": c.one}), c)
+		require.Equal(t, c.want,
+			EnabledAtBoot(map[string]string{"postgresql.service": c.all, "postgresql@15-main.service": c.one}), c)
 	}
-	require.Equal(t, []string{"postgresql-15.service"}, EnabledAtBoot(map[string]string{"postgresql-15.service": "enabled"}))
+	require.Equal(t, []string{"postgresql-15.service"}, EnabledAtBoot(map[string]string{
+		"postgresql-15.service": "enabled",
+	}))
 }
 
 func TestUnitsOfAnInstance(t *testing.T) {
 	for _, c := range []struct{ data, opts, want string }{
-		{"/var/lib/postgresql/15/main", "-c config_file=/etc/postgresql/15/main/postgresql.conf", "postgresql@15-main.service"},
+		{"/var/lib/postgresql/15/main", "-c config_file=/etc/postgresql/15/main/postgresql.conf",
+			"postgresql@15-main.service"},
 		{"/var/lib/postgresql/15/billing-2", "", "postgresql@15-billing-2.service"},
-		{"/srv/data", "-c config_file=/etc/postgresql/15/billing/postgresql.conf -c x=1", "postgresql@15-billing.service"},
+		{"/srv/data", "-c config_file=/etc/postgresql/15/billing/postgresql.conf -c x=1",
+			"postgresql@15-billing.service"},
 		{"/srv/data", "", "postgresql@15-main.service"},
 		{"/var/lib/postgresql/14/old", "", "postgresql@15-main.service"},
 		{"/var/lib/postgresql/15/a b", "", "postgresql@15-main.service"},
 		{"/var/lib/postgresql/15/*", "", "postgresql@15-main.service"},
 	} {
-		require.Equal(t, []string{"postgresql.service", "postgresql-15.service", c.want}, unitsOf(15, c.data, c.opts), c)
+		require.Equal(t, []string{"postgresql.service", "postgresql-15.service", c.want},
+			unitsOf(15, c.data, c.opts), c)
 	}
 	require.Equal(t, []string{"postgresql.service"}, unitsOf(0, "/srv", ""))
 }

@@ -8,8 +8,8 @@ import (
 	"pgsqlms/internal/console"
 )
 
-// healthSocket checks that load balancers get an answer from this node, if the socket is enabled. Without one they send it
-// no clients.
+// healthSocket checks that load balancers get an answer from this node, if the socket is enabled. Without one they send
+// it no clients.
 func (j *checker) healthSocket() {
 	const (
 		check    = "health checks"
@@ -35,8 +35,10 @@ func (j *checker) healthSocket() {
 		case p.Err != nil:
 			j.Fail("health-socket-silent", check, j.Node, silent+console.FirstLine(p.Err), expected, both)
 		case p.Code != alive && j.Live():
-			j.Fail("health-socket-blind", check, j.Node, fmt.Sprintf("%s answers /liveness at %s with %d: %s", unit, p.Address, p.Code, cmp.Or(p.Said, "it does not see the cluster")),
-				"200, as Pacemaker runs here; a cluster with several resources needs --resource in ExecStart", both+"; journalctl -u 'pgsqlms-http*'")
+			j.Fail("health-socket-blind", check, j.Node, fmt.Sprintf("%s answers /liveness at %s with %d: %s", unit,
+				p.Address, p.Code, cmp.Or(p.Said, "it does not see the cluster")),
+				"200, as Pacemaker runs here; a cluster with several resources needs --resource in ExecStart",
+				both+"; journalctl -u 'pgsqlms-http*'")
 		default:
 			j.Pass(check, j.Node, unit+" answers at "+p.Address)
 		}

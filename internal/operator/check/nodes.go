@@ -34,17 +34,23 @@ var SharedSettings = []sharedSetting{
 	{Name: "max_worker_processes", level: diagnosis.LevelError, why: tooSmall},
 	{Name: "port", level: diagnosis.LevelError, why: "clients and standbys use the same port for the next primary"},
 	{
-		Name: "wal_level", of: walLevel, level: diagnosis.LevelWarning, why: "logical replication ends with a failover to a node that has replica",
+		Name: "wal_level", of: walLevel, level: diagnosis.LevelWarning,
+		why:  "logical replication ends with a failover to a node that has replica",
 		todo: "set wal_level in postgresql.conf; then " + diagnosis.RestartOn(""),
 	},
-	{Name: "data_checksums", level: diagnosis.LevelWarning, why: "without them a node does not notice what its disk has damaged"},
-	{Name: "ssl", level: diagnosis.LevelWarning, why: "clients that ask for encryption cannot connect after a failover"},
+	{Name: "data_checksums", level: diagnosis.LevelWarning,
+		why: "without them a node does not notice what its disk has damaged"},
+	{Name: "ssl", level: diagnosis.LevelWarning,
+		why: "clients that ask for encryption cannot connect after a failover"},
 	{
-		Name: "shared_preload_libraries", of: libraries, level: diagnosis.LevelWarning, why: "after a failover, what the databases need from them is missing",
-		todo: "install the packages, and set shared_preload_libraries in postgresql.conf; then " + diagnosis.RestartOn(""),
+		Name: "shared_preload_libraries", of: libraries, level: diagnosis.LevelWarning,
+		why: "after a failover, what the databases need from them is missing",
+		todo: "install the packages, and set shared_preload_libraries in postgresql.conf; then " +
+			diagnosis.RestartOn(""),
 	},
 	{
-		Name: "archiving", of: archiving, level: diagnosis.LevelWarning, why: "the archive has a gap after a failover to a node that does not archive",
+		Name: "archiving", of: archiving, level: diagnosis.LevelWarning,
+		why:  "the archive has a gap after a failover to a node that does not archive",
 		todo: "set archive_mode and archive_command in postgresql.conf, on each node; then " + diagnosis.RestartOn(""),
 	},
 }
@@ -68,8 +74,8 @@ func libraries(c query.Checkup) string {
 	return console.OrNone(slices.Compact(names))
 }
 
-// archiving returns whether a node would archive as the primary. The command itself is not compared: it may name the node,
-// or contain a password.
+// archiving returns whether a node would archive as the primary. The command itself is not compared: it may name the
+// node, or contain a password.
 func archiving(c query.Checkup) string {
 	mode, known := c.Settings["archive_mode"]
 	command := c.Settings["archive_command"]
@@ -94,7 +100,8 @@ func (j *checker) compareNodes() {
 	j.sameName()
 	answered := j.byValue(func(query.Checkup) string { return "yes" })["yes"]
 	if len(j.Cases) == before && len(answered) > 1 {
-		j.Pass(diagnosis.NodesCheck, "", diagnosis.WhoHas(answered)+" equal settings where they must be equal, and no two standbys share a slot or a name")
+		j.Pass(diagnosis.NodesCheck, "", diagnosis.WhoHas(answered)+
+			" equal settings where they must be equal, and no two standbys share a slot or a name")
 	}
 }
 
@@ -123,7 +130,9 @@ func (j *checker) compare(one sharedSetting) {
 	if len(values) < 2 || one.why == tooSmall && j.noneAbovePrimary(one.Name) {
 		return
 	}
-	byNodes := slices.SortedFunc(maps.Keys(values), func(a, b string) int { return slices.Compare(values[a], values[b]) })
+	byNodes := slices.SortedFunc(maps.Keys(values), func(a, b string) int {
+		return slices.Compare(values[a], values[b])
+	})
 	all := diagnosis.WhoHasEach(byNodes, values, "")
 	j.Add(diagnosis.Code("nodes-differ-in-"+one.Name), diagnosis.Finding{
 		Check: diagnosis.NodesCheck, Level: one.level,
@@ -133,7 +142,8 @@ func (j *checker) compare(one sharedSetting) {
 	})
 }
 
-// noneAbovePrimary reports whether no node has a higher value than the primary. notSmaller then already reports any difference.
+// noneAbovePrimary reports whether no node has a higher value than the primary. notSmaller then already reports any
+// difference.
 func (j *checker) noneAbovePrimary(name string) bool {
 	primary, answered := j.checkup(j.Primary)
 	if !answered {
@@ -156,23 +166,26 @@ func (j *checker) sameSlot() {
 		}
 		todo := make([]string, 0, len(nodes))
 		for _, node := range nodes {
-			if !strings.EqualFold(strings.ReplaceAll(node, "-", "_"), slot) { // the node that the slot is named after may keep it
+			if !strings.EqualFold(strings.ReplaceAll(node, "-", "_"), slot) {
+				// the node that the slot is named after may keep it
 				todo = append(todo, j.settingToDo(node, diagnosis.SlotSetting))
 			}
 		}
-		j.Fail("slot-shared", diagnosis.NodesCheck, "", fmt.Sprintf("%s the same %s, %q", diagnosis.WhoHas(nodes), diagnosis.SlotSetting, slot),
+		j.Fail("slot-shared", diagnosis.NodesCheck, "",
+			fmt.Sprintf("%s the same %s, %q", diagnosis.WhoHas(nodes), diagnosis.SlotSetting, slot),
 			"a slot of its own for each: only one can stream by it, and the others wait", strings.Join(todo, "; "))
 	}
 }
 
-// sameName looks for other servers that stream under a node's name. With synchronous replication they confirm commits that
-// the node does not have.
+// sameName looks for other servers that stream under a node's name. With synchronous replication they confirm commits
+// that the node does not have.
 func (j *checker) sameName() {
 	primary := j.ReportOf(j.Primary)
 	if primary == nil {
 		return
 	}
-	const expected = "only the node's own standby: another one acknowledges commits in its name, which a promotion of the node would then lose"
+	const expected = "only the node's own standby: another one acknowledges commits in its name, which a promotion " +
+		"of the node would then lose"
 	for _, node := range j.DatabaseNodes() {
 		var from []string
 		for _, row := range primary.Standbys {
@@ -180,17 +193,21 @@ func (j *checker) sameName() {
 			if address == "" {
 				address = "a socket of " + j.Primary
 			}
-			if strings.EqualFold(row.ApplicationName, node) && row.State == "streaming" && !slices.Contains(from, address) {
+			if strings.EqualFold(row.ApplicationName, node) && row.State == "streaming" &&
+				!slices.Contains(from, address) {
 				from = append(from, address)
 			}
 		}
-		todo := "another application_name for the server that is not " + node + "; or keep it out by pg_hba.conf on every node"
+		todo := "another application_name for the server that is not " + node +
+			"; or keep it out by pg_hba.conf on every node"
 		own := j.ReportOf(node)
 		switch {
 		case len(from) > 1:
-			j.Fail("name-shared", diagnosis.NodesCheck, node, strconv.Itoa(len(from))+" standbys stream under the same name, from "+console.And(from), expected, todo)
+			j.Fail("name-shared", diagnosis.NodesCheck, node,
+				strconv.Itoa(len(from))+" standbys stream under the same name, from "+console.And(from), expected, todo)
 		case len(from) == 1 && own != nil && own.UnprivilegedRole == "" && own.Receiver == nil:
-			j.Fail("name-taken", diagnosis.NodesCheck, node, "it receives nothing, and another server streams under its name, from "+from[0], expected, todo)
+			j.Fail("name-taken", diagnosis.NodesCheck, node,
+				"it receives nothing, and another server streams under its name, from "+from[0], expected, todo)
 		}
 	}
 }

@@ -11,9 +11,11 @@ import (
 	"pgsqlms/metadata"
 )
 
-// outsidersWAL checks the declaration on this node: restore_command must deliver what an outsider had confirmed a moment before.
+// outsidersWAL checks the declaration on this node: restore_command must deliver what an outsider had confirmed a
+// moment before.
 func (j *checker) outsidersWAL() {
-	const expected = "all WAL that it has flushed, including the partial segment: otherwise a failover waits, or loses commits"
+	const expected = "all WAL that it has flushed, including the partial segment: otherwise a failover waits, or " +
+		"loses commits"
 	const todo = "run restore_command by hand as PostgreSQL's user, for that segment, and with .partial after its name"
 	for _, name := range j.Outsiders() {
 		tried, asked := j.OutsiderWAL[name]
@@ -24,11 +26,14 @@ func (j *checker) outsidersWAL() {
 		what := "the WAL of " + name + " up to " + row.Flush.String()
 		switch segment, err := tried.Get(); {
 		case query.IsTimeout(err), errors.Is(err, survey.ErrNotAsked):
-			j.unanswered("outsider-wal-unasked", diagnosis.OutsiderCheck, "whether restore_command reaches "+what, err, todo)
+			j.unanswered("outsider-wal-unasked", diagnosis.OutsiderCheck,
+				"whether restore_command reaches "+what, err, todo)
 		case err != nil:
-			j.Fail("outsider-wal-unreached", diagnosis.OutsiderCheck, j.Node, what+": "+console.FirstLine(err), expected, todo)
+			j.Fail("outsider-wal-unreached", diagnosis.OutsiderCheck, j.Node, what+": "+console.FirstLine(err),
+				expected, todo)
 		case !segment.Reaches(*row.Flush):
-			j.Fail("outsider-wal-unreached", diagnosis.OutsiderCheck, j.Node, what+": "+segment.Name+" from restore_command ends at "+segment.End.String(), expected, todo)
+			j.Fail("outsider-wal-unreached", diagnosis.OutsiderCheck, j.Node,
+				what+": "+segment.Name+" from restore_command ends at "+segment.End.String(), expected, todo)
 		default:
 			j.Pass(diagnosis.OutsiderCheck, j.Node, "restore_command reaches "+what)
 			j.filtersPartial(segment)
@@ -39,9 +44,13 @@ func (j *checker) outsidersWAL() {
 // filtersPartial checks that no server would take a partial segment for a complete one.
 func (j *checker) filtersPartial(segment restored.Segment) {
 	for _, node := range j.DatabaseNodes() {
-		if c, answered := j.checkup(node); answered && segment.PassesForComplete() && !restored.IsFilter(c.Settings["restore_command"]) && c.Settings["restore_command"] != "" {
-			j.Fail("partial-unfiltered", diagnosis.OutsiderCheck, node, "restore_command delivers partial segments, and PostgreSQL was not started with the agent's filter",
-				"a start after "+metadata.SyncOutsiders+" was set: otherwise such a file may replace WAL that the node has acknowledged", diagnosis.RestartOn(node))
+		if c, answered := j.checkup(node); answered && segment.PassesForComplete() &&
+			!restored.IsFilter(c.Settings["restore_command"]) && c.Settings["restore_command"] != "" {
+			j.Fail("partial-unfiltered", diagnosis.OutsiderCheck, node,
+				"restore_command delivers partial segments, and PostgreSQL was not started with the agent's filter",
+				"a start after "+metadata.SyncOutsiders+
+					" was set: otherwise such a file may replace WAL that the node has acknowledged",
+				diagnosis.RestartOn(node))
 		}
 	}
 }
@@ -56,7 +65,8 @@ func (j *checker) permanentSlots() {
 		c, answered := j.checkup(node)
 		for _, name := range survey.Parameters(j.Resource).PermanentSlots {
 			if answered && !hasSlot(c, name) {
-				j.Warn("permanent-slot-missing", check, node, "no physical slot "+name, "each slot of "+metadata.PermanentSlots+": otherwise its consumer may miss WAL after a failover",
+				j.Warn("permanent-slot-missing", check, node, "no physical slot "+name,
+					"each slot of "+metadata.PermanentSlots+": otherwise its consumer may miss WAL after a failover",
 					"wait a minute after this node streams; otherwise the agent's log there says why")
 			}
 		}

@@ -34,7 +34,8 @@ func (j *checker) compareVersions() {
 	for _, node := range append([]string{j.Node}, j.others()...) {
 		r := j.ReportOf(node)
 		if r == nil {
-			j.unknownOf("postgresql-version-unasked", check, node, "its version of PostgreSQL cannot be determined from here: it did not answer")
+			j.unknownOf("postgresql-version-unasked", check, node,
+				"its version of PostgreSQL cannot be determined from here: it did not answer")
 			continue
 		}
 		text, _, _ := strings.Cut(r.Version, " ")
@@ -53,20 +54,23 @@ func (j *checker) compareVersions() {
 		})
 		if major := datadir.Major(r.Version); major > datadir.NewestMajor {
 			j.Warn("postgresql-too-new", check, node,
-				"PostgreSQL "+text+", whose WAL files this version of pgsqlms cannot read with certainty: a stopped node cannot vote, and a crashed primary is not restarted in place",
+				"PostgreSQL "+text+", whose WAL files this version of pgsqlms cannot read with certainty: a stopped "+
+					"node cannot vote, and a crashed primary is not restarted in place",
 				fmt.Sprintf("PostgreSQL %d or older", datadir.NewestMajor), "upgrade pgsqlms")
 		}
 	}
 	j.Pass(check, j.Node, "pgsqlms "+console.OrUnknown(j.Version, false))
 	versions, err := j.Versions.Get()
 	if probe.Failure(err) != nil {
-		j.unanswered("agent-version-unasked", check, "the other nodes' version of pgsqlms", err, diagnosis.LookAtAttributes)
+		j.unanswered("agent-version-unasked", check, "the other nodes' version of pgsqlms", err,
+			diagnosis.LookAtAttributes)
 		return
 	}
 	for _, node := range j.others() {
 		version, told := versions[node]
 		if !told {
-			j.notAsked("agent-version-unasked", check, node, "its version of pgsqlms is not known: its monitor has not reported it", "pgsqlms --version, on "+node)
+			j.notAsked("agent-version-unasked", check, node,
+				"its version of pgsqlms is not known: its monitor has not reported it", "pgsqlms --version, on "+node)
 			continue
 		}
 		j.Verify("agent-versions", version == j.Version, diagnosis.Finding{
@@ -90,9 +94,11 @@ func (j *checker) applicationNames() {
 	switch {
 	case pg.IsConninfoRefused(j.ConninfoErr): // another condition reports that
 	case j.ConninfoErr != nil && !errors.Is(j.ConninfoErr, survey.ErrNoConninfo):
-		j.Unknown("conninfo-unreadable", check, j.Node, "primary_conninfo cannot be read: "+console.FirstLine(j.ConninfoErr), "pgsqlms status")
+		j.Unknown("conninfo-unreadable", check, j.Node,
+			"primary_conninfo cannot be read: "+console.FirstLine(j.ConninfoErr), "pgsqlms status")
 	case j.ConninfoErr != nil:
-		j.Fail("conninfo-missing", check, j.Node, console.FirstLine(j.ConninfoErr), "a primary_conninfo with application_name="+j.Node, todo)
+		j.Fail("conninfo-missing", check, j.Node, console.FirstLine(j.ConninfoErr),
+			"a primary_conninfo with application_name="+j.Node, todo)
 	default:
 		j.Verify("application-name", j.AppName == j.Node, diagnosis.Finding{
 			Check: check, Level: diagnosis.LevelError, Node: j.Node,
@@ -107,14 +113,18 @@ func (j *checker) applicationNames() {
 		return
 	}
 	for _, row := range primary.Standbys {
-		if row.State == "streaming" && !row.Logical && !slices.Contains(append(j.DatabaseNodes(), j.Outsiders()...), row.ApplicationName) {
-			j.Warn("standby-outside", check, "", "a standby has the application_name "+strconv.Quote(row.ApplicationName), "a node's name, unless that server is outside the cluster", "correct application_name in primary_conninfo, on that standby")
+		if row.State == "streaming" && !row.Logical &&
+			!slices.Contains(append(j.DatabaseNodes(), j.Outsiders()...), row.ApplicationName) {
+			j.Warn("standby-outside", check, "",
+				"a standby has the application_name "+strconv.Quote(row.ApplicationName),
+				"a node's name, unless that server is outside the cluster",
+				"correct application_name in primary_conninfo, on that standby")
 		}
 	}
 }
 
-// conninfoHosts checks that primary_conninfo reaches the primary wherever it runs. One that names only some nodes fails after
-// the next failover, and only a standby uses it.
+// conninfoHosts checks that primary_conninfo reaches the primary wherever it runs. One that names only some nodes fails
+// after the next failover, and only a standby uses it.
 func (j *checker) conninfoHosts() {
 	if j.ConninfoErr != nil {
 		return
@@ -132,7 +142,9 @@ func (j *checker) conninfoHosts() {
 	const check = "primary_conninfo"
 	switch {
 	case ofNodes && len(left) > 0:
-		j.Fail("conninfo-of-one-node", check, j.Node, "host="+j.Hosts+" does not lead to a primary on "+strings.Join(left, ", "), "an address that goes with the primary, or all other nodes with target_session_attrs=primary or read-write",
+		j.Fail("conninfo-of-one-node", check, j.Node, "host="+j.Hosts+" does not lead to a primary on "+
+			strings.Join(left, ", "), "an address that goes with the primary, or all other nodes with "+
+			"target_session_attrs=primary or read-write",
 			"host in primary_conninfo, on "+j.Node)
 	case len(hosts) > 1 && !slices.Contains([]string{"read-write", "primary"}, j.Sessions):
 		bad := diagnosis.LevelWarning // each host may be an address that moves with the primary
@@ -141,13 +153,15 @@ func (j *checker) conninfoHosts() {
 		}
 		j.Add("conninfo-leads-to-standbys", diagnosis.Finding{
 			Check: check, Level: bad, Node: j.Node,
-			Found:    "host=" + j.Hosts + ", target_session_attrs=" + console.OrUnset(j.Sessions),
-			Expected: "primary or read-write, unless each address goes with the primary: without it, a standby may connect to another standby, and can then not be promoted",
+			Found: "host=" + j.Hosts + ", target_session_attrs=" + console.OrUnset(j.Sessions),
+			Expected: "primary or read-write, unless each address goes with the primary: without it, a standby may " +
+				"connect to another standby, and can then not be promoted",
 			ToDo: "target_session_attrs=primary (read-write before PostgreSQL 14) in primary_conninfo, on " +
 				j.Node,
 		})
 	case j.Local.OK() && j.Local.Report.InRecovery && errors.Is(j.ByAddress.Err, survey.ErrOtherCluster):
-		j.Fail("conninfo-elsewhere", check, j.Node, "host="+j.Hosts+": "+console.FirstLine(j.ByAddress.Err), "the primary", "check where that address leads")
+		j.Fail("conninfo-elsewhere", check, j.Node, "host="+j.Hosts+": "+console.FirstLine(j.ByAddress.Err),
+			"the primary", "check where that address leads")
 	default:
 		j.conninfoThroughAddress(check)
 	}
@@ -155,14 +169,16 @@ func (j *checker) conninfoHosts() {
 
 // conninfoThroughAddress warns of the virtual IP that an earlier version's init has written to primary_conninfo.
 func (j *checker) conninfoThroughAddress(check string) {
-	if !j.CIB.NeedsJoin(j.Resource) || !slices.Contains(j.CIB.Addresses(j.CIB.MandatoryFollowers(j.Resource)), j.Hosts) {
+	if !j.CIB.NeedsJoin(j.Resource) ||
+		!slices.Contains(j.CIB.Addresses(j.CIB.MandatoryFollowers(j.Resource)), j.Hosts) {
 		return
 	}
 	todo := "pgsqlms init --resource " + shell.Word(j.Resource.Name) + ", on the primary"
 	if j.Resource.Meta[crm.ReplacedHost] == j.Hosts {
 		todo = `its agent has not changed that: see docs/setup.md, "Stream from the nodes' names"`
 	}
-	j.Warn("conninfo-through-virtual-ip", check, j.Node, "host="+j.Hosts+" is the virtual IP, so commits stop while it is down", "the other nodes' names", todo)
+	j.Warn("conninfo-through-virtual-ip", check, j.Node,
+		"host="+j.Hosts+" is the virtual IP, so commits stop while it is down", "the other nodes' names", todo)
 }
 
 // selfTest checks that this node refuses a replication connection from itself. Otherwise a standby whose node still, or
@@ -172,12 +188,17 @@ func (j *checker) selfTest() {
 	switch {
 	case !j.SelfTried:
 	case j.SelfErr == nil:
-		j.Warn("replication-from-itself-accepted", check, j.Node, "a connection for replication from "+j.Node+" to itself is accepted", "refused: otherwise a standby may stream from itself once its node has the primary's address",
-			`put first into pg_hba.conf: "host replication all `+j.Node+` reject", and the same of the virtual IP; then `+diagnosis.Psql(j.Resource, j.Node, "select pg_reload_conf()"))
+		j.Warn("replication-from-itself-accepted", check, j.Node, "a connection for replication from "+j.Node+
+			" to itself is accepted",
+			"refused: otherwise a standby may stream from itself once its node has the primary's address",
+			`put first into pg_hba.conf: "host replication all `+j.Node+
+				` reject", and the same of the virtual IP; then `+
+				diagnosis.Psql(j.Resource, j.Node, "select pg_reload_conf()"))
 	case query.IsAuth(j.SelfErr):
 		j.Pass(check, j.Node, "a connection for replication from "+j.Node+" to itself is refused, as it should be")
 	default:
-		j.unanswered("replication-from-itself-unasked", check, "whether it accepts replication from itself", j.SelfErr, j.connectionToDo(j.Node, j.SelfErr))
+		j.unanswered("replication-from-itself-unasked", check, "whether it accepts replication from itself", j.SelfErr,
+			j.connectionToDo(j.Node, j.SelfErr))
 	}
 }
 
@@ -189,14 +210,18 @@ func (j *checker) replicationTests() {
 		test, tried := j.Replication[node]
 		switch {
 		case !tried:
-			j.unknownOf("replication-untried", check, node, "not tried from here: it is not in the cluster, or nothing says how to connect")
+			j.unknownOf("replication-untried", check, node,
+				"not tried from here: it is not in the cluster, or nothing says how to connect")
 		case test.Err != nil && !query.IsAuth(test.Err) && !j.runsOn(node):
-			j.notAsked("replication-to-stopped", check, node, "not tried from here: PostgreSQL does not run there", j.checkOn(node))
+			j.notAsked("replication-to-stopped", check, node, "not tried from here: PostgreSQL does not run there",
+				j.checkOn(node))
 		case test.Err != nil:
-			j.Fail("replication-refused", check, node, "a connection for replication from "+console.OrUnknown(j.Node, false)+" fails: "+console.FirstLine(test.Err),
+			j.Fail("replication-refused", check, node, "a connection for replication from "+
+				console.OrUnknown(j.Node, false)+" fails: "+console.FirstLine(test.Err),
 				"accepted: any node may become the primary", j.connectionToDo(node, test.Err))
 		case local != nil && local.System != test.System:
-			j.Fail("replication-elsewhere", check, node, "the server there has other data, with the system identifier "+test.System, local.System, "check where the name "+node+" leads")
+			j.Fail("replication-elsewhere", check, node, "the server there has other data, with the system identifier "+
+				test.System, local.System, "check where the name "+node+" leads")
 		default:
 			j.Pass(check, node, "a connection for replication from "+console.OrUnknown(j.Node, false)+" is accepted")
 		}
@@ -214,15 +239,20 @@ func (j *checker) runsOn(node string) bool {
 func (j *checker) connectionToDo(node string, err error) string {
 	switch {
 	case query.IsCertificate(err):
-		return "the certificate of " + node + ", which must be for the node's name, too; and sslrootcert, sslcert and sslkey in primary_conninfo here"
+		return "the certificate of " + node +
+			", which must be for the node's name, too; and sslrootcert, sslcert and sslkey in primary_conninfo here"
 	case errors.Is(err, pg.ErrConninfo):
 		return "correct primary_conninfo, on " + j.Node
 	case j.SelfTestOf(j.Node).Refusals[node].Cause.OfAllNodes():
-		return j.LoginToDo(diagnosis.RefusedLogin{LoginRefusal: j.SelfTestOf(j.Node).Refusals[node], From: []string{j.Node}})
+		return j.LoginToDo(diagnosis.RefusedLogin{
+			LoginRefusal: j.SelfTestOf(j.Node).Refusals[node], From: []string{j.Node},
+		})
 	case query.IsAuth(err):
-		return "pg_hba.conf on " + node + ", and the password here; then " + diagnosis.Psql(j.Resource, node, "select pg_reload_conf()")
+		return "pg_hba.conf on " + node + ", and the password here; then " +
+			diagnosis.Psql(j.Resource, node, "select pg_reload_conf()")
 	case query.IsRefused(err):
-		return "correct listen_addresses in postgresql.conf, on " + node + ", and the port; then " + diagnosis.RestartOn(node)
+		return "correct listen_addresses in postgresql.conf, on " + node + ", and the port; then " +
+			diagnosis.RestartOn(node)
 	case query.IsTimeout(err):
 		return "a firewall between the two; or PostgreSQL there hangs: pgsqlms status, on " + node
 	}
@@ -255,23 +285,30 @@ func (j *checker) settingsOf(node string) {
 		}
 	}
 	s := c.Settings
-	must("wal_level", s["wal_level"] == "replica" || s["wal_level"] == "logical", diagnosis.LevelError, "replica or logical")
-	must("hot_standby", s["hot_standby"] == "on", diagnosis.LevelError, "on: otherwise a standby cannot be asked anything")
+	must("wal_level", s["wal_level"] == "replica" || s["wal_level"] == "logical", diagnosis.LevelError,
+		"replica or logical")
+	must("hot_standby", s["hot_standby"] == "on", diagnosis.LevelError,
+		"on: otherwise a standby cannot be asked anything")
 	must("fsync", s["fsync"] == "on", diagnosis.LevelError, "on: otherwise a crash loses acknowledged commits")
 	must("full_page_writes", s["full_page_writes"] == "on", diagnosis.LevelWarning, "on")
 	senders := len(j.DatabaseNodes())
-	must("max_wal_senders", diagnosis.Number(s["max_wal_senders"]) >= senders, diagnosis.LevelError, fmt.Sprintf("%d or more: one for each standby, and one for pgsqlms", senders))
-	must("wal_log_hints", s["wal_log_hints"] == "on" || s["data_checksums"] == "on", diagnosis.LevelWarning, "on, or data checksums: pg_rewind needs one of them")
+	must("max_wal_senders", diagnosis.Number(s["max_wal_senders"]) >= senders, diagnosis.LevelError,
+		fmt.Sprintf("%d or more: one for each standby, and one for pgsqlms", senders))
+	must("wal_log_hints", s["wal_log_hints"] == "on" || s["data_checksums"] == "on", diagnosis.LevelWarning,
+		"on, or data checksums: pg_rewind needs one of them")
 	for _, name := range slices.Sorted(maps.Keys(s)) {
 		switch name {
 		case "recovery_target_timeline":
-			must(name, s[name] == "latest" || s[name] == "", diagnosis.LevelError, "latest: otherwise a standby does not follow a new primary")
+			must(name, s[name] == "latest" || s[name] == "", diagnosis.LevelError,
+				"latest: otherwise a standby does not follow a new primary")
 		case "recovery_target_action", "recovery_target_inclusive":
 		default:
-			must(name, !strings.HasPrefix(name, "recovery_target") || s[name] == "", diagnosis.LevelError, "not set: a standby would stop there")
+			must(name, !strings.HasPrefix(name, "recovery_target") || s[name] == "", diagnosis.LevelError,
+				"not set: a standby would stop there")
 		}
 	}
-	must("allow_alter_system", s["allow_alter_system"] == "on", j.needOfAlterSystem(), "on: otherwise "+settings.WithoutAlterSystem)
+	must("allow_alter_system", s["allow_alter_system"] == "on", j.needOfAlterSystem(),
+		"on: otherwise "+settings.WithoutAlterSystem)
 	j.archivingAndRights(check, node, c)
 	j.notSmaller(check, node, s)
 	if len(j.Cases) == before {
@@ -292,10 +329,13 @@ func (j *checker) needOfAlterSystem() diagnosis.Level {
 // querying role may see which standbys stream.
 func (j *checker) archivingAndRights(check, node string, c survey.Checkup) {
 	if c.Archiving != "" && !j.Has(diagnosis.ArchivingFails) {
-		j.Warn("archive-fails", check, node, "archive_command has failed with "+c.Archiving+", and has not worked since", "an archive that works: all WAL since then is kept, until the disk is full", "read PostgreSQL's log on "+node)
+		j.Warn("archive-fails", check, node, "archive_command has failed with "+c.Archiving+
+			", and has not worked since", "an archive that works: all WAL since then is kept, until the disk is full",
+			"read PostgreSQL's log on "+node)
 	}
 	if r := j.ReportOf(node); r != nil && r.UnprivilegedRole != "" {
-		j.Warn("role-blind", check, node, "the role "+r.UnprivilegedRole+" may not see which standbys stream", "a role in pg_monitor: then status and switchover see the whole cluster from every node",
+		j.Warn("role-blind", check, node, "the role "+r.UnprivilegedRole+" may not see which standbys stream",
+			"a role in pg_monitor: then status and switchover see the whole cluster from every node",
 			diagnosis.GrantMonitor(j.Resource, j.Primary, r.UnprivilegedRole))
 	}
 }
@@ -306,11 +346,14 @@ func (j *checker) notQueried(check, node string, err error) {
 	if err != nil {
 		why = console.FirstLine(err)
 	}
-	j.unknownOf("settings-unasked", check, node, "its settings, slots and clock cannot be asked for from here ("+why+")")
+	j.unknownOf("settings-unasked", check, node,
+		"its settings, slots and clock cannot be asked for from here ("+why+")")
 	if test, tried := j.Replication[node]; err != nil && tried && test.Err == nil {
 		// It accepts this node's replication connection, so it is running.
-		j.Warn("sql-refused", check, node, "it accepts replication from "+console.OrUnknown(j.Node, false)+", but no SQL: "+why,
-			"both: pg_rewind needs SQL, and so do the commands on every node but the primary's", "pg_hba.conf on "+node+": the line for the database postgres in "+diagnosis.ManualSetup+"; then reload")
+		j.Warn("sql-refused", check, node, "it accepts replication from "+console.OrUnknown(j.Node, false)+
+			", but no SQL: "+why,
+			"both: pg_rewind needs SQL, and so do the commands on every node but the primary's",
+			"pg_hba.conf on "+node+": the line for the database postgres in "+diagnosis.ManualSetup+"; then reload")
 	}
 }
 
@@ -322,11 +365,15 @@ func (j *checker) notSmaller(check, node string, s map[string]string) {
 	if !answered || node == primary {
 		return
 	}
-	for _, name := range []string{"max_connections", "max_locks_per_transaction", "max_prepared_transactions", "max_wal_senders", "max_worker_processes"} {
+	for _, name := range []string{
+		"max_connections", "max_locks_per_transaction", "max_prepared_transactions", "max_wal_senders",
+		"max_worker_processes",
+	} {
 		value, known := s[name]
 		least, there := p.Settings[name]
 		if known && there && diagnosis.Number(value) < diagnosis.Number(least) {
-			j.Fail(diagnosis.Code(name+"-below-primary"), check, node, name+"="+value, least+" or more, as "+primary+" has: a standby with less stops replaying, or does not start",
+			j.Fail(diagnosis.Code(name+"-below-primary"), check, node, name+"="+value,
+				least+" or more, as "+primary+" has: a standby with less stops replaying, or does not start",
 				j.settingToDo(node, name))
 		}
 	}
@@ -365,7 +412,9 @@ func (j *checker) synchronous() {
 		switch configured := j.Resource.Params[metadata.SyncStandbys]; {
 		case j.Has(diagnosis.ListFixed) || j.Has(diagnosis.BadSyncStandbys) || mode == parameters.SyncUnknown:
 		case configured != "" && mode == metadata.SyncStrict:
-			j.enoughStandbys(check, metadata.SyncStandbys+"='"+configured+"'", configured, "name more nodes or a smaller number in "+metadata.SyncStandbys+", or set "+metadata.Sync+"="+metadata.SyncPrefer)
+			j.enoughStandbys(check, metadata.SyncStandbys+"='"+configured+"'", configured,
+				"name more nodes or a smaller number in "+metadata.SyncStandbys+", or set "+metadata.Sync+"="+
+					metadata.SyncPrefer)
 		default:
 			j.Pass(check, "", metadata.Sync+"="+mode+": the agent keeps "+name)
 		}
@@ -381,7 +430,9 @@ func (j *checker) synchronous() {
 	}
 	if len(values) > 1 {
 		all := diagnosis.WhoHasEach(slices.Sorted(maps.Keys(values)), values, "'")
-		j.Warn("synchronous-differs", check, "", strings.Join(all, "; "), "the same everywhere: each primary uses its own", "set "+name+" in postgresql.conf on every node, then reload")
+		j.Warn("synchronous-differs", check, "", strings.Join(all, "; "),
+			"the same everywhere: each primary uses its own",
+			"set "+name+" in postgresql.conf on every node, then reload")
 	}
 	for _, value := range slices.Sorted(maps.Keys(values)) {
 		j.synchronousNames(check, name+"='"+value+"'", value)
@@ -394,16 +445,22 @@ func (j *checker) mayBeAlone(check, mode string) {
 		return
 	}
 	if !j.CIB.Fencing() {
-		j.Warn("alone-without-fencing", check, "", "fencing is off, and "+metadata.Sync+"="+mode, "fencing: without it the primary never runs without a synchronous standby, and commits wait for a lost standby", diagnosis.FencingPage)
+		j.Warn("alone-without-fencing", check, "", "fencing is off, and "+metadata.Sync+"="+mode,
+			"fencing: without it the primary never runs without a synchronous standby, and commits wait for a lost "+
+				"standby", diagnosis.FencingPage)
 	}
 	if q, err := j.Quorum.Get(); err == nil && j.HasTwoNodes() && !q.Has(crm.FlagWaitForAll) {
-		j.Warn("alone-without-wait-for-all", check, "", "two nodes, flags "+console.OrNone(q.Flags)+", and "+metadata.Sync+"="+mode,
-			"wait_for_all: without it the primary never runs without a synchronous standby, as the other node could be promoted without its commits", "wait_for_all: 1 in the quorum section of corosync.conf, on both nodes, then corosync-cfgtool -R")
+		j.Warn("alone-without-wait-for-all", check, "", "two nodes, flags "+console.OrNone(q.Flags)+", and "+
+			metadata.Sync+"="+mode,
+			"wait_for_all: without it the primary never runs without a synchronous standby, as the other node could "+
+				"be promoted without its commits",
+			"wait_for_all: 1 in the quorum section of corosync.conf, on both nodes, then corosync-cfgtool -R")
 	}
 }
 
 func (j *checker) synchronousNames(check, text, value string) {
-	todo := "synchronous_standby_names = 'ANY 1 (" + strings.Join(quoted(j.nodesToList()), ", ") + ")' in postgresql.conf on every node, then on each " + diagnosis.Psql(j.Resource, "", "select pg_reload_conf()")
+	todo := "synchronous_standby_names = 'ANY 1 (" + strings.Join(quoted(j.nodesToList()), ", ") +
+		")' in postgresql.conf on every node, then on each " + diagnosis.Psql(j.Resource, "", "select pg_reload_conf()")
 	names, err := election.ParseSynchronousStandbyNames(value)
 	switch {
 	case err != nil:
@@ -419,13 +476,15 @@ func (j *checker) synchronousNames(check, text, value string) {
 	case slices.Contains(names.Names, "*"):
 		j.Warn("synchronous-anybody", check, "", text, nodesOnly, todo)
 	case len(strangers) > 0:
-		j.Warn("synchronous-stranger", check, "", text+": "+strings.Join(strangers, ", ")+" is no node", nodesOnly, j.DeclareOutsiders(strangers)+"; otherwise remove it from synchronous_standby_names")
+		j.Warn("synchronous-stranger", check, "", text+": "+strings.Join(strangers, ", ")+" is no node", nodesOnly,
+			j.DeclareOutsiders(strangers)+"; otherwise remove it from synchronous_standby_names")
 	default:
 		j.enoughStandbys(check, text, value, todo)
 	}
 }
 
-// enoughStandbys checks that each node would have enough standbys to wait for as the primary. A primary does not wait for itself.
+// enoughStandbys checks that each node would have enough standbys to wait for as the primary. A primary does not wait
+// for itself.
 func (j *checker) enoughStandbys(check, text, value, todo string) {
 	var none, all []string
 	for _, node := range j.DatabaseNodes() {
@@ -441,9 +500,11 @@ func (j *checker) enoughStandbys(check, text, value, todo string) {
 	}
 	switch {
 	case len(none) > 0:
-		j.Fail("synchronous-too-many", check, "", text, "enough other nodes to wait for: once the primary is on "+strings.Join(none, ", ")+", nothing commits", todo)
+		j.Fail("synchronous-too-many", check, "", text, "enough other nodes to wait for: once the primary is on "+
+			strings.Join(none, ", ")+", nothing commits", todo)
 	case len(all) > 0:
-		j.Warn("synchronous-all", check, "", text, "fewer to wait for than there are standbys: with the primary on "+strings.Join(all, ", ")+", the loss of one stops all commits", todo+"; or add a node")
+		j.Warn("synchronous-all", check, "", text, "fewer to wait for than there are standbys: with the primary on "+
+			strings.Join(all, ", ")+", the loss of one stops all commits", todo+"; or add a node")
 	default:
 		j.Pass(check, "", text)
 	}
@@ -455,7 +516,8 @@ var keywords = []string{"any", "first"}
 // quoted quotes names as synchronous_standby_names requires.
 func quoted(names []string) (all []string) {
 	for _, name := range names {
-		if !consistsOf(name, lowerLetters+strings.ToUpper(lowerLetters)) || slices.Contains(keywords, strings.ToLower(name)) {
+		if !consistsOf(name, lowerLetters+strings.ToUpper(lowerLetters)) ||
+			slices.Contains(keywords, strings.ToLower(name)) {
 			name = `"` + strings.ReplaceAll(name, `"`, `""`) + `"`
 		}
 		all = append(all, name)
@@ -469,8 +531,8 @@ var restartSettings = []string{
 	"max_prepared_transactions", "max_worker_processes", "port", "data_checksums",
 }
 
-// settingToDo returns the remedy for a setting: where to change it, and how to make it take effect. Without a node it applies to
-// all.
+// settingToDo returns the remedy for a setting: where to change it, and how to make it take effect. Without a node it
+// applies to all.
 func (j *checker) settingToDo(node, name string) string {
 	text := "correct " + name + " in " + j.settingSource(node, name) + ", on " + cmp.Or(node, "each node") + "; then "
 	if slices.Contains(restartSettings, name) || strings.HasPrefix(name, "recovery_target") {
@@ -479,8 +541,8 @@ func (j *checker) settingToDo(node, name string) string {
 	return text + diagnosis.Psql(j.Resource, node, "select pg_reload_conf()")
 }
 
-// settingSource returns where a setting's value comes from. A file other than postgresql.conf is named with its path, because a
-// change in postgresql.conf may then have no effect.
+// settingSource returns where a setting's value comes from. A file other than postgresql.conf is named with its path,
+// because a change in postgresql.conf may then have no effect.
 func (j *checker) settingSource(node, name string) string {
 	const usual = "postgresql.conf"
 	place := j.Checkups[node].Places[name]
@@ -524,7 +586,8 @@ func (j *checker) slots(check, node string, c survey.Checkup) {
 			j.lostSlot(check, node, slot)
 		case !slot.Active && slot.Retained > 0 && !j.IsManagedSlot(slot.Name):
 			expected, todo := j.unusedSlotAdvice(node, slot)
-			j.Warn("slot-unused", check, node, fmt.Sprintf("slot %s is unused and keeps %s", slot.Name, console.Bytes(slot.Retained)), expected, todo)
+			j.Warn("slot-unused", check, node,
+				fmt.Sprintf("slot %s is unused and keeps %s", slot.Name, console.Bytes(slot.Retained)), expected, todo)
 		case most > 0 && slot.Retained > most/2:
 			j.slotBehind(check, node, slot, most)
 		}
@@ -547,8 +610,8 @@ func (j *checker) slotBehind(check, node string, slot query.Slot, most uint64) {
 	})
 }
 
-// isFine reports whether an unused slot that the agent manages needs no attention. On a standby the agent recreates a lost
-// one.
+// isFine reports whether an unused slot that the agent manages needs no attention. On a standby the agent recreates a
+// lost one.
 func isFine(slot query.Slot, onPrimary bool, most uint64) bool {
 	return slot.Lost() && !onPrimary || !slot.Lost() && slot.Retained <= most/2
 }
@@ -557,21 +620,25 @@ func isFine(slot query.Slot, onPrimary bool, most uint64) bool {
 func (j *checker) lostSlot(check, node string, slot query.Slot) {
 	switch {
 	case slot.Logical:
-		j.Fail("logical-slot-lost", check, node, fmt.Sprintf("logical slot %s is lost%s: its consumer has to start over", slot.Name, diagnosis.ReasonOfSlot(slot)), "a slot that its consumer can go on by",
+		j.Fail("logical-slot-lost", check, node,
+			fmt.Sprintf("logical slot %s is lost%s: its consumer has to start over", slot.Name,
+				diagnosis.ReasonOfSlot(slot)), "a slot that its consumer can go on by",
 			diagnosis.DropSlot(j.Resource, node, slot.Name))
 	case slot.Active:
 		j.lostInUse(check, node, slot)
 	case !slot.LostWAL():
-		j.Fail("slot-invalid", check, node, fmt.Sprintf("slot %s is invalid%s", slot.Name, diagnosis.ReasonOfSlot(slot)), "a slot that a standby can stream by",
+		j.Fail("slot-invalid", check, node, fmt.Sprintf("slot %s is invalid%s", slot.Name,
+			diagnosis.ReasonOfSlot(slot)), "a slot that a standby can stream by",
 			diagnosis.RecreateSlot(j.Resource, node, slot.Name, "")+"; the standby then goes on automatically")
 	default:
-		j.Fail("slot-lost", check, node, fmt.Sprintf("slot %s has lost its WAL", slot.Name), "a slot that a standby can stream by",
+		j.Fail("slot-lost", check, node, fmt.Sprintf("slot %s has lost its WAL", slot.Name),
+			"a slot that a standby can stream by",
 			diagnosis.RecreateSlot(j.Resource, node, slot.Name, "")+"; then pgsqlms rejoin, on the standby")
 	}
 }
 
-// unusedSlotAdvice returns the expectation and the remedy for an inactive slot. The slot of an absent standby should be dropped only
-// if that standby never comes back.
+// unusedSlotAdvice returns the expectation and the remedy for an inactive slot. The slot of an absent standby should be
+// dropped only if that standby never comes back.
 func (j *checker) unusedSlotAdvice(node string, slot query.Slot) (expected, todo string) {
 	drop := diagnosis.DropSlot(j.Resource, node, slot.Name)
 	var notQueried []string
@@ -583,19 +650,22 @@ func (j *checker) unusedSlotAdvice(node string, slot query.Slot) (expected, todo
 			notQueried = append(notQueried, other)
 		case c.Settings["primary_slot_name"] != slot.Name:
 		case node == j.Primary:
-			return other + " to stream by it", "find out why " + other + " does not: pgsqlms status; only if it never comes back, " + drop
+			return other + " to stream by it",
+				"find out why " + other + " does not: pgsqlms status; only if it never comes back, " + drop
 		default: // it will be needed here after a failover
-			return "a slot on a standby that keeps nothing: it fills the disk", diagnosis.RecreateSlot(j.Resource, node, slot.Name, "")
+			return "a slot on a standby that keeps nothing: it fills the disk",
+				diagnosis.RecreateSlot(j.Resource, node, slot.Name, "")
 		}
 	}
 	if len(notQueried) > 0 {
-		return "a slot in use: whether " + strings.Join(notQueried, " or ") + " uses it is not known", "bring these back; only if the slot is not needed any more, " + drop
+		return "a slot in use: whether " + strings.Join(notQueried, " or ") + " uses it is not known",
+			"bring these back; only if the slot is not needed any more, " + drop
 	}
 	return "no unused slot: it fills the disk", "only if the slot is not needed any more, " + drop
 }
 
-// slotOf checks that the slot from which a node streams exists on all other nodes: any of them may become the primary, and
-// PostgreSQL creates none by itself.
+// slotOf checks that the slot from which a node streams exists on all other nodes: any of them may become the primary,
+// and PostgreSQL creates none by itself.
 func (j *checker) slotOf(check, node string, c survey.Checkup) {
 	slot := c.Settings["primary_slot_name"]
 	if slot == "" || j.IsManagedSlot(slot) {
@@ -610,7 +680,8 @@ func (j *checker) slotOf(check, node string, c survey.Checkup) {
 		if slices.ContainsFunc(there.Slots, func(s query.Slot) bool { return s.Name == slot }) {
 			found, todo = "a logical slot", "another primary_slot_name in postgresql.conf on "+node
 		}
-		j.Fail("slot-missing", check, other, fmt.Sprintf("%s %s, by which %s would stream from here", found, slot, node), "a physical slot, wherever the primary may run", todo)
+		j.Fail("slot-missing", check, other, fmt.Sprintf("%s %s, by which %s would stream from here", found, slot,
+			node), "a physical slot, wherever the primary may run", todo)
 	}
 }
 
@@ -619,8 +690,8 @@ func hasSlot(c survey.Checkup, name string) bool {
 	return slices.ContainsFunc(c.Slots, func(s query.Slot) bool { return s.Name == name && !s.Logical })
 }
 
-// bySlot reports whether a slot on the primary retains the WAL that a standby needs. If the standby could not be asked for
-// its slot, any active one counts.
+// bySlot reports whether a slot on the primary retains the WAL that a standby needs. If the standby could not be asked
+// for its slot, any active one counts.
 func (j *checker) bySlot(standby string, primary survey.Checkup) bool {
 	if c, answered := j.checkup(standby); answered {
 		slot := c.Settings["primary_slot_name"]
@@ -637,15 +708,19 @@ func (j *checker) keptFor(check, primary string, c survey.Checkup) {
 			slots++
 		}
 	}
-	how := fmt.Sprintf("%s kept for standbys that were away, %s in use", console.Bytes(kept), console.Plural(slots, "slot"))
+	how := fmt.Sprintf("%s kept for standbys that were away, %s in use", console.Bytes(kept),
+		console.Plural(slots, "slot"))
 	if kept == 0 && slots == 0 && c.Settings["restore_command"] == "" {
-		j.Warn("nothing-kept", check, primary, how+", no restore_command", "wal_keep_size, slots, or an archive: without any, a standby that was away must be re-cloned",
+		j.Warn("nothing-kept", check, primary, how+", no restore_command",
+			"wal_keep_size, slots, or an archive: without any, a standby that was away must be re-cloned",
 			"raise "+keepName(c.Settings)+" in postgresql.conf on every node, then reload")
 		return
 	}
 	j.Pass(check, primary, how)
 	if slots > 0 && c.Settings["max_slot_wal_keep_size"] == "-1" {
-		j.Warn("slots-unbounded", check, primary, "slots, and max_slot_wal_keep_size=-1", "a bound: without one, a standby that stays away fills the disk", "set max_slot_wal_keep_size in postgresql.conf on every node, then reload")
+		j.Warn("slots-unbounded", check, primary, "slots, and max_slot_wal_keep_size=-1",
+			"a bound: without one, a standby that stays away fills the disk",
+			"set max_slot_wal_keep_size in postgresql.conf on every node, then reload")
 	}
 	for _, n := range j.Nodes {
 		if n.Role != diagnosis.RoleStandby || n.LagBytes == nil || *n.LagBytes <= kept/2 || j.bySlot(n.Name, c) {
@@ -678,7 +753,8 @@ func keptBytes(s map[string]string) uint64 {
 	if size, known := s["wal_keep_size"]; known {
 		return uint64(max(diagnosis.Number(size), 0)) << 20
 	}
-	return uint64(max(diagnosis.Number(s["wal_keep_segments"]), 0)) * uint64(max(diagnosis.Number(s["wal_segment_size"]), 0))
+	return uint64(max(diagnosis.Number(s["wal_keep_segments"]), 0)) * uint64(
+		max(diagnosis.Number(s["wal_segment_size"]), 0))
 }
 
 // service checks that PostgreSQL does not start by itself at boot, where it could become a second primary.
@@ -693,7 +769,8 @@ func (j *checker) service() {
 	default:
 		enabled := EnabledAtBoot(units)
 		for _, unit := range enabled {
-			j.Fail("service-enabled", check, j.Node, unit+" is "+units[unit], "disabled: only Pacemaker starts PostgreSQL", "systemctl disable "+shell.Word(unit))
+			j.Fail("service-enabled", check, j.Node, unit+" is "+units[unit],
+				"disabled: only Pacemaker starts PostgreSQL", "systemctl disable "+shell.Word(unit))
 		}
 		if len(enabled) == 0 {
 			j.Pass(check, j.Node, "PostgreSQL's own service is not enabled")
@@ -708,14 +785,16 @@ func (j *checker) service() {
 func (j *checker) keptData() {
 	all, err := j.OldData.Get()
 	if j.SpaceErr == nil { // SpaceErr would have the same cause
-		j.unanswered("old-data-unasked", diagnosis.SpaceCheck, "whether data from before a rejoin is kept", err, "check beside the data directory")
+		j.unanswered("old-data-unasked", diagnosis.SpaceCheck, "whether data from before a rejoin is kept", err,
+			"check beside the data directory")
 	}
 	for _, kept := range all {
 		what := "the data from before a rejoin"
 		if kept.OnlyWAL {
 			what = "the WAL that only this node had before a rejoin"
 		}
-		j.Warn("old-data", diagnosis.SpaceCheck, j.Node, what+" is kept in "+kept.Path, "no data that are not needed any more", "rm -r "+shell.Word(kept.Path))
+		j.Warn("old-data", diagnosis.SpaceCheck, j.Node, what+" is kept in "+kept.Path,
+			"no data that are not needed any more", "rm -r "+shell.Word(kept.Path))
 	}
 }
 
@@ -735,8 +814,9 @@ func (j *checker) freeSpace() {
 	}
 }
 
-// agentConnection checks that this node's agent can connect to its instance, and shows where the other agents report that they
-// cannot. The cluster keeps running without that connection, but the next start or promotion has less information.
+// agentConnection checks that this node's agent can connect to its instance, and shows where the other agents report
+// that they cannot. The cluster keeps running without that connection, but the next start or promotion has less
+// information.
 func (j *checker) agentConnection() {
 	const check = "agent's connection"
 	switch d := j.Local.Report.ActualAddress; {
@@ -744,10 +824,13 @@ func (j *checker) agentConnection() {
 	case j.Local.OK() && d == nil:
 		j.Pass(check, j.Node, "PostgreSQL accepts the agent's connection")
 	case j.Local.OK():
-		j.Fail("address-wrong", check, j.Node, fmt.Sprintf("PostgreSQL listens at %s port %d", d.Host, d.Port), "pghost and pgport to lead there",
-			fmt.Sprintf("crm_resource -r %s -p pghost -v %s; crm_resource -r %s -p pgport -v %d", shell.Word(j.Resource.Name), shell.Word(d.Host), shell.Word(j.Resource.Name), d.Port))
+		j.Fail("address-wrong", check, j.Node, fmt.Sprintf("PostgreSQL listens at %s port %d", d.Host, d.Port),
+			"pghost and pgport to lead there",
+			fmt.Sprintf("crm_resource -r %s -p pghost -v %s; crm_resource -r %s -p pgport -v %d",
+				shell.Word(j.Resource.Name), shell.Word(d.Host), shell.Word(j.Resource.Name), d.Port))
 	case j.Processes.Postmaster != 0 && !query.IsStartingUp(j.Local.Err):
-		j.Fail("agent-kept-out", check, j.Node, "PostgreSQL runs and refuses the agent's connection: "+console.FirstLine(j.Local.Err),
+		j.Fail("agent-kept-out", check, j.Node, "PostgreSQL runs and refuses the agent's connection: "+
+			console.FirstLine(j.Local.Err),
 			"a connection as "+j.Instance.User.Name, j.agentConnectionToDo())
 	}
 	for _, one := range j.Found {
@@ -760,20 +843,22 @@ func (j *checker) agentConnection() {
 func (j *checker) agentConnectionToDo() string {
 	if query.IsAuth(j.Local.Err) {
 		return fmt.Sprintf(`put "local all %s peer" first into pg_hba.conf; then su %s -c %s`,
-			j.Instance.User.Name, shell.Word(j.Instance.User.Name), shell.Word(shell.Line(j.Instance.BinDir+"/pg_ctl", "-D", j.Instance.DataDir, "reload")))
+			j.Instance.User.Name, shell.Word(j.Instance.User.Name),
+			shell.Word(shell.Line(j.Instance.BinDir+"/pg_ctl", "-D", j.Instance.DataDir, "reload")))
 	}
 	return "pgsqlms status"
 }
 
 const lowerLetters = "abcdefghijklmnopqrstuvwxyz"
 
-// consistsOf reports whether name has only the given letters, underscores and, except in the first place, digits. It then
-// needs no quotation marks (PostgreSQL, "Identifiers and Key Words"; syncrep_scanner.l).
+// consistsOf reports whether name has only the given letters, underscores and, except in the first place, digits. It
+// then needs no quotation marks (PostgreSQL, "Identifiers and Key Words"; syncrep_scanner.l).
 func consistsOf(name, letters string) bool {
 	const digits = "0123456789"
 	return strings.Trim(name, letters+"_"+digits) == "" && name != "" && !strings.Contains(digits, name[:1])
 }
 
 var agentCodes = []diagnosis.Code{
-	diagnosis.Diverged, diagnosis.ElectionWaits, diagnosis.NoneWithinLimit, diagnosis.UnderRepair, diagnosis.StorageHangs, diagnosis.AgentStatus,
+	diagnosis.Diverged, diagnosis.ElectionWaits, diagnosis.NoneWithinLimit, diagnosis.UnderRepair,
+	diagnosis.StorageHangs, diagnosis.AgentStatus,
 }

@@ -41,7 +41,9 @@ func TestCheckOnStorageThatHangs(t *testing.T) {
 func everythingAnswered(t *testing.T) Facts {
 	f := wellSetUp(t)
 	operatortest.WithWaits(&f.Survey)
-	f.Repair = RepairNeeds{Allowed: metadata.RepairCopy, Source: remote.RewindSource{Allowed: true}, Size: probe.Answered[uint64](1)}
+	f.Repair = RepairNeeds{
+		Allowed: metadata.RepairCopy, Source: remote.RewindSource{Allowed: true}, Size: probe.Answered[uint64](1),
+	}
 	f.Repair.Layout = probe.Answered(pgrejoin.Layout{Writable: true})
 	f.OutsiderWAL = map[string]probe.Result[fetched.Segment]{"barman": probe.Answered(fetched.Segment{})}
 	f.HealthSocket = probe.Answered(HealthSocket{Enabled: true, Ports: []HealthPort{{Address: "[::]:8008", Code: 200}}})
@@ -67,6 +69,7 @@ func TestEveryProbe(t *testing.T) {
 			continue
 		}
 		assert.NotContains(t, ViewOf(f).text(console.Style{}), "no error, 0 warnings",
-			"%s has failed, and check does not say so: add it to unansweredConditions, or call checker.unanswered", path)
+			"%s has failed, and check does not say so: add it to unansweredConditions, or call checker.unanswered",
+			path)
 	}
 }

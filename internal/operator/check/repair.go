@@ -23,7 +23,9 @@ func (j *checker) repairNeeds() {
 	setting := metadata.Repair + "=" + n.Allowed
 	j.repairLayout(setting)
 	if n.Err != nil {
-		j.Warn("repair-unasked", check, j.Node, "the primary accepts no SQL from this node: "+console.FirstLine(n.Err), "an answer: "+setting+" needs pg_rewind, which asks by SQL", "correct the password here, or pg_hba.conf on the primary")
+		j.Warn("repair-unasked", check, j.Node, "the primary accepts no SQL from this node: "+console.FirstLine(n.Err),
+			"an answer: "+setting+" needs pg_rewind, which asks by SQL",
+			"correct the password here, or pg_hba.conf on the primary")
 		return
 	}
 	j.Verify("repair-role", n.Source.Allowed, diagnosis.Finding{
@@ -38,7 +40,8 @@ func (j *checker) repairNeeds() {
 		return
 	}
 	size, err := n.Size.Get()
-	j.unanswered("repair-room-unasked", check, "whether there is disk space for a repair", err, "pgsqlms rejoin --clone --dry-run, on a standby, which waits longer for the primary's size")
+	j.unanswered("repair-room-unasked", check, "whether there is disk space for a repair", err,
+		"pgsqlms rejoin --clone --dry-run, on a standby, which waits longer for the primary's size")
 	if err != nil || len(j.Space) == 0 {
 		return
 	}
@@ -62,9 +65,11 @@ func (j *checker) repairRoomInPlace(setting string) {
 		if files, err := j.Files.Get(); err == nil && len(j.others()) < 2 {
 			j.Verify("repair-room", d.Free >= files.Bytes+assess.Slack, diagnosis.Finding{
 				Check: "repair", Level: diagnosis.LevelWarning, Node: j.Node,
-				Found:    console.Bytes(d.Free) + " are free for a repair",
-				Expected: fmt.Sprintf("about %s in %s: with no second standby, %s waits until it can keep a copy of the data", console.Bytes(files.Bytes+assess.Slack), parent, setting),
-				ToDo:     "free disk space in " + parent + ", or add a node",
+				Found: console.Bytes(d.Free) + " are free for a repair",
+				Expected: fmt.Sprintf(
+					"about %s in %s: with no second standby, %s waits until it can keep a copy of the data",
+					console.Bytes(files.Bytes+assess.Slack), parent, setting),
+				ToDo: "free disk space in " + parent + ", or add a node",
 			})
 			return
 		}
@@ -87,7 +92,8 @@ func (j *checker) setInPlace() string {
 func (j *checker) repairLayout(setting string) {
 	const check = "repair"
 	d, err := j.Repair.Layout.Get()
-	j.unanswered("repair-layout-unasked", check, "whether the data directory can be repaired", err, "pgsqlms rejoin --clone --dry-run, on a standby")
+	j.unanswered("repair-layout-unasked", check, "whether the data directory can be repaired", err,
+		"pgsqlms rejoin --clone --dry-run, on a standby")
 	if err != nil {
 		return
 	}
@@ -97,13 +103,16 @@ func (j *checker) repairLayout(setting string) {
 	}
 	if points := d.MountsAgainstClone(); why == "" && len(points) > 0 {
 		j.Warn("repair-layout", check, j.Node, points[0]+" is a mount point, which pg_basebackup cannot fill",
-			"none but the data directory and pg_wal: otherwise an interrupted repair must be finished by hand", "mount that volume elsewhere")
+			"none but the data directory and pg_wal: otherwise an interrupted repair must be finished by hand",
+			"mount that volume elsewhere")
 	}
 	if why == "" && d.Unreadable != "" {
-		why, todo = assess.UnreadableText(j.Instance.User.Name, d.Unreadable), assess.GiveToUser(j.Instance.User.Name, d.Unreadable)
+		why, todo = assess.UnreadableText(j.Instance.User.Name, d.Unreadable),
+			assess.GiveToUser(j.Instance.User.Name, d.Unreadable)
 	}
 	if why != "" {
-		j.Warn("repair-layout", check, j.Node, why, "a data directory that can be repaired: "+setting+" does nothing on this node", todo)
+		j.Warn("repair-layout", check, j.Node, why, "a data directory that can be repaired: "+setting+
+			" does nothing on this node", todo)
 	}
 }
 
@@ -118,19 +127,23 @@ func besideObstacle(d rejoin.Layout, user string) string {
 	return assess.DataOutside(d.Elsewhere)
 }
 
-// copyableFiles names this node's files on which a repair or a join would fail. Any node may become the source or the target.
+// copyableFiles names this node's files on which a repair or a join would fail. Any node may become the source or the
+// target.
 func (j *checker) copyableFiles() {
 	const todo = "check again; it takes long with very many files"
 	found, err := j.Files.Get()
 	if j.SpaceErr == nil { // SpaceErr would have the same cause
-		j.unanswered("files-unasked", assess.FilesCheck, "whether pg_rewind and pg_basebackup can copy all files", err, todo)
+		j.unanswered("files-unasked", assess.FilesCheck, "whether pg_rewind and pg_basebackup can copy all files", err,
+			todo)
 	}
 	if err != nil {
 		return
 	}
 	user, all := j.Instance.User.Name, found.Obstacles
 	if d, err := j.Repair.Layout.Get(); err == nil { // repairLayout names that one
-		all = slices.DeleteFunc(slices.Clone(all), func(o rejoin.Obstacle) bool { return path.Join(d.DataDir, o.Path) == d.Unreadable })
+		all = slices.DeleteFunc(slices.Clone(all), func(o rejoin.Obstacle) bool {
+			return path.Join(d.DataDir, o.Path) == d.Unreadable
+		})
 	}
 	for n, o := range all[:min(len(all), shownObstacles)] {
 		text := o.Text(j.Instance.DataDir, user)
@@ -141,7 +154,8 @@ func (j *checker) copyableFiles() {
 	}
 	switch {
 	case !found.Complete:
-		j.notAsked("files-not-all-seen", assess.FilesCheck, j.Node, "there are too many files to try them all in time", "pgsqlms rejoin --clone --dry-run, on a standby, which tries them all")
+		j.notAsked("files-not-all-seen", assess.FilesCheck, j.Node, "there are too many files to try them all in time",
+			"pgsqlms rejoin --clone --dry-run, on a standby, which tries them all")
 	case len(found.Obstacles) == 0:
 		j.Pass(assess.FilesCheck, j.Node, "pg_rewind and pg_basebackup can copy all files")
 	}
@@ -155,7 +169,8 @@ func obstacleExpected(o rejoin.Obstacle) string {
 	case o.Kind == rejoin.ReadOnly, o.Kind == rejoin.Stuck:
 		return "files that a repair of this node can change"
 	case o.StopsClone():
-		return "files that PostgreSQL can read: otherwise no node can be repaired, or join, while this one is the primary"
+		return "files that PostgreSQL can read: otherwise no node can be repaired, or join, while this one is the " +
+			"primary"
 	}
 	return "files that pg_rewind can copy: otherwise no node can be rewound while this one is the primary"
 }

@@ -19,11 +19,13 @@ import (
 
 // lostInUse reports an invalidated slot from which a standby still streams, as PostgreSQL 16 and 17 allow.
 func (j *checker) lostInUse(check, node string, slot query.Slot) {
-	todo := "on its standby, empty " + diagnosis.SlotSetting + " and reload; " + diagnosis.RecreateSlot(j.Resource, node, slot.Name, diagnosis.KeepFromNow) + "; then set " + diagnosis.SlotSetting + " again"
+	todo := "on its standby, empty " + diagnosis.SlotSetting + " and reload; " + diagnosis.RecreateSlot(j.Resource,
+		node, slot.Name, diagnosis.KeepFromNow) + "; then set " + diagnosis.SlotSetting + " again"
 	if j.IsManagedSlot(slot.Name) {
 		todo = "wait three minutes: the agent re-creates it"
 	}
-	j.Fail("slot-lost-in-use", check, node, "slot "+slot.Name+" was invalidated"+diagnosis.ReasonOfSlot(slot)+": a standby streams by it, and it keeps no WAL",
+	j.Fail("slot-lost-in-use", check, node, "slot "+slot.Name+" was invalidated"+diagnosis.ReasonOfSlot(slot)+
+		": a standby streams by it, and it keeps no WAL",
 		"a valid slot: otherwise the standby may lack WAL after its next absence", todo)
 }
 
@@ -36,9 +38,11 @@ func (j *checker) logicalSlots() {
 	}
 	copied, left := logicalSlotNames(primary.Slots)
 	if len(left) > 0 {
-		expected, todo := "a consumer that can start over after a failover", "upgrade to PostgreSQL 17 or newer, which copies logical slots to the standbys"
+		expected, todo := "a consumer that can start over after a failover",
+			"upgrade to PostgreSQL 17 or newer, which copies logical slots to the standbys"
 		if datadir.Major(primary.Settings["server_version"]) >= query.SlotSyncMajor {
-			expected, todo = "failover=true, with which the standbys have the slot, too", "on the subscriber, while the subscription is disabled: alter subscription NAME set (failover = true)"
+			expected, todo = "failover=true, with which the standbys have the slot, too",
+				"on the subscriber, while the subscription is disabled: alter subscription NAME set (failover = true)"
 		}
 		j.Warn("logical-slot-not-copied", check, j.Primary, "a failover loses "+slotsText(left), expected, todo)
 	}
@@ -52,7 +56,8 @@ func (j *checker) logicalSlots() {
 		}
 	}
 	if j.ConninfoErr == nil && j.Database == "" {
-		j.Fail("logical-slots-without-dbname", check, j.Node, "no dbname in primary_conninfo", "dbname=postgres, or another database: without one, the standby does not copy "+slotsText(copied),
+		j.Fail("logical-slots-without-dbname", check, j.Node, "no dbname in primary_conninfo",
+			"dbname=postgres, or another database: without one, the standby does not copy "+slotsText(copied),
 			"add dbname=postgres to primary_conninfo, on "+j.Node)
 	}
 	if len(j.Cases) == before {
@@ -74,28 +79,36 @@ func logicalSlotNames(slots []query.Slot) (copied, left []string) {
 	return copied, left
 }
 
-// copiesSlots checks what a node needs to synchronize slots as a standby (PostgreSQL, "Replication Slot Synchronization").
+// copiesSlots checks what a node needs to synchronize slots as a standby (PostgreSQL, "Replication Slot
+// Synchronization").
 func (j *checker) copiesSlots(check, node string, c survey.Checkup, copied []string) {
 	for _, name := range []string{"sync_replication_slots", "hot_standby_feedback"} {
 		if c.Settings[name] != "on" {
-			j.Fail(diagnosis.Code("logical-slots-without-"+name), check, node, name+"="+c.Settings[name], "on: without it, a standby does not copy "+slotsText(copied), j.settingToDo(node, name))
+			j.Fail(diagnosis.Code("logical-slots-without-"+name), check, node, name+"="+c.Settings[name],
+				"on: without it, a standby does not copy "+slotsText(copied), j.settingToDo(node, name))
 		}
 	}
 	if c.Settings[diagnosis.SlotSetting] == "" {
 		todo := j.settingToDo(node, diagnosis.SlotSetting)
 		if !j.ManagesSlots() {
-			todo += "; or crm_resource -r " + shell.Word(j.Resource.Name) + " -p " + metadata.Slots + " -v true, and the agent sets it"
+			todo += "; or crm_resource -r " + shell.Word(j.Resource.Name) + " -p " + metadata.Slots +
+				" -v true, and the agent sets it"
 		}
-		j.Fail("logical-slots-without-physical", check, node, diagnosis.SlotSetting+" is not set", "a physical slot: without one, a standby does not copy "+slotsText(copied), todo)
+		j.Fail("logical-slots-without-physical", check, node, diagnosis.SlotSetting+" is not set",
+			"a physical slot: without one, a standby does not copy "+slotsText(copied), todo)
 	}
 	if upstream := j.Topology.Node(node).Upstream; upstream != "" && node != j.Primary {
-		j.Warn("logical-slots-cascading", check, node, "it streams from "+upstream+", and a cascading standby does not copy "+slotsText(copied),
-			"a node that is never promoted, or one that streams from the primary", "ban the promoted role from "+node+", or delete its attribute "+topology.Upstream.Of(j.Resource.Name))
+		j.Warn("logical-slots-cascading", check, node,
+			"it streams from "+upstream+", and a cascading standby does not copy "+slotsText(copied),
+			"a node that is never promoted, or one that streams from the primary",
+			"ban the promoted role from "+node+", or delete its attribute "+topology.Upstream.Of(j.Resource.Name))
 	}
 	j.holdsBackConsumers(check, node, c)
 	for _, slot := range c.Slots {
 		if node != j.Primary && slot.Logical && !slot.Synced && slices.Contains(copied, slot.Name) {
-			j.Fail("logical-slot-in-the-way", check, node, "logical slot "+slot.Name+" is left from when this node was the primary", "none: PostgreSQL copies no slot while there is one of that name",
+			j.Fail("logical-slot-in-the-way", check, node,
+				"logical slot "+slot.Name+" is left from when this node was the primary",
+				"none: PostgreSQL copies no slot while there is one of that name",
 				diagnosis.DropSlot(j.Resource, node, slot.Name))
 		}
 	}
@@ -103,7 +116,9 @@ func (j *checker) copiesSlots(check, node string, c survey.Checkup, copied []str
 
 // slotsIn returns the names in a value of logical.Setting.
 func slotsIn(setting string) []string {
-	return strings.FieldsFunc(strings.ToLower(setting), func(r rune) bool { return r == ',' || r == '"' || unicode.IsSpace(r) })
+	return strings.FieldsFunc(strings.ToLower(setting), func(r rune) bool {
+		return r == ',' || r == '"' || unicode.IsSpace(r)
+	})
 }
 
 // holdsBackConsumers checks whether a node, as the primary, would let a logical consumer get ahead of its standbys, or
@@ -112,30 +127,39 @@ func (j *checker) holdsBackConsumers(check, node string, c survey.Checkup) {
 	named := slotsIn(c.Settings[logical.Setting])
 	setting := fmt.Sprintf("%s='%s'", logical.Setting, c.Settings[logical.Setting])
 	idle := func(name string) bool {
-		return node == j.Primary && !slices.ContainsFunc(c.Slots, func(s query.Slot) bool { return s.Name == name && s.Active && !s.Logical && !s.Lost() })
+		return node == j.Primary && !slices.ContainsFunc(c.Slots, func(s query.Slot) bool {
+			return s.Name == name && s.Active && !s.Logical && !s.Lost()
+		})
 	}
 	meanwhile := "; or, until it is back, " + j.settingToDo(node, logical.Setting)
-	toList := j.settingToDo(node, logical.Setting) + "; or " + diagnosis.SetParameter(j.Resource, metadata.LogicalFailover, "true")
+	toList := j.settingToDo(node, logical.Setting) + "; or " +
+		diagnosis.SetParameter(j.Resource, metadata.LogicalFailover, "true")
 	if j.KeepsStandbySlots() {
 		meanwhile = "; the agent takes it out of the setting as soon as that is safe"
-		toList = "run the command again in a minute: the agent lists a standby once it streams by its slot; otherwise see the agent's log on " + node
+		toList = "run the command again in a minute: the agent lists a standby once it streams by its slot; " +
+			"otherwise see the agent's log on " + node
 	}
-	if awaited := slices.DeleteFunc(slices.Clone(named), func(name string) bool { return !idle(name) }); len(awaited) > 0 {
-		j.Fail("logical-slots-held-up", check, node, "the consumers of logical slots receive nothing: "+logical.Setting+" waits for "+strings.Join(awaited, ", "),
+	if awaited := slices.DeleteFunc(slices.Clone(named), func(name string) bool { return !idle(name) }); len(
+		awaited) > 0 {
+		j.Fail("logical-slots-held-up", check, node, "the consumers of logical slots receive nothing: "+logical.Setting+
+			" waits for "+strings.Join(awaited, ", "),
 			"only valid slots by which a standby streams", "bring that standby back"+meanwhile)
 	} else if own := j.slotFor(node); slices.Contains(named, own) && !j.isSlotOfAnother(node, own) {
 		j.Warn("logical-slots-wait-for-own", check, node, setting+" has this node's own slot",
-			"the slots of the other nodes only: otherwise the consumers of logical slots receive nothing when this node is the primary", j.settingToDo(node, logical.Setting))
+			"the slots of the other nodes only: otherwise the consumers of logical slots receive nothing when this "+
+				"node is the primary", j.settingToDo(node, logical.Setting))
 	}
 	var missing []string
 	for _, other := range j.DatabaseNodes() {
-		if slot := j.slotFor(other); other != node && !slices.Contains(named, slot) && !idle(slot) && j.Topology.Node(other).MayBePrimary() {
+		if slot := j.slotFor(other); other != node && !slices.Contains(named, slot) && !idle(slot) &&
+			j.Topology.Node(other).MayBePrimary() {
 			missing = append(missing, slot)
 		}
 	}
 	if len(missing) > 0 {
 		j.Warn("logical-slots-ahead", check, node, setting+" lacks "+strings.Join(missing, ", "),
-			"the physical slots of the other nodes: otherwise a consumer may receive what the next primary does not have; with them, consumers wait while one of these nodes is away",
+			"the physical slots of the other nodes: otherwise a consumer may receive what the next primary does not "+
+				"have; with them, consumers wait while one of these nodes is away",
 			toList)
 	}
 }
@@ -143,7 +167,9 @@ func (j *checker) holdsBackConsumers(check, node string, c survey.Checkup) {
 // isSlotOfAnother reports whether another node streams from a slot of that name, as with two nodes that share one
 // configuration.
 func (j *checker) isSlotOfAnother(node, slot string) bool {
-	return slices.ContainsFunc(j.DatabaseNodes(), func(other string) bool { return other != node && j.slotFor(other) == slot })
+	return slices.ContainsFunc(j.DatabaseNodes(), func(other string) bool {
+		return other != node && j.slotFor(other) == slot
+	})
 }
 
 // slotFor returns the physical slot from which a node streams, or would with slots=true.

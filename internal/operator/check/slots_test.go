@@ -46,7 +46,9 @@ func TestCheckLeavesTheAgentsSlotsAlone(t *testing.T) {
 
 // PostgreSQL 16 and 17 let a standby stream by a slot that keeps nothing. That standby needs no rejoin.
 func TestCheckOfALostSlotInUse(t *testing.T) {
-	for name, todo := range map[string]string{"pgsqlms_n3": "the agent re-creates it", "by_hand": "pg_drop_replication_slot('by_hand')"} {
+	for name, todo := range map[string]string{
+		"pgsqlms_n3": "the agent re-creates it", "by_hand": "pg_drop_replication_slot('by_hand')",
+	} {
 		f := wellSetUp(t)
 		f.Resource.Params["slots"] = "true"
 		withSlot(&f, "n1", query.Slot{Name: name, Active: true, Status: query.SlotLost, Reason: query.SlotRemoved})
@@ -82,13 +84,25 @@ func TestCheckOfFailoverSlots(t *testing.T) {
 		"logical-slot-not-copied n1": func(f *Facts) {
 			withSlot(f, "n1", query.Slot{Name: "other", Logical: true, Active: true})
 		},
-		"logical-slots-without-sync_replication_slots n2": func(f *Facts) { f.Checkups["n2"].Settings["sync_replication_slots"] = "off" },
-		"logical-slots-without-hot_standby_feedback n3":   func(f *Facts) { f.Checkups["n3"].Settings["hot_standby_feedback"] = "off" },
-		"logical-slots-without-dbname n2":                 func(f *Facts) { f.Database = "" },
-		"logical-slots-ahead n1":                          func(f *Facts) { f.Checkups["n1"].Settings["synchronized_standby_slots"] = "n2" },
-		"logical-slots-held-up n1":                        func(f *Facts) { f.Checkups["n1"].Settings["synchronized_standby_slots"] = "n2, N3, gone" },
-		"logical-slots-wait-for-own n2":                   func(f *Facts) { f.Checkups["n2"].Settings["synchronized_standby_slots"] = "n1, n2, n3" },
-		"logical-slot-in-the-way n3":                      func(f *Facts) { withSlot(f, "n3", query.Slot{Name: "cdc", Logical: true}) },
+		"logical-slots-without-sync_replication_slots n2": func(f *Facts) {
+			f.Checkups["n2"].Settings["sync_replication_slots"] = "off"
+		},
+		"logical-slots-without-hot_standby_feedback n3": func(f *Facts) {
+			f.Checkups["n3"].Settings["hot_standby_feedback"] = "off"
+		},
+		"logical-slots-without-dbname n2": func(f *Facts) { f.Database = "" },
+		"logical-slots-ahead n1": func(f *Facts) {
+			f.Checkups["n1"].Settings["synchronized_standby_slots"] = "n2"
+		},
+		"logical-slots-held-up n1": func(f *Facts) {
+			f.Checkups["n1"].Settings["synchronized_standby_slots"] = "n2, N3, gone"
+		},
+		"logical-slots-wait-for-own n2": func(f *Facts) {
+			f.Checkups["n2"].Settings["synchronized_standby_slots"] = "n1, n2, n3"
+		},
+		"logical-slot-in-the-way n3": func(f *Facts) {
+			withSlot(f, "n3", query.Slot{Name: "cdc", Logical: true})
+		},
 	} {
 		assert.Equal(t, []string{code}, set(change))
 	}
@@ -101,5 +115,7 @@ func TestCheckOfFailoverSlots(t *testing.T) {
 	}
 	assert.Equal(t, []string{"logical-slots-held-up n1"}, set(away("n2, n3")))
 	assert.Empty(t, set(away("n2")), "a slot that would hold the consumers up is not asked for")
-	assert.Contains(t, set(func(f *Facts) { f.Checkups["n3"].Settings["primary_slot_name"] = "" }), "logical-slots-without-physical n3")
+	assert.Contains(t, set(func(f *Facts) {
+		f.Checkups["n3"].Settings["primary_slot_name"] = ""
+	}), "logical-slots-without-physical n3")
 }

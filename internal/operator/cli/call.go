@@ -55,8 +55,9 @@ const (
 // Command describes one command.
 type Command struct {
 	Name    string
-	Purpose string                      // one line, for the list and for the command's own help
-	Effect  string                      // what it changes, and the downtime, in whole sentences; empty if it changes nothing
+	Purpose string // one line, for the list and for the command's own help
+	// what it changes, and the downtime, in whole sentences; empty if it changes nothing
+	Effect  string
 	Args    string                      // what may follow the flags, for the usage line
 	Example string                      // shell lines, each with a comment
 	Formats []Output                    // accepted by --output; nil for defaultFormats, empty if there is no such flag

@@ -24,7 +24,8 @@ func CauseSection(s console.Style, b *strings.Builder, heading string, c console
 	}
 }
 
-// WriteCause writes what is wrong, what to do, and then what follows from it. Of a long text only the first clause comes before the remedy.
+// WriteCause writes what is wrong, what to do, and then what follows from it. Of a long text only the first clause
+// comes before the remedy.
 func WriteCause(s console.Style, b *strings.Builder, c diagnosis.Cause) {
 	const indent, mostLines = "  ", 2
 	text, rest := c.Sentence(), ""

@@ -43,16 +43,19 @@ type ActiveConstraint struct {
 	Rest       string // what else is left behind if the command exits at once; may be empty
 }
 
-// CreateConstraint creates the command's constraint. Ctrl-C does not end that: it would be unknown whether the constraint exists.
-func (c *Call) CreateConstraint(ctx context.Context, constraint *ActiveConstraint, create func(context.Context) error) error {
+// CreateConstraint creates the command's constraint. Ctrl-C does not end that: it would be unknown whether the
+// constraint exists.
+func (c *Call) CreateConstraint(
+	ctx context.Context, constraint *ActiveConstraint, create func(context.Context) error,
+) error {
 	c.Constraint.Store(constraint)
 	ctx, cancel := command.WithTimeout(context.WithoutCancel(ctx), ConstraintWait)
 	defer cancel()
 	return create(ctx)
 }
 
-// RemoveConstraint removes the command's constraint, with retries, and reports whether it is gone. It returns the last error
-// even if a retry succeeded.
+// RemoveConstraint removes the command's constraint, with retries, and reports whether it is gone. It returns the last
+// error even if a retry succeeded.
 func (c *Call) RemoveConstraint(ctx context.Context) (trouble string, gone bool) {
 	ctx, cancel := context.WithTimeout(ctx, ClearWait+Slowness(ctx, RemovalAnswers))
 	defer cancel()
@@ -72,7 +75,10 @@ func (c *Call) RemoveConstraint(ctx context.Context) (trouble string, gone bool)
 }
 
 // RemoveOnce makes one attempt to remove a constraint, and verifies in the CIB that it is gone.
-func RemoveOnce(ctx context.Context, readCIB func(context.Context) (crm.CIB, error), remove func(context.Context) error, ours func(crm.Location) bool) error {
+func RemoveOnce(
+	ctx context.Context, readCIB func(context.Context) (crm.CIB, error), remove func(context.Context) error,
+	ours func(crm.Location) bool,
+) error {
 	ctx, cancel := context.WithTimeout(ctx, removalBound(ctx))
 	defer cancel()
 	if err := remove(ctx); err != nil {
@@ -96,7 +102,8 @@ func (c *Call) Abort(ctx context.Context, name string) {
 		c.Warn(name, "interrupted again, and ended at once")
 		return
 	}
-	c.Warn(name, "interrupted again: removes constraint %s, within %s, and ends; a third time ends it at once, and leaves the constraint behind",
+	c.Warn(name, "interrupted again: removes constraint %s, within %s, and ends; a third time ends it at once, and "+
+		"leaves the constraint behind",
 		h.Constraint, console.Duration(removalBound(ctx)))
 	c.removeOrReport(ctx, name, h)
 }
@@ -109,7 +116,8 @@ func (c *Call) CleanUpAfterPanic(name string, recovered any) {
 	}
 	if h := c.Constraint.Load(); h != nil {
 		ctx := command.WithMaxTimeout(context.Background(), c.Patience)
-		c.Warn(name, "a bug in pgsqlms: removes constraint %s, within %s, and ends", h.Constraint, console.Duration(removalBound(ctx)))
+		c.Warn(name, "a bug in pgsqlms: removes constraint %s, within %s, and ends", h.Constraint,
+			console.Duration(removalBound(ctx)))
 		c.removeOrReport(ctx, name, h)
 	}
 	c.Warn(name, "a bug in pgsqlms; to do: report it as pgsqlms --help says, with the lines below")

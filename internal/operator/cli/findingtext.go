@@ -36,7 +36,8 @@ func WriteFindings(s console.Style, b *strings.Builder, all diagnosis.Findings) 
 		margin := strings.Repeat(" ", levelWidth+width+2)
 		for n, part := range console.Wrap(console.Clean(text), s.Columns-len(margin)) {
 			if n == 0 {
-				fmt.Fprintf(b, "%s%s%-*s", s.Paint(string(f.Level), levelColor(f.Level)), strings.Repeat(" ", levelWidth-len(f.Level)), width+2, f.Check)
+				fmt.Fprintf(b, "%s%s%-*s", s.Paint(string(f.Level), levelColor(f.Level)),
+					strings.Repeat(" ", levelWidth-len(f.Level)), width+2, f.Check)
 			} else {
 				b.WriteString(margin)
 			}
@@ -62,7 +63,9 @@ func Section(s console.Style, b *strings.Builder, heading string, c console.Colo
 // WritePlanHead writes the title of a plan and its checks.
 func WritePlanHead(s console.Style, b *strings.Builder, resource, title string, checks diagnosis.Findings) {
 	fmt.Fprintf(b, "%s: %s\n", s.Paint(console.Clean(resource), console.Bold), console.Clean(title))
-	checks = slices.DeleteFunc(slices.Clone(checks), func(f diagnosis.Finding) bool { return s.Brief && f.Level == diagnosis.LevelOK })
+	checks = slices.DeleteFunc(slices.Clone(checks), func(f diagnosis.Finding) bool {
+		return s.Brief && f.Level == diagnosis.LevelOK
+	})
 	if len(checks) > 0 || !s.Brief {
 		b.WriteByte('\n')
 	}

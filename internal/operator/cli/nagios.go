@@ -17,8 +17,8 @@ const (
 
 var nagiosWords = []string{"OK", "WARNING", "CRITICAL", "UNKNOWN"}
 
-// forNagios reports whether the arguments ask for Nagios output, even if they cannot be parsed. Nagios would read ExitUsage,
-// 2, as a critical state.
+// forNagios reports whether the arguments ask for Nagios output, even if they cannot be parsed. Nagios would read
+// ExitUsage, 2, as a critical state.
 func forNagios(args []string) bool {
 	for n, arg := range args {
 		if arg == "--output=nagios" || arg == "-output=nagios" ||

@@ -23,7 +23,8 @@ import (
 
 func configurable(t *testing.T) configFacts {
 	f := configFacts{
-		Survey: operatortest.Situation(t, "healthy"), version: "v2", versions: probe.Answered(map[string]string{"n1": "v2", "n2": "v2", "n3": "v2"}),
+		Survey: operatortest.Situation(t, "healthy"), version: "v2",
+		versions: probe.Answered(map[string]string{"n1": "v2", "n2": "v2", "n3": "v2"}),
 		validate: func(settings.List) (settings.List, error) { return nil, nil },
 	}
 	usual := settings.Setting{Value: "4MB"}
@@ -37,19 +38,36 @@ func TestConfigPlan(t *testing.T) {
 		refused bool
 		says    string
 	}{
-		"well":        {func(*configFacts, *configOptions) {}, false, "work_mem 8MB n1, n2, n3 4MB"},
-		"no quorum":   {func(f *configFacts, _ *configOptions) { f.State.Quorum = false }, true, "quorum"},
-		"maintenance": {func(f *configFacts, _ *configOptions) { f.State.Maintenance = true }, true, "maintenance mode is on"},
-		"no live CIB": {func(f *configFacts, _ *configOptions) { f.LiveCIBErr = operatortest.ErrProbe }, true, "cannot be told"},
-		"unreadable":  {func(f *configFacts, _ *configOptions) { f.Resource.Params[metadata.Settings] = "'" }, true, "no node applies"},
-		"the agent's": {func(_ *configFacts, o *configOptions) { o.set["synchronous_standby_names"] = "" }, true, "the agent manages"},
-		"a secret":    {func(_ *configFacts, o *configOptions) { o.set["archive_command"] = "PGPASSWORD=hunter2 put" }, true, "a secret"},
-		"risky":       {func(_ *configFacts, o *configOptions) { o.set["synchronous_commit"] = "local" }, false, "can lose acknowledged commits"},
-		"in quotes":   {func(_ *configFacts, o *configOptions) { o.set["archive_command"] = "'cp %p /x'" }, false, "become part of it"},
+		"well":      {func(*configFacts, *configOptions) {}, false, "work_mem 8MB n1, n2, n3 4MB"},
+		"no quorum": {func(f *configFacts, _ *configOptions) { f.State.Quorum = false }, true, "quorum"},
+		"maintenance": {func(f *configFacts, _ *configOptions) { f.State.Maintenance = true }, true,
+			"maintenance mode is on"},
+		"no live CIB": {func(f *configFacts, _ *configOptions) {
+			f.LiveCIBErr = operatortest.ErrProbe
+		}, true, "cannot be told"},
+		"unreadable": {func(f *configFacts, _ *configOptions) {
+			f.Resource.Params[metadata.Settings] = "'"
+		}, true, "no node applies"},
+		"the agent's": {func(_ *configFacts, o *configOptions) {
+			o.set["synchronous_standby_names"] = ""
+		}, true, "the agent manages"},
+		"a secret": {func(_ *configFacts, o *configOptions) {
+			o.set["archive_command"] = "PGPASSWORD=hunter2 put"
+		}, true, "a secret"},
+		"risky": {func(_ *configFacts, o *configOptions) {
+			o.set["synchronous_commit"] = "local"
+		}, false, "can lose acknowledged commits"},
+		"in quotes": {func(_ *configFacts, o *configOptions) {
+			o.set["archive_command"] = "'cp %p /x'"
+		}, false, "become part of it"},
 		"few senders": {func(_ *configFacts, o *configOptions) { o.set["max_wal_senders"] = "0x2" }, true, "3 or more"},
-		"3 senders":   {func(_ *configFacts, o *configOptions) { o.set["max_wal_senders"] = "3" }, false, "max_wal_senders"},
+		"3 senders": {func(_ *configFacts, o *configOptions) {
+			o.set["max_wal_senders"] = "3"
+		}, false, "max_wal_senders"},
 		"rejected": {func(f *configFacts, _ *configOptions) {
-			f.validate = func(settings.List) (settings.List, error) { return settings.List{"work_mem": "too much"}, nil }
+			f.validate = func(settings.List) (settings.List, error) {
+				return settings.List{"work_mem": "too much"}, nil
+			}
 		}, true, "too much"},
 		"not validated": {func(f *configFacts, _ *configOptions) {
 			f.validate = func(settings.List) (settings.List, error) { return nil, operatortest.ErrProbe }
@@ -80,7 +98,8 @@ func TestConfigKeepsTheOtherSettings(t *testing.T) {
 	f := configurable(t)
 	f.Resource.Params[metadata.Settings] = "jit=off work_mem=8MB"
 	assert.Equal(t, "jit=off", planConfig(f, configOptions{unset: []string{"work_mem"}}).wanted.String())
-	assert.Equal(t, "jit=off work_mem=9MB", planConfig(f, configOptions{set: settings.List{"work_mem": "9MB"}}).wanted.String())
+	assert.Equal(t, "jit=off work_mem=9MB",
+		planConfig(f, configOptions{set: settings.List{"work_mem": "9MB"}}).wanted.String())
 }
 
 func TestConfigIsDoneOnlyIfEveryRunningNodeHasIt(t *testing.T) {
@@ -90,7 +109,9 @@ func TestConfigIsDoneOnlyIfEveryRunningNodeHasIt(t *testing.T) {
 		procedure.OutcomeIncomplete: func(f *survey.Survey) {
 			operatortest.ChangeReport(f, "n3", func(r *query.Report) { r.SettingsApplied = "" })
 		},
-		procedure.OutcomeTimeout: func(f *survey.Survey) { f.Others["n3"] = operatortest.NoAnswer(operatortest.ErrPgHba) },
+		procedure.OutcomeTimeout: func(f *survey.Survey) {
+			f.Others["n3"] = operatortest.NoAnswer(operatortest.ErrPgHba)
+		},
 	} {
 		f, o := configurable(t), configOptions{set: settings.List{"work_mem": "8MB"}}
 		f.Resource.Params[metadata.Settings], f.Local.Report.SettingsApplied = wanted, wanted
@@ -106,7 +127,9 @@ func TestConfigIsDoneOnlyIfEveryRunningNodeHasIt(t *testing.T) {
 
 func TestConfigShowHidesSecrets(t *testing.T) {
 	f := configurable(t).Survey
-	operatortest.WithSetting(&f, "restore_command", settings.Setting{Value: "get hunter2"}, settings.Setting{Value: "get hunter3", Pending: true, Running: "hunter4"})
+	operatortest.WithSetting(&f, "restore_command", settings.Setting{Value: "get hunter2"}, settings.Setting{
+		Value: "get hunter3", Pending: true, Running: "hunter4",
+	})
 	f.Resource.Params[metadata.Settings] = "archive_command='PGPASSWORD=hunter5 put'"
 	v := viewConfig(f, nil)
 	require.Len(t, v.Settings, 2)
@@ -137,7 +160,8 @@ func TestSSLStaysOnWhileARuleNeedsIt(t *testing.T) {
 	for kind, needed := range map[string]bool{"host": false, "hostssl": true} {
 		f := configurable(t)
 		f.Configurations["n3"] = probe.Answered(settings.Snapshot{
-			Settings: map[string]settings.Setting{"ssl": {Value: "on"}}, Rules: probe.Answered([]settings.Rule{{Type: kind}}),
+			Settings: map[string]settings.Setting{"ssl": {Value: "on"}},
+			Rules:    probe.Answered([]settings.Rule{{Type: kind}}),
 		})
 		off, unset := configOptions{set: settings.List{"ssl": "off"}}, configOptions{unset: []string{"ssl"}}
 		f.Resource.Params[metadata.Settings] = "ssl=on"
@@ -146,7 +170,8 @@ func TestSSLStaysOnWhileARuleNeedsIt(t *testing.T) {
 			assert.False(t, p.Refused, "a node's own rule only causes a warning")
 			assert.Equal(t, needed, strings.Contains(fmt.Sprint(p.Checks), "would admit nobody"), kind)
 		}
-		f.Resource.Params[metadata.Settings] = settings.List{"ssl": "on", settings.Access: kind + " a a all md5"}.String()
+		f.Resource.Params[metadata.Settings] = settings.List{"ssl": "on",
+			settings.Access: kind + " a a all md5"}.String()
 		assert.Equal(t, needed, planConfig(f, off).Refused, kind)
 		assert.False(t, planConfig(f, unset).Refused, "postgresql.conf may turn it on")
 	}
@@ -158,7 +183,9 @@ type fakeStore struct {
 }
 
 func (f *fakeStore) CIB(context.Context) (crm.CIB, error) {
-	return crm.CIB{Resources: []crm.Resource{{Name: "pgsqld", Params: map[string]string{metadata.Settings: f.parameter}}}}, nil
+	return crm.CIB{
+		Resources: []crm.Resource{{Name: "pgsqld", Params: map[string]string{metadata.Settings: f.parameter}}},
+	}, nil
 }
 
 func (f *fakeStore) RaiseAdminEpoch(context.Context) error {
@@ -224,11 +251,14 @@ func TestARuleIsRemovedByItsMeaningOrItsNumber(t *testing.T) {
 	for _, arg := range []string{"0", "3"} {
 		assert.True(t, remove(arg).Refused, arg)
 	}
-	assert.Contains(t, fmt.Sprint(remove("host all x 10.0.0.0/24 scram-sha-256").Checks), "stays in effect for the same clients")
+	assert.Contains(t, fmt.Sprint(remove("host all x 10.0.0.0/24 scram-sha-256").Checks),
+		"stays in effect for the same clients")
 
 	delete(f.Resource.Params, metadata.Settings)
 	assert.False(t, remove(a).Refused, "a repeated command")
-	own := settings.Rule{Type: "host", Databases: "all", Users: "x", Address: "10.0.0.0", Netmask: "255.255.255.0", Method: "md5"}
+	own := settings.Rule{
+		Type: "host", Databases: "all", Users: "x", Address: "10.0.0.0", Netmask: "255.255.255.0", Method: "md5",
+	}
 	f.Configurations["n3"] = probe.Answered(settings.Snapshot{Rules: probe.Answered([]settings.Rule{own})})
 	assert.True(t, remove(a).Refused, "n3 still admits those clients")
 }

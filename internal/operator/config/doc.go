@@ -1,2 +1,3 @@
-// Package config implements pgsqlms config, which shows and changes the settings and the rules in pg_hba.conf of all nodes.
+// Package config implements pgsqlms config, which shows and changes the settings and the rules in pg_hba.conf of all
+// nodes.
 package config

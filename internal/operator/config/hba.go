@@ -39,13 +39,16 @@ func hbaCommand() cli.Command {
 			Args:    " RULE...",
 			Example: add + "pgsqlms config hba add --before 1 'host all all 198.51.100.7/32 reject'\n",
 			Setup: func(f *pflag.FlagSet) cli.Action {
-				before := f.Int("before", 0, "put them before the rule with this `number` in config hba show, instead of last")
+				before := f.Int("before", 0,
+					"put them before the rule with this `number` in config hba show, instead of last")
 				return configSetup("rule", func(o *configOptions, args []string) (err error) {
 					if o.before = *before; f.Changed("before") && o.before < 1 {
 						return fmt.Errorf("found --before %d, expected a rule's number, from 1", o.before)
 					}
-					if o.add, err = settings.ParseRules(args); err == nil && slices.ContainsFunc(o.add, conftext.HasInnerQuote) {
-						return errors.New(`found a double quote inside a name, expected quotes only around a whole name: PostgreSQL reads al"l" as the keyword all`)
+					if o.add, err = settings.ParseRules(args); err == nil &&
+						slices.ContainsFunc(o.add, conftext.HasInnerQuote) {
+						return errors.New(`found a double quote inside a name, expected quotes only around a whole ` +
+							`name: PostgreSQL reads al"l" as the keyword all`)
 					}
 					return err
 				})(f)
@@ -55,15 +58,17 @@ func hbaCommand() cli.Command {
 			Purpose: "remove rules that config hba add has added",
 			Effect:  rulesEffect,
 			Args:    " RULE|NUMBER...",
-			Example: strings.Replace(add, "add", "remove", 1) + "pgsqlms config hba remove 2   # by its number in config hba show\n",
-			Setup:   configSetup("rule", readRemovals),
+			Example: strings.Replace(add, "add", "remove", 1) +
+				"pgsqlms config hba remove 2   # by its number in config hba show\n",
+			Setup: configSetup("rule", readRemovals),
 		}},
 	}
 }
 
 func (o configOptions) editsRules() bool { return len(o.add)+len(o.remove)+len(o.removeAt) > 0 }
 
-// planRules works out the new rules. A rule that is there already keeps its place, so a repeated command changes nothing.
+// planRules works out the new rules. A rule that is there already keeps its place, so a repeated command changes
+// nothing.
 func (p *configPlanner) planRules() {
 	rules, err := p.before.AccessRules()
 	if err != nil {
@@ -118,11 +123,14 @@ func sameAs(rule string) func(string) bool {
 	return func(other string) bool { return conftext.MeaningOf(other) == meaning }
 }
 
-// reportUnset reports a rule that is to be removed, and is not among those for all nodes. That is no error, so that the command can be
-// repeated, unless a node has that very rule in its own part of the file: the administrator would take its clients for locked out.
+// reportUnset reports a rule that is to be removed, and is not among those for all nodes. That is no error, so that the
+// command can be repeated, unless a node has that very rule in its own part of the file: the administrator would take
+// its clients for locked out.
 func (p *configPlanner) reportUnset(rule string, rules []string) {
 	meaning := conftext.MeaningOf(rule)
-	if n := slices.IndexFunc(rules, func(other string) bool { return conftext.MeaningOf(other).Connections == meaning.Connections }); n >= 0 {
+	if n := slices.IndexFunc(rules, func(other string) bool {
+		return conftext.MeaningOf(other).Connections == meaning.Connections
+	}); n >= 0 {
 		p.Checks.Warn("rule", "",
 			fmt.Sprintf("%q is not set for all nodes, and %q stays in effect for the same clients", rule, rules[n]), "",
 			"pgsqlms config hba show")
@@ -138,12 +146,14 @@ func (p *configPlanner) reportUnset(rule string, rules []string) {
 		if err != nil || report == nil {
 			continue
 		}
-		upToDate := progressByNotes(node, settings.NotesOf(report), p.before, []string{settings.Access}).State == configApplied
+		upToDate := progressByNotes(node, settings.NotesOf(report), p.before,
+			[]string{settings.Access}).State == configApplied
 		if upToDate && slices.ContainsFunc(inFile, isSame) {
 			p.Checks.Fail("rule", node,
 				fmt.Sprintf("%q is not set for all nodes, but its pg_hba.conf has such a line of its own", rule),
 				"a rule of pgsqlms config hba add",
-				"delete that line on "+node+", and reload; for the rule of --clients, run pgsqlms join with the other networks on each node")
+				"delete that line on "+node+
+					", and reload; for the rule of --clients, run pgsqlms join with the other networks on each node")
 			return
 		}
 	}
@@ -169,11 +179,14 @@ func readRemovals(o *configOptions, args []string) (err error) {
 // warnOfMethod warns of a rule that locks clients out, or admits other machines without authentication.
 func (p *configPlanner) warnOfMethod(r conftext.Rule) {
 	network, _ := netip.ParsePrefix(r.Address) // invalid for a name
-	isLocal := r.Type == "local" || r.Address == "localhost" || r.Address == "samehost" || network.Masked().Addr().IsLoopback()
+	isLocal := r.Type == "local" || r.Address == "localhost" || r.Address == "samehost" ||
+		network.Masked().Addr().IsLoopback()
 	switch {
 	case r.Method == "reject":
 		p.Checks.Warn("rule", "",
-			fmt.Sprintf("%q overrides the rules below it, including init's rule for clients, and can lock out applications", r.Text), "",
+			fmt.Sprintf(
+				"%q overrides the rules below it, including init's rule for clients, and can lock out applications",
+				r.Text), "",
 			"if it matches your applications, first admit them with pgsqlms config hba add")
 	case r.Method == "trust" && !isLocal:
 		p.Checks.Warn("rule", "", fmt.Sprintf("%q admits other machines without a password", r.Text), "",
@@ -192,8 +205,8 @@ func (p *configPlanner) checkAccess() {
 	p.Checks.Pass("rule", p.Node, "PostgreSQL accepts the rules, and they lock out neither the agent nor replication")
 }
 
-// checkTLS warns of turning TLS off, or leaving it to each node, while a rule demands it. It refuses ssl=off beside such a rule for all
-// nodes, as it refuses that rule beside ssl=off.
+// checkTLS warns of turning TLS off, or leaving it to each node, while a rule demands it. It refuses ssl=off beside
+// such a rule for all nodes, as it refuses that rule beside ssl=off.
 func (p *configPlanner) checkTLS() {
 	managed, _ := p.before.AccessRules() // no node applies unreadable rules
 	demanded := slices.ContainsFunc(managed, func(rule string) bool { return strings.HasPrefix(rule, "hostssl ") })
@@ -212,7 +225,8 @@ func (p *configPlanner) checkTLS() {
 			if set && demanded {
 				report = p.Checks.Fail
 			}
-			report("setting", node, "without ssl, the hostssl rules in pg_hba.conf would admit nobody", "ssl=on for all nodes",
+			report("setting", node, "without ssl, the hostssl rules in pg_hba.conf would admit nobody",
+				"ssl=on for all nodes",
 				"first change those rules, and sslmode in primary_conninfo")
 		}
 	}
@@ -235,8 +249,9 @@ func showRules(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
 			return nil, fmt.Errorf("in the CIB, %w", err)
 		}
 		v := rulesView{
-			Taken: f.Taken, Resource: f.Resource.Name, Rules: rules, Findings: append(diagnosis.Findings{}, diagnosis.Of(f).OfSettings()...),
-			Nodes: configProgressOf(&f, procedure.RunningNodes(&f), wanted, []string{settings.Access}),
+			Taken: f.Taken, Resource: f.Resource.Name, Rules: rules,
+			Findings: append(diagnosis.Findings{}, diagnosis.Of(f).OfSettings()...),
+			Nodes:    configProgressOf(&f, procedure.RunningNodes(&f), wanted, []string{settings.Access}),
 		}
 		return v.Findings, c.Print(v, v.text)
 	})
@@ -271,4 +286,5 @@ func writeRules(b *strings.Builder, heading string, rules []string) {
 }
 
 // rulesEffect is the Effect of hba add and hba remove.
-const rulesEffect = "Each node reloads, without downtime. The rules apply to new connections. Ctrl-C does not undo a change that is already stored."
+const rulesEffect = "Each node reloads, without downtime. The rules apply to new connections. Ctrl-C does not undo a " +
+	"change that is already stored."

@@ -18,12 +18,13 @@ import (
 
 // configPlan says which settings change on which nodes, and whether the checks allow it.
 type configPlan struct {
-	Checks   diagnosis.Findings `json:"checks"`
-	Refused  bool               `json:"refused"`
-	Done     bool               `json:"nothing_to_do"`
-	Settings []settingView      `json:"settings"`       // wanted is the new value; the nodes' values are from before the change
-	Rules    []string           `json:"rules,omitzero"` // of `config hba`: those for all nodes, afterwards
-	Steps    []string           `json:"steps"`
+	Checks  diagnosis.Findings `json:"checks"`
+	Refused bool               `json:"refused"`
+	Done    bool               `json:"nothing_to_do"`
+	// wanted is the new value; the nodes' values are from before the change
+	Settings []settingView `json:"settings"`
+	Rules    []string      `json:"rules,omitzero"` // of `config hba`: those for all nodes, afterwards
+	Steps    []string      `json:"steps"`
 
 	removed        []string // the rules that go
 	before, wanted settings.List
@@ -48,7 +49,11 @@ type configPlanner struct {
 
 // planConfig makes the plan from the facts.
 func planConfig(f configFacts, o configOptions) configPlan {
-	p := configPlanner{configFacts: f, o: o, configPlan: configPlan{Checks: diagnosis.Findings{}, Settings: []settingView{}, Steps: []string{}}}
+	p := configPlanner{
+		configFacts: f, o: o, configPlan: configPlan{
+			Checks: diagnosis.Findings{}, Settings: []settingView{}, Steps: []string{},
+		},
+	}
 	p.running = procedure.RunningNodes(&f.Survey)
 	p.checkCluster()
 	p.checkRules()
@@ -69,7 +74,8 @@ func planConfig(f configFacts, o configOptions) configPlan {
 	if p.Refused = p.Checks.HasError(); p.Refused {
 		return p.configPlan
 	}
-	if p.Done = maps.Equal(p.before, p.wanted) && allApplied(configProgressOf(&f.Survey, p.running, p.wanted, o.names())); !p.Done {
+	if p.Done = maps.Equal(p.before, p.wanted) &&
+		allApplied(configProgressOf(&f.Survey, p.running, p.wanted, o.names())); !p.Done {
 		p.steps()
 	}
 	return p.configPlan
@@ -85,13 +91,16 @@ func (o configOptions) names() []string {
 
 // configBlockers are the conditions under which a change of the CIB could be lost, or would reach no node.
 var configBlockers = []diagnosis.Code{
-	"pacemaker-silent", "cib-unknown", "no-coordinator", "no-quorum", "no-quorum-ignored", "maintenance-mode", "resource-unmanaged",
+	"pacemaker-silent", "cib-unknown", "no-coordinator", "no-quorum", "no-quorum-ignored", "maintenance-mode",
+	"resource-unmanaged",
 	"settings-unreadable",
 }
 
 // checkCluster checks that the parameter can be changed, and reads its value.
 func (p *configPlanner) checkCluster() {
-	for _, one := range diagnosis.Of(p.Survey).Select(func(one diagnosis.Case) bool { return slices.Contains(configBlockers, one.Code) }) {
+	for _, one := range diagnosis.Of(p.Survey).Select(func(one diagnosis.Case) bool {
+		return slices.Contains(configBlockers, one.Code)
+	}) {
 		p.Checks.Fail("cluster", one.Node, one.Found, one.Expected, one.ToDo)
 	}
 	p.before, _ = p.Wanted()
@@ -105,7 +114,9 @@ func (p *configPlanner) checkCluster() {
 
 // checkRules refuses the settings that cannot be set for all nodes.
 func (p *configPlanner) checkRules() {
-	nodes := len(slices.DeleteFunc(p.NodeNames(), func(node string) bool { return p.KeptOffBy(node) != "" && node != p.Node }))
+	nodes := len(slices.DeleteFunc(p.NodeNames(), func(node string) bool {
+		return p.KeptOffBy(node) != "" && node != p.Node
+	}))
 	for _, name := range settings.Names(p.o.set) {
 		if r := settings.Refuse(name, p.o.set[name]); r != nil {
 			p.Checks.Fail("setting", "", r.Found, r.Expected, r.ToDo)
@@ -191,15 +202,19 @@ func (p *configPlanner) checkNodes() {
 
 // steps lists the steps of the plan.
 func (p *configPlanner) steps() {
-	p.Steps = append(p.Steps, fmt.Sprintf("the parameter %s of %s is changed in the CIB; nothing is restarted", metadata.Settings, p.Resource.Name))
+	p.Steps = append(p.Steps, fmt.Sprintf("the parameter %s of %s is changed in the CIB; nothing is restarted",
+		metadata.Settings, p.Resource.Name))
 	file := "postgresql.auto.conf"
 	if p.o.editsRules() {
 		file = "its block in pg_hba.conf, above the clients' other rules"
 	}
 	if len(p.running) > 0 {
-		p.Steps = append(p.Steps, strings.Join(p.running, ", ")+": the agent tries the change, writes it into "+file+", and reloads PostgreSQL")
+		p.Steps = append(p.Steps, strings.Join(p.running, ", ")+": the agent tries the change, writes it into "+file+
+			", and reloads PostgreSQL")
 	}
-	down := slices.DeleteFunc(p.NodeNames(), func(node string) bool { return slices.Contains(p.running, node) || p.KeptOffBy(node) != "" })
+	down := slices.DeleteFunc(p.NodeNames(), func(node string) bool {
+		return slices.Contains(p.running, node) || p.KeptOffBy(node) != ""
+	})
 	if len(down) > 0 {
 		p.Steps = append(p.Steps, strings.Join(down, ", ")+": the agent does so before it starts PostgreSQL there")
 	}
@@ -210,6 +225,7 @@ func (p *configPlanner) steps() {
 		}
 	}
 	if len(later) > 0 {
-		p.Steps = append(p.Steps, strings.Join(later, ", ")+": a new value takes effect only with pgsqlms restart --pending, which is left to you")
+		p.Steps = append(p.Steps, strings.Join(later, ", ")+
+			": a new value takes effect only with pgsqlms restart --pending, which is left to you")
 	}
 }

@@ -46,7 +46,10 @@ func (r *configurer) surveyAndPlan(ctx context.Context) (survey.Survey, configPl
 
 func (r *configurer) Plan(ctx context.Context) (procedure.Outcome, error) {
 	found, plan, err := r.surveyAndPlan(ctx)
-	r.v = View{Taken: found.Taken, Resource: found.Resource.Name, configPlan: plan, DryRun: r.o.DryRun, Nodes: []configProgress{}, Pending: []string{}}
+	r.v = View{
+		Taken: found.Taken, Resource: found.Resource.Name, configPlan: plan, DryRun: r.o.DryRun,
+		Nodes: []configProgress{}, Pending: []string{},
+	}
 	switch {
 	case err != nil:
 		return procedure.Proceed, err
@@ -67,7 +70,8 @@ func (r *configurer) Recheck(ctx context.Context) (procedure.Outcome, error) {
 		return procedure.Proceed, err
 	}
 	if r.v.Reason = procedure.ErrorsSincePrompt(now.Checks); r.v.Reason == "" && !maps.Equal(now.before, r.v.before) {
-		r.v.Reason = "since you were asked, somebody else has changed " + settings.Described(now.before.Differing(r.v.before)...)
+		r.v.Reason = "since you were asked, somebody else has changed " +
+			settings.Described(now.before.Differing(r.v.before)...)
 	}
 	if r.v.Reason != "" {
 		return procedure.OutcomeRefused, nil
@@ -108,7 +112,8 @@ func (r *configurer) change(ctx context.Context) procedure.Outcome {
 		r.v.Reason, r.v.ToDo = "interrupted; the nodes apply the change nevertheless", show
 		return procedure.OutcomeInterrupted
 	case missing != nil && len(r.v.Nodes) == 0:
-		r.v.Reason, r.v.ToDo = "the parameter is set, and it is not known which nodes have applied it: "+console.FirstLine(missing), show
+		r.v.Reason, r.v.ToDo = "the parameter is set, and it is not known which nodes have applied it: "+
+			console.FirstLine(missing), show
 		return procedure.OutcomeTimeout
 	}
 	return r.v.conclude()
@@ -129,8 +134,8 @@ type parameterStore interface {
 	SetParameter(ctx context.Context, resource, name, value string) error
 }
 
-// store writes the whole parameter, unless it has changed during the plan's trial starts. For rules it raises admin_epoch first, so that
-// the CIB of a returning node brings back none that was removed.
+// store writes the whole parameter, unless it has changed during the plan's trial starts. For rules it raises
+// admin_epoch first, so that the CIB of a returning node brings back none that was removed.
 func (r *configurer) store(ctx context.Context, cluster parameterStore) error {
 	var steps []procedure.Step
 	if slices.Contains(r.o.names(), settings.Access) {
@@ -161,7 +166,9 @@ func (r *configurer) applied(ctx context.Context) (missing, fatal error) {
 	}
 	names := r.o.names()
 	now, err := found.Wanted()
-	if lost := slices.DeleteFunc(now.Differing(r.v.wanted), func(name string) bool { return !slices.Contains(names, name) }); err != nil || len(lost) > 0 {
+	if lost := slices.DeleteFunc(now.Differing(r.v.wanted), func(name string) bool {
+		return !slices.Contains(names, name)
+	}); err != nil || len(lost) > 0 {
 		return nil, fmt.Errorf("somebody else has changed the parameter %s at the same time", metadata.Settings)
 	}
 	before := r.v.Nodes
@@ -189,7 +196,9 @@ func configProgressOf(f *survey.Survey, running []string, wanted settings.List, 
 		case report != nil:
 			all = append(all, progressByNotes(node, settings.NotesOf(report), wanted, names))
 		case slices.Contains(running, node):
-			all = append(all, configProgress{node, configUnknown, "PostgreSQL has not answered", showCommand(names) + ", on " + node})
+			all = append(all, configProgress{
+				node, configUnknown, "PostgreSQL has not answered", showCommand(names) + ", on " + node,
+			})
 		case f.KeptOffBy(node) == "":
 			all = append(all, configProgress{Node: node, State: configDown})
 		}
@@ -208,11 +217,16 @@ func progressByNotes(node string, notes settings.Notes, wanted settings.List, na
 		}
 	}
 	if slices.ContainsFunc(names, func(name string) bool { return slices.Contains(waiting, name) }) {
-		return configProgress{node, configWaiting, "an older agent does not apply it, nor does an unmanaged instance", diagnosis.NotAppliedToDo(node)}
+		return configProgress{
+			node, configWaiting, "an older agent does not apply it, nor does an unmanaged instance",
+			diagnosis.NotAppliedToDo(node),
+		}
 	}
 	return configProgress{Node: node, State: configApplied}
 }
 
 func allApplied(nodes []configProgress) bool {
-	return !slices.ContainsFunc(nodes, func(n configProgress) bool { return n.State != configApplied && n.State != configDown })
+	return !slices.ContainsFunc(nodes, func(n configProgress) bool {
+		return n.State != configApplied && n.State != configDown
+	})
 }

@@ -34,8 +34,9 @@ type settingView struct {
 
 // settingHere is one setting on one node.
 type settingHere struct {
-	Node    string  `json:"node"`
-	Value   *string `json:"value"`                   // after a pending restart; null if it is not known, or there is none
+	Node string `json:"node"`
+	// after a pending restart; null if it is not known, or there is none
+	Value   *string `json:"value"`
 	Running *string `json:"running_value,omitempty"` // until that restart
 
 	text string
@@ -53,7 +54,9 @@ func showConfig(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
 }
 
 // show surveys the configurations, has view print them, and returns the exit code for its findings.
-func show(ctx context.Context, c *cli.Call, view func(survey.Survey) (diagnosis.Findings, error)) (cli.ExitCode, error) {
+func show(
+	ctx context.Context, c *cli.Call, view func(survey.Survey) (diagnosis.Findings, error),
+) (cli.ExitCode, error) {
 	s := survey.NewSurveyor(c.Environ, c.Resource)
 	found, err := s.Look(ctx, c.Now())
 	if err == nil {
@@ -80,7 +83,10 @@ func show(ctx context.Context, c *cli.Call, view func(survey.Survey) (diagnosis.
 func viewConfig(f survey.Survey, names []string) showView {
 	wanted, _ := f.Wanted() // a finding has the error
 	all := f.Snapshots()
-	v := showView{Taken: f.Taken, Resource: f.Resource.Name, Findings: append(diagnosis.Findings{}, diagnosis.Of(f).OfSettings()...)}
+	v := showView{
+		Taken: f.Taken, Resource: f.Resource.Name,
+		Findings: append(diagnosis.Findings{}, diagnosis.Of(f).OfSettings()...),
+	}
 	for _, name := range names {
 		if _, set := wanted[name]; !set && len(all) > 0 && !all.Have(name) {
 			v.Findings.Fail("setting", "", "no node has a setting "+name, "a name from pg_settings", "")
@@ -151,8 +157,8 @@ func (v showView) text(s console.Style) string {
 	return b.String()
 }
 
-// writeSettings writes a table with a row for each value of each setting. heading is that of the wanted values, and unset stands
-// for a missing one.
+// writeSettings writes a table with a row for each value of each setting. heading is that of the wanted values, and
+// unset stands for a missing one.
 func writeSettings(s console.Style, b *strings.Builder, all []settingView, heading, unset string) {
 	var rows [][]console.Cell
 	for _, v := range all {
@@ -164,7 +170,9 @@ func writeSettings(s console.Style, b *strings.Builder, all []settingView, headi
 			name.Color = console.Yellow
 		}
 		for _, group := range groupByValue(v) {
-			rows = append(rows, []console.Cell{name, wanted, {Text: console.Clean(group[0])}, {Text: console.Clean(group[1])}})
+			rows = append(rows, []console.Cell{
+				name, wanted, {Text: console.Clean(group[0])}, {Text: console.Clean(group[1])},
+			})
 			name, wanted = console.Cell{}, console.Cell{}
 		}
 	}

@@ -18,8 +18,9 @@ type View struct {
 	Taken    time.Time `json:"time"`
 	Resource string    `json:"resource"`
 	configPlan
-	DryRun  bool              `json:"dry_run"`
-	Outcome procedure.Outcome `json:"outcome"` // `done`, `nothing`, `dry run`, `refused`, `declined`, `incomplete`, `timeout`, `interrupted`, `failed`
+	DryRun bool `json:"dry_run"`
+	// `done`, `nothing`, `dry run`, `refused`, `declined`, `incomplete`, `timeout`, `interrupted`, `failed`
+	Outcome procedure.Outcome `json:"outcome"`
 	Reason  string            `json:"reason,omitempty"`
 	Nodes   []configProgress  `json:"nodes"`           // afterwards
 	Pending []string          `json:"pending_restart"` // the settings that wait for a restart on any node
@@ -40,8 +41,9 @@ const (
 
 // configProgress is one node's state after a change.
 type configProgress struct {
-	Node   string      `json:"node"`
-	State  configState `json:"state"` // `applied`, `refused`, `not applied`, `unknown`; or `down`: it applies the change before its next start
+	Node string `json:"node"`
+	// `applied`, `refused`, `not applied`, `unknown`; or `down`: it applies the change before its next start
+	State  configState `json:"state"`
 	Reason string      `json:"reason,omitempty"`
 	ToDo   string      `json:"to_do,omitempty"`
 }
@@ -105,7 +107,8 @@ func (v *View) EndText(s console.Style) string {
 	case v.Outcome == procedure.OutcomeNothing:
 		e.Line("nothing to change")
 		cli.WriteFindings(s, &e.Builder, slices.DeleteFunc(slices.Clone(v.Checks), func(f diagnosis.Finding) bool {
-			return f.Level != diagnosis.LevelWarning || f.Check != "rule" && f.Check != "setting" // these concern the arguments
+			// these concern the arguments
+			return f.Level != diagnosis.LevelWarning || f.Check != "rule" && f.Check != "setting"
 		}))
 	case v.Reason != "":
 		e.Line("%s", v.Reason)

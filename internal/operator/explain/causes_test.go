@@ -43,7 +43,8 @@ func TestAFencingOfUnknownAgeHasNoDuration(t *testing.T) {
 	f := capturedWithJournal(t, "lost", "n2", "")
 	f.Taken = f.Taken.Add(time.Hour)
 	f.State.Fencings = []crm.Fencing{{Target: "n3", Action: "reboot", Status: "pending"}}
-	assert.Contains(t, ViewOf(f, "", 1).text(console.Style{Columns: 100}), "Without a primary\n  since when is not known")
+	assert.Contains(t, ViewOf(f, "", 1).text(console.Style{Columns: 100}),
+		"Without a primary\n  since when is not known")
 }
 
 func TestHistoryNamesWhatAPersonDid(t *testing.T) {
@@ -60,7 +61,10 @@ func TestHistoryNamesWhatAPersonDid(t *testing.T) {
 	f.Files = []datadir.HistoryFile{{History: wal.History{Timeline: 6}, Skipped: true}}
 	v := HistoryOf(f)
 	text := strings.Join(strings.Fields(v.Text(console.Style{Columns: 120})), " ")
-	for _, row := range []string{"n1 n2 0/20 pgsqlms restart", "n2 was shut down or rebooted", "n3 n2 0/40 the primary had been down", "n2 n1 0/50 promote of n3 failed"} {
+	for _, row := range []string{
+		"n1 n2 0/20 pgsqlms restart", "n2 was shut down or rebooted", "n3 n2 0/40 the primary had been down",
+		"n2 n1 0/50 promote of n3 failed",
+	} {
 		assert.Contains(t, text, row)
 	}
 	assert.Equal(t, "moved by constraint cli-prefer-x", v.Promotions[1].Reason, "the value in JSON stays")

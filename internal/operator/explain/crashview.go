@@ -28,7 +28,8 @@ func crashesOf(crashes []past.Crash) []crashView {
 
 func crashRemarks(crashes []crashView) (all []cli.Remark) {
 	for _, c := range crashes {
-		text := fmt.Sprintf("%s: the postmaster was killed; PostgreSQL accepted connections again after %.1f s", console.Time(c.At), c.Seconds)
+		text := fmt.Sprintf("%s: the postmaster was killed; PostgreSQL accepted connections again after %.1f s",
+			console.Time(c.At), c.Seconds)
 		all = append(all, cli.Remark{Node: c.Node, Text: text})
 	}
 	return all

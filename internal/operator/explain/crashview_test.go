@@ -15,7 +15,9 @@ import (
 func TestCrashesAreShown(t *testing.T) {
 	f := capturedWithJournal(t, "switchover", "n2", "switchover-n2")
 	promotions, changes := HistoryOf(f).Promotions, ViewOf(f, "", 3).Changes
-	elsewhere := past.Crash{Node: "n1", Time: time.Date(2026, 11, 21, 17, 47, 30, 0, time.UTC), Took: 1500 * time.Millisecond}
+	elsewhere := past.Crash{
+		Node: "n1", Time: time.Date(2026, 11, 21, 17, 47, 30, 0, time.UTC), Took: 1500 * time.Millisecond,
+	}
 	here := past.Crash{Node: "n2", Time: f.Taken.Add(-time.Second), Took: 300 * time.Millisecond}
 	f.Crashes = map[string]string{"n2": past.CrashNotes(nil, elsewhere)}
 	f.Journal = append(f.Journal, here.Entry())
@@ -27,7 +29,8 @@ func TestCrashesAreShown(t *testing.T) {
 	require.Equal(t, []crashView{second}, ViewOf(f, "", 1).Crashes)
 	require.Equal(t, promotions, history.Promotions)
 	require.Equal(t, changes, explanation.Changes)
-	const told = "n1: 2026-11-21 17:47:30 UTC: the postmaster was killed; PostgreSQL accepted connections again after 1.5 s"
+	const told = "n1: 2026-11-21 17:47:30 UTC: the postmaster was killed; PostgreSQL accepted connections again " +
+		"after 1.5 s"
 	require.Contains(t, history.Text(console.Style{Columns: console.MostColumns}), told)
 	explanation.verbose = true
 	require.Contains(t, explanation.text(console.Style{Columns: console.MostColumns}), told)

@@ -59,8 +59,11 @@ func explanations(t *testing.T) map[string]Facts {
 		}
 	}
 	limit := capturedWithJournal(t, "guard", "n3", "guard-n3")
-	limit.CIB = operatortest.CIBWith(t, "guard", "waits for n1 or n2; for a commit n1 needs 1 of n2, n3, and only n3 votes; the furthest is n3 at 0/1774488 on timeline 4",
-		"no standby is within maxlag: n3 could be promoted, but has a promotion score of -1000 from when there was a primary")
+	limit.CIB = operatortest.CIBWith(t, "guard",
+		"waits for n1 or n2; for a commit n1 needs 1 of n2, n3, and only n3 votes; the furthest is n3 at 0/1774488 "+
+			"on timeline 4",
+		"no standby is within maxlag: n3 could be promoted, but has a promotion score of -1000 from when there was a "+
+			"primary")
 	recovered := capturedWithJournal(t, "killpg2", "n1", "killpg-n1")
 	banned := capturedWithJournal(t, "roleban", "n1", "")
 	diverged := capturedWithJournal(t, "diverged", "n1", "n1-diverged")
@@ -79,7 +82,8 @@ func explanations(t *testing.T) map[string]Facts {
 	}
 	return map[string]Facts{
 		"switchover": switchover, "failover": failover, "failover-elsewhere": elsewhere, "fencing-fails": fencing,
-		"guard": guard, "beyond-maxlag": limit, "promotion-failed": refused, "guard-elsewhere": guardElsewhere, "recovered": recovered, "role-banned": banned, "diverged": diverged,
+		"guard": guard, "beyond-maxlag": limit, "promotion-failed": refused, "guard-elsewhere": guardElsewhere,
+		"recovered": recovered, "role-banned": banned, "diverged": diverged,
 		"no-pacemaker": down, "no-quorum": withoutQuorum(t), "target-role": stopped,
 	}
 }
@@ -119,14 +123,17 @@ func TestExplainAsJSON(t *testing.T) {
 	}
 }
 
-// History files that came with new data, or while this node was down, have only their arrival time and no node name. They
-// are not shown as role changes.
+// History files that came with new data, or while this node was down, have only their arrival time and no node name.
+// They are not shown as role changes.
 func TestExplainWithHistoryFiles(t *testing.T) {
 	f := capturedWithJournal(t, "guard", "n2", "guard-n2")
-	f.CIB.Properties[crm.PropertyName("pgsqld")] = "serial=7 timeline=6 node=n1 from=5@0/1784488,4@0/1774488,3@0/1742430,2@0/1742318,1@0/1742110 sync=n1:1:n2,n3"
+	f.CIB.Properties[crm.PropertyName("pgsqld")] =
+		"serial=7 timeline=6 node=n1 from=5@0/1784488,4@0/1774488,3@0/1742430,2@0/1742318,1@0/1742110 sync=n1:1:n2,n3"
 	came := f.Taken.Add(-20 * time.Second).Format(time.DateTime)
 	f.FilesErr = nil
-	f.Files = historyFiles(t, 6, "1\t0/1742110\tx\n2\t0/1742318\tx\n3\t0/1742430\tx\n4\t0/1774488\tx\n5\t0/1784488\tx\n", came, came, came, came, came)
+	f.Files = historyFiles(t, 6,
+		"1\t0/1742110\tx\n2\t0/1742318\tx\n3\t0/1742430\tx\n4\t0/1774488\tx\n5\t0/1784488\tx\n", came, came,
+		came, came, came)
 	for _, c := range ViewOf(f, "", 9).Changes[1:] {
 		require.NotEmpty(t, c.To, "%+v", c)
 	}
@@ -136,8 +143,11 @@ func TestExplainWithHistoryFiles(t *testing.T) {
 func TestExplainBeforeThePromotionIsRecorded(t *testing.T) {
 	f := capturedWithJournal(t, "failover", "n1", "failover-n1")
 	op, _ := f.CIB.Last("pgsqld", "n1", "promote")
-	f.Journal = slices.DeleteFunc(f.Journal, func(e past.Entry) bool { return e.Time.After(op.At.Add(-20 * time.Second)) })
-	f.CIB.Properties[crm.PropertyName("pgsqld")] = "serial=4 timeline=3 node=n2 from=2@0/1742318,1@0/1742110 sync=n2:1:n1,n3"
+	f.Journal = slices.DeleteFunc(f.Journal, func(e past.Entry) bool {
+		return e.Time.After(op.At.Add(-20 * time.Second))
+	})
+	f.CIB.Properties[crm.PropertyName(
+		"pgsqld")] = "serial=4 timeline=3 node=n2 from=2@0/1742318,1@0/1742110 sync=n2:1:n1,n3"
 	v := ViewOf(f, "", 0)
 	require.Equal(t, "n1", v.Primary)
 	require.NotContains(t, v.Verdict, "there was no primary")
@@ -148,7 +158,8 @@ func TestExplainOfADeadStandby(t *testing.T) {
 	for name, c := range map[string]struct {
 		answer survey.Answer
 		could  bool
-	}{"alive": {operatortest.StandbyAt(operatortest.At(2, 0x1760000)), true}, "dead": {operatortest.NoAnswer(operatortest.ErrConnRefused), false}} {
+	}{"alive": {operatortest.StandbyAt(operatortest.At(2, 0x1760000)), true},
+		"dead": {operatortest.NoAnswer(operatortest.ErrConnRefused), false}} {
 		f := capturedWithJournal(t, "healthy", "n1", "")
 		f.Local = operatortest.PrimaryAt(operatortest.At(2, 0x1760000), operatortest.StreamingAt("n2", 0x1760000))
 		if c.could {
@@ -166,7 +177,9 @@ func TestExplainCountsVotes(t *testing.T) {
 	f := capturedWithJournal(t, "guard", "n3", "")
 	record, err := election.ParseRecord(f.CIB.Record(f.Resource.Name))
 	require.NoError(t, err)
-	vote := election.Vote{Node: "n3", Position: operatortest.At(4, 0x1774488), History: record.History, Serial: record.Serial}
+	vote := election.Vote{
+		Node: "n3", Position: operatortest.At(4, 0x1774488), History: record.History, Serial: record.Serial,
+	}
 	f.Votes = probe.Answered(map[string]string{"n3": vote.Ballot()})
 	verdictOf := func() nodeVerdict { return ViewOf(f, "n3", 0).Nodes[0] }
 	require.Equal(t, "0/1774488 on timeline 4", verdictOf().Vote)
@@ -183,8 +196,9 @@ func TestExplainCountsVotes(t *testing.T) {
 
 // A connectivity rule, as in the manuals of pcs and crmsh, is a reason only on nodes where it applies.
 func TestExplainRules(t *testing.T) {
-	const rule = `<rsc_location id="net" rsc="pgsqld-clone"><rule id="net-rule" score="-INFINITY" role="Promoted" boolean-op="or">` +
-		`<expression id="net-1" attribute="pingd" operation="lt" value="1"/><expression id="net-2" attribute="pingd" operation="not_defined"/></rule></rsc_location>`
+	const rule = `<rsc_location id="net" rsc="pgsqld-clone"><rule id="net-rule" score="-INFINITY" role="Promoted" ` +
+		`boolean-op="or"><expression id="net-1" attribute="pingd" operation="lt" value="1"/><expression id="net-2" ` +
+		`attribute="pingd" operation="not_defined"/></rule></rsc_location>`
 	f := Facts{Survey: operatortest.Situation(t, "healthy"), FilesErr: survey.ErrNotAsked}
 	f.CIB = operatortest.CIBWith(t, "healthy", "</constraints>", rule+"</constraints>")
 	v := ViewOf(f, "n3", 0)
@@ -206,20 +220,23 @@ func TestExplainRules(t *testing.T) {
 func TestExplainWhatDrawsThePrimary(t *testing.T) {
 	f := Facts{Survey: operatortest.Situation(t, "healthy"), FilesErr: survey.ErrNotAsked}
 	require.Empty(t, ViewOf(f, "", 0).Because)
-	f.CIB.Locations = []crm.Location{{ID: "cli-prefer-pgsql-vip", Resource: "pgsql-vip", Node: "n2", Score: crm.Infinity}}
+	f.CIB.Locations = []crm.Location{{ID: "cli-prefer-pgsql-vip", Resource: "pgsql-vip", Node: "n2",
+		Score: crm.Infinity}}
 	because := ViewOf(f, "", 0).Because
 	require.Len(t, because, 1)
-	require.Contains(t, because[0].Text, "constraint cli-prefer-pgsql-vip of pgsql-vip, which runs with the primary, wants it on n2 (INFINITY): the primary moves to that node")
+	require.Contains(t, because[0].Text, "constraint cli-prefer-pgsql-vip of pgsql-vip, which runs with the primary, "+
+		"wants it on n2 (INFINITY): the primary moves to that node")
 	require.Equal(t, "crm_resource --clear -r pgsql-vip --node n2", because[0].ToDo)
 }
 
-// A remote node is neither a candidate nor an awaited voter. It is recognized by Pacemaker's state or, without Pacemaker, by
-// its entry in the CIB.
+// A remote node is neither a candidate nor an awaited voter. It is recognized by Pacemaker's state or, without
+// Pacemaker, by its entry in the CIB.
 func TestRemoteNodes(t *testing.T) {
 	f := operatortest.OnDisk(t, "n3")
 	disk, err := os.ReadFile(operatortest.CapturePath("disk.cib.xml"))
 	require.NoError(t, err)
-	f.CIB, err = crm.ParseCIB(strings.Replace(string(disk), "</nodes>", `<node id="far" uname="far" type="remote"/></nodes>`, 1))
+	f.CIB, err = crm.ParseCIB(
+		strings.Replace(string(disk), "</nodes>", `<node id="far" uname="far" type="remote"/></nodes>`, 1))
 	require.NoError(t, err)
 	require.Len(t, status.Of(f).Nodes, 3)
 	require.Equal(t, []string{"n1", "n2"}, f.QueryableNodes())
@@ -229,7 +246,8 @@ func TestRemoteNodes(t *testing.T) {
 	guest.State.Nodes = append(slices.Clone(guest.State.Nodes), crm.Node{Name: "far", Online: true, Remote: true})
 	require.Len(t, ViewOf(guest, "", 0).Nodes, 3)
 	require.NotContains(t, guest.QueryableNodes(), "far")
-	require.True(t, slices.ContainsFunc(switchover.NewPlan(guest.Survey, "far").Checks, func(one diagnosis.Finding) bool { return one.Expected == "one of n1, n2, n3" }))
+	require.True(t, slices.ContainsFunc(switchover.NewPlan(guest.Survey, "far").Checks,
+		func(one diagnosis.Finding) bool { return one.Expected == "one of n1, n2, n3" }))
 
 	guest.CIB.Properties = map[string]string{}
 	vote := election.Vote{Node: "n3", Position: operatortest.At(4, 0x1774488), History: wal.History{Timeline: 4}}
@@ -243,7 +261,9 @@ func TestRemoteNodes(t *testing.T) {
 // switchover and a rejoin are still refused.
 func TestWithoutQuorum(t *testing.T) {
 	for policy, says := range map[string]string{
-		"stop": "so Pacemaker stops what runs in it", "freeze": "so Pacemaker leaves what runs", "demote": "so Pacemaker demotes the primary", "ignore": "and Pacemaker goes on all the same", "fence": "so Pacemaker fences its nodes", "suicide": "so Pacemaker fences its nodes",
+		"stop": "so Pacemaker stops what runs in it", "freeze": "so Pacemaker leaves what runs",
+		"demote": "so Pacemaker demotes the primary", "ignore": "and Pacemaker goes on all the same",
+		"fence": "so Pacemaker fences its nodes", "suicide": "so Pacemaker fences its nodes",
 	} {
 		f := withoutQuorum(t)
 		f.CIB.Properties[crm.NoQuorumProperty] = policy
@@ -256,14 +276,18 @@ func TestWithoutQuorum(t *testing.T) {
 		require.Equal(t, policy != "ignore", strings.Contains(ViewOf(f, "", 0).Verdict, text), policy)
 
 		refused := func(checks diagnosis.Findings) diagnosis.Finding {
-			n := slices.IndexFunc(checks, func(one diagnosis.Finding) bool { return one.Check == "quorum" && one.Level == diagnosis.LevelError })
+			n := slices.IndexFunc(checks, func(one diagnosis.Finding) bool {
+				return one.Check == "quorum" && one.Level == diagnosis.LevelError
+			})
 			require.GreaterOrEqual(t, n, 0, policy)
 			return checks[n]
 		}
-		require.Equal(t, policy == "ignore", strings.Contains(refused(switchover.NewPlan(f.Survey, "n1").Checks).Found, "no-quorum-policy=ignore"), policy)
+		require.Equal(t, policy == "ignore", strings.Contains(refused(switchover.NewPlan(f.Survey, "n1").Checks).Found,
+			"no-quorum-policy=ignore"), policy)
 		f.State.Nodes = f.State.Nodes[:2]
 		rejoin := refused(assess.Of(assess.Facts{Survey: f.Survey}, assess.Options{}).Checks)
-		require.Equal(t, policy == "ignore", strings.HasPrefix(rejoin.ToDo, "two_node: 1: docs/topologies.md, Two nodes; then pcs property set no-quorum-policy=stop"), rejoin)
+		require.Equal(t, policy == "ignore", strings.HasPrefix(rejoin.ToDo,
+			"two_node: 1: docs/topologies.md, Two nodes; then pcs property set no-quorum-policy=stop"), rejoin)
 	}
 }
 
@@ -271,7 +295,8 @@ func TestWithoutQuorum(t *testing.T) {
 func TestExplainOfAPrimaryThatDoesNotAnswer(t *testing.T) {
 	f := Facts{Survey: operatortest.Situation(t, "healthy"), FilesErr: survey.ErrNotAsked}
 	require.Equal(t, cli.ExitWell, ViewOf(f, "", 0).exitCode(true))
-	f.Others["n1"], f.ByAddress = operatortest.NoAnswer(operatortest.ErrSlow), operatortest.NoAnswer(operatortest.ErrSlow)
+	f.Others["n1"], f.ByAddress = operatortest.NoAnswer(operatortest.ErrSlow),
+		operatortest.NoAnswer(operatortest.ErrSlow)
 	v := ViewOf(f, "", 0)
 	require.Contains(t, v.Verdict, "n1 is the primary (says Pacemaker; its PostgreSQL does not answer)")
 	require.Contains(t, v.Because[0].Text, "its instance does not answer, though Pacemaker says that it runs")
@@ -306,7 +331,8 @@ func TestExplainShowsAScoreOnceAndOnlyWhereItCounts(t *testing.T) {
 	}
 	f := operatortest.Situation(t, "healthy")
 	assert.Equal(t, 1, times(f))
-	f.CIB = operatortest.CIBWith(t, "healthy", `name="master-pgsqld" value="990"`, `name="master-pgsqld" value="-1000000"`)
+	f.CIB = operatortest.CIBWith(t, "healthy", `name="master-pgsqld" value="990"`,
+		`name="master-pgsqld" value="-1000000"`)
 	assert.Equal(t, 1, times(f), "refused")
 	operatortest.BanRole(&f, "n3")
 	assert.Zero(t, times(f), "never the primary")
@@ -320,7 +346,9 @@ func TestAWaitThatNoAgentHasReported(t *testing.T) {
 		f.CIB.Properties[crm.PropertyName("pgsqld")] = record
 		f.Votes = probe.Answered(map[string]string{"n3": ballot})
 		require.False(t, diagnosis.Of(f.Survey).Has(diagnosis.ElectionWaits))
-		assert.Regexp(t, "(?s)waits.*pcs node unstandby n2.*pgsqlms failover", ViewOf(f, "", 0).text(console.Style{Columns: 200}))
+		assert.Regexp(t, "(?s)waits.*pcs node unstandby n2.*pgsqlms failover", ViewOf(f, "", 0).text(console.Style{
+			Columns: 200,
+		}))
 	}
 }
 

@@ -48,7 +48,10 @@ func TakePast(ctx context.Context, s survey.Surveyor, j survey.Journals, now tim
 
 // ReadPast adds the history files, the journal, and the published divergences and crashes to a survey.
 func ReadPast(ctx context.Context, s survey.Surveyor, found survey.Survey, j survey.Journals) Facts {
-	f := Facts{Survey: found, JournalPath: past.Path(j.Dir, found.Resource.Name), recentJournal: past.RecentPath(j.Recent, found.Resource.Name)}
+	f := Facts{
+		Survey: found, JournalPath: past.Path(j.Dir, found.Resource.Name),
+		recentJournal: past.RecentPath(j.Recent, found.Resource.Name),
+	}
 	ctx, cancel := command.WithTimeout(ctx, survey.SurveyWait)
 	defer cancel()
 	f.ReadFiles(ctx)
@@ -71,7 +74,9 @@ func (f *Facts) ReadFiles(ctx context.Context) {
 }
 
 func (f *Facts) ReadJournal(ctx context.Context, h *survey.Hanging) {
-	f.Journal, f.JournalErr = survey.Within(ctx, h, f.JournalPath, func() ([]past.Entry, error) { return past.Read(f.JournalPath, f.recentJournal) })
+	f.Journal, f.JournalErr = survey.Within(ctx, h, f.JournalPath, func() ([]past.Entry, error) {
+		return past.Read(f.JournalPath, f.recentJournal)
+	})
 }
 
 // askCrashes reads the published crashes that were recovered in place, on any node.

@@ -23,7 +23,8 @@ func TestHistoryOnStorageThatHangs(t *testing.T) {
 		defer cancel()
 		f.ReadFiles(ctx)
 		require.ErrorIs(t, f.FilesErr, survey.ErrHangs)
-		require.Contains(t, strings.Join(HistoryOf(f).Notes, "\n"), "the timelines' history files on this node cannot be read")
+		require.Contains(t, strings.Join(HistoryOf(f).Notes, "\n"),
+			"the timelines' history files on this node cannot be read")
 	})
 }
 
@@ -37,6 +38,7 @@ func TestJournalOnStorageThatHangs(t *testing.T) {
 		defer cancel()
 		f.ReadJournal(ctx, &h.Hanging)
 		require.ErrorIs(t, f.JournalErr, survey.ErrHangs)
-		require.Contains(t, strings.Join(HistoryOf(f).Notes, "\n"), "the agent's journal on this node cannot be read: /hangs/pgsqld.journal: no answer within ")
+		require.Contains(t, strings.Join(HistoryOf(f).Notes, "\n"),
+			"the agent's journal on this node cannot be read: /hangs/pgsqld.journal: no answer within ")
 	})
 }

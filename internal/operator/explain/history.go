@@ -43,7 +43,8 @@ func showHistory(ctx context.Context, c *cli.Call, verbose bool) (cli.ExitCode, 
 		return cli.ExitUnknown, err
 	}
 	if f.FilesErr != nil && len(v.Promotions) == 0 {
-		return cli.ExitUnknown, fmt.Errorf("nothing is known of any promotion: %w", errors.Join(f.FilesErr, f.JournalErr))
+		return cli.ExitUnknown,
+			fmt.Errorf("nothing is known of any promotion: %w", errors.Join(f.FilesErr, f.JournalErr))
 	}
 	return cli.ExitWell, nil
 }
@@ -92,7 +93,8 @@ func (p promotionView) row() []console.Cell {
 		reason = strings.TrimPrefix(reason+"; not in the cluster's history", "; ")
 	}
 	return []console.Cell{
-		{Text: p.Timeline.String()}, {Text: when}, orNone(p.From), orNone(p.To), orNone(p.LSN), orNone(reason), p.lostCell(),
+		{Text: p.Timeline.String()}, {Text: when}, orNone(p.From), orNone(p.To), orNone(p.LSN), orNone(reason),
+		p.lostCell(),
 	}
 }
 
@@ -102,7 +104,10 @@ const maxReasonWidth = 44
 func (p promotionView) lostCell() console.Cell {
 	switch {
 	case p.Risk != "" && p.LostBytes != nil && p.LostOn != "":
-		return console.Cell{Text: console.Bytes(*p.LostBytes) + " of " + console.Clean(p.LostOn) + ", commits at risk", Color: console.Red}
+		return console.Cell{
+			Text:  console.Bytes(*p.LostBytes) + " of " + console.Clean(p.LostOn) + ", commits at risk",
+			Color: console.Red,
+		}
 	case p.Risk != "", p.Forced && !p.Settled:
 		return console.Cell{Text: "commits at risk", Color: console.Red}
 	case p.Adopted:
@@ -130,22 +135,27 @@ func (p promotionView) kept() string {
 func (v HistoryView) footnotes() (notes []string) {
 	has := func(is func(promotionView) bool) bool { return slices.ContainsFunc(v.Promotions, is) }
 	for _, a := range v.Adoptions {
-		notes = append(notes, fmt.Sprintf("%s: pgsqlms adopt made the data of %s the cluster's, and gave up all commits that it lacked", console.Time(a.Time), a.Node))
+		notes = append(notes,
+			fmt.Sprintf("%s: pgsqlms adopt made the data of %s the cluster's, and gave up all commits that it lacked",
+				console.Time(a.Time), a.Node))
 	}
 	if has(func(p promotionView) bool { return p.Forced }) {
-		notes = append(notes, "a forced promotion has given up the commits that only the awaited nodes had, even acknowledged ones")
+		notes = append(notes,
+			"a forced promotion has given up the commits that only the awaited nodes had, even acknowledged ones")
 	}
 	if has(func(p promotionView) bool { return p.At != nil && p.AtMost }) {
 		notes = append(notes, "<= at that time or before: this node heard of the timeline then")
 	}
 	if has(func(p promotionView) bool { return p.LostBytes == nil && p.Settled }) {
-		notes = append(notes, `"no commit": no acknowledged one is missing, by the rule of synchronous replication (docs/data-safety.md); `+
+		notes = append(notes, `"no commit": no acknowledged one is missing, by the rule of synchronous replication `+
+			`(docs/data-safety.md); `+
 			"whether more was written on the old primary is not known here")
 	}
 	if has(func(p promotionView) bool {
 		return !p.Skipped && (p.At == nil || p.AtMost || p.To == "" || p.Reason == "")
 	}) {
-		notes = append(notes, "- not noted: the promotion was made by hand, by a restore, by an older version, or before the last ones that the promotion record keeps; "+
+		notes = append(notes, "- not noted: the promotion was made by hand, by a restore, by an older version, or "+
+			"before the last ones that the promotion record keeps; "+
 			"Pacemaker's log of that time may tell")
 	}
 	var unknown []string
@@ -155,7 +165,8 @@ func (v HistoryView) footnotes() (notes []string) {
 		}
 	}
 	if len(unknown) > 0 {
-		notes = append(notes, "this node cannot tell whether these timelines are in the cluster's history: "+strings.Join(unknown, ", "))
+		notes = append(notes, "this node cannot tell whether these timelines are in the cluster's history: "+
+			strings.Join(unknown, ", "))
 	}
 	return append(notes, v.Notes...)
 }

@@ -19,7 +19,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// historyFiles returns a node's history files for a timeline and its ancestors, with the times at which they were written.
+// historyFiles returns a node's history files for a timeline and its ancestors, with the times at which they were
+// written.
 func historyFiles(t *testing.T, last wal.Timeline, text string, written ...string) (found []datadir.HistoryFile) {
 	t.Helper()
 	h, err := wal.ParseHistory(last, text)
@@ -50,28 +51,37 @@ func loadJournal(t *testing.T, f *Facts, name string) {
 func historySituations(t *testing.T) map[string]Facts {
 	t.Helper()
 	// n1 was promoted, crashed, was recovered; then its node died and n2 was promoted.
-	const three = "1\t0/1742110\tno recovery target specified\n\n2\t0/175E9C0\tno recovery target specified\n\n3\t0/175EAA0\tx\n"
+	const three = "1\t0/1742110\tno recovery target specified\n\n2\t0/175E9C0\tno recovery target " +
+		"specified\n\n3\t0/175EAA0\tx\n"
 	full := Facts{Survey: operatortest.Captured(t, "after", "n2")}
 	full.Files = historyFiles(t, 4, three, "2026-11-21 14:03:31", "2026-11-21 14:04:37", "2026-11-21 14:04:53")
 	loadJournal(t, &full, "n2")
 
 	// Right after an upgrade.
-	noJournal := Facts{Survey: operatortest.Captured(t, "after", "n2"), JournalPath: past.Path(past.DefaultDir, "pgsqld")}
+	noJournal := Facts{
+		Survey: operatortest.Captured(t, "after", "n2"), JournalPath: past.Path(past.DefaultDir, "pgsqld"),
+	}
 	noJournal.Files = full.Files
 
 	// Asked on n1, which was cut off and has come back diverged.
 	diverged := Facts{Survey: operatortest.Captured(t, "diverged", "n1")}
-	diverged.Files = historyFiles(t, 3, "1\t0/1742110\tx\n2\t0/1742228\tx\n", "2026-11-21 14:23:28", "2026-11-21 14:24:18")
+	diverged.Files = historyFiles(t, 3, "1\t0/1742110\tx\n2\t0/1742228\tx\n", "2026-11-21 14:23:28",
+		"2026-11-21 14:24:18")
 	loadJournal(t, &diverged, "n1-diverged")
 
 	// A number that was left out, a timeline begun by hand, a file that is damaged.
 	odd := Facts{Survey: operatortest.OnDisk(t, "n3")}
 	odd.Files = append(historyFiles(t, 4, three, "2026-11-21 14:03:31", "2026-11-21 14:04:37", "2026-11-21 14:04:53"),
 		datadir.HistoryFile{History: wal.History{Timeline: 5}, Skipped: true, Modified: odd.Taken},
-		datadir.HistoryFile{History: wal.History{Timeline: 6, Ancestors: []wal.Ancestor{{Timeline: 2, End: 0x1750000}}}, Modified: odd.Taken},
+		datadir.HistoryFile{
+			History:  wal.History{Timeline: 6, Ancestors: []wal.Ancestor{{Timeline: 2, End: 0x1750000}}},
+			Modified: odd.Taken,
+		},
 		datadir.HistoryFile{History: wal.History{Timeline: 7}, Err: errors.New("not a regular file")})
 
-	empty := Facts{Survey: operatortest.Captured(t, "healthy", "n1"), FilesErr: os.ErrPermission, JournalErr: os.ErrPermission}
+	empty := Facts{
+		Survey: operatortest.Captured(t, "healthy", "n1"), FilesErr: os.ErrPermission, JournalErr: os.ErrPermission,
+	}
 	empty.CIB.Properties = map[string]string{}
 
 	return map[string]Facts{"full": full, "no-journal": noJournal, "diverged": diverged, "odd": odd, "nothing": empty}
@@ -89,7 +99,8 @@ func TestHistoryOfEachPast(t *testing.T) {
 
 func TestHistoryAsJSON(t *testing.T) {
 	var out bytes.Buffer
-	require.NoError(t, cli.WriteJSON(&cli.Call{Process: cli.Process{Stdout: &out}}, HistoryOf(historySituations(t)["full"])))
+	require.NoError(t,
+		cli.WriteJSON(&cli.Call{Process: cli.Process{Stdout: &out}}, HistoryOf(historySituations(t)["full"])))
 	operatortest.Golden(t, "history/full.json", out.String())
 	require.True(t, json.Valid(out.Bytes()))
 }
@@ -97,7 +108,8 @@ func TestHistoryAsJSON(t *testing.T) {
 // What a node does not know is null, and the text claims nothing about it.
 func TestHistoryThatIsUnknown(t *testing.T) {
 	f := historySituations(t)["odd"]
-	f.Files = historyFiles(t, 5, "1\t0/1742110\tx\n2\t0/175E9C0\tx\n3\t0/175EAA0\tx\n4\t0/175F000\tx\n", "2026-11-21 14:03:31", "2026-11-21 14:04:37", "2026-11-21 14:04:53", "2026-11-21 14:09:00")
+	f.Files = historyFiles(t, 5, "1\t0/1742110\tx\n2\t0/175E9C0\tx\n3\t0/175EAA0\tx\n4\t0/175F000\tx\n",
+		"2026-11-21 14:03:31", "2026-11-21 14:04:37", "2026-11-21 14:04:53", "2026-11-21 14:09:00")
 	v := HistoryOf(f)
 	require.Nil(t, v.Promotions[3].Lineage)
 	text := v.Text(console.Style{Columns: console.MostColumns})
@@ -120,10 +132,12 @@ func TestHistoryOfWhatOthersLost(t *testing.T) {
 }
 
 func TestHistoryNamesTheCommandsThatGiveUpData(t *testing.T) {
-	const record = "serial=3 timeline=4 node=n1 from=3@0/175EAA0,2@0/175E9C0,1@0/1742110 past=4:2000:%:n1:noprimary:%:?-,3:1000:n1:n2:fenced:%:?-:forced"
+	const record = "serial=3 timeline=4 node=n1 from=3@0/175EAA0,2@0/175E9C0,1@0/1742110 " +
+		"past=4:2000:%:n1:noprimary:%:?-,3:1000:n1:n2:fenced:%:?-:forced"
 	f := historySituations(t)["no-journal"]
 	f.CIB.Properties[crm.PropertyName("pgsqld")] = record
-	f.CIB.Properties[crm.AdoptionsProperty("pgsqld")] = past.AdoptionNotes([]past.Adoption{{Node: "n1", Time: time.Unix(1990, 0)}})
+	f.CIB.Properties[crm.AdoptionsProperty("pgsqld")] = past.AdoptionNotes(
+		[]past.Adoption{{Node: "n1", Time: time.Unix(1990, 0)}})
 	text := HistoryOf(f).Text(console.Style{Columns: console.MostColumns})
 	require.Regexp(t, `(?m)^ 3 .* forced by pgsqlms failover +commits at risk$`, text)
 	require.Regexp(t, `(?m)^ 4 .* pgsqlms adopt +see the notes$`, text)

@@ -18,11 +18,14 @@ type HistoryView struct {
 	AskedOn    string          `json:"asked_on"`
 	Resource   string          `json:"resource"`
 	Promotions []promotionView `json:"promotions"` // the oldest first
-	Repairs    []RepairView    `json:"repairs"`    // automatic repairs: all of this node and the last five of each other one, the oldest first
-	Crashes    []crashView     `json:"crashes"`    // recovered in place: all of this node and the last ten of the cluster, the oldest first
-	Adoptions  []past.Adoption `json:"adoptions"`  // the last five runs of `adopt`, the oldest first
-	Log        *logSpan        `json:"log"`        // the agent's journal on this node; null: there is none
-	Notes      []string        `json:"notes"`      // commits at risk, what could not be read, and where the journal begins
+	// automatic repairs: all of this node and the last five of each other one, the oldest first
+	Repairs []RepairView `json:"repairs"`
+	// recovered in place: all of this node and the last ten of the cluster, the oldest first
+	Crashes   []crashView     `json:"crashes"`
+	Adoptions []past.Adoption `json:"adoptions"` // the last five runs of `adopt`, the oldest first
+	Log       *logSpan        `json:"log"`       // the agent's journal on this node; null: there is none
+	// commits at risk, what could not be read, and where the journal begins
+	Notes []string `json:"notes"`
 
 	verbose bool
 }
@@ -35,24 +38,27 @@ type logSpan struct {
 
 // promotionView is a promotion, that is, the start of a timeline.
 type promotionView struct {
-	At        *time.Time   `json:"time"`
-	AtMost    bool         `json:"time_is_a_bound"` // it was at that time or before, when this node heard of it
-	From      string       `json:"from,omitempty"`  // the primary before, empty if not known
-	To        string       `json:"to,omitempty"`    // the promoted node, empty if not known
-	Timeline  wal.Timeline `json:"timeline"`
-	Parent    wal.Timeline `json:"parent,omitempty"` // the timeline before it
-	LSN       string       `json:"lsn,omitempty"`    // where it left the timeline before it
-	Reason    string       `json:"reason,omitempty"`
-	Command   string       `json:"command,omitempty"` // `switchover` or `restart`, if that command has asked for it
-	Forced    bool         `json:"forced,omitempty"`  // by `failover --allow-data-loss`
-	Adopted   bool         `json:"adopted,omitempty"` // the first promotion after `adopt`
-	LostBytes *uint64      `json:"wal_lost_bytes"`    // WAL that the new primary lacked: of wal_lost_on, otherwise of the old primary; null if not known
+	At       *time.Time   `json:"time"`
+	AtMost   bool         `json:"time_is_a_bound"` // it was at that time or before, when this node heard of it
+	From     string       `json:"from,omitempty"`  // the primary before, empty if not known
+	To       string       `json:"to,omitempty"`    // the promoted node, empty if not known
+	Timeline wal.Timeline `json:"timeline"`
+	Parent   wal.Timeline `json:"parent,omitempty"` // the timeline before it
+	LSN      string       `json:"lsn,omitempty"`    // where it left the timeline before it
+	Reason   string       `json:"reason,omitempty"`
+	Command  string       `json:"command,omitempty"` // `switchover` or `restart`, if that command has asked for it
+	Forced   bool         `json:"forced,omitempty"`  // by `failover --allow-data-loss`
+	Adopted  bool         `json:"adopted,omitempty"` // the first promotion after `adopt`
+	// WAL that the new primary lacked: of wal_lost_on, otherwise of the old primary; null if not known
+	LostBytes *uint64      `json:"wal_lost_bytes"`
 	LostOn    string       `json:"wal_lost_on,omitempty"`
-	Settled   bool         `json:"acknowledged_commits_kept"`    // false: not proved, so some may be lost
-	Risk      history.Risk `json:"commits_at_risk,omitempty"`    // why acknowledged commits may be missing
-	RiskOn    string       `json:"commits_at_risk_on,omitempty"` // the node that came back diverged, and may have held them
-	Lineage   *bool        `json:"in_the_clusters_history"`      // null: not known here
-	Skipped   bool         `json:"skipped,omitempty"`            // never begun here: the number was left out, as another node may have begun it
+	Settled   bool         `json:"acknowledged_commits_kept"` // false: not proved, so some may be lost
+	Risk      history.Risk `json:"commits_at_risk,omitempty"` // why acknowledged commits may be missing
+	// the node that came back diverged, and may have held them
+	RiskOn  string `json:"commits_at_risk_on,omitempty"`
+	Lineage *bool  `json:"in_the_clusters_history"` // null: not known here
+	// never begun here: the number was left out, as another node may have begun it
+	Skipped bool `json:"skipped,omitempty"`
 
 	reason string // Reason for people
 }
@@ -73,8 +79,10 @@ func HistoryOf(f Facts) HistoryView {
 
 func promotionViewOf(p history.Promotion) promotionView {
 	v := promotionView{
-		At: cli.TimeOrNil(p.Time), AtMost: p.AtMost, From: cmp.Or(p.Replaced, p.From), Command: p.Command, To: p.To, Timeline: p.Timeline, Parent: p.Parent.Timeline,
-		Forced: p.Forced, Adopted: p.Adopted, LostOn: p.LostOn, Settled: p.Lost.Settled, Skipped: p.Skipped, Risk: p.Risk, RiskOn: p.RiskOn,
+		At: cli.TimeOrNil(p.Time), AtMost: p.AtMost, From: cmp.Or(p.Replaced, p.From), Command: p.Command, To: p.To,
+		Timeline: p.Timeline, Parent: p.Parent.Timeline,
+		Forced: p.Forced, Adopted: p.Adopted, LostOn: p.LostOn, Settled: p.Lost.Settled, Skipped: p.Skipped,
+		Risk: p.Risk, RiskOn: p.RiskOn,
 	}
 	if belongs := p.Belongs == history.InHistory; p.Belongs != history.BelongingUnknown {
 		v.Lineage = &belongs
@@ -95,7 +103,9 @@ func promotionViewOf(p history.Promotion) promotionView {
 func (v *HistoryView) risks() (notes []string) {
 	for _, p := range v.Promotions {
 		if p.Risk != "" {
-			notes = append(notes, fmt.Sprintf("timeline %d may lack acknowledged commits that %s had when it came back diverged: %s", p.Timeline, p.RiskOn, p.Risk))
+			notes = append(notes,
+				fmt.Sprintf("timeline %d may lack acknowledged commits that %s had when it came back diverged: %s",
+					p.Timeline, p.RiskOn, p.Risk))
 		}
 	}
 	return notes
@@ -115,7 +125,8 @@ func (v *HistoryView) addNotes(f Facts) {
 		add("%v", err)
 	}
 	if f.FromDisk {
-		add("Pacemaker does not answer on this node: the promotion record is from this node's copy of the CIB in %s, which may be old", crm.CIBFile)
+		add("Pacemaker does not answer on this node: the promotion record is from this node's copy of the CIB in %s, "+
+			"which may be old", crm.CIBFile)
 	}
 	if f.DivergedErr != nil {
 		add("it is not known whether a diverged node contradicts what is shown as lost: %v", f.DivergedErr)
@@ -128,7 +139,8 @@ func (v *HistoryView) addNotes(f Facts) {
 	}
 	if len(f.Journal) == 0 {
 		if f.JournalErr == nil {
-			add("the agent has no journal on this node yet (%s): it begins with the first action of this version; what was before is in Pacemaker's log", f.JournalPath)
+			add("the agent has no journal on this node yet (%s): it begins with the first action of this version; "+
+				"what was before is in Pacemaker's log", f.JournalPath)
 		}
 		return
 	}

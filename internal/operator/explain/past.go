@@ -38,8 +38,8 @@ type explainer struct {
 	past HistoryView
 }
 
-// changes returns the role changes, the latest first. While there is no primary, the first entry is the time since the last
-// one.
+// changes returns the role changes, the latest first. While there is no primary, the first entry is the time since the
+// last one.
 func (e *explainer) changes() []changeView {
 	changes := []changeView{}
 	from := e.facts.Sources()
@@ -50,7 +50,10 @@ func (e *explainer) changes() []changeView {
 }
 
 func (e *explainer) change(c history.Change) changeView {
-	v := changeView{To: c.To, Begun: &c.From, Ended: cli.TimeOrNil(c.End), Spent: []spentView{}, Steps: []stepView{}, Why: []string{}, Unknown: []cli.Remark{}}
+	v := changeView{
+		To: c.To, Begun: &c.From, Ended: cli.TimeOrNil(c.End), Spent: []spentView{}, Steps: []stepView{},
+		Why: []string{}, Unknown: []cli.Remark{},
+	}
 	if p := c.Promotion; p != nil {
 		one := promotionViewOf(*p)
 		v.From, v.Timeline, v.LSN, v.Reason, v.reason = one.From, one.Timeline, one.LSN, one.Reason, one.reason
@@ -61,7 +64,10 @@ func (e *explainer) change(c history.Change) changeView {
 		if where == e.Node {
 			where = "another node"
 		}
-		v.Unknown = append(v.Unknown, cli.Remark{Text: "what happened then: this node has only the promotion record of it", ToDo: "pgsqlms explain, on " + where})
+		v.Unknown = append(v.Unknown, cli.Remark{
+			Text: "what happened then: this node has only the promotion record of it",
+			ToDo: "pgsqlms explain, on " + where,
+		})
 		return v
 	}
 	for _, spent := range c.Spent {
@@ -81,13 +87,15 @@ func reasonsForTarget(c history.Change) []string {
 	if p := c.Promotion; p != nil {
 		switch {
 		case p.Forced: // the votes and the scores have not decided it
-			return []string{diagnosis.ForceCommand + " forced it: a node that the election waited for may have more WAL"}
+			return []string{diagnosis.ForceCommand +
+				" forced it: a node that the election waited for may have more WAL"}
 		case p.Command != "":
 			why = append(why, "pgsqlms "+p.Command+" asked for it")
 		case p.Cause == election.CauseMoved:
 			why = append(why, "a constraint asked for it ("+p.Subject+"), as crm_resource --move and --ban make them")
 		case p.From == p.To && p.To != "":
-			why = append(why, "it was the primary, and Pacemaker restarts a primary in place unless it has failed too often (migration-threshold)")
+			why = append(why, "it was the primary, and Pacemaker restarts a primary in place unless it has failed "+
+				"too often (migration-threshold)")
 		}
 	}
 	for _, s := range c.Steps {
@@ -103,7 +111,9 @@ func reasonsForTarget(c history.Change) []string {
 
 // scoresText formats promotion scores, the highest first.
 func scoresText(scores map[string]int) string {
-	nodes := slices.SortedFunc(maps.Keys(scores), func(a, b string) int { return cmp.Or(cmp.Compare(scores[b], scores[a]), cmp.Compare(a, b)) })
+	nodes := slices.SortedFunc(maps.Keys(scores), func(a, b string) int {
+		return cmp.Or(cmp.Compare(scores[b], scores[a]), cmp.Compare(a, b))
+	})
 	texts := make([]string, 0, len(nodes))
 	for _, node := range nodes {
 		texts = append(texts, node+" "+diagnosis.ScoreText(scores[node]))
@@ -119,13 +129,16 @@ func (e *explainer) addUnknown(v *changeView, c history.Change) {
 		add("when the node was lost: Corosync notices it after its token timeout, which is not in the times above",
 			"corosync-cmapctl runtime.config.totem.token")
 	} else if has(func(s history.Step) bool { return s.Kind == history.KindFailed }) {
-		add("when PostgreSQL went down: the next monitor notices it; PostgreSQL's log on "+console.OrUnknown(v.From, false)+" has the time", "")
+		add("when PostgreSQL went down: the next monitor notices it; PostgreSQL's log on "+
+			console.OrUnknown(v.From, false)+" has the time", "")
 	}
 	if has(func(s history.Step) bool { return s.Kind == history.KindFencing && s.StartUnknown && !s.Open }) {
 		v.AtLeast = true
-		add("when the fencing was requested: the agent did not run on this node then", "pgsqlms explain, on "+e.otherNode(v.From))
+		add("when the fencing was requested: the agent did not run on this node then",
+			"pgsqlms explain, on "+e.otherNode(v.From))
 		if wait, _ := e.CIB.WatchdogWaitFor(v.From); wait > 0 {
-			add("whether Pacemaker has also waited "+console.Duration(wait)+" for the watchdog, as it does if the fence devices fail", "")
+			add("whether Pacemaker has also waited "+console.Duration(wait)+
+				" for the watchdog, as it does if the fence devices fail", "")
 		}
 	}
 	voted := has(func(s history.Step) bool { return s.Entry != nil && s.Entry.Kind != "" })
@@ -147,7 +160,9 @@ func (e *explainer) otherNode(but string) string {
 // lost reports whether a node that is demoted was lost, rather than told to give up the role.
 func (e *explainer) lost(node string, steps []history.Step) bool {
 	member, _ := e.State.Node(node)
-	fenced := slices.ContainsFunc(steps, func(s history.Step) bool { return s.Kind == history.KindFencing && s.Node == node })
+	fenced := slices.ContainsFunc(steps, func(s history.Step) bool {
+		return s.Kind == history.KindFencing && s.Node == node
+	})
 	return fenced || member.Unclean
 }
 
@@ -164,7 +179,8 @@ func (e *explainer) stepText(s history.Step, steps []history.Step) string {
 		if s.Entry.EndOfWAL == nil {
 			return "cannot vote: " + s.Text
 		}
-		return "votes: holds WAL up to " + s.Entry.EndOfWAL.LSN.String() + " on timeline " + s.Entry.EndOfWAL.Timeline.String()
+		return "votes: holds WAL up to " + s.Entry.EndOfWAL.LSN.String() + " on timeline " +
+			s.Entry.EndOfWAL.Timeline.String()
 	case history.KindNominated:
 		return "no node has a promotion score: " + s.Entry.Nominated + " is to be promoted"
 	case history.KindFailed:

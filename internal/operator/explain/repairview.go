@@ -18,13 +18,17 @@ type RepairView struct {
 	Left      string    `json:"lsn,omitempty"`           // where that node's log left the primary's
 	LostBytes *uint64   `json:"wal_lost_bytes"`          // that only that node had; null if it had not diverged
 	Kept      string    `json:"old_data_kept,omitempty"` // where the old data was put on that node
-	OnlyWAL   bool      `json:"only_wal_kept,omitempty"` // that directory has only the diverged WAL, after a repair in place
+	// that directory has only the diverged WAL, after a repair in place
+	OnlyWAL bool `json:"only_wal_kept,omitempty"`
 }
 
 func RepairsOf(repairs []past.Entry) []RepairView {
 	all := []RepairView{}
 	for _, e := range repairs {
-		v := RepairView{At: e.Time, Node: e.Node, Way: e.Repair.Way, Streams: e.Repair.Streams, Reason: e.Text, Kept: e.Repair.Kept, OnlyWAL: e.Repair.OnlyWAL}
+		v := RepairView{
+			At: e.Time, Node: e.Node, Way: e.Repair.Way, Streams: e.Repair.Streams, Reason: e.Text, Kept: e.Repair.Kept,
+			OnlyWAL: e.Repair.OnlyWAL,
+		}
 		if e.Diverged != nil {
 			v.Left, v.LostBytes = e.Diverged.Left.LSN.String(), &e.Diverged.Bytes
 		}

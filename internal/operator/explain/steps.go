@@ -53,17 +53,18 @@ func (e *explainer) stepViews(steps []history.Step) []stepView {
 	return shortened(views)
 }
 
-// isRedundant reports whether a step adds nothing to the earlier ones. Pacemaker starts over when a fencing fails, and the
-// candidate does not vote before its promotion.
+// isRedundant reports whether a step adds nothing to the earlier ones. Pacemaker starts over when a fencing fails, and
+// the candidate does not vote before its promotion.
 func isRedundant(before []history.Step, s history.Step) bool {
 	same := func(b history.Step) bool {
 		return b.Kind == history.KindPreDemote && slices.Equal(b.Entry.Demotes, s.Entry.Demotes)
 	}
-	return s.Kind == history.KindVoted && s.Entry.EndOfWAL == nil && s.Text == "" || s.Kind == history.KindPreDemote && slices.ContainsFunc(before, same)
+	return s.Kind == history.KindVoted && s.Entry.EndOfWAL == nil && s.Text == "" ||
+		s.Kind == history.KindPreDemote && slices.ContainsFunc(before, same)
 }
 
-// mergeRepeat merges the next step into v if it is the same failure, and reports whether it did. Fence devices are retried,
-// and often fail again.
+// mergeRepeat merges the next step into v if it is the same failure, and reports whether it did. Fence devices are
+// retried, and often fail again.
 func (v *stepView) mergeRepeat(next stepView, s history.Step) bool {
 	if v.Node != next.Node || v.times == 0 && v.What != next.What || v.times > 0 && v.once != next.What {
 		return false

@@ -53,7 +53,9 @@ func (v View) nodeRemarks() (all []cli.Remark) {
 // isTold reports whether a remark is one of the causes, or follows from one.
 func isTold(causes []diagnosis.Cause, r cli.Remark) bool {
 	is := func(one diagnosis.Case) bool { return cli.RemarkOf(one) == r }
-	return slices.ContainsFunc(causes, func(c diagnosis.Cause) bool { return is(c.Case) || slices.ContainsFunc(c.Covered, is) })
+	return slices.ContainsFunc(causes, func(c diagnosis.Cause) bool {
+		return is(c.Case) || slices.ContainsFunc(c.Covered, is)
+	})
 }
 
 func (v View) pastText(s console.Style, b *strings.Builder) {

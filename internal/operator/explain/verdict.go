@@ -20,7 +20,10 @@ func (e *explainer) verdicts(v *View) {
 		v.Primary = e.Primary // as PostgreSQL reports it
 	}
 	for _, n := range e.Nodes {
-		v.dead = v.dead || n.Name == v.Primary && e.Live() && slices.Contains([]diagnosis.State{diagnosis.StateSilent, diagnosis.StateCrashed, diagnosis.StateStopped, diagnosis.StateStarting}, n.State)
+		v.dead = v.dead ||
+			n.Name == v.Primary && e.Live() &&
+				slices.Contains([]diagnosis.State{diagnosis.StateSilent, diagnosis.StateCrashed, diagnosis.StateStopped,
+					diagnosis.StateStarting}, n.State)
 	}
 	for _, n := range e.Nodes {
 		if v.Asked == "" || v.Asked == n.Name {
@@ -44,8 +47,8 @@ func (e *explainer) verdicts(v *View) {
 	v.Verdict = e.unlessUnknown(v.Verdict)
 }
 
-// causesToShow returns the problems of status, and what Because adds to them. The cause of a missing primary comes first. If a node was
-// named, the problems of other nodes are left out.
+// causesToShow returns the problems of status, and what Because adds to them. The cause of a missing primary comes
+// first. If a node was named, the problems of other nodes are left out.
 func (e *explainer) causesToShow(v View) []diagnosis.Cause {
 	problems := slices.DeleteFunc(cli.CausesAt(diagnosis.LevelError, e.Causes()), func(c diagnosis.Cause) bool {
 		return c.Code == diagnosis.NoPrimary || v.Asked != "" && c.About != v.Asked && !c.Covers(diagnosis.NoPrimary)
@@ -53,13 +56,22 @@ func (e *explainer) causesToShow(v View) []diagnosis.Cause {
 	var added []diagnosis.Cause
 	for _, r := range v.Because {
 		if !isTold(problems, r) && (r != noneCanBePromoted || len(problems) == 0) {
-			added = append(added, diagnosis.Cause{Case: diagnosis.Case{Code: diagnosis.Code(r.Code), Finding: diagnosis.Finding{Node: r.Node, Found: r.Text, ToDo: r.ToDo}}})
+			added = append(added, diagnosis.Cause{
+				Case: diagnosis.Case{
+					Code: diagnosis.Code(r.Code), Finding: diagnosis.Finding{Node: r.Node, Found: r.Text, ToDo: r.ToDo},
+				},
+			})
 		}
 	}
-	return slices.Insert(problems, 1+slices.IndexFunc(problems, func(c diagnosis.Cause) bool { return c.Covers(diagnosis.NoPrimary) }), added...)
+	return slices.Insert(problems, 1+slices.IndexFunc(problems, func(c diagnosis.Cause) bool {
+		return c.Covers(diagnosis.NoPrimary)
+	}), added...)
 }
 
-var noneCanBePromoted = cli.Remark{Text: "no node can be promoted", ToDo: "repair the node with the right data: pgsqlms explain --verbose has the reasons"}
+var noneCanBePromoted = cli.Remark{
+	Text: "no node can be promoted",
+	ToDo: "repair the node with the right data: pgsqlms explain --verbose has the reasons",
+}
 
 // unlessUnknown returns the verdict, or that it is unknown if Pacemaker has not answered and only PostgreSQL was asked.
 func (e *explainer) unlessUnknown(verdict string) string {
@@ -88,7 +100,8 @@ func (e *explainer) primaryText(v *View) (string, *time.Time) {
 		text += fmt.Sprintf(" since %s (%s ago)", console.Time(*at), console.Duration(e.Taken.Sub(*at)))
 	}
 	reason := ""
-	if p := e.lastPromotionOf(primary); p != nil && (at == nil || p.At.After(at.Add(-promotionSkew))) { // not the reason of an earlier promotion
+	if p := e.lastPromotionOf(primary); p != nil && (at == nil || p.At.After(at.Add(-promotionSkew))) {
+		// not the reason of an earlier promotion
 		reason = p.reason
 	}
 	if len(changes) > 0 && changes[0].To == primary && changes[0].Reason != "" {
@@ -111,8 +124,8 @@ func (e *explainer) promotedAt(primary string) *time.Time {
 	return nil
 }
 
-// lastPromotionOf returns the last promotion of a node; nil if the cluster's history has none. The list is ordered by timeline, so
-// after a major upgrade it may end with promotions of the former data.
+// lastPromotionOf returns the last promotion of a node; nil if the cluster's history has none. The list is ordered by
+// timeline, so after a major upgrade it may end with promotions of the former data.
 func (e *explainer) lastPromotionOf(node string) *promotionView {
 	for n := range slices.Backward(e.past.Promotions) {
 		if p := &e.past.Promotions[n]; p.To == node && p.At != nil && (p.Lineage == nil || *p.Lineage) {
@@ -132,8 +145,8 @@ func (e *explainer) primaryProblems(primary string) []cli.Remark {
 	}))...)
 }
 
-// causes returns why no node is promoted, the most important cause first. Pacemaker does not get to the later ones before
-// the earlier ones are fixed.
+// causes returns why no node is promoted, the most important cause first. Pacemaker does not get to the later ones
+// before the earlier ones are fixed.
 func (e *explainer) causes() []cli.Remark {
 	found := e.FailoverBlockers()
 	causes := remarks(found)
@@ -144,15 +157,21 @@ func (e *explainer) causes() []cli.Remark {
 	case e.IsStandbySite(): // no election is wanted
 		return causes
 	case e.NoneMayBePrimary():
-		return append(causes, remarks(e.Select(func(one diagnosis.Case) bool { return one.Code == diagnosis.NoSuccessor }))...)
+		return append(causes, remarks(e.Select(func(one diagnosis.Case) bool {
+			return one.Code == diagnosis.NoSuccessor
+		}))...)
 	case has(diagnosis.RecordOfOtherNodes): // this finding has the remedy; ElectionWaits would repeat it
-		return remarks(slices.DeleteFunc(found, func(one diagnosis.Case) bool { return one.Code == diagnosis.ElectionWaits }))
+		return remarks(slices.DeleteFunc(found, func(one diagnosis.Case) bool {
+			return one.Code == diagnosis.ElectionWaits
+		}))
 	case has(diagnosis.NoneWithinLimit), has(diagnosis.ElectionWaits):
 		return append(causes, lastResort)
 	}
 	n := diagnosis.Nominate(e.Diagnosis)
 	if n.CatchUp.Node != "" {
-		return append(causes, cli.Remark{Text: "the promotion " + n.Reason, ToDo: "wait some seconds; then pgsqlms explain"})
+		return append(causes, cli.Remark{
+			Text: "the promotion " + n.Reason, ToDo: "wait some seconds; then pgsqlms explain",
+		})
 	}
 	if causes = append(causes, e.votesSay(n)...); len(causes) == 0 {
 		causes = e.unreportedWait()
@@ -161,7 +180,8 @@ func (e *explainer) causes() []cli.Remark {
 	case len(causes) > 0:
 		return causes
 	case slices.ContainsFunc(e.Nodes, func(n diagnosis.Node) bool { return len(e.PromotionBlockers(n.Name)) == 0 }):
-		return []cli.Remark{{Text: "no reason is known; a transition may be about to begin", ToDo: "crm_resource --wait; then pgsqlms explain"}}
+		return []cli.Remark{{Text: "no reason is known; a transition may be about to begin",
+			ToDo: "crm_resource --wait; then pgsqlms explain"}}
 	}
 	return []cli.Remark{noneCanBePromoted}
 }
@@ -177,8 +197,8 @@ func (e *explainer) votesSay(n election.Nomination) (said []cli.Remark) {
 	return said
 }
 
-// unreportedWait returns the wait of an election that no agent has reported yet. Like pgsqlms failover it ignores the promotion
-// scores, since a score does not end that wait.
+// unreportedWait returns the wait of an election that no agent has reported yet. Like pgsqlms failover it ignores the
+// promotion scores, since a score does not end that wait.
 func (e *explainer) unreportedWait() []cli.Remark {
 	v := diagnosis.Vacancy(e.Diagnosis)
 	if v.Record == nil {
@@ -208,12 +228,13 @@ func (e *explainer) votesToDo(n election.Nomination) string {
 	if awaited := election.AwaitedNodes(n.Awaits); len(awaited) > 0 && e.HasRecord() {
 		return e.BringBack(awaited)
 	}
-	return "bring back the node that is named; without a record of a primary, give the node with the right data a score: attrd_updater -n " +
+	return "bring back the node that is named; without a record of a primary, give the node with the right data a " +
+		"score: attrd_updater -n " +
 		shell.Word(crm.ScoreAttribute(e.Resource.Name)) + " -N NODE -U 1"
 }
 
-// voteOf returns a node's current vote. A vote with another serial than the record's is from before the last promotion, and
-// is ignored.
+// voteOf returns a node's current vote. A vote with another serial than the record's is from before the last promotion,
+// and is ignored.
 func (e *explainer) voteOf(node string) (election.Vote, bool) {
 	ballots, err := e.Votes.Get()
 	if err != nil {
@@ -245,7 +266,10 @@ func (e *explainer) verdict(n diagnosis.Node, all *View) nodeVerdict {
 	}
 	if e.StateErr != nil {
 		v.Verdict = "whether it could be promoted cannot be determined here: Pacemaker does not answer"
-		v.Because = append(v.Because, cli.Remark{Text: "PostgreSQL there is in state: " + string(n.State), ToDo: "pgsqlms explain " + shell.Word(n.Name) + ", on another node"})
+		v.Because = append(v.Because, cli.Remark{
+			Text: "PostgreSQL there is in state: " + string(n.State),
+			ToDo: "pgsqlms explain " + shell.Word(n.Name) + ", on another node",
+		})
 		return v
 	}
 	v.Because = append(v.Because, e.reasons(n.Name)...)
@@ -259,7 +283,9 @@ func (e *explainer) verdict(n diagnosis.Node, all *View) nodeVerdict {
 		v.Verdict = "is not promoted, and could be: " + primary + " is the primary"
 	}
 	// The score of a node that is never the primary has no effect, and may be left from an election.
-	if n.Score != nil && n.Description.MayBePrimary && !slices.ContainsFunc(v.Because, func(r cli.Remark) bool { return diagnosis.NamesScore(diagnosis.Code(r.Code)) }) {
+	if n.Score != nil && n.Description.MayBePrimary && !slices.ContainsFunc(v.Because, func(r cli.Remark) bool {
+		return diagnosis.NamesScore(diagnosis.Code(r.Code))
+	}) {
 		v.Verdict += "; promotion score " + diagnosis.ScoreText(*n.Score)
 	}
 	if v.Vote != "" {

@@ -16,10 +16,11 @@ type View struct {
 	Resource string    `json:"resource"`
 	Asked    string    `json:"asked_about,omitempty"` // the node, where one was named
 
-	Verdict string       `json:"verdict"` // one sentence
-	Primary string       `json:"primary,omitempty"`
-	Since   *time.Time   `json:"primary_since"` // null: none, or not known
-	Because []cli.Remark `json:"because"`       // why no node is promoted, the most important cause first; with a primary, what endangers its role
+	Verdict string     `json:"verdict"` // one sentence
+	Primary string     `json:"primary,omitempty"`
+	Since   *time.Time `json:"primary_since"` // null: none, or not known
+	// why no node is promoted, the most important cause first; with a primary, what endangers its role
+	Because []cli.Remark `json:"because"`
 
 	Nodes   []nodeVerdict `json:"nodes"`
 	Changes []changeView  `json:"changes"` // the latest first
@@ -36,13 +37,14 @@ type View struct {
 
 // nodeVerdict says why a node is promoted or not.
 type nodeVerdict struct {
-	Node     string       `json:"node"`
-	Promoted bool         `json:"promoted"`
-	Could    bool         `json:"could_be_promoted"` // it is a primary that answers, or nothing known here prevents it; always false without a primary
-	Verdict  string       `json:"verdict"`
-	Because  []cli.Remark `json:"because"` // what keeps it from being promoted
-	Score    *int         `json:"promotion_score"`
-	Vote     string       `json:"vote,omitempty"` // if no node is promoted: how far its WAL goes, by its own vote
+	Node     string `json:"node"`
+	Promoted bool   `json:"promoted"`
+	// it is a primary that answers, or nothing known here prevents it; always false without a primary
+	Could   bool         `json:"could_be_promoted"`
+	Verdict string       `json:"verdict"`
+	Because []cli.Remark `json:"because"` // what keeps it from being promoted
+	Score   *int         `json:"promotion_score"`
+	Vote    string       `json:"vote,omitempty"` // if no node is promoted: how far its WAL goes, by its own vote
 }
 
 // changeView is one change of the promoted role, or the current period without a primary.
@@ -53,12 +55,13 @@ type changeView struct {
 	LSN      string       `json:"lsn,omitempty"`
 	Reason   string       `json:"reason,omitempty"`
 
-	Begun   *time.Time     `json:"begun"`            // the first sign of it that is known here
-	Ended   *time.Time     `json:"ended"`            // null: it goes on, or is not known here
-	AtLeast bool           `json:"begun_is_a_bound"` // it began then or before
-	Spent   []spentView    `json:"spent"`            // adds up to the time from begun to ended, or to now
-	Steps   []stepView     `json:"steps"`
-	Scores  map[string]int `json:"promotion_scores_before"` // by node; the present ones while no node is promoted; null: not known
+	Begun   *time.Time  `json:"begun"`            // the first sign of it that is known here
+	Ended   *time.Time  `json:"ended"`            // null: it goes on, or is not known here
+	AtLeast bool        `json:"begun_is_a_bound"` // it began then or before
+	Spent   []spentView `json:"spent"`            // adds up to the time from begun to ended, or to now
+	Steps   []stepView  `json:"steps"`
+	// by node; the present ones while no node is promoted; null: not known
+	Scores  map[string]int `json:"promotion_scores_before"`
 	Why     []string       `json:"why_there"`
 	Unknown []cli.Remark   `json:"unknown"` // what this node cannot tell, and where it can be told
 

@@ -20,8 +20,8 @@ func Command() cli.Command {
 	return cli.Command{
 		Name:    "failover",
 		Purpose: "promote a standby although the election waits for lost nodes",
-		Effect: "With --allow-data-loss, forces the promotion: commits that only the awaited nodes have are lost, even acknowledged ones. " +
-			"Without that flag, it only shows what may be lost.",
+		Effect: "With --allow-data-loss, forces the promotion: commits that only the awaited nodes have are lost, " +
+			"even acknowledged ones. Without that flag, it only shows what may be lost.",
 		Args: " [NODE]",
 		Example: "pgsqlms failover                    # which nodes are awaited, and what may be lost\n" +
 			"pgsqlms failover --allow-data-loss  # promote the standby with the most WAL\n",
@@ -46,5 +46,7 @@ func run(ctx context.Context, c *cli.Call, o options) (cli.ExitCode, error) {
 	if err := o.Validate(c); err != nil && o.allowLoss { // without that flag, no question is asked
 		return cli.ExitUsage, err
 	}
-	return procedure.Run(ctx, c, o.Consent, &forcer{Runner: procedure.NewRunner(c), s: survey.NewSurveyor(c.Environ, c.Resource), o: o})
+	return procedure.Run(ctx, c, o.Consent, &forcer{
+		Runner: procedure.NewRunner(c), s: survey.NewSurveyor(c.Environ, c.Resource), o: o,
+	})
 }

@@ -47,20 +47,30 @@ func TestThePlanNeedsConsentToTheLoss(t *testing.T) {
 
 func TestRefusals(t *testing.T) {
 	for text, change := range map[string]func(*facts, *options){
-		"no quorum":                     func(f *facts, _ *options) { f.State.Quorum = false },
-		"goes on all the same":          func(f *facts, _ *options) { f.State.Quorum, f.CIB.Properties[crm.NoQuorumProperty] = false, "ignore" },
-		"not fenced yet":                func(f *facts, _ *options) { f.State.Nodes[0].Unclean = true },
-		"not fence it without a quorum": func(f *facts, _ *options) { f.State.Quorum, f.State.Nodes[0].Unclean = false, true },
-		diagnosis.LostMajority:          func(f *facts, _ *options) { f.State.Quorum = false },
-		"fencing is off":                func(f *facts, _ *options) { f.CIB.Properties["stonith-enabled"] = "false" },
-		"node is in maintenance mode":   func(f *facts, _ *options) { f.State.Nodes[2].Maintenance = true },
-		"which nodes have voted":        func(f *facts, _ *options) { f.Votes = probe.Of(map[string]string{}, errors.New("timeout")) },
-		"no node has voted":             func(f *facts, _ *options) { f.Votes = probe.Answered(map[string]string{}) },
-		"no promotion record":           func(f *facts, _ *options) { delete(f.CIB.Properties, crm.PropertyName("pgsqld")) },
-		"and may be the primary":        func(f *facts, _ *options) { operatortest.BanRole(&f.Survey, "n3") },
-		`has no node "n9"`:              func(_ *facts, o *options) { o.node = "n9" },
-		"n2 has not voted, and may":     func(_ *facts, o *options) { o.node = "n2" },
-		"to do: pgsqlms switchover n2":  func(f *facts, o *options) { f.Survey, o.node = operatortest.HealthyCluster(t), "n2" },
+		"no quorum": func(f *facts, _ *options) { f.State.Quorum = false },
+		"goes on all the same": func(f *facts, _ *options) {
+			f.State.Quorum, f.CIB.Properties[crm.NoQuorumProperty] = false, "ignore"
+		},
+		"not fenced yet": func(f *facts, _ *options) { f.State.Nodes[0].Unclean = true },
+		"not fence it without a quorum": func(f *facts, _ *options) {
+			f.State.Quorum, f.State.Nodes[0].Unclean = false, true
+		},
+		diagnosis.LostMajority:        func(f *facts, _ *options) { f.State.Quorum = false },
+		"fencing is off":              func(f *facts, _ *options) { f.CIB.Properties["stonith-enabled"] = "false" },
+		"node is in maintenance mode": func(f *facts, _ *options) { f.State.Nodes[2].Maintenance = true },
+		"which nodes have voted": func(f *facts, _ *options) {
+			f.Votes = probe.Of(map[string]string{}, errors.New("timeout"))
+		},
+		"no node has voted": func(f *facts, _ *options) { f.Votes = probe.Answered(map[string]string{}) },
+		"no promotion record": func(f *facts, _ *options) {
+			delete(f.CIB.Properties, crm.PropertyName("pgsqld"))
+		},
+		"and may be the primary":    func(f *facts, _ *options) { operatortest.BanRole(&f.Survey, "n3") },
+		`has no node "n9"`:          func(_ *facts, o *options) { o.node = "n9" },
+		"n2 has not voted, and may": func(_ *facts, o *options) { o.node = "n2" },
+		"to do: pgsqlms switchover n2": func(f *facts, o *options) {
+			f.Survey, o.node = operatortest.HealthyCluster(t), "n2"
+		},
 	} {
 		f, o := waiting(t), options{allowLoss: true}
 		change(&f, &o)
@@ -90,7 +100,9 @@ func TestOnlyTheBanOfARemovalIsToBeDeleted(t *testing.T) {
 	f := waiting(t)
 	clone := f.Resource.Clone
 	planWithBan := func(id string) string {
-		f.CIB.Locations = append(f.CIB.Locations, crm.Location{ID: id, Resource: clone, Node: "n2", Score: -crm.Infinity})
+		f.CIB.Locations = append(f.CIB.Locations, crm.Location{
+			ID: id, Resource: clone, Node: "n2", Score: -crm.Infinity,
+		})
 		return says(makePlan(f, options{}))
 	}
 	ban := crm.JoinBanID(clone, "n2")
@@ -99,7 +111,9 @@ func TestOnlyTheBanOfARemovalIsToBeDeleted(t *testing.T) {
 }
 
 func TestAnOlderAgentNeedsTheSettingThatEndsItsWait(t *testing.T) {
-	for status, want := range map[string]string{"waits for n1;": "sync_guard", "no standby is within maxlag:": "maxlag"} {
+	for status, want := range map[string]string{
+		"waits for n1;": "sync_guard", "no standby is within maxlag:": "maxlag",
+	} {
 		f := waiting(t)
 		f.CIB = operatortest.CIBWith(t, "guard", "waits for n1 or n2;", status)
 		p := planner{Diagnosis: diagnosis.Of(f.Survey), facts: facts{version: "2"}, plan: failoverPlan{Target: "n2"}}
@@ -125,9 +139,12 @@ func planned(t *testing.T) (*operatortest.FakeCluster, *forcer) {
 	w.Write("now.mon", operatortest.Capture(t, "guard.mon.xml"))
 	w.Write("now.cib", operatortest.Capture(t, "guard.cib.xml"))
 	w.Write("ballot", ballot("0/1774488"))
-	w.Tool("attrd_updater", `case "$*" in *ballot-*) echo "name=\"ballot-pgsqld\" host=\"n3\" value=\"$(cat "$d/ballot")\"";; esac`)
+	w.Tool("attrd_updater",
+		`case "$*" in *ballot-*) echo "name=\"ballot-pgsqld\" host=\"n3\" value=\"$(cat "$d/ballot")\"";; esac`)
 	w.Tool("crm_node", `case "$*" in -p) echo n3 n2;; *) echo n3;; esac`)
-	r := &forcer{Runner: procedure.NewRunner(w.Call), s: survey.NewSurveyor(w.Call.Environ, ""), o: options{allowLoss: true}}
+	r := &forcer{
+		Runner: procedure.NewRunner(w.Call), s: survey.NewSurveyor(w.Call.Environ, ""), o: options{allowLoss: true},
+	}
 	o, err := r.Plan(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, procedure.Proceed, o, says(r.v.failoverPlan))
@@ -146,12 +163,14 @@ func TestAConfirmationIsForOneElection(t *testing.T) {
 
 func TestThePermitIsRemovedAfterAFailure(t *testing.T) {
 	w, r := planned(t)
-	w.Write("now.mon", strings.Replace(operatortest.Capture(t, "guard.mon.xml"), `id="3" online="true"`, `id="3" online="false"`, 1))
+	w.Write("now.mon",
+		strings.Replace(operatortest.Capture(t, "guard.mon.xml"), `id="3" online="true"`, `id="3" online="false"`, 1))
 	code, err := r.Execute(t.Context())
 	require.NoError(t, err)
 	assert.Equal(t, cli.ExitUnknown, code)
 	assert.Contains(t, w.Out.String(), "n3 has left the cluster")
-	assert.Regexp(t, `(?s)failover-pgsqld -N n3 -p --update=serial=5 lsn=0/1774488 until=\d+ members=n2,n3.*failover-pgsqld -N n3 -p -D`, w.Calls())
+	assert.Regexp(t, `(?s)failover-pgsqld -N n3 -p --update=serial=5 lsn=0/1774488 until=\d+ `+
+		`members=n2,n3.*failover-pgsqld -N n3 -p -D`, w.Calls())
 }
 
 func TestAnInterruptedCommandGivesNoPermit(t *testing.T) {
@@ -180,7 +199,9 @@ func TestTheCommandWaitsForWhatEndsByItself(t *testing.T) {
 		"n3 has not voted yet":                {noVotes},
 		"a lost node is not fenced yet":       {func(f *facts) { f.State.Nodes[0].Unclean = true }},
 		"the nodes have not elected a DC yet": {func(f *facts) { f.State.DC = "" }},
-		"":                                    {noVotes, func(f *facts) { f.State.Quorum, f.State.Nodes[0].Unclean = false, true }},
+		"": {noVotes, func(f *facts) {
+			f.State.Quorum, f.State.Nodes[0].Unclean = false, true
+		}},
 	} {
 		f := waiting(t)
 		for _, change := range changes {

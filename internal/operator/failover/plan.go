@@ -78,10 +78,11 @@ func makePlan(f facts, o options) failoverPlan {
 	return p.plan
 }
 
-// passingObstacle returns what has yet to happen before the election can be judged, as just after the quorum is back; empty if nothing
-// has. A standby that is about to vote may have more WAL than those that have voted.
+// passingObstacle returns what has yet to happen before the election can be judged, as just after the quorum is back;
+// empty if nothing has. A standby that is about to vote may have more WAL than those that have voted.
 func (p *planner) passingObstacle() string {
-	if obstacle := procedure.PassingObstacle(p.Diagnosis); obstacle != "" || p.Primary != "" || !p.Live() || len(p.Select(procedure.IsBlocker)) > 0 {
+	if obstacle := procedure.PassingObstacle(p.Diagnosis); obstacle != "" || p.Primary != "" || !p.Live() ||
+		len(p.Select(procedure.IsBlocker)) > 0 {
 		return obstacle
 	}
 	voters := election.NodesOf(diagnosis.Vacancy(p.Diagnosis).Votes)
@@ -119,8 +120,8 @@ func (p *planner) planElection(v election.Vacancy) {
 	}
 }
 
-// findAwaited goes by the votes and by the agents, which also know the files of stopped standbys. An election that needs no further
-// vote waits for the last primary.
+// findAwaited goes by the votes and by the agents, which also know the files of stopped standbys. An election that
+// needs no further vote waits for the last primary.
 func (p *planner) findAwaited(v election.Vacancy, n election.Nomination) {
 	nodes := election.AwaitedNodes(n.Awaits)
 	for _, node := range v.Members {
@@ -134,7 +135,8 @@ func (p *planner) findAwaited(v election.Vacancy, n election.Nomination) {
 		"to lose nothing, "+p.BringBack(p.plan.Awaited))
 }
 
-// choose returns the outcome in which the node with the most WAL wins. Among equals it takes the named one, or the highest priority.
+// choose returns the outcome in which the node with the most WAL wins. Among equals it takes the named one, or the
+// highest priority.
 func (p *planner) choose(v election.Vacancy) (best election.Outcome, found bool) {
 	for _, vote := range v.Votes {
 		o := v.Forced(vote)
@@ -142,7 +144,8 @@ func (p *planner) choose(v election.Vacancy) (best election.Outcome, found bool)
 			continue
 		}
 		ahead := o.Position.Compare(best.Position)
-		preferred := o.Winner == p.o.node || best.Winner != p.o.node && v.Setup.Priority[o.Winner] > v.Setup.Priority[best.Winner]
+		preferred := o.Winner == p.o.node ||
+			best.Winner != p.o.node && v.Setup.Priority[o.Winner] > v.Setup.Priority[best.Winner]
 		if ahead > 0 || ahead == 0 && preferred {
 			best = o
 		}
@@ -165,7 +168,8 @@ func (p *planner) choose(v election.Vacancy) (best election.Outcome, found bool)
 	return best, false
 }
 
-// checkTarget checks that Pacemaker would promote the target, that its agent knows permits, and that the loss is accepted.
+// checkTarget checks that Pacemaker would promote the target, that its agent knows permits, and that the loss is
+// accepted.
 func (p *planner) checkTarget() {
 	target := p.plan.Target
 	procedure.RefuseFor(&p.plan.Checks, "target", p.Select(func(one diagnosis.Case) bool {
@@ -175,7 +179,8 @@ func (p *planner) checkTarget() {
 	versions, err := p.facts.versions.Get()
 	byHand := diagnosis.SetParameter(p.Resource, metadata.SyncGuard, "false") + ", and true again after the promotion"
 	if p.Has(diagnosis.NoneWithinLimit) {
-		byHand = diagnosis.SetParameter(p.Resource, metadata.MaxLag, "0") + ", and its old value again after the promotion"
+		byHand = diagnosis.SetParameter(p.Resource, metadata.MaxLag, "0") +
+			", and its old value again after the promotion"
 	}
 	if version := versions[target]; target != p.Node && (err != nil || version != p.facts.version) {
 		p.plan.Checks.Warn("target", target,
@@ -191,7 +196,8 @@ func (p *planner) checkTarget() {
 
 // describe adds what may be lost, and the steps.
 func (p *planner) describe(v election.Vacancy, o election.Outcome) {
-	lost := fmt.Sprintf("all commits after %s on timeline %d, where the WAL of %s ends", o.Position.LSN, o.Position.Timeline, o.Winner)
+	lost := fmt.Sprintf("all commits after %s on timeline %d, where the WAL of %s ends", o.Position.LSN,
+		o.Position.Timeline, o.Winner)
 	if o.MayBeLost > 0 {
 		lost += ": at least " + console.Bytes(o.MayBeLost) + " of WAL"
 	}
@@ -199,7 +205,8 @@ func (p *planner) describe(v election.Vacancy, o election.Outcome) {
 	if v.Record.Alone() && v.Record.Node != o.Winner {
 		p.plan.Lost = append(p.plan.Lost, "what "+v.Record.Node+" has acknowledged without a synchronous standby")
 	}
-	p.plan.Steps = append(p.plan.Steps, o.Winner+" is promoted without the awaited votes; that permission ends with this election")
+	p.plan.Steps = append(p.plan.Steps,
+		o.Winner+" is promoted without the awaited votes; that permission ends with this election")
 	switch sync := survey.Parameters(p.Resource).Sync; {
 	case len(v.Members) > 1:
 	case sync == metadata.SyncPrefer:
@@ -208,5 +215,6 @@ func (p *planner) describe(v election.Vacancy, o election.Outcome) {
 		p.plan.Checks.Warn("commits", "", "with sync=strict, they will hang until a standby is back", "",
 			"to avoid that, first: "+diagnosis.SetParameter(p.Resource, metadata.Sync, metadata.SyncPrefer))
 	}
-	p.plan.Steps = append(p.plan.Steps, "a node that returns with the lost commits stays stopped, and is not repaired automatically")
+	p.plan.Steps = append(p.plan.Steps,
+		"a node that returns with the lost commits stays stopped, and is not repaired automatically")
 }

@@ -15,7 +15,8 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// forcer is the procedure of a failover. Its only change is the target's permit, so it can be interrupted and repeated at any time.
+// forcer is the procedure of a failover. Its only change is the target's permit, so it can be interrupted and repeated
+// at any time.
 type forcer struct {
 	procedure.Runner
 	s     survey.Surveyor
@@ -46,7 +47,10 @@ func (r *forcer) Plan(ctx context.Context) (procedure.Outcome, error) {
 	if err := procedure.SurveyError(ctx, err); err != nil {
 		return procedure.Proceed, err
 	}
-	r.v = View{Taken: r.found.Taken, Resource: r.found.Resource.Clone, failoverPlan: plan, DryRun: r.o.DryRun, Reason: plan.needless}
+	r.v = View{
+		Taken: r.found.Taken, Resource: r.found.Resource.Clone, failoverPlan: plan, DryRun: r.o.DryRun,
+		Reason: plan.needless,
+	}
 	outcome := procedure.Proceed
 	switch {
 	case plan.Refused:
@@ -96,14 +100,16 @@ func (r *forcer) Execute(ctx context.Context) (cli.ExitCode, error) {
 	case err == nil:
 		outcome, r.v.ToDo = procedure.OutcomeDone, ""
 	case ctx.Err() != nil:
-		outcome, r.v.Reason, r.v.ToDo = procedure.OutcomeInterrupted, "interrupted; a promotion that has begun goes on", "run the command again"
+		outcome, r.v.Reason, r.v.ToDo = procedure.OutcomeInterrupted, "interrupted; a promotion that has begun goes on",
+			"run the command again"
 	default:
 		r.v.Reason = err.Error()
 	}
 	return r.End(outcome)
 }
 
-// promote gives the target a permit for as long as it waits for a primary. That may be an awaited node, if it returns in time.
+// promote gives the target a permit for as long as it waits for a primary. That may be an awaited node, if it returns
+// in time.
 func (r *forcer) promote(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -113,9 +119,12 @@ func (r *forcer) promote(ctx context.Context) error {
 	until := r.Call.Now().Add(bound)
 	permit.Until = until.Unix()
 	defer func() {
-		err := procedure.Change(ctx, func(ctx context.Context) error { return r.s.Cluster.DeletePrivate(ctx, target, attribute) })
+		err := procedure.Change(ctx, func(ctx context.Context) error {
+			return r.s.Cluster.DeletePrivate(ctx, target, attribute)
+		})
 		if err != nil && r.v.Primary == "" {
-			r.Call.Warn(r.Call.Name, "%s may still be promoted until %s: %s", target, console.Time(until), console.FirstLine(err))
+			r.Call.Warn(r.Call.Name, "%s may still be promoted until %s: %s", target, console.Time(until),
+				console.FirstLine(err))
 		}
 	}()
 	err := procedure.Change(ctx, func(ctx context.Context) error {
@@ -125,23 +134,25 @@ func (r *forcer) promote(ctx context.Context) error {
 		return err
 	}
 	r.Say("%s may be promoted", target)
-	return r.AwaitCluster(ctx, r.s, bound, "no node was promoted", func(_ context.Context, d *diagnosis.Diagnosis) (missing, fatal error) {
-		if node := d.PromotedNode(); node != "" && len(procedure.NotStarted(d.State, node, d.Resource.Name)) == 0 {
-			r.v.Primary = node
-			r.Say("%s is promoted", node)
-			return nil, nil
-		}
-		if f, failed := d.State.NewFailure(r.found.State, target, d.Resource.Name); failed {
-			return nil, fmt.Errorf("%s failed on %s: %s", f.Operation, target, cmp.Or(f.Reason, f.Text))
-		}
-		if node, _ := d.State.Node(target); !node.Online {
-			return nil, errors.New(target + " has left the cluster")
-		}
-		if joined := permit.Joined(procedure.RunningNodes(&d.Survey)); len(joined) > 0 {
-			return errors.New("the return of " + strings.Join(joined, ", ") + " has ended the permission"), nil
-		}
-		return errors.New("the election still waits, as it does if " + target + " has an older agent, or its clock is ahead"), nil
-	})
+	return r.AwaitCluster(ctx, r.s, bound, "no node was promoted",
+		func(_ context.Context, d *diagnosis.Diagnosis) (missing, fatal error) {
+			if node := d.PromotedNode(); node != "" && len(procedure.NotStarted(d.State, node, d.Resource.Name)) == 0 {
+				r.v.Primary = node
+				r.Say("%s is promoted", node)
+				return nil, nil
+			}
+			if f, failed := d.State.NewFailure(r.found.State, target, d.Resource.Name); failed {
+				return nil, fmt.Errorf("%s failed on %s: %s", f.Operation, target, cmp.Or(f.Reason, f.Text))
+			}
+			if node, _ := d.State.Node(target); !node.Online {
+				return nil, errors.New(target + " has left the cluster")
+			}
+			if joined := permit.Joined(procedure.RunningNodes(&d.Survey)); len(joined) > 0 {
+				return errors.New("the return of " + strings.Join(joined, ", ") + " has ended the permission"), nil
+			}
+			return errors.New("the election still waits, as it does if " + target +
+				" has an older agent, or its clock is ahead"), nil
+		})
 }
 
 // awaitCommits waits until clients can commit on the primary.

@@ -14,12 +14,14 @@ type View struct {
 	Taken    time.Time `json:"time"`
 	Resource string    `json:"resource"` // the clone's name
 	failoverPlan
-	DryRun  bool              `json:"dry_run"`
-	Outcome procedure.Outcome `json:"outcome"` // `done`, `nothing`, `dry run`, `refused`, `declined`, `incomplete`, `interrupted`, `failed`
+	DryRun bool `json:"dry_run"`
+	// `done`, `nothing`, `dry run`, `refused`, `declined`, `incomplete`, `interrupted`, `failed`
+	Outcome procedure.Outcome `json:"outcome"`
 	Reason  string            `json:"reason,omitempty"`
-	Primary string            `json:"primary,omitempty"` // afterwards; with the outcome `incomplete`, its commits may hang
-	Seconds float64           `json:"seconds,omitempty"`
-	ToDo    string            `json:"to_do,omitempty"`
+	// afterwards; with the outcome `incomplete`, its commits may hang
+	Primary string  `json:"primary,omitempty"`
+	Seconds float64 `json:"seconds,omitempty"`
+	ToDo    string  `json:"to_do,omitempty"`
 }
 
 // planText returns the plan as it is shown before the confirmation prompt.

@@ -26,7 +26,8 @@ func Command() cli.Command {
 			"curl -i http://n1:8008/primary               # 200 on the primary, 503 elsewhere\n",
 		Formats: []cli.Output{},
 		Setup: func(f *pflag.FlagSet) cli.Action {
-			address := f.String("listen", "", "serve at this `address` and port, not at the socket of systemd or standard input")
+			address := f.String("listen", "",
+				"serve at this `address` and port, not at the socket of systemd or standard input")
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) { return serveHTTP(ctx, c, *address) }
 		},
 	}
@@ -39,8 +40,8 @@ const (
 	// metricsMaxAge is the same for the metrics, which query all nodes. Prometheus scrapes every 15 s.
 	metricsMaxAge = 5 * time.Second
 
-	// probeWait is how long a request waits for each of its two probes: a load balancer that checks every second gives up
-	// after one. firstProbeWait applies to the first request after a pause.
+	// probeWait is how long a request waits for each of its two probes: a load balancer that checks every second gives
+	// up after one. firstProbeWait applies to the first request after a pause.
 	probeWait      = 400 * time.Millisecond
 	firstProbeWait = 3 * time.Second
 
@@ -50,7 +51,8 @@ const (
 
 func serveHTTP(ctx context.Context, c *cli.Call, address string) (cli.ExitCode, error) {
 	if _, _, err := net.SplitHostPort(address); address != "" && err != nil {
-		return cli.ExitUsage, cli.Usagef("--listen %q: expected an address and a port, such as 10.0.0.1:8008 or :8008", address)
+		return cli.ExitUsage,
+			cli.Usagef("--listen %q: expected an address and a port, such as 10.0.0.1:8008 or :8008", address)
 	}
 	h := &health.Handler{Version: c.Version, Now: c.Now}
 	local := localSource(c, c.Resource)
@@ -97,8 +99,8 @@ func localSource(c *cli.Call, resource string) *health.Local {
 	}
 }
 
-// runtimeDir returns a directory in memory that only this user and root can write to: the service's from systemd, or root's.
-// If there is none, processes do not share their answers.
+// runtimeDir returns a directory in memory that only this user and root can write to: the service's from systemd, or
+// root's. If there is none, processes do not share their answers.
 func runtimeDir(c *cli.Call) string {
 	dir, _, _ := strings.Cut(command.Variable(c.Environ, "RUNTIME_DIRECTORY"), ":")
 	if dir == "" && c.UID() == 0 {

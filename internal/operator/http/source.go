@@ -14,8 +14,8 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// sourceVariable names the Unix socket from which `pgsqlms http` gets its answers. Without it, the process probes by itself.
-// It is not a flag, so that it survives an administrator's own ExecStart.
+// sourceVariable names the Unix socket from which `pgsqlms http` gets its answers. Without it, the process probes by
+// itself. It is not a flag, so that it survives an administrator's own ExecStart.
 const sourceVariable = "PGSQLMS_HTTP_SOURCE"
 
 // SourceCommand returns the internal command that serves that socket.
@@ -45,14 +45,15 @@ type sources struct {
 	asking sync.Mutex // held while Pacemaker is asked for a name
 }
 
-// find returns the source of a resource. It accepts only names that the cluster has, because each gets files in /run, and
-// every user can ask.
+// find returns the source of a resource. It accepts only names that the cluster has, because each gets files in /run,
+// and every user can ask.
 func (s *sources) find(ctx context.Context, resource string) (health.Source, error) {
 	s.mu.Lock()
 	known := s.known[resource] != nil
 	s.mu.Unlock()
 	if !known && resource != "" && !s.exists(ctx, resource) {
-		return nil, fmt.Errorf("--resource: no resource %q of ocf:heartbeat:%s is known on this node", resource, crm.AgentType)
+		return nil, fmt.Errorf("--resource: no resource %q of ocf:heartbeat:%s is known on this node", resource,
+			crm.AgentType)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -62,8 +63,8 @@ func (s *sources) find(ctx context.Context, resource string) (health.Source, err
 	return s.known[resource], nil
 }
 
-// exists reports whether the cluster has the resource. It reads the CIB's file first, which is there even if Pacemaker is
-// slow, or stopped in maintenance mode.
+// exists reports whether the cluster has the resource. It reads the CIB's file first, which is there even if Pacemaker
+// is slow, or stopped in maintenance mode.
 func (s *sources) exists(ctx context.Context, resource string) bool {
 	surveyor := survey.NewSurveyor(s.c.Environ, resource)
 	if cib, err := crm.CIBOnDisk(surveyor.CIBFile); err == nil {

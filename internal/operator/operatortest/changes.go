@@ -78,7 +78,9 @@ func ResolvesTo(address string) probe.Result[[]netip.Addr] {
 // BanRole keeps the promoted role off nodes for good.
 func BanRole(f *survey.Survey, nodes ...string) {
 	for _, node := range nodes {
-		f.CIB.Locations = append(f.CIB.Locations, crm.Location{ID: "never-" + node, Resource: f.Resource.Clone, Node: node, Role: crm.RolePromoted, Score: -crm.Infinity})
+		f.CIB.Locations = append(f.CIB.Locations, crm.Location{
+			ID: "never-" + node, Resource: f.Resource.Clone, Node: node, Role: crm.RolePromoted, Score: -crm.Infinity,
+		})
 	}
 }
 
@@ -104,7 +106,9 @@ func Change(s crm.State, node string, how func(*crm.Instance, *crm.Node)) {
 
 func UnloggedTables(names ...string) (l unlogged.List) {
 	for _, name := range names {
-		l.Count, l.Relations = l.Count+1, append(l.Relations, unlogged.Relation{Database: "app", Schema: "public", Name: name, Kind: "table"})
+		l.Count, l.Relations = l.Count+1, append(l.Relations, unlogged.Relation{
+			Database: "app", Schema: "public", Name: name, Kind: "table",
+		})
 	}
 	return l
 }

@@ -1,2 +1,3 @@
-// Package operatortest has what the tests of the commands share: surveys of typical situations, fake tools, and golden files.
+// Package operatortest has what the tests of the commands share: surveys of typical situations, fake tools, and golden
+// files.
 package operatortest

@@ -14,7 +14,8 @@ var update = flag.Bool("update", false, "write the golden files anew; then read 
 
 func init() { time.Local = time.UTC } // times are shown in the machine's zone
 
-// Golden compares a text with a file of internal/operator/testdata, which the tests of the manual and of the releases read, too.
+// Golden compares a text with a file of internal/operator/testdata, which the tests of the manual and of the releases
+// read, too.
 func Golden(t *testing.T, name, got string) {
 	t.Helper()
 	path := FromOperator("testdata/" + name)
@@ -24,5 +25,6 @@ func Golden(t *testing.T, name, got string) {
 	}
 	want, err := os.ReadFile(path)
 	require.NoError(t, err)
-	require.Equal(t, string(want), got, "%s: if that is how it should be: run the tests of this package with -update", path)
+	require.Equal(t, string(want), got, "%s: if that is how it should be: run the tests of this package with -update",
+		path)
 }

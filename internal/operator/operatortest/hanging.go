@@ -59,7 +59,8 @@ func NewHangingNode(t *testing.T) (FakeTools, *HangingStorage) {
 	for _, kind := range []string{"mon", "cib"} {
 		text, err := os.ReadFile(CapturePath("healthy." + kind + ".xml"))
 		require.NoError(t, err)
-		w.Write(kind, strings.Replace(string(text), `<nvpair id="pgsqld-params-bindir"`, `<nvpair id="u" name="system_user" value="nobody"/><nvpair id="pgsqld-params-bindir"`, 1))
+		w.Write(kind, strings.Replace(string(text), `<nvpair id="pgsqld-params-bindir"`,
+			`<nvpair id="u" name="system_user" value="nobody"/><nvpair id="pgsqld-params-bindir"`, 1))
 	}
 	w.Tool("crm_mon", `cat "$d/mon"`)
 	w.Tool("cibadmin", `cat "$d/cib"`)

@@ -36,7 +36,9 @@ func HasProbes(t reflect.Type) bool {
 	case t.Kind() == reflect.Map, t.Kind() == reflect.Slice:
 		return HasProbes(t.Elem())
 	case t.Kind() == reflect.Struct:
-		return slices.ContainsFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool { return f.IsExported() && HasProbes(f.Type) })
+		return slices.ContainsFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool {
+			return f.IsExported() && HasProbes(f.Type)
+		})
 	}
 	return false
 }

@@ -25,14 +25,17 @@ import (
 // AlertEnv returns what Pacemaker 2.1.5 sets in the lab for a promotion on n2.
 func AlertEnv(hook string) []string {
 	return []string{
-		"CRM_alert_kind=resource", "CRM_alert_task=promote", "CRM_alert_rsc=pgsqld", "CRM_alert_node=n2", "CRM_alert_rc=0",
-		"CRM_alert_target_rc=0", "CRM_alert_status=0", "CRM_alert_desc=ok", "CRM_alert_interval=0", "CRM_alert_exec_time=313",
-		"CRM_alert_timestamp_epoch=1795283253", "CRM_alert_timestamp_usec=842791", "CRM_alert_version=2.1.5", "CRM_alert_recipient=" + hook,
+		"CRM_alert_kind=resource", "CRM_alert_task=promote", "CRM_alert_rsc=pgsqld", "CRM_alert_node=n2",
+		"CRM_alert_rc=0",
+		"CRM_alert_target_rc=0", "CRM_alert_status=0", "CRM_alert_desc=ok", "CRM_alert_interval=0",
+		"CRM_alert_exec_time=313",
+		"CRM_alert_timestamp_epoch=1795283253", "CRM_alert_timestamp_usec=842791", "CRM_alert_version=2.1.5",
+		"CRM_alert_recipient=" + hook,
 	}
 }
 
-// FakeTools is a directory of scripts that stand in for Pacemaker's and PostgreSQL's programs, and of the files that they
-// print. The scripts have it in $d, and log their calls.
+// FakeTools is a directory of scripts that stand in for Pacemaker's and PostgreSQL's programs, and of the files that
+// they print. The scripts have it in $d, and log their calls.
 type FakeTools struct {
 	T   *testing.T
 	Dir string
@@ -74,7 +77,8 @@ func (w FakeTools) Calls() string {
 	return string(text)
 }
 
-// FakeCluster is a healthy cluster of fake tools, and a command's call on its node n1. The tools print now.mon and now.cib.
+// FakeCluster is a healthy cluster of fake tools, and a command's call on its node n1. The tools print now.mon and
+// now.cib.
 type FakeCluster struct {
 	FakeTools
 	Out  bytes.Buffer
@@ -118,14 +122,15 @@ func FileExists(path string) bool {
 	return err == nil
 }
 
-// BusySurvey returns a survey in which Pacemaker stops an instance of a resource, and tools that report this for the first
-// two queries.
+// BusySurvey returns a survey in which Pacemaker stops an instance of a resource, and tools that report this for the
+// first two queries.
 func BusySurvey(t *testing.T, resource string) (survey.Survey, *crm.Cluster) {
 	t.Helper()
 	w := FakeTools{T: t, Dir: t.TempDir()}
 	mon, err := os.ReadFile(CapturePath("healthy.mon.xml"))
 	require.NoError(t, err)
-	busy := strings.Replace(string(mon), `<resource id="`+resource+`"`, `<resource id="`+resource+`" pending="Stopping"`, 1)
+	busy := strings.Replace(string(mon), `<resource id="`+resource+`"`,
+		`<resource id="`+resource+`" pending="Stopping"`, 1)
 	w.Write("idle", string(mon))
 	w.Write("busy", busy)
 	w.Tool("crm_mon", `if [ "$(grep -c crm_mon "$d/calls")" -le 2 ]; then cat "$d/busy"; else cat "$d/idle"; fi`)
@@ -149,7 +154,10 @@ func Captured(t *testing.T, name, node string) survey.Survey {
 		require.NoError(t, err)
 		return string(text)
 	}
-	f := survey.Survey{Node: node, Local: survey.Answer{Err: survey.ErrNotAsked}, ByAddress: survey.Answer{Err: survey.ErrNotAsked}, Others: map[string]survey.Answer{}}
+	f := survey.Survey{
+		Node: node, Local: survey.Answer{Err: survey.ErrNotAsked}, ByAddress: survey.Answer{Err: survey.ErrNotAsked},
+		Others: map[string]survey.Answer{},
+	}
 	var err error
 	f.CIB, err = crm.ParseCIB(read(".cib.xml"))
 	require.NoError(t, err)
@@ -168,7 +176,9 @@ func OnDisk(t *testing.T, node string) survey.Survey {
 	f.CIB, err = crm.CIBOnDisk(CapturePath("disk.cib.xml"))
 	require.NoError(t, err)
 	f.FromDisk, f.State = true, crm.State{}
-	f.StateErr = &crm.ToolError{Tool: "crm_mon", Code: 102, Text: "crm_mon: Connection to cluster failed: Connection refused"}
+	f.StateErr = &crm.ToolError{
+		Tool: "crm_mon", Code: 102, Text: "crm_mon: Connection to cluster failed: Connection refused",
+	}
 	return f
 }
 
@@ -189,7 +199,8 @@ func PrimaryAt(p wal.Position, standbys ...query.StandbyReport) survey.Answer {
 
 func StreamingAt(name string, l wal.LSN) query.StandbyReport {
 	return query.StandbyReport{Standby: query.Standby{
-		ApplicationName: name, State: "streaming", SyncState: "quorum", Sent: LSN(l), Write: LSN(l), Flush: LSN(l), Replay: LSN(l),
+		ApplicationName: name, State: "streaming", SyncState: "quorum", Sent: LSN(l), Write: LSN(l), Flush: LSN(l),
+		Replay: LSN(l),
 	}}
 }
 
@@ -212,7 +223,8 @@ var (
 // situationBuilders build the survey of each situation, as seen from one node.
 var situationBuilders = map[string]func(*testing.T) survey.Survey{
 	"healthy": HealthyCluster, "maintenance": inMaintenanceMode, "lagging": laggingStandby, "primary-down": lostPrimary,
-	"diverged": divergedOldPrimary, "no-pacemaker": withoutPacemaker, "nothing": nothingAnswers, "banned": bannedStandby,
+	"diverged": divergedOldPrimary, "no-pacemaker": withoutPacemaker, "nothing": nothingAnswers,
+	"banned":  bannedStandby,
 	"crashed": crashedPrimary, "by-hand": PromotedByHand, "hanging-commits": hangingCommits, "demoted": justDemoted,
 }
 

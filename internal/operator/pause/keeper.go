@@ -22,9 +22,9 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// A separate process pauses and resumes the pools. It has its own session and, with systemd, its own unit, so it resumes
-// them however the switchover ends. It reads its task from a pipe, whose end of file means that the switchover is over or
-// was killed.
+// A separate process pauses and resumes the pools. It has its own session and, with systemd, its own unit, so it
+// resumes them however the switchover ends. It reads its task from a pipe, whose end of file means that the switchover
+// is over or was killed.
 
 // ProcessName is the internal command of that process.
 const ProcessName = string(background.KeepPools)
@@ -140,10 +140,13 @@ type poolKeeper struct {
 }
 
 func newPoolKeeper(c *cli.Call, task Task, pools []*pool.Pool) *poolKeeper {
-	return &poolKeeper{Task: task, pools: pools, crm: survey.NewSurveyor(c.Environ, c.Resource).Cluster, now: c.Now, began: c.Now()}
+	return &poolKeeper{
+		Task: task, pools: pools, crm: survey.NewSurveyor(c.Environ, c.Resource).Cluster, now: c.Now, began: c.Now(),
+	}
 }
 
-// pause pauses all pools, and returns when they are paused or one has failed. It drops those from k that need no RESUME.
+// pause pauses all pools, and returns when they are paused or one has failed. It drops those from k that need no
+// RESUME.
 func (k *poolKeeper) pause(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, TransactionWait, errPauseWait)
 	defer cancel()
@@ -200,7 +203,8 @@ func (k *poolKeeper) explain(ctx context.Context, p *pool.Pool, why error) error
 	if n, mode := p.InUse(context.WithoutCancel(ctx)); n > 0 {
 		held = fmt.Sprintf("%s in pool_mode %s", console.Plural(n, "connection"), mode)
 	}
-	return fmt.Errorf("%s was not paused within %s: its clients hold %s, expected pool_mode transaction and short transactions; to do: %s",
+	return fmt.Errorf("%s was not paused within %s: its clients hold %s, expected pool_mode transaction and short "+
+		"transactions; to do: %s",
 		p, console.Duration(TransactionWait), held, p.ByHand("SHOW CLIENTS"))
 }
 
@@ -215,14 +219,17 @@ func poolTrouble(p *pool.Pool, why error) (found, expected, todo string) {
 	case errors.Is(why, pool.ErrSharedPort):
 		return found, "the address of one process", eachSocket
 	case errors.Is(why, pool.ErrBalanced):
-		return found, "the address of one process", "give --pool once for each PgBouncer, with its own address and not a load balancer's"
+		return found, "the address of one process",
+			"give --pool once for each PgBouncer, with its own address and not a load balancer's"
 	case errors.Is(why, pool.ErrNoDatabase):
 		return found, `a name in its section [databases], or one that clients use by the entry "*"`,
 			"correct dbname, or leave it out to pause all databases; they are listed by " + p.ByHand("SHOW DATABASES")
 	case errors.Is(why, pool.ErrNoAdmin):
-		return found, fmt.Sprintf("one that %s can pause", p.User()), fmt.Sprintf("add %s to admin_users in pgbouncer.ini, or give --pool another user", p.User())
+		return found, fmt.Sprintf("one that %s can pause", p.User()),
+			fmt.Sprintf("add %s to admin_users in pgbouncer.ini, or give --pool another user", p.User())
 	case errors.Is(why, pool.ErrNoLogin):
-		return found, "a login; one that auth_query checks waits while PgBouncer is paused", "if it is paused, " + p.ResumeAtSocket()
+		return found, "a login; one that auth_query checks waits while PgBouncer is paused",
+			"if it is paused, " + p.ResumeAtSocket()
 	}
 	return found, fmt.Sprintf("one that %s can pause", p.User()), p.ByHand("SHOW DATABASES")
 }

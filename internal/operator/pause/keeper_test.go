@@ -14,7 +14,8 @@ import (
 // Pacemaker shows the primary all through a restart in place, which must not let the clients go on.
 func TestPoolsWaitForRestartInPlace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k := newPoolKeeper(operatortest.NewFakeCluster(t).Call, Task{Resource: "pgsqld", Target: "n1", InPlace: true}, nil)
+		k := newPoolKeeper(operatortest.NewFakeCluster(t).Call,
+			Task{Resource: "pgsqld", Target: "n1", InPlace: true}, nil)
 		left, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		k.awaitPrimary(left)

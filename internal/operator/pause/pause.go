@@ -95,7 +95,9 @@ type Process struct {
 
 // Start has all pools paused before a switchover, or a restart of the primary in place. Without pools there is no
 // process. If they are not all paused, it returns an error, and those that it has resumed again.
-func Start(ctx context.Context, run *procedure.Runner, found survey.Survey, pools []*pool.Pool, task Task) (*Process, []Pool, error) {
+func Start(
+	ctx context.Context, run *procedure.Runner, found survey.Survey, pools []*pool.Pool, task Task,
+) (*Process, []Pool, error) {
 	if len(pools) == 0 {
 		return nil, nil, nil
 	}
@@ -104,8 +106,8 @@ func Start(ctx context.Context, run *procedure.Runner, found survey.Survey, pool
 	for _, p := range pools {
 		task.Pools = append(task.Pools, p.Conninfo)
 	}
-	// Log in now: if the process is killed, the command resumes the pools, and may be unable to log in then. The process
-	// reports a failed login.
+	// Log in now: if the process is killed, the command resumes the pools, and may be unable to log in then. The
+	// process reports a failed login.
 	withEach(pools, func(p *pool.Pool) error { return p.Open(ctx) })
 	h, err := startKeeper(ctx, run.Call, task)
 	if err != nil {
@@ -117,7 +119,9 @@ func Start(ctx context.Context, run *procedure.Runner, found survey.Survey, pool
 	k := newPoolKeeper(run.Call, task, pools)
 	r, err := h.report(keeperWork)
 	if err != nil {
-		r = poolReport{WhyNot: "the process that pauses the pools has ended: " + console.FirstLine(err), Pools: k.resume()}
+		r = poolReport{
+			WhyNot: "the process that pauses the pools has ended: " + console.FirstLine(err), Pools: k.resume(),
+		}
 	}
 	if ctx.Err() != nil {
 		if r.WhyNot == "" {
@@ -164,7 +168,9 @@ func checkpointBeforePause(ctx context.Context, run *procedure.Runner, i survey.
 	_, err := survey.Bounded(ctx, checkpointBefore, func(ctx context.Context) (struct{}, error) {
 		conninfo, err := survey.Query(ctx, i, (*pg.Instance).Conninfo)
 		if err == nil {
-			_, err = survey.Ask(ctx, i, func(of *pg.Instance) (any, error) { return nil, of.CheckpointAt(ctx, conninfo.At(primary)) })
+			_, err = survey.Ask(ctx, i, func(of *pg.Instance) (any, error) {
+				return nil, of.CheckpointAt(ctx, conninfo.At(primary))
+			})
 		}
 		return struct{}{}, err
 	})
@@ -173,8 +179,8 @@ func checkpointBeforePause(ctx context.Context, run *procedure.Runner, i survey.
 	}
 }
 
-// startKeeper starts the process, which pauses the pools at once. With systemd it gets a unit of its own, so that it resumes the
-// pools even if this service or session is ended.
+// startKeeper starts the process, which pauses the pools at once. With systemd it gets a unit of its own, so that it
+// resumes the pools even if this service or session is ended.
 func startKeeper(ctx context.Context, c *cli.Call, task Task) (h *Process, err error) {
 	program, err := background.Self()
 	if err != nil {
@@ -182,7 +188,8 @@ func startKeeper(ctx context.Context, c *cli.Call, task Task) (h *Process, err e
 	}
 	if systemd.Booted() {
 		if h, err = openKeeper(ctx, c, program.InOwnUnit()); err != nil {
-			c.Warn(c.Name, "systemd gives the process that resumes the pools no unit of its own (%s): if it ends this session or service meanwhile, the pools stay paused",
+			c.Warn(c.Name, "systemd gives the process that resumes the pools no unit of its own (%s): if it ends "+
+				"this session or service meanwhile, the pools stay paused",
 				console.FirstLine(err))
 		}
 	}
@@ -200,8 +207,8 @@ func startKeeper(ctx context.Context, c *cli.Call, task Task) (h *Process, err e
 	return h, nil
 }
 
-// openKeeper starts the process, and returns when it waits for its task. One that starts too late finds its pipes closed,
-// and does nothing.
+// openKeeper starts the process, and returns when it waits for its task. One that starts too late finds its pipes
+// closed, and does nothing.
 func openKeeper(ctx context.Context, c *cli.Call, program background.Program) (*Process, error) {
 	stdin, input, inErr := os.Pipe()
 	output, stdout, outErr := os.Pipe()

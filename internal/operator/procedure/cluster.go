@@ -16,7 +16,8 @@ import (
 
 // blockers are the conditions under which Pacemaker would not carry out a change, or might lose it.
 var blockers = []diagnosis.Code{
-	"pacemaker-silent", "cib-unknown", "no-coordinator", "no-quorum", "no-quorum-ignored", "maintenance-mode", "resource-unmanaged",
+	"pacemaker-silent", "cib-unknown", "no-coordinator", "no-quorum", "no-quorum-ignored", "maintenance-mode",
+	"resource-unmanaged",
 	"not-promotable", "instance-unknown", diagnosis.NodeLost, diagnosis.TwoPrimaries,
 }
 
@@ -33,7 +34,8 @@ func RefuseFor(checks *diagnosis.Findings, check string, cases []diagnosis.Case)
 // Step is one part of a procedure.
 type Step func(context.Context) error
 
-// Change makes changes in Pacemaker, up to the first error. An interrupt does not end them, so that it is known what was done.
+// Change makes changes in Pacemaker, up to the first error. An interrupt does not end them, so that it is known what
+// was done.
 func Change(ctx context.Context, changes ...Step) error {
 	for _, change := range changes {
 		bounded, cancel := command.WithTimeout(context.WithoutCancel(ctx), cli.ConstraintWait)
@@ -48,7 +50,8 @@ func Change(ctx context.Context, changes ...Step) error {
 
 // AwaitCluster waits until check finds nothing missing in a survey. what says what has not happened otherwise.
 func (r *Runner) AwaitCluster(
-	ctx context.Context, s survey.Surveyor, bound time.Duration, what string, check func(context.Context, *diagnosis.Diagnosis) (missing, fatal error),
+	ctx context.Context, s survey.Surveyor, bound time.Duration, what string,
+	check func(context.Context, *diagnosis.Diagnosis) (missing, fatal error),
 ) error {
 	last := ErrNotYet
 	missing, fatal := r.Await(ctx, bound, func(ctx context.Context) (missing, fatal error) {

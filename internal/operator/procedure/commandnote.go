@@ -17,8 +17,9 @@ type NoteWriter interface {
 	DeleteCommandNote(ctx context.Context, n crm.CommandNote) error
 }
 
-// NoteConstraint says, before a constraint is created, that it is to end with this node. Call forget after its removal; if that has
-// failed, the agents remove it. The command goes on without the note, because it removes its constraint itself as a rule.
+// NoteConstraint says, before a constraint is created, that it is to end with this node. Call forget after its removal;
+// if that has failed, the agents remove it. The command goes on without the note, because it removes its constraint
+// itself as a rule.
 func (r *Runner) NoteConstraint(ctx context.Context, cluster NoteWriter, note crm.CommandNote) (forget func()) {
 	uninterrupted := context.WithoutCancel(ctx)
 	bounded, cancel := context.WithTimeout(uninterrupted, max(cli.ConstraintWait, cli.Slowness(ctx, cli.NoteAnswers)))
@@ -37,6 +38,7 @@ func (r *Runner) NoteConstraint(ctx context.Context, cluster NoteWriter, note cr
 		if r.Call.Constraint.Load() == nil {
 			err = cluster.DeleteCommandNote(bounded, note)
 		}
-		_ = errors.Join(err, cluster.DeletePrivate(bounded, note.Node, note.Name())) // the agents remove a note without its attribute
+		// the agents remove a note without its attribute
+		_ = errors.Join(err, cluster.DeletePrivate(bounded, note.Node, note.Name()))
 	}
 }

@@ -29,7 +29,8 @@ func (a *Consent) Flags(f *pflag.FlagSet, dryRun string) {
 // Validate returns a usage error if the command would have to ask for confirmation and cannot.
 func (a Consent) Validate(c *cli.Call) error {
 	if !a.Yes && !a.DryRun && (!c.Asks || c.Output == cli.OutputJSON) {
-		return cli.Usagef("cannot ask without a terminal, or with --output json: nothing was done; expected --yes or --dry-run")
+		return cli.Usagef(
+			"cannot ask without a terminal, or with --output json: nothing was done; expected --yes or --dry-run")
 	}
 	return nil
 }
@@ -51,8 +52,8 @@ func confirmed(ctx context.Context, c *cli.Call) bool {
 	}
 }
 
-// ErrorsSincePrompt describes the errors that a recheck has found; empty for none. They are all new, because a plan with
-// errors is never confirmed.
+// ErrorsSincePrompt describes the errors that a recheck has found; empty for none. They are all new, because a plan
+// with errors is never confirmed.
 func ErrorsSincePrompt(checks diagnosis.Findings) string {
 	var wrong []string
 	for _, one := range checks {

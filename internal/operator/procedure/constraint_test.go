@@ -42,7 +42,9 @@ func (p *slowPacemaker) DeleteCommandNote(ctx context.Context, _ crm.CommandNote
 
 func (p *slowPacemaker) constraint() *cli.ActiveConstraint {
 	readCIB := func(ctx context.Context) (crm.CIB, error) { return crm.CIB{}, p.answer(ctx) }
-	return &cli.ActiveConstraint{Remove: func(ctx context.Context) error { return cli.RemoveOnce(ctx, readCIB, p.answer, nil) }}
+	return &cli.ActiveConstraint{Remove: func(ctx context.Context) error {
+		return cli.RemoveOnce(ctx, readCIB, p.answer, nil)
+	}}
 }
 
 func TestQueryTimeoutHoldsForEachAnswerAboutAConstraint(t *testing.T) {
@@ -74,7 +76,9 @@ func TestQueryTimeoutHoldsForEachAnswerAboutAConstraint(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for name, step := range steps {
 			for patience, want := range map[time.Duration]int{0: 0, time.Minute: step.answers} {
-				c := &cli.Call{Process: cli.Process{Stdout: io.Discard, Stderr: io.Discard}, Now: time.Now, Patience: patience}
+				c := &cli.Call{
+					Process: cli.Process{Stdout: io.Discard, Stderr: io.Discard}, Now: time.Now, Patience: patience,
+				}
 				var p slowPacemaker
 				step.run(command.WithMaxTimeout(t.Context(), patience), c, &p)
 				assert.Equal(t, want, p.answers, "%s, with --query-timeout %s", name, patience)

@@ -13,8 +13,8 @@ import (
 	"pgsqlms/metadata"
 )
 
-// minIdleWait is the wait for Pacemaker's pending actions, unless their timeouts are longer. Right after a failure Pacemaker
-// is always busy for some seconds.
+// minIdleWait is the wait for Pacemaker's pending actions, unless their timeouts are longer. Right after a failure
+// Pacemaker is always busy for some seconds.
 const minIdleWait = 30 * time.Second
 
 // stateReader is what an IdleWait needs of Pacemaker.
@@ -57,7 +57,8 @@ func (w *IdleWait) Wait(ctx context.Context, found survey.Survey) bool {
 	if w.until.IsZero() {
 		wait := idleBound(found.Resource, busy)
 		w.until = time.Now().Add(wait)
-		w.Say(fmt.Sprintf("waits for Pacemaker, for %s at most: %s", console.Duration(wait), strings.Join(awaited, ", ")))
+		w.Say(fmt.Sprintf("waits for Pacemaker, for %s at most: %s", console.Duration(wait),
+			strings.Join(awaited, ", ")))
 	}
 	ctx, cancel := context.WithDeadline(ctx, w.until)
 	defer cancel()
@@ -79,7 +80,10 @@ func (w *IdleWait) Wait(ctx context.Context, found survey.Survey) bool {
 // idleBound returns how long the pending actions may take.
 func idleBound(r crm.Resource, busy []crm.Instance) time.Duration {
 	wait := minIdleWait
-	tasks := map[string]string{crm.Starting: metadata.Start, crm.Stopping: metadata.Stop, crm.Promoting: metadata.Promote, crm.Demoting: metadata.Demote}
+	tasks := map[string]string{
+		crm.Starting: metadata.Start, crm.Stopping: metadata.Stop, crm.Promoting: metadata.Promote,
+		crm.Demoting: metadata.Demote,
+	}
 	for _, i := range busy {
 		if task, known := tasks[i.Pending]; known && i.Resource == r.Name {
 			wait = max(wait, TimeoutOf(r, task))

@@ -38,11 +38,13 @@ func TestCommandsWaitForWhatIsInTheirWay(t *testing.T) {
 			refused bool
 			looks   int
 		}{
-			"a dry run does not wait":       {nil, true, 1},
-			"nothing is in the way":         {&IdleWait{Cluster: cluster, AllResources: true}, false, 1},
-			"rejoin: another resource":      {&IdleWait{Cluster: cluster}, true, 1},
-			"the time is over":              {&IdleWait{Cluster: cluster, AllResources: true, until: time.Now()}, true, 1},
-			"it goes on until time is over": {&IdleWait{Cluster: crm.New(t.TempDir(), nil), AllResources: true, until: time.Now().Add(time.Second)}, true, 2},
+			"a dry run does not wait":  {nil, true, 1},
+			"nothing is in the way":    {&IdleWait{Cluster: cluster, AllResources: true}, false, 1},
+			"rejoin: another resource": {&IdleWait{Cluster: cluster}, true, 1},
+			"the time is over": {&IdleWait{Cluster: cluster, AllResources: true, until: time.Now()}, true,
+				1},
+			"it goes on until time is over": {&IdleWait{Cluster: crm.New(t.TempDir(), nil), AllResources: true,
+				until: time.Now().Add(time.Second)}, true, 2},
 		} {
 			looks := 0
 			c.idle.Retry(t.Context(), func() (survey.Survey, bool) {
@@ -70,7 +72,8 @@ func TestCommandsWaitForThePrimarysMonitorAfterAReload(t *testing.T) {
 			found := operatortest.HealthyCluster(t)
 			operatortest.Change(found.State, found.PromotedNode(), c.change)
 			if c.reloading {
-				found.CIB = operatortest.CIBWith(t, "healthy", `rc-code="8" op-status="0"`, `rc-code="193" op-status="-1"`)
+				found.CIB = operatortest.CIBWith(t, "healthy", `rc-code="8" op-status="0"`,
+					`rc-code="193" op-status="-1"`)
 			}
 			idle := &IdleWait{Cluster: cluster, Say: func(string) {}}
 			require.Equal(t, c.waits, idle.Wait(t.Context(), found), name)

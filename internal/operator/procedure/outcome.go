@@ -30,16 +30,17 @@ const (
 const (
 	Proceed Outcome = "" // none yet: the command goes on
 
-	OutcomeRefused     Outcome = "refused"  // a check failed; nothing was done
-	OutcomeNothing     Outcome = "nothing"  // there was nothing to do
-	outcomeDryRun      Outcome = "dry run"  // nothing was done
-	outcomeDeclined    Outcome = "declined" // the plan was not confirmed
-	OutcomeDone        Outcome = "done"
-	OutcomeUnfollowed  Outcome = "not followed" // the target is promoted, but a colocated resource did not start there
-	OutcomeElsewhere   Outcome = "elsewhere"    // a third node has the role
-	OutcomeReturned    Outcome = "returned"     // the target had the role, and lost it again when the constraint was removed
-	OutcomeCancelled   Outcome = "cancelled"    // the target's promotion failed, or it cannot have the role any more
-	OutcomeFailed      Outcome = "failed"       // the request failed; for a rejoin, any step did
+	OutcomeRefused    Outcome = "refused"  // a check failed; nothing was done
+	OutcomeNothing    Outcome = "nothing"  // there was nothing to do
+	outcomeDryRun     Outcome = "dry run"  // nothing was done
+	outcomeDeclined   Outcome = "declined" // the plan was not confirmed
+	OutcomeDone       Outcome = "done"
+	OutcomeUnfollowed Outcome = "not followed" // the target is promoted, but a colocated resource did not start there
+	OutcomeElsewhere  Outcome = "elsewhere"    // a third node has the role
+	// the target had the role, and lost it again when the constraint was removed
+	OutcomeReturned    Outcome = "returned"
+	OutcomeCancelled   Outcome = "cancelled" // the target's promotion failed, or it cannot have the role any more
+	OutcomeFailed      Outcome = "failed"    // the request failed; for a rejoin, any step did
 	OutcomeTimeout     Outcome = "timeout"
 	OutcomeInterrupted Outcome = "interrupted"
 )
@@ -77,7 +78,8 @@ func PrintOutcome(c *cli.Call, o Outcome, v Result) (cli.ExitCode, error) {
 func WriteNothingDone(e *console.Ending, o Outcome, reason string, checks diagnosis.Findings) bool {
 	switch o {
 	case OutcomeRefused:
-		e.Line("refused, nothing was done: %s", cmp.Or(reason, console.Plural(checks.Count(diagnosis.LevelError), "error")))
+		e.Line("refused, nothing was done: %s",
+			cmp.Or(reason, console.Plural(checks.Count(diagnosis.LevelError), "error")))
 	case outcomeDryRun:
 		e.Line("nothing was done")
 	case outcomeDeclined:

@@ -8,12 +8,13 @@ import (
 	"pgsqlms/internal/diagnosis"
 )
 
-// passingWait is how long a command waits for an obstacle that ends without a person. It covers the fencing by a watchdog, a start, and
-// two monitors at PAF's intervals.
+// passingWait is how long a command waits for an obstacle that ends without a person. It covers the fencing by a
+// watchdog, a start, and two monitors at PAF's intervals.
 const passingWait = time.Minute
 
-// AwaitPassing plans again for as long as the plan has an obstacle that ends without a person, and for passingWait at most, even if the
-// command plans again after its prompt. plan returns that obstacle; empty if there is none. A dry run does not wait.
+// AwaitPassing plans again for as long as the plan has an obstacle that ends without a person, and for passingWait at
+// most, even if the command plans again after its prompt. plan returns that obstacle; empty if there is none. A dry run
+// does not wait.
 func (r *Runner) AwaitPassing(ctx context.Context, dryRun bool, plan func() (obstacle string)) {
 	for obstacle := plan(); obstacle != "" && !dryRun && ctx.Err() == nil; obstacle = plan() {
 		if r.passingUntil.IsZero() {
@@ -27,7 +28,8 @@ func (r *Runner) AwaitPassing(ctx context.Context, dryRun bool, plan func() (obs
 	}
 }
 
-// PassingObstacle returns what Pacemaker is about to end: the lack of a DC, or the fencing of a lost node. It is empty for neither.
+// PassingObstacle returns what Pacemaker is about to end: the lack of a DC, or the fencing of a lost node. It is empty
+// for neither.
 func PassingObstacle(d *diagnosis.Diagnosis) string {
 	switch {
 	case !d.Live() || d.InMaintenanceMode():

@@ -63,19 +63,29 @@ func TestProcedureSteps(t *testing.T) {
 		"declined":      {answer: "no", calls: "plan show declined", code: cli.ExitUnknown},
 		"dry run":       {a: Consent{Yes: true, DryRun: true}, calls: "plan show dry run"},
 		"nothing to do": {p: scriptedProcedure{planned: OutcomeNothing}, a: yes, calls: "plan nothing"},
-		"and --verbose": {p: scriptedProcedure{planned: OutcomeNothing}, a: Consent{Verbose: true}, calls: "plan show nothing"},
-		"refused":       {p: scriptedProcedure{planned: OutcomeRefused}, a: Consent{DryRun: true}, calls: "plan show refused", code: cli.ExitWrong},
-		"failed":        {p: scriptedProcedure{planned: OutcomeFailed}, a: yes, calls: "plan failed", code: cli.ExitUnknown},
-		"no plan":       {p: scriptedProcedure{planErr: broken}, a: yes, calls: "plan", code: cli.ExitUnknown, err: "broken"},
-		"changed":       {p: scriptedProcedure{rechecked: OutcomeRefused}, answer: "yes", calls: "plan show recheck refused", code: cli.ExitWrong},
+		"and --verbose": {p: scriptedProcedure{planned: OutcomeNothing}, a: Consent{Verbose: true},
+			calls: "plan show nothing"},
+		"refused": {p: scriptedProcedure{planned: OutcomeRefused}, a: Consent{DryRun: true},
+			calls: "plan show refused", code: cli.ExitWrong},
+		"failed": {p: scriptedProcedure{planned: OutcomeFailed}, a: yes, calls: "plan failed",
+			code: cli.ExitUnknown},
+		"no plan": {p: scriptedProcedure{planErr: broken}, a: yes, calls: "plan", code: cli.ExitUnknown,
+			err: "broken"},
+		"changed": {p: scriptedProcedure{rechecked: OutcomeRefused}, answer: "yes",
+			calls: "plan show recheck refused", code: cli.ExitWrong},
 		"no second plan": {
-			p: scriptedProcedure{recheckErr: broken}, answer: "yes", calls: "plan show recheck", code: cli.ExitUnknown, err: "broken; nothing was done",
+			p: scriptedProcedure{recheckErr: broken}, answer: "yes", calls: "plan show recheck", code: cli.ExitUnknown,
+			err: "broken; nothing was done",
 		},
 		"interrupted": {
-			p: scriptedProcedure{recheckErr: ErrNothingDone}, answer: "yes", calls: "plan show recheck", code: cli.ExitUnknown, err: ErrNothingDone.Error(),
+			p: scriptedProcedure{recheckErr: ErrNothingDone}, answer: "yes", calls: "plan show recheck",
+			code: cli.ExitUnknown, err: ErrNothingDone.Error(),
 		},
 	} {
-		terminal := &cli.Call{Process: cli.Process{Stdin: strings.NewReader(c.answer + "\n"), Stdout: &bytes.Buffer{}}, Output: cli.OutputText}
+		terminal := &cli.Call{
+			Process: cli.Process{Stdin: strings.NewReader(c.answer + "\n"), Stdout: &bytes.Buffer{}},
+			Output:  cli.OutputText,
+		}
 		code, err := Run(t.Context(), terminal, c.a, &c.p)
 		require.Equal(t, c.calls, strings.Join(c.p.calls, " "), name)
 		require.Equal(t, c.code, code, name)
@@ -110,7 +120,9 @@ func TestAwait(t *testing.T) {
 }
 
 func TestOnlyYesConfirms(t *testing.T) {
-	for text, want := range map[string]bool{"yes\n": true, "Y\n": true, "no\n": false, "\n": false, "": false, "yess\n": false} {
+	for text, want := range map[string]bool{
+		"yes\n": true, "Y\n": true, "no\n": false, "\n": false, "": false, "yess\n": false,
+	} {
 		c := &cli.Call{Process: cli.Process{Stdin: strings.NewReader(text), Stdout: &bytes.Buffer{}}}
 		require.Equal(t, want, confirmed(t.Context(), c), text)
 	}

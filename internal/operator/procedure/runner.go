@@ -31,8 +31,8 @@ type Runner struct {
 
 func NewRunner(c *cli.Call) Runner { return Runner{Call: c, Every: PollInterval} }
 
-// Eagerly returns the runner for a wait that begins now, and usually ends within a second or two. Its pauses are a tenth of
-// the time waited so far, between eagerInterval and the usual pause.
+// Eagerly returns the runner for a wait that begins now, and usually ends within a second or two. Its pauses are a
+// tenth of the time waited so far, between eagerInterval and the usual pause.
 func (r *Runner) Eagerly() *Runner {
 	return &Runner{Call: r.Call, Began: r.Began, Every: r.Every, eager: time.Now()}
 }
@@ -54,8 +54,8 @@ func (r *Runner) Say(format string, args ...any) {
 	}
 }
 
-// Condition is what a procedure waits for. It returns what is still missing, or an error that more waiting cannot resolve.
-// Both are nil when the condition holds.
+// Condition is what a procedure waits for. It returns what is still missing, or an error that more waiting cannot
+// resolve. Both are nil when the condition holds.
 type Condition func(ctx context.Context) (missing, fatal error)
 
 // ErrNotYet is what is missing if a condition has nothing more to say.
@@ -93,8 +93,8 @@ func (r *Runner) Pause(ctx context.Context) {
 	}
 }
 
-// IgnorePipeAndSuspend ignores SIGPIPE and SIGTSTP until stop is called. Otherwise a closed pipe would end the process, or
-// Ctrl-Z suspend it, before its constraint is removed.
+// IgnorePipeAndSuspend ignores SIGPIPE and SIGTSTP until stop is called. Otherwise a closed pipe would end the process,
+// or Ctrl-Z suspend it, before its constraint is removed.
 func IgnorePipeAndSuspend() (stop func()) {
 	ignored := make(chan os.Signal, 1)
 	signal.Notify(ignored, syscall.SIGPIPE, syscall.SIGTSTP)

@@ -7,7 +7,8 @@ import (
 	"pgsqlms/metadata"
 )
 
-// ApplyWait is how long the running nodes get to apply a change. Pacemaker reloads them, or starts their monitors anew, at once.
+// ApplyWait is how long the running nodes get to apply a change. Pacemaker reloads them, or starts their monitors anew,
+// at once.
 const ApplyWait = 30 * time.Second
 
 // StreamWait bounds the wait for a running standby to stream, in addition to its start timeout.
@@ -35,8 +36,8 @@ func TimeoutOf(r crm.Resource, name string) (longest time.Duration) {
 // default timeout (20 s: Pacemaker Explained, "Operation Properties").
 const FollowerWait = 2 * 20 * time.Second
 
-// SwitchoverBound returns how long Pacemaker may take: the demotion and the promotion, each with its notifications, and the
-// colocated resources.
+// SwitchoverBound returns how long Pacemaker may take: the demotion and the promotion, each with its notifications, and
+// the colocated resources.
 func SwitchoverBound(r crm.Resource) time.Duration {
 	notify := 2 * TimeoutOf(r, metadata.Notify)
 	return TimeoutOf(r, metadata.Demote) + notify + TimeoutOf(r, metadata.Promote) + notify + FollowerWait
@@ -45,7 +46,8 @@ func SwitchoverBound(r crm.Resource) time.Duration {
 // The times of a switchover that are not derived from the resource's operations.
 const (
 	ProbeInterval = 200 * time.Millisecond // between two queries of PostgreSQL
-	QuietWait     = 2 * time.Second        // how long Pacemaker must be idle after the constraint is removed; it reacts within a second
-	MarkInterval  = 2 * time.Second        // between two renewals of the target's attribute
-	NoteMargin    = 2 * time.Minute        // from the note of the constraint to its creation, at most
+	// how long Pacemaker must be idle after the constraint is removed; it reacts within a second
+	QuietWait    = 2 * time.Second
+	MarkInterval = 2 * time.Second // between two renewals of the target's attribute
+	NoteMargin   = 2 * time.Minute // from the note of the constraint to its creation, at most
 )

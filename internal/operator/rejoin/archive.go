@@ -49,7 +49,8 @@ func filesNamed(names []string) string {
 
 // withheldText describes the diverged WAL files, and why they are not archived.
 func withheldText(names []string) string {
-	return console.Plural(len(names), "WAL file") + " past the fork, which a restore would follow: " + firstToLast(names)
+	return console.Plural(len(names), "WAL file") + " past the fork, which a restore would follow: " +
+		firstToLast(names)
 }
 
 func firstToLast(names []string) string {
@@ -73,7 +74,8 @@ func (v View) archiveText(e *console.Ending) {
 	switch {
 	case v.Partial == "":
 	case v.Kept == "":
-		e.Line("the last WAL file of the old data was not complete, is in no archive, and is gone with it: %s", v.Partial)
+		e.Line("the last WAL file of the old data was not complete, is in no archive, and is gone with it: %s",
+			v.Partial)
 	default:
 		e.Line("the last WAL file of the old data is not complete, and in no archive: %s", v.Partial)
 	}

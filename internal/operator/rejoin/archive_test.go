@@ -13,7 +13,8 @@ import (
 	"pgsqlms/internal/pg/datadir"
 )
 
-// The old primary's archiver was behind. The archive gets all before the segment of the fork, also of data without pg_control.
+// The old primary's archiver was behind. The archive gets all before the segment of the fork, also of data without
+// pg_control.
 func TestRejoinArchivesNoDivergedWAL(t *testing.T) {
 	const before, fork, after = "000000020000000000000016", "000000020000000000000017", "000000020000000000000018"
 	for name, damaged := range map[string]bool{"diverged": false, "damaged": true} {
@@ -24,7 +25,8 @@ func TestRejoinArchivesNoDivergedWAL(t *testing.T) {
 				w.Write("data/pg_wal/"+file, strings.Repeat("x", 1<<20))
 				w.Write("data/pg_wal/archive_status/"+file+".ready", "")
 			}
-			w.Tool("postgres", `case "$*" in *archive_mode*) echo on;; *archive_command*) echo "echo %f >> $d/archive";; *) echo "postgres (PostgreSQL) 15.6";; esac`)
+			w.Tool("postgres", `case "$*" in *archive_mode*) echo on;; *archive_command*) echo "echo %f >> `+
+				`$d/archive";; *) echo "postgres (PostgreSQL) 15.6";; esac`)
 			f := &w.r.found
 			state, err := assess.Queries{Instance: f.Instance}.DataDirState(t.Context())
 			require.NoError(t, err)
@@ -36,7 +38,8 @@ func TestRejoinArchivesNoDivergedWAL(t *testing.T) {
 			w.r.plan = planRejoin(*f, rejoinOptions{clone: true})
 			assert.Subset(t, w.r.plan.Steps, []string{
 				"archive_command gets 1 WAL file that this node had not archived: " + before,
-				"archive_command does not get 2 WAL files past the fork, which a restore would follow: " + fork + " to " + after,
+				"archive_command does not get 2 WAL files past the fork, which a restore would follow: " + fork +
+					" to " + after,
 			})
 
 			w.runUntilCleanup()

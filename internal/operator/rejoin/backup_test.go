@@ -40,8 +40,8 @@ case "$v $a" in
 *) [ -n "$(ls "$t")" ] && { echo "ERROR: the destination folder is not empty"; exit 1; };;
 esac` + restored
 
-// fromBackup prepares `rejoin --clone --from-backup --discard-old` on a node that was fenced. An empty Barman version means
-// pgBackRest.
+// fromBackup prepares `rejoin --clone --from-backup --discard-old` on a node that was fenced. An empty Barman version
+// means pgBackRest.
 func fromBackup(t *testing.T, barman string) *rejoinFixture {
 	t.Helper()
 	w := newRejoinFixture(t)
@@ -118,7 +118,8 @@ func TestRejoinKeepsOldDataWithoutABackup(t *testing.T) {
 		assert.Regexp(w.T, "exit code 75: ERROR: .075.: no backup set found|no valid backups|Unknown backup",
 			w.r.result.Reason)
 		assert.FileExists(w.T, filepath.Join(w.data, "base/1/1"))
-		if _, err := os.Stat(filepath.Join(w.data, "PG_VERSION")); err == nil { // nothing keeps whole data from being started
+		if _, err := os.Stat(filepath.Join(w.data, "PG_VERSION")); err == nil {
+			// nothing keeps whole data from being started
 			w.requireDataUnchanged()
 		}
 	})

@@ -17,7 +17,8 @@ import (
 )
 
 // ban creates the constraint that keeps the resource from this node. It first verifies that the primary is unchanged,
-// because the constraint would demote this node if it had been promoted. A constraint left by a killed rejoin is reused.
+// because the constraint would demote this node if it had been promoted. A constraint left by a killed rejoin is
+// reused.
 //
 // Maintenance mode instead would also stop watching the primary, and somebody else's crm_resource --clear could remove
 // a ban of crm_resource --ban.
@@ -87,7 +88,8 @@ func (r *rejoiner) awaitStopped(ctx context.Context) error {
 		return nil, nil
 	})
 	if missing != nil {
-		return fmt.Errorf("PostgreSQL was not stopped here within %s: %s", console.Duration(wait), console.FirstLine(missing))
+		return fmt.Errorf("PostgreSQL was not stopped here within %s: %s", console.Duration(wait),
+			console.FirstLine(missing))
 	}
 	return err
 }

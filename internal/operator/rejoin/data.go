@@ -10,8 +10,8 @@ import (
 	pgrejoin "pgsqlms/internal/pg/rejoin"
 )
 
-// rebuild makes the new data and moves them into place. A failure leaves either the old data unchanged, or a work directory
-// that prevents a start.
+// rebuild makes the new data and moves them into place. A failure leaves either the old data unchanged, or a work
+// directory that prevents a start.
 func (r *rejoiner) rebuild(ctx context.Context) error {
 	if err := r.awaitStopped(ctx); err != nil {
 		return err
@@ -67,14 +67,16 @@ func (r *rejoiner) rebuildBeside(ctx context.Context) (err error) {
 
 var errNotWhole = errors.New("the data are not whole, and what was put aside of them stays")
 
-// cleanUp removes what a rebuild that ended with err has left, as far as it is of no use. It returns nil if the data are ready.
+// cleanUp removes what a rebuild that ended with err has left, as far as it is of no use. It returns nil if the data
+// are ready.
 func (r *rejoiner) cleanUp(err error, abandon func() (unfinished bool, err error)) error {
 	unfinished, left := abandon()
 	switch {
 	case unfinished || left != nil:
 		r.result.HalfDone, r.result.Placed = r.work.Dir(), r.work.Placed()
 		return cmp.Or(errors.Join(err, left), errNotWhole)
-	case err != nil && !r.work.Placed(): // once they are placed, only the cleanup can have failed, and it has succeeded now
+	case err != nil && !r.work.Placed():
+		// once they are placed, only the cleanup can have failed, and it has succeeded now
 		return err
 	}
 	r.ready = true

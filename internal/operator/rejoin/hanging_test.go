@@ -74,7 +74,10 @@ func TestRejoinOfDataThatDoNotAnswerInJSON(t *testing.T) {
 	t.Parallel()
 	w, h := operatortest.NewHangingNode(t)
 	var out bytes.Buffer
-	c := &cli.Call{Process: cli.Process{Environ: []string{"HA_SBIN_DIR=" + w.Dir}, Stdout: &out, Stderr: &out}, Output: cli.OutputJSON, Now: time.Now}
+	c := &cli.Call{
+		Process: cli.Process{Environ: []string{"HA_SBIN_DIR=" + w.Dir}, Stdout: &out, Stderr: &out},
+		Output:  cli.OutputJSON, Now: time.Now,
+	}
 	s := survey.NewSurveyor(c.Environ, c.Resource)
 	s.Hanging = &h.Hanging
 	code, err := rejoinBy(t.Context(), c, procedure.Consent{Yes: true}, rejoinOptions{}, s)
@@ -108,9 +111,12 @@ func TestToldTwiceToEnd(t *testing.T) {
 		breaks func(w *rejoinFixture)
 		says   string
 	}{
-		"removed": {func(*rejoinFixture) {}, "pgsqlms rejoin: constraint pgsqlms-rejoin-pgsqld-clone-on-n1 is removed\n"},
-		"left": {func(w *rejoinFixture) { w.Write("stuck", "") }, "pgsqlms rejoin: constraint pgsqlms-rejoin-pgsqld-clone-on-n1 is left behind: " +
-			"cibadmin ended with exit code 1: no; to do: pcs constraint delete pgsqlms-rejoin-pgsqld-clone-on-n1, or crm configure delete pgsqlms-rejoin-pgsqld-clone-on-n1\n"},
+		"removed": {func(*rejoinFixture) {},
+			"pgsqlms rejoin: constraint pgsqlms-rejoin-pgsqld-clone-on-n1 is removed\n"},
+		"left": {func(w *rejoinFixture) { w.Write("stuck", "") }, "pgsqlms rejoin: constraint " +
+			"pgsqlms-rejoin-pgsqld-clone-on-n1 is left behind: cibadmin ended with exit code 1: no; to do: pcs " +
+			"constraint delete pgsqlms-rejoin-pgsqld-clone-on-n1, or crm configure delete " +
+			"pgsqlms-rejoin-pgsqld-clone-on-n1\n"},
 	} {
 		w := newRejoinFixture(t)
 		out := &blockingWriter{at: "pg_basebackup copies", took: make(chan struct{}), ends: make(chan struct{})}
@@ -123,11 +129,14 @@ func TestToldTwiceToEnd(t *testing.T) {
 			c.breaks(w)
 			close(again)
 		}()
-		code := w.r.Call.RunAction(ctx, "rejoin", func(ctx context.Context, _ *cli.Call) (cli.ExitCode, error) { return w.r.execute(ctx, nil) })
+		code := w.r.Call.RunAction(ctx, "rejoin", func(ctx context.Context, _ *cli.Call) (cli.ExitCode, error) {
+			return w.r.execute(ctx, nil)
+		})
 		require.Equal(t, cli.ExitUnknown, code, name)
 		require.Contains(t, w.out.String(), c.says, name)
 		require.Contains(t, w.out.String(), "whatever it has made in "+w.data+".pgsqlms-rejoin is left", name)
-		require.Equal(t, name == "left", w.r.Call.Constraint.Load() != nil && operatortest.FileExists(w.Dir+"/constraint"), name)
+		require.Equal(t, name == "left",
+			w.r.Call.Constraint.Load() != nil && operatortest.FileExists(w.Dir+"/constraint"), name)
 	}
 	var said bytes.Buffer
 	again := make(chan struct{})
@@ -149,9 +158,14 @@ func TestEveryProbeOfARejoin(t *testing.T) {
 		p := planRejoin(f, rejoinOptions{})
 		return fmt.Sprint(operatortest.NotOK(p.Checks), p.WhyClone)
 	}
-	for path, f := range operatortest.WithEachProbeFailed(t, func(t *testing.T) assess.Facts { f := divergedFacts(t); operatortest.WithWaits(&f.Survey); return f }) {
+	for path, f := range operatortest.WithEachProbeFailed(t, func(t *testing.T) assess.Facts {
+		f := divergedFacts(t)
+		operatortest.WithWaits(&f.Survey)
+		return f
+	}) {
 		field, _, _ := strings.Cut(strings.ReplaceAll(path, "[", "."), ".")
-		if _, is := reflect.TypeFor[survey.Survey]().FieldByName(field); is && !slices.Contains(ofSurvey, path) || slices.Contains(unused, path) {
+		if _, is := reflect.TypeFor[survey.Survey]().FieldByName(field); is && !slices.Contains(ofSurvey, path) ||
+			slices.Contains(unused, path) {
 			continue
 		}
 		assert.NotEqual(t, said(divergedFacts(t)), said(f), path)

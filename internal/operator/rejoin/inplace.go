@@ -10,8 +10,8 @@ import (
 	pgrejoin "pgsqlms/internal/pg/rejoin"
 )
 
-// rebuildInPlace repairs the data directory where it is. A failure leaves either the old data, or a work directory that prevents a
-// start.
+// rebuildInPlace repairs the data directory where it is. A failure leaves either the old data, or a work directory that
+// prevents a start.
 func (r *rejoiner) rebuildInPlace(ctx context.Context) error {
 	work := r.work.InPlace()
 	err := r.changeInPlace(ctx, work)
@@ -28,7 +28,8 @@ func (r *rejoiner) rebuildInPlace(ctx context.Context) error {
 	return r.cleanUp(err, work.Abandon)
 }
 
-// changeInPlace saves what only this node has, and runs pg_rewind, or pg_basebackup if that is planned or pg_rewind fails.
+// changeInPlace saves what only this node has, and runs pg_rewind, or pg_basebackup if that is planned or pg_rewind
+// fails.
 func (r *rejoiner) changeInPlace(ctx context.Context, work InPlaceWork) error {
 	if r.plan.Way == assess.BySweep {
 		return nil
@@ -68,8 +69,8 @@ func (r *rejoiner) walToSave() pgrejoin.WALSelection {
 	return save
 }
 
-// rewindInPlace runs pg_rewind, and switches the plan to a new copy if the data do not allow that. A primary that cannot be verified
-// says nothing of the data, so they are not removed for it.
+// rewindInPlace runs pg_rewind, and switches the plan to a new copy if the data do not allow that. A primary that
+// cannot be verified says nothing of the data, so they are not removed for it.
 func (r *rejoiner) rewindInPlace(ctx context.Context, work InPlaceWork) error {
 	if err := r.readClean(ctx); err != nil {
 		return err
@@ -94,7 +95,8 @@ func (r *rejoiner) rewindInPlace(ctx context.Context, work InPlaceWork) error {
 	defer clearing.Wait()
 	rewind := func(ctx context.Context) error { return work.Rewind(ctx, r.found.From, stallWait, r.meter.Update) }
 	if err := r.runRewind(func() error { return r.whileSourceLasts(ctx, rewind) }); err != nil {
-		if r.plan.cloneFinishes && work.Changed() { // with the data put back, the next rewind would fail at the same place
+		if r.plan.cloneFinishes && work.Changed() {
+			// with the data put back, the next rewind would fail at the same place
 			r.plan.NoClone = ""
 		}
 		return r.cloneInstead(ctx, err)
@@ -133,6 +135,7 @@ func (p rejoinSteps) inPlaceSteps(add func(string, ...any)) {
 	if p.NoClone == "" {
 		add("if pg_rewind fails, %s", clone)
 	} else {
-		add("if pg_rewind fails after its first change, the data is unusable until the next rejoin has re-cloned it from %s", p.Source)
+		add("if pg_rewind fails after its first change, the data is unusable until the next rejoin has re-cloned it "+
+			"from %s", p.Source)
 	}
 }

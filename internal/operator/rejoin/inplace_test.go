@@ -73,11 +73,14 @@ func (w *rejoinFixture) rejoinWith(o rejoinOptions) string {
 	return strings.Join(strings.Fields(w.out.String()), " ")
 }
 
-// requireRepairedInPlace asserts that the data have this node's own files, and that only the diverged WAL is left beside them.
+// requireRepairedInPlace asserts that the data have this node's own files, and that only the diverged WAL is left
+// beside them.
 func (w *rejoinFixture) requireRepairedInPlace() {
 	w.T.Helper()
 	require.Equal(w.T, procedure.OutcomeDone, w.r.result.Outcome, w.out.String())
-	for file, want := range map[string]bool{"standby.signal": true, "conf.d/mine.conf": true, "theirs.conf": false, "pgsqlms-clone": false} {
+	for file, want := range map[string]bool{
+		"standby.signal": true, "conf.d/mine.conf": true, "theirs.conf": false, "pgsqlms-clone": false,
+	} {
 		_, err := os.Lstat(filepath.Join(w.data, file))
 		require.Equal(w.T, want, err == nil, file)
 	}
@@ -228,11 +231,15 @@ func TestThePlanChoosesTheSavedWAL(t *testing.T) {
 		change  func(*assess.Facts)
 		want    pgrejoin.WALSelection
 	}{
-		"diverged":      {inPlace, func(*assess.Facts) {}, pgrejoin.WALSelection{Diverged: true, From: 0x1742228}},
-		"discarded":     {rejoinOptions{inPlace: true, discard: true}, func(*assess.Facts) {}, pgrejoin.WALSelection{}},
-		"not diverged":  {clone, func(f *assess.Facts) { f.Upstream.Divergence = nil }, pgrejoin.WALSelection{}},
-		"not compared":  {clone, func(f *assess.Facts) { f.Upstream.Divergence, f.Upstream.Compared = nil, false }, pgrejoin.WALSelection{Diverged: true}},
-		"damaged":       {inPlace, func(f *assess.Facts) { f.Upstream.Divergence, f.DiskErr = nil, datadir.ErrDamaged }, pgrejoin.WALSelection{Diverged: true}},
+		"diverged":     {inPlace, func(*assess.Facts) {}, pgrejoin.WALSelection{Diverged: true, From: 0x1742228}},
+		"discarded":    {rejoinOptions{inPlace: true, discard: true}, func(*assess.Facts) {}, pgrejoin.WALSelection{}},
+		"not diverged": {clone, func(f *assess.Facts) { f.Upstream.Divergence = nil }, pgrejoin.WALSelection{}},
+		"not compared": {clone, func(f *assess.Facts) {
+			f.Upstream.Divergence, f.Upstream.Compared = nil, false
+		}, pgrejoin.WALSelection{Diverged: true}},
+		"damaged": {inPlace, func(f *assess.Facts) {
+			f.Upstream.Divergence, f.DiskErr = nil, datadir.ErrDamaged
+		}, pgrejoin.WALSelection{Diverged: true}},
 		"saved already": {inPlace, halfChanged, pgrejoin.WALSelection{}},
 	} {
 		f := divergedFacts(t)
@@ -251,19 +258,31 @@ func TestWhatAPlanInPlaceRefuses(t *testing.T) {
 		change func(*state)
 		says   string
 	}{
-		"a vacant tablespace":     {false, func(d *state) { d.Vacant = "/space" }, "add --clone"},
-		"a new disk":              {true, func(d *state) { d.Vacant = "/space" }, ""},
-		"a volume in fstab":       {true, func(d *state) { d.Vacant, d.VacantMount = "/space/pg", []string{"/space"} }, "mount /space;"},
-		"a volume that was there": {true, func(d *state) { d.Changed, d.LostMounts = true, []string{"/space"} }, "rejoin/volumes"},
-		"an archive in pg_wal":    {false, func(d *state) { d.OtherInWAL = "/wal/archive" }, "move it out of pg_wal"},
-		"a shared tablespace":     {false, func(d *state) { d.SharedSpace = "/space" }, "move the rest away"},
-		"root's lost+found":       {false, func(d *state) { d.Unreadable = "/wal/lost+found" }, "make postgres its owner"},
-		"the same, for a copy":    {true, func(d *state) { d.Unreadable, d.FreeInside = "/wal/lost+found", operatortest.Gigabyte }, ""},
-		"another user's parent":   {false, func(d *state) { d.Writable, d.Closed = false, true }, "one that only root can write to"},
-		"a nested link":           {false, func(d *state) { d.NestedLink = "pg_wal" }, "correct the link"},
-		"mounted own files":       {false, func(d *state) { d.Mounted = []string{d.DataDir + "/log"} }, "mount it elsewhere"},
-		"mounted data":            {true, func(d *state) { d.Mounted = []string{d.DataDir + "/base"} }, "cannot fill"},
-		"no room for a copy":      {true, func(d *state) { d.Size, d.FreeInside = 0, 0 }, "free disk space"},
+		"a vacant tablespace": {false, func(d *state) { d.Vacant = "/space" }, "add --clone"},
+		"a new disk":          {true, func(d *state) { d.Vacant = "/space" }, ""},
+		"a volume in fstab": {true, func(d *state) {
+			d.Vacant, d.VacantMount = "/space/pg", []string{"/space"}
+		}, "mount /space;"},
+		"a volume that was there": {true, func(d *state) {
+			d.Changed, d.LostMounts = true, []string{"/space"}
+		}, "rejoin/volumes"},
+		"an archive in pg_wal": {false, func(d *state) { d.OtherInWAL = "/wal/archive" }, "move it out of pg_wal"},
+		"a shared tablespace":  {false, func(d *state) { d.SharedSpace = "/space" }, "move the rest away"},
+		"root's lost+found": {false, func(d *state) {
+			d.Unreadable = "/wal/lost+found"
+		}, "make postgres its owner"},
+		"the same, for a copy": {true, func(d *state) {
+			d.Unreadable, d.FreeInside = "/wal/lost+found", operatortest.Gigabyte
+		}, ""},
+		"another user's parent": {false, func(d *state) {
+			d.Writable, d.Closed = false, true
+		}, "one that only root can write to"},
+		"a nested link": {false, func(d *state) { d.NestedLink = "pg_wal" }, "correct the link"},
+		"mounted own files": {false, func(d *state) {
+			d.Mounted = []string{d.DataDir + "/log"}
+		}, "mount it elsewhere"},
+		"mounted data":       {true, func(d *state) { d.Mounted = []string{d.DataDir + "/base"} }, "cannot fill"},
+		"no room for a copy": {true, func(d *state) { d.Size, d.FreeInside = 0, 0 }, "free disk space"},
 	} {
 		f := divergedFacts(t)
 		c.change(&f.DataDirState)

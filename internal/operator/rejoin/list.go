@@ -11,15 +11,18 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// listWait bounds the wait for the primary's agent to take this node off the synchronous list, which takes it a few monitors.
+// listWait bounds the wait for the primary's agent to take this node off the synchronous list, which takes it a few
+// monitors.
 const listWait = time.Minute
 
-// awaitOffList waits until an election can do without this node, which gives no vote while its data are replaced. The stop has begun
-// that change of the list, but the record keeps the old rule until the other standbys have what it has acknowledged. The wait only
-// spares a failover a delay, so the rejoin goes on after listWait. It returns an error if the primary is lost meanwhile: nobody
-// changes the list then, and the election may need the vote of this node, which is kept down.
+// awaitOffList waits until an election can do without this node, which gives no vote while its data are replaced. The
+// stop has begun that change of the list, but the record keeps the old rule until the other standbys have what it has
+// acknowledged. The wait only spares a failover a delay, so the rejoin goes on after listWait. It returns an error if
+// the primary is lost meanwhile: nobody changes the list then, and the election may need the vote of this node, which
+// is kept down.
 func (r *rejoiner) awaitOffList(ctx context.Context) error {
-	others := slices.DeleteFunc(r.found.State.NotStopped(r.found.Resource.Name), func(node string) bool { // closed standbys vote, too
+	others := slices.DeleteFunc(r.found.State.NotStopped(r.found.Resource.Name), func(node string) bool {
+		// closed standbys vote, too
 		return node == r.plan.Node || node == r.found.Source
 	})
 	if survey.Parameters(r.found.Resource).Sync == "" ||
@@ -46,9 +49,10 @@ func (r *rejoiner) awaitOffList(ctx context.Context) error {
 	return nil
 }
 
-// electionNeeds reports whether the other standbys settle an election only together with node. It is false without any: the list
-// cannot do without the node then.
+// electionNeeds reports whether the other standbys settle an election only together with node. It is false without any:
+// the list cannot do without the node then.
 func electionNeeds(recordText, node string, others []string) bool {
 	record, err := election.ParseRecord(recordText)
-	return err == nil && len(others) > 0 && !record.SettledBy(others) && record.SettledBy(append(slices.Clone(others), node))
+	return err == nil && len(others) > 0 && !record.SettledBy(others) &&
+		record.SettledBy(append(slices.Clone(others), node))
 }

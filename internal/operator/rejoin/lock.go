@@ -9,7 +9,8 @@ import (
 	pgrejoin "pgsqlms/internal/pg/rejoin"
 )
 
-// planValidity is how long a plan that was made under the lock needs no second survey. The command may have been suspended since.
+// planValidity is how long a plan that was made under the lock needs no second survey. The command may have been
+// suspended since.
 const planValidity = 3 * time.Second
 
 // planLock passes the lock of the data directory from a plan to its execution. A nil planLock holds none.
@@ -35,8 +36,9 @@ func (l *planLock) release() {
 	}
 }
 
-// lock locks the data directory, and reports whether the plan still holds without another survey. One that only removes a constraint
-// does not: Pacemaker was asked before the lock was taken, and the constraint may be that of a rejoin which has just ended.
+// lock locks the data directory, and reports whether the plan still holds without another survey. One that only removes
+// a constraint does not: Pacemaker was asked before the lock was taken, and the constraint may be that of a rejoin
+// which has just ended.
 func (r *rejoiner) lock(ctx context.Context, planned *planLock) (current bool, err error) {
 	if r.work = planned.take(); r.work == nil {
 		r.work, err = r.node.Lock(r.found.Instance)
@@ -45,8 +47,8 @@ func (r *rejoiner) lock(ctx context.Context, planned *planLock) (current bool, e
 	return r.Call.Now().Sub(r.found.Taken) < planValidity && !r.plan.OnlyRelease && ctx.Err() == nil, nil
 }
 
-// yieldToOtherRejoin fails the command before its plan is shown, if another rejoin is under way. The plan would take that one's work
-// for the remains of an interrupted one.
+// yieldToOtherRejoin fails the command before its plan is shown, if another rejoin is under way. The plan would take
+// that one's work for the remains of an interrupted one.
 func (p *rejoinProcedure) yieldToOtherRejoin() procedure.Outcome {
 	if p.dryRun || p.found.lock.isHeld() {
 		return procedure.Proceed

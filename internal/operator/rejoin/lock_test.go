@@ -93,7 +93,8 @@ func TestTheRepairProcessKeepsTheLockOnlyForARepair(t *testing.T) {
 
 func TestTheCommandExecutesUnderTheLockOfItsPlan(t *testing.T) {
 	w := newRejoinFixture(t)
-	p := newRejoinProcedure(w.r.Call, procedure.Consent{Yes: true}, rejoinOptions{}, localSystem(survey.NewSurveyor(w.r.Call.Environ, "")))
+	p := newRejoinProcedure(w.r.Call, procedure.Consent{Yes: true}, rejoinOptions{},
+		localSystem(survey.NewSurveyor(w.r.Call.Environ, "")))
 	p.found = plannedRejoin{facts: w.r.found, plan: w.r.plan, lock: lockOf(t, w.r.found.Instance)}
 	p.found.facts.Taken = time.Now()
 	w.Write("mon", w.promoted("n2"))
@@ -165,7 +166,9 @@ func surveyorWithoutData(t *testing.T) survey.Surveyor {
 	w, _ := operatortest.NewHangingNode(t)
 	cib, err := os.ReadFile(filepath.Join(w.Dir, "cib"))
 	require.NoError(t, err)
-	w.Write("cib", strings.NewReplacer(`"nobody"`, `"`+owner+`"`, "/var/lib/postgresql/15", parent, "/usr/lib/postgresql/15/bin", w.Dir).Replace(string(cib)))
+	w.Write("cib",
+		strings.NewReplacer(`"nobody"`, `"`+owner+`"`, "/var/lib/postgresql/15", parent, "/usr/lib/postgresql/15/bin",
+			w.Dir).Replace(string(cib)))
 	return survey.NewSurveyor([]string{"HA_SBIN_DIR=" + w.Dir}, "")
 }
 
@@ -198,11 +201,15 @@ func TestWhichPendingActionHoldsUpARejoin(t *testing.T) {
 		refused bool
 	}{
 		"the stop after a refused start": {func(*assess.Facts, *crm.Instance) {}, false},
-		"the stop of a running server":   {func(f *assess.Facts, _ *crm.Instance) { f.Processes = pg.Processes{Postmaster: 7} }, true},
-		"the stop after a crash":         {func(f *assess.Facts, _ *crm.Instance) { f.State.Failures[0].Task = "monitor" }, true},
-		"the stop of a later restart":    {func(_ *assess.Facts, i *crm.Instance) { i.Failed = false }, true},
-		"a start":                        {func(_ *assess.Facts, i *crm.Instance) { i.Pending = crm.Starting }, true},
-		"a stop on another node":         {func(_ *assess.Facts, i *crm.Instance) { i.Node = "n2" }, true},
+		"the stop of a running server": {func(f *assess.Facts, _ *crm.Instance) {
+			f.Processes = pg.Processes{Postmaster: 7}
+		}, true},
+		"the stop after a crash": {func(f *assess.Facts, _ *crm.Instance) {
+			f.State.Failures[0].Task = "monitor"
+		}, true},
+		"the stop of a later restart": {func(_ *assess.Facts, i *crm.Instance) { i.Failed = false }, true},
+		"a start":                     {func(_ *assess.Facts, i *crm.Instance) { i.Pending = crm.Starting }, true},
+		"a stop on another node":      {func(_ *assess.Facts, i *crm.Instance) { i.Node = "n2" }, true},
 	} {
 		f := divergedFacts(t)
 		f.State.Failures = []crm.Failure{{Operation: "pgsqld_start_0", Task: "start", Node: "n1"}}

@@ -37,7 +37,10 @@ func planRejoin(f assess.Facts, o rejoinOptions) rejoinPlan {
 	if o.onlyRewind {
 		a.NoClone = cmp.Or(a.NoClone, metadata.Repair+"="+metadata.RepairRewind+" allows none")
 	}
-	p := rejoinPlan{Node: f.Node, Primary: f.Source, Checks: a.Checks, Refused: a.Refused, Rejoin: a.Rejoin, Steps: []string{}, cloneFinishes: cloneFinishes}
+	p := rejoinPlan{
+		Node: f.Node, Primary: f.Source, Checks: a.Checks, Refused: a.Refused, Rejoin: a.Rejoin, Steps: []string{},
+		cloneFinishes: cloneFinishes,
+	}
 	if !p.Refused && !p.Nothing {
 		p.Steps = rejoinSteps{f, a.Rejoin}.all()
 	}
@@ -113,7 +116,8 @@ func (p rejoinSteps) oldDataText() string {
 
 func (p rejoinSteps) checkpointStep(add func(string, ...any)) {
 	if !p.UpstreamSQL.CheckpointedOnTimeline() {
-		add("%s has not made its first checkpoint on timeline %d yet: the command waits for it", p.Source, p.UpstreamSQL.Timeline)
+		add("%s has not made its first checkpoint on timeline %d yet: the command waits for it", p.Source,
+			p.UpstreamSQL.Timeline)
 	}
 }
 
@@ -122,12 +126,14 @@ func (p rejoinSteps) rewindSteps(add func(string, ...any)) {
 	if p.NoCopy {
 		add("pg_rewind removes what %s does not have, in the data directory itself; %s", p.Source, p.oldDataText())
 	} else {
-		add("%s is copied%s, and pg_rewind removes from the copy what %s does not have; %s", p.DataDirState.DataDir, p.sizeText(" (%s)"), p.Source, p.oldDataText())
+		add("%s is copied%s, and pg_rewind removes from the copy what %s does not have; %s", p.DataDirState.DataDir,
+			p.sizeText(" (%s)"), p.Source, p.oldDataText())
 	}
 	switch {
 	case p.NoClone != "":
 	case p.NoCopy && p.NoRoom:
-		add("if pg_rewind fails, the old data is removed, since the disk space is not enough for both, and %s", p.fallbackText())
+		add("if pg_rewind fails, the old data is removed, since the disk space is not enough for both, and %s",
+			p.fallbackText())
 	default:
 		add("if pg_rewind fails, %s instead", p.fallbackText())
 	}
@@ -139,11 +145,14 @@ func (p rejoinSteps) cloneSteps(add func(string, ...any)) {
 	}
 	switch {
 	case p.DeltaRestore:
-		add("%s makes the old data that of its last backup, and fetches only what differs, because %s", p.Backup, p.WhyClone)
+		add("%s makes the old data that of its last backup, and fetches only what differs, because %s",
+			p.Backup, p.WhyClone)
 	case p.Backup != "":
-		add("%s restores its last backup%s, because %s; %s", p.Backup, p.sizeText(" (about %s)"), p.WhyClone, p.oldDataText())
+		add("%s restores its last backup%s, because %s; %s", p.Backup, p.sizeText(" (about %s)"), p.WhyClone,
+			p.oldDataText())
 	default:
-		add("pg_basebackup re-clones this node from %s%s, because %s; %s", p.Source, p.sizeText(" (about %s)"), p.WhyClone, p.oldDataText())
+		add("pg_basebackup re-clones this node from %s%s, because %s; %s", p.Source, p.sizeText(" (about %s)"),
+			p.WhyClone, p.oldDataText())
 	}
 }
 
@@ -174,7 +183,8 @@ func (p rejoinPlan) changedTo(now rejoinPlan) string {
 	case now.Primary != p.Primary:
 		return fmt.Sprintf("the primary is %s, and it was %s", now.Primary, p.Primary)
 	case now.Way != p.Way, now.NoCopy != p.NoCopy, now.InPlace != p.InPlace, now.OnlyRelease != p.OnlyRelease:
-		return fmt.Sprintf("it would be a %s (%s), and it was to be a %s (%s)", now.Way, cmp.Or(now.WhyClone, now.Problem), p.Way, cmp.Or(p.WhyClone, p.Problem))
+		return fmt.Sprintf("it would be a %s (%s), and it was to be a %s (%s)", now.Way,
+			cmp.Or(now.WhyClone, now.Problem), p.Way, cmp.Or(p.WhyClone, p.Problem))
 	case (now.DropFirst || now.NoRoom) && !p.DropFirst && !p.NoRoom:
 		return "there is no room any more for old and new data side by side"
 	}

@@ -21,8 +21,9 @@ func Command() cli.Command {
 	return cli.Command{
 		Name:    "rejoin",
 		Purpose: "rewind or re-clone this node, if it has diverged or needs WAL that is gone",
-		Effect: "Gives up the commits that only this node has. The primary keeps running, and this node serves no reads until the repair " +
-			"ends. If the command is interrupted, run it again: with --in-place or --discard-old, the data may be unusable until then.",
+		Effect: "Gives up the commits that only this node has. The primary keeps running, and this node serves no " +
+			"reads until the repair ends. If the command is interrupted, run it again: with --in-place or " +
+			"--discard-old, the data may be unusable until then.",
 		Example: "pgsqlms rejoin --dry-run        # what is wrong here, what would be lost, what would be done\n" +
 			"pgsqlms rejoin                  # asks first; keeps the old data\n" +
 			"pgsqlms rejoin --in-place       # makes no copy, and keeps only the diverged WAL\n",
@@ -30,11 +31,16 @@ func Command() cli.Command {
 			var a procedure.Consent
 			var o rejoinOptions
 			a.Flags(f, "check, say what would be done, and do nothing")
-			f.BoolVar(&o.discard, "discard-old", false, "do not keep the old data: pg_rewind needs no copy, and pg_basebackup may remove it first")
-			f.BoolVar(&o.inPlace, "in-place", false, "make no copy, and keep only the diverged WAL; works with mount points and tablespaces, too")
-			f.BoolVar(&o.clone, "clone", false, "re-clone with pg_basebackup, even if pg_rewind would be enough or the standby streams")
-			f.BoolVar(&o.fromBackup, "from-backup", false, "re-clone from the last backup of pgBackRest or Barman, not from the primary")
-			f.BoolVar(&o.checkpoint, "checkpoint", false, "have the primary make a checkpoint at once, instead of waiting for its next one")
+			f.BoolVar(&o.discard, "discard-old", false,
+				"do not keep the old data: pg_rewind needs no copy, and pg_basebackup may remove it first")
+			f.BoolVar(&o.inPlace, "in-place", false,
+				"make no copy, and keep only the diverged WAL; works with mount points and tablespaces, too")
+			f.BoolVar(&o.clone, "clone", false,
+				"re-clone with pg_basebackup, even if pg_rewind would be enough or the standby streams")
+			f.BoolVar(&o.fromBackup, "from-backup", false,
+				"re-clone from the last backup of pgBackRest or Barman, not from the primary")
+			f.BoolVar(&o.checkpoint, "checkpoint", false,
+				"have the primary make a checkpoint at once, instead of waiting for its next one")
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) { return rejoin(ctx, c, a, o) }
 		},
 	}
@@ -49,7 +55,9 @@ func rejoin(ctx context.Context, c *cli.Call, a procedure.Consent, o rejoinOptio
 	return rejoinBy(ctx, c, a, o, s)
 }
 
-func rejoinBy(ctx context.Context, c *cli.Call, a procedure.Consent, o rejoinOptions, s survey.Surveyor) (cli.ExitCode, error) {
+func rejoinBy(
+	ctx context.Context, c *cli.Call, a procedure.Consent, o rejoinOptions, s survey.Surveyor,
+) (cli.ExitCode, error) {
 	p := newRejoinProcedure(c, a, o, localSystem(s))
 	defer func() { p.found.lock.release() }()
 	return procedure.Run(ctx, c, a, p)
@@ -82,7 +90,9 @@ func (p *rejoinProcedure) Plan(ctx context.Context) (procedure.Outcome, error) {
 	p.v = View{rejoinPlan: plan, Taken: facts.Taken, Resource: facts.Resource.Clone, DryRun: p.dryRun}
 	switch {
 	case errors.Is(err, survey.ErrHangs):
-		p.v.rejoinPlan = rejoinPlan{Node: facts.Node, Primary: facts.Source, Checks: diagnosis.Findings{}, Steps: []string{}}
+		p.v.rejoinPlan = rejoinPlan{
+			Node: facts.Node, Primary: facts.Source, Checks: diagnosis.Findings{}, Steps: []string{},
+		}
 		p.v.unchanged, p.v.Reason = true, err.Error()
 		return procedure.OutcomeFailed, nil
 	case err != nil:
@@ -118,9 +128,11 @@ type plannedRejoin struct {
 	lock  *planLock
 }
 
-// planForRejoin surveys and plans. It refuses only after Pacemaker's pending actions have had time to finish, because there
-// always are some right after a failure. It keeps the lock only for a plan that can be executed.
-func planForRejoin(ctx context.Context, s System, o rejoinOptions, now func() time.Time, idle *procedure.IdleWait) (p plannedRejoin, err error) {
+// planForRejoin surveys and plans. It refuses only after Pacemaker's pending actions have had time to finish, because
+// there always are some right after a failure. It keeps the lock only for a plan that can be executed.
+func planForRejoin(
+	ctx context.Context, s System, o rejoinOptions, now func() time.Time, idle *procedure.IdleWait,
+) (p plannedRejoin, err error) {
 	idle.Retry(ctx, func() (survey.Survey, bool) {
 		if p, err = planOnce(ctx, s, o, now()); err != nil || p.plan.Refused || p.plan.Nothing {
 			p.lock.release()
@@ -130,7 +142,8 @@ func planForRejoin(ctx context.Context, s System, o rejoinOptions, now func() ti
 	return p, err
 }
 
-// planOnce surveys and plans once. It asks the primary what is slow only if the plan depends on it: its size, and a trial of its files.
+// planOnce surveys and plans once. It asks the primary what is slow only if the plan depends on it: its size, and a
+// trial of its files.
 func planOnce(ctx context.Context, s System, o rejoinOptions, now time.Time) (p plannedRejoin, err error) {
 	var held Work
 	if p.facts, held, err = s.Node.Survey(ctx, now, o.lockFirst); o.lockFirst {
@@ -143,7 +156,8 @@ func planOnce(ctx context.Context, s System, o rejoinOptions, now time.Time) (p 
 		p.facts.SourceFiles = s.Node.TrySource(ctx, &p.facts)
 		p.plan = planRejoin(p.facts, o)
 	}
-	if o.automatic && p.plan.fetches() && p.plan.Way == assess.ByClone { // a person's rejoin may free its own connection first
+	if o.automatic && p.plan.fetches() && p.plan.Way == assess.ByClone {
+		// a person's rejoin may free its own connection first
 		bounded, cancel := command.WithTimeout(ctx, assess.SourceWait)
 		p.facts.BackupErr = s.Node.Queries(p.facts.Instance).TryBackup(bounded, p.facts.From)
 		cancel()
@@ -160,8 +174,8 @@ func planOnce(ctx context.Context, s System, o rejoinOptions, now time.Time) (p 
 	return p, nil
 }
 
-// surveyForRejoin adds this node's data and the primary to a survey. An error that wraps survey.ErrHangs means that the storage
-// hangs, which new data would not cure.
+// surveyForRejoin adds this node's data and the primary to a survey. An error that wraps survey.ErrHangs means that the
+// storage hangs, which new data would not cure.
 func surveyForRejoin(ctx context.Context, found survey.Survey) (assess.Facts, error) {
 	if found.Instance.Instance == nil {
 		return assess.Facts{Survey: found}, found.Local.Err // the resource's parameters are invalid

@@ -45,7 +45,8 @@ func TestRejoinEndings(t *testing.T) {
 		b.WriteString(v.EndText(console.Style{Columns: console.LeastColumns}))
 	}
 	show(func(v *View) {
-		v.Outcome, v.Used, v.Copied, v.Kept = procedure.OutcomeDone, assess.ByRewind, 3*operatortest.Gigabyte, "/data/main.before-rejoin-20261121T175230Z"
+		v.Outcome, v.Used, v.Copied, v.Kept = procedure.OutcomeDone, assess.ByRewind, 3*operatortest.Gigabyte,
+			"/data/main.before-rejoin-20261121T175230Z"
 	})
 	show(func(v *View) {
 		v.Outcome, v.Used, v.Copied = procedure.OutcomeDone, assess.ByClone, 2*operatortest.Gigabyte
@@ -57,23 +58,29 @@ func TestRejoinEndings(t *testing.T) {
 		v.Kept = "/data/main.before-rejoin-20261121T175230Z"
 	})
 	show(func(v *View) {
-		v.Outcome, v.Used, v.Copied, v.Left = procedure.OutcomeDone, assess.ByClone, 2*operatortest.Gigabyte, "/data/main.before-rejoin-20261121T175230Z"
+		v.Outcome, v.Used, v.Copied, v.Left = procedure.OutcomeDone, assess.ByClone, 2*operatortest.Gigabyte,
+			"/data/main.before-rejoin-20261121T175230Z"
 	})
 	show(func(v *View) {
-		v.Outcome, v.Reason, v.unchanged = procedure.OutcomeFailed, "another rejoin of this data directory, or of one beside it, is under way: /data is locked", true
+		v.Outcome, v.Reason, v.unchanged = procedure.OutcomeFailed,
+			"another rejoin of this data directory, or of one beside it, is under way: /data is locked", true
 	})
 	show(func(v *View) {
-		v.Outcome, v.Reason, v.unchanged = procedure.OutcomeRefused, "by now the primary is n2, and it was n3; run it again", true
+		v.Outcome, v.Reason, v.unchanged = procedure.OutcomeRefused,
+			"by now the primary is n2, and it was n3; run it again", true
 	})
 	show(func(v *View) {
-		v.Outcome, v.Reason, v.HalfDone = procedure.OutcomeFailed, "pg_basebackup ended with exit code 1: no space left", "/data/main.pgsqlms-rejoin"
+		v.Outcome, v.Reason, v.HalfDone = procedure.OutcomeFailed,
+			"pg_basebackup ended with exit code 1: no space left", "/data/main.pgsqlms-rejoin"
 	})
 	show(func(v *View) {
-		v.Outcome, v.Reason, v.HalfDone, v.Placed = procedure.OutcomeFailed, "unlinkat old/base: input/output error", "/data/main.pgsqlms-rejoin", true
+		v.Outcome, v.Reason, v.HalfDone, v.Placed = procedure.OutcomeFailed, "unlinkat old/base: input/output error",
+			"/data/main.pgsqlms-rejoin", true
 		v.Kept = "/data/main.before-rejoin-20261121T175230Z"
 	})
 	show(func(v *View) {
-		v.Outcome, v.Reason, v.Cleared, v.ClearError = procedure.OutcomeNotStreaming, "the constraint keeps Pacemaker from starting it", false, "cibadmin ended with exit code 102"
+		v.Outcome, v.Reason, v.Cleared, v.ClearError = procedure.OutcomeNotStreaming,
+			"the constraint keeps Pacemaker from starting it", false, "cibadmin ended with exit code 102"
 	})
 	operatortest.Golden(t, "rejoin/endings.txt", b.String())
 }
@@ -90,7 +97,9 @@ func newRejoinFixture(t *testing.T) *rejoinFixture {
 	t.Helper()
 	w := &rejoinFixture{FakeTools: operatortest.FakeTools{T: t, Dir: t.TempDir()}}
 	w.data = filepath.Join(w.Dir, "data")
-	for _, file := range []string{"base/1/1", "global/pg_control", "PG_VERSION", "postgresql.auto.conf", "pg_hba.conf", "conf.d/mine.conf"} {
+	for _, file := range []string{
+		"base/1/1", "global/pg_control", "PG_VERSION", "postgresql.auto.conf", "pg_hba.conf", "conf.d/mine.conf",
+	} {
 		path := filepath.Join(w.data, file)
 		require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700))
 		require.NoError(t, os.WriteFile(path, []byte("15\n"), 0o600))
@@ -102,7 +111,10 @@ func newRejoinFixture(t *testing.T) *rejoinFixture {
 	cib, err := os.ReadFile(operatortest.CapturePath("diverged.cib.xml"))
 	require.NoError(t, err)
 	w.Write("cib", string(cib))
-	w.Write("kept", strings.Replace(string(cib), "</constraints>", `<rsc_location id="pgsqlms-rejoin-pgsqld-clone-on-n1" rsc="pgsqld-clone" node="n1" score="-INFINITY"/></constraints>`, 1))
+	w.Write("kept",
+		strings.Replace(string(cib), "</constraints>",
+			`<rsc_location id="pgsqlms-rejoin-pgsqld-clone-on-n1" rsc="pgsqld-clone" node="n1" `+
+				`score="-INFINITY"/></constraints>`, 1))
 	w.Tool("crm_mon", `cat "$d/mon"`)
 	w.Tool("cibadmin", `case "$1" in
 --create) touch "$d/constraint";;
@@ -120,13 +132,18 @@ while [ -e "$d/hang" ]; do touch "$d/hanging"; sleep 0.05; done`)
 	require.NoError(t, err)
 	uid, err := strconv.ParseUint(me.Uid, 10, 32)
 	require.NoError(t, err)
-	c := &cli.Call{Process: cli.Process{Environ: []string{"HA_SBIN_DIR=" + w.Dir}, Stdout: &w.out, Stderr: &w.out}, Output: cli.OutputText, Now: time.Now}
+	c := &cli.Call{
+		Process: cli.Process{Environ: []string{"HA_SBIN_DIR=" + w.Dir}, Stdout: &w.out, Stderr: &w.out},
+		Output:  cli.OutputText, Now: time.Now,
+	}
 	c.ShowStatus = func(ctx context.Context, node, resource string, status nodereport.Status) error {
 		return status.Publish(ctx, survey.NewSurveyor(c.Environ, resource).Cluster, node, resource)
 	}
 	f := divergedFacts(t)
 	f.Instance.Instance = pg.New(pg.Config{
-		BinDir: w.Dir, PGData: w.data, Host: w.Dir, Port: 5432, User: command.User{Name: me.Username, UID: uint32(uid), Home: w.Dir},
+		BinDir: w.Dir, PGData: w.data, Host: w.Dir, Port: 5432, User: command.User{
+			Name: me.Username, UID: uint32(uid), Home: w.Dir,
+		},
 	})
 	plan := planRejoin(f, rejoinOptions{clone: true})
 	require.False(t, plan.Refused)
@@ -145,8 +162,10 @@ while [ -e "$d/hang" ]; do touch "$d/hanging"; sleep 0.05; done`)
 func (w *rejoinFixture) requireBanRemoved() {
 	w.T.Helper()
 	require.NoFileExists(w.T, filepath.Join(w.Dir, "constraint"), w.out.String())
-	require.Contains(w.T, w.Calls(), "cibadmin --create --scope constraints --xml-text <rsc_location id=\"pgsqlms-rejoin-pgsqld-clone-on-n1\"")
-	require.Contains(w.T, w.Calls(), "cibadmin --delete --xpath //constraints/rsc_location[@id='pgsqlms-rejoin-pgsqld-clone-on-n1']\n")
+	require.Contains(w.T, w.Calls(),
+		"cibadmin --create --scope constraints --xml-text <rsc_location id=\"pgsqlms-rejoin-pgsqld-clone-on-n1\"")
+	require.Contains(w.T, w.Calls(),
+		"cibadmin --delete --xpath //constraints/rsc_location[@id='pgsqlms-rejoin-pgsqld-clone-on-n1']\n")
 }
 
 // requireDataUnchanged asserts that the data are unchanged, and that nothing is left beside them.
@@ -173,7 +192,8 @@ func TestRejoinPutsNewDataInPlace(t *testing.T) {
 	require.Contains(t, w.Calls(), "crm_resource --cleanup --resource pgsqld --node n1\n")
 	require.FileExists(t, filepath.Join(w.r.result.Kept, "base/1/1"), "the old data is kept")
 	for file, want := range map[string]bool{
-		"base/1": true, "base/1/1": false, "standby.signal": true, "conf.d/mine.conf": true, "postgresql.auto.conf": true, "theirs.conf": false,
+		"base/1": true, "base/1/1": false, "standby.signal": true, "conf.d/mine.conf": true,
+		"postgresql.auto.conf": true, "theirs.conf": false,
 	} {
 		_, err := os.Stat(filepath.Join(w.data, file))
 		require.Equal(t, want, err == nil, file)
@@ -204,13 +224,16 @@ func TestRejoinDropsNothingForNoCopy(t *testing.T) {
 	w := newRejoinFixture(t)
 	w.r.plan.Keep, w.r.plan.NoRoom = false, true
 	w.r.tryBackup = func(context.Context) error {
-		return fmt.Errorf("a second connection for replication: %w", serverError{errors.New("too many clients"), "53300"})
+		return fmt.Errorf("a second connection for replication: %w", serverError{
+			errors.New("too many clients"), "53300",
+		})
 	}
 	code, err := w.r.execute(t.Context(), nil)
 	require.NoError(t, err)
 	require.Equal(t, cli.ExitUnknown, code)
 	require.Contains(t, w.r.result.Reason,
-		"n3 would not give pg_basebackup what it needs, and the old data were not removed for it: a second connection for replication: too many clients")
+		"n3 would not give pg_basebackup what it needs, and the old data were not removed for it: a second "+
+			"connection for replication: too many clients")
 	require.NotContains(t, w.Calls(), "pg_basebackup")
 	w.requireBanRemoved()
 	w.requireDataUnchanged()
@@ -246,7 +269,8 @@ func TestRejoinLeavesAllAsItWas(t *testing.T) {
 	})
 	t.Run("when the constraint may have been made", func(t *testing.T) {
 		w := newRejoinFixture(t)
-		w.Tool("cibadmin", `case "$1" in --create) touch "$d/constraint"; exit 124;; --delete) rm -f "$d/constraint";; *) cat "$d/cib";; esac`)
+		w.Tool("cibadmin", `case "$1" in --create) touch "$d/constraint"; exit 124;; --delete) rm -f `+
+			`"$d/constraint";; *) cat "$d/cib";; esac`)
 		code, err := w.r.execute(t.Context(), nil)
 		require.NoError(t, err)
 		require.Equal(t, cli.ExitUnknown, code)
@@ -278,7 +302,8 @@ func TestRejoinLeavesAllAsItWas(t *testing.T) {
 	t.Run("when there was a failover meanwhile", func(t *testing.T) {
 		w := newRejoinFixture(t)
 		w.Write("after", w.promoted("n2"))
-		w.Tool("cibadmin", `case "$1" in --create) touch "$d/constraint"; cp "$d/after" "$d/mon";; --delete) rm -f "$d/constraint";; *) cat "$d/cib";; esac`)
+		w.Tool("cibadmin", `case "$1" in --create) touch "$d/constraint"; cp "$d/after" "$d/mon";; --delete) rm -f `+
+			`"$d/constraint";; *) cat "$d/cib";; esac`)
 		code, err := w.r.execute(t.Context(), nil)
 		require.NoError(t, err)
 		require.Equal(t, cli.ExitUnknown, code)
@@ -311,7 +336,9 @@ func (w *rejoinFixture) running() {
 	require.NoError(w.T, err)
 	const stopped, onNone = `role="Stopped" active="false"`, `nodes_running_on="0"/>`
 	require.Contains(w.T, string(mon), stopped)
-	w.Write("mon", strings.NewReplacer(stopped, `role="Unpromoted" active="true"`, onNone, `nodes_running_on="1"><node name="n1" id="1"/></resource>`).Replace(string(mon)))
+	w.Write("mon",
+		strings.NewReplacer(stopped, `role="Unpromoted" active="true"`, onNone,
+			`nodes_running_on="1"><node name="n1" id="1"/></resource>`).Replace(string(mon)))
 }
 
 // promoted returns crm_mon's output with another primary than n3.
@@ -320,11 +347,12 @@ func (w *rejoinFixture) promoted(node string) string {
 	mon, err := os.ReadFile(filepath.Join(w.Dir, "mon"))
 	require.NoError(w.T, err)
 	require.Equal(w.T, "n2", node, "the only other one that runs")
-	return strings.NewReplacer(`role="Promoted"`, `role="Unpromoted"`, `role="Unpromoted"`, `role="Promoted"`).Replace(string(mon))
+	return strings.NewReplacer(`role="Promoted"`, `role="Unpromoted"`, `role="Unpromoted"`, `role="Promoted"`).Replace(
+		string(mon))
 }
 
-// Pacemaker is queried again before the constraint is created: it would demote this node if that is the primary by now, and
-// it may exist already.
+// Pacemaker is queried again before the constraint is created: it would demote this node if that is the primary by now,
+// and it may exist already.
 func TestRejoinAsksAgainBeforeTheConstraint(t *testing.T) {
 	w := newRejoinFixture(t)
 	w.Write("mon", w.promoted("n2"))
@@ -361,21 +389,40 @@ func TestRejoinLooksAgainAfterTheQuestion(t *testing.T) {
 		code    cli.ExitCode
 		says    string
 	}{
-		"streams":         {func(p *rejoinPlan) error { p.Nothing = true; return nil }, procedure.OutcomeNothing, cli.ExitWell, "n1 streams from n3: nothing to repair"},
-		"another primary": {func(p *rejoinPlan) error { p.Primary = "n1"; return nil }, procedure.OutcomeRefused, cli.ExitWrong, "by now the primary is n1, and it was n3"},
-		"another way": {func(p *rejoinPlan) error { p.Way, p.WhyClone, p.Problem = assess.BySweep, "", "whole"; return nil }, procedure.OutcomeRefused, cli.ExitWrong,
+		"streams": {func(p *rejoinPlan) error {
+			p.Nothing = true
+			return nil
+		}, procedure.OutcomeNothing, cli.ExitWell, "n1 streams from n3: nothing to repair"},
+		"another primary": {func(p *rejoinPlan) error {
+			p.Primary = "n1"
+			return nil
+		}, procedure.OutcomeRefused, cli.ExitWrong, "by now the primary is n1, and it was n3"},
+		"another way": {func(p *rejoinPlan) error {
+			p.Way, p.WhyClone, p.Problem = assess.BySweep, "", "whole"
+			return nil
+		}, procedure.OutcomeRefused, cli.ExitWrong,
 			"by now it would be a sweep (whole), and it was to be a clone (--clone asks for a new copy)"},
-		"no room": {func(p *rejoinPlan) error { p.DropFirst = true; return nil }, procedure.OutcomeRefused, cli.ExitWrong, "by now there is no room any more"},
+		"no room": {func(p *rejoinPlan) error {
+			p.DropFirst = true
+			return nil
+		}, procedure.OutcomeRefused, cli.ExitWrong, "by now there is no room any more"},
 		"more slots lost": {func(p *rejoinPlan) error {
 			p.LostSlots, p.LostSlotsText = []string{"cdc"}, []string{"the logical replication slots of n1 itself: cdc"}
 			return nil
-		}, procedure.OutcomeRefused, cli.ExitWrong, "by now more would be lost: the logical replication slots of n1 itself: cdc"},
-		"more lost": {func(p *rejoinPlan) error { p.LostBytes, p.Lost = &more, "1 GB"; return nil }, procedure.OutcomeRefused, cli.ExitWrong, "by now more would be lost: 1 GB"},
+		}, procedure.OutcomeRefused, cli.ExitWrong,
+			"by now more would be lost: the logical replication slots of n1 itself: cdc"},
+		"more lost": {func(p *rejoinPlan) error {
+			p.LostBytes, p.Lost = &more, "1 GB"
+			return nil
+		}, procedure.OutcomeRefused, cli.ExitWrong, "by now more would be lost: 1 GB"},
 		"an error": {func(p *rejoinPlan) error {
-			p.Refused, p.Checks = true, append(diagnosis.Findings{}, diagnosis.Finding{Check: "quorum", Level: diagnosis.LevelError, Found: "quorum no", Expected: "a quorum"})
+			p.Refused, p.Checks = true, append(diagnosis.Findings{}, diagnosis.Finding{
+				Check: "quorum", Level: diagnosis.LevelError, Found: "quorum no", Expected: "a quorum",
+			})
 			return nil
 		}, procedure.OutcomeRefused, cli.ExitWrong, "by now quorum no, expected a quorum"},
-		"not known": {func(*rejoinPlan) error { return survey.ErrHangs }, procedure.OutcomeFailed, cli.ExitUnknown, "nothing was done: " + survey.ErrHangs.Error()},
+		"not known": {func(*rejoinPlan) error { return survey.ErrHangs }, procedure.OutcomeFailed, cli.ExitUnknown,
+			"nothing was done: " + survey.ErrHangs.Error()},
 	} {
 		w := newRejoinFixture(t)
 		w.r.replan = func(context.Context) (assess.Facts, rejoinPlan, error) {
@@ -405,7 +452,9 @@ func TestRejoinLooksAgainAfterTheQuestion(t *testing.T) {
 // The recheck is a complete survey, by the same rules.
 func TestRejoinLooksAgainAtAll(t *testing.T) {
 	w := newRejoinFixture(t)
-	c := &cli.Call{Process: cli.Process{Environ: []string{"HA_SBIN_DIR=" + w.Dir}}, Output: cli.OutputText, Now: time.Now}
+	c := &cli.Call{
+		Process: cli.Process{Environ: []string{"HA_SBIN_DIR=" + w.Dir}}, Output: cli.OutputText, Now: time.Now,
+	}
 	w.Tool("crm_node", "echo n1")
 	w.Tool("cibadmin", `echo '<cib><configuration><resources/></configuration></cib>'`)
 	_, _, err := newRejoiner(c, localSystem(survey.NewSurveyor(c.Environ, c.Resource)), rejoinOptions{}, w.r.found,
@@ -422,27 +471,39 @@ func TestRejoinedStreams(t *testing.T) {
 		doubt  string
 		says   string
 	}{
-		"streams":          {func(*assess.Facts) {}, "", ""},
-		"silent":           {func(f *assess.Facts) { f.Local = operatortest.NoAnswer(operatortest.ErrConnRefused) }, "", "PostgreSQL does not answer"},
-		"primary":          {func(f *assess.Facts) { f.Local.Report.InRecovery = false }, "", "expected a standby"},
-		"no receiver":      {func(f *assess.Facts) { f.Local.Report.Receiver = nil }, "", "it runs, and does not stream"},
-		"again and again":  {func(f *assess.Facts) { f.Local.Report.Receive-- }, "", "that it has already replayed"},
-		"an old timeline":  {func(f *assess.Facts) { f.Local = operatortest.StandbyAt(operatortest.At(1, 0x1742228)) }, "", "it streams timeline 1"},
-		"a later timeline": {func(f *assess.Facts) { f.Local = operatortest.StandbyAt(operatortest.At(3, 0x1742228)) }, "", ""},
+		"streams": {func(*assess.Facts) {}, "", ""},
+		"silent": {func(f *assess.Facts) {
+			f.Local = operatortest.NoAnswer(operatortest.ErrConnRefused)
+		}, "", "PostgreSQL does not answer"},
+		"primary": {func(f *assess.Facts) { f.Local.Report.InRecovery = false }, "", "expected a standby"},
+		"no receiver": {func(f *assess.Facts) {
+			f.Local.Report.Receiver = nil
+		}, "", "it runs, and does not stream"},
+		"again and again": {func(f *assess.Facts) { f.Local.Report.Receive-- }, "", "that it has already replayed"},
+		"an old timeline": {func(f *assess.Facts) {
+			f.Local = operatortest.StandbyAt(operatortest.At(1, 0x1742228))
+		}, "", "it streams timeline 1"},
+		"a later timeline": {func(f *assess.Facts) {
+			f.Local = operatortest.StandbyAt(operatortest.At(3, 0x1742228))
+		}, "", ""},
 		"another name": {func(f *assess.Facts) {
-			f.Others["n1"] = operatortest.PrimaryAt(operatortest.At(2, 0x1742228), operatortest.StreamingAt("n3", 0x1742228))
+			f.Others["n1"] = operatortest.PrimaryAt(operatortest.At(2, 0x1742228),
+				operatortest.StreamingAt("n3", 0x1742228))
 		}, "", "n1 has no standby of the name n2"},
 		"cascading": {func(f *assess.Facts) {
 			upstream := operatortest.StandbyAt(operatortest.At(2, 0x1742228))
 			upstream.Report.Standbys = []query.StandbyReport{operatortest.StreamingAt("n2", 0x1742228)}
-			f.Others["n1"], f.Others["n3"] = operatortest.PrimaryAt(operatortest.At(2, 0x1742228), operatortest.StreamingAt("n3", 0x1742228)), upstream
+			f.Others["n1"], f.Others["n3"] = operatortest.PrimaryAt(operatortest.At(2, 0x1742228),
+				operatortest.StreamingAt("n3", 0x1742228)), upstream
 		}, "", ""},
 		"catching up": {func(f *assess.Facts) {
 			row := operatortest.StreamingAt("n2", 0x1742228)
 			row.State = "catchup"
 			f.Others["n1"] = operatortest.PrimaryAt(operatortest.At(2, 0x1742228), row)
 		}, "", "for n1 it is in state catchup"},
-		"not seen": {func(f *assess.Facts) { f.Others["n1"] = operatortest.NoAnswer(operatortest.ErrPgHba) }, "n1 does not say whether to this node", ""},
+		"not seen": {func(f *assess.Facts) {
+			f.Others["n1"] = operatortest.NoAnswer(operatortest.ErrPgHba)
+		}, "n1 does not say whether to this node", ""},
 	} {
 		f := base
 		f.Others = map[string]survey.Answer{"n1": base.Others["n1"]}
@@ -479,13 +540,16 @@ func TestRejoinSaysWhyItDoesNotStream(t *testing.T) {
 		}{
 			"refused":       {idle, refusal, nil, `; the primary says: replication slot "n2" does not exist`},
 			"refused again": {ends, refusal, nil, `; the primary says: replication slot "n2" does not exist`},
-			"unanswered":    {idle, remote.Upstream{}, operatortest.ErrConnRefused, "; the primary does not answer it: " + operatortest.ErrConnRefused.Error()},
-			"nothing said":  {idle, remote.Upstream{}, nil, ""},
-			"streams":       {streaming, refusal, nil, ""},
-			"silent":        {operatortest.NoAnswer(operatortest.ErrConnRefused), refusal, nil, ""},
-			"a primary":     {operatortest.PrimaryAt(operatortest.At(2, 0x1742228)), refusal, nil, ""},
+			"unanswered": {idle, remote.Upstream{}, operatortest.ErrConnRefused,
+				"; the primary does not answer it: " + operatortest.ErrConnRefused.Error()},
+			"nothing said": {idle, remote.Upstream{}, nil, ""},
+			"streams":      {streaming, refusal, nil, ""},
+			"silent":       {operatortest.NoAnswer(operatortest.ErrConnRefused), refusal, nil, ""},
+			"a primary":    {operatortest.PrimaryAt(operatortest.At(2, 0x1742228)), refusal, nil, ""},
 		} {
-			r := rejoiner{last: c.last, askUpstream: func(context.Context) (remote.Upstream, error) { return c.says, c.fails }}
+			r := rejoiner{
+				last: c.last, askUpstream: func(context.Context) (remote.Upstream, error) { return c.says, c.fails },
+			}
 			require.Equal(t, c.want, r.primaryRefusal(t.Context()), name)
 		}
 
@@ -495,7 +559,8 @@ func TestRejoinSaysWhyItDoesNotStream(t *testing.T) {
 		w.Tool("crm_mon", "exit 1")
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		defer cancel()
-		require.ErrorContains(t, w.r.awaitStreaming(ctx), `: it runs, and does not stream; the primary says: replication slot "n2" does not exist`)
+		require.ErrorContains(t, w.r.awaitStreaming(ctx),
+			`: it runs, and does not stream; the primary says: replication slot "n2" does not exist`)
 	})
 }
 
@@ -555,8 +620,8 @@ func TestRejoinGivesNoPassphraseAway(t *testing.T) {
 	require.NotContains(t, fmt.Sprint(p), "secret")
 }
 
-// If the old data had to be removed first, a failed rejoin reports that it is half-done, and keeps this node's own files for
-// the next one.
+// If the old data had to be removed first, a failed rejoin reports that it is half-done, and keeps this node's own
+// files for the next one.
 func TestRejoinHalfDone(t *testing.T) {
 	w := newRejoinFixture(t)
 	w.r.plan.Keep, w.r.plan.NoRoom = false, true
@@ -570,12 +635,14 @@ func TestRejoinHalfDone(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, w.data+".pgsqlms-rejoin", found, "the agent refuses to start it")
 
-	w.Tool("pg_basebackup", `for a; do case "$a" in --pgdata=*) t=${a#--pgdata=};; esac; done; mkdir "$t"; echo 15 > "$t/PG_VERSION"`)
+	w.Tool("pg_basebackup",
+		`for a; do case "$a" in --pgdata=*) t=${a#--pgdata=};; esac; done; mkdir "$t"; echo 15 > "$t/PG_VERSION"`)
 	ctx, cancel := context.WithCancel(t.Context())
 	w.WhenFileExists("cleaned", cancel)
 	again := newRejoiner(w.r.Call, localSystem(survey.NewSurveyor(w.r.Call.Environ, "")), rejoinOptions{}, w.r.found,
 		w.r.plan)
-	again.askSource, again.tryBackup, again.tryFiles, again.replan = w.r.askSource, w.r.tryBackup, w.r.tryFiles, w.r.replan
+	again.askSource, again.tryBackup, again.tryFiles, again.replan = w.r.askSource, w.r.tryBackup,
+		w.r.tryFiles, w.r.replan
 	_, err = again.execute(ctx, nil)
 	require.NoError(t, err)
 	require.FileExists(t, filepath.Join(w.data, "conf.d/mine.conf"))

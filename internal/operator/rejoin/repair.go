@@ -27,24 +27,25 @@ import (
 	"pgsqlms/metadata"
 )
 
-// If the parameter repair allows it, the agent starts a background process that repairs a diverged or lost standby. It does
-// what `pgsqlms rejoin --yes --checkpoint` does, if repair.Judge agrees, and waits while something prevents that. It reports
-// to the log, the journal, the CIB, the node's status and the alert hooks.
+// If the parameter repair allows it, the agent starts a background process that repairs a diverged or lost standby. It
+// does what `pgsqlms rejoin --yes --checkpoint` does, if repair.Judge agrees, and waits while something prevents that.
+// It reports to the log, the journal, the CIB, the node's status and the alert hooks.
 
 const (
 	// repairTimeout is how long the process waits for an obstacle to go away.
 	repairTimeout = 24 * time.Hour
 
-	// The pause between two surveys doubles from firstRepairPause to usualRepairPause. A survey that takes long, as with very many
-	// files, can extend it to pausePerSurvey times its duration, up to longestRepairPause. After a failed attempt it is at least
-	// failedRepairPause, because the attempts are counted.
+	// The pause between two surveys doubles from firstRepairPause to usualRepairPause. A survey that takes long, as
+	// with very many files, can extend it to pausePerSurvey times its duration, up to longestRepairPause. After a
+	// failed attempt it is at least failedRepairPause, because the attempts are counted.
 	firstRepairPause   = time.Second
 	failedRepairPause  = 5 * time.Second
 	usualRepairPause   = 20 * time.Second
 	longestRepairPause = 5 * time.Minute
 	pausePerSurvey     = 10
 
-	// longestRepairPatience limits how far the timeouts of the queries grow while Pacemaker or the primary answer too late.
+	// longestRepairPatience limits how far the timeouts of the queries grow while Pacemaker or the primary answer too
+	// late.
 	longestRepairPatience = time.Minute
 
 	// repairDelayShown is how long an obstacle must last before the node's status shows it. Most pass sooner.
@@ -79,7 +80,8 @@ func repairStandby(ctx context.Context, c *cli.Call, join Join) (cli.ExitCode, e
 	s := survey.NewSurveyor(c.Environ, resource)
 	s.Certain = true
 	journal := journalFiles{past.Path(journals.Dir, resource), past.RecentPath(journals.Recent, resource)}
-	return runRepair(ctx, c, RepairSystem{System: localSystem(s), Journal: journal, Log: log, Request: request, Join: join}), nil
+	return runRepair(ctx, c,
+		RepairSystem{System: localSystem(s), Journal: journal, Log: log, Request: request, Join: join}), nil
 }
 
 // RepairSystem is all that the repair process reaches outside itself.
@@ -98,7 +100,10 @@ func RepairOn(ctx context.Context, s RepairSystem, show nodereport.StatusWriter)
 
 func runRepair(ctx context.Context, c *cli.Call, s RepairSystem) cli.ExitCode {
 	c.Stdout = logLines{s.Log}
-	r := &repairer{c: c, s: s.System, join: s.Join, log: s.Log, journal: s.Journal, resource: s.Request.Instance, node: s.Request.Node(), began: c.Now()}
+	r := &repairer{
+		c: c, s: s.System, join: s.Join, log: s.Log, journal: s.Journal, resource: s.Request.Instance,
+		node: s.Request.Node(), began: c.Now(),
+	}
 	r.rejoin = func(found repairSurvey) *rejoiner {
 		return newRejoiner(c, r.s, found.options, found.Facts, found.plan)
 	}
@@ -190,8 +195,9 @@ func (r *repairer) run(ctx context.Context) cli.ExitCode {
 	}
 }
 
-// longestPause returns the limit of the pause after a survey. Waiting is no load, so a survey with a query that has timed out does
-// not extend the pause. Nor does a survey without a primary, because the clients may then wait for this node.
+// longestPause returns the limit of the pause after a survey. Waiting is no load, so a survey with a query that has
+// timed out does not extend the pause. Nor does a survey without a primary, because the clients may then wait for this
+// node.
 func (r *repairer) longestPause(found repairSurvey) time.Duration {
 	if r.patience > 0 || found.Source == "" {
 		return usualRepairPause
@@ -220,18 +226,20 @@ func (r *repairer) withoutAttempt(ctx context.Context, found repairSurvey, now r
 	return now
 }
 
-// concernsData reports whether the process waits to repair the data. Otherwise it only waits for a start to succeed, or for a running
-// standby to stream, and the node's status is the agent's.
+// concernsData reports whether the process waits to repair the data. Otherwise it only waits for a start to succeed, or
+// for a running standby to stream, and the node's status is the agent's.
 func (r *repairer) concernsData(found repairSurvey) bool {
 	code := election.StatusCodeOf(found.CIB.Status(found.Node, found.Resource.Name))
 	shown := code == election.StatusDiverged || code == election.StatusRepair || r.shown != ""
 	return found.plan.Problem != "" || found.DataDirState.Unfinished || shown && found.Stopped()
 }
 
-// removeStaleBan removes the constraint of an interrupted rejoin that cannot be resumed now, as each one does at its end, and reports
-// whether it did. The lock shows that its process is gone. This is safe because the agent starts no incomplete or diverged data.
+// removeStaleBan removes the constraint of an interrupted rejoin that cannot be resumed now, as each one does at its
+// end, and reports whether it did. The lock shows that its process is gone. This is safe because the agent starts no
+// incomplete or diverged data.
 func (r *repairer) removeStaleBan(ctx context.Context, found repairSurvey) bool {
-	if !found.CIB.HasRejoin(found.Resource.Clone, found.Node) || found.FromDisk || !found.CIB.Quorum { // noteInCIB says why a quorum is needed
+	if !found.CIB.HasRejoin(found.Resource.Clone, found.Node) || found.FromDisk || !found.CIB.Quorum {
+		// noteInCIB says why a quorum is needed
 		return false
 	}
 	work, err := r.s.Node.Lock(found.Instance)
@@ -258,21 +266,22 @@ type repairSurvey struct {
 	lock    *planLock
 }
 
-// judge plans a rejoin, and decides whether it may run automatically. Only the first plan is made under the lock: while the process
-// waits for an obstacle, it must not be in the way of a person's rejoin.
+// judge plans a rejoin, and decides whether it may run automatically. Only the first plan is made under the lock: while
+// the process waits for an obstacle, it must not be in the way of a person's rejoin.
 func (r *repairer) judge(ctx context.Context, first bool) (found repairSurvey, now repair.Verdict) {
 	found.options = rejoinOptions{checkpoint: true, automatic: true, lockFirst: first}
 	p, err := planForRejoin(ctx, r.s, found.options, r.c.Now, &procedure.IdleWait{Cluster: r.s.Cluster, Say: r.c.Say})
 	found.Facts, found.plan, found.lock = p.facts, p.plan, p.lock
-	r.patience = nextPatience(r.patience, errors.Join(err, found.LiveCIBErr, found.StateErr, found.FromErr, found.EndErr))
+	r.patience = nextPatience(r.patience,
+		errors.Join(err, found.LiveCIBErr, found.StateErr, found.FromErr, found.EndErr))
 	if err != nil {
 		return found, repair.Verdict{Reason: console.FirstLine(err)}
 	}
 	return r.judgePlan(found)
 }
 
-// nextPatience doubles the timeouts after a query has run out of time, so that slowness only delays a repair. Otherwise they are the
-// usual ones, or each survey would wait that long for a node that is lost.
+// nextPatience doubles the timeouts after a query has run out of time, so that slowness only delays a repair. Otherwise
+// they are the usual ones, or each survey would wait that long for a node that is lost.
 func nextPatience(last time.Duration, err error) time.Duration {
 	if !query.IsTimeout(err) {
 		return 0
@@ -294,7 +303,9 @@ func (r *repairer) judgePlan(found repairSurvey) (_ repairSurvey, now repair.Ver
 		found.plan = planRejoin(found.Facts, found.options)
 	}
 	if found.Journal, err = r.journal.Read(); err != nil {
-		return found, repair.Verdict{Reason: "the journal, which tells how often it was tried, cannot be read: " + console.FirstLine(err)}
+		return found, repair.Verdict{
+			Reason: "the journal, which tells how often it was tried, cannot be read: " + console.FirstLine(err),
+		}
 	}
 	found.Elapsed = r.c.Now().Sub(r.began)
 	return found, repair.Judge(allowed, found.Situation, r.c.Now())
@@ -310,7 +321,8 @@ func (r *repairer) attempt(ctx context.Context, found repairSurvey) repair.Verdi
 	if err := r.journal.Append(entry); err != nil { // the journal counts the attempts
 		return repair.Verdict{Reason: "the journal cannot be written: " + console.FirstLine(err)}
 	}
-	r.setStatus(ctx, found, election.StatusRepair.Text(fmt.Sprintf(" since %s (%s)", console.Time(entry.Time), found.plan.Way)))
+	r.setStatus(ctx, found,
+		election.StatusRepair.Text(fmt.Sprintf(" since %s (%s)", console.Time(entry.Time), found.plan.Way)))
 	w := r.rejoin(found)
 	_, err := w.execute(ctx, found.lock)
 	if err != nil {
@@ -359,18 +371,20 @@ func (r *repairer) record(ctx context.Context, found repairSurvey, entry past.En
 	}
 }
 
-// noteInCIB records this node's last repairs in the CIB, for all nodes. It merges them with those in the CIB, because the
-// journal may be on a new disk, and includes any that an earlier call failed to write.
+// noteInCIB records this node's last repairs in the CIB, for all nodes. It merges them with those in the CIB, because
+// the journal may be on a new disk, and includes any that an earlier call failed to write.
 //
 // It writes only with a quorum. If the write fails, the repair stands.
 func (r *repairer) noteInCIB(ctx context.Context, found repairSurvey, last past.Entry) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*survey.ToolWait) // an interrupted repair is noted, too
+	// an interrupted repair is noted, too
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*survey.ToolWait)
 	defer cancel()
 	cib, err := r.s.Cluster.CIB(ctx)
 	if err != nil {
 		return err
 	}
-	if !cib.Quorum { // a write makes this copy of the CIB look newer, and it could replace the one with the later record
+	if !cib.Quorum {
+		// a write makes this copy of the CIB look newer, and it could replace the one with the later record
 		return errors.New("this node has no quorum")
 	}
 	known := past.KnownRepairs(cib, found.Resource.Name, append(found.Journal, last))
@@ -384,7 +398,11 @@ func (r *repairer) giveUp(ctx context.Context, found repairSurvey, why string) {
 		why += ocf.HelpMark + diagnosis.SaveFirst(found.Node)
 	}
 	r.log.Warnf("this node's standby is not repaired automatically: %s", why)
-	r.runHooks(ctx, found, repairEvent{kind: eventNotRepaired, entry: past.Entry{Time: r.c.Now(), Node: found.Node, Text: why, Diverged: found.divergence()}})
+	r.runHooks(ctx, found, repairEvent{
+		kind: eventNotRepaired, entry: past.Entry{
+			Time: r.c.Now(), Node: found.Node, Text: why, Diverged: found.divergence(),
+		},
+	})
 }
 
 // showWait shows what the repair waits for, and logs it when the status changes.
@@ -448,8 +466,8 @@ func (r *repairer) removeOld(found repairSurvey, last past.Entry) {
 	}
 }
 
-// divergence returns the WAL that only this node has; nil if it has not diverged. Half-changed data no longer show it, so it is
-// that of the repair which has changed them.
+// divergence returns the WAL that only this node has; nil if it has not diverged. Half-changed data no longer show it,
+// so it is that of the repair which has changed them.
 func (f repairSurvey) divergence() *past.Divergence {
 	if all := past.Repairs(f.Journal); f.DataDirState.Changed && len(all) > 0 {
 		return all[len(all)-1].Diverged
@@ -465,7 +483,8 @@ func (f repairSurvey) divergence() *past.Divergence {
 func repairText(e past.Entry) string {
 	text := "nothing was lost"
 	if e.Diverged != nil {
-		text = fmt.Sprintf("%d bytes of WAL after %s on timeline %s are not the primary's", e.Diverged.Bytes, e.Diverged.Left.LSN, e.Diverged.Left.Timeline)
+		text = fmt.Sprintf("%d bytes of WAL after %s on timeline %s are not the primary's", e.Diverged.Bytes,
+			e.Diverged.Left.LSN, e.Diverged.Left.Timeline)
 	}
 	switch {
 	case e.Repair == nil || e.Repair.Kept == "":

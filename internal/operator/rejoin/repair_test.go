@@ -60,7 +60,8 @@ func TestRepairIsBounded(t *testing.T) {
 		}
 	}
 	lost := func(f *repairSurvey) {
-		f.Upstream.Divergence, f.Upstream.Cause, f.Upstream.Refusal = nil, query.CauseRemoved, "requested WAL segment has already been removed"
+		f.Upstream.Divergence, f.Upstream.Cause, f.Upstream.Refusal = nil, query.CauseRemoved,
+			"requested WAL segment has already been removed"
 	}
 	for name, c := range map[string]struct {
 		allowed  string
@@ -68,19 +69,30 @@ func TestRepairIsBounded(t *testing.T) {
 		do, over bool
 		why      string
 	}{
-		"rewind":                   {metadata.RepairRewind, nil, true, false, ""},
-		"copy":                     {metadata.RepairCopy, nil, true, false, ""},
-		"switched off":             {metadata.RepairOff, nil, false, true, ""},
-		"not rewindable":           {metadata.RepairRewind, func(f *repairSurvey) { f.Disk.Hints = false }, false, true, "pg_rewind cannot help"},
-		"not rewindable, copy":     {metadata.RepairCopy, func(f *repairSurvey) { f.Disk.Hints = false }, true, false, ""},
-		"no room":                  {metadata.RepairCopy, func(f *repairSurvey) { f.DataDirState.Free = operatortest.Gigabyte }, false, false, "are free, expected about"},
-		"maintenance mode":         {metadata.RepairCopy, func(f *repairSurvey) { f.State.Maintenance = true }, false, false, "maintenance mode is on"},
-		"no primary":               {metadata.RepairCopy, func(f *repairSurvey) { f.Source, f.State.Instances, f.FromErr = "", nil, survey.ErrNotAsked }, false, false, "expected one primary"},
+		"rewind":       {metadata.RepairRewind, nil, true, false, ""},
+		"copy":         {metadata.RepairCopy, nil, true, false, ""},
+		"switched off": {metadata.RepairOff, nil, false, true, ""},
+		"not rewindable": {metadata.RepairRewind, func(f *repairSurvey) { f.Disk.Hints = false }, false, true,
+			"pg_rewind cannot help"},
+		"not rewindable, copy": {metadata.RepairCopy, func(f *repairSurvey) { f.Disk.Hints = false },
+			true, false, ""},
+		"no room": {metadata.RepairCopy, func(f *repairSurvey) {
+			f.DataDirState.Free = operatortest.Gigabyte
+		}, false, false, "are free, expected about"},
+		"maintenance mode": {metadata.RepairCopy, func(f *repairSurvey) { f.State.Maintenance = true }, false,
+			false, "maintenance mode is on"},
+		"no primary": {metadata.RepairCopy, func(f *repairSurvey) {
+			f.Source, f.State.Instances, f.FromErr = "", nil, survey.ErrNotAsked
+		}, false, false, "expected one primary"},
 		"this node is the primary": {metadata.RepairCopy, func(f *repairSurvey) { f.Source = f.Node }, false, true, ""},
-		"three attempts":           {metadata.RepairCopy, attempts(23*time.Hour, 2*time.Hour, time.Hour), false, true, "repair_attempts=3 allows no further repair within 24 h"},
-		"one is allowed":           {metadata.RepairCopy, allowing("1", time.Hour), false, true, "repair_attempts=1 allows"},
-		"four are allowed":         {metadata.RepairCopy, allowing("4", 3*time.Hour, 2*time.Hour, time.Hour), true, false, ""},
-		"the first is too old":     {metadata.RepairCopy, attempts(25*time.Hour, 2*time.Hour, time.Hour), true, false, ""},
+		"three attempts": {metadata.RepairCopy, attempts(23*time.Hour, 2*time.Hour, time.Hour), false, true,
+			"repair_attempts=3 allows no further repair within 24 h"},
+		"one is allowed": {metadata.RepairCopy, allowing("1", time.Hour), false, true,
+			"repair_attempts=1 allows"},
+		"four are allowed": {metadata.RepairCopy, allowing("4", 3*time.Hour, 2*time.Hour, time.Hour),
+			true, false, ""},
+		"the first is too old": {metadata.RepairCopy, attempts(25*time.Hour, 2*time.Hour, time.Hour),
+			true, false, ""},
 		"another node": {metadata.RepairCopy, func(f *repairSurvey) {
 			f.CIB.Locations = []crm.Location{{ID: crm.RejoinID("pgsqld-clone", "n2"), Node: "n2"}}
 		},
@@ -91,10 +103,13 @@ func TestRepairIsBounded(t *testing.T) {
 		}, true, false, ""},
 		"only the constraint of the last allowed one is left": {metadata.RepairCopy, func(f *repairSurvey) {
 			f.Resource.Params[metadata.RepairAttempts], f.Upstream.Divergence = "1", nil
-			f.CIB.Locations = []crm.Location{{ID: crm.RejoinID("pgsqld-clone", "n1"), Resource: "pgsqld-clone", Node: "n1", Score: -crm.Infinity}}
+			f.CIB.Locations = []crm.Location{{ID: crm.RejoinID("pgsqld-clone", "n1"), Resource: "pgsqld-clone",
+				Node: "n1", Score: -crm.Infinity}}
 			f.Journal = []past.Entry{attempt(now, past.Repair{})}
 		}, true, false, ""},
-		"a person's rejoin": {metadata.RepairCopy, func(f *repairSurvey) { f.DataDirState.Unfinished = true }, false, false, "a person's pgsqlms rejoin"},
+		"a person's rejoin": {metadata.RepairCopy, func(f *repairSurvey) {
+			f.DataDirState.Unfinished = true
+		}, false, false, "a person's pgsqlms rejoin"},
 		"an interrupted one": {metadata.RepairCopy, func(f *repairSurvey) {
 			f.DataDirState.Unfinished = true
 			f.Journal = []past.Entry{attempt(now, past.Repair{})}
@@ -111,7 +126,8 @@ func TestRepairIsBounded(t *testing.T) {
 			f.Journal = []past.Entry{attempt(now, past.Repair{Ended: true, Streams: true})}
 		}, false, false, "a person's pgsqlms rejoin"},
 		"data that are gone": {metadata.RepairCopy, func(f *repairSurvey) {
-			f.DataDirState.Exists, f.Upstream.Divergence, f.DataErr, f.DiskErr = false, nil, datadir.ErrDamaged, datadir.ErrDamaged
+			f.DataDirState.Exists, f.Upstream.Divergence, f.DataErr, f.DiskErr = false, nil, datadir.ErrDamaged,
+				datadir.ErrDamaged
 		}, false, true, "gone: there is no"},
 		"lost":       {metadata.RepairRewind, lost, false, true, "pg_rewind would not bring the WAL that is missing"},
 		"lost, copy": {metadata.RepairCopy, lost, true, false, ""},
@@ -136,7 +152,8 @@ func newRepairFixture(t *testing.T) (w *rejoinFixture, r *repairer, found repair
 	}
 	journal := filepath.Join(t.TempDir(), "pgsqld.journal") // whose directory is locked, as that of the data is
 	r = &repairer{
-		c: w.r.Call, s: localSystem(survey.NewSurveyor(w.r.Call.Environ, "pgsqld")), log: ocf.NewLogger("pgsqlms", "pgsqld", nil, &w.out, true),
+		c: w.r.Call, s: localSystem(survey.NewSurveyor(w.r.Call.Environ, "pgsqld")),
+		log:     ocf.NewLogger("pgsqlms", "pgsqld", nil, &w.out, true),
 		journal: journalFiles{journal, journal + ".recent"}, rejoin: func(repairSurvey) *rejoiner { return w.r },
 	}
 	return w, r, repairSurvey{Situation: repair.Situation{Facts: w.r.found}, plan: w.r.plan}
@@ -170,7 +187,8 @@ func TestConstraintOfAnInterruptedRepairExpires(t *testing.T) {
 		"interrupted":                 {&past.Repair{}, nil, true},
 		"noted as ended by a release": {&past.Repair{Ended: true}, nil, true},
 		"a person's":                  {nil, nil, true},
-		"without a quorum":            {&past.Repair{}, func(_ *rejoinFixture, f *repairSurvey) { f.CIB.Quorum = false }, false},
+		"without a quorum": {&past.Repair{},
+			func(_ *rejoinFixture, f *repairSurvey) { f.CIB.Quorum = false }, false},
 		"a person has taken it over": {&past.Repair{}, func(w *rejoinFixture, _ *repairSurvey) {
 			other, err := w.r.found.Instance.LockRejoin()
 			require.NoError(t, err)
@@ -282,11 +300,13 @@ func TestRepairKeepsOldData(t *testing.T) {
 	require.Equal(t, []string{"/d.1", "/d.2"}, repair.Superfluous(there, journal, 2, history), "/d.3 is a person's")
 	require.Empty(t, repair.Superfluous(there[2:], journal, 2, history))
 	journal[0].Diverged = &past.Divergence{Left: operatortest.At(2, 0x1742228), Bytes: 1}
-	require.Equal(t, []string{"/d.2", "/d.4"}, repair.Superfluous(there, journal, 2, history), "what is in /d.1 is nowhere else")
+	require.Equal(t, []string{"/d.2", "/d.4"}, repair.Superfluous(there, journal, 2, history),
+		"what is in /d.1 is nowhere else")
 	require.NotContains(t, repair.Superfluous(there, journal, 1, history), "/d.5", "the newest always stays")
 	require.Empty(t, repair.Superfluous(there, nil, 2, history), "without a journal nobody knows whose they are")
 	journal[0].Diverged.Left.LSN++
-	require.Equal(t, []string{"/d.2", "/d.4"}, repair.Superfluous(there, journal, 1, history), "the primary lacks WAL of /d.1 from before its fork")
+	require.Equal(t, []string{"/d.2", "/d.4"}, repair.Superfluous(there, journal, 1, history),
+		"the primary lacks WAL of /d.1 from before its fork")
 }
 
 func TestRepairKeepsAsManyAsItIsTold(t *testing.T) {
@@ -309,11 +329,15 @@ func TestRepairKeepsAsManyAsItIsTold(t *testing.T) {
 // Every report of a repair names the WAL that only this node had.
 func TestRepairIsReported(t *testing.T) {
 	bytesLost := past.Divergence{Left: operatortest.At(2, 0x1742228), Bytes: 162472}
-	e := attempt(time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC), past.Repair{Way: "rewind", Ended: true, Streams: true, Kept: "/data.before-rejoin-20261121T120000Z"})
+	e := attempt(time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC), past.Repair{
+		Way: "rewind", Ended: true, Streams: true, Kept: "/data.before-rejoin-20261121T120000Z",
+	})
 	e.Node, e.Diverged = "n1", &bytesLost
-	require.Equal(t, "162472 bytes of WAL after 0/1742228 on timeline 2 are not the primary's; the old data is kept in /data.before-rejoin-20261121T120000Z", repairText(e))
+	require.Equal(t, "162472 bytes of WAL after 0/1742228 on timeline 2 are not the primary's; the old data is kept "+
+		"in /data.before-rejoin-20261121T120000Z", repairText(e))
 	require.Subset(t, repairEvent{eventRepaired, e}.environment("pg", "pgsqld"), []string{
-		"PGSQLMS_EVENT=repaired", "PGSQLMS_NODE=n1", "PGSQLMS_LSN=0/1742228", "PGSQLMS_LOST_BYTES=162472", "PGSQLMS_OLD_DATA=/data.before-rejoin-20261121T120000Z",
+		"PGSQLMS_EVENT=repaired", "PGSQLMS_NODE=n1", "PGSQLMS_LSN=0/1742228", "PGSQLMS_LOST_BYTES=162472",
+		"PGSQLMS_OLD_DATA=/data.before-rejoin-20261121T120000Z",
 	})
 	path := filepath.Join(t.TempDir(), "journal")
 	begun := e
@@ -342,10 +366,14 @@ func TestARepairThatFinishesAnotherKnowsWhatWasLost(t *testing.T) {
 	first := attempt(time.Now(), past.Repair{})
 	first.Diverged = toRepair(t, metadata.RepairRewind, nil).divergence()
 	require.NotNil(t, first.Diverged)
-	found := toRepair(t, metadata.RepairRewind, func(f *repairSurvey) { halfChanged(&f.Facts); f.Journal = []past.Entry{first} })
+	found := toRepair(t, metadata.RepairRewind, func(f *repairSurvey) {
+		halfChanged(&f.Facts)
+		f.Journal = []past.Entry{first}
+	})
 	require.Equal(t, first.Diverged, found.divergence())
 
 	last := attempt(time.Now(), past.Repair{Ended: true, Streams: true, Kept: "/kept", OnlyWAL: true})
 	last.Diverged = found.divergence()
-	require.Contains(t, explain.HistoryView{Repairs: explain.RepairsOf([]past.Entry{last})}.RepairRemarks()[0].Text, "not the primary's; that WAL: /kept")
+	require.Contains(t, explain.HistoryView{Repairs: explain.RepairsOf([]past.Entry{last})}.RepairRemarks()[0].Text,
+		"not the primary's; that WAL: /kept")
 }

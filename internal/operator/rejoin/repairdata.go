@@ -15,8 +15,8 @@ import (
 
 // What the repair process does with the data between its attempts. None of it counts as one.
 
-// putBack restores the data that an interrupted repair has left half-changed, and reports whether it did. It needs no primary: the
-// data may be the last copy. With one, they can be rewound again, which costs less than a re-clone.
+// putBack restores the data that an interrupted repair has left half-changed, and reports whether it did. It needs no
+// primary: the data may be the last copy. With one, they can be rewound again, which costs less than a re-clone.
 func (r *repairer) putBack(ctx context.Context, found repairSurvey) bool {
 	if !repair.CanPutBack(found.Situation) {
 		return false
@@ -39,8 +39,8 @@ func (r *repairer) putBack(ctx context.Context, found repairSurvey) bool {
 	return done
 }
 
-// clearUp ends an interrupted repair that has not changed the data, or has only to put this node's own files back. It reports whether
-// it did, and needs no primary.
+// clearUp ends an interrupted repair that has not changed the data, or has only to put this node's own files back. It
+// reports whether it did, and needs no primary.
 func (r *repairer) clearUp(found repairSurvey) bool {
 	if !repair.CanClearUp(found.Situation) {
 		return false
@@ -82,8 +82,8 @@ func (r *repairer) lastingFailure(ctx context.Context, found repairSurvey) strin
 	return r.lastingRewindFailure(ctx, found)
 }
 
-// lastingCloneFailure reads a whole base backup after a failure, and returns why that fails. Only a role without pg_rewind's
-// rights needs it: with them, the plan has tried the primary's files.
+// lastingCloneFailure reads a whole base backup after a failure, and returns why that fails. Only a role without
+// pg_rewind's rights needs it: with them, the plan has tried the primary's files.
 func (r *repairer) lastingCloneFailure(ctx context.Context, found repairSurvey) string {
 	if found.MayTrySource() || !repair.LastRunFailed(found.Journal) {
 		return ""
@@ -95,8 +95,8 @@ func (r *repairer) lastingCloneFailure(ctx context.Context, found repairSurvey) 
 	return ""
 }
 
-// lastingRewindFailure returns why the last rewind has failed, if a dry run still fails for that cause and no re-clone can take
-// its place.
+// lastingRewindFailure returns why the last rewind has failed, if a dry run still fails for that cause and no re-clone
+// can take its place.
 func (r *repairer) lastingRewindFailure(ctx context.Context, found repairSurvey) string {
 	failure := repair.LastFailure(found.Journal)
 	onlyRewind := found.plan.Way == assess.ByRewind && found.plan.NoClone != ""
@@ -110,14 +110,15 @@ func (r *repairer) lastingRewindFailure(ctx context.Context, found repairSurvey)
 	}
 	defer lock.Close()
 	var again *pgrejoin.ToolError
-	if err = lock.Rewindable(ctx, found.From, stallWait); !errors.As(err, &again) || again.Cause() == "" || !strings.Contains(failure, again.Cause()) {
+	if err = lock.Rewindable(ctx, found.From, stallWait); !errors.As(err, &again) || again.Cause() == "" ||
+		!strings.Contains(failure, again.Cause()) {
 		return ""
 	}
 	return "pg_rewind would fail as it did before: " + again.Cause()
 }
 
-// releaseSafetyCopies cuts the copies that repairs have kept down to their diverged WAL, and corrects the entry of the last repair.
-// Call it only when this node is consistent: it holds the WAL up to the fork itself then.
+// releaseSafetyCopies cuts the copies that repairs have kept down to their diverged WAL, and corrects the entry of the
+// last repair. Call it only when this node is consistent: it holds the WAL up to the fork itself then.
 func (r *repairer) releaseSafetyCopies(found repairSurvey, last *past.Repair) (corrected bool) {
 	hasWAL, err := r.s.Node.OldData(found.Instance).ReleaseSafetyCopies(found.Upstream.History)
 	if err != nil {
@@ -139,8 +140,8 @@ func (r *repairer) releaseSafetyCopies(found repairSurvey, last *past.Repair) (c
 	return true
 }
 
-// releaseLate is releaseSafetyCopies for data that have become consistent after their repair had ended. They may need another repair by
-// now, which would wait for the disk space of the copy.
+// releaseLate is releaseSafetyCopies for data that have become consistent after their repair had ended. They may need
+// another repair by now, which would wait for the disk space of the copy.
 func (r *repairer) releaseLate(ctx context.Context, found repairSurvey) {
 	all := past.Repairs(found.Journal)
 	consistent := found.plan.Nothing || found.plan.Proved && found.Consistent()

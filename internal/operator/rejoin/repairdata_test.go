@@ -52,7 +52,8 @@ func TestWhichStandbyHoldsTheWALUpToTheFork(t *testing.T) {
 		"has other data":     report(func(r *query.Report) { r.System = "7002" }),
 		"has diverged, too":  report(func(r *query.Report) { r.Receiver.Timeline = 2 }),
 		"is under repair": func(f *assess.Facts) {
-			f.CIB.Locations = []crm.Location{{ID: crm.RejoinID("pgsqld-clone", "n2"), Resource: "pgsqld-clone", Node: "n2", Score: -crm.Infinity}}
+			f.CIB.Locations = []crm.Location{{ID: crm.RejoinID("pgsqld-clone", "n2"), Resource: "pgsqld-clone",
+				Node: "n2", Score: -crm.Infinity}}
 		},
 	} {
 		f := divergedFacts(t)
@@ -72,7 +73,8 @@ func TestAPersonIsToldOfTheLastOtherCopy(t *testing.T) {
 	for _, o := range []rejoinOptions{{inPlace: true}, {discard: true}, {discard: true, clone: true}} {
 		p := planRejoin(f, o)
 		require.False(t, p.Refused || p.SafetyCopy, "%+v", o)
-		require.Contains(t, fmt.Sprint(operatortest.NotOK(p.Checks)), "if it is lost before this node streams, acknowledged commits are lost", "%+v", o)
+		require.Contains(t, fmt.Sprint(operatortest.NotOK(p.Checks)),
+			"if it is lost before this node streams, acknowledged commits are lost", "%+v", o)
 	}
 	require.Contains(t, confirmed.changedTo(planRejoin(f, rejoinOptions{inPlace: true})), "no node but n3")
 	f.DataDirState.Free = 20 * operatortest.Gigabyte
@@ -96,19 +98,31 @@ func TestWhatARepairWaitsFor(t *testing.T) {
 		says   string
 		clones bool // repair=copy does not wait
 	}{
-		"no room for a way back": {func(f *assess.Facts) { withoutOtherStandby(f); f.DataDirState.Free = 3 * operatortest.Gigabyte }, "3.3 GB needed), and no node but n3 is known to hold this node's commits", false},
-		"an unknown size":        {func(f *assess.Facts) { withoutOtherStandby(f); f.DataDirState.Files.Complete = false }, "size of the data is not known", false},
-		"root's file":            {onSource("a.bak", pgrejoin.Unreadable), "of n3, a.bak cannot be read by postgres", false},
-		"a socket":               {onSource(".s.PGSQL.5432", pgrejoin.Special), ".s.PGSQL.5432 is a socket", true},
-		"root's lost+found":      {onSource("pg_tblspc/7/lost+found", pgrejoin.Unreadable), "lost+found cannot be read", true},
-		"no rights":              {func(f *assess.Facts) { f.UpstreamSQL.Allowed = false }, "may not read the primary's files", true},
-		"a read-only table":      {here("base/5/16384", pgrejoin.ReadOnly), "main/base/5/16384 cannot be written to", false},
-		"an immutable file":      {here("pg_hba.conf", pgrejoin.Stuck), "main/pg_hba.conf cannot be changed", false},
-		"no free connection":     {func(f *assess.Facts) { f.BackupErr = operatortest.ErrSlow }, "n3 refuses", false},
+		"no room for a way back": {func(f *assess.Facts) {
+			withoutOtherStandby(f)
+			f.DataDirState.Free = 3 * operatortest.Gigabyte
+		}, "3.3 GB needed), and no node but n3 is known to hold this node's commits", false},
+		"an unknown size": {func(f *assess.Facts) {
+			withoutOtherStandby(f)
+			f.DataDirState.Files.Complete = false
+		}, "size of the data is not known", false},
+		"root's file": {onSource("a.bak", pgrejoin.Unreadable),
+			"of n3, a.bak cannot be read by postgres", false},
+		"a socket": {onSource(".s.PGSQL.5432", pgrejoin.Special), ".s.PGSQL.5432 is a socket", true},
+		"root's lost+found": {onSource("pg_tblspc/7/lost+found", pgrejoin.Unreadable),
+			"lost+found cannot be read", true},
+		"no rights": {func(f *assess.Facts) {
+			f.UpstreamSQL.Allowed = false
+		}, "may not read the primary's files", true},
+		"a read-only table": {here("base/5/16384", pgrejoin.ReadOnly),
+			"main/base/5/16384 cannot be written to", false},
+		"an immutable file":  {here("pg_hba.conf", pgrejoin.Stuck), "main/pg_hba.conf cannot be changed", false},
+		"no free connection": {func(f *assess.Facts) { f.BackupErr = operatortest.ErrSlow }, "n3 refuses", false},
 	} {
 		for _, mode := range []string{metadata.RepairRewind, metadata.RepairCopy} {
 			found := toRepair(t, mode, func(f *repairSurvey) {
-				f.Resource.Params[metadata.RepairInPlace], f.DataDirState.FreeInside, f.Elapsed = "true", 20*operatortest.Gigabyte, time.Hour
+				f.Resource.Params[metadata.RepairInPlace], f.DataDirState.FreeInside, f.Elapsed = "true",
+					20*operatortest.Gigabyte, time.Hour
 				c.change(&f.Facts)
 			})
 			is := repair.Judge(mode, found.Situation, time.Now())
@@ -137,7 +151,8 @@ func newSoleCopy(t *testing.T, mode string) soleCopy {
 	require.NoError(t, os.Mkdir(filepath.Join(w.data, "pg_tblspc"), 0o700))
 	journal := filepath.Join(t.TempDir(), "pgsqld.journal")
 	return soleCopy{w, &repairer{
-		c: w.r.Call, s: localSystem(survey.NewSurveyor(w.r.Call.Environ, "pgsqld")), log: ocf.NewLogger("pgsqlms", "pgsqld", nil, &w.out, true),
+		c: w.r.Call, s: localSystem(survey.NewSurveyor(w.r.Call.Environ, "pgsqld")),
+		log:     ocf.NewLogger("pgsqlms", "pgsqld", nil, &w.out, true),
 		journal: journalFiles{journal, journal + ".recent"},
 		rejoin: func(found repairSurvey) *rejoiner {
 			w.r.found, w.r.plan, w.r.result, w.r.ready = found.Facts, found.plan, rejoinResult{}, false
@@ -178,7 +193,9 @@ const requireSafetyCopy = `ls "$d"/data.before-rejoin-*/base/1/1 "$d"/data.befor
 `
 
 func TestAWayBackIsKeptUntilTheNodeStreams(t *testing.T) {
-	for name, script := range map[string]string{"a rewind": rewindBegins + `echo "pg_rewind: Done!"`, "a clone in its place": rewindBegins + "exit 1"} {
+	for name, script := range map[string]string{
+		"a rewind": rewindBegins + `echo "pg_rewind: Done!"`, "a clone in its place": rewindBegins + "exit 1",
+	} {
 		t.Run(name, func(t *testing.T) {
 			w := newSoleCopy(t, metadata.RepairCopy)
 			w.setRewindScript(requireSafetyCopy + script)
@@ -196,12 +213,14 @@ func TestAWayBackIsKeptUntilTheNodeStreams(t *testing.T) {
 			require.True(t, last.OnlyWAL && last.Kept == w.r.result.Kept)
 			f := check.Facts{Survey: operatortest.Situation(t, "healthy")}
 			f.OldData = probe.Of(pgrejoin.Of(w.r.found.Instance.Instance).KeptData())
-			require.Contains(t, fmt.Sprint(operatortest.NotOK(check.ViewOf(f).Findings)), "the WAL that only this node had before a rejoin")
+			require.Contains(t, fmt.Sprint(operatortest.NotOK(check.ViewOf(f).Findings)),
+				"the WAL that only this node had before a rejoin")
 		})
 	}
 }
 
-// repair=rewind allows a clone only for a rewind that has failed after its first change, and only if the primary passes the trial.
+// repair=rewind allows a clone only for a rewind that has failed after its first change, and only if the primary passes
+// the trial.
 func TestACloneFinishesAHalfDoneRewind(t *testing.T) {
 	for name, c := range map[string]struct {
 		script string
@@ -254,7 +273,8 @@ func TestAWayBackOutlastsItsRepair(t *testing.T) {
 	require.True(t, past.Repairs(w.survey().Journal)[0].Repair.OnlyWAL)
 }
 
-// A power loss leaves the copy, and a journal that does not name it. The node may have diverged again before anybody looks.
+// A power loss leaves the copy, and a journal that does not name it. The node may have diverged again before anybody
+// looks.
 func TestAWayBackOutlastsNoLaterRepair(t *testing.T) {
 	w := newSoleCopy(t, metadata.RepairRewind)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -289,7 +309,8 @@ func TestTheDataArePutBackIfThePrimaryIsLost(t *testing.T) {
 	})
 	t.Run("without a word", func(t *testing.T) {
 		w := newSoleCopy(t, metadata.RepairRewind)
-		w.setRewindScript(rewindBegins + `sed -i 's/role="Promoted"/role="Stopped"/; s/role="Master"/role="Stopped"/' "$d/mon"; touch "$d/lost"; exec sleep 60`)
+		w.setRewindScript(rewindBegins + `sed -i 's/role="Promoted"/role="Stopped"/; ` +
+			`s/role="Master"/role="Stopped"/' "$d/mon"; touch "$d/lost"; exec sleep 60`)
 		ask := w.r.askRewind
 		w.r.askRewind = func(ctx context.Context) (remote.RewindSource, error) {
 			if _, err := os.Stat(filepath.Join(w.Dir, "lost")); err == nil {
@@ -319,9 +340,13 @@ func TestTheDataArePutBackIfThePrimaryIsLost(t *testing.T) {
 // What has come up since the plan was made stops the repair before its first change, and uses up no attempt.
 func TestALateObstacleIsNoAttempt(t *testing.T) {
 	for name, change := range map[string]func(soleCopy, *repairSurvey){
-		"the other standby has gone": func(_ soleCopy, f *repairSurvey) { f.plan.SafetyCopy, f.plan.NoSafetyCopy = false, "no disk space" },
+		"the other standby has gone": func(_ soleCopy, f *repairSurvey) {
+			f.plan.SafetyCopy, f.plan.NoSafetyCopy = false, "no disk space"
+		},
 		"root's file": func(w soleCopy, _ *repairSurvey) {
-			w.r.tryFiles = func(context.Context) ([]pgrejoin.Obstacle, error) { return []pgrejoin.Obstacle{{Path: "a.bak"}}, nil }
+			w.r.tryFiles = func(context.Context) ([]pgrejoin.Obstacle, error) {
+				return []pgrejoin.Obstacle{{Path: "a.bak"}}, nil
+			}
 		},
 	} {
 		w := newSoleCopy(t, metadata.RepairCopy)
@@ -364,7 +389,8 @@ func TestAFailedCloneIsNotRepeatedWhileItsCauseHolds(t *testing.T) {
 		require.False(t, w.attempt(t.Context()).Final, name)
 		w.requireDataUnchanged()
 		require.Len(t, past.Repairs(w.survey().Journal), attempts, name)
-		require.Equal(t, repair.Verdict{Reason: "pg_basebackup would fail: could not open file"}, next(unreadable), name)
+		require.Equal(t, repair.Verdict{Reason: "pg_basebackup would fail: could not open file"},
+			next(unreadable), name)
 		require.True(t, next(nil).Repair, name)
 	}
 }
@@ -372,7 +398,9 @@ func TestAFailedCloneIsNotRepeatedWhileItsCauseHolds(t *testing.T) {
 func TestNoDataAreRemovedForASourceThatCannotBeRead(t *testing.T) {
 	for name, change := range map[string]func(*rejoiner){
 		"a.bak cannot be read": func(r *rejoiner) {
-			r.tryFiles = func(context.Context) ([]pgrejoin.Obstacle, error) { return []pgrejoin.Obstacle{{Path: "a.bak"}}, nil }
+			r.tryFiles = func(context.Context) ([]pgrejoin.Obstacle, error) {
+				return []pgrejoin.Obstacle{{Path: "a.bak"}}, nil
+			}
 		},
 		"could not open file": func(r *rejoiner) {
 			r.found.UpstreamSQL.Allowed = false
@@ -381,7 +409,8 @@ func TestNoDataAreRemovedForASourceThatCannotBeRead(t *testing.T) {
 	} {
 		w := newInPlaceFixture(t)
 		change(w.r)
-		require.Contains(t, strings.ReplaceAll(w.rejoinWith(rejoinOptions{inPlace: true, clone: true}), "\n", " "), name)
+		require.Contains(t, strings.ReplaceAll(w.rejoinWith(rejoinOptions{inPlace: true, clone: true}), "\n", " "),
+			name)
 		w.requireDataUnchanged()
 	}
 }

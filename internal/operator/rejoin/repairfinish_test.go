@@ -41,13 +41,15 @@ func TestWhichRepairsUseUpTheAttempts(t *testing.T) {
 		age      time.Duration
 		do, over bool
 	}{
-		"different errors":         {failed, 3, false, time.Hour, false, true},
-		"an earlier primary's":     {past.Repair{Way: "rewind", Ended: true, Streams: true, Timeline: 2}, 5, false, time.Hour, true, false},
+		"different errors": {failed, 3, false, time.Hour, false, true},
+		"an earlier primary's": {past.Repair{Way: "rewind", Ended: true, Streams: true, Timeline: 2}, 5, false,
+			time.Hour, true, false},
 		"the same error":           {failed, 3, true, 3 * time.Minute, true, false},
 		"the same error, just now": {failed, 3, true, time.Minute, false, false},
 		"interrupted":              {past.Repair{Way: "rewind", Timeline: 3}, 9, false, time.Second, true, false},
 		"interrupted ten times":    {past.Repair{Way: "rewind", Timeline: 3}, 10, false, time.Second, false, true},
-		"the source was lost":      {past.Repair{Way: "rewind", Ended: true, Timeline: 3, SourceLost: true}, 3, false, time.Second, true, false},
+		"the source was lost": {past.Repair{Way: "rewind", Ended: true, Timeline: 3, SourceLost: true}, 3, false,
+			time.Second, true, false},
 	} {
 		found := toRepair(t, metadata.RepairRewind, func(f *repairSurvey) {
 			for n := range c.times {
@@ -85,7 +87,8 @@ func TestARepairStaysInterruptedWhileItsWorkDirectoryIsLeft(t *testing.T) {
 	}
 }
 
-// The source was lost with WAL that the rewound data need. Only a new copy helps, which repair=rewind allows to finish its own work.
+// The source was lost with WAL that the rewound data need. Only a new copy helps, which repair=rewind allows to finish
+// its own work.
 func TestDataThatNeverBecameConsistentAreNotRewound(t *testing.T) {
 	for name, unfinished := range map[string]func(*repairSurvey){
 		"not started": func(f *repairSurvey) { f.DataDirState.Labeled = true },
@@ -93,7 +96,8 @@ func TestDataThatNeverBecameConsistentAreNotRewound(t *testing.T) {
 	} {
 		found := toRepair(t, metadata.RepairRewind, unfinished)
 		assert.Equal(t, assess.ByClone, found.plan.Way, name)
-		assert.True(t, repair.Judge(metadata.RepairRewind, found.Situation, found.Taken).Final, "%s: a person has restored them", name)
+		assert.True(t, repair.Judge(metadata.RepairRewind, found.Situation, found.Taken).Final,
+			"%s: a person has restored them", name)
 		found.Journal = []past.Entry{attempt(found.Taken, past.Repair{Way: "rewind", Ended: true, Timeline: 2})}
 		assert.True(t, repair.Judge(metadata.RepairRewind, found.Situation, found.Taken).Repair, name)
 	}
@@ -111,7 +115,11 @@ func TestDataWhoseWALEndsEarlyAreNotRewound(t *testing.T) {
 }
 
 func TestWhichDataAreRecoveredBeforeARewind(t *testing.T) {
-	standby := datadir.RejoinControl{ControlData: datadir.ControlData{State: datadir.StateShutDownRecovery, Timeline: 2, MinRecovery: operatortest.At(2, 0x1742228)}}
+	standby := datadir.RejoinControl{
+		ControlData: datadir.ControlData{
+			State: datadir.StateShutDownRecovery, Timeline: 2, MinRecovery: operatortest.At(2, 0x1742228),
+		},
+	}
 	beforeCheckpoint := standby
 	beforeCheckpoint.Timeline = 1
 	for name, c := range map[string]struct {
@@ -155,10 +163,13 @@ func TestWhenFailuresAreCleared(t *testing.T) {
 		"diverged, for a vote": {withoutPrimary, true},
 		"its WAL is removed":   {func(f *repairSurvey) { canFollow(f); f.Upstream.Cause = query.CauseRemoved }, false},
 		"half changed":         {func(f *repairSurvey) { withoutPrimary(f); halfChanged(&f.Facts) }, false},
-		"not banned":           {func(f *repairSurvey) { canFollow(f); f.State.Counts, f.State.Failures = nil, nil }, false},
-		"maintenance mode":     {func(f *repairSurvey) { canFollow(f); f.State.Maintenance = true }, false},
-		"no quorum":            {func(f *repairSurvey) { withoutPrimary(f); f.State.Quorum = false }, false},
-		"a silent primary":     {func(f *repairSurvey) { canFollow(f); f.FromErr = operatortest.ErrSlow }, false},
+		"not banned": {func(f *repairSurvey) {
+			canFollow(f)
+			f.State.Counts, f.State.Failures = nil, nil
+		}, false},
+		"maintenance mode": {func(f *repairSurvey) { canFollow(f); f.State.Maintenance = true }, false},
+		"no quorum":        {func(f *repairSurvey) { withoutPrimary(f); f.State.Quorum = false }, false},
+		"a silent primary": {func(f *repairSurvey) { canFollow(f); f.FromErr = operatortest.ErrSlow }, false},
 	} {
 		found := toRepair(t, metadata.RepairRewind, func(f *repairSurvey) {
 			f.State.Counts = []crm.FailureMargin{{Resource: "pgsqld", Node: "n1"}}
@@ -183,7 +194,8 @@ func TestAStandbyLeavesTheListFirst(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, string(kept), needed)
 	w.Write("left", strings.Replace(string(kept), needed, spare, 1))
-	w.Tool("cibadmin", `echo >> "$d/looks"; if [ $(wc -l < "$d/looks") -lt 3 ]; then cat "$d/kept"; else cat "$d/left"; fi`)
+	w.Tool("cibadmin",
+		`echo >> "$d/looks"; if [ $(wc -l < "$d/looks") -lt 3 ]; then cat "$d/kept"; else cat "$d/left"; fi`)
 	w.Tool("pg_basebackup", `cp "$d/looks" "$d/looks-before"; exit 1`)
 	w.r.work, err = w.r.node.Lock(w.r.found.Instance)
 	require.NoError(t, err)
@@ -214,7 +226,8 @@ func TestAStandbyThatAcceptsNoConnectionsStreams(t *testing.T) {
 	f.Local.Err, f.Processes = &pgconn.PgError{Code: "57P03"}, pg.Processes{Postmaster: 7}
 	for _, sent := range []bool{false, true} {
 		if f.Others["n3"] = operatortest.PrimaryAt(operatortest.At(3, 0x1742340)); sent {
-			f.Others["n3"] = operatortest.PrimaryAt(operatortest.At(3, 0x1742340), operatortest.StreamingAt("n1", 0x1742340))
+			f.Others["n3"] = operatortest.PrimaryAt(operatortest.At(3, 0x1742340),
+				operatortest.StreamingAt("n1", 0x1742340))
 		}
 		streams, _ := f.Streams()
 		_, missing := f.StreamsAgain()
@@ -223,7 +236,8 @@ func TestAStandbyThatAcceptsNoConnectionsStreams(t *testing.T) {
 	f.Disk.BackupStart = 0x1000028
 	streams, _ := f.Streams()
 	_, missing := f.StreamsAgain()
-	assert.Equal(t, [2]bool{false, false}, [2]bool{streams, missing == nil}, "new data that are not consistent yet need their way back")
+	assert.Equal(t, [2]bool{false, false}, [2]bool{streams, missing == nil},
+		"new data that are not consistent yet need their way back")
 }
 
 // The election may wait for this node, whose start the work directory prevents.
@@ -259,7 +273,9 @@ func TestARejoinIsDoneWhenItsNodeIsPromoted(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
 	require.ErrorContains(t, w.r.awaitStreaming(ctx), "runs as a primary", "by hand")
-	w.r.crm = showing{state: crm.State{Instances: []crm.Instance{{Resource: "pgsqld", Node: "n1", Role: crm.RolePromoted}}}}
+	w.r.crm = showing{
+		state: crm.State{Instances: []crm.Instance{{Resource: "pgsqld", Node: "n1", Role: crm.RolePromoted}}},
+	}
 	require.NoError(t, w.r.awaitStreaming(t.Context()))
 }
 
@@ -305,7 +321,8 @@ func TestACommandNotesItsConstraint(t *testing.T) {
 	w.Tool("pg_basebackup", "exit 1")
 	_, err := w.r.execute(t.Context(), nil)
 	require.NoError(t, err)
-	require.Regexp(t, `(?s)attrd_updater [^\n]*`+name+`.*-n `+name+` -v node=n1 on=n1\n.*cibadmin --create.*cibadmin --delete.*-n `+name+` -D`, w.Calls())
+	require.Regexp(t, `(?s)attrd_updater [^\n]*`+name+`.*-n `+name+
+		` -v node=n1 on=n1\n.*cibadmin --create.*cibadmin --delete.*-n `+name+` -D`, w.Calls())
 }
 
 func TestWithoutAPrimaryAStartIsNotPutOff(t *testing.T) {
@@ -321,8 +338,10 @@ func TestAClosedStandbyIsClonedWhenItsArchiveHasNoMore(t *testing.T) {
 	for _, awaits := range []bool{false, true} {
 		found := toRepair(t, metadata.RepairCopy, func(f *repairSurvey) {
 			f.Local.Err, f.Processes = &pgconn.PgError{Code: "57P03"}, pg.Processes{Postmaster: 7}
-			f.State.Instances = append([]crm.Instance{{Resource: "pgsqld", Node: "n1", Role: crm.RoleUnpromoted, Managed: true}}, f.State.Instances...)
-			f.Upstream.Divergence, f.Upstream.Cause, f.Restore, f.AwaitsWAL = nil, query.CauseRemoved, "cp /archive/%f %p", awaits
+			f.State.Instances = append([]crm.Instance{{Resource: "pgsqld", Node: "n1", Role: crm.RoleUnpromoted,
+				Managed: true}}, f.State.Instances...)
+			f.Upstream.Divergence, f.Upstream.Cause, f.Restore, f.AwaitsWAL = nil, query.CauseRemoved,
+				"cp /archive/%f %p", awaits
 		})
 		is := repair.Judge(metadata.RepairCopy, found.Situation, found.Taken)
 		assert.Equal(t, awaits, is.Repair, is.Reason)
@@ -331,7 +350,8 @@ func TestAClosedStandbyIsClonedWhenItsArchiveHasNoMore(t *testing.T) {
 
 func TestANodeThatKeepsFailingBackIsNotRepaired(t *testing.T) {
 	const failed, back = "3:1:n1:n3:failed:%:?+", ",2:1:n3:n1:moved:x:0+,"
-	found := fork{record: " sync=n3:1:n1,n2 past=" + failed + back + failed + back + failed, n1: unacknowledged}.found(t)
+	found := fork{record: " sync=n3:1:n1,n2 past=" + failed + back + failed + back + failed, n1: unacknowledged}.found(
+		t)
 	is := repair.Judge(metadata.RepairCopy, found.Situation, found.Taken)
 	require.True(t, is.Final)
 	require.Contains(t, is.Reason, "three times in a row")
@@ -357,7 +377,9 @@ func (inconsistentNode) ReplayEnd(context.Context, datadir.ControlData, wal.Posi
 	return operatortest.At(3, 0x1000), nil
 }
 
-func (n inconsistentNode) AskSource(_ context.Context, _ pg.Conninfo, _, end wal.Position) (s remote.Source, err error) {
+func (n inconsistentNode) AskSource(
+	_ context.Context, _ pg.Conninfo, _, end wal.Position,
+) (s remote.Source, err error) {
 	if end != n.control.MinRecovery {
 		s.Cause = n.cause
 	}
@@ -365,12 +387,18 @@ func (n inconsistentNode) AskSource(_ context.Context, _ pg.Conninfo, _, end wal
 }
 
 func TestARejoinDoesNotWaitForWALThatWasRemoved(t *testing.T) {
-	control := datadir.RejoinControl{ControlData: datadir.ControlData{BackupStart: 0x28, MinRecovery: operatortest.At(3, 0x2000)}}
-	for cause, want := range map[query.Cause]string{query.CauseRemoved: "has removed WAL that the new data need", "": "not within"} {
+	control := datadir.RejoinControl{
+		ControlData: datadir.ControlData{BackupStart: 0x28, MinRecovery: operatortest.At(3, 0x2000)},
+	}
+	for cause, want := range map[query.Cause]string{
+		query.CauseRemoved: "has removed WAL that the new data need", "": "not within",
+	} {
 		r, now := newRejoinFixture(t).r, time.Now()
 		r.node, r.crm = inconsistentNode{controlledNode{control: control}, cause}, showing{}
 		r.Call.Now = func() time.Time { now = now.Add(time.Minute); return now }
-		r.askSelf = func(context.Context) (query.Report, error) { return query.Report{}, &pgconn.PgError{Code: "57P03"} }
+		r.askSelf = func(context.Context) (query.Report, error) {
+			return query.Report{}, &pgconn.PgError{Code: "57P03"}
+		}
 		r.askPrimary = func(context.Context, assess.Facts) survey.Answer {
 			return operatortest.PrimaryAt(operatortest.At(3, 0x3000))
 		}
@@ -401,9 +429,11 @@ func TestARepairGivesASlowClusterMoreTime(t *testing.T) {
 		ctx, end := context.WithCancel(t.Context())
 		r.s.Node, r.c.Now, r.began = slowNode{r.s.Node, &patience, end}, time.Now, time.Now()
 		r.run(ctx)
-		assert.Equal(t, 6*time.Minute+(1+2+4+8+16+20)*time.Second, time.Since(r.began), "the pauses do not grow with such a survey")
+		assert.Equal(t, 6*time.Minute+(1+2+4+8+16+20)*time.Second, time.Since(r.began),
+			"the pauses do not grow with such a survey")
 	})
-	assert.Equal(t, []time.Duration{0, 10 * time.Second, 20 * time.Second, 40 * time.Second, time.Minute, time.Minute, time.Minute}, patience)
+	assert.Equal(t, []time.Duration{0, 10 * time.Second, 20 * time.Second, 40 * time.Second, time.Minute, time.Minute,
+		time.Minute}, patience)
 	assert.Zero(t, nextPatience(time.Minute, nil))
 }
 

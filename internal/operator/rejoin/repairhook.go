@@ -61,7 +61,8 @@ func (r *repairer) runHooks(ctx context.Context, found repairSurvey, e repairEve
 	}
 	for _, one := range cib.Alerts() {
 		if isAgentsAlert(one) {
-			r.runHook(ctx, one.Recipient, one.Options[alert.HookTimeoutOption], e.environment(cib.Properties["cluster-name"], found.Resource.Name))
+			r.runHook(ctx, one.Recipient, one.Options[alert.HookTimeoutOption],
+				e.environment(cib.Properties["cluster-name"], found.Resource.Name))
 		}
 	}
 }
@@ -85,5 +86,6 @@ func (r *repairer) runHook(ctx context.Context, recipient, timeout string, envir
 		r.log.Infof("repair: the hook %s: %v", hook, err)
 		return
 	}
-	r.log.Infof("repair: the hook %s exited with %d: %s", hook, result.Code, command.FirstLine(result.Stdout+result.Stderr))
+	r.log.Infof("repair: the hook %s exited with %d: %s", hook, result.Code,
+		command.FirstLine(result.Stdout+result.Stderr))
 }

@@ -12,8 +12,9 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// Pacemaker runs no action on a node that is banned, so no agent there notices if the repair process is killed. The process therefore
-// changes a private attribute as long as it lives, and the agent on another node has this one probed when that ends.
+// Pacemaker runs no action on a node that is banned, so no agent there notices if the repair process is killed. The
+// process therefore changes a private attribute as long as it lives, and the agent on another node has this one probed
+// when that ends.
 
 // showLife changes the attribute until stop is called.
 func (r *repairer) showLife(ctx context.Context) (stop func()) {
@@ -44,8 +45,8 @@ func (r *repairer) setLife(ctx context.Context, value string) {
 	}
 }
 
-// The pause between two starts that the process asks for doubles from firstStartPause to longestStartPause. Without a primary, when
-// the clients may wait for this node, it ends at longestUrgentPause.
+// The pause between two starts that the process asks for doubles from firstStartPause to longestStartPause. Without a
+// primary, when the clients may wait for this node, it ends at longestUrgentPause.
 const (
 	firstStartPause    = 10 * time.Second
 	longestUrgentPause = 20 * time.Second

@@ -10,8 +10,8 @@ import (
 	pgrejoin "pgsqlms/internal/pg/rejoin"
 )
 
-// beforeRewind waits for the primary's checkpoint and, if the data were shut down cleanly, makes a dry run of pg_rewind. If
-// that fails, it falls back to a new copy.
+// beforeRewind waits for the primary's checkpoint and, if the data were shut down cleanly, makes a dry run of
+// pg_rewind. If that fails, it falls back to a new copy.
 //
 // It waits even on PostgreSQL 16 and later, where pg_rewind finds the timeline without that checkpoint. The rewound
 // data would replay from the primary's last restartpoint. A checkpoint that ends during the rewind can remove that WAL,
@@ -43,10 +43,11 @@ func (r *rejoiner) rewindable(ctx context.Context) error {
 	return r.work.Rewindable(ctx, r.found.From, stallWait)
 }
 
-// cloneInstead switches the plan to a new copy after pg_rewind has failed, if a copy is allowed. It does not for a primary
-// that is unreachable or stalled: the data are no worse than before, and a copy would have no source.
+// cloneInstead switches the plan to a new copy after pg_rewind has failed, if a copy is allowed. It does not for a
+// primary that is unreachable or stalled: the data are no worse than before, and a copy would have no source.
 func (r *rejoiner) cloneInstead(ctx context.Context, why error) error {
-	if ctx.Err() != nil || errors.Is(why, pgrejoin.ErrConnectionLost) || errors.Is(why, pgrejoin.ErrStalled) || errors.Is(why, errPrevented) {
+	if ctx.Err() != nil || errors.Is(why, pgrejoin.ErrConnectionLost) || errors.Is(why, pgrejoin.ErrStalled) ||
+		errors.Is(why, errPrevented) {
 		return why
 	}
 	if r.plan.NoClone != "" {
@@ -96,8 +97,8 @@ func (r *rejoiner) copyToRewind(ctx context.Context) error {
 	return r.recover(ctx, r.work.Beside().Recover)
 }
 
-// takeToRewind prepares a rewind in place. It renames the data directory last, so that earlier failures leave it where it
-// belongs.
+// takeToRewind prepares a rewind in place. It renames the data directory last, so that earlier failures leave it where
+// it belongs.
 func (r *rejoiner) takeToRewind(ctx context.Context) error {
 	if !r.clean {
 		if err := r.recover(ctx, r.work.RecoverInPlace); err != nil {

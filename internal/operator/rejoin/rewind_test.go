@@ -139,7 +139,9 @@ for a; do case "$a" in --pgdata=*) t=${a#--pgdata=};; esac; done; mkdir "$t"; ec
 
 // Crash recovery uses fsync in the data directory itself, and need not in a copy.
 func TestRejoinRecoversInPlaceWithFsync(t *testing.T) {
-	for discard, want := range map[bool]string{true: "postgres --single -D %s -c", false: "postgres --single -D %s -F -c"} {
+	for discard, want := range map[bool]string{
+		true: "postgres --single -D %s -c", false: "postgres --single -D %s -F -c",
+	} {
 		w := newNoCopyFixture(t)
 		w.setRewindScript("exit 1")
 		w.Tool("pg_basebackup", "exit 1")
@@ -154,7 +156,8 @@ func TestRejoinRecoversInPlaceWithFsync(t *testing.T) {
 	}
 }
 
-// Once pg_rewind has begun, the data never count as intact again. The next rejoin knows of their tablespaces and WAL link.
+// Once pg_rewind has begun, the data never count as intact again. The next rejoin knows of their tablespaces and WAL
+// link.
 func TestRejoinWithoutACopyHalfDone(t *testing.T) {
 	w := newNoCopyFixture(t)
 	require.NoError(t, os.MkdirAll(filepath.Join(w.data, "pg_tblspc"), 0o700))
@@ -202,7 +205,8 @@ func TestRejoinMovesDataBack(t *testing.T) {
 	w.requireDataUnchanged()
 }
 
-// A checkpoint may be under way, and the next one is spread over checkpoint_timeout again; pg_basebackup waits for one too.
+// A checkpoint may be under way, and the next one is spread over checkpoint_timeout again; pg_basebackup waits for one
+// too.
 func TestRejoinWaitsAsLongAsACheckpointTakes(t *testing.T) {
 	operatortest.InBubble(t, func(t *testing.T) {
 		for timeout, want := range map[time.Duration][2]time.Duration{
@@ -223,7 +227,9 @@ func TestRejoinWaitsAsLongAsACheckpointTakes(t *testing.T) {
 		unsettled.Checkpoint = 2
 		w.r.askRewind = func(context.Context) (remote.RewindSource, error) { return unsettled, nil }
 		w.r.found.Upstream.CheckpointTimeout = time.Hour
-		for asked, says := range map[bool]string{true: "within 2 h 5 m", false: "within 2 h 5 m (--checkpoint asks for it at once)"} {
+		for asked, says := range map[bool]string{
+			true: "within 2 h 5 m", false: "within 2 h 5 m (--checkpoint asks for it at once)",
+		} {
 			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 			w.r.checkpoint, w.r.stage = asked, checkpointUnknown
 			err := w.r.awaitCheckpoint(ctx, checkpointComplete)
@@ -246,21 +252,24 @@ func TestRejoinWaitsForNoPrimaryThatIsGone(t *testing.T) {
 		says string
 		ask  func(w *rejoinFixture, times int) (remote.RewindSource, error)
 	}{
-		"it stops answering": {"n3 has not answered for 1 m", func(w *rejoinFixture, times int) (remote.RewindSource, error) {
-			if times > 3 {
-				return remote.RewindSource{}, operatortest.ErrSlow
-			}
-			return unsettled(w), nil
-		}},
-		"another one was promoted": {"n3 is no longer the primary: promoted is n2", func(w *rejoinFixture, _ int) (remote.RewindSource, error) {
-			w.Write("mon", w.promoted("n2"))
-			return remote.RewindSource{}, errors.New("recovery is in progress")
-		}},
-		"it was promoted again": {"n3 writes timeline 4, expected 3", func(w *rejoinFixture, _ int) (remote.RewindSource, error) {
-			s := unsettled(w)
-			s.Timeline++
-			return s, nil
-		}},
+		"it stops answering": {"n3 has not answered for 1 m",
+			func(w *rejoinFixture, times int) (remote.RewindSource, error) {
+				if times > 3 {
+					return remote.RewindSource{}, operatortest.ErrSlow
+				}
+				return unsettled(w), nil
+			}},
+		"another one was promoted": {"n3 is no longer the primary: promoted is n2",
+			func(w *rejoinFixture, _ int) (remote.RewindSource, error) {
+				w.Write("mon", w.promoted("n2"))
+				return remote.RewindSource{}, errors.New("recovery is in progress")
+			}},
+		"it was promoted again": {"n3 writes timeline 4, expected 3",
+			func(w *rejoinFixture, _ int) (remote.RewindSource, error) {
+				s := unsettled(w)
+				s.Timeline++
+				return s, nil
+			}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newNoCopyFixture(t)

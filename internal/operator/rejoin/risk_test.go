@@ -80,25 +80,37 @@ func TestCommitsAtRisk(t *testing.T) {
 		fork
 		risk string
 	}{
-		"settled":                    {fork{record: settledRecord, n1: unacknowledged}, ""},
-		"asynchronous":               {fork{record: " sync=n3:0 past=3:1795271000:n1:n3:fenced:%:?-", n1: unacknowledged}, ""},
-		"another, older fork":        {fork{record: settledRecord, n1: unacknowledged, notes: repaired + "1#24387856#8"}, ""},
-		"alone":                      {fork{record: settledRecord, n1: alone}, "it ran without a standby"},
-		"forced":                     {fork{record: forcedRecord, n1: unacknowledged}, "no votes proved that n3 had them all"},
-		"forced, then asynchronous":  {fork{record: " sync=n3:0 past=3:1795271000:n1:n3:fenced:%:?-:forced", n1: unacknowledged}, "no votes proved"},
-		"most nodes, with a proof":   {fork{record: settledRecord, n1: unacknowledged, n2: true, notes: repaired + unacknowledged.String()}, ""},
-		"most nodes":                 {fork{record: silentRecord, n1: unacknowledged, n2: true}, "2 of the 3 nodes"},
-		"the other was repaired":     {fork{record: silentRecord, n1: unacknowledged, notes: repaired + unacknowledged.String()}, "2 of the 3 nodes"},
-		"the other was rejoined":     {fork{record: silentRecord, n1: unacknowledged, others: map[string]past.Divergence{"n2": unacknowledged}}, "2 of the 3 nodes"},
-		"the present timeline":       {fork{record: settledRecord, n1: past.Divergence{Left: operatortest.At(3, 0x1742300), Bytes: 8}}, "the primary has lost WAL"},
+		"settled": {fork{record: settledRecord, n1: unacknowledged}, ""},
+		"asynchronous": {fork{record: " sync=n3:0 past=3:1795271000:n1:n3:fenced:%:?-",
+			n1: unacknowledged}, ""},
+		"another, older fork": {fork{record: settledRecord, n1: unacknowledged,
+			notes: repaired + "1#24387856#8"}, ""},
+		"alone": {fork{record: settledRecord, n1: alone}, "it ran without a standby"},
+		"forced": {fork{record: forcedRecord, n1: unacknowledged},
+			"no votes proved that n3 had them all"},
+		"forced, then asynchronous": {fork{record: " sync=n3:0 past=3:1795271000:n1:n3:fenced:%:?-:forced",
+			n1: unacknowledged}, "no votes proved"},
+		"most nodes, with a proof": {fork{record: settledRecord, n1: unacknowledged, n2: true,
+			notes: repaired + unacknowledged.String()}, ""},
+		"most nodes": {fork{record: silentRecord, n1: unacknowledged, n2: true}, "2 of the 3 nodes"},
+		"the other was repaired": {fork{record: silentRecord, n1: unacknowledged,
+			notes: repaired + unacknowledged.String()}, "2 of the 3 nodes"},
+		"the other was rejoined": {fork{record: silentRecord, n1: unacknowledged,
+			others: map[string]past.Divergence{"n2": unacknowledged}}, "2 of the 3 nodes"},
+		"the present timeline": {fork{record: settledRecord,
+			n1: past.Divergence{Left: operatortest.At(3, 0x1742300), Bytes: 8}}, "the primary has lost WAL"},
 		"before the fork":            {fork{record: settledRecord, n1: beforeFork}, "the primary has lost WAL"},
 		"its promotion was given up": {fork{record: settledRecord + ":n1@2#24388096", n1: beforeFork}, ""},
-		"given up without a proof":   {fork{record: forcedRecord + ":n1@2#24388096", n1: beforeFork}, "no votes proved"},
-		"only a vote has shown it":   {fork{record: settledRecord + ":n1@2#0", n1: beforeFork}, ""},
-		"a vote for another node":    {fork{record: settledRecord + ":n3@2#0", n1: beforeFork}, "the primary has lost WAL"},
-		"a vote, and no proof":       {fork{record: forcedRecord + ":n1@2#0", n1: beforeFork}, "no votes proved"},
-		"another's was given up":     {fork{record: settledRecord + ":n2@2#24388104", n1: beforeFork}, "the primary has lost WAL"},
-		"recovered with less":        {fork{record: " sync=n3:1:n1,n2 past=3:1795271000:n3:n3:recovered:%:0+", n1: unacknowledged}, "promoted again without that WAL"},
+		"given up without a proof": {fork{record: forcedRecord + ":n1@2#24388096", n1: beforeFork},
+			"no votes proved"},
+		"only a vote has shown it": {fork{record: settledRecord + ":n1@2#0", n1: beforeFork}, ""},
+		"a vote for another node": {fork{record: settledRecord + ":n3@2#0", n1: beforeFork},
+			"the primary has lost WAL"},
+		"a vote, and no proof": {fork{record: forcedRecord + ":n1@2#0", n1: beforeFork}, "no votes proved"},
+		"another's was given up": {fork{record: settledRecord + ":n2@2#24388104", n1: beforeFork},
+			"the primary has lost WAL"},
+		"recovered with less": {fork{record: " sync=n3:1:n1,n2 past=3:1795271000:n3:n3:recovered:%:0+",
+			n1: unacknowledged}, "promoted again without that WAL"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			found, atRisk := c.found(t), c.risk != ""
@@ -115,7 +127,9 @@ func TestCommitsAtRisk(t *testing.T) {
 			assert.Equal(t, atRisk, slices.ContainsFunc(problems, func(r cli.Remark) bool {
 				return r.Node == "n1" && r.Code == "commits-at-risk" && strings.Contains(r.Text, c.risk)
 			}), "%v", problems)
-			assert.Equal(t, !atRisk, slices.ContainsFunc(problems, func(r cli.Remark) bool { return r.ToDo == "pgsqlms rejoin, on n1" }))
+			assert.Equal(t, !atRisk, slices.ContainsFunc(problems, func(r cli.Remark) bool {
+				return r.ToDo == "pgsqlms rejoin, on n1"
+			}))
 
 			history := explain.HistoryOf(explain.Facts{Survey: found.Survey})
 			last := history.Promotions[len(history.Promotions)-1]
@@ -123,7 +137,9 @@ func TestCommitsAtRisk(t *testing.T) {
 			assert.Equal(t, !contradicted && strings.Contains(c.record, "+"), last.Settled)
 			text := history.Text(console.Style{Columns: console.LeastColumns})
 			assert.Equal(t, contradicted, strings.Contains(text, "commits at risk"), text)
-			assert.Equal(t, contradicted, strings.Contains(strings.Join(explain.ViewOf(explain.Facts{Survey: found.Survey}, "", 1).Notes, ""), "may lack acknowledged commits"))
+			assert.Equal(t, contradicted,
+				strings.Contains(strings.Join(explain.ViewOf(explain.Facts{Survey: found.Survey}, "", 1).Notes, ""),
+					"may lack acknowledged commits"))
 		})
 	}
 }
@@ -137,21 +153,23 @@ func TestNoProofOutlastsAnAbandonedTimeline(t *testing.T) {
 		earlier   = ",6:1795271000:n1:n2:fenced:%:?+"
 	)
 	for record, proved := range map[string]bool{
-		"timeline=8 node=n1 from=7@0/2000,5@0/1000 past=" + forced + abandoned:            true,
-		"timeline=8 node=n1 from=5@0/1000 past=" + forced + abandoned:                     false,
-		"timeline=8 node=n1 from=6@0/2000,5@0/1000 past=" + forced + abandoned + earlier:  false,
-		"timeline=8 node=n1 from=6@0/2000,5@0/1000 past=" + elected + abandoned + earlier: true, // no commit was acknowledged there
+		"timeline=8 node=n1 from=7@0/2000,5@0/1000 past=" + forced + abandoned:           true,
+		"timeline=8 node=n1 from=5@0/1000 past=" + forced + abandoned:                    false,
+		"timeline=8 node=n1 from=6@0/2000,5@0/1000 past=" + forced + abandoned + earlier: false,
+		// no commit was acknowledged there
+		"timeline=8 node=n1 from=6@0/2000,5@0/1000 past=" + elected + abandoned + earlier: true,
 	} {
 		s := history.Sources{
 			Resource: crm.Resource{Name: "pgsqld"},
 			CIB:      crm.CIB{Properties: map[string]string{crm.PropertyName("pgsqld"): "serial=9 " + record}},
 		}
-		assert.Equal(t, proved, s.IsProvedHarmless("n2", past.Divergence{Left: operatortest.At(5, 0x1000), Bytes: 8}), record)
+		assert.Equal(t, proved, s.IsProvedHarmless("n2", past.Divergence{Left: operatortest.At(5, 0x1000), Bytes: 8}),
+			record)
 	}
 }
 
-// n2 was promoted by force without the commits that n1 and n3 hold, and lost before a standby had followed it. The votes for n4 prove only
-// that it has what n2 had.
+// n2 was promoted by force without the commits that n1 and n3 hold, and lost before a standby had followed it. The
+// votes for n4 prove only that it has what n2 had.
 func TestAnElectionDoesNotProveWhatAForcedPromotionGaveUp(t *testing.T) {
 	const elected = "serial=9 timeline=8 node=n4 from=6@0/1000 sync=n4:1:n1,n2,n3 past=8:1795272000:n2:n4:fenced:%:?+"
 	for name, c := range map[string]struct {
@@ -174,7 +192,8 @@ func TestAnElectionDoesNotProveWhatAForcedPromotionGaveUp(t *testing.T) {
 	}
 }
 
-// Without a proof, the first diverged node waits, for a bounded time, while it is unknown whether most nodes have diverged.
+// Without a proof, the first diverged node waits, for a bounded time, while it is unknown whether most nodes have
+// diverged.
 func TestRepairWaitsForNodesThatMayHaveDiverged(t *testing.T) {
 	withoutStandby := func(record string) repairSurvey {
 		found := fork{record: record, n1: unacknowledged}.found(t)
@@ -198,11 +217,15 @@ func TestRepairWaitsForWhatIsUnknown(t *testing.T) {
 	unread.Alone = past.AloneBy("", os.ErrPermission)
 	unasked := fork{record: settledRecord, n1: unacknowledged}.found(t)
 	unasked.DivergedErr = errors.New("no answer")
-	for why, found := range map[string]repairSurvey{"cannot be read": fork{record: settledRecord, n1: unread}.found(t), "no answer": unasked} {
+	for why, found := range map[string]repairSurvey{
+		"cannot be read": fork{record: settledRecord, n1: unread}.found(t), "no answer": unasked,
+	} {
 		is := repair.Judge(metadata.RepairCopy, found.Situation, found.Taken)
 		require.Equal(t, repair.Verdict{Reason: is.Reason}, is)
 		require.Contains(t, is.Reason, why)
-		require.False(t, slices.ContainsFunc(status.Of(found.Survey).Problems, func(r cli.Remark) bool { return r.ToDo == "pgsqlms rejoin, on n1" }), why)
+		require.False(t, slices.ContainsFunc(status.Of(found.Survey).Problems, func(r cli.Remark) bool {
+			return r.ToDo == "pgsqlms rejoin, on n1"
+		}), why)
 	}
 }
 

@@ -21,11 +21,13 @@ import (
 // The timeouts of a rejoin that are not derived from the resource's operations.
 const (
 	minCheckpointWait = 40 * time.Minute // for the primary's checkpoint, see checkpointWait
-	checkpointEnd     = 5 * time.Minute  // for the end of a checkpoint, the sync of all files, which PostgreSQL does not spread
-	recoverWait       = 2 * time.Hour    // for crash recovery, which reports no progress in single-user mode
-	stallWait         = time.Hour        // for pg_rewind or pg_basebackup to report progress; see copyStall
-	primaryWait       = time.Minute      // for a primary that does not answer; a failover is complete and visible by then
-	settleWait        = 10 * time.Second // for Pacemaker to clear a failure
+	// for the end of a checkpoint, the sync of all files, which PostgreSQL does not spread
+	checkpointEnd = 5 * time.Minute
+	recoverWait   = 2 * time.Hour // for crash recovery, which reports no progress in single-user mode
+	stallWait     = time.Hour     // for pg_rewind or pg_basebackup to report progress; see copyStall
+	// for a primary that does not answer; a failover is complete and visible by then
+	primaryWait = time.Minute
+	settleWait  = 10 * time.Second // for Pacemaker to clear a failure
 )
 
 // checkpointHint is added to messages about waiting for the primary's checkpoint.
@@ -94,7 +96,9 @@ func newRejoiner(c *cli.Call, s System, o rejoinOptions, found assess.Facts, pla
 	r.askUpstream = func(ctx context.Context) (remote.Upstream, error) { return r.queries().AskPrimary(ctx) }
 	r.replan = func(ctx context.Context) (assess.Facts, rejoinPlan, error) {
 		o.lockFirst = false // it is held by now
-		p, err := planForRejoin(ctx, s, o, c.Now, &procedure.IdleWait{Cluster: s.Cluster, Say: func(line string) { r.say("%s", line) }})
+		p, err := planForRejoin(ctx, s, o, c.Now, &procedure.IdleWait{
+			Cluster: s.Cluster, Say: func(line string) { r.say("%s", line) },
+		})
 		return p.facts, p.plan, err
 	}
 	r.meter = console.Meter{Terminal: c.Terminal, Columns: c.Style().Columns, Now: c.Now}
@@ -104,9 +108,9 @@ func newRejoiner(c *cli.Call, s System, o rejoinOptions, found assess.Facts, pla
 	return r
 }
 
-// execute locks the data directory, checks the plan again unless it was just made under that lock, bans the resource from this
-// node, makes the new data, and removes the ban. The ban is removed on every path, even after ctx has ended. planned is the lock
-// under which the plan was made, if any.
+// execute locks the data directory, checks the plan again unless it was just made under that lock, bans the resource
+// from this node, makes the new data, and removes the ban. The ban is removed on every path, even after ctx has ended.
+// planned is the lock under which the plan was made, if any.
 func (r *rejoiner) execute(ctx context.Context, planned *planLock) (cli.ExitCode, error) {
 	if r.Began = r.Call.Now(); !r.automatic { // the repair process has neither a terminal nor a pipe
 		stop := procedure.IgnorePipeAndSuspend()
@@ -185,8 +189,8 @@ func (r *rejoiner) conclude(ctx context.Context, err error) procedure.Outcome {
 	return procedure.OutcomeNotStreaming
 }
 
-// recheckLocked plans again under the lock, and returns proceed if the plan is unchanged. The confirmation may have come
-// hours after the prompt, and another rejoin may have run meanwhile.
+// recheckLocked plans again under the lock, and returns proceed if the plan is unchanged. The confirmation may have
+// come hours after the prompt, and another rejoin may have run meanwhile.
 func (r *rejoiner) recheckLocked(ctx context.Context) procedure.Outcome {
 	r.say("checks again that nothing has changed")
 	was := r.plan

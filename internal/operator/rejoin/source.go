@@ -19,7 +19,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// stillPrimary returns an error unless the planned primary is still the only promoted node, by the same rule that chose it.
+// stillPrimary returns an error unless the planned primary is still the only promoted node, by the same rule that chose
+// it.
 func (r *rejoiner) stillPrimary(state crm.State) error {
 	now := r.found.Survey
 	now.State = state
@@ -118,8 +119,8 @@ func (r *rejoiner) promotedAgain(timeline wal.Timeline) error {
 		r.found.Upstream.End.Timeline)
 }
 
-// checkpointWait returns the timeout for the primary's checkpoint. One may be running, and the next begins after it; each is
-// spread over checkpoint_timeout at most.
+// checkpointWait returns the timeout for the primary's checkpoint. One may be running, and the next begins after it;
+// each is spread over checkpoint_timeout at most.
 func (r *rejoiner) checkpointWait() time.Duration {
 	return max(minCheckpointWait, 2*r.found.Upstream.CheckpointTimeout+checkpointEnd)
 }
@@ -153,8 +154,8 @@ func (r *rejoiner) checkSilentPrimary(ctx context.Context, why error, since time
 	return sourceError{fmt.Errorf("%s has not answered for %s: %w", r.plan.Primary, console.Duration(primaryWait), why)}
 }
 
-// askCheckpoint has the primary make a checkpoint if --checkpoint was given, and reports whether that is complete. A role without
-// the right to do so asks the primary's agent.
+// askCheckpoint has the primary make a checkpoint if --checkpoint was given, and reports whether that is complete. A
+// role without the right to do so asks the primary's agent.
 //
 // Before PostgreSQL 15 only a superuser has that right, and later also a role with pg_checkpoint. A rejoin in place
 // runs its crash recovery while the agent's checkpoint runs.

@@ -23,9 +23,10 @@ import (
 	"pgsqlms/metadata"
 )
 
-// clearFailuresEarly clears the resource's failures during a rewind in place, while the constraint still prevents a start. Pacemaker
-// then takes over a second to probe the node, and does that during the rewind instead of after it. Call it after the crash recovery,
-// which the probe would take for a running server. An error is left to bringUp, which clears them again.
+// clearFailuresEarly clears the resource's failures during a rewind in place, while the constraint still prevents a
+// start. Pacemaker then takes over a second to probe the node, and does that during the rewind instead of after it.
+// Call it after the crash recovery, which the probe would take for a running server. An error is left to bringUp, which
+// clears them again.
 func (r *rejoiner) clearFailuresEarly(ctx context.Context) {
 	// Beside a person's rejoin, the probe would start the repair process.
 	if !r.automatic && survey.Parameters(r.found.Resource).Repair != metadata.RepairOff {
@@ -36,8 +37,8 @@ func (r *rejoiner) clearFailuresEarly(ctx context.Context) {
 	_ = r.crm.Cleanup(ctx, r.found.Resource.Name, r.plan.Node)
 }
 
-// bringUp clears the resource's failures on this node, and waits until the instance streams. It clears them even after ctx
-// has ended, because they would prevent the start.
+// bringUp clears the resource's failures on this node, and waits until the instance streams. It clears them even after
+// ctx has ended, because they would prevent the start.
 func (r *rejoiner) bringUp(ctx context.Context) error {
 	resource := r.found.Resource
 	bounded, cancel := command.WithTimeout(context.WithoutCancel(ctx), cli.ConstraintWait)
@@ -60,7 +61,8 @@ func (r *rejoiner) bringUp(ctx context.Context) error {
 
 func (r *rejoiner) awaitStreaming(ctx context.Context) error {
 	resource, cleaned := r.found.Resource, r.Call.Now()
-	wait := procedure.TimeoutOf(resource, metadata.Start) + 2*procedure.TimeoutOf(resource, metadata.Notify) + procedure.StreamWait
+	wait := procedure.TimeoutOf(resource, metadata.Start) + 2*procedure.TimeoutOf(resource, metadata.Notify) +
+		procedure.StreamWait
 	bounded, cancel := context.WithCancel(ctx)
 	defer cancel()
 	over := time.AfterFunc(wait, cancel)
@@ -103,9 +105,9 @@ func (r *rejoiner) awaitStreaming(ctx context.Context) error {
 	return err
 }
 
-// superviseStart returns the action that has failed here, if Pacemaker shows one, and removes what keeps Pacemaker from trying the
-// start. That is a late fail count, or the constraint, if it has come back with the CIB of a returning node. The constraint stays in
-// a minority, whose CIB could otherwise replace the majority's.
+// superviseStart returns the action that has failed here, if Pacemaker shows one, and removes what keeps Pacemaker from
+// trying the start. That is a late fail count, or the constraint, if it has come back with the CIB of a returning node.
+// The constraint stays in a minority, whose CIB could otherwise replace the majority's.
 func (r *rejoiner) superviseStart(ctx context.Context) error {
 	state, err := r.state(ctx)
 	if err != nil {
@@ -129,8 +131,8 @@ func (r *rejoiner) superviseStart(ctx context.Context) error {
 	return nil
 }
 
-// refuseRemovedWAL returns an error if the new data run and can never become consistent, because the primary has removed the WAL for
-// that. Commits may wait for this standby, so the next repair should not be put off.
+// refuseRemovedWAL returns an error if the new data run and can never become consistent, because the primary has
+// removed the WAL for that. Commits may wait for this standby, so the next repair should not be put off.
 func (r *rejoiner) refuseRemovedWAL(ctx context.Context) error {
 	if r.found.Restore != "" || !query.IsStartingUp(r.last.Err) {
 		return nil
@@ -142,14 +144,17 @@ func (r *rejoiner) refuseRemovedWAL(ctx context.Context) error {
 		return nil
 	}
 	held := now.ReadWAL(ctx, q)
-	source, err := survey.Bounded(ctx, assess.SourceWait, func(ctx context.Context) (remote.Source, error) { return held.CompareWith(ctx, q, r.found.From) })
+	source, err := survey.Bounded(ctx, assess.SourceWait, func(ctx context.Context) (remote.Source, error) {
+		return held.CompareWith(ctx, q, r.found.From)
+	})
 	if err == nil && now.EndsEarly && source.Cause.Removed() {
 		return fmt.Errorf("the primary has removed WAL that the new data need (%s)", source.Refusal)
 	}
 	return nil
 }
 
-// wasPromoted reports whether Pacemaker has made the instance the primary, as it may if the source is lost just after the rejoin.
+// wasPromoted reports whether Pacemaker has made the instance the primary, as it may if the source is lost just after
+// the rejoin.
 func (r *rejoiner) wasPromoted(ctx context.Context) bool {
 	if !r.last.OK() || r.last.Report.InRecovery {
 		return false
@@ -167,8 +172,8 @@ func (r *rejoiner) awaitsOnlyDelay(ctx context.Context) bool {
 	return err == nil && asked.Delayed && asked.LetsStream()
 }
 
-// primaryRefusal returns the primary's reason for refusing a standby that runs and does not stream; empty if there is none.
-// It does not ask for a streaming standby, whose slot is in use.
+// primaryRefusal returns the primary's reason for refusing a standby that runs and does not stream; empty if there is
+// none. It does not ask for a streaming standby, whose slot is in use.
 func (r *rejoiner) primaryRefusal(ctx context.Context) string {
 	last := r.last.Report
 	if !r.last.OK() || !last.InRecovery || last.Receiver != nil && last.Receiver.Status == "streaming" {
@@ -184,8 +189,8 @@ func (r *rejoiner) primaryRefusal(ctx context.Context) string {
 	return ""
 }
 
-// checkStreaming returns what the instance lacks to be a standby that streams from the primary, by the same rule that finds
-// nothing to repair (assess.Facts.Streams). If it streams, doubt says what could not be verified.
+// checkStreaming returns what the instance lacks to be a standby that streams from the primary, by the same rule that
+// finds nothing to repair (assess.Facts.Streams). If it streams, doubt says what could not be verified.
 func (r *rejoiner) checkStreaming(ctx context.Context) (doubt string, missing error) {
 	bounded, cancel := command.WithTimeout(ctx, survey.InstanceWait)
 	defer cancel()
@@ -198,7 +203,9 @@ func (r *rejoiner) checkStreaming(ctx context.Context) (doubt string, missing er
 	if now.Local.OK() && now.Local.Report.Receiver != nil || query.IsStartingUp(now.Local.Err) {
 		asked, stop := command.WithTimeout(ctx, survey.NeighbourWait)
 		defer stop()
-		now.Others, now.ByAddress = map[string]survey.Answer{now.Source: r.askPrimary(asked, now)}, survey.Answer{Err: survey.ErrNotAsked}
+		now.Others, now.ByAddress = map[string]survey.Answer{now.Source: r.askPrimary(asked, now)}, survey.Answer{
+			Err: survey.ErrNotAsked,
+		}
 	}
 	return now.StreamsAgain()
 }

@@ -27,7 +27,8 @@ func TestRewindInPlaceClearsFailuresEarly(t *testing.T) {
 			w.r.found.Disk.State = datadir.StateInProduction
 			w.r.plan = planRejoin(w.r.found, rejoinOptions{inPlace: true})
 			w.setRewindScript(`touch "$d/rewinds"; echo "pg_rewind: error: could not connect to server" >&2; exit 1`)
-			w.Tool("crm_resource", `until [ -e "$d/rewinds" ]; do sleep 0.01; done; touch "$d/cleaned"`) // until its timeout
+			// until its timeout
+			w.Tool("crm_resource", `until [ -e "$d/rewinds" ]; do sleep 0.01; done; touch "$d/cleaned"`)
 			_, err := w.r.execute(t.Context(), nil)
 			require.NoError(t, err)
 			before, _, cleared := strings.Cut(w.Calls(), "crm_resource --cleanup --resource pgsqld --node n1\n")

@@ -39,8 +39,8 @@ type Node interface {
 	// Look surveys the cluster.
 	Look(ctx context.Context, now time.Time) (survey.Survey, error)
 
-	// Survey also inspects this node's data and the primary. With locked, it first takes the lock of the data if it can. The
-	// caller closes that, also after an error.
+	// Survey also inspects this node's data and the primary. With locked, it first takes the lock of the data if it
+	// can. The caller closes that, also after an error.
 	Survey(ctx context.Context, now time.Time, locked bool) (assess.Facts, Work, error)
 
 	// TrySource has the primary open its files.
@@ -86,11 +86,16 @@ type Work interface {
 // InPlaceWork changes the data where they are. pgrejoin.InPlace documents each method.
 type InPlaceWork interface {
 	Begin(ctx context.Context, save pgrejoin.WALSelection, primary pgrejoin.Tablespaces) error
-	KeepSafetyCopy(ctx context.Context, now time.Time, fork wal.Position, keep pgrejoin.WALSelection, told func(done uint64)) error
+	KeepSafetyCopy(
+		ctx context.Context, now time.Time, fork wal.Position, keep pgrejoin.WALSelection, told func(done uint64),
+	) error
 	SafetyCopy() string
 	Changed() bool
 	Rewind(ctx context.Context, c pg.Conninfo, stall time.Duration, told pgrejoin.Progress) error
-	Clone(ctx context.Context, c pg.Conninfo, primary pgrejoin.Tablespaces, fast bool, stall time.Duration, told pgrejoin.Progress) error
+	Clone(
+		ctx context.Context, c pg.Conninfo, primary pgrejoin.Tablespaces, fast bool, stall time.Duration,
+		told pgrejoin.Progress,
+	) error
 	PutBack(ctx context.Context) (done bool, err error)
 	Finish(now time.Time) (kept string, err error)
 	Abandon() (unfinished bool, err error)

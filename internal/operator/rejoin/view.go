@@ -64,7 +64,8 @@ func (v View) todo() string {
 		return "pgsqlms rejoin, on " + v.Node
 	case v.unchanged:
 		return ""
-	case v.Outcome == procedure.OutcomeNotStreaming, v.Outcome == procedure.OutcomeTimeout, v.Outcome == procedure.OutcomeFailed, v.Placed:
+	case v.Outcome == procedure.OutcomeNotStreaming, v.Outcome == procedure.OutcomeTimeout,
+		v.Outcome == procedure.OutcomeFailed, v.Placed:
 		return "pgsqlms status"
 	case v.Left != "":
 		return "rm -r " + shell.Word(v.Left) + ", as root"
@@ -83,7 +84,8 @@ func (v View) EndText(s console.Style) string {
 	switch {
 	case v.HalfDone == "":
 	case v.Placed:
-		e.Line("the new data is in place, but %s could not be removed: while it is there, PostgreSQL is not started on %s", v.HalfDone, v.Node)
+		e.Line("the new data is in place, but %s could not be removed: while it is there, PostgreSQL is not started "+
+			"on %s", v.HalfDone, v.Node)
 	default:
 		e.Line("the work is half-done in %s: PostgreSQL is not started on %s until it is done", v.HalfDone, v.Node)
 		e.Line("do not remove it: %s/own may hold this node's only configuration", v.HalfDone)
@@ -121,7 +123,8 @@ func (v View) outcomeText(e *console.Ending) {
 	case v.Outcome == procedure.OutcomeNotStreaming:
 		e.Line("%s has new data, and does not stream yet: %s", v.Node, v.Reason)
 	case v.Outcome == procedure.OutcomeInterrupted && v.Placed && v.HalfDone == "":
-		e.Line("interrupted, after %s: %s has new data, and Pacemaker starts it; the command did not wait until it streams", took, v.Node)
+		e.Line("interrupted, after %s: %s has new data, and Pacemaker starts it; the command did not wait until it "+
+			"streams", took, v.Node)
 	default:
 		e.Line("not repaired, after %s: %s", took, v.Reason)
 		if v.HalfDone == "" {

@@ -16,8 +16,8 @@ import (
 // errPrevented marks an obstacle that has come up since the plan was made. The next survey sees it, too, and waits.
 var errPrevented = errors.New("nothing was changed")
 
-// keepSafetyCopy copies the data before an automatic repair makes them unusable, unless two other nodes hold their WAL. It counts
-// anew, because the plan may be hours old, and a standby may have come or gone.
+// keepSafetyCopy copies the data before an automatic repair makes them unusable, unless two other nodes hold their WAL.
+// It counts anew, because the plan may be hours old, and a standby may have come or gone.
 func (r *rejoiner) keepSafetyCopy(ctx context.Context, work InPlaceWork) error {
 	if !r.automatic || !r.plan.Destroys || work.SafetyCopy() != "" || work.Changed() {
 		return nil
@@ -39,7 +39,8 @@ func (r *rejoiner) keepSafetyCopy(ctx context.Context, work InPlaceWork) error {
 	return nil
 }
 
-// putBack restores half-changed data from their way back, if they have one. After an interruption the next repair does that.
+// putBack restores half-changed data from their way back, if they have one. After an interruption the next repair does
+// that.
 func (r *rejoiner) putBack(ctx context.Context, work InPlaceWork) error {
 	back := work.SafetyCopy()
 	if ctx.Err() != nil || back == "" {
@@ -83,8 +84,9 @@ func (r *rejoiner) preventedBy(all []pgrejoin.Obstacle) error {
 // sourcePolls is how many pauses of a wait lie between two questions of whileSourceLasts.
 const sourcePolls = 4
 
-// whileSourceLasts runs a program that fetches from the primary, and ends it when that is silent and Pacemaker has given it up.
-// A node without power closes no connection, so the program would wait for an hour, with the data half-changed.
+// whileSourceLasts runs a program that fetches from the primary, and ends it when that is silent and Pacemaker has
+// given it up. A node without power closes no connection, so the program would wait for an hour, with the data
+// half-changed.
 func (r *rejoiner) whileSourceLasts(ctx context.Context, run func(context.Context) error) error {
 	running, end := context.WithCancelCause(ctx)
 	var watching sync.WaitGroup

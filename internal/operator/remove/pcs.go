@@ -8,11 +8,13 @@ import (
 	"pgsqlms/internal/shell"
 )
 
-// planPcs lists the commands that take the node out of Corosync and Pacemaker. There are none while another node is offline: pcs would
-// fail halfway, or Corosync's reload would cost the quorum, and the watchdog reset the primary's node.
+// planPcs lists the commands that take the node out of Corosync and Pacemaker. There are none while another node is
+// offline: pcs would fail halfway, or Corosync's reload would cost the quorum, and the watchdog reset the primary's
+// node.
 func (p *planner) planPcs() {
 	others := p.others()
-	if offline := slices.DeleteFunc(p.others(), func(node string) bool { return !p.isOffline(node) }); len(offline) > 0 {
+	if offline := slices.DeleteFunc(p.others(), func(node string) bool { return !p.isOffline(node) }); len(
+		offline) > 0 {
 		p.plan.Checks.Warn("corosync", "",
 			"offline: "+console.OrNone(offline)+"; a change of Corosync's nodes may cost the quorum",
 			"all other nodes online before pcs removes "+p.node, nodesPage)
@@ -31,7 +33,8 @@ func (p *planner) planPcs() {
 		if len(others) == 2 {
 			next = append(next, "pcs quorum update wait_for_all=1") // without it, sync=prefer waits for a lost standby
 			p.plan.Checks.Warn("corosync", "",
-				"if pcs removes "+p.node+" too, two nodes with watchdogs remain: the loss of the one with the lower node ID resets the other",
+				"if pcs removes "+p.node+" too, two nodes with watchdogs remain: the loss of the one with the lower "+
+					"node ID resets the other",
 				"a replacement, a quorum-only node or a qdevice", nodesPage)
 		}
 		next = inMaintenanceMode(slices.Concat([]string{stop}, next, []string{"pcs cluster start --all --wait"})...)
@@ -41,7 +44,9 @@ func (p *planner) planPcs() {
 
 // inMaintenanceMode surrounds commands that restart Corosync, so that PostgreSQL keeps running.
 func inMaintenanceMode(commands ...string) []string {
-	return slices.Concat([]string{"pcs property set maintenance-mode=true"}, commands, []string{"crm_resource --wait", "pcs property set maintenance-mode=false"})
+	return slices.Concat([]string{"pcs property set maintenance-mode=true"}, commands, []string{
+		"crm_resource --wait", "pcs property set maintenance-mode=false",
+	})
 }
 
 // cleanUpCommands delete the fence devices and the remaining constraints that concern only the node.

@@ -23,7 +23,8 @@ type removalPlan struct {
 	Checks  diagnosis.Findings `json:"checks"`
 	Refused bool               `json:"refused"`
 	Steps   []string           `json:"steps"`
-	Next    []string           `json:"next"` // the commands that then take the node out of Corosync and Pacemaker; run each only if the one before has succeeded
+	// the commands that then take the node out of Corosync and Pacemaker; run each only if the one before has succeeded
+	Next []string `json:"next"`
 
 	passing string // the refusal that probably ends within seconds, if there is one
 }
@@ -50,7 +51,11 @@ type planner struct {
 
 // planRemoval makes the plan, which has no steps if the node is removed already.
 func planRemoval(f survey.Survey, node string, h host) removalPlan {
-	p := planner{removal{diagnosis.Of(f), node}, h, removalPlan{Checks: diagnosis.Findings{}, Steps: []string{}, Next: []string{}}}
+	p := planner{
+		removal{diagnosis.Of(f), node}, h, removalPlan{
+			Checks: diagnosis.Findings{}, Steps: []string{}, Next: []string{},
+		},
+	}
 	for _, check := range []func(){p.checkCluster, p.checkNode, p.checkOwnLists, p.checkStandbys} {
 		check()
 		if p.plan.Refused = p.plan.Checks.HasError(); p.plan.Refused {
@@ -81,7 +86,8 @@ func (p *planner) checkNode() {
 	switch n, _ := p.State.Node(p.node); {
 	case !slices.Contains(p.CIB.NodeNames, p.node):
 		todo := "pgsqlms status"
-		if id := crm.JoinedID(p.Resource.Clone, p.node); p.CIB.HasID(id) { // Pacemaker would probe a new machine of that name
+		if id := crm.JoinedID(p.Resource.Clone, p.node); p.CIB.HasID(id) {
+			// Pacemaker would probe a new machine of that name
 			todo = "if pcs has removed it: pcs constraint delete " + shell.Word(id)
 		}
 		p.plan.Checks.Fail(check, "", fmt.Sprintf("the cluster has no node %q", p.node),
@@ -100,7 +106,8 @@ func (p *planner) checkNode() {
 	}
 }
 
-// checkOwnLists refuses if the administrator's synchronous_standby_names includes the node. A standby's setting takes effect with its promotion.
+// checkOwnLists refuses if the administrator's synchronous_standby_names includes the node. A standby's setting takes
+// effect with its promotion.
 func (p *planner) checkOwnLists() {
 	if survey.Parameters(p.Resource).Sync != "" {
 		return
@@ -138,10 +145,12 @@ func (p *planner) checkStandbys() {
 		row := survey.RowOf(p.ReportOf(p.Primary), name)
 		return name == p.node || p.CIB.HasJoinBan(p.Resource.Clone, name) || row == nil || row.State != "streaming"
 	})
-	found, need := "standbys that stream, and count for commits in place of "+p.node+": "+console.OrNone(left), max(rule.Need, 1)
+	found, need := "standbys that stream, and count for commits in place of "+p.node+": "+console.OrNone(left),
+		max(rule.Need, 1)
 	if len(left) < need {
 		p.plan.Checks.Fail(check, "", found, "at least "+console.Plural(need, "standby"),
-			"wait until pgsqlms status shows another synchronous standby, or change sync_standbys; to go on without any, set sync=prefer, then pcs node standby "+shell.Word(p.node))
+			"wait until pgsqlms status shows another synchronous standby, or change sync_standbys; to go on without "+
+				"any, set sync=prefer, then pcs node standby "+shell.Word(p.node))
 		if p.Has("just-started") || p.Has("catching-up") {
 			p.plan.passing = "no other standby streams yet"
 		}
@@ -153,13 +162,15 @@ func (p *planner) checkStandbys() {
 func (p *planner) planSteps() {
 	step := func(format string, args ...any) { p.plan.Steps = append(p.plan.Steps, fmt.Sprintf(format, args...)) }
 	if p.needsBan() {
-		step("constraint %s keeps PostgreSQL stopped on %s; its data stays", crm.JoinBanID(p.Resource.Clone, p.node), p.node)
+		step("constraint %s keeps PostgreSQL stopped on %s; its data stays",
+			crm.JoinBanID(p.Resource.Clone, p.node), p.node)
 	}
 	if p.stillNeeded() != nil {
 		step("the primary takes %s out of the synchronous standbys and the promotion record", p.node)
 	}
 	if p.CIB.AwaitsRebuild(p.Resource.Clone, p.node) {
-		step("constraint %s marks the data on %s as given up, and cancels its rebuild", crm.KeptBanID(p.Resource.Clone, p.node), p.node)
+		step("constraint %s marks the data on %s as given up, and cancels its rebuild",
+			crm.KeptBanID(p.Resource.Clone, p.node), p.node)
 	}
 	for _, id := range p.obsoleteConstraints() {
 		step("constraint %s is deleted", id)
@@ -205,8 +216,8 @@ func (r removal) rules() (election.Rule, election.Record, error) {
 	return rule, record, cmp.Or(err, ruleErr)
 }
 
-// stillNeeded returns why an election must not yet take the node for one without data, or nil. The primary drops a rule from the record
-// only when other standbys have flushed the commits that it has acknowledged.
+// stillNeeded returns why an election must not yet take the node for one without data, or nil. The primary drops a rule
+// from the record only when other standbys have flushed the commits that it has acknowledged.
 func (r removal) stillNeeded() error {
 	rule, record, err := r.rules()
 	switch n, _ := r.State.Node(r.node); {
@@ -226,20 +237,25 @@ func (r removal) stillNeeded() error {
 
 // needsBan reports whether the node may have data, and lacks the command's own ban.
 func (r removal) needsBan() bool {
-	return slices.Contains(r.CIB.DatabaseNodes(r.Resource.Name), r.node) && !r.CIB.HasBanForJoin(r.Resource.Clone, r.node)
+	return slices.Contains(r.CIB.DatabaseNodes(r.Resource.Name), r.node) &&
+		!r.CIB.HasBanForJoin(r.Resource.Clone, r.node)
 }
 
-// obsoleteConstraints returns the constraints to delete, in order. The command's own ban goes last. It stays if Pacemaker would otherwise
-// start the node again, as after a manual setup. The ban of data that adopt has given up stays too, or a join would keep that data.
+// obsoleteConstraints returns the constraints to delete, in order. The command's own ban goes last. It stays if
+// Pacemaker would otherwise start the node again, as after a manual setup. The ban of data that adopt has given up
+// stays too, or a join would keep that data.
 func (r removal) obsoleteConstraints() (ids []string) {
 	clone := r.Resource.Clone
 	ban, joined := crm.JoinBanID(clone, r.node), crm.JoinedID(clone, r.node)
 	if r.CIB.HasID(joined) {
 		ids = append(ids, joined)
 	}
-	ids = append(ids, slices.DeleteFunc(r.CIB.OwnBans(clone, r.node), func(id string) bool { return id == ban || id == crm.KeptBanID(clone, r.node) })...)
+	ids = append(ids, slices.DeleteFunc(r.CIB.OwnBans(clone, r.node), func(id string) bool {
+		return id == ban || id == crm.KeptBanID(clone, r.node)
+	})...)
 	after := r.CIB
-	after.Locations = slices.DeleteFunc(slices.Clone(after.Locations), func(l crm.Location) bool { return l.ID == joined })
+	after.Locations = slices.DeleteFunc(slices.Clone(after.Locations),
+		func(l crm.Location) bool { return l.ID == joined })
 	if after.IsLeftOut(r.Resource, r.node) && (r.needsBan() || r.CIB.HasBanForJoin(clone, r.node)) {
 		ids = append(ids, ban)
 	}
@@ -250,6 +266,8 @@ func (r removal) obsoleteConstraints() (ids []string) {
 func (r removal) nodesWithSlot() []string {
 	return slices.DeleteFunc(r.others(), func(node string) bool {
 		report := r.ReportOf(node)
-		return report == nil || !slices.ContainsFunc(report.Slots, func(s query.Slot) bool { return s.Name == query.MemberSlot(r.node) })
+		return report == nil || !slices.ContainsFunc(report.Slots, func(s query.Slot) bool {
+			return s.Name == query.MemberSlot(r.node)
+		})
 	})
 }

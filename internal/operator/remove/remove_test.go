@@ -73,7 +73,9 @@ func released(f *survey.Survey) {
 }
 
 func TestRemoveRefuses(t *testing.T) {
-	for node, want := range map[string]string{"n9": `no node "n9"`, "n1": "it has the primary", "n2": "the command runs on the node"} {
+	for node, want := range map[string]string{
+		"n9": `no node "n9"`, "n1": "it has the primary", "n2": "the command runs on the node",
+	} {
 		assert.Contains(t, procedure.ErrorsSincePrompt(planRemoval(cluster(t, allJoined), node, host{}).Checks), want)
 	}
 	for want, changes := range map[string][]change{
@@ -85,7 +87,9 @@ func TestRemoveRefuses(t *testing.T) {
 		"cannot be read":   {record("?")},
 		"place of n3: n2":  {list("n1", "ANY 2 (n2, n3)")},
 		"of n3: none":      {func(f *survey.Survey) { f.Others["n1"].Report.Standbys[0].State = "catchup" }},
-		"n2: synchronous_": {func(f *survey.Survey) { delete(f.Resource.Params, "sync") }, list("n1", "n2"), list("n2", "*")},
+		"n2: synchronous_": {func(f *survey.Survey) {
+			delete(f.Resource.Params, "sync")
+		}, list("n1", "n2"), list("n2", "*")},
 	} {
 		plan := planRemoval(cluster(t, allJoined, changes...), "n3", host{})
 		assert.Contains(t, procedure.ErrorsSincePrompt(plan.Checks), want)
@@ -123,9 +127,11 @@ func TestRemoveDeletesOnlyItsOwnConstraints(t *testing.T) {
 		{"after init", allJoined, []string{admits, own}, ""},
 		{"interrupted", joined("n1", "n2") + ban(own, "n3"), []string{own}, ""},
 		{"manual setup", "", nil, "pcs constraint delete " + own},
-		{"manual setup, after adopt", ban(rebuild, "n3"), []string{rebuild}, "pcs constraint delete " + own + "; pcs constraint delete " + kept},
+		{"manual setup, after adopt", ban(rebuild, "n3"), []string{rebuild},
+			"pcs constraint delete " + own + "; pcs constraint delete " + kept},
 		{"after adopt --keep", allJoined + ban(kept, "n3"), []string{admits, own}, "pcs constraint delete " + kept},
-		{"other bans", ban(own, "n3") + ban(rebuild, "n3") + ban("mine", "n3") + ban(crm.RejoinID("pgsqld-clone", "n2"), "n2") + allJoined,
+		{"other bans", ban(own, "n3") + ban(rebuild, "n3") + ban("mine", "n3") +
+			ban(crm.RejoinID("pgsqld-clone", "n2"), "n2") + allJoined,
 			[]string{admits, rebuild, own}, "pcs constraint delete " + kept + "; pcs constraint delete mine"},
 	} {
 		r := removal{diagnosis.New(cluster(t, c.constraints)), "n3"}
@@ -142,7 +148,9 @@ func TestRemovePrintsTheCommandsOfTheManual(t *testing.T) {
 	require.NoError(t, err)
 	_, live, _ := strings.Cut(string(page), "## Remove a node")
 	live, lost, _ := strings.Cut(live, "## Remove a dead node")
-	for section, f := range map[string]survey.Survey{live: cluster(t, allJoined), lost: cluster(t, allJoined, released)} {
+	for section, f := range map[string]survey.Survey{
+		live: cluster(t, allJoined), lost: cluster(t, allJoined, released),
+	} {
 		v := View{removalPlan: planRemoval(f, "n3", host{}), Outcome: procedure.OutcomeDone}
 		_, commands, found := strings.Cut(v.EndText(console.NewStyle(false, 0, nil)), "run:\n")
 		require.True(t, found)
@@ -151,13 +159,19 @@ func TestRemovePrintsTheCommandsOfTheManual(t *testing.T) {
 
 	f := cluster(t, allJoined)
 	f.CIB.FenceDevices = []crm.FenceDevice{
-		{Name: "shared", Params: map[string]string{"pcmk_host_list": "n2 n3"}}, {Name: "fence-n3", Params: map[string]string{"pcmk_host_list": "n3"}},
+		{Name: "shared", Params: map[string]string{"pcmk_host_list": "n2 n3"}},
+		{Name: "fence-n3", Params: map[string]string{"pcmk_host_list": "n3"}},
 	}
 	for _, h := range []host{{qdevice: true}, {sbd: crm.SBD{Devices: []string{"/dev/a"}}}} {
-		assert.Equal(t, []string{"pcs cluster node remove n3", "pcs stonith delete fence-n3"}, planRemoval(f, "n3", h).Next, h)
+		assert.Equal(t, []string{"pcs cluster node remove n3", "pcs stonith delete fence-n3"},
+			planRemoval(f, "n3", h).Next, h)
 	}
-	again := View{removalPlan: planRemoval(cluster(t, joined("n1", "n2"), released), "n3", host{}), Outcome: procedure.OutcomeNothing}
-	assert.Contains(t, again.EndText(console.Style{Columns: 1000}), "resets the other", "no plan stands above the commands")
+	again := View{
+		removalPlan: planRemoval(cluster(t, joined("n1", "n2"), released), "n3", host{}),
+		Outcome:     procedure.OutcomeNothing,
+	}
+	assert.Contains(t, again.EndText(console.Style{Columns: 1000}), "resets the other",
+		"no plan stands above the commands")
 }
 
 func TestTheLastNodeIsNotToldToChangeCorosync(t *testing.T) {
@@ -172,9 +186,14 @@ func TestTheLastNodeIsNotToldToChangeCorosync(t *testing.T) {
 func TestRemoveDeletesNothingBeforeTheNodeIsReleased(t *testing.T) {
 	operatortest.InBubble(t, func(t *testing.T) {
 		w := operatortest.NewFakeCluster(t)
-		w.Write("now.cib", strings.Replace(operatortest.Capture(t, "healthy.cib.xml"), "<constraints>", "<constraints>"+allJoined, 1))
+		w.Write("now.cib",
+			strings.Replace(operatortest.Capture(t, "healthy.cib.xml"), "<constraints>", "<constraints>"+allJoined, 1))
 		before := removal{diagnosis.New(cluster(t, allJoined)), "n3"}
-		r := &remover{Runner: procedure.NewRunner(w.Call), s: survey.NewSurveyor(w.Call.Environ, ""), last: before, v: View{Resource: "pgsqld-clone", Node: "n3"}}
+		r := &remover{
+			Runner: procedure.NewRunner(w.Call), s: survey.NewSurveyor(w.Call.Environ, ""), last: before, v: View{
+				Resource: "pgsqld-clone", Node: "n3",
+			},
+		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		_, err := r.Execute(ctx)

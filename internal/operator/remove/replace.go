@@ -15,9 +15,10 @@ import (
 	"pgsqlms/internal/shell"
 )
 
-// pcs configures a new machine only as a node that corosync.conf lacks. To remove the old node with pcs first would stop the cluster's
-// services, because the number of nodes changes. So --replace deletes the node's block from this node's file, and does not reload Corosync.
-// pcs then writes the same block again, and the running cluster never sees a change.
+// pcs configures a new machine only as a node that corosync.conf lacks. To remove the old node with pcs first would
+// stop the cluster's services, because the number of nodes changes. So --replace deletes the node's block from this
+// node's file, and does not reload Corosync. pcs then writes the same block again, and the running cluster never sees a
+// change.
 
 // corosyncFile is this node's corosync.conf.
 type corosyncFile struct {
@@ -72,14 +73,17 @@ func (p *planner) planReplacement() {
 			old.ID, nextID(file.text, p.node)), "the same", removeAndAdd)
 	default:
 		if listed {
-			p.plan.Steps = append(p.plan.Steps, fmt.Sprintf("%s is deleted from %s on this node, so that pcs can add it again; Corosync is not reloaded, and %s keeps the old text",
-				p.node, file.path, crm.CopyWithNode(file.path, p.node)))
+			p.plan.Steps = append(p.plan.Steps,
+				fmt.Sprintf("%s is deleted from %s on this node, so that pcs can add it again; Corosync is not "+
+					"reloaded, and %s keeps the old text",
+					p.node, file.path, crm.CopyWithNode(file.path, p.node)))
 		}
 		p.planAddition(old, online)
 	}
 }
 
-// nextID returns the ID that pcs gives a new node: the lowest that no other has (_get_nodeid_generator in config_facade.py).
+// nextID returns the ID that pcs gives a new node: the lowest that no other has (_get_nodeid_generator in
+// config_facade.py).
 func nextID(text, without string) (id int) {
 	all := crm.ListedNodes(text)
 	for id = 1; slices.ContainsFunc(all, func(n crm.ListedNode) bool { return n.ID == id && n.Name != without }); id++ {
@@ -87,8 +91,9 @@ func nextID(text, without string) (id int) {
 	return id
 }
 
-// planAddition lists the commands that add the new machine. pcs reloads Corosync, which then expects the votes of all nodes again. If the
-// online nodes are a quorum only because the administrator has lowered that number, the watchdog would reset them. Corosync is stopped then.
+// planAddition lists the commands that add the new machine. pcs reloads Corosync, which then expects the votes of all
+// nodes again. If the online nodes are a quorum only because the administrator has lowered that number, the watchdog
+// would reset them. Corosync is stopped then.
 func (p *planner) planAddition(old crm.ListedNode, online []string) {
 	words := []string{"pcs", "cluster", "node", "add", p.node}
 	if !slices.Equal(old.Addresses, []string{p.node}) {
@@ -111,7 +116,8 @@ func (p *planner) planAddition(old crm.ListedNode, online []string) {
 	case 2*len(online) > len(p.CIB.NodeNames):
 		p.plan.Next = []string{add + " --start --wait --skip-offline"}
 	default:
-		p.plan.Next = inMaintenanceMode("pcs cluster stop "+shell.Line(online...)+" --force", add+" --skip-offline --force",
+		p.plan.Next = inMaintenanceMode("pcs cluster stop "+shell.Line(online...)+" --force",
+			add+" --skip-offline --force",
 			"pcs cluster start "+shell.Line(append([]string{p.node}, online...)...)+" --wait")
 	}
 }

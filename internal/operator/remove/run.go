@@ -33,7 +33,8 @@ func (r *remover) Plan(ctx context.Context) (procedure.Outcome, error) {
 			return ""
 		}
 		r.last = removal{diagnosis.New(found), r.v.Node}
-		r.v.Taken, r.v.Resource, r.v.removalPlan = found.Taken, found.Resource.Clone, planRemoval(found, r.v.Node, r.lookAtHost())
+		r.v.Taken, r.v.Resource, r.v.removalPlan = found.Taken, found.Resource.Clone,
+			planRemoval(found, r.v.Node, r.lookAtHost())
 		return r.v.passing
 	})
 	if err := procedure.SurveyError(ctx, err); err != nil {
@@ -71,7 +72,8 @@ func (r *remover) End(o procedure.Outcome) (cli.ExitCode, error) {
 func (r *remover) Execute(ctx context.Context) (cli.ExitCode, error) {
 	stop := r.Begin()
 	defer stop()
-	again := "pgsqlms remove " + shell.Word(r.v.Node) + map[future]string{replaced: " --replace", stays: " --keep-node"}[r.o.future]
+	again := "pgsqlms remove " + shell.Word(r.v.Node) +
+		map[future]string{replaced: " --replace", stays: " --keep-node"}[r.o.future]
 	for _, step := range []procedure.Step{r.ban, r.awaitRelease, r.deleteConstraints, r.dropSlots, r.unlist} {
 		err := step(ctx)
 		switch r.v.Seconds = r.Seconds(); {
@@ -86,22 +88,26 @@ func (r *remover) Execute(ctx context.Context) (cli.ExitCode, error) {
 	return r.End(procedure.OutcomeDone)
 }
 
-// ban has Pacemaker stop the instance. It uses the constraint of `pgsqlms join`, so that a join undoes the removal at any step.
+// ban has Pacemaker stop the instance. It uses the constraint of `pgsqlms join`, so that a join undoes the removal at
+// any step.
 func (r *remover) ban(ctx context.Context) error {
 	if !r.last.needsBan() {
 		return nil
 	}
-	return procedure.Change(ctx, func(ctx context.Context) error { return r.s.Cluster.Apply(ctx, crm.BanForJoin(r.v.Resource, r.v.Node)) })
+	return procedure.Change(ctx, func(ctx context.Context) error {
+		return r.s.Cluster.Apply(ctx, crm.BanForJoin(r.v.Resource, r.v.Node))
+	})
 }
 
 // awaitRelease waits until the primary's agent has taken the node out of its setting and the record.
 func (r *remover) awaitRelease(ctx context.Context) error {
 	r.Say("waits until PostgreSQL is stopped on %s, and no commit depends on it", r.v.Node)
 	bound := procedure.TimeoutOf(r.last.Resource, metadata.Stop) + procedure.StreamWait
-	return r.AwaitCluster(ctx, r.s, bound, r.v.Node+" was not released", func(_ context.Context, d *diagnosis.Diagnosis) (missing, fatal error) {
-		r.last.Diagnosis = d
-		return r.last.stillNeeded(), nil
-	})
+	return r.AwaitCluster(ctx, r.s, bound, r.v.Node+" was not released",
+		func(_ context.Context, d *diagnosis.Diagnosis) (missing, fatal error) {
+			r.last.Diagnosis = d
+			return r.last.stillNeeded(), nil
+		})
 }
 
 // deleteConstraints raises admin_epoch first, or the CIB of a node that returns could bring the constraints back.
@@ -123,30 +129,31 @@ func (r *remover) deleteConstraints(ctx context.Context) error {
 	return procedure.Change(ctx, changes...)
 }
 
-// dropSlots drops the node's slot on each instance that answers; the agents do so on the others. The slot of a dead node is in use until
-// wal_sender_timeout has passed.
+// dropSlots drops the node's slot on each instance that answers; the agents do so on the others. The slot of a dead
+// node is in use until wal_sender_timeout has passed.
 func (r *remover) dropSlots(ctx context.Context) error {
 	slot := query.MemberSlot(r.v.Node)
 	if len(r.last.nodesWithSlot()) == 0 {
 		return nil
 	}
 	r.Say("drops replication slot %s, once it is not in use", slot)
-	return r.AwaitCluster(ctx, r.s, procedure.StreamWait, slot+" was not dropped", func(ctx context.Context, d *diagnosis.Diagnosis) (missing, fatal error) {
-		answers := survey.AskEachInstance(ctx, &d.Survey, func(ctx context.Context, conn *query.Conn) (any, error) {
-			slots, err := conn.MemberSlots(ctx)
-			switch found, exists := slots.ByName[slot]; {
-			case err != nil || !exists:
-				return nil, err
-			case found.Active:
-				return nil, errors.New("a WAL sender still uses it")
+	return r.AwaitCluster(ctx, r.s, procedure.StreamWait, slot+" was not dropped",
+		func(ctx context.Context, d *diagnosis.Diagnosis) (missing, fatal error) {
+			answers := survey.AskEachInstance(ctx, &d.Survey, func(ctx context.Context, conn *query.Conn) (any, error) {
+				slots, err := conn.MemberSlots(ctx)
+				switch found, exists := slots.ByName[slot]; {
+				case err != nil || !exists:
+					return nil, err
+				case found.Active:
+					return nil, errors.New("a WAL sender still uses it")
+				}
+				return nil, conn.DropSlot(ctx, slot)
+			})
+			for _, node := range r.last.nodesWithSlot() {
+				if _, err := answers[node].Get(); err != nil {
+					return fmt.Errorf("on %s: %w", node, err), nil
+				}
 			}
-			return nil, conn.DropSlot(ctx, slot)
+			return nil, nil
 		})
-		for _, node := range r.last.nodesWithSlot() {
-			if _, err := answers[node].Get(); err != nil {
-				return fmt.Errorf("on %s: %w", node, err), nil
-			}
-		}
-		return nil, nil
-	})
 }

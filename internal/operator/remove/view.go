@@ -18,8 +18,9 @@ type View struct {
 	Resource string    `json:"resource"` // the clone's name
 	Node     string    `json:"node"`     // the node that is removed
 	removalPlan
-	DryRun  bool              `json:"dry_run"`
-	Outcome procedure.Outcome `json:"outcome"` // `done`, `nothing`, `dry run`, `refused`, `declined`, `interrupted`, `failed`
+	DryRun bool `json:"dry_run"`
+	// `done`, `nothing`, `dry run`, `refused`, `declined`, `interrupted`, `failed`
+	Outcome procedure.Outcome `json:"outcome"`
 	Reason  string            `json:"reason,omitempty"`
 	Seconds float64           `json:"seconds,omitempty"`
 	ToDo    string            `json:"to_do,omitempty"`
@@ -47,7 +48,9 @@ func (v *View) EndText(s console.Style) string {
 	case v.Outcome == procedure.OutcomeDone || v.Outcome == procedure.OutcomeNothing:
 		e.Line("%s is removed from %s", v.Node, v.Resource)
 		if v.Outcome == procedure.OutcomeNothing { // no plan was shown, and its warnings concern the commands below
-			cli.WriteFindings(s, &e.Builder, slices.DeleteFunc(slices.Clone(v.Checks), func(f diagnosis.Finding) bool { return f.Level == diagnosis.LevelOK }))
+			cli.WriteFindings(s, &e.Builder, slices.DeleteFunc(slices.Clone(v.Checks), func(f diagnosis.Finding) bool {
+				return f.Level == diagnosis.LevelOK
+			}))
 		}
 		v.writeRest(e)
 	default:
@@ -65,7 +68,8 @@ func (v *View) writeRest(e *console.Ending) {
 		e.Line("to replace the machine once it is off: pgsqlms remove --replace %s", node)
 		v.writeNext(e, "to take it out of the cluster for good, run:")
 	case replaced:
-		e.Line("this node's corosync.conf lacks %s until pcs adds it again: do not reload or restart Corosync before that", v.Node)
+		e.Line("this node's corosync.conf lacks %s until pcs adds it again: do not reload or restart Corosync before "+
+			"that", v.Node)
 		e.Line("when the new machine is prepared (%s), let pcs log in there:", diagnosis.ReplacePage)
 		e.WriteString("    pcs host auth " + console.Clean(node) + " -u hacluster\n")
 		v.writeNext(e, "if that shows \""+v.Node+": Authorized\", run on this node:")
@@ -76,7 +80,8 @@ func (v *View) writeRest(e *console.Ending) {
 	}
 }
 
-// writeNext chains the commands: if maintenance mode ended after a failed start, a node without a watchdog would count as fenced.
+// writeNext chains the commands: if maintenance mode ended after a failed start, a node without a watchdog would count
+// as fenced.
 func (v *View) writeNext(e *console.Ending, heading string) {
 	if len(v.Next) > 0 {
 		e.Line("%s", heading)

@@ -26,8 +26,8 @@ func gather(ctx context.Context, s survey.Surveyor, f survey.Survey, version str
 	return r
 }
 
-// PublishesNextStart reports whether a node's agent publishes what the next start changes. If it has published nothing, that is certain
-// only for an agent of this version.
+// PublishesNextStart reports whether a node's agent publishes what the next start changes. If it has published nothing,
+// that is certain only for an agent of this version.
 func (f Facts) PublishesNextStart(node string) (bool, error) {
 	next, err := f.Next.Get()
 	if _, told := next[node]; told || err != nil {
@@ -59,8 +59,8 @@ func (f Facts) NewProgram(node string) string {
 	return next[node].Version
 }
 
-// primaryReport returns the report of the primary on a node or, without a node, at the site that this cluster follows. It is nil
-// if that has not answered.
+// primaryReport returns the report of the primary on a node or, without a node, at the site that this cluster follows.
+// It is nil if that has not answered.
 func primaryReport(s *survey.Survey, node string) *query.Report {
 	if node == "" && s.Site.IsPrimary() {
 		return &s.Site.Report

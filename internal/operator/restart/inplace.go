@@ -23,8 +23,8 @@ import (
 // inPlaceWait bounds the restart of a primary in place. Its monitor checks for the request every ten seconds.
 const inPlaceWait = 3 * time.Minute
 
-// restartInPlace has the agent on the primary's node restart PostgreSQL as a primary. The agent discards a request that it
-// has seen, and one for an earlier start of the server.
+// restartInPlace has the agent on the primary's node restart PostgreSQL as a primary. The agent discards a request that
+// it has seen, and one for an earlier start of the server.
 func (r *restarter) restartInPlace(ctx context.Context, i *instanceRestart) error {
 	found, err := r.awaitReady(ctx, i)
 	if err != nil {
@@ -33,7 +33,8 @@ func (r *restarter) restartInPlace(ctx context.Context, i *instanceRestart) erro
 	return r.pauseAndRestart(ctx, found, i)
 }
 
-// pauseAndRestart pauses the pools and then requests the restart, because the agent may act on the request at any moment.
+// pauseAndRestart pauses the pools and then requests the restart, because the agent may act on the request at any
+// moment.
 func (r *restarter) pauseAndRestart(ctx context.Context, found survey.Survey, i *instanceRestart) error {
 	keeper, resumed, err := pause.Start(ctx, &r.Runner, found, r.o.pools, pause.Task{From: i.Node, Target: i.Node})
 	if err != nil {
@@ -67,9 +68,11 @@ func (r *restarter) requestRestart(ctx context.Context, found survey.Survey, i *
 	defer func() {
 		bounded, cancel := command.WithTimeout(context.WithoutCancel(ctx), cli.ConstraintWait)
 		defer cancel()
-		_ = r.s.Cluster.DeletePrivate(bounded, i.Node, name) // if this fails, the agent has deleted it, or ignores it after five minutes
+		// if this fails, the agent has deleted it, or ignores it after five minutes
+		_ = r.s.Cluster.DeletePrivate(bounded, i.Node, name)
 	}()
-	if err := r.s.Cluster.SetPrivate(ctx, i.Node, name, fmt.Sprintf("%d@%d", before.Started.UnixMicro(), r.Call.Now().Unix())); err != nil {
+	if err := r.s.Cluster.SetPrivate(ctx, i.Node, name,
+		fmt.Sprintf("%d@%d", before.Started.UnixMicro(), r.Call.Now().Unix())); err != nil {
 		return err
 	}
 	if err := r.awaitPrimaryBack(ctx, found, i.Node, back); err != nil {
@@ -79,7 +82,8 @@ func (r *restarter) requestRestart(ctx context.Context, found survey.Survey, i *
 	if length := gap.Wait(); length > 0 {
 		seconds := length.Seconds()
 		r.v.CommitGapSeconds = gap.WithoutCommits(time.Time{})
-		r.v.GapSeconds, r.v.GapSource = &seconds, fmt.Sprintf("it was asked over SQL every %s", console.Duration(procedure.ProbeInterval))
+		r.v.GapSeconds, r.v.GapSource = &seconds,
+			fmt.Sprintf("it was asked over SQL every %s", console.Duration(procedure.ProbeInterval))
 	}
 	i.Restarted, i.Seconds = true, r.Call.Now().Sub(began).Seconds()
 	r.Say("%s is a primary again, and its standbys stream", i.Node)
@@ -87,7 +91,9 @@ func (r *restarter) requestRestart(ctx context.Context, found survey.Survey, i *
 }
 
 // restartProbes returns the probes for the server before the restart and the one after it.
-func (r *restarter) restartProbes(ctx context.Context, found survey.Survey, node string, started time.Time) (probes [2]switchover.PrimaryProbe) {
+func (r *restarter) restartProbes(
+	ctx context.Context, found survey.Survey, node string, started time.Time,
+) (probes [2]switchover.PrimaryProbe) {
 	conninfo, err := survey.QueryFor(ctx, survey.LookWait, found.Instance, (*pg.Instance).Conninfo)
 	ask := func(ctx context.Context) (query.Report, error) {
 		if node == found.Node {

@@ -2,8 +2,8 @@ package restart
 
 import "pgsqlms/internal/diagnosis"
 
-// findLostSlots lists the logical slots that the switchover loses. The restarts may give another standby the best score, so it
-// also warns of those that only such a standby lacks.
+// findLostSlots lists the logical slots that the switchover loses. The restarts may give another standby the best
+// score, so it also warns of those that only such a standby lacks.
 func (p *restartPlanner) findLostSlots() {
 	if p.plan.Target == "" {
 		return

@@ -23,14 +23,18 @@ func TestPlansNameLostSlots(t *testing.T) {
 	operatortest.ChangeReport(&f.Survey, "n1", func(r *query.Report) {
 		r.Version, r.Slots = "17.2", []query.Slot{{Name: "cdc", Logical: true, Failover: true}}
 	})
-	operatortest.ChangeReport(&f.Survey, copied, func(r *query.Report) { r.Slots = []query.Slot{{Name: "cdc", Logical: true, Synced: true}} })
-	lost, warning := diagnosis.LostSlots{{Slot: "cdc", Target: other, Reason: "no copy"}}, "logical slot cdc is lost when "+other
+	operatortest.ChangeReport(&f.Survey, copied, func(r *query.Report) {
+		r.Slots = []query.Slot{{Name: "cdc", Logical: true, Synced: true}}
+	})
+	lost, warning := diagnosis.LostSlots{{Slot: "cdc", Target: other, Reason: "no copy"}},
+		"logical slot cdc is lost when "+other
 
 	assert.Empty(t, switchover.NewPlan(f.Survey, copied).LostSlots)
 	move := switchover.NewPlan(f.Survey, other)
 	require.False(t, move.Refused)
 	assert.Equal(t, lost, move.LostSlots)
-	assert.Contains(t, strings.Join(strings.Fields(switchover.View{Plan: move}.PlanText(console.Style{})), " "), warning)
+	assert.Contains(t, strings.Join(strings.Fields(switchover.View{Plan: move}.PlanText(console.Style{})), " "),
+		warning)
 	assert.Contains(t, move.ChangedFrom(before), "more logical slots would be lost: cdc")
 	assert.Empty(t, move.ChangedFrom(move))
 

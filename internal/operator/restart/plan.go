@@ -23,31 +23,38 @@ import (
 
 // restartPlan says which instances are restarted in which order, and whether the checks allow it.
 type restartPlan struct {
-	From      string             `json:"from,omitempty"`   // the primary
-	Target    string             `json:"target,omitempty"` // of the switchover: the planned one, then the actual one; empty without one
+	From string `json:"from,omitempty"` // the primary
+	// of the switchover: the planned one, then the actual one; empty without one
+	Target    string             `json:"target,omitempty"`
 	Checks    diagnosis.Findings `json:"checks"`
 	Refused   bool               `json:"refused"`
 	Done      bool               `json:"nothing_to_do"`
 	Instances []instanceRestart  `json:"instances"` // in the order of their restarts
 	Steps     []string           `json:"steps"`
 
-	LostSlots diagnosis.LostSlots `json:"lost_logical_slots,omitempty"` // by the switchover, for each standby that may be its target
-	Unlogged  *diagnosis.Unlogged `json:"emptied_unlogged,omitempty"`   // the unlogged tables and sequences, which the switchover empties
+	// by the switchover, for each standby that may be its target
+	LostSlots diagnosis.LostSlots `json:"lost_logical_slots,omitempty"`
+	// the unlogged tables and sequences, which the switchover empties
+	Unlogged *diagnosis.Unlogged `json:"emptied_unlogged,omitempty"`
 
 	along []string // the resources that are colocated with the primary
 }
 
 // instanceRestart is an instance that is to be restarted.
 type instanceRestart struct {
-	Node       string   `json:"node"`
-	Primary    bool     `json:"primary"`               // the switchover restarts it, unless that is done in place
-	InPlace    bool     `json:"in_place"`              // it is restarted as a primary: first if a setting such as max_connections gets smaller, last if no other node may be the primary
+	Node    string `json:"node"`
+	Primary bool   `json:"primary"` // the switchover restarts it, unless that is done in place
+	// it is restarted as a primary: first if a setting such as max_connections gets smaller, last if no other node may
+	// be the primary
+	InPlace    bool     `json:"in_place"`
 	Settings   []string `json:"settings"`              // that wait for it
 	Version    string   `json:"version,omitempty"`     // of the server that runs
 	NewVersion string   `json:"new_version,omitempty"` // of the installed binaries, if it is another one
-	WritesWait bool     `json:"writes_wait"`           // of a standby: commits wait while it is away; with sync=prefer, only for a moment
-	Restarted  bool     `json:"restarted"`
-	Seconds    float64  `json:"away_seconds,omitempty"` // until it streamed again, a delayed standby ran again, or a primary had its synchronous standbys back
+	// of a standby: commits wait while it is away; with sync=prefer, only for a moment
+	WritesWait bool `json:"writes_wait"`
+	Restarted  bool `json:"restarted"`
+	// until it streamed again, a delayed standby ran again, or a primary had its synchronous standbys back
+	Seconds float64 `json:"away_seconds,omitempty"`
 
 	delay time.Duration // of a delayed standby
 }
@@ -99,7 +106,8 @@ func planRestart(f Facts, o restartOptions) restartPlan {
 	return p.plan
 }
 
-// withPools checks the pools before any instance is restarted, and adds their step. Only the primary's restart needs them.
+// withPools checks the pools before any instance is restarted, and adds their step. Only the primary's restart needs
+// them.
 func (p *restartPlan) withPools(ctx context.Context, pools []*pool.Pool, cib crm.CIB) {
 	n := slices.IndexFunc(p.Instances, func(i instanceRestart) bool { return i.Primary })
 	if len(pools) == 0 || n < 0 {
@@ -114,8 +122,10 @@ func (p *restartPlan) withPools(ctx context.Context, pools []*pool.Pool, cib crm
 	if p.Instances[n].InPlace {
 		during = "until the next monitor on " + p.From + " has restarted the primary"
 	}
-	p.Steps = slices.Insert(p.Steps, n, fmt.Sprintf("%s: the clients wait %s, at most %s; if their transactions take more than %s, the command ends here",
-		names, during, console.Duration(pause.Limit), console.Duration(pause.TransactionWait)))
+	p.Steps = slices.Insert(p.Steps, n,
+		fmt.Sprintf(
+			"%s: the clients wait %s, at most %s; if their transactions take more than %s, the command ends here",
+			names, during, console.Duration(pause.Limit), console.Duration(pause.TransactionWait)))
 }
 
 // needsSwitchover reports whether the plan includes a switchover.
@@ -123,10 +133,12 @@ func (p *restartPlanner) needsSwitchover() bool {
 	return slices.ContainsFunc(p.plan.Instances, func(i instanceRestart) bool { return i.Primary && !i.InPlace })
 }
 
-// checkOtherTargets warns of what the other standbys would lack as the primary. The restarts may give any of them the best score.
+// checkOtherTargets warns of what the other standbys would lack as the primary. The restarts may give any of them the
+// best score.
 func (p *restartPlanner) checkOtherTargets() {
 	for _, v := range p.Nodes {
-		if p.plan.Target == "" || v.Name == p.plan.Target || v.Role != diagnosis.RoleStandby || !v.Description.MayBePrimary {
+		if p.plan.Target == "" || v.Name == p.plan.Target || v.Role != diagnosis.RoleStandby ||
+			!v.Description.MayBePrimary {
 			continue
 		}
 		for _, one := range p.WouldLack(p.plan.From, v.Name) {
@@ -137,10 +149,13 @@ func (p *restartPlanner) checkOtherTargets() {
 	}
 }
 
-// choose lists the instances to restart: the standbys first, the one with the best promotion score last, and then the primary.
+// choose lists the instances to restart: the standbys first, the one with the best promotion score last, and then the
+// primary.
 func (p *restartPlanner) choose() {
 	for _, name := range p.o.nodes {
-		if !slices.ContainsFunc(p.Nodes, func(v diagnosis.Node) bool { return v.Name == name && v.Role != diagnosis.RoleNone }) {
+		if !slices.ContainsFunc(p.Nodes, func(v diagnosis.Node) bool {
+			return v.Name == name && v.Role != diagnosis.RoleNone
+		}) {
 			p.plan.Checks.Fail("instances", "", "no PostgreSQL runs on a node "+name,
 				"one of "+console.OrNone(p.NodeNames()), "pgsqlms status")
 		}
@@ -153,7 +168,10 @@ func (p *restartPlanner) choose() {
 		if v.Role == diagnosis.RoleNone || len(p.o.nodes) > 0 && !slices.Contains(p.o.nodes, v.Name) {
 			continue
 		}
-		i := instanceRestart{Node: v.Name, Primary: v.Name == p.plan.From, Settings: append([]string{}, v.PendingRestart...), NewVersion: p.facts.NewProgram(v.Name)}
+		i := instanceRestart{
+			Node: v.Name, Primary: v.Name == p.plan.From, Settings: append([]string{}, v.PendingRestart...),
+			NewVersion: p.facts.NewProgram(v.Name),
+		}
 		if report := p.ReportOf(v.Name); report != nil {
 			i.Version = report.Version
 		}
@@ -199,8 +217,8 @@ func (p *restartPlanner) isPending(v diagnosis.Node, i instanceRestart) bool {
 	return len(i.Settings) > 0 || i.NewVersion != ""
 }
 
-// checkUnanswered adds findings for instances that have not answered. Such a standby may still be restarted, because that
-// may cure it.
+// checkUnanswered adds findings for instances that have not answered. Such a standby may still be restarted, because
+// that may cure it.
 func (p *restartPlanner) checkUnanswered() {
 	primary := p.ReportOf(p.plan.From)
 	switch {
@@ -213,7 +231,8 @@ func (p *restartPlanner) checkUnanswered() {
 		return
 	case primary == nil:
 		p.plan.Checks.Fail("primary", p.plan.From,
-			"PostgreSQL has not answered, so it is not known whether commits wait for a standby, and whether one starts again",
+			"PostgreSQL has not answered, so it is not known whether commits wait for a standby, and whether one "+
+				"starts again",
 			"an answer", p.RemedyOnPrimary("pgsqlms status"))
 	case primary.UnprivilegedRole != "" && primary.SynchronousStandbyNames != "":
 		p.plan.Checks.Fail("primary", p.plan.From,
@@ -229,15 +248,17 @@ func (p *restartPlanner) checkUnanswered() {
 	}
 }
 
-// blocksCommits reports whether commits wait while a standby is down, because fewer are left than synchronous_standby_names
-// requires.
+// blocksCommits reports whether commits wait while a standby is down, because fewer are left than
+// synchronous_standby_names requires.
 func (p *restartPlanner) blocksCommits(node string) bool {
 	primary := p.ReportOf(p.plan.From)
 	if primary == nil {
 		return false
 	}
 	without := *primary
-	without.Standbys = slices.DeleteFunc(slices.Clone(primary.Standbys), func(row query.StandbyReport) bool { return strings.EqualFold(row.ApplicationName, node) })
+	without.Standbys = slices.DeleteFunc(slices.Clone(primary.Standbys), func(row query.StandbyReport) bool {
+		return strings.EqualFold(row.ApplicationName, node)
+	})
 	now, _ := switchover.MissingStandbys(*primary)
 	then, known := switchover.MissingStandbys(without)
 	return known && then > max(now, 0)
@@ -252,31 +273,45 @@ func (p *restartPlanner) steps() {
 		}
 		switch {
 		case i.InPlace && p.lacksSuccessor():
-			p.plan.Steps = append(p.plan.Steps, fmt.Sprintf("%s is restarted as a primary%s: no other node may take its place; clients lose their connections, and cannot write for some seconds", i.Node, why))
+			p.plan.Steps = append(p.plan.Steps,
+				fmt.Sprintf("%s is restarted as a primary%s: no other node may take its place; clients lose their "+
+					"connections, and cannot write for some seconds", i.Node, why))
 		case i.delay > 0 && !i.WritesWait:
-			p.plan.Steps = append(p.plan.Steps, fmt.Sprintf("%s is restarted%s; clients can write meanwhile; it is delayed, and streams again within %s, which is not waited for", i.Node, why, console.Duration(i.delay)))
+			p.plan.Steps = append(p.plan.Steps,
+				fmt.Sprintf("%s is restarted%s; clients can write meanwhile; it is delayed, and streams again within "+
+					"%s, which is not waited for", i.Node, why, console.Duration(i.delay)))
 		case i.InPlace:
-			p.plan.Steps = append(p.plan.Steps, fmt.Sprintf("%s is restarted first, as a primary%s: a standby does not start with less than its primary had; clients lose their connections, and cannot write for some seconds", i.Node, why))
+			p.plan.Steps = append(p.plan.Steps,
+				fmt.Sprintf("%s is restarted first, as a primary%s: a standby does not start with less than its "+
+					"primary had; clients lose their connections, and cannot write for some seconds", i.Node, why))
 		case i.Primary:
 			p.plan.Steps = append(p.plan.Steps,
-				fmt.Sprintf("switchover from %s to %s, or to the best standby by then: clients lose their connections, and cannot write for about a second", i.Node, p.plan.Target),
+				fmt.Sprintf("switchover from %s to %s, or to the best standby by then: clients lose their "+
+					"connections, and cannot write for about a second", i.Node, p.plan.Target),
 				fmt.Sprintf("the switchover restarts %s%s, which becomes a standby", i.Node, why))
 		case p.IsStandbySite():
 			p.plan.Steps = append(p.plan.Steps, fmt.Sprintf("%s is restarted%s", i.Node, why))
 		case i.WritesWait && survey.Parameters(p.Resource).Sync == metadata.SyncPrefer:
-			p.plan.Steps = append(p.plan.Steps, fmt.Sprintf("%s is restarted%s: commits wait for a moment, and then go on without it; if the primary then has no synchronous standby, there is no failover until %[1]s has caught up", i.Node, why))
+			p.plan.Steps = append(p.plan.Steps,
+				fmt.Sprintf("%s is restarted%s: commits wait for a moment, and then go on without it; if the primary "+
+					"then has no synchronous standby, there is no failover until %[1]s has caught up", i.Node, why))
 		case i.WritesWait:
-			p.plan.Steps = append(p.plan.Steps, fmt.Sprintf("%s is restarted%s: no client can write meanwhile, for some seconds, as no other standby can acknowledge commits", i.Node, why))
+			p.plan.Steps = append(p.plan.Steps,
+				fmt.Sprintf("%s is restarted%s: no client can write meanwhile, for some seconds, as no other standby "+
+					"can acknowledge commits", i.Node, why))
 		default:
-			p.plan.Steps = append(p.plan.Steps, fmt.Sprintf("%s is restarted%s; clients can write meanwhile", i.Node, why))
+			p.plan.Steps = append(p.plan.Steps,
+				fmt.Sprintf("%s is restarted%s; clients can write meanwhile", i.Node, why))
 		}
 	}
-	p.plan.Steps = append(p.plan.Steps, "each step begins when the instance before streams and acknowledges commits again; the command stops at the first problem")
+	p.plan.Steps = append(p.plan.Steps, "each step begins when the instance before streams and acknowledges commits "+
+		"again; the command stops at the first problem")
 }
 
 // restartBound returns how long a standby may take to stop, start and stream.
 func restartBound(f survey.Survey) time.Duration {
-	return procedure.TimeoutOf(f.Resource, metadata.Stop) + procedure.TimeoutOf(f.Resource, metadata.Start) + 4*procedure.TimeoutOf(f.Resource, metadata.Notify) + procedure.StreamWait
+	return procedure.TimeoutOf(f.Resource, metadata.Stop) + procedure.TimeoutOf(f.Resource, metadata.Start) +
+		4*procedure.TimeoutOf(f.Resource, metadata.Notify) + procedure.StreamWait
 }
 
 // changedFrom describes why the confirmed plan no longer holds; empty if it does.
@@ -292,9 +327,11 @@ func (p restartPlan) changedFrom(agreed restartPlan) string {
 	case wrong != "":
 		return wrong
 	case p.From != agreed.From:
-		return fmt.Sprintf("the primary was %s when you were asked, and is %s now", agreed.From, console.OrUnknown(p.From, true))
+		return fmt.Sprintf("the primary was %s when you were asked, and is %s now", agreed.From,
+			console.OrUnknown(p.From, true))
 	case !slices.Equal(slices.Sorted(slices.Values(nodes(p))), slices.Sorted(slices.Values(nodes(agreed)))):
-		return fmt.Sprintf("when you were asked, a restart of %s was needed, and now of %s", console.OrNone(nodes(agreed)), console.OrNone(nodes(p)))
+		return fmt.Sprintf("when you were asked, a restart of %s was needed, and now of %s",
+			console.OrNone(nodes(agreed)), console.OrNone(nodes(p)))
 	}
 	return cmp.Or(switchover.SlotsLostSincePrompt(p.LostSlots, agreed.LostSlots), p.Unlogged.Since(agreed.Unlogged))
 }

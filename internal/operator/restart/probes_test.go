@@ -21,7 +21,11 @@ import (
 func TestEveryProbeOfAGuard(t *testing.T) {
 	refuses := []string{"StateErr", "LiveCIBErr", "Others[n1].Err", "Others[n1].Report.Backlog", "Start",
 		"Readiness.Published", "Readiness.OwnErr"}
-	for path, f := range operatortest.WithEachProbeFailed(t, func(t *testing.T) Facts { f := restartable(t); operatortest.WithWaits(&f.Survey); return f }) {
+	for path, f := range operatortest.WithEachProbeFailed(t, func(t *testing.T) Facts {
+		f := restartable(t)
+		operatortest.WithWaits(&f.Survey)
+		return f
+	}) {
 		if operatortest.NotNeeded[path] != "" {
 			continue
 		}
@@ -30,7 +34,8 @@ func TestEveryProbeOfAGuard(t *testing.T) {
 			continue
 		}
 		move, restart := switchover.NewPlan(f.Survey, "n3"), planRestart(f, restartOptions{})
-		if !strings.HasPrefix(path, "Waits[n2]") && !strings.HasPrefix(path, "Configurations[n2]") { // which has no part in it
+		if !strings.HasPrefix(path, "Waits[n2]") && !strings.HasPrefix(path, "Configurations[n2]") {
+			// which has no part in it
 			assert.NotEmpty(t, operatortest.NotOK(move.Checks), path)
 		}
 		assert.Equal(t, slices.Contains(refuses, path) || path == "Readiness.Locales[n3]", move.Refused, path)
@@ -43,7 +48,9 @@ func TestRestartOfAStandbyNeedsThePrimarysAnswer(t *testing.T) {
 	for name, change := range map[string]func(*Facts){
 		"refused": func(f *Facts) { f.Others["n1"] = operatortest.NoAnswer(operatortest.ErrPgHba) },
 		"blind": func(f *Facts) {
-			operatortest.ChangeReport(&f.Survey, "n1", func(r *query.Report) { r.UnprivilegedRole, r.Standbys = "replicator", nil })
+			operatortest.ChangeReport(&f.Survey, "n1", func(r *query.Report) {
+				r.UnprivilegedRole, r.Standbys = "replicator", nil
+			})
 		},
 	} {
 		f := restartable(t)
@@ -52,9 +59,11 @@ func TestRestartOfAStandbyNeedsThePrimarysAnswer(t *testing.T) {
 		require.True(t, planRestart(f, restartOptions{nodes: []string{"n2"}}).Refused, name)
 		if name == "refused" {
 			r := restarter{v: View{restartPlan: restartPlan{From: "n1"}}}
-			require.ErrorContains(t, r.obstacle(f.Survey, &instanceRestart{Node: "n2"}), "does not answer", "it is asked again before each restart")
+			require.ErrorContains(t, r.obstacle(f.Survey, &instanceRestart{Node: "n2"}), "does not answer",
+				"it is asked again before each restart")
 		}
-		require.NotContains(t, status.PrometheusText(diagnosis.Of(f.Survey), status.Of(f.Survey), "v1"), "pgsqlms_writable", name)
+		require.NotContains(t, status.PrometheusText(diagnosis.Of(f.Survey), status.Of(f.Survey), "v1"),
+			"pgsqlms_writable", name)
 	}
 }
 
@@ -64,7 +73,9 @@ func TestSwitchoverNeedsTheTargetsAnswer(t *testing.T) {
 		f := restartable(t)
 		operatortest.WithWaits(&f.Survey)
 		operatortest.ChangeReport(&f.Survey, "n1", func(r *query.Report) {
-			r.Backlog = probe.Answered(query.Backlog{Files: 9, Since: time.Hour, Fails: true, Oldest: "000000020000000000000017"})
+			r.Backlog = probe.Answered(query.Backlog{
+				Files: 9, Since: time.Hour, Fails: true, Oldest: "000000020000000000000017",
+			})
 		})
 		return f
 	}

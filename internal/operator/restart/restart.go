@@ -20,9 +20,9 @@ func Command() cli.Command {
 	return cli.Command{
 		Name:    restartName,
 		Purpose: "restart PostgreSQL on one node after the other, with one switchover",
-		Effect: "Each instance disconnects its clients when it restarts. Writes stop for one switchover, which empties unlogged tables. " +
-			"The primary restarts in place instead if no other node may be promoted, or if a setting such as max_connections is " +
-			"lowered.",
+		Effect: "Each instance disconnects its clients when it restarts. Writes stop for one switchover, which " +
+			"empties unlogged tables. The primary restarts in place instead if no other node may be promoted, or if " +
+			"a setting such as max_connections is lowered.",
 		Args: " [NODE...]",
 		Example: "pgsqlms restart --pending           # where changed settings, or a newer PostgreSQL, wait for it\n" +
 			"pgsqlms restart --pending --dry-run # which ones, in which order, and why\n" +
@@ -31,7 +31,8 @@ func Command() cli.Command {
 		Setup: func(f *pflag.FlagSet) cli.Action {
 			var o restartOptions
 			o.Flags(f, "check, say what would be done, and do nothing")
-			f.BoolVar(&o.pending, "pending", false, "only instances with settings that wait for a restart, or with a newer PostgreSQL installed")
+			f.BoolVar(&o.pending, "pending", false,
+				"only instances with settings that wait for a restart, or with a newer PostgreSQL installed")
 			pause.Flag(f, &o.conninfos, "the primary's restart")
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) { return restart(ctx, c, o) }
 		},
@@ -96,8 +97,8 @@ func (r *restarter) End(o procedure.Outcome) (cli.ExitCode, error) { return r.v.
 // newValuesWait is how long the agents get to publish new values of settings. Their monitors check every ten seconds.
 const newValuesWait = 15 * time.Second
 
-// surveyAndPlan surveys the cluster and plans the restarts. If another node has a pending setting whose new value decides
-// the order, it waits for that node's agent to publish the value.
+// surveyAndPlan surveys the cluster and plans the restarts. If another node has a pending setting whose new value
+// decides the order, it waits for that node's agent to publish the value.
 func (r *restarter) surveyAndPlan(ctx context.Context) (Facts, restartPlan, error) {
 	began, idle := r.Call.Now(), &procedure.IdleWait{Cluster: r.s.Cluster, AllResources: true, Say: r.Call.Say}
 	for {

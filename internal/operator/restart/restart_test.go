@@ -32,11 +32,16 @@ import (
 // primary.
 func restartable(t *testing.T) Facts {
 	t.Helper()
-	f := Facts{Survey: operatortest.Situation(t, "healthy"), Version: "v1", Versions: probe.Answered(map[string]string{"n1": "v1", "n2": "v1", "n3": "v1"})}
+	f := Facts{
+		Survey: operatortest.Situation(t, "healthy"), Version: "v1",
+		Versions: probe.Answered(map[string]string{"n1": "v1", "n2": "v1", "n3": "v1"}),
+	}
 	f.Next = probe.Answered(map[string]pg.NextStart{})
 	for _, node := range []string{"n1", "n2", "n3"} {
 		operatortest.ChangeReport(&f.Survey, node, func(r *query.Report) {
-			r.Version, r.Sizes = "15.6", map[string]int{"max_connections": 100, "max_worker_processes": 8, "max_wal_senders": 10}
+			r.Version, r.Sizes = "15.6", map[string]int{
+				"max_connections": 100, "max_worker_processes": 8, "max_wal_senders": 10,
+			}
 		})
 	}
 	return f
@@ -77,29 +82,47 @@ func TestRestartPlans(t *testing.T) {
 		inPlace bool
 		refused string // a part of what was found
 	}{
-		"nothing pending":           {func(*Facts) {}, restartOptions{pending: true}, nil, false, ""},
-		"all":                       {func(*Facts) {}, restartOptions{}, []string{"n3", "n2", "n1"}, false, ""},
-		"one that is named":         {func(*Facts) {}, restartOptions{nodes: []string{"n3"}}, []string{"n3"}, false, ""},
-		"an unknown node":           {func(*Facts) {}, restartOptions{nodes: []string{"n9"}}, nil, false, "no PostgreSQL runs on a node n9"},
-		"bigger":                    {each(map[string]int{connections: 200}, connections), restartOptions{pending: true}, []string{"n3", "n2", "n1"}, false, ""},
-		"smaller":                   {each(map[string]int{connections: 50}, connections), restartOptions{pending: true}, []string{"n1", "n3", "n2"}, true, ""},
-		"one of each":               {each(map[string]int{connections: 50, workers: 16}, connections, workers), restartOptions{pending: true}, nil, false, "one needs the primary restarted first"},
-		"a value that nobody tells": {each(nil, connections), restartOptions{pending: true}, nil, false, "the new value of max_connections is not known"},
-		"any other setting":         {each(nil, "shared_buffers"), restartOptions{pending: true}, []string{"n3", "n2", "n1"}, false, ""},
-		"no WAL senders":            {each(map[string]int{"max_wal_senders": 0}, "max_wal_senders"), restartOptions{pending: true}, nil, false, "max_wal_senders would be 0"},
-		"smaller on a standby alone": {func(f *Facts) { pendingOn(f, "n3", map[string]int{connections: 50}, connections) }, restartOptions{pending: true}, nil, false,
+		"nothing pending": {func(*Facts) {}, restartOptions{pending: true}, nil, false, ""},
+		"all":             {func(*Facts) {}, restartOptions{}, []string{"n3", "n2", "n1"}, false, ""},
+		"one that is named": {func(*Facts) {}, restartOptions{nodes: []string{"n3"}},
+			[]string{"n3"}, false, ""},
+		"an unknown node": {func(*Facts) {}, restartOptions{nodes: []string{"n9"}}, nil, false,
+			"no PostgreSQL runs on a node n9"},
+		"bigger": {each(map[string]int{connections: 200}, connections),
+			restartOptions{pending: true}, []string{"n3", "n2", "n1"}, false, ""},
+		"smaller": {each(map[string]int{connections: 50}, connections), restartOptions{pending: true},
+			[]string{"n1", "n3", "n2"}, true, ""},
+		"one of each": {each(map[string]int{connections: 50, workers: 16}, connections, workers),
+			restartOptions{pending: true}, nil, false, "one needs the primary restarted first"},
+		"a value that nobody tells": {each(nil, connections), restartOptions{pending: true}, nil, false,
+			"the new value of max_connections is not known"},
+		"any other setting": {each(nil, "shared_buffers"), restartOptions{pending: true},
+			[]string{"n3", "n2", "n1"}, false, ""},
+		"no WAL senders": {each(map[string]int{"max_wal_senders": 0}, "max_wal_senders"),
+			restartOptions{pending: true}, nil, false, "max_wal_senders would be 0"},
+		"smaller on a standby alone": {func(f *Facts) {
+			pendingOn(f, "n3", map[string]int{connections: 50}, connections)
+		}, restartOptions{pending: true}, nil, false,
 			"max_connections would be 50, less than the 100 of the primary"},
 		"smaller where the primary has it already": {func(f *Facts) {
-			operatortest.ChangeReport(&f.Survey, "n1", func(r *query.Report) { r.Sizes = map[string]int{connections: 50, workers: 8} })
+			operatortest.ChangeReport(&f.Survey, "n1", func(r *query.Report) {
+				r.Sizes = map[string]int{connections: 50, workers: 8}
+			})
 			pendingOn(f, "n3", map[string]int{connections: 50}, connections)
 		}, restartOptions{pending: true}, []string{"n3"}, false, ""},
 		"bigger on the next primary alone": {func(f *Facts) {
 			pendingOn(f, "n2", map[string]int{connections: 200}, connections)
 			pendingOn(f, "n1", nil, "shared_buffers")
 		}, restartOptions{pending: true}, nil, false, "less than the 200 of a standby that may be the next primary"},
-		"a newer program":                   {func(f *Facts) { publishNextStart(f, "n3", pg.NextStart{Version: "15.7"}) }, restartOptions{pending: true}, []string{"n3"}, false, ""},
-		"the same program, installed again": {func(f *Facts) { publishNextStart(f, "n3", pg.NextStart{Version: "15.6"}) }, restartOptions{pending: true}, nil, false, ""},
-		"maintenance mode":                  {func(f *Facts) { f.CIB.Properties["maintenance-mode"] = "true" }, restartOptions{}, nil, false, "maintenance"},
+		"a newer program": {func(f *Facts) {
+			publishNextStart(f, "n3", pg.NextStart{Version: "15.7"})
+		}, restartOptions{pending: true}, []string{"n3"}, false, ""},
+		"the same program, installed again": {func(f *Facts) {
+			publishNextStart(f, "n3", pg.NextStart{Version: "15.6"})
+		}, restartOptions{pending: true}, nil, false, ""},
+		"maintenance mode": {func(f *Facts) {
+			f.CIB.Properties["maintenance-mode"] = "true"
+		}, restartOptions{}, nil, false, "maintenance"},
 	} {
 		f := restartable(t)
 		c.change(&f)
@@ -107,7 +130,8 @@ func TestRestartPlans(t *testing.T) {
 		require.Equal(t, c.refused != "", p.Refused, "%s: %v", name, p.Checks)
 		if c.refused != "" {
 			require.True(t, slices.ContainsFunc(p.Checks, func(one diagnosis.Finding) bool {
-				return one.Level == diagnosis.LevelError && one.Expected != "" && one.ToDo != "" && strings.Contains(one.Found, c.refused)
+				return one.Level == diagnosis.LevelError && one.Expected != "" && one.ToDo != "" &&
+					strings.Contains(one.Found, c.refused)
 			}), "%s: %v", name, p.Checks)
 			continue
 		}
@@ -146,13 +170,17 @@ func TestRestartEnding(t *testing.T) {
 		outcome procedure.Outcome
 		pending bool
 		goOn    string
-	}{"done": {procedure.OutcomeDone, true, ""}, "stopped": {procedure.OutcomeStopped, false, "pgsqlms restart n2 n1"}, "stopped-pending": {procedure.OutcomeStopped, true, "pgsqlms restart --pending"}} {
+	}{"done": {procedure.OutcomeDone, true, ""}, "stopped": {procedure.OutcomeStopped, false, "pgsqlms restart n2 n1"},
+		"stopped-pending": {procedure.OutcomeStopped, true, "pgsqlms restart --pending"}} {
 		v := View{Resource: "pgsqld-clone", Primary: "n1", Seconds: 12.3, options: restartOptions{pending: c.pending}}
 		for _, node := range []string{"n3", "n2", "n1"} {
-			v.Instances = append(v.Instances, instanceRestart{Node: node, Restarted: node == "n3" || c.outcome == procedure.OutcomeDone})
+			v.Instances = append(v.Instances, instanceRestart{
+				Node: node, Restarted: node == "n3" || c.outcome == procedure.OutcomeDone,
+			})
 		}
 		if c.outcome == procedure.OutcomeStopped {
-			v.Reason, v.ToDo = "n2 did not come back: pgsqld_start_0 failed: a reason", "repair that; "+diagnosis.Cleanup("pgsqld", "n2")
+			v.Reason, v.ToDo = "n2 did not come back: pgsqld_start_0 failed: a reason",
+				"repair that; "+diagnosis.Cleanup("pgsqld", "n2")
 		}
 		w := operatortest.NewFakeCluster(t)
 		_, err := v.end(w.Call, c.outcome)
@@ -184,14 +212,19 @@ func TestRestartChecksPools(t *testing.T) {
 	w := operatortest.NewFakeCluster(t)
 	cib, err := os.ReadFile(filepath.Join(w.Dir, "now.cib"))
 	require.NoError(t, err)
-	w.Write("now.cib", strings.NewReplacer("/var/run/postgresql", w.Dir, "/var/lib/postgresql", w.Dir, "/usr/lib/postgresql", w.Dir).Replace(string(cib))) // not this machine's server
+	// not this machine's server
+	w.Write("now.cib",
+		strings.NewReplacer("/var/run/postgresql", w.Dir, "/var/lib/postgresql", w.Dir, "/usr/lib/postgresql", w.Dir).
+			Replace(string(cib)))
 	for node, checked := range map[string]bool{"n1": true, "n3": false} {
 		pools, err := pause.OpenPools([]string{"host=" + t.TempDir() + " user=admin"}, nil) // nobody listens there
 		require.NoError(t, err)
 		o := restartOptions{Consent: procedure.Consent{DryRun: true}, nodes: []string{node}, pools: pools}
 		_, p, err := newRestarter(w.Call, survey.NewSurveyor(w.Call.Environ, "pgsqld"), o).surveyAndPlan(t.Context())
 		require.NoError(t, err)
-		require.Equal(t, checked, slices.ContainsFunc(p.Checks, func(f diagnosis.Finding) bool { return f.Check == "pool" && f.Level == diagnosis.LevelError }), node)
+		require.Equal(t, checked, slices.ContainsFunc(p.Checks, func(f diagnosis.Finding) bool {
+			return f.Check == "pool" && f.Level == diagnosis.LevelError
+		}), node)
 
 		f := restartable(t)
 		p = planRestart(f, o)
@@ -209,7 +242,8 @@ func TestRestartInPlacePausesFirst(t *testing.T) {
 	r := newRestarter(w.Call, survey.NewSurveyor(w.Call.Environ, "pgsqld"), restartOptions{pools: pools})
 	found := operatortest.Situation(t, "healthy")
 	found.Instance.Instance = nil // no checkpoint is made
-	require.ErrorContains(t, r.pauseAndRestart(t.Context(), found, &instanceRestart{Node: "n1"}), "n1 was not restarted: PgBouncer at")
+	require.ErrorContains(t, r.pauseAndRestart(t.Context(), found, &instanceRestart{Node: "n1"}),
+		"n1 was not restarted: PgBouncer at")
 	require.NoFileExists(t, filepath.Join(w.Dir, "calls"), "no tool of Pacemaker was run")
 }
 
@@ -240,7 +274,9 @@ func TestWhatTheNextPrimaryWouldLack(t *testing.T) {
 
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == pause.ProcessName { // the commands run their own executable to pause the pools
-		c := cli.NewCall(cli.Process{Args: os.Args[1:], Environ: os.Environ(), Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr})
+		c := cli.NewCall(cli.Process{
+			Args: os.Args[1:], Environ: os.Environ(), Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr,
+		})
 		os.Exit(int(c.RunAction(context.Background(), pause.ProcessName, pause.Command().Setup(nil))))
 	}
 	os.Exit(m.Run())

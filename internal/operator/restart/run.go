@@ -94,9 +94,9 @@ func (r *restarter) restartStandby(ctx context.Context, i *instanceRestart) erro
 	return nil
 }
 
-// awaitReady waits until an instance can be restarted. A standby must first replay what the primary had written when the
-// wait began: a decreased setting is in the WAL, and takes effect when it is replayed. For a delayed standby
-// the plan has seen to that.
+// awaitReady waits until an instance can be restarted. A standby must first replay what the primary had written when
+// the wait began: a decreased setting is in the WAL, and takes effect when it is replayed. For a delayed standby the
+// plan has seen to that.
 func (r *restarter) awaitReady(ctx context.Context, i *instanceRestart) (found survey.Survey, err error) {
 	var written wal.LSN
 	missing, _ := r.Await(ctx, readyWait, func(ctx context.Context) (missing, fatal error) {
@@ -108,7 +108,8 @@ func (r *restarter) awaitReady(ctx context.Context, i *instanceRestart) (found s
 			return missing, nil
 		}
 		if written = cmp.Or(written, primary.End.LSN); own.Replay < written {
-			return fmt.Errorf("it has replayed up to %s, and the primary had written up to %s", own.Replay, written), nil
+			return fmt.Errorf("it has replayed up to %s, and the primary had written up to %s", own.Replay, written),
+				nil
 		}
 		return nil, nil
 	})
@@ -118,8 +119,8 @@ func (r *restarter) awaitReady(ctx context.Context, i *instanceRestart) (found s
 	return found, nil
 }
 
-// readyWait bounds the wait for the cluster to be ready for the next restart. A restarted standby has its promotion score
-// within seconds.
+// readyWait bounds the wait for the cluster to be ready for the next restart. A restarted standby has its promotion
+// score within seconds.
 const readyWait = time.Minute
 
 // obstacle returns what prevents the restart of an instance; nil for nothing.
@@ -143,8 +144,8 @@ func (r *restarter) obstacle(found survey.Survey, i *instanceRestart) error {
 	return nil
 }
 
-// halt creates the constraint that stops the instance, and removes it as soon as the stop has begun. So nothing keeps the
-// instance down if the command is killed later. If it is killed earlier, the constraint expires.
+// halt creates the constraint that stops the instance, and removes it as soon as the stop has begun. So nothing keeps
+// the instance down if the command is killed later. If it is killed earlier, the constraint expires.
 //
 // Pacemaker starts the instance again by itself. crm_resource --restart instead bans the node without an end, and waits
 // for the start: if it is killed, it leaves the standby down.
@@ -152,16 +153,23 @@ func (r *restarter) halt(ctx context.Context, found survey.Survey, node string) 
 	clone := found.Resource.TopLevelName()
 	untilCreated := cli.Slowness(ctx, cli.NoteAnswers+1+cli.CreationAnswers) // one is for stillStandby
 	until := r.Call.Now().Add(untilCreated + haltWait + found.DCClockAhead(ctx))
-	forget := r.NoteConstraint(ctx, r.s.Cluster, crm.CommandNote{Constraint: crm.RestartBanID(clone, node), Node: found.Node, On: node, Until: until})
+	forget := r.NoteConstraint(ctx, r.s.Cluster, crm.CommandNote{
+		Constraint: crm.RestartBanID(clone, node), Node: found.Node, On: node, Until: until,
+	})
 	defer forget()
 	if err := r.stillStandby(ctx, found.Resource.Name, node); err != nil {
 		return err
 	}
-	ban := &cli.ActiveConstraint{Constraint: crm.RestartBanID(clone, node), ByHand: diagnosis.Deletion(crm.RestartBanID(clone, node)), Remove: func(ctx context.Context) error {
-		return cli.RemoveOnce(ctx, r.s.Cluster.CIB, func(ctx context.Context) error { return r.s.Cluster.UnbanAfterRestart(ctx, clone, node) },
-			func(l crm.Location) bool { return l.ID == crm.RestartBanID(clone, node) })
-	}}
-	err := r.Call.CreateConstraint(ctx, ban, func(ctx context.Context) error { return r.s.Cluster.BanForRestart(ctx, clone, node, until) })
+	ban := &cli.ActiveConstraint{Constraint: crm.RestartBanID(clone, node),
+		ByHand: diagnosis.Deletion(crm.RestartBanID(clone, node)), Remove: func(ctx context.Context) error {
+			return cli.RemoveOnce(ctx, r.s.Cluster.CIB, func(ctx context.Context) error {
+				return r.s.Cluster.UnbanAfterRestart(ctx, clone, node)
+			},
+				func(l crm.Location) bool { return l.ID == crm.RestartBanID(clone, node) })
+		}}
+	err := r.Call.CreateConstraint(ctx, ban, func(ctx context.Context) error {
+		return r.s.Cluster.BanForRestart(ctx, clone, node, until)
+	})
 	if err == nil {
 		err = r.awaitHalted(ctx, found.Resource.Name, node)
 	}
@@ -172,8 +180,8 @@ func (r *restarter) halt(ctx context.Context, found survey.Survey, node string) 
 	return err
 }
 
-// stillStandby returns an error unless the node is an idle standby. It is called right before the constraint is created,
-// which would stop a node that was promoted since the last survey.
+// stillStandby returns an error unless the node is an idle standby. It is called right before the constraint is
+// created, which would stop a node that was promoted since the last survey.
 func (r *restarter) stillStandby(ctx context.Context, resource, node string) error {
 	state, err := survey.Bounded(ctx, survey.ToolWait, r.s.Cluster.State)
 	placed, _ := state.On(resource, node)
@@ -181,7 +189,8 @@ func (r *restarter) stillStandby(ctx context.Context, resource, node string) err
 	case err != nil:
 		return fmt.Errorf("%s was not restarted: %w", node, err)
 	case placed.Role != crm.RoleUnpromoted || placed.UnderWay():
-		return fmt.Errorf("%s was not restarted: Pacemaker holds it for %s, expected a standby with nothing under way", node, cmp.Or(string(placed.Role), "stopped"))
+		return fmt.Errorf("%s was not restarted: Pacemaker holds it for %s, expected a standby with nothing under way",
+			node, cmp.Or(string(placed.Role), "stopped"))
 	}
 	return nil
 }
@@ -193,13 +202,15 @@ const haltWait = 90 * time.Second
 func (r *restarter) awaitHalted(ctx context.Context, resource, node string) error {
 	missing, _ := r.Await(ctx, haltWait, func(ctx context.Context) (missing, fatal error) {
 		state, err := survey.Bounded(ctx, survey.ToolWait, r.s.Cluster.State)
-		if placed, runs := state.On(resource, node); runs && placed.Role != crm.RoleStopped && placed.Pending != crm.Stopping {
+		if placed, runs := state.On(resource, node); runs && placed.Role != crm.RoleStopped &&
+			placed.Pending != crm.Stopping {
 			return procedure.ErrNotYet, nil
 		}
 		return err, nil
 	})
 	if missing != nil {
-		return fmt.Errorf("Pacemaker did not stop PostgreSQL on %s within %s", node, console.Duration(haltWait)) //nolint:staticcheck // a name
+		//nolint:staticcheck // a name
+		return fmt.Errorf("Pacemaker did not stop PostgreSQL on %s within %s", node, console.Duration(haltWait))
 	}
 	return nil
 }
@@ -229,14 +240,16 @@ func (r *restarter) awaitBack(ctx context.Context, was survey.Survey, i *instanc
 		return missing, nil
 	})
 	if missing != nil {
-		return fmt.Errorf("%s did not come back within %s: %s", i.Node, console.Duration(wait), console.FirstLine(missing))
+		return fmt.Errorf("%s did not come back within %s: %s", i.Node, console.Duration(wait),
+			console.FirstLine(missing))
 	}
 	return err
 }
 
 var errFewerStandbys = errors.New("fewer standbys acknowledge commits than before")
 
-// stateUnlessStreaming returns the state of a restarted instance; empty if it is a standby that streams, or awaits its delay.
+// stateUnlessStreaming returns the state of a restarted instance; empty if it is a standby that streams, or awaits its
+// delay.
 func stateUnlessStreaming(found survey.Survey, node string) string {
 	for _, v := range diagnosis.Of(found).Nodes {
 		if v.Name == node && (v.Role != diagnosis.RoleStandby || !v.Follows()) {
@@ -246,8 +259,8 @@ func stateUnlessStreaming(found survey.Survey, node string) string {
 	return ""
 }
 
-// synchronousStandbys returns the number of streaming standbys that confirm commits, or could. It leaves out delayed ones, which
-// come back too late to be waited for, and cascading ones, which come and go by themselves.
+// synchronousStandbys returns the number of streaming standbys that confirm commits, or could. It leaves out delayed
+// ones, which come back too late to be waited for, and cascading ones, which come and go by themselves.
 func synchronousStandbys(found survey.Survey) (n int) {
 	nodes := found.ReadTopology()
 	if primary := found.ReportOf(found.PromotedNode()); primary != nil {
@@ -280,7 +293,8 @@ func (r *restarter) restartBySwitchover(ctx context.Context, i *instanceRestart)
 		if !moved.Cleared {
 			r.v.ToDo = moved.ClearByHand()
 		}
-		return fmt.Errorf("the switchover to %s ended with %q: %s", moved.Target, moved.Outcome, cmp.Or(moved.Reason, moved.ClearError))
+		return fmt.Errorf("the switchover to %s ended with %q: %s", moved.Target, moved.Outcome,
+			cmp.Or(moved.Reason, moved.ClearError))
 	}
 	if err := r.awaitBack(ctx, found, i); err != nil {
 		return err
@@ -298,7 +312,9 @@ func (r *restarter) awaitSwitchoverChecks(ctx context.Context) (found survey.Sur
 		case plan.From != r.v.From:
 			missing = fmt.Errorf("the primary is %s, and it was %s", console.OrUnknown(plan.From, true), r.v.From)
 		case plan.Refused:
-			n := slices.IndexFunc(plan.Checks, func(f diagnosis.Finding) bool { return f.Level == diagnosis.LevelError })
+			n := slices.IndexFunc(plan.Checks, func(f diagnosis.Finding) bool {
+				return f.Level == diagnosis.LevelError
+			})
 			missing = errors.New(plan.Checks[n].Sentence())
 		}
 		return missing, nil

@@ -12,8 +12,8 @@ import (
 )
 
 // checkSizes checks the settings that must be at least as high on a standby as on its primary, such as max_connections.
-// PostgreSQL does not start as a standby with less than the primary had. So a primary whose value decreases is restarted
-// first, and in place.
+// PostgreSQL does not start as a standby with less than the primary had. So a primary whose value decreases is
+// restarted first, and in place.
 func (p *restartPlanner) checkSizes() {
 	primary := primaryReport(&p.Survey, p.plan.From)
 	if primary == nil {
@@ -88,8 +88,8 @@ func (p *restartPlanner) checkEnough(node string, sizes, needed map[string]int, 
 	}
 }
 
-// planDecrease plans the restart of the primary in place. None of its new values may exceed a standby's current one, or that
-// standby would pause its replay.
+// planDecrease plans the restart of the primary in place. None of its new values may exceed a standby's current one, or
+// that standby would pause its replay.
 func (p *restartPlanner) planDecrease(smaller []string, after map[string]int, next map[string]map[string]int) {
 	for _, v := range p.Nodes {
 		report := p.ReportOf(v.Name)
@@ -98,7 +98,8 @@ func (p *restartPlanner) planDecrease(smaller []string, after map[string]int, ne
 		}
 		if bigger := query.SmallerSettings(report.Sizes, after); len(bigger) > 0 {
 			p.plan.Checks.Fail(sizesCheck, p.plan.From,
-				fmt.Sprintf("%s gets smaller, and %s bigger than on %s: one needs the primary restarted first, and the other one the standbys",
+				fmt.Sprintf("%s gets smaller, and %s bigger than on %s: one needs the primary restarted first, and "+
+					"the other one the standbys",
 					strings.Join(smaller, ", "), strings.Join(bigger, ", "), v.Name), "one of both at a time", "set "+
 					strings.Join(smaller, ", ")+" back on all nodes, restart, and make it smaller after that")
 			return

@@ -10,8 +10,8 @@ import (
 	"pgsqlms/internal/shell"
 )
 
-// lacksSuccessor reports whether no switchover can restart the primary. It goes by the topology alone, as the agent does that is
-// asked for a restart in place.
+// lacksSuccessor reports whether no switchover can restart the primary. It goes by the topology alone, as the agent
+// does that is asked for a restart in place.
 func (p *restartPlanner) lacksSuccessor() bool { return len(p.Topology.Successors(p.plan.From)) == 0 }
 
 // checkDelayed refuses to restart a delayed standby that commits need, and leaves out one that would not start again.
@@ -29,7 +29,8 @@ func (p *restartPlanner) checkDelayed() {
 		if len(smaller) > 0 {
 			p.plan.Checks.Warn(sizesCheck, i.Node, "it is left out: it starts with a smaller "+
 				strings.Join(smaller, ", ")+" only when it has replayed the primary's change",
-				"a primary that has run with the new value for longer than the delay of "+console.Duration(i.delay), "after that time: pgsqlms restart "+shell.Word(i.Node))
+				"a primary that has run with the new value for longer than the delay of "+console.Duration(i.delay),
+				"after that time: pgsqlms restart "+shell.Word(i.Node))
 		}
 		return len(smaller) > 0
 	})
@@ -38,8 +39,8 @@ func (p *restartPlanner) checkDelayed() {
 // replayMargin is how long after its delay a standby is sure to have replayed a change.
 const replayMargin = time.Minute
 
-// unreplayedDecreases returns the settings that get smaller on a delayed standby, unless it has replayed the record in which the
-// primary noted its own smaller values at its start.
+// unreplayedDecreases returns the settings that get smaller on a delayed standby, unless it has replayed the record in
+// which the primary noted its own smaller values at its start.
 func (p *restartPlanner) unreplayedDecreases(i instanceRestart) []string {
 	own, primary := p.ReportOf(i.Node), p.ReportOf(p.plan.From)
 	if own == nil || primary == nil {

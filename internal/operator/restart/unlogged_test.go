@@ -33,7 +33,8 @@ func TestPlansNameUnloggedTables(t *testing.T) {
 	assert.Contains(t, inOneLine(View{restartPlan: restart}.planText(console.Style{})), warning)
 	text, err := json.Marshal(move)
 	require.NoError(t, err)
-	assert.Contains(t, string(text), `"emptied_unlogged":{"count":2,"relations":[{"database":"app","schema":"public","name":"import","kind":"table"}`)
+	assert.Contains(t, string(text),
+		`"emptied_unlogged":{"count":2,"relations":[{"database":"app","schema":"public","name":"import","kind":"table"}`)
 	assert.Equal(t, move.Unlogged, restart.Unlogged)
 
 	assert.Contains(t, move.ChangedFrom(before), `more unlogged relations would be emptied: "app.public.import"`)

@@ -17,19 +17,22 @@ type View struct {
 	Taken    time.Time `json:"time"`
 	Resource string    `json:"resource"` // the clone's name
 	restartPlan
-	options          restartOptions
-	primitive        string
-	DryRun           bool              `json:"dry_run"`
-	Outcome          procedure.Outcome `json:"outcome"` // `done`, `nothing`, `dry run`, `refused`, `declined`, `interrupted`, `stopped`
-	Reason           string            `json:"reason,omitempty"`
-	Primary          string            `json:"primary,omitempty"` // the promoted node in the end, as Pacemaker says
-	Seconds          float64           `json:"seconds,omitempty"`
-	GapSeconds       *float64          `json:"without_primary_seconds"`
-	GapSource        string            `json:"without_primary_measured,omitempty"`
-	CommitGapSeconds *float64          `json:"without_commits_seconds"` // until the new primary had its synchronous standbys and its virtual IP; null if not known
-	Pools            []pause.Pool      `json:"pools,omitempty"`         // that were paused while the primary was restarted
-	ToDo             string            `json:"to_do,omitempty"`
-	GoOn             string            `json:"go_on,omitempty"` // the command that does the rest
+	options   restartOptions
+	primitive string
+	DryRun    bool `json:"dry_run"`
+	// `done`, `nothing`, `dry run`, `refused`, `declined`, `interrupted`, `stopped`
+	Outcome    procedure.Outcome `json:"outcome"`
+	Reason     string            `json:"reason,omitempty"`
+	Primary    string            `json:"primary,omitempty"` // the promoted node in the end, as Pacemaker says
+	Seconds    float64           `json:"seconds,omitempty"`
+	GapSeconds *float64          `json:"without_primary_seconds"`
+	GapSource  string            `json:"without_primary_measured,omitempty"`
+	// until the new primary had its synchronous standbys and its virtual IP; null if not known
+	CommitGapSeconds *float64 `json:"without_commits_seconds"`
+	// that were paused while the primary was restarted
+	Pools []pause.Pool `json:"pools,omitempty"`
+	ToDo  string       `json:"to_do,omitempty"`
+	GoOn  string       `json:"go_on,omitempty"` // the command that does the rest
 }
 
 // planText returns the plan as it is shown before the confirmation prompt.
@@ -80,10 +83,12 @@ func (v View) EndText(s console.Style) string {
 	case v.Outcome == procedure.OutcomeDone && v.From == "" && v.Primary == "": // at a standby site
 		e.Line("restarted: %s, after %.1f s", strings.Join(done, ", "), v.Seconds)
 	case v.Outcome == procedure.OutcomeDone:
-		e.Line("restarted: %s, after %.1f s; the primary is %s", strings.Join(done, ", "), v.Seconds, console.OrUnknown(v.Primary, true))
+		e.Line("restarted: %s, after %.1f s; the primary is %s", strings.Join(done, ", "), v.Seconds,
+			console.OrUnknown(v.Primary, true))
 	default:
 		e.Line("stopped after %.1f s: %s", v.Seconds, v.Reason)
-		e.Line("restarted: %s; not restarted: %s; the primary is %s", console.OrNone(done), console.OrNone(left), console.OrUnknown(v.Primary, true))
+		e.Line("restarted: %s; not restarted: %s; the primary is %s", console.OrNone(done), console.OrNone(left),
+			console.OrUnknown(v.Primary, true))
 	}
 	switchover.GapText(e, v.CommitGapSeconds, v.GapSeconds, v.GapSource)
 	pause.PoolsText(e, v.Pools)

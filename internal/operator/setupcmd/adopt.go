@@ -21,8 +21,8 @@ func AdoptCommand() cli.Command {
 		Name:    "adopt",
 		Purpose: "after a restore or an upgrade: make this node's data the cluster's",
 		Effect: "Promotes this node. Unless repair is off, the other nodes delete their data and are re-cloned. " +
-			"A node keeps its data if --keep names it, an earlier adopt has kept it, or a constraint of yours bans it. " +
-			"Commits that only other nodes have are lost. " +
+			"A node keeps its data if --keep names it, an earlier adopt has kept it, or a constraint of yours bans " +
+			"it. Commits that only other nodes have are lost. " +
 			"Clients cannot write until the promotion, or until a standby streams if commits need one.",
 		Example: "pgsqlms adopt                        # after a restore; the other nodes are re-cloned\n" +
 			"pgsqlms adopt --keep n3              # n3 keeps its old data, and stays stopped\n" +
@@ -32,11 +32,13 @@ func AdoptCommand() cli.Command {
 			var o adopt.Options
 			s.Flags(f, "print every file and command, and do nothing")
 			f.Func("pgdata", "new data `directory`, for all nodes", directoryFlag(&o.DataDir))
-			f.Func("bindir", "`directory` of its binaries, if they are not the distribution's", directoryFlag(&o.BinDir))
-			f.Func("keep", "`nodes` that keep their old data until you run join there, as in n2,n3", func(text string) error {
-				o.Keep = append(o.Keep, strings.Split(text, ",")...)
-				return nil
-			})
+			f.Func("bindir", "`directory` of its binaries, if they are not the distribution's",
+				directoryFlag(&o.BinDir))
+			f.Func("keep", "`nodes` that keep their old data until you run join there, as in n2,n3",
+				func(text string) error {
+					o.Keep = append(o.Keep, strings.Split(text, ",")...)
+					return nil
+				})
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
 				return runSetup(ctx, c, &s, func(ctx context.Context, m local.Machine) (plan.Plan, error) {
 					o.Resource = c.Resource

@@ -24,23 +24,26 @@ type setupFlags struct {
 
 func (s *setupFlags) declare(f *pflag.FlagSet) {
 	s.Flags(f, "print every file and command, and do nothing")
-	f.Func("clients", "all `networks` whose clients may log in, as in 192.0.2.0/24,2001:db8::/64; drops earlier ones", func(text string) error {
-		for part := range strings.SplitSeq(text, ",") {
-			network, err := netip.ParsePrefix(strings.TrimSpace(part))
-			if err != nil {
-				return expected("networks with a prefix length, such as 192.0.2.0/24 or 192.0.2.7/32")
+	f.Func("clients", "all `networks` whose clients may log in, as in 192.0.2.0/24,2001:db8::/64; drops earlier ones",
+		func(text string) error {
+			for part := range strings.SplitSeq(text, ",") {
+				network, err := netip.ParsePrefix(strings.TrimSpace(part))
+				if err != nil {
+					return expected("networks with a prefix length, such as 192.0.2.0/24 or 192.0.2.7/32")
+				}
+				s.clients = append(s.clients, network.Masked())
 			}
-			s.clients = append(s.clients, network.Masked())
-		}
-		return nil
-	})
-	f.StringVar(&s.passwordFile, "password-file", "", "`file` with the replication role's password; without it, one is derived from Corosync's key")
+			return nil
+		})
+	f.StringVar(&s.passwordFile, "password-file", "",
+		"`file` with the replication role's password; without it, one is derived from Corosync's key")
 }
 
 // validate checks what the flags' own parsers cannot, and reads the password.
 func (s *setupFlags) validate(c *cli.Call) (err error) {
 	if name := c.Resource; name != "" && (!setup.IsName(name) || !unicode.IsLetter(rune(name[0]))) {
-		return cli.Usagef("--resource: found %q, expected a letter followed by letters, digits, dots, hyphens and underscores", name)
+		return cli.Usagef(
+			"--resource: found %q, expected a letter followed by letters, digits, dots, hyphens and underscores", name)
 	}
 	if c.Flags.Changed("password-file") {
 		if s.password, err = setup.ReadPassword(s.passwordFile); err != nil {

@@ -21,8 +21,9 @@ func InitCommand() cli.Command {
 	return cli.Command{
 		Name:    "init",
 		Purpose: "on the first node of a new cluster: make its PostgreSQL the primary",
-		Effect: "Configures PostgreSQL for replication, and hands it over to Pacemaker. A running instance keeps its data, and is " +
-			"restarted once. Clients cannot write during that restart; with --sync strict, until a standby has joined.",
+		Effect: "Configures PostgreSQL for replication, and hands it over to Pacemaker. A running instance keeps its " +
+			"data, and is restarted once. Clients cannot write during that restart; with --sync strict, until a " +
+			"standby has joined.",
 		Example: "pgsqlms init --dry-run                  # every file and command, and nothing is done\n" +
 			"pgsqlms init --virtual-ip 192.0.2.10    # asks first; then pgsqlms join, on each other node\n" +
 			"pgsqlms init --sync off --repair off    # asynchronous replication, and no automatic pg_rewind\n",
@@ -30,25 +31,36 @@ func InitCommand() cli.Command {
 			var s setupFlags
 			o := setup.InitOptions{Sync: metadata.SyncPrefer, Repair: metadata.RepairRewind}
 			s.declare(f)
-			f.Func("virtual-ip", "an unused `address` as the primary's virtual IP; without one, clients list all nodes", func(text string) (err error) {
-				if o.VirtualIP, err = netip.ParseAddr(text); err != nil || !o.VirtualIP.IsGlobalUnicast() || o.VirtualIP.Zone() != "" {
-					return expected("an IP address without a prefix length, such as 192.0.2.10")
-				}
-				o.VirtualIP = o.VirtualIP.Unmap()
-				return nil
-			})
-			f.Func("pgdata", "data `directory` of the instance to take or create, if it is not the distribution's only one", directoryFlag(&o.DataDir))
-			f.Func("bindir", "`directory` of PostgreSQL's binaries, if they are not the distribution's newest", directoryFlag(&o.BinDir))
-			f.Func("sync", "synchronous replication `mode`: prefer (the default), strict or off", choiceFlag(&o.Sync, metadata.SyncPrefer, metadata.SyncStrict, off))
-			f.Func("repair", "`way` to repair a standby automatically: rewind (the default), copy (also re-clone) or off",
+			f.Func("virtual-ip", "an unused `address` as the primary's virtual IP; without one, clients list all nodes",
+				func(text string) (err error) {
+					if o.VirtualIP, err = netip.ParseAddr(text); err != nil || !o.VirtualIP.IsGlobalUnicast() ||
+						o.VirtualIP.Zone() != "" {
+						return expected("an IP address without a prefix length, such as 192.0.2.10")
+					}
+					o.VirtualIP = o.VirtualIP.Unmap()
+					return nil
+				})
+			f.Func("pgdata",
+				"data `directory` of the instance to take or create, if it is not the distribution's only one",
+				directoryFlag(&o.DataDir))
+			f.Func("bindir", "`directory` of PostgreSQL's binaries, if they are not the distribution's newest",
+				directoryFlag(&o.BinDir))
+			f.Func("sync", "synchronous replication `mode`: prefer (the default), strict or off",
+				choiceFlag(&o.Sync, metadata.SyncPrefer, metadata.SyncStrict, off))
+			f.Func("repair",
+				"`way` to repair a standby automatically: rewind (the default), copy (also re-clone) or off",
 				choiceFlag(&o.Repair, metadata.RepairRewind, metadata.RepairCopy, metadata.RepairOff))
-			f.BoolVar(&o.RequireTLS, "require-tls", false, "admit the nodes and --clients only with TLS (hostssl); needs ssl=on")
+			f.BoolVar(&o.RequireTLS, "require-tls", false,
+				"admit the nodes and --clients only with TLS (hostssl); needs ssl=on")
 			noSlots := f.Bool("no-slots", false, "keep no replication slots for standbys that are away")
-			noInPlace := f.Bool("no-repair-in-place", false, "have an automatic repair work on a copy, and keep the old data")
-			noChecksums := f.Bool("no-checksums", false, "do not turn on data checksums in an instance without user data")
+			noInPlace := f.Bool("no-repair-in-place", false,
+				"have an automatic repair work on a copy, and keep the old data")
+			noChecksums := f.Bool("no-checksums", false,
+				"do not turn on data checksums in an instance without user data")
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
 				return runSetup(ctx, c, &s, func(ctx context.Context, m local.Machine) (plan.Plan, error) {
-					o.Resource, o.Clients, o.Password, o.Slots, o.Checksums = c.Resource, s.clients, s.password, !*noSlots, !*noChecksums
+					o.Resource, o.Clients, o.Password, o.Slots, o.Checksums = c.Resource, s.clients, s.password,
+						!*noSlots, !*noChecksums
 					o.RepairInPlace = !*noInPlace
 					if o.Sync == off {
 						o.Sync = ""

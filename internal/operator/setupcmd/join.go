@@ -15,8 +15,8 @@ func JoinCommand() cli.Command {
 	return cli.Command{
 		Name:    "join",
 		Purpose: "on each other node, also later: clone the primary, and run a standby",
-		Effect: "Copies the primary's configuration and data to this node. The primary keeps running. An instance with user data is " +
-			"replaced only with --discard-data.",
+		Effect: "Copies the primary's configuration and data to this node. The primary keeps running. An instance " +
+			"with user data is replaced only with --discard-data.",
 		Example: "pgsqlms join --dry-run         # every file and command, and nothing is done\n" +
 			"pgsqlms join                   # asks first; refuses to replace an instance with user data\n" +
 			"pgsqlms join --discard-data    # deletes this node's own databases\n",
@@ -25,12 +25,13 @@ func JoinCommand() cli.Command {
 			var o setup.JoinOptions
 			s.declare(f)
 			f.BoolVar(&o.DiscardData, "discard-data", false, "delete this node's instance even if it has user data")
-			f.Func("user", "`superuser` that reads the configuration of a cluster made by hand; postgres by default", func(text string) error {
-				if o.User = text; text == "" || !isPrintable(text) {
-					return expected("the name of a role")
-				}
-				return nil
-			})
+			f.Func("user", "`superuser` that reads the configuration of a cluster made by hand; postgres by default",
+				func(text string) error {
+					if o.User = text; text == "" || !isPrintable(text) {
+						return expected("the name of a role")
+					}
+					return nil
+				})
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
 				return runSetup(ctx, c, &s, func(ctx context.Context, m local.Machine) (plan.Plan, error) {
 					o.Resource, o.Clients, o.Password = c.Resource, s.clients, s.password

@@ -15,8 +15,8 @@ func LeaveCommand() cli.Command {
 	return cli.Command{
 		Name:    "leave",
 		Purpose: "undo init and join: the primary becomes a single server under systemd",
-		Effect: "Restarts the primary once, and clients cannot write meanwhile. No commit is lost. The standbys are stopped and keep " +
-			"their data, so there is no failover afterwards.",
+		Effect: "Restarts the primary once, and clients cannot write meanwhile. No commit is lost. The standbys are " +
+			"stopped and keep their data, so there is no failover afterwards.",
 		Example: "pgsqlms leave --dry-run    # every file and command, and nothing is done\n" +
 			"pgsqlms leave              # on the primary; later on the other nodes, to clean them up\n",
 		Setup: func(f *pflag.FlagSet) cli.Action {

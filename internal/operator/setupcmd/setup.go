@@ -43,13 +43,15 @@ func runSetup(ctx context.Context, c *cli.Call, s *setupFlags, planner setupPlan
 		defer lock.Close()
 	}
 	m := thisMachine(c)
-	return procedure.Run(ctx, c, s.Consent, newSetupProcedure(c, s.DryRun, func(ctx context.Context) (plan.Plan, error) { return planner(ctx, m) }))
+	return procedure.Run(ctx, c, s.Consent,
+		newSetupProcedure(c, s.DryRun, func(ctx context.Context) (plan.Plan, error) { return planner(ctx, m) }))
 }
 
 func lockSetup() (io.Closer, error) {
 	lock, err := command.TryLock(setupLock)
 	if command.IsLocked(err) {
-		err = errors.New("another pgsqlms init, join, adopt or leave runs on this node, or a rebuild after an adopt; to do: wait until it has ended")
+		err = errors.New("another pgsqlms init, join, adopt or leave runs on this node, or a rebuild after an adopt; " +
+			"to do: wait until it has ended")
 	}
 	return lock, err
 }
@@ -69,7 +71,11 @@ type setupProcedure struct {
 }
 
 func newSetupProcedure(c *cli.Call, dryRun bool, makePlan func(context.Context) (plan.Plan, error)) *setupProcedure {
-	return &setupProcedure{Runner: procedure.Runner{Call: c, Every: setupPollInterval}, makePlan: makePlan, v: View{command: c.Name, DryRun: dryRun}}
+	return &setupProcedure{
+		Runner: procedure.Runner{Call: c, Every: setupPollInterval}, makePlan: makePlan, v: View{
+			command: c.Name, DryRun: dryRun,
+		},
+	}
 }
 
 func (p *setupProcedure) Plan(ctx context.Context) (procedure.Outcome, error) {
@@ -119,7 +125,8 @@ func (p *setupProcedure) Execute(ctx context.Context) (cli.ExitCode, error) {
 	return p.End(o)
 }
 
-// runSteps runs the steps until one fails. An interruption ends them too, but not before the end of a downtime that has begun.
+// runSteps runs the steps until one fails. An interruption ends them too, but not before the end of a downtime that has
+// begun.
 func (p *setupProcedure) runSteps(ctx context.Context) procedure.Outcome {
 	for n, step := range p.steps {
 		inDowntime := step.Down && n > 0 && p.steps[n-1].Down

@@ -24,12 +24,16 @@ import (
 // runPlans confirms the first of the plans, and has the check after the confirmation find the last.
 func runPlans(ctx context.Context, t *testing.T, plans ...[]plan.Step) (cli.ExitCode, string) {
 	var out bytes.Buffer
-	c := &cli.Call{Process: cli.Process{Stdin: strings.NewReader("yes\n"), Stdout: &out}, Name: "init", Output: cli.OutputText, Now: time.Now}
-	code, err := procedure.Run(ctx, c, procedure.Consent{}, newSetupProcedure(c, false, func(context.Context) (plan.Plan, error) {
-		steps := plans[0]
-		plans = plans[len(plans)-1:]
-		return plan.Plan{Steps: steps}, nil
-	}))
+	c := &cli.Call{
+		Process: cli.Process{Stdin: strings.NewReader("yes\n"), Stdout: &out}, Name: "init", Output: cli.OutputText,
+		Now: time.Now,
+	}
+	code, err := procedure.Run(ctx, c, procedure.Consent{},
+		newSetupProcedure(c, false, func(context.Context) (plan.Plan, error) {
+			steps := plans[0]
+			plans = plans[len(plans)-1:]
+			return plan.Plan{Steps: steps}, nil
+		}))
 	require.NoError(t, err)
 	return code, out.String()
 }
@@ -47,7 +51,9 @@ func TestAnInterruptionDoesNotLeavePostgreSQLDown(t *testing.T) {
 				return err
 			}}
 		}
-		code, said := runPlans(ctx, t, []plan.Step{step("prepare", false), step("stop", true), step("start", true), step("role", false)})
+		code, said := runPlans(ctx, t, []plan.Step{
+			step("prepare", false), step("stop", true), step("start", true), step("role", false),
+		})
 		assert.Equal(t, want, strings.Join(done, " "))
 		assert.Equal(t, cli.ExitUnknown, code)
 		assert.Contains(t, said, "interrupted after")
@@ -64,17 +70,21 @@ func TestStepsThatWereNotConfirmedAreNotRun(t *testing.T) {
 func TestAWaitOfASetupEndsWithWhatIsMissing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		never := func(ctx context.Context) (missing, fatal error) {
-			return cmp.Or(command.Pause(ctx, 7*time.Second), errors.New("no node is promoted")), nil // the last check is cut short
+			// the last check is cut short
+			return cmp.Or(command.Pause(ctx, 7*time.Second), errors.New("no node is promoted")), nil
 		}
 		p := newSetupProcedure(&cli.Call{Output: cli.OutputJSON, Now: time.Now}, false, nil)
 		p.steps = []plan.Step{{Text: "wait", Until: never, Timeout: time.Minute, Down: true}, {Text: "role"}}
 		p.v.Outcome = p.runSteps(t.Context())
-		assert.Regexp(t, `failed at step 1, wait: not within 1 m.*: no node is promoted\nPostgreSQL may be down`, p.v.EndText(console.Style{Columns: 100}))
+		assert.Regexp(t, `failed at step 1, wait: not within 1 m.*: no node is promoted\nPostgreSQL may be down`,
+			p.v.EndText(console.Style{Columns: 100}))
 	})
 }
 
 func TestOnlyARealRunOfASetupIsRemembered(t *testing.T) {
-	for dryRun, want := range map[bool]procedure.Outcome{true: procedure.OutcomeNothing, false: procedure.OutcomeFailed} {
+	for dryRun, want := range map[bool]procedure.Outcome{
+		true: procedure.OutcomeNothing, false: procedure.OutcomeFailed,
+	} {
 		c := &cli.Call{Process: cli.Process{Stdout: &bytes.Buffer{}}, Output: cli.OutputJSON, Now: time.Now}
 		p := newSetupProcedure(c, dryRun, func(context.Context) (plan.Plan, error) {
 			return plan.Plan{Remember: func() error { return errors.New("the disk is full") }}, nil

@@ -15,19 +15,23 @@ import (
 
 // View is the result of init or join, and its JSON.
 type View struct {
-	Taken       time.Time          `json:"time"`
-	Resource    string             `json:"resource"`
-	Node        string             `json:"node"`
-	Checks      diagnosis.Findings `json:"checks"`
-	Steps       []setupStep        `json:"steps"`              // those that were left when this run began; the first steps_done of them are done
-	Downtime    string             `json:"downtime,omitempty"` // for how long a running PostgreSQL will be down, in words
-	DryRun      bool               `json:"dry_run"`
-	Outcome     procedure.Outcome  `json:"outcome"` // `done`, `nothing`, `dry run`, `refused`, `declined`, `interrupted`, `failed`
-	Reason      string             `json:"reason,omitempty"`
-	StepsDone   int                `json:"steps_done"`
-	Seconds     float64            `json:"seconds,omitempty"`      // from the first step to the end
-	DownSeconds float64            `json:"down_seconds,omitempty"` // from the shutdown until the primary was ready again
-	Next        []string           `json:"next,omitempty"`         // what to do after a success
+	Taken    time.Time          `json:"time"`
+	Resource string             `json:"resource"`
+	Node     string             `json:"node"`
+	Checks   diagnosis.Findings `json:"checks"`
+	// those that were left when this run began; the first steps_done of them are done
+	Steps []setupStep `json:"steps"`
+	// for how long a running PostgreSQL will be down, in words
+	Downtime string `json:"downtime,omitempty"`
+	DryRun   bool   `json:"dry_run"`
+	// `done`, `nothing`, `dry run`, `refused`, `declined`, `interrupted`, `failed`
+	Outcome   procedure.Outcome `json:"outcome"`
+	Reason    string            `json:"reason,omitempty"`
+	StepsDone int               `json:"steps_done"`
+	Seconds   float64           `json:"seconds,omitempty"` // from the first step to the end
+	// from the shutdown until the primary was ready again
+	DownSeconds float64  `json:"down_seconds,omitempty"`
+	Next        []string `json:"next,omitempty"` // what to do after a success
 
 	command string
 	ignored diagnosis.Findings // see plan.Plan.Ignored

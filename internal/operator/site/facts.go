@@ -20,10 +20,11 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// furtherAddresses returns the addresses of the nodes that the CIB does not have: those of Corosync's links, and those of this
-// machine.
+// furtherAddresses returns the addresses of the nodes that the CIB does not have: those of Corosync's links, and those
+// of this machine.
 func furtherAddresses(s survey.Surveyor) ([]string, error) {
-	found := append(crm.LinkAddresses(s.CorosyncFile), "0.0.0.0", "::") // a connection to these two leads to this machine
+	// a connection to these two leads to this machine
+	found := append(crm.LinkAddresses(s.CorosyncFile), "0.0.0.0", "::")
 	local, err := net.InterfaceAddrs()
 	if err != nil {
 		return nil, fmt.Errorf("this machine's addresses cannot be listed: %w", err)
@@ -41,8 +42,8 @@ func askSite(ctx context.Context, s *survey.Survey, address string) []survey.Sit
 	return s.Identified(s.AskHosts(ctx, address))
 }
 
-// askShutdown returns the end of this node's WAL if its last record is the checkpoint of a clean shutdown. It returns zero otherwise,
-// and if that is unknown.
+// askShutdown returns the end of this node's WAL if its last record is the checkpoint of a clean shutdown. It returns
+// zero otherwise, and if that is unknown.
 func askShutdown(ctx context.Context, s *survey.Survey) wal.LSN {
 	report := s.ReportOf(s.Node)
 	if report == nil || s.Instance.Instance == nil {
@@ -50,7 +51,9 @@ func askShutdown(ctx context.Context, s *survey.Survey) wal.LSN {
 	}
 	ctx, cancel := command.WithTimeout(ctx, survey.CheckWait)
 	defer cancel()
-	clean, err := survey.Ask(ctx, s.Instance, func(of *pg.Instance) (bool, error) { return of.EndsWithShutdown(ctx, report.End) })
+	clean, err := survey.Ask(ctx, s.Instance, func(of *pg.Instance) (bool, error) {
+		return of.EndsWithShutdown(ctx, report.End)
+	})
 	if err != nil || !clean {
 		return 0
 	}
@@ -71,7 +74,9 @@ func askFollowing(ctx context.Context, s *survey.Survey, address string) map[str
 	return survey.AskEachInstance(ctx, s, func(ctx context.Context, conn *query.Conn) (Following, error) {
 		f, named, err := readFollowing(ctx, conn)
 		resolved := s.Resolved.With(ctx, survey.SiteWait, slices.Concat(site, named))
-		f.NamesSite = slices.ContainsFunc(named, func(host string) bool { return host != "" && resolved.Among(site, host) })
+		f.NamesSite = slices.ContainsFunc(named, func(host string) bool {
+			return host != "" && resolved.Among(site, host)
+		})
 		return f, err
 	})
 }

@@ -12,11 +12,14 @@ import (
 
 const expectedSiteHosts = "the other site's virtual IP, or its nodes"
 
-// refusesOwnHosts refuses each host that is known to be of this cluster, by its address or by the server that answers there, and
-// reports whether there is one. --force does not override that, since a cluster that follows itself has no primary.
+// refusesOwnHosts refuses each host that is known to be of this cluster, by its address or by the server that answers
+// there, and reports whether there is one. --force does not override that, since a cluster that follows itself has no
+// primary.
 func (p *sitePlanner) refusesOwnHosts() (refused bool) {
 	for _, host := range survey.SiteHosts(p.plan.Address) {
-		n := slices.IndexFunc(p.facts.hosts, func(a survey.SiteAnswer) bool { return a.Host == host && errors.Is(a.Err, survey.ErrOwnServer) })
+		n := slices.IndexFunc(p.facts.hosts, func(a survey.SiteAnswer) bool {
+			return a.Host == host && errors.Is(a.Err, survey.ErrOwnServer)
+		})
 		found := host + " belongs to this cluster"
 		switch {
 		case p.IsOwnHost(host):
@@ -32,11 +35,13 @@ func (p *sitePlanner) refusesOwnHosts() (refused bool) {
 	return refused
 }
 
-// checkHostsAreOthers refuses a host that may be of this cluster. Without a primary that would be demoted, it only warns.
+// checkHostsAreOthers refuses a host that may be of this cluster. Without a primary that would be demoted, it only
+// warns.
 func (p *sitePlanner) checkHostsAreOthers() {
 	for _, a := range p.facts.hosts {
 		if !a.OK() && p.Resolved.Among(p.facts.furtherAddresses, a.Host) {
-			p.failUnlessForced(a.Host+" is an address of one of this cluster's nodes", expectedSiteHosts, "correct the address; or --force, if it is forwarded to the other site")
+			p.failUnlessForced(a.Host+" is an address of one of this cluster's nodes", expectedSiteHosts,
+				"correct the address; or --force, if it is forwarded to the other site")
 			continue
 		}
 		why, todo := p.doubtAbout(a)
@@ -50,8 +55,8 @@ func (p *sitePlanner) checkHostsAreOthers() {
 	}
 }
 
-// doubtAbout returns why a host's server cannot be told from this cluster's instances; empty if it can. An address without a
-// server leaves no doubt: a standby site does not run its virtual IP.
+// doubtAbout returns why a host's server cannot be told from this cluster's instances; empty if it can. An address
+// without a server leaves no doubt: a standby site does not run its virtual IP.
 func (p *sitePlanner) doubtAbout(a survey.SiteAnswer) (why, todo string) {
 	switch {
 	case isUnresolved(a):
@@ -59,7 +64,8 @@ func (p *sitePlanner) doubtAbout(a survey.SiteAnswer) (why, todo string) {
 	case a.IsSilent(), a.IsAstray():
 		return "", ""
 	case !a.OK():
-		return console.FirstLine(a.Err), "let this node's replication role into the database postgres there, or wait until that server has started"
+		return console.FirstLine(a.Err),
+			"let this node's replication role into the database postgres there, or wait until that server has started"
 	}
 	role := diagnosis.RoleStandby
 	if a.IsPrimary() {
@@ -74,5 +80,6 @@ func (p *sitePlanner) doubtAbout(a survey.SiteAnswer) (why, todo string) {
 	if len(silent) == 0 {
 		return "", ""
 	}
-	return "its server cannot be compared with the instance on " + strings.Join(silent, ", ") + ", which has not answered", "pgsqlms status"
+	return "its server cannot be compared with the instance on " + strings.Join(silent, ", ") +
+		", which has not answered", "pgsqlms status"
 }

@@ -24,16 +24,18 @@ import (
 
 // sitePlan says how the cluster changes its role among the sites, and whether the checks allow it.
 type sitePlan struct {
-	Address string             `json:"other_site,omitempty"`
-	From    string             `json:"from,omitempty"`   // the primary that is demoted
-	Target  string             `json:"target,omitempty"` // the node that is to be promoted; the election has the last word
+	Address string `json:"other_site,omitempty"`
+	From    string `json:"from,omitempty"` // the primary that is demoted
+	// the node that is to be promoted; the election has the last word
+	Target  string             `json:"target,omitempty"`
 	Checks  diagnosis.Findings `json:"checks"`
 	Refused bool               `json:"refused"`
 	Done    bool               `json:"nothing_to_do"`
 	Lost    []string           `json:"may_be_lost"`
 	Steps   []string           `json:"steps"`
 
-	Unlogged *diagnosis.Unlogged `json:"emptied_unlogged,omitempty"` // the unlogged tables and sequences, which are empty at the site that becomes active
+	// the unlogged tables and sequences, which are empty at the site that becomes active
+	Unlogged *diagnosis.Unlogged `json:"emptied_unlogged,omitempty"`
 
 	passing string // the refusal that probably ends without a person, if there is one
 }
@@ -44,7 +46,8 @@ func (p sitePlan) since(agreed sitePlan) string {
 	case p.Address != agreed.Address || p.From != agreed.From || p.Done:
 		return "since you were asked, the state of the sites has changed; run it again"
 	case len(p.Lost) > len(agreed.Lost):
-		return "since you were asked, more may be lost: " + strings.Join(p.Lost, "; ") + "; run it again, with --query-timeout 10s if a node is slow"
+		return "since you were asked, more may be lost: " + strings.Join(p.Lost, "; ") +
+			"; run it again, with --query-timeout 10s if a node is slow"
 	}
 	return ""
 }
@@ -72,7 +75,9 @@ type sitePlanner struct {
 // planSite makes the plan from the facts.
 func planSite(f siteFacts, o siteOptions) sitePlan {
 	p := sitePlanner{Diagnosis: diagnosis.Of(f.Survey), facts: f, o: o}
-	p.plan = sitePlan{Address: siteInQuestion(&f.Survey, o), Checks: diagnosis.Findings{}, Lost: []string{}, Steps: []string{}}
+	p.plan = sitePlan{
+		Address: siteInQuestion(&f.Survey, o), Checks: diagnosis.Findings{}, Lost: []string{}, Steps: []string{},
+	}
 	p.refuseFor(procedure.IsBlocker)
 	switch {
 	case len(p.plan.Checks) > 0:
@@ -132,7 +137,8 @@ func (p *sitePlanner) planFollow() {
 		return
 	}
 	p.plan.From = p.Primary
-	if p.plan.Done = p.IsStandbySite() && p.FollowedSite() == address && survey.Parameters(p.Resource).RemotePrimary == address; p.plan.Done {
+	if p.plan.Done = p.IsStandbySite() && p.FollowedSite() == address &&
+		survey.Parameters(p.Resource).RemotePrimary == address; p.plan.Done {
 		return
 	}
 	p.refuseFor(func(one diagnosis.Case) bool {
@@ -142,15 +148,18 @@ func (p *sitePlanner) planFollow() {
 	p.checkSiteToFollow()
 	p.checkAgents()
 	p.checkConninfos()
-	p.step("constraint %s bans all nodes from the promoted role, until pgsqlms site promote", crm.SiteBanID(p.Resource.Clone))
+	p.step("constraint %s bans all nodes from the promoted role, until pgsqlms site promote",
+		crm.SiteBanID(p.Resource.Clone))
 	if p.Primary != "" {
-		p.step("%s is demoted, and sends its last WAL to the standbys that are connected: no client can write here any more", p.Primary)
+		p.step("%s is demoted, and sends its last WAL to the standbys that are connected: no client can write here "+
+			"any more", p.Primary)
 	}
 	p.step("the promotion record and the promotion scores are deleted")
 	p.step("the parameter %s has all nodes stream from %s; no data is changed", metadata.RemotePrimary, address)
 }
 
-// checkSiteToFollow checks that the other site has this cluster's data, and that it has a primary or can get one without a loss.
+// checkSiteToFollow checks that the other site has this cluster's data, and that it has a primary or can get one
+// without a loss.
 func (p *sitePlanner) checkSiteToFollow() {
 	site := p.Site
 	switch {
@@ -162,7 +171,8 @@ func (p *sitePlanner) checkSiteToFollow() {
 			fmt.Sprintf("a primary answers at %s, on timeline %s", site.Host, site.Report.End.Timeline))
 		p.checkSiteList()
 		if p.Primary != "" {
-			p.mayLose("both sites have a primary: what only this one has committed stays here until pgsqlms rejoin removes it")
+			p.mayLose("both sites have a primary: what only this one has committed stays here until pgsqlms rejoin " +
+				"removes it")
 		}
 	case p.Primary == "":
 		p.plan.Checks.Warn("other site", "", siteText(site), "a primary", "")
@@ -171,18 +181,24 @@ func (p *sitePlanner) checkSiteToFollow() {
 	}
 }
 
-// checkSiteList checks that no node would confirm the other site's commits. An election there would not ask for its vote, or take
-// that of its own node of the same name.
+// checkSiteList checks that no node would confirm the other site's commits. An election there would not ask for its
+// vote, or take that of its own node of the same name.
 func (p *sitePlanner) checkSiteList() {
 	list := p.Site.Report.SynchronousStandbyNames
-	rule, _ := election.RuleFor(list, "", p.CIB.NodeNames, nil) // a primary does not run with a list that cannot be parsed
-	if listed := slices.DeleteFunc(rule.Of, func(name string) bool { return !slices.Contains(p.CIB.NodeNames, name) }); len(listed) > 0 {
-		p.failUnlessForced(fmt.Sprintf("its synchronous_standby_names, %s, matches %s: a failover there could lose the commits that this site acknowledges",
-			list, strings.Join(listed, ", ")), "no node of this cluster", "give the nodes of the two sites different names, and list only that site's own there")
+	// a primary does not run with a list that cannot be parsed
+	rule, _ := election.RuleFor(list, "", p.CIB.NodeNames, nil)
+	if listed := slices.DeleteFunc(rule.Of, func(name string) bool {
+		return !slices.Contains(p.CIB.NodeNames, name)
+	}); len(listed) > 0 {
+		p.failUnlessForced(fmt.Sprintf("its synchronous_standby_names, %s, matches %s: a failover there could lose "+
+			"the commits that this site acknowledges",
+			list, strings.Join(listed, ", ")), "no node of this cluster",
+			"give the nodes of the two sites different names, and list only that site's own there")
 	}
 }
 
-// checkHandover checks a planned change of sites: a standby outside the cluster must stream, so that it gets the primary's last WAL.
+// checkHandover checks a planned change of sites: a standby outside the cluster must stream, so that it gets the
+// primary's last WAL.
 func (p *sitePlanner) checkHandover() {
 	if outside := p.outsideStandbysOf(p.Primary); len(outside) > 0 {
 		p.plan.Checks.Pass("other site", "", "it has no primary yet; these standbys outside the cluster stream from "+
@@ -190,7 +206,8 @@ func (p *sitePlanner) checkHandover() {
 		return
 	}
 	p.failUnlessForced(siteText(p.Site)+", and no standby outside the cluster is known to stream from "+p.Primary,
-		"a site that streams from this one, or has a primary", p.RemedyOnPrimary("pgsqlms status, at the other site; --force demotes "+p.Primary+" all the same"))
+		"a site that streams from this one, or has a primary",
+		p.RemedyOnPrimary("pgsqlms status, at the other site; --force demotes "+p.Primary+" all the same"))
 	p.mayLose("the commits that the other site has not received when it is promoted")
 }
 
@@ -201,7 +218,9 @@ func (p *sitePlanner) outsideStandbysOf(node string) (names []string) {
 		return nil
 	}
 	for _, row := range report.Standbys {
-		isNode := slices.ContainsFunc(p.CIB.NodeNames, func(node string) bool { return strings.EqualFold(node, row.ApplicationName) })
+		isNode := slices.ContainsFunc(p.CIB.NodeNames, func(node string) bool {
+			return strings.EqualFold(node, row.ApplicationName)
+		})
 		if !isNode && row.State == "streaming" && row.Replay != nil && !row.Logical { // a WAL archiver replays nothing
 			names = append(names, row.ApplicationName)
 		}
@@ -227,8 +246,9 @@ func (p *sitePlanner) checkAgents() {
 
 const ownConninfoToDo = "set host in primary_conninfo to this cluster's own virtual IP or nodes, and reload"
 
-// checkConninfos checks that each node's primary_conninfo leads to this cluster's own primary, and that the agent can lead it to the
-// other site. One that names the other site needs no agent for that, and has to be changed by hand before a promotion.
+// checkConninfos checks that each node's primary_conninfo leads to this cluster's own primary, and that the agent can
+// lead it to the other site. One that names the other site needs no agent for that, and has to be changed by hand
+// before a promotion.
 func (p *sitePlanner) checkConninfos() {
 	const check = "primary_conninfo"
 	for _, node := range p.NodeNames() {
@@ -264,7 +284,8 @@ func (p *sitePlanner) planPromote() {
 	if p.plan.Address == "" {
 		if p.plan.Done = p.Primary != ""; !p.plan.Done {
 			p.plan.Checks.Fail("cluster", "", "this cluster is no standby site, and has no primary", "a standby site",
-				"pgsqlms explain; if the cluster has followed another site, declare that first: pgsqlms site follow HOST")
+				"pgsqlms explain; if the cluster has followed another site, declare that first: pgsqlms site follow "+
+					"HOST")
 		}
 		return
 	}
@@ -284,7 +305,8 @@ func (p *sitePlanner) planPromote() {
 // checkSiteIsDown refuses a promotion while the other site may have a primary that can be reached.
 func (p *sitePlanner) checkSiteIsDown() {
 	const expected = "no primary there"
-	const todo = "at the other site: pgsqlms site follow HOST, with this site's address; or stop its primary. With --force both sites take writes"
+	const todo = "at the other site: pgsqlms site follow HOST, with this site's address; or stop its primary. With " +
+		"--force both sites take writes"
 	site, streaming := p.Site, slices.DeleteFunc(p.StreamingFromOutside(), p.endsAtDemotion)
 	switch {
 	case site.IsPrimary():
@@ -294,9 +316,11 @@ func (p *sitePlanner) checkSiteIsDown() {
 	case site.OK():
 		p.plan.Checks.Pass("other site", "", siteText(site))
 	case !site.IsSilent():
-		p.failUnlessForced("it is not known whether "+site.Host+" is a primary: "+console.FirstLine(site.Err), expected, todo)
+		p.failUnlessForced("it is not known whether "+site.Host+" is a primary: "+console.FirstLine(site.Err),
+			expected, todo)
 	case len(streaming) > 0:
-		p.failUnlessForced("it does not answer this command, but is still connected to "+strings.Join(streaming, ", "), expected,
+		p.failUnlessForced("it does not answer this command, but is still connected to "+strings.Join(streaming, ", "),
+			expected,
 			todo)
 		if !p.o.force {
 			p.plan.passing = "if the other site was lost just now, its connections end within half a minute"
@@ -310,15 +334,15 @@ func (p *sitePlanner) checkSiteIsDown() {
 	}
 }
 
-// endsAtDemotion reports whether a node's WAL ends at --lsn, with the checkpoint of a clean shutdown. Its connection is then no sign of
-// a primary, whose promotion would have written more. Such a connection is usual: the node reconnects to the demoted primary just
-// before the virtual IP stops, and nothing tells it of that stop.
+// endsAtDemotion reports whether a node's WAL ends at --lsn, with the checkpoint of a clean shutdown. Its connection is
+// then no sign of a primary, whose promotion would have written more. Such a connection is usual: the node reconnects
+// to the demoted primary just before the virtual IP stops, and nothing tells it of that stop.
 func (p *sitePlanner) endsAtDemotion(node string) bool {
 	return p.o.lsn != 0 && p.facts.shutdown == p.o.lsn && p.ReportOf(node).End.LSN == p.o.lsn
 }
 
-// streamsFromElsewhere reports whether a WAL receiver streams, and not from a node of this cluster. The other site may know a
-// server of its own by that name, so the node must show a standby from outside.
+// streamsFromElsewhere reports whether a WAL receiver streams, and not from a node of this cluster. The other site may
+// know a server of its own by that name, so the node must show a standby from outside.
 func (p *sitePlanner) streamsFromElsewhere(r *query.ReceiverReport) bool {
 	return r != nil && r.Status == "streaming" && len(p.outsideStandbysOf(p.NodeAt(r.Host))) == 0
 }
@@ -337,9 +361,12 @@ func (p *sitePlanner) chooseTarget() {
 		}
 	}
 	slices.SortStableFunc(holders, func(a, b string) int {
-		return cmp.Or(cmp.Compare(p.ReportOf(b).End.LSN, p.ReportOf(a).End.LSN), cmp.Compare(nodes.Node(b).Priority, nodes.Node(a).Priority))
+		return cmp.Or(cmp.Compare(p.ReportOf(b).End.LSN, p.ReportOf(a).End.LSN),
+			cmp.Compare(nodes.Node(b).Priority, nodes.Node(a).Priority))
 	})
-	n := slices.IndexFunc(holders, func(node string) bool { return nodes.Node(node).MayBePrimary() && p.WhyUnfit(node) == "" })
+	n := slices.IndexFunc(holders, func(node string) bool {
+		return nodes.Node(node).MayBePrimary() && p.WhyUnfit(node) == ""
+	})
 	if n < 0 {
 		p.plan.Checks.Fail("target", "", "no standby answers that may be promoted", "one", "pgsqlms status")
 		return
@@ -367,11 +394,13 @@ func (p *sitePlanner) checkEnd(node string) {
 	p.plan.Checks.Pass("WAL", "", found)
 	last := ""
 	if f, err := p.facts.following[node].Get(); err == nil && !f.LastCommit.IsZero() {
-		last = fmt.Sprintf("; the last commit that is replayed here is of %s, %s ago", console.Time(f.LastCommit), console.Duration(p.Taken.Sub(f.LastCommit).Round(time.Second)))
+		last = fmt.Sprintf("; the last commit that is replayed here is of %s, %s ago", console.Time(f.LastCommit),
+			console.Duration(p.Taken.Sub(f.LastCommit).Round(time.Second)))
 	}
 	switch {
 	case p.Site.Host != "" && p.Site.OK() && p.Site.Report.End.LSN > end:
-		p.mayLose("what the other site has written after %s, %s by now%s", end, console.Bytes(uint64(p.Site.Report.End.LSN-end)), last)
+		p.mayLose("what the other site has written after %s, %s by now%s", end,
+			console.Bytes(uint64(p.Site.Report.End.LSN-end)), last)
 	case p.o.lsn == 0 || p.Site.IsPrimary():
 		p.mayLose("what the other site has written after %s%s", end, last)
 	default:

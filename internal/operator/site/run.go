@@ -22,12 +22,12 @@ import (
 	"pgsqlms/metadata"
 )
 
-// sitePatience is how long a node or the other site gets to answer before it counts as unreachable. The node that is slow may be the
-// one with the most WAL.
+// sitePatience is how long a node or the other site gets to answer before it counts as unreachable. The node that is
+// slow may be the one with the most WAL.
 const sitePatience = 5 * time.Second
 
-// siteChanger is the procedure of site follow and site promote. Each step can be repeated. The constraint is created first and
-// removed last, so a change that is interrupted leaves a cluster in which no node is promoted.
+// siteChanger is the procedure of site follow and site promote. Each step can be repeated. The constraint is created
+// first and removed last, so a change that is interrupted leaves a cluster in which no node is promoted.
 type siteChanger struct {
 	procedure.Runner
 	s     survey.Surveyor
@@ -36,7 +36,9 @@ type siteChanger struct {
 	v     View
 }
 
-func (r *siteChanger) surveyAndPlan(ctx context.Context, idle *procedure.IdleWait) (found survey.Survey, plan sitePlan, err error) {
+func (r *siteChanger) surveyAndPlan(
+	ctx context.Context, idle *procedure.IdleWait,
+) (found survey.Survey, plan sitePlan, err error) {
 	ctx = command.WithMaxTimeout(ctx, max(sitePatience, command.MaxTimeout(ctx)))
 	idle.Retry(ctx, func() (survey.Survey, bool) {
 		if found, err = r.s.Look(ctx, r.Call.Now()); err == nil {
@@ -65,7 +67,8 @@ func (r *siteChanger) surveyAndPlan(ctx context.Context, idle *procedure.IdleWai
 	if r.o.lsn != 0 {
 		facts.shutdown = askShutdown(ctx, &found)
 	}
-	facts.Survey, facts.following, facts.versions = found, askFollowing(ctx, &found, address), r.s.AskVersions(ctx, found)
+	facts.Survey, facts.following, facts.versions = found, askFollowing(ctx, &found, address),
+		r.s.AskVersions(ctx, found)
 	return found, planSite(facts, r.o), procedure.SurveyError(ctx, nil)
 }
 
@@ -77,8 +80,14 @@ func (r *siteChanger) Plan(ctx context.Context) (procedure.Outcome, error) {
 	var found survey.Survey
 	var plan sitePlan
 	var err error
-	r.AwaitPassing(ctx, r.o.DryRun, func() string { found, plan, err = r.surveyAndPlan(ctx, idle); return plan.passing })
-	r.found, r.v = found, View{Taken: found.Taken, Resource: found.Resource.Clone, sitePlan: plan, DryRun: r.o.DryRun, follows: r.o.address != ""}
+	r.AwaitPassing(ctx, r.o.DryRun, func() string {
+		found, plan, err = r.surveyAndPlan(ctx, idle)
+		return plan.passing
+	})
+	r.found, r.v = found, View{
+		Taken: found.Taken, Resource: found.Resource.Clone, sitePlan: plan, DryRun: r.o.DryRun,
+		follows: r.o.address != "",
+	}
 	switch {
 	case err != nil:
 		return procedure.Proceed, err
@@ -98,7 +107,8 @@ func (r *siteChanger) Recheck(ctx context.Context) (procedure.Outcome, error) {
 	if err != nil {
 		return procedure.Proceed, err
 	}
-	r.v.Reason = cmp.Or(procedure.ErrorsSincePrompt(now.Checks), now.Unlogged.Since(r.v.Unlogged), now.since(r.v.sitePlan))
+	r.v.Reason = cmp.Or(procedure.ErrorsSincePrompt(now.Checks), now.Unlogged.Since(r.v.Unlogged),
+		now.since(r.v.sitePlan))
 	if r.v.Reason != "" {
 		return procedure.OutcomeRefused, nil
 	}
@@ -119,7 +129,8 @@ func (r *siteChanger) Execute(ctx context.Context) (cli.ExitCode, error) {
 	defer stop()
 	steps, again := []procedure.Step{r.leaveSite, r.nominate, r.awaitPrimary, r.awaitStandbys}, "pgsqlms site promote"
 	if r.v.follows {
-		steps, again = []procedure.Step{r.demote, r.forget, r.leadToSite, r.awaitStandbys}, "pgsqlms site follow "+shell.Word(r.v.Address)
+		steps, again = []procedure.Step{r.demote, r.forget, r.leadToSite, r.awaitStandbys},
+			"pgsqlms site follow "+shell.Word(r.v.Address)
 	}
 	var err error
 	for _, step := range steps {
@@ -142,8 +153,8 @@ func (r *siteChanger) Execute(ctx context.Context) (cli.ExitCode, error) {
 	return r.End(procedure.OutcomeFailed)
 }
 
-// demote creates the constraint, and waits until no node is a primary. Raising admin_epoch keeps the CIB of a node that returns from
-// replacing this one; Pacemaker saves it only with the next change.
+// demote creates the constraint, and waits until no node is a primary. Raising admin_epoch keeps the CIB of a node that
+// returns from replacing this one; Pacemaker saves it only with the next change.
 func (r *siteChanger) demote(ctx context.Context) error {
 	err := procedure.Change(ctx, r.s.Cluster.RaiseAdminEpoch,
 		func(ctx context.Context) error {
@@ -153,18 +164,19 @@ func (r *siteChanger) demote(ctx context.Context) error {
 		return err
 	}
 	r.Say("no node may be promoted any more")
-	return r.AwaitCluster(ctx, r.s, procedure.SwitchoverBound(r.found.Resource), "the primary was not demoted", func(_ context.Context, d *diagnosis.Diagnosis) (missing, fatal error) {
-		if promoted := append(d.State.Promoted(d.Resource.Name), d.Primary); promoted[0] != "" {
-			return errors.New(promoted[0] + " is the primary"), nil
-		}
-		if busy := d.State.UnderWay(d.Resource.Name); len(busy) > 0 {
-			return errors.New(strings.Join(crm.Actions(busy), ", ")), nil
-		}
-		if r.v.From != "" {
-			r.Say("%s is demoted", r.v.From)
-		}
-		return nil, nil
-	})
+	return r.AwaitCluster(ctx, r.s, procedure.SwitchoverBound(r.found.Resource), "the primary was not demoted",
+		func(_ context.Context, d *diagnosis.Diagnosis) (missing, fatal error) {
+			if promoted := append(d.State.Promoted(d.Resource.Name), d.Primary); promoted[0] != "" {
+				return errors.New(promoted[0] + " is the primary"), nil
+			}
+			if busy := d.State.UnderWay(d.Resource.Name); len(busy) > 0 {
+				return errors.New(strings.Join(crm.Actions(busy), ", ")), nil
+			}
+			if r.v.From != "" {
+				r.Say("%s is demoted", r.v.From)
+			}
+			return nil, nil
+		})
 }
 
 // forget deletes the record and the promotion scores. The other site's timelines are the cluster's from now on.
@@ -194,7 +206,8 @@ func (r *siteChanger) leadToSite(ctx context.Context) error {
 	})
 }
 
-// leaveSite removes the parameter. It raises admin_epoch first, or a node that joins before the promotion could bring it back.
+// leaveSite removes the parameter. It raises admin_epoch first, or a node that joins before the promotion could bring
+// it back.
 func (r *siteChanger) leaveSite(ctx context.Context) error {
 	if err := procedure.Change(ctx, r.s.Cluster.RaiseAdminEpoch); err != nil {
 		return err
@@ -218,19 +231,21 @@ func (r *siteChanger) setParameter(ctx context.Context, address string) error {
 	})
 }
 
-// awaitConninfos waits until primary_conninfo is as wanted on each node that tells it. The others are left to awaitStandbys.
+// awaitConninfos waits until primary_conninfo is as wanted on each node that tells it. The others are left to
+// awaitStandbys.
 func (r *siteChanger) awaitConninfos(ctx context.Context, otherwise string, wanted func(Following) bool) error {
-	return r.AwaitCluster(ctx, r.s, procedure.ApplyWait, "not all nodes have done so", func(ctx context.Context, d *diagnosis.Diagnosis) (missing, fatal error) {
-		all := askFollowing(ctx, &d.Survey, r.v.Address)
-		left := slices.DeleteFunc(d.NodeNames(), func(node string) bool {
-			f, err := all[node].Get()
-			return err != nil || wanted(f)
+	return r.AwaitCluster(ctx, r.s, procedure.ApplyWait, "not all nodes have done so",
+		func(ctx context.Context, d *diagnosis.Diagnosis) (missing, fatal error) {
+			all := askFollowing(ctx, &d.Survey, r.v.Address)
+			left := slices.DeleteFunc(d.NodeNames(), func(node string) bool {
+				f, err := all[node].Get()
+				return err != nil || wanted(f)
+			})
+			if len(left) > 0 {
+				return fmt.Errorf("on %s, %s", strings.Join(left, ", "), otherwise), nil
+			}
+			return nil, nil
 		})
-		if len(left) > 0 {
-			return fmt.Errorf("on %s, %s", strings.Join(left, ", "), otherwise), nil
-		}
-		return nil, nil
-	})
 }
 
 // nominate gives the target the only promotion score, and then removes the constraint.
@@ -255,12 +270,14 @@ func (r *siteChanger) nominate(ctx context.Context) error {
 	return nil
 }
 
-// announceTakeover has the next promotion skip timeline numbers, and waits until that can be read. attrd answers before it has set
-// a value, and a node that has nominated itself is promoted as soon as the constraint is gone.
+// announceTakeover has the next promotion skip timeline numbers, and waits until that can be read. attrd answers before
+// it has set a value, and a node that has nominated itself is promoted as soon as the constraint is gone.
 func (r *siteChanger) announceTakeover(ctx context.Context) error {
 	attribute, nodes := crm.TakeoverAttribute(r.found.Resource.Name), r.onlineNodes()
 	for _, node := range nodes {
-		if err := procedure.Change(ctx, func(ctx context.Context) error { return r.s.Cluster.SetPrivate(ctx, node, attribute, "yes") }); err != nil {
+		if err := procedure.Change(ctx, func(ctx context.Context) error {
+			return r.s.Cluster.SetPrivate(ctx, node, attribute, "yes")
+		}); err != nil {
 			return err
 		}
 	}
@@ -272,25 +289,28 @@ func (r *siteChanger) announceTakeover(ctx context.Context) error {
 		return err, nil
 	})
 	if missing != nil {
-		return fmt.Errorf("the attribute %s was not set on all nodes within %s: %w", attribute, console.Duration(procedure.ApplyWait), missing)
+		return fmt.Errorf("the attribute %s was not set on all nodes within %s: %w", attribute,
+			console.Duration(procedure.ApplyWait), missing)
 	}
 	return nil
 }
 
-// awaitPrimary waits until a node is promoted and has written the record. Until then its loss would leave no node to promote.
+// awaitPrimary waits until a node is promoted and has written the record. Until then its loss would leave no node to
+// promote.
 func (r *siteChanger) awaitPrimary(ctx context.Context) error {
-	err := r.AwaitCluster(ctx, r.s, procedure.SwitchoverBound(r.found.Resource), "no node was promoted", func(_ context.Context, d *diagnosis.Diagnosis) (missing, fatal error) {
-		if d.PromotedNode() != "" && d.HasRecord() {
-			r.v.Primary = d.PromotedNode()
-			return nil, nil
-		}
-		for _, node := range d.NodeNames() {
-			if f, failed := d.State.NewFailure(r.found.State, node, d.Resource.Name); failed {
-				return fmt.Errorf("%s failed on %s: %s", f.Operation, node, cmp.Or(f.Reason, f.Text)), nil
+	err := r.AwaitCluster(ctx, r.s, procedure.SwitchoverBound(r.found.Resource), "no node was promoted",
+		func(_ context.Context, d *diagnosis.Diagnosis) (missing, fatal error) {
+			if d.PromotedNode() != "" && d.HasRecord() {
+				r.v.Primary = d.PromotedNode()
+				return nil, nil
 			}
-		}
-		return procedure.ErrNotYet, nil
-	})
+			for _, node := range d.NodeNames() {
+				if f, failed := d.State.NewFailure(r.found.State, node, d.Resource.Name); failed {
+					return fmt.Errorf("%s failed on %s: %s", f.Operation, node, cmp.Or(f.Reason, f.Text)), nil
+				}
+			}
+			return procedure.ErrNotYet, nil
+		})
 	if err != nil {
 		r.v.ToDo = "pgsqlms explain"
 		return err
@@ -306,15 +326,16 @@ func (r *siteChanger) awaitPrimary(ctx context.Context) error {
 
 // awaitStandbys waits until each standby streams or has diverged. It does not wait while neither site has a primary.
 func (r *siteChanger) awaitStandbys(ctx context.Context) error {
-	err := r.AwaitCluster(ctx, r.s, procedure.StreamWait, "they did not connect", func(_ context.Context, d *diagnosis.Diagnosis) (missing, fatal error) {
-		if r.v.note(d); r.v.follows && !d.Site.IsPrimary() && !r.found.Site.IsPrimary() {
+	err := r.AwaitCluster(ctx, r.s, procedure.StreamWait, "they did not connect",
+		func(_ context.Context, d *diagnosis.Diagnosis) (missing, fatal error) {
+			if r.v.note(d); r.v.follows && !d.Site.IsPrimary() && !r.found.Site.IsPrimary() {
+				return nil, nil
+			}
+			if left := notFollowing(d); len(left) > 0 {
+				return errors.New(strings.Join(left, ", ")), nil
+			}
 			return nil, nil
-		}
-		if left := notFollowing(d); len(left) > 0 {
-			return errors.New(strings.Join(left, ", ")), nil
-		}
-		return nil, nil
-	})
+		})
 	switch {
 	case err != nil:
 		r.v.ToDo = "pgsqlms status"
@@ -328,23 +349,27 @@ func (r *siteChanger) awaitStandbys(ctx context.Context) error {
 // notFollowing returns the standbys that should stream from the primary, and neither do nor have diverged.
 func notFollowing(d *diagnosis.Diagnosis) (nodes []string) {
 	for _, v := range d.Nodes {
-		seen := (v.State == diagnosis.StateStreaming || v.State == diagnosis.StateCatchingUp) && !isApartFromSite(d, v.Name)
-		if (!seen || v.LagBytes == nil) && v.Role == diagnosis.RoleStandby && !v.IsDiverged() && !d.IsPastSite(v.Name) && d.Topology.Node(v.Name).Delay == 0 {
+		seen := (v.State == diagnosis.StateStreaming || v.State == diagnosis.StateCatchingUp) &&
+			!isApartFromSite(d, v.Name)
+		if (!seen || v.LagBytes == nil) && v.Role == diagnosis.RoleStandby && !v.IsDiverged() &&
+			!d.IsPastSite(v.Name) && d.Topology.Node(v.Name).Delay == 0 {
 			nodes = append(nodes, v.Name)
 		}
 	}
 	return nodes
 }
 
-// isApartFromSite reports whether the other site's primary does not list a node, which is not known to be on its timeline either. Such
-// a node may look as if it streams: the demoted primary lists its connection to the stopped virtual IP until wal_sender_timeout.
+// isApartFromSite reports whether the other site's primary does not list a node, which is not known to be on its
+// timeline either. Such a node may look as if it streams: the demoted primary lists its connection to the stopped
+// virtual IP until wal_sender_timeout.
 func isApartFromSite(d *diagnosis.Diagnosis, node string) bool {
 	own := d.ReportOf(node)
-	return d.Site.IsPrimary() && survey.RowOf(&d.Site.Report, node) == nil && (own == nil || own.End.Timeline != d.Site.Report.End.Timeline)
+	return d.Site.IsPrimary() && survey.RowOf(&d.Site.Report, node) == nil &&
+		(own == nil || own.End.Timeline != d.Site.Report.End.Timeline)
 }
 
-// endOfWAL returns where the WAL of the nodes that answer ends, and the silent nodes that may have more. None has if the primary
-// that was demoted answers.
+// endOfWAL returns where the WAL of the nodes that answer ends, and the silent nodes that may have more. None has if
+// the primary that was demoted answers.
 func endOfWAL(d *diagnosis.Diagnosis, demoted string) (end wal.LSN, silent []string) {
 	for _, node := range d.NodeNames() {
 		if report := d.ReportOf(node); report != nil {

@@ -22,18 +22,22 @@ func Command() cli.Command {
 		Nested: []cli.Command{{
 			Name:    "follow",
 			Purpose: "demote the primary, and have all nodes stream from another site",
-			Effect: "This site takes no writes afterwards. If it was the active one, clients cannot write until you run pgsqlms site promote " +
-				"at the other site.",
+			Effect: "This site takes no writes afterwards. If it was the active one, clients cannot write until you " +
+				"run pgsqlms site promote at the other site.",
 			Args: " HOST[,HOST...]",
 			Example: "pgsqlms site follow 198.51.100.10   # the other site's virtual IP\n" +
 				"pgsqlms site follow b1,b2,b3        # its nodes, if it has none\n",
 			Setup: func(f *pflag.FlagSet) cli.Action {
 				var o siteOptions
 				o.Flags(f, "check, say what would be done, and do nothing")
-				f.BoolVar(&o.force, "force", false, "also if the other site does not stream from this one, or has other data")
+				f.BoolVar(&o.force, "force", false,
+					"also if the other site does not stream from this one, or has other data")
 				return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
-					if len(c.Operands) != 1 || !isSiteAddress(c.Operands[0]) { // not quoted: it may be a connection string with a password
-						return cli.ExitUsage, cli.Usagef("expected one host name or IP address, or several with commas between them, and no port")
+					if len(c.Operands) != 1 || !isSiteAddress(c.Operands[0]) {
+						// not quoted: it may be a connection string with a password
+						return cli.ExitUsage,
+							cli.Usagef("expected one host name or IP address, or several with commas between them, " +
+								"and no port")
 					}
 					o.address = c.Operands[0]
 					return changeSite(ctx, c, o)
@@ -42,14 +46,16 @@ func Command() cli.Command {
 		}, {
 			Name:    "promote",
 			Purpose: "make this standby site the active one",
-			Effect: "Promotes a node of this site. Commits that this site has not received are lost; after a planned pgsqlms site follow, " +
-				"--lsn rules that out. Unlogged tables are empty afterwards.",
+			Effect: "Promotes a node of this site. Commits that this site has not received are lost; after a planned " +
+				"pgsqlms site follow, --lsn rules that out. Unlogged tables are empty afterwards.",
 			Example: "pgsqlms site promote --dry-run       # what may be lost\n" +
-				"pgsqlms site promote --lsn 0/5000A0  # after pgsqlms site follow at the other site, which names the LSN\n",
+				"pgsqlms site promote --lsn 0/5000A0  # after pgsqlms site follow at the other site, which names the " +
+				"LSN\n",
 			Setup: func(f *pflag.FlagSet) cli.Action {
 				var o siteOptions
 				o.Flags(f, "check, say what would be done, and do nothing")
-				f.BoolVar(&o.force, "force", false, "also if the other site's primary can be reached: both sites then take writes")
+				f.BoolVar(&o.force, "force", false,
+					"also if the other site's primary can be reached: both sites then take writes")
 				lsn := f.String("lsn", "", "refuse unless this site has the WAL up to this `LSN`")
 				return func(ctx context.Context, c *cli.Call) (_ cli.ExitCode, err error) {
 					if f.Changed("lsn") {
@@ -80,7 +86,8 @@ func changeSite(ctx context.Context, c *cli.Call, o siteOptions) (cli.ExitCode, 
 	return procedure.Run(ctx, c, o.Consent, &siteChanger{Runner: procedure.NewRunner(c), s: s, o: o})
 }
 
-// isSiteAddress reports whether text is a list of host names and IP addresses, and nothing else that could reach the CIB.
+// isSiteAddress reports whether text is a list of host names and IP addresses, and nothing else that could reach the
+// CIB.
 func isSiteAddress(text string) bool {
 	const inNames = "abcdefghijklmnopqrstuvwxyz0123456789.-_"
 	for _, host := range survey.SiteHosts(text) {

@@ -29,7 +29,9 @@ import (
 )
 
 func siteReport(standby bool, end wal.LSN) survey.Answer {
-	return survey.Answer{Report: query.Report{Version: "15.6", InRecovery: standby, End: wal.Position{Timeline: 2, LSN: end}}}
+	return survey.Answer{
+		Report: query.Report{Version: "15.6", InRecovery: standby, End: wal.Position{Timeline: 2, LSN: end}},
+	}
 }
 
 func (f *siteFacts) change(node string, change func(*query.Report)) {
@@ -47,8 +49,9 @@ func lostSite(t *testing.T, constraints string) siteFacts {
 	text, err := os.ReadFile(operatortest.CapturePath("healthy.cib.xml"))
 	require.NoError(t, err)
 	f := siteFacts{Survey: operatortest.HealthyCluster(t), following: map[string]probe.Result[Following]{}}
-	f.CIB, err = crm.ParseCIB(strings.Replace(string(text), "</constraints>", constraints+`<rsc_location id="`+crm.SiteBanID("pgsqld-clone")+
-		`" rsc="pgsqld-clone"><rule><expression value="far"/></rule></rsc_location></constraints>`, 1))
+	f.CIB, err = crm.ParseCIB(strings.Replace(string(text), "</constraints>",
+		constraints+`<rsc_location id="`+crm.SiteBanID("pgsqld-clone")+
+			`" rsc="pgsqld-clone"><rule><expression value="far"/></rule></rsc_location></constraints>`, 1))
 	require.NoError(t, err)
 	f.Resource.Params[metadata.RemotePrimary] = "far"
 	operatortest.EachInstance(&f.Survey, "pgsqld", func(i *crm.Instance) { i.Role = crm.RoleUnpromoted })
@@ -66,12 +69,18 @@ func siteSays(plan sitePlan) string {
 func TestSitePromoteRefusesWhileTheOtherSiteMayHaveAPrimary(t *testing.T) {
 	streams := func(r *query.Report) { r.Receiver = &query.ReceiverReport{Status: "streaming", Host: "far"} }
 	for name, change := range map[string]func(*siteFacts){
-		"it answers":            func(f *siteFacts) { f.Site.Answer = siteReport(false, 0x400) },
-		"it refuses the login":  func(f *siteFacts) { f.Site.Err = operatortest.ErrPgHba },
-		"it cannot be asked":    func(f *siteFacts) { f.Site.Err = survey.ErrNoConninfo },
-		"a node streams":        func(f *siteFacts) { f.change("n3", streams) },
-		"its standby is mute":   func(f *siteFacts) { f.Site.Answer = siteReport(true, 0x400); f.Site.Report.UnprivilegedRole = "r" },
-		"its standby has a WAL": func(f *siteFacts) { f.Site.Answer = siteReport(true, 0x400); streams(&f.Site.Report) },
+		"it answers":           func(f *siteFacts) { f.Site.Answer = siteReport(false, 0x400) },
+		"it refuses the login": func(f *siteFacts) { f.Site.Err = operatortest.ErrPgHba },
+		"it cannot be asked":   func(f *siteFacts) { f.Site.Err = survey.ErrNoConninfo },
+		"a node streams":       func(f *siteFacts) { f.change("n3", streams) },
+		"its standby is mute": func(f *siteFacts) {
+			f.Site.Answer = siteReport(true, 0x400)
+			f.Site.Report.UnprivilegedRole = "r"
+		},
+		"its standby has a WAL": func(f *siteFacts) {
+			f.Site.Answer = siteReport(true, 0x400)
+			streams(&f.Site.Report)
+		},
 	} {
 		f := lostSite(t, "")
 		require.False(t, planSite(f, siteOptions{}).Refused, siteSays(planSite(f, siteOptions{})))
@@ -134,7 +143,9 @@ func TestSiteFollowPlan(t *testing.T) {
 	outsider := func(replay *wal.LSN) func(*siteFacts) {
 		return func(f *siteFacts) {
 			f.change("n1", func(r *query.Report) {
-				r.Standbys = append(r.Standbys, query.StandbyReport{Standby: query.Standby{ApplicationName: "b1", State: "streaming", Replay: replay}})
+				r.Standbys = append(r.Standbys, query.StandbyReport{
+					Standby: query.Standby{ApplicationName: "b1", State: "streaming", Replay: replay},
+				})
 			})
 		}
 	}
@@ -152,16 +163,21 @@ func TestSiteFollowPlan(t *testing.T) {
 			outsider(&at)(f)
 			f.change("n1", func(r *query.Report) { r.Standbys[len(r.Standbys)-1].Logical = true })
 		}, true},
-		"both sites have a primary":   {"far", func(f *siteFacts) { f.Site.Answer = siteReport(false, 1) }, false},
-		"matches n2: a failover":      {"far", listing("ANY 1 (b2, N2)"), true},
-		"matches n1, n2, n3":          {"far", listing("*"), true},
-		"a primary answers at far":    {"far", listing("ANY 1 (b2, b3)"), false},
-		"is not of this cluster":      {"far", func(f *siteFacts) { outsider(&at)(f); f.Site.Err = survey.ErrOtherCluster }, true},
+		"both sites have a primary": {"far", func(f *siteFacts) { f.Site.Answer = siteReport(false, 1) }, false},
+		"matches n2: a failover":    {"far", listing("ANY 1 (b2, N2)"), true},
+		"matches n1, n2, n3":        {"far", listing("*"), true},
+		"a primary answers at far":  {"far", listing("ANY 1 (b2, b3)"), false},
+		"is not of this cluster": {"far", func(f *siteFacts) {
+			outsider(&at)(f)
+			f.Site.Err = survey.ErrOtherCluster
+		}, true},
 		"N2 belongs to this cluster":  {"far,N2", outsider(&at), true},
 		".100 belongs to this cluste": {"10.77.0.100", outsider(&at), true},
 		"found a password": {"far", func(f *siteFacts) {
 			outsider(&at)(f)
-			f.following = map[string]probe.Result[Following]{"n2": probe.Answered(Following{Obstacle: conninfo.ErrInlineSecret})}
+			f.following = map[string]probe.Result[Following]{
+				"n2": probe.Answered(Following{Obstacle: conninfo.ErrInlineSecret}),
+			}
 		}, true},
 	} {
 		f := siteFacts{Survey: operatortest.HealthyCluster(t)}
@@ -175,30 +191,38 @@ func TestSiteFollowPlan(t *testing.T) {
 
 // The other site streams from this one, so nothing but the identity of a host keeps the primary.
 func TestSiteFollowTellsThisClusterFromAnother(t *testing.T) {
-	silent, own := operatortest.NoAnswer(syscall.ECONNREFUSED), operatortest.NoAnswer(fmt.Errorf("%w: it is the instance on n3", survey.ErrOwnServer))
+	silent, own := operatortest.NoAnswer(syscall.ECONNREFUSED),
+		operatortest.NoAnswer(fmt.Errorf("%w: it is the instance on n3", survey.ErrOwnServer))
 	for says, c := range map[string]struct {
 		host                     string
 		answer                   survey.Answer
 		mute                     string // a node that does not answer
 		refused, refusedIfForced bool
 	}{
-		"vip belongs to this cluster":            {"vip", silent, "", true, true},
-		"::ffff:a4d:64 belongs to this":          {"::ffff:a4d:64", silent, "", true, true},
-		"2001:DB8:0::03 belongs to this":         {"2001:DB8:0::03", silent, "", true, true},
-		"proxy: the server there belongs":        {"proxy", own, "", true, true},
-		"ring1 is an address of one of":          {"ring1", silent, "", true, false},
-		"whether typo belongs to this cluster":   {"typo", operatortest.NoAnswer(&net.DNSError{Err: "no such host", Name: "typo"}), "", true, false},
-		"whether closed belongs to this cluster": {"closed", operatortest.NoAnswer(operatortest.ErrPgHba), "", true, false},
-		"compared with the instance on n3":       {"b2", siteReport(true, 1), "n3", true, false},
-		"compared with the instance on n1":       {"b2", siteReport(false, 1), "n1", true, false},
-		"a primary answers at b2":                {"b2", siteReport(false, 1), "n3", false, false},
-		"a primary answers at ring1":             {"ring1", siteReport(false, 1), "", false, false},
-		"stream from n1: b1":                     {"b2", silent, "", false, false},
+		"vip belongs to this cluster":     {"vip", silent, "", true, true},
+		"::ffff:a4d:64 belongs to this":   {"::ffff:a4d:64", silent, "", true, true},
+		"2001:DB8:0::03 belongs to this":  {"2001:DB8:0::03", silent, "", true, true},
+		"proxy: the server there belongs": {"proxy", own, "", true, true},
+		"ring1 is an address of one of":   {"ring1", silent, "", true, false},
+		"whether typo belongs to this cluster": {"typo",
+			operatortest.NoAnswer(&net.DNSError{Err: "no such host", Name: "typo"}), "", true, false},
+		"whether closed belongs to this cluster": {"closed", operatortest.NoAnswer(operatortest.ErrPgHba), "",
+			true, false},
+		"compared with the instance on n3": {"b2", siteReport(true, 1), "n3", true, false},
+		"compared with the instance on n1": {"b2", siteReport(false, 1), "n1", true, false},
+		"a primary answers at b2":          {"b2", siteReport(false, 1), "n3", false, false},
+		"a primary answers at ring1":       {"ring1", siteReport(false, 1), "", false, false},
+		"stream from n1: b1":               {"b2", silent, "", false, false},
 	} {
 		f := siteFacts{Survey: operatortest.HealthyCluster(t), furtherAddresses: []string{"192.0.2.3"}}
-		f.Resolved = survey.Resolved{"vip": operatortest.ResolvesTo("10.77.0.100"), "n3": operatortest.ResolvesTo("2001:db8::3"), "ring1": operatortest.ResolvesTo("192.0.2.3")}
+		f.Resolved = survey.Resolved{
+			"vip": operatortest.ResolvesTo("10.77.0.100"), "n3": operatortest.ResolvesTo("2001:db8::3"),
+			"ring1": operatortest.ResolvesTo("192.0.2.3"),
+		}
 		f.change("n1", func(r *query.Report) {
-			r.Standbys = append(r.Standbys, query.StandbyReport{Standby: query.Standby{ApplicationName: "b1", State: "streaming", Replay: operatortest.LSN(1)}})
+			r.Standbys = append(r.Standbys, query.StandbyReport{
+				Standby: query.Standby{ApplicationName: "b1", State: "streaming", Replay: operatortest.LSN(1)},
+			})
 		})
 		if c.mute != "" {
 			f.Others[c.mute] = operatortest.NoAnswer(operatortest.ErrPgHba)
@@ -220,7 +244,9 @@ func TestSitePromoteFindsOutWhetherTheOtherSiteStreamsFromThisOne(t *testing.T) 
 		f.Site.Report.Receiver = &query.ReceiverReport{Status: "streaming", Host: sender}
 		assert.True(t, planSite(f, siteOptions{}).Refused, "%s is another server there", sender)
 		f.change("n2", func(r *query.Report) {
-			r.Standbys = []query.StandbyReport{{Standby: query.Standby{ApplicationName: "b1", State: "streaming", Replay: operatortest.LSN(0x300)}}}
+			r.Standbys = []query.StandbyReport{
+				{Standby: query.Standby{ApplicationName: "b1", State: "streaming", Replay: operatortest.LSN(0x300)}},
+			}
 		})
 		assert.False(t, planSite(f, siteOptions{}).Refused, sender)
 	}
@@ -244,7 +270,9 @@ func TestSiteFollowNamesTheEndOfWALOnlyIfNoNodeMayHaveMore(t *testing.T) {
 
 func TestSiteFollowWaitsForANodeThatOnlyTheDemotedPrimaryLists(t *testing.T) {
 	f, at := lostSite(t, ""), operatortest.LSN(0x100)
-	rows := []query.StandbyReport{{Standby: query.Standby{ApplicationName: "n2", State: "streaming", Write: at, Flush: at, Replay: at}}}
+	rows := []query.StandbyReport{
+		{Standby: query.Standby{ApplicationName: "n2", State: "streaming", Write: at, Flush: at, Replay: at}},
+	}
 	f.Site.Answer, f.Others["n2"] = siteReport(false, 0x400), operatortest.NoAnswer(syscall.ETIMEDOUT)
 	f.Local.Report.Standbys = rows
 	assert.Contains(t, notFollowing(diagnosis.Of(f.Survey)), "n2")
@@ -275,19 +303,24 @@ func TestSiteAddress(t *testing.T) {
 	for _, address := range []string{"b1", "B1.example.com,b2", "198.51.100.10", "2001:db8::1"} {
 		assert.True(t, isSiteAddress(address), address)
 	}
-	for _, address := range []string{"b1,", "b1:5433", "host=b1 password=x", "postgres://u:x@b1", "/tmp", "-b", "b 1", "fe80::1%x'y"} {
+	for _, address := range []string{
+		"b1,", "b1:5433", "host=b1 password=x", "postgres://u:x@b1", "/tmp", "-b", "b 1", "fe80::1%x'y",
+	} {
 		assert.False(t, isSiteAddress(address), address)
 	}
 }
 
-// attrd answers before it has set a value. A promotion without that attribute would begin a timeline that an absent node may have.
+// attrd answers before it has set a value. A promotion without that attribute would begin a timeline that an absent
+// node may have.
 func TestSitePromoteKeepsTheConstraintUntilTheTakeoverIsAnnounced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := operatortest.FakeTools{T: t, Dir: t.TempDir()}
 		for _, tool := range []string{"attrd_updater", "cibadmin", "crm_attribute"} {
 			w.Tool(tool, "true")
 		}
-		r := siteChanger{Runner: procedure.NewRunner(&cli.Call{Now: time.Now}), found: operatortest.Situation(t, "healthy")}
+		r := siteChanger{
+			Runner: procedure.NewRunner(&cli.Call{Now: time.Now}), found: operatortest.Situation(t, "healthy"),
+		}
 		r.s.Cluster = crm.New(w.Dir, nil)
 		require.ErrorContains(t, r.nominate(t.Context()), "the attribute takeover-pgsqld was not set on all nodes")
 		calls, err := os.ReadFile(w.Dir + "/calls")
@@ -311,7 +344,9 @@ func TestSitePlansNameUnloggedTables(t *testing.T) {
 	standby, active := lostSite(t, ""), siteFacts{Survey: operatortest.HealthyCluster(t)}
 	standby.Unlogged = probe.Answered(operatortest.UnloggedTables("import"))
 	active.Unlogged, active.Site = standby.Unlogged, standby.Site
-	for _, plan := range []sitePlan{planSite(standby, siteOptions{}), planSite(active, siteOptions{address: "far", force: true})} {
+	for _, plan := range []sitePlan{
+		planSite(standby, siteOptions{}), planSite(active, siteOptions{address: "far", force: true}),
+	} {
 		assert.Contains(t, siteSays(plan), loss)
 		assert.NotNil(t, plan.Unlogged)
 	}

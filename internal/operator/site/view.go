@@ -18,14 +18,16 @@ type View struct {
 	Taken    time.Time `json:"time"`
 	Resource string    `json:"resource"` // the clone's name
 	sitePlan
-	DryRun   bool              `json:"dry_run"`
-	Outcome  procedure.Outcome `json:"outcome"` // `done`, `nothing`, `dry run`, `refused`, `declined`, `incomplete`, `interrupted`, `failed`
-	Reason   string            `json:"reason,omitempty"`
-	Primary  string            `json:"primary,omitempty"`    // of this cluster, afterwards
-	End      string            `json:"end_of_wal,omitempty"` // of this cluster, while neither site has a primary: the other site's `--lsn`
-	Diverged []string          `json:"diverged,omitempty"`   // the nodes that need a rejoin
-	Seconds  float64           `json:"seconds,omitempty"`
-	ToDo     string            `json:"to_do,omitempty"`
+	DryRun bool `json:"dry_run"`
+	// `done`, `nothing`, `dry run`, `refused`, `declined`, `incomplete`, `interrupted`, `failed`
+	Outcome procedure.Outcome `json:"outcome"`
+	Reason  string            `json:"reason,omitempty"`
+	Primary string            `json:"primary,omitempty"` // of this cluster, afterwards
+	// of this cluster, while neither site has a primary: the other site's `--lsn`
+	End      string   `json:"end_of_wal,omitempty"`
+	Diverged []string `json:"diverged,omitempty"` // the nodes that need a rejoin
+	Seconds  float64  `json:"seconds,omitempty"`
+	ToDo     string   `json:"to_do,omitempty"`
 
 	follows bool // the command is site follow
 }
@@ -45,8 +47,8 @@ func (v *View) note(d *diagnosis.Diagnosis) {
 	case errors.Is(d.Site.Err, survey.ErrOtherCluster):
 		v.ToDo = "replace the data on each node by a clone of the other site's: docs/second-site.md"
 	case len(silent) > 0:
-		v.ToDo = "start PostgreSQL on " + strings.Join(silent, ", ") + ", which may have the last commits, and run this command again; " +
-			"pgsqlms site promote at the other site may lose those"
+		v.ToDo = "start PostgreSQL on " + strings.Join(silent, ", ") + ", which may have the last commits, and run " +
+			"this command again; pgsqlms site promote at the other site may lose those"
 	case end != 0:
 		v.End = end.String()
 		v.ToDo = "unless the other site is active, run there: pgsqlms site promote --lsn " + shell.Word(v.End)

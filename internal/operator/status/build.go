@@ -14,8 +14,10 @@ func Of(f survey.Survey) View { return ViewOf(diagnosis.Of(f)) }
 
 func ViewOf(d *diagnosis.Diagnosis) View {
 	v := View{
-		Taken: d.Taken, Cluster: d.CIB.Properties["cluster-name"], AskedOn: d.Node, Resource: d.Resource.Name, Clone: d.Resource.Clone,
-		Nodes: append([]diagnosis.Node{}, d.Nodes...), Pacemaker: pacemakerOf(d), Record: recordOf(d), Site: followedSiteOf(d),
+		Taken: d.Taken, Cluster: d.CIB.Properties["cluster-name"], AskedOn: d.Node, Resource: d.Resource.Name,
+		Clone: d.Resource.Clone,
+		Nodes: append([]diagnosis.Node{}, d.Nodes...), Pacemaker: pacemakerOf(d), Record: recordOf(d),
+		Site:      followedSiteOf(d),
 		Followers: d.FollowersOfPrimary(), Failures: []failureView{}, Constraints: constraintsOf(d),
 		Problems: []cli.Remark{}, Notices: []cli.Remark{}, Unknown: []cli.Remark{}, causes: d.Causes(),
 	}
@@ -39,7 +41,9 @@ func ViewOf(d *diagnosis.Diagnosis) View {
 			f.Reason = "reported by the agent when PostgreSQL was killed, or by crm_resource --fail"
 		}
 		why, todo := d.ExitReason(f)
-		v.Failures = append(v.Failures, failureView{f.Node, f.Operation, f.Code, f.Text, f.Reason, cli.TimeOrNil(f.At), why, todo})
+		v.Failures = append(v.Failures, failureView{
+			f.Node, f.Operation, f.Code, f.Text, f.Reason, cli.TimeOrNil(f.At), why, todo,
+		})
 	}
 	if node, at := d.LastPromotion(); node != "" {
 		v.Promotion = &eventView{node, at}
@@ -53,7 +57,9 @@ func ViewOf(d *diagnosis.Diagnosis) View {
 
 func pacemakerOf(d *diagnosis.Diagnosis) pacemakerView {
 	fencing, maintenance := d.CIB.Fencing(), d.InMaintenanceMode()
-	p := pacemakerView{Source: sourceLive, Fencing: &fencing, Maintenance: &maintenance, LastChange: cli.TimeOrNil(d.CIB.Written)}
+	p := pacemakerView{
+		Source: sourceLive, Fencing: &fencing, Maintenance: &maintenance, LastChange: cli.TimeOrNil(d.CIB.Written),
+	}
 	if d.FromDisk {
 		p.Source = sourceDisk
 	}
@@ -68,7 +74,10 @@ func recordOf(d *diagnosis.Diagnosis) *recordView {
 		return nil
 	}
 	r, text := d.Record, d.CIB.Record(d.Resource.Name)
-	v := recordView{Text: text, Serial: r.Serial, Node: r.Node, Timeline: r.History.Timeline, Sync: []string{}, Promoting: []string{}}
+	v := recordView{
+		Text: text, Serial: r.Serial, Node: r.Node, Timeline: r.History.Timeline, Sync: []string{},
+		Promoting: []string{},
+	}
 	if parent := r.History.Parent(); parent.Timeline != 0 {
 		v.Begun = parent.End.String()
 	}
@@ -100,5 +109,8 @@ func constraintsOf(d *diagnosis.Diagnosis) []constraintView {
 }
 
 func viewConstraint(l crm.Location) constraintView {
-	return constraintView{ID: l.ID, Resource: l.Resource, Node: l.Node, Role: string(diagnosis.OnlyRole(l)), Score: l.Score, Text: diagnosis.ConstraintText(l)}
+	return constraintView{
+		ID: l.ID, Resource: l.Resource, Node: l.Node, Role: string(diagnosis.OnlyRole(l)), Score: l.Score,
+		Text: diagnosis.ConstraintText(l),
+	}
 }

@@ -1,3 +1,3 @@
-// Package status implements pgsqlms status, as text, as JSON, for Prometheus and for Nagios. Its conditions are those of
-// package diagnosis.
+// Package status implements pgsqlms status, as text, as JSON, for Prometheus and for Nagios. Its conditions are those
+// of package diagnosis.
 package status

@@ -10,10 +10,11 @@ import (
 )
 
 // failoverReady reports whether the loss of the primary's node would lead to an automatic promotion: the others keep a
-// quorum, a standby can be promoted and could serve, a lost node can be fenced, and the standbys' votes alone locate every acknowledged
-// commit.
+// quorum, a standby can be promoted and could serve, a lost node can be fenced, and the standbys' votes alone locate
+// every acknowledged commit.
 func failoverReady(d *diagnosis.Diagnosis) bool {
-	if !d.Live() || d.Primary == "" || len(d.FailoverBlockers()) > 0 || d.Has(diagnosis.FencingOff) || d.Has(diagnosis.NoFenceDevice) || !quorumRemains(d) {
+	if !d.Live() || d.Primary == "" || len(d.FailoverBlockers()) > 0 || d.Has(diagnosis.FencingOff) ||
+		d.Has(diagnosis.NoFenceDevice) || !quorumRemains(d) {
 		return false
 	}
 	var voters []string
@@ -27,7 +28,9 @@ func failoverReady(d *diagnosis.Diagnosis) bool {
 
 // mayPromoteUnfit reports whether a failover may end on a node that is known to be unable to serve.
 func mayPromoteUnfit(d *diagnosis.Diagnosis) bool {
-	return slices.ContainsFunc(d.ServiceBlockers(), func(one diagnosis.Case) bool { return one.Level != diagnosis.LevelUnknown })
+	return slices.ContainsFunc(d.ServiceBlockers(), func(one diagnosis.Case) bool {
+		return one.Level != diagnosis.LevelUnknown
+	})
 }
 
 // hasPromotableStandby reports whether nothing prevents the promotion of at least one standby.
@@ -46,25 +49,27 @@ func votesSuffice(d *diagnosis.Diagnosis, voters []string) bool {
 	return d.RecordErr == nil && d.Record.Forecast(true, voters, d.Outsiders()) != election.WouldWait
 }
 
-// failoverReadyIfKnown returns failoverReady, and whether that is certain. True is not certain without the promotion scores,
-// if Corosync has not answered, or if it is unknown whether a standby could serve.
+// failoverReadyIfKnown returns failoverReady, and whether that is certain. True is not certain without the promotion
+// scores, if Corosync has not answered, or if it is unknown whether a standby could serve.
 func failoverReadyIfKnown(d *diagnosis.Diagnosis) (ready, known bool) {
 	ready = failoverReady(d)
 	return ready, d.Live() && (!ready || !d.FromDisk && d.Corosync.Failure() == nil && len(d.ServiceBlockers()) == 0)
 }
 
-// writableIfKnown returns writable, and whether that is certain. True is certain only from the primary itself, which alone
-// knows whether its commits wait.
+// writableIfKnown returns writable, and whether that is certain. True is certain only from the primary itself, which
+// alone knows whether its commits wait.
 func writableIfKnown(d *diagnosis.Diagnosis) (writes, known bool) {
 	if !writable(d) {
 		return false, d.Live() || d.Primary != ""
 	}
 	primary := d.ReportOf(d.Primary)
-	return true, primary != nil && d.Stall.Failure() == nil && (primary.UnprivilegedRole == "" || primary.SynchronousStandbyNames == "")
+	return true, primary != nil && d.Stall.Failure() == nil &&
+		(primary.UnprivilegedRole == "" || primary.SynchronousStandbyNames == "")
 }
 
 // quorumRemains reports whether Pacemaker would continue without the primary's node, which is assumed to have one vote.
-// Corosync's figures include two_node and a qdevice. A tie breaker does not count, because it may be the primary's node.
+// Corosync's figures include two_node and a qdevice. A tie breaker does not count, because it may be the primary's
+// node.
 func quorumRemains(d *diagnosis.Diagnosis) bool {
 	if d.CIB.NoQuorumPolicy() == crm.NoQuorumIgnore {
 		return true
@@ -86,7 +91,9 @@ func quorumRemains(d *diagnosis.Diagnosis) bool {
 func writable(d *diagnosis.Diagnosis) bool {
 	return d.Primary != "" && !slices.ContainsFunc(d.Nodes, func(n diagnosis.Node) bool {
 		// A server that refuses only this program, as when its socket is gone, does not hang.
-		closedToUs := n.Name == d.Node && n.State == diagnosis.StateSilent && (query.IsRefused(d.Local.Err) || query.IsAuth(d.Local.Err))
+		closedToUs := n.Name == d.Node && n.State == diagnosis.StateSilent &&
+			(query.IsRefused(d.Local.Err) || query.IsAuth(d.Local.Err))
 		return n.Name == d.Primary && n.State != diagnosis.StateRunning && !closedToUs
-	}) && !d.Has(diagnosis.CommitsHang) && !d.Has(diagnosis.TwoPrimaries) && !d.HasFullVolume(d.Primary) && !d.LacksVirtualIP()
+	}) && !d.Has(diagnosis.CommitsHang) && !d.Has(diagnosis.TwoPrimaries) && !d.HasFullVolume(d.Primary) &&
+		!d.LacksVirtualIP()
 }

@@ -28,7 +28,8 @@ func TestFailoverReadyWithoutRoot(t *testing.T) {
 		"root, qdevice down":   {0, "", "3", false},
 	} {
 		dir := t.TempDir()
-		script := "#!/bin/sh\n: >$0.called\nprintf 'Total votes: " + c.votes + "\\nQuorum: 3\\nFlags: Quorate Qdevice\\n'\n"
+		script := "#!/bin/sh\n: >$0.called\nprintf 'Total votes: " + c.votes +
+			"\\nQuorum: 3\\nFlags: Quorate Qdevice\\n'\n"
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "corosync-quorumtool"), []byte(script), 0o755))
 		s := survey.NewSurveyor([]string{"HA_SBIN_DIR=" + dir}, "")
 		s.CorosyncFile = filepath.Join(dir, "corosync.conf")

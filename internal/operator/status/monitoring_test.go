@@ -29,7 +29,9 @@ import (
 func TestStatusForMonitoring(t *testing.T) {
 	var lines strings.Builder
 	all := operatortest.Situations(t)
-	for _, name := range []string{"healthy", "lagging", "diverged", "primary-down", "maintenance", "no-pacemaker", "nothing"} {
+	for _, name := range []string{
+		"healthy", "lagging", "diverged", "primary-down", "maintenance", "no-pacemaker", "nothing",
+	} {
 		f, found := all[name]
 		require.True(t, found, name)
 		d := diagnosis.Of(f)
@@ -73,7 +75,9 @@ func TestElectionForPrometheus(t *testing.T) {
 	f := operatortest.Captured(t, "guard", "n3")
 	record, err := election.ParseRecord(f.CIB.Record(f.Resource.Name))
 	require.NoError(t, err)
-	vote := election.Vote{Node: "n3", Position: operatortest.At(4, 0x1774488), History: record.History, Serial: record.Serial}
+	vote := election.Vote{
+		Node: "n3", Position: operatortest.At(4, 0x1774488), History: record.History, Serial: record.Serial,
+	}
 	f.Votes = probe.Answered(map[string]string{"n3": vote.Ballot()})
 	d := diagnosis.Of(f)
 	text := PrometheusText(d, ViewOf(d), "1")
@@ -131,7 +135,8 @@ func TestFailoverNeedsQuorum(t *testing.T) {
 		f.Resource.Params, f.CIB.Properties[crm.NoQuorumProperty] = map[string]string{"sync_guard": "false"}, c.policy
 		f.State.Nodes = []crm.Node{{Name: "n1", Online: true}, {Name: "n2", Online: true}, {Name: "n3"}}[:c.nodes]
 		w := operatortest.NewFakeCluster(t)
-		w.Tool("corosync-quorumtool", fmt.Sprintf(`printf 'Total votes: %d\nQuorum: %d\nFlags: Quorate\n'`, c.total, c.needed))
+		w.Tool("corosync-quorumtool",
+			fmt.Sprintf(`printf 'Total votes: %d\nQuorum: %d\nFlags: Quorate\n'`, c.total, c.needed))
 		w.Call.UID = func() int { return 0 }
 		AskForMetrics(t.Context(), w.Call, survey.NewSurveyor(w.Call.Environ, ""), &f)
 		d := diagnosis.Of(f)
@@ -143,7 +148,10 @@ func TestFailoverNeedsQuorum(t *testing.T) {
 }
 
 func withoutN3(f *survey.Survey) {
-	f.Others = map[string]survey.Answer{"n1": operatortest.PrimaryAt(operatortest.At(2, 0x1742228), operatortest.StreamingAt("n2", 0x1742228)), "n3": operatortest.NoAnswer(operatortest.ErrConnRefused)}
+	f.Others = map[string]survey.Answer{
+		"n1": operatortest.PrimaryAt(operatortest.At(2, 0x1742228), operatortest.StreamingAt("n2", 0x1742228)),
+		"n3": operatortest.NoAnswer(operatortest.ErrConnRefused),
+	}
 	operatortest.EachInstance(f, "pgsqld", func(i *crm.Instance) {
 		if i.Node == "n3" {
 			i.Role = crm.RoleStopped
@@ -182,7 +190,8 @@ func TestDashboard(t *testing.T) {
 		}
 	}
 	for _, name := range known {
-		require.True(t, slices.Contains(shown, name) || strings.Contains(string(text), name), "%s is not on the dashboard", name)
+		require.True(t, slices.Contains(shown, name) || strings.Contains(string(text), name),
+			"%s is not on the dashboard", name)
 	}
 }
 
@@ -199,7 +208,9 @@ func TestNagiosAndFailoverReadyLookAhead(t *testing.T) {
 		says   string
 		ready  bool
 	}{
-		"sync_guard off":      {func(f *survey.Survey) { f.Resource.Params["sync_guard"] = "false" }, cli.NagiosWarning, "sync_guard=false", true},
+		"sync_guard off": {func(f *survey.Survey) {
+			f.Resource.Params["sync_guard"] = "false"
+		}, cli.NagiosWarning, "sync_guard=false", true},
 		"low":                 {free("n3", 10<<30), cli.NagiosWarning, "n3: disk space is low", true},
 		"nearly full":         {free("n3", 1<<30), cli.NagiosWarning, "n3: a volume is nearly full", true},
 		"full on a standby":   {free("n3", 0), cli.NagiosCritical, "/srv/tables", false},

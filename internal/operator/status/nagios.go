@@ -29,8 +29,8 @@ func nagios(ctx context.Context, c *cli.Call, s survey.Surveyor) (cli.ExitCode, 
 	return code, nil
 }
 
-// NagiosVerdict returns the plugin's code and text. It is critical if clients cannot write, or could not after the loss of
-// one more node. Everything else can wait until the morning.
+// NagiosVerdict returns the plugin's code and text. It is critical if clients cannot write, or could not after the loss
+// of one more node. Everything else can wait until the morning.
 func NagiosVerdict(d *diagnosis.Diagnosis, v View) (cli.ExitCode, string) {
 	if d.IsStandbySite() {
 		return nagiosOfStandbySite(d, v)
@@ -53,7 +53,8 @@ func nagiosOfActiveSite(d *diagnosis.Diagnosis, v View) (cli.ExitCode, string) {
 	case !ready && len(v.Problems) > 0:
 		code, said[0] = cli.NagiosCritical, said[0]+", and no other node could take its place"
 	case !ready: // on purpose, or temporarily
-		code, said[0], notices = cli.NagiosWarning, said[0]+", and no other node could take its place", cli.CausesAt(diagnosis.LevelWarning, v.causes)
+		code, said[0], notices = cli.NagiosWarning, said[0]+", and no other node could take its place",
+			cli.CausesAt(diagnosis.LevelWarning, v.causes)
 	}
 	if d.NoInstance && code == cli.NagiosOK {
 		said[0] += ", as far as Pacemaker and the agents know"

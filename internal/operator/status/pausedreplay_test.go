@@ -19,7 +19,8 @@ func TestPausedReplay(t *testing.T) {
 		found, todo string
 	}{
 		"by a person": {"15.6", 100, 100, false, "replay is paused", resume},
-		"by a setting": {"15.6", 200, 100, false, "replay is paused by PostgreSQL: max_connections=100 is lower than the primary's 200",
+		"by a setting": {"15.6", 200, 100, false,
+			"replay is paused by PostgreSQL: max_connections=100 is lower than the primary's 200",
 			"set max_connections = 200 or more, on n2; then pgsqlms restart n2"},
 		"nobody knows": {"15.6", 0, 100, true, "replay is paused", "at least the primary's"},
 		"before 14":    {"13.2", 200, 100, false, "replay is paused", resume},

@@ -18,12 +18,16 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// If this node's storage hangs, status shows the rest in the usual time, and the next survey does not wait for it again.
+// If this node's storage hangs, status shows the rest in the usual time, and the next survey does not wait for it
+// again.
 func TestStatusOnStorageThatHangs(t *testing.T) {
 	t.Parallel()
 	w, h := operatortest.NewHangingNode(t)
 	var out bytes.Buffer
-	c := &cli.Call{Process: cli.Process{Environ: []string{"HA_SBIN_DIR=" + w.Dir}, Stdout: &out, Stderr: &out}, Output: cli.OutputText, Now: time.Now}
+	c := &cli.Call{
+		Process: cli.Process{Environ: []string{"HA_SBIN_DIR=" + w.Dir}, Stdout: &out, Stderr: &out},
+		Output:  cli.OutputText, Now: time.Now,
+	}
 	s := survey.NewSurveyor(c.Environ, c.Resource)
 	s.Hanging = &h.Hanging
 
@@ -32,7 +36,9 @@ func TestStatusOnStorageThatHangs(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, cli.ExitWrong, code)
 	require.Less(t, time.Since(began), survey.SurveyWait+survey.LateAnswer, "it is bounded")
-	require.Regexp(t, `PostgreSQL:\s/var/lib/postgresql/15/main:\sno\sanswer\swithin\s[0-9.]+\ss:\sits\sstorage\smay\shang`, out.String())
+	require.Regexp(t,
+		`PostgreSQL:\s/var/lib/postgresql/15/main:\sno\sanswer\swithin\s[0-9.]+\ss:\sits\sstorage\smay\shang`,
+		out.String())
 	for _, known := range []string{"n1    Primary", "n2    Standby", "n3    Standby", "fencing on"} {
 		require.Contains(t, out.String(), known)
 	}
@@ -49,7 +55,9 @@ func TestStatusOnStorageThatHangs(t *testing.T) {
 // No output format of status says that all is well if one of its probes has failed.
 func TestEveryProbeOfStatus(t *testing.T) {
 	for path, f := range operatortest.WithEachProbeFailed(t, operatortest.FullSurvey) {
-		if operatortest.NotNeeded[path] != "" || path == "Next" || path == "Unlogged" || strings.HasPrefix(path, "Waits") || strings.HasPrefix(path, "Configurations") { // these are not asked by status
+		if operatortest.NotNeeded[path] != "" || path == "Next" || path == "Unlogged" ||
+			strings.HasPrefix(path, "Waits") || strings.HasPrefix(path, "Configurations") {
+			// these are not asked by status
 			continue
 		}
 		d := diagnosis.Of(f)

@@ -20,19 +20,27 @@ import (
 var metrics = []metadata.Metric{
 	{Name: "pgsqlms_info", Labels: "version, node", Help: "Version of pgsqlms, and the node that was asked."},
 	{Name: "pgsqlms_well", Help: "1 if pgsqlms status finds nothing wrong, and nothing unknown."},
-	{Name: "pgsqlms_problem", Labels: "code, node", Help: "What is wrong, by the code of pgsqlms status: how often it was found."},
-	{Name: "pgsqlms_notice", Labels: "code, node", Help: "What is intentional, or is temporary: how often it was found."},
-	{Name: "pgsqlms_unknown", Labels: "code, node", Help: "What could not be asked, by the code of pgsqlms status: how often it was found."},
-	{Name: "pgsqlms_writable", Help: "1 if there is one primary with its virtual IP, and commits do not wait for standbys that are absent or silent."},
-	{Name: "pgsqlms_failover_ready", Help: "1 if another node would be promoted automatically after the loss of the primary's node."},
-	{Name: "pgsqlms_standby_site", Help: "1 if the cluster is the standby of another site. It is then neither writable nor ready for a failover."},
+	{Name: "pgsqlms_problem", Labels: "code, node",
+		Help: "What is wrong, by the code of pgsqlms status: how often it was found."},
+	{Name: "pgsqlms_notice", Labels: "code, node",
+		Help: "What is intentional, or is temporary: how often it was found."},
+	{Name: "pgsqlms_unknown", Labels: "code, node",
+		Help: "What could not be asked, by the code of pgsqlms status: how often it was found."},
+	{Name: "pgsqlms_writable", Help: "1 if there is one primary with its virtual IP, and commits do not wait for " +
+		"standbys that are absent or silent."},
+	{Name: "pgsqlms_failover_ready",
+		Help: "1 if another node would be promoted automatically after the loss of the primary's node."},
+	{Name: "pgsqlms_standby_site",
+		Help: "1 if the cluster is the standby of another site. It is then neither writable nor ready for a failover."},
 	{Name: "pgsqlms_primary", Labels: "node", Help: "1 for the node that the promotion record names as the primary."},
 	{Name: "pgsqlms_timeline", Help: "The primary's timeline by the promotion record. It rises with each promotion."},
-	{Name: "pgsqlms_diverged", Labels: "node", Help: "1 if the node has WAL that the primary has not: pgsqlms rejoin repairs it."},
+	{Name: "pgsqlms_diverged", Labels: "node",
+		Help: "1 if the node has WAL that the primary has not: pgsqlms rejoin repairs it."},
 	{Name: "pgsqlms_election_waits", Help: "1 if no node is promoted because an election waits for a vote."},
 	{Name: "pgsqlms_election_awaited", Labels: "node", Help: "1 for a node whose vote an election waits for."},
 	{Name: "pgsqlms_lag_bytes", Labels: "node", Help: "WAL that would be missing after a failover to this node."},
-	{Name: "pgsqlms_archived_age_seconds", Labels: "node", Help: "Time since the node has archived a WAL file, where archiving is on."},
+	{Name: "pgsqlms_archived_age_seconds", Labels: "node",
+		Help: "Time since the node has archived a WAL file, where archiving is on."},
 }
 
 // Metrics returns the metrics, for the reference.
@@ -62,7 +70,8 @@ func PrometheusText(d *diagnosis.Diagnosis, v View, version string) string {
 		}
 		fmt.Fprintf(&b, "# HELP %s %s\n# TYPE %[1]s gauge\n", m.Name, m.Help)
 		for _, s := range samples[m.Name] {
-			b.WriteString(m.Name + labelText(append([]string{"resource", v.Resource}, s.labels...)) + " " + strconv.FormatFloat(s.value, 'f', -1, 64) + "\n")
+			b.WriteString(m.Name + labelText(append([]string{"resource", v.Resource}, s.labels...)) + " " +
+				strconv.FormatFloat(s.value, 'f', -1, 64) + "\n")
 		}
 	}
 	return b.String()
@@ -86,7 +95,8 @@ func samplesOf(d *diagnosis.Diagnosis, v View, version string) map[string][]samp
 	if is := len(waits.Awaits) > 0 || d.Has(diagnosis.ElectionWaits); is || d.Votes.Failure() == nil {
 		add("pgsqlms_election_waits", boolValue(is))
 	}
-	all["pgsqlms_problem"], all["pgsqlms_notice"], all["pgsqlms_unknown"] = countCodes(v.Problems), countCodes(v.Notices), countCodes(v.Unknown)
+	all["pgsqlms_problem"], all["pgsqlms_notice"], all["pgsqlms_unknown"] = countCodes(v.Problems),
+		countCodes(v.Notices), countCodes(v.Unknown)
 	for _, node := range election.AwaitedNodes(waits.Awaits) {
 		add("pgsqlms_election_awaited", 1, "node", node)
 	}
@@ -140,8 +150,8 @@ func labelText(pairs []string) string {
 	return "{" + strings.Join(parts, ",") + "}"
 }
 
-// askCorosync adds Corosync's vote count to f; Pacemaker reports only whether there is quorum. Corosync refuses any user
-// but root, and logs an error for each attempt, so other users get the count from its file.
+// askCorosync adds Corosync's vote count to f; Pacemaker reports only whether there is quorum. Corosync refuses any
+// user but root, and logs an error for each attempt, so other users get the count from its file.
 func askCorosync(ctx context.Context, s survey.Surveyor, f *survey.Survey, uid int) {
 	switch {
 	case f.StateErr != nil:

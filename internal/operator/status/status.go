@@ -83,8 +83,8 @@ func status(ctx context.Context, c *cli.Call, again watchFlag) (cli.ExitCode, er
 	return watch(ctx, c, again, survey.NewSurveyor(c.Environ, c.Resource))
 }
 
-// watch shows the status once, or with --watch until it is interrupted. An interrupted survey does not count: the exit code
-// is that of the one before.
+// watch shows the status once, or with --watch until it is interrupted. An interrupted survey does not count: the exit
+// code is that of the one before.
 func watch(ctx context.Context, c *cli.Call, again watchFlag, s survey.Surveyor) (cli.ExitCode, error) {
 	last, err := cli.ExitUnknown, cli.ErrInterrupted
 	for {

@@ -48,7 +48,8 @@ func TestStatusOfTwoPrimaries(t *testing.T) {
 	}
 	f := operatortest.PromotedByHand(t)
 	require.Contains(t, todo(f), "n1 is the cluster's")
-	f.Local, f.Others["n2"] = operatortest.StandbyAt(operatortest.At(2, 0x1760000)), operatortest.PrimaryAt(operatortest.At(3, 0x1750000))
+	f.Local, f.Others["n2"] = operatortest.StandbyAt(operatortest.At(2, 0x1760000)),
+		operatortest.PrimaryAt(operatortest.At(3, 0x1750000))
 	require.Contains(t, todo(f), "n1 is the cluster's primary; save what was committed on n2")
 	f.State.Instances = nil
 	require.Contains(t, todo(f), "stop none of them before you know")
@@ -64,7 +65,9 @@ func TestStatusOfWhoFollowsAnother(t *testing.T) {
 		want   string // in the problems; empty for none
 	}{
 		"all as it should be": {func(*survey.Survey) {}, ""},
-		"another":             {func(f *survey.Survey) { f.Others["n1"].Report.Standbys[1].ApplicationName = "x" }, "n1 has no connection from it"},
+		"another": {func(f *survey.Survey) {
+			f.Others["n1"].Report.Standbys[1].ApplicationName = "x"
+		}, "n1 has no connection from it"},
 		"on its own timeline": {func(f *survey.Survey) {
 			f.Others["n1"].Report.Standbys[1].ApplicationName = "x"
 			f.Others["n3"].Report.Receiver.Timeline = 1
@@ -103,7 +106,8 @@ func TestStatusOfWhoFollowsAnother(t *testing.T) {
 func TestStatusOfACrash(t *testing.T) {
 	todo := func(change func(*survey.Survey)) string {
 		f := operatortest.Captured(t, "healthy", "n3")
-		f.Others["n1"] = operatortest.PrimaryAt(operatortest.At(2, 0x1760000), operatortest.StreamingAt("n2", 0x1760000))
+		f.Others["n1"] = operatortest.PrimaryAt(operatortest.At(2, 0x1760000),
+			operatortest.StreamingAt("n2", 0x1760000))
 		f.Others["n2"] = operatortest.StandbyAt(operatortest.At(2, 0x1760000))
 		f.Local, f.Control.State = operatortest.NoAnswer(operatortest.ErrConnRefused), datadir.StateInProduction
 		change(&f)

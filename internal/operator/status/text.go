@@ -21,7 +21,8 @@ func (v View) Text(s console.Style) string {
 	}
 	s.Table(&b, statusHeading, statusRight, rows, columnRestart, columnUpstream, columnReplayLag)
 	cli.CauseSection(s, &b, "Problems", console.Red, cli.CausesAt(diagnosis.LevelError, v.causes))
-	if slices.ContainsFunc(v.causes, func(c diagnosis.Cause) bool { return c.Code == diagnosis.FailedActions }) { // otherwise their cause is shown
+	if slices.ContainsFunc(v.causes, func(c diagnosis.Cause) bool { return c.Code == diagnosis.FailedActions }) {
+		// otherwise their cause is shown
 		cli.Section(s, &b, "Failed actions", console.Red, v.failureRemarks())
 	}
 	cli.CauseSection(s, &b, "Not known here", console.Plain, cli.CausesAt(diagnosis.LevelUnknown, v.causes))
@@ -63,13 +64,16 @@ func (v View) title(s console.Style) string {
 func (v View) isSettling() bool {
 	return slices.ContainsFunc(v.causes, func(c diagnosis.Cause) bool { return c.Shown&diagnosis.InTitle != 0 }) ||
 		slices.ContainsFunc(v.Nodes, func(n diagnosis.Node) bool {
-			return n.State == diagnosis.StateStarting || n.Role == diagnosis.RoleStandby && !n.Follows() && n.State != diagnosis.StateUnknown
+			return n.State == diagnosis.StateStarting || n.Role == diagnosis.RoleStandby && !n.Follows() &&
+				n.State != diagnosis.StateUnknown
 		})
 }
 
 // alerts returns the notices that somebody should act on.
 func (v View) alerts() []diagnosis.Cause {
-	return slices.DeleteFunc(cli.CausesAt(diagnosis.LevelWarning, v.causes), func(c diagnosis.Cause) bool { return c.Shown&diagnosis.InAlerts == 0 })
+	return slices.DeleteFunc(cli.CausesAt(diagnosis.LevelWarning, v.causes), func(c diagnosis.Cause) bool {
+		return c.Shown&diagnosis.InAlerts == 0
+	})
 }
 
 // UnknownText returns the verdict for a status that has no problem but is incomplete.
@@ -78,8 +82,10 @@ func (v View) UnknownText() string {
 }
 
 var (
-	statusHeading = []string{"", "Node", "Role", "State", "TL", "Position", "Lag", "Replay lag", "Upstream", "Score", "Restart"}
-	statusRight   = []bool{false, false, false, false, true, true, true, true, false, true, false}
+	statusHeading = []string{
+		"", "Node", "Role", "State", "TL", "Position", "Lag", "Replay lag", "Upstream", "Score", "Restart",
+	}
+	statusRight = []bool{false, false, false, false, true, true, true, true, false, true, false}
 )
 
 // The columns that are left out on a narrow terminal. A pending restart also has a notice.
@@ -110,8 +116,10 @@ func nodeRow(n diagnosis.Node) []console.Cell {
 		place = console.NotKnown
 	}
 	cells := []console.Cell{
-		here, {Text: console.Clean(n.Name)}, {Text: shownRole(n)}, {Text: console.Clip(console.Clean(string(n.State)), maxStateWidth), Color: stateColor(n.State)},
-		{Text: place}, {Text: place}, {Text: silent}, {Text: silent}, {Text: console.None}, scoreCell(n), restartCell(n),
+		here, {Text: console.Clean(n.Name)}, {Text: shownRole(n)},
+		{Text: console.Clip(console.Clean(string(n.State)), maxStateWidth), Color: stateColor(n.State)},
+		{Text: place}, {Text: place}, {Text: silent}, {Text: silent}, {Text: console.None}, scoreCell(n),
+		restartCell(n),
 	}
 	markByDesign(n, cells)
 	if n.Timeline != 0 {
@@ -202,7 +210,8 @@ func (v View) summaryLines() (lines []fact) {
 		lines = append(lines, fact{label, fmt.Sprintf(format, args...)})
 	}
 	add("Cluster", "quorum %s, fencing %s, maintenance mode %s, DC %s",
-		console.YesNo(p.Quorum, "yes", "NO"), console.YesNo(p.Fencing, "on", "OFF"), console.YesNo(p.Maintenance, "ON", "off"), console.OrUnknown(p.DC, p.Source == sourceLive))
+		console.YesNo(p.Quorum, "yes", "NO"), console.YesNo(p.Fencing, "on", "OFF"),
+		console.YesNo(p.Maintenance, "ON", "off"), console.OrUnknown(p.DC, p.Source == sourceLive))
 	if v.Site != nil {
 		add("Site", "%s", v.Site.text())
 	}
@@ -222,7 +231,8 @@ func (v View) summaryLines() (lines []fact) {
 		if r.Begun != "" {
 			begun = " at " + r.Begun
 		}
-		add("Record", "timeline %s, begun by %s%s; to acknowledge a commit, %s", r.Timeline, r.Node, begun, strings.Join(r.Sync, "; before: "))
+		add("Record", "timeline %s, begun by %s%s; to acknowledge a commit, %s", r.Timeline, r.Node, begun,
+			strings.Join(r.Sync, "; before: "))
 	}
 	if f := v.Fencing; f != nil {
 		at := "not completed"

@@ -32,7 +32,9 @@ func TestStatusWithoutAnotherPossiblePrimary(t *testing.T) {
 func TestStatusShowsABanOnce(t *testing.T) {
 	f := operatortest.Situation(t, "healthy")
 	operatortest.BanRole(&f, "n3")
-	f.CIB.Locations = append(f.CIB.Locations, crm.Location{ID: "liked", Resource: f.Resource.Clone, Node: "n1", Score: 5})
+	f.CIB.Locations = append(f.CIB.Locations, crm.Location{
+		ID: "liked", Resource: f.Resource.Clone, Node: "n1", Score: 5,
+	})
 	v := Of(f)
 	assert.Len(t, v.Constraints, 2)
 	for _, id := range []string{"never-n3", "liked"} {

@@ -39,14 +39,16 @@ func TestStatusWithoutPgMonitor(t *testing.T) {
 	require.Empty(t, v.Problems)
 	unknown := strings.Join(texts(v.Unknown), "\n")
 	for _, node := range []string{"n1", "n3"} {
-		require.Contains(t, unknown, node+": which standbys stream from it, and where it streams from: it was asked as replicator")
+		require.Contains(t, unknown,
+			node+": which standbys stream from it, and where it streams from: it was asked as replicator")
 	}
 	require.Contains(t, unknown, `-c "grant pg_monitor to replicator", as postgres, on n1`)
 	states := map[string]diagnosis.State{}
 	for _, n := range v.Nodes {
 		states[n.Name] = n.State
 	}
-	require.Equal(t, map[string]diagnosis.State{"n1": diagnosis.StateRunning, "n2": diagnosis.StateStreaming, "n3": diagnosis.StateUnknown}, states)
+	require.Equal(t, map[string]diagnosis.State{"n1": diagnosis.StateRunning, "n2": diagnosis.StateStreaming,
+		"n3": diagnosis.StateUnknown}, states)
 }
 
 // status covers colocated resources and fence devices.
@@ -59,9 +61,13 @@ func TestStatusOfWhatIsBesideTheInstances(t *testing.T) {
 		want   string // a problem; empty for none
 		notice string
 	}{
-		"well":      {func(*survey.Survey) {}, "", ""},
-		"stopped":   {vip(func(i *crm.Instance) { i.Role, i.Node = crm.RoleStopped, "" }), "n1: pgsql-vip runs nowhere, and is to run here, with the primary (crm_resource --why -r pgsql-vip)", ""},
-		"starts":    {vip(func(i *crm.Instance) { i.Role, i.Node, i.Pending = crm.RoleStopped, "", "Starting" }), "", "pgsql-vip: Starting"},
+		"well": {func(*survey.Survey) {}, "", ""},
+		"stopped": {vip(func(i *crm.Instance) {
+			i.Role, i.Node = crm.RoleStopped, ""
+		}), "n1: pgsql-vip runs nowhere, and is to run here, with the primary (crm_resource --why -r pgsql-vip)", ""},
+		"starts": {vip(func(i *crm.Instance) {
+			i.Role, i.Node, i.Pending = crm.RoleStopped, "", "Starting"
+		}), "", "pgsql-vip: Starting"},
 		"elsewhere": {vip(func(i *crm.Instance) { i.Node = "n3" }), "pgsql-vip runs on n3, and is to run here", ""},
 		"elsewhere, and may": {func(f *survey.Survey) {
 			vip(func(i *crm.Instance) { i.Node = "n3" })(f)
@@ -78,8 +84,10 @@ func TestStatusOfWhatIsBesideTheInstances(t *testing.T) {
 			}
 		}, "no fence device runs", ""},
 		"move of what follows": {func(f *survey.Survey) {
-			f.CIB.Locations = []crm.Location{{ID: "cli-prefer-pgsql-vip", Resource: "pgsql-vip", Node: "n2", Score: crm.Infinity}}
-		}, "", "n2: constraint cli-prefer-pgsql-vip of pgsql-vip, which runs with the primary, wants it on n2 (INFINITY) (crm_resource --clear -r pgsql-vip --node n2)"},
+			f.CIB.Locations = []crm.Location{{ID: "cli-prefer-pgsql-vip", Resource: "pgsql-vip", Node: "n2",
+				Score: crm.Infinity}}
+		}, "", "n2: constraint cli-prefer-pgsql-vip of pgsql-vip, which runs with the primary, wants it on n2 " +
+			"(INFINITY) (crm_resource --clear -r pgsql-vip --node n2)"},
 		"ban of what follows": {func(f *survey.Survey) {
 			f.CIB.Locations = []crm.Location{{ID: "mine", Resource: "pgsql-vip", Node: "n2", Score: -crm.Infinity}}
 		}, "", "keeps it from n2"},
@@ -126,7 +134,8 @@ func TestStatusOfANodeThatIsGone(t *testing.T) {
 		require.Equal(t, want, state(v))
 		problems := strings.Join(texts(v.Problems), "\n")
 		require.Contains(t, problems, "n3: the node is ")
-		require.Contains(t, problems, "commits hang: they wait for 2 of n2, n3, and 1 of these are connected; the connections of n3 are dead, and end after wal_sender_timeout")
+		require.Contains(t, problems, "commits hang: they wait for 2 of n2, n3, and 1 of these are connected; the "+
+			"connections of n3 are dead, and end after wal_sender_timeout")
 	}
 	for name, left := range map[string]func(*survey.Survey){
 		"all":          func(f *survey.Survey) { f.CIB.Properties["maintenance-mode"] = "true" },
@@ -137,7 +146,8 @@ func TestStatusOfANodeThatIsGone(t *testing.T) {
 		gone(&f, func(n *crm.Node) { n.Online = false })
 		left(&f)
 		v := Of(f)
-		require.Equal(t, diagnosis.StateStreaming, state(v), "PostgreSQL runs on without Pacemaker, which leaves alone %s", name)
+		require.Equal(t, diagnosis.StateStreaming, state(v),
+			"PostgreSQL runs on without Pacemaker, which leaves alone %s", name)
 		require.NotContains(t, strings.Join(texts(v.Problems), "\n"), "commits hang", name)
 	}
 	f := operatortest.Situation(t, "healthy")
@@ -149,7 +159,8 @@ func TestStatusOfANodeThatIsGone(t *testing.T) {
 	gone(&f, func(n *crm.Node) { n.Online = false })
 	primary := f.Others["n1"]
 	primary.Report.Standbys[1].ApplicationName = "N3"
-	require.Contains(t, strings.Join(texts(Of(f).Problems), "\n"), "the connections of N3 are dead", "PostgreSQL takes no notice of case there")
+	require.Contains(t, strings.Join(texts(Of(f).Problems), "\n"), "the connections of N3 are dead",
+		"PostgreSQL takes no notice of case there")
 
 	f = operatortest.Situation(t, "healthy")
 	for n := range f.State.Nodes {
@@ -165,14 +176,17 @@ func TestStatusOfAStandbyOfAStandby(t *testing.T) {
 	text, err := os.ReadFile(operatortest.CapturePath("healthy.cib.xml"))
 	require.NoError(t, err)
 	f := operatortest.Situation(t, "healthy")
-	f.CIB, err = crm.ParseCIB(strings.Replace(string(text), `name="master-pgsqld" value="990"`, `name="master-pgsqld" value="-1000"`, 1))
+	f.CIB, err = crm.ParseCIB(strings.Replace(string(text), `name="master-pgsqld" value="990"`,
+		`name="master-pgsqld" value="-1000"`, 1))
 	require.NoError(t, err)
 	notices := strings.Join(texts(Of(f).Notices), "\n")
 	require.Contains(t, notices, "the next monitor checks again", "it streams from the primary")
 	f.Others["n1"] = operatortest.PrimaryAt(operatortest.At(2, 0x1742228), operatortest.StreamingAt("n2", 0x1742228))
 	f.Local.Report.Standbys = []query.StandbyReport{operatortest.StreamingAt("n3", 0x1742228)}
-	require.Contains(t, strings.Join(texts(Of(f).Problems), "\n"), "n3: promotion score -1000: it streams from n2, and n1 is the primary")
-	f.Local.Report.Standbys, f.Others["n1"] = nil, operatortest.NoAnswer(operatortest.ErrPgHba) // nobody has a row of it: its receiver says an address
+	require.Contains(t, strings.Join(texts(Of(f).Problems), "\n"),
+		"n3: promotion score -1000: it streams from n2, and n1 is the primary")
+	// nobody has a row of it: its receiver says an address
+	f.Local.Report.Standbys, f.Others["n1"] = nil, operatortest.NoAnswer(operatortest.ErrPgHba)
 	require.NotContains(t, strings.Join(texts(Of(f).Problems), "\n"), "is the primary: no commit waits")
 }
 
@@ -183,8 +197,13 @@ func TestStatusOfWhatWasToldToStop(t *testing.T) {
 		"stop-all-resources":         func(f *survey.Survey) { f.CIB.Properties["stop-all-resources"] = "true" },
 	} {
 		f := operatortest.Situation(t, "healthy")
-		f.Local, f.Others = operatortest.NoAnswer(operatortest.ErrConnRefused), map[string]survey.Answer{"n1": operatortest.NoAnswer(operatortest.ErrConnRefused), "n3": operatortest.NoAnswer(operatortest.ErrConnRefused)}
-		f.State.Instances = slices.DeleteFunc(f.State.Instances, func(i crm.Instance) bool { return i.Resource == "pgsqld" || i.Resource == "pgsql-vip" })
+		f.Local, f.Others = operatortest.NoAnswer(operatortest.ErrConnRefused), map[string]survey.Answer{
+			"n1": operatortest.NoAnswer(operatortest.ErrConnRefused),
+			"n3": operatortest.NoAnswer(operatortest.ErrConnRefused),
+		}
+		f.State.Instances = slices.DeleteFunc(f.State.Instances, func(i crm.Instance) bool {
+			return i.Resource == "pgsqld" || i.Resource == "pgsql-vip"
+		})
 		change(&f)
 		found := strings.Join(texts(Of(f).Problems), "\n")
 		require.Contains(t, found, name)
@@ -196,10 +215,12 @@ func TestStatusOfWhatWasToldToStop(t *testing.T) {
 // A terminal of 80 columns is wide enough, and one of few rows shows the table.
 func TestStatusOnASmallTerminal(t *testing.T) {
 	for name, f := range operatortest.Situations(t) {
-		text := Of(f).Text(cli.Process{Terminal: true, Columns: console.NarrowColumns, Environ: []string{"NO_COLOR=1"}}.Style())
+		text := Of(f).Text(
+			cli.Process{Terminal: true, Columns: console.NarrowColumns, Environ: []string{"NO_COLOR=1"}}.Style())
 		table := strings.Join(strings.Split(text, "\n\n")[:2], "\n")
 		for line := range strings.Lines(table) {
-			require.LessOrEqual(t, len([]rune(strings.TrimRight(line, "\n"))), console.NarrowColumns, "%s: %s", name, line)
+			require.LessOrEqual(t, len([]rune(strings.TrimRight(line, "\n"))), console.NarrowColumns,
+				"%s: %s", name, line)
 		}
 	}
 	s := console.Style{Moves: true}
@@ -220,26 +241,31 @@ func TestStatusAfterACleanup(t *testing.T) {
 			i.Role, i.Node = crm.RoleStopped, ""
 		}
 	})
-	require.Contains(t, strings.Join(texts(Of(f).Problems), "\n"), "n1: PostgreSQL is a primary there, and Pacemaker has not promoted it")
+	require.Contains(t, strings.Join(texts(Of(f).Problems), "\n"),
+		"n1: PostgreSQL is a primary there, and Pacemaker has not promoted it")
 	before, after, _ := strings.Cut(string(text), `<node_state id="1" uname="n1"`)
 	history := regexp.MustCompile(`(?s)<lrm_resource id="pgsqld".*?</lrm_resource>`)
 	end := strings.Index(after, "</node_state>")
-	f.CIB, err = crm.ParseCIB(before + `<node_state id="1" uname="n1"` + history.ReplaceAllString(after[:end], "") + after[end:])
+	f.CIB, err = crm.ParseCIB(before + `<node_state id="1" uname="n1"` + history.ReplaceAllString(after[:end], "") +
+		after[end:])
 	require.NoError(t, err)
 	v := Of(f)
 	require.NotContains(t, strings.Join(texts(v.Problems), "\n"), "Pacemaker has not promoted it")
 	require.Contains(t, strings.Join(texts(v.Notices), "\n"), "n1: Pacemaker probes the instance again")
 }
 
-// A hung WAL receiver still reports streaming after the primary has dropped it. It is not taken to follow another server.
+// A hung WAL receiver still reports streaming after the primary has dropped it. It is not taken to follow another
+// server.
 func TestStatusOfAReceiverThatHangs(t *testing.T) {
 	of := func(silent time.Duration) diagnosis.Node {
 		f := operatortest.Situation(t, "healthy")
-		f.Others["n1"] = operatortest.PrimaryAt(operatortest.At(2, 0x1742228), operatortest.StreamingAt("n2", 0x1742228))
+		f.Others["n1"] = operatortest.PrimaryAt(operatortest.At(2, 0x1742228),
+			operatortest.StreamingAt("n2", 0x1742228))
 		f.Others["n3"].Report.Receiver.Silent = &silent
 		v := Of(f)
 		if silent > 30*time.Second {
-			require.Contains(t, strings.Join(texts(v.Problems), "\n"), "its WAL receiver got nothing from 10.77.0.100 for 1 m 10 s")
+			require.Contains(t, strings.Join(texts(v.Problems), "\n"),
+				"its WAL receiver got nothing from 10.77.0.100 for 1 m 10 s")
 		}
 		return v.Nodes[2]
 	}
@@ -249,10 +275,12 @@ func TestStatusOfAReceiverThatHangs(t *testing.T) {
 // After a failover a standby may still show its connection to the lost primary.
 func TestStatusTakesNoOwnAddressForAnOutsideServer(t *testing.T) {
 	for host, want := range map[string]diagnosis.State{
-		"10.77.0.100": diagnosis.StateNotStreaming, "N1": diagnosis.StateNotStreaming, "198.51.100.10": diagnosis.StateFollowsAnother,
+		"10.77.0.100": diagnosis.StateNotStreaming, "N1": diagnosis.StateNotStreaming,
+		"198.51.100.10": diagnosis.StateFollowsAnother,
 	} {
 		f := operatortest.Situation(t, "healthy")
-		f.Others["n1"] = operatortest.PrimaryAt(operatortest.At(2, 0x1742228), operatortest.StreamingAt("n2", 0x1742228))
+		f.Others["n1"] = operatortest.PrimaryAt(operatortest.At(2, 0x1742228),
+			operatortest.StreamingAt("n2", 0x1742228))
 		f.Others["n3"].Report.Receiver.Host = host
 		v := Of(f)
 		require.Equal(t, want, v.Nodes[2].State, host)
@@ -267,9 +295,12 @@ func TestStatusTakesNoOwnAddressForAnOutsideServer(t *testing.T) {
 func TestStatusOfARemoteNode(t *testing.T) {
 	f := operatortest.Situation(t, "healthy")
 	f.State.Nodes = append(slices.Clone(f.State.Nodes), crm.Node{Name: "far", Online: true, Remote: true})
-	require.Contains(t, strings.Join(texts(Of(f).Notices), "\n"), "far: a remote node, and nothing keeps pgsqld from it")
+	require.Contains(t, strings.Join(texts(Of(f).Notices), "\n"),
+		"far: a remote node, and nothing keeps pgsqld from it")
 	require.Len(t, f.OpenRemotes(), 1)
-	f.State.Instances = append(slices.Clone(f.State.Instances), crm.Instance{Resource: "pgsqld", Clone: "pgsqld-clone", Node: "far", Role: crm.RoleUnpromoted, Managed: true})
+	f.State.Instances = append(slices.Clone(f.State.Instances), crm.Instance{
+		Resource: "pgsqld", Clone: "pgsqld-clone", Node: "far", Role: crm.RoleUnpromoted, Managed: true,
+	})
 	require.Equal(t, "far", Of(f).Nodes[3].Name)
 	f.State.Bans = []crm.Ban{{ID: "off", Resource: "pgsqld-clone", Node: "far", Score: -crm.Infinity}}
 	require.Empty(t, f.OpenRemotes())

@@ -21,9 +21,10 @@ type View struct {
 	Nodes     []diagnosis.Node `json:"nodes"` // role is empty if PostgreSQL does not run, or its role is unknown
 	Pacemaker pacemakerView    `json:"pacemaker"`
 	Site      *followedSite    `json:"standby_of,omitempty"` // the other site, if this cluster is its standby
-	Record    *recordView      `json:"record"`               // the promotion record; null if it is missing or unreadable
-	Promotion *eventView       `json:"last_promotion"`       // null if Pacemaker remembers none
-	Fencing   *fencingView     `json:"last_fencing"`         // null if Pacemaker remembers none
+	// the promotion record; null if it is missing or unreadable
+	Record    *recordView  `json:"record"`
+	Promotion *eventView   `json:"last_promotion"` // null if Pacemaker remembers none
+	Fencing   *fencingView `json:"last_fencing"`   // null if Pacemaker remembers none
 
 	Followers   []diagnosis.Follower `json:"followers"`
 	Failures    []failureView        `json:"failed_actions"`

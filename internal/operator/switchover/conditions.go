@@ -35,15 +35,18 @@ func (s *Move) Conditions() diagnosis.Own {
 	return diagnosis.Own{
 		"pacemaker-silent": s.endpointConditions(),
 		"site-change-unfinished": {
-			{Code: "switchover-at-standby-site", Check: "primary", Level: diagnosis.LevelError, Blocks: diagnosis.BlocksSwitchover,
+			{Code: "switchover-at-standby-site", Check: "primary", Level: diagnosis.LevelError,
+				Blocks: diagnosis.BlocksSwitchover,
 				Find: diagnosis.OfStandbySite(func(_ *diagnosis.Diagnosis, address string) []diagnosis.Case {
-					return diagnosis.Report("this cluster is the standby of the site at "+address+", and has no primary", "the active site",
+					return diagnosis.Report("this cluster is the standby of the site at "+address+
+						", and has no primary", "the active site",
 						"run it at the other site; or make this one the active site: pgsqlms site promote")
 				})},
 		},
 		"wrong-parameter": s.moveConditions(),
 		"logical-slot-left-behind": {
-			{Code: "logical-slot-will-be-lost", Check: diagnosis.LogicalCheck, Level: diagnosis.LevelWarning, Blocks: diagnosis.WarnsSwitchover,
+			{Code: "logical-slot-will-be-lost", Check: diagnosis.LogicalCheck, Level: diagnosis.LevelWarning,
+				Blocks: diagnosis.WarnsSwitchover,
 				Find: s.ofMove(func(d *diagnosis.Diagnosis, s *Move) (found []diagnosis.Case) {
 					for _, lost := range d.SlotsLostBy(s.From, s.Target) {
 						found = append(found, diagnosis.Case{Finding: lost.Finding()})
@@ -52,7 +55,8 @@ func (s *Move) Conditions() diagnosis.Own {
 				})},
 		},
 		"sync-fixed": {
-			{Code: "unlogged-will-be-emptied", Check: diagnosis.UnloggedCheck, Level: diagnosis.LevelWarning, Blocks: diagnosis.WarnsSwitchover,
+			{Code: "unlogged-will-be-emptied", Check: diagnosis.UnloggedCheck, Level: diagnosis.LevelWarning,
+				Blocks: diagnosis.WarnsSwitchover,
 				Find: s.ofMove(func(d *diagnosis.Diagnosis, _ *Move) (found []diagnosis.Case) {
 					for _, f := range diagnosis.UnloggedOf(d.Unlogged).Findings("the switchover empties") {
 						found = append(found, diagnosis.Case{Finding: f})
@@ -61,8 +65,11 @@ func (s *Move) Conditions() diagnosis.Own {
 				})},
 		},
 		"setting-refused": {
-			{Code: "next-primary-differs", Check: diagnosis.ConfigCheck, Level: diagnosis.LevelWarning, Blocks: diagnosis.WarnsSwitchover,
-				Find: s.ofMove(func(d *diagnosis.Diagnosis, s *Move) []diagnosis.Case { return d.WouldLack(s.From, s.Target) })},
+			{Code: "next-primary-differs", Check: diagnosis.ConfigCheck, Level: diagnosis.LevelWarning,
+				Blocks: diagnosis.WarnsSwitchover,
+				Find: s.ofMove(func(d *diagnosis.Diagnosis, s *Move) []diagnosis.Case {
+					return d.WouldLack(s.From, s.Target)
+				})},
 		},
 	}
 }
@@ -72,7 +79,8 @@ func planMove(d *diagnosis.Diagnosis, s *Move) {
 	if promoted := d.State.Promoted(d.Resource.Name); len(promoted) == 1 {
 		s.From = promoted[0]
 	}
-	for _, name := range d.CIB.MandatoryFollowers(d.Resource) { // one that is stopped, on purpose or because it cannot start, is not waited for
+	for _, name := range d.CIB.MandatoryFollowers(d.Resource) {
+		// one that is stopped, on purpose or because it cannot start, is not waited for
 		if i, found := d.State.On(name, s.From); found && i.Role != crm.RoleStopped {
 			s.Along = append(s.Along, name)
 		}
@@ -80,8 +88,8 @@ func planMove(d *diagnosis.Diagnosis, s *Move) {
 	s.Target = cmp.Or(s.Target, bestStandby(d))
 }
 
-// bestStandby returns the streaming standby that may be promoted and has the highest priority, and then score. One that could not serve
-// comes last. It returns "" if there is none.
+// bestStandby returns the streaming standby that may be promoted and has the highest priority, and then score. One that
+// could not serve comes last. It returns "" if there is none.
 func bestStandby(d *diagnosis.Diagnosis) string {
 	blockers := map[string]int{}
 	for _, one := range diagnosis.Of(d.Survey).ServiceBlockers() {
@@ -89,10 +97,12 @@ func bestStandby(d *diagnosis.Diagnosis) string {
 	}
 	best := diagnosis.Node{}
 	for _, n := range d.Nodes {
-		if n.Role != diagnosis.RoleStandby || n.State != diagnosis.StateStreaming || n.ScoreOrNegative() <= 0 || !n.Description.MayBePrimary {
+		if n.Role != diagnosis.RoleStandby || n.State != diagnosis.StateStreaming || n.ScoreOrNegative() <= 0 ||
+			!n.Description.MayBePrimary {
 			continue
 		}
-		if best.Name == "" || cmp.Or(blockers[best.Name]-blockers[n.Name], n.Description.Priority-best.Description.Priority, n.ScoreOrNegative()-best.ScoreOrNegative()) > 0 {
+		if best.Name == "" || cmp.Or(blockers[best.Name]-blockers[n.Name],
+			n.Description.Priority-best.Description.Priority, n.ScoreOrNegative()-best.ScoreOrNegative()) > 0 {
 			best = n
 		}
 	}
@@ -100,7 +110,9 @@ func bestStandby(d *diagnosis.Diagnosis) string {
 }
 
 // ofSwitchover wraps a check so that it runs only if Pacemaker answers, and this is the active site.
-func (s *Move) ofSwitchover(look func(*diagnosis.Diagnosis, *Move) []diagnosis.Case) func(*diagnosis.Diagnosis) []diagnosis.Case {
+func (s *Move) ofSwitchover(
+	look func(*diagnosis.Diagnosis, *Move) []diagnosis.Case,
+) func(*diagnosis.Diagnosis) []diagnosis.Case {
 	return func(d *diagnosis.Diagnosis) []diagnosis.Case {
 		if !d.Live() || d.IsStandbySite() {
 			return nil
@@ -123,19 +135,24 @@ func (s *Move) endpointConditions() []diagnosis.Condition {
 		{Code: "no-target", Check: "target", Level: diagnosis.LevelError, Blocks: diagnosis.BlocksSwitchover,
 			Find: s.ofSwitchover(func(d *diagnosis.Diagnosis, s *Move) []diagnosis.Case {
 				if s.Target == "" && s.From != "" && len(d.NodeNames()) > 1 && len(d.Topology.Successors(s.From)) == 0 {
-					return diagnosis.Report("no other node may be the primary: "+d.WhyNoSuccessor(s.From), "a standby that can be promoted", "pgsqlms status")
+					return diagnosis.Report("no other node may be the primary: "+d.WhyNoSuccessor(s.From),
+						"a standby that can be promoted", "pgsqlms status")
 				}
-				return diagnosis.ReportIf(s.Target == "", "no standby that streams and has a positive promotion score", "a standby that can be promoted", d.RemedyOnPrimary("pgsqlms status"))
+				return diagnosis.ReportIf(s.Target == "", "no standby that streams and has a positive promotion score",
+					"a standby that can be promoted", d.RemedyOnPrimary("pgsqlms status"))
 			})},
 		{Code: "unknown-target", Check: "target", Level: diagnosis.LevelError, Blocks: diagnosis.BlocksSwitchover,
 			Find: s.ofSwitchover(func(d *diagnosis.Diagnosis, s *Move) []diagnosis.Case {
-				return diagnosis.ReportIf(s.Target != "" && !slices.Contains(d.NodeNames(), s.Target), "the cluster has no node "+s.Target, "one of "+console.OrNone(d.NodeNames()), "pgsqlms status")
+				return diagnosis.ReportIf(s.Target != "" && !slices.Contains(d.NodeNames(), s.Target),
+					"the cluster has no node "+s.Target, "one of "+console.OrNone(d.NodeNames()), "pgsqlms status")
 			})},
 	}
 }
 
 // ofMove is like ofSwitchover, but skips the check if the target is already the primary.
-func (s *Move) ofMove(look func(*diagnosis.Diagnosis, *Move) []diagnosis.Case) func(*diagnosis.Diagnosis) []diagnosis.Case {
+func (s *Move) ofMove(
+	look func(*diagnosis.Diagnosis, *Move) []diagnosis.Case,
+) func(*diagnosis.Diagnosis) []diagnosis.Case {
 	return s.ofSwitchover(func(d *diagnosis.Diagnosis, s *Move) []diagnosis.Case {
 		if s.Target != "" && s.Target == s.From {
 			return nil
@@ -148,28 +165,34 @@ func (s *Move) ofMove(look func(*diagnosis.Diagnosis, *Move) []diagnosis.Case) f
 // colocated resource behind or move the role back.
 func (s *Move) moveConditions() []diagnosis.Condition {
 	return []diagnosis.Condition{
-		{Code: "shrinks", Check: "settings", Level: diagnosis.LevelError, Blocks: diagnosis.BlocksSwitchover, Find: s.ofMove(loweredSettings)},
+		{Code: "shrinks", Check: "settings", Level: diagnosis.LevelError, Blocks: diagnosis.BlocksSwitchover,
+			Find: s.ofMove(loweredSettings)},
 		{Code: "stays-behind", Check: "constraints", Level: diagnosis.LevelError,
 			Find: s.ofMove(func(d *diagnosis.Diagnosis, s *Move) (found []diagnosis.Case) {
 				banned, stops := staysBehind(d, s)
 				for _, l := range banned {
-					found = append(found, constraintFinding(d, l, stops, "no such ban on the target: what goes with the primary would run nowhere"))
+					found = append(found, constraintFinding(d, l, stops,
+						"no such ban on the target: what goes with the primary would run nowhere"))
 				}
 				return found
 			})},
 		{Code: "takes-role-back", Check: "constraints", Level: diagnosis.LevelWarning,
 			Find: s.ofMove(func(d *diagnosis.Diagnosis, s *Move) (found []diagnosis.Case) {
 				for _, l := range outweighing(d, s) {
-					found = append(found, constraintFinding(d, l, l.Score >= crm.Infinity, fmt.Sprintf("no preference that outweighs the target's lead of %d: Pacemaker would switch back", lead)))
+					found = append(found,
+						constraintFinding(d, l, l.Score >= crm.Infinity,
+							fmt.Sprintf(
+								"no preference that outweighs the target's lead of %d: Pacemaker would switch back",
+								lead)))
 				}
 				return found
 			})},
 	}
 }
 
-// loweredSettings checks the settings that must be at least as high on a standby as on any of its past primaries. It reports those
-// that the old primary would restart with at a lower value than it has now, or than the target has, as after an
-// interrupted restart of all nodes.
+// loweredSettings checks the settings that must be at least as high on a standby as on any of its past primaries. It
+// reports those that the old primary would restart with at a lower value than it has now, or than the target has, as
+// after an interrupted restart of all nodes.
 func loweredSettings(d *diagnosis.Diagnosis, s *Move) (found []diagnosis.Case) {
 	is := d.ReportOf(s.From)
 	if is == nil {
@@ -177,13 +200,18 @@ func loweredSettings(d *diagnosis.Diagnosis, s *Move) (found []diagnosis.Case) {
 	}
 	next, untold := d.NextSizes(s.From)
 	if len(untold) > 0 {
-		found = diagnosis.Report(fmt.Sprintf("%s on %s changes with its next start, and the agent there has not reported the new value", strings.Join(untold, ", "), s.From),
-			"the new value, within 15 s of the change: if it is smaller, PostgreSQL does not start there as a standby", "run the command again; if that does not help, upgrade the agent on "+s.From)
+		found = diagnosis.Report(
+			fmt.Sprintf("%s on %s changes with its next start, and the agent there has not reported the new value",
+				strings.Join(untold, ", "), s.From),
+			"the new value, within 15 s of the change: if it is smaller, PostgreSQL does not start there as a standby",
+			"run the command again; if that does not help, upgrade the agent on "+s.From)
 	}
 	smaller := query.SmallerSettings(next, is.Sizes)
 	for _, name := range smaller {
-		found = append(found, diagnosis.Report(fmt.Sprintf("%s on %s is %d, and %d after its next start", name, s.From, is.Sizes[name], next[name]),
-			"no less than before: otherwise PostgreSQL does not start there as a standby", "pgsqlms restart --pending")...)
+		found = append(found, diagnosis.Report(fmt.Sprintf("%s on %s is %d, and %d after its next start", name, s.From,
+			is.Sizes[name], next[name]),
+			"no less than before: otherwise PostgreSQL does not start there as a standby",
+			"pgsqlms restart --pending")...)
 	}
 	target := d.ReportOf(s.Target)
 	if target == nil {
@@ -191,8 +219,10 @@ func loweredSettings(d *diagnosis.Diagnosis, s *Move) (found []diagnosis.Case) {
 	}
 	for _, name := range query.SmallerSettings(next, target.Sizes) {
 		if !slices.Contains(smaller, name) && !slices.Contains(untold, name) {
-			found = append(found, diagnosis.Report(fmt.Sprintf("%s on %s is %d, and %d on %s", name, s.From, next[name], target.Sizes[name], s.Target),
-				"no less than on the target: otherwise "+s.From+" cannot follow it", "set "+name+" to the same on all nodes, then pgsqlms restart --pending")...)
+			found = append(found, diagnosis.Report(fmt.Sprintf("%s on %s is %d, and %d on %s", name, s.From, next[name],
+				target.Sizes[name], s.Target),
+				"no less than on the target: otherwise "+s.From+" cannot follow it",
+				"set "+name+" to the same on all nodes, then pgsqlms restart --pending")...)
 		}
 	}
 	return found
@@ -210,8 +240,8 @@ func constraintFinding(d *diagnosis.Diagnosis, l crm.Location, stops bool, expec
 }
 
 // staysBehind returns the bans that keep colocated resources off the target. Pacemaker promotes there anyway, and those
-// resources then run nowhere. stops is true if none of them moves along, and none that is banned on the old primary starts
-// on the target, as the address of another site would.
+// resources then run nowhere. stops is true if none of them moves along, and none that is banned on the old primary
+// starts on the target, as the address of another site would.
 func staysBehind(d *diagnosis.Diagnosis, s *Move) (found []crm.Location, stops bool) {
 	from := func(node string) (bans []crm.Location) {
 		for _, l := range d.FollowerConstraints() {
@@ -236,9 +266,9 @@ func staysBehind(d *diagnosis.Diagnosis, s *Move) (found []crm.Location, stops b
 // where it is.
 const lead = election.ScorePrimary - election.ScoreBest
 
-// preferences returns the constraints that count in a promotion besides the scores: those on the resource, for any role,
-// and those on resources bound to its promoted instance (apply_coloc_to_primary in pcmk_sched_promotable.c; tried with
-// crm_simulate 2.1.5).
+// preferences returns the constraints that count in a promotion besides the scores: those on the resource, for any
+// role, and those on resources bound to its promoted instance (apply_coloc_to_primary in pcmk_sched_promotable.c; tried
+// with crm_simulate 2.1.5).
 func preferences(d *diagnosis.Diagnosis) (found []crm.Location) {
 	for _, l := range d.Constraints() {
 		if !crm.IsMove(l.ID) && l.Score > -crm.Infinity {
@@ -253,8 +283,8 @@ func preferences(d *diagnosis.Diagnosis) (found []crm.Location) {
 	return found
 }
 
-// outweighing returns the preferences that give another node more than the target's lead, so that Pacemaker would move the
-// role there once the switchover's constraint is gone. It cannot see those from a rule that names no node.
+// outweighing returns the preferences that give another node more than the target's lead, so that Pacemaker would move
+// the role there once the switchover's constraint is gone. It cannot see those from a rule that names no node.
 func outweighing(d *diagnosis.Diagnosis, s *Move) (found []crm.Location) {
 	all := preferences(d)
 	sums := map[string]int{}

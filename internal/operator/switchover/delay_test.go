@@ -12,8 +12,8 @@ import (
 	"pgsqlms/internal/probe"
 )
 
-// Archivers, receivers and queries that would delay a switchover are named beforehand. An archiver that has hung for long
-// refuses it.
+// Archivers, receivers and queries that would delay a switchover are named beforehand. An archiver that has hung for
+// long refuses it.
 func TestSwitchoverNamesWhoHoldsItUp(t *testing.T) {
 	for name, c := range map[string]struct {
 		waits   map[string]query.Waits
@@ -21,14 +21,17 @@ func TestSwitchoverNamesWhoHoldsItUp(t *testing.T) {
 		check   string        // empty for nothing to say
 		refused bool
 	}{
-		"nothing":         {nil, query.Backlog{}, "", false},
-		"just switched":   {nil, query.Backlog{Files: 1, Since: time.Second}, "", false},
-		"archive hangs":   {nil, query.Backlog{Files: 3, Since: time.Minute}, "archiving", true},
-		"archive fails":   {nil, query.Backlog{Files: 3, Since: time.Minute, Fails: true}, "archiving", false},
-		"fails for long":  {nil, query.Backlog{Files: 3, Since: time.Hour, Fails: true}, "archiving", false},
-		"silent receiver": {map[string]query.Waits{"n1": {Silent: []query.WALSender{{PID: 7, Name: "pg_receivewal"}}}}, query.Backlog{}, "receivers", false},
-		"query":           {map[string]query.Waits{"n2": {Queries: []query.Session{{PID: 7, Name: "report"}}}}, query.Backlog{}, "queries", false},
-		"query elsewhere": {map[string]query.Waits{"n3": {Queries: []query.Session{{PID: 7, Name: "report"}}}}, query.Backlog{}, "", false},
+		"nothing":        {nil, query.Backlog{}, "", false},
+		"just switched":  {nil, query.Backlog{Files: 1, Since: time.Second}, "", false},
+		"archive hangs":  {nil, query.Backlog{Files: 3, Since: time.Minute}, "archiving", true},
+		"archive fails":  {nil, query.Backlog{Files: 3, Since: time.Minute, Fails: true}, "archiving", false},
+		"fails for long": {nil, query.Backlog{Files: 3, Since: time.Hour, Fails: true}, "archiving", false},
+		"silent receiver": {map[string]query.Waits{"n1": {Silent: []query.WALSender{{PID: 7, Name: "pg_receivewal"}}}},
+			query.Backlog{}, "receivers", false},
+		"query": {map[string]query.Waits{"n2": {Queries: []query.Session{{PID: 7, Name: "report"}}}},
+			query.Backlog{}, "queries", false},
+		"query elsewhere": {map[string]query.Waits{"n3": {Queries: []query.Session{{PID: 7, Name: "report"}}}},
+			query.Backlog{}, "", false},
 	} {
 		f := operatortest.Situation(t, "healthy")
 		f.Waits = map[string]probe.Result[query.Waits]{}
@@ -42,7 +45,8 @@ func TestSwitchoverNamesWhoHoldsItUp(t *testing.T) {
 		require.Equal(t, c.refused, p.Refused, name)
 		var found []string
 		for _, one := range p.Checks {
-			if one.Level != diagnosis.LevelOK && (one.Check == "archiving" || one.Check == "receivers" || one.Check == "queries") {
+			if one.Level != diagnosis.LevelOK &&
+				(one.Check == "archiving" || one.Check == "receivers" || one.Check == "queries") {
 				require.NotEmpty(t, one.ToDo, name)
 				found = append(found, one.Check)
 			}
@@ -64,17 +68,20 @@ func TestSwitchoverLeavesNoGapInTheArchive(t *testing.T) {
 		target, other string // their oldest segments
 		refused       bool
 	}{
-		"the target has removed it":         {fails, later, older, true},
-		"its timeline does not count":       {fails, "000000010000000000000018", older, true},
-		"the target has it":                 {fails, oldest, older, false},
-		"only another one has removed it":   {fails, older, later, false},
-		"the target archives by itself":     {fails, "", later, false},
-		"no segment waits":                  {query.Backlog{Files: 1, Since: time.Hour, Fails: true}, later, later, false},
-		"the shutdown gets it all archived": {query.Backlog{Files: 2, Since: time.Second, Oldest: oldest}, later, later, false},
+		"the target has removed it":       {fails, later, older, true},
+		"its timeline does not count":     {fails, "000000010000000000000018", older, true},
+		"the target has it":               {fails, oldest, older, false},
+		"only another one has removed it": {fails, older, later, false},
+		"the target archives by itself":   {fails, "", later, false},
+		"no segment waits": {query.Backlog{Files: 1, Since: time.Hour, Fails: true}, later,
+			later, false},
+		"the shutdown gets it all archived": {query.Backlog{Files: 2, Since: time.Second, Oldest: oldest}, later,
+			later, false},
 	} {
 		f := operatortest.Situation(t, "healthy")
 		f.Waits = map[string]probe.Result[query.Waits]{
-			"n2": probe.Answered(query.Waits{KeepsFrom: probe.Answered(c.target)}), "n3": probe.Answered(query.Waits{KeepsFrom: probe.Answered(c.other)}),
+			"n2": probe.Answered(query.Waits{KeepsFrom: probe.Answered(c.target)}),
+			"n3": probe.Answered(query.Waits{KeepsFrom: probe.Answered(c.other)}),
 		}
 		primary := f.Others["n1"]
 		primary.Report.Backlog = probe.Answered(c.backlog)

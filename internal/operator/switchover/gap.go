@@ -115,12 +115,12 @@ func MissingStandbys(r query.Report) (missing int, known bool) {
 	return missing, err == nil && (names.Need == 0 || r.UnprivilegedRole == "")
 }
 
-// maxAnswerInterval exceeds the time between two answers of an uninterrupted primary. If the old one answers as a primary
-// after a longer time, it was promoted again.
+// maxAnswerInterval exceeds the time between two answers of an uninterrupted primary. If the old one answers as a
+// primary after a longer time, it was promoted again.
 const maxAnswerInterval = survey.InstanceWait + procedure.ProbeInterval
 
-// note records an answer. The old primary was one at some moment after it was asked, and the new one at some moment before
-// it answered, so the gap is never underestimated.
+// note records an answer. The old primary was one at some moment after it was asked, and the new one at some moment
+// before it answered, so the gap is never underestimated.
 func (g *Gap) note(old bool, asked, answered time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -145,8 +145,8 @@ func (g *Gap) Wait() time.Duration {
 	return g.firstNew.Sub(g.lastOld)
 }
 
-// WithoutCommits returns, after wait, the seconds until a commit was possible; nil if that was not seen. reachable is when clients could
-// reach the new primary, if that is known.
+// WithoutCommits returns, after wait, the seconds until a commit was possible; nil if that was not seen. reachable is
+// when clients could reach the new primary, if that is known.
 func (g *Gap) WithoutCommits(reachable time.Time) *float64 {
 	if g.lastOld.IsZero() || g.firstCommit.IsZero() {
 		return nil

@@ -29,10 +29,11 @@ type Plan struct {
 	Done      bool                `json:"nothing_to_do"`                // the target is the primary already
 	Followers []string            `json:"followers"`                    // what moves along, such as a virtual IP
 	LostSlots diagnosis.LostSlots `json:"lost_logical_slots,omitempty"` // whose consumers cannot go on at the target
-	Unlogged  *diagnosis.Unlogged `json:"emptied_unlogged,omitempty"`   // the unlogged tables and sequences, which are empty at the target
-	Steps     []string            `json:"steps"`
-	Command   string              `json:"command"`
-	Bound     time.Duration       `json:"-"`
+	// the unlogged tables and sequences, which are empty at the target
+	Unlogged *diagnosis.Unlogged `json:"emptied_unlogged,omitempty"`
+	Steps    []string            `json:"steps"`
+	Command  string              `json:"command"`
+	Bound    time.Duration       `json:"-"`
 
 	lifetime time.Duration // of the constraint, by this node's clock
 	pools    []*pool.Pool  // to be paused during the switchover
@@ -46,8 +47,10 @@ func NewPlan(f survey.Survey, target string) Plan {
 	p.Steps, p.Checks = []string{}, diagnosis.Findings{}
 	p.conditions()
 	if p.Target != "" && p.Target == p.From {
-		p.Done = !slices.ContainsFunc(p.Checks, func(f diagnosis.Finding) bool { // other errors do not take the role away
-			return f.Level == diagnosis.LevelError && slices.Contains([]string{"pacemaker", "quorum", "primary"}, f.Check)
+		p.Done = !slices.ContainsFunc(p.Checks, func(f diagnosis.Finding) bool {
+			// other errors do not take the role away
+			return f.Level == diagnosis.LevelError &&
+				slices.Contains([]string{"pacemaker", "quorum", "primary"}, f.Check)
 		})
 		p.Refused = !p.Done
 		return p.Plan
@@ -82,13 +85,13 @@ func moveCommand(f survey.Survey, target string, lifetime time.Duration) string 
 	return "crm_resource " + shell.Line(crm.MoveArguments(f.Resource.Clone, target, f.State.Version, lifetime)...)
 }
 
-// lifetimeMargin is how long the constraint outlasts all waits of the command. Its end is computed with this node's clock
-// and evaluated with the DC's; `pgsqlms check` reports an error if two clocks differ by a tenth of this.
+// lifetimeMargin is how long the constraint outlasts all waits of the command. Its end is computed with this node's
+// clock and evaluated with the DC's; `pgsqlms check` reports an error if two clocks differ by a tenth of this.
 const lifetimeMargin = 10 * diagnosis.ClockError
 
-// moveLifetime returns how long the constraint lasts if it is not removed, as after SIGKILL or the loss of this node. ahead
-// is how far the DC's clock is ahead of this node's. It is added if it exceeds diagnosis.ClockError, or the constraint could
-// expire before it begins.
+// moveLifetime returns how long the constraint lasts if it is not removed, as after SIGKILL or the loss of this node.
+// ahead is how far the DC's clock is ahead of this node's. It is added if it exceeds diagnosis.ClockError, or the
+// constraint could expire before it begins.
 func moveLifetime(bound, ahead time.Duration) time.Duration {
 	lifetime := cli.ConstraintWait + bound + cli.ClearWait + lifetimeMargin
 	if ahead > diagnosis.ClockError {
@@ -102,7 +105,8 @@ type switchoverPlanner struct {
 	Plan
 }
 
-// ChecksOfMove returns the checks that a plan shows. Without nodes in move, they are those that concern the whole cluster.
+// ChecksOfMove returns the checks that a plan shows. Without nodes in move, they are those that concern the whole
+// cluster.
 func ChecksOfMove(d *diagnosis.Diagnosis, move Move) diagnosis.Findings {
 	p := switchoverPlanner{d, Plan{From: move.From, Target: move.Target}}
 	p.conditions()
@@ -129,15 +133,17 @@ func (p *switchoverPlanner) conditions() {
 		if slices.Contains([]string{"", "node", "managed"}, f.Check) {
 			f.Check = map[bool]string{true: "primary", false: "target"}[one.About == p.From]
 		}
-		if slices.Contains([]diagnosis.Code{diagnosis.ArchivingStuck, diagnosis.BacklogUnknown, diagnosis.UnarchivedNotKept}, one.Code) && p.Target != "" {
-			f.ToDo += "; to switch over anyway: " + moveCommand(p.Survey, p.Target, moveLifetime(procedure.SwitchoverBound(p.Resource), 0))
+		if slices.Contains([]diagnosis.Code{diagnosis.ArchivingStuck, diagnosis.BacklogUnknown,
+			diagnosis.UnarchivedNotKept}, one.Code) && p.Target != "" {
+			f.ToDo += "; to switch over anyway: " +
+				moveCommand(p.Survey, p.Target, moveLifetime(procedure.SwitchoverBound(p.Resource), 0))
 		}
 		p.Checks = append(p.Checks, f)
 	}
 }
 
-// isWorthKnowing reports whether a finding of status is repeated as a warning: anything unknown, and problems of nodes other
-// than the primary and the target.
+// isWorthKnowing reports whether a finding of status is repeated as a warning: anything unknown, and problems of nodes
+// other than the primary and the target.
 func (p *switchoverPlanner) isWorthKnowing(one diagnosis.Case) bool {
 	ofBoth := one.About != "" && (one.About == p.From || one.About == p.Target)
 	return one.Level == diagnosis.LevelUnknown && p.Live() || one.Level == diagnosis.LevelError && !ofBoth
@@ -146,17 +152,22 @@ func (p *switchoverPlanner) isWorthKnowing(one diagnosis.Case) bool {
 // steps lists the steps of the plan.
 func (p *switchoverPlanner) steps() {
 	p.Steps = append(p.Steps,
-		fmt.Sprintf("%s makes a checkpoint and is shut down cleanly: its clients lose their connections, and no client can write", p.From),
-		fmt.Sprintf("%s is promoted if it holds all that %s has written; otherwise the switchover is cancelled, and %[2]s is the primary again", p.Target, p.From))
+		fmt.Sprintf("%s makes a checkpoint and is shut down cleanly: its clients lose their connections, and no "+
+			"client can write", p.From),
+		fmt.Sprintf("%s is promoted if it holds all that %s has written; otherwise the switchover is cancelled, and "+
+			"%[2]s is the primary again", p.Target, p.From))
 	if len(p.Followers) > 0 {
-		p.Steps = append(p.Steps, fmt.Sprintf("%s: stopped on %s, started on %s", strings.Join(p.Followers, ", "), p.From, p.Target))
+		p.Steps = append(p.Steps,
+			fmt.Sprintf("%s: stopped on %s, started on %s", strings.Join(p.Followers, ", "), p.From, p.Target))
 	}
 	p.Steps = append(p.Steps, fmt.Sprintf("%s starts again as a standby", p.From))
-	p.Steps = append(p.Steps, fmt.Sprintf("the constraint %s, which causes the switchover, is removed in any case; if this command is killed, the constraint expires",
+	p.Steps = append(p.Steps, fmt.Sprintf("the constraint %s, which causes the switchover, is removed in any case; "+
+		"if this command is killed, the constraint expires",
 		crm.MoveID(p.Resource.Clone)))
 }
 
-// bestScored reports whether a node has the best promotion score, so that it keeps the role when the constraint is removed.
+// bestScored reports whether a node has the best promotion score, so that it keeps the role when the constraint is
+// removed.
 func bestScored(cib crm.CIB, r crm.Resource, node string) bool {
 	own, found := cib.Score(node, r.Name)
 	if !found || own <= election.ScoreSuspended {
@@ -170,8 +181,8 @@ func bestScored(cib crm.CIB, r crm.Resource, node string) bool {
 	return true
 }
 
-// refuseAfterFailover refuses a switchover without a target if the primary changed while it waited for Pacemaker. After a
-// failover the role must not move once more.
+// refuseAfterFailover refuses a switchover without a target if the primary changed while it waited for Pacemaker. After
+// a failover the role must not move once more.
 func (p *Plan) refuseAfterFailover(from string) {
 	if p.Refused || p.From == from {
 		return
@@ -184,9 +195,11 @@ func (p *Plan) refuseAfterFailover(from string) {
 // ChangedFrom describes why the confirmed plan no longer holds; empty if it does.
 func (p Plan) ChangedFrom(agreed Plan) string {
 	if p.From != agreed.From {
-		return fmt.Sprintf("the primary was %s when you were asked, and is %s now", agreed.From, console.OrUnknown(p.From, true))
+		return fmt.Sprintf("the primary was %s when you were asked, and is %s now", agreed.From,
+			console.OrUnknown(p.From, true))
 	}
-	return cmp.Or(procedure.ErrorsSincePrompt(p.Checks), SlotsLostSincePrompt(p.LostSlots, agreed.LostSlots), p.Unlogged.Since(agreed.Unlogged))
+	return cmp.Or(procedure.ErrorsSincePrompt(p.Checks), SlotsLostSincePrompt(p.LostSlots, agreed.LostSlots),
+		p.Unlogged.Since(agreed.Unlogged))
 }
 
 // SlotsLostSincePrompt names the logical slots whose loss the confirmed plan did not show; empty if there are none.
@@ -214,8 +227,10 @@ func (p *Plan) withPools(ctx context.Context, pools []*pool.Pool, moving []strin
 		p.Steps = []string{}
 		return
 	}
-	hold := fmt.Sprintf("%s: the clients wait once their transactions are done; if that takes more than %s, nothing else is done",
+	hold := fmt.Sprintf(
+		"%s: the clients wait once their transactions are done; if that takes more than %s, nothing else is done",
 		names, console.Duration(pause.TransactionWait))
-	resume := fmt.Sprintf("the clients go on as soon as %s accepts writes, or after %s, also if this command is killed", p.Target, console.Duration(pause.Limit))
+	resume := fmt.Sprintf("the clients go on as soon as %s accepts writes, or after %s, also if this command is killed",
+		p.Target, console.Duration(pause.Limit))
 	p.Steps = append(append([]string{hold}, p.Steps...), resume)
 }

@@ -23,7 +23,8 @@ func TestSwitchoverPlanOfEachSituation(t *testing.T) {
 		v := View{Plan: p, Resource: f.Resource.Clone}
 		operatortest.Golden(t, "switchover/"+name+".txt", v.PlanText(console.Style{Columns: console.LeastColumns}))
 		for _, one := range p.Checks {
-			require.True(t, one.Level != diagnosis.LevelError || one.ToDo != "" && one.Expected != "", "%s: %v says what was expected, and what to do", name, one)
+			require.True(t, one.Level != diagnosis.LevelError || one.ToDo != "" && one.Expected != "",
+				"%s: %v says what was expected, and what to do", name, one)
 		}
 		require.Equal(t, !slices.Contains(possible, name), p.Refused, name)
 	}
@@ -32,19 +33,24 @@ func TestSwitchoverPlanOfEachSituation(t *testing.T) {
 // Each fault of the target's or the primary's instance refuses a switchover, with its advice.
 func TestSwitchoverInstances(t *testing.T) {
 	for check, node := range map[string]string{"target": "n2", "primary": "n1"} {
-		cleanup, manage := "crm_resource --cleanup -r pgsqld --node "+node, "crm_resource --resource pgsqld-clone --meta --delete-parameter is-managed"
+		cleanup, manage := "crm_resource --cleanup -r pgsqld --node "+node,
+			"crm_resource --resource pgsqld-clone --meta --delete-parameter is-managed"
 		for name, c := range map[string]struct {
 			change func(*crm.Instance, *crm.Node)
 			todo   string // empty where it is not refused
 		}{
-			"managed":     {func(*crm.Instance, *crm.Node) {}, ""},
-			"unmanaged":   {func(i *crm.Instance, _ *crm.Node) { i.Managed = false }, manage},
-			"blocked":     {func(i *crm.Instance, _ *crm.Node) { i.Managed, i.Blocked = false, true }, cleanup},
-			"failed":      {func(i *crm.Instance, _ *crm.Node) { i.Failed = true }, cleanup},
-			"maintenance": {func(i *crm.Instance, n *crm.Node) { i.Managed, n.Maintenance = false, true }, "pcs node unmaintenance " + node},
-			"standby":     {func(_ *crm.Instance, n *crm.Node) { n.Standby = true }, "pcs node unstandby " + node},
-			"leaving":     {func(_ *crm.Instance, n *crm.Node) { n.Shutdown = true }, "pgsqlms status, once it is back"},
-			"lost":        {func(_ *crm.Instance, n *crm.Node) { n.Unclean = true }, "wait for the fencing: pcs stonith history show " + node},
+			"managed":   {func(*crm.Instance, *crm.Node) {}, ""},
+			"unmanaged": {func(i *crm.Instance, _ *crm.Node) { i.Managed = false }, manage},
+			"blocked":   {func(i *crm.Instance, _ *crm.Node) { i.Managed, i.Blocked = false, true }, cleanup},
+			"failed":    {func(i *crm.Instance, _ *crm.Node) { i.Failed = true }, cleanup},
+			"maintenance": {func(i *crm.Instance, n *crm.Node) {
+				i.Managed, n.Maintenance = false, true
+			}, "pcs node unmaintenance " + node},
+			"standby": {func(_ *crm.Instance, n *crm.Node) { n.Standby = true }, "pcs node unstandby " + node},
+			"leaving": {func(_ *crm.Instance, n *crm.Node) { n.Shutdown = true },
+				"pgsqlms status, once it is back"},
+			"lost": {func(_ *crm.Instance, n *crm.Node) { n.Unclean = true },
+				"wait for the fencing: pcs stonith history show " + node},
 		} {
 			f := operatortest.Situation(t, "healthy")
 			operatortest.Change(f.State, node, c.change)
@@ -78,7 +84,8 @@ func TestSwitchoverTargets(t *testing.T) {
 	require.True(t, NewPlan(f, "n9").Refused)
 	operatortest.Change(f.State, "n1", func(_ *crm.Instance, n *crm.Node) { n.Unclean = true })
 	lost := NewPlan(f, "n1")
-	require.Equal(t, [2]bool{true, false}, [2]bool{lost.Refused, lost.Done}, "it is the primary by Pacemaker's word, and lost")
+	require.Equal(t, [2]bool{true, false}, [2]bool{lost.Refused, lost.Done},
+		"it is the primary by Pacemaker's word, and lost")
 	f = operatortest.Situation(t, "healthy")
 	f.State.Failures = []crm.Failure{{Operation: "x_monitor_0", Task: "monitor", Node: "n3"}}
 	require.True(t, NewPlan(f, "n1").Done, "nothing of that takes the role away")
@@ -118,17 +125,27 @@ func TestSwitchoverTargets(t *testing.T) {
 	operatortest.EachInstance(&f, "pgsql-vip", func(i *crm.Instance) { i.Role, i.Node = crm.RoleStopped, "" })
 	require.False(t, NewPlan(f, "n2").Refused, "it is stopped on purpose")
 	f = operatortest.Situation(t, "healthy")
-	f.CIB.Colocations = append(slices.Clone(f.CIB.Colocations), crm.Colocation{ID: "again", Resource: "pgsql-vip", With: "pgsqld-clone", WithRole: crm.RolePromoted, Score: crm.Infinity})
+	f.CIB.Colocations = append(slices.Clone(f.CIB.Colocations), crm.Colocation{
+		ID: "again", Resource: "pgsql-vip", With: "pgsqld-clone", WithRole: crm.RolePromoted, Score: crm.Infinity,
+	})
 	f.CIB.Locations = []crm.Location{{ID: "ip", Resource: "pgsql-vip", Node: "n1", Score: 1}}
 	require.Zero(t, NewPlan(f, "n2").Checks.Count(diagnosis.LevelWarning), "two colocations of one address count once")
 	f = operatortest.Situation(t, "healthy")
-	f.CIB.Colocations = append(slices.Clone(f.CIB.Colocations), crm.Colocation{ID: "site", Resource: "vip-b", With: "pgsqld-clone", WithRole: crm.RolePromoted, Score: crm.Infinity})
-	f.CIB.Locations = []crm.Location{{ID: "a", Resource: "pgsql-vip", Node: "n2", Score: -crm.Infinity}, {ID: "b", Resource: "vip-b", Node: "n1", Score: -crm.Infinity}}
+	f.CIB.Colocations = append(slices.Clone(f.CIB.Colocations), crm.Colocation{
+		ID: "site", Resource: "vip-b", With: "pgsqld-clone", WithRole: crm.RolePromoted, Score: crm.Infinity,
+	})
+	f.CIB.Locations = []crm.Location{
+		{ID: "a", Resource: "pgsql-vip", Node: "n2", Score: -crm.Infinity},
+		{ID: "b", Resource: "vip-b", Node: "n1", Score: -crm.Infinity},
+	}
 	require.False(t, NewPlan(f, "n2").Refused, "the other site's address comes up there")
-	f.CIB.Locations = append(f.CIB.Locations, crm.Location{ID: "c", Resource: "vip-b", Node: "n2", Score: -crm.Infinity})
+	f.CIB.Locations = append(f.CIB.Locations, crm.Location{
+		ID: "c", Resource: "vip-b", Node: "n2", Score: -crm.Infinity,
+	})
 	require.True(t, NewPlan(f, "n2").Refused)
 	f = operatortest.Situation(t, "healthy")
-	f.CIB.Locations = []crm.Location{{ID: "cli-prefer-pgsqld-clone", Resource: "pgsqld-clone", Node: "n3", Score: crm.Infinity}}
+	f.CIB.Locations = []crm.Location{{ID: "cli-prefer-pgsqld-clone", Resource: "pgsqld-clone", Node: "n3",
+		Score: crm.Infinity}}
 	require.True(t, NewPlan(f, "n2").Refused, "a move of somebody else's would be replaced")
 	f.CIB.Locations[0].Rule, f.CIB.Locations[0].Until = true, time.Unix(1000, 0)
 	f.State.Asked = time.Unix(999, 0)
@@ -141,7 +158,8 @@ func TestSwitchoverTargets(t *testing.T) {
 func TestSwitchoverLifetime(t *testing.T) {
 	const all, bound = 20*time.Second + time.Minute + 30*time.Second, time.Minute
 	for ahead, want := range map[time.Duration]time.Duration{
-		0: all + 10*time.Minute, -time.Hour: all + 10*time.Minute, time.Minute: all + 10*time.Minute, time.Hour: all + 10*time.Minute + time.Hour,
+		0: all + 10*time.Minute, -time.Hour: all + 10*time.Minute, time.Minute: all + 10*time.Minute,
+		time.Hour: all + 10*time.Minute + time.Hour,
 	} {
 		require.Equal(t, want, moveLifetime(bound, ahead), ahead)
 	}
@@ -157,21 +175,35 @@ func TestSwitchoverAgainstAPreference(t *testing.T) {
 		want      diagnosis.Level // of the constraints that are named
 		named     []string
 	}{
-		"none":                        {nil, diagnosis.LevelOK, []string{"none in the way"}},
-		"as much as the lead":         {[]crm.Location{prefer("home", "n1", 1, crm.RolePromoted)}, diagnosis.LevelOK, []string{"none in the way"}},
-		"more than the lead":          {[]crm.Location{prefer("home", "n1", 2, crm.RolePromoted)}, diagnosis.LevelWarning, []string{"home"}},
-		"of any role":                 {[]crm.Location{prefer("home", "n1", 2, "")}, diagnosis.LevelWarning, []string{"home"}},
-		"of a third node":             {[]crm.Location{prefer("home", "n3", 50, crm.RolePromoted)}, diagnosis.LevelWarning, []string{"home"}},
-		"of the target":               {[]crm.Location{prefer("home", "n2", 50, crm.RolePromoted)}, diagnosis.LevelOK, []string{"none in the way"}},
-		"made up for by the target's": {[]crm.Location{prefer("home", "n1", 50, crm.RolePromoted), prefer("there", "n2", 49, "")}, diagnosis.LevelOK, []string{"none in the way"}},
-		"two that are too much":       {[]crm.Location{prefer("a", "n1", 1, crm.RolePromoted), prefer("b", "n1", 1, "")}, diagnosis.LevelWarning, []string{"a", "b"}},
-		"against the target":          {[]crm.Location{prefer("not", "n2", -2, crm.RolePromoted)}, diagnosis.LevelWarning, []string{"not"}},
-		"a little against the target": {[]crm.Location{prefer("not", "n2", -1, crm.RolePromoted)}, diagnosis.LevelOK, []string{"none in the way"}},
-		"for ever":                    {[]crm.Location{prefer("home", "n1", crm.Infinity, crm.RolePromoted)}, diagnosis.LevelError, []string{"home"}},
-		"of what moves along":         {[]crm.Location{{ID: "ip", Resource: "pgsql-vip", Node: "n1", Score: 50}}, diagnosis.LevelWarning, []string{"ip"}},
-		"its old move":                {[]crm.Location{{ID: "cli-prefer-pgsql-vip", Resource: "pgsql-vip", Node: "n1", Score: crm.Infinity}}, diagnosis.LevelError, []string{"cli-prefer-pgsql-vip"}},
-		"of another resource":         {[]crm.Location{{ID: "other", Resource: "other", Node: "n1", Score: 50}}, diagnosis.LevelOK, []string{"none in the way"}},
-		"of nobody that is told":      {[]crm.Location{{ID: "r", Resource: "pgsqld-clone", Rule: true, Score: 100}}, diagnosis.LevelOK, []string{"none in the way"}},
+		"none": {nil, diagnosis.LevelOK, []string{"none in the way"}},
+		"as much as the lead": {[]crm.Location{prefer("home", "n1", 1, crm.RolePromoted)}, diagnosis.LevelOK,
+			[]string{"none in the way"}},
+		"more than the lead": {[]crm.Location{prefer("home", "n1", 2, crm.RolePromoted)},
+			diagnosis.LevelWarning, []string{"home"}},
+		"of any role": {[]crm.Location{prefer("home", "n1", 2, "")}, diagnosis.LevelWarning,
+			[]string{"home"}},
+		"of a third node": {[]crm.Location{prefer("home", "n3", 50, crm.RolePromoted)},
+			diagnosis.LevelWarning, []string{"home"}},
+		"of the target": {[]crm.Location{prefer("home", "n2", 50, crm.RolePromoted)}, diagnosis.LevelOK,
+			[]string{"none in the way"}},
+		"made up for by the target's": {[]crm.Location{prefer("home", "n1", 50, crm.RolePromoted),
+			prefer("there", "n2", 49, "")}, diagnosis.LevelOK, []string{"none in the way"}},
+		"two that are too much": {[]crm.Location{prefer("a", "n1", 1, crm.RolePromoted),
+			prefer("b", "n1", 1, "")}, diagnosis.LevelWarning, []string{"a", "b"}},
+		"against the target": {[]crm.Location{prefer("not", "n2", -2, crm.RolePromoted)},
+			diagnosis.LevelWarning, []string{"not"}},
+		"a little against the target": {[]crm.Location{prefer("not", "n2", -1, crm.RolePromoted)}, diagnosis.LevelOK,
+			[]string{"none in the way"}},
+		"for ever": {[]crm.Location{prefer("home", "n1", crm.Infinity, crm.RolePromoted)},
+			diagnosis.LevelError, []string{"home"}},
+		"of what moves along": {[]crm.Location{{ID: "ip", Resource: "pgsql-vip", Node: "n1", Score: 50}},
+			diagnosis.LevelWarning, []string{"ip"}},
+		"its old move": {[]crm.Location{{ID: "cli-prefer-pgsql-vip", Resource: "pgsql-vip", Node: "n1",
+			Score: crm.Infinity}}, diagnosis.LevelError, []string{"cli-prefer-pgsql-vip"}},
+		"of another resource": {[]crm.Location{{ID: "other", Resource: "other", Node: "n1", Score: 50}},
+			diagnosis.LevelOK, []string{"none in the way"}},
+		"of nobody that is told": {[]crm.Location{{ID: "r", Resource: "pgsqld-clone", Rule: true, Score: 100}},
+			diagnosis.LevelOK, []string{"none in the way"}},
 	} {
 		f := operatortest.Situation(t, "healthy")
 		f.CIB.Locations = c.locations
@@ -234,8 +266,13 @@ func TestSwitchoverFencing(t *testing.T) {
 			offline(f)
 			f.State.Fencings = []crm.Fencing{failed, {Target: "n3", Status: "success", Completed: time.Unix(200, 0)}}
 		}, ""},
-		"failed":    {func(f *survey.Survey) { offline(f); f.State.Fencings = []crm.Fencing{failed} }, "pcs stonith history cleanup n3"},
-		"under way": {func(f *survey.Survey) { f.State.Fencings = []crm.Fencing{{Target: "n3", Status: "pending"}} }, "pcs stonith history show n3"},
+		"failed": {func(f *survey.Survey) {
+			offline(f)
+			f.State.Fencings = []crm.Fencing{failed}
+		}, "pcs stonith history cleanup n3"},
+		"under way": {func(f *survey.Survey) {
+			f.State.Fencings = []crm.Fencing{{Target: "n3", Status: "pending"}}
+		}, "pcs stonith history show n3"},
 		"watchdogs": {func(f *survey.Survey) {
 			noDevice(f)
 			f.CIB.Properties["stonith-watchdog-timeout"], f.CIB.Properties["have-watchdog"] = "10s", "true"

@@ -26,6 +26,7 @@ func TestPoolAtAnAddressThatMoves(t *testing.T) {
 		require.False(t, p.Refused)
 		p.withPools(t.Context(), []*pool.Pool{moves}, f.CIB.Addresses(followers))
 		require.True(t, p.Refused, "nobody listens there")
-		require.Equal(t, followers != nil, strings.Contains(p.Checks[len(p.Checks)-1].Found, "its address moves with the primary"))
+		require.Equal(t, followers != nil,
+			strings.Contains(p.Checks[len(p.Checks)-1].Found, "its address moves with the primary"))
 	}
 }

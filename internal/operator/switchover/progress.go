@@ -85,8 +85,8 @@ func (p *progress) missing(s crm.State) []string {
 	return procedure.NotStarted(s, p.target, p.followers...)
 }
 
-// thirdPrimary returns a promoted node that is neither the old primary nor the target; empty for none. It was promoted after
-// a failure, and keeps the role.
+// thirdPrimary returns a promoted node that is neither the old primary nor the target; empty for none. It was promoted
+// after a failure, and keeps the role.
 func (p *progress) thirdPrimary(s crm.State) string {
 	for _, node := range s.Primaries(p.resource) {
 		if node != p.from && node != p.target {
@@ -96,13 +96,14 @@ func (p *progress) thirdPrimary(s crm.State) string {
 	return ""
 }
 
-// targetLost reports whether the target can no longer be promoted, or the old primary is promoted again, and why. Waiting
-// longer would only pin the role to a node that may come back later.
+// targetLost reports whether the target can no longer be promoted, or the old primary is promoted again, and why.
+// Waiting longer would only pin the role to a node that may come back later.
 func (p *progress) targetLost(s crm.State) (reason string, is bool) {
 	if why := diagnosis.Of(byPacemaker(p.found, s)).WhyUnfit(p.target); why != "" {
 		return why, true
 	}
-	if slices.Contains(p.printed, p.from+" is demoted") && slices.Equal(s.Primaries(p.resource), []string{p.from}) && !p.busy(s) {
+	if slices.Contains(p.printed, p.from+" is demoted") && slices.Equal(s.Primaries(p.resource), []string{p.from}) &&
+		!p.busy(s) {
 		return p.from + " was promoted again", true
 	}
 	return "", false
@@ -111,11 +112,12 @@ func (p *progress) targetLost(s crm.State) (reason string, is bool) {
 // busy reports whether an action other than a monitor is pending on the resource.
 func (p *progress) busy(s crm.State) bool { return len(s.UnderWay(p.resource)) > 0 }
 
-// withFollowerFailure prefixes a reason with the new failure of a colocated resource on the target, if there is one. If such
-// a resource cannot start, Pacemaker takes the role away again.
+// withFollowerFailure prefixes a reason with the new failure of a colocated resource on the target, if there is one. If
+// such a resource cannot start, Pacemaker takes the role away again.
 func (p *progress) withFollowerFailure(s crm.State, outcome string) string {
 	if f, failed := s.NewFailure(p.found.State, p.target, p.followers...); failed {
-		return f.Resource() + " failed on " + p.target + " (" + f.Task + ": " + cmp.Or(f.Reason, f.Text) + "), and " + outcome
+		return f.Resource() + " failed on " + p.target + " (" + f.Task + ": " + cmp.Or(f.Reason, f.Text) +
+			"), and " + outcome
 	}
 	return outcome
 }
@@ -123,5 +125,7 @@ func (p *progress) withFollowerFailure(s crm.State, outcome string) string {
 // byPacemaker returns a survey for a later state of the cluster. It has no answers from PostgreSQL, and no local node.
 func byPacemaker(s survey.Survey, state crm.State) survey.Survey {
 	notAsked := survey.Answer{Err: survey.ErrNotAsked}
-	return survey.Survey{Taken: s.Taken, State: state, CIB: s.CIB, Resource: s.Resource, Local: notAsked, ByAddress: notAsked}
+	return survey.Survey{
+		Taken: s.Taken, State: state, CIB: s.CIB, Resource: s.Resource, Local: notAsked, ByAddress: notAsked,
+	}
 }

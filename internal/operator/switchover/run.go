@@ -33,15 +33,19 @@ type mover struct {
 
 func newMover(c *cli.Call, s survey.Surveyor, found survey.Survey, v View) *mover {
 	return &mover{
-		Runner: procedure.NewRunner(c), crm: s.Cluster, found: found, v: v, followerWait: procedure.FollowerWait, settleWait: procedure.QuietWait,
+		Runner: procedure.NewRunner(c), crm: s.Cluster, found: found, v: v, followerWait: procedure.FollowerWait,
+		settleWait: procedure.QuietWait,
 		progress: progress{
 			found: found, resource: found.Resource.Name, from: v.From, target: v.Target, followers: v.Followers,
 		},
 	}
 }
 
-// RunAsStep carries out a plan as one step of the named command, and prints no result. After an error, no switchover has begun.
-func RunAsStep(ctx context.Context, r *procedure.Runner, name string, s survey.Surveyor, found survey.Survey, plan Plan) (View, error) {
+// RunAsStep carries out a plan as one step of the named command, and prints no result. After an error, no switchover
+// has begun.
+func RunAsStep(
+	ctx context.Context, r *procedure.Runner, name string, s survey.Surveyor, found survey.Survey, plan Plan,
+) (View, error) {
 	m := newMover(r.Call, s, found, View{Plan: plan, Resource: found.Resource.Clone, primitive: found.Resource.Name})
 	m.Began = r.Began
 	err := m.run(ctx, name)
@@ -61,9 +65,13 @@ func (m *mover) execute(ctx context.Context) (cli.ExitCode, error) {
 
 // run pauses the pools and moves the role for the named command. After an error, no switchover has begun.
 func (m *mover) run(ctx context.Context, name string) error {
-	// The pools are paused afterwards, so that they do not wait for the note. The lifetime counts from the creation of the constraint.
-	until := m.Call.Now().Add(m.v.lifetime + procedure.NoteMargin + cli.Slowness(ctx, cli.NoteAnswers+markAnswers+cli.CreationAnswers))
-	forget := m.NoteConstraint(ctx, m.crm, crm.CommandNote{Constraint: crm.MoveID(m.found.Resource.Clone), Node: m.found.Node, On: m.v.Target, Command: name, Until: until})
+	// The pools are paused afterwards, so that they do not wait for the note. The lifetime counts from the creation of
+	// the constraint.
+	until := m.Call.Now().Add(m.v.lifetime + procedure.NoteMargin +
+		cli.Slowness(ctx, cli.NoteAnswers+markAnswers+cli.CreationAnswers))
+	forget := m.NoteConstraint(ctx, m.crm, crm.CommandNote{
+		Constraint: crm.MoveID(m.found.Resource.Clone), Node: m.found.Node, On: m.v.Target, Command: name, Until: until,
+	})
 	defer forget()
 	defer m.unmarkTarget(ctx)
 	err := m.markTarget(ctx)
@@ -88,8 +96,8 @@ func (m *mover) markTarget(ctx context.Context) error {
 	return m.crm.MarkTarget(ctx, m.v.Target, m.found.Resource.Name)
 }
 
-// renewMark sets the attribute again until the demotion. It is lost if attrd restarts, and the primary deletes it if the target has
-// been disconnected for a moment.
+// renewMark sets the attribute again until the demotion. It is lost if attrd restarts, and the primary deletes it if
+// the target has been disconnected for a moment.
 func (m *mover) renewMark(ctx context.Context) {
 	if !m.progress.demoted && m.Call.Now().Sub(m.marked) >= procedure.MarkInterval {
 		_ = m.markTarget(ctx) // the next renewal tries again
@@ -102,15 +110,17 @@ func (m *mover) unmarkTarget(ctx context.Context) {
 	_ = m.crm.UnmarkTarget(ctx, m.v.Target, m.found.Resource.Name) // it does nothing without the constraint
 }
 
-// move creates the constraint, waits for the result, and removes the constraint. It is removed on every path, even after ctx
-// has ended.
+// move creates the constraint, waits for the result, and removes the constraint. It is removed on every path, even
+// after ctx has ended.
 func (m *mover) move(ctx context.Context) {
 	asked, stopAsking := context.WithCancel(ctx)
 	defer stopAsking()
 	gap := StartGap(asked, m.Call, m.primaryProbes(ctx))
 	m.Say("asks Pacemaker for a switchover to %s", m.v.Target)
 
-	constraint := &cli.ActiveConstraint{Constraint: crm.MoveID(m.found.Resource.Clone), Remove: m.removeOnce, ByHand: m.v.ClearByHand()}
+	constraint := &cli.ActiveConstraint{
+		Constraint: crm.MoveID(m.found.Resource.Clone), Remove: m.removeOnce, ByHand: m.v.ClearByHand(),
+	}
 	err := m.Call.CreateConstraint(ctx, constraint, func(ctx context.Context) error {
 		return m.crm.MovePromoted(ctx, m.found.CIB, m.found.Resource, m.v.Target, m.Call.Now().Add(m.v.lifetime))
 	})
@@ -193,7 +203,8 @@ func (m *mover) outcomeOf(ctx context.Context, state crm.State) (procedure.Outco
 		return procedure.OutcomeDone, ""
 	case m.Call.Now().Sub(m.moved) >= m.followerWait:
 		m.v.NotStarted = missing
-		return procedure.OutcomeUnfollowed, fmt.Sprintf("%s did not start there within %s", strings.Join(missing, ", "), console.Duration(m.followerWait))
+		return procedure.OutcomeUnfollowed, fmt.Sprintf("%s did not start there within %s", strings.Join(missing, ", "),
+			console.Duration(m.followerWait))
 	}
 	return procedure.Proceed, ""
 }
@@ -210,8 +221,8 @@ func (m *mover) queryState(ctx context.Context) (crm.State, error) {
 	return state, nil
 }
 
-// targetHasBestScore reports whether the new primary's promotion score is written. The constraint must stay until then: with
-// neither, Pacemaker would demote it again.
+// targetHasBestScore reports whether the new primary's promotion score is written. The constraint must stay until then:
+// with neither, Pacemaker would demote it again.
 func (m *mover) targetHasBestScore(ctx context.Context) bool {
 	cib, err := survey.Bounded(ctx, survey.ToolWait, m.crm.CIB)
 	return err == nil && bestScored(cib, m.found.Resource, m.v.Target)
@@ -242,8 +253,8 @@ func (m *mover) awaitAnyPrimary(ctx context.Context) {
 	})
 }
 
-// awaitQuiet waits, after the constraint is removed, until there is one primary and no pending action. A location preference
-// may move the role again.
+// awaitQuiet waits, after the constraint is removed, until there is one primary and no pending action. A location
+// preference may move the role again.
 func (m *mover) awaitQuiet(ctx context.Context) {
 	var since time.Time // the first of the idle results in a row; a single slow query does not count as a period
 	_, _ = m.Await(ctx, m.v.Bound, func(ctx context.Context) (missing, fatal error) {
@@ -279,7 +290,8 @@ func (m *mover) recordPrimary(ctx context.Context) (known bool) {
 	return err == nil
 }
 
-// finish prints the outcome. A constraint or a paused pool that is left behind makes the exit code ExitWrong, as do commits that hang.
+// finish prints the outcome. A constraint or a paused pool that is left behind makes the exit code ExitWrong, as do
+// commits that hang.
 func (m *mover) finish() (cli.ExitCode, error) {
 	code, err := m.v.end(m.Call, m.v.Outcome)
 	paused := slices.ContainsFunc(m.v.Pools, func(p pause.Pool) bool { return p.Error != "" })

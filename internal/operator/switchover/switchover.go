@@ -23,8 +23,9 @@ func Command() cli.Command {
 	return cli.Command{
 		Name:    switchoverName,
 		Purpose: "make a standby the primary, and report the write downtime",
-		Effect: "Shuts the primary down, promotes the standby, and restarts the old primary as a standby. The primary's clients are " +
-			"disconnected, and cannot write until the new primary is ready. No commit is lost, but unlogged tables are emptied.",
+		Effect: "Shuts the primary down, promotes the standby, and restarts the old primary as a standby. The " +
+			"primary's clients are disconnected, and cannot write until the new primary is ready. No commit is lost, " +
+			"but unlogged tables are emptied.",
 		Args: " [NODE]",
 		Example: "pgsqlms switchover                 # to the standby with the best promotion score; asks first\n" +
 			"pgsqlms switchover n2 --dry-run    # what is checked, and what would be done\n" +
@@ -35,7 +36,9 @@ func Command() cli.Command {
 			var conninfos []string
 			a.Flags(f, "check, say what would be done, and do nothing")
 			pause.Flag(f, &conninfos, "the switchover")
-			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) { return switchover(ctx, c, a, conninfos) }
+			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
+				return switchover(ctx, c, a, conninfos)
+			}
 		},
 	}
 }
@@ -85,7 +88,8 @@ func (p *switchoverProcedure) Plan(ctx context.Context) (procedure.Outcome, erro
 	}
 	p.found = found
 	p.v = View{
-		Plan: plan, Taken: found.Taken, Resource: found.Resource.Clone, primitive: found.Resource.Name, DryRun: p.dryRun,
+		Plan: plan, Taken: found.Taken, Resource: found.Resource.Clone, primitive: found.Resource.Name,
+		DryRun: p.dryRun,
 	}
 	switch {
 	case plan.Refused:
@@ -120,20 +124,25 @@ func (p *switchoverProcedure) Execute(ctx context.Context) (cli.ExitCode, error)
 func (p *switchoverProcedure) End(o procedure.Outcome) (cli.ExitCode, error) { return p.v.end(p.c, o) }
 
 // SurveyAndPlan surveys the cluster and plans a switchover. An empty target means the best standby.
-func SurveyAndPlan(ctx context.Context, c *cli.Call, s survey.Surveyor, target string, pools []*pool.Pool, idle *procedure.IdleWait) (survey.Survey, Plan, error) {
+func SurveyAndPlan(
+	ctx context.Context, c *cli.Call, s survey.Surveyor, target string, pools []*pool.Pool, idle *procedure.IdleWait,
+) (survey.Survey, Plan, error) {
 	found, plan, err := planWhenIdle(ctx, s, target, c.Now, idle)
 	if err != nil {
 		return found, plan, err
 	}
 	if !plan.Refused && !plan.Done {
-		plan.setLifetime(found, moveLifetime(plan.Bound+cli.Slowness(ctx, cli.CreationAnswers+cli.RemovalAnswers), found.DCClockAhead(ctx)))
+		plan.setLifetime(found,
+			moveLifetime(plan.Bound+cli.Slowness(ctx, cli.CreationAnswers+cli.RemovalAnswers), found.DCClockAhead(ctx)))
 	}
 	plan.withPools(ctx, pools, found.CIB.Addresses(plan.Followers))
 	return found, plan, nil
 }
 
 // planWhenIdle surveys and plans. It refuses only after Pacemaker's pending actions have had time to finish.
-func planWhenIdle(ctx context.Context, s survey.Surveyor, target string, now func() time.Time, idle *procedure.IdleWait) (found survey.Survey, plan Plan, err error) {
+func planWhenIdle(
+	ctx context.Context, s survey.Surveyor, target string, now func() time.Time, idle *procedure.IdleWait,
+) (found survey.Survey, plan Plan, err error) {
 	var first *Plan
 	idle.Retry(ctx, func() (survey.Survey, bool) {
 		if found, err = s.Look(ctx, now()); err != nil {
@@ -158,8 +167,8 @@ func primaryOf(found survey.Survey, plan Plan) string {
 	return cmp.Or(plan.From, found.PrimaryAwaitingMonitor())
 }
 
-// askNext returns NextStarts for a switchover, which restarts the primary. It queries only if the new value of a setting
-// matters.
+// askNext returns NextStarts for a switchover, which restarts the primary. It queries only if the new value of a
+// setting matters.
 func askNext(ctx context.Context, s survey.Surveyor, f survey.Survey) (next probe.Result[map[string]pg.NextStart]) {
 	if _, untold := f.NextSizes(f.PromotedNode()); f.StateErr != nil || len(untold) == 0 {
 		return next

@@ -59,7 +59,10 @@ esac`)
 
 // plan makes the mover.
 func (w *switchoverFixture) plan(stdout, stderr io.Writer) {
-	c := &cli.Call{Process: cli.Process{Environ: []string{"HA_SBIN_DIR=" + w.Dir}, Stdout: stdout, Stderr: stderr}, Output: cli.OutputText, Now: time.Now}
+	c := &cli.Call{
+		Process: cli.Process{Environ: []string{"HA_SBIN_DIR=" + w.Dir}, Stdout: stdout, Stderr: stderr},
+		Output:  cli.OutputText, Now: time.Now,
+	}
 	f := operatortest.Situation(w.T, "healthy")
 	v := View{Plan: NewPlan(f, "n2"), Resource: "pgsqld-clone", primitive: "pgsqld"}
 	require.False(w.T, v.Refused)
@@ -68,9 +71,13 @@ func (w *switchoverFixture) plan(stdout, stderr io.Writer) {
 }
 
 // run runs the whole command, with look in place of the survey.
-func (w *switchoverFixture) run(a procedure.Consent, look func(context.Context, string) (survey.Survey, Plan, error)) (cli.ExitCode, error) {
+func (w *switchoverFixture) run(
+	a procedure.Consent, look func(context.Context, string) (survey.Survey, Plan, error),
+) (cli.ExitCode, error) {
 	c := w.m.Call
-	return procedure.Run(w.T.Context(), c, a, &switchoverProcedure{c: c, s: survey.NewSurveyor(c.Environ, ""), look: look})
+	return procedure.Run(w.T.Context(), c, a, &switchoverProcedure{
+		c: c, s: survey.NewSurveyor(c.Environ, ""), look: look,
+	})
 }
 
 // mon returns now.mon with a change.
@@ -93,17 +100,19 @@ func onNode(doc *etree.Document, node string) *etree.Element {
 func demoted(doc *etree.Document) { onNode(doc, "n1").CreateAttr("role", "Unpromoted") }
 
 // moveConstraint is what crm_resource 2.1.5 writes for --move with a lifetime.
-const moveConstraint = `<rsc_location id="cli-prefer-pgsqld-clone" rsc="pgsqld-clone" role="Promoted"><rule id="cli-prefer-rule-pgsqld-clone" score="INFINITY" boolean-op="and">` +
-	`<expression id="cli-prefer-expr-pgsqld-clone" attribute="#uname" operation="eq" value="n2" type="string"/>` +
-	`<date_expression id="cli-prefer-lifetime-end-pgsqld-clone" operation="lt" end="2126-11-21 15:00:00Z"/></rule></rsc_location>`
+const moveConstraint = `<rsc_location id="cli-prefer-pgsqld-clone" rsc="pgsqld-clone" role="Promoted"><rule ` +
+	`id="cli-prefer-rule-pgsqld-clone" score="INFINITY" boolean-op="and"><expression ` +
+	`id="cli-prefer-expr-pgsqld-clone" attribute="#uname" operation="eq" value="n2" type="string"/><date_expression ` +
+	`id="cli-prefer-lifetime-end-pgsqld-clone" operation="lt" end="2126-11-21 15:00:00Z"/></rule></rsc_location>`
 
 // requireConstraintRemoved asserts that exactly the switchover's own constraint was removed.
 func (w *switchoverFixture) requireConstraintRemoved() {
 	w.T.Helper()
 	require.NoFileExists(w.T, filepath.Join(w.Dir, "constraint"))
 	require.True(w.T, w.m.v.Cleared)
-	require.Contains(w.T, w.Calls(), "cibadmin --delete --xpath //constraints/rsc_location[@id='cli-prefer-pgsqld-clone' and "+
-		"(@node='n2' or rule/expression[@attribute='#uname' and @operation='eq' and @value='n2'])]\n")
+	require.Contains(w.T, w.Calls(),
+		"cibadmin --delete --xpath //constraints/rsc_location[@id='cli-prefer-pgsqld-clone' and "+
+			"(@node='n2' or rule/expression[@attribute='#uname' and @operation='eq' and @value='n2'])]\n")
 	require.Equal(w.T, 1, strings.Count(w.Calls(), "cibadmin --modify"), w.Calls())
 	require.Contains(w.T, w.Calls(), "attrd_updater -n switchover-target-pgsqld -N n2 -D\n")
 }
@@ -152,8 +161,12 @@ func TestSwitchoverDone(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, cli.ExitWell, code, w.out.String())
 	require.Equal(t, procedure.OutcomeDone, w.m.v.Outcome)
-	require.Contains(t, w.Calls(), markCall+`cibadmin --modify --allow-create --scope constraints --xml-text <rsc_location id="cli-prefer-pgsqld-clone"`)
-	for _, line := range []string{"n1 is demoted", "n2 is promoted", "pgsql-vip is started on n2", "the constraint is removed", "n2 is the primary now"} {
+	require.Contains(t, w.Calls(), markCall+
+		`cibadmin --modify --allow-create --scope constraints --xml-text <rsc_location id="cli-prefer-pgsqld-clone"`)
+	for _, line := range []string{
+		"n1 is demoted", "n2 is promoted", "pgsql-vip is started on n2", "the constraint is removed",
+		"n2 is the primary now",
+	} {
 		require.Contains(t, w.out.String(), line)
 	}
 	w.requireConstraintRemoved()
@@ -166,7 +179,9 @@ func TestSwitchoverWithoutItsFollower(t *testing.T) {
 			before, vip, found := strings.Cut(mon, `<resource id="pgsql-vip"`)
 			require.True(t, found)
 			_, after, _ := strings.Cut(vip, "</resource>")
-			return before + `<resource id="pgsql-vip" resource_agent="ocf:heartbeat:IPaddr2" role="Stopped" managed="true"/>` + after
+			return before +
+				`<resource id="pgsql-vip" resource_agent="ocf:heartbeat:IPaddr2" role="Stopped" managed="true"/>` +
+				after
 		}
 		w := newSwitchoverFixture(t)
 		mon, err := os.ReadFile(filepath.Join(w.Dir, "moved.mon"))
@@ -219,12 +234,14 @@ func TestSwitchoverCancelled(t *testing.T) {
 	code, err := w.m.execute(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, cli.ExitWrong, code)
-	require.Contains(t, w.out.String(), "cancelled by the agent on n2: switchover cancelled: 24 bytes are missing\nthe primary is n1\n")
+	require.Contains(t, w.out.String(),
+		"cancelled by the agent on n2: switchover cancelled: 24 bytes are missing\nthe primary is n1\n")
 	require.Contains(t, w.out.String(), "to do: crm_resource --cleanup -r pgsqld --node n2\n")
 	w.requireConstraintRemoved()
 }
 
-// Pacemaker shows the target as promoted and failed from its refusal until its demotion. That does not count as a primary.
+// Pacemaker shows the target as promoted and failed from its refusal until its demotion. That does not count as a
+// primary.
 func TestSwitchoverCancelledWaitsForThePrimary(t *testing.T) {
 	w := newSwitchoverFixture(t)
 	mon := func(role1, role2 string, failed bool) string {
@@ -235,7 +252,10 @@ func TestSwitchoverCancelledWaitsForThePrimary(t *testing.T) {
 				e.CreateAttr("failed", strconv.FormatBool(failed && node == "n2"))
 			}
 			f := doc.Root().CreateElement("failures").CreateElement("failure")
-			for name, value := range map[string]string{"op_key": "pgsqld_promote_0", "node": "n2", "task": "promote", "exitstatus": "error", "exitcode": "1", "exitreason": "no"} {
+			for name, value := range map[string]string{
+				"op_key": "pgsqld_promote_0", "node": "n2", "task": "promote", "exitstatus": "error", "exitcode": "1",
+				"exitreason": "no",
+			} {
 				f.CreateAttr(name, value)
 			}
 		})
@@ -253,8 +273,8 @@ case $(wc -l <"$d/looks") in 1|2|3) cat "$d/refused.mon";; 4|5|6) cat "$d/nobody
 	w.requireConstraintRemoved()
 }
 
-// The wait ends at once if the target is lost or the old primary returns. The constraint would otherwise promote a node that
-// comes back later.
+// The wait ends at once if the target is lost or the old primary returns. The constraint would otherwise promote a node
+// that comes back later.
 func TestSwitchoverEndsWithItsTarget(t *testing.T) {
 	node := func(attr string) func(*etree.Document) {
 		return func(doc *etree.Document) {
@@ -305,17 +325,21 @@ case $(wc -l <"$d/looks") in 1|2) cat "$d/demoted.mon";; *) cat "$d/lost.mon";; 
 // While an action is pending, the old primary may be about to lose the role.
 func TestSwitchoverWaitsWhileSomethingIsUnderWay(t *testing.T) {
 	state := func(role crm.Role, pending string) crm.State {
-		return crm.State{Nodes: []crm.Node{{Name: "n1", Online: true}, {Name: "n2", Online: true}}, Instances: []crm.Instance{
-			{Resource: "pgsqld", Node: "n1", Role: role, Pending: pending}, {Resource: "pgsqld", Node: "n2", Role: crm.RoleUnpromoted},
-		}}
+		return crm.State{Nodes: []crm.Node{{Name: "n1", Online: true}, {Name: "n2", Online: true}},
+			Instances: []crm.Instance{
+				{Resource: "pgsqld", Node: "n1", Role: role, Pending: pending},
+				{Resource: "pgsqld", Node: "n2", Role: crm.RoleUnpromoted},
+			}}
 	}
 	p := progress{resource: "pgsqld", from: "n1", target: "n2"}
 	for _, c := range []struct {
 		state crm.State
 		lost  bool
 	}{
-		{state(crm.RolePromoted, ""), false}, {state(crm.RolePromoted, "Demoting"), false}, {state(crm.RoleUnpromoted, ""), false},
-		{state(crm.RolePromoted, "Demoting"), false}, {state(crm.RolePromoted, "Monitoring"), true}, {state(crm.RolePromoted, ""), true},
+		{state(crm.RolePromoted, ""), false}, {state(crm.RolePromoted, "Demoting"), false},
+		{state(crm.RoleUnpromoted, ""), false},
+		{state(crm.RolePromoted, "Demoting"), false}, {state(crm.RolePromoted, "Monitoring"), true},
+		{state(crm.RolePromoted, ""), true},
 	} {
 		p.advance(c.state, time.Unix(1, 0))
 		_, lost := p.targetLost(c.state)
@@ -357,13 +381,17 @@ func TestSwitchoverLooksAgainAfterTheAnswer(t *testing.T) {
 		outcome procedure.Outcome
 		reason  string
 	}{
-		"the same":        {func(t *testing.T) survey.Survey { return operatortest.Situation(t, "healthy") }, procedure.OutcomeDone, ""},
+		"the same": {func(t *testing.T) survey.Survey {
+			return operatortest.Situation(t, "healthy")
+		}, procedure.OutcomeDone, ""},
 		"another primary": {moved, procedure.OutcomeRefused, "the primary was n1 when you were asked, and is n3 now"},
 		"somebody's move": {func(t *testing.T) survey.Survey {
 			f := operatortest.Situation(t, "healthy")
-			f.CIB.Locations = []crm.Location{{ID: "cli-prefer-pgsqld-clone", Resource: "pgsqld-clone", Node: "n3", Score: crm.Infinity, Role: crm.RolePromoted}}
+			f.CIB.Locations = []crm.Location{{ID: "cli-prefer-pgsqld-clone", Resource: "pgsqld-clone", Node: "n3",
+				Score: crm.Infinity, Role: crm.RolePromoted}}
 			return f
-		}, procedure.OutcomeRefused, "since you were asked, n3: constraint cli-prefer-pgsqld-clone wants the role Promoted on n3 (INFINITY)"},
+		}, procedure.OutcomeRefused,
+			"since you were asked, n3: constraint cli-prefer-pgsqld-clone wants the role Promoted on n3 (INFINITY)"},
 	} {
 		w := newSwitchoverFixture(t)
 		w.m.Call.Stdin = strings.NewReader("yes\n")
@@ -385,7 +413,8 @@ func TestSwitchoverLooksAgainAfterTheAnswer(t *testing.T) {
 			continue
 		}
 		require.Equal(t, cli.ExitWrong, code, name)
-		require.Contains(t, strings.Join(strings.Fields(w.out.String()), " "), "refused, nothing was done: "+c.reason, name)
+		require.Contains(t, strings.Join(strings.Fields(w.out.String()), " "),
+			"refused, nothing was done: "+c.reason, name)
 		require.False(t, operatortest.FileExists(filepath.Join(w.Dir, "moved")), name)
 	}
 	w := newSwitchoverFixture(t)
@@ -409,7 +438,8 @@ func (p panickingWriter) Write(text []byte) (int, error) {
 	return len(text), nil
 }
 
-// A panic in any goroutine leaves no constraint behind, and is still seen. It ends the process, so the test runs a child.
+// A panic in any goroutine leaves no constraint behind, and is still seen. It ends the process, so the test runs a
+// child.
 func TestSwitchoverWithAMistake(t *testing.T) {
 	const where, dir = "PGSQLMS_TEST_MISTAKE", "PGSQLMS_TEST_DIR"
 	if os.Getenv(where) != "" {
@@ -417,7 +447,9 @@ func TestSwitchoverWithAMistake(t *testing.T) {
 		w.plan(panickingWriter{os.Getenv(where)}, os.Stderr)
 		w.m.Call.RunAction(t.Context(), switchoverName, func(ctx context.Context, _ *cli.Call) (cli.ExitCode, error) {
 			if os.Getenv(where) == "asker" {
-				w.m.Call.Constraint.Store(&cli.ActiveConstraint{Constraint: "cli-prefer-pgsqld-clone", Remove: w.m.removeOnce})
+				w.m.Call.Constraint.Store(&cli.ActiveConstraint{
+					Constraint: "cli-prefer-pgsqld-clone", Remove: w.m.removeOnce,
+				})
 				wrong := func(context.Context) (query.Report, error) { panic("a mistake") }
 				StartGap(ctx, w.m.Call, [2]PrimaryProbe{wrong, wrong}).Wait()
 			}

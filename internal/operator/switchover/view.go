@@ -24,17 +24,20 @@ type View struct {
 	DryRun      bool              `json:"dry_run"`
 	Outcome     procedure.Outcome `json:"outcome"` /* `done`, `nothing`, `dry run`, `refused`, `declined`, `interrupted`, `failed`,
 	`timeout`, `cancelled`, `not followed`, `elsewhere`, `returned` */
-	Reason           string       `json:"reason,omitempty"`
-	NotStarted       []string     `json:"not_started,omitempty"` // of the followers
-	Primary          string       `json:"primary,omitempty"`     // the promoted node in the end, as Pacemaker says
-	Seconds          float64      `json:"seconds,omitempty"`     // from the request to the outcome, without the cleanup and the wait for standbys
-	GapSeconds       *float64     `json:"without_primary_seconds"`
-	GapSource        string       `json:"without_primary_measured,omitempty"`
-	CommitGapSeconds *float64     `json:"without_commits_seconds"` // until the new primary had its synchronous standbys and its virtual IP; null if not known
-	Pools            []pause.Pool `json:"pools,omitempty"`         // that were paused meanwhile
-	Cleared          bool         `json:"constraint_removed"`      // the command has removed its own constraint; false if it made none
-	ClearError       string       `json:"constraint_error,omitempty"`
-	ToDo             string       `json:"to_do,omitempty"`
+	Reason     string   `json:"reason,omitempty"`
+	NotStarted []string `json:"not_started,omitempty"` // of the followers
+	Primary    string   `json:"primary,omitempty"`     // the promoted node in the end, as Pacemaker says
+	// from the request to the outcome, without the cleanup and the wait for standbys
+	Seconds    float64  `json:"seconds,omitempty"`
+	GapSeconds *float64 `json:"without_primary_seconds"`
+	GapSource  string   `json:"without_primary_measured,omitempty"`
+	// until the new primary had its synchronous standbys and its virtual IP; null if not known
+	CommitGapSeconds *float64     `json:"without_commits_seconds"`
+	Pools            []pause.Pool `json:"pools,omitempty"` // that were paused meanwhile
+	// the command has removed its own constraint; false if it made none
+	Cleared    bool   `json:"constraint_removed"`
+	ClearError string `json:"constraint_error,omitempty"`
+	ToDo       string `json:"to_do,omitempty"`
 }
 
 // measure stores the time without a primary: as measured over SQL, or else as Pacemaker showed it.
@@ -135,7 +138,8 @@ func (v View) EndText(s console.Style) string {
 	case v.Outcome == procedure.OutcomeElsewhere:
 		e.Line("not done: %s; the primary is %s", v.Reason, console.OrUnknown(v.Primary, true))
 	case v.Outcome == procedure.OutcomeReturned:
-		e.Line("%s was promoted after %.1f s, and demoted when the constraint was removed; the primary is %s", v.Target, v.Seconds, console.OrUnknown(v.Primary, true))
+		e.Line("%s was promoted after %.1f s, and demoted when the constraint was removed; the primary is %s", v.Target,
+			v.Seconds, console.OrUnknown(v.Primary, true))
 	case v.Outcome == procedure.OutcomeCancelled:
 		by := "cancelled"
 		if v.byAgent {
@@ -146,7 +150,8 @@ func (v View) EndText(s console.Style) string {
 	case v.Outcome == procedure.OutcomeFailed:
 		e.Line("no switchover took place: %s", v.Reason)
 	default:
-		e.Line("%s after %.1f s; the primary is %s, and Pacemaker may still be at work", v.Reason, v.Seconds, console.OrUnknown(v.Primary, true))
+		e.Line("%s after %.1f s; the primary is %s, and Pacemaker may still be at work", v.Reason, v.Seconds,
+			console.OrUnknown(v.Primary, true))
 	}
 	GapText(e, v.CommitGapSeconds, v.GapSeconds, v.GapSource)
 	if v.commitsWait {

@@ -94,7 +94,9 @@ func TestAReloadIsNoFailover(t *testing.T) {
 	require.NotEmpty(t, primary)
 	for pending, want := range map[string]string{"Monitoring": primary, crm.Promoting: ""} {
 		found := operatortest.HealthyCluster(t)
-		operatortest.Change(found.State, primary, func(i *crm.Instance, _ *crm.Node) { i.Role, i.Pending = crm.RoleUnpromoted, pending })
+		operatortest.Change(found.State, primary, func(i *crm.Instance, _ *crm.Node) {
+			i.Role, i.Pending = crm.RoleUnpromoted, pending
+		})
 		require.Equal(t, want, primaryOf(found, NewPlan(found, "")), pending)
 	}
 }

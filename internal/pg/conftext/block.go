@@ -1,5 +1,5 @@
-// Package conftext reads and changes the text of PostgreSQL's configuration files, and keeps every line that it is not asked to change.
-// It does no I/O of its own.
+// Package conftext reads and changes the text of PostgreSQL's configuration files, and keeps every line that it is not
+// asked to change. It does no I/O of its own.
 package conftext
 
 import (
@@ -20,7 +20,8 @@ const (
 // Place is where a block is put in a file.
 type Place int
 
-// PostgreSQL takes the first matching line of pg_hba.conf and .pgpass, and the last line of postgresql.conf for a setting.
+// PostgreSQL takes the first matching line of pg_hba.conf and .pgpass, and the last line of postgresql.conf for a
+// setting.
 const (
 	Top Place = iota
 	Bottom
@@ -43,8 +44,8 @@ type Found struct {
 	before, after string
 }
 
-// Find splits a text at the block. Marks that do not form one pair are an error, because it is then unknown which lines are
-// the administrator's.
+// Find splits a text at the block. Marks that do not form one pair are an error, because it is then unknown which lines
+// are the administrator's.
 func (b Block) Find(text string) (Found, error) {
 	lines := slices.Collect(strings.Lines(text))
 	var begins, ends []int
@@ -60,9 +61,12 @@ func (b Block) Find(text string) (Found, error) {
 		return Found{block: b, before: text}, nil
 	}
 	if len(begins) != 1 || len(ends) != 1 || ends[0] < begins[0] {
-		return Found{}, fmt.Errorf("found %d of the line %q and %d of %q, expected one of each, in that order", len(begins), b.begin(), len(ends), b.end())
+		return Found{}, fmt.Errorf("found %d of the line %q and %d of %q, expected one of each, in that order",
+			len(begins), b.begin(), len(ends), b.end())
 	}
-	f := Found{Exists: true, block: b, before: strings.Join(lines[:begins[0]], ""), after: strings.Join(lines[ends[0]+1:], "")}
+	f := Found{
+		Exists: true, block: b, before: strings.Join(lines[:begins[0]], ""), after: strings.Join(lines[ends[0]+1:], ""),
+	}
 	for _, line := range lines[begins[0]+1 : ends[0]] {
 		f.Lines = append(f.Lines, strings.TrimRight(line, "\r\n"))
 	}
@@ -97,10 +101,13 @@ func Unmarked(text string) string {
 // Around returns the text before and after the block. A text without the block is all before it.
 func (f Found) Around() (before, after string) { return f.before, f.after }
 
-// MoveOnly returns the text with the block at its end, and settings in it. If a line after the block can override one in it, the
-// block's other lines stay where they are, without the marks.
+// MoveOnly returns the text with the block at its end, and settings in it. If a line after the block can override one
+// in it, the block's other lines stay where they are, without the marks.
 func (f Found) MoveOnly(settings []Setting) string {
-	if !slices.ContainsFunc(strings.Split(f.after, "\n"), func(line string) bool { name, _ := Split(line); return name != "" }) {
+	if !slices.ContainsFunc(strings.Split(f.after, "\n"), func(line string) bool {
+		name, _ := Split(line)
+		return name != ""
+	}) {
 		return f.Move(Merge(f.Lines, settings), Bottom)
 	}
 	var names []string

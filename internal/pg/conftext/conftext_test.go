@@ -26,7 +26,10 @@ func TestABlockStaysOrMoves(t *testing.T) {
 }
 
 func TestBrokenMarksAreRefused(t *testing.T) {
-	for _, text := range []string{"# BEGIN pgsqlms\nmine\n", "# END pgsqlms\n", "# END pgsqlms\n# BEGIN pgsqlms\n", Cluster.Text(nil) + Cluster.Text(nil)} {
+	for _, text := range []string{
+		"# BEGIN pgsqlms\nmine\n", "# END pgsqlms\n", "# END pgsqlms\n# BEGIN pgsqlms\n",
+		Cluster.Text(nil) + Cluster.Text(nil),
+	} {
 		_, err := Cluster.Find(text)
 		assert.ErrorContains(t, err, "expected one of each", text)
 	}
@@ -46,7 +49,9 @@ func TestASecondEditChangesNothingAndNoLineIsLost(t *testing.T) {
 }
 
 func TestMergeKeepsOtherSettings(t *testing.T) {
-	lines := Merge([]string{"a = 1", "# b = 0", "B=2", "c = 3", "b 4"}, []Setting{{Name: "b", Value: `it's \`, Why: "why"}, {Name: "d", Value: "5"}})
+	lines := Merge([]string{"a = 1", "# b = 0", "B=2", "c = 3", "b 4"}, []Setting{
+		{Name: "b", Value: `it's \`, Why: "why"}, {Name: "d", Value: "5"},
+	})
 	assert.Equal(t, []string{"a = 1", "# b = 0", `b = 'it''s \\'  # why`, "c = 3", "d = '5'"}, lines)
 	_, value := Split(lines[2])
 	assert.Equal(t, `it's \`, value)
@@ -77,19 +82,23 @@ func TestAnyValueSurvivesItsLine(t *testing.T) {
 }
 
 func TestWithoutRemovesOnlyThoseNames(t *testing.T) {
-	assert.Equal(t, "# wal_level\nwal_level_x = 1\n", Without("# wal_level\nwal_level = 'minimal'\nwal_level_x = 1\n", "wal_level"))
+	assert.Equal(t, "# wal_level\nwal_level_x = 1\n",
+		Without("# wal_level\nwal_level = 'minimal'\nwal_level_x = 1\n", "wal_level"))
 }
 
 func TestRejectInsteadChangesOnlyRejections(t *testing.T) {
 	const others = "host replication all n1 trust\nhost replication all n10 reject\n"
-	assert.Equal(t, "host  replication  all  n3  reject\n"+others, RejectInstead("host replication all n1 reject\n"+others, []string{"n1"}, "n3"))
+	assert.Equal(t, "host  replication  all  n3  reject\n"+others,
+		RejectInstead("host replication all n1 reject\n"+others, []string{"n1"}, "n3"))
 }
 
 func TestMovingASettingLeavesTheOthersOverridden(t *testing.T) {
 	settings := []Setting{{Name: "b", Value: "new"}}
 	block := Cluster.Text([]string{"a = '*'", "b = 'old'"})
-	assert.Equal(t, "# note\n"+Cluster.Text([]string{"a = '*'", "b = 'new'"}), find(t, Cluster, block+"# note\n").MoveOnly(settings))
-	assert.Equal(t, "a = '*'\ninclude 'own.conf'\n"+Cluster.Text([]string{"b = 'new'"}), find(t, Cluster, block+"include 'own.conf'\n").MoveOnly(settings))
+	assert.Equal(t, "# note\n"+Cluster.Text([]string{"a = '*'", "b = 'new'"}),
+		find(t, Cluster, block+"# note\n").MoveOnly(settings))
+	assert.Equal(t, "a = '*'\ninclude 'own.conf'\n"+Cluster.Text([]string{"b = 'new'"}),
+		find(t, Cluster, block+"include 'own.conf'\n").MoveOnly(settings))
 }
 
 func TestAValueStaysOneLineOfItsSetting(t *testing.T) {
@@ -104,15 +113,17 @@ func TestAValueStaysOneLineOfItsSetting(t *testing.T) {
 
 func TestRulesAreReadAsPostgreSQLDoes(t *testing.T) {
 	for text, want := range map[string]string{
-		"hostssl a, b \"x #y\",z 10.0.0.0 255.255.0.0 cert map=m # note\n": `hostssl a,b "x #y",z 10.0.0.0/16 cert map=m`,
-		"host all all \\\n  ::1/128 reject\r\n":                            "host all all ::1/128 reject",
+		"hostssl a, b \"x #y\",z 10.0.0.0 255.255.0.0 cert map=m # note\n": `hostssl a,b "x #y",z 10.0.0.0/16 cert ` +
+			`map=m`,
+		"host all all \\\n  ::1/128 reject\r\n": "host all all ::1/128 reject",
 	} {
 		rules := Rules(text)
 		require.Len(t, rules, 1)
 		assert.Equal(t, text, rules[0].Line()+"\n")
 		assert.Equal(t, want, strings.Join(strings.Fields(rules[0].At(rules[0].Address).Line()), " "))
 	}
-	for _, r := range Rules("\n# host all all all md5\nlocal all all peer\ninclude a\nhost all all all reject\nhost all\n") {
+	for _, r := range Rules(
+		"\n# host all all all md5\nlocal all all peer\ninclude a\nhost all all all reject\nhost all\n") {
 		assert.False(t, r.Allows(), r.Text)
 	}
 }

@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// Rule is a line of pg_hba.conf, with the lines that continue it. Its fields are spelled as in the file. Only a rule for TCP has them all.
+// Rule is a line of pg_hba.conf, with the lines that continue it. Its fields are spelled as in the file. Only a rule
+// for TCP has them all.
 type Rule struct {
 	Text     string // as in the file, without the last line end; empty for a new rule
 	Disabled bool   // it is commented out
@@ -105,7 +106,8 @@ func (r Rule) Line() string {
 	if r.Text != "" || r.Address == "" {
 		return r.Text
 	}
-	return fmt.Sprintf("%s  %-11s  %-18s  %-8s  %s", r.Type, r.Databases, r.Users, r.Address, strings.Join(append([]string{r.Method}, r.Options...), " "))
+	return fmt.Sprintf("%s  %-11s  %-18s  %-8s  %s", r.Type, r.Databases, r.Users, r.Address,
+		strings.Join(append([]string{r.Method}, r.Options...), " "))
 }
 
 // Brief returns the rule for a message, without its options, which may hold a password.
@@ -156,6 +158,7 @@ func (r Rule) MayName(role string) bool {
 func (r Rule) MayOpen(database string) bool {
 	return slices.ContainsFunc(tokens(r.Databases), func(token string) bool {
 		name := dequote(token)
-		return slices.Contains([]string{"all", "sameuser", "samerole", "samegroup"}, token) || name == database || strings.IndexAny(name, "@/") == 0
+		return slices.Contains([]string{"all", "sameuser", "samerole", "samegroup"}, token) || name == database ||
+			strings.IndexAny(name, "@/") == 0
 	})
 }

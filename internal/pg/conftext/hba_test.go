@@ -13,14 +13,16 @@ import (
 func TestACopiedRuleDiffersOnlyInItsAddress(t *testing.T) {
 	name := rapid.OneOf(rapid.StringMatching(`[a-z+@/=é]{1,5}`), rapid.StringMatching(`"[a-z #,\t\\']{0,5}"`))
 	field := rapid.Custom(func(t *rapid.T) string {
-		return strings.Join(rapid.SliceOfN(name, 1, 3).Draw(t, "names"), rapid.SampledFrom([]string{",", ", "}).Draw(t, "comma"))
+		return strings.Join(rapid.SliceOfN(name, 1, 3).Draw(t, "names"),
+			rapid.SampledFrom([]string{",", ", "}).Draw(t, "comma"))
 	})
 	rapid.Check(t, func(t *rapid.T) {
 		own := rapid.SliceOfN(field, 3, 5).Draw(t, "databases, users, method and options")
 		address := rapid.SampledFrom([]string{"samenet", "10.0.0.0/8", "10.0.0.0 255.0.0.0"}).Draw(t, "address")
 		blank := rapid.SampledFrom([]string{" ", "\t", " \\\n", " \\\r\n"}).Draw(t, "blank")
 		end := rapid.SampledFrom([]string{"", "\r", ` # "trust`}).Draw(t, "end")
-		rules := Rules(strings.Join(append([]string{"hostssl", own[0], own[1], address}, own[2:]...), blank) + end + "\n")
+		rules := Rules(strings.Join(append([]string{"hostssl", own[0], own[1], address}, own[2:]...), blank) + end +
+			"\n")
 		require.Len(t, rules, 1)
 		require.Len(t, rules[0].Options, len(own)-3)
 
@@ -37,7 +39,8 @@ func TestRulesAreComparedByTheirMeaning(t *testing.T) {
 	}{
 		{"host all x 10.0.0.0 255.255.255.0 md5", "host\tall x  10.0.0.7/24 md5", true},
 		{"host all x 2001:DB8:0::/64 md5", "host all x 2001:db8:: ffff:ffff:ffff:ffff:: md5", true},
-		{`host a,b "x" DB.example cert map=m clientname=DN`, `host "b", a x db.example "cert" clientname=DN map="m"`, true},
+		{`host a,b "x" DB.example cert map=m clientname=DN`,
+			`host "b", a x db.example "cert" clientname=DN map="m"`, true},
 		{"local a,b x peer", "local b,a x peer", true},
 		{"local a x peer", "local b x peer", false},
 		{"host all x all md5", `host "all" x all md5`, false},

@@ -39,7 +39,8 @@ type Configuration struct {
 // Assignment is the line that decides a setting.
 type Assignment struct{ Value, File string }
 
-// Entry is a line of pg_hba.conf or pg_ident.conf. Its text has single blanks, no comment, and the names from each @file.
+// Entry is a line of pg_hba.conf or pg_ident.conf. Its text has single blanks, no comment, and the names from each
+// @file.
 type Entry struct {
 	Rule
 	File   string
@@ -63,9 +64,14 @@ func isDirective(word string) bool {
 // maxDepth is CONF_FILE_MAX_DEPTH in conffiles.h.
 const maxDepth = 10
 
-// Load reads a configuration with all that it includes, as guc-file.l, hba.c and conffiles.c do. It does not check the syntax.
+// Load reads a configuration with all that it includes, as guc-file.l, hba.c and conffiles.c do. It does not check the
+// syntax.
 func Load(files Files, roots Roots) (Configuration, error) {
-	l := loader{from: files, continues: roots.Major == 0 || roots.Major >= continuationMajor, Configuration: Configuration{Settings: map[string]Assignment{}}}
+	l := loader{
+		from: files, continues: roots.Major == 0 || roots.Major >= continuationMajor, Configuration: Configuration{
+			Settings: map[string]Assignment{},
+		},
+	}
 	l.file(roots.Config, true, l.settings)
 	l.file(roots.AutoConfig, false, l.settings)
 	l.file(roots.HBA, true, l.entriesTo(&l.Rules))

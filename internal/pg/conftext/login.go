@@ -22,7 +22,9 @@ type Login struct {
 func (l Login) matches(r Rule) (may, certain bool) {
 	may, certain = l.comesFrom(r)
 	names := func(field, name string) bool {
-		return slices.ContainsFunc(tokens(field), func(token string) bool { return token == "all" || dequote(token) == name })
+		return slices.ContainsFunc(tokens(field), func(token string) bool {
+			return token == "all" || dequote(token) == name
+		})
 	}
 	if l.Database == Replication {
 		may = may && r.ForReplication()
@@ -39,7 +41,8 @@ func (l Login) comesFrom(r Rule) (may, certain bool) {
 	switch kind := dequote(r.Type); {
 	case l.Host == "":
 		may = kind == "local"
-	case !slices.Contains([]string{"host", "hostnogssenc", map[bool]string{true: "hostssl", false: "hostnossl"}[l.TLS]}, kind):
+	case !slices.Contains([]string{"host", "hostnogssenc", map[bool]string{true: "hostssl", false: "hostnossl"}[l.TLS]},
+		kind):
 	case r.Address == "all", strings.EqualFold(r.Address, l.Host):
 		may = true
 	case !l.Address.IsValid():
@@ -61,7 +64,8 @@ func (l Login) IsFromServer() bool {
 	return slices.ContainsFunc(l.Server, func(own netip.Prefix) bool { return own.Addr() == l.Address })
 }
 
-// deciders returns the rules that may decide the login. The last one does if no other does; without a text, it is the end of the file.
+// deciders returns the rules that may decide the login. The last one does if no other does; without a text, it is the
+// end of the file.
 func (l Login) deciders(all []Entry) (rules []Rule) {
 	for _, e := range all {
 		r := e.withLocalFields()
@@ -78,11 +82,12 @@ func (l Login) deciders(all []Entry) (rules []Rule) {
 func (l Login) MayPass(rules []Entry) bool {
 	plain := l
 	plain.TLS = false
-	return slices.ContainsFunc(append(l.deciders(rules), plain.deciders(rules)...), func(r Rule) bool { return !r.Rejects() })
+	return slices.ContainsFunc(append(l.deciders(rules), plain.deciders(rules)...),
+		func(r Rule) bool { return !r.Rejects() })
 }
 
-// LockedOutBy returns a rule that may refuse the login after a change of the file, although it was admitted before. A rule without
-// a text means that none matches.
+// LockedOutBy returns a rule that may refuse the login after a change of the file, although it was admitted before. A
+// rule without a text means that none matches.
 func (l Login) LockedOutBy(before, after []Entry) (Rule, bool) {
 	old, now := l.deciders(before), l.deciders(after)
 	admitting := slices.DeleteFunc(slices.Clone(old), Rule.Rejects)
@@ -103,7 +108,8 @@ func (l Login) LockedOutBy(before, after []Entry) (Rule, bool) {
 	return Rule{}, false
 }
 
-// AdmittedBy returns a new rule that may admit the login after a change of the file, although a line rejected it before.
+// AdmittedBy returns a new rule that may admit the login after a change of the file, although a line rejected it
+// before.
 func (l Login) AdmittedBy(before, after []Entry) (Rule, bool) {
 	old := l.deciders(before)
 	last := old[len(old)-1]
@@ -119,7 +125,9 @@ func (r Rule) isIn(rules []Rule) bool {
 	return slices.ContainsFunc(rules, func(other Rule) bool { return other.Text == r.Text })
 }
 
-// asksNoMoreThan reports whether a client that passes the other rule passes this one. The method md5 also accepts a SCRAM password.
+// asksNoMoreThan reports whether a client that passes the other rule passes this one. The method md5 also accepts a
+// SCRAM password.
 func (r Rule) asksNoMoreThan(other Rule) bool {
-	return slices.Equal(r.Options, other.Options) && (r.Method == other.Method || r.Method == "trust" || r.Method == "md5" && other.Method == "scram-sha-256")
+	return slices.Equal(r.Options, other.Options) &&
+		(r.Method == other.Method || r.Method == "trust" || r.Method == "md5" && other.Method == "scram-sha-256")
 }

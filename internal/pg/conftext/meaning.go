@@ -12,8 +12,8 @@ type Meaning struct {
 	Method, Options string
 }
 
-// MeaningOf returns the meaning of a line of pg_hba.conf. The order in a list and of the options does not count, nor do needless quotes,
-// the form of a netmask, the host bits of an address, and the case of a host name.
+// MeaningOf returns the meaning of a line of pg_hba.conf. The order in a list and of the options does not count, nor do
+// needless quotes, the form of a netmask, the host bits of an address, and the case of a host name.
 func MeaningOf(text string) Meaning {
 	r := parseRule(text).withLocalFields()
 	address := strings.ToLower(dequote(r.Address))
@@ -29,7 +29,8 @@ func MeaningOf(text string) Meaning {
 	slices.Sort(options)
 	return Meaning{
 		Connections: strings.Join([]string{
-			dequote(r.Type), listMeaning(r.Databases, "all", "sameuser", "samerole", "samegroup", Replication), listMeaning(r.Users, "all"), address,
+			dequote(r.Type), listMeaning(r.Databases, "all", "sameuser", "samerole", "samegroup", Replication),
+			listMeaning(r.Users, "all"), address,
 		}, "\x00"),
 		Method: dequote(r.Method), Options: strings.Join(options, "\x00"),
 	}

@@ -66,8 +66,8 @@ func WithLineEnd(text string) string {
 	return text + "\n"
 }
 
-// Split returns the name, in lower case, and the value of a line; both are empty for a comment. As in guc-file.l, the equals
-// sign and the quotation marks are optional.
+// Split returns the name, in lower case, and the value of a line; both are empty for a comment. As in guc-file.l, the
+// equals sign and the quotation marks are optional.
 func Split(line string) (name, value string) {
 	line = strings.TrimSpace(line)
 	end := strings.IndexAny(line, " \t='#")
@@ -101,8 +101,9 @@ func unquote(text string) string {
 	return b.String()
 }
 
-// unescape returns the byte for the escape with which a text begins, and the escape's length. As in guc-file.l, a backslash is
-// followed by up to three octal digits, by the letter of a control character, or by a byte that stands for itself.
+// unescape returns the byte for the escape with which a text begins, and the escape's length. As in guc-file.l, a
+// backslash is followed by up to three octal digits, by the letter of a control character, or by a byte that stands for
+// itself.
 func unescape(text string) (c byte, length int) {
 	for length = 1; length < min(len(text), 4) && text[length] >= '0' && text[length] <= '7'; length++ {
 		c = c<<3 | (text[length] - '0')
@@ -116,11 +117,13 @@ func unescape(text string) (c byte, length int) {
 	return text[1], 2
 }
 
-// RejectInstead returns a pg_hba.conf in which each rule that rejects one of the addresses from rejects the host to instead.
+// RejectInstead returns a pg_hba.conf in which each rule that rejects one of the addresses from rejects the host to
+// instead.
 func RejectInstead(text string, from []string, to string) string {
 	var b strings.Builder
 	for line := range strings.Lines(text) {
-		if f := strings.Fields(line); len(f) >= 5 && strings.HasPrefix(f[0], "host") && slices.Contains(from, f[3]) && f[4] == "reject" {
+		if f := strings.Fields(line); len(f) >= 5 && strings.HasPrefix(f[0], "host") && slices.Contains(from, f[3]) &&
+			f[4] == "reject" {
 			f[3] = to
 			line = strings.Join(f, "  ") + "\n"
 		}

@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// AsPrimary returns the settings with which this standby would connect to a node that has become the primary. They lead to the node's
-// address, but keep the host that the password file and the server's certificate are for.
+// AsPrimary returns the settings with which this standby would connect to a node that has become the primary. They lead
+// to the node's address, but keep the host that the password file and the server's certificate are for.
 //
 // found is false unless the node is one of the hosts, or is in the network of the only one, the virtual IP.
 func (c Conninfo) AsPrimary(ctx context.Context, node string) (at Conninfo, found bool) {
@@ -19,7 +19,9 @@ func (c Conninfo) AsPrimary(ctx context.Context, node string) (at Conninfo, foun
 	for n, host := range hosts {
 		theirs, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 		for _, a := range own {
-			if slices.ContainsFunc(theirs, func(b netip.Addr) bool { return a.Unmap() == b.Unmap() || len(hosts) == 1 && inOneNetwork(a, b) }) {
+			if slices.ContainsFunc(theirs, func(b netip.Addr) bool {
+				return a.Unmap() == b.Unmap() || len(hosts) == 1 && inOneNetwork(a, b)
+			}) {
 				at = c.At(cmp.Or(listEntry(c.values["host"], n), host))
 				at.values["hostaddr"], at.values["port"] = a.Unmap().String(), listEntry(c.values["port"], n)
 				return at, true

@@ -1,5 +1,5 @@
-// Package conninfo holds connection settings: it reads primary_conninfo as the WAL receiver's libpq does, and turns it into
-// settings for pgconn and for PostgreSQL's client programs. It also holds the settings of all our sessions.
+// Package conninfo holds connection settings: it reads primary_conninfo as the WAL receiver's libpq does, and turns it
+// into settings for pgconn and for PostgreSQL's client programs. It also holds the settings of all our sessions.
 package conninfo
 
 import (
@@ -43,7 +43,8 @@ func (cl Client) asRunner(fn func() error) error { return command.AsUser(cl.Runn
 const walReceiverDatabase = "replication"
 
 // primaryConfigs returns the settings for a replication connection to each server in c, in order. It ignores this
-// process's environment, and reads the system user's files as that user. See libpq.Client.Configs for what is not supported.
+// process's environment, and reads the system user's files as that user. See libpq.Client.Configs for what is not
+// supported.
 func (cl Client) primaryConfigs(ctx context.Context, c Conninfo) ([]*pgconn.Config, error) {
 	configs, err := cl.libpqClient(ctx).Configs(c.values.WithPaths(cl.Locate), walReceiverDatabase)
 	if err != nil {
@@ -58,7 +59,8 @@ func (cl Client) primaryConfigs(ctx context.Context, c Conninfo) ([]*pgconn.Conf
 	return configs, nil
 }
 
-// primaryDialer returns a dialer that opens Unix sockets as the system user, for peer authentication, and enforces requirepeer.
+// primaryDialer returns a dialer that opens Unix sockets as the system user, for peer authentication, and enforces
+// requirepeer.
 func (cl Client) primaryDialer(ctx context.Context, requirePeer string) pgconn.DialFunc {
 	return func(dialing context.Context, network, address string) (net.Conn, error) {
 		if network != "unix" {
@@ -77,8 +79,8 @@ func (cl Client) primaryDialer(ctx context.Context, requirePeer string) pgconn.D
 	}
 }
 
-// Configs returns the settings for a replication connection to each server that c names. Enforcing target_session_attrs is left
-// to the caller. Its errors wrap ErrConninfo.
+// Configs returns the settings for a replication connection to each server that c names. Enforcing target_session_attrs
+// is left to the caller. Its errors wrap ErrConninfo.
 func (cl Client) Configs(ctx context.Context, c Conninfo) ([]*pgconn.Config, error) {
 	configs, err := cl.primaryConfigs(ctx, c)
 	if err != nil {
@@ -92,8 +94,8 @@ func (cl Client) Configs(ctx context.Context, c Conninfo) ([]*pgconn.Config, err
 	return configs, nil
 }
 
-// ForSQL turns the settings for a replication connection into those for an SQL connection. A password for that database takes
-// precedence over the replication password that config already has.
+// ForSQL turns the settings for a replication connection into those for an SQL connection. A password for that database
+// takes precedence over the replication password that config already has.
 func (cl Client) ForSQL(ctx context.Context, config *pgconn.Config, c Conninfo) error {
 	config.Database = Database
 	delete(config.RuntimeParams, "replication")
@@ -107,10 +109,12 @@ func (cl Client) ForSQL(ctx context.Context, config *pgconn.Config, c Conninfo) 
 // requireAuthMajor is the first version whose libpq knows require_auth.
 const requireAuthMajor = 16
 
-// ForProgram returns a connection string without the password for PostgreSQL's client programs, and environment variables that
-// hold the password: other users can read a process's arguments but not its environment. Its errors wrap ErrConninfo or
-// ErrWithheld.
-func (cl Client) ForProgram(ctx context.Context, c Conninfo, database string, major int) (dsn string, env []string, err error) {
+// ForProgram returns a connection string without the password for PostgreSQL's client programs, and environment
+// variables that hold the password: other users can read a process's arguments but not its environment. Its errors wrap
+// ErrConninfo or ErrWithheld.
+func (cl Client) ForProgram(
+	ctx context.Context, c Conninfo, database string, major int,
+) (dsn string, env []string, err error) {
 	if err := c.Withheld(); err != nil {
 		return "", nil, err
 	}
@@ -130,14 +134,16 @@ func (cl Client) ForProgram(ctx context.Context, c Conninfo, database string, ma
 	}
 	values := libpq.Values{}
 	maps.Copy(values, c.values.WithPaths(cl.Locate))
-	for _, name := range []string{"password", "dbname", "replication", "service", "servicefile"} { // the service's values are already merged in
+	for _, name := range []string{"password", "dbname", "replication", "service", "servicefile"} {
+		// the service's values are already merged in
 		delete(values, name)
 	}
 	if major < requireAuthMajor {
 		delete(values, "require_auth")
 	}
 	values["application_name"] = ApplicationName
-	values["options"] = strings.TrimSpace(values["options"] + " " + Session{Major: major}.programOptions()) // the last one counts
+	// the last one counts
+	values["options"] = strings.TrimSpace(values["options"] + " " + Session{Major: major}.programOptions())
 	if values["user"] == "" {
 		values["user"] = cl.Runner.Name
 	}

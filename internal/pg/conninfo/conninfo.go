@@ -10,8 +10,8 @@ import (
 	"pgsqlms/internal/libpq"
 )
 
-// Conninfo is a parsed primary_conninfo, merged with its service's values. It may hold a password, so it never prints its
-// contents.
+// Conninfo is a parsed primary_conninfo, merged with its service's values. It may hold a password, so it never prints
+// its contents.
 type Conninfo struct {
 	values    libpq.Values
 	major     int    // the version that its servers are expected to have at least; 0 if unknown
@@ -44,8 +44,8 @@ func (c Conninfo) TargetSessionAttrs() string { return c.values["target_session_
 // Database returns dbname, which only slot synchronization needs.
 func (c Conninfo) Database() string { return c.values["dbname"] }
 
-// At returns the same settings for another host: same user, port and TLS options. It forbids cleartext password authentication
-// unless require_auth is set, because the administrator named the primary's address and not this one.
+// At returns the same settings for another host: same user, port and TLS options. It forbids cleartext password
+// authentication unless require_auth is set, because the administrator named the primary's address and not this one.
 func (c Conninfo) At(host string) Conninfo {
 	values := maps.Clone(c.values)
 	values["host"] = host
@@ -62,8 +62,8 @@ func (c Conninfo) At(host string) Conninfo {
 	return at
 }
 
-// ErrWithheld means that a connection string has a secret that PostgreSQL's programs accept only as an argument, where every
-// user of the machine could read it.
+// ErrWithheld means that a connection string has a secret that PostgreSQL's programs accept only as an argument, where
+// every user of the machine could read it.
 var ErrWithheld = errors.New("pg_rewind and pg_basebackup take it in their arguments only, where everybody can read it")
 
 // Withheld returns an error wrapping ErrWithheld if c has such a secret. libpq has an environment variable for a role's
@@ -81,7 +81,8 @@ func (c Conninfo) Withheld() error {
 // ErrConninfo means that primary_conninfo cannot be used from here, though PostgreSQL itself may be able to.
 var ErrConninfo = errors.New("primary_conninfo cannot be used to ask the primary")
 
-// IsConninfoRefused reports whether libpq refuses primary_conninfo. Other errors leave open whether PostgreSQL can use it.
+// IsConninfoRefused reports whether libpq refuses primary_conninfo. Other errors leave open whether PostgreSQL can use
+// it.
 func IsConninfoRefused(err error) bool { return errors.Is(err, libpq.ErrRefused) }
 
 // conninfoError marks an error as ErrConninfo.
@@ -122,14 +123,16 @@ func Unusable(err error) error { return conninfoError{err} }
 
 // ofOneNode are the keywords that say who connects, and to which server.
 var ofOneNode = []string{
-	"host", "hostaddr", "port", "target_session_attrs", "user", "passfile", "service", "application_name", "fallback_application_name", "replication",
+	"host", "hostaddr", "port", "target_session_attrs", "user", "passfile", "service", "application_name",
+	"fallback_application_name", "replication",
 }
 
 // Shared returns the values that suit another node too, such as those for encryption. It leaves out secrets.
 func (c Conninfo) Shared() libpq.Values {
 	shared := libpq.Values{}
 	for keyword, value := range c.values {
-		if one := (libpq.Values{keyword: value}); !slices.Contains(ofOneNode, keyword) && one.Secret() == "" && one.Misplaced() == "" {
+		if one := (libpq.Values{keyword: value}); !slices.Contains(ofOneNode, keyword) && one.Secret() == "" &&
+			one.Misplaced() == "" {
 			shared[keyword] = value
 		}
 	}

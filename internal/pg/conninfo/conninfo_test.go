@@ -18,7 +18,8 @@ func TestConninfoAtAnotherHost(t *testing.T) {
 	require.Equal(t, "n1", c.ApplicationName())
 	at := c.At("n2")
 	require.Equal(t, libpq.Values{
-		"host": "n2", "port": "5433", "user": "rep", "password": "sesame", "application_name": "n1", "sslmode": "verify-full",
+		"host": "n2", "port": "5433", "user": "rep", "password": "sesame", "application_name": "n1",
+		"sslmode":      "verify-full",
 		"require_auth": "!password",
 	}, at.values)
 	require.Equal(t, "10.0.0.1,10.0.0.2", c.Host(), "the original is as it was")

@@ -9,9 +9,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// fromOwnAddress wraps dial so that connections come from this node's own address, as a standby's would. The primary's node
-// also has the virtual IP, and the kernel may choose it as the source address; with IPv6 it usually does. The other node's
-// pg_hba.conf should reject that address.
+// fromOwnAddress wraps dial so that connections come from this node's own address, as a standby's would. The primary's
+// node also has the virtual IP, and the kernel may choose it as the source address; with IPv6 it usually does. The
+// other node's pg_hba.conf should reject that address.
 func fromOwnAddress(dial pgconn.DialFunc, moving string) pgconn.DialFunc {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		if network == "unix" {
@@ -24,8 +24,8 @@ func fromOwnAddress(dial pgconn.DialFunc, moving string) pgconn.DialFunc {
 	}
 }
 
-// ownAddress returns the source address to use for a connection to address; nil if the kernel's choice is fine or there is no
-// other.
+// ownAddress returns the source address to use for a connection to address; nil if the kernel's choice is fine or there
+// is no other.
 func ownAddress(ctx context.Context, address, moving string) net.IP {
 	probe, err := (&net.Dialer{}).DialContext(ctx, "udp", address) // sends nothing
 	if err != nil {
@@ -51,7 +51,9 @@ func otherLocalAddress(chosen net.IP, away []string) net.IP {
 	}
 	for _, link := range links {
 		addresses, err := link.Addrs()
-		if err != nil || !slices.ContainsFunc(addresses, func(a net.Addr) bool { return strings.HasPrefix(a.String(), chosen.String()+"/") }) {
+		if err != nil || !slices.ContainsFunc(addresses, func(a net.Addr) bool {
+			return strings.HasPrefix(a.String(), chosen.String()+"/")
+		}) {
 			continue
 		}
 		for _, a := range addresses {

@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// On the node with the virtual IP, connections to other nodes still come from the node's own address: their pg_hba.conf should
-// reject the virtual IP.
+// On the node with the virtual IP, connections to other nodes still come from the node's own address: their pg_hba.conf
+// should reject the virtual IP.
 func TestRealConnectsFromItsOwnAddress(t *testing.T) {
 	ip := func(args ...string) {
 		out, err := exec.Command("ip", args...).CombinedOutput()

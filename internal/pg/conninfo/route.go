@@ -8,10 +8,12 @@ import (
 	"pgsqlms/internal/secret"
 )
 
-// Route says where the agent leads a standby, in place of the hosts that the administrator has named. The zero value changes nothing.
+// Route says where the agent leads a standby, in place of the hosts that the administrator has named. The zero value
+// changes nothing.
 //
-// A route is appended to the administrator's primary_conninfo, because libpq takes a keyword's last value. So the setting itself
-// tells both where the WAL receiver connects and where the primary is, and there is nothing else to store.
+// A route is appended to the administrator's primary_conninfo, because libpq takes a keyword's last value. So the
+// setting itself tells both where the WAL receiver connects and where the primary is, and there is nothing else to
+// store.
 type Route struct {
 	// Primary is a host, or a list of them, that takes the place of the primary's address for all purposes.
 	Primary string
@@ -32,8 +34,8 @@ const (
 var ErrInlineSecret = errors.New("found a password in primary_conninfo, expected it in a password file: " +
 	"PostgreSQL would write the changed setting to its log")
 
-// Apply returns the primary_conninfo that follows the route. own is the administrator's. port is the port that own leads to, which
-// may come from a service file; of a list, the first counts.
+// Apply returns the primary_conninfo that follows the route. own is the administrator's. port is the port that own
+// leads to, which may come from a service file; of a list, the first counts.
 func (r Route) Apply(own, port string) (string, error) {
 	values, err := libpq.Parse(own) // a URI takes no further keywords
 	if err != nil {
@@ -68,7 +70,8 @@ func RouteOf(text string) Route {
 	return Route{Primary: hostOf(primary), Upstream: hostOf(upstream)}
 }
 
-// OfReceiver returns a primary_conninfo in a form that Client.Read takes whole, so that it leads to where the WAL receiver connects.
+// OfReceiver returns a primary_conninfo in a form that Client.Read takes whole, so that it leads to where the WAL
+// receiver connects.
 func OfReceiver(text string) string { return strings.Replace(text, UpstreamMark, " ", 1) }
 
 // ofPrimary returns a primary_conninfo without the route's upstream.

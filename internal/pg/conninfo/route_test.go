@@ -10,7 +10,8 @@ import (
 
 func TestRouteLeadsOnlyTheReceiverToTheUpstream(t *testing.T) {
 	for _, own := range []string{
-		"host=n1,n2 hostaddr=192.0.2.1,192.0.2.2 port=5433,5434 application_name=n3 target_session_attrs=read-write sslcrl=",
+		"host=n1,n2 hostaddr=192.0.2.1,192.0.2.2 port=5433,5434 application_name=n3 target_session_attrs=read-write " +
+			"sslcrl=",
 		"postgresql://n1:5433,n2:5434/?application_name=n3",
 	} {
 		route := Route{Upstream: "it's"}
@@ -25,7 +26,9 @@ func TestRouteLeadsOnlyTheReceiverToTheUpstream(t *testing.T) {
 
 		to, err := libpq.Parse(ofPrimary(OfReceiver(text)))
 		require.NoError(t, err)
-		require.Subset(t, to, libpq.Values{"host": "it's", "hostaddr": "", "port": "5433", "target_session_attrs": "any", "application_name": "n3"})
+		require.Subset(t, to, libpq.Values{
+			"host": "it's", "hostaddr": "", "port": "5433", "target_session_attrs": "any", "application_name": "n3",
+		})
 	}
 }
 
@@ -39,7 +42,10 @@ func TestRouteToAnotherPrimary(t *testing.T) {
 }
 
 func TestRouteCopiesNoSecret(t *testing.T) {
-	for _, own := range []string{"host=a password=hunter2", "host=a sslpassword=hunter2", "postgresql://u:hunter2@a/", "dbname='password=hunter2'"} {
+	for _, own := range []string{
+		"host=a password=hunter2", "host=a sslpassword=hunter2", "postgresql://u:hunter2@a/",
+		"dbname='password=hunter2'",
+	} {
 		_, err := Route{Upstream: "n2"}.Apply(own, "")
 		require.ErrorIs(t, err, ErrInlineSecret, own)
 	}

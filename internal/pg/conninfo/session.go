@@ -11,7 +11,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// sessionSetting is a setting that our sessions have, whatever the server, the database or the role sets for applications.
+// sessionSetting is a setting that our sessions have, whatever the server, the database or the role sets for
+// applications.
 type sessionSetting struct {
 	name, value string
 	since       int  // the first major version that has it; 0 for all
@@ -51,8 +52,8 @@ var sessionSettings = []sessionSetting{
 	{name: "extra_float_digits", value: "1"},
 	{name: "quote_all_identifiers", value: "off"},
 
-	// What is logged of it, since monitors run every few seconds. Errors are still logged. The server accepts the setting of a
-	// library that is not loaded.
+	// What is logged of it, since monitors run every few seconds. Errors are still logged. The server accepts the
+	// setting of a library that is not loaded.
 	{name: "pgaudit.log", value: "none", privileged: true},
 	{name: "auto_explain.log_min_duration", value: "-1", privileged: true},
 	{name: "log_statement", value: "none", privileged: true},
@@ -72,7 +73,8 @@ func (s Session) accepts(one sessionSetting) bool {
 	return one.since <= s.Major && (s.Superuser || !one.privileged)
 }
 
-// Settings returns the settings for a startup message. There they override all others, cost no round trip, and are not logged.
+// Settings returns the settings for a startup message. There they override all others, cost no round trip, and are not
+// logged.
 func (s Session) Settings() map[string]string {
 	all := map[string]string{}
 	for _, one := range sessionSettings {
@@ -83,8 +85,8 @@ func (s Session) Settings() map[string]string {
 	return all
 }
 
-// programOptions returns the settings as libpq's parameter options, for pg_rewind and pg_basebackup. Their warnings are wanted,
-// and they need file names in the server's encoding.
+// programOptions returns the settings as libpq's parameter options, for pg_rewind and pg_basebackup. Their warnings are
+// wanted, and they need file names in the server's encoding.
 func (s Session) programOptions() string {
 	all := s.Settings()
 	all["client_min_messages"], all["client_encoding"] = "warning", "SQL_ASCII"
@@ -101,8 +103,8 @@ const (
 	codeForbiddenSetting = "42501"
 )
 
-// Open opens a connection whose config has the Settings of the expected Session. If the server refuses one of them, Open connects
-// again without it. If the server accepts more, an SQL session gets the others afterwards.
+// Open opens a connection whose config has the Settings of the expected Session. If the server refuses one of them,
+// Open connects again without it. If the server accepts more, an SQL session gets the others afterwards.
 func Open(ctx context.Context, config *pgconn.Config) (*pgconn.PgConn, error) {
 	conn, err := pgconn.ConnectConfig(ctx, config)
 	if err != nil {
@@ -133,7 +135,8 @@ func withoutRefused(config *pgconn.Config, err error) *pgconn.Config {
 	return config
 }
 
-// setMissing sets what the server accepts and the startup message has lacked. A replication connection is left as it is.
+// setMissing sets what the server accepts and the startup message has lacked. A replication connection is left as it
+// is.
 func setMissing(ctx context.Context, conn *pgconn.PgConn, sent map[string]string) error {
 	actual := Session{Superuser: conn.ParameterStatus("is_superuser") == "on"}
 	_, _ = fmt.Sscanf(conn.ParameterStatus("server_version"), "%d", &actual.Major) // stays unknown after an error

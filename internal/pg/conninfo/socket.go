@@ -12,7 +12,8 @@ import (
 	"pgsqlms/internal/command"
 )
 
-// DialSocket connects to a Unix socket as the system user. check verifies the listening process before anything is sent.
+// DialSocket connects to a Unix socket as the system user. check verifies the listening process before anything is
+// sent.
 func (cl Client) DialSocket(ctx context.Context, path string, check func(*syscall.Ucred) error) (net.Conn, error) {
 	for {
 		conn, peer, err := cl.dialOnce(path)
@@ -43,12 +44,12 @@ func (cl Client) dialOnce(path string) (conn net.Conn, peer *syscall.Ucred, err 
 // backlogStep is how long to wait before a full queue is tried again.
 const backlogStep = 10 * time.Millisecond
 
-// backlogFull reports whether err means that a Unix socket's listen queue is full, as with a busy or stopped server. There is
-// no event to wait for.
+// backlogFull reports whether err means that a Unix socket's listen queue is full, as with a busy or stopped server.
+// There is no event to wait for.
 func backlogFull(err error) bool { return errors.Is(err, syscall.EAGAIN) }
 
-// connectSocket connects a Unix socket in the calling thread, whose credentials the kernel records for the peer at that moment.
-// It also returns the listener's credentials.
+// connectSocket connects a Unix socket in the calling thread, whose credentials the kernel records for the peer at that
+// moment. It also returns the listener's credentials.
 func connectSocket(path string) (net.Conn, *syscall.Ucred, error) {
 	fd, err := syscall.Socket(syscall.AF_UNIX, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC|syscall.SOCK_NONBLOCK, 0)
 	if err != nil {

@@ -13,8 +13,8 @@ import (
 )
 
 // PostgreSQL records what has been archived in the names of empty files in pg_wal/archive_status. A standby with
-// archive_mode=on marks everything it receives as done and leaves the archiving to the primary. If the primary fails first,
-// nobody archives it.
+// archive_mode=on marks everything it receives as done and leaves the archiving to the primary. If the primary fails
+// first, nobody archives it.
 
 // ArchiveMark is the suffix of a WAL file's entry in archive_status.
 type ArchiveMark string
@@ -26,8 +26,9 @@ const (
 	ArchiveReady ArchiveMark = ".ready" // waits for the archiver
 	ArchiveDone  ArchiveMark = ".done"
 
-	// ArchiveConfirmed is the agent's own mark, for the history file of a skipped timeline: this node has seen that the archive has
-	// it. ArchiveDone cannot say that, because a standby gives it to every history file that it receives. PostgreSQL ignores this mark.
+	// ArchiveConfirmed is the agent's own mark, for the history file of a skipped timeline: this node has seen that the
+	// archive has it. ArchiveDone cannot say that, because a standby gives it to every history file that it receives.
+	// PostgreSQL ignores this mark.
 	ArchiveConfirmed ArchiveMark = ".pgsqlms"
 )
 
@@ -48,8 +49,8 @@ func timelineOfFile(name string) wal.Timeline {
 	return t
 }
 
-// IsSegmentOrHistory reports whether the file is a complete segment or a history file, which standbys have too. Other files exist only on a
-// primary.
+// IsSegmentOrHistory reports whether the file is a complete segment or a history file, which standbys have too. Other
+// files exist only on a primary.
 func (f WALFile) IsSegmentOrHistory() bool {
 	_, err := wal.TimelineOfSegment(f.Name)
 	return err == nil || f.IsHistory()
@@ -58,8 +59,8 @@ func (f WALFile) IsSegmentOrHistory() bool {
 // IsHistory reports whether the file is a timeline history file.
 func (f WALFile) IsHistory() bool { return strings.HasSuffix(f.Name, ".history") }
 
-// WALFiles returns the files in pg_wal that belong to history h, sorted by name: complete segments, history files, and any
-// other file that has a mark.
+// WALFiles returns the files in pg_wal that belong to history h, sorted by name: complete segments, history files, and
+// any other file that has a mark.
 func (d *Dir) WALFiles(h wal.History) (files []WALFile, err error) {
 	err = d.AsUser(func() error {
 		marks, err := safefile.ListNames(d.Path(archiveStatus))
@@ -89,8 +90,8 @@ func (d *Dir) WALFiles(h wal.History) (files []WALFile, err error) {
 	return files, err
 }
 
-// belongsInArchive reports whether a file of history h should be archived. A standby also marks as done the segment in which it
-// left a timeline, although that segment is incomplete. It runs as the system user.
+// belongsInArchive reports whether a file of history h should be archived. A standby also marks as done the segment in
+// which it left a timeline, although that segment is incomplete. It runs as the system user.
 func (d *Dir) belongsInArchive(h wal.History, name string, mark ArchiveMark) bool {
 	t := timelineOfFile(name)
 	end, left := h.SwitchPoint(t)

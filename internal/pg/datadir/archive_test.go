@@ -12,7 +12,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// The files for the archive are listed with their marks. The 1 MB segments are complete up to where their timeline was left.
+// The files for the archive are listed with their marks. The 1 MB segments are complete up to where their timeline was
+// left.
 func TestWALFilesAndTheirArchiveMarks(t *testing.T) {
 	d := dirOf(Config{DataDir: t.TempDir(), User: command.User{UID: uint32(os.Geteuid())}})
 	require.NoError(t, os.MkdirAll(d.Path(archiveStatus), 0o700))

@@ -16,17 +16,20 @@ import (
 // archiveTimeout limits archive_command for one file.
 const archiveTimeout = time.Minute
 
-// ErrNoArchiveCommand means that archive_command cannot be run by hand: the server uses archive_library, or does not archive.
+// ErrNoArchiveCommand means that archive_command cannot be run by hand: the server uses archive_library, or does not
+// archive.
 var ErrNoArchiveCommand = errors.New("there is no archive_command")
 
 // archiveNameChars are the characters in the file names that PostgreSQL archives (VALID_XFN_CHARS in pgarch.h).
 const archiveNameChars = "0123456789ABCDEF.abcehikloprstuy"
 
-// Unarchived returns the WAL files in a data directory that are marked as ready for archiving. It runs as the system user.
+// Unarchived returns the WAL files in a data directory that are marked as ready for archiving. It runs as the system
+// user.
 func Unarchived(dir string) (names []string) {
 	marks, _ := safefile.ListNames(filepath.Join(dir, archiveStatus))
 	for _, mark := range marks {
-		if name, found := strings.CutSuffix(mark, string(ArchiveReady)); found && timelineOfFile(name) != 0 && strings.Trim(name, archiveNameChars) == "" {
+		if name, found := strings.CutSuffix(mark, string(ArchiveReady)); found && timelineOfFile(name) != 0 &&
+			strings.Trim(name, archiveNameChars) == "" {
 			names = append(names, name)
 		}
 	}
@@ -34,9 +37,9 @@ func Unarchived(dir string) (names []string) {
 	return names
 }
 
-// Archive runs archive_command for each file on behalf of a stopped instance, in the data directory and with the server's
-// environment. It returns the files that the command refused, which may already be in the archive. The error is for a command
-// that did not finish; no further file is tried then.
+// Archive runs archive_command for each file on behalf of a stopped instance, in the data directory and with the
+// server's environment. It returns the files that the command refused, which may already be in the archive. The error
+// is for a command that did not finish; no further file is tried then.
 func (d *Dir) Archive(ctx context.Context, names []string) (refused []string, err error) {
 	const mode, archive = "archive_mode", "archive_command"
 	settings, err := d.Settings(ctx, mode, archive)
@@ -70,8 +73,8 @@ func (d *Dir) archiveFile(ctx context.Context, line, name string) (taken bool, e
 	return taken, nil
 }
 
-// WALCommand returns archive_command or restore_command for one file, to be run through a shell as PostgreSQL does (shell_archive.c).
-// %r, the oldest file still needed, is set so that nothing can be removed.
+// WALCommand returns archive_command or restore_command for one file, to be run through a shell as PostgreSQL does
+// (shell_archive.c). %r, the oldest file still needed, is set so that nothing can be removed.
 func WALCommand(line, name, path string) command.Cmd {
 	line = strings.NewReplacer("%%", "%", "%p", path, "%f", name, "%r", strings.Repeat("0", 24)).Replace(line)
 	return command.Cmd{Path: "/bin/sh", Args: []string{"-c", line}}

@@ -13,8 +13,8 @@ import (
 	"pgsqlms/internal/pg/safefile"
 )
 
-// ErrBinary means that a program of PostgreSQL, or the directory that should hold it, is missing or cannot be executed by the
-// system user.
+// ErrBinary means that a program of PostgreSQL, or the directory that should hold it, is missing or cannot be executed
+// by the system user.
 var ErrBinary = errors.New("not usable as PostgreSQL's programs")
 
 // Arguments of faccessat(2) that package syscall does not define: X_OK, AT_EACCESS and AT_FDCWD.
@@ -24,7 +24,8 @@ const (
 	currentDir      = -0x64
 )
 
-// serverProgram returns the path of the server executable: postgres, or else the first of its alternative names that exists.
+// serverProgram returns the path of the server executable: postgres, or else the first of its alternative names that
+// exists.
 func (c Config) serverProgram() string {
 	for _, name := range process.ServerPrograms {
 		path := filepath.Join(c.BinDir, name)
@@ -53,12 +54,13 @@ func (d *Dir) CheckBinaries() error {
 	})
 }
 
-// checkServerName rejects a server executable whose processes would not be recognized by name: it could be started but never
-// stopped.
+// checkServerName rejects a server executable whose processes would not be recognized by name: it could be started but
+// never stopped.
 func (d *Dir) checkServerName() error {
 	path := d.cfg.serverProgram()
 	if program := safefile.Resolve(path); !process.IsServerProgram(program) {
-		return fmt.Errorf("%w: %s leads to %s, expected a program called %s", ErrBinary, path, program, strings.Join(process.ServerPrograms, ", "))
+		return fmt.Errorf("%w: %s leads to %s, expected a program called %s", ErrBinary, path, program,
+			strings.Join(process.ServerPrograms, ", "))
 	}
 	return nil
 }

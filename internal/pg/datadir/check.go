@@ -41,7 +41,8 @@ func (d *Dir) CheckDataDir() error {
 	}
 	if info.Mode().Perm()&forbiddenBits != 0 {
 		return fmt.Errorf("%w: %s has mode %04o, expected 0700 or 0750; run: %s",
-			ErrDataDirAccess, d.cfg.DataDir, info.Mode().Perm(), shell.As(d.cfg.User.Name, "chmod", "0700", d.cfg.DataDir))
+			ErrDataDirAccess, d.cfg.DataDir, info.Mode().Perm(),
+			shell.As(d.cfg.User.Name, "chmod", "0700", d.cfg.DataDir))
 	}
 	if d.cfg.PGData == d.cfg.DataDir {
 		return nil
@@ -87,19 +88,22 @@ func (d *Dir) statDirectory(path string) (info fs.FileInfo, err error) {
 	return info, nil
 }
 
-// BackupLabel reports whether backup_label is there: the directory is a base backup that was never started, or one was being
-// taken from it.
+// BackupLabel reports whether backup_label is there: the directory is a base backup that was never started, or one was
+// being taken from it.
 func (d *Dir) BackupLabel() (bool, error) {
 	return d.FileExists("backup_label")
 }
 
-// RejoinLabel is the label of a base backup that a rejoin takes of the cluster's primary, while this node's instance is stopped.
+// RejoinLabel is the label of a base backup that a rejoin takes of the cluster's primary, while this node's instance is
+// stopped.
 const RejoinLabel = "pgsqlms rejoin"
 
-// IsRejoined reports whether backup_label is that of pg_rewind, or of a base backup with RejoinLabel. Such data have all that the
-// primary had, unlike a backup that is restored. PostgreSQL reads the same lines (read_backup_label).
+// IsRejoined reports whether backup_label is that of pg_rewind, or of a base backup with RejoinLabel. Such data have
+// all that the primary had, unlike a backup that is restored. PostgreSQL reads the same lines (read_backup_label).
 func (d *Dir) IsRejoined() bool {
 	const most = 1 << 16
 	label, err := d.ReadFile("backup_label", most)
-	return err == nil && (bytes.Contains(label, []byte("\nBACKUP METHOD: pg_rewind\n")) || bytes.Contains(label, []byte("\nLABEL: "+RejoinLabel+"\n")))
+	return err == nil &&
+		(bytes.Contains(label, []byte("\nBACKUP METHOD: pg_rewind\n")) ||
+			bytes.Contains(label, []byte("\nLABEL: "+RejoinLabel+"\n")))
 }

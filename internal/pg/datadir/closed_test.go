@@ -17,7 +17,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// stalledContext lets time pass when a timeout is derived from it, as a slow machine does between setting a timeout and reading a file.
+// stalledContext lets time pass when a timeout is derived from it, as a slow machine does between setting a timeout and
+// reading a file.
 type stalledContext struct {
 	context.Context
 	stall func()
@@ -30,13 +31,16 @@ func (c stalledContext) Done() <-chan struct{} {
 
 // stalled returns a context with this patience, in which a read takes twice localEndWait.
 func stalled(t *testing.T, patience time.Duration) context.Context {
-	return command.WithMaxTimeout(stalledContext{t.Context(), sync.OnceFunc(func() { time.Sleep(2 * localEndWait) })}, patience)
+	return command.WithMaxTimeout(stalledContext{t.Context(), sync.OnceFunc(func() {
+		time.Sleep(2 * localEndWait)
+	})}, patience)
 }
 
 func TestReadingWALTakesAsLongAsThePatienceAllows(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.Mkdir(filepath.Join(dir, "pg_wal"), 0o700))
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "pg_wal", "000000010000000000000001"), make([]byte, 8192), 0o600))
+	require.NoError(t,
+		os.WriteFile(filepath.Join(dir, "pg_wal", "000000010000000000000001"), make([]byte, 8192), 0o600))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "PG_VERSION"), []byte("15\n"), 0o600))
 	d := dirOf(Config{DataDir: dir, User: command.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}})
 	control, from := ControlData{Timeline: 1, Segment: 16 << 20}, wal.Position{Timeline: 1, LSN: 0x1000028}

@@ -21,8 +21,8 @@ type Config struct {
 	User    command.User // the system user, who owns the data and the processes
 	LogPath string       // file the server's output is appended to; /dev/null when empty
 
-	// RunsAs is the user the server runs as, if the data directory changed owners under a running server. User is then the new
-	// owner.
+	// RunsAs is the user the server runs as, if the data directory changed owners under a running server. User is then
+	// the new owner.
 	RunsAs *command.User
 }
 

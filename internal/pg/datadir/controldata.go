@@ -44,8 +44,8 @@ func (s State) known() bool {
 	return false
 }
 
-// ControlData holds the fields of pg_control that callers need. Other lines are not parsed, so that they cannot make the rest
-// unusable.
+// ControlData holds the fields of pg_control that callers need. Other lines are not parsed, so that they cannot make
+// the rest unusable.
 type ControlData struct {
 	State      State
 	Checkpoint wal.LSN      // the latest checkpoint's own record
@@ -54,10 +54,11 @@ type ControlData struct {
 	// Redo is where a replay begins after a crash; zero if that cannot be determined.
 	Redo wal.LSN
 
-	// MinRecovery is the minimum recovery point: how far the data files may contain changes beyond the checkpoint, as on a
-	// standby; zero otherwise.
+	// MinRecovery is the minimum recovery point: how far the data files may contain changes beyond the checkpoint, as
+	// on a standby; zero otherwise.
 	MinRecovery wal.Position
-	// BackupStart is where the recovery of a base backup or of rewound data has begun, until that is consistent; zero otherwise.
+	// BackupStart is where the recovery of a base backup or of rewound data has begun, until that is consistent; zero
+	// otherwise.
 	BackupStart wal.LSN
 
 	// SystemIdentifier is shared by all copies of a database cluster; empty if unknown.
@@ -69,11 +70,12 @@ type ControlData struct {
 	Checksums bool // data checksums are on
 }
 
-// LatestTimeline returns the newest timeline in pg_control. Until the first checkpoint on a timeline, only the minimum recovery
-// point names it.
+// LatestTimeline returns the newest timeline in pg_control. Until the first checkpoint on a timeline, only the minimum
+// recovery point names it.
 func (c ControlData) LatestTimeline() wal.Timeline { return max(c.Timeline, c.MinRecovery.Timeline) }
 
-// Replayed returns how far the data files are known to have come: the checkpoint, or the minimum recovery point if that is later.
+// Replayed returns how far the data files are known to have come: the checkpoint, or the minimum recovery point if that
+// is later.
 func (c ControlData) Replayed() wal.Position {
 	if c.MinRecovery.LSN > c.Checkpoint {
 		return c.MinRecovery
@@ -104,15 +106,15 @@ const (
 	labelHints       = "wal_log_hints setting"
 )
 
-// crcWarning is part of the warning that pg_controldata prints, on standard output or since 17 on standard error, while still
-// exiting with 0.
+// crcWarning is part of the warning that pg_controldata prints, on standard output or since 17 on standard error, while
+// still exiting with 0.
 const crcWarning = "crc checksum does not match"
 
 // versionWarning replaces it from 19 on if the file's version number is wrong, as in a file of zeros.
 const versionWarning = "created with a different version of postgresql, or it is corrupt"
 
-// tornReads is how often pg_control is reread after a wrong checksum. The server may be writing it, which is not atomic for a
-// reader.
+// tornReads is how often pg_control is reread after a wrong checksum. The server may be writing it, which is not atomic
+// for a reader.
 const (
 	tornReads    = 2
 	tornReadWait = 20 * time.Millisecond
@@ -164,15 +166,17 @@ func warnsOfCRC(output string) bool {
 	return strings.Contains(output, crcWarning) || strings.Contains(output, versionWarning)
 }
 
-// ParseControlData parses what pg_controldata prints under LC_ALL=C. Lines are found by their labels; a label that is missing,
-// stands there twice, or has a value that cannot be understood is an error. Its errors wrap ErrControlCRC or
+// ParseControlData parses what pg_controldata prints under LC_ALL=C. Lines are found by their labels; a label that is
+// missing, stands there twice, or has a value that cannot be understood is an error. Its errors wrap ErrControlCRC or
 // ErrControlUnreadable.
 func ParseControlData(output string) (ControlData, error) {
 	if warnsOfCRC(output) {
 		return ControlData{}, ErrControlCRC
 	}
 	r := labelReader{values: textparse.Labelled(output)}
-	c := ControlData{State: State(r.text(labelState)), Checkpoint: r.lsn(labelCheckpoint), Timeline: r.timeline(labelTimeline)}
+	c := ControlData{
+		State: State(r.text(labelState)), Checkpoint: r.lsn(labelCheckpoint), Timeline: r.timeline(labelTimeline),
+	}
 	if r.err == nil && !c.State.known() {
 		r.fail(labelState, "no state of PostgreSQL")
 	}
@@ -198,8 +202,8 @@ func optionalLSN(values map[string][]string, label string) wal.LSN {
 	return at
 }
 
-// minRecovery returns the minimum recovery point. It returns zero if there is none, which PostgreSQL prints as 0/0 on timeline
-// 0, or if it cannot be parsed: running an instance does not depend on it.
+// minRecovery returns the minimum recovery point. It returns zero if there is none, which PostgreSQL prints as 0/0 on
+// timeline 0, or if it cannot be parsed: running an instance does not depend on it.
 func minRecovery(values map[string][]string) wal.Position {
 	r := labelReader{values: values}
 	p := wal.Position{Timeline: r.timeline(labelRecoveryTLI), LSN: r.lsn(labelRecovery)}

@@ -41,7 +41,8 @@ Mock authentication nonce:            ee3b4ee9bc214d60fcf8c07ba8705c0b835c230ff8
 func sampleControl() ControlData {
 	return ControlData{
 		State: StateArchiveRecovery, Checkpoint: 0x3000060, Redo: 0x3000028, BackupStart: 0x3000028, Timeline: 2,
-		MinRecovery: wal.Position{Timeline: 2, LSN: 0x16046351A8}, SystemIdentifier: "7710541667252306838", Segment: 16 << 20,
+		MinRecovery: wal.Position{Timeline: 2, LSN: 0x16046351A8}, SystemIdentifier: "7710541667252306838",
+		Segment: 16 << 20,
 	}
 }
 
@@ -49,9 +50,11 @@ func TestParseControlData(t *testing.T) {
 	for what, text := range map[string]string{
 		"15": controlSample,
 		// what the versions before and after print more, less, or in another form
-		"10":                     strings.Replace(controlSample, "Latest checkpoint's REDO location", "Prior checkpoint location:            0/2000060\nLatest checkpoint's REDO location", 1),
-		"18":                     controlSample + "Default char data signedness:         signed\n",
-		"19":                     strings.NewReplacer("16/46351A8", "16/046351A8", "0/3000060", "0/03000060").Replace(controlSample),
+		"10": strings.Replace(controlSample, "Latest checkpoint's REDO location",
+			"Prior checkpoint location:            0/2000060\nLatest checkpoint's REDO location", 1),
+		"18": controlSample + "Default char data signedness:         signed\n",
+		"19": strings.NewReplacer("16/46351A8", "16/046351A8", "0/3000060", "0/03000060").Replace(
+			controlSample),
 		"lines in another order": reversed(controlSample),
 	} {
 		c, err := ParseControlData(text)
@@ -59,7 +62,8 @@ func TestParseControlData(t *testing.T) {
 		require.Equal(t, sampleControl(), c, what)
 	}
 	for _, state := range []State{
-		StateStartingUp, StateShutDown, StateShutDownRecovery, StateShuttingDown, StateCrashRecovery, StateArchiveRecovery, StateInProduction,
+		StateStartingUp, StateShutDown, StateShutDownRecovery, StateShuttingDown, StateCrashRecovery,
+		StateArchiveRecovery, StateInProduction,
 	} {
 		c, err := ParseControlData(strings.Replace(controlSample, "in archive recovery", string(state), 1))
 		require.NoError(t, err)
@@ -75,7 +79,8 @@ func TestWhatPgControlNeedNotHave(t *testing.T) {
 		text string
 		want ControlData
 	}{
-		"minimum: none":    {strings.NewReplacer("16/46351A8", "0/0", "timeline:   2", "timeline:   0").Replace(controlSample), noMinimum},
+		"minimum: none": {strings.NewReplacer("16/46351A8", "0/0", "timeline:   2", "timeline:   0").Replace(
+			controlSample), noMinimum},
 		"minimum: garbage": {strings.Replace(controlSample, "16/46351A8", "nothing", 1), noMinimum},
 		"minimum: no line": {strings.Replace(controlSample, "Minimum recovery", "Other", 1), noMinimum},
 		"segment: garbage": {strings.Replace(controlSample, "16777216", "16 MB", 1), noSegment},
@@ -128,7 +133,8 @@ func TestParseControlDataRefuses(t *testing.T) {
 		"no timeline":            {"TimeLineID:       2", "TimeLineID:       0"},
 		"half an LSN":            {"0/3000060", "0/"},
 		"a timeline too large":   {"TimeLineID:       2", "TimeLineID:       4294967296"},
-		"a line twice":           {"wal_level setting", "Database cluster state:               shut down\nwal_level setting"},
+		"a line twice": {"wal_level setting",
+			"Database cluster state:               shut down\nwal_level setting"},
 	} {
 		text := strings.Replace(controlSample, change[0], change[1], 1)
 		require.NotEqual(t, controlSample, text, what)
@@ -155,7 +161,8 @@ func TestParseControlDataRefuses(t *testing.T) {
 // A wrong checksum is an error, although pg_controldata only warns.
 func TestParseControlDataBelievesNoWrongChecksum(t *testing.T) {
 	for _, warning := range []string{
-		"WARNING: Calculated CRC checksum does not match value stored in file.\nEither the file is corrupt, or it has a different layout than this program\nis expecting.  The results below are untrustworthy.\n\n",
+		"WARNING: Calculated CRC checksum does not match value stored in file.\nEither the file is corrupt, or it " +
+			"has a different layout than this program\nis expecting.  The results below are untrustworthy.\n\n",
 		"pg_controldata: warning: calculated CRC checksum does not match value stored in control file\n",
 	} {
 		_, err := ParseControlData(warning + controlSample)
@@ -176,10 +183,12 @@ func FuzzParseControlData(f *testing.F) {
 	})
 }
 
-// A minimum recovery point right after a page header counts as the page's start. pg_rewind uses the primary's insert position,
-// which on an empty page is after the header.
+// A minimum recovery point right after a page header counts as the page's start. pg_rewind uses the primary's insert
+// position, which on an empty page is after the header.
 func TestAPageHeaderIsNoWALToRecover(t *testing.T) {
-	for printed, want := range map[wal.LSN]wal.LSN{0x3000028: 0x3000000, 0x3002018: 0x3002000, 0x3002028: 0x3002028, 0x3000060: 0x3000060} {
+	for printed, want := range map[wal.LSN]wal.LSN{
+		0x3000028: 0x3000000, 0x3002018: 0x3002000, 0x3002028: 0x3002028, 0x3000060: 0x3000060,
+	} {
 		c, err := ParseControlData(strings.ReplaceAll(controlSample, "16/46351A8", printed.String()))
 		require.NoError(t, err)
 		require.Equal(t, want, c.MinRecovery.LSN)
@@ -196,7 +205,9 @@ func TestRejoinControlRequiresTheOptionalLines(t *testing.T) {
 	c, err := parse(whole)
 	require.NoError(t, err)
 	require.Equal(t, RejoinControl{ControlData: sampleControl()}, c)
-	for _, label := range []string{labelSystem, labelHints, labelChecksums, labelRecovery, labelRecoveryTLI, labelSegment} {
+	for _, label := range []string{
+		labelSystem, labelHints, labelChecksums, labelRecovery, labelRecoveryTLI, labelSegment,
+	} {
 		_, err := parse(strings.Replace(whole, label, "another label", 1))
 		require.ErrorIs(t, err, ErrControlUnreadable, label)
 		require.ErrorContains(t, err, label)

@@ -9,9 +9,11 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// WithCopied extends the WAL of a running standby by what package walcopy has added, which SQL does not show before it is replayed.
-// unreplayed reports that complete records of that are left, or may be.
-func (d *Dir) WithCopied(ctx context.Context, replayed, known wal.Position, segment uint64) (end wal.Position, unreplayed bool) {
+// WithCopied extends the WAL of a running standby by what package walcopy has added, which SQL does not show before it
+// is replayed. unreplayed reports that complete records of that are left, or may be.
+func (d *Dir) WithCopied(
+	ctx context.Context, replayed, known wal.Position, segment uint64,
+) (end wal.Position, unreplayed bool) {
 	ctx, cancel := command.WithTimeout(ctx, localEndWait)
 	defer cancel()
 	note, found := d.copiedBeyond(known.LSN)
@@ -31,7 +33,10 @@ func (d *Dir) WithCopied(ctx context.Context, replayed, known wal.Position, segm
 
 // copiedBeyond returns the note of package walcopy, if WAL beyond an LSN may have been added since the server's start.
 func (d *Dir) copiedBeyond(at wal.LSN) (note walfile.Copied, found bool) {
-	if err := d.AsUser(func() (err error) { note, err = walfile.ReadCopied(d.Path("pg_wal")); return err }); err != nil {
+	if err := d.AsUser(func() (err error) {
+		note, err = walfile.ReadCopied(d.Path("pg_wal"))
+		return err
+	}); err != nil {
 		return walfile.Copied{}, true // an unreadable note may say anything
 	}
 	if note.Until <= at {

@@ -16,7 +16,8 @@ import (
 type HistoryFile struct {
 	History wal.History
 
-	// Modified is when this node wrote the file: at its own promotion, when it learned of the timeline, or when it was cloned.
+	// Modified is when this node wrote the file: at its own promotion, when it learned of the timeline, or when it was
+	// cloned.
 	Modified time.Time
 
 	// Skipped is set for a placeholder that only keeps the timeline ID from being reused; see SkipTimeline.
@@ -26,8 +27,8 @@ type HistoryFile struct {
 	Err error
 }
 
-// HistoryFiles returns the history files in pg_wal in ascending order of timelines, read as the system user. Timeline 1 has
-// none.
+// HistoryFiles returns the history files in pg_wal in ascending order of timelines, read as the system user. Timeline 1
+// has none.
 func (d *Dir) HistoryFiles() (files []HistoryFile, err error) {
 	err = d.AsUser(func() error {
 		timelines, err := d.historyFiles()
@@ -44,8 +45,9 @@ func (d *Dir) HistoryFiles() (files []HistoryFile, err error) {
 	return files, err
 }
 
-// RemoveHistory removes the history file of timeline t from pg_wal, as the system user. The server must not run. It refuses
-// while pg_wal has a segment of t, which replayTimelineFromFiles would then take for the WAL that the server replays.
+// RemoveHistory removes the history file of timeline t from pg_wal, as the system user. The server must not run. It
+// refuses while pg_wal has a segment of t, which replayTimelineFromFiles would then take for the WAL that the server
+// replays.
 func (d *Dir) RemoveHistory(_ context.Context, t wal.Timeline) error {
 	return d.AsUser(func() error {
 		names, err := safefile.ListNames(d.Path("pg_wal"))

@@ -10,8 +10,9 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// EndsWithShutdown reports whether the last record of the WAL, which ends at end, is the checkpoint of a clean shutdown. Only
-// the last two pages are read; the last one alone when the one before is in a segment that is no longer there.
+// EndsWithShutdown reports whether the last record of the WAL, which ends at end, is the checkpoint of a clean
+// shutdown. Only the last two pages are read; the last one alone when the one before is in a segment that is no longer
+// there.
 func (d *Dir) EndsWithShutdown(ctx context.Context, end wal.Position) (shutdown bool, err error) {
 	before := twoPagesBefore(end.LSN)
 	for _, start := range []wal.LSN{before, before + walfile.PageSize} {
@@ -35,14 +36,15 @@ func (d *Dir) lastRecord(ctx context.Context, start wal.LSN, end wal.Position) (
 	}
 	record := lastLine(result.Stdout)
 	if record == "" {
-		return "", fmt.Errorf("pg_waldump shows no record between %s and %s: %s", start, end.LSN, command.FirstLine(result.Stderr))
+		return "", fmt.Errorf("pg_waldump shows no record between %s and %s: %s", start, end.LSN,
+			command.FirstLine(result.Stderr))
 	}
 	return record, nil
 }
 
-// twoPagesBefore returns the start of the page before the one that holds the last byte: a checkpoint's record fits into a page,
-// but may begin on the one before. pg_waldump goes on from there to the next whole record, and ends, with an error, where the
-// WAL does.
+// twoPagesBefore returns the start of the page before the one that holds the last byte: a checkpoint's record fits into
+// a page, but may begin on the one before. pg_waldump goes on from there to the next whole record, and ends, with an
+// error, where the WAL does.
 func twoPagesBefore(end wal.LSN) wal.LSN {
 	if end <= 2*walfile.PageSize {
 		return walfile.PageSize

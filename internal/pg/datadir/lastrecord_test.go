@@ -11,10 +11,14 @@ import (
 
 func TestIsShutdownCheckpoint(t *testing.T) {
 	for line, want := range map[string]bool{
-		"rmgr: XLOG        len (rec/tot):    114/   114, tx:          0, lsn: 0/03000028, prev 0/02000100, desc: CHECKPOINT_SHUTDOWN redo 0/3000028; tli 1; prev tli 1": true,
-		"rmgr: XLOG        len (rec/tot):    114/   114, tx:          0, lsn: 0/03000028, prev 0/02000100, desc: CHECKPOINT_ONLINE redo 0/3000028; tli 1":               false,
-		"rmgr: Heap        len (rec/tot):     59/    59, tx:        730, lsn: 0/03000028, prev 0/02000100, desc: INSERT off 1 flags 0x00":                               false,
-		"rmgr: LogicalMessage len (rec/tot): 59/ 59, tx: 0, lsn: 0/03000028, prev 0/0, desc: MESSAGE rmgr: XLOG, desc: CHECKPOINT_SHUTDOWN":                             false,
+		"rmgr: XLOG        len (rec/tot):    114/   114, tx:          0, lsn: 0/03000028, prev 0/02000100, desc: " +
+			"CHECKPOINT_SHUTDOWN redo 0/3000028; tli 1; prev tli 1": true,
+		"rmgr: XLOG        len (rec/tot):    114/   114, tx:          0, lsn: 0/03000028, prev 0/02000100, desc: " +
+			"CHECKPOINT_ONLINE redo 0/3000028; tli 1": false,
+		"rmgr: Heap        len (rec/tot):     59/    59, tx:        730, lsn: 0/03000028, prev 0/02000100, desc: " +
+			"INSERT off 1 flags 0x00": false,
+		"rmgr: LogicalMessage len (rec/tot): 59/ 59, tx: 0, lsn: 0/03000028, prev 0/0, desc: MESSAGE rmgr: XLOG, " +
+			"desc: CHECKPOINT_SHUTDOWN": false,
 		"": false,
 	} {
 		assert.Equal(t, want, isShutdownCheckpoint(line), line)

@@ -11,17 +11,17 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// localEndWait limits reading the WAL that was not replayed. A vote waits for it; a fast disk delivers several gigabytes in
-// that time.
+// localEndWait limits reading the WAL that was not replayed. A vote waits for it; a fast disk delivers several
+// gigabytes in that time.
 const localEndWait = 5 * time.Second
 
-// shutdownEndWait limits reading one recently written segment, usually of 16 MB. If that is not enough, the instance reports
-// the same position a little later, once it runs.
+// shutdownEndWait limits reading one recently written segment, usually of 16 MB. If that is not enough, the instance
+// reports the same position a little later, once it runs.
 const shutdownEndWait = 500 * time.Millisecond
 
-// LocalEnd reads pg_wal record by record beyond the known position, along the newest timeline that continues from what was
-// replayed. It returns the end of the WAL and whether it got there. On a timeout, or for a version that package walfile
-// does not know, it returns how far it got; if nothing can be read, the known position.
+// LocalEnd reads pg_wal record by record beyond the known position, along the newest timeline that continues from what
+// was replayed. It returns the end of the WAL and whether it got there. On a timeout, or for a version that package
+// walfile does not know, it returns how far it got; if nothing can be read, the known position.
 //
 // After a restart PostgreSQL reports only what it has replayed, so a standby may have more WAL than it reports.
 // pg_waldump cannot find the end: it reads one timeline, takes old records in recycled segments for new ones, and does
@@ -35,7 +35,9 @@ func (d *Dir) LocalEnd(ctx context.Context, known WALPosition, segmentBytes uint
 type endReader func(walfile.Dir, context.Context, wal.LSN) (wal.Position, error)
 
 // localEndBy is LocalEnd with the given reader. It returns why the reader has stopped.
-func (d *Dir) localEndBy(ctx context.Context, reader endReader, known WALPosition, segmentBytes uint64) (wal.Position, error) {
+func (d *Dir) localEndBy(
+	ctx context.Context, reader endReader, known WALPosition, segmentBytes uint64,
+) (wal.Position, error) {
 	ctx, cancel := command.WithTimeout(ctx, localEndWait)
 	defer cancel()
 	end := known.End
@@ -52,8 +54,8 @@ func (d *Dir) localEndBy(ctx context.Context, reader endReader, known WALPositio
 	return end, err
 }
 
-// ShutdownEnd returns the end of a cleanly shut down primary's WAL: the end of its shutdown checkpoint record in pg_wal. ok is
-// false if that cannot be read.
+// ShutdownEnd returns the end of a cleanly shut down primary's WAL: the end of its shutdown checkpoint record in
+// pg_wal. ok is false if that cannot be read.
 func (d *Dir) ShutdownEnd(ctx context.Context, c ControlData) (end wal.Position, ok bool) {
 	if c.State != StateShutDown || wal.SegmentSuffix(0, c.Segment) == "" {
 		return wal.Position{}, false

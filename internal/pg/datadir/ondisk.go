@@ -10,9 +10,10 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// WALPositionOnDisk returns the WAL position of an instance that is down or cannot be queried, from pg_control and by reading
-// pg_wal to its end. WAL that a crashed server had not replayed counts. Replayed is what the data files are known to contain.
-// If the WAL cannot be read within localEndWait, or is of a version after NewestMajor, Read is false and End is as far as it got.
+// WALPositionOnDisk returns the WAL position of an instance that is down or cannot be queried, from pg_control and by
+// reading pg_wal to its end. WAL that a crashed server had not replayed counts. Replayed is what the data files are
+// known to contain. If the WAL cannot be read within localEndWait, or is of a version after NewestMajor, Read is false
+// and End is as far as it got.
 //
 // A running standby keeps receiving WAL unless its receiver was halted.
 func (d *Dir) WALPositionOnDisk(ctx context.Context) (WALPosition, error) {
@@ -23,8 +24,8 @@ func (d *Dir) WALPositionOnDisk(ctx context.Context) (WALPosition, error) {
 	return d.WALPositionOf(ctx, c)
 }
 
-// WALPositionOf reads pg_wal from the position in pg_control. A base backup has the pg_control of its source server, but its
-// WAL is read the same way.
+// WALPositionOf reads pg_wal from the position in pg_control. A base backup has the pg_control of its source server,
+// but its WAL is read the same way.
 func (d *Dir) WALPositionOf(ctx context.Context, c ControlData) (WALPosition, error) {
 	if wal.SegmentSuffix(0, c.Segment) == "" {
 		return WALPosition{}, fmt.Errorf("%s does not say how large a WAL segment is", d.Path(ControlFile))
@@ -38,8 +39,8 @@ func (d *Dir) WALPositionOf(ctx context.Context, c ControlData) (WALPosition, er
 	return s, nil
 }
 
-// EndAfter returns how far the local WAL continues after the fork point from, diverging from theirs, as far as it can be read
-// in time. It returns from if nothing follows.
+// EndAfter returns how far the local WAL continues after the fork point from, diverging from theirs, as far as it can
+// be read in time. It returns from if nothing follows.
 func (d *Dir) EndAfter(ctx context.Context, from wal.Position, theirs wal.History) wal.Position {
 	c, err := d.Control(ctx)
 	if err != nil {
@@ -49,9 +50,11 @@ func (d *Dir) EndAfter(ctx context.Context, from wal.Position, theirs wal.Histor
 	return end
 }
 
-// EndAfterFork is EndAfter, and also reports whether it is certain if something follows. WAL that a standby has received on their
-// next timeline has the same LSNs and is no divergence.
-func (d *Dir) EndAfterFork(ctx context.Context, fork wal.Position, theirs wal.History, segmentBytes uint64) (end wal.Position, known bool) {
+// EndAfterFork is EndAfter, and also reports whether it is certain if something follows. WAL that a standby has
+// received on their next timeline has the same LSNs and is no divergence.
+func (d *Dir) EndAfterFork(
+	ctx context.Context, fork wal.Position, theirs wal.History, segmentBytes uint64,
+) (end wal.Position, known bool) {
 	end, err := d.localEndBy(ctx, walfile.Dir.EndAfter, WALPosition{End: fork, Replayed: fork}, segmentBytes)
 	if end.Timeline != fork.Timeline && theirs.Contains(end) {
 		return fork, true

@@ -21,8 +21,8 @@ func (d *Dir) ToReplay(ctx context.Context, file string, segment uint64) (bytes 
 	return bytes, err
 }
 
-// Backlog returns how many bytes of WAL a crashed server has to replay from the last checkpoint's redo location, and the end of
-// the last segment in use. The WAL ends somewhere in that segment.
+// Backlog returns how many bytes of WAL a crashed server has to replay from the last checkpoint's redo location, and
+// the end of the last segment in use. The WAL ends somewhere in that segment.
 func (d *Dir) Backlog(ctx context.Context, c ControlData) (end wal.Position, bytes uint64, err error) {
 	if c.Redo == 0 || wal.SegmentSuffix(0, c.Segment) == "" {
 		return end, 0, fmt.Errorf("%s does not say where a replay begins", d.Path(ControlFile))
@@ -37,7 +37,9 @@ func (d *Dir) Backlog(ctx context.Context, c ControlData) (end wal.Position, byt
 }
 
 // lastFile returns the end of the last WAL segment and the bytes of WAL from start; see walfile.Dir.LastFile.
-func (d *Dir) lastFile(ctx context.Context, h wal.History, start wal.LSN, segment uint64) (end wal.Position, bytes uint64, err error) {
+func (d *Dir) lastFile(
+	ctx context.Context, h wal.History, start wal.LSN, segment uint64,
+) (end wal.Position, bytes uint64, err error) {
 	end = wal.Position{Timeline: h.Timeline, LSN: start}
 	err = d.AsUser(func() error {
 		end, bytes, err = d.walDir(h, segment).LastFile(ctx, start)

@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// Restoring reports whether restore_command has written something within the given time. PostgreSQL removes RECOVERYXLOG before
-// it requests another file (RestoreArchivedFile in xlogarchive.c), and some programs write into one with a longer name first.
+// Restoring reports whether restore_command has written something within the given time. PostgreSQL removes
+// RECOVERYXLOG before it requests another file (RestoreArchivedFile in xlogarchive.c), and some programs write into one
+// with a longer name first.
 func (d *Dir) Restoring(lately time.Duration) (yes bool) {
 	_ = d.AsUser(func() error {
 		files, err := os.ReadDir(d.Path("pg_wal"))

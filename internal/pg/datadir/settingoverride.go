@@ -9,9 +9,9 @@ import (
 
 const autoConf = "postgresql.auto.conf"
 
-// SettingOverride returns where a setting is overridden in a place that administrators tend to miss: "start_opts", or the path of
-// postgresql.auto.conf, which ALTER SYSTEM and pg_basebackup -R write and a copy brings along. Both take precedence over
-// postgresql.conf. Otherwise it returns "". A running server knows better; see Checkup.
+// SettingOverride returns where a setting is overridden in a place that administrators tend to miss: "start_opts", or
+// the path of postgresql.auto.conf, which ALTER SYSTEM and pg_basebackup -R write and a copy brings along. Both take
+// precedence over postgresql.conf. Otherwise it returns "". A running server knows better; see Checkup.
 func (d *Dir) SettingOverride(name string) string {
 	options, err := SplitOptions(d.cfg.StartOpts)
 	if _, set := SettingsInOptions(options)[strings.ToLower(name)]; err == nil && set {
@@ -24,8 +24,8 @@ func (d *Dir) SettingOverride(name string) string {
 	return d.Path(autoConf)
 }
 
-// SettingsInOptions returns what a server's options set as -c name=value, -cname=value or --name=value, by lower-case name. A hyphen
-// may stand for an underscore (ParseLongOption in guc.c).
+// SettingsInOptions returns what a server's options set as -c name=value, -cname=value or --name=value, by lower-case
+// name. A hyphen may stand for an underscore (ParseLongOption in guc.c).
 func SettingsInOptions(options []string) map[string]string {
 	all := map[string]string{}
 	for n, option := range options {

@@ -18,8 +18,8 @@ var RecoveryTargets = []string{
 	"recovery_target", "recovery_target_lsn", "recovery_target_name", "recovery_target_time", "recovery_target_xid",
 }
 
-// Settings asks `postgres -C` for the values a start would use, with pgdata's configuration and start_opts. The server need not
-// run. Each name is a program run of some ten milliseconds; they run concurrently.
+// Settings asks `postgres -C` for the values a start would use, with pgdata's configuration and start_opts. The server
+// need not run. Each name is a program run of some ten milliseconds; they run concurrently.
 //
 // A value may hold a password, as primary_conninfo does: keep it out of logs.
 func (d *Dir) Settings(ctx context.Context, names ...string) (map[string]string, error) {
@@ -60,12 +60,17 @@ func (d *Dir) Setting(ctx context.Context, name string) (string, error) {
 		return "", fmt.Errorf("cannot find out setting %s: %w", name, err)
 	}
 	if out.Code != 0 {
-		return "", &StartupError{Message: cmp.Or(serverlog.ExitReason(out.Stderr), fmt.Sprintf("postgres -C %s ended with exit code %d", name, out.Code))}
+		return "", &StartupError{
+			Message: cmp.Or(serverlog.ExitReason(out.Stderr),
+				fmt.Sprintf("postgres -C %s ended with exit code %d", name, out.Code)),
+		}
 	}
-	// A complete answer ends with a newline. On a very busy machine the output may be cut short after the program has exited.
+	// A complete answer ends with a newline. On a very busy machine the output may be cut short after the program has
+	// exited.
 	value, whole := strings.CutSuffix(out.Stdout, "\n")
 	if !whole {
-		return "", fmt.Errorf("cannot find out setting %s: the answer was not read to its end: %w", name, context.DeadlineExceeded)
+		return "", fmt.Errorf("cannot find out setting %s: the answer was not read to its end: %w", name,
+			context.DeadlineExceeded)
 	}
 	return value, nil
 }
@@ -80,10 +85,10 @@ func (d *Dir) ServerArgs(more ...string) ([]string, error) {
 	return append(args, more...), nil
 }
 
-// SplitOptions splits start_opts into arguments by the rules of the shell for words, quotes and backslashes. No shell ever sees
-// them: what one would expand or act on, $ and ` outside single quotes, ; & | < > ( ) and line ends outside any, and ~ and # at
-// the beginning of a word, is refused instead of being interpreted differently than an administrator expects. * and ? stand for
-// themselves, as they do in a shell when no file matches.
+// SplitOptions splits start_opts into arguments by the rules of the shell for words, quotes and backslashes. No shell
+// ever sees them: what one would expand or act on, $ and ` outside single quotes, ; & | < > ( ) and line ends outside
+// any, and ~ and # at the beginning of a word, is refused instead of being interpreted differently than an
+// administrator expects. * and ? stand for themselves, as they do in a shell when no file matches.
 func SplitOptions(s string) ([]string, error) {
 	words, err := shellwords.Split(s)
 	if err != nil {

@@ -23,8 +23,8 @@ type Space struct {
 	Device uint64 `json:"-"`
 }
 
-// Space returns the free space for the data directory, pg_wal, and tablespaces on other file systems, as the system user. With
-// an error it returns what it could determine.
+// Space returns the free space for the data directory, pg_wal, and tablespaces on other file systems, as the system
+// user. With an error it returns what it could determine.
 func (d *Dir) Space() (found []Space, err error) {
 	err = d.AsUser(func() error {
 		seen := map[uint64]bool{}
@@ -37,7 +37,8 @@ func (d *Dir) Space() (found []Space, err error) {
 			if again || !seen[dir.Dev] {
 				block := uint64(max(s.Bsize, 0))
 				found = append(found, Space{
-					Path: safefile.Resolve(path), Free: s.Bavail * block, Total: s.Blocks * block, FreeFiles: s.Ffree, Files: s.Files, Device: dir.Dev,
+					Path: safefile.Resolve(path), Free: s.Bavail * block, Total: s.Blocks * block, FreeFiles: s.Ffree,
+					Files: s.Files, Device: dir.Dev,
 				})
 			}
 			seen[dir.Dev] = true

@@ -12,11 +12,11 @@ const StandbySignalFile = "standby.signal"
 // StandbySignal reports whether standby.signal exists, so that the next start is as a standby.
 func (d *Dir) StandbySignal() (bool, error) { return d.FileExists(StandbySignalFile) }
 
-// SetStandby durably creates an empty standby.signal, so that the next start is as a standby. It refuses unsupported versions,
-// which would ignore the file. It runs as the system user, so a planted link gains that user nothing.
+// SetStandby durably creates an empty standby.signal, so that the next start is as a standby. It refuses unsupported
+// versions, which would ignore the file. It runs as the system user, so a planted link gains that user nothing.
 //
-// The error wraps ErrNotRegular if the name is taken by another kind of file, and fs.ErrPermission if the directory is not
-// writable.
+// The error wraps ErrNotRegular if the name is taken by another kind of file, and fs.ErrPermission if the directory is
+// not writable.
 func (d *Dir) SetStandby(_ context.Context) error {
 	if _, err := d.Version(); err != nil {
 		return err

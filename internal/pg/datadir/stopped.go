@@ -12,8 +12,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// RejoinControl holds the fields of pg_control that a rejoin needs. Its system identifier, segment size, checksums and minimum
-// recovery point are always known.
+// RejoinControl holds the fields of pg_control that a rejoin needs. Its system identifier, segment size, checksums and
+// minimum recovery point are always known.
 type RejoinControl struct {
 	ControlData
 	Hints bool // wal_log_hints was on
@@ -24,15 +24,15 @@ func (c RejoinControl) Clean() bool {
 	return c.State == StateShutDown || c.State == StateShutDownRecovery
 }
 
-// NeedsRecovery reports whether pg_rewind needs a crash recovery of the data first. Until PostgreSQL 15 it takes their timeline from the
-// last checkpoint, and cannot read the WAL of a later one. The recovery ends with a checkpoint there.
+// NeedsRecovery reports whether pg_rewind needs a crash recovery of the data first. Until PostgreSQL 15 it takes their
+// timeline from the last checkpoint, and cannot read the WAL of a later one. The recovery ends with a checkpoint there.
 func (c RejoinControl) NeedsRecovery() bool { return !c.Clean() || c.MinRecovery.Timeline > c.Timeline }
 
 // Rewindable reports whether the WAL records every changed page, as pg_rewind requires.
 func (c RejoinControl) Rewindable() bool { return c.Hints || c.Checksums }
 
-// ErrDamaged means that a file of the data is missing or has invalid contents. Any other read failure says nothing about the
-// data: they may be intact on a disk that is slow, failing or not mounted.
+// ErrDamaged means that a file of the data is missing or has invalid contents. Any other read failure says nothing
+// about the data: they may be intact on a disk that is slow, failing or not mounted.
 var ErrDamaged = errors.New("the data are damaged")
 
 // damage marks an error as ErrDamaged and keeps its message.
@@ -42,7 +42,8 @@ func (d damage) Is(target error) bool { return target == ErrDamaged }
 
 func (d damage) Unwrap() error { return d.error }
 
-// RejoinVersion is Version, but its error wraps ErrDamaged if PG_VERSION or the directory is missing or is not PostgreSQL's.
+// RejoinVersion is Version, but its error wraps ErrDamaged if PG_VERSION or the directory is missing or is not
+// PostgreSQL's.
 func (d *Dir) RejoinVersion() (int, error) {
 	major, err := d.Version()
 	if errors.Is(err, ErrDataDirMissing) || errors.Is(err, ErrVersionMissing) || errors.Is(err, ErrVersionGarbage) {
@@ -97,8 +98,8 @@ func parseRejoinControl(basic ControlData, output string) (RejoinControl, error)
 	return c, nil
 }
 
-// StoppedEnd returns the replay position and the end of the WAL in pg_wal for a stopped instance. Its only error is a timeout,
-// after which end is as far as it got.
+// StoppedEnd returns the replay position and the end of the WAL in pg_wal for a stopped instance. Its only error is a
+// timeout, after which end is as far as it got.
 func (d *Dir) StoppedEnd(ctx context.Context, c RejoinControl) (replayed, end wal.Position, err error) {
 	end, err = d.localEndBy(ctx, walfile.Dir.End, WALPosition{Replayed: c.Replayed(), End: c.Replayed()}, c.Segment)
 	if !errors.Is(err, context.DeadlineExceeded) {
@@ -107,8 +108,8 @@ func (d *Dir) StoppedEnd(ctx context.Context, c RejoinControl) (replayed, end wa
 	return c.ReplayedBeforeStreaming(end), end, err
 }
 
-// ReplayedBeforeStreaming returns the replay position of a stopped instance whose WAL ends at end. After a crash it will replay all
-// of that WAL before anything else, so that counts as replayed.
+// ReplayedBeforeStreaming returns the replay position of a stopped instance whose WAL ends at end. After a crash it
+// will replay all of that WAL before anything else, so that counts as replayed.
 func (c RejoinControl) ReplayedBeforeStreaming(end wal.Position) wal.Position {
 	if c.State == StateShutDownRecovery {
 		return c.Replayed()

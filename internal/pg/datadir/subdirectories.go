@@ -4,7 +4,8 @@ import "slices"
 
 // dataSubdirectories are those of PostgreSQL 12 to 18 ("Database File Layout" in its manual, and subdirs of initdb.c).
 var dataSubdirectories = []string{
-	"base", "global", "pg_commit_ts", "pg_dynshmem", "pg_logical", "pg_multixact", "pg_notify", "pg_replslot", "pg_serial",
+	"base", "global", "pg_commit_ts", "pg_dynshmem", "pg_logical", "pg_multixact", "pg_notify", "pg_replslot",
+	"pg_serial",
 	"pg_snapshots", "pg_stat", "pg_stat_tmp", "pg_subtrans", "pg_tblspc", "pg_twophase", "pg_wal", "pg_xact",
 }
 

@@ -12,8 +12,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// History parses a timeline's history file in pg_wal, read as the system user. Timeline 1 has no file and no ancestors. A file
-// that is not there wraps fs.ErrNotExist.
+// History parses a timeline's history file in pg_wal, read as the system user. Timeline 1 has no file and no ancestors.
+// A file that is not there wraps fs.ErrNotExist.
 func (d *Dir) History(t wal.Timeline) (wal.History, error) {
 	if t == 1 {
 		return wal.History{Timeline: 1}, nil
@@ -56,8 +56,8 @@ func timelineOfHistory(name string) (wal.Timeline, bool) {
 	return t, found && err == nil && len(digits) == 8
 }
 
-// PositionInHistory returns the position of an LSN in the history of timeline t. Without t's history file the LSN is taken to
-// be on t.
+// PositionInHistory returns the position of an LSN in the history of timeline t. Without t's history file the LSN is
+// taken to be on t.
 func (d *Dir) PositionInHistory(t wal.Timeline, place wal.LSN) (wal.Position, error) {
 	h, err := d.KnownHistory(t)
 	if err != nil {
@@ -75,7 +75,8 @@ func (d *Dir) KnownHistory(t wal.Timeline) (wal.History, error) {
 	return h, err
 }
 
-// StoredTimelines returns the timelines of which pg_wal has the segment that holds the last byte before end, in ascending order.
+// StoredTimelines returns the timelines of which pg_wal has the segment that holds the last byte before end, in
+// ascending order.
 func (d *Dir) StoredTimelines(end wal.LSN, segmentBytes uint64) ([]wal.Timeline, error) {
 	if end == 0 {
 		return nil, nil

@@ -8,18 +8,18 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Recovery requests each segment from the archive on the newest timeline first, then on older ones. It replays the file it gets
-// to the end, even past the point where the history leaves that timeline (XLogFileReadAnyTLI in xlogrecovery.c). So the archive
-// must not get WAL that the cluster does not have. Nothing is lost by that: the first segment of a new timeline starts with a
-// copy of the old one up to the fork.
+// Recovery requests each segment from the archive on the newest timeline first, then on older ones. It replays the file
+// it gets to the end, even past the point where the history leaves that timeline (XLogFileReadAnyTLI in
+// xlogrecovery.c). So the archive must not get WAL that the cluster does not have. Nothing is lost by that: the first
+// segment of a new timeline starts with a copy of the old one up to the fork.
 
 // ClusterWAL describes the cluster's WAL, to compare a node's own WAL files with.
 type ClusterWAL struct {
 	History wal.History // the primary's
 	Segment uint64      // bytes; 0 if unknown
 
-	// Left is where the node's WAL diverges; zero if it does not or that is unknown. Two timelines may share an ID, which the
-	// history does not show.
+	// Left is where the node's WAL diverges; zero if it does not or that is unknown. Two timelines may share an ID,
+	// which the history does not show.
 	Left wal.Position
 }
 
@@ -46,7 +46,8 @@ func (c ClusterWAL) shares(name string) bool {
 		return false
 	case WALFile{Name: name}.IsHistory(), strings.HasSuffix(name, ".backup"): // no WAL is in them
 		return true
-	case strings.HasSuffix(name, ".partial") && t < c.Left.Timeline: // the node has left that timeline where the cluster has
+	case strings.HasSuffix(name, ".partial") && t < c.Left.Timeline:
+		// the node has left that timeline where the cluster has
 		return true
 	case t == c.Left.Timeline:
 		end, ends = c.Left.LSN, true
@@ -55,8 +56,8 @@ func (c ClusterWAL) shares(name string) bool {
 	return !ends || segment < wal.SegmentSuffix(end, c.Segment)
 }
 
-// SegmentSize returns the size of the first segment among the files, for data without pg_control; 0 if there is none. It runs
-// as the system user.
+// SegmentSize returns the size of the first segment among the files, for data without pg_control; 0 if there is none.
+// It runs as the system user.
 func SegmentSize(dir string, names []string) uint64 {
 	for _, name := range names {
 		if _, err := wal.TimelineOfSegment(name); err != nil {

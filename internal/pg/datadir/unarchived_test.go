@@ -14,7 +14,9 @@ func TestOnlyTheClustersWALIsForTheArchive(t *testing.T) {
 		segment            = 16 << 20
 	)
 	// Timeline 3 is one that a lost node has begun, and the cluster has skipped.
-	history := wal.History{Timeline: 4, Ancestors: []wal.Ancestor{{Timeline: 1, End: 0x3000090}, {Timeline: 2, End: 0x6000000}}}
+	history := wal.History{
+		Timeline: 4, Ancestors: []wal.Ancestor{{Timeline: 1, End: 0x3000090}, {Timeline: 2, End: 0x6000000}},
+	}
 	for name, c := range map[string]struct {
 		left             wal.Position
 		segment          uint64
@@ -26,7 +28,9 @@ func TestOnlyTheClustersWALIsForTheArchive(t *testing.T) {
 		},
 		"a fork between two segments": {
 			wal.Position{Timeline: 2, LSN: 0x6000000}, segment,
-			[]string{t1 + "02", t1 + "03.partial", "00000002.history", t2 + "03", t2 + "05"}, []string{t1 + "03", t2 + "06"},
+			[]string{t1 + "02", t1 + "03.partial", "00000002.history", t2 + "03", t2 + "05"}, []string{
+				t1 + "03", t2 + "06",
+			},
 		},
 		"a timeline that was skipped": {
 			wal.Position{Timeline: 2, LSN: 0x6000000}, segment,
@@ -40,11 +44,15 @@ func TestOnlyTheClustersWALIsForTheArchive(t *testing.T) {
 			wal.Position{Timeline: 1, LSN: 0x2000100}, segment,
 			[]string{t1 + "01"}, []string{t1 + "02.partial", "00000002.history", t2 + "02", t2 + "03"},
 		},
-		"not compared":   {wal.Position{}, segment, []string{t1 + "02", t2 + "05", t4 + "09"}, []string{t1 + "03", t2 + "06", t3 + "06"}},
-		"small segments": {wal.Position{Timeline: 1, LSN: 0x3000090}, 1 << 20, []string{t1 + "03", t1 + "2F"}, []string{t1 + "30"}},
-		"unknown size":   {wal.Position{}, 0, nil, []string{t1 + "02"}},
+		"not compared": {wal.Position{}, segment, []string{t1 + "02", t2 + "05", t4 + "09"}, []string{
+			t1 + "03", t2 + "06", t3 + "06",
+		}},
+		"small segments": {wal.Position{Timeline: 1, LSN: 0x3000090}, 1 << 20, []string{t1 + "03", t1 + "2F"},
+			[]string{t1 + "30"}},
+		"unknown size": {wal.Position{}, 0, nil, []string{t1 + "02"}},
 	} {
-		shared, diverged := ClusterWAL{History: history, Segment: c.segment, Left: c.left}.Split(append(c.shared, c.diverged...))
+		shared, diverged := ClusterWAL{History: history, Segment: c.segment, Left: c.left}.Split(
+			append(c.shared, c.diverged...))
 		assert.Equal(t, c.shared, shared, name)
 		assert.Equal(t, c.diverged, diverged, name)
 	}

@@ -11,8 +11,8 @@ import (
 	"pgsqlms/internal/pg/safefile"
 )
 
-// RealDataDir returns the data directory's path with symbolic links resolved, whether it exists or not. It runs as the system
-// user.
+// RealDataDir returns the data directory's path with symbolic links resolved, whether it exists or not. It runs as the
+// system user.
 func (c Config) RealDataDir() (string, error) {
 	path := safefile.Resolve(filepath.Clean(c.DataDir))
 	if _, err := os.Readlink(path); err == nil { // a loop of links
@@ -21,8 +21,8 @@ func (c Config) RealDataDir() (string, error) {
 	return path, nil
 }
 
-// UnfinishedRejoin returns the work directory of a running or interrupted rejoin; empty if there is none. Any file of that name
-// counts. It looks as the system user, and finds none in a parent directory that this user cannot search.
+// UnfinishedRejoin returns the work directory of a running or interrupted rejoin; empty if there is none. Any file of
+// that name counts. It looks as the system user, and finds none in a parent directory that this user cannot search.
 func (d *Dir) UnfinishedRejoin() (found string, err error) {
 	err = d.AsUser(func() error {
 		dir, err := d.cfg.RealDataDir()
@@ -32,7 +32,8 @@ func (d *Dir) UnfinishedRejoin() (found string, err error) {
 		switch {
 		case err == nil:
 			found = dir + RejoinSuffix
-		case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.ENOTDIR), errors.Is(err, syscall.ELOOP):
+		case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.ENOTDIR),
+			errors.Is(err, syscall.ELOOP):
 			return nil // other checks report what is wrong with the data directory
 		}
 		return err

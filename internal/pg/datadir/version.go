@@ -27,7 +27,8 @@ var (
 // standby in postgresql.conf.
 const OldestMajor = 12
 
-// NewestMajor is the newest version whose WAL files can be read. A later one runs, but no position from its files is certain.
+// NewestMajor is the newest version whose WAL files can be read. A later one runs, but no position from its files is
+// certain.
 const NewestMajor = walfile.NewestMajor
 
 // Version returns the major version of the data, 12 or higher, from PG_VERSION. Its errors wrap ErrDataDirMissing,
@@ -67,8 +68,9 @@ func ParseVersionFile(text string) (int, error) {
 	return major, nil
 }
 
-// versionOutput matches what `postgres --version` prints: "postgres (PostgreSQL) 15.6 (Debian 15.6-0+deb12u1)", or "16beta1"
-// and "17devel" for the number. Vendors of derived servers use their own names, as in "edb-postgres (EnterpriseDB)".
+// versionOutput matches what `postgres --version` prints: "postgres (PostgreSQL) 15.6 (Debian 15.6-0+deb12u1)", or
+// "16beta1" and "17devel" for the number. Vendors of derived servers use their own names, as in "edb-postgres
+// (EnterpriseDB)".
 var versionOutput = pattern.New(`^[\w-]+ \([^()]+\) ([0-9]{1,4})([^0-9].*)?$`)
 
 // CheckVersion runs `postgres --version` and compares the program's major
@@ -78,7 +80,9 @@ func (d *Dir) CheckVersion(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	out, err := command.Run(ctx, command.Cmd{Path: d.cfg.Program("postgres"), Args: []string{"--version"}, User: &d.cfg.User})
+	out, err := command.Run(ctx, command.Cmd{
+		Path: d.cfg.Program("postgres"), Args: []string{"--version"}, User: &d.cfg.User,
+	})
 	if err != nil {
 		return err
 	}
@@ -121,7 +125,9 @@ func isNumber(s string) bool {
 
 // ProgramVersion returns the major version of the programs in BinDir.
 func (d *Dir) ProgramVersion(ctx context.Context) (int, error) {
-	out, err := command.Run(ctx, command.Cmd{Path: d.cfg.Program("postgres"), Args: []string{"--version"}, User: &d.cfg.User})
+	out, err := command.Run(ctx, command.Cmd{
+		Path: d.cfg.Program("postgres"), Args: []string{"--version"}, User: &d.cfg.User,
+	})
 	if err != nil {
 		return 0, err
 	}
@@ -130,7 +136,9 @@ func (d *Dir) ProgramVersion(ctx context.Context) (int, error) {
 
 // InstalledVersion returns the version of the installed executable, formatted as in Report.
 func (d *Dir) InstalledVersion(ctx context.Context) (string, error) {
-	out, err := command.Run(ctx, command.Cmd{Path: d.cfg.Program("postgres"), Args: []string{"--version"}, User: &d.cfg.User})
+	out, err := command.Run(ctx, command.Cmd{
+		Path: d.cfg.Program("postgres"), Args: []string{"--version"}, User: &d.cfg.User,
+	})
 	if err != nil {
 		return "", err
 	}

@@ -1,5 +1,5 @@
-// Package hook lets this program stand in for a setting that holds a shell command, such as restore_command. The server gets the
-// hook on its command line, and the hook runs the configured command.
+// Package hook lets this program stand in for a setting that holds a shell command, such as restore_command. The server
+// gets the hook on its command line, and the hook runs the configured command.
 package hook
 
 import (
@@ -12,14 +12,17 @@ import (
 	"pgsqlms/internal/pg/safefile"
 )
 
-// Hook is a setting, and the rest of its value after the path of this program. That has no quotes, which pg_ctl restart would drop.
+// Hook is a setting, and the rest of its value after the path of this program. That has no quotes, which pg_ctl restart
+// would drop.
 type Hook struct{ Setting, Suffix string }
 
 // Command returns the setting's value.
 func (h Hook) Command() (string, error) {
 	program, err := os.Executable()
 	if err == nil && strings.ContainsAny(program, " \t\n\"'`$\\%;&|<>()") {
-		err = fmt.Errorf("found this program at %q, expected a path without spaces and without the special characters of a shell", program)
+		err = fmt.Errorf(
+			"found this program at %q, expected a path without spaces and without the special characters of a shell",
+			program)
 	}
 	return program + h.Suffix, err
 }
@@ -27,8 +30,8 @@ func (h Hook) Command() (string, error) {
 // Is reports whether a value calls the hook.
 func (h Hook) Is(value string) bool { return strings.HasSuffix(value, h.Suffix) }
 
-// Configured returns the value that the server in the working directory would have without the hook. It is read for each call, so
-// that a change needs no restart, and a password in it is on no server's command line.
+// Configured returns the value that the server in the working directory would have without the hook. It is read for
+// each call, so that a change needs no restart, and a password in it is on no server's command line.
 func (h Hook) Configured(ctx context.Context) (string, error) {
 	program, args, err := Server()
 	if err != nil {
@@ -45,7 +48,8 @@ func (h Hook) Configured(ctx context.Context) (string, error) {
 	result, err := command.Run(ctx, command.Cmd{Path: program, Args: append(others, "-C", h.Setting)})
 	value, whole := strings.CutSuffix(result.Stdout, "\n")
 	if err == nil && (result.Code != 0 || !whole || h.Is(value)) {
-		err = fmt.Errorf("postgres -C %s has not given the configured value: %s", h.Setting, command.FirstLine(result.Stderr))
+		err = fmt.Errorf("postgres -C %s has not given the configured value: %s", h.Setting,
+			command.FirstLine(result.Stderr))
 	}
 	return value, err
 }

@@ -1,5 +1,5 @@
-// Package hostlist reads and changes the hosts of the primary_conninfo that init and join have written to their block in
-// postgresql.conf. A line outside that block is the administrator's, and is never changed.
+// Package hostlist reads and changes the hosts of the primary_conninfo that init and join have written to their block
+// in postgresql.conf. A line outside that block is the administrator's, and is never changed.
 package hostlist
 
 import (
@@ -41,19 +41,21 @@ func (l List) Has(hosts []string) bool {
 
 // OfNodes returns the hosts for a node: the others, or itself if there are none.
 func OfNodes(nodes []string, self string) []string {
-	if others := slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return node == self }); len(others) > 0 {
+	if others := slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return node == self }); len(
+		others) > 0 {
 		return others
 	}
 	return []string{self}
 }
 
-// primaryAttrsMajor is the first version whose libpq knows target_session_attrs=primary. With read-write, a standby finds no primary
-// while default_transaction_read_only is on.
+// primaryAttrsMajor is the first version whose libpq knows target_session_attrs=primary. With read-write, a standby
+// finds no primary while default_transaction_read_only is on.
 const primaryAttrsMajor = 14
 
 // With returns the values with which a WAL receiver of that major version finds the primary among these hosts.
 func With(values libpq.Values, hosts []string, major int) libpq.Values {
-	all := libpq.Values{"target_session_attrs": "primary", "tcp_user_timeout": "3000"} // a WAL receiver does not heed connect_timeout
+	// a WAL receiver does not heed connect_timeout
+	all := libpq.Values{"target_session_attrs": "primary", "tcp_user_timeout": "3000"}
 	if major < primaryAttrsMajor {
 		all["target_session_attrs"] = "read-write"
 	}
@@ -66,7 +68,9 @@ func With(values libpq.Values, hosts []string, major int) libpq.Values {
 func Setting(values libpq.Values) conftext.Setting {
 	var words []string
 	left := maps.Clone(values)
-	first := []string{"host", "port", "user", "application_name", "keepalives_idle", "target_session_attrs", "tcp_user_timeout"}
+	first := []string{
+		"host", "port", "user", "application_name", "keepalives_idle", "target_session_attrs", "tcp_user_timeout",
+	}
 	for _, keyword := range append(first, slices.Sorted(maps.Keys(values))...) {
 		if value, set := left[keyword]; set {
 			words = append(words, libpq.Pair(keyword, value))
@@ -76,11 +80,12 @@ func Setting(values libpq.Values) conftext.Setting {
 	return conftext.Setting{Name: setting, Value: strings.Join(words, " ")}
 }
 
-// In returns the hosts in a value of the block's line. It returns none if an address or a port belongs to each, and none beside a
-// password, because PostgreSQL logs the value that a reload changes.
+// In returns the hosts in a value of the block's line. It returns none if an address or a port belongs to each, and
+// none beside a password, because PostgreSQL logs the value that a reload changes.
 func In(value string) []string {
 	v, err := libpq.Parse(value)
-	if err != nil || v["host"] == "" || v["hostaddr"] != "" || strings.Contains(v["port"], ",") || v.Secret() != "" || secret.In(value) {
+	if err != nil || v["host"] == "" || v["hostaddr"] != "" || strings.Contains(v["port"], ",") || v.Secret() != "" ||
+		secret.In(value) {
 		return nil
 	}
 	return strings.Split(v["host"], ",")
@@ -143,14 +148,16 @@ func Set(ctx context.Context, i *pg.Instance, hosts []string) error {
 		return err
 	}
 	text := f.block.Replace(conftext.Merge(f.block.Lines, []conftext.Setting{line}), conftext.Bottom)
-	if err := command.AsUser(i.Config().User, func() error { return safefile.Replace(safefile.Resolve(f.path), text, 0o600) }); err != nil {
+	if err := command.AsUser(i.Config().User, func() error {
+		return safefile.Replace(safefile.Resolve(f.path), text, 0o600)
+	}); err != nil {
 		return err
 	}
 	return route.Renew(ctx, i)
 }
 
-// Try logs in at each host as the WAL receiver would after Set. None may refuse. One that does not answer is taken to be down, unless
-// it is needed.
+// Try logs in at each host as the WAL receiver would after Set. None may refuse. One that does not answer is taken to
+// be down, unless it is needed.
 func Try(ctx context.Context, i *pg.Instance, hosts, needed []string) error {
 	f, err := read(i.Config())
 	if err != nil {

@@ -21,15 +21,15 @@ const (
 	childScoreVariable = "PG_OOM_ADJUST_VALUE"
 )
 
-// prlimit sets limits and then becomes the server. PostgreSQL reads its limits at once, so they cannot be set from outside
-// after the start, and Go runs no code of ours between fork and exec.
+// prlimit sets limits and then becomes the server. PostgreSQL reads its limits at once, so they cannot be set from
+// outside after the start, and Go runs no code of ours between fork and exec.
 const prlimit = "/usr/bin/prlimit"
 
 // trialWait limits the trial run of prlimit.
 const trialWait = time.Second
 
-// Start starts a postmaster with these settings. unapplied names the settings that it runs without; err means that it was not
-// started.
+// Start starts a postmaster with these settings. unapplied names the settings that it runs without; err means that it
+// was not started.
 func (s Settings) Start(ctx context.Context, c command.Cmd) (p *command.Process, unapplied []error, err error) {
 	c, unapplied = s.Limited(ctx, c)
 	if s.OOMScore != nil {
@@ -43,7 +43,8 @@ func (s Settings) Start(ctx context.Context, c command.Cmd) (p *command.Process,
 	}
 	// A child that is forked before this write gets its score from the variables like all later ones.
 	err = os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", p.Pid), []byte(strconv.Itoa(*s.OOMScore)), 0)
-	if err != nil && !errors.Is(err, os.ErrNotExist) && !errors.Is(err, unix.ESRCH) { // the caller reports a server that has exited
+	if err != nil && !errors.Is(err, os.ErrNotExist) && !errors.Is(err, unix.ESRCH) {
+		// the caller reports a server that has exited
 		unapplied = append(unapplied, fmt.Errorf("OOMScoreAdjust=%d: %w", *s.OOMScore, err))
 	}
 	return p, unapplied, nil
@@ -72,10 +73,12 @@ func (s Settings) prlimitOptions() (options []string, unapplied []error) {
 			err = unix.Setrlimit(resources[l.Name], &unix.Rlimit{Cur: own.Cur, Max: l.Max})
 		}
 		if err != nil {
-			unapplied = append(unapplied, fmt.Errorf("the hard limit of Limit%s is %s, expected %s: %w", l.Name, limitText(own.Max), limitText(l.Max), err))
+			unapplied = append(unapplied, fmt.Errorf("the hard limit of Limit%s is %s, expected %s: %w", l.Name,
+				limitText(own.Max), limitText(l.Max), err))
 			l.Cur, l.Max = min(l.Cur, own.Max), own.Max
 		}
-		options = append(options, fmt.Sprintf("--%s=%s:%s", strings.ToLower(l.Name), limitText(l.Cur), limitText(l.Max)))
+		options = append(options,
+			fmt.Sprintf("--%s=%s:%s", strings.ToLower(l.Name), limitText(l.Cur), limitText(l.Max)))
 	}
 	return options, unapplied
 }
@@ -91,7 +94,9 @@ func limitText(n uint64) string {
 func tryPrlimit(ctx context.Context, user *command.User, options []string) error {
 	ctx, cancel := context.WithTimeout(ctx, trialWait)
 	defer cancel()
-	result, err := command.Run(ctx, command.Cmd{Path: prlimit, Args: slices.Concat(options, []string{"--", "/bin/true"}), User: user})
+	result, err := command.Run(ctx, command.Cmd{
+		Path: prlimit, Args: slices.Concat(options, []string{"--", "/bin/true"}), User: user,
+	})
 	if err == nil && result.Code != 0 {
 		return fmt.Errorf("%s ended with exit code %d: %s", prlimit, result.Code, command.FirstLine(result.Stderr))
 	}

@@ -30,14 +30,16 @@ type Limit struct {
 
 // resources are the limits by the name that follows "Limit" in a unit. In lower case, it is the option of prlimit(1).
 var resources = map[string]int{
-	"AS": unix.RLIMIT_AS, "CORE": unix.RLIMIT_CORE, "CPU": unix.RLIMIT_CPU, "DATA": unix.RLIMIT_DATA, "FSIZE": unix.RLIMIT_FSIZE,
-	"LOCKS": unix.RLIMIT_LOCKS, "MEMLOCK": unix.RLIMIT_MEMLOCK, "MSGQUEUE": unix.RLIMIT_MSGQUEUE, "NICE": unix.RLIMIT_NICE,
+	"AS": unix.RLIMIT_AS, "CORE": unix.RLIMIT_CORE, "CPU": unix.RLIMIT_CPU, "DATA": unix.RLIMIT_DATA,
+	"FSIZE": unix.RLIMIT_FSIZE,
+	"LOCKS": unix.RLIMIT_LOCKS, "MEMLOCK": unix.RLIMIT_MEMLOCK, "MSGQUEUE": unix.RLIMIT_MSGQUEUE,
+	"NICE":   unix.RLIMIT_NICE,
 	"NOFILE": unix.RLIMIT_NOFILE, "NPROC": unix.RLIMIT_NPROC, "RSS": unix.RLIMIT_RSS, "RTPRIO": unix.RLIMIT_RTPRIO,
 	"RTTIME": unix.RLIMIT_RTTIME, "SIGPENDING": unix.RLIMIT_SIGPENDING, "STACK": unix.RLIMIT_STACK,
 }
 
-// protected is the score for a unit whose own file cannot be seen: it is masked, or systemd does not answer. PostgreSQL's
-// manual recommends this value, and the units for Enterprise Linux have it.
+// protected is the score for a unit whose own file cannot be seen: it is masked, or systemd does not answer.
+// PostgreSQL's manual recommends this value, and the units for Enterprise Linux have it.
 const protected = -1000
 
 func scoreOf(n int) *int { return &n }
@@ -45,16 +47,17 @@ func scoreOf(n int) *int { return &n }
 // systemdWait limits the query, which delays every launch, also the one in a switchover.
 const systemdWait = time.Second
 
-// OfInstance returns the settings of the unit that would run an instance of that major version. places are its options and
-// directories, which may contain Debian's name for it. Without systemd or such a unit, nothing is set. The result is usable
-// after an error, too.
+// OfInstance returns the settings of the unit that would run an instance of that major version. places are its options
+// and directories, which may contain Debian's name for it. Without systemd or such a unit, nothing is set. The result
+// is usable after an error, too.
 func OfInstance(ctx context.Context, major int, places ...string) (Settings, error) {
 	if !systemd.Booted() {
 		return Settings{}, nil
 	}
 	units := []string{fmt.Sprintf("postgresql-%d.service", major), "postgresql.service"}
 	if _, err := os.Stat(systemd.DebianConfigs); err == nil {
-		units = slices.Insert(units, 1, fmt.Sprintf("postgresql@%d-%s.service", major, systemd.DebianInstance(major, places...)))
+		units = slices.Insert(units, 1,
+			fmt.Sprintf("postgresql@%d-%s.service", major, systemd.DebianInstance(major, places...)))
 	}
 	return ofFirstUnit(ctx, systemd.System, units)
 }

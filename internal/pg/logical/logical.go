@@ -1,5 +1,5 @@
-// Package logical reads what decides whether the consumers of logical slots can go on after a failover: an instance's slots, and
-// its setting synchronized_standby_slots.
+// Package logical reads what decides whether the consumers of logical slots can go on after a failover: an instance's
+// slots, and its setting synchronized_standby_slots.
 package logical
 
 import (
@@ -74,7 +74,8 @@ func Read(ctx context.Context, conn *query.Conn) (s State, err error) {
 	rows, err = conn.Rows(ctx, slotsSQL, 7)
 	for _, r := range rows {
 		s.Slots = append(s.Slots, Slot{
-			Name: r[0], Physical: r[1] == "t", Valid: r[2] == "t", Active: r[3] == "t", Client: r[4], Failover: r[5] == "t", Synced: r[6] == "t",
+			Name: r[0], Physical: r[1] == "t", Valid: r[2] == "t", Active: r[3] == "t", Client: r[4],
+			Failover: r[5] == "t", Synced: r[6] == "t",
 		})
 	}
 	return s, err
@@ -101,8 +102,8 @@ func ReadFiles(ctx context.Context, i *pg.Instance) (s State, err error) {
 	return s, err
 }
 
-// ReadPrimary asks the server that a standby's primary_conninfo leads to. It fails if that is no primary: the virtual IP may be on
-// the standby itself.
+// ReadPrimary asks the server that a standby's primary_conninfo leads to. It fails if that is no primary: the virtual
+// IP may be on the standby itself.
 func ReadPrimary(ctx context.Context, standby *pg.Instance) (State, error) {
 	conninfo, err := standby.Conninfo(ctx)
 	if err != nil {

@@ -1,6 +1,7 @@
 //go:build realpg
 
-// Package pgtest prepares the machine for tests with a real PostgreSQL. It does not import pg, so that pg's own tests can use it.
+// Package pgtest prepares the machine for tests with a real PostgreSQL. It does not import pg, so that pg's own tests
+// can use it.
 package pgtest
 
 import (
@@ -50,7 +51,8 @@ func (m *Machine) prepare(dir string) (err error) {
 	if m.User, err = command.LookupUser(context.Background(), "postgres"); err != nil {
 		return err
 	}
-	if err = errors.Join(os.Chmod(dir, 0o755), os.Chown(dir, int(m.User.UID), int(m.User.GID))); err != nil { //nolint:gosec // a directory
+	//nolint:gosec // a directory
+	if err = errors.Join(os.Chmod(dir, 0o755), os.Chown(dir, int(m.User.UID), int(m.User.GID))); err != nil {
 		return err
 	}
 	m.Template = filepath.Join(dir, "template")

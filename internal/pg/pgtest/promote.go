@@ -11,11 +11,11 @@ import (
 	"time"
 )
 
-// PromoteWithoutCheckpoint promotes a standby and leaves its checkpointer stopped, so that the last checkpoint stays on the old
-// timeline. It returns the checkpointer's process ID. sql returns the value that a query selects.
+// PromoteWithoutCheckpoint promotes a standby and leaves its checkpointer stopped, so that the last checkpoint stays on
+// the old timeline. It returns the checkpointer's process ID. sql returns the value that a query selects.
 //
-// From PostgreSQL 19 on, a promotion waits until every process has accepted a barrier. The checkpointer does so while the startup
-// process is stopped, which then cannot request the checkpoint.
+// From PostgreSQL 19 on, a promotion waits until every process has accepted a barrier. The checkpointer does so while
+// the startup process is stopped, which then cannot request the checkpoint.
 func PromoteWithoutCheckpoint(t *testing.T, sql func(string) string, promote func() error) int {
 	t.Helper()
 	must := func(err error) {

@@ -16,10 +16,10 @@ import (
 	"pgsqlms/internal/pg/textparse"
 )
 
-// A standby that has reported its WAL position must not acknowledge more WAL to the old primary. So its WAL receiver gets
-// SIGSTOP while idle, with a SIGTERM pending: it acknowledges nothing, no other receiver is started, and it exits as soon as it
-// is continued. If no receiver runs, the startup process is stopped instead, since it would request one. This needs no SQL and
-// leaves nothing behind if the node dies.
+// A standby that has reported its WAL position must not acknowledge more WAL to the old primary. So its WAL receiver
+// gets SIGSTOP while idle, with a SIGTERM pending: it acknowledges nothing, no other receiver is started, and it exits
+// as soon as it is continued. If no receiver runs, the startup process is stopped instead, since it would request one.
+// This needs no SQL and leaves nothing behind if the node dies.
 
 const (
 	// haltWait limits the attempts to catch the process idle. A receiver under heavy load is busy most of the time.
@@ -36,8 +36,8 @@ const (
 // errBusy means that the process was never caught idle.
 var errBusy = errors.New("the WAL receiver could not be halted: it is never idle")
 
-// HaltReceiver keeps a standby from acknowledging any more WAL until ResumeReceiver. It returns false if the startup process is
-// still replaying: that requests no receiver before the end of the WAL, so there is nothing to halt yet.
+// HaltReceiver keeps a standby from acknowledging any more WAL until ResumeReceiver. It returns false if the startup
+// process is still replaying: that requests no receiver before the end of the WAL, so there is nothing to halt yet.
 func (t *Table) HaltReceiver(ctx context.Context) (halted bool, err error) {
 	ctx, cancel := command.WithTimeout(ctx, haltWait)
 	defer cancel()
@@ -66,7 +66,8 @@ func (t *Table) HaltReceiver(ctx context.Context) (halted bool, err error) {
 	}
 }
 
-// haltOnce tries once to halt the WAL receiver, or the startup process, which would start one, and reports whether it did.
+// haltOnce tries once to halt the WAL receiver, or the startup process, which would start one, and reports whether it
+// did.
 func (t *Table) haltOnce(r recoveryProcesses) (bool, error) {
 	if r.receiver != 0 {
 		idle, err := t.stopIdle(r.receiver)
@@ -95,8 +96,8 @@ func (t *Table) Recovers() (bool, error) {
 	return r.startup != 0, err
 }
 
-// ResumeReceiver continues the processes that HaltReceiver stopped. The receiver then exits, and the startup process starts a
-// new one.
+// ResumeReceiver continues the processes that HaltReceiver stopped. The receiver then exits, and the startup process
+// starts a new one.
 func (t *Table) ResumeReceiver() error {
 	r, err := t.recoveryProcesses()
 	if err != nil {
@@ -132,8 +133,8 @@ func (t *Table) recoveryProcesses() (r recoveryProcesses, err error) {
 	return r, nil
 }
 
-// stopIdle sends SIGSTOP to a process if it is waiting for events: then it holds no lock that a session could need, and has
-// flushed what it received. A busy process is left running.
+// stopIdle sends SIGSTOP to a process if it is waiting for events: then it holds no lock that a session could need, and
+// has flushed what it received. A busy process is left running.
 func (t *Table) stopIdle(pid int) (idle bool, err error) {
 	base := filepath.Join(t.proc, strconv.Itoa(pid))
 	before, err := readStatus(base)
@@ -165,8 +166,8 @@ func (t *Table) stopIdle(pid int) (idle bool, err error) {
 	return false, t.Signal(syscall.SIGCONT, pid)
 }
 
-// waitsForEvents reports whether a stopped process was in the system call in which PostgreSQL waits for its latch and its
-// sockets. If the kernel does not show the call, the fact that the process slept a moment ago has to do.
+// waitsForEvents reports whether a stopped process was in the system call in which PostgreSQL waits for its latch and
+// its sockets. If the kernel does not show the call, the fact that the process slept a moment ago has to do.
 func waitsForEvents(base string) bool {
 	text, err := os.ReadFile(base + "/syscall")
 	if err != nil {
@@ -196,7 +197,8 @@ func (t *Table) signalPending(pid int, signal syscall.Signal) bool {
 	return false
 }
 
-// PromoteSignal reports whether the startup process is stopped, and if so whether the signal to promote is pending for it.
+// PromoteSignal reports whether the startup process is stopped, and if so whether the signal to promote is pending for
+// it.
 func (t *Table) PromoteSignal() (stopped, pending bool, err error) {
 	r, err := t.recoveryProcesses()
 	if err != nil || r.startup == 0 || !slices.Contains(r.stopped, r.startup) {

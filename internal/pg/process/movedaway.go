@@ -10,9 +10,9 @@ import (
 	"pgsqlms/internal/pg/safefile"
 )
 
-// MovedAwayError reports a server that was started in the data directory but whose working directory is now elsewhere: somebody
-// renamed the directory or mounted another over it. The server keeps accepting commits. It is not certain to be our instance,
-// so it is not signalled, and nobody may report that nothing runs.
+// MovedAwayError reports a server that was started in the data directory but whose working directory is now elsewhere:
+// somebody renamed the directory or mounted another over it. The server keeps accepting commits. It is not certain to
+// be our instance, so it is not signalled, and nobody may report that nothing runs.
 type MovedAwayError struct {
 	PID   int    // of its postmaster
 	Works string // its working directory; followed by " (deleted)" if that was removed
@@ -22,12 +22,13 @@ func (e *MovedAwayError) Error() string {
 	return fmt.Sprintf("its server %d works in %s: end that server, or move its directory back", e.PID, e.Works)
 }
 
-// movedAway returns a MovedAwayError if a process that works elsewhere was started in the data directory. arrived is set if it
-// is a starting server that has just changed into the data directory.
+// movedAway returns a MovedAwayError if a process that works elsewhere was started in the data directory. arrived is
+// set if it is a starting server that has just changed into the data directory.
 //
-// A postmaster writes its process ID and data directory into postmaster.pid (CreateLockFile in miscinit.c), and exits once that
-// file is gone. Until it notices, up to a minute later, its command line still shows the directory. Another instance names its
-// own directory, and in another mount namespace, as in a container, the same path is a different place.
+// A postmaster writes its process ID and data directory into postmaster.pid (CreateLockFile in miscinit.c), and exits
+// once that file is gone. Until it notices, up to a minute later, its command line still shows the directory. Another
+// instance names its own directory, and in another mount namespace, as in a container, the same path is a different
+// place.
 //
 // Children, of which a busy instance has hundreds, are skipped: only their postmaster is checked.
 func (t *Table) movedAway(base string, pid int, dir directory) (arrived bool, err error) {
@@ -55,8 +56,8 @@ func (t *Table) movedAway(base string, pid int, dir directory) (arrived bool, er
 	return false, &MovedAwayError{PID: pid, Works: works}
 }
 
-// startedIn returns the data directory named in the postmaster.pid in the process's working directory, or "" if that file is
-// not this process's. It reads the file as the server's user, who can write there.
+// startedIn returns the data directory named in the postmaster.pid in the process's working directory, or "" if that
+// file is not this process's. It reads the file as the server's user, who can write there.
 func (t *Table) startedIn(base string, pid int) (dir string) {
 	_ = t.asRunner(func() error { // an unreadable file proves nothing
 		text, err := safefile.Read(base+"/cwd/postmaster.pid", safefile.MaxSmall)
@@ -68,8 +69,8 @@ func (t *Table) startedIn(base string, pid int) (dir string) {
 	return dir
 }
 
-// argumentD returns the process's -D argument, or "". Most programs that start a server pass the directory that way; a relative
-// path cannot be recognized.
+// argumentD returns the process's -D argument, or "". Most programs that start a server pass the directory that way; a
+// relative path cannot be recognized.
 func argumentD(base string) string {
 	text, _ := os.ReadFile(base + "/cmdline")
 	args := strings.Split(string(text), "\x00")
@@ -79,8 +80,8 @@ func argumentD(base string) string {
 	return ""
 }
 
-// sameMountNamespace reports whether the process has our mount namespace and root directory, so that paths mean the same to
-// both.
+// sameMountNamespace reports whether the process has our mount namespace and root directory, so that paths mean the
+// same to both.
 func (t *Table) sameMountNamespace(base string) (bool, error) {
 	for _, of := range []string{"/ns/mnt", "/root"} {
 		theirs, err := os.Readlink(base + of)

@@ -12,12 +12,12 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Replaying returns the WAL segment that a running server is replaying, or "" if unknown. During crash recovery the server
-// accepts no connections, and only its startup process has a segment open. Once a WAL receiver writes, its segment is the later
-// of the two.
+// Replaying returns the WAL segment that a running server is replaying, or "" if unknown. During crash recovery the
+// server accepts no connections, and only its startup process has a segment open. Once a WAL receiver writes, its
+// segment is the later of the two.
 //
-// Before the first segment the server syncs every data file (SyncDataDirectory in fd.c), which takes minutes with very many
-// files. During that time the result is the absolute path being synced.
+// Before the first segment the server syncs every data file (SyncDataDirectory in fd.c), which takes minutes with very
+// many files. During that time the result is the absolute path being synced.
 func (t *Table) Replaying() (file string, err error) {
 	found, err := t.Processes()
 	if err != nil {
@@ -72,15 +72,17 @@ func (t *Table) syncingPath(pid int) (path string) {
 		}
 	}
 	for _, target := range open {
-		if len(target) > len(path) && slices.ContainsFunc(directories, func(d string) bool { return strings.HasPrefix(target, d) }) {
+		if len(target) > len(path) && slices.ContainsFunc(directories, func(d string) bool {
+			return strings.HasPrefix(target, d)
+		}) {
 			path = target
 		}
 	}
 	return path
 }
 
-// opensDirectory reports whether an open file is a directory, from its flags; see proc_pid_fdinfo(5). The file itself is not
-// touched.
+// opensDirectory reports whether an open file is a directory, from its flags; see proc_pid_fdinfo(5). The file itself
+// is not touched.
 func opensDirectory(fdinfo string) bool {
 	text, _ := os.ReadFile(fdinfo)
 	var position, flags uint64

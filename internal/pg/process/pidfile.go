@@ -43,8 +43,8 @@ const (
 	pidFileLineStatus  = 7
 )
 
-// parsePidFile parses postmaster.pid. It never fails: unreadable lines give zero values, and everything else is checked against
-// the processes.
+// parsePidFile parses postmaster.pid. It never fails: unreadable lines give zero values, and everything else is checked
+// against the processes.
 func parsePidFile(text string) PidFile {
 	lines := strings.Split(text, "\n")
 	line := func(n int) string {
@@ -88,8 +88,8 @@ func (t *Table) ReadPidFile() (PidFile, error) {
 	return parsePidFile(string(text)), err
 }
 
-// PostmasterStatus returns the status in postmaster.pid if that postmaster is running. It returns StatusNone for an unreadable
-// file, and for one left by a crash, which still says "ready". It starts no process, so it is cheap to poll.
+// PostmasterStatus returns the status in postmaster.pid if that postmaster is running. It returns StatusNone for an
+// unreadable file, and for one left by a crash, which still says "ready". It starts no process, so it is cheap to poll.
 func (t *Table) PostmasterStatus() PostmasterStatus {
 	file, err := t.ReadPidFile()
 	if err != nil || file.PID == 0 {

@@ -57,15 +57,15 @@ func (d *directory) identify(path string) error {
 	return err
 }
 
-// examine returns process pid if it belongs to the data directory: it has the system user's uid, runs the server executable,
-// and has that working directory. The server changes into its data directory at startup, and its children inherit that. It
-// returns nil for any other process or one that is gone.
+// examine returns process pid if it belongs to the data directory: it has the system user's uid, runs the server
+// executable, and has that working directory. The server changes into its data directory at startup, and its children
+// inherit that. It returns nil for any other process or one that is gone.
 //
-// If one of the user's processes cannot be inspected, the error is errDenied for lack of permission, or else the file system's
-// error, such as ESTALE on NFS. A server whose directory was moved gives a MovedAwayError.
+// If one of the user's processes cannot be inspected, the error is errDenied for lack of permission, or else the file
+// system's error, such as ESTALE on NFS. A server whose directory was moved gives a MovedAwayError.
 //
-// The working directory is checked last, and only for the user's servers: that asks its file system, and a dead one (NFS, FUSE)
-// never answers. Any process on the machine may have its working directory there.
+// The working directory is checked last, and only for the user's servers: that asks its file system, and a dead one
+// (NFS, FUSE) never answers. Any process on the machine may have its working directory there.
 func (t *Table) examine(pid int, dir directory) (*process, error) {
 	base := filepath.Join(t.proc, strconv.Itoa(pid))
 	status, err := readStatus(base)
@@ -94,9 +94,9 @@ func (t *Table) examine(pid int, dir directory) (*process, error) {
 	return &process{pid: pid, parent: status.parent, stopped: status.stopped()}, nil
 }
 
-// inspectionError returns the error for one of the system user's processes that could not be inspected, or nil if it has
-// exited. Any other such process may be ours and must not be ignored. The exception is root, which stands in for a user that
-// does not exist: a server refuses to run as root.
+// inspectionError returns the error for one of the system user's processes that could not be inspected, or nil if it
+// has exited. Any other such process may be ours and must not be ignored. The exception is root, which stands in for a
+// user that does not exist: a server refuses to run as root.
 func (t *Table) inspectionError(base string, err error) error {
 	var moved *MovedAwayError
 	switch {
@@ -112,16 +112,16 @@ func (t *Table) inspectionError(base string, err error) error {
 	return errDenied
 }
 
-// hasEnded reports whether the process is gone or exiting. An exit drops the executable first, and the files and working
-// directory later (do_exit in the kernel's exit.c).
+// hasEnded reports whether the process is gone or exiting. An exit drops the executable first, and the files and
+// working directory later (do_exit in the kernel's exit.c).
 func hasEnded(base string) bool {
 	_, err := os.Readlink(base + "/exe")
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ESRCH)
 }
 
-// worksIn reports whether dir is the process's working directory. It compares device and inode, so links, bind mounts and
-// chroots do not matter. A directory that was removed under its server, and perhaps recreated, can be matched only by its
-// former path; if a link on that path is gone or has changed too, the server is no longer recognized.
+// worksIn reports whether dir is the process's working directory. It compares device and inode, so links, bind mounts
+// and chroots do not matter. A directory that was removed under its server, and perhaps recreated, can be matched only
+// by its former path; if a link on that path is gone or has changed too, the server is no longer recognized.
 func (t *Table) worksIn(base string, dir directory) (bool, error) {
 	if dir.exists {
 		var info syscall.Stat_t
@@ -136,12 +136,12 @@ func (t *Table) worksIn(base string, dir directory) (bool, error) {
 	return path == dir.path+deletedMark, err
 }
 
-// deletedMark is the suffix that the kernel adds to the path of a removed file or directory, including an executable that an
-// upgrade replaced.
+// deletedMark is the suffix that the kernel adds to the path of a removed file or directory, including an executable
+// that an upgrade replaced.
 const deletedMark = " (deleted)"
 
-// ServerPrograms are the possible names of the server executable: postmaster exists up to 15, and the edb- names in EDB's
-// Postgres Advanced Server.
+// ServerPrograms are the possible names of the server executable: postmaster exists up to 15, and the edb- names in
+// EDB's Postgres Advanced Server.
 var ServerPrograms = []string{"postgres", "postmaster", "edb-postgres", "edb-postmaster"}
 
 func IsServerProgram(path string) bool {
@@ -194,7 +194,8 @@ func parseStatusFile(text string) (processStatus, error) {
 	return processStatus{parent: parent, uid: uint32(uid), state: state[0]}, nil
 }
 
-// isChildTitle reports whether the process has the title of a postmaster's child: "postgres: " followed by its activity.
+// isChildTitle reports whether the process has the title of a postmaster's child: "postgres: " followed by its
+// activity.
 func (t *Table) isChildTitle(pid int) bool {
 	f, err := os.Open(filepath.Join(t.proc, strconv.Itoa(pid), "cmdline"))
 	if err != nil {
@@ -208,8 +209,8 @@ func (t *Table) isChildTitle(pid int) bool {
 
 const childTitle = "postgres: "
 
-// isSingleUser reports whether a server runs in single-user mode. PostgreSQL accepts that option only as the first argument.
-// postmaster.pid would tell it, too, but not in the server's first and last moments.
+// isSingleUser reports whether a server runs in single-user mode. PostgreSQL accepts that option only as the first
+// argument. postmaster.pid would tell it, too, but not in the server's first and last moments.
 func (t *Table) isSingleUser(pid int) bool {
 	line, err := os.ReadFile(filepath.Join(t.proc, strconv.Itoa(pid), "cmdline"))
 	_, arguments, _ := strings.Cut(string(line), "\x00")

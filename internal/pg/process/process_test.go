@@ -17,14 +17,17 @@ import (
 	"pgsqlms/internal/pg/safefile"
 )
 
-const pidFileSample = "4711\n/var/lib/postgresql/15/main\n1763700000\n5432\n/var/run/postgresql\nlocalhost\n  5432001    294912\nready   \n"
+const pidFileSample = "4711\n/var/lib/postgresql/15/main\n1763700000\n5432\n/var/run/postgresql\nlocalhost\n  " +
+	"5432001    294912\nready   \n"
 
 func TestParsePidFile(t *testing.T) {
 	require.Equal(t, PidFile{
-		PID: 4711, DataDir: "/var/lib/postgresql/15/main", Port: 5432, Shared: sharedMemory{Key: 5432001, ID: 294912}, Status: StatusReady,
+		PID: 4711, DataDir: "/var/lib/postgresql/15/main", Port: 5432, Shared: sharedMemory{Key: 5432001, ID: 294912},
+		Status:    StatusReady,
 		SocketDir: "/var/run/postgresql", Listen: "localhost",
 	}, parsePidFile(pidFileSample))
-	nothing, main, sockets := PidFile{Shared: sharedMemory{ID: -1}}, "/var/lib/postgresql/15/main", "/var/run/postgresql"
+	nothing, main, sockets := PidFile{Shared: sharedMemory{ID: -1}}, "/var/lib/postgresql/15/main",
+		"/var/run/postgresql"
 	for text, want := range map[string]PidFile{
 		"":               nothing,
 		"\n\n\n":         nothing,
@@ -35,11 +38,17 @@ func TestParsePidFile(t *testing.T) {
 		"99999999999\n":  nothing,
 		"4711":           {PID: 4711, Shared: sharedMemory{ID: -1}},
 		"-4711\n/data\n": {PID: 4711, DataDir: "/data", Shared: sharedMemory{ID: -1}}, // a single-user server
-		strings.Replace(pidFileSample, "ready   ", "stopping", 1):                        {PID: 4711, DataDir: main, Port: 5432, SocketDir: sockets, Listen: "localhost", Shared: sharedMemory{5432001, 294912}, Status: StatusStopping},
-		strings.Replace(pidFileSample, "ready   ", "on fire ", 1):                        {PID: 4711, DataDir: main, Port: 5432, SocketDir: sockets, Listen: "localhost", Shared: sharedMemory{5432001, 294912}},
-		strings.Replace(pidFileSample, "  5432001    294912", "         0         0", 1): {PID: 4711, DataDir: main, Port: 5432, SocketDir: sockets, Listen: "localhost", Shared: sharedMemory{0, 0}, Status: StatusReady},
-		strings.Replace(pidFileSample, "  5432001    294912", "1 2 3", 1):                {PID: 4711, DataDir: main, Port: 5432, SocketDir: sockets, Listen: "localhost", Shared: sharedMemory{ID: -1}, Status: StatusReady},
-		strings.Replace(pidFileSample, "294912", "-5", 1):                                {PID: 4711, DataDir: main, Port: 5432, SocketDir: sockets, Listen: "localhost", Shared: sharedMemory{ID: -1}, Status: StatusReady},
+		strings.Replace(pidFileSample, "ready   ", "stopping", 1): {PID: 4711, DataDir: main,
+			Port: 5432, SocketDir: sockets, Listen: "localhost", Shared: sharedMemory{5432001, 294912},
+			Status: StatusStopping},
+		strings.Replace(pidFileSample, "ready   ", "on fire ", 1): {PID: 4711, DataDir: main,
+			Port: 5432, SocketDir: sockets, Listen: "localhost", Shared: sharedMemory{5432001, 294912}},
+		strings.Replace(pidFileSample, "  5432001    294912", "         0         0", 1): {PID: 4711, DataDir: main,
+			Port: 5432, SocketDir: sockets, Listen: "localhost", Shared: sharedMemory{0, 0}, Status: StatusReady},
+		strings.Replace(pidFileSample, "  5432001    294912", "1 2 3", 1): {PID: 4711, DataDir: main,
+			Port: 5432, SocketDir: sockets, Listen: "localhost", Shared: sharedMemory{ID: -1}, Status: StatusReady},
+		strings.Replace(pidFileSample, "294912", "-5", 1): {PID: 4711, DataDir: main,
+			Port: 5432, SocketDir: sockets, Listen: "localhost", Shared: sharedMemory{ID: -1}, Status: StatusReady},
 	} {
 		require.Equal(t, want, parsePidFile(text), "%q", text)
 	}
@@ -91,7 +100,8 @@ func TestAttached(t *testing.T) {
 }
 
 func TestParseStatusFile(t *testing.T) {
-	s, err := parseStatusFile("Name:\tpostgres\nUmask:\t0077\nState:\tT (stopped)\nTgid:\t5\nPid:\t5\nPPid:\t4\nUid:\t0\t101\t0\t101\n")
+	s, err := parseStatusFile(
+		"Name:\tpostgres\nUmask:\t0077\nState:\tT (stopped)\nTgid:\t5\nPid:\t5\nPPid:\t4\nUid:\t0\t101\t0\t101\n")
 	require.NoError(t, err)
 	require.Equal(t, processStatus{parent: 4, uid: 101, state: 'T'}, s)
 	require.True(t, s.stopped())
@@ -102,7 +112,8 @@ func TestParseStatusFile(t *testing.T) {
 	require.Equal(t, processStatus{parent: 4, uid: 2, state: 'Z'}, s)
 	require.True(t, s.dead())
 	for _, text := range []string{
-		"", "State:\tR\n", "State:\tR\nPPid:\tx\nUid:\t1\t1\t1\t1\n", "State:\tR\nPPid:\t1\nUid:\t1\n", "PPid:\t1\nUid:\t1\t1\n", "State:\nPPid:\t1\nUid:\t1\t1\n",
+		"", "State:\tR\n", "State:\tR\nPPid:\tx\nUid:\t1\t1\t1\t1\n", "State:\tR\nPPid:\t1\nUid:\t1\n",
+		"PPid:\t1\nUid:\t1\t1\n", "State:\nPPid:\t1\nUid:\t1\t1\n",
 	} {
 		_, err := parseStatusFile(text)
 		require.Error(t, err, "%q", text)
@@ -113,7 +124,8 @@ func TestIsServerProgram(t *testing.T) {
 	for path, want := range map[string]bool{
 		"/usr/lib/postgresql/15/bin/postgres": true, "/usr/pgsql-15/bin/postmaster": true,
 		"/usr/lib/postgresql/15/bin/postgres (deleted)": true, "/bin/sh": false, "/usr/bin/pg_basebackup": false,
-		"/usr/edb/as15/bin/edb-postgres": true, "/opt/postgres/bin/sh": false, "/x/postgres2": false, "/x/postgres (deleted) (deleted)": false, "": false,
+		"/usr/edb/as15/bin/edb-postgres": true, "/opt/postgres/bin/sh": false, "/x/postgres2": false,
+		"/x/postgres (deleted) (deleted)": false, "": false,
 	} {
 		require.Equal(t, want, IsServerProgram(path), path)
 	}
@@ -147,7 +159,8 @@ func (f *fakeProc) add(pid, parent int, title, cwd, exe string, uid uint32) {
 		require.NoError(f.t, os.Symlink(exe, base+"/exe"))
 	}
 	require.NoError(f.t, os.WriteFile(base+"/cmdline", []byte(title), 0o600))
-	status := fmt.Sprintf("Name:\tx\nState:\tS (sleeping)\nPPid:\t%d\nUid:\t%d\t%d\t%d\t%d\n", parent, uid, uid, uid, uid)
+	status := fmt.Sprintf("Name:\tx\nState:\tS (sleeping)\nPPid:\t%d\nUid:\t%d\t%d\t%d\t%d\n", parent, uid,
+		uid, uid, uid)
 	require.NoError(f.t, os.WriteFile(base+"/status", []byte(status), 0o600))
 }
 
@@ -172,9 +185,12 @@ func TestProcessesAreToldApart(t *testing.T) {
 	f := newFakeProc(t)
 	f.add(1, 0, "init", "/", "/sbin/init", 0)
 	require.Equal(t, Processes{}, f.found())
-	f.add(20, 1, masterTitle, t.TempDir(), "/usr/lib/postgresql/15/bin/postgres", f.table.owner.UID)       // another instance
-	f.add(21, 1, masterTitle, f.table.dataDir, "/usr/lib/postgresql/15/bin/pg_ctl", f.table.owner.UID)     // another program
-	f.add(22, 1, masterTitle, f.table.dataDir, "/usr/lib/postgresql/15/bin/postgres", f.table.owner.UID+1) // another user
+	// another instance
+	f.add(20, 1, masterTitle, t.TempDir(), "/usr/lib/postgresql/15/bin/postgres", f.table.owner.UID)
+	// another program
+	f.add(21, 1, masterTitle, f.table.dataDir, "/usr/lib/postgresql/15/bin/pg_ctl", f.table.owner.UID)
+	// another user
+	f.add(22, 1, masterTitle, f.table.dataDir, "/usr/lib/postgresql/15/bin/postgres", f.table.owner.UID+1)
 	require.Equal(t, Processes{}, f.found())
 
 	f.server(300, 1, "postgres: main: checkpointer ")
@@ -187,14 +203,16 @@ func TestProcessesAreToldApart(t *testing.T) {
 	f.server(112, 110, "postgres: archiver ")
 	want := Processes{Postmaster: 100, Children: []int{110, 111, 112}, Orphans: []int{300, 301}}
 	for what, text := range map[string]string{
-		"the postmaster's": "100\n", "nobody's": "7\n", "a child's": "110\n", "another program's": "21\n", "another instance's": "20\n",
-		"garbage": "\x00", "empty": "", "huge": strings.Repeat("100\n", 10000),
+		"the postmaster's": "100\n", "nobody's": "7\n", "a child's": "110\n", "another program's": "21\n",
+		"another instance's": "20\n",
+		"garbage":            "\x00", "empty": "", "huge": strings.Repeat("100\n", 10000),
 	} {
 		f.writePidFile(text)
 		require.Equal(t, want, f.found(), what)
 	}
 	f.writePidFile("300\n") // an orphan is no postmaster, though it is nobody's child
-	require.Equal(t, 300, f.found().Postmaster, "known limit: postmaster.pid of a process of this very directory is believed")
+	require.Equal(t, 300, f.found().Postmaster,
+		"known limit: postmaster.pid of a process of this very directory is believed")
 }
 
 func TestAServerInSingleUserModeIsRecognized(t *testing.T) {
@@ -209,8 +227,8 @@ func TestAServerInSingleUserModeIsRecognized(t *testing.T) {
 	}
 }
 
-// Processes of other users and other programs may be on a dead mount, where a stat never returns. Their working directories are
-// not looked at.
+// Processes of other users and other programs may be on a dead mount, where a stat never returns. Their working
+// directories are not looked at.
 func TestProcessesOnADeadMount(t *testing.T) {
 	f := newFakeProc(t)
 	const server = "/usr/lib/postgresql/15/bin/postgres"
@@ -260,7 +278,8 @@ func TestProcessesOfARemovedDirectory(t *testing.T) {
 	require.NoError(t, os.Symlink(data, link))
 	require.NoError(t, os.Symlink("../"+filepath.Base(top), relative))
 	f.add(100, 1, masterTitle, data+deletedMark, "/usr/lib/postgresql/15/bin/postgres", f.table.owner.UID)
-	f.table.stat = func(path string, info *syscall.Stat_t) error { return syscall.Stat("/", info) } // a directory without a name
+	// a directory without a name
+	f.table.stat = func(path string, info *syscall.Stat_t) error { return syscall.Stat("/", info) }
 	found := func(what string) {
 		t.Helper()
 		for _, path := range []string{data, link, relative + "/data", relative + "/link"} {
@@ -313,7 +332,8 @@ func TestProcessesOfADirectoryThatWasMovedAway(t *testing.T) {
 	require.NoError(t, os.Mkdir(data, 0o700))
 	wants(100, "and made anew")
 	for what, text := range map[string]string{
-		"of another instance": "100\n" + moved + "\n", "left over": "7\n" + data + "\n", "begun": "100\n", "garbage": "\x00", "empty": "",
+		"of another instance": "100\n" + moved + "\n", "left over": "7\n" + data + "\n", "begun": "100\n",
+		"garbage": "\x00", "empty": "",
 	} {
 		require.NoError(t, os.WriteFile(moved+"/postmaster.pid", []byte(text), 0o600))
 		wants(0, what)
@@ -321,7 +341,8 @@ func TestProcessesOfADirectoryThatWasMovedAway(t *testing.T) {
 
 	// For up to a minute a server goes on whose directory was removed after that.
 	require.NoError(t, errors.Join(os.RemoveAll(moved), os.RemoveAll(filepath.Join(f.dir, "100"))))
-	f.table.stat = func(_ string, info *syscall.Stat_t) error { return syscall.Stat("/", info) } // a directory without a name
+	// a directory without a name
+	f.table.stat = func(_ string, info *syscall.Stat_t) error { return syscall.Stat("/", info) }
 	server(200, "-D\x00"+data+"/\x00", moved+deletedMark)
 	wants(200, "removed")
 	for n, arguments := range []string{"", "-D", "-D\x00", "-D\x00" + moved + "\x00", "-c\x00data_directory=/x\x00"} {
@@ -350,7 +371,10 @@ func (f *fakeProc) space(pid string) {
 }
 
 func TestIsUnusablePidFile(t *testing.T) {
-	for _, err := range []error{syscall.EIO, syscall.ESTALE, syscall.EUCLEAN, syscall.EBADMSG, syscall.EACCES, syscall.ENOENT, safefile.ErrNotRegular} {
+	for _, err := range []error{
+		syscall.EIO, syscall.ESTALE, syscall.EUCLEAN, syscall.EBADMSG, syscall.EACCES, syscall.ENOENT,
+		safefile.ErrNotRegular,
+	} {
 		require.True(t, isUnusablePidFile(&fs.PathError{Op: "read", Path: "postmaster.pid", Err: err}), err)
 	}
 	require.False(t, isUnusablePidFile(syscall.ENFILE), "our own trouble")

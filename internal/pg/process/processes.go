@@ -30,9 +30,10 @@ func (p Processes) Running() bool {
 	return p.Postmaster != 0 || len(p.Orphans) > 0 || p.SharedMemory
 }
 
-// Processes finds what runs on the data directory, from /proc and postmaster.pid, without starting a process. A process belongs
-// to it when it runs postgres, as the system user, with the data directory as its working directory; postmaster.pid alone
-// proves nothing, because its process ID may have been reused. An error means that it cannot be determined.
+// Processes finds what runs on the data directory, from /proc and postmaster.pid, without starting a process. A process
+// belongs to it when it runs postgres, as the system user, with the data directory as its working directory;
+// postmaster.pid alone proves nothing, because its process ID may have been reused. An error means that it cannot be
+// determined.
 func (t *Table) Processes() (Processes, error) {
 	file, err := t.ReadPidFile()
 	if err != nil && !isUnusablePidFile(err) {
@@ -49,8 +50,8 @@ func (t *Table) Processes() (Processes, error) {
 	return p, nil
 }
 
-// isUnusablePidFile reports whether err means that postmaster.pid is missing, inaccessible, not PostgreSQL's, or on failing
-// storage. That says nothing about the processes, and must not prevent finding and stopping them.
+// isUnusablePidFile reports whether err means that postmaster.pid is missing, inaccessible, not PostgreSQL's, or on
+// failing storage. That says nothing about the processes, and must not prevent finding and stopping them.
 func isUnusablePidFile(err error) bool {
 	return slices.ContainsFunc([]error{
 		fs.ErrNotExist, fs.ErrPermission, syscall.ENOTDIR, syscall.ELOOP, safefile.ErrNotRegular, safefile.ErrTooLarge,
@@ -70,8 +71,8 @@ func (t *Table) serverProcesses() (found []process, err error) {
 	return found, cmp.Or(unasked, err)
 }
 
-// RunningAs returns the data directory's server processes that run as uid instead of the system user. Nothing is done as that
-// user.
+// RunningAs returns the data directory's server processes that run as uid instead of the system user. Nothing is done
+// as that user.
 func (t *Table) RunningAs(uid uint32) ([]int, error) {
 	dir, err := t.dataDirectory()
 	if err != nil {
@@ -139,7 +140,9 @@ func (t *Table) classify(found []process, pidInFile int) Processes {
 		byPid[p.pid] = p
 	}
 	master := t.postmaster(byPid, pidInFile)
-	result := Processes{Postmaster: master, Stopped: byPid[master].stopped, SingleUser: master != 0 && t.isSingleUser(master)}
+	result := Processes{
+		Postmaster: master, Stopped: byPid[master].stopped, SingleUser: master != 0 && t.isSingleUser(master),
+	}
 	for _, p := range found {
 		if p.stopped {
 			result.Frozen = append(result.Frozen, p.pid)
@@ -155,8 +158,8 @@ func (t *Table) classify(found []process, pidInFile int) Processes {
 	return result
 }
 
-// postmaster returns the postmaster among the processes: the one in postmaster.pid, unless it is the child of another one.
-// Otherwise it is the one without a parent among them and without a child's title, which orphaned backends have.
+// postmaster returns the postmaster among the processes: the one in postmaster.pid, unless it is the child of another
+// one. Otherwise it is the one without a parent among them and without a child's title, which orphaned backends have.
 func (t *Table) postmaster(byPid map[int]process, pidInFile int) int {
 	isTop := func(p process) bool {
 		_, inside := byPid[p.parent]
@@ -174,8 +177,8 @@ func (t *Table) postmaster(byPid map[int]process, pidInFile int) int {
 	return best
 }
 
-// descends reports whether p descends from the postmaster. That includes a child of the archiver in the moment before it
-// executes its command.
+// descends reports whether p descends from the postmaster. That includes a child of the archiver in the moment before
+// it executes its command.
 func descends(byPid map[int]process, p process, master int) bool {
 	for range len(byPid) {
 		if p.parent == master {

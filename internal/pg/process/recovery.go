@@ -15,8 +15,8 @@ type Recovery struct {
 	Startup int // the startup process; zero if there is none
 	// Waits is set if that waits for events: for more WAL, or for the end of recovery_min_apply_delay.
 	Waits bool
-	// Receiver is set if a WAL receiver runs, which is started only at the end of the local WAL. Streams is set if that has been
-	// sent WAL, and has not come to the end of the timeline.
+	// Receiver is set if a WAL receiver runs, which is started only at the end of the local WAL. Streams is set if that
+	// has been sent WAL, and has not come to the end of the timeline.
 	Receiver, Streams bool
 	// BytesRead is how much the startup process has read, of WAL and of data files; zero if the kernel does not say.
 	BytesRead uint64
@@ -47,8 +47,8 @@ func bytesRead(base string) uint64 {
 	return n
 }
 
-// streams reports whether a WAL receiver streams. Its title says so only after it has flushed new WAL, and it has no file open at the
-// end of a segment (XLogWalRcvFlush and XLogWalRcvClose in walreceiver.c).
+// streams reports whether a WAL receiver streams. Its title says so only after it has flushed new WAL, and it has no
+// file open at the end of a segment (XLogWalRcvFlush and XLogWalRcvClose in walreceiver.c).
 func (t *Table) streams(receiver int) bool {
 	if _, doing := parseTitle(t.title(receiver)); strings.HasPrefix(doing, "streaming") {
 		return true

@@ -11,8 +11,8 @@ import (
 	"pgsqlms/internal/pg/textparse"
 )
 
-// sharedMemory identifies a System V shared memory segment. Every server has a small one, which PostgreSQL itself uses to
-// detect leftover backends of a dead server.
+// sharedMemory identifies a System V shared memory segment. Every server has a small one, which PostgreSQL itself uses
+// to detect leftover backends of a dead server.
 type sharedMemory struct {
 	Key uint32
 	ID  int // -1 for none; 0 is a valid one
@@ -36,8 +36,8 @@ func parseSharedLine(line string) sharedMemory {
 	return sharedMemory{Key: key, ID: int(id)}
 }
 
-// parseKey parses a segment's key. PostgreSQL prints it without a sign and as a long, the kernel as a signed number; they mean
-// the same 32 bits.
+// parseKey parses a segment's key. PostgreSQL prints it without a sign and as a long, the kernel as a signed number;
+// they mean the same 32 bits.
 func parseKey(s string) (uint32, error) {
 	if signed, err := strconv.ParseInt(s, 10, 64); err == nil {
 		return uint32(signed), nil
@@ -46,12 +46,12 @@ func parseKey(s string) (uint32, error) {
 	return uint32(unsigned), err
 }
 
-// attached counts the processes that have the segment attached, by the table the kernel shows in /proc/sysvipc/shm. Columns are
-// found by their names in the first line. A segment with a different key, owner or creator does not count.
+// attached counts the processes that have the segment attached, by the table the kernel shows in /proc/sysvipc/shm.
+// Columns are found by their names in the first line. A segment with a different key, owner or creator does not count.
 //
 // Key and ID are not enough: the key is the data directory's inode number since PostgreSQL 12 (PGSharedMemoryCreate in
-// sysv_shmem.c), which a directory on another file system may have too, and the kernel reuses IDs after a reboot. The creator
-// is the server whose number is in postmaster.pid.
+// sysv_shmem.c), which a directory on another file system may have too, and the kernel reuses IDs after a reboot. The
+// creator is the server whose number is in postmaster.pid.
 func attached(table string, segment sharedMemory, uid uint32, creator int) (int, error) {
 	head, rows, _ := strings.Cut(table, "\n")
 	columns := strings.Fields(head)
@@ -77,9 +77,9 @@ func attached(table string, segment sharedMemory, uid uint32, creator int) (int,
 	return 0, nil
 }
 
-// mayBeCreator reports whether creator may have created a segment whose cpid is given. The kernel shows 0 for a creator in
-// another PID namespace, as after a container restart, and postmaster.pid may be too damaged to give the creator. In doubt the
-// answer is yes: overlooking a backend costs more than a failed stop.
+// mayBeCreator reports whether creator may have created a segment whose cpid is given. The kernel shows 0 for a creator
+// in another PID namespace, as after a container restart, and postmaster.pid may be too damaged to give the creator. In
+// doubt the answer is yes: overlooking a backend costs more than a failed stop.
 func mayBeCreator(cpid string, creator int) bool {
 	found, err := strconv.Atoi(cpid)
 	return err != nil || found == 0 || creator == 0 || found == creator
@@ -94,8 +94,8 @@ func column(columns, fields []string, name string) string {
 	return ""
 }
 
-// sharedMemoryInUse reports whether any process has the segment of postmaster.pid attached. A kernel without System V shared
-// memory has no such table, and no segments.
+// sharedMemoryInUse reports whether any process has the segment of postmaster.pid attached. A kernel without System V
+// shared memory has no such table, and no segments.
 func (t *Table) sharedMemoryInUse(file PidFile) (bool, error) {
 	if file.Shared.ID < 0 {
 		return false, nil

@@ -32,9 +32,9 @@ func (m ShutdownMode) signal() (syscall.Signal, error) {
 	return 0, fmt.Errorf("no shutdown mode %q, expected fast, immediate or kill", string(m))
 }
 
-// Shutdown signals the postmaster to shut down, and does not wait for it. Without a postmaster it does nothing. Processes
-// stopped by SIGSTOP are continued, because they could not react otherwise and the postmaster waits for its children. With Kill
-// the children are signalled too: they would notice the postmaster's death only at their next wait.
+// Shutdown signals the postmaster to shut down, and does not wait for it. Without a postmaster it does nothing.
+// Processes stopped by SIGSTOP are continued, because they could not react otherwise and the postmaster waits for its
+// children. With Kill the children are signalled too: they would notice the postmaster's death only at their next wait.
 //
 // It needs neither BinDir nor a readable configuration: the signal goes to the process that Processes found, whatever
 // postmaster.pid says.
@@ -87,8 +87,9 @@ func (t *Table) Signal(signal syscall.Signal, pids ...int) error {
 	return errors.Join(failed...)
 }
 
-// signalOne signals a process only if it belongs to this data directory. It takes a handle first and inspects /proc afterwards:
-// if the process ID is reused in between, the handle still refers to the old process. A process that is gone is not an error.
+// signalOne signals a process only if it belongs to this data directory. It takes a handle first and inspects /proc
+// afterwards: if the process ID is reused in between, the handle still refers to the old process. A process that is
+// gone is not an error.
 func (t *Table) signalOne(signal syscall.Signal, pid int) error {
 	handle, err := os.FindProcess(pid)
 	if err != nil {

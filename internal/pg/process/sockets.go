@@ -14,8 +14,8 @@ import (
 	"pgsqlms/internal/pg/safefile"
 )
 
-// UnreadSender returns the address of a server that has sent data to the halted WAL receiver over a connection that is still open;
-// empty if nothing waits to be read.
+// UnreadSender returns the address of a server that has sent data to the halted WAL receiver over a connection that is
+// still open; empty if nothing waits to be read.
 func (t *Table) UnreadSender() (from string, err error) {
 	r, err := t.recoveryProcesses()
 	if err != nil || r.receiver == 0 || !slices.Contains(r.stopped, r.receiver) {
@@ -30,8 +30,8 @@ func (t *Table) UnreadSender() (from string, err error) {
 	return "", err
 }
 
-// HasDelivered reports whether a worker is a physical walsender, and its receiver's host has taken all that it has sent. It is false if
-// that is not known.
+// HasDelivered reports whether a worker is a physical walsender, and its receiver's host has taken all that it has
+// sent. It is false if that is not known.
 func (t *Table) HasDelivered(w Worker) bool {
 	if w.Kind != Walsender || !strings.Contains(w.Doing, " streaming ") { // XLogSendPhysical in walsender.c
 		return false
@@ -40,7 +40,8 @@ func (t *Table) HasDelivered(w Worker) bool {
 	return len(connections) > 0 && !slices.ContainsFunc(connections, func(c connection) bool { return c.unsent > 0 })
 }
 
-// SendQueue returns how many bytes a process has sent by TCP that the peer's host has not taken. It is 0 if that is not known.
+// SendQueue returns how many bytes a process has sent by TCP that the peer's host has not taken. It is 0 if that is not
+// known.
 func (t *Table) SendQueue(pid int) (bytes uint64) {
 	connections, _ := t.connectionsOf(pid)
 	for _, c := range connections {

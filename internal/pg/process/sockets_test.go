@@ -18,7 +18,8 @@ func TestParseConnections(t *testing.T) {
    3: 0B004D0A:A002 0D004D0A:1538 01 00000001:00000001 00:00000000 00000000   101        0 14 1 0000000000000000 20 4 30 10 -1
 `
 	want := []connection{{peer: "10.77.0.12:40960", unsent: 4096}, {peer: "10.77.0.13:5432", unread: 31}}
-	assert.Equal(t, want, parseConnections(table, []string{"11", "12", "13"}), "11 only listens, and 14 belongs to another process")
+	assert.Equal(t, want, parseConnections(table, []string{"11", "12", "13"}),
+		"11 only listens, and 14 belongs to another process")
 }
 
 func TestTheSendQueueHoldsWhatAPeerDoesNotRead(t *testing.T) {

@@ -9,10 +9,11 @@ import (
 	"pgsqlms/internal/pg/safefile"
 )
 
-// ClearStalePidFile removes a leftover postmaster.pid and reports whether it did. The server removes the file itself if that
-// process is gone. But it refuses to start if the process ID now belongs to another process of the same user, as after a reboot
-// with several instances, or if the file is empty after a power failure. And after an identical reboot the new postmaster may
-// get the old process ID, so the old file would say "ready" for a server that has only just started (PostmasterStatus).
+// ClearStalePidFile removes a leftover postmaster.pid and reports whether it did. The server removes the file itself if
+// that process is gone. But it refuses to start if the process ID now belongs to another process of the same user, as
+// after a reboot with several instances, or if the file is empty after a power failure. And after an identical reboot
+// the new postmaster may get the old process ID, so the old file would say "ready" for a server that has only just
+// started (PostmasterStatus).
 //
 // Nothing is removed while the data directory has processes or attached shared memory, or if that cannot be determined.
 func (t *Table) ClearStalePidFile() (bool, error) {

@@ -16,16 +16,16 @@ type Waiter struct {
 	PID  int  `json:"pid"`
 	Wait Wait `json:"wait,omitempty"`
 
-	// Switches is the number of its context switches, 0 if unknown. It stays constant only while the process does not run at
-	// all.
+	// Switches is the number of its context switches, 0 if unknown. It stays constant only while the process does not
+	// run at all.
 	Switches uint64 `json:"switches,omitempty"`
 }
 
 // Wait is a wait event as "type/name" in lower case: PostgreSQL 17 has changed WALWrite to WalWrite.
 type Wait string
 
-// IsWALCall reports whether the wait is one system call on a WAL file. In the other waits a process may be seen again and again
-// while it makes progress, although no WAL is written.
+// IsWALCall reports whether the wait is one system call on a WAL file. In the other waits a process may be seen again
+// and again while it makes progress, although no WAL is written.
 func (w Wait) IsWALCall() bool {
 	return w == "io/walwrite" || w == "io/walsync" || w == "io/walinitsync"
 }
@@ -35,8 +35,8 @@ func (w Wait) IsWALIO() bool { return strings.HasPrefix(string(w), "io/wal") }
 // IsWALLock reports whether the process waits for another one to write WAL. PostgreSQL 12 calls the lock WALWriteLock.
 func (w Wait) IsWALLock() bool { return strings.HasPrefix(string(w), "lwlock/walwrite") }
 
-// WithSwitches returns the waiters with their context switch counts. A waiter not known to wait for WAL is kept only if it is
-// in state D.
+// WithSwitches returns the waiters with their context switch counts. A waiter not known to wait for WAL is kept only if
+// it is in state D.
 func (t *Table) WithSwitches(waiters []Waiter) (found []Waiter) {
 	for _, w := range waiters {
 		if s := t.scheduling(w.PID); s.blocked || w.Wait.IsWALIO() || w.Wait.IsWALLock() {
@@ -47,8 +47,8 @@ func (t *Table) WithSwitches(waiters []Waiter) (found []Waiter) {
 	return found
 }
 
-// Blocked returns the processes in state D and the WAL writer's context switch count, for a server that cannot be queried. A
-// WAL writer that is not blocked wakes every few seconds.
+// Blocked returns the processes in state D and the WAL writer's context switch count, for a server that cannot be
+// queried. A WAL writer that is not blocked wakes every few seconds.
 func (t *Table) Blocked(p Processes) (waiters []Waiter, walWriter uint64) {
 	for _, pid := range p.all() {
 		s := t.scheduling(pid)
@@ -62,8 +62,9 @@ func (t *Table) Blocked(p Processes) (waiters []Waiter, walWriter uint64) {
 	return waiters, walWriter
 }
 
-// OnlyKilled reports whether processes are left, and each is in state D with SIGKILL pending. Such a process ends when its
-// system call returns, and runs none of PostgreSQL's code any more. The write that it has begun may still reach the disk.
+// OnlyKilled reports whether processes are left, and each is in state D with SIGKILL pending. Such a process ends when
+// its system call returns, and runs none of PostgreSQL's code any more. The write that it has begun may still reach the
+// disk.
 func (t *Table) OnlyKilled(p Processes) bool {
 	pids := p.all()
 	return len(pids) > 0 && !slices.ContainsFunc(pids, func(pid int) bool {

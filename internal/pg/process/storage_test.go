@@ -15,7 +15,9 @@ func TestProcessesThatWaitForStorage(t *testing.T) {
 	process := func(pid int, title, state, pending string) {
 		dir := filepath.Join(table.proc, strconv.Itoa(pid))
 		require.NoError(t, os.MkdirAll(dir, 0o700))
-		status := fmt.Sprintf("State:\t%s\nShdPnd:\t%s\nvoluntary_ctxt_switches:\t%d0\nnonvoluntary_ctxt_switches:\t1\n", state, pending, pid)
+		status := fmt.Sprintf(
+			"State:\t%s\nShdPnd:\t%s\nvoluntary_ctxt_switches:\t%d0\nnonvoluntary_ctxt_switches:\t1\n", state,
+			pending, pid)
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "status"), []byte(status), 0o600))
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "cmdline"), []byte("postgres: 15/main: "+title), 0o600))
 	}
@@ -27,7 +29,8 @@ func TestProcessesThatWaitForStorage(t *testing.T) {
 	require.Equal(t, []Waiter{{PID: 1, Switches: 11}, {PID: 3, Switches: 31}}, waiters)
 	require.EqualValues(t, 21, walWriter)
 	require.Equal(t, []Waiter{{PID: 1, Switches: 11}, {PID: 4, Wait: "io/walsync"}},
-		table.WithSwitches([]Waiter{{PID: 1}, {PID: 2}, {PID: 4, Wait: "io/walsync"}}), "2 has no wait event, and is not in state D")
+		table.WithSwitches([]Waiter{{PID: 1}, {PID: 2}, {PID: 4, Wait: "io/walsync"}}),
+		"2 has no wait event, and is not in state D")
 
 	require.True(t, table.OnlyKilled(Processes{Orphans: []int{1}}))
 	require.False(t, table.OnlyKilled(Processes{SharedMemory: true}), "nothing is known of who uses it")

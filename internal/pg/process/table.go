@@ -1,5 +1,5 @@
-// Package process finds the server processes of one data directory, from /proc and postmaster.pid, and signals them. It needs
-// neither a connection nor PostgreSQL's programs, so it works while the server starts, shuts down or hangs.
+// Package process finds the server processes of one data directory, from /proc and postmaster.pid, and signals them. It
+// needs neither a connection nor PostgreSQL's programs, so it works while the server starts, shuts down or hangs.
 package process
 
 import (
@@ -9,8 +9,8 @@ import (
 	"pgsqlms/internal/command"
 )
 
-// Table is the part of the kernel's process table that belongs to one data directory. It keeps no state: each method reads
-// /proc again.
+// Table is the part of the kernel's process table that belongs to one data directory. It keeps no state: each method
+// reads /proc again.
 type Table struct {
 	dataDir string
 	owner   command.User // owns the data directory
@@ -30,8 +30,8 @@ func (t *Table) asUser(fn func() error) error   { return command.AsUser(t.owner,
 func (t *Table) asRunner(fn func() error) error { return command.AsUser(t.runner, fn) }
 func (t *Table) pidFilePath() string            { return filepath.Join(t.dataDir, "postmaster.pid") }
 
-// inspect calls look, which reads /proc. If that has no answer, inspect calls it again as the system user, because root may not
-// inspect other users' processes in a container without the capability SYS_PTRACE.
+// inspect calls look, which reads /proc. If that has no answer, inspect calls it again as the system user, because root
+// may not inspect other users' processes in a container without the capability SYS_PTRACE.
 func (t *Table) inspect(look func() (answered bool)) error {
 	if look() {
 		return nil

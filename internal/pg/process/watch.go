@@ -33,7 +33,8 @@ func (t *Table) Watch() (*Watched, error) {
 	w := &Watched{PID: lock.PID, file: os.NewFile(uintptr(fd), "postmaster")}
 	if ours, err := t.Owns(lock.PID); err != nil || !ours {
 		w.Close()
-		return nil, errors.Join(fmt.Errorf("process %d of postmaster.pid is no postmaster of %s", lock.PID, t.dataDir), err)
+		return nil,
+			errors.Join(fmt.Errorf("process %d of postmaster.pid is no postmaster of %s", lock.PID, t.dataDir), err)
 	}
 	return w, nil
 }
@@ -56,8 +57,8 @@ func (w *Watched) Ended(ctx context.Context) error {
 	return errors.Join(ctx.Err(), err)
 }
 
-// LeftPidFile reports whether a postmaster that has ended left its postmaster.pid behind. Every shutdown removes the file, even an
-// immediate one, so only a killed postmaster leaves it.
+// LeftPidFile reports whether a postmaster that has ended left its postmaster.pid behind. Every shutdown removes the
+// file, even an immediate one, so only a killed postmaster leaves it.
 func (t *Table) LeftPidFile(pid int) (bool, error) {
 	lock, err := t.ReadPidFile()
 	if errors.Is(err, fs.ErrNotExist) {

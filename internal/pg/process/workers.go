@@ -28,8 +28,8 @@ const (
 
 const walreceiver WorkerKind = "walreceiver"
 
-// Worker is a child of the postmaster as /proc shows it. That needs no connection, which a server does not accept during
-// shutdown.
+// Worker is a child of the postmaster as /proc shows it. That needs no connection, which a server does not accept
+// during shutdown.
 type Worker struct {
 	PID      int
 	Kind     WorkerKind
@@ -62,7 +62,8 @@ func (t *Table) Workers() ([]Worker, error) {
 	}
 	var workers []Worker
 	for _, pid := range found.Children {
-		if kind, doing := parseTitle(t.title(pid)); slices.Contains([]WorkerKind{Archiver, Startup, Walsender, SlotSync}, kind) {
+		if kind, doing := parseTitle(t.title(pid)); slices.Contains(
+			[]WorkerKind{Archiver, Startup, Walsender, SlotSync}, kind) {
 			workers = append(workers, Worker{PID: pid, Kind: kind, Doing: doing})
 		}
 	}
@@ -73,17 +74,20 @@ func (t *Table) Workers() ([]Worker, error) {
 	if err != nil {
 		return nil, err
 	}
-	// A worker's child has the worker's title until it executes its command. A signal that was meant for the archiver would end archive_command.
-	workers = slices.DeleteFunc(workers, func(w Worker) bool { return !slices.Contains(below[found.Postmaster], w.PID) })
+	// A worker's child has the worker's title until it executes its command. A signal that was meant for the archiver
+	// would end archive_command.
+	workers = slices.DeleteFunc(workers, func(w Worker) bool {
+		return !slices.Contains(below[found.Postmaster], w.PID)
+	})
 	for n, w := range workers {
 		workers[n].Programs = t.programs(below, w.PID)
 	}
 	return workers, nil
 }
 
-// parseTitle parses the process title of a postmaster's child, as set_ps_display() and init_ps_display() in ps_status.c build
-// it: cluster_name if set, the process type, and its activity. kind is empty for a session, whose title starts with an
-// arbitrary user name and later shows the client address. A walsender shows these too, after its type.
+// parseTitle parses the process title of a postmaster's child, as set_ps_display() and init_ps_display() in ps_status.c
+// build it: cluster_name if set, the process type, and its activity. kind is empty for a session, whose title starts
+// with an arbitrary user name and later shows the client address. A walsender shows these too, after its type.
 func parseTitle(title string) (kind WorkerKind, doing string) {
 	text, ours := strings.CutPrefix(strings.TrimRight(title, "\x00 "), childTitle)
 	if n := strings.LastIndex(text, ": "); n >= 0 {
@@ -140,8 +144,8 @@ const maxPrograms = 100
 // EndSender terminates a WAL sender, as pg_terminate_backend() does. Its client only loses the connection.
 func (t *Table) EndSender(w Worker) error { return t.Signal(syscall.SIGTERM, w.PID) }
 
-// EndPrograms sends SIGTERM, or with atOnce SIGKILL, to the programs that a worker has started. A worker whose command dies by
-// a signal exits too: an archiver leaves the file for later, and a startup process takes the whole standby down
+// EndPrograms sends SIGTERM, or with atOnce SIGKILL, to the programs that a worker has started. A worker whose command
+// dies by a signal exits too: an archiver leaves the file for later, and a startup process takes the whole standby down
 // (pgarch_archiveXlog in pgarch.c, RestoreArchivedFile in xlogarchive.c).
 func (t *Table) EndPrograms(w Worker, atOnce bool) error {
 	signal := syscall.SIGTERM
@@ -149,7 +153,8 @@ func (t *Table) EndPrograms(w Worker, atOnce bool) error {
 		signal = syscall.SIGKILL
 	}
 	var failed []error
-	for _, p := range slices.Backward(w.Programs) { // the shell last: without it, its children could not be traced to the worker
+	for _, p := range slices.Backward(w.Programs) {
+		// the shell last: without it, its children could not be traced to the worker
 		failed = append(failed, t.signalProgram(signal, p.PID, w.PID))
 	}
 	return errors.Join(failed...)
@@ -207,8 +212,8 @@ func (t *Table) RunsFor(pid int) time.Duration {
 	return time.Duration((up - started/ticksPerSecond) * float64(time.Second))
 }
 
-// WakeArchiver signals the archiver to look for files, as PostgreSQL does when a segment is complete. On its own it looks once
-// a minute.
+// WakeArchiver signals the archiver to look for files, as PostgreSQL does when a segment is complete. On its own it
+// looks once a minute.
 func (t *Table) WakeArchiver() error {
 	workers, err := t.Workers()
 	for _, w := range workers {

@@ -6,7 +6,8 @@ import (
 	"strconv"
 )
 
-// ActualAddress is the address, from postmaster.pid, of an instance that does not listen at the configured Host and Port.
+// ActualAddress is the address, from postmaster.pid, of an instance that does not listen at the configured Host and
+// Port.
 type ActualAddress struct {
 	Host string // directory of the Unix socket, or a host for TCP
 	Port int

@@ -25,8 +25,8 @@ const backlogWait = 400 * time.Millisecond
 // ErrArchiveFails is wrapped in the error for a backlog that could not be counted, if archive_command fails.
 var ErrArchiveFails = errors.New("archive_command fails")
 
-// archiverSQL asks whether archiving is on and failing. It needs no privileges, and its cost does not depend on the number of
-// files.
+// archiverSQL asks whether archiving is on and failing. It needs no privileges, and its cost does not depend on the
+// number of files.
 const archiverSQL = `
 SELECT pg_catalog.current_setting('archive_mode') <> 'off', last_failed_time > COALESCE(last_archived_time, '-infinity'),
        pg_catalog.concat(pg_catalog.current_setting('archive_command'), pg_catalog.current_setting('archive_library', true)) = ''
@@ -52,7 +52,8 @@ func (c *Conn) backlog(ctx context.Context) (Backlog, error) {
 	case err == nil:
 		b, err = readBacklog(r)
 	case ctx.Err() != nil:
-		err = fmt.Errorf("counting the files that wait takes more than %s, so they may be very many (%w)", backlogWait, ctx.Err())
+		err = fmt.Errorf("counting the files that wait takes more than %s, so they may be very many (%w)",
+			backlogWait, ctx.Err())
 	}
 	b.Empty = archiver.Bool(2)
 	if b.Fails = archiver.Bool(1) || b.Empty; err != nil && b.Fails {
@@ -65,7 +66,8 @@ func readBacklog(r Row) (Backlog, error) {
 	files, err := strconv.Atoi(r.Text(0))
 	since := duration(r, 1)
 	if err != nil || files > 0 && since == nil {
-		return Backlog{}, fmt.Errorf("the server has counted %q files that wait for %q seconds, expected two numbers", r.Text(0), r.Text(1))
+		return Backlog{}, fmt.Errorf("the server has counted %q files that wait for %q seconds, expected two numbers",
+			r.Text(0), r.Text(1))
 	}
 	b := Backlog{Files: files, Oldest: r.Text(2)}
 	if since != nil {

@@ -11,8 +11,8 @@ import (
 // settingWait is how long a server may take to apply a changed setting. A reload takes only a moment.
 const settingWait = time.Second
 
-// ChangeSetting changes a setting with ALTER SYSTEM, also on a standby, and returns once the new value is in effect. It fails
-// if start_opts overrides the setting or PostgreSQL cannot read a configuration file.
+// ChangeSetting changes a setting with ALTER SYSTEM, also on a standby, and returns once the new value is in effect. It
+// fails if start_opts overrides the setting or PostgreSQL cannot read a configuration file.
 func (c *Conn) ChangeSetting(ctx context.Context, name, value string) error {
 	if _, err := c.Query(ctx, "ALTER SYSTEM SET "+name+" = "+Literal(value)); err != nil {
 		return err

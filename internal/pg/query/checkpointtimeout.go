@@ -19,7 +19,9 @@ const longestCheckpoint = 24 * time.Hour
 
 // timeUnits are the units in which PostgreSQL shows a setting; it picks the largest that gives a whole number
 // (time_unit_conversion_table in guc.c).
-var timeUnits = map[string]time.Duration{"ms": time.Millisecond, "s": time.Second, "min": time.Minute, "h": time.Hour, "d": 24 * time.Hour}
+var timeUnits = map[string]time.Duration{
+	"ms": time.Millisecond, "s": time.Second, "min": time.Minute, "h": time.Hour, "d": 24 * time.Hour,
+}
 
 // parseTime parses a value such as "5min"; 0 for anything else.
 func parseTime(text string) time.Duration {

@@ -12,17 +12,18 @@ import (
 // Checkup is the part of an instance's configuration and state that decides whether replication and failover work.
 type Checkup struct {
 	Settings map[string]string // those that checkupSQL names, in the units of pg_settings
-	Places   map[string]string // the file that sets each one, or start_opts; missing for defaults and if the role may not see it
-	Slots    []Slot
+	// the file that sets each one, or start_opts; missing for defaults and if the role may not see it
+	Places map[string]string
+	Slots  []Slot
 
 	CommitDefaults []SessionDefault // of synchronous_commit
 
-	// Archiving is the segment that last failed to archive, if nothing was archived since. It is empty if archiving works or is
-	// inactive, as on a standby, which keeps the statistics from its time as primary.
+	// Archiving is the segment that last failed to archive, if nothing was archived since. It is empty if archiving
+	// works or is inactive, as on a standby, which keeps the statistics from its time as primary.
 	Archiving string
 
-	// Ahead is how far the server's clock is ahead of this machine's, negative if it is behind. Doubt is the margin of error:
-	// half the round trip.
+	// Ahead is how far the server's clock is ahead of this machine's, negative if it is behind. Doubt is the margin of
+	// error: half the round trip.
 	Ahead, Doubt time.Duration
 }
 
@@ -34,8 +35,9 @@ type Slot struct {
 	Failover bool   // copied to the standbys, since PostgreSQL 17
 	Synced   bool   // copied from the primary by PostgreSQL itself; meaningless on a primary
 	Retained uint64 // bytes of WAL that it keeps from being removed; 0 if it keeps none
-	Status   string // see SlotStatusSQL: reserved, extended, unreserved, lost; empty before PostgreSQL 13, and where it keeps none
-	Reason   string // invalidation_reason; empty before PostgreSQL 17, and where it is valid
+	// see SlotStatusSQL: reserved, extended, unreserved, lost; empty before PostgreSQL 13, and where it keeps none
+	Status string
+	Reason string // invalidation_reason; empty before PostgreSQL 17, and where it is valid
 
 	Temporary bool    // it ends with its session; a Synced one is not ready for use yet
 	Confirmed wal.LSN // how far the consumer of a logical slot has read
@@ -47,11 +49,12 @@ const SlotRemoved = "wal_removed"
 // Lost reports whether the slot has been invalidated.
 func (s Slot) Lost() bool { return s.Status == SlotLost }
 
-// LostWAL reports whether the slot was invalidated because its WAL is gone. Versions that know no other reason give none.
+// LostWAL reports whether the slot was invalidated because its WAL is gone. Versions that know no other reason give
+// none.
 func (s Slot) LostWAL() bool { return s.Lost() && (s.Reason == "" || s.Reason == SlotRemoved) }
 
-// SlotLost is the Status of an invalidated slot, which retains no WAL; see Reason. From SlotRefusedMajor on, nobody can stream
-// from it.
+// SlotLost is the Status of an invalidated slot, which retains no WAL; see Reason. From SlotRefusedMajor on, nobody can
+// stream from it.
 const SlotLost = "lost"
 
 // SlotRefusedMajor is the first version that refuses to stream from an invalidated slot. Earlier ones stream anyway
@@ -119,7 +122,10 @@ func readCheckup(tables [][]Row, asked, answered time.Time) (Checkup, error) {
 
 func readSlots(rows []Row) (all []Slot) {
 	for _, r := range rows {
-		s := Slot{Name: r.Text(0), Active: r.Bool(1), Status: r.Text(3), Logical: r.Bool(4), Synced: r.Bool(5), Reason: r.Text(6), Failover: r.Bool(7), Temporary: r.Bool(8)}
+		s := Slot{
+			Name: r.Text(0), Active: r.Bool(1), Status: r.Text(3), Logical: r.Bool(4), Synced: r.Bool(5),
+			Reason: r.Text(6), Failover: r.Bool(7), Temporary: r.Bool(8),
+		}
 		if n, err := strconv.ParseInt(r.Text(2), 10, 64); err == nil && n > 0 {
 			s.Retained = uint64(n)
 		}

@@ -15,17 +15,18 @@ const (
 	filesFunctionBodySQL = `(SELECT prosrc FROM pg_catalog.pg_proc p JOIN pg_catalog.pg_namespace n ON n.oid = p.pronamespace
 WHERE n.nspname = 'pgsqlms' AND p.proname = 'configuration_files' AND p.pronargs = 0)`
 
-	// FilesFunctionSQL creates or updates the function by which ReplicationRole reads the configuration. An update keeps its grants.
+	// FilesFunctionSQL creates or updates the function by which ReplicationRole reads the configuration. An update
+	// keeps its grants.
 	FilesFunctionSQL = `CREATE OR REPLACE FUNCTION ` + configurationFilesFunction + ` RETURNS TABLE (path text, content bytea)
   LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET jit = off AS $$` + configurationFilesSQL + `$$;
 `
 
-	// configurationFilesSQL needs a superuser. No view names a file that only includes others, or an @file, so the query follows
-	// these references itself. It takes no path from its caller, who must not read other files.
+	// configurationFilesSQL needs a superuser. No view names a file that only includes others, or an @file, so the
+	// query follows these references itself. It takes no path from its caller, who must not read other files.
 	// pg_hba_file_rules has the column file_name since PostgreSQL 16.
 	//
-	// The LIMIT is for the planner, which otherwise expects 1.9 billion rows. PostgreSQL 19 sizes the hash table of a recursive UNION
-	// by that estimate alone, at 32 GiB.
+	// The LIMIT is for the planner, which otherwise expects 1.9 billion rows. PostgreSQL 19 sizes the hash table of a
+	// recursive UNION by that estimate alone, at 32 GiB.
 	configurationFilesSQL = `
   WITH RECURSIVE files (path, has_rules) AS (
     SELECT setting, name <> 'config_file' FROM pg_settings WHERE name IN ('config_file', 'hba_file', 'ident_file')
@@ -45,7 +46,8 @@ WHERE n.nspname = 'pgsqlms' AND p.proname = 'configuration_files' AND p.pronargs
       LIMIT 10000))
   SELECT path, pg_read_binary_file(path, 0, 1048577, true) FROM files WHERE path IS NOT NULL `
 
-	// referencesSQL finds the directives and @files in body. Among rules it matches comments and all other tokens too, to skip them.
+	// referencesSQL finds the directives and @files in body. Among rules it matches comments and all other tokens too,
+	// to skip them.
 	referencesSQL = `
         SELECT m[1], coalesce(replace(m[2], $r$''$r$, $r$'$r$), m[3])
         FROM regexp_matches(body, $r$^[ \t]*(include(?:_if_exists|_dir)?)(?=[ \t='])[ \t=]*(?:'((?:[^']|'')+)'|([^\s#'=]+))$r$, 'gin') AS m
@@ -55,21 +57,24 @@ WHERE n.nspname = 'pgsqlms' AND p.proname = 'configuration_files' AND p.pronargs
           $r$#.*|(^[ \t]*include(?:_if_exists|_dir)?[ \t]+|@|)((?:"[^"]*"|[^\s,"#])+)$r$, 'gn') AS m
         WHERE has_rules AND m[1] <> ''`
 
-	// absoluteSQL turns target into an absolute path. Like AbsoluteConfigLocation, it removes ".." without following links.
+	// absoluteSQL turns target into an absolute path. Like AbsoluteConfigLocation, it removes ".." without following
+	// links.
 	absoluteSQL = `
         WITH RECURSIVE shortened (path) AS (
           SELECT CASE WHEN target LIKE '/%' THEN '' ELSE files.path || '/../' END || target || '/'
           UNION SELECT regexp_replace(path, '/([.]?|(?![.][.]?/)[^/]+/[.][.])/', '/') FROM shortened)
         SELECT rtrim(path, '/') FROM shortened ORDER BY length(path) LIMIT 1`
 
-	// lowEstimateSQL does for the rest of a transaction what the LIMIT does, since the function of an earlier release lacks that.
-	lowEstimateSQL = `SELECT pg_catalog.set_config(name, min_val, true) FROM pg_catalog.pg_settings WHERE name = 'recursive_worktable_factor';`
+	// lowEstimateSQL does for the rest of a transaction what the LIMIT does, since the function of an earlier release
+	// lacks that.
+	lowEstimateSQL = `SELECT pg_catalog.set_config(name, min_val, true) FROM pg_catalog.pg_settings WHERE name = ` +
+		`'recursive_worktable_factor';`
 
 	maxConfigurationFile = 1 << 20
 )
 
-// ConfigurationFiles returns the files from which the server reads its settings and access rules, by path. They may hold passwords.
-// It needs ReplicationRole or a superuser; see IsNoPrivilege.
+// ConfigurationFiles returns the files from which the server reads its settings and access rules, by path. They may
+// hold passwords. It needs ReplicationRole or a superuser; see IsNoPrivilege.
 func (c *Conn) ConfigurationFiles(ctx context.Context) (map[string]string, error) {
 	r, err := c.Single(ctx, "SELECT "+filesFunctionBodySQL, 1)
 	if err != nil {
@@ -79,7 +84,8 @@ func (c *Conn) ConfigurationFiles(ctx context.Context) (map[string]string, error
 	if !r.null(0) {
 		from = configurationFilesFunction
 	}
-	tables, err := c.Query(ctx, lowEstimateSQL+"SELECT path, pg_catalog.encode(content, 'hex') FROM "+from+" AS f (path, content) WHERE content IS NOT NULL")
+	tables, err := c.Query(ctx, lowEstimateSQL+"SELECT path, pg_catalog.encode(content, 'hex') FROM "+from+
+		" AS f (path, content) WHERE content IS NOT NULL")
 	if err != nil {
 		return nil, err
 	}
@@ -87,7 +93,8 @@ func (c *Conn) ConfigurationFiles(ctx context.Context) (map[string]string, error
 	for _, r := range tables[1] {
 		content, err := hex.DecodeString(r.Text(1))
 		if err != nil || len(content) > maxConfigurationFile {
-			return nil, fmt.Errorf("%s: expected a configuration file of at most %d bytes", r.Text(0), maxConfigurationFile)
+			return nil,
+				fmt.Errorf("%s: expected a configuration file of at most %d bytes", r.Text(0), maxConfigurationFile)
 		}
 		files[filepath.Clean(r.Text(0))] = string(content)
 	}
@@ -103,7 +110,8 @@ FROM pg_catalog.pg_hba_file_rules r WHERE error IS NOT NULL`)
 
 // Tablespaces returns the directories of the tablespaces that are outside the data directory.
 func (c *Conn) Tablespaces(ctx context.Context) ([]string, error) {
-	return c.column(ctx, "SELECT l FROM pg_catalog.pg_tablespace, pg_catalog.pg_tablespace_location(oid) l WHERE l LIKE '/%' ORDER BY 1")
+	return c.column(ctx, "SELECT l FROM pg_catalog.pg_tablespace, pg_catalog.pg_tablespace_location(oid) l WHERE l "+
+		"LIKE '/%' ORDER BY 1")
 }
 
 // SlotNames returns the names of the server's replication slots.
@@ -113,7 +121,8 @@ func (c *Conn) SlotNames(ctx context.Context) ([]string, error) {
 
 // RolesWithMD5 returns the roles that can log in, and whose password is stored as an MD5 hash. It needs a superuser.
 func (c *Conn) RolesWithMD5(ctx context.Context) ([]string, error) {
-	return c.column(ctx, "SELECT rolname FROM pg_catalog.pg_authid WHERE rolcanlogin AND rolpassword LIKE 'md5%' ORDER BY 1")
+	return c.column(ctx,
+		"SELECT rolname FROM pg_catalog.pg_authid WHERE rolcanlogin AND rolpassword LIKE 'md5%' ORDER BY 1")
 }
 
 // CurrentSetting returns the value of a setting that is in effect. It may hold a password, as primary_conninfo does.
@@ -122,9 +131,11 @@ func (c *Conn) CurrentSetting(ctx context.Context, name string) (string, error) 
 	return r.Text(0), err
 }
 
-// SettingsOfMainFile returns the values in effect that the server has read from postgresql.conf itself. They may hold passwords.
+// SettingsOfMainFile returns the values in effect that the server has read from postgresql.conf itself. They may hold
+// passwords.
 func (c *Conn) SettingsOfMainFile(ctx context.Context) (map[string]string, error) {
-	rows, err := c.Rows(ctx, "SELECT name, setting FROM pg_catalog.pg_settings WHERE sourcefile = pg_catalog.current_setting('config_file')", 2)
+	rows, err := c.Rows(ctx, "SELECT name, setting FROM pg_catalog.pg_settings WHERE sourcefile = "+
+		"pg_catalog.current_setting('config_file')", 2)
 	values := map[string]string{}
 	for _, r := range rows {
 		values[r[0]] = r[1]

@@ -19,17 +19,17 @@ type Session struct {
 const barrierSQL = `EXISTS (
 	SELECT FROM pg_catalog.pg_stat_activity WHERE backend_type = 'startup' AND wait_event = 'ProcSignalBarrier')`
 
-// WaitsAtBarrier reports whether the startup process waits until every other process has answered a signal. It does so to replay
-// DROP DATABASE and, from PostgreSQL 19 on, at the end of each promotion. A process cannot answer while it waits for its client to
-// read, or for archive_command.
+// WaitsAtBarrier reports whether the startup process waits until every other process has answered a signal. It does so
+// to replay DROP DATABASE and, from PostgreSQL 19 on, at the end of each promotion. A process cannot answer while it
+// waits for its client to read, or for archive_command.
 func (c *Conn) WaitsAtBarrier(ctx context.Context) (bool, error) {
 	r, err := c.Single(ctx, "SELECT "+barrierSQL, 1)
 	return err == nil && r.Bool(0), err
 }
 
-// conflictsSQL finds the sessions that hold a lock that replay waits for, or else all sessions with a snapshot older than the
-// wait: PostgreSQL does not show which of them sees the rows to be removed. The manual calls these "conflicting queries". At a
-// barrier it finds the sessions whose clients do not read.
+// conflictsSQL finds the sessions that hold a lock that replay waits for, or else all sessions with a snapshot older
+// than the wait: PostgreSQL does not show which of them sees the rows to be removed. The manual calls these
+// "conflicting queries". At a barrier it finds the sessions whose clients do not read.
 const conflictsSQL = `
 WITH blocking AS (
 	SELECT pg_catalog.unnest(pg_catalog.pg_blocking_pids(pid)) AS pid FROM pg_catalog.pg_stat_activity WHERE backend_type = 'startup')
@@ -44,7 +44,8 @@ ELSE backend_type = 'client backend' AND pid <> pg_catalog.pg_backend_pid()
 
 // Conflicts returns the sessions that have blocked a standby's replay for that long.
 func (c *Conn) Conflicts(ctx context.Context, waited time.Duration) ([]Session, error) {
-	tables, err := c.Query(ctx, conflictsSQL+strconv.FormatFloat(waited.Seconds(), 'f', 3, 64)+" * interval '1 second') END")
+	tables, err := c.Query(ctx, conflictsSQL+strconv.FormatFloat(waited.Seconds(), 'f', 3, 64)+
+		" * interval '1 second') END")
 	if err != nil || len(tables) != 1 {
 		return nil, err
 	}
@@ -62,8 +63,8 @@ func (c *Conn) Conflicts(ctx context.Context, waited time.Duration) ([]Session, 
 	return all, nil
 }
 
-// EndConflict cancels a session's query, or terminates the session: an idle transaction has nothing to cancel, and a query can
-// catch the cancellation.
+// EndConflict cancels a session's query, or terminates the session: an idle transaction has nothing to cancel, and a
+// query can catch the cancellation.
 func (c *Conn) EndConflict(ctx context.Context, s Session, session bool) error {
 	function := "pg_cancel_backend"
 	if session || !s.Active {

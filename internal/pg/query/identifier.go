@@ -15,7 +15,8 @@ trailing true union unique user using variadic when where window with`
 // RoleInSQL returns a role name as an SQL identifier, quoted if necessary.
 func RoleInSQL(name string) string {
 	const digits = "0123456789"
-	plain := name != "" && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz_"+digits) == "" && !strings.Contains(digits, name[:1])
+	plain := name != "" && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz_"+digits) == "" &&
+		!strings.Contains(digits, name[:1])
 	if plain && !slices.Contains(strings.Fields(reservedWords), name) {
 		return name
 	}

@@ -12,15 +12,15 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// memberSlotPrefix starts the names of the slots that the agent creates for the cluster's nodes, and distinguishes them from
-// all others.
+// memberSlotPrefix starts the names of the slots that the agent creates for the cluster's nodes, and distinguishes them
+// from all others.
 const memberSlotPrefix = "pgsqlms_"
 
 // maxSlotName is the longest name that PostgreSQL takes (NAMEDATALEN).
 const maxSlotName = 63
 
-// MemberSlot returns the name of the slot that keeps WAL for a node. If the node's name has characters that a slot's cannot,
-// part of its hash is appended to distinguish pg-1 from pg_1.
+// MemberSlot returns the name of the slot that keeps WAL for a node. If the node's name has characters that a slot's
+// cannot, part of its hash is appended to distinguish pg-1 from pg_1.
 func MemberSlot(node string) string {
 	name := memberSlotPrefix + node
 	if IsSlotName(name) {
@@ -58,21 +58,22 @@ type MemberSlotState struct {
 	Restart wal.LSN // restart_lsn
 	Rows    bool    // it has an xmin from hot_standby_feedback, so it also retains dead rows
 
-	// CatalogXmin is catalog_xmin with its epoch: the slot retains dead catalog rows from there on for logical slots on its
-	// standby. 0 is none.
+	// CatalogXmin is catalog_xmin with its epoch: the slot retains dead catalog rows from there on for logical slots on
+	// its standby. 0 is none.
 	CatalogXmin uint64
 }
 
 // Bounded reports whether max_slot_wal_keep_size sets a limit other than zero.
 func (m MemberSlots) Bounded() bool { return SlotsBounded(m.Limit) }
 
-// SlotsBounded reports whether a value of max_slot_wal_keep_size is a limit other than zero. The value is empty if the setting
-// does not exist.
+// SlotsBounded reports whether a value of max_slot_wal_keep_size is a limit other than zero. The value is empty if the
+// setting does not exist.
 func SlotsBounded(limit string) bool { return limit != "" && limit != "-1" && limit != "0" }
 
-// SlotStatusSQL selects the wal_status of slot s, or SlotLost if it is invalidated. PostgreSQL 16 and 17 let a standby stream
-// by such a slot, which keeps nothing, and show it as unreserved in the meantime (pg_get_replication_slots in slotfuncs.c). If
-// there is no invalidation_reason, safe_wal_size decides: a valid slot is unreserved only past the limit.
+// SlotStatusSQL selects the wal_status of slot s, or SlotLost if it is invalidated. PostgreSQL 16 and 17 let a standby
+// stream by such a slot, which keeps nothing, and show it as unreserved in the meantime (pg_get_replication_slots in
+// slotfuncs.c). If there is no invalidation_reason, safe_wal_size decides: a valid slot is unreserved only past the
+// limit.
 const SlotStatusSQL = `(SELECT CASE
     WHEN j ->> 'invalidation_reason' IS NOT NULL THEN '` + SlotLost + `'
     WHEN j -> 'invalidation_reason' IS NULL AND j ->> 'wal_status' = 'unreserved'
@@ -119,13 +120,15 @@ func (c *Conn) MemberSlots(ctx context.Context) (m MemberSlots, err error) {
 			return m, fmt.Errorf("catalog_xmin: %w", err)
 		}
 		into[r.Text(0)] = MemberSlotState{
-			Active: r.Bool(1), Lost: r.Bool(2), Restart: orZero(restart), Rows: r.Bool(4), CatalogXmin: WithEpoch(catalog, next),
+			Active: r.Bool(1), Lost: r.Bool(2), Restart: orZero(restart), Rows: r.Bool(4),
+			CatalogXmin: WithEpoch(catalog, next),
 		}
 	}
 	return m, nil
 }
 
-// WithEpoch adds to a 32-bit transaction ID the epoch that puts it nearest to near, which includes its epoch. 0 stays 0.
+// WithEpoch adds to a 32-bit transaction ID the epoch that puts it nearest to near, which includes its epoch. 0 stays
+// 0.
 func WithEpoch(xid, near uint64) uint64 {
 	const epoch = 1 << 32
 	if xid == 0 {
@@ -140,12 +143,14 @@ func (c *Conn) MakeSlot(ctx context.Context, name string) error {
 	return err
 }
 
-// MakeSlotUpTo is MakeSlot, but creates nothing if the slot would begin past limit. A checkpoint can move that beginning
-// at any moment, so a temporary slot is created first, and then copied. That needs two free slots.
+// MakeSlotUpTo is MakeSlot, but creates nothing if the slot would begin past limit. A checkpoint can move that
+// beginning at any moment, so a temporary slot is created first, and then copied. That needs two free slots.
 func (c *Conn) MakeSlotUpTo(ctx context.Context, name string, limit wal.LSN) (made bool, err error) {
 	const trial = "'new_" + memberSlotPrefix + "' || pg_catalog.pg_backend_pid()"
-	tables, err := c.Query(ctx, "SELECT pg_catalog.pg_copy_physical_replication_slot(slot_name, "+Literal(name)+", false)"+
-		" FROM pg_catalog.pg_create_physical_replication_slot("+trial+", true, true) WHERE lsn <= "+Literal(limit.String())+
+	tables, err := c.Query(ctx, "SELECT pg_catalog.pg_copy_physical_replication_slot(slot_name, "+
+		Literal(name)+", false)"+
+		" FROM pg_catalog.pg_create_physical_replication_slot("+trial+", true, true) WHERE lsn <= "+
+		Literal(limit.String())+
 		"; SELECT pg_catalog.pg_drop_replication_slot("+trial+")")
 	return err == nil && len(tables[0]) > 0, err
 }
@@ -163,8 +168,8 @@ func (c *Conn) AdvanceSlot(ctx context.Context, name string, to wal.LSN) error {
 	return err
 }
 
-// slotName matches valid names of slots and their directories (ReplicationSlotValidateName in slot.c). A slot being created has
-// a temporary name that does not match.
+// slotName matches valid names of slots and their directories (ReplicationSlotValidateName in slot.c). A slot being
+// created has a temporary name that does not match.
 var slotName = pattern.New(`^[a-z0-9_]{1,63}$`)
 
 // IsSlotName reports whether name is a valid slot name.

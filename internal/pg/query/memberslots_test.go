@@ -12,7 +12,9 @@ func TestMemberSlots(t *testing.T) {
 	require.Equal(t, "pgsqlms_n1", MemberSlot("n1"))
 	long := strings.Repeat("x", 60)
 	seen := map[string]string{}
-	for _, node := range []string{"n1", "N1", "pg-1", "pg_1", "pg.1", "db1.example.com", "ü", long + "-a", long + "-b", long + "a"} {
+	for _, node := range []string{
+		"n1", "N1", "pg-1", "pg_1", "pg.1", "db1.example.com", "ü", long + "-a", long + "-b", long + "a",
+	} {
 		name := MemberSlot(node)
 		require.True(t, IsMemberSlot(name), name)
 		require.Empty(t, seen[name], "%s is the slot of %s, too", name, node)

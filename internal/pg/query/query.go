@@ -112,8 +112,8 @@ func (c *Conn) Checkpoint(ctx context.Context) error {
 	return err
 }
 
-// RequestCheckpoint sends a CHECKPOINT and returns at once, because the end of a wait would cancel the statement. The connection
-// can only be closed afterwards. A spread checkpoint that is under way is completed without further pauses.
+// RequestCheckpoint sends a CHECKPOINT and returns at once, because the end of a wait would cancel the statement. The
+// connection can only be closed afterwards. A spread checkpoint that is under way is completed without further pauses.
 func (c *Conn) RequestCheckpoint(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err

@@ -13,8 +13,9 @@ import (
 // receiverPollInterval is the pause between checks whether a WAL receiver has exited.
 const receiverPollInterval = 5 * time.Millisecond
 
-// receivesSQL checks for a row in pg_stat_wal_receiver, which exists while the receiver is connected. Any role can see that.
-// The receiver of a cascading standby does not count: it stays connected, and gets only what its upstream has flushed.
+// receivesSQL checks for a row in pg_stat_wal_receiver, which exists while the receiver is connected. Any role can see
+// that. The receiver of a cascading standby does not count: it stays connected, and gets only what its upstream has
+// flushed.
 const receivesSQL = `
 SELECT EXISTS (SELECT FROM ` + connectedReceiverSQL + `) AND NOT EXISTS (
          SELECT FROM pg_catalog.pg_settings

@@ -7,7 +7,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// Cause classifies why a server does not send WAL to a standby. Unlike the server's message, it does not depend on lc_messages.
+// Cause classifies why a server does not send WAL to a standby. Unlike the server's message, it does not depend on
+// lc_messages.
 type Cause string
 
 // The causes that callers distinguish.
@@ -34,8 +35,9 @@ type replicationError struct{ said *pgconn.PgError }
 func (e replicationError) Error() string { return e.said.Error() }
 func (e replicationError) Unwrap() error { return e.said }
 
-// CauseOf classifies an error by its SQLSTATE. Two causes that share a code are distinguished by the PostgreSQL function that
-// raised the error, and an invalidation by its reason's name in pg_replication_slots, which is never translated.
+// CauseOf classifies an error by its SQLSTATE. Two causes that share a code are distinguished by the PostgreSQL
+// function that raised the error, and an invalidation by its reason's name in pg_replication_slots, which is never
+// translated.
 func CauseOf(err error) Cause {
 	var refused replicationError
 	if !errors.As(err, &refused) {

@@ -8,9 +8,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Refusals are classified by SQLSTATE, in any language. A slot's WAL counts as removed only if that is why it was invalidated.
+// Refusals are classified by SQLSTATE, in any language. A slot's WAL counts as removed only if that is why it was
+// invalidated.
 func TestCauseOfARefusal(t *testing.T) {
-	slot := pgconn.PgError{Code: "55000", Routine: "ReplicationSlotAcquire", Message: "auf Replikations-Slot »n2« kann nicht mehr zugegriffen werden"}
+	slot := pgconn.PgError{
+		Code: "55000", Routine: "ReplicationSlotAcquire",
+		Message: "auf Replikations-Slot »n2« kann nicht mehr zugegriffen werden",
+	}
 	because := func(reason string) pgconn.PgError {
 		said := slot
 		said.Detail = "Dieser Replikations-Slot wurde wegen »" + reason + "« ungültig gemacht."
@@ -20,7 +24,8 @@ func TestCauseOfARefusal(t *testing.T) {
 		said pgconn.PgError
 		want Cause
 	}{
-		{pgconn.PgError{Code: "58P01", Message: "das angeforderte WAL-Segment 000000010000000000000001 wurde schon entfernt"}, CauseRemoved},
+		{pgconn.PgError{Code: "58P01",
+			Message: "das angeforderte WAL-Segment 000000010000000000000001 wurde schon entfernt"}, CauseRemoved},
 		{pgconn.PgError{Code: "42704", Message: "Replikations-Slot »wal_removed« existiert nicht"}, CauseSlotMissing},
 		{pgconn.PgError{Code: "55006"}, CauseSlotInUse},
 		{pgconn.PgError{Code: "55000", Routine: "StartReplication"}, CauseSlotLogical},

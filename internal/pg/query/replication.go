@@ -15,8 +15,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Terminate sends Terminate and waits until the server closes the connection, which it does after releasing everything the
-// session held (socket_close in pqcomm.c).
+// Terminate sends Terminate and waits until the server closes the connection, which it does after releasing everything
+// the session held (socket_close in pqcomm.c).
 func (c *Conn) Terminate(ctx context.Context) error {
 	c.PgConn.Frontend().Send(&pgproto3.Terminate{})
 	if err := c.PgConn.Frontend().Flush(); err != nil {
@@ -28,7 +28,8 @@ func (c *Conn) Terminate(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if errors.Is(err, syscall.ECONNRESET) || errors.Is(err, io.ErrUnexpectedEOF) { // the connection is closed either way
+	if errors.Is(err, syscall.ECONNRESET) || errors.Is(err, io.ErrUnexpectedEOF) {
+		// the connection is closed either way
 		return nil
 	}
 	return err
@@ -55,8 +56,9 @@ func (c *Conn) HistoryFile(ctx context.Context, t wal.Timeline) (string, error) 
 	return r.Text(1), nil
 }
 
-// IsStandby reports whether the server is a standby, and works over a physical replication connection. Since 14 the server
-// reports in_hot_standby; before that it goes by transaction_read_only, which in our sessions is on only for a standby.
+// IsStandby reports whether the server is a standby, and works over a physical replication connection. Since 14 the
+// server reports in_hot_standby; before that it goes by transaction_read_only, which in our sessions is on only for a
+// standby.
 func (c *Conn) IsStandby(ctx context.Context) (bool, error) {
 	if value := c.PgConn.ParameterStatus("in_hot_standby"); value != "" {
 		return value == "on", nil
@@ -71,9 +73,9 @@ func (c *Conn) RestoreCommand(ctx context.Context) (string, error) {
 	return r.Text(0), err
 }
 
-// StartReplication runs START_REPLICATION and returns the server's refusal, if any. The server notices a removed segment only
-// when it reads it, after it has confirmed the start; so this waits for the first WAL data, if there is any. It must follow
-// Identify; see RequestWAL.
+// StartReplication runs START_REPLICATION and returns the server's refusal, if any. The server notices a removed
+// segment only when it reads it, after it has confirmed the start; so this waits for the first WAL data, if there is
+// any. It must follow Identify; see RequestWAL.
 func (c *Conn) StartReplication(ctx context.Context, slot string, from, end wal.Position) error {
 	if err := c.sendStartReplication(slot, from); err != nil {
 		return err
@@ -101,6 +103,8 @@ func (c *Conn) sendStartReplication(slot string, from wal.Position) error {
 	if slot != "" {
 		command += `SLOT "` + strings.ReplaceAll(slot, `"`, `""`) + `" `
 	}
-	c.PgConn.Frontend().SendQuery(&pgproto3.Query{String: command + fmt.Sprintf("PHYSICAL %s TIMELINE %d", from.LSN, from.Timeline)})
+	c.PgConn.Frontend().SendQuery(&pgproto3.Query{
+		String: command + fmt.Sprintf("PHYSICAL %s TIMELINE %d", from.LSN, from.Timeline),
+	})
 	return c.PgConn.Frontend().Flush()
 }

@@ -16,9 +16,10 @@ import (
 // ReplicationRole is the role that `pgsqlms init` creates: standbys, pg_rewind and the commands connect as it.
 const ReplicationRole = "pgsqlms_replicator"
 
-// ReplicationRoleSQL creates that role with the least rights that it needs, or completes it. It leaves the password alone.
-// Outside the data directory and log_directory, the role may read only the configuration files, through one function.
-// Its sessions may not turn off their own logging, so a new role gets that as a default. An existing role keeps its settings.
+// ReplicationRoleSQL creates that role with the least rights that it needs, or completes it. It leaves the password
+// alone. Outside the data directory and log_directory, the role may read only the configuration files, through one
+// function. Its sessions may not turn off their own logging, so a new role gets that as a default. An existing role
+// keeps its settings.
 const ReplicationRoleSQL = `DO $$ BEGIN CREATE ROLE ` + ReplicationRole + `;
   ALTER ROLE ` + ReplicationRole + ` IN DATABASE postgres SET log_statement = 'none';
   ALTER ROLE ` + ReplicationRole + ` IN DATABASE postgres SET pgaudit.log = 'none';
@@ -37,8 +38,8 @@ GRANT USAGE ON SCHEMA pgsqlms TO ` + ReplicationRole + `;
 GRANT EXECUTE ON FUNCTION ` + configurationFilesFunction + ` TO ` + ReplicationRole + `;
 `
 
-// DropReplicationSQL drops the slots of the nodes, and what ReplicationRoleSQL has created. Objects that somebody has put into the
-// schema stay. A role that owns objects, or has rights in another database, only loses its login.
+// DropReplicationSQL drops the slots of the nodes, and what ReplicationRoleSQL has created. Objects that somebody has
+// put into the schema stay. A role that owns objects, or has rights in another database, only loses its login.
 const DropReplicationSQL = `SELECT pg_catalog.pg_drop_replication_slot(slot_name) FROM pg_catalog.pg_replication_slots
   WHERE slot_type = 'physical' AND pg_catalog.starts_with(slot_name, '` + memberSlotPrefix + `');
 DROP FUNCTION IF EXISTS ` + configurationFilesFunction + `;
@@ -52,9 +53,10 @@ EXCEPTION WHEN undefined_object THEN NULL;
   WHEN dependent_objects_still_exist THEN ALTER ROLE ` + ReplicationRole + ` NOLOGIN NOREPLICATION; END $$;
 `
 
-// unloggedSQL keeps a failed statement out of the log, too, and all out of pg_stat_statements. The session's commits wait for no
-// standby, since none can stream before the role exists.
-const unloggedSQL = `SET log_min_error_statement = panic; SET pg_stat_statements.track_utility = off; SET synchronous_commit = local`
+// unloggedSQL keeps a failed statement out of the log, too, and all out of pg_stat_statements. The session's commits
+// wait for no standby, since none can stream before the role exists.
+const unloggedSQL = `SET log_min_error_statement = panic; SET pg_stat_statements.track_utility = off; SET ` +
+	`synchronous_commit = local`
 
 // CreateReplicationRole runs ReplicationRoleSQL and, in the same transaction, sets the password unless that is empty.
 func (c *Conn) CreateReplicationRole(ctx context.Context, password string) error {
@@ -105,7 +107,8 @@ func (c *Conn) ReplicationRoleState(ctx context.Context, password string) (RoleS
 		return RoleState{}, err
 	}
 	return RoleState{
-		Exists: r.Bool(0), HasFunction: !r.null(1), OldFunction: !r.null(1) && !slices.Equal(strings.Fields(r.Text(1)), strings.Fields(configurationFilesSQL)),
+		Exists: r.Bool(0), HasFunction: !r.null(1),
+		OldFunction: !r.null(1) && !slices.Equal(strings.Fields(r.Text(1)), strings.Fields(configurationFilesSQL)),
 		HasPassword: isSecretOf(r.Text(2), password),
 	}, nil
 }
@@ -113,7 +116,8 @@ func (c *Conn) ReplicationRoleState(ctx context.Context, password string) (RoleS
 // scramIterations is PostgreSQL's default.
 const scramIterations = 4096
 
-// scramSecret returns a password as pg_authid stores it (RFC 5802). The password must be ASCII, which SASLprep leaves as it is.
+// scramSecret returns a password as pg_authid stores it (RFC 5802). The password must be ASCII, which SASLprep leaves
+// as it is.
 func scramSecret(password string, salt []byte, iterations int) (string, error) {
 	salted, err := pbkdf2.Key(sha256.New, password, salt, iterations, sha256.Size)
 	if err != nil {
@@ -125,7 +129,8 @@ func scramSecret(password string, salt []byte, iterations int) (string, error) {
 		return mac.Sum(nil)
 	}
 	stored, text := sha256.Sum256(key("Client Key")), base64.StdEncoding.EncodeToString
-	return fmt.Sprintf("SCRAM-SHA-256$%d:%s$%s:%s", iterations, text(salt), text(stored[:]), text(key("Server Key"))), nil
+	return fmt.Sprintf("SCRAM-SHA-256$%d:%s$%s:%s", iterations, text(salt), text(stored[:]), text(key("Server Key"))),
+		nil
 }
 
 // isSecretOf reports whether a value of pg_authid.rolpassword is the SCRAM secret of a password.

@@ -12,12 +12,12 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Report is a detailed status of an instance for administrators. It takes two round trips and costs more than Status; monitors
-// do not use it.
+// Report is a detailed status of an instance for administrators. It takes two round trips and costs more than Status;
+// monitors do not use it.
 type Report struct {
-	// UnprivilegedRole is the querying role if it lacks pg_read_all_stats, which pg_monitor and superusers have; otherwise empty.
-	// PostgreSQL then hides states and positions in pg_stat_replication and pg_stat_wal_receiver, so Receiver and Standbys are
-	// unknown.
+	// UnprivilegedRole is the querying role if it lacks pg_read_all_stats, which pg_monitor and superusers have;
+	// otherwise empty. PostgreSQL then hides states and positions in pg_stat_replication and pg_stat_wal_receiver, so
+	// Receiver and Standbys are unknown.
 	UnprivilegedRole string
 
 	System     string // the system identifier, the same on all nodes of one cluster
@@ -25,8 +25,8 @@ type Report struct {
 	Started    time.Time
 	InRecovery bool
 
-	// End is a primary's write position, or the larger of a standby's receive and replay positions. A standby without a WAL
-	// receiver may hold more than it reports.
+	// End is a primary's write position, or the larger of a standby's receive and replay positions. A standby without a
+	// WAL receiver may hold more than it reports.
 	End wal.Position
 
 	// Standby only.
@@ -73,8 +73,8 @@ type ReceiverReport struct {
 	Silent *time.Duration // time since the last message; nil if unknown
 }
 
-// Streams reports whether a standby's WAL receiver streams, by the rule of Status.Streams. again is set if it keeps receiving
-// WAL that was replayed long ago.
+// Streams reports whether a standby's WAL receiver streams, by the rule of Status.Streams. again is set if it keeps
+// receiving WAL that was replayed long ago.
 func (p *Report) Streams() (yes, again bool) {
 	if p.Receiver == nil || p.Receiver.Status != "streaming" {
 		return false, false
@@ -261,8 +261,8 @@ func duration(r Row, n int) *time.Duration {
 	return &d
 }
 
-// UnixTime parses column n as Unix time. It keeps the microseconds, which alone distinguish two instances that Pacemaker
-// started together.
+// UnixTime parses column n as Unix time. It keeps the microseconds, which alone distinguish two instances that
+// Pacemaker started together.
 func UnixTime(r Row, n int) time.Time {
 	seconds, err := strconv.ParseFloat(r.Text(n), 64)
 	if err != nil || math.IsNaN(seconds) || math.Abs(seconds) > maxSeconds {

@@ -20,7 +20,8 @@ func (d SessionDefault) ResetSQL(name string) string {
 	return "alter " + of + " reset " + name
 }
 
-// sessionDefaults returns the defaults of a setting. It leaves out roles that cannot log in, since only a login applies them.
+// sessionDefaults returns the defaults of a setting. It leaves out roles that cannot log in, since only a login applies
+// them.
 func (c *Conn) sessionDefaults(ctx context.Context, name string) (all []SessionDefault, err error) {
 	rows, err := c.Rows(ctx, `
 SELECT rolname, datname, option_value FROM pg_catalog.pg_db_role_setting

@@ -6,9 +6,9 @@ import (
 	"pgsqlms/internal/pg/datadir"
 )
 
-// A promotion waits until nothing copies logical slots from the primary any more (ShutDownSlotSync in slotsync.c). Up to 17.9
-// and 18.3 it does not interrupt a process that waits for the primary, which never answers if it failed without closing the
-// connection.
+// A promotion waits until nothing copies logical slots from the primary any more (ShutDownSlotSync in slotsync.c). Up
+// to 17.9 and 18.3 it does not interrupt a process that waits for the primary, which never answers if it failed without
+// closing the connection.
 
 // On a standby, only pg_sync_replication_slots() has a session wait for this event.
 const endSlotSyncSessionsSQL = `
@@ -16,8 +16,8 @@ SELECT pg_catalog.pg_terminate_backend(pid) FROM pg_catalog.pg_stat_activity
 WHERE backend_type = 'client backend' AND wait_event = 'LibpqwalreceiverReceive'
   AND EXISTS (SELECT FROM pg_catalog.pg_stat_activity WHERE backend_type = 'startup' AND wait_event = 'ReplicationSlotsyncShutdown')`
 
-// EndSlotSyncSessions terminates sessions running pg_sync_replication_slots() while a promotion waits for them, and reports
-// whether there were any.
+// EndSlotSyncSessions terminates sessions running pg_sync_replication_slots() while a promotion waits for them, and
+// reports whether there were any.
 func (c *Conn) EndSlotSyncSessions(ctx context.Context) (bool, error) {
 	if datadir.Major(c.PgConn.ParameterStatus("server_version")) < SlotSyncMajor {
 		return false, nil

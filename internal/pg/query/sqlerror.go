@@ -32,8 +32,8 @@ const (
 	classAuthorization     = "28"
 )
 
-// transientClasses are the SQLSTATE classes that say nothing about the role's privileges: connection exception, insufficient
-// resources, and operator intervention.
+// transientClasses are the SQLSTATE classes that say nothing about the role's privileges: connection exception,
+// insufficient resources, and operator intervention.
 var transientClasses = []string{"08", "53", "57"}
 
 // ConnectError is a failed connection attempt, with a one-line message.
@@ -51,7 +51,8 @@ func NotConnected(err error) string {
 	var server *pgconn.PgError
 	switch {
 	case errors.As(err, &server):
-		return fmt.Sprintf("the server refuses the connection: %s (SQLSTATE %s)", server.Message, server.Code) + AfterCertificate(err)
+		return fmt.Sprintf("the server refuses the connection: %s (SQLSTATE %s)", server.Message, server.Code) +
+			AfterCertificate(err)
 	case IsCertificate(err):
 		return oneLine(libpq.CertificateCause(err))
 	case IsRefused(err):
@@ -65,8 +66,8 @@ func NotConnected(err error) string {
 // IsCertificate reports whether a certificate is why a connection, or its attempt with TLS, failed.
 func IsCertificate(err error) bool { return errors.Is(err, libpq.ErrCertificate) }
 
-// AfterCertificate returns text to append to a server's refusal of an unencrypted connection, if the attempt with TLS had
-// failed on a certificate.
+// AfterCertificate returns text to append to a server's refusal of an unencrypted connection, if the attempt with TLS
+// had failed on a certificate.
 func AfterCertificate(err error) string {
 	if !IsCertificate(err) {
 		return ""
@@ -129,7 +130,8 @@ func IsUnknownHost(err error) bool {
 
 // IsRefused reports whether nobody listens: the connection was refused, or there is no such socket.
 func IsRefused(err error) bool {
-	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ENOENT) || errors.Is(err, syscall.ENOTDIR) || errors.Is(err, ErrNoResponse)
+	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ENOENT) || errors.Is(err, syscall.ENOTDIR) ||
+		errors.Is(err, ErrNoResponse)
 }
 
 // IsTimeout reports whether ctx ended before the answer came.
@@ -139,17 +141,19 @@ func IsTimeout(err error) bool {
 
 // notReached are the kernel's errors for a server that is unreachable for now, in addition to IsRefused and IsTimeout.
 var notReached = []error{
-	syscall.ECONNRESET, syscall.ECONNABORTED, syscall.EPIPE, syscall.EHOSTUNREACH, syscall.EHOSTDOWN, syscall.ENETUNREACH, syscall.ENETDOWN, syscall.ETIMEDOUT,
+	syscall.ECONNRESET, syscall.ECONNABORTED, syscall.EPIPE, syscall.EHOSTUNREACH, syscall.EHOSTDOWN,
+	syscall.ENETUNREACH, syscall.ENETDOWN, syscall.ETIMEDOUT,
 }
 
-// IsTransient reports whether a retry may succeed: the server was unreachable, closed the connection, or refused it or the query
-// temporarily. With several servers, one such error is enough.
+// IsTransient reports whether a retry may succeed: the server was unreachable, closed the connection, or refused it or
+// the query temporarily. With several servers, one such error is enough.
 func IsTransient(err error) bool {
 	var server *pgconn.PgError
 	switch {
 	case err == nil:
 		return false
-	case IsTimeout(err), IsRefused(err), errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), IsUnknownHost(err),
+	case IsTimeout(err), IsRefused(err), errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF),
+		IsUnknownHost(err),
 		slices.ContainsFunc(notReached, func(one error) bool { return errors.Is(err, one) }):
 		return true
 	case errors.As(err, &server) && len(server.Code) > 2 && slices.Contains(transientClasses, server.Code[:2]):
@@ -159,8 +163,8 @@ func IsTransient(err error) bool {
 	return errors.As(err, &several) && slices.ContainsFunc(several.Unwrap(), IsTransient)
 }
 
-// IsOtherInstance reports whether what listens at the configured address is not this data directory's server, but another
-// instance or a stranger's program.
+// IsOtherInstance reports whether what listens at the configured address is not this data directory's server, but
+// another instance or a stranger's program.
 func IsOtherInstance(err error) bool { return errors.Is(err, ErrOtherInstance) }
 
 // ErrNoResponse means that a host that should be local did not answer.

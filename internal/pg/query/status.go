@@ -16,7 +16,8 @@ import (
 // Status is an instance's replication status, queried in one round trip.
 type Status struct {
 	InRecovery bool
-	// Closed is set for a standby that accepts no connections. Its status is then from its files and processes, and incomplete.
+	// Closed is set for a standby that accepts no connections. Its status is then from its files and processes, and
+	// incomplete.
 	Closed datadir.Closed
 
 	// Primary only.
@@ -43,9 +44,10 @@ type Status struct {
 	ActualAddress *ActualAddress
 }
 
-// connectedReceiverSQL is pg_stat_wal_receiver without a receiver that is still connecting, which is listed from PostgreSQL 19 on.
-// A role that may not read the status gets that row, too.
-const connectedReceiverSQL = `(SELECT * FROM pg_catalog.pg_stat_get_wal_receiver() WHERE pid IS NOT NULL AND status IS DISTINCT FROM 'connecting') AS receiver`
+// connectedReceiverSQL is pg_stat_wal_receiver without a receiver that is still connecting, which is listed from
+// PostgreSQL 19 on. A role that may not read the status gets that row, too.
+const connectedReceiverSQL = `(SELECT * FROM pg_catalog.pg_stat_get_wal_receiver() WHERE pid IS NOT NULL AND status ` +
+	`IS DISTINCT FROM 'connecting') AS receiver`
 
 // Receiver is a standby's WAL receiver.
 type Receiver struct {
@@ -58,20 +60,23 @@ type Receiver struct {
 
 // Streams reports whether a standby's WAL receiver is streaming, and not from behind the replay position.
 //
-// A standby whose primary reports less has diverged: PostgreSQL streams the end of the common timeline over and over, and shows
-// "streaming" in between (seen on 15). The receive position alone is not enough: after a restart it is a segment boundary until
-// the primary writes again, since replayed WAL counts as flushed (WalReceiverMain and XLogWalRcvFlush in walreceiver.c).
+// A standby whose primary reports less has diverged: PostgreSQL streams the end of the common timeline over and over,
+// and shows "streaming" in between (seen on 15). The receive position alone is not enough: after a restart it is a
+// segment boundary until the primary writes again, since replayed WAL counts as flushed (WalReceiverMain and
+// XLogWalRcvFlush in walreceiver.c).
 func (s Status) Streams() bool {
 	if s.Receiver == nil || s.Receiver.Status != "streaming" {
 		return false
 	}
-	return s.Receive == nil || s.Replay == nil || *s.Receive >= *s.Replay || s.Receiver.End != nil && *s.Receiver.End >= *s.Replay
+	return s.Receive == nil || s.Replay == nil || *s.Receive >= *s.Replay ||
+		s.Receiver.End != nil && *s.Receiver.End >= *s.Replay
 }
 
 // Flushed returns how far the WAL is known to be on the instance's disk. A restarted standby may have more.
 func (s Status) Flushed() wal.LSN { return max(s.Flush, orZero(s.Receive), orZero(s.Replay)) }
 
-// Standby is one row of pg_stat_replication. An LSN is nil for NULL, which all of them are if the role may not read them.
+// Standby is one row of pg_stat_replication. An LSN is nil for NULL, which all of them are if the role may not read
+// them.
 type Standby struct {
 	ApplicationName string // chosen by the client: may be anything, so compare it exactly
 	State           string // "startup", "catchup", "streaming", "backup", "stopping"
@@ -85,15 +90,16 @@ type Standby struct {
 // Receives reports whether a standby has asked for WAL, and is sent it.
 func (s Standby) Receives() bool { return s.State == "streaming" || s.State == "catchup" }
 
-// LeavesUnflushed reports whether a standby streams, and has written WAL that it has not flushed. pg_receivewal does so until the end of
-// a segment, unless it runs with --synchronous.
+// LeavesUnflushed reports whether a standby streams, and has written WAL that it has not flushed. pg_receivewal does so
+// until the end of a segment, unless it runs with --synchronous.
 func (s Standby) LeavesUnflushed() bool {
 	return s.State == "streaming" && s.Write != nil && (s.Flush == nil || *s.Flush < *s.Write)
 }
 
-// statusSQL sends three queries in one message. It determines the role once, in the first line, because a primary's functions
-// fail on a standby and vice versa; the branch not taken is not evaluated. It calls the functions behind the statistics views, and sorts
-// nothing: each monitor has a new backend, which would first have to load the views and the operators.
+// statusSQL sends three queries in one message. It determines the role once, in the first line, because a primary's
+// functions fail on a standby and vice versa; the branch not taken is not evaluated. It calls the functions behind the
+// statistics views, and sorts nothing: each monitor has a new backend, which would first have to load the views and the
+// operators.
 const statusSQL = `
 WITH role AS (SELECT pg_catalog.pg_is_in_recovery() AS standby)
 SELECT role.standby,
@@ -159,7 +165,9 @@ func readStatusTables(self, standbys []Row) (s Status, err error) {
 		}
 		s.Standbys = append(s.Standbys, standby)
 	}
-	slices.SortStableFunc(s.Standbys, func(a, b Standby) int { return strings.Compare(a.ApplicationName, b.ApplicationName) })
+	slices.SortStableFunc(s.Standbys, func(a, b Standby) int {
+		return strings.Compare(a.ApplicationName, b.ApplicationName)
+	})
 	return s, nil
 }
 

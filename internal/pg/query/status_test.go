@@ -33,7 +33,8 @@ func TestReadStatus(t *testing.T) {
 	require.Equal(t, Status{
 		Current: wal.Position{Timeline: 3, LSN: 0x5000060}, SynchronousStandbyNames: "n1,n2",
 		Standbys: []Standby{
-			{ApplicationName: "n1", State: "streaming", SyncState: "sync", Sent: lsn(0x5000060), Write: lsn(0x5000060), Flush: lsn(0x5000000), Replay: lsn(0x4000000)},
+			{ApplicationName: "n1", State: "streaming", SyncState: "sync", Sent: lsn(0x5000060), Write: lsn(0x5000060),
+				Flush: lsn(0x5000000), Replay: lsn(0x4000000)},
 			{ApplicationName: "n2"},
 		},
 	}, s)
@@ -93,8 +94,10 @@ func TestStatusStreams(t *testing.T) {
 		status Status
 		want   bool
 	}{
-		"no receiver":           {Status{Receive: lsn(2), Replay: lsn(2)}, false},
-		"waiting":               {Status{Receive: lsn(2), Replay: lsn(2), Receiver: &Receiver{Status: "waiting", End: lsn(2)}}, false},
+		"no receiver": {Status{Receive: lsn(2), Replay: lsn(2)}, false},
+		"waiting": {
+			Status{Receive: lsn(2), Replay: lsn(2), Receiver: &Receiver{Status: "waiting", End: lsn(2)}}, false,
+		},
 		"nothing received yet":  {Status{Replay: lsn(2), Receiver: streaming(nil)}, true},
 		"at the replay":         {Status{Receive: lsn(2), Replay: lsn(2), Receiver: streaming(nil)}, true},
 		"the same, again":       {Status{Receive: lsn(1), Replay: lsn(3), Receiver: streaming(lsn(2))}, false},

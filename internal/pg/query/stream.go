@@ -24,7 +24,8 @@ func (c *Conn) RequestWAL(ctx context.Context, from wal.Position) error {
 	return c.sendStartReplication("", from)
 }
 
-// ReceiveWAL returns the WAL of the next message that has any, which must begin at the LSN at. The bytes are valid until the next call.
+// ReceiveWAL returns the WAL of the next message that has any, which must begin at the LSN at. The bytes are valid
+// until the next call.
 func (c *Conn) ReceiveWAL(ctx context.Context, at wal.LSN) ([]byte, error) {
 	for {
 		message, err := c.PgConn.ReceiveMessage(ctx)
@@ -60,7 +61,8 @@ func RecordLength(ctx context.Context, c *Conn, begin wal.Position) (uint32, err
 		return 0, err
 	}
 	if len(data) < lengthSize {
-		return 0, fmt.Errorf("it has sent %d bytes of the record at %s, expected %d at least", len(data), begin.LSN, lengthSize)
+		return 0, fmt.Errorf("it has sent %d bytes of the record at %s, expected %d at least", len(data),
+			begin.LSN, lengthSize)
 	}
 	return binary.NativeEndian.Uint32(data), nil
 }

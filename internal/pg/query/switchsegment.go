@@ -18,8 +18,8 @@ func (c *Conn) SwitchSegment(ctx context.Context) error {
 const keepsSegments = `(COALESCE(pg_catalog.current_setting('wal_keep_size', true), pg_catalog.current_setting('wal_keep_segments', true)) <> '0'
        OR EXISTS (SELECT FROM pg_catalog.pg_replication_slots WHERE slot_type = 'physical' AND restart_lsn IS NOT NULL))`
 
-// SwitchSegmentIfSynchronous switches the segment if commits wait for standbys and older segments are retained for them.
-// Without retention, the next checkpoint would remove the segment that a standby still needs.
+// SwitchSegmentIfSynchronous switches the segment if commits wait for standbys and older segments are retained for
+// them. Without retention, the next checkpoint would remove the segment that a standby still needs.
 func (c *Conn) SwitchSegmentIfSynchronous(ctx context.Context) error {
 	_, err := c.Query(ctx, switchSegmentSQL+`
 WHERE pg_catalog.current_setting('synchronous_standby_names') <> ''
@@ -27,8 +27,8 @@ WHERE pg_catalog.current_setting('synchronous_standby_names') <> ''
 	return err
 }
 
-// EndFirstSegment makes an archiving primary switch away from the segment in which its timeline began, if it still writes to
-// it. It does so only if standbys can get that segment afterwards, from the primary or the archive.
+// EndFirstSegment makes an archiving primary switch away from the segment in which its timeline began, if it still
+// writes to it. It does so only if standbys can get that segment afterwards, from the primary or the archive.
 func (c *Conn) EndFirstSegment(ctx context.Context, began wal.LSN) error {
 	// Before PostgreSQL 17, pg_walfile_name assigns a segment's first byte to the previous segment.
 	_, err := c.Query(ctx, switchSegmentSQL+`

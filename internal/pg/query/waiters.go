@@ -12,7 +12,8 @@ import (
 // waitersSQL lists "pid=wait" of the processes that wait for storage:
 //   - any that writes WAL, or waits for the lock to do so. Opening and renaming a segment have no wait event;
 //   - the WAL writer, or a transaction that writes, without a wait event, for the same reason;
-//   - a session that writes a data file. If one file system has it all, a session may hang there before it has any WAL to write.
+//   - a session that writes a data file. If one file system has it all, a session may hang there before it has any WAL
+//     to write.
 const waitersSQL = `(
 SELECT pg_catalog.string_agg(pid || '=' || wait, ' ')
 FROM (SELECT pid, backend_type, backend_xid,
@@ -25,8 +26,8 @@ WHERE wait IN ('io/walwrite', 'io/walsync', 'io/walinitwrite', 'io/walinitsync',
 // maxWaiters limits how many waiters are returned. If the storage hangs, any one of them shows it.
 const maxWaiters = 8
 
-// readWaiters parses the result of waitersSQL, with the writers of WAL first. If there is a writer, those waiting for its lock
-// are omitted: they would appear stuck while it makes progress.
+// readWaiters parses the result of waitersSQL, with the writers of WAL first. If there is a writer, those waiting for
+// its lock are omitted: they would appear stuck while it makes progress.
 func readWaiters(text string) (found []process.Waiter) {
 	for _, word := range strings.Fields(text) {
 		number, wait, _ := strings.Cut(word, "=")

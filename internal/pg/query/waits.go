@@ -13,14 +13,15 @@ type Waits struct {
 	Silent  []WALSender // WAL senders whose client has WAL to confirm and has not replied for silentFor
 	Queries []Session   // sessions that block a standby's replay
 
-	SlowRestore probe.Result[bool] // restore_command did not answer within RestoreTimeout; asked of the local instance only
+	// restore_command did not answer within RestoreTimeout; asked of the local instance only
+	SlowRestore probe.Result[bool]
 
 	// KeepsFrom is the oldest segment of a standby that leaves archiving to the primary; empty for any other instance.
 	KeepsFrom probe.Result[string]
 }
 
-// LacksSegment reports whether segment is older than keepsFrom, so that the standby has removed it or never had it. PostgreSQL removes
-// segments by number, regardless of timeline.
+// LacksSegment reports whether segment is older than keepsFrom, so that the standby has removed it or never had it.
+// PostgreSQL removes segments by number, regardless of timeline.
 func LacksSegment(keepsFrom, segment string) bool {
 	return len(segment) > 8 && len(keepsFrom) > 8 && segment[8:] < keepsFrom[8:]
 }
@@ -31,8 +32,8 @@ const keepsFromSQL = `SELECT (SELECT name FROM pg_catalog.pg_ls_waldir()
 WHERE pg_catalog.pg_is_in_recovery() AND pg_catalog.current_setting('archive_mode') = 'on' AND name ~ '^[0-9A-F]{24}$'
 ORDER BY pg_catalog.substr(name, 9) COLLATE "C" LIMIT 1)`
 
-// silentFor is longer than a working receiver takes to reply. Without --synchronous, pg_receivewal replies only every 10 s by
-// default, and has unflushed WAL until a segment is full.
+// silentFor is longer than a working receiver takes to reply. Without --synchronous, pg_receivewal replies only every
+// 10 s by default, and has unflushed WAL until a segment is full.
 const silentFor = 15 * time.Second
 
 const replayWaitsSQL = `SELECT FROM pg_catalog.pg_stat_activity
@@ -40,8 +41,9 @@ WHERE backend_type = 'startup' AND (wait_event LIKE 'RecoveryConflict%' OR wait_
 
 // Waits queries the server's Waits. A role without pg_read_all_stats sees no WAL senders and no queries.
 func (c *Conn) Waits(ctx context.Context) (w Waits, err error) {
-	if w.Silent, err = c.queryWALSenders(ctx, walSendersSQL+` WHERE r.sent_lsn > r.flush_lsn AND pg_catalog.clock_timestamp() - r.reply_time > interval '`+
-		strconv.Itoa(int(silentFor.Seconds()))+` seconds'`); err != nil {
+	if w.Silent, err = c.queryWALSenders(ctx,
+		walSendersSQL+` WHERE r.sent_lsn > r.flush_lsn AND pg_catalog.clock_timestamp() - r.reply_time > interval '`+
+			strconv.Itoa(int(silentFor.Seconds()))+` seconds'`); err != nil {
 		return w, err
 	}
 	r, err := c.Single(ctx, keepsFromSQL, 1)

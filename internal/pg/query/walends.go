@@ -21,9 +21,10 @@ type WALEnds struct {
 	SegmentBytes    uint64
 }
 
-// walEndsSQL is the query for walEnds. It checks the startup process only if nothing was received. Its wait events with all WAL
-// sources exhausted are RecoveryWalStream and RecoveryWalAll in PostgreSQL 12, and RecoveryRetrieveRetryInterval and
-// RecoveryWalStream since 13. Each function for pg_control is called once, so that a timeline and its LSN belong together.
+// walEndsSQL is the query for walEnds. It checks the startup process only if nothing was received. Its wait events with
+// all WAL sources exhausted are RecoveryWalStream and RecoveryWalAll in PostgreSQL 12, and
+// RecoveryRetrieveRetryInterval and RecoveryWalStream since 13. Each function for pg_control is called once, so that a
+// timeline and its LSN belong together.
 const walEndsSQL = `
 WITH role AS (SELECT pg_catalog.pg_is_in_recovery() AS standby),
 received AS (SELECT CASE WHEN standby THEN pg_catalog.pg_last_wal_receive_lsn() END AS lsn FROM role)

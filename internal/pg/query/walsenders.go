@@ -36,7 +36,9 @@ func (c *Conn) queryWALSenders(ctx context.Context, sql string) ([]WALSender, er
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, WALSender{PID: pid, Name: r.Text(1), Address: r.Text(2), User: r.Text(3), Slot: r.Text(4), Logical: r.Bool(5)})
+		all = append(all, WALSender{
+			PID: pid, Name: r.Text(1), Address: r.Text(2), User: r.Text(3), Slot: r.Text(4), Logical: r.Bool(5),
+		})
 	}
 	return all, nil
 }

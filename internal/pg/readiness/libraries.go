@@ -9,14 +9,16 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// preloadedSQL lists the libraries that a database or a role loads at each login. The name of a role's database is empty.
+// preloadedSQL lists the libraries that a database or a role loads at each login. The name of a role's database is
+// empty.
 const preloadedSQL = `
 SELECT COALESCE(d.datname, '') AS datname, btrim(library, ' "') AS library
 FROM pg_db_role_setting s LEFT JOIN pg_database d ON d.oid = s.setdatabase, unnest(s.setconfig) AS setting,
      unnest(string_to_array(substr(setting, strpos(setting, '=') + 1), ',')) AS library
 WHERE split_part(setting, '=', 1) IN ('session_preload_libraries', 'local_preload_libraries')`
 
-// installedSQL lists the files in the directories from which the server loads libraries, and the preloaded ones that lie elsewhere.
+// installedSQL lists the files in the directories from which the server loads libraries, and the preloaded ones that
+// lie elsewhere.
 const installedSQL = `
 SELECT file
 FROM pg_config, unnest(string_to_array(current_setting('dynamic_library_path') || ':$libdir/plugins', ':') || '$libdir'::text) AS directory,

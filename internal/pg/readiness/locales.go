@@ -42,8 +42,8 @@ SELECT 'c', pg_database_collation_actual_version(oid) FROM pg_database WHERE dat
 // databaseVersionMajor is the first version that has that function.
 const databaseVersionMajor = 15
 
-// ReadLocales asks a server of that major version, as any role. It has the session switch to each locale, which calls setlocale as
-// a login to the database does. So the role needs no access to the databases.
+// ReadLocales asks a server of that major version, as any role. It has the session switch to each locale, which calls
+// setlocale as a login to the database does. So the role needs no access to the databases.
 func ReadLocales(ctx context.Context, conn *query.Conn, major int) (Locales, error) {
 	l := Locales{Missing: map[string][]string{}, Versions: map[Provider]string{}}
 	used, err := conn.Rows(ctx, localesSQL, 2)

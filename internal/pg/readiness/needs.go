@@ -29,8 +29,8 @@ WHERE oid IN (SELECT unnest(indcollation::oid[]) FROM pg_index) AND (collprovide
 // mostSearched is how many databases ReadNeeds opens, so that its time does not grow with their number.
 const mostSearched = 10
 
-// ReadNeeds opens databases, so it is only for nodes that differ. It skips a database that the server refuses to open: that one is
-// being dropped, or lacks its locale or a preloaded library, which the shared catalogs show.
+// ReadNeeds opens databases, so it is only for nodes that differ. It skips a database that the server refuses to open:
+// that one is being dropped, or lacks its locale or a preloaded library, which the shared catalogs show.
 func ReadNeeds(ctx context.Context, i *pg.Instance) (Needs, error) {
 	needs := Needs{Libraries: map[string][]string{}}
 	preloaded, err := rowsIn(ctx, i, "", preloadedSQL, 2)

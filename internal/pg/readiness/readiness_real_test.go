@@ -26,8 +26,10 @@ func started(t *testing.T, settings ...string) (*pg.Instance, func(database stri
 	t.Helper()
 	dir := filepath.Join(filepath.Dir(machine.Template), t.Name())
 	require.NoError(t, exec.Command("cp", "-a", machine.Template, dir).Run())
-	require.NoError(t, machine.Configure(filepath.Join(dir, "postgresql.conf"), append(pgtest.Basics(dir), settings...)...))
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "pg_hba.conf"), []byte("local all all peer\nhost replication all 127.0.0.0/8 md5\n"), 0))
+	require.NoError(t,
+		machine.Configure(filepath.Join(dir, "postgresql.conf"), append(pgtest.Basics(dir), settings...)...))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "pg_hba.conf"),
+		[]byte("local all all peer\nhost replication all 127.0.0.0/8 md5\n"), 0))
 	require.NoError(t, machine.Tool("pg_ctl", "start", "-D", dir, "-l", filepath.Join(dir, "log"), "-o", "-p 5491"))
 	t.Cleanup(func() { _ = machine.Tool("pg_ctl", "stop", "-D", dir, "-m", "immediate") })
 	i := pg.New(pg.Config{BinDir: machine.Bin, PGData: dir, DataDir: dir, Host: dir, Port: 5491, User: machine.User})
@@ -95,7 +97,8 @@ func TestRealLoginAsAStandby(t *testing.T) {
 	passfile := filepath.Join(machine.User.Home, "passwords")
 	require.NoError(t, os.WriteFile(passfile, []byte("127.0.0.9:*:replication:standby:first\n"), 0o600))
 	require.NoError(t, os.Chown(passfile, int(machine.User.UID), int(machine.User.GID)))
-	i, run := started(t, "listen_addresses = '127.0.0.1'", "primary_conninfo = 'host=127.0.0.9 port=5491 user=standby passfile="+passfile+"'")
+	i, run := started(t, "listen_addresses = '127.0.0.1'",
+		"primary_conninfo = 'host=127.0.0.9 port=5491 user=standby passfile="+passfile+"'")
 	cause := func() remote.LoginCause {
 		found, err := Test(t.Context(), i, []string{"127.0.0.1"})
 		require.NoError(t, err)
@@ -115,13 +118,15 @@ func TestRealLoginAsAStandby(t *testing.T) {
 		run("", "ALTER ROLE standby "+c.change)
 		assert.Equal(t, c.cause, cause(), c.change)
 	}
-	require.NoError(t, os.WriteFile(filepath.Join(i.Config().DataDir, "pg_hba.conf"), []byte("local all all peer\n"), 0))
+	require.NoError(t,
+		os.WriteFile(filepath.Join(i.Config().DataDir, "pg_hba.conf"), []byte("local all all peer\n"), 0))
 	run("", "SELECT pg_reload_conf()")
 	pgtest.WaitFor(t, "pg_hba.conf refuses", func() bool { return cause() == remote.LoginRule })
 
 	elsewhere, err := i.ReadConninfo(t.Context(), "host=::1 port=5491 user=standby")
 	require.NoError(t, err)
-	assert.Zero(t, i.TryStandbyLogin(t.Context(), elsewhere, "127.0.0.1"), "another rule may admit the virtual IP's network")
+	assert.Zero(t, i.TryStandbyLogin(t.Context(), elsewhere, "127.0.0.1"),
+		"another rule may admit the virtual IP's network")
 	usual, err := i.Conninfo(t.Context())
 	require.NoError(t, err)
 	assert.Equal(t, remote.LoginUnanswered, i.TryStandbyLogin(t.Context(), usual, "127.0.0.2").Cause)

@@ -1,5 +1,5 @@
-// Package readiness finds out whether an instance could serve as the primary, and follow another one. A standby that streams proves
-// neither: it opens no database, loads no library, and has logged in long ago.
+// Package readiness finds out whether an instance could serve as the primary, and follow another one. A standby that
+// streams proves neither: it opens no database, loads no library, and has logged in long ago.
 package readiness
 
 import (
@@ -16,10 +16,12 @@ import (
 
 // SelfTest is what can only be found out on an instance's own node. Agents publish its JSON.
 type SelfTest struct {
-	LowSpace  []datadir.Space                `json:"lowSpace,omitempty"`  // with rounded numbers, so that it seldom changes
-	Libraries []string                       `json:"libraries,omitempty"` // nil if the server has not answered
-	Locales   Locales                        `json:"locales,omitzero"`    // for a command that cannot ask the server
-	Refusals  map[string]remote.LoginRefusal `json:"refusals,omitempty"`  // by the node that would refuse this one as its standby
+	// with rounded numbers, so that it seldom changes
+	LowSpace  []datadir.Space `json:"lowSpace,omitempty"`
+	Libraries []string        `json:"libraries,omitempty"` // nil if the server has not answered
+	Locales   Locales         `json:"locales,omitzero"`    // for a command that cannot ask the server
+	// by the node that would refuse this one as its standby
+	Refusals map[string]remote.LoginRefusal `json:"refusals,omitempty"`
 
 	Fatal string `json:"fatal,omitempty"` // if the server has not answered: the error with which it has crashed, if any
 }
@@ -28,7 +30,9 @@ type SelfTest struct {
 func Test(ctx context.Context, i *pg.Instance, nodes []string) (t SelfTest, err error) {
 	spaces, spaceErr := i.Space()
 	for _, s := range spaces {
-		if s.IsLow() && !slices.ContainsFunc(t.LowSpace, func(known datadir.Space) bool { return known.Device == s.Device }) {
+		if s.IsLow() && !slices.ContainsFunc(t.LowSpace, func(known datadir.Space) bool {
+			return known.Device == s.Device
+		}) {
 			s.Free, s.FreeFiles = roundDown(s.Free), roundDown(s.FreeFiles)
 			t.LowSpace = append(t.LowSpace, s)
 		}
@@ -73,7 +77,9 @@ func roundDown(n uint64) uint64 {
 	return n >> dropped << dropped
 }
 
-func tryLogins(ctx context.Context, i *pg.Instance, conninfo pg.Conninfo, nodes []string) map[string]remote.LoginRefusal {
+func tryLogins(
+	ctx context.Context, i *pg.Instance, conninfo pg.Conninfo, nodes []string,
+) map[string]remote.LoginRefusal {
 	found := make([]remote.LoginRefusal, len(nodes))
 	var tried sync.WaitGroup
 	for n, node := range nodes {

@@ -100,16 +100,20 @@ func (r *Rejoin) toolRunner(ctx context.Context, b Backup) runFunc {
 		}
 		ctx, cancel := context.WithTimeout(ctx, catalogWait)
 		defer cancel()
-		out, err := command.Run(ctx, command.Cmd{Path: program, Args: args, User: &r.data.cfg.User, Inherited: r.data.cfg.ServerEnvironment()})
+		out, err := command.Run(ctx, command.Cmd{
+			Path: program, Args: args, User: &r.data.cfg.User, Inherited: r.data.cfg.ServerEnvironment(),
+		})
 		if err == nil && out.Code != 0 {
-			err = fmt.Errorf("%s ended with exit code %d: %s", filepath.Base(program), out.Code, command.FirstLine(cmp.Or(out.Stderr, out.Stdout)))
+			err = fmt.Errorf("%s ended with exit code %d: %s", filepath.Base(program), out.Code,
+				command.FirstLine(cmp.Or(out.Stderr, out.Stdout)))
 		}
 		return out.Stdout, err
 	}
 }
 
-// Restore creates the new data from a backup. After Take only what differs is fetched, if the tool can do that; if the tool
-// then fails before changing anything, the data remain usable. The tool is killed after printing nothing for stall.
+// Restore creates the new data from a backup. After Take only what differs is fetched, if the tool can do that; if the
+// tool then fails before changing anything, the data remain usable. The tool is killed after printing nothing for
+// stall.
 func (r *Rejoin) Restore(ctx context.Context, b Backup, node string, stall time.Duration) error {
 	program, err := r.data.lookPath(b.program)
 	if err != nil {
@@ -142,8 +146,8 @@ func (r *Rejoin) Restore(ctx context.Context, b Backup, node string, stall time.
 	return err
 }
 
-// deltaOf reports whether the restore can start from the data that Take moved. If not, those must be removed, so it checks that
-// a backup exists. pgBackRest rejects a directory without PG_VERSION.
+// deltaOf reports whether the restore can start from the data that Take moved. If not, those must be removed, so it
+// checks that a backup exists. pgBackRest rejects a directory without PG_VERSION.
 func (r *Rejoin) deltaOf(ctx context.Context, b Backup, dir string) (delta deltaRestore, err error) {
 	var taken, versioned bool
 	err = r.data.asUser(func() error {
@@ -162,8 +166,8 @@ func (r *Rejoin) deltaOf(ctx context.Context, b Backup, dir string) (delta delta
 	return delta, r.FindBackup(ctx, b)
 }
 
-// clearForRestore prepares a directory that the tool accepts, and returns the fingerprint of any data in it. It runs as the
-// system user.
+// clearForRestore prepares a directory that the tool accepts, and returns the fingerprint of any data in it. It runs as
+// the system user.
 func (r *Rejoin) clearForRestore(to restoreTarget) (string, error) {
 	if !to.delta.possible {
 		if err := r.removeNew(); err != nil {
@@ -171,7 +175,8 @@ func (r *Rejoin) clearForRestore(to restoreTarget) (string, error) {
 		}
 		return "", os.Mkdir(to.dir, 0o700)
 	}
-	// A crashed server leaves this file, and pgBackRest would take it for a running one. Take has checked that none runs.
+	// A crashed server leaves this file, and pgBackRest would take it for a running one. Take has checked that none
+	// runs.
 	if err := os.Remove(filepath.Join(to.dir, "postmaster.pid")); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", err
 	}
@@ -201,15 +206,17 @@ func (d *DataDir) lookPath(name string) (string, error) {
 		return name, nil
 	}
 	for _, dir := range filepath.SplitList(command.Variable(d.cfg.ServerEnvironment(), "PATH")) {
-		if path := filepath.Join(dir, name); filepath.IsAbs(path) && d.asUser(func() error { return datadir.CheckExecutable(path) }) == nil {
+		if path := filepath.Join(dir, name); filepath.IsAbs(path) && d.asUser(func() error {
+			return datadir.CheckExecutable(path)
+		}) == nil {
 			return path, nil
 		}
 	}
 	return "", fmt.Errorf("%w: %s is not in the PATH", datadir.ErrBinary, name)
 }
 
-// readRestoreOutput reads a restore's output and calls alive for each line. It drops pgBackRest's progress lines, which would
-// hide its error.
+// readRestoreOutput reads a restore's output and calls alive for each line. It drops pgBackRest's progress lines, which
+// would hide its error.
 func readRestoreOutput(output *os.File, alive func()) (said toolOutput) {
 	lines := bufio.NewScanner(output)
 	for lines.Split(splitLines); lines.Scan(); alive() {

@@ -18,10 +18,14 @@ func TestBackupOf(t *testing.T) {
 		withPort = ssh + "-p 2222 barman@backup barman" + recovers
 	)
 	for restore, want := range map[string]string{
-		`pgbackrest --stanza=main archive-get %f "%p"`:                                       "pgBackRest: pgbackrest --stanza=main" + restores,
-		`/opt/pgbackrest --repo=2 --stanza 'my db' archive-get --archive-async %f %p`:        "pgBackRest: /opt/pgbackrest --repo=2 --stanza=my db" + restores,
-		`pgbackrest --no-config --stanza main --repo1-storage-verify-tls archive-get %f %p`:  "pgBackRest: pgbackrest --no-config --stanza=main --repo1-storage-verify-tls" + restores,
-		`pgbackrest --cmd-ssh=/opt/ssh archive-get --no-repo1-storage-verify-tls %f %p`:      "pgBackRest: pgbackrest --cmd-ssh=/opt/ssh --no-repo1-storage-verify-tls" + restores,
+		`pgbackrest --stanza=main archive-get %f "%p"`: "pgBackRest: " +
+			"pgbackrest --stanza=main" + restores,
+		`/opt/pgbackrest --repo=2 --stanza 'my db' archive-get --archive-async %f %p`: "pgBackRest: " +
+			"/opt/pgbackrest --repo=2 --stanza=my db" + restores,
+		`pgbackrest --no-config --stanza main --repo1-storage-verify-tls archive-get %f %p`: "pgBackRest: " +
+			"pgbackrest --no-config --stanza=main --repo1-storage-verify-tls" + restores,
+		`pgbackrest --cmd-ssh=/opt/ssh archive-get --no-repo1-storage-verify-tls %f %p`: "pgBackRest: " +
+			"pgbackrest --cmd-ssh=/opt/ssh --no-repo1-storage-verify-tls" + restores,
 		`barman-wal-restore backup main %f %p`:                                               plain,
 		`barman-wal-restore -p 4 backup main %f %p`:                                          plain,
 		`barman-wal-restore -Pzp4 -s 5 --spool-dir /tmp/x backup main %f %p --parallel 2 -j`: plain,
@@ -29,11 +33,16 @@ func TestBackupOf(t *testing.T) {
 		`barman-wal-restore -P -U barman --port 2222 backup main %f %p -p 4`:                 withPort,
 		`barman-wal-restore --port=2222 backup main %f %p`:                                   withPort,
 		`barman-wal-restore backup --por 2222 main %f %p`:                                    withPort,
-		`barman-wal-restore -c '/etc/my barman.conf' backup main %f %p`:                      ssh + "barman@backup barman --config '/etc/my barman.conf'" + recovers,
-		`barman-wal-restore --config=~/barman.conf backup main %f %p`:                        ssh + "barman@backup barman --config ~/barman.conf" + recovers,
-		`barman-wal-restore -Ub backup main %f %p`:                                           ssh + "b@backup barman" + recovers,
-		`barman-wal-restore -PU b backup main %f %p`:                                         ssh + "b@backup barman" + recovers,
-		`barman-wal-restore --user=b backup "it's" %f %p`:                                    ssh + "b@backup barman" + strings.Replace(recovers, "main", `'it'\''s'`, 1),
+		`barman-wal-restore -c '/etc/my barman.conf' backup main %f %p`: ssh +
+			"barman@backup barman --config '/etc/my barman.conf'" + recovers,
+		`barman-wal-restore --config=~/barman.conf backup main %f %p`: ssh +
+			"barman@backup barman --config ~/barman.conf" + recovers,
+		`barman-wal-restore -Ub backup main %f %p`: ssh +
+			"b@backup barman" + recovers,
+		`barman-wal-restore -PU b backup main %f %p`: ssh +
+			"b@backup barman" + recovers,
+		`barman-wal-restore --user=b backup "it's" %f %p`: ssh + "b@backup barman" +
+			strings.Replace(recovers, "main", `'it'\''s'`, 1),
 
 		`/usr/bin/barman-wal-restore -U b -P backup ma'"'"in %f %p`: ``,
 		`barman-wal-restore --par 4 backup main %f %p`:              ``,

@@ -25,7 +25,8 @@ type walRestoreOption struct {
 var walRestoreOptions = []walRestoreOption{
 	{"--user", "-U", true}, {"--port", "", true}, {"--config", "-c", true},
 	{"--sleep", "-s", true}, {"--parallel", "-p", true}, {"--spool-dir", "", true},
-	{"--partial", "-P", false}, {"--gzip", "-z", false}, {"--bzip2", "-j", false}, {"--keep-compression", "", false}, {"--test", "-t", false},
+	{"--partial", "-P", false}, {"--gzip", "-z", false}, {"--bzip2", "-j", false}, {"--keep-compression", "", false},
+	{"--test", "-t", false},
 }
 
 // readBarman reads the arguments of barman-wal-restore.
@@ -37,13 +38,16 @@ func readBarman(words []string) (barman, error) {
 		}
 	}
 	if len(line.places) != 4 {
-		return barman{}, fmt.Errorf("%w: barman-wal-restore has %d arguments beside its options, expected the host, the server, %%f and %%p", ErrNoBackup, len(line.places))
+		return barman{},
+			fmt.Errorf("%w: barman-wal-restore has %d arguments beside its options, expected the host, the server, "+
+				"%%f and %%p", ErrNoBackup, len(line.places))
 	}
-	return barman{user: line.values["--user"], port: line.values["--port"], config: line.values["--config"], host: line.places[0], server: line.places[1]}, nil
+	return barman{user: line.values["--user"], port: line.values["--port"], config: line.values["--config"],
+		host: line.places[0], server: line.places[1]}, nil
 }
 
-// walRestoreLine parses barman-wal-restore's arguments like Python's argparse: long options may be abbreviated, and short ones
-// combined.
+// walRestoreLine parses barman-wal-restore's arguments like Python's argparse: long options may be abbreviated, and
+// short ones combined.
 type walRestoreLine struct {
 	rest   []string
 	values map[string]string // by the long names
@@ -58,7 +62,9 @@ func (l *walRestoreLine) step() error {
 		l.places, l.rest = append(l.places, l.rest...), nil
 	case strings.HasPrefix(word, "--"):
 		name, value, given := strings.Cut(word, "=")
-		found := slices.DeleteFunc(slices.Clone(walRestoreOptions), func(o walRestoreOption) bool { return !strings.HasPrefix(o.long, name) })
+		found := slices.DeleteFunc(slices.Clone(walRestoreOptions), func(o walRestoreOption) bool {
+			return !strings.HasPrefix(o.long, name)
+		})
 		if len(found) != 1 {
 			return fmt.Errorf("option %q is not known", name)
 		}
@@ -115,8 +121,8 @@ func (b barman) hasBackup(ask runFunc) error {
 	return err
 }
 
-// delta derives support for delta restore from Barman's version. 3.15 rejects a directory that is not empty, and later versions
-// do so without --delta-restore (BackupManager.recover in backup.py).
+// delta derives support for delta restore from Barman's version. 3.15 rejects a directory that is not empty, and later
+// versions do so without --delta-restore (BackupManager.recover in backup.py).
 func (b barman) delta(ask runFunc) (deltaRestore, error) {
 	text, err := ask(b.ssh("--version"))
 	if err != nil {
@@ -133,7 +139,8 @@ func (b barman) delta(ask runFunc) (deltaRestore, error) {
 	return deltaRestore{}, nil
 }
 
-// restoreArgs returns the ssh arguments that make the Barman host copy the latest backup to this node, as the system user.
+// restoreArgs returns the ssh arguments that make the Barman host copy the latest backup to this node, as the system
+// user.
 func (b barman) restoreArgs(to restoreTarget) []string {
 	words := []string{"recover", "--get-wal"}
 	if to.delta.byOption {

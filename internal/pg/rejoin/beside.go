@@ -12,8 +12,8 @@ import (
 	"pgsqlms/internal/pg/safefile"
 )
 
-// The parent of a data directory that is a mount point often belongs to root. Root then creates and removes the empty directories
-// beside the data, and the system user does everything in them.
+// The parent of a data directory that is a mount point often belongs to root. Root then creates and removes the empty
+// directories beside the data, and the system user does everything in them.
 
 // makeBeside durably creates a directory of the system user's beside the data directory dir, unless it exists.
 func (d *DataDir) makeBeside(dir, path string) error {
@@ -30,14 +30,16 @@ func (d *DataDir) makeBeside(dir, path string) error {
 		return err
 	}
 	return d.inRootsParent(dir, path, err, func(parent int, name string) error {
-		// It gets its name last, so that a kill leaves none of root's there. The rename replaces only an empty directory.
+		// It gets its name last, so that a kill leaves none of root's there. The rename replaces only an empty
+		// directory.
 		next := "." + filepath.Base(dir) + ".pgsqlms-new"
 		_ = unix.Unlinkat(parent, next, unix.AT_REMOVEDIR)
 		if err := unix.Mkdirat(parent, next, 0o700); err != nil {
 			return err
 		}
 		defer unix.Unlinkat(parent, next, unix.AT_REMOVEDIR) //nolint:errcheck // as a rule it is gone
-		if err := unix.Fchownat(parent, next, int(d.cfg.User.UID), int(d.cfg.User.GID), unix.AT_SYMLINK_NOFOLLOW); err != nil {
+		if err := unix.Fchownat(parent, next, int(d.cfg.User.UID), int(d.cfg.User.GID),
+			unix.AT_SYMLINK_NOFOLLOW); err != nil {
 			return err
 		}
 		return unix.Renameat(parent, next, parent, name)
@@ -50,11 +52,13 @@ func (d *DataDir) removeBeside(dir, path string) error {
 	if !errors.Is(err, fs.ErrPermission) {
 		return err
 	}
-	return d.inRootsParent(dir, path, err, func(parent int, name string) error { return unix.Unlinkat(parent, name, unix.AT_REMOVEDIR) })
+	return d.inRootsParent(dir, path, err, func(parent int, name string) error {
+		return unix.Unlinkat(parent, name, unix.AT_REMOVEDIR)
+	})
 }
 
-// inRootsParent calls do as root with the open parent of path. It returns denied instead, unless that parent belongs to root and has
-// the system user's data directory: links on the way to it may be under that user's control.
+// inRootsParent calls do as root with the open parent of path. It returns denied instead, unless that parent belongs to
+// root and has the system user's data directory: links on the way to it may be under that user's control.
 func (d *DataDir) inRootsParent(dir, path string, denied error, do func(parent int, name string) error) error {
 	parent, err := safefile.OpenDirectory(filepath.Dir(path))
 	if err != nil {

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// CloneTrial finds out whether a primary would give pg_basebackup all that it needs. It runs just before data are removed.
+// CloneTrial finds out whether a primary would give pg_basebackup all that it needs. It runs just before data are
+// removed.
 type CloneTrial struct {
 	Connect     func(context.Context) error // see remote.Client.TryBackup
 	ConnectWait time.Duration
@@ -13,7 +14,8 @@ type CloneTrial struct {
 	// Files has the primary open its files, see Trial. tried is false if the role may not do that.
 	Files func(context.Context) (all []Obstacle, tried bool, err error)
 
-	// Backup reads a whole base backup if the files were not tried. That takes as long as the clone, so it runs only with HasData.
+	// Backup reads a whole base backup if the files were not tried. That takes as long as the clone, so it runs only
+	// with HasData.
 	Backup  func(context.Context) error
 	HasData bool // a failed clone would cost usable data
 }

@@ -23,7 +23,8 @@ const (
 	contentsComplete                 // data with PG_VERSION and pg_control
 )
 
-const notADataDir = "has neither PG_VERSION nor base and global, or has another data directory in it: it is no data directory"
+const notADataDir = "has neither PG_VERSION nor base and global, or has another data directory in it: it is no data " +
+	"directory"
 
 // contentsOf classifies dir. Anything other than a directory is an error. It runs as the system user.
 func contentsOf(dir string) (contents, error) {
@@ -45,9 +46,9 @@ func contentsOf(dir string) (contents, error) {
 	return contentsDamaged, nil
 }
 
-// isForeign reports whether a non-empty directory is not a data directory. Without PG_VERSION, a data directory has base and
-// global, or a configuration, which may be restored by hand before the data. A directory that contains a data directory is a
-// parent named by mistake, and a server may be running in there.
+// isForeign reports whether a non-empty directory is not a data directory. Without PG_VERSION, a data directory has
+// base and global, or a configuration, which may be restored by hand before the data. A directory that contains a data
+// directory is a parent named by mistake, and a server may be running in there.
 func isForeign(dir string, names []string) bool {
 	has := func(name string) bool { return slices.Contains(names, name) }
 	if has("PG_VERSION") {
@@ -94,7 +95,8 @@ func needsOwn(work string, found contents) bool {
 
 // errContested returns the error for complete data whose place is taken by something else.
 func errContested(dir, work string) error {
-	return fmt.Errorf("whole data are in %s, and %s, where they belong, is there and has none: it was not touched; to do: move %[2]s away, and run it again", filepath.Join(work, newData), dir)
+	return fmt.Errorf("whole data are in %s, and %s, where they belong, is there and has none: it was not touched; "+
+		"to do: move %[2]s away, and run it again", filepath.Join(work, newData), dir)
 }
 
 // removeWork removes the work directory.
@@ -105,8 +107,8 @@ func (r *Rejoin) removeWork() error {
 	return ignoreNotExist(os.Remove(r.work))
 }
 
-// emptyWork removes all in the work directory, or a file of its name. The markers go first, so that after an interruption partial
-// data or own files are not taken for complete.
+// emptyWork removes all in the work directory, or a file of its name. The markers go first, so that after an
+// interruption partial data or own files are not taken for complete.
 func (r *Rejoin) emptyWork() error {
 	info, err := os.Lstat(r.work)
 	switch {
@@ -128,8 +130,8 @@ func (r *Rejoin) emptyWork() error {
 	return errors.Join(safefile.SyncDirectory(r.work), safefile.RemoveEntries(r.work, anyName))
 }
 
-// restoreStandbySignal recreates standby.signal if an in-place crash recovery removed it and was killed, so that a manual start
-// does not give a primary.
+// restoreStandbySignal recreates standby.signal if an in-place crash recovery removed it and was killed, so that a
+// manual start does not give a primary.
 func (r *Rejoin) restoreStandbySignal() error {
 	note := filepath.Join(r.work, standbyMarker)
 	if _, err := os.Lstat(note); errors.Is(err, fs.ErrNotExist) {

@@ -34,8 +34,8 @@ func (d *DataDir) createSignal() error {
 	return safefile.CreateOnce(d.cfg.DataDir, d.path(datadir.StandbySignalFile), "")
 }
 
-// ErrConfigurationGone means that the node's configuration was in the data directory and is gone, so nothing says how to reach
-// the primary.
+// ErrConfigurationGone means that the node's configuration was in the data directory and is gone, so nothing says how
+// to reach the primary.
 var ErrConfigurationGone = errors.New("this node's configuration is gone")
 
 // Conninfo returns the instance's primary_conninfo, falling back to DataDir.Settings.
@@ -53,7 +53,8 @@ func (d *DataDir) Conninfo(ctx context.Context) (pg.Conninfo, error) {
 	return d.db.UsableConninfo(ctx, settings[name])
 }
 
-// changedInPlace returns the work directory of a rejoin that has changed the data in place, and is not done; usually empty.
+// changedInPlace returns the work directory of a rejoin that has changed the data in place, and is not done; usually
+// empty.
 func (d *DataDir) changedInPlace() string {
 	work, _ := d.db.UnfinishedRejoin()
 	changed := false
@@ -63,8 +64,9 @@ func (d *DataDir) changedInPlace() string {
 	return work
 }
 
-// Settings returns settings like datadir.Dir.Settings. If an interrupted rejoin has removed or replaced the configuration in the
-// data directory, they come from the saved copies. If there is no configuration at all, the error wraps ErrConfigurationGone.
+// Settings returns settings like datadir.Dir.Settings. If an interrupted rejoin has removed or replaced the
+// configuration in the data directory, they come from the saved copies. If there is no configuration at all, the error
+// wraps ErrConfigurationGone.
 func (d *DataDir) Settings(ctx context.Context, names ...string) (map[string]string, error) {
 	if work := d.changedInPlace(); work != "" {
 		saved := d.db.WithDataDir(filepath.Join(work, ownFiles)).Config()

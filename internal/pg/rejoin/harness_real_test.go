@@ -44,7 +44,8 @@ func newServer(t *testing.T) *server {
 	require.NoError(t, errors.Join(os.Chmod(dir, 0o755), os.Mkdir(s.file("socket"), 0o755)))
 	s.own(dir, s.file("socket"))
 	s.Instance = pg.New(pg.Config{
-		BinDir: here.Bin, PGData: s.file("data"), Host: s.file("socket"), Port: serverPort, User: here.User, LogPath: s.file("log"),
+		BinDir: here.Bin, PGData: s.file("data"), Host: s.file("socket"), Port: serverPort, User: here.User,
+		LogPath: s.file("log"),
 	})
 	t.Cleanup(func() {
 		if t.Failed() {
@@ -74,7 +75,8 @@ func newPrimary(t *testing.T) *server {
 func newStandby(t *testing.T, of *server, name string) *server {
 	t.Helper()
 	s := newServer(t)
-	require.NoError(t, here.Tool("pg_basebackup", "-D", s.file("data"), "-h", of.file("socket"), "-c", "fast", "--no-sync"))
+	require.NoError(t,
+		here.Tool("pg_basebackup", "-D", s.file("data"), "-h", of.file("socket"), "-c", "fast", "--no-sync"))
 	s.configure(pgtest.Basics(s.file("socket"))...)
 	s.follow(of, name)
 	require.NoError(t, s.SetStandby(t.Context()))
@@ -112,7 +114,8 @@ func (s *server) configure(lines ...string) {
 }
 
 func (s *server) follow(of *server, name string) {
-	s.configure(fmt.Sprintf("primary_conninfo = 'host=%s user=%s application_name=%s'", of.file("socket"), here.User.Name, name))
+	s.configure(fmt.Sprintf("primary_conninfo = 'host=%s user=%s application_name=%s'", of.file("socket"),
+		here.User.Name, name))
 }
 
 func (s *server) wait(what string, condition func() bool) {

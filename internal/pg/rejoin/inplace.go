@@ -15,8 +15,8 @@ import (
 	"pgsqlms/internal/pg/safefile"
 )
 
-// InPlace is a rejoin that changes the data directory where it is, so that mount points and links stay. It has the same work
-// directory beside the data, because pg_rewind removes from them whatever the primary lacks:
+// InPlace is a rejoin that changes the data directory where it is, so that mount points and links stay. It has the same
+// work directory beside the data, because pg_rewind removes from them whatever the primary lacks:
 //
 //	main.pgsqlms-rejoin/own         this node's own files, which pg_rewind replaces
 //	main.pgsqlms-rejoin/pg_wal      the WAL that only this node has
@@ -34,8 +34,8 @@ type InPlace struct {
 // InPlace returns the rejoin that works in the data directory itself.
 func (r *Rejoin) InPlace() *InPlace { return &InPlace{r: r} }
 
-// Begin saves the node's own files and the selected WAL, and checks that each of the primary's tablespaces has a place. It changes
-// no data. After an interrupted rejoin that has changed them, what that one has saved stays.
+// Begin saves the node's own files and the selected WAL, and checks that each of the primary's tablespaces has a place.
+// It changes no data. After an interrupted rejoin that has changed them, what that one has saved stays.
 func (p *InPlace) Begin(ctx context.Context, save WALSelection, primary Tablespaces) error {
 	r := p.r
 	if err := p.checkSafe(); err != nil {
@@ -84,7 +84,8 @@ func (p *InPlace) checkSafe() error {
 func (p *InPlace) save(ctx context.Context, selected WALSelection) (Tablespaces, error) {
 	r := p.r
 	if link := nestedLink(r.dir, linkedTablespaces(r.dir)); link != "" {
-		return nil, fmt.Errorf("%s leads into the data directory, expected a place outside of it; nothing was changed", link)
+		return nil,
+			fmt.Errorf("%s leads into the data directory, expected a place outside of it; nothing was changed", link)
 	}
 	if other := foreignInWAL(r.dir); other != "" {
 		return nil, fmt.Errorf("%s would be removed, expected only WAL there; nothing was changed", other)
@@ -105,8 +106,8 @@ func (p *InPlace) save(ctx context.Context, selected WALSelection) (Tablespaces,
 	return linkedTablespaces(r.dir), nil
 }
 
-// Rewind runs pg_rewind on the data directory, which must be shut down. Its errors are those of Rejoin.Rewind. If pg_rewind fails
-// before its first change, the data are as they were; otherwise only Clone can repair them.
+// Rewind runs pg_rewind on the data directory, which must be shut down. Its errors are those of Rejoin.Rewind. If
+// pg_rewind fails before its first change, the data are as they were; otherwise only Clone can repair them.
 func (p *InPlace) Rewind(ctx context.Context, c pg.Conninfo, stall time.Duration, told Progress) error {
 	r := p.r
 	if err := p.checkSafe(); err != nil {
@@ -139,8 +140,9 @@ func (p *InPlace) Rewind(ctx context.Context, c pg.Conninfo, stall time.Duration
 	}))
 }
 
-// removeUnwritable removes those of the node's own files that would make pg_rewind fail: it writes the primary's over them, and
-// sees the primary's links as files. It replaces the configuration by plain copies, since pg_rewind reads restore_command from it.
+// removeUnwritable removes those of the node's own files that would make pg_rewind fail: it writes the primary's over
+// them, and sees the primary's links as files. It replaces the configuration by plain copies, since pg_rewind reads
+// restore_command from it.
 func removeUnwritable(dir string) error {
 	return filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		switch isTop := filepath.Dir(path) == dir; {
@@ -164,7 +166,8 @@ func removeControlFile(dir string) error {
 	return safefile.RemoveDurably(filepath.Join(dir, datadir.ControlFile))
 }
 
-// restoreOwn puts the node's own files and standby.signal into complete data, and ends the change. It runs as the system user.
+// restoreOwn puts the node's own files and standby.signal into complete data, and ends the change. It runs as the
+// system user.
 func (p *InPlace) restoreOwn() error {
 	r := p.r
 	if err := r.putOwnInto(Of(r.data.db.WithDataDir(r.dir))); err != nil {
@@ -173,8 +176,8 @@ func (p *InPlace) restoreOwn() error {
 	return removeNote(r.work)
 }
 
-// Finish puts the node's own files back, and removes the work directory. It returns the directory beside the data that has the
-// saved WAL, which is the way back if there is one; empty if there is neither.
+// Finish puts the node's own files back, and removes the work directory. It returns the directory beside the data that
+// has the saved WAL, which is the way back if there is one; empty if there is neither.
 func (p *InPlace) Finish(now time.Time) (kept string, err error) {
 	r := p.r
 	if err := p.checkSafe(); err != nil {
@@ -216,14 +219,16 @@ func (p *InPlace) keepWAL(now time.Time) (kept string, err error) {
 	if err := r.data.makeBeside(r.dir, kept); err != nil {
 		return "", err
 	}
-	if err := r.data.asUser(func() error { return r.rename(filepath.Join(r.work, walDir), filepath.Join(kept, walDir)) }); err != nil {
+	if err := r.data.asUser(func() error {
+		return r.rename(filepath.Join(r.work, walDir), filepath.Join(kept, walDir))
+	}); err != nil {
 		return "", err
 	}
 	return kept, nil
 }
 
-// Abandon gives the rejoin up, and removes the work directory if the data are complete and have the node's own files. Otherwise
-// unfinished is true.
+// Abandon gives the rejoin up, and removes the work directory if the data are complete and have the node's own files.
+// Otherwise unfinished is true.
 func (p *InPlace) Abandon() (unfinished bool, err error) {
 	r := p.r
 	if err := r.checkNoMountIn(r.work); err != nil {

@@ -17,8 +17,9 @@ import (
 	"pgsqlms/internal/pg/datadir"
 )
 
-// spread returns a crashed, diverged old primary and the new one. Both have a tablespace, each at a path of its own. The old one's
-// data directory is a mount point in a directory of root's, its pg_wal is a link, and it keeps no WAL by itself.
+// spread returns a crashed, diverged old primary and the new one. Both have a tablespace, each at a path of its own.
+// The old one's data directory is a mount point in a directory of root's, its pg_wal is a link, and it keeps no WAL by
+// itself.
 func spread(t *testing.T) (old, primary *server) {
 	t.Helper()
 	old, primary = newPrimary(t), newServer(t)
@@ -26,12 +27,14 @@ func spread(t *testing.T) (old, primary *server) {
 		require.NoError(t, os.Mkdir(dir, 0o700))
 		old.own(dir)
 	}
-	require.NoError(t, errors.Join(os.Rename(old.data("pg_wal"), old.file("wal")), os.Symlink(old.file("wal"), old.data("pg_wal"))))
+	require.NoError(t,
+		errors.Join(os.Rename(old.data("pg_wal"), old.file("wal")), os.Symlink(old.file("wal"), old.data("pg_wal"))))
 	old.configure("wal_log_hints = on")
 	old.start().sql("CREATE TABLESPACE far LOCATION '" + old.file("a=space") + "'")
 	old.sql("CREATE TABLE public.spaced TABLESPACE far AS SELECT 1 AS n")
 	escape := strings.NewReplacer("=", `\=`).Replace
-	require.NoError(t, here.Tool("pg_basebackup", "-D", primary.file("data"), "-h", old.file("socket"), "-c", "fast", "--no-sync",
+	require.NoError(t, here.Tool("pg_basebackup", "-D", primary.file("data"), "-h", old.file("socket"), "-c", "fast",
+		"--no-sync",
 		"-T", escape(old.file("a=space"))+"="+escape(primary.file("a=space"))))
 	primary.configure("unix_socket_directories = '"+primary.file("socket")+"'", "wal_keep_size = 1GB")
 	primary.follow(old, "new")
@@ -52,7 +55,8 @@ func spread(t *testing.T) (old, primary *server) {
 
 	require.NoError(t, os.Chown(old.file("data"), int(here.User.UID), int(here.User.GID)))
 	old.plant("../log", "")
-	require.NoError(t, errors.Join(syscall.Mount(old.file("data"), old.file("data"), "", syscall.MS_BIND, ""), os.Chown(old.dir, 0, 0)))
+	require.NoError(t, errors.Join(syscall.Mount(old.file("data"), old.file("data"), "", syscall.MS_BIND, ""),
+		os.Chown(old.dir, 0, 0)))
 	t.Cleanup(func() { _ = syscall.Unmount(old.file("data"), syscall.MNT_DETACH) })
 	return old, primary
 }
@@ -106,9 +110,11 @@ func TestRealRewindInPlace(t *testing.T) {
 	old, primary := spread(t)
 	for _, s := range []*server{old, primary} { // pg_rewind cannot write over either
 		s.plant("server.key", s.dir)
-		require.NoError(t, errors.Join(os.Chmod(s.data("server.key"), 0o400), os.Symlink(s.file("socket"), s.data("link"))))
+		require.NoError(t,
+			errors.Join(os.Chmod(s.data("server.key"), 0o400), os.Symlink(s.file("socket"), s.data("link"))))
 	}
-	require.NoError(t, errors.Join(os.Remove(primary.data("link")), os.Symlink(primary.data("PG_VERSION"), primary.data("link"))))
+	require.NoError(t,
+		errors.Join(os.Remove(primary.data("link")), os.Symlink(primary.data("PG_VERSION"), primary.data("link"))))
 	require.NoError(t, os.Chmod(old.data("pg_hba.conf"), 0o400))
 	require.NoError(t, os.Chmod(old.dir, 0o775))
 	require.True(t, old.layout().Closed)
@@ -208,7 +214,9 @@ func TestRealRootMakesOnlyItsOwnDirectoriesBeside(t *testing.T) {
 
 	require.NoError(t, errors.Join(os.Remove(work), os.Mkdir(work, 0o700)))
 	require.False(t, s.layoutOnly().Changed, "a directory of root's says nothing of the data")
-	require.NoError(t, errors.Join(d.makeBeside(data, work), d.asUser(func() error { return os.Mkdir(work+"/a", 0o700) })))
+	require.NoError(t, errors.Join(d.makeBeside(data, work), d.asUser(func() error {
+		return os.Mkdir(work+"/a", 0o700)
+	})))
 	require.NoError(t, d.removeBeside(data, work))
 	left, err := filepath.Glob(s.file("*pgsqlms*"))
 	require.NoError(t, err)

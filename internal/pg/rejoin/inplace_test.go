@@ -15,7 +15,8 @@ func TestATablespaceNeedsAPlaceOfItsOwn(t *testing.T) {
 	dir := t.TempDir()
 	data := filepath.Join(dir, "data")
 	ours, theirs, missing := filepath.Join(dir, "ours"), filepath.Join(dir, "theirs"), filepath.Join(dir, "missing")
-	require.NoError(t, errors.Join(os.MkdirAll(ours+"/PG_15_1", 0o700), os.MkdirAll(theirs+"/PG_15_1", 0o700), os.Mkdir(data, 0o700)))
+	require.NoError(t,
+		errors.Join(os.MkdirAll(ours+"/PG_15_1", 0o700), os.MkdirAll(theirs+"/PG_15_1", 0o700), os.Mkdir(data, 0o700)))
 
 	placed, err := placeTablespaces(data, Tablespaces{"1": ours}, Tablespaces{"1": theirs, "2": missing}, "PG_15_")
 	require.NoError(t, err)
@@ -37,7 +38,8 @@ func TestATablespaceNeedsAPlaceOfItsOwn(t *testing.T) {
 func TestALinkIntoTheDataDirectoryIsFound(t *testing.T) {
 	dir, err := filepath.EvalSymlinks(t.TempDir())
 	require.NoError(t, err)
-	require.NoError(t, errors.Join(os.Mkdir(dir+"/pg_wal", 0o700), os.Mkdir(dir+"/pg_tblspc", 0o700), os.Symlink("/elsewhere", dir+"/pg_tblspc/1")))
+	require.NoError(t, errors.Join(os.Mkdir(dir+"/pg_wal", 0o700), os.Mkdir(dir+"/pg_tblspc", 0o700),
+		os.Symlink("/elsewhere", dir+"/pg_tblspc/1")))
 	require.Empty(t, nestedLink(dir, linkedTablespaces(dir)))
 	require.NoError(t, os.Symlink("../space", dir+"/pg_tblspc/2"))
 	require.Equal(t, dir+"/pg_tblspc/2", nestedLink(dir, linkedTablespaces(dir)))
@@ -58,7 +60,8 @@ func newSpreadDir(t *testing.T) spreadDir {
 	w.file(filepath.Join(w.space, "PG_15_1", "old"), "")
 	w.linkTablespace(w.dir, "1", w.space)
 	require.NoError(t, os.Symlink(w.log, filepath.Join(w.dir, walDir)))
-	require.NoError(t, os.WriteFile(filepath.Join(top, "postgres"), []byte("#!/bin/sh\necho 'postgres (PostgreSQL) 15.6'\n"), 0o700))
+	require.NoError(t,
+		os.WriteFile(filepath.Join(top, "postgres"), []byte("#!/bin/sh\necho 'postgres (PostgreSQL) 15.6'\n"), 0o700))
 	w.mount()
 	return w
 }
@@ -146,7 +149,10 @@ func TestOnlyThisInstancesFilesAreRemoved(t *testing.T) {
 	require.ErrorContains(t, err, "leads into the data directory")
 	require.NoError(t, os.Remove(inside))
 
-	stay := []string{filepath.Join(w.space, "PG_14_1", "a"), filepath.Join(w.log, lostAndFound, "a"), filepath.Join(w.dir, "log", "a")}
+	stay := []string{
+		filepath.Join(w.space, "PG_14_1", "a"), filepath.Join(w.log, lostAndFound, "a"),
+		filepath.Join(w.dir, "log", "a"),
+	}
 	for _, path := range stay {
 		w.file(path, "")
 	}
@@ -178,7 +184,8 @@ func TestARejoinInPlaceTakesOverTheLinksOfAFailedOne(t *testing.T) {
 	foreign := filepath.Join(filepath.Dir(w.dir), "foreign")
 	w.file(filepath.Join(foreign, "PG_15_1", "a"), "")
 	w.linkTablespace(filepath.Join(w.work, newData), "2", foreign) // as pg_rewind does before it fails there
-	require.ErrorContains(t, w.InPlace().Begin(t.Context(), WALSelection{}, Tablespaces{"2": foreign}), "not this instance's")
+	require.ErrorContains(t, w.InPlace().Begin(t.Context(), WALSelection{}, Tablespaces{"2": foreign}),
+		"not this instance's")
 }
 
 // After the data directory was gone, a kill leaves nothing that counts as foreign.
@@ -234,7 +241,10 @@ func TestLinkedConfigurationBecomesAFile(t *testing.T) {
 
 func TestWhichWALIsSaved(t *testing.T) {
 	const size = 1 << 20
-	all := []Segment{{Name: "a", Start: 0, Size: size}, {Name: "b", Start: size, Size: size}, {Name: "c", Start: 2 * size, Size: size}}
+	all := []Segment{
+		{Name: "a", Start: 0, Size: size}, {Name: "b", Start: size, Size: size},
+		{Name: "c", Start: 2 * size, Size: size},
+	}
 	for _, c := range []struct {
 		WALSelection
 		want string

@@ -17,8 +17,8 @@ import (
 	"pgsqlms/internal/pg/safefile"
 )
 
-// pg_basebackup needs empty directories, which a volume with lost+found, or with the node's own files, is not. So on each volume it
-// writes into a directory of this name, whose entries are then moved up.
+// pg_basebackup needs empty directories, which a volume with lost+found, or with the node's own files, is not. So on
+// each volume it writes into a directory of this name, whose entries are then moved up.
 const stagingDir = "pgsqlms-clone"
 
 const (
@@ -27,9 +27,11 @@ const (
 	lostAndFound  = "lost+found"
 )
 
-// Clone removes the data, and copies the primary's with pg_basebackup. The node's own files stay, and so do the places of pg_wal and
-// of the tablespaces. primary has the tablespaces' directories there.
-func (p *InPlace) Clone(ctx context.Context, c pg.Conninfo, primary Tablespaces, fast bool, stall time.Duration, told Progress) error {
+// Clone removes the data, and copies the primary's with pg_basebackup. The node's own files stay, and so do the places
+// of pg_wal and of the tablespaces. primary has the tablespaces' directories there.
+func (p *InPlace) Clone(
+	ctx context.Context, c pg.Conninfo, primary Tablespaces, fast bool, stall time.Duration, told Progress,
+) error {
 	r := p.r
 	if err := p.checkSafe(); err != nil {
 		return err
@@ -48,7 +50,8 @@ func (p *InPlace) Clone(ctx context.Context, c pg.Conninfo, primary Tablespaces,
 		args = append(args, "--tablespace-mapping="+escape(primary[oid])+"="+escape(filepath.Join(here, stagingDir)))
 	}
 	empty := func() error { return p.empty(prefix) }
-	if err := r.data.baseBackup(ctx, filepath.Join(r.dir, stagingDir), c, fast, stall, told, empty, args...); err != nil {
+	if err := r.data.baseBackup(ctx, filepath.Join(r.dir, stagingDir), c, fast, stall, told, empty,
+		args...); err != nil {
 		return err
 	}
 	return r.data.asUser(func() error {
@@ -97,7 +100,8 @@ func removeData(dir string) error {
 	return err
 }
 
-// makeWALDir makes sure that pg_wal leads to a directory. It restores a link that a rewind with --discard-old has taken away.
+// makeWALDir makes sure that pg_wal leads to a directory. It restores a link that a rewind with --discard-old has taken
+// away.
 func (p *InPlace) makeWALDir() error {
 	log := filepath.Join(p.r.dir, walDir)
 	if _, err := os.Lstat(log); errors.Is(err, fs.ErrNotExist) {
@@ -116,7 +120,8 @@ func (p *InPlace) makeWALDir() error {
 	return nil
 }
 
-// moveUp moves what pg_basebackup has written to its place, without the primary's own files. It runs as the system user.
+// moveUp moves what pg_basebackup has written to its place, without the primary's own files. It runs as the system
+// user.
 func (p *InPlace) moveUp(primary Tablespaces) error {
 	dir := p.r.dir
 	links := filepath.Join(dir, stagingDir, tablespaceDir)

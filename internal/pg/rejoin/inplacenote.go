@@ -16,15 +16,18 @@ const noteFile = "in-place"
 
 // inPlaceNote is on disk from before the first change of the data until they have the node's own files again.
 type inPlaceNote struct {
-	Filled      bool        `json:"filled"`                // pg_rewind or pg_basebackup is done, and the data are on disk
+	// pg_rewind or pg_basebackup is done, and the data are on disk
+	Filled      bool        `json:"filled"`
 	Tablespaces Tablespaces `json:"tablespaces,omitempty"` // the links to them may be gone
 }
 
-// readNote returns the note in a work directory, and whether there is one. One that cannot be read counts as that of unusable data.
-// A work directory that the system user cannot search has none: no rejoin gets past it, and the data may be whole.
+// readNote returns the note in a work directory, and whether there is one. One that cannot be read counts as that of
+// unusable data. A work directory that the system user cannot search has none: no rejoin gets past it, and the data may
+// be whole.
 func readNote(work string) (note inPlaceNote, found bool) {
 	path := filepath.Join(work, noteFile)
-	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) || errors.Is(err, fs.ErrPermission) {
+	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) ||
+		errors.Is(err, fs.ErrPermission) {
 		return note, false
 	}
 	text, err := safefile.Read(path, safefile.MaxLarge)
@@ -51,5 +54,6 @@ func removeNote(work string) error {
 }
 
 func errHalfChanged(dir string) error {
-	return fmt.Errorf("an interrupted rejoin has changed %s in place, expected complete data; to do: pgsqlms rejoin --in-place", dir)
+	return fmt.Errorf(
+		"an interrupted rejoin has changed %s in place, expected complete data; to do: pgsqlms rejoin --in-place", dir)
 }

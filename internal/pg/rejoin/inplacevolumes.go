@@ -14,8 +14,8 @@ import (
 	"pgsqlms/internal/pg/volumes"
 )
 
-// A repair in place must not write into the mount point of a volume that is not mounted. Once it is, the volume would hide that part
-// of the new data behind old or half-changed files, and nothing would keep the agent from starting them.
+// A repair in place must not write into the mount point of a volume that is not mounted. Once it is, the volume would
+// hide that part of the new data behind old or half-changed files, and nothing would keep the agent from starting them.
 
 // VolumesFile in the work directory lists the mount points that the data had before their first change.
 const VolumesFile = "volumes"
@@ -38,7 +38,8 @@ func (p *InPlace) noteVolumes(mounted []string) error {
 func (p *InPlace) checkVolumes(mounted []string) error {
 	missing, err := missingVolumes(p.r.work, mounted)
 	if len(missing) > 0 {
-		return fmt.Errorf("nothing is mounted at %s, expected a volume of the half-changed data; to do: mount it", missing[0])
+		return fmt.Errorf("nothing is mounted at %s, expected a volume of the half-changed data; to do: mount it",
+			missing[0])
 	}
 	return err
 }
@@ -49,14 +50,15 @@ func missingVolumes(work string, mounted []string) (points []string, err error) 
 	if err == nil {
 		err = json.Unmarshal(text, &points)
 	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) { // which is the administrator's word that a volume is gone for good
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		// which is the administrator's word that a volume is gone for good
 		return nil, fmt.Errorf("%w: %s: %s", ErrMountsUnknown, filepath.Join(work, VolumesFile), err.Error())
 	}
 	return slices.DeleteFunc(points, func(point string) bool { return slices.Contains(mounted, point) }), nil
 }
 
-// vacantPlace returns the directory of pg_wal or of a tablespace that has nothing of this instance, as when its volume is not mounted;
-// empty if there is none.
+// vacantPlace returns the directory of pg_wal or of a tablespace that has nothing of this instance, as when its volume
+// is not mounted; empty if there is none.
 func vacantPlace(dir string, spaces Tablespaces) string {
 	log := filepath.Join(dir, walDir)
 	names, err := safefile.ListNames(log)
@@ -77,8 +79,8 @@ func vacantPlace(dir string, spaces Tablespaces) string {
 	return ""
 }
 
-// foreignInWAL returns a directory in pg_wal that is not PostgreSQL's, such as an archive on the same volume; empty if there is none.
-// Both pg_rewind and a new copy would remove it.
+// foreignInWAL returns a directory in pg_wal that is not PostgreSQL's, such as an archive on the same volume; empty if
+// there is none. Both pg_rewind and a new copy would remove it.
 func foreignInWAL(dir string) string {
 	log := filepath.Join(dir, walDir)
 	names, _ := safefile.ListNames(log)

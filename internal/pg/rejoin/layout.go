@@ -31,7 +31,8 @@ func (d *DataDir) Layout() (Layout, error) {
 	return p.Layout, err
 }
 
-// MountsInOwnFiles returns the mount points in the data directory that are no part of the data. pg_rewind would empty them.
+// MountsInOwnFiles returns the mount points in the data directory that are no part of the data. pg_rewind would empty
+// them.
 func (p Layout) MountsInOwnFiles() []string {
 	return slices.DeleteFunc(slices.Clone(p.Mounted), func(point string) bool {
 		below, inside := strings.CutPrefix(point, p.DataDir+"/")
@@ -41,11 +42,13 @@ func (p Layout) MountsInOwnFiles() []string {
 
 // MountsAgainstClone returns the mount points in the data directory that pg_basebackup cannot fill.
 func (p Layout) MountsAgainstClone() []string {
-	return slices.DeleteFunc(slices.Clone(p.Mounted), func(point string) bool { return point == p.DataDir || point == p.DataDir+"/"+walDir })
+	return slices.DeleteFunc(slices.Clone(p.Mounted), func(point string) bool {
+		return point == p.DataDir || point == p.DataDir+"/"+walDir
+	})
 }
 
-// unreadableLostAndFound returns a lost+found on one of the data's volumes that this user cannot read; empty if there is none. mkfs
-// gives it to root, and pg_rewind reads every directory.
+// unreadableLostAndFound returns a lost+found on one of the data's volumes that this user cannot read; empty if there
+// is none. mkfs gives it to root, and pg_rewind reads every directory.
 func unreadableLostAndFound(dir string, spaces Tablespaces) string {
 	for _, volume := range append([]string{dir, filepath.Join(dir, walDir)}, slices.Sorted(maps.Values(spaces))...) {
 		path := filepath.Join(volume, lostAndFound)

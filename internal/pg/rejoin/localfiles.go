@@ -18,7 +18,8 @@ type Files struct {
 	Complete  bool   // false after a timeout
 }
 
-// Files looks at the instance's files as the target of a repair, and as the source of another node's. The end of ctx is no error.
+// Files looks at the instance's files as the target of a repair, and as the source of another node's. The end of ctx is
+// no error.
 func (d *DataDir) Files(ctx context.Context) (found Files, err error) {
 	err = d.asUser(func() error {
 		found = scanFiles(ctx, d.cfg.DataDir, true)
@@ -27,8 +28,8 @@ func (d *DataDir) Files(ctx context.Context) (found Files, err error) {
 	return found, err
 }
 
-// scanFiles walks a data directory with pg_wal and the tablespaces. With asSource it also reads through all other links, as
-// pg_rewind does on its source. It runs as the system user.
+// scanFiles walks a data directory with pg_wal and the tablespaces. With asSource it also reads through all other
+// links, as pg_rewind does on its source. It runs as the system user.
 func scanFiles(ctx context.Context, dir string, asSource bool) Files {
 	s := scan{root: dir, asSource: asSource}
 	s.directory(ctx, ".", false)

@@ -11,8 +11,9 @@ import (
 	"pgsqlms/internal/pg/volumes"
 )
 
-// A directory that contains a mount point can be renamed, and the mount moves with it. The pg_wal volume would then be in the
-// old data, or be emptied with them, and at the next boot would hide the new pg_wal. So only a rejoin in place takes such a directory.
+// A directory that contains a mount point can be renamed, and the mount moves with it. The pg_wal volume would then be
+// in the old data, or be emptied with them, and at the next boot would hide the new pg_wal. So only a rejoin in place
+// takes such a directory.
 
 // ErrMountsUnknown means that the mount points could not be read.
 var ErrMountsUnknown = errors.New("it cannot be told what is mounted")
@@ -48,8 +49,8 @@ func readFstab() (string, error) {
 	return string(text), nil
 }
 
-// checkNotMounted returns an error if something is mounted in the data directory or the work directory. It guards every move
-// and removal. Its errors wrap ErrMounted or ErrMountsUnknown.
+// checkNotMounted returns an error if something is mounted in the data directory or the work directory. It guards every
+// move and removal. Its errors wrap ErrMounted or ErrMountsUnknown.
 func (r *Rejoin) checkNotMounted() error { return r.checkNoMountIn(r.dir, r.work) }
 
 func (r *Rejoin) checkNoMountIn(dirs ...string) error {
@@ -59,7 +60,8 @@ func (r *Rejoin) checkNoMountIn(dirs ...string) error {
 	}
 	for _, dir := range dirs {
 		if found := within(mounted, dir); len(found) > 0 {
-			return fmt.Errorf("%w: %s, expected nothing of that kind in %s: nothing was moved or removed", ErrMounted, strings.Join(found, ", "), dir)
+			return fmt.Errorf("%w: %s, expected nothing of that kind in %s: nothing was moved or removed", ErrMounted,
+				strings.Join(found, ", "), dir)
 		}
 	}
 	return nil

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// pg_rewind and pg_basebackup open a file only when they copy it, which is after their first change. So the files of both servers
-// are tried beforehand: this node's by scanFiles, the primary's by a Trial.
+// pg_rewind and pg_basebackup open a file only when they copy it, which is after their first change. So the files of
+// both servers are tried beforehand: this node's by scanFiles, the primary's by a Trial.
 
 // Obstacle is a file or directory on which pg_rewind or pg_basebackup would fail.
 type Obstacle struct {
@@ -59,11 +59,16 @@ func topOf(file string) string {
 	return top
 }
 
-// What neither program fetches (excludeDirContents and excludeFiles, in pg_rewind's filemap.c and in basebackup.c). pg_rewind
-// lists those directories nevertheless.
+// What neither program fetches (excludeDirContents and excludeFiles, in pg_rewind's filemap.c and in basebackup.c).
+// pg_rewind lists those directories nevertheless.
 var (
-	unfetchedDirs  = []string{"pg_dynshmem", "pg_notify", "pg_replslot", "pg_serial", "pg_snapshots", "pg_stat_tmp", "pg_subtrans"}
-	unfetchedFiles = []string{"backup_label", "current_logfiles.tmp", "postgresql.auto.conf.tmp", "postmaster.opts", "postmaster.pid", "tablespace_map"}
+	unfetchedDirs = []string{
+		"pg_dynshmem", "pg_notify", "pg_replslot", "pg_serial", "pg_snapshots", "pg_stat_tmp", "pg_subtrans",
+	}
+	unfetchedFiles = []string{
+		"backup_label", "current_logfiles.tmp", "postgresql.auto.conf.tmp", "postmaster.opts", "postmaster.pid",
+		"tablespace_map",
+	}
 )
 
 // isFetched reports whether pg_rewind may read a file of its source.
@@ -73,8 +78,8 @@ func isFetched(file string) bool {
 		!strings.HasPrefix(name, "pg_internal.init") && !strings.Contains(file, "/pgsql_tmp")
 }
 
-// isInBackup reports whether a base backup reads a file or directory. It leaves pg_wal out, and has of a tablespace only the
-// directory of its version.
+// isInBackup reports whether a base backup reads a file or directory. It leaves pg_wal out, and has of a tablespace
+// only the directory of its version.
 func isInBackup(file string) bool {
 	parts := strings.Split(file, "/")
 	besideVersion := parts[0] == tablespaceDir && len(parts) > 2 && !strings.HasPrefix(parts[2], "PG_")

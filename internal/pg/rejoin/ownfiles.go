@@ -14,23 +14,26 @@ import (
 	"pgsqlms/internal/pg/safefile"
 )
 
-// isData reports whether PostgreSQL itself keeps that top-level entry. Everything else belongs to the node: its configuration, including
-// directories such as pg_hba.d, its certificates and its logs.
+// isData reports whether PostgreSQL itself keeps that top-level entry. Everything else belongs to the node: its
+// configuration, including directories such as pg_hba.d, its certificates and its logs.
 func isData(name string) bool {
-	return datadir.IsDataSubdirectory(name) || slices.Contains([]string{"PG_VERSION", "backup_manifest", "current_logfiles"}, name)
+	return datadir.IsDataSubdirectory(name) ||
+		slices.Contains([]string{"PG_VERSION", "backup_manifest", "current_logfiles"}, name)
 }
 
-// isStartupFile reports whether a file tells PostgreSQL or pg_ctl how to start, or how it was started. Such files from another
-// server or an earlier run must not be kept.
+// isStartupFile reports whether a file tells PostgreSQL or pg_ctl how to start, or how it was started. Such files from
+// another server or an earlier run must not be kept.
 func isStartupFile(name string) bool {
 	return slices.Contains([]string{
-		"backup_label.old", "tablespace_map.old", "standby.signal", "recovery.signal", "recovery.done", "postmaster.pid", "postmaster.opts",
+		"backup_label.old", "tablespace_map.old", "standby.signal", "recovery.signal", "recovery.done",
+		"postmaster.pid", "postmaster.opts",
 	}, name)
 }
 
 // isOwn reports whether a top-level entry of the data directory belongs to the node and not to the data.
 func isOwn(name string) bool {
-	return !isData(name) && !isStartupFile(name) && name != "backup_label" && name != "tablespace_map" && name != stagingDir
+	return !isData(name) && !isStartupFile(name) && name != "backup_label" && name != "tablespace_map" &&
+		name != stagingDir
 }
 
 // copyEntries durably copies the entries whose names match from one directory to another.
@@ -82,8 +85,8 @@ func (c *copier) copy(from, to string) error {
 	return nil
 }
 
-// directory copies a directory. It sets the mode last and with chmod, so that the caller's umask has no effect. The owner can
-// always empty the copy.
+// directory copies a directory. It sets the mode last and with chmod, so that the caller's umask has no effect. The
+// owner can always empty the copy.
 func (c *copier) directory(from, to string, info fs.FileInfo) error {
 	if err := os.Mkdir(to, 0o700); err != nil {
 		if there, _ := isDirectory(to); !there { // such as a mount point
@@ -130,8 +133,8 @@ func (c *copier) file(from, to string, info fs.FileInfo) error {
 	return errors.Join(err, target.Close(), os.Chtimes(to, info.ModTime(), info.ModTime()))
 }
 
-// copiedMode returns the mode for a file's copy. If the owner changes, only the owner's bits are kept: PostgreSQL accepts a
-// group-readable private key only if root owns it (check_ssl_key_file_permissions in be-secure-common.c).
+// copiedMode returns the mode for a file's copy. If the owner changes, only the owner's bits are kept: PostgreSQL
+// accepts a group-readable private key only if root owns it (check_ssl_key_file_permissions in be-secure-common.c).
 func copiedMode(info fs.FileInfo) fs.FileMode {
 	mode := info.Mode().Perm()
 	if status, ok := info.Sys().(*syscall.Stat_t); ok && int(status.Uid) != syscall.Geteuid() {
@@ -143,8 +146,8 @@ func copiedMode(info fs.FileInfo) fs.FileMode {
 // copyChunk is how many bytes are copied between checks of the context.
 const copyChunk = 32 << 20
 
-// content copies a file's content in chunks. On file systems that can share blocks the kernel does so, and a copy costs next to
-// nothing (copy_file_range(2)).
+// content copies a file's content in chunks. On file systems that can share blocks the kernel does so, and a copy costs
+// next to nothing (copy_file_range(2)).
 func (c *copier) content(to, from *os.File) error {
 	for {
 		n, err := io.CopyN(to, from, copyChunk)
@@ -163,8 +166,8 @@ func (c *copier) content(to, from *os.File) error {
 	}
 }
 
-// Copy copies the data directory into the work directory, and reports the bytes copied so far. It does not sync; the rewind
-// that follows does.
+// Copy copies the data directory into the work directory, and reports the bytes copied so far. It does not sync; the
+// rewind that follows does.
 func (r *Rejoin) Copy(ctx context.Context, told func(done uint64)) error {
 	if err := r.checkNotRunning(); err != nil {
 		return err

@@ -12,7 +12,9 @@ import (
 type pgBackRest struct{ options []string }
 
 // repositoryOptions are the prefixes of those options.
-var repositoryOptions = []string{"--stanza", "--config", "--no-config", "--repo", "--no-repo", "--reset-repo", "--cmd-ssh"}
+var repositoryOptions = []string{
+	"--stanza", "--config", "--no-config", "--repo", "--no-repo", "--reset-repo", "--cmd-ssh",
+}
 
 // readPgBackRest reads the arguments of restore_command.
 func readPgBackRest(words []string) (p pgBackRest) {
@@ -57,5 +59,6 @@ func (p pgBackRest) hasBackup(ask runFunc) error {
 func (pgBackRest) delta(runFunc) (deltaRestore, error) { return deltaRestore{possible: true}, nil }
 
 func (p pgBackRest) restoreArgs(to restoreTarget) []string {
-	return append(slices.Clone(p.options), "--pg1-path="+to.dir, "--type=standby", "--delta", "--log-level-console=detail", "restore")
+	return append(slices.Clone(p.options), "--pg1-path="+to.dir, "--type=standby", "--delta",
+		"--log-level-console=detail", "restore")
 }

@@ -13,7 +13,8 @@ import (
 	"pgsqlms/internal/pg/datadir"
 )
 
-// standbysOf returns a primary and two standbys that stream from it. A checkpoint after a promotion takes minutes there.
+// standbysOf returns a primary and two standbys that stream from it. A checkpoint after a promotion takes minutes
+// there.
 func standbysOf(t *testing.T) (first, second, third *server) {
 	t.Helper()
 	settings := []string{"wal_log_hints = on", "wal_keep_size = 1GB", "checkpoint_completion_target = 1"}
@@ -34,7 +35,9 @@ func standbysOf(t *testing.T) (first, second, third *server) {
 func (s *server) awaitReplayOn(standbys ...*server) {
 	end := s.sql("SELECT pg_current_wal_flush_lsn()")
 	for _, standby := range standbys {
-		standby.wait("replayed", func() bool { return standby.sql("SELECT pg_last_wal_replay_lsn() >= '"+end+"'") == "t" })
+		standby.wait("replayed", func() bool {
+			return standby.sql("SELECT pg_last_wal_replay_lsn() >= '"+end+"'") == "t"
+		})
 	}
 }
 
@@ -102,7 +105,8 @@ func TestRealRewindOfWALThatWasOnlyReceived(t *testing.T) {
 	old.rejoined(primary, "old")
 }
 
-// This is why a rejoin re-clones such data: the recovery before a second rewind would hide that they are not consistent.
+// This is why a rejoin re-clones such data: the recovery before a second rewind would hide that they are not
+// consistent.
 func TestRealRecoveryMissesThatRewoundDataLackWAL(t *testing.T) {
 	old, primary := apart(t, pg.Fast)
 	settledAt(t, old)

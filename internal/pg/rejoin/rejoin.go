@@ -49,18 +49,18 @@ type Rejoin struct {
 	placed bool     // the new data are in the data directory's place
 	left   string   // where old data are that could not be removed
 
-	// untouched is set while the data directory is still where Begin copied the node's own files from, so that those are only a
-	// copy.
+	// untouched is set while the data directory is still where Begin copied the node's own files from, so that those
+	// are only a copy.
 	untouched bool
 }
 
 // ErrRejoining means that another rejoin is under way; see Lock for which.
 var ErrRejoining = errors.New("another rejoin of this data directory, or of one beside it, is under way")
 
-// Lock starts a Rejoin and excludes others until Close or the end of this process. It changes nothing. It locks the parent
-// directory, which also excludes rejoins of neighbouring data directories: the data directory itself is renamed or missing at
-// times, and somebody else could create a lock file first. Its errors wrap ErrRejoining, or say why the parent cannot be
-// opened.
+// Lock starts a Rejoin and excludes others until Close or the end of this process. It changes nothing. It locks the
+// parent directory, which also excludes rejoins of neighbouring data directories: the data directory itself is renamed
+// or missing at times, and somebody else could create a lock file first. Its errors wrap ErrRejoining, or say why the
+// parent cannot be opened.
 func (d *DataDir) Lock() (*Rejoin, error) {
 	r := &Rejoin{data: d}
 	err := d.asUser(func() (err error) {
@@ -102,12 +102,15 @@ func (r *Rejoin) checkNotRunning() error {
 	case err != nil:
 		return fmt.Errorf("it cannot be told whether PostgreSQL runs in %s: %w", r.dir, err)
 	case p.Running():
-		return fmt.Errorf("PostgreSQL runs in %s (postmaster %d, orphans %v), expected nothing of it: nothing was changed", r.dir, p.Postmaster, p.Orphans)
+		return fmt.Errorf(
+			"PostgreSQL runs in %s (postmaster %d, orphans %v), expected nothing of it: nothing was changed", r.dir,
+			p.Postmaster, p.Orphans)
 	}
 	return nil
 }
 
-// checkMovable returns an error unless the data directory can be renamed or removed: nothing runs and nothing is mounted there.
+// checkMovable returns an error unless the data directory can be renamed or removed: nothing runs and nothing is
+// mounted there.
 func (r *Rejoin) checkMovable() error {
 	if err := r.checkNotRunning(); err != nil {
 		return err
@@ -118,9 +121,10 @@ func (r *Rejoin) checkMovable() error {
 	return r.checkNotMounted()
 }
 
-// Begin creates the work directory, replacing a leftover one, and copies the node's own files into it: every top-level entry
-// that is not data. If an interrupted rejoin left no data directory or an incomplete one, the copies it made are kept. It fails
-// without changing anything if PostgreSQL runs, if the directory is not PostgreSQL's, or if ctx ends during the copy.
+// Begin creates the work directory, replacing a leftover one, and copies the node's own files into it: every top-level
+// entry that is not data. If an interrupted rejoin left no data directory or an incomplete one, the copies it made are
+// kept. It fails without changing anything if PostgreSQL runs, if the directory is not PostgreSQL's, or if ctx ends
+// during the copy.
 func (r *Rejoin) Begin(ctx context.Context) error {
 	if err := r.checkMovable(); err != nil {
 		return err
@@ -165,8 +169,8 @@ func (r *Rejoin) saveOwn(ctx context.Context) error {
 	return safefile.CreateOnce(r.data.cfg.DataDir, filepath.Join(r.work, ownComplete), "")
 }
 
-// keepOwn is Begin for a missing or incomplete data directory: it keeps only the own files saved earlier. Everything else in
-// the work directory is unfinished or was being removed.
+// keepOwn is Begin for a missing or incomplete data directory: it keeps only the own files saved earlier. Everything
+// else in the work directory is unfinished or was being removed.
 func (r *Rejoin) keepOwn(own string) error {
 	if err := r.removeNew(); err != nil {
 		return err
@@ -183,15 +187,16 @@ func (r *Rejoin) keepOwn(own string) error {
 	return os.Mkdir(own, 0o700)
 }
 
-// Take moves the data directory into the work directory, to be changed in place, and records what it keeps elsewhere. From here
-// on there is no data directory until Finish. As long as the data are unchanged, Discard, Abandon or the next rejoin's TakeBack
-// move them back.
+// Take moves the data directory into the work directory, to be changed in place, and records what it keeps elsewhere.
+// From here on there is no data directory until Finish. As long as the data are unchanged, Discard, Abandon or the next
+// rejoin's TakeBack move them back.
 func (r *Rejoin) Take() error {
 	if err := r.checkMovable(); err != nil {
 		return err
 	}
 	return r.data.asUser(func() error {
-		if err := safefile.CreateOnce(r.data.cfg.DataDir, filepath.Join(r.work, elsewhereMarker), elsewhereNote(r.dir)); err != nil {
+		if err := safefile.CreateOnce(r.data.cfg.DataDir, filepath.Join(r.work, elsewhereMarker),
+			elsewhereNote(r.dir)); err != nil {
 			return err
 		}
 		if err := r.markComplete(); err != nil {
@@ -210,8 +215,8 @@ func (r *Rejoin) moveAway(to string) error {
 	return err
 }
 
-// markComplete records that the data in the work directory are complete: they can be started as they are and only need to be
-// moved. The marker is on disk before the data are moved there.
+// markComplete records that the data in the work directory are complete: they can be started as they are and only need
+// to be moved. The marker is on disk before the data are moved there.
 func (r *Rejoin) markComplete() error {
 	return safefile.CreateOnce(r.data.cfg.DataDir, filepath.Join(r.work, completeMarker), "")
 }
@@ -221,9 +226,10 @@ func (r *Rejoin) unmarkComplete() error {
 	return safefile.RemoveDurably(filepath.Join(r.work, completeMarker))
 }
 
-// TakeBack moves complete data that an interrupted rejoin left in the work directory to the data directory's place: either
-// unchanged old data or finished new ones. An empty directory there is removed; anything else that is not data is an error. It
-// moves nothing if there is a data directory or no complete data. It also recreates standby.signal if such a rejoin removed it.
+// TakeBack moves complete data that an interrupted rejoin left in the work directory to the data directory's place:
+// either unchanged old data or finished new ones. An empty directory there is removed; anything else that is not data
+// is an error. It moves nothing if there is a data directory or no complete data. It also recreates standby.signal if
+// such a rejoin removed it.
 func (r *Rejoin) TakeBack() error {
 	if err := r.checkMovable(); err != nil {
 		return err
@@ -254,8 +260,8 @@ func (r *Rejoin) takeBack() error {
 	return r.unmarkComplete()
 }
 
-// Drop removes the data directory to free space. From here on there is none until Finish. It is renamed first, so that half of
-// it is never taken for a data directory.
+// Drop removes the data directory to free space. From here on there is none until Finish. It is renamed first, so that
+// half of it is never taken for a data directory.
 func (r *Rejoin) Drop() error {
 	if err := r.checkMovable(); err != nil {
 		return err
@@ -274,7 +280,8 @@ func (r *Rejoin) Drop() error {
 }
 
 // Abandon gives the rejoin up and removes the work directory, if the data directory is as before or can be moved back.
-// Otherwise the work directory stays, because it has the node's own files and records what happened, and unfinished is true.
+// Otherwise the work directory stays, because it has the node's own files and records what happened, and unfinished is
+// true.
 func (r *Rejoin) Abandon() (unfinished bool, err error) {
 	if err := r.checkNotMounted(); err != nil {
 		if _, missing := os.Lstat(r.work); errors.Is(missing, fs.ErrNotExist) {
@@ -324,10 +331,10 @@ func (r *Rejoin) removeNew() error {
 	return os.RemoveAll(filepath.Join(r.work, newData))
 }
 
-// Finish adds the node's own files and standby.signal to the new data and moves them to the data directory's place. The old
-// data are removed, or with keep are moved to the returned path, which is empty if there were none. Old data that cannot be
-// removed are moved beside the data directory, see Left, so that they do not block a start. After an error, Placed says which
-// data are in place, and a returned path holds the kept data.
+// Finish adds the node's own files and standby.signal to the new data and moves them to the data directory's place. The
+// old data are removed, or with keep are moved to the returned path, which is empty if there were none. Old data that
+// cannot be removed are moved beside the data directory, see Left, so that they do not block a start. After an error,
+// Placed says which data are in place, and a returned path holds the kept data.
 func (r *Rejoin) Finish(keep bool, now time.Time) (kept string, err error) {
 	if err := r.checkMovable(); err != nil {
 		return "", err
@@ -344,10 +351,13 @@ func (r *Rejoin) Finish(keep bool, now time.Time) (kept string, err error) {
 
 // putOwnInto replaces the primary's own files in new data by this node's, and creates standby.signal.
 func (r *Rejoin) putOwnInto(fresh *DataDir) error {
-	if err := safefile.RemoveEntries(fresh.cfg.DataDir, func(name string) bool { return isOwn(name) || isStartupFile(name) }); err != nil {
+	if err := safefile.RemoveEntries(fresh.cfg.DataDir, func(name string) bool {
+		return isOwn(name) || isStartupFile(name)
+	}); err != nil {
 		return err
 	}
-	if err := copyEntries(context.Background(), filepath.Join(r.work, ownFiles), fresh.cfg.DataDir, anyName); err != nil {
+	if err := copyEntries(context.Background(), filepath.Join(r.work, ownFiles), fresh.cfg.DataDir,
+		anyName); err != nil {
 		return err
 	}
 	return fresh.createSignal()

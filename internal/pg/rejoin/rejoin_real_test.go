@@ -142,7 +142,9 @@ func TestRealRejoinRewindsACopy(t *testing.T) {
 			require.True(t, p.Unfinished && p.Exists && p.Writable && len(p.Mounted) == 0 && p.Unremovable == "")
 			require.Equal(t, p.Size, copied)
 			require.NoError(t, r.Recover(t.Context()))
-			require.NoError(t, r.Rewind(t.Context(), old.conninfo(), stallTest, func(done, total uint64) { rewound = max(rewound, done, total) }))
+			require.NoError(t, r.Rewind(t.Context(), old.conninfo(), stallTest, func(done, total uint64) {
+				rewound = max(rewound, done, total)
+			}))
 			require.Positive(t, rewound)
 			before := old.state()
 			kept, err := r.Finish(true, time.Unix(1_700_000_000, 0))
@@ -158,8 +160,8 @@ func TestRealRejoinRewindsACopy(t *testing.T) {
 	}
 }
 
-// An in-place rejoin interrupted before pg_rewind changed anything moves the data back. Interrupted later, it leaves no data
-// directory, and the next rejoin clones with the node's own files.
+// An in-place rejoin interrupted before pg_rewind changed anything moves the data back. Interrupted later, it leaves no
+// data directory, and the next rejoin clones with the node's own files.
 func TestRealRejoinInPlaceBrokenOff(t *testing.T) {
 	old, primary := apart(t, pg.Fast)
 	old.ownFile("ours.conf")
@@ -196,7 +198,11 @@ func TestRealRejoinInPlaceBrokenOff(t *testing.T) {
 	r = old.lockedAnew(r)
 	script := filepath.Join(old.Config().BinDir, "pg_rewind")
 	require.NoError(t, os.Remove(script))
-	require.NoError(t, os.WriteFile(script, []byte("#!/bin/sh\necho 'pg_rewind: need to copy 1 MB (total source directory size is 30 MB)' >&2\nexit 1\n"), 0o755))
+	require.NoError(t,
+		os.WriteFile(script,
+			[]byte(
+				"#!/bin/sh\necho 'pg_rewind: need to copy 1 MB (total source directory size is 30 MB)' >&2\nexit 1\n"),
+			0o755))
 	take()
 	require.Error(t, r.Rewind(t.Context(), from, stallTest, nil))
 	unfinished, err := r.Abandon()
@@ -261,7 +267,8 @@ func TestRealRewindWithAnArchive(t *testing.T) {
 	require.NoError(t, r.Rewindable(t.Context(), old.conninfo(), stallTest))
 }
 
-// The node's own files are everything not listed as data. They are checked for readability, and a private key stays private.
+// The node's own files are everything not listed as data. They are checked for readability, and a private key stays
+// private.
 func TestRealRejoinsOwnFiles(t *testing.T) {
 	s := newPrimary(t)
 	require.NoError(t, os.Mkdir(s.data("pg_hba.d"), 0o700))
@@ -337,8 +344,8 @@ func TestRealRejoinInPlace(t *testing.T) {
 	old.rejoined(primary, "old")
 }
 
-// During an in-place crash recovery, a marker stands in for the removed standby.signal. After a kill, the next rejoin recreates
-// the file first.
+// During an in-place crash recovery, a marker stands in for the removed standby.signal. After a kill, the next rejoin
+// recreates the file first.
 func TestRealRejoinKilledInCrashRecovery(t *testing.T) {
 	s := newPrimary(t).start()
 	s.stop(pg.Kill)
@@ -347,7 +354,9 @@ func TestRealRejoinKilledInCrashRecovery(t *testing.T) {
 	s.recordingTools()
 	killed := filepath.Join(s.Config().BinDir, "postgres")
 	require.NoError(t, os.Remove(killed))
-	require.NoError(t, os.WriteFile(killed, []byte("#!/bin/sh\n[ -e "+s.data("standby.signal")+" ] || [ ! -e "+s.file("data.pgsqlms-rejoin/standby")+" ] || echo as expected > "+s.file("seen")+"\nexit 1\n"), 0o755))
+	require.NoError(t,
+		os.WriteFile(killed, []byte("#!/bin/sh\n[ -e "+s.data("standby.signal")+" ] || [ ! -e "+
+			s.file("data.pgsqlms-rejoin/standby")+" ] || echo as expected > "+s.file("seen")+"\nexit 1\n"), 0o755))
 	r := s.lockRejoin()
 	require.NoError(t, r.Begin(t.Context()))
 	require.Error(t, r.RecoverInPlace(t.Context()))
@@ -357,18 +366,22 @@ func TestRealRejoinKilledInCrashRecovery(t *testing.T) {
 
 // conninfoTo returns connection settings for the given server.
 func (s *server) conninfoTo(of *server) pg.Conninfo {
-	return conninfo.New(map[string]string{"host": of.file("socket"), "port": fmt.Sprint(serverPort), "user": here.User.Name})
+	return conninfo.New(map[string]string{
+		"host": of.file("socket"), "port": fmt.Sprint(serverPort), "user": here.User.Name,
+	})
 }
 
-// Before the primary's first checkpoint on its timeline, pg_rewind up to PostgreSQL 15 sees the old timeline and finds nothing
-// to do. AskRewindSource detects that.
+// Before the primary's first checkpoint on its timeline, pg_rewind up to PostgreSQL 15 sees the old timeline and finds
+// nothing to do. AskRewindSource detects that.
 func TestRealRewindBeforeTheFirstCheckpoint(t *testing.T) {
 	old := newPrimary(t)
 	old.configure("wal_log_hints = on", "wal_keep_size = 1GB")
 	old.start().write()
 	primary := newStandby(t, old, "new").start()
 	old.waitStreaming("new")
-	checkpointer := pgtest.PromoteWithoutCheckpoint(t, primary.sql, func() error { return primary.Promote(t.Context()) })
+	checkpointer := pgtest.PromoteWithoutCheckpoint(t, primary.sql, func() error {
+		return primary.Promote(t.Context())
+	})
 	old.write()
 	old.stop(pg.Fast)
 	old.follow(primary, "old")
@@ -431,7 +444,8 @@ SELECT pg_catalog.pg_create_logical_replication_slot('cdc', 'test_decoding')`).R
 func TestRealRejoinClones(t *testing.T) {
 	const password = `s3'c\ret`
 	primary := newPrimary(t)
-	primary.configure("wal_keep_size = 0", "min_wal_size = 32MB", "max_wal_size = 32MB", "password_encryption = 'scram-sha-256'")
+	primary.configure("wal_keep_size = 0", "min_wal_size = 32MB", "max_wal_size = 32MB",
+		"password_encryption = 'scram-sha-256'")
 	primary.start().write()
 	standby := newStandby(t, primary, "standby").start()
 	primary.ownFile("theirs.conf")
@@ -441,12 +455,15 @@ func TestRealRejoinClones(t *testing.T) {
 	for range 5 {
 		primary.sql("SELECT pg_catalog.pg_switch_wal(); CHECKPOINT")
 	}
-	primary.sql("CREATE TABLE public.theirs AS SELECT 1 AS n; CREATE ROLE repl REPLICATION LOGIN PASSWORD '" + strings.ReplaceAll(password, "'", "''") + "'")
+	primary.sql("CREATE TABLE public.theirs AS SELECT 1 AS n; CREATE ROLE repl REPLICATION LOGIN PASSWORD '" +
+		strings.ReplaceAll(password, "'", "''") + "'")
 	hba, err := os.ReadFile(primary.data("pg_hba.conf"))
 	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(primary.data("pg_hba.conf"), append([]byte("local all repl scram-sha-256\nlocal replication repl scram-sha-256\n"), hba...), 0o600))
+	require.NoError(t, os.WriteFile(primary.data("pg_hba.conf"),
+		append([]byte("local all repl scram-sha-256\nlocal replication repl scram-sha-256\n"), hba...), 0o600))
 	primary.sql("SELECT pg_catalog.pg_reload_conf()")
-	text := fmt.Sprintf(`host=%s port=%d user=repl application_name=standby password='s3\'c\\ret'`, primary.file("socket"), serverPort)
+	text := fmt.Sprintf(`host=%s port=%d user=repl application_name=standby password='s3\'c\\ret'`,
+		primary.file("socket"), serverPort)
 	standby.configure("primary_conninfo = '" + strings.NewReplacer(`\`, `\\`, "'", "''").Replace(text) + "'")
 
 	control, source := standby.compared()
@@ -461,7 +478,8 @@ func TestRealRejoinClones(t *testing.T) {
 	r := standby.lockRejoin()
 	require.NoError(t, r.Begin(t.Context()))
 	fetched := uint64(0)
-	require.NoError(t, r.BaseBackup(t.Context(), standby.conninfo(), true, stallTest, func(done, _ uint64) { fetched = done }))
+	require.NoError(t,
+		r.BaseBackup(t.Context(), standby.conninfo(), true, stallTest, func(done, _ uint64) { fetched = done }))
 	require.Positive(t, fetched)
 	_, err = r.Finish(false, time.Now())
 	require.NoError(t, err)
@@ -485,7 +503,8 @@ func (s *server) recordingTools() (recorded string) {
 	}
 	wrapper := filepath.Join(bin, "pg_basebackup")
 	require.NoError(s.t, os.Remove(wrapper))
-	require.NoError(s.t, os.WriteFile(wrapper, []byte(fmt.Sprintf("#!/bin/sh\necho \"$@\" > %s\nexec %s/pg_basebackup \"$@\"\n", recorded, here.Bin)), 0o755))
+	require.NoError(s.t, os.WriteFile(wrapper,
+		[]byte(fmt.Sprintf("#!/bin/sh\necho \"$@\" > %s\nexec %s/pg_basebackup \"$@\"\n", recorded, here.Bin)), 0o755))
 	s.reconfigure(func(c *pg.Config) { c.BinDir = bin })
 	return recorded
 }
@@ -533,7 +552,9 @@ func TestRealRejoinIsTheSystemUsers(t *testing.T) {
 	require.NoError(t, r.Begin(t.Context()))
 	require.FileExists(t, filepath.Join(other, "secret"))
 	var info syscall.Stat_t
-	for _, path := range []string{r.Dir(), filepath.Join(r.Dir(), "own"), filepath.Join(r.Dir(), "own", "postgresql.conf")} {
+	for _, path := range []string{
+		r.Dir(), filepath.Join(r.Dir(), "own"), filepath.Join(r.Dir(), "own", "postgresql.conf"),
+	} {
 		require.NoError(t, syscall.Lstat(path, &info))
 		require.Equal(t, here.User.UID, info.Uid, path)
 	}
@@ -566,8 +587,8 @@ func (s *server) foreign(dir string) {
 	require.NoError(s.t, os.WriteFile(filepath.Join(dir, "mine.conf"), nil, 0o644))
 }
 
-// A directory of root's that the system user cannot empty is found beforehand. If a rejoin meets it anyway, no partial data are
-// left in the data directory's place, and old data that cannot be removed do not block the new ones.
+// A directory of root's that the system user cannot empty is found beforehand. If a rejoin meets it anyway, no partial
+// data are left in the data directory's place, and old data that cannot be removed do not block the new ones.
 func TestRealRejoinMeetsADirectoryOfRoots(t *testing.T) {
 	s := newPrimary(t)
 	s.foreign(s.data("conf.d"))
@@ -633,7 +654,8 @@ func TestRealDataDirStateOfMounts(t *testing.T) {
 		require.ErrorIs(t, err, os.ErrNotExist)
 	}
 	t.Cleanup(func() { _ = os.WriteFile(volumes.FstabPath, fstab, 0o644) })
-	require.NoError(t, os.WriteFile(volumes.FstabPath, append(fstab, "\n/dev/sdx "+s.data("pg_wal")+" xfs defaults 0 2\n"...), 0o644))
+	require.NoError(t,
+		os.WriteFile(volumes.FstabPath, append(fstab, "\n/dev/sdx "+s.data("pg_wal")+" xfs defaults 0 2\n"...), 0o644))
 	p, err := Of(s.Instance).State(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, []string{s.data("pg_wal")}, p.Unmounted)
@@ -685,14 +707,18 @@ func TestRealToolThatStalls(t *testing.T) {
 	require.False(t, errors.Is(err, ErrStalled))
 
 	require.NoError(t, os.Remove(filepath.Join(s.Config().BinDir, "pg_rewind")))
-	require.NoError(t, os.WriteFile(filepath.Join(s.Config().BinDir, "pg_rewind"), []byte("#!/bin/sh\nexec sleep 1000\n"), 0o755))
+	require.NoError(t,
+		os.WriteFile(filepath.Join(s.Config().BinDir, "pg_rewind"), []byte("#!/bin/sh\nexec sleep 1000\n"), 0o755))
 	require.ErrorIs(t, r.Rewindable(t.Context(), s.conninfoTo(s), 300*time.Millisecond), ErrStalled)
 }
 
 // OldData finds the directories that a rejoin has kept, and nothing else.
 func TestRealOldData(t *testing.T) {
 	s := newServer(t)
-	for _, name := range []string{"data.before-rejoin-20261121T175230Z", "data.before-rejoin-20261120T175230Z", "data.bak", "other.before-rejoin-20261121T175230Z"} {
+	for _, name := range []string{
+		"data.before-rejoin-20261121T175230Z", "data.before-rejoin-20261120T175230Z", "data.bak",
+		"other.before-rejoin-20261121T175230Z",
+	} {
 		require.NoError(t, os.Mkdir(s.file(name), 0o700))
 	}
 	require.NoError(t, os.WriteFile(s.file("data.before-rejoin-file"), nil, 0o600))
@@ -708,12 +734,13 @@ func TestRealOldData(t *testing.T) {
 	require.Equal(t, kept, found, "behind a link")
 }
 
-// The WAL receiver, this package and pg_basebackup all follow a service whose password file is in the data directory. That
-// holds while a rejoin has removed the directory, too.
+// The WAL receiver, this package and pg_basebackup all follow a service whose password file is in the data directory.
+// That holds while a rejoin has removed the directory, too.
 func TestRealServiceWithARelativePassfile(t *testing.T) {
 	primary := newPrimary(t)
 	primary.configure("password_encryption = 'scram-sha-256'")
-	primary.plant("pg_hba.conf", "local all postgres peer\nlocal replication postgres peer\nlocal all rep scram-sha-256\nlocal replication rep scram-sha-256\n")
+	primary.plant("pg_hba.conf", "local all postgres peer\nlocal replication postgres peer\nlocal all rep "+
+		"scram-sha-256\nlocal replication rep scram-sha-256\n")
 	primary.start().sql("CREATE ROLE rep LOGIN REPLICATION PASSWORD 'sesame'")
 	if here.Major < 15 {
 		t.Skip("libpq looks for the service file where HOME says from PostgreSQL 15 on")
@@ -721,8 +748,9 @@ func TestRealServiceWithARelativePassfile(t *testing.T) {
 	standby := newStandby(t, primary, "other")
 	standby.reconfigure(func(c *pg.Config) { c.User.Home = standby.dir })
 	for path, text := range map[string]string{
-		standby.file(".pg_service.conf"): fmt.Sprintf("[ha]\nhost=%s\nuser=rep\npassfile=pass\napplication_name=b\n", primary.file("socket")),
-		standby.data("pass"):             "*:*:*:rep:sesame\n",
+		standby.file(".pg_service.conf"): fmt.Sprintf("[ha]\nhost=%s\nuser=rep\npassfile=pass\napplication_name=b\n",
+			primary.file("socket")),
+		standby.data("pass"): "*:*:*:rep:sesame\n",
 	} {
 		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 		standby.own(path)
@@ -735,7 +763,8 @@ func TestRealServiceWithARelativePassfile(t *testing.T) {
 	held, err := primary.WALPosition(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, remote.Upstream{
-		Address: primary.file("socket/.s.PGSQL.5432"), Timeline: 1, End: held.End.LSN, History: wal.History{Timeline: 1}, Compared: true,
+		Address: primary.file("socket/.s.PGSQL.5432"), Timeline: 1, End: held.End.LSN,
+		History: wal.History{Timeline: 1}, Compared: true,
 	}, upstream)
 	c := standby.conninfo()
 	require.Equal(t, "b", c.ApplicationName())

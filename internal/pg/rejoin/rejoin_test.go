@@ -34,7 +34,11 @@ func newRejoinDir(t *testing.T) rejoinDir {
 	require.NoError(t, err)
 	dir, err := filepath.EvalSymlinks(t.TempDir())
 	require.NoError(t, err)
-	i := pg.New(pg.Config{BinDir: dir, PGData: filepath.Join(dir, "main"), User: command.User{Name: me.Username, UID: uint32(uid), Home: dir}})
+	i := pg.New(pg.Config{
+		BinDir: dir, PGData: filepath.Join(dir, "main"), User: command.User{
+			Name: me.Username, UID: uint32(uid), Home: dir,
+		},
+	})
 	w := rejoinDir{t: t}
 	w.makeData(filepath.Join(dir, "main"))
 	w.Rejoin, err = Of(i).Lock()
@@ -75,7 +79,8 @@ func TestRejoinsLockTheirParentDirectory(t *testing.T) {
 	for _, c := range []pg.Config{w.data.cfg, beside} {
 		_, err := Of(pg.New(c)).Lock()
 		require.ErrorIs(t, err, ErrRejoining)
-		require.EqualError(t, err, "another rejoin of this data directory, or of one beside it, is under way: "+filepath.Dir(w.dir)+" is locked")
+		require.EqualError(t, err, "another rejoin of this data directory, or of one beside it, is under way: "+
+			filepath.Dir(w.dir)+" is locked")
 	}
 	w.Close()
 	r, err := Of(pg.New(beside)).Lock()
@@ -128,8 +133,8 @@ func TestContentsOf(t *testing.T) {
 	require.ErrorContains(t, err, "expected a directory")
 }
 
-// A rejoin killed while removing old data leaves no partial data directory, and never loses the saved own files, whatever is at
-// the data directory's path by then.
+// A rejoin killed while removing old data leaves no partial data directory, and never loses the saved own files,
+// whatever is at the data directory's path by then.
 func TestOwnFilesOutliveTheData(t *testing.T) {
 	w := newRejoinDir(t)
 	require.NoError(t, w.Begin(t.Context()))
@@ -201,8 +206,8 @@ func TestAbandonBesideDamagedData(t *testing.T) {
 	require.FileExists(t, filepath.Join(w.dir, "base/1/1"))
 }
 
-// An empty directory does not keep complete data from being moved back. Anything else that is not data is left alone, and so
-// are they.
+// An empty directory does not keep complete data from being moved back. Anything else that is not data is left alone,
+// and so are they.
 func TestTakeBackFromAnothersPlace(t *testing.T) {
 	moved := func() rejoinDir {
 		w := newRejoinDir(t)
@@ -239,8 +244,8 @@ func TestTakeBackFromAnothersPlace(t *testing.T) {
 	}
 }
 
-// The markers are removed first, so that partial contents never count as complete; if that fails, nothing else is removed.
-// Nothing is removed through a link.
+// The markers are removed first, so that partial contents never count as complete; if that fails, nothing else is
+// removed. Nothing is removed through a link.
 func TestRemovalTakesTheNotesFirst(t *testing.T) {
 	for _, note := range []string{completeMarker, ownComplete} {
 		w := newRejoinDir(t)
@@ -279,7 +284,8 @@ func TestNothingMountedIsMoved(t *testing.T) {
 	mounted := func(points ...string) {
 		text := "22 1 8:1 / / rw,relatime shared:1 - ext4 /dev/sda1 rw\n"
 		for _, point := range points {
-			text += "36 22 98:0 /mnt1 " + strings.ReplaceAll(point, " ", `\040`) + " rw,noatime master:1 - ext3 /dev/root rw,errors=continue\n"
+			text += "36 22 98:0 /mnt1 " + strings.ReplaceAll(point, " ", `\040`) +
+				" rw,noatime master:1 - ext3 /dev/root rw,errors=continue\n"
 		}
 		w.file(filepath.Join(w.data.proc, "self/mountinfo"), text)
 	}
@@ -327,7 +333,9 @@ func TestNothingMountedIsMoved(t *testing.T) {
 // Copies keep their modes, whatever the caller's umask.
 func TestCopiesHaveTheirModes(t *testing.T) {
 	from, to := t.TempDir(), filepath.Join(t.TempDir(), "copy")
-	modes := map[string]fs.FileMode{"conf.d": 0o755, "conf.d/a.conf": 0o644, "conf.d/key": 0o600, "conf.d/read-only": 0o555}
+	modes := map[string]fs.FileMode{
+		"conf.d": 0o755, "conf.d/a.conf": 0o644, "conf.d/key": 0o600, "conf.d/read-only": 0o555,
+	}
 	require.NoError(t, os.Mkdir(filepath.Join(from, "conf.d"), 0o755))
 	require.NoError(t, os.Mkdir(filepath.Join(from, "conf.d/read-only"), 0o755))
 	for _, name := range []string{"conf.d/a.conf", "conf.d/key", "conf.d/read-only/file"} {
@@ -338,7 +346,8 @@ func TestCopiesHaveTheirModes(t *testing.T) {
 	}
 	t.Cleanup(func() { os.Chmod(filepath.Join(from, "conf.d/read-only"), 0o755) }) // only root could empty it otherwise
 	was := syscall.Umask(0o077)
-	err := errors.Join(os.Mkdir(to, 0o700), copyEntries(context.Background(), from, to, func(string) bool { return true }))
+	err := errors.Join(os.Mkdir(to, 0o700),
+		copyEntries(context.Background(), from, to, func(string) bool { return true }))
 	syscall.Umask(was)
 	require.NoError(t, err)
 	modes["conf.d/read-only"] = 0o755 // its owner can empty it

@@ -28,9 +28,9 @@ const (
 // ErrRewindNotNeeded means that pg_rewind finds nothing that the server does not have.
 var ErrRewindNotNeeded = errors.New("pg_rewind finds no write-ahead log here that the primary does not have")
 
-// Recover runs crash recovery on the new data, because pg_rewind needs a clean shutdown. It uses single-user mode, which
-// accepts no connections, with the node's own configuration, and does nothing if the data were shut down as a primary. It
-// does not fsync: if the node fails, the copy is discarded.
+// Recover runs crash recovery on the new data, because pg_rewind needs a clean shutdown. It uses single-user mode,
+// which accepts no connections, with the node's own configuration, and does nothing if the data were shut down as a
+// primary. It does not fsync: if the node fails, the copy is discarded.
 func (r *Rejoin) Recover(ctx context.Context) error { return r.recover(ctx, r.new(), false) }
 
 // RecoverInPlace runs crash recovery on the data directory itself, after Begin and before Take. Nothing is lost, and an
@@ -81,8 +81,8 @@ func (r *Rejoin) recover(ctx context.Context, fresh *DataDir, inPlace bool) erro
 // walKeepSizeMajor is the first version that has wal_keep_size in place of wal_keep_segments.
 const walKeepSizeMajor = 13
 
-// recoverKeepingWAL runs crash recovery. Its checkpoints would remove the WAL that pg_rewind reads, from the last checkpoint before
-// the fork on.
+// recoverKeepingWAL runs crash recovery. Its checkpoints would remove the WAL that pg_rewind reads, from the last
+// checkpoint before the fork on.
 func (d *DataDir) recoverKeepingWAL(ctx context.Context, lasting bool) error {
 	const most = "2000000" // within the range of both settings, also on 32 bits
 	major, err := d.db.ProgramVersion(ctx)
@@ -109,24 +109,28 @@ func (d *DataDir) singleUser(ctx context.Context, lasting bool, more ...string) 
 		args = append(args, "-F")
 	}
 	args = slices.Concat(args, options, more)
-	args = append(args, "-c", "data_directory="+d.cfg.DataDir, "-c", "logging_collector=off", "-c", serverlog.EnglishOnly, conninfo.Database)
-	out, err := command.Run(ctx, command.Cmd{Path: d.cfg.Program("postgres"), Args: args, User: &d.cfg.User, Dir: d.cfg.DataDir})
+	args = append(args, "-c", "data_directory="+d.cfg.DataDir, "-c", "logging_collector=off", "-c",
+		serverlog.EnglishOnly, conninfo.Database)
+	out, err := command.Run(ctx, command.Cmd{
+		Path: d.cfg.Program("postgres"), Args: args, User: &d.cfg.User, Dir: d.cfg.DataDir,
+	})
 	if err == nil && out.Code != 0 {
 		err = fmt.Errorf("postgres --single ended with exit code %d: %s", out.Code, serverlog.ExitReason(out.Stderr))
 	}
 	return err
 }
 
-// Rewindable runs pg_rewind --dry-run on the data directory, which must be shut down. Its errors are those of Rewind, including
-// ErrRewindNotNeeded.
+// Rewindable runs pg_rewind --dry-run on the data directory, which must be shut down. Its errors are those of Rewind,
+// including ErrRewindNotNeeded.
 func (r *Rejoin) Rewindable(ctx context.Context, c pg.Conninfo, stall time.Duration) error {
 	_, err := r.rewind(ctx, r.dir, c, stall, nil, "--dry-run")
 	return err
 }
 
-// Rewind runs pg_rewind on the new data, so that they can follow the server again. pg_rewind is killed after reporting no
-// progress for stall. After any error the new data are only good for removal, unless they came from Take and pg_rewind had not
-// started changing them. Errors wrap ErrStalled, ErrRewindNotNeeded or ErrConnectionLost, or quote pg_rewind.
+// Rewind runs pg_rewind on the new data, so that they can follow the server again. pg_rewind is killed after reporting
+// no progress for stall. After any error the new data are only good for removal, unless they came from Take and
+// pg_rewind had not started changing them. Errors wrap ErrStalled, ErrRewindNotNeeded or ErrConnectionLost, or quote
+// pg_rewind.
 func (r *Rejoin) Rewind(ctx context.Context, c pg.Conninfo, stall time.Duration, told Progress) error {
 	whole := false
 	err := r.data.asUser(func() error {
@@ -164,7 +168,9 @@ func (r *Rejoin) putOwnBack(dir string) error {
 const ensureShutdownMajor = 13
 
 // rewind runs pg_rewind on dir and reports whether it may have changed anything.
-func (r *Rejoin) rewind(ctx context.Context, dir string, c pg.Conninfo, stall time.Duration, told Progress, more ...string) (changed bool, err error) {
+func (r *Rejoin) rewind(
+	ctx context.Context, dir string, c pg.Conninfo, stall time.Duration, told Progress, more ...string,
+) (changed bool, err error) {
 	major, err := r.data.db.ProgramVersion(ctx)
 	if err != nil {
 		return false, err
@@ -194,8 +200,8 @@ func (r *Rejoin) rewind(ctx context.Context, dir string, c pg.Conninfo, stall ti
 	return true, nil
 }
 
-// The first versions of pg_rewind that restore missing WAL from an archive, and that can do so with a configuration outside the
-// data directory.
+// The first versions of pg_rewind that restore missing WAL from an archive, and that can do so with a configuration
+// outside the data directory.
 const (
 	restoreTargetMajor = 13
 	configFileMajor    = 15
@@ -227,10 +233,11 @@ func (d *DataDir) restoreArgs(ctx context.Context, major int) []string {
 // that is lost before the node's first start would leave it without a vote.
 const rejoinLabelFlag = "--label=" + datadir.RejoinLabel
 
-// BaseBackup creates the new data with pg_basebackup, including the WAL written during the copy. fast requests an immediate
-// checkpoint instead of a spread one.
+// BaseBackup creates the new data with pg_basebackup, including the WAL written during the copy. fast requests an
+// immediate checkpoint instead of a spread one.
 func (r *Rejoin) BaseBackup(ctx context.Context, c pg.Conninfo, fast bool, stall time.Duration, told Progress) error {
-	return r.data.baseBackup(ctx, filepath.Join(r.work, newData), c, fast, stall, told, r.unmarkComplete, rejoinLabelFlag)
+	return r.data.baseBackup(ctx, filepath.Join(r.work, newData), c, fast, stall, told, r.unmarkComplete,
+		rejoinLabelFlag)
 }
 
 // Clone fills the data directory itself, which must be empty, with pg_basebackup. It requests an immediate checkpoint.
@@ -238,8 +245,12 @@ func (d *DataDir) Clone(ctx context.Context, c pg.Conninfo, stall time.Duration,
 	return d.baseBackup(ctx, d.cfg.DataDir, c, true, stall, told, func() error { return nil })
 }
 
-// baseBackup runs pg_basebackup into dir. It calls before as the system user, once nothing else can keep the program from starting.
-func (d *DataDir) baseBackup(ctx context.Context, dir string, c pg.Conninfo, fast bool, stall time.Duration, told Progress, before func() error, more ...string) error {
+// baseBackup runs pg_basebackup into dir. It calls before as the system user, once nothing else can keep the program
+// from starting.
+func (d *DataDir) baseBackup(
+	ctx context.Context, dir string, c pg.Conninfo, fast bool, stall time.Duration, told Progress, before func() error,
+	more ...string,
+) error {
 	major, err := d.db.ProgramVersion(ctx)
 	if err != nil {
 		return err

@@ -49,34 +49,45 @@ func (o *toolOutput) keep(line string) {
 	}
 }
 
-// rewindBeginsText is what pg_rewind says under --progress, from 12 to 18, after its checks and before its first change: "this
-// is the point of no return" in pg_rewind.c.
+// rewindBeginsText is what pg_rewind says under --progress, from 12 to 18, after its checks and before its first
+// change: "this is the point of no return" in pg_rewind.c.
 const rewindBeginsText = "need to copy"
 
-// ErrConnectionLost means that a program could not connect to the server, or lost the connection, or was disconnected. That
-// says nothing about the data.
+// ErrConnectionLost means that a program could not connect to the server, or lost the connection, or was disconnected.
+// That says nothing about the data.
 var ErrConnectionLost = errors.New("the connection to the server failed")
 
-// connectionTrouble are libpq's messages for a failed connection, from 12 to 18, and the start of a server's last message.
+// connectionTrouble are libpq's messages for a failed connection, from 12 to 18, and the start of a server's last
+// message.
 var connectionTrouble = []string{
-	"could not connect to server", "connection to server", "server closed the connection", "no connection to the server", "connection pointer is NULL",
-	"could not receive data from server", "could not send data to server", "could not translate host name", "SSL error", "SSL SYSCALL error",
+	"could not connect to server", "connection to server", "server closed the connection",
+	"no connection to the server", "connection pointer is NULL",
+	"could not receive data from server", "could not send data to server", "could not translate host name", "SSL error",
+	"SSL SYSCALL error",
 	"timeout expired", "terminating connection", "FATAL:",
 }
 
-// runTool runs one of PostgreSQL's programs and passes its progress on. Only progress counts as a sign of life. The error wraps
-// ErrConnectionLost if the output indicates that.
-func (d *DataDir) runTool(ctx context.Context, name string, args, env []string, stall time.Duration, told Progress) (toolOutput, error) {
-	said, err := d.runWatched(ctx, d.cfg.Program(name), args, env, stall, func(output *os.File, alive func()) toolOutput { return readProgress(output, alive, told) })
-	if said.failed && slices.ContainsFunc(connectionTrouble, func(words string) bool { return contains(said.tail, words) }) {
+// runTool runs one of PostgreSQL's programs and passes its progress on. Only progress counts as a sign of life. The
+// error wraps ErrConnectionLost if the output indicates that.
+func (d *DataDir) runTool(
+	ctx context.Context, name string, args, env []string, stall time.Duration, told Progress,
+) (toolOutput, error) {
+	said, err := d.runWatched(ctx, d.cfg.Program(name), args, env, stall,
+		func(output *os.File, alive func()) toolOutput { return readProgress(output, alive, told) })
+	if said.failed && slices.ContainsFunc(connectionTrouble, func(words string) bool {
+		return contains(said.tail, words)
+	}) {
 		err = fmt.Errorf("%w: %w", ErrConnectionLost, err)
 	}
 	return said, err
 }
 
-// runWatched runs a program as the system user, and kills it with ErrStalled after stall without a sign of life. read consumes
-// the output and reports those signs. The error quotes the output.
-func (d *DataDir) runWatched(ctx context.Context, path string, args, env []string, stall time.Duration, read func(output *os.File, alive func()) toolOutput) (toolOutput, error) {
+// runWatched runs a program as the system user, and kills it with ErrStalled after stall without a sign of life. read
+// consumes the output and reports those signs. The error quotes the output.
+func (d *DataDir) runWatched(
+	ctx context.Context, path string, args, env []string, stall time.Duration,
+	read func(output *os.File, alive func()) toolOutput,
+) (toolOutput, error) {
 	name := filepath.Base(path)
 	reading, writing, err := os.Pipe()
 	if err != nil {
@@ -91,7 +102,8 @@ func (d *DataDir) runWatched(ctx context.Context, path string, args, env []strin
 	go func() { output <- read(reading, func() { watch.Reset(stall) }) }()
 	out, err := command.Run(ctx, command.Cmd{
 		Path: path, Args: args, User: &d.cfg.User, Stdout: writing, Stderr: writing,
-		Inherited: d.cfg.ServerEnvironment(), Env: append([]string{"LC_ALL=C"}, env...), // pg_rewind runs restore_command
+		// pg_rewind runs restore_command
+		Inherited: d.cfg.ServerEnvironment(), Env: append([]string{"LC_ALL=C"}, env...),
 	})
 	writing.Close()
 	_ = reading.SetReadDeadline(time.Now().Add(outputWait))
@@ -125,8 +137,8 @@ func (e *ToolError) Error() string {
 // Cause returns the last line of the program's output, which says why it has failed; empty if there is none.
 func (e *ToolError) Cause() string { return strings.Join(e.tail[max(0, len(e.tail)-1):], "") }
 
-// outputWait limits reading after a program has exited, in case a child still holds the pipe. What is already in the pipe is
-// read at once.
+// outputWait limits reading after a program has exited, in case a child still holds the pipe. What is already in the
+// pipe is read at once.
 const outputWait = time.Second
 
 // readProgress reads a program's output to its end and reports its progress.

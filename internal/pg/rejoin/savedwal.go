@@ -50,8 +50,8 @@ func (s WALSelection) namesIn(ctx context.Context, log string) (map[string]bool,
 
 func isHistoryFile(name string) bool { return strings.HasSuffix(name, ".history") }
 
-// save copies the selected segments of a data directory to a new directory, with the history files. Without such segments it creates
-// nothing. It runs as the system user.
+// save copies the selected segments of a data directory to a new directory, with the history files. Without such
+// segments it creates nothing. It runs as the system user.
 func (s WALSelection) save(ctx context.Context, dir, to string) error {
 	from := filepath.Join(dir, walDir)
 	names, err := s.namesIn(ctx, from)
@@ -64,7 +64,9 @@ func (s WALSelection) save(ctx context.Context, dir, to string) error {
 	if err := os.Mkdir(to, 0o700); err != nil {
 		return err
 	}
-	if err := copyEntries(ctx, from, to, func(name string) bool { return names[name] || isHistoryFile(name) }); err != nil {
+	if err := copyEntries(ctx, from, to, func(name string) bool {
+		return names[name] || isHistoryFile(name)
+	}); err != nil {
 		return err
 	}
 	return safefile.SyncDirectory(filepath.Dir(to))

@@ -25,10 +25,11 @@ import (
 type DataDirState struct {
 	Layout
 
-	Exists     bool   // it exists, in its place or at Aside
-	Aside      string // where an interrupted rejoin has moved it, unchanged; usually empty
-	Empty      bool   // it has no entries
-	Labeled    bool   // it may have a backup_label: a copy that has not been started is not consistent, whatever pg_control says
+	Exists bool   // it exists, in its place or at Aside
+	Aside  string // where an interrupted rejoin has moved it, unchanged; usually empty
+	Empty  bool   // it has no entries
+	// it may have a backup_label: a copy that has not been started is not consistent, whatever pg_control says
+	Labeled    bool
 	Foreign    bool   // its entries are not PostgreSQL's
 	Contested  string // complete data of an interrupted rejoin whose place is taken by something else; usually empty
 	Work       string // the work directory
@@ -52,10 +53,11 @@ type DataDirState struct {
 	Unarchived  []string  // WAL files that still wait to be archived
 	Segment     uint64    // segment size, from those files; 0 without one
 	WAL         []Segment // the segments in pg_wal
-	Vacant      string    // the directory of pg_wal or of a tablespace, if it has nothing of this instance; usually empty
-	VacantMount []string  // mount points in /etc/fstab at, above or below Vacant that are not mounted
-	LostMounts  []string  // mount points that half-changed data had, and that are not mounted; see VolumesFile
-	Files       Files     // on all volumes; not looked at in half-changed data
+	// the directory of pg_wal or of a tablespace, if it has nothing of this instance; usually empty
+	Vacant      string
+	VacantMount []string // mount points in /etc/fstab at, above or below Vacant that are not mounted
+	LostMounts  []string // mount points that half-changed data had, and that are not mounted; see VolumesFile
+	Files       Files    // on all volumes; not looked at in half-changed data
 }
 
 // Elsewhere describes the parts of a data directory that are stored outside it.
@@ -65,10 +67,12 @@ type Elsewhere struct {
 	Relative    string // one of these links that is relative, and so breaks when the data directory is moved
 }
 
-// State inspects the data directory as the system user. It adds up the size of every file, which takes a while with very many;
-// ctx limits that, and its end is not an error.
+// State inspects the data directory as the system user. It adds up the size of every file, which takes a while with
+// very many; ctx limits that, and its end is not an error.
 func (d *DataDir) State(ctx context.Context) (DataDirState, error) {
-	return d.inspect(func(p *DataDirState, dir string, leftovers []string) error { return p.measure(ctx, dir, leftovers) })
+	return d.inspect(func(p *DataDirState, dir string, leftovers []string) error {
+		return p.measure(ctx, dir, leftovers)
+	})
 }
 
 // measureFunc completes a state, given the place of the data and the leftovers that would be removed.
@@ -115,7 +119,8 @@ func (d *DataDir) dataDirState(mounted []string, fstab string, measure measureFu
 		} else if other && len(p.Mounted) == 0 {
 			p.Mounted = []string{dir}
 		}
-		p.Elsewhere, p.NestedLink, p.Unreadable = elsewhere(dir), nestedLink(dir, spaces), unreadableLostAndFound(dir, spaces)
+		p.Elsewhere, p.NestedLink, p.Unreadable = elsewhere(dir), nestedLink(dir, spaces),
+			unreadableLostAndFound(dir, spaces)
 	}
 	if p.Exists && !p.Changed { // otherwise these may be the primary's
 		p.Slots, p.Unarchived, p.SharedSpace = slotsOf(dir), datadir.Unarchived(dir), sharedTablespace(spaces)
@@ -143,7 +148,8 @@ func (p *DataDirState) inspectVolumes(dir string, spaces Tablespaces, mounted []
 // place returns where the data are, and which leftovers in Work are removed before new data are made.
 func (p *DataDirState) place(found contents) (dir string, leftovers []string) {
 	if note, changed := readNote(p.Work); changed {
-		p.Exists, p.Changed, p.Filled, p.OwnApart = found != contentsNone, true, note.Filled && found == contentsComplete, filepath.Join(p.Work, ownFiles)
+		p.Exists, p.Changed, p.Filled, p.OwnApart = found != contentsNone, true,
+			note.Filled && found == contentsComplete, filepath.Join(p.Work, ownFiles)
 		p.SafetyCopy = completeSafetyCopy(p.DataDir)
 		return p.DataDir, nil
 	}
@@ -264,9 +270,9 @@ func slotsOf(dir string) (found []OwnSlot) {
 	return found
 }
 
-// Layout of the start of a slot's state file (ReplicationSlotOnDisk and ReplicationSlotPersistentData in slot.c and slot.h, the
-// same since 9.4): the magic number, the checksum, the version and the length; then the name, the database's OID, and the
-// persistency.
+// Layout of the start of a slot's state file (ReplicationSlotOnDisk and ReplicationSlotPersistentData in slot.c and
+// slot.h, the same since 9.4): the magic number, the checksum, the version and the length; then the name, the
+// database's OID, and the persistency.
 const (
 	slotMagic      = 0x1051CA1
 	slotNameAt     = 4 * 4
@@ -277,8 +283,8 @@ const (
 	slotTemporary  = 2 // RS_TEMPORARY; 1 is a slot being created
 )
 
-// readSlotState returns a slot's kind and whether it is persistent. A state file that cannot be parsed gives SlotUnknown and
-// counts as persistent.
+// readSlotState returns a slot's kind and whether it is persistent. A state file that cannot be parsed gives
+// SlotUnknown and counts as persistent.
 func readSlotState(state []byte, name string) (kind SlotKind, lasts bool) {
 	number := func(at int) uint32 { return binary.NativeEndian.Uint32(state[at:]) }
 	if len(state) < slotLastsAt+4 || number(0) != slotMagic {
@@ -295,8 +301,8 @@ func readSlotState(state []byte, name string) (kind SlotKind, lasts bool) {
 	return SlotLogical, persistency == slotPersistent
 }
 
-// elsewhereNote returns dir's Elsewhere as JSON. It is saved before the data directory is changed, so that the next rejoin
-// knows it even if the directory is gone.
+// elsewhereNote returns dir's Elsewhere as JSON. It is saved before the data directory is changed, so that the next
+// rejoin knows it even if the directory is gone.
 func elsewhereNote(dir string) string {
 	text, _ := json.Marshal(elsewhere(dir)) // cannot fail for strings and a number
 	return string(text)
@@ -355,8 +361,8 @@ func otherDevice(a, b string) (bool, error) {
 	return x.Dev != y.Dev, err
 }
 
-// sizeOf adds up the sizes of the files below dir, and finds the first directory that the system user cannot empty, such as one
-// of root's.
+// sizeOf adds up the sizes of the files below dir, and finds the first directory that the system user cannot empty,
+// such as one of root's.
 func sizeOf(ctx context.Context, dir string) (bytes uint64, stuck string, err error) {
 	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err == nil {

@@ -26,8 +26,10 @@ func TestOwnSlots(t *testing.T) {
 	for name, state := range map[string][]byte{
 		"physical": slotState("physical", 0, 0), "logical": slotState("logical", 16384, 0),
 		"temporary": slotState("temporary", 0, 2), "being_made": slotState("being_made", 16384, 1),
-		"another": slotState("one", 0, 0), "short": slotState("short", 0, 0)[:slotLastsAt], "longer_lasting": slotState("longer_lasting", 0, 3),
-		"no_magic": append([]byte{0, 0, 0, 0}, slotState("no_magic", 0, 0)[4:]...), "gone": nil, "new.tmp": slotState("new.tmp", 0, 0),
+		"another": slotState("one", 0, 0), "short": slotState("short", 0, 0)[:slotLastsAt],
+		"longer_lasting": slotState("longer_lasting", 0, 3),
+		"no_magic":       append([]byte{0, 0, 0, 0}, slotState("no_magic", 0, 0)[4:]...), "gone": nil,
+		"new.tmp": slotState("new.tmp", 0, 0),
 	} {
 		require.NoError(t, os.MkdirAll(filepath.Join(dir, "pg_replslot", name), 0o700))
 		if state != nil {

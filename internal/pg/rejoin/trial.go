@@ -15,11 +15,13 @@ import (
 	"pgsqlms/internal/pg/remote"
 )
 
-// Trial has a primary open each of its files, with the functions and rights that pg_rewind uses. Nothing is read from them.
+// Trial has a primary open each of its files, with the functions and rights that pg_rewind uses. Nothing is read from
+// them.
 //
-// Over SQL a FIFO looks like an empty file, and a backend that opens one waits for a writer, deaf to every request to end. So an
-// empty file is opened only when it is known to be a regular one. If nothing else tells, the beginning of a base backup does.
-// That costs a checkpoint, so a Trial that is repeated remembers the answer. The zero value is ready for use.
+// Over SQL a FIFO looks like an empty file, and a backend that opens one waits for a writer, deaf to every request to
+// end. So an empty file is opened only when it is known to be a regular one. If nothing else tells, the beginning of a
+// base backup does. That costs a checkpoint, so a Trial that is repeated remembers the answer. The zero value is ready
+// for use.
 type Trial struct {
 	kinds map[emptyFile]emptyKind
 }
@@ -118,7 +120,8 @@ func IsLeftOut(file string, warnings []string) bool {
 // quotationMarks enclose a path in the server's messages, in any of its languages.
 const quotationMarks = "\"'«»“”„‘’「」 \u00a0"
 
-// isNamedIn reports whether a warning has the path. One in a tablespace begins with the tablespace's own directory there.
+// isNamedIn reports whether a warning has the path. One in a tablespace begins with the tablespace's own directory
+// there.
 func isNamedIn(warnings []string, file string) bool {
 	spelled := "./" + file
 	if parts := strings.SplitN(file, "/", 3); parts[0] == tablespaceDir && len(parts) == 3 {
@@ -158,13 +161,16 @@ func pathSQL(file string) string {
 	return "convert_from(decode('" + hex.EncodeToString([]byte(file)) + "', 'hex'), pg_client_encoding())"
 }
 
-// generatedName matches the names of the files that PostgreSQL creates empty among the data: those of relations, segments,
-// archive_status and logical decoding. A power loss can leave the agent's own mark in archive_status empty, too.
-var generatedName = pattern.New(`^(t?[0-9A-F_]+(_fsm|_vm|_init)?(\.\d+)?|[0-9A-F]+[.\w]*\.(ready|done|pgsqlms)|map-[-_0-9a-fA-F]+|xlogtemp\.\d+)$`)
+// generatedName matches the names of the files that PostgreSQL creates empty among the data: those of relations,
+// segments, archive_status and logical decoding. A power loss can leave the agent's own mark in archive_status empty,
+// too.
+var generatedName = pattern.New(
+	`^(t?[0-9A-F_]+(_fsm|_vm|_init)?(\.\d+)?|[0-9A-F]+[.\w]*\.(ready|done|pgsqlms)|map-[-_0-9a-fA-F]+|xlogtemp\.\d+)$`)
 
 func (s *sourceScan) directory(ctx context.Context, dir string) error {
 	rows, err := s.rows(ctx, "SELECT name, isdir, size = 0, change FROM "+pathSQL(dir)+
-		" AS dir, pg_ls_dir(dir, true, false) AS name, pg_stat_file(dir || '/' || name, true) WHERE isdir IS NOT NULL ORDER BY 1", 4)
+		" AS dir, pg_ls_dir(dir, true, false) AS name, pg_stat_file(dir || '/' || name, true) WHERE isdir IS NOT "+
+		"NULL ORDER BY 1", 4)
 	if err != nil {
 		return s.refused(dir, err)
 	}
@@ -213,7 +219,8 @@ func (s *sourceScan) openAll(ctx context.Context, files ...string) error {
 	for n, file := range files {
 		paths[n] = pathSQL(file)
 	}
-	_, err := s.rows(ctx, "SELECT count(pg_read_binary_file(file, 0, 0, true)) FROM unnest(ARRAY["+strings.Join(paths, ",")+"]) AS file", 1)
+	_, err := s.rows(ctx, "SELECT count(pg_read_binary_file(file, 0, 0, true)) FROM unnest(ARRAY["+
+		strings.Join(paths, ",")+"]) AS file", 1)
 	return err
 }
 
@@ -230,12 +237,13 @@ func (s *sourceScan) refused(file string, err error) error {
 	return nil
 }
 
-// listedAsRegular returns the files of log_directory and pg_wal, of which the server lists only regular ones. A role without
-// pg_monitor gets none.
+// listedAsRegular returns the files of log_directory and pg_wal, of which the server lists only regular ones. A role
+// without pg_monitor gets none.
 func (s *sourceScan) listedAsRegular(ctx context.Context) map[string]bool {
 	listed := map[string]bool{}
 	for _, sql := range []string{
-		"SELECT current_setting('log_directory') || '/' || name FROM pg_ls_logdir() WHERE current_setting('logging_collector')::bool AND size = 0",
+		"SELECT current_setting('log_directory') || '/' || name FROM pg_ls_logdir() WHERE " +
+			"current_setting('logging_collector')::bool AND size = 0",
 		"SELECT 'pg_wal/' || name FROM pg_ls_waldir() WHERE size = 0",
 	} {
 		rows, _ := s.rows(ctx, sql, 1)

@@ -79,12 +79,14 @@ func TestRealObstaclesAreFound(t *testing.T) {
 	found, err := trial.Run(t.Context(), other.Instance, c)
 	require.NoError(t, err)
 	require.Equal(t, []Obstacle{{"pg_wal/fifo", Doubtful}}, found)
-	require.Equal(t, checkpoint, s.sql("SELECT checkpoint_lsn FROM pg_control_checkpoint()"), "it knows the other empty file by now")
+	require.Equal(t, checkpoint, s.sql("SELECT checkpoint_lsn FROM pg_control_checkpoint()"),
+		"it knows the other empty file by now")
 }
 
 func TestRealObstaclesOfATargetAreFound(t *testing.T) {
 	s := newPrimary(t)
-	require.NoError(t, errors.Join(os.Chmod(s.data("global/pg_filenode.map"), 0o400), os.Chmod(s.data("pg_xact"), 0o500), os.Chmod(s.data("pg_hba.conf"), 0o400)))
+	require.NoError(t, errors.Join(os.Chmod(s.data("global/pg_filenode.map"), 0o400),
+		os.Chmod(s.data("pg_xact"), 0o500), os.Chmod(s.data("pg_hba.conf"), 0o400)))
 	files := s.layout().Files
 	require.Equal(t, []Obstacle{{"global/pg_filenode.map", ReadOnly}, {"pg_xact", Stuck}}, files.Obstacles)
 	require.True(t, files.Complete && files.Bytes == s.layout().Size)

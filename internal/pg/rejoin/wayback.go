@@ -17,15 +17,16 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// A way back is a copy of all data, taken before a rejoin in place changes them. It is a data directory that needs nothing outside
-// itself, so starting it writes to none of the node's volumes:
+// A way back is a copy of all data, taken before a rejoin in place changes them. It is a data directory that needs
+// nothing outside itself, so starting it writes to none of the node's volumes:
 //
 //	main.pgsqlms-rejoin/way-back                    the name of the copy, until the rejoin is finished
 //	main.before-rejoin-TIME                         the copy; it is complete when it has global/pg_control
 //	main.before-rejoin-TIME/pgsqlms-tablespaces/OID the tablespaces, to which relative links in pg_tblspc lead
 //	main.before-rejoin-TIME/pgsqlms-way-back        see safetyCopyNote
 //
-// Copying only what pg_rewind will change would not do: it also removes and truncates what the primary drops in the meantime.
+// Copying only what pg_rewind will change would not do: it also removes and truncates what the primary drops in the
+// meantime.
 const (
 	safetyCopyPointer = "way-back"
 	safetyCopyFile    = "pgsqlms-way-back"
@@ -65,8 +66,11 @@ func (p *InPlace) SafetyCopy() (back string) {
 // Changed reports whether a rejoin has begun to change the data.
 func (p *InPlace) Changed() bool { return p.r.data.changedInPlace() != "" }
 
-// KeepSafetyCopy durably copies the data, after Begin. fork and keep are for ReleaseSafetyCopies. It reports the bytes copied so far.
-func (p *InPlace) KeepSafetyCopy(ctx context.Context, now time.Time, fork wal.Position, keep WALSelection, told func(done uint64)) error {
+// KeepSafetyCopy durably copies the data, after Begin. fork and keep are for ReleaseSafetyCopies. It reports the bytes
+// copied so far.
+func (p *InPlace) KeepSafetyCopy(
+	ctx context.Context, now time.Time, fork wal.Position, keep WALSelection, told func(done uint64),
+) error {
 	r := p.r
 	if err := p.checkSafe(); err != nil {
 		return err
@@ -110,7 +114,8 @@ func (c *copier) gather(dir, back string) error {
 		if err := c.into(space, filepath.Join(back, copiedSpaces, oid), anyName); err != nil {
 			return err
 		}
-		if err := os.Symlink(filepath.Join("..", copiedSpaces, oid), filepath.Join(back, tablespaceDir, oid)); err != nil {
+		if err := os.Symlink(filepath.Join("..", copiedSpaces, oid),
+			filepath.Join(back, tablespaceDir, oid)); err != nil {
 			return err
 		}
 	}
@@ -137,7 +142,8 @@ func (c *copier) scatter(back, dir string, places Tablespaces) error {
 	return c.complete(back, dir)
 }
 
-// dataFiles copies the matching entries of a data directory and all of pg_wal, without pg_control and the links of the tablespaces.
+// dataFiles copies the matching entries of a data directory and all of pg_wal, without pg_control and the links of the
+// tablespaces.
 func (c *copier) dataFiles(from, to string, fits func(name string) bool, spaces Tablespaces) error {
 	apart := map[string]func(string) bool{
 		walDir:        anyName,
@@ -156,7 +162,8 @@ func (c *copier) dataFiles(from, to string, fits func(name string) bool, spaces 
 
 // complete copies pg_control when all else is on disk, so that PostgreSQL refuses an interrupted copy.
 func (c *copier) complete(from, to string) error {
-	err := errors.Join(safefile.SyncDirectory(filepath.Join(to, tablespaceDir)), ignoreNotExist(safefile.SyncDirectory(filepath.Join(to, copiedSpaces))))
+	err := errors.Join(safefile.SyncDirectory(filepath.Join(to, tablespaceDir)),
+		ignoreNotExist(safefile.SyncDirectory(filepath.Join(to, copiedSpaces))))
 	if err == nil {
 		err = c.copy(filepath.Join(from, datadir.ControlFile), filepath.Join(to, datadir.ControlFile))
 	}
@@ -166,8 +173,8 @@ func (c *copier) complete(from, to string) error {
 	return safefile.SyncDirectory(filepath.Join(to, "global"))
 }
 
-// into copies the matching entries of one directory into another, which it creates if necessary. Both may be links, and a
-// volume's lost+found stays where it is.
+// into copies the matching entries of one directory into another, which it creates if necessary. Both may be links, and
+// a volume's lost+found stays where it is.
 func (c *copier) into(from, to string, fits func(name string) bool) error {
 	names, err := safefile.ListNames(from)
 	if err == nil {
@@ -184,13 +191,16 @@ func (c *copier) into(from, to string, fits func(name string) bool) error {
 	return safefile.SyncDirectory(to)
 }
 
-// PutBack replaces half-changed data by the way back, and reports whether it did. It needs no primary, and does nothing for other
-// data, or without a complete copy. It can be interrupted and repeated. Abandon follows it.
+// PutBack replaces half-changed data by the way back, and reports whether it did. It needs no primary, and does nothing
+// for other data, or without a complete copy. It can be interrupted and repeated. Abandon follows it.
 func (p *InPlace) PutBack(ctx context.Context) (done bool, err error) {
 	r := p.r
 	var note inPlaceNote
 	changed, back := false, p.SafetyCopy()
-	if err := r.data.asUser(func() error { note, changed = readNote(r.work); return nil }); err != nil || back == "" || !changed || note.Filled {
+	if err := r.data.asUser(func() error {
+		note, changed = readNote(r.work)
+		return nil
+	}); err != nil || back == "" || !changed || note.Filled {
 		return false, err
 	}
 	prefix, err := p.tablespacePrefix(ctx)
@@ -235,9 +245,10 @@ func (r *Rejoin) dropSafetyCopy() error {
 	return r.data.removeBeside(r.dir, back)
 }
 
-// ReleaseSafetyCopies cuts the copies down to their diverged WAL, and removes those that have none. Call it only when this node is
-// consistent on the given history. A copy whose fork that history lacks has WAL that this node has not, and stays. So does one in
-// which PostgreSQL was started. For each released copy, the result says whether WAL is left of it.
+// ReleaseSafetyCopies cuts the copies down to their diverged WAL, and removes those that have none. Call it only when
+// this node is consistent on the given history. A copy whose fork that history lacks has WAL that this node has not,
+// and stays. So does one in which PostgreSQL was started. For each released copy, the result says whether WAL is left
+// of it.
 func (d *DataDir) ReleaseSafetyCopies(history wal.History) (hasWAL map[string]bool, err error) {
 	all, err := d.OldData()
 	mounted, mountsErr := d.mounts()
@@ -249,7 +260,8 @@ func (d *DataDir) ReleaseSafetyCopies(history wal.History) (hasWAL map[string]bo
 		var released, left bool
 		err := d.asUser(func() (err error) {
 			note, is := readSafetyCopyNote(back)
-			if released = is && (note.Fork.IsZero() || history.Contains(note.Fork)) && len(within(mounted, back)) == 0; released {
+			if released = is && (note.Fork.IsZero() || history.Contains(note.Fork)) &&
+				len(within(mounted, back)) == 0; released {
 				left, err = cutDown(back, note.Keep)
 			}
 			return err
@@ -281,10 +293,12 @@ func (d *DataDir) HasSafetyCopy() (has bool) {
 func readSafetyCopyNote(back string) (note safetyCopyNote, is bool) {
 	text, err := safefile.Read(filepath.Join(back, safetyCopyFile), safefile.MaxLarge)
 	_, running := os.Lstat(filepath.Join(back, "postmaster.pid"))
-	return note, err == nil && json.Unmarshal(text, &note) == nil && note.Name == filepath.Base(back) && errors.Is(running, fs.ErrNotExist)
+	return note, err == nil && json.Unmarshal(text, &note) == nil && note.Name == filepath.Base(back) &&
+		errors.Is(running, fs.ErrNotExist)
 }
 
-// cutDown removes all of a copy but the selected WAL, and reports whether there is any. The note goes last, so that it can be repeated.
+// cutDown removes all of a copy but the selected WAL, and reports whether there is any. The note goes last, so that it
+// can be repeated.
 func cutDown(back string, keep WALSelection) (hasWAL bool, err error) {
 	log := filepath.Join(back, walDir)
 	names, err := keep.namesIn(context.Background(), log)
@@ -292,7 +306,9 @@ func cutDown(back string, keep WALSelection) (hasWAL bool, err error) {
 		err = removeControlFile(back)
 	}
 	if err == nil {
-		err = ignoreNotExist(safefile.RemoveEntries(log, func(name string) bool { return !names[name] && !isHistoryFile(name) }))
+		err = ignoreNotExist(safefile.RemoveEntries(log, func(name string) bool {
+			return !names[name] && !isHistoryFile(name)
+		}))
 	}
 	if err == nil {
 		err = safefile.RemoveEntries(back, func(name string) bool { return name != walDir && name != safetyCopyFile })

@@ -28,7 +28,8 @@ func requireOldRows(t *testing.T, back string) {
 	require.Equal(t, "3", s.start().sql("SELECT spaced.n FROM public.spaced, public.ours"))
 }
 
-// On a mount point, with a tablespace and a linked pg_wal: a rewind fails halfway, the data are put back, and the next one works.
+// On a mount point, with a tablespace and a linked pg_wal: a rewind fails halfway, the data are put back, and the next
+// one works.
 func TestRealWayBack(t *testing.T) {
 	old, primary := spread(t)
 	require.NoError(t, syscall.Mknod(old.data("fifo"), syscall.S_IFIFO|0o600, 0))

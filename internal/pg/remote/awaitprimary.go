@@ -11,15 +11,15 @@ import (
 )
 
 const (
-	// dialTimeout limits one connection attempt. Until an address has moved, packets to it are lost, and the kernel would
-	// retransmit only after a second.
+	// dialTimeout limits one connection attempt. Until an address has moved, packets to it are lost, and the kernel
+	// would retransmit only after a second.
 	dialTimeout = 50 * time.Millisecond
 
 	// dialInterval is the time from the beginning of one connection attempt to that of the next.
 	dialInterval = 20 * time.Millisecond
 
-	// queryInterval is the pause after a server has turned out not to be a new primary. It may be the one being promoted, and
-	// each query costs it a process.
+	// queryInterval is the pause after a server has turned out not to be a new primary. It may be the one being
+	// promoted, and each query costs it a process.
 	queryInterval = 100 * time.Millisecond
 
 	// queryTimeout limits the queries to a server that listens.
@@ -45,8 +45,8 @@ func (cl *Client) AwaitPrimaryAs(ctx context.Context, self StandbyState) (u Upst
 	return Upstream{}, false, nil
 }
 
-// PrimaryTimeout limits the questions of AwaitPrimary. It doubles whenever a server was too slow. A lost server in a list uses up its
-// share, too, but more time for that one would only delay the failover.
+// PrimaryTimeout limits the questions of AwaitPrimary. It doubles whenever a server was too slow. A lost server in a
+// list uses up its share, too, but more time for that one would only delay the failover.
 type PrimaryTimeout struct{ extra time.Duration }
 
 // Ask puts one question.
@@ -83,8 +83,8 @@ func lookUp(ctx context.Context, configs []*pgconn.Config) []address {
 	return all
 }
 
-// awaitListener repeats a connection attempt until one succeeds, and returns false if ctx ends first. The attempts overlap, because
-// one that began before an address moved would delay the next one until its timeout.
+// awaitListener repeats a connection attempt until one succeeds, and returns false if ctx ends first. The attempts
+// overlap, because one that began before an address moved would delay the next one until its timeout.
 func awaitListener(ctx context.Context, listens func(context.Context) bool) bool {
 	attempts, connected := context.WithCancel(ctx)
 	defer connected()

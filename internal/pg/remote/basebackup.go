@@ -15,8 +15,8 @@ import (
 
 // BackupTrial is a base backup whose data are thrown away. It costs the server an immediate checkpoint.
 type BackupTrial struct {
-	// Whole has the server send every file. Without it the trial ends after the server has walked its directories to estimate the
-	// size, which opens no file.
+	// Whole has the server send every file. Without it the trial ends after the server has walked its directories to
+	// estimate the size, which opens no file.
 	Whole bool
 	Stall time.Duration // limits the wait for each message, of which the first comes after the checkpoint
 }
@@ -24,10 +24,12 @@ type BackupTrial struct {
 // backupOptionsMajor is the first version whose BASE_BACKUP takes its options in parentheses.
 const backupOptionsMajor = 15
 
-// Run runs the trial on the server at c, and returns its warnings. There is one for each link, socket or FIFO that the backup
-// leaves out (sendDir in basebackup.c).
+// Run runs the trial on the server at c, and returns its warnings. There is one for each link, socket or FIFO that the
+// backup leaves out (sendDir in basebackup.c).
 func (t BackupTrial) Run(ctx context.Context, from *Client, c conninfo.Conninfo) (warnings []string, err error) {
-	conn, err := bounded(ctx, t.Stall, func(ctx context.Context) (*query.Conn, error) { return from.ConnectReplication(ctx, c) })
+	conn, err := bounded(ctx, t.Stall, func(ctx context.Context) (*query.Conn, error) {
+		return from.ConnectReplication(ctx, c)
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -17,9 +17,9 @@ type Client struct {
 // New returns the client that connects with the user, files and settings of dir.
 func New(dir *datadir.Dir) *Client { return &Client{dir: dir} }
 
-// ConnectRemote opens an SQL connection to database postgres on another server, as the system user and with the settings of c. The
-// server's pg_hba.conf must allow that, separately from replication. Unsupported settings are an error; see
-// conninfo.Client.Configs.
+// ConnectRemote opens an SQL connection to database postgres on another server, as the system user and with the
+// settings of c. The server's pg_hba.conf must allow that, separately from replication. Unsupported settings are an
+// error; see conninfo.Client.Configs.
 func (cl *Client) ConnectRemote(ctx context.Context, c conninfo.Conninfo) (*query.Conn, error) {
 	configs, err := cl.Configs(ctx, c)
 	if err != nil {
@@ -35,7 +35,9 @@ func (cl *Client) ConnectRemote(ctx context.Context, c conninfo.Conninfo) (*quer
 		if err == nil {
 			return &query.Conn{PgConn: conn}, nil
 		}
-		errs = append(errs, &query.ConnectError{Address: query.AddressOf(configs[n].Host, int(configs[n].Port)), Err: err})
+		errs = append(errs, &query.ConnectError{
+			Address: query.AddressOf(configs[n].Host, int(configs[n].Port)), Err: err,
+		})
 	}
 	return nil, query.JoinErrors(errs)
 }

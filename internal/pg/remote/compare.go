@@ -2,16 +2,19 @@ package remote
 
 import "pgsqlms/internal/wal"
 
-// LocalWAL is the WAL of a standby, or of an instance that would be started as one. Compare calls its functions only if it must.
+// LocalWAL is the WAL of a standby, or of an instance that would be started as one. Compare calls its functions only if
+// it must.
 type LocalWAL struct {
 	Replayed, End wal.Position
-	FromFiles     bool // End is where the files were read or replayed to; more may follow after damage, or for lack of time
-	MayHaveMore   bool // End is from the files of a version after NewestMajor
+	// End is where the files were read or replayed to; more may follow after damage, or for lack of time
+	FromFiles   bool
+	MayHaveMore bool // End is from the files of a version after NewestMajor
 
 	// History returns the history of a timeline; it has no ancestors if its file is missing.
 	History func(wal.Timeline) (wal.History, error)
 
-	// EndAfter returns how far the whole records go on from a fork in another way than theirs, and whether that is known.
+	// EndAfter returns how far the whole records go on from a fork in another way than theirs, and whether that is
+	// known.
 	EndAfter func(fork wal.Position, theirs wal.History) (end wal.Position, known bool)
 }
 
@@ -22,8 +25,8 @@ type ServerWAL struct {
 	IsStandby func() (bool, error)
 }
 
-// Compare compares the replay position with a server's history, then the receive position, and last the amount of WAL. compared
-// reports whether that was possible. It goes by timelines and LSNs alone.
+// Compare compares the replay position with a server's history, then the receive position, and last the amount of WAL.
+// compared reports whether that was possible. It goes by timelines and LSNs alone.
 func (l LocalWAL) Compare(theirs ServerWAL) (d *Divergence, compared bool, err error) {
 	for _, held := range []wal.Position{l.Replayed, l.End} {
 		ours, err := l.History(held.Timeline)
@@ -39,8 +42,8 @@ func (l LocalWAL) Compare(theirs ServerWAL) (d *Divergence, compared bool, err e
 			if !d.Pending {
 				return d, true, nil
 			}
-			// A primary sends WAL up to a page boundary, even in the middle of a record, and a promoted standby starts its
-			// timeline where that record began. Such a partial record was never replayed anywhere and is harmless.
+			// A primary sends WAL up to a page boundary, even in the middle of a record, and a promoted standby starts
+			// its timeline where that record began. Such a partial record was never replayed anywhere and is harmless.
 			if whole, known := l.EndAfter(left, theirs.History); whole != left || !known {
 				d.Unread = !known
 				return d, true, nil
@@ -75,12 +78,13 @@ func (l LocalWAL) divergenceAtFork(theirs wal.History) *Divergence {
 	return &Divergence{Left: left, Bytes: uint64(end.LSN - left.LSN)}
 }
 
-// lostBy handles a server whose WAL ends before the local replay position. A primary has lost WAL that it had sent, which
-// is a divergence; a standby is only lagging.
+// lostBy handles a server whose WAL ends before the local replay position. A primary has lost WAL that it had sent,
+// which is a divergence; a standby is only lagging.
 func (l LocalWAL) lostBy(theirs ServerWAL) (*Divergence, error) {
 	standby, err := theirs.IsStandby()
 	if err != nil || standby {
 		return nil, err
 	}
-	return &Divergence{Left: wal.Position{Timeline: l.Replayed.Timeline, LSN: theirs.End}, Bytes: uint64(l.Replayed.LSN - theirs.End)}, nil
+	return &Divergence{Left: wal.Position{Timeline: l.Replayed.Timeline, LSN: theirs.End},
+		Bytes: uint64(l.Replayed.LSN - theirs.End)}, nil
 }

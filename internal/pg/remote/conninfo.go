@@ -21,8 +21,8 @@ func (cl *Client) UsableConninfo(ctx context.Context, text string) (conninfo.Con
 	return c, nil
 }
 
-// keptFile maps a path in the data directory to the copy that a rejoin has made of that file, if there is one. A rejoin moves
-// or removes the data directory.
+// keptFile maps a path in the data directory to the copy that a rejoin has made of that file, if there is one. A rejoin
+// moves or removes the data directory.
 func (cl *Client) keptFile(path string) string {
 	below, inside := strings.CutPrefix(path, strings.TrimSuffix(cl.dir.Config().DataDir, "/")+"/")
 	if !inside {

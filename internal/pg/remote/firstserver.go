@@ -30,9 +30,9 @@ func (s Server) IsOn(ctx context.Context, name string) bool {
 	return ShareAddress(own, theirs)
 }
 
-// FirstServer queries the role and timeline of the server that this instance's WAL receiver would connect to. It uses no
-// replication slot and works while the instance is down. If the server answers but refuses, Address is set along with the
-// error.
+// FirstServer queries the role and timeline of the server that this instance's WAL receiver would connect to. It uses
+// no replication slot and works while the instance is down. If the server answers but refuses, Address is set along
+// with the error.
 func (cl *Client) FirstServer(ctx context.Context) (Server, error) {
 	settings, err := cl.dir.Settings(ctx, "primary_conninfo")
 	if err != nil {
@@ -62,5 +62,6 @@ func (cl *Client) FirstServer(ctx context.Context) (Server, error) {
 		return Server{Address: up.Address}, err
 	}
 	standby, err := conn.IsStandby(ctx)
-	return Server{Address: up.Address, System: system, Timeline: end.Timeline, End: end.LSN, Primary: err == nil && !standby}, err
+	return Server{Address: up.Address, System: system, Timeline: end.Timeline, End: end.LSN,
+		Primary: err == nil && !standby}, err
 }

@@ -27,12 +27,12 @@ func (cl *Client) ConfiguredConninfo(ctx context.Context) (conninfo.Conninfo, er
 // ErrPrimary means that a server which was taken for a standby is a primary.
 var ErrPrimary = errors.New("found a primary, expected a standby")
 
-// FlushedAt returns how far another standby, whose primary is gone, has flushed WAL. The timeline is from its pg_control and
-// may lag.
+// FlushedAt returns how far another standby, whose primary is gone, has flushed WAL. The timeline is from its
+// pg_control and may lag.
 //
-// It waits for the WAL receiver to exit, which may still write and flush what it was sent. A restarted standby does not know
-// what it had received until it has replayed it; that is an error. Afterwards it reports a segment boundary as received, and
-// the replay position counts.
+// It waits for the WAL receiver to exit, which may still write and flush what it was sent. A restarted standby does not
+// know what it had received until it has replayed it; that is an error. Afterwards it reports a segment boundary as
+// received, and the replay position counts.
 func (cl *Client) FlushedAt(ctx context.Context, c conninfo.Conninfo, system string) (wal.Position, error) {
 	conn, err := cl.ConnectRemote(ctx, c)
 	if err != nil {
@@ -61,11 +61,13 @@ func (cl *Client) IsPrimaryAt(ctx context.Context, c conninfo.Conninfo, system s
 		return false
 	}
 	defer conn.Close()
-	r, err := conn.Single(ctx, "SELECT pg_catalog.pg_is_in_recovery(), (pg_catalog.pg_control_system()).system_identifier", 2)
+	r, err := conn.Single(ctx,
+		"SELECT pg_catalog.pg_is_in_recovery(), (pg_catalog.pg_control_system()).system_identifier", 2)
 	return err == nil && !r.Bool(0) && r.Text(1) == system
 }
 
-// RecordLengthAt returns the length of the WAL record that starts at begin, read from a standby over a replication connection.
+// RecordLengthAt returns the length of the WAL record that starts at begin, read from a standby over a replication
+// connection.
 func (cl *Client) RecordLengthAt(ctx context.Context, c conninfo.Conninfo, begin wal.Position) (uint32, error) {
 	configs, err := cl.Configs(ctx, c)
 	if err != nil {

@@ -6,8 +6,9 @@ import (
 	"pgsqlms/internal/pg/datadir"
 )
 
-// AskPrimaryOffline is AskPrimary for an instance that is down. It checks whether the WAL on disk is in the history of the
-// configured primary, before the instance connects on its own. held is the result of WALPositionOnDisk. It does not try to stream.
+// AskPrimaryOffline is AskPrimary for an instance that is down. It checks whether the WAL on disk is in the history of
+// the configured primary, before the instance connects on its own. held is the result of WALPositionOnDisk. It does not
+// try to stream.
 func (cl *Client) AskPrimaryOffline(ctx context.Context, held datadir.WALPosition) (Upstream, error) {
 	f, err := cl.OfflineStandbyState(ctx, held)
 	if err != nil {

@@ -14,8 +14,8 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// connectPrimary connects to the first reachable server in primary_conninfo, as the WAL receiver would. As with libpq, a server
-// that refuses ends the search, unless it is starting up.
+// connectPrimary connects to the first reachable server in primary_conninfo, as the WAL receiver would. As with libpq,
+// a server that refuses ends the search, unless it is starting up.
 func (cl *Client) connectPrimary(ctx context.Context, conninfo string) (*query.Conn, Upstream, error) {
 	configs, err := cl.configsOf(ctx, conninfo)
 	if err != nil {
@@ -37,7 +37,8 @@ func connectFirst(ctx context.Context, configs []*pgconn.Config) (*query.Conn, U
 		}
 		var said *pgconn.PgError
 		if errors.As(err, &said) && !query.IsStartingUp(err) {
-			return nil, Upstream{Address: address, Refusal: query.ServerMessage(said) + query.AfterCertificate(err)}, nil
+			return nil, Upstream{Address: address, Refusal: query.ServerMessage(said) + query.AfterCertificate(err)},
+				nil
 		}
 		silent = append(silent, &query.ConnectError{Address: address, Err: err})
 		absent = absent && (unreachable() || !query.IsTimeout(err))
@@ -45,8 +46,8 @@ func connectFirst(ctx context.Context, configs []*pgconn.Config) (*query.Conn, U
 	return nil, Upstream{Absent: absent}, query.JoinErrors(silent)
 }
 
-// watchDial returns a copy of config, and a function that reports whether the server was dialed and has accepted no connection. After a
-// timeout, pgconn's error does not tell that from a slow server or name service.
+// watchDial returns a copy of config, and a function that reports whether the server was dialed and has accepted no
+// connection. After a timeout, pgconn's error does not tell that from a slow server or name service.
 func watchDial(config *pgconn.Config) (watched *pgconn.Config, unreachable func() bool) {
 	var dialed, accepted atomic.Bool
 	watched = config.Copy()
@@ -61,8 +62,8 @@ func watchDial(config *pgconn.Config) (watched *pgconn.Config, unreachable func(
 	return watched, func() bool { return dialed.Load() && !accepted.Load() }
 }
 
-// connectOneOf connects to one of many remaining servers, within its share of the remaining time: after a failover the first
-// one may be the failed node.
+// connectOneOf connects to one of many remaining servers, within its share of the remaining time: after a failover the
+// first one may be the failed node.
 func connectOneOf(ctx context.Context, config *pgconn.Config, many int) (*pgconn.PgConn, error) {
 	if end, bounded := ctx.Deadline(); bounded {
 		var cancel context.CancelFunc
@@ -81,8 +82,8 @@ func (cl *Client) configsOf(ctx context.Context, text string) ([]*pgconn.Config,
 	return cl.Configs(ctx, c)
 }
 
-// validateSessionAttrs returns a check that implements target_session_attrs. Whether a session can write is inferred from the
-// server's role.
+// validateSessionAttrs returns a check that implements target_session_attrs. Whether a session can write is inferred
+// from the server's role.
 func validateSessionAttrs(attrs string) pgconn.ValidateConnectFunc {
 	standby := attrs == "read-only" || attrs == "standby"
 	if !standby && attrs != "read-write" && attrs != "primary" {

@@ -17,8 +17,8 @@ func (cl *Client) CheckupAt(ctx context.Context, at conninfo.Conninfo) (query.Ch
 	return c.Checkup(ctx)
 }
 
-// TryReplication opens a replication connection to another server as this instance's WAL receiver would, and returns that
-// server's system identifier. It briefly uses a WAL sender, but no slot.
+// TryReplication opens a replication connection to another server as this instance's WAL receiver would, and returns
+// that server's system identifier. It briefly uses a WAL sender, but no slot.
 func (cl *Client) TryReplication(ctx context.Context, at conninfo.Conninfo) (string, error) {
 	c, err := cl.ConnectReplication(ctx, at)
 	if err != nil {

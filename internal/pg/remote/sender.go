@@ -19,7 +19,8 @@ func (cl *Client) SenderIsStandby(ctx context.Context, address string) (bool, er
 		return false, err
 	}
 	for n, config := range configs {
-		config.ValidateConnect = nil // with target_session_attrs the receiver may have been halted before it left a standby
+		// with target_session_attrs the receiver may have been halted before it left a standby
+		config.ValidateConnect = nil
 		conn, err := connectOneOf(ctx, config, len(configs)-n)
 		if err != nil {
 			continue

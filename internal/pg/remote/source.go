@@ -55,9 +55,11 @@ func (cl *Client) ConnectReplication(ctx context.Context, c conninfo.Conninfo) (
 	return nil, query.JoinErrors(errs)
 }
 
-// AskSource describes a server, and checks whether an instance with these replay and end positions could stream from it. A zero
-// end is not compared. slot may be empty; another one is acquired briefly.
-func (cl *Client) AskSource(ctx context.Context, c conninfo.Conninfo, slot string, replayed, end wal.Position) (s Source, err error) {
+// AskSource describes a server, and checks whether an instance with these replay and end positions could stream from
+// it. A zero end is not compared. slot may be empty; another one is acquired briefly.
+func (cl *Client) AskSource(
+	ctx context.Context, c conninfo.Conninfo, slot string, replayed, end wal.Position,
+) (s Source, err error) {
 	conn, err := cl.ConnectReplication(ctx, c)
 	if err != nil {
 		return s, err
@@ -79,7 +81,8 @@ func (cl *Client) AskSource(ctx context.Context, c conninfo.Conninfo, slot strin
 		return s, err
 	}
 	self := StandbyState{Replayed: replayed, End: end, Offline: true}
-	if s.Divergence, s.Compared, err = cl.divergence(ctx, conn, self, s.History, s.End.LSN); err != nil || s.Divergence != nil {
+	if s.Divergence, s.Compared, err = cl.divergence(ctx, conn, self, s.History, s.End.LSN); err != nil ||
+		s.Divergence != nil {
 		return s, err
 	}
 	err = conn.StartReplication(ctx, slot, s.History.Onward(end), s.End)
@@ -103,12 +106,12 @@ type RewindSource struct {
 	SlotsErr       error // why Slots is unknown
 }
 
-// CheckpointedOnTimeline reports whether the last checkpoint is on the server's current timeline. Until then, pg_rewind up to PostgreSQL 15
-// sees the timeline from before the promotion and does nothing.
+// CheckpointedOnTimeline reports whether the last checkpoint is on the server's current timeline. Until then, pg_rewind
+// up to PostgreSQL 15 sees the timeline from before the promotion and does nothing.
 func (s RewindSource) CheckpointedOnTimeline() bool { return s.Timeline == s.Checkpoint }
 
-// rewindSourceSQL is the query for RewindSource. It checks the functions listed in the "Notes" on pg_rewind in PostgreSQL's
-// manual.
+// rewindSourceSQL is the query for RewindSource. It checks the functions listed in the "Notes" on pg_rewind in
+// PostgreSQL's manual.
 const rewindSourceSQL = `
 SELECT (SELECT rolsuper FROM pg_catalog.pg_roles WHERE rolname = current_user)
        OR (pg_catalog.has_function_privilege('pg_catalog.pg_ls_dir(text,boolean,boolean)', 'execute')
@@ -150,8 +153,8 @@ func (cl *Client) AskRewindSource(ctx context.Context, c conninfo.Conninfo) (s R
 const sizeSQL = `
 SELECT sum(pg_catalog.pg_database_size(oid)) FROM pg_catalog.pg_database WHERE pg_catalog.has_database_privilege(oid, 'connect')`
 
-// AskSize returns the total size in bytes of the databases that the role may connect to. The server stats each of their files
-// for that.
+// AskSize returns the total size in bytes of the databases that the role may connect to. The server stats each of their
+// files for that.
 func (cl *Client) AskSize(ctx context.Context, c conninfo.Conninfo) (bytes uint64, err error) {
 	conn, err := cl.ConnectRemote(ctx, c)
 	if err != nil {
@@ -165,8 +168,8 @@ func (cl *Client) AskSize(ctx context.Context, c conninfo.Conninfo) (bytes uint6
 	return strconv.ParseUint(r.Text(0), 10, 64)
 }
 
-// TryBackup checks that a server can provide what pg_basebackup needs, and releases it again: two replication connections at
-// once, and a temporary slot for the WAL written during the copy (StartLogStreamer in pg_basebackup.c).
+// TryBackup checks that a server can provide what pg_basebackup needs, and releases it again: two replication
+// connections at once, and a temporary slot for the WAL written during the copy (StartLogStreamer in pg_basebackup.c).
 func (cl *Client) TryBackup(ctx context.Context, c conninfo.Conninfo) error {
 	data, err := cl.ConnectReplication(ctx, c)
 	if err != nil {
@@ -178,7 +181,8 @@ func (cl *Client) TryBackup(ctx context.Context, c conninfo.Conninfo) error {
 		return fmt.Errorf("a second connection for replication: %w", err)
 	}
 	defer log.Close()
-	_, err = log.Single(ctx, fmt.Sprintf(`CREATE_REPLICATION_SLOT "pgsqlms_%d" TEMPORARY PHYSICAL`, log.PgConn.PID()), 1)
+	_, err = log.Single(ctx, fmt.Sprintf(`CREATE_REPLICATION_SLOT "pgsqlms_%d" TEMPORARY PHYSICAL`, log.PgConn.PID()),
+		1)
 	if err != nil {
 		return fmt.Errorf("a temporary replication slot: %w", err)
 	}

@@ -35,8 +35,8 @@ func (c LoginCause) OfAllNodes() bool { return c == LoginPassword || c == LoginR
 
 // TryStandbyLogin logs in at a node as this instance's WAL receiver would if that node were the primary.
 //
-// That cannot be done if the node's name is in another network, for which pg_hba.conf may have other rules, or if the server asks for a
-// password in cleartext. A standby then logs in at its primary, which tests what all nodes share.
+// That cannot be done if the node's name is in another network, for which pg_hba.conf may have other rules, or if the
+// server asks for a password in cleartext. A standby then logs in at its primary, which tests what all nodes share.
 func (cl *Client) TryStandbyLogin(ctx context.Context, c conninfo.Conninfo, node string) LoginRefusal {
 	try := func(at conninfo.Conninfo) (refusal LoginRefusal, err error) {
 		_, err = cl.TryReplication(ctx, at)
@@ -58,7 +58,8 @@ func (cl *Client) TryStandbyLogin(ctx context.Context, c conninfo.Conninfo, node
 	return LoginRefusal{}
 }
 
-// loginRefusalOf classifies the error of a connection. The server's refusals share one SQLSTATE, so the function that has raised it counts.
+// loginRefusalOf classifies the error of a connection. The server's refusals share one SQLSTATE, so the function that
+// has raised it counts.
 func loginRefusalOf(err error) LoginRefusal {
 	var said *pgconn.PgError
 	switch {

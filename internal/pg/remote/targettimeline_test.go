@@ -26,12 +26,15 @@ func TestStaleTargetTimeline(t *testing.T) {
 		theirs wal.History
 		want   wal.Timeline
 	}{
-		"its own aborted promotion":            {[]datadir.HistoryFile{old(abandoned), fetched(third)}, third, 2},
-		"another node's, fetched":              {[]datadir.HistoryFile{fetched(abandoned), fetched(third)}, third, 2},
-		"two promotions have followed":         {[]datadir.HistoryFile{old(abandoned), fetched(third), fetched(fourth)}, fourth, 2},
-		"started with the primary's file":      {[]datadir.HistoryFile{old(abandoned), old(third)}, third, 0},
-		"started with the file of an ancestor": {[]datadir.HistoryFile{old(abandoned), old(third), fetched(fourth)}, fourth, 0},
-		"a placeholder":                        {[]datadir.HistoryFile{fetched(wal.History{Timeline: 2}), fetched(third)}, third, 0},
+		"its own aborted promotion": {[]datadir.HistoryFile{old(abandoned), fetched(third)}, third, 2},
+		"another node's, fetched":   {[]datadir.HistoryFile{fetched(abandoned), fetched(third)}, third, 2},
+		"two promotions have followed": {[]datadir.HistoryFile{old(abandoned), fetched(third), fetched(fourth)},
+			fourth, 2},
+		"started with the primary's file": {[]datadir.HistoryFile{old(abandoned), old(third)}, third, 0},
+		"started with the file of an ancestor": {[]datadir.HistoryFile{old(abandoned), old(third), fetched(fourth)},
+			fourth, 0},
+		"a placeholder": {[]datadir.HistoryFile{fetched(wal.History{Timeline: 2}),
+			fetched(third)}, third, 0},
 		"a gap, which a restart does not pass": {[]datadir.HistoryFile{old(abandoned), fetched(fourth)}, fourth, 0},
 	} {
 		assert.Equal(t, c.want, StaleTargetTimeline(c.files, 1, started, c.theirs), name)

@@ -22,7 +22,8 @@ import (
 type Upstream struct {
 	Address string // where it was reached: host and port, or the path of a socket
 
-	// Absent is set with an error if each server was out of reach, was starting up or had the wrong role, and none was merely slow.
+	// Absent is set with an error if each server was out of reach, was starting up or had the wrong role, and none was
+	// merely slow.
 	Absent bool
 
 	// Its timeline and write position, or receive position if it is a standby; zero if not queried.
@@ -38,35 +39,37 @@ type Upstream struct {
 	// cluster's.
 	Behind bool
 
-	// Refusal is why it does not send WAL to this standby, in PostgreSQL's words if there are any; empty if it does. It never
-	// contains a password.
+	// Refusal is why it does not send WAL to this standby, in PostgreSQL's words if there are any; empty if it does. It
+	// never contains a password.
 	Refusal string
 	Cause   query.Cause // classifies Refusal
 
-	// Divergence is set if the local WAL has left the primary's history. There may be no Refusal then, because PostgreSQL
-	// checks less.
+	// Divergence is set if the local WAL has left the primary's history. There may be no Refusal then, because
+	// PostgreSQL checks less.
 	Divergence *Divergence
 
-	// Compared is set if the histories were compared and have something in common, so that a nil Divergence means there is
-	// none.
+	// Compared is set if the histories were compared and have something in common, so that a nil Divergence means there
+	// is none.
 	Compared bool
 
-	// Replaying is set if this standby has not yet replayed the WAL that pg_wal and the archive held at its start. It requests
-	// streaming only after that.
+	// Replaying is set if this standby has not yet replayed the WAL that pg_wal and the archive held at its start. It
+	// requests streaming only after that.
 	Replaying bool
 
-	// Delayed is set if recovery_min_apply_delay keeps it from requesting streaming yet. The server was then not asked for WAL:
-	// it need not have what this standby has received, and not replayed.
+	// Delayed is set if recovery_min_apply_delay keeps it from requesting streaming yet. The server was then not asked
+	// for WAL: it need not have what this standby has received, and not replayed.
 	Delayed bool
 
-	// StaleTargetTimeline is a timeline that the standby waits for although it has no WAL of it and it is not in the primary's history; a
-	// restart would fix that. 0 is none.
+	// StaleTargetTimeline is a timeline that the standby waits for although it has no WAL of it and it is not in the
+	// primary's history; a restart would fix that. 0 is none.
 	StaleTargetTimeline wal.Timeline
 
-	// AtPartialRecord is set if the standby is stuck before a partial record that the primary does not have; a restart would fix that.
+	// AtPartialRecord is set if the standby is stuck before a partial record that the primary does not have; a restart
+	// would fix that.
 	AtPartialRecord bool
 
-	// PromotedWithoutArchive is set if the server is on a later timeline than this standby, and runs without restore_command.
+	// PromotedWithoutArchive is set if the server is on a later timeline than this standby, and runs without
+	// restore_command.
 	PromotedWithoutArchive bool
 }
 
@@ -91,24 +94,25 @@ func WasTooSlow(ctx context.Context, u Upstream, err error) bool {
 // LetsStream reports whether the server would let this standby stream, and it would follow.
 func (u Upstream) LetsStream() bool { return u.Refusal == "" && u.Divergence == nil }
 
-// DelayMayExplain reports whether recovery_min_apply_delay may be all that keeps a closed standby from streaming. Such a standby cannot
-// be asked what it waits for. If its target timeline is stale, it needs a restart, whether or not it waits for the delay, too.
+// DelayMayExplain reports whether recovery_min_apply_delay may be all that keeps a closed standby from streaming. Such
+// a standby cannot be asked what it waits for. If its target timeline is stale, it needs a restart, whether or not it
+// waits for the delay, too.
 func (u Upstream) DelayMayExplain(closed datadir.Closed) bool {
 	return closed != datadir.Inconsistent && u.Refusal == "" && u.StaleTargetTimeline == 0
 }
 
-// RefusedConnection reports whether a server has refused the standby before it has identified itself. That is no sign of a primary: a
-// standby that has kept the virtual IP is refused by its own pg_hba.conf.
+// RefusedConnection reports whether a server has refused the standby before it has identified itself. That is no sign
+// of a primary: a standby that has kept the virtual IP is refused by its own pg_hba.conf.
 func (u Upstream) RefusedConnection() bool { return u.Refusal != "" && u.Timeline == 0 && !u.Foreign }
 
-// IsNewPrimaryFor reports whether the server is on a later timeline than a standby on timeline t, and has diverged from that standby,
-// or would let it stream but for its slot.
+// IsNewPrimaryFor reports whether the server is on a later timeline than a standby on timeline t, and has diverged from
+// that standby, or would let it stream but for its slot.
 func (u Upstream) IsNewPrimaryFor(t wal.Timeline) bool {
 	return u.Timeline > t && (u.Refusal == "" || u.Cause.OfSlot() || u.Divergence != nil)
 }
 
-// LacksSlot reports whether the standby could follow the server, which has no usable slot for it. A slot that is in use does not count:
-// the standby's own WAL receiver may be connected already.
+// LacksSlot reports whether the standby could follow the server, which has no usable slot for it. A slot that is in use
+// does not count: the standby's own WAL receiver may be connected already.
 func (u Upstream) LacksSlot() bool {
 	return u.Cause.OfSlot() && u.Cause != query.CauseSlotInUse && u.Divergence == nil
 }
@@ -157,7 +161,8 @@ func (cl *Client) ask(ctx context.Context, c *query.Conn, f StandbyState, u *Ups
 		return err
 	}
 	if found != f.SystemIdentifier {
-		u.Refusal = fmt.Sprintf("database system identifier differs between the primary and standby (the primary's is %s, the standby's %s)",
+		u.Refusal = fmt.Sprintf("database system identifier differs between the primary and standby (the primary's "+
+			"is %s, the standby's %s)",
 			textparse.Clip(found), f.SystemIdentifier)
 		u.Foreign = true
 		return nil
@@ -174,7 +179,8 @@ func (cl *Client) ask(ctx context.Context, c *query.Conn, f StandbyState, u *Ups
 		return nil
 	}
 	if end.Timeline < f.Replayed.Timeline {
-		u.Refusal = fmt.Sprintf("highest timeline %d of the primary is behind recovery timeline %d", end.Timeline, f.Replayed.Timeline)
+		u.Refusal = fmt.Sprintf("highest timeline %d of the primary is behind recovery timeline %d", end.Timeline,
+			f.Replayed.Timeline)
 		u.Behind = true
 		return nil
 	}
@@ -182,7 +188,9 @@ func (cl *Client) ask(ctx context.Context, c *query.Conn, f StandbyState, u *Ups
 }
 
 // askForWAL is the last step of ask, for a running standby that may follow a server whose WAL ends at end.
-func (cl *Client) askForWAL(ctx context.Context, c *query.Conn, f StandbyState, u *Upstream, end wal.Position) (err error) {
+func (cl *Client) askForWAL(
+	ctx context.Context, c *query.Conn, f StandbyState, u *Upstream, end wal.Position,
+) (err error) {
 	if u.Delayed = f.Delayed; u.Delayed {
 		return nil
 	}
@@ -195,7 +203,9 @@ func (cl *Client) askForWAL(ctx context.Context, c *query.Conn, f StandbyState, 
 		u.PromotedWithoutArchive = err == nil && restore == ""
 	}
 	from := cmp.Or(f.Needs, f.Replayed)
-	if !f.hurried { // at a switch point the server sends nothing of the old timeline, and may have removed the new one's first segment
+	if !f.hurried {
+		// at a switch point the server sends nothing of the old timeline, and may have removed the new one's first
+		// segment
 		from = u.History.Onward(from)
 	}
 	return c.StartReplication(ctx, f.Slot, from, end)
@@ -205,7 +215,9 @@ func (cl *Client) askForWAL(ctx context.Context, c *query.Conn, f StandbyState, 
 const forkTimeout = 2 * time.Second
 
 // divergence compares the local WAL with that of the server at c, which has this history and end.
-func (cl *Client) divergence(ctx context.Context, c *query.Conn, f StandbyState, theirs wal.History, end wal.LSN) (d *Divergence, compared bool, err error) {
+func (cl *Client) divergence(
+	ctx context.Context, c *query.Conn, f StandbyState, theirs wal.History, end wal.LSN,
+) (d *Divergence, compared bool, err error) {
 	local := LocalWAL{
 		Replayed: f.Replayed, End: f.End, MayHaveMore: f.mayHaveMore, History: cl.dir.KnownHistory,
 		FromFiles: f.Offline || f.Complete && f.Received < f.Replayed.LSN,
@@ -218,11 +230,13 @@ func (cl *Client) divergence(ctx context.Context, c *query.Conn, f StandbyState,
 			return cl.dir.EndAfterFork(ctx, fork, theirs, f.Segment)
 		},
 	}
-	return local.Compare(ServerWAL{History: theirs, End: end, IsStandby: func() (bool, error) { return c.IsStandby(ctx) }})
+	return local.Compare(ServerWAL{
+		History: theirs, End: end, IsStandby: func() (bool, error) { return c.IsStandby(ctx) },
+	})
 }
 
-// stuckAtPartialRecord reports whether a standby is stuck before such a record, at the start of the primary's timeline, and a
-// restart would help because the primary now has the next segment.
+// stuckAtPartialRecord reports whether a standby is stuck before such a record, at the start of the primary's timeline,
+// and a restart would help because the primary now has the next segment.
 func (f StandbyState) stuckAtPartialRecord(theirs wal.History, end wal.LSN) bool {
 	if f.Segment == 0 || !f.Complete || f.Replayed.LSN != theirs.Parent().End {
 		return false

@@ -15,7 +15,8 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// A standby that lags by a timeline may vote while it streams from the primary, and its halted WAL receiver then holds the slot.
+// A standby that lags by a timeline may vote while it streams from the primary, and its halted WAL receiver then holds
+// the slot.
 func TestANewPrimaryMayHaveTheSlotInUse(t *testing.T) {
 	inUse := Upstream{Timeline: 3, Refusal: "is active", Cause: query.CauseSlotInUse}
 	assert.True(t, inUse.IsNewPrimaryFor(2))

@@ -13,10 +13,10 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// A standby asks restore_command first, and replaces its own file by what it gets (KeepFileRestoredFromArchive in xlogarchive.c).
-// A partial segment from a receiver that is behind would destroy WAL that the standby has confirmed, or even replayed. So such
-// a server is started with a filter as its restore_command: this program, which runs the configured command, and passes on no
-// partial segment.
+// A standby asks restore_command first, and replaces its own file by what it gets (KeepFileRestoredFromArchive in
+// xlogarchive.c). A partial segment from a receiver that is behind would destroy WAL that the standby has confirmed, or
+// even replayed. So such a server is started with a filter as its restore_command: this program, which runs the
+// configured command, and passes on no partial segment.
 
 // FilterArgument is the first argument of this program as that filter. %f and %p follow.
 const FilterArgument = "restore-complete"

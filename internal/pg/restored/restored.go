@@ -1,5 +1,5 @@
-// Package restored runs restore_command outside PostgreSQL, to reach the WAL of a receiver such as Barman's, and keeps partial
-// segments from PostgreSQL itself (filter.go).
+// Package restored runs restore_command outside PostgreSQL, to reach the WAL of a receiver such as Barman's, and keeps
+// partial segments from PostgreSQL itself (filter.go).
 package restored
 
 import (
@@ -28,15 +28,15 @@ const (
 	// partialSuffix marks the segment that pg_receivewal is writing.
 	partialSuffix = ".partial"
 
-	// codeAbsent is the exit code for a missing file, of cp, barman-wal-restore and pgBackRest. The last two have others for a
-	// server that they cannot reach.
+	// codeAbsent is the exit code for a missing file, of cp, barman-wal-restore and pgBackRest. The last two have
+	// others for a server that they cannot reach.
 	codeAbsent = 1
 
 	maxSegmentSize = 1 << 30
 )
 
-// ErrAbsent means that restore_command has failed as it does for a file that does not exist. Some commands do the same when
-// they cannot reach the archive.
+// ErrAbsent means that restore_command has failed as it does for a file that does not exist. Some commands do the same
+// when they cannot reach the archive.
 var ErrAbsent = errors.New("restore_command finds no such file")
 
 // ErrNoCommand means that there is no restore_command to run.
@@ -49,13 +49,14 @@ type Segment struct {
 	Complete bool    // the WAL goes on in the next segment
 }
 
-// Reaches reports whether the segment has all whole records up to a receiver's flush position in it. A position at the end of a page
-// may lie within a record.
+// Reaches reports whether the segment has all whole records up to a receiver's flush position in it. A position at the
+// end of a page may lie within a record.
 func (s Segment) Reaches(flushed wal.LSN) bool {
 	return s.Complete || s.End >= flushed || flushed%walfile.PageSize == 0
 }
 
-// PassesForComplete reports whether PostgreSQL would get this partial segment, too, because it comes under the plain name.
+// PassesForComplete reports whether PostgreSQL would get this partial segment, too, because it comes under the plain
+// name.
 func (s Segment) PassesForComplete() bool {
 	return !s.Complete && !strings.HasSuffix(s.Name, partialSuffix)
 }
@@ -88,8 +89,8 @@ func Open(ctx context.Context, i *pg.Instance) (*Archive, error) {
 // SegmentSize returns the size of a segment in bytes.
 func (a *Archive) SegmentSize() uint64 { return a.control.Segment }
 
-// Segment fetches the segment that has the byte at a position, or else the partial one. If that is asked for again, its name is tried
-// first, because each call may log in to another machine.
+// Segment fetches the segment that has the byte at a position, or else the partial one. If that is asked for again, its
+// name is tried first, because each call may log in to another machine.
 func (a *Archive) Segment(ctx context.Context, at wal.Position) (Segment, []byte, error) {
 	name := at.SegmentFile(a.control.Segment)
 	other := name + partialSuffix
@@ -110,7 +111,8 @@ func (a *Archive) Segment(ctx context.Context, at wal.Position) (Segment, []byte
 	c, err := walfile.ReadSegment(data)
 	start, system := at.LSN-at.LSN%wal.LSN(a.control.Segment), strconv.FormatUint(c.System, 10)
 	if err == nil && c.Start != 0 && (c.Start != start || system != a.control.SystemIdentifier) {
-		err = fmt.Errorf("found WAL of system %s from %s on, expected that of %s from %s on", system, c.Start, a.control.SystemIdentifier, start)
+		err = fmt.Errorf("found WAL of system %s from %s on, expected that of %s from %s on", system, c.Start,
+			a.control.SystemIdentifier, start)
 	}
 	if err != nil {
 		return Segment{}, nil, fmt.Errorf("%s from restore_command: %w", name, err)
@@ -124,11 +126,13 @@ func (a *Archive) History(ctx context.Context, t wal.Timeline) (string, error) {
 	return string(data), err
 }
 
-// file runs restore_command for one name. PostgreSQL removes a temporary file that is left after a crash (RemoveTempXlogFiles).
+// file runs restore_command for one name. PostgreSQL removes a temporary file that is left after a crash
+// (RemoveTempXlogFiles).
 func (a *Archive) file(ctx context.Context, name string) ([]byte, error) {
 	c, temporary := a.config, "pg_wal/xlogtemp."+rand.Text()
 	path := filepath.Join(c.DataDir, temporary)
-	defer command.AsUser(c.User, func() error { return os.Remove(path) }) //nolint:errcheck // as a rule there is none after a failure
+	//nolint:errcheck // as a rule there is none after a failure
+	defer command.AsUser(c.User, func() error { return os.Remove(path) })
 	result, err := c.RunWALCommand(ctx, a.line, name, temporary)
 	switch {
 	case query.IsTimeout(err):

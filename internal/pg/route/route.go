@@ -1,5 +1,6 @@
-// Package route leads a standby to other hosts than those of the administrator's primary_conninfo; see conninfo.Route. It keeps one
-// line at the end of postgresql.auto.conf, and changes no other. That line is told by its value, since ALTER SYSTEM drops comments.
+// Package route leads a standby to other hosts than those of the administrator's primary_conninfo; see conninfo.Route.
+// It keeps one line at the end of postgresql.auto.conf, and changes no other. That line is told by its value, since
+// ALTER SYSTEM drops comments.
 //
 // The route is a suffix of primary_conninfo. libpq takes a keyword's last value, so the WAL receiver follows the route.
 // The agent and the commands cut the suffix off, and still reach the primary. A primary_conninfo with a password gets
@@ -48,8 +49,8 @@ func Read(i *pg.Instance) (pg.Route, error) {
 	return split(text).route, err
 }
 
-// Write puts a route into the configuration, or removes it if it is zero. It takes up changes of the administrator's primary_conninfo.
-// changed means that a running server has to reload the file.
+// Write puts a route into the configuration, or removes it if it is zero. It takes up changes of the administrator's
+// primary_conninfo. changed means that a running server has to reload the file.
 func Write(ctx context.Context, i *pg.Instance, r pg.Route) (changed bool, err error) {
 	before, err := settings.ReadAutoConf(i.Config())
 	if err != nil {
@@ -151,7 +152,8 @@ func (f file) following(ctx context.Context, i *pg.Instance, r pg.Route) (string
 	case err != nil:
 		return "", err
 	case major < pg.ReloadsConninfoMajor:
-		return "", fmt.Errorf("found PostgreSQL %d, expected %d or newer, where a reload changes %s", major, pg.ReloadsConninfoMajor, setting)
+		return "", fmt.Errorf("found PostgreSQL %d, expected %d or newer, where a reload changes %s", major,
+			pg.ReloadsConninfoMajor, setting)
 	case i.SettingOverride(setting) == "start_opts":
 		return "", errors.New("found primary_conninfo in start_opts, expected it in a configuration file")
 	}
@@ -169,8 +171,8 @@ func (f file) following(ctx context.Context, i *pg.Instance, r pg.Route) (string
 	return r.Apply(own, c.Value("port"))
 }
 
-// ownConninfo returns the administrator's primary_conninfo. To read the other files alone, postgres is given a data directory that
-// has no postgresql.auto.conf; with -C it does not look at it further.
+// ownConninfo returns the administrator's primary_conninfo. To read the other files alone, postgres is given a data
+// directory that has no postgresql.auto.conf; with -C it does not look at it further.
 func (f file) ownConninfo(ctx context.Context, i *pg.Instance) (string, error) {
 	if f.own != nil {
 		return *f.own, nil

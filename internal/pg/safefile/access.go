@@ -12,8 +12,8 @@ import (
 // aclAttribute is the extended attribute that holds a file's access control list, see acl(5).
 const aclAttribute = "system.posix_acl_access"
 
-// Inherit gives a new file or directory a mode, and the group and access control list of the one at source. Without these two, the
-// same mode would let others read it. If they cannot be given, it takes rights out of the mode.
+// Inherit gives a new file or directory a mode, and the group and access control list of the one at source. Without
+// these two, the same mode would let others read it. If they cannot be given, it takes rights out of the mode.
 func Inherit(f *os.File, source string, mode fs.FileMode) error {
 	var status syscall.Stat_t
 	if err := syscall.Stat(source, &status); err != nil {

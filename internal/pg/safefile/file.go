@@ -24,8 +24,8 @@ var ErrNotRegular = errors.New("not a regular file")
 // ErrTooLarge means that a file is larger than PostgreSQL would ever write it.
 var ErrTooLarge = errors.New("larger than expected")
 
-// Read reads a regular file of at most that many bytes. It does not follow a symbolic link in the last path component or block
-// on a FIFO.
+// Read reads a regular file of at most that many bytes. It does not follow a symbolic link in the last path component
+// or block on a FIFO.
 func Read(path string, most int64) ([]byte, error) {
 	f, err := Open(path, os.O_RDONLY, 0)
 	if err != nil {
@@ -73,8 +73,8 @@ func OpenDirectory(path string) (*os.File, error) {
 	return os.OpenFile(path, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NONBLOCK, 0)
 }
 
-// openError explains a failed open. A link, directory, socket or device each gives a different errno, which says less than
-// naming the file type.
+// openError explains a failed open. A link, directory, socket or device each gives a different errno, which says less
+// than naming the file type.
 func openError(path string, err error) error {
 	if info, statErr := os.Lstat(path); statErr == nil && !info.Mode().IsRegular() {
 		return NotRegular(path)
@@ -144,8 +144,8 @@ func resolve(path string, links int) string {
 	return resolve(target, links-1)
 }
 
-// CreateOnce creates a file with that text unless it exists, and syncs it in either case: an existing file may not be on disk
-// yet. Its mode follows that of dataDir.
+// CreateOnce creates a file with that text unless it exists, and syncs it in either case: an existing file may not be
+// on disk yet. Its mode follows that of dataDir.
 func CreateOnce(dataDir, path, text string) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, FileMode(dataDir))
 	switch {
@@ -188,8 +188,8 @@ func ReadAs(user command.User, path string, most int64) (data []byte, err error)
 	return data, err
 }
 
-// Resolve follows the symbolic links in a path as far as they lead; the last component may be missing. The kernel names a
-// process's working directory the same way.
+// Resolve follows the symbolic links in a path as far as they lead; the last component may be missing. The kernel names
+// a process's working directory the same way.
 func Resolve(path string) string { return resolve(path, maxLinks) }
 
 // RemoveDurably removes a file, and flushes its directory. A missing file is no error.

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 )
 
-// Replace replaces a file in one step that survives a power loss. A new file gets that mode. An existing one keeps its own, and
-// nobody can read it who could not before; see Inherit.
+// Replace replaces a file in one step that survives a power loss. A new file gets that mode. An existing one keeps its
+// own, and nobody can read it who could not before; see Inherit.
 func Replace(path, text string, mode fs.FileMode) error {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -30,8 +30,8 @@ func replace(path, text string, permit func(*os.File) error) error {
 	return replaceWith(f, path, text, permit, func() error { return nil })
 }
 
-// ReplaceIf replaces a file as Replace does, but by way of the file next in the same directory, and with at most that mode. It calls
-// check when only the rename is left to do; an error of check leaves the file as it is.
+// ReplaceIf replaces a file as Replace does, but by way of the file next in the same directory, and with at most that
+// mode. It calls check when only the rename is left to do; an error of check leaves the file as it is.
 func ReplaceIf(path, next, text string, mode fs.FileMode, check func() error) error {
 	f, err := Open(next, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {

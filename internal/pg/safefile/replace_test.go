@@ -46,7 +46,8 @@ func TestAReplacedFileIsNotOpenedToAnotherGroup(t *testing.T) {
 }
 
 func TestAReplacedFileKeepsItsAccessControlList(t *testing.T) {
-	// The owner may read and write, the user 60001 may read, and the group and the rest nothing. The mode then shows the mask: 0640.
+	// The owner may read and write, the user 60001 may read, and the group and the rest nothing. The mode then shows
+	// the mask: 0640.
 	const acl = "\x02\x00\x00\x00" + "\x01\x00\x06\x00\xff\xff\xff\xff" + "\x02\x00\x04\x00\x61\xea\x00\x00" +
 		"\x04\x00\x00\x00\xff\xff\xff\xff" + "\x10\x00\x04\x00\xff\xff\xff\xff" + "\x20\x00\x00\x00\xff\xff\xff\xff"
 	path := newFile(t, t.TempDir(), 0o600)

@@ -1,4 +1,5 @@
-// Package serverlog finds in a server's log output why it exited. Only the log says so: the exit code is 1 for every cause.
+// Package serverlog finds in a server's log output why it exited. Only the log says so: the exit code is 1 for every
+// cause.
 package serverlog
 
 import (
@@ -21,7 +22,8 @@ var (
 
 	// nonServerErrors are prefixes of errors that end a connection or the WAL receiver, but not the server.
 	nonServerErrors = []string{
-		"the database system is ", "terminating ", "could not connect to the primary", "could not receive data from WAL stream",
+		"the database system is ", "terminating ", "could not connect to the primary",
+		"could not receive data from WAL stream",
 		"could not start WAL streaming", "invalid connection string", "streaming replication receiver ",
 	}
 
@@ -29,7 +31,8 @@ var (
 	routine = []string{"skipping missing", "listening on ", "redirecting log output", "ending log output"}
 )
 
-// FatalIn returns the last error of level FATAL or PANIC in the server's last run, with its cause or detail; empty if there is none.
+// FatalIn returns the last error of level FATAL or PANIC in the server's last run, with its cause or detail; empty if
+// there is none.
 func FatalIn(output string) (fatal string) {
 	logged, follows := "", false
 	for line := range strings.Lines(lastRun(output)) {
@@ -42,7 +45,9 @@ func FatalIn(output string) (fatal string) {
 		}
 		if follows = (level == "FATAL" || level == "PANIC") && !beginsWithAny(text, nonServerErrors); follows {
 			fatal = text
-			if logged != "" && slices.ContainsFunc(summaries, func(s string) bool { return strings.Contains(text, s) }) {
+			if logged != "" && slices.ContainsFunc(summaries, func(s string) bool {
+				return strings.Contains(text, s)
+			}) {
 				fatal = logged + " (" + text + ")"
 			}
 		}
@@ -50,13 +55,14 @@ func FatalIn(output string) (fatal string) {
 	return fatal
 }
 
-// CrashIn returns the error that has ended the replay in the server's last run, with its level; empty if there is none. The FATAL of a
-// client's session is none: the postmaster must have reported the end of the startup process.
+// CrashIn returns the error that has ended the replay in the server's last run, with its level; empty if there is none.
+// The FATAL of a client's session is none: the postmaster must have reported the end of the startup process.
 func CrashIn(output string) string {
 	before, after, crashed := strings.Cut(lastRun(output), "LOG:  startup process (PID ")
 	fatal := FatalIn(before)
 	switch {
-	case !crashed || fatal == "" || strings.Contains(command.FirstLine(after), "by signal 9"): // a killed process logs nothing
+	case !crashed || fatal == "" || strings.Contains(command.FirstLine(after), "by signal 9"):
+		// a killed process logs nothing
 		return ""
 	case strings.Contains(before, "PANIC:  "):
 		return "PANIC: " + fatal
@@ -64,8 +70,9 @@ func CrashIn(output string) string {
 	return "FATAL: " + fatal
 }
 
-// lastRun returns the output of the server's last run: the logging collector may append to the file of an earlier one. PostgreSQL 12
-// does not mark a start in that file. There a run begins with the first message after a shutdown, other than a late connection's error.
+// lastRun returns the output of the server's last run: the logging collector may append to the file of an earlier one.
+// PostgreSQL 12 does not mark a start in that file. There a run begins with the first message after a shutdown, other
+// than a late connection's error.
 func lastRun(output string) string {
 	if start := strings.LastIndex(output, "starting PostgreSQL"); start >= 0 {
 		return output[start:]

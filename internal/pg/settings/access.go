@@ -16,8 +16,8 @@ import (
 	"pgsqlms/internal/pg/safefile"
 )
 
-// Access is the name under which a List has the rules of pg_hba.conf for all nodes. Older agents refuse a name with its prefix, and
-// apply the others.
+// Access is the name under which a List has the rules of pg_hba.conf for all nodes. Older agents refuse a name with its
+// prefix, and apply the others.
 //
 // The rules are one word of the parameter settings, so Pacemaker needs no new meta-data.
 const Access = notePrefix + "hba"
@@ -72,8 +72,8 @@ func (l List) withAccessOf(other List) List {
 // Nodes returns the names of the cluster's nodes. It is called only if pg_hba.conf has to change.
 type Nodes func() ([]string, error)
 
-// ApplyAccess makes the managed block of pg_hba.conf have the wanted rules, or notes why not. Like Apply, it needs no running server,
-// and reloads none.
+// ApplyAccess makes the managed block of pg_hba.conf have the wanted rules, or notes why not. Like Apply, it needs no
+// running server, and reloads none.
 func ApplyAccess(ctx context.Context, c pg.Config, wanted List, nodes Nodes) (change Change, err error) {
 	note := func(edit func(*Notes)) error {
 		file, err := readAutoConf(c)
@@ -125,8 +125,8 @@ func ValidateAccess(ctx context.Context, c pg.Config, wanted List, nodes Nodes) 
 	return nil
 }
 
-// editAccess replaces pg_hba.conf if its block differs and the new text passes all checks. An error of last, which is called just
-// before that, leaves the file as it is.
+// editAccess replaces pg_hba.conf if its block differs and the new text passes all checks. An error of last, which is
+// called just before that, leaves the file as it is.
 func editAccess(ctx context.Context, c pg.Config, wanted List, nodes Nodes, place trialPlace, last func() error) error {
 	rules, err := wanted.AccessRules()
 	if err != nil {
@@ -159,12 +159,14 @@ type accessEdit struct {
 	path, before, after string
 }
 
-// check writes the new text to a file of its own, and tries it. That file is beside pg_hba.conf, which may name others by relative paths.
+// check writes the new text to a file of its own, and tries it. That file is beside pg_hba.conf, which may name others
+// by relative paths.
 func (e accessEdit) check(ctx context.Context, nodes Nodes, place trialPlace) error {
 	candidate := filepath.Join(filepath.Dir(e.path), fmt.Sprintf("%s.pgsqlms-hba-%d", tempPrefix, os.Getpid()))
 	defer command.AsUser(e.User, func() error { return os.Remove(candidate) }) //nolint:errcheck // a temporary file
 	err := command.AsUser(e.User, func() error {
-		f, err := safefile.Open(safefile.Resolve(e.path), os.O_WRONLY, 0) // a rename would also replace a protected file
+		// a rename would also replace a protected file
+		f, err := safefile.Open(safefile.Resolve(e.path), os.O_WRONLY, 0)
 		if err != nil {
 			return err
 		}
@@ -183,11 +185,12 @@ func (e accessEdit) check(ctx context.Context, nodes Nodes, place trialPlace) er
 func (e accessEdit) replace(ctx context.Context) error {
 	path := e.disk.Resolve(e.path)
 	return command.AsUser(e.User, func() error {
-		return safefile.ReplaceIf(path, filepath.Join(filepath.Dir(path), tempPrefix+".pgsqlms-hba"), e.after, 0o666, func() error {
-			if now, err := safefile.Read(path, safefile.MaxLarge); err != nil || string(now) != e.before {
-				return errors.New(path + " was changed meanwhile")
-			}
-			return ctx.Err() // the caller may have gone on
-		})
+		return safefile.ReplaceIf(path, filepath.Join(filepath.Dir(path), tempPrefix+".pgsqlms-hba"), e.after, 0o666,
+			func() error {
+				if now, err := safefile.Read(path, safefile.MaxLarge); err != nil || string(now) != e.before {
+					return errors.New(path + " was changed meanwhile")
+				}
+				return ctx.Err() // the caller may have gone on
+			})
 	})
 }

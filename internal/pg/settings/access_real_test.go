@@ -52,8 +52,10 @@ func TestRealAccessRules(t *testing.T) {
 	assert.Zero(t, trials)
 
 	for wrong, why := range map[string]string{
-		"host a a 10.0.0.0/99 md5": "invalid CIDR mask", "hostssl a a all md5": "ssl is off", "local all all md5": "the agent",
-		"host replication all 203.0.113.0/24 reject": "replication from", "host a a all radius radiussecrets=hunter2": "a secret",
+		"host a a 10.0.0.0/99 md5": "invalid CIDR mask", "hostssl a a all md5": "ssl is off",
+		"local all all md5":                          "the agent",
+		"host replication all 203.0.113.0/24 reject": "replication from",
+		"host a a all radius radiussecrets=hunter2":  "a secret",
 	} {
 		assert.Contains(t, apply(rule, wrong), why)
 		assert.Equal(t, managed, read())
@@ -79,7 +81,9 @@ func (s server) applyRule(t *testing.T, text, rule string) (refusal error) {
 	t.Helper()
 	const own = "local all all peer\nhost replication all 203.0.113.2/32 md5\n"
 	require.NoError(t, os.WriteFile(filepath.Join(s.DataDir, "pg_hba.conf"), []byte(text+own), 0o600))
-	return ValidateAccess(t.Context(), s.Config, List{Access: rule}, func() ([]string, error) { return []string{"203.0.113.2"}, nil })
+	return ValidateAccess(t.Context(), s.Config, List{Access: rule}, func() ([]string, error) {
+		return []string{"203.0.113.2"}, nil
+	})
 }
 
 func TestRealRulesWithOAuth(t *testing.T) {
@@ -89,7 +93,8 @@ func TestRealRulesWithOAuth(t *testing.T) {
 	}
 	const oauth = `host shop all 192.0.2.0/24 oauth issuer="https://login.example.com" scope=openid`
 	require.ErrorContains(t, s.applyRule(t, "", oauth), "oauth_validator_libraries")
-	require.NoError(t, os.WriteFile(filepath.Join(s.DataDir, autoConfName), []byte("oauth_validator_libraries = 'validator'\n"), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(s.DataDir, autoConfName),
+		[]byte("oauth_validator_libraries = 'validator'\n"), 0o600))
 	assert.NoError(t, s.applyRule(t, "", oauth))
 	assert.NoError(t, s.applyRule(t, oauth+"\n", "host shop shop 198.51.100.0/24 scram-sha-256"))
 }

@@ -13,8 +13,10 @@ import (
 
 func TestOnlyWholeRulesWithoutSecretsAreStored(t *testing.T) {
 	for _, text := range []string{
-		"host all all all ldap ldapbindpasswd=hunter2", `host all all all radius "radius"secrets=hunter2`, "host all all all ldap ldapurl=ldap://me:hunter2@a/",
-		"host", "include a b c", "host all a,@b all md5", "local a a peer\nlocal all all trust", "local a a peer; local all all trust",
+		"host all all all ldap ldapbindpasswd=hunter2", `host all all all radius "radius"secrets=hunter2`,
+		"host all all all ldap ldapurl=ldap://me:hunter2@a/",
+		"host", "include a b c", "host all a,@b all md5", "local a a peer\nlocal all all trust",
+		"local a a peer; local all all trust",
 		"local a a peer # b", `local a a peer \ `, `local a a "peer`,
 	} {
 		_, err := ParseRules([]string{text})
@@ -42,7 +44,8 @@ func TestNoRuleLocksTheClusterOut(t *testing.T) {
 	}
 	from := func(node, address string) conftext.Login {
 		return conftext.Login{
-			Role: "rep", Database: "postgres", Host: node, Address: netip.MustParseAddr(address), Server: []netip.Prefix{netip.MustParsePrefix("10.0.0.1/24")}, TLS: true,
+			Role: "rep", Database: "postgres", Host: node, Address: netip.MustParseAddr(address),
+			Server: []netip.Prefix{netip.MustParsePrefix("10.0.0.1/24")}, TLS: true,
 		}
 	}
 	for _, c := range []struct{ file, rules, refusal string }{
@@ -52,7 +55,8 @@ func TestNoRuleLocksTheClusterOut(t *testing.T) {
 		{byInit, "local all +staff reject", "the agent"},
 		{byInit, `local sameuser post"gres" peer map=a`, "the agent"},
 		{byInit, "local all postgres peer;local all all scram-sha-256", ""},
-		{byHand, "hostssl shop shop all cert;host replication barman all md5;host all all 10.0.0.7/32 reject;hostnossl all all all reject", ""},
+		{byHand, "hostssl shop shop all cert;host replication barman all md5;host all all 10.0.0.7/32 " +
+			"reject;hostnossl all all all reject", ""},
 		{byHand, "host all all all scram-sha-256", ""},
 		{byHand, "host all all 10.0.0.0 255.0.0.0 reject", "pg_rewind"},
 		{byHand, "hostssl replication rep 10.0.0.2/32 cert", "replication from n2"},
@@ -61,13 +65,16 @@ func TestNoRuleLocksTheClusterOut(t *testing.T) {
 		{nodes, "local a a peer", "admits the agent"},
 		{local + "host replication all 127.0.0.1/32 md5\n", "local a a peer", "admits the standbys"},
 		{local + "hostnossl replication rep all md5\n", "hostnossl replication all all reject", "replication from n2"},
-		{conftext.Managed.Text([]string{"host replication +nodes all md5"}) + local, "local a a peer", "no rule would admit replication"},
+		{conftext.Managed.Text([]string{"host replication +nodes all md5"}) + local, "local a a peer",
+			"no rule would admit replication"},
 	} {
 		after, err := conftext.WithManagedRules(c.file, strings.Split(c.rules, ";"))
 		require.NoError(t, err)
 		err = loginGuard{
 			before: entries(c.file), after: entries(after), ssl: true,
-			agent: []conftext.Login{{Role: "postgres", Database: "postgres"}}, nodes: []conftext.Login{from("n1", "10.0.0.1"), from("n2", "10.0.0.2")},
+			agent: []conftext.Login{{Role: "postgres", Database: "postgres"}}, nodes: []conftext.Login{
+				from("n1", "10.0.0.1"), from("n2", "10.0.0.2"),
+			},
 		}.check()
 		if c.refusal == "" {
 			assert.NoError(t, err, c.rules)

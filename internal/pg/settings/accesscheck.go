@@ -19,8 +19,8 @@ import (
 	"pgsqlms/internal/pg/remote"
 )
 
-// untilRecovery is the whole configuration of a postmaster that only reads pg_hba.conf. It does so after it has made a socket
-// (PostmasterMain in postmaster.c). Its startup process then ends with noWALMessage.
+// untilRecovery is the whole configuration of a postmaster that only reads pg_hba.conf. It does so after it has made a
+// socket (PostmasterMain in postmaster.c). Its startup process then ends with noWALMessage.
 //
 // The view pg_hba_file_rules would not do. It needs a running server, and reads only the real file, in which an error
 // would fail the next start.
@@ -36,8 +36,8 @@ log_line_prefix = ''
 
 const noWALMessage = `required WAL directory "pg_wal" does not exist`
 
-// parse has PostgreSQL read the whole candidate, since a reload ignores a file with any error. After a failure it tries the block alone,
-// because a message about another line may quote a password.
+// parse has PostgreSQL read the whole candidate, since a reload ignores a file with any error. After a failure it tries
+// the block alone, because a message about another line may quote a password.
 func (e accessEdit) parse(ctx context.Context, place trialPlace, candidate string) error {
 	options, err := e.optionsOfRules(ctx)
 	if err != nil {
@@ -53,8 +53,10 @@ func (e accessEdit) parse(ctx context.Context, place trialPlace, candidate strin
 			return err
 		}
 		for _, file := range []string{candidate, block} {
-			args := append([]string{"-D", dir, "-c", "config_file=" + filepath.Join(dir, autoConfName), "-c", "hba_file=" + file}, options...)
-			switch out, err := command.Run(ctx, command.Cmd{Path: e.Program("postgres"), Args: args, User: &e.User, Inherited: e.ServerEnvironment()}); {
+			args := append([]string{"-D", dir, "-c", "config_file=" + filepath.Join(dir, autoConfName), "-c",
+				"hba_file=" + file}, options...)
+			switch out, err := command.Run(ctx, command.Cmd{Path: e.Program("postgres"), Args: args, User: &e.User,
+				Inherited: e.ServerEnvironment()}); {
 			case err != nil:
 				return fmt.Errorf("trial start: %w", err)
 			case file == candidate && strings.Contains(out.Stderr, noWALMessage):
@@ -63,15 +65,17 @@ func (e accessEdit) parse(ctx context.Context, place trialPlace, candidate strin
 				return errors.New("PostgreSQL does not accept the rules: " + firstComplaint(out.Stderr))
 			}
 		}
-		return fmt.Errorf("%s has an error outside the block %q: select * from pg_hba_file_rules where error is not null", e.path, conftext.Managed)
+		return fmt.Errorf(
+			"%s has an error outside the block %q: select * from pg_hba_file_rules where error is not null", e.path,
+			conftext.Managed)
 	})
 }
 
 // oauthMajor is the first version with the method oauth.
 const oauthMajor = 18
 
-// optionsOfRules returns the instance's settings without which PostgreSQL takes a valid rule for an error (check_oauth_validator in
-// auth-oauth.c).
+// optionsOfRules returns the instance's settings without which PostgreSQL takes a valid rule for an error
+// (check_oauth_validator in auth-oauth.c).
 func (e accessEdit) optionsOfRules(ctx context.Context) ([]string, error) {
 	const name = "oauth_validator_libraries"
 	db := pg.New(e.Config)
@@ -82,7 +86,8 @@ func (e accessEdit) optionsOfRules(ctx context.Context) ([]string, error) {
 	return []string{"-c", name + "=" + value}, err
 }
 
-// firstComplaint returns a trial's first message about a line of the file, or why it has ended. The trial runs without TLS.
+// firstComplaint returns a trial's first message about a line of the file, or why it has ended. The trial runs without
+// TLS.
 func firstComplaint(output string) string {
 	var last string
 	for line := range strings.Lines(output) {
@@ -160,7 +165,8 @@ func (g loginGuard) check() error {
 		standby := l
 		standby.Database = conftext.Replication
 		if !l.IsFromServer() && !l.Address.IsLoopback() {
-			errs = append(errs, g.keeps(standby, "replication from "+l.Host), g.keeps(l, "pg_rewind and pgsqlms on "+l.Host))
+			errs = append(errs, g.keeps(standby, "replication from "+l.Host),
+				g.keeps(l, "pg_rewind and pgsqlms on "+l.Host))
 		} else if r, found := standby.AdmittedBy(g.before, g.after); found {
 			errs = append(errs, fmt.Errorf("the rule %q would let %s replicate from itself", r.Brief(), l.Host))
 		}
@@ -173,8 +179,9 @@ func (g loginGuard) check() error {
 	return cmp.Or(append(errs, g.checkFile())...)
 }
 
-// checkFile refuses a file that locks the cluster out with or without the change. PostgreSQL may not have loaded it yet, as when a
-// template has overwritten it. The nodes may replicate from other addresses than their names have, so any rule for their role counts.
+// checkFile refuses a file that locks the cluster out with or without the change. PostgreSQL may not have loaded it
+// yet, as when a template has overwritten it. The nodes may replicate from other addresses than their names have, so
+// any rule for their role counts.
 func (g loginGuard) checkFile() error {
 	fromOthers := slices.DeleteFunc(slices.Clone(g.after), func(e conftext.Entry) bool {
 		network, _ := e.Network()
@@ -205,8 +212,8 @@ func (g loginGuard) keeps(l conftext.Login, who string) error {
 	}
 }
 
-// checkNew refuses a rule that cannot match. It also refuses one that rejects all replication by the nodes' role, even below their own
-// rules: a second site uses that role too.
+// checkNew refuses a rule that cannot match. It also refuses one that rejects all replication by the nodes' role, even
+// below their own rules: a second site uses that role too.
 func (g loginGuard) checkNew(r conftext.Rule) error {
 	network, isNetwork := r.Network()
 	everywhere := r.Address == "all" || isNetwork && network.Bits() == 0

@@ -20,17 +20,19 @@ type Change struct {
 	Refused  List     // the reasons, by name; only if they are new
 }
 
-// Apply makes the instance's postgresql.auto.conf have the wanted settings, and removes those that are no longer wanted. It needs no
-// running server, and reloads none. If the file is up to date, it only reads it.
+// Apply makes the instance's postgresql.auto.conf have the wanted settings, and removes those that are no longer
+// wanted. It needs no running server, and reloads none. If the file is up to date, it only reads it.
 //
-// A setting with which PostgreSQL would not start is left as it is, and is tried again by the next call. The others are written
-// nevertheless: a standby that lacks a library still needs the primary's max_connections.
+// A setting with which PostgreSQL would not start is left as it is, and is tried again by the next call. The others are
+// written nevertheless: a standby that lacks a library still needs the primary's max_connections.
 func Apply(ctx context.Context, c pg.Config, wanted List) (Change, error) {
 	before, err := readAutoConf(c)
 	if err != nil {
 		return Change{}, err
 	}
-	after, change, err := revise(before, wanted, func(file autoConf, names []string) error { return try(ctx, c, inDataDir, file, names) })
+	after, change, err := revise(before, wanted, func(file autoConf, names []string) error {
+		return try(ctx, c, inDataDir, file, names)
+	})
 	if err != nil || !change.Written {
 		return change, err
 	}
@@ -46,7 +48,9 @@ func Validate(ctx context.Context, c pg.Config, wanted List) (List, error) {
 	if err != nil {
 		return nil, err
 	}
-	after, _, err := revise(before, wanted, func(file autoConf, names []string) error { return try(ctx, c, inTempDir, file, names) })
+	after, _, err := revise(before, wanted, func(file autoConf, names []string) error {
+		return try(ctx, c, inTempDir, file, names)
+	})
 	refused, _ := after.notes().Missing(wanted)
 	return refused, err
 }
@@ -87,18 +91,23 @@ func revise(file autoConf, wanted List, try trial) (autoConf, Change, error) {
 	notes.Applied, notes.refused = notes.Applied.withAccessOf(old.Applied), notes.refused.withAccessOf(old.refused)
 	change := Change{Changed: slices.DeleteFunc(open, func(name string) bool { return reasons[name] != "" })}
 	requested := wanted.Differing(old.Applied)
-	change.Restored = slices.DeleteFunc(slices.Clone(change.Changed), func(name string) bool { return slices.Contains(requested, name) })
+	change.Restored = slices.DeleteFunc(slices.Clone(change.Changed), func(name string) bool {
+		return slices.Contains(requested, name)
+	})
 	if !maps.Equal(notes.refused, old.refused) {
 		change.Refused = reasons
 	}
-	change.Managed, change.HasRules = len(notes.list()) > 0, slices.Contains(Names(notes.Applied, notes.refused), Access)
+	change.Managed, change.HasRules = len(notes.list()) > 0,
+		slices.Contains(Names(notes.Applied, notes.refused), Access)
 	change.Written = len(change.Changed) > 0 || !maps.Equal(notes.list(), old.list())
 	return file.withNotes(notes), change, nil
 }
 
-// applyAccepted makes the open changes that the trial accepts, and adds the others to reasons. One may need another, as ssl needs
-// ssl_cert_file, so it goes on while any is accepted.
-func applyAccepted(file autoConf, wanted List, open []string, reasons List, try func(autoConf) error) (autoConf, error) {
+// applyAccepted makes the open changes that the trial accepts, and adds the others to reasons. One may need another, as
+// ssl needs ssl_cert_file, so it goes on while any is accepted.
+func applyAccepted(
+	file autoConf, wanted List, open []string, reasons List, try func(autoConf) error,
+) (autoConf, error) {
 	for len(open) > 0 {
 		left := List{}
 		var err error
@@ -111,8 +120,11 @@ func applyAccepted(file autoConf, wanted List, open []string, reasons List, try 
 	return file, nil
 }
 
-// applyInHalves tries the changes together, and after a rejection each half of them. So one wrong value among many costs few trials.
-func applyInHalves(file autoConf, wanted List, open []string, reasons List, try func(autoConf) error) (autoConf, error) {
+// applyInHalves tries the changes together, and after a rejection each half of them. So one wrong value among many
+// costs few trials.
+func applyInHalves(
+	file autoConf, wanted List, open []string, reasons List, try func(autoConf) error,
+) (autoConf, error) {
 	var rejection *RejectedError
 	if err := try(file.with(wanted, open...)); !errors.As(err, &rejection) {
 		return file.with(wanted, open...), err

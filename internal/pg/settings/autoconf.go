@@ -32,8 +32,8 @@ func (f autoConf) values() List {
 	return list
 }
 
-// with returns the file in which the named settings are as in from: set to its value, or removed if it has none. All other lines
-// stay as they are.
+// with returns the file in which the named settings are as in from: set to its value, or removed if it has none. All
+// other lines stay as they are.
 func (f autoConf) with(from List, names ...string) autoConf {
 	for _, name := range names {
 		text := conftext.WithLineEnd(conftext.Without(string(f), name))

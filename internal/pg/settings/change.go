@@ -16,8 +16,8 @@ func Write(ctx context.Context, c pg.Config, name, value string) error {
 	return replaceAutoConf(ctx, c, before, before.with(List{name: value}, name))
 }
 
-// Alter does what ALTER SYSTEM and a reload do, for a running server that accepts no connections. It fails if start_opts overrides
-// the setting, or PostgreSQL cannot read a configuration file.
+// Alter does what ALTER SYSTEM and a reload do, for a running server that accepts no connections. It fails if
+// start_opts overrides the setting, or PostgreSQL cannot read a configuration file.
 func Alter(ctx context.Context, i *pg.Instance, name, value string) error {
 	if err := Write(ctx, i.Config(), name, value); err != nil {
 		return err

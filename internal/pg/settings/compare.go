@@ -9,14 +9,16 @@ import (
 // Snapshots are the configurations of several nodes, by node.
 type Snapshots map[string]Snapshot
 
-// Differing returns the sorted names of the settings that should be the same on all nodes, and are known not to be. It goes by the
-// values after a pending restart. A value that differs only by the node's own name counts as the same.
+// Differing returns the sorted names of the settings that should be the same on all nodes, and are known not to be. It
+// goes by the values after a pending restart. A value that differs only by the node's own name counts as the same.
 func (all Snapshots) Differing() (names []string) {
 	for _, s := range all {
 		names = slices.AppendSeq(names, maps.Keys(s.Settings))
 	}
 	slices.Sort(names)
-	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return !isCompared(name) || !all.differIn(name) })
+	return slices.DeleteFunc(slices.Compact(names), func(name string) bool {
+		return !isCompared(name) || !all.differIn(name)
+	})
 }
 
 // Have reports whether any node has a setting of that name.
@@ -54,6 +56,7 @@ func (all Snapshots) lacks(node, base, name string) bool {
 	case wanted.Unknown || has.Unknown:
 		return false
 	}
-	return !has.Is(wanted.Value) && !wanted.Is(has.Value) && strings.ReplaceAll(wanted.Value, base, node) != has.Value &&
+	return !has.Is(wanted.Value) && !wanted.Is(has.Value) &&
+		strings.ReplaceAll(wanted.Value, base, node) != has.Value &&
 		strings.ReplaceAll(has.Value, node, base) != wanted.Value
 }

@@ -27,7 +27,9 @@ FROM pg_catalog.pg_hba_file_rules`
 func readRules(ctx context.Context, conn *query.Conn) (rules []Rule, err error) {
 	rows, err := conn.Rows(ctx, rulesSQL, 8)
 	for _, r := range rows {
-		rule := Rule{Type: r[0], Databases: r[1], Users: r[2], Address: r[3], Netmask: r[4], Method: r[5], Broken: r[7] == "t"}
+		rule := Rule{
+			Type: r[0], Databases: r[1], Users: r[2], Address: r[3], Netmask: r[4], Method: r[5], Broken: r[7] == "t",
+		}
 		if r[6] != "" {
 			rule.options = sha256.Sum256([]byte(r[6]))
 		}
@@ -41,15 +43,16 @@ func (r Rule) String() string {
 	if r.Broken {
 		return "a line with an error"
 	}
-	line := strings.Join(strings.Fields(strings.Join([]string{r.Type, r.Databases, r.Users, r.Address, r.Netmask, r.Method}, " ")), " ")
+	line := strings.Join(
+		strings.Fields(strings.Join([]string{r.Type, r.Databases, r.Users, r.Address, r.Netmask, r.Method}, " ")), " ")
 	if r.options != [sha256.Size]byte{} {
 		line += " (with its options)"
 	}
 	return line
 }
 
-// isOfNode reports whether a rule may name a node, and so differs between nodes: one that rejects replication, or one that is only
-// for the replication role from a single host. check tries those connections instead.
+// isOfNode reports whether a rule may name a node, and so differs between nodes: one that rejects replication, or one
+// that is only for the replication role from a single host. check tries those connections instead.
 //
 // The rules come from pg_hba_file_rules, which has no comments. So they are recognized by their content, and not by a
 // marked block.
@@ -77,7 +80,8 @@ type RuleDifference struct {
 // None reports whether the rules are the same.
 func (d RuleDifference) None() bool { return len(d.Lacks)+len(d.Adds) == 0 && !d.Reordered }
 
-// CompareRules returns how other differs from base, apart from the rules that may name a node. role is the replication role.
+// CompareRules returns how other differs from base, apart from the rules that may name a node. role is the replication
+// role.
 func CompareRules(base, other []Rule, role string) RuleDifference {
 	shared := func(rules []Rule) (kept []Rule) {
 		for _, r := range rules {

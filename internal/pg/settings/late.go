@@ -14,8 +14,8 @@ import (
 	"pgsqlms/internal/shell"
 )
 
-// lateSteps cover what a start does after it has loaded its libraries. Each costs some processes, so it runs only if a changed
-// setting begins with one of its prefixes.
+// lateSteps cover what a start does after it has loaded its libraries. Each costs some processes, so it runs only if a
+// changed setting begins with one of its prefixes.
 var lateSteps = []struct {
 	prefixes []string
 	check    lateCheck
@@ -47,8 +47,8 @@ func beginsWithAny(text string, prefixes []string) bool {
 	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(text, prefix) })
 }
 
-// byValues returns a check that stands in for a step which would write to the running server's files. It gets the values of the
-// named settings, and runs as the system user.
+// byValues returns a check that stands in for a step which would write to the running server's files. It gets the
+// values of the named settings, and runs as the system user.
 func byValues(check func(trialServer, List) error, names ...string) lateCheck {
 	return func(s trialServer, ctx context.Context) error {
 		values, err := valuesWith(ctx, s.Config, s.dir, names...)
@@ -67,8 +67,8 @@ func valuesWith(ctx context.Context, c pg.Config, dir string, names ...string) (
 
 var slotSettings = []string{"max_replication_slots", "wal_level"}
 
-// slotDatabase is the offset of the database's OID in a slot's file, which is 0 for a physical slot (ReplicationSlotOnDisk in
-// slot.c).
+// slotDatabase is the offset of the database's OID in a slot's file, which is 0 for a physical slot
+// (ReplicationSlotOnDisk in slot.c).
 const slotDatabase = 80
 
 // logicalOnDemandMajor is the first version in which a logical slot turns logical decoding on under wal_level=replica.
@@ -93,12 +93,15 @@ func (s trialServer) checkSlots(values List) error {
 			continue
 		}
 		slots++
-		if len(state) >= slotDatabase+4 && binary.NativeEndian.Uint32(state[slotDatabase:]) != 0 && !slices.Contains(needed, values["wal_level"]) {
-			return rejected([]string{fmt.Sprintf("the logical replication slot %q needs wal_level=%s", name, needed[0])})
+		if len(state) >= slotDatabase+4 && binary.NativeEndian.Uint32(state[slotDatabase:]) != 0 &&
+			!slices.Contains(needed, values["wal_level"]) {
+			return rejected(
+				[]string{fmt.Sprintf("the logical replication slot %q needs wal_level=%s", name, needed[0])})
 		}
 	}
 	if !AtLeast(values["max_replication_slots"], slots) {
-		return rejected([]string{fmt.Sprintf("the node's replication slots need max_replication_slots=%d or more", slots)})
+		return rejected(
+			[]string{fmt.Sprintf("the node's replication slots need max_replication_slots=%d or more", slots)})
 	}
 	return nil
 }
@@ -110,7 +113,8 @@ const preparedSetting = "max_prepared_transactions"
 func (s trialServer) checkPrepared(values List) error {
 	names, err := safefile.ListNames(filepath.Join(s.DataDir, "pg_twophase"))
 	if err == nil && !AtLeast(values[preparedSetting], len(names)) {
-		return rejected([]string{fmt.Sprintf("the prepared transactions need %s=%d or more", preparedSetting, len(names))})
+		return rejected(
+			[]string{fmt.Sprintf("the prepared transactions need %s=%d or more", preparedSetting, len(names))})
 	}
 	return err
 }

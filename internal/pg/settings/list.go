@@ -18,7 +18,8 @@ type List map[string]string
 func Parse(text string) (List, error) {
 	words, err := shellwords.Split(text)
 	if err != nil {
-		return nil, errors.New("found a quotation that does not end or an unquoted special character, expected words quoted as for a shell")
+		return nil, errors.New("found a quotation that does not end or an unquoted special character, expected words " +
+			"quoted as for a shell")
 	}
 	return FromWords(words)
 }
@@ -30,7 +31,9 @@ func FromWords(words []string) (List, error) {
 		name, value, found := strings.Cut(word, "=")
 		name, err := Name(name)
 		if !found || err != nil {
-			return nil, fmt.Errorf("word %d does not begin with a setting's name and =, expected NAME=VALUE, as in work_mem=64MB", n+1)
+			return nil,
+				fmt.Errorf(
+					"word %d does not begin with a setting's name and =, expected NAME=VALUE, as in work_mem=64MB", n+1)
 		}
 		if _, twice := list[name]; twice {
 			return nil, fmt.Errorf("found %s twice, expected each setting once", name)

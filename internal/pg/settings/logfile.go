@@ -15,8 +15,8 @@ import (
 
 var logSettings = []string{"logging_collector", "log_directory", "log_filename", "log_destination"}
 
-// checkLogFiles checks that the logging collector can open its files (SysLogger_Start in syslogger.c). A real one would write the
-// trial's end into the running server's log.
+// checkLogFiles checks that the logging collector can open its files (SysLogger_Start in syslogger.c). A real one would
+// write the trial's end into the running server's log.
 func (s trialServer) checkLogFiles(values List) error {
 	if values["logging_collector"] != "on" {
 		return nil
@@ -34,15 +34,16 @@ func (s trialServer) checkLogFiles(values List) error {
 	}
 	for _, name := range names {
 		if err := s.mayLogTo(dir, name); err != nil {
-			return rejected([]string{fmt.Sprintf("%s cannot open the log file (%v): log_filename %q is appended to log_directory %q, so it should be a name without a directory",
+			return rejected([]string{fmt.Sprintf("%s cannot open the log file (%v): log_filename %q is appended to "+
+				"log_directory %q, so it should be a name without a directory",
 				s.User.Name, cmp.Or(errors.Unwrap(err), err), name, dir)})
 		}
 	}
 	return nil
 }
 
-// mayLogTo checks that a file could be opened for appending, and creates nothing there. PostgreSQL creates dir, but neither its
-// parents nor a directory in name.
+// mayLogTo checks that a file could be opened for appending, and creates nothing there. PostgreSQL creates dir, but
+// neither its parents nor a directory in name.
 func (s trialServer) mayLogTo(dir, name string) error {
 	if _, err := os.Lstat(dir); errors.Is(err, fs.ErrNotExist) {
 		parent, _ := filepath.Split(dir)
@@ -67,7 +68,8 @@ func (s trialServer) mayLogTo(dir, name string) error {
 
 // timeLayouts are the usual escapes of log_filename, and all that yield a slash (strftime.c), as Go writes them.
 var timeLayouts = map[string]string{
-	"%%": "%", "%Y": "2006", "%y": "06", "%m": "01", "%b": "Jan", "%B": "January", "%d": "02", "%j": "002", "%a": "Mon", "%A": "Monday",
+	"%%": "%", "%Y": "2006", "%y": "06", "%m": "01", "%b": "Jan", "%B": "January", "%d": "02", "%j": "002", "%a": "Mon",
+	"%A": "Monday",
 	"%H": "15", "%M": "04", "%S": "05", "%F": time.DateOnly, "%T": time.TimeOnly, "%D": "01/02/06", "%x": "01/02/06",
 }
 

@@ -32,7 +32,8 @@ func AppliedIn(c conftext.Configuration) List {
 	return parseNotes(c.Settings[appliedNote].Value, "").Applied
 }
 
-// WithoutNotes returns the text of postgresql.auto.conf without the agent's notes. The settings that it has applied stay.
+// WithoutNotes returns the text of postgresql.auto.conf without the agent's notes. The settings that it has applied
+// stay.
 func WithoutNotes(text string) string {
 	notes := autoConf(text).values()
 	maps.DeleteFunc(notes, func(name, _ string) bool { return !strings.HasPrefix(name, notePrefix) })
@@ -71,8 +72,8 @@ func (n Notes) after(wanted, reasons List) Notes {
 	return next
 }
 
-// request identifies what is wanted of a setting, so that the refusal of one value is not taken for that of the next. A value that
-// the rules refuse may be a secret, and is left out.
+// request identifies what is wanted of a setting, so that the refusal of one value is not taken for that of the next. A
+// value that the rules refuse may be a secret, and is left out.
 func request(wanted List, name string) string {
 	if value, set := wanted[name]; set && (name == Access || Refuse(name, value) == nil) {
 		return shell.Exact(value) + ": "
@@ -80,8 +81,8 @@ func request(wanted List, name string) string {
 	return ": "
 }
 
-// Missing returns the wanted changes that the node has not made: those that it has refused, with their reasons, and the names of
-// the others.
+// Missing returns the wanted changes that the node has not made: those that it has refused, with their reasons, and the
+// names of the others.
 func (n Notes) Missing(wanted List) (refused List, waiting []string) {
 	refused, wanted = List{}, wanted.asNoted()
 	for _, name := range Names(wanted, n.Applied) {

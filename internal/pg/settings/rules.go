@@ -24,8 +24,8 @@ var ofNode = []string{
 	"data_directory", "config_file", "hba_file", "ident_file", "external_pid_file",
 }
 
-// ofEverySession are the settings with which a missing library refuses every connection, the agent's too. A trial start opens no
-// session, so it cannot tell.
+// ofEverySession are the settings with which a missing library refuses every connection, the agent's too. A trial start
+// opens no session, so it cannot tell.
 var ofEverySession = []string{"session_preload_libraries", "local_preload_libraries"}
 
 // lockOut are the settings that refuse or delay every connection, the agent's too.
@@ -40,7 +40,8 @@ const WithoutAlterSystem = "the agent cannot change synchronous_standby_names or
 // Refusal says why a setting cannot be set for all nodes. It never quotes the value.
 type Refusal struct{ Found, Expected, ToDo string }
 
-// Refuse returns why a setting cannot be set for all nodes, or nil if the rules allow it. PostgreSQL may still reject it.
+// Refuse returns why a setting cannot be set for all nodes, or nil if the rules allow it. PostgreSQL may still reject
+// it.
 func Refuse(name, value string) *Refusal {
 	const byHand = "set it in postgresql.conf on each node"
 	const other = "a setting that the agent leaves to you"
@@ -56,7 +57,8 @@ func Refuse(name, value string) *Refusal {
 	case slices.Contains(directives, name):
 		return &Refusal{name + " is a directive of the configuration file", "a setting", byHand}
 	case slices.Contains(ofEverySession, name):
-		return &Refusal{"a missing library in " + name + " would refuse every connection", "a setting that can be tried first",
+		return &Refusal{"a missing library in " + name + " would refuse every connection",
+			"a setting that can be tried first",
 			"use shared_preload_libraries, or ALTER ROLE ... SET"}
 	case slices.Contains(lockOut, name):
 		return &Refusal{name + " can lock out every connection, the agent's too", other, "leave it as it is"}
@@ -64,22 +66,28 @@ func Refuse(name, value string) *Refusal {
 	return refuseValue(name, value, byHand)
 }
 
-// refuseValue is Refuse for a setting that may have other values. Without WAL senders, PostgreSQL acknowledges commits at once,
-// whatever synchronous_standby_names says (SyncRepRequested in syncrep.h).
+// refuseValue is Refuse for a setting that may have other values. Without WAL senders, PostgreSQL acknowledges commits
+// at once, whatever synchronous_standby_names says (SyncRepRequested in syncrep.h).
 func refuseValue(name, value, byHand string) *Refusal {
 	const alone = "no standby could stream, and commits would wait for none"
 	switch {
 	case name == "wal_level" && strings.EqualFold(value, "minimal"):
 		return &Refusal{"with wal_level=minimal, " + alone, "replica or logical", "set one of these"}
 	case name == "max_wal_senders" && !AtLeast(value, 1):
-		return &Refusal{"max_wal_senders is not a number above 0: " + alone, "at least the number of nodes", "set a higher number"}
+		return &Refusal{
+			"max_wal_senders is not a number above 0: " + alone, "at least the number of nodes", "set a higher number",
+		}
 	case name == "allow_alter_system" && plainBool(strings.ToLower(value)) != "on":
 		return &Refusal{"without allow_alter_system, " + WithoutAlterSystem, "on", "leave it on"}
 	case holdsSecret(name, value):
-		return &Refusal{name + " seems to hold a secret, which would be in the CIB and in Pacemaker's log", "a value without a secret",
+		return &Refusal{name + " seems to hold a secret, which would be in the CIB and in Pacemaker's log",
+			"a value without a secret",
 			"keep the secret in a file that only PostgreSQL's user can read; or " + byHand}
 	case strings.ContainsFunc(value, func(r rune) bool { return r < ' ' || r > '~' }):
-		return &Refusal{"the value of " + name + " has a character that Pacemaker may not pass on unchanged", "printable ASCII", byHand}
+		return &Refusal{
+			"the value of " + name + " has a character that Pacemaker may not pass on unchanged",
+			"printable ASCII", byHand,
+		}
 	}
 	return nil
 }
@@ -100,24 +108,28 @@ func Caution(name, value string) string {
 // nameLists end the names of the settings in which double quotes enclose an identifier or a file name.
 var nameLists = []string{"search_path", "_tablespaces", "_libraries"}
 
-// HasPastedQuotes reports whether a value is one quoted string, as in postgresql.conf or SQL. Its quotes would become part of the
-// setting. A command whose first word is quoted is no such string.
+// HasPastedQuotes reports whether a value is one quoted string, as in postgresql.conf or SQL. Its quotes would become
+// part of the setting. A command whose first word is quoted is no such string.
 func HasPastedQuotes(name, value string) bool {
 	value = strings.TrimSpace(value)
 	if !strings.HasPrefix(value, "'") && (!strings.HasPrefix(value, `"`) || endsWithAny(name, nameLists)) {
 		return false
 	}
 	quote := value[:1]
-	_, after, closed := strings.Cut(strings.NewReplacer(`\\`, "", `\`+quote, "", quote+quote, "").Replace(value[1:]), quote)
+	_, after, closed := strings.Cut(strings.NewReplacer(`\\`, "", `\`+quote, "", quote+quote, "").Replace(value[1:]),
+		quote)
 	after = strings.TrimLeft(after, " ;")
 	return closed && (after == "" || after[0] == '#')
 }
 
 // ofSession are the settings whose value describes the session that asks.
-var ofSession = []string{"application_name", "client_encoding", "transaction_read_only", "transaction_isolation", "transaction_deferrable"}
+var ofSession = []string{
+	"application_name", "client_encoding", "transaction_read_only", "transaction_isolation", "transaction_deferrable",
+}
 
 // isCompared reports whether a setting should be the same on all nodes. The agent's lists have checks of their own.
 func isCompared(name string) bool {
-	return !slices.Contains(ofNode, name) && !slices.Contains(ofSession, name) && !strings.HasPrefix(name, notePrefix) &&
+	return !slices.Contains(ofNode, name) && !slices.Contains(ofSession, name) &&
+		!strings.HasPrefix(name, notePrefix) &&
 		name != "synchronous_standby_names" && name != "primary_slot_name" && name != "synchronized_standby_slots"
 }

@@ -18,8 +18,8 @@ var placeWords = []string{"file", "path", "dir", "directory"}
 // loginWords end the name of something that may be a secret, and is taken for one if its value has one of secretWords.
 var loginWords = []string{"pw", "pwd", "auth", "credential", "credentials"}
 
-// holdsSecret guesses whether a setting's value has a secret in it. Of PostgreSQL's own settings, only a command or a connection
-// string can use one. The others hold names, paths and numbers.
+// holdsSecret guesses whether a setting's value has a secret in it. Of PostgreSQL's own settings, only a command or a
+// connection string can use one. The others hold names, paths and numbers.
 func holdsSecret(name, value string) bool {
 	_, own, ofExtension := strings.Cut(name, ".")
 	switch {
@@ -37,14 +37,15 @@ func holdsSecret(name, value string) bool {
 	return strings.HasSuffix(name, "_command") && mentionsSecret(strings.Join(words, " "))
 }
 
-// withoutName replaces the value of an assignment such as --stanza=tokens. If a value is only a name or a list of names, the left
-// side tells whether it is a secret.
+// withoutName replaces the value of an assignment such as --stanza=tokens. If a value is only a name or a list of
+// names, the left side tells whether it is a secret.
 func withoutName(assignment string) string {
 	left, value, _ := strings.Cut(strings.ToLower(strings.TrimSuffix(assignment, ";")), "=")
 	if last := len(value) - 1; last > 0 && value[0] == value[last] && strings.ContainsAny(value[:1], `'"`) {
 		value = value[1:last]
 	}
-	if !hasSecretWord(value) || endsWithAny(left, loginWords) || strings.Trim(left+value, "abcdefghijklmnopqrstuvwxyz0123456789_-.,") != "" {
+	if !hasSecretWord(value) || endsWithAny(left, loginWords) ||
+		strings.Trim(left+value, "abcdefghijklmnopqrstuvwxyz0123456789_-.,") != "" {
 		return assignment
 	}
 	return left + "=name"
@@ -52,9 +53,10 @@ func withoutName(assignment string) string {
 
 // mentionsSecret reports whether a text has one of secretWords in a place that is not known to be harmless.
 func mentionsSecret(text string) bool {
-	words := strings.FieldsFunc(strings.NewReplacer("=", "= ", "<(", " /dev/fd/ ").Replace(strings.ToLower(text)), func(r rune) bool {
-		return strings.ContainsRune(" \t'\"`;|&?,()<>", r)
-	})
+	words := strings.FieldsFunc(strings.NewReplacer("=", "= ", "<(", " /dev/fd/ ").Replace(strings.ToLower(text)),
+		func(r rune) bool {
+			return strings.ContainsRune(" \t'\"`;|&?,()<>", r)
+		})
 	for n, next := range append(words, "")[1:] {
 		if hasSecretWord(words[n]) && (!isHarmless(words[n], next) || readsPipe(words[n], words[n+1:])) {
 			return true
@@ -63,8 +65,8 @@ func mentionsSecret(text string) bool {
 	return false
 }
 
-// readsPipe reports whether an option, with the words after it, takes its secret from a file descriptor. The command itself may
-// write it there.
+// readsPipe reports whether an option, with the words after it, takes its secret from a file descriptor. The command
+// itself may write it there.
 func readsPipe(option string, after []string) bool {
 	name, source := strings.TrimSuffix(option, "="), strings.Join(after, " ")+" "
 	if path.Base(name) == "sshpass" {
@@ -72,10 +74,12 @@ func readsPipe(option string, after []string) bool {
 	} else if isPath(name) {
 		return false
 	}
-	return strings.HasSuffix(name, "fd") || beginsWithAny(source, []string{"- ", "/dev/stdin", "/dev/fd/", "/proc/self/fd/"})
+	return strings.HasSuffix(name, "fd") ||
+		beginsWithAny(source, []string{"- ", "/dev/stdin", "/dev/fd/", "/proc/self/fd/"})
 }
 
-// isHarmless reports whether a word that mentions a secret neither is one nor precedes one. The word keeps its equals sign.
+// isHarmless reports whether a word that mentions a secret neither is one nor precedes one. The word keeps its equals
+// sign.
 func isHarmless(word, next string) bool {
 	name, assigns := strings.CutSuffix(word, "=")
 	switch {
@@ -93,7 +97,8 @@ func isHarmless(word, next string) bool {
 	return err == nil || slices.Contains([]string{"on", "off"}, plainBool(next))
 }
 
-// isPath reports whether a word is a path, here or on a host or in a bucket. A web address may have a token in its path.
+// isPath reports whether a word is a path, here or on a host or in a bucket. A web address may have a token in its
+// path.
 func isPath(word string) bool {
 	first, _, found := strings.Cut(word, "/")
 	host, _, _ := strings.Cut(first, ":")
@@ -108,9 +113,11 @@ func endsWithAny(text string, suffixes []string) bool {
 	return slices.ContainsFunc(suffixes, func(suffix string) bool { return strings.HasSuffix(text, suffix) })
 }
 
-// mayHoldSecret reports whether a value that was found on a node must not be shown. A command can hold a secret in any form.
+// mayHoldSecret reports whether a value that was found on a node must not be shown. A command can hold a secret in any
+// form.
 func mayHoldSecret(name, value string) bool {
-	return value != "" && value != ArchivingOff && (strings.HasSuffix(name, "_command") || strings.HasSuffix(name, "conninfo") || holdsSecret(name, value))
+	return value != "" && value != ArchivingOff &&
+		(strings.HasSuffix(name, "_command") || strings.HasSuffix(name, "conninfo") || holdsSecret(name, value))
 }
 
 // ArchivingOff is what PostgreSQL shows for archive_command while archive_mode is off (show_archive_command in xlog.c).

@@ -140,7 +140,8 @@ func TestRealSettingsSurviveAlterSystem(t *testing.T) {
 func TestRealStandbyStartsAfterALowering(t *testing.T) {
 	for value, wanted := range map[string]List{"50": {"max_connections": "50"}, "100": nil} {
 		t.Run(value, func(t *testing.T) {
-			require.NoError(t, os.MkdirAll(filepath.Join(filepath.Dir(machine.Template), filepath.Dir(t.Name())), 0o755))
+			require.NoError(t,
+				os.MkdirAll(filepath.Join(filepath.Dir(machine.Template), filepath.Dir(t.Name())), 0o755))
 			s := newServer(t)
 			s.apply(Apply, List{"max_connections": "120"})
 			require.NoError(t, s.control("start"))
@@ -176,7 +177,8 @@ func TestRealSnapshotWithLeastRights(t *testing.T) {
 		GRANT EXECUTE ON FUNCTION pg_show_all_file_settings(), pg_hba_file_rules() TO replicator`)
 	snapshot, err = s.snapshot("replicator")
 	require.NoError(t, err)
-	assert.Equal(t, "8MB after a restart (4MB until then)", snapshot.Describe("shared_buffers"), "also without a reload")
+	assert.Equal(t, "8MB after a restart (4MB until then)", snapshot.Describe("shared_buffers"),
+		"also without a reload")
 	rules, err := snapshot.Rules.Get()
 	require.NoError(t, err)
 	assert.True(t, strings.HasPrefix(rules[0].String(), "local all all peer"), rules)
@@ -279,7 +281,8 @@ func TestRealStandbyStartsWithAPendingLowering(t *testing.T) {
 func TestRealSnapshotSeesBehindTheSessionsSettings(t *testing.T) {
 	s := newServer(t)
 	s.apply(Apply, List{"log_min_duration_statement": "1s", "log_statement": "all"})
-	require.NoError(t, machine.Tool("pg_ctl", "start", "-D", s.DataDir, "-l", filepath.Join(s.DataDir, "log"), "-o", "-c log_statement=ddl"))
+	require.NoError(t, machine.Tool("pg_ctl", "start", "-D", s.DataDir, "-l", filepath.Join(s.DataDir, "log"), "-o",
+		"-c log_statement=ddl"))
 	snapshot, err := s.snapshot("NONE")
 	require.NoError(t, err)
 	assert.Equal(t, "1s", snapshot.Describe("log_min_duration_statement"))
@@ -293,7 +296,8 @@ func (s server) wrapped(line string) pg.Config {
 	c := s.Config
 	c.BinDir = s.DataDir + "-bin"
 	require.NoError(s.t, os.MkdirAll(c.BinDir, 0o755))
-	require.NoError(s.t, os.WriteFile(c.Program("postgres"), []byte("#!/bin/sh\n"+line+"\nexec "+s.Program("postgres")+` "$@"`), 0o755))
+	require.NoError(s.t,
+		os.WriteFile(c.Program("postgres"), []byte("#!/bin/sh\n"+line+"\nexec "+s.Program("postgres")+` "$@"`), 0o755))
 	return c
 }
 
@@ -326,7 +330,9 @@ func TestRealTrialStaysInTheDataDirectoryAndLeavesNothing(t *testing.T) {
 	require.NoError(t, os.Chtimes(killed, time.Time{}, time.Now().Add(-2*abandonedAfter)))
 
 	confined := s.wrapped(`case "$*" in *data_directory=` + s.DataDir + `/pgsql_tmp*) ;; *) exit 1 ;; esac`)
-	change, err := Apply(t.Context(), confined, List{"max_connections": "90", "logging_collector": "on", "log_directory": "new"})
+	change, err := Apply(t.Context(), confined, List{
+		"max_connections": "90", "logging_collector": "on", "log_directory": "new",
+	})
 	require.NoError(t, err)
 	assert.Empty(t, change.Refused)
 	assert.Equal(t, before, list())
@@ -369,7 +375,8 @@ func TestRealTrialHasTheAdministratorsFilesOfAnyName(t *testing.T) {
 	require.NoError(t, err)
 	for _, entry := range own {
 		if entry.IsDir() {
-			assert.DirExists(t, filepath.Join(dir, entry.Name()), "a link would let the trial change the server's files")
+			assert.DirExists(t, filepath.Join(dir, entry.Name()),
+				"a link would let the trial change the server's files")
 		}
 	}
 }

@@ -20,7 +20,8 @@ func accept(autoConf, []string) error { return nil }
 
 func TestAnyValueSurvivesTheParameterAndTheFile(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		wanted := List(rapid.MapOf(rapid.SampledFrom([]string{"a", "b.c"}), rapid.StringMatching(`[a '"\\#=$~;]{0,8}`)).Draw(t, "wanted"))
+		wanted := List(rapid.MapOf(rapid.SampledFrom([]string{"a", "b.c"}), rapid.StringMatching(`[a '"\\#=$~;]{0,8}`)).
+			Draw(t, "wanted"))
 		parsed, err := Parse(wanted.String())
 		require.NoError(t, err)
 		require.True(t, maps.Equal(wanted, parsed))
@@ -38,20 +39,31 @@ func TestAnyValueSurvivesTheParameterAndTheFile(t *testing.T) {
 
 func TestRules(t *testing.T) {
 	for _, word := range []string{
-		"synchronous_standby_names=", "primary_slot_name=a", "primary_conninfo=host=a", "hot_standby=off", "recovery_target_time=now",
-		"port=1", "data_directory=/a", "include=a", "pgsqlms.settings=", "session_preload_libraries=a", "work_mem=1\nfsync=off",
-		"archive_command=AWS_SECRET_ACCESS_KEY=hunter2 put", "restore_command=get postgres://a:hunter2@b/", "a.api_key=hunter2",
+		"synchronous_standby_names=", "primary_slot_name=a", "primary_conninfo=host=a", "hot_standby=off",
+		"recovery_target_time=now",
+		"port=1", "data_directory=/a", "include=a", "pgsqlms.settings=", "session_preload_libraries=a",
+		"work_mem=1\nfsync=off",
+		"archive_command=AWS_SECRET_ACCESS_KEY=hunter2 put", "restore_command=get postgres://a:hunter2@b/",
+		"a.api_key=hunter2",
 		"ssl_passphrase_command=echo hunter2", "archive_command=put --password hunter2",
-		"wal_level=Minimal", "max_wal_senders=0", "max_wal_senders=00", "max_wal_senders=0x0", "max_wal_senders= 0.5", "max_wal_senders=0x0.1",
-		"unix_socket_group=a", "unix_socket_permissions=0", "db_user_namespace=on", "pre_auth_delay=60", "post_auth_delay=60",
+		"wal_level=Minimal", "max_wal_senders=0", "max_wal_senders=00", "max_wal_senders=0x0", "max_wal_senders= 0.5",
+		"max_wal_senders=0x0.1",
+		"unix_socket_group=a", "unix_socket_permissions=0", "db_user_namespace=on", "pre_auth_delay=60",
+		"post_auth_delay=60",
 		"allow_alter_system=off", "allow_alter_system=F", "allow_alter_system=0",
-		"archive_command=/usr/bin/sshpass -p hunter2 scp", "archive_command=rsync --password-file=/a; put --token=hunter2",
-		"archive_command=curl -H 'X-Token: hunter2'", "archive_command=curl https://a/b?token=hunter2", "archive_command=curl https://a/token/hunter2",
-		"archive_command=put --key=/hunter2+a", "archive_command=echo hunter2 | gpg --passphrase-fd 0", "archive_command=RSYNC_PASSWORD=hunter2 rsync",
+		"archive_command=/usr/bin/sshpass -p hunter2 scp",
+		"archive_command=rsync --password-file=/a; put --token=hunter2",
+		"archive_command=curl -H 'X-Token: hunter2'", "archive_command=curl https://a/b?token=hunter2",
+		"archive_command=curl https://a/token/hunter2",
+		"archive_command=put --key=/hunter2+a", "archive_command=echo hunter2 | gpg --passphrase-fd 0",
+		"archive_command=RSYNC_PASSWORD=hunter2 rsync",
 		"a.password=1234", "a.secret_id=hunter2", "a.options=token=hunter2", "application_name=password=hunter2",
-		"archive_command=echo hunter2 | gpg --passphrase-fd=0", "archive_command=echo hunter2 | rsync --password-file=-",
-		"archive_command=echo hunter2 | gpg --passphrase-file /dev/stdin", "archive_command=rsync --password-file=<(echo hunter2)",
-		"archive_command=echo hunter2 | sshpass -f /dev/stdin scp", "archive_command=rsync --rsh='sshpass -p hunter2 ssh'",
+		"archive_command=echo hunter2 | gpg --passphrase-fd=0",
+		"archive_command=echo hunter2 | rsync --password-file=-",
+		"archive_command=echo hunter2 | gpg --passphrase-file /dev/stdin",
+		"archive_command=rsync --password-file=<(echo hunter2)",
+		"archive_command=echo hunter2 | sshpass -f /dev/stdin scp",
+		"archive_command=rsync --rsh='sshpass -p hunter2 ssh'",
 		"a.header=Token hunter2", "a.auth=secret_hunter2", "archive_command=put --password=secret_hunter2",
 	} {
 		name, value, _ := strings.Cut(word, "=")
@@ -64,12 +76,18 @@ func TestRules(t *testing.T) {
 		assert.NotContains(t, string(file)+change.Refused.String(), "hunter2")
 	}
 	for _, word := range []string{
-		"password_encryption=scram-sha-256", "ssl_key_file=/run/secrets/a.key", "archive_command=cp %p /a/%f", "max_wal_senders=0xd",
-		"allow_alter_system=True", "shared_preload_libraries=passwordcheck", "search_path=tokens,public", "default_tablespace=secrets",
-		"archive_command=rsync --password-file=/etc/rsync.secret %p n2::tokens/%f", "archive_command=gpg --passphrase-file ~/passphrase -c %p",
-		"archive_command=sshpass -f /run/secrets/ssh scp -o PasswordAuthentication=yes", "restore_command=RESTIC_PASSWORD_FILE=/a get --no-password",
-		"archive_command=put --key=/etc/a.key s3://tokens/%f", "passwordcheck.min_password_length=12", "credcheck.password_ignore_case=on", "archive_command=''",
-		"cron.database_name=tokens", "pgaudit.role=token_auditor", "a.databases=shop, tokens", "archive_command=pgbackrest --stanza=tokens archive-push %p",
+		"password_encryption=scram-sha-256", "ssl_key_file=/run/secrets/a.key", "archive_command=cp %p /a/%f",
+		"max_wal_senders=0xd",
+		"allow_alter_system=True", "shared_preload_libraries=passwordcheck", "search_path=tokens,public",
+		"default_tablespace=secrets",
+		"archive_command=rsync --password-file=/etc/rsync.secret %p n2::tokens/%f",
+		"archive_command=gpg --passphrase-file ~/passphrase -c %p",
+		"archive_command=sshpass -f /run/secrets/ssh scp -o PasswordAuthentication=yes",
+		"restore_command=RESTIC_PASSWORD_FILE=/a get --no-password",
+		"archive_command=put --key=/etc/a.key s3://tokens/%f", "passwordcheck.min_password_length=12",
+		"credcheck.password_ignore_case=on", "archive_command=''",
+		"cron.database_name=tokens", "pgaudit.role=token_auditor", "a.databases=shop, tokens",
+		"archive_command=pgbackrest --stanza=tokens archive-push %p",
 		"archive_command=pgbackrest --stanza='token-db' archive-push %p",
 	} {
 		name, value, _ := strings.Cut(word, "=")
@@ -129,9 +147,12 @@ func TestAConcurrentAlterSystemIsKept(t *testing.T) {
 
 func TestNormalize(t *testing.T) {
 	for _, c := range [][4]string{
-		{"16384", "integer", "8kB", "128MB"}, {"131072 kB", "integer", "8kB", "128MB"}, {"0.5GB", "integer", "kB", "512MB"},
-		{"-1", "integer", "ms", "-1"}, {"0", "integer", "s", "0"}, {"90s", "integer", "ms", "90s"}, {"60", "integer", "min", "1h"},
-		{"0600", "integer", "", "384"}, {"0.90", "real", "", "0.9"}, {"500us", "real", "ms", "500us"}, {"lots", "integer", "kB", "lots"},
+		{"16384", "integer", "8kB", "128MB"}, {"131072 kB", "integer", "8kB", "128MB"},
+		{"0.5GB", "integer", "kB", "512MB"},
+		{"-1", "integer", "ms", "-1"}, {"0", "integer", "s", "0"}, {"90s", "integer", "ms", "90s"},
+		{"60", "integer", "min", "1h"},
+		{"0600", "integer", "", "384"}, {"0.90", "real", "", "0.9"}, {"500us", "real", "ms", "500us"},
+		{"lots", "integer", "kB", "lots"},
 		{"TRUE", "bool", "", "on"}, {"Logical", "enum", "", "logical"}, {"1", "string", "", "1"},
 	} {
 		assert.Equal(t, c[3], normalize(c[0], c[1], c[2]), c)
@@ -147,25 +168,37 @@ func TestDiffering(t *testing.T) {
 		{"work_mem", Setting{Value: "4MB"}, Setting{Value: "8MB"}, true},
 		{"cluster_name", Setting{Value: "a"}, Setting{Value: "b"}, false},
 		{"ssl_cert_file", Setting{Value: "/etc/n1.crt"}, Setting{Value: "/etc/n2.crt"}, false},
-		{"shared_buffers", Setting{Value: "1GB", Running: "2GB", Pending: true}, Setting{Value: "2GB", Running: "2GB"}, true},
-		{"shared_buffers", Setting{Value: "1GB", Running: "2GB", Pending: true}, Setting{Value: "1GB", Running: "1GB"}, false},
-		{"shared_buffers", Setting{Unknown: true, Running: "2GB", Pending: true}, Setting{Value: "2GB", Running: "2GB"}, true},
+		{"shared_buffers", Setting{Value: "1GB", Running: "2GB", Pending: true},
+			Setting{Value: "2GB", Running: "2GB"}, true},
+		{"shared_buffers", Setting{Value: "1GB", Running: "2GB", Pending: true},
+			Setting{Value: "1GB", Running: "1GB"}, false},
+		{"shared_buffers", Setting{Unknown: true, Running: "2GB", Pending: true},
+			Setting{Value: "2GB", Running: "2GB"}, true},
 		{"statement_timeout", Setting{Unknown: true}, Setting{Value: "1h"}, false},
 	} {
-		all := Snapshots{"n1": {Settings: map[string]Setting{c.name: c.one}}, "n2": {Settings: map[string]Setting{c.name: c.two}}}
+		all := Snapshots{
+			"n1": {Settings: map[string]Setting{c.name: c.one}}, "n2": {Settings: map[string]Setting{c.name: c.two}},
+		}
 		assert.Equal(t, c.differs, len(all.Differing()) > 0, "%+v", c)
 	}
 }
 
 func TestCompareRules(t *testing.T) {
 	host := func(databases, users, address, method string) Rule {
-		return Rule{Type: "host", Databases: databases, Users: users, Address: address, Netmask: "255.255.255.255", Method: method}
+		return Rule{
+			Type: "host", Databases: databases, Users: users, Address: address, Netmask: "255.255.255.255",
+			Method: method,
+		}
 	}
-	app, deny, backup := host("app", "app", "10.0.0.9", "md5"), host("all", "all", "10.0.0.9", "reject"), host("replication", "barman", "10.0.0.8", "md5")
+	app, deny, backup := host("app", "app", "10.0.0.9", "md5"), host("all", "all", "10.0.0.9", "reject"),
+		host("replication", "barman", "10.0.0.8", "md5")
 	ofNode := func(address string) []Rule {
-		return []Rule{host("replication", "all", address, "reject"), host("postgres,replication", "replicator", address, "md5")}
+		return []Rule{
+			host("replication", "all", address, "reject"), host("postgres,replication", "replicator", address, "md5"),
+		}
 	}
-	assert.True(t, CompareRules(append(ofNode("10.0.0.1"), app), append(ofNode("10.0.0.2"), app, app), "replicator").None())
+	assert.True(t,
+		CompareRules(append(ofNode("10.0.0.1"), app), append(ofNode("10.0.0.2"), app, app), "replicator").None())
 	assert.Equal(t, []Rule{backup}, CompareRules([]Rule{app, backup}, []Rule{app}, "replicator").Lacks)
 	assert.True(t, CompareRules([]Rule{app, deny}, []Rule{deny, app}, "replicator").Reordered)
 }

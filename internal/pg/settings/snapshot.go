@@ -79,7 +79,8 @@ const (
 	roleSQL = `SELECT current_user, pg_catalog.pg_has_role('pg_read_all_settings', 'usage'),
   pg_catalog.has_function_privilege('pg_catalog.pg_read_binary_file(text, bigint, bigint, boolean)', 'execute')`
 	optionsSQL = `SELECT pg_catalog.encode(pg_catalog.pg_read_binary_file('postmaster.opts', 0, 65536, true), 'hex')`
-	filesSQL   = `SELECT pg_catalog.lower(name), setting FROM pg_catalog.pg_file_settings WHERE name IS NOT NULL ORDER BY seqno`
+	filesSQL   = `SELECT pg_catalog.lower(name), setting FROM pg_catalog.pg_file_settings WHERE name IS NOT NULL ` +
+		`ORDER BY seqno`
 
 	// For tcp_keepalives_idle and its like, the column setting describes this session's socket.
 	settingsSQL = `
@@ -120,12 +121,13 @@ func Read(ctx context.Context, conn *query.Conn) (Snapshot, error) {
 		inFiles[r[0]] = r[1]
 	}
 	return Snapshot{
-		Role: role[0][0], Settings: readSettings(rows, inFiles, inOptions, filesErr == nil), FilesErr: filesErr, Rules: probe.Of(readRules(ctx, conn)),
+		Role: role[0][0], Settings: readSettings(rows, inFiles, inOptions, filesErr == nil), FilesErr: filesErr,
+		Rules: probe.Of(readRules(ctx, conn)),
 	}, nil
 }
 
-// readOptions returns the settings on the server's command line. Its file has each argument in double quotes, and escapes nothing
-// (CreateOptsFile in postmaster.c).
+// readOptions returns the settings on the server's command line. Its file has each argument in double quotes, and
+// escapes nothing (CreateOptsFile in postmaster.c).
 func readOptions(ctx context.Context, conn *query.Conn) (List, error) {
 	rows, err := conn.Rows(ctx, optionsSQL, 1)
 	if err != nil || len(rows) == 0 {
@@ -136,8 +138,8 @@ func readOptions(ctx context.Context, conn *query.Conn) (List, error) {
 	return datadir.SettingsInOptions(strings.Split(arguments, `" "`)), err
 }
 
-// readSettings combines the rows of settingsSQL with the values in the files and on the command line, which the session's own
-// settings hide.
+// readSettings combines the rows of settingsSQL with the values in the files and on the command line, which the
+// session's own settings hide.
 func readSettings(rows [][]string, inFiles, inOptions List, filesKnown bool) map[string]Setting {
 	all := map[string]Setting{}
 	for name, value := range inFiles {

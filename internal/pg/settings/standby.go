@@ -15,8 +15,8 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// controlLabels are the settings that must be at least as high on a standby as on its primary, with pg_controldata's label for the
-// primary's value.
+// controlLabels are the settings that must be at least as high on a standby as on its primary, with pg_controldata's
+// label for the primary's value.
 var controlLabels = List{
 	"max_connections":           "max_connections setting",
 	"max_worker_processes":      "max_worker_processes setting",
@@ -25,11 +25,13 @@ var controlLabels = List{
 	"max_locks_per_transaction": "max_locks_per_xact setting",
 }
 
-// ApplyBeforeStart is Apply for an instance that is about to start as a standby. PostgreSQL refuses that with less than the primary
-// had where its WAL ends (CheckRequiredParameterValues in xlogrecovery.c). So a setting such as max_connections gets at least that
-// value, and Apply has to follow once the server runs. The lower value then waits for a restart.
+// ApplyBeforeStart is Apply for an instance that is about to start as a standby. PostgreSQL refuses that with less than
+// the primary had where its WAL ends (CheckRequiredParameterValues in xlogrecovery.c). So a setting such as
+// max_connections gets at least that value, and Apply has to follow once the server runs. The lower value then waits
+// for a restart.
 //
-// The file is written once, so it never has too low a value. The raise needs no trial, and is made also if the trial cannot run.
+// The file is written once, so it never has too low a value. The raise needs no trial, and is made also if the trial
+// cannot run.
 func ApplyBeforeStart(ctx context.Context, c pg.Config, wanted List) (Change, error) {
 	before, err := readAutoConf(c)
 	if err != nil {
@@ -38,7 +40,9 @@ func ApplyBeforeStart(ctx context.Context, c pg.Config, wanted List) (Change, er
 	// A trial that hangs must leave time for the raise.
 	trying, cancel := halfOf(ctx)
 	defer cancel()
-	after, change, trialErr := revise(before, wanted, func(file autoConf, names []string) error { return try(trying, c, inDataDir, file, names) })
+	after, change, trialErr := revise(before, wanted, func(file autoConf, names []string) error {
+		return try(trying, c, inDataDir, file, names)
+	})
 	if trialErr != nil || !change.Written {
 		after = before
 	}
@@ -52,8 +56,9 @@ func ApplyBeforeStart(ctx context.Context, c pg.Config, wanted List) (Change, er
 	return change, trialErr
 }
 
-// TooLowForReplay returns the settings with which a replay cannot go on, each with the value that it needs. PostgreSQL notes the
-// primary's new value in pg_control, and then pauses; before version 14 it exits. running are the server's values; nil if it does not run.
+// TooLowForReplay returns the settings with which a replay cannot go on, each with the value that it needs. PostgreSQL
+// notes the primary's new value in pg_control, and then pauses; before version 14 it exits. running are the server's
+// values; nil if it does not run.
 func TooLowForReplay(ctx context.Context, c pg.Config, running map[string]int) (map[string]int, error) {
 	names := Names(controlLabels)
 	needed, err := primaryValues(ctx, c, names)
@@ -83,7 +88,9 @@ func halfOf(ctx context.Context) (context.Context, context.CancelFunc) {
 // raise returns the file in which no setting that is or was set for all nodes is too low for a standby.
 func raise(ctx context.Context, c pg.Config, file autoConf) (autoConf, error) {
 	notes, values := file.notes(), file.values()
-	limited := slices.DeleteFunc(Names(notes.Applied, notes.unset), func(name string) bool { return controlLabels[name] == "" })
+	limited := slices.DeleteFunc(Names(notes.Applied, notes.unset), func(name string) bool {
+		return controlLabels[name] == ""
+	})
 	if len(limited) == 0 {
 		return file, nil
 	}
@@ -113,7 +120,9 @@ func raise(ctx context.Context, c pg.Config, file autoConf) (autoConf, error) {
 
 // primaryValues returns the values that pg_control has of the primary's settings.
 func primaryValues(ctx context.Context, c pg.Config, names []string) (map[string]int, error) {
-	out, err := command.Run(ctx, command.Cmd{Path: c.Program("pg_controldata"), Args: []string{c.DataDir}, User: &c.User})
+	out, err := command.Run(ctx, command.Cmd{
+		Path: c.Program("pg_controldata"), Args: []string{c.DataDir}, User: &c.User,
+	})
 	if err != nil {
 		return nil, err
 	}

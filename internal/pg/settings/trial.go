@@ -28,15 +28,18 @@ func (e *RejectedError) Error() string { return e.Reason }
 // maxReason is the length at which a reason is cut.
 const maxReason = 300
 
-// trialOptions keep a trial away from the sockets and the log of the running server. Without a socket, the postmaster gives up before
-// it starts any process (PostmasterMain in postmaster.c). The values that options override are checked nevertheless.
+// trialOptions keep a trial away from the sockets and the log of the running server. Without a socket, the postmaster
+// gives up before it starts any process (PostmasterMain in postmaster.c). The values that options override are checked
+// nevertheless.
 var trialOptions = []string{
 	"listen_addresses=", "unix_socket_directories=",
-	serverlog.EnglishOnly, "log_destination=stderr", "logging_collector=off", "log_line_prefix=", "log_error_verbosity=default",
+	serverlog.EnglishOnly, "log_destination=stderr", "logging_collector=off", "log_line_prefix=",
+	"log_error_verbosity=default",
 }
 
-// untilMemory make the postmaster give up earlier: it checks its settings, loads its libraries and certificates, and says how much
-// memory it would allocate. It cannot have huge pages with System V memory. PostgreSQL 12 misses its sockets before that.
+// untilMemory make the postmaster give up earlier: it checks its settings, loads its libraries and certificates, and
+// says how much memory it would allocate. It cannot have huge pages with System V memory. PostgreSQL 12 misses its
+// sockets before that.
 var untilMemory = []string{"shared_memory_type=sysv", "huge_pages=on", "log_min_messages=debug3"}
 
 // The messages with which a trial that has passed ends.
@@ -53,10 +56,13 @@ type trialServer struct {
 	memory  uint64   // the bytes of shared memory that a start needs; 0 if unknown
 }
 
-// try finds out whether the instance would start with that postgresql.auto.conf, in which the named settings have changed. It
-// returns a RejectedError if not. postgres -C would not do: it loads no library, and checks no setting against another.
+// try finds out whether the instance would start with that postgresql.auto.conf, in which the named settings have
+// changed. It returns a RejectedError if not. postgres -C would not do: it loads no library, and checks no setting
+// against another.
 func try(ctx context.Context, c pg.Config, place trialPlace, file autoConf, changed []string) error {
-	return withTrialDir(c, place, file, func(dir string) error { return trialServer{Config: c, dir: dir, changed: changed}.check(ctx) })
+	return withTrialDir(c, place, file, func(dir string) error {
+		return trialServer{Config: c, dir: dir, changed: changed}.check(ctx)
+	})
 }
 
 // withTrialDir calls use with a temporary data directory that has this postgresql.auto.conf.
@@ -81,13 +87,16 @@ func (s trialServer) check(ctx context.Context) (err error) {
 		return err
 	}
 	if has := physicalMemory(); has > 0 && s.memory > has {
-		return rejected([]string{"it needs " + console.Bytes(s.memory) + " of shared memory, and the node has " + console.Bytes(has)})
+		return rejected([]string{"it needs " + console.Bytes(s.memory) + " of shared memory, and the node has " +
+			console.Bytes(has)})
 	}
 	return s.checkLateSteps(ctx)
 }
 
 // start runs the postmaster until it gives up, and returns the result of judgeTrial.
-func (s trialServer) start(ctx context.Context, run func(context.Context, command.Cmd) (command.Result, error), options []string) (uint64, error) {
+func (s trialServer) start(
+	ctx context.Context, run func(context.Context, command.Cmd) (command.Result, error), options []string,
+) (uint64, error) {
 	args, err := datadir.SplitOptions(s.StartOpts)
 	if err != nil {
 		return 0, err
@@ -96,15 +105,17 @@ func (s trialServer) start(ctx context.Context, run func(context.Context, comman
 	for _, option := range slices.Concat([]string{"data_directory=" + s.dir}, trialOptions, options) {
 		args = append(args, "-c", option)
 	}
-	out, err := run(ctx, command.Cmd{Path: s.Program("postgres"), Args: args, User: &s.User, Inherited: s.ServerEnvironment()})
+	out, err := run(ctx, command.Cmd{
+		Path: s.Program("postgres"), Args: args, User: &s.User, Inherited: s.ServerEnvironment(),
+	})
 	if err != nil {
 		return 0, fmt.Errorf("trial start: %w", err)
 	}
 	return judgeTrial(strings.ReplaceAll(out.Stderr, s.dir, s.DataDir), s.changed)
 }
 
-// judgeTrial reads the output of a trial, and returns the bytes of shared memory if it names them. A wrong value for a library's
-// setting is only a warning there.
+// judgeTrial reads the output of a trial, and returns the bytes of shared memory if it names them. A wrong value for a
+// library's setting is only a warning there.
 //
 // A message that is not known counts as a rejection.
 func judgeTrial(output string, changed []string) (uint64, error) {
@@ -126,7 +137,9 @@ func judgeTrial(output string, changed []string) (uint64, error) {
 			said = append(said, level)
 		default:
 			said = append(said, strings.TrimSuffix(text, "."))
-			warned = warned || level == "WARNING" && slices.ContainsFunc(changed, func(name string) bool { return strings.Contains(text, `"`+name+`"`) })
+			warned = warned || level == "WARNING" && slices.ContainsFunc(changed, func(name string) bool {
+				return strings.Contains(text, `"`+name+`"`)
+			})
 		}
 	}
 	if len(said) == 0 {

@@ -18,8 +18,8 @@ var units = [][]unit{
 	{{"d", 86400e6}, {"h", 3600e6}, {"min", 60e6}, {"s", 1e6}, {"ms", 1e3}, {"us", 1}},
 }
 
-// normalize returns one spelling for all those of a value, as SHOW does: 128MB for 16384 and for '131072 kB'. kind and base are
-// vartype and unit of pg_settings.
+// normalize returns one spelling for all those of a value, as SHOW does: 128MB for 16384 and for '131072 kB'. kind and
+// base are vartype and unit of pg_settings.
 func normalize(value, kind, base string) string {
 	switch kind {
 	case "bool", "enum":
@@ -30,7 +30,8 @@ func normalize(value, kind, base string) string {
 	return value
 }
 
-// plainBool returns on or off for a Boolean in lower case, of which PostgreSQL accepts any unique prefix (parse_bool in bool.c).
+// plainBool returns on or off for a Boolean in lower case, of which PostgreSQL accepts any unique prefix (parse_bool in
+// bool.c).
 func plainBool(value string) string {
 	switch {
 	case value == "":
@@ -42,8 +43,8 @@ func plainBool(value string) string {
 	return value
 }
 
-// AtLeast reports whether PostgreSQL reads the value of an integer setting without a unit as least or more. It may be octal,
-// hexadecimal or a fraction (parse_int in guc.c).
+// AtLeast reports whether PostgreSQL reads the value of an integer setting without a unit as least or more. It may be
+// octal, hexadecimal or a fraction (parse_int in guc.c).
 func AtLeast(value string, least int) bool {
 	value = strings.TrimSpace(value)
 	if n, err := strconv.ParseInt(value, 0, 64); err == nil {

@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// Split splits s into words by the rules for quotes and backslashes. It refuses anything that a shell would expand or act on.
+// Split splits s into words by the rules for quotes and backslashes. It refuses anything that a shell would expand or
+// act on.
 func Split(s string) ([]string, error) {
 	p := splitter{rest: s}
 	for p.rest != "" {
@@ -76,8 +77,8 @@ func (p *splitter) singleQuoted() error {
 	return nil
 }
 
-// doubleQuoted consumes a double-quoted string. As in the shell, a backslash in it escapes only $, `, ", another backslash and
-// a line end.
+// doubleQuoted consumes a double-quoted string. As in the shell, a backslash in it escapes only $, `, ", another
+// backslash and a line end.
 func (p *splitter) doubleQuoted() error {
 	var text strings.Builder
 	for n := 1; n < len(p.rest); n++ {

@@ -29,14 +29,16 @@ func TestSplitOptions(t *testing.T) {
 		"-c listen_addresses=*":        {"-c", "listen_addresses=*"},
 		"a~ a#b a=~/x [a-z] ? {1,2} !": {"a~", "a#b", "a=~/x", "[a-z]", "?", "{1,2}", "!"},
 		"'a\nb'":                       {"a\nb"},
-		`-c config_file=/etc/postgresql/15/main/postgresql.conf`: {"-c", "config_file=/etc/postgresql/15/main/postgresql.conf"},
+		`-c config_file=/etc/postgresql/15/main/postgresql.conf`: {"-c",
+			"config_file=/etc/postgresql/15/main/postgresql.conf"},
 	} {
 		got, err := Split(text)
 		require.NoError(t, err, text)
 		require.Equal(t, want, got, text)
 	}
 	for _, text := range []string{
-		`'`, `a'b`, `"`, `"a\"`, `\`, `a\`, "a\\\nb", "$x", "a$(x)", "`x`", "a;b", "a&b", "a|b", "a<b", "a>b", "(a)", "a\nb", "a\rb",
+		`'`, `a'b`, `"`, `"a\"`, `\`, `a\`, "a\\\nb", "$x", "a$(x)", "`x`", "a;b", "a&b", "a|b", "a<b", "a>b", "(a)",
+		"a\nb", "a\rb",
 		"~", "~/x", "a ~root", "#a", "a #b", `"$x"`, "\"`x`\"", "a\x00b", "'a\x00b'", "\"a\x00b\"",
 	} {
 		_, err := Split(text)
@@ -44,12 +46,16 @@ func TestSplitOptions(t *testing.T) {
 		require.NotContains(t, err.Error(), "\n")
 	}
 	_, err := Split("-c a=$b")
-	require.EqualError(t, err, `at character 6: '$' has a meaning for a shell, and none is used here; put it in single quotes`)
+	require.EqualError(t, err,
+		`at character 6: '$' has a meaning for a shell, and none is used here; put it in single quotes`)
 }
 
 // If the splitter accepts a text, a shell makes the same words of it.
 func TestSplitOptionsAgreesWithTheShell(t *testing.T) {
-	pieces := []string{"a", "-c", "=", " ", "  ", "\t", "'", "\"", "\\", "*", "?", "~", "#", "!", "{a,b}", "é", "\\$", "[", "]", "%s", "\\\\", "''", "\"\""}
+	pieces := []string{
+		"a", "-c", "=", " ", "  ", "\t", "'", "\"", "\\", "*", "?", "~", "#", "!", "{a,b}", "é", "\\$", "[", "]", "%s",
+		"\\\\", "''", "\"\"",
+	}
 	rapid.Check(t, func(t *rapid.T) {
 		text := strings.Join(rapid.SliceOfN(rapid.SampledFrom(pieces), 0, 8).Draw(t, "text"), "")
 		words, err := Split(text)
@@ -61,7 +67,8 @@ func TestSplitOptionsAgreesWithTheShell(t *testing.T) {
 }
 
 func inShell(t require.TestingT, text string) (words []string) {
-	out, err := exec.Command("/bin/sh", "-c", "set -f; for word in "+text+"\ndo printf '%s\\0' \"$word\"; done").Output()
+	out, err := exec.Command("/bin/sh", "-c", "set -f; for word in "+text+"\ndo printf '%s\\0' \"$word\"; done").
+		Output()
 	require.NoError(t, err, "%q", text)
 	for word := range strings.SplitSeq(string(out), "\x00") {
 		words = append(words, word)

@@ -16,7 +16,8 @@ import (
 )
 
 // keptDir is the directory of the second names, in each database's directory: a hard link cannot leave its file system.
-// pg_basebackup, pg_checksums and backup programs skip names that begin with pgsql_tmp. A start empties only pgsql_tmp itself.
+// pg_basebackup, pg_checksums and backup programs skip names that begin with pgsql_tmp. A start empties only pgsql_tmp
+// itself.
 const keptDir = "pgsql_tmp.pgsqlms-unlogged"
 
 const initFork = "_init"
@@ -29,7 +30,9 @@ func databaseDirs(dataDir string, major int) (dirs []string, err error) {
 	}
 	tablespaces := []string{filepath.Join(dataDir, "base")}
 	for _, link := range links {
-		own, err := entries(link, func(name string) bool { return strings.HasPrefix(name, volumes.TablespacePrefix(major)) })
+		own, err := entries(link, func(name string) bool {
+			return strings.HasPrefix(name, volumes.TablespacePrefix(major))
+		})
 		if err != nil {
 			return nil, err
 		}
@@ -63,11 +66,13 @@ func isNumber(name string) bool { return name != "" && strings.Trim(name, "01234
 
 func anyName(string) bool { return true }
 
-// relationOf returns the number in the name of a relation's file, as in 16384, 16384.1 and 16384_fsm; empty for another file.
+// relationOf returns the number in the name of a relation's file, as in 16384, 16384.1 and 16384_fsm; empty for another
+// file.
 func relationOf(name string) string {
 	name, segment, segmented := strings.Cut(name, ".")
 	number, fork, _ := strings.Cut(name, "_")
-	if !isNumber(number) || segmented && !isNumber(segment) || !slices.Contains([]string{"", "fsm", "vm", "init"}, fork) {
+	if !isNumber(number) || segmented && !isNumber(segment) ||
+		!slices.Contains([]string{"", "fsm", "vm", "init"}, fork) {
 		return ""
 	}
 	return number
@@ -99,7 +104,9 @@ func scan(ctx context.Context, dirs []string) (found []database, err error) {
 			}
 		}
 		if len(relations) > 0 {
-			files := slices.DeleteFunc(names, func(name string) bool { return !relations[relationOf(name)] || strings.Contains(name, initFork) })
+			files := slices.DeleteFunc(names, func(name string) bool {
+				return !relations[relationOf(name)] || strings.Contains(name, initFork)
+			})
 			found = append(found, database{dir, files})
 		}
 	}

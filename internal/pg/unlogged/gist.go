@@ -14,9 +14,10 @@ import (
 	"pgsqlms/internal/pg/safefile"
 )
 
-// A GiST index detects a concurrent split by comparing the LSN of a parent page with the NSN of its child. An unlogged one takes both
-// from a counter, which a recovery sets back to its start (unloggedLSN in xlog.c). With the old, higher numbers in the pages, a search
-// would return rows twice and an insert would loop forever. So each page gets the numbers of a newly built index.
+// A GiST index detects a concurrent split by comparing the LSN of a parent page with the NSN of its child. An unlogged
+// one takes both from a counter, which a recovery sets back to its start (unloggedLSN in xlog.c). With the old, higher
+// numbers in the pages, a search would return rows twice and an insert would loop forever. So each page gets the
+// numbers of a newly built index.
 
 const (
 	builtLSN = 1 // GistBuildLSN in gist.h
@@ -61,7 +62,8 @@ func firstPage(path string) (page, error) {
 }
 
 func isGiST(p page) bool {
-	return len(p) > pageHeaderSize && p.special() == len(p)-gistSpecialSize && binary.NativeEndian.Uint16(p[len(p)-2:]) == gistPageID
+	return len(p) > pageHeaderSize && p.special() == len(p)-gistSpecialSize &&
+		binary.NativeEndian.Uint16(p[len(p)-2:]) == gistPageID
 }
 
 // resetIndex resets the pages in all segments of an index.
@@ -109,7 +111,8 @@ func resetSegment(ctx context.Context, f *os.File, pageSize int, block uint32) (
 	}
 }
 
-// resetPage resets one page, unless it was never used. Only a right checksum is renewed, so that damage is still noticed.
+// resetPage resets one page, unless it was never used. Only a right checksum is renewed, so that damage is still
+// noticed.
 func resetPage(p page, block uint32) {
 	if !isGiST(p) {
 		return

@@ -16,8 +16,9 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Keep prepares a stopped instance for a start as a standby. If it was shut down cleanly as a primary, the files of its unlogged
-// relations get a second name. Keep reports whether the server needs the Hook, for those files or for those of an earlier start.
+// Keep prepares a stopped instance for a start as a standby. If it was shut down cleanly as a primary, the files of its
+// unlogged relations get a second name. Keep reports whether the server needs the Hook, for those files or for those of
+// an earlier start.
 func Keep(ctx context.Context, i *pg.Instance) (needsHook bool, err error) {
 	found, err := scanInstance(ctx, i)
 	if err != nil {
@@ -33,7 +34,8 @@ func Keep(ctx context.Context, i *pg.Instance) (needsHook bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if control.State != datadir.StateShutDown { // a crashed primary, or a standby that ended before it had deleted them all
+	if control.State != datadir.StateShutDown {
+		// a crashed primary, or a standby that ended before it had deleted them all
 		return keptEarlier(i)
 	}
 	if err := Discard(ctx, i); err != nil {
@@ -43,7 +45,8 @@ func Keep(ctx context.Context, i *pg.Instance) (needsHook bool, err error) {
 	return err == nil, err
 }
 
-// CheckVersion returns walfile.ErrNewerVersion for an instance whose files are not kept, because their format may have changed.
+// CheckVersion returns walfile.ErrNewerVersion for an instance whose files are not kept, because their format may have
+// changed.
 func CheckVersion(i *pg.Instance) error {
 	major, err := i.Version()
 	if err != nil {
@@ -52,7 +55,8 @@ func CheckVersion(i *pg.Instance) error {
 	return walfile.CheckMajor(major)
 }
 
-// keptEarlier reports whether the files of an earlier start are still of use. What a failed promotion has left is of none.
+// keptEarlier reports whether the files of an earlier start are still of use. What a failed promotion has left is of
+// none.
 func keptEarlier(i *pg.Instance) (bool, error) {
 	kept, err := Look(i)
 	if kept.Moving {
@@ -67,7 +71,11 @@ func link(ctx context.Context, dataDir string, control datadir.ControlData, foun
 	if wal.SegmentSuffix(0, control.Segment) == "" {
 		return errors.New("pg_control does not say how large a WAL segment is")
 	}
-	log := walfile.Dir{Path: filepath.Join(dataDir, "pg_wal"), Segment: control.Segment, History: wal.History{Timeline: control.Timeline}}
+	log := walfile.Dir{
+		Path: filepath.Join(dataDir, "pg_wal"), Segment: control.Segment, History: wal.History{
+			Timeline: control.Timeline,
+		},
+	}
 	end, err := log.RecordEnd(ctx, control.Checkpoint)
 	if err != nil {
 		return fmt.Errorf("the shutdown checkpoint at %s cannot be read: %w", control.Checkpoint, err)
@@ -101,7 +109,8 @@ func (d database) link(ctx context.Context) error {
 	return safefile.SyncDirectory(kept)
 }
 
-// makeDir durably creates a directory with the mode of its parent, so that a backup user of the group is not locked out.
+// makeDir durably creates a directory with the mode of its parent, so that a backup user of the group is not locked
+// out.
 func makeDir(dir string) error {
 	parent, err := os.Stat(filepath.Dir(dir))
 	if err != nil {
@@ -113,11 +122,13 @@ func makeDir(dir string) error {
 	return safefile.SyncDirectory(filepath.Dir(dir))
 }
 
-// Discard deletes the kept files. From its first step on, no promotion moves any back. It ends between two files when ctx does, and
-// the next call deletes the rest. It must not run while they are moved back.
+// Discard deletes the kept files. From its first step on, no promotion moves any back. It ends between two files when
+// ctx does, and the next call deletes the rest. It must not run while they are moved back.
 func Discard(ctx context.Context, i *pg.Instance) error {
 	c := i.Config()
-	if err := command.AsUser(c.User, func() error { return safefile.RemoveDurably(filepath.Join(c.DataDir, noteFile)) }); err != nil {
+	if err := command.AsUser(c.User, func() error {
+		return safefile.RemoveDurably(filepath.Join(c.DataDir, noteFile))
+	}); err != nil {
 		return err
 	}
 	return inDatabases(i, func(dirs []string) error {

@@ -18,7 +18,8 @@ const MaxListed = 100
 // connections is how many databases are asked at a time.
 const connections = 4
 
-// Relation is an unlogged table, or an unlogged sequence that belongs to no such table. The names may hold any character.
+// Relation is an unlogged table, or an unlogged sequence that belongs to no such table. The names may hold any
+// character.
 type Relation struct {
 	Database, Schema, Name string
 	Kind                   string // table or sequence
@@ -39,7 +40,8 @@ type Unanswered struct {
 
 const (
 	// A datconnlimit of -2 marks a database whose DROP was interrupted.
-	databasesSQL = `SELECT oid, datname, datallowconn FROM pg_catalog.pg_database WHERE datconnlimit <> -2 ORDER BY datname`
+	databasesSQL = `SELECT oid, datname, datallowconn FROM pg_catalog.pg_database WHERE datconnlimit <> -2 ORDER BY ` +
+		`datname`
 
 	relationsSQL = `
 SELECT n.nspname, c.relname, CASE c.relkind WHEN 'S' THEN 'sequence' ELSE 'table' END, pg_catalog.count(*) OVER ()
@@ -50,8 +52,8 @@ WHERE c.relpersistence = 'u' AND (c.relkind = 'r' OR c.relkind = 'S' AND NOT EXI
 ORDER BY 1, 2 LIMIT `
 )
 
-// ListLocal lists the relations of this node's instance, which may be a standby. It connects only to the databases that have an init
-// fork, so without unlogged relations it opens no connection.
+// ListLocal lists the relations of this node's instance, which may be a standby. It connects only to the databases that
+// have an init fork, so without unlogged relations it opens no connection.
 //
 // A plan asks this instance rather than the primary, whose pg_hba.conf may open only one database to this node.
 func ListLocal(ctx context.Context, i *pg.Instance) (List, error) {

@@ -61,8 +61,8 @@ type Kept struct {
 // Usable reports whether a promotion may move the files back.
 func (k Kept) Usable() bool { return k.End != wal.Position{} }
 
-// IsOutdated reports whether there are files that a server with this status has no use for: it is a primary, or has replayed WAL
-// of another one.
+// IsOutdated reports whether there are files that a server with this status has no use for: it is a primary, or has
+// replayed WAL of another one.
 func (k Kept) IsOutdated(s query.Status) bool {
 	switch {
 	case !s.InRecovery:

@@ -34,8 +34,8 @@ var laneSeeds = [...]uint32{
 	0x783125BB, 0x6CA8EAA2, 0xE407EAC6, 0x4B5CFC3E, 0x9FBF8C76, 0x15CA20BE, 0xF2CA9FD3, 0x959BD756,
 }
 
-// checksum returns the data checksum that the page has as the given block. The page's words go to the lanes in turn, with zero in
-// place of the stored checksum.
+// checksum returns the data checksum that the page has as the given block. The page's words go to the lanes in turn,
+// with zero in place of the stored checksum.
 func (p page) checksum(block uint32) uint16 {
 	stored := p.storedChecksum()
 	p.setChecksum(0)

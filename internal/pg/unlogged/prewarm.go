@@ -9,15 +9,16 @@ import (
 )
 
 const (
-	// prewarmFile lists the blocks that the extension pg_prewarm reads after a start. Its first line is their number, as in <<2>>.
-	// Each further one has the OIDs of a database and a tablespace, a relation's file number, a fork and a block.
+	// prewarmFile lists the blocks that the extension pg_prewarm reads after a start. Its first line is their number,
+	// as in <<2>>. Each further one has the OIDs of a database and a tablespace, a relation's file number, a fork and a
+	// block.
 	prewarmFile = "autoprewarm.blocks"
 
 	maxPrewarmFile = 2 << 30 // a line of some 30 bytes for each buffer of 8 kB
 )
 
-// keepFromPrewarm takes the unlogged relations out of pg_prewarm's list. Its worker may still run at the promotion. It would read
-// the empty files that exist for a moment then, and their pages would stay in the shared buffers.
+// keepFromPrewarm takes the unlogged relations out of pg_prewarm's list. Its worker may still run at the promotion. It
+// would read the empty files that exist for a moment then, and their pages would stay in the shared buffers.
 func keepFromPrewarm(dataDir string, found []database) error {
 	path := filepath.Join(dataDir, prewarmFile)
 	text, err := safefile.Read(path, maxPrewarmFile)

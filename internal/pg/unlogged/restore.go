@@ -21,21 +21,26 @@ import (
 // HookArgument is the first argument of this program as recovery_end_command. %r follows.
 const HookArgument = "restore-unlogged"
 
-// Hook is that recovery_end_command. If the program ends in the middle of moving the files, for whatever cause, a table may not
-// match its indexes. An exit code above 125 then shuts the server down (ExecuteRecoveryCommand in xlogarchive.c), and its next
-// start resets them all. Any other failure, even a missing program, leaves the promotion alone.
-var Hook = hook.Hook{Setting: "recovery_end_command", Suffix: " " + HookArgument + " %r || test ! -e " + movingFile + " || exit 126"}
+// Hook is that recovery_end_command. If the program ends in the middle of moving the files, for whatever cause, a table
+// may not match its indexes. An exit code above 125 then shuts the server down (ExecuteRecoveryCommand in
+// xlogarchive.c), and its next start resets them all. Any other failure, even a missing program, leaves the promotion
+// alone.
+var Hook = hook.Hook{
+	Setting: "recovery_end_command", Suffix: " " + HookArgument + " %r || test ! -e " + movingFile + " || exit 126",
+}
 
-// prepareWait limits what comes before the first file is moved back, above all the rewriting of GiST indexes. It is half of the
-// default timeout of a promotion.
+// prepareWait limits what comes before the first file is moved back, above all the rewriting of GiST indexes. It is
+// half of the default timeout of a promotion.
 const prepareWait = 15 * time.Second
 
-// RunHook is the body of the hook, and returns its exit code. PostgreSQL runs it in the data directory, and logs its output.
+// RunHook is the body of the hook, and returns its exit code. PostgreSQL runs it in the data directory, and logs its
+// output.
 func RunHook(ctx context.Context, restartFile string, log io.Writer) (code int) {
 	moved, err := restoreHere(ctx)
 	switch _, moving := os.Lstat(movingFile); {
 	case moving == nil:
-		fmt.Fprintf(log, "pgsqlms: only a part of the unlogged tables' files is back, so the server must start again: %v\n", err)
+		fmt.Fprintf(log,
+			"pgsqlms: only a part of the unlogged tables' files is back, so the server must start again: %v\n", err)
 		return 1
 	case err != nil:
 		fmt.Fprintf(log, "pgsqlms: unlogged tables stay empty: %v\n", err)
@@ -85,8 +90,8 @@ func restoreHere(ctx context.Context) (moved bool, err error) {
 	return true, inDatabases(i, func(dirs []string) error { return n.restore(ctx, dataDir, dirs) })
 }
 
-// fits returns an error unless the promotion continues the WAL right after the shutdown to which the files belong. The new timeline
-// is in pg_control by now, and its history says where it has begun.
+// fits returns an error unless the promotion continues the WAL right after the shutdown to which the files belong. The
+// new timeline is in pg_control by now, and its history says where it has begun.
 func (n note) fits(ctx context.Context, i *pg.Instance) error {
 	control, err := i.Control(ctx)
 	if err != nil {
@@ -106,8 +111,8 @@ func (n note) fits(ctx context.Context, i *pg.Instance) error {
 	return nil
 }
 
-// restore moves all files back. Whatever can fail for a cause in the files comes before the first of them is moved, and only
-// that part ends with ctx.
+// restore moves all files back. Whatever can fail for a cause in the files comes before the first of them is moved, and
+// only that part ends with ctx.
 func (n note) restore(ctx context.Context, dataDir string, dirs []string) error {
 	var kept []database
 	count := 0

@@ -22,7 +22,8 @@ import (
 func TestScanFindsWhatARecoveryDeletes(t *testing.T) {
 	dir := t.TempDir()
 	wanted := []string{"16384", "16384.1", "16384_fsm", "16384_vm.2"}
-	for _, name := range append([]string{"16384_init", "163840", "16384.bak", "16384_old", "t3_16384", "1259", "PG_VERSION"}, wanted...) {
+	for _, name := range append([]string{"16384_init", "163840", "16384.bak", "16384_old", "t3_16384", "1259",
+		"PG_VERSION"}, wanted...) {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), nil, 0o600))
 	}
 	found, err := scan(t.Context(), []string{t.TempDir(), dir, filepath.Join(dir, "dropped")})
@@ -33,7 +34,9 @@ func TestScanFindsWhatARecoveryDeletes(t *testing.T) {
 
 func TestOutdatedFiles(t *testing.T) {
 	end, later := wal.LSN(0x1000), wal.LSN(0x1008)
-	usable, standby := Kept{Any: true, End: wal.Position{Timeline: 2, LSN: end}}, query.Status{InRecovery: true, Replay: &end}
+	usable, standby := Kept{Any: true, End: wal.Position{Timeline: 2, LSN: end}}, query.Status{
+		InRecovery: true, Replay: &end,
+	}
 	assert.False(t, Kept{}.IsOutdated(query.Status{}))
 	assert.False(t, usable.IsOutdated(standby))
 	assert.False(t, usable.IsOutdated(query.Status{InRecovery: true}))
@@ -48,7 +51,8 @@ func TestPrewarmSkipsUnloggedRelations(t *testing.T) {
 	found := []database{{dir: "base/5", files: []string{"16384", "16384_vm"}}}
 	require.NoError(t, keepFromPrewarm(dir, found), "without the extension")
 	path := filepath.Join(dir, prewarmFile)
-	require.NoError(t, os.WriteFile(path, []byte("<<4>>\n5,1663,16384,0,0\n5,1663,1259,0,3\n5,1663,16384,2,0\n6,1663,16384,0,0\n"), 0o600))
+	require.NoError(t, os.WriteFile(path,
+		[]byte("<<4>>\n5,1663,16384,0,0\n5,1663,1259,0,3\n5,1663,16384,2,0\n6,1663,16384,0,0\n"), 0o600))
 	require.NoError(t, keepFromPrewarm(dir, found))
 	text, err := os.ReadFile(path)
 	require.NoError(t, err)
@@ -119,7 +123,9 @@ func TestNoFileIsMovedBackIfAGiSTIndexTakesTooLong(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 0)
 	defer cancel()
 	require.ErrorIs(t, note{Files: 1}.restore(ctx, dataDir, []string{dir}), context.DeadlineExceeded)
-	for _, path := range []string{filepath.Join(dir, "16384"), filepath.Join(dataDir, noteFile), filepath.Join(dataDir, movingFile)} {
+	for _, path := range []string{
+		filepath.Join(dir, "16384"), filepath.Join(dataDir, noteFile), filepath.Join(dataDir, movingFile),
+	} {
 		assert.NoFileExists(t, path)
 	}
 }

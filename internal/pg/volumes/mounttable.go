@@ -12,7 +12,8 @@ import (
 // FstabPath lists the file systems mounted at boot; see fstab(5).
 const FstabPath = "/etc/fstab"
 
-// Mounted returns the mount points that this process sees, without links; see proc_pid_mountinfo(5). proc is /proc, except in tests.
+// Mounted returns the mount points that this process sees, without links; see proc_pid_mountinfo(5). proc is /proc,
+// except in tests.
 func Mounted(proc string) ([]string, error) {
 	text, err := os.ReadFile(filepath.Join(proc, "self", "mountinfo"))
 	if err != nil {

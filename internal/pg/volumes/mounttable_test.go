@@ -8,7 +8,8 @@ import (
 
 func TestUnescapeOctal(t *testing.T) {
 	for text, want := range map[string]string{
-		`/a\040b`: "/a b", `/a\134040b`: `/a\040b`, `/a\011\012`: "/a\t\n", `/a\04`: `/a\04`, `/a\990`: `/a\990`, `\`: `\`, "": "",
+		`/a\040b`: "/a b", `/a\134040b`: `/a\040b`, `/a\011\012`: "/a\t\n", `/a\04`: `/a\04`, `/a\990`: `/a\990`,
+		`\`: `\`, "": "",
 	} {
 		require.Equal(t, want, unescapeOctal(text), text)
 	}

@@ -13,11 +13,12 @@ import (
 	"pgsqlms/internal/pg/safefile"
 )
 
-// TablespacePrefix begins the name of the one entry that an instance of this major version has in a tablespace's directory.
+// TablespacePrefix begins the name of the one entry that an instance of this major version has in a tablespace's
+// directory.
 func TablespacePrefix(major int) string { return fmt.Sprintf("PG_%d_", major) }
 
-// Directories returns the directories of an instance's configuration, data, WAL and tablespaces, sorted. For a symbolic link it
-// adds the target, which need not exist. It reads as the instance's user.
+// Directories returns the directories of an instance's configuration, data, WAL and tablespaces, sorted. For a symbolic
+// link it adds the target, which need not exist. It reads as the instance's user.
 func Directories(user command.User, pgdata, dataDir string) (dirs []string, err error) {
 	err = command.AsUser(user, func() error {
 		links := filepath.Join(dataDir, "pg_tblspc")
@@ -25,7 +26,10 @@ func Directories(user command.User, pgdata, dataDir string) (dirs []string, err 
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		dirs = []string{pgdata, dataDir, safefile.Resolve(pgdata), safefile.Resolve(dataDir), safefile.Resolve(filepath.Join(dataDir, "pg_wal"))}
+		dirs = []string{
+			pgdata, dataDir, safefile.Resolve(pgdata), safefile.Resolve(dataDir),
+			safefile.Resolve(filepath.Join(dataDir, "pg_wal")),
+		}
 		for _, name := range names {
 			dirs = append(dirs, safefile.Resolve(filepath.Join(links, name)))
 		}

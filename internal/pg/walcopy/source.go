@@ -73,8 +73,9 @@ func (s *source) identify(ctx context.Context, system string) (err error) {
 	return nil
 }
 
-// sends reports whether the replication protocol reaches all of a part. A standby sends what it has replayed, and what it has received
-// since its start on the timeline that it replays (GetStandbyFlushRecPtr in walsender.c). A delayed one that was restarted has more.
+// sends reports whether the replication protocol reaches all of a part. A standby sends what it has replayed, and what
+// it has received since its start on the timeline that it replays (GetStandbyFlushRecPtr in walsender.c). A delayed one
+// that was restarted has more.
 func (s *source) sends(p part) bool {
 	return p.from.Timeline <= s.sendable.Timeline && p.until <= s.sendable.LSN
 }
@@ -109,15 +110,21 @@ func (s *source) readFiles(ctx context.Context, p part, w *Writer, deliver func(
 	const sql, binaryFormat = "SELECT pg_catalog.pg_read_binary_file($1, $2, $3, false)", 1
 	conn, err := s.connect(ctx, true)
 	if err != nil {
-		return fmt.Errorf("it cannot stream WAL that it has not replayed since its start, and its files cannot be read: %w", err)
+		return fmt.Errorf(
+			"it cannot stream WAL that it has not replayed since its start, and its files cannot be read: %w", err)
 	}
 	defer conn.Close()
 	for at := p.from; at.LSN < p.until; {
 		size := int64(min(readSize-at.LSN%readSize, p.until-at.LSN))
-		args := [][]byte{[]byte("pg_wal/" + at.SegmentFile(w.Segment)), strconv.AppendInt(nil, w.offset(at.LSN), 10), strconv.AppendInt(nil, size, 10)}
+		args := [][]byte{
+			[]byte("pg_wal/" + at.SegmentFile(w.Segment)), strconv.AppendInt(nil, w.offset(at.LSN), 10),
+			strconv.AppendInt(nil, size, 10),
+		}
 		result := conn.PgConn.ExecParams(ctx, sql, args, nil, nil, []int16{binaryFormat}).Read()
 		if said := new(pgconn.PgError); errors.As(result.Err, &said) && said.Code == codeNoPrivilege {
-			return fmt.Errorf("%w; the role in primary_conninfo needs EXECUTE on pg_read_binary_file(text, bigint, bigint, boolean)", result.Err)
+			return fmt.Errorf(
+				"%w; the role in primary_conninfo needs EXECUTE on pg_read_binary_file(text, bigint, bigint, boolean)",
+				result.Err)
 		}
 		if result.Err != nil {
 			return result.Err

@@ -32,8 +32,8 @@ func FromStandby(ctx context.Context, i *pg.Instance, c pg.Conninfo, until wal.P
 	})
 }
 
-// copyHistories returns the source's history of timeline t. It adds all history files up to that one, because a standby looks for a
-// newer timeline only as far as there is no gap.
+// copyHistories returns the source's history of timeline t. It adds all history files up to that one, because a standby
+// looks for a newer timeline only as far as there is no gap.
 func (w *Writer) copyHistories(ctx context.Context, s *source, t wal.Timeline) (wal.History, error) {
 	if t == w.End.Timeline {
 		return wal.History{Timeline: t}, nil
@@ -44,7 +44,8 @@ func (w *Writer) copyHistories(ctx context.Context, s *source, t wal.Timeline) (
 	}
 	h, err := wal.ParseHistory(t, last)
 	if err == nil && !h.Contains(w.End) {
-		err = fmt.Errorf("its timeline %d does not continue this node's WAL, which ends at %s on timeline %d", t, w.End.LSN, w.End.Timeline)
+		err = fmt.Errorf("its timeline %d does not continue this node's WAL, which ends at %s on timeline %d", t,
+			w.End.LSN, w.End.Timeline)
 	}
 	for next := w.End.Timeline + 1; next <= t && err == nil; next++ {
 		var text string
@@ -61,8 +62,8 @@ type part struct {
 	until wal.LSN
 }
 
-// missing returns what the standby lacks of history h, and a page before it for comparison. A segment in which a timeline begins is
-// taken from that timeline's file, which has all of it.
+// missing returns what the standby lacks of history h, and a page before it for comparison. A segment in which a
+// timeline begins is taken from that timeline's file, which has all of it.
 func (w *Writer) missing(h wal.History, until wal.LSN) (parts []part) {
 	from := w.segmentStart(w.End.LSN)
 	for _, a := range slices.Concat(h.Ancestors, []wal.Ancestor{{Timeline: h.Timeline}}) {
@@ -81,7 +82,8 @@ func (w *Writer) missing(h wal.History, until wal.LSN) (parts []part) {
 	return parts
 }
 
-// copyPart writes segment by segment, and after a failure what it has of the last one: the next attempt goes on from there.
+// copyPart writes segment by segment, and after a failure what it has of the last one: the next attempt goes on from
+// there.
 func (w *Writer) copyPart(ctx context.Context, s *source, p part) error {
 	at, pending := p.from, []byte(nil)
 	deliver := func(data []byte) error {

@@ -1,8 +1,8 @@
-// Package walcopy adds WAL to the pg_wal of a running standby, from another standby or from files, as a WAL receiver would. It is
-// for the time before a promotion, when there is no primary to stream from.
+// Package walcopy adds WAL to the pg_wal of a running standby, from another standby or from files, as a WAL receiver
+// would. It is for the time before a promotion, when there is no primary to stream from.
 //
-// WAL that the standby has is compared and never written, and a new file gets its name only when it is flushed. So a power loss at
-// any step leaves at least the WAL that was there. pg.Instance.WALPosition includes what was added.
+// WAL that the standby has is compared and never written, and a new file gets its name only when it is flushed. So a
+// power loss at any step leaves at least the WAL that was there. pg.Instance.WALPosition includes what was added.
 package walcopy
 
 import (
@@ -23,7 +23,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// temporaryFile is the name of a file that is not complete. PostgreSQL removes such files after a crash (RemoveTempXlogFiles in xlog.c).
+// temporaryFile is the name of a file that is not complete. PostgreSQL removes such files after a crash
+// (RemoveTempXlogFiles in xlog.c).
 const temporaryFile = "xlogtemp.pgsqlms"
 
 // Writer adds WAL to one standby.
@@ -37,7 +38,8 @@ type Writer struct {
 	postmaster int
 }
 
-// Copy has fill add WAL to a running standby, which need not accept connections. What fill has written stays, also if it fails.
+// Copy has fill add WAL to a running standby, which need not accept connections. What fill has written stays, also if
+// it fails.
 func Copy(ctx context.Context, i *pg.Instance, fill func(*Writer) error) error {
 	held, err := i.WALPosition(ctx)
 	if query.IsStartingUp(err) {
@@ -83,11 +85,12 @@ func (w *Writer) WriteHistory(t wal.Timeline, text string) error {
 	})
 }
 
-// WriteSegment adds the content of the segment file that begins at start. A partial one is filled up with zeros, or short. One that
-// has no more than the standby is only compared.
+// WriteSegment adds the content of the segment file that begins at start. A partial one is filled up with zeros, or
+// short. One that has no more than the standby is only compared.
 func (w *Writer) WriteSegment(start wal.Position, data []byte) error {
 	if uint64(start.LSN)%w.Segment != 0 || uint64(len(data)) > w.Segment {
-		return fmt.Errorf("found %d bytes at %s, expected at most a segment of %d bytes, from its beginning", len(data), start.LSN, w.Segment)
+		return fmt.Errorf("found %d bytes at %s, expected at most a segment of %d bytes, from its beginning", len(data),
+			start.LSN, w.Segment)
 	}
 	if used := bytes.TrimRight(data, "\x00"); start.LSN+wal.LSN(len(used)) <= w.End.LSN {
 		data = used
@@ -98,7 +101,8 @@ func (w *Writer) WriteSegment(start wal.Position, data []byte) error {
 // write adds WAL within one segment. A file that the standby lacks must be written from its beginning.
 func (w *Writer) write(at wal.Position, data []byte) error {
 	if at.LSN > w.segmentStart(w.End.LSN+wal.LSN(w.Segment)-1) || at.LSN > w.End.LSN && w.offset(at.LSN) != 0 {
-		return fmt.Errorf("found WAL from %s on, expected it to continue this node's, which ends at %s", at.LSN, w.End.LSN)
+		return fmt.Errorf("found WAL from %s on, expected it to continue this node's, which ends at %s",
+			at.LSN, w.End.LSN)
 	}
 	end := wal.Position{Timeline: at.Timeline, LSN: at.LSN + wal.LSN(len(data))}
 	return command.AsUser(w.user, func() error {
@@ -117,7 +121,8 @@ func (w *Writer) write(at wal.Position, data []byte) error {
 	})
 }
 
-// firstAdded returns where the WAL begins that is added for this postmaster, by any Writer. It is zero if that is not known.
+// firstAdded returns where the WAL begins that is added for this postmaster, by any Writer. It is zero if that is not
+// known.
 func (w *Writer) firstAdded() wal.LSN {
 	last, err := walfile.ReadCopied(w.dir)
 	switch {
@@ -129,13 +134,15 @@ func (w *Writer) firstAdded() wal.LSN {
 	return w.End.LSN
 }
 
-// compare fails unless data are the standby's own WAL, as far as that goes. Two timelines may have one number and one beginning.
+// compare fails unless data are the standby's own WAL, as far as that goes. Two timelines may have one number and one
+// beginning.
 func (w *Writer) compare(at wal.LSN, data []byte) error {
 	if at >= w.End.LSN {
 		return nil
 	}
 	f, err := safefile.Open(w.path(wal.Position{Timeline: w.End.Timeline, LSN: at}), os.O_RDONLY, 0)
-	if errors.Is(err, fs.ErrNotExist) { // it is in the file of another timeline; the links between the records are checked anyway
+	if errors.Is(err, fs.ErrNotExist) {
+		// it is in the file of another timeline; the links between the records are checked anyway
 		return nil
 	}
 	if err != nil {
@@ -147,7 +154,8 @@ func (w *Writer) compare(at wal.LSN, data []byte) error {
 		return err
 	}
 	if !bytes.Equal(own, data[:len(own)]) {
-		return fmt.Errorf("found other WAL than this node has between %s and %s, expected the same", at, at+wal.LSN(len(own)))
+		return fmt.Errorf("found other WAL than this node has between %s and %s, expected the same", at,
+			at+wal.LSN(len(own)))
 	}
 	return nil
 }
@@ -168,14 +176,16 @@ func (w *Writer) store(at wal.Position, data []byte) error {
 	return errors.Join(err, f.Sync(), f.Close())
 }
 
-// create makes a file in one step. It writes the zeros after data, as PostgreSQL does: a sparse file could find the disk full later.
+// create makes a file in one step. It writes the zeros after data, as PostgreSQL does: a sparse file could find the
+// disk full later.
 func (w *Writer) create(path string, data []byte, size int64) error {
 	dir, err := os.Stat(w.dir)
 	if err != nil {
 		return err
 	}
 	text := string(data) + string(make([]byte, size-int64(len(data))))
-	return safefile.ReplaceIf(path, filepath.Join(w.dir, temporaryFile), text, 0o600|dir.Mode().Perm()&0o040, func() error { return nil })
+	return safefile.ReplaceIf(path, filepath.Join(w.dir, temporaryFile), text, 0o600|dir.Mode().Perm()&0o040,
+		func() error { return nil })
 }
 
 func (w *Writer) path(at wal.Position) string { return filepath.Join(w.dir, at.SegmentFile(w.Segment)) }

@@ -33,7 +33,8 @@ func TestOnlyWALThatContinuesTheStandbysIsWritten(t *testing.T) {
 	require.ErrorContains(t, w.write(at(segment+101), walOf(1)), "expected it to continue")
 	require.ErrorContains(t, w.WriteSegment(at(3*segment), walOf(1)), "expected it to continue")
 	require.ErrorContains(t, w.WriteSegment(at(segment), walOf(segment+1)), "at most a segment")
-	require.NoError(t, w.WriteSegment(at(segment), append(walOf(50), make([]byte, segment-50)...)), "an earlier state of the segment")
+	require.NoError(t, w.WriteSegment(at(segment), append(walOf(50), make([]byte, segment-50)...)),
+		"an earlier state of the segment")
 	assert.Equal(t, at(segment+100), w.End)
 
 	require.NoError(t, w.WriteSegment(at(segment), walOf(200)))

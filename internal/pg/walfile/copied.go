@@ -14,8 +14,8 @@ import (
 // copiedFile is the name of the note in pg_wal. PostgreSQL ignores it, and pg_basebackup leaves it out.
 const copiedFile = "pgsqlms.copied"
 
-// Copied is the note that WAL was put into the files of a running standby, which does not know of it until it has replayed it. The
-// note only makes the files be read, so one that is out of date does no harm.
+// Copied is the note that WAL was put into the files of a running standby, which does not know of it until it has
+// replayed it. The note only makes the files be read, so one that is out of date does no harm.
 type Copied struct {
 	Postmaster int          `json:"postmaster"` // the process ID; the next server reads all files by itself
 	From       wal.LSN      `json:"from"`       // where the WAL ended before anything was added for that postmaster
@@ -45,8 +45,8 @@ func (c Copied) Write(dir string) error {
 	return safefile.ReplaceIf(path, path+".new", string(text), 0o640, func() error { return nil })
 }
 
-// CopiedEnd is End for WAL that has the note c. end includes a last record of which only the beginning was copied, as the receive
-// position of the standby that had it does. whole is the end of the last complete record.
+// CopiedEnd is End for WAL that has the note c. end includes a last record of which only the beginning was copied, as
+// the receive position of the standby that had it does. whole is the end of the last complete record.
 func (d Dir) CopiedEnd(ctx context.Context, from wal.LSN, c Copied) (end wal.Position, whole wal.LSN, err error) {
 	files := d.files(ctx)
 	defer files.close()
@@ -54,7 +54,8 @@ func (d Dir) CopiedEnd(ctx context.Context, from wal.LSN, c Copied) (end wal.Pos
 	whole = end.LSN
 	if errors.Is(err, ErrEnd) && end.Timeline == c.Flushed.Timeline {
 		r := &recordReader{page: files.page, segment: d.Segment, at: whole}
-		end.LSN = max(whole, min(c.Flushed.LSN, r.torn().Reach)) // beyond Flushed, a recycled file may look like a long record
+		// beyond Flushed, a recycled file may look like a long record
+		end.LSN = max(whole, min(c.Flushed.LSN, r.torn().Reach))
 	}
 	return end, whole, err
 }

@@ -14,8 +14,8 @@ type CrashEnd struct {
 	Torn TornRecord   // what follows it; zero for nothing
 }
 
-// TornRecord is the beginning of a record whose end is missing. A primary flushes and sends its WAL up to the end of a page, also
-// in the middle of a record.
+// TornRecord is the beginning of a record whose end is missing. A primary flushes and sends its WAL up to the end of a
+// page, also in the middle of a record.
 type TornRecord struct {
 	Begin  wal.LSN
 	Length uint32  // by its header, which no checksum confirms
@@ -38,8 +38,8 @@ func replayEnd(r *recordReader, redo wal.LSN) (CrashEnd, error) {
 	return CrashEnd{End: wal.Position{LSN: r.at}, Torn: r.torn()}, nil
 }
 
-// torn returns the incomplete record after the last complete one, following it for as long as the page headers agree with its
-// length.
+// torn returns the incomplete record after the last complete one, following it for as long as the page headers agree
+// with its length.
 func (r *recordReader) torn() (t TornRecord) {
 	begin, err := r.begin(r.at)
 	if err != nil {
@@ -65,8 +65,9 @@ func (r *recordReader) torn() (t TornRecord) {
 	}
 }
 
-// validPages ends the WAL at a page whose header the server would refuse (XLogReaderValidatePageHeader in xlogreader.c), for a
-// reason that recordReader does not check. No checksum covers these headers. The pages are read in their order.
+// validPages ends the WAL at a page whose header the server would refuse (XLogReaderValidatePageHeader in
+// xlogreader.c), for a reason that recordReader does not check. No checksum covers these headers. The pages are read in
+// their order.
 type validPages struct {
 	read    func(wal.LSN) ([]byte, error)
 	system  uint64
@@ -92,7 +93,8 @@ func (v *validPages) page(start wal.LSN) ([]byte, error) {
 	case format != v.format, info&^format.allFlags() != 0,
 		timeline != v.history.Timeline && !v.history.IsAncestor(timeline),
 		start > v.last && timeline < v.timeline,
-		info&pageIsLong != 0 && (order.Uint64(page[24:]) != v.system || uint64(order.Uint32(page[32:])) != v.segment || order.Uint32(page[36:]) != PageSize):
+		info&pageIsLong != 0 && (order.Uint64(page[24:]) != v.system || uint64(order.Uint32(page[32:])) != v.segment ||
+			order.Uint32(page[36:]) != PageSize):
 		return nil, ErrEnd
 	case start > v.last:
 		v.last, v.timeline = start, timeline

@@ -31,7 +31,9 @@ func crashedLog() *walWriter {
 
 func (w *walWriter) crashEnd(t *testing.T, redo wal.LSN) CrashEnd {
 	t.Helper()
-	pages := &validPages{read: w.reader().page, system: 77, segment: w.segment, history: wal.History{Timeline: 1}.After(2, 8)}
+	pages := &validPages{
+		read: w.reader().page, system: 77, segment: w.segment, history: wal.History{Timeline: 1}.After(2, 8),
+	}
 	found, err := replayEnd(&recordReader{page: pages.page, segment: w.segment}, redo)
 	require.NoError(t, err)
 	return found

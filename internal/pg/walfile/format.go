@@ -9,7 +9,8 @@ import (
 // xlog_internal.h and xlogrecord.h with the constants of this package.
 const NewestMajor = 19
 
-// ErrNewerVersion means that the WAL is of a version after NewestMajor. What looks like its end may be a change of the format.
+// ErrNewerVersion means that the WAL is of a version after NewestMajor. What looks like its end may be a change of the
+// format.
 var ErrNewerVersion = errors.New("the WAL is of a newer PostgreSQL than this version of pgsqlms knows")
 
 // magic is the number at the start of each page (XLOG_PAGE_MAGIC). It grows with each change of the format.
@@ -20,8 +21,8 @@ const (
 	magicNewest magic = 0xD122 // of NewestMajor
 )
 
-// overwroteFlag returns the flag of a page that replaces the lost rest of a torn record (XLP_FIRST_IS_OVERWRITE_CONTRECORD).
-// Up to 18, 0x4 has another meaning.
+// overwroteFlag returns the flag of a page that replaces the lost rest of a torn record
+// (XLP_FIRST_IS_OVERWRITE_CONTRECORD). Up to 18, 0x4 has another meaning.
 func (m magic) overwroteFlag() uint16 {
 	if m > magic18 {
 		return 0x4
@@ -40,7 +41,8 @@ func (m magic) allFlags() uint16 {
 // check returns ErrNewerVersion for a format that is not known.
 func (m magic) check() error {
 	if m > magicNewest {
-		return fmt.Errorf("%w: found the magic number %04X, expected at most %04X, that of PostgreSQL %d", ErrNewerVersion, m, magicNewest, NewestMajor)
+		return fmt.Errorf("%w: found the magic number %04X, expected at most %04X, that of PostgreSQL %d",
+			ErrNewerVersion, m, magicNewest, NewestMajor)
 	}
 	return nil
 }

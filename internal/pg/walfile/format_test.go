@@ -20,7 +20,8 @@ func TestANewerVersionHasNoCertainEnd(t *testing.T) {
 		magic uint16
 		major int
 		newer bool
-	}{{0xD118, 18, false}, {0xD122, 19, false}, {0xD122, 0, false}, {0xD123, 0, true}, {0xD123, 19, true}, {0xD122, 20, true}} {
+	}{{0xD118, 18, false}, {0xD122, 19, false}, {0xD122, 0, false}, {0xD123, 0, true}, {0xD123, 19, true},
+		{0xD122, 20, true}} {
 		w := &walWriter{segment: size, bytes: make([]byte, size), magic: c.magic}
 		w.write(make([]byte, 100), 10, 0)
 		w.write(make([]byte, PageSize), 10, 0)
@@ -29,7 +30,8 @@ func TestANewerVersionHasNoCertainEnd(t *testing.T) {
 		binary.NativeEndian.PutUint32(data[32:], size)
 		binary.NativeEndian.PutUint32(data[36:], PageSize)
 		d := Dir{Path: t.TempDir(), Segment: size, History: wal.History{Timeline: 1}, Major: c.major}
-		require.NoError(t, os.WriteFile(filepath.Join(d.Path, wal.Position{Timeline: 1, LSN: size}.SegmentFile(size)), data, 0o600))
+		require.NoError(t, os.WriteFile(filepath.Join(d.Path, wal.Position{Timeline: 1, LSN: size}.SegmentFile(size)),
+			data, 0o600))
 
 		errs := map[string]error{}
 		var end wal.Position

@@ -20,8 +20,8 @@ type Content struct {
 
 var errNextSegment = errors.New("the record goes on in the next segment")
 
-// ReadSegment reads the content of a segment file, which may be a partial one that is filled up with zeros. For a version that
-// is not known it returns ErrNewerVersion.
+// ReadSegment reads the content of a segment file, which may be a partial one that is filled up with zeros. For a
+// version that is not known it returns ErrNewerVersion.
 func ReadSegment(data []byte) (c Content, err error) {
 	if len(data) < PageSize {
 		return c, fmt.Errorf("found %d bytes, expected a whole segment", len(data))
@@ -36,7 +36,8 @@ func ReadSegment(data []byte) (c Content, err error) {
 	c.Start, c.System = wal.LSN(order.Uint64(data[8:])), order.Uint64(data[24:])
 	size := uint64(order.Uint32(data[32:]))
 	if size != uint64(len(data)) || size%PageSize != 0 || uint64(c.Start)%size != 0 {
-		return Content{}, fmt.Errorf("found %d bytes and a header that says %d, expected a whole segment", len(data), size)
+		return Content{},
+			fmt.Errorf("found %d bytes and a header that says %d, expected a whole segment", len(data), size)
 	}
 	limit := c.Start + wal.LSN(size)
 	r := &recordReader{segment: size, page: func(start wal.LSN) ([]byte, error) {

@@ -28,11 +28,12 @@ const (
 	infoSwitch  = 0x40 // the rest of the segment is empty
 )
 
-// ErrEnd means that no complete record follows: the WAL ends here, or the rest is left over from before the file was recycled.
+// ErrEnd means that no complete record follows: the WAL ends here, or the rest is left over from before the file was
+// recycled.
 var ErrEnd = errors.New("the write-ahead log ends here")
 
-// recordReader reads the WAL record by record and validates each as the server does: the address in every page header, the link
-// to the previous record, and the checksum.
+// recordReader reads the WAL record by record and validates each as the server does: the address in every page header,
+// the link to the previous record, and the checksum.
 type recordReader struct {
 	page    func(wal.LSN) ([]byte, error) // returns the page of PageSize bytes that starts there
 	segment uint64                        // bytes of a segment
@@ -51,8 +52,8 @@ type pageHeader struct {
 	overwrote bool // that rest was never written; a crash came in between
 }
 
-// header reads and checks the header of the page that begins at start. A page with another address is left over from before the
-// file was recycled.
+// header reads and checks the header of the page that begins at start. A page with another address is left over from
+// before the file was recycled.
 func (r *recordReader) header(start wal.LSN) ([]byte, pageHeader, error) {
 	page, err := r.page(start)
 	if err != nil {
@@ -75,7 +76,8 @@ func (r *recordReader) header(start wal.LSN) ([]byte, pageHeader, error) {
 	return page, h, nil
 }
 
-// begin returns where the record after position at starts: at itself, or after the page header if at is a page boundary.
+// begin returns where the record after position at starts: at itself, or after the page header if at is a page
+// boundary.
 func (r *recordReader) begin(at wal.LSN) (wal.LSN, error) {
 	if at%PageSize != 0 {
 		return at, nil
@@ -185,8 +187,8 @@ func (r *recordReader) seek(end wal.LSN) error {
 	return err
 }
 
-// reach moves to the end of the record that holds the last byte before end, reading from the first record of a segment. That gives
-// it the record's start, without which a leftover record could be taken for the next one.
+// reach moves to the end of the record that holds the last byte before end, reading from the first record of a segment.
+// That gives it the record's start, without which a leftover record could be taken for the next one.
 func (r *recordReader) reach(end wal.LSN) error {
 	first, err := r.firstBefore(end)
 	if start := end - end%wal.LSN(r.segment); errors.Is(err, ErrEnd) && end == start+longPageHeader {
@@ -204,8 +206,8 @@ func (r *recordReader) reach(end wal.LSN) error {
 	return nil
 }
 
-// reachPastDamage is reach, which also succeeds if the records before end cannot be read, and a valid one follows. A record that is
-// left over in a recycled file links to one that is more than a segment earlier.
+// reachPastDamage is reach, which also succeeds if the records before end cannot be read, and a valid one follows. A
+// record that is left over in a recycled file links to one that is more than a segment earlier.
 func (r *recordReader) reachPastDamage(end wal.LSN) error {
 	err := r.reach(end)
 	if !errors.Is(err, ErrEnd) || end%recordAlign != 0 {
@@ -228,8 +230,8 @@ func (r *recordReader) reachPastDamage(end wal.LSN) error {
 	return nil
 }
 
-// isBegin reports whether lsn is the start of the next record. The server's replay position is the end of a record, but a start
-// before it has replayed anything.
+// isBegin reports whether lsn is the start of the next record. The server's replay position is the end of a record, but
+// a start before it has replayed anything.
 func (r *recordReader) isBegin(lsn wal.LSN) bool {
 	if r.at%PageSize != 0 || lsn-r.at > longPageHeader {
 		return false
@@ -238,8 +240,8 @@ func (r *recordReader) isBegin(lsn wal.LSN) bool {
 	return err == nil && begin == lsn
 }
 
-// firstBefore returns the first record in the segment that holds the last byte before end, or in an earlier segment if none
-// starts there before end.
+// firstBefore returns the first record in the segment that holds the last byte before end, or in an earlier segment if
+// none starts there before end.
 func (r *recordReader) firstBefore(end wal.LSN) (wal.LSN, error) {
 	segment := wal.LSN(r.segment)
 	for start, limit := roundUp(end, r.segment), end; start >= segment; limit = start {
@@ -273,9 +275,9 @@ func (r *recordReader) firstOf(start, limit wal.LSN) (wal.LSN, error) {
 // PageSize is XLOG_BLCKSZ, the page size of the WAL in every packaged PostgreSQL.
 const PageSize = 8192
 
-// BeforePageHeader maps an LSN right after a page header, where no record can end, to the start of that page. pg_rewind leaves
-// such a minimum recovery point if the primary's WAL ends at a page boundary, and the data would appear to be ahead of that
-// primary.
+// BeforePageHeader maps an LSN right after a page header, where no record can end, to the start of that page. pg_rewind
+// leaves such a minimum recovery point if the primary's WAL ends at a page boundary, and the data would appear to be
+// ahead of that primary.
 func BeforePageHeader(at wal.LSN, segment uint64) wal.LSN {
 	page, header := at-at%PageSize, wal.LSN(shortPageHeader)
 	if segment != 0 && uint64(page)%segment == 0 {
@@ -287,8 +289,8 @@ func BeforePageHeader(at wal.LSN, segment uint64) wal.LSN {
 	return at
 }
 
-// filled returns how many bytes of the file that begins there belong to the WAL, in whole pages. With archive_timeout most
-// files may be all but empty: after a segment switch their pages are zeros (CopyXLogRecordToWAL in xlog.c).
+// filled returns how many bytes of the file that begins there belong to the WAL, in whole pages. With archive_timeout
+// most files may be all but empty: after a segment switch their pages are zeros (CopyXLogRecordToWAL in xlog.c).
 func (r *recordReader) filled(file wal.LSN) uint64 {
 	unused := func(page int) bool {
 		_, _, err := r.header(file + wal.LSN(page)*PageSize)

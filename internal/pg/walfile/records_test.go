@@ -101,7 +101,8 @@ func anyLog(t *rapid.T) *walWriter {
 	w := &walWriter{segment: 8 * PageSize}
 	w.bytes = make([]byte, w.segment) // LSNs begin with the second segment
 	for range rapid.IntRange(1, 30).Draw(t, "records") {
-		size := rapid.OneOf(rapid.IntRange(0, 200), rapid.IntRange(0, 3*PageSize), rapid.Just(10*PageSize)).Draw(t, "size")
+		size := rapid.OneOf(rapid.IntRange(0, 200), rapid.IntRange(0, 3*PageSize), rapid.Just(10*PageSize)).
+			Draw(t, "size")
 		data := make([]byte, size)
 		for n := range data {
 			data[n] = byte(n*7 + size)
@@ -258,13 +259,14 @@ func TestRecordsAfterDamageAreFoundFromAPageBoundary(t *testing.T) {
 	require.Equal(t, w.ends[1:], readEnds(r))
 }
 
-// The server was killed in the middle of a record, and wrote a new one where the rest would have gone. The flag for that depends on
-// the version.
+// The server was killed in the middle of a record, and wrote a new one where the rest would have gone. The flag for
+// that depends on the version.
 func TestRecordsOverwritten(t *testing.T) {
 	for _, c := range []struct {
 		magic, info uint16
 		overwrote   bool
-	}{{0xD101, 0x8, true}, {0xD118, 0x8, true}, {0xD118, 0xC, true}, {0xD118, 0x4, false}, {0xD122, 0x4, true}, {0xD122, 0x8, false}} {
+	}{{0xD101, 0x8, true}, {0xD118, 0x8, true}, {0xD118, 0xC, true}, {0xD118, 0x4, false}, {0xD122, 0x4, true},
+		{0xD122, 0x8, false}} {
 		w := &walWriter{segment: 8 * PageSize, bytes: make([]byte, 8*PageSize), magic: c.magic}
 		w.write(make([]byte, 100), 10, 0)
 		before := w.before

@@ -17,8 +17,8 @@ import (
 // ErrNoBeginning means that the files lack the WAL from which they were to be read.
 var ErrNoBeginning = errors.New("the WAL that was replayed is not there")
 
-// segmentFiles reads WAL pages from the files in pg_wal along one history. Like the server, it takes each segment from the
-// newest timeline that has it, and never returns to an older timeline while moving forward.
+// segmentFiles reads WAL pages from the files in pg_wal along one history. Like the server, it takes each segment from
+// the newest timeline that has it, and never returns to an older timeline while moving forward.
 type segmentFiles struct {
 	ctx     context.Context //nolint:containedctx // of one reading
 	dir     string
@@ -34,8 +34,8 @@ type segmentFiles struct {
 	loaded wal.LSN // the page in the buffer; zero for none
 }
 
-// end returns the end of the last complete record after replayed, with its timeline. The error says why reading stopped, and is
-// ErrEnd at the end of the WAL. If replayed itself cannot be found, the error is ErrNoBeginning.
+// end returns the end of the last complete record after replayed, with its timeline. The error says why reading
+// stopped, and is ErrEnd at the end of the WAL. If replayed itself cannot be found, the error is ErrNoBeginning.
 func (f *segmentFiles) end(replayed wal.LSN) (wal.Position, error) {
 	return f.endFrom((*recordReader).seek, replayed)
 }
@@ -53,7 +53,8 @@ func (f *segmentFiles) endFrom(find func(*recordReader, wal.LSN) error, from wal
 	for err == nil {
 		err = r.next()
 	}
-	return wal.Position{Timeline: min(f.history.At(r.at), f.timeline), LSN: r.at}, cmp.Or(CheckMajor(f.major), r.format.check(), err)
+	return wal.Position{Timeline: min(f.history.At(r.at), f.timeline), LSN: r.at},
+		cmp.Or(CheckMajor(f.major), r.format.check(), err)
 }
 
 func (f *segmentFiles) page(start wal.LSN) ([]byte, error) {

@@ -25,8 +25,8 @@ type Written struct {
 // End returns the LSN after the segment's last byte.
 func (w Written) End() wal.LSN { return w.Start + wal.LSN(w.Size) }
 
-// ListWritten returns the segments of all timelines in a pg_wal directory, without the files that are only prepared for later use.
-// The first page of those has no address, or that of their earlier name.
+// ListWritten returns the segments of all timelines in a pg_wal directory, without the files that are only prepared for
+// later use. The first page of those has no address, or that of their earlier name.
 func ListWritten(ctx context.Context, dir string) (found []Written, err error) {
 	names, err := safefile.ListNames(dir)
 	slices.Sort(names)
@@ -62,5 +62,6 @@ func readWritten(path string) (Written, error) {
 		return Written{}, err
 	}
 	size, err := file.Seek(0, io.SeekEnd)
-	return Written{Name: filepath.Base(path), Start: wal.LSN(binary.NativeEndian.Uint64(header[8:])), Size: uint64(max(size, 0))}, err
+	return Written{Name: filepath.Base(path), Start: wal.LSN(binary.NativeEndian.Uint64(header[8:])),
+		Size: uint64(max(size, 0))}, err
 }

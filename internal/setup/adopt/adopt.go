@@ -50,7 +50,8 @@ func Plan(ctx context.Context, m local.Machine, o Options) (plan.Plan, error) {
 		p.checkVersions, p.chooseWay))
 }
 
-// chooseWay plans by how far an earlier run has come. Enabling the resource is the last change, so all before it can be repeated.
+// chooseWay plans by how far an earlier run has come. Enabling the resource is the last change, so all before it can be
+// repeated.
 func (p *planner) chooseWay(ctx context.Context) error {
 	if err := p.Run(ctx, p.checkNodes, p.locate, p.CheckPrograms); err != nil || p.Refused() {
 		return err
@@ -80,8 +81,8 @@ func (p *planner) runsAnywhere(s crm.State) bool {
 	return slices.ContainsFunc(p.CIB.NodeNames, func(node string) bool { return setup.RunsOn(s, p.Resource, node) })
 }
 
-// addRecheck appends the step that fails if the resource has run since the plan, or another adopt has begun. The consent does not cover
-// later commits.
+// addRecheck appends the step that fails if the resource has run since the plan, or another adopt has begun. The
+// consent does not cover later commits.
 func (p *planner) addRecheck() {
 	p.Add("check that "+p.Primitive.Clone+" is still disabled and stopped", "pgsqlms status", p.recheck)
 }
@@ -105,7 +106,8 @@ func (p *planner) recheck(ctx context.Context) error {
 	return nil
 }
 
-// checkVersions warns of agents that may not know how to rebuild their node. An agent that has not run since a reboot has published no version.
+// checkVersions warns of agents that may not know how to rebuild their node. An agent that has not run since a reboot
+// has published no version.
 func (p *planner) checkVersions(ctx context.Context) error {
 	versions, err := p.Cluster.PrivateOfAll(ctx, crm.VersionAttribute(p.Resource))
 	for _, node := range p.standbys() {
@@ -159,15 +161,17 @@ func (p *planner) checkNodes(context.Context) error {
 // otherBan returns a constraint that keeps a role off a node, and that join does not remove; empty if there is none.
 func (p *planner) otherBan(node string, role crm.Role) string {
 	for _, l := range p.CIB.InEffect(p.State, p.Primitive) {
-		if l.Node == node && l.Score <= -crm.Infinity && slices.Contains([]crm.Role{"", crm.RoleStarted, role}, l.Role) && !crm.IsJoinBan(l.ID) {
+		if l.Node == node && l.Score <= -crm.Infinity &&
+			slices.Contains([]crm.Role{"", crm.RoleStarted, role}, l.Role) && !crm.IsJoinBan(l.ID) {
 			return l.ID
 		}
 	}
 	return ""
 }
 
-// handOver appends the changes in Pacemaker. The bans come first: without the record, nothing else keeps old data from a promotion.
-// admin_epoch is raised twice, since an absent node may have raised its own once without the others' knowledge.
+// handOver appends the changes in Pacemaker. The bans come first: without the record, nothing else keeps old data from
+// a promotion. admin_epoch is raised twice, since an absent node may have raised its own once without the others'
+// knowledge.
 func (p *planner) handOver(ctx context.Context) error {
 	p.addRecheck()
 	p.AddAdminEpoch()
@@ -175,7 +179,8 @@ func (p *planner) handOver(ctx context.Context) error {
 	rebuilt := p.banStandbys(func(node string) bool { return repairs && !p.CIB.KeepsOldData(p.Primitive.Clone, node) })
 	for _, name := range slices.Sorted(maps.Keys(p.changed)) {
 		value := p.changed[name]
-		p.Add(fmt.Sprintf("set the parameter %s to %q", name, value), shell.Line("pcs", "resource", "update", p.Resource, name+"="+value),
+		p.Add(fmt.Sprintf("set the parameter %s to %q", name, value),
+			shell.Line("pcs", "resource", "update", p.Resource, name+"="+value),
 			func(ctx context.Context) error { return p.Cluster.SetParameter(ctx, p.Resource, name, value) })
 	}
 	p.addNote()
@@ -203,11 +208,13 @@ func (p *planner) addNote() {
 		return past.AdoptionNotes(append(past.Adoptions(p.CIB, p.Resource),
 			past.Adoption{Node: p.Node, Time: time.Now()}))
 	}
-	p.Add("note the adoption for pgsqlms history", shell.Line("crm_attribute", "--name", crm.AdoptionsProperty(p.Resource), "--update", notes()),
+	p.Add("note the adoption for pgsqlms history",
+		shell.Line("crm_attribute", "--name", crm.AdoptionsProperty(p.Resource), "--update", notes()),
 		func(ctx context.Context) error { return p.Cluster.SetAdoptions(ctx, p.Resource, notes()) })
 }
 
-// downtime says when clients can commit again. A primary runs without a synchronous standby only if half of the nodes know it.
+// downtime says when clients can commit again. A primary runs without a synchronous standby only if half of the nodes
+// know it.
 func (p *planner) downtime() string {
 	connect := "Clients can connect once " + p.Node + " is promoted. "
 	switch {
@@ -216,7 +223,8 @@ func (p *planner) downtime() string {
 	case 2*len(p.online(p.CIB.NodeNames)) < len(p.CIB.NodeNames):
 		return connect + "Most nodes are offline, so their commits may wait until another node is back."
 	}
-	return "Clients can write once " + p.Node + " is promoted. Until a standby streams, only this node has their commits."
+	return "Clients can write once " + p.Node +
+		" is promoted. Until a standby streams, only this node has their commits."
 }
 
 // finish plans what may be left once the resource is enabled.
@@ -243,7 +251,8 @@ func (p *planner) finish(ctx context.Context) {
 	p.addRebuilds(ctx, rebuilt)
 }
 
-// addWaitForRecord appends the steps that wait for the primary and its first record, without which no node deletes its data.
+// addWaitForRecord appends the steps that wait for the primary and its first record, without which no node deletes its
+// data.
 func (p *planner) addWaitForRecord() {
 	p.AddWaitForPrimary(p.Primitive.Params, p.CIB.MandatoryFollowers(p.Primitive))
 	until := func(ctx context.Context) (missing, fatal error) {
@@ -285,21 +294,23 @@ func (p *planner) banStandbys(mayRebuild func(node string) bool) (rebuilt []stri
 	return rebuilt
 }
 
-// addOnlyScore appends the step that makes this node the candidate. It also clears all failures, which could prevent its start, or the
-// probes that it needs to run without a standby.
+// addOnlyScore appends the step that makes this node the candidate. It also clears all failures, which could prevent
+// its start, or the probes that it needs to run without a standby.
 func (p *planner) addOnlyScore() {
 	byHand := shell.Line("crm_resource", "--cleanup", "-r", p.Resource) + "\n" +
-		shell.Line("attrd_updater", "--name", crm.ScoreAttribute(p.Resource), "--update", strconv.Itoa(election.ScoreFirstStart)) +
+		shell.Line("attrd_updater", "--name", crm.ScoreAttribute(p.Resource), "--update",
+			strconv.Itoa(election.ScoreFirstStart)) +
 		"\n# on each other node, delete that attribute"
-	p.Add("clear the failures, and give "+p.Node+" the only promotion score", byHand, func(ctx context.Context) (err error) {
-		for _, node := range p.online(p.CIB.DatabaseNodes(p.Resource)) {
-			if p.CIB.FailCount(node, p.Resource) > 0 {
-				err = errors.Join(err, p.Cluster.Cleanup(ctx, p.Resource, node))
+	p.Add("clear the failures, and give "+p.Node+" the only promotion score", byHand,
+		func(ctx context.Context) (err error) {
+			for _, node := range p.online(p.CIB.DatabaseNodes(p.Resource)) {
+				if p.CIB.FailCount(node, p.Resource) > 0 {
+					err = errors.Join(err, p.Cluster.Cleanup(ctx, p.Resource, node))
+				}
+				err = errors.Join(err, p.Cluster.DeleteScore(ctx, node, p.Resource))
 			}
-			err = errors.Join(err, p.Cluster.DeleteScore(ctx, node, p.Resource))
-		}
-		return errors.Join(err, p.Cluster.SetScore(ctx, p.Node, p.Resource, election.ScoreFirstStart))
-	})
+			return errors.Join(err, p.Cluster.SetScore(ctx, p.Node, p.Resource, election.ScoreFirstStart))
+		})
 }
 
 func (p *planner) online(nodes []string) []string {

@@ -95,14 +95,17 @@ func TestRealAdoptRefuses(t *testing.T) {
 func TestRealAdoptBansOldDataBeforeItResetsTheRecord(t *testing.T) {
 	i := withTable(t)
 	assert.Regexp(t,
-		`(?s)admin_epoch\+\+.*rebuild-db-on-b.*rebuild-db-on-c.*--name pgsqlms-pgsqld.*admin_epoch\+\+.*--refresh.*target-role.*--refresh -r pgsqld -N b`,
+		`(?s)admin_epoch\+\+.*rebuild-db-on-b.*rebuild-db-on-c.*--name `+
+			`pgsqlms-pgsqld.*admin_epoch\+\+.*--refresh.*target-role.*--refresh -r pgsqld -N b`,
 		setuptest.CommandsIn(i.adoption(nil)))
 	assert.Regexp(t, `(?s)kept-db-on-b.*rebuild-db-on-c`,
 		setuptest.CommandsIn(i.adoption(func(p *planner) { p.o.Keep = []string{"b"} })))
 	assert.NotContains(t, setuptest.CommandsIn(i.adoption(func(p *planner) { clear(p.Primitive.Params) })),
 		"rebuild-db")
 	assert.NotContains(t,
-		setuptest.CommandsIn(i.adoption(func(p *planner) { p.CIB.Locations = []crm.Location{setuptest.BanOf("kept", "b")} })), "db-on-b", "it stays kept")
+		setuptest.CommandsIn(i.adoption(func(p *planner) {
+			p.CIB.Locations = []crm.Location{setuptest.BanOf("kept", "b")}
+		})), "db-on-b", "it stays kept")
 }
 
 func TestRealAdoptContinues(t *testing.T) {
@@ -231,7 +234,8 @@ func TestRealAdoptKnowsTheTimelineOfAPausedRecovery(t *testing.T) {
 			"restore_command = 'cp "+from.DB.Path("pg_wal")+"/%f %p'"))
 	i.Ctl("start")
 	i.SQL("postgres",
-		"set statement_timeout = '1min'; do $$begin while not pg_is_wal_replay_paused() loop perform pg_sleep(0.1); end loop; end$$")
+		"set statement_timeout = '1min'; do $$begin while not pg_is_wal_replay_paused() loop perform pg_sleep(0.1); "+
+			"end loop; end$$")
 	control, err := i.DB.Control(t.Context())
 	require.NoError(t, err)
 	_, end, err := i.Lineage(t.Context(), control)

@@ -18,8 +18,11 @@ import (
 
 func TestBarmansCommandForARecoveryIsRecognized(t *testing.T) {
 	for line, want := range map[string]bool{
-		"barman-wal-restore -P -U barman h main %f %p": true, "/usr/bin/barman-wal-restore -U b --partial h main %f %p": true,
-		"sudo -u barman barman get-wal -P main %f > %p": true, "barman-wal-restore -U barman h main %f %p": false, "cp -P /a/%f %p": false,
+		"barman-wal-restore -P -U barman h main %f %p":            true,
+		"/usr/bin/barman-wal-restore -U b --partial h main %f %p": true,
+		"sudo -u barman barman get-wal -P main %f > %p":           true,
+		"barman-wal-restore -U barman h main %f %p":               false,
+		"cp -P /a/%f %p": false,
 	} {
 		assert.Equal(t, want, fetchesPartialWAL(line), line)
 	}
@@ -69,7 +72,9 @@ func TestAdoptWarnsOfAnotherVersion(t *testing.T) {
 
 func TestAdoptNamesTheNodesThatHoldMoreWAL(t *testing.T) {
 	at := func(lsn wal.LSN) wal.Position { return wal.Position{Timeline: 3, LSN: lsn} }
-	record := election.Record{Node: "b", History: wal.History{Timeline: 3, Ancestors: []wal.Ancestor{{Timeline: 2, End: 40}}}}
+	record := election.Record{
+		Node: "b", History: wal.History{Timeline: 3, Ancestors: []wal.Ancestor{{Timeline: 2, End: 40}}},
+	}
 	for want, ends := range map[string]map[string]wal.Position{
 		"ok no other node holds":                           {"b": at(100), "c": {Timeline: 2, LSN: 40}},
 		"warning b holds 28 B of WAL that this data lacks": {"b": at(128), "c": at(100)},

@@ -39,7 +39,10 @@ func (p *planner) locate(ctx context.Context) error {
 			return err
 		}
 		l.Host, l.Port, l.StartOpts = old.Host, old.Port, strings.TrimSpace(l.StartOpts+" "+others)
-		p.changed = map[string]string{metadata.BinDir: l.BinDir, metadata.PGData: l.DataDir, metadata.DataDir: "", metadata.StartOpts: l.StartOpts}
+		p.changed = map[string]string{
+			metadata.BinDir: l.BinDir, metadata.PGData: l.DataDir, metadata.DataDir: "",
+			metadata.StartOpts: l.StartOpts,
+		}
 	}
 	maps.DeleteFunc(p.changed, func(name, value string) bool { return p.Primitive.Params[name] == value })
 	if len(p.changed) > 0 && p.Primitive.ByRule {
@@ -51,7 +54,8 @@ func (p *planner) locate(ctx context.Context) error {
 
 // checkNewData checks that the data can be the primary's. It also looks for signs of the wrong node or directory.
 func (p *planner) checkNewData(ctx context.Context) error {
-	const expected, todo = "the restored or upgraded data", "run the command on the node with that data; after an upgrade, add --pgdata DIRECTORY"
+	const expected, todo = "the restored or upgraded data", "run the command on the node with that data; after an " +
+		"upgrade, add --pgdata DIRECTORY"
 	dir := p.Layout.DataDir
 	switch d := p.Data; {
 	case d.IsVacant() || d.Contents == setup.ForeignData:
@@ -86,13 +90,15 @@ func (p *planner) checkNewData(ctx context.Context) error {
 	return err
 }
 
-// clusterSettings returns those of `pgsqlms config`. The agent writes them before it starts the new data, unless it cannot parse them.
+// clusterSettings returns those of `pgsqlms config`. The agent writes them before it starts the new data, unless it
+// cannot parse them.
 func (p *planner) clusterSettings() settings.List {
 	list, _ := settings.Parse(p.Primitive.Params[metadata.Settings])
 	return list
 }
 
-// settingsAtStart returns the values with which the agent will start the new data: the cluster's, or else those of its files.
+// settingsAtStart returns the values with which the agent will start the new data: the cluster's, or else those of its
+// files.
 func (p *planner) settingsAtStart(ctx context.Context, names ...string) (setup.Values, error) {
 	s, err := p.DB.Settings(ctx, names...)
 	if err == nil {
@@ -134,25 +140,27 @@ func (p *planner) prepareInstance(ctx context.Context) error {
 	return err
 }
 
-// addTargetRemoval appends the step that removes what a backup tool has written for the recovery. Barman's restore_command
-// delivers partial segments, which would replace a standby's own WAL.
+// addTargetRemoval appends the step that removes what a backup tool has written for the recovery. Barman's
+// restore_command delivers partial segments, which would replace a standby's own WAL.
 func (p *planner) addTargetRemoval() {
 	text, _ := p.Read(p.ResetEdit()) // the validation reports that error
 	set := func(names ...string) []string {
 		return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !conftext.Sets(text, name) })
 	}
-	names := append(set(datadir.RecoveryTargets...), set("recovery_target_timeline", "recovery_target_action", "recovery_target_inclusive")...)
+	names := append(set(datadir.RecoveryTargets...),
+		set("recovery_target_timeline", "recovery_target_action", "recovery_target_inclusive")...)
 	if len(names) > 0 || fetchesPartialWAL(conftext.ValueIn(strings.Split(text, "\n"), "restore_command")) {
 		p.AddEdit(p.ResetEdit(append(names, set("restore_command", "recovery_end_command")...)...))
 	}
 }
 
-// addSlotRemoval appends the step that removes the slot name which the agent has set on the node that was backed up. After a demotion,
-// two standbys would otherwise compete for that slot.
+// addSlotRemoval appends the step that removes the slot name which the agent has set on the node that was backed up.
+// After a demotion, two standbys would otherwise compete for that slot.
 func (p *planner) addSlotRemoval() {
 	reset := p.ResetEdit(diagnosis.SlotSetting)
 	text, _ := p.Read(reset) // the validation reports that error
-	if slot := conftext.ValueIn(strings.Split(text, "\n"), diagnosis.SlotSetting); query.IsMemberSlot(slot) && slot != query.MemberSlot(p.Node) {
+	if slot := conftext.ValueIn(strings.Split(text, "\n"), diagnosis.SlotSetting); query.IsMemberSlot(slot) &&
+		slot != query.MemberSlot(p.Node) {
 		p.AddEdit(reset)
 	}
 }
@@ -160,11 +168,14 @@ func (p *planner) addSlotRemoval() {
 // fetchesPartialWAL reports whether a restore_command asks Barman for partial segments.
 func fetchesPartialWAL(restoreCommand string) bool {
 	words := strings.Fields(restoreCommand)
-	n := slices.IndexFunc(words, func(word string) bool { return filepath.Base(word) == "barman-wal-restore" || word == "get-wal" })
+	n := slices.IndexFunc(words, func(word string) bool {
+		return filepath.Base(word) == "barman-wal-restore" || word == "get-wal"
+	})
 	return n >= 0 && (slices.Contains(words[n:], "-P") || slices.Contains(words[n:], "--partial"))
 }
 
-// addLogName appends the step that renames the log file which init has chosen for an earlier version. pg_dropcluster deletes that one.
+// addLogName appends the step that renames the log file which init has chosen for an earlier version. pg_dropcluster
+// deletes that one.
 func (p *planner) addLogName(major, name string) {
 	text, _ := p.Read(plan.Edit{Path: p.Layout.ConfigFile}) // refresh reports these errors
 	found, _ := conftext.Cluster.Find(text)

@@ -17,7 +17,8 @@ import (
 
 // This file has the warnings by which adopt says what it is about to give up.
 
-// warnOfOtherSystem warns of data that is no copy of the cluster's database. An older agent leaves the system identifier out of the record.
+// warnOfOtherSystem warns of data that is no copy of the cluster's database. An older agent leaves the system
+// identifier out of the record.
 func (p *planner) warnOfOtherSystem(context.Context) error {
 	record, _ := p.PromotionRecord()
 	stored, _ := recordfile.Of(p.Environ, p.Resource).Read()
@@ -25,7 +26,9 @@ func (p *planner) warnOfOtherSystem(context.Context) error {
 	if known == "" || known == found {
 		return nil
 	}
-	text := fmt.Sprintf("%s has another database than the cluster's: its system identifier is %s, and the cluster's is %s", p.Layout.DataDir, found, known)
+	text := fmt.Sprintf(
+		"%s has another database than the cluster's: its system identifier is %s, and the cluster's is %s",
+		p.Layout.DataDir, found, known)
 	p.Checks.Warn("database", "", text, "the cluster's own data, unless pg_upgrade has made this from it",
 		"go on only after pg_upgrade, or to replace all databases of the cluster by these")
 	p.Checks.Warn("outsiders", "",
@@ -34,8 +37,8 @@ func (p *planner) warnOfOtherSystem(context.Context) error {
 	return nil
 }
 
-// warnOfLostSlots names the logical slots that the old data directory has, and the new one lacks. pg_upgrade drops those of
-// PostgreSQL 16 and older without a word.
+// warnOfLostSlots names the logical slots that the old data directory has, and the new one lacks. pg_upgrade drops
+// those of PostgreSQL 16 and older without a word.
 func (p *planner) warnOfLostSlots(context.Context) error {
 	if p.oldDataDir == p.Layout.DataDir {
 		return nil
@@ -47,7 +50,8 @@ func (p *planner) warnOfLostSlots(context.Context) error {
 		}
 		return err
 	})
-	const expected, todo = "none: a subscriber never gets the changes that it has not read", "create each anew afterwards, and have its subscriber copy the tables again"
+	const expected, todo = "none: a subscriber never gets the changes that it has not read", "create each anew " +
+		"afterwards, and have its subscriber copy the tables again"
 	if lost := slices.DeleteFunc(old, func(name string) bool { return slices.Contains(kept, name) }); err != nil {
 		p.Checks.Warn("slots", "", "which logical slots are lost is not known: "+console.FirstLine(err), expected, todo)
 	} else if len(lost) > 0 {
@@ -57,9 +61,11 @@ func (p *planner) warnOfLostSlots(context.Context) error {
 	return nil
 }
 
-// walEnds returns where the WAL of each node ended when the resource was disabled. A node that was stopped before has published nothing.
+// walEnds returns where the WAL of each node ended when the resource was disabled. A node that was stopped before has
+// published nothing.
 func (p *planner) walEnds(ctx context.Context) map[string]wal.Position {
-	values, _ := p.Cluster.PrivateOfAll(ctx, nodereport.SelfTestAttribute(p.Resource)) // compareWAL names the nodes without an answer
+	// compareWAL names the nodes without an answer
+	values, _ := p.Cluster.PrivateOfAll(ctx, nodereport.SelfTestAttribute(p.Resource))
 	reports, _ := nodereport.Decode[nodereport.SelfTest](values)
 	ends := map[string]wal.Position{}
 	for node, report := range reports {
@@ -70,8 +76,8 @@ func (p *planner) walEnds(ctx context.Context) map[string]wal.Position {
 	return ends
 }
 
-// compareWAL says which other nodes hold WAL that the data lacks: beyond at, where the data leaves the cluster's history, or outside that
-// history, as an old primary does after a forced failover.
+// compareWAL says which other nodes hold WAL that the data lacks: beyond at, where the data leaves the cluster's
+// history, or outside that history, as an old primary does after a forced failover.
 func (p *planner) compareWAL(record election.Record, at wal.Position, ends map[string]wal.Position) {
 	const check = "commits"
 	var found, unknown []string
@@ -95,5 +101,6 @@ func (p *planner) compareWAL(record election.Record, at wal.Position, ends map[s
 	}
 	p.Checks.Warn(check, "", strings.Join(found, "; ")+"; the last primary was "+record.Node,
 		"that you do not need the commits in that WAL, as after a restore",
-		"otherwise run the command on the node with the most WAL; rows can be saved later only from a node that keeps its data")
+		"otherwise run the command on the node with the most WAL; rows can be saved later only from a node that "+
+			"keeps its data")
 }

@@ -18,8 +18,8 @@ import (
 	"pgsqlms/internal/setup/plan"
 )
 
-// adopt cannot run anything on the other nodes. So it bans them, and has them probed. The probe starts the repair process, which
-// runs join. A node that was absent is probed when it returns.
+// adopt cannot run anything on the other nodes. So it bans them, and has them probed. The probe starts the repair
+// process, which runs join. A node that was absent is probed when it returns.
 
 // rebuildWait is how long adopt waits for the clones, which go on without it.
 const rebuildWait = 24 * time.Hour
@@ -49,7 +49,8 @@ func (p *planner) addRebuilds(ctx context.Context, all []string) {
 
 // failedRebuilds returns the last report of each node whose rebuild has failed, now or in an earlier run.
 func (p *planner) failedRebuilds(ctx context.Context) map[string]nodereport.Status {
-	values, _ := p.Cluster.PrivateOfAll(ctx, nodereport.StatusAttribute(p.Resource)) // the wait ends without it, only later
+	// the wait ends without it, only later
+	values, _ := p.Cluster.PrivateOfAll(ctx, nodereport.StatusAttribute(p.Resource))
 	decoded, _ := nodereport.Decode[nodereport.Status](values)
 	all := map[string]nodereport.Status{}
 	maps.Copy(all, decoded)
@@ -68,8 +69,8 @@ type rebuildWatch struct {
 	failures map[string]int
 }
 
-// newFailure returns why a rebuild will not succeed without a person. The agents repeat one that has failed, which helps if the
-// primary was only slow, so it takes a refusal or a second failure.
+// newFailure returns why a rebuild will not succeed without a person. The agents repeat one that has failed, which
+// helps if the primary was only slow, so it takes a refusal or a second failure.
 func (w *rebuildWatch) newFailure(ctx context.Context) error {
 	now := w.failedRebuilds(ctx)
 	for _, node := range w.nodes {
@@ -86,7 +87,8 @@ func (w *rebuildWatch) newFailure(ctx context.Context) error {
 	return nil
 }
 
-// notRebuilt is the condition that the nodes have joined and stream. It also gives up if none has been under repair for StartWait.
+// notRebuilt is the condition that the nodes have joined and stream. It also gives up if none has been under repair for
+// StartWait.
 func (w *rebuildWatch) notRebuilt(ctx context.Context) (missing, fatal error) {
 	cib, err := w.Cluster.CIB(ctx)
 	if err != nil {

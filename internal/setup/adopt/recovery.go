@@ -21,8 +21,8 @@ import (
 
 const checkRecovery = "recovery"
 
-// endRecovery appends the step that ends a recovery which pauses at its target. It refuses any other unfinished one: the agent would
-// start it as a standby, which replays past the target.
+// endRecovery appends the step that ends a recovery which pauses at its target. It refuses any other unfinished one:
+// the agent would start it as a standby, which replays past the target.
 func (p *planner) endRecovery(ctx context.Context) error {
 	targets, err := p.DB.Settings(ctx, datadir.RecoveryTargets...)
 	hasTarget := cmp.Or(slices.Collect(maps.Values(targets))...) != ""
@@ -54,8 +54,8 @@ func (p *planner) endRecovery(ctx context.Context) error {
 	return nil
 }
 
-// describeLimits returns the message for a replay that cannot go on, as when max_connections was raised after the backup. A backup
-// brings its own postgresql.auto.conf, which overrides the other files.
+// describeLimits returns the message for a replay that cannot go on, as when max_connections was raised after the
+// backup. A backup brings its own postgresql.auto.conf, which overrides the other files.
 func (p *planner) describeLimits(low map[string]int) (found, todo string) {
 	var needed []string
 	for _, name := range slices.Sorted(maps.Keys(low)) {
@@ -68,12 +68,13 @@ func (p *planner) describeLimits(low map[string]int) (found, todo string) {
 		restartLine = shell.Line("pg_ctlcluster", major, name, "restart")
 	}
 	return "the replay has stopped before its target, where the primary was given " + console.And(needed),
-		`printf '%s\n' ` + shell.Line(needed...) + " | " + shell.As(p.Layout.User.Name, "tee", "-a", file) + " && " + restartLine +
+		`printf '%s\n' ` + shell.Line(needed...) + " | " + shell.As(p.Layout.User.Name, "tee", "-a", file) + " && " +
+			restartLine +
 			"; then check your data, and run pgsqlms adopt again"
 }
 
-// resumeRecovery is the condition that the recovery has ended. It resumes the replay whenever that pauses: an administrator may have
-// paused it before its target, where it then pauses again.
+// resumeRecovery is the condition that the recovery has ended. It resumes the replay whenever that pauses: an
+// administrator may have paused it before its target, where it then pauses again.
 func (p *planner) resumeRecovery(ctx context.Context) (missing, fatal error) {
 	missing = p.WithConn(ctx, func(conn *query.Conn) error {
 		report, err := conn.Report(ctx)

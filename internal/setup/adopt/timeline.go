@@ -16,11 +16,13 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// leaveHistory says where the data forks from the record's history, and appends the step that gives it the newest timeline. The agent
-// starts it as a standby, which would otherwise follow a later timeline in the archive, or fail on it, or use its number again.
+// leaveHistory says where the data forks from the record's history, and appends the step that gives it the newest
+// timeline. The agent starts it as a standby, which would otherwise follow a later timeline in the archive, or fail on
+// it, or use its number again.
 func (p *planner) leaveHistory(ctx context.Context) error {
 	record, found := p.RecordOfData()
-	if !found && !p.CIB.HasOldData(p.Primitive.Clone, p.Node) { // an unfinished adopt on another node leaves the ban, and no record
+	if !found && !p.CIB.HasOldData(p.Primitive.Clone, p.Node) {
+		// an unfinished adopt on another node leaves the ban, and no record
 		return nil
 	}
 	h, end, err := p.Lineage(ctx, p.Data.Control)
@@ -71,10 +73,11 @@ func (p *planner) reportFork(at wal.Position, latest wal.Timeline) {
 }
 
 // isolated are the options of a server that neither listens on the network nor replicates. Its timeline follows.
-const isolated = "-c listen_addresses= -c primary_conninfo= -c max_logical_replication_workers=0 -c hot_standby=off -c recovery_target_timeline="
+const isolated = "-c listen_addresses= -c primary_conninfo= -c max_logical_replication_workers=0 -c hot_standby=off " +
+	"-c recovery_target_timeline="
 
-// beginTimeline promotes the stopped instance at the end of its own timeline, and stops it again. PostgreSQL numbers the new timeline
-// after last, and after those in the archive.
+// beginTimeline promotes the stopped instance at the end of its own timeline, and stops it again. PostgreSQL numbers
+// the new timeline after last, and after those in the archive.
 func (p *planner) beginTimeline(ctx context.Context, last wal.Timeline) error {
 	control, err := p.DB.Control(ctx)
 	if err != nil {
@@ -119,8 +122,8 @@ func (p *planner) promotePast(ctx context.Context, server *pg.Launched, own, las
 	return awaitWhileRunning(ctx, server, func() error { return p.WithStatus(ctx, isInRecovery) })
 }
 
-// checkPromotable returns an error until the server is in standby mode. It uses no connection, because after a crash a standby may
-// accept none without a primary.
+// checkPromotable returns an error until the server is in standby mode. It uses no connection, because after a crash a
+// standby may accept none without a primary.
 func (p *planner) checkPromotable(ctx context.Context) error {
 	started := p.DB.PostmasterStatus() == pg.StatusStandby
 	control, err := p.DB.Control(ctx)

@@ -8,7 +8,8 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// admitClients returns the block that lets the clients in these networks log in, and no others. A network that has a rule keeps it.
+// admitClients returns the block that lets the clients in these networks log in, and no others. A network that has a
+// rule keeps it.
 func admitClients(f hbaFile, networks []netip.Prefix, first bool, usual []conftext.Rule) (admission, error) {
 	model, err := modelOf(f.inside, clientRules)
 	if model == nil && first {
@@ -25,7 +26,10 @@ func admitClients(f hbaFile, networks []netip.Prefix, first bool, usual []confte
 	f.inside = slices.DeleteFunc(f.inside, func(r conftext.Rule) bool { return isWithdrawn(r, networks) })
 	a := admission{rules: f.inside, removed: removed}
 	for _, network := range networks {
-		if slices.ContainsFunc(a.rules, func(r conftext.Rule) bool { own, _ := r.Network(); return r.Allows() && own == network }) {
+		if slices.ContainsFunc(a.rules, func(r conftext.Rule) bool {
+			own, _ := r.Network()
+			return r.Allows() && own == network
+		}) {
 			continue
 		}
 		line, decided := firstLine(f.inside, func(r conftext.Rule) bool { return narrows(r, network, networks) })
@@ -46,8 +50,8 @@ func admitClients(f hbaFile, networks []netip.Prefix, first bool, usual []confte
 
 func isForAll(r conftext.Rule) bool { return r.Databases == "all" && r.Users == "all" }
 
-// isWithdrawn reports whether a rule admits more than the named networks. A wider rule for some roles or databases stays, since it
-// may demand more of them than the rules below it.
+// isWithdrawn reports whether a rule admits more than the named networks. A wider rule for some roles or databases
+// stays, since it may demand more of them than the rules below it.
 func isWithdrawn(r conftext.Rule, networks []netip.Prefix) bool {
 	own, known := r.Network()
 	return known && r.Allows() && !slices.ContainsFunc(networks, func(named netip.Prefix) bool {
@@ -67,8 +71,8 @@ func narrows(r conftext.Rule, network netip.Prefix, named []netip.Prefix) bool {
 	return own == network || isWithin(own, network) && !slices.Contains(named, own)
 }
 
-// decidedOutside returns a line outside the block that a new rule for a network would override, or whose demands it would let
-// clients evade. It reports whether there is one.
+// decidedOutside returns a line outside the block that a new rule for a network would override, or whose demands it
+// would let clients evade. It reports whether there is one.
 func decidedOutside(f hbaFile, network netip.Prefix) (string, bool) {
 	line, found := firstLine(f.below, func(r conftext.Rule) bool {
 		own, known := r.Network()
@@ -79,7 +83,8 @@ func decidedOutside(f hbaFile, network netip.Prefix) (string, bool) {
 	}
 	return firstLine(slices.Concat(f.above, f.below), func(r conftext.Rule) bool {
 		own, known := r.Network()
-		if !r.Allows() || r.Method == "trust" || r.ForReplication() || r.Users == query.ReplicationRole || isLoopback(r) {
+		if !r.Allows() || r.Method == "trust" || r.ForReplication() || r.Users == query.ReplicationRole ||
+			isLoopback(r) {
 			return r.Includes() && !f.Exists
 		}
 		return own == network || isForAll(r) && (!known || own.Overlaps(network))

@@ -45,7 +45,8 @@ func (h Editor) Current() Occasion {
 // AccessEdits returns the edits of pg_hba.conf for the nodes, and for the clients if there are any.
 func (h Editor) AccessEdits(on Occasion, clients []netip.Prefix) []plan.Edit {
 	admit := func(f hbaFile) (admission, error) { return h.admitNodes(f, on) }
-	return append([]plan.Edit{h.rulesEdit("let the other nodes replicate", conftext.Cluster, conftext.Top, on, admit)}, h.ClientEdits(on, clients)...)
+	return append([]plan.Edit{h.rulesEdit("let the other nodes replicate", conftext.Cluster, conftext.Top, on, admit)},
+		h.ClientEdits(on, clients)...)
 }
 
 func (h Editor) ClientEdits(on Occasion, clients []netip.Prefix) []plan.Edit {
@@ -62,7 +63,9 @@ func (h Editor) ClientEdits(on Occasion, clients []netip.Prefix) []plan.Edit {
 }
 
 // rulesEdit returns the edit of a block, which stays where it is. It adds the findings about what gets no rule.
-func (h Editor) rulesEdit(text string, block conftext.Block, place conftext.Place, on Occasion, admit func(hbaFile) (admission, error)) plan.Edit {
+func (h Editor) rulesEdit(
+	text string, block conftext.Block, place conftext.Place, on Occasion, admit func(hbaFile) (admission, error),
+) plan.Edit {
 	path := h.Layout.HBAFile
 	rewrite := func(old string) (admission, string, error) {
 		f, err := splitRules(block, old)

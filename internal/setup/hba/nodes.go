@@ -10,8 +10,8 @@ import (
 	"pgsqlms/internal/setup/network"
 )
 
-// admitNodes returns the block that lets the nodes replicate. A first run writes the usual rules, and a node without the block gets
-// the primary's. Otherwise only a node that no rule mentions can get some.
+// admitNodes returns the block that lets the nodes replicate. A first run writes the usual rules, and a node without
+// the block gets the primary's. Otherwise only a node that no rule mentions can get some.
 func (h Editor) admitNodes(f hbaFile, on Occasion) (admission, error) {
 	primarys, _ := splitRules(conftext.Cluster, on.Primarys) // a copy of that file reports its errors
 	switch {
@@ -20,7 +20,9 @@ func (h Editor) admitNodes(f hbaFile, on Occasion) (admission, error) {
 		f.inside = primarys.inside
 	case on.First:
 		return h.usualNodeRules(nodeRules), nil
-	case !slices.ContainsFunc(f.all(), func(r conftext.Rule) bool { return r.Includes() || isForNodes(r) && !isLoopback(r) }):
+	case !slices.ContainsFunc(f.all(), func(r conftext.Rule) bool {
+		return r.Includes() || isForNodes(r) && !isLoopback(r)
+	}):
 		return h.usualNodeRules(usualIn(f, nodeRules)), nil
 	}
 	return h.admitFurtherNodes(f, on)
@@ -29,7 +31,9 @@ func (h Editor) admitNodes(f hbaFile, on Occasion) (admission, error) {
 // admitFurtherNodes returns the block's rules, and more for each node that needs some and may get them.
 func (h Editor) admitFurtherNodes(f hbaFile, on Occasion) (admission, error) {
 	a := admission{rules: f.inside}
-	model, err := modelOf(slices.DeleteFunc(slices.Clone(f.inside), func(r conftext.Rule) bool { return !r.MayName(query.ReplicationRole) }), nodeRules)
+	model, err := modelOf(slices.DeleteFunc(slices.Clone(f.inside), func(r conftext.Rule) bool {
+		return !r.MayName(query.ReplicationRole)
+	}), nodeRules)
 	for _, node := range h.Others {
 		if h.CIB.VoterConstraint(h.Primitive, node) != "" || len(h.Network.Of[node]) == 0 || h.mayReplicate(f, node) {
 			continue
@@ -50,7 +54,10 @@ func (h Editor) admitFurtherNodes(f hbaFile, on Occasion) (admission, error) {
 }
 
 func (h Editor) usualNodeRules(model []conftext.Rule) admission {
-	return admission{rules: append([]conftext.Rule{notFromItself}, rulesAt(withTLS(model, h.RequireTLS), h.Network.NodeAddresses()...)...)}
+	return admission{
+		rules: append([]conftext.Rule{notFromItself},
+			rulesAt(withTLS(model, h.RequireTLS), h.Network.NodeAddresses()...)...),
+	}
 }
 
 // isForNodes reports whether a rule decides on replication by the role of the nodes.
@@ -65,17 +72,20 @@ func (h Editor) mayReplicate(f hbaFile, node string) bool {
 	})
 }
 
-// isNewTo reports whether a file may lack a node because it was written without knowing it. If samenet covers all nodes, only the
-// administrator can have left out one that has joined.
+// isNewTo reports whether a file may lack a node because it was written without knowing it. If samenet covers all
+// nodes, only the administrator can have left out one that has joined.
 func (h Editor) isNewTo(on Occasion, node string) bool {
-	return on.First || h.CIB.AwaitsJoin(h.Primitive, node) || node == on.Primary || !slices.Contains(h.Network.NodeAddresses(), "samenet")
+	return on.First || h.CIB.AwaitsJoin(h.Primitive, node) || node == on.Primary ||
+		!slices.Contains(h.Network.NodeAddresses(), "samenet")
 }
 
 // matches reports whether a rule's address covers another node. A suffix of host names is taken to do so.
 func (h Editor) matches(r conftext.Rule, node string) bool {
 	name := strings.ToLower(strings.Trim(r.Address, `"`))
 	if ranges, known := h.rangesOf(r); known {
-		return slices.ContainsFunc(ranges, func(one netip.Prefix) bool { return slices.ContainsFunc(h.Network.Of[node], one.Contains) })
+		return slices.ContainsFunc(ranges, func(one netip.Prefix) bool {
+			return slices.ContainsFunc(h.Network.Of[node], one.Contains)
+		})
 	}
 	return name == "all" || strings.HasPrefix(name, ".") || strings.HasPrefix(name+".", strings.ToLower(node)+".")
 }

@@ -10,16 +10,19 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// The first rule that matches a connection decides it. So a rule in a block does nothing below a line that shuts the same clients out.
+// The first rule that matches a connection decides it. So a rule in a block does nothing below a line that shuts the
+// same clients out.
 
-// RulesIn returns the rules of pg_hba.conf that apply to a client with libpq's defaults, which uses TLS if the setting ssl is on.
+// RulesIn returns the rules of pg_hba.conf that apply to a client with libpq's defaults, which uses TLS if the setting
+// ssl is on.
 func (h Editor) RulesIn(files conftext.Files) ([]conftext.Entry, error) {
 	loaded, err := conftext.Load(files, conftext.Roots{HBA: h.Layout.HBAFile, Major: h.Layout.Major})
 	types := []string{"host", "hostnogssenc", map[bool]string{true: "hostssl", false: "hostnossl"}[h.SSL == "on"]}
 	return slices.DeleteFunc(loaded.Rules, func(e conftext.Entry) bool { return !slices.Contains(types, e.Type) }), err
 }
 
-// CheckRuleOrder names the lines that keep nodes or clients from their rules. In a first run, it refuses --clients that admit nobody.
+// CheckRuleOrder names the lines that keep nodes or clients from their rules. In a first run, it refuses --clients that
+// admit nobody.
 func (h Editor) CheckRuleOrder(files conftext.Files, first bool) {
 	if h.Refused() {
 		return
@@ -31,11 +34,14 @@ func (h Editor) CheckRuleOrder(files conftext.Files, first bool) {
 		return
 	}
 	for _, node := range h.Others {
-		own := slices.DeleteFunc(slices.Clone(rules), func(e conftext.Entry) bool { return !isForNodes(e.Rule) || !h.matches(e.Rule, node) })
+		own := slices.DeleteFunc(slices.Clone(rules), func(e conftext.Entry) bool {
+			return !isForNodes(e.Rule) || !h.matches(e.Rule, node)
+		})
 		if slices.ContainsFunc(own, conftext.Entry.Allows) && own[0].Rejects() {
 			h.Checks.Warn(checkAccess, "",
 				fmt.Sprintf("the line %q in %s comes before the rule for %s", own[0].Brief(), own[0].File, node),
-				"that every node can replicate", "move that line below the block \""+string(conftext.Cluster)+"\", and reload PostgreSQL")
+				"that every node can replicate", "move that line below the block \""+string(conftext.Cluster)+
+					"\", and reload PostgreSQL")
 		}
 	}
 	text, _ := files.Read(h.Layout.HBAFile)
@@ -62,11 +68,13 @@ func (h Editor) checkLinesAbove(above []conftext.Entry, clients netip.Prefix, fi
 				report = h.Checks.Fail
 			}
 			report(checkAccess, "", line+" shuts out the clients in "+clients.String(), "no such line above their rule",
-				"delete that line, since PostgreSQL rejects what no rule admits; or write their rule above it, and leave out --clients")
+				"delete that line, since PostgreSQL rejects what no rule admits; or write their rule above it, and "+
+					"leave out --clients")
 		default:
 			h.Checks.Warn(checkAccess, "",
 				line+" comes before the rule for "+clients.String()+", and decides for the clients that it matches",
-				"that they can log in with a password", "if they should, move that line below the block \""+string(conftext.Clients)+"\", and reload PostgreSQL")
+				"that they can log in with a password", "if they should, move that line below the block \""+
+					string(conftext.Clients)+"\", and reload PostgreSQL")
 		}
 		if all {
 			return
@@ -74,9 +82,11 @@ func (h Editor) checkLinesAbove(above []conftext.Entry, clients netip.Prefix, fi
 	}
 }
 
-// hindersClients reports whether a rule rejects clients on other machines, or demands more than a password of all its clients.
+// hindersClients reports whether a rule rejects clients on other machines, or demands more than a password of all its
+// clients.
 func hindersClients(r conftext.Rule) bool {
-	return !isLoopback(r) && r.Databases != "replication" && r.Users != query.ReplicationRole && (r.Rejects() || isForAll(r) && !takesPassword(r))
+	return !isLoopback(r) && r.Databases != "replication" && r.Users != query.ReplicationRole &&
+		(r.Rejects() || isForAll(r) && !takesPassword(r))
 }
 
 // takesPassword reports whether a rule admits a role that has only its password, without having it sent in clear text.
@@ -84,7 +94,8 @@ func takesPassword(r conftext.Rule) bool {
 	return slices.Contains([]string{SCRAM, "md5", "trust"}, r.Method) && len(r.Options) == 0
 }
 
-// rangesOf returns the networks that a rule's address stands for. It reports whether they are known, as those of a host name are not.
+// rangesOf returns the networks that a rule's address stands for. It reports whether they are known, as those of a host
+// name are not.
 func (h Editor) rangesOf(r conftext.Rule) ([]netip.Prefix, bool) {
 	if r.Address == "samenet" {
 		return h.Network.Own, true
@@ -99,7 +110,9 @@ func (h Editor) covers(r conftext.Rule, clients netip.Prefix) (some, all bool) {
 	if !known {
 		return true, r.Address == "all"
 	}
-	return slices.ContainsFunc(ranges, clients.Overlaps), slices.ContainsFunc(ranges, func(one netip.Prefix) bool { return isWithin(clients, one) })
+	return slices.ContainsFunc(ranges, clients.Overlaps), slices.ContainsFunc(ranges, func(one netip.Prefix) bool {
+		return isWithin(clients, one)
+	})
 }
 
 func BriefsOf[R interface{ Brief() string }](rules []R) (briefs []string) {
@@ -111,15 +124,19 @@ func BriefsOf[R interface{ Brief() string }](rules []R) (briefs []string) {
 
 // without returns the entries that are none of those in briefs.
 func without(entries []conftext.Entry, briefs []string) []conftext.Entry {
-	return slices.DeleteFunc(slices.Clone(entries), func(e conftext.Entry) bool { return slices.Contains(briefs, e.Brief()) })
+	return slices.DeleteFunc(slices.Clone(entries), func(e conftext.Entry) bool {
+		return slices.Contains(briefs, e.Brief())
+	})
 }
 
 // Admits reports whether it is certain that the rules ask a role only for its password, from each of the addresses.
 func (h Editor) Admits(rules []conftext.Entry, from []netip.Addr, database, role string) bool {
 	return !slices.ContainsFunc(from, func(a netip.Addr) bool {
 		for _, e := range rules {
-			if some, all := h.covers(e.Rule, netip.PrefixFrom(a, a.BitLen())); some && e.MayName(role) && e.MayOpen(database) {
-				return !all || !takesPassword(e.Rule) || !slices.Contains([]string{"all", role}, e.Users) || !slices.Contains([]string{"all", database}, e.Databases)
+			if some, all := h.covers(e.Rule, netip.PrefixFrom(a, a.BitLen())); some && e.MayName(role) &&
+				e.MayOpen(database) {
+				return !all || !takesPassword(e.Rule) || !slices.Contains([]string{"all", role}, e.Users) ||
+					!slices.Contains([]string{"all", database}, e.Databases)
 			}
 		}
 		return true

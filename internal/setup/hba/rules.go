@@ -10,8 +10,8 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// The administrator may tighten the rules that init has written to pg_hba.conf. So a later run changes none of them, and gives a
-// further address the rules that the others have.
+// The administrator may tighten the rules that init has written to pg_hba.conf. So a later run changes none of them,
+// and gives a further address the rules that the others have.
 
 // SCRAM is the method of the usual rules.
 const SCRAM = "scram-sha-256"
@@ -25,7 +25,9 @@ var (
 	clientRules = []conftext.Rule{{Type: "host", Databases: "all", Users: "all", Method: SCRAM}}
 
 	// notFromItself keeps a standby from replicating from itself while it has the virtual IP.
-	notFromItself = conftext.Rule{Type: "host", Databases: "replication", Users: query.ReplicationRole, Address: "samehost", Method: "reject"}
+	notFromItself = conftext.Rule{
+		Type: "host", Databases: "replication", Users: query.ReplicationRole, Address: "samehost", Method: "reject",
+	}
 )
 
 // hbaFile is a pg_hba.conf, split at one of its blocks.
@@ -75,10 +77,11 @@ func rulesAt(model []conftext.Rule, addresses ...string) (rules []conftext.Rule)
 	return rules
 }
 
-var errRulesDiffer = errors.New("its rules differ from address to address, so it is not known which a further address should get")
+var errRulesDiffer = errors.New(
+	"its rules differ from address to address, so it is not known which a further address should get")
 
-// modelOf returns the rules for a further address: those of the addresses whose rules are not the usual ones, and otherwise these.
-// It returns none if no rule allows anything.
+// modelOf returns the rules for a further address: those of the addresses whose rules are not the usual ones, and
+// otherwise these. It returns none if no rule allows anything.
 func modelOf(rules, usual []conftext.Rule) (model []conftext.Rule, err error) {
 	same := func(a, b []conftext.Rule) bool {
 		return slices.Equal(linesOf(rulesAt(a, "all")), linesOf(rulesAt(b, "all")))
@@ -103,11 +106,14 @@ func modelOf(rules, usual []conftext.Rule) (model []conftext.Rule, err error) {
 	return model, nil
 }
 
-// atLeastUsual returns a rule without what is weaker than in the usual ones: an exception for one address is not handed on.
+// atLeastUsual returns a rule without what is weaker than in the usual ones: an exception for one address is not handed
+// on.
 func atLeastUsual(r conftext.Rule) conftext.Rule {
 	if slices.Contains([]string{"trust", "password", "md5", "ident"}, r.Method) {
 		r.Method = SCRAM
-		r.Options = slices.DeleteFunc(slices.Clone(r.Options), func(option string) bool { return !strings.HasPrefix(option, "client") })
+		r.Options = slices.DeleteFunc(slices.Clone(r.Options), func(option string) bool {
+			return !strings.HasPrefix(option, "client")
+		})
 	}
 	if r.Allows() && strings.HasPrefix(r.Type, "hostno") {
 		r.Type = "host"
@@ -117,7 +123,9 @@ func atLeastUsual(r conftext.Rule) conftext.Rule {
 
 // usualIn returns the usual rules for a file that has no model for them: with TLS, if any of its rules demands that.
 func usualIn(f hbaFile, usual []conftext.Rule) []conftext.Rule {
-	return withTLS(usual, slices.ContainsFunc(f.all(), func(r conftext.Rule) bool { return r.Allows() && r.Type == "hostssl" }))
+	return withTLS(usual, slices.ContainsFunc(f.all(), func(r conftext.Rule) bool {
+		return r.Allows() && r.Type == "hostssl"
+	}))
 }
 
 func isLoopback(r conftext.Rule) bool {

@@ -23,8 +23,8 @@ func admitsWithoutTLS(r conftext.Rule) bool {
 	return r.Allows() && !isLoopback(r) && r.Type != "hostssl" && r.Type != "hostgssenc"
 }
 
-// CheckTLS checks that the instance can demand TLS, and names the lines that do not. No run changes an existing rule, so such a
-// line in a block is refused.
+// CheckTLS checks that the instance can demand TLS, and names the lines that do not. No run changes an existing rule,
+// so such a line in a block is refused.
 func (h Editor) CheckTLS() {
 	if h.SSL != "on" {
 		h.Checks.Fail(checkAccess, "", "--require-tls finds no instance with ssl=on", "an instance with a certificate",
@@ -36,7 +36,8 @@ func (h Editor) CheckTLS() {
 		if line, found := firstLine(f.inside, admitsWithoutTLS); found {
 			h.Checks.Fail(checkAccess, "", fmt.Sprintf("%s has the line %q of an earlier run", h.Layout.HBAFile, line),
 				"hostssl, as --require-tls says",
-				"on every node, write hostssl in such lines, add sslmode=require to primary_conninfo, and reload PostgreSQL")
+				"on every node, write hostssl in such lines, add sslmode=require to primary_conninfo, and reload "+
+					"PostgreSQL")
 		}
 	}
 	outside, _ := h.RulesOutsideBlocks() // CheckRuleOrder reports that error

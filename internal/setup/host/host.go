@@ -50,23 +50,27 @@ func (h Editor) markPackages(ctx context.Context, mark aptCommand, text string) 
 	if err != nil {
 		return err
 	}
-	packages := slices.DeleteFunc([]string{"postgresql-" + strconv.Itoa(h.Layout.Major), "pacemaker", "corosync"}, func(name string) bool {
-		return slices.Contains(strings.Fields(held.Stdout), name) == (mark == hold)
-	})
+	packages := slices.DeleteFunc([]string{"postgresql-" + strconv.Itoa(h.Layout.Major), "pacemaker", "corosync"},
+		func(name string) bool {
+			return slices.Contains(strings.Fields(held.Stdout), name) == (mark == hold)
+		})
 	if len(packages) > 0 {
-		h.AddProgram(text+": "+strings.Join(packages, ", "), nil, aptMark, append([]string{string(mark)}, packages...)...)
+		h.AddProgram(text+": "+strings.Join(packages, ", "), nil, aptMark,
+			append([]string{string(mark)}, packages...)...)
 	}
 	return nil
 }
 
-// AdviseHolds says how to do with an rpm system's tool what a hold does. An upgrade of Pacemaker's rpm restarts the service.
+// AdviseHolds says how to do with an rpm system's tool what a hold does. An upgrade of Pacemaker's rpm restarts the
+// service.
 func (h Editor) AdviseHolds() {
 	for _, tool := range []struct{ path, todo string }{
 		{"/usr/bin/dnf", "add excludepkgs=postgresql*,pacemaker*,corosync* to /etc/dnf/dnf.conf"},
 		{"/usr/bin/zypper", "zypper addlock 'postgresql*' 'pacemaker*' 'corosync*'"},
 	} {
 		if _, err := os.Stat(h.Root + tool.path); err == nil && !h.IsDebian() {
-			h.Next = append(h.Next, "keep routine updates from restarting Pacemaker, which stops PostgreSQL on this node: "+tool.todo)
+			h.Next = append(h.Next,
+				"keep routine updates from restarting Pacemaker, which stops PostgreSQL on this node: "+tool.todo)
 		}
 	}
 }
@@ -114,19 +118,23 @@ func (h Editor) TakeFromService(ctx context.Context) error {
 	shown, err := h.Systemctl().Show(ctx, units, "UnitFileState")
 	for n, properties := range shown {
 		if properties["UnitFileState"] == "enabled" {
-			h.AddProgram("disable "+units[n]+", so that only Pacemaker starts PostgreSQL", nil, string(h.Systemctl()), "disable", units[n])
+			h.AddProgram("disable "+units[n]+", so that only Pacemaker starts PostgreSQL", nil, string(h.Systemctl()),
+				"disable", units[n])
 		}
 	}
 	return err
 }
 
-// addStop appends the step that shuts the instance down: by its service if it has one, so that systemd does not restart it.
+// addStop appends the step that shuts the instance down: by its service if it has one, so that systemd does not restart
+// it.
 func (h Editor) addStop(unit string) {
 	stop := command.Cmd{Path: string(h.Systemctl()), Args: []string{"stop", unit}}
 	s := plan.Step{Text: "stop PostgreSQL", Timeout: plan.ShutdownWait, ByHand: plan.ByHand(stop)}
 	s.Do = plan.WithoutProgress(func(ctx context.Context) error { return plan.RunProgram(ctx, stop) })
 	if unit == "" {
-		s.ByHand = plan.ByHand(command.Cmd{Path: h.Layout.Program("pg_ctl"), Args: []string{"stop", "-D", h.Layout.DataDir}, User: &h.Layout.User})
+		s.ByHand = plan.ByHand(command.Cmd{
+			Path: h.Layout.Program("pg_ctl"), Args: []string{"stop", "-D", h.Layout.DataDir}, User: &h.Layout.User,
+		})
 		s.Do = plan.WithoutProgress(func(ctx context.Context) error { return h.DB.Shutdown(ctx, process.Fast) })
 	}
 	s.Until = func(context.Context) (missing, fatal error) {
@@ -141,5 +149,6 @@ func (h Editor) addStop(unit string) {
 
 // ManualStartEdit returns the edit after which Debian's postgresql.service leaves the instance alone.
 func (h Editor) ManualStartEdit() plan.Edit {
-	return h.UserFileEdit("keep Debian's service from starting the instance", filepath.Join(filepath.Dir(h.Layout.ConfigFile), "start.conf"), "manual\n")
+	return h.UserFileEdit("keep Debian's service from starting the instance",
+		filepath.Join(filepath.Dir(h.Layout.ConfigFile), "start.conf"), "manual\n")
 }

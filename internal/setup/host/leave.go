@@ -14,7 +14,8 @@ import (
 // debianService starts all instances that have "auto" in their start.conf.
 const debianService = "postgresql.service"
 
-// GiveToService appends the steps after which systemd runs the instance in a unit, with these addresses, also after a reboot.
+// GiveToService appends the steps after which systemd runs the instance in a unit, with these addresses, also after a
+// reboot.
 func (h Editor) GiveToService(ctx context.Context, unit string, addresses []network.Assignment) error {
 	shown, err := h.Systemctl().Show(ctx, []string{unit, debianService}, "UnitFileState")
 	if err != nil {
@@ -42,9 +43,11 @@ func (h Editor) GiveToService(ctx context.Context, unit string, addresses []netw
 	return nil
 }
 
-// addressEdit returns the edit that writes a unit which adds addresses before a service starts. The unit does not need this program.
+// addressEdit returns the edit that writes a unit which adds addresses before a service starts. The unit does not need
+// this program.
 func (h Editor) addressEdit(name, service string, addresses []network.Assignment) plan.Edit {
-	text := "[Unit]\nDescription=Virtual IP of PostgreSQL\nWants=network-online.target\nAfter=network-online.target\nBefore=" + service +
+	text := "[Unit]\nDescription=Virtual IP of " +
+		"PostgreSQL\nWants=network-online.target\nAfter=network-online.target\nBefore=" + service +
 		"\n\n[Install]\nWantedBy=multi-user.target\n\n[Service]\nType=oneshot\nRemainAfterExit=yes\n"
 	purpose := "keep the virtual IP on this server"
 	for _, a := range addresses {
@@ -68,15 +71,16 @@ func isMissing(path string) bool {
 	return os.IsNotExist(err)
 }
 
-// Release appends the steps that undo Prepare. If the host is shared with another resource, what that needs too stays. The holds on
-// a node that was set up by hand are the administrator's.
+// Release appends the steps that undo Prepare. If the host is shared with another resource, what that needs too stays.
+// The holds on a node that was set up by hand are the administrator's.
 func (h Editor) Release(ctx context.Context, shared bool) (err error) {
 	if !h.IsPrepared() {
 		return nil
 	}
 	files := []string{h.dropIn(debianService), h.dropIn(systemd.Pacemaker)}
 	if !shared {
-		err = h.markPackages(ctx, unhold, "release the holds that stop security updates, even if you had set them before")
+		err = h.markPackages(ctx, unhold,
+			"release the holds that stop security updates, even if you had set them before")
 	}
 	h.AddRemoval("the drop-ins of init and join", slices.DeleteFunc(files, isMissing)...)
 	h.addDaemonReload()

@@ -31,8 +31,9 @@ func (h Editor) addDaemonReload() {
 
 const unitSection = "[Unit]"
 
-// mountsEdit returns the edit that makes Pacemaker wait for the instance's volumes at boot. It keeps the directories that the file
-// has, and removes all other lines: earlier releases wrote the line breaks in a directory's name, and what followed them.
+// mountsEdit returns the edit that makes Pacemaker wait for the instance's volumes at boot. It keeps the directories
+// that the file has, and removes all other lines: earlier releases wrote the line breaks in a directory's name, and
+// what followed them.
 func (h Editor) mountsEdit(dirs []string) plan.Edit {
 	path := h.dropIn(systemd.Pacemaker)
 	old, _ := h.Read(plan.Edit{Path: path, Root: true}) // AddEdit reports the error
@@ -48,13 +49,15 @@ func (h Editor) mountsEdit(dirs []string) plan.Edit {
 	if len(foreign) > 0 {
 		h.Checks.Warn("systemd", "", fmt.Sprintf("%s has the lines %q, which are removed", path, foreign),
 			"only RequiresMountsFor=",
-			"if they are yours, add them with systemctl edit "+systemd.Pacemaker+"; otherwise a database superuser may have had root's rights here")
+			"if they are yours, add them with systemctl edit "+systemd.Pacemaker+
+				"; otherwise a database superuser may have had root's rights here")
 	}
 	for _, dir := range dirs {
 		line, exact := systemd.MountDependency(dir)
 		if !exact {
 			h.Checks.Warn("systemd", "",
-				fmt.Sprintf("the directory %q has an unprintable character, so Pacemaker waits only for the volume of a parent", dir),
+				fmt.Sprintf("the directory %q has an unprintable character, so Pacemaker waits only for the volume "+
+					"of a parent", dir),
 				"a name that a unit can hold", "find out who has named it so, and rename it")
 		}
 		if !slices.Contains(lines, line) {
@@ -64,8 +67,8 @@ func (h Editor) mountsEdit(dirs []string) plan.Edit {
 	return plan.FileEdit("have Pacemaker wait for the instance's volumes at boot", path, strings.Join(lines, "\n")+"\n")
 }
 
-// reloadEdit returns the edit by which Debian's postgresql.service reloads this instance. By itself it reloads only those that
-// run in a unit of their own, and reports success.
+// reloadEdit returns the edit by which Debian's postgresql.service reloads this instance. By itself it reloads only
+// those that run in a unit of their own, and reports success.
 func (h Editor) reloadEdit() plan.Edit {
 	major, name := h.DebianName(h.Layout)
 	reload, err := systemd.Command("/usr/bin/pg_ctlcluster", "--skip-systemctl-redirect", major+"-"+name, "reload")

@@ -18,7 +18,9 @@ const nameWithLines = "/srv/t\n[Service]\nExecStartPre=-/srv/m"
 
 // newEditor returns the editor of a machine that is an empty directory.
 func newEditor(t *testing.T) Editor {
-	return Editor{Builder: &plan.Builder{Plan: plan.Plan{Resource: "pgsqld"}, Machine: local.Machine{Root: t.TempDir()}}}
+	return Editor{
+		Builder: &plan.Builder{Plan: plan.Plan{Resource: "pgsqld"}, Machine: local.Machine{Root: t.TempDir()}},
+	}
 }
 
 func write(t *testing.T, path, text string) {
@@ -35,7 +37,8 @@ func contentOf(t *testing.T, path string) string {
 func TestADirectorysNameAddsNoLineToAUnit(t *testing.T) {
 	p := newEditor(t)
 	require.NoError(t, p.Apply(p.mountsEdit([]string{"/data", nameWithLines, "/a b"})))
-	assert.Equal(t, "[Unit]\nRequiresMountsFor=/data\nRequiresMountsFor=/srv\nRequiresMountsFor=\"/a b\"\n", contentOf(t, p.dropIn(systemd.Pacemaker)))
+	assert.Equal(t, "[Unit]\nRequiresMountsFor=/data\nRequiresMountsFor=/srv\nRequiresMountsFor=\"/a b\"\n",
+		contentOf(t, p.dropIn(systemd.Pacemaker)))
 	assert.Equal(t, 1, p.Checks.Count(diagnosis.LevelWarning))
 	assert.False(t, p.AddEdit(p.mountsEdit([]string{"/data"})), "a later run knows fewer directories")
 }
@@ -49,7 +52,8 @@ func TestTheLinesThatAnEarlierReleaseLetInAreRemoved(t *testing.T) {
 	require.NoError(t, p.MendUnits(t.Context()))
 	require.Empty(t, p.Steps, "a node without the file gets none")
 
-	write(t, path, "[Unit]\nRequiresMountsFor="+nameWithLines+"\nRequiresMountsFor=/a\r[Service]\nRequiresMountsFor=\"/b c\"\n")
+	write(t, path,
+		"[Unit]\nRequiresMountsFor="+nameWithLines+"\nRequiresMountsFor=/a\r[Service]\nRequiresMountsFor=\"/b c\"\n")
 	require.NoError(t, p.MendUnits(t.Context()))
 	require.Len(t, p.Steps, 2)
 	require.NoError(t, p.Steps[0].Do(t.Context(), nil))

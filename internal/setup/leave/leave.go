@@ -32,8 +32,9 @@ type planner struct {
 	liveCIB  bool   // Pacemaker has answered
 }
 
-// Plan plans what undoes init and join. While the cluster has the resource, that begins on the primary, which becomes a single server
-// under systemd. Afterwards it only cleans up the other nodes. An empty name means that of an unfinished run, or the only resource.
+// Plan plans what undoes init and join. While the cluster has the resource, that begins on the primary, which becomes a
+// single server under systemd. Afterwards it only cleans up the other nodes. An empty name means that of an unfinished
+// run, or the only resource.
 func Plan(ctx context.Context, m local.Machine, resource string) (plan.Plan, error) {
 	ctx, cancel := context.WithTimeout(ctx, setup.PlanWait)
 	defer cancel()
@@ -133,7 +134,8 @@ func (p *planner) findService(ctx context.Context) error {
 	if len(units) == 0 || !p.HasSystemd() {
 		p.Checks.Fail("service", "", "systemd has none for the instance in "+p.Layout.DataDir,
 			"the service of PostgreSQL's package",
-			"set Environment=PGDATA= in that service with systemctl edit; on Debian, register the instance with pg_createcluster")
+			"set Environment=PGDATA= in that service with systemctl edit; on Debian, register the instance with "+
+				"pg_createcluster")
 		return nil
 	}
 	p.unit = units[0]
@@ -181,10 +183,13 @@ func (p *planner) takeFromPacemaker(ctx context.Context) (err error) {
 		p.AddChange("keep the other nodes from being promoted, by the constraint "+id, p.CIB.PinForLeave(clone, p.Node))
 		p.Add("check that "+p.Node+" is still the primary", "pgsqlms status", p.confirmPrimary)
 		p.AddChange("have that constraint stop PostgreSQL on all nodes", crm.StopForLeave(clone, p.Node))
-		p.Downtime = "PostgreSQL is restarted once. Clients are disconnected, and cannot write for about 10 s, plus the time that its shutdown takes. " +
-			"The standbys stay stopped, so there is no failover afterwards."
+		p.Downtime = "PostgreSQL is restarted once. Clients are disconnected, and cannot write for about 10 s, plus " +
+			"the time that its shutdown takes. The standbys stay stopped, so there is no failover afterwards."
 	}
-	p.Steps = append(p.Steps, plan.Step{Text: "wait until Pacemaker has stopped PostgreSQL everywhere", ByHand: "crm_resource --wait", Until: p.notStopped, Timeout: plan.ShutdownWait})
+	p.Steps = append(p.Steps, plan.Step{
+		Text: "wait until Pacemaker has stopped PostgreSQL everywhere", ByHand: "crm_resource --wait",
+		Until: p.notStopped, Timeout: plan.ShutdownWait,
+	})
 	p.AddAdminEpoch()
 	p.Add("delete "+console.And(p.deleted())+" from the CIB, with the constraints and the promotion record",
 		"cibadmin "+shell.Line(p.deletion.Args(id)...), p.deleteResource)
@@ -204,8 +209,9 @@ func (p *planner) warnOfOutsiders(ctx context.Context, conn *query.Conn) error {
 	return err
 }
 
-// confirmPrimary checks that this node is the primary while no other can become one. Only then does the constraint ban all nodes, so
-// that form of it proves to a later run that this node has every commit. The record does not, because a switchover writes it late.
+// confirmPrimary checks that this node is the primary while no other can become one. Only then does the constraint ban
+// all nodes, so that form of it proves to a later run that this node has every commit. The record does not, because a
+// switchover writes it late.
 func (p *planner) confirmPrimary(ctx context.Context) error {
 	now, err := p.Cluster.State(ctx)
 	if err = cmp.Or(err, notAllOnline(now), p.notPrimary(now)); err == nil {
@@ -245,7 +251,9 @@ func (p *planner) deleteResource(ctx context.Context) error {
 	case !cib.IsStoppedForLeave(p.Primitive.Clone, p.Node):
 		return errBanRemoved
 	case standby:
-		return fmt.Errorf("found a stopped standby, expected a primary; to have it promoted again: pcs constraint delete %s", shell.Word(id))
+		return fmt.Errorf(
+			"found a stopped standby, expected a primary; to have it promoted again: pcs constraint delete %s",
+			shell.Word(id))
 	}
 	if err := p.storeNote(ctx); err != nil {
 		return err
@@ -262,12 +270,14 @@ func (p *planner) isShared() bool {
 	return slices.ContainsFunc(p.CIB.Resources, func(r crm.Resource) bool { return r.Name != p.Resource })
 }
 
-// adviseDestroy says how fencing ends. systemd stops sbd right after Pacemaker, while pcs can take so long that the watchdog fires.
+// adviseDestroy says how fencing ends. systemd stops sbd right after Pacemaker, while pcs can take so long that the
+// watchdog fires.
 func (p *planner) adviseDestroy(context.Context) error {
 	if len(p.CIB.NodeNames) == 0 || p.isShared() {
 		return nil
 	}
-	const destroy = "on the server that you keep, before you switch off any node, end fencing and any other resources: systemctl stop corosync; pcs cluster destroy --all"
+	const destroy = "on the server that you keep, before you switch off any node, end fencing and any other " +
+		"resources: systemctl stop corosync; pcs cluster destroy --all"
 	p.Checks.Warn("fencing", "",
 		"it stays on, and can reset this server; a watchdog does so when the other nodes are switched off",
 		"none on a single server", "afterwards, "+destroy)

@@ -41,13 +41,15 @@ func TestOnlyThePrimaryOfAWholeClusterLeaves(t *testing.T) {
 		change      func(*crm.State)
 		refused     bool
 	}{
-		"the primary":             {"", same, false},
-		"a standby":               {"", func(s *crm.State) { s.Instances[0].Role = crm.RoleUnpromoted }, true},
-		"being demoted":           {"", func(s *crm.State) { s.Instances[0].Pending = crm.Demoting }, true},
-		"a node is offline":       {"", func(s *crm.State) { s.Nodes[1].Online = false }, true},
-		"unmanaged":               {"", func(s *crm.State) { s.Instances[1].Managed = false }, true},
-		"another resource":        {`<rsc_order id="o" first="ip" then="other"/>`, same, true},
-		"a resource set":          {`<rsc_order id="o"><resource_set id="s"><resource_ref id="clone"/></resource_set></rsc_order>`, same, true},
+		"the primary":       {"", same, false},
+		"a standby":         {"", func(s *crm.State) { s.Instances[0].Role = crm.RoleUnpromoted }, true},
+		"being demoted":     {"", func(s *crm.State) { s.Instances[0].Pending = crm.Demoting }, true},
+		"a node is offline": {"", func(s *crm.State) { s.Nodes[1].Online = false }, true},
+		"unmanaged":         {"", func(s *crm.State) { s.Instances[1].Managed = false }, true},
+		"another resource":  {`<rsc_order id="o" first="ip" then="other"/>`, same, true},
+		"a resource set": {
+			`<rsc_order id="o"><resource_set id="s"><resource_ref id="clone"/></resource_set></rsc_order>`, same, true,
+		},
 		"stopped by this node":    {crm.StopForLeave("clone", "n1").XML, stopped, false},
 		"stopped by another node": {crm.StopForLeave("clone", "n2").XML, stopped, true},
 		"only pinned":             {leaving(t, "").CIB.PinForLeave("clone", "n1").XML, stopped, true},
@@ -79,7 +81,8 @@ func TestLeaveDeletesOnlyTheResourceOfAStoppedPrimary(t *testing.T) {
 
 	p := leaving(t, crm.StopForLeave("clone", "n1").XML)
 	assert.Contains(t, p.CIB.DeletionOf(p.Primitive).Args(),
-		`/cib/configuration//*[@id="clone" or @id="ip" or @id="with" or @id="pgsqlms-leave-clone-on-n1" or @id="record"]`)
+		`/cib/configuration//*[@id="clone" or @id="ip" or @id="with" or @id="pgsqlms-leave-clone-on-n1" or `+
+			`@id="record"]`)
 	setuptest.Write(t, p.Layout.DataDir+"/standby.signal", "")
 	require.ErrorContains(t, p.deleteResource(t.Context()), "standby")
 }
@@ -108,8 +111,10 @@ func TestLeaveKeepsWhatClientsAndOthersNeed(t *testing.T) {
 	block := func(b conftext.Block, lines ...string) string { return b.Text(lines) }
 	const clients = "host all all 192.0.2.0/24 scram-sha-256"
 	files := map[string][2]string{
-		p.Layout.ConfigFile: {"wal_keep_size = 5\n" + block(conftext.Cluster, "listen_addresses = '*'", "wal_keep_size = 1GB"), "wal_keep_size = 5\nlisten_addresses = '*'\n"},
-		p.Layout.HBAFile:    {block(conftext.Cluster, "host replication pgsqlms_replicator samenet md5", "") + block(conftext.Clients, clients), "\n" + clients + "\n"},
+		p.Layout.ConfigFile: {"wal_keep_size = 5\n" + block(conftext.Cluster, "listen_addresses = '*'",
+			"wal_keep_size = 1GB"), "wal_keep_size = 5\nlisten_addresses = '*'\n"},
+		p.Layout.HBAFile: {block(conftext.Cluster, "host replication pgsqlms_replicator samenet md5", "") +
+			block(conftext.Clients, clients), "\n" + clients + "\n"},
 		p.PassFile(): {block(conftext.Cluster, "*:5432:*:pgsqlms_replicator:a", "*:5433:*:pgsqlms_replicator:b"),
 			block(conftext.Cluster, "*:5433:*:pgsqlms_replicator:b")},
 	}
@@ -164,7 +169,8 @@ func TestLeaveKeepsAStoppedVirtualIPOfAnotherNetwork(t *testing.T) {
 	p := leaving(t, "")
 	require.NoError(t, p.Run(t.Context(), p.checkLeaving, p.findAddresses))
 	assert.False(t, p.Refused())
-	assert.Equal(t, []network.Assignment{{Address: netip.MustParsePrefix("203.0.113.9/32"), Interface: "eth7"}}, p.note.Addresses)
+	assert.Equal(t, []network.Assignment{{Address: netip.MustParsePrefix("203.0.113.9/32"), Interface: "eth7"}},
+		p.note.Addresses)
 }
 
 func TestAnUnfinishedLeaveIsNotOverlooked(t *testing.T) {

@@ -23,7 +23,8 @@ import (
 	"pgsqlms/metadata"
 )
 
-// leaveNote is on the last primary from the deletion of the resource to the end of `pgsqlms leave`. No other node starts PostgreSQL.
+// leaveNote is on the last primary from the deletion of the resource to the end of `pgsqlms leave`. No other node
+// starts PostgreSQL.
 type leaveNote struct {
 	Params    map[string]string    `json:"parameters"`
 	Addresses []network.Assignment `json:"addresses,omitempty"`
@@ -31,7 +32,8 @@ type leaveNote struct {
 	// Timeline tells an outdated note: if the deletion fails and the cluster goes on, the next promotion changes it.
 	Timeline wal.Timeline `json:"timeline"`
 
-	// Deleted is set after the deletion. If this node dies before that, the cluster may go on without it, and Timeline does not show it.
+	// Deleted is set after the deletion. If this node dies before that, the cluster may go on without it, and Timeline
+	// does not show it.
 	Deleted bool `json:"deleted"`
 }
 
@@ -111,7 +113,8 @@ func (p *planner) finishLeaving(ctx context.Context) error {
 		return err
 	}
 	if p.note.Params == nil && blocks.DataDir == "" && !p.Host().IsPrepared() {
-		found := "neither the CIB nor this node has anything of " + p.Resource // the name may be mistyped, or that of the deleted clone
+		// the name may be mistyped, or that of the deleted clone
+		found := "neither the CIB nor this node has anything of " + p.Resource
 		if names := p.remains(); len(names) > 0 {
 			p.Checks.Fail("resource", "", found, strings.Join(names, " or "),
 				"pgsqlms leave --resource "+shell.Word(names[0]))
@@ -157,7 +160,8 @@ var agentsSettings = []string{syncSetting, "synchronized_standby_slots", "primar
 // startAlone appends the steps that start the last primary under systemd, and drop what served its standbys.
 func (p *planner) startAlone(ctx context.Context) error {
 	firstDown, reset := len(p.Steps), p.ResetEdit(agentsSettings...)
-	p.Add("turn synchronous replication off, and "+reset.Text, reset.Shown+"\n# if another file sets "+syncSetting+", set it to '' there", p.endSynchronous)
+	p.Add("turn synchronous replication off, and "+reset.Text, reset.Shown+"\n# if another file sets "+syncSetting+
+		", set it to '' there", p.endSynchronous)
 	err := p.Host().GiveToService(ctx, p.unit, p.note.Addresses)
 	p.Steps = append(p.Steps, plan.Step{ // Debian's service reports success even if the start has failed
 		Text: "wait until PostgreSQL accepts commits", ByHand: p.SQLByHand("SELECT 1"), Timeout: setup.StartWait,
@@ -169,7 +173,8 @@ func (p *planner) startAlone(ctx context.Context) error {
 		},
 	})
 	p.MarkDown(firstDown)
-	drop := "drop the slots of the nodes, the schema pgsqlms and the role " + query.ReplicationRole + "; if objects of yours depend on that role, only take its login away"
+	drop := "drop the slots of the nodes, the schema pgsqlms and the role " + query.ReplicationRole +
+		"; if objects of yours depend on that role, only take its login away"
 	p.Add(drop, p.SQLByHand(query.DropReplicationSQL), func(ctx context.Context) error {
 		return p.WithConn(ctx, func(conn *query.Conn) error {
 			_, err := conn.Query(ctx, query.DropReplicationSQL)
@@ -180,7 +185,8 @@ func (p *planner) startAlone(ctx context.Context) error {
 	return err
 }
 
-// endSynchronous removes the agent's settings, and overrides a list of the administrator's, for which all commits would wait.
+// endSynchronous removes the agent's settings, and overrides a list of the administrator's, for which all commits would
+// wait.
 func (p *planner) endSynchronous(ctx context.Context) error {
 	e := p.ResetEdit()
 	e.Change = func(old string) (string, error) {
@@ -201,7 +207,9 @@ func (p *planner) endSynchronous(ctx context.Context) error {
 // cleanUp appends the steps that undo the changes to this node's files. What clients rely on stays.
 func (p *planner) cleanUp(ctx context.Context) error {
 	forStandbys := []string{setup.ConninfoSetting, "wal_keep_size", "wal_keep_segments", "wal_retrieve_retry_interval"}
-	p.AddEdit(p.unblockEdit(p.Layout.ConfigFile, strings.Join(forStandbys, ", "), func(line string) bool { return conftext.Without(line+"\n", forStandbys...) == "" }))
+	p.AddEdit(p.unblockEdit(p.Layout.ConfigFile, strings.Join(forStandbys, ", "), func(line string) bool {
+		return conftext.Without(line+"\n", forStandbys...) == ""
+	}))
 	p.AddEdit(p.unblockEdit(p.Layout.HBAFile, "the rules for "+query.ReplicationRole, func(line string) bool {
 		return !strings.HasSuffix(line, `\`) && conftext.Rules(line + "\n")[0].Users == query.ReplicationRole
 	}))
@@ -220,13 +228,14 @@ func (p *planner) cleanUp(ctx context.Context) error {
 // unblockEdit returns the edit that removes some lines from the cluster's block, and the marks of all blocks.
 func (p *planner) unblockEdit(path, what string, goes func(line string) bool) plan.Edit {
 	text := "remove " + what + " from the block of pgsqlms, and keep all other lines"
-	return plan.Edit{Text: text, Path: path, Mode: 0o600, Shown: "# in " + shell.Word(path) + ", " + text, Change: func(old string) (string, error) {
-		found, err := conftext.Cluster.Find(old)
-		kept := slices.DeleteFunc(found.Lines, goes)
-		changed := found.Replace(kept, conftext.Top)
-		if path == p.PassFile() && len(kept) > 0 { // other instances share that block
-			return changed, err
-		}
-		return conftext.Unmarked(changed), err
-	}}
+	return plan.Edit{Text: text, Path: path, Mode: 0o600, Shown: "# in " + shell.Word(path) + ", " + text,
+		Change: func(old string) (string, error) {
+			found, err := conftext.Cluster.Find(old)
+			kept := slices.DeleteFunc(found.Lines, goes)
+			changed := found.Replace(kept, conftext.Top)
+			if path == p.PassFile() && len(kept) > 0 { // other instances share that block
+				return changed, err
+			}
+			return conftext.Unmarked(changed), err
+		}}
 }

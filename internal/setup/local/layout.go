@@ -42,7 +42,8 @@ const (
 
 func (l Layout) PortText() string { return strconv.Itoa(l.Port) }
 
-// DebianName returns the name by which Debian's tools know the instance, as in 15 and main; both are empty for any other.
+// DebianName returns the name by which Debian's tools know the instance, as in 15 and main; both are empty for any
+// other.
 func (m Machine) DebianName(l Layout) (major, name string) {
 	rest, below := strings.CutPrefix(l.ConfigFile, m.Root+systemd.DebianConfigs+"/")
 	if parts := strings.Split(rest, "/"); below && len(parts) == 3 {
@@ -67,16 +68,20 @@ func DebianLayout(user command.User, binDir, dataDir, configDir string) Layout {
 	return l
 }
 
-// LayoutOf returns the layout that a resource's parameters describe. The paths of the configuration files are still missing.
+// LayoutOf returns the layout that a resource's parameters describe. The paths of the configuration files are still
+// missing.
 func LayoutOf(user command.User, p parameters.Parameters) Layout {
 	return Layout{Config: pg.Config{
-		User: user, BinDir: p.BinDir, PGData: p.PGData, DataDir: p.DataDir, Host: p.Host, Port: p.Port, StartOpts: p.StartOpts,
+		User: user, BinDir: p.BinDir, PGData: p.PGData, DataDir: p.DataDir, Host: p.Host, Port: p.Port,
+		StartOpts: p.StartOpts,
 	}}
 }
 
 // Parameters returns the resource's parameters that describe the layout.
 func (l Layout) Parameters() map[string]string {
-	all := map[string]string{metadata.BinDir: l.BinDir, metadata.PGData: l.DataDir, metadata.PGHost: l.Host, metadata.PGPort: l.PortText()}
+	all := map[string]string{
+		metadata.BinDir: l.BinDir, metadata.PGData: l.DataDir, metadata.PGHost: l.Host, metadata.PGPort: l.PortText(),
+	}
 	if l.StartOpts != "" {
 		all[metadata.StartOpts] = l.StartOpts
 	}
@@ -85,7 +90,9 @@ func (l Layout) Parameters() map[string]string {
 
 // BinDirs returns the directories of the installed servers, the newest version first.
 func (m Machine) BinDirs() (dirs []string) {
-	for _, pattern := range []string{debianPrograms + "/*/bin", pgdgPrograms + "*/bin", susePrograms + "[0-9]*/bin", systemPrograms} {
+	for _, pattern := range []string{
+		debianPrograms + "/*/bin", pgdgPrograms + "*/bin", susePrograms + "[0-9]*/bin", systemPrograms,
+	} {
 		found, _ := filepath.Glob(m.Root + pattern + "/initdb")
 		for _, program := range found {
 			dirs = append(dirs, filepath.Dir(program))
@@ -97,7 +104,8 @@ func (m Machine) BinDirs() (dirs []string) {
 
 // MajorIn returns the major version in the path of a directory of programs; zero if it has none.
 func MajorIn(binDir string) int {
-	major, _ := strconv.Atoi(strings.TrimPrefix(strings.TrimPrefix(filepath.Base(filepath.Dir(binDir)), "pgsql-"), "postgresql"))
+	major, _ := strconv.Atoi(strings.TrimPrefix(strings.TrimPrefix(filepath.Base(filepath.Dir(binDir)), "pgsql-"),
+		"postgresql"))
 	return major
 }
 
@@ -105,7 +113,8 @@ func MajorIn(binDir string) int {
 func (m Machine) UsualLayout(ctx context.Context, user command.User, binDir string) Layout {
 	major := strconv.Itoa(MajorIn(binDir))
 	if strings.HasPrefix(binDir, m.Root+debianPrograms+"/") {
-		return DebianLayout(user, binDir, filepath.Join(m.Root, debianData, major, "main"), filepath.Join(m.Root, systemd.DebianConfigs, major, "main"))
+		return DebianLayout(user, binDir, filepath.Join(m.Root, debianData, major, "main"),
+			filepath.Join(m.Root, systemd.DebianConfigs, major, "main"))
 	}
 	dataDir := filepath.Join(m.Root, pgdgData, "data")
 	if major != "0" {
@@ -115,7 +124,8 @@ func (m Machine) UsualLayout(ctx context.Context, user command.User, binDir stri
 	return PlainLayout(user, binDir, cmp.Or(ofService, dataDir))
 }
 
-// serviceOf returns the service that the rpm packages with these programs have, and its data directory if that is known.
+// serviceOf returns the service that the rpm packages with these programs have, and its data directory if that is
+// known.
 func (m Machine) serviceOf(ctx context.Context, user command.User, binDir string) (unit, dataDir string) {
 	unit = "postgresql.service"
 	if m.isSUSE() && !strings.HasPrefix(binDir, m.Root+pgdgPrograms) {
@@ -127,7 +137,8 @@ func (m Machine) serviceOf(ctx context.Context, user command.User, binDir string
 	return unit, m.dataDirOfUnit(ctx, unit)
 }
 
-// dataDirOfUnit returns PGDATA in a service's environment, where an administrator sets another data directory; empty if unknown.
+// dataDirOfUnit returns PGDATA in a service's environment, where an administrator sets another data directory; empty if
+// unknown.
 func (m Machine) dataDirOfUnit(ctx context.Context, unit string) string {
 	if !m.HasSystemd() {
 		return ""
@@ -155,7 +166,8 @@ func (m Machine) Instances(ctx context.Context, user command.User) (found []Layo
 		binDir := filepath.Join(m.Root, debianPrograms, major, "bin")
 		// A configuration that cannot be read is reported once the instance is chosen.
 		s, _ := pg.New(pg.Config{User: user, BinDir: binDir, PGData: dir}).Settings(ctx, "data_directory")
-		found = append(found, DebianLayout(user, binDir, cmp.Or(s["data_directory"], filepath.Join(m.Root, debianData, major, filepath.Base(dir))), dir))
+		found = append(found, DebianLayout(user, binDir,
+			cmp.Or(s["data_directory"], filepath.Join(m.Root, debianData, major, filepath.Base(dir))), dir))
 	}
 	for _, binDir := range m.BinDirs() {
 		l := m.UsualLayout(ctx, user, binDir)

@@ -9,8 +9,8 @@ import (
 	"pgsqlms/internal/command"
 )
 
-// SUSE's packages of all versions share postgresql.service. That runs a script, which takes the data directory from suseSettings,
-// and the binaries that suit the data.
+// SUSE's packages of all versions share postgresql.service. That runs a script, which takes the data directory from
+// suseSettings, and the binaries that suit the data.
 const (
 	susePrograms = "/usr/lib/postgresql" // followed by MAJOR/bin
 	suseScript   = "/usr/share/postgresql/postgresql-script"

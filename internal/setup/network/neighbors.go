@@ -9,7 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// neighbor is an entry of the kernel's neighbor table, which has the answers to ARP and to IPv6's neighbor discovery. See rtnetlink(7).
+// neighbor is an entry of the kernel's neighbor table, which has the answers to ARP and to IPv6's neighbor discovery.
+// See rtnetlink(7).
 type neighbor struct {
 	state   uint16 // a NUD_ constant
 	message []byte // the ndmsg and its attributes
@@ -22,7 +23,9 @@ func (n neighbor) hasOwner() bool {
 
 // IsUnanswered reports whether the kernel has asked for an address, and has no answer.
 func IsUnanswered(a netip.Addr) bool {
-	return slices.ContainsFunc(neighborsAt(a), func(n neighbor) bool { return n.state&(unix.NUD_INCOMPLETE|unix.NUD_FAILED) != 0 })
+	return slices.ContainsFunc(neighborsAt(a), func(n neighbor) bool {
+		return n.state&(unix.NUD_INCOMPLETE|unix.NUD_FAILED) != 0
+	})
 }
 
 // neighborsAt returns the entries for an address; none if the table cannot be read.
@@ -32,7 +35,8 @@ func neighborsAt(a netip.Addr) (found []neighbor) {
 	for _, m := range messages {
 		var head unix.NdMsg
 		size, err := binary.Decode(m.Data, binary.NativeEndian, &head)
-		if err == nil && m.Header.Type == unix.RTM_NEWNEIGH && slices.Equal(attributeIn(m.Data[size:], unix.NDA_DST), a.AsSlice()) {
+		if err == nil && m.Header.Type == unix.RTM_NEWNEIGH &&
+			slices.Equal(attributeIn(m.Data[size:], unix.NDA_DST), a.AsSlice()) {
 			found = append(found, neighbor{state: head.State, message: m.Data})
 		}
 	}
@@ -49,7 +53,8 @@ func ownerOf(a netip.Addr) (string, bool) {
 	return "", false
 }
 
-// gateways returns the gateways of this node's routes, each with the index of its interface; none if the routes cannot be read.
+// gateways returns the gateways of this node's routes, each with the index of its interface; none if the routes cannot
+// be read.
 func gateways() map[netip.Addr]int32 {
 	table, _ := syscall.NetlinkRIB(unix.RTM_GETROUTE, unix.AF_UNSPEC)
 	messages, _ := syscall.ParseNetlinkMessage(table)
@@ -81,10 +86,12 @@ func attributeIn(attributes []byte, kind uint16) []byte {
 	}
 }
 
-// forgetNeighbor removes what the kernel has learned about an address, so that it asks again. An entry outlives the owner of its
-// address. If it cannot be removed, the address counts as used.
+// forgetNeighbor removes what the kernel has learned about an address, so that it asks again. An entry outlives the
+// owner of its address. If it cannot be removed, the address counts as used.
 func forgetNeighbor(a netip.Addr) {
-	for _, n := range slices.DeleteFunc(neighborsAt(a), func(n neighbor) bool { return n.state&(unix.NUD_PERMANENT|unix.NUD_NOARP) != 0 }) {
+	for _, n := range slices.DeleteFunc(neighborsAt(a), func(n neighbor) bool {
+		return n.state&(unix.NUD_PERMANENT|unix.NUD_NOARP) != 0
+	}) {
 		tellKernel(unix.RTM_DELNEIGH, 0, n.message)
 	}
 }
@@ -95,8 +102,12 @@ func askForNeighbor(a netip.Addr, link int32) {
 		return
 	}
 	family := map[bool]uint8{true: unix.AF_INET, false: unix.AF_INET6}[a.Is4()]
-	message, _ := binary.Append(nil, binary.NativeEndian, unix.NdMsg{Family: family, Ifindex: link, Flags: unix.NTF_USE})
-	message, _ = binary.Append(message, binary.NativeEndian, unix.RtAttr{Len: uint16(unix.SizeofRtAttr + len(a.AsSlice())), Type: unix.NDA_DST})
+	message, _ := binary.Append(nil, binary.NativeEndian, unix.NdMsg{
+		Family: family, Ifindex: link, Flags: unix.NTF_USE,
+	})
+	message, _ = binary.Append(message, binary.NativeEndian, unix.RtAttr{
+		Len: uint16(unix.SizeofRtAttr + len(a.AsSlice())), Type: unix.NDA_DST,
+	})
 	tellKernel(unix.RTM_NEWNEIGH, unix.NLM_F_CREATE, append(message, a.AsSlice()...))
 }
 
@@ -107,6 +118,8 @@ func tellKernel(kind, flags uint16, message []byte) {
 		return
 	}
 	defer unix.Close(socket)
-	head, _ := binary.Append(nil, binary.NativeEndian, unix.NlMsghdr{Len: uint32(unix.SizeofNlMsghdr + len(message)), Type: kind, Flags: unix.NLM_F_REQUEST | flags})
+	head, _ := binary.Append(nil, binary.NativeEndian, unix.NlMsghdr{
+		Len: uint32(unix.SizeofNlMsghdr + len(message)), Type: kind, Flags: unix.NLM_F_REQUEST | flags,
+	})
 	_ = unix.Sendto(socket, append(head, message...), 0, &unix.SockaddrNetlink{Family: unix.AF_NETLINK})
 }

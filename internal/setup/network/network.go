@@ -22,7 +22,8 @@ type Addresses struct {
 
 // Nodes returns the addresses of all nodes, sorted.
 func (n Addresses) Nodes() []netip.Addr {
-	return slices.Compact(slices.SortedFunc(slices.Values(slices.Concat(slices.Collect(maps.Values(n.Of))...)), netip.Addr.Compare))
+	return slices.Compact(slices.SortedFunc(slices.Values(slices.Concat(slices.Collect(maps.Values(n.Of))...)),
+		netip.Addr.Compare))
 }
 
 // FieldsOf returns the address fields by which pg_hba.conf can name a node.
@@ -49,7 +50,8 @@ func (n Addresses) IsNear(a netip.Addr) bool {
 	return near
 }
 
-// NodeAddresses returns the address fields of pg_hba.conf that cover all nodes. samenet also covers nodes that are added later.
+// NodeAddresses returns the address fields of pg_hba.conf that cover all nodes. samenet also covers nodes that are
+// added later.
 func (n Addresses) NodeAddresses() []string {
 	if !slices.ContainsFunc(n.Nodes(), func(a netip.Addr) bool { return !n.IsNear(a) }) {
 		return []string{"samenet"}
@@ -63,7 +65,8 @@ func (n Addresses) Place(a netip.Addr) (netip.Prefix, error) {
 	switch {
 	case !near:
 		return netip.Prefix{}, fmt.Errorf("%s is in none of this node's networks", a)
-	case slices.Contains(n.Nodes(), a), slices.ContainsFunc(n.Own, func(own netip.Prefix) bool { return own.Addr() == a }):
+	case slices.Contains(n.Nodes(), a),
+		slices.ContainsFunc(n.Own, func(own netip.Prefix) bool { return own.Addr() == a }):
 		return netip.Prefix{}, fmt.Errorf("%s is an address of a node", a)
 	case a == subnet.Addr(), a.Is4() && !subnet.Contains(a.Next()):
 		return netip.Prefix{}, fmt.Errorf("%s is the first or last address of %s", a, subnet)
@@ -101,8 +104,9 @@ func AssignmentOf(a netip.Addr) (near Assignment, _ error) {
 // answerWait is how long a machine in the same network gets to answer.
 const answerWait = 500 * time.Millisecond
 
-// Probe returns an error if a machine accepts or refuses a TCP connection, or tells its hardware address for it. A machine whose
-// firewall drops the connection still does the latter. A gateway may do so for any address, and is returned instead of an error.
+// Probe returns an error if a machine accepts or refuses a TCP connection, or tells its hardware address for it. A
+// machine whose firewall drops the connection still does the latter. A gateway may do so for any address, and is
+// returned instead of an error.
 func Probe(ctx context.Context, a netip.Addr, port string) (proxy netip.Addr, _ error) {
 	used, all := fmt.Errorf("another machine answers at %s", a), gateways()
 	forgetNeighbor(a)
@@ -133,7 +137,9 @@ func (n Addresses) SourcesFor(ctx context.Context, host string) (from []netip.Ad
 	addresses, _ := remote.LookupHost(ctx, host) // the connection reports that error
 	for _, a := range addresses {
 		// The virtual IP is not the source; see conninfo.Conninfo.At.
-		if at := slices.IndexFunc(n.Own, func(own netip.Prefix) bool { return own.Contains(a) && own.Addr() != a }); at >= 0 && !slices.Contains(n.Nodes(), a) {
+		if at := slices.IndexFunc(n.Own, func(own netip.Prefix) bool {
+			return own.Contains(a) && own.Addr() != a
+		}); at >= 0 && !slices.Contains(n.Nodes(), a) {
 			a = n.Own[at].Addr()
 		}
 		from = append(from, a)

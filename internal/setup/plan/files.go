@@ -34,13 +34,17 @@ func ShowBlock(path string, block conftext.Block, place conftext.Place, lines []
 // FileEdit returns the edit that writes a whole file of root's.
 func FileEdit(text, path, content string) Edit {
 	shown := "mkdir -p " + shell.Word(filepath.Dir(path)) + "\ncat > " + shell.Word(path) + " " + shell.Input(content)
-	return Edit{Text: text, Path: path, Root: true, Mode: 0o644, Shown: shown, Change: func(string) (string, error) { return content, nil }}
+	return Edit{
+		Text: text, Path: path, Root: true, Mode: 0o644, Shown: shown,
+		Change: func(string) (string, error) { return content, nil },
+	}
 }
 
 // UserFileEdit is FileEdit for a file of the system user's.
 func (b *Builder) UserFileEdit(text, path, content string) Edit {
 	e, user := FileEdit(text, path, content), b.Layout.User.Name
-	e.Root, e.Shown = false, shell.As(user, "mkdir", "-p", filepath.Dir(path))+"\n"+shell.As(user, "tee", path)+" "+shell.Input(content)
+	e.Root, e.Shown = false, shell.As(user, "mkdir", "-p", filepath.Dir(path))+"\n"+shell.As(user, "tee", path)+" "+
+		shell.Input(content)
 	return e
 }
 
@@ -120,7 +124,8 @@ func (b *Builder) Apply(e Edit) error {
 	if err != nil || changed == old {
 		return err
 	}
-	dirMode := map[bool]fs.FileMode{true: 0o755, false: 0o700}[e.Root] // the system user's will hold copies of the primary's files
+	// the system user's will hold copies of the primary's files
+	dirMode := map[bool]fs.FileMode{true: 0o755, false: 0o700}[e.Root]
 	return b.asOwner(e, func() error {
 		if err := os.MkdirAll(filepath.Dir(e.Path), dirMode); err != nil {
 			return err

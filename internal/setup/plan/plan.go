@@ -26,8 +26,9 @@ type Plan struct {
 	Passing string             // the refusal that probably ends within seconds, if there is one
 	Ignored diagnosis.Findings // those of Checks that say why a flag has no effect
 
-	// Remember stores what a later run needs to know of this one. It is called after the last step, or if there is none, but not in
-	// a dry run. It is no step, since it changes nothing that PostgreSQL or Pacemaker reads. It may be nil.
+	// Remember stores what a later run needs to know of this one. It is called after the last step, or if there is
+	// none, but not in a dry run. It is no step, since it changes nothing that PostgreSQL or Pacemaker reads. It may be
+	// nil.
 	Remember func() error
 }
 

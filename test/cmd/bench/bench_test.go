@@ -92,13 +92,15 @@ func TestParse(t *testing.T) {
 	o, err := parse([]string{"-agents", file + ",paf", "-n", "7"}, io.Discard)
 	require.NoError(t, err)
 	assert.Equal(t, 7, o.n)
-	assert.Equal(t, []agent{{Name: "pgsqlms", Path: file, Settings: recommended}, {Name: "paf", Path: lab.AgentPAF, Settings: recommended}}, o.agents)
+	assert.Equal(t, []agent{{Name: "pgsqlms", Path: file, Settings: recommended},
+		{Name: "paf", Path: lab.AgentPAF, Settings: recommended}}, o.agents)
 	assert.Equal(t, slices.Concat(light, repairs), o.what)
 	assert.Equal(t, []int{500, 5000}, o.repairMB)
 	o, err = parse([]string{"-agents", "paf,hand", "-settings", "recommended,equal"}, io.Discard)
 	require.NoError(t, err)
 	assert.Equal(t, []agent{
-		{Name: "paf", Path: "paf", Settings: recommended}, {Name: floorName, Path: "hand", Settings: recommended}, {Name: "paf equal", Path: "paf", Settings: equal},
+		{Name: "paf", Path: "paf", Settings: recommended}, {Name: floorName, Path: "hand", Settings: recommended},
+		{Name: "paf equal", Path: "paf", Settings: equal},
 	}, o.agents)
 	o, err = parse([]string{"-agents", "paf,hand", "-cpu", "100,25", "-suite", "trixie"}, io.Discard)
 	require.NoError(t, err)
@@ -106,13 +108,16 @@ func TestParse(t *testing.T) {
 	for _, a := range o.agents {
 		names = append(names, a.Name)
 	}
-	assert.Equal(t, []string{"paf on trixie", "floor on trixie", "paf on trixie at 25 %", "floor on trixie at 25 %"}, names)
+	assert.Equal(t, []string{"paf on trixie", "floor on trixie", "paf on trixie at 25 %", "floor on trixie at 25 %"},
+		names)
 	assert.Equal(t, "patroni on trixie at 25 %", o.agents[2].peer("patroni"))
 	for _, args := range [][]string{
-		{"-cpu", "0"}, {"-cpu", "101"}, {"-settings", "other"}, {"-instances", "0"}, {"-detection", "2s"}, {"-detection", "3500ms"}, {"-dirty-mb", "0"},
+		{"-cpu", "0"}, {"-cpu", "101"}, {"-settings", "other"}, {"-instances", "0"}, {"-detection", "2s"},
+		{"-detection", "3500ms"}, {"-dirty-mb", "0"},
 		{"-repair-mb", "500,0"},
 		{"-agents", "patroni", "-settings", "equal", "-suite", "trixie"},
-		{"-agents", "paf,paf"}, {"-agents", "/nonexistent/agent"}, {"-n", "0"}, {"-repeat", "-1"}, {"-what", ""}, {"rest"}, {"-unknown"},
+		{"-agents", "paf,paf"}, {"-agents", "/nonexistent/agent"}, {"-n", "0"}, {"-repeat", "-1"}, {"-what", ""},
+		{"rest"}, {"-unknown"},
 	} {
 		_, err := parse(args, io.Discard)
 		assert.Error(t, err, "%v", args)
@@ -120,11 +125,17 @@ func TestParse(t *testing.T) {
 }
 
 func sampleReport() *report {
-	ours, paf := agent{Name: "pgsqlms", Path: "/x/pgsqlms", Settings: recommended}, agent{Name: "paf", Path: lab.AgentPAF, Settings: recommended}
+	ours, paf := agent{Name: "pgsqlms", Path: "/x/pgsqlms", Settings: recommended}, agent{
+		Name: "paf", Path: lab.AgentPAF, Settings: recommended,
+	}
 	floor := agent{Name: floorName, Path: lab.AgentHand, Settings: recommended}
-	r := newReport([]string{"bench", "-n", "1"}, options{agents: []agent{ours, paf, floor}, suite: "bookworm", sync: true})
+	r := newReport([]string{"bench", "-n", "1"}, options{
+		agents: []agent{ours, paf, floor}, suite: "bookworm", sync: true,
+	})
 	for _, a := range []agent{ours, paf} {
-		r.configured(a, map[string]string{"token": "1s", "monitor Promoted": "15s (timeout 10s)", "shared_buffers": "64MB"})
+		r.configured(a, map[string]string{
+			"token": "1s", "monitor Promoted": "15s (timeout 10s)", "shared_buffers": "64MB",
+		})
 	}
 	r.configured(ours, map[string]string{"shared_buffers": "3GB"})
 	r.Run.Begun = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
@@ -137,11 +148,18 @@ func sampleReport() *report {
 			Split: map[string]float64{"stop": 0.2, "client": 0.1, "standby": 0.2}, Transitions: 2,
 			Spent: &spentFigures{CPU: 4, Agents: 1, Tasks: 300, Programs: lab.Executed{"pgsqlms": {"crm_mon": 97}},
 				InGap: lab.Executed{"pgsqlms": {"crm_mon": 2, "pgsqlms": 5}, "": {"sh": 1}}}},
-		{What: whatSwitchover, Agent: floorName, Measured: true, Gap: 0.25, Before: "n1", Dirty: map[string]float64{"n2": 7, "n1": 9}},
+		{What: whatSwitchover, Agent: floorName, Measured: true, Gap: 0.25, Before: "n1", Dirty: map[string]float64{
+			"n2": 7, "n1": 9,
+		}},
 		{What: whatSwitchover, Agent: "paf", Measured: true, Gap: 2},
-		{What: whatKillPG, Agent: "pgsqlms", Measured: true, Gap: 2.04, Interval: 15, Split: map[string]float64{"start": 1.04, "detection": 0.04}},
-		{What: whatKillNode, Agent: "pgsqlms", Measured: true, Gap: 3, Before: "n1", Coordinator: "n1", Corosync: corosync,
-			Loss: &lossFigure{OutOfMembership: 1.5, FenceAsked: 1.6, FenceConfirmed: 2.1, Promoted: 2.5, VIP: 2.8, Commit: 3}},
+		{What: whatKillPG, Agent: "pgsqlms", Measured: true, Gap: 2.04, Interval: 15, Split: map[string]float64{
+			"start": 1.04, "detection": 0.04,
+		}},
+		{What: whatKillNode, Agent: "pgsqlms", Measured: true, Gap: 3, Before: "n1", Coordinator: "n1",
+			Corosync: corosync,
+			Loss: &lossFigure{
+				OutOfMembership: 1.5, FenceAsked: 1.6, FenceConfirmed: 2.1, Promoted: 2.5, VIP: 2.8, Commit: 3,
+			}},
 		{What: whatKillNode, Agent: "paf", Measured: true, Gap: 6, Before: "n1", Coordinator: "n2", Corosync: corosync,
 			Lost: 3, Complaints: []string{"3 acknowledged rows are lost"},
 			Loss: &lossFigure{OutOfMembership: 1.5, FenceAsked: 1.6, FenceConfirmed: 2.1, Promoted: -1, VIP: 2.8}},
@@ -185,10 +203,13 @@ func TestPlot(t *testing.T) {
 }
 
 func TestThePlotComparesUnderTheSameConditions(t *testing.T) {
-	r := &report{Agents: []agent{{Name: "patroni", Path: lab.AgentPatroni}, {Name: "pgsqlms equal", Path: "/x", Settings: equal},
-		{Name: "patroni equal", Path: lab.AgentPatroni, Settings: equal}}}
+	r := &report{
+		Agents: []agent{{Name: "patroni", Path: lab.AgentPatroni}, {Name: "pgsqlms equal", Path: "/x", Settings: equal},
+			{Name: "patroni equal", Path: lab.AgentPatroni, Settings: equal}}}
 	for i, a := range r.Agents {
-		r.Faults = append(r.Faults, faultFigures{What: whatKillNode, Agent: a.Name, Measured: true, Gap: float64(i + 1)})
+		r.Faults = append(r.Faults, faultFigures{
+			What: whatKillNode, Agent: a.Name, Measured: true, Gap: float64(i + 1),
+		})
 	}
 	text := r.plot()
 	assert.NotContains(t, text, ">1.0 s")
@@ -206,7 +227,8 @@ func TestEqualSettings(t *testing.T) {
 	o := options{detection: 5 * time.Second}
 	c := o.configOf(agent{Name: "x", Path: "/x", Settings: equal})
 	assert.Equal(t, 2272*time.Millisecond, c.Token)
-	assert.Equal(t, lab.PatroniConfig{TTL: 5 * time.Second, LoopWait: time.Second, RetryTimeout: 2 * time.Second}, c.Patroni)
+	assert.Equal(t, lab.PatroniConfig{TTL: 5 * time.Second, LoopWait: time.Second, RetryTimeout: 2 * time.Second},
+		c.Patroni)
 	intervals := map[time.Duration]bool{}
 	for _, op := range c.Ops {
 		if op.Name == "monitor" {
@@ -236,9 +258,14 @@ func TestEqualSettingsLeaveAnAgentItsOwnOperations(t *testing.T) {
 func TestTheReportIsSaved(t *testing.T) {
 	r := sampleReport()
 	dir := t.TempDir()
-	o := options{json: filepath.Join(dir, "bench.json"), markdown: filepath.Join(dir, "bench.md"), svg: filepath.Join(dir, "bench.svg")}
+	o := options{
+		json: filepath.Join(dir, "bench.json"), markdown: filepath.Join(dir, "bench.md"),
+		svg: filepath.Join(dir, "bench.svg"),
+	}
 	require.NoError(t, r.save(o))
-	for path, has := range map[string]string{o.json: `"ratio_to_paf": 0.25`, o.markdown: "switchover, write gap", o.svg: "</svg>"} {
+	for path, has := range map[string]string{
+		o.json: `"ratio_to_paf": 0.25`, o.markdown: "switchover, write gap", o.svg: "</svg>",
+	} {
 		saved, err := os.ReadFile(path)
 		require.NoError(t, err)
 		assert.Contains(t, string(saved), has)
@@ -269,7 +296,9 @@ func TestParseCmap(t *testing.T) {
 }
 
 func TestFirstWith(t *testing.T) {
-	status := &lab.Status{Nodes: map[string]lab.NodeStatus{"n1": {SQL: "standby"}, "n3": {SQL: "primary"}, "n2": {SQL: "standby"}}}
+	status := &lab.Status{
+		Nodes: map[string]lab.NodeStatus{"n1": {SQL: "standby"}, "n3": {SQL: "primary"}, "n2": {SQL: "standby"}},
+	}
 	assert.Equal(t, "n3", firstWith(status, "primary"))
 	assert.Equal(t, "n1", firstWith(status, "standby"))
 	assert.Empty(t, firstWith(status, "witness"))

@@ -42,8 +42,8 @@ func judged(what string, a agent, found float64, ok bool, format string, args ..
 	return b
 }
 
-// budgets are those of the agents under test, with their recommended settings. They are for PAF at its own intervals, which the
-// published figures do not have.
+// budgets are those of the agents under test, with their recommended settings. They are for PAF at its own intervals,
+// which the published figures do not have.
 func (r *report) budgets() []budget {
 	var all []budget
 	for _, a := range r.Agents {
@@ -68,12 +68,16 @@ func (r *report) monitorBudgets(a agent) []budget {
 	shares := r.monitorShares(a.Name)
 	share := most(shares)
 	// Both were measured with a monitor every second.
-	watching := ratio(shares, r.monitorShares(a.peer(lab.AgentPAF))) * primarysInterval(lab.AgentPAF) / primarysInterval(a.Path)
+	watching := ratio(shares, r.monitorShares(a.peer(lab.AgentPAF))) * primarysInterval(
+		lab.AgentPAF) / primarysInterval(a.Path)
 	ownShare := median(r.monitorStats("primary", a.Name, cpuSeconds))
 	return append(all,
-		judged("a monitor every second under 1 % of a core: the agent's own", a, ownShare, ownShare < 0.01, "%.2f %%", 100*ownShare),
-		judged("the same with what Pacemaker and PostgreSQL do for it, an instance", a, share, share < 0.01, "%.2f %% at most", 100*share),
-		judged("watching a primary at the recommended interval: CPU below 0.1 of PAF's", a, watching, watching < 0.1, "%.2f", watching))
+		judged("a monitor every second under 1 % of a core: the agent's own", a, ownShare, ownShare < 0.01, "%.2f %%",
+			100*ownShare),
+		judged("the same with what Pacemaker and PostgreSQL do for it, an instance", a, share, share < 0.01,
+			"%.2f %% at most", 100*share),
+		judged("watching a primary at the recommended interval: CPU below 0.1 of PAF's", a, watching, watching < 0.1,
+			"%.2f", watching))
 }
 
 // monitorShares are the shares of a core that a monitor every second takes, with all that the node does for it.
@@ -134,7 +138,9 @@ func (r *report) gapBudgets(a agent) []budget {
 	crash := most(summarize(r.over(whatKillPG, a.Name, func(f faultFigures) (float64, bool) {
 		return f.Gap - f.Split["start"], f.Split != nil
 	})))
-	known := most(summarize(r.over(whatKillPG, a.Name, func(f faultFigures) (float64, bool) { return f.Split["detection"], f.Split != nil })))
+	known := most(summarize(r.over(whatKillPG, a.Name, func(f faultFigures) (float64, bool) {
+		return f.Split["detection"], f.Split != nil
+	})))
 	loss := most(summarize(r.over(whatKillNode, a.Name, func(f faultFigures) (float64, bool) {
 		if f.Loss == nil || !f.Loss.complete() || f.Corosync == nil {
 			return 0, false
@@ -146,8 +152,10 @@ func (r *report) gapBudgets(a agent) []budget {
 	return append(all,
 		r.all(judged(fmt.Sprintf("postmaster killed: crash recovery + %.1f s at most", crashSlack),
 			a, crash, crash <= crashSlack, "%.2f s beside it at most", crash), whatKillPG),
-		r.all(judged("postmaster killed: acted on within 50 ms", a, known, known <= 0.05, "%.0f ms at most", known*1000), whatKillPG),
-		r.all(judged(fmt.Sprintf("node lost: token + consensus + fencing + %.1f s at most", lossSlack), a, loss, loss <= lossSlack,
+		r.all(judged("postmaster killed: acted on within 50 ms", a, known, known <= 0.05, "%.0f ms at most",
+			known*1000), whatKillPG),
+		r.all(judged(fmt.Sprintf("node lost: token + consensus + fencing + %.1f s at most", lossSlack), a, loss,
+			loss <= lossSlack,
 			"%.2f s beside these at most", loss), whatKillNode),
 		r.fencedBudget(a),
 		r.all(judged("node lost with dirty buffers on the voters: within 1 s of the one without", a, more, more <= 1,
@@ -206,10 +214,13 @@ func (r *report) over(what, agent string, of func(faultFigures) (float64, bool))
 }
 
 func (r *report) budgetsText() string {
-	return r.verdictsText("Budgets. Ratios and differences are of medians; what each fault has to keep is told of the worst.", "budget", r.Budgets)
+	return r.verdictsText(
+		"Budgets. Ratios and differences are of medians; what each fault has to keep is told of the worst.",
+		"budget", r.Budgets)
 }
 
-// verdictsText is a table of verdicts. What was not measured is shown only among the published figures, where it is missing.
+// verdictsText is a table of verdicts. What was not measured is shown only among the published figures, where it is
+// missing.
 func (r *report) verdictsText(title, kind string, all []budget) string {
 	var cells [][]string
 	for _, b := range all {

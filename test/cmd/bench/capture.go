@@ -46,12 +46,13 @@ func wrap(ctx context.Context, l *lab.Lab, node string) error {
 	if err := l.WriteFile(node, wrapperPath, []byte(wrapper), 0o755, ""); err != nil {
 		return err
 	}
-	_, err := l.Run(ctx, node, "sh", "-c", "set -e; rm -f "+capturePath+"; cp -p "+l.Agent()+" "+realPath+"; mv "+wrapperPath+" "+l.Agent())
+	_, err := l.Run(ctx, node, "sh", "-c", "set -e; rm -f "+capturePath+"; cp -p "+l.Agent()+" "+realPath+"; mv "+
+		wrapperPath+" "+l.Agent())
 	return err
 }
 
-// unwrap leaves the real agent's second name in place: the monitor that was captured still runs by it, and PAF looks for
-// its own file while it starts.
+// unwrap leaves the real agent's second name in place: the monitor that was captured still runs by it, and PAF looks
+// for its own file while it starts.
 func unwrap(ctx context.Context, l *lab.Lab, node string) error {
 	_, err := l.Run(ctx, node, "sh", "-c", "cp -p "+realPath+" "+wrapperPath+" && mv "+wrapperPath+" "+l.Agent())
 	return err

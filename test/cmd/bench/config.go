@@ -53,7 +53,8 @@ func asynchronous(c lab.Config) lab.Config {
 	return c
 }
 
-// atOurIntervals has the monitors run as often as this agent's, and leaves the rest of an agent's own operations as it is.
+// atOurIntervals has the monitors run as often as this agent's, and leaves the rest of an agent's own operations as it
+// is.
 func atOurIntervals(ops []lab.Op) []lab.Op {
 	for i, op := range ops {
 		if op.Name == "monitor" {
@@ -88,7 +89,8 @@ func enoughMemory(mb int, meminfo string) error {
 	}
 	want := 3 * sharedBuffers(mb) * 3 / 2
 	if available/1024 < want {
-		return fmt.Errorf("%d MB of memory are available, and %d MB of dirty buffers on three nodes want %d MB: give a smaller -dirty-mb",
+		return fmt.Errorf("%d MB of memory are available, and %d MB of dirty buffers on three nodes want %d MB: give "+
+			"a smaller -dirty-mb",
 			available/1024, mb, want)
 	}
 	return nil

@@ -1,34 +1,35 @@
-// Command bench compares what keeps PostgreSQL available, in the lab: what a switchover, a crash of the primary's PostgreSQL
-// and the loss of the primary's node cost a client, idle and under load, where the time goes, and what a healthy monitor costs
-// the machine. The same work done by hand is the floor. docs/performance.md has what came out.
+// Command bench compares what keeps PostgreSQL available, in the lab: what a switchover, a crash of the primary's
+// PostgreSQL and the loss of the primary's node cost a client, idle and under load, where the time goes, and what a
+// healthy monitor costs the machine. The same work done by hand is the floor. docs/performance.md has what came out.
 //
 // # How to run it
 //
 // A figure taken while the machine does something else is worth nothing; on two CPUs that goes for a build, too. All
 // results are on standard output as Markdown, progress on standard error.
 //
-//   - make bench: the light five (idle, monitor, switchover, kill-pg, kill-node) for all systems and the floor, and the repairs,
-//     three turns; no turn begins after 90 min (-for); about an hour, and 18 GB of disk
-//   - bin/bench -suite testing -published bin/pgsqlms: all figures of docs/performance.md, and the targets; 40 min, 18 GB of disk. Run it in
-//     the source tree, after make packages. With -what it measures only some. The watchdog's rows run Debian 12, whatever -suite says
-//   - bin/bench -what switchover -cpu 25 -n 1 -repeat 6 -swap -agents old,new: what a change gains; a minute for the cluster, and
-//     one for each file. The spread is the distance between the extremes, as a share of the median
+//   - make bench: the light five (idle, monitor, switchover, kill-pg, kill-node) for all systems and the floor, and the
+//     repairs, three turns; no turn begins after 90 min (-for); about an hour, and 18 GB of disk
+//   - bin/bench -suite testing -published bin/pgsqlms: all figures of docs/performance.md, and the targets; 40 min, 18
+//     GB of disk. Run it in the source tree, after make packages. With -what it measures only some. The watchdog's rows
+//     run Debian 12, whatever -suite says
+//   - bin/bench -what switchover -cpu 25 -n 1 -repeat 6 -swap -agents old,new: what a change gains; a minute for the
+//     cluster, and one for each file. The spread is the distance between the extremes, as a share of the median
 //   - bin/bench -what repairs -agents bin/pgsqlms,patroni: only the repairs, at 0.5 and 5 GB (-repair-mb)
-//   - bin/bench -what heavy -n 3 -for 2h: switchover-load, kill-pg-dirty, kill-node-clean, kill-node-dirty, kill-node-backlog; 100
-//     min, 10 GB of disk, 13 GB of memory (-dirty-mb scales both)
+//   - bin/bench -what heavy -n 3 -for 2h: switchover-load, kill-pg-dirty, kill-node-clean, kill-node-dirty,
+//     kill-node-backlog; 100 min, 10 GB of disk, 13 GB of memory (-dirty-mb scales both)
 //   - bin/bench -what light -settings equal -n 3: once more with detection made equal; 40 min
 //   - bin/bench -what instances -n 1 -agents bin/pgsqlms,paf: 1, 5, 10, 20 instances on one node; 12 min
 //
-// -json FILE saves every single figure, -markdown FILE what is printed, -svg FILE a plot of switchover, kill-pg and kill-node
-// for this agent, PAF and Patroni, -logs DIR the nodes' logs of every turn. All are written anew after each figure, in
-// one step: a run that is stopped leaves what it has. make bench gives all four, below OUT, a new directory in
-// bench-out unless it is named; with BENCHFLAGS it gives flags on.
+// -json FILE saves every single figure, -markdown FILE what is printed, -svg FILE a plot of switchover, kill-pg and
+// kill-node for this agent, PAF and Patroni, -logs DIR the nodes' logs of every turn. All are written anew after each
+// figure, in one step: a run that is stopped leaves what it has. make bench gives all four, below OUT, a new directory
+// in bench-out unless it is named; with BENCHFLAGS it gives flags on.
 //
 // # On slower machines
 //
-// -cpu 100,50,25 plays everything with all of the machine's processors, with half and with a quarter of them, for all nodes
-// together, from the writing before a fault until the gap's end. What prepares a fault, the client and the lab have
-// all. The names in the report end with the share, and so does the system that each is compared with.
+// -cpu 100,50,25 plays everything with all of the machine's processors, with half and with a quarter of them, for all
+// nodes together, from the writing before a fault until the gap's end. What prepares a fault, the client and the lab
+// have all. The names in the report end with the share, and so does the system that each is compared with.
 //
 // FILE:NAME=VALUE among the agents is that file with a parameter set, as in bin/pgsqlms:after_crash=recover.
 //
@@ -44,8 +45,9 @@
 //     cluster would not give,
 //   - only one cluster is up at a time, so nobody else's monitors run while something is measured.
 //
-// -repeat gives up some of that for time: it plays several rounds on each cluster. The light things also use one cluster for
-// all shares of -cpu and, with -swap, for all files, one after the other. Do not swap files whose init makes different clusters.
+// -repeat gives up some of that for time: it plays several rounds on each cluster. The light things also use one
+// cluster for all shares of -cpu and, with -swap, for all files, one after the other. Do not swap files whose init
+// makes different clusters.
 //
 // The heavy things have a cluster of their own in each turn, with larger buffers and without any checkpoint that no
 // agent asks for.
@@ -56,10 +58,10 @@
 // beside the figures: the cluster's, corosync's token and consensus as in effect, and what a standby's PostgreSQL has,
 // whoever wrote its configuration. Where clusters differ, as with the heavy ones' shared_buffers, all values are.
 //
-//   - This agent: the cluster that pgsqlms init and join make, with their defaults: monitors every second on the primary
-//     and every two on standbys, sync=prefer, slots and the automatic repair. PAF has the lab's manual setup, and as operations
-//     those of its documentation, monitors every 15 and 16 s. Corosync's token is 1 s, as in the manual setup, for all
-//     that run under Pacemaker.
+//   - This agent: the cluster that pgsqlms init and join make, with their defaults: monitors every second on the
+//     primary and every two on standbys, sync=prefer, slots and the automatic repair. PAF has the lab's manual setup,
+//     and as operations those of its documentation, monitors every 15 and 16 s. Corosync's token is 1 s, as in the
+//     manual setup, for all that run under Pacemaker.
 //   - ocf:heartbeat:pgsql: monitors every 3 and 4 s, the first failure moves the primary. restart_on_promote, which
 //     the wiki page sets, is left at its default: the meta-data says that it makes a failover slower.
 //   - Patroni: ttl 20, loop_wait 1, retry_timeout 3, the least that its documentation has. With synchronous
@@ -67,13 +69,13 @@
 //
 // With -published, PAF's monitors run as often as this agent's.
 //
-// With -settings equal, all notice a failure at the same time: monitors run as often as this agent's (loop_wait 1), with each
-// agent's own operations and time-outs besides, and a lost node is waited for as long as -detection says, 5 s by
-// default. That is the leader key's ttl for Patroni, with retry_timeout as large as its rule (loop_wait + 2
+// With -settings equal, all notice a failure at the same time: monitors run as often as this agent's (loop_wait 1),
+// with each agent's own operations and time-outs besides, and a lost node is waited for as long as -detection says, 5 s
+// by default. That is the leader key's ttl for Patroni, with retry_timeout as large as its rule (loop_wait + 2
 // retry_timeout at most ttl) allows; under Pacemaker it is corosync's token together with its consensus. Patroni's
 // later documentation has 20 s as the least ttl; 3.0.2 takes what it is given, and etcd grants leases from 2 s on.
-// Those of later Debian releases do not, so -suite trixie needs -detection 20s.
-// Patroni renews the key every loop_wait, so what it really waits is between the ttl less a second and the ttl.
+// Those of later Debian releases do not, so -suite trixie needs -detection 20s. Patroni renews the key every loop_wait,
+// so what it really waits is between the ttl less a second and the ttl.
 //
 // Patroni has no address of its own. Its users put haproxy in front, or have the address moved by vip-manager or by
 // Patroni's callbacks. The lab uses the callbacks: on_role_change is called right after pg_ctl promote, before Patroni
@@ -109,15 +111,16 @@
 //   - switchover: crm_resource --move --promoted to the standby that scores best; the constraint is taken back once
 //     all is quiet. Patroni: POST /switchover; ocf:heartbeat:pgsql: a ban of the role, since no preference wins
 //     against its stickiness
-//   - kill-pg: SIGKILL to the primary's postmaster and its children, after 50 MB of writes. It may wait for the next monitor:
-//     the turns put the fault at evenly spread phases of its interval, the same for every system
+//   - kill-pg: SIGKILL to the primary's postmaster and its children, after 50 MB of writes. It may wait for the next
+//     monitor: the turns put the fault at evenly spread phases of its interval, the same for every system
 //   - kill-node: the primary's link goes down, then all its processes are killed; fencing confirms it and boots it
 //     again. Where nobody fences, the lab gives the power back once somebody else writes
-//   - kill-node-watchdog: the primary's host and its BMC lose power. The hosts boot systemd, run sbd, and are set up by the text
-//     of docs/quickstart.md (test/pages), whatever -suite and -sync say. It is compared with Patroni's kill-node
+//   - kill-node-watchdog: the primary's host and its BMC lose power. The hosts boot systemd, run sbd, and are set up by
+//     the text of docs/quickstart.md (test/pages), whatever -suite and -sync say. It is compared with Patroni's
+//     kill-node
 //   - kill-node-ipmi: the same after docs/fencing.md has made IPMI the first level, which has to time out
-//   - stop-node: the primary's node stops Pacemaker and corosync cleanly, as for a reboot, on a fresh cluster. It is noted
-//     whether that node was the DC
+//   - stop-node: the primary's node stops Pacemaker and corosync cleanly, as for a reboot, on a fresh cluster. It is
+//     noted whether that node was the DC
 //   - switchover-load: a switchover while pgbench writes with 8 clients beside the nodes,
 //     400 MB of the primary's buffers being dirty (-load-mb)
 //   - kill-pg-dirty: kill-pg with 3 GB of WAL to replay (-replay-mb)
@@ -202,37 +205,41 @@
 // the defaults of init, and Patroni has use_pg_rewind. -what rejoin measures pgsqlms rejoin --in-place
 // beside its floor. -what repairs is both. They are played only with all processors.
 //
-// Each loss is the same. After a checkpoint on all nodes, pgbench runs for 10 s. It leaves dirty buffers, so the successor's first
-// checkpoint, which pg_rewind needs, takes minutes unless it is hastened. Then the primary's cable is pulled, it commits 1000 rows
-// locally, and it loses its power. It gets the power back as soon as its successor has committed 1000 other rows.
+// Each loss is the same. After a checkpoint on all nodes, pgbench runs for 10 s. It leaves dirty buffers, so the
+// successor's first checkpoint, which pg_rewind needs, takes minutes unless it is hastened. Then the primary's cable is
+// pulled, it commits 1000 rows locally, and it loses its power. It gets the power back as soon as its successor has
+// committed 1000 other rows.
 //
-//   - by itself: the clock starts with the power, so the start of Pacemaker, or of Patroni and etcd, counts. The time from
-//     the loss is printed, too; it compares only with -settings equal
-//   - rejoin --in-place: repair is off. The clock starts with the command, once the agent has refused to start the node, and
-//     runs at least until the command ends
-//   - pg_rewind by hand: the node boots without Pacemaker. The clock covers a checkpoint on the primary, pg_rewind with its
-//     crash recovery, and pg_ctl start
+//   - by itself: the clock starts with the power, so the start of Pacemaker, or of Patroni and etcd, counts. The time
+//     from the loss is printed, too; it compares only with -settings equal
+//   - rejoin --in-place: repair is off. The clock starts with the command, once the agent has refused to start the
+//     node, and runs at least until the command ends
+//   - pg_rewind by hand: the node boots without Pacemaker. The clock covers a checkpoint on the primary, pg_rewind with
+//     its crash recovery, and pg_ctl start
 //
-// The clock stops when the primary streams to all nodes, and the old primary shows its successor's rows in place of its own.
-// A file of the big table must be untouched then: otherwise the data were copied, and the turn fails. The extra disk space is
-// what the data directory has grown by, and the most that was added beside it; the bench looks every 200 ms.
+// The clock stops when the primary streams to all nodes, and the old primary shows its successor's rows in place of its
+// own. A file of the big table must be untouched then: otherwise the data were copied, and the turn fails. The extra
+// disk space is what the data directory has grown by, and the most that was added beside it; the bench looks every 200
+// ms.
 //
 // pg_rewind copies all of the primary's pg_wal. Each system keeps what it does by default, and that size is printed.
 //
-// Filling a database takes longer than repairing it. So the systems do not take turns here: each gets one cluster, after the
-// last turn, which grows from size to size and plays all turns at each. The big table has one row on each page.
+// Filling a database takes longer than repairing it. So the systems do not take turns here: each gets one cluster,
+// after the last turn, which grows from size to size and plays all turns at each. The big table has one row on each
+// page.
 //
 // # Targets and budgets
 //
-// The targets (targets.go) are what a user of the manual is to get, mostly beside Patroni. -published judges only those.
+// The targets (targets.go) are what a user of the manual is to get, mostly beside Patroni. -published judges only
+// those.
 //
 // What this agent may cost is judged from the figures, with the recommended settings, where it was measured:
 // a healthy monitor at most 1/20 of PAF's CPU, no forked process, less than 25 MB; one every second less than 1 % of a
-// core; a switchover below 1.4 times the floor and 0.3 of PAF's; a killed postmaster below 0.2 of PAF's, acted on within
-// 50 ms (detection, in the split: until the new postmaster logs), and at most the crash recovery (start) and 1.5 s; a lost node below 0.6 of PAF's, and at most
-// corosync's token and consensus, the fencing and 0.7 s, of which at most 0.5 s follow the fencing's answer;
-// dirty buffers 1 s more than clean ones;
-// a primary's monitors below 0.1 of the CPU that PAF's take, each at its own interval (from -what instances);
-// a rejoin takes at most 1.5 times its floor, and no repair puts more than two WAL segments beside the data.
-// Ratios are of medians; what each fault has to keep is judged by the worst one.
+// core; a switchover below 1.4 times the floor and 0.3 of PAF's; a killed postmaster below 0.2 of PAF's, acted on
+// within 50 ms (detection, in the split: until the new postmaster logs), and at most the crash recovery (start) and 1.5
+// s; a lost node below 0.6 of PAF's, and at most corosync's token and consensus, the fencing and 0.7 s, of which at
+// most 0.5 s follow the fencing's answer; dirty buffers 1 s more than clean ones; a primary's monitors below 0.1 of the
+// CPU that PAF's take, each at its own interval (from -what instances); a rejoin takes at most 1.5 times its floor, and
+// no repair puts more than two WAL segments beside the data. Ratios are of medians; what each fault has to keep is
+// judged by the worst one.
 package main

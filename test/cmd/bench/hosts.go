@@ -30,7 +30,8 @@ func (o options) hasPackage() error {
 	return err
 }
 
-// hostsTurn measures power losses in the quick start's cluster. Its hosts run the lab's default release, as in the pages' tests.
+// hostsTurn measures power losses in the quick start's cluster. Its hosts run the lab's default release, as in the
+// pages' tests.
 func (s *series) hostsTurn(ctx context.Context, turn int, tasks []task) []error {
 	file, err := pages.Package(sourceTree)
 	if err != nil {

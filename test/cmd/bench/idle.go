@@ -35,7 +35,9 @@ func (s *series) measureIdle(ctx context.Context, c *cluster, t task) error {
 		return err
 	}
 	c.say(fmt.Sprintf("idle: %.1f %% of a core on %s; the coordinator is %s", 100*share, primary, status.DC))
-	s.report.Idle = append(s.report.Idle, idleFigure{Agent: c.agent.Name, Share: share, Coordinator: status.DC == primary})
+	s.report.Idle = append(s.report.Idle, idleFigure{
+		Agent: c.agent.Name, Share: share, Coordinator: status.DC == primary,
+	})
 	return nil
 }
 

@@ -89,9 +89,11 @@ func (r *report) instancesText() string {
 	var cells [][]string
 	for _, f := range r.Instances {
 		cost := f.With - f.Without
-		cells = append(cells, []string{f.Agent, fmt.Sprint(f.Instances), percent(f.Without), percent(f.With), percent(cost),
-			percent(cost / float64(f.Instances))})
+		cells = append(cells,
+			[]string{f.Agent, fmt.Sprint(f.Instances), percent(f.Without), percent(f.With), percent(cost),
+				percent(cost / float64(f.Instances))})
 	}
-	return "\nPrimaries on one node, each monitored every second: the node's use of the CPU, as a share of a core.\n\n" +
+	return "\nPrimaries on one node, each monitored every second: the node's use of the CPU, as a share of a " +
+		"core.\n\n" +
 		scenario.Table([]string{"system", "instances", "without monitors", "with", "monitors", "per instance"}, cells)
 }

@@ -46,7 +46,8 @@ func (r *report) lossText() string {
 	if len(cells) == 0 {
 		return ""
 	}
-	header := []string{"figure", "system", "turn", "DC lost", "write gap", "token", "consensus", "out of membership", "fencing asked", "confirmed",
+	header := []string{"figure", "system", "turn", "DC lost", "write gap", "token", "consensus", "out of membership",
+		"fencing asked", "confirmed",
 		"promoted", "VIP", "rest", fmt.Sprintf("rest <= %.1f s", lossSlack),
 		fmt.Sprintf("token + consensus + fencing + %.1f s", lossSlack), "kept"}
 	return "\nLoss of the primary's node, seconds after it. The token and the consensus are corosync's, in effect.\n" +
@@ -70,7 +71,8 @@ func (f faultFigures) lossCells() []string {
 	return append(cells, seconds(f.rest()), yes(f.rest() <= lossSlack), seconds(f.budget(c)), yes(f.Gap <= f.budget(c)))
 }
 
-// coordinatorText parts the losses of a node by whether the coordinator was lost with it: the others elect one first then.
+// coordinatorText parts the losses of a node by whether the coordinator was lost with it: the others elect one first
+// then.
 func (r *report) coordinatorText() string {
 	var cells [][]string
 	for _, what := range everything {
@@ -78,12 +80,15 @@ func (r *report) coordinatorText() string {
 			for _, lost := range []bool{true, false} {
 				var gaps []float64
 				for _, f := range r.Faults {
-					if (losesNode(what) || what == whatStopNode) && f.What == what && f.Agent == a.Name && f.Measured && f.coordinatorLost() == lost {
+					if (losesNode(what) || what == whatStopNode) && f.What == what && f.Agent == a.Name && f.Measured &&
+						f.coordinatorLost() == lost {
 						gaps = append(gaps, f.Gap)
 					}
 				}
 				if s := summarize(gaps); s.N > 0 {
-					cells = append(cells, []string{what, a.Name, yes(lost), fmt.Sprint(s.N), seconds(s.Median), seconds(s.Min), seconds(s.Max)})
+					cells = append(cells, []string{
+						what, a.Name, yes(lost), fmt.Sprint(s.N), seconds(s.Median), seconds(s.Min), seconds(s.Max),
+					})
 				}
 			}
 		}
@@ -91,7 +96,8 @@ func (r *report) coordinatorText() string {
 	if len(cells) == 0 {
 		return ""
 	}
-	return "\nThe same by whether the coordinator, Pacemaker's DC or etcd's leader, was lost with the primary's node.\n\n" +
+	return "\nThe same by whether the coordinator, Pacemaker's DC or etcd's leader, was lost with the primary's " +
+		"node.\n\n" +
 		scenario.Table([]string{"figure", "system", "coordinator lost", "n", "write gap, median", "min", "max"}, cells)
 }
 

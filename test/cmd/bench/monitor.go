@@ -46,8 +46,8 @@ func monitorCost(ctx context.Context, l *lab.Lab, node string, m monitored, n in
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Minute+time.Duration(n)*10*time.Second)
 	defer cancel()
-	// Capturing the environment has installed the agent anew. One monitor then ends the watcher, the next starts another, and the
-	// third finds it. A measured monitor must not start it, since Measure waits for all descendants.
+	// Capturing the environment has installed the agent anew. One monitor then ends the watcher, the next starts
+	// another, and the third finds it. A measured monitor must not start it, since Measure waits for all descendants.
 	for range 3 {
 		if _, err := l.Exec(ctx, node, lab.ExecOptions{Env: environment}, l.Agent(), "monitor"); err != nil {
 			return nil, err

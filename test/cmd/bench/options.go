@@ -36,8 +36,8 @@ const (
 )
 
 var (
-	// light are the things that one turn does on one cluster, heavy those for which it brings up another one, with memory
-	// for what they make dirty.
+	// light are the things that one turn does on one cluster, heavy those for which it brings up another one, with
+	// memory for what they make dirty.
 	light = []string{whatIdle, whatMonitor, whatSwitchover, whatKillPG, whatKillNode}
 	heavy = []string{whatSwitchoverLoad, whatKillPGDirty, whatKillNodeClean, whatKillNodeDirty, whatKillNodeBacklog}
 	// apart are what needs clusters of its own kind.
@@ -48,7 +48,9 @@ var (
 )
 
 // groups are the short names for several things.
-var groups = map[string][]string{"light": light, "heavy": heavy, "hosts": onHosts, "repairs": repairs, "all": everything}
+var groups = map[string][]string{
+	"light": light, "heavy": heavy, "hosts": onHosts, "repairs": repairs, "all": everything,
+}
 
 // Settings that an agent is measured with.
 const (
@@ -62,8 +64,9 @@ type agent struct {
 	Path     string `json:"path"`            // as lab.Config.Agent takes it
 	Param    string `json:"param,omitempty"` // NAME=VALUE of its resource
 	Settings string `json:"settings"`
-	CPU      int    `json:"cpu,omitempty"`   // percent of the machine's processors that its nodes have together from a fault on; 0 for all
-	Suite    string `json:"suite,omitempty"` // the Debian release of its nodes, if that is not the lab's own choice
+	// percent of the machine's processors that its nodes have together from a fault on; 0 for all
+	CPU   int    `json:"cpu,omitempty"`
+	Suite string `json:"suite,omitempty"` // the Debian release of its nodes, if that is not the lab's own choice
 }
 
 // peer is what another system is called that is measured under the same conditions.
@@ -143,19 +146,26 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	flags.SetOutput(stderr)
 	flags.StringVar(&what, "what", "light,repairs", "comma-separated, of "+strings.Join(everything, ", ")+
 		"; or light (the first five), heavy (the next five), hosts (the next two), repairs (repair and rejoin), all")
-	flags.StringVar(&published, "published", "", "measure all figures of docs/performance.md, with this file as the agent; -what chooses some of them; excludes -agents, -settings, -cpu and -detection")
+	flags.StringVar(&published, "published", "",
+		"measure all figures of docs/performance.md, with this file as the agent; -what chooses some of them; "+
+			"excludes -agents, -settings, -cpu and -detection")
 	flags.IntVar(&o.n, "n", 3, "turns for each agent, each on a fresh cluster; 1 with -published")
 	flags.IntVar(&o.repeat, "repeat", 0, "samples of each figure in a turn (default 1; -published has its own numbers)")
-	flags.BoolVar(&o.swap, "swap", false, "measure all files of -agents on one cluster, which the first one makes; for the light figures")
+	flags.BoolVar(&o.swap, "swap", false,
+		"measure all files of -agents on one cluster, which the first one makes; for the light figures")
 	flags.IntVar(&o.monitors, "monitors", 10, "monitors in each turn, for each role")
 	flags.StringVar(&agents, "agents", "bin/pgsqlms,"+strings.Join(lab.PackagedAgents(), ","),
-		"comma-separated: files, also as FILE:NAME=VALUE with a parameter, or of "+strings.Join(lab.PackagedAgents(), ", ")+" ("+lab.AgentHand+": by hand, the floor)")
+		"comma-separated: files, also as FILE:NAME=VALUE with a parameter, or of "+
+			strings.Join(lab.PackagedAgents(), ", ")+" ("+lab.AgentHand+": by hand, the floor)")
 	flags.StringVar(&settings, "settings", recommended, "comma-separated: "+recommended+", "+equal)
-	flags.StringVar(&cpus, "cpu", "100", "comma-separated: how many percent of the machine's processors all nodes have together from a fault on")
-	flags.DurationVar(&o.detection, "detection", 5*time.Second, "with equal settings, how long a lost node is waited for; monitors are run every second")
+	flags.StringVar(&cpus, "cpu", "100",
+		"comma-separated: how many percent of the machine's processors all nodes have together from a fault on")
+	flags.DurationVar(&o.detection, "detection", 5*time.Second,
+		"with equal settings, how long a lost node is waited for; monitors are run every second")
 	flags.DurationVar(&o.sooner, "for", 90*time.Minute, "begin no further turn after this time")
 	o.heavyFlags(flags)
-	flags.StringVar(&repairMB, "repair-mb", "500,5000", "comma-separated: the sizes of the database in "+whatRepair+" and "+whatRejoin+"; each node has a copy")
+	flags.StringVar(&repairMB, "repair-mb", "500,5000", "comma-separated: the sizes of the database in "+whatRepair+
+		" and "+whatRejoin+"; each node has a copy")
 	flags.StringVar(&instances, "instances", "1,5,10,20", "how many instances on one node")
 	o.outputFlags(flags)
 	flags.StringVar(&o.suite, "suite", lab.DefaultSuite(), "the Debian release that the nodes run")
@@ -186,7 +196,8 @@ func parse(args []string, stderr io.Writer) (options, error) {
 }
 
 func (o *options) heavyFlags(flags *flag.FlagSet) {
-	flags.IntVar(&o.dirtyMB, "dirty-mb", 2048, "dirty buffers of "+whatKillNodeDirty+", and the clean ones of "+whatKillNodeClean+"; less where memory is short")
+	flags.IntVar(&o.dirtyMB, "dirty-mb", 2048, "dirty buffers of "+whatKillNodeDirty+", and the clean ones of "+
+		whatKillNodeClean+"; less where memory is short")
 	flags.IntVar(&o.loadMB, "load-mb", 400, "dirty buffers of "+whatSwitchoverLoad)
 	flags.IntVar(&o.backlogMB, "backlog-mb", 512, "WAL that the standbys have not replayed in "+whatKillNodeBacklog)
 	flags.IntVar(&o.replayMB, "replay-mb", 3072, "WAL that the primary of "+whatKillPGDirty+" has to replay")
@@ -219,9 +230,13 @@ const leastTTL = 20 * time.Second
 // detectionIsEqual refuses a comparison in which Patroni would wait longer for a lost node than the others.
 func (o options) detectionIsEqual() error {
 	raises := !slices.Contains([]string{"bullseye", "bookworm"}, o.suite)
-	compared := slices.ContainsFunc(o.agents, func(a agent) bool { return a.Path == lab.AgentPatroni && a.Settings == equal })
-	if raises && compared && o.detection < leastTTL && (slices.ContainsFunc(o.what, losesNode) || slices.Contains(o.what, whatRepair)) {
-		return fmt.Errorf("-detection %s: the Patroni of %s waits at least %s for a lost node: give -detection %[3]s", o.detection, o.suite, leastTTL)
+	compared := slices.ContainsFunc(o.agents, func(a agent) bool {
+		return a.Path == lab.AgentPatroni && a.Settings == equal
+	})
+	if raises && compared && o.detection < leastTTL &&
+		(slices.ContainsFunc(o.what, losesNode) || slices.Contains(o.what, whatRepair)) {
+		return fmt.Errorf("-detection %s: the Patroni of %s waits at least %s for a lost node: give -detection %[3]s",
+			o.detection, o.suite, leastTTL)
 	}
 	return nil
 }
@@ -258,7 +273,8 @@ func chosen(list string) ([]string, error) {
 		case slices.Contains(everything, name):
 			names = append(names, name)
 		default:
-			return nil, fmt.Errorf("-what %q: want some of %s, or light, heavy, hosts, repairs, all", name, strings.Join(everything, ", "))
+			return nil, fmt.Errorf("-what %q: want some of %s, or light, heavy, hosts, repairs, all", name,
+				strings.Join(everything, ", "))
 		}
 	}
 	return among(everything, names), nil
@@ -275,8 +291,8 @@ func among(list, chosen []string) []string {
 	return some
 }
 
-// agentsOf are the systems in the order in which they take their turns: all with one share of the processors, then all with
-// the next.
+// agentsOf are the systems in the order in which they take their turns: all with one share of the processors, then all
+// with the next.
 func agentsOf(list, settings, suite string, shares []int) ([]agent, error) {
 	var agents []agent
 	for _, share := range shares {

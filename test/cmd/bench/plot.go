@@ -75,7 +75,8 @@ type plotter struct {
 }
 
 func (p *plotter) text(x int, anchor, weight, s string) {
-	fmt.Fprintf(p, `<text x="%d" y="%d" text-anchor="%s" font-weight="%s">%s</text>`+"\n", x, p.y+14, anchor, weight, html.EscapeString(s))
+	fmt.Fprintf(p, `<text x="%d" y="%d" text-anchor="%s" font-weight="%s">%s</text>`+"\n", x, p.y+14, anchor, weight,
+		html.EscapeString(s))
 }
 
 func (p *plotter) line(weight, s string) {
@@ -86,7 +87,8 @@ func (p *plotter) line(weight, s string) {
 func (p *plotter) bar(b bar) {
 	width := int(b.gaps.Median / p.longest * (plotWidth - plotLeft - plotRight))
 	p.text(plotLeft-8, "end", "normal", b.label)
-	fmt.Fprintf(p, `<rect x="%d" y="%d" width="%d" height="%d" fill="%s"/>`+"\n", plotLeft, p.y, width, plotBar, b.colour)
+	fmt.Fprintf(p, `<rect x="%d" y="%d" width="%d" height="%d" fill="%s"/>`+"\n", plotLeft, p.y, width,
+		plotBar, b.colour)
 	p.text(plotLeft+width+8, "start", "normal", fmt.Sprintf("%.1f s (n=%d)", b.gaps.Median, b.gaps.N))
 	p.y += plotRow
 }
@@ -111,6 +113,7 @@ func (r *report) plot() string {
 			p.bar(b)
 		}
 	}
-	return fmt.Sprintf(`<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %[1]d %[2]d" font-family="sans-serif" font-size="14">`+"\n"+
+	return fmt.Sprintf(`<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %[1]d %[2]d" `+
+		`font-family="sans-serif" font-size="14">`+"\n"+
 		`<rect width="100%%" height="100%%" fill="white"/>`+"\n%s</svg>\n", plotWidth, p.y+plotMargin, p.String())
 }

@@ -10,8 +10,8 @@ import (
 // samples says how often each thing is measured in a turn.
 type samples map[string]int
 
-// publishedComparisons are those of docs/performance.md. The systems of each are measured under the same conditions. Switchovers
-// alternate between two nodes, of which one may be the DC, so those that are judged have an even number.
+// publishedComparisons are those of docs/performance.md. The systems of each are measured under the same conditions.
+// Switchovers alternate between two nodes, of which one may be the DC, so those that are judged have an even number.
 var publishedComparisons = []struct {
 	peers    string // what follows this agent in -agents
 	settings string
@@ -19,11 +19,14 @@ var publishedComparisons = []struct {
 	samples  samples
 }{
 	{"," + lab.AgentPAF + "," + lab.AgentPatroni, recommended, []int{100},
-		samples{whatIdle: 5, whatSwitchover: 3, whatKillPG: 3, whatKillNode: 3, whatWatchdog: 3, whatIPMI: 3, whatRepair: 3}},
+		samples{
+			whatIdle: 5, whatSwitchover: 3, whatKillPG: 3, whatKillNode: 3, whatWatchdog: 3, whatIPMI: 3, whatRepair: 3,
+		}},
 	{"," + lab.AgentPatroni, equal, []int{100, 25}, samples{whatSwitchover: 6}},
 }
 
-// choosePublished makes the options those of publishedComparisons, with this agent's file. It refuses the flags that it would ignore.
+// choosePublished makes the options those of publishedComparisons, with this agent's file. It refuses the flags that it
+// would ignore.
 func (o *options) choosePublished(file string, flags *flag.FlagSet) error {
 	given := map[string]bool{}
 	flags.Visit(func(f *flag.Flag) { given[f.Name] = true })

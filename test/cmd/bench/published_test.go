@@ -29,7 +29,8 @@ func parsed(t *testing.T, args ...string) options {
 
 // planned has a line for each cluster of a turn.
 func planned(o options) (lines []string) {
-	for _, tasks := range slices.Concat(o.clustersOf(light), o.clustersOf(heavy), o.clustersOf(onHosts), o.clustersOf(apart), o.clustersOf(repairs)) {
+	for _, tasks := range slices.Concat(o.clustersOf(light), o.clustersOf(heavy), o.clustersOf(onHosts),
+		o.clustersOf(apart), o.clustersOf(repairs)) {
 		var words []string
 		for i, one := range tasks {
 			if i == 0 || one.agent != tasks[i-1].agent {
@@ -45,7 +46,8 @@ func planned(o options) (lines []string) {
 func TestWhatIsMeasuredForThePublishedFigures(t *testing.T) {
 	file := agentFile(t, "pgsqlms")
 	o := parsed(t, "-published", file)
-	rounds, six := strings.Repeat(" idle", 5)+strings.Repeat(" switchover kill-pg kill-node", 3), strings.Repeat(" switchover", 6)
+	rounds, six := strings.Repeat(" idle", 5)+strings.Repeat(" switchover kill-pg kill-node", 3),
+		strings.Repeat(" switchover", 6)
 	assert.Equal(t, []string{
 		"pgsqlms:" + rounds, "paf:" + rounds, "patroni:" + rounds,
 		"pgsqlms equal:" + six + " pgsqlms equal at 25 %:" + six,
@@ -60,7 +62,8 @@ func TestWhatIsMeasuredForThePublishedFigures(t *testing.T) {
 	assert.True(t, repair.Init && repair.Params == nil && repair.PGConf == nil, "the defaults of init: %+v", repair)
 	assert.ErrorContains(t, o.hasPackage(), "make packages")
 
-	assert.Equal(t, []string{"pgsqlms: kill-node-ipmi"}, planned(parsed(t, "-published", file, "-what", whatIPMI, "-repeat", "1")))
+	assert.Equal(t, []string{"pgsqlms: kill-node-ipmi"},
+		planned(parsed(t, "-published", file, "-what", whatIPMI, "-repeat", "1")))
 	_, err := parse([]string{"-published", file, "-cpu", "50"}, io.Discard)
 	assert.ErrorContains(t, err, "-cpu cannot be combined with -published")
 }
@@ -68,11 +71,14 @@ func TestWhatIsMeasuredForThePublishedFigures(t *testing.T) {
 func TestFilesShareAClusterOnlyWithSwap(t *testing.T) {
 	args := []string{"-what", "switchover", "-agents", agentFile(t, "a") + ",paf," + agentFile(t, "b")}
 	assert.Equal(t, []string{"a: switchover", "paf: switchover", "b: switchover"}, planned(parsed(t, args...)))
-	assert.Equal(t, []string{"a: switchover b: switchover", "paf: switchover"}, planned(parsed(t, append(args, "-swap")...)))
+	assert.Equal(t, []string{"a: switchover b: switchover", "paf: switchover"},
+		planned(parsed(t, append(args, "-swap")...)))
 }
 
 func TestASecondCrashNeedsAReboot(t *testing.T) {
-	tasks := []task{{what: whatKillPG}, {what: whatKillNode}, {what: whatKillPG}, {what: whatSwitchover}, {what: whatKillPG}}
+	tasks := []task{
+		{what: whatKillPG}, {what: whatKillNode}, {what: whatKillPG}, {what: whatSwitchover}, {what: whatKillPG},
+	}
 	assert.Equal(t, tasks[:4], untilSecondCrash(tasks))
 }
 
@@ -91,13 +97,16 @@ func TestTargets(t *testing.T) {
 	gap(whatSwitchover, "patroni equal", 2)
 	gap(whatSwitchover, "pgsqlms equal at 25 %", 3.3)
 	gap(whatSwitchover, "patroni equal at 25 %", 3)
-	r.Repairs, r.Idle = repairReport().Repairs, []idleFigure{{Agent: "pgsqlms", Share: 0.04}, {Agent: "patroni", Share: 0.02}}
+	r.Repairs, r.Idle = repairReport().Repairs, []idleFigure{
+		{Agent: "pgsqlms", Share: 0.04}, {Agent: "patroni", Share: 0.02},
+	}
 	var found []string
 	for _, b := range r.targets() {
 		figure, _, _ := strings.Cut(b.Found, ":")
 		found = append(found, figure+": "+b.Verdict)
 	}
-	assert.Equal(t, []string{"16.00 s (15.00 to 17.00, n=2): met", "0.80: not met", "24.00 s (24.00 to 24.00, n=1), and 1 without an end: not met",
+	assert.Equal(t, []string{"16.00 s (15.00 to 17.00, n=2): met", "0.80: not met",
+		"24.00 s (24.00 to 24.00, n=1), and 1 without an end: not met",
 		"0.80: met", "1.20: met", "2.00: not met", "0.50: not met", "1.10: met"}, found)
 	assert.Len(t, r.bars(whatWatchdog), 2, "beside Patroni's lost node")
 }

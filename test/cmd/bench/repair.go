@@ -41,7 +41,8 @@ func (o options) repairConfig(a agent) lab.Config {
 	return c
 }
 
-// repairTurns plays all turns at all sizes on one cluster, because filling it takes longer than they do. It acts in the last turn.
+// repairTurns plays all turns at all sizes on one cluster, because filling it takes longer than they do. It acts in the
+// last turn.
 func (s *series) repairTurns(ctx context.Context, turn int, tasks []task) []error {
 	a := tasks[0].agent
 	if turn+1 != s.options.n {
@@ -109,7 +110,8 @@ func (c *cluster) allowRepair(ctx context.Context, may bool) error {
 	if may {
 		mode = c.ResourceParams()[metadata.Repair]
 	}
-	_, err := c.Run(ctx, c.Nodes()[0].Name, "crm_resource", "--resource", lab.Resource, "--set-parameter", metadata.Repair, "--parameter-value", mode)
+	_, err := c.Run(ctx, c.Nodes()[0].Name, "crm_resource", "--resource", lab.Resource, "--set-parameter",
+		metadata.Repair, "--parameter-value", mode)
 	if err != nil {
 		return err
 	}
@@ -160,18 +162,23 @@ func (c *cluster) beforeRepair(ctx context.Context, d divergence, way repairWay)
 		if err := c.Boot(ctx, d.old); err != nil {
 			return err
 		}
-		return lab.Await(ctx, repairBound, 200*time.Millisecond, func(ctx context.Context) error { return c.hasRefusedStart(ctx, d.old) })
+		return lab.Await(ctx, repairBound, 200*time.Millisecond, func(ctx context.Context) error {
+			return c.hasRefusedStart(ctx, d.old)
+		})
 	}
 	return nil
 }
 
-// hasRefusedStart says what is missing until the agent has refused to start a node, and Pacemaker has nothing left to do.
+// hasRefusedStart says what is missing until the agent has refused to start a node, and Pacemaker has nothing left to
+// do.
 func (c *cluster) hasRefusedStart(ctx context.Context, node string) error {
 	s, err := c.Status(ctx)
 	switch {
 	case err != nil:
 		return err
-	case !slices.ContainsFunc(s.Failures, func(failure string) bool { return strings.Contains(failure, " on "+node+":") }):
+	case !slices.ContainsFunc(s.Failures, func(failure string) bool {
+		return strings.Contains(failure, " on "+node+":")
+	}):
 		return fmt.Errorf("no action has failed on %s, expected a refused start", node)
 	case s.DCState != "S_IDLE":
 		return fmt.Errorf("the DC is in state %q, expected S_IDLE", s.DCState)
@@ -193,7 +200,8 @@ func (c *cluster) repair(ctx context.Context, d divergence, way repairWay) ([]st
 	return nil, c.Boot(ctx, d.old)
 }
 
-// configFileMajor is the first version whose pg_rewind can run crash recovery with a configuration outside the data directory.
+// configFileMajor is the first version whose pg_rewind can run crash recovery with a configuration outside the data
+// directory.
 const configFileMajor = 15
 
 // rewindByHand is the least that makes the old primary a standby. pg_rewind runs the crash recovery by itself.
@@ -206,7 +214,10 @@ func (c *cluster) rewindByHand(ctx context.Context, d divergence) error {
 	if err != nil {
 		return err
 	}
-	rewind := []string{c.PGBin() + "/pg_rewind", "--target-pgdata", c.PGData(), "--source-server", c.DSN(c.VIP()) + " user=" + c.ReplicationUser()}
+	rewind := []string{
+		c.PGBin() + "/pg_rewind", "--target-pgdata", c.PGData(), "--source-server",
+		c.DSN(c.VIP()) + " user=" + c.ReplicationUser(),
+	}
 	if c.PGVersion() >= configFileMajor {
 		rewind = append(rewind, "--config-file", c.PGConf()+"/postgresql.conf")
 	}
@@ -217,7 +228,8 @@ func (c *cluster) rewindByHand(ctx context.Context, d divergence) error {
 	if result.Code != 0 {
 		return fmt.Errorf("pg_rewind ended with exit code %d: %s", result.Code, result.Stderr)
 	}
-	err = errors.Join(c.WriteFile(d.old, autoConf, own, 0o600, "postgres"), c.WriteFile(d.old, c.PGData()+"/standby.signal", nil, 0o600, "postgres"))
+	err = errors.Join(c.WriteFile(d.old, autoConf, own, 0o600, "postgres"),
+		c.WriteFile(d.old, c.PGData()+"/standby.signal", nil, 0o600, "postgres"))
 	if err != nil {
 		return err
 	}

@@ -14,10 +14,14 @@ import (
 
 func repairReport() *report {
 	r := &report{Settings: map[string]map[string]string{},
-		Agents: []agent{{Name: "pgsqlms", Path: "/bin/pgsqlms", Settings: recommended}, {Name: "patroni", Path: lab.AgentPatroni, Settings: recommended}}}
+		Agents: []agent{
+			{Name: "pgsqlms", Path: "/bin/pgsqlms", Settings: recommended},
+			{Name: "patroni", Path: lab.AgentPatroni, Settings: recommended},
+		}}
 	add := func(agent string, way repairWay, mb int, took float64, besideMB int64) {
-		r.Repairs = append(r.Repairs, repairFigures{Turn: 1, Agent: agent, Way: way, MB: mb, Measured: true, Took: took, SinceLoss: took + 7,
-			DivergedBytes: 64 << 10, SourceWALBytes: 160 << 20, Disk: diskFigures{Beside: besideMB << 20}})
+		r.Repairs = append(r.Repairs,
+			repairFigures{Turn: 1, Agent: agent, Way: way, MB: mb, Measured: true, Took: took, SinceLoss: took + 7,
+				DivergedBytes: 64 << 10, SourceWALBytes: 160 << 20, Disk: diskFigures{Beside: besideMB << 20}})
 	}
 	add("pgsqlms", bySystem, 500, 4, 16)
 	add("patroni", bySystem, 500, 5, 0)
@@ -41,9 +45,13 @@ func TestRepairBudgets(t *testing.T) {
 	r := repairReport()
 	assert.Equal(t, []string{"1.50: met", "16 MB: met", "2.00: not met", "5000 MB: not met"}, repairVerdicts(r))
 	assert.Empty(t, r.repairBudgets(r.Agents[1]))
-	assert.Regexp(t, `500 MB +\| by itself +\| pgsqlms \| 1 \| +0 \| 4.00 s .* 11.00 s \| +64 kB \| +160 MB \| +0 MB \| +16 MB`, r.text())
+	assert.Regexp(t,
+		`500 MB +\| by itself +\| pgsqlms \| 1 \| +0 \| 4.00 s .* 11.00 s \| +64 kB \| +160 MB \| +0 MB \| +16 MB`,
+		r.text())
 
-	r.Repairs = append(r.Repairs, repairFigures{Turn: 2, Agent: "pgsqlms", Way: bySystem, MB: 500, Error: "no failover"})
+	r.Repairs = append(r.Repairs, repairFigures{
+		Turn: 2, Agent: "pgsqlms", Way: bySystem, MB: 500, Error: "no failover",
+	})
 	assert.Equal(t, "16 MB, and 1 without an end: not met", repairVerdicts(r)[1])
 	assert.Contains(t, r.text(), "pgsqlms, 500 MB, by itself, turn 2: no failover")
 }

@@ -12,8 +12,8 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// The table ballast gives the database its size. With one row on each page, it takes a sixteenth of that in WAL. The table
-// sides gets the rows by which two primaries differ.
+// The table ballast gives the database its size. With one row on each page, it takes a sixteenth of that in WAL. The
+// table sides gets the rows by which two primaries differ.
 const (
 	tablesSQL = `create table if not exists ballast(filler text) with (fillfactor = 10, autovacuum_enabled = false);
 		create table if not exists sides(lost bool) with (autovacuum_enabled = false)`
@@ -67,8 +67,8 @@ func (c *cluster) fillBatch(ctx context.Context, mb int) (full bool, err error) 
 	return false, c.checkpointAll(ctx, primary)
 }
 
-// pgbench has 75 MB of tables, and runs for so many seconds before each loss. It gets a rate that every system reaches, so that all
-// have as much to recover and to rewind.
+// pgbench has 75 MB of tables, and runs for so many seconds before each loss. It gets a rate that every system reaches,
+// so that all have as much to recover and to rewind.
 const pgbenchScale, pgbenchSeconds, pgbenchRate = "5", "10", "200"
 
 func (c *cluster) pgbench(ctx context.Context, args ...string) error {
@@ -108,7 +108,8 @@ type divergence struct {
 	ballast      string // a file that neither has changed since the fork, below the data directory
 }
 
-// diverge runs pgbench, cuts the primary off, commits rows on it, and takes its power. It returns when another node has committed other rows.
+// diverge runs pgbench, cuts the primary off, commits rows on it, and takes its power. It returns when another node has
+// committed other rows.
 func (c *cluster) diverge(ctx context.Context) (d divergence, err error) {
 	if d.old, err = c.Primary(ctx); err != nil {
 		return d, err
@@ -119,7 +120,8 @@ func (c *cluster) diverge(ctx context.Context) (d divergence, err error) {
 	if err := c.checkpointAll(ctx, d.old); err != nil {
 		return d, err
 	}
-	if err := c.pgbench(ctx, "--no-vacuum", "--client", "4", "--rate", pgbenchRate, "--time", pgbenchSeconds); err != nil {
+	if err := c.pgbench(ctx, "--no-vacuum", "--client", "4", "--rate", pgbenchRate, "--time",
+		pgbenchSeconds); err != nil {
 		return d, err
 	}
 	d.lost = time.Now()
@@ -141,7 +143,8 @@ func (c *cluster) diverge(ctx context.Context) (d divergence, err error) {
 	return d, errors.Join(err, c.hasOnlyNewRows(ctx, d.primary))
 }
 
-// loseWithRows returns how much WAL the node has flushed after its cable was pulled. The cable is back for its next boot.
+// loseWithRows returns how much WAL the node has flushed after its cable was pulled. The cable is back for its next
+// boot.
 func (c *cluster) loseWithRows(ctx context.Context, node string) (bytes int, err error) {
 	if err := c.Cut(ctx, node); err != nil {
 		return 0, err
@@ -164,7 +167,8 @@ func (c *cluster) loseWithRows(ctx context.Context, node string) (bytes int, err
 	return bytes, c.Heal(ctx, node)
 }
 
-// followsAgain says what is missing until all nodes stream, and the old primary has its successor's rows in place of its own.
+// followsAgain says what is missing until all nodes stream, and the old primary has its successor's rows in place of
+// its own.
 func (c *cluster) followsAgain(ctx context.Context, d divergence) error {
 	if err := c.streamsTo(ctx, d.primary, len(c.Nodes())-1); err != nil {
 		return err
@@ -173,7 +177,8 @@ func (c *cluster) followsAgain(ctx context.Context, d divergence) error {
 }
 
 func (c *cluster) streamsTo(ctx context.Context, primary string, standbys int) error {
-	return c.expect(ctx, primary, "select count(*) from pg_stat_replication where state = 'streaming'", strconv.Itoa(standbys))
+	return c.expect(ctx, primary, "select count(*) from pg_stat_replication where state = 'streaming'",
+		strconv.Itoa(standbys))
 }
 
 func (c *cluster) hasOnlyNewRows(ctx context.Context, node string) error {

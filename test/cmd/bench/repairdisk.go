@@ -59,10 +59,12 @@ func (w *diskWatch) end() (diskFigures, error) {
 	if err == nil && (!os.SameFile(w.before, after) || !w.before.ModTime().Equal(after.ModTime())) {
 		err = fmt.Errorf("%s was written anew, expected a rewind in place, which leaves it alone", w.witness)
 	}
-	return diskFigures{Data: w.data, Growth: data - w.data, Beside: max(<-w.peak, beside) - w.beside}, errors.Join(dataErr, besideErr, err)
+	return diskFigures{Data: w.data, Growth: data - w.data, Beside: max(<-w.peak, beside) - w.beside},
+		errors.Join(dataErr, besideErr, err)
 }
 
-// diskUsage returns the bytes that the files below a directory occupy, but for those below except. Files may vanish meanwhile.
+// diskUsage returns the bytes that the files below a directory occupy, but for those below except. Files may vanish
+// meanwhile.
 func diskUsage(dir, except string) (bytes int64, err error) {
 	err = filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
 		if path == except {

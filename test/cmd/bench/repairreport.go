@@ -31,7 +31,9 @@ type repairFigures struct {
 type repairPlays []repairFigures
 
 func (r *report) repairPlays(agent string, way repairWay, mb int) repairPlays {
-	return slices.DeleteFunc(slices.Clone(r.Repairs), func(f repairFigures) bool { return f.Agent != agent || f.Way != way || f.MB != mb })
+	return slices.DeleteFunc(slices.Clone(r.Repairs), func(f repairFigures) bool {
+		return f.Agent != agent || f.Way != way || f.MB != mb
+	})
 }
 
 // of summarizes one figure of the turns that were measured.
@@ -70,7 +72,8 @@ func (r *report) repairsText() string {
 		for _, way := range []repairWay{bySystem, byCommand, byHand} {
 			for _, a := range r.Agents {
 				if plays := r.repairPlays(a.Name, way, mb); len(plays) > 0 {
-					cells = append(cells, append([]string{fmt.Sprintf("%d MB", mb), string(way), a.Name}, plays.cells()...))
+					cells = append(cells,
+						append([]string{fmt.Sprintf("%d MB", mb), string(way), a.Name}, plays.cells()...))
 				}
 			}
 		}
@@ -78,10 +81,11 @@ func (r *report) repairsText() string {
 	if len(cells) == 0 {
 		return ""
 	}
-	header := []string{"database", "repaired", "system", "n", "failed", "median", "min", "max", "from the loss", "diverged", "primary's pg_wal",
+	header := []string{"database", "repaired", "system", "n", "failed", "median", "min", "max", "from the loss",
+		"diverged", "primary's pg_wal",
 		"data directory grew", "beside it, at most"}
-	return "\nTime until all nodes stream again after a lost primary that has diverged: from its return, or from a person's first command.\n" +
-		"The later columns are medians, but for the last.\n\n" + scenario.Table(header, cells)
+	return "\nTime until all nodes stream again after a lost primary that has diverged: from its return, or from a " +
+		"person's first command.\nThe later columns are medians, but for the last.\n\n" + scenario.Table(header, cells)
 }
 
 func (p repairPlays) cells() []string {
@@ -114,7 +118,8 @@ func (r *report) repairComplaints() string {
 	return b.String()
 }
 
-// mostBeside is what a repair may put beside the data: the diverged WAL, which may touch two segments, and the node's own files.
+// mostBeside is what a repair may put beside the data: the diverged WAL, which may touch two segments, and the node's
+// own files.
 const mostBeside = 33 << 20
 
 // repairBudgets are those of an agent's repairs, at each size that was played. A repair that failed misses them.
@@ -129,8 +134,10 @@ func (r *report) repairBudgets(a agent) []budget {
 		toFloor := ratio(command.took(), r.repairPlays(a.Name, byHand, mb).took())
 		beside, at := most(both.beside()), fmt.Sprintf(", at %d MB", mb)
 		all = append(all,
-			command.all(judged("rejoin: at most 1.5 times pg_rewind and a start by hand"+at, a, toFloor, toFloor <= 1.5, "%.2f", toFloor)),
-			both.all(judged("repair and rejoin: at most two WAL segments beside the data"+at, a, beside, beside <= mostBeside, "%s", megabytes(beside))))
+			command.all(judged("rejoin: at most 1.5 times pg_rewind and a start by hand"+at, a, toFloor, toFloor <= 1.5,
+				"%.2f", toFloor)),
+			both.all(judged("repair and rejoin: at most two WAL segments beside the data"+at, a, beside,
+				beside <= mostBeside, "%s", megabytes(beside))))
 	}
 	return all
 }

@@ -44,8 +44,10 @@ type row struct {
 }
 
 func newReport(args []string, o options) *report {
-	run := runFigures{Command: strings.Join(args, " "), Begun: time.Now().UTC().Truncate(time.Second), Machine: thisMachine(),
-		Suite: o.suite, Sync: o.sync, RepairMB: o.repairMB, Published: o.published != nil, Versions: map[string]string{}}
+	run := runFigures{Command: strings.Join(args, " "), Begun: time.Now().UTC().Truncate(time.Second),
+		Machine: thisMachine(),
+		Suite:   o.suite, Sync: o.sync, RepairMB: o.repairMB, Published: o.published != nil,
+		Versions: map[string]string{}}
 	for _, a := range o.agents {
 		if a.ours() {
 			run.Versions[a.Name] = versionOf(a.Path)
@@ -82,7 +84,9 @@ func (r *report) monitorRows() []row {
 	var rows []row
 	for _, role := range []string{"primary", "standby"} {
 		for _, kind := range monitorKinds {
-			rows = append(rows, r.rowsOf("monitor, "+role+", "+kind.name, kind.unit, func(agent string) summary { return r.monitorStats(role, agent, kind.of) })...)
+			rows = append(rows, r.rowsOf("monitor, "+role+", "+kind.name, kind.unit, func(agent string) summary {
+				return r.monitorStats(role, agent, kind.of)
+			})...)
 		}
 	}
 	return rows
@@ -101,7 +105,9 @@ func (r *report) compared(of func(agent) (row, bool)) []row {
 		rows[i].RatioToPAF = ratioTo(rows, one, a.peer(lab.AgentPAF))
 		rows[i].RatioToFloor = ratioTo(rows, one, a.peer(floorName))
 		rows[i].RatioToPatroni = ratioTo(rows, one, a.peer(lab.AgentPatroni))
-		if first := slices.IndexFunc(r.Agents, func(b agent) bool { return b.ours() && b.peer("") == a.peer("") }); first >= 0 && a.ours() {
+		if first := slices.IndexFunc(r.Agents, func(b agent) bool {
+			return b.ours() && b.peer("") == a.peer("")
+		}); first >= 0 && a.ours() {
 			rows[i].RatioToFirst = ratioTo(rows, one, r.Agents[first].Name)
 		}
 	}
@@ -182,13 +188,17 @@ func (r *report) text() string {
 	r.Rows, r.Targets, r.Budgets = r.summary(), r.targets(), r.budgets()
 	var b strings.Builder
 	b.WriteString(r.Run.text())
-	header := []string{"figure", "system", "n", "median", "min", "max", "spread", "ratio to the first file", "to PAF", "to Patroni", "to floor", "failed", "lost rows"}
+	header := []string{
+		"figure", "system", "n", "median", "min", "max", "spread", "ratio to the first file", "to PAF", "to Patroni",
+		"to floor", "failed", "lost rows",
+	}
 	var cells [][]string
 	for _, one := range r.Rows {
 		cells = append(cells, one.cells())
 	}
 	b.WriteString("\n" + scenario.Table(header, cells))
-	for _, text := range []func() string{r.targetsText, r.budgetsText, r.lossText, r.coordinatorText, r.splitText, r.inGapText, r.spentText, r.instancesText,
+	for _, text := range []func() string{r.targetsText, r.budgetsText, r.lossText, r.coordinatorText, r.splitText,
+		r.inGapText, r.spentText, r.instancesText,
 		r.repairsText, r.settingsText, r.versionsText, r.preparedText, r.complaintsText, r.repairComplaints} {
 		b.WriteString(text())
 	}
@@ -215,8 +225,10 @@ func (o row) cells() []string {
 			return fmt.Sprintf("%.1f %s", v, o.Unit)
 		}
 	}
-	return []string{o.Figure, o.Agent, fmt.Sprint(o.Stats.N), figure(o.Stats.Median), figure(o.Stats.Min), figure(o.Stats.Max),
-		o.Stats.spread(), q(o.RatioToFirst), q(o.RatioToPAF), q(o.RatioToPatroni), q(o.RatioToFloor), fmt.Sprint(o.Failed), fmt.Sprint(o.Lost)}
+	return []string{o.Figure, o.Agent, fmt.Sprint(o.Stats.N), figure(o.Stats.Median), figure(o.Stats.Min),
+		figure(o.Stats.Max),
+		o.Stats.spread(), q(o.RatioToFirst), q(o.RatioToPAF), q(o.RatioToPatroni), q(o.RatioToFloor),
+		fmt.Sprint(o.Failed), fmt.Sprint(o.Lost)}
 }
 
 // settingsText tells what decides how soon each system acts.
@@ -246,14 +258,17 @@ func (r *report) preparedText() string {
 			by   map[string]float64
 		}{{"dirty", f.Dirty}, {"not replayed", f.Backlog}} {
 			if len(one.by) > 0 {
-				cells = append(cells, []string{f.What, f.Agent, fmt.Sprint(f.Turn), f.Before, one.what, scenario.Megabytes(one.by)})
+				cells = append(cells, []string{
+					f.What, f.Agent, fmt.Sprint(f.Turn), f.Before, one.what, scenario.Megabytes(one.by),
+				})
 			}
 		}
 	}
 	if len(cells) == 0 {
 		return ""
 	}
-	return "\nBefore the fault:\n\n" + scenario.Table([]string{"figure", "system", "turn", "primary", "what", "on each node"}, cells)
+	return "\nBefore the fault:\n\n" +
+		scenario.Table([]string{"figure", "system", "turn", "primary", "what", "on each node"}, cells)
 }
 
 // complaintsText names what went wrong.
@@ -275,5 +290,6 @@ func (r *report) complaintsText() string {
 // save writes the report to the files that are named, in every form.
 func (r *report) save(o options) error {
 	text := r.text()
-	return errors.Join(scenario.SaveJSON(o.json, r), scenario.Save(o.markdown, []byte(text)), scenario.Save(o.svg, []byte(r.plot())))
+	return errors.Join(scenario.SaveJSON(o.json, r), scenario.Save(o.markdown, []byte(text)),
+		scenario.Save(o.svg, []byte(r.plot())))
 }

@@ -135,7 +135,8 @@ func (r runFigures) text() string {
 		replication = "synchronous (ANY 1)"
 	}
 	header := []string{"begun", "nodes", "replication", "CPUs", "memory", "kernel", "load before each turn", "command"}
-	cells := []string{r.Begun.Format(time.RFC3339), r.Suite, replication, fmt.Sprintf("%d of %s", r.Machine.CPUs, r.Machine.CPU),
+	cells := []string{r.Begun.Format(time.RFC3339), r.Suite, replication,
+		fmt.Sprintf("%d of %s", r.Machine.CPUs, r.Machine.CPU),
 		fmt.Sprintf("%d MB", r.Machine.MemoryMB), r.Machine.Kernel, r.loads(), r.Command}
 	return "\nMeasured by:\n\n" + scenario.Table(header, [][]string{cells})
 }

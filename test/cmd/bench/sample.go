@@ -9,7 +9,8 @@ import (
 	"pgsqlms/test/writer"
 )
 
-// What may come on top of corosync and the fencing when a node is lost, and on top of the monitor and the recovery after a crash.
+// What may come on top of corosync and the fencing when a node is lost, and on top of the monitor and the recovery
+// after a crash.
 const (
 	lossSlack  = 0.7
 	crashSlack = 1.5
@@ -38,11 +39,12 @@ type faultFigures struct {
 	Coordinator  string             `json:"coordinator"` // before the fault: Pacemaker's DC, or etcd's leader
 	Dirty        map[string]float64 `json:"dirty_mb,omitempty"`
 	Backlog      map[string]float64 `json:"backlog_mb,omitempty"`
-	Streaming    float64            `json:"streaming"`         // from the fault until all nodes streamed; 0: they did not
-	Rebuilt      []string           `json:"rebuilt,omitempty"` // nodes that died with WAL that nobody had
-	Complaints   []string           `json:"complaints,omitempty"`
-	Error        string             `json:"error,omitempty"`
-	Story        []string           `json:"story,omitempty"` // what the client saw in the gap
+	// from the fault until all nodes streamed; 0: they did not
+	Streaming  float64  `json:"streaming"`
+	Rebuilt    []string `json:"rebuilt,omitempty"` // nodes that died with WAL that nobody had
+	Complaints []string `json:"complaints,omitempty"`
+	Error      string   `json:"error,omitempty"`
+	Story      []string `json:"story,omitempty"` // what the client saw in the gap
 }
 
 // spentFigures is what all nodes together used from the fault until all streamed again.
@@ -74,7 +76,8 @@ func faultSample(what string, r scenario.Result, err error) faultFigures {
 	f := faultFigures{
 		What: what, Measured: r.Measured(), Gap: r.Gap.Length().Seconds(), Before: r.Before, After: r.After,
 		Acknowledged: r.Verdict.Acknowledged, InDoubt: r.Verdict.InDoubt, Lost: len(r.Verdict.Lost),
-		Fencings: len(r.Fencings), Rebuilt: r.Repaired, Streaming: r.Streaming.Seconds(), Story: writer.Story(r.History, r.Gap),
+		Fencings: len(r.Fencings), Rebuilt: r.Repaired, Streaming: r.Streaming.Seconds(),
+		Story: writer.Story(r.History, r.Gap),
 	}
 	if losesNode(what) && (r.Fenced() || r.Phases.Fencing() > 0) {
 		f.Loss = lossOf(r)
@@ -82,7 +85,8 @@ func faultSample(what string, r scenario.Result, err error) faultFigures {
 	f.Dirty, f.Backlog = r.Dirty, r.Backlog
 	f.Transitions, f.Rounds, f.Coordinator = r.Transitions, r.Rounds, r.Coordinator
 	if r.Spent != nil {
-		f.Spent = &spentFigures{CPU: r.Spent.CPU.Seconds(), Agents: r.Spent.Agents.Seconds(), Programs: r.Spent.Programs, Tasks: r.Spent.Tasks,
+		f.Spent = &spentFigures{CPU: r.Spent.CPU.Seconds(), Agents: r.Spent.Agents.Seconds(),
+			Programs: r.Spent.Programs, Tasks: r.Spent.Tasks,
 			InGap: r.Spent.ProgramsBetween(r.History.Epoch.Add(r.Gap.From), r.History.Epoch.Add(r.Gap.To))}
 	}
 	if r.Split != nil {
@@ -114,8 +118,10 @@ func lossOf(r scenario.Result) *lossFigure {
 		return t.Sub(r.Fault).Seconds()
 	}
 	p := r.Phases
-	return &lossFigure{OutOfMembership: after(p.Lost), FenceAsked: after(p.FenceAsked), FenceConfirmed: after(p.FenceTaken),
-		Promoted: after(p.PromoteDone), VIP: after(p.VIPDone), Commit: (r.Gap.To - r.History.At(r.Fault)).Seconds()}
+	return &lossFigure{OutOfMembership: after(p.Lost), FenceAsked: after(p.FenceAsked),
+		FenceConfirmed: after(p.FenceTaken),
+		Promoted:       after(p.PromoteDone), VIP: after(p.VIPDone),
+		Commit: (r.Gap.To - r.History.At(r.Fault)).Seconds()}
 }
 
 // monitorFigures is one healthy monitor. Times are seconds.

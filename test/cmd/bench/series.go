@@ -117,7 +117,8 @@ func (s *series) onClusters(ctx context.Context, turn int, configOf func(agent) 
 	})
 }
 
-// handOver gives a cluster to an agent. After a change of the file, the next monitors replace the old one's background processes.
+// handOver gives a cluster to an agent. After a change of the file, the next monitors replace the old one's background
+// processes.
 func (s *series) handOver(ctx context.Context, c *cluster, a agent) error {
 	before := c.agent
 	c.agent = a
@@ -128,8 +129,9 @@ func (s *series) handOver(ctx context.Context, c *cluster, a agent) error {
 	return errors.Join(c.InstallAgent(a.Path), lab.Pause(ctx, calm))
 }
 
-// untilDone has a cluster measure what is left, until nothing is. Whatever ends badly takes its cluster with it, and not the
-// figures of what comes after it: that gets a fresh one. Where not even the first thing was begun, nothing more is tried.
+// untilDone has a cluster measure what is left, until nothing is. Whatever ends badly takes its cluster with it, and
+// not the figures of what comes after it: that gets a fresh one. Where not even the first thing was begun, nothing more
+// is tried.
 func untilDone[T any](ctx context.Context, what []T, onCluster func(left []T) (done int, err error)) []error {
 	var failed []error
 	for len(what) > 0 && ctx.Err() == nil {
@@ -176,8 +178,8 @@ func (s *series) withLab(ctx context.Context, turn int, a agent, config lab.Conf
 	return errors.Join(err, s.keepLogs(c))
 }
 
-// replaced brings a lab up. One of that name that is there already was left by a cluster that could not be taken down, of
-// this run or of one before; nobody else uses the name, see lab.Reserve.
+// replaced brings a lab up. One of that name that is there already was left by a cluster that could not be taken down,
+// of this run or of one before; nobody else uses the name, see lab.Reserve.
 func replaced(up, down func() error, say func(string)) error {
 	err := up()
 	if !errors.Is(err, lab.ErrExists) {
@@ -214,7 +216,9 @@ func (s *series) describe(ctx context.Context, c *cluster) error {
 	s.report.configured(c.agent, c.Settings())
 	s.report.configured(c.agent, database)
 	if c.corosync != nil {
-		s.report.configured(c.agent, map[string]string{"token in effect": seconds(c.corosync.Token), "consensus in effect": seconds(c.corosync.Consensus)})
+		s.report.configured(c.agent, map[string]string{
+			"token in effect": seconds(c.corosync.Token), "consensus in effect": seconds(c.corosync.Consensus),
+		})
 	}
 	return nil
 }
@@ -224,7 +228,8 @@ func (s *series) keepLogs(c *cluster) error {
 	if s.options.logs == "" {
 		return nil
 	}
-	dir := filepath.Join(s.options.logs, fmt.Sprintf("turn%d-%s-%s", c.turn+1, c.agent.Name, time.Now().UTC().Format("150405")))
+	dir := filepath.Join(s.options.logs,
+		fmt.Sprintf("turn%d-%s-%s", c.turn+1, c.agent.Name, time.Now().UTC().Format("150405")))
 	return c.CollectLogs(dir)
 }
 
@@ -253,8 +258,11 @@ func (s *series) play(ctx context.Context, c *cluster, t task) (faultFigures, er
 	what, rounds := t.what, s.options.samplesOf(t.agent, t.what)
 	number := c.turn*rounds + t.round
 	c.say(what)
-	runner := scenario.Runner{Lab: c.Lab, Settle: settle, Metered: true, Repair: c.Rebuild, CPU: c.agent.CPU, Login: c.hosts.login,
-		SteadyFrom: func(ctx context.Context) time.Duration { return steady(ctx, c.Lab, what, number, s.options.n*rounds) }}
+	runner := scenario.Runner{Lab: c.Lab, Settle: settle, Metered: true, Repair: c.Rebuild, CPU: c.agent.CPU,
+		Login: c.hosts.login,
+		SteadyFrom: func(ctx context.Context) time.Duration {
+			return steady(ctx, c.Lab, what, number, s.options.n*rounds)
+		}}
 	if slices.Contains(heavy, what) || slices.Contains(onHosts, what) {
 		runner.Settle *= 3
 	}
@@ -273,7 +281,8 @@ func (s *series) play(ctx context.Context, c *cluster, t task) (faultFigures, er
 	return sample, err
 }
 
-// errFinding marks what an agent did wrong after its gap was measured. It ends the cluster, but is no failure of the bench.
+// errFinding marks what an agent did wrong after its gap was measured. It ends the cluster, but is no failure of the
+// bench.
 var errFinding = errors.New("measured, but then")
 
 func (o options) fault(what string) scenario.Scenario {
@@ -316,7 +325,8 @@ func afterCheckpoint(s scenario.Scenario) scenario.Scenario {
 // crashMB is the WAL that a killed PostgreSQL has to replay at least, unless there is to be much.
 const crashMB = 50
 
-// settle bounds the wait for all nodes to stream: an agent may never bring a lost node back, and the gap is known by then.
+// settle bounds the wait for all nodes to stream: an agent may never bring a lost node back, and the gap is known by
+// then.
 const settle = time.Minute
 
 // slowestMonitor is the longest interval of a monitor that any agent has, see lab.RecommendedOps.
@@ -325,8 +335,8 @@ const slowestMonitor = 16 * time.Second
 // leastSteady is how long there is writing before any fault.
 const leastSteady = 2 * time.Second
 
-// steady is the writing before the fault. What a crash of PostgreSQL costs hangs on how far away the next look at it is:
-// the turns spread over the interval, in the same way for every agent.
+// steady is the writing before the fault. What a crash of PostgreSQL costs hangs on how far away the next look at it
+// is: the turns spread over the interval, in the same way for every agent.
 func steady(ctx context.Context, l *lab.Lab, what string, turn, turns int) time.Duration {
 	if !crashes(what) {
 		return leastSteady
@@ -356,7 +366,8 @@ func lookInterval(l *lab.Lab) time.Duration {
 	return cmp.Or(lab.MonitorInterval(c.Ops, "Promoted"), slowestMonitor)
 }
 
-// untilPhase is the time, not below the least, until a monitor that ran first some time ago is at a phase of its interval.
+// untilPhase is the time, not below the least, until a monitor that ran first some time ago is at a phase of its
+// interval.
 func untilPhase(since, phase, interval time.Duration) time.Duration {
 	now := (since + leastSteady) % interval
 	return leastSteady + (phase-now+interval)%interval

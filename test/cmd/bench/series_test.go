@@ -32,7 +32,10 @@ func TestWhatIsLeftGetsAFreshCluster(t *testing.T) {
 
 func TestAClusterThatDoesNotComeUpEndsTheTurn(t *testing.T) {
 	tries := 0
-	errs := untilDone(t.Context(), []string{"a", "b"}, func([]string) (int, error) { tries++; return 0, errors.New("no") })
+	errs := untilDone(t.Context(), []string{"a", "b"}, func([]string) (int, error) {
+		tries++
+		return 0, errors.New("no")
+	})
 	assert.Len(t, errs, 1)
 	assert.Equal(t, 1, tries)
 	over, cancel := context.WithCancel(t.Context())
@@ -45,7 +48,9 @@ func TestAClusterThatDoesNotComeUpEndsTheTurn(t *testing.T) {
 func TestFindingsAreNoFailures(t *testing.T) {
 	var said []string
 	s := &series{progress: func(text string) { said = append(said, text) }}
-	errs := []error{fmt.Errorf("%w: not whole", errFinding), errors.New("no cluster"), fmt.Errorf("5 nodes: %w", errFinding)}
+	errs := []error{
+		fmt.Errorf("%w: not whole", errFinding), errors.New("no cluster"), fmt.Errorf("5 nodes: %w", errFinding),
+	}
 	failures := s.told(2, agent{Name: "paf"}, errs)
 	require.Len(t, failures, 1)
 	assert.EqualError(t, failures[0], "turn 2, paf: no cluster")
@@ -69,7 +74,8 @@ func TestALabThatWasLeftIsReplaced(t *testing.T) {
 		{"another error", []error{other}, nil, other, 0},
 	} {
 		ups, downs := 0, 0
-		err := replaced(func() error { ups++; return c.ups[ups-1] }, func() error { downs++; return c.down }, func(string) {})
+		err := replaced(func() error { ups++; return c.ups[ups-1] }, func() error { downs++; return c.down },
+			func(string) {})
 		assert.ErrorIs(t, err, c.want, c.name)
 		assert.Equal(t, len(c.ups), ups, c.name)
 		assert.Equal(t, c.downs, downs, c.name)
@@ -78,7 +84,8 @@ func TestALabThatWasLeftIsReplaced(t *testing.T) {
 
 // Every kind of thing that can be asked for has a fault, an order, and its place among light, heavy and apart.
 func TestKillNodeWithoutMoreComesFirst(t *testing.T) {
-	assert.Equal(t, []string{whatSwitchoverLoad, whatKillPGDirty, whatKillNodeClean, whatKillNodeDirty, whatKillNodeBacklog}, heavy)
+	assert.Equal(t,
+		[]string{whatSwitchoverLoad, whatKillPGDirty, whatKillNodeClean, whatKillNodeDirty, whatKillNodeBacklog}, heavy)
 	o := options{dirtyMB: 10, loadMB: 20, backlogMB: 30, replayMB: 40}
 	names := map[string]string{}
 	for _, what := range append(light[2:], heavy...) {

@@ -49,9 +49,12 @@ func (r *report) spentText() string {
 	if len(cells) == 0 {
 		return ""
 	}
-	header := []string{"figure", "system", "programs", "processes and threads", "CPU", "CPU of the agents", "transitions", "rounds of notifications"}
-	return "\nWhat it cost all nodes together, medians: programs, processes and CPU from the fault until all nodes streamed, the rest\n" +
-		"until the gap's end.\n\n" + scenario.Table(header, cells)
+	header := []string{
+		"figure", "system", "programs", "processes and threads", "CPU", "CPU of the agents", "transitions",
+		"rounds of notifications",
+	}
+	return "\nWhat it cost all nodes together, medians: programs, processes and CPU from the fault until all nodes " +
+		"streamed, the rest\nuntil the gap's end.\n\n" + scenario.Table(header, cells)
 }
 
 func total(programs lab.Executed) (n float64) {
@@ -82,7 +85,8 @@ func (r *report) inGapText() string {
 	if len(cells) == 0 {
 		return ""
 	}
-	return "\nPrograms started inside a write gap, on all nodes, by the resource agent whose action started them; means.\n\n" +
+	return "\nPrograms started inside a write gap, on all nodes, by the resource agent whose action started them; " +
+		"means.\n\n" +
 		scenario.Table([]string{"figure", "system", "started by", "programs", "which"}, cells)
 }
 

@@ -6,8 +6,8 @@ import (
 	"pgsqlms/test/scenario"
 )
 
-// splitText tells where the gaps went, for each run and as medians. A run that says nothing of itself in Pacemaker's log,
-// as with Patroni, still has what PostgreSQL's log tells.
+// splitText tells where the gaps went, for each run and as medians. A run that says nothing of itself in Pacemaker's
+// log, as with Patroni, still has what PostgreSQL's log tells.
 func (r *report) splitText() string {
 	var cells [][]string
 	for _, what := range everything {
@@ -20,10 +20,11 @@ func (r *report) splitText() string {
 	}
 	header := append([]string{"figure", "system", "turn", "gap"}, scenario.Parts...)
 	header = append(header, "transitions")
-	return "\nWhere the gaps went, by the logs of Pacemaker and PostgreSQL. Stop, start and promote are PostgreSQL's own; agent is\n" +
-		"the rest of the agent's operations, cluster the time in which nothing was under way, client the time after the address\n" +
-		"until its row was written, standby what that waited for a standby to stream from the new primary. Transitions are those\n" +
-		"that Pacemaker calculated from the fault until the gap's end.\n\n" +
+	return "\nWhere the gaps went, by the logs of Pacemaker and PostgreSQL. Stop, start and promote are PostgreSQL's " +
+		"own; agent is\nthe rest of the agent's operations, cluster the time in which nothing was under way, client " +
+		"the time after the address\nuntil its row was written, standby what that waited for a standby to stream " +
+		"from the new primary. Transitions are those\nthat Pacemaker calculated from the fault until the gap's " +
+		"end.\n\n" +
 		scenario.Table(header, cells)
 }
 

@@ -43,7 +43,8 @@ func (r *report) defaultTargets(a agent) []budget {
 
 func (r *report) gapWithin(title string, a agent, what string, limit float64) budget {
 	gaps := r.gaps(what, a.Name)
-	return r.all(judged(fmt.Sprintf("%s: at most %g s", title, limit), a, median(gaps), gaps.Median <= limit, "%s", gaps.text("s")), what)
+	return r.all(judged(fmt.Sprintf("%s: at most %g s", title, limit), a, median(gaps), gaps.Median <= limit, "%s",
+		gaps.text("s")), what)
 }
 
 func (r *report) gapBesidePatroni(title string, a agent, what string, limit float64) budget {
@@ -53,7 +54,8 @@ func (r *report) gapBesidePatroni(title string, a agent, what string, limit floa
 
 func besidePatroni(title string, a agent, own, other summary, unit string, limit float64) budget {
 	q := ratio(own, other)
-	return judged(fmt.Sprintf("%s: at most %g times Patroni's", title, limit), a, q, q <= limit, "%.2f: %s against %s", q, own.text(unit), other.text(unit))
+	return judged(fmt.Sprintf("%s: at most %g times Patroni's", title, limit), a, q, q <= limit, "%.2f: %s against %s",
+		q, own.text(unit), other.text(unit))
 }
 
 func (r *report) targetsText() string {

@@ -24,7 +24,8 @@ func (o options) samplesOf(a agent, what string) int {
 	return cmp.Or(o.repeat, usual)
 }
 
-// stages put all samples of a thing before or after the rounds of the others: faults leave work behind, and IPMI stays once it is added.
+// stages put all samples of a thing before or after the rounds of the others: faults leave work behind, and IPMI stays
+// once it is added.
 var stages = map[string]int{whatIdle: -1, whatIPMI: 1}
 
 // tasksOf returns an agent's samples of some things, round by round.
@@ -38,7 +39,8 @@ func (o options) tasksOf(a agent, things []string) (tasks []task) {
 	return tasks
 }
 
-// clustersOf returns the tasks of a turn, with a list for each cluster. Only the light things leave a cluster fit for another agent.
+// clustersOf returns the tasks of a turn, with a list for each cluster. Only the light things leave a cluster fit for
+// another agent.
 func (o options) clustersOf(things []string) (clusters [][]task) {
 	for _, a := range o.agents {
 		tasks := o.tasksOf(a, things)
@@ -57,8 +59,8 @@ func (o options) mayShare(a, b agent) bool {
 	return a.Settings == b.Settings && a.Param == b.Param && (a.Path == b.Path || o.swap && a.ours() && b.ours())
 }
 
-// untilSecondCrash returns the tasks before a second crash of PostgreSQL without a reboot in between. This agent would leave that
-// one to Pacemaker, so it needs a fresh cluster.
+// untilSecondCrash returns the tasks before a second crash of PostgreSQL without a reboot in between. This agent would
+// leave that one to Pacemaker, so it needs a fresh cluster.
 func untilSecondCrash(tasks []task) []task {
 	crashed := false
 	for i, t := range tasks {

@@ -22,8 +22,8 @@ type demo struct {
 	tree     string // the nodes' Debian, which stays for the next run
 }
 
-// treeBound is for the nodes' Debian, which a slow mirror may hold up. total is for what is played then, so that a cluster
-// that never recovers does not keep anybody waiting.
+// treeBound is for the nodes' Debian, which a slow mirror may hold up. total is for what is played then, so that a
+// cluster that never recovers does not keep anybody waiting.
 const (
 	treeBound = 30 * time.Minute
 	total     = 15 * time.Minute
@@ -31,7 +31,8 @@ const (
 
 func (d *demo) run(ctx context.Context) int {
 	d.print("Three nodes with Corosync, Pacemaker, fencing and PostgreSQL. Replication is synchronous (ANY 1 of the\n" +
-		"standbys): a promotion must lose no acknowledged row. A client writes a row every 5 ms through the virtual IP.\n\n")
+		"standbys): a promotion must lose no acknowledged row. A client writes a row every 5 ms through the virtual " +
+		"IP.\n\n")
 	if err := d.makeTree(ctx); err != nil {
 		return d.verdict(ctx, err)
 	}
@@ -42,7 +43,8 @@ func (d *demo) run(ctx context.Context) int {
 	d.print("\n%s\n", scenario.Table(scenario.Header, d.rows()))
 	d.notes()
 	code := d.verdict(ctx, err)
-	d.print("The nodes' Debian stays in %s, 0.8 GB, for the next run.\nIf you do not need it, remove that directory.\n", d.tree)
+	d.print("The nodes' Debian stays in %s, 0.8 GB, for the next run.\nIf you do not need it, remove that directory.\n",
+		d.tree)
 	if downErr != nil {
 		d.print("The lab could not be taken down: %v\nTry \"%s\".\n", downErr, labCommand(d.options.name, "down"))
 		code = exitFailed
@@ -61,7 +63,9 @@ func (d *demo) makeTree(ctx context.Context) (err error) {
 // play runs the scenarios one after another, and stops at the first that cannot be played to its end. The lab is nil if
 // it did not come up.
 func (d *demo) play(ctx context.Context) (*lab.Lab, error) {
-	config := lab.Config{Name: d.options.name, Suite: d.options.suite, Agent: d.options.agent, Sync: true, Disks: true, Keep: d.keep}
+	config := lab.Config{
+		Name: d.options.name, Suite: d.options.suite, Agent: d.options.agent, Sync: true, Disks: true, Keep: d.keep,
+	}
 	config.Init = !slices.Contains(lab.PackagedAgents(), config.Agent)
 	l, result, err := scenario.FirstStart(ctx, config, d.progress.within("first start"))
 	d.add(result, err)
@@ -125,11 +129,11 @@ func (d *demo) rows() [][]string {
 
 // legend gives the meaning of the columns, and what the write gaps consist of.
 func (d *demo) legend() {
-	d.print("Write gap: the longest time without an acknowledged row; at the first start, the time until the first one.\n" +
-		"In doubt: the row was sent, and the connection broke before the answer.\n")
+	d.print("Write gap: the longest time without an acknowledged row; at the first start, the time until the first " +
+		"one.\nIn doubt: the row was sent, and the connection broke before the answer.\n")
 	if d.options.agent != lab.AgentPAF {
-		d.print("The cluster was made by \"pgsqlms init\" and \"join\". The agent starts a killed PostgreSQL again at once, where it was,\n" +
-			"and rewinds an old primary that comes back with WAL of its own.\n")
+		d.print("The cluster was made by \"pgsqlms init\" and \"join\". The agent starts a killed PostgreSQL again " +
+			"at once, where it was,\nand rewinds an old primary that comes back with WAL of its own.\n")
 	}
 	d.print("A lost node is noticed after Corosync's timeouts, then fenced. Then a standby is promoted.\n\n")
 }
@@ -138,8 +142,10 @@ func (d *demo) legend() {
 func (d *demo) notes() {
 	for _, r := range d.results {
 		for _, node := range r.Repaired {
-			d.print("%s: %s died with WAL on its disk that no standby had received (no row in it was acknowledged). PostgreSQL\n"+
-				"cannot follow a primary that lacks it: the demo repaired it with pg_basebackup, as an administrator would.\n", r.Scenario, node)
+			d.print("%s: %s died with WAL on its disk that no standby had received (no row in it was acknowledged). "+
+				"PostgreSQL\n"+
+				"cannot follow a primary that lacks it: the demo repaired it with pg_basebackup, as an administrator "+
+				"would.\n", r.Scenario, node)
 		}
 	}
 }

@@ -1,5 +1,5 @@
-// Command demo shows failovers and switchovers of a real three-node Pacemaker cluster on this one machine, and what they
-// cost a client that writes all the while. "make demo" builds and runs it.
+// Command demo shows failovers and switchovers of a real three-node Pacemaker cluster on this one machine, and what
+// they cost a client that writes all the while. "make demo" builds and runs it.
 package main
 
 import (
@@ -59,14 +59,16 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	var o options
 	flags := flag.NewFlagSet("demo", flag.ContinueOnError)
 	flags.SetOutput(stderr)
-	flags.StringVar(&o.agent, "agent", "bin/pgsqlms", "the agent to show: a file, or \""+lab.AgentPAF+"\" for PAF's from the Debian package")
+	flags.StringVar(&o.agent, "agent", "bin/pgsqlms", "the agent to show: a file, or \""+lab.AgentPAF+
+		"\" for PAF's from the Debian package")
 	flags.StringVar(&o.suite, "suite", lab.DefaultSuite(), "the Debian release that the nodes run")
 	flags.StringVar(&o.name, "name", "demo", "the lab's name")
 	if err := flags.Parse(args); err != nil {
 		return o, err
 	}
 	if flags.NArg() > 0 {
-		_, _ = fmt.Fprintf(stderr, "demo: unexpected argument %q; the environment's KEEP=1 leaves the cluster up\n", flags.Arg(0))
+		_, _ = fmt.Fprintf(stderr, "demo: unexpected argument %q; the environment's KEEP=1 leaves the cluster up\n",
+			flags.Arg(0))
 		return o, errors.New("usage")
 	}
 	if o.agent != lab.AgentPAF {

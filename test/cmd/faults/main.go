@@ -1,6 +1,6 @@
 // Command faults injects faults into a real cluster in the lab and checks after each that nothing was lost, that there
-// was one primary, that the right node was promoted, that the cluster came back, in time, and without a needless restart.
-// "make faults" builds and runs it; docs/dev/faults.md says how, and -list what it injects.
+// was one primary, that the right node was promoted, that the cluster came back, in time, and without a needless
+// restart. "make faults" builds and runs it; docs/dev/faults.md says how, and -list what it injects.
 package main
 
 import (
@@ -55,7 +55,8 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		fmt.Fprintln(stderr, "faults:", err)
 		return exitCannot
 	}
-	report := &faults.Report{Command: strings.Join(args, " "), Begun: time.Now().UTC().Truncate(time.Second), Seed: o.seed,
+	report := &faults.Report{Command: strings.Join(args, " "), Begun: time.Now().UTC().Truncate(time.Second),
+		Seed:  o.seed,
 		Suite: o.suite, Monitor: o.monitor.Seconds()}
 	err = play(ctx, o, report, stdout)
 	fmt.Fprint(stdout, "\n", report.Text(), "\n")
@@ -84,7 +85,8 @@ func play(ctx context.Context, o options, report *faults.Report, stdout io.Write
 	var errs []error
 	for _, agent := range o.agents {
 		r := faults.NewRunner(faults.Options{
-			Agent: agent, Manual: o.manual, Name: o.name, Suite: o.suite, Monitor: o.monitor, Modes: o.modes, Rounds: o.rounds, Seed: o.seed,
+			Agent: agent, Manual: o.manual, Name: o.name, Suite: o.suite, Monitor: o.monitor, Modes: o.modes,
+			Rounds: o.rounds, Seed: o.seed,
 			Every: o.every, Wish: o.wish, RestToken: o.restToken,
 			Size: o.size, HostList: o.hostList, KeepList: o.keepList, Nodes: o.nodes, Evidence: o.evidence, Say: say,
 		})

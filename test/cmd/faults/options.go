@@ -67,14 +67,18 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	}
 	flags.IntVar(&o.rounds, "n", 1, "how often each scenario is played in each mode")
 	flags.StringVar(&mode, "mode", "both", "sync, async or both")
-	flags.Uint64Var(&o.seed, "seed", 0, "what chance begins with, and which variant of a scenario is the first; 0: the clock's")
-	flags.StringVar(&agents, "agents", "bin/pgsqlms", "comma-separated: files, or "+lab.AgentPAF+" for PAF's from the Debian package")
+	flags.Uint64Var(&o.seed, "seed", 0,
+		"what chance begins with, and which variant of a scenario is the first; 0: the clock's")
+	flags.StringVar(&agents, "agents", "bin/pgsqlms",
+		"comma-separated: files, or "+lab.AgentPAF+" for PAF's from the Debian package")
 	flags.StringVar(&o.variant, "variant", "", "only those variants of the scenarios whose name contains this")
 	flags.IntVar(&o.runs, "runs", 0, "the random mode: so many runs, each with a seed of its own, the first with -seed")
 	flags.DurationVar(&o.length, "for", 0, "the random mode: begin no further run after this time")
-	flags.StringVar(&o.failpoints, "failpoints", "bin/pgsqlms-failpoint", "the agent built with -tags failpoint, for "+faults.StepsID)
+	flags.StringVar(&o.failpoints, "failpoints", "bin/pgsqlms-failpoint", "the agent built with -tags failpoint, for "+
+		faults.StepsID)
 	flags.StringVar(&o.json, "json", "", "write the result to this file")
-	flags.StringVar(&o.evidence, "evidence", "", "keep what failed below this directory (default: a new one in the temporary directory)")
+	flags.StringVar(&o.evidence, "evidence", "",
+		"keep what failed below this directory (default: a new one in the temporary directory)")
 	flags.BoolVar(&o.list, "list", false, "tell what scenarios there are")
 	o.clusterFlags(flags)
 	o.sizeFlags(flags)
@@ -109,23 +113,31 @@ func parse(args []string, stderr io.Writer) (options, error) {
 }
 
 func (o *options) clusterFlags(flags *flag.FlagSet) {
-	flags.BoolVar(&o.manual, "manual", false, "the manual setup, where the runner rebuilds nodes, and not the cluster that init makes; "+lab.AgentPAF+" always has it")
-	flags.StringVar(&o.keepList, "sync", "", "the agent's parameter sync, "+metadata.SyncStrict+" or "+metadata.SyncPrefer+"; replication is synchronous then")
+	flags.BoolVar(&o.manual, "manual", false,
+		"the manual setup, where the runner rebuilds nodes, and not the cluster that init makes; "+lab.AgentPAF+
+			" always has it")
+	flags.StringVar(&o.keepList, "sync", "", "the agent's parameter sync, "+metadata.SyncStrict+" or "+
+		metadata.SyncPrefer+"; replication is synchronous then")
 	flags.IntVar(&o.nodes, "nodes", 3, "of the cluster; with 2, scenarios that need a second standby are left out")
-	flags.DurationVar(&o.monitor, "monitor", time.Second, "interval of the promoted role's monitor, in the manual setup")
+	flags.DurationVar(&o.monitor, "monitor", time.Second,
+		"interval of the promoted role's monitor, in the manual setup")
 	flags.StringVar(&o.wish, "sync-standbys", "", "the agent's parameter sync_standbys, for the random mode")
 	flags.StringVar(&o.suite, "suite", lab.DefaultSuite(), "the Debian release that the nodes run")
-	flags.BoolVar(&o.hostList, "host-list", false, "no virtual address: standbys and clients find the primary by a list of nodes")
+	flags.BoolVar(&o.hostList, "host-list", false,
+		"no virtual address: standbys and clients find the primary by a list of nodes")
 	flags.StringVar(&o.name, "name", "faults", "the lab's name")
-	flags.BoolVar(&o.restToken, "rest-token", false, "Corosync's token rests sooner, which leaves processors for other labs")
+	flags.BoolVar(&o.restToken, "rest-token", false,
+		"Corosync's token rests sooner, which leaves processors for other labs")
 }
 
 func (o *options) sizeFlags(flags *flag.FlagSet) {
-	flags.DurationVar(&o.every, "every", faults.DefaultEvery, "between two rows of the first writer; more leaves processors for other labs")
+	flags.DurationVar(&o.every, "every", faults.DefaultEvery,
+		"between two rows of the first writer; more leaves processors for other labs")
 	flags.IntVar(&o.size.Switchovers, "switchovers", 20, "how many F18 makes")
 	flags.IntVar(&o.size.ReplayMB, "replay", 300, "MB of WAL that F14 leaves to be replayed")
 	flags.IntVar(&o.size.WALMB, "wal", 3000, "MB of WAL since the last checkpoint in F24")
-	flags.BoolVar(&o.brief, "brief", false, "one step of "+faults.StepsID+" a round, and at most 3 switchovers and 600 MB of WAL")
+	flags.BoolVar(&o.brief, "brief", false,
+		"one step of "+faults.StepsID+" a round, and at most 3 switchovers and 600 MB of WAL")
 }
 
 // checkBounds looks at the numbers, and at what cannot be asked for together.
@@ -134,7 +146,8 @@ func (o options) checkBounds(named int) error {
 	case o.rounds < 1, o.monitor < time.Second, o.size.Switchovers < 1, o.size.ReplayMB < 1, o.size.WALMB < 1:
 		return fmt.Errorf("-n, -switchovers, -replay and -wal have to be 1 at least, -monitor 1s")
 	case o.random() && (named > 0 || o.runs < 0 || o.length < 0):
-		return fmt.Errorf("-runs %d, -for %s: the random mode takes no names of scenarios, and no negative bounds", o.runs, o.length)
+		return fmt.Errorf("-runs %d, -for %s: the random mode takes no names of scenarios, and no negative bounds",
+			o.runs, o.length)
 	case o.every <= 0:
 		return fmt.Errorf("-every %s: want more than nothing", o.every)
 	case o.nodes < 2:
@@ -164,14 +177,16 @@ func (o *options) complete(ctx context.Context, out io.Writer) error {
 		shape.KeepList = cmp.Or(o.keepList, metadata.SyncPrefer)
 	}
 	if o.faults, leftOut = shape.Playable(o.faults); len(leftOut) > 0 {
-		fmt.Fprintf(out, "left out, because they need another -nodes, -sync, -manual or -host-list: %s\n", strings.Join(leftOut, " "))
+		fmt.Fprintf(out, "left out, because they need another -nodes, -sync, -manual or -host-list: %s\n",
+			strings.Join(leftOut, " "))
 	}
 	for _, agent := range o.agents {
 		if faults.Plays(o.faultsOf(agent), o.modes, o.rounds) > 0 {
 			return nil
 		}
 	}
-	return fmt.Errorf("there is nothing to play of %s in mode %v with %s", strings.Join(faults.IDs(o.faults), " "), o.modes, strings.Join(o.agents, ", "))
+	return fmt.Errorf("there is nothing to play of %s in mode %v with %s", strings.Join(faults.IDs(o.faults), " "),
+		o.modes, strings.Join(o.agents, ", "))
 }
 
 // shorten leaves one play of each kind of fault. The WAL is still more than a crashed primary replays where it was.
@@ -179,12 +194,14 @@ func (o *options) shorten() {
 	o.size.Switchovers, o.size.WALMB = min(o.size.Switchovers, 3), min(o.size.WALMB, 600)
 	for i, f := range o.faults {
 		o.faults[i].Every = false
-		o.faults[i].Variants = slices.DeleteFunc(slices.Clone(f.Variants), func(v string) bool { return slices.Contains(f.FullSize, v) })
+		o.faults[i].Variants = slices.DeleteFunc(slices.Clone(f.Variants), func(v string) bool {
+			return slices.Contains(f.FullSize, v)
+		})
 	}
 }
 
-// withFailpoints completes F19 with what the agent's own binary says. Where that cannot be had it is left out, and says why; who
-// has asked for it by name is not to believe that it was played.
+// withFailpoints completes F19 with what the agent's own binary says. Where that cannot be had it is left out, and says
+// why; who has asked for it by name is not to believe that it was played.
 func (o *options) withFailpoints(ctx context.Context, out io.Writer) error {
 	if !slices.ContainsFunc(o.faults, isSteps) {
 		return nil
@@ -210,8 +227,8 @@ func (o *options) withFailpoints(ctx context.Context, out io.Writer) error {
 
 func isSteps(f faults.Fault) bool { return f.ID == faults.StepsID }
 
-// faultsOf are those that are played with an agent: this project's with failpoints is not put in another one's place, and
-// PAF has the manual setup and keeps no list.
+// faultsOf are those that are played with an agent: this project's with failpoints is not put in another one's place,
+// and PAF has the manual setup and keeps no list.
 func (o options) faultsOf(agent string) []faults.Fault {
 	if agent != lab.AgentPAF {
 		return o.faults

@@ -69,7 +69,8 @@ func completed(t *testing.T, args ...string) (o options, said string, err error)
 	return o, out.String(), err
 }
 
-// Without a binary that has failpoints F19 is left out, in so many words, and nothing else is; but not where it was asked for.
+// Without a binary that has failpoints F19 is left out, in so many words, and nothing else is; but not where it was
+// asked for.
 func TestWithoutFailpoints(t *testing.T) {
 	agent := agentFile(t)
 	o, said, err := completed(t, "-agents", agent, "-failpoints", "/nonexistent")

@@ -89,5 +89,6 @@ func show(v guards.Verdict) {
 		fmt.Printf("proven    %s: %s\n", v.Guard.Name, v.Test.Name)
 		return
 	}
-	fmt.Printf("UNPROVEN  %s: %s %s\n          it prevents %s\n", v.Guard.Name, v.Test.Name, v.Problem, v.Guard.Prevents)
+	fmt.Printf("UNPROVEN  %s: %s %s\n          it prevents %s\n", v.Guard.Name, v.Test.Name, v.Problem,
+		v.Guard.Prevents)
 }

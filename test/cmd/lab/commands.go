@@ -65,17 +65,23 @@ func init() { // refers to functions that use it
 func upFlags(c *call) {
 	o := &c.opts.cfg
 	c.fs.IntVar(&o.Nodes, "nodes", 3, "number of nodes")
-	c.fs.StringVar(&o.Agent, "agent", lab.AgentPAF, "agent under test: a file, or a packaged system: "+strings.Join(lab.PackagedAgents(), ", "))
-	c.fs.BoolFunc("systemd", "hosts that boot systemd, with Debian's packages installed and nothing set up", hosts(o, lab.HostsInstalled))
-	c.fs.BoolFunc("systemd-bare", "such hosts without those packages, which are in apt's cache", hosts(o, lab.HostsBare))
-	c.fs.BoolVar(&o.Init, "init", false, "the cluster that pgsqlms init and join make, with their defaults; needs -agent FILE")
-	c.fs.BoolVar(&o.Disks, "disks", false, "a power loss drops what was not flushed, of PostgreSQL's data and the agent's files")
+	c.fs.StringVar(&o.Agent, "agent", lab.AgentPAF, "agent under test: a file, or a packaged system: "+
+		strings.Join(lab.PackagedAgents(), ", "))
+	c.fs.BoolFunc("systemd", "hosts that boot systemd, with Debian's packages installed and nothing set up",
+		hosts(o, lab.HostsInstalled))
+	c.fs.BoolFunc("systemd-bare", "such hosts without those packages, which are in apt's cache",
+		hosts(o, lab.HostsBare))
+	c.fs.BoolVar(&o.Init, "init", false,
+		"the cluster that pgsqlms init and join make, with their defaults; needs -agent FILE")
+	c.fs.BoolVar(&o.Disks, "disks", false,
+		"a power loss drops what was not flushed, of PostgreSQL's data and the agent's files")
 	c.fs.BoolVar(&o.Sync, "sync", false, "synchronous replication")
 	c.fs.BoolVar(&o.NoSync, "no-fsync", false, "PostgreSQL with fsync off")
 	c.fs.BoolVar(&o.NoResources, "no-resources", false, "a cluster with a fence device only")
 	c.fs.BoolVar(&o.Keep, "keep", false, "leave a lab that failed to come up as it is")
 	c.fs.DurationVar(&o.Token, "token", time.Second, "corosync's token timeout")
-	c.fs.DurationVar(&o.FenceReboot, "reboot", 0, "time without power after a fencing; 0: 3 s, with systemd 20 s; negative: for ever")
+	c.fs.DurationVar(&o.FenceReboot, "reboot", 0,
+		"time without power after a fencing; 0: 3 s, with systemd 20 s; negative: for ever")
 	c.fs.Func("param", "parameter of the PostgreSQL resource, name=value; may be repeated", pairs(&o.Params))
 	c.fs.Func("pgconf", "setting of PostgreSQL, name=value; may be repeated", pairs(&o.PGConf))
 	suiteFlag(c)
@@ -181,7 +187,8 @@ func up(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	fmt.Printf("the lab %[1]s is up after %.1[2]f s: lab status --name %[1]s, lab shell --name %[1]s n1, lab down --name %[1]s\n",
+	fmt.Printf("the lab %[1]s is up after %.1[2]f s: lab status --name %[1]s, lab shell --name %[1]s n1, lab down "+
+		"--name %[1]s\n",
 		c.name, time.Since(start).Seconds())
 	return printStatus(ctx, l)
 }

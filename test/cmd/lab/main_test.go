@@ -44,7 +44,8 @@ func TestFlagsBeforeAndAfterTheNode(t *testing.T) {
 
 func TestUpFlags(t *testing.T) {
 	c := newCall(upFlags)
-	require.NoError(t, c.parse(strings.Fields("--nodes 5 --sync --reboot -1s --param maxlag=10 --param pgport=1 --pgconf a=b=c")))
+	require.NoError(t,
+		c.parse(strings.Fields("--nodes 5 --sync --reboot -1s --param maxlag=10 --param pgport=1 --pgconf a=b=c")))
 	cfg := c.opts.cfg
 	require.Equal(t, 5, cfg.Nodes)
 	require.True(t, cfg.Sync)

@@ -15,7 +15,8 @@ import (
 func built(t *testing.T, flags ...string) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "static")
-	build := exec.Command("go", append(append([]string{"build", "-trimpath", "-ldflags=-s -w", "-o", file}, flags...), ".")...)
+	build := exec.Command("go",
+		append(append([]string{"build", "-trimpath", "-ldflags=-s -w", "-o", file}, flags...), ".")...)
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	out, err := build.CombinedOutput()
 	require.NoError(t, err, "%s", out)
@@ -35,8 +36,12 @@ func TestCheck(t *testing.T) {
 // Stripped or not, a binary says what tags it was built with.
 func TestFailpointsAreNotPacked(t *testing.T) {
 	require.ErrorContains(t, check(built(t, "-tags", "failpoint"), runtime.GOARCH), "built with -tags failpoint")
-	for tags, fine := range map[string]bool{"": true, "lab": true, "failpoints": true, "failpoint": false, "lab,failpoint": false, "failpoint,lab": false} {
-		err := checkTags(&debug.BuildInfo{Settings: []debug.BuildSetting{{Key: "CGO_ENABLED", Value: "0"}, {Key: "-tags", Value: tags}}})
+	for tags, fine := range map[string]bool{
+		"": true, "lab": true, "failpoints": true, "failpoint": false, "lab,failpoint": false, "failpoint,lab": false,
+	} {
+		err := checkTags(&debug.BuildInfo{
+			Settings: []debug.BuildSetting{{Key: "CGO_ENABLED", Value: "0"}, {Key: "-tags", Value: tags}},
+		})
 		require.Equal(t, fine, err == nil, tags)
 	}
 	require.NoError(t, checkTags(&debug.BuildInfo{}))

@@ -104,7 +104,8 @@ func TestPromote(t *testing.T) {
 		"the order is ignored": {func(n *node) { n.faults.neverPromotes = true }, notYet},
 		"the server hangs":     {func(n *node) { n.servers.Deny(n.Node, postgres.NoAnswer) }, unknown},
 		"the server starts up": {func(n *node) { n.faults.starting = true }, "the database system is starting up"},
-		"the replay goes on":   {func(n *node) { n.faults.replaying = true }, "this node cannot tell how much WAL it holds"},
+		"the replay goes on": {func(n *node) { n.faults.replaying = true },
+			"this node cannot tell how much WAL it holds"},
 	} {
 		onStandby(t, name, func(n *node) {
 			c.fault(n)

@@ -47,7 +47,9 @@ func on(t *testing.T, name, own, other string, test func(*node)) {
 	t.Run(name, agenttest.InBubble(func(t *testing.T) {
 		w := machine.New(1, 2)
 		defer w.Close()
-		n := &node{Node: w.Node(own), t: t, servers: postgres.New(w, postgres.Config{}), delays: map[string]time.Duration{}}
+		n := &node{
+			Node: w.Node(own), t: t, servers: postgres.New(w, postgres.Config{}), delays: map[string]time.Duration{},
+		}
 		_, n.cluster = agenttest.New(nil)
 		n.host = host.New(w, host.Config{
 			Run:      func(*machine.Process, string, []string) int { return 0 }, // no background process interferes
@@ -99,7 +101,8 @@ func (n *node) exits(want ocf.ExitCode, action string, meta ...string) {
 		open := func(c pg.Config) system.Postgres { return faultyServer{n.servers.Open(p)(c), n.faults} }
 		sys := system.System{Host: n.host.For(p), Cluster: slowCluster{n.cluster, p}, Open: open}
 		code = agent.RunOn(p.Context(), sys, agent.Process{
-			Args: []string{action}, Environ: environ, Stdout: io.Discard, Stderr: &log, Terminal: true, Started: n.World.Now(),
+			Args: []string{action}, Environ: environ, Stdout: io.Discard, Stderr: &log, Terminal: true,
+			Started: n.World.Now(),
 		})
 		return int(code)
 	})

@@ -1,5 +1,5 @@
-// Package host is the simulator's model of the operating system, as the agent sees it through system.Host: the files below /run,
-// locks, background processes, the record on the node's disk, and the journal.
+// Package host is the simulator's model of the operating system, as the agent sees it through system.Host: the files
+// below /run, locks, background processes, the record on the node's disk, and the journal.
 package host
 
 import (
@@ -41,7 +41,9 @@ type Host struct {
 func New(w *machine.World, c Config) []*Host {
 	var hosts []*Host
 	for _, n := range w.Nodes {
-		hosts = append(hosts, &Host{config: c, node: n, files: map[string]*file{}, record: record{random: w.Rand("record " + n.Name)}})
+		hosts = append(hosts, &Host{
+			config: c, node: n, files: map[string]*file{}, record: record{random: w.Rand("record " + n.Name)},
+		})
 	}
 	w.Watch(func(c machine.Change) {
 		if c.Kind == machine.PoweredOff {

@@ -31,7 +31,9 @@ func (v view) Note(recent string, e past.Entry) error {
 }
 
 func (v view) ToStore(string) (yes bool) {
-	_ = v.p.Instant("ToStore", "", func() { yes = len(v.journal.recent) > 0 && v.Now().Sub(v.journal.noted) > journalSettled })
+	_ = v.p.Instant("ToStore", "", func() {
+		yes = len(v.journal.recent) > 0 && v.Now().Sub(v.journal.noted) > journalSettled
+	})
 	return yes
 }
 
@@ -48,7 +50,8 @@ func (v view) Store(recent, _ string) error {
 	return nil
 }
 
-// StoreEntry adds an entry to the journal on the disk. It replaces one of the same action and time, as it does for past.Read.
+// StoreEntry adds an entry to the journal on the disk. It replaces one of the same action and time, as it does for
+// past.Read.
 func (h *Host) StoreEntry(e past.Entry) {
 	earlier := func(other past.Entry) bool { return other.Action == e.Action && other.Time.Equal(e.Time) }
 	h.journal.stored = append(slices.DeleteFunc(h.journal.stored, earlier), e)

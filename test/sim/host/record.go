@@ -14,7 +14,8 @@ import (
 	"pgsqlms/test/sim/machine"
 )
 
-// record is the file of package recordfile, and follows the steps of its File.Replace. An empty text stands for no file.
+// record is the file of package recordfile, and follows the steps of its File.Replace. An empty text stands for no
+// file.
 type record struct {
 	flushed string // what is sure to survive a power loss
 	written string // what a read of the disk returns

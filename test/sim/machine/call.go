@@ -35,9 +35,10 @@ type Call struct {
 	Detail  string // its arguments
 }
 
-// Call is how each method of a model begins. It lets the time of the call pass. If it returns nil, the method takes effect, and has
-// the world to itself until it returns or waits. Otherwise the method returns the error, ErrKilled or ctx's, and changes nothing.
-// A method without a context passes p.Context(). Calls that a process makes at the same time must differ in name or detail.
+// Call is how each method of a model begins. It lets the time of the call pass. If it returns nil, the method takes
+// effect, and has the world to itself until it returns or waits. Otherwise the method returns the error, ErrKilled or
+// ctx's, and changes nothing. A method without a context passes p.Context(). Calls that a process makes at the same
+// time must differ in name or detail.
 func (p *Process) Call(ctx context.Context, kind Kind, name, detail string) error {
 	if !p.mayCall() {
 		return ErrKilled
@@ -52,9 +53,9 @@ func (p *Process) Call(ctx context.Context, kind Kind, name, detail string) erro
 	return nil
 }
 
-// Instant runs effect without letting time pass, unless the process is dead. It is for calls that the agent makes while it holds a
-// sync.Mutex or is in a sync.Once: synctest does not take a goroutine that waits for those as blocked, so time would stand still.
-// It runs on a frozen node, too, and World.OnCall does not see it. The effect must not wait.
+// Instant runs effect without letting time pass, unless the process is dead. It is for calls that the agent makes while
+// it holds a sync.Mutex or is in a sync.Once: synctest does not take a goroutine that waits for those as blocked, so
+// time would stand still. It runs on a frozen node, too, and World.OnCall does not see it. The effect must not wait.
 func (p *Process) Instant(name, detail string, effect func()) error {
 	if !p.mayCall() {
 		return ErrKilled
@@ -67,7 +68,8 @@ func (p *Process) Instant(name, detail string, effect func()) error {
 	return nil
 }
 
-// KillAtNextCall has the process killed after the call that is under way has taken effect, and before it does anything else.
+// KillAtNextCall has the process killed after the call that is under way has taken effect, and before it does anything
+// else.
 func (p *Process) KillAtNextCall() { p.doomed = true }
 
 func (p *Process) mayCall() bool {
@@ -138,8 +140,8 @@ func (p *Process) closing(woken chan<- struct{}) func() {
 	}
 }
 
-// wait blocks until woken is closed. When ctx ends it returns in an event, too: many goroutines may share that deadline, and would
-// else go on in any order.
+// wait blocks until woken is closed. When ctx ends it returns in an event, too: many goroutines may share that
+// deadline, and would else go on in any order.
 func (p *Process) wait(ctx context.Context, woken <-chan struct{}, key uint64) error {
 	p.waits.Add(1)
 	defer func() {
@@ -170,8 +172,8 @@ func (p *Process) key(name, detail string) uint64 {
 	return hash(w.Seed^uint64(w.Elapsed())*0x9e3779b97f4a7c15, p.Node.Name, p.Name, name, detail) | 1<<63
 }
 
-// record adds a call to the digest, and returns its key. The same call in the same instant counts once: a loop whose pause and
-// deadline end together looks once or twice, as Go's select has it.
+// record adds a call to the digest, and returns its key. The same call in the same instant counts once: a loop whose
+// pause and deadline end together looks once or twice, as Go's select has it.
 func (p *Process) record(name, detail string) uint64 {
 	w, key := p.Node.World, p.key(name, detail)
 	w.mustNotLag()

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// clock is the simulated time. That is the bubble's while a process has work to do, because the agent's own timers follow that one.
-// In between it runs ahead: each step of the bubble's time costs several switches between goroutines, and most events wake none.
-// So a model takes the time from World or Node, and never from package time.
+// clock is the simulated time. That is the bubble's while a process has work to do, because the agent's own timers
+// follow that one. In between it runs ahead: each step of the bubble's time costs several switches between goroutines,
+// and most events wake none. So a model takes the time from World or Node, and never from package time.
 type clock struct {
 	began      time.Time
 	ahead      atomic.Int64 // the elapsed time while the bubble lags, otherwise 0
@@ -46,7 +46,8 @@ func (c *clock) catchUp() {
 // mustNotLag panics if a process acts at a time that the events have passed. The run would be wrong from there on.
 func (c *clock) mustNotLag() {
 	if c.catchingUp.Load() {
-		panic("a process has a long timer beside a wait without a deadline; give that wait a deadline, or raise longestSleep")
+		panic("a process has a long timer beside a wait without a deadline; give that wait a deadline, or raise " +
+			"longestSleep")
 	}
 }
 
@@ -65,8 +66,10 @@ func (w *World) idle(now time.Duration) bool {
 	return true
 }
 
-// mayHaveTimer is false before the process has begun, and once it has only awaited signals, without a deadline, for longestSleep.
+// mayHaveTimer is false before the process has begun, and once it has only awaited signals, without a deadline, for
+// longestSleep.
 func (p *Process) mayHaveTimer(now time.Duration) bool {
 	endless := p.endlessWaits.Load()
-	return p.begun && (endless == 0 || p.waits.Load() > endless || now <= time.Duration(p.lastActive.Load())+longestSleep)
+	return p.begun &&
+		(endless == 0 || p.waits.Load() > endless || now <= time.Duration(p.lastActive.Load())+longestSleep)
 }

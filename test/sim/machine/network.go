@@ -2,7 +2,8 @@ package machine
 
 import "time"
 
-// Network connects each two nodes by a link that can be cut. A cut drops packets in both directions, and nobody is told.
+// Network connects each two nodes by a link that can be cut. A cut drops packets in both directions, and nobody is
+// told.
 type Network struct {
 	world   *World
 	random  *Rand
@@ -46,8 +47,8 @@ func (net *Network) SetCuts(cut func(a, b *Node) bool) {
 	net.world.changed(LinksChanged, nil)
 }
 
-// Send runs deliver on the node to, a fraction of a millisecond later. Messages between two nodes keep their order. One is lost
-// if the link is cut or the receiver has no power when it is sent, and waits for a receiver that is frozen.
+// Send runs deliver on the node to, a fraction of a millisecond later. Messages between two nodes keep their order. One
+// is lost if the link is cut or the receiver has no power when it is sent, and waits for a receiver that is frozen.
 func (net *Network) Send(from, to *Node, deliver func()) {
 	if !net.Linked(from, to) {
 		return

@@ -37,7 +37,8 @@ func (n *Node) Now() time.Time { return n.World.Now().Add(n.offset) }
 // Processes returns the living processes, the oldest first. The caller must not change the slice.
 func (n *Node) Processes() []*Process { return n.processes }
 
-// After runs f on this node when d has passed. It waits for the end of a freeze, and never runs if the power is lost before.
+// After runs f on this node when d has passed. It waits for the end of a freeze, and never runs if the power is lost
+// before.
 func (n *Node) After(d time.Duration, f func()) *Timer {
 	return n.World.set(d, &Timer{run: f, node: n, boot: n.boots})
 }
@@ -53,7 +54,8 @@ func (n *Node) Boot() {
 	n.World.changed(Booted, n)
 }
 
-// PowerOff ends the node's processes and timers, a freeze, and the hanging of its disks. No function of Process.OnExit runs.
+// PowerOff ends the node's processes and timers, a freeze, and the hanging of its disks. No function of Process.OnExit
+// runs.
 func (n *Node) PowerOff() {
 	if !n.on {
 		return

@@ -69,7 +69,8 @@ func (p *Process) Context() context.Context { return p.ctx }
 // Alive reports whether the process has neither ended nor been killed.
 func (p *Process) Alive() bool { return !p.dead.Load() }
 
-// OnExit has f run on the node, in an event of its own, when the process has ended or been killed. It does not run after a power loss.
+// OnExit has f run on the node, in an event of its own, when the process has ended or been killed. It does not run
+// after a power loss.
 func (p *Process) OnExit(f func(Exit)) { p.onExit = append(p.onExit, f) }
 
 // Kill ends the process as SIGKILL does. Its goroutines run on for a while, but none of their calls has any effect.
@@ -80,7 +81,8 @@ func (p *Process) end(exit Exit) {
 		return
 	}
 	p.die()
-	p.Node.processes = slices.DeleteFunc(slices.Clone(p.Node.processes), func(other *Process) bool { return other == p })
+	p.Node.processes = slices.DeleteFunc(slices.Clone(p.Node.processes),
+		func(other *Process) bool { return other == p })
 	for _, f := range p.onExit {
 		p.Node.After(time.Nanosecond, func() { f(exit) })
 	}

@@ -1,9 +1,10 @@
 // Package machine is what the simulator's models stand on: simulated time, randomness from a seed, nodes, networks and
 // processes. It knows nothing of Pacemaker or PostgreSQL.
 //
-// A World lives in a testing/synctest bubble. It handles one event at a time, and begins the next one only when every goroutine
-// of the bubble is blocked. Models run in events alone: in the function of a timer or a watcher, or in a process between the return
-// of Process.Call and the return to the agent. So they need no locks, and a seed replays exactly.
+// A World lives in a testing/synctest bubble. It handles one event at a time, and begins the next one only when every
+// goroutine of the bubble is blocked. Models run in events alone: in the function of a timer or a watcher, or in a
+// process between the return of Process.Call and the return to the agent. So they need no locks, and a seed replays
+// exactly.
 package machine
 
 import (
@@ -21,7 +22,8 @@ type World struct {
 	// Corosync carries Pacemaker's messages, Data the connections to PostgreSQL. A partition cuts both.
 	Corosync, Data *Network
 	Timeline
-	// OnCall, if set, runs before a call takes effect. It may inject any fault, and returns by how much the call is delayed.
+	// OnCall, if set, runs before a call takes effect. It may inject any fault, and returns by how much the call is
+	// delayed.
 	OnCall func(Call) time.Duration
 
 	clock
@@ -44,7 +46,9 @@ type World struct {
 
 // New makes a world of nodes n1, n2 and so on, all without power. It must be called in a synctest bubble.
 func New(seed uint64, nodes int) *World {
-	w := &World{Seed: seed, clock: clock{began: time.Now()}, alarm: time.NewTimer(time.Hour), alarmAt: -1, lastPID: 1000}
+	w := &World{
+		Seed: seed, clock: clock{began: time.Now()}, alarm: time.NewTimer(time.Hour), alarmAt: -1, lastPID: 1000,
+	}
 	w.world = w
 	for i := range nodes {
 		n := &Node{World: w, Name: fmt.Sprintf("n%d", i+1), Index: i, Slowdown: 1}
@@ -68,13 +72,15 @@ func (w *World) Node(name string) *Node {
 // Digest returns a hash of all calls that processes have made, with their arguments and times.
 func (w *World) Digest() uint64 { return w.digest }
 
-// After runs f when d has passed, whatever becomes of any node. Timers of one instant run in the order in which they were set.
+// After runs f when d has passed, whatever becomes of any node. Timers of one instant run in the order in which they
+// were set.
 func (w *World) After(d time.Duration, f func()) *Timer { return w.set(d, &Timer{run: f}) }
 
 // Run handles events for the duration d.
 func (w *World) Run(d time.Duration) { w.RunUntil(d, func() bool { return false }) }
 
-// RunUntil handles events until done, which is asked after each, returns true, but no longer than limit. It returns done's answer.
+// RunUntil handles events until done, which is asked after each, returns true, but no longer than limit. It returns
+// done's answer.
 func (w *World) RunUntil(limit time.Duration, done func() bool) bool {
 	defer w.catchUp()
 	end := w.Elapsed() + limit
@@ -100,7 +106,8 @@ func (w *World) RunUntil(limit time.Duration, done func() bool) bool {
 	}
 }
 
-// takeDue removes the first timer that is due from the queue. If there is none, it returns when the next one is, or end.
+// takeDue removes the first timer that is due from the queue. If there is none, it returns when the next one is, or
+// end.
 func (w *World) takeDue(now, end time.Duration) (due *Timer, next time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -136,7 +143,8 @@ func (w *World) wake() {
 	w.woken.Store(true)
 }
 
-// Close kills all processes and waits for their goroutines, as a bubble cannot end before. Watchers learn nothing of it.
+// Close kills all processes and waits for their goroutines, as a bubble cannot end before. Watchers learn nothing of
+// it.
 func (w *World) Close() {
 	for _, n := range w.Nodes {
 		for _, p := range n.processes {

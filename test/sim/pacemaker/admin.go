@@ -10,8 +10,8 @@ import (
 	"pgsqlms/test/sim/pacemaker/scheduler"
 )
 
-// What an administrator does. The first argument is the node on which the command is typed. The methods do not wait for the effect;
-// those with a result report whether Pacemaker runs there to take the command.
+// What an administrator does. The first argument is the node on which the command is typed. The methods do not wait for
+// the effect; those with a result report whether Pacemaker runs there to take the command.
 
 // Start starts Corosync and Pacemaker on a node that has power, as far as they do not run.
 func (c *Cluster) Start(on *machine.Node) {
@@ -69,12 +69,16 @@ func (c *Cluster) SetStandby(on, target *machine.Node, standby bool) bool {
 
 // SetMaintenance sets the property maintenance-mode.
 func (c *Cluster) SetMaintenance(on *machine.Node, maintenance bool) bool {
-	return c.configure(on, "maintenance mode", func(conf *configuration) bool { return set(&conf.maintenance, maintenance) })
+	return c.configure(on, "maintenance mode", func(conf *configuration) bool {
+		return set(&conf.maintenance, maintenance)
+	})
 }
 
 // Move moves the promoted role as crm_resource --move does. With a lifetime the constraint holds for any role.
 func (c *Cluster) Move(on, target *machine.Node, lifetime time.Duration) bool {
-	l := scheduler.Location{ID: crm.MoveID(c.config.Clone), Node: target.Name, Score: crm.Infinity, Promoted: lifetime == 0}
+	l := scheduler.Location{
+		ID: crm.MoveID(c.config.Clone), Node: target.Name, Score: crm.Infinity, Promoted: lifetime == 0,
+	}
 	if lifetime > 0 {
 		l.Until = on.Now().Add(lifetime).Truncate(time.Second).UTC()
 	}
@@ -83,13 +87,18 @@ func (c *Cluster) Move(on, target *machine.Node, lifetime time.Duration) bool {
 
 // MoveToTarget is crm.Cluster.MovePromoted.
 func (c *Cluster) MoveToTarget(on, target *machine.Node, until time.Time) bool {
-	l := scheduler.Location{ID: crm.MoveID(c.config.Clone), Node: target.Name, Score: crm.Infinity, Until: until.Truncate(time.Second).UTC(), IfTarget: true}
+	l := scheduler.Location{
+		ID: crm.MoveID(c.config.Clone), Node: target.Name, Score: crm.Infinity,
+		Until: until.Truncate(time.Second).UTC(), IfTarget: true,
+	}
 	return c.configure(on, "move to "+target.Name, setLocation(l))
 }
 
 // SetTarget sets a node's crm.TargetAttribute, or deletes it if the value is empty.
 func (c *Cluster) SetTarget(on, target *machine.Node, value string) bool {
-	return c.setAttribute(on, update{node: c.nodes[target.Index], name: crm.TargetAttribute(c.config.Resource), text: value})
+	return c.setAttribute(on, update{
+		node: c.nodes[target.Index], name: crm.TargetAttribute(c.config.Resource), text: value,
+	})
 }
 
 // ClearMove removes the constraint of Move.
@@ -111,7 +120,8 @@ func (c *Cluster) SetProperty(on *machine.Node, name, value string) bool {
 	return c.configure(on, "set "+name, setClusterProperty(name, value))
 }
 
-// ChangeConfiguration makes a change that has nothing to do with the clone. It raises the epoch and aborts the transition.
+// ChangeConfiguration makes a change that has nothing to do with the clone. It raises the epoch and aborts the
+// transition.
 func (c *Cluster) ChangeConfiguration(on *machine.Node) bool {
 	return c.configure(on, "an unrelated change", func(*configuration) bool { return true })
 }
@@ -135,7 +145,9 @@ func (c *Cluster) SetPrivate(on, target *machine.Node, name, value string) bool 
 
 // SetUnrelatedAttribute changes a node attribute that nothing reads. That aborts the transition.
 func (c *Cluster) SetUnrelatedAttribute(on *machine.Node) bool {
-	return c.setAttribute(on, update{node: c.nodes[on.Index], name: "unrelated", text: strconv.Itoa(int(c.world.Elapsed()))})
+	return c.setAttribute(on, update{
+		node: c.nodes[on.Index], name: "unrelated", text: strconv.Itoa(int(c.world.Elapsed())),
+	})
 }
 
 func (c *Cluster) setAttribute(on *machine.Node, u update) bool {

@@ -11,8 +11,8 @@ import (
 	"pgsqlms/test/sim/pacemaker/scheduler"
 )
 
-// attrd is one run of pacemaker-attrd. Each has the attributes of all nodes, in memory. One in each partition, the writer, copies
-// those that are not private to the CIB.
+// attrd is one run of pacemaker-attrd. Each has the attributes of all nodes, in memory. One in each partition, the
+// writer, copies those that are not private to the CIB.
 type attrd struct {
 	host       *daemons
 	attributes map[string]*attribute
@@ -89,7 +89,8 @@ func (a *attrd) get(name string, of *node) string {
 	return ""
 }
 
-// request broadcasts an update. The client has its answer before that, so it cannot read the value at once (attrd_client_update).
+// request broadcasts an update. The client has its answer before that, so it cannot read the value at once
+// (attrd_client_update).
 func (a *attrd) request(u update) {
 	now := a.host.World.Elapsed()
 	a.sendsAt = max(a.sendsAt, now+a.host.World.Delay(a.host.attrdDelay))
@@ -188,8 +189,9 @@ func regroupAttrds(group []*daemons) {
 	}
 }
 
-// updatePeers forgets the values of a node whose attrd has left, and sends its own to one that has come (attrd_peer_change_cb,
-// attrd_peer_sync_response). Corosync delivers in order, so one that has hung sends them before it applies a later update.
+// updatePeers forgets the values of a node whose attrd has left, and sends its own to one that has come
+// (attrd_peer_change_cb, attrd_peer_sync_response). Corosync delivers in order, so one that has hung sends them before
+// it applies a later update.
 func (a *attrd) updatePeers(peers []*attrd, elected bool) {
 	before := a.peers
 	a.peers = peers

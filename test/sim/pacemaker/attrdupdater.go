@@ -10,7 +10,8 @@ import (
 
 // The methods of tools that run attrd_updater.
 
-// attrd connects to the local attrd. One that hangs does not accept the connection, so a request that is given up has no effect.
+// attrd connects to the local attrd. One that hangs does not accept the connection, so a request that is given up has
+// no effect.
 func (t tools) attrd(ctx context.Context, method, detail string) (*attrd, error) {
 	const tool = "attrd_updater"
 	d, err := t.connect(ctx, tool, method, detail)

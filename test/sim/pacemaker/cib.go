@@ -10,8 +10,8 @@ import (
 	"pgsqlms/test/sim/pacemaker/scheduler"
 )
 
-// cib is one node's copy of the CIB. Each change is broadcast, and applied by each member of the ring to its own copy. Nobody asks
-// for a quorum.
+// cib is one node's copy of the CIB. Each change is broadcast, and applied by each member of the ring to its own copy.
+// Nobody asks for a quorum.
 type cib struct {
 	configuration
 	updates int // num_updates
@@ -19,7 +19,8 @@ type cib struct {
 	nodes   []nodeState
 }
 
-// configuration is the part of the CIB that is saved. Its slices and maps are replaced, never changed, so copies may share them.
+// configuration is the part of the CIB that is saved. Its slices and maps are replaced, never changed, so copies may
+// share them.
 type configuration struct {
 	adminEpoch, epoch int
 	record            string
@@ -43,7 +44,8 @@ type nodeState struct {
 }
 
 func (c *cib) compareVersion(other *cib) int {
-	return cmp.Or(cmp.Compare(c.adminEpoch, other.adminEpoch), cmp.Compare(c.epoch, other.epoch), cmp.Compare(c.updates, other.updates))
+	return cmp.Or(cmp.Compare(c.adminEpoch, other.adminEpoch), cmp.Compare(c.epoch, other.epoch),
+		cmp.Compare(c.updates, other.updates))
 }
 
 func (c *cib) clone() cib {
@@ -89,7 +91,8 @@ func setLocation(l scheduler.Location) change {
 func deleteLocation(id string) change {
 	return func(c *configuration) bool {
 		before := len(c.locations)
-		c.locations = slices.DeleteFunc(slices.Clone(c.locations), func(l scheduler.Location) bool { return l.ID == id })
+		c.locations = slices.DeleteFunc(slices.Clone(c.locations),
+			func(l scheduler.Location) bool { return l.ID == id })
 		return len(c.locations) != before
 	}
 }
@@ -101,7 +104,9 @@ func setPermanent(a permanentAttribute) change {
 			return false
 		}
 		before := len(c.attributes)
-		c.attributes = slices.DeleteFunc(slices.Clone(c.attributes), func(b permanentAttribute) bool { return b.node == a.node && b.name == a.name })
+		c.attributes = slices.DeleteFunc(slices.Clone(c.attributes), func(b permanentAttribute) bool {
+			return b.node == a.node && b.name == a.name
+		})
 		if a.value == "" {
 			return len(c.attributes) != before
 		}
@@ -127,14 +132,16 @@ func (d *daemons) configure(apply change) {
 	}
 }
 
-// raiseAdminEpoch changes the version in memory only. Pacemaker 2.1.5 saves it with the next change (docs/dev/election.md).
+// raiseAdminEpoch changes the version in memory only. Pacemaker 2.1.5 saves it with the next change
+// (docs/dev/election.md).
 func (d *daemons) raiseAdminEpoch() {
 	d.cib.adminEpoch++
 	d.cib.updates++
 	d.abort("admin_epoch was raised")
 }
 
-// saveSoon writes the configuration to the disk. A child process does that, after the change was confirmed (write_cib_contents).
+// saveSoon writes the configuration to the disk. A child process does that, after the change was confirmed
+// (write_cib_contents).
 func (d *daemons) saveSoon() {
 	if d.saving.Pending() {
 		return
@@ -194,15 +201,18 @@ func (d *daemons) writeAttribute(name string, values []value) {
 func (d *daemons) input() scheduler.Input {
 	c := d.cluster
 	in := scheduler.Input{
-		Options: c.config.Options, Maintenance: d.cib.maintenance, Quorum: d.cib.quorum, Now: d.Now(), Locations: d.cib.locations,
-		Nodes: make([]scheduler.Node, 0, len(c.nodes)),
+		Options: c.config.Options, Maintenance: d.cib.maintenance, Quorum: d.cib.quorum, Now: d.Now(),
+		Locations: d.cib.locations,
+		Nodes:     make([]scheduler.Node, 0, len(c.nodes)),
 	}
 	if d.dc != nil {
 		in.DC = d.dc.Name
 	}
 	for _, i := range c.statusOrder {
 		s := &d.cib.nodes[i]
-		n := scheduler.Node{Name: c.nodes[i].Name, Membership: s.Membership, Standby: d.cib.standby[i], History: s.history}
+		n := scheduler.Node{
+			Name: c.nodes[i].Name, Membership: s.Membership, Standby: d.cib.standby[i], History: s.history,
+		}
 		n.Score, n.HasScore = parseScore(s.attributes[crm.ScoreAttribute(c.config.Resource)])
 		n.FailCount, n.Target = s.failCount(), s.attributes[crm.TargetAttribute(c.config.Resource)] != ""
 		in.Nodes = append(in.Nodes, n)

@@ -1,8 +1,8 @@
 // Package pacemaker is a model of Corosync and Pacemaker 2.1.5 that runs one promotable clone and its virtual IP.
 //
-// Each node has its own CIB, attrd, controller and executor. They exchange messages through a Corosync ring, which delivers each to
-// all its members in one order. The DC has package scheduler compute transitions, and runs them. The agent reaches the model
-// through Cluster.For; a simulation through the methods in admin.go, faults.go and inspect.go.
+// Each node has its own CIB, attrd, controller and executor. They exchange messages through a Corosync ring, which
+// delivers each to all its members in one order. The DC has package scheduler compute transitions, and runs them. The
+// agent reaches the model through Cluster.For; a simulation through the methods in admin.go, faults.go and inspect.go.
 //
 // Comments name the functions of Pacemaker and Corosync that a rule is taken from.
 package pacemaker
@@ -39,8 +39,8 @@ type Config struct {
 	Moves func(from *machine.Node)
 }
 
-// OnSchedule, if set, sees each input of the scheduler in any cluster of this process. Package crosscheck samples them that way from
-// simulations that it does not configure itself.
+// OnSchedule, if set, sees each input of the scheduler in any cluster of this process. Package crosscheck samples them
+// that way from simulations that it does not configure itself.
 var OnSchedule func(scheduler.Input)
 
 // Timeouts are those of the clone's operations.
@@ -67,7 +67,8 @@ func QuickStart() Config {
 		},
 		Resource: "pgsqld", Clone: "pgsqld-clone",
 		Timeouts: Timeouts{
-			Start: time.Minute, Stop: time.Minute, Promote: 30 * time.Second, Demote: 2 * time.Minute, Notify: time.Minute,
+			Start: time.Minute, Stop: time.Minute, Promote: 30 * time.Second, Demote: 2 * time.Minute,
+			Notify:  time.Minute,
 			Monitor: 10 * time.Second,
 		},
 		Token: time.Second, DCDeadtime: 20 * time.Second, StartFailureIsFatal: true,
@@ -118,7 +119,9 @@ func New(w *machine.World, config Config) *Cluster {
 	c.statusOrder = c.random.Perm(len(w.Nodes))
 	for _, m := range w.Nodes {
 		saved := configuration{standby: make([]bool, len(w.Nodes))}
-		c.nodes = append(c.nodes, &node{Node: m, cluster: c, random: w.Rand("pacemaker " + m.Name), saved: saved, savedAt: m.Now()})
+		c.nodes = append(c.nodes, &node{
+			Node: m, cluster: c, random: w.Rand("pacemaker " + m.Name), saved: saved, savedAt: m.Now(),
+		})
 	}
 	w.Watch(c.machineChanged)
 	return c

@@ -62,7 +62,9 @@ func (f *fixture) await(what string, done func() bool) {
 
 func (f *fixture) awaitPrimary(n *machine.Node) {
 	f.t.Helper()
-	f.await(n.Name+" is promoted", func() bool { return f.Idle() && f.HasAddress(n) && slices.Equal(f.Promoted(), []string{n.Name}) })
+	f.await(n.Name+" is promoted", func() bool {
+		return f.Idle() && f.HasAddress(n) && slices.Equal(f.Promoted(), []string{n.Name})
+	})
 }
 
 // tool runs a function in a process, and waits for its end.
@@ -100,8 +102,11 @@ func TestALostPrimaryIsFencedBeforeThePromotion(t *testing.T) {
 		}
 		f.n1.Freeze()
 		f.awaitPrimary(f.n2)
-		assert.Equal(t, []string{"pre-demote", "post-demote", "pre-stop", "post-stop", "pre-promote", "promote", "post-promote"}, f.on(f.n2))
-		assert.Equal(t, [][]string{{"n1"}, {"n1"}, {"n1"}, {"n2"}}, [][]string{lists.Promoted, lists.Demote, lists.Stop, lists.Promote})
+		assert.Equal(t, []string{"pre-demote", "post-demote", "pre-stop", "post-stop", "pre-promote", "promote",
+			"post-promote"}, f.on(f.n2))
+		assert.Equal(t, [][]string{{"n1"}, {"n1"}, {"n1"}, {"n2"}}, [][]string{
+			lists.Promoted, lists.Demote, lists.Stop, lists.Promote,
+		})
 		f.await("n1 is back", func() bool { return f.Roles[0] == scheduler.Unpromoted })
 	})
 }
@@ -162,7 +167,9 @@ func TestWhatWasNotSavedIsLostWithThePower(t *testing.T) {
 		}
 		for _, value := range []string{"saved", "in memory"} {
 			f.World.Run(2 * time.Second)
-			f.tool(f.n1, func(ctx context.Context, c system.Cluster) { assert.NoError(t, c.SetProperty(ctx, resource, value)) })
+			f.tool(f.n1, func(ctx context.Context, c system.Cluster) {
+				assert.NoError(t, c.SetProperty(ctx, resource, value))
+			})
 		}
 		f.n1.PowerOff()
 		f.n2.PowerOff()
@@ -179,7 +186,8 @@ func TestAnAbortSkipsTheActionButNotTheNotificationAfterOne(t *testing.T) {
 	inCluster(t, 2, func(f *fixture) {
 		aborts := []string{"pre-demote", "demote"}
 		f.Script = func(p *machine.Process, r ocf.Request) (ocf.ExitCode, bool) {
-			if actions := f.on(f.n1); p.Node == f.n1 && r.Action != "monitor" && len(aborts) > 0 && actions[len(actions)-1] == aborts[0] {
+			if actions := f.on(f.n1); p.Node == f.n1 && r.Action != "monitor" && len(aborts) > 0 &&
+				actions[len(actions)-1] == aborts[0] {
 				aborts = aborts[1:]
 				f.SetUnrelatedAttribute(f.n1)
 				assert.NoError(t, p.Sleep(p.Context(), time.Second))
@@ -188,7 +196,8 @@ func TestAnAbortSkipsTheActionButNotTheNotificationAfterOne(t *testing.T) {
 		}
 		f.Move(f.n1, f.n2, time.Minute)
 		f.awaitPrimary(f.n2)
-		assert.Equal(t, []string{"pre-demote", "pre-demote", "demote", "post-demote", "pre-promote", "post-promote"}, f.on(f.n1))
+		assert.Equal(t, []string{"pre-demote", "pre-demote", "demote", "post-demote", "pre-promote", "post-promote"},
+			f.on(f.n1))
 	})
 }
 
@@ -208,7 +217,9 @@ func TestAMonitorThatHangsIsKilledAndCounted(t *testing.T) {
 
 func TestAReportedFailureIsCountedTwiceAndRecoveredInPlace(t *testing.T) {
 	inCluster(t, 3, func(f *fixture) {
-		f.tool(f.n2, func(ctx context.Context, c system.Cluster) { assert.NoError(t, c.ReportFailure(ctx, "n2", resource)) })
+		f.tool(f.n2, func(ctx context.Context, c system.Cluster) {
+			assert.NoError(t, c.ReportFailure(ctx, "n2", resource))
+		})
 		f.World.Run(10 * time.Second)
 		assert.Equal(t, 3, f.State(f.n1).FailuresLeft(resource, "n2"))
 		assert.Subset(t, f.on(f.n2), []string{"stop", "start"})
@@ -269,7 +280,9 @@ func TestACleanupBesideAHungAttrdReachesAWriterThatHasJoinedMeanwhile(t *testing
 		for range 10 { // each time another writer may be drawn
 			f.KillAttrd(f.n2)
 			f.World.Run(10 * time.Second)
-			f.tool(f.n2, func(ctx context.Context, c system.Cluster) { assert.NoError(t, c.ReportFailure(ctx, "n2", resource)) })
+			f.tool(f.n2, func(ctx context.Context, c system.Cluster) {
+				assert.NoError(t, c.ReportFailure(ctx, "n2", resource))
+			})
 			f.await("the failure counts", func() bool { return f.Idle() && f.FailCount(f.n2, f.n2) > 0 })
 			f.HangAttrd(f.n2, true)
 			for _, other := range []*machine.Node{f.n1, f.n3} {

@@ -20,7 +20,8 @@ type corosync struct {
 // message is what a broadcast does on each node where Pacemaker runs, the sender included.
 type message func(to *daemons)
 
-// ring is a Corosync membership. While one of its members is silent, the token does not go round and nothing is delivered.
+// ring is a Corosync membership. While one of its members is silent, the token does not go round and nothing is
+// delivered.
 type ring struct {
 	members []*corosync
 	quorate bool
@@ -80,7 +81,8 @@ func (n *node) startCorosync() {
 // stopCorosync leaves the ring in good order, so that the others need not wait for the token.
 func (n *node) stopCorosync() {
 	s := n.corosync
-	rest, intact := slices.DeleteFunc(slices.Clone(s.ring.members), func(m *corosync) bool { return m == s }), s.ring.intact()
+	rest, intact := slices.DeleteFunc(slices.Clone(s.ring.members), func(m *corosync) bool { return m == s }),
+		s.ring.intact()
 	n.corosync = nil
 	if intact && len(rest) > 0 {
 		n.cluster.install(rest)
@@ -144,7 +146,8 @@ func (c *Cluster) reform() {
 		// A node that the others have dropped, such as a frozen one, is alone before it joins them again.
 		if dropped := slices.IndexFunc(members, (*corosync).wasDropped); dropped >= 0 && len(members) > 1 {
 			c.install(members[dropped : dropped+1])
-			c.reformAfter(c.random.Between(time.Millisecond, machine.Pick[time.Duration](c.random, 20, 20, 20, 300)*time.Millisecond))
+			c.reformAfter(c.random.Between(time.Millisecond,
+				machine.Pick[time.Duration](c.random, 20, 20, 20, 300)*time.Millisecond))
 			return
 		}
 		c.install(members)
@@ -157,8 +160,12 @@ func (s *corosync) awaitsMember() bool {
 }
 
 func (s *corosync) wasDropped() bool {
-	return slices.ContainsFunc(s.ring.members, func(m *corosync) bool { return m.ring != s.ring && s.reaches(m) && len(m.ring.members) > 1 }) ||
-		!slices.ContainsFunc(s.ring.members, func(m *corosync) bool { return m != s && m.ring == s.ring }) && len(s.ring.members) > 1
+	return slices.ContainsFunc(s.ring.members, func(m *corosync) bool {
+		return m.ring != s.ring && s.reaches(m) && len(m.ring.members) > 1
+	}) ||
+		!slices.ContainsFunc(s.ring.members, func(m *corosync) bool {
+			return m != s && m.ring == s.ring
+		}) && len(s.ring.members) > 1
 }
 
 // install makes a ring, and counts its votes (are_we_quorate in votequorum.c).
@@ -178,7 +185,8 @@ func (c *Cluster) install(members []*corosync) {
 	}
 }
 
-// ExpectOneVote is pcs quorum expected-votes 1 on a node that is alone. It lasts until another node joins, or Corosync ends.
+// ExpectOneVote is pcs quorum expected-votes 1 on a node that is alone. It lasts until another node joins, or Corosync
+// ends.
 func (c *Cluster) ExpectOneVote(on *machine.Node) {
 	s := c.nodes[on.Index].corosync
 	s.suffices = true

@@ -139,8 +139,8 @@ func (d *daemons) updatePeers(group []*daemons) {
 	d.electSoon()
 }
 
-// eraseAttributesSoon removes a lost node's attributes from the CIB. A node that has stood still may be back among the others before
-// it gets to that, and attrd does not notice (seen with 2.1.5).
+// eraseAttributesSoon removes a lost node's attributes from the CIB. A node that has stood still may be back among the
+// others before it gets to that, and attrd does not notice (seen with 2.1.5).
 func (d *daemons) eraseAttributesSoon(gone *daemons) {
 	wait := d.latency(1, 10)
 	if len(d.peers) == 1 && gone.alive() && d.World.Corosync.Reaches(d.Node, gone.Node) && d.random.Chance(0.2) {
@@ -162,8 +162,8 @@ func (d *daemons) electSoon() {
 	d.election = d.after(d.latency(10, 100), func() { d.sendTo(d.node, (*daemons).elect) })
 }
 
-// elect chooses the DC at random: Pacemaker goes by the CPU time that the controllers have used (crm_uptime). One that is still
-// starting cannot win (do_election_count_vote).
+// elect chooses the DC at random: Pacemaker goes by the CPU time that the controllers have used (crm_uptime). One that
+// is still starting cannot win (do_election_count_vote).
 func (d *daemons) elect() {
 	if len(d.leaders()) == 1 {
 		return

@@ -36,14 +36,17 @@ func (t Timeouts) of(task scheduler.Task) time.Duration {
 
 func milliseconds(d time.Duration) string { return strconv.FormatInt(d.Milliseconds(), 10) }
 
-// environment returns the variables that Pacemaker 2.1.5 gives to an action of the clone, but for those about its own logs.
+// environment returns the variables that Pacemaker 2.1.5 gives to an action of the clone, but for those about its own
+// logs.
 func (n *node) environment(a *scheduler.Action) []string {
 	config := &n.cluster.config
 	env := []string{
-		"OCF_ROOT=/usr/lib/ocf", "OCF_RA_VERSION_MAJOR=1", "OCF_RA_VERSION_MINOR=1", "OCF_EXIT_REASON_PREFIX=" + exitReasonPrefix,
+		"OCF_ROOT=/usr/lib/ocf", "OCF_RA_VERSION_MAJOR=1", "OCF_RA_VERSION_MINOR=1",
+		"OCF_EXIT_REASON_PREFIX=" + exitReasonPrefix,
 		"OCF_RESOURCE_INSTANCE=" + config.Resource, "OCF_RESOURCE_PROVIDER=heartbeat", "OCF_RESOURCE_TYPE=pgsqlms",
 		"OCF_RESKEY_crm_feature_set=3.16.1",
-		meta + "clone=" + strconv.Itoa(a.Instance), meta + "clone_max=" + strconv.Itoa(len(n.cluster.nodes)), meta + "clone_node_max=1",
+		meta + "clone=" + strconv.Itoa(a.Instance), meta + "clone_max=" + strconv.Itoa(len(n.cluster.nodes)),
+		meta + "clone_node_max=1",
 		meta + "globally_unique=false", meta + "notify=true",
 		meta + "master_max=1", meta + "master_node_max=1", meta + "promoted_max=1", meta + "promoted_node_max=1",
 		meta + "on_node=" + n.Name, meta + "on_node_uuid=" + strconv.Itoa(n.Index+1),
@@ -88,7 +91,8 @@ func (c *Cluster) notifyVariables(l *scheduler.Lists) (env []string) {
 		name    string
 		entries []scheduler.Entry
 	}{
-		{"active", l.Active}, {"promoted", l.Promoted}, {"master", l.Promoted}, {"unpromoted", l.Unpromoted}, {"slave", l.Unpromoted},
+		{"active", l.Active}, {"promoted", l.Promoted}, {"master", l.Promoted}, {"unpromoted", l.Unpromoted},
+		{"slave", l.Unpromoted},
 		{"start", l.Start}, {"stop", l.Stop}, {"promote", l.Promote}, {"demote", l.Demote}, {"inactive", l.Inactive},
 	} {
 		var instances, nodes []string

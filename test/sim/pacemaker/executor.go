@@ -56,7 +56,9 @@ func (e *executor) accept(a *scheduler.Action) {
 	}
 	if a.Task != scheduler.Notify {
 		e.cancelMonitors(func(m *request) bool { return a.Task != scheduler.Monitor || m.Interval == a.Interval })
-		op := scheduler.Operation{Task: a.Task, Interval: a.Interval, Call: r.call, Expected: a.Expected, Pending: true, At: e.Now()}
+		op := scheduler.Operation{
+			Task: a.Task, Interval: a.Interval, Call: r.call, Expected: a.Expected, Pending: true, At: e.Now(),
+		}
 		if a.Task == reload {
 			op.Task = scheduler.Monitor // see recordedAs
 		}
@@ -68,7 +70,8 @@ func (e *executor) accept(a *scheduler.Action) {
 	e.enqueue(r)
 }
 
-// cancelMonitors ends recurring monitors. One that is running is killed, and its result is dropped (services_action_cancel).
+// cancelMonitors ends recurring monitors. One that is running is killed, and its result is dropped
+// (services_action_cancel).
 func (e *executor) cancelMonitors(which func(*request) bool) {
 	for _, m := range e.monitors {
 		if m.cancelled = which(m); m.cancelled {
@@ -126,7 +129,9 @@ func (e *executor) runAgent(r *request) {
 		r.environ = e.environment(r.Action)
 	}
 	stderr, began := &exitReason{}, e.World.Elapsed()
-	p := e.Start(string(r.Task), func(p *machine.Process) int { return config.Run(p, string(r.Task), r.environ, stderr) })
+	p := e.Start(string(r.Task), func(p *machine.Process) int {
+		return config.Run(p, string(r.Task), r.environ, stderr)
+	})
 	timeout := e.After(config.Timeouts.of(r.Task), p.Kill)
 	e.process = p
 	p.OnExit(func(exit machine.Exit) {
@@ -156,8 +161,8 @@ func (e *executor) kill() {
 	}
 }
 
-// finish reports a result. That of a notification is always success, and that of a recurring monitor is news only if it has changed
-// (send_cmd_complete_notify).
+// finish reports a result. That of a notification is always success, and that of a recurring monitor is news only if it
+// has changed (send_cmd_complete_notify).
 func (e *executor) finish(r *request, result Result) {
 	e.current, e.process = nil, nil
 	switch {
@@ -181,11 +186,13 @@ func (e *executor) finish(r *request, result Result) {
 func (e *executor) report(r *request, result Result) {
 	e.cluster.sequence++
 	op := scheduler.Operation{
-		Task: recordedAs(r.Task), Interval: r.Interval, Call: r.call, Sequence: e.cluster.sequence, Code: result.Code, Expected: r.Expected,
+		Task: recordedAs(r.Task), Interval: r.Interval, Call: r.call, Sequence: e.cluster.sequence, Code: result.Code,
+		Expected: r.Expected,
 		TimedOut: result.Killed, Reason: result.Reason, At: e.Now().Add(-result.Took).Truncate(time.Second),
 	}
 	note := e.Debugf
-	if e.resource == scheduler.Database && (r.Task == scheduler.Promote || r.Task == scheduler.Demote || op.Unexpected()) {
+	if e.resource == scheduler.Database &&
+		(r.Task == scheduler.Promote || r.Task == scheduler.Demote || op.Unexpected()) {
 		note = e.Notef
 	}
 	if result.Killed {

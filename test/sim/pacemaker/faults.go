@@ -15,8 +15,8 @@ func (c *Cluster) attrdOf(on *machine.Node) *attrd {
 	return nil
 }
 
-// KillAttrd kills a node's attrd, with which that node's attributes are lost everywhere. The one that is respawned erases them from
-// the CIB (attrd_erase_attrs), and gets the others' from its peers.
+// KillAttrd kills a node's attrd, with which that node's attributes are lost everywhere. The one that is respawned
+// erases them from the CIB (attrd_erase_attrs), and gets the others' from its peers.
 func (c *Cluster) KillAttrd(on *machine.Node) {
 	a := c.attrdOf(on)
 	if a == nil {
@@ -36,7 +36,8 @@ func (c *Cluster) KillAttrd(on *machine.Node) {
 // LacksAttrd reports whether a node's attrd was killed, and has not been respawned yet.
 func (c *Cluster) LacksAttrd(on *machine.Node) bool { return c.IsUp(on) && c.attrdOf(on) == nil }
 
-// HangAttrd stops a node's attrd as SIGSTOP does, or lets it go on. If it is the writer, no attribute reaches the CIB meanwhile.
+// HangAttrd stops a node's attrd as SIGSTOP does, or lets it go on. If it is the writer, no attribute reaches the CIB
+// meanwhile.
 func (c *Cluster) HangAttrd(on *machine.Node, hung bool) {
 	if a := c.attrdOf(on); a != nil {
 		a.setHung(hung)
@@ -53,8 +54,8 @@ func (c *Cluster) DelayCIBSave(on *machine.Node, delay time.Duration) {
 	c.nodes[on.Index].saveDelay = delay
 }
 
-// DelayPromotion adds a resource that goes with the primary, and takes so long to start. Pacemaker starts it between the notification
-// and the promotion.
+// DelayPromotion adds a resource that goes with the primary, and takes so long to start. Pacemaker starts it between
+// the notification and the promotion.
 func (c *Cluster) DelayPromotion(start time.Duration) { c.slowStart = start }
 
 // LoseWrittenAttributes erases a node's attributes from the CIB while attrd takes them for written.
@@ -64,8 +65,8 @@ func (c *Cluster) LoseWrittenAttributes(of *machine.Node) {
 	}
 }
 
-// CrashPacemaker kills Pacemaker and its actions on a node, and has it restarted. Resources go on running; the node is fenced unless
-// it joins again first.
+// CrashPacemaker kills Pacemaker and its actions on a node, and has it restarted. Resources go on running; the node is
+// fenced unless it joins again first.
 func (c *Cluster) CrashPacemaker(on *machine.Node) {
 	if d := c.nodes[on.Index].daemons; d != nil {
 		d.withCorosync = false
@@ -86,7 +87,8 @@ func (c *Cluster) SetFencing(f Fencing) {
 	}
 }
 
-// KillCorosync kills a node's Corosync. Pacemaker ends at once and stops nothing (crmd_cs_destroy); the others wait for the token.
+// KillCorosync kills a node's Corosync. Pacemaker ends at once and stops nothing (crmd_cs_destroy); the others wait for
+// the token.
 func (c *Cluster) KillCorosync(on *machine.Node) {
 	n := c.nodes[on.Index]
 	if n.corosync == nil || !n.Running() {

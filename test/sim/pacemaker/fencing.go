@@ -23,7 +23,9 @@ const (
 // fence has a node of the partition run the fence agent: the DC, unless that is the target and there is another.
 func (l *leader) fence(a *scheduler.Action) {
 	c, target, by := l.cluster, l.cluster.named(a.Node), l.daemons
-	if i := slices.IndexFunc(l.peers, func(p *daemons) bool { return p.node != target && p.alive() }); target == l.node && i >= 0 {
+	if i := slices.IndexFunc(l.peers, func(p *daemons) bool {
+		return p.node != target && p.alive()
+	}); target == l.node && i >= 0 {
 		by = l.peers[i]
 	}
 	device, boots := c.fencing, target.Boots()
@@ -38,7 +40,8 @@ func (l *leader) fence(a *scheduler.Action) {
 			by.broadcast(func(to *daemons) { to.fencingEnded(a, record, target.Boots() == boots) })
 		}
 	}
-	if c.config.Watchdog && slices.Contains(l.peers, target.daemons) { // a target that hears of its fencing resets itself
+	if c.config.Watchdog && slices.Contains(l.peers, target.daemons) {
+		// a target that hears of its fencing resets itself
 		l.sendTo(target, func(*daemons) { target.After(0, target.resetByWatchdog) })
 	}
 	// The fence agent goes on when Pacemaker ends. If its node is lost, the DC gives up after stonith-timeout.

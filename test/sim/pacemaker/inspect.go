@@ -9,8 +9,8 @@ import (
 	"pgsqlms/test/sim/pacemaker/scheduler"
 )
 
-// What a simulation's checks may look at. It takes no time and changes nothing. Where a node is given, the answer is by its copy of
-// the CIB or its attrd, and zero if Pacemaker does not run there.
+// What a simulation's checks may look at. It takes no time and changes nothing. Where a node is given, the answer is by
+// its copy of the CIB or its attrd, and zero if Pacemaker does not run there.
 
 // IsUp reports whether Pacemaker runs on a node.
 func (c *Cluster) IsUp(on *machine.Node) bool { return c.nodes[on.Index].daemons != nil }
@@ -82,7 +82,8 @@ func (c *Cluster) FailsToFence() bool {
 		slices.ContainsFunc(c.State(dc).Nodes, func(n crm.Node) bool { return n.Unclean })
 }
 
-// StartsAwaitProbe reports whether the DC starts no instance because it cannot probe a node on which only Corosync runs.
+// StartsAwaitProbe reports whether the DC starts no instance because it cannot probe a node on which only Corosync
+// runs.
 func (c *Cluster) StartsAwaitProbe() bool {
 	dc := c.DC()
 	return dc != nil && scheduler.StartsAwaitProbe(c.nodes[dc.Index].daemons.input())
@@ -148,8 +149,8 @@ func (c *Cluster) Private(on, of *machine.Node, name string) string {
 	return ""
 }
 
-// Monitors reports whether a node's instance has a recurring monitor. Pacemaker begins that only after the last notification of a
-// transition, so an instance that was just started may run without it until another node is fenced.
+// Monitors reports whether a node's instance has a recurring monitor. Pacemaker begins that only after the last
+// notification of a transition, so an instance that was just started may run without it until another node is fenced.
 func (c *Cluster) Monitors(on *machine.Node) bool {
 	d := c.nodes[on.Index].daemons
 	return d != nil && len(d.executors[scheduler.Database].monitors) > 0

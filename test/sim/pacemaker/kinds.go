@@ -25,11 +25,13 @@ func (c *Cluster) preconfigure(apply change) {
 	}
 }
 
-// voterConstraints returns the constraints of DeclareVoter as XML, since only a parsed CIB knows resource-discovery. They never change.
+// voterConstraints returns the constraints of DeclareVoter as XML, since only a parsed CIB knows resource-discovery.
+// They never change.
 func (d *daemons) voterConstraints() (xml string) {
 	for _, l := range d.cib.locations {
 		if l.Unprobed {
-			xml += fmt.Sprintf(`<rsc_location id=%q rsc=%q node=%q score="-INFINITY" resource-discovery="never"/>`, l.ID, d.cluster.config.Clone, l.Node)
+			xml += fmt.Sprintf(`<rsc_location id=%q rsc=%q node=%q score="-INFINITY" resource-discovery="never"/>`,
+				l.ID, d.cluster.config.Clone, l.Node)
 		}
 	}
 	return "<constraints>" + xml + "</constraints>"

@@ -24,8 +24,8 @@ type leader struct {
 // recheckInterval is the default of cluster-recheck-interval.
 const recheckInterval = 15 * time.Minute
 
-// takeOver makes this node the DC. That raises its CIB's epoch before the copies are compared, as seen with 2.1.5; so a node that was
-// alone for a while can bring along an old configuration with a high version.
+// takeOver makes this node the DC. That raises its CIB's epoch before the copies are compared, as seen with 2.1.5; so a
+// node that was alone for a while can bring along an old configuration with a high version.
 func (d *daemons) takeOver() {
 	d.Notef("is elected DC")
 	d.leader = &leader{daemons: d, wanted: true}
@@ -51,7 +51,8 @@ func (d *daemons) abort(why string) {
 	l.proceed()
 }
 
-// membershipChanged writes to the CIB who is there, and gives up the actions of nodes that have left (fail_incompletable_actions).
+// membershipChanged writes to the CIB who is there, and gives up the actions of nodes that have left
+// (fail_incompletable_actions).
 func (l *leader) membershipChanged() {
 	l.joining = false
 	l.broadcast(func(to *daemons) {
@@ -88,7 +89,8 @@ func (l *leader) needsJoin() bool {
 	return slices.ContainsFunc(l.peers, func(p *daemons) bool { return p.dc != l.daemons })
 }
 
-// proceed begins a join or a transition, if one is due. A join waits for the end of the transition (do_dc_join_finalize).
+// proceed begins a join or a transition, if one is due. A join waits for the end of the transition
+// (do_dc_join_finalize).
 func (l *leader) proceed() {
 	switch {
 	case l.transition != nil || l.joining || l.next.Pending():
@@ -134,8 +136,8 @@ func (l *leader) join() {
 
 // replaceCIB is always saved (cib_process_command), and has attrd write its attributes again (attrd_cib_replaced_cb).
 func (d *daemons) replaceCIB(c cib) {
-	// The attributes of nodes that are away may be older than what the DC has erased. Those of the others were erased when their
-	// attrd started (attrd_erase_attrs).
+	// The attributes of nodes that are away may be older than what the DC has erased. Those of the others were erased
+	// when their attrd started (attrd_erase_attrs).
 	for i, n := range d.cluster.nodes {
 		if !slices.Contains(d.peers, n.daemons) || n.daemons.attrd == nil {
 			continue
@@ -198,7 +200,8 @@ func demoted(in scheduler.Input) string {
 	return ""
 }
 
-// untilRecheck returns the time until the first constraint expires, or cluster-recheck-interval (pe__update_recheck_time).
+// untilRecheck returns the time until the first constraint expires, or cluster-recheck-interval
+// (pe__update_recheck_time).
 func untilRecheck(in *scheduler.Input) time.Duration {
 	wait := recheckInterval
 	for _, l := range in.Locations {

@@ -6,8 +6,9 @@ import (
 	"pgsqlms/test/sim/pacemaker/scheduler"
 )
 
-// A changed parameter has Pacemaker reload each instance, and start its monitor again. The history then shows a start. So if the
-// transition is aborted before the monitor, the primary is taken for a standby, and is promoted again while it runs.
+// A changed parameter has Pacemaker reload each instance, and start its monitor again. The history then shows a start.
+// So if the transition is aborted before the monitor, the primary is taken for a standby, and is promoted again while
+// it runs.
 //
 // Package scheduler does not compare parameters. Here the reloads wait for a transition that has nothing else to do.
 
@@ -21,8 +22,8 @@ func (c *Cluster) ChangeParameter(on *machine.Node) bool {
 	})
 }
 
-// recordedAs returns the task under which the history has the result of an action. A reload counts as a start, and as a monitor
-// as long as it is pending (pcmk__create_history_xml).
+// recordedAs returns the task under which the history has the result of an action. A reload counts as a start, and as a
+// monitor as long as it is pending (pcmk__create_history_xml).
 func recordedAs(task scheduler.Task) scheduler.Task {
 	if task == reload {
 		return scheduler.Start
@@ -37,11 +38,14 @@ func (l *leader) withReloads(in *scheduler.Input, g scheduler.Graph) scheduler.G
 	}
 	for _, n := range scheduler.Status(in) {
 		d, instance := l.cluster.named(n.Name).daemons, n.Resources[scheduler.Database]
-		if d == nil || !n.Online || !instance.Active() || d.executors[scheduler.Database].parameters == l.cib.parameters {
+		if d == nil || !n.Online || !instance.Active() ||
+			d.executors[scheduler.Database].parameters == l.cib.parameters {
 			continue
 		}
 		first := &scheduler.Action{Task: reload, Node: n.Name}
-		monitor := &scheduler.Action{Task: scheduler.Monitor, Node: n.Name, Interval: in.UnpromotedInterval, After: []*scheduler.Action{first}}
+		monitor := &scheduler.Action{
+			Task: scheduler.Monitor, Node: n.Name, Interval: in.UnpromotedInterval, After: []*scheduler.Action{first},
+		}
 		if instance.Role == scheduler.Promoted {
 			monitor.Interval, monitor.Expected = in.PromotedInterval, ocf.RunningPromoted
 		}

@@ -12,7 +12,9 @@ import (
 func (c *Cluster) BanSite(on *machine.Node, banned bool) bool {
 	return c.configure(on, "the constraint of a standby site", func(conf *configuration) bool {
 		for _, n := range c.nodes {
-			l := scheduler.Location{ID: crm.SiteBanID(c.config.Clone) + "-" + n.Name, Node: n.Name, Score: -crm.Infinity, Promoted: true}
+			l := scheduler.Location{
+				ID: crm.SiteBanID(c.config.Clone) + "-" + n.Name, Node: n.Name, Score: -crm.Infinity, Promoted: true,
+			}
 			if deleteLocation(l.ID)(conf); banned {
 				setLocation(l)(conf)
 			}

@@ -26,7 +26,9 @@ func (d *daemons) state() crm.State {
 
 // StateOf returns what crm_mon shows of a CIB.
 func (c *Config) StateOf(in scheduler.Input) crm.State {
-	s := crm.State{DC: in.DC, Quorum: in.Quorum && in.DC != "", Fencing: true, Maintenance: in.Maintenance, Asked: in.Now}
+	s := crm.State{
+		DC: in.DC, Quorum: in.Quorum && in.DC != "", Fencing: true, Maintenance: in.Maintenance, Asked: in.Now,
+	}
 	if in.DC != "" {
 		s.Version = "2.1.5"
 	}
@@ -34,7 +36,8 @@ func (c *Config) StateOf(in scheduler.Input) crm.State {
 	slices.SortFunc(nodes, func(a, b *scheduler.NodeStatus) int { return cmp.Compare(a.Name, b.Name) })
 	for _, n := range nodes {
 		s.Nodes = append(s.Nodes, crm.Node{
-			Name: n.Name, Online: n.Online, Standby: n.Standby || n.Pending, Pending: n.Pending, Unclean: n.Unclean, Shutdown: n.Shutdown,
+			Name: n.Name, Online: n.Online, Standby: n.Standby || n.Pending, Pending: n.Pending, Unclean: n.Unclean,
+			Shutdown: n.Shutdown,
 		})
 		s.Instances = append(s.Instances, c.instance(n, scheduler.Database, !in.Maintenance))
 		if address := c.instance(n, scheduler.Address, !in.Maintenance); address.Node != "" || address.Pending != "" {
@@ -42,12 +45,16 @@ func (c *Config) StateOf(in scheduler.Input) crm.State {
 		}
 		for _, op := range n.Resources[scheduler.Database].Failures {
 			s.Failures = append(s.Failures, crm.Failure{
-				Operation: fmt.Sprintf("%s_%s_%d", c.Resource, op.Task, op.Interval.Milliseconds()), Node: n.Name, Task: string(op.Task),
-				Code: int(op.Code), Text: op.Code.String(), Reason: op.Reason[:min(len(op.Reason), maxExitReason)], At: op.At,
+				Operation: fmt.Sprintf("%s_%s_%d", c.Resource, op.Task, op.Interval.Milliseconds()), Node: n.Name,
+				Task: string(op.Task),
+				Code: int(op.Code), Text: op.Code.String(),
+				Reason: op.Reason[:min(len(op.Reason), maxExitReason)], At: op.At,
 			})
 		}
 		if c.MigrationThreshold > 0 {
-			s.Counts = append(s.Counts, crm.FailureMargin{Resource: c.Resource, Node: n.Name, Left: c.MigrationThreshold - n.FailCount})
+			s.Counts = append(s.Counts, crm.FailureMargin{
+				Resource: c.Resource, Node: n.Name, Left: c.MigrationThreshold - n.FailCount,
+			})
 		}
 	}
 	// crm_mon leaves out an unmanaged resource that runs only on nodes which are offline (pcmk__rsc_filtered_by_node).
@@ -63,16 +70,19 @@ func (c *Config) StateOf(in scheduler.Input) crm.State {
 const maxExitReason = 128
 
 var pendingNames = map[scheduler.Task]string{
-	scheduler.Start: crm.Starting, scheduler.Stop: crm.Stopping, scheduler.Promote: crm.Promoting, scheduler.Demote: crm.Demoting,
+	scheduler.Start: crm.Starting, scheduler.Stop: crm.Stopping, scheduler.Promote: crm.Promoting,
+	scheduler.Demote:  crm.Demoting,
 	scheduler.Monitor: "Monitoring",
 }
 
-// instance returns a resource on a node as crm.ParseState reads it: while an action is under way, with the role before that.
+// instance returns a resource on a node as crm.ParseState reads it: while an action is under way, with the role before
+// that.
 func (c *Config) instance(n *scheduler.NodeStatus, r scheduler.Resource, managed bool) crm.Instance {
 	condition := &n.Resources[r]
 	i := crm.Instance{
-		Resource: c.Resource, Clone: c.Clone, Agent: "ocf:heartbeat:" + crm.AgentType, Role: crm.RoleStopped, Managed: managed,
-		Failed: condition.Failed, Pending: pendingNames[condition.Pending],
+		Resource: c.Resource, Clone: c.Clone, Agent: "ocf:heartbeat:" + crm.AgentType, Role: crm.RoleStopped,
+		Managed: managed,
+		Failed:  condition.Failed, Pending: pendingNames[condition.Pending],
 	}
 	running := crm.RoleUnpromoted
 	if r == scheduler.Address {
@@ -114,7 +124,8 @@ type parsedAttributes struct {
 	cib       crm.CIB
 }
 
-// attributesAsCIB goes through XML, since only a parsed CIB has attributes. It keeps the result until one of them changes.
+// attributesAsCIB goes through XML, since only a parsed CIB has attributes. It keeps the result until one of them
+// changes.
 func (d *daemons) attributesAsCIB() (crm.CIB, error) {
 	same := func(attributes map[string]string, n nodeState) bool { return maps.Equal(attributes, n.attributes) }
 	if slices.EqualFunc(d.parsed.from, d.cib.nodes, same) && slices.Equal(d.parsed.permanent, d.cib.attributes) {
@@ -137,7 +148,8 @@ func (d *daemons) attributesAsCIB() (crm.CIB, error) {
 		}
 		status.WriteString(`</instance_attributes></transient_attributes></node_state>`)
 	}
-	parsed, err := crm.ParseCIB("<cib><configuration><nodes>" + nodes.String() + "</nodes>" + d.voterConstraints() + "</configuration><status>" +
+	parsed, err := crm.ParseCIB("<cib><configuration><nodes>" + nodes.String() + "</nodes>" + d.voterConstraints() +
+		"</configuration><status>" +
 		status.String() + "</status></cib>")
 	if err == nil {
 		d.parsed = parsedAttributes{from, d.cib.attributes, parsed}
@@ -159,16 +171,23 @@ func (d *daemons) queryCIB() (crm.CIB, error) {
 		parsed.Properties[crm.PropertyName(c.Resource)] = d.cib.record
 	}
 	parsed.Resources = []crm.Resource{{
-		Name: c.Resource, Clone: c.Clone, Params: maps.Clone(c.Params), Meta: map[string]string{"promotable": "true", "notify": "true"},
-		Ops: []crm.Op{monitorOp(crm.RolePromoted, c.PromotedInterval), monitorOp(crm.RoleUnpromoted, c.UnpromotedInterval)},
+		Name: c.Resource, Clone: c.Clone, Params: maps.Clone(c.Params), Meta: map[string]string{
+			"promotable": "true", "notify": "true",
+		},
+		Ops: []crm.Op{
+			monitorOp(crm.RolePromoted, c.PromotedInterval), monitorOp(crm.RoleUnpromoted, c.UnpromotedInterval),
+		},
 	}}
-	parsed.Colocations = []crm.Colocation{{Resource: addressName, With: c.Clone, WithRole: crm.RolePromoted, Score: crm.Infinity}}
+	parsed.Colocations = []crm.Colocation{{Resource: addressName, With: c.Clone, WithRole: crm.RolePromoted,
+		Score: crm.Infinity}}
 	parsed.Locations = slices.Clip(parsed.Locations)
 	for _, l := range d.cib.locations {
 		if l.Unprobed {
 			continue
 		}
-		location := crm.Location{ID: l.ID, Resource: c.Clone, Node: l.Node, Score: l.Score, Rule: !l.Until.IsZero(), Until: l.Until}
+		location := crm.Location{
+			ID: l.ID, Resource: c.Clone, Node: l.Node, Score: l.Score, Rule: !l.Until.IsZero(), Until: l.Until,
+		}
 		if l.Promoted {
 			location.Role = crm.RolePromoted
 		}

@@ -128,8 +128,11 @@ func (t tools) Quorum(ctx context.Context) (q crm.Quorum, err error) {
 	if s.suffices {
 		q.Expected, q.Needed = 1, 1
 	}
-	flags := map[string]bool{crm.FlagTwoNode: c.twoNode(), crm.FlagQuorate: s.ring.quorate, crm.FlagWaitForAll: c.config.WaitForAll}
-	q.Flags = slices.DeleteFunc([]string{crm.FlagTwoNode, crm.FlagQuorate, crm.FlagWaitForAll}, func(flag string) bool { return !flags[flag] })
+	flags := map[string]bool{
+		crm.FlagTwoNode: c.twoNode(), crm.FlagQuorate: s.ring.quorate, crm.FlagWaitForAll: c.config.WaitForAll,
+	}
+	q.Flags = slices.DeleteFunc([]string{crm.FlagTwoNode, crm.FlagQuorate, crm.FlagWaitForAll},
+		func(flag string) bool { return !flags[flag] })
 	return q, nil
 }
 
@@ -139,7 +142,9 @@ func (t tools) ban(ctx context.Context, method string, l scheduler.Location) err
 }
 
 func (t tools) BanPromotion(ctx context.Context, clone, node string, until time.Time) error {
-	return t.ban(ctx, "StepBack", scheduler.Location{ID: crm.PromotionBanID(clone, node), Node: node, Promoted: true, Until: until})
+	return t.ban(ctx, "StepBack", scheduler.Location{
+		ID: crm.PromotionBanID(clone, node), Node: node, Promoted: true, Until: until,
+	})
 }
 
 func (t tools) AllowPromotion(ctx context.Context, clone, node string) error {
@@ -166,7 +171,8 @@ func (t tools) DeletePermanentScore(ctx context.Context, node, _ string) error {
 }
 
 func (t tools) SetNodeAttribute(ctx context.Context, node, name, value string) error {
-	return t.configure(ctx, "SetNodeAttribute", node+" "+name+"="+value, setPermanent(permanentAttribute{node, name, value}))
+	return t.configure(ctx, "SetNodeAttribute", node+" "+name+"="+value,
+		setPermanent(permanentAttribute{node, name, value}))
 }
 
 func (t tools) Property(ctx context.Context, _ string) (value string, ok bool, err error) {
@@ -179,7 +185,8 @@ func (t tools) Property(ctx context.Context, _ string) (value string, ok bool, e
 
 func (t tools) PropertyAt(ctx context.Context, node, _ string) (string, error) {
 	var record string
-	if err := t.ask(ctx, "cibadmin", "PropertyAt", node, func(there *daemons) { record = there.cib.record }); err != nil {
+	if err := t.ask(ctx, "cibadmin", "PropertyAt", node,
+		func(there *daemons) { record = there.cib.record }); err != nil {
 		return "", err
 	}
 	return record, nil
@@ -194,11 +201,15 @@ func (t tools) RaiseAdminEpoch(ctx context.Context) error {
 }
 
 func (t tools) Probe(ctx context.Context, _, node string) error {
-	return t.ask(ctx, "crm_resource", "Probe", node, func(there *daemons) { there.executors[scheduler.Database].forget() })
+	return t.ask(ctx, "crm_resource", "Probe", node, func(there *daemons) {
+		there.executors[scheduler.Database].forget()
+	})
 }
 
 func (t tools) ReportFailure(ctx context.Context, node, _ string) error {
-	return t.ask(ctx, "crm_resource", "ReportFailure", node, func(there *daemons) { there.executors[scheduler.Database].reportFailure() })
+	return t.ask(ctx, "crm_resource", "ReportFailure", node, func(there *daemons) {
+		there.executors[scheduler.Database].reportFailure()
+	})
 }
 
 func (t tools) StoredScore(ctx context.Context, node, resource string) (score int, ok bool, err error) {

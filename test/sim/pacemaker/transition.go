@@ -42,8 +42,8 @@ func newTransition(l *leader, g scheduler.Graph) *transition {
 // noteworthy are the tasks that the short timeline names.
 var noteworthy = []scheduler.Task{scheduler.Fence, scheduler.Demote, scheduler.Stop, scheduler.Start, scheduler.Promote}
 
-// ready reports whether an action can begin. After an abort only pseudo-actions and urgent ones do (should_fire_synapse), and only
-// urgent ones follow a failure (pcmk__update_graph).
+// ready reports whether an action can begin. After an abort only pseudo-actions and urgent ones do
+// (should_fire_synapse), and only urgent ones follow a failure (pcmk__update_graph).
 func (t *transition) ready(a *scheduler.Action) bool {
 	if t.progress[a] != waiting || t.aborted && !a.Urgent && a.Task != scheduler.Pseudo {
 		return false
@@ -85,8 +85,8 @@ func (t *transition) begin(a *scheduler.Action) {
 	}
 }
 
-// startSlowResource puts off a promotion until the resource of DelayPromotion runs. If the transition is aborted meanwhile, the
-// promotion does not begin.
+// startSlowResource puts off a promotion until the resource of DelayPromotion runs. If the transition is aborted
+// meanwhile, the promotion does not begin.
 func (t *transition) startSlowResource(promote *scheduler.Action, on *daemons) {
 	l := t.leader
 	t.progress[promote], t.slow = running, true

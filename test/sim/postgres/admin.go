@@ -32,14 +32,15 @@ func (c *Cluster) AlterSystem(m *machine.Node, name, value string) {
 	}
 }
 
-// SetRejoining creates the directory in which a rejoin works, or removes it unless the data are half changed. While it is there, the
-// agent refuses a start.
+// SetRejoining creates the directory in which a rejoin works, or removes it unless the data are half changed. While it
+// is there, the agent refuses a start.
 func (c *Cluster) SetRejoining(m *machine.Node, rejoining bool) {
 	d := c.on(m).data
 	d.rejoining = rejoining || d.changed
 }
 
-// Rewind makes a node's data a standby's of a primary again, in one step: by pg_rewind, or by a base backup if that cannot help.
+// Rewind makes a node's data a standby's of a primary again, in one step: by pg_rewind, or by a base backup if that
+// cannot help.
 func (c *Cluster) Rewind(m, from *machine.Node) error {
 	n, source := c.on(m), c.on(from).data
 	switch {

@@ -7,11 +7,12 @@ import (
 	"pgsqlms/test/sim/machine"
 )
 
-// A standby accepts connections when it is consistent and has a snapshot (CheckRecoveryConsistency in xlogrecovery.c). Without either it
-// streams and confirms commits like any other.
+// A standby accepts connections when it is consistent and has a snapshot (CheckRecoveryConsistency in xlogrecovery.c).
+// Without either it streams and confirms commits like any other.
 //
-// A snapshot comes from a shutdown checkpoint, or from a list of the running transactions that has all their subtransactions
-// (ProcArrayApplyRecoveryInfo in procarray.c). The model takes the list before an online checkpoint for a part of that record.
+// A snapshot comes from a shutdown checkpoint, or from a list of the running transactions that has all their
+// subtransactions (ProcArrayApplyRecoveryInfo in procarray.c). The model takes the list before an online checkpoint for
+// a part of that record.
 
 // snapshotInterval is how often a primary's background writer logs that list (LOG_SNAPSHOT_INTERVAL_MS in bgwriter.c).
 const snapshotInterval = 15 * time.Second
@@ -21,7 +22,8 @@ func (r *record) givesSnapshot() bool {
 	return (r.isCheckpoint() || r.kind == runningTransactions) && !r.overflowed
 }
 
-// logSnapshotLater has the background writer log the running transactions. The model does so only where a standby may need that.
+// logSnapshotLater has the background writer log the running transactions. The model does so only where a standby may
+// need that.
 func (s *server) logSnapshotLater() {
 	if !s.node.cluster.config.LongTransactions {
 		return
@@ -33,8 +35,9 @@ func (s *server) logSnapshotLater() {
 	})
 }
 
-// BeginLongTransaction has a primary run a transaction with more than 64 subtransactions, unless it runs one already, or has yet to
-// log the end of the last one. It reports whether it has begun one. That ends after the duration, or with the server.
+// BeginLongTransaction has a primary run a transaction with more than 64 subtransactions, unless it runs one already,
+// or has yet to log the end of the last one. It reports whether it has begun one. That ends after the duration, or with
+// the server.
 func (c *Cluster) BeginLongTransaction(m *machine.Node, lasts time.Duration) bool {
 	s := c.on(m).server()
 	if !c.AcceptsWrites(m) || s.overflowed || s.betweenTransactions {
@@ -76,19 +79,20 @@ func (r *recovery) checkConsistency() {
 	}
 }
 
-// checkTimelineSwitch returns why a record cannot be replayed: it leaves the timeline of the minimum recovery point too early
-// (checkTimeLineSwitch in xlogrecovery.c).
+// checkTimelineSwitch returns why a record cannot be replayed: it leaves the timeline of the minimum recovery point too
+// early (checkTimeLineSwitch in xlogrecovery.c).
 func (r *recovery) checkTimelineSwitch(rec *record) string {
 	least := r.data.minRecovery
 	if rec.timeline == rec.prev.timeline || rec.timeline <= least.Timeline || rec.begin >= least.LSN {
 		return ""
 	}
-	return fmt.Sprintf("unexpected timeline ID %d in checkpoint record, before reaching minimum recovery point %s on timeline %d",
+	return fmt.Sprintf(
+		"unexpected timeline ID %d in checkpoint record, before reaching minimum recovery point %s on timeline %d",
 		rec.timeline, least.LSN, least.Timeline)
 }
 
-// leaveOutLatestWAL makes a rewound node lack the WAL that its source has written while pg_rewind copied the files. The minimum
-// recovery point is the source's insert position after that (perform_rewind in pg_rewind.c).
+// leaveOutLatestWAL makes a rewound node lack the WAL that its source has written while pg_rewind copied the files. The
+// minimum recovery point is the source's insert position after that (perform_rewind in pg_rewind.c).
 func (n *node) leaveOutLatestWAL(source *dataDir) {
 	d := n.data
 	d.minRecovery = source.wal.last().position()

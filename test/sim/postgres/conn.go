@@ -22,11 +22,15 @@ import (
 )
 
 var (
-	errTerminated = &pgconn.PgError{Severity: "FATAL", Code: "57P01", Message: "terminating connection due to administrator command"}
+	errTerminated = &pgconn.PgError{
+		Severity: "FATAL", Code: "57P01", Message: "terminating connection due to administrator command",
+	}
 	errInRecovery = &pgconn.PgError{Severity: "ERROR", Code: "55000", Message: "recovery is in progress"}
 	denialErrors  = map[Denial]error{
-		TooManyConnections: &pgconn.PgError{Severity: "FATAL", Code: "53300", Message: "sorry, too many clients already"},
-		BadAuth:            &pgconn.PgError{Severity: "FATAL", Code: "28000", Message: "no pg_hba.conf entry"},
+		TooManyConnections: &pgconn.PgError{
+			Severity: "FATAL", Code: "53300", Message: "sorry, too many clients already",
+		},
+		BadAuth: &pgconn.PgError{Severity: "FATAL", Code: "28000", Message: "no pg_hba.conf entry"},
 	}
 )
 
@@ -73,7 +77,9 @@ func (i *instance) WALSenders(ctx context.Context) (all []query.WALSender, err e
 		return nil, err
 	}
 	for _, w := range s.senders {
-		all = append(all, query.WALSender{PID: w.pid, Name: w.name(), Address: w.name(), User: "postgres", Slot: w.slot})
+		all = append(all, query.WALSender{
+			PID: w.pid, Name: w.name(), Address: w.name(), User: "postgres", Slot: w.slot,
+		})
 	}
 	return all, nil
 }
@@ -136,7 +142,8 @@ func (i *instance) Report(ctx context.Context) (query.Report, error) {
 	}
 	p := s.postmaster
 	report := query.Report{
-		System: s.data.system, Version: serverVersion, Started: p.started, InRecovery: s.inRecovery(), End: s.standing().End,
+		System: s.data.system, Version: serverVersion, Started: p.started, InRecovery: s.inRecovery(),
+		End:   s.standing().End,
 		Sizes: sizes(p.settings), SynchronousStandbyNames: p.settings[standbyNames],
 	}
 	if r := s.recovery; r != nil {
@@ -199,13 +206,18 @@ func (c *conn) Status(ctx context.Context) (query.Status, error) {
 		return query.Status{}, err
 	}
 	s := c.server
-	status := query.Status{InRecovery: s.inRecovery(), SynchronousStandbyNames: s.postmaster.settings[standbyNames], Standbys: s.standbys()}
+	status := query.Status{
+		InRecovery: s.inRecovery(), SynchronousStandbyNames: s.postmaster.settings[standbyNames],
+		Standbys: s.standbys(),
+	}
 	status.Route = s.node.route()
 	if r := s.recovery; r != nil {
 		status.ApplyDelay = r.delay()
 		status.Receive, status.Replay = orNull(r.received.LSN), orNull(r.replayed.end)
 		if r.isConnected() {
-			status.Receiver = &query.Receiver{Status: "streaming", Timeline: r.received.Timeline, End: orNull(r.senderEnd)}
+			status.Receiver = &query.Receiver{
+				Status: "streaming", Timeline: r.received.Timeline, End: orNull(r.senderEnd),
+			}
 		}
 		return status, nil
 	}
@@ -235,7 +247,9 @@ func (s *server) standbys() (rows []query.Standby) {
 		}
 		rows = append(rows, row)
 	}
-	slices.SortStableFunc(rows, func(a, b query.Standby) int { return cmp.Compare(a.ApplicationName, b.ApplicationName) })
+	slices.SortStableFunc(rows, func(a, b query.Standby) int {
+		return cmp.Compare(a.ApplicationName, b.ApplicationName)
+	})
 	return rows
 }
 
@@ -312,7 +326,9 @@ func (c *conn) SwitchSegmentIfSynchronous(ctx context.Context) error {
 }
 
 func (c *conn) EndFirstSegment(ctx context.Context, began wal.LSN) error {
-	return c.switchIf(ctx, "EndFirstSegment", func() bool { return segmentStart(c.server.data.wal.last().end) == segmentStart(began) })
+	return c.switchIf(ctx, "EndFirstSegment", func() bool {
+		return segmentStart(c.server.data.wal.last().end) == segmentStart(began)
+	})
 }
 
 func (c *conn) Archives(ctx context.Context) (bool, error) {

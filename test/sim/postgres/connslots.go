@@ -22,7 +22,8 @@ func (c *conn) MemberSlots(ctx context.Context) (query.MemberSlots, error) {
 	s := c.server
 	found := query.MemberSlots{
 		Limit: fmt.Sprintf("%dMB", s.node.cluster.config.SlotLimit>>20), Redo: s.data.checkpoint.begin,
-		Used: s.postmaster.settings[slotName], ByName: map[string]query.MemberSlotState{}, Others: map[string]query.MemberSlotState{},
+		Used: s.postmaster.settings[slotName], ByName: map[string]query.MemberSlotState{},
+		Others: map[string]query.MemberSlotState{},
 	}
 	for name, slot := range s.data.slots {
 		into := found.Others
@@ -80,7 +81,8 @@ func (c *conn) DropSlot(ctx context.Context, name string) error {
 	return err
 }
 
-// AdvanceSlot goes no further than what is flushed or replayed, and never back (pg_replication_slot_advance in slotfuncs.c).
+// AdvanceSlot goes no further than what is flushed or replayed, and never back (pg_replication_slot_advance in
+// slotfuncs.c).
 func (c *conn) AdvanceSlot(ctx context.Context, name string, to wal.LSN) error {
 	slot, err := c.acquire(ctx, "AdvanceSlot", name)
 	if err != nil {

@@ -99,7 +99,8 @@ func (d *dataDir) writeHistory(h wal.History, now time.Time, mark datadir.Archiv
 
 func (d *dataDir) timelines() []wal.Timeline { return slices.Sorted(maps.Keys(d.histories)) }
 
-// newestAfter returns the last of the timelines whose history files follow t without a gap (findNewestTimeLine in timeline.c).
+// newestAfter returns the last of the timelines whose history files follow t without a gap (findNewestTimeLine in
+// timeline.c).
 func (d *dataDir) newestAfter(t wal.Timeline) wal.Timeline {
 	for d.hasHistory(t + 1) {
 		t++
@@ -117,8 +118,8 @@ func (d *dataDir) flush(upTo *record, mark datadir.ArchiveMark) {
 	}
 }
 
-// removeOldWAL removes the segments that neither the last checkpoint, wal_keep_size, a slot nor the archiver needs (KeepLogSeg
-// and RemoveOldXlogFiles in xlog.c). archives says that a file without a mark is still to be archived.
+// removeOldWAL removes the segments that neither the last checkpoint, wal_keep_size, a slot nor the archiver needs
+// (KeepLogSeg and RemoveOldXlogFiles in xlog.c). archives says that a file without a mark is still to be archived.
 func (d *dataDir) removeOldWAL(config Config, archives bool) {
 	end := d.wal.last().end
 	keep := segmentStart(min(d.checkpoint.begin, end-min(end, wal.LSN(config.WALKeep))))

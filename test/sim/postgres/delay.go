@@ -14,7 +14,8 @@ func (c *Cluster) SetDelay(m *machine.Node, delay time.Duration) {
 	c.AlterSystem(m, applyDelay, delay.String())
 }
 
-// AwaitsDelay reports whether a standby has WAL left to replay, and is slowed by its delay. It starts no WAL receiver meanwhile.
+// AwaitsDelay reports whether a standby has WAL left to replay, and is slowed by its delay. It starts no WAL receiver
+// meanwhile.
 func (c *Cluster) AwaitsDelay(m *machine.Node) bool {
 	r := c.on(m).startup()
 	return r != nil && r.awaitsDelay()
@@ -33,8 +34,8 @@ func (r *recovery) awaitsDelay() bool {
 	return r.delay() > 0 && r.replayed != nil && r.replayed.index+1 < r.data.wal.flushed
 }
 
-// due returns the records before the first commit that is not old enough, and has the startup process woken for that one. There is no
-// delay before consistency, nor after an order to promote (recoveryApplyDelay in xlogrecovery.c).
+// due returns the records before the first commit that is not old enough, and has the startup process woken for that
+// one. There is no delay before consistency, nor after an order to promote (recoveryApplyDelay in xlogrecovery.c).
 func (r *recovery) due(records []*record) []*record {
 	delay := r.delay()
 	if delay == 0 || !r.standby || r.promoteSignaled {
@@ -54,8 +55,9 @@ func (r *recovery) due(records []*record) []*record {
 	return records
 }
 
-// replaceReceiverIfDue carries out a reload that has changed the source. The startup process does that only when it asks for more WAL
-// than it has seen, and then starts the next WAL receiver at once (pendingWalRcvRestart in WaitForWALToBecomeAvailable).
+// replaceReceiverIfDue carries out a reload that has changed the source. The startup process does that only when it
+// asks for more WAL than it has seen, and then starts the next WAL receiver at once (pendingWalRcvRestart in
+// WaitForWALToBecomeAvailable).
 func (r *recovery) replaceReceiverIfDue() {
 	if r.replaceAfter == nil || r.replayed.index < r.replaceAfter.index {
 		return

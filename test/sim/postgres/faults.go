@@ -20,7 +20,8 @@ const (
 	NoAnswer
 )
 
-// KillPostmaster sends it SIGKILL. A busy backend lives on for orphansFor, and a halted WAL receiver until it is killed.
+// KillPostmaster sends it SIGKILL. A busy backend lives on for orphansFor, and a halted WAL receiver until it is
+// killed.
 func (c *Cluster) KillPostmaster(m *machine.Node, orphansFor time.Duration) {
 	if p := c.on(m).postmaster; p != nil {
 		p.kill(orphansFor)

@@ -92,7 +92,9 @@ func (f *fixture) stop(n *machine.Node) {
 }
 
 // ask runs a process that calls the interface once, with five seconds for it.
-func ask[T any](f *fixture, n *machine.Node, call func(system.Postgres, context.Context) (T, error)) (result T, err error) {
+func ask[T any](
+	f *fixture, n *machine.Node, call func(system.Postgres, context.Context) (T, error),
+) (result T, err error) {
 	f.Helper()
 	p := n.Start("test", func(p *machine.Process) int {
 		ctx, cancel := context.WithTimeout(p.Context(), 5*time.Second)

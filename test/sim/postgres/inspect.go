@@ -8,7 +8,8 @@ import (
 	"pgsqlms/test/sim/machine"
 )
 
-// Holds reports whether a commit is in a node's WAL. One behind a damaged page counts until a recovery has ended the WAL there.
+// Holds reports whether a commit is in a node's WAL. One behind a damaged page counts until a recovery has ended the
+// WAL there.
 func (c *Cluster) Holds(m *machine.Node, commit *Commit) bool {
 	return c.on(m).data.wal.holds(commit.record)
 }
@@ -50,7 +51,8 @@ func (c *Cluster) AcceptsWrites(m *machine.Node) bool {
 	return m.Running() && c.on(m).server().acceptsWrites()
 }
 
-// StreamsFrom returns the node that a WAL receiver streams from, or nil. Both ends are alive, and the network lets them talk.
+// StreamsFrom returns the node that a WAL receiver streams from, or nil. Both ends are alive, and the network lets them
+// talk.
 func (c *Cluster) StreamsFrom(m *machine.Node) *machine.Node {
 	w := c.on(m).receiver()
 	if w == nil || !w.streaming || w.stopped || w.sender.exited || w.sender.server.ended || w.sender.finished ||
@@ -65,7 +67,8 @@ func (c *Cluster) CatchesUp(m *machine.Node) bool {
 	return c.StreamsFrom(m) != nil && c.on(m).receiver().sender.state == senderCatchup
 }
 
-// RepeatsEndOfTimeline reports whether a standby streams a timeline that its source has left, and has replayed all of that already.
+// RepeatsEndOfTimeline reports whether a standby streams a timeline that its source has left, and has replayed all of
+// that already.
 func (c *Cluster) RepeatsEndOfTimeline(m *machine.Node) bool {
 	if c.StreamsFrom(m) == nil {
 		return false
@@ -110,7 +113,8 @@ func (c *Cluster) Diverged(m, from *machine.Node) bool {
 	return !c.on(from).data.wal.holds(c.on(m).data.wal.last())
 }
 
-// ReadsDiverged is Diverged for the WAL that a start can read. What follows a damaged record is never replayed or confirmed.
+// ReadsDiverged is Diverged for the WAL that a start can read. What follows a damaged record is never replayed or
+// confirmed.
 func (c *Cluster) ReadsDiverged(m, from *machine.Node) bool {
 	d := c.on(m).data
 	if bad := d.wal.damaged; bad != nil && bad.index > d.checkpoint.index {
@@ -153,21 +157,23 @@ func (c *Cluster) LacksWAL(m, from *machine.Node) bool {
 	return c.End(m).LSN < c.on(from).data.wal.oldest
 }
 
-// EndsBeforeConsistency reports whether a node's readable WAL ends before its minimum recovery point. Such a standby accepts no
-// connections until a primary has sent it the rest.
+// EndsBeforeConsistency reports whether a node's readable WAL ends before its minimum recovery point. Such a standby
+// accepts no connections until a primary has sent it the rest.
 func (c *Cluster) EndsBeforeConsistency(m *machine.Node) bool {
 	d := c.on(m).data
 	return d.wal.readable(d.checkpoint, d.history(d.minRecovery.Timeline)).end < d.minRecovery.LSN
 }
 
-// NeedsLostWAL reports whether another node has left the timeline of this one's minimum recovery point before that point. This happens
-// to rewound data whose source is lost with its latest WAL. PostgreSQL does not start on them, although their WAL has not diverged.
+// NeedsLostWAL reports whether another node has left the timeline of this one's minimum recovery point before that
+// point. This happens to rewound data whose source is lost with its latest WAL. PostgreSQL does not start on them,
+// although their WAL has not diverged.
 func (c *Cluster) NeedsLostWAL(m, from *machine.Node) bool {
 	other := c.on(from).data
 	return c.on(m).data.missesRecoveryPoint(other.history(other.wal.last().timeline))
 }
 
-// CrashedAsPrimary reports whether a node's data are those of a primary that was not shut down, and has not been started since.
+// CrashedAsPrimary reports whether a node's data are those of a primary that was not shut down, and has not been
+// started since.
 func (c *Cluster) CrashedAsPrimary(m *machine.Node) bool {
 	n := c.on(m)
 	return n.postmaster == nil && !n.data.standbySignal && n.data.state != datadir.StateShutDown

@@ -32,7 +32,9 @@ type instance struct {
 func (c *Cluster) Open(p *machine.Process) func(pg.Config) system.Postgres {
 	return func(config pg.Config) system.Postgres {
 		n := c.on(p.Node)
-		i := &instance{caller: p, node: n, data: n.data, dataDir: cmp.Or(config.DataDir, config.PGData), options: settings{}}
+		i := &instance{
+			caller: p, node: n, data: n.data, dataDir: cmp.Or(config.DataDir, config.PGData), options: settings{},
+		}
 		words, _ := datadir.SplitOptions(config.StartOpts)
 		for _, word := range words {
 			if name, value, found := strings.Cut(word, "="); found {
@@ -43,7 +45,8 @@ func (c *Cluster) Open(p *machine.Process) func(pg.Config) system.Postgres {
 	}
 }
 
-// look reads /proc or a small file, which takes no time. The file is taken to be cached, so a hung disk does not hold it up.
+// look reads /proc or a small file, which takes no time. The file is taken to be cached, so a hung disk does not hold
+// it up.
 func look[T any](i *instance, name string, read func() T) (result T, err error) {
 	err = i.caller.Instant(name, "", func() { result = read() })
 	return result, err

@@ -60,7 +60,8 @@ func (i *instance) ConfiguredStatus(ctx context.Context) (query.Status, error) {
 	found, err := i.Settings(ctx, standbyNames, applyDelay, primaryConninfo)
 	delay, _ := time.ParseDuration(found[applyDelay])
 	return query.Status{
-		InRecovery: true, SynchronousStandbyNames: found[standbyNames], ApplyDelay: delay, Route: conninfo.RouteOf(found[primaryConninfo]),
+		InRecovery: true, SynchronousStandbyNames: found[standbyNames], ApplyDelay: delay,
+		Route: conninfo.RouteOf(found[primaryConninfo]),
 	}, err
 }
 

@@ -38,7 +38,8 @@ func (i *instance) FetchWAL(ctx context.Context, from pg.Conninfo, until wal.Pos
 			return fmt.Errorf("it has stopped sending at %s", last.end)
 		}
 		records := theirs.chunk(last.index+1, end)
-		if err := i.caller.Sleep(ctx, time.Millisecond+timeFor(records[len(records)-1].volume-last.volume, networkRate)); err != nil {
+		if err := i.caller.Sleep(ctx,
+			time.Millisecond+timeFor(records[len(records)-1].volume-last.volume, networkRate)); err != nil {
 			return err
 		}
 		if err := i.addWAL(ctx, records, s.data.histories); err != nil {
@@ -79,8 +80,8 @@ func (i *instance) addWAL(ctx context.Context, records []*record, histories map[
 // copiedWAL is WAL in pg_wal that the startup process finds only when it turns to the files again.
 type copiedWAL struct{ from int }
 
-// visible returns how many records the startup process can read now. It reads a later timeline only once that is its target. After
-// the order to promote it may miss all copied WAL, as PostgreSQL can.
+// visible returns how many records the startup process can read now. It reads a later timeline only once that is its
+// target. After the order to promote it may miss all copied WAL, as PostgreSQL can.
 func (r *recovery) visible() int {
 	log := &r.data.wal
 	if r.unseen == nil {

@@ -125,8 +125,8 @@ func (d *dataDir) newestFrom(p wal.Position) wal.History {
 	return wal.History{Timeline: p.Timeline}
 }
 
-// readFrom returns the end of the WAL as package pg reads it, and whether it could. It gets to the position, where a record must
-// begin or end, from the beginning of the segment.
+// readFrom returns the end of the WAL as package pg reads it, and whether it could. It gets to the position, where a
+// record must begin or end, from the beginning of the segment.
 func (d *dataDir) readFrom(from wal.Position) (wal.Position, bool) {
 	return d.readAlong(d.newestFrom(from), from)
 }
@@ -135,7 +135,8 @@ func (d *dataDir) readFrom(from wal.Position) (wal.Position, bool) {
 func (d *dataDir) readAlong(h wal.History, from wal.Position) (wal.Position, bool) {
 	at := d.wal.records[min(d.wal.after(from.LSN-1), len(d.wal.records)-1)]
 	bad := d.wal.damaged
-	if at.begin != from.LSN && at.end != from.LSN || bad != nil && bad.index <= at.index && bad.end > segmentStart(from.LSN-1) {
+	if at.begin != from.LSN && at.end != from.LSN ||
+		bad != nil && bad.index <= at.index && bad.end > segmentStart(from.LSN-1) {
 		return from, false
 	}
 	if end := d.wal.readable(at, h); end.end > from.LSN {
@@ -169,7 +170,8 @@ func (i *instance) EndAfter(ctx context.Context, from wal.Position, theirs wal.H
 // endAfter returns how far the WAL goes on from a fork in another way than theirs, and whether that is known.
 func (d *dataDir) endAfter(fork wal.Position, theirs wal.History) (wal.Position, bool) {
 	end, read := d.readFrom(fork)
-	if n := d.wal.after(fork.LSN - 1); !read && n < len(d.wal.records) && d.wal.records[n].end == fork.LSN { // past damage
+	if n := d.wal.after(fork.LSN - 1); !read && n < len(d.wal.records) && d.wal.records[n].end == fork.LSN {
+		// past damage
 		if last := d.wal.readable(d.wal.records[n], d.newestFrom(fork)); last.end > fork.LSN {
 			end, read = last.position(), true
 		}
@@ -202,7 +204,9 @@ func (i *instance) CrashEnd(_ context.Context, c datadir.ControlData) (pg.CrashE
 	}
 	return look(i, "CrashEnd", func() pg.CrashEnd {
 		t := c.LatestTimeline()
-		return pg.CrashEnd{End: wal.Position{Timeline: t, LSN: i.data.wal.readable(i.data.checkpoint, i.data.history(t)).end}}
+		return pg.CrashEnd{
+			End: wal.Position{Timeline: t, LSN: i.data.wal.readable(i.data.checkpoint, i.data.history(t)).end},
+		}
 	})
 }
 
@@ -211,7 +215,8 @@ func (i *instance) Backlog(ctx context.Context, c datadir.ControlData) (end wal.
 		return end, 0, err
 	}
 	last := i.data.wal.last()
-	return wal.Position{Timeline: last.timeline, LSN: segmentStart(last.end-1) + segmentSize}, i.data.wal.volumeFrom(c.Redo), nil
+	return wal.Position{Timeline: last.timeline, LSN: segmentStart(last.end-1) + segmentSize},
+		i.data.wal.volumeFrom(c.Redo), nil
 }
 
 func (i *instance) ToReplay(ctx context.Context, file string, _ uint64) (uint64, error) {

@@ -66,7 +66,8 @@ func (i *instance) LeftPidFile(pid int) (bool, error) {
 }
 
 func (i *instance) ClearStalePidFile() (bool, error) {
-	if err := i.call(machine.DataIO, "ClearStaleLock", ""); err != nil || i.data.pidFile == 0 || i.node.processes().Running() {
+	if err := i.call(machine.DataIO, "ClearStaleLock", ""); err != nil || i.data.pidFile == 0 ||
+		i.node.processes().Running() {
 		return false, err
 	}
 	i.data.pidFile = 0
@@ -115,7 +116,9 @@ func (h handle) Close()   {}
 func (h handle) Unapplied() []error { return nil }
 
 func (h handle) Exited() (exited bool, how error) {
-	if err := h.instance.caller.Instant("Exited", "", func() { exited, how = h.postmaster.exited, h.postmaster.how }); err != nil {
+	if err := h.instance.caller.Instant("Exited", "", func() {
+		exited, how = h.postmaster.exited, h.postmaster.how
+	}); err != nil {
 		return true, err
 	}
 	return exited, how
@@ -160,12 +163,15 @@ func (i *instance) stop(mode pg.ShutdownMode) {
 		return
 	}
 	if p.mode == "" && c.config.OnStop != nil {
-		c.config.OnStop(Stop{Process: i.caller, Mode: mode, Primary: c.IsPrimary(i.node.Node), Healthy: c.Healthy(i.node.Node)})
+		c.config.OnStop(Stop{
+			Process: i.caller, Mode: mode, Primary: c.IsPrimary(i.node.Node), Healthy: c.Healthy(i.node.Node),
+		})
 	}
 	p.signal(mode)
 }
 
-// signal tells the postmaster to end. With pg.Kill the children are killed too; otherwise all that are stopped are resumed.
+// signal tells the postmaster to end. With pg.Kill the children are killed too; otherwise all that are stopped are
+// resumed.
 func (p *postmaster) signal(mode pg.ShutdownMode) {
 	n := p.node
 	if mode == pg.Kill {
@@ -210,7 +216,8 @@ func (i *instance) KillAll(found pg.Processes) error {
 func (i *instance) OnlyKilled(pg.Processes) bool {
 	only, _ := look(i, "OnlyKilled", func() bool {
 		left := i.node.lingerers()
-		return i.node.postmaster == nil && len(left) > 0 && !slices.ContainsFunc(left, func(p *process) bool { return !p.killed })
+		return i.node.postmaster == nil && len(left) > 0 &&
+			!slices.ContainsFunc(left, func(p *process) bool { return !p.killed })
 	})
 	return only
 }
@@ -259,7 +266,9 @@ func (i *instance) Workers() ([]pg.Worker, error) {
 			workers = append(workers, pg.Worker{PID: s.archiver.pid, Kind: pg.Archiver})
 		}
 		for _, w := range s.senders {
-			workers = append(workers, pg.Worker{PID: w.pid, Kind: pg.Walsender, Doing: w.name() + " streaming " + w.sent.String()})
+			workers = append(workers, pg.Worker{
+				PID: w.pid, Kind: pg.Walsender, Doing: w.name() + " streaming " + w.sent.String(),
+			})
 		}
 		return workers
 	})

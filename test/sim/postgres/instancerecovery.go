@@ -43,7 +43,8 @@ func (i *instance) HaltReceiver(ctx context.Context) (bool, error) {
 	}
 }
 
-// halt stops the WAL receiver and orders its end, or without one stops the startup process. It fails if that process is busy.
+// halt stops the WAL receiver and orders its end, or without one stops the startup process. It fails if that process is
+// busy.
 func (r *recovery) halt() bool {
 	if w := r.receiver; w != nil {
 		if w.writes == 0 {
@@ -140,7 +141,8 @@ func (i *instance) PromotingByFiles() (bool, error) {
 func (i *instance) PromotedByFiles(_ context.Context, before wal.Timeline) (bool, error) {
 	return look(i, "PromotedUnasked", func() bool {
 		d, p := i.data, i.node.postmaster
-		return !d.standbySignal && p != nil && p.status == pg.StatusReady && d.newestTimeline() > before && d.state == datadir.StateInProduction
+		return !d.standbySignal && p != nil && p.status == pg.StatusReady && d.newestTimeline() > before &&
+			d.state == datadir.StateInProduction
 	})
 }
 
@@ -188,7 +190,10 @@ func (s *server) standing() datadir.WALPosition {
 		end := s.data.wal.lastFlushed().position()
 		return datadir.WALPosition{System: s.data.system, End: end, Replayed: end, Complete: true, Primary: true}
 	}
-	standing := datadir.WALPosition{System: s.data.system, End: r.replayed.position(), Replayed: r.replayed.position(), Complete: !r.received.IsZero()}
+	standing := datadir.WALPosition{
+		System: s.data.system, End: r.replayed.position(), Replayed: r.replayed.position(),
+		Complete: !r.received.IsZero(),
+	}
 	if at := r.received.LSN; at > r.replayed.end {
 		standing.End = wal.Position{Timeline: s.data.history(max(s.timeline, r.received.Timeline)).At(at), LSN: at}
 	}

@@ -111,7 +111,8 @@ func (i *instance) describe(s *server, slot string, replayed, end wal.Position) 
 	if end.IsZero() {
 		return found
 	}
-	found.Divergence, found.Compared = i.data.divergence(follower{WALPosition: datadir.WALPosition{Replayed: replayed, End: end, Complete: true}}, s)
+	found.Divergence, found.Compared = i.data.divergence(
+		follower{WALPosition: datadir.WALPosition{Replayed: replayed, End: end, Complete: true}}, s)
 	if found.Divergence == nil {
 		found.Refusal, found.Cause = s.refuseStreaming(slot, found.History.Onward(end))
 	}

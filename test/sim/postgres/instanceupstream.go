@@ -60,7 +60,9 @@ func (i *instance) dialShare(ctx context.Context, name, host string, left int) (
 }
 
 // dialPrimary connects to the first server that primary_conninfo accepts.
-func (i *instance) dialPrimary(ctx context.Context, name string, hosts []string) (s *server, address string, err error) {
+func (i *instance) dialPrimary(
+	ctx context.Context, name string, hosts []string,
+) (s *server, address string, err error) {
 	var errs []error
 	for n, host := range hosts {
 		s, err := i.dialShare(ctx, name, host, len(hosts)-n)
@@ -68,7 +70,8 @@ func (i *instance) dialPrimary(ctx context.Context, name string, hosts []string)
 			return nil, addressOf(host), errRejected
 		}
 		if err == nil && s.inRecovery() && i.node.cluster.usesHostList() {
-			err = fmt.Errorf("%s: target_session_attrs=read-write, and the server is of the other kind", addressOf(host))
+			err = fmt.Errorf("%s: target_session_attrs=read-write, and the server is of the other kind",
+				addressOf(host))
 		}
 		if err == nil {
 			return s, addressOf(host), nil
@@ -90,7 +93,8 @@ func (i *instance) FirstServer(ctx context.Context) (remote.Server, error) {
 	if err != nil {
 		return remote.Server{Address: address}, err
 	}
-	return remote.Server{Address: address, System: s.data.system, Timeline: s.timeline, End: s.sendable(), Primary: !s.inRecovery()}, nil
+	return remote.Server{Address: address, System: s.data.system, Timeline: s.timeline, End: s.sendable(),
+		Primary: !s.inRecovery()}, nil
 }
 
 func (i *instance) SenderIsStandby(ctx context.Context, address string) (bool, error) {
@@ -163,7 +167,8 @@ func (i *instance) follower(ctx context.Context) (follower, error) {
 	case !s.inRecovery():
 		return follower{}, errors.New("this instance is a primary and has no primary to ask")
 	}
-	return follower{WALPosition: s.standing(), slot: s.postmaster.settings[slotName], started: s.postmaster.started, delayed: s.recovery.awaitsDelay()}, nil
+	return follower{WALPosition: s.standing(), slot: s.postmaster.settings[slotName], started: s.postmaster.started,
+		delayed: s.recovery.awaitsDelay()}, nil
 }
 
 // offline returns a follower that will have replayed all its WAL before it connects.
@@ -251,7 +256,8 @@ func (i *instance) ask(ctx context.Context, f follower) (remote.Upstream, error)
 		return remote.Upstream{Absent: !errors.Is(err, errSlow)}, err
 	}
 	if s.data.system != i.data.system {
-		return remote.Upstream{Address: address, Foreign: true, Refusal: "database system identifier differs between the primary and standby"}, nil
+		return remote.Upstream{Address: address, Foreign: true,
+			Refusal: "database system identifier differs between the primary and standby"}, nil
 	}
 	u := remote.Upstream{
 		Address: address, Timeline: s.timeline, End: s.sendable(), History: s.data.history(s.timeline),
@@ -261,7 +267,8 @@ func (i *instance) ask(ctx context.Context, f follower) (remote.Upstream, error)
 	switch {
 	case f.started.IsZero():
 	case u.Behind:
-		u.Refusal = fmt.Sprintf("highest timeline %d of the primary is behind recovery timeline %d", s.timeline, f.Replayed.Timeline)
+		u.Refusal = fmt.Sprintf("highest timeline %d of the primary is behind recovery timeline %d", s.timeline,
+			f.Replayed.Timeline)
 	case f.delayed:
 		u.Delayed = true
 	default:
@@ -290,11 +297,14 @@ func (d *dataDir) staleTarget(f follower, theirs wal.History) wal.Timeline {
 // divergence applies the product's own comparison to the WAL of the model.
 func (d *dataDir) divergence(f follower, with *server) (found *remote.Divergence, compared bool) {
 	local := remote.LocalWAL{
-		Replayed: f.Replayed, End: f.End, FromFiles: f.started.IsZero() || f.Complete && d.wal.damaged != nil, EndAfter: d.endAfter,
-		History: func(t wal.Timeline) (wal.History, error) { return d.history(t), nil },
+		Replayed: f.Replayed, End: f.End, FromFiles: f.started.IsZero() || f.Complete && d.wal.damaged != nil,
+		EndAfter: d.endAfter,
+		History:  func(t wal.Timeline) (wal.History, error) { return d.history(t), nil },
 	}
 	found, compared, _ = local.Compare(remote.ServerWAL{ // none of the functions fails
-		History: with.data.history(with.timeline), End: with.sendable(), IsStandby: func() (bool, error) { return with.inRecovery(), nil },
+		History: with.data.history(with.timeline), End: with.sendable(), IsStandby: func() (bool, error) {
+			return with.inRecovery(), nil
+		},
 	})
 	return found, compared
 }

@@ -44,8 +44,8 @@ func (c *Cluster) LastFlushed(m *machine.Node) *Commit {
 	return &Commit{Position: r.position(), record: r}
 }
 
-// Decodes reports whether a running primary would send its WAL up to there by a slot with failover=true (StandbySlotsHaveCaughtup
-// in slot.c).
+// Decodes reports whether a running primary would send its WAL up to there by a slot with failover=true
+// (StandbySlotsHaveCaughtup in slot.c).
 func (c *Cluster) Decodes(m *machine.Node, upTo *Commit) bool {
 	for name := range strings.SplitSeq(c.Setting(m, logical.Setting), ", ") {
 		if slot := c.on(m).data.slots[name]; name != "" && (slot == nil || slot.restart < upTo.record.end) {

@@ -16,8 +16,9 @@ import (
 // OutsiderName is the application_name of the outsider, and the name of its slot.
 const OutsiderName = "barman"
 
-// outsider is pg_receivewal --synchronous on a machine that no fault of the cluster's network affects: it goes on confirming
-// commits to a primary that is cut off. The agent's restore_command reaches its files. PostgreSQL's own is not modelled.
+// outsider is pg_receivewal --synchronous on a machine that no fault of the cluster's network affects: it goes on
+// confirming commits to a primary that is cut off. The agent's restore_command reaches its files. PostgreSQL's own is
+// not modelled.
 type outsider struct {
 	cluster *Cluster
 	random  *machine.Rand
@@ -36,7 +37,10 @@ type outsider struct {
 }
 
 func newOutsider(c *Cluster) *outsider {
-	o := &outsider{cluster: c, random: c.world.Rand("outsider"), logs: map[wal.Timeline]walLog{}, histories: map[wal.Timeline]historyFile{}}
+	o := &outsider{
+		cluster: c, random: c.world.Rand("outsider"), logs: map[wal.Timeline]walLog{},
+		histories: map[wal.Timeline]historyFile{},
+	}
 	o.connectRegularly()
 	return o
 }
@@ -51,7 +55,8 @@ func (c *Cluster) StopOutsider(stopped bool) {
 // farthestBehind is how many segments the manual lets an outsider lack.
 const farthestBehind = 256
 
-// OutsiderIsFarBehind reports whether the outsider lacks more segments of a node's WAL than it holds, or than farthestBehind.
+// OutsiderIsFarBehind reports whether the outsider lacks more segments of a node's WAL than it holds, or than
+// farthestBehind.
 func (c *Cluster) OutsiderIsFarBehind(m *machine.Node) bool {
 	o := c.outsider
 	if o == nil {
@@ -65,7 +70,8 @@ func (c *Cluster) OutsiderIsFarBehind(m *machine.Node) bool {
 	return c.End(m).LSN/segmentSize > last+min(last-first+1, farthestBehind)
 }
 
-// CutArchive makes restore_command fail for all files, or work again. A quiet failure looks like a missing file, as with cp.
+// CutArchive makes restore_command fail for all files, or work again. A quiet failure looks like a missing file, as
+// with cp.
 func (c *Cluster) CutArchive(cut, quiet bool) {
 	switch o := c.outsider; {
 	case o == nil:
@@ -116,10 +122,12 @@ func (o *outsider) wake(s *server) {
 	})
 }
 
-// receive follows the server's history. The files of an earlier timeline stay as they are, also beyond its switch point.
+// receive follows the server's history. The files of an earlier timeline stay as they are, also beyond its switch
+// point.
 func (o *outsider) receive(s *server) wal.LSN {
 	theirs, h := &s.data.wal, s.data.history(s.timeline)
-	for _, a := range slices.Concat(h.Ancestors, []wal.Ancestor{{Timeline: h.Timeline, End: theirs.lastFlushed().end}}) {
+	for _, a := range slices.Concat(h.Ancestors,
+		[]wal.Ancestor{{Timeline: h.Timeline, End: theirs.lastFlushed().end}}) {
 		if a.Timeline < o.timeline {
 			continue
 		}
@@ -139,7 +147,8 @@ func (o *outsider) confirmsTo(s *server) bool { return o != nil && o.from == s &
 // asSender returns the outsider in the form in which the server weighs its standbys.
 func (o *outsider) asSender() *sender {
 	return &sender{
-		process: &process{pid: o.pid}, server: o.from, state: senderStreaming, sent: o.confirmed, written: o.confirmed, flushed: o.confirmed,
+		process: &process{pid: o.pid}, server: o.from, state: senderStreaming, sent: o.confirmed, written: o.confirmed,
+		flushed: o.confirmed,
 	}
 }
 

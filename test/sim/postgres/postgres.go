@@ -1,11 +1,13 @@
 // Package postgres is the simulator's model of PostgreSQL 15 with streaming replication. It implements system.Postgres.
 //
-// A node has a data directory, which survives a power loss as far as it was flushed, and at most one postmaster. The postmaster
-// runs a server: the shared memory and the processes that are replaced after the crash of a backend. The files named instance*.go
-// and conn.go answer the agent as package pg does; the others are PostgreSQL. Comments name the upstream functions.
+// A node has a data directory, which survives a power loss as far as it was flushed, and at most one postmaster. The
+// postmaster runs a server: the shared memory and the processes that are replaced after the crash of a backend. The
+// files named instance*.go and conn.go answer the agent as package pg does; the others are PostgreSQL. Comments name
+// the upstream functions.
 //
-// Not modelled: torn records, PostgreSQL's own restore_command, recovery conflicts, the copying of logical slots, and wrong installations. A node's WAL is one
-// sequence of records, not a set of files, and a damaged page is noticed only by those who read the WAL from the last checkpoint.
+// Not modelled: torn records, PostgreSQL's own restore_command, recovery conflicts, the copying of logical slots, and
+// wrong installations. A node's WAL is one sequence of records, not a set of files, and a damaged page is noticed only
+// by those who read the WAL from the last checkpoint.
 package postgres
 
 import (
@@ -25,7 +27,8 @@ import (
 type Config struct {
 	// SynchronousStandbyNames returns the setting in a node's postgresql.conf. Without it replication is asynchronous.
 	SynchronousStandbyNames func(*machine.Node) string
-	// VIP returns the node that another one reaches at the virtual IP, or nil. Without it primary_conninfo lists all other nodes.
+	// VIP returns the node that another one reaches at the virtual IP, or nil. Without it primary_conninfo lists all
+	// other nodes.
 	VIP func(from *machine.Node) *machine.Node
 	// KeptHosts means that this list is in the block of init, where the agent keeps it.
 	KeptHosts bool
@@ -33,7 +36,8 @@ type Config struct {
 	Outsider bool // a receiver outside the cluster streams, too
 
 	LongTransactions bool // BeginLongTransaction is used
-	BusyRewinds      bool // the source writes during a rewind, so the rewound node needs WAL from a primary to become consistent
+	// the source writes during a rewind, so the rewound node needs WAL from a primary to become consistent
+	BusyRewinds bool
 
 	Archive              bool // archive_mode is on
 	ArchiveRefusesCopies bool // archive_command fails for a file that the archive has
@@ -95,11 +99,17 @@ type node struct {
 // New installs PostgreSQL on all nodes. The first one is a primary that was shut down, the others are its standbys.
 func New(w *machine.World, config Config) *Cluster {
 	config.WALKeep, config.SlotLimit = cmp.Or(config.WALKeep, 1<<30), cmp.Or(config.SlotLimit, 10<<30)
-	config.RetryInterval, config.Timeout = cmp.Or(config.RetryInterval, 200*time.Millisecond), cmp.Or(config.Timeout, time.Minute)
-	c := &Cluster{config: config, world: w, archive: map[string]bool{}, archivedHistories: map[wal.Timeline]wal.History{}}
+	config.RetryInterval, config.Timeout = cmp.Or(config.RetryInterval, 200*time.Millisecond),
+		cmp.Or(config.Timeout, time.Minute)
+	c := &Cluster{
+		config: config, world: w, archive: map[string]bool{}, archivedHistories: map[wal.Timeline]wal.History{},
+	}
 	first := firstRecord()
 	for _, m := range w.Nodes {
-		n := &node{Node: m, cluster: c, random: w.Rand("postgres " + m.Name), hosts: c.hostsFor(m), replayRate: defaultReplayRate}
+		n := &node{
+			Node: m, cluster: c, random: w.Rand("postgres " + m.Name), hosts: c.hostsFor(m),
+			replayRate: defaultReplayRate,
+		}
 		n.data = newDataDir(first, m.Index > 0, n.initialSettings())
 		c.nodes = append(c.nodes, n)
 	}
@@ -181,8 +191,8 @@ func (n *node) reach(host string) *node {
 // errRejected is the answer to a replication connection that rejectsItself.
 var errRejected = errors.New("pg_hba.conf rejects replication connection")
 
-// rejectsItself reports whether a host is the node itself. The pg_hba.conf of the manual setup rejects such a replication
-// connection, and pgsqlms check warns of one that does not.
+// rejectsItself reports whether a host is the node itself. The pg_hba.conf of the manual setup rejects such a
+// replication connection, and pgsqlms check warns of one that does not.
 func (n *node) rejectsItself(host string) bool { return n.reach(host) == n }
 
 // server returns the running server, or nil.

@@ -11,7 +11,8 @@ import (
 	"pgsqlms/internal/pg/datadir"
 )
 
-// killChildrenAfter is when the postmaster kills the children that have not obeyed SIGQUIT (SIGKILL_CHILDREN_AFTER_SECS).
+// killChildrenAfter is when the postmaster kills the children that have not obeyed SIGQUIT
+// (SIGKILL_CHILDREN_AFTER_SECS).
 const killChildrenAfter = 5 * time.Second
 
 var (
@@ -39,7 +40,9 @@ type postmaster struct {
 func (n *node) launch(options settings) *postmaster {
 	p := &postmaster{process: n.fork(), options: options, settings: n.data.settings(options), started: n.Now()}
 	if n.postmaster != nil {
-		p.exited, p.how = true, &datadir.StartupError{Message: `lock file "postmaster.pid" already exists`, Exit: errExitCode}
+		p.exited, p.how = true, &datadir.StartupError{
+			Message: `lock file "postmaster.pid" already exists`, Exit: errExitCode,
+		}
 		return p
 	}
 	n.postmaster = p
@@ -105,8 +108,8 @@ func (p *postmaster) shutDown(mode pg.ShutdownMode) {
 	p.quitChildren(func() { p.exit(nil) })
 }
 
-// restartAfterCrash replaces the server after one of its processes has died. postmaster.pid keeps its status meanwhile, and a
-// file that orders a promotion stays (PostmasterStateMachine in postmaster.c).
+// restartAfterCrash replaces the server after one of its processes has died. postmaster.pid keeps its status meanwhile,
+// and a file that orders a promotion stays (PostmasterStateMachine in postmaster.c).
 func (p *postmaster) restartAfterCrash() {
 	if p.server == nil {
 		return

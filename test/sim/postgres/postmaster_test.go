@@ -60,7 +60,8 @@ func TestDamagedPageCutsCrashRecoveryShort(t *testing.T) {
 			here, _ := db.CrashEnd(ctx, control)
 			there, err := db.FlushedAt(ctx, conninfo.At("n2"), control.SystemIdentifier)
 			if there != c.Position || here.End.LSN >= there.LSN {
-				f.Errorf("found the ends %v and %v, expected the second at %v and the first before it", here.End, there, c.Position)
+				f.Errorf("found the ends %v and %v, expected the second at %v and the first before it", here.End,
+					there, c.Position)
 			}
 			return err
 		})
@@ -110,7 +111,9 @@ func TestHungDisk(t *testing.T) {
 
 		f.do(f.n1, func(db system.Postgres, ctx context.Context) error { return db.Shutdown(ctx, pg.Kill) })
 		left := must(f, f.n1, noContext(system.Postgres.Processes))
-		require.True(f, must(f, f.n1, noContext(func(db system.Postgres) (bool, error) { return db.OnlyKilled(left), nil })))
+		require.True(f, must(f, f.n1, noContext(func(db system.Postgres) (bool, error) {
+			return db.OnlyKilled(left), nil
+		})))
 		f.n1.DataDisk.SetHung(false)
 		require.False(f, must(f, f.n1, noContext(system.Postgres.Processes)).Running())
 	})

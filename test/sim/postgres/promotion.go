@@ -26,7 +26,8 @@ func (n *node) orderPromotion() error {
 	return nil
 }
 
-// isTriggered takes an order to promote. It is asked only when all WAL is replayed (CheckForStandbyTrigger in xlogrecovery.c).
+// isTriggered takes an order to promote. It is asked only when all WAL is replayed (CheckForStandbyTrigger in
+// xlogrecovery.c).
 func (r *recovery) isTriggered() bool {
 	if r.promoteSignaled && r.data.promoteFile {
 		r.promoteTriggered, r.data.promoteFile = true, false

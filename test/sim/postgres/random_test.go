@@ -41,7 +41,10 @@ func TestRandomFaultsLoseNothing(t *testing.T) {
 				f.w.Run(3 * time.Minute)
 				acknowledged = append(acknowledged, f.commit(f.n1))
 				for _, n := range f.w.Nodes[1:] {
-					f.do(n, func(db system.Postgres, ctx context.Context) error { _, err := db.RestartReceiver(ctx); return err })
+					f.do(n, func(db system.Postgres, ctx context.Context) error {
+						_, err := db.RestartReceiver(ctx)
+						return err
+					})
 					f.streams(n, f.n1)
 					for _, c := range acknowledged {
 						require.True(f, f.Holds(n, c))

@@ -11,7 +11,8 @@ import (
 // statusInterval is wal_receiver_status_interval.
 const statusInterval = 10 * time.Second
 
-// receiver is a WAL receiver (walreceiver.c). It streams one timeline; the startup process starts another one for the next.
+// receiver is a WAL receiver (walreceiver.c). It streams one timeline; the startup process starts another one for the
+// next.
 type receiver struct {
 	*process
 	recovery *recovery
@@ -48,8 +49,8 @@ func newReceiver(r *recovery, from wal.Position) *receiver {
 	return w
 }
 
-// tryHost connects to one of the hosts of primary_conninfo. connect_timeout has no effect here. Without tcp_user_timeout the
-// kernel gives up when ARP fails, which depends on its cache, or after tcp_syn_retries.
+// tryHost connects to one of the hosts of primary_conninfo. connect_timeout has no effect here. Without
+// tcp_user_timeout the kernel gives up when ARP fails, which depends on its cache, or after tcp_syn_retries.
 func (w *receiver) tryHost(i int) {
 	w.socket.close()
 	w.socket = nil
@@ -94,7 +95,8 @@ func (w *receiver) greeted(g greeting) {
 	w.socket.send(func() { g.sender.startReplication(w.slot, w.from) })
 }
 
-// fetchHistories gets the files that are missing here, and reports whether the server has them (WalRcvFetchTimeLineHistoryFiles).
+// fetchHistories gets the files that are missing here, and reports whether the server has them
+// (WalRcvFetchTimeLineHistoryFiles).
 func (w *receiver) fetchHistories(g greeting) bool {
 	d := w.recovery.data
 	for t := max(w.from.Timeline, 2); t <= g.timeline; t++ {
@@ -110,7 +112,8 @@ func (w *receiver) fetchHistories(g greeting) bool {
 	return true
 }
 
-// started begins to stream. The first reply claims all that was replayed, on whatever timeline that is (WalReceiverMain).
+// started begins to stream. The first reply claims all that was replayed, on whatever timeline that is
+// (WalReceiverMain).
 func (w *receiver) started() {
 	w.node.Debugf("the WAL receiver streams timeline %d from %s", w.from.Timeline, w.sender.node.Name)
 	w.streaming, w.lastMessage = true, w.node.World.Now()
@@ -145,8 +148,8 @@ func (w *receiver) keepalive(senderEnd wal.LSN, wantsAnswer bool) {
 	}
 }
 
-// receive writes records and flushes them. It does not look at them: WAL that does not continue this node's is confirmed too,
-// and only the startup process finds that it cannot be replayed.
+// receive writes records and flushes them. It does not look at them: WAL that does not continue this node's is
+// confirmed too, and only the startup process finds that it cannot be replayed.
 func (w *receiver) receive(records []*record, senderEnd wal.LSN) {
 	w.lastMessage, w.recovery.senderEnd = w.node.World.Now(), senderEnd
 	log, last := &w.recovery.data.wal, records[len(records)-1]

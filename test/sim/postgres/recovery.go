@@ -206,7 +206,8 @@ func (r *recovery) apply(records []*record) {
 	r.replaceReceiverIfDue()
 }
 
-// endOfFiles is for when pg_wal has no more. A crashed primary that was started as a standby becomes one only now (ReadRecord).
+// endOfFiles is for when pg_wal has no more. A crashed primary that was started as a standby becomes one only now
+// (ReadRecord).
 func (r *recovery) endOfFiles() {
 	if !r.standby {
 		r.endCrashRecovery()
@@ -233,7 +234,8 @@ func (r *recovery) requestStreaming() {
 	r.receiver, r.replaceAfter = newReceiver(r, from), nil
 }
 
-// leaveStream waits for the WAL receiver to exit, and tries again: at once if there is a new timeline, else after a pause.
+// leaveStream waits for the WAL receiver to exit, and tries again: at once if there is a new timeline, else after a
+// pause.
 func (r *recovery) leaveStream() {
 	r.source = leavingStream
 	if r.receiver != nil {
@@ -264,8 +266,8 @@ func (r *recovery) endSleep() {
 	}
 }
 
-// rescanTimelines takes the newest timeline for the target, unless it does not descend from the present one, or has left that
-// before what was replayed (rescanLatestTimeLine in xlogrecovery.c).
+// rescanTimelines takes the newest timeline for the target, unless it does not descend from the present one, or has
+// left that before what was replayed (rescanLatestTimeLine in xlogrecovery.c).
 func (r *recovery) rescanTimelines() bool {
 	newest := r.data.history(r.data.newestAfter(r.target.Timeline))
 	if end, found := newest.SwitchPoint(r.target.Timeline); r.fixedTarget || !found || end < r.replayed.end {

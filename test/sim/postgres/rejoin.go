@@ -16,8 +16,8 @@ import (
 	"pgsqlms/test/sim/machine"
 )
 
-// This file models the files and programs of a rejoin in place. pgrejoin.Rejoin and pgrejoin.InPlace document the methods. Each takes
-// effect in steps, between which the node may lose its power, or its source.
+// This file models the files and programs of a rejoin in place. pgrejoin.Rejoin and pgrejoin.InPlace document the
+// methods. Each takes effect in steps, between which the node may lose its power, or its source.
 
 // rejoinFiles are what a rejoin keeps beside the data directory.
 type rejoinFiles struct {
@@ -38,7 +38,8 @@ type Rejoin struct {
 	*instance
 	placed bool
 
-	// BeforeChange is called before the data become unusable, and Corrupts when a program leaves them wrong without an error.
+	// BeforeChange is called before the data become unusable, and Corrupts when a program leaves them wrong without an
+	// error.
 	BeforeChange func(source *machine.Node)
 	Corrupts     func(how string)
 }
@@ -62,8 +63,8 @@ func (c *Cluster) IsHalfReplaced(m *machine.Node) bool {
 	return d.changed && !d.filled && d.safetyCopy == nil
 }
 
-// NeedsClone reports whether a node or a primary has removed WAL without which pg_rewind cannot bring the node back. It is false for
-// data that a rejoin has left unfinished, which every repair may replace.
+// NeedsClone reports whether a node or a primary has removed WAL without which pg_rewind cannot bring the node back. It
+// is false for data that a rejoin has left unfinished, which every repair may replace.
 func (c *Cluster) NeedsClone(m, from *machine.Node) bool {
 	d := c.on(m).data
 	switch {
@@ -85,7 +86,9 @@ func (r *Rejoin) State(ctx context.Context) (rejoin.DataDirState, error) {
 	s := rejoin.DataDirState{
 		Layout: rejoin.Layout{DataDir: "/data", Writable: true, Free: free},
 		Work:   workDir, Exists: true, Size: size, Sized: true, FreeInside: free,
-		Labeled: d.backupLabel, Unfinished: d.rejoining, Changed: d.changed, Filled: d.filled, Files: rejoin.Files{Complete: true, Bytes: size},
+		Labeled: d.backupLabel, Unfinished: d.rejoining, Changed: d.changed, Filled: d.filled, Files: rejoin.Files{
+			Complete: true, Bytes: size,
+		},
 	}
 	if d.changed && d.safetyCopy != nil {
 		s.SafetyCopy = safetyCopyDir
@@ -128,7 +131,8 @@ func (r *Rejoin) AskRewindSource(ctx context.Context, c pg.Conninfo) (remote.Rew
 	case s.inRecovery():
 		return remote.RewindSource{}, errInRecovery
 	}
-	return remote.RewindSource{Allowed: true, FullPageWrites: true, Timeline: s.timeline, Checkpoint: s.data.checkpoint.timeline}, nil
+	return remote.RewindSource{Allowed: true, FullPageWrites: true, Timeline: s.timeline,
+		Checkpoint: s.data.checkpoint.timeline}, nil
 }
 
 func (*Rejoin) Dir() string     { return workDir }
@@ -165,7 +169,8 @@ func (r *Rejoin) Begin(ctx context.Context, _ rejoin.WALSelection, _ rejoin.Tabl
 	return err
 }
 
-// RecoverInPlace is a crash recovery in single-user mode. Like PostgreSQL, it does not notice that rewound data lack WAL.
+// RecoverInPlace is a crash recovery in single-user mode. Like PostgreSQL, it does not notice that rewound data lack
+// WAL.
 func (r *Rejoin) RecoverInPlace(ctx context.Context) error {
 	if err := r.longStep(ctx, "RecoverInPlace"); err != nil {
 		return err
@@ -176,7 +181,8 @@ func (r *Rejoin) RecoverInPlace(ctx context.Context) error {
 	}
 	last := d.wal.readable(d.checkpoint, d.history(d.control().LatestTimeline()))
 	if last.end < d.minRecovery.LSN {
-		r.Corrupts(fmt.Sprintf("a crash recovery has ended at %s, before the minimum recovery point %s", last.position(), d.minRecovery))
+		r.Corrupts(fmt.Sprintf("a crash recovery has ended at %s, before the minimum recovery point %s",
+			last.position(), d.minRecovery))
 	}
 	d.wal.truncate(last.index + 1)
 	d.checkpoint = d.wal.insert(shutdownCheckpoint, last.timeline, checkpointSize)
@@ -185,12 +191,15 @@ func (r *Rejoin) RecoverInPlace(ctx context.Context) error {
 	return nil
 }
 
-func (r *Rejoin) KeepSafetyCopy(ctx context.Context, _ time.Time, fork wal.Position, _ rejoin.WALSelection, _ func(uint64)) error {
+func (r *Rejoin) KeepSafetyCopy(
+	ctx context.Context, _ time.Time, fork wal.Position, _ rejoin.WALSelection, _ func(uint64),
+) error {
 	if err := r.longStep(ctx, "KeepWayBack"); err != nil {
 		return err
 	}
 	back := *r.data
-	back.wal.records, back.histories, back.files = slices.Clone(back.wal.records), maps.Clone(back.histories), maps.Clone(back.files)
+	back.wal.records, back.histories, back.files = slices.Clone(back.wal.records), maps.Clone(back.histories),
+		maps.Clone(back.files)
 	back.forks = append(slices.Clone(back.forks), fork)
 	r.data.safetyCopy = &back
 	return nil
@@ -244,7 +253,9 @@ func (r *Rejoin) Rewind(ctx context.Context, c pg.Conninfo, _ time.Duration, _ r
 	return r.fetch(ctx, "pg_rewind", s, r.node.rewindTo)
 }
 
-func (r *Rejoin) Clone(ctx context.Context, c pg.Conninfo, _ rejoin.Tablespaces, _ bool, _ time.Duration, _ rejoin.Progress) error {
+func (r *Rejoin) Clone(
+	ctx context.Context, c pg.Conninfo, _ rejoin.Tablespaces, _ bool, _ time.Duration, _ rejoin.Progress,
+) error {
 	if err := r.step(ctx, "pg_basebackup"); err != nil {
 		return err
 	}
@@ -259,7 +270,8 @@ func (r *Rejoin) Clone(ctx context.Context, c pg.Conninfo, _ rejoin.Tablespaces,
 	})
 }
 
-// fetch makes the data unusable, copies for a while, and then fills them. It hangs as long as the source is out of reach.
+// fetch makes the data unusable, copies for a while, and then fills them. It hangs as long as the source is out of
+// reach.
 func (r *Rejoin) fetch(ctx context.Context, program string, s *server, fill func(source *dataDir)) error {
 	r.BeforeChange(s.node.Node)
 	r.data.changed, r.data.filled = true, false
@@ -323,7 +335,9 @@ func (r *Rejoin) ReleaseSafetyCopies(history wal.History) (hasWAL map[string]boo
 	if err := r.call(machine.DataIO, "ReleaseWayBacks", ""); err != nil {
 		return nil, err
 	}
-	r.data.forks = slices.DeleteFunc(slices.Clone(r.data.forks), func(fork wal.Position) bool { return fork.IsZero() || history.Contains(fork) })
+	r.data.forks = slices.DeleteFunc(slices.Clone(r.data.forks), func(fork wal.Position) bool {
+		return fork.IsZero() || history.Contains(fork)
+	})
 	return map[string]bool{}, nil
 }
 
@@ -361,9 +375,13 @@ func (n *node) cloneOf(source *dataDir) {
 	n.data.rewound, n.data.system = false, source.system
 }
 
-// copyOf makes the data a standby's that recovers from start to the end of a source's WAL. It keeps its own settings, and loses its slots.
+// copyOf makes the data a standby's that recovers from start to the end of a source's WAL. It keeps its own settings,
+// and loses its slots.
 func (d *dataDir) copyOf(source *dataDir, start *record) {
-	d.wal = walLog{records: slices.Clone(source.wal.records[:source.wal.flushed]), flushed: source.wal.flushed, oldest: source.wal.oldest}
+	d.wal = walLog{
+		records: slices.Clone(source.wal.records[:source.wal.flushed]), flushed: source.wal.flushed,
+		oldest: source.wal.oldest,
+	}
 	d.histories, d.files, d.slots = maps.Clone(source.histories), maps.Clone(source.files), map[string]*slot{}
 	for name := range d.files {
 		d.files[name] = datadir.ArchiveDone

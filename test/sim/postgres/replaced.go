@@ -29,7 +29,8 @@ func (c *Cluster) IsBaseBackup(m *machine.Node) bool {
 	return c.on(m).data.backupLabel && !c.on(m).data.rewound
 }
 
-// RestoreSnapshot takes a node's data back to a moment at which its WAL ended before an LSN, and reports whether there was one.
+// RestoreSnapshot takes a node's data back to a moment at which its WAL ended before an LSN, and reports whether there
+// was one.
 func (c *Cluster) RestoreSnapshot(m *machine.Node, before wal.LSN) bool {
 	n := c.on(m)
 	earlier := min(n.data.wal.after(max(before, 1)-1), n.data.wal.flushed)
@@ -45,7 +46,8 @@ func (c *Cluster) RestoreBackup(m *machine.Node) {
 	d := c.on(m).data
 	c.RestoreSnapshot(m, d.wal.lastFlushed().end+1)
 	d.rewound = false
-	d.state, d.minRecovery, d.standbySignal, d.backupLabel = datadir.StateArchiveRecovery, d.wal.last().position(), true, true
+	d.state, d.minRecovery, d.standbySignal, d.backupLabel = datadir.StateArchiveRecovery,
+		d.wal.last().position(), true, true
 }
 
 // goBack makes the data what it was when a record had just been flushed, as after a crash.

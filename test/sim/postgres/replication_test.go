@@ -15,8 +15,9 @@ import (
 
 func TestCommitWaitsByTheList(t *testing.T) {
 	for names, withoutN2 := range map[string]bool{
-		"": true, "n2": false, "n3, n2": true, `FIRST 1 ("n2", "n3")`: false, "ANY 1 (n2,n3)": true, "any 2 (n2, n3)": false,
-		"2 (*)": false, "ANY 1 (*)": true, "N3": true,
+		"": true, "n2": false, "n3, n2": true, `FIRST 1 ("n2", "n3")`: false, "ANY 1 (n2,n3)": true,
+		"any 2 (n2, n3)": false,
+		"2 (*)":          false, "ANY 1 (*)": true, "N3": true,
 	} {
 		t.Run(names, func(t *testing.T) {
 			play(t, names, func(f *fixture) {
@@ -42,7 +43,9 @@ func TestReloadReleasesWaiters(t *testing.T) {
 			f.cut(f.n2, true)
 			c := f.commit(f.n1)
 			require.False(f, c.Acknowledged)
-			f.inSession(f.n1, func(conn system.Conn, ctx context.Context) error { return conn.ChangeSetting(ctx, standbyNames, names) })
+			f.inSession(f.n1, func(conn system.Conn, ctx context.Context) error {
+				return conn.ChangeSetting(ctx, standbyNames, names)
+			})
 			require.True(f, c.Acknowledged)
 			require.Equal(f, names != "", c.Synchronous)
 		})
@@ -81,7 +84,9 @@ func TestPromotionWaitsForAHaltedReceiver(t *testing.T) {
 }
 
 func TestStandbyFollowsPastASkippedTimeline(t *testing.T) {
-	for name, change := range map[string]func(*Config){"virtual IP": func(*Config) {}, "host list": func(c *Config) { c.VIP = nil }} {
+	for name, change := range map[string]func(*Config){
+		"virtual IP": func(*Config) {}, "host list": func(c *Config) { c.VIP = nil },
+	} {
 		t.Run(name, func(t *testing.T) {
 			play(t, "ANY 1 (*)", func(f *fixture) {
 				f.commit(f.n1)
@@ -159,7 +164,9 @@ func TestSlotKeepsWAL(t *testing.T) {
 		play(t, "", func(f *fixture) {
 			f.stop(f.n3)
 			if slot {
-				f.inSession(f.n1, func(c system.Conn, ctx context.Context) error { return c.MakeSlot(ctx, "pgsqlms_n3") })
+				f.inSession(f.n1, func(c system.Conn, ctx context.Context) error {
+					return c.MakeSlot(ctx, "pgsqlms_n3")
+				})
 			}
 			f.Load(f.n1, 2<<30)
 			f.inSession(f.n1, system.Conn.Checkpoint)
@@ -177,7 +184,9 @@ func TestSlotKeepsWAL(t *testing.T) {
 
 func TestOnlyThePrimaryArchives(t *testing.T) {
 	play(t, "", func(f *fixture) {
-		files := noContext(func(db system.Postgres) ([]datadir.WALFile, error) { return db.WALFiles(wal.History{Timeline: 1}) })
+		files := noContext(func(db system.Postgres) ([]datadir.WALFile, error) {
+			return db.WALFiles(wal.History{Timeline: 1})
+		})
 		const name = "000000010000000000000002"
 		f.SetArchiveDown(true)
 		f.inSession(f.n1, system.Conn.SwitchSegment)

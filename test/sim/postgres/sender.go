@@ -52,7 +52,10 @@ func (p *postmaster) enqueue(client *socket, from *receiver) {
 			return
 		}
 		s := p.server
-		w := &sender{process: p.node.fork(), server: s, socket: own, receiver: from, state: senderStartup, cascading: s.inRecovery()}
+		w := &sender{
+			process: p.node.fork(), server: s, socket: own, receiver: from, state: senderStartup,
+			cascading: s.inRecovery(),
+		}
 		own.owner, own.onClose = w.process, w.exit
 		s.senders = append(s.senders, w)
 		g := w.greeting()
@@ -62,7 +65,10 @@ func (p *postmaster) enqueue(client *socket, from *receiver) {
 
 func (w *sender) greeting() greeting {
 	s := w.server
-	return greeting{sender: w, system: s.data.system, standby: s.inRecovery(), timeline: s.timeline, histories: maps.Clone(s.data.histories)}
+	return greeting{
+		sender: w, system: s.data.system, standby: s.inRecovery(), timeline: s.timeline,
+		histories: maps.Clone(s.data.histories),
+	}
 }
 
 func (w *sender) name() string {
@@ -79,8 +85,8 @@ func (w *sender) priority() int {
 	return w.server.list.priority(w.name())
 }
 
-// refuseStreaming returns why START_REPLICATION fails, or nothing. The check of the history is loose: the beginning of a segment
-// passes although the standby has gone on beyond the switch point in that segment (StartReplication).
+// refuseStreaming returns why START_REPLICATION fails, or nothing. The check of the history is loose: the beginning of
+// a segment passes although the standby has gone on beyond the switch point in that segment (StartReplication).
 func (s *server) refuseStreaming(slotName string, from wal.Position) (string, query.Cause) {
 	slot := s.data.slots[slotName]
 	end, found := s.data.history(s.timeline).SwitchPoint(from.Timeline)
@@ -97,9 +103,11 @@ func (s *server) refuseStreaming(slotName string, from wal.Position) (string, qu
 	case found && end == from.LSN:
 		return "", query.CauseOther
 	case from.LSN > s.sendable():
-		return fmt.Sprintf("requested starting point %s is ahead of the WAL flush position of this server", from.LSN), query.CauseOther
+		return fmt.Sprintf("requested starting point %s is ahead of the WAL flush position of this server", from.LSN),
+			query.CauseOther
 	case from.LSN < s.data.wal.oldest:
-		return fmt.Sprintf("requested WAL segment %s has already been removed", segmentName(from.Timeline, from.LSN)), query.CauseRemoved
+		return fmt.Sprintf("requested WAL segment %s has already been removed", segmentName(from.Timeline, from.LSN)),
+			query.CauseRemoved
 	}
 	return "", query.CauseOther
 }

@@ -126,7 +126,8 @@ func (s *server) newFileMark() datadir.ArchiveMark {
 	return datadir.Unmarked
 }
 
-// switchSegment is pg_switch_wal(), which does nothing at the beginning of a segment. It returns the record to wait for.
+// switchSegment is pg_switch_wal(), which does nothing at the beginning of a segment. It returns the record to wait
+// for.
 func (s *server) switchSegment(by *process) *record {
 	if last := s.data.wal.last(); last.end%segmentSize == 0 {
 		return last

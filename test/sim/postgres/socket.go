@@ -76,8 +76,9 @@ func (s *socket) transmit(packet func()) {
 	}
 }
 
-// flush sends the outbox, or tries again after a pause that doubles. A machine that does not know the connection resets it: one
-// that has been rebooted, or has taken over the virtual IP. A server that has lost the address sends nothing, and is not told.
+// flush sends the outbox, or tries again after a pause that doubles. A machine that does not know the connection resets
+// it: one that has been rebooted, or has taken over the virtual IP. A server that has lost the address sends nothing,
+// and is not told.
 func (s *socket) flush(waited time.Duration) {
 	switch to := s.destination(); {
 	case len(s.outbox) == 0:

@@ -22,8 +22,8 @@ type Commit struct {
 	done   func(*Commit)
 }
 
-// Commit has a client commit a transaction, and returns nil if the node accepts no writes. done is called once: when the commit
-// is acknowledged, or when the session ends without that.
+// Commit has a client commit a transaction, and returns nil if the node accepts no writes. done is called once: when
+// the commit is acknowledged, or when the session ends without that.
 func (c *Cluster) Commit(m *machine.Node, done func(*Commit)) *Commit {
 	if !c.AcceptsWrites(m) {
 		return nil
@@ -58,14 +58,16 @@ type syncRep struct {
 	commits         []*Commit // not yet acknowledged, in the order of their records
 }
 
-// StandbyList is synchronous_standby_names. It is parsed here, not by package election, since the model judges that package.
+// StandbyList is synchronous_standby_names. It is parsed here, not by package election, since the model judges that
+// package.
 type StandbyList struct {
 	quorum bool // ANY, not FIRST
 	Need   int
 	names  []string
 }
 
-// parseStandbyList reads "a, b", "2 (a, b)", "FIRST 2 (a, b)" and "ANY 2 (a, b)". No name may have a comma or a bracket.
+// parseStandbyList reads "a, b", "2 (a, b)", "FIRST 2 (a, b)" and "ANY 2 (a, b)". No name may have a comma or a
+// bracket.
 func parseStandbyList(text string) StandbyList {
 	if strings.TrimSpace(text) == "" {
 		return StandbyList{}
@@ -87,7 +89,9 @@ func parseStandbyList(text string) StandbyList {
 
 // priority returns a standby's place in the list, from 1, or 0 (SyncRepGetStandbyPriority).
 func (l StandbyList) priority(name string) int {
-	return 1 + slices.IndexFunc(l.names, func(listed string) bool { return listed == "*" || strings.EqualFold(listed, name) })
+	return 1 + slices.IndexFunc(l.names, func(listed string) bool {
+		return listed == "*" || strings.EqualFold(listed, name)
+	})
 }
 
 // Has reports whether the list names a standby.
@@ -99,7 +103,8 @@ func (s *server) loadStandbyNames() {
 	s.confirm()
 }
 
-// updateStandbysDefined is the checkpointer's, which reads no settings during a checkpoint (SyncRepUpdateSyncStandbysDefined).
+// updateStandbysDefined is the checkpointer's, which reads no settings during a checkpoint
+// (SyncRepUpdateSyncStandbysDefined).
 func (s *server) updateStandbysDefined() {
 	if s.checkpointsRunning == 0 {
 		s.standbysDefined = s.list.Need > 0
@@ -122,7 +127,8 @@ func (s *server) synchronousSenders() []*sender {
 	return found[:min(len(found), s.list.Need)]
 }
 
-// confirm releases the commits that enough standbys claim to have flushed. Only LSNs are compared (SyncRepReleaseWaiters).
+// confirm releases the commits that enough standbys claim to have flushed. Only LSNs are compared
+// (SyncRepReleaseWaiters).
 func (s *server) confirm() {
 	if s.list.Need == 0 {
 		return

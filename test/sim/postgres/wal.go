@@ -100,7 +100,9 @@ func (l *walLog) after(at wal.LSN) int {
 // insert writes a new record, without flushing it.
 func (l *walLog) insert(kind recordKind, t wal.Timeline, size uint64) *record {
 	prev := l.last()
-	r := &record{prev: prev, index: prev.index + 1, kind: kind, timeline: t, begin: prev.end, volume: prev.volume + size}
+	r := &record{
+		prev: prev, index: prev.index + 1, kind: kind, timeline: t, begin: prev.end, volume: prev.volume + size,
+	}
 	if r.begin%segmentSize == 0 {
 		r.begin += longPageHeader
 	}
@@ -121,8 +123,9 @@ func (l *walLog) truncate(n int) {
 	}
 }
 
-// readable returns the last record that is found by reading on from a record, along a history. The files of other timelines
-// are not opened, but those of an ancestor are read beyond the switch point (XLogFileReadAnyTLI in xlogrecovery.c).
+// readable returns the last record that is found by reading on from a record, along a history. The files of other
+// timelines are not opened, but those of an ancestor are read beyond the switch point (XLogFileReadAnyTLI in
+// xlogrecovery.c).
 func (l *walLog) readable(from *record, h wal.History) *record {
 	for _, r := range l.records[from.index+1:] {
 		if r == l.damaged || r.timeline != r.prev.timeline && r.timeline != h.Timeline && !h.IsAncestor(r.timeline) {

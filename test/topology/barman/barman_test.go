@@ -29,12 +29,17 @@ const (
 	sshd    = "mkdir -p /run/sshd; /usr/sbin/sshd"
 )
 
-// Commits go on while the standby is away. Then the primary is lost, too, and the standby takes over with the commits that only
-// Barman has, as soon as it can reach that. Barman goes on without a gap, and the next failover loses nothing either.
+// Commits go on while the standby is away. Then the primary is lost, too, and the standby takes over with the commits
+// that only Barman has, as soon as it can reach that. Barman goes on without a gap, and the next failover loses nothing
+// either.
 func TestBarmanStandsIn(t *testing.T) {
 	for name, config := range map[string]lab.Config{
-		"list":   {SyncNames: list, Params: map[string]string{}, PGConf: map[string]string{"restore_command": restore + " --partial"}},
-		"strict": {Params: map[string]string{"sync": "strict", "sync_standbys": list}, PGConf: map[string]string{"restore_command": restore}},
+		"list": {SyncNames: list, Params: map[string]string{}, PGConf: map[string]string{
+			"restore_command": restore + " --partial",
+		}},
+		"strict": {Params: map[string]string{"sync": "strict", "sync_standbys": list}, PGConf: map[string]string{
+			"restore_command": restore,
+		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := up(t, config)
@@ -60,8 +65,9 @@ func TestBarmanStandsIn(t *testing.T) {
 			c.write("n2", 3)
 			require.NoError(t, c.Boot(t.Context(), "n1"))
 			c.awaitBarman("n2", "potential")
-			c.await("n1", psql("select count(*) from pg_replication_slots where slot_name = 'barman' and restart_lsn >= '"+
-				c.sql("n2", "select restart_lsn from pg_replication_slots")+"'"), "1")
+			c.await("n1",
+				psql("select count(*) from pg_replication_slots where slot_name = 'barman' and restart_lsn >= '"+
+					c.sql("n2", "select restart_lsn from pg_replication_slots")+"'"), "1")
 			c.write("n2", 4)
 
 			require.NoError(t, c.KillNode(t.Context(), "n2"))
@@ -82,9 +88,11 @@ func up(t *testing.T, config lab.Config) cluster {
 	t.Helper()
 	agent, err := filepath.Abs("../../../bin/pgsqlms")
 	require.NoError(t, err)
-	config.Name, config.Agent, config.Nodes, config.OtherSite = fmt.Sprintf("b%d", os.Getpid()%1_000_000), agent, 2, true
+	config.Name, config.Agent, config.Nodes, config.OtherSite = fmt.Sprintf("b%d", os.Getpid()%1_000_000),
+		agent, 2, true
 	config.FenceReboot, config.Tied, config.RestToken = -1, true, true
-	config.Packages = []string{"openssh-server", "openssh-client", "rsync", "pgbackrest", "barman", "barman-cli"} // the tree of test/pages
+	// the tree of test/pages
+	config.Packages = []string{"openssh-server", "openssh-client", "rsync", "pgbackrest", "barman", "barman-cli"}
 	config.Params["sync_outsiders"], config.Params["permanent_slots"] = "barman_receive_wal", "barman"
 	config.PGConf["wal_retrieve_retry_interval"] = "5s" // the default: each retry runs restore_command
 	config.Ops = lab.RecommendedOps(agent)
@@ -164,8 +172,10 @@ func (c cluster) await(node, line string, texts ...string) {
 // awaitBarman runs Barman's cron job until its receiver has that sync_state, and has flushed all WAL.
 func (c cluster) awaitBarman(primary, state string) {
 	c.t.Helper()
-	query := "select 'Barman is ' || sync_state from pg_stat_replication where application_name = 'barman_receive_wal' and flush_lsn = pg_current_wal_lsn()"
-	c.await(vault, `runuser -u barman -- barman -q cron; sleep 2; psql -h `+primary+` -U postgres -Atc "`+query+`"`, "Barman is "+state)
+	query := "select 'Barman is ' || sync_state from pg_stat_replication where application_name = " +
+		"'barman_receive_wal' and flush_lsn = pg_current_wal_lsn()"
+	c.await(vault, `runuser -u barman -- barman -q cron; sleep 2; psql -h `+primary+` -U postgres -Atc "`+query+`"`,
+		"Barman is "+state)
 }
 
 // awaitPrimary waits until a node is promoted, and wants all batches up to last there.

@@ -28,20 +28,25 @@ type cluster struct {
 	t *testing.T
 }
 
-// up brings up a lab with sync=strict and slots, in which n3 streams from n2. PostgreSQL's own timeouts are too long to help.
+// up brings up a lab with sync=strict and slots, in which n3 streams from n2. PostgreSQL's own timeouts are too long to
+// help.
 func up(t *testing.T, hostList bool) cluster {
 	t.Helper()
 	agent, err := filepath.Abs("../../../bin/pgsqlms")
 	require.NoError(t, err)
 	l, err := lab.Up(t.Context(), lab.Config{
-		Name: fmt.Sprintf("c%d", os.Getpid()%1_000_000), Agent: agent, Params: map[string]string{"sync": "strict", "slots": "true"},
-		PGConf: map[string]string{"max_slot_wal_keep_size": "1GB"}, HostList: hostList, Patient: true, FenceReboot: -1, Tied: true, RestToken: true,
+		Name: fmt.Sprintf("c%d", os.Getpid()%1_000_000), Agent: agent, Params: map[string]string{
+			"sync": "strict", "slots": "true",
+		},
+		PGConf: map[string]string{"max_slot_wal_keep_size": "1GB"}, HostList: hostList, Patient: true, FenceReboot: -1,
+		Tied: true, RestToken: true,
 	}, nil)
 	require.NoError(t, err)
 	t.Cleanup(func() {
 		if t.Failed() {
 			for _, n := range l.Nodes() {
-				out, _ := l.Run(context.Background(), n.Name, "sh", "-c", "grep -h 'pgsqlms(' /var/log/pacemaker/pacemaker.log | tail -40")
+				out, _ := l.Run(context.Background(), n.Name, "sh", "-c",
+					"grep -h 'pgsqlms(' /var/log/pacemaker/pacemaker.log | tail -40")
 				t.Logf("%s:\n%s", n.Name, out)
 			}
 		}
@@ -111,7 +116,8 @@ func TestFaults(t *testing.T) {
 	t.Log("the upstream is lost")
 	require.NoError(t, c.KillNode(t.Context(), "n2"))
 	c.once("n1", write)
-	c.await("n1", `crm_mon --output-as=xml | grep 'node name="n2".* online="false".* unclean="false"'`) // or the fencing hits it after its boot
+	// or the fencing hits it after its boot
+	c.await("n1", `crm_mon --output-as=xml | grep 'node name="n2".* online="false".* unclean="false"'`)
 	require.NoError(t, c.Boot(t.Context(), "n2"))
 	c.streams("n3", "n2")
 	c.await("n1", "pgsqlms status", "all is well", "-1000")

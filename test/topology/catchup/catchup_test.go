@@ -32,7 +32,8 @@ func up(t *testing.T) cluster {
 	agent, err := filepath.Abs("../../../bin/pgsqlms")
 	require.NoError(t, err)
 	l, err := lab.Up(t.Context(), lab.Config{
-		Name: fmt.Sprintf("u%d", os.Getpid()%1_000_000), Agent: agent, Sync: true, FenceReboot: -1, Tied: true, RestToken: true,
+		Name: fmt.Sprintf("u%d", os.Getpid()%1_000_000), Agent: agent, Sync: true, FenceReboot: -1, Tied: true,
+		RestToken: true,
 	}, nil)
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, l.Down(context.Background())) })
@@ -70,7 +71,8 @@ const reconnect = "nft delete table inet t"
 
 // leaveBehind cuts a standby off from all other servers, and commits 1000 rows.
 func (c cluster) leaveBehind(node, primary string) {
-	c.await(node, `nft 'add table inet t; add chain inet t i { type filter hook input priority 0; }; add rule inet t i tcp sport 5432 drop'`, "")
+	c.await(node, `nft 'add table inet t; add chain inet t i { type filter hook input priority 0; }; add rule inet t `+
+		`i tcp sport 5432 drop'`, "")
 	c.await(primary, psql("insert into t select generate_series(1, 1000)"), "INSERT")
 }
 
@@ -81,7 +83,8 @@ func TestPriority(t *testing.T) {
 
 	// n3 cannot fetch, so n2 is promoted, and stays the primary.
 	c.leaveBehind("n3", "n1")
-	c.await("n1", psql("select pg_terminate_backend(pid) from pg_stat_replication where application_name = 'n3'")+"; crm_standby -N n1 -v on", "")
+	c.await("n1", psql("select pg_terminate_backend(pid) from pg_stat_replication where application_name = 'n3'")+
+		"; crm_standby -N n1 -v on", "")
 	c.awaitPrimary("n2", 1000)
 	c.await("n3", reconnect+" && crm_standby -N n1 -v off", "")
 	c.awaitScore("n3", "1000")
@@ -114,7 +117,8 @@ func TestABannedStandbyHasTheLastCommitsOfAHandover(t *testing.T) {
 	c.await("n1", "crm_resource -r pgsqld-clone --ban --promoted -N n3", "")
 	c.awaitScore("n3", "-")
 	c.leaveBehind("n2", "n1")
-	c.await("n1", psql("select pg_terminate_backend(pid) from pg_stat_replication where application_name = 'n2'")+"; crm_standby -N n1 -v on", "")
+	c.await("n1", psql("select pg_terminate_backend(pid) from pg_stat_replication where application_name = 'n2'")+
+		"; crm_standby -N n1 -v on", "")
 	c.await("n3", "pgsqlms explain; true", "waits for WAL: fetching WAL from n3")
 	c.await("n2", reconnect, "")
 	c.awaitPrimary("n2", 1000)

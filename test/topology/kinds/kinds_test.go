@@ -87,7 +87,8 @@ func http(path string) string {
 }
 
 func (c cluster) setDelay(value string) {
-	c.run("n3", psql("alter system set recovery_min_apply_delay = '"+value+"'")+" && "+psql("select pg_reload_conf()"), 0)
+	c.run("n3", psql("alter system set recovery_min_apply_delay = '"+value+"'")+" && "+psql("select pg_reload_conf()"),
+		0)
 }
 
 func TestDelayedStandby(t *testing.T) {
@@ -117,7 +118,8 @@ func TestDelayedStandby(t *testing.T) {
 }
 
 func TestNoSyncAndAVotingNode(t *testing.T) {
-	const constraint = `cibadmin --create --scope constraints --xml-text '<rsc_location rsc="pgsqld-clone" score="-INFINITY" %s/>'`
+	const constraint = `cibadmin --create --scope constraints --xml-text '<rsc_location rsc="pgsqld-clone" ` +
+		`score="-INFINITY" %s/>'`
 	c := up(t)
 	c.await("n1", list, "n2", "n3")
 	c.run("n1", "for a in nosync noloadbalance; do crm_attribute -t nodes -N n2 -n pgsqld-$a -v true; done", 0)
@@ -143,7 +145,8 @@ func TestNoSyncAndAVotingNode(t *testing.T) {
 
 // n3 has neither the agent nor PostgreSQL. Its vote keeps the quorum, and no election waits for it.
 func TestAVoterWithoutAnySoftware(t *testing.T) {
-	const voter = `<rsc_location id="no-pgsql-n3" rsc="pgsqld-clone" node="n3" score="-INFINITY" resource-discovery="never"/>`
+	const voter = `<rsc_location id="no-pgsql-n3" rsc="pgsqld-clone" node="n3" score="-INFINITY" ` +
+		`resource-discovery="never"/>`
 	for name, optIn := range map[string]bool{"opt-out": false, "opt-in": true} {
 		t.Run(name, func(t *testing.T) {
 			c := up(t)
@@ -151,7 +154,8 @@ func TestAVoterWithoutAnySoftware(t *testing.T) {
 			if optIn {
 				c.optIn()
 			}
-			c.run("n3", "rm -r "+c.Agent()+" /usr/sbin/pgsqlms /usr/lib/postgresql /etc/postgresql /var/lib/postgresql/* /var/lib/pgsqlms /run/resource-agents/pgsqlms-* && "+
+			c.run("n3", "rm -r "+c.Agent()+" /usr/sbin/pgsqlms /usr/lib/postgresql /etc/postgresql "+
+				"/var/lib/postgresql/* /var/lib/pgsqlms /run/resource-agents/pgsqlms-* && "+
 				"sed -i /^postgres:/d /etc/passwd && sync", 0)
 			c.rejoinsCluster("n3")
 			c.await("n1", list, `ANY 1 ("n2")`)
@@ -164,12 +168,14 @@ func TestAVoterWithoutAnySoftware(t *testing.T) {
 
 			c.installCommand("n3")
 			c.await("n3", "pgsqlms status", "1 notice", "only votes", "this node has no PostgreSQL")
-			c.await("n3", "pgsqlms status --output nagios", "OK - n2 is the primary, as far as Pacemaker and the agents know")
+			c.await("n3", "pgsqlms status --output nagios",
+				"OK - n2 is the primary, as far as Pacemaker and the agents know")
 			c.await("n3", "pgsqlms check", "no instance is checked")
 
 			require.NoError(t, c.KillNode(t.Context(), "n2"))
 			c.await("n1", psql("insert into t select x + 1 from t"), "INSERT 0 1")
-			c.await("n3", "pgsqlms status --output nagios; test $? = 2", "CRITICAL - n1 is the primary, and no other node could take its place")
+			c.await("n3", "pgsqlms status --output nagios; test $? = 2",
+				"CRITICAL - n1 is the primary, and no other node could take its place")
 			assert.NotContains(t, c.run("n3", "pgsqlms status", 1), "Failed actions")
 		})
 	}
@@ -184,7 +190,8 @@ func create(constraint string) string {
 func (c cluster) optIn() {
 	for _, resource := range []string{lab.CloneResource, lab.VIPResource, lab.FenceResource} {
 		for _, node := range []string{"n1", "n2"} {
-			c.run("n1", create(fmt.Sprintf(`<rsc_location id="%[1]s-on-%[2]s" rsc="%[1]s" node="%[2]s" score="0"/>`, resource, node)), 0)
+			c.run("n1", create(fmt.Sprintf(`<rsc_location id="%[1]s-on-%[2]s" rsc="%[1]s" node="%[2]s" score="0"/>`,
+				resource, node)), 0)
 		}
 	}
 	c.run("n1", "crm_attribute -n symmetric-cluster -v false && crm_resource --wait", 0)

@@ -18,7 +18,8 @@ import (
 )
 
 const (
-	// bound is for each condition. A copy of a slot is ready after the primary's next list of transactions, written every 15 s.
+	// bound is for each condition. A copy of a slot is ready after the primary's next list of transactions, written
+	// every 15 s.
 	bound = lab.HangLimit
 
 	subscriber = lab.OtherSite
@@ -82,9 +83,13 @@ func newCluster(t *testing.T) *cluster {
 	agent, err := filepath.Abs("../../../bin/pgsqlms")
 	require.NoError(t, err)
 	l, err := lab.Up(ctx, lab.Config{
-		Name: fmt.Sprintf("l%d", os.Getpid()%1_000_000), Suite: "trixie", Agent: agent, OtherSite: true, FenceReboot: -1, Tied: true, RestToken: true,
+		Name: fmt.Sprintf("l%d", os.Getpid()%1_000_000), Suite: "trixie", Agent: agent, OtherSite: true,
+		FenceReboot: -1, Tied: true, RestToken: true,
 		Params: map[string]string{"sync": "strict", "slots": "true", "logical_failover": "true"},
-		PGConf: map[string]string{"wal_level": "logical", "max_slot_wal_keep_size": "1GB", "hot_standby_feedback": "on", "sync_replication_slots": "on"},
+		PGConf: map[string]string{
+			"wal_level": "logical", "max_slot_wal_keep_size": "1GB", "hot_standby_feedback": "on",
+			"sync_replication_slots": "on",
+		},
 	}, nil)
 	require.NoError(t, err)
 	t.Cleanup(func() {
@@ -98,23 +103,26 @@ func newCluster(t *testing.T) *cluster {
 	})
 	c := &cluster{l, t, ctx}
 	for _, n := range l.Nodes() {
-		c.sql(n.Name, "alter system set primary_conninfo = '"+c.sql(n.Name, "show primary_conninfo")+" dbname=postgres'")
+		c.sql(n.Name, "alter system set primary_conninfo = '"+c.sql(n.Name, "show primary_conninfo")+
+			" dbname=postgres'")
 		c.sql(n.Name, "select pg_reload_conf()")
 	}
 	return c
 }
 
-// subscribe starts a database at the other site. Its table has no key, so that it would take a row twice. Only keepalives
-// end a connection that is being set up at the moment when the virtual IP moves.
+// subscribe starts a database at the other site. Its table has no key, so that it would take a row twice. Only
+// keepalives end a connection that is being set up at the moment when the virtual IP moves.
 func (c *cluster) subscribe() {
 	const dir = "/var/lib/postgresql/subscriber"
 	c.run(subscriber, "runuser", "-u", "postgres", "--", "sh", "-ec", fmt.Sprintf(
 		"%[1]s/initdb -N -A trust -D %[2]s; echo 'host all all all trust' >>%[2]s/pg_hba.conf; "+
-			"%[1]s/pg_ctl -D %[2]s -l %[2]s/log -o '-c listen_addresses=* -c wal_receiver_timeout=5s -c wal_retrieve_retry_interval=500ms' start",
+			"%[1]s/pg_ctl -D %[2]s -l %[2]s/log -o '-c listen_addresses=* -c wal_receiver_timeout=5s -c "+
+			"wal_retrieve_retry_interval=500ms' start",
 		c.PGBin(), dir))
 	c.sql("n1", "create table orders (id int); create publication orders for table orders")
 	c.sql(subscriber, "create table orders (id int)")
-	c.sql(subscriber, "create subscription warehouse connection 'host="+c.VIP()+" user=postgres dbname=postgres keepalives_idle=2' "+
+	c.sql(subscriber, "create subscription warehouse connection 'host="+c.VIP()+
+		" user=postgres dbname=postgres keepalives_idle=2' "+
 		"publication orders with (failover = true, copy_data = false)")
 }
 
@@ -125,7 +133,8 @@ func (c *cluster) write() (stop func()) {
 	writer.Go(func() {
 		for id, at := 1, 0; lab.Pause(ctx, 20*time.Millisecond) == nil; id++ {
 			attempt, done := context.WithTimeout(ctx, time.Second)
-			if _, err := c.SQL(attempt, c.Nodes()[at].Name, fmt.Sprintf("insert into orders values (%d)", id)); err != nil {
+			if _, err := c.SQL(attempt, c.Nodes()[at].Name,
+				fmt.Sprintf("insert into orders values (%d)", id)); err != nil {
 				at = (at + 1) % len(c.Nodes())
 			}
 			done()
@@ -136,14 +145,16 @@ func (c *cluster) write() (stop func()) {
 
 type lostSlot struct{ Slot, Reason string }
 
-// switchover moves the role once the target has the subscriber's slot, and returns the slots whose loss the plan has named.
+// switchover moves the role once the target has the subscriber's slot, and returns the slots whose loss the plan has
+// named.
 func (c *cluster) switchover(target string) []lostSlot {
 	c.t.Helper()
 	c.awaitCopy(target)
 	var plan struct {
 		Lost []lostSlot `json:"lost_logical_slots"`
 	}
-	require.NoError(c.t, json.Unmarshal([]byte(c.run(target, "pgsqlms", "switchover", target, "--yes", "--output", "json")), &plan))
+	require.NoError(c.t,
+		json.Unmarshal([]byte(c.run(target, "pgsqlms", "switchover", target, "--yes", "--output", "json")), &plan))
 	c.awaitNewRows(target, "the switchover to "+target)
 	return plan.Lost
 }
@@ -151,7 +162,8 @@ func (c *cluster) switchover(target string) []lostSlot {
 func (c *cluster) awaitCopy(node string) {
 	c.t.Helper()
 	began := time.Now()
-	c.await(node, "select synced and not temporary and invalidation_reason is null from pg_replication_slots where slot_name = 'warehouse'", isTrue)
+	c.await(node, "select synced and not temporary and invalidation_reason is null from pg_replication_slots where "+
+		"slot_name = 'warehouse'", isTrue)
 	c.t.Logf("%s has a copy of the slot, after %.1f s", node, time.Since(began).Seconds())
 }
 

@@ -28,8 +28,8 @@ func (c *Claim) State() State {
 	return decode(content)
 }
 
-// apply carries out the transition for an event, and is the only writer of the death file. If the precondition does not hold,
-// it returns fs.ErrExist or fs.ErrNotExist.
+// apply carries out the transition for an event, and is the only writer of the death file. If the precondition does not
+// hold, it returns fs.ErrExist or fs.ErrNotExist.
 func (c *Claim) apply(e event) error {
 	t := next(e)
 	content := encode(t.to, c.Req.Action)

@@ -19,8 +19,8 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// While the watcher may still start the server, actions wait even if they see a postmaster: a leftover backend looks like one
-// just after its fork and just before its exit.
+// While the watcher may still start the server, actions wait even if they see a postmaster: a leftover backend looks
+// like one just after its fork and just before its exit.
 func TestRealActionsWaitForTheServerItself(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	watcher, err := a.Claim.BecomeWatcher()
@@ -42,7 +42,9 @@ func TestRealAMonitorLeavesADeathToTheWatcher(t *testing.T) {
 	require.NoError(t, err)
 	defer watcher.Close()
 	claimed := make(chan error, 1)
-	time.AfterFunc(claim.YieldTimeout/10, func() { claimed <- errors.Join(a.Claim.ClaimRestart(), a.Claim.EndRestart()) })
+	time.AfterFunc(claim.YieldTimeout/10, func() {
+		claimed <- errors.Join(a.Claim.ClaimRestart(), a.Claim.EndRestart())
+	})
 	_, _, err = a.Server.FindProcesses(t.Context())
 	require.NoError(t, err)
 	require.NoError(t, <-claimed)

@@ -8,11 +8,12 @@ import (
 	"pgsqlms/internal/background"
 )
 
-// BecomeWatcher makes this process the watcher until it closes the result or ends. It fails if there is another watcher.
+// BecomeWatcher makes this process the watcher until it closes the result or ends. It fails if there is another
+// watcher.
 func (c *Claim) BecomeWatcher() (io.Closer, error) { return c.Host.TryLock(c.lockFile()) }
 
-// ReplaceWatcher ends the watcher, takes its place and removes any earlier claim. It keeps trying, because a monitor may start
-// another watcher in between.
+// ReplaceWatcher ends the watcher, takes its place and removes any earlier claim. It keeps trying, because a monitor
+// may start another watcher in between.
 func (c *Claim) ReplaceWatcher(ctx context.Context) (lock io.Closer, err error) {
 	err = timing.Poll(ctx, timing.PollInterval, func() (bool, error) {
 		if lock, err = c.BecomeWatcher(); err == nil {

@@ -44,8 +44,8 @@ type transition struct {
 	to   State
 }
 
-// next returns the transition for an event. It returns a precondition instead of taking the current state, because processes
-// race for the claim: only the kernel can test the state and change it in one step.
+// next returns the transition for an event. It returns a precondition instead of taking the current state, because
+// processes race for the claim: only the kernel can test the state and change it in one step.
 func next(e event) transition {
 	switch e {
 	case watcherClaims:

@@ -17,7 +17,9 @@ import (
 func TestTransitions(t *testing.T) {
 	const refused State = -1 // an error, and the state stays
 	from := []State{Unclaimed, Restarting, Reported, LeftToMonitor, TakenByAction}
-	content := map[State]string{Restarting: "restart", Reported: "watch-postmaster", LeftToMonitor: "", TakenByAction: "stop"}
+	content := map[State]string{
+		Restarting: "restart", Reported: "watch-postmaster", LeftToMonitor: "", TakenByAction: "stop",
+	}
 	table := map[event][]State{
 		watcherClaims:      {Restarting, refused, refused, refused, refused},
 		watcherCannotClaim: {Reported, refused, refused, refused, refused},
@@ -50,7 +52,8 @@ func TestTransitions(t *testing.T) {
 
 func TestWhichStatesRuleOutARestart(t *testing.T) {
 	for s, want := range map[State]bool{
-		Unclaimed: false, Restarting: false, Unreadable: false, Reported: true, LeftToMonitor: true, TakenByAction: true,
+		Unclaimed: false, Restarting: false, Unreadable: false, Reported: true, LeftToMonitor: true,
+		TakenByAction: true,
 	} {
 		assert.Equal(t, want, s.rulesOutRestart(), "state %d", s)
 	}

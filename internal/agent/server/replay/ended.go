@@ -9,11 +9,12 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// errReplays means that a server which accepts no connections has not come to the end of its local WAL, or is no standby.
+// errReplays means that a server which accepts no connections has not come to the end of its local WAL, or is no
+// standby.
 var errReplays = errors.New("it still replays its WAL")
 
-// HasEnded reports whether a standby has come to the end of the WAL that it was started with, and does not hang: its startup process
-// waits for more, or makes progress with that.
+// HasEnded reports whether a standby has come to the end of the WAL that it was started with, and does not hang: its
+// startup process waits for more, or makes progress with that.
 func (r *Tracker) HasEnded(ctx context.Context) bool {
 	_, ended := r.ended(ctx)
 	return ended
@@ -37,11 +38,12 @@ func (r *Tracker) ended(ctx context.Context) (pg.Recovery, bool) {
 	return now, false
 }
 
-// replayable returns how far a replay of the local WAL gets. It reads on from where it has stopped before, so that no amount of WAL is
-// too much, and WAL that has arrived since is included.
+// replayable returns how far a replay of the local WAL gets. It reads on from where it has stopped before, so that no
+// amount of WAL is too much, and WAL that has arrived since is included.
 func (r *Tracker) replayable(ctx context.Context, control datadir.ControlData, startup int) (wal.Position, error) {
 	from, m := wal.Position{Timeline: control.Timeline, LSN: control.Redo}, r.State.Get()
-	if last, err := wal.ParsePosition(m.ReadTo); err == nil && startup != 0 && m.ReadToPID == startup && last.LSN > from.LSN {
+	if last, err := wal.ParsePosition(m.ReadTo); err == nil && startup != 0 && m.ReadToPID == startup &&
+		last.LSN > from.LSN {
 		from = last
 	}
 	end, err := r.DB.ReplayEnd(ctx, control, from)
@@ -56,7 +58,8 @@ type ClosedStandby struct {
 	Streams bool
 }
 
-// Closed examines a server that accepts no connections. It fails unless HasEnded is true, and the WAL could be read to its end.
+// Closed examines a server that accepts no connections. It fails unless HasEnded is true, and the WAL could be read to
+// its end.
 func (r *Tracker) Closed(ctx context.Context) (s ClosedStandby, err error) {
 	now, ended := r.ended(ctx)
 	if !ended {
@@ -72,7 +75,8 @@ func (r *Tracker) Closed(ctx context.Context) (s ClosedStandby, err error) {
 	if err != nil {
 		return s, err
 	}
-	s.WALPosition, s.Streams = datadir.WALPosition{System: s.Control.SystemIdentifier, Read: true, Closed: datadir.LacksSnapshot}, now.Streams
+	s.WALPosition, s.Streams = datadir.WALPosition{System: s.Control.SystemIdentifier, Read: true,
+		Closed: datadir.LacksSnapshot}, now.Streams
 	s.End, s.Unreplayed = r.DB.WithCopiedWAL(ctx, s.Control, end)
 	if end.LSN < s.Control.Replayed().LSN || s.Control.BackupStart != 0 {
 		s.WALPosition, err = r.DB.WALPositionOnDisk(ctx) // the data files may be further than the WAL

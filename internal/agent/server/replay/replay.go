@@ -16,12 +16,13 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// A server in crash recovery accepts no connections, for minutes if max_wal_size is large. Stopping it would only begin the same
-// replay again. So a start succeeds as soon as the replay is seen to make progress, and the monitors keep checking it. Meanwhile
-// the node votes with the WAL in its files, and is not promoted.
+// A server in crash recovery accepts no connections, for minutes if max_wal_size is large. Stopping it would only begin
+// the same replay again. So a start succeeds as soon as the replay is seen to make progress, and the monitors keep
+// checking it. Meanwhile the node votes with the WAL in its files, and is not promoted.
 
 const (
-	// StallTimeout is how long the replay may stay at one WAL file. That of a standby may take longer while it reads on.
+	// StallTimeout is how long the replay may stay at one WAL file. That of a standby may take longer while it reads
+	// on.
 	StallTimeout = 2 * time.Minute
 
 	// WatchTimeout is how long a background process waits for the end of a replay. The monitors continue after that.
@@ -40,8 +41,8 @@ type Tracker struct {
 
 // State is the package's part of the state file.
 type State struct {
-	// The replay of a server that accepts no connections yet: its current WAL file and since when it has been at that file; when
-	// a monitor first saw the replay, and how many bytes were left then.
+	// The replay of a server that accepts no connections yet: its current WAL file and since when it has been at that
+	// file; when a monitor first saw the replay, and how many bytes were left then.
 	ReplayFile         string    `json:"replays,omitempty"`
 	ReplayFileSince    time.Time `json:"moved,omitzero"`
 	ReplayFirstSeen    time.Time `json:"began,omitzero"`
@@ -143,7 +144,8 @@ func (r *Tracker) Describe(ctx context.Context, segment uint64) string {
 	}
 	text := fmt.Sprintf("replays its WAL, now %s: %d MB are left", m.ReplayFile, left>>20)
 	if done := m.ReplayBytesAtFirst - left; m.ReplayBytesAtFirst > left && done > 0 {
-		text += fmt.Sprintf(", about %d s", int(r.Host.Now().Sub(m.ReplayFirstSeen).Seconds()*float64(left)/float64(done)))
+		text += fmt.Sprintf(", about %d s",
+			int(r.Host.Now().Sub(m.ReplayFirstSeen).Seconds()*float64(left)/float64(done)))
 	}
 	return text
 }
@@ -153,8 +155,8 @@ func (r *Tracker) BytesLeft(ctx context.Context, segment uint64) (uint64, error)
 	return r.DB.ToReplay(ctx, r.State.Get().ReplayFile, segment)
 }
 
-// WALEnd returns a position that covers all WAL which the server may have confirmed. With roughly, or if that cannot be read in time, it
-// is the end of the last file.
+// WALEnd returns a position that covers all WAL which the server may have confirmed. With roughly, or if that cannot be
+// read in time, it is the end of the last file.
 func (r *Tracker) WALEnd(ctx context.Context, roughly bool) (wal.Position, error) {
 	control, err := r.DB.Control(ctx)
 	if err != nil {
@@ -171,8 +173,8 @@ func (r *Tracker) WALEnd(ctx context.Context, roughly bool) (wal.Position, error
 	return end, err
 }
 
-// ExactEnd returns where the WAL ends. Copied data may never have had the WAL up to their minimum recovery point. Other data have, so
-// their WAL is damaged if a replay ends before that, and what follows the damage counts, too.
+// ExactEnd returns where the WAL ends. Copied data may never have had the WAL up to their minimum recovery point. Other
+// data have, so their WAL is damaged if a replay ends before that, and what follows the damage counts, too.
 //
 // A copy thus votes for the WAL that it has, since it has acknowledged no more. What follows damaged WAL was
 // acknowledged.

@@ -32,7 +32,9 @@ func TestRealAStoppedStandbyPublishesItsLSN(t *testing.T) {
 		return cluster.Attributes["b witness-pgsqld"]
 	}
 	want := election.Vote{System: held.System, Position: held.End, Serial: 7, Offline: true}
-	want.StoredSummary = &election.StoredSummary{Version: election.Version{Serial: 7}, VotedFor: election.CandidateTerms{"c": 1}}
+	want.StoredSummary = &election.StoredSummary{
+		Version: election.Version{Serial: 7}, VotedFor: election.CandidateTerms{"c": 1},
+	}
 	require.Equal(t, want.Ballot()+" summons=c@1", answer(true))
 	a.Ballots.ClearOfflineLSN(t.Context())
 	require.Empty(t, cluster.Attributes["b witness-pgsqld"], "before a start")

@@ -19,7 +19,9 @@ import (
 )
 
 // waitsForC returns node b, whose election waits for c. Node c is in standby mode, and a, the primary, is lost.
-func waitsForC(t *testing.T) (cluster *agenttest.FakeCluster, a *agenttest.Agent, nominee func(others ...string) string) {
+func waitsForC(
+	t *testing.T,
+) (cluster *agenttest.FakeCluster, a *agenttest.Agent, nominee func(others ...string) string) {
 	t.Helper()
 	a, cluster = agenttest.New(map[string]string{})
 	a.Remember(func(m *assembly.ActionState) { m.NotStreaming = true })
@@ -31,7 +33,9 @@ func waitsForC(t *testing.T) (cluster *agenttest.FakeCluster, a *agenttest.Agent
 	record, err := election.ParseRecord("serial=7 timeline=1 node=a sync=a:1:b,c")
 	require.NoError(t, err)
 	me := election.Vote{Node: "b", Position: wal.Position{Timeline: 1, LSN: 0x2000}, History: record.History, Serial: 7}
-	v := election.Vacancy{Members: []string{"b", "c"}, Votes: []election.Vote{me}, Record: &record, Guard: true, Patient: true}
+	v := election.Vacancy{
+		Members: []string{"b", "c"}, Votes: []election.Vote{me}, Record: &record, Guard: true, Patient: true,
+	}
 	return cluster, a, func(others ...string) string {
 		v := v
 		for _, node := range others { // with the same WAL
@@ -66,7 +70,9 @@ func TestOnlyANodeStoppedOnPurposeIsAskedForItsLSN(t *testing.T) {
 			s.Nodes[2].Standby, s.Bans = false, []crm.Ban{{Node: "c", Resource: "pgsqld-clone", Score: -crm.Infinity}}
 		}, true},
 		"kept down after a crash": {func(s *crm.State) {
-			s.Nodes[2].Standby, s.Bans = false, []crm.Ban{{ID: crm.CrashedID("pgsqld-clone", "c"), Node: "c", Resource: "pgsqld-clone", Score: -crm.Infinity}}
+			s.Nodes[2].Standby, s.Bans = false,
+				[]crm.Ban{{ID: crm.CrashedID("pgsqld-clone", "c"), Node: "c", Resource: "pgsqld-clone",
+					Score: -crm.Infinity}}
 		}, false},
 		"about to start": {func(s *crm.State) { s.Nodes[2].Standby = false }, false},
 		"left alone":     {func(s *crm.State) { s.Nodes[2].Maintenance = true }, false},
@@ -90,7 +96,9 @@ func TestAllStoppedNodesAreAskedIfOneIsAwaited(t *testing.T) {
 	for cStopped, want := range map[bool]int{true: 2, false: 0} {
 		cluster, a, _ := waitsForC(t)
 		cluster.ClusterState.Nodes[2].Standby = cStopped
-		cluster.ClusterState.Nodes = append(cluster.ClusterState.Nodes, crm.Node{Name: "d", Online: true, Standby: true})
+		cluster.ClusterState.Nodes = append(cluster.ClusterState.Nodes, crm.Node{
+			Name: "d", Online: true, Standby: true,
+		})
 		v := election.Vacancy{Members: []string{"b", "c", "d"}, Votes: []election.Vote{{Node: "b"}}}
 		waits := election.Outcome{Leader: "b", Awaits: []election.Wait{{Of: []string{"c"}, Short: 1}}}
 		_, err := a.Ballots.NominateWithOfflineVotes(t.Context(), v, election.Nomination{Outcome: waits})
@@ -136,7 +144,8 @@ func TestOnlyOneOfTwoEqualNodesRequestsLSNs(t *testing.T) {
 func TestTheRecordsNodeRequestsLSNsInATie(t *testing.T) {
 	cluster, a, _ := waitsForC(t)
 	v := election.Vacancy{
-		Members: []string{"a", "b", "c"}, Votes: []election.Vote{{Node: "b"}, {Node: "a"}}, Record: &election.Record{Node: "b"},
+		Members: []string{"a", "b", "c"}, Votes: []election.Vote{{Node: "b"}, {Node: "a"}},
+		Record: &election.Record{Node: "b"},
 	}
 	waits := election.Outcome{Leader: "b", Awaits: []election.Wait{{Of: []string{"c"}, Short: 1}}}
 	_, err := a.Ballots.NominateWithOfflineVotes(t.Context(), v, election.Nomination{Outcome: waits})

@@ -33,7 +33,8 @@ func (c interrupted) DeletePrivate(ctx context.Context, node, name string) error
 func TestAWithdrawnVoteDoesNotPassForPAFs(t *testing.T) {
 	a, cluster := agenttest.New(map[string]string{
 		"a lsn_location-pgsqld": "2#400",
-		"c lsn_location-pgsqld": "2#500", "c ballot-pgsqld": "serial=3 timeline=2 lsn=0/1F4 from=1@0/100 witness=yes replays=yes",
+		"c lsn_location-pgsqld": "2#500",
+		"c ballot-pgsqld":       "serial=3 timeline=2 lsn=0/1F4 from=1@0/100 witness=yes replays=yes",
 	})
 	a.Cluster = interrupted{cluster, func(name string) {
 		if name == "ballot-pgsqld" {
@@ -49,7 +50,9 @@ func TestAWithdrawnVoteDoesNotPassForPAFs(t *testing.T) {
 
 func TestTheBallotIsWithdrawnLast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, cluster := agenttest.New(map[string]string{"b lsn_location-pgsqld": "2#500", "b ballot-pgsqld": "serial=3 timeline=2 lsn=0/1F4"})
+		a, cluster := agenttest.New(map[string]string{
+			"b lsn_location-pgsqld": "2#500", "b ballot-pgsqld": "serial=3 timeline=2 lsn=0/1F4",
+		})
 		a.Cluster = interrupted{cluster, func(name string) {
 			switch name {
 			case "lsn_location-pgsqld":
@@ -67,7 +70,9 @@ func TestTheBallotIsWithdrawnLast(t *testing.T) {
 
 func TestAStandbyThatHasOpenedKeepsItsVote(t *testing.T) {
 	const ballot = "serial=3 timeline=2 lsn=0/1F4"
-	a, cluster := agenttest.New(map[string]string{"c lsn_location-pgsqld": "2#500", "c ballot-pgsqld": ballot + " closed=yes"})
+	a, cluster := agenttest.New(map[string]string{
+		"c lsn_location-pgsqld": "2#500", "c ballot-pgsqld": ballot + " closed=yes",
+	})
 	votes, err := a.Ballots.PresentVotes(t.Context(), []string{"c"})
 	require.NoError(t, err)
 	require.True(t, votes[0].Closed)

@@ -35,8 +35,13 @@ func TestARewoundStandbyAnswersAnLSNRequestBeforeItIsConsistent(t *testing.T) {
 		"it was rewound":     {0x100, true},
 		"its WAL is damaged": {0, false},
 	} {
-		a, cluster, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node=b sync=b:1:a,c", map[string]string{"a summons-pgsqld": "c@1"})
-		control := datadir.ControlData{Timeline: 1, Redo: 0x100, Checkpoint: 0x100, MinRecovery: wal.Position{Timeline: 1, LSN: 0x300}, BackupStart: c.backupStart}
+		a, cluster, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node=b sync=b:1:a,c", map[string]string{
+			"a summons-pgsqld": "c@1",
+		})
+		control := datadir.ControlData{
+			Timeline: 1, Redo: 0x100, Checkpoint: 0x100, MinRecovery: wal.Position{Timeline: 1, LSN: 0x300},
+			BackupStart: c.backupStart,
+		}
 		a.DB = shortFiles{primaryFiles{a.DB, control}}
 		a.Wire()
 		a.Ballots.PublishOfflineLSN(t.Context())

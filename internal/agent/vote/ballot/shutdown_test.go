@@ -26,8 +26,11 @@ func TestADemotedPrimaryVotesForTheCandidatesOfItsStop(t *testing.T) {
 		if c.end != "" {
 			attributes["a shutdown_lsn-pgsqld"] = c.end
 		}
-		a, _, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node="+c.primary+" revision=1 sync="+c.primary+":1:a,b,c", attributes)
-		a.Req.Notify = ocf.Notification{Unpromoted: []string{"a", "b"}, Stop: []string{"a"}, Promoted: c.promoted, Start: c.start}
+		a, _, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node="+c.primary+" revision=1 sync="+c.primary+
+			":1:a,b,c", attributes)
+		a.Req.Notify = ocf.Notification{
+			Unpromoted: []string{"a", "b"}, Stop: []string{"a"}, Promoted: c.promoted, Start: c.start,
+		}
 		a.Ballots.RenewHandover(t.Context())
 		assert.Equal(t, c.want, a.Records.Stored().VotedFor.Nodes(), name)
 	}

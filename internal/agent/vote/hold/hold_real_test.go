@@ -14,7 +14,8 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// Another process may end the hold while the follower halts the receiver again. Nobody but the follower would resume it.
+// Another process may end the hold while the follower halts the receiver again. Nobody but the follower would resume
+// it.
 func TestRealNothingStaysHaltedWithoutAMarker(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	a.Down(t, pg.Fast)
@@ -31,6 +32,8 @@ func TestRealNothingStaysHaltedWithoutAMarker(t *testing.T) {
 
 func TestRealAVoteHaltsTheReceiver(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
-	require.Eventually(t, func() bool { return a.Receiver.HaltForVote(t.Context()) == nil && a.Halted(t) }, 30*time.Second, timing.PollInterval)
+	require.Eventually(t, func() bool {
+		return a.Receiver.HaltForVote(t.Context()) == nil && a.Halted(t)
+	}, 30*time.Second, timing.PollInterval)
 	a.Receiver.Release()
 }

@@ -71,21 +71,25 @@ func TestAHoldLastsAsLongAsThePromotion(t *testing.T) {
 		is      crm.Instance // c, to Pacemaker
 		lasts   bool
 	}{
-		"begun":              {" next=c:0:2@0/1F4", 0, crm.Instance{}, true},
-		"for long":           {" next=c:0:2@0/1F4", hold.MaxRenewals, crm.Instance{}, false},
-		"a long action":      {" next=c:0:2@0/1F4", hold.MaxRenewals, crm.Instance{Pending: crm.Promoting}, true},
-		"a long replay":      {" next=c:0:2@0/1F4", hold.MaxRenewals, crm.Instance{Role: crm.RolePromoted}, true},
-		"one that failed":    {" next=c:0:2@0/1F4", hold.MaxRenewals, crm.Instance{Role: crm.RolePromoted, Failed: true}, false},
-		"one without an end": {" next=c:0:2@0/1F4", hold.MaxRenewalsWhileBusy, crm.Instance{Role: crm.RolePromoted}, false},
-		"its own":            {" next=b:0:2@0/1F4", 0, crm.Instance{}, false},
-		"none begun":         {"", 0, crm.Instance{}, false},
+		"begun":         {" next=c:0:2@0/1F4", 0, crm.Instance{}, true},
+		"for long":      {" next=c:0:2@0/1F4", hold.MaxRenewals, crm.Instance{}, false},
+		"a long action": {" next=c:0:2@0/1F4", hold.MaxRenewals, crm.Instance{Pending: crm.Promoting}, true},
+		"a long replay": {" next=c:0:2@0/1F4", hold.MaxRenewals, crm.Instance{Role: crm.RolePromoted}, true},
+		"one that failed": {" next=c:0:2@0/1F4", hold.MaxRenewals,
+			crm.Instance{Role: crm.RolePromoted, Failed: true}, false},
+		"one without an end": {" next=c:0:2@0/1F4", hold.MaxRenewalsWhileBusy,
+			crm.Instance{Role: crm.RolePromoted}, false},
+		"its own":    {" next=b:0:2@0/1F4", 0, crm.Instance{}, false},
+		"none begun": {"", 0, crm.Instance{}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			a, cluster := agenttest.WithoutServer(t)
 			a.DB = besideStandby{a.DB}
 			a.Wire()
-			cluster.Attributes = map[string]string{"b ballot-pgsqld": "serial=3 timeline=2 lsn=0/1F4", "b lsn_location-pgsqld": "2#500"}
+			cluster.Attributes = map[string]string{
+				"b ballot-pgsqld": "serial=3 timeline=2 lsn=0/1F4", "b lsn_location-pgsqld": "2#500",
+			}
 			cluster.Record = "serial=4 timeline=2 node=a sync=a:0" + c.next
 			c.is.Resource, c.is.Node = "pgsqld", "c"
 			cluster.ClusterState.Instances = []crm.Instance{c.is}
@@ -100,12 +104,16 @@ func TestAHoldLastsAsLongAsThePromotion(t *testing.T) {
 	}
 }
 
-// The follower knows the hold as it began. If it extended that, nobody would resume the WAL receiver for which the promotion waits.
+// The follower knows the hold as it began. If it extended that, nobody would resume the WAL receiver for which the
+// promotion waits.
 func TestAnExpiredHoldKeepsTheOrderToPromote(t *testing.T) {
 	t.Parallel()
 	a, cluster := agenttest.WithoutServer(t)
 	cluster.ScoreOf["b"] = 1001
-	cluster.ClusterState = crm.State{Quorum: true, Nodes: []crm.Node{{Name: "b", Online: true}}, Instances: []crm.Instance{{Resource: "pgsqld", Node: "b"}}}
+	cluster.ClusterState = crm.State{
+		Quorum: true, Nodes: []crm.Node{{Name: "b", Online: true}},
+		Instances: []crm.Instance{{Resource: "pgsqld", Node: "b"}},
+	}
 	own := hold.Marker{Since: time.Now().Add(-hold.Timeout)}
 	require.NoError(t, a.Receiver.Write(hold.Marker{Since: own.Since, Promoting: true}))
 	a.Receiver.Expire(own)
@@ -114,7 +122,9 @@ func TestAnExpiredHoldKeepsTheOrderToPromote(t *testing.T) {
 
 // Any time can pass between the notification and the promotion.
 func TestAVoteStandsWhileAPromotionIsDue(t *testing.T) {
-	standby, address := crm.Instance{Resource: "pgsqld", Node: "c"}, crm.Instance{Resource: "address", Node: "c", Pending: crm.Starting}
+	standby, address := crm.Instance{Resource: "pgsqld", Node: "c"}, crm.Instance{
+		Resource: "address", Node: "c", Pending: crm.Starting,
+	}
 	for name, c := range map[string]struct {
 		renewed, score int
 		instances      []crm.Instance
@@ -125,16 +135,21 @@ func TestAVoteStandsWhileAPromotionIsDue(t *testing.T) {
 		"another resource is starting":    {hold.MaxRenewals, 1000, []crm.Instance{standby, address}, true},
 		"the election is suspended":       {0, -2, []crm.Instance{standby}, false},
 		"only a stopped node has a score": {0, 1000, nil, false},
-		"the old primary has stayed":      {0, 1000, []crm.Instance{standby, {Resource: "pgsqld", Node: "a", Role: crm.RolePromoted}}, false},
+		"the old primary has stayed": {0, 1000,
+			[]crm.Instance{standby, {Resource: "pgsqld", Node: "a", Role: crm.RolePromoted}}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			a, cluster := agenttest.WithoutServer(t)
 			a.DB = besideStandby{a.DB}
 			a.Wire()
-			cluster.Attributes = map[string]string{"b ballot-pgsqld": "serial=3 timeline=2 lsn=0/1F4", "b lsn_location-pgsqld": "2#500"}
+			cluster.Attributes = map[string]string{
+				"b ballot-pgsqld": "serial=3 timeline=2 lsn=0/1F4", "b lsn_location-pgsqld": "2#500",
+			}
 			cluster.Record, cluster.ScoreOf = "serial=3 timeline=2 node=a sync=a:0", map[string]int{"c": c.score}
-			cluster.ClusterState = crm.State{Quorum: true, Nodes: []crm.Node{{Name: "a"}, {Name: "c"}}, Instances: c.instances}
+			cluster.ClusterState = crm.State{
+				Quorum: true, Nodes: []crm.Node{{Name: "a"}, {Name: "c"}}, Instances: c.instances,
+			}
 			require.NoError(t, a.Receiver.Write(hold.Marker{Since: time.Now().Add(-hold.Timeout), Renewals: c.renewed}))
 			own, _ := a.Receiver.Current()
 			a.Receiver.Expire(own)
@@ -145,14 +160,17 @@ func TestAVoteStandsWhileAPromotionIsDue(t *testing.T) {
 	}
 }
 
-// After a reload Pacemaker promotes the primary again, and its standbys go on acknowledging. So they do for a primary that was
-// recovered, since there was no other in between. There may have been one if another promotion has begun.
+// After a reload Pacemaker promotes the primary again, and its standbys go on acknowledging. So they do for a primary
+// that was recovered, since there was no other in between. There may have been one if another promotion has begun.
 func TestVoteForTheLastPrimaryHaltsNothing(t *testing.T) {
-	for last, halts := range map[string]bool{"c": false, "a": true, "c next=c:0:2@0/1F4": false, "c next=a:0:2@0/1F4": true} {
+	for last, halts := range map[string]bool{
+		"c": false, "a": true, "c next=c:0:2@0/1F4": false, "c next=a:0:2@0/1F4": true,
+	} {
 		a, _ := agenttest.New(nil)
 		a.UseRunDir(t.TempDir())
 		a.Req.Request = ocf.ParseRequest([]string{"notify"}, []string{
-			"OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_notify_type=pre", "OCF_RESKEY_CRM_meta_notify_operation=promote",
+			"OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_notify_type=pre",
+			"OCF_RESKEY_CRM_meta_notify_operation=promote",
 			"OCF_RESKEY_CRM_meta_notify_active_uname=b c", "OCF_RESKEY_CRM_meta_notify_promote_uname=c",
 		}, time.Now())
 		a.Remember(func(m *assembly.ActionState) {
@@ -177,7 +195,9 @@ func TestWhoMayStreamOn(t *testing.T) {
 		"it is still on the first timeline":   {"a", first, false},
 		"it has diverged on a later timeline": {"a", first.After(3, 0x400), false},
 	} {
-		vote := election.Vote{Node: "b", History: c.history, Position: wal.Position{Timeline: c.history.Timeline, LSN: 0x800}}
+		vote := election.Vote{
+			Node: "b", History: c.history, Position: wal.Position{Timeline: c.history.Timeline, LSN: 0x800},
+		}
 		require.Equal(t, c.want, hold.MayStreamOn(&record, c.candidate, vote), name)
 	}
 }

@@ -13,13 +13,14 @@ func TestTransitions(t *testing.T) {
 	always := func(s step) [5]step { return [5]step{s, s, s, s, s} }
 	stay := func(s, h, p, d, dp effect) [5]step { return [5]step{{S, s}, {H, h}, {P, p}, {D, d}, {DP, dp}} }
 	rows := map[event][5]step{
-		noEvent:            stay(nothing, nothing, nothing, nothing, nothing),
-		voted:              always(step{H, haltWithFollower}),
-		oldTimelineSent:    always(step{D, haltAtOnce}),
-		safeToResume:       always(step{S, resume}),
-		receiverNotHalted:  always(step{S, removeMarker}),
-		voteNeedsNoHold:    {{S, resume}, {S, resume}, {S, resume}, {D, nothing}, {DP, nothing}},
-		promotionOrdered:   {{S, awaitSignal}, {P, awaitSignal}, {P, awaitSignal}, {DP, awaitSignal}, {DP, awaitSignal}},
+		noEvent:           stay(nothing, nothing, nothing, nothing, nothing),
+		voted:             always(step{H, haltWithFollower}),
+		oldTimelineSent:   always(step{D, haltAtOnce}),
+		safeToResume:      always(step{S, resume}),
+		receiverNotHalted: always(step{S, removeMarker}),
+		voteNeedsNoHold:   {{S, resume}, {S, resume}, {S, resume}, {D, nothing}, {DP, nothing}},
+		promotionOrdered: {{S, awaitSignal}, {P, awaitSignal}, {P, awaitSignal}, {DP, awaitSignal},
+			{DP, awaitSignal}},
 		switchoverOrdered:  {{S, nothing}, {P, awaitSignal}, {P, awaitSignal}, {DP, awaitSignal}, {DP, awaitSignal}},
 		unsafeToResume:     {{D, keepHalted}, {D, keepHalted}, {DP, keepHalted}, {D, keepHalted}, {DP, keepHalted}},
 		polled:             stay(nothing, nothing, checkSignal, nothing, checkSignal),
@@ -41,7 +42,8 @@ func TestTransitions(t *testing.T) {
 // An older release on the same node reads and writes the marker, too.
 func TestMarkerEncoding(t *testing.T) {
 	for s, flags := range map[State]string{
-		Halted: ``, Promoting: `"ordered":true,`, Diverged: `"diverged":true,`, DivergedPromoting: `"ordered":true,"diverged":true,`,
+		Halted: ``, Promoting: `"ordered":true,`, Diverged: `"diverged":true,`,
+		DivergedPromoting: `"ordered":true,"diverged":true,`,
 	} {
 		text := `{"given":"0001-01-01T00:00:00Z",` + flags + `"renewed":2}`
 		written, err := json.Marshal(Marker{Renewals: 2}.in(s))

@@ -18,8 +18,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// A new primary appears while this node still replays WAL that has diverged from it. At the end of the replay its WAL receiver
-// would connect, and acknowledge WAL that it does not have. So the server is shut down before.
+// A new primary appears while this node still replays WAL that has diverged from it. At the end of the replay its WAL
+// receiver would connect, and acknowledge WAL that it does not have. So the server is shut down before.
 func TestRealReplayOfADivergedWALIsEnded(t *testing.T) {
 	require.Contains(t, statusAfterDivergedReplay(t, ""), "diverged")
 	require.Empty(t, statusAfterDivergedReplay(t, "garbage"), "without the record it is left to the next start")
@@ -44,7 +44,9 @@ func statusAfterDivergedReplay(t *testing.T, record string) string {
 	a.Receiver.ResumeOnNewPrimary(t.Context(), hold.Marker{}, follows)
 	require.True(t, a.Server.PostmasterRuns())
 
-	diverged := remote.Upstream{Timeline: 3, Compared: true, Divergence: &remote.Divergence{Left: wal.Position{Timeline: 2, LSN: 1}, Bytes: 1}}
+	diverged := remote.Upstream{
+		Timeline: 3, Compared: true, Divergence: &remote.Divergence{Left: wal.Position{Timeline: 2, LSN: 1}, Bytes: 1},
+	}
 	a.Conf.SyncGuard, a.Cluster.(*agenttest.FakeCluster).Record = true, record
 	a.Receiver.ResumeOnNewPrimary(t.Context(), hold.Marker{}, diverged)
 	require.Eventually(t, func() bool { return !a.Server.PostmasterRuns() }, time.Minute, timing.PollInterval)

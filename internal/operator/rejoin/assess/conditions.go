@@ -74,7 +74,8 @@ func (j *checker) ofRejoin(look func(*checker)) func(*diagnosis.Diagnosis) []dia
 	}
 }
 
-// ofRepair is like ofRejoin, but the check runs only while nothing prevents the rejoin and there is something to repair.
+// ofRepair is like ofRejoin, but the check runs only while nothing prevents the rejoin and there is something to
+// repair.
 func (j *checker) ofRepair(look func(*checker)) func(*diagnosis.Diagnosis) []diagnosis.Case {
 	return func(d *diagnosis.Diagnosis) []diagnosis.Case {
 		refuses := func(one diagnosis.Case) bool { return one.Level != diagnosis.LevelOK && one.StopsRejoin(d.Node) }
@@ -97,7 +98,9 @@ func (j *checker) nothingToRepair() {
 		ToDo:     "pgsqlms status, on " + j.Source,
 	})
 	if j.DataDirState.Unfinished {
-		j.Warn("work-left-over", "directory", "", "left over: "+j.DataDirState.Work, "no such directory: the agent does not start PostgreSQL while it is there", "rm -r "+shell.Word(j.DataDirState.Work))
+		j.Warn("work-left-over", "directory", "", "left over: "+j.DataDirState.Work,
+			"no such directory: the agent does not start PostgreSQL while it is there",
+			"rm -r "+shell.Word(j.DataDirState.Work))
 	}
 }
 
@@ -126,7 +129,9 @@ func (j *checker) must(c diagnosis.Code, check string, ok bool, found, expected,
 func (j *checker) leftoverConstraint() {
 	for _, l := range j.CIB.LocationsOf(j.Resource) {
 		if j.StateErr == nil && l.ID == crm.RejoinID(j.Resource.Clone, j.Node) {
-			j.Warn(rejoinLeft, "constraints", "", l.ID+" "+diagnosis.ConstraintText(l), "no constraint of an earlier rejoin, which was killed or still runs", "this command removes it at its end; by hand: "+diagnosis.Deletion(l.ID))
+			j.Warn(rejoinLeft, "constraints", "", l.ID+" "+diagnosis.ConstraintText(l),
+				"no constraint of an earlier rejoin, which was killed or still runs",
+				"this command removes it at its end; by hand: "+diagnosis.Deletion(l.ID))
 		}
 	}
 }
@@ -134,12 +139,14 @@ func (j *checker) leftoverConstraint() {
 // source checks the primary from which the data come.
 func (j *checker) source() {
 	primary, who := SourceNode(&j.Survey), WhoIsPromoted(j.Diagnosis)
-	j.must("no-source", "primary", primary != "", "promoted: "+who, "one primary that is up, promoted by the cluster", "pgsqlms status")
+	j.must("no-source", "primary", primary != "", "promoted: "+who, "one primary that is up, promoted by the cluster",
+		"pgsqlms status")
 	if j.Source == "" {
 		return
 	}
 	if j.Source == j.Node {
-		j.Fail("source-is-here", "primary", "", "it is this node", "another one", "pgsqlms switchover, if another node is to be the primary")
+		j.Fail("source-is-here", "primary", "", "it is this node", "another one",
+			"pgsqlms switchover, if another node is to be the primary")
 		return
 	}
 	found := answered(j.FromErr)
@@ -148,11 +155,15 @@ func (j *checker) source() {
 	}
 	if errors.Is(j.FromErr, rejoin.ErrConfigurationGone) {
 		dir := j.DataDirState.DataDir
-		j.Fail("configuration-gone", "configuration", "", found, "postgresql.conf with primary_conninfo, which says how to reach "+j.Source,
-			"put postgresql.conf, postgresql.auto.conf, pg_hba.conf and pg_ident.conf of this node, or "+j.Source+"'s with this node's name in primary_conninfo, into "+dir+" as "+j.Instance.User.Name+", and run it again")
+		j.Fail("configuration-gone", "configuration", "", found,
+			"postgresql.conf with primary_conninfo, which says how to reach "+j.Source,
+			"put postgresql.conf, postgresql.auto.conf, pg_hba.conf and pg_ident.conf of this node, or "+j.Source+
+				"'s with this node's name in primary_conninfo, into "+dir+" as "+j.Instance.User.Name+
+				", and run it again")
 		return
 	}
-	j.must("source-refuses", "connection", j.FromErr == nil, found, "a connection for replication to "+j.Source+", as primary_conninfo of this node has it",
+	j.must("source-refuses", "connection", j.FromErr == nil, found, "a connection for replication to "+j.Source+
+		", as primary_conninfo of this node has it",
 		"pgsqlms check; pg_hba.conf on "+j.Source)
 	if j.FromErr != nil {
 		return
@@ -162,11 +173,14 @@ func (j *checker) source() {
 		j.must("source-off-record", "record", j.RecordErr == nil && record.HasHistory(s.History),
 			fmt.Sprintf("%s writes timeline %d; the cluster's record is of timeline %d", j.Source, s.End.Timeline,
 				record.History.Timeline),
-			"the primary that the cluster promoted: no data are discarded for one that was promoted by hand", "pgsqlms status; pgsqlms history")
+			"the primary that the cluster promoted: no data are discarded for one that was promoted by hand",
+			"pgsqlms status; pgsqlms history")
 	}
-	j.must("version-differs", "version", j.ProgramsErr == nil && j.Programs == s.Major && (j.DataErr != nil || j.Data == s.Major), versionsText(j.Facts),
+	j.must("version-differs", "version", j.ProgramsErr == nil && j.Programs == s.Major &&
+		(j.DataErr != nil || j.Data == s.Major), versionsText(j.Facts),
 		"one major version", "install the primary's version here, and set bindir")
-	j.must("tools-missing", "programs", j.ToolsErr == nil, "pg_rewind and pg_basebackup: "+answered(j.ToolsErr), "both in "+j.Instance.BinDir, "install PostgreSQL's client package")
+	j.must("tools-missing", "programs", j.ToolsErr == nil, "pg_rewind and pg_basebackup: "+answered(j.ToolsErr),
+		"both in "+j.Instance.BinDir, "install PostgreSQL's client package")
 }
 
 // WhoIsPromoted names the promoted node and, if it cannot supply data, the reason.
@@ -216,9 +230,14 @@ func (j *checker) commits() {
 	}
 	waitedFor, left := synchronousStandbys(there.Report, j.Node)
 	rule, err := election.RuleFor(there.Report.SynchronousStandbyNames, j.Source, j.NodeNames(), waitedFor)
-	if err == nil && len(left) < len(waitedFor) { // otherwise PostgreSQL would have rejected the setting, or this node does not count
-		j.must("commits-wait-for-node", check, len(left) >= rule.Need, fmt.Sprintf("commits wait for %d of %s; without %s these are left: %s", rule.Need, strings.Join(rule.Of, ", "), j.Node, console.OrNone(left)),
-			"enough standbys: without them, commits hang until this node streams again", "bring another standby back, or let the primary wait for fewer meanwhile (synchronous_standby_names, then reload)")
+	if err == nil && len(left) < len(waitedFor) {
+		// otherwise PostgreSQL would have rejected the setting, or this node does not count
+		j.must("commits-wait-for-node", check, len(left) >= rule.Need,
+			fmt.Sprintf("commits wait for %d of %s; without %s these are left: %s", rule.Need,
+				strings.Join(rule.Of, ", "), j.Node, console.OrNone(left)),
+			"enough standbys: without them, commits hang until this node streams again",
+			"bring another standby back, or let the primary wait for fewer meanwhile (synchronous_standby_names, "+
+				"then reload)")
 	}
 }
 
@@ -249,19 +268,25 @@ func (j *checker) instance() {
 	const check = "instance"
 	switch {
 	case errors.Is(j.Local.Err, survey.ErrNotAsked):
-		j.Fail("instance-unasked", check, "", "not asked: "+console.FirstLine(j.Local.Err), "an answer of PostgreSQL on this node", "pgsqlms status")
+		j.Fail("instance-unasked", check, "", "not asked: "+console.FirstLine(j.Local.Err),
+			"an answer of PostgreSQL on this node", "pgsqlms status")
 	case j.Local.OK():
-		j.must("instance-is-primary", check, j.Local.Report.InRecovery, "PostgreSQL runs here as a "+map[bool]string{true: "standby", false: "primary"}[j.Local.Report.InRecovery], "a standby, or a stopped instance: a primary is never rejoined",
+		j.must("instance-is-primary", check, j.Local.Report.InRecovery,
+			"PostgreSQL runs here as a "+map[bool]string{true: "standby", false: "primary"}[j.Local.Report.InRecovery],
+			"a standby, or a stopped instance: a primary is never rejoined",
 			"pgsqlms status")
 		if j.FromErr == nil && j.Source != j.Node && j.Source != "" {
 			j.system(j.Local.Report.System)
 		}
 	case j.ProcessesErr != nil:
-		j.Fail("processes-unlisted", check, "", console.FirstLine(j.ProcessesErr), "to know whether PostgreSQL runs here", "check the processes")
+		j.Fail("processes-unlisted", check, "", console.FirstLine(j.ProcessesErr),
+			"to know whether PostgreSQL runs here", "check the processes")
 	case j.Processes.Running():
 		placed, runs := j.State.On(j.Resource.Name, j.Node)
 		ours := runs && placed.Role != crm.RoleStopped && placed.Role != crm.RolePromoted
-		j.must("instance-silent", check, ours, fmt.Sprintf("PostgreSQL runs here and does not answer (postmaster %d, orphans %v)", j.Processes.Postmaster, j.Processes.Orphans),
+		j.must("instance-silent", check, ours,
+			fmt.Sprintf("PostgreSQL runs here and does not answer (postmaster %d, orphans %v)", j.Processes.Postmaster,
+				j.Processes.Orphans),
 			"a standby that Pacemaker can stop, or a stopped instance", "pgsqlms status")
 	case j.DiskErr == nil && j.FromErr == nil && j.Source != j.Node && j.Source != "":
 		j.system(j.Disk.SystemIdentifier)
@@ -272,11 +297,15 @@ func (j *checker) instance() {
 // Only the contents of the files can show that they are damaged.
 func (j *checker) readable() {
 	if d := j.DataDirState; d.Contested != "" {
-		j.Fail("data-contested", "data", "", "whole data are in "+d.Contested+", where a rejoin that was killed has left them, and "+d.DataDir+" has none and is not empty", "the data in their place, or no such directory",
+		j.Fail("data-contested", "data", "",
+			"whole data are in "+d.Contested+", where a rejoin that was killed has left them, and "+d.DataDir+
+				" has none and is not empty", "the data in their place, or no such directory",
 			"move "+d.DataDir+" away, and run it again")
 		return
 	} else if d.Foreign {
-		j.Fail("data-strange", "data", "", d.DataDir+" has neither PG_VERSION nor base and global, or has another data directory in it", "PostgreSQL's data directory, an empty one, or none: nothing else is moved or removed",
+		j.Fail("data-strange", "data", "",
+			d.DataDir+" has neither PG_VERSION nor base and global, or has another data directory in it",
+			"PostgreSQL's data directory, an empty one, or none: nothing else is moved or removed",
 			"correct pgdata and datadir of "+j.Resource.Name+", or move that directory away")
 		return
 	}
@@ -285,7 +314,9 @@ func (j *checker) readable() {
 	}
 	for _, err := range []error{j.DataErr, j.DiskErr} {
 		if err != nil && !errors.Is(err, datadir.ErrDamaged) {
-			j.Fail("data-unreadable", "data", "", "cannot be read: "+console.FirstLine(err), "data that can be read, or are known to be damaged or gone", "repair that, and try again; check whether the volume is mounted, and read the kernel's log")
+			j.Fail("data-unreadable", "data", "", "cannot be read: "+console.FirstLine(err),
+				"data that can be read, or are known to be damaged or gone",
+				"repair that, and try again; check whether the volume is mounted, and read the kernel's log")
 			return
 		}
 	}
@@ -293,7 +324,8 @@ func (j *checker) readable() {
 
 func (j *checker) system(here string) {
 	there := j.Upstream.System
-	j.must("other-system", "system", here == there, fmt.Sprintf("system identifier %s here, %s on %s", here, there, j.Source), "the same: other data are never replaced",
+	j.must("other-system", "system", here == there, fmt.Sprintf("system identifier %s here, %s on %s", here, there,
+		j.Source), "the same: other data are never replaced",
 		"to delete the data here and clone the primary: pgsqlms join --discard-data; to keep it, or if join refuses: "+
 			diagnosis.MoveDataAway(j.Node, j.DataDirState.DataDir)+"; pgsqlms rejoin")
 }

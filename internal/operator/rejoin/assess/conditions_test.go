@@ -26,9 +26,13 @@ func TestOnlyAPrimaryProvesThatNoCommitWaits(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := survey.Survey{Node: "b", Resource: crm.Resource{Name: "pgsqld"}}
-			s.CIB.Properties = map[string]string{crm.PropertyName("pgsqld"): "serial=3 timeline=2 node=a from=1@0/100 sync=" + c.rule}
+			s.CIB.Properties = map[string]string{
+				crm.PropertyName("pgsqld"): "serial=3 timeline=2 node=a from=1@0/100 sync=" + c.rule,
+			}
 			s.ByAddress.Report.InRecovery = c.standby
-			j := checker{Collector: diagnosis.Collector{Diagnosis: diagnosis.Of(s)}, Facts: &Facts{Survey: s}, Rejoin: &Rejoin{}}
+			j := checker{
+				Collector: diagnosis.Collector{Diagnosis: diagnosis.Of(s)}, Facts: &Facts{Survey: s}, Rejoin: &Rejoin{},
+			}
 			j.Source, j.streaming = "a", true
 			j.commits()
 			var levels []diagnosis.Level
@@ -43,10 +47,13 @@ func TestOnlyAPrimaryProvesThatNoCommitWaits(t *testing.T) {
 
 func TestARejoinAtAStandbySiteRisksCommits(t *testing.T) {
 	cib, err := crm.ParseCIB(`<cib><configuration><constraints><rsc_location id="` + crm.SiteBanID("pgsqld-clone") +
-		`" rsc="pgsqld-clone"><rule><expression value="far"/></rule></rsc_location></constraints></configuration></cib>`)
+		`" rsc="pgsqld-clone"><rule><expression ` +
+		`value="far"/></rule></rsc_location></constraints></configuration></cib>`)
 	require.NoError(t, err)
 	s := survey.Survey{CIB: cib, Resource: crm.Resource{Name: "pgsqld", Clone: "pgsqld-clone"}}
-	j := checker{Collector: diagnosis.Collector{Diagnosis: diagnosis.Of(s)}, Facts: &Facts{Survey: s}, Rejoin: &Rejoin{}}
+	j := checker{
+		Collector: diagnosis.Collector{Diagnosis: diagnosis.Of(s)}, Facts: &Facts{Survey: s}, Rejoin: &Rejoin{},
+	}
 	j.diverged = &remote.Divergence{}
 	j.risk()
 	require.Equal(t, diagnosis.SiteRisk, j.Risk)

@@ -6,12 +6,14 @@ import (
 	"pgsqlms/internal/console"
 )
 
-// A repair that changes the data where they are leaves this node without a usable copy, until it is consistent again. If only the
-// primary holds the WAL up to the fork, losing it in that time loses acknowledged commits.
+// A repair that changes the data where they are leaves this node without a usable copy, until it is consistent again.
+// If only the primary holds the WAL up to the fork, losing it in that time loses acknowledged commits.
 
-// copies counts the other nodes that hold that WAL. With fewer than two, an automatic repair keeps a way back, and a person is warned.
+// copies counts the other nodes that hold that WAL. With fewer than two, an automatic repair keeps a way back, and a
+// person is warned.
 func (j *checker) copies() {
-	if j.Destroys = (j.NoCopy || j.DropFirst || j.DeltaRestore) && !j.DataDirState.Changed && !j.Damaged(); !j.Destroys {
+	if j.Destroys = (j.NoCopy || j.DropFirst || j.DeltaRestore) && !j.DataDirState.Changed &&
+		!j.Damaged(); !j.Destroys {
 		return // the data stay, or are of no use already
 	}
 	switch {
@@ -27,7 +29,8 @@ func (j *checker) copies() {
 		return
 	}
 	if !j.options.Automatic {
-		j.Warn("last-other-copy", "copies", j.Node, SoleCopyText(j.Source), "a second standby that streams, or a repair that keeps the old data",
+		j.Warn("last-other-copy", "copies", j.Node, SoleCopyText(j.Source),
+			"a second standby that streams, or a repair that keeps the old data",
 			"start another standby first, or leave --in-place and --discard-old out")
 		return
 	}
@@ -46,7 +49,8 @@ func (j *checker) copies() {
 
 // SoleCopyText says what a repair without a way back risks.
 func SoleCopyText(source string) string {
-	return "no node but " + source + " is known to hold this node's commits: if it is lost before this node streams, acknowledged commits are lost for good"
+	return "no node but " + source + " is known to hold this node's commits: if it is lost before this node streams, " +
+		"acknowledged commits are lost for good"
 }
 
 // NoSafetyCopyText says why an automatic repair waits, given the reason against a copy.
@@ -65,7 +69,8 @@ func (j *checker) safetyCopyObstacle() string {
 		need += j.Bytes - min(j.Bytes, d.Files.Bytes)
 	}
 	if free := d.Free + d.Left; free < need {
-		return fmt.Sprintf("no disk space for a copy of the data (%s free in %s, %s needed)", console.Bytes(free), ParentOf(d.DataDir), console.Bytes(need))
+		return fmt.Sprintf("no disk space for a copy of the data (%s free in %s, %s needed)", console.Bytes(free),
+			ParentOf(d.DataDir), console.Bytes(need))
 	}
 	return ""
 }

@@ -31,17 +31,19 @@ const (
 type Rejoin struct {
 	Nothing bool `json:"nothing_to_do"` // the standby streams
 
-	Problem   string   `json:"found,omitempty"`                  // what is wrong with it
-	Lost      string   `json:"would_be_lost,omitempty"`          // what only this node has
-	LostBytes *uint64  `json:"would_be_lost_bytes,omitempty"`    // bytes of WAL
-	LostSlots []string `json:"would_be_lost_slots,omitempty"`    // this node's own replication slots
-	Way       Way      `json:"way,omitempty"`                    // `rewind`; `clone`: a re-clone; or `sweep`: only clean up after a killed rejoin
-	WhyClone  string   `json:"why_not_rewind,omitempty"`         // why pg_rewind cannot be used
-	NoCopy    bool     `json:"in_place"`                         // the data directory itself is changed
-	Backup    string   `json:"backup,omitempty"`                 // the tool that re-clones the node, if not pg_basebackup
-	DropFirst bool     `json:"removes_old_data_first"`           // to free disk space
-	Keep      bool     `json:"keeps_old_data"`                   //
-	Bytes     uint64   `json:"bytes_to_copy_or_fetch,omitempty"` // an estimate
+	Problem   string   `json:"found,omitempty"`               // what is wrong with it
+	Lost      string   `json:"would_be_lost,omitempty"`       // what only this node has
+	LostBytes *uint64  `json:"would_be_lost_bytes,omitempty"` // bytes of WAL
+	LostSlots []string `json:"would_be_lost_slots,omitempty"` // this node's own replication slots
+	// `rewind`; `clone`: a re-clone; or `sweep`: only clean up after a killed rejoin
+	Way      Way    `json:"way,omitempty"`
+	WhyClone string `json:"why_not_rewind,omitempty"` // why pg_rewind cannot be used
+	NoCopy   bool   `json:"in_place"`                 // the data directory itself is changed
+	// the tool that re-clones the node, if not pg_basebackup
+	Backup    string `json:"backup,omitempty"`
+	DropFirst bool   `json:"removes_old_data_first"`           // to free disk space
+	Keep      bool   `json:"keeps_old_data"`                   //
+	Bytes     uint64 `json:"bytes_to_copy_or_fetch,omitempty"` // an estimate
 
 	Seconds   uint64   `json:"estimated_seconds,omitempty"` // for copying these bytes at 200 MB a second
 	ExtraDisk uint64   `json:"extra_disk_bytes,omitempty"`  // an estimate
@@ -50,15 +52,20 @@ type Rejoin struct {
 	InPlace  bool                `json:"-"` // the data directory is repaired where it is, and not moved
 	SavedWAL rejoin.WALSelection `json:"-"` // what is kept of the old data then
 
-	SoleCopy     bool         `json:"last_other_copy,omitempty"` // the data becomes unusable, and only the primary is known to hold its commits
-	Destroys     bool         `json:"-"`                         // the data are usable now, and will not be until the repair is done
-	Fork         wal.Position `json:"-"`                         // up to where their WAL is the cluster's; zero if unknown
-	SafetyCopy   bool         `json:"-"`                         // a copy of the data is kept until this node streams
-	NoSafetyCopy string       `json:"-"`                         // why there is no disk space for that copy; empty if there is
-	Curable      bool         `json:"-"`                         // WhyClone lies with the primary, and may end
+	// the data becomes unusable, and only the primary is known to hold its commits
+	SoleCopy bool `json:"last_other_copy,omitempty"`
+	// the data are usable now, and will not be until the repair is done
+	Destroys bool `json:"-"`
+	// up to where their WAL is the cluster's; zero if unknown
+	Fork       wal.Position `json:"-"`
+	SafetyCopy bool         `json:"-"` // a copy of the data is kept until this node streams
+	// why there is no disk space for that copy; empty if there is
+	NoSafetyCopy string `json:"-"`
+	Curable      bool   `json:"-"` // WhyClone lies with the primary, and may end
 
-	Risk   history.Risk `json:"commits_at_risk,omitempty"` // why acknowledged commits may be among what would be lost
-	Unseen []string     `json:"-"`                         // nodes that do not stream: if they have diverged too, most nodes have
+	Risk history.Risk `json:"commits_at_risk,omitempty"` // why acknowledged commits may be among what would be lost
+	// nodes that do not stream: if they have diverged too, most nodes have
+	Unseen []string `json:"-"`
 
 	FromBackup    rejoin.Backup `json:"-"` // the source that Backup restores from
 	DeltaRestore  bool          `json:"-"` // a delta restore: the old data become the new ones
@@ -66,9 +73,11 @@ type Rejoin struct {
 	NoClone       string        `json:"-"` // why a failed rewind cannot fall back on a new copy; empty if it can
 	LostSlotsText []string      `json:"-"` // the messages about the lost slots
 	BySize        bool          `json:"-"` // the plan depends on the size of the primary
-	Proved        bool          `json:"-"` // the primary confirmed that the data have diverged, or lack WAL that it has removed
-	Unreplayed    bool          `json:"-"` // the diverged WAL was only received, and pg_rewind sees it only after a recovery
-	OnlyRelease   bool          `json:"-"` // only the constraint of a killed rejoin is in the way
+	// the primary confirmed that the data have diverged, or lack WAL that it has removed
+	Proved bool `json:"-"`
+	// the diverged WAL was only received, and pg_rewind sees it only after a recovery
+	Unreplayed  bool `json:"-"`
+	OnlyRelease bool `json:"-"` // only the constraint of a killed rejoin is in the way
 
 	options Options
 }
@@ -83,8 +92,8 @@ type Options struct {
 	Automatic bool // no person has ordered it, so it takes no risk
 }
 
-// repair plans the repair: what is wrong with the data, how new data are made, what is lost with the old data, and which
-// slot the new data would stream from.
+// repair plans the repair: what is wrong with the data, how new data are made, what is lost with the old data, and
+// which slot the new data would stream from.
 func (j *checker) repair() {
 	j.findProblem()
 	j.InPlace = j.worksInPlace()
@@ -100,10 +109,13 @@ func (j *checker) findProblem() {
 	removed := s.Cause.Removed() || j.Asked.Cause.Removed()
 	switch {
 	case j.DataDirState.Filled:
-		j.Problem, j.Way, j.Lost = "repaired, but not started: a rejoin was killed before it had put this node's own files back", BySweep, "nothing"
+		j.Problem, j.Way, j.Lost =
+			"repaired, but not started: a rejoin was killed before it had put this node's own files back",
+			BySweep, "nothing"
 		return
 	case j.DataDirState.Changed:
-		j.Problem, j.Lost = "half-done: a rejoin in place was interrupted, and its data cannot be used", "nothing more: any WAL that it has saved is kept"
+		j.Problem, j.Lost = "half-done: a rejoin in place was interrupted, and its data cannot be used",
+			"nothing more: any WAL that it has saved is kept"
 		j.WhyClone = "pg_rewind cannot go on with half-changed data"
 	case j.Damaged():
 		j.Problem = j.damage()
@@ -111,15 +123,18 @@ func (j *checker) findProblem() {
 		j.Lost = "what only this node had, if there is anything: its data cannot be compared with the primary's"
 	case j.diverged != nil:
 		d := j.diverged
-		j.Problem = fmt.Sprintf("diverged: left timeline %d at %s; %s of WAL beyond it are not the primary's", d.Left.Timeline, d.Left.LSN, console.Bytes(d.Bytes))
-		j.Lost = fmt.Sprintf("%s of WAL (%d bytes from %s on), and with it every commit in it", console.Bytes(d.Bytes), d.Bytes, d.Left.LSN)
+		j.Problem = fmt.Sprintf("diverged: left timeline %d at %s; %s of WAL beyond it are not the primary's",
+			d.Left.Timeline, d.Left.LSN, console.Bytes(d.Bytes))
+		j.Lost = fmt.Sprintf("%s of WAL (%d bytes from %s on), and with it every commit in it", console.Bytes(d.Bytes),
+			d.Bytes, d.Left.LSN)
 		j.LostBytes, j.Proved, j.Unreplayed = &d.Bytes, true, d.Pending
 		j.WhyClone = j.notRewindable()
 		j.checkWALWasRead()
 	case removed && j.archiveMayHelp(refusal):
 		return
 	case removed:
-		j.Problem = fmt.Sprintf("too far behind: the primary has removed the WAL that this standby needs next (%s)", refusal)
+		j.Problem = fmt.Sprintf("too far behind: the primary has removed the WAL that this standby needs next (%s)",
+			refusal)
 		j.Lost, j.Proved = j.lost("nothing: the primary has all that is here"), true
 		j.WhyClone = "the data have not diverged, and pg_rewind would not bring the WAL that is missing"
 	case j.options.Clone && j.streaming:
@@ -147,7 +162,8 @@ func (j *checker) findProblem() {
 // could not be.
 func (j *checker) lost(none string) string {
 	if why := j.notCompared(); why != "" {
-		return "what only this node has, if there is anything: its data could not be compared with the primary's (" + why + ")"
+		return "what only this node has, if there is anything: its data could not be compared with the primary's (" +
+			why + ")"
 	}
 	return none
 }
@@ -158,7 +174,8 @@ func (j *checker) notCompared() string {
 	switch {
 	case j.Stopped() && j.Data > datadir.NewestMajor:
 		return fmt.Sprintf("this version of pgsqlms cannot read the WAL files of PostgreSQL %d with certainty", j.Data)
-	case (j.Stopped() || j.IsClosed()) && j.Upstream.Compared && j.Data <= datadir.NewestMajor, j.Local.OK() && j.AskedErr == nil && j.Asked.Compared:
+	case (j.Stopped() || j.IsClosed()) && j.Upstream.Compared && j.Data <= datadir.NewestMajor,
+		j.Local.OK() && j.AskedErr == nil && j.Asked.Compared:
 		return ""
 	case j.Stopped():
 		return strangers
@@ -170,7 +187,8 @@ func (j *checker) notCompared() string {
 	return cmp.Or(j.Asked.Refusal, strangers)
 }
 
-// archiveMayHelp refuses a new copy of a standby that has not yet exhausted its archive, and reports whether it refused.
+// archiveMayHelp refuses a new copy of a standby that has not yet exhausted its archive, and reports whether it
+// refused.
 func (j *checker) archiveMayHelp(refusal string) bool {
 	var todo string
 	switch {
@@ -183,12 +201,14 @@ func (j *checker) archiveMayHelp(refusal string) bool {
 	default:
 		return false
 	}
-	j.Fail("archive-untried", "standby", j.Node, "the primary has removed the WAL that this standby needs next ("+refusal+"); restore_command is set, and the archive may have it",
+	j.Fail("archive-untried", "standby", j.Node, "the primary has removed the WAL that this standby needs next ("+
+		refusal+"); restore_command is set, and the archive may have it",
 		"a standby for which the archive has no more WAL", todo+"; --clone re-clones it anyway")
 	return true
 }
 
-// needsNoNewData handles a standby that has neither diverged nor fallen too far behind: new data would not fix its problem.
+// needsNoNewData handles a standby that has neither diverged nor fallen too far behind: new data would not fix its
+// problem.
 func (j *checker) needsNoNewData(refusal string) {
 	why := j.notCompared()
 	if refusal == "" && j.leftBehind() {
@@ -239,8 +259,8 @@ func (j *checker) damage() string {
 	return "damaged: " + console.FirstLine(j.DiskErr)
 }
 
-// checkWALWasRead reports diverged WAL that was not read to its end in time. Before the fork that cannot be told from damage, and
-// must not lead to a clone.
+// checkWALWasRead reports diverged WAL that was not read to its end in time. Before the fork that cannot be told from
+// damage, and must not lead to a clone.
 func (j *checker) checkWALWasRead() {
 	if j.EndErr == nil {
 		return
@@ -288,7 +308,8 @@ func (j *checker) primaryAgainstRewind() string {
 		j.refuseIfUnanswered()
 		return "the primary cannot be asked by SQL: " + console.FirstLine(j.SQLErr)
 	case !j.UpstreamSQL.Allowed:
-		return "the role in primary_conninfo may not read the primary's files: pg_rewind needs a superuser, or the right to call four functions (docs/security.md)"
+		return "the role in primary_conninfo may not read the primary's files: pg_rewind needs a superuser, or the " +
+			"right to call four functions (docs/security.md)"
 	case !j.UpstreamSQL.FullPageWrites:
 		return "full_page_writes is off on the primary"
 	}
@@ -299,13 +320,14 @@ func (j *checker) primaryAgainstRewind() string {
 	return ""
 }
 
-// refuseIfUnanswered refuses a full copy if the only reason for it is that the primary has not answered SQL just now. An error
-// that a retry would not fix is a valid reason against pg_rewind.
+// refuseIfUnanswered refuses a full copy if the only reason for it is that the primary has not answered SQL just now.
+// An error that a retry would not fix is a valid reason against pg_rewind.
 func (j *checker) refuseIfUnanswered() {
 	if j.options.Clone || !j.mayAnswer() {
 		return
 	}
-	j.Fail("source-unanswered", "connection", "", "asked by SQL, "+j.Source+" has not answered: "+console.FirstLine(j.SQLErr), "an answer: it tells whether pg_rewind is possible, or everything must be copied",
+	j.Fail("source-unanswered", "connection", "", "asked by SQL, "+j.Source+" has not answered: "+
+		console.FirstLine(j.SQLErr), "an answer: it tells whether pg_rewind is possible, or everything must be copied",
 		"try again; or re-clone: pgsqlms rejoin --clone")
 }
 
@@ -319,25 +341,30 @@ func (j *checker) risk() {
 	if j.diverged == nil {
 		return
 	}
-	sources, d := j.Diagnosis.ClusterSources(), past.Divergence{Left: j.diverged.Left, Bytes: j.diverged.Bytes, Alone: j.Alone}
+	sources, d := j.Diagnosis.ClusterSources(), past.Divergence{
+		Left: j.diverged.Left, Bytes: j.diverged.Bytes, Alone: j.Alone,
+	}
 	if j.Risk = sources.Risk(j.Node, d); j.IsStandbySite() {
 		j.Risk = diagnosis.SiteRisk
 	}
 	if j.Risk != "" {
-		j.Warn(diagnosis.CommitsAtRisk, "commits", j.Node, diagnosis.RiskText(j.Risk), "only WAL that no client was told of", diagnosis.SaveFirst(j.Node))
+		j.Warn(diagnosis.CommitsAtRisk, "commits", j.Node, diagnosis.RiskText(j.Risk),
+			"only WAL that no client was told of", diagnosis.SaveFirst(j.Node))
 		return
 	}
-	if unseen := j.possiblyDiverged(); !sources.IsProvedHarmless(j.Node, d) && sources.AreMost(slices.Concat(sources.CountAsDiverged(j.Node, d), unseen)) {
+	if unseen := j.possiblyDiverged(); !sources.IsProvedHarmless(j.Node, d) &&
+		sources.AreMost(slices.Concat(sources.CountAsDiverged(j.Node, d), unseen)) {
 		j.Unseen = unseen
 	}
 }
 
-// possiblyDiverged returns the other nodes that may yet turn out to have diverged: they should run a standby, but none streams
-// there.
+// possiblyDiverged returns the other nodes that may yet turn out to have diverged: they should run a standby, but none
+// streams there.
 func (j *checker) possiblyDiverged() (nodes []string) {
 	for n := range j.Nodes {
 		v := &j.Nodes[n]
-		known := v.Name == j.Node || v.Name == j.Source || v.Follows() || v.State == diagnosis.StateCatchingUp || v.IsDiverged()
+		known := v.Name == j.Node || v.Name == j.Source || v.Follows() || v.State == diagnosis.StateCatchingUp ||
+			v.IsDiverged()
 		if !known && !j.MeantToStop(v) {
 			nodes = append(nodes, v.Name)
 		}

@@ -54,7 +54,8 @@ type Facts struct {
 	UpstreamSize uint64 // bytes in its databases; 0 if it did not answer in time, or was not asked
 
 	SourceFiles probe.Result[[]rejoin.Obstacle] // see TrySource; asked only if nothing else prevents the rejoin
-	BackupErr   error                           // why the primary would give pg_basebackup no connections; nil if not asked
+	// why the primary would give pg_basebackup no connections; nil if not asked
+	BackupErr error
 
 	Asked    remote.Upstream // the primary's answer for an instance that runs but does not stream
 	AskedErr error
@@ -62,10 +63,11 @@ type Facts struct {
 
 // The timeouts for what a rejoin inspects before it asks for confirmation.
 const (
-	SizeWait   = time.Minute         // for the size of the data, here and on the primary, with very many files
-	dataWait   = 2 * survey.ToolWait // for pg_controldata or a setting: a program runs twice, and under load is as slow as Pacemaker's tools
-	endWait    = 6 * time.Second     // for reading the local WAL to its end; see datadir.Dir.StoppedEnd
-	SourceWait = 5 * time.Second     // for the primary to answer
+	SizeWait = time.Minute // for the size of the data, here and on the primary, with very many files
+	// for pg_controldata or a setting: a program runs twice, and under load is as slow as Pacemaker's tools
+	dataWait   = 2 * survey.ToolWait
+	endWait    = 6 * time.Second // for reading the local WAL to its end; see datadir.Dir.StoppedEnd
+	SourceWait = 5 * time.Second // for the primary to answer
 )
 
 // Gather inspects this node's data and the primary.
@@ -121,7 +123,9 @@ func SourceNode(s *survey.Survey) string {
 
 // Hangs returns the first error that comes from an abandoned query, or nil.
 func (f *Facts) Hangs() error {
-	for _, err := range []error{f.Local.Err, f.ProcessesErr, f.ControlErr, f.ProgramsErr, f.DiskErr, f.DataErr, f.ToolsErr, f.DataDirStateErr} {
+	for _, err := range []error{
+		f.Local.Err, f.ProcessesErr, f.ControlErr, f.ProgramsErr, f.DiskErr, f.DataErr, f.ToolsErr, f.DataDirStateErr,
+	} {
 		if errors.Is(err, survey.ErrHangs) {
 			return err
 		}
@@ -178,20 +182,24 @@ func (f *Facts) askSource(ctx context.Context, i survey.Instance, held HeldWAL) 
 	}
 }
 
-// Damaged reports whether the data cannot be compared with the primary's, because they are missing or show themselves to
-// be damaged.
+// Damaged reports whether the data cannot be compared with the primary's, because they are missing or show themselves
+// to be damaged.
 func (f *Facts) Damaged() bool {
-	return !f.Local.OK() && (!f.DataDirState.Exists && f.DataDirStateErr == nil || errors.Is(f.DiskErr, datadir.ErrDamaged) || errors.Is(f.DataErr, datadir.ErrDamaged))
+	return !f.Local.OK() &&
+		(!f.DataDirState.Exists && f.DataDirStateErr == nil || errors.Is(f.DiskErr, datadir.ErrDamaged) ||
+			errors.Is(f.DataErr, datadir.ErrDamaged))
 }
 
 // Consistent reports whether the data are known to be consistent: the instance answers, or has last run as a primary.
 func (f *Facts) Consistent() bool {
-	wasPrimary := f.DiskErr == nil && (f.Disk.State == datadir.StateInProduction || f.Disk.State == datadir.StateShutDown)
+	wasPrimary := f.DiskErr == nil &&
+		(f.Disk.State == datadir.StateInProduction || f.Disk.State == datadir.StateShutDown)
 	return f.Local.OK() || wasPrimary && !f.DataDirState.Labeled
 }
 
-// IsUnfinishedCopy reports whether pg_rewind or a base backup has made the data, and they are not known to have become consistent.
-// A crash recovery would take the end of their WAL for a consistent state, and pg_rewind would miss the pages that are ahead of it.
+// IsUnfinishedCopy reports whether pg_rewind or a base backup has made the data, and they are not known to have become
+// consistent. A crash recovery would take the end of their WAL for a consistent state, and pg_rewind would miss the
+// pages that are ahead of it.
 func (f *Facts) IsUnfinishedCopy() bool {
 	return !f.Local.OK() && (f.DataDirState.Labeled || f.DiskErr == nil && f.Disk.BackupStart != 0)
 }
@@ -215,20 +223,26 @@ func (f *Facts) Streams() (yes bool, doubt string) {
 	}
 	from := net.JoinHostPort(r.Receiver.Host, r.Receiver.Port)
 	if again {
-		return false, fmt.Sprintf("it receives only WAL from %s that it has already replayed: received up to %s, replayed up to %s", from, r.Receive, r.Replay)
+		return false,
+			fmt.Sprintf(
+				"it receives only WAL from %s that it has already replayed: received up to %s, replayed up to %s", from,
+				r.Receive, r.Replay)
 	}
 	if f.FromErr == nil && r.Receiver.Timeline != f.Upstream.End.Timeline {
-		return false, fmt.Sprintf("it streams timeline %d from %s; %s writes timeline %d", r.Receiver.Timeline, from, f.Source, f.Upstream.End.Timeline)
+		return false, fmt.Sprintf("it streams timeline %d from %s; %s writes timeline %d", r.Receiver.Timeline, from,
+			f.Source, f.Upstream.End.Timeline)
 	}
 	return f.sentTo(from)
 }
 
-// streamsClosed reports whether the primary streams to this node's standby, which accepts no connections. During a long transaction
-// it may not open for hours. New data must have become consistent, too: until then they are lost with that primary.
+// streamsClosed reports whether the primary streams to this node's standby, which accepts no connections. During a long
+// transaction it may not open for hours. New data must have become consistent, too: until then they are lost with that
+// primary.
 func (f *Facts) streamsClosed() bool {
 	there := f.Others[f.Source]
 	row := survey.RowOf(&there.Report, f.Node)
-	return there.OK() && !there.Report.InRecovery && row != nil && row.State == "streaming" && f.DiskErr == nil && f.Disk.BackupStart == 0
+	return there.OK() && !there.Report.InRecovery && row != nil && row.State == "streaming" && f.DiskErr == nil &&
+		f.Disk.BackupStart == 0
 }
 
 // sentTo checks in the primary's pg_stat_replication whether it sends to this node.
@@ -244,7 +258,8 @@ func (f *Facts) sentTo(from string) (yes bool, doubt string) {
 		there = f.ByAddress
 	}
 	if !there.OK() {
-		return true, fmt.Sprintf("it streams from %s; %s does not say whether to this node: %s", from, f.Source, console.FirstLine(there.Err))
+		return true, fmt.Sprintf("it streams from %s; %s does not say whether to this node: %s", from, f.Source,
+			console.FirstLine(there.Err))
 	}
 	switch row := survey.RowOf(&there.Report, f.Node); {
 	case row == nil && f.isSentToByStandby():
@@ -262,7 +277,8 @@ func isStreaming(row *query.StandbyReport) bool { return row.State == "" || row.
 // isSentToByStandby reports whether this node is a cascading standby, to which another standby sends WAL.
 func (f *Facts) isSentToByStandby() bool {
 	for _, there := range f.Others {
-		if row := survey.RowOf(&there.Report, f.Node); there.OK() && there.Report.InRecovery && row != nil && isStreaming(row) {
+		if row := survey.RowOf(&there.Report, f.Node); there.OK() && there.Report.InRecovery && row != nil &&
+			isStreaming(row) {
 			return true
 		}
 	}

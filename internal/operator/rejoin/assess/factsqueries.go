@@ -12,7 +12,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Queries are what a rejoin asks of an instance, guarded against hung storage. The simulator replaces those of a repair.
+// Queries are what a rejoin asks of an instance, guarded against hung storage. The simulator replaces those of a
+// repair.
 type Queries struct{ Instance survey.Instance }
 
 func (q Queries) Processes(ctx context.Context) (pg.Processes, error) {
@@ -40,11 +41,15 @@ func (q Queries) AskSize(ctx context.Context, c pg.Conninfo) (uint64, error) {
 }
 
 func (q Queries) AskSource(ctx context.Context, c pg.Conninfo, replayed, end wal.Position) (remote.Source, error) {
-	return survey.Ask(ctx, q.Instance, func(of *pg.Instance) (remote.Source, error) { return of.AskSource(ctx, c, "", replayed, end) })
+	return survey.Ask(ctx, q.Instance, func(of *pg.Instance) (remote.Source, error) {
+		return of.AskSource(ctx, c, "", replayed, end)
+	})
 }
 
 func (q Queries) ReplayEnd(ctx context.Context, c datadir.ControlData, from wal.Position) (wal.Position, error) {
-	return survey.Ask(ctx, q.Instance, func(of *pg.Instance) (wal.Position, error) { return of.ReplayEnd(ctx, c, from) })
+	return survey.Ask(ctx, q.Instance, func(of *pg.Instance) (wal.Position, error) {
+		return of.ReplayEnd(ctx, c, from)
+	})
 }
 
 func (q Queries) StoppedEnd(ctx context.Context, c datadir.RejoinControl) (replayed, end wal.Position, err error) {
@@ -56,12 +61,16 @@ func (q Queries) StoppedEnd(ctx context.Context, c datadir.RejoinControl) (repla
 }
 
 func (q Queries) CheckpointAt(ctx context.Context, c pg.Conninfo) error {
-	_, err := survey.Ask(ctx, q.Instance, func(of *pg.Instance) (struct{}, error) { return struct{}{}, of.CheckpointAt(ctx, c) })
+	_, err := survey.Ask(ctx, q.Instance, func(of *pg.Instance) (struct{}, error) {
+		return struct{}{}, of.CheckpointAt(ctx, c)
+	})
 	return err
 }
 
 func (q Queries) TryBackup(ctx context.Context, c pg.Conninfo) error {
-	_, err := survey.Ask(ctx, q.Instance, func(of *pg.Instance) (struct{}, error) { return struct{}{}, of.TryBackup(ctx, c) })
+	_, err := survey.Ask(ctx, q.Instance, func(of *pg.Instance) (struct{}, error) {
+		return struct{}{}, of.TryBackup(ctx, c)
+	})
 	return err
 }
 
@@ -71,13 +80,19 @@ func (q Queries) RunBackupTrial(ctx context.Context, t remote.BackupTrial, c pg.
 }
 
 func (q Queries) DataDirState(ctx context.Context) (rejoin.DataDirState, error) {
-	return survey.Ask(ctx, q.Instance, func(of *pg.Instance) (rejoin.DataDirState, error) { return rejoin.Of(of).State(ctx) })
+	return survey.Ask(ctx, q.Instance, func(of *pg.Instance) (rejoin.DataDirState, error) {
+		return rejoin.Of(of).State(ctx)
+	})
 }
 
 func (q Queries) RejoinConninfo(ctx context.Context) (pg.Conninfo, error) {
-	return survey.Ask(ctx, q.Instance, func(of *pg.Instance) (pg.Conninfo, error) { return rejoin.Of(of).Conninfo(ctx) })
+	return survey.Ask(ctx, q.Instance, func(of *pg.Instance) (pg.Conninfo, error) {
+		return rejoin.Of(of).Conninfo(ctx)
+	})
 }
 
 func (q Queries) RejoinSettings(ctx context.Context, names ...string) (map[string]string, error) {
-	return survey.Ask(ctx, q.Instance, func(of *pg.Instance) (map[string]string, error) { return rejoin.Of(of).Settings(ctx, names...) })
+	return survey.Ask(ctx, q.Instance, func(of *pg.Instance) (map[string]string, error) {
+		return rejoin.Of(of).Settings(ctx, names...)
+	})
 }

@@ -32,18 +32,21 @@ func (f *Facts) ReadWAL(ctx context.Context, files WALFiles) (held HeldWAL) {
 	ctx, cancel := command.WithTimeout(ctx, endWait)
 	defer cancel()
 	held.replayed, held.end, f.EndErr = files.StoppedEnd(ctx, f.Disk)
-	if f.End = held.end; f.Disk.MinRecovery.IsZero() || f.DataDirState.Labeled { // until a start, pg_control has the source's checkpoint
+	if f.End = held.end; f.Disk.MinRecovery.IsZero() || f.DataDirState.Labeled {
+		// until a start, pg_control has the source's checkpoint
 		return held
 	}
-	end, err := files.ReplayEnd(ctx, f.Disk.ControlData, wal.Position{Timeline: f.Disk.Timeline, LSN: cmp.Or(f.Disk.Redo, f.Disk.Checkpoint)})
+	end, err := files.ReplayEnd(ctx, f.Disk.ControlData, wal.Position{
+		Timeline: f.Disk.Timeline, LSN: cmp.Or(f.Disk.Redo, f.Disk.Checkpoint),
+	})
 	if f.EndsEarly = err == nil && end.LSN < f.Disk.MinRecovery.LSN; f.EndsEarly {
 		held.needs = end
 	}
 	return held
 }
 
-// CompareWith describes a server, and whether the instance could stream from it. One that is not consistent has data up to
-// its minimum recovery point, and needs the WAL from before that.
+// CompareWith describes a server, and whether the instance could stream from it. One that is not consistent has data up
+// to its minimum recovery point, and needs the WAL from before that.
 func (h HeldWAL) CompareWith(ctx context.Context, files WALFiles, c pg.Conninfo) (remote.Source, error) {
 	source, err := files.AskSource(ctx, c, h.replayed, h.end)
 	if err != nil || source.Divergence != nil || h.needs.IsZero() {

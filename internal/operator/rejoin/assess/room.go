@@ -17,37 +17,44 @@ func (j *checker) tools() {
 	if j.options.Backup {
 		found, err := rejoin.BackupOf(j.Restore)
 		j.FromBackup, j.Backup = found, found.Tool
-		j.must("backup-unknown", "backup", err == nil, "restore_command: "+cmp.Or(console.FirstLine(err), "of "+j.Backup), "pgbackrest ... archive-get, or barman-wal-restore",
+		j.must("backup-unknown", "backup", err == nil, "restore_command: "+
+			cmp.Or(console.FirstLine(err), "of "+j.Backup), "pgbackrest ... archive-get, or barman-wal-restore",
 			"set it in postgresql.conf on every node, or leave --from-backup out")
 	}
 	if err := j.From.Withheld(); err != nil {
-		j.Fail("connection-withheld", "connection", "", console.FirstLine(err), "a primary_conninfo without it", "correct primary_conninfo; a client key must have no passphrase, and be readable for "+j.Instance.User.Name+" only; or rejoin by hand (docs/recovery.md)")
+		j.Fail("connection-withheld", "connection", "", console.FirstLine(err), "a primary_conninfo without it",
+			"correct primary_conninfo; a client key must have no passphrase, and be readable for "+j.Instance.User.Name+
+				" only; or rejoin by hand (docs/recovery.md)")
 	}
 }
 
-// leftovers refuses leftovers that cannot or must not be removed: a volume that is mounted there would be emptied down to
-// its mount point.
+// leftovers refuses leftovers that cannot or must not be removed: a volume that is mounted there would be emptied down
+// to its mount point.
 func (j *checker) leftovers() {
 	d := j.DataDirState
 	if j.OnlyRelease {
 		return
 	}
 	if d.OwnApart != "" {
-		j.Warn("own-files-aside", "own files", "", "an interrupted rejoin has put this node's own files into "+d.OwnApart+", and this one takes them from there",
+		j.Warn("own-files-aside", "own files", "", "an interrupted rejoin has put this node's own files into "+
+			d.OwnApart+", and this one takes them from there",
 			"no later change to these files in "+d.DataDir, "repeat a later change in "+d.OwnApart)
 	}
 	for _, point := range d.MountedWork {
-		j.Fail("mounted-left-over", "directory", "", point+" is a mount point", "no file system in "+d.Work+", which is removed", "umount "+shell.Word(point))
+		j.Fail("mounted-left-over", "directory", "", point+" is a mount point",
+			"no file system in "+d.Work+", which is removed", "umount "+shell.Word(point))
 	}
 	if d.StuckInWork != "" {
-		j.Fail("left-over-stuck", "directory", "", d.StuckInWork+" cannot be emptied by "+j.Instance.User.Name, "the right to do so: the directory is removed", changeOfOwner(j.Instance.User.Name, d.StuckInWork))
+		j.Fail("left-over-stuck", "directory", "", d.StuckInWork+" cannot be emptied by "+j.Instance.User.Name,
+			"the right to do so: the directory is removed", changeOfOwner(j.Instance.User.Name, d.StuckInWork))
 	}
 }
 
 // room checks that there is space for the new data, and for the old data that are kept.
 func (j *checker) room() {
 	if !j.directoryKnown() {
-		j.Fail("directory-unseen", "directory", "", console.FirstLine(j.DataDirStateErr), "a data directory that can be looked at", "repair that, and try again; what is mounted: findmnt")
+		j.Fail("directory-unseen", "directory", "", console.FirstLine(j.DataDirStateErr),
+			"a data directory that can be looked at", "repair that, and try again; what is mounted: findmnt")
 		return
 	}
 	if j.InPlace {
@@ -61,7 +68,8 @@ func (j *checker) room() {
 func (j *checker) roomBeside() {
 	d := j.DataDirState
 	const check = "directory"
-	j.must("directory-unwritable", check, d.Writable, ParentOf(d.DataDir)+" "+map[bool]string{true: "can", false: "cannot"}[d.Writable]+" be written to by "+j.Instance.User.Name,
+	j.must("directory-unwritable", check, d.Writable, ParentOf(d.DataDir)+" "+
+		map[bool]string{true: "can", false: "cannot"}[d.Writable]+" be written to by "+j.Instance.User.Name,
 		"the right to write: the new data are made in "+d.Work, inPlaceCommand)
 	j.mounted()
 	j.ownFiles()
@@ -74,7 +82,9 @@ func (j *checker) roomBeside() {
 	case j.NoCopy:
 		j.roomForFallback()
 		if d.Relative != "" {
-			j.Fail("directory-link-relative", check, "", d.DataDir+"/"+d.Relative+" is a relative link", "an absolute one: the data directory is moved for the rewind", shell.As(j.Instance.User.Name, "ln", "-sfn", "TARGET", d.DataDir+"/"+d.Relative))
+			j.Fail("directory-link-relative", check, "", d.DataDir+"/"+d.Relative+" is a relative link",
+				"an absolute one: the data directory is moved for the rewind",
+				shell.As(j.Instance.User.Name, "ln", "-sfn", "TARGET", d.DataDir+"/"+d.Relative))
 		}
 	case j.Way == ByRewind && DataOutside(d.Elsewhere) != "":
 		j.Fail("data-elsewhere", check, "", DataOutside(d.Elsewhere), "all data in the data directory", inPlaceCommand)
@@ -85,28 +95,33 @@ func (j *checker) roomBeside() {
 	}
 }
 
-// directoryKnown reports whether the contents of the data directory's path are known, except for single files that could not be
-// read.
+// directoryKnown reports whether the contents of the data directory's path are known, except for single files that
+// could not be read.
 func (j *checker) directoryKnown() bool {
 	var unreadable *fs.PathError
 	err := j.DataDirStateErr
-	return j.DataDirState.DataDir != "" && (err == nil || errors.As(err, &unreadable) && !errors.Is(err, rejoin.ErrMountsUnknown))
+	return j.DataDirState.DataDir != "" &&
+		(err == nil || errors.As(err, &unreadable) && !errors.Is(err, rejoin.ErrMountsUnknown))
 }
 
 // ownFiles refuses this node's own files that the system user could not copy, or not remove.
 func (j *checker) ownFiles() {
 	d := j.DataDirState
 	if d.OwnErr != nil {
-		j.Fail("own-files-unreadable", "own files", "", console.FirstLine(d.OwnErr), "this node's own files in the data directory, which "+j.Instance.User.Name+" can read", "give them to "+j.Instance.User.Name+", or move them away")
+		j.Fail("own-files-unreadable", "own files", "", console.FirstLine(d.OwnErr),
+			"this node's own files in the data directory, which "+j.Instance.User.Name+" can read",
+			"give them to "+j.Instance.User.Name+", or move them away")
 	}
 	if (j.options.Discard || j.InPlace) && d.Unremovable != "" {
-		j.Fail("own-files-stuck", "own files", "", d.Unremovable+" cannot be emptied by "+j.Instance.User.Name, "directories that can be emptied, since the old data are not kept", changeOfOwner(j.Instance.User.Name, d.Unremovable))
+		j.Fail("own-files-stuck", "own files", "", d.Unremovable+" cannot be emptied by "+j.Instance.User.Name,
+			"directories that can be emptied, since the old data are not kept",
+			changeOfOwner(j.Instance.User.Name, d.Unremovable))
 	}
 }
 
-// mounted refuses a data directory that is a mount point, which cannot be renamed, or that contains one. The kernel moves
-// a mount with its directory, so the volume would go with the old data, and at the next boot would hide what is in its
-// place.
+// mounted refuses a data directory that is a mount point, which cannot be renamed, or that contains one. The kernel
+// moves a mount with its directory, so the volume would go with the old data, and at the next boot would hide what is
+// in its place.
 func (j *checker) mounted() {
 	const check = "directory"
 	d := j.DataDirState
@@ -141,13 +156,15 @@ func (j *checker) volume() {
 	if !d.Exists {
 		found = "there is no " + d.DataDir
 	}
-	j.Warn("volume-doubtful", "volume", "", found, "data of PostgreSQL, unless the disk is a new one", "check whether a volume with whole data should be mounted there or above")
+	j.Warn("volume-doubtful", "volume", "", found, "data of PostgreSQL, unless the disk is a new one",
+		"check whether a volume with whole data should be mounted there or above")
 }
 
 // cloneObstacle returns why pg_basebackup cannot create a directory to replace this one, or "" if it can.
 func (j *checker) cloneObstacle() string {
 	if j.SQLErr == nil && j.UpstreamSQL.Tablespaces > 0 {
-		return fmt.Sprintf("the primary has %s, for which pg_basebackup would need empty directories here", console.Plural(j.UpstreamSQL.Tablespaces, "tablespace"))
+		return fmt.Sprintf("the primary has %s, for which pg_basebackup would need empty directories here",
+			console.Plural(j.UpstreamSQL.Tablespaces, "tablespace"))
 	}
 	return DataOutside(j.DataDirState.Elsewhere)
 }
@@ -176,8 +193,10 @@ func (j *checker) roomForFallback() {
 	size, _ := j.copySize()
 	need, free := size+2*d.Own+Slack, d.Free+d.Left
 	if j.NoRoom = free < need; j.NoRoom && free+d.Size < need {
-		j.NoClone = fmt.Sprintf("%s would be free without the old data, and about %s are needed", console.Bytes(free+d.Size), console.Bytes(need))
-		j.Warn("no-room-instead", "space", "", j.NoClone+" for a new copy", "room for a new copy, if pg_rewind fails", "free disk space")
+		j.NoClone = fmt.Sprintf("%s would be free without the old data, and about %s are needed",
+			console.Bytes(free+d.Size), console.Bytes(need))
+		j.Warn("no-room-instead", "space", "", j.NoClone+" for a new copy", "room for a new copy, if pg_rewind fails",
+			"free disk space")
 	}
 }
 
@@ -207,7 +226,8 @@ func (j *checker) space() {
 	need, free := j.Bytes+2*d.Own+Slack, d.Free+d.Left // this node's own files are saved, and copied back from there
 	if !sized {
 		j.Bytes = 0
-		j.Warn("room-unknown", "space", "", console.Bytes(free)+" are free; how much is needed is not known", "enough: on a full disk the copy fails, and nothing is changed", "")
+		j.Warn("room-unknown", "space", "", console.Bytes(free)+" are free; how much is needed is not known",
+			"enough: on a full disk the copy fails, and nothing is changed", "")
 		return
 	}
 	if j.NoRoom = j.options.Discard && free < need; j.NoRoom {
@@ -218,9 +238,12 @@ func (j *checker) space() {
 		if j.mayAnswer() {
 			todo = "try again; or free disk space"
 		}
-		j.Fail("tablespaces-unknown", "tablespaces", "", j.Source+" does not say whether it has any: "+console.FirstLine(j.SQLErr), "an answer before the old data are removed: pg_basebackup would fail with tablespaces", todo)
+		j.Fail("tablespaces-unknown", "tablespaces", "", j.Source+" does not say whether it has any: "+
+			console.FirstLine(j.SQLErr),
+			"an answer before the old data are removed: pg_basebackup would fail with tablespaces", todo)
 	}
-	j.must("no-room", "space", free >= need, console.Bytes(free)+" are free", "about "+console.Bytes(need)+" in "+ParentOf(d.DataDir), todo)
+	j.must("no-room", "space", free >= need, console.Bytes(free)+" are free",
+		"about "+console.Bytes(need)+" in "+ParentOf(d.DataDir), todo)
 }
 
 func ParentOf(path string) string {

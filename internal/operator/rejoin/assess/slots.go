@@ -17,13 +17,16 @@ const (
 	anotherSlot = "another " + diagnosis.SlotSetting + " in postgresql.conf on this node"
 )
 
-// upstreamSlot checks that the primary has the slot that this node's instance will stream from. Slots are not replicated,
-// so it may be missing after a failover, and the new data would then not stream.
+// upstreamSlot checks that the primary has the slot that this node's instance will stream from. Slots are not
+// replicated, so it may be missing after a failover, and the new data would then not stream.
 func (j *checker) upstreamSlot() {
 	if j.SettingsErr != nil {
-		j.Warn("slot-setting-unread", slotCheck, "", diagnosis.SlotSetting+" is not known: "+console.FirstLine(j.SettingsErr), "a name that can be read: without that slot on "+j.Source+" "+j.streamer()+" would not stream", "")
+		j.Warn("slot-setting-unread", slotCheck, "",
+			diagnosis.SlotSetting+" is not known: "+console.FirstLine(j.SettingsErr),
+			"a name that can be read: without that slot on "+j.Source+" "+j.streamer()+" would not stream", "")
 		if left := len(j.DataDirState.Unarchived); left > 0 {
-			j.Warn("archiving-unread", "archiving", "", "whether this node archives is not known, so "+console.Plural(left, "WAL file")+" that may wait for the archive will not be archived",
+			j.Warn("archiving-unread", "archiving", "", "whether this node archives is not known, so "+
+				console.Plural(left, "WAL file")+" that may wait for the archive will not be archived",
 				"settings that can be read", "take a new backup afterwards")
 		}
 		return
@@ -38,11 +41,13 @@ func (j *checker) upstreamSlot() {
 	}
 	switch {
 	case !query.IsSlotName(j.Slot):
-		j.badSlot("slot-misnamed", fmt.Sprintf("%s is %q", diagnosis.SlotSetting, j.Slot), "a to z, 0 to 9 and _", diagnosis.SlotSetting+" in postgresql.conf on this node")
+		j.badSlot("slot-misnamed", fmt.Sprintf("%s is %q", diagnosis.SlotSetting, j.Slot), "a to z, 0 to 9 and _",
+			diagnosis.SlotSetting+" in postgresql.conf on this node")
 	case unseen != nil:
 		j.unseenSlot(unseen)
 	case n < 0:
-		j.badSlot("slot-missing", "no slot "+j.Slot+" on "+j.Source, j.slotToStreamBy(), diagnosis.MakeSlot(j.Resource, j.Source, j.Slot, diagnosis.KeepFromNow))
+		j.badSlot("slot-missing", "no slot "+j.Slot+" on "+j.Source, j.slotToStreamBy(),
+			diagnosis.MakeSlot(j.Resource, j.Source, j.Slot, diagnosis.KeepFromNow))
 	default:
 		j.seenSlot(j.UpstreamSQL.Slots[n])
 	}
@@ -85,11 +90,16 @@ func (j *checker) seenSlot(found query.Slot) {
 	case found.Logical:
 		j.badSlot("slot-logical", here+" is a logical one", j.slotToStreamBy(), anotherSlot)
 	case lost && j.Upstream.Major < query.SlotRefusedMajor:
-		j.Warn("slot-lost", slotCheck, "", here+" is lost"+diagnosis.ReasonOfSlot(found)+": a standby can stream by it, but it keeps no WAL", "a slot that keeps the WAL that "+j.streamer()+" will need", diagnosis.RecreateSlot(j.Resource, j.Source, j.Slot, diagnosis.KeepFromNow))
+		j.Warn("slot-lost", slotCheck, "", here+" is lost"+diagnosis.ReasonOfSlot(found)+
+			": a standby can stream by it, but it keeps no WAL", "a slot that keeps the WAL that "+j.streamer()+
+			" will need", diagnosis.RecreateSlot(j.Resource, j.Source, j.Slot, diagnosis.KeepFromNow))
 	case lost:
-		j.badSlot("slot-lost", here+" is lost"+diagnosis.ReasonOfSlot(found)+": no standby can stream by it", j.slotToStreamBy(), diagnosis.RecreateSlot(j.Resource, j.Source, j.Slot, diagnosis.KeepFromNow))
+		j.badSlot("slot-lost", here+" is lost"+diagnosis.ReasonOfSlot(found)+": no standby can stream by it",
+			j.slotToStreamBy(), diagnosis.RecreateSlot(j.Resource, j.Source, j.Slot, diagnosis.KeepFromNow))
 	case found.Active && !j.streaming:
-		j.Warn("slot-in-use", slotCheck, "", here+" is in use", "a slot that no other standby uses; perhaps the primary has not noticed yet that this node is gone", "pgsqlms status, on "+j.Source)
+		j.Warn("slot-in-use", slotCheck, "", here+" is in use",
+			"a slot that no other standby uses; perhaps the primary has not noticed yet that this node is gone",
+			"pgsqlms status, on "+j.Source)
 	default:
 		j.Pass(slotCheck, "", here+" is there")
 	}
@@ -103,7 +113,8 @@ func (j *checker) unseenSlot(why error) {
 	var todo string
 	switch j.Asked.Cause {
 	default:
-		j.Warn("slot-unseen", slotCheck, "", j.Source+" does not say whether it has slot "+j.Slot+": "+console.FirstLine(why), j.slotToStreamBy(), "if it has none: "+create)
+		j.Warn("slot-unseen", slotCheck, "", j.Source+" does not say whether it has slot "+j.Slot+": "+
+			console.FirstLine(why), j.slotToStreamBy(), "if it has none: "+create)
 		return
 	case query.CauseSlotDenied:
 		todo = "alter role NAME replication, on " + j.Source + ", for the role in primary_conninfo"
@@ -134,12 +145,17 @@ func (j *checker) ownSlots() {
 		kind       rejoin.SlotKind
 		what, anew string
 	}{
-		{rejoin.SlotPhysical, "physical replication slots", "re-create each, once this node streams, with " + diagnosis.MakeSlot(j.Resource, j.Node, "NAME", "")},
-		{rejoin.SlotLogical, "logical replication slots", "a slot that is synced from the primary comes back automatically; any other must be re-created by its consumer"},
-		{rejoin.SlotUnknown, "other replication slots", "their kind cannot be read; each must be re-created by its consumer"},
+		{rejoin.SlotPhysical, "physical replication slots", "re-create each, once this node streams, with " +
+			diagnosis.MakeSlot(j.Resource, j.Node, "NAME", "")},
+		{rejoin.SlotLogical, "logical replication slots",
+			"a slot that is synced from the primary comes back automatically; any other must be re-created by its " +
+				"consumer"},
+		{rejoin.SlotUnknown, "other replication slots",
+			"their kind cannot be read; each must be re-created by its consumer"},
 	} {
 		if names := kinds[one.kind]; len(names) > 0 {
-			j.LostSlotsText = append(j.LostSlotsText, fmt.Sprintf("the %s of %s itself: %s; %s", one.what, j.Node, strings.Join(names, ", "), one.anew))
+			j.LostSlotsText = append(j.LostSlotsText,
+				fmt.Sprintf("the %s of %s itself: %s; %s", one.what, j.Node, strings.Join(names, ", "), one.anew))
 		}
 	}
 }

@@ -11,8 +11,9 @@ import (
 	"pgsqlms/metadata"
 )
 
-// The parameter repair_attempts ends a loop of repairs that change nothing. So it counts those from the present primary: each promotion
-// may call for one more. A repair that was cut short, or has failed as the one before it, has a bound of its own.
+// The parameter repair_attempts ends a loop of repairs that change nothing. So it counts those from the present
+// primary: each promotion may call for one more. A repair that was cut short, or has failed as the one before it, has a
+// bound of its own.
 
 const (
 	// attemptWindow is the period in which repairs are counted. The parameter's description names it.
@@ -34,7 +35,8 @@ type attempts struct {
 	last     past.Entry
 }
 
-// attemptsOn returns the repairs from the primary of a timeline. An entry of an earlier release names none, and counts for each.
+// attemptsOn returns the repairs from the primary of a timeline. An entry of an earlier release names none, and counts
+// for each.
 func attemptsOn(t wal.Timeline, journal []past.Entry, now time.Time) (a attempts) {
 	for _, e := range past.Repairs(journal) {
 		switch r := e.Repair; {
@@ -63,11 +65,20 @@ func judgeAttempts(f Situation, way assess.Way, most int, now time.Time) Verdict
 	pause := min(firstRepeatPause<<min(max(a.repeats-1, 0), 10), longestRepeatPause)
 	switch since := now.Sub(a.last.Time.Add(a.last.Took)); {
 	case way != assess.BySweep && a.counted >= most:
-		return Verdict{Final: true, Reason: fmt.Sprintf("%s=%d allows no further repair within 24 h%s", metadata.RepairAttempts, most, lastTime(f.Journal))}
+		return Verdict{
+			Final: true, Reason: fmt.Sprintf("%s=%d allows no further repair within 24 h%s", metadata.RepairAttempts,
+				most, lastTime(f.Journal)),
+		}
 	case way != assess.BySweep && a.cutShort >= mostCutShort:
-		return Verdict{Final: true, Reason: fmt.Sprintf("%d repairs were cut short within 24 h%s", a.cutShort, lastTime(f.Journal))}
+		return Verdict{
+			Final:  true,
+			Reason: fmt.Sprintf("%d repairs were cut short within 24 h%s", a.cutShort, lastTime(f.Journal)),
+		}
 	case a.repeats > 0 && since >= 0 && since < pause:
-		return Verdict{Reason: fmt.Sprintf("it has failed %d times for one cause, and is repeated after %s: %s", a.repeats+1, console.Duration(pause), a.last.Text)}
+		return Verdict{
+			Reason: fmt.Sprintf("it has failed %d times for one cause, and is repeated after %s: %s", a.repeats+1,
+				console.Duration(pause), a.last.Text),
+		}
 	}
 	return Verdict{}
 }

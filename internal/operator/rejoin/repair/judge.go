@@ -48,7 +48,10 @@ func Judge(mode string, f Situation, now time.Time) Verdict {
 	case f.DataDirState.Unfinished && !interrupted:
 		return Verdict{Reason: "a person's pgsqlms rejoin works here, or was interrupted"}
 	case keepsFailingBack(f):
-		return Verdict{Final: true, Reason: "it has failed as the primary three times in a row, and Pacemaker has moved the role back to it each time"}
+		return Verdict{
+			Final: true, Reason: "it has failed as the primary three times in a row, and Pacemaker has moved the " +
+				"role back to it each time",
+		}
 	case plan.Refused:
 		return Verdict{Reason: refusal(plan)}
 	case plan.OnlyRelease && !interrupted:
@@ -58,7 +61,10 @@ func Judge(mode string, f Situation, now time.Time) Verdict {
 	case commits.Reason != "":
 		return commits
 	case !allows(mode, plan.Way, halfChanged || leftInconsistent(f)):
-		return Verdict{Final: !plan.Curable, Reason: "pg_rewind cannot help (" + plan.WhyClone + "), and repair=rewind allows nothing else"}
+		return Verdict{
+			Final:  !plan.Curable,
+			Reason: "pg_rewind cannot help (" + plan.WhyClone + "), and repair=rewind allows nothing else",
+		}
 	case byAttempts.Reason != "":
 		return byAttempts
 	}
@@ -81,7 +87,8 @@ func Options(f assess.Facts) assess.Options {
 	return assess.Options{InPlace: survey.Parameters(f.Resource).RepairInPlace, Automatic: true}
 }
 
-// leftHalfChanged reports whether the last repair has begun to change the data in place, and has failed or was interrupted.
+// leftHalfChanged reports whether the last repair has begun to change the data in place, and has failed or was
+// interrupted.
 func leftHalfChanged(f Situation) bool { return f.DataDirState.Changed && isUnfinished(f.Journal) }
 
 // leftInconsistent reports whether the last repair has made new data that have not become consistent.
@@ -99,7 +106,8 @@ func isJustified(p assess.Assessment, interrupted, halfChanged bool) bool {
 	return p.Proved || halfChanged || interrupted && p.Way == assess.BySweep
 }
 
-// allows reports whether a value of the parameter repair allows a way. Only a new copy can finish data that a repair has left unusable.
+// allows reports whether a value of the parameter repair allows a way. Only a new copy can finish data that a repair
+// has left unusable.
 func allows(mode string, way assess.Way, leftUnusable bool) bool {
 	return mode != metadata.RepairRewind || way != assess.ByClone || leftUnusable
 }
@@ -156,7 +164,8 @@ func LastFailure(journal []past.Entry) string {
 	return all[len(all)-1].Text
 }
 
-// LastRunFailed reports whether the last rejoin of the repair process has failed, even if it did not count as an attempt.
+// LastRunFailed reports whether the last rejoin of the repair process has failed, even if it did not count as an
+// attempt.
 func LastRunFailed(journal []past.Entry) bool {
 	for _, e := range slices.Backward(journal) {
 		if e.Action == past.RepairAction {
@@ -171,15 +180,15 @@ func CanPutBack(f Situation) bool {
 	return leftHalfChanged(f) && !f.DataDirState.Filled && f.DataDirState.SafetyCopy != ""
 }
 
-// CanClearUp reports whether only the work directory of the last repair keeps whole data from being started, while there is no primary.
-// The election may wait for this node.
+// CanClearUp reports whether only the work directory of the last repair keeps whole data from being started, while
+// there is no primary. The election may wait for this node.
 func CanClearUp(f Situation) bool {
 	d := f.DataDirState
 	return f.Source == "" && f.Stopped() && d.Unfinished && (d.Filled || !d.Changed) && isUnfinished(f.Journal)
 }
 
-// rejoinElsewhere returns another node whose data are being rebuilt; empty for none. A node that has left the cluster does
-// not count: nothing runs there, and it may never come back to remove its constraint.
+// rejoinElsewhere returns another node whose data are being rebuilt; empty for none. A node that has left the cluster
+// does not count: nothing runs there, and it may never come back to remove its constraint.
 func rejoinElsewhere(f *survey.Survey) string {
 	for _, l := range f.CIB.Locations {
 		if node, _ := f.State.Node(l.Node); crm.IsRejoin(l.ID) && l.Node != f.Node && node.Online {
@@ -189,10 +198,10 @@ func rejoinElsewhere(f *survey.Survey) string {
 	return ""
 }
 
-// Superfluous returns those of the existing old data directories that exceed keep. The latest always stays. Of the others,
-// those that had not diverged go first, because the primary has all that is in them. Directories that pgsqlms rejoin kept
-// for a person, and any that the journal does not name, are never returned. Nor is one whose fork the primary's history
-// lacks, as after a forced promotion: it may hold the last copy of acknowledged commits.
+// Superfluous returns those of the existing old data directories that exceed keep. The latest always stays. Of the
+// others, those that had not diverged go first, because the primary has all that is in them. Directories that pgsqlms
+// rejoin kept for a person, and any that the journal does not name, are never returned. Nor is one whose fork the
+// primary's history lacks, as after a forced promotion: it may hold the last copy of acknowledged commits.
 func Superfluous(existing []string, journal []past.Entry, keep int, history wal.History) (paths []string) {
 	var ours []past.Entry
 	for _, e := range past.Repairs(journal) {

@@ -2,8 +2,9 @@ package repair
 
 import "pgsqlms/internal/survey"
 
-// NeedsStart reports whether only its failures keep this node's instance stopped, although a start may succeed now. That is so if the
-// primary has what the data need, or if there is no primary: the election may wait for this node's vote, even if it has diverged.
+// NeedsStart reports whether only its failures keep this node's instance stopped, although a start may succeed now.
+// That is so if the primary has what the data need, or if there is no primary: the election may wait for this node's
+// vote, even if it has diverged.
 func NeedsStart(f Situation) bool {
 	name := f.Resource.Name
 	member, _ := f.State.Node(f.Node)

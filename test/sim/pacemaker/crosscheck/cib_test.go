@@ -25,10 +25,12 @@ type cib struct {
 
 func cibOf(in scheduler.Input) string {
 	c := &cib{Input: in}
-	c.printf(`<cib crm_feature_set="3.16.1" validate-with="none" admin_epoch="0" epoch="1" num_updates="0" have-quorum="%t" dc-uuid=%q>`,
+	c.printf(`<cib crm_feature_set="3.16.1" validate-with="none" admin_epoch="0" epoch="1" num_updates="0" `+
+		`have-quorum="%t" dc-uuid=%q>`,
 		in.Quorum, in.DC[1:])
 	c.printf(`<configuration><crm_config>`)
-	c.set("cluster_property_set", "options", "no-quorum-policy", in.NoQuorumPolicy, "maintenance-mode", fmt.Sprint(in.Maintenance))
+	c.set("cluster_property_set", "options", "no-quorum-policy", in.NoQuorumPolicy, "maintenance-mode",
+		fmt.Sprint(in.Maintenance))
 	c.printf(`</crm_config><nodes>`)
 	for _, n := range in.Nodes {
 		c.printf(`<node id=%q uname=%q>`, n.Name[1:], n.Name)
@@ -59,19 +61,23 @@ func (c *cib) set(element, id string, pairs ...string) {
 	c.printf(`</%s>`, element)
 }
 
-// resources writes those of the manual setup. The fence device is there so that Pacemaker fences; it need not run for that.
+// resources writes those of the manual setup. The fence device is there so that Pacemaker fences; it need not run for
+// that.
 func (c *cib) resources() {
 	c.printf(`<resources><primitive id="fence" class="stonith" type="fence_ipmilan">`)
 	c.set("meta_attributes", "fence-meta", "target-role", "Stopped")
 	c.printf(`</primitive><clone id=%q>`, config.Clone)
-	c.set("meta_attributes", "clone-meta", "promotable", "true", "notify", "true", "resource-stickiness", fmt.Sprint(c.Stickiness))
+	c.set("meta_attributes", "clone-meta", "promotable", "true", "notify", "true", "resource-stickiness",
+		fmt.Sprint(c.Stickiness))
 	c.printf(`<primitive id=%q class="ocf" provider="heartbeat" type="pgsqlms"><operations>`, config.Resource)
 	c.printf(`<op id="promoted" name="monitor" interval="%dms" role="Promoted"/>`, c.PromotedInterval.Milliseconds())
-	c.printf(`<op id="unpromoted" name="monitor" interval="%dms" role="Unpromoted"/>`, c.UnpromotedInterval.Milliseconds())
+	c.printf(`<op id="unpromoted" name="monitor" interval="%dms" role="Unpromoted"/>`,
+		c.UnpromotedInterval.Milliseconds())
 	c.printf(`</operations></primitive></clone>`)
 	if c.VirtualIP {
 		c.printf(`<primitive id="pgsql-ip" class="ocf" provider="heartbeat" type="IPaddr2"><operations>`)
-		c.printf(`<op id="ip" name="monitor" interval="%dms"/></operations></primitive>`, scheduler.AddressInterval.Milliseconds())
+		c.printf(`<op id="ip" name="monitor" interval="%dms"/></operations></primitive>`,
+			scheduler.AddressInterval.Milliseconds())
 	}
 	c.printf(`</resources>`)
 }
@@ -79,9 +85,11 @@ func (c *cib) resources() {
 func (c *cib) constraints() {
 	c.printf(`<constraints>`)
 	if c.VirtualIP {
-		c.printf(`<rsc_colocation id="with" rsc="pgsql-ip" with-rsc=%q with-rsc-role="Promoted" score="INFINITY"/>`, config.Clone)
+		c.printf(`<rsc_colocation id="with" rsc="pgsql-ip" with-rsc=%q with-rsc-role="Promoted" score="INFINITY"/>`,
+			config.Clone)
 		for _, order := range [][2]string{{"promote", "start"}, {"demote", "stop"}} {
-			c.printf(`<rsc_order id="then-%[3]s" first=%[1]q first-action=%[2]q then="pgsql-ip" then-action=%[3]q symmetrical="false" `+
+			c.printf(`<rsc_order id="then-%[3]s" first=%[1]q first-action=%[2]q then="pgsql-ip" then-action=%[3]q `+
+				`symmetrical="false" `+
 				`kind="Mandatory"/>`, config.Clone, order[0], order[1])
 		}
 	}
@@ -99,12 +107,15 @@ func (c *cib) constraints() {
 		}
 		// The tools go by the real clock, so the end is put a day to the same side of that.
 		end := time.Now().UTC().AddDate(0, 0, l.Until.Compare(c.Now))
-		c.printf(`<rsc_location id=%q rsc=%q><rule id="%[1]s-rule" score="%[3]d" boolean-op="and"%s>`, l.ID, config.Clone, l.Score, role)
+		c.printf(`<rsc_location id=%q rsc=%q><rule id="%[1]s-rule" score="%[3]d" boolean-op="and"%s>`, l.ID,
+			config.Clone, l.Score, role)
 		c.printf(`<expression id="%s-node" attribute="#uname" operation="eq" value=%q/>`, l.ID, l.Node)
 		if l.IfTarget {
-			c.printf(`<expression id="%s-target" attribute=%q operation="defined"/>`, l.ID, crm.TargetAttribute(config.Resource))
+			c.printf(`<expression id="%s-target" attribute=%q operation="defined"/>`, l.ID,
+				crm.TargetAttribute(config.Resource))
 		}
-		c.printf(`<date_expression id="%s-end" operation="lt" end="%sZ"/></rule></rsc_location>`, l.ID, end.Format(time.DateTime))
+		c.printf(`<date_expression id="%s-end" operation="lt" end="%sZ"/></rule></rsc_location>`, l.ID,
+			end.Format(time.DateTime))
 	}
 	c.printf(`</constraints>`)
 }
@@ -112,9 +123,12 @@ func (c *cib) constraints() {
 func (c *cib) nodeState(n scheduler.Node) {
 	word := func(is bool, yes string, no string) string { return map[bool]string{true: yes, false: no}[is] }
 	c.printf(`<node_state id=%q uname=%q %s crmd=%q join=%q expected=%q>`, n.Name[1:], n.Name,
-		word(n.Seen, fmt.Sprintf(`in_ccm="%t"`, n.InCluster), ""), word(n.Controller, "online", "offline"), word(n.Joined, "member", "down"),
+		word(n.Seen, fmt.Sprintf(`in_ccm="%t"`, n.InCluster), ""), word(n.Controller, "online", "offline"),
+		word(n.Joined, "member", "down"),
 		word(n.ExpectedUp, "member", "down"))
-	attributes := []string{"fail-count-" + config.Resource + "#monitor_0", fmt.Sprint(n.FailCount), "shutdown", word(n.Shutdown, "1", "0")}
+	attributes := []string{
+		"fail-count-" + config.Resource + "#monitor_0", fmt.Sprint(n.FailCount), "shutdown", word(n.Shutdown, "1", "0"),
+	}
 	if n.HasScore {
 		attributes = append(attributes, crm.ScoreAttribute(config.Resource), fmt.Sprint(n.Score))
 	}
@@ -139,7 +153,8 @@ func (c *cib) nodeState(n scheduler.Node) {
 	c.printf(`</lrm_resources></lrm></node_state>`)
 }
 
-// operation writes an entry of a history. Pacemaker orders pending ones by their transitions, for which the call ID stands here.
+// operation writes an entry of a history. Pacemaker orders pending ones by their transitions, for which the call ID
+// stands here.
 func (c *cib) operation(resource, id string, op scheduler.Operation) {
 	if op.Task == "" {
 		return
@@ -153,9 +168,11 @@ func (c *cib) operation(resource, id string, op scheduler.Operation) {
 		status = 2
 	}
 	transition := fmt.Sprintf("1:%d:%d:00000000-0000-0000-0000-000000000000", op.Call, op.Expected)
-	c.printf(`<lrm_rsc_op id=%q operation_key=%q operation=%q interval="%d" call-id="%d" rc-code="%d" op-status="%d" transition-key=%q `+
+	c.printf(`<lrm_rsc_op id=%q operation_key=%q operation=%q interval="%d" call-id="%d" rc-code="%d" op-status="%d" `+
+		`transition-key=%q `+
 		`transition-magic="%d:%d;%s" last-rc-change="%d" crm_feature_set="3.16.1" op-digest=%q/>`,
-		id, key, op.Task, op.Interval.Milliseconds(), call, code, status, transition, status, code, transition, 1e9+op.Sequence,
+		id, key, op.Task, op.Interval.Milliseconds(), call, code, status, transition, status, code, transition,
+		1e9+op.Sequence,
 		digest(op))
 }
 

@@ -60,8 +60,8 @@ func (s *sampler) offer(in scheduler.Input) {
 	}
 }
 
-// sample takes up to half of the inputs from runs of the real agent. The others are from runs of the scripted one, which are quicker,
-// and fail in more ways.
+// sample takes up to half of the inputs from runs of the real agent. The others are from runs of the scripted one,
+// which are quicker, and fail in more ways.
 func sample(t *testing.T) []scheduler.Input {
 	s := &sampler{kinds: map[string]bool{}}
 	pacemaker.OnSchedule = s.offer
@@ -81,14 +81,16 @@ func sample(t *testing.T) []scheduler.Input {
 	return s.inputs
 }
 
-// runTools has Pacemaker read each N.cib in the directory. It leaves the transition in N.graph, and crm_mon's output in N.state.
+// runTools has Pacemaker read each N.cib in the directory. It leaves the transition in N.graph, and crm_mon's output in
+// N.state.
 func runTools(t *testing.T, dir string) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute+time.Duration(*samples)*time.Second)
 	defer cancel()
 	var out bytes.Buffer
 	code, err := lab.RunInTree(ctx, lab.Sandbox{
 		Binds: []lab.Bind{{Host: dir, Inside: "/samples", Write: true}}, Dir: "/samples", Stdout: &out, Stderr: &out,
-		Env: []string{"PCMK_schema_directory=/nonexistent"}, // the CIBs name no schema, and loading all takes most of a tool's time
+		// the CIBs name no schema, and loading all takes most of a tool's time
+		Env: []string{"PCMK_schema_directory=/nonexistent"},
 	}, "/bin/sh", "-ec", `
 		for cib in *.cib; do crm_simulate --quiet --run --xml-file "$cib" --save-graph "${cib%.cib}.graph"; done &
 		for cib in *.cib; do CIB_file=$cib crm_mon --output-as=xml >"${cib%.cib}.state"; done
@@ -154,11 +156,13 @@ func compare(model, actual []string) (found []string) {
 
 // stateFacts returns what the agent reads of crm_mon's output, line by line.
 func stateFacts(s crm.State) []string {
-	lines := []string{fmt.Sprintf("DC %s, quorum %t, fencing %t, maintenance %t", s.DC, s.Quorum, s.Fencing, s.Maintenance)}
+	lines := []string{fmt.Sprintf("DC %s, quorum %t, fencing %t, maintenance %t", s.DC, s.Quorum, s.Fencing,
+		s.Maintenance)}
 	for _, n := range s.Nodes {
 		lines = append(lines, fmt.Sprintf("%+v", n))
 		if _, runs := s.On(config.Resource, n.Name); runs && n.Online {
-			lines = append(lines, fmt.Sprintf("%d failures left on %s", s.FailuresLeft(config.Resource, n.Name), n.Name))
+			lines = append(lines,
+				fmt.Sprintf("%d failures left on %s", s.FailuresLeft(config.Resource, n.Name), n.Name))
 		}
 	}
 	for _, i := range s.Instances {
@@ -177,7 +181,8 @@ func stateFacts(s crm.State) []string {
 
 func describe(in scheduler.Input) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "DC %s, quorum %t (%s), maintenance %t, virtual IP %t\n", in.DC, in.Quorum, in.NoQuorumPolicy, in.Maintenance, in.VirtualIP)
+	fmt.Fprintf(&b, "DC %s, quorum %t (%s), maintenance %t, virtual IP %t\n", in.DC, in.Quorum, in.NoQuorumPolicy,
+		in.Maintenance, in.VirtualIP)
 	for _, l := range in.Locations {
 		if l.InEffect(in.Now) {
 			fmt.Fprintf(&b, "%s: %d on %s, promoted only: %t\n", l.ID, l.Score, l.Node, l.Promoted)
@@ -186,7 +191,8 @@ func describe(in scheduler.Input) string {
 	for _, n := range scheduler.Status(&in) {
 		b.WriteString(n.Name)
 		flags := map[string]bool{
-			"offline": !n.Online, "unclean": n.Unclean, "pending": n.Pending, "standby": n.Standby, "shutdown": n.Shutdown, "target": n.Target,
+			"offline": !n.Online, "unclean": n.Unclean, "pending": n.Pending, "standby": n.Standby,
+			"shutdown": n.Shutdown, "target": n.Target,
 			fmt.Sprint("score=", n.Score): n.HasScore, fmt.Sprint("failures=", n.FailCount): n.FailCount > 0,
 		}
 		maps.DeleteFunc(flags, func(_ string, set bool) bool { return !set })

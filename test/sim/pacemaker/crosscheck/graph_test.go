@@ -80,7 +80,8 @@ func parseGraph(text []byte) (g scheduler.Graph, err error) {
 func (s synapse) action() *scheduler.Action {
 	e := s.Set.Action
 	a := &scheduler.Action{
-		Task: scheduler.Task(e.Operation), Node: e.Node, Instance: e.number("clone"), Urgent: s.Priority >= crm.Infinity,
+		Task: scheduler.Task(e.Operation), Node: e.Node, Instance: e.number("clone"),
+		Urgent:   s.Priority >= crm.Infinity,
 		Interval: time.Duration(e.number("interval")) * time.Millisecond,
 		Post:     e.meta("notify_type") == "post", About: scheduler.Task(e.meta("notify_operation")),
 	}
@@ -91,8 +92,9 @@ func (s synapse) action() *scheduler.Action {
 		a.Resource = scheduler.Address
 	case e.meta("notify_active_uname") != "":
 		a.Lists = &scheduler.Lists{
-			Active: e.list("active"), Promoted: e.list("promoted"), Unpromoted: e.list("unpromoted"), Inactive: e.list("inactive"),
-			Start: e.list("start"), Stop: e.list("stop"), Promote: e.list("promote"), Demote: e.list("demote"),
+			Active: e.list("active"), Promoted: e.list("promoted"), Unpromoted: e.list("unpromoted"),
+			Inactive: e.list("inactive"),
+			Start:    e.list("start"), Stop: e.list("stop"), Promote: e.list("promote"), Demote: e.list("demote"),
 		}
 	}
 	return a
@@ -111,7 +113,8 @@ func (a graphAction) list(name string) (entries []scheduler.Entry) {
 	return entries
 }
 
-// facts is what is compared of a graph: its actions, their notification lists, and each two actions of which one waits for the other.
+// facts is what is compared of a graph: its actions, their notification lists, and each two actions of which one waits
+// for the other.
 type facts struct {
 	actions []string
 	lists   []string

@@ -66,9 +66,12 @@ func (b *builder) addProbes() {
 		for _, r := range b.resources() {
 			switch {
 			case !n.Online || n.Unclean || n.Resources[r].Role != Unknown:
-			case r == Database && slices.ContainsFunc(b.Locations, func(l Location) bool { return l.Unprobed && l.Node == n.Name }):
+			case r == Database && slices.ContainsFunc(b.Locations, func(l Location) bool {
+				return l.Unprobed && l.Node == n.Name
+			}):
 			case n.Pending:
-				b.unprobed[r] = b.unprobed[r] || r == Address && len(b.addresses) == 0 || r == Database && b.probedInstance(n).from == nil
+				b.unprobed[r] = b.unprobed[r] || r == Address && len(b.addresses) == 0 ||
+					r == Database && b.probedInstance(n).from == nil
 			default:
 				probe := b.add(Action{Task: Monitor, Resource: r, Node: n.Name, Expected: ocf.NotRunning})
 				b.probes[r] = append(b.probes[r], probe)
@@ -98,8 +101,8 @@ func (b *builder) cancelAllMonitors() {
 	}
 }
 
-// addFencing fences one node after the other, and the DC last (schedule_fencing_and_shutdowns). Without a quorum only members of the
-// partition can be fenced (pe_can_fence).
+// addFencing fences one node after the other, and the DC last (schedule_fencing_and_shutdowns). Without a quorum only
+// members of the partition can be fenced (pe_can_fence).
 func (b *builder) addFencing() {
 	nodes := slices.Clone(b.nodes)
 	slices.SortFunc(nodes, func(x, y *NodeStatus) int {
@@ -121,7 +124,8 @@ func (b *builder) afterFencing(a *Action) {
 	}
 }
 
-// mayStart reports whether the quorum allows a resource with this role to be started or kept (update_resource_action_runnable).
+// mayStart reports whether the quorum allows a resource with this role to be started or kept
+// (update_resource_action_runnable).
 func (b *builder) mayStart(role Role, clone bool) bool {
 	switch {
 	case b.Quorum || b.NoQuorumPolicy == crm.NoQuorumIgnore:
@@ -188,13 +192,16 @@ func (b *builder) addStepsUp(s *steps) {
 		interval, expected = b.PromotedInterval, ocf.RunningPromoted
 	}
 	if s.needs[Start] || !slices.Contains(s.monitors, interval) {
-		s.monitor = b.add(Action{Task: Monitor, Node: s.to.Name, Instance: s.number, Interval: interval, Expected: expected})
+		s.monitor = b.add(Action{
+			Task: Monitor, Node: s.to.Name, Instance: s.number, Interval: interval, Expected: expected,
+		})
 		s.monitor.after(s.actions[Demote], s.actions[Start], s.actions[Promote])
 	}
 }
 
-// cancelOtherMonitor cancels the monitor of the role that an instance does not keep (recurring_op_for_active). A stop needs no such
-// action, but Pacemaker does not know of the stop yet when a failed instance is to come back in a lower role.
+// cancelOtherMonitor cancels the monitor of the role that an instance does not keep (recurring_op_for_active). A stop
+// needs no such action, but Pacemaker does not know of the stop yet when a failed instance is to come back in a lower
+// role.
 func (b *builder) cancelOtherMonitor(s *steps) {
 	other := b.PromotedInterval
 	if s.next == Promoted {
@@ -239,7 +246,9 @@ func (b *builder) addShutdowns() {
 // stopsOn returns the stops on a node, and whether they are all that it needs to shut down.
 func (b *builder) stopsOn(n *NodeStatus) (stops []*Action, all bool) {
 	for _, r := range b.resources() {
-		i := slices.IndexFunc(b.Actions, func(a *Action) bool { return a.Task == Stop && a.Node == n.Name && a.Resource == r })
+		i := slices.IndexFunc(b.Actions, func(a *Action) bool {
+			return a.Task == Stop && a.Node == n.Name && a.Resource == r
+		})
 		if i >= 0 {
 			stops = append(stops, b.Actions[i])
 		} else if n.Resources[r].Active() && !b.Maintenance {

@@ -34,9 +34,10 @@ func (b *builder) addAddress() {
 	b.add(addressAction(Monitor, to, AddressInterval)).after(start)
 }
 
-// mayStopAddress reports whether some instance is promoted and could be demoted. The IP is neither stopped nor monitored otherwise:
-// "demote, then stop" takes a clone without any demote action for one whose demotion cannot run (summary_action_flags,
-// handle_asymmetric_ordering). So after an abort that follows a demotion, the IP stays where it is until the next promotion is done.
+// mayStopAddress reports whether some instance is promoted and could be demoted. The IP is neither stopped nor
+// monitored otherwise: "demote, then stop" takes a clone without any demote action for one whose demotion cannot run
+// (summary_action_flags, handle_asymmetric_ordering). So after an abort that follows a demotion, the IP stays where it
+// is until the next promotion is done.
 func (b *builder) mayStopAddress() bool { return b.canStop(Promoted) }
 
 // canStop reports whether there is an instance with at least this role that could be stopped.

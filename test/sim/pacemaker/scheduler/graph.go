@@ -26,7 +26,8 @@ type Action struct {
 	Lists *Lists // for the clone's actions other than monitors
 
 	After []*Action
-	// Urgent actions have the priority INFINITY. They run although the transition is aborted, or an action before them has failed.
+	// Urgent actions have the priority INFINITY. They run although the transition is aborted, or an action before them
+	// has failed.
 	Urgent bool
 }
 

@@ -95,7 +95,8 @@ func (h *History) Operations() []Operation {
 	ops := slices.DeleteFunc([]Operation{h.LastFailure, h.Last, h.Monitors[0], h.Monitors[1]},
 		func(op Operation) bool { return op.Task == "" })
 	slices.SortStableFunc(ops, func(a, b Operation) int {
-		return cmp.Or(trueFirst(!a.Pending, !b.Pending), cmp.Compare(a.Call, b.Call), cmp.Compare(a.Sequence, b.Sequence))
+		return cmp.Or(trueFirst(!a.Pending, !b.Pending), cmp.Compare(a.Call, b.Call),
+			cmp.Compare(a.Sequence, b.Sequence))
 	})
 	return ops
 }
@@ -115,14 +116,16 @@ func trueFirst(a, b bool) int {
 func activeMonitors(ops []Operation) (intervals []time.Duration) {
 	start, stop := lastStartAndStop(ops)
 	for i, op := range ops {
-		if op.Interval > 0 && !op.Pending && i >= start && (start >= stop || i > stop) && !slices.Contains(intervals, op.Interval) {
+		if op.Interval > 0 && !op.Pending && i >= start && (start >= stop || i > stop) &&
+			!slices.Contains(intervals, op.Interval) {
 			intervals = append(intervals, op.Interval)
 		}
 	}
 	return intervals
 }
 
-// lastStartAndStop returns the indexes of these operations, or -1. Other entries can imply a start (calculate_active_ops).
+// lastStartAndStop returns the indexes of these operations, or -1. Other entries can imply a start
+// (calculate_active_ops).
 func lastStartAndStop(ops []Operation) (start, stop int) {
 	start, stop = -1, -1
 	byMonitor, byRoleChange := -1, -1
@@ -132,7 +135,8 @@ func lastStartAndStop(ops []Operation) (start, stop int) {
 			stop = i
 		case op.Task == Start:
 			start = i
-		case op.Task == Monitor && byMonitor <= stop && !op.Pending && (op.Code == ocf.Success || op.Code == ocf.RunningPromoted):
+		case op.Task == Monitor && byMonitor <= stop && !op.Pending &&
+			(op.Code == ocf.Success || op.Code == ocf.RunningPromoted):
 			byMonitor = i
 		case op.Task == Promote || op.Task == Demote:
 			byRoleChange = i

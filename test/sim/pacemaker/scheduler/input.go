@@ -1,9 +1,9 @@
-// Package scheduler is Pacemaker's scheduler for one promotable clone with notifications and a virtual IP that is colocated with its
-// promoted instance. Schedule is a pure function from a CIB's content to a transition graph.
+// Package scheduler is Pacemaker's scheduler for one promotable clone with notifications and a virtual IP that is
+// colocated with its promoted instance. Schedule is a pure function from a CIB's content to a transition graph.
 //
 // It follows Pacemaker 2.1.5, whose functions the comments name. The package crosscheck compares it with crm_simulate.
-// Left out: clusters without fencing, maintenance of single nodes, failure-timeout, on-fail, failures of the virtual IP, and fence
-// devices as resources.
+// Left out: clusters without fencing, maintenance of single nodes, failure-timeout, on-fail, failures of the virtual
+// IP, and fence devices as resources.
 package scheduler
 
 import (
@@ -28,8 +28,9 @@ type Options struct {
 	PromotedInterval, UnpromotedInterval time.Duration // of the clone's monitors; they must differ
 	MigrationThreshold                   int           // 0 for none
 	Stickiness                           int           // of the clone
-	NoQuorumPolicy                       string        // crm.NoQuorumStop, NoQuorumDemote, NoQuorumFreeze or NoQuorumIgnore
-	VirtualIP                            bool
+	// crm.NoQuorumStop, NoQuorumDemote, NoQuorumFreeze or NoQuorumIgnore
+	NoQuorumPolicy string
+	VirtualIP      bool
 }
 
 // The virtual IP's configuration.

@@ -57,7 +57,8 @@ func (b *builder) addPhases() {
 func (b *builder) joinPhase(s *steps, task Task, p *phase, lists *Lists) {
 	if a := s.actions[task]; a != nil {
 		a.Lists = b.listsAfterFencing(lists)
-		if task == Start && s.Role > s.next { // only the ordering after its stop calls for it, which Pacemaker finds later
+		if task == Start && s.Role > s.next {
+			// only the ordering after its stop calls for it, which Pacemaker finds later
 			a.Lists = lists
 		}
 		a.after(p.begin)
@@ -73,7 +74,9 @@ func (b *builder) joinPhase(s *steps, task Task, p *phase, lists *Lists) {
 		p.begin.after(notify)
 	}
 	if post && p.done != nil {
-		notify := b.add(Action{Task: Notify, Node: node.Name, Instance: s.number, About: task, Post: true, Lists: lists, Urgent: true})
+		notify := b.add(Action{
+			Task: Notify, Node: node.Name, Instance: s.number, About: task, Post: true, Lists: lists, Urgent: true,
+		})
 		if task == Stop {
 			notify.Lists = b.listsAfterFencing(lists)
 		}
@@ -93,8 +96,8 @@ func (b *builder) recipient(s *steps, task Task) (node *NodeStatus, pre, post bo
 	return s.to, told && (task == Promote || !s.needs[Start]), told
 }
 
-// lists returns the state before the transition, and its actions (collect_resource_data). A stop on an unclean node is listed even
-// if the node cannot be fenced.
+// lists returns the state before the transition, and its actions (collect_resource_data). A stop on an unclean node is
+// listed even if the node cannot be fenced.
 func (b *builder) lists() *Lists {
 	l := &Lists{}
 	for _, s := range b.steps {
@@ -117,8 +120,8 @@ func (b *builder) lists() *Lists {
 	return l
 }
 
-// listsAfterFencing returns the lists of the notification after a stop, and of the actions themselves. If fencing implies a stop, they
-// name only the first node that is fenced as stopped (pe__order_notifs_after_fencing).
+// listsAfterFencing returns the lists of the notification after a stop, and of the actions themselves. If fencing
+// implies a stop, they name only the first node that is fenced as stopped (pe__order_notifs_after_fencing).
 func (b *builder) listsAfterFencing(lists *Lists) *Lists {
 	for _, fencing := range b.Actions {
 		i := slices.IndexFunc(lists.Stop, func(e Entry) bool { return e.Node == fencing.Node })

@@ -136,7 +136,8 @@ func (p *plan) place() {
 }
 
 func (p *plan) mayTake(i *instance, n *NodeStatus) bool {
-	return n.available() && i.weights[n] >= 0 && !slices.ContainsFunc(p.instances, func(other *instance) bool { return other.to == n })
+	return n.available() && i.weights[n] >= 0 &&
+		!slices.ContainsFunc(p.instances, func(other *instance) bool { return other.to == n })
 }
 
 // bestNode returns the free node with the highest weight, or nil (assign_best_node).
@@ -157,7 +158,8 @@ func (p *plan) bestNode(i *instance) (best *NodeStatus) {
 func (p *plan) compareInstances(a, b *instance) int {
 	banned := func(i *instance) bool { return i.from != nil && i.weights[i.from] < 0 }
 	stays := func(i *instance) bool { return i.from != nil && !banned(i) }
-	order := cmp.Or(trueFirst(!banned(a), !banned(b)), cmp.Compare(b.priority, a.priority), trueFirst(stays(a), stays(b)))
+	order := cmp.Or(trueFirst(!banned(a), !banned(b)), cmp.Compare(b.priority, a.priority),
+		trueFirst(stays(a), stays(b)))
 	if order != 0 || !stays(a) {
 		return order
 	}
@@ -187,8 +189,8 @@ func (p *plan) chooseRoles() {
 	}
 }
 
-// rankInstance follows set_instance_priority and sort_promotable_instances. The virtual IP's stickiness counts twice: once from the
-// placement of the clone, and once for the role.
+// rankInstance follows set_instance_priority and sort_promotable_instances. The virtual IP's stickiness counts twice:
+// once from the placement of the clone, and once for the role.
 func (p *plan) rankInstance(i *instance) {
 	if i.to == nil {
 		return

@@ -16,7 +16,8 @@ func NewRandom(seed uint64) *Cluster {
 	config := pacemaker.QuickStart()
 	config.VirtualIP, config.StartFailureIsFatal = r.Chance(0.8), r.Chance(0.7)
 	config.MigrationThreshold = machine.Pick(r, 5, 5, 2, 1)
-	config.NoQuorumPolicy = machine.Pick(r, crm.NoQuorumStop, crm.NoQuorumStop, crm.NoQuorumStop, crm.NoQuorumDemote, crm.NoQuorumFreeze,
+	config.NoQuorumPolicy = machine.Pick(r, crm.NoQuorumStop, crm.NoQuorumStop, crm.NoQuorumStop, crm.NoQuorumDemote,
+		crm.NoQuorumFreeze,
 		crm.NoQuorumIgnore)
 	return New(seed, 2+r.IntN(4), config)
 }
@@ -26,7 +27,8 @@ func (c *Cluster) PlayFaults(count int) {
 	w, r := c.World, c.World.Rand("faults")
 	c.Script = func(p *machine.Process, request ocf.Request) (ocf.ExitCode, bool) { return misbehave(r, p, request) }
 	for range count {
-		w.Run(machine.Pick(r, r.Between(0, 500*time.Millisecond), r.Between(0, 8*time.Second), r.Between(0, 40*time.Second)))
+		w.Run(machine.Pick(r, r.Between(0, 500*time.Millisecond), r.Between(0, 8*time.Second),
+			r.Between(0, 40*time.Second)))
 		undo := machine.Pick(r, c.faults(r, machine.Pick(r, w.Nodes...), machine.Pick(r, w.Nodes...))...)()
 		if undo != nil {
 			w.After(r.Between(0, longestFault), undo)
@@ -46,14 +48,16 @@ func misbehave(r *machine.Rand, p *machine.Process, request ocf.Request) (ocf.Ex
 	}
 	switch {
 	case r.Chance(chance):
-		return machine.Pick(r, 1, 1, 1, 1, 2, 3, 5, 6, ocf.NotRunning, ocf.FailedPromoted, ocf.Degraded, ocf.DegradedPromoted), true
+		return machine.Pick(r, 1, 1, 1, 1, 2, 3, 5, 6, ocf.NotRunning, ocf.FailedPromoted, ocf.Degraded,
+			ocf.DegradedPromoted), true
 	case r.Chance(chance):
 		return ocf.ErrGeneric, p.Sleep(p.Context(), r.Between(0, min(request.Timeout*3/2, 40*time.Second))) != nil
 	}
 	return 0, false
 }
 
-// faults returns each fault of node n as a function that injects it, and returns how it is undone. Commands are typed on node on.
+// faults returns each fault of node n as a function that injects it, and returns how it is undone. Commands are typed
+// on node on.
 func (c *Cluster) faults(r *machine.Rand, n, on *machine.Node) []func() (undo func()) {
 	w := c.World
 	return []func() func(){

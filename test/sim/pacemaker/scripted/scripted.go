@@ -1,4 +1,5 @@
-// Package scripted runs the model of Pacemaker with a resource agent that only keeps a role, for the tests of that model.
+// Package scripted runs the model of Pacemaker with a resource agent that only keeps a role, for the tests of that
+// model.
 package scripted
 
 import (
@@ -18,7 +19,8 @@ type Cluster struct {
 	Roles []scheduler.Role // by node: what really runs
 	// Log has a line for each action but monitors, such as "n2 pre-promote".
 	Log []string
-	// Script, if set, runs before each action. If it returns true, the action ends with that code and does nothing else.
+	// Script, if set, runs before each action. If it returns true, the action ends with that code and does nothing
+	// else.
 	Script func(*machine.Process, ocf.Request) (ocf.ExitCode, bool)
 }
 
@@ -72,7 +74,8 @@ func (c *Cluster) act(p *machine.Process, r ocf.Request) (code ocf.ExitCode) {
 	case "demote":
 		*role = min(*role, scheduler.Unpromoted)
 	case "monitor":
-		code = map[scheduler.Role]ocf.ExitCode{scheduler.Stopped: ocf.NotRunning, scheduler.Promoted: ocf.RunningPromoted}[*role]
+		code = map[scheduler.Role]ocf.ExitCode{scheduler.Stopped: ocf.NotRunning,
+			scheduler.Promoted: ocf.RunningPromoted}[*role]
 	default:
 		return ocf.Success
 	}
