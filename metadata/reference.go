@@ -91,11 +91,15 @@ func writeProblemsSection(b *strings.Builder, head, column string, problems []Pr
 const whatIsChecked = `
 ## What is checked, and when
 
-- A start checks everything, and refuses before PostgreSQL runs. It only warns of a wrong value that it can do without, as in maxlag. ` + "`validate-all`" + ` refuses that, too.
+- A start checks everything, and refuses before PostgreSQL runs. It only warns of a wrong value that it can do ` +
+	`without, as in maxlag. ` + "`validate-all`" + ` refuses that, too.
 - A monitor only warns of a wrong parameter. What runs goes on, and a healthy primary stays the primary.
-- A stop checks only what it needs, and succeeds whatever the parameters say. It fails if it cannot prove that nothing runs.
-- [Exit code](reference-messages.md#exit-codes) 6 stops the whole clone, so it is only for what is wrong on all nodes. 2, 4 and 5 keep the instance away from one node.
-- What could not be found out in time, or because a process was killed, is code 1. By Pacemaker's defaults, that bans a node only if a start has failed, and fences it only if a stop has.
+- A stop checks only what it needs, and succeeds whatever the parameters say. It fails if it cannot prove that ` +
+	`nothing runs.
+- [Exit code](reference-messages.md#exit-codes) 6 stops the whole clone, so it is only for what is wrong on all ` +
+	`nodes. 2, 4 and 5 keep the instance away from one node.
+- What could not be found out in time, or because a process was killed, is code 1. By Pacemaker's defaults, that ` +
+	`bans a node only if a start has failed, and fences it only if a stop has.
 `
 
 func writeParametersSection(b *strings.Builder) {

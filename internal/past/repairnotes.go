@@ -13,7 +13,8 @@ import (
 
 // A node notes its latest repairs in the CIB, where every node sees them and they outlive its disk:
 //
-//	node=n1 time=2026-11-21T12:00:00Z way=rewind ended=true streams=true diverged=2#24388136#162472 kept=/data.old; node=n1 ...
+//	node=n1 time=2026-11-21T12:00:00Z way=rewind ended=true streams=true diverged=2#24388136#162472
+//	  kept=/data.old; node=n1 ...
 //
 // This is not JSON, because Pacemaker's tools and shells differ in how they treat quotes. A newer agent may add fields.
 

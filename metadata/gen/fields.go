@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -155,7 +156,8 @@ func (s source) field(f *ast.Field, prefix string) []metadata.Field {
 		return nil
 	}
 	kind, list, absent := s.bare(f.Type)
-	row := metadata.Field{Path: prefix + key, Meaning: strings.Join(strings.Fields(f.Comment.Text()), " ")}
+	comment := cmp.Or(f.Comment, f.Doc) // a long one stands above its field
+	row := metadata.Field{Path: prefix + key, Meaning: strings.Join(strings.Fields(comment.Text()), " ")}
 	if list {
 		row.Path += "[]"
 	}

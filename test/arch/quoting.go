@@ -15,9 +15,11 @@ const hole = "\x00"
 
 var (
 	// printedCommand is a program's name and its arguments, up to where the sentence goes on.
-	printedCommand = regexp.MustCompile(`(?:^|[;:,] |\(|\b(?:then|or|with|run) ` +
-		`)(?:rm|rmdir|mv|cp|ln|ls|du|df|mkdir|chown|chmod|mount|umount|namei|install ` +
-		`-d|pg_[a-z]+cluster|pg_ctl|su|sudo|runuser|ssh|psql|crm|pcs|crm_resource|crm_attribute|cibadmin|attrd_updater|stonith_admin|systemctl|journalctl|kill|tail|grep|findmnt|pgsqlms (?:explain|restart|switchover|config|site|rejoin)) (?:[^,;:]|[,;:][^ ]|(?:inf|Mandatory): )*`)
+	printedCommand = regexp.MustCompile(`(?:^|[;:,] |\(|\b(?:then|or|with|run) )` +
+		`(?:rm|rmdir|mv|cp|ln|ls|du|df|mkdir|chown|chmod|mount|umount|namei|install -d|pg_[a-z]+cluster|pg_ctl|` +
+		`su|sudo|runuser|ssh|psql|crm|pcs|crm_resource|crm_attribute|cibadmin|attrd_updater|stonith_admin|` +
+		`systemctl|journalctl|kill|tail|grep|findmnt|pgsqlms (?:explain|restart|switchover|config|site|rejoin)) ` +
+		`(?:[^,;:]|[,;:][^ ]|(?:inf|Mandatory): )*`)
 
 	// ofARun begins what is said about a program that the agent has run itself.
 	ofARun = regexp.MustCompile(` (?:ended|has printed) `)

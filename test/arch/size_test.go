@@ -1,36 +1,86 @@
 package arch
 
 import (
-	"bytes"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
+	"text/scanner"
+	"unicode/utf8"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
-// mostLines is what can be read in one sitting, for each package in and below a directory.
-var mostLines = map[string]int{agentRoot: 2000, operatorRoot: 3200}
+// mostStatements is what can be read in one sitting, for each package in and below a directory. Comments and line
+// breaks are free.
+var mostStatements = map[string]int{agentRoot: 950, operatorRoot: 1550}
 
 func TestAPackageIsReadInOneSitting(t *testing.T) {
 	names, err := sources("../..")
 	require.NoError(t, err)
-	lines := map[string]int{}
+	statements := map[string]int{}
 	for _, name := range names {
-		text, err := os.ReadFile(filepath.Join("../..", name))
+		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join("../..", name), nil, 0)
 		require.NoError(t, err)
-		lines[path.Dir(name)] += bytes.Count(text, []byte("\n"))
-	}
-	for root, most := range mostLines {
-		require.NotZero(t, lines[root])
-		for name, n := range lines {
-			assert.False(t, within(name, root) && n > most,
-				"%s has %d lines without tests, expected at most %d: split it", name, n, most)
+		for node := range ast.Preorder(file) {
+			_, isStatement := node.(ast.Stmt)
+			if _, isBlock := node.(*ast.BlockStmt); isStatement && !isBlock {
+				statements[path.Dir(name)]++
+			}
 		}
 	}
+	for root, most := range mostStatements {
+		require.NotZero(t, statements[root])
+		for name, n := range statements {
+			assert.False(t, within(name, root) && n > most,
+				"%s has %d statements without tests, expected at most %d: split it", name, n, most)
+		}
+	}
+}
+
+// A tab counts as four columns. A test may have longer lines for its data, such as a CIB or the lines of a log.
+func TestLinesEndAt120Columns(t *testing.T) {
+	check := func(name string, _ fs.DirEntry, err error) error {
+		if err != nil || !strings.HasSuffix(name, ".go") {
+			return err
+		}
+		text, err := os.ReadFile(name)
+		require.NoError(t, err)
+		var data map[int]bool
+		if strings.HasSuffix(name, "_test.go") || strings.HasPrefix(name, "../../test/") {
+			data = linesWithStrings(text)
+		}
+		for n, line := range strings.Split(string(text), "\n") {
+			if columns := utf8.RuneCountInString(line) + 3*strings.Count(line, "\t"); columns > 120 && !data[n+1] {
+				t.Errorf("%s:%d has %d columns, expected at most 120", name, n+1, columns)
+			}
+		}
+		return nil
+	}
+	for _, dir := range []string{"cmd", "internal", "metadata", "test"} {
+		require.NoError(t, filepath.WalkDir(filepath.Join("../..", dir), check))
+	}
+}
+
+// linesWithStrings returns the numbers of the lines that have a string literal, or a part of one.
+func linesWithStrings(source []byte) map[int]bool {
+	lines := map[int]bool{}
+	file := token.NewFileSet().AddFile("", -1, len(source))
+	var tokens scanner.Scanner
+	tokens.Init(file, source, nil, 0)
+	for at, kind, text := tokens.Scan(); kind != token.EOF; at, kind, text = tokens.Scan() {
+		for n := 0; kind == token.STRING && n <= strings.Count(text, "\n"); n++ {
+			lines[file.Line(at)+n] = true
+		}
+	}
+	return lines
 }
 
 // agentSources returns the files of the agent's packages, without tests.

@@ -6,7 +6,8 @@
 //
 //	<!-- on n1 n2 -->                  the block is run there as root, on one after the other, by sh -e
 //	<!-- on n1, exit 1 -->             and ends with this code
-//	<!-- on n1, asking -->             and changes nothing: it is asked again until it ends and shows as it should, or the bound is over
+//	<!-- on n1, asking -->             and changes nothing: it is asked again until it ends and shows as it should,
+//	                                   or the bound is over
 //	<!-- on n1, typing secret\n -->    and is given this as its standard input
 //	<!-- on n1 n2, together -->        on all of them at the same time; this comes before the other options
 //	<!-- on n1, answering "Password:" secret, "yes or no:" yes -->

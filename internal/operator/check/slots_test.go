@@ -67,7 +67,8 @@ func TestCheckOfFailoverSlots(t *testing.T) {
 		slots := map[string]string{"n1": "n2, n3", "n2": "n1, n3", "n3": `n1,"n2"`}
 		for node, c := range f.Checkups {
 			c.Settings["server_version"], c.Settings["primary_slot_name"] = "17.2 (Debian)", node
-			c.Settings["sync_replication_slots"], c.Settings["hot_standby_feedback"], c.Settings["synchronized_standby_slots"] = "on", "on", slots[node]
+			c.Settings["sync_replication_slots"], c.Settings["hot_standby_feedback"] = "on", "on"
+			c.Settings["synchronized_standby_slots"] = slots[node]
 			for _, other := range []string{"n1", "n2", "n3"} {
 				if other != node {
 					withSlot(&f, node, query.Slot{Name: other, Active: true})

@@ -249,7 +249,8 @@ func rejoinCases(t *testing.T) map[string]rejoinCase {
 		f.Upstream.Divergence = nil
 	})
 	diverged("half-done-no-room", rejoinOptions{}, func(f *assess.Facts) {
-		f.DataDirState.Exists, f.DataDirState.Unfinished, f.DataDirState.Size, f.DataDirState.Free, f.DataDirState.Left = false, true, 0, operatortest.Gigabyte, operatortest.Gigabyte/2
+		f.DataDirState.Exists, f.DataDirState.Unfinished, f.DataDirState.Size = false, true, 0
+		f.DataDirState.Free, f.DataDirState.Left = operatortest.Gigabyte, operatortest.Gigabyte/2
 		f.DiskErr, f.DataErr = datadir.ErrDamaged, datadir.ErrDamaged
 		f.Upstream.Divergence = nil
 	})

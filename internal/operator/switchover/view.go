@@ -19,14 +19,15 @@ type View struct {
 	Resource string    `json:"resource"` // the clone's name
 	Plan
 	primitive   string
-	commitsWait bool              // they still wait for a standby
-	byAgent     bool              // the target's agent cancelled the switchover
-	DryRun      bool              `json:"dry_run"`
-	Outcome     procedure.Outcome `json:"outcome"` /* `done`, `nothing`, `dry run`, `refused`, `declined`, `interrupted`, `failed`,
-	`timeout`, `cancelled`, `not followed`, `elsewhere`, `returned` */
-	Reason     string   `json:"reason,omitempty"`
-	NotStarted []string `json:"not_started,omitempty"` // of the followers
-	Primary    string   `json:"primary,omitempty"`     // the promoted node in the end, as Pacemaker says
+	commitsWait bool // they still wait for a standby
+	byAgent     bool // the target's agent cancelled the switchover
+	DryRun      bool `json:"dry_run"`
+	// `done`, `nothing`, `dry run`, `refused`, `declined`, `interrupted`, `failed`, `timeout`, `cancelled`,
+	// `not followed`, `elsewhere`, `returned`
+	Outcome    procedure.Outcome `json:"outcome"`
+	Reason     string            `json:"reason,omitempty"`
+	NotStarted []string          `json:"not_started,omitempty"` // of the followers
+	Primary    string            `json:"primary,omitempty"`     // the promoted node in the end, as Pacemaker says
 	// from the request to the outcome, without the cleanup and the wait for standbys
 	Seconds    float64  `json:"seconds,omitempty"`
 	GapSeconds *float64 `json:"without_primary_seconds"`

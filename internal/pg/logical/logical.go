@@ -54,7 +54,8 @@ SELECT pg_catalog.current_setting('server_version_num'), pg_catalog.current_sett
        EXISTS (SELECT FROM pg_catalog.pg_settings WHERE name = '` + Setting + `' AND source = 'command line')`
 
 const slotsSQL = `
-SELECT s.slot_name, s.slot_type = 'physical', s.invalidation_reason IS NULL, s.active, r.application_name, s.failover, s.synced
+SELECT s.slot_name, s.slot_type = 'physical', s.invalidation_reason IS NULL, s.active, r.application_name, s.failover,
+    s.synced
 FROM pg_catalog.pg_replication_slots AS s LEFT JOIN pg_catalog.pg_stat_replication AS r ON r.pid = s.active_pid
 WHERE NOT s.temporary ORDER BY s.slot_name`
 

@@ -28,8 +28,10 @@ var ErrArchiveFails = errors.New("archive_command fails")
 // archiverSQL asks whether archiving is on and failing. It needs no privileges, and its cost does not depend on the
 // number of files.
 const archiverSQL = `
-SELECT pg_catalog.current_setting('archive_mode') <> 'off', last_failed_time > COALESCE(last_archived_time, '-infinity'),
-       pg_catalog.concat(pg_catalog.current_setting('archive_command'), pg_catalog.current_setting('archive_library', true)) = ''
+SELECT pg_catalog.current_setting('archive_mode') <> 'off',
+    last_failed_time > COALESCE(last_archived_time, '-infinity'),
+       pg_catalog.concat(pg_catalog.current_setting('archive_command'),
+         pg_catalog.current_setting('archive_library', true)) = ''
 FROM pg_catalog.pg_stat_archiver`
 
 const backlogSQL = `

@@ -63,7 +63,8 @@ const SlotRefusedMajor = 18
 
 const slotsSQL = `
 SELECT slot_name, active, pg_catalog.pg_wal_lsn_diff(
-    CASE WHEN pg_catalog.pg_is_in_recovery() THEN pg_catalog.pg_last_wal_replay_lsn() ELSE pg_catalog.pg_current_wal_lsn() END, restart_lsn),
+    CASE WHEN pg_catalog.pg_is_in_recovery() THEN pg_catalog.pg_last_wal_replay_lsn()
+      ELSE pg_catalog.pg_current_wal_lsn() END, restart_lsn),
   ` + SlotStatusSQL + `, slot_type = 'logical', (pg_catalog.to_jsonb(s) ->> 'synced')::pg_catalog.bool,
   pg_catalog.to_jsonb(s) ->> 'invalidation_reason',
   (pg_catalog.to_jsonb(s) ->> 'failover')::pg_catalog.bool, temporary, confirmed_flush_lsn
@@ -72,15 +73,18 @@ FROM pg_catalog.pg_replication_slots s ORDER BY slot_name`
 const checkupSQL = `
 SELECT extract(epoch FROM pg_catalog.clock_timestamp());
 SELECT name, setting, CASE source WHEN 'command line' THEN 'start_opts' ELSE sourcefile END FROM pg_catalog.pg_settings
-WHERE name LIKE 'recovery\_target%' OR name IN ('wal_level', 'hot_standby', 'max_wal_senders', 'fsync', 'full_page_writes',
+WHERE name LIKE 'recovery\_target%' OR name IN ('wal_level', 'hot_standby', 'max_wal_senders', 'fsync',
+    'full_page_writes',
   'wal_log_hints', 'data_checksums', 'wal_keep_size', 'wal_keep_segments', 'wal_segment_size', 'max_slot_wal_keep_size',
-  'restore_command', 'primary_slot_name', 'synchronous_standby_names', 'synchronous_commit', 'server_version', 'archive_mode',
+  'restore_command', 'primary_slot_name', 'synchronous_standby_names', 'synchronous_commit', 'server_version',
+    'archive_mode',
   'max_connections', 'max_worker_processes', 'max_prepared_transactions', 'max_locks_per_transaction',
   'sync_replication_slots', 'hot_standby_feedback', 'synchronized_standby_slots', 'allow_alter_system',
   'port', 'ssl', 'shared_preload_libraries', 'archive_command', 'archive_library');
 ` + slotsSQL + `;
 SELECT last_failed_wal FROM pg_catalog.pg_stat_archiver
-WHERE (pg_catalog.current_setting('archive_mode') = 'always' OR pg_catalog.current_setting('archive_mode') = 'on' AND NOT pg_catalog.pg_is_in_recovery())
+WHERE (pg_catalog.current_setting('archive_mode') = 'always'
+    OR pg_catalog.current_setting('archive_mode') = 'on' AND NOT pg_catalog.pg_is_in_recovery())
   AND last_failed_time > COALESCE(last_archived_time, '-infinity')`
 
 // Checkup queries the server's settings, slots, archiver and clock.

@@ -12,13 +12,16 @@ const (
 	configurationFilesFunction = "pgsqlms.configuration_files()"
 
 	// filesFunctionBodySQL is NULL if the function does not exist.
-	filesFunctionBodySQL = `(SELECT prosrc FROM pg_catalog.pg_proc p JOIN pg_catalog.pg_namespace n ON n.oid = p.pronamespace
+	filesFunctionBodySQL = `(SELECT prosrc FROM pg_catalog.pg_proc p ` +
+		`JOIN pg_catalog.pg_namespace n ON n.oid = p.pronamespace
 WHERE n.nspname = 'pgsqlms' AND p.proname = 'configuration_files' AND p.pronargs = 0)`
 
 	// FilesFunctionSQL creates or updates the function by which ReplicationRole reads the configuration. An update
 	// keeps its grants.
-	FilesFunctionSQL = `CREATE OR REPLACE FUNCTION ` + configurationFilesFunction + ` RETURNS TABLE (path text, content bytea)
-  LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET jit = off AS $$` + configurationFilesSQL + `$$;
+	FilesFunctionSQL = `CREATE OR REPLACE FUNCTION ` + configurationFilesFunction +
+		` RETURNS TABLE (path text, content bytea)
+  LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET jit = off ` +
+		`AS $$` + configurationFilesSQL + `$$;
 `
 
 	// configurationFilesSQL needs a superuser. No view names a file that only includes others, or an @file, so the
@@ -42,7 +45,8 @@ WHERE n.nspname = 'pgsqlms' AND p.proname = 'configuration_files' AND p.pronargs
         SELECT absolute.path WHERE directive !~* 'include_dir'
         UNION ALL SELECT absolute.path || '/' || name
         FROM pg_ls_dir(CASE WHEN directive ~* 'include_dir' THEN absolute.path END, true, false) AS name
-        WHERE CASE WHEN name ~ '^[^.].*[.]conf$' THEN NOT (pg_stat_file(absolute.path || '/' || name, true)).isdir END) AS named (path)
+        WHERE CASE WHEN name ~ '^[^.].*[.]conf$' ` +
+		`THEN NOT (pg_stat_file(absolute.path || '/' || name, true)).isdir END) AS named (path)
       LIMIT 10000))
   SELECT path, pg_read_binary_file(path, 0, 1048577, true) FROM files WHERE path IS NOT NULL `
 
@@ -50,7 +54,8 @@ WHERE n.nspname = 'pgsqlms' AND p.proname = 'configuration_files' AND p.pronargs
 	// to skip them.
 	referencesSQL = `
         SELECT m[1], coalesce(replace(m[2], $r$''$r$, $r$'$r$), m[3])
-        FROM regexp_matches(body, $r$^[ \t]*(include(?:_if_exists|_dir)?)(?=[ \t='])[ \t=]*(?:'((?:[^']|'')+)'|([^\s#'=]+))$r$, 'gin') AS m
+        FROM regexp_matches(body, $r$^[ \t]*(include(?:_if_exists|_dir)?)(?=[ \t='])[ \t=]*` +
+		`(?:'((?:[^']|'')+)'|([^\s#'=]+))$r$, 'gin') AS m
         WHERE NOT has_rules
         UNION ALL SELECT m[1], replace(m[2], '"', '')
         FROM regexp_matches(regexp_replace(body, $r$\\\\\r?\n$r$, '', 'g'),
@@ -104,7 +109,8 @@ func (c *Conn) ConfigurationFiles(ctx context.Context) (map[string]string, error
 // ConfigurationErrors returns the places in the configuration files at which the next start would fail, as in
 // "/etc/postgresql/15/main/pg_hba.conf:7". It leaves out the server's words, which may quote a password.
 func (c *Conn) ConfigurationErrors(ctx context.Context) ([]string, error) {
-	return c.column(ctx, `SELECT coalesce(to_jsonb(r) ->> 'file_name', current_setting('hba_file')) || coalesce(':' || line_number, '')
+	return c.column(ctx, `SELECT coalesce(to_jsonb(r) ->> 'file_name', current_setting('hba_file'))
+	  || coalesce(':' || line_number, '')
 FROM pg_catalog.pg_hba_file_rules r WHERE error IS NOT NULL`)
 }
 

@@ -32,7 +32,8 @@ func (c *Conn) WaitsAtBarrier(ctx context.Context) (bool, error) {
 // "conflicting queries". At a barrier it finds the sessions whose clients do not read.
 const conflictsSQL = `
 WITH blocking AS (
-	SELECT pg_catalog.unnest(pg_catalog.pg_blocking_pids(pid)) AS pid FROM pg_catalog.pg_stat_activity WHERE backend_type = 'startup')
+	SELECT pg_catalog.unnest(pg_catalog.pg_blocking_pids(pid)) AS pid FROM pg_catalog.pg_stat_activity
+	  WHERE backend_type = 'startup')
 SELECT pid, usename, application_name, pg_catalog.host(client_addr), state = 'active',
        extract(epoch FROM pg_catalog.clock_timestamp() - xact_start)
 FROM pg_catalog.pg_stat_activity

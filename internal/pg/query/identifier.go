@@ -6,11 +6,12 @@ import (
 )
 
 // reservedWords must be quoted to be used as a role name; see "SQL Key Words" in PostgreSQL's manual.
-const reservedWords = `all analyse analyze and any array as asc asymmetric both case cast check collate column constraint create
-current_catalog current_date current_role current_time current_timestamp current_user default deferrable desc distinct do else end
-except false fetch for foreign from grant group having in initially intersect into lateral leading limit localtime localtimestamp
-not null offset on only or order placing primary references returning select session_user some symmetric system_user table then to
-trailing true union unique user using variadic when where window with`
+const reservedWords = `all analyse analyze and any array as asc asymmetric both case cast check collate column
+constraint create current_catalog current_date current_role current_time current_timestamp current_user default
+deferrable desc distinct do else end except false fetch for foreign from grant group having in initially intersect into
+lateral leading limit localtime localtimestamp not null offset on only or order placing primary references returning
+select session_user some symmetric system_user table then to trailing true union unique user using variadic when where
+window with`
 
 // RoleInSQL returns a role name as an SQL identifier, quoted if necessary.
 func RoleInSQL(name string) string {

@@ -82,8 +82,10 @@ const SlotStatusSQL = `(SELECT CASE
 
 const memberSlotsSQL = `
 SELECT pg_catalog.current_setting('max_slot_wal_keep_size', true), (pg_catalog.pg_control_checkpoint()).redo_lsn,
-       pg_catalog.current_setting('primary_slot_name'), pg_catalog.txid_snapshot_xmax(pg_catalog.txid_current_snapshot());
-SELECT slot_name, active, ` + SlotStatusSQL + ` = '` + SlotLost + `', restart_lsn, xmin IS NOT NULL, COALESCE(catalog_xmin, '0')
+       pg_catalog.current_setting('primary_slot_name'),
+         pg_catalog.txid_snapshot_xmax(pg_catalog.txid_current_snapshot());
+SELECT slot_name, active, ` + SlotStatusSQL + ` = '` + SlotLost + `', restart_lsn, xmin IS NOT NULL,
+    COALESCE(catalog_xmin, '0')
 FROM pg_catalog.pg_replication_slots s WHERE slot_type = 'physical' AND NOT temporary`
 
 // MemberSlots queries the agent's slots in one round trip.

@@ -28,7 +28,8 @@ ALTER ROLE ` + ReplicationRole + ` LOGIN REPLICATION;
 GRANT pg_monitor TO ` + ReplicationRole + `;
 GRANT CONNECT ON DATABASE postgres TO ` + ReplicationRole + `;
 GRANT EXECUTE ON FUNCTION pg_ls_dir(text, boolean, boolean), pg_stat_file(text, boolean), pg_read_binary_file(text),
-  pg_read_binary_file(text, bigint, bigint, boolean), pg_hba_file_rules(), pg_show_all_file_settings() TO ` + ReplicationRole + `;
+  pg_read_binary_file(text, bigint, bigint, boolean), pg_hba_file_rules(), pg_show_all_file_settings()
+    TO ` + ReplicationRole + `;
 GRANT SELECT ON pg_hba_file_rules, pg_file_settings TO ` + ReplicationRole + `;
 CREATE SCHEMA IF NOT EXISTS pgsqlms;
 ALTER SCHEMA pgsqlms OWNER TO CURRENT_USER;
@@ -45,7 +46,8 @@ const DropReplicationSQL = `SELECT pg_catalog.pg_drop_replication_slot(slot_name
 DROP FUNCTION IF EXISTS ` + configurationFilesFunction + `;
 DO $$ BEGIN DROP SCHEMA IF EXISTS pgsqlms; EXCEPTION WHEN dependent_objects_still_exist THEN NULL; END $$;
 DO $$ BEGIN
-  IF EXISTS (SELECT FROM pg_catalog.pg_shdepend WHERE refobjid = pg_catalog.to_regrole('` + ReplicationRole + `') AND deptype = 'o')
+  IF EXISTS (SELECT FROM pg_catalog.pg_shdepend WHERE refobjid = pg_catalog.to_regrole('` + ReplicationRole + `')
+    AND deptype = 'o')
     THEN RAISE dependent_objects_still_exist; END IF;
   DROP OWNED BY ` + ReplicationRole + `;
   DROP ROLE ` + ReplicationRole + `;

@@ -103,7 +103,8 @@ SELECT role.standby,
        CASE WHEN role.standby THEN pg_catalog.pg_last_wal_receive_lsn() END,
        CASE WHEN role.standby THEN pg_catalog.pg_last_wal_replay_lsn() END,
        CASE WHEN role.standby THEN pg_catalog.pg_is_wal_replay_paused() END,
-       CASE WHEN role.standby THEN extract(epoch FROM pg_catalog.clock_timestamp() - pg_catalog.pg_last_xact_replay_timestamp()) END,
+       CASE WHEN role.standby
+         THEN extract(epoch FROM pg_catalog.clock_timestamp() - pg_catalog.pg_last_xact_replay_timestamp()) END,
        GREATEST((pg_catalog.pg_control_checkpoint()).timeline_id,
                 (pg_catalog.pg_control_recovery()).min_recovery_end_timeline),
        (pg_catalog.pg_control_system()).system_identifier,
@@ -124,7 +125,8 @@ SELECT role.standby,
        (SELECT pg_catalog.string_agg(name || '=' || setting, ',') FROM pg_catalog.pg_settings
         WHERE name IN (` + SizeNames + `)),
        (SELECT extract(epoch FROM pg_catalog.clock_timestamp() - last_archived_time) FROM pg_catalog.pg_stat_archiver
-        WHERE pg_catalog.current_setting('archive_mode') = 'always' OR NOT role.standby AND pg_catalog.current_setting('archive_mode') = 'on'),
+        WHERE pg_catalog.current_setting('archive_mode') = 'always'
+          OR NOT role.standby AND pg_catalog.current_setting('archive_mode') = 'on'),
        pg_catalog.current_setting('max_slot_wal_keep_size', true),
        pg_catalog.current_setting('pgsqlms.settings', true),
        pg_catalog.current_setting('pgsqlms.settings_refused', true),

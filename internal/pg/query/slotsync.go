@@ -14,7 +14,8 @@ import (
 const endSlotSyncSessionsSQL = `
 SELECT pg_catalog.pg_terminate_backend(pid) FROM pg_catalog.pg_stat_activity
 WHERE backend_type = 'client backend' AND wait_event = 'LibpqwalreceiverReceive'
-  AND EXISTS (SELECT FROM pg_catalog.pg_stat_activity WHERE backend_type = 'startup' AND wait_event = 'ReplicationSlotsyncShutdown')`
+  AND EXISTS (SELECT FROM pg_catalog.pg_stat_activity WHERE backend_type = 'startup'
+    AND wait_event = 'ReplicationSlotsyncShutdown')`
 
 // EndSlotSyncSessions terminates sessions running pg_sync_replication_slots() while a promotion waits for them, and
 // reports whether there were any.

@@ -15,7 +15,8 @@ type Stall struct {
 // waitingCommitsSQL counts the commits that wait for a standby, and whose statement is 2 s old. On a busy primary some
 // commit waits at any moment, and PostgreSQL does not tell since when.
 const waitingCommitsSQL = `(SELECT pg_catalog.count(*) FROM pg_catalog.pg_stat_activity
-        WHERE wait_event = 'SyncRep' AND COALESCE(query_start, backend_start) < pg_catalog.clock_timestamp() - interval '2 s')`
+        WHERE wait_event = 'SyncRep'
+          AND COALESCE(query_start, backend_start) < pg_catalog.clock_timestamp() - interval '2 s')`
 
 // StallBetween compares two reports of a primary. One is not enough: the statement of a bulk load is old, too, when its
 // commit has just begun to wait. The replay counts as progress, because commits wait for it with synchronous_commit =

@@ -119,9 +119,11 @@ SELECT role.standby,
        CASE WHEN NOT role.standby THEN pg_catalog.pg_current_wal_flush_lsn() END
 FROM role LEFT JOIN ` + connectedReceiverSQL + ` ON role.standby;
 SELECT application_name, state, sync_state, sent_lsn, write_lsn, flush_lsn, replay_lsn
-FROM (SELECT w.*, a.application_name FROM pg_catalog.pg_stat_get_wal_senders() w, pg_catalog.pg_stat_get_activity(w.pid) a) AS pg_stat_replication
+FROM (SELECT w.*, a.application_name FROM pg_catalog.pg_stat_get_wal_senders() w,
+    pg_catalog.pg_stat_get_activity(w.pid) a) AS pg_stat_replication
 WHERE ` + noLoginTestSQL + `;
-SELECT CASE WHEN pg_catalog.pg_has_role('pg_read_all_settings', 'usage') THEN pg_catalog.current_setting('primary_conninfo') END`
+SELECT CASE WHEN pg_catalog.pg_has_role('pg_read_all_settings', 'usage')
+    THEN pg_catalog.current_setting('primary_conninfo') END`
 
 const statusColumns = 13
 

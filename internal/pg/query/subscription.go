@@ -19,7 +19,8 @@ func (s Subscription) WaitSQL() string {
 // standby.
 func (c *Conn) Subscriptions(ctx context.Context) (all []Subscription, err error) {
 	rows, err := c.Rows(ctx, `
-SELECT subname, datname, subsynccommit FROM pg_catalog.pg_subscription JOIN pg_catalog.pg_database d ON d.oid = subdbid ORDER BY 2, 1`, 3)
+SELECT subname, datname, subsynccommit FROM pg_catalog.pg_subscription JOIN pg_catalog.pg_database d ON d.oid = subdbid
+    ORDER BY 2, 1`, 3)
 	for _, r := range rows {
 		all = append(all, Subscription{Name: r[0], Database: r[1], Commit: r[2]})
 	}

@@ -15,8 +15,10 @@ func (c *Conn) SwitchSegment(ctx context.Context) error {
 }
 
 // keepsSegments is the SQL condition that a primary retains older segments for its standbys.
-const keepsSegments = `(COALESCE(pg_catalog.current_setting('wal_keep_size', true), pg_catalog.current_setting('wal_keep_segments', true)) <> '0'
-       OR EXISTS (SELECT FROM pg_catalog.pg_replication_slots WHERE slot_type = 'physical' AND restart_lsn IS NOT NULL))`
+const keepsSegments = `(COALESCE(pg_catalog.current_setting('wal_keep_size', true),
+    pg_catalog.current_setting('wal_keep_segments', true)) <> '0'
+       OR EXISTS (SELECT FROM pg_catalog.pg_replication_slots WHERE slot_type = 'physical'
+         AND restart_lsn IS NOT NULL))`
 
 // SwitchSegmentIfSynchronous switches the segment if commits wait for standbys and older segments are retained for
 // them. Without retention, the next checkpoint would remove the segment that a standby still needs.
@@ -32,7 +34,8 @@ WHERE pg_catalog.current_setting('synchronous_standby_names') <> ''
 func (c *Conn) EndFirstSegment(ctx context.Context, began wal.LSN) error {
 	// Before PostgreSQL 17, pg_walfile_name assigns a segment's first byte to the previous segment.
 	_, err := c.Query(ctx, switchSegmentSQL+`
-WHERE pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_insert_lsn()) = pg_catalog.pg_walfile_name(`+Literal((began+1).String())+`)
+WHERE pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_insert_lsn()) =
+    pg_catalog.pg_walfile_name(`+Literal((began+1).String())+`)
   AND (pg_catalog.current_setting('restore_command') <> '' OR `+keepsSegments+")")
 	return err
 }

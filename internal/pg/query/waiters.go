@@ -19,7 +19,8 @@ SELECT pg_catalog.string_agg(pid || '=' || wait, ' ')
 FROM (SELECT pid, backend_type, backend_xid,
              COALESCE(pg_catalog.lower((wait_event_type || '/' || wait_event) COLLATE "C"), '') AS wait
       FROM pg_catalog.pg_stat_get_activity(NULL)) AS process
-WHERE wait IN ('io/walwrite', 'io/walsync', 'io/walinitwrite', 'io/walinitsync', 'lwlock/walwrite', 'lwlock/walwritelock')
+WHERE wait IN ('io/walwrite', 'io/walsync', 'io/walinitwrite', 'io/walinitsync', 'lwlock/walwrite',
+    'lwlock/walwritelock')
    OR (backend_type = 'walwriter' OR backend_xid IS NOT NULL) AND wait = ''
    OR backend_type = 'client backend' AND wait IN ('io/datafileextend', 'io/datafilewrite', 'io/slruwrite'))`
 

@@ -17,7 +17,8 @@ type WALSender struct {
 	Logical bool   // a subscription or another logical decoding client
 }
 
-const walSendersSQL = `SELECT r.pid, r.application_name, pg_catalog.host(r.client_addr), r.usename, s.slot_name, s.slot_type = 'logical'
+const walSendersSQL = `SELECT r.pid, r.application_name, pg_catalog.host(r.client_addr), r.usename, s.slot_name,
+    s.slot_type = 'logical'
 FROM pg_catalog.pg_stat_replication AS r LEFT JOIN pg_catalog.pg_replication_slots AS s ON s.active_pid = r.pid`
 
 // WALSenders returns the server's WAL senders.

@@ -21,7 +21,9 @@ WHERE split_part(setting, '=', 1) IN ('session_preload_libraries', 'local_preloa
 // lie elsewhere.
 const installedSQL = `
 SELECT file
-FROM pg_config, unnest(string_to_array(current_setting('dynamic_library_path') || ':$libdir/plugins', ':') || '$libdir'::text) AS directory,
+FROM pg_config,
+    unnest(string_to_array(current_setting('dynamic_library_path') || ':$libdir/plugins', ':') || '$libdir'::text)
+      AS directory,
      pg_ls_dir(replace(NULLIF(directory, ''), '$libdir', setting), true, false) AS file
 WHERE name = 'PKGLIBDIR' AND file LIKE '%.so'
 UNION

@@ -37,7 +37,8 @@ WHERE collname = 'und-x-icu' OR collprovider = 'c' AND collcollate !~* '` + byte
 
 // databaseVersionSQL is for a locale that was installed after initdb, and so has no row in pg_collation.
 const databaseVersionSQL = `;
-SELECT 'c', pg_database_collation_actual_version(oid) FROM pg_database WHERE datlocprovider = 'c' AND datcollate !~* '` + bytewise + `' LIMIT 1`
+SELECT 'c', pg_database_collation_actual_version(oid) FROM pg_database WHERE datlocprovider = 'c'
+    AND datcollate !~* '` + bytewise + `' LIMIT 1`
 
 // databaseVersionMajor is the first version that has that function.
 const databaseVersionMajor = 15

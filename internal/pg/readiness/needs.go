@@ -17,14 +17,16 @@ type Needs struct {
 }
 
 const databasesSQL = `
-SELECT datname, CASE WHEN to_jsonb(d) ->> 'datlocprovider' <> 'c' THEN to_jsonb(d) ->> 'datlocprovider' WHEN datcollate !~* '` + bytewise + `' THEN 'c' END
+SELECT datname, CASE WHEN to_jsonb(d) ->> 'datlocprovider' <> 'c' THEN to_jsonb(d) ->> 'datlocprovider'
+    WHEN datcollate !~* '` + bytewise + `' THEN 'c' END
 FROM pg_database d WHERE datallowconn ORDER BY datname`
 
 const usedSQL = `
 SELECT probin, '' FROM pg_proc WHERE prolang = (SELECT oid FROM pg_language WHERE lanname = 'c')
 UNION
 SELECT '', collprovider::text FROM pg_collation
-WHERE oid IN (SELECT unnest(indcollation::oid[]) FROM pg_index) AND (collprovider = 'i' OR collcollate !~* '` + bytewise + `')`
+WHERE oid IN (SELECT unnest(indcollation::oid[]) FROM pg_index)
+    AND (collprovider = 'i' OR collcollate !~* '` + bytewise + `')`
 
 // mostSearched is how many databases ReadNeeds opens, so that its time does not grow with their number.
 const mostSearched = 10

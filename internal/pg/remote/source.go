@@ -117,9 +117,11 @@ SELECT (SELECT rolsuper FROM pg_catalog.pg_roles WHERE rolname = current_user)
        OR (pg_catalog.has_function_privilege('pg_catalog.pg_ls_dir(text,boolean,boolean)', 'execute')
            AND pg_catalog.has_function_privilege('pg_catalog.pg_stat_file(text,boolean)', 'execute')
            AND pg_catalog.has_function_privilege('pg_catalog.pg_read_binary_file(text)', 'execute')
-           AND pg_catalog.has_function_privilege('pg_catalog.pg_read_binary_file(text,bigint,bigint,boolean)', 'execute')),
+           AND pg_catalog.has_function_privilege('pg_catalog.pg_read_binary_file(text,bigint,bigint,boolean)',
+             'execute')),
        (SELECT rolsuper FROM pg_catalog.pg_roles WHERE rolname = current_user)
-       OR EXISTS (SELECT FROM pg_catalog.pg_roles WHERE rolname = 'pg_checkpoint' AND pg_catalog.pg_has_role(oid, 'member')),
+       OR EXISTS (SELECT FROM pg_catalog.pg_roles WHERE rolname = 'pg_checkpoint'
+         AND pg_catalog.pg_has_role(oid, 'member')),
        pg_catalog.current_setting('full_page_writes') = 'on',
        pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_lsn()),
        (pg_catalog.pg_control_checkpoint()).timeline_id,
@@ -151,7 +153,8 @@ func (cl *Client) AskRewindSource(ctx context.Context, c conninfo.Conninfo) (s R
 }
 
 const sizeSQL = `
-SELECT sum(pg_catalog.pg_database_size(oid)) FROM pg_catalog.pg_database WHERE pg_catalog.has_database_privilege(oid, 'connect')`
+SELECT sum(pg_catalog.pg_database_size(oid)) FROM pg_catalog.pg_database
+    WHERE pg_catalog.has_database_privilege(oid, 'connect')`
 
 // AskSize returns the total size in bytes of the databases that the role may connect to. The server stats each of their
 // files for that.

@@ -19,7 +19,8 @@ type Rule struct {
 }
 
 const rulesSQL = `
-SELECT type, pg_catalog.array_to_string(database, ','), pg_catalog.array_to_string(user_name, ','), address, netmask, auth_method,
+SELECT type, pg_catalog.array_to_string(database, ','), pg_catalog.array_to_string(user_name, ','), address, netmask,
+    auth_method,
        options, error IS NOT NULL
 FROM pg_catalog.pg_hba_file_rules`
 

@@ -48,7 +48,8 @@ SELECT n.nspname, c.relname, CASE c.relkind WHEN 'S' THEN 'sequence' ELSE 'table
 FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
 WHERE c.relpersistence = 'u' AND (c.relkind = 'r' OR c.relkind = 'S' AND NOT EXISTS (
 	SELECT FROM pg_catalog.pg_depend d JOIN pg_catalog.pg_class t ON t.oid = d.refobjid
-	WHERE d.classid = c.tableoid AND d.objid = c.oid AND d.refclassid = t.tableoid AND t.relpersistence = 'u' AND t.relkind = 'r'))
+	WHERE d.classid = c.tableoid AND d.objid = c.oid AND d.refclassid = t.tableoid AND t.relpersistence = 'u'
+	  AND t.relkind = 'r'))
 ORDER BY 1, 2 LIMIT `
 )
 

@@ -44,21 +44,27 @@ func FakeTool(t *testing.T, path, output string) {
 // CIBWith returns a CIB with a resource, its virtual IP, another address, and more constraints.
 func CIBWith(constraints string) string {
 	return `<cib><configuration><crm_config><cluster_property_set id="set">
-		<nvpair id="record" name="pgsqlms-pgsqld"/><nvpair id="other-record" name="pgsqlms-pgsqld2"/></cluster_property_set></crm_config>
+		<nvpair id="record" name="pgsqlms-pgsqld"/><nvpair id="other-record" name="pgsqlms-pgsqld2"/>
+			</cluster_property_set></crm_config>
 		<resources><clone id="clone"><primitive id="pgsqld" type="pgsqlms"/></clone>
 		<primitive id="ip" type="IPaddr2"><instance_attributes><nvpair name="ip" value="203.0.113.9"/>
 		<nvpair name="cidr_netmask" value="32"/><nvpair name="nic" value="eth7"/></instance_attributes></primitive>
 		<primitive id="other" type="IPaddr2"/></resources>
 		<constraints><rsc_colocation id="with" score="INFINITY" rsc="ip" with-rsc="clone" with-rsc-role="Promoted"/>
-		<rsc_location id="other-place" rsc="other" node="n1" score="1"/>` + constraints + `</constraints></configuration></cib>`
+		<rsc_location id="other-place" rsc="other" node="n1" score="1"/>` + constraints + `</constraints>
+			</configuration></cib>`
 }
 
 // AdoptionCIB returns the CIB of the nodes a and b.
 func AdoptionCIB(role, record, constraints string) string {
-	return `<cib><configuration><crm_config><cluster_property_set id="pgsqlms"><nvpair id="r" name="pgsqlms-pgsqld" value="` + record + `"/>
-		</cluster_property_set></crm_config><nodes><node id="1" uname="a"/><node id="2" uname="b"/></nodes><resources><clone id="db">
-		<meta_attributes id="m"><nvpair id="p" name="promotable" value="true"/><nvpair id="t" name="target-role" value="` + role + `"/></meta_attributes>
-		<primitive id="pgsqld" class="ocf" provider="heartbeat" type="pgsqlms"/></clone></resources><constraints>` + constraints + `</constraints></configuration></cib>`
+	return `<cib><configuration><crm_config><cluster_property_set id="pgsqlms">
+		<nvpair id="r" name="pgsqlms-pgsqld" value="` + record + `"/>
+		</cluster_property_set></crm_config><nodes><node id="1" uname="a"/><node id="2" uname="b"/></nodes><resources>
+			<clone id="db">
+		<meta_attributes id="m"><nvpair id="p" name="promotable" value="true"/>
+			<nvpair id="t" name="target-role" value="` + role + `"/></meta_attributes>
+		<primitive id="pgsqld" class="ocf" provider="heartbeat" type="pgsqlms"/></clone></resources>
+			<constraints>` + constraints + `</constraints></configuration></cib>`
 }
 
 const RebuildOfA = `<rsc_location id="pgsqlms-rebuild-db-on-a" rsc="db" node="a" score="-INFINITY"/>`

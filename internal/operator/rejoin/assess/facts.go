@@ -141,7 +141,8 @@ func (f *Facts) lookAtData(ctx context.Context, i survey.Instance) {
 	_, f.ToolsErr = survey.Look(ctx, i, func(of *pg.Instance) (any, error) { return nil, rejoin.Of(of).HasTools() })
 	bounded, cancel := command.WithTimeout(ctx, dataWait)
 	defer cancel()
-	const restore, slot, archive, list = "restore_command", "primary_slot_name", "archive_mode", "synchronous_standby_names"
+	const restore, slot = "restore_command", "primary_slot_name"
+	const archive, list = "archive_mode", "synchronous_standby_names"
 	settings, err := Queries{i}.RejoinSettings(bounded, restore, slot, archive, list)
 	f.Restore, f.Slot, f.SettingsErr = settings[restore], settings[slot], err
 	f.Archives = err == nil && settings[archive] != "off"
