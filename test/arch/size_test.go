@@ -3,6 +3,7 @@ package arch
 import (
 	"go/ast"
 	"go/parser"
+	"go/scanner"
 	"go/token"
 	"io/fs"
 	"os"
@@ -11,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"text/scanner"
 	"unicode/utf8"
 
 	"github.com/stretchr/testify/assert"

@@ -101,8 +101,8 @@ func warnings(t *testing.T) map[string]string {
 // literals are all texts in the source.
 func literals(t *testing.T) (all []string) {
 	eachNode(t, func(n ast.Node, _ string) {
-		if l, ok := n.(*ast.BasicLit); ok && l.Kind == token.STRING {
-			if text, err := strconv.Unquote(l.Value); err == nil {
+		if e, ok := n.(ast.Expr); ok {
+			if text, ok := written(e); ok {
 				all = append(all, text)
 			}
 		}
