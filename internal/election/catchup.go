@@ -11,8 +11,8 @@ import (
 // A node that is to be promoted may lack WAL that another running node has. It can fetch that WAL, and vote again. This
 // catch-up is only a step before an election: whoever is promoted has won by the WAL on its own disk.
 //
-// Example: n3 may not be the primary, and it alone has confirmed the last commits of n1. n1 is lost. n2 lacks the
-// commits and n3 cannot win, so without a catch-up the election would wait until n1 returns.
+// Example: n3 is not allowed to be the primary, and it alone has confirmed the last commits of n1. n1 is lost. n2 lacks
+// the commits and n3 cannot win, so without a catch-up the election would wait until n1 returns.
 
 // littleWAL is how many bytes a candidate can fetch and replay in less time than the promotion of another node takes.
 const littleWAL = 64 << 20
@@ -62,8 +62,8 @@ func (q Question) catchUp() (CatchUp, Outcome) {
 	case diverged || slices.Contains(outcome.Doubted, node):
 		// A diverged node cannot append the lineage's WAL to its own.
 		//
-		// A doubted node could, and its vote would then count as if it had lost nothing. Example: the data of n1 is
-		// restored from a backup of before its promotion. n2 alone has confirmed the last commit, and is absent. If n1
+		// A doubted node could, and its vote would then count as if it had lost nothing. Example: the machine of n1 is
+		// reset to a snapshot from before its promotion. n2 alone has confirmed the last commit, and is absent. If n1
 		// fetched the WAL of n3, its vote as the primary would settle the rule, and n1 would win without that commit.
 		return CatchUp{}, outcome
 	case fetch.Optional && !q.prefersCandidateTo(fetch.From):
@@ -173,8 +173,9 @@ func (q Question) WithoutSources() Question {
 	guarded := q.Guard && q.Record.Synchronous()
 
 	// No vote is left out if the last primary is among the remaining voters. It wrote the WAL that it now lacks, so its
-	// own WAL is damaged, and its vote proves nothing. Example: n3 confirms a commit at LSN 200. n1 crashes, and can
-	// read its WAL only up to LSN 100. Without the vote of n3, n1 would win by its own vote and lose the commit.
+	// own WAL is damaged, and its vote proves nothing. Example: the last monitor finds n1 at LSN 90. Then n3, which is
+	// not allowed to be the primary, confirms a commit at LSN 200. n1 crashes, and can read its WAL only up to LSN 100.
+	// Without the vote of n3, n1 would win by its own vote and lose the commit.
 	voters := append(NodesOf(rest.Others), q.Candidate.Node)
 	lastPrimaryVotes := q.Record != nil && containsName(voters, q.Record.Node)
 	if guarded && lastPrimaryVotes {

@@ -46,7 +46,8 @@ func (r *Record) KnowsAsPrimary(node string, h wal.History) bool {
 // no other node has been told to promote since.
 func (r *Record) IsPrimary(node string, h wal.History) bool {
 	// n1 is fenced, and n2 is told to promote. Somebody starts n1 by hand before that promotion has ended, so the
-	// record still names n1 and its timeline. Without this check n1 would take the role back from n2.
+	// record still names n1 and its timeline. n1 must not count as the primary, because n2 may have acknowledged
+	// commits that n1 lacks.
 	if r != nil && len(r.Next) > 0 && !sameName(r.LastToldToPromote(), node) {
 		return false
 	}

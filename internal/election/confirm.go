@@ -42,15 +42,17 @@ func Unaware(version Version, peers []Peer) (nodes []string) {
 // know only r.
 func (r Rule) MayChange(want Rule, unaware []string) bool {
 	// A single voter whose record is current convinces an election that no primary was alone, so every node must know.
-	// Example: n3 is stopped, and n2 runs but has not stored the new record. n1 empties its list, acknowledges a
-	// commit, and is lost with the CIB's write. n2 and the restarted n3 would settle the old rule without that commit.
+	// Example: n3 is stopped, and n2 runs but has not stored the new record. n1 empties its list, and acknowledges a
+	// commit. n1 is lost, and so is its write to the CIB. n2 and the restarted n3 would settle the old rule without
+	// that commit.
 	if want.IsAlone() {
 		return len(unaware) == 0
 	}
 
 	// The change is safe if the unaware nodes cannot settle r by themselves, or if all votes that settle r also settle
 	// want. Example of neither: n1 changes ANY 1 (n2) to ANY 1 (n2, n3) while n2 is unaware. n3 alone confirms a
-	// commit, and n1 is lost. n2 would settle the old rule by its own vote, and win without that commit.
+	// commit. n1 is lost, and so is its write to the CIB. n2 would settle the old rule by its own vote, and win without
+	// that commit.
 	return !r.settledBy(unaware) || r.covers(want)
 }
 

@@ -143,8 +143,8 @@ func decide(q Question) Outcome {
 	c.awaitUncountedWAL(&outcome, leader)
 
 	// 4. The commits are on some voter, and they must be on the leader. A voter that cannot win may have confirmed
-	// commits as far as it has the lineage. Example: n2 confirms a commit at LSN 200, and diverges there. n3 leads with
-	// LSN 100. The two votes settle the rule, but the promotion of n3 would lose the commit.
+	// commits as far as it has the lineage. Example: n2 confirms a commit at LSN 200, and is not allowed to be the
+	// primary. n3 leads with LSN 100. The two votes settle the rule, but the promotion of n3 would lose the commit.
 	leaderHasEnough := !c.guarded || len(outcome.Ahead) == 0
 	if len(outcome.Awaits) == 0 && leaderHasEnough {
 		// A vote without a history may come from other WAL than it seems to, so it proves nothing.
@@ -157,7 +157,7 @@ func decide(q Question) Outcome {
 // the commits that it acknowledges meanwhile are in no vote.
 //
 // Example: after an interrupted reload Pacemaker takes n1 for a standby, and wants to promote n2. n1 votes LSN 100 and
-// continues to write, so n2 votes LSN 120 a moment later. By the positions n2 would win, and become a second primary.
+// continues to write, so n2 votes LSN 120 a moment later. By the positions n2 would win, although n1 has more WAL.
 func (q Question) runningPrimary() (Outcome, bool) {
 	for _, v := range append([]Vote{q.Candidate}, q.Others...) {
 		// A left-over vote does not count here, nor does a node that was promoted by hand.
@@ -236,12 +236,14 @@ func (c *tally) doubted(v voter) bool {
 	switch {
 	case sameName(v.Node, record.Node):
 		// The primary's vote settles its rule alone, because the primary has all that it wrote. That is false if it
-		// lacks its own timeline. Example: the data of n1 is restored from a backup of timeline 4. n2 alone has
-		// confirmed the last commit, and is absent. If the vote of n1 counted, n3 would win without that commit.
+		// lacks its own timeline. Example: the machine of n1 is reset to a snapshot from timeline 4. That includes its
+		// stored flushed LSN, so Vote.Under notices nothing. n2 alone has confirmed the last commit, and is absent. If
+		// the vote of n1 counted, n3 would win without that commit.
 		return !hasRecordsTimeline
 	case v.History.Timeline == 0:
-		// A vote of PAF's has no serial, and is never withdrawn. Example: n3 voted on timeline 4, before n1 was
-		// promoted, and has confirmed commits on timeline 5 since. If the old vote counted, n2 would win without them.
+		// A vote of PAF's has no serial, so only its timeline can show that it is left over. Example: n3 voted on
+		// timeline 4, before n1 was promoted, and has confirmed commits on timeline 5 since. If the old vote counted,
+		// n2 would win without these commits.
 		return v.Position.Timeline < record.History.Timeline
 	default:
 		return false

@@ -51,7 +51,7 @@
 //   - The leader is the promotable voter with the most WAL of the lineage. It is the winner if the guard allows that.
 //   - Stored means flushed to the node's own disk. A node stores the newest record that it has seen, and the candidates
 //     that it has voted for, and publishes a stored summary of both.
-//   - A node's record is current if its instance has run ever since the primary confirmed that record. Otherwise the
+//   - A node's record is current if its instance has run ever since the primary vouched for that record. Otherwise the
 //     record may be outdated. [StoredSummary] has the details.
 //   - An outsider is a synchronous standby that is no node of the cluster. A foreign primary is one that the cluster
 //     did not promote.

@@ -184,11 +184,12 @@ func (d doubt) absentCouldElect() bool {
 }
 
 // wasBlocked reports whether an absent candidate cannot have been promoted, although a voter has stored a vote for it.
-// That is so if the record is settled by voters whose record is current, and that have stored no vote for it: see
-// Record.BlockingNodes. An election among these voters alone would not doubt the candidate either.
+// Only the voters that have a current record and no stored vote for the candidate are counted. If they settle the
+// record, they would have blocked the promotion: see Record.BlockingNodes.
 //
-// Example: n2 was the primary earlier, and stored a vote for n3 when it handed over. Now n1 is to be promoted again,
-// and n3 is absent. n1 has run all along and never voted for n3. The old vote of n2 must not make n1 wait for n3.
+// Example with four nodes: n2 was the primary earlier, and stored a vote for n4 when it handed over. Now n1 is to be
+// promoted again, and n3 and n4 are absent. The record of n1 is current, and n1 has never voted for n4, so n1 would win
+// by its own vote. The old vote of n2 must not make n1 wait for n3 or n4.
 func (d doubt) wasBlocked(candidate string) bool {
 	votedForCandidate := func(v Vote) bool { return v.StoredSummary.HasVotedFor(candidate) }
 	others := slices.DeleteFunc(slices.Clone(d.votes), votedForCandidate)
@@ -242,9 +243,10 @@ func (c *tally) awaitUnrecorded(outcome *Outcome, counted []string) {
 // awaitUnrecordedTimeline makes the election wait if a voter is on a timeline outside the lineage. That timeline may
 // belong to an absent node whose promotion the CIB has lost.
 //
-// Example: n2 is promoted at LSN 100, and n3 follows it to timeline 6 and confirms commits there. n2 is lost, and so is
-// the record of its promotion. n1 returns with timeline 5 up to LSN 120. Timeline 6 lacks that WAL, so it looks as if
-// it was begun by hand, and n3 as if it had diverged. n1 would win, and the commits of n2 would be lost.
+// Example: n2 is promoted at LSN 100, and n3 follows it to timeline 6 and confirms commits there. n2 is lost, and the
+// CIB loses the record of its promotion before n3 has stored it. n1 returns with timeline 5 up to LSN 120. Timeline 6
+// lacks that WAL, so it looks as if it was begun by hand, and n3 as if it had diverged. n1 would win, and the commits
+// of n2 would be lost.
 func (c *tally) awaitUnrecordedTimeline(outcome *Outcome, d doubt, counted []string) {
 	if !slices.ContainsFunc(c.voters, c.isOutsideLineage) {
 		return
@@ -280,8 +282,8 @@ func (c *tally) isOutsideLineage(v voter) bool {
 // numbers are lower than the record's, and the other voters alone rule out a later promotion.
 //
 // The return of a node with an abandoned timeline must not hold up an election that would succeed without that node.
-// Example: n1 is lost, and n2 and n3 have run all along. n4 returns with the abandoned timeline 2, and n5 is absent. n5
-// may be waiting for a repair, which needs a primary, so a wait for n5 might never end.
+// Example with sync=strict: n1 is lost, and n2 and n3 have run all along. n4 returns with the abandoned timeline 2, and
+// n5 is absent. n5 may be waiting for a repair, which needs a primary, so a wait for n5 might never end.
 func (c *tally) otherTimelinesAreOlder() bool {
 	var others []voter
 	for _, v := range c.voters {

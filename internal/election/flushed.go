@@ -52,8 +52,9 @@ func (v Vote) Under(r *Record, flushed wal.LSN, guard bool) Vote {
 // both the leader and the primary which wrote them lack. The WAL of that primary is damaged, so its vote is no proof
 // either.
 //
-// Example: n2 is cloned again, and confirms a commit at LSN 200 before its vote counts again. n1 crashes, and can read
-// its WAL only up to LSN 100. The vote of n1 settles the rule, so n1 would win without the commit.
+// Example: the last monitor finds n1 at LSN 90. n2 has been cloned again, and confirms a commit at LSN 200 before its
+// vote counts again. n1 crashes, and can read its WAL only up to LSN 100. The vote of n1 settles the rule, so n1 would
+// win without the commit.
 func (c *tally) awaitUncountedWAL(outcome *Outcome, leader *voter) {
 	if !c.guarded {
 		return

@@ -276,8 +276,8 @@ func (c *tally) furthestLSN(line wal.History) (reach wal.LSN) {
 //
 // Example: n1 is lost, n2 is promoted, and n3 follows it. n2 is lost before the record shows its timeline, and n1
 // returns with WAL that it has never sent. Without the attempt in the record, the timeline of n2 would look as if it
-// was begun by hand, and n1 would win without the commits of n2. The WAL that only n1 has may be dropped: with the
-// guard, the election of n2 has proved that no commit in it was acknowledged.
+// was begun by hand. n3 would count as diverged, although it has the commits of n2. The WAL that only n1 has may be
+// dropped: with the guard, the election of n2 has proved that no commit in it was acknowledged.
 func (c *tally) recordedLineage() wal.History {
 	record := c.q.Record
 	for n, attempt := range slices.Backward(record.Next) {

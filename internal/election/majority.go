@@ -62,8 +62,9 @@ func (r *Record) remembersNoneAlone(votes []Vote, setup Setup) bool {
 // CouldUseVoteOf reports whether a node's vote may end one of the waits. Besides the nodes that a wait names, any node
 // may complete the majority which rules out that an absent node has continued alone.
 //
-// Example: n3 is in standby mode, and commits wait for n2. After a power loss n1 does not return, and the wait names
-// only n1. The offline vote of n3 would complete the majority, so n3 is asked for it.
+// Example with four nodes: n4 is in standby mode, and n1 is lost. All nodes lose power during the promotion of n2, and
+// n2 does not return. n1 and n3 vote, and the wait names only n2, which may have continued alone. The offline vote of
+// n4 would complete the majority, so n4 is asked for it.
 func (o Outcome) CouldUseVoteOf(node string) bool {
 	return slices.ContainsFunc(o.Awaits, func(w Wait) bool {
 		needsMajority := w.Doubt == LaterRule && w.Rule.IsAlone() && o.doubt.record.Majority > 0
@@ -108,8 +109,8 @@ func (s Stored) AfterSeeingAs(node string, r Record) Stored {
 
 // ConfirmedBy is Confirmed for a standby. The standby counts for the majority only if the primary does.
 //
-// Example: n1 has an older agent, which leaves Record.Majority as it is, but does not keep to the rule. If n2 and n3
-// counted, they would later rule out that n1 was alone, although n1 need not have told them.
+// Example: n1 is downgraded to an agent that does not keep to the rule. The record keeps Majority until n1 writes it
+// again. If n2 and n3 counted, they would later rule out that n1 was alone, although n1 need not have told them.
 func (s Stored) ConfirmedBy(primary StoredSummary) Stored {
 	s = s.Confirmed()
 	s.InMajority = s.InMajority && primary.InMajority

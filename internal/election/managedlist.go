@@ -186,8 +186,8 @@ func (set StandbySet) available(nodes []string) []string {
 // acceptsFewer reports whether commits should continue with only the available standbys, although these are fewer than
 // sync_standbys asks for. wanted are all standbys that the list could name.
 func (set StandbySet) acceptsFewer(available, wanted []string) bool {
-	// Commits wait for no fewer standbys than now. Example: sync_standbys asks for two, n1 is alone, and n2 returns.
-	// Commits wait for n2 at once, although n3 is still away.
+	// The available standbys will do if commits wait for no more than that now. Example: sync_standbys asks for two, n1
+	// is alone, and n2 returns. Commits wait for n2 at once, although n3 is still away.
 	keepsAsMany := len(set.Listed) > 0 && len(available) >= len(set.Listed)
 	noFewer := set.IsAlone || keepsAsMany
 

@@ -12,9 +12,9 @@ import (
 // the very same LSN. If both began timeline 2, nothing would tell the two timelines apart. So site B begins 12.
 const takeoverSkip wal.Timeline = 10
 
-// IsTakenOverBy reports whether history leaves the record's lineage with the promotion of another site. The number
-// shows that: no promotion within the cluster leaves the record without a trace, and also skips exactly takeoverSkip
-// numbers.
+// IsTakenOverBy reports whether history leaves the record's lineage with the promotion of another site. A takeover
+// skips exactly takeoverSkip numbers. A promotion within the cluster may skip as many, but the record then shows its
+// number.
 func (r *Record) IsTakenOverBy(history wal.History) bool {
 	if r == nil {
 		return false
@@ -151,8 +151,8 @@ func (n Numbering) knowsLastPrimary(voters []string) bool {
 		// Pacemaker names no old primary, so the candidate must have followed the record's primary to its end.
 		return n.Confirmed == record.History.Timeline
 	}
-	// Pacemaker's old primary must vote, or be in the record. Example: n1 hands over to n3, whose record reaches only a
-	// minority. n3 is fenced. Pacemaker names n3 as the old primary, while the record that n2 reads still names n1.
-	// Going by the record, n2 would begin the timeline that n3 has begun.
+	// Pacemaker's old primary must vote, or be in the record. Example without the guard: n1 hands over to n3, whose
+	// record reaches only a minority. n3 is fenced. Pacemaker names n3 as the old primary, while the record that n2
+	// reads still names n1. Going by the record, n2 would begin the timeline that n3 has begun.
 	return slices.Contains(slices.Concat(voters, record.Successors(), []string{record.Node}), oldPrimary)
 }

@@ -51,14 +51,11 @@ func (g GivenUp) Explains(node string, left wal.Position) bool {
 
 // UnrecordedPromotions returns the promotions that the election of me gives up, although the record may lack them.
 // known is what the nodes publish. unnoticed are the absent nodes that the election has allowed for without any stored
-// vote: see Outcome.Unnoticed.
+// vote: see Outcome.Unnoticed. It is not known where these promotions began, so their LSN is 0.
 //
 // Example: n2 votes for n3, and n3 is promoted. The power fails before the CIB is saved. n1 and n2 return, and elect
 // n2. Now only the stored vote of n2 shows that the cluster has promoted n3. Without an entry, the repair would take n3
 // for a node that was promoted by hand.
-//
-// Their LSN is 0. Only a standby's stored vote shows such a promotion, or the absent nodes were enough for an election
-// of their own.
 func (r *Record) UnrecordedPromotions(
 	me Vote, votes []Vote, known map[string]StoredSummary, unnoticed []string,
 ) (all []GivenUp) {

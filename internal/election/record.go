@@ -101,8 +101,8 @@ func (r *Record) Promoted(node string, history wal.History, rule Rule) Record {
 		// confirmed its last commit. n2 is promoted, needs 1 of n3, and is lost before n3 has caught up. The vote of n3
 		// settles the new rule, but n3 lacks the commit.
 		ended.keepUncovered(r.rules())
-		// Example: n2 sets out to begin timeline 9 and is lost, and n1 stays the primary on timeline 4. n2 may have
-		// begun timeline 9, so the next promotion must still skip that number.
+		// Example: n2 sets out to begin timeline 10 and is lost, and n1 stays the primary on timeline 5. n2 may have
+		// begun timeline 10, so the next promotion must still skip that number.
 		if r.Reserved > history.Timeline {
 			ended.Reserved = r.Reserved
 		}

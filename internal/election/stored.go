@@ -41,8 +41,8 @@ type Stored struct {
 	FlushedLSN wal.LSN
 
 	// LastSerial is the highest serial that the node has seen, even of a deleted record. The next record continues from
-	// there. Example: the record with serial 17 is deleted while n3 is off. If the next record began at 1, n3 would
-	// return with the higher serial, and bring the old record back.
+	// there. Example: the record with serial 17 is deleted while n3 is off. If the serials began again at 1, the next
+	// failover would reach serial 3. n3 would return with the higher serial, and bring the old record back.
 	LastSerial uint64
 
 	// VotedFor are the candidates that the node has voted for, and whose promotion it has not seen in a record. Each

@@ -111,7 +111,8 @@ func termFor(candidate string, votes []Vote) (lowest Term) {
 func (summary StoredSummary) AllowsHigherTerm(oldPrimary, candidate string, voters []Vote) bool {
 	// The voters' votes show absent candidates, too. Their votes for the old primary do not count, because its own
 	// summary would show its promotion. Example: after a reload, Pacemaker promotes the running primary n1 again. n3 is
-	// lost just then, and keeps its vote for n1. That vote must not outrank a later handover of n1.
+	// lost just then, and returns with its stored vote for n1. When n1 hands over, that old vote must not make n1
+	// itself look like an absent candidate.
 	votedFor := summary.VotedFor.with(candidates(voters).without(oldPrimary))
 	absent := votedFor.without(append(NodesOf(voters), candidate)...)
 	return summary.VotedFor[candidate] > absent.highest(0)

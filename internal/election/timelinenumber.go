@@ -48,8 +48,8 @@ func HighestTimeline(me Vote, votes []Vote, r *Record) wal.Timeline {
 // skips all numbers up to last. If it skips none, r is unchanged.
 //
 // How many numbers a promotion skips depends on its votes, so a later election cannot work that out. Example: n2 leaves
-// timeline 4, skips 5 to 8, begins 9, and is lost. Without the reservation, n3 would allow only for timeline 5. It
-// might begin 9, too, or a number of which a standby has fetched the placeholder.
+// timeline 4, skips 5 to 9, begins 10, and is lost. Without the reservation, n3 could only estimate that, and might
+// begin timeline 8. A standby that has fetched the history files of n2 would then never follow n3.
 func (r Record) Skipping(from, last wal.Timeline) Record {
 	if last > from {
 		r.Reserved = last + 1

@@ -115,8 +115,8 @@ func (l Lists) running() []string {
 // nodes that run before and after the transition.
 //
 // A node that is only to be started is left out. Example: n1 hands over to n2, and the start of n3 in the same
-// transition fails. If n1 had stored a vote for n3, elections would suspect n3 of a promotion, and wait for a vote that
-// n3 cannot give.
+// transition fails. If n1 had stored a vote for n3, an election could suspect n3 of a promotion, and wait for a vote
+// that n3 cannot give.
 func (l Lists) Candidates() []string {
 	known := slices.Concat(l.Promote, l.Active, l.Promoted, l.Unpromoted)
 	return slices.DeleteFunc(l.running(), func(node string) bool { return !slices.Contains(known, node) })

@@ -13,7 +13,7 @@ func (r *Record) MayLeaveUnwritten(next Record, known map[string]StoredSummary, 
 		return false
 	}
 
-	// next must hold nothing that an election cannot derive from r. Example: n2 skips to timeline 9, and only its own
+	// next must hold nothing that an election cannot derive from r. Example: n2 skips to timeline 10, and only its own
 	// disk has the reservation. The next winner could only estimate which numbers n2 has used.
 	onlyAttempt := len(next.Next) == 1
 	sameTerm := next.Serial == r.Serial+1

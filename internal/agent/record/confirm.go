@@ -19,12 +19,14 @@ func (rk *Keeper) IsLasting(t wal.Timeline) bool {
 	stored := rk.Stored()
 
 	// A new primary vouches for a standby only once the standby has stored the record of the new timeline. Example: n3
-	// streams timeline 6 from n2, but has stored only that the promotion has begun. If n2 were lost now, the election
-	// would wait for n2. A foreign primary writes no record, so there is nothing to read.
+	// was restarted and streams timeline 6 from n2, but has stored only that the promotion has begun. Its record may be
+	// outdated, so if n2 were lost now, the election might wait for n2. A foreign primary writes no record, so there is
+	// nothing to read.
 	behind := stored.Record.Synchronous() && stored.Record.History.Timeline < t && !stored.FollowsForeignPrimary
 
-	// A primary that is alone may soon wait for this standby again. Example: n1 is alone, n2 returns, and n1 records
-	// that its commits wait for n2. Both lose power. Unless n2 has stored the new record, it cannot take over.
+	// A primary that is alone may soon wait for this standby again. Example: n1 is alone, n2 and n3 return, and n1
+	// records that its commits wait for them. All nodes lose power before the CIB is saved, and n1 does not return.
+	// Unless a standby has stored the new record, n1 still counts as alone, and the election waits for it.
 	return rk.isConfirmed(stored, t) && !stored.Record.Alone() && !behind
 }
 

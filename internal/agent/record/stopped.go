@@ -14,12 +14,12 @@ import (
 // No monitor runs on a stopped instance, so its node does not follow the record. The primary must not wait in vain for
 // that node to store a new record, and an election must not trust the node's old one.
 
-// releaseShare is the share of a stop's time for what the primary has to know of it.
+// releaseShare is the share of a stop's time that MarkOutdated and ReleaseIfNeeded may each take.
 const releaseShare = 0.2
 
 // MarkOutdated withdraws the claim that this node's record is current, because its instance is down. The primary then
-// no longer needs the node's confirmation, except for the majority. For the majority, the node publishes what it has
-// stored.
+// no longer waits for the node to store a new record, unless the node counts for the majority. So if the record has
+// election.Record.Majority, the node continues to publish what it has stored.
 //
 // Example: n3 is stopped, and misses that n2 replaces n1. If n3 still claimed a current record after its start, an
 // election would take its word that there was no promotion. And as long as the claim stands, a primary may have to wait

@@ -37,9 +37,9 @@ func (rk *Keeper) StoreVote(ctx context.Context, record *election.Record, candid
 		return stored.AfterSeeingAs(rk.Req.Node(), *record).Voting(known, candidates...)
 	})
 
-	// No vote is given that the disk has not stored. Example: n3 votes for n2, which is promoted. All nodes lose power,
-	// and the CIB loses the record of that promotion. Only the stored vote tells the election of n1 and n3 that n2 may
-	// have been the primary.
+	// With a managed list and sync_guard, no vote is given that the disk has not stored. Example: n3 votes for n2,
+	// which is promoted. All nodes lose power, and the CIB loses the record of that promotion. Only the stored vote
+	// tells the election of n1 and n3 that n2 may have been the primary.
 	if storeErr != nil {
 		return StoredVote{}, storeErr
 	}
@@ -82,7 +82,7 @@ func (rk *Keeper) markRecordCurrent(ctx context.Context) {
 // stopped votes with the end of its WAL, for whichever running node Pacemaker finally chooses.
 //
 // It does not vote for a node that is only to be started. Example: n1 hands over while n3 is to be started, and that
-// start fails. A stored vote for n3 would have each election wait for n3.
+// start fails. A stored vote for n3 could make a later election wait for n3.
 func (rk *Keeper) ConsentToMove(ctx context.Context) error {
 	ctx, cancel := timing.ForSlowStep(ctx, timing.DemotionShare)
 	defer cancel()
