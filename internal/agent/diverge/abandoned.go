@@ -14,9 +14,9 @@ import (
 // diverged.
 //
 // Example: n2 begins timeline 6 at LSN 200. n3 has replayed timeline 5 up to LSN 300, and its WAL receiver fetches the
-// history file of timeline 6 before it finds that it cannot follow. n2 is fenced, and the cluster continues with
-// timeline 7 from LSN 400. At the next start of n3, PostgreSQL targets the newest file, and gives up ("requested
-// timeline is not a child of this server's history"). So n3 never fetches the history of timeline 7.
+// history file of timeline 6 before it finds that it cannot follow. n2 is fenced, and n1 begins timeline 7 at LSN 400
+// of timeline 5, so n3 could follow n1. But at the next start of n3, PostgreSQL targets the newest file, and gives up
+// ("requested timeline is not a child of this server's history"). So n3 never fetches the history of timeline 7.
 //
 // Without the file the instance is as if it had never met n2, so this comes before all checks of a start. A failure is
 // only logged: PostgreSQL's refusal then says what is wrong.

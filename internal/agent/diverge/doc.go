@@ -7,8 +7,8 @@
 // at LSN 200. n1 returns as a standby, and reports LSN 300. n2 takes that for a confirmation of its own commit at
 // LSN 250, which no other node has.
 //
-// A false verdict is harmful, too, because the repair rewinds the node. So a server's answer counts only if that server
-// has the cluster's history. Package election defines the terms.
+// A false verdict is harmful, too: it stops a healthy standby, and starts a repair. So a server's answer counts only if
+// that server has the cluster's history. Package election defines the terms.
 //
 // # Reading order
 //

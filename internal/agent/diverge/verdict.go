@@ -152,7 +152,7 @@ func divergedByPrimary(r rule, f Facts) (Result, bool) {
 		return Result{Need: NeedRecord}, true
 	case !r.trustsServer(f):
 		// Example: n1 has outlived its fencing, and n3 has followed the successor n2. Compared with n1, n3 has
-		// diverged. If that counted, the repair would rewind the cluster's own WAL on n3.
+		// diverged. If that counted, n3 would be stopped although all its WAL is the cluster's.
 		return Result{}, false
 	case divergence.Pending && r.pendingIsUnknown:
 		return Result{Outcome: Unknown}, true

@@ -103,9 +103,9 @@ func (sy *Keeper) take(ctx context.Context, step Step, p *plan) (proceed bool, e
 		if p.Reorder {
 			return true, sy.changeList(ctx, p.Want, sy.Conf.SyncSpec.Setting(p.Want))
 		}
-		// The text stays as it is. Example: the list is ANY 1 (*), n2 still runs PAF, and n3 is off. The rule names
-		// only n2 then, and the list cannot be changed again beside PAF. Commits would later wait for n2 although n3
-		// streams.
+		// The text stays as it is. Example: the list is ANY 1 (*), n2 still runs PAF, and n3 is off, so the rule names
+		// only n2. If the rule replaced the text, n3 could not be added later, because the list is not changed beside
+		// PAF. Commits would wait for n2 although n3 streams.
 		return true, sy.changeList(ctx, p.Want, p.setting)
 	case NoteInForce:
 		return true, sy.noteInForce(ctx)

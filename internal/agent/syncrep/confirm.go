@@ -14,9 +14,9 @@ import (
 // confirmed reports whether enough nodes have stored the record for the setting to change from have to want. If the
 // wait takes long, it warns periodically.
 //
-// The write to the CIB is not enough, because the CIB may lose it. Example: n1 records ANY 1 (n2, n3) in place of ANY 1
-// (n2), and changes its setting at once. n3 alone confirms a commit. n1 is lost, and its write with it. n2 knows only
-// the old rule, and would be elected by its own vote.
+// The write to the CIB is not enough, because the CIB may lose it. Example: n1 records ANY 1 (n2, n3) in place of
+// ANY 1 (n2), and changes its setting at once. n3 alone confirms a commit. n1 is lost, and its write with it. n2 knows
+// only the old rule, and would be elected by its own vote.
 func (sy *Keeper) confirmed(ctx context.Context, record election.Record, have, want election.Rule) (bool, error) {
 	missing, stopped, err := sy.unconfirmed(ctx, record, have, want)
 	if err != nil || len(missing) == 0 {

@@ -50,9 +50,11 @@ const contactShare = 0.2
 // RecordForElection returns the record that an election has to assume. In a cluster of two, a node whose instance or
 // Pacemaker was stopped may have missed that the other node was promoted or continued alone.
 //
-// Example: with sync=prefer, n1 needs 1 of n2. Pacemaker is stopped on n2, while Corosync keeps running there. n1
-// continues alone, and is lost. Pacemaker is started on n2, which still has a quorum. By its own record n2 would be
-// elected, without the commits that n1 has acknowledged alone. So n2 assumes that n1 was alone, and waits for it.
+// Example: with sync=prefer, n1 needs 1 of n2. Pacemaker on n2 stops the instance, and n1 continues alone. Pacemaker
+// exits without having saved that record on n2, and n1 is lost. Corosync has kept running, so n2 has a quorum when
+// Pacemaker is started again. By the old record, n2 would be elected without the commits that n1 has acknowledged
+// alone. So n2 assumes that n1 was alone, and waits for it. The election assumes the same by itself if the stored
+// summary of n2 says that its record may be outdated.
 func (sy *Keeper) RecordForElection(ctx context.Context, self string, record *election.Record) *election.Record {
 	if !sy.Conf.MayPrefer() || sy.State.Get().KnowsLastPromotion || !record.Synchronous() {
 		return record

@@ -71,8 +71,9 @@ func (sy *Keeper) allKeepMajority(ctx context.Context, nodes topology.Topology) 
 		version := versions[node.Name]
 		all = all && version != ""
 
-		// Example: n1 has an older agent, and becomes the primary. n2 and n3 are stopped, and n1 continues alone
-		// without telling them. Then n1 is lost. By the label, n2 and n3 would rule out that n1 was alone.
+		// Example: n1 has an older agent, and becomes the primary. n2 and n3 are stopped before they have stored its
+		// record, which lacks the label. n1 continues alone without telling them, and is lost. By the label of the
+		// earlier record, n2 and n3 would rule out that n1 was alone.
 		hasOtherAgent := version != "" && version != sy.Records.Program
 		ruledOut = ruledOut || hasOtherAgent
 	}

@@ -46,9 +46,10 @@ func (sy *Keeper) CheckOverwritten(status query.Status) {
 		return
 	}
 	if last := sy.State.Get().ListManaged; !last.Known || last.Value != status.SynchronousStandbyNames {
-		// Commits may have waited for another list since the noted LSN. Example: n1 has noted LSN 500 under ANY 1 (n2,
-		// n3). n3 alone confirms a commit at LSN 700, and the administrator narrows the list to n2. n2 has flushed up
-		// to LSN 600. By the noted LSN the record would drop the old rule, and n2 could be elected without the commit.
+		// Commits may have waited for another list since the noted LSN. Example: n1 has noted LSN 500 under
+		// ANY 1 (n2, n3). n3 alone confirms a commit at LSN 700, and the administrator narrows the list to n2. n2 has
+		// flushed up to LSN 600. By the noted LSN the record would drop the old rule, and n2 could be elected without
+		// the commit.
 		sy.Records.SetRuleInForceAt(0)
 	}
 	if sy.managedList().CheckOverwritten(status.SynchronousStandbyNames) {

@@ -174,8 +174,8 @@ func (sy *Keeper) standbyNodes(cluster crm.State, self string, listed ...string)
 // awayNodesWillKnow reports whether an absent node can neither keep running, nor get a quorum without a node that is
 // online now. Otherwise the absent node could act on its own, older copy of the record.
 func (sy *Keeper) awayNodesWillKnow(ctx context.Context, cluster crm.State) bool {
-	// Example: n1 is cut off from n2 and n3, which are not fenced. If n1 continued alone, it would acknowledge commits
-	// while n2 and n3 elect a primary by the old rule.
+	// Example: fencing is disabled, and n1 is cut off. It sees n2 and n3 as offline, although they still run. If n1
+	// continued alone, it would acknowledge commits while n2 and n3 elect a primary by the old rule.
 	if !cluster.Fencing || !cluster.Settled() {
 		return false
 	}

@@ -16,8 +16,9 @@ import (
 // ownRule returns the rule by which commits will wait after this node's promotion.
 //
 // While the guard is on, it refuses a synchronous_standby_names that cannot be parsed. Example: n2 is promoted with a
-// setting that the agent does not understand, and the record says that its commits wait for no standby. n3 confirms a
-// commit, and n2 and n3 are lost. The next election would not wait for them, and promote n1 without the commit.
+// setting that the agent does not understand, and the record says that its commits wait for no standby. n3 alone
+// confirms a commit. Then n2 is lost, and n3 fails to vote. The election would not wait for n3, and would promote n1
+// without the commit.
 //
 // An earlier rule is no substitute, because it may belong to another setting. An empty setting always parses, so
 // asynchronous replication is never refused for this.
@@ -100,7 +101,8 @@ func (v *Voter) leaveUnwritten(
 	t := v.Req.Transition()
 
 	// The record's primary must be down, with no more WAL than this node. Example: n1 is wrongly reported as fenced.
-	// n3 extends its hold only if the record shows the promotion of n2. Otherwise n3 may confirm commits to n1 again.
+	// Once Pacemaker shows n2 as promoted, n3 extends its hold only if the record shows that promotion, too. Without
+	// the record, a hold that runs out would let n3 confirm commits to n1 again.
 	primaryIsDown := a.hasAllWAL && t.OldPrimary == record.Node
 
 	// If too few standbys run, commits wait for the monitor's writes in any case, and nothing is gained.

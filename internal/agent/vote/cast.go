@@ -86,8 +86,9 @@ func (v *Voter) castVote(ctx context.Context) error {
 		v.Receiver.ReleaseUnneeded(ctx, before)
 	}
 	if err != nil {
-		// The WAL receiver stays halted until this node's WAL is compared with the winner's. Example: n3 has LSN 200
-		// and cannot vote, and n2 wins with LSN 100. n3 has diverged, and would confirm commits of n2 by its own LSN.
+		// The WAL receiver stays halted until this node's WAL is compared with the winner's. Example: the guard is off.
+		// n3 has LSN 200 and cannot vote, and n2 wins with LSN 100. n3 has diverged, and would confirm commits of n2 by
+		// its own LSN.
 		v.Ballots.Withdraw(ctx)
 		return fmt.Errorf("this node cannot vote: %w", err)
 	}

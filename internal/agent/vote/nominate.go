@@ -91,8 +91,7 @@ func (v *Voter) Nominate(ctx context.Context, options NominateOptions) (result N
 }
 
 // NominateAfterStart nominates a node if none has a promotion score: at a cluster's first start, after all of it was
-// down, and when an election waited for this node. This instance is consistent by then, since PostgreSQL accepts no
-// connections before.
+// down, and when an election waited for this node.
 func (v *Voter) NominateAfterStart(ctx context.Context, wasPrimary bool) {
 	lists := v.Req.Notify
 	if len(action.Without(lists.Promoted, v.Req.Node())) > 0 && len(lists.Demote) == 0 {
@@ -147,11 +146,11 @@ func (v *Voter) nominateAmong(
 	}
 	vacancy.Votes = append(vacancy.Votes, votes...)
 
-	// A closed standby cannot send its WAL, so the nomination may leave its vote out. No set of votes is certain to
-	// count then, and Setup has to read which nodes the cluster has.
+	// A closed standby cannot send its WAL, so the nomination may leave its vote out, and must then know which nodes
+	// are absent. Setup gets no votes in that case, so that it reads which nodes the cluster has.
 	certain := vacancy.Votes
 	if slices.ContainsFunc(certain, func(o election.Vote) bool { return o.Closed }) {
-		certain = nil // the nomination may leave votes out, and must then know which nodes are absent
+		certain = nil
 	}
 	if vacancy.Setup, err = v.Setup(ctx, vacancy.Record, certain); err != nil {
 		return result, err

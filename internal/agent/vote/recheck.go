@@ -152,8 +152,9 @@ var errVotesChanged = errors.New("another node has taken back the vote that it g
 
 // checkVotesUnchanged reads the votes a second time, after the record shows that this promotion has begun.
 //
-// Example: n1 is wrongly reported as fenced, and n2 is slow to write the record. The hold of n3 runs out. n3 withdraws
-// its vote, and confirms a commit to n1. By the first reading, n2 would be promoted without that commit.
+// Example: n1 is wrongly reported as fenced, and n2 is slow to write the record. n3 cannot read the cluster's state for
+// a minute, so its hold runs out. n3 withdraws its vote, and confirms a commit to n1. By the first reading, n2 would be
+// promoted without that commit.
 //
 // A node that reads the record after the write extends its hold instead. If the record is left to the first monitor,
 // the old primary is down and sends nothing.
@@ -186,7 +187,8 @@ func (v *Voter) checkVotesUnchanged(ctx context.Context, a approval) error {
 	return nil
 }
 
-// refuseMinority refuses a candidate that has lost the quorum, and has no other voter whose lost vote would show that.
+// refuseMinority refuses a candidate that has lost the quorum. It is for a candidate without another running voter:
+// otherwise that voter's vote would disappear, and keepsQuorum would find the loss.
 //
 // Example: n2 is the only voter, and is cut off during its promotion. The majority never learns of that promotion, so
 // n2 would diverge in a way that no repair can explain. No commit depends on this check, so the promotion continues if

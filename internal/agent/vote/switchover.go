@@ -46,15 +46,15 @@ func (p *switchoverProver) Check(
 ) error {
 	at := action.FormatPosition(me.Position)
 
-	// Example: n2 was promoted by hand at LSN 100, and written to up to LSN 900. n1 is shut down at LSN 200. n2 is past
-	// the shutdown LSN, and yet lacks the commits after LSN 100.
+	// Example: n2 was once promoted by hand, and has WAL up to LSN 900 on a timeline 5 of its own. n1 is shut down at
+	// LSN 200 of the cluster's timeline 5. n2 is past the shutdown LSN, and yet lacks the commits of n1.
 	if !record.Follows(me) {
 		why := "this node has left the cluster's timelines, it is at " + at
 		return p.Scores.BanSelf(ctx, me.Node, reason.ForeignHistory.With(why))
 	}
 
 	// Example: n1 published a shutdown LSN on timeline 4, and was promoted again, to timeline 5. n2 has not streamed
-	// since. It has reached the old shutdown LSN, and lacks all of timeline 5.
+	// since. If the old shutdown LSN is still published, n2 has reached it, and yet lacks all of timeline 5.
 	if began := record.TimelineBegunBy(old.Node); me.Position.Timeline < began {
 		why := fmt.Sprintf("this node has nothing of what %s wrote on timeline %d, it is at %s", old.Node, began, at)
 		return p.Scores.BanSelf(ctx, me.Node, reason.ForeignHistory.With(why))

@@ -1,6 +1,6 @@
 // Package ballot publishes and reads votes, which are private node attributes. Package election counts the votes, and
-// defines the terms. As there, the examples assume that n1 is the primary, and that its commits wait for ANY 1 (n2,
-// n3).
+// defines the terms. As there, the examples assume that n1 is the primary, and that its commits wait for
+// ANY 1 (n2, n3).
 //
 // A vote has two attributes: lsn_location, which PAF has too, and ballot, with the timeline history and the record's
 // serial. A demoted primary publishes shutdown_lsn instead. A stopped standby gets an LSN request in the attribute

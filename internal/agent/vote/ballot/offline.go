@@ -299,7 +299,8 @@ func (b *Box) offlineVote(ctx context.Context, self, candidate string) (vote ele
 		return vote, err
 	case rejoin != "" || restored:
 		// Files that are being replaced may show less WAL than the node has confirmed. Example: n3 confirms LSN 200, is
-		// stopped, and is restored from a backup that ends at LSN 100. By that LSN, n2 would win with LSN 150.
+		// stopped, and is restored from a backup that ends at LSN 100. If n3 answered, only CheckData below would keep
+		// n2 from winning with LSN 150.
 		return vote, errors.New("they are being replaced, or are a backup that has not run yet")
 	case !onDisk.Read:
 		return vote, errors.New("the end of the WAL was not reached in time, " +

@@ -54,8 +54,9 @@ func (b *Box) OwnVote(ctx context.Context, self string) (Own, error) {
 	case err != nil:
 		return Own{}, fmt.Errorf("the instance in %s: %w", b.Conf.DataDir, err)
 	case !position.EndKnown():
-		// After a restart, PostgreSQL reports only what it has replayed. Example: n3 confirms LSN 200, is restarted,
-		// and has replayed up to LSN 100 when n1 is lost. If n3 voted LSN 100, n2 would win with LSN 150.
+		// After a restart, PostgreSQL reports only what it has replayed. Example: a monitor notes that n3 has flushed
+		// LSN 100. n3 confirms LSN 200, is restarted, and has replayed up to LSN 100 when n1 is lost. If n3 voted
+		// LSN 100, n2 would win with LSN 150.
 		replayed := action.FormatPosition(position.Replayed)
 		return Own{}, fmt.Errorf("%w: it has replayed it up to %s", ErrReplaying, replayed)
 	default:

@@ -80,9 +80,8 @@ func (b *Box) PresentVotes(ctx context.Context, nodes []string) ([]election.Vote
 }
 
 // Changes returns the nodes whose votes are no longer published, and the nodes that have given another vote. A
-// promotion reads the votes twice on purpose. Example: n2 reads the vote of n3, LSN 100, and is slow to write the
-// record. The hold of n3 runs out, so n3 withdraws its vote, and confirms LSN 200 to n1, whose fencing was reported
-// wrongly. Only the second read shows n2 that the vote no longer holds.
+// promotion reads the votes twice on purpose, because a voter's hold may run out after the first read. Package vote has
+// the example, at checkVotesUnchanged.
 func (b *Box) Changes(ctx context.Context, votes []election.Vote) (withdrawn, replaced []string, err error) {
 	// The two attributes can be read at the same time. A vote that is just being replaced or withdrawn differs in one
 	// of them, or has not changed yet.

@@ -25,7 +25,7 @@ func (h *Holder) expire(own Marker) {
 		"the vote is taken back", Timeout)
 
 	// The vote goes before the hold. Example: n3 has voted LSN 100, resumes its receiver, and confirms LSN 200 to n1,
-	// which has outlived its fencing. A late promotion of n2 would still find the vote, and win with LSN 100.
+	// which has outlived its fencing. If n2 were promoted after all, it could count the vote, and win with LSN 100.
 	h.Ballots.Withdraw(ctx)
 	time.Sleep(withdrawalDelay)
 	if s, m := h.read(); h.isCurrent(own) {
@@ -75,8 +75,8 @@ func (h *Holder) promotionUnderWay(ctx context.Context, m Marker) bool {
 	}
 
 	// Otherwise Pacemaker must show the promotion, too. Example: n2 has begun its promotion, and needs five minutes to
-	// replay its WAL. If the hold of n3 ran out, n3 could reconnect to n1, which has outlived its fencing, and confirm
-	// commits that n2 lacks.
+	// replay its WAL. n1 has outlived its fencing. If the hold of n3 ran out, only checkRecord would keep n3 from
+	// confirming commits to n1, and no follower would be left to resume the receiver as soon as n2 is ready.
 	cluster, err := h.CRM.State(ctx)
 	candidate, found := cluster.On(h.Req.Instance, begun)
 	isBeingPromoted := candidate.Role == crm.RolePromoted || candidate.Pending == crm.Promoting
