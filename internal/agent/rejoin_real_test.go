@@ -44,9 +44,8 @@ func TestRealProbeDuringTheCrashRecoveryOfARejoin(t *testing.T) {
 
 	a.Req.Request = ocf.ParseRequest([]string{"monitor"}, []string{
 		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_interval=0",
-		"OCF_RESKEY_CRM_meta_timeout=60000",
-		"OCF_RESKEY_CRM_meta_clone=0", "OCF_RESKEY_CRM_meta_promoted_max=1", "OCF_RESKEY_CRM_meta_notify=true",
-		"OCF_RESKEY_crm_feature_set=3.16.2",
+		"OCF_RESKEY_CRM_meta_timeout=60000", "OCF_RESKEY_CRM_meta_clone=0", "OCF_RESKEY_CRM_meta_promoted_max=1",
+		"OCF_RESKEY_CRM_meta_notify=true", "OCF_RESKEY_crm_feature_set=3.16.2",
 	}, time.Now())
 	code, err := actionsOn(a.Parts).monitor(t.Context())
 	require.NoError(t, err)

@@ -18,12 +18,10 @@ func TestDurationsAndIntervals(t *testing.T) {
 	}
 	for text, want := range map[string]time.Duration{
 		"60s": time.Minute, "60": time.Minute, "0": 0, "5000ms": 5 * time.Second, "2min": 2 * time.Minute,
-		"1 h": time.Hour, " 3S ": 3 * time.Second,
-		"1.5s": time.Second, "1.5": time.Second, "10seconds": 10 * time.Second, "2 minutes": 2 * time.Minute,
-		"1hour":    time.Hour,
-		"500msecs": 500 * time.Millisecond, "1m30s": time.Minute,
-		"": none, "s": none, "-1s": none, "+5s": none, "1d": none, "1e3": none, "99999999999": none, "pt1s": none,
-		" PT1S": none,
+		"1 h": time.Hour, " 3S ": 3 * time.Second, "1.5s": time.Second, "1.5": time.Second,
+		"10seconds": 10 * time.Second, "2 minutes": 2 * time.Minute, "1hour": time.Hour,
+		"500msecs": 500 * time.Millisecond, "1m30s": time.Minute, "": none, "s": none, "-1s": none, "+5s": none,
+		"1d": none, "1e3": none, "99999999999": none, "pt1s": none, " PT1S": none,
 	} {
 		assert.Equal(t, want, read(Duration(text)), "timeout %q", text)
 		assert.Equal(t, want, read(Interval(text)), "interval %q", text)

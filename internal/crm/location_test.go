@@ -36,9 +36,8 @@ func TestLocationsInEffect(t *testing.T) {
 		"a ban of a lifetime": {
 			lifetime("2026-11-23"), ban("r", "pgsqld-clone", "n3", `promoted-only="false"`),
 			[]Location{{
-				ID: "cli-ban-pgsqld-clone-on-n3", Resource: "pgsqld-clone", Node: "n3", Score: -Infinity,
-				Rule: true, rule: "r",
-				While: "the node is n3 and it is before 2026-11-23",
+				ID: "cli-ban-pgsqld-clone-on-n3", Resource: "pgsqld-clone", Node: "n3", Score: -Infinity, Rule: true,
+				rule: "r", While: "the node is n3 and it is before 2026-11-23",
 			}},
 		},
 		"one that is over": {lifetime("2026-11-20"), "", nil},
@@ -116,9 +115,8 @@ func TestLocationOfALifetime(t *testing.T) {
 	require.False(t, end.IsZero())
 	l.Until = time.Time{}
 	require.Equal(t, Location{
-		ID: MoveID("pgsqld-clone"), Resource: "pgsqld-clone", Node: "n2", Score: Infinity,
-		Role: RolePromoted, Rule: true,
-		While: "the node is n2 and it is before 2026-11-22 11:17:19Z", rule: "cli-prefer-rule-pgsqld-clone",
+		ID: MoveID("pgsqld-clone"), Resource: "pgsqld-clone", Node: "n2", Score: Infinity, Role: RolePromoted,
+		Rule: true, While: "the node is n2 and it is before 2026-11-22 11:17:19Z", rule: "cli-prefer-rule-pgsqld-clone",
 	}, l)
 
 	require.Len(t, c.InEffect(State{}, r), 1, "when it was asked for is not known")

@@ -236,8 +236,7 @@ func endOf(e *etree.Element, start time.Time, hasStart bool) (end time.Time, fou
 // ruleTimeLayouts are the time formats that the tools and their manuals use. Pacemaker accepts more of ISO 8601.
 var ruleTimeLayouts = []string{
 	time.RFC3339, "2006-01-02 15:04:05Z07:00", "2006-01-02 15:04:05 Z07:00", "2006-01-02T15:04:05",
-	"2006-01-02 15:04:05",
-	"2006-01-02T15:04", "2006-01-02 15:04", "2006-01-02", "20060102T150405Z07:00", "20060102",
+	"2006-01-02 15:04:05", "2006-01-02T15:04", "2006-01-02 15:04", "2006-01-02", "20060102T150405Z07:00", "20060102",
 }
 
 func timeAttribute(e *etree.Element, name string) (t time.Time, found, ok bool) {

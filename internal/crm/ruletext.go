@@ -28,8 +28,7 @@ func ruleText(rule *etree.Element) string {
 
 var comparisons = map[string]string{
 	"eq": " is ", "ne": " is not ", "lt": " is less than ", "gt": " is more than ", "lte": " is at most ",
-	"gte":     " is at least ",
-	"defined": " is set", "not_defined": " is not set",
+	"gte": " is at least ", "defined": " is set", "not_defined": " is not set",
 }
 
 func expressionText(e *etree.Element) string {

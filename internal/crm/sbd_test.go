@@ -57,8 +57,7 @@ func TestAWatchdogWaitIsAdvisedOnlyIfTheFilesTell(t *testing.T) {
 		want          time.Duration
 	}{
 		{"", "", 10 * time.Second}, {"SBD_WATCHDOG_TIMEOUT=3", "", 8 * time.Second},
-		{"SBD_WATCHDOG_TIMEOUT=30", "", time.Minute},
-		{"SBD_DEVICE=/dev/a", "", 0}, {"", "device {", 0},
+		{"SBD_WATCHDOG_TIMEOUT=30", "", time.Minute}, {"SBD_DEVICE=/dev/a", "", 0}, {"", "device {", 0},
 	} {
 		root := t.TempDir()
 		for path, text := range map[string]string{"/etc/default/sbd": c.sbd, CorosyncFile: c.corosync} {

@@ -72,8 +72,7 @@ func TestOutcomeOfAnOperation(t *testing.T) {
 func TestOrderByScore(t *testing.T) {
 	for text, want := range map[string][2]bool{
 		``: {true, true}, `score="0"`: {false, true}, `score="INFINITY"`: {true, true},
-		`kind="optional"`:                                {false, true},
-		`kind="Serialize" symmetrical="true"`:            {false, false},
+		`kind="optional"`: {false, true}, `kind="Serialize" symmetrical="true"`: {false, false},
 		`kind="Mandatory" score="0" symmetrical="false"`: {true, false},
 	} {
 		c, err := ParseCIB(`<cib><configuration><constraints><rsc_order id="o" first="a" then="b" ` + text +

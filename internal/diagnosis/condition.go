@@ -34,11 +34,9 @@ type Condition struct {
 func groups() [][]Condition {
 	return [][]Condition{
 		clusterConditions, siteConditions, primaryConditions, renamedConditions, nodeConditions, spaceConditions,
-		readinessConditions,
-		topologyConditions, followerConditions, pastConditions, constraintConditions, parameterConditions,
-		slotConditions, logicalConditions,
-		listConditions, syncOutsiderConditions, conninfoConditions, settingConditions, unansweredConditions,
-		voterConditions,
+		readinessConditions, topologyConditions, followerConditions, pastConditions, constraintConditions,
+		parameterConditions, slotConditions, logicalConditions, listConditions, syncOutsiderConditions,
+		conninfoConditions, settingConditions, unansweredConditions, voterConditions,
 	}
 }
 

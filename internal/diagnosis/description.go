@@ -31,8 +31,7 @@ func (d *Diagnosis) describe(v *Node) {
 	}
 	v.Description = Description{
 		MayBePrimary: n.MayBePrimary(), OnlyVotes: n.OnlyVotes, BannedBy: n.BannedBy, DelaySeconds: n.Delay.Seconds(),
-		Priority: n.Priority,
-		NoSync:   n.NoSync, NoLoadBalance: n.NoLoadBalance, Upstream: n.Upstream,
+		Priority: n.Priority, NoSync: n.NoSync, NoLoadBalance: n.NoLoadBalance, Upstream: n.Upstream,
 	}
 	holdsWAL := v.report == nil || v.report.AwaitsDelay() // any other cause is soon in the status of its agent
 	v.AwaitsDelay = n.Delay > 0 && v.State == StateNotStreaming && v.withoutStatus() &&

@@ -37,8 +37,7 @@ func TestSubscriptionsOutsideTheGuarantee(t *testing.T) {
 	f.Checkups = map[string]survey.Checkup{"n1": {}}
 	f.Subscriptions = probe.Answered([]query.Subscription{
 		{Name: "inbound", Database: "shop", Commit: "off"}, {Name: "A b", Database: "host=other", Commit: "False"},
-		{Commit: "local"}, {Commit: "remote_write"},
-		{Commit: "on"}, {Commit: "true"}, {Commit: "remote_apply"},
+		{Commit: "local"}, {Commit: "remote_write"}, {Commit: "on"}, {Commit: "true"}, {Commit: "remote_apply"},
 	})
 	assert.Empty(t, f.checked("subscription-commit"), "an asynchronous cluster promises nothing")
 

@@ -530,11 +530,8 @@ func (w *world) picture(q Question) string {
 func (w *world) actions(byHand bool) map[string]func(*rapid.T) {
 	actions := map[string]func(*rapid.T){
 		"write": w.write, "write more": w.write, "stream": w.stream, "stream more": w.stream, "crash": w.crash,
-		"lose the primary": w.losePrimary,
-		"start":            w.start, "start another": w.start, "rebuild": w.rebuild,
-		"change the setting": w.changeSetting,
-		"monitor":            w.monitor,
-		"elect":              w.elect, "elect again": w.elect,
+		"lose the primary": w.losePrimary, "start": w.start, "start another": w.start, "rebuild": w.rebuild,
+		"change the setting": w.changeSetting, "monitor": w.monitor, "elect": w.elect, "elect again": w.elect,
 	}
 	if byHand {
 		actions["promote by hand"] = w.promoteByHand

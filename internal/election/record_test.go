@@ -36,25 +36,19 @@ func TestRecordText(t *testing.T) {
 	assert.Equal(t, Record{Node: "n1", History: history(1)}, got)
 	for _, text := range []string{
 		"", " ", "serial=1", "serial=1 timeline=5", "serial=1 node=n1", "timeline=5 node=n1",
-		"serial=1 timeline=0 node=n1",
-		"serial=1 timeline=5 node=", "serial=1  timeline=5 node=n1", "serial=1 timeline=5 node=n1 ",
-		"serial=1 timeline=5 node=n1 x",
-		"serial=01 timeline=5 node=n1", "serial=-1 timeline=5 node=n1",
-		"serial=18446744073709551616 timeline=5 node=n1",
+		"serial=1 timeline=0 node=n1", "serial=1 timeline=5 node=", "serial=1  timeline=5 node=n1",
+		"serial=1 timeline=5 node=n1 ", "serial=1 timeline=5 node=n1 x", "serial=01 timeline=5 node=n1",
+		"serial=-1 timeline=5 node=n1", "serial=18446744073709551616 timeline=5 node=n1",
 		"serial=1 timeline=5 node=n1 node=n2", "serial=1 serial=1 timeline=5 node=n1", "serial=1 timeline=5 node=n%1",
-		"serial=1 timeline=5 node=n%31",
-		"serial=1 timeline=5 node=n%2a", "serial=1 timeline=5 node=n 1", "serial=1 timeline=5 node=n'",
-		"serial=1 timeline=5 node=\"n1\"",
-		"serial=1 timeline=5 node=n1 from=", "serial=1 timeline=5 node=n1 from=4",
-		"serial=1 timeline=5 node=n1 from=5@0/1",
+		"serial=1 timeline=5 node=n%31", "serial=1 timeline=5 node=n%2a", "serial=1 timeline=5 node=n 1",
+		"serial=1 timeline=5 node=n'", "serial=1 timeline=5 node=\"n1\"", "serial=1 timeline=5 node=n1 from=",
+		"serial=1 timeline=5 node=n1 from=4", "serial=1 timeline=5 node=n1 from=5@0/1",
 		"serial=1 timeline=5 node=n1 from=3@0/1,4@0/2", "serial=1 timeline=5 node=n1 from=4@0/1,3@0/2",
-		"serial=1 timeline=5 node=n1 from=4@0/1,",
-		"serial=1 timeline=5 node=n1 from=4@0/1,4@0/1", "serial=1 timeline=5 node=n1 from=x@0/1",
-		"serial=1 timeline=5 node=n1 from=4@1",
+		"serial=1 timeline=5 node=n1 from=4@0/1,", "serial=1 timeline=5 node=n1 from=4@0/1,4@0/1",
+		"serial=1 timeline=5 node=n1 from=x@0/1", "serial=1 timeline=5 node=n1 from=4@1",
 		"serial=1 timeline=5 node=n1 sync=1:n2", "serial=1 timeline=5 node=n1 sync=n1",
-		"serial=1 timeline=5 node=n1 sync=n1:1:n2:n3",
-		"serial=1 timeline=5 node=n1 sync=n1:x:n2", "serial=1 timeline=5 node=n1 sync=n1:-1:n2",
-		"serial=1 timeline=5 node=n1 sync=n1:+1:n2",
+		"serial=1 timeline=5 node=n1 sync=n1:1:n2:n3", "serial=1 timeline=5 node=n1 sync=n1:x:n2",
+		"serial=1 timeline=5 node=n1 sync=n1:-1:n2", "serial=1 timeline=5 node=n1 sync=n1:+1:n2",
 		"serial=1 timeline=5 node=n1 sync=n1:0:n2", "serial=1 timeline=5 node=n1 sync=n1:1:n2,",
 		"serial=1 timeline=5 node=n1 sync=n1:1:", "serial=1 timeline=5 node=n1 next=n1:1:n2,*:5@0/1",
 		"serial=1 timeline=5 node=n1 next=n1:1:n2", "serial=1 timeline=5 node=n1 next=n1:0:",
@@ -82,9 +76,8 @@ func TestBallotText(t *testing.T) {
 	assert.Equal(t, Vote{Node: "n1", Position: wal.Position{Timeline: 1}, History: history(1), Offline: true}, got)
 	for _, text := range []string{
 		"", "5#117440512", "serial=0 timeline=1", "serial=0 lsn=0/0", "timeline=1 lsn=0/0", "serial=0 timeline=1 lsn=0",
-		"serial=0 timeline=1 lsn=0/0 lsn=0/0",
-		"serial=0 timeline=1 lsn=0/0 known=x", "serial=0 timeline=1 lsn=0/0 witness=no",
-		"serial=0 timeline=1 lsn=0/0 from=1@0/0",
+		"serial=0 timeline=1 lsn=0/0 lsn=0/0", "serial=0 timeline=1 lsn=0/0 known=x",
+		"serial=0 timeline=1 lsn=0/0 witness=no", "serial=0 timeline=1 lsn=0/0 from=1@0/0",
 	} {
 		_, err := ParseBallot("n1", text)
 		require.Error(t, err, text)

@@ -45,12 +45,9 @@ func TestParseSynchronousStandbyNames(t *testing.T) {
 	}
 	for _, setting := range []string{
 		" ", ",", "n1,", ",n1", "n1 n2", "n1,,n2", "n-1", "n.1", "n1;", "'n1'", "(n1)", "2 n1", "2 (n1", "2 n1)",
-		"2 ()", "2 (n1))",
-		"2 (n1),", "2 (n1) n2", "any", "first", "ANY (n1)", "ANY 0 (n1)", "0 (n1)", "ANY -1 (n1)", "ANY n (n1)",
-		`ANY "1" (n1)`, "ANY 2 n1",
-		"ANY 1 (ANY)", "n1, first", "2a", "2a (n1)", "$a", `"n1`, `"n1""`, `n1"`, "ANY 99999999999 (n1)", "\x00",
-		"ANY 1 (n1, 2 (n2))",
-		"FIRST ANY 1 (n1)", strings.Repeat("(", 10000),
+		"2 ()", "2 (n1))", "2 (n1),", "2 (n1) n2", "any", "first", "ANY (n1)", "ANY 0 (n1)", "0 (n1)", "ANY -1 (n1)",
+		"ANY n (n1)", `ANY "1" (n1)`, "ANY 2 n1", "ANY 1 (ANY)", "n1, first", "2a", "2a (n1)", "$a", `"n1`, `"n1""`,
+		`n1"`, "ANY 99999999999 (n1)", "\x00", "ANY 1 (n1, 2 (n2))", "FIRST ANY 1 (n1)", strings.Repeat("(", 10000),
 	} {
 		_, err := ParseSynchronousStandbyNames(setting)
 		require.Error(t, err, setting)

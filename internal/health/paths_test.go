@@ -146,9 +146,8 @@ func TestPaths(t *testing.T) {
 
 func TestSizes(t *testing.T) {
 	for text, want := range map[string]uint64{
-		"0": 0, "1048576": 1 << 20, "1024kB": 1 << 20, "10MB": 10 << 20, "1GB": 1 << 30, "2 TB": 2 << 40,
-		"1.5kB": 1536, "7B": 7,
-		"1mb": 1 << 20, "1Mb": 1 << 20, "16KB": 16 << 10, "1gb": 1 << 30, "2 tb": 2 << 40, "7b": 7,
+		"0": 0, "1048576": 1 << 20, "1024kB": 1 << 20, "10MB": 10 << 20, "1GB": 1 << 30, "2 TB": 2 << 40, "1.5kB": 1536,
+		"7B": 7, "1mb": 1 << 20, "1Mb": 1 << 20, "16KB": 16 << 10, "1gb": 1 << 30, "2 tb": 2 << 40, "7b": 7,
 	} {
 		got, err := parseSize(text)
 		require.NoError(t, err, text)

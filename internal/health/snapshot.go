@@ -208,9 +208,7 @@ func clusterOf(f survey.Survey, named time.Time) Cluster {
 	return Cluster{
 		NoLoadBalance: self.NoLoadBalance, Delayed: self.Delay > 0, StandbySite: r.Params[metadata.RemotePrimary] != "",
 		Asked: f.Taken, Named: named, Node: f.Node, Nodes: f.CIB.NodeNames, Resource: r.Name, Clone: r.Clone,
-		Parameters:  r.Params,
-		Record:      text,
-		Confirms:    err == nil && record.WaitsFor(f.Node),
+		Parameters: r.Params, Record: text, Confirms: err == nil && record.WaitsFor(f.Node),
 		Quorum:      f.CIB.Quorum || f.CIB.NoQuorumPolicy() == crm.NoQuorumIgnore,
 		Maintenance: ocf.IsTrue(f.CIB.Properties["maintenance-mode"]),
 		Leaving:     f.CIB.UnderWay(r.Name, f.Node, "demote") || f.CIB.UnderWay(r.Name, f.Node, "stop"),

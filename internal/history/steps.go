@@ -67,8 +67,7 @@ func (s Sources) journaled() (steps []Step) {
 		e := &s.Journal[n]
 		step := Step{
 			Kind: KindOperation, Node: s.Node, From: e.Time, To: e.End(), Resource: s.Resource.Name,
-			Operation: e.Action,
-			Code:      e.Code, Text: e.Text, Entry: e,
+			Operation: e.Action, Code: e.Code, Text: e.Text, Entry: e,
 		}
 		switch {
 		case e.Action == "notify" && e.Phase == "pre-demote":

@@ -55,9 +55,8 @@ func TestRefusalsNameTheKeywordAndNoValue(t *testing.T) {
 func TestVersions(t *testing.T) {
 	for text, since := range map[string]int{
 		"channel_binding=require": 13, "target_session_attrs=primary": 14, "sslrootcert=system": 16,
-		"sslmode=require sslnegotiation=direct": 17,
-		"require_auth=oauth":                    18, "servicefile=x": 19, "oauth_ca_file=x": 19,
-		"invented_later=1": Newest + 1,
+		"sslmode=require sslnegotiation=direct": 17, "require_auth=oauth": 18, "servicefile=x": 19,
+		"oauth_ca_file=x": 19, "invented_later=1": Newest + 1,
 	} {
 		_, err := newClient(t, since-1).Read("host=h " + text)
 		assert.ErrorIs(t, err, ErrRefused, text)

@@ -11,8 +11,7 @@ import (
 func TestNoPartOfAPasswordBecomesAHost(t *testing.T) {
 	for password, refused := range map[string]bool{
 		"hun@hunter2/x": false, "hun@hunter2:4711/x": false, "hun@a,hunter2/x": false, "4711/hunter2": false,
-		"hun@/hunter2": false,
-		"hun@hunter2":  true, "hun/hunter2": true, "hun@hunter2/x?hunter=2": true,
+		"hun@/hunter2": false, "hun@hunter2": true, "hun/hunter2": true, "hun@hunter2/x?hunter=2": true,
 	} {
 		values, err := newClient(t, Newest).Read("postgresql://replicator:" + password +
 			"@10.77.0.100/?sslmode=prefer&application_name=n3")

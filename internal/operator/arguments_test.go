@@ -51,11 +51,9 @@ func TestAlertsOfOtherKindsAreIgnored(t *testing.T) {
 func TestConfigUsage(t *testing.T) {
 	for _, line := range []string{
 		"config", "config get", "config set --yes", "config set --yes work_mem hunter2", "config set --yes a=1 a=2",
-		"config set a=1",
-		"config set --yes a;b=hunter2", "config unset --yes a=hunter2", "config show a=hunter2",
+		"config set a=1", "config set --yes a;b=hunter2", "config unset --yes a=hunter2", "config show a=hunter2",
 		"config hba", "config hba add --yes", "config hba add --yes radiussecrets=hunter2",
-		"config hba remove --yes 1st",
-		"config hba remove --yes",
+		"config hba remove --yes 1st", "config hba remove --yes",
 	} {
 		got := runCommand(t, nil, strings.Fields(line)...)
 		assert.Equal(t, cli.ExitUsage, got.code, line)
@@ -98,10 +96,9 @@ func TestRepairIsNoCommandForPeople(t *testing.T) {
 func TestBadFlagsOfASetupAreUsageErrors(t *testing.T) {
 	for _, line := range []string{
 		"init --virtual-ip 192.0.2.10/24", "init --virtual-ip 127.0.0.1", "init --virtual-ip db", "init --pgdata data",
-		"init --pgdata /",
-		"init --sync yes", "init --repair on", "init --resource a/b", "init --resource 1st", "init --clients 192.0.2.0",
-		"join --user=",
-		"join --password-file /dev/null", "join --password-file /nonexistent", "join n2",
+		"init --pgdata /", "init --sync yes", "init --repair on", "init --resource a/b", "init --resource 1st",
+		"init --clients 192.0.2.0", "join --user=", "join --password-file /dev/null",
+		"join --password-file /nonexistent", "join n2",
 	} {
 		var stderr bytes.Buffer
 		args := append(strings.Fields(line), "--dry-run")

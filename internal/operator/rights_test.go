@@ -68,8 +68,7 @@ func TestAnotherUserGetsWhatPacemakerKnows(t *testing.T) {
 	w.Tool("crm_node", "echo n2")
 	for line, want := range map[string]cli.ExitCode{
 		"history": cli.ExitWell, "history --output json": cli.ExitWell, "explain": cli.ExitWell,
-		"explain n1": cli.ExitWell, "explain --output json": cli.ExitWell,
-		"status --output json": cli.ExitUnknown,
+		"explain n1": cli.ExitWell, "explain --output json": cli.ExitWell, "status --output json": cli.ExitUnknown,
 	} {
 		var stdout, stderr bytes.Buffer
 		args := strings.Fields(line)

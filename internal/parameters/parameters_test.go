@@ -20,8 +20,7 @@ func TestWhatIsWrongIsTheDefault(t *testing.T) {
 		Repair: metadata.RepairOff, RepairAttempts: 3, RepairKeep: 2,
 		Wrong: []Wrong{
 			{"bindir", "bin"}, {"pgport", "0"}, {"maxlag", "1e3"}, {"sync_guard", "perhaps"}, {"after_crash", "wait"},
-			{"sync", "stirct"}, {"repair", "always"},
-			{"repair_attempts", "0"}, {"repair_keep", "-1"}, {"slots", "all"},
+			{"sync", "stirct"}, {"repair", "always"}, {"repair_attempts", "0"}, {"repair_keep", "-1"}, {"slots", "all"},
 		},
 	}, Read(func(name string) string { return given[name] }))
 }

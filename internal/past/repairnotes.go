@@ -91,8 +91,7 @@ func parseRepairNote(note string) (Entry, bool) {
 	}
 	e := Entry{Node: fields.Get("node"), Action: RepairAction, Text: fields.Get("reason"), Repair: &Repair{
 		Way: fields.Get("way"), Ended: fields.Get("ended") == "true", Streams: fields.Get("streams") == "true",
-		Kept:    fields.Get("kept"),
-		OnlyWAL: fields.Get("only_wal") == "true",
+		Kept: fields.Get("kept"), OnlyWAL: fields.Get("only_wal") == "true",
 	}}
 	if d, ok := ParseDivergence(fields.Get("diverged")); ok {
 		e.Diverged = &d

@@ -38,12 +38,10 @@ func TestRealIgnoresTheEnvironment(t *testing.T) {
 	require.NoError(t, os.WriteFile(filepath.Join(home, ".pg_service.conf"), []byte("[other]\nhost=/nowhere\n"), 0o600))
 	require.NoError(t, os.WriteFile(filepath.Join(home, ".pgpass"), []byte("*:*:*:*:secret\n"), 0o600))
 	for name, value := range map[string]string{
-		"HOME": home, "LANG": "fr_FR.UTF-8",
-		"PGHOST": "/nowhere", "PGPORT": "1", "PGDATABASE": "none", "PGUSER": "nobody", "PGPASSWORD": "wrong",
-		"PGPASSFILE": home + "/.pgpass", "PGOPTIONS": "-c statement_timeout=1 -c search_path=nowhere",
-		"PGTZ":      "nonsense",
-		"PGSERVICE": "missing", "PGSERVICEFILE": home + "/.pg_service.conf", "PGSSLMODE": "nonsense",
-		"PGSSLCERTMODE": "",
+		"HOME": home, "LANG": "fr_FR.UTF-8", "PGHOST": "/nowhere", "PGPORT": "1", "PGDATABASE": "none",
+		"PGUSER": "nobody", "PGPASSWORD": "wrong", "PGPASSFILE": home + "/.pgpass",
+		"PGOPTIONS": "-c statement_timeout=1 -c search_path=nowhere", "PGTZ": "nonsense", "PGSERVICE": "missing",
+		"PGSERVICEFILE": home + "/.pg_service.conf", "PGSSLMODE": "nonsense", "PGSSLCERTMODE": "",
 		"PGSSLROOTCERT": "/nowhere", "PGTARGETSESSIONATTRS": "standby", "PGCONNECT_TIMEOUT": "x", "PGAPPNAME": "other",
 		"PGREQUIREAUTH": "nonsense", "PGCHANNELBINDING": "require", "PGMINPROTOCOLVERSION": "9", "PGDATA": "/nowhere",
 	} {

@@ -70,8 +70,7 @@ func TestRealVersionFile(t *testing.T) {
 	s := newPrimary(t)
 	for text, want := range map[string]error{
 		"": datadir.ErrVersionGarbage, "\n": datadir.ErrVersionGarbage, "abc\n": datadir.ErrVersionGarbage,
-		"-1\n":  datadir.ErrVersionGarbage,
-		"15 \n": datadir.ErrVersionGarbage, "99999\n": datadir.ErrVersionGarbage,
+		"-1\n": datadir.ErrVersionGarbage, "15 \n": datadir.ErrVersionGarbage, "99999\n": datadir.ErrVersionGarbage,
 		"9.6\n": datadir.ErrVersionUnsupported, "9\n": datadir.ErrVersionUnsupported,
 		"11\n": datadir.ErrVersionUnsupported, "12\n": nil, "18\n": nil,
 	} {

@@ -139,10 +139,9 @@ func TestRealAskPrimaryParameters(t *testing.T) {
 	for _, conninfo := range []string{
 		"host=" + socket + " sslmod=require", "host=" + socket + " service=x", "host=" + socket + " gssencmode=require",
 		"host=a,b port=1,2,3", "host=a hostaddr=127.0.0.1,127.0.0.2", "host=x port=http", "host=x port=0",
-		"host=x sslmode=bogus",
-		"host=x sslmode=verify-full sslrootcert=/nowhere", "host=x target_session_attrs=bogus",
-		"host=x ssl_max_protocol_version=TLSv1.1",
-		"host=x channel_binding=bogus", "host=x require_auth=bogus", "no conninfo", "",
+		"host=x sslmode=bogus", "host=x sslmode=verify-full sslrootcert=/nowhere", "host=x target_session_attrs=bogus",
+		"host=x ssl_max_protocol_version=TLSv1.1", "host=x channel_binding=bogus", "host=x require_auth=bogus",
+		"no conninfo", "",
 	} {
 		if conninfo != "" {
 			conninfo += ` password=open\'sesame`

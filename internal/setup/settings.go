@@ -42,10 +42,10 @@ func (v Values) Number(name string) int {
 func defaultValues(major int) Values {
 	v := Values{
 		"listen_addresses": "localhost", "wal_level": "replica", "hot_standby": "on", "max_wal_senders": "10",
-		"max_replication_slots": "10",
-		"wal_log_hints":         "off", "wal_retrieve_retry_interval": "5000", "recovery_target_timeline": "latest",
-		"logging_collector": "off", "log_destination": "stderr", "synchronous_standby_names": "",
-		encryptionSetting: hba.SCRAM, // before PostgreSQL 14, by the --auth-host that init gives to initdb
+		"max_replication_slots": "10", "wal_log_hints": "off", "wal_retrieve_retry_interval": "5000",
+		"recovery_target_timeline": "latest", "logging_collector": "off", "log_destination": "stderr",
+		// before PostgreSQL 14, by the --auth-host that init gives to initdb
+		"synchronous_standby_names": "", encryptionSetting: hba.SCRAM,
 	}
 	if major < slotLimitMajor {
 		v["wal_keep_segments"] = "0"

@@ -13,10 +13,8 @@ func TestUnknownAttributes(t *testing.T) {
 	const ignored = "ignored"
 	for name, likely := range map[string]string{
 		"db-priorty": "db-priority", "db-no-sync": "db-nosync", "db-no-load-balance": "db-noloadbalance",
-		"DB_NoSync":         "db-nosync",
-		"db-clone-upstream": "db-upstream", "db-colour": "",
-		"db-priority": ignored, "db-apply-delay": ignored, "db-status": ignored, "master-db": ignored,
-		"standby": ignored, "dba": ignored,
+		"DB_NoSync": "db-nosync", "db-clone-upstream": "db-upstream", "db-colour": "", "db-priority": ignored,
+		"db-apply-delay": ignored, "db-status": ignored, "master-db": ignored, "standby": ignored, "dba": ignored,
 		"db-2-priority": ignored, "db-site": ignored,
 	} {
 		cib, err := crm.ParseCIB(`<cib><configuration><nodes>

@@ -23,14 +23,11 @@ var operatorFloors = [][]string{
 var belowOperator = []string{
 	"internal/ocf", "internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command", "metadata",
 	"internal/past", "internal/history", "internal/console", "internal/survey", "internal/diagnosis", "internal/health",
-	"internal/pool",
-	"internal/background", "internal/setup", "internal/topology", "internal/nodereport", "internal/parameters",
-	"internal/systemd",
-	"internal/pg/rejoin", "internal/pg/settings", "internal/pg/logical", "internal/pg/readiness",
-	"internal/pg/restored",
-	"internal/libpq", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/safefile", "internal/pg/unlogged",
-	"internal/pg/volumes",
-	"internal/setup/adopt", "internal/setup/leave", "internal/setup/local", "internal/setup/plan",
+	"internal/pool", "internal/background", "internal/setup", "internal/topology", "internal/nodereport",
+	"internal/parameters", "internal/systemd", "internal/pg/rejoin", "internal/pg/settings", "internal/pg/logical",
+	"internal/pg/readiness", "internal/pg/restored", "internal/libpq", "internal/pg/conftext", "internal/pg/conninfo",
+	"internal/pg/safefile", "internal/pg/unlogged", "internal/pg/volumes", "internal/setup/adopt",
+	"internal/setup/leave", "internal/setup/local", "internal/setup/plan",
 }
 
 // mayImportInOperator returns what a package of the commands may import. The table of commands may import each one that

@@ -14,9 +14,8 @@ var partsOfPg = map[string][]string{
 	},
 	"internal/pg/datadir": {
 		"internal/command", "internal/libpq", "internal/pattern", "internal/pg/conftext", "internal/pg/process",
-		"internal/pg/safefile",
-		"internal/pg/serverlog", "internal/pg/shellwords", "internal/pg/textparse", "internal/pg/walfile",
-		"internal/wal",
+		"internal/pg/safefile", "internal/pg/serverlog", "internal/pg/shellwords", "internal/pg/textparse",
+		"internal/pg/walfile", "internal/wal",
 	},
 }
 

@@ -29,14 +29,12 @@ var mayImport = map[string][]string{
 
 	"internal/health": {
 		"internal/survey", "internal/topology", "internal/pg", "internal/crm", "internal/ocf", "internal/election",
-		"internal/wal", "internal/command",
-		"internal/recordfile", "metadata",
+		"internal/wal", "internal/command", "internal/recordfile", "metadata",
 	},
 	"internal/setup": {
 		"internal/diagnosis", "internal/parameters", "internal/recordfile", "internal/crm", "internal/ocf",
-		"internal/election",
-		"internal/pg", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/hostlist", "internal/pg/rejoin",
-		"internal/pg/safefile", "internal/pg/settings", "internal/pg/volumes", "internal/survey",
+		"internal/election", "internal/pg", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/hostlist",
+		"internal/pg/rejoin", "internal/pg/safefile", "internal/pg/settings", "internal/pg/volumes", "internal/survey",
 		"internal/command", "internal/console", "internal/libpq", "internal/pg/unlogged", "internal/wal", "metadata",
 		"internal/setup/hba", "internal/setup/host", "internal/setup/local", "internal/setup/network",
 		"internal/setup/plan", "internal/virtualip",
@@ -64,25 +62,22 @@ var mayImport = map[string][]string{
 		"internal/pg/process", "internal/command"},
 	"internal/setup/plan": {
 		"internal/setup/local", "internal/diagnosis", "internal/crm", "internal/pg/conftext", "internal/pg/rejoin",
-		"internal/pg/safefile",
-		"internal/command", "internal/console",
+		"internal/pg/safefile", "internal/command", "internal/console",
 	},
 	"internal/setup/local": {"internal/parameters", "internal/systemd", "internal/crm", "internal/pg",
 		"internal/command", "metadata"},
 	"internal/setup/network": {"internal/pg/remote"},
 
 	"internal/diagnosis": {
-		"internal/history", "internal/nodereport", "internal/pg/readiness",
-		"internal/parameters", "internal/survey", "internal/past", "internal/pg", "internal/crm", "internal/ocf",
-		"internal/election", "internal/wal", "metadata", "internal/console",
-		"internal/libpq", "internal/pg/logical", "internal/pg/rejoin", "internal/pg/restored", "internal/pg/settings",
-		"internal/pg/unlogged", "internal/systemd", "internal/topology",
+		"internal/history", "internal/nodereport", "internal/pg/readiness", "internal/parameters", "internal/survey",
+		"internal/past", "internal/pg", "internal/crm", "internal/ocf", "internal/election", "internal/wal", "metadata",
+		"internal/console", "internal/libpq", "internal/pg/logical", "internal/pg/rejoin", "internal/pg/restored",
+		"internal/pg/settings", "internal/pg/unlogged", "internal/systemd", "internal/topology",
 	},
 	"internal/survey": {
-		"internal/history", "internal/nodereport", "internal/pg/readiness",
-		"internal/parameters", "internal/past", "internal/pg", "internal/crm", "internal/ocf", "internal/wal",
-		"internal/command", "metadata", "internal/pattern",
-		"internal/console", "internal/libpq", "internal/pg/conninfo", "internal/pg/unlogged",
+		"internal/history", "internal/nodereport", "internal/pg/readiness", "internal/parameters", "internal/past",
+		"internal/pg", "internal/crm", "internal/ocf", "internal/wal", "internal/command", "metadata",
+		"internal/pattern", "internal/console", "internal/libpq", "internal/pg/conninfo", "internal/pg/unlogged",
 		"internal/election", "internal/pg/rejoin", "internal/pg/restored", "internal/pg/settings",
 		"internal/pg/safefile", "internal/pg/volumes", "internal/systemd", "internal/topology",
 	},
@@ -102,16 +97,14 @@ var mayImport = map[string][]string{
 
 	"internal/pg": {
 		"internal/pg/conninfo", "internal/pg/process", "internal/pg/walfile", "internal/pg/safefile",
-		"internal/pg/serverlog",
-		"internal/pg/limits", "internal/pg/shellwords", "internal/pg/textparse", "internal/libpq", "internal/command",
-		"internal/wal", "internal/pattern",
+		"internal/pg/serverlog", "internal/pg/limits", "internal/pg/shellwords", "internal/pg/textparse",
+		"internal/libpq", "internal/command", "internal/wal", "internal/pattern",
 	},
 	"internal/pg/logical": {"internal/pg"},
 	"internal/pg/rejoin": {
 		"internal/pg", "internal/pg/conninfo", "internal/pg/safefile", "internal/pg/serverlog",
-		"internal/pg/shellwords",
-		"internal/command", "internal/pattern", "internal/pg/volumes", "internal/pg/walfile", "internal/shell",
-		"internal/wal",
+		"internal/pg/shellwords", "internal/command", "internal/pattern", "internal/pg/volumes", "internal/pg/walfile",
+		"internal/shell", "internal/wal",
 	},
 	"internal/pg/hostlist": {
 		"internal/command", "internal/libpq", "internal/pg", "internal/pg/conftext", "internal/pg/route",

@@ -51,8 +51,7 @@ func (c *cluster) monitorEnv(node, role string) []string {
 	}, variables("OCF_RESKEY_CRM_meta_", map[string]string{
 		"clone": "0", "clone_max": "3", "clone_node_max": "1", "globally_unique": "false", "interval": "3000",
 		"master_max": "1", "master_node_max": "1", "name": "monitor", "notify": "true", "on_node": node,
-		"on_node_uuid": "1",
-		"promoted_max": "1", "promoted_node_max": "1", "role": role, "timeout": "10000",
+		"on_node_uuid": "1", "promoted_max": "1", "promoted_node_max": "1", "role": role, "timeout": "10000",
 	})...)
 }
 

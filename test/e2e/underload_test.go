@@ -87,9 +87,8 @@ func (c *cluster) monitorMeetsHangingAttrd(primary string) {
 var hostile = []string{
 	"PGOPTIONS=-c statement_timeout=1", "PGSERVICE=nosuch", "PGSERVICEFILE=/nonexistent", "PGPASSFILE=/nonexistent",
 	"PGUSER=nobody", "PGHOST=/nonexistent", "PGPORT=1", "PGDATABASE=nosuch", "PGSSLMODE=verify-full",
-	"PGCONNECT_TIMEOUT=x",
-	"LANG=fr_FR.UTF-8", "LC_ALL=fr_FR.UTF-8", "TZ=Mars/Olympus", "IFS=x", "BASH_ENV=/nonexistent",
-	"TMPDIR=/nonexistent",
+	"PGCONNECT_TIMEOUT=x", "LANG=fr_FR.UTF-8", "LC_ALL=fr_FR.UTF-8", "TZ=Mars/Olympus", "IFS=x",
+	"BASH_ENV=/nonexistent", "TMPDIR=/nonexistent",
 }
 
 // staysPrimary runs the agent's monitor, with a memory of its own so that it has to ask the cluster, and wants it to

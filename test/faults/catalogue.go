@@ -10,15 +10,12 @@ import (
 func Catalogue() []Fault {
 	return []Fault{
 		crashOfPostmaster(), crashOfBackend(), hangOfPostmaster(), freezeOfNode(), lossOfNode(), cutOfNode(),
-		cutReplication(),
-		failingFencing(), slowFencing(), lossOfMajority(), staleStandby(), restartedStandbys(), forkedStandby(),
-		pausedReplay(), dirtyMemory(),
-		fullDisk(), lossOfAll(), manySwitchovers(), everyStep("", nil), busyPrimary(), skewedClocks(),
-		divergedConfirmer(), lyingFencing(), longReplay(), takenBack(), mutedCandidate(), deafAgent(), outsiders(),
-		ruledCrash(),
-		thawedPrimary(), damagedWAL(), hungVolume(), coldStartAfterAlone(), cutWhileGoingAlone(), oldPrimaryInTheList(),
-		restartedHandover(),
-		splitWithNewcomer(), secondSite(), slowLoss(), removedAddress(), lostLink(), deadSwitch(),
+		cutReplication(), failingFencing(), slowFencing(), lossOfMajority(), staleStandby(), restartedStandbys(),
+		forkedStandby(), pausedReplay(), dirtyMemory(), fullDisk(), lossOfAll(), manySwitchovers(), everyStep("", nil),
+		busyPrimary(), skewedClocks(), divergedConfirmer(), lyingFencing(), longReplay(), takenBack(), mutedCandidate(),
+		deafAgent(), outsiders(), ruledCrash(), thawedPrimary(), damagedWAL(), hungVolume(), coldStartAfterAlone(),
+		cutWhileGoingAlone(), oldPrimaryInTheList(), restartedHandover(), splitWithNewcomer(), secondSite(), slowLoss(),
+		removedAddress(), lostLink(), deadSwitch(),
 	}
 }
 

@@ -74,10 +74,8 @@ func TestAGoodFailover(t *testing.T) {
 	}
 	assert.Equal(t, map[Invariant]string{
 		I1: "0 lost of 4, 1 in doubt", I2: "0 overlapping", I3: "1 elections", I4: "2 alike, 0 diverged",
-		I5: "all streamed",
-		I6: "gap 5.0 of 10 s, whole 10.0 of 20 s", I7: "1 timelines, starts n1:1, fencings n1:1",
-		I8: "0 failed actions",
-		I9: "not restored",
+		I5: "all streamed", I6: "gap 5.0 of 10 s, whole 10.0 of 20 s", I7: "1 timelines, starts n1:1, fencings n1:1",
+		I8: "0 failed actions", I9: "not restored",
 	}, figures)
 }
 

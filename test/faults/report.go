@@ -48,11 +48,9 @@ func (r Run) Outcome() string {
 		name string
 	}{
 		{breached[I1], OutcomeLost}, {breached[I2], OutcomeSplit}, {breached[I9], OutcomeBackup},
-		{breached[I3], OutcomeWrong},
-		{breached[I5] || breached[I6] && r.GapOpen, OutcomeStuck}, {fenced, OutcomeFenced},
-		{breached[I4], OutcomeDiverged},
-		{breached[I7], OutcomeNeedless}, {breached[I6], OutcomeLate}, {breached[I8], OutcomeSilent},
-		{r.Error != "", OutcomeError},
+		{breached[I3], OutcomeWrong}, {breached[I5] || breached[I6] && r.GapOpen, OutcomeStuck},
+		{fenced, OutcomeFenced}, {breached[I4], OutcomeDiverged}, {breached[I7], OutcomeNeedless},
+		{breached[I6], OutcomeLate}, {breached[I8], OutcomeSilent}, {r.Error != "", OutcomeError},
 	} {
 		if step.is {
 			return step.name

@@ -53,8 +53,7 @@ func withParam(c lab.Config, name, value string) lab.Config {
 func shapeOf(c lab.Config) Shape {
 	s := Shape{
 		Nodes: cmp.Or(c.Nodes, 3), KeepList: c.Params[metadata.Sync], HostList: c.HostList, WALVolume: c.WALVolume,
-		OtherSite: c.OtherSite,
-		Manual:    !c.Init, NoRepair: c.Params[metadata.Repair] == metadata.RepairOff,
+		OtherSite: c.OtherSite, Manual: !c.Init, NoRepair: c.Params[metadata.Repair] == metadata.RepairOff,
 	}
 	switch {
 	case s.KeepList == lab.SyncOff:

@@ -49,8 +49,7 @@ func TestVariantsOfSteps(t *testing.T) {
 	f := everyStep("agent", []string{"start-signal", "start-launched", "start-up", pointHold, "stop-down"})
 	assert.Equal(t, []string{
 		"start-signal kill in monitor", "start-signal node", "start-launched kill in monitor", "start-launched node",
-		"start-up node",
-		"promote-hold kill", "promote-hold node", "stop-down node",
+		"start-up node", "promote-hold kill", "promote-hold node", "stop-down node",
 	}, f.Variants)
 }
 

@@ -10,9 +10,8 @@ import (
 // logsOfNode are the paths in a node that CollectLogs takes.
 var logsOfNode = []string{
 	"var/log/postgresql", "var/log/pacemaker", "var/log/corosync", "var/log/patroni.log", "var/log/etcd.log",
-	"var/log/syslog",
-	"var/log/journal", "var/log/pcsd", "var/log/pgsqlms",
-	"var/lib/pacemaker/cib", "var/lib/pacemaker/pengine", "etc/corosync/corosync.conf",
+	"var/log/syslog", "var/log/journal", "var/log/pcsd", "var/log/pgsqlms", "var/lib/pacemaker/cib",
+	"var/lib/pacemaker/pengine", "etc/corosync/corosync.conf",
 }
 
 // CollectLogs copies the logs of all nodes, powered or not, and of the power

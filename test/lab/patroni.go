@@ -56,9 +56,8 @@ func (p PatroniConfig) dynamic(sync bool) map[string]any {
 	}
 	return map[string]any{
 		"ttl": int(p.TTL.Seconds()), "loop_wait": int(p.LoopWait.Seconds()),
-		"retry_timeout":           int(p.RetryTimeout.Seconds()),
-		"maximum_lag_on_failover": 1048576, "primary_start_timeout": start, "synchronous_mode": sync,
-		"postgresql": map[string]any{"use_pg_rewind": true},
+		"retry_timeout": int(p.RetryTimeout.Seconds()), "maximum_lag_on_failover": 1048576,
+		"primary_start_timeout": start, "synchronous_mode": sync, "postgresql": map[string]any{"use_pg_rewind": true},
 	}
 }
 

@@ -22,8 +22,7 @@ func TestRelease(t *testing.T) {
 	}
 	for _, name := range []string{
 		"README.md", "CHANGELOG.md", "SECURITY.md", "LICENSE", "docs/install.md", "man/pgsqlms.8",
-		"packaging/pgsqlms.logrotate", "packaging/pgsqlms-http.socket",
-		"packaging/pgsqlms-needrestart.conf",
+		"packaging/pgsqlms.logrotate", "packaging/pgsqlms-http.socket", "packaging/pgsqlms-needrestart.conf",
 	} {
 		c.write(name, name, 0o644)
 	}

@@ -241,10 +241,9 @@ func (c *clients) gaps(befalls func(context.Context) error) {
 	for way, to := range ways {
 		w, err := writer.Start(writer.Config{
 			Name: strings.ReplaceAll(way, " ", "-"), Address: to, Dial: r.Dialer(lab.Client), IDs: ids, Epoch: epoch,
-			Stagger: 200 * time.Millisecond,
-			Every:   50 * time.Millisecond, Retry: 100 * time.Millisecond, ConnectTimeout: 2 * time.Second,
-			StatementTimeout: 2 * time.Second,
-			NodeSQL:          login.NodeSQL, User: login.User, Password: login.Password,
+			Stagger: 200 * time.Millisecond, Every: 50 * time.Millisecond, Retry: 100 * time.Millisecond,
+			ConnectTimeout: 2 * time.Second, StatementTimeout: 2 * time.Second, NodeSQL: login.NodeSQL,
+			User: login.User, Password: login.Password,
 		})
 		require.NoError(t, err)
 		t.Cleanup(func() { w.Stop() })

@@ -32,9 +32,8 @@ func (r *reader) startClients() *clients {
 func (r *reader) clientsOf(login writer.Config) *clients {
 	c := &clients{r: r, config: writer.Config{
 		Address: net.JoinHostPort(r.VIP(), "5432"), Dial: r.Dialer(lab.Client), User: login.User,
-		Password: login.Password, NodeSQL: login.NodeSQL,
-		Every: 20 * time.Millisecond, Retry: 100 * time.Millisecond, Stagger: 200 * time.Millisecond,
-		ConnectTimeout: 2 * time.Second, StatementTimeout: 2 * time.Second,
+		Password: login.Password, NodeSQL: login.NodeSQL, Every: 20 * time.Millisecond, Retry: 100 * time.Millisecond,
+		Stagger: 200 * time.Millisecond, ConnectTimeout: 2 * time.Second, StatementTimeout: 2 * time.Second,
 		IDs: writer.IDsAfter(time.Now().UnixMilli()), // kept hosts have the rows of an earlier run
 	}}
 	var err error

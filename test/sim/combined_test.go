@@ -67,8 +67,7 @@ func interruptedFetch(r *machine.Rand) []Fault {
 		{When: Trigger{Delay: r.Between(0, 3*time.Second)}, Kind: PowerLoss, Target: Primary, For: 2 * time.Minute},
 		{
 			When: Trigger{Process: metadata.Promote, Nth: 1 + r.IntN(45)}, Kind: second,
-			Target: machine.Pick(r, Caller, Standby),
-			For:    r.Between(0, 15*time.Second), Choice: r.Uint64(),
+			Target: machine.Pick(r, Caller, Standby), For: r.Between(0, 15*time.Second), Choice: r.Uint64(),
 		},
 	}
 }

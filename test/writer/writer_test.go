@@ -179,10 +179,9 @@ func TestWritersShareIDs(t *testing.T) {
 func TestTheCallersEnvironmentDoesNotMatter(t *testing.T) {
 	for name, value := range map[string]string{
 		"PGHOST": "192.0.2.9", "PGPORT": "abc", "PGUSER": "eve", "PGDATABASE": "other",
-		"PGOPTIONS": "-c statement_timeout=1",
-		"PGSSLMODE": "verify-full", "PGCONNECT_TIMEOUT": "never", "PGTARGETSESSIONATTRS": "standby",
-		"PGREQUIREAUTH":    "none,!none",
-		"PGCHANNELBINDING": "require", "PGAPPNAME": "eve", "PGPASSFILE": "/nonexistent",
+		"PGOPTIONS": "-c statement_timeout=1", "PGSSLMODE": "verify-full", "PGCONNECT_TIMEOUT": "never",
+		"PGTARGETSESSIONATTRS": "standby", "PGREQUIREAUTH": "none,!none", "PGCHANNELBINDING": "require",
+		"PGAPPNAME": "eve", "PGPASSFILE": "/nonexistent",
 	} {
 		t.Setenv(name, value)
 	}

@@ -143,8 +143,7 @@ func (a *Parts) Wire() {
 	a.Cause = &record.CauseFinder{Env: a.Env, Journal: a.Journal, Launcher: a.Launcher, Dir: a.Dir, Scores: a.Scores}
 	a.Records = &record.Keeper{
 		Env: a.Env, Disk: a.Disk, Program: a.Program, State: section[record.State](a), Journal: a.Journal,
-		Peers:  a.Peers,
-		Server: view, Cause: a.Cause, NotStreaming: a.notStreaming,
+		Peers: a.Peers, Server: view, Cause: a.Cause, NotStreaming: a.notStreaming,
 	}
 	a.wireProtocols()
 }
@@ -154,8 +153,7 @@ func (a *Parts) wireProtocols() {
 	view := a.Server.View
 	a.Storage = &judge.StorageChecker{
 		Env: a.Env, State: section[judge.StorageState](a), Dir: a.Dir, Status: a.Status, Server: a.Server,
-		Scores:  a.Scores,
-		Records: a.Records,
+		Scores: a.Scores, Records: a.Records,
 	}
 	a.Judge = &judge.Judge{Env: a.Env, State: section[judge.State](a), Validator: a.Validator}
 	a.Promoter = &promotion.Promoter{Env: a.Env, State: section[promotion.State](a), Server: a.Server}
@@ -173,8 +171,7 @@ func (a *Parts) wireProtocols() {
 	a.Consumers = &slots.ConsumerKeeper{Env: a.Env, State: section[slots.ConsumersState](a), Nodes: a.Nodes}
 	a.List = &syncrep.Keeper{
 		Env: a.Env, State: section[syncrep.State](a), Peers: a.Peers, Server: view, Scores: a.Scores,
-		Records: a.Records,
-		Nodes:   a.Nodes,
+		Records: a.Records, Nodes: a.Nodes,
 	}
 	a.Upstream = &upstream.Router{
 		Env: a.Env, State: section[upstream.State](a), Peers: a.Peers, Nodes: a.Nodes, Scores: a.Scores,
@@ -183,8 +180,7 @@ func (a *Parts) wireProtocols() {
 	a.Hosts = &upstream.HostKeeper{Env: a.Env, State: section[upstream.HostsState](a), Peers: a.Peers, Nodes: a.Nodes}
 	a.Divergence = &diverge.Judge{
 		Env: a.Env, State: section[diverge.State](a), Journal: a.Journal, Launcher: a.Launcher, Peers: a.Peers,
-		Status: a.Status,
-		Server: view, Scores: a.Scores, Records: a.Records,
+		Status: a.Status, Server: view, Scores: a.Scores, Records: a.Records,
 	}
 	a.Ballots = &ballot.Box{
 		Env: a.Env, State: section[ballot.State](a), Journal: a.Journal, Peers: a.Peers, Server: view, Scores: a.Scores,
@@ -199,10 +195,9 @@ func (a *Parts) wireProtocols() {
 	}
 	a.Voter = &vote.Voter{
 		Env: a.Env, State: section[vote.State](a), Journal: a.Journal, Background: &a.Background, Dir: a.Dir,
-		Peers:  a.Peers,
-		Status: a.Status, Server: view, Scores: a.Scores, Cause: a.Cause, Records: a.Records, List: a.List,
-		Ballots:  a.Ballots,
-		Receiver: a.Receiver, Nodes: a.Nodes, CatchUp: a.CatchUp, Outsiders: a.Outsiders,
+		Peers: a.Peers, Status: a.Status, Server: view, Scores: a.Scores, Cause: a.Cause, Records: a.Records,
+		List: a.List, Ballots: a.Ballots, Receiver: a.Receiver, Nodes: a.Nodes, CatchUp: a.CatchUp,
+		Outsiders: a.Outsiders,
 	}
 	a.Crashes = &crash.Handler{
 		Env: a.Env, State: section[crash.State](a), Dir: a.Dir, Claim: a.Claim, Server: a.Server, Scores: a.Scores,
@@ -210,15 +205,12 @@ func (a *Parts) wireProtocols() {
 	}
 	a.Restarts = &restart.Planner{
 		Env: a.Env, State: section[restart.State](a), Launcher: a.Launcher, Status: a.Status, Claim: a.Claim,
-		Server: a.Server,
-		Nodes:  a.Nodes, Attributes: a.Attributes,
+		Server: a.Server, Nodes: a.Nodes, Attributes: a.Attributes,
 	}
 	a.Standby = &standby.Monitor{
 		Env: a.Env, State: section[standby.State](a), Peers: a.Peers, Status: a.Status, Server: a.Server,
-		Scores:  a.Scores,
-		Records: a.Records, Slots: a.Slots, List: a.List, Upstream: a.Upstream, Divergence: a.Divergence,
-		Receiver: a.Receiver,
-		Voter:    a.Voter, Restarts: a.Restarts,
+		Scores: a.Scores, Records: a.Records, Slots: a.Slots, List: a.List, Upstream: a.Upstream,
+		Divergence: a.Divergence, Receiver: a.Receiver, Voter: a.Voter, Restarts: a.Restarts,
 	}
 	a.Leftovers = &leftover.Finder{Env: a.Env, Version: a.Program, State: section[leftover.State](a)}
 	a.Primary = &primary.Monitor{

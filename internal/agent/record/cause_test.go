@@ -130,10 +130,9 @@ func TestScoresAreJournaled(t *testing.T) {
 	}{{"a", "a", false}, {"b", "a", true}, {"c", "a", true}, {"b", "", false}} {
 		req := ocf.ParseRequest([]string{string(background.FindCause)}, []string{
 			"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=" + c.node,
-			"OCF_RESKEY_CRM_meta_notify_type=pre",
-			"OCF_RESKEY_CRM_meta_notify_operation=demote", "OCF_RESKEY_CRM_meta_notify_promoted_uname=a",
-			"OCF_RESKEY_CRM_meta_notify_unpromoted_uname=b c", "OCF_RESKEY_CRM_meta_notify_promote_uname=b",
-			"OCF_RESKEY_CRM_meta_notify_demote_uname=" + c.demote,
+			"OCF_RESKEY_CRM_meta_notify_type=pre", "OCF_RESKEY_CRM_meta_notify_operation=demote",
+			"OCF_RESKEY_CRM_meta_notify_promoted_uname=a", "OCF_RESKEY_CRM_meta_notify_unpromoted_uname=b c",
+			"OCF_RESKEY_CRM_meta_notify_promote_uname=b", "OCF_RESKEY_CRM_meta_notify_demote_uname=" + c.demote,
 		}, time.Now())
 		var written []past.Entry
 		a := agenttest.On(t, &agenttest.FakeCluster{ScoreOf: scores}, req)

@@ -132,9 +132,8 @@ func readyNames(status query.Status) []string {
 // they reconnect.
 func (k *Keeper) input(self string, status query.Status, m State, h wal.History) election.ScoreInput {
 	s := election.ScoreInput{
-		Primary: self, Current: status.Current.LSN, MaxLag: k.Conf.MaxLag,
-		Nodes: m.Nodes, Previous: m.Scores, NeverPrimary: k.Nodes.Last().NeverPrimary(),
-		Priority:  k.Nodes.Last().Priorities(),
+		Primary: self, Current: status.Current.LSN, MaxLag: k.Conf.MaxLag, Nodes: m.Nodes, Previous: m.Scores,
+		NeverPrimary: k.Nodes.Last().NeverPrimary(), Priority: k.Nodes.Last().Priorities(),
 		Cascading: k.Nodes.Last().Cascading(self),
 	}
 	if system.Within(k.Host, k.Server.PromotedAt(), connectGrace) {

@@ -56,8 +56,7 @@ func (s *Server) newShutdownWait(
 ) *shutdownWait {
 	return &shutdownWait{
 		began: time.Now(), senders: senders, startsAgain: startsAgain, nodes: s.Req.Notify.Available,
-		leastWait:  leastWait,
-		activities: map[int]activity{}, upToDate: map[int]time.Time{}, attempts: map[int]int{},
+		leastWait: leastWait, activities: map[int]activity{}, upToDate: map[int]time.Time{}, attempts: map[int]int{},
 	}
 }
 

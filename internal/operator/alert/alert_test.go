@@ -48,8 +48,8 @@ func newAlertFixture(t *testing.T, inCIB, then string) *alertFixture {
 	a.alerter = alerter{
 		Surveyor: survey.Surveyor{Cluster: crm.New(filepath.Join(a.top, "sbin"), nil), CIBFile: "/nonexistent"},
 		marks:    filepath.Join(a.top, "marks"), top: a.top,
-		log: ocf.NewLogger("pgsqlms", "pgsqld", nil, &a.said, true), wait: time.Minute,
-		event: eventOf(operatortest.AlertEnv(hook), time.Now()),
+		log:  ocf.NewLogger("pgsqlms", "pgsqld", nil, &a.said, true),
+		wait: time.Minute, event: eventOf(operatortest.AlertEnv(hook), time.Now()),
 	}
 	require.NoError(t, os.Mkdir(filepath.Join(a.top, "sbin"), 0o755))
 	a.cluster(inCIB, then)

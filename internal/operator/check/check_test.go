@@ -41,8 +41,7 @@ func goodSettings() map[string]string {
 		"wal_level": "replica", "hot_standby": "on", "fsync": "on", "full_page_writes": "on", "max_wal_senders": "10",
 		"wal_log_hints": "on", "wal_keep_size": "1024", "max_slot_wal_keep_size": "-1", "restore_command": "",
 		"recovery_target": "", "recovery_target_timeline": "latest", "recovery_target_action": "pause",
-		"recovery_target_inclusive": "on",
-		"synchronous_standby_names": "ANY 1 (n1, n2, n3)",
+		"recovery_target_inclusive": "on", "synchronous_standby_names": "ANY 1 (n1, n2, n3)",
 	}
 }
 
@@ -84,8 +83,7 @@ func badlySetUp(t *testing.T) Facts {
 	f.Resource.Meta = map[string]string{"promotable": "true", "promoted-max": "2", "clone-node-max": "3"}
 	f.Resource.Ops = []crm.Op{
 		{Name: "start", Timeout: "20s"}, {Name: "promote", Timeout: "30s"}, {Name: "demote", Timeout: "2min"},
-		{Name: "notify", Timeout: "60"},
-		{Name: "monitor", Interval: "60s", Timeout: "10s", Role: crm.RolePromoted},
+		{Name: "notify", Timeout: "60"}, {Name: "monitor", Interval: "60s", Timeout: "10s", Role: crm.RolePromoted},
 		{Name: "monitor", Interval: "60s", Timeout: "5s", Role: crm.RoleUnpromoted},
 	}
 	for n, o := range f.Resource.Ops {
@@ -99,8 +97,7 @@ func badlySetUp(t *testing.T) Facts {
 	s := goodSettings()
 	maps.Copy(s, map[string]string{
 		"recovery_target_timeline": "current", "recovery_target_time": "2026-01-01", "fsync": "off",
-		"wal_log_hints": "off", "max_wal_senders": "2",
-		"wal_keep_size": "0", "synchronous_standby_names": "*",
+		"wal_log_hints": "off", "max_wal_senders": "2", "wal_keep_size": "0", "synchronous_standby_names": "*",
 	})
 	f.Checkups["n1"] = survey.Checkup{
 		Checkup: query.Checkup{

@@ -84,6 +84,5 @@ func Conditions(f *Facts) diagnosis.Own {
 // withoutInstance are the checks of the setup that need no instance on this node.
 var withoutInstance = []diagnosis.Code{
 	"no-quorum-policy", "nobody-to-fence", "fence-power", "two-nodes", "detection", "clone", "stickiness", "operations",
-	"colocations",
-	"orders", "address", "synchronous", "query-of-node", "health-socket", "watchdog-timeouts",
+	"colocations", "orders", "address", "synchronous", "query-of-node", "health-socket", "watchdog-timeouts",
 }

@@ -92,8 +92,7 @@ func (o configOptions) names() []string {
 // configBlockers are the conditions under which a change of the CIB could be lost, or would reach no node.
 var configBlockers = []diagnosis.Code{
 	"pacemaker-silent", "cib-unknown", "no-coordinator", "no-quorum", "no-quorum-ignored", "maintenance-mode",
-	"resource-unmanaged",
-	"settings-unreadable",
+	"resource-unmanaged", "settings-unreadable",
 }
 
 // checkCluster checks that the parameter can be changed, and reads its value.

@@ -191,8 +191,7 @@ func (c changeView) table(s console.Style, b *strings.Builder) {
 		}
 		cells := []console.Cell{
 			{Text: step.At.Format(layout)}, {Text: fmt.Sprintf("%.1f s", step.At.Sub(c.Steps[0].At).Seconds())},
-			{Text: took},
-			{Text: console.Clean(step.Node)}, {},
+			{Text: took}, {Text: console.Clean(step.Node)}, {},
 		}
 		for n, part := range console.Wrap(console.Clean(step.What), s.Columns-widthBeforeWhat) {
 			if n > 0 {

@@ -80,9 +80,8 @@ func HistoryOf(f Facts) HistoryView {
 func promotionViewOf(p history.Promotion) promotionView {
 	v := promotionView{
 		At: cli.TimeOrNil(p.Time), AtMost: p.AtMost, From: cmp.Or(p.Replaced, p.From), Command: p.Command, To: p.To,
-		Timeline: p.Timeline, Parent: p.Parent.Timeline,
-		Forced: p.Forced, Adopted: p.Adopted, LostOn: p.LostOn, Settled: p.Lost.Settled, Skipped: p.Skipped,
-		Risk: p.Risk, RiskOn: p.RiskOn,
+		Timeline: p.Timeline, Parent: p.Parent.Timeline, Forced: p.Forced, Adopted: p.Adopted, LostOn: p.LostOn,
+		Settled: p.Lost.Settled, Skipped: p.Skipped, Risk: p.Risk, RiskOn: p.RiskOn,
 	}
 	if belongs := p.Belongs == history.InHistory; p.Belongs != history.BelongingUnknown {
 		v.Lineage = &belongs

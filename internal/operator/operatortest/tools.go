@@ -26,11 +26,9 @@ import (
 func AlertEnv(hook string) []string {
 	return []string{
 		"CRM_alert_kind=resource", "CRM_alert_task=promote", "CRM_alert_rsc=pgsqld", "CRM_alert_node=n2",
-		"CRM_alert_rc=0",
-		"CRM_alert_target_rc=0", "CRM_alert_status=0", "CRM_alert_desc=ok", "CRM_alert_interval=0",
-		"CRM_alert_exec_time=313",
-		"CRM_alert_timestamp_epoch=1795283253", "CRM_alert_timestamp_usec=842791", "CRM_alert_version=2.1.5",
-		"CRM_alert_recipient=" + hook,
+		"CRM_alert_rc=0", "CRM_alert_target_rc=0", "CRM_alert_status=0", "CRM_alert_desc=ok", "CRM_alert_interval=0",
+		"CRM_alert_exec_time=313", "CRM_alert_timestamp_epoch=1795283253", "CRM_alert_timestamp_usec=842791",
+		"CRM_alert_version=2.1.5", "CRM_alert_recipient=" + hook,
 	}
 }
 

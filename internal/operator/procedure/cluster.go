@@ -17,8 +17,7 @@ import (
 // blockers are the conditions under which Pacemaker would not carry out a change, or might lose it.
 var blockers = []diagnosis.Code{
 	"pacemaker-silent", "cib-unknown", "no-coordinator", "no-quorum", "no-quorum-ignored", "maintenance-mode",
-	"resource-unmanaged",
-	"not-promotable", "instance-unknown", diagnosis.NodeLost, diagnosis.TwoPrimaries,
+	"resource-unmanaged", "not-promotable", "instance-unknown", diagnosis.NodeLost, diagnosis.TwoPrimaries,
 }
 
 // IsBlocker reports whether a case is one of the blockers.

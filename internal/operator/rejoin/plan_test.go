@@ -526,16 +526,14 @@ func TestRejoinWays(t *testing.T) {
 	cases := rejoinCases(t)
 	for name, want := range map[string]assess.Way{
 		"diverged": assess.ByRewind, "diverged-discard": assess.ByRewind, "tablespaces-discard": assess.ByRewind,
-		"diverged-clone": assess.ByClone, "not-rewindable": assess.ByClone,
-		"no-rights": assess.ByClone, "no-sql": assess.ByClone, "no-rights-for-sql": assess.ByClone,
-		"sql-unanswered-clone": assess.ByClone, "no-room-clone-discard": assess.ByClone, "half-done": assess.ByClone,
-		"lost": assess.ByClone, "left-over": assess.BySweep,
-		"moved": assess.ByRewind, "moved-follows": assess.BySweep, "damaged": assess.ByClone,
-		"unsized": assess.ByRewind, "not-compared-clone": assess.ByClone, "archive-clone": assess.ByClone,
-		"archive-lost": assess.ByClone, "streaming-clone": assess.ByClone, "alone-clone": assess.ByClone,
-		"clone-of-an-asynchronous": assess.ByClone,
-		"constraint-left":          assess.BySweep, "constraint-left-streaming": assess.BySweep,
-		"no-room-discard": assess.ByRewind, "unremovable": assess.ByRewind,
+		"diverged-clone": assess.ByClone, "not-rewindable": assess.ByClone, "no-rights": assess.ByClone,
+		"no-sql": assess.ByClone, "no-rights-for-sql": assess.ByClone, "sql-unanswered-clone": assess.ByClone,
+		"no-room-clone-discard": assess.ByClone, "half-done": assess.ByClone, "lost": assess.ByClone,
+		"left-over": assess.BySweep, "moved": assess.ByRewind, "moved-follows": assess.BySweep,
+		"damaged": assess.ByClone, "unsized": assess.ByRewind, "not-compared-clone": assess.ByClone,
+		"archive-clone": assess.ByClone, "archive-lost": assess.ByClone, "streaming-clone": assess.ByClone,
+		"alone-clone": assess.ByClone, "clone-of-an-asynchronous": assess.ByClone, "constraint-left": assess.BySweep,
+		"constraint-left-streaming": assess.BySweep, "no-room-discard": assess.ByRewind, "unremovable": assess.ByRewind,
 	} {
 		c := cases[name]
 		p := planRejoin(c.facts, c.rejoinOptions)

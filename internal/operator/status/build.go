@@ -15,11 +15,10 @@ func Of(f survey.Survey) View { return ViewOf(diagnosis.Of(f)) }
 func ViewOf(d *diagnosis.Diagnosis) View {
 	v := View{
 		Taken: d.Taken, Cluster: d.CIB.Properties["cluster-name"], AskedOn: d.Node, Resource: d.Resource.Name,
-		Clone: d.Resource.Clone,
-		Nodes: append([]diagnosis.Node{}, d.Nodes...), Pacemaker: pacemakerOf(d), Record: recordOf(d),
-		Site:      followedSiteOf(d),
-		Followers: d.FollowersOfPrimary(), Failures: []failureView{}, Constraints: constraintsOf(d),
-		Problems: []cli.Remark{}, Notices: []cli.Remark{}, Unknown: []cli.Remark{}, causes: d.Causes(),
+		Clone: d.Resource.Clone, Nodes: append([]diagnosis.Node{}, d.Nodes...), Pacemaker: pacemakerOf(d),
+		Record: recordOf(d), Site: followedSiteOf(d), Followers: d.FollowersOfPrimary(), Failures: []failureView{},
+		Constraints: constraintsOf(d), Problems: []cli.Remark{}, Notices: []cli.Remark{}, Unknown: []cli.Remark{},
+		causes: d.Causes(),
 	}
 	for _, one := range d.Found {
 		if one.Shown&diagnosis.InStatus == 0 {

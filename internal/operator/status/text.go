@@ -117,9 +117,8 @@ func nodeRow(n diagnosis.Node) []console.Cell {
 	}
 	cells := []console.Cell{
 		here, {Text: console.Clean(n.Name)}, {Text: shownRole(n)},
-		{Text: console.Clip(console.Clean(string(n.State)), maxStateWidth), Color: stateColor(n.State)},
-		{Text: place}, {Text: place}, {Text: silent}, {Text: silent}, {Text: console.None}, scoreCell(n),
-		restartCell(n),
+		{Text: console.Clip(console.Clean(string(n.State)), maxStateWidth), Color: stateColor(n.State)}, {Text: place},
+		{Text: place}, {Text: silent}, {Text: silent}, {Text: console.None}, scoreCell(n), restartCell(n),
 	}
 	markByDesign(n, cells)
 	if n.Timeline != 0 {

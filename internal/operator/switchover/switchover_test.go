@@ -337,9 +337,8 @@ func TestSwitchoverWaitsWhileSomethingIsUnderWay(t *testing.T) {
 		lost  bool
 	}{
 		{state(crm.RolePromoted, ""), false}, {state(crm.RolePromoted, "Demoting"), false},
-		{state(crm.RoleUnpromoted, ""), false},
-		{state(crm.RolePromoted, "Demoting"), false}, {state(crm.RolePromoted, "Monitoring"), true},
-		{state(crm.RolePromoted, ""), true},
+		{state(crm.RoleUnpromoted, ""), false}, {state(crm.RolePromoted, "Demoting"), false},
+		{state(crm.RolePromoted, "Monitoring"), true}, {state(crm.RolePromoted, ""), true},
 	} {
 		p.advance(c.state, time.Unix(1, 0))
 		_, lost := p.targetLost(c.state)

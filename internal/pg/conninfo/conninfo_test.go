@@ -19,8 +19,7 @@ func TestConninfoAtAnotherHost(t *testing.T) {
 	at := c.At("n2")
 	require.Equal(t, libpq.Values{
 		"host": "n2", "port": "5433", "user": "rep", "password": "sesame", "application_name": "n1",
-		"sslmode":      "verify-full",
-		"require_auth": "!password",
+		"sslmode": "verify-full", "require_auth": "!password",
 	}, at.values)
 	require.Equal(t, "10.0.0.1,10.0.0.2", c.Host(), "the original is as it was")
 	require.Equal(t, "n2", at.Host())

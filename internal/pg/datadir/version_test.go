@@ -15,10 +15,8 @@ func TestVersions(t *testing.T) {
 	}
 	for text, want := range map[string]error{
 		"9.6\n": ErrVersionUnsupported, "9\n": ErrVersionUnsupported, "15.1\n": ErrVersionUnsupported,
-		"0":    ErrVersionUnsupported,
-		"10\n": ErrVersionUnsupported, "11\n": ErrVersionUnsupported,
-		"": ErrVersionGarbage, "\n": ErrVersionGarbage, "15\n\n": ErrVersionGarbage, "x": ErrVersionGarbage,
-		"1e1": ErrVersionGarbage,
+		"0": ErrVersionUnsupported, "10\n": ErrVersionUnsupported, "11\n": ErrVersionUnsupported, "": ErrVersionGarbage,
+		"\n": ErrVersionGarbage, "15\n\n": ErrVersionGarbage, "x": ErrVersionGarbage, "1e1": ErrVersionGarbage,
 		"9.x": ErrVersionGarbage, "+15": ErrVersionGarbage, "15\x00": ErrVersionGarbage,
 		strings.Repeat("9", 9999): ErrVersionGarbage,
 	} {
@@ -28,8 +26,7 @@ func TestVersions(t *testing.T) {
 	}
 	for text, want := range map[string]int{
 		"postgres (PostgreSQL) 15.6 (Debian 15.6-0+deb12u1)\n": 15, "postgres (PostgreSQL) 16beta1\n": 16,
-		"postgres (PostgreSQL) 18devel\n": 18,
-		"postgres (PostgreSQL) 9.6.24\n":  9, "postgres (PostgreSQL) 17\n": 17,
+		"postgres (PostgreSQL) 18devel\n": 18, "postgres (PostgreSQL) 9.6.24\n": 9, "postgres (PostgreSQL) 17\n": 17,
 		"edb-postgres (EnterpriseDB) 15.6.0\n": 15, "postgres () 15\n": 0, "": 0, "15.6": 0,
 		"postgres (PostgreSQL) 99999\n": 0,
 	} {

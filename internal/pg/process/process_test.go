@@ -23,8 +23,7 @@ const pidFileSample = "4711\n/var/lib/postgresql/15/main\n1763700000\n5432\n/var
 func TestParsePidFile(t *testing.T) {
 	require.Equal(t, PidFile{
 		PID: 4711, DataDir: "/var/lib/postgresql/15/main", Port: 5432, Shared: sharedMemory{Key: 5432001, ID: 294912},
-		Status:    StatusReady,
-		SocketDir: "/var/run/postgresql", Listen: "localhost",
+		Status: StatusReady, SocketDir: "/var/run/postgresql", Listen: "localhost",
 	}, parsePidFile(pidFileSample))
 	nothing, main, sockets := PidFile{Shared: sharedMemory{ID: -1}}, "/var/lib/postgresql/15/main",
 		"/var/run/postgresql"
@@ -204,8 +203,7 @@ func TestProcessesAreToldApart(t *testing.T) {
 	want := Processes{Postmaster: 100, Children: []int{110, 111, 112}, Orphans: []int{300, 301}}
 	for what, text := range map[string]string{
 		"the postmaster's": "100\n", "nobody's": "7\n", "a child's": "110\n", "another program's": "21\n",
-		"another instance's": "20\n",
-		"garbage":            "\x00", "empty": "", "huge": strings.Repeat("100\n", 10000),
+		"another instance's": "20\n", "garbage": "\x00", "empty": "", "huge": strings.Repeat("100\n", 10000),
 	} {
 		f.writePidFile(text)
 		require.Equal(t, want, f.found(), what)

@@ -64,8 +64,7 @@ func TestReadReport(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, Report{
 		UnprivilegedRole: "rep", System: "7001", Version: "15.6", InRecovery: true,
-		End: wal.Position{Timeline: 2, LSN: 0x5000000}, Receive: 0x5000000, Replay: 0x4000000,
-		Behind: &second,
+		End: wal.Position{Timeline: 2, LSN: 0x5000000}, Receive: 0x5000000, Replay: 0x4000000, Behind: &second,
 	}, p)
 }
 

@@ -23,10 +23,9 @@ type walRestoreOption struct {
 
 // walRestoreOptions are those of Barman 3.17 (parse_arguments in clients/walrestore.py).
 var walRestoreOptions = []walRestoreOption{
-	{"--user", "-U", true}, {"--port", "", true}, {"--config", "-c", true},
-	{"--sleep", "-s", true}, {"--parallel", "-p", true}, {"--spool-dir", "", true},
-	{"--partial", "-P", false}, {"--gzip", "-z", false}, {"--bzip2", "-j", false}, {"--keep-compression", "", false},
-	{"--test", "-t", false},
+	{"--user", "-U", true}, {"--port", "", true}, {"--config", "-c", true}, {"--sleep", "-s", true},
+	{"--parallel", "-p", true}, {"--spool-dir", "", true}, {"--partial", "-P", false}, {"--gzip", "-z", false},
+	{"--bzip2", "-j", false}, {"--keep-compression", "", false}, {"--test", "-t", false},
 }
 
 // readBarman reads the arguments of barman-wal-restore.

@@ -61,9 +61,8 @@ var ErrConnectionLost = errors.New("the connection to the server failed")
 // message.
 var connectionTrouble = []string{
 	"could not connect to server", "connection to server", "server closed the connection",
-	"no connection to the server", "connection pointer is NULL",
-	"could not receive data from server", "could not send data to server", "could not translate host name", "SSL error",
-	"SSL SYSCALL error",
+	"no connection to the server", "connection pointer is NULL", "could not receive data from server",
+	"could not send data to server", "could not translate host name", "SSL error", "SSL SYSCALL error",
 	"timeout expired", "terminating connection", "FATAL:",
 }
 

@@ -27,9 +27,8 @@ var resourcePrefixes = []string{
 // that every standby needs.
 var besideServer = []string{
 	"shared_buffers=1MB", "wal_buffers=64kB", "max_locks_per_transaction=10", "max_pred_locks_per_transaction=10",
-	"track_activity_query_size=100",
-	"huge_pages=off", "shared_preload_libraries=libpqwalreceiver", "wal_consistency_checking=",
-	"log_min_messages=warning",
+	"track_activity_query_size=100", "huge_pages=off", "shared_preload_libraries=libpqwalreceiver",
+	"wal_consistency_checking=", "log_min_messages=warning",
 }
 
 // memoryShare is the part of the node's memory that a trial may allocate.

@@ -148,11 +148,9 @@ func TestAConcurrentAlterSystemIsKept(t *testing.T) {
 func TestNormalize(t *testing.T) {
 	for _, c := range [][4]string{
 		{"16384", "integer", "8kB", "128MB"}, {"131072 kB", "integer", "8kB", "128MB"},
-		{"0.5GB", "integer", "kB", "512MB"},
-		{"-1", "integer", "ms", "-1"}, {"0", "integer", "s", "0"}, {"90s", "integer", "ms", "90s"},
-		{"60", "integer", "min", "1h"},
-		{"0600", "integer", "", "384"}, {"0.90", "real", "", "0.9"}, {"500us", "real", "ms", "500us"},
-		{"lots", "integer", "kB", "lots"},
+		{"0.5GB", "integer", "kB", "512MB"}, {"-1", "integer", "ms", "-1"}, {"0", "integer", "s", "0"},
+		{"90s", "integer", "ms", "90s"}, {"60", "integer", "min", "1h"}, {"0600", "integer", "", "384"},
+		{"0.90", "real", "", "0.9"}, {"500us", "real", "ms", "500us"}, {"lots", "integer", "kB", "lots"},
 		{"TRUE", "bool", "", "on"}, {"Logical", "enum", "", "logical"}, {"1", "string", "", "1"},
 	} {
 		assert.Equal(t, c[3], normalize(c[0], c[1], c[2]), c)

@@ -32,9 +32,8 @@ const maxReason = 300
 // gives up before it starts any process (PostmasterMain in postmaster.c). The values that options override are checked
 // nevertheless.
 var trialOptions = []string{
-	"listen_addresses=", "unix_socket_directories=",
-	serverlog.EnglishOnly, "log_destination=stderr", "logging_collector=off", "log_line_prefix=",
-	"log_error_verbosity=default",
+	"listen_addresses=", "unix_socket_directories=", serverlog.EnglishOnly, "log_destination=stderr",
+	"logging_collector=off", "log_line_prefix=", "log_error_verbosity=default",
 }
 
 // untilMemory make the postmaster give up earlier: it checks its settings, loads its libraries and certificates, and

@@ -38,8 +38,7 @@ func TestSplitOptions(t *testing.T) {
 	}
 	for _, text := range []string{
 		`'`, `a'b`, `"`, `"a\"`, `\`, `a\`, "a\\\nb", "$x", "a$(x)", "`x`", "a;b", "a&b", "a|b", "a<b", "a>b", "(a)",
-		"a\nb", "a\rb",
-		"~", "~/x", "a ~root", "#a", "a #b", `"$x"`, "\"`x`\"", "a\x00b", "'a\x00b'", "\"a\x00b\"",
+		"a\nb", "a\rb", "~", "~/x", "a ~root", "#a", "a #b", `"$x"`, "\"`x`\"", "a\x00b", "'a\x00b'", "\"a\x00b\"",
 	} {
 		_, err := Split(text)
 		require.Error(t, err, "%q", text)

@@ -113,11 +113,9 @@ func TestParse(t *testing.T) {
 	assert.Equal(t, "patroni on trixie at 25 %", o.agents[2].peer("patroni"))
 	for _, args := range [][]string{
 		{"-cpu", "0"}, {"-cpu", "101"}, {"-settings", "other"}, {"-instances", "0"}, {"-detection", "2s"},
-		{"-detection", "3500ms"}, {"-dirty-mb", "0"},
-		{"-repair-mb", "500,0"},
-		{"-agents", "patroni", "-settings", "equal", "-suite", "trixie"},
-		{"-agents", "paf,paf"}, {"-agents", "/nonexistent/agent"}, {"-n", "0"}, {"-repeat", "-1"}, {"-what", ""},
-		{"rest"}, {"-unknown"},
+		{"-detection", "3500ms"}, {"-dirty-mb", "0"}, {"-repair-mb", "500,0"},
+		{"-agents", "patroni", "-settings", "equal", "-suite", "trixie"}, {"-agents", "paf,paf"},
+		{"-agents", "/nonexistent/agent"}, {"-n", "0"}, {"-repeat", "-1"}, {"-what", ""}, {"rest"}, {"-unknown"},
 	} {
 		_, err := parse(args, io.Discard)
 		assert.Error(t, err, "%v", args)

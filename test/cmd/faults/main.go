@@ -86,9 +86,8 @@ func play(ctx context.Context, o options, report *faults.Report, stdout io.Write
 	for _, agent := range o.agents {
 		r := faults.NewRunner(faults.Options{
 			Agent: agent, Manual: o.manual, Name: o.name, Suite: o.suite, Monitor: o.monitor, Modes: o.modes,
-			Rounds: o.rounds, Seed: o.seed,
-			Every: o.every, Wish: o.wish, RestToken: o.restToken,
-			Size: o.size, HostList: o.hostList, KeepList: o.keepList, Nodes: o.nodes, Evidence: o.evidence, Say: say,
+			Rounds: o.rounds, Seed: o.seed, Every: o.every, Wish: o.wish, RestToken: o.restToken, Size: o.size,
+			HostList: o.hostList, KeepList: o.keepList, Nodes: o.nodes, Evidence: o.evidence, Say: say,
 		})
 		done := func(run faults.Run) {
 			report.Runs = append(report.Runs, run)

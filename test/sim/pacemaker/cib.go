@@ -202,8 +202,7 @@ func (d *daemons) input() scheduler.Input {
 	c := d.cluster
 	in := scheduler.Input{
 		Options: c.config.Options, Maintenance: d.cib.maintenance, Quorum: d.cib.quorum, Now: d.Now(),
-		Locations: d.cib.locations,
-		Nodes:     make([]scheduler.Node, 0, len(c.nodes)),
+		Locations: d.cib.locations, Nodes: make([]scheduler.Node, 0, len(c.nodes)),
 	}
 	if d.dc != nil {
 		in.DC = d.dc.Name

@@ -68,8 +68,7 @@ func QuickStart() Config {
 		Resource: "pgsqld", Clone: "pgsqld-clone",
 		Timeouts: Timeouts{
 			Start: time.Minute, Stop: time.Minute, Promote: 30 * time.Second, Demote: 2 * time.Minute,
-			Notify:  time.Minute,
-			Monitor: 10 * time.Second,
+			Notify: time.Minute, Monitor: 10 * time.Second,
 		},
 		Token: time.Second, DCDeadtime: 20 * time.Second, StartFailureIsFatal: true,
 	}

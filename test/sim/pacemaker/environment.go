@@ -42,15 +42,13 @@ func (n *node) environment(a *scheduler.Action) []string {
 	config := &n.cluster.config
 	env := []string{
 		"OCF_ROOT=/usr/lib/ocf", "OCF_RA_VERSION_MAJOR=1", "OCF_RA_VERSION_MINOR=1",
-		"OCF_EXIT_REASON_PREFIX=" + exitReasonPrefix,
-		"OCF_RESOURCE_INSTANCE=" + config.Resource, "OCF_RESOURCE_PROVIDER=heartbeat", "OCF_RESOURCE_TYPE=pgsqlms",
-		"OCF_RESKEY_crm_feature_set=3.16.1",
+		"OCF_EXIT_REASON_PREFIX=" + exitReasonPrefix, "OCF_RESOURCE_INSTANCE=" + config.Resource,
+		"OCF_RESOURCE_PROVIDER=heartbeat", "OCF_RESOURCE_TYPE=pgsqlms", "OCF_RESKEY_crm_feature_set=3.16.1",
 		meta + "clone=" + strconv.Itoa(a.Instance), meta + "clone_max=" + strconv.Itoa(len(n.cluster.nodes)),
-		meta + "clone_node_max=1",
-		meta + "globally_unique=false", meta + "notify=true",
-		meta + "master_max=1", meta + "master_node_max=1", meta + "promoted_max=1", meta + "promoted_node_max=1",
-		meta + "on_node=" + n.Name, meta + "on_node_uuid=" + strconv.Itoa(n.Index+1),
-		meta + "name=" + string(a.Task), meta + "timeout=" + milliseconds(config.Timeouts.of(a.Task)),
+		meta + "clone_node_max=1", meta + "globally_unique=false", meta + "notify=true", meta + "master_max=1",
+		meta + "master_node_max=1", meta + "promoted_max=1", meta + "promoted_node_max=1", meta + "on_node=" + n.Name,
+		meta + "on_node_uuid=" + strconv.Itoa(n.Index+1), meta + "name=" + string(a.Task),
+		meta + "timeout=" + milliseconds(config.Timeouts.of(a.Task)),
 	}
 	for _, name := range slices.Sorted(maps.Keys(config.Params)) {
 		env = append(env, "OCF_RESKEY_"+name+"="+config.Params[name])

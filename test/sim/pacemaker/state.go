@@ -46,8 +46,7 @@ func (c *Config) StateOf(in scheduler.Input) crm.State {
 		for _, op := range n.Resources[scheduler.Database].Failures {
 			s.Failures = append(s.Failures, crm.Failure{
 				Operation: fmt.Sprintf("%s_%s_%d", c.Resource, op.Task, op.Interval.Milliseconds()), Node: n.Name,
-				Task: string(op.Task),
-				Code: int(op.Code), Text: op.Code.String(),
+				Task: string(op.Task), Code: int(op.Code), Text: op.Code.String(),
 				Reason: op.Reason[:min(len(op.Reason), maxExitReason)], At: op.At,
 			})
 		}
@@ -71,8 +70,7 @@ const maxExitReason = 128
 
 var pendingNames = map[scheduler.Task]string{
 	scheduler.Start: crm.Starting, scheduler.Stop: crm.Stopping, scheduler.Promote: crm.Promoting,
-	scheduler.Demote:  crm.Demoting,
-	scheduler.Monitor: "Monitoring",
+	scheduler.Demote: crm.Demoting, scheduler.Monitor: "Monitoring",
 }
 
 // instance returns a resource on a node as crm.ParseState reads it: while an action is under way, with the role before
@@ -81,8 +79,7 @@ func (c *Config) instance(n *scheduler.NodeStatus, r scheduler.Resource, managed
 	condition := &n.Resources[r]
 	i := crm.Instance{
 		Resource: c.Resource, Clone: c.Clone, Agent: "ocf:heartbeat:" + crm.AgentType, Role: crm.RoleStopped,
-		Managed: managed,
-		Failed:  condition.Failed, Pending: pendingNames[condition.Pending],
+		Managed: managed, Failed: condition.Failed, Pending: pendingNames[condition.Pending],
 	}
 	running := crm.RoleUnpromoted
 	if r == scheduler.Address {

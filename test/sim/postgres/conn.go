@@ -143,8 +143,7 @@ func (i *instance) Report(ctx context.Context) (query.Report, error) {
 	p := s.postmaster
 	report := query.Report{
 		System: s.data.system, Version: serverVersion, Started: p.started, InRecovery: s.inRecovery(),
-		End:   s.standing().End,
-		Sizes: sizes(p.settings), SynchronousStandbyNames: p.settings[standbyNames],
+		End: s.standing().End, Sizes: sizes(p.settings), SynchronousStandbyNames: p.settings[standbyNames],
 	}
 	if r := s.recovery; r != nil {
 		report.Receive, report.Replay = r.received.LSN, r.replayed.end

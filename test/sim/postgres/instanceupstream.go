@@ -298,8 +298,7 @@ func (d *dataDir) staleTarget(f follower, theirs wal.History) wal.Timeline {
 func (d *dataDir) divergence(f follower, with *server) (found *remote.Divergence, compared bool) {
 	local := remote.LocalWAL{
 		Replayed: f.Replayed, End: f.End, FromFiles: f.started.IsZero() || f.Complete && d.wal.damaged != nil,
-		EndAfter: d.endAfter,
-		History:  func(t wal.Timeline) (wal.History, error) { return d.history(t), nil },
+		EndAfter: d.endAfter, History: func(t wal.Timeline) (wal.History, error) { return d.history(t), nil },
 	}
 	found, compared, _ = local.Compare(remote.ServerWAL{ // none of the functions fails
 		History: with.data.history(with.timeline), End: with.sendable(), IsStandby: func() (bool, error) {

@@ -16,8 +16,7 @@ import (
 func TestCommitWaitsByTheList(t *testing.T) {
 	for names, withoutN2 := range map[string]bool{
 		"": true, "n2": false, "n3, n2": true, `FIRST 1 ("n2", "n3")`: false, "ANY 1 (n2,n3)": true,
-		"any 2 (n2, n3)": false,
-		"2 (*)":          false, "ANY 1 (*)": true, "N3": true,
+		"any 2 (n2, n3)": false, "2 (*)": false, "ANY 1 (*)": true, "N3": true,
 	} {
 		t.Run(names, func(t *testing.T) {
 			play(t, names, func(f *fixture) {

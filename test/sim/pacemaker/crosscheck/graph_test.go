@@ -81,9 +81,8 @@ func (s synapse) action() *scheduler.Action {
 	e := s.Set.Action
 	a := &scheduler.Action{
 		Task: scheduler.Task(e.Operation), Node: e.Node, Instance: e.number("clone"),
-		Urgent:   s.Priority >= crm.Infinity,
-		Interval: time.Duration(e.number("interval")) * time.Millisecond,
-		Post:     e.meta("notify_type") == "post", About: scheduler.Task(e.meta("notify_operation")),
+		Urgent: s.Priority >= crm.Infinity, Interval: time.Duration(e.number("interval")) * time.Millisecond,
+		Post: e.meta("notify_type") == "post", About: scheduler.Task(e.meta("notify_operation")),
 	}
 	switch {
 	case e.XMLName.Local == "pseudo_event" || e.Primitive.ID == "fence":
