@@ -80,7 +80,7 @@ linters:
     presets: [std-error-handling]
     rules:
       # A test may read long, and reports a failed clean-up where it matters.
-      - path: _test\.go$|/agenttest/
+      - path: _test\.go$|/agenttest/|/setuptest/
         linters: [funlen, gocyclo, errcheck, gosec, unparam]
       # The lab is a program of the developer's machine.
       - path: ^test/

@@ -54,6 +54,20 @@ type Facts struct {
 	Watchdog     Watchdog
 }
 
+// askCheckups asks this node's instance directly, and the other nodes by conninfo.
+func askCheckups(
+	ctx context.Context, s *survey.Survey, conninfo pg.Conninfo, nodes []string,
+) map[string]survey.Checkup {
+	return survey.OfEach(nodes, func(node string) survey.Checkup {
+		if node == s.Node {
+			c, err := survey.Query(ctx, s.Instance, (*pg.Instance).Checkup)
+			return survey.Checkup{Checkup: c, Err: err}
+		}
+		c, err := survey.QueryAt(ctx, s.Instance, (*pg.Instance).CheckupAt, conninfo.At(node))
+		return survey.Checkup{Checkup: c, Err: err}
+	})
+}
+
 // gather concurrently queries what a check needs beyond the survey.
 func gather(ctx context.Context, cluster *crm.Cluster, s survey.Survey, version string) Facts {
 	f := Facts{Survey: s, Version: version}
@@ -117,16 +131,7 @@ func gather(ctx context.Context, cluster *crm.Cluster, s survey.Survey, version 
 			_, f.SelfErr = survey.QueryAt(ctx, s.Instance, (*pg.Instance).TryReplication, conninfo.At(s.Node))
 		})
 	}
-	asked.Go(func() {
-		f.Checkups = survey.OfEach(append(here, there...), func(node string) survey.Checkup {
-			if node == s.Node {
-				c, err := survey.Query(ctx, s.Instance, (*pg.Instance).Checkup)
-				return survey.Checkup{Checkup: c, Err: err}
-			}
-			c, err := survey.QueryAt(ctx, s.Instance, (*pg.Instance).CheckupAt, conninfo.At(node))
-			return survey.Checkup{Checkup: c, Err: err}
-		})
-	})
+	asked.Go(func() { f.Checkups = askCheckups(ctx, &s, conninfo, append(here, there...)) })
 	f.Replication = survey.OfEach(there, func(node string) survey.ReplicationTest {
 		system, err := survey.QueryAt(ctx, s.Instance, (*pg.Instance).TryReplication, conninfo.At(node))
 		return survey.ReplicationTest{System: system, Err: err}

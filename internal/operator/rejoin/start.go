@@ -45,8 +45,9 @@ func (r *rejoiner) bringUp(ctx context.Context) error {
 	err := r.crm.Cleanup(bounded, resource.Name, r.plan.Node)
 	cancel()
 	if err != nil {
+		//nolint:staticcheck // a name
 		return fmt.Errorf("Pacemaker did not forget the failures of %s here: %w; to do: %s", resource.Name, err,
-			diagnosis.Cleanup(resource.Name, r.plan.Node)) //nolint:staticcheck // a name
+			diagnosis.Cleanup(resource.Name, r.plan.Node))
 	}
 	r.say("Pacemaker clears the failures here, and starts PostgreSQL")
 	if err := r.awaitStreaming(ctx); err != nil {
