@@ -72,9 +72,10 @@ func (r *Record) Replaces(node string, h wal.History) bool {
 	return !sameName(r.Node, node) && r.History.Timeline >= h.Timeline && !r.History.Same(h)
 }
 
-// Overtakes reports whether another node was elected after the promotion of node had begun, and node has followed the
-// other node before its own promotion took effect. h is the history of the timeline on which node now runs as a
-// primary. begun is the serial with which its promotion began, or zero for a promotion by hand.
+// Overtakes reports whether the promotion of node has taken effect too late: another node was elected meanwhile, and
+// node has streamed from that new primary before it began its own timeline. h is the history of that timeline. begun is
+// the serial with which the promotion of node began, or zero for a promotion by hand. This is one of the defenses
+// against a fencing that reports success wrongly, which is outside the fault model.
 //
 // Example: n2 wins an election, and its node freezes just before PostgreSQL is promoted. n2 is wrongly reported as
 // fenced. n3 is elected, begins timeline 6 and acknowledges commits. n2 wakes up, streams a part of timeline 6, and

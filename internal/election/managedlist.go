@@ -94,9 +94,9 @@ func (r Record) hasRuleFor(rule Rule) bool {
 // AssumingAlone returns r with an AloneRule added for each of nodes. A node uses it when it cannot know whether r is
 // the latest record: any of the nodes may since have been a primary that continued alone.
 //
-// Example: in a cluster of two nodes, n1 needs 1 of n2. Pacemaker is stopped on n2, while Corosync keeps its quorum
-// there. n1 continues alone, and is lost. Pacemaker is started on n2 again. By the record that n2 has, its own vote
-// would elect it, without the commits that n1 has acknowledged alone.
+// Example: in a cluster of two nodes, n1 needs 1 of n2. Pacemaker on n2 stops the instance, and n1 continues alone.
+// Pacemaker exits without having saved that record on n2, and n1 is lost. Pacemaker is started on n2 again. By the
+// record that n2 has, its own vote would elect it, without the commits that n1 has acknowledged alone.
 func (r Record) AssumingAlone(nodes []string) Record {
 	if !r.Synchronous() { // no election waits for asynchronous commits
 		return r

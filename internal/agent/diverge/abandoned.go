@@ -18,8 +18,8 @@ import (
 // of timeline 5, so n3 could follow n1. But at the next start of n3, PostgreSQL targets the newest file, and gives up
 // ("requested timeline is not a child of this server's history"). So n3 never fetches the history of timeline 7.
 //
-// Without the file the instance is as if it had never met n2, so this comes before all checks of a start. A failure is
-// only logged: PostgreSQL's refusal then says what is wrong.
+// Without the file the instance is as if it had never met n2, so this comes before the checks for a divergence. A
+// failure is only logged: PostgreSQL's refusal then says what is wrong.
 func (j *Judge) RemoveAbandonedTimelines(ctx context.Context, control datadir.ControlData) {
 	refused := j.refusedTimelines(control)
 	if len(refused) == 0 || j.Server.MayBeBackup() {
@@ -29,8 +29,9 @@ func (j *Judge) RemoveAbandonedTimelines(ctx context.Context, control datadir.Co
 	follows := j.decide(ctx, RefusedTimeline, &facts).Outcome == Follows
 
 	// The record must be on a later timeline than the files. A record of an earlier timeline may be outdated: in the
-	// example, timeline 6 could still be the cluster's, and the file would rightly keep n3 from starting. With the same
-	// number, RefuseOldPrimary could not tell the two primaries apart.
+	// example, timeline 6 could still be the cluster's, and the file would rightly keep n3 from starting. Nor may the
+	// record's timeline have the file's number: n1 and n2 would both be primaries of a timeline 6, and
+	// RefuseOldPrimary, which compares the numbers, could not tell that n2 has been replaced.
 	if !follows || facts.Local.Record.History.Timeline <= refused[0] {
 		j.Log.Infof("PostgreSQL refuses the timeline of pg_wal/%s. The file stays: it is not shown that the cluster "+
 			"is on a later timeline, and that this node has not diverged from it", refused[0].HistoryFile())

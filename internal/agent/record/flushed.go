@@ -90,8 +90,10 @@ func (rk *Keeper) isReplaced(ctx context.Context, control datadir.ControlData) b
 	return true
 }
 
-// BoundFlushedLSN replaces an unknown flushed LSN before a start or a demotion, if the primary answers. Without a
-// record, no commit is known to be at stake.
+// BoundFlushedLSN lets the vote of a node with replaced data count again. A vote counts only if it reaches the node's
+// flushed LSN, and after a replacement that LSN is unknown. This sets it to where the primary's WAL ends now, if the
+// primary answers: the node cannot have confirmed more than that. It is called before this node's start, and before the
+// primary's demotion. Without a record, no commit is known to be at stake.
 func (rk *Keeper) BoundFlushedLSN(ctx context.Context) {
 	if rk.FlushedLSN() != election.FlushedLSNUnknown {
 		return
