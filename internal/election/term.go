@@ -138,10 +138,12 @@ func (d doubt) needsTerm() bool {
 	return absentWasPromoting || absentWasCandidate || mayHaveMissedRecord
 }
 
-// electsItself reports whether the only vote is that of a primary which may have been alone. This election begins no
-// term for the records that it may have missed. If a majority knows that the primary was alone, no other node has held
-// an election, so no term is needed. If no majority knows, the other nodes can still hold an election, and their record
-// must be the later record.
+// electsItself reports whether the election has a single vote, while the record says that its primary may have been
+// alone. Only the primary's own vote settles that rule, so a single vote that wins is the primary's.
+//
+// An election that may have missed a record normally begins a new term. This election does not, unless it has another
+// reason for a term. If a majority knows that the primary was alone, no other node has held an election, so no term is
+// needed. If no majority knows, the other nodes can still hold an election, and their record must be the later record.
 //
 // Example: n2 is promoted with an empty list, so its record says that it may be alone. No other node sees that record.
 // n2 is restarted several times, and each time its own vote elects it. Then n2 is lost, and n1 and n3 hold an election
