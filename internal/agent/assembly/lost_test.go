@@ -37,6 +37,14 @@ func TestAVoteIsWithdrawnAfterTheStateFileIsLost(t *testing.T) {
 	assert.False(t, a.Voter.HasCandidacy(), "later monitors have nothing to withdraw")
 }
 
+func TestAnOfflineVoteIsDeletedAfterTheStateFileIsLost(t *testing.T) {
+	a, cluster := withStateFile(t, recordOfA)
+	cluster.Attributes["b witness-pgsqld"] = "timeline=1 lsn=0/100"
+	a.LoseState()
+	a.Ballots.ClearOfflineLSN(t.Context())
+	assert.NotContains(t, cluster.Attributes, "b witness-pgsqld")
+}
+
 // settingsConn notes the values that are set.
 type settingsConn struct {
 	system.Conn

@@ -111,12 +111,16 @@ func (m ActionState) keptByStart() ActionState {
 	}
 }
 
-// lostState returns what a node assumes if it has no state file. After a boot that costs nothing, because the start
-// of the instance resets the file.
+// lostState returns what a node assumes if it has no state file. After a boot that costs one call of attrd, because
+// the start of the instance resets the file.
 func lostState() (m ActionState) {
 	// n2 has voted unprompted, and streams from n1 again. If that vote stayed, n3 could count it after the loss of n1,
 	// and win without the commits that n2 has acknowledged since.
 	m.Voted = true
+
+	// The stopped n3 has answered LSN 100, is started, confirms LSN 200, and is stopped again. If the answer stayed, an
+	// election that still waits for it would overlook that commit.
+	m.OfflineLSNPublished = true
 
 	// A monitor on n1 was killed between ALTER SYSTEM and the reload. If the empty list stayed in the file, its rule
 	// would leave the record. After the next reload n1 would commit alone, and n2 could still be promoted.
