@@ -52,6 +52,8 @@ type experience struct {
 	forgot   bool    // it is one of two nodes, and has lost the state file which said that it had missed nothing
 	suspects []*node // these nodes were the primary, or may have been promoted
 
+	stateLostAt time.Duration // when its state file was lost last; zero for never
+
 	// mayRunAlone means that it was the primary without any standby, and that no standby has been informed since.
 	mayRunAlone bool
 }

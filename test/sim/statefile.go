@@ -18,6 +18,9 @@ const stateLossShare = 0.2
 // eventfulFor is the time after another fault in which the monitors have something to remember.
 const eventfulFor = 15 * time.Second
 
+// maxForgotten is the half minute for which an election waits for the last primary.
+const maxForgotten = 30 * time.Second
+
 // withStateLosses returns the plan with state files that are lost from the beginning to the end.
 func (p Plan) withStateLosses() Plan {
 	choice := machine.NewRand(p.Seed, "state losses").Uint64()
@@ -65,6 +68,10 @@ func (c *cluster) loseStateAt(call machine.Call) {
 func (c *cluster) loseStateOf(n *node) {
 	if n.host.LoseStateFile() {
 		n.Notef("the state file is lost")
+		n.stateLostAt = c.world.Elapsed()
+		// The file had the count of monitors for which the node has waited for the last primary.
+		election := &c.progress.election
+		election.counted -= spend(&election.forgotten, election.counted, maxForgotten)
 		if len(c.nodes) == 2 { // of more nodes, a majority has the record: see syncrep.Keeper.RecordForElection
 			n.forgot, n.following = true, stopwatch{}
 		}
