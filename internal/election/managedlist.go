@@ -56,8 +56,8 @@ func (r Record) Keep(have, want Rule, since wal.LSN, flushed map[string]wal.LSN)
 	// Example: n1 needed 1 of n2, n3, and only n3 has confirmed the last commit. n3 is stopped, and the list becomes
 	// n2. If the old rule went at once and n1 were lost, the vote of n2 would settle the record without the commit.
 	//
-	// This step does not depend on want. Otherwise each standby that joins would keep a primary on record as alone for
-	// two more monitors.
+	// This step does not depend on want. Otherwise a primary would stay on record as alone for as long as one standby
+	// after the other joins and changes the wanted rule.
 	if r.hasRuleFor(have) && since != 0 && have.countFlushed(since, flushed) >= have.Need {
 		kept.Sync = []Rule{have}
 	}

@@ -152,6 +152,9 @@ func (s Stored) Confirmed() Stored {
 // MayHaveLeft reports whether the cluster may have left a timeline, that is, whether a successor of the primary on that
 // timeline may have been promoted. A standby must then not stream from that primary: it would confirm commits that the
 // successor lacks.
+//
+// A stored vote raises only a doubt, which the CIB's record can end. So the callers ask again with that record and
+// without the votes, and a vote decides only if the CIB cannot be read.
 func (s Stored) MayHaveLeft(timeline wal.Timeline) bool {
 	record := s.Record
 	if record == nil {

@@ -312,7 +312,7 @@ func (c *cluster) checkVote(call machine.Call) {
 		c.progress.voted[n] = now
 	case process != metadata.Monitor:
 		delete(c.progress.voted, n)
-	case n.stateLostAt > 0 && n.stateLostAt > at-hold.FreshFor:
+	case n.hasLostStateSince(at - hold.FreshFor):
 		// Only the state file tells a requested vote from an unprompted one, which has to be withdrawn.
 	case call.Name == "DeletePrivate" && voted && now < at+hold.FreshFor && !c.anyWritable() && !c.pacemaker.Idle() &&
 		(n.server.running() || n != c.ledger.current.node) &&

@@ -65,6 +65,8 @@ func (c *cluster) loseStateAt(call machine.Call) {
 	}
 }
 
+func (n *node) hasLostStateSince(t time.Duration) bool { return n.stateLostAt > max(t, 0) }
+
 func (c *cluster) loseStateOf(n *node) {
 	if n.host.LoseStateFile() {
 		n.Notef("the state file is lost")

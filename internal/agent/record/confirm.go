@@ -43,6 +43,12 @@ func (rk *Keeper) isConfirmed(stored election.Stored, t wal.Timeline) bool {
 
 // ConfirmWithPrimary lets a standby's record count as current if the standby receives timeline t from the record's
 // primary, and the primary has no later record. For attributesLost, see PublishStored.
+//
+// Without it, a standby that was restarted would never have a current record again. With sync=prefer, n2 and n3 could
+// then not rule out that the lost n1 was alone, and would wait for n1.
+//
+// It also notices a standby that streams from a foreign primary. Example: n2 and n3 follow another site, and that link
+// breaks. If they had not noted whom they follow, n2 would be promoted beside that site's primary.
 func (rk *Keeper) ConfirmWithPrimary(
 	ctx context.Context, record *election.Record, t wal.Timeline,
 ) (attributesLost bool, err error) {
@@ -56,9 +62,9 @@ func (rk *Keeper) ConfirmWithPrimary(
 	default:
 		// The standby publishes what it has stored before it reads what the primary has, and the primary does likewise.
 		// So at least one of them sees the other's latest value. Example of the other order: n2 has just joined, and
-		// reads that n1 has revision 1. n1 publishes revision 2, finds no attribute of n2, is content with the copy of
-		// the CIB on n2, and continues alone. n2 then claims that its stored revision 1 is current. If the CIB loses
-		// the write, n2 could be elected without the commits of n1.
+		// reads that n1 has revision 1. n1 publishes revision 2, and finds no attribute of n2. So n1 takes n2 for an
+		// older agent, checks only its copy of the CIB, and continues alone. n2 then claims that its stored revision 1
+		// is current. If the CIB loses the write, n2 could be elected without the commits of n1.
 		var published election.StoredSummary
 		if published, attributesLost, err = rk.PublishStored(ctx); err == nil {
 			done, err = rk.compareWithPrimary(ctx, record, t, published)

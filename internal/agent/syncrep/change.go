@@ -158,10 +158,11 @@ func (sy *Keeper) inForceSince(ctx context.Context, record election.Record, have
 	return at
 }
 
-// makeDurable stores a proposed record, and raises admin_epoch so that the CIB of a returning node does not replace the
-// record. That is for older agents, which store nothing. Example: n3 is off, and n1 continues alone. n3 returns with a
-// CIB that has a higher epoch, so the cluster takes that copy. The record would again say that commits wait for a
-// standby.
+// makeDurable does two things with a proposed record that the standbys have confirmed. It stores the record on the
+// primary's own disk, so that the primary's later votes show it. And it raises admin_epoch, so that the CIB of a
+// returning node does not replace the record. The epoch is for older agents, which store nothing. Example: n3 is off,
+// and n1 continues alone. n3 returns with a CIB that has a higher epoch, so the cluster takes that copy. The record
+// would again say that commits wait for a standby.
 //
 // This must not happen before the confirmations. Example: n1 is cut off, and proposes a looser rule that nobody
 // confirms. The administrator changes the configuration on n2. If n1 had raised admin_epoch, its CIB would undo that
@@ -171,9 +172,11 @@ func (sy *Keeper) makeDurable(ctx context.Context, proposed election.Record) err
 		return err
 	}
 
-	// Pacemaker 2.1.5 saves admin_epoch only with the next change, so the record is written once more.
+	// This write stores the record, because it is no longer a proposal. It also changes the CIB once more: Pacemaker
+	// 2.1.5 saves admin_epoch only with the next change.
+	const isProposal = false
 	again := proposed
-	return sy.Records.Write(ctx, &proposed, &again, false)
+	return sy.Records.Write(ctx, &proposed, &again, isProposal)
 }
 
 // changeList changes a primary's setting. It saves the state first, because this action may be killed at any point.

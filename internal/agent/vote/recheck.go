@@ -150,14 +150,15 @@ func (v *Voter) silentPrimary(
 
 var errVotesChanged = errors.New("another node has taken back the vote that it gave, or has given another one")
 
-// checkVotesUnchanged reads the votes a second time, after the record shows that this promotion has begun.
+// checkVotesUnchanged reads the votes a second time, after the record shows that this promotion has begun. A vote that
+// was replaced refuses the promotion. So does a withdrawn vote, unless the candidate wins without it and has a quorum.
 //
 // Example: n1 is wrongly reported as fenced, and n2 is slow to write the record. n3 cannot read the cluster's state for
 // a minute, so its hold runs out. n3 withdraws its vote, and confirms a commit to n1. By the first reading, n2 would be
 // promoted without that commit.
 //
-// A node that reads the record after the write extends its hold instead. If the record is left to the first monitor,
-// the old primary is down and sends nothing.
+// No third reading is needed: a node that reads the record after the write extends its hold, and keeps its vote. If the
+// record is left to the first monitor, the old primary is down and sends nothing.
 func (v *Voter) checkVotesUnchanged(ctx context.Context, a approval) error {
 	// A node that replays its local WAL or is stopped receives no WAL. An inconsistent standby also votes as one that
 	// replays, but it may stream.

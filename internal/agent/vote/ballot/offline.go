@@ -220,8 +220,9 @@ func (b *Box) readAnswers(
 // requester returns the node that has made a request.
 func requester(request string) string { return request[:max(0, strings.LastIndexByte(request, '@'))] }
 
-// PublishOfflineLSN answers an LSN request in a probe that has found the instance stopped. After any failure the
-// election continues to wait.
+// PublishOfflineLSN answers an LSN request with an offline vote, in a probe that has found the instance stopped. After
+// any failure the election continues to wait. Even without a request, the node first stores the CIB's record if the
+// primary waits for that.
 func (b *Box) PublishOfflineLSN(ctx context.Context) {
 	self := b.Req.Node()
 	b.Records.FollowWhileStopped(ctx)
@@ -246,8 +247,8 @@ func (b *Box) PublishOfflineLSN(ctx context.Context) {
 		b.Log.Infof("PostgreSQL is stopped, and its files say for the election: WAL up to %s",
 			action.FormatPosition(v.Position))
 
-		// The note comes first. If the probe were killed after publishing and before the note, the next start would not
-		// delete the answer.
+		// The state file is saved first. If the probe were killed after publishing and before saving, the next start
+		// would not delete the answer.
 		b.State.Save(func(m *State) { m.OfflineLSNPublished = true })
 		err = b.CRM.SetPrivate(ctx, self, b.Req.Attribute(attrOfflineLSN), v.Ballot()+requestSeparator+request)
 	}
