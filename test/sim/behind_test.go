@@ -33,7 +33,12 @@ var lastStandbyIsBehind = map[string]struct {
 	"it replays after a failover, and does not connect before": {3, func(c *cluster, primary, slow *node) {
 		c.postgres.SetReplayRate(slow.Node, slowRate)
 		c.writeBacklog()
+		// With equal WAL, the order of the scores would decide, and the slow standby could be the next primary.
+		c.postgres.SetLinkRate(slow.Node, slowRate)
+		c.postgres.Load(primary.Node, 8*slowRate)
+		c.world.Run(time.Second)
 		primary.lose()
+		c.postgres.SetLinkRate(slow.Node, 0)
 	}},
 	"it streams, and the other standby is lost": {3, func(c *cluster, primary, slow *node) {
 		c.leaveBehind(slow)
