@@ -20,7 +20,7 @@ func TestPattern(t *testing.T) {
 
 // One that is no expression would be noticed by whoever needs it.
 func TestEveryPatternCompiles(t *testing.T) {
-	literal := regexp.MustCompile("pattern\\.New\\(`([^`]*)`\\)")
+	literal := regexp.MustCompile("pattern\\.New\\(\\s*`([^`]*)`\\)")
 	var files []string
 	err := filepath.WalkDir("..", func(path string, _ fs.DirEntry, err error) error {
 		if filepath.Ext(path) == ".go" {
