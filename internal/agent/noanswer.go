@@ -84,7 +84,7 @@ func (a *agent) monitorReplaying(ctx context.Context, o judge.Observation) (ocf.
 		return code, nil
 	}
 	if _, err := a.Voter.Nominate(wait,
-		vote.NominateOptions{Patient: true, VerifyScores: a.Standby.ScoresDue()}); err != nil {
+		vote.NominateOptions{WaitForLastPrimary: true, VerifyScores: a.Standby.ScoresDue()}); err != nil {
 		a.Log.Infof("this node replays its WAL, and has not voted: %v", err)
 	}
 	a.followRecordWithoutAnswer(ctx)

@@ -47,7 +47,7 @@ func (a *agent) awaitReplay(ctx context.Context) (ocf.ExitCode, error) {
 	// holds the election.
 	ctx, cancelLast := context.WithTimeout(ctx, 3*timing.AttrdTimeout)
 	defer cancelLast()
-	result, err := a.Voter.Nominate(ctx, vote.NominateOptions{Patient: true})
+	result, err := a.Voter.Nominate(ctx, vote.NominateOptions{WaitForLastPrimary: true})
 	if err != nil {
 		a.Log.Infof("the replay has ended, and a monitor finds out who is to be promoted: %v", err)
 	}

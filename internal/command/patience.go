@@ -6,8 +6,8 @@ import (
 )
 
 // Most queries have a short timeout, because their caller can do without the answer or asks again soon. Where it
-// cannot, a slow machine must delay the step and not fail it. Such a caller gives its context patience, and the short
-// timeouts below it stretch.
+// cannot, a slow machine must delay the step and not fail it. Such a caller gives its context a maximum timeout, and
+// the short timeouts below it stretch.
 
 type maxTimeoutKey struct{}
 
@@ -15,7 +15,7 @@ type maxTimeoutKey struct{}
 // the failure.
 const stretchShare = 0.8
 
-// WithMaxTimeout returns a context in which WithTimeout allows up to d. Zero takes the patience away.
+// WithMaxTimeout returns a context in which WithTimeout allows up to d. Zero removes the maximum.
 func WithMaxTimeout(ctx context.Context, d time.Duration) context.Context {
 	return context.WithValue(ctx, maxTimeoutKey{}, d)
 }
@@ -26,7 +26,7 @@ func MaxTimeout(ctx context.Context) time.Duration {
 	return d
 }
 
-// WithTimeout is context.WithTimeout for a timeout that stretches to the context's patience.
+// WithTimeout is context.WithTimeout for a timeout that stretches to the context's MaxTimeout.
 func WithTimeout(ctx context.Context, usual time.Duration) (context.Context, context.CancelFunc) {
 	stretched := MaxTimeout(ctx)
 	if deadline, bounded := ctx.Deadline(); bounded {

@@ -12,8 +12,9 @@ type Vacancy struct {
 	Record  *Record  // nil if there is none
 	Guard   bool
 
-	// Patient means that the record's node should still be waited for. It has no effect once that node votes.
-	Patient bool
+	// WaitForLastPrimary means that the record's node should still be waited for. It has no effect once that node
+	// votes.
+	WaitForLastPrimary bool
 
 	// Waiting says when to wait for a node that still replays its WAL.
 	Waiting ReplayWait
@@ -49,10 +50,10 @@ func (n Nomination) Subject() string {
 // first start of a cluster, after all of it was down, and after an election without a winner. The nominee must still
 // win the election before its promotion.
 //
-// The record's node was the last primary, and has everything that was written. While Patient is set it is waited for,
-// whether or not it is in the partition. The exception is that it is outside the partition and the rules of synchronous
-// replication prove that no acknowledged commit is missing without it. After that the votes decide, including the
-// guard.
+// The record's node was the last primary, and has everything that was written. While WaitForLastPrimary is set it is
+// waited for, whether or not it is in the partition. The exception is that it is outside the partition and the rules of
+// synchronous replication prove that no acknowledged commit is missing without it. After that the votes decide,
+// including the guard.
 //
 // Without a record, a node that was a primary is nominated, and the votes decide between several. If none was, an
 // administrator must say whose data count.
@@ -105,7 +106,7 @@ func (v Vacancy) awaitLastPrimary(n Nomination) Nomination {
 	node := v.Record.Node
 	votes := v.votes(node)
 	member := containsName(v.Members, node)
-	leaderless := !v.Patient && n.Outcome.Leader == "" && len(n.Awaits) == 0
+	leaderless := !v.WaitForLastPrimary && n.Outcome.Leader == "" && len(n.Awaits) == 0
 	switch {
 	case votes || len(n.Outcome.ForeignFollowers) > 0:
 		// The last primary has voted, or its vote would change nothing.
@@ -115,7 +116,7 @@ func (v Vacancy) awaitLastPrimary(n Nomination) Nomination {
 		return v.wait(n, node, fmt.Sprintf("%s was the primary, and no node that voted has the cluster's data", node))
 	case leaderless && slices.ContainsFunc(v.Votes, func(o Vote) bool { return o.Inconsistent }):
 		return v.wait(n, node, fmt.Sprintf("%s was the primary, and has the WAL that makes a standby consistent", node))
-	case !v.Patient:
+	case !v.WaitForLastPrimary:
 		// The time for the last primary has run out, and the votes decide.
 	case member:
 		// The last primary is about to start, so it is awaited even if the other votes would be enough.
@@ -192,15 +193,15 @@ func (v Vacancy) firstStart() Nomination {
 
 	// Only the votes can tell which former primary is the later one. Example: n1 crashed as the primary on timeline 1,
 	// and n2 replaced it on timeline 2. Both pg_control files show a primary. If n1 were nominated because it starts
-	// first, the commits of n2 would be lost. So all former primaries are awaited while Patient is set, and at least
-	// one of them afterwards.
+	// first, the commits of n2 would be lost. So all former primaries are awaited while WaitForLastPrimary is set, and
+	// at least one of them afterwards.
 	var silent []string
 	for _, node := range primaries {
 		if !v.votes(node) {
 			silent = append(silent, node)
 		}
 	}
-	stillAwaited := len(silent) > 0 && v.Patient
+	stillAwaited := len(silent) > 0 && v.WaitForLastPrimary
 	noneHasVoted := len(silent) == len(primaries)
 	if stillAwaited || noneHasVoted {
 		return Nomination{Awaits: []Wait{{Of: silent, Short: len(silent)}}, Reason: StatusWaits.Text(

@@ -78,7 +78,7 @@ func (s *scenario) play(line string) {
 		"confirmed":     s.confirmed,
 		"silent":        func(v string) { s.silent(strings.Fields(v)) },
 		"guard":         func(v string) { s.vacancy.Guard = v == "on" },
-		"patient":       func(v string) { s.vacancy.Patient = v == "yes" },
+		"patient":       func(v string) { s.vacancy.WaitForLastPrimary = v == "yes" },
 		"waiting for":   s.waitingFor,
 		"members":       func(v string) { s.vacancy.Members = strings.Fields(v) },
 		"was primary":   func(v string) { s.vacancy.WerePrimary = strings.Fields(v) },

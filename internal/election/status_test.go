@@ -26,7 +26,9 @@ func TestStatusCodes(t *testing.T) {
 func TestSubjectOfANomination(t *testing.T) {
 	h := wal.History{Timeline: 1}
 	subject := func(at wal.LSN, voters ...string) string {
-		v := Vacancy{Members: []string{"n1", "n2", "n3"}, Record: &Record{Node: "n1", History: h}, Patient: true}
+		v := Vacancy{
+			Members: []string{"n1", "n2", "n3"}, Record: &Record{Node: "n1", History: h}, WaitForLastPrimary: true,
+		}
 		for _, node := range voters {
 			v.Votes = append(v.Votes, Vote{Node: node, History: h, Position: wal.Position{Timeline: 1, LSN: at}})
 		}

@@ -81,8 +81,8 @@ func riskByPromotion(
 		return "", false
 	case p.Timeline != 0 && mayHaveLost(r, p):
 		return unprovedRisk(p), false
-	// that promotion explains the divergence
 	case d.Left.LSN < fork && p.Lost.Settled && p.GaveUpUnrecorded(node, d.Left.Timeline):
+		// That promotion explains the divergence.
 	case fork != d.Left.LSN:
 		return unexplainedRisk(d), false
 	case p.From != "" && p.From == p.To: // a primary sends only what it has flushed

@@ -35,8 +35,8 @@ func (c Client) readRevocations(v Values) (r revocations, err error) {
 		return r, nil
 	}
 	var entries []os.DirEntry
+	// Without lists nobody is trusted.
 	if err := c.As(func() error { entries, _ = os.ReadDir(dir); return nil }); err != nil {
-		// without lists nobody is trusted
 		return r, err
 	}
 	for _, entry := range entries {

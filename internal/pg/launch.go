@@ -65,8 +65,8 @@ func (l *Launched) Done() <-chan struct{} { return l.process.Done() }
 // anyway: so Processes finds it early, and for sure once it has a PostmasterStatus. Placeholders left by SkipTimeline
 // are removed first. It gets the OOM score and the limits of PostgreSQL's own service, see package limits.
 func (i *Instance) Launch(ctx context.Context) (*Launched, error) {
+	// The server itself reports a missing pg_wal.
 	if err := i.RemoveSkippedTimelines(); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		// the server itself reports a missing pg_wal
 		return nil, err
 	}
 	args, err := i.ServerArgs()

@@ -236,8 +236,9 @@ func (bf *backfill) archivePending(ctx context.Context, h wal.History) error {
 	if err != nil {
 		bf.ar.Log.Debugf("%s of the last timeline are left to the archiver: %v", describeFiles(names), err)
 	}
+	// Only a failing archive starts the pause. After another error, such as a crash of the server, a refused file must
+	// not hold up all WAL for that long.
 	if errors.Is(err, errArchiveFails) {
-		// after another error, such as a crash of the server, a refused file must not hold up all WAL for that pause
 		bf.ar.State.Save(func(st *State) { st.ArchiveFailedAt = bf.ar.Host.Now() })
 	}
 	rest := slices.DeleteFunc(names, func(name string) bool { return slices.Contains(has, name) })

@@ -97,8 +97,8 @@ func (bf *backfill) awaitOwnHistory(ctx context.Context, h wal.History) (done bo
 	name := h.Timeline.HistoryFile()
 	ctx, cancel := context.WithTimeout(ctx, fileTimeout)
 	defer cancel()
+	// The archiver is woken only once: while the archive fails, PostgreSQL's own attempts are enough.
 	if err := bf.ar.DB.WakeArchiver(); err != nil {
-		// only once: while the archive fails, PostgreSQL's own attempts are enough
 		return false, err
 	}
 	err = timing.Poll(ctx, pollInterval, func() (bool, error) {

@@ -143,8 +143,8 @@ func reconcile(merged *ActionState, before, onDisk, own ActionState) {
 // Forget resets the state file after a start, a stop or a demotion.
 func (a *Parts) Forget() {
 	kept := a.remembered().keptByStart()
+	// A demoted instance counts as a standby: no primary goes on alone without telling it.
 	if a.Req.Action != metadata.Demote {
-		// a demoted instance counts as a standby: no primary goes on alone without telling it
 		kept.SyncrepState = kept.KeptByStop(a.Req.NoOtherPrimary())
 	}
 	a.State.Reset(kept)

@@ -44,8 +44,8 @@ func (t *SelfTester) Monitor(ctx context.Context, status query.Status, all topol
 	if status.InRecovery && !status.Streams() { // a lost node would hold up this monitor during a failover
 		nodes = nil
 	}
+	// After a timeout, the last result stays.
 	if found, err := t.run(ctx, nodes); !query.IsTimeout(err) && !errors.Is(err, command.ErrGivenUp) {
-		// otherwise the last result stays
 		report := nodereport.SelfTest{SelfTest: found}
 		if err := t.Attributes.Publish(ctx, attribute.SelfTest, report.String()); err != nil {
 			t.Log.Debugf("the result of the self-test is not published: %v", err)

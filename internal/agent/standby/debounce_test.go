@@ -22,10 +22,10 @@ func TestHowManyMonitorsALengthOfTimeTakes(t *testing.T) {
 		{timing.Settled, 2 * time.Second, 9, 15 * time.Second, 17 * time.Second},
 		{unreachable, 16 * time.Second, 5, time.Minute, 64 * time.Second},
 		{unreachable, 2 * time.Second, 31, time.Minute, time.Minute},
-		{patience, 16 * time.Second, 3, 30 * time.Second, 32 * time.Second},
-		{patience, 2 * time.Second, 16, 30 * time.Second, 30 * time.Second},
-		{patience, time.Hour, 3, time.Hour, 2 * time.Hour},
-		{patience, 0, 3, 0, 0},
+		{lastPrimaryWait, 16 * time.Second, 3, 30 * time.Second, 32 * time.Second},
+		{lastPrimaryWait, 2 * time.Second, 16, 30 * time.Second, 30 * time.Second},
+		{lastPrimaryWait, time.Hour, 3, time.Hour, 2 * time.Hour},
+		{lastPrimaryWait, 0, 3, 0, 0},
 	} {
 		n := c.what.MonitorsAt(c.every)
 		assert.Equal(t, c.monitors, n, "%v every %s", c.what, c.every)

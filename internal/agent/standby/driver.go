@@ -116,7 +116,9 @@ func (sb *Monitor) run(ctx context.Context, o Observation) error {
 
 // elect finds out whether there is a primary, and takes part in an election if there is none.
 func (sb *Monitor) elect(ctx context.Context, d Decision, agentRefused bool, replay *wal.LSN) Observation {
-	options := vote.NominateOptions{Patient: d.Election.Patient, VerifyScores: d.Election.VerifyScores}
+	options := vote.NominateOptions{
+		WaitForLastPrimary: d.Election.WaitForLastPrimary, VerifyScores: d.Election.VerifyScores,
+	}
 	if d.Election.DoubtStopped {
 		options.Abandoned = func(scores map[string]int) bool {
 			return sb.scoresAreLeftOver(ctx, scores, d.Election.DoubtScores)

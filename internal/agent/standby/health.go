@@ -13,9 +13,9 @@ import (
 )
 
 var (
-	// patience is how long a standby without a primary waits for the last primary, and for the votes of all nodes that
-	// are up. After that, the election is among the nodes that have voted.
-	patience = timing.Debounce{Monitors: 3, Span: 30 * time.Second}
+	// lastPrimaryWait is how long a standby without a primary waits for the last primary, and for the votes of all
+	// nodes that are up. After that, the election is among the nodes that have voted.
+	lastPrimaryWait = timing.Debounce{Monitors: 3, Span: 30 * time.Second}
 
 	// unreachable is how long a primary must be unreachable before that is shown. It is longer than timing.Settled,
 	// because there is no primary during a failover.
@@ -112,10 +112,11 @@ type Decision struct {
 
 // Election is how a monitor takes part in an election.
 type Election struct {
-	Patient      bool // see patience
-	VerifyScores bool // check that the promotion scores are in the CIB
-	DoubtStopped bool // the primary is unreachable, so the score of a stopped instance may be left over
-	DoubtScores  bool // the primary has long been unreachable, so a score proves a primary only if Pacemaker agrees
+	WaitForLastPrimary bool // see lastPrimaryWait
+	VerifyScores       bool // check that the promotion scores are in the CIB
+	DoubtStopped       bool // the primary is unreachable, so the score of a stopped instance may be left over
+	// the primary has long been unreachable, so a score proves a primary only if Pacemaker agrees
+	DoubtScores bool
 }
 
 // Remedies are what a monitor may try for a standby that does not stream, in this order.
@@ -233,8 +234,8 @@ func (s State) withReplay(replay *wal.LSN) State {
 // election returns how this monitor takes part in an election.
 func (s State) election(o Observation) Election {
 	return Election{
-		Patient:      s.NoPrimaryCount+1 < patience.MonitorsAt(o.Interval),
-		VerifyScores: o.Recurring && s.scoresDue(o.Interval),
+		WaitForLastPrimary: s.NoPrimaryCount+1 < lastPrimaryWait.MonitorsAt(o.Interval),
+		VerifyScores:       o.Recurring && s.scoresDue(o.Interval),
 	}
 }
 

@@ -123,7 +123,7 @@ func TestAProbeChangesNothing(t *testing.T) {
 func TestARefusedAgentCountsOnlyMonitorsWithoutAPrimary(t *testing.T) {
 	s := State{Undecided: 2, PrimaryUnreachableCount: 9}
 	d := play(&s, time.Minute, Observation{Event: DoesNotStream, AgentRefused: true})
-	assert.Equal(t, Decision{Action: Elect, Election: Election{Patient: true}}, d)
+	assert.Equal(t, Decision{Action: Elect, Election: Election{WaitForLastPrimary: true}}, d)
 	for _, e := range []Event{ElectionFailed, ElectionWaits} {
 		play(&s, time.Minute, Observation{Event: e, AgentRefused: true, ScoreRenewed: true})
 	}
@@ -133,7 +133,7 @@ func TestARefusedAgentCountsOnlyMonitorsWithoutAPrimary(t *testing.T) {
 func TestAnElectionLosesPatience(t *testing.T) {
 	s := State{NotStreaming: true}
 	for _, patient := range []bool{true, true, false, false} {
-		assert.Equal(t, patient, play(&s, time.Minute, Observation{Event: DoesNotStream}).Election.Patient)
+		assert.Equal(t, patient, play(&s, time.Minute, Observation{Event: DoesNotStream}).Election.WaitForLastPrimary)
 		play(&s, time.Minute, Observation{Event: ElectionWaits})
 	}
 }

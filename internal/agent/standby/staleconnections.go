@@ -20,9 +20,9 @@ import (
 // of the old timeline, and spins on a full core until wal_sender_timeout (seen on PostgreSQL 15). The next monitors end
 // both.
 
-// cascadeWindow is how long after a switchover the monitors look for such connections. By then PostgreSQL has given
+// staleWindow is how long after a switchover the monitors look for such connections. By then PostgreSQL has given
 // them up.
-const cascadeWindow = time.Minute
+const staleWindow = time.Minute
 
 // MayCascade reports whether a notification belongs to a switchover to another node.
 func MayCascade(r ocf.Request) bool {
@@ -53,7 +53,7 @@ func (sb *Monitor) AfterPromote(context.Context) error {
 // may use up the rest in every monitor.
 func (sb *Monitor) endCascade(ctx context.Context, status query.Status, deadline time.Time) {
 	st := sb.State.Get()
-	if !sb.Req.Recurring() || !system.Within(sb.Host, st.Switched, cascadeWindow) {
+	if !sb.Req.Recurring() || !system.Within(sb.Host, st.Switched, staleWindow) {
 		return
 	}
 	if len(status.Standbys) > 0 {

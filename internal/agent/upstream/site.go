@@ -20,8 +20,8 @@ type SiteFollower struct {
 func (f *SiteFollower) BeforeStart(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
 	defer cancel()
+	// A file that cannot be read fails the start itself.
 	if found, _ := f.DB.Route(ctx); found.Primary != "" || f.Conf.RemotePrimary != "" {
-		// a file that cannot be read fails the start itself
 		f.lead(ctx, found)
 	}
 }

@@ -21,8 +21,8 @@ import (
 
 // NominateOptions are the options of Nominate.
 type NominateOptions struct {
-	// Patient means to wait for the last primary, and for the votes of all nodes that are up.
-	Patient bool
+	// WaitForLastPrimary means to wait for the last primary, and for the votes of all nodes that are up.
+	WaitForLastPrimary bool
 
 	VerifyScores bool                             // if there are scores, check that the CIB has them
 	Abandoned    func(scores map[string]int) bool // reports that the scores prove no primary; nil if they do
@@ -82,7 +82,8 @@ func (v *Voter) Nominate(ctx context.Context, options NominateOptions) (result N
 	vacancy := election.Vacancy{
 		Members: members, Votes: []election.Vote{own.Vote},
 		Record: v.List.RecordForElection(ctx, self, own.Record),
-		Guard:  v.Conf.SyncGuard, Patient: options.Patient, Waiting: v.Conf.ReplayWait(), Known: own.Known,
+		Guard:  v.Conf.SyncGuard, WaitForLastPrimary: options.WaitForLastPrimary, Waiting: v.Conf.ReplayWait(),
+		Known: own.Known,
 	}
 	if v.State.Get().WasPrimary {
 		vacancy.WerePrimary = []string{own.Vote.Node}
@@ -111,7 +112,7 @@ func (v *Voter) NominateAfterStart(ctx context.Context, wasPrimary bool) {
 	if len(lists.Promote) > 0 {
 		return // this transition promotes a node already
 	}
-	result, err := v.Nominate(ctx, NominateOptions{Patient: true})
+	result, err := v.Nominate(ctx, NominateOptions{WaitForLastPrimary: true})
 	if err != nil {
 		v.Log.Warnf("it is not known whether this node should be promoted first: %v", err)
 	}

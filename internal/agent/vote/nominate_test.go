@@ -99,7 +99,7 @@ func TestAStandbyWithoutAPrimaryHasLostScoresWrittenAgain(t *testing.T) {
 	}{{0, "b"}, {a.Req.MonitorsFor(timing.Settled) - 1, ""}} {
 		a.Remember(func(m *assembly.ActionState) { m.NotStreamingCount = c.looks })
 		_, err := a.Voter.Nominate(t.Context(), vote.NominateOptions{
-			Patient: true, VerifyScores: a.Standby.ScoresDue(),
+			WaitForLastPrimary: true, VerifyScores: a.Standby.ScoresDue(),
 		})
 		assert.NoError(t, err)
 		assert.Equal(t, c.unstored, cluster.Unstored, "after %d monitors", c.looks)

@@ -37,8 +37,8 @@ func Run(ctx context.Context, c *cli.Call, a Consent, p Procedure) (cli.ExitCode
 	}
 	style := c.Style()
 	style.Brief = !a.Verbose
+	// A failure leaves no plan to show.
 	if o != OutcomeFailed && (o != OutcomeNothing || a.Verbose) && c.Output == cli.OutputText {
-		// a failure leaves no plan to show
 		fmt.Fprint(c.Stdout, p.PlanText(style))
 	}
 	switch {

@@ -75,8 +75,8 @@ func (r *rejoiner) cleanUp(err error, abandon func() (unfinished bool, err error
 	case unfinished || left != nil:
 		r.result.HalfDone, r.result.Placed = r.work.Dir(), r.work.Placed()
 		return cmp.Or(errors.Join(err, left), errNotWhole)
+		// Once the new data is placed, only the cleanup can have failed, and that has succeeded now.
 	case err != nil && !r.work.Placed():
-		// once they are placed, only the cleanup can have failed, and it has succeeded now
 		return err
 	}
 	r.ready = true

@@ -37,7 +37,7 @@ type rejoinResult struct {
 	Cleared    bool   `json:"constraint_removed"`
 	ClearError string `json:"constraint_error,omitempty"`
 
-	keptSafetyCopy bool // Kept is a way back, which the repair process cuts down once the node streams
+	keptSafetyCopy bool // Kept is a safety copy, which the repair process cuts down once the node streams
 
 	promoted   bool // the instance has become the primary before it streamed
 	unchanged  bool // the rejoin ended before it changed anything

@@ -39,8 +39,8 @@ func (r *rejoiner) keepSafetyCopy(ctx context.Context, work InPlaceWork) error {
 	return nil
 }
 
-// putBack restores half-changed data from their way back, if they have one. After an interruption the next repair does
-// that.
+// putBack restores half-changed data from their safety copy, if they have one. After an interruption the next repair
+// does that.
 func (r *rejoiner) putBack(ctx context.Context, work InPlaceWork) error {
 	back := work.SafetyCopy()
 	if ctx.Err() != nil || back == "" {

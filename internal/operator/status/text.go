@@ -21,8 +21,8 @@ func (v View) Text(s console.Style) string {
 	}
 	s.Table(&b, statusHeading, statusRight, rows, columnRestart, columnUpstream, columnReplayLag)
 	cli.CauseSection(s, &b, "Problems", console.Red, cli.CausesAt(diagnosis.LevelError, v.causes))
+	// Failed actions with a known cause are shown by that cause.
 	if slices.ContainsFunc(v.causes, func(c diagnosis.Cause) bool { return c.Code == diagnosis.FailedActions }) {
-		// otherwise their cause is shown
 		cli.Section(s, &b, "Failed actions", console.Red, v.failureRemarks())
 	}
 	cli.CauseSection(s, &b, "Not known here", console.Plain, cli.CausesAt(diagnosis.LevelUnknown, v.causes))

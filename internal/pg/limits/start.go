@@ -43,8 +43,8 @@ func (s Settings) Start(ctx context.Context, c command.Cmd) (p *command.Process,
 	}
 	// A child that is forked before this write gets its score from the variables like all later ones.
 	err = os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", p.Pid), []byte(strconv.Itoa(*s.OOMScore)), 0)
+	// The caller reports a server that has exited.
 	if err != nil && !errors.Is(err, os.ErrNotExist) && !errors.Is(err, unix.ESRCH) {
-		// the caller reports a server that has exited
 		unapplied = append(unapplied, fmt.Errorf("OOMScoreAdjust=%d: %w", *s.OOMScore, err))
 	}
 	return p, unapplied, nil

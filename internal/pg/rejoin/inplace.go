@@ -177,7 +177,7 @@ func (p *InPlace) restoreOwn() error {
 }
 
 // Finish puts the node's own files back, and removes the work directory. It returns the directory beside the data that
-// has the saved WAL, which is the way back if there is one; empty if there is neither.
+// has the saved WAL, which is the safety copy if there is one; empty if there is neither.
 func (p *InPlace) Finish(now time.Time) (kept string, err error) {
 	r := p.r
 	if err := p.checkSafe(); err != nil {

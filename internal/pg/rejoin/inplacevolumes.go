@@ -50,8 +50,8 @@ func missingVolumes(work string, mounted []string) (points []string, err error) 
 	if err == nil {
 		err = json.Unmarshal(text, &points)
 	}
+	// A missing file is the administrator's word that a volume is gone for good.
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		// which is the administrator's word that a volume is gone for good
 		return nil, fmt.Errorf("%w: %s: %s", ErrMountsUnknown, filepath.Join(work, VolumesFile), err.Error())
 	}
 	return slices.DeleteFunc(points, func(point string) bool { return slices.Contains(mounted, point) }), nil

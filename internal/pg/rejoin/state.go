@@ -173,7 +173,7 @@ func (p *DataDirState) place(found contents) (dir string, leftovers []string) {
 		}
 		return p.DataDir, []string{filepath.Join(p.Work, oldData), filepath.Join(p.Work, newData)}
 	}
-	if back := safetyCopyOf(p.DataDir); back != "" && found == contentsComplete { // see dropWayBack
+	if back := safetyCopyOf(p.DataDir); back != "" && found == contentsComplete { // see dropSafetyCopy
 		return p.DataDir, []string{p.Work, back}
 	}
 	return p.DataDir, []string{p.Work}

@@ -17,7 +17,7 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// A way back is a copy of all data, taken before a rejoin in place changes them. It is a data directory that needs
+// A safety copy is a copy of all data, taken before a rejoin in place changes them. It is a data directory that needs
 // nothing outside itself, so starting it writes to none of the node's volumes:
 //
 //	main.pgsqlms-rejoin/way-back                    the name of the copy, until the rejoin is finished
@@ -35,7 +35,7 @@ const (
 
 // safetyCopyNote says when a copy is no longer needed, and what stays of it then.
 type safetyCopyNote struct {
-	Name string       `json:"name"` // of the copy; a directory that somebody has renamed or copied is no way back
+	Name string       `json:"name"` // of the copy; a directory that somebody has renamed or copied is no safety copy
 	Fork wal.Position `json:"fork"` // up to where its WAL is the cluster's
 	Keep WALSelection `json:"keep"`
 }
@@ -191,8 +191,8 @@ func (c *copier) into(from, to string, fits func(name string) bool) error {
 	return safefile.SyncDirectory(to)
 }
 
-// PutBack replaces half-changed data by the way back, and reports whether it did. It needs no primary, and does nothing
-// for other data, or without a complete copy. It can be interrupted and repeated. Abandon follows it.
+// PutBack replaces half-changed data by the safety copy, and reports whether it did. It needs no primary, and does
+// nothing for other data, or without a complete copy. It can be interrupted and repeated. Abandon follows it.
 func (p *InPlace) PutBack(ctx context.Context) (done bool, err error) {
 	r := p.r
 	var note inPlaceNote
@@ -289,7 +289,7 @@ func (d *DataDir) HasSafetyCopy() (has bool) {
 	return has
 }
 
-// readSafetyCopyNote returns the note of a directory, and whether that is a way back which nobody uses.
+// readSafetyCopyNote returns the note of a directory, and whether that is a safety copy which nobody uses.
 func readSafetyCopyNote(back string) (note safetyCopyNote, is bool) {
 	text, err := safefile.Read(filepath.Join(back, safetyCopyFile), safefile.MaxLarge)
 	_, running := os.Lstat(filepath.Join(back, "postmaster.pid"))

@@ -34,7 +34,7 @@ func waitsForC(
 	require.NoError(t, err)
 	me := election.Vote{Node: "b", Position: wal.Position{Timeline: 1, LSN: 0x2000}, History: record.History, Serial: 7}
 	v := election.Vacancy{
-		Members: []string{"b", "c"}, Votes: []election.Vote{me}, Record: &record, Guard: true, Patient: true,
+		Members: []string{"b", "c"}, Votes: []election.Vote{me}, Record: &record, Guard: true, WaitForLastPrimary: true,
 	}
 	return cluster, a, func(others ...string) string {
 		v := v

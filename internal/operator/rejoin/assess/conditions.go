@@ -230,8 +230,8 @@ func (j *checker) commits() {
 	}
 	waitedFor, left := synchronousStandbys(there.Report, j.Node)
 	rule, err := election.RuleFor(there.Report.SynchronousStandbyNames, j.Source, j.NodeNames(), waitedFor)
+	// Nothing is checked if PostgreSQL would reject the setting, or if this node does not count.
 	if err == nil && len(left) < len(waitedFor) {
-		// otherwise PostgreSQL would have rejected the setting, or this node does not count
 		j.must("commits-wait-for-node", check, len(left) >= rule.Need,
 			fmt.Sprintf("commits wait for %d of %s; without %s these are left: %s", rule.Need,
 				strings.Join(rule.Of, ", "), j.Node, console.OrNone(left)),

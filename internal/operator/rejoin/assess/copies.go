@@ -9,7 +9,7 @@ import (
 // A repair that changes the data where they are leaves this node without a usable copy, until it is consistent again.
 // If only the primary holds the WAL up to the fork, losing it in that time loses acknowledged commits.
 
-// copies counts the other nodes that hold that WAL. With fewer than two, an automatic repair keeps a way back, and a
+// copies counts the other nodes that hold that WAL. With fewer than two, an automatic repair keeps a safety copy, and a
 // person is warned.
 func (j *checker) copies() {
 	if j.Destroys = (j.NoCopy || j.DropFirst || j.DeltaRestore) && !j.DataDirState.Changed &&
@@ -47,7 +47,7 @@ func (j *checker) copies() {
 	j.SafetyCopy = true
 }
 
-// SoleCopyText says what a repair without a way back risks.
+// SoleCopyText says what a repair without a safety copy risks.
 func SoleCopyText(source string) string {
 	return "no node but " + source + " is known to hold this node's commits: if it is lost before this node streams, " +
 		"acknowledged commits are lost for good"
