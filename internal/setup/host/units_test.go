@@ -2,7 +2,6 @@ package host
 
 import (
 	"os"
-	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -11,6 +10,7 @@ import (
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/setup/local"
 	"pgsqlms/internal/setup/plan"
+	"pgsqlms/internal/setup/setuptest"
 	"pgsqlms/internal/systemd"
 )
 
@@ -23,22 +23,11 @@ func newEditor(t *testing.T) Editor {
 	}
 }
 
-func write(t *testing.T, path, text string) {
-	require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
-	require.NoError(t, os.WriteFile(path, []byte(text), 0o640))
-}
-
-func contentOf(t *testing.T, path string) string {
-	text, err := os.ReadFile(path)
-	require.NoError(t, err)
-	return string(text)
-}
-
 func TestADirectorysNameAddsNoLineToAUnit(t *testing.T) {
 	p := newEditor(t)
 	require.NoError(t, p.Apply(p.mountsEdit([]string{"/data", nameWithLines, "/a b"})))
 	assert.Equal(t, "[Unit]\nRequiresMountsFor=/data\nRequiresMountsFor=/srv\nRequiresMountsFor=\"/a b\"\n",
-		contentOf(t, p.dropIn(systemd.Pacemaker)))
+		setuptest.ContentOf(t, p.dropIn(systemd.Pacemaker)))
 	assert.Equal(t, 1, p.Checks.Count(diagnosis.LevelWarning))
 	assert.False(t, p.AddEdit(p.mountsEdit([]string{"/data"})), "a later run knows fewer directories")
 }
@@ -46,18 +35,18 @@ func TestADirectorysNameAddsNoLineToAUnit(t *testing.T) {
 func TestTheLinesThatAnEarlierReleaseLetInAreRemoved(t *testing.T) {
 	p := newEditor(t)
 	path := p.dropIn(systemd.Pacemaker)
-	write(t, p.Root+"/run/systemd/system/any", "")
-	write(t, string(p.Systemctl()), "#!/bin/sh\necho Id=pacemaker.service\n")
+	setuptest.Write(t, p.Root+"/run/systemd/system/any", "")
+	setuptest.Write(t, string(p.Systemctl()), "#!/bin/sh\necho Id=pacemaker.service\n")
 	require.NoError(t, os.Chmod(string(p.Systemctl()), 0o700))
 	require.NoError(t, p.MendUnits(t.Context()))
 	require.Empty(t, p.Steps, "a node without the file gets none")
 
-	write(t, path,
+	setuptest.Write(t, path,
 		"[Unit]\nRequiresMountsFor="+nameWithLines+"\nRequiresMountsFor=/a\r[Service]\nRequiresMountsFor=\"/b c\"\n")
 	require.NoError(t, p.MendUnits(t.Context()))
 	require.Len(t, p.Steps, 2)
 	require.NoError(t, p.Steps[0].Do(t.Context(), nil))
-	assert.Equal(t, "[Unit]\nRequiresMountsFor=/srv/t\nRequiresMountsFor=\"/b c\"\n", contentOf(t, path))
+	assert.Equal(t, "[Unit]\nRequiresMountsFor=/srv/t\nRequiresMountsFor=\"/b c\"\n", setuptest.ContentOf(t, path))
 	assert.Contains(t, p.Steps[1].ByHand, "daemon-reload")
 	assert.Contains(t, p.Checks[0].Found, "ExecStartPre=-/srv/m")
 }
