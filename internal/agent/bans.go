@@ -5,7 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"pgsqlms/internal/agent/pacemaker"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
@@ -78,7 +77,7 @@ func (a *agent) removeStaleBans(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, min(timing.MonitorQueryTimeout, time.Until(a.Req.Deadline)/2))
 		defer cancel()
 		cib, err := a.CRM.CIB(ctx)
-		if err != nil || !pacemaker.MayConfigure(cib) {
+		if err != nil || !cib.MayConfigure() {
 			return err
 		}
 		a.Delay.Note(cib)

@@ -2,6 +2,7 @@ package crm
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 )
@@ -69,6 +70,14 @@ const (
 	NoQuorumFence   = "fence"  // fences the nodes of the partition
 	NoQuorumSuicide = "suicide"
 )
+
+// ErrNoQuorum is the refusal of a write for which MayConfigure is false.
+var ErrNoQuorum = errors.New("this node has no quorum")
+
+// MayConfigure reports whether the partition that has this CIB may change its configuration without a person. A write
+// makes this copy of the CIB look newer, so that it could replace the majority's. With no-quorum-policy=ignore, the
+// administrator has told every partition to act as if it had a quorum.
+func (c CIB) MayConfigure() bool { return c.Quorum || c.NoQuorumPolicy() == NoQuorumIgnore }
 
 // NoQuorumPolicy returns the value of NoQuorumProperty. Like Pacemaker, it treats an unknown value as stop.
 func (c CIB) NoQuorumPolicy() string {

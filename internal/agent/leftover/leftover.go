@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/pacemaker"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/crm"
@@ -96,7 +95,7 @@ func (f *Finder) look(ctx context.Context, incomplete bool) bool {
 
 func (f *Finder) takeUp(ctx context.Context, mayBeBanned bool) error {
 	cib, err := f.CRM.CIB(ctx)
-	if err != nil || !pacemaker.MayConfigure(cib) {
+	if err != nil || !cib.MayConfigure() {
 		return err
 	}
 	notes := cib.CommandNotes()

@@ -66,8 +66,8 @@ func TestAMinorityDoesNotWriteToTheConfiguration(t *testing.T) {
 	}{
 		{true, crm.NoQuorumStop, nil},
 		{false, crm.NoQuorumIgnore, nil},
-		{false, crm.NoQuorumStop, pacemaker.ErrNoQuorum},
-		{false, crm.NoQuorumFreeze, pacemaker.ErrNoQuorum},
+		{false, crm.NoQuorumStop, crm.ErrNoQuorum},
+		{false, crm.NoQuorumFreeze, crm.ErrNoQuorum},
 	} {
 		cib := crm.CIB{Quorum: c.quorum, Properties: map[string]string{crm.NoQuorumProperty: c.policy}}
 		for n, err := range []error{

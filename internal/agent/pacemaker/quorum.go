@@ -2,7 +2,6 @@ package pacemaker
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"pgsqlms/internal/crm"
@@ -15,16 +14,9 @@ import (
 // So a write takes a CIB that the caller has just read, and is refused if that CIB shows no quorum. The check starts
 // no process. Each method without that argument is an exception, and gives its reason.
 
-// ErrNoQuorum is the refusal of a write.
-var ErrNoQuorum = errors.New("this node has no quorum")
-
-// MayConfigure reports whether the partition that has this CIB may change its configuration. With
-// no-quorum-policy=ignore, the administrator has told every partition to act as if it had a quorum.
-func MayConfigure(cib crm.CIB) bool { return cib.Quorum || cib.NoQuorumPolicy() == crm.NoQuorumIgnore }
-
 func (c Client) withQuorum(ctx context.Context, cib crm.CIB, write func(context.Context) error) error {
-	if !MayConfigure(cib) {
-		return ErrNoQuorum
+	if !cib.MayConfigure() {
+		return crm.ErrNoQuorum
 	}
 	ctx, cancel := c.forCall(ctx)
 	defer cancel()

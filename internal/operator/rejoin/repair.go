@@ -238,8 +238,7 @@ func (r *repairer) concernsData(found repairSurvey) bool {
 // end, and reports whether it did. The lock shows that its process is gone. This is safe because the agent starts no
 // incomplete or diverged data.
 func (r *repairer) removeStaleBan(ctx context.Context, found repairSurvey) bool {
-	if !found.CIB.HasRejoin(found.Resource.Clone, found.Node) || found.FromDisk || !found.CIB.Quorum {
-		// noteInCIB says why a quorum is needed
+	if !found.CIB.HasRejoin(found.Resource.Clone, found.Node) || found.FromDisk || !found.CIB.MayConfigure() {
 		return false
 	}
 	work, err := r.s.Node.Lock(found.Instance)
@@ -383,9 +382,8 @@ func (r *repairer) noteInCIB(ctx context.Context, found repairSurvey, last past.
 	if err != nil {
 		return err
 	}
-	if !cib.Quorum {
-		// a write makes this copy of the CIB look newer, and it could replace the one with the later record
-		return errors.New("this node has no quorum")
+	if !cib.MayConfigure() {
+		return crm.ErrNoQuorum
 	}
 	known := past.KnownRepairs(cib, found.Resource.Name, append(found.Journal, last))
 	return r.s.Cluster.SetRepairs(ctx, found.Resource.Name, found.Node, past.RepairNotes(known, found.Node))
