@@ -23,14 +23,14 @@ func (ar *Keeper) publishArchived(ctx context.Context, last string) {
 
 // PublishAtShutdown publishes the last archived file after a primary's shutdown, during which its archiver has made
 // more progress.
-func (ar *Keeper) PublishAtShutdown(ctx context.Context, self string, t wal.Timeline) {
+func (ar *Keeper) PublishAtShutdown(ctx context.Context, t wal.Timeline) {
 	h, err := ar.Server.History(t)
 	if err != nil {
 		return
 	}
 	files, err := ar.DB.WALFiles(h)
 	if last, _ := progress(files, t); err == nil && last != "" && isArchiving(files, t) {
-		err = ar.CRM.SetPrivate(ctx, self, ar.Req.Attribute(attribute.Archived.Name), last)
+		err = ar.Attributes.Write(ctx, attribute.Archived, last)
 	}
 	if err != nil {
 		ar.Log.Debugf("the other nodes do not know how far the archive reaches: %v", err)

@@ -61,6 +61,9 @@ type Publisher struct {
 func (p *Publisher) Last(a Attribute) (string, time.Time) {
 	s := p.State.Get()
 	value, at := a.cache(&s)
+	if *value == a.cached(unknown) {
+		return "", *at
+	}
 	return *value, *at
 }
 
@@ -101,9 +104,14 @@ func (a Attribute) cached(value string) string {
 }
 
 func (p *Publisher) isCurrent(a Attribute, cached string) bool {
-	last, at := p.Last(a)
-	return last == cached && (a.renewal == 0 || system.Within(p.Host, at, a.renewal))
+	s := p.State.Get()
+	last, at := a.cache(&s)
+	return *last == cached && (a.renewal == 0 || system.Within(p.Host, *at, a.renewal))
 }
+
+// unknown is cached after a failed write, and equals no value. Example: the write of B times out, but attrd takes it.
+// If the cache still had A, a later change back to A would not be written.
+const unknown = "?"
 
 func (p *Publisher) write(ctx context.Context, a Attribute, nodes []string, value, cached string) error {
 	err := parallel.Each(nodes, func(node string) error {
@@ -112,10 +120,11 @@ func (p *Publisher) write(ctx context.Context, a Attribute, nodes []string, valu
 		}
 		return p.CRM.SetPrivate(ctx, node, p.Req.Attribute(a.Name), value)
 	})
-	if err == nil {
-		now := p.Host.Now()
-		p.State.Update(func(s *State) { s.set(a, cached, now) })
+	if err != nil {
+		cached = a.cached(unknown)
 	}
+	now := p.Host.Now()
+	p.State.Update(func(s *State) { s.set(a, cached, now) })
 	return err
 }
 
@@ -124,9 +133,9 @@ func (p *Publisher) Due(a Attribute, interval time.Duration) bool {
 	return p.State.Due(p.Host, interval, func(s *State) *time.Time { _, at := a.cache(s); return at })
 }
 
-// Assume replaces what Last returns, and writes no attribute.
-func (p *Publisher) Assume(a Attribute, cached string, at time.Time) {
-	p.State.Update(func(s *State) { s.set(a, cached, at) })
+// MakeDue makes the next call of Due report true. Until then, Last returns the zero time.
+func (p *Publisher) MakeDue(a Attribute) {
+	p.State.Update(func(s *State) { _, at := a.cache(s); *at = time.Time{} })
 }
 
 // PublishLink sets the attribute for the link of a virtual IP, unless it has that value already. Constraints read it,

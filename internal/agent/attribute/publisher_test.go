@@ -1,6 +1,7 @@
 package attribute_test
 
 import (
+	"context"
 	"encoding/json"
 	"testing"
 	"time"
@@ -10,6 +11,8 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/attribute"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/nodereport"
 )
 
 func TestAValueIsWrittenAgainOnlyWhenItMayBeLost(t *testing.T) {
@@ -54,4 +57,34 @@ func TestTheCacheHasTheFormatOfOlderAgents(t *testing.T) {
 	written, err := json.Marshal(s)
 	require.NoError(t, err)
 	assert.JSONEq(t, text, string(written))
+}
+
+func TestAValueIsWrittenAfterAWriteThatMayHaveReplacedIt(t *testing.T) {
+	for _, published := range []attribute.Attribute{attribute.NextStart, attribute.SelfTest} {
+		a, cluster := agenttest.New(nil)
+		require.NoError(t, a.Attributes.Publish(t.Context(), published, "A"))
+		cluster.Failing = context.DeadlineExceeded // attrd takes the value all the same
+		require.Error(t, a.Attributes.Publish(t.Context(), published, "B"))
+		last, _ := a.Attributes.Last(published)
+		assert.Empty(t, last)
+
+		cluster.Failing = nil
+		require.NoError(t, a.Attributes.Publish(t.Context(), published, "A"))
+		assert.Equal(t, "A", cluster.Attributes["b "+published.Name+"-pgsqld"])
+	}
+}
+
+// The commands may not import the agent, and have their own functions for these names.
+func TestTheTableHasTheNamesThatTheCommandsRead(t *testing.T) {
+	var names []string
+	for _, a := range attribute.Table {
+		names = append(names, a.Name+"-pgsqld")
+	}
+	for _, nameOf := range []func(resource string) string{
+		crm.VersionAttribute, crm.NextStartAttribute, crm.BallotAttribute, crm.ArchiveGapAttribute,
+		crm.CrashesAttribute, crm.DivergedAttribute, crm.AloneAttribute, crm.CheckpointAttribute,
+		nodereport.SelfTestAttribute, nodereport.StatusAttribute,
+	} {
+		assert.Contains(t, names, nameOf("pgsqld"))
+	}
 }

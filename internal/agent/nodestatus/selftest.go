@@ -49,7 +49,6 @@ func (t *SelfTester) Monitor(ctx context.Context, status query.Status, all topol
 		report := nodereport.SelfTest{SelfTest: found}
 		if err := t.Attributes.Publish(ctx, attribute.SelfTest, report.String()); err != nil {
 			t.Log.Debugf("the result of the self-test is not published: %v", err)
-			t.Attributes.Assume(attribute.SelfTest, "", t.Host.Now()) // it may have been
 		}
 	}
 }
@@ -83,7 +82,7 @@ func (t *SelfTester) AfterStop(ctx context.Context) {
 		return
 	}
 	if published, at := t.Attributes.Last(attribute.SelfTest); published != "" && at.IsZero() {
-		return // what AfterFailure has published says more
+		return // no monitor has replaced the report of AfterFailure, which says more
 	}
 	ctx, cancel := timing.Part(ctx, timing.AnswerShare)
 	defer cancel()
@@ -101,12 +100,10 @@ func (t *SelfTester) AfterStop(ctx context.Context) {
 
 // publishUntilMonitor publishes a report that the next monitor is to replace, without waiting for selfTestInterval.
 func (t *SelfTester) publishUntilMonitor(ctx context.Context, report nodereport.SelfTest) {
-	t.Attributes.Assume(attribute.SelfTest, "", time.Time{})
 	if err := t.Attributes.Write(ctx, attribute.SelfTest, report.String()); err != nil {
 		t.Log.Debugf("the result of the self-test is not published: %v", err)
 	}
-	published, _ := t.Attributes.Last(attribute.SelfTest)
-	t.Attributes.Assume(attribute.SelfTest, published, time.Time{})
+	t.Attributes.MakeDue(attribute.SelfTest)
 }
 
 func (t *SelfTester) run(ctx context.Context, nodes []string) (readiness.SelfTest, error) {

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/attribute"
 	"pgsqlms/internal/agent/peers"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
@@ -17,6 +18,7 @@ type Keeper struct {
 	Disk         system.RecordFile
 	Program      string // this agent's version
 	State        state.Section[State]
+	Attributes   *attribute.Publisher
 	Journal      *action.Journal
 	Peers        *peers.View
 	Server       *server.View

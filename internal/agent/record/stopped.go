@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/attribute"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
@@ -45,7 +46,7 @@ func (rk *Keeper) MarkOutdated(ctx context.Context) {
 
 	// The attribute is valid only beside its writer's version, and no monitor follows a probe to publish the version.
 	if err == nil && forMajority && rk.Req.Probe() {
-		err = rk.CRM.SetPrivate(ctx, rk.Req.Node(), crm.VersionAttribute(rk.Req.Instance), rk.Program)
+		err = rk.Attributes.Write(ctx, attribute.Version, rk.Program)
 	}
 	if err == nil && summary.String() != published.String() {
 		err = rk.publish(ctx, summary)
