@@ -30,6 +30,7 @@ func (sb *Monitor) check(ctx context.Context, status query.Status) error {
 		return sb.run(ctx, Observation{Event: DoesNotStream, Replay: status.Replay})
 	}
 	sb.ClearTrouble(ctx)
+	sb.verifyScoreInLongHold(ctx)
 	if !settled {
 		sb.NoteNotStreaming()
 	}
@@ -41,6 +42,22 @@ func (sb *Monitor) check(ctx context.Context, status query.Status) error {
 		sb.Slots.MonitorStandby(ctx, status)
 	}
 	return nil
+}
+
+// verifyScoreInLongHold checks that this node's promotion score is in the CIB, once its hold has been extended. A
+// halted WAL receiver may still seem to stream, and then no election makes that check.
+//
+// Example: n1 loses power, and n2 votes. The CIB loses the score of n2, and Pacemaker aborts the promotion. attrd still
+// has the score, so the follower takes the promotion for due, and would extend the hold for a minute.
+func (sb *Monitor) verifyScoreInLongHold(ctx context.Context) {
+	if m, _ := sb.Receiver.Current(); m.Renewals == 0 || !sb.Req.Recurring() {
+		return
+	}
+	ctx, cancel := timing.Part(ctx, timing.MonitorShare)
+	defer cancel()
+	if scores, err := sb.Scores.Read(ctx, []string{sb.Req.Node()}); err == nil {
+		sb.Scores.RewriteLost(ctx, scores)
+	}
 }
 
 // repeatsEndOfTimeline reports whether the WAL receiver streams a timeline that the cluster has left, and that is
