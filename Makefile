@@ -49,7 +49,8 @@ FUZZTIME ?= 20000x
 ##@ Use
 
 .PHONY: build
-build: ## build bin/pgsqlms, the agent, and bin/lab, the cluster to try it in
+## build bin/pgsqlms, the agent, and bin/lab, the cluster to try it in
+build:
 	$(BUILD) -o bin/pgsqlms ./cmd/pgsqlms
 	$(BUILD) -o bin/lab ./test/cmd/lab
 
@@ -63,7 +64,9 @@ COMMAND_DIR = $(DESTDIR)/usr/sbin
 UNIT_DIR    = $(DESTDIR)/usr/lib/systemd/system
 
 .PHONY: install
-install: bin/pgsqlms ## install the agent below $(DESTDIR)/usr/lib/ocf, a link to it in $(DESTDIR)/usr/sbin, and drop-ins for Pacemaker's unit and needrestart
+## install the agent below $(DESTDIR)/usr/lib/ocf, a link to it in $(DESTDIR)/usr/sbin, and drop-ins for Pacemaker's
+## unit and needrestart
+install: bin/pgsqlms
 	install -d -m 0755 "$(AGENT_DIR)"
 	install -m 0755 bin/pgsqlms "$(AGENT_DIR)/.pgsqlms.new"
 	mv -f "$(AGENT_DIR)/.pgsqlms.new" "$(AGENT_DIR)/pgsqlms"
@@ -76,29 +79,35 @@ install: bin/pgsqlms ## install the agent below $(DESTDIR)/usr/lib/ocf, a link t
 	[ -n "$(DESTDIR)" ] || PGSQLMS_AGENT_DIR="$(AGENT_DIR)" sh packaging/postinstall.sh
 
 .PHONY: packages
-packages: $(NFPM) ## make the deb and the rpm for this machine's architecture, in dist/
+## make the deb and the rpm for this machine's architecture, in dist/
+packages: $(NFPM)
 	rm -rf $(DIST)
 	@$(MAKE) --no-print-directory package-$(shell $(GO) env GOARCH)
 
 .PHONY: release
-release: ## make packages and archives for amd64 and arm64, and their checksums, in an empty dist/
+## make packages and archives for amd64 and arm64, and their checksums, in an empty dist/
+release:
 	rm -rf $(DIST)
 	@$(MAKE) --no-print-directory package-amd64 package-arm64
 	GO="$(GO)" VERSION="$(VERSION)" tools/release.sh $(DIST) amd64 arm64
 
 .PHONY: demo
-demo: root host-tools build ## show failovers and switchovers on a real cluster, on this machine (root); KEEP=1 leaves it up
+## show failovers and switchovers on a real cluster, on this machine (root); KEEP=1 leaves it up
+demo: root host-tools build
 	$(BUILD) -o bin/demo ./test/cmd/demo
 	bin/demo
 
 ##@ Develop
 
 .PHONY: check
-check: fmt-check lint unit ## the linter and "go test ./..."; needs no root
+## the linter and "go test ./..."; needs no root
+check: fmt-check lint unit
 
-# The lab's tree is made beside the stages that do not need it. The cluster, which mostly waits, runs beside the last one.
+# The lab's tree is made beside the stages that do not need it. The cluster, which mostly waits, runs beside the last
+# one.
 .PHONY: test
-test: root host-tools build ## check, the guards with a real PostgreSQL, and a failover, a switchover and a restore (root, 6 min)
+## check, the guards with a real PostgreSQL, and a failover, a switchover and a restore (root, 6 min)
+test: root host-tools build
 	@bin/lab tree & tree=$$!; trap 'kill $$tree 2>/dev/null' EXIT; $(MAKE) --no-print-directory check && wait $$tree
 	@$(MAKE) --no-print-directory -o build lab-quick & lab=$$!; \
 		$(MAKE) --no-print-directory -o build realpg-quick; realpg=$$?; wait $$lab && exit $$realpg
@@ -106,137 +115,173 @@ test: root host-tools build ## check, the guards with a real PostgreSQL, and a f
 full = set -f; GO="$(GO)" exec tools/test-full.sh $(1) tools/test-parts.sh $(PARTS)
 
 .PHONY: test-full
-test-full: root host-tools ## every test that has not passed on this commit yet (root, many hours); PARTS='race hosts-*' chooses
+## every test that has not passed on this commit yet (root, many hours); PARTS='race hosts-*' chooses
+test-full: root host-tools
 	@$(call full,run)
 
 .PHONY: test-parts
-test-parts: ## list the parts of test-full
+## list the parts of test-full
+test-parts:
 	@$(call full,list)
 
 .PHONY: test-results
-test-results: ## show the table of test-full for this commit, and fail unless all chosen parts have passed
+## show the table of test-full for this commit, and fail unless all chosen parts have passed
+test-results:
 	@$(call full,table)
 
 .PHONY: guards
-guards: root build ## take each guard out, and expect its test to fail (root); GUARDS names some
+## take each guard out, and expect its test to fail (root); GUARDS names some
+guards: root build
 	$(GO) run ./test/cmd/guards $(GUARDS)
 
 # What was measured takes hours, so it goes into a directory of its own each time, out of "make clean"'s way.
 OUT ?= bench-out/$(shell date -u +%Y%m%dT%H%M%SZ)
 
 .PHONY: bench
-bench: root host-tools build packages ## measure the agent against its peers and the floor, on this machine (root, an hour); BENCHFLAGS are given to bin/bench, OUT is where its figures go
+## measure the agent against its peers and the floor, on this machine (root, an hour); BENCHFLAGS are given to
+## bin/bench, OUT is where its figures go
+bench: root host-tools build packages
 	$(BUILD) -o bin/bench ./test/cmd/bench
-	out='$(OUT)'; bin/bench -json "$$out/bench.json" -markdown "$$out/bench.md" -svg "$$out/bench.svg" -logs "$$out/logs" $(BENCHFLAGS)
+	out='$(OUT)'; bin/bench -json "$$out/bench.json" -markdown "$$out/bench.md" -svg "$$out/bench.svg" \
+		-logs "$$out/logs" $(BENCHFLAGS)
 
 # SCENARIOS names some (F1 F5), N is how often each is played. SEED, RUNS or FOR make it the random mode.
 .PHONY: faults
-faults: root host-tools build failpoint-agent ## inject faults and check that nothing is lost, on this machine (root); SCENARIOS, N, SEED, RUNS, FOR as in docs/dev/faults.md; FAULTSFLAGS are given to bin/faults
+## inject faults and check that nothing is lost, on this machine (root); SCENARIOS, N, SEED, RUNS, FOR as in
+## docs/dev/faults.md; FAULTSFLAGS are given to bin/faults
+faults: root host-tools build failpoint-agent
 	$(BUILD) -o bin/faults ./test/cmd/faults
-	bin/faults $(if $(N),-n $(N)) $(if $(SEED),-seed $(SEED)) $(if $(RUNS),-runs $(RUNS)) $(if $(FOR),-for $(FOR)) $(FAULTSFLAGS) $(SCENARIOS)
+	bin/faults $(if $(N),-n $(N)) $(if $(SEED),-seed $(SEED)) $(if $(RUNS),-runs $(RUNS)) $(if $(FOR),-for $(FOR)) \
+		$(FAULTSFLAGS) $(SCENARIOS)
 
 # With SEED alone that seed is replayed. Otherwise seeds are played for a minute, or as FOR or RUNS say.
 .PHONY: sim
-sim: ## play random faults in the simulator; FOR, RUNS, SEED and SIMFLAGS as in docs/dev/simulator.md
+## play random faults in the simulator; FOR, RUNS, SEED and SIMFLAGS as in docs/dev/simulator.md
+sim:
 	$(GO) test -c -o bin/sim ./test/sim
 	bin/sim -test.run '^TestSearch$$' $(if $(SEED),-seed $(SEED)) $(if $(RUNS),-runs $(RUNS)) \
 		$(if $(FOR),-for $(FOR),$(if $(SEED)$(RUNS),,-for 1m)) $(SIMFLAGS)
 
 .PHONY: fmt
-fmt: ## format the Go files
+## format the Go files
+fmt:
 	gofmt -w $(GO_DIRS)
 
 .PHONY: lint
-lint: $(LINT) ## run the linter, which includes go vet
+## run the linter, which includes go vet
+lint: $(LINT)
 	$(LINT) run ./...
 
 .PHONY: reference
-reference: ## write docs/reference*.md and the manual pages anew from package metadata
+## write docs/reference*.md and the manual pages anew from package metadata
+reference:
 	$(GO) run ./metadata/gen .
 
 .PHONY: clean
-clean: ## remove what was built; the lab's cached tree stays
+## remove what was built; the lab's cached tree stays
+clean:
 	rm -rf bin dist .cache coverage.out
 
 .PHONY: help
-help: ## show this
-	@awk 'BEGIN { FS = ":.*## " } \
-		/^##@ / { printf "\n%s\n", substr($$0, 5) } \
-		/^[a-z-]+:.*## / { printf "  %-12s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
+## show this
+help:
+	@awk -F : '/^##@ / { printf "\n%s\n", substr($$0, 5) } \
+		/^## / { text = text substr($$0, 3); next } \
+		/^[a-z-]+:/ && text != "" { printf "  %-12s%s\n", $$1, text } \
+		{ text = "" }' $(firstword $(MAKEFILE_LIST))
 
 ##@ Single steps
 
 GO_DIRS = cmd internal metadata test
 
 .PHONY: fmt-check
-fmt-check: ## check that the Go files are formatted
+## check that the Go files are formatted
+fmt-check:
 	@files=$$(gofmt -l $(GO_DIRS)) || exit; test -z "$$files" || \
 		{ echo "not formatted, run \"make fmt\":" $$files >&2; exit 1; }
 
-# Without shellcheck and pyflakes, which actionlint would use where they are installed: the result is the same on every machine.
+# Without shellcheck and pyflakes, which actionlint would use where they are installed: the result is the same on every
+# machine.
 .PHONY: workflow-check
-workflow-check: $(ACTIONLINT) ## check the GitHub workflows
+## check the GitHub workflows
+workflow-check: $(ACTIONLINT)
 	$(ACTIONLINT) -shellcheck= -pyflakes= .github/workflows/*.yml
 
 .PHONY: tidy-check
-tidy-check: ## check that go.mod is tidy
+## check that go.mod is tidy
+tidy-check:
 	$(GO) mod tidy -diff
 
 # TEST_TIMEOUT ends a package whose test hangs in spite of its own bound; its lab goes with it.
 TEST_TIMEOUT ?= 2h
 
 .PHONY: unit
-unit: ## unit, property and black-box tests, the fuzz targets' seeds, the simulator's fixed seeds
+## unit, property and black-box tests, the fuzz targets' seeds, the simulator's fixed seeds
+unit:
 	$(GO) test -vet=off -count=1 -timeout $(TEST_TIMEOUT) ./...
 	$(GO) test -count=1 -tags failpoint ./internal/failpoint
 
 .PHONY: unprivileged
-unprivileged: root host-tools ## "go test ./..." as an ordinary user, without network (root)
+## "go test ./..." as an ordinary user, without network (root)
+unprivileged: root host-tools
 	GO="$(GO)" tools/unprivileged.sh go test ./...
 
 # In the black-box tests, the detector would see only the fakes: the agent is a program of its own there.
 .PHONY: race
-race: ## "go test ./..." with the race detector, except the black box; needs a C compiler
-	CGO_ENABLED=1 PGSQLMS_FULL= $(GO) test -race -count=1 -timeout $(TEST_TIMEOUT) $$($(GO) list ./... | grep -v /test/blackbox)
+## "go test ./..." with the race detector, except the black box; needs a C compiler
+race:
+	CGO_ENABLED=1 PGSQLMS_FULL= $(GO) test -race -count=1 -timeout $(TEST_TIMEOUT) \
+		$$($(GO) list ./... | grep -v /test/blackbox)
 
 .PHONY: grafana
-grafana: ## check the dashboard against Grafana's own definition
+## check the dashboard against Grafana's own definition
+grafana:
 	cd tools/grafana && $(GO) test -count=1 .
 
 .PHONY: fuzz
-fuzz: ## each fuzz target, for FUZZTIME (a number as 20000x, or a time as 5m)
+## each fuzz target, for FUZZTIME (a number as 20000x, or a time as 5m)
+fuzz:
 	GO="$(GO)" tools/fuzz.sh $(FUZZTIME)
 
 .PHONY: realpg
-realpg: root build ## tests with a real PostgreSQL, in the lab's tree (root)
+## tests with a real PostgreSQL, in the lab's tree (root)
+realpg: root build
 	GO="$(GO)" TEST_TIMEOUT="$(TEST_TIMEOUT)" tools/realpg.sh
 
 .PHONY: realpg-quick
-realpg-quick: root build ## those that test/guards/lists names (root)
+## those that test/guards/lists names (root)
+realpg-quick: root build
 	GO="$(GO)" TEST_TIMEOUT="$(TEST_TIMEOUT)" tools/realpg.sh quick
 
 .PHONY: lab-quick
-lab-quick: root build ## a failover, a switchover and a restore in one cluster, and the flushes (root)
+## a failover, a switchover and a restore in one cluster, and the flushes (root)
+lab-quick: root build
 	$(GO) test -tags lab -vet=off -count=1 ./test/flush
-	$(GO) test -tags lab -vet=off -count=1 -timeout $(TEST_TIMEOUT) -run '^TestFailoverSwitchoverAndRestore$$' ./test/e2e
+	$(GO) test -tags lab -vet=off -count=1 -timeout $(TEST_TIMEOUT) \
+		-run '^TestFailoverSwitchoverAndRestore$$' ./test/e2e
 
 .PHONY: lab-test
-lab-test: root build failpoint-agent packages ## all tests with a cluster, those of the packages, and the meta-data's validators (root); LABS names some groups
+## all tests with a cluster, those of the packages, and the meta-data's validators (root); LABS names some groups
+lab-test: root build failpoint-agent packages
 	GO="$(GO)" TEST_TIMEOUT="$(TEST_TIMEOUT)" tools/lab-test.sh $(LABS)
 
 # SLICE names some of the slices; "make matrix SLICE=list" lists them.
 .PHONY: matrix
-matrix: root host-tools build failpoint-agent ## the tests on other releases of Debian, PostgreSQL and Pacemaker, beside PAF and earlier releases (root, hours); SLICE names some
+## the tests on other releases of Debian, PostgreSQL and Pacemaker, beside PAF and earlier releases (root, hours); SLICE
+## names some
+matrix: root host-tools build failpoint-agent
 	$(BUILD) -o bin/demo ./test/cmd/demo
 	$(BUILD) -o bin/faults ./test/cmd/faults
 	GO="$(GO)" tools/matrix.sh $(SLICE)
 
 .PHONY: cookbook
-cookbook: root host-tools build ## type the manual's procedures for clusters that were set up by hand, such as a migration (root)
+## type the manual's procedures for clusters that were set up by hand, such as a migration (root)
+cookbook: root host-tools build
 	$(GO) test -tags lab,cookbook -count=1 -v -timeout $(TEST_TIMEOUT) -skip 'OnHosts$$' ./test/pages
 
 .PHONY: soak
-soak: root host-tools packages ## run pgbench on busy CPUs in the quick start's cluster, where no node may be fenced (root, 25 min)
+## run pgbench on busy CPUs in the quick start's cluster, where no node may be fenced (root, 25 min)
+soak: root host-tools packages
 	$(GO) test -tags lab,soak -count=1 -v -timeout $(TEST_TIMEOUT) -run '^TestLoadFencesNoNodeOnHosts$$' ./test/pages
 
 # For tests alone: it can be told to die at a named step.
@@ -244,7 +289,8 @@ soak: root host-tools packages ## run pgbench on busy CPUs in the quick start's 
 failpoint-agent:
 	$(BUILD) -tags failpoint -o bin/pgsqlms-failpoint ./cmd/pgsqlms
 
-# Git's state is in the version already; whether Go finds it depends on the kind of checkout, and would change the bytes.
+# Git's state is in the version already; whether Go finds it depends on the kind of checkout, and would change the
+# bytes.
 # The binary is checked to be static, and without failpoints, before it is packed.
 .PHONY: package-%
 package-%: $(NFPM)
@@ -254,13 +300,14 @@ package-%: $(NFPM)
 	GO="$(GO)" VERSION="$(VERSION)" tools/packages.sh $* $(DIST)/build/$*/pgsqlms $(NFPM) $(DIST)
 
 .PHONY: host-tools
-host-tools: ## install what the lab needs on this machine, where apt-get is there
+## install what the lab needs on this machine, where apt-get is there
+host-tools:
 	tools/host-tools.sh
 
 .PHONY: root
 root:
-	@test "$$(id -u)" = 0 || { echo "$(or $(MAKECMDGOALS),this) needs root: it runs nodes in namespaces and mounts their" \
-		"file systems. Run it with sudo, or run \"make check\", which does not need root." >&2; exit 1; }
+	@test "$$(id -u)" = 0 || { echo "$(or $(MAKECMDGOALS),this) needs root: it runs nodes in namespaces and mounts" \
+		"their file systems. Run it with sudo, or run \"make check\", which does not need root." >&2; exit 1; }
 
 $(LINT):
 	@echo "building golangci-lint $(LINT_VERSION), once; this takes some minutes"

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Before the package goes: prerm of the deb, %preun of the rpm. A node without the agent cannot stop PostgreSQL, and
-# Pacemaker fences it for that (docs/dev/design.md). What cannot be told in time does not keep the package: a node that is
-# broken has to be cleared up, too.
+# Pacemaker fences it for that (docs/dev/design.md). What cannot be told in time does not keep the package: a node that
+# is broken has to be cleared up, too.
 case $1 in
 remove | 0) ;;
 *) exit 0 ;; # an upgrade
@@ -9,7 +9,8 @@ esac
 
 # Nothing can answer at the port any more.
 leave() {
-	[ ! -d /run/systemd/system ] || timeout -k 1 10 systemctl --quiet disable --now pgsqlms-http.socket pgsqlms-http.service \
+	[ ! -d /run/systemd/system ] || timeout -k 1 10 systemctl --quiet disable --now \
+		pgsqlms-http.socket pgsqlms-http.service \
 		pgsqlms-http-source.socket pgsqlms-http-source.service </dev/null 2>/dev/null
 	exit 0
 }
@@ -31,11 +32,12 @@ case $maintenance in
 esac
 
 cat >&2 <<END
-pgsqlms: not removed: Pacemaker runs here with a resource of this agent, and fences a node on which it finds no agent to stop
-PostgreSQL with. Expected maintenance mode, no such resource, or no Pacemaker on this node. To do, one of:
+pgsqlms: not removed: Pacemaker runs here with a resource of this agent, and fences a node on which it finds no agent to
+stop PostgreSQL with. Expected maintenance mode, no such resource, or no Pacemaker on this node. To do, one of:
   crm_attribute --name maintenance-mode --update true      # to exchange the package, then back to false
   pgsqlms leave                                            # on the primary, which goes on as a single server
-  pcs resource delete CLONE                                # stops PostgreSQL on all nodes; or: crm configure delete RESOURCE
+  pcs resource delete CLONE                                # stops PostgreSQL on all nodes;
+                                                           # or: crm configure delete RESOURCE
   systemctl stop pacemaker                                 # where this node leaves the cluster
 END
 exit 1

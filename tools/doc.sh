@@ -1,6 +1,7 @@
 #!/bin/sh
 # Puts the pages together as packages and archives have them: tools/doc.sh DIRECTORY
-# docs/dev, which is for developers of the project, stays out. Links to it, to CONTRIBUTING.md and to sources become plain text.
+# docs/dev, which is for developers of the project, stays out. Links to it, to CONTRIBUTING.md and to sources become
+# plain text.
 set -eu
 
 [ $# = 1 ] || { echo "usage: $0 DIRECTORY" >&2; exit 2; }

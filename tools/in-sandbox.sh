@@ -1,12 +1,13 @@
 #!/bin/sh
-# Runs a test binary in a throw-away root of the lab's Debian tree: "go test -exec tools/in-sandbox.sh ...". So the tests
-# find a real PostgreSQL and may do as root what they like, while this machine needs neither and keeps nothing of it.
+# Runs a test binary in a throw-away root of the lab's Debian tree: "go test -exec tools/in-sandbox.sh ...". So the
+# tests find a real PostgreSQL and may do as root what they like, while this machine needs neither and keeps nothing of
+# it.
 #
 # go test calls this in the package's directory, with the binary and its arguments. The checkout is seen in there under
 # the same path, read-only.
 #
-# PGSQLMS_SUITE is the tree's Debian release, this machine's if it is not set. PGSQLMS_BINDIR has the programs of another
-# PostgreSQL on this machine, which is then tested instead of the tree's.
+# PGSQLMS_SUITE is the tree's Debian release, this machine's if it is not set. PGSQLMS_BINDIR has the programs of
+# another PostgreSQL on this machine, which is then tested instead of the tree's.
 set -eu
 
 binary=$1

@@ -25,8 +25,10 @@ done)
 # run GROUP PACKAGE TESTS prints what it has to say in one piece, at its end.
 run() {
 	local output code=0
-	[ -z "${PGSQLMS_LAB:-}" ] || [ "$slot" = 0 ] || PGSQLMS_LAB+=$slot # runs beside each other cannot share a cluster's name
-	output=$("$GO" test -tags lab -count=1 ${PGSQLMS_FULL:+-v} -timeout "$TEST_TIMEOUT" -run "^($3)\$" "$2" 2>&1) || code=1
+	# runs beside each other cannot share a cluster's name
+	[ -z "${PGSQLMS_LAB:-}" ] || [ "$slot" = 0 ] || PGSQLMS_LAB+=$slot
+	output=$("$GO" test -tags lab -count=1 ${PGSQLMS_FULL:+-v} -timeout "$TEST_TIMEOUT" \
+		-run "^($3)\$" "$2" 2>&1) || code=1
 	echo "$output"
 	return "$code"
 }

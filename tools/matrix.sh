@@ -1,7 +1,7 @@
 #!/bin/sh
 # Tries other releases of Debian, PostgreSQL, Pacemaker and the agent, in slices: tools/matrix.sh [SLICE...]
-# Without a name it plays all, which takes hours; "list" lists them. The result of each is a line of a table, and its log is in
-# the directory OUT.
+# Without a name it plays all, which takes hours; "list" lists them. The result of each is a line of a table, and its
+# log is in the directory OUT.
 set -u
 
 releases='bullseye bookworm trixie testing'
@@ -27,7 +27,10 @@ play() {
 	case $1 in
 	postgresql-minor) tests lab,matrix ./test/pages '^TestMinorUpgradeOfPostgreSQL$' ;;
 	postgresql-*) GO="$go" tools/postgresql.sh "${1#postgresql-}" tools/realpg.sh ;;
-	cluster-*) tools/postgresql.sh "${1#cluster-}" "$go" test -tags lab,matrix -count=1 -v -timeout 3h -run '^TestClusterOfAnotherPostgreSQL$' ./test/mixed ;;
+	cluster-*)
+		tools/postgresql.sh "${1#cluster-}" "$go" test -tags lab,matrix -count=1 -v -timeout 3h \
+			-run '^TestClusterOfAnotherPostgreSQL$' ./test/mixed
+		;;
 	*-quickstart) PGSQLMS_SUITE=${1%-quickstart} tests lab ./test/pages '^TestManualSetupDebian$' ;;
 	*-create) PGSQLMS_SUITE=${1%-create} tests lab ./test/e2e '^TestResourcesCreatedAsInTheQuickStart$' ;;
 	*-e2e) PGSQLMS_SUITE=${1%-e2e} tests lab ./test/e2e . ;;
@@ -35,7 +38,10 @@ play() {
 	*-faults) bin/faults -suite "${1%-faults}" -name "${1%-faults}" -mode sync -brief ${FAULTSFLAGS:-} ;;
 	logical) tests lab,matrix ./test/topology/logical . ;;
 	paf) tests lab,matrix ./test/mixed '^TestFromPAFAndBack$' ;;
-	older) tests lab,matrix ./test/mixed '^(TestUpgradeAndDowngrade|TestUnequalNodesBesideAnOlderAgent|TestASecondInitEndsTheDependenceOnTheVirtualIP)$' ;;
+	older)
+		older='TestUpgradeAndDowngrade|TestUnequalNodesBesideAnOlderAgent'
+		tests lab,matrix ./test/mixed "^($older|TestASecondInitEndsTheDependenceOnTheVirtualIP)\$"
+		;;
 	pacemaker) tests lab,matrix ./test/mixed '^TestPacemakerIsUpgradedNodeByNode$' ;;
 	release) GO="$go" tools/release-twice.sh ;;
 	arm64) GO="$go" tools/arm64.sh ;;

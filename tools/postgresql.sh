@@ -1,8 +1,8 @@
 #!/bin/sh
 # Runs a command with a PostgreSQL of another major version for the tests: tools/postgresql.sh MAJOR COMMAND...
 #
-# 15 is that of Debian 12, in the lab's tree. 19 is from Debian's experimental, and the others are from conda-forge, which needs
-# micromamba. They stay in .cache/postgresql-MAJOR.
+# 15 is that of Debian 12, in the lab's tree. 19 is from Debian's experimental, and the others are from conda-forge,
+# which needs micromamba. They stay in .cache/postgresql-MAJOR.
 set -eu
 
 [ $# -ge 2 ] || { echo "usage: $0 MAJOR COMMAND..." >&2; exit 2; }
@@ -21,7 +21,8 @@ if [ ! -x "$dir/bin/postgres" ] && [ "$major" = 19 ]; then
 elif [ ! -x "$dir/bin/postgres" ]; then
 	command -v micromamba >/dev/null || {
 		echo "$0: PostgreSQL $major is not in Debian 12, and micromamba, which gets it from conda-forge, is not" \
-			"installed; https://mamba.readthedocs.io has it. Or set PGSQLMS_BINDIR to the programs of your own, and run make realpg" >&2
+			"installed; https://mamba.readthedocs.io has it. Or set PGSQLMS_BINDIR to the programs of your own," \
+			"and run make realpg" >&2
 		exit 1
 	}
 	rm -rf "$dir"

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Runs the tests that need a real PostgreSQL (build tag realpg) in the lab's Debian tree: tools/realpg.sh [quick] [FLAG...]
+# Runs the tests that need a real PostgreSQL (build tag realpg) in the lab's Debian tree:
+# tools/realpg.sh [quick] [FLAG...]
 # "quick" runs only those that test/guards/lists names. Flags, such as -test.v, go to each test binary.
 #
-# The tests mostly wait, and many change the machine that they run on. So they run in small batches, each in a sandbox of its own,
-# REALPG_JOBS of them at a time.
+# The tests mostly wait, and many change the machine that they run on. So they run in small batches, each in a sandbox
+# of its own, REALPG_JOBS of them at a time.
 set -euo pipefail
 
 : "${GO:=go}" "${TEST_TIMEOUT:=2h}" "${REALPG_JOBS:=$((3 * $(nproc)))}"

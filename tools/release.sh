@@ -1,6 +1,6 @@
 #!/bin/sh
-# Adds to the packages in a directory an archive for each architecture, the checksums of all, and, where dpkg-deb is there, the
-# files that make the directory an apt repository: tools/release.sh DIRECTORY GOARCH...
+# Adds to the packages in a directory an archive for each architecture, the checksums of all, and, where dpkg-deb is
+# there, the files that make the directory an apt repository: tools/release.sh DIRECTORY GOARCH...
 set -eu
 
 [ $# -ge 2 ] || { echo "usage: $0 DIRECTORY GOARCH..." >&2; exit 2; }
@@ -31,13 +31,18 @@ rm -rf stage build
 if command -v dpkg-deb >/dev/null && ls pgsqlms_*.deb >/dev/null 2>&1; then
 	for deb in pgsqlms_*.deb; do
 		dpkg-deb --field "$deb"
-		printf 'Filename: ./%s\nSize: %s\nSHA256: %s\n\n' "$deb" "$(stat -c %s "$deb")" "$(sha256sum "$deb" | cut -d' ' -f1)"
+		printf 'Filename: ./%s\nSize: %s\nSHA256: %s\n\n' \
+			"$deb" "$(stat -c %s "$deb")" "$(sha256sum "$deb" | cut -d' ' -f1)"
 	done >Packages
-	printf 'Origin: pgsqlms\nDate: %s\nSHA256:\n %s %s Packages\n' "$(LC_ALL=C date -u -d "@$epoch" '+%a, %d %b %Y %H:%M:%S UTC')" \
+	printf 'Origin: pgsqlms\nDate: %s\nSHA256:\n %s %s Packages\n' \
+		"$(LC_ALL=C date -u -d "@$epoch" '+%a, %d %b %Y %H:%M:%S UTC')" \
 		"$(sha256sum Packages | cut -d' ' -f1)" "$(stat -c %s Packages)" >Release
 fi
 cat SHA256SUMS
 
 case $version in
-*+*) echo "warning: $version is no release: expected a clean checkout of the commit that has set cmd/pgsqlms/VERSION" >&2 ;;
+*+*)
+	echo "warning: $version is no release: expected a clean checkout of the commit that has set" \
+		"cmd/pgsqlms/VERSION" >&2
+	;;
 esac

@@ -14,7 +14,9 @@ test_files() {
 with=$(test_files "$tag")
 without=$(test_files '')
 tests=$(comm -23 <(echo "$with") <(echo "$without") | xargs -r awk -F '[ (]' '
-	/^func (Test|Fuzz|Example)/ && $2 != "TestMain" { package = FILENAME; sub("/[^/]*$", "", package); print package, $2 }')
+	/^func (Test|Fuzz|Example)/ && $2 != "TestMain" {
+		package = FILENAME; sub("/[^/]*$", "", package); print package, $2
+	}')
 if [ -z "$tests" ]; then
 	echo "$0: found no test with the build tag $tag, expected some" >&2
 	exit 1

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Prints the parts of "make test-full" as lines of "NAME COMMAND", the cheap ones first. Each command builds what it needs,
-# so that it can run alone on a new machine.
+# Prints the parts of "make test-full" as lines of "NAME COMMAND", the cheap ones first. Each command builds what it
+# needs, so that it can run alone on a new machine.
 set -euo pipefail
 
 for target in fmt-check lint workflow-check tidy-check grafana unit unprivileged fuzz race realpg guards; do

@@ -14,7 +14,8 @@ number=$(cat $file)
 # Without a .git here, git would describe a repository that only surrounds this tree.
 head=
 if [ -e .git ]; then
-	head=$(git rev-parse --verify HEAD) || echo "warning: git cannot read this clone, so version $number names no commit" >&2
+	head=$(git rev-parse --verify HEAD) ||
+		echo "warning: git cannot read this clone, so version $number names no commit" >&2
 fi
 
 if [ "${1:-}" = --time ]; then
@@ -30,7 +31,8 @@ git diff --quiet HEAD -- || dirty=.dirty
 
 # The oldest commit of a shallow clone seems to add every file.
 if grep -qsx "$base" "$(git rev-parse --git-path shallow)"; then
-	echo "warning: this clone is too shallow to count the commits since $number, so its package may not upgrade an earlier build; run git fetch --unshallow" >&2
+	echo "warning: this clone is too shallow to count the commits since $number, so its package may not" \
+		"upgrade an earlier build; run git fetch --unshallow" >&2
 elif [ "$count$dirty" = 0 ]; then
 	echo "$number"
 	exit

@@ -47,14 +47,16 @@ func TestAPackageIsReadInOneSitting(t *testing.T) {
 
 // A tab counts as four columns. A test may have longer lines for its data, such as a CIB or the lines of a log.
 func TestLinesEndAt120Columns(t *testing.T) {
+	withoutSuffix := []string{"../../Makefile", "../../.ci/run"}
 	check := func(name string, _ fs.DirEntry, err error) error {
-		if err != nil || !strings.HasSuffix(name, ".go") {
+		isGo := strings.HasSuffix(name, ".go")
+		if err != nil || !isGo && !strings.HasSuffix(name, ".sh") && !slices.Contains(withoutSuffix, name) {
 			return err
 		}
 		text, err := os.ReadFile(name)
 		require.NoError(t, err)
 		var data map[int]bool
-		if strings.HasSuffix(name, "_test.go") || strings.HasPrefix(name, "../../test/") {
+		if strings.HasSuffix(name, "_test.go") || isGo && strings.HasPrefix(name, "../../test/") {
 			data = linesWithStrings(text)
 		}
 		for n, line := range strings.Split(string(text), "\n") {
@@ -64,8 +66,8 @@ func TestLinesEndAt120Columns(t *testing.T) {
 		}
 		return nil
 	}
-	for _, dir := range []string{"cmd", "internal", "metadata", "test"} {
-		require.NoError(t, filepath.WalkDir(filepath.Join("../..", dir), check))
+	for _, top := range []string{".ci", "Makefile", "cmd", "internal", "metadata", "packaging", "test", "tools"} {
+		require.NoError(t, filepath.WalkDir(filepath.Join("../..", top), check))
 	}
 }
 
