@@ -44,7 +44,7 @@ func (h *Handler) measureBacklog(ctx context.Context, control datadir.ControlDat
 func (h *Handler) checkRestart(ctx context.Context, control datadir.ControlData, m LastMonitor, s crm.State) error {
 	err := h.Server.EndOrphans(ctx) // they may still write WAL, and send it
 	if err == nil {
-		proof := restartProof{self: h.Req.Node(), guard: h.Conf.SyncGuard, record: m.Record, held: m.FlushedLSN}
+		proof := restartProof{self: h.Req.Node(), guard: h.Conf.SyncGuard, record: m.Record, flushed: m.FlushedLSN}
 		err = proveRestart(ctx, h.DB, control, proof, runningStandbys(s, h.Req.Instance, h.Req.Node()))
 	}
 	if err != nil {

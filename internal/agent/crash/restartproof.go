@@ -30,7 +30,7 @@ type restartProof struct {
 	self       string
 	guard      bool    // the parameter sync_guard
 	record     string  // the cluster's record, as the last monitor saw it
-	held       wal.LSN // how far that monitor found the WAL flushed
+	flushed    wal.LSN // how far that monitor found the WAL flushed
 	checkpoint wal.LSN // the location of the last checkpoint record
 	local      pg.CrashEnd
 	standbys   []standbyEnd // every standby that Pacemaker runs
@@ -114,9 +114,9 @@ func (p restartProof) objection() error {
 	case end.LSN <= p.checkpoint:
 		return fmt.Errorf("%w: found its end at %s, expected it after the last checkpoint at %s",
 			errWALDamaged, end.LSN, p.checkpoint)
-	case end.LSN < p.held && p.held != election.FlushedLSNUnknown: // a standby that is stopped may have the rest
+	case end.LSN < p.flushed && p.flushed != election.FlushedLSNUnknown: // a standby that is stopped may have the rest
 		return fmt.Errorf("%w: found its end at %s, expected %s, which a monitor has found flushed", errWALDamaged,
-			end.LSN, p.held)
+			end.LSN, p.flushed)
 	}
 	var voters []string
 	for _, s := range p.standbys {

@@ -22,7 +22,7 @@ func TestARestartInPlaceNeedsProof(t *testing.T) {
 		}
 	}
 	aloneAfterHolding := func(lsn wal.LSN) func(*restartProof) {
-		return func(p *restartProof) { answers(0, "sync=b:1:b")(p); p.held = lsn }
+		return func(p *restartProof) { answers(0, "sync=b:1:b")(p); p.flushed = lsn }
 	}
 	const short, few = "its WAL is damaged or cut short", "expected enough to hold every commit"
 	for name, c := range map[string]struct {
@@ -37,7 +37,7 @@ func TestARestartInPlaceNeedsProof(t *testing.T) {
 		"one has more of it":         {flushed(reach+8, length), short},
 		"its length is damaged here": {flushed(reach, 100), short},
 		"damage before a checkpoint": {func(p *restartProof) { p.checkpoint = end }, short},
-		"a monitor has seen as much": {func(p *restartProof) { p.held = end }, ""},
+		"a monitor has seen as much": {func(p *restartProof) { p.flushed = end }, ""},
 		"a monitor has seen more": {aloneAfterHolding(end + 8),
 			short + ": found its end at 0/5000100, expected 0/5000108, which a monitor"},
 		"a monitor has noted no LSN": {aloneAfterHolding(election.FlushedLSNUnknown), ""},
