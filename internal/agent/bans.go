@@ -18,7 +18,7 @@ func (a *agent) recallConstraints(ctx context.Context) {
 	if !a.State.IsNew() || a.Req.Node() == "" {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	cib, err := a.CRM.CIB(ctx)
 	if err != nil {

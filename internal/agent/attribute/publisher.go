@@ -57,13 +57,10 @@ type Publisher struct {
 	State state.Section[State]
 }
 
-// Last returns the cached value, and when it was written or checked. The value is empty if none is known.
+// Last returns the cached value, and when it was written or checked. The value is empty if nothing was written.
 func (p *Publisher) Last(a Attribute) (string, time.Time) {
 	s := p.State.Get()
 	value, at := a.cache(&s)
-	if *value == a.cached(unknown) {
-		return "", *at
-	}
 	return *value, *at
 }
 
@@ -104,9 +101,8 @@ func (a Attribute) cached(value string) string {
 }
 
 func (p *Publisher) isCurrent(a Attribute, cached string) bool {
-	s := p.State.Get()
-	last, at := a.cache(&s)
-	return *last == cached && (a.renewal == 0 || system.Within(p.Host, *at, a.renewal))
+	last, at := p.Last(a)
+	return last == cached && (a.renewal == 0 || system.Within(p.Host, at, a.renewal))
 }
 
 // unknown is cached after a failed write, and equals no value. Example: the write of B times out, but attrd takes it.

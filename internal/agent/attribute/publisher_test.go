@@ -65,8 +65,6 @@ func TestAValueIsWrittenAfterAWriteThatMayHaveReplacedIt(t *testing.T) {
 		require.NoError(t, a.Attributes.Publish(t.Context(), published, "A"))
 		cluster.Failing = context.DeadlineExceeded // attrd takes the value all the same
 		require.Error(t, a.Attributes.Publish(t.Context(), published, "B"))
-		last, _ := a.Attributes.Last(published)
-		assert.Empty(t, last)
 
 		cluster.Failing = nil
 		require.NoError(t, a.Attributes.Publish(t.Context(), published, "A"))

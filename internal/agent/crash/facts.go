@@ -114,7 +114,7 @@ func (h *Handler) standbysSuffice(ctx context.Context, m LastMonitor, s crm.Stat
 // allRunThisAgent reports whether none of the nodes runs PAF, which would promote a node without checking that it has
 // every commit.
 func (h *Handler) allRunThisAgent(ctx context.Context, nodes []string) bool {
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	versions, err := h.CRM.PrivateOfAll(ctx, crm.VersionAttribute(h.Req.Instance))
 	return err == nil && !slices.ContainsFunc(nodes, func(node string) bool { return versions[node] == "" })

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 )
 
@@ -29,7 +30,8 @@ func (h *Handler) ReportedFile() string { return h.Dir.Path(".reported") }
 // CorrectDoubleCount is CorrectCount for a monitor: it does nothing until the recovery is over. Changing an attribute
 // aborts the transition, and Pacemaker may then stop a healthy standby to give its place in the clone to another node.
 func (h *Handler) CorrectDoubleCount(ctx context.Context) {
-	if info, err := h.Host.Stat(h.ReportedFile()); err == nil && h.Host.Now().Sub(info.Modified) >= correctionDelay {
+	info, err := h.Host.Stat(h.ReportedFile())
+	if err == nil && !system.Within(h.Host, info.Modified, correctionDelay) {
 		ctx, cancel := timing.Part(ctx, timing.AnswerShare) // no later monitor tries again
 		defer cancel()
 		h.CorrectCount(ctx)

@@ -35,7 +35,7 @@ func (p *DelayPublisher) Verify(ctx context.Context, delay time.Duration) {
 	if p.Req.Node() == "" {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	if err := p.write(ctx, delay); err != nil {
 		p.Log.Infof("the next monitor tries again to publish this node's recovery_min_apply_delay of %s: %v", delay,

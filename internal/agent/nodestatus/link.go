@@ -29,7 +29,7 @@ func (p *LinkPublisher) Publish(ctx context.Context, addresses []crm.LinkedAddre
 }
 
 func (p *LinkPublisher) publish(ctx context.Context, address crm.LinkedAddress) error {
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	up, err := p.Host.HasLink(ctx, address)
 	if err != nil {

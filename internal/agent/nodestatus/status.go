@@ -64,14 +64,25 @@ func (r *Reporter) Show(ctx context.Context, n Notice) {
 		err = nodereport.Status{Text: text, Code: n.Code, Message: n.Message, Nodes: n.Nodes}.Publish(ctx, r.CRM, self,
 			r.Req.Instance)
 	}
+	r.noteWrite(n, err)
 	if err != nil {
 		r.Log.Warnf("the node's status cannot be shown (%s): %v", text, err)
-		return
-	}
-	if text != "" && !same {
+	} else if text != "" && !same {
 		r.Log.Warnf("%s", text)
 	}
-	r.State.Update(func(m *State) { m.StatusText, m.StatusSubject, m.StatusWrittenAt = text, n.Subject, r.Host.Now() })
+}
+
+// noteWrite records a write of the attribute. attrd may take a text although the call times out. So a failed write is
+// repeated, and its text is deleted later like any other.
+func (r *Reporter) noteWrite(n Notice, err error) {
+	r.State.Update(func(m *State) {
+		if err == nil || n.Text != "" {
+			m.StatusText, m.StatusSubject = n.Text, n.Subject
+		}
+		if m.StatusWrittenAt = r.Host.Now(); err != nil {
+			m.StatusWrittenAt = time.Time{}
+		}
+	})
 }
 
 // ShowOfRepair shows how a repair of this node is going. No monitor runs while the instance is stopped, so the repair
@@ -113,13 +124,14 @@ func (r *Reporter) ShowAtOnce(ctx context.Context, text string) {
 	if text == "" {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
-	if err := (nodereport.Status{Text: text}).Publish(ctx, r.CRM, r.Req.Node(), r.Req.Instance); err != nil {
+	err := nodereport.Status{Text: text}.Publish(ctx, r.CRM, r.Req.Node(), r.Req.Instance)
+	if err != nil {
 		r.Log.Infof("the node's status cannot be shown (%s): %v", text, err)
-		return
 	}
-	r.State.Save(func(m *State) { m.StatusText, m.StatusSubject, m.StatusWrittenAt = text, text, r.Host.Now() })
+	r.noteWrite(Notice{Subject: text, Text: text}, err)
+	r.State.FlushOrLog()
 }
 
 // SetWarning sets what is shown when nothing worse is: what is wrong with the agent's connection, or with its disk.

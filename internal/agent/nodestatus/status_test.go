@@ -1,6 +1,7 @@
 package nodestatus_test
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"time"
@@ -79,4 +80,14 @@ func TestTheCauseOfARepairDoesNotReplaceItsStatusAtOnce(t *testing.T) {
 	require.NoError(t, a.Status.ShowOfRepair(t.Context(), "b", nodereport.Status{Text: "under repair"}))
 	a.Status.ShowText(t.Context(), "does not stream")
 	assert.Equal(t, "under repair", cluster.Status["b"])
+}
+
+func TestAStatusIsEndedEvenIfItsWriteHasTimedOut(t *testing.T) {
+	a, cluster := agenttest.New(nil)
+	a.Conf.Repair = metadata.RepairOff
+	cluster.Failing = context.DeadlineExceeded // attrd takes the text all the same
+	a.Status.ShowText(t.Context(), "does not stream")
+	cluster.Failing = nil
+	a.Status.ShowText(t.Context(), "")
+	assert.Empty(t, cluster.Status["b"])
 }

@@ -47,7 +47,7 @@ func (rk *Keeper) ReconcileBriefly(ctx context.Context) (*election.Record, error
 
 // Refresh reconciles the record, so that this node will recognize an older one later.
 func (rk *Keeper) Refresh(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	_, err := rk.Reconcile(ctx)
 	return err

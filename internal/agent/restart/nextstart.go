@@ -19,7 +19,7 @@ func (p *Planner) Monitor(ctx context.Context) {
 	if !p.Req.Recurring() || !p.State.Due(p.Host, checkInterval, checked) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	next, err := p.nextStart(ctx)
 	if err == nil {

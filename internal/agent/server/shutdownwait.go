@@ -71,7 +71,7 @@ func (s *Server) leastWait(ctx context.Context) time.Duration {
 
 // members returns the nodes of this partition, or none if Pacemaker does not answer in time.
 func (s *Server) members(ctx context.Context) []string {
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	members, err := s.CRM.Members(ctx)
 	if err != nil {

@@ -98,7 +98,9 @@ func (sy *Keeper) prepareList(ctx context.Context, status query.Status, excluded
 		}
 	}
 
-	// The attribute comes last: the primary adds this node to its list only when it finds the attribute.
+	// The attribute comes last: the primary adds this node to its list only when it finds the attribute. attrd may take
+	// it although the call times out, so NoteCannotStream must not rely on its own earlier write.
+	sy.State.Update(func(st *State) { st.ListReadyFor = "" })
 	return sy.CRM.SetPrivate(ctx, self, sy.Req.Attribute(attrKeepsList), "yes")
 }
 

@@ -24,7 +24,7 @@ func WaitingNotice(
 	}
 
 	// A node that is no member may merely be down. Only the CIB tells whether the cluster still has it.
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	cib, err := cluster.CIB(ctx)
 	if err != nil {
