@@ -7,6 +7,7 @@ import (
 	"pgsqlms/internal/agent/promotion"
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/datadir"
@@ -133,6 +134,15 @@ func (a *agent) promoteAgain(ctx context.Context, status query.Status) (ocf.Exit
 			record.History.Timeline))
 	}
 	a.RememberPromotion()
+
+	// The serial has not changed, so the votes for this promotion would still count. Example: after a reload, Pacemaker
+	// promotes the running primary n1 again. n3 votes LSN 100, streams on, and confirms LSN 200. If n1 were lost before
+	// a monitor has deleted that vote, and n3 failed to vote again, n2 could win with LSN 150.
+	cleanup, cancel := timing.ForQuery(ctx)
+	defer cancel()
+	if err := a.Ballots.DeleteVotes(cleanup); err != nil {
+		a.Log.Infof("a monitor deletes the votes of this promotion: %v", err)
+	}
 	return ocf.Success, nil
 }
 

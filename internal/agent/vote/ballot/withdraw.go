@@ -69,16 +69,7 @@ func (b *Box) CleanUp(ctx context.Context) {
 	if !m.CleanupDue || system.Within(b.Host, m.CleanupTimedOutAt, timing.VerifyInterval) {
 		return
 	}
-	private := parallel.Each([][]string{voteThenBallot, {attrShutdown}}, func(names []string) (err error) {
-		for _, name := range names {
-			values, readErr := b.CRM.PrivateOfAll(ctx, b.Req.Attribute(name))
-			err = errors.Join(err, readErr)
-			for _, node := range slices.Sorted(maps.Keys(values)) {
-				err = errors.Join(err, b.CRM.DeletePrivate(ctx, node, b.Req.Attribute(name)))
-			}
-		}
-		return err
-	})
+	private := b.DeleteVotes(ctx)
 	permanent := b.Scores.DeletePermanent(ctx)
 	if err := errors.Join(private, permanent); err != nil {
 		b.Log.Infof("the votes of the last promotion could not be taken back: %v", err)
@@ -88,4 +79,18 @@ func (b *Box) CleanUp(ctx context.Context) {
 		return
 	}
 	b.State.Update(func(m *State) { m.CleanupDue = false })
+}
+
+// DeleteVotes deletes the votes and the shutdown LSNs of all nodes. Only a primary may call it.
+func (b *Box) DeleteVotes(ctx context.Context) error {
+	return parallel.Each([][]string{voteThenBallot, {attrShutdown}}, func(names []string) (err error) {
+		for _, name := range names {
+			values, readErr := b.CRM.PrivateOfAll(ctx, b.Req.Attribute(name))
+			err = errors.Join(err, readErr)
+			for _, node := range slices.Sorted(maps.Keys(values)) {
+				err = errors.Join(err, b.CRM.DeletePrivate(ctx, node, b.Req.Attribute(name)))
+			}
+		}
+		return err
+	})
 }

@@ -24,12 +24,22 @@ func (h *Holder) expire(own Marker) {
 	h.Log.Infof("there is no new primary within %s of this node's vote, and no promotion is under way: "+
 		"the vote is taken back", Timeout)
 
-	// The vote goes before the hold. Example: n3 has voted LSN 100, resumes its receiver, and confirms LSN 200 to n1,
-	// which has outlived its fencing. If n2 were promoted after all, it could count the vote, and win with LSN 100.
-	h.Ballots.Withdraw(ctx)
+	h.withdrawVote(ctx)
 	time.Sleep(withdrawalDelay)
 	if s, m := h.read(); h.isCurrent(own) {
 		h.handle(ctx, s, m, expired)
+	}
+}
+
+// withdrawVote withdraws the vote of a hold that has run out, before the WAL receiver is resumed. Example: Pacemaker
+// takes the running primary n1 for a standby, n3 votes LSN 100, and the promotion comes to nothing. n3 resumes its
+// receiver, and confirms LSN 200 to n1. When n1 is lost, n2 could count the vote, and win with LSN 150.
+//
+// The hold ends even if attrd does not answer, because commits may wait for this standby. The vote then counts as
+// unprompted, so that each monitor tries again.
+func (h *Holder) withdrawVote(ctx context.Context) {
+	if !h.Ballots.Withdraw(ctx) {
+		h.Ballots.NoteUnpromptedVote()
 	}
 }
 

@@ -297,3 +297,23 @@ func TestAnExpiredHoldStaysBesideAReplacedPrimary(t *testing.T) {
 		}))
 	}
 }
+
+func TestAVoteEndsWithItsHold(t *testing.T) {
+	for name, end := range map[string]func(*agenttest.Agent, hold.Marker){
+		"by the follower": func(a *agenttest.Agent, m hold.Marker) { a.Receiver.Expire(m) },
+		"by a monitor":    func(a *agenttest.Agent, _ hold.Marker) { a.Receiver.ReleaseOverdue(t.Context()) },
+	} {
+		for _, failure := range []error{nil, context.DeadlineExceeded} {
+			a, cluster := agenttest.WithoutServer(t)
+			a.DB = besideStandby{a.DB}
+			a.Wire()
+			a.Ballots.NoteRequestedVote()
+			cluster.Attributes, cluster.Failing = map[string]string{"b lsn_location-pgsqld": "2#500"}, failure
+			old := hold.Marker{Since: time.Now().Add(-time.Hour), Renewals: hold.MaxRenewalsWhileBusy}
+			require.NoError(t, a.Receiver.Write(old))
+			end(a, old)
+			require.Empty(t, cluster.Attributes, name)
+			require.Equal(t, failure != nil, a.Ballots.HasUnpromptedVote(), "%s: the next monitor tries again", name)
+		}
+	}
+}

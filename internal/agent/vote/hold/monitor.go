@@ -16,8 +16,11 @@ func (h *Holder) ReleaseOverdue(ctx context.Context) {
 	if !m.overdue(h.Host) {
 		return
 	}
-	if s == Halted && h.extendForPromotion(ctx, m) {
-		return
+	if s == Halted {
+		if h.extendForPromotion(ctx, m) {
+			return
+		}
+		h.withdrawVote(ctx)
 	}
 	if h.handle(ctx, s, m, foundOverdue).released {
 		h.Log.Warnf("the WAL receiver was halted for a vote, and no process has woken it: it goes on")
