@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -271,18 +272,28 @@ func (r *repairer) judge(ctx context.Context, first bool) (found repairSurvey, n
 	found.options = rejoinOptions{checkpoint: true, automatic: true, lockFirst: first}
 	p, err := planForRejoin(ctx, r.s, found.options, r.c.Now, &procedure.IdleWait{Cluster: r.s.Cluster, Say: r.c.Say})
 	found.Facts, found.plan, found.lock = p.facts, p.plan, p.lock
-	r.patience = nextPatience(r.patience,
-		errors.Join(err, found.LiveCIBErr, found.StateErr, found.FromErr, found.EndErr))
+	r.patience = nextPatience(r.patience, query.IsTimeout(err) || found.mayHaveTimedOut())
 	if err != nil {
 		return found, repair.Verdict{Reason: console.FirstLine(err)}
 	}
 	return r.judgePlan(found)
 }
 
+// mayHaveTimedOut reports whether a query on which the plan depends may have run out of time. That includes a node for
+// which the repair waits, although its instance runs: on a busy machine, this node's primary_conninfo is read too late
+// to ask it.
+func (found repairSurvey) mayHaveTimedOut() bool {
+	runsWithoutAnswer := func(node string) bool {
+		return found.ReportOf(node) == nil && !found.State.IsStopped(found.Resource.Name, node)
+	}
+	return query.IsTimeout(errors.Join(found.LiveCIBErr, found.StateErr, found.FromErr, found.EndErr)) ||
+		slices.ContainsFunc(found.plan.Unseen, runsWithoutAnswer)
+}
+
 // nextPatience doubles the timeouts after a query has run out of time, so that slowness only delays a repair. Otherwise
 // they are the usual ones, or each survey would wait that long for a node that is lost.
-func nextPatience(last time.Duration, err error) time.Duration {
-	if !query.IsTimeout(err) {
+func nextPatience(last time.Duration, timedOut bool) time.Duration {
+	if !timedOut {
 		return 0
 	}
 	return min(2*max(last, survey.ToolWait), longestRepairPatience)

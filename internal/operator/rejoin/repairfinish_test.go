@@ -434,7 +434,7 @@ func TestARepairGivesASlowClusterMoreTime(t *testing.T) {
 	})
 	assert.Equal(t, []time.Duration{0, 10 * time.Second, 20 * time.Second, 40 * time.Second, time.Minute, time.Minute,
 		time.Minute}, patience)
-	assert.Zero(t, nextPatience(time.Minute, nil))
+	assert.Zero(t, nextPatience(time.Minute, false))
 }
 
 func TestOnlyALongSurveyBesideAPrimaryExtendsThePause(t *testing.T) {

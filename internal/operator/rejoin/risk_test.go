@@ -207,6 +207,10 @@ func TestRepairWaitsForNodesThatMayHaveDiverged(t *testing.T) {
 	is := repair.Judge(metadata.RepairCopy, found.Situation, found.Taken)
 	require.Equal(t, repair.Verdict{Reason: is.Reason}, is)
 	require.Contains(t, is.Reason, "no standby streams on n2")
+	require.True(t, found.mayHaveTimedOut(), "n2 runs, so the next survey gives it more time")
+	stopped := found
+	stopped.State.Instances = nil
+	require.False(t, stopped.mayHaveTimedOut())
 	found.Elapsed = repair.UnseenWait
 	require.True(t, repair.Judge(metadata.RepairCopy, found.Situation, found.Taken).Repair)
 }
