@@ -18,9 +18,6 @@ const stateLossShare = 0.2
 // eventfulFor is the time after another fault in which the monitors have something to remember.
 const eventfulFor = 15 * time.Second
 
-// maxForgotten is the half minute for which an election waits for the last primary.
-const maxForgotten = 30 * time.Second
-
 // withStateLosses returns the plan with state files that are lost from the beginning to the end.
 func (p Plan) withStateLosses() Plan {
 	choice := machine.NewRand(p.Seed, "state losses").Uint64()
@@ -71,9 +68,9 @@ func (c *cluster) loseStateOf(n *node) {
 	if n.host.LoseStateFile() {
 		n.Notef("the state file is lost")
 		n.stateLostAt = c.world.Elapsed()
-		// The file had the count of monitors for which the node has waited for the last primary.
-		election := &c.progress.election
-		election.counted -= spend(&election.forgotten, election.counted, maxForgotten)
+		// The file had the counts of monitors for which the node has trusted a score, and waited for the last primary.
+		// Both waits begin again, so an election's time counts from the last loss.
+		c.progress.election = stopwatch{}
 		if len(c.nodes) == 2 { // of more nodes, a majority has the record: see syncrep.Keeper.RecordForElection
 			n.forgot, n.following = true, stopwatch{}
 		}

@@ -21,7 +21,6 @@ const (
 type stopwatch struct {
 	counted                          time.Duration
 	pacemaker, replay, delay, misled time.Duration // the pauses so far
-	forgotten                        time.Duration // what lost state files have taken back from counted
 
 	replayNeeded map[*node]time.Duration // the most that each node has had to replay at one time
 }
