@@ -37,7 +37,7 @@ func (pm *Monitor) UpdateScoresRecordAndList(ctx context.Context, status query.S
 	wait, cancel := pm.upkeepContext(ctx)
 	defer cancel()
 	err := pm.update(wait, status)
-	pm.Scores.NoteUpkeep(errors.Is(err, context.DeadlineExceeded))
+	pm.Scores.NoteUpkeep(errors.Is(err, context.DeadlineExceeded) || wait.Err() != nil) // some steps only log a timeout
 	if err != nil {
 		pm.Log.Warnf("the promotion scores could not be brought up to date: %v", err)
 	}

@@ -94,7 +94,9 @@ func (rk *Keeper) ReconcileIfChanged(ctx context.Context) (*election.Record, err
 	default:
 		rk.reconcile(ctx, found)
 	}
-	rk.State.Update(func(st *State) { st.Recorded = rk.Host.Now() })
+	if !found.outdated { // otherwise the next monitor checks that the record was restored
+		rk.State.Update(func(st *State) { st.Recorded = rk.Host.Now() })
+	}
 	return found.inForce, nil
 }
 

@@ -118,3 +118,17 @@ func TestNothingIsKnownAtAVoteAfterAFailedRead(t *testing.T) {
 		assert.Equal(t, failure != nil, stored.Known == nil, "%v", failure)
 	}
 }
+
+func TestTheNextMonitorRepeatsARestoreThatWasLost(t *testing.T) {
+	const later = "serial=5 timeline=3 node=c from=2@0/1F4,1@0/100 sync=c:1:a,b"
+	a, cluster, _ := agenttest.BeforePromotion(t)
+	cluster.Record = later
+	require.NoError(t, a.Records.Refresh(t.Context()))
+	a.Records.Expire()
+	for range 2 {
+		cluster.Record = agenttest.RecordOfA
+		_, err := a.Records.ReconcileIfChanged(t.Context())
+		require.NoError(t, err)
+		require.Equal(t, later, cluster.Record)
+	}
+}
