@@ -282,12 +282,12 @@ func (r *repairer) judge(ctx context.Context, first bool) (found repairSurvey, n
 // mayHaveTimedOut reports whether a query on which the plan depends may have run out of time. That includes a node for
 // which the repair waits, although its instance runs: on a busy machine, this node's primary_conninfo is read too late
 // to ask it.
-func (found repairSurvey) mayHaveTimedOut() bool {
+func (f repairSurvey) mayHaveTimedOut() bool {
 	runsWithoutAnswer := func(node string) bool {
-		return found.ReportOf(node) == nil && !found.State.IsStopped(found.Resource.Name, node)
+		return f.ReportOf(node) == nil && !f.State.IsStopped(f.Resource.Name, node)
 	}
-	return query.IsTimeout(errors.Join(found.LiveCIBErr, found.StateErr, found.FromErr, found.EndErr)) ||
-		slices.ContainsFunc(found.plan.Unseen, runsWithoutAnswer)
+	return query.IsTimeout(errors.Join(f.LiveCIBErr, f.StateErr, f.FromErr, f.EndErr)) ||
+		slices.ContainsFunc(f.plan.Unseen, runsWithoutAnswer)
 }
 
 // nextPatience doubles the timeouts after a query has run out of time, so that slowness only delays a repair. Otherwise
