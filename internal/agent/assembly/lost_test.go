@@ -134,16 +134,14 @@ func (*followerOfA) History(wal.Timeline) (wal.History, error) {
 }
 func (*followerOfA) Shutdown(context.Context, pg.ShutdownMode) error { return nil }
 
-func TestAnOvertakenCandidateIsShutDownAfterTheStateFileIsLost(t *testing.T) {
-	const ofA = "serial=7 timeline=3 node=a from=1@0/10 sync=a:1:b,c past=3:1795271000:c:a:fenced:%:?+"
-	for givenUp, shutDown := range map[string]bool{":b@1#16": true, ":c@1#16": false, "": false} {
-		a, _ := withStateFile(t, ofA+givenUp)
-		a.DB = &followerOfA{}
-		a.UseRequest(agenttest.PromotedMonitor())
-		a.LoseState()
-		err := a.Primary.RefuseSuperseded(t.Context(), query.Status{Current: wal.Position{Timeline: 4}})
-		assert.Equal(t, shutDown, err != nil, givenUp)
-	}
+// PAF writes neither a record nor a state file, and the last election may have given up a promotion of this node.
+func TestAPrimaryThatPAFHasPromotedIsNotShutDown(t *testing.T) {
+	a, _ := withStateFile(t, "serial=7 timeline=3 node=a from=1@0/10 sync=a:1:b,c "+
+		"past=3:1795271000:c:a:fenced:%:?+:b@1#16")
+	a.DB = &followerOfA{}
+	a.UseRequest(agenttest.PromotedMonitor())
+	a.LoseState()
+	assert.NoError(t, a.Primary.RefuseSuperseded(t.Context(), query.Status{Current: wal.Position{Timeline: 4}}))
 }
 
 func TestTheFlushedLSNOfTheRecordFileOutlastsTheStateFile(t *testing.T) {

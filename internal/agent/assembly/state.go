@@ -129,9 +129,6 @@ func lostState() (m ActionState) {
 	// n2 could not store the record of the promotion of n3. If n2 trusted its record file, it would resume its WAL
 	// receiver beside n1, which has outlived its fencing.
 	m.MayBeUnstored = true
-
-	// The promotion of n2 has taken effect after that of n3. If it passed for one by hand, it would replace n3.
-	m.BegunSerial = record.BegunSerialUnknown
 	return m
 }
 

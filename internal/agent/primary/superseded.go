@@ -36,7 +36,7 @@ func (pm *Monitor) RefuseSuperseded(ctx context.Context, status query.Status) er
 	if err != nil {
 		h = wal.History{Timeline: status.Current.Timeline}
 	}
-	if !record.Replaces(self, h) && !record.Overtakes(self, pm.Records.BegunSerial(record), h) {
+	if !record.Replaces(self, h) && !record.Overtakes(self, pm.Records.BegunSerial(), h) {
 		return nil
 	}
 	err = parallel.Both(func() { pm.Scores.DisqualifySelf(ctx) }, func() error {

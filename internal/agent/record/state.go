@@ -1,8 +1,6 @@
 package record
 
 import (
-	"math"
-	"slices"
 	"time"
 
 	"pgsqlms/internal/election"
@@ -47,24 +45,8 @@ type State struct {
 	FlushedLSNStoredAt time.Time `json:"walHeldStored,omitzero"`
 }
 
-// BegunSerialUnknown is the value of State.BegunSerial after the loss of the state file. To an older agent, no record
-// is later than that.
-const BegunSerialUnknown = math.MaxUint64
-
-// BegunSerial returns the serial with which this node's promotion began. If that is not known, the promotion counts as
-// earlier than r only if the last election has given it up. A primary that PAF has promoted has no state file either.
-func (rk *Keeper) BegunSerial(r *election.Record) uint64 {
-	begun := rk.State.Get().BegunSerial
-	isOwn := func(g election.GivenUp) bool { return g.Node == rk.Req.Node() }
-
-	// Example: n2 freezes just before PostgreSQL is promoted, and n3 is elected instead, which gives up the promotion
-	// of n2. n2 wakes up as a primary, and loses its state file. It must still find that n3 has overtaken it.
-	wasGivenUp := r != nil && len(r.Past) > 0 && slices.ContainsFunc(r.Past[0].GivenUp, isOwn)
-	if begun == BegunSerialUnknown && wasGivenUp {
-		return r.Serial - 1
-	}
-	return begun
-}
+// BegunSerial returns the serial with which this node's promotion began, or zero if that is not known.
+func (rk *Keeper) BegunSerial() uint64 { return rk.State.Get().BegunSerial }
 
 // KeptByStart returns the part of the state that survives a start, a stop or a change of role.
 func (s State) KeptByStart() State {
