@@ -16,6 +16,10 @@ type Vacancy struct {
 	// votes.
 	WaitForLastPrimary bool
 
+	// LastPrimaryStaysDown means that the record's node is a member on which Pacemaker starts no instance, as in
+	// standby mode.
+	LastPrimaryStaysDown bool
+
 	// Waiting says when to wait for a node that still replays its WAL.
 	Waiting ReplayWait
 
@@ -51,7 +55,7 @@ func (n Nomination) Subject() string {
 // win the election before its promotion.
 //
 // The record's node was the last primary, and has everything that was written. While WaitForLastPrimary is set it is
-// waited for, whether or not it is in the partition. The exception is that it is outside the partition and the rules of
+// waited for, whether or not it is in the partition. The exception is that it is not about to start, and the rules of
 // synchronous replication prove that no acknowledged commit is missing without it. After that the votes decide,
 // including the guard.
 //
@@ -106,6 +110,7 @@ func (v Vacancy) awaitLastPrimary(n Nomination) Nomination {
 	node := v.Record.Node
 	votes := v.votes(node)
 	member := containsName(v.Members, node)
+	proved := n.Node != "" && n.Outcome.Settled
 	leaderless := !v.WaitForLastPrimary && n.Outcome.Leader == "" && len(n.Awaits) == 0
 	switch {
 	case votes || len(n.Outcome.ForeignFollowers) > 0:
@@ -118,11 +123,14 @@ func (v Vacancy) awaitLastPrimary(n Nomination) Nomination {
 		return v.wait(n, node, fmt.Sprintf("%s was the primary, and has the WAL that makes a standby consistent", node))
 	case !v.WaitForLastPrimary:
 		// The time for the last primary has run out, and the votes decide.
+	case proved && (!member || v.LastPrimaryStaysDown):
+		// The last primary is not about to start, and the votes prove that every acknowledged commit is there. Example:
+		// Pacemaker is stopped on n1 while n3 is in standby mode. Corosync keeps n1 in the partition. Once n3 has given
+		// its offline vote, a wait for n1 would only keep the clients out.
 	case member:
-		// The last primary is about to start, so it is awaited even if the other votes would be enough.
+		// The last primary may be about to start, so it is awaited even if the other votes would be enough.
 		return v.wait(n, node, fmt.Sprintf("%s was the primary and has not started its instance yet", node))
-	case n.Node == "" || !n.Outcome.Settled:
-		// Outside the partition it is awaited only if the votes do not prove that every acknowledged commit is there.
+	default:
 		return v.wait(n, node, fmt.Sprintf("%s was the primary and is not in the partition", node))
 	}
 	return n

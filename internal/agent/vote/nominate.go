@@ -168,7 +168,7 @@ func (v *Voter) nominateAmong(
 	// first the shutdown LSN of a primary that has handed over, and then the offline votes of stopped instances.
 	nomination := election.Nominate(vacancy)
 	if nomination.Node == "" && len(nomination.Awaits) > 0 {
-		vacancy.Votes = v.withStoppedPrimary(ctx, vacancy)
+		vacancy = v.withStoppedPrimary(ctx, vacancy)
 		nomination = election.Nominate(vacancy)
 	}
 	if nomination.Node == "" {
@@ -208,20 +208,37 @@ func (v *Voter) giveFirstScore(
 	return result, err
 }
 
-// withStoppedPrimary returns the votes, plus that of a primary which has handed over to this node.
-func (v *Voter) withStoppedPrimary(ctx context.Context, vacancy election.Vacancy) []election.Vote {
+// withStoppedPrimary adds what is known of a last primary that is a member and has not voted: its vote, if it has
+// handed over to this node, and whether it stays down.
+func (v *Voter) withStoppedPrimary(ctx context.Context, vacancy election.Vacancy) election.Vacancy {
 	voters, record := election.NodesOf(vacancy.Votes), vacancy.Record
 	if record == nil || slices.Contains(voters, record.Node) || !slices.Contains(vacancy.Members, record.Node) {
-		return vacancy.Votes
+		return vacancy
 	}
 	e := evidence{votes: vacancy.Votes}
 	_ = parallel.Both( // without an answer the election continues to wait
-		func() { e.known, _ = v.Records.Published(ctx) },
-		func() (err error) { e.ends, err = v.Ballots.ShutdownLSNs(ctx); return err })
+		func() { vacancy.LastPrimaryStaysDown = vacancy.WaitForLastPrimary && v.staysDown(ctx, record.Node, e.votes) },
+		func() error {
+			return parallel.Both(
+				func() { e.known, _ = v.Records.Published(ctx) },
+				func() (err error) { e.ends, err = v.Ballots.ShutdownLSNs(ctx); return err })
+		})
 	if old, found := e.stoppedPrimary(vacancy.Votes[0], record, voters); found {
-		return append(vacancy.Votes, old)
+		vacancy.Votes = append(vacancy.Votes, old)
 	}
-	return vacancy.Votes
+	return vacancy
+}
+
+// staysDown reports whether Pacemaker says that it starts no instance on a member.
+//
+// Pacemaker shows a node as pending both before it has joined and after it has left. A voter with a current record has
+// run ever since there was a primary, so this is no start of all nodes. Example: all nodes boot, and Pacemaker is a
+// little slower on n1. If n1 were not awaited, n2 would be promoted, and the unlogged tables would be empty.
+func (v *Voter) staysDown(ctx context.Context, member string, votes []election.Vote) bool {
+	cluster, err := v.CRM.State(ctx)
+	node, found := cluster.Node(member)
+	hasLeft := cluster.HasLeft(v.Req.Instance, member) && election.AnyRecordIsCurrent(votes)
+	return err == nil && found && (hasLeft || v.Peers.IsStoppedOnPurpose(cluster, node))
 }
 
 // NoteWasPrimary records whether the instance was a primary before it was started.

@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/agent/vote"
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/wal"
 )
@@ -26,7 +27,7 @@ func TestMaxLagOutlivesThePrimary(t *testing.T) {
 		maxLag uint64
 		score  int
 		record string
-		end    string // of the primary's WAL, as it e at its demotion
+		end    string // of the primary's WAL, as it published it at its demotion
 		waits  bool
 	}{
 		{"beyond the limit", 100, election.ScoreNotReady, "serial=1 timeline=1 node=a sync=a:0", "", true},
@@ -59,6 +60,46 @@ func TestMaxLagOutlivesThePrimary(t *testing.T) {
 		}
 		assert.Empty(t, result.Waiting.Text, c.name)
 		assert.Equal(t, map[string]int{"b": election.ScoreFirstStart}, cluster.ScoreOf, c.name)
+	}
+}
+
+// The last primary a is a member without a vote, and b has confirmed all of its commits.
+func TestALastPrimaryThatStaysDownIsNotAwaited(t *testing.T) {
+	const synchronous, asynchronous = "sync=a:1:b", "sync=a:0"
+	left, inStandbyMode := crm.Node{Online: true, Pending: true, Standby: true}, crm.Node{Online: true, Standby: true}
+	for _, c := range []struct {
+		name    string
+		a       crm.Node
+		rule    string
+		current bool // b has run ever since a was the primary
+		waits   bool
+	}{
+		{"is about to start", crm.Node{Online: true}, synchronous, true, true},
+		{"its Pacemaker has left", left, synchronous, true, false},
+		{"its Pacemaker has not joined yet", left, synchronous, false, true},
+		{"in standby mode", inStandbyMode, synchronous, false, false},
+		{"may have commits that b lacks", left, asynchronous, true, true},
+	} {
+		a, cluster := agenttest.New(map[string]string{})
+		c.a.Name = "a"
+		cluster.ClusterState.Nodes = []crm.Node{c.a, {Name: "b", Online: true}}
+		record, err := election.ParseRecord("serial=1 timeline=1 node=a " + c.rule)
+		require.NoError(t, err)
+		own := election.Vote{
+			Node: "b", Position: wal.Position{Timeline: 1, LSN: 500}, History: wal.History{Timeline: 1}, Serial: 1,
+			StoredSummary: &election.StoredSummary{RecordIsCurrent: c.current},
+		}
+		result, err := a.Voter.NominateAmong(t.Context(), election.Vacancy{
+			Members: []string{"a", "b"}, Votes: []election.Vote{own}, Record: &record, Guard: true,
+			WaitForLastPrimary: true,
+		}, nil)
+		require.NoError(t, err, c.name)
+		if c.waits {
+			assert.Contains(t, result.Waiting.Text, "a was the primary and has not started its instance yet", c.name)
+			assert.Empty(t, cluster.ScoreOf, c.name)
+		} else {
+			assert.Equal(t, map[string]int{"b": election.ScoreFirstStart}, cluster.ScoreOf, c.name)
+		}
 	}
 }
 
