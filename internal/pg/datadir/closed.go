@@ -33,7 +33,7 @@ const (
 // ReplayEnd returns where the replay of pg_wal ends, reading on from a position that it passes. After an error it
 // returns how far it got.
 func (d *Dir) ReplayEnd(ctx context.Context, c ControlData, from wal.Position) (wal.Position, error) {
-	if from.LSN == 0 || wal.SegmentSuffix(0, c.Segment) == "" {
+	if from.LSN == 0 || c.CheckSegmentSize() != nil {
 		return from, fmt.Errorf("%s does not say where a replay begins", d.Path(ControlFile))
 	}
 	ctx, cancel := command.WithTimeout(ctx, localEndWait)

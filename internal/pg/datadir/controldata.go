@@ -70,6 +70,14 @@ type ControlData struct {
 	Checksums bool // data checksums are on
 }
 
+// CheckSegmentSize fails unless pg_control has a valid size of a WAL segment, without which no WAL can be read.
+func (c ControlData) CheckSegmentSize() error {
+	if wal.SegmentSuffix(0, c.Segment) == "" {
+		return errors.New("pg_control does not say how large a WAL segment is")
+	}
+	return nil
+}
+
 // LatestTimeline returns the newest timeline in pg_control. Until the first checkpoint on a timeline, only the minimum
 // recovery point names it.
 func (c ControlData) LatestTimeline() wal.Timeline { return max(c.Timeline, c.MinRecovery.Timeline) }

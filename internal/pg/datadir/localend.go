@@ -57,7 +57,7 @@ func (d *Dir) localEndBy(
 // ShutdownEnd returns the end of a cleanly shut down primary's WAL: the end of its shutdown checkpoint record in
 // pg_wal. ok is false if that cannot be read.
 func (d *Dir) ShutdownEnd(ctx context.Context, c ControlData) (end wal.Position, ok bool) {
-	if c.State != StateShutDown || wal.SegmentSuffix(0, c.Segment) == "" {
+	if c.State != StateShutDown || c.CheckSegmentSize() != nil {
 		return wal.Position{}, false
 	}
 	ctx, cancel := context.WithTimeout(ctx, shutdownEndWait)

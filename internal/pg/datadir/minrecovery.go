@@ -54,7 +54,7 @@ func (d *Dir) RaiseMinRecovery(ctx context.Context) (wal.LSN, error) {
 // flushTail returns the end of a crashed primary's WAL. The WAL is flushed before pg_control names that end, or a power
 // loss could leave a standby that never becomes consistent.
 func (d *Dir) flushTail(ctx context.Context, c ControlData) (end wal.LSN, err error) {
-	if err := d.checkSegmentSize(c); err != nil {
+	if err := c.CheckSegmentSize(); err != nil {
 		return 0, err
 	}
 	history, err := d.KnownHistory(c.MinRecovery.Timeline)

@@ -27,7 +27,7 @@ func (d *Dir) WALPositionOnDisk(ctx context.Context) (WALPosition, error) {
 // WALPositionOf reads pg_wal from the position in pg_control. A base backup has the pg_control of its source server,
 // but its WAL is read the same way.
 func (d *Dir) WALPositionOf(ctx context.Context, c ControlData) (WALPosition, error) {
-	if err := d.checkSegmentSize(c); err != nil {
+	if err := c.CheckSegmentSize(); err != nil {
 		return WALPosition{}, err
 	}
 	s := WALPosition{System: c.SystemIdentifier, End: c.Replayed(), Replayed: c.Replayed()}
@@ -37,13 +37,6 @@ func (d *Dir) WALPositionOf(ctx context.Context, c ControlData) (WALPosition, er
 		s.End.LSN++
 	}
 	return s, nil
-}
-
-func (d *Dir) checkSegmentSize(c ControlData) error {
-	if wal.SegmentSuffix(0, c.Segment) == "" {
-		return fmt.Errorf("%s does not say how large a WAL segment is", d.Path(ControlFile))
-	}
-	return nil
 }
 
 // EndAfter returns how far the local WAL continues after the fork point from, diverging from theirs, as far as it can
@@ -73,7 +66,7 @@ func (d *Dir) EndAfterFork(
 // checkpoint, record by record, up to the first one that is not valid. No process of the server may run.
 func (d *Dir) CrashEnd(ctx context.Context, c ControlData) (found walfile.CrashEnd, err error) {
 	system, err := strconv.ParseUint(c.SystemIdentifier, 10, 64)
-	if err != nil || c.Redo == 0 || wal.SegmentSuffix(0, c.Segment) == "" {
+	if err != nil || c.Redo == 0 || c.CheckSegmentSize() != nil {
 		return found, fmt.Errorf("%s does not say where a replay begins", d.Path(ControlFile))
 	}
 	history, err := d.KnownHistory(c.LatestTimeline())

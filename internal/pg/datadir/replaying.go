@@ -24,7 +24,7 @@ func (d *Dir) ToReplay(ctx context.Context, file string, segment uint64) (bytes 
 // Backlog returns how many bytes of WAL a crashed server has to replay from the last checkpoint's redo location, and
 // the end of the last segment in use. The WAL ends somewhere in that segment.
 func (d *Dir) Backlog(ctx context.Context, c ControlData) (end wal.Position, bytes uint64, err error) {
-	if c.Redo == 0 || wal.SegmentSuffix(0, c.Segment) == "" {
+	if c.Redo == 0 || c.CheckSegmentSize() != nil {
 		return end, 0, fmt.Errorf("%s does not say where a replay begins", d.Path(ControlFile))
 	}
 	history := d.newestFrom(wal.Position{Timeline: c.Timeline, LSN: c.Checkpoint})

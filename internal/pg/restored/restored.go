@@ -80,8 +80,8 @@ func Open(ctx context.Context, i *pg.Instance) (*Archive, error) {
 		return nil, ErrNoCommand
 	}
 	control, err := i.Control(ctx)
-	if err == nil && wal.SegmentSuffix(0, control.Segment) == "" {
-		err = errors.New("pg_control does not say how large a WAL segment is")
+	if err == nil {
+		err = control.CheckSegmentSize()
 	}
 	return &Archive{config: i.Config(), line: values[setting], control: control}, err
 }

@@ -68,8 +68,8 @@ func keptEarlier(i *pg.Instance) (bool, error) {
 
 // link gives the files their second names, and writes the note when all of them are on disk.
 func link(ctx context.Context, dataDir string, control datadir.ControlData, found []database) error {
-	if wal.SegmentSuffix(0, control.Segment) == "" {
-		return errors.New("pg_control does not say how large a WAL segment is")
+	if err := control.CheckSegmentSize(); err != nil {
+		return err
 	}
 	log := walfile.Dir{
 		Path: filepath.Join(dataDir, "pg_wal"), Segment: control.Segment, History: wal.History{

@@ -57,8 +57,8 @@ func Copy(ctx context.Context, i *pg.Instance, fill func(*Writer) error) error {
 	if err != nil {
 		return err
 	}
-	if wal.SegmentSuffix(0, control.Segment) == "" {
-		return errors.New("pg_control does not say how large a WAL segment is")
+	if err := control.CheckSegmentSize(); err != nil {
+		return err
 	}
 	pid, err := i.ReadPidFile()
 	if err != nil {
