@@ -70,9 +70,6 @@ func (r *Record) NeedsNodes(votes []Vote) bool {
 	return replays || onOtherTimeline || needsSecondVote || mayBeOutdated
 }
 
-// AnyRecordIsCurrent reports whether one of the voters says that its record is current.
-func AnyRecordIsCurrent(votes []Vote) bool { return len(recordIsCurrent(votes, false)) > 0 }
-
 // recordIsCurrent returns the voters that cannot have missed a newer record (see StoredSummary.RecordIsCurrent). An
 // older agent does not report this, and its node is included if trusting is set.
 func recordIsCurrent(votes []Vote, trusting bool) (nodes []string) {

@@ -17,7 +17,7 @@ type Vacancy struct {
 	WaitForLastPrimary bool
 
 	// LastPrimaryStaysDown means that the record's node is a member on which Pacemaker starts no instance, as in
-	// standby mode.
+	// standby mode. It is set only if MayPassOverLastPrimary.
 	LastPrimaryStaysDown bool
 
 	// Waiting says when to wait for a node that still replays its WAL.
@@ -100,6 +100,17 @@ func (v Vacancy) withInconsistentPrimary(n Nomination) Nomination {
 			"a node with the cluster's data: " + node + " was the primary, and is not consistent")
 	}
 	return n
+}
+
+// MayPassOverLastPrimary reports whether LastPrimaryStaysDown could shorten a wait. That takes a voter with a current
+// record, which has run ever since there was a primary.
+//
+// At a start of all nodes, the last primary may only seem to stay down. Example: all nodes are in standby mode, and the
+// administrator ends that on one node after the other, on n1 last. If n1 were not awaited, n2 would be promoted, and
+// the unlogged tables would be empty.
+func (v Vacancy) MayPassOverLastPrimary() bool {
+	canBeProved := v.Guard && v.Record.Synchronous()
+	return v.WaitForLastPrimary && canBeProved && len(recordIsCurrent(v.Votes, false)) > 0
 }
 
 // awaitLastPrimary returns n, unless the record's node has to be waited for.

@@ -11,6 +11,9 @@ import (
 	"pgsqlms/internal/election"
 )
 
+// sideQueryTimeout limits a query without whose answer a nomination can continue.
+const sideQueryTimeout = timing.StandbyQueryTimeout / 3
+
 // View asks Pacemaker about the resource's instances.
 type View struct {
 	action.Env
@@ -65,7 +68,7 @@ func (v *View) CurrentPrimaries(ctx context.Context) []string {
 // while, because a restarted attrd has lost its own node's attributes. Without an answer in time the result is false,
 // and the scores alone decide.
 func (v *View) IsOtherNodePromoted(ctx context.Context, self string) bool {
-	promoted, answered := v.Promoted(ctx, timing.StandbyQueryTimeout/3)
+	promoted, answered := v.Promoted(ctx, sideQueryTimeout)
 	return answered && len(action.Without(promoted, self)) > 0
 }
 
@@ -86,6 +89,16 @@ func (v *View) AwaitAttribute(ctx context.Context, node, name, want string) erro
 func (v *View) IsStoppedOnPurpose(s crm.State, n crm.Node) bool {
 	return n.Online && !n.Pending && !n.Maintenance && s.IsStopped(v.Req.Instance, n.Name) && !v.HasFailed(s, n.Name) &&
 		(n.Standby || v.IsBanned(s, n.Name))
+}
+
+// StaysDown reports whether Pacemaker says in time that it starts no instance on a node: Pacemaker does not run there,
+// or the instance is stopped on purpose.
+func (v *View) StaysDown(ctx context.Context, node string) bool {
+	ctx, cancel := context.WithTimeout(ctx, sideQueryTimeout)
+	defer cancel()
+	s, err := v.CRM.State(ctx)
+	n, _ := s.Node(node)
+	return err == nil && (s.HasLeft(v.Req.Instance, node) || v.IsStoppedOnPurpose(s, n))
 }
 
 // HasFailed reports whether Pacemaker remembers a failed action of a node's instance.

@@ -217,28 +217,14 @@ func (v *Voter) withStoppedPrimary(ctx context.Context, vacancy election.Vacancy
 	}
 	e := evidence{votes: vacancy.Votes}
 	_ = parallel.Both( // without an answer the election continues to wait
-		func() { vacancy.LastPrimaryStaysDown = vacancy.WaitForLastPrimary && v.staysDown(ctx, record.Node, e.votes) },
-		func() error {
-			return parallel.Both(
-				func() { e.known, _ = v.Records.Published(ctx) },
-				func() (err error) { e.ends, err = v.Ballots.ShutdownLSNs(ctx); return err })
-		})
+		func() { e.known, _ = v.Records.Published(ctx) },
+		func() (err error) { e.ends, err = v.Ballots.ShutdownLSNs(ctx); return err })
 	if old, found := e.stoppedPrimary(vacancy.Votes[0], record, voters); found {
 		vacancy.Votes = append(vacancy.Votes, old)
+	} else if vacancy.MayPassOverLastPrimary() {
+		vacancy.LastPrimaryStaysDown = v.Peers.StaysDown(ctx, record.Node)
 	}
 	return vacancy
-}
-
-// staysDown reports whether Pacemaker says that it starts no instance on a member.
-//
-// Pacemaker shows a node as pending both before it has joined and after it has left. A voter with a current record has
-// run ever since there was a primary, so this is no start of all nodes. Example: all nodes boot, and Pacemaker is a
-// little slower on n1. If n1 were not awaited, n2 would be promoted, and the unlogged tables would be empty.
-func (v *Voter) staysDown(ctx context.Context, member string, votes []election.Vote) bool {
-	cluster, err := v.CRM.State(ctx)
-	node, found := cluster.Node(member)
-	hasLeft := cluster.HasLeft(v.Req.Instance, member) && election.AnyRecordIsCurrent(votes)
-	return err == nil && found && (hasLeft || v.Peers.IsStoppedOnPurpose(cluster, node))
 }
 
 // NoteWasPrimary records whether the instance was a primary before it was started.

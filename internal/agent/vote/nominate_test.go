@@ -77,7 +77,8 @@ func TestALastPrimaryThatStaysDownIsNotAwaited(t *testing.T) {
 		{"is about to start", crm.Node{Online: true}, synchronous, true, true},
 		{"its Pacemaker has left", left, synchronous, true, false},
 		{"its Pacemaker has not joined yet", left, synchronous, false, true},
-		{"in standby mode", inStandbyMode, synchronous, false, false},
+		{"in standby mode", inStandbyMode, synchronous, true, false},
+		{"in standby mode at a start of all nodes", inStandbyMode, synchronous, false, true},
 		{"may have commits that b lacks", left, asynchronous, true, true},
 	} {
 		a, cluster := agenttest.New(map[string]string{})
