@@ -69,7 +69,11 @@ func (c *cluster) inform(n, primary *node) {
 	n.informed, n.interrupted, n.setAside, n.stopped = c.world.Elapsed(), false, false, false
 	n.forgot, n.suspects = false, append(n.suspects[:0], primary)
 	c.noteCaughtUp(n)
-	if n != primary && c.mayBeSynchronous(n) {
+
+	// The primary takes "alone" out of its record in three steps, one in each monitor. It notes the first two in its
+	// state file, and begins again if that is lost.
+	hadTime := !primary.hasLostStateSince(c.world.Elapsed() - informedAfter*c.plan.Setup.PrimaryMonitor)
+	if n != primary && c.mayBeSynchronous(n) && hadTime {
 		for _, other := range c.nodes {
 			other.mayRunAlone = false
 		}
