@@ -81,10 +81,18 @@ func (s *scan) segmentAt(at wal.LSN) wal.Position {
 // forward fetches from this node's last segment on. It returns the last one that was delivered, if any, and the one
 // after it.
 func (s *scan) forward(ctx context.Context) (last delivery, next wal.Position, err error) {
-	if err := s.histories(ctx); err != nil {
+	next = s.segmentAt(s.own.LSN)
+	err = s.histories(ctx)
+
+	// The outsider may never have followed the last primary. Example: n2 hands over to n1, which begins timeline 7 and
+	// is lost before barman has connected. n2 has all WAL before timeline 7, so there is nothing to fetch. The caller
+	// makes sure that barman has no segment of timeline 7.
+	if errors.Is(err, restored.ErrAbsent) && s.own.LSN >= s.job.Lineage.Parent().End {
+		return last, next, nil
+	}
+	if err != nil {
 		return last, next, err
 	}
-	next = s.segmentAt(s.own.LSN)
 	for n := 0; last.Name == "" || last.Complete; n++ {
 		if !s.keep && n == maxTrialSegments {
 			return last, next, errFarAhead

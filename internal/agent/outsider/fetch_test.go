@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/restored"
 	"pgsqlms/internal/wal"
@@ -117,6 +118,25 @@ func TestScan(t *testing.T) {
 			}
 		})
 	}
+}
+
+// This node's WAL ends where timeline 2 begins, and the outsider has no history file of that timeline.
+func TestAnOutsiderMayNotHaveFollowedTheLastPrimary(t *testing.T) {
+	run := func(a system.Restorer) error {
+		job := election.Fetch{Lineage: wal.History{Timeline: 1}.After(2, 5800)}
+		s := scan{archive: a, job: job, own: wal.Position{Timeline: 1, LSN: 5800}, keep: true}
+		return s.run(t.Context())
+	}
+	require.NoError(t, run(&archive{ends: []wal.LSN{5800}}))
+	require.ErrorContains(t, run(&archive{}), "neither the segment")
+	require.ErrorContains(t, run(onAllTimelines{&archive{ends: []wal.LSN{5900}}}), "expected nothing after")
+}
+
+// onAllTimelines delivers each segment of an archive under the name of any timeline.
+type onAllTimelines struct{ *archive }
+
+func (a onAllTimelines) Segment(ctx context.Context, start wal.Position, keep bool) (restored.Segment, error) {
+	return a.archive.Segment(ctx, wal.Position{Timeline: 1, LSN: start.LSN}, keep)
 }
 
 // The outsider has followed an absent node onto timeline 3, and has nothing of this node's timeline.
