@@ -56,7 +56,7 @@ func TestLinesEndAt120Columns(t *testing.T) {
 		text, err := os.ReadFile(name)
 		require.NoError(t, err)
 		var data map[int]bool
-		if strings.HasSuffix(name, "_test.go") || isGo && strings.HasPrefix(name, "../../test/") {
+		if strings.HasSuffix(name, "_test.go") {
 			data = linesWithStrings(text)
 		}
 		for n, line := range strings.Split(string(text), "\n") {

@@ -157,7 +157,8 @@ listen_addresses = ''
 END
 "$1/postgres" -D . >../` + restoreLog + ` 2>&1 &
 until "$1/pg_isready" -q; do
-	kill -0 $! 2>/dev/null || { grep -E 'FATAL|PANIC' ../` + restoreLog + ` | grep -v 'the database system is' >&2; exit 1; }
+	kill -0 $! 2>/dev/null ||
+		{ grep -E 'FATAL|PANIC' ../` + restoreLog + ` | grep -v 'the database system is' >&2; exit 1; }
 	sleep 0.2
 done
 "$1/psql" -XAt -c 'select id from ` + table + `'`

@@ -68,7 +68,8 @@ func (p *Play) hangArchiver(ctx context.Context) error {
 // has no time-out.
 func (p *Play) hangReceiver(ctx context.Context) error {
 	return p.script(ctx, p.lastStandby(), fmt.Sprintf(`rm -rf /tmp/backup; install -d -o postgres /tmp/backup
-HOME=/var/lib/postgresql setsid setpriv --reuid postgres %s/pg_receivewal -D /tmp/backup -d "host=%s user=%s application_name=backup options='-c wal_sender_timeout=0'" >/tmp/backup.log 2>&1 </dev/null &
+HOME=/var/lib/postgresql setsid setpriv --reuid postgres %s/pg_receivewal -D /tmp/backup \
+	-d "host=%s user=%s application_name=backup options='-c wal_sender_timeout=0'" >/tmp/backup.log 2>&1 </dev/null &
 pid=$!
 for i in $(seq 50); do ls /tmp/backup | grep -q partial && break; sleep 0.1; done
 ls /tmp/backup | grep -q partial || { cat /tmp/backup.log; exit 1; }

@@ -15,11 +15,14 @@ import (
 // fenceMetadata describes the agent to Pacemaker, pcs and crmsh.
 const fenceMetadata = `<?xml version="1.0" ?>
 <resource-agent name="fence_lab" shortdesc="Fence agent of the lab">
-<longdesc>Asks the lab's power switch, outside of the nodes, to kill or start a node. It answers only when the node is dead.</longdesc>
+<longdesc>Asks the lab's power switch, outside of the nodes, to kill or start a node.
+It answers only when the node is dead.</longdesc>
 <vendor-url></vendor-url>
 <parameters>
-<parameter name="action" unique="0" required="0"><getopt mixed="-o, --action=[action]"/><content type="string" default="reboot"/><shortdesc lang="en">Fencing action</shortdesc></parameter>
-<parameter name="port" unique="0" required="0"><getopt mixed="-n, --plug=[name]"/><content type="string"/><shortdesc lang="en">Name of the node</shortdesc></parameter>
+<parameter name="action" unique="0" required="0"><getopt mixed="-o, --action=[action]"/>
+<content type="string" default="reboot"/><shortdesc lang="en">Fencing action</shortdesc></parameter>
+<parameter name="port" unique="0" required="0"><getopt mixed="-n, --plug=[name]"/>
+<content type="string"/><shortdesc lang="en">Name of the node</shortdesc></parameter>
 </parameters>
 <actions>
 <action name="on" automatic="0"/>

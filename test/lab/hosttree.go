@@ -24,15 +24,16 @@ echo force-unsafe-io >/etc/dpkg/dpkg.cfg.d/lab
 echo 'man-db man-db/auto-update boolean false' | debconf-set-selections
 echo LANG=C.UTF-8 >/etc/default/locale
 apt-get -q update
-apt-get -q -y --no-install-recommends install dbus libpam-systemd openssh-server sudo bash-completion man-db locales python3 psmisc curl jq
+apt-get -q -y --no-install-recommends install dbus libpam-systemd openssh-server sudo bash-completion \
+	man-db locales python3 psmisc curl jq
 apt-get -q clean
 for packages in 'pacemaker pcs sbd postgresql' 'pacemaker pcs sbd fence-agents postgresql ipmitool' 'pacemaker crmsh' \
 	needrestart ansible-core 'corosync-qdevice corosync-qnetd'; do
 	apt-get -q -y --download-only install $packages
 done
 apt-get -q -y --download-only --no-install-recommends install ` + clientPackages + `
-systemctl mask e2scrub_all.timer e2scrub_reap.service fstrim.timer apt-daily.timer apt-daily-upgrade.timer man-db.timer \
-	console-getty.service getty-static.service sys-fs-fuse-connections.mount dev-hugepages.mount \
+systemctl mask e2scrub_all.timer e2scrub_reap.service fstrim.timer apt-daily.timer apt-daily-upgrade.timer \
+	man-db.timer console-getty.service getty-static.service sys-fs-fuse-connections.mount dev-hugepages.mount \
 	sys-kernel-config.mount sys-kernel-debug.mount sys-kernel-tracing.mount
 `}
 

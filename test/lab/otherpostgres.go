@@ -60,7 +60,8 @@ func (l *Lab) registerOtherPostgres(ctx context.Context, node string) error {
 	if l.plan.Config.BinDir == "" {
 		return nil
 	}
-	const script = `printf '%s\n' "Package: $1" 'Status: install ok installed' 'Architecture: all' 'Version: 0' 'Maintainer: lab' 'Description: lab' '' >>/var/lib/dpkg/status
+	const script = `printf '%s\n' "Package: $1" 'Status: install ok installed' 'Architecture: all' \
+			'Version: 0' 'Maintainer: lab' 'Description: lab' '' >>/var/lib/dpkg/status
 		touch "/var/lib/dpkg/info/$1.list"`
 	_, err := l.Run(ctx, node, "sh", "-ec", script, "sh", "postgresql-"+strconv.Itoa(l.PGVersion()))
 	return err

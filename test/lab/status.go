@@ -123,7 +123,8 @@ func (l *Lab) isPrimary(ctx context.Context, node string) bool {
 
 // roleSQL asks for the timeline as the eight digits of a WAL file's name.
 const roleSQL = `select case when pg_is_in_recovery() then 'standby' else 'primary' end,
-	case when pg_is_in_recovery() then (select lpad(to_hex(received_tli), 8, '0') from pg_stat_wal_receiver where status = 'streaming')
+	case when pg_is_in_recovery() then
+		(select lpad(to_hex(received_tli), 8, '0') from pg_stat_wal_receiver where status = 'streaming')
 	else lower(left(pg_walfile_name(pg_current_wal_lsn()), 8)) end`
 
 // sqlRole is what a node's PostgreSQL is, and which timeline it writes or receives, if any.

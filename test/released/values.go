@@ -15,8 +15,9 @@ var (
 	worded = strings.Fields("text to_do found expected what verdict source why_there")
 
 	// measured differ from one call to the next, or count what a later release adds to. They must keep their type.
-	measured = strings.Fields(`time since begun ended primary_since time_is_a_bound begun_is_a_bound seconds took_seconds
-		without_primary_seconds without_commits_seconds behind_seconds archived_seconds away_seconds bytes_to_copy_or_fetch errors warnings unknown notes`)
+	measured = strings.Fields(`time since begun ended primary_since time_is_a_bound begun_is_a_bound seconds
+		took_seconds without_primary_seconds without_commits_seconds behind_seconds archived_seconds away_seconds
+		bytes_to_copy_or_fetch errors warnings unknown notes`)
 
 	// retold are lists that each release fills from its own sources. They must not become empty.
 	retold = strings.Fields("steps spent")

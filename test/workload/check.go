@@ -17,7 +17,8 @@ type Verdict struct {
 }
 
 // balancesSQL gives four sums. Each transaction of pgbench adds the same amount to all of them.
-const balancesSQL = `select unnest(array[(select sum(abalance) from pgbench_accounts), (select sum(tbalance) from pgbench_tellers),
+const balancesSQL = `select unnest(array[(select sum(abalance) from pgbench_accounts),
+	(select sum(tbalance) from pgbench_tellers),
 	(select sum(bbalance) from pgbench_branches), (select coalesce(sum(delta), 0) from pgbench_history)])`
 
 func agree(sums []string) bool { return len(sums) == 4 && len(slices.Compact(slices.Clone(sums))) == 1 }

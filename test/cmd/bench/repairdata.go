@@ -153,7 +153,8 @@ func (c *cluster) loseWithRows(ctx context.Context, node string) (bytes int, err
 	if err != nil {
 		return 0, err
 	}
-	bytes, err = c.number(ctx, node, fmt.Sprintf(`set synchronous_commit = local; insert into sides select true from generate_series(1, %d);
+	bytes, err = c.number(ctx, node, fmt.Sprintf(`set synchronous_commit = local;
+		insert into sides select true from generate_series(1, %d);
 		commit; select pg_current_wal_flush_lsn() - '%s'`, sideRows, from))
 	if err != nil {
 		return 0, err
