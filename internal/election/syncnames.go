@@ -8,7 +8,7 @@ import (
 
 // StandbyNames is a parsed value of synchronous_standby_names, not yet applied to a cluster.
 type StandbyNames struct {
-	Need     int      // how many have to acknowledge; 0 for asynchronous replication
+	Need     int      // how many have to confirm; 0 for asynchronous replication
 	Priority bool     // FIRST, and the forms without a keyword
 	Names    []string // as written; "*" stands for any
 }

@@ -196,7 +196,7 @@ func TestRealACloneIsRefusedUntilItHasPassedTheComparison(t *testing.T) {
 	require.NoError(t, n.Steps[0].Do(t.Context(), func(_, _ uint64) {}))
 	refusesAgain := func() bool {
 		primary.askAs(&n.joinPlanner)
-		require.NoError(t, n.Run(t.Context(), n.LookAtData, n.adopt))
+		require.NoError(t, n.Run(t.Context(), n.LookAtData, n.takeInStandby))
 		return n.Refused()
 	}
 	primary.append(texts{local.ConfigName: "work_mem = 9MB"})

@@ -79,7 +79,7 @@ func (p *joinPlanner) chooseWay(ctx context.Context) error {
 		return p.keepMember(ctx)
 	case ours && p.Data.Standby && !p.o.DiscardData && !p.hasOldData() && !p.hasDiverged(ctx):
 		p.Checks.Pass(DataCheck, "", p.Layout.DataDir+" has a standby of this cluster, which is kept")
-		return p.Run(ctx, p.checkSourceConfig, p.CheckPort, p.adopt, p.admit)
+		return p.Run(ctx, p.checkSourceConfig, p.CheckPort, p.takeInStandby, p.admit)
 	case p.o.Rebuild:
 		return p.rebuild(ctx)
 	}
@@ -127,8 +127,8 @@ func (p *joinPlanner) keepPacemakerOff() {
 	}
 }
 
-// adopt plans for a standby of the primary that Pacemaker does not run yet.
-func (p *joinPlanner) adopt(ctx context.Context) error {
+// takeInStandby plans for a standby of the primary that Pacemaker does not run yet.
+func (p *joinPlanner) takeInStandby(ctx context.Context) error {
 	if !p.ReadPlaces(ctx) {
 		return nil
 	}

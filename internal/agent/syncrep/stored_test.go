@@ -138,7 +138,7 @@ func TestAStoppedPacemakerNeedsNoCopyBesideAMajority(t *testing.T) {
 }
 
 // One node's copy of the CIB lacks the record, or cannot be read.
-func TestOnlyANodeThatMayRunAnOlderAgentIsAskedForItsCopy(t *testing.T) {
+func TestOnlyANodeThatMayLackTheRecordIsAskedForItsCopy(t *testing.T) {
 	const stored = "stored=5.3 agent=2"
 	for name, c := range map[string]struct {
 		version, stored string

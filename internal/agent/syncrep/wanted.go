@@ -75,7 +75,7 @@ func caughtUp(status query.Status) (names []string) {
 }
 
 // streamsNear reports whether a standby streams, and has flushed nearly all WAL up to an LSN. In state catchup it
-// acknowledges no commit, whatever it has flushed (SyncRepReleaseWaiters in PostgreSQL's syncrep.c).
+// confirms no commit, whatever it has flushed (SyncRepReleaseWaiters in PostgreSQL's syncrep.c).
 func streamsNear(s query.Standby, at wal.LSN) bool {
 	return s.State == "streaming" && s.Flush != nil && *s.Flush+maxJoinLag >= at
 }
