@@ -193,8 +193,8 @@ func (c *cluster) awaits(such func(*node) bool) bool {
 }
 
 // nothingCanRun reports whether Pacemaker may start PostgreSQL nowhere, so that no agent can show anything: for want of
-// a quorum, after failures, during a node's shutdown, or while it waits for a node's probe. It shows all of that
-// itself.
+// a quorum, after failures, during a node's shutdown, while it waits for a node's probe, or for the constraint of a
+// rejoin. It shows all of that itself.
 func (c *cluster) nothingCanRun() bool {
 	dc := c.pacemaker.DC()
 	if dc == nil {
@@ -205,8 +205,9 @@ func (c *cluster) nothingCanRun() bool {
 		if c.onlyVotes(n) || c.staysInconsistent(n) && c.pacemaker.FailCount(dc, n.Node) > 0 {
 			return false
 		}
+		interrupted := c.postgres.IsRejoining(n.Node) && !n.rejoins() // only a node that runs can have it continued
 		return n.server.running() && c.pacemaker.IsUp(n.Node) ||
-			!blocked && !n.heldAway() && !c.pacemaker.ShutsDown(n.Node) &&
+			!blocked && !interrupted && !n.heldAway() && !c.pacemaker.ShutsDown(n.Node) &&
 				c.pacemaker.FailCount(dc, n.Node) == 0
 	})
 }
