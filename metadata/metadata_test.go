@@ -43,6 +43,7 @@ func TestParametersAreThoseOfPAF(t *testing.T) {
 		{"slots", "false", TypeBoolean, false},
 		{"permanent_slots", "", TypeString, false},
 		{"logical_failover", "false", TypeBoolean, false},
+		{"pause_restore_command", "false", TypeBoolean, false},
 		{"settings", "", TypeString, false},
 		{"remote_primary", "", TypeString, false},
 	}, got)

@@ -27,6 +27,8 @@ const (
 	LogicalFailover  = "logical_failover"
 	Settings         = "settings"
 	RemotePrimary    = "remote_primary"
+
+	PauseRestoreCommand = "pause_restore_command"
 )
 
 // The values of after_crash.
@@ -246,6 +248,15 @@ var parameters = []Parameter{
 			`lost standby that commits do not need. A former primary drops such a slot if the new primary has it, so ` +
 			`that PostgreSQL can copy it from there. It needs PostgreSQL 17 or newer, and slots=true. "pgsqlms ` +
 			`check" names the settings that PostgreSQL needs to copy slots.`,
+	},
+	{
+		Name: PauseRestoreCommand, Type: TypeBoolean, Default: "false",
+		Short: "Do not wait for restore_command while the primary changes",
+		Long: `With true, the standbys do not call restore_command during a switchover or failover, or while commits ` +
+			`wait for them and the primary has their WAL. The candidate asks the archive once, for the next timeline ` +
+			`and for more WAL. For that, each instance gets the agent as its restore_command at its next start, ` +
+			`and the agent runs the command in your configuration files. SHOW restore_command then shows the ` +
+			`agent; "pgsqlms config show" and pg_file_settings show your command.`,
 	},
 	{
 		Name: Settings, Type: TypeString,

@@ -217,14 +217,16 @@ var warnings = []Warning{
 		"PostgreSQL waits for the archive or for a receiver of WAL, and the agent ends that wait. Repair what is " +
 			"named. [What this means for the archive](backups.md#the-wal-archive)"},
 	{[]string{"the promotion of ... is held up by restore_command"},
-		"The archive does not answer. The standby is promoted with the WAL that it has, and uses `restore_command` " +
-			"again after its next start"},
+		"The archive does not answer. The standby is promoted with the WAL that it has"},
 	{[]string{
 		"writes wait for this standby, and it waits for restore_command",
 		"the start of ... is held up by restore_command",
 	},
-		"The archive does not answer. The standby runs without it, and uses `restore_command` again after its next " +
-			"start"},
+		"The archive does not answer. The standby runs without it, and uses `restore_command` again a minute later " +
+			"if that was paused, and otherwise after its next start"},
+	{[]string{"restore_command cannot be paused on this node"},
+		"Switchovers and failovers wait for the archive. Install the agent at a plain path, and give the resource a " +
+			"plain name"},
 	{[]string{"the primary has removed WAL that this standby needs, and it runs without restore_command"},
 		"Nothing to do if the archive answers again. Otherwise this is tried every ten minutes"},
 	{[]string{"the promotion of ... is held up by a query of"},

@@ -76,6 +76,7 @@ func (a *agent) afterStop(ctx context.Context) error {
 
 // beforePromote has this node vote.
 func (a *agent) beforePromote(ctx context.Context) error {
+	a.Server.PauseRestore()
 	a.Demoted.StartIfDeferred(ctx)
 	return a.Voter.BeforePromote(ctx)
 }
@@ -95,6 +96,7 @@ func (a *agent) afterPromote(ctx context.Context) error {
 // beforeDemote does ahead of time, while clients can still write, what the demotion and the promotion would have to
 // wait for.
 func (a *agent) beforeDemote(ctx context.Context) error {
+	a.Server.PauseRestore() // a standby turns to the archive as soon as its primary is gone
 	noted := peers.NoteStops(a.Req, a.Dir, a.Req.Notify.Demote)
 	a.Cause.FindLater(ctx)
 	a.Demoted.StartIfDeferred(ctx)

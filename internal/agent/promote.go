@@ -102,6 +102,7 @@ func (a *agent) promoteServer(ctx context.Context, p *promotion.Attempt) (err er
 	if p.Before, err = a.DB.NewestTimeline(); err != nil {
 		return err
 	}
+	a.Promoter.AskArchive(ctx)
 	if err := a.Promoter.Order(ctx, p); err != nil {
 		return err
 	}

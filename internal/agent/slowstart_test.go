@@ -14,6 +14,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/restored"
 )
 
 // slowInstance is an instance whose restore_command hangs. Without that command it is ready a second after its launch.
@@ -38,7 +39,7 @@ func (*slowPostmaster) Pid() int              { return 4711 }
 func (*slowPostmaster) Unapplied() []error    { return nil }
 
 func (db slowInstance) WithSetting(name, _ string) system.Postgres {
-	db.withoutArchive = db.withoutArchive || name == server.RestoreCommand
+	db.withoutArchive = db.withoutArchive || name == restored.Setting
 	return db
 }
 

@@ -105,6 +105,7 @@ func (a *agent) startStopped(ctx context.Context) (ocf.ExitCode, error) {
 	// 6. Start PostgreSQL. Whether to wait for the replay is decided first, by the files as the crash has left them.
 	// The second attempt is for a diverged instance that PostgreSQL refuses to start, while there is no primary and an
 	// election may need its vote.
+	a.Server.ResumeRestore() // the archive may show that another site has taken over, and a backup needs it
 	failover := a.Crashes.ShouldFailOver(ctx, control)
 	replaying, err := a.Server.StartAfterCrash(ctx, failover)
 	if timeline, needed := a.Divergence.TimelineToVoteFrom(ctx, err); needed {

@@ -81,7 +81,7 @@ var outsiderConditions = []Condition{
 			slow, err := waits.SlowRestore.Get()
 			return ReportIf(err == nil && slow, "restore_command on "+d.Node+" has not answered within "+
 				console.Duration(pg.RestoreTimeout),
-				"a quick answer: a promotion asks it several times, and does without it after some seconds",
+				"a quick answer: a promotion waits for it, and does without it after some seconds",
 				"check whether the archive can be reached: run restore_command by hand there, as PostgreSQL's user")
 		}},
 	{Code: "query-holds-replay", Check: "queries", Level: LevelWarning, Shown: InCheck, Blocks: WarnsSwitchover,

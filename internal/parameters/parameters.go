@@ -37,7 +37,8 @@ type Parameters struct {
 	RemotePrimary  string   // the hosts of the site that this cluster follows; empty if there is none
 	Wrong          []Wrong
 
-	LogicalFailover bool
+	LogicalFailover     bool
+	PauseRestoreCommand bool
 }
 
 // SyncUnknown stands for an invalid value of the parameter sync. That differs from "not set", because it may have been
@@ -84,6 +85,7 @@ func Read(values func(name string) string) Parameters {
 	p.PermanentSlots = p.names(metadata.PermanentSlots, get(metadata.PermanentSlots), isPermanentSlot)
 	p.SyncOutsiders = p.names(metadata.SyncOutsiders, get(metadata.SyncOutsiders), isOutsider)
 	p.LogicalFailover = p.flag(metadata.LogicalFailover, get(metadata.LogicalFailover))
+	p.PauseRestoreCommand = p.flag(metadata.PauseRestoreCommand, get(metadata.PauseRestoreCommand))
 	return p
 }
 

@@ -43,6 +43,8 @@ var tuning = map[string]struct{ expected, meanwhile string }{
 	metadata.Slots:         {"true or false", "the agent neither makes nor advances replication slots"},
 
 	metadata.LogicalFailover: {"true or false", "synchronized_standby_slots stays as it is, also if a standby is lost"},
+
+	metadata.PauseRestoreCommand: {"true or false", "a change of the primary waits for restore_command"},
 }
 
 // genericNames are the parameter names that Pacemaker and the tools of resource-agents define for every resource.

@@ -31,7 +31,7 @@ func (i *Instance) Waits(ctx context.Context) (query.Waits, error) {
 	defer c.Close()
 	w, err := c.Waits(ctx)
 	if err == nil {
-		w.SlowRestore = probe.Of(i.restoresSlowly(ctx, c))
+		w.SlowRestore = probe.Of(i.restoresSlowly(ctx))
 	}
 	return w, err
 }
@@ -41,8 +41,12 @@ const RestoreTimeout = time.Second
 
 // restoresSlowly reports whether restore_command times out on the request that a promotion makes: the history file of a
 // timeline that does not exist. A streaming standby never runs the command, so nothing else would show that it hangs.
-func (i *Instance) restoresSlowly(ctx context.Context, c *query.Conn) (bool, error) {
-	restore, err := c.RestoreCommand(ctx)
+//
+// The command comes from the configuration files, because the server may run the agent's filter, which may be paused.
+func (i *Instance) restoresSlowly(ctx context.Context) (bool, error) {
+	const setting = "restore_command"
+	values, err := i.Settings(ctx, setting)
+	restore := values[setting]
 	if err != nil || restore == "" {
 		return false, err
 	}

@@ -31,7 +31,6 @@ func TestRealStaleTargetTimeline(t *testing.T) {
 	a.start()
 	a.waitLogged("new timeline 3 is not a child of database system timeline ")
 	want := b.sends()
-	want.PromotedWithoutArchive = true
 	want.StaleTargetTimeline = 2
 	require.Equal(t, want, a.askPrimary())
 
@@ -44,9 +43,6 @@ func TestRealStaleTargetTimeline(t *testing.T) {
 	signal(t, startup, syscall.SIGSTOP)
 	a.asks(conninfo)
 	require.Equal(t, wal.Timeline(1), a.held().Replayed.Timeline)
-	b.configure("restore_command = 'false'")
-	b.stop(Fast)
-	b.start()
 	require.Equal(t, b.sends(), a.askPrimary())
 	signal(t, startup, syscall.SIGCONT)
 	b.waitStreaming("a")

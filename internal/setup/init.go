@@ -89,10 +89,17 @@ func (p *initPlanner) chosenParameters() map[string]string {
 	return all
 }
 
+// newParameters returns the parameters of a new resource, apart from the paths. One that is turned off is empty.
+func (p *initPlanner) newParameters() map[string]string {
+	all := p.chosenParameters()
+	all[metadata.PauseRestoreCommand] = "true"
+	return all
+}
+
 // describeResource describes the resource that is to be created, and checks that it can be.
 func (p *initPlanner) describeResource(ctx context.Context) error {
 	r := crm.NewResource{Name: p.Resource, Node: p.Node, Params: p.Layout.Parameters(), Ops: recommendedOperations()}
-	maps.Copy(r.Params, p.chosenParameters())
+	maps.Copy(r.Params, p.newParameters())
 	maps.DeleteFunc(r.Params, func(_, value string) bool { return value == "" })
 	if p.o.VirtualIP.IsValid() {
 		r.VirtualIP, r.IPAgent = p.checkVirtualIP(ctx, p.o.VirtualIP), p.chooseIPAgent(p.o.VirtualIP)
@@ -154,7 +161,7 @@ func (p *initPlanner) handOver(ctx context.Context) error {
 	}
 	p.addSingleUserRun()
 	var followers []string
-	text := "create the resource " + r.Name + " with " + describe(p.chosenParameters())
+	text := "create the resource " + r.Name + " with " + describe(p.newParameters())
 	if r.VirtualIP.IsValid() {
 		followers, text = []string{r.Address()}, text+", and the virtual IP "+r.VirtualIP.Addr().String()
 	}

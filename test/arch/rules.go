@@ -117,7 +117,7 @@ var mayImport = map[string][]string{
 	"internal/pg/settings": {
 		"internal/pg", "internal/pg/conftext", "internal/pg/safefile", "internal/pg/serverlog",
 		"internal/pg/shellwords", "internal/command", "internal/console",
-		"internal/pg/unlogged", "internal/pg/conninfo",
+		"internal/pg/hook", "internal/pg/restored", "internal/pg/unlogged", "internal/pg/conninfo",
 	},
 	"internal/pg/unlogged": {
 		"internal/pg", "internal/pg/hook", "internal/pg/safefile", "internal/pg/volumes", "internal/pg/walfile",

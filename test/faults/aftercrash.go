@@ -38,7 +38,7 @@ func ruledCrash() Fault {
 		Modes: []Mode{Sync}, Bound: 10 * time.Minute,
 		Prepare: func(ctx context.Context, p *Play) error {
 			if strings.HasPrefix(p.Variant, metadata.AfterCrashFailover) {
-				return p.setAfterCrash(ctx, metadata.AfterCrashFailover)
+				return p.setParameter(ctx, metadata.AfterCrash, metadata.AfterCrashFailover)
 			}
 			return p.prepareRecovery(ctx)
 		},
@@ -46,7 +46,7 @@ func ruledCrash() Fault {
 			if err := p.Lab.ConfigurePostgres(ctx, settings(p.Lab, p.Mode, nil)); err != nil {
 				return err
 			}
-			return p.setAfterCrash(ctx, metadata.AfterCrashAuto)
+			return p.setParameter(ctx, metadata.AfterCrash, metadata.AfterCrashAuto)
 		},
 		Play: func(ctx context.Context, p *Play) error {
 			p.Allow = Allowance{
@@ -142,7 +142,7 @@ func (p *Play) crashWithAStandby(ctx context.Context) error {
 
 // prepareRecovery leaves more to replay than a primary is waited for unless the parameter says so.
 func (p *Play) prepareRecovery(ctx context.Context) error {
-	if err := p.setAfterCrash(ctx, metadata.AfterCrashRecover); err != nil {
+	if err := p.setParameter(ctx, metadata.AfterCrash, metadata.AfterCrashRecover); err != nil {
 		return err
 	}
 	if err := p.Lab.ConfigurePostgres(ctx, settings(p.Lab, p.Mode, fewCheckpoints)); err != nil {
@@ -157,11 +157,12 @@ func (p *Play) prepareRecovery(ctx context.Context) error {
 	return p.crashedLately(ctx, p.Variant != recoverAtOnce)
 }
 
-func (p *Play) setAfterCrash(ctx context.Context, value string) error {
-	err := p.anywhere(ctx, "crm_resource", "--resource", lab.Resource, "--set-parameter", metadata.AfterCrash,
+// setParameter sets a parameter of the resource.
+func (p *Play) setParameter(ctx context.Context, name, value string) error {
+	err := p.anywhere(ctx, "crm_resource", "--resource", lab.Resource, "--set-parameter", name,
 		"--parameter-value", value)
 	if err != nil {
-		return fmt.Errorf("%s: %w", metadata.AfterCrash, err)
+		return fmt.Errorf("%s: %w", name, err)
 	}
 	return nil
 }

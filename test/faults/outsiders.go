@@ -15,6 +15,7 @@ const (
 	hungReceiver   = "a backup's pg_receivewal that stands still, in a switchover"
 	archiveGone    = "restore_command, when the archive is lost with the primary's node"
 	outsiderExtra  = 10 * time.Second // what such a wait may cost beyond the usual time
+	pausedExtra    = 6 * time.Second  // the same for a restore_command that can be paused
 	hangingRestore = "sleep 20; exit 1"
 	// two before it connects, three for the history of the new timeline, two for its segment
 	hangingCalls = 7 * 20 * time.Second
@@ -102,9 +103,14 @@ func (p *Play) moveInTime(ctx context.Context) error {
 // do.
 func (p *Play) loseArchiveAndPrimary(ctx context.Context) error {
 	p.Allow = losing(p)
-	p.Allow.Serve += outsiderExtra
-	for _, node := range p.nodes() { // once more, without restore_command
-		p.Allow.Starts[node]++
+	if p.Lab.Config().Init { // which sets pause_restore_command
+		p.Allow.Serve += pausedExtra
+		p.Allow.Starts[p.Primary]++ // its start after the boot begins again, with the command paused
+	} else {
+		p.Allow.Serve += outsiderExtra
+		for _, node := range p.nodes() { // once more, without restore_command
+			p.Allow.Starts[node]++
+		}
 	}
 	p.Allow.Whole += hangingCalls // a standby that no write waits for is left to itself
 	err := p.inject("the archive is gone: restore_command hangs", func() error {

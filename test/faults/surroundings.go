@@ -174,8 +174,7 @@ func (p *Play) correctHost(ctx context.Context, node string) error {
 }
 
 func (p *Play) setHost(ctx context.Context, value string) error {
-	return p.anywhere(ctx, "crm_resource", "--resource", lab.Resource, "--set-parameter", "pghost",
-		"--parameter-value", value)
+	return p.setParameter(ctx, "pghost", value)
 }
 
 // ifPowered runs a shell's commands on a node, unless it has no power.

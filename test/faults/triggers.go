@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"time"
 
+	"pgsqlms/metadata"
 	"pgsqlms/test/lab"
 )
 
@@ -119,13 +121,16 @@ func (p *Play) lossWithoutAVoter(ctx context.Context) trigger {
 }
 
 // lossWithTheArchive has the candidate wait for a restore_command that brings nothing. It hangs for a while only: who
-// is killed there starts again with it.
+// is killed there starts again with it. The command cannot be paused meanwhile, so that the candidate is restarted.
 func (p *Play) lossWithTheArchive(ctx context.Context) trigger {
 	configure := func(more map[string]string) error {
 		return p.Lab.ConfigurePostgres(ctx, settings(p.Lab, p.Mode, more))
 	}
+	allowPause := func(allowed bool) error {
+		return p.setParameter(ctx, metadata.PauseRestoreCommand, strconv.FormatBool(allowed && p.Lab.Config().Init))
+	}
 	return trigger{"power loss of the primary, and of the archive", func() error {
-		if err := p.useArchiveAgain(ctx); err != nil {
+		if err := errors.Join(allowPause(false), p.useArchiveAgain(ctx)); err != nil {
 			return err
 		}
 		// %% is a percent sign
@@ -136,11 +141,12 @@ func (p *Play) lossWithTheArchive(ctx context.Context) trigger {
 			// a node may have lost its power, or be diverged: the command does not hang any more
 			p.note("%v", err)
 		}
-		return nil
+		return allowPause(true)
 	}, 60 * time.Second}
 }
 
-// useArchiveAgain restarts the standbys that an earlier play has left running without restore_command.
+// useArchiveAgain restarts the standbys that run without restore_command after an earlier play, or with the agent's
+// filter.
 func (p *Play) useArchiveAgain(ctx context.Context) error {
 	for _, node := range p.Standbys {
 		source, err := p.Lab.SQL(ctx, node, "select source from pg_settings where name = 'restore_command'")

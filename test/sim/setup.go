@@ -120,6 +120,9 @@ func (s Setup) parameters() (set [][2]string) {
 	if s.LogicalFailover || s.Init {
 		set = append(set, [2]string{metadata.Slots, "true"})
 	}
+	if s.Init {
+		set = append(set, [2]string{metadata.PauseRestoreCommand, "true"})
+	}
 	if s.LogicalFailover {
 		set = append(set, [2]string{metadata.LogicalFailover, "true"})
 	}

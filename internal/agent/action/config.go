@@ -82,7 +82,8 @@ var wrongParameters = map[string]ocf.Reason{
 	metadata.SyncOutsiders:  reason.SyncOutsiders,
 	metadata.Slots:          reason.Slots,
 
-	metadata.LogicalFailover: reason.LogicalFailover,
+	metadata.LogicalFailover:     reason.LogicalFailover,
+	metadata.PauseRestoreCommand: reason.PauseRestoreCommand,
 }
 
 func (c *Config) addProblem(e *ocf.Error) { c.Problems = append(c.Problems, e) }

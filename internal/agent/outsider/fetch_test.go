@@ -30,6 +30,8 @@ type archive struct {
 
 func (*archive) SegmentSize() uint64 { return size }
 
+func (*archive) Has(context.Context, string) (bool, error) { return false, errors.ErrUnsupported }
+
 func (a *archive) Segment(_ context.Context, start wal.Position, _ bool) (restored.Segment, error) {
 	if a.asked++; a.fault != nil {
 		if err := a.fault(a, a.asked); err != nil {

@@ -26,8 +26,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// A standby that has lost its primary is given a partial segment that is shorter than its own. Without the filter it
-// replaces its file.
+// A standby that has lost its primary is given a partial segment that is shorter than its own. Only with outsiders
+// does the filter withhold it. Otherwise the standby replaces its file, as it does without a filter.
 func TestRealFilter(t *testing.T) {
 	for _, outsiders := range [][]string{nil, {"barman"}} {
 		t.Run(fmt.Sprint(outsiders), func(t *testing.T) {
@@ -36,7 +36,7 @@ func TestRealFilter(t *testing.T) {
 			b := a.Copied(t)
 			require.NoError(t, a.Server.StartStandby(t.Context()))
 			a.Promoted(t)
-			b.Conf.SyncOutsiders = outsiders
+			b.Conf.SyncOutsiders, b.Conf.PauseRestoreCommand = outsiders, true
 			b.Configure(t,
 				fmt.Sprintf("primary_conninfo = 'host=%[1]s user=postgres'\nwal_retrieve_retry_interval = '100ms'\n"+
 					"restore_command = 'cp %[1]s/%%f %%p && echo >>%[1]s/delivered'\n", a.Conf.Host))

@@ -47,8 +47,8 @@ func (p *Promoter) endObstacles(ctx context.Context, a *Attempt) error {
 	}
 	idle := time.Since(a.startupActivity.since)
 	switch {
-	case len(w.Programs) > 0 && a.MayRestart && idle >= p.restoreTimeout(ctx, a):
-		return p.restartWithoutArchive(ctx, a, w)
+	case len(w.Programs) > 0 && p.DB.RestoreHangs(server.RestoreCommandTimeout) != "":
+		return p.leaveArchive(ctx, a, w)
 	case waitsForQueries(w) && idle >= conflictTimeout:
 		p.endConflicts(ctx, a, idle)
 	case idle >= conflictTimeout && p.waitsAtBarrier(ctx, a):
@@ -127,6 +127,17 @@ func (p *Promoter) endSlotSync(ctx context.Context, a *Attempt) {
 // title. "waiting for" a file means something else.
 func waitsForQueries(w pg.Worker) bool { return strings.HasSuffix(w.Doing, " waiting") }
 
+// leaveArchive has the promotion do without a restore_command that hangs.
+func (p *Promoter) leaveArchive(ctx context.Context, a *Attempt, w pg.Worker) error {
+	switch {
+	case p.Server.TryRestorePause():
+		p.warnOfArchive(w.Names())
+	case a.MayRestart && p.DB.RestoreHangs(p.restoreTimeout(ctx, a)) != "":
+		return p.restartWithoutArchive(ctx, a, w)
+	}
+	return nil
+}
+
 // restoreTimeout returns how long restore_command may hold up the promotion: at least as long as a restart without it
 // would take.
 func (p *Promoter) restoreTimeout(ctx context.Context, a *Attempt) time.Duration {
@@ -147,9 +158,7 @@ func (p *Promoter) restartWithoutArchive(ctx context.Context, a *Attempt, w pg.W
 	if standby, err := p.DB.StandbySignal(); err != nil || !standby {
 		return nil //nolint:nilerr // the promotion continues undisturbed
 	}
-	p.Log.Warnf("the promotion of %s is held up by restore_command (%s), which has brought nothing for %s: "+
-		"the standby is started again without it, and promoted with the WAL that it has", p.Conf.DataDir, w.Names(),
-		server.RestoreCommandTimeout)
+	p.warnOfArchive(w.Names())
 	hadConn := a.Conn != nil
 	a.Close()
 	a.ordered = false

@@ -69,6 +69,11 @@ var (
 		Text: wrongValue(metadata.RepairInPlace),
 		Help: "set repair_in_place to true, or leave it out",
 	})
+	PauseRestoreCommand = register(ocf.Reason{
+		Name: "pause-restore-command", Code: ocf.ErrConfigured,
+		Text: wrongValue(metadata.PauseRestoreCommand),
+		Help: "set pause_restore_command to true, or leave it out",
+	})
 	Slots = register(ocf.Reason{
 		Name: "slots", Code: ocf.ErrConfigured,
 		Text: wrongValue(metadata.Slots),

@@ -7,13 +7,23 @@ import (
 	"pgsqlms/internal/pg/restored"
 )
 
-// launcher returns the instance that a start launches. With sync_outsiders, restore_command may deliver partial
-// segments, which would replace WAL that this node has confirmed; so the server gets a filter in its place.
+// launcher returns the instance that a start launches. It gets a filter as its restore_command for two reasons. With
+// sync_outsiders, that command may deliver partial segments, which would replace WAL that this node has confirmed. With
+// pause_restore_command, the filter carries out the pause. It does so even if no command is set yet, since a reload may
+// set one.
 func (s *Server) launcher() (system.Postgres, error) {
-	withoutArchive := slices.Contains(s.overrides, setting{RestoreCommand, ""})
-	if len(s.Conf.SyncOutsiders) == 0 || withoutArchive {
+	options := restored.FilterOptions{PassesPartial: len(s.Conf.SyncOutsiders) == 0}
+	if s.Conf.PauseRestoreCommand {
+		options.PauseFile = s.pauseFile()
+	}
+	hasJob := !options.PassesPartial || options.PauseFile != ""
+	if withoutArchive := slices.Contains(s.overrides, setting{restored.Setting, ""}); withoutArchive || !hasJob {
 		return s.DB, nil
 	}
-	filter, err := restored.FilterCommand()
-	return s.DB.WithSetting(RestoreCommand, filter), err
+	filter, err := options.Command()
+	if err != nil && options.PassesPartial { // a pause only saves time
+		s.Log.Warnf("restore_command cannot be paused on this node: %v", err)
+		return s.DB, nil
+	}
+	return s.DB.WithSetting(restored.Setting, filter), err
 }

@@ -6,15 +6,12 @@ import (
 	"time"
 
 	"pgsqlms/internal/failpoint"
+	"pgsqlms/internal/pg/restored"
 	"pgsqlms/internal/wal"
 )
 
-// A standby calls restore_command when it starts, and before it connects to a new primary. If the archive does not
-// answer, the command takes a minute or more to fail. Meanwhile the cluster waits for the start, or clients wait for
-// their commits. So the standby is restarted without restore_command. The next start has it again.
-
-// RestoreCommand is the name of PostgreSQL's setting.
-const RestoreCommand = "restore_command"
+// A standby calls restore_command when it starts. If the archive does not answer, the command takes a minute or more to
+// fail, and the cluster waits for the start meanwhile. restorepause.go has the rule for that.
 
 // RestoreCommandTimeout is how long restore_command may usually run without delivering anything. Most programs give up
 // on a backup server after 20 s or more, and PostgreSQL calls them about five times.
@@ -52,12 +49,20 @@ func (s *Server) shouldBypassArchive() bool {
 	return s.DB.RestoreHangs(RestoreCommandTimeout) != "" && (len(s.Req.Notify.Promoted) > 0 || !s.MayBeBackup())
 }
 
-// bypassArchive begins a start again without restore_command. wait and replaying are those of startStandby.
+// bypassArchive begins a start again, with restore_command paused or else without it. wait and replaying are those of
+// startStandby.
+//
+// A pause alone would not do. Example: the archive has delivered the history file of timeline 5 before it began to
+// hang. PostgreSQL has chosen that timeline, but has not kept the file, and could not read it again.
 func (s *Server) bypassArchive(ctx context.Context, wait time.Duration) (replaying bool, err error) {
 	s.Log.Warnf(
 		"the start of %s is held up by restore_command, which has brought nothing for %s: it is started without it",
 		s.Conf.DataDir, RestoreCommandTimeout)
-	if replaying, err = s.restartAs(ctx, s.withoutArchive(), wait); err != nil {
+	next := s
+	if !s.TryRestorePause() {
+		next = s.withoutArchive()
+	}
+	if replaying, err = s.restartAs(ctx, next, wait); err != nil {
 		return false, bypassError{err}
 	}
 	return replaying, nil
@@ -65,7 +70,7 @@ func (s *Server) bypassArchive(ctx context.Context, wait time.Duration) (replayi
 
 // withoutArchive returns a copy of the Server whose starts leave out restore_command.
 func (s *Server) withoutArchive() *Server {
-	return s.withSetting(RestoreCommand, "")
+	return s.withSetting(restored.Setting, "")
 }
 
 // RestartTime estimates how long a standby takes to restart, and to replay from its last restartpoint up to an LSN.

@@ -8,34 +8,36 @@ import (
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/pg/remote"
+	"pgsqlms/internal/pg/restored"
 )
 
 // archiveRetryInterval is how long a standby runs without restore_command before that is tried again.
 const archiveRetryInterval = 10 * time.Minute
 
-// bypassArchive restarts the standby without restore_command if that command hangs, and commits on the primary wait for
-// this node. If the new primary runs without that command, its promotion has probably waited for the archive already.
-// The standby then waits only as long as it would take to restart and catch up.
-func (sb *Monitor) bypassArchive(ctx context.Context, primary remote.Upstream) error {
-	timeout := server.RestoreCommandTimeout
-	if primary.PromotedWithoutArchive && sb.DB.RestoreHangs(0) != "" {
-		timeout = min(timeout, sb.Server.RestartTime(ctx, primary.End))
+// bypassArchive has the standby do without restore_command if that runs, and commits on the primary wait for this node.
+// The standby is restarted only if the command hangs and cannot be paused.
+func (sb *Monitor) bypassArchive(ctx context.Context) error {
+	if sb.DB.RestoreHangs(0) == "" || !sb.writesWaitForThisNode(ctx) {
+		return nil
 	}
-	programs := sb.DB.RestoreHangs(timeout)
-	if programs == "" || !sb.writesWaitForThisNode(ctx) {
+	if sb.Server.TryRestorePause() {
+		sb.Log.Infof("writes wait for this standby, and the primary has its WAL: restore_command is paused")
+		return nil
+	}
+	programs := sb.DB.RestoreHangs(server.RestoreCommandTimeout)
+	if programs == "" {
 		return nil
 	}
 	sb.Log.Warnf(
 		"writes wait for this standby, and it waits for restore_command (%s), which has brought nothing for %s: "+
-			"it is started again without it", programs, timeout)
+			"it is started again without it", programs, server.RestoreCommandTimeout)
 	return sb.Server.RestartStandbyWithoutArchive(ctx)
 }
 
 // useArchive restarts a standby that has run without restore_command for a while. The archive may have WAL that the
 // primary has removed.
 func (sb *Monitor) useArchive(ctx context.Context) error {
-	if sb.DB.RunsWithout(server.RestoreCommand) < archiveRetryInterval {
+	if sb.DB.RunsWithout(restored.Setting) < archiveRetryInterval {
 		return nil
 	}
 	sb.Log.Warnf("the primary has removed WAL that this standby needs, and it runs without restore_command: it is " +

@@ -12,10 +12,9 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/server"
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
-	"pgsqlms/internal/pg/remote"
+	"pgsqlms/internal/pg/restored"
 )
 
 // The archive hangs in the moment in which a standby has lost its WAL receiver, and writes wait for that standby.
@@ -57,36 +56,9 @@ func TestRealStandbyLeavesAnArchiveThatHangs(t *testing.T) {
 
 	cluster.Record = "serial=1 timeline=1 node=c sync=c:1:b"
 	require.NoError(t, monitor())
-	require.Positive(t, b.DB.RunsWithout(server.RestoreCommand))
+	require.Positive(t, b.DB.RunsWithout(restored.Setting))
 	require.Eventually(t, streams, 30*time.Second, timing.PollInterval, "sooner than the command ends")
 
 	require.NoError(t, b.Standby.UseArchive(t.Context()))
-	require.Positive(t, b.DB.RunsWithout(server.RestoreCommand), "it is not tried every minute")
-}
-
-// slowArchive is an instance whose restore_command has run for two seconds.
-type slowArchive struct{ system.Postgres }
-
-func (slowArchive) RestoreHangs(timeout time.Duration) string {
-	if timeout > 2*time.Second {
-		return ""
-	}
-	return "ssh"
-}
-
-func TestRealStandbyDoesNotRepeatThePrimarysWaitForTheArchive(t *testing.T) {
-	b := agenttest.RealAgent(t, "")
-	b.DB = slowArchive{b.DB}
-	b.Wire()
-	b.Cluster.(*agenttest.FakeCluster).Record = "serial=1 timeline=1 node=c sync=c:1:b"
-	restarts := func(primary remote.Upstream) bool {
-		require.NoError(t, b.Standby.BypassArchive(t.Context(), primary))
-		return b.DB.RunsWithout(server.RestoreCommand) > 0
-	}
-	control, err := b.DB.Control(t.Context())
-	require.NoError(t, err)
-	near, far := control.Checkpoint+1<<20, control.Checkpoint+1<<30
-	require.False(t, restarts(remote.Upstream{End: near}), "the archive may only be slow")
-	require.False(t, restarts(remote.Upstream{End: far, PromotedWithoutArchive: true}), "the replay would take longer")
-	require.True(t, restarts(remote.Upstream{End: near, PromotedWithoutArchive: true}))
+	require.Positive(t, b.DB.RunsWithout(restored.Setting), "it is not tried every minute")
 }

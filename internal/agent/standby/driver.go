@@ -22,6 +22,7 @@ func (sb *Monitor) check(ctx context.Context, status query.Status) error {
 	if err := sb.Receiver.RefuseDiverged(ctx); err != nil {
 		return err
 	}
+	sb.Server.EndOldRestorePause()
 	lacksPrimary, settled := !status.Streams() || sb.Receiver.StaysHalted() || sb.repeatsEndOfTimeline(status), true
 	if !lacksPrimary {
 		lacksPrimary, settled = sb.streamsWithoutPrimary(ctx, status)
@@ -152,6 +153,7 @@ func (sb *Monitor) elect(ctx context.Context, d Decision, agentRefused bool, rep
 		o.Event = ElectionFailed
 	case result.Waiting.Text != "":
 		o.Event, o.Awaited = ElectionWaits, result.Waiting
+		sb.Server.ResumeRestore() // the election may wait for WAL that only the archive has
 	case !agentRefused && sb.Receiver.HasJustVoted():
 		o.Event = JustVoted
 	}

@@ -3,8 +3,8 @@ package standby
 import (
 	"context"
 
+	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/pg/remote"
 )
 
 var Unreachable = unreachable
@@ -20,8 +20,8 @@ func (sb *Monitor) FollowRecord(ctx context.Context, status query.Status) {
 
 func (sb *Monitor) UseArchive(ctx context.Context) error { return sb.useArchive(ctx) }
 
-func (sb *Monitor) BypassArchive(ctx context.Context, primary remote.Upstream) error {
-	return sb.bypassArchive(ctx, primary)
+func (sb *Monitor) TryRemedies(ctx context.Context, r Remedies) error {
+	return sb.tryRemedies(ctx, diverge.Answer{}, r)
 }
 
 func (sb *Monitor) WritesWaitForThisNode(ctx context.Context) bool {

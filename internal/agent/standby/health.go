@@ -72,6 +72,7 @@ const (
 	PrimaryExpected  // the result of Elect: a node has a promotion score
 	PrimaryAsked     // the result of AskPrimary
 	RestartRequested // the monitor fails, so that Pacemaker restarts the instance
+	RestoreResumed   // a pause of restore_command has ended, because the standby needs the archive
 )
 
 // Observation is an event with its details.
@@ -123,7 +124,7 @@ type Election struct {
 type Remedies struct {
 	UseArchive    bool // the primary has removed WAL: run with restore_command again
 	Repair        bool // that has lasted: start a repair
-	BypassArchive bool // run without restore_command, if that hangs
+	BypassArchive bool // do without restore_command, if commits wait for it
 	Restart       bool // the replay waits for WAL that will never come: have the instance restarted
 	// the primary would have let it stream for a while: commits need not wait, with sync=prefer
 	StepAside   bool
@@ -158,6 +159,8 @@ func Step(s State, o Observation) (State, Decision) {
 		return s, Decision{Action: Remedy, Remedies: s.remedies(o.Answer, o.Interval)}
 	case RestartRequested:
 		s.RestartWanted = o.Answer.Upstream.Timeline
+	case RestoreResumed:
+		s.NotStreamingCount = 1
 	}
 	return s, Decision{}
 }

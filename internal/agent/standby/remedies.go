@@ -57,6 +57,13 @@ func (sb *Monitor) showOldPrimary(ctx context.Context, a diverge.Answer) bool {
 
 // tryRemedies tries the remedies that may get the standby to stream.
 func (sb *Monitor) tryRemedies(ctx context.Context, a diverge.Answer, r Remedies) error {
+	// A paused standby looks as if the archive had nothing more for it. Example: n3 catches up from the archive, and a
+	// switchover pauses it. A repair would clone n3 needlessly, so the time until a repair begins again.
+	if r.UseArchive && sb.Server.MayRestoreBePaused() {
+		sb.Server.ResumeRestore()
+		sb.step(Observation{Event: RestoreResumed})
+		return nil
+	}
 	if r.UseArchive {
 		if err := sb.useArchive(ctx); err != nil {
 			return err
@@ -67,7 +74,7 @@ func (sb *Monitor) tryRemedies(ctx context.Context, a diverge.Answer, r Remedies
 		sb.Divergence.RepairLost(ctx)
 	}
 	if r.BypassArchive {
-		if err := sb.bypassArchive(ctx, a.Upstream); err != nil {
+		if err := sb.bypassArchive(ctx); err != nil {
 			return err
 		}
 	}

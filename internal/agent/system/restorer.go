@@ -15,6 +15,7 @@ import (
 // standby's pg_wal. A file that is not delivered may give restored.ErrAbsent.
 type Restorer interface {
 	SegmentSize() uint64
+	Has(ctx context.Context, name string) (bool, error)
 	Segment(ctx context.Context, start wal.Position, keep bool) (restored.Segment, error)
 	History(ctx context.Context, t wal.Timeline, keep bool) (wal.History, error)
 }

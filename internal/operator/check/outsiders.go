@@ -45,7 +45,7 @@ func (j *checker) outsidersWAL() {
 func (j *checker) filtersPartial(segment restored.Segment) {
 	for _, node := range j.DatabaseNodes() {
 		if c, answered := j.checkup(node); answered && segment.PassesForComplete() &&
-			!restored.IsFilter(c.Settings["restore_command"]) && c.Settings["restore_command"] != "" {
+			!restored.WithholdsPartial(c.Settings[restored.Setting]) && c.Settings[restored.Setting] != "" {
 			j.Fail("partial-unfiltered", diagnosis.OutsiderCheck, node,
 				"restore_command delivers partial segments, and PostgreSQL was not started with the agent's filter",
 				"a start after "+metadata.SyncOutsiders+

@@ -18,6 +18,7 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/restored"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/shell"
@@ -700,6 +701,15 @@ func (j *checker) bySlot(standby string, primary survey.Checkup) bool {
 	return slices.ContainsFunc(primary.Slots, func(s query.Slot) bool { return s.Active && !s.Logical })
 }
 
+// hasRestoreCommand reports whether a node is known to have one. The agent's filter runs the command in the files.
+func (j *checker) hasRestoreCommand(node string, c survey.Checkup) bool {
+	if running := c.Settings[restored.Setting]; !restored.IsFilter(running) {
+		return running != ""
+	}
+	configuration, err := j.Configurations[node].Get()
+	return err == nil && configuration.Settings[restored.Setting].Value != ""
+}
+
 func (j *checker) keptFor(check, primary string, c survey.Checkup) {
 	kept := keptBytes(c.Settings)
 	slots := 0
@@ -710,7 +720,7 @@ func (j *checker) keptFor(check, primary string, c survey.Checkup) {
 	}
 	how := fmt.Sprintf("%s kept for standbys that were away, %s in use", console.Bytes(kept),
 		console.Plural(slots, "slot"))
-	if kept == 0 && slots == 0 && c.Settings["restore_command"] == "" {
+	if kept == 0 && slots == 0 && !j.hasRestoreCommand(primary, c) {
 		j.Warn("nothing-kept", check, primary, how+", no restore_command",
 			"wal_keep_size, slots, or an archive: without any, a standby that was away must be re-cloned",
 			"raise "+keepName(c.Settings)+" in postgresql.conf on every node, then reload")

@@ -19,16 +19,35 @@ type Hook struct{ Setting, Suffix string }
 // Command returns the setting's value.
 func (h Hook) Command() (string, error) {
 	program, err := os.Executable()
-	if err == nil && strings.ContainsAny(program, " \t\n\"'`$\\%;&|<>()") {
-		err = fmt.Errorf(
-			"found this program at %q, expected a path without spaces and without the special characters of a shell",
-			program)
+	if err == nil {
+		err = CheckPath(program)
 	}
 	return program + h.Suffix, err
 }
 
+// CheckPath fails for a path that cannot stand in the setting's value.
+func CheckPath(path string) error {
+	if strings.ContainsAny(path, " \t\n\"'`$\\%;&|<>()") {
+		return fmt.Errorf("found %q, expected a path without spaces and without the special characters of a shell",
+			path)
+	}
+	return nil
+}
+
 // Is reports whether a value calls the hook.
 func (h Hook) Is(value string) bool { return strings.HasSuffix(value, h.Suffix) }
+
+// Without returns a server's arguments without those that set the hook.
+func (h Hook) Without(args []string) (others []string) {
+	for _, arg := range args {
+		if h.Is(arg) && len(others) > 0 {
+			others = others[:len(others)-1] // its -c
+			continue
+		}
+		others = append(others, arg)
+	}
+	return others
+}
 
 // Configured returns the value that the server in the working directory would have without the hook. It is read for
 // each call, so that a change needs no restart, and a password in it is on no server's command line.
@@ -37,15 +56,7 @@ func (h Hook) Configured(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	var others []string
-	for _, arg := range args {
-		if h.Is(arg) && len(others) > 0 {
-			others = others[:len(others)-1] // its -c
-			continue
-		}
-		others = append(others, arg)
-	}
-	result, err := command.Run(ctx, command.Cmd{Path: program, Args: append(others, "-C", h.Setting)})
+	result, err := command.Run(ctx, command.Cmd{Path: program, Args: append(h.Without(args), "-C", h.Setting)})
 	value, whole := strings.CutSuffix(result.Stdout, "\n")
 	if err == nil && (result.Code != 0 || !whole || h.Is(value)) {
 		err = fmt.Errorf("postgres -C %s has not given the configured value: %s", h.Setting,

@@ -67,12 +67,6 @@ func (c *Conn) IsStandby(ctx context.Context) (bool, error) {
 	return r.Text(0) == "on", err
 }
 
-// RestoreCommand returns the server's restore_command, and works over a physical replication connection.
-func (c *Conn) RestoreCommand(ctx context.Context) (string, error) {
-	r, err := c.Single(ctx, "SHOW restore_command", 1)
-	return r.Text(0), err
-}
-
 // StartReplication runs START_REPLICATION and returns the server's refusal, if any. The server notices a removed
 // segment only when it reads it, after it has confirmed the start; so this waits for the first WAL data, if there is
 // any. It must follow Identify; see RequestWAL.

@@ -67,10 +67,6 @@ type Upstream struct {
 	// AtPartialRecord is set if the standby is stuck before a partial record that the primary does not have; a restart
 	// would fix that.
 	AtPartialRecord bool
-
-	// PromotedWithoutArchive is set if the server is on a later timeline than this standby, and runs without
-	// restore_command.
-	PromotedWithoutArchive bool
 }
 
 // Divergence describes where a standby's WAL left its primary's, and by how much.
@@ -198,10 +194,6 @@ func (cl *Client) askForWAL(
 		return err
 	}
 	u.AtPartialRecord = f.stuckAtPartialRecord(u.History, end.LSN)
-	if !f.hurried && end.Timeline > f.Replayed.Timeline {
-		restore, err := c.RestoreCommand(ctx)
-		u.PromotedWithoutArchive = err == nil && restore == ""
-	}
 	from := cmp.Or(f.Needs, f.Replayed)
 	if !f.hurried {
 		// at a switch point the server sends nothing of the old timeline, and may have removed the new one's first

@@ -4,6 +4,10 @@ import (
 	"context"
 	"errors"
 	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+	"time"
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/datadir"
@@ -13,37 +17,81 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// A standby asks restore_command first, and replaces its own file by what it gets (KeepFileRestoredFromArchive in
-// xlogarchive.c). A partial segment from a receiver that is behind would destroy WAL that the standby has confirmed, or
-// even replayed. So such a server is started with a filter as its restore_command: this program, which runs the
-// configured command, and passes on no partial segment.
+// A server may be started with a filter as its restore_command: this program, which runs the configured command. The
+// filter has two jobs, and its options choose among them.
+//
+// It withholds partial segments. A standby asks restore_command first, and replaces its own file by what it gets
+// (KeepFileRestoredFromArchive in xlogarchive.c). A partial segment from a receiver that is behind would destroy WAL
+// that the standby has confirmed, or even replayed.
+//
+// It lets the agent pause the command. Nothing else can end a call: a command that dies by a signal takes the standby
+// down (RestoreArchivedFile in xlogarchive.c), and a reload takes effect only after the call.
 
 // FilterArgument is the first argument of this program as that filter. %f and %p follow.
 const FilterArgument = "restore-complete"
 
-// filter is the hook. Exit codes above 125 would shut the server down.
-var filter = hook.Hook{Setting: setting, Suffix: " " + FilterArgument + " %f %p || exit 1"}
+// The options are environment variables. After a downgrade, an older program then ignores them, and still runs the
+// configured command.
+const (
+	pauseVariable   = "PGSQLMS_PAUSE_FILE"
+	partialVariable = "PGSQLMS_PASS_PARTIAL"
+)
 
-// FilterCommand returns the value of restore_command that calls the filter.
-func FilterCommand() (string, error) { return filter.Command() }
+// MaxPause is how long a pause lasts if no agent ends it, as in maintenance mode.
+const MaxPause = 10 * time.Minute
+
+// pauseCheckInterval is how soon a pause ends a call that has begun.
+const pauseCheckInterval = 20 * time.Millisecond
+
+// FilterOptions choose what the filter does.
+type FilterOptions struct {
+	// PauseFile pauses the command while that file exists, and is younger than MaxPause. The filter then reports every
+	// file as missing, and PostgreSQL looks in pg_wal and asks the primary. It is empty for no pauses.
+	PauseFile string
+
+	PassesPartial bool // partial segments are not withheld
+}
+
+// Hook is the filter as a hook. Exit codes above 125 would shut the server down.
+var Hook = hook.Hook{Setting: Setting, Suffix: " " + FilterArgument + " %f %p || exit 1"}
+
+// Command returns the value of restore_command that calls the filter.
+func (o FilterOptions) Command() (string, error) {
+	line, err := Hook.Command()
+	if o.PassesPartial {
+		line = partialVariable + "=1 " + line
+	}
+	if o.PauseFile != "" {
+		line, err = pauseVariable+"="+o.PauseFile+" "+line, errors.Join(err, hook.CheckPath(o.PauseFile))
+	}
+	return line, err
+}
 
 // IsFilter reports whether a value of restore_command calls the filter.
-func IsFilter(value string) bool { return filter.Is(value) }
+func IsFilter(value string) bool { return Hook.Is(value) }
+
+// WithholdsPartial reports whether a value of restore_command calls the filter, and has it withhold partial segments.
+func WithholdsPartial(value string) bool {
+	return IsFilter(value) && !strings.Contains(value, partialVariable+"=")
+}
 
 // Filter is the body of the filter, and returns its exit code. PostgreSQL runs it in the data directory.
 func Filter(ctx context.Context, name, path string) (code int, err error) {
-	line, err := filter.Configured(ctx)
-	if err != nil || line == "" {
-		return codeAbsent, err
+	o := FilterOptions{PauseFile: os.Getenv(pauseVariable), PassesPartial: os.Getenv(partialVariable) != ""}
+	if o.isPaused() {
+		return codeAbsent, nil
 	}
-	cmd := datadir.WALCommand(line, name, path)
-	cmd.Dir, cmd.Inherited, cmd.Stdout, cmd.Stderr = ".", os.Environ(), os.Stdout, os.Stderr
-	result, err := command.Run(ctx, cmd)
-	if err != nil {
-		return codeAbsent, err
+
+	// A shutdown signals the process group of the startup process. The configured command has a group of its own.
+	ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM, syscall.SIGQUIT, syscall.SIGINT)
+	defer stop()
+	go o.cancelOnPause(ctx, stop)
+	code, err = runConfigured(ctx, name, path)
+	if ctx.Err() != nil {
+		return codeAbsent, nil // PostgreSQL removes what the command has written before its next call
 	}
-	if _, notSegment := wal.TimelineOfSegment(name); result.Code != 0 || notSegment != nil {
-		return result.Code, nil
+	if _, notSegment := wal.TimelineOfSegment(name); code != 0 || o.PassesPartial || notSegment != nil {
+		return code, err
 	}
 	data, err := safefile.Read(path, maxSegmentSize)
 	if err != nil {
@@ -53,4 +101,49 @@ func Filter(ctx context.Context, name, path string) (code int, err error) {
 		return codeAbsent, errors.Join(err, os.Remove(path))
 	}
 	return 0, nil
+}
+
+func (o FilterOptions) isPaused() bool {
+	info, err := os.Stat(o.PauseFile)
+	return err == nil && time.Since(info.ModTime()).Abs() < MaxPause
+}
+
+func (o FilterOptions) cancelOnPause(ctx context.Context, cancel func()) {
+	for command.Pause(ctx, pauseCheckInterval) == nil {
+		if o.isPaused() {
+			cancel()
+		}
+	}
+}
+
+// runConfigured runs the administrator's own restore_command, if there is one.
+func runConfigured(ctx context.Context, name, path string) (code int, err error) {
+	line, err := configuredCommand(ctx)
+	if err != nil || line == "" {
+		return codeAbsent, err
+	}
+	cmd := datadir.WALCommand(line, name, path)
+	cmd.Dir, cmd.Inherited, cmd.Stdout, cmd.Stderr = ".", os.Environ(), os.Stdout, os.Stderr
+	result, err := command.Run(ctx, cmd)
+	if err != nil {
+		return codeAbsent, err
+	}
+	return result.Code, nil
+}
+
+// lastCommandFile has the command that was read last, in the data directory. Backups and pg_rewind skip such a name.
+const lastCommandFile = "pgsql_tmp.pgsqlms-restore-command"
+
+// configuredCommand returns the command in the configuration files. While those have an error, it returns the command
+// that was read last, as PostgreSQL keeps its settings then.
+func configuredCommand(ctx context.Context) (string, error) {
+	line, err := Hook.Configured(ctx)
+	last, lastErr := safefile.Read(lastCommandFile, safefile.MaxLarge)
+	switch {
+	case err != nil && lastErr == nil:
+		return string(last), nil
+	case err == nil && line != string(last):
+		_ = safefile.ReplaceWithMode(lastCommandFile, line, 0o600) // it only helps after a later mistake
+	}
+	return line, err
 }

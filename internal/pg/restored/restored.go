@@ -23,7 +23,8 @@ import (
 )
 
 const (
-	setting = "restore_command"
+	// Setting is the name of PostgreSQL's setting.
+	Setting = "restore_command"
 
 	// partialSuffix marks the segment that pg_receivewal is writing.
 	partialSuffix = ".partial"
@@ -72,18 +73,18 @@ type Archive struct {
 
 // Open reads restore_command from the configuration files. The server may run with another value.
 func Open(ctx context.Context, i *pg.Instance) (*Archive, error) {
-	values, err := i.Settings(ctx, setting)
+	values, err := i.Settings(ctx, Setting)
 	if err != nil {
 		return nil, err
 	}
-	if values[setting] == "" {
+	if values[Setting] == "" {
 		return nil, ErrNoCommand
 	}
 	control, err := i.Control(ctx)
 	if err == nil {
 		err = control.CheckSegmentSize()
 	}
-	return &Archive{config: i.Config(), line: values[setting], control: control}, err
+	return &Archive{config: i.Config(), line: values[Setting], control: control}, err
 }
 
 // SegmentSize returns the size of a segment in bytes.
@@ -126,13 +127,56 @@ func (a *Archive) History(ctx context.Context, t wal.Timeline) (string, error) {
 	return string(data), err
 }
 
-// file runs restore_command for one name. PostgreSQL removes a temporary file that is left after a crash
-// (RemoveTempXlogFiles).
+// Has reports whether restore_command delivers a file, or has begun to when ctx ends. As for PostgreSQL, every exit
+// code but zero means that the file is missing.
+func (a *Archive) Has(ctx context.Context, name string) (has bool, err error) {
+	temporary, path, remove := a.temporaryFile()
+	defer remove()
+	result, err := a.config.RunWALCommand(ctx, a.line, name, temporary)
+	if !query.IsTimeout(err) {
+		return err == nil && result.Code == 0, err
+	}
+	_ = command.AsUser(a.config.User, func() error {
+		for _, begun := range filesFor(path) {
+			info, err := os.Lstat(begun)
+			has = has || err == nil && info.Size() > 0
+		}
+		return nil
+	})
+	return has, err
+}
+
+// temporaryFile returns a name for restore_command to write to, relative to the data directory and as a full path.
+// PostgreSQL removes such a file that is left after a crash (RemoveTempXlogFiles).
+func (a *Archive) temporaryFile() (relative, path string, remove func()) {
+	relative = "pg_wal/xlogtemp." + rand.Text()
+	path = filepath.Join(a.config.DataDir, relative)
+	return relative, path, func() {
+		_ = command.AsUser(a.config.User, func() error {
+			for _, written := range filesFor(path) {
+				_ = os.Remove(written)
+			}
+			return nil
+		})
+	}
+}
+
+// filesFor returns the files that restore_command has written for a path. Some programs use a longer name first.
+func filesFor(path string) (found []string) {
+	names, _ := safefile.ListNames(filepath.Dir(path))
+	for _, name := range names {
+		if strings.HasPrefix(name, filepath.Base(path)) {
+			found = append(found, filepath.Join(filepath.Dir(path), name))
+		}
+	}
+	return found
+}
+
+// file runs restore_command for one name.
 func (a *Archive) file(ctx context.Context, name string) ([]byte, error) {
-	c, temporary := a.config, "pg_wal/xlogtemp."+rand.Text()
-	path := filepath.Join(c.DataDir, temporary)
-	//nolint:errcheck // as a rule there is none after a failure
-	defer command.AsUser(c.User, func() error { return os.Remove(path) })
+	c := a.config
+	temporary, path, remove := a.temporaryFile()
+	defer remove()
 	result, err := c.RunWALCommand(ctx, a.line, name, temporary)
 	switch {
 	case query.IsTimeout(err):

@@ -14,6 +14,7 @@ import (
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/restored"
 )
 
 func accept(autoConf, []string) error { return nil }
@@ -234,4 +235,18 @@ func TestPastedQuotes(t *testing.T) {
 	}
 	assert.False(t, HasPastedQuotes("search_path", `"$user"`))
 	assert.True(t, HasPastedQuotes("search_path", `'"$user", public'`))
+}
+
+// Before PostgreSQL 14, a change of restore_command needs a restart, and stays pending behind the command line.
+func TestASnapshotShowsTheCommandBehindTheFilter(t *testing.T) {
+	filter, err := restored.FilterOptions{PauseFile: "/run/paused", PassesPartial: true}.Command()
+	require.NoError(t, err)
+	row := []string{restored.Setting, filter, "", "string", "", "postmaster", "command line", "t"}
+	found := readSettings([][]string{row}, List{restored.Setting: "cp /archive/%f %p"}, nil, true)[restored.Setting]
+	assert.Equal(t, "cp /archive/%f %p", found.Value)
+	assert.False(t, found.OnCommandLine || found.Pending || found.NeedsRestart, "%+v", found)
+
+	inOptions := List{restored.Setting: "get %f %p"}
+	found = readSettings([][]string{row}, List{}, inOptions, true)[restored.Setting]
+	assert.True(t, found.OnCommandLine, "start_opts overrides the files, with or without the filter")
 }

@@ -8,7 +8,9 @@ import (
 	"strings"
 
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/hook"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/restored"
 	"pgsqlms/internal/pg/unlogged"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/secret"
@@ -126,8 +128,8 @@ func Read(ctx context.Context, conn *query.Conn) (Snapshot, error) {
 	}, nil
 }
 
-// readOptions returns the settings on the server's command line. Its file has each argument in double quotes, and
-// escapes nothing (CreateOptsFile in postmaster.c).
+// readOptions returns the settings on the server's command line, apart from the hooks. Its file has each argument in
+// double quotes, and escapes nothing (CreateOptsFile in postmaster.c).
 func readOptions(ctx context.Context, conn *query.Conn) (List, error) {
 	rows, err := conn.Rows(ctx, optionsSQL, 1)
 	if err != nil || len(rows) == 0 {
@@ -135,7 +137,11 @@ func readOptions(ctx context.Context, conn *query.Conn) (List, error) {
 	}
 	text, err := hex.DecodeString(rows[0][0])
 	_, arguments, _ := strings.Cut(strings.TrimSuffix(string(text), "\"\n"), ` "`)
-	return datadir.SettingsInOptions(strings.Split(arguments, `" "`)), err
+	options := strings.Split(arguments, `" "`)
+	for _, h := range hooks {
+		options = h.Without(options)
+	}
+	return datadir.SettingsInOptions(options), err
 }
 
 // readSettings combines the rows of settingsSQL with the values in the files and on the command line, which the
@@ -149,19 +155,20 @@ func readSettings(rows [][]string, inFiles, inOptions List, filesKnown bool) map
 	}
 	for _, r := range rows {
 		name, value, boot, kind, source := r[0], r[1], r[2], r[3], r[6]
-		if option, set := inOptions[name]; set && slices.Contains(sessionSources, source) {
+		if option, set := inOptions[name]; set && (isHook(name, value) || slices.Contains(sessionSources, source)) {
 			value, source = option, "command line"
 		}
 		if name == "datestyle" { // its case does not matter, and initdb's differs from the default's
 			kind = "enum"
 		}
-		isHook := name == unlogged.Hook.Setting && unlogged.Hook.Is(value) // which runs the command in the files
+		hooked := isHook(name, value)
 		s := Setting{
-			kind: kind, unit: r[4], Defined: true, NeedsRestart: r[5] == "postmaster", Pending: r[7] == "t",
-			Default: source == "default", OnCommandLine: source == "command line" && !isHook,
+			kind: kind, unit: r[4], Defined: true,
+			NeedsRestart: r[5] == "postmaster" && !hooked, Pending: r[7] == "t" && !hooked,
+			Default: source == "default", OnCommandLine: source == "command line" && !hooked,
 		}
 		s.Running = normalize(value, s.kind, s.unit)
-		if s.Pending || isHook || slices.Contains(sessionSources, source) {
+		if s.Pending || hooked || slices.Contains(sessionSources, source) {
 			inFile, set := inFiles[name]
 			if value, s.Unknown, s.Default = inFile, !filesKnown, !set; !set {
 				value = boot
@@ -171,4 +178,11 @@ func readSettings(rows [][]string, inFiles, inOptions List, filesKnown bool) map
 		all[name] = s
 	}
 	return all
+}
+
+// hooks run the command that the files have at the time of the call, unless the command line has one, too.
+var hooks = []hook.Hook{unlogged.Hook, restored.Hook}
+
+func isHook(name, value string) bool {
+	return slices.ContainsFunc(hooks, func(h hook.Hook) bool { return h.Setting == name && h.Is(value) })
 }

@@ -183,6 +183,9 @@ func (r restorer) run(ctx context.Context, name string) error {
 	return r.outsider.outOfReach
 }
 
+// Has is for PostgreSQL's own view of the archive, which is not modelled.
+func (r restorer) Has(ctx context.Context, name string) (bool, error) { return false, r.run(ctx, name) }
+
 func (r restorer) History(ctx context.Context, t wal.Timeline, keep bool) (wal.History, error) {
 	if err := r.run(ctx, t.HistoryFile()); err != nil {
 		return wal.History{}, err

@@ -1,0 +1,73 @@
+package promotion
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+
+	"pgsqlms/internal/agent/parallel"
+	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/pg/restored"
+)
+
+// A promotion asks restore_command about six times, one call after the other, and only two answers matter:
+//   - Does the archive have the history file of the next timeline? Example: n3 began timeline 5, archived its history
+//     file, and was rebuilt. If n2 began timeline 5, too, the archive would refuse its files, or mix the two timelines.
+//   - Does it have the segment in which this node's WAL ends? Example: replication is asynchronous, n2 lags, and n1
+//     archives a segment before it is lost. Without the archive, n2 would lose those commits.
+//
+// So while the command is paused, the agent asks for these two files itself, at the same time.
+
+// AskArchive ends a pause of restore_command if the archive has something for this promotion, or if that cannot be
+// determined. PostgreSQL then asks by itself. An archive that does not answer counts as empty after
+// server.RestoreCommandTimeout, as it does without a pause.
+func (p *Promoter) AskArchive(ctx context.Context) {
+	if !p.Server.MayRestoreBePaused() {
+		return
+	}
+	if err := p.askArchive(ctx); err != nil && !errors.Is(err, restored.ErrNoCommand) {
+		p.Log.Infof("the promotion uses restore_command: %v", err)
+		p.Server.ResumeRestore()
+	}
+}
+
+// askArchive returns nil if the promotion can do without the archive.
+func (p *Promoter) askArchive(ctx context.Context) error {
+	archive, err := p.DB.OpenRestorer(ctx)
+	if err != nil {
+		return err
+	}
+	position, err := p.Server.WALPosition(ctx)
+	if err != nil {
+		return err
+	}
+	next := position.End.Timeline + 1
+
+	// The two files are enough only if this node knows of no later timeline. Example: n2 has begun timeline 5, archived
+	// WAL of it, and is lost. n3 has the history file or a placeholder, and its WAL still ends on timeline 4.
+	if _, err := p.DB.History(next); !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("timeline %d may be in use", next)
+	}
+	names := []string{next.HistoryFile(), position.End.SegmentFile(archive.SegmentSize())}
+	ctx, cancel := context.WithTimeout(ctx, server.RestoreCommandTimeout)
+	defer cancel()
+	return parallel.Each(names, func(name string) error {
+		has, err := archive.Has(ctx, name)
+		switch {
+		case has:
+			return fmt.Errorf("it delivers %s", name)
+		case errors.Is(err, context.DeadlineExceeded):
+			p.warnOfArchive(name)
+			return nil
+		}
+		return err
+	})
+}
+
+// warnOfArchive logs that the promotion continues without the archive. call names the program or the file.
+func (p *Promoter) warnOfArchive(call string) {
+	p.Log.Warnf("the promotion of %s is held up by restore_command (%s), which has brought nothing for %s: "+
+		"the standby is promoted without it, with the WAL that it has", p.Conf.DataDir, call,
+		server.RestoreCommandTimeout)
+}

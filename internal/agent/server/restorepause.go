@@ -1,0 +1,70 @@
+package server
+
+import (
+	"time"
+
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/pg/restored"
+)
+
+// A standby calls restore_command before it looks in pg_wal, and before it connects to a primary. In a change of the
+// primary that makes about ten calls, on the candidate and then on the standby that commits wait for. All WAL that
+// matters is on the nodes then. So there is one rule: while the cluster waits for a standby, that standby does without
+// the archive.
+//
+// With pause_restore_command the agent pauses the command, which takes no time and is undone as easily. Otherwise, or
+// if the pause has no effect because the server was started without the filter, the standby is restarted without
+// restore_command. That is worth it only for a command that hangs.
+//
+// A pause ends after pauseDuration, at a start, and as soon as the standby or its election may need the archive.
+
+const (
+	// pauseDuration is when a standby's monitor ends a pause. It covers the checkpoint before a demotion.
+	pauseDuration = time.Minute
+
+	// pauseTakesEffect is how long the filter gets to notice a pause.
+	pauseTakesEffect = 2 * time.Second
+)
+
+// pauseFile returns the path of an empty file whose modification time is the beginning of the pause.
+func (v *View) pauseFile() string { return v.dir.Path(".restore-paused") }
+
+func (v *View) pausedWithin(d time.Duration) bool {
+	info, err := v.Host.Stat(v.pauseFile())
+	return err == nil && system.Within(v.Host, info.Modified, d)
+}
+
+// MayRestoreBePaused reports whether PostgreSQL's calls of restore_command may not reach the archive.
+func (v *View) MayRestoreBePaused() bool {
+	_, err := v.Host.Stat(v.pauseFile())
+	return err == nil
+}
+
+// PauseRestore begins a pause of restore_command, or begins it again, if the parameter allows that.
+func (v *View) PauseRestore() {
+	if !v.Conf.PauseRestoreCommand {
+		return
+	}
+	if err := v.Host.ReplaceFile(v.pauseFile(), nil); err != nil {
+		v.Log.Infof("restore_command is not paused: %v", err)
+	}
+}
+
+// TryRestorePause is PauseRestore for a caller that has found restore_command running. It reports false if no pause
+// will end that call, so that only a restart can.
+func (v *View) TryRestorePause() bool {
+	if !v.pausedWithin(restored.MaxPause) {
+		v.PauseRestore()
+	}
+	return v.pausedWithin(pauseTakesEffect)
+}
+
+// ResumeRestore ends a pause of restore_command.
+func (v *View) ResumeRestore() { _ = v.Host.Remove(v.pauseFile()) } // as a rule there is none
+
+// EndOldRestorePause ends a pause that has lasted for pauseDuration.
+func (v *View) EndOldRestorePause() {
+	if v.MayRestoreBePaused() && !v.pausedWithin(pauseDuration) {
+		v.ResumeRestore()
+	}
+}
