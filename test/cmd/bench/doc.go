@@ -33,6 +33,9 @@
 //
 // FILE:NAME=VALUE among the agents is that file with a parameter set, as in bin/pgsqlms:after_crash=recover.
 //
+// -archive 1s gives every node a restore_command that takes a second to find no file, like one that logs in to a backup
+// machine. Nothing is archived.
+//
 // # Turns
 //
 // One turn brings a fresh three-node cluster up with one system, does each thing that is asked for once, gentle ones

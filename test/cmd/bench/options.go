@@ -124,6 +124,7 @@ type options struct {
 	published map[string]samples // by the name of an agent; nil without -published
 	sooner    time.Duration      // after this no further turn begins
 	detection time.Duration      // of equal settings
+	archive   time.Duration      // that each call of restore_command takes; zero for no such command
 	dirtyMB   int
 	loadMB    int
 	backlogMB int
@@ -163,6 +164,8 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	flags.DurationVar(&o.detection, "detection", 5*time.Second,
 		"with equal settings, how long a lost node is waited for; monitors are run every second")
 	flags.DurationVar(&o.sooner, "for", 90*time.Minute, "begin no further turn after this time")
+	flags.DurationVar(&o.archive, "archive", 0,
+		"set a restore_command that takes this long to find no file; not for Patroni, hosts or repairs")
 	o.heavyFlags(flags)
 	flags.StringVar(&repairMB, "repair-mb", "500,5000", "comma-separated: the sizes of the database in "+whatRepair+
 		" and "+whatRejoin+"; each node has a copy")
@@ -189,7 +192,7 @@ func parse(args []string, stderr io.Writer) (options, error) {
 		shares, errs[5] = numbers("cpu", cpus, 5, 100)
 		o.agents, errs[1] = agentsOf(agents, settings, o.suite, shares)
 	}
-	errs[3] = o.detectionIsEqual()
+	errs[3] = errors.Join(o.detectionIsEqual(), o.archiveReachesAll())
 	o.instances, errs[2] = numbers("instances", instances, 1, 20)
 	o.repairMB, errs[4] = numbers("repair-mb", repairMB, 20, 1<<20)
 	return o, errors.Join(errs[:]...)
@@ -237,6 +240,15 @@ func (o options) detectionIsEqual() error {
 		(slices.ContainsFunc(o.what, losesNode) || slices.Contains(o.what, whatRepair)) {
 		return fmt.Errorf("-detection %s: the Patroni of %s waits at least %s for a lost node: give -detection %[3]s",
 			o.detection, o.suite, leastTTL)
+	}
+	return nil
+}
+
+// archiveReachesAll refuses a run in which some clusters would be measured without the restore_command of -archive.
+func (o options) archiveReachesAll() error {
+	patroni := slices.ContainsFunc(o.agents, func(a agent) bool { return a.Path == lab.AgentPatroni })
+	if o.archive < 0 || o.archive > 0 && (patroni || len(among(slices.Concat(onHosts, repairs), o.what)) > 0) {
+		return fmt.Errorf("-archive %s: want a positive time, and neither Patroni, hosts nor repairs", o.archive)
 	}
 	return nil
 }

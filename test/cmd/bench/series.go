@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"time"
@@ -83,7 +84,9 @@ func (s *series) heavyTurn(ctx context.Context, turn int, tasks []task) []error 
 	}
 	return s.onClusters(ctx, turn, func(a agent) lab.Config {
 		config := s.options.configOf(a)
-		config.PGConf = heavyConf(s.options.largest())
+		settings := heavyConf(s.options.largest())
+		maps.Copy(settings, config.PGConf)
+		config.PGConf = settings
 		return config
 	}, tasks)
 }
@@ -215,6 +218,9 @@ func (s *series) describe(ctx context.Context, c *cluster) error {
 	}
 	s.report.configured(c.agent, c.Settings())
 	s.report.configured(c.agent, database)
+	if s.options.archive > 0 {
+		s.report.configured(c.agent, map[string]string{"a call of restore_command": s.options.archive.String()})
+	}
 	if c.corosync != nil {
 		s.report.configured(c.agent, map[string]string{
 			"token in effect": seconds(c.corosync.Token), "consensus in effect": seconds(c.corosync.Consensus),
