@@ -225,8 +225,8 @@ var warnings = []Warning{
 		"The archive does not answer. The standby runs without it, and uses `restore_command` again a minute later " +
 			"if that was paused, and otherwise after its next start"},
 	{[]string{"restore_command cannot be paused on this node"},
-		"Switchovers and failovers wait for the archive. Install the agent at a plain path, and give the resource a " +
-			"plain name"},
+		"Switchovers and failovers wait for the archive. The agent's path and the resource's name must have no " +
+			"spaces, and no special characters of a shell"},
 	{[]string{"the primary has removed WAL that this standby needs, and it runs without restore_command"},
 		"Nothing to do if the archive answers again. Otherwise this is tried every ten minutes"},
 	{[]string{"the promotion of ... is held up by a query of"},

@@ -197,7 +197,8 @@ func (bf *backfill) archiveFirstSegment(ctx context.Context, h wal.History) {
 	if len(h.Ancestors) == 0 {
 		return
 	}
-	if err := bf.conn.EndFirstSegment(ctx, h.Parent().End); err != nil {
+	_, noRestorer := bf.ar.DB.OpenRestorer(ctx) // the server itself may only show the agent's filter
+	if err := bf.conn.EndFirstSegment(ctx, h.Parent().End, noRestorer == nil); err != nil {
 		bf.ar.Log.Infof("the archive gets the first WAL file of timeline %d only when that is full: %v",
 			h.Timeline, err)
 	}

@@ -5,13 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"strings"
+	"sync/atomic"
 
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/pg/restored"
 )
 
-// A promotion asks restore_command about six times, one call after the other, and only two answers matter:
+// A promotion calls restore_command about six times, one call after the other, and only two answers matter:
 //   - Does the archive have the history file of the next timeline? Example: n3 began timeline 5, archived its history
 //     file, and was rebuilt. If n2 began timeline 5, too, the archive would refuse its files, or mix the two timelines.
 //   - Does it have the segment in which this node's WAL ends? Example: replication is asynchronous, n2 lags, and n1
@@ -52,20 +54,25 @@ func (p *Promoter) askArchive(ctx context.Context) error {
 	names := []string{next.HistoryFile(), position.End.SegmentFile(archive.SegmentSize())}
 	ctx, cancel := context.WithTimeout(ctx, server.RestoreCommandTimeout)
 	defer cancel()
-	return parallel.Each(names, func(name string) error {
+	var unanswered atomic.Bool
+	err = parallel.Each(names, func(name string) error {
 		has, err := archive.Has(ctx, name)
 		switch {
 		case has:
 			return fmt.Errorf("it delivers %s", name)
 		case errors.Is(err, context.DeadlineExceeded):
-			p.warnOfArchive(name)
+			unanswered.Store(true)
 			return nil
 		}
 		return err
 	})
+	if err == nil && unanswered.Load() {
+		p.warnOfArchive("for " + strings.Join(names, " and "))
+	}
+	return err
 }
 
-// warnOfArchive logs that the promotion continues without the archive. call names the program or the file.
+// warnOfArchive logs that the promotion continues without the archive. call names the program or the files.
 func (p *Promoter) warnOfArchive(call string) {
 	p.Log.Warnf("the promotion of %s is held up by restore_command (%s), which has brought nothing for %s: "+
 		"the standby is promoted without it, with the WAL that it has", p.Conf.DataDir, call,

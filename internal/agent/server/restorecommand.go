@@ -17,7 +17,7 @@ import (
 // on a backup server after 20 s or more, and PostgreSQL calls them about five times.
 const RestoreCommandTimeout = 5 * time.Second
 
-// restoreCheckInterval is the pause between two checks of a restore_command that has run for RestoreCommandTimeout.
+// restoreCheckInterval is the time between two checks of a restore_command that has run for RestoreCommandTimeout.
 const restoreCheckInterval = 500 * time.Millisecond
 
 // replayRate is a low estimate of the bytes that PostgreSQL replays in a second.

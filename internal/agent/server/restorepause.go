@@ -7,8 +7,8 @@ import (
 	"pgsqlms/internal/pg/restored"
 )
 
-// A standby calls restore_command before it looks in pg_wal, and before it connects to a primary. In a change of the
-// primary that makes about ten calls, on the candidate and then on the standby that commits wait for. All WAL that
+// A standby calls restore_command before it looks in pg_wal, and before it connects to a primary. A change of the
+// primary takes about ten calls, on the candidate and then on the standby that commits wait for. All WAL that
 // matters is on the nodes then. So there is one rule: while the cluster waits for a standby, that standby does without
 // the archive.
 //

@@ -198,7 +198,7 @@ type Conn interface {
 	Conflicts(ctx context.Context, waited time.Duration) ([]query.Session, error)
 	DropSlot(ctx context.Context, name string) error
 	EndConflict(ctx context.Context, s query.Session, session bool) error
-	EndFirstSegment(ctx context.Context, began wal.LSN) error
+	EndFirstSegment(ctx context.Context, began wal.LSN, restores bool) error
 	EndSlotSyncSessions(ctx context.Context) (bool, error)
 	InRecovery(ctx context.Context) (bool, error)
 	LogicalSlots(ctx context.Context) (logical.State, error) // see logical.Read

@@ -2,6 +2,7 @@ package query
 
 import (
 	"context"
+	"strconv"
 
 	"pgsqlms/internal/wal"
 )
@@ -31,11 +32,12 @@ WHERE pg_catalog.current_setting('synchronous_standby_names') <> ''
 
 // EndFirstSegment makes an archiving primary switch away from the segment in which its timeline began, if it still
 // writes to it. It does so only if standbys can get that segment afterwards, from the primary or the archive.
-func (c *Conn) EndFirstSegment(ctx context.Context, began wal.LSN) error {
+// restores means that there is a restore_command.
+func (c *Conn) EndFirstSegment(ctx context.Context, began wal.LSN, restores bool) error {
 	// Before PostgreSQL 17, pg_walfile_name assigns a segment's first byte to the previous segment.
 	_, err := c.Query(ctx, switchSegmentSQL+`
 WHERE pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_insert_lsn()) =
     pg_catalog.pg_walfile_name(`+Literal((began+1).String())+`)
-  AND (pg_catalog.current_setting('restore_command') <> '' OR `+keepsSegments+")")
+  AND (`+strconv.FormatBool(restores)+" OR "+keepsSegments+")")
 	return err
 }

@@ -40,7 +40,7 @@ const (
 // MaxPause is how long a pause lasts if no agent ends it, as in maintenance mode.
 const MaxPause = 10 * time.Minute
 
-// pauseCheckInterval is how soon a pause ends a call that has begun.
+// pauseCheckInterval is how often a running call looks for a pause.
 const pauseCheckInterval = 20 * time.Millisecond
 
 // FilterOptions choose what the filter does.

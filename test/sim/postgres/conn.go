@@ -324,7 +324,7 @@ func (c *conn) SwitchSegmentIfSynchronous(ctx context.Context) error {
 	return c.switchIf(ctx, "SwitchSegmentIfSynchronous", func() bool { return c.server.list.Need > 0 })
 }
 
-func (c *conn) EndFirstSegment(ctx context.Context, began wal.LSN) error {
+func (c *conn) EndFirstSegment(ctx context.Context, began wal.LSN, _ bool) error {
 	return c.switchIf(ctx, "EndFirstSegment", func() bool {
 		return segmentStart(c.server.data.wal.last().end) == segmentStart(began)
 	})
