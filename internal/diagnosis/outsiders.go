@@ -12,6 +12,8 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/shell"
+	"pgsqlms/internal/survey"
+	"pgsqlms/metadata"
 )
 
 // This file covers what is not part of the cluster but can still delay a change of the primary: the archiver, a WAL
@@ -79,10 +81,14 @@ var outsiderConditions = []Condition{
 				return nil
 			}
 			slow, err := waits.SlowRestore.Get()
+			todo := "check whether the archive can be reached: run restore_command by hand there, as PostgreSQL's user"
+			if !survey.Parameters(d.Resource).PauseRestoreCommand {
+				todo += "; if it is only slow: " + SetParameter(d.Resource, metadata.PauseRestoreCommand, "true") +
+					", then pgsqlms restart"
+			}
 			return ReportIf(err == nil && slow, "restore_command on "+d.Node+" has not answered within "+
 				console.Duration(pg.RestoreTimeout),
-				"a quick answer: a promotion waits for it, and does without it after some seconds",
-				"check whether the archive can be reached: run restore_command by hand there, as PostgreSQL's user")
+				"a quick answer: a promotion waits for it, and does without it after some seconds", todo)
 		}},
 	{Code: "query-holds-replay", Check: "queries", Level: LevelWarning, Shown: InCheck, Blocks: WarnsSwitchover,
 		OfNode: func(d *Diagnosis, v *Node) (found []Case) {
