@@ -171,7 +171,7 @@ func TestRealStartPausesAnArchiveThatHangs(t *testing.T) {
 func TestRealPauseEndsWithoutAnAgent(t *testing.T) {
 	a := newPausable(t)
 	a.pause()
-	before, longAgo := len(a.calls()), time.Now().Add(-restored.MaxPause)
-	require.NoError(t, os.Chtimes(a.Dir.Path(".restore-paused"), longAgo, longAgo))
+	before, end := len(a.calls()), time.Now()
+	require.NoError(t, os.Chtimes(a.Dir.Path(".restore-paused"), end, end))
 	require.Eventually(t, func() bool { return len(a.calls()) > before }, time.Minute, timing.PollInterval)
 }

@@ -28,7 +28,7 @@ func TestWhenAPauseOfRestoreEnds(t *testing.T) {
 	a.Conf.PauseRestoreCommand = true
 	assert.True(t, a.Server.TryRestorePause())
 	began := func(ago time.Duration) {
-		at := time.Now().Add(-ago)
+		at := time.Now().Add(10*time.Minute - ago) // the time at which it ends by itself
 		require.NoError(t, os.Chtimes(a.Dir.Path(".restore-paused"), at, at))
 	}
 

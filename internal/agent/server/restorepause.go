@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/pg/restored"
 )
 
 // A standby calls restore_command before it looks in pg_wal, and before it connects to a primary. A change of the
@@ -22,16 +21,19 @@ const (
 	// pauseDuration is when a standby's monitor ends a pause. It covers the checkpoint before a demotion.
 	pauseDuration = time.Minute
 
+	// maxPause is when a pause ends by itself, as it must in maintenance mode.
+	maxPause = 10 * time.Minute
+
 	// pauseTakesEffect is how long the filter gets to notice a pause.
 	pauseTakesEffect = 2 * time.Second
 )
 
-// pauseFile returns the path of an empty file whose modification time is the beginning of the pause.
+// pauseFile returns the path of an empty file whose modification time is maxPause after the pause has begun.
 func (v *View) pauseFile() string { return v.dir.Path(".restore-paused") }
 
 func (v *View) pausedWithin(d time.Duration) bool {
 	info, err := v.Host.Stat(v.pauseFile())
-	return err == nil && system.Within(v.Host, info.Modified, d)
+	return err == nil && system.Within(v.Host, info.Modified.Add(-maxPause), d)
 }
 
 // MayRestoreBePaused reports whether PostgreSQL's calls of restore_command may not reach the archive.
@@ -45,7 +47,11 @@ func (v *View) PauseRestore() {
 	if !v.Conf.PauseRestoreCommand {
 		return
 	}
-	if err := v.Host.ReplaceFile(v.pauseFile(), nil); err != nil {
+	err := v.Host.ReplaceFile(v.pauseFile(), nil)
+	if err == nil {
+		err = v.Host.SetModified(v.pauseFile(), v.Host.Now().Add(maxPause))
+	}
+	if err != nil {
 		v.Log.Infof("restore_command is not paused: %v", err)
 	}
 }
@@ -53,7 +59,7 @@ func (v *View) PauseRestore() {
 // TryRestorePause is PauseRestore for a caller that has found restore_command running. It reports false if no pause
 // will end that call, so that only a restart can.
 func (v *View) TryRestorePause() bool {
-	if !v.pausedWithin(restored.MaxPause) {
+	if !v.pausedWithin(maxPause) {
 		v.PauseRestore()
 	}
 	return v.pausedWithin(pauseTakesEffect)

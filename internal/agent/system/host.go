@@ -64,6 +64,7 @@ type Files interface {
 	RenameNew(from, to string) error
 	Remove(path string) error
 	Chmod(path string, mode fs.FileMode) error
+	SetModified(path string, t time.Time) error
 	// Stat does not follow a link.
 	Stat(path string) (FileInfo, error)
 	// TryLock creates the file if necessary, and locks it until it is closed or this process ends. It fails if another

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -36,6 +37,8 @@ func (localFiles) ReplaceFile(path string, content []byte) error {
 	}
 	return command.ReplaceFile(path, content)
 }
+
+func (localFiles) SetModified(path string, t time.Time) error { return os.Chtimes(path, t, t) }
 
 func (localFiles) OverwriteFile(path string, content []byte) error {
 	opened, err := command.OpenOwn(path, os.O_WRONLY)

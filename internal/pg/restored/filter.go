@@ -37,16 +37,13 @@ const (
 	partialVariable = "PGSQLMS_PASS_PARTIAL"
 )
 
-// MaxPause is how long a pause lasts if no agent ends it, as in maintenance mode.
-const MaxPause = 10 * time.Minute
-
 // pauseCheckInterval is how often a running call looks for a pause.
 const pauseCheckInterval = 20 * time.Millisecond
 
 // FilterOptions choose what the filter does.
 type FilterOptions struct {
-	// PauseFile pauses the command while that file exists, and is younger than MaxPause. The filter then reports every
-	// file as missing, and PostgreSQL looks in pg_wal and asks the primary. It is empty for no pauses.
+	// PauseFile pauses the command until that file's modification time, which lies in the future. Every file then
+	// counts as missing, and PostgreSQL looks in pg_wal and asks the primary. It is empty for no pauses.
 	PauseFile string
 
 	PassesPartial bool // partial segments are not withheld
@@ -62,7 +59,10 @@ func (o FilterOptions) Command() (string, error) {
 		line = partialVariable + "=1 " + line
 	}
 	if o.PauseFile != "" {
-		line, err = pauseVariable+"="+o.PauseFile+" "+line, errors.Join(err, hook.CheckPath(o.PauseFile))
+		// The shell answers during a pause: this program would start some thirty times in a switchover, which makes
+		// that a quarter longer on slow CPUs. The modification time of /proc/self is when the shell first looks at it.
+		line = "test ! " + o.PauseFile + " -nt /proc/self && " + pauseVariable + "=" + o.PauseFile + " " + line
+		err = errors.Join(err, hook.CheckPath(o.PauseFile))
 	}
 	return line, err
 }
@@ -78,9 +78,6 @@ func WithholdsPartial(value string) bool {
 // Filter is the body of the filter, and returns its exit code. PostgreSQL runs it in the data directory.
 func Filter(ctx context.Context, name, path string) (code int, err error) {
 	o := FilterOptions{PauseFile: os.Getenv(pauseVariable), PassesPartial: os.Getenv(partialVariable) != ""}
-	if o.isPaused() {
-		return codeAbsent, nil
-	}
 
 	// A shutdown signals the process group of the startup process. The configured command has a group of its own.
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM, syscall.SIGQUIT, syscall.SIGINT)
@@ -105,7 +102,7 @@ func Filter(ctx context.Context, name, path string) (code int, err error) {
 
 func (o FilterOptions) isPaused() bool {
 	info, err := os.Stat(o.PauseFile)
-	return err == nil && time.Since(info.ModTime()).Abs() < MaxPause
+	return err == nil && info.ModTime().After(time.Now())
 }
 
 func (o FilterOptions) cancelOnPause(ctx context.Context, cancel func()) {

@@ -152,6 +152,13 @@ func (v view) Chmod(path string, mode fs.FileMode) error {
 	}))
 }
 
+func (v view) SetModified(path string, t time.Time) error {
+	return v.change("SetModified", path, v.existing(path, func(f *file) error {
+		f.modified = t
+		return nil
+	}))
+}
+
 func (v view) TryLock(path string) (held system.Lock, err error) {
 	err = v.change("TryLock", path, func() error {
 		f := v.open(path)
