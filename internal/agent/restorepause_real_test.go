@@ -160,7 +160,7 @@ func TestRealStartPausesAnArchiveThatHangs(t *testing.T) {
 	a.Down(t, pg.Fast)
 	require.Eventually(t, hasEnded, time.Minute, timing.PollInterval, "a shutdown ends all programs of the call")
 	require.NoError(t, a.Server.StartStandby(t.Context()))
-	require.True(t, restored.IsFilter(a.SQL(t, "SHOW restore_command")), "it is not restarted without the command")
+	require.True(t, restored.Hook.Is(a.SQL(t, "SHOW restore_command")), "it is not restarted without the command")
 
 	require.NoError(t, os.Remove(a.file("hold")))
 	before := len(a.calls())

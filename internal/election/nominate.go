@@ -78,8 +78,7 @@ func Nominate(v Vacancy) Nomination {
 	// A member with a later record would block the promotion (Record.BlockingNodes). Example: n1 has stored a later
 	// record than the CIB has, and cannot write it back because its instance is stopped. Each promotion of n2 would be
 	// refused and count as a failure, until Pacemaker stops n2, too.
-	guarded := v.Guard && v.Record.Synchronous()
-	if later := v.Record.laterOn(v.Known); later != "" && nomination.Node != "" && guarded {
+	if later := v.Record.laterOn(v.Known); later != "" && nomination.Node != "" && v.guarded() {
 		return v.wait(nomination, later, Wait{Of: []string{later}, Doubt: LaterRecord}.doubtText())
 	}
 	return v.awaitLastPrimary(v.withInconsistentPrimary(nomination))
@@ -109,9 +108,11 @@ func (v Vacancy) withInconsistentPrimary(n Nomination) Nomination {
 // administrator ends that on one node after the other, on n1 last. If n1 were not awaited, n2 would be promoted, and
 // the unlogged tables would be empty.
 func (v Vacancy) MayPassOverLastPrimary() bool {
-	canBeProved := v.Guard && v.Record.Synchronous()
-	return v.WaitForLastPrimary && canBeProved && len(recordIsCurrent(v.Votes, false)) > 0
+	return v.WaitForLastPrimary && v.guarded() && len(recordIsCurrent(v.Votes, false)) > 0
 }
+
+// guarded reports whether acknowledged commits are at stake, and the guard is on.
+func (v Vacancy) guarded() bool { return v.Guard && v.Record.Synchronous() }
 
 // awaitLastPrimary returns n, unless the record's node has to be waited for.
 //

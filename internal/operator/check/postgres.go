@@ -703,7 +703,7 @@ func (j *checker) bySlot(standby string, primary survey.Checkup) bool {
 
 // hasRestoreCommand reports whether a node is known to have one. The agent's filter runs the command in the files.
 func (j *checker) hasRestoreCommand(node string, c survey.Checkup) bool {
-	if running := c.Settings[restored.Setting]; !restored.IsFilter(running) {
+	if running := c.Settings[restored.Setting]; !restored.Hook.Is(running) {
 		return running != ""
 	}
 	configuration, err := j.Configurations[node].Get()

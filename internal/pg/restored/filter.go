@@ -67,12 +67,9 @@ func (o FilterOptions) Command() (string, error) {
 	return line, err
 }
 
-// IsFilter reports whether a value of restore_command calls the filter.
-func IsFilter(value string) bool { return Hook.Is(value) }
-
 // WithholdsPartial reports whether a value of restore_command calls the filter, and has it withhold partial segments.
 func WithholdsPartial(value string) bool {
-	return IsFilter(value) && !strings.Contains(value, partialVariable+"=")
+	return Hook.Is(value) && !strings.Contains(value, partialVariable+"=")
 }
 
 // Filter is the body of the filter, and returns its exit code. PostgreSQL runs it in the data directory.
