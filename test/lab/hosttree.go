@@ -28,7 +28,7 @@ apt-get -q -y --no-install-recommends install dbus libpam-systemd openssh-server
 	man-db locales python3 psmisc curl jq
 apt-get -q clean
 for packages in 'pacemaker pcs sbd postgresql' 'pacemaker pcs sbd fence-agents postgresql ipmitool' 'pacemaker crmsh' \
-	needrestart ansible-core 'corosync-qdevice corosync-qnetd'; do
+	needrestart ansible-core pgbackrest 'corosync-qdevice corosync-qnetd'; do
 	apt-get -q -y --download-only install $packages
 done
 apt-get -q -y --download-only --no-install-recommends install ` + clientPackages + `

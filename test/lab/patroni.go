@@ -101,12 +101,16 @@ func etcdConf(c Config, hosts []Node, n Node) map[string]any {
 func peerURL(n Node) string   { return "http://" + n.Addr + ":" + etcdPeerPort }
 func clientURL(n Node) string { return "http://" + n.Addr + ":" + etcdPort }
 
-func patroniConf(f treeFacts, etcd []Node, n Node) map[string]any {
+func patroniConf(c Config, f treeFacts, etcd []Node, n Node) map[string]any {
 	var hosts []string
 	for _, m := range etcd {
 		hosts = append(hosts, m.Addr+":"+etcdPort)
 	}
 	rest := n.Addr + ":" + patroniPort
+	recovery := map[string]string{} // Patroni takes these settings from its own file only
+	if command := c.PGConf["restore_command"]; command != "" {
+		recovery["restore_command"] = command
+	}
 	return map[string]any{
 		"scope": patroniScope, "name": n.Name,
 		"restapi": map[string]any{"listen": rest, "connect_address": rest},
@@ -119,8 +123,9 @@ func patroniConf(f treeFacts, etcd []Node, n Node) map[string]any {
 				"replication": map[string]any{"username": replUser},
 				"rewind":      map[string]any{"username": replUser},
 			},
-			"parameters": map[string]any{"unix_socket_directories": "/var/run/postgresql"},
-			"callbacks":  map[string]any{"on_start": vipHelper, "on_stop": vipHelper, "on_role_change": vipHelper},
+			"parameters":    map[string]any{"unix_socket_directories": "/var/run/postgresql"},
+			"recovery_conf": recovery,
+			"callbacks":     map[string]any{"on_start": vipHelper, "on_stop": vipHelper, "on_role_change": vipHelper},
 		},
 	}
 }
@@ -136,7 +141,7 @@ func (patroni) equip(l *Lab, n Node) error {
 	}
 	for path, conf := range map[string]map[string]any{
 		"/etc/etcd.yml":           etcdConf(l.plan.Config, l.plan.nodes(), n),
-		"/etc/patroni/config.yml": patroniConf(l.plan.Facts, l.plan.nodes(), n),
+		"/etc/patroni/config.yml": patroniConf(l.plan.Config, l.plan.Facts, l.plan.nodes(), n),
 	} {
 		text, err := json.MarshalIndent(conf, "", "  ")
 		if err != nil {

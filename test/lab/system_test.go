@@ -70,8 +70,10 @@ func TestPatroniConf(t *testing.T) {
 	require.Equal(t, 300, c.Patroni.dynamic(false)["primary_start_timeout"], "a failover could lose commits")
 
 	nodes := nodesOf(3)
-	text, err := json.Marshal(patroniConf(treeFacts{PostgreSQL: 15}, nodes, nodes[1]))
+	text, err := json.Marshal(patroniConf(Config{PGConf: map[string]string{"restore_command": "false"}},
+		treeFacts{PostgreSQL: 15}, nodes, nodes[1]))
 	require.NoError(t, err)
+	require.Contains(t, string(text), `"recovery_conf":{"restore_command":"false"}`)
 	require.Contains(t, string(text), `"hosts":["10.77.0.11:2379","10.77.0.12:2379","10.77.0.13:2379"]`)
 	require.Contains(t, string(text), `"connect_address":"10.77.0.12:5432"`)
 	text, err = json.Marshal(etcdConf(c, nodes, nodes[1]))

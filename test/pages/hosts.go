@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"strings"
 
+	"pgsqlms/metadata"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/writer"
 )
@@ -42,6 +43,25 @@ func (r *Reader) InstallPackage() error { return r.onAll(installPackage) }
 
 func (r *Reader) onAll(script string) error {
 	return r.run(step{words: []string{"n1", "n2", "n3"}, together: true, script: script})
+}
+
+// Install installs a package of apt's cache on all nodes.
+func (r *Reader) Install(name string) error {
+	return r.onAll("apt-get -q -y --no-download --no-install-recommends install " + name)
+}
+
+// Configure changes settings on all nodes, with the restart that they need.
+func (r *Reader) Configure(settings map[string]string) error {
+	set := []string{metadata.Name, "config", "set", "--yes"}
+	for name, value := range settings {
+		set = append(set, name+"="+value)
+	}
+	for _, argv := range [][]string{set, {metadata.Name, "restart", "--pending", "--yes"}} {
+		if _, err := r.Run(r.ctx, "n1", argv...); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // QuickStart types the quick start from its second step on.

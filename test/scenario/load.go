@@ -12,22 +12,6 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// WithLoad gives a scenario a primary that is busy: so many MB of its buffers are dirty, and pgbench writes through the
-// clients' address. pgbench ends when it loses its connections.
-func WithLoad(s Scenario, mb int) Scenario {
-	s.Name += fmt.Sprintf(", pgbench and %d MB dirty", mb)
-	s.Prepare = func(ctx context.Context, p *Play) error {
-		if err := p.dirty(ctx, mb); err != nil {
-			return err
-		}
-		if err := p.choose(ctx, ""); err != nil {
-			return err
-		}
-		return p.startPgbench(ctx)
-	}
-	return s
-}
-
 // WithClean gives a scenario what WithDirty does, all of it written to disk: what dirty buffers cost is the difference.
 func WithClean(s Scenario, mb int) Scenario {
 	s.Name += fmt.Sprintf(", %d MB in clean buffers on all nodes", mb)
@@ -67,8 +51,11 @@ func WithBacklog(s Scenario, mb int) Scenario {
 // of buffers.
 const dirtyTable = "lab_dirty"
 
-// chunk is how much one transaction writes, in MB.
-const chunk = 64
+const (
+	// chunk is how much one transaction writes, in MB.
+	chunk      = 64
+	pagesPerMB = 128
+)
 
 // fill writes so many MB.
 func (p *Play) fill(ctx context.Context, mb int) error {
@@ -79,7 +66,7 @@ func (p *Play) fill(ctx context.Context, mb int) error {
 		return err
 	}
 	for left := mb; left > 0; left -= chunk {
-		rows := min(left, chunk) * 128 // of 8 kB
+		rows := min(left, chunk) * pagesPerMB
 		insert := fmt.Sprintf("insert into %s select repeat('x', 8000) from generate_series(1, %d)", dirtyTable, rows)
 		if _, err := p.Lab.SQL(ctx, p.Primary, insert); err != nil {
 			return err
@@ -88,36 +75,42 @@ func (p *Play) fill(ctx context.Context, mb int) error {
 	return nil
 }
 
-// dirty fills, and waits until the standbys have replayed it.
+// dirty fills, and counts the dirty buffers.
 func (p *Play) dirty(ctx context.Context, mb int) error {
 	if err := p.fill(ctx, mb); err != nil {
-		return err
-	}
-	if err := p.replicated(ctx, "replay_lsn"); err != nil {
 		return err
 	}
 	return p.countDirty(ctx)
 }
 
-// clean fills, and has all nodes write it. A standby's checkpoint goes as far as the last one of the primary's that it
-// has replayed.
+// clean fills, and has all nodes write it.
 func (p *Play) clean(ctx context.Context, mb int) error {
 	if err := p.fill(ctx, mb); err != nil {
 		return err
 	}
+	if err := p.checkpointAll(ctx); err != nil {
+		return err
+	}
+	return p.countDirty(ctx)
+}
+
+// checkpointAll leaves no node anything to write. A standby's checkpoint goes as far as the last one of the primary's
+// that it has replayed.
+func (p *Play) checkpointAll(ctx context.Context) error {
 	if _, err := p.Lab.SQL(ctx, p.Primary, "checkpoint"); err != nil {
 		return err
 	}
 	if err := p.replicated(ctx, "replay_lsn"); err != nil {
 		return err
 	}
-	if err := p.onStandbys(ctx, "checkpoint"); err != nil {
-		return err
-	}
-	return p.countDirty(ctx)
+	return p.onStandbys(ctx, "checkpoint")
 }
 
+// countDirty waits until the standbys have replayed all WAL, and notes the dirty buffers of each node.
 func (p *Play) countDirty(ctx context.Context) error {
+	if err := p.replicated(ctx, "replay_lsn"); err != nil {
+		return err
+	}
 	var names []string
 	for _, node := range p.Lab.Nodes() {
 		names = append(names, node.Name)
@@ -211,27 +204,6 @@ func inParallel(n int, do func(i int) error) error {
 		<-done
 	}
 	return errors.Join(failed...)
-}
-
-// pgbenchSize is its scale: 15 MB each.
-const pgbenchSize = "20"
-
-// startPgbench begins the load, which goes on until the play is over at the latest.
-func (p *Play) startPgbench(ctx context.Context) error {
-	database := p.Lab.DSN(p.Lab.VIP())
-	if err := p.Lab.RunOnClient(ctx, "pgbench", "--initialize", "--quiet", "--scale", pgbenchSize,
-		database); err != nil {
-		return err
-	}
-	running, stop := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Minute)
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		// How it ends does not matter: the fault takes its connections.
-		_ = p.Lab.RunOnClient(running, "pgbench", "--client", "8", "--jobs", "2", "--time", "300", database)
-	}()
-	p.stops = append(p.stops, func() { stop(); <-ended })
-	return lab.Pause(ctx, 5*time.Second) // let it write
 }
 
 // stop ends what Prepare has left running.

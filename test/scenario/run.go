@@ -65,7 +65,7 @@ func (r Runner) withDefaults() Runner {
 func (r Runner) Run(ctx context.Context, s Scenario) (Result, error) {
 	r = r.withDefaults()
 	result := Result{Scenario: s.Name}
-	play := &Play{Lab: r.Lab}
+	play := &Play{Lab: r.Lab, login: r.Login}
 	var err error
 	if play.Primary, err = r.ready(ctx); err != nil {
 		return result, fmt.Errorf("%s: before: %w", s.Name, err)

@@ -14,18 +14,36 @@ type Scenario struct {
 	Name string
 	// Prepare, if set, makes the state in which the fault is to happen, before the writing begins. What it leaves
 	// running is stopped when the play is over.
-	Prepare func(ctx context.Context, p *Play) error
+	Prepare Step
 	// Brink, if set, is done under the writer, right before the fault.
-	Brink func(ctx context.Context, p *Play) error
+	Brink Step
 	// Inject does it. It returns once the fault is there, not once the cluster has dealt with it.
-	Inject func(ctx context.Context, p *Play) error
+	Inject Step
 	// Turned, if set, waits until the cluster has visibly dealt with it; the default is a write acknowledged after the
 	// fault. Until then nothing asks the cluster anything, so that the looking does not slow down what is measured.
-	Turned func(ctx context.Context, p *Play) error
+	Turned Step
 	// Mend, if set, is what a person does once the cluster has turned, before all nodes can be expected to stream.
-	Mend func(ctx context.Context, p *Play) error
+	Mend Step
 	// TidyUp, if set, is done once all nodes stream, and they must stream again after it.
-	TidyUp func(ctx context.Context, p *Play) error
+	TidyUp Step
+}
+
+// Step is a part of a Scenario.
+type Step func(ctx context.Context, p *Play) error
+
+// Then joins steps, of which any may be nil. The first error ends them.
+func Then(steps ...Step) Step {
+	return func(ctx context.Context, p *Play) error {
+		for _, step := range steps {
+			if step == nil {
+				continue
+			}
+			if err := step(ctx, p); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
 }
 
 // Play is a scenario under way.
@@ -36,6 +54,7 @@ type Play struct {
 	Writer  *writer.Writer
 	Dirty   map[string]float64 // MB of dirty buffers on each node, where a scenario made some
 	Backlog map[string]float64 // MB received and not replayed when the fault came
+	login   writer.Config
 	fault   time.Time
 	stops   []func()
 }

@@ -114,8 +114,6 @@ func TestParse(t *testing.T) {
 	for _, args := range [][]string{
 		{"-cpu", "0"}, {"-cpu", "101"}, {"-settings", "other"}, {"-instances", "0"}, {"-detection", "2s"},
 		{"-detection", "3500ms"}, {"-dirty-mb", "0"}, {"-repair-mb", "500,0"},
-		{"-agents", "patroni", "-archive", "1s", "-what", "light"},
-		{"-agents", "paf", "-archive", "1s", "-what", "hosts"},
 		{"-agents", "patroni", "-settings", "equal", "-suite", "trixie"}, {"-agents", "paf,paf"},
 		{"-agents", "/nonexistent/agent"}, {"-n", "0"}, {"-repeat", "-1"}, {"-what", ""}, {"rest"}, {"-unknown"},
 	} {
@@ -316,9 +314,4 @@ func TestAnAgentWithAParameter(t *testing.T) {
 		_, err := agentsOf(wrong, recommended, lab.DefaultSuite(), []int{100})
 		assert.ErrorContains(t, err, "want FILE:NAME=VALUE", wrong)
 	}
-}
-
-func TestASlowArchive(t *testing.T) {
-	config := options{archive: 1500 * time.Millisecond}.configOf(agent{Path: lab.AgentPAF})
-	assert.Equal(t, "sleep 1.5; exit 1", config.PGConf["restore_command"])
 }

@@ -28,8 +28,8 @@ func (o options) manualConfigOf(a agent) lab.Config {
 	if name, value, set := strings.Cut(a.Param, "="); set {
 		c.Params = map[string]string{name: value}
 	}
-	if o.archive > 0 {
-		c.PGConf = map[string]string{"restore_command": fmt.Sprintf("sleep %g; exit 1", o.archive.Seconds())}
+	if a.Settings == production {
+		c.Packages, c.PGConf = []string{backRestPackage}, productionConf(o.loadMB)
 	}
 	if a.Settings == equal || o.published != nil {
 		c.Ops = atOurIntervals(lab.RecommendedOps(a.Path))

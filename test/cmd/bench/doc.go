@@ -33,8 +33,17 @@
 //
 // FILE:NAME=VALUE among the agents is that file with a parameter set, as in bin/pgsqlms:after_crash=recover.
 //
-// -archive 1s gives every node a restore_command that takes a second to find no file, like one that logs in to a backup
-// machine. Nothing is archived.
+// # A production cluster
+//
+// With -settings production, which gives the headline of -published, all systems archive with pgBackRest, in a
+// repository that the nodes share. From right before a fault until a client writes again, each call of archive_command
+// and restore_command takes a second longer, like one that logs in to a backup machine. Before each fault, 300 MB of
+// buffers (-load-mb) are dirty on all nodes, and pgbench runs 200 transactions a second beside the client that is
+// measured. Only the light figures and those on hosts are measured so.
+//
+// -what archives shows what the archive alone costs, without load. That cluster's commands take every file and find
+// none. They answer at once in switchover and kill-node, after a second in the forms that end with slow-archive, and
+// never in those that end with hung-archive.
 //
 // # Turns
 //
@@ -121,11 +130,11 @@
 //   - kill-node-watchdog: the primary's host and its BMC lose power. The hosts boot systemd, run sbd, and are set up by
 //     the text of docs/quickstart.md (test/pages), whatever -suite and -sync say. It is compared with Patroni's
 //     kill-node
-//   - kill-node-ipmi: the same after docs/fencing.md has made IPMI the first level, which has to time out
+//   - kill-node-ipmi: the same after docs/fencing.md has made IPMI the first level, which has to time out. A monitor of
+//     the device is made to fall into each failover
 //   - stop-node: the primary's node stops Pacemaker and corosync cleanly, as for a reboot, on a fresh cluster. It is
 //     noted whether that node was the DC
-//   - switchover-load: a switchover while pgbench writes with 8 clients beside the nodes,
-//     400 MB of the primary's buffers being dirty (-load-mb)
+//   - switchover-load: a switchover while the cluster has the load of -settings production, but no archive
 //   - kill-pg-dirty: kill-pg with 3 GB of WAL to replay (-replay-mb)
 //   - kill-node-clean: kill-node in the same cluster as the next, with the same data in its buffers, all of it written
 //     to disk: what the next is compared with

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/xml"
 	"errors"
 	"slices"
 
@@ -43,7 +44,7 @@ func (s *series) hostsTurn(ctx context.Context, turn int, tasks []task) []error 
 }
 
 // quickStart types the quick start, with the measured file in place of the package's binary.
-func (c *cluster) quickStart(ctx context.Context) error {
+func (c *cluster) quickStart(ctx context.Context, loadMB int) error {
 	r := pages.OnHosts(ctx, c.Lab, sourceTree, c.say)
 	if err := errors.Join(r.InstallPackage(), c.InstallAgent(c.agent.Path)); err != nil {
 		return err
@@ -51,20 +52,47 @@ func (c *cluster) quickStart(ctx context.Context) error {
 	if err := r.QuickStart(); err != nil {
 		return err
 	}
+	if c.agent.Settings == production {
+		if err := errors.Join(r.Install(backRestPackage), r.Configure(productionConf(loadMB))); err != nil {
+			return err
+		}
+	}
 	login, loginErr := r.AdmitClient()
 	corosync, err := corosyncOf(ctx, c.Lab)
 	c.hosts, c.corosync = hosts{reader: r, login: login}, &corosync
 	return errors.Join(loginErr, err, c.NoteParams(ctx))
 }
 
-// withIPMI gives a scenario IPMI as the first fencing level.
+// withIPMI gives a scenario IPMI as the first fencing level, in its worst case: a monitor of the dead BMC's device
+// falls into the failover. At the manual's interval that would be rare, so the device is monitored every 3 s.
 func (h *hosts) withIPMI(s scenario.Scenario) scenario.Scenario {
-	if !h.ipmi {
-		h.ipmi = true
-		s.Prepare = func(context.Context, *scenario.Play) error { return h.reader.AddIPMI() }
+	s.Prepare = func(ctx context.Context, p *scenario.Play) error {
+		if !h.ipmi {
+			h.ipmi = true
+			if err := h.reader.AddIPMI(); err != nil {
+				return err
+			}
+		}
+		return monitorDeviceOften(ctx, p)
 	}
 	s.TidyUp = func(context.Context, *scenario.Play) error { return h.reader.AfterPowerLoss() }
 	return s
+}
+
+func monitorDeviceOften(ctx context.Context, p *scenario.Play) error {
+	text, err := p.Lab.Run(ctx, p.Primary, "cibadmin", "--query", "--xpath",
+		"//primitive[@id='fence-"+p.Primary+"']//op[@name='monitor']")
+	if err != nil {
+		return err
+	}
+	var op struct {
+		ID string `xml:"id,attr"`
+	}
+	if err := xml.Unmarshal([]byte(text), &op); err != nil {
+		return err
+	}
+	_, err = p.Lab.Run(ctx, p.Primary, "cibadmin", "--modify", "--xml-text", `<op id="`+op.ID+`" interval="3s"/>`)
+	return err
 }
 
 // counterpart returns the fault of another system that one of this agent's is compared with. Patroni does not fence.

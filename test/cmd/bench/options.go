@@ -22,6 +22,10 @@ const (
 	whatSwitchover      = "switchover"
 	whatKillPG          = "kill-pg"
 	whatKillNode        = "kill-node"
+	whatSwitchoverSlow  = "switchover-slow-archive"
+	whatKillNodeSlow    = "kill-node-slow-archive"
+	whatSwitchoverHung  = "switchover-hung-archive"
+	whatKillNodeHung    = "kill-node-hung-archive"
 	whatSwitchoverLoad  = "switchover-load"
 	whatKillPGDirty     = "kill-pg-dirty"
 	whatKillNodeClean   = "kill-node-clean"
@@ -40,23 +44,29 @@ var (
 	// memory for what they make dirty.
 	light = []string{whatIdle, whatMonitor, whatSwitchover, whatKillPG, whatKillNode}
 	heavy = []string{whatSwitchoverLoad, whatKillPGDirty, whatKillNodeClean, whatKillNodeDirty, whatKillNodeBacklog}
+	// archives are played on the cluster of the light things, with which they are compared.
+	archives       = []string{whatSwitchoverSlow, whatKillNodeSlow, whatSwitchoverHung, whatKillNodeHung}
+	onLightCluster = slices.Concat(light, archives)
 	// apart are what needs clusters of its own kind.
 	apart      = []string{whatStopNode, whatInstances}
 	onHosts    = []string{whatWatchdog, whatIPMI}
 	repairs    = []string{whatRepair, whatRejoin}
-	everything = slices.Concat(light, heavy, onHosts, apart, repairs)
+	everything = slices.Concat(onLightCluster, heavy, onHosts, apart, repairs)
 )
 
 // groups are the short names for several things.
 var groups = map[string][]string{
-	"light": light, "heavy": heavy, "hosts": onHosts, "repairs": repairs, "all": everything,
+	"light": light, "archives": archives, "heavy": heavy, "hosts": onHosts, "repairs": repairs, "all": everything,
 }
 
 // Settings that an agent is measured with.
 const (
 	recommended = "recommended" // what its own documentation recommends for a quick failover
 	equal       = "equal"       // the same time until a failure is noticed, for all
+	production  = "production"  // the recommended ones, with pgBackRest and under load
 )
+
+var allSettings = []string{recommended, equal, production}
 
 // agent is one of those compared.
 type agent struct {
@@ -71,8 +81,8 @@ type agent struct {
 
 // peer is what another system is called that is measured under the same conditions.
 func (a agent) peer(name string) string {
-	if a.Settings == equal && name != floorName { // by hand nothing is detected
-		name += " " + equal
+	if a.Settings != recommended && a.Settings != "" && name != floorName { // by hand nothing is detected
+		name += " " + a.Settings
 	}
 	if a.Suite != "" {
 		name += " on " + a.Suite
@@ -89,7 +99,10 @@ const floorName = "floor"
 // can says whether there is such a thing with an agent.
 func (a agent) can(what string) bool {
 	if slices.Contains(onHosts, what) {
-		return a.ours() && a.Settings == recommended && a.CPU == 0 && a.Param == ""
+		return a.ours() && a.Settings != equal && a.CPU == 0 && a.Param == ""
+	}
+	if a.Settings == production && !slices.Contains(light, what) {
+		return false
 	}
 	if a.CPU > 0 && slices.Contains(repairs, what) {
 		return false
@@ -101,6 +114,9 @@ func (a agent) can(what string) bool {
 func (a agent) has(what string) bool {
 	if slices.Contains(repairs, what) {
 		return a.ours() || a.Path == lab.AgentPatroni && what == whatRepair
+	}
+	if slices.Contains(archives, what) {
+		return a.ours() || a.Path == lab.AgentPAF
 	}
 	switch a.Path {
 	case lab.AgentHand:
@@ -124,7 +140,6 @@ type options struct {
 	published map[string]samples // by the name of an agent; nil without -published
 	sooner    time.Duration      // after this no further turn begins
 	detection time.Duration      // of equal settings
-	archive   time.Duration      // that each call of restore_command takes; zero for no such command
 	dirtyMB   int
 	loadMB    int
 	backlogMB int
@@ -146,7 +161,8 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.SetOutput(stderr)
 	flags.StringVar(&what, "what", "light,repairs", "comma-separated, of "+strings.Join(everything, ", ")+
-		"; or light (the first five), heavy (the next five), hosts (the next two), repairs (repair and rejoin), all")
+		"; or light (the first five), archives (the next four), heavy (the next five), hosts (the next two), "+
+		"repairs (repair and rejoin), all")
 	flags.StringVar(&published, "published", "",
 		"measure all figures of docs/performance.md, with this file as the agent; -what chooses some of them; "+
 			"excludes -agents, -settings, -cpu and -detection")
@@ -158,14 +174,12 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	flags.StringVar(&agents, "agents", "bin/pgsqlms,"+strings.Join(lab.PackagedAgents(), ","),
 		"comma-separated: files, also as FILE:NAME=VALUE with a parameter, or of "+
 			strings.Join(lab.PackagedAgents(), ", ")+" ("+lab.AgentHand+": by hand, the floor)")
-	flags.StringVar(&settings, "settings", recommended, "comma-separated: "+recommended+", "+equal)
+	flags.StringVar(&settings, "settings", recommended, "comma-separated: "+strings.Join(allSettings, ", "))
 	flags.StringVar(&cpus, "cpu", "100",
 		"comma-separated: how many percent of the machine's processors all nodes have together from a fault on")
 	flags.DurationVar(&o.detection, "detection", 5*time.Second,
 		"with equal settings, how long a lost node is waited for; monitors are run every second")
 	flags.DurationVar(&o.sooner, "for", 90*time.Minute, "begin no further turn after this time")
-	flags.DurationVar(&o.archive, "archive", 0,
-		"set a restore_command that takes this long to find no file; not for Patroni, hosts or repairs")
 	o.heavyFlags(flags)
 	flags.StringVar(&repairMB, "repair-mb", "500,5000", "comma-separated: the sizes of the database in "+whatRepair+
 		" and "+whatRejoin+"; each node has a copy")
@@ -192,7 +206,7 @@ func parse(args []string, stderr io.Writer) (options, error) {
 		shares, errs[5] = numbers("cpu", cpus, 5, 100)
 		o.agents, errs[1] = agentsOf(agents, settings, o.suite, shares)
 	}
-	errs[3] = errors.Join(o.detectionIsEqual(), o.archiveReachesAll())
+	errs[3] = o.detectionIsEqual()
 	o.instances, errs[2] = numbers("instances", instances, 1, 20)
 	o.repairMB, errs[4] = numbers("repair-mb", repairMB, 20, 1<<20)
 	return o, errors.Join(errs[:]...)
@@ -201,7 +215,7 @@ func parse(args []string, stderr io.Writer) (options, error) {
 func (o *options) heavyFlags(flags *flag.FlagSet) {
 	flags.IntVar(&o.dirtyMB, "dirty-mb", 2048, "dirty buffers of "+whatKillNodeDirty+", and the clean ones of "+
 		whatKillNodeClean+"; less where memory is short")
-	flags.IntVar(&o.loadMB, "load-mb", 400, "dirty buffers of "+whatSwitchoverLoad)
+	flags.IntVar(&o.loadMB, "load-mb", 300, "dirty buffers of "+whatSwitchoverLoad+" and of the settings "+production)
 	flags.IntVar(&o.backlogMB, "backlog-mb", 512, "WAL that the standbys have not replayed in "+whatKillNodeBacklog)
 	flags.IntVar(&o.replayMB, "replay-mb", 3072, "WAL that the primary of "+whatKillPGDirty+" has to replay")
 }
@@ -244,15 +258,6 @@ func (o options) detectionIsEqual() error {
 	return nil
 }
 
-// archiveReachesAll refuses a run in which some clusters would be measured without the restore_command of -archive.
-func (o options) archiveReachesAll() error {
-	patroni := slices.ContainsFunc(o.agents, func(a agent) bool { return a.Path == lab.AgentPatroni })
-	if o.archive < 0 || o.archive > 0 && (patroni || len(among(slices.Concat(onHosts, repairs), o.what)) > 0) {
-		return fmt.Errorf("-archive %s: want a positive time, and neither Patroni, hosts nor repairs", o.archive)
-	}
-	return nil
-}
-
 // mayWrite says whether what will be measured can be saved.
 func (o options) mayWrite() error {
 	errs := []error{scenario.MaySave(o.json), scenario.MaySave(o.markdown), scenario.MaySave(o.svg)}
@@ -285,7 +290,7 @@ func chosen(list string) ([]string, error) {
 		case slices.Contains(everything, name):
 			names = append(names, name)
 		default:
-			return nil, fmt.Errorf("-what %q: want some of %s, or light, heavy, hosts, repairs, all", name,
+			return nil, fmt.Errorf("-what %q: want some of %s, or light, archives, heavy, hosts, repairs, all", name,
 				strings.Join(everything, ", "))
 		}
 	}
@@ -309,8 +314,8 @@ func agentsOf(list, settings, suite string, shares []int) ([]agent, error) {
 	var agents []agent
 	for _, share := range shares {
 		for _, kind := range strings.Split(settings, ",") {
-			if kind != recommended && kind != equal {
-				return nil, fmt.Errorf("-settings %q: want %s or %s", kind, recommended, equal)
+			if !slices.Contains(allSettings, kind) {
+				return nil, fmt.Errorf("-settings %q: want some of %s", kind, strings.Join(allSettings, ", "))
 			}
 			for _, named := range strings.Split(list, ",") {
 				a, err := agentOf(named, kind, suite, share)

@@ -3,6 +3,7 @@ package main
 import (
 	"flag"
 	"fmt"
+	"maps"
 
 	"pgsqlms/test/lab"
 )
@@ -18,12 +19,19 @@ var publishedComparisons = []struct {
 	cpus     []int
 	samples  samples
 }{
-	{"," + lab.AgentPAF + "," + lab.AgentPatroni, recommended, []int{100},
-		samples{
-			whatIdle: 5, whatSwitchover: 3, whatKillPG: 3, whatKillNode: 3, whatWatchdog: 3, whatIPMI: 3, whatRepair: 3,
-		}},
-	{"," + lab.AgentPatroni, equal, []int{100, 25}, samples{whatSwitchover: 6}},
+	{"," + lab.AgentPAF + "," + lab.AgentPatroni, production, []int{100},
+		samples{whatIdle: 3, whatSwitchover: 4, whatKillPG: 3, whatKillNode: 3, whatWatchdog: 3, whatIPMI: 3}},
+	{"", recommended, []int{100}, samples{
+		whatSwitchover: 4, whatKillNode: 3,
+		whatSwitchoverSlow: 4, whatKillNodeSlow: 3, whatSwitchoverHung: 4, whatKillNodeHung: 3,
+	}},
+	{"," + lab.AgentPatroni, recommended, []int{100}, samples{whatRepair: 3}},
+	{"," + lab.AgentPatroni, equal, []int{100}, samples{whatSwitchover: 4, whatKillNode: 3}},
+	{"," + lab.AgentPatroni, equal, []int{25}, samples{whatSwitchover: 6}},
 }
+
+// publishedRepairMB is the size of the database that is repaired.
+const publishedRepairMB = "5000"
 
 // choosePublished makes the options those of publishedComparisons, with this agent's file. It refuses the flags that it
 // would ignore.
@@ -41,6 +49,11 @@ func (o *options) choosePublished(file string, flags *flag.FlagSet) error {
 	if !given["n"] {
 		o.n = 1
 	}
+	if !given["repair-mb"] {
+		if err := flags.Set("repair-mb", publishedRepairMB); err != nil {
+			return err
+		}
+	}
 	o.detection, o.published = leastTTL, map[string]samples{}
 	for _, c := range publishedComparisons {
 		agents, err := agentsOf(file+c.peers, c.settings, o.suite, c.cpus)
@@ -48,7 +61,10 @@ func (o *options) choosePublished(file string, flags *flag.FlagSet) error {
 			return err
 		}
 		for _, a := range agents {
-			o.agents, o.published[a.Name] = append(o.agents, a), c.samples
+			if o.published[a.Name] == nil {
+				o.agents, o.published[a.Name] = append(o.agents, a), samples{}
+			}
+			maps.Copy(o.published[a.Name], c.samples)
 		}
 	}
 	return nil

@@ -29,7 +29,7 @@ func parsed(t *testing.T, args ...string) options {
 
 // planned has a line for each cluster of a turn.
 func planned(o options) (lines []string) {
-	for _, tasks := range slices.Concat(o.clustersOf(light), o.clustersOf(heavy), o.clustersOf(onHosts),
+	for _, tasks := range slices.Concat(o.clustersOf(onLightCluster), o.clustersOf(heavy), o.clustersOf(onHosts),
 		o.clustersOf(apart), o.clustersOf(repairs)) {
 		var words []string
 		for i, one := range tasks {
@@ -46,23 +46,30 @@ func planned(o options) (lines []string) {
 func TestWhatIsMeasuredForThePublishedFigures(t *testing.T) {
 	file := agentFile(t, "pgsqlms")
 	o := parsed(t, "-published", file)
-	rounds, six := strings.Repeat(" idle", 5)+strings.Repeat(" switchover kill-pg kill-node", 3),
-		strings.Repeat(" switchover", 6)
+	rounds := strings.Repeat(" idle", 3) + strings.Repeat(" switchover kill-pg kill-node", 3) + " switchover"
+	slow := strings.Repeat(" switchover kill-node switchover-slow-archive kill-node-slow-archive"+
+		" switchover-hung-archive kill-node-hung-archive", 3)
+	alike, six := strings.Repeat(" switchover kill-node", 3)+" switchover", strings.Repeat(" switchover", 6)
 	assert.Equal(t, []string{
-		"pgsqlms:" + rounds, "paf:" + rounds, "patroni:" + rounds,
-		"pgsqlms equal:" + six + " pgsqlms equal at 25 %:" + six,
-		"patroni equal:" + six + " patroni equal at 25 %:" + six,
-		"pgsqlms:" + strings.Repeat(" kill-node-watchdog", 3) + strings.Repeat(" kill-node-ipmi", 3),
+		"pgsqlms production:" + rounds, "paf production:" + rounds, "patroni production:" + rounds,
+		"pgsqlms:" + slow + " switchover switchover-slow-archive switchover-hung-archive",
+		"pgsqlms equal:" + alike + " pgsqlms equal at 25 %:" + six,
+		"patroni equal:" + alike + " patroni equal at 25 %:" + six,
+		"pgsqlms production:" + strings.Repeat(" kill-node-watchdog", 3) + strings.Repeat(" kill-node-ipmi", 3),
 		"pgsqlms: repair repair repair", "patroni: repair repair repair",
 	}, planned(o))
+	assert.Equal(t, []int{5000}, o.repairMB)
+	for _, a := range o.agents[:3] {
+		assert.Contains(t, o.configOf(a).PGConf["archive_command"], "pgbackrest", a.Name)
+	}
 	assert.Equal(t, 1, o.n)
 	assert.Equal(t, leastTTL, o.detection)
 	assert.Equal(t, time.Second, lab.MonitorInterval(o.configOf(o.agents[1]).Ops, "Promoted"), "PAF's")
-	repair := o.repairConfig(o.agents[0])
+	repair := o.repairConfig(o.agents[3])
 	assert.True(t, repair.Init && repair.Params == nil && repair.PGConf == nil, "the defaults of init: %+v", repair)
 	assert.ErrorContains(t, o.hasPackage(), "make packages")
 
-	assert.Equal(t, []string{"pgsqlms: kill-node-ipmi"},
+	assert.Equal(t, []string{"pgsqlms production: kill-node-ipmi"},
 		planned(parsed(t, "-published", file, "-what", whatIPMI, "-repeat", "1")))
 	_, err := parse([]string{"-published", file, "-cpu", "50"}, io.Discard)
 	assert.ErrorContains(t, err, "-cpu cannot be combined with -published")
@@ -83,30 +90,43 @@ func TestASecondCrashNeedsAReboot(t *testing.T) {
 }
 
 func TestTargets(t *testing.T) {
-	r := newReport(nil, parsed(t, "-published", agentFile(t, "pgsqlms")))
-	assert.Equal(t, 8, strings.Count(r.text(), notMeasured))
-	gap := func(what, agent string, gap float64) {
-		r.Faults = append(r.Faults, faultFigures{What: what, Agent: agent, Measured: gap > 0, Gap: gap})
+	r := newReport(nil, parsed(t, "-published", agentFile(t, "pgsqlms"), "-repair-mb", "500,5000"))
+	assert.Equal(t, 13, strings.Count(r.text(), notMeasured))
+	gaps := func(what, agent string, gaps ...float64) {
+		for _, gap := range gaps {
+			r.Faults = append(r.Faults, faultFigures{What: what, Agent: agent, Measured: gap > 0, Gap: gap})
+		}
 	}
-	gap(whatWatchdog, "pgsqlms", 15)
-	gap(whatWatchdog, "pgsqlms", 17)
-	gap(whatKillNode, "patroni", 20)
-	gap(whatIPMI, "pgsqlms", 24)
-	gap(whatIPMI, "pgsqlms", 0)
-	gap(whatSwitchover, "pgsqlms equal", 1)
-	gap(whatSwitchover, "patroni equal", 2)
-	gap(whatSwitchover, "pgsqlms equal at 25 %", 3.3)
-	gap(whatSwitchover, "patroni equal at 25 %", 3)
+	gaps(whatSwitchover, "pgsqlms production", 2, 0)
+	gaps(whatSwitchover, "patroni production", 5)
+	gaps(whatWatchdog, "pgsqlms production", 15, 17)
+	gaps(whatKillNode, "patroni production", 20)
+	gaps(whatIPMI, "pgsqlms production", 22, 23, 45)
+	gaps(whatSwitchover, "pgsqlms", 1)
+	gaps(whatSwitchoverSlow, "pgsqlms", 4)
+	gaps(whatSwitchoverHung, "pgsqlms", 7.5)
+	gaps(whatKillNode, "pgsqlms", 5)
+	gaps(whatKillNodeSlow, "pgsqlms", 8.5)
+	gaps(whatKillNodeHung, "pgsqlms", 11)
+	gaps(whatSwitchover, "pgsqlms equal", 1)
+	gaps(whatSwitchover, "patroni equal", 2)
+	gaps(whatKillNode, "pgsqlms equal", 18)
+	gaps(whatKillNode, "patroni equal", 20)
+	gaps(whatSwitchover, "pgsqlms equal at 25 %", 3.3)
+	gaps(whatSwitchover, "patroni equal at 25 %", 3)
 	r.Repairs, r.Idle = repairReport().Repairs, []idleFigure{
-		{Agent: "pgsqlms", Share: 0.04}, {Agent: "patroni", Share: 0.02},
+		{Agent: "pgsqlms production", Share: 0.04}, {Agent: "patroni production", Share: 0.02},
 	}
 	var found []string
 	for _, b := range r.targets() {
 		figure, _, _ := strings.Cut(b.Found, ":")
 		found = append(found, figure+": "+b.Verdict)
 	}
-	assert.Equal(t, []string{"16.00 s (15.00 to 17.00, n=2): met", "0.80: not met",
-		"24.00 s (24.00 to 24.00, n=1), and 1 without an end: not met",
-		"0.80: met", "1.20: met", "2.00: not met", "0.50: not met", "1.10: met"}, found)
+	assert.Equal(t, []string{
+		"0.40: not met", // one switchover had no end
+		"0.80: not met", "23.00 s (22.00 to 45.00, n=3): not met", "2.00: not met",
+		"3.00 s: met", "3.50 s: not met", "6.50 s: not met", "6.00 s: met", "0.80: met", "1.20: not met",
+		"0.50: not met", "0.90: met", "1.10: met",
+	}, found)
 	assert.Len(t, r.bars(whatWatchdog), 2, "beside Patroni's lost node")
 }

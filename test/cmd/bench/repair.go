@@ -10,6 +10,7 @@ import (
 
 	"pgsqlms/metadata"
 	"pgsqlms/test/lab"
+	"pgsqlms/test/scenario"
 )
 
 // repairWay is who makes a diverged primary a standby again.
@@ -51,7 +52,7 @@ func (s *series) repairTurns(ctx context.Context, turn int, tasks []task) []erro
 	return untilDone(ctx, slices.Sorted(slices.Values(s.options.repairMB)), func(sizes []int) (done int, err error) {
 		err = s.withLab(ctx, turn, a, s.options.repairConfig(a), func(c *cluster) error {
 			c.say = func(text string) { s.progress(a.Name + ": " + text) }
-			err := c.pgbench(ctx, "--initialize", "--quiet", "--scale", pgbenchScale)
+			err := c.pgbench(ctx, "--initialize", "--quiet", "--scale", scenario.PgbenchScale)
 			for ; err == nil && done < len(sizes); done++ {
 				err = s.repairsAt(ctx, c, sizes[done])
 			}

@@ -10,15 +10,14 @@ import (
 	"golang.org/x/sys/unix"
 
 	"pgsqlms/test/lab"
+	"pgsqlms/test/scenario"
 )
 
-// The table ballast gives the database its size. With one row on each page, it takes a sixteenth of that in WAL. The
-// table sides gets the rows by which two primaries differ.
+// The table ballast gives the database its size. The table sides gets the rows by which two primaries differ.
+var tablesSQL = scenario.SparseTableSQL("ballast") +
+	"; create table if not exists sides(lost bool) with (autovacuum_enabled = false)"
+
 const (
-	tablesSQL = `create table if not exists ballast(filler text) with (fillfactor = 10, autovacuum_enabled = false);
-		create table if not exists sides(lost bool) with (autovacuum_enabled = false)`
-	ballastSQL = "insert into ballast select repeat('x', 440) from generate_series(1, %d)"
-	pagesPerMB = 128
 	// batchMB is written between two checkpoints. More would make the disk stall for seconds, and a system fail over.
 	batchMB = 250
 	// sideRows is how many rows each of the two primaries writes after the fork.
@@ -61,15 +60,14 @@ func (c *cluster) fillBatch(ctx context.Context, mb int) (full bool, err error) 
 	if free, want := int(disk.Bavail*uint64(disk.Bsize)>>20), len(c.Nodes())*(mb-has+spareMB); free < want {
 		return false, fmt.Errorf("%d MB are free in %s, expected %d MB: give a smaller -repair-mb", free, c.Dir(), want)
 	}
-	if _, err := c.SQL(ctx, primary, fmt.Sprintf(ballastSQL, min(mb-has, batchMB)*pagesPerMB)); err != nil {
+	if _, err := c.SQL(ctx, primary, scenario.SparseRowsSQL("ballast", min(mb-has, batchMB))); err != nil {
 		return false, err
 	}
 	return false, c.checkpointAll(ctx, primary)
 }
 
-// pgbench has 75 MB of tables, and runs for so many seconds before each loss. It gets a rate that every system reaches,
-// so that all have as much to recover and to rewind.
-const pgbenchScale, pgbenchSeconds, pgbenchRate = "5", "10", "200"
+// pgbenchSeconds is how long pgbench runs before each loss.
+const pgbenchSeconds = "10"
 
 func (c *cluster) pgbench(ctx context.Context, args ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, repairBound)
@@ -120,7 +118,7 @@ func (c *cluster) diverge(ctx context.Context) (d divergence, err error) {
 	if err := c.checkpointAll(ctx, d.old); err != nil {
 		return d, err
 	}
-	if err := c.pgbench(ctx, "--no-vacuum", "--client", "4", "--rate", pgbenchRate, "--time",
+	if err := c.pgbench(ctx, "--no-vacuum", "--client", "4", "--rate", scenario.PgbenchRate, "--time",
 		pgbenchSeconds); err != nil {
 		return d, err
 	}

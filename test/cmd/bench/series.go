@@ -29,7 +29,7 @@ func (s *series) run(ctx context.Context) error {
 	parts := []struct {
 		what []string
 		do   func(context.Context, int, []task) []error
-	}{{light, s.turn}, {[]string{whatStopNode}, s.turn}, {heavy, s.heavyTurn}, {onHosts, s.hostsTurn},
+	}{{onLightCluster, s.turn}, {[]string{whatStopNode}, s.turn}, {heavy, s.heavyTurn}, {onHosts, s.hostsTurn},
 		{[]string{whatInstances}, s.instancesTurn}, {repairs, s.repairTurns}}
 	for turn := 1; turn <= s.options.n; turn++ {
 		for _, part := range parts {
@@ -74,7 +74,13 @@ var errTime = errors.New("not all turns were played within the time given by -fo
 
 // turn measures light things on a fresh cluster.
 func (s *series) turn(ctx context.Context, turn int, tasks []task) []error {
-	return s.onClusters(ctx, turn, s.options.configOf, tasks)
+	return s.onClusters(ctx, turn, func(a agent) lab.Config {
+		config := s.options.configOf(a)
+		if len(s.options.tasksOf(a, archives)) > 0 {
+			config.PGConf = emptyArchiveConf()
+		}
+		return config
+	}, tasks)
 }
 
 // heavyTurn measures heavy things on a fresh cluster with memory for them.
@@ -171,9 +177,12 @@ func (s *series) withLab(ctx context.Context, turn int, a agent, config lab.Conf
 		}
 	}()
 	if config.Systemd != "" {
-		err = c.quickStart(ctx)
+		err = c.quickStart(ctx, s.options.loadMB)
 	} else {
 		err = s.describe(ctx, c)
+	}
+	if err == nil && a.Settings == production {
+		err = c.createRepository(ctx)
 	}
 	if err == nil {
 		err = do(c)
@@ -218,9 +227,6 @@ func (s *series) describe(ctx context.Context, c *cluster) error {
 	}
 	s.report.configured(c.agent, c.Settings())
 	s.report.configured(c.agent, database)
-	if s.options.archive > 0 {
-		s.report.configured(c.agent, map[string]string{"a call of restore_command": s.options.archive.String()})
-	}
 	if c.corosync != nil {
 		s.report.configured(c.agent, map[string]string{
 			"token in effect": seconds(c.corosync.Token), "consensus in effect": seconds(c.corosync.Consensus),
@@ -272,11 +278,7 @@ func (s *series) play(ctx context.Context, c *cluster, t task) (faultFigures, er
 	if slices.Contains(heavy, what) || slices.Contains(onHosts, what) {
 		runner.Settle *= 3
 	}
-	fault := s.options.fault(what)
-	if what == whatIPMI {
-		fault = c.hosts.withIPMI(fault)
-	}
-	result, err := runner.Run(ctx, fault)
+	result, err := runner.Run(ctx, s.options.faultOn(c, what))
 	sample := faultSample(what, result, err)
 	sample.Agent, sample.Turn = c.agent.Name, number+1
 	sample.Corosync, sample.Interval = c.corosync, lookInterval(c.Lab).Seconds()
@@ -291,10 +293,36 @@ func (s *series) play(ctx context.Context, c *cluster, t task) (faultFigures, er
 // bench.
 var errFinding = errors.New("measured, but then")
 
+// faultOn is a fault with what the cluster's agent and settings add to it.
+func (o options) faultOn(c *cluster, what string) scenario.Scenario {
+	fault := o.fault(what)
+	if what == whatKillPG && c.agent.Settings == production {
+		fault = scenario.KillPostgres() // the load leaves WAL to replay
+	}
+	if what == whatIPMI {
+		fault = c.hosts.withIPMI(fault)
+	}
+	if c.agent.Settings == production {
+		fault = withArchive(scenario.WithLoad(fault, o.loadMB), archiveSlow)
+	}
+	if c.agent.ours() {
+		fault = withoutRestorePause(fault)
+	}
+	return fault
+}
+
 func (o options) fault(what string) scenario.Scenario {
 	switch what {
 	case whatSwitchover:
 		return scenario.Switchover("")
+	case whatSwitchoverSlow:
+		return withArchive(scenario.Switchover(""), archiveSlow)
+	case whatKillNodeSlow:
+		return withArchive(scenario.KillNode(), archiveSlow)
+	case whatSwitchoverHung:
+		return withArchive(scenario.Switchover(""), archiveHung)
+	case whatKillNodeHung:
+		return withArchive(scenario.KillNode(), archiveHung)
 	case whatSwitchoverLoad:
 		return scenario.WithLoad(scenario.Switchover(""), o.loadMB)
 	case whatWatchdog, whatIPMI:
@@ -318,13 +346,10 @@ func (o options) fault(what string) scenario.Scenario {
 
 // afterCheckpoint keeps the WAL of earlier rounds out of a crash recovery.
 func afterCheckpoint(s scenario.Scenario) scenario.Scenario {
-	prepare := s.Prepare
-	s.Prepare = func(ctx context.Context, p *scenario.Play) error {
-		if _, err := p.Lab.SQL(ctx, p.Primary, "checkpoint"); err != nil {
-			return err
-		}
-		return prepare(ctx, p)
-	}
+	s.Prepare = scenario.Then(func(ctx context.Context, p *scenario.Play) error {
+		_, err := p.Lab.SQL(ctx, p.Primary, "checkpoint")
+		return err
+	}, s.Prepare)
 	return s
 }
 

@@ -13,38 +13,63 @@ var switchoverTargets = map[int]float64{0: 0.45, 25: 1.2}
 func (r *report) targets() []budget {
 	var all []budget
 	for _, a := range r.Agents {
-		switch limit, has := switchoverTargets[a.CPU]; {
+		switch {
 		case !a.ours():
-		case a.Settings == equal && has:
-			all = append(all, r.gapBesidePatroni("switchover, equal timeouts", a, whatSwitchover, limit))
-		case a.Settings == recommended && a.CPU == 0:
+		case a.Settings == equal:
+			all = append(all, r.equalTargets(a)...)
+		case a.CPU > 0:
+		case a.Settings == production:
+			all = append(all, r.productionTargets(a)...)
+		default:
 			all = append(all, r.defaultTargets(a)...)
 		}
 	}
 	return all
 }
 
-// defaultTargets are those with the manual's settings.
-func (r *report) defaultTargets(a agent) []budget {
-	const watchdog = "lost node, watchdog only"
-	patroni := a.peer(lab.AgentPatroni)
-	all := []budget{
-		r.gapWithin(watchdog, a, whatWatchdog, 16),
-		r.gapBesidePatroni(watchdog, a, whatWatchdog, 0.75),
-		r.gapWithin("lost node, IPMI first and a dead BMC", a, whatIPMI, 25),
+func (r *report) equalTargets(a agent) (all []budget) {
+	if limit, has := switchoverTargets[a.CPU]; has {
+		all = append(all, r.gapBesidePatroni("switchover, equal timeouts", a, whatSwitchover, limit))
 	}
-	for _, mb := range r.Run.RepairMB {
-		own, other := r.repairPlays(a.Name, bySystem, mb), r.repairPlays(patroni, bySystem, mb)
-		title := fmt.Sprintf("from the old primary's boot until it streams, %d MB", mb)
-		all = append(all, own.all(besidePatroni(title, a, own.took(), other.took(), "s", 1.2)))
+	if a.CPU == 0 {
+		all = append(all, r.gapBesidePatroni("lost node, equal timeouts", a, whatKillNode, 0.95))
 	}
-	return append(all, besidePatroni("idle CPU of the primary's node", a, r.idle(a.Name), r.idle(patroni), "%", 1))
+	return all
 }
 
-func (r *report) gapWithin(title string, a agent, what string, limit float64) budget {
-	gaps := r.gaps(what, a.Name)
-	return r.all(judged(fmt.Sprintf("%s: at most %g s", title, limit), a, median(gaps), gaps.Median <= limit, "%s",
-		gaps.text("s")), what)
+func (r *report) productionTargets(a agent) []budget {
+	const limit = 25
+	gaps := r.gaps(whatIPMI, a.Name)
+	ipmi := judged(fmt.Sprintf("lost node, IPMI first and a dead BMC: never over %d s", limit), a, most(gaps),
+		gaps.Max <= limit, "%s", gaps.text("s"))
+	return []budget{
+		r.gapBesidePatroni("switchover", a, whatSwitchover, 0.5),
+		r.gapBesidePatroni("lost node, watchdog only", a, whatWatchdog, 0.75),
+		r.all(ipmi, whatIPMI),
+		besidePatroni("idle CPU of the primary's node", a, r.idle(a.Name), r.idle(a.peer(lab.AgentPatroni)), "%", 1),
+	}
+}
+
+// defaultTargets are those of a cluster without load.
+func (r *report) defaultTargets(a agent) []budget {
+	all := []budget{
+		r.gapAdded(a, whatSwitchoverSlow, whatSwitchover, 3), r.gapAdded(a, whatKillNodeSlow, whatKillNode, 3),
+		r.gapAdded(a, whatSwitchoverHung, whatSwitchover, 6), r.gapAdded(a, whatKillNodeHung, whatKillNode, 6),
+	}
+	for _, mb := range r.Run.RepairMB {
+		own, other := r.repairPlays(a.Name, bySystem, mb), r.repairPlays(a.peer(lab.AgentPatroni), bySystem, mb)
+		title := fmt.Sprintf("from the old primary's boot until it streams, %d MB", mb)
+		all = append(all, own.all(besidePatroni(title, a, own.took(), other.took(), "s", 1.1)))
+	}
+	return all
+}
+
+// gapAdded judges by how many seconds a fault's gap is longer than that of its plain form.
+func (r *report) gapAdded(a agent, what, plain string, limit float64) budget {
+	with, without := r.gaps(what, a.Name), r.gaps(plain, a.Name)
+	added := median(with) - median(without)
+	return r.all(judged(fmt.Sprintf("%s: at most %g s more than %s", what, limit, plain), a, added, added <= limit,
+		"%.2f s: %s against %s", added, with.text("s"), without.text("s")), what, plain)
 }
 
 func (r *report) gapBesidePatroni(title string, a agent, what string, limit float64) budget {

@@ -45,7 +45,7 @@ func (o options) clustersOf(things []string) (clusters [][]task) {
 	for _, a := range o.agents {
 		tasks := o.tasksOf(a, things)
 		i := slices.IndexFunc(clusters, func(earlier []task) bool { return o.mayShare(earlier[0].agent, a) })
-		if i >= 0 && slices.Equal(things, light) {
+		if i >= 0 && slices.Equal(things, onLightCluster) {
 			clusters[i] = append(clusters[i], tasks...)
 		} else if len(tasks) > 0 {
 			clusters = append(clusters, tasks)
