@@ -102,6 +102,8 @@ func (a *agent) beforeDemote(ctx context.Context) error {
 	a.Demoted.StartIfDeferred(ctx)
 	a.Primary.WriteUnwrittenPromotion(ctx)
 	role := errors.Join(a.Primary.SettleTwoPrimaries(ctx), a.Scores.KeepRole(ctx))
+	defer a.Background.Wait()
+	a.Background.Go(func() { a.Promoter.AskArchiveBeforeSwitchover(ctx) })
 	var vote error
 	checkpoint := parallel.Both(
 		func() {
@@ -114,7 +116,8 @@ func (a *agent) beforeDemote(ctx context.Context) error {
 
 // prepareShutdown shortens the shutdown of a primary that is to be demoted: it writes the dirty buffers, and
 // disconnects stalled standbys. A slow checkpoint is repeated while half of the action's time is left and another node
-// is to be promoted.
+// is to be promoted. Only a switchover also lets the archiver catch up: a primary that is stopped next may have failed,
+// and its clients may be waiting already.
 func (a *agent) prepareShutdown(ctx context.Context) error {
 	if !slices.Contains(a.Req.Notify.Demote, a.Req.Node()) || a.Storage.HasHung() {
 		return nil
@@ -127,8 +130,13 @@ func (a *agent) prepareShutdown(ctx context.Context) error {
 	defer conn.Close()
 	failpoint.Hit("notify-checkpoint")
 	again := func() bool { return time.Until(a.Req.Deadline) >= a.Req.Timeout/2 && a.Req.HasSuccessor() }
-	if err = server.CheckpointRepeatedly(ctx, conn, again); err == nil && a.Server.DisconnectStalledStandbys(ctx) {
-		err = server.CheckpointRepeatedly(ctx, conn, again) // clients have written meanwhile
+	if err := server.CheckpointRepeatedly(ctx, conn, again); err != nil {
+		return err
 	}
-	return err
+	disconnected := a.Server.DisconnectStalledStandbys(ctx)
+	waited := a.Req.MovesOnlyPrimary() && again() && a.Archive.AwaitArchiver(ctx, conn)
+	if disconnected || waited {
+		return server.CheckpointRepeatedly(ctx, conn, again) // clients have written meanwhile
+	}
+	return nil
 }

@@ -101,6 +101,53 @@ func TestRealPausedPromotionAsksTheArchiveForTwoFiles(t *testing.T) {
 	require.ElementsMatch(t, []string{"00000002.history", "000000010000000000000001"}, a.calls()[before:])
 }
 
+// notifyOfSwitchover is the notification before a switchover from a to this node.
+func (a pausable) notifyOfSwitchover() {
+	agenttest.NextAction(a.Agent, "notify", "master_uname=a", "demote_uname=a", "promote_uname=b")
+	a.Promoter.AskArchiveBeforeSwitchover(a.t.Context())
+}
+
+func TestRealSwitchoverAsksTheArchiveBeforeTheDemotion(t *testing.T) {
+	a := newPausable(t)
+	a.pause()
+	before := len(a.calls())
+	a.notifyOfSwitchover()
+	require.Equal(t, []string{"00000002.history"}, a.calls()[before:])
+	require.Equal(t, "00000002", a.promote())
+	require.Len(t, a.calls(), before+1, "the promotion does not ask again")
+}
+
+func TestRealSwitchoverAvoidsATimelineOfTheArchive(t *testing.T) {
+	for name, early := range map[string]bool{"before the demotion": true, "after a cancelled switchover": false} {
+		t.Run(name, func(t *testing.T) {
+			a := newPausable(t)
+			a.pause()
+			a.notifyOfSwitchover()
+			a.write("00000002.history", []byte("1\t0/1000000\tno recovery target specified\n"))
+			if a.Server.PauseRestore(); early {
+				a.notifyOfSwitchover()
+			}
+			require.Equal(t, "00000003", a.promote())
+		})
+	}
+}
+
+// The old primary of a failover may have archived more WAL, and a second primary the history file of its timeline.
+func TestRealOnlyASwitchoverUsesTheEarlyAnswer(t *testing.T) {
+	for name, primaries := range map[string]string{"failover": "", "two primaries": "a c"} {
+		t.Run(name, func(t *testing.T) {
+			a := newPausable(t)
+			a.pause()
+			a.notifyOfSwitchover()
+			before := len(a.calls())
+			agenttest.NextAction(a.Agent, "promote", "master_uname="+primaries, "demote_uname="+primaries,
+				"promote_uname=b")
+			require.Equal(t, "00000002", a.promote())
+			require.Len(t, a.calls(), before+2)
+		})
+	}
+}
+
 func TestRealPromotionThatSkipsATimelineAsksTheArchiveItself(t *testing.T) {
 	a := newPausable(t)
 	a.pause()
@@ -166,6 +213,16 @@ func TestRealStartPausesAnArchiveThatHangs(t *testing.T) {
 	before := len(a.calls())
 	a.Server.ResumeRestore()
 	require.Eventually(t, func() bool { return len(a.calls()) > before }, time.Minute, timing.PollInterval)
+}
+
+// A restored backup needs the archive.
+func TestRealStartEndsAPause(t *testing.T) {
+	a := newPausable(t)
+	a.pause()
+	a.Down(t, pg.Fast)
+	_, err := actionsOn(a.Parts).startStopped(t.Context())
+	require.NoError(t, err)
+	require.False(t, a.Server.MayRestoreBePaused())
 }
 
 func TestRealPauseEndsWithoutAnAgent(t *testing.T) {

@@ -19,6 +19,12 @@ const PostStop = "post-stop"
 // Transition classifies the promotion in progress by Pacemaker's notify lists.
 func (r *Request) Transition() election.Transition { return election.Classify(Lists(r.Notify)) }
 
+// MovesOnlyPrimary reports whether this transition is a switchover, and Pacemaker knows of no second primary. A second
+// one may have a timeline of its own, and must not be kept running for a moment longer.
+func (r *Request) MovesOnlyPrimary() bool {
+	return r.Transition().Kind == election.Switchover && len(r.Notify.Promoted) == 1
+}
+
 // Lists converts the notify lists for package election.
 func Lists(n ocf.Notification) election.Lists {
 	return election.Lists{

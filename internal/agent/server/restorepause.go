@@ -28,7 +28,8 @@ const (
 	pauseTakesEffect = 2 * time.Second
 )
 
-// pauseFile returns the path of an empty file whose modification time is maxPause after the pause has begun.
+// pauseFile returns the path of a file whose modification time is maxPause after the pause has begun. It is empty, or
+// has the name from NoteNotInArchive.
 func (v *View) pauseFile() string { return v.dir.Path(".restore-paused") }
 
 func (v *View) pausedWithin(d time.Duration) bool {
@@ -43,11 +44,23 @@ func (v *View) MayRestoreBePaused() bool {
 }
 
 // PauseRestore begins a pause of restore_command, or begins it again, if the parameter allows that.
-func (v *View) PauseRestore() {
+func (v *View) PauseRestore() { v.pauseRestore(nil) }
+
+// NoteNotInArchive is PauseRestore, and notes that the archive lacks a file. The note ends with the pause, and when the
+// pause begins again.
+func (v *View) NoteNotInArchive(name string) { v.pauseRestore([]byte(name)) }
+
+// IsNotedNotInArchive reports whether that note names a file.
+func (v *View) IsNotedNotInArchive(name string) bool {
+	note, err := v.Host.ReadFile(v.pauseFile())
+	return err == nil && string(note) == name
+}
+
+func (v *View) pauseRestore(note []byte) {
 	if !v.Conf.PauseRestoreCommand {
 		return
 	}
-	err := v.Host.ReplaceFile(v.pauseFile(), nil)
+	err := v.Host.ReplaceFile(v.pauseFile(), note)
 	if err == nil {
 		err = v.Host.SetModified(v.pauseFile(), v.Host.Now().Add(maxPause))
 	}

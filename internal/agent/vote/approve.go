@@ -235,7 +235,7 @@ func (v *Voter) decide(
 	}
 	if t.Kind == election.Switchover {
 		old := demotedPrimary{Node: t.OldPrimary, End: gathered.ends[t.OldPrimary], MayBeFenced: v.Req.StopsInDoubt}
-		prover := switchoverProver{Env: v.Env, Dir: v.Dir, Scores: v.Scores, Ballots: v.Ballots}
+		prover := switchoverProver{Env: v.Env, Dir: v.Dir, Server: v.Server, Scores: v.Scores, Ballots: v.Ballots}
 		unproved := prover.Check(ctx, me, record, old)
 		return approval{me: me, votes: gathered.votes, hasAllWAL: true}, cmp.Or(unproved, gathered.votesErr)
 	}

@@ -8,6 +8,7 @@ import (
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/score"
+	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/agent/vote/ballot"
@@ -26,6 +27,7 @@ import (
 type switchoverProver struct {
 	action.Env
 	Dir     *state.Dir
+	Server  *server.View
 	Scores  *score.Keeper
 	Ballots *ballot.Box
 }
@@ -131,6 +133,7 @@ func (p *switchoverProver) checkShutdownCheckpoint(
 	}
 	p.Log.Warnf("the old primary %s did not say where its WAL ends (is it run by PAF?); "+
 		"the last WAL record here, before %s, is a shutdown checkpoint", old.Node, at)
+	p.Server.ResumeRestore() // that may be an earlier shutdown's, and then the archive may have the rest
 	return nil
 }
 

@@ -119,7 +119,12 @@ func TestSwitchoverFromPAF(t *testing.T) {
 		a.DB.(*agenttest.FakeInstance).OnEndsWithShutdown = func(_ context.Context, end wal.Position) (bool, error) {
 			return end == candidate.Position, nil
 		}
+		a.UseRunDir(t.TempDir())
+		a.Conf.PauseRestoreCommand = true
+		a.Server.PauseRestore()
+		assert.True(t, a.Server.MayRestoreBePaused())
 		assert.NoError(t, decide(a, switchover))
+		assert.False(t, a.Server.MayRestoreBePaused(), "the archive may have more WAL")
 		a.DB.(*agenttest.FakeInstance).OnEndsWithShutdown = func(context.Context, wal.Position) (bool, error) {
 			return true, errors.New("no pg_waldump")
 		}
