@@ -62,7 +62,8 @@ func withoutRestorePause(s scenario.Scenario) scenario.Scenario {
 	s.Prepare = scenario.Then(s.Prepare, func(ctx context.Context, p *scenario.Play) error {
 		var errs []error
 		for _, n := range p.Lab.Nodes() {
-			_, err := p.Lab.Run(ctx, n.Name, "find", "/run/", "-name", "pgsqlms-*.restore-paused", "-delete")
+			_, err := p.Lab.Run(ctx, n.Name, "find", "/run/", "-ignore_readdir_race",
+				"-name", "pgsqlms-*.restore-paused", "-delete")
 			errs = append(errs, err)
 		}
 		return errors.Join(errs...)

@@ -21,6 +21,10 @@ func (o options) configOf(a agent) lab.Config {
 	return c
 }
 
+// pafReboot keeps a fenced node off until the failover has ended. PAF would take an old primary that returns sooner for
+// a second primary, and begin again.
+const pafReboot = 20 * time.Second
+
 // manualConfigOf is the same with the lab's own setup, which is alike for all systems.
 func (o options) manualConfigOf(a agent) lab.Config {
 	c := lab.Config{Name: o.name, Suite: o.suite, Agent: a.Path, Sync: o.sync,
@@ -30,6 +34,9 @@ func (o options) manualConfigOf(a agent) lab.Config {
 	}
 	if a.Settings == production {
 		c.Packages, c.PGConf = []string{backRestPackage}, productionConf(o.loadMB)
+	}
+	if a.Path == lab.AgentPAF {
+		c.FenceReboot = pafReboot
 	}
 	if a.Settings == equal || o.published != nil {
 		c.Ops = atOurIntervals(lab.RecommendedOps(a.Path))

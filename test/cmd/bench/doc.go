@@ -9,7 +9,7 @@
 //
 //   - make bench: the light five (idle, monitor, switchover, kill-pg, kill-node) for all systems and the floor, and the
 //     repairs, three turns; no turn begins after 90 min (-for); about an hour, and 18 GB of disk
-//   - bin/bench -suite testing -published bin/pgsqlms: all figures of docs/performance.md, and the targets; 40 min, 18
+//   - bin/bench -suite testing -published bin/pgsqlms: all figures of docs/performance.md, and the targets; 55 min, 18
 //     GB of disk. Run it in the source tree, after make packages. With -what it measures only some. The watchdog's rows
 //     run Debian 12, whatever -suite says
 //   - bin/bench -what switchover -cpu 25 -n 1 -repeat 6 -swap -agents old,new: what a change gains; a minute for the
@@ -39,7 +39,8 @@
 // repository that the nodes share. From right before a fault until a client writes again, each call of archive_command
 // and restore_command takes a second longer, like one that logs in to a backup machine. Before each fault, 300 MB of
 // buffers (-load-mb) are dirty on all nodes, and pgbench runs 200 transactions a second beside the client that is
-// measured. Only the light figures and those on hosts are measured so.
+// measured. pgbench ends at the fault, so the new primary has only that client. The archiver has no backlog when the
+// delay begins. Only the light figures and those on hosts are measured so, and kill-pg replays the WAL of that load.
 //
 // -what archives shows what the archive alone costs, without load. That cluster's commands take every file and find
 // none. They answer at once in switchover and kill-node, after a second in the forms that end with slow-archive, and
@@ -126,7 +127,7 @@
 //   - kill-pg: SIGKILL to the primary's postmaster and its children, after 50 MB of writes. It may wait for the next
 //     monitor: the turns put the fault at evenly spread phases of its interval, the same for every system
 //   - kill-node: the primary's link goes down, then all its processes are killed; fencing confirms it and boots it
-//     again. Where nobody fences, the lab gives the power back once somebody else writes
+//     again, with PAF after 20 s. Where nobody fences, the lab gives the power back once somebody else writes
 //   - kill-node-watchdog: the primary's host and its BMC lose power. The hosts boot systemd, run sbd, and are set up by
 //     the text of docs/quickstart.md (test/pages), whatever -suite and -sync say. It is compared with Patroni's
 //     kill-node

@@ -81,7 +81,7 @@ type agent struct {
 
 // peer is what another system is called that is measured under the same conditions.
 func (a agent) peer(name string) string {
-	if a.Settings != recommended && a.Settings != "" && name != floorName { // by hand nothing is detected
+	if a.Settings == production || a.Settings == equal && name != floorName { // by hand nothing is detected
 		name += " " + a.Settings
 	}
 	if a.Suite != "" {
@@ -116,7 +116,7 @@ func (a agent) has(what string) bool {
 		return a.ours() || a.Path == lab.AgentPatroni && what == whatRepair
 	}
 	if slices.Contains(archives, what) {
-		return a.ours() || a.Path == lab.AgentPAF
+		return a.Settings == recommended && a.Path != lab.AgentHand
 	}
 	switch a.Path {
 	case lab.AgentHand:

@@ -76,7 +76,7 @@ var errTime = errors.New("not all turns were played within the time given by -fo
 func (s *series) turn(ctx context.Context, turn int, tasks []task) []error {
 	return s.onClusters(ctx, turn, func(a agent) lab.Config {
 		config := s.options.configOf(a)
-		if len(s.options.tasksOf(a, archives)) > 0 {
+		if a.Settings == recommended && len(among(archives, s.options.what)) > 0 { // for all systems alike
 			config.PGConf = emptyArchiveConf()
 		}
 		return config
@@ -227,6 +227,11 @@ func (s *series) describe(ctx context.Context, c *cluster) error {
 	}
 	s.report.configured(c.agent, c.Settings())
 	s.report.configured(c.agent, database)
+	if c.agent.Settings == production {
+		s.report.configured(c.agent, map[string]string{
+			"archive": "pgBackRest, 1 s more for each call", "pgbench": scenario.PgbenchRate + " transactions a second",
+		})
+	}
 	if c.corosync != nil {
 		s.report.configured(c.agent, map[string]string{
 			"token in effect": seconds(c.corosync.Token), "consensus in effect": seconds(c.corosync.Consensus),
@@ -275,7 +280,7 @@ func (s *series) play(ctx context.Context, c *cluster, t task) (faultFigures, er
 		SteadyFrom: func(ctx context.Context) time.Duration {
 			return steady(ctx, c.Lab, what, number, s.options.n*rounds)
 		}}
-	if slices.Contains(heavy, what) || slices.Contains(onHosts, what) {
+	if slices.Contains(heavy, what) || slices.Contains(onHosts, what) || c.agent.Path == lab.AgentPAF {
 		runner.Settle *= 3
 	}
 	result, err := runner.Run(ctx, s.options.faultOn(c, what))

@@ -84,5 +84,5 @@ func besidePatroni(title string, a agent, own, other summary, unit string, limit
 }
 
 func (r *report) targetsText() string {
-	return r.verdictsText("Targets, judged by the medians.", "target", r.Targets)
+	return r.verdictsText("Targets, judged by the medians unless they say \"never\".", "target", r.Targets)
 }
