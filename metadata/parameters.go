@@ -254,7 +254,8 @@ var parameters = []Parameter{
 		Short: "Do not wait for restore_command while the primary changes",
 		Long: `With true, the standbys do not call restore_command during a switchover or failover, or while commits ` +
 			`wait for them and the primary has their WAL. The candidate asks the archive once, for the next timeline ` +
-			`and for more WAL. For that, each instance gets the agent as its restore_command at its next start, ` +
+			`and, in a failover, for more WAL. For that, each instance gets the agent as its restore_command ` +
+			`at its next start, ` +
 			`and the agent runs the command in your configuration files. SHOW restore_command then shows the ` +
 			`agent; "pgsqlms config show" and pg_file_settings show your command.`,
 	},

@@ -104,7 +104,7 @@ func TestRealPausedPromotionAsksTheArchiveForTwoFiles(t *testing.T) {
 // notifyOfSwitchover is the notification before a switchover from a to this node.
 func (a pausable) notifyOfSwitchover() {
 	agenttest.NextAction(a.Agent, "notify", "master_uname=a", "demote_uname=a", "promote_uname=b")
-	a.Promoter.AskArchiveBeforeSwitchover(a.t.Context())
+	_ = actionsOn(a.Parts).beforeDemote(a.t.Context()) // there is no record to vote by
 }
 
 func TestRealSwitchoverAsksTheArchiveBeforeTheDemotion(t *testing.T) {
@@ -124,8 +124,10 @@ func TestRealSwitchoverAvoidsATimelineOfTheArchive(t *testing.T) {
 			a.pause()
 			a.notifyOfSwitchover()
 			a.write("00000002.history", []byte("1\t0/1000000\tno recovery target specified\n"))
-			if a.Server.PauseRestore(); early {
+			if early {
 				a.notifyOfSwitchover()
+			} else {
+				a.Server.PauseRestore()
 			}
 			require.Equal(t, "00000003", a.promote())
 		})

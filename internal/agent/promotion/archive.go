@@ -25,8 +25,9 @@ import (
 // In a switchover the candidate has all WAL of the old primary, or it is not promoted. Only the first question is left
 // then, and the agent asks it before the demotion, while the clients still write.
 
-// AskArchiveBeforeSwitchover notes for AskArchive that the archive lacks the next history file. It is for the
-// notification before the demotion, on any node. Every other outcome is left to AskArchive, which then asks again.
+// AskArchiveBeforeSwitchover notes for AskArchive that the archive lacks the next history file, or does not answer. It
+// is for the notification before the demotion, on any node. After any other outcome AskArchive asks again, and so it
+// does if a notification before the promotion has begun the pause anew.
 func (p *Promoter) AskArchiveBeforeSwitchover(ctx context.Context) {
 	if !p.Req.MovesOnlyPrimary() || p.Req.Transition().Candidate != p.Req.Node() || !p.Server.MayRestoreBePaused() {
 		return
