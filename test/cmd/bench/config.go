@@ -21,10 +21,6 @@ func (o options) configOf(a agent) lab.Config {
 	return c
 }
 
-// pafReboot keeps a fenced node off until the failover has ended. PAF would take an old primary that returns sooner for
-// a second primary, and begin again.
-const pafReboot = 20 * time.Second
-
 // manualConfigOf is the same with the lab's own setup, which is alike for all systems.
 func (o options) manualConfigOf(a agent) lab.Config {
 	c := lab.Config{Name: o.name, Suite: o.suite, Agent: a.Path, Sync: o.sync,
@@ -36,7 +32,7 @@ func (o options) manualConfigOf(a agent) lab.Config {
 		c.Packages, c.PGConf = []string{backRestPackage}, productionConf(o.loadMB)
 	}
 	if a.Path == lab.AgentPAF {
-		c.FenceReboot = pafReboot
+		c.FenceReboot = -1 // see rebuildIfOff
 	}
 	if a.Settings == equal || o.published != nil {
 		c.Ops = atOurIntervals(lab.RecommendedOps(a.Path))

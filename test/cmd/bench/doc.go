@@ -127,7 +127,7 @@
 //   - kill-pg: SIGKILL to the primary's postmaster and its children, after 50 MB of writes. It may wait for the next
 //     monitor: the turns put the fault at evenly spread phases of its interval, the same for every system
 //   - kill-node: the primary's link goes down, then all its processes are killed; fencing confirms it and boots it
-//     again, with PAF after 20 s. Where nobody fences, the lab gives the power back once somebody else writes
+//     again. With PAF, and where nobody fences, the lab gives the power back once another node writes
 //   - kill-node-watchdog: the primary's host and its BMC lose power. The hosts boot systemd, run sbd, and are set up by
 //     the text of docs/quickstart.md (test/pages), whatever -suite and -sync say. It is compared with Patroni's
 //     kill-node

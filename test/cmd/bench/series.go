@@ -313,7 +313,20 @@ func (o options) faultOn(c *cluster, what string) scenario.Scenario {
 	if c.agent.ours() {
 		fault = withoutRestorePause(fault)
 	}
+	if c.agent.Path == lab.AgentPAF {
+		fault.Mend = scenario.Then(fault.Mend, rebuildIfOff)
+	}
 	return fault
+}
+
+// rebuildIfOff replaces the data of a fenced primary before Pacemaker starts on its node. PAF takes a crashed primary
+// for a running one, and cannot stop it, so the node would be fenced again after each boot.
+func rebuildIfOff(ctx context.Context, p *scenario.Play) error {
+	power, err := p.Lab.Power(ctx)
+	if err != nil || power[p.Primary].Powered {
+		return err
+	}
+	return p.Lab.Rebuild(ctx, p.Primary)
 }
 
 func (o options) fault(what string) scenario.Scenario {
