@@ -32,7 +32,12 @@ type NodeLog struct {
 	StaysDown  []string    // Pacemaker's word for why it has ended for good
 	Votes      []Vote
 	Failures   []Failure
+
+	refusedTimeline time.Time // when a postmaster last ended because the newest timeline does not continue its WAL
 }
+
+// secondAttempt is how soon after such an end the agent starts the server on its own timeline. Both are one start.
+const secondAttempt = 2 * time.Second
 
 // Promotion is the begin of a timeline.
 type Promotion struct {
@@ -81,8 +86,13 @@ var postgresRules = []struct {
 	pattern *regexp.Regexp
 	take    func(n *NodeLog, at time.Time, match []string)
 }{
-	{regexp.MustCompile(`LOG:  starting PostgreSQL `),
-		func(n *NodeLog, at time.Time, _ []string) { n.Starts = append(n.Starts, at) }},
+	{regexp.MustCompile(`LOG:  starting PostgreSQL `), func(n *NodeLog, at time.Time, _ []string) {
+		if len(n.Starts) == 0 || at.Sub(n.refusedTimeline) > secondAttempt {
+			n.Starts = append(n.Starts, at)
+		}
+	}},
+	{regexp.MustCompile(`FATAL:  requested timeline \d+ (does not contain minimum recovery point|is not a child)`),
+		func(n *NodeLog, at time.Time, _ []string) { n.refusedTimeline = at }},
 	{regexp.MustCompile(`LOG:  database system was interrupted`),
 		func(n *NodeLog, at time.Time, _ []string) { n.Crashed = append(n.Crashed, at) }},
 	{regexp.MustCompile(`LOG:  all server processes terminated; reinitializing`),

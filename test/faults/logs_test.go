@@ -50,6 +50,19 @@ func TestARefusalOfTheOldTimelineIsNoDivergence(t *testing.T) {
 	}
 }
 
+func TestTheSecondAttemptOfAStartIsNoOtherStart(t *testing.T) {
+	const first = "2026-11-22 04:27:33.330 UTC [13] LOG:  starting PostgreSQL 15\n"
+	const refused = "2026-11-22 04:27:33.585 UTC [14] FATAL:  requested timeline 3 does not contain minimum recovery " +
+		"point 0/B14FBD8 on timeline 2\n"
+	const soon = "2026-11-22 04:27:33.758 UTC [15] LOG:  starting PostgreSQL 15\n"
+	const later = "2026-11-22 04:27:39.000 UTC [15] LOG:  starting PostgreSQL 15\n"
+	for text, want := range map[string]int{first + refused + soon: 1, first + soon: 2, first + refused + later: 2} {
+		var n NodeLog
+		n.parsePostgres(text)
+		assert.Len(t, n.Starts, want, text)
+	}
+}
+
 func TestDivergence(t *testing.T) {
 	for _, line := range []string{
 		"LOG:  new timeline 4 forked off current database system timeline 3 before current recovery point 0/5000148",
