@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"pgsqlms/internal/background"
 	"pgsqlms/metadata"
 	"pgsqlms/test/lab"
 )
@@ -141,8 +142,24 @@ func (p *Play) lossWithTheArchive(ctx context.Context) trigger {
 			// a node may have lost its power, or be diverged: the command does not hang any more
 			p.note("%v", err)
 		}
+		p.awaitBackfill(ctx)
 		return allowPause(true)
 	}, 60 * time.Second}
+}
+
+// awaitBackfill waits for the process that archives the history files of skipped timeline numbers. Its call of
+// restore_command may have begun while that hung, and then the fault lasts until that call has ended. The process may
+// have more work afterwards, so its end is not demanded: I9 judges the result.
+func (p *Play) awaitBackfill(ctx context.Context) {
+	const bound = 25 * time.Second // what hangingRestore takes, and a moment for each history file
+	_ = lab.Await(ctx, bound, time.Second, func(ctx context.Context) error {
+		for _, node := range p.Lab.Nodes() {
+			if _, err := p.Lab.Run(ctx, node.Name, "pgrep", "-f", string(background.BackfillArchive)); err == nil {
+				return errors.New(string(background.BackfillArchive) + " still runs on " + node.Name)
+			}
+		}
+		return nil
+	})
 }
 
 // useArchiveAgain restarts the standbys that run without restore_command after an earlier play, or with the agent's
