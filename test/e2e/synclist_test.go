@@ -15,9 +15,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/writer"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/scenario"
-	"pgsqlms/test/writer"
 )
 
 // One of three nodes is in standby mode when the primary's is lost. The other standby is promoted at once, without the

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"pgsqlms/internal/wal"
+	"pgsqlms/internal/writer"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/scenario"
-	"pgsqlms/test/writer"
 )
 
 // Every cluster archives its WAL in the directory that its nodes share. Every play begins with a backup, and ends with

@@ -7,9 +7,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"pgsqlms/internal/writer"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/scenario"
-	"pgsqlms/test/writer"
 )
 
 const (

@@ -5,9 +5,9 @@ import (
 	"strconv"
 	"time"
 
+	"pgsqlms/internal/writer"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/workload"
-	"pgsqlms/test/writer"
 )
 
 // Invariant is one of those in docs/dev/faults.md.

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"pgsqlms/internal/wal"
+	"pgsqlms/internal/writer"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/scenario"
-	"pgsqlms/test/writer"
 )
 
 // checks are the invariants, each a function of the evidence and of what the scenario allows.

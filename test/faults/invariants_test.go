@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/writer"
 	"pgsqlms/test/lab"
-	"pgsqlms/test/writer"
 )
 
 // good is the evidence of a failover from n1 to n2 that went as it should: n1 fenced, n2 promoted after n3 had voted,

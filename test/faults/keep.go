@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"pgsqlms/internal/writer"
 	"pgsqlms/test/lab"
-	"pgsqlms/test/writer"
 )
 
 // keep saves the evidence of a failure: the logs of all nodes, the configuration and state of the cluster, what every

@@ -12,10 +12,10 @@ import (
 	"strings"
 	"time"
 
+	"pgsqlms/internal/writer"
 	"pgsqlms/metadata"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/workload"
-	"pgsqlms/test/writer"
 )
 
 // Play is a scenario under way.

@@ -10,10 +10,10 @@ import (
 	"path/filepath"
 	"time"
 
+	"pgsqlms/internal/writer"
 	"pgsqlms/metadata"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/workload"
-	"pgsqlms/test/writer"
 )
 
 // Options say what is run on what.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/writer"
 	"pgsqlms/test/lab"
-	"pgsqlms/test/writer"
 )
 
 // The monitors' intervals are shorter than recommended, so that some fall into each step. Their timeout is longer:

@@ -7,9 +7,9 @@ import (
 	"runtime"
 	"strings"
 
+	"pgsqlms/internal/writer"
 	"pgsqlms/metadata"
 	"pgsqlms/test/lab"
-	"pgsqlms/test/writer"
 )
 
 // packageOnPages is what the pages call the built package.

@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/writer"
 	"pgsqlms/test/lab"
-	"pgsqlms/test/writer"
 )
 
 // PostgreSQL 15 is upgraded to 17 as upgrades.md says, and the cluster goes back. UPGRADE_MB is the size of the data

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/writer"
 	"pgsqlms/test/lab"
-	"pgsqlms/test/writer"
 )
 
 // backups.md in the quick start's cluster. Each tool is set up, brings a dropped table back, makes a standby, and

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"pgsqlms/internal/writer"
 	"pgsqlms/test/lab"
-	"pgsqlms/test/writer"
 )
 
 // Result is what a scenario cost.

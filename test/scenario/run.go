@@ -7,8 +7,8 @@ import (
 	"net"
 	"time"
 
+	"pgsqlms/internal/writer"
 	"pgsqlms/test/lab"
-	"pgsqlms/test/writer"
 )
 
 // NodeSQL names the node that answers an insert. Through the VIP its address does not tell, but the lab gives every

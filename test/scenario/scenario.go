@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"pgsqlms/internal/writer"
 	"pgsqlms/test/lab"
-	"pgsqlms/test/writer"
 )
 
 // Scenario is one fault and what belongs to it.

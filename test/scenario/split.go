@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/writer"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/pacemakerlog"
-	"pgsqlms/test/writer"
 )
 
 // Parts are what a write gap is made of, in the order in which a split names them.

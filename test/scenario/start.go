@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"pgsqlms/internal/writer"
 	"pgsqlms/test/lab"
-	"pgsqlms/test/writer"
 )
 
 // FirstStart brings a lab up under a writer that begins before there is anything to write to. The write gap is the time

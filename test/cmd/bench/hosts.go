@@ -6,10 +6,10 @@ import (
 	"errors"
 	"slices"
 
+	"pgsqlms/internal/writer"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/pages"
 	"pgsqlms/test/scenario"
-	"pgsqlms/test/writer"
 )
 
 // sourceTree has the pages and the built package.

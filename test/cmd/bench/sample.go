@@ -4,9 +4,9 @@ import (
 	"strings"
 	"time"
 
+	"pgsqlms/internal/writer"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/scenario"
-	"pgsqlms/test/writer"
 )
 
 // What may come on top of corosync and the fencing when a node is lost, and on top of the monitor and the recovery
