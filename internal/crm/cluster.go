@@ -170,6 +170,10 @@ func (c *Cluster) DeletePrivate(ctx context.Context, node, name string) error {
 // history of its timeline.
 func BallotAttribute(resource string) string { return "ballot-" + resource }
 
+// StoredAttribute returns the name of the private node attribute in which a node publishes the version of its stored
+// record, and its votes.
+func StoredAttribute(resource string) string { return "stored-" + resource }
+
 // PermitAttribute returns the name of the private node attribute by which pgsqlms failover allows that node's
 // promotion.
 func PermitAttribute(resource string) string { return "failover-" + resource }

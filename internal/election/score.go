@@ -191,3 +191,9 @@ func lag(head, at wal.LSN) uint64 {
 	}
 	return uint64(head - at)
 }
+
+// Lagged reports whether a score says that the standby may lack WAL: it lagged, was not connected, or has not streamed
+// since its promotion was refused. The scores of an election that waits say nothing of the kind.
+func Lagged(score int) bool {
+	return score == ScoreNotReady || score == ScoreNotConnected || score == ScoreBanned
+}

@@ -249,6 +249,28 @@ func ParseStoredSummary(text string) (StoredSummary, error) {
 	return summary, nil
 }
 
+// writtenBy precedes the agent's version in the attribute, which is valid only beside the same value in the node's
+// attribute "version". Example: n3 is downgraded to an agent that does not update "stored". The old value remains, and
+// would still claim that the record of n3 is current. Only a separate attribute can expose that, so the two are not
+// merged.
+const writtenBy = " agent="
+
+// Published returns the value of the node attribute in which an agent of that version publishes the summary.
+func (summary StoredSummary) Published(version string) string {
+	return summary.String() + writtenBy + version
+}
+
+// ParsePublishedSummary parses the attribute of a node whose agent has the given version. An empty version matches any
+// writer.
+func ParsePublishedSummary(text, version string) (summary StoredSummary, valid bool) {
+	text, writer, _ := strings.Cut(text, writtenBy)
+	if version != "" && version != writer {
+		return summary, false
+	}
+	summary, err := ParseStoredSummary(text)
+	return summary, err == nil
+}
+
 // storedSummary parses the labels of a stored summary, which a ballot has, too. In stored=17.3 for=n2:1 the node has
 // stored serial 17 with revision 3, and a vote that lets n2 begin term 1.
 func (l *labels) storedSummary() (summary StoredSummary) {

@@ -81,7 +81,7 @@ func TestTheTableHasTheNamesThatTheCommandsRead(t *testing.T) {
 	for _, nameOf := range []func(resource string) string{
 		crm.VersionAttribute, crm.NextStartAttribute, crm.BallotAttribute, crm.ArchiveGapAttribute,
 		crm.CrashesAttribute, crm.DivergedAttribute, crm.AloneAttribute, crm.CheckpointAttribute,
-		nodereport.SelfTestAttribute, nodereport.StatusAttribute,
+		crm.StoredAttribute, nodereport.SelfTestAttribute, nodereport.StatusAttribute,
 	} {
 		assert.Contains(t, names, nameOf("pgsqld"))
 	}

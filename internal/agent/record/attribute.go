@@ -3,7 +3,6 @@ package record
 import (
 	"context"
 	"errors"
-	"strings"
 
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/system"
@@ -11,15 +10,6 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 )
-
-// attrStored is the private attribute in which a node publishes the version of its stored record, and its votes.
-const attrStored = "stored"
-
-// writtenBy precedes the agent's version in the attribute, which is valid only beside the same value in the node's
-// attribute "version". Example: n3 is downgraded to an agent that does not update "stored". The old value remains, and
-// would still claim that the record of n3 is current. Only a separate attribute can expose that, so the two are not
-// merged.
-const writtenBy = " agent="
 
 // Published returns the valid attributes of all nodes.
 func (rk *Keeper) Published(ctx context.Context) (map[string]election.StoredSummary, error) {
@@ -35,9 +25,9 @@ func (rk *Keeper) publishedOrReplaced(
 	texts, versions, err := rk.readAttributes(ctx)
 	known = map[string]election.StoredSummary{}
 	for node, text := range texts {
-		if summary, valid := parseAttribute(text, versions[node]); valid {
+		if summary, valid := election.ParsePublishedSummary(text, versions[node]); valid {
 			known[node] = summary
-		} else if _, wellFormed := parseAttribute(text, ""); wellFormed {
+		} else if _, wellFormed := election.ParsePublishedSummary(text, ""); wellFormed {
 			replaced = append(replaced, node)
 		}
 	}
@@ -51,7 +41,10 @@ func (rk *Keeper) readAttributes(ctx context.Context) (texts, versions map[strin
 	var versionsErr error
 	err = parallel.Both(
 		func() { versions, versionsErr = rk.CRM.PrivateOfAll(ctx, crm.VersionAttribute(rk.Req.Instance)) },
-		func() (err error) { texts, err = rk.CRM.PrivateOfAll(ctx, rk.Req.Attribute(attrStored)); return err })
+		func() (err error) {
+			texts, err = rk.CRM.PrivateOfAll(ctx, crm.StoredAttribute(rk.Req.Instance))
+			return err
+		})
 	return texts, versions, errors.Join(err, versionsErr)
 }
 
@@ -63,7 +56,7 @@ func (rk *Keeper) readAttributes(ctx context.Context) (texts, versions map[strin
 func (rk *Keeper) storingNodes(ctx context.Context, wanted election.Version) (nodes []string) {
 	texts, versions, _ := rk.readAttributes(ctx) // without an answer, no node is known to store the record
 	for node, version := range versions {
-		summary, valid := parseAttribute(texts[node], version)
+		summary, valid := election.ParsePublishedSummary(texts[node], version)
 		if valid && version != "" && !summary.Version.Before(wanted) {
 			nodes = append(nodes, node)
 		}
@@ -73,31 +66,16 @@ func (rk *Keeper) storingNodes(ctx context.Context, wanted election.Version) (no
 
 // ownSummary returns this node's attribute, or the zero value if it has no valid one.
 func (rk *Keeper) ownSummary(ctx context.Context) (election.StoredSummary, error) {
-	text, _, err := rk.CRM.Private(ctx, rk.Req.Node(), rk.Req.Attribute(attrStored))
-	summary, _ := parseAttribute(text, rk.Program)
+	text, _, err := rk.CRM.Private(ctx, rk.Req.Node(), crm.StoredAttribute(rk.Req.Instance))
+	summary, _ := election.ParsePublishedSummary(text, rk.Program)
 	return summary, err
-}
-
-// parseAttribute parses the attribute of a node whose agent has the given version. An empty version matches any writer.
-func parseAttribute(text, version string) (summary election.StoredSummary, valid bool) {
-	text, writer, _ := strings.Cut(text, writtenBy)
-	if version != "" && version != writer {
-		return summary, false
-	}
-	summary, err := election.ParseStoredSummary(text)
-	return summary, err == nil
-}
-
-// formatAttribute returns the value of this node's attribute for a summary.
-func (rk *Keeper) formatAttribute(summary election.StoredSummary) string {
-	return summary.String() + writtenBy + rk.Program
 }
 
 // publish sets this node's attribute.
 func (rk *Keeper) publish(ctx context.Context, summary election.StoredSummary) error {
 	// Forget the cached value first: after a failure it is not known which value attrd has.
 	rk.State.Update(func(st *State) { st.StoredPublished = "" })
-	return rk.CRM.SetPrivate(ctx, rk.Req.Node(), rk.Req.Attribute(attrStored), rk.formatAttribute(summary))
+	return rk.CRM.SetPrivate(ctx, rk.Req.Node(), crm.StoredAttribute(rk.Req.Instance), summary.Published(rk.Program))
 }
 
 // publishAndWait sets this node's attribute and waits until attrd has it, so that whatever this node reads next is
@@ -106,7 +84,8 @@ func (rk *Keeper) publishAndWait(ctx context.Context, summary election.StoredSum
 	if err := rk.publish(ctx, summary); err != nil {
 		return err
 	}
-	return rk.Peers.AwaitAttribute(ctx, rk.Req.Node(), rk.Req.Attribute(attrStored), rk.formatAttribute(summary))
+	name := crm.StoredAttribute(rk.Req.Instance)
+	return rk.Peers.AwaitAttribute(ctx, rk.Req.Node(), name, summary.Published(rk.Program))
 }
 
 // PublishStored updates the attribute from the record file, and returns its new value. It keeps the claim that the
@@ -116,7 +95,7 @@ func (rk *Keeper) publishAndWait(ctx context.Context, summary election.StoredSum
 // attributes of its node, and lost shows that up to a minute before the attribute "version" is read back.
 func (rk *Keeper) PublishStored(ctx context.Context) (summary election.StoredSummary, lost bool, err error) {
 	published, err := rk.ownSummary(ctx)
-	before, _ := parseAttribute(rk.State.Get().StoredPublished, "")
+	before, _ := election.ParsePublishedSummary(rk.State.Get().StoredPublished, "")
 	lost = err == nil && published.Version.Serial == 0 && before.Version.Serial != 0
 	summary = rk.Stored().StoredSummary(published.RecordIsCurrent)
 	if err == nil && summary.String() != published.String() {
@@ -140,7 +119,7 @@ func (rk *Keeper) PublishAsPrimary(ctx context.Context, record election.Record) 
 	// continue alone, and has stored only revision 1 (see Write). If n1 published revision 1, it would vouch for a
 	// standby that knows nothing of the proposal.
 	summary.Version = record.Version()
-	isUnchanged := st.StoredPublished == rk.formatAttribute(summary)
+	isUnchanged := st.StoredPublished == summary.Published(rk.Program)
 	if isUnchanged && system.Within(rk.Host, st.StoredPublishedAt, timing.VerifyInterval) {
 		return nil
 	}
@@ -148,7 +127,7 @@ func (rk *Keeper) PublishAsPrimary(ctx context.Context, record election.Record) 
 		return err
 	}
 	rk.State.Update(func(st *State) {
-		st.StoredPublished, st.StoredPublishedAt = rk.formatAttribute(summary), rk.Host.Now()
+		st.StoredPublished, st.StoredPublishedAt = summary.Published(rk.Program), rk.Host.Now()
 	})
 	return nil
 }

@@ -33,7 +33,7 @@ func (rk *Keeper) IsLasting(t wal.Timeline) bool {
 // isChecked reports whether the last result of CheckWithPrimary still applies.
 func (rk *Keeper) isChecked(stored election.Stored, t wal.Timeline) bool {
 	st := rk.State.Get()
-	isUnchanged := st.StoredPublished == rk.formatAttribute(stored.StoredSummary(true)) && st.CheckedTimeline == t
+	isUnchanged := st.StoredPublished == stored.StoredSummary(true).Published(rk.Program) && st.CheckedTimeline == t
 
 	// attrd may lose the attribute, and a foreign primary may be replaced by one of the cluster. So both are checked
 	// again from time to time.
@@ -73,7 +73,7 @@ func (rk *Keeper) CheckWithPrimary(
 	}
 	if done {
 		rk.State.Update(func(st *State) {
-			st.StoredPublished = rk.formatAttribute(rk.Stored().StoredSummary(true))
+			st.StoredPublished = rk.Stored().StoredSummary(true).Published(rk.Program)
 			st.StoredPublishedAt, st.CheckedTimeline = rk.Host.Now(), t
 		})
 	}

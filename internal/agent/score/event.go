@@ -80,9 +80,3 @@ func For(e Event, current Current) (score int, write bool) {
 	}
 	return 0, false
 }
-
-// Lagged reports whether a score says that the standby may lack WAL: it lagged, was not connected, or has not streamed
-// since its promotion was refused. The scores of an election that waits say nothing of the kind.
-func Lagged(score int) bool {
-	return score == election.ScoreNotReady || score == election.ScoreNotConnected || score == election.ScoreBanned
-}

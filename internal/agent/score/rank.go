@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/election"
 	"pgsqlms/internal/topology"
 )
 
@@ -22,7 +23,7 @@ func (k *Keeper) AnyCandidate(ctx context.Context, scores map[string]int) bool {
 // HealthyRanks returns the topology without the priorities of nodes that lagged, did not stream, or were refused.
 func HealthyRanks(t topology.Topology, scores map[string]int) (kept topology.Topology) {
 	for _, n := range t {
-		if Lagged(scores[n.Name]) {
+		if election.Lagged(scores[n.Name]) {
 			n.Priority = min(n.Priority, 0)
 		}
 		kept = append(kept, n)

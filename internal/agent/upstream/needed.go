@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/topology"
@@ -44,7 +43,7 @@ func (r *Router) whyDirect(ctx context.Context, upstream string, t wal.Timeline)
 		return "it is not known whether commits need this standby"
 	}
 	for _, s := range scores {
-		if !score.Lagged(s) {
+		if !election.Lagged(s) {
 			rule.Need--
 		}
 	}

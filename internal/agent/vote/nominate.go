@@ -192,7 +192,7 @@ func (v *Voter) giveFirstScore(
 	// With maxlag set, a standby that lagged is nominated only if it is proved to lack nothing. Example: replication is
 	// asynchronous, n2 and n3 lag by more than maxlag, and n1 is lost. No node is promotable, as the administrator
 	// intended. A nomination would undo that, and lose more commits than maxlag allows.
-	lagged := v.Conf.MaxLag > 0 && score.Lagged(scores[n.Node]) && !v.State.Get().Permitted
+	lagged := v.Conf.MaxLag > 0 && election.Lagged(scores[n.Node]) && !v.State.Get().Permitted
 	if lagged && !n.Outcome.Settled && !v.Ballots.ReachesShutdownLSN(ctx, vacancy, n.Node) {
 		why := fmt.Sprintf(": %s could be promoted, but has a promotion score of %d from when there was a primary",
 			n.Node, scores[n.Node])
