@@ -129,13 +129,27 @@ func (d *Diagnosis) survivesPowerLoss(node string) bool {
 	})
 }
 
+// sharingPower returns the node's fence devices that lose their power together with it.
+func (d *Diagnosis) sharingPower(node string) []string {
+	return slices.DeleteFunc(d.CIB.DevicesFor(node), d.worksWithoutPower)
+}
+
+// FencingNeedsPower reports whether a node can be fenced only while its management controller has power.
+func (d *Diagnosis) FencingNeedsPower(node string) bool {
+	return d.CIB.Fencing() && len(d.sharingPower(node)) > 0 && !d.survivesPowerLoss(node)
+}
+
+// CanFence reports whether a node has a watchdog or a fence device, as far as the configuration tells.
+func (d *Diagnosis) CanFence(node string) bool {
+	return !d.Has(NoFenceDevice) && (d.WatchdogFences(node) || len(d.CIB.DevicesFor(node)) > 0)
+}
+
 // FencePower warns of nodes that cannot be fenced after a power loss, because their fence devices share their power.
 func (j *Collector) FencePower() {
 	var nodes, devices []string
 	for _, node := range j.NodeNames() {
-		sharing := slices.DeleteFunc(j.CIB.DevicesFor(node), j.worksWithoutPower)
-		if j.CIB.Fencing() && len(sharing) > 0 && !j.survivesPowerLoss(node) {
-			nodes, devices = append(nodes, node), append(devices, sharing...)
+		if j.FencingNeedsPower(node) {
+			nodes, devices = append(nodes, node), append(devices, j.sharingPower(node)...)
 		}
 	}
 	if len(nodes) == 0 {

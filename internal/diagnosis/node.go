@@ -16,6 +16,7 @@ type Node struct {
 
 	Timeline       wal.Timeline `json:"timeline,omitempty"`
 	LSN            string       `json:"lsn,omitempty"`
+	End            wal.LSN      `json:"-"`               // the same as a number
 	LagBytes       *uint64      `json:"lag_bytes"`       // WAL that the primary has and this node has not flushed
 	ToReplayBytes  *uint64      `json:"to_replay_bytes"` // WAL that was received but not replayed yet
 	BehindSeconds  *float64     `json:"behind_seconds"`  // replay lag: the age of the data that a reader sees here

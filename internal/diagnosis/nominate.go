@@ -14,14 +14,7 @@ func Vacancy(d *Diagnosis) election.Vacancy {
 		return election.Vacancy{}
 	}
 	_, off := d.GuardOff()
-	v := election.Vacancy{
-		Guard: !off, Setup: election.Setup{
-			SyncMode: election.SyncModeOf(survey.Parameters(d.Resource).Sync),
-			Nodes:    d.CIB.DatabaseNodes(d.Resource.Name),
-		},
-	}
-	v.Setup.NeverPrimary, v.Setup.Priority = d.Topology.NeverPrimary(), d.Topology.Priorities()
-	v.Setup.Outsiders = d.Outsiders()
+	v := election.Vacancy{Guard: !off, Setup: d.ElectionSetup()}
 	for _, node := range d.State.Nodes {
 		if node.Online && !node.Remote {
 			v.Members = append(v.Members, node.Name)
@@ -34,6 +27,21 @@ func Vacancy(d *Diagnosis) election.Vacancy {
 		v.Record = &r
 	}
 	return v
+}
+
+// ElectionSetup returns the configuration that an election needs.
+func (d *Diagnosis) ElectionSetup() election.Setup {
+	return election.Setup{
+		SyncMode: election.SyncModeOf(survey.Parameters(d.Resource).Sync), Nodes: d.CIB.DatabaseNodes(d.Resource.Name),
+		NeverPrimary: d.Topology.NeverPrimary(), Priority: d.Topology.Priorities(), Outsiders: d.Outsiders(),
+	}
+}
+
+// MayVoteOffline reports whether an election could get a vote from the files of an instance that is stopped on
+// purpose. That takes a probe, which a node does not get after a failure.
+func (d *Diagnosis) MayVoteOffline(v *Node) bool {
+	return v.member.Online && v.State == StateStopped && d.MeantToStop(v) && !d.hasFailed(v.Name) &&
+		!v.Description.OnlyVotes && !d.HasNotJoined(v.Name) && !d.CIB.HasRejoin(d.Resource.Clone, v.Name)
 }
 
 // Nominate evaluates the current votes. It returns an empty nomination if they have a winner, a node has a promotion

@@ -152,7 +152,7 @@ func (d *Diagnosis) position(v *Node) {
 		v.Timeline = 0 // the timeline in pg_control is that of its last restartpoint
 	}
 	if at.LSN != 0 {
-		v.LSN = at.LSN.String()
+		v.LSN, v.End = at.LSN.String(), at.LSN
 	}
 	if v.Role != RoleStandby || at.LSN == 0 {
 		return

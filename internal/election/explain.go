@@ -188,6 +188,9 @@ func (o Outcome) remarks() (said []string) {
 	return append(said, o.Conflict)
 }
 
+// AwaitedText names the nodes that the election waits for, as in "n1 or n2".
+func (o Outcome) AwaitedText() string { return waits(o.Awaits) }
+
 // waits names who is awaited by all of the waits, without repetitions.
 func waits(ws []Wait) string {
 	var texts []string

@@ -13,6 +13,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
 	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
@@ -92,6 +93,8 @@ type Survey struct {
 	Readiness Readiness
 
 	Votes probe.Result[map[string]string] // the ballots of the online nodes
+
+	Stored probe.Result[map[string]election.StoredSummary] // by node; see AskForForecast
 
 	Corosync probe.Result[crm.Quorum]
 	Qdevice  probe.Result[bool] // whether Corosync has one; queried only if NeedsQdevice

@@ -60,6 +60,9 @@ func objects(root string, commands []metadata.Command) ([]metadata.Object, error
 		if fields := s.fields(viewOf(c.Name), ""); len(fields) > 0 {
 			all = append(all, metadata.Object{Name: c.Name, Fields: fields})
 		}
+		if c.Name == "explain" {
+			all = append(all, metadata.Object{Name: "explain --if-lost", Fields: s.fields("explain.lossView", "")})
+		}
 	}
 	for _, p := range parts {
 		all = append(all, metadata.Object{Name: "a " + partName(p), Fields: s.fields(p, "")})
@@ -70,7 +73,7 @@ func objects(root string, commands []metadata.Command) ([]metadata.Object, error
 func readSource(root string) (source, error) {
 	s := source{types: map[string]ast.Expr{}, values: map[string][]string{}}
 	var files []string
-	for _, dir := range []string{"past", "history", "diagnosis", "health", "operator/*", "operator/*/*"} {
+	for _, dir := range []string{"past", "history", "diagnosis", "health", "forecast", "operator/*", "operator/*/*"} {
 		found, err := filepath.Glob(filepath.Join(root, "internal", dir, "*.go"))
 		if err != nil {
 			return s, err

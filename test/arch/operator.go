@@ -16,7 +16,7 @@ var operatorFloors = [][]string{
 	{"cli", "rejoin/assess"},
 	{"procedure", "rejoin/repair"},
 	{"pause", "alert", "status"},
-	{"switchover"},
+	{"switchover", "config"},
 }
 
 // belowOperator are the other packages of ours that the commands may import.
@@ -27,7 +27,7 @@ var belowOperator = []string{
 	"internal/parameters", "internal/systemd", "internal/pg/rejoin", "internal/pg/settings", "internal/pg/logical",
 	"internal/pg/readiness", "internal/pg/restored", "internal/libpq", "internal/pg/conftext", "internal/pg/conninfo",
 	"internal/pg/safefile", "internal/pg/unlogged", "internal/pg/volumes", "internal/setup/adopt",
-	"internal/setup/leave", "internal/setup/local", "internal/setup/plan",
+	"internal/setup/leave", "internal/setup/local", "internal/setup/plan", "internal/forecast", "internal/writer",
 }
 
 // mayImportInOperator returns what a package of the commands may import. The table of commands may import each one that

@@ -74,6 +74,11 @@ var mayImport = map[string][]string{
 		"internal/console", "internal/libpq", "internal/pg/logical", "internal/pg/rejoin", "internal/pg/restored",
 		"internal/pg/settings", "internal/pg/unlogged", "internal/systemd", "internal/topology",
 	},
+	"internal/forecast": {
+		"internal/diagnosis", "internal/survey", "internal/crm", "internal/election", "internal/wal",
+		"internal/console", "metadata",
+	},
+	"internal/writer": {"internal/libpq"},
 	"internal/survey": {
 		"internal/history", "internal/nodereport", "internal/pg/readiness", "internal/parameters", "internal/past",
 		"internal/pg", "internal/crm", "internal/ocf", "internal/wal", "internal/command", "metadata",
@@ -178,7 +183,7 @@ var onlyIn = map[string][]string{
 	// read the output of programs, never our own words
 	"regexp": {"internal/pattern", "internal/crm", "metadata"},
 	"github.com/jackc/pgx": {"internal/pg", "internal/pg/query", "internal/pg/remote",
-		"internal/pg/conninfo", "internal/pg/walcopy", "internal/pool", "internal/libpq"},
+		"internal/pg/conninfo", "internal/pg/walcopy", "internal/pool", "internal/libpq", "internal/writer"},
 	"github.com/beevik/etree":         {"internal/crm"},
 	"github.com/vishvananda":          {"internal/virtualip"},
 	"github.com/spf13":                {"internal/operator"},
@@ -191,6 +196,7 @@ var onlyIn = map[string][]string{
 var never = map[string][]string{
 	"internal/operator/rejoin/repair": {"os", "net"},         // the simulator calls it
 	"internal/election":               {"os", "time", "net"}, // decisions: no input and output, no clock
+	"internal/forecast":               {"os", "net"},         // the simulator calls it
 	"internal/diagnosis":              {"os", "net"},         // a survey is all that it knows
 }
 

@@ -17,16 +17,27 @@ import (
 func Command() cli.Command {
 	return cli.Command{
 		Name:    "explain",
-		Purpose: "why a node is promoted or not, and where the time of the last role changes went",
-		Args:    " [NODE]",
+		Purpose: "why a node is promoted or not, how long the last failover took, and what a loss would do",
+		Args:    " [NODE] | --if-lost [NODE...]",
 		Example: "pgsqlms explain                    # what is wrong, and what to do\n" +
 			"pgsqlms explain --verbose          # also every node, and the last role changes step by step\n" +
 			"pgsqlms explain n3                 # why n3 is not promoted; exit code 0 if it could be\n" +
+			"pgsqlms explain --if-lost          # what the loss of each node would do\n" +
+			"pgsqlms explain --if-lost n1 n2    # and that of these two together\n" +
 			"pgsqlms explain --last 1 --output json | jq '.changes[0].spent'\n",
 		Setup: func(f *pflag.FlagSet) cli.Action {
 			last := f.Int("last", 3, "show this `number` of role changes, 0 to 100; implies --verbose")
 			verbose := f.Bool("verbose", false, "also show every node, and the last role changes step by step")
+			var lost ifLostFlag
+			f.VarPF(&lost, "if-lost", "", "say what would happen if the named nodes were lost now, or else each node").
+				NoOptDefVal = withoutNodes
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
+				switch {
+				case f.Changed("if-lost") && (*verbose || f.Changed("last")):
+					return cli.ExitUsage, cli.Usagef("--if-lost shows no past: expected neither --last nor --verbose")
+				case f.Changed("if-lost"):
+					return explainLoss(ctx, c, lost)
+				}
 				return explain(ctx, c, *last, *verbose || f.Changed("last"))
 			}
 		},
@@ -55,7 +66,7 @@ func explain(ctx context.Context, c *cli.Call, last int, verbose bool) (cli.Exit
 		asked = c.Operands[0]
 	}
 	if asked != "" && !slices.Contains(f.NodeNames(), asked) {
-		return cli.ExitUsage, cli.Usagef("the cluster has no node %q, found %s", asked, console.OrNone(f.NodeNames()))
+		return cli.ExitUsage, noSuchNode(asked, f.NodeNames())
 	}
 	v := ViewOf(f, asked, last)
 	v.verbose = verbose

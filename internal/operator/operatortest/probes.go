@@ -104,6 +104,7 @@ func FullSurvey(t *testing.T) survey.Survey {
 // NotNeeded are the probes that are not asked in that cluster, or whose answer nothing there depends on.
 var NotNeeded = map[string]string{
 	"Site.Err":                  "only a standby site asks it; see TestTroubleOfAStandbySite",
+	"Stored":                    "only a forecast asks it, and names it as unknown",
 	"Site.Report.Backlog":       "the other site reports its own archiving",
 	"Resolved[n1]":              "the query of that host fails too, and is reported",
 	"ProcessesErr":              "asked only after Local has failed",

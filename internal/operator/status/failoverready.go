@@ -3,9 +3,8 @@ package status
 import (
 	"slices"
 
-	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
-	"pgsqlms/internal/election"
+	"pgsqlms/internal/forecast"
 	"pgsqlms/internal/pg/query"
 )
 
@@ -13,17 +12,8 @@ import (
 // quorum, a standby can be promoted and could serve, a lost node can be fenced, and the standbys' votes alone locate
 // every acknowledged commit.
 func failoverReady(d *diagnosis.Diagnosis) bool {
-	if !d.Live() || d.Primary == "" || len(d.FailoverBlockers()) > 0 || d.Has(diagnosis.FencingOff) ||
-		d.Has(diagnosis.NoFenceDevice) || !quorumRemains(d) {
-		return false
-	}
-	var voters []string
-	for _, n := range d.Nodes {
-		if n.Name != d.Primary && n.Role == diagnosis.RoleStandby {
-			voters = append(voters, n.Name)
-		}
-	}
-	return !mayPromoteUnfit(d) && hasPromotableStandby(d) && votesSuffice(d, voters)
+	return d.Live() && d.Primary != "" && !d.Has(diagnosis.FencingOff) && !mayPromoteUnfit(d) &&
+		hasPromotableStandby(d) && forecast.IfLost(d, d.Primary).Outcome == forecast.Failover
 }
 
 // mayPromoteUnfit reports whether a failover may end on a node that is known to be unable to serve.
@@ -38,15 +28,6 @@ func hasPromotableStandby(d *diagnosis.Diagnosis) bool {
 	return slices.ContainsFunc(d.Nodes, func(n diagnosis.Node) bool {
 		return n.Name != d.Primary && n.Role == diagnosis.RoleStandby && len(d.PromotionBlockers(n.Name)) == 0
 	})
-}
-
-// votesSuffice reports whether an election among these nodes would have a winner. It would not if the record cannot be
-// parsed.
-func votesSuffice(d *diagnosis.Diagnosis, voters []string) bool {
-	if _, unguarded := d.GuardOff(); unguarded || !d.HasRecord() {
-		return true
-	}
-	return d.RecordErr == nil && d.Record.Forecast(true, voters, d.Outsiders()) != election.WouldWait
 }
 
 // failoverReadyIfKnown returns failoverReady, and whether that is certain. True is not certain without the promotion
@@ -65,26 +46,6 @@ func writableIfKnown(d *diagnosis.Diagnosis) (writes, known bool) {
 	primary := d.ReportOf(d.Primary)
 	return true, primary != nil && d.Stall.Failure() == nil &&
 		(primary.UnprivilegedRole == "" || primary.SynchronousStandbyNames == "")
-}
-
-// quorumRemains reports whether Pacemaker would continue without the primary's node, which is assumed to have one vote.
-// Corosync's figures include two_node and a qdevice. A tie breaker does not count, because it may be the primary's
-// node.
-func quorumRemains(d *diagnosis.Diagnosis) bool {
-	if d.CIB.NoQuorumPolicy() == crm.NoQuorumIgnore {
-		return true
-	}
-	if q, err := d.Corosync.Get(); err == nil && q.Total > 0 && q.Needed > 0 {
-		return q.Total-1 >= q.Needed
-	}
-	left := 0
-	for _, n := range d.State.Nodes {
-		if n.Online && !n.Remote && n.Name != d.Primary {
-			left++
-		}
-	}
-	// Two nodes are taken to have two_node or a qdevice: pgsqlms check warns of those that have neither.
-	return left*2 > d.State.Members() || d.HasTwoNodes() && left == 1
 }
 
 // writable reports whether clients can write, as far as is known.

@@ -7,7 +7,9 @@ import (
 	"strings"
 
 	"pgsqlms/internal/console"
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/forecast"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/survey"
 )
@@ -21,7 +23,7 @@ func nagios(ctx context.Context, c *cli.Call, s survey.Surveyor) (cli.ExitCode, 
 	if err != nil {
 		return c.NagiosUnknown(err), nil
 	}
-	askCorosync(ctx, s, &found, c.UID())
+	s.AskCorosync(ctx, &found, c.UID())
 	d := diagnosis.Of(found)
 	v := ViewOf(d)
 	code, said := NagiosVerdict(d, v)
@@ -59,7 +61,8 @@ func nagiosOfActiveSite(d *diagnosis.Diagnosis, v View) (cli.ExitCode, string) {
 	if d.NoInstance && code == cli.NagiosOK {
 		said[0] += ", as far as Pacemaker and the agents know"
 	}
-	if writes && !ready && !quorumRemains(d) { // no problem or notice says it
+	if writes && !ready && !forecast.IfLost(d, d.Primary).Quorum && d.CIB.NoQuorumPolicy() != crm.NoQuorumIgnore {
+		// no problem or notice says it
 		said = append(said, "without "+d.Primary+" the other nodes have no quorum: corosync-quorumtool")
 	}
 	return code, strings.Join(append(said, nagiosRemarks(v, notices)...), "; ")

@@ -7,11 +7,9 @@ import (
 	"strconv"
 	"strings"
 
-	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/operator/cli"
-	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
 )
@@ -57,7 +55,7 @@ func AskForMetrics(ctx context.Context, c *cli.Call, s survey.Surveyor, f *surve
 	if f.StateErr == nil && f.PromotedNode() == "" {
 		s.AskVotes(ctx, f)
 	}
-	askCorosync(ctx, s, f, c.UID())
+	s.AskCorosync(ctx, f, c.UID())
 }
 
 // PrometheusText formats a status in the text format of Prometheus, version 0.0.4.
@@ -148,16 +146,4 @@ func labelText(pairs []string) string {
 		parts = append(parts, pair[0]+`="`+labelValue.Replace(strings.ToValidUTF8(pair[1], "?"))+`"`)
 	}
 	return "{" + strings.Join(parts, ",") + "}"
-}
-
-// askCorosync adds Corosync's vote count to f; Pacemaker reports only whether there is quorum. Corosync refuses any
-// user but root, and logs an error for each attempt, so other users get the count from its file.
-func askCorosync(ctx context.Context, s survey.Surveyor, f *survey.Survey, uid int) {
-	switch {
-	case f.StateErr != nil:
-	case uid == 0:
-		f.Corosync = probe.Of(survey.Bounded(ctx, survey.ToolWait, s.Cluster.Quorum))
-	default:
-		f.Corosync = probe.Of(crm.QuorumByFile(s.CorosyncFile, f.State))
-	}
 }

@@ -86,7 +86,11 @@ func (c *Cluster) CutArchive(cut, quiet bool) {
 
 func (o *outsider) connectRegularly() {
 	o.cluster.world.After(o.random.Between(time.Second, 8*time.Second), o.connectRegularly)
-	if o.stopped || o.from != nil && !o.from.ended && o.from.node.Running() {
+	if o.stopped {
+		return
+	}
+	if o.from != nil && !o.from.ended && o.from.node.Running() {
+		o.from.confirm() // pg_receivewal also reports its position when it receives nothing
 		return
 	}
 	o.from = nil

@@ -1,0 +1,193 @@
+// Package forecast says what the loss of some nodes would do to a cluster, as a survey has found it. It asks package
+// election with the votes that the remaining nodes would give, and so has no rule of its own for a promotion or for
+// the list of synchronous standbys. The simulator checks its answers against what then happens.
+package forecast
+
+import (
+	"fmt"
+	"slices"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/diagnosis"
+)
+
+// Forecast is what would happen if some nodes were lost at the same moment, and stayed away.
+type Forecast struct {
+	Lost   []string `json:"lost"`
+	Quorum bool     `json:"quorum"` // the other nodes keep it
+	// `primary stays`, `failover`, `election waits`, `no failover`, `no quorum`
+	Outcome Outcome `json:"outcome"`
+	Reason  string  `json:"reason,omitempty"`  // why there would be no primary
+	Primary string  `json:"primary,omitempty"` // afterwards, by the WAL that the nodes have now
+	// the nodes that a failover may promote, depending on which has the most WAL by then; primary comes first
+	Candidates []string `json:"candidates"`
+	Awaited    []string `json:"awaited"` // the nodes whose votes an election would wait for
+	Commits    Commits  `json:"commits"` // `synchronous`, `asynchronous`, `one copy`, `wait`, `none`
+	// what becomes of the commits that were acknowledged: `safe`, `on lost nodes`, `at risk`
+	Acknowledged Safety   `json:"acknowledged_commits"`
+	Notes        []string `json:"notes"`   // what else could go wrong
+	Unknown      []string `json:"unknown"` // what the forecast had to assume
+}
+
+// Outcome is what becomes of the primary.
+type Outcome string
+
+// The outcomes.
+const (
+	PrimaryStays  Outcome = "primary stays"
+	Failover      Outcome = "failover"
+	ElectionWaits Outcome = "election waits"
+	NoFailover    Outcome = "no failover" // the configuration or the state of the cluster prevents it
+	NoQuorum      Outcome = "no quorum"
+)
+
+// Commits is how new commits are acknowledged afterwards.
+type Commits string
+
+// The ways to acknowledge commits.
+const (
+	Synchronous  Commits = "synchronous"
+	Asynchronous Commits = "asynchronous"
+	OneCopy      Commits = "one copy" // sync=prefer continues without a synchronous standby
+	CommitsWait  Commits = "wait"     // for a standby
+	NoCommits    Commits = "none"     // there is no primary
+)
+
+// Safety is what becomes of the commits that were acknowledged before the loss.
+type Safety string
+
+// The degrees of safety.
+const (
+	Safe        Safety = "safe"
+	OnLostNodes Safety = "on lost nodes" // some may be only there, and no node is promoted without them
+	AtRisk      Safety = "at risk"       // a node may be promoted without some of them
+)
+
+// Writes reports whether clients could write again without an administrator.
+func (f Forecast) Writes() bool { return f.Commits != CommitsWait && f.Commits != NoCommits }
+
+// forecaster makes one forecast.
+type forecaster struct {
+	Forecast
+	d    *diagnosis.Diagnosis
+	left []*diagnosis.Node // the other nodes
+}
+
+// IfLost returns the forecast for a cluster that has a primary, and whose Pacemaker has answered. It is more precise
+// after survey.Surveyor.AskForForecast.
+func IfLost(d *diagnosis.Diagnosis, lost ...string) Forecast {
+	f := forecaster{d: d, Forecast: Forecast{
+		Lost: lost, Commits: NoCommits, Acknowledged: Safe,
+		Candidates: []string{}, Awaited: []string{}, Notes: []string{}, Unknown: []string{},
+	}}
+	for n := range d.Nodes {
+		if !f.isLost(d.Nodes[n].Name) {
+			f.left = append(f.left, &d.Nodes[n])
+		}
+	}
+	f.countQuorum()
+	if f.isLost(d.Primary) {
+		f.Acknowledged = f.safety()
+	}
+	switch policy := d.CIB.NoQuorumPolicy(); {
+	case f.Quorum || policy == crm.NoQuorumIgnore:
+		f.withQuorum()
+	case d.CIB.HasWatchdog():
+		f.Outcome, f.Reason = NoQuorum, "the other nodes lose the quorum, and their watchdogs reset them"
+	case !f.isLost(d.Primary) && (policy == crm.NoQuorumFreeze || d.InMaintenanceMode()):
+		f.Outcome, f.Primary = PrimaryStays, d.Primary
+	default:
+		f.Outcome = NoQuorum
+		f.Reason = fmt.Sprintf("the other nodes lose the quorum (%s=%s)", crm.NoQuorumProperty, policy)
+	}
+	if f.Primary != "" {
+		f.Commits = f.commits()
+	}
+	return f.Forecast
+}
+
+func (f *forecaster) isLost(node string) bool { return slices.Contains(f.Lost, node) }
+
+// withQuorum forecasts for nodes on which Pacemaker continues to act.
+func (f *forecaster) withQuorum() {
+	blockers := f.d.FailoverBlockers()
+	switch unfenced := f.unfenced(); {
+	case !f.isLost(f.d.Primary):
+		f.Outcome, f.Primary = PrimaryStays, f.d.Primary
+	case len(blockers) > 0:
+		f.Outcome, f.Reason = NoFailover, blockers[0].Sentence()
+	case len(unfenced) > 0:
+		f.Outcome = NoFailover
+		f.Reason = "no node is promoted until " + console.And(unfenced) + " is fenced, and nothing can fence it"
+	default:
+		f.elect()
+	}
+	if f.Outcome == Failover {
+		f.noteRisksOfFailover()
+	}
+}
+
+// unfenced returns the lost nodes that Pacemaker would try in vain to fence.
+func (f *forecaster) unfenced() []string {
+	return slices.DeleteFunc(f.lostMembers(), func(node string) bool {
+		return !f.d.CIB.Fencing() || f.d.CanFence(node)
+	})
+}
+
+// lostMembers returns the lost nodes that are in the cluster now.
+func (f *forecaster) lostMembers() []string {
+	return slices.DeleteFunc(slices.Clone(f.Lost), func(name string) bool {
+		node, _ := f.d.State.Node(name)
+		return !node.Online && !node.Pending
+	})
+}
+
+// noteRisksOfFailover adds what a failover depends on, and what may keep clients from working after it.
+func (f *forecaster) noteRisksOfFailover() {
+	for _, node := range f.lostMembers() {
+		if f.d.FencingNeedsPower(node) {
+			f.Notes = append(f.Notes, "if the management controller of "+node+" loses its power too, the fencing "+
+				"fails, and no node is promoted until an administrator confirms that the node is off")
+		}
+	}
+	for _, one := range f.d.ServiceBlockers() {
+		if one.Level != diagnosis.LevelUnknown && !f.isLost(one.About) {
+			f.Notes = append(f.Notes, one.Sentence())
+		}
+	}
+}
+
+// countQuorum finds out whether the other nodes keep the quorum. Each lost node is taken to have one vote. Corosync's
+// figures include two_node and a qdevice.
+func (f *forecaster) countQuorum() {
+	q, err := f.d.Corosync.Get()
+	if err != nil || q.Total == 0 || q.Needed == 0 {
+		// Two nodes are taken to have two_node or a qdevice: pgsqlms check warns of those that have neither.
+		f.Quorum = f.hasMajority() || f.d.HasTwoNodes() && f.online() == 1
+		f.Unknown = append(f.Unknown, "Corosync has not told its votes, so each node is taken to have one")
+		return
+	}
+	votes := q.Total - len(f.lostMembers())
+	f.Quorum = votes >= q.Needed
+	switch {
+	case !f.Quorum && q.Has(crm.FlagTieBreaker) && 2*votes == q.Expected:
+		f.Unknown = append(f.Unknown,
+			"half of the votes remain, and they keep the quorum if the node of auto_tie_breaker is among them")
+	case !q.Has(crm.FlagQdevice) && q.Expected > f.d.State.Members():
+		f.Unknown = append(f.Unknown, "Corosync expects more votes than there are nodes, and each lost node is "+
+			"taken to have one")
+	}
+}
+
+// online returns how many of the other nodes are in the cluster.
+func (f *forecaster) online() (count int) {
+	for _, n := range f.d.State.Nodes {
+		if n.Online && !n.Remote && !f.isLost(n.Name) {
+			count++
+		}
+	}
+	return count
+}
+
+func (f *forecaster) hasMajority() bool { return 2*f.online() > f.d.State.Members() }

@@ -1,0 +1,42 @@
+package survey
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/probe"
+)
+
+// AskCorosync adds Corosync's vote count to f; Pacemaker reports only whether there is quorum. Corosync refuses any
+// user but root, and logs an error for each attempt, so other users get the count from its file.
+func (s Surveyor) AskCorosync(ctx context.Context, f *Survey, uid int) {
+	switch {
+	case f.StateErr != nil:
+	case uid == 0:
+		f.Corosync = probe.Of(Bounded(ctx, ToolWait, s.Cluster.Quorum))
+	default:
+		f.Corosync = probe.Of(crm.QuorumByFile(s.CorosyncFile, f.State))
+	}
+}
+
+// AskForForecast adds to a survey what only a forecast needs: Corosync's votes, and what the nodes have stored.
+func (s Surveyor) AskForForecast(ctx context.Context, f *Survey, uid int) {
+	var versions probe.Result[map[string]string]
+	var asked sync.WaitGroup
+	before := *f
+	asked.Go(func() { s.AskCorosync(ctx, f, uid) })
+	asked.Go(func() { versions = s.AskVersions(ctx, before) })
+	texts, err := s.PrivateAttribute(ctx, crm.StoredAttribute(before.Resource.Name))
+	asked.Wait()
+	versionOf, _ := versions.Get()
+	stored := map[string]election.StoredSummary{}
+	for node, text := range texts {
+		if summary, valid := election.ParsePublishedSummary(text, versionOf[node]); valid {
+			stored[node] = summary
+		}
+	}
+	f.Stored = probe.Of(stored, errors.Join(err, versions.Failure()))
+}
