@@ -75,6 +75,7 @@ install: bin/pgsqlms
 	ln -sfn "$(OCF_ROOT)/resource.d/heartbeat/pgsqlms" "$(COMMAND_DIR)/pgsqlms"
 	install -D -m 0644 packaging/pgsqlms-pacemaker.conf "$(UNIT_DIR)/pacemaker.service.d/10-pgsqlms.conf"
 	install -D -m 0644 packaging/pgsqlms-pacemaker.conf "$(UNIT_DIR)/pacemaker_remote.service.d/10-pgsqlms.conf"
+	install -m 0644 packaging/pgsqlms-watchdog-test.service "$(UNIT_DIR)"
 	install -D -m 0644 packaging/pgsqlms-needrestart.conf "$(DESTDIR)/etc/needrestart/conf.d/10-pgsqlms.conf"
 	[ -n "$(DESTDIR)" ] || PGSQLMS_AGENT_DIR="$(AGENT_DIR)" sh packaging/postinstall.sh
 

@@ -64,6 +64,9 @@ contents:
   - src: packaging/pgsqlms-http-source.service
     dst: /usr/lib/systemd/system/pgsqlms-http-source.service
     file_info: {mode: 0644}
+  - src: packaging/pgsqlms-watchdog-test.service
+    dst: /usr/lib/systemd/system/pgsqlms-watchdog-test.service
+    file_info: {mode: 0644}
   - src: packaging/pgsqlms-pacemaker.conf
     dst: /usr/lib/systemd/system/pacemaker.service.d/10-pgsqlms.conf
     file_info: {mode: 0644}

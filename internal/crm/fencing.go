@@ -1,10 +1,13 @@
 package crm
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/beevik/etree"
 )
@@ -100,4 +103,16 @@ func (c *Cluster) Fencers(ctx context.Context, node string) (devices []string, e
 		devices = append(devices, item.Text())
 	}
 	return devices, nil
+}
+
+// Reboot has the fencer reset a node, and waits until that is confirmed or has failed. Each device gets the time that
+// the cluster itself would give it.
+func (c *Cluster) Reboot(ctx context.Context, cib CIB, node string) error {
+	const defaultTimeout = time.Minute // of the property, see pacemaker-schedulerd(7)
+	timeout, set := Duration(cmp.Or(cib.Properties["fencing-timeout"], cib.Properties["stonith-timeout"]))
+	if !set || timeout < time.Second {
+		timeout = defaultTimeout
+	}
+	_, err := c.run(ctx, "stonith_admin", "--reboot", node, "--timeout", strconv.Itoa(int(timeout.Seconds())))
+	return err
 }

@@ -49,6 +49,14 @@ func (f *Findings) Fail(check, node, found, expected, todo string) {
 // HasError reports whether a check has failed.
 func (f Findings) HasError() bool { return f.Count(LevelError) > 0 }
 
+// FirstError returns the sentence of the first failed check; empty if none has failed.
+func (f Findings) FirstError() string {
+	if n := slices.IndexFunc(f, func(one Finding) bool { return one.Level == LevelError }); n >= 0 {
+		return f[n].Sentence()
+	}
+	return ""
+}
+
 func (f Findings) Count(l Level) (n int) {
 	for _, one := range f {
 		if one.Level == l {

@@ -13,6 +13,7 @@ import (
 	"pgsqlms/internal/operator/check"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/config"
+	"pgsqlms/internal/operator/drill"
 	"pgsqlms/internal/operator/explain"
 	"pgsqlms/internal/operator/failover"
 	"pgsqlms/internal/operator/http"
@@ -47,6 +48,7 @@ func commands() []cli.Command {
 		explain.Command(),
 		switchover.Command(),
 		failover.Command(),
+		drill.Command(),
 		restart.Command(),
 		config.Command(),
 		rejoin.Command(),

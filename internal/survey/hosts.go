@@ -60,9 +60,10 @@ func (s *Survey) Resolve(ctx context.Context, wait time.Duration, hosts ...strin
 	}
 }
 
-func (s *Survey) virtualIPs() []string { return s.CIB.Addresses(s.CIB.Followers(s.Resource)) }
+// VirtualIPs returns the addresses that go with the primary.
+func (s *Survey) VirtualIPs() []string { return s.CIB.Addresses(s.CIB.Followers(s.Resource)) }
 
-func (s *Survey) ownHosts() []string { return slices.Concat(s.CIB.NodeNames, s.virtualIPs()) }
+func (s *Survey) ownHosts() []string { return slices.Concat(s.CIB.NodeNames, s.VirtualIPs()) }
 
 // IsOwnHost reports whether a host is a node of this cluster, or an address that goes with its primary.
 func (s *Survey) IsOwnHost(host string) bool { return s.Resolved.Among(s.ownHosts(), host) }
@@ -73,7 +74,7 @@ func (s *Survey) NodeAt(host string) string {
 		return host
 	}
 	n := slices.IndexFunc(s.CIB.NodeNames, func(node string) bool { return s.Resolved.Same(node, host) })
-	if n < 0 || s.Resolved.Among(s.virtualIPs(), host) {
+	if n < 0 || s.Resolved.Among(s.VirtualIPs(), host) {
 		return ""
 	}
 	return s.CIB.NodeNames[n]

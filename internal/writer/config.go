@@ -1,13 +1,17 @@
 package writer
 
 import (
+	"cmp"
 	"context"
+	"crypto/tls"
 	"fmt"
 	"net"
-	"strings"
+	"strconv"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"pgsqlms/internal/libpq"
 )
 
 // Dial opens a connection from wherever the client is to be.
@@ -15,10 +19,12 @@ type Dial func(ctx context.Context, network, address string) (net.Conn, error)
 
 // Config says where to write, and how patiently. Zero values take the defaults named here.
 type Config struct {
-	Name     string // of the writer, kept with every row; "writer"
-	Address  string // host:port, the VIP's or a node's own; Dial gets the host as it stands here
-	Dial     Dial   // required: a writer in a namespace has no default
-	User     string // "postgres"
+	Name     string   // of the writer, kept with every row; "writer"
+	Address  string   // host:port, the VIP's or a node's own; Dial gets the host as it stands here
+	Others   []string // further addresses, which are tried in turn as in libpq's list of hosts
+	TLS      bool     // encrypt without verifying the server, as sslmode=require does
+	Dial     Dial     // required: a writer in a namespace has no default
+	User     string   // "postgres"
 	Password string
 	Database string // "postgres"
 	Table    string // "pgsqlms_writes"; made if it is not there
@@ -42,6 +48,9 @@ type Config struct {
 	// Pinned keeps a session whose server refuses to write, as a client of one node's own address would that does not
 	// know of the cluster. Without it a refused writer connects again, because its address may lead elsewhere by now.
 	Pinned bool
+
+	// PrimaryOnly ends a session with a standby before it tries to write, as target_session_attrs=primary does.
+	PrimaryOnly bool
 
 	// Quiet keeps what the server refuses out of its log, where it would be all there is. The user must be a superuser.
 	Quiet bool
@@ -79,40 +88,41 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// connConfig builds pgx's configuration from nothing but c: whatever PG* variables, service files or password files the
-// caller has must not reach a measurement. Only pgconn.ParseConfig may make a Config, so the fields that it would fill
-// from there are given in the string or set afterwards.
+// connConfig builds pgx's configuration from nothing but c. No PG* variable, service file or password file of the
+// caller reaches a measurement.
 func (c Config) connConfig() (*pgconn.Config, error) {
-	host, port, err := net.SplitHostPort(c.Address)
+	config, err := libpq.EmptyConfig()
 	if err != nil {
-		return nil, fmt.Errorf("writer address %q: want host:port: %w", c.Address, err)
+		return nil, err
+	}
+	var servers []*pgconn.FallbackConfig
+	for _, address := range append([]string{c.Address}, c.Others...) {
+		host, portText, err := net.SplitHostPort(address)
+		port, portErr := strconv.ParseUint(portText, 10, 16)
+		if err = cmp.Or(err, portErr); err != nil {
+			return nil, fmt.Errorf("writer address %q: want host:port: %w", address, err)
+		}
+		server := &pgconn.FallbackConfig{Host: host, Port: uint16(port)}
+		if c.TLS {
+			server.TLSConfig = &tls.Config{InsecureSkipVerify: true} //nolint:gosec // sslmode=require
+		}
+		servers = append(servers, server)
 	}
 	if c.Dial == nil {
 		return nil, fmt.Errorf("writer for %s: no dial function", c.Address)
 	}
-	fixed := []string{
-		"host=" + quote(host), "port=" + quote(port), "user=" + quote(c.User), "dbname=" + quote(c.Database),
-		"password=" + quote(c.Password), "passfile=/dev/null", "sslmode=disable", "sslnegotiation=postgres",
-		"connect_timeout=0", "target_session_attrs=any", "min_protocol_version=3.0", "max_protocol_version=3.0",
-		"channel_binding=disable", "require_auth=''", "sslcertmode=allow", "krbsrvname=''", "krbspn=''",
-	}
-	config, err := pgconn.ParseConfig(strings.Join(fixed, " "))
-	if err != nil {
-		return nil, fmt.Errorf("writer for %s: %w", c.Address, err)
-	}
-	config.Fallbacks, config.ValidateConnect = nil, nil
+	config.Host, config.Port, config.TLSConfig = servers[0].Host, servers[0].Port, servers[0].TLSConfig
+	config.User, config.Password, config.Database, config.Fallbacks = c.User, c.Password, c.Database, servers[1:]
 	config.LookupFunc = func(_ context.Context, host string) ([]string, error) { return []string{host}, nil }
 	config.RuntimeParams = map[string]string{
 		"application_name":  c.Name,
 		"statement_timeout": fmt.Sprint(c.StatementTimeout.Milliseconds()),
 	}
+	if c.PrimaryOnly {
+		config.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsPrimary
+	}
 	if c.Quiet {
 		config.RuntimeParams["log_min_messages"] = "log" // which is above errors
 	}
 	return config, nil
-}
-
-// quote makes a value of a keyword/value connection string.
-func quote(value string) string {
-	return "'" + strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(value) + "'"
 }

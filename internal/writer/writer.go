@@ -73,24 +73,32 @@ func (w *Writer) Newest() (Attempt, bool) {
 	return w.newest, w.newest.Kind == Acknowledged
 }
 
+// HasAckAfter reports whether a row was acknowledged that was sent after the instant.
+func (w *Writer) HasAckAfter(after time.Time) bool {
+	a, ok := w.Newest()
+	return ok && a.Sent >= after.Sub(w.config.Epoch)
+}
+
 // AwaitAck waits until a row is acknowledged that was sent after the instant.
 func (w *Writer) AwaitAck(ctx context.Context, after time.Time) (Attempt, error) {
 	tick := time.NewTicker(w.config.Every)
 	defer tick.Stop()
 	for {
-		if a, ok := w.Newest(); ok && a.Sent >= after.Sub(w.config.Epoch) {
-			return a, nil
+		if w.HasAckAfter(after) {
+			newest, _ := w.Newest()
+			return newest, nil
 		}
 		select {
 		case <-ctx.Done():
 			return Attempt{}, fmt.Errorf("no write to %s was acknowledged: %w; last answer: %s",
-				w.config.Address, ctx.Err(), w.lastReason())
+				w.config.Address, ctx.Err(), w.LastAnswer())
 		case <-tick.C:
 		}
 	}
 }
 
-func (w *Writer) lastReason() string {
+// LastAnswer describes the result of the last attempt.
+func (w *Writer) LastAnswer() string {
 	w.mutex.Lock()
 	defer w.mutex.Unlock()
 	if len(w.attempts) == 0 {

@@ -13,12 +13,7 @@ import (
 // a second setup.
 func (c *clients) withoutVirtualIP() {
 	r := c.r
-	r.part("empty cluster", func() {
-		r.as("n1", "pgsqlms leave --yes; systemctl disable --now pgsqlms-pgsqld-ip")
-		require.NoError(r.t, r.run(step{words: []string{"n2", "n3"}, together: true,
-			script: "pgsqlms leave --yes; pg_dropcluster --stop 15 main; pg_createcluster --locale C.UTF-8 --start " +
-				"15 main"}))
-	})
+	r.part("empty cluster", r.emptyCluster)
 	c.Stop()
 	r.part("setup", func() {
 		r.perform(task{"cloud.md", "Set up the cluster"})
@@ -34,6 +29,13 @@ func (c *clients) withoutVirtualIP() {
 		r.expect(step{words: []string{"n2"}, script: "pgsqlms leave --yes"}, "PostgreSQL was unavailable for")
 		r.perform(listOfHosts)
 	})
+}
+
+// emptyCluster takes PostgreSQL out of the cluster, and leaves data only on n1.
+func (r *reader) emptyCluster() {
+	r.as("n1", "pgsqlms leave --yes; systemctl disable --now pgsqlms-pgsqld-ip")
+	require.NoError(r.t, r.run(step{words: []string{"n2", "n3"}, together: true,
+		script: "pgsqlms leave --yes; pg_dropcluster --stop 15 main; pg_createcluster --locale C.UTF-8 --start 15 main"}))
 }
 
 // throughLoadBalancer has HAProxy stand in for the provider's load balancer, which the first three steps set up.

@@ -64,9 +64,11 @@ func (r *Reader) Configure(settings map[string]string) error {
 	return nil
 }
 
-// QuickStart types the quick start from its second step on.
+// QuickStart types the quick start from its second step on, without the drill.
 func (r *Reader) QuickStart() error {
-	return r.follow("quickstart.md", func(heading string) bool { return heading != "1. Packages" })
+	return r.follow("quickstart.md", func(heading string) bool {
+		return heading != "1. Packages" && heading != "Run a drill"
+	})
 }
 
 // AddIPMI makes IPMI the first fencing level of a cluster with watchdogs.

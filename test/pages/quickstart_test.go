@@ -15,7 +15,7 @@ func TestTheQuickStartHasAsManyCommandsAsItSays(t *testing.T) {
 	require.NoError(t, err)
 	commands := 0
 	for _, s := range steps {
-		if s.kind == "on" && s.task != "Try it" {
+		if s.kind == "on" && s.task != "Try it" && s.task != "Run a drill" {
 			assert.NotRegexp(t, `[;&|<>]`, s.script, "one command in a line, and no file is written")
 			commands += len(s.words) * strings.Count(s.script, "\n")
 		}

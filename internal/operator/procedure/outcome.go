@@ -17,9 +17,9 @@ const (
 	OutcomeNotStreaming Outcome = "not streaming" // the new data are in place, but the standby does not stream
 )
 
-// The outcome that only a restart has.
+// The outcome that only a restart or a drill has.
 const (
-	OutcomeStopped Outcome = "stopped" // at the first error; some instances may have been restarted
+	OutcomeStopped Outcome = "stopped" // at the first error; the steps before it were done
 )
 
 // The outcome that only a change of settings or of sites has.

@@ -42,22 +42,41 @@ func (v View) title(s console.Style) string {
 	if v.Cluster != "" {
 		name += " in cluster " + v.Cluster
 	}
-	verdict := s.Paint("all is well", console.Green)
+	return fmt.Sprintf("%s, %s: %s\n\n", s.Paint(console.Clean(name), console.Bold), console.Time(v.Taken),
+		s.Paint(v.verdict()))
+}
+
+// verdict returns the end of the title.
+func (v View) verdict() (string, console.Color) {
 	switch {
 	case len(v.Problems) > 0:
-		verdict = s.Paint(v.ProblemsText(), console.Red)
+		return v.ProblemsText(), console.Red
 	case !v.Well:
-		verdict = s.Paint(v.UnknownText(), console.Yellow)
+		return v.UnknownText(), console.Yellow
 	case v.noFailover: // on purpose, so the exit code stays 0
-		verdict = s.Paint("no other node could be promoted", console.Yellow)
+		return "no other node could be promoted", console.Yellow
 	case len(v.alerts()) > 0:
-		verdict = s.Paint(console.Plural(len(v.alerts()), "warning"), console.Yellow)
+		return console.Plural(len(v.alerts()), "warning"), console.Yellow
 	case v.isSettling():
-		verdict = s.Paint("not ready yet", console.Yellow)
+		return "not ready yet", console.Yellow
 	case slices.ContainsFunc(v.causes, diagnosis.Cause.HasRemedy):
-		verdict = s.Paint(console.Plural(len(v.causes), "notice"), console.Yellow)
+		return console.Plural(len(v.causes), "notice"), console.Yellow
 	}
-	return fmt.Sprintf("%s, %s: %s\n\n", s.Paint(console.Clean(name), console.Bold), console.Time(v.Taken), verdict)
+	return "all is well", console.Green
+}
+
+// Trouble returns the title's verdict with its first cause; empty if all is well.
+func (v View) Trouble() string {
+	verdict, color := v.verdict()
+	if color == console.Green {
+		return ""
+	}
+	for _, level := range []diagnosis.Level{diagnosis.LevelError, diagnosis.LevelUnknown, diagnosis.LevelWarning} {
+		if causes := cli.CausesAt(level, v.causes); len(causes) > 0 {
+			return verdict + ": " + causes[0].Sentence()
+		}
+	}
+	return verdict
 }
 
 // isSettling reports whether something is under way that ends without a person.

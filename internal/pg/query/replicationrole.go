@@ -62,21 +62,21 @@ const unloggedSQL = `SET log_min_error_statement = panic; SET pg_stat_statements
 
 // CreateReplicationRole runs ReplicationRoleSQL and, in the same transaction, sets the password unless that is empty.
 func (c *Conn) CreateReplicationRole(ctx context.Context, password string) error {
-	return c.changeReplicationRole(ctx, ReplicationRoleSQL, password)
+	return c.ChangeRole(ctx, ReplicationRole, ReplicationRoleSQL, password)
 }
 
 // SetReplicationPassword sets the role's password, and leaves its rights alone.
 func (c *Conn) SetReplicationPassword(ctx context.Context, password string) error {
-	return c.changeReplicationRole(ctx, "", password)
+	return c.ChangeRole(ctx, ReplicationRole, "", password)
 }
 
 // UpdateFilesFunction runs FilesFunctionSQL.
 func (c *Conn) UpdateFilesFunction(ctx context.Context) error {
-	return c.changeReplicationRole(ctx, FilesFunctionSQL, "")
+	return c.ChangeRole(ctx, ReplicationRole, FilesFunctionSQL, "")
 }
 
-// changeReplicationRole runs statements, and sets a password. The server gets only the SCRAM secret.
-func (c *Conn) changeReplicationRole(ctx context.Context, sql, password string) error {
+// ChangeRole runs statements, and sets a role's password unless that is empty. The server gets only the SCRAM secret.
+func (c *Conn) ChangeRole(ctx context.Context, role, sql, password string) error {
 	if password != "" {
 		salt := make([]byte, 16)
 		_, _ = rand.Read(salt) // it never fails
@@ -84,7 +84,7 @@ func (c *Conn) changeReplicationRole(ctx context.Context, sql, password string) 
 		if err != nil {
 			return err
 		}
-		sql += "ALTER ROLE " + ReplicationRole + " PASSWORD " + Literal(secret)
+		sql += "ALTER ROLE " + RoleInSQL(role) + " PASSWORD " + Literal(secret)
 	}
 	if _, err := c.Query(ctx, unloggedSQL); err != nil {
 		return err

@@ -1,0 +1,36 @@
+package config
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/operator/procedure"
+	"pgsqlms/internal/survey"
+)
+
+// AddRule makes a rule of pg_hba.conf the first of those for all nodes, as a step of another command.
+func AddRule(ctx context.Context, c *cli.Call, s survey.Surveyor, rule string) error {
+	return runAsStep(ctx, c, s, configOptions{add: []string{rule}, before: 1})
+}
+
+// RemoveRule undoes AddRule.
+func RemoveRule(ctx context.Context, c *cli.Call, s survey.Surveyor, rule string) error {
+	return runAsStep(ctx, c, s, configOptions{remove: []string{rule}})
+}
+
+// runAsStep plans and makes a change, and prints nothing.
+func runAsStep(ctx context.Context, c *cli.Call, s survey.Surveyor, o configOptions) error {
+	silent := cli.NewCall(c.Process)
+	silent.Output = cli.OutputJSON // has no steps
+	r := &configurer{Runner: procedure.NewRunner(silent), s: s, o: o}
+	outcome, err := r.Plan(ctx)
+	if err == nil && outcome == procedure.Proceed {
+		outcome = r.change(ctx)
+	}
+	if err != nil || outcome == procedure.OutcomeDone || outcome == procedure.OutcomeNothing {
+		return err
+	}
+	return errors.New(cmp.Or(r.v.Checks.FirstError(), r.v.Reason, string(outcome)))
+}

@@ -1,0 +1,114 @@
+// Package drill implements pgsqlms drill, which shows on the administrator's own machines that the cluster survives a
+// switchover, a crash of PostgreSQL and the reset of a node, and what each costs a client.
+//
+// Only the primary's own node can create a login and kill PostgreSQL, and only another node can watch a reset. So a
+// drill begins with the primary on its own node, and moves it away before the reset: see route.
+package drill
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/operator/procedure"
+	"pgsqlms/internal/survey"
+)
+
+const drillName = "drill"
+
+func Command() cli.Command {
+	return cli.Command{
+		Name:    drillName,
+		Purpose: "try a crash, a switchover and the reset of a node, and measure what they cost a client",
+		Effect: "Kills the primary's PostgreSQL, switches over, has the new primary's node reset, and switches back. " +
+			"Each step disconnects the clients, stops writes, and empties unlogged tables. A role, a schema and a " +
+			"rule in pg_hba.conf exist for the time of the drill.",
+		Example: "pgsqlms drill --dry-run            # the plan, and the expected downtime\n" +
+			"pgsqlms drill --report drill.md    # all steps, and a report; asks first\n" +
+			"pgsqlms drill --steps reset        # only the reset, and the switchovers that it needs\n" +
+			"pgsqlms drill --cleanup            # only remove what a killed drill has left\n",
+		Setup: func(f *pflag.FlagSet) cli.Action {
+			var o options
+			o.Flags(f, "check, say what would be done, and do nothing")
+			steps := f.String("steps", "", "only these `names`, separated by commas: crash, switchover, reset")
+			f.StringVar(&o.report, "report", "", "save a report in Markdown to this new `file`")
+			f.DurationVar(&o.wait, "wait", defaultWait,
+				"the longest `time` for one step, including a reboot; by default "+console.Duration(defaultWait))
+			f.BoolVar(&o.cleanup, "cleanup", false, "only remove what an interrupted drill has left")
+			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
+				if err := o.read(c, *steps); err != nil {
+					return cli.ExitUsage, err
+				}
+				s := survey.NewSurveyor(c.Environ, c.Resource)
+				return procedure.Run(ctx, c, o.Consent, &driller{Runner: procedure.NewRunner(c), s: s, o: o})
+			}
+		},
+	}
+}
+
+// defaultWait covers the self-test of a large server, and a rewind.
+const defaultWait = 20 * time.Minute
+
+type options struct {
+	procedure.Consent
+	chosen  []Kind // in the order of allKinds
+	report  string
+	wait    time.Duration
+	cleanup bool
+}
+
+// read completes the options, and returns a usage error for those that cannot work.
+func (o *options) read(c *cli.Call, steps string) (err error) {
+	switch {
+	case o.cleanup && (c.Flags.Changed("steps") || c.Flags.Changed("report")):
+		return cli.Usagef("--cleanup runs no step: expected neither --steps nor --report")
+	case o.wait < time.Second:
+		return cli.Usagef("--wait: found %s, expected a time of at least 1s, as in 10m", o.wait)
+	case c.Flags.Changed("steps"):
+		o.chosen, err = kindsOf(steps)
+	case !o.cleanup:
+		o.chosen = allKinds
+	}
+	if err == nil && c.Flags.Changed("report") {
+		err = checkNewFile(o.report)
+	}
+	if err != nil {
+		return err
+	}
+	return o.Validate(c)
+}
+
+// kindsOf reads the value of --steps.
+func kindsOf(text string) ([]Kind, error) {
+	names := strings.Fields(strings.ToLower(strings.ReplaceAll(text, ",", " ")))
+	unknown := func(name string) bool { return !slices.Contains(allKinds, Kind(name)) }
+	if len(names) == 0 || slices.ContainsFunc(names, unknown) {
+		return nil, cli.Usagef("--steps: found %q, expected some of crash, switchover, reset", text)
+	}
+	unnamed := func(k Kind) bool { return !slices.Contains(names, string(k)) }
+	return slices.DeleteFunc(slices.Clone(allKinds), unnamed), nil
+}
+
+// checkNewFile refuses a path at which the report could not be created.
+func checkNewFile(path string) error {
+	_, err := os.Lstat(path)
+	dir, dirErr := os.Stat(filepath.Dir(path))
+	switch {
+	case path == "" || err == nil:
+		return cli.Usagef("--report: found %q, expected the name of a file that does not exist yet", path)
+	case !errors.Is(err, fs.ErrNotExist):
+		return cli.Usagef("--report: %w", err)
+	case dirErr != nil || !dir.IsDir():
+		return cli.Usagef("--report: found %q, expected a file in a directory that exists", path)
+	}
+	return nil
+}

@@ -1,0 +1,184 @@
+package drill
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/spf13/pflag"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/operator/operatortest"
+	"pgsqlms/internal/operator/procedure"
+	"pgsqlms/internal/operator/switchover"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/probe"
+	"pgsqlms/internal/survey"
+)
+
+func titles(steps []Step) string {
+	var all []string
+	for _, s := range steps {
+		all = append(all, s.title())
+	}
+	return strings.Join(all, "; ")
+}
+
+func TestThePlannedRoute(t *testing.T) {
+	for want, r := range map[string]route{
+		"crash of PostgreSQL on a; switchover to b; reset of b; switchover to a": {home: "a", pending: allKinds},
+		"switchover to b; reset of b; switchover to a":                           {home: "a", pending: []Kind{Reset}},
+		"switchover to b; switchover to a":                                       {home: "a", pending: []Kind{Switchover}},
+		"crash of PostgreSQL on a":                                               {home: "a", pending: []Kind{Crash}},
+		"switchover to a; switchover to b":                                       {home: "b", pending: []Kind{Switchover}},
+		"switchover to a; crash of PostgreSQL on a; switchover to b; reset of b; switchover to b": {
+			home: "b", pending: allKinds,
+		},
+	} {
+		r.here, r.other = "a", "b"
+		assert.Equal(t, want, titles(r.planned()))
+	}
+}
+
+// Wherever a crash and a reset leave the primary, each chosen step is played, a crash hits only this node and a reset
+// never does, and the primary ends where it was.
+func TestEveryRoute(t *testing.T) {
+	nodes := []string{"a", "b", "c"}
+	for choice := range 2 * 7 * 3 * 3 {
+		r := route{here: "a", other: "b", home: nodes[choice%2]}
+		for bit, kind := range allKinds {
+			if (choice/2%7+1)&(1<<bit) != 0 {
+				r.pending = append(r.pending, kind)
+			}
+		}
+		after := map[Kind]string{Crash: nodes[choice/14%3], Reset: nodes[choice/42]}
+		chosen, primary := r.pending, r.home
+		var played []Kind
+		for {
+			r.loggedIn = r.loggedIn || primary == r.here
+			step, more := r.next(primary)
+			if !more {
+				break
+			}
+			played = append(played, step.Kind)
+			require.Less(t, len(played), 8)
+			assert.True(t, step.Kind == Switchover || (step.Kind == Crash) == (step.Node == r.here), step)
+			assert.Equal(t, step.Kind != Switchover, step.Node == primary, step)
+			if primary = step.Node; step.Kind != Switchover {
+				primary = after[step.Kind]
+			}
+		}
+		assert.Subset(t, played, chosen)
+		assert.Equal(t, r.home, primary)
+	}
+}
+
+// healthy returns the facts of a drill on n2, whose primary is n1.
+func healthy(t *testing.T, change func(*survey.Survey)) facts {
+	f := operatortest.Situation(t, "healthy")
+	f.Corosync = probe.Answered(crm.Quorum{Expected: 3, Total: 3, Needed: 2})
+	operatortest.WithWaits(&f)
+	change(&f)
+	return facts{
+		Diagnosis: diagnosis.Of(f), usage: probe.Answered(usage{}), switchover: switchover.NewPlan(f, f.Node),
+		detection: 3600 * time.Millisecond,
+	}
+}
+
+func unchanged(*survey.Survey) {}
+
+var style = console.Style{Columns: console.LeastColumns, Brief: true}
+
+func TestThePlan(t *testing.T) {
+	f := healthy(t, unchanged)
+	f.usage = probe.Answered(usage{clients: 2, roles: "app, shop", hasObjects: true})
+	v := View{Resource: f.Resource.Clone, AskedOn: f.Node, Plan: planOf(f, options{chosen: allKinds})}
+	require.False(t, v.Refused, v.Checks)
+	operatortest.Golden(t, "drill-plan.txt", v.planText(style))
+}
+
+func TestRefusals(t *testing.T) {
+	with := func(u usage) facts { f := healthy(t, unchanged); f.usage = probe.Answered(u); return f }
+	overVirtualIP, silent := healthy(t, unchanged), healthy(t, unchanged)
+	overVirtualIP.sshServer, silent.usage = overVirtualIP.VirtualIPs()[0], probe.Failed[usage](operatortest.ErrSlow)
+	for says, f := range map[string]facts{
+		"maintenance mode is on": healthy(t, func(f *survey.Survey) { f.CIB.Properties["maintenance-mode"] = "true" }),
+		"1 notice": healthy(t, func(f *survey.Survey) {
+			f.CIB.Locations = []crm.Location{{ID: "avoid", Resource: f.Resource.Clone, Node: "n3", Score: -1}}
+		}),
+		"lose the quorum": healthy(t, func(f *survey.Survey) {
+			f.Corosync = probe.Answered(crm.Quorum{Flags: []string{crm.FlagQdevice}, Expected: 5, Total: 3, Needed: 3})
+		}),
+		"a failover is not certain": healthy(t, func(f *survey.Survey) {
+			f.Corosync = probe.Answered(crm.Quorum{Expected: 4, Total: 4, Needed: 3})
+		}),
+		"1 problem": healthy(t, func(f *survey.Survey) {
+			f.Others["n3"] = operatortest.PrimaryAt(operatortest.At(3, 1))
+		}),
+		"may not be promoted":         healthy(t, func(f *survey.Survey) { operatortest.BanRole(f, "n2") }),
+		"another drill is running":    with(usage{drillRuns: true}),
+		"is for all tables":           with(usage{publication: "everything"}),
+		"logged in at the virtual IP": overVirtualIP,
+		"cannot be listed":            silent,
+	} {
+		p := planOf(f, options{chosen: allKinds})
+		assert.True(t, p.Refused, says)
+		assert.Contains(t, p.Checks.FirstError(), says)
+	}
+}
+
+func TestBadInput(t *testing.T) {
+	existing := filepath.Join(t.TempDir(), "drill.md")
+	require.NoError(t, os.WriteFile(existing, nil, 0o600))
+	for _, line := range []string{
+		"--steps=", "--steps=,", "--steps=reboot", "--wait=0", "--report=", "--report=" + existing,
+		"--report=" + existing + "/below", "--report=/no/such/directory.md", "--cleanup --steps=crash",
+	} {
+		w := operatortest.NewFakeCluster(t)
+		w.Call.Flags = pflag.NewFlagSet("", pflag.ContinueOnError)
+		run := Command().Setup(w.Call.Flags)
+		require.NoError(t, w.Call.Flags.Parse(strings.Fields("--yes "+line)))
+		_, err := run(t.Context(), w.Call)
+		assert.True(t, cli.IsUsage(err), "%s: %v", line, err)
+		assert.NoFileExists(t, filepath.Join(w.Dir, "calls"), line)
+	}
+	kinds, err := kindsOf("Reset, crash,reset")
+	require.NoError(t, err)
+	assert.Equal(t, []Kind{Crash, Reset}, kinds)
+}
+
+func TestItsOwnNodeIsNeverReset(t *testing.T) {
+	w, f := operatortest.NewFakeCluster(t), healthy(t, unchanged)
+	w.Tool("stonith_admin", "")
+	f.Node, f.Instance.Instance = f.Primary, pg.New(pg.Config{DataDir: w.Dir})
+	r := &driller{Runner: procedure.NewRunner(w.Call), s: survey.NewSurveyor(w.Call.Environ, "")}
+	assert.ErrorContains(t, r.reset(t.Context(), f.Diagnosis), "never resets")
+	assert.NoFileExists(t, filepath.Join(w.Dir, "calls"))
+}
+
+func TestTheResultAndItsReport(t *testing.T) {
+	f := healthy(t, unchanged)
+	v := View{
+		Taken: f.Taken, Resource: f.Resource.Clone, AskedOn: f.Node, Setup: setupOf(f.Diagnosis, "0.5.0"),
+		Plan: planOf(f, options{chosen: []Kind{Reset}}), Outcome: procedure.OutcomeStopped, Primary: "n3",
+		CleanedUp: true, Seconds: 80, ToDo: "pgsqlms status",
+	}
+	v.Setup.Cluster = "<b>|*"
+	for n, step := range v.Planned[:3] {
+		v.Steps = append(v.Steps, Result{
+			Step: step, Began: f.Taken, Passed: n < 2, Primary: step.Node, GapSeconds: known(1.25),
+			Rows: known(100), LostRows: known(n / 2 * 7), StreamSeconds: known(5.0),
+		})
+	}
+	v.Steps[0].Rows, v.Steps[0].LostRows = nil, nil
+	v.Steps[2].Reason, v.Steps[2].Primary = "7 acknowledged rows lost", v.Primary
+	operatortest.Golden(t, "drill-failed.txt", v.EndText(style))
+	operatortest.Golden(t, "drill-report.md", v.markdown())
+}

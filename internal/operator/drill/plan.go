@@ -1,0 +1,219 @@
+package drill
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/forecast"
+	"pgsqlms/internal/operator/status"
+	"pgsqlms/internal/operator/switchover"
+	"pgsqlms/internal/probe"
+	"pgsqlms/internal/survey"
+	"pgsqlms/metadata"
+)
+
+// Plan says what a drill would do, and whether the checks allow it.
+type Plan struct {
+	Checks  diagnosis.Findings `json:"checks"`
+	Refused bool               `json:"refused"`
+	From    string             `json:"primary_before,omitempty"`
+	Hosts   []string           `json:"hosts"`     // where the client writes: the virtual IP, or a list of nodes
+	Left    []string           `json:"leftovers"` // of an interrupted drill, which are removed first
+	// a crash that ends in a failover changes the steps after it
+	Planned    []Step `json:"planned_steps"`
+	ByWatchdog bool   `json:"reset_by_watchdog"` // and not by a fence device
+	// the sum for the planned steps on an idle cluster, without the time that a fence device takes
+	ExpectedSeconds float64 `json:"expected_downtime_seconds"`
+
+	route      route
+	switchover switchover.Plan // the first one
+}
+
+// facts are what the plan is made of.
+type facts struct {
+	*diagnosis.Diagnosis
+	usage      probe.Result[usage]
+	switchover switchover.Plan // to this node, or away from it
+	detection  time.Duration   // how long Corosync takes to notice a lost node
+	sshServer  string          // the address at which the administrator has logged in
+}
+
+// gather surveys the cluster.
+func (r *driller) gather(ctx context.Context) (facts, error) {
+	found, plan, err := switchover.SurveyAndPlan(ctx, r.Call, r.s, "", nil, r.idleWait())
+	if err != nil {
+		return facts{}, err
+	}
+	f := facts{switchover: plan}
+	if f.switchover.From != found.Node {
+		f.switchover = switchover.NewPlan(found, found.Node)
+	}
+	r.s.AskForForecast(ctx, &found, r.Call.UID())
+	f.Diagnosis = diagnosis.Of(found)
+	f.usage = probe.Of(onPrimary(ctx, f.Diagnosis, askUsage))
+	detection, _ := survey.Bounded(ctx, survey.ToolWait, r.s.Cluster.Detection) // only for the estimate
+	f.detection = detection.Total()
+	if fields := strings.Fields(command.Variable(r.Call.Environ, "SSH_CONNECTION")); len(fields) == 4 {
+		f.sshServer = fields[2]
+	}
+	return f, nil
+}
+
+// planOf makes the plan from the facts.
+func planOf(f facts, o options) Plan {
+	p := Plan{Checks: diagnosis.Findings{}, From: f.Primary, Hosts: []string{}, Planned: []Step{}, Left: leftovers(f)}
+	p.route = route{here: f.Node, home: f.Primary, other: f.switchover.Target, pending: o.chosen}
+	if f.Primary != f.Node {
+		p.route.other = f.Primary
+	}
+	u, err := f.usage.Get()
+	switch {
+	case f.Live() && !o.cleanup && !f.Topology.Node(f.Node).MayBePrimary():
+		p.Checks.Fail("node", f.Node, "this node may not be promoted, and a drill begins with the primary here", "",
+			"run the command on "+console.OrUnknown(f.Primary, false))
+	case u.drillRuns:
+		p.Checks.Fail("drill", "", "another drill is running: the role "+role+" has a session", "",
+			"wait until that drill has ended")
+	case o.cleanup && err == nil:
+	default:
+		p.checkCluster(f, o)
+	}
+	if p.Refused = p.Checks.HasError(); p.Refused || o.cleanup {
+		return p
+	}
+	p.route.other = cmp.Or(p.route.other, firstOf(f.Topology.Successors(f.Node)))
+	p.Hosts, p.Planned, p.switchover = hostsOf(f.Diagnosis), p.route.planned(), f.switchover
+	for _, step := range p.Planned {
+		p.ByWatchdog = p.ByWatchdog || step.Kind == Reset && watchdogWait(f.CIB, step.Node) > 0
+		p.ExpectedSeconds += f.expected(step).Seconds()
+	}
+	return p
+}
+
+func firstOf(names []string) string { return append(names, "")[0] }
+
+// checkCluster checks that the cluster is ready for the first step.
+func (p *Plan) checkCluster(f facts, o options) {
+	p.Checks = readiness(f.Diagnosis)
+	u, err := f.usage.Get()
+	switch {
+	case p.Checks.HasError() && len(p.Left) > 0 && err == nil: // its crash or its constraint may be the cause
+		trouble := p.Checks.FirstError()
+		p.Checks = diagnosis.Findings{}
+		p.Checks.Warn("status", "", trouble+"; no step is played unless the removal of an interrupted drill's "+
+			"leftovers ends that", "", "")
+		p.checkClients(f, u)
+		p.checkLosses(f, o)
+	case p.Checks.HasError():
+	case err != nil:
+		p.Checks.Fail("primary", f.Primary, "its clients cannot be listed: "+console.FirstLine(err), "an answer",
+			"run the command on "+f.Primary)
+	default:
+		p.Checks = append(p.Checks, slices.DeleteFunc(f.switchover.Checks, func(one diagnosis.Finding) bool {
+			return one.Level == diagnosis.LevelOK
+		})...)
+		p.checkClients(f, u)
+		p.checkLosses(f, o)
+	}
+}
+
+// readiness checks what must hold before each step: all is well, and a failover would follow the loss of the primary.
+func readiness(d *diagnosis.Diagnosis) (checks diagnosis.Findings) {
+	const allIsWell, failover = "all is well", "failover"
+	if trouble := status.ViewOf(d).Trouble(); trouble != "" {
+		checks.Fail("status", "", trouble, allIsWell, "pgsqlms status")
+		return checks
+	}
+	checks.Pass("status", "", allIsWell)
+	if d.Primary == "" {
+		checks.Fail(failover, "", "this cluster has no primary", "", "run the command at the active site")
+		return checks
+	}
+	switch loss := forecast.IfLost(d, d.Primary); {
+	case loss.Outcome != forecast.Failover:
+		checks.Fail(failover, "", loss.Headline(), "a failover", "pgsqlms explain --if-lost")
+	case len(loss.Unknown) > 0:
+		checks.Fail(failover, "", "a failover is not certain: "+loss.Unknown[0], "", "pgsqlms explain --if-lost")
+	default:
+		checks.Pass(failover, "", loss.Headline())
+	}
+	return checks
+}
+
+// checkClients looks for those whom the drill would disturb.
+func (p *Plan) checkClients(f facts, u usage) {
+	const check = "clients"
+	if u.clients > 0 {
+		p.Checks.Warn(check, f.Primary, fmt.Sprintf("%s connected, as %s: each step disconnects them",
+			console.Plural(u.clients, "other client"), console.Clip(u.roles, 100)), "",
+			"run the drill before going live, or in a maintenance window")
+	}
+	if u.publication != "" {
+		p.Checks.Fail(check, "", fmt.Sprintf("publication %q of the database postgres is for all tables, so its "+
+			"subscribers would stop at the drill's table", u.publication), "",
+			"test by hand instead: docs/fencing.md#try-it")
+	}
+	if f.sshServer != "" && slices.Contains(f.VirtualIPs(), f.sshServer) {
+		p.Checks.Fail(check, "", "you are logged in at the virtual IP "+f.sshServer+", which the drill moves", "",
+			"log in at the node's own address")
+	}
+}
+
+// checkLosses warns of what the configuration lets a crash or a reset cost.
+func (p *Plan) checkLosses(f facts, o options) {
+	const check = "failover"
+	loss, resets := forecast.IfLost(f.Diagnosis, f.Primary), slices.Contains(o.chosen, Reset)
+	if loss.Acknowledged != forecast.Safe && (resets || slices.Contains(o.chosen, Crash)) {
+		p.Checks.Warn(check, "", "a failover can lose acknowledged commits, including those of your applications",
+			"synchronous replication", "docs/data-safety.md")
+	}
+	if resets && !loss.Writes() {
+		p.Checks.Warn(check, "", "after the reset, commits wait until the node has booted and streams again", "", "")
+	}
+	if resets && survey.Parameters(f.Resource).Repair == metadata.RepairOff {
+		p.Checks.Warn(check, "", "automatic repair is off, so the node that is reset may need pgsqlms rejoin, and the "+
+			"drill then fails", "", "docs/recovery.md#automatic-repair")
+	}
+}
+
+// expected estimates the write gap of a step.
+func (f facts) expected(step Step) time.Duration {
+	const restart = 3 * time.Second // a shutdown or a crash recovery, and a promotion
+	if step.Kind != Reset {
+		return restart
+	}
+	return (f.detection + watchdogWait(f.CIB, step.Node) + restart).Round(time.Second)
+}
+
+const cleanupCommand = "pgsqlms drill --cleanup"
+
+// leftovers names what an earlier drill has not removed.
+func leftovers(f facts) []string {
+	left := []string{}
+	if u, _ := f.usage.Get(); u.hasObjects {
+		left = append(left, "the role and the schema "+role)
+	}
+	if hasRule(&f.Survey) {
+		left = append(left, "its rule in pg_hba.conf")
+	}
+	if f.CIB.HasWatchdogTest() {
+		left = append(left, "the resource "+crm.WatchdogTest)
+	}
+	for _, note := range ownNotes(f.CIB) {
+		left = append(left, "the constraint "+note.Constraint)
+	}
+	return left
+}
+
+// ownNotes returns the notes of a drill's switchovers.
+func ownNotes(cib crm.CIB) []crm.CommandNote {
+	return slices.DeleteFunc(cib.CommandNotes(), func(n crm.CommandNote) bool { return n.Command != drillName })
+}

@@ -1,0 +1,279 @@
+package drill
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/operator/config"
+	"pgsqlms/internal/operator/procedure"
+	"pgsqlms/internal/shell"
+	"pgsqlms/internal/survey"
+	"pgsqlms/internal/writer"
+)
+
+// driller is the procedure of pgsqlms drill.
+type driller struct {
+	procedure.Runner
+	s survey.Surveyor
+	o options
+	v View
+
+	config writer.Config
+	client *writer.Writer // nil until the login exists
+
+	hasCrashed bool // the drill has killed PostgreSQL, and has not cleared that failure yet
+}
+
+// idleWait returns the wait for Pacemaker's pending actions. A dry run has none.
+func (r *driller) idleWait() *procedure.IdleWait {
+	if r.o.DryRun {
+		return nil
+	}
+	return &procedure.IdleWait{Cluster: r.s.Cluster, AllResources: true, Say: r.Call.Say}
+}
+
+func (r *driller) Plan(ctx context.Context) (procedure.Outcome, error) {
+	f, err := r.gather(ctx)
+	if err := procedure.SurveyError(ctx, err); err != nil {
+		return procedure.Proceed, err
+	}
+	r.v = View{
+		Taken: f.Taken, Resource: f.Resource.Clone, AskedOn: f.Node, Plan: planOf(f, r.o), DryRun: r.o.DryRun,
+		Setup: setupOf(f.Diagnosis, r.Call.Version), Steps: []Result{}, cleanup: r.o.cleanup,
+	}
+	switch {
+	case r.v.Refused:
+		return procedure.OutcomeRefused, nil
+	case r.o.cleanup && len(r.v.Left) == 0:
+		return procedure.OutcomeNothing, nil
+	}
+	return procedure.Proceed, nil
+}
+
+func (r *driller) PlanText(s console.Style) string { return r.v.planText(s) }
+
+func (r *driller) Recheck(ctx context.Context) (procedure.Outcome, error) {
+	f, err := r.gather(ctx)
+	if err := procedure.SurveyError(ctx, err); err != nil {
+		return procedure.Proceed, err
+	}
+	now, agreed := planOf(f, r.o), r.v.switchover
+	now.switchover.From, now.switchover.Checks, agreed.From = now.From, now.Checks, r.v.From
+	if r.v.Reason = now.switchover.ChangedFrom(agreed); r.v.Reason != "" {
+		r.v.Refused = true
+		return procedure.OutcomeRefused, nil
+	}
+	return procedure.Proceed, nil
+}
+
+func (r *driller) End(o procedure.Outcome) (cli.ExitCode, error) {
+	r.v.Outcome = o
+	return procedure.PrintOutcome(r.Call, o, &r.v)
+}
+
+func (r *driller) Execute(ctx context.Context) (cli.ExitCode, error) {
+	var report *os.File
+	if r.o.report != "" {
+		var err error
+		if report, err = os.OpenFile(r.o.report, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644); err != nil {
+			return cli.ExitUnknown, fmt.Errorf("%w; nothing was done", err)
+		}
+		defer report.Close()
+	}
+	stop := r.Begin()
+	defer stop()
+	r.v.Taken = r.Began
+	r.conclude(ctx, r.playAll(ctx))
+	var unsaved error
+	if report != nil {
+		_, unsaved = report.WriteString(r.v.markdown())
+		if unsaved = errors.Join(unsaved, report.Sync()); unsaved == nil {
+			r.v.Report = r.o.report
+		}
+	}
+	code, err := r.End(r.v.Outcome)
+	if unsaved != nil {
+		return max(code, cli.ExitUnknown), fmt.Errorf("the report was not saved: %w", unsaved)
+	}
+	return code, err
+}
+
+// playAll plays the steps, up to the first that fails.
+func (r *driller) playAll(ctx context.Context) error {
+	if len(r.v.Left) > 0 {
+		if err := r.removeAll(ctx); err != nil {
+			return err
+		}
+		r.Say("removed %s", console.And(r.v.Left))
+	}
+	if r.o.cleanup {
+		return nil
+	}
+	if _, err := r.awaitReadiness(ctx); err != nil {
+		return err
+	}
+	if err := config.AddRule(ctx, r.Call, r.s, accessRule); err != nil {
+		return fmt.Errorf("the rule for %s was not added to pg_hba.conf: %w", role, err)
+	}
+	for !r.v.hasFailedStep() {
+		if more, err := r.playNext(ctx); !more || err != nil {
+			return err
+		}
+	}
+	// The way back, if the cluster is well enough for it.
+	r.v.route.pending = nil
+	if d, err := r.look(ctx); err == nil && !readiness(d).HasError() {
+		_, _ = r.playNext(ctx) // the failed step is the result
+	}
+	return nil
+}
+
+// playNext plays one step, and reports whether there was one.
+func (r *driller) playNext(ctx context.Context) (bool, error) {
+	d, err := r.awaitReadiness(ctx)
+	if err != nil {
+		return false, err
+	}
+	route := &r.v.route
+	if r.client == nil && d.Primary == route.here && len(route.pending) > 0 {
+		if err := r.logIn(ctx, d); err != nil {
+			return false, err
+		}
+		route.loggedIn = true
+		return true, nil // that has taken time, so the cluster is checked again
+	}
+	step, more := route.next(d.Primary)
+	if more {
+		r.Call.Say("")
+		r.Call.Say(fmt.Sprintf("Step %d: %s", len(r.v.Steps)+1, step.title()))
+		r.v.Steps = append(r.v.Steps, r.play(ctx, d, step))
+	}
+	return more && ctx.Err() == nil, ctx.Err()
+}
+
+func (r *driller) look(ctx context.Context) (*diagnosis.Diagnosis, error) {
+	found, err := r.s.Look(ctx, r.Call.Now())
+	if err != nil {
+		return nil, err
+	}
+	r.s.AskForForecast(ctx, &found, r.Call.UID())
+	return diagnosis.Of(found), nil
+}
+
+var errPending = errors.New("an action of Pacemaker is pending")
+
+// awaitReadiness waits until the cluster has calmed down from the last step, and is ready for the next one.
+func (r *driller) awaitReadiness(ctx context.Context) (ready *diagnosis.Diagnosis, err error) {
+	bound := min(r.o.wait, procedure.StreamWait+cli.Slowness(ctx, 4))
+	err = r.AwaitCluster(ctx, r.s, bound, "the cluster was not ready for a step",
+		func(ctx context.Context, d *diagnosis.Diagnosis) (missing, fatal error) {
+			if r.hasCrashed && d.CIB.FailCount(d.Node, d.Resource.Name) > 0 {
+				r.Say("has Pacemaker forget the crash")
+				r.hasCrashed = false
+				return procedure.ErrNotYet, r.s.Cluster.Cleanup(ctx, d.Resource.Name, d.Node)
+			}
+			r.s.AskForForecast(ctx, &d.Survey, r.Call.UID())
+			if checks := readiness(d); checks.HasError() {
+				return errors.New(checks.FirstError()), nil
+			}
+			if len(d.State.UnderWay("")) > 0 {
+				return errPending, nil
+			}
+			ready = d
+			return nil, nil
+		})
+	return ready, err
+}
+
+// logIn creates the login, and begins to write.
+func (r *driller) logIn(ctx context.Context, d *diagnosis.Diagnosis) error {
+	password := rand.Text()
+	u, err := createObjects(ctx, d, password)
+	if err != nil {
+		return fmt.Errorf("the role %s was not created: %w", role, err)
+	}
+	r.config = clientConfig(d, password, u.tls)
+	if r.client, err = writer.Start(r.config); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, min(r.o.wait, slowestAnswer))
+	defer cancel()
+	if _, err := r.client.AwaitAck(ctx, r.Began); err != nil {
+		return err
+	}
+	r.Say("a client writes a numbered row every %d ms, at %s", rowInterval.Milliseconds(), console.And(r.v.Hosts))
+	return nil
+}
+
+// removalWait bounds the cleanup. It covers the rest of a switchover, or of a failover by a watchdog.
+const removalWait = time.Minute
+
+// removeAll removes all that a drill creates. It waits for a primary. The removal of the rule changes a parameter, and
+// Pacemaker then also forgets the crash of an interrupted drill.
+func (r *driller) removeAll(ctx context.Context) error {
+	hasRuleNow := true
+	err := r.AwaitCluster(ctx, r.s, removalWait+cli.Slowness(ctx, 4), "the role and the schema were not removed",
+		func(ctx context.Context, d *diagnosis.Diagnosis) (missing, fatal error) {
+			hasRuleNow, r.v.Primary = hasRule(&d.Survey), d.Primary
+			if d.CIB.HasWatchdogTest() {
+				missing = r.s.Cluster.EndWatchdogTest(ctx, d.CIB)
+			}
+			for _, note := range ownNotes(d.CIB) {
+				missing = errors.Join(missing, r.s.Cluster.DeleteNoteAndConstraint(ctx, note),
+					r.s.Cluster.DeletePrivate(ctx, note.Node, note.Name()),
+					r.s.Cluster.UnmarkTarget(ctx, note.On, d.Resource.Name))
+			}
+			if len(d.State.UnderWay(d.Resource.Name)) > 0 { // the primary may be about to change
+				return errPending, nil
+			}
+			return cmp.Or(missing, removeObjects(ctx, d)), nil
+		})
+	if hasRuleNow {
+		if stays := config.RemoveRule(ctx, r.Call, r.s, accessRule); stays != nil {
+			err = errors.Join(err, fmt.Errorf("the rule for %s was not removed: %w", role, stays))
+		}
+	}
+	return err
+}
+
+// conclude ends the client, cleans up, and fills in the outcome. err is why no further step was played.
+func (r *driller) conclude(ctx context.Context, err error) {
+	v := &r.v
+	switch {
+	case ctx.Err() != nil:
+		v.Outcome = procedure.OutcomeInterrupted
+	case v.hasFailedStep():
+		v.Outcome = procedure.OutcomeStopped
+	case err != nil:
+		v.Outcome, v.Reason = procedure.OutcomeStopped, err.Error()
+	default:
+		v.Outcome = procedure.OutcomeDone
+	}
+	if r.client != nil {
+		r.client.Stop()
+	}
+	if !r.o.cleanup {
+		r.Call.Say("")
+		r.Say("removes what it has created")
+		err = r.removeAll(context.WithoutCancel(ctx))
+	}
+	v.CleanedUp, v.Seconds = err == nil, r.Seconds()
+	switch {
+	case !v.CleanedUp && v.Outcome == procedure.OutcomeDone:
+		v.Outcome, v.Reason, v.ToDo = procedure.OutcomeStopped, err.Error(), cleanupCommand
+	case !v.CleanedUp:
+		v.ToDo = "pgsqlms status; when there is a primary: " + cleanupCommand
+	case v.Primary != v.From:
+		v.ToDo = "pgsqlms status; when all is well: pgsqlms switchover " + shell.Word(v.From)
+	case v.Outcome != procedure.OutcomeDone:
+		v.ToDo = "pgsqlms status"
+	}
+}

@@ -1,0 +1,217 @@
+package drill
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/operator/procedure"
+	"pgsqlms/internal/operator/switchover"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/survey"
+	"pgsqlms/internal/writer"
+	"pgsqlms/metadata"
+)
+
+// Step is one thing that is done to the primary.
+type Step struct {
+	Kind Kind   `json:"step"`           // `crash`, `switchover`, `reset`
+	From string `json:"from,omitempty"` // the primary before; absent in a plan if that is not known
+	Node string `json:"node"`           // the target of a switchover; otherwise the primary
+}
+
+func (s Step) title() string {
+	switch s.Kind {
+	case Crash:
+		return "crash of PostgreSQL on " + s.Node
+	case Reset:
+		return "reset of " + s.Node
+	case Switchover:
+	}
+	return "switchover to " + s.Node
+}
+
+// Result is what has come of a step. A figure is null if it could not be measured.
+type Result struct {
+	Step
+	Began   time.Time `json:"began"`
+	Passed  bool      `json:"passed"`
+	Reason  string    `json:"reason,omitempty"`  // why it has not passed
+	Primary string    `json:"primary,omitempty"` // afterwards
+	// the longest time without an acknowledged row; before the client has its login, as pgsqlms switchover measures it
+	GapSeconds *float64 `json:"write_gap_seconds"`
+	Rows       *int     `json:"acknowledged_rows"` // since the step before
+	LostRows   *int     `json:"lost_rows"`         // acknowledged, and missing afterwards
+	// from the step's beginning until all nodes stream
+	StreamSeconds *float64 `json:"streaming_after_seconds"`
+}
+
+// play plays one step on a cluster that is ready, and measures it.
+func (r *driller) play(ctx context.Context, d *diagnosis.Diagnosis, step Step) Result {
+	result := Result{Step: step, Began: r.Call.Now()}
+	bounded, cancel := context.WithTimeout(ctx, r.o.wait)
+	defer cancel()
+	var err error
+	switch step.Kind {
+	case Crash:
+		err = r.crash(bounded, d)
+	case Switchover:
+		result.GapSeconds, err = r.switchOver(bounded, step)
+	case Reset:
+		err = r.reset(bounded, d)
+	}
+	if err == nil {
+		err = r.awaitRecovery(bounded, &result)
+	} else if after, unknown := r.look(ctx); unknown == nil {
+		result.Primary = after.Primary
+	}
+	if r.client != nil && ctx.Err() == nil {
+		err = errors.Join(err, r.countRows(ctx, &result))
+	}
+	switch {
+	case ctx.Err() != nil:
+		result.Reason = "interrupted"
+	case err != nil:
+		result.Reason = strings.ReplaceAll(err.Error(), "\n", "; ")
+	default:
+		result.Passed = true
+	}
+	r.Say("%s", result.summary())
+	return result
+}
+
+// crash kills the primary's processes, which are on this node.
+func (r *driller) crash(ctx context.Context, d *diagnosis.Diagnosis) error {
+	r.Say("kills PostgreSQL with SIGKILL")
+	r.hasCrashed = true
+	_, err := survey.Ask(ctx, d.Instance, func(i *pg.Instance) (pg.Processes, error) {
+		running, err := i.Processes()
+		if err == nil && !running.Running() {
+			err = errors.New("no process of PostgreSQL was found")
+		}
+		if err != nil {
+			return running, err
+		}
+		return running, i.KillAll(running)
+	})
+	return err
+}
+
+// switchOver runs a switchover with all its checks, and returns the write gap by its own measurement.
+func (r *driller) switchOver(ctx context.Context, step Step) (*float64, error) {
+	found, plan, err := switchover.SurveyAndPlan(ctx, r.Call, r.s, step.Node, nil, r.idleWait())
+	if err != nil {
+		return nil, err
+	}
+	if plan.Refused || plan.Done {
+		return nil, errors.New("the switchover was refused: " +
+			cmp.Or(plan.Checks.FirstError(), step.Node+" has become the primary meanwhile"))
+	}
+	v, err := switchover.RunAsStep(ctx, &r.Runner, drillName, r.s, found, plan)
+	if err == nil && v.Outcome != procedure.OutcomeDone {
+		err = fmt.Errorf("the switchover's outcome is %q: %s", v.Outcome, v.Reason)
+	}
+	return v.CommitGapSeconds, err
+}
+
+// awaitRecovery waits until a row is acknowledged and all nodes stream, and tells each change of a node on the way.
+func (r *driller) awaitRecovery(ctx context.Context, result *Result) error {
+	told, since := map[string]string{}, r.Call.Now()
+	writes := r.client == nil
+	missing, fatal := r.Poll(ctx, func(ctx context.Context) (missing, fatal error) {
+		if !writes {
+			if writes = r.client.HasAckAfter(since); writes && result.Kind != Switchover {
+				r.Say("the client writes again")
+			}
+		}
+		found, err := r.s.Look(ctx, r.Call.Now())
+		if err = cmp.Or(err, found.StateErr, ctx.Err()); err != nil {
+			return err, nil
+		}
+		d := diagnosis.Of(found)
+		result.Primary = d.Primary
+		if missing, fatal = r.followNodes(d, told); !writes && fatal == nil {
+			return errors.New("no row was acknowledged: " + r.client.LastAnswer()), nil
+		}
+		if missing == nil && fatal == nil {
+			result.StreamSeconds = known(r.Call.Now().Sub(result.Began).Seconds())
+		}
+		return missing, fatal
+	})
+	if missing != nil {
+		return fmt.Errorf("not whole again within %s (--wait): %s", console.Duration(r.o.wait), describe(told, missing))
+	}
+	return fatal
+}
+
+// describe returns what is missing. If the last survey was cut short, that is known only from the ones before.
+func describe(told map[string]string, missing error) string {
+	if !errors.Is(missing, context.DeadlineExceeded) && !errors.Is(missing, context.Canceled) {
+		return missing.Error()
+	}
+	var states []string
+	for node, state := range told {
+		states = append(states, node+": "+state)
+	}
+	slices.Sort(states)
+	return strings.Join(states, ", ")
+}
+
+// followNodes tells how the nodes have changed, and returns which one does not stream yet. That is fatal if the node
+// needs an administrator.
+func (r *driller) followNodes(d *diagnosis.Diagnosis, told map[string]string) (missing, fatal error) {
+	if d.PromotedNode() == "" {
+		missing = errors.New("no node is promoted")
+	}
+	for _, n := range d.Nodes {
+		if n.Description.OnlyVotes || d.KeptOffBy(n.Name) != "" {
+			continue
+		}
+		state := strings.TrimPrefix(string(n.Role)+", "+string(n.State), ", ")
+		settled := n.Follows() || n.Name == d.Primary && n.State == diagnosis.StateRunning
+		if state != told[n.Name] && (told[n.Name] != "" || !settled) {
+			r.Say("%s: %s", n.Name, state)
+		}
+		if told[n.Name] = state; !settled {
+			missing = errors.New(n.Name + ": " + state)
+		}
+	}
+	repairs := survey.Parameters(d.Resource).Repair != metadata.RepairOff
+	for _, one := range d.Select(func(one diagnosis.Case) bool {
+		return one.Code == diagnosis.CommitsAtRisk || one.Code == diagnosis.Diverged && !repairs
+	}) {
+		fatal = errors.New(one.Sentence())
+	}
+	return missing, fatal
+}
+
+// countRows fills in the write gap, and compares the acknowledged rows with the table.
+func (r *driller) countRows(ctx context.Context, result *Result) error {
+	history := r.client.History()
+	gap := writer.WriteGap(history, history.At(result.Began))
+	if result.GapSeconds = nil; gap.Open && gap.Length() > deadAfter {
+		return fmt.Errorf("no row was acknowledged for %s", console.Duration(gap.Length()))
+	}
+	result.GapSeconds = known(gap.Length().Seconds())
+	stored, err := survey.Bounded(ctx, slowestAnswer, func(ctx context.Context) (map[int64]struct{}, error) {
+		return writer.Stored(ctx, r.config, 0)
+	})
+	if err != nil {
+		return fmt.Errorf("the rows could not be counted: %w", err)
+	}
+	verdict := writer.Judge(history, stored)
+	rows, lost := r.v.totals()
+	result.Rows, result.LostRows = known(verdict.Acknowledged-rows), known(len(verdict.Lost)-lost)
+	if *result.LostRows > 0 {
+		return fmt.Errorf("%s lost", console.Plural(*result.LostRows, "acknowledged row"))
+	}
+	return nil
+}
+
+func known[T any](figure T) *T { return &figure }
