@@ -6,7 +6,9 @@ import (
 )
 
 // HideJSON applies Hide to each string of a JSON document. The document stays valid, and keeps its layout.
-func HideJSON(document []byte) []byte {
+func HideJSON(document []byte) []byte { return hideStrings(document, Hide) }
+
+func hideStrings(document []byte, hide func(string) string) []byte {
 	var out []byte
 	for {
 		begin := bytes.IndexByte(document, '"')
@@ -14,7 +16,7 @@ func HideJSON(document []byte) []byte {
 			return append(out, document...)
 		}
 		end := begin + stringLength(document[begin:])
-		out = append(append(out, document[:begin]...), hideString(document[begin:end])...)
+		out = append(append(out, document[:begin]...), hideString(document[begin:end], hide)...)
 		document = document[end:]
 	}
 }
@@ -32,11 +34,11 @@ func stringLength(part []byte) int {
 	return len(part)
 }
 
-func hideString(literal []byte) []byte {
+func hideString(literal []byte, hide func(string) string) []byte {
 	var text string
-	if json.Unmarshal(literal, &text) != nil || !In(text) {
+	if json.Unmarshal(literal, &text) != nil || hide(text) == text {
 		return literal
 	}
-	hidden, _ := json.Marshal(Hide(text)) // marshalling a string cannot fail
+	hidden, _ := json.Marshal(hide(text)) // marshalling a string cannot fail
 	return hidden
 }

@@ -7,6 +7,7 @@
 package secret
 
 import (
+	"iter"
 	"strconv"
 	"strings"
 )
@@ -32,17 +33,29 @@ func Hide(text string) string {
 	}
 	var out strings.Builder
 	copied := 0
-	for at := 0; at < len(text); at++ {
-		begin, end := valueAfterKeyword(text, at)
-		if begin == end {
-			begin, end = passwordOfURI(text, at)
-		}
-		if begin < end {
-			out.WriteString(text[copied:begin] + Mask)
-			copied, at = end, end-1
-		}
+	for begin, end := range passwords(text) {
+		out.WriteString(text[copied:begin] + Mask)
+		copied = end
 	}
 	return out.String() + text[copied:]
+}
+
+// passwords yields the range of each secret that Hide replaces.
+func passwords(text string) iter.Seq2[int, int] {
+	return func(yield func(begin, end int) bool) {
+		for at := 0; at < len(text); at++ {
+			begin, end := valueAfterKeyword(text, at)
+			if begin == end {
+				begin, end = passwordOfURI(text, at)
+			}
+			if begin < end {
+				if !yield(begin, end) {
+					return
+				}
+				at = end - 1
+			}
+		}
+	}
 }
 
 // In reports whether a text holds a secret.
