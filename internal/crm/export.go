@@ -1,0 +1,37 @@
+package crm
+
+import (
+	"slices"
+
+	"github.com/beevik/etree"
+)
+
+// Export returns the CIB as XML, without comments and text. Each attribute has the value that show returns for it. The
+// value of an nvpair is passed with the pair's name. A CIB that was not read gives "".
+func (c CIB) Export(show func(name, value string) string) string {
+	if c.root == nil {
+		return ""
+	}
+	doc := etree.NewDocumentWithRoot(c.root.Copy())
+	export(doc.Root(), show)
+	doc.Indent(2)
+	text, _ := doc.WriteToString() // writing to memory cannot fail
+	return text
+}
+
+func export(e *etree.Element, show func(name, value string) string) {
+	pair := attr(e, "name")
+	for n, a := range e.Attr {
+		if a.Key == "value" && pair != "" {
+			a.Key = pair
+		}
+		e.Attr[n].Value = show(a.Key, a.Value)
+	}
+	for _, child := range slices.Clone(e.Child) {
+		if element, is := child.(*etree.Element); is {
+			export(element, show)
+		} else {
+			e.RemoveChild(child)
+		}
+	}
+}
