@@ -117,7 +117,7 @@ func (p *Parameters) readPort(value string) {
 }
 
 func (p *Parameters) readMaxLag(value string) {
-	lag, ok := size(value)
+	lag, ok := Size(value)
 	if !ok {
 		p.wrong(metadata.MaxLag, value)
 		lag = 0
@@ -127,10 +127,10 @@ func (p *Parameters) readMaxLag(value string) {
 
 // flag parses a boolean. An invalid value is noted, and replaced by the parameter's default.
 func (p *Parameters) flag(name, value string) bool {
-	is, ok := boolean(value)
+	is, ok := Boolean(value)
 	if !ok {
 		p.wrong(name, value)
-		is, _ = boolean(metadata.Default(name))
+		is, _ = Boolean(metadata.Default(name))
 	}
 	return is
 }
@@ -146,7 +146,7 @@ func (p *Parameters) choice(name, value string, of ...string) string {
 
 // mode is like choice, but also accepts a boolean: false means off, and true the more cautious of the other two.
 func (p *Parameters) mode(name, value, off, cautious, other string) string {
-	switch is, ok := boolean(value); {
+	switch is, ok := Boolean(value); {
 	case is:
 		return cautious
 	case ok || word(value) == "none":

@@ -11,8 +11,8 @@ import (
 // word returns value trimmed and in lower case.
 func word(value string) string { return strings.ToLower(strings.TrimSpace(value)) }
 
-// boolean parses what Pacemaker or PostgreSQL accepts as a boolean. PostgreSQL also accepts an unambiguous prefix.
-func boolean(value string) (is, ok bool) {
+// Boolean parses what Pacemaker or PostgreSQL accepts as a boolean. PostgreSQL also accepts an unambiguous prefix.
+func Boolean(value string) (is, ok bool) {
 	switch w := word(value); {
 	case w == "":
 		return false, false
@@ -33,8 +33,8 @@ func number(value string, bits int) (uint64, bool) {
 // memoryUnits are PostgreSQL's, in lower case.
 var memoryUnits = map[string]float64{"b": 1, "kb": 1 << 10, "mb": 1 << 20, "gb": 1 << 30, "tb": 1 << 40}
 
-// size parses a whole number of bytes, or any number with a unit. It rounds up, because 0 would mean no limit.
-func size(value string) (bytes uint64, ok bool) {
+// Size parses a whole number of bytes, or any number with a unit. It rounds up, because 0 would mean no limit.
+func Size(value string) (bytes uint64, ok bool) {
 	w := word(value)
 	unit := strings.TrimLeft(w, "0123456789.")
 	if unit == "" {

@@ -34,20 +34,24 @@ func SystemJournals(environment []string) Journals {
 	if dir := command.Variable(environment, past.DirVariable); dir != "" {
 		return Journals{dir, recent}
 	}
-	dir := past.DefaultDir
+	return Journals{cmp.Or(PacemakerVariable(past.DirVariable), past.DefaultDir), recent}
+}
+
+// PacemakerVariable returns the value that Pacemaker's file of variables gives to one; empty if none.
+func PacemakerVariable(name string) (last string) {
 	for _, file := range []string{"/etc/default/pacemaker", "/etc/sysconfig/pacemaker"} {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			continue
 		}
 		for line := range strings.Lines(string(text)) {
-			value, found := strings.CutPrefix(strings.TrimSpace(line), past.DirVariable+"=")
+			value, found := strings.CutPrefix(strings.TrimSpace(line), name+"=")
 			if value = strings.Trim(value, `"' `); found && value != "" {
-				dir = value
+				last = value
 			}
 		}
 	}
-	return Journals{dir, recent}
+	return last
 }
 
 // AskDiverged reads how much WAL each diverged node has, and whether it ran without a standby.
