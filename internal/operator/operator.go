@@ -20,6 +20,7 @@ import (
 	"pgsqlms/internal/operator/pause"
 	"pgsqlms/internal/operator/rejoin"
 	"pgsqlms/internal/operator/remove"
+	"pgsqlms/internal/operator/report"
 	"pgsqlms/internal/operator/restart"
 	"pgsqlms/internal/operator/setupcmd"
 	"pgsqlms/internal/operator/site"
@@ -56,6 +57,7 @@ func commands() []cli.Command {
 		site.Command(),
 		remove.Command(),
 		setupcmd.LeaveCommand(),
+		report.Command(Run),
 		http.Command(),
 		alert.Command(),
 	}

@@ -193,7 +193,9 @@ func TestInterrupted(t *testing.T) {
 	environ := tools(t, "")
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	for _, args := range [][]string{{"status"}, {"check"}, {"explain"}, {"history"}, {"switchover", "--yes"}} {
+	for _, args := range [][]string{
+		{"status"}, {"check"}, {"explain"}, {"history"}, {"switchover", "--yes"}, {"report"},
+	} {
 		var out, errout bytes.Buffer
 		code := Run(ctx, cli.Process{Args: args, Environ: environ, Stdout: &out, Stderr: &errout})
 		require.Equal(t, cli.ExitUnknown, code, args)

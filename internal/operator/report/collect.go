@@ -1,0 +1,185 @@
+package report
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/secret"
+	"pgsqlms/internal/survey"
+)
+
+// The timeouts of the sources. Each stretches to --query-timeout.
+const (
+	fileWait    = 5 * time.Second // for small files, or a program's version
+	logWait     = 20 * time.Second
+	commandWait = 30 * time.Second // commands keep a shorter one, unless the agent's journal is on hung storage
+)
+
+// within gives up on a source when its time is over, even if its storage hangs. So do must share nothing with its
+// caller.
+func within[T any](
+	ctx context.Context, wait time.Duration, what string, do func(context.Context) (T, error),
+) (nothing T, err error) {
+	if ctx.Err() != nil {
+		return nothing, ctx.Err()
+	}
+	ctx, cancel := command.WithTimeout(ctx, wait)
+	defer cancel()
+	return survey.Within(ctx, nil, what, func() (T, error) { return do(ctx) })
+}
+
+// collector makes one report.
+type collector struct {
+	*cli.Call
+	window
+	root string
+	run  Runner
+
+	filter secret.Filter
+	parts  []part
+	view   View
+}
+
+// part is a file of the archive. Its text has no secret.
+type part struct {
+	Item
+	text string
+	log  *excerpt // instead of text
+}
+
+func (c *collector) add(name, source, text string) {
+	c.parts = append(c.parts, part{Item: Item{Name: name, Source: source}, text: text})
+}
+
+// miss notes an error as the reason why something is missing, and reports whether there is one.
+func (c *collector) miss(what string, err error) bool {
+	if err != nil {
+		const longest = 400
+		why := console.Clean(c.filter.HideLines(err.Error()))
+		c.view.Missing = append(c.view.Missing, Missing{what, console.Clip(why, longest)})
+	}
+	return err != nil
+}
+
+// collect collects all parts. surveyErr is the error of the survey f.
+func (c *collector) collect(ctx context.Context, s survey.Surveyor, f survey.Survey, surveyErr error) {
+	instance, err := survey.Instance{}, surveyErr
+	if f.Resource.Name != "" {
+		instance, err = s.Open(ctx, f.Resource)
+	}
+	var server serverFiles
+	if err == nil {
+		server, err = within(ctx, fileWait, instance.DataDir, func(context.Context) (serverFiles, error) {
+			return readServerFiles(instance), nil
+		})
+	}
+	corosync := c.readFile(ctx, "Corosync's configuration", crm.CorosyncFile)
+	sbd := c.readFile(ctx, "sbd's configuration", "/etc/default/sbd", "/etc/sysconfig/sbd")
+	c.addConfiguration(f, server, corosync, sbd)
+	c.miss("PostgreSQL's settings and log", err)
+	c.addVersions(ctx, instance)
+	for _, line := range []string{"status", "check --verbose", "explain --verbose", "history --verbose"} {
+		c.addCommand(ctx, line, cli.OutputText)
+		c.addCommand(ctx, line, cli.OutputJSON)
+	}
+	c.addLogs(ctx, f.Resource.Name, instance, server, corosync)
+}
+
+// file is the path and the text of a file.
+type file struct{ path, text string }
+
+// readFile reads the first of root's files that exists. Without one, the path is empty.
+func (c *collector) readFile(ctx context.Context, what string, paths ...string) file {
+	root := c.root
+	f, err := within(ctx, fileWait, paths[0], func(context.Context) (file, error) {
+		for _, path := range paths {
+			if text, err := os.ReadFile(root + path); err == nil {
+				return file{path, string(text)}, nil
+			} else if !errors.Is(err, fs.ErrNotExist) {
+				return file{}, err
+			}
+		}
+		return file{}, fmt.Errorf("there is no %s", strings.Join(paths, " or "))
+	})
+	c.miss(what, err)
+	return f
+}
+
+func (c *collector) addVersions(ctx context.Context, i survey.Instance) {
+	text := "pgsqlms " + c.Version + "\n" + c.readFile(ctx, "the kernel's version", "/proc/version").text
+	for line := range strings.Lines(c.readFile(ctx, "the system's version", "/etc/os-release").text) {
+		if name, found := strings.CutPrefix(line, "PRETTY_NAME="); found {
+			text += strings.ReplaceAll(name, `"`, "")
+		}
+	}
+	sbin := cmp.Or(command.Variable(c.Environ, "HA_SBIN_DIR"), crm.DefaultSbinDir)
+	packages := []string{"pacemaker", "corosync", "sbd", "pcs", "resource-agents"} // sbd has no option for its version
+	programs := []command.Cmd{
+		{Path: sbin + "/pacemakerd", Args: []string{"--version"}}, {Path: sbin + "/corosync", Args: []string{"-v"}},
+		{Path: c.root + "/usr/bin/rpm", Args: append([]string{"--query"}, packages...)},
+	}
+	if dpkg := c.root + "/usr/bin/dpkg-query"; exists(dpkg) {
+		programs[2] = command.Cmd{Path: dpkg, Args: append([]string{"--show"}, packages...)}
+	}
+	if i.BinDir != "" {
+		postgres := command.Cmd{Path: i.BinDir + "/postgres", Args: []string{"--version"}, User: &i.User}
+		programs = append(programs, postgres)
+	}
+	for _, program := range programs {
+		out, err := within(ctx, fileWait, program.Path, func(ctx context.Context) (command.Result, error) {
+			return command.Run(ctx, program)
+		})
+		if name := filepath.Base(program.Path); !c.miss("the version from "+name, err) {
+			text += "\n" + name + " " + program.Args[0] + ":\n" + out.Stdout + out.Stderr
+		}
+	}
+	c.add("versions.txt", "the programs and packages", c.filter.HideLines(text))
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+// addCommand adds the output of one of this program's commands.
+func (c *collector) addCommand(ctx context.Context, line string, form cli.Output) {
+	args := strings.Fields(line + " --output " + string(form) + " --query-timeout " + c.Patience.String())
+	if c.Resource != "" {
+		args = append(args, "--resource", c.Resource)
+	}
+	type result struct {
+		stdout, stderr bytes.Buffer
+		code           int
+	}
+	process, run := cli.Process{Args: args, Environ: c.Environ, Version: c.Version}, c.run
+	r, err := within(ctx, max(commandWait, 10*c.Patience), args[0], func(ctx context.Context) (*result, error) {
+		r := &result{}
+		process.Stdout, process.Stderr = &r.stdout, &r.stderr
+		r.code = int(run(ctx, process))
+		return r, nil
+	})
+	name := args[0] + map[cli.Output]string{cli.OutputText: ".txt", cli.OutputJSON: ".json"}[form]
+	if err == nil && r.stdout.Len() == 0 {
+		err = fmt.Errorf("exit code %d: %s", r.code, strings.TrimSpace(r.stderr.String()))
+	}
+	if c.miss(name, err) {
+		return
+	}
+	text := c.filter.HideLines(r.stdout.String() + r.stderr.String())
+	if form == cli.OutputJSON {
+		text = string(c.filter.HideJSON(r.stdout.Bytes()))
+	}
+	c.parts = append(c.parts, part{Item: Item{Name: name, Source: "pgsqlms " + line, ExitCode: &r.code}, text: text})
+}

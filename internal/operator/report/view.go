@@ -1,0 +1,87 @@
+package report
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/operator/cli"
+)
+
+// View is what the command prints. The archive has its text as the index.
+type View struct {
+	File    string    `json:"file"`  // the archive
+	Bytes   int       `json:"bytes"` // its size
+	Node    string    `json:"node"`
+	Taken   time.Time `json:"taken"`
+	From    time.Time `json:"from"` // the logs were searched from this time
+	To      time.Time `json:"to"`   // up to this one
+	Files   []Item    `json:"files"`
+	Missing []Missing `json:"missing,omitempty"`
+	Warning string    `json:"warning"` // what the archive may still reveal
+}
+
+// Item is a file of the archive.
+type Item struct {
+	Name     string     `json:"name"`
+	Source   string     `json:"source"`
+	Bytes    int        `json:"bytes"`
+	ExitCode *int       `json:"exit_code,omitempty"` // of a command
+	Cut      bool       `json:"cut"`                 // it is incomplete, because of `--max-size` or an error
+	Untimed  bool       `json:"untimed,omitempty"`   // the log's lines have no time, so this is its end
+	From     *time.Time `json:"from,omitempty"`      // the time of a log's first message
+	To       *time.Time `json:"to,omitempty"`        // and of its last one
+}
+
+// Missing is what could not be read, or not all of it.
+type Missing struct {
+	What string `json:"what"`
+	Why  string `json:"why"`
+}
+
+const warning = "Passwords are hidden, but PostgreSQL's log may quote user data, such as statements and their " +
+	"values. The archive also names hosts, addresses, roles and databases. Read it before you send it."
+
+func (v View) text(s console.Style) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "Report of %s at %s\nLogs from %s to %s\n\n", console.Clean(v.Node), console.Time(v.Taken),
+		console.Time(v.From), console.Time(v.To))
+	var rows [][]console.Cell
+	var incomplete, missing []cli.Remark
+	for _, f := range v.Files {
+		if f.ExitCode != nil {
+			f.Source += fmt.Sprintf(": exit code %d", *f.ExitCode)
+		}
+		rows = append(rows, []console.Cell{
+			{Text: f.Name}, {Text: console.Bytes(uint64(f.Bytes))}, {Text: console.Clip(f.Source, 100)},
+		})
+		if note := f.note(); note != "" {
+			incomplete = append(incomplete, cli.Remark{Text: f.Name + ": " + note})
+		}
+	}
+	for _, m := range v.Missing {
+		missing = append(missing, cli.Remark{Text: m.What + ": " + m.Why})
+	}
+	s.Table(&b, []string{"File", "Size", "From"}, []bool{false, true, false}, rows)
+	cli.Section(s, &b, "Cut", console.Yellow, incomplete)
+	cli.Section(s, &b, "Not read", console.Yellow, missing)
+	b.WriteString("\n" + strings.Join(console.Wrap(v.Warning, s.Columns), "\n") + "\n")
+	if v.Bytes > 0 {
+		fmt.Fprintf(&b, "\nWritten to %s (%s)\n", console.Clean(v.File), console.Bytes(uint64(v.Bytes)))
+	}
+	return b.String()
+}
+
+// note says how a file differs from what was asked for; empty if it does not.
+func (f Item) note() string {
+	switch {
+	case f.Untimed:
+		return "its lines have no time, so this is the end of the log"
+	case f.Cut && f.From != nil:
+		return "only from " + console.Time(*f.From) + " to " + console.Time(*f.To)
+	case f.Cut:
+		return "its end is missing"
+	}
+	return ""
+}
