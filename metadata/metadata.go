@@ -19,8 +19,8 @@ const Name = "pgsqlms"
 // BugReport tells an installed user where a bug in the program is reported, and with what. The project has no address
 // of its own: a package comes from a repository, or names its maintainer.
 const BugReport = "Report a bug in pgsqlms as an issue of the repository that your package or source is from, or to " +
-	"the maintainer that `dpkg -s pgsqlms` or `rpm -qi pgsqlms` names. Add the output of `pgsqlms --version` and of " +
-	"`pgsqlms status --output json`, and the lines with `pgsqlms(` from Pacemaker's log."
+	"the maintainer that `dpkg -s pgsqlms` or `rpm -qi pgsqlms` names. Run `pgsqlms report --at TIME` on each node, " +
+	"read the archives, and attach them."
 
 // ocfVersion is the version of the OCF resource agent API that the meta-data declares.
 //

@@ -29,8 +29,9 @@ func TestRecoveryOnHosts(t *testing.T) {
 	r.part("rows from WAL", c.lostRowsComeBack)
 	r.part("evidence", func() {
 		r.perform(collectEvidence)
-		r.as("n1", "tar tf /root/evidence.*/failover.tar* | grep pacemaker.log; test -s "+
-			"/root/evidence.*/postgresql-15-main.log")
+		for _, log := range []string{"pacemaker", "postgresql", "journal"} {
+			r.as("n1", "tar -xOf /root/evidence.*/pgsqlms-report-n1-* --wildcards '*/logs/"+log+".log' | grep -c .")
+		}
 	})
 	r.part("rows from data", func() {
 		r.giveRole("n2")
