@@ -2,6 +2,7 @@ package crm
 
 import (
 	"maps"
+	"strings"
 
 	"github.com/beevik/etree"
 
@@ -74,4 +75,19 @@ func (o Op) Monitors(role Role) bool {
 	every, _ := Interval(o.Interval)
 	sameRole := o.Role == role || o.Role == "" && role != RolePromoted
 	return o.Name == "monitor" && every > 0 && !ocf.IsFalse(o.Enabled) && sameRole
+}
+
+// UnusualOnFail returns the on-fail of a role's recurring monitors, or "" if that is the default. The crash watcher
+// leaves a death to such a monitor, because all its own recoveries amount to a restart. That includes a report, to
+// which Pacemaker does not apply a monitor's on-fail.
+//
+// The value comes from the CIB. A monitor's environment may be out of date: Pacemaker keeps a monitor running when
+// on-fail changes.
+func UnusualOnFail(ops []Op, role Role) string {
+	for _, op := range ops {
+		if op.Monitors(role) && op.OnFail != "" && !strings.EqualFold(op.OnFail, "restart") {
+			return op.OnFail
+		}
+	}
+	return ""
 }

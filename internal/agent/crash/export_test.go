@@ -25,7 +25,6 @@ var (
 	ErrWALDamaged   = errWALDamaged
 	ProveRestart    = proveRestart
 	RunningStandbys = runningStandbys
-	UnusualOnFail   = unusualOnFail
 )
 
 func (h *Handler) CountCrash(ctx context.Context) { h.countCrash(ctx) }

@@ -225,8 +225,9 @@ func TestRealTheWatcherHeedsOnFail(t *testing.T) {
 		Quorum: true, Instances: []crm.Instance{{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted, Managed: true}},
 	}
 	for _, onFail := range []string{"restart", "fence"} {
-		cluster.Configuration = cibWith(t, `<op id="o" name="monitor" interval="1s" role="Promoted" on-fail="`+
-			onFail+`"/>`)
+		cluster.Configuration = crm.CIB{Resources: []crm.Resource{{
+			Name: "pgsqld", Ops: []crm.Op{{Name: "monitor", Interval: "1s", Role: crm.RolePromoted, OnFail: onFail}},
+		}}}
 		require.Equal(t, onFail == "restart", killAndHandle(a, t), onFail)
 		_ = os.Remove(a.Server.RestartedFile())
 	}

@@ -112,7 +112,7 @@ func (h *Handler) isUnexpected(ctx context.Context) (state crm.State, unexpected
 		return state, false, err
 	}
 	resource, _ := cib.Resource(h.Req.Instance)
-	onFail := unusualOnFail(resource.Ops, i.Role)
+	onFail := crm.UnusualOnFail(resource.Ops, i.Role)
 	if onFail != "" {
 		h.Log.Warnf("the postmaster of %s was killed: the next monitor reports it, since that has on-fail=%s",
 			h.Conf.DataDir, onFail)

@@ -1,4 +1,4 @@
-package crash_test
+package crm_test
 
 import (
 	"testing"
@@ -6,7 +6,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/agent/crash"
 	"pgsqlms/internal/crm"
 )
 
@@ -34,6 +33,6 @@ func TestTheOnFailOfTheRolesMonitorCounts(t *testing.T) {
 		r, found := cibWith(t, `<op id="o" `+op+`/>`).Resource("pgsqld")
 		require.True(t, found)
 		assert.Equal(t, want,
-			[2]string{crash.UnusualOnFail(r.Ops, crm.RolePromoted), crash.UnusualOnFail(r.Ops, crm.RoleUnpromoted)}, op)
+			[2]string{crm.UnusualOnFail(r.Ops, crm.RolePromoted), crm.UnusualOnFail(r.Ops, crm.RoleUnpromoted)}, op)
 	}
 }
