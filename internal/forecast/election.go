@@ -7,6 +7,7 @@ import (
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/wal"
 )
@@ -18,11 +19,16 @@ func (f *forecaster) safety() Safety {
 	for _, n := range f.left {
 		holders = append(holders, n.Name)
 	}
-	switch {
+	const setting = "synchronous_commit"
+	configuration, _ := f.d.Configurations[f.d.Primary].Get() // status names an instance that does not answer
+	switch caution := settings.Caution(setting, configuration.Settings[setting].Value); {
 	case !f.d.CIB.Fencing():
 		f.Notes = append(f.Notes, "fencing is off: if "+f.d.Primary+" is only cut off, there are two primaries")
 		return AtRisk
 	case unguarded || !f.d.Record.Synchronous():
+		return AtRisk
+	case caution != "":
+		f.Notes = append(f.Notes, caution)
 		return AtRisk
 	case f.d.Record.SettledBy(holders):
 		return Safe

@@ -67,6 +67,9 @@ const (
 // Writes reports whether clients could write again without an administrator.
 func (f Forecast) Writes() bool { return f.Commits != CommitsWait && f.Commits != NoCommits }
 
+// IsHarmful reports whether clients would need an administrator, or an acknowledged commit could be lost.
+func (f Forecast) IsHarmful() bool { return !f.Writes() || f.Acknowledged != Safe }
+
 // forecaster makes one forecast.
 type forecaster struct {
 	Forecast
@@ -91,6 +94,8 @@ func IfLost(d *diagnosis.Diagnosis, lost ...string) Forecast {
 		f.Acknowledged = f.safety()
 	}
 	switch policy := d.CIB.NoQuorumPolicy(); {
+	case f.survivorResets():
+		f.Outcome, f.Reason = NoQuorum, "sbd resets the last of two nodes, because they have no qdevice"
 	case f.Quorum || policy == crm.NoQuorumIgnore:
 		f.withQuorum()
 	case d.CIB.HasWatchdog():
@@ -109,6 +114,16 @@ func IfLost(d *diagnosis.Diagnosis, lost ...string) Forecast {
 
 func (f *forecaster) isLost(node string) bool { return slices.Contains(f.Lost, node) }
 
+// survivorResets reports whether sbd would reset the other node of two. Without a disk, sbd does not trust the quorum
+// that two_node gives to one node (sbd-cluster.c).
+func (f *forecaster) survivorResets() bool {
+	quorum, _ := f.d.Corosync.Get()
+	hasDisk := slices.ContainsFunc(f.d.CIB.FenceDevices, func(d crm.FenceDevice) bool {
+		return d.Agent == "fence_sbd" || d.Agent == "external/sbd"
+	})
+	return f.d.CIB.HasWatchdog() && quorum.Has(crm.FlagTwoNode) && !hasDisk && len(f.lostMembers()) > 0
+}
+
 // withQuorum forecasts for nodes on which Pacemaker continues to act.
 func (f *forecaster) withQuorum() {
 	blockers := f.d.FailoverBlockers()
@@ -119,7 +134,7 @@ func (f *forecaster) withQuorum() {
 		f.Outcome, f.Reason = NoFailover, blockers[0].Sentence()
 	case len(unfenced) > 0:
 		f.Outcome = NoFailover
-		f.Reason = "no node is promoted until " + console.And(unfenced) + " is fenced, and nothing can fence it"
+		f.Reason = "a promotion waits for the fencing, and nothing can fence " + console.And(unfenced)
 	default:
 		f.elect()
 	}

@@ -22,12 +22,14 @@ func (s Surveyor) AskCorosync(ctx context.Context, f *Survey, uid int) {
 	}
 }
 
-// AskForForecast adds to a survey what only a forecast needs: Corosync's votes, and what the nodes have stored.
+// AskForForecast adds to a survey what only a forecast needs: Corosync's votes, the settings, and what the nodes have
+// stored.
 func (s Surveyor) AskForForecast(ctx context.Context, f *Survey, uid int) {
 	var versions probe.Result[map[string]string]
 	var asked sync.WaitGroup
 	before := *f
 	asked.Go(func() { s.AskCorosync(ctx, f, uid) })
+	asked.Go(func() { f.Configurations = before.AskConfigurations(ctx) })
 	asked.Go(func() { versions = s.AskVersions(ctx, before) })
 	texts, err := s.PrivateAttribute(ctx, crm.StoredAttribute(before.Resource.Name))
 	asked.Wait()

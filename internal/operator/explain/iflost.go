@@ -85,9 +85,9 @@ func lossViewOf(d *diagnosis.Diagnosis, lost []string) (lossView, error) {
 	}
 	switch {
 	case !d.Live():
-		return v, fmt.Errorf("no forecast without Pacemaker: %w; to do: run it on another node", d.StateErr)
+		return v, fmt.Errorf("no forecast without Pacemaker: %w; to do: run the command on another node", d.StateErr)
 	case d.IsStandbySite():
-		return v, errors.New("this cluster is a standby site, which promotes no node; to do: run it at the active site")
+		return v, errors.New("a standby site promotes no node; to do: run the command at the active site")
 	case d.Primary == "":
 		return v, errors.New("a forecast needs a primary, and there is none; to do: pgsqlms explain")
 	case len(lost) > 0:
@@ -107,14 +107,12 @@ func (v lossView) exitCode() cli.ExitCode {
 		switch {
 		case len(f.Unknown) > 0:
 			code = cli.ExitUnknown
-		case isHarmful(f):
+		case f.IsHarmful():
 			return cli.ExitWrong
 		}
 	}
 	return code
 }
-
-func isHarmful(f forecast.Forecast) bool { return !f.Writes() || f.Acknowledged != forecast.Safe }
 
 // text formats the forecast for the nodes that were named.
 func (v lossView) text(s console.Style) string {
@@ -134,7 +132,7 @@ func (v lossView) text(s console.Style) string {
 
 func colorOf(f forecast.Forecast) console.Color {
 	switch {
-	case isHarmful(f):
+	case f.IsHarmful():
 		return console.Red
 	case len(f.Unknown)+len(f.Notes) > 0 || f.Commits == forecast.OneCopy:
 		return console.Yellow

@@ -12,6 +12,7 @@ import (
 	"pgsqlms/internal/forecast"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/operatortest"
+	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
 )
@@ -59,7 +60,7 @@ func TestTheLossOfNamedNodes(t *testing.T) {
 			"two primaries"},
 		"no device for the node": {func(f *survey.Survey) {
 			f.CIB.FenceDevices = []crm.FenceDevice{{Params: map[string]string{"pcmk_host_list": "n2 n3"}}}
-		}, []string{"n1"}, forecast.NoFailover, cli.ExitWrong, "until n1 is fenced"},
+		}, []string{"n1"}, forecast.NoFailover, cli.ExitWrong, "nothing can fence n1"},
 		"a BMC": {func(f *survey.Survey) {
 			f.CIB.FenceDevices = []crm.FenceDevice{{Name: "bmc", Agent: "fence_ipmilan"}}
 		}, []string{"n1"}, forecast.Failover, cli.ExitWell, "loses its power too"},
@@ -69,6 +70,15 @@ func TestTheLossOfNamedNodes(t *testing.T) {
 			forecast.Failover, cli.ExitWell, "n3 would be promoted\n"},
 		"a tie breaker": {votes(crm.Quorum{Flags: []string{crm.FlagTieBreaker}, Expected: 4, Total: 3, Needed: 3}),
 			[]string{"n3"}, forecast.NoQuorum, cli.ExitUnknown, "auto_tie_breaker"},
+		"two_node with a watchdog": {func(f *survey.Survey) {
+			votes(crm.Quorum{Flags: []string{crm.FlagTwoNode}, Expected: 2, Total: 2, Needed: 1})(f)
+			f.CIB.Properties["have-watchdog"] = "true"
+		}, []string{"n1"}, forecast.NoQuorum, cli.ExitWrong, "sbd resets the last of two nodes"},
+		"synchronous_commit is local": {func(f *survey.Survey) {
+			f.Configurations = map[string]probe.Result[settings.Snapshot]{"n1": probe.Answered(settings.Snapshot{
+				Settings: map[string]settings.Setting{"synchronous_commit": {Value: "local"}},
+			})}
+		}, []string{"n1"}, forecast.Failover, cli.ExitWrong, "synchronous_commit"},
 		"a node with two votes": {votes(crm.Quorum{Expected: 4, Total: 4, Needed: 3}), []string{"n1"},
 			forecast.Failover, cli.ExitUnknown, "more votes than there are nodes"},
 		"Corosync does not answer": {func(f *survey.Survey) { f.Corosync = probe.Failed[crm.Quorum](operatortest.ErrSlow) },
