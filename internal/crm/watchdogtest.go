@@ -23,7 +23,11 @@ const (
 func (c *Cluster) StartWatchdogTest(ctx context.Context, node string) error {
 	configuration := etree.NewElement("configuration")
 	resources, constraints := configuration.CreateElement("resources"), configuration.CreateElement("constraints")
-	addElement(resources, "primitive", "id", WatchdogTest, "class", "systemd", "type", WatchdogTest)
+	unit := addElement(resources, "primitive", "id", WatchdogTest, "class", "systemd", "type", WatchdogTest)
+	operations := unit.CreateElement("operations")
+	for _, name := range []string{"start", "stop"} { // systemd first reloads all units
+		addElement(operations, "op", "id", WatchdogTest+"-"+name, "name", name, "interval", "0s", "timeout", "100s")
+	}
 	addElement(constraints, "rsc_location", "id", watchdogTestPlace, "rsc", WatchdogTest, "node", node, "score", "0",
 		"resource-discovery", "exclusive")
 	once := addElement(constraints, "rsc_location", "id", watchdogTestOnce, "rsc", WatchdogTest)

@@ -251,7 +251,7 @@ var instanceConditions = []Condition{
 		}},
 	{Code: "failed-too-often", Level: LevelError, Blocks: BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case { return failedTooOften(d, v) }},
-	{Code: "restarted-after-crash", Level: LevelWarning, Shown: InStatus,
+	{Code: RestartedAfterCrash, Level: LevelWarning, Shown: InStatus,
 		OfNode: func(d *Diagnosis, v *Node) []Case { return restartedAfterCrash(d, v) }},
 	{Code: "not-asked", Level: LevelUnknown, Shown: InStatus,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
@@ -454,6 +454,9 @@ func failedTooOften(d *Diagnosis, v *Node) []Case {
 	}
 	return Report(text, "", "repair the cause, then "+Cleanup(d.Resource.Name, v.Name))
 }
+
+// RestartedAfterCrash is the code of restartedAfterCrash.
+const RestartedAfterCrash Code = "restarted-after-crash"
 
 // restartedAfterCrash reports a crash that the agent has recovered by itself: Pacemaker has a fail count for it, but no
 // failed action.

@@ -76,7 +76,7 @@ var mayImport = map[string][]string{
 	},
 	"internal/forecast": {
 		"internal/diagnosis", "internal/survey", "internal/crm", "internal/election", "internal/wal",
-		"internal/console", "metadata",
+		"internal/console", "internal/pg/settings", "metadata",
 	},
 	"internal/writer": {"internal/libpq"},
 	"internal/survey": {

@@ -34,6 +34,11 @@ func TestDrillOnHosts(t *testing.T) {
 		assert.Equal(r.t, lab.BMC("n1"), r.lastReset("n1").By)
 		c.assertAllKept()
 	})
+	r.part("IPMI fails, and the watchdog takes over", func() {
+		defer r.beforeIPMI(`*"power off"*) exit 1`)()
+		r.drill("n1", "--steps reset", 1, "FAILED at the reset of n", "the fence device has probably failed")
+		c.assertAllKept()
+	})
 	r.part("fencing fails", func() {
 		r.as("n1", "for node in n1 n2 n3; do pcs stonith level remove 2 $node watchdog; done")
 		defer r.beforeIPMI(`*"power off"*) exit 1`)()
@@ -75,7 +80,8 @@ func (r *reader) assertNoDrillIsLeft() {
 	require.NoError(r.t, err)
 	assert.Equal(r.t, "t", r.sqlOn(primary,
 		"select to_regrole('pgsqlms_drill') is null and to_regnamespace('pgsqlms_drill') is null"))
-	assert.NotRegexp(r.t, `pgsqlms_drill|id="cli-prefer|pgsqlms.command|watchdog-test`, r.output(primary, "cibadmin --query --scope configuration"))
+	assert.NotRegexp(r.t, `pgsqlms_drill|id="cli-prefer|pgsqlms.command|watchdog-test`,
+		r.output(primary, "cibadmin --query --scope configuration"))
 	assert.NotContains(r.t, r.output(primary, "cat "+r.PGConf()+"/pg_hba.conf"), "drill")
 }
 
@@ -117,7 +123,8 @@ func (r *reader) interruptDrills() {
 
 	r.killAt("n1", "pgsqlms drill --yes --steps reset", "the cluster has lost", 1)
 	r.returnToFirst() // the node does not reset again
-	r.expect(step{words: []string{"n2"}, script: "pgsqlms drill --yes --cleanup"}, "the resource pgsqlms-watchdog-test")
+	r.asked("n2", 1, "was killed there", "pgsqlms drill --yes")
+	r.expect(step{words: []string{"n1"}, script: "pgsqlms drill --yes --cleanup"}, "the resource pgsqlms-watchdog-test")
 	r.assertNoDrillIsLeft()
 
 	r.killAt("n1", "pgsqlms drill --yes --steps switchover", "is promoted", 1)

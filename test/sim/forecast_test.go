@@ -95,6 +95,8 @@ func playForecast(t *testing.T, c *cluster, r *machine.Rand) forecast.Forecast {
 // checkPrimary compares a forecast with the primary that there is, and with the standbys that its commits wait for.
 func checkPrimary(t *testing.T, c *cluster, f forecast.Forecast, story string) {
 	writable := slices.IndexFunc(c.nodes, func(n *node) bool { return n.On() && n.server.writable() })
+	quorate := slices.ContainsFunc(c.nodes, func(n *node) bool { return n.On() && c.pacemaker.Quorate(n.Node) })
+	assert.Equal(t, f.Quorum, quorate, "the quorum; %s", story)
 	if f.Primary == "" {
 		assert.Negative(t, writable, "there is a primary; %s", story)
 		if f.Outcome == forecast.ElectionWaits {
@@ -105,7 +107,6 @@ func checkPrimary(t *testing.T, c *cluster, f forecast.Forecast, story string) {
 	require.GreaterOrEqual(t, writable, 0, "there is no primary; %s", story)
 	primary := c.nodes[writable]
 	assert.Contains(t, append(f.Candidates, f.Primary), primary.Name, story)
-	assert.Equal(t, f.Quorum, c.pacemaker.Quorate(primary.Node), story)
 	unconfirmed := f.Commits == forecast.OneCopy || f.Commits == forecast.Asynchronous
 	assert.Equal(t, unconfirmed, c.postgres.SynchronousStandbys(primary.Node).Need == 0, story)
 }

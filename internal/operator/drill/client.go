@@ -39,7 +39,7 @@ func clientConfig(d *diagnosis.Diagnosis, password string, tls bool) writer.Conf
 		addresses = append(addresses, net.JoinHostPort(host, strconv.Itoa(survey.Parameters(d.Resource).Port)))
 	}
 	dialer := net.Dialer{
-		Timeout: deadAfter, ControlContext: setUserTimeout,
+		ControlContext:  setUserTimeout,
 		KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: deadAfter, Interval: deadAfter, Count: 1},
 	}
 	return writer.Config{
@@ -50,7 +50,8 @@ func clientConfig(d *diagnosis.Diagnosis, password string, tls bool) writer.Conf
 	}
 }
 
-// setUserTimeout does what libpq's tcp_user_timeout does.
+// setUserTimeout does what libpq's tcp_user_timeout does. It also ends an attempt to connect, but not a slow lookup of
+// the host's name.
 func setUserTimeout(_ context.Context, _, _ string, conn syscall.RawConn) error {
 	var refused error
 	err := conn.Control(func(fd uintptr) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"strconv"
+	"time"
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/diagnosis"
@@ -35,10 +36,11 @@ END`
 // removalFunction runs removalSQL for the role of primary_conninfo. So a drill can clean up wherever the primary is.
 const removalFunction = schema + ".remove()"
 
-// creationSQL returns the statements that create all of it. remover is the role of primary_conninfo.
-func creationSQL(remover string) string {
+// creationSQL returns the statements that create all of it. remover is the role of primary_conninfo. The login expires
+// in case the drill is killed.
+func creationSQL(remover string, until time.Time) string {
 	remover = query.RoleInSQL(remover)
-	return `CREATE ROLE ` + role + ` LOGIN;
+	return `CREATE ROLE ` + role + ` LOGIN VALID UNTIL ` + query.Literal(until.Format(time.RFC3339)) + `;
 GRANT CONNECT ON DATABASE ` + conninfo.Database + ` TO ` + role + `;
 CREATE SCHEMA ` + schema + `;
 GRANT USAGE ON SCHEMA ` + schema + ` TO ` + role + `, ` + remover + `;
@@ -55,7 +57,6 @@ GRANT EXECUTE ON FUNCTION ` + removalFunction + ` TO ` + remover + `;
 type usage struct {
 	clients     int    // other than those of pgsqlms
 	roles       string // of those clients
-	drillRuns   bool   // the drill's role has a session
 	hasObjects  bool   // the role or the schema exists
 	removable   bool   // removalFunction exists, and a superuser has created it
 	publication string // that would publish the drill's table
@@ -63,7 +64,6 @@ type usage struct {
 }
 
 const usageSQL = `SELECT count(*), string_agg(DISTINCT usename, ', '),
-  EXISTS (SELECT FROM pg_stat_activity WHERE usename = '` + role + `'),
   to_regrole('` + role + `') IS NOT NULL OR to_regnamespace('` + schema + `') IS NOT NULL,
   EXISTS (SELECT FROM pg_proc JOIN pg_roles ON pg_roles.oid = proowner
     WHERE pronamespace = to_regnamespace('` + schema + `') AND proname = 'remove' AND pronargs = 0 AND rolsuper),
@@ -73,12 +73,12 @@ WHERE backend_type = 'client backend' AND usename <> '` + role + `'
   AND application_name <> '` + conninfo.ApplicationName + `'`
 
 func askUsage(ctx context.Context, conn *query.Conn) (usage, error) {
-	r, err := conn.Single(ctx, usageSQL, 7)
+	r, err := conn.Single(ctx, usageSQL, 6)
 	if err != nil {
 		return usage{}, err
 	}
 	clients, err := strconv.Atoi(r.Text(0))
-	return usage{clients, r.Text(1), r.Bool(2), r.Bool(3), r.Bool(4), r.Text(5), r.Bool(6)}, err
+	return usage{clients, r.Text(1), r.Bool(2), r.Bool(3), r.Text(4), r.Bool(5)}, err
 }
 
 // onPrimary calls do with a connection to the primary: as the superuser on this node, and otherwise as the role of
@@ -110,11 +110,12 @@ func onPrimary[T any](
 }
 
 // createObjects creates the role and its table. The primary must be on this node.
-func createObjects(ctx context.Context, d *diagnosis.Diagnosis, password string) (usage, error) {
+func createObjects(ctx context.Context, d *diagnosis.Diagnosis, password string, until time.Time) (usage, error) {
 	return onPrimary(ctx, d, func(ctx context.Context, conn *query.Conn) (usage, error) {
 		at, err := d.PrimaryConninfo(ctx)
 		if err == nil {
-			err = conn.ChangeRole(ctx, role, creationSQL(cmp.Or(at.Value("user"), d.Instance.User.Name)), password)
+			remover := cmp.Or(at.Value("user"), d.Instance.User.Name)
+			err = conn.ChangeRole(ctx, role, creationSQL(remover, until), password)
 		}
 		if err != nil {
 			return usage{}, err

@@ -7,17 +7,12 @@ package drill
 
 import (
 	"context"
-	"errors"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
 
-	"pgsqlms/internal/console"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/survey"
@@ -42,7 +37,7 @@ func Command() cli.Command {
 			steps := f.String("steps", "", "only these `names`, separated by commas: crash, switchover, reset")
 			f.StringVar(&o.report, "report", "", "save a report in Markdown to this new `file`")
 			f.DurationVar(&o.wait, "wait", defaultWait,
-				"the longest `time` for one step, including a reboot; by default "+console.Duration(defaultWait))
+				"the longest `time` for one step, including a reboot; by default 20m")
 			f.BoolVar(&o.cleanup, "cleanup", false, "only remove what an interrupted drill has left")
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
 				if err := o.read(c, *steps); err != nil {
@@ -78,11 +73,13 @@ func (o *options) read(c *cli.Call, steps string) (err error) {
 	case !o.cleanup:
 		o.chosen = allKinds
 	}
-	if err == nil && c.Flags.Changed("report") {
-		err = checkNewFile(o.report)
-	}
 	if err != nil {
 		return err
+	}
+	if c.Flags.Changed("report") {
+		if err := cli.CheckNewFile("--report", o.report); err != nil {
+			return cli.Usagef("%w", err)
+		}
 	}
 	return o.Validate(c)
 }
@@ -96,19 +93,4 @@ func kindsOf(text string) ([]Kind, error) {
 	}
 	unnamed := func(k Kind) bool { return !slices.Contains(names, string(k)) }
 	return slices.DeleteFunc(slices.Clone(allKinds), unnamed), nil
-}
-
-// checkNewFile refuses a path at which the report could not be created.
-func checkNewFile(path string) error {
-	_, err := os.Lstat(path)
-	dir, dirErr := os.Stat(filepath.Dir(path))
-	switch {
-	case path == "" || err == nil:
-		return cli.Usagef("--report: found %q, expected the name of a file that does not exist yet", path)
-	case !errors.Is(err, fs.ErrNotExist):
-		return cli.Usagef("--report: %w", err)
-	case dirErr != nil || !dir.IsDir():
-		return cli.Usagef("--report: found %q, expected a file in a directory that exists", path)
-	}
-	return nil
 }

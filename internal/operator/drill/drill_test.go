@@ -1,6 +1,8 @@
 package drill
 
 import (
+	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -108,6 +110,8 @@ func TestRefusals(t *testing.T) {
 	with := func(u usage) facts { f := healthy(t, unchanged); f.usage = probe.Answered(u); return f }
 	overVirtualIP, silent := healthy(t, unchanged), healthy(t, unchanged)
 	overVirtualIP.sshServer, silent.usage = overVirtualIP.VirtualIPs()[0], probe.Failed[usage](operatortest.ErrSlow)
+	second, shared := healthy(t, unchanged), healthy(t, unchanged)
+	second.rival, shared.bystanders = errors.New("another drill is running"), errors.New("the reset may harm other")
 	for says, f := range map[string]facts{
 		"maintenance mode is on": healthy(t, func(f *survey.Survey) { f.CIB.Properties["maintenance-mode"] = "true" }),
 		"1 notice": healthy(t, func(f *survey.Survey) {
@@ -122,11 +126,15 @@ func TestRefusals(t *testing.T) {
 		"1 problem": healthy(t, func(f *survey.Survey) {
 			f.Others["n3"] = operatortest.PrimaryAt(operatortest.At(3, 1))
 		}),
-		"may not be promoted":         healthy(t, func(f *survey.Survey) { operatortest.BanRole(f, "n2") }),
-		"another drill is running":    with(usage{drillRuns: true}),
+		"may not be promoted":      healthy(t, func(f *survey.Survey) { operatortest.BanRole(f, "n2") }),
+		"another drill is running": second,
+		"may harm other":           shared,
+		"on-fail=fence": healthy(t, func(f *survey.Survey) {
+			f.Resource.Ops = []crm.Op{{Name: "monitor", Interval: "1s", Role: crm.RolePromoted, OnFail: "fence"}}
+		}),
 		"is for all tables":           with(usage{publication: "everything"}),
 		"logged in at the virtual IP": overVirtualIP,
-		"cannot be listed":            silent,
+		"has not listed its clients":  silent,
 	} {
 		p := planOf(f, options{chosen: allKinds})
 		assert.True(t, p.Refused, says)
@@ -161,6 +169,33 @@ func TestItsOwnNodeIsNeverReset(t *testing.T) {
 	r := &driller{Runner: procedure.NewRunner(w.Call), s: survey.NewSurveyor(w.Call.Environ, "")}
 	assert.ErrorContains(t, r.reset(t.Context(), f.Diagnosis), "never resets")
 	assert.NoFileExists(t, filepath.Join(w.Dir, "calls"))
+}
+
+func TestOneDrillRunsAtATime(t *testing.T) {
+	const beyondPIDMax = 1<<22 + 1
+	for _, c := range []struct {
+		node   string
+		pid    int
+		says   string
+		killed bool
+	}{
+		{"n1", beyondPIDMax, "running on n1", false}, {"n2", os.Getppid(), "running on this node", false},
+		{"n2", beyondPIDMax, "", true}, {"n2", os.Getpid(), "", false},
+	} {
+		w := operatortest.NewFakeCluster(t)
+		w.Tool("attrd_updater", fmt.Sprintf(`echo 'name="%s" host="%s" value="%d"'`, lockAttribute, c.node, c.pid))
+		r := &driller{s: survey.NewSurveyor(w.Call.Environ, "")}
+		killed, err := r.otherDrill(t.Context(), "n2")
+		assert.Equal(t, c.killed, killed, c)
+		if c.says == "" {
+			assert.NoError(t, err, c)
+		} else {
+			assert.ErrorContains(t, err, c.says)
+		}
+	}
+	f := healthy(t, unchanged)
+	f.staleLock = true
+	assert.NotEmpty(t, planOf(f, options{cleanup: true}).Left, "otherwise --cleanup finds nothing to do")
 }
 
 func TestTheResultAndItsReport(t *testing.T) {

@@ -42,6 +42,9 @@ type facts struct {
 	*diagnosis.Diagnosis
 	usage      probe.Result[usage]
 	switchover switchover.Plan // to this node, or away from it
+	rival      error           // see otherDrill
+	staleLock  bool            // of a drill that was killed on this node
+	bystanders error           // see otherResources
 	detection  time.Duration   // how long Corosync takes to notice a lost node
 	sshServer  string          // the address at which the administrator has logged in
 }
@@ -59,6 +62,10 @@ func (r *driller) gather(ctx context.Context) (facts, error) {
 	r.s.AskForForecast(ctx, &found, r.Call.UID())
 	f.Diagnosis = diagnosis.Of(found)
 	f.usage = probe.Of(onPrimary(ctx, f.Diagnosis, askUsage))
+	if f.Live() {
+		f.staleLock, f.rival = r.otherDrill(ctx, f.Node)
+		f.bystanders = r.otherResources(ctx, f.Diagnosis, f.victim())
+	}
 	detection, _ := survey.Bounded(ctx, survey.ToolWait, r.s.Cluster.Detection) // only for the estimate
 	f.detection = detection.Total()
 	if fields := strings.Fields(command.Variable(r.Call.Environ, "SSH_CONNECTION")); len(fields) == 4 {
@@ -70,18 +77,15 @@ func (r *driller) gather(ctx context.Context) (facts, error) {
 // planOf makes the plan from the facts.
 func planOf(f facts, o options) Plan {
 	p := Plan{Checks: diagnosis.Findings{}, From: f.Primary, Hosts: []string{}, Planned: []Step{}, Left: leftovers(f)}
-	p.route = route{here: f.Node, home: f.Primary, other: f.switchover.Target, pending: o.chosen}
-	if f.Primary != f.Node {
-		p.route.other = f.Primary
-	}
-	u, err := f.usage.Get()
+	p.route = route{here: f.Node, home: f.Primary, other: f.victim(), pending: o.chosen}
+	_, err := f.usage.Get()
 	switch {
 	case f.Live() && !o.cleanup && !f.Topology.Node(f.Node).MayBePrimary():
 		p.Checks.Fail("node", f.Node, "this node may not be promoted, and a drill begins with the primary here", "",
 			"run the command on "+console.OrUnknown(f.Primary, false))
-	case u.drillRuns:
-		p.Checks.Fail("drill", "", "another drill is running: the role "+role+" has a session", "",
-			"wait until that drill has ended")
+	case f.rival != nil:
+		p.Checks.Fail("drill", "", f.rival.Error(), "",
+			"wait until that drill has ended; if it was killed, run "+cleanupCommand+" on its node")
 	case o.cleanup && err == nil:
 	default:
 		p.checkCluster(f, o)
@@ -89,40 +93,57 @@ func planOf(f facts, o options) Plan {
 	if p.Refused = p.Checks.HasError(); p.Refused || o.cleanup {
 		return p
 	}
-	p.route.other = cmp.Or(p.route.other, firstOf(f.Topology.Successors(f.Node)))
 	p.Hosts, p.Planned, p.switchover = hostsOf(f.Diagnosis), p.route.planned(), f.switchover
 	for _, step := range p.Planned {
-		p.ByWatchdog = p.ByWatchdog || step.Kind == Reset && watchdogWait(f.CIB, step.Node) > 0
+		p.ByWatchdog = p.ByWatchdog || step.Kind == Reset && usesWatchdog(f.CIB, step.Node)
 		p.ExpectedSeconds += f.expected(step).Seconds()
 	}
 	return p
 }
 
-func firstOf(names []string) string { return append(names, "")[0] }
+// victim returns the node that a reset would hit: the primary, or else the best standby.
+func (f facts) victim() string {
+	if f.Primary != f.Node {
+		return f.Primary
+	}
+	return cmp.Or(append([]string{f.switchover.Target}, f.Topology.Successors(f.Node)...)...)
+}
 
 // checkCluster checks that the cluster is ready for the first step.
 func (p *Plan) checkCluster(f facts, o options) {
 	p.Checks = readiness(f.Diagnosis)
 	u, err := f.usage.Get()
 	switch {
-	case p.Checks.HasError() && len(p.Left) > 0 && err == nil: // its crash or its constraint may be the cause
-		trouble := p.Checks.FirstError()
-		p.Checks = diagnosis.Findings{}
-		p.Checks.Warn("status", "", trouble+"; no step is played unless the removal of an interrupted drill's "+
-			"leftovers ends that", "", "")
-		p.checkClients(f, u)
-		p.checkLosses(f, o)
+	case p.Checks.HasError() && len(p.Left) > 0 && err == nil && onlyOwnTrouble(f.Diagnosis):
+		p.Checks = diagnosis.Findings{} // the checks follow after the removal
+	case p.Checks.HasError() && len(p.Left) > 0:
+		p.Checks.Warn("drill", "", "an interrupted drill has left "+console.And(p.Left), "", cleanupCommand)
+		return
 	case p.Checks.HasError():
+		return
 	case err != nil:
-		p.Checks.Fail("primary", f.Primary, "its clients cannot be listed: "+console.FirstLine(err), "an answer",
-			"run the command on "+f.Primary)
+		p.Checks.Fail("primary", f.Primary, "the primary has not listed its clients: "+console.FirstLine(err),
+			"an answer", "run the command on "+f.Primary)
+		return
 	default:
 		p.Checks = append(p.Checks, slices.DeleteFunc(f.switchover.Checks, func(one diagnosis.Finding) bool {
 			return one.Level == diagnosis.LevelOK
 		})...)
-		p.checkClients(f, u)
-		p.checkLosses(f, o)
 	}
+	p.checkClients(f, u)
+	p.checkSteps(f, o)
+}
+
+// onlyOwnTrouble reports whether status shows nothing but what an interrupted drill leaves: the fail count of its
+// crash, or the constraint of its switchover.
+func onlyOwnTrouble(d *diagnosis.Diagnosis) bool {
+	isOwn := func(c diagnosis.Cause) bool {
+		return c.Code == diagnosis.RestartedAfterCrash || c.Code == "constraint" && len(ownNotes(d)) > 0
+	}
+	causes := d.Causes()
+	return slices.ContainsFunc(causes, isOwn) && !slices.ContainsFunc(causes, func(c diagnosis.Cause) bool {
+		return !isOwn(c) && (c.Level != diagnosis.LevelWarning || c.HasRemedy())
+	})
 }
 
 // readiness checks what must hold before each step: all is well, and a failover would follow the loss of the primary.
@@ -167,13 +188,20 @@ func (p *Plan) checkClients(f facts, u usage) {
 	}
 }
 
-// checkLosses warns of what the configuration lets a crash or a reset cost.
-func (p *Plan) checkLosses(f facts, o options) {
+// checkSteps looks at what the configuration lets a crash or a reset cost.
+func (p *Plan) checkSteps(f facts, o options) {
 	const check = "failover"
 	loss, resets := forecast.IfLost(f.Diagnosis, f.Primary), slices.Contains(o.chosen, Reset)
 	if loss.Acknowledged != forecast.Safe && (resets || slices.Contains(o.chosen, Crash)) {
 		p.Checks.Warn(check, "", "a failover can lose acknowledged commits, including those of your applications",
 			"synchronous replication", "docs/data-safety.md")
+	}
+	if onFail := crm.UnusualOnFail(f.Resource.Ops, crm.RolePromoted); onFail != "" && slices.Contains(o.chosen, Crash) {
+		p.Checks.Fail("operations", "", "the primary's monitor has on-fail="+onFail+", so a crash may stop the "+
+			"resource, or get this node fenced", "on-fail=restart", "pgsqlms drill --steps switchover,reset")
+	}
+	if resets && f.bystanders != nil {
+		p.Checks.Fail(check, "", f.bystanders.Error(), "", "pgsqlms drill --steps crash,switchover")
 	}
 	if resets && !loss.Writes() {
 		p.Checks.Warn(check, "", "after the reset, commits wait until the node has booted and streams again", "", "")
@@ -190,7 +218,10 @@ func (f facts) expected(step Step) time.Duration {
 	if step.Kind != Reset {
 		return restart
 	}
-	return (f.detection + watchdogWait(f.CIB, step.Node) + restart).Round(time.Second)
+	if usesWatchdog(f.CIB, step.Node) {
+		return (f.detection + watchdogWait(f.Diagnosis) + restart).Round(time.Second)
+	}
+	return (f.detection + restart).Round(time.Second)
 }
 
 const cleanupCommand = "pgsqlms drill --cleanup"
@@ -205,15 +236,20 @@ func leftovers(f facts) []string {
 		left = append(left, "its rule in pg_hba.conf")
 	}
 	if f.CIB.HasWatchdogTest() {
-		left = append(left, "the resource "+crm.WatchdogTest)
+		left = append(left, "the resource "+crm.WatchdogTest+" (a node on which it still runs then reboots)")
 	}
-	for _, note := range ownNotes(f.CIB) {
+	for _, note := range ownNotes(f.Diagnosis) {
 		left = append(left, "the constraint "+note.Constraint)
+	}
+	if f.staleLock {
+		left = append(left, "its lock")
 	}
 	return left
 }
 
 // ownNotes returns the notes of a drill's switchovers.
-func ownNotes(cib crm.CIB) []crm.CommandNote {
-	return slices.DeleteFunc(cib.CommandNotes(), func(n crm.CommandNote) bool { return n.Command != drillName })
+func ownNotes(d *diagnosis.Diagnosis) []crm.CommandNote {
+	return slices.DeleteFunc(d.CIB.CommandNotes(), func(n crm.CommandNote) bool {
+		return n.Command != drillName || n.Constraint != crm.MoveID(d.Resource.Clone)
+	})
 }

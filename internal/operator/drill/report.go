@@ -49,10 +49,7 @@ The cluster has one primary database server, which takes the writes, and standby
 the drill, a client wrote a numbered row every %d ms at %s, and noted each row that the database acknowledged as saved.
 After each step, it read the rows back from the primary.
 
-- **Crash:** the primary's database processes were killed without warning.
-- **Switchover:** a standby took the primary's place in a planned way, as for maintenance.
-- **Reset:** %s reset the primary's machine without a shutdown, and a standby took its place.
-- **Write gap:** the longest time without an acknowledged row. This is the observed recovery time (RTO).
+%s- **Write gap:** the longest time without an acknowledged row. This is the observed recovery time (RTO).
 - **Lost rows:** rows that were acknowledged, and missing afterwards. This is the observed data loss (RPO).
 - **All stream after:** the time until every standby received the primary's changes again.
 
@@ -62,10 +59,30 @@ the client had no login yet, and the write gap comes from queries of both server
 
 ## Not covered
 
-The drill does not test backups, the applications' reconnects, or the loss of several nodes at once. It resets only one
-machine, and does not cut the power. A fence device is asked for the reset, so with one, the write gap lacks the time
-that the cluster needs to notice a failed machine.
+This drill has not tested %sbackups, the applications' reconnects, a power loss, or the loss of several nodes at once.
 `
+
+// describeSteps explains the kinds of steps that were played, and lists the others.
+func (v *View) describeSteps() (played, leftOut string) {
+	reset := "the fence device reset the primary's machine without a shutdown, and a standby took its place. The " +
+		"drill asked for that, so the write gap lacks the time that the cluster needs to notice a failed machine."
+	if v.ByWatchdog {
+		reset = "the watchdog reset the primary's machine without a shutdown, and a standby took its place."
+	}
+	meanings := map[Kind]string{
+		Crash:      "**Crash:** the primary's database processes were killed without warning.",
+		Switchover: "**Switchover:** a standby took the primary's place in a planned way, as for maintenance.",
+		Reset:      "**Reset:** in a reset that has passed, " + reset,
+	}
+	for _, kind := range allKinds {
+		if slices.ContainsFunc(v.Steps, func(r Result) bool { return r.Kind == kind }) {
+			played += "- " + meanings[kind] + "\n"
+		} else {
+			leftOut += "a " + string(kind) + ", "
+		}
+	}
+	return played, leftOut
+}
 
 // markdown returns the report.
 func (v *View) markdown() string {
@@ -96,8 +113,8 @@ func (v *View) markdown() string {
 			row("Warning before the drill", f.Sentence())
 		}
 	}
-	fmt.Fprintf(&b, "\n"+method, rowInterval.Milliseconds(), escape(console.And(v.Hosts)),
-		map[bool]string{true: "the watchdog", false: "the fence device"}[v.ByWatchdog])
+	played, leftOut := v.describeSteps()
+	fmt.Fprintf(&b, "\n"+method, rowInterval.Milliseconds(), escape(console.And(v.Hosts)), played, leftOut)
 	return b.String()
 }
 

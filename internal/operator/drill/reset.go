@@ -10,18 +10,44 @@ import (
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/forecast"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/operator/switchover"
 	"pgsqlms/internal/survey"
 )
 
-// watchdogWait returns how long Pacemaker waits for a node's watchdog; zero if the node has a fence device.
-func watchdogWait(cib crm.CIB, node string) time.Duration {
-	if wait, always := cib.WatchdogWaitFor(node); always {
-		return wait
+// usesWatchdog reports whether a node is fenced by nothing but its watchdog.
+func usesWatchdog(cib crm.CIB, node string) bool {
+	return cib.WatchdogCovers(node) && len(cib.DevicesFor(node)) == 0
+}
+
+// watchdogWait returns how long Pacemaker waits for a watchdog. With a negative value of its property, it derives that
+// time from sbd's timeout.
+func watchdogWait(d *diagnosis.Diagnosis) time.Duration {
+	_, wait := d.CIB.WatchdogWait()
+	return cmp.Or(max(wait, 0), d.WatchdogWait, time.Minute)
+}
+
+// otherResources returns an error if the reset of a node would harm another resource of this agent.
+func (r *driller) otherResources(ctx context.Context, d *diagnosis.Diagnosis, node string) error {
+	for _, other := range d.CIB.Resources {
+		if other.Name == d.Resource.Name || len(d.State.NotStopped(other.Name)) == 0 {
+			continue
+		}
+		of, err := look(ctx, r.Call, survey.NewSurveyor(r.Call.Environ, other.Name))
+		if err != nil {
+			return fmt.Errorf("it is not known what the reset of %s would do to %s: %w", node, other.Name, err)
+		}
+		if of.IsStandbySite() {
+			continue
+		}
+		if loss := forecast.IfLost(of, node); of.Primary == "" || loss.IsHarmful() || len(loss.Unknown) > 0 {
+			return fmt.Errorf("the reset of %s may harm %s, as pgsqlms explain --if-lost shows for that resource",
+				node, other.Name)
+		}
 	}
-	return 0
+	return nil
 }
 
 // reset has the primary's node reset by its fence device, or else by its watchdog. It takes nobody's word for that.
@@ -35,23 +61,35 @@ func (r *driller) reset(ctx context.Context, d *diagnosis.Diagnosis) error {
 		return cmp.Or(err, errors.New("the primary has not answered"))
 	}
 	stillRuns := func(ctx context.Context) bool {
-		now, err := survey.Bounded(ctx, survey.NeighbourWait, switchover.RemoteProbe(d.Survey, at.At(node)))
+		now, err := survey.Bounded(ctx, survey.ToolWait, switchover.RemoteProbe(d.Survey, at.At(node)))
 		return err == nil && now.Started.Equal(before.Started)
 	}
-	if wait := watchdogWait(d.CIB, node); wait > 0 {
-		return r.resetByWatchdog(ctx, node, wait, stillRuns)
+	if err := r.otherResources(ctx, d, node); err != nil {
+		return err
+	}
+	if usesWatchdog(d.CIB, node) {
+		return r.resetByWatchdog(ctx, node, watchdogWait(d), stillRuns)
 	}
 	r.Say("asks Pacemaker to fence %s", node)
 	if err := r.s.Cluster.Reboot(ctx, d.CIB, node); err != nil {
 		return fmt.Errorf("the fencing of %s has failed, so no failover would follow its loss: %w", node, err)
 	}
+	silent := r.client.Silence()
 	r.Say("Pacemaker reports %s as fenced", node)
 	if stillRuns(ctx) {
 		return fmt.Errorf("the fencing has reported success, but PostgreSQL still runs on %s: power that node off "+
 			"now, or there may be two primaries", node)
 	}
+	if wait := watchdogWait(d); d.CIB.WatchdogCovers(node) && (silent-wait).Abs() < fallbackTolerance {
+		return fmt.Errorf("the fence device has probably failed: %s was silent for %s before its fencing was "+
+			"confirmed, and that is Pacemaker's wait for the watchdog", node, console.Duration(silent))
+	}
 	return nil
 }
+
+// fallbackTolerance recognizes the fallback from a fence device to the watchdog, of which Pacemaker's history says
+// nothing. The node then reboots itself at once, and Pacemaker confirms that exactly after its wait for the watchdog.
+const fallbackTolerance = 2 * time.Second
 
 // freezeWait is how long Pacemaker gets to start the test, and to notice the reset.
 const freezeWait = 2 * time.Minute
@@ -61,7 +99,7 @@ const freezeWait = 2 * time.Minute
 func (r *driller) resetByWatchdog(
 	ctx context.Context, node string, wait time.Duration, stillRuns func(context.Context) bool,
 ) error {
-	r.Say("has sbd frozen on %s, so that nothing feeds its watchdog", node)
+	r.Say("asks Pacemaker to freeze sbd on %s, so that nothing feeds its watchdog", node)
 	if err := procedure.Change(ctx, func(ctx context.Context) error {
 		return r.s.Cluster.StartWatchdogTest(ctx, node)
 	}); err != nil {
@@ -79,7 +117,7 @@ func (r *driller) resetByWatchdog(
 			r.Say("the cluster has lost %s, and waits %s for its watchdog", node, console.Duration(wait))
 			return nil, nil
 		case failed:
-			return nil, fmt.Errorf("%s.service has not started on %s (%s): it needs this version of pgsqlms there",
+			return nil, fmt.Errorf("%s.service has not started on %s (%s); that node needs this version of pgsqlms",
 				crm.WatchdogTest, node, failure.Text)
 		case frozen.IsZero() && test.Role == crm.RoleStarted:
 			frozen = r.Call.Now()

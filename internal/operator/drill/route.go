@@ -37,7 +37,7 @@ func (r *route) next(primary string) (Step, bool) {
 	switch {
 	case primary != r.here && (!r.loggedIn || kind == Crash):
 		return move(r.here)
-	case primary == r.here && kind == Reset:
+	case primary != r.other && kind == Reset:
 		return move(r.other)
 	}
 	r.pending = r.pending[1:]

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"time"
 
 	"pgsqlms/internal/console"
@@ -80,9 +81,14 @@ func (r *driller) End(o procedure.Outcome) (cli.ExitCode, error) {
 }
 
 func (r *driller) Execute(ctx context.Context) (cli.ExitCode, error) {
+	unlock, err := r.lock(ctx)
+	defer unlock()
+	if err != nil {
+		r.v.Refused, r.v.Reason = true, err.Error()
+		return r.End(procedure.OutcomeRefused)
+	}
 	var report *os.File
 	if r.o.report != "" {
-		var err error
 		if report, err = os.OpenFile(r.o.report, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644); err != nil {
 			return cli.ExitUnknown, fmt.Errorf("%w; nothing was done", err)
 		}
@@ -128,12 +134,15 @@ func (r *driller) playAll(ctx context.Context) error {
 			return err
 		}
 	}
-	// The way back, if the cluster is well enough for it.
+	// The way back. A cluster that is not well soon needs an administrator.
 	r.v.route.pending = nil
-	if d, err := r.look(ctx); err == nil && !readiness(d).HasError() {
-		_, _ = r.playNext(ctx) // the failed step is the result
+	soon, cancel := context.WithTimeout(ctx, removalWait)
+	defer cancel()
+	if _, err := r.awaitReadiness(soon); err != nil {
+		return errors.New("the drill has not switched back, because the cluster is not well")
 	}
-	return nil
+	_, err := r.playNext(ctx)
+	return err
 }
 
 // playNext plays one step, and reports whether there was one.
@@ -159,44 +168,66 @@ func (r *driller) playNext(ctx context.Context) (bool, error) {
 	return more && ctx.Err() == nil, ctx.Err()
 }
 
-func (r *driller) look(ctx context.Context) (*diagnosis.Diagnosis, error) {
-	found, err := r.s.Look(ctx, r.Call.Now())
+// look surveys a resource for a forecast.
+func look(ctx context.Context, c *cli.Call, s survey.Surveyor) (*diagnosis.Diagnosis, error) {
+	found, err := s.Look(ctx, c.Now())
 	if err != nil {
 		return nil, err
 	}
-	r.s.AskForForecast(ctx, &found, r.Call.UID())
-	return diagnosis.Of(found), nil
+	s.AskForForecast(ctx, &found, c.UID())
+	return diagnosis.Of(found), found.StateErr
 }
 
 var errPending = errors.New("an action of Pacemaker is pending")
 
+// quietWait is how long the drill waits for the next step before it says why.
+const quietWait = 10 * time.Second
+
 // awaitReadiness waits until the cluster has calmed down from the last step, and is ready for the next one.
 func (r *driller) awaitReadiness(ctx context.Context) (ready *diagnosis.Diagnosis, err error) {
-	bound := min(r.o.wait, procedure.StreamWait+cli.Slowness(ctx, 4))
-	err = r.AwaitCluster(ctx, r.s, bound, "the cluster was not ready for a step",
+	began, told := r.Call.Now(), false
+	err = r.AwaitCluster(ctx, r.s, r.o.wait, "the cluster was not ready for the next step",
 		func(ctx context.Context, d *diagnosis.Diagnosis) (missing, fatal error) {
-			if r.hasCrashed && d.CIB.FailCount(d.Node, d.Resource.Name) > 0 {
-				r.Say("has Pacemaker forget the crash")
-				r.hasCrashed = false
-				return procedure.ErrNotYet, r.s.Cluster.Cleanup(ctx, d.Resource.Name, d.Node)
+			if fatal = r.clearCrash(ctx, d); fatal != nil {
+				return nil, fatal
 			}
 			r.s.AskForForecast(ctx, &d.Survey, r.Call.UID())
-			if checks := readiness(d); checks.HasError() {
-				return errors.New(checks.FirstError()), nil
+			switch checks := readiness(d); {
+			case checks.HasError():
+				missing = errors.New(checks.FirstError())
+			case len(d.State.UnderWay("")) > 0:
+				missing = errPending
+			case r.client != nil && !r.client.HasAckAfter(began):
+				missing = errors.New("the client cannot write: " + r.client.LastAnswer())
 			}
-			if len(d.State.UnderWay("")) > 0 {
-				return errPending, nil
+			if ready = d; missing != nil && !told && r.Call.Now().Sub(began) > quietWait {
+				told = true
+				r.Say("waits until all is well: %v", missing)
 			}
-			ready = d
-			return nil, nil
+			return missing, nil
 		})
 	return ready, err
 }
 
+// clearCrash has Pacemaker forget the failure that the drill's crash has caused. There was none before.
+func (r *driller) clearCrash(ctx context.Context, d *diagnosis.Diagnosis) error {
+	if !r.hasCrashed || d.CIB.FailCount(d.Node, d.Resource.Name) == 0 {
+		return nil
+	}
+	r.Say("clears the fail count of the crash")
+	r.hasCrashed = false
+	return procedure.Change(ctx, func(ctx context.Context) error {
+		return r.s.Cluster.Cleanup(ctx, d.Resource.Name, d.Node)
+	})
+}
+
+// mostWaits is how often a drill can wait for the time of --wait: before and in each step.
+const mostWaits = 12
+
 // logIn creates the login, and begins to write.
 func (r *driller) logIn(ctx context.Context, d *diagnosis.Diagnosis) error {
 	password := rand.Text()
-	u, err := createObjects(ctx, d, password)
+	u, err := createObjects(ctx, d, password, r.Call.Now().Add(mostWaits*r.o.wait+time.Hour))
 	if err != nil {
 		return fmt.Errorf("the role %s was not created: %w", role, err)
 	}
@@ -226,7 +257,7 @@ func (r *driller) removeAll(ctx context.Context) error {
 			if d.CIB.HasWatchdogTest() {
 				missing = r.s.Cluster.EndWatchdogTest(ctx, d.CIB)
 			}
-			for _, note := range ownNotes(d.CIB) {
+			for _, note := range ownNotes(d) {
 				missing = errors.Join(missing, r.s.Cluster.DeleteNoteAndConstraint(ctx, note),
 					r.s.Cluster.DeletePrivate(ctx, note.Node, note.Name()),
 					r.s.Cluster.UnmarkTarget(ctx, note.On, d.Resource.Name))
@@ -250,10 +281,10 @@ func (r *driller) conclude(ctx context.Context, err error) {
 	switch {
 	case ctx.Err() != nil:
 		v.Outcome = procedure.OutcomeInterrupted
-	case v.hasFailedStep():
-		v.Outcome = procedure.OutcomeStopped
 	case err != nil:
 		v.Outcome, v.Reason = procedure.OutcomeStopped, err.Error()
+	case v.hasFailedStep():
+		v.Outcome = procedure.OutcomeStopped
 	default:
 		v.Outcome = procedure.OutcomeDone
 	}
@@ -262,13 +293,16 @@ func (r *driller) conclude(ctx context.Context, err error) {
 	}
 	if !r.o.cleanup {
 		r.Call.Say("")
-		r.Say("removes what it has created")
+		r.Say("removes the role, the schema and the rule")
 		err = r.removeAll(context.WithoutCancel(ctx))
 	}
 	v.CleanedUp, v.Seconds = err == nil, r.Seconds()
+	if err != nil {
+		v.CleanupError = strings.ReplaceAll(err.Error(), "\n", "; ")
+	}
 	switch {
 	case !v.CleanedUp && v.Outcome == procedure.OutcomeDone:
-		v.Outcome, v.Reason, v.ToDo = procedure.OutcomeStopped, err.Error(), cleanupCommand
+		v.Outcome, v.Reason, v.ToDo = procedure.OutcomeStopped, "it could not clean up", cleanupCommand
 	case !v.CleanedUp:
 		v.ToDo = "pgsqlms status; when there is a primary: " + cleanupCommand
 	case v.Primary != v.From:

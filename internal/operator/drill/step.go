@@ -68,7 +68,7 @@ func (r *driller) play(ctx context.Context, d *diagnosis.Diagnosis, step Step) R
 	}
 	if err == nil {
 		err = r.awaitRecovery(bounded, &result)
-	} else if after, unknown := r.look(ctx); unknown == nil {
+	} else if after, unknown := look(ctx, r.Call, r.s); unknown == nil {
 		result.Primary = after.Primary
 	}
 	if r.client != nil && ctx.Err() == nil {
@@ -139,13 +139,17 @@ func (r *driller) awaitRecovery(ctx context.Context, result *Result) error {
 		if missing, fatal = r.followNodes(d, told); !writes && fatal == nil {
 			return errors.New("no row was acknowledged: " + r.client.LastAnswer()), nil
 		}
+		if missing != nil && fatal == nil && d.Primary != d.Node { // migration-threshold may keep this node stopped
+			fatal = r.clearCrash(ctx, d)
+		}
 		if missing == nil && fatal == nil {
 			result.StreamSeconds = known(r.Call.Now().Sub(result.Began).Seconds())
 		}
 		return missing, fatal
 	})
 	if missing != nil {
-		return fmt.Errorf("not whole again within %s (--wait): %s", console.Duration(r.o.wait), describe(told, missing))
+		return fmt.Errorf("the cluster has not recovered within %s: %s",
+			console.Duration(r.o.wait), describe(told, missing))
 	}
 	return fatal
 }
@@ -199,11 +203,12 @@ func (r *driller) countRows(ctx context.Context, result *Result) error {
 		return fmt.Errorf("no row was acknowledged for %s", console.Duration(gap.Length()))
 	}
 	result.GapSeconds = known(gap.Length().Seconds())
-	stored, err := survey.Bounded(ctx, slowestAnswer, func(ctx context.Context) (map[int64]struct{}, error) {
-		return writer.Stored(ctx, r.config, 0)
-	})
-	if err != nil {
-		return fmt.Errorf("the rows could not be counted: %w", err)
+	var stored map[int64]struct{}
+	if unread, _ := r.Await(ctx, slowestAnswer, func(ctx context.Context) (missing, _ error) {
+		stored, missing = writer.Stored(ctx, r.config, 0)
+		return missing, nil
+	}); unread != nil {
+		return fmt.Errorf("the rows could not be counted: %w", unread)
 	}
 	verdict := writer.Judge(history, stored)
 	rows, lost := r.v.totals()

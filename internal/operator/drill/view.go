@@ -21,14 +21,15 @@ type View struct {
 	Plan
 	DryRun bool `json:"dry_run"`
 	// `done` if all steps have passed, `stopped` if not; `nothing`, `dry run`, `refused`, `declined`, `interrupted`
-	Outcome   procedure.Outcome `json:"outcome"`
-	Reason    string            `json:"reason,omitempty"` // unless a step has it
-	Steps     []Result          `json:"steps"`
-	Primary   string            `json:"primary,omitempty"` // in the end
-	CleanedUp bool              `json:"cleaned_up"`        // the role, the schema and the rule were removed
-	Seconds   float64           `json:"seconds,omitempty"`
-	Report    string            `json:"report,omitempty"` // the file that was saved
-	ToDo      string            `json:"to_do,omitempty"`
+	Outcome      procedure.Outcome `json:"outcome"`
+	Reason       string            `json:"reason,omitempty"` // unless a step has it
+	Steps        []Result          `json:"steps"`
+	Primary      string            `json:"primary,omitempty"` // in the end
+	CleanedUp    bool              `json:"cleaned_up"`        // the role, the schema and the rule were removed
+	CleanupError string            `json:"cleanup_error,omitempty"`
+	Seconds      float64           `json:"seconds,omitempty"`
+	Report       string            `json:"report,omitempty"` // the file that was saved
+	ToDo         string            `json:"to_do,omitempty"`
 
 	cleanup bool // that is all that was asked for
 }
@@ -152,10 +153,11 @@ func (v *View) EndText(s console.Style) string {
 		e.Line("no drill has left anything: nothing to do")
 	case v.cleanup && v.CleanedUp:
 		e.Line("nothing of a drill is left")
-	case v.cleanup:
-		e.Line("not done: %s", console.OrUnknown(v.Reason, false))
-	default:
+	case !v.cleanup:
 		v.writeResults(s, e)
+	}
+	if v.CleanupError != "" {
+		e.Line("the cleanup is incomplete: %s", v.CleanupError)
 	}
 	e.ToDo(v.ToDo)
 	return e.String()
@@ -177,8 +179,8 @@ func (v *View) writeResults(s console.Style, e *console.Ending) {
 	}
 	e.Line("%s", v.verdict())
 	e.Line("the primary is %s", console.OrUnknown(v.Primary, true))
-	if !v.CleanedUp {
-		e.Line("some of what the drill has created may still be there")
+	if v.hasFailedStep() && v.Reason != "" {
+		e.Line("%s", v.Reason)
 	}
 	if v.Report != "" {
 		e.Line("the report is in %s", v.Report)

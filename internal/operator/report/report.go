@@ -5,14 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
-	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
-	"golang.org/x/sys/unix"
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/operator/cli"
@@ -79,19 +75,13 @@ func windowOf(at string, span time.Duration, size string, now time.Time) (window
 
 // checkFile returns why the archive could not be created.
 func checkFile(ctx context.Context, path string) error {
-	if path == "" || path == "-" || strings.HasSuffix(path, "/") {
-		return fmt.Errorf("--file: found %q, expected the name of a new file", path)
-	}
-	_, err := within(ctx, fileWait, path, func(context.Context) (any, error) {
-		if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
-			return nil, cmp.Or(errors.Unwrap(err), fs.ErrExist)
-		}
-		return nil, unix.Access(filepath.Dir(path), unix.W_OK)
+	_, err := within(ctx, fileWait, path, func(context.Context) (struct{}, error) {
+		return struct{}{}, cli.CheckNewFile("--file", path)
 	})
-	if err != nil && ctx.Err() == nil { // the caller reports an interruption
-		return fmt.Errorf("cannot create %q (%w), expected --file with a new name in a writable directory", path, err)
+	if ctx.Err() != nil { // the caller reports an interruption
+		return nil
 	}
-	return nil
+	return err
 }
 
 func (c *collector) report(ctx context.Context, file string) (cli.ExitCode, error) {
