@@ -4,7 +4,7 @@ run:
   timeout: 20m
   allow-serial-runners: true # waits for the other instead of failing
   # Files behind these tags are part of the project and are linted like the rest.
-  build-tags: [lab, realpg, cookbook, matrix, soak]
+  build-tags: [lab, realpg, cookbook, matrix, soak, qemu]
 
 linters:
   default: standard # errcheck, govet, ineffassign, staticcheck, unused

@@ -285,6 +285,16 @@ cookbook: root host-tools build
 soak: root host-tools packages
 	$(GO) test -tags lab,soak -count=1 -v -timeout $(TEST_TIMEOUT) -run '^TestLoadFencesNoNodeOnHosts$$' ./test/pages
 
+GUESTS ?= n1 n2 n3
+
+.PHONY: qemu
+## type the quick start and its drill on QEMU guests with Debian's kernel and a watchdog device (root, 30 min); GUESTS
+## names the nodes that are guests
+qemu: root packages
+	tools/host-tools.sh qemu-system-x86_64:qemu-system-x86
+	$(GO) test -tags lab,qemu -count=1 -v -timeout $(TEST_TIMEOUT) -run '^TestQuickStartOnGuests$$' ./test/pages \
+		-guests '$(GUESTS)'
+
 # For tests alone: it can be told to die at a named step.
 .PHONY: failpoint-agent
 failpoint-agent:

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Sees to it that the programs which the lab needs on this machine are there. Where apt-get is at hand, and this is
 # root, installs what is missing; elsewhere says what to install. Cluster and database packages are not among it: those
-# live in the lab's own tree.
+# live in the lab's own tree. Arguments name further programs, as PROGRAM:PACKAGE.
 set -eu
 
 # program and the Debian package that brings it
@@ -16,7 +16,7 @@ setpriv     util-linux
 
 missing=
 packages=
-for pair in $(printf '%s' "$needed" | awk 'NF { print $1 ":" $2 }'); do
+for pair in $(printf '%s' "$needed" | awk 'NF { print $1 ":" $2 }') "$@"; do
 	program=${pair%%:*}
 	package=${pair#*:}
 	PATH=$PATH:/usr/sbin:/sbin command -v "$program" >/dev/null && continue

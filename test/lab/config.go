@@ -70,8 +70,10 @@ type Config struct {
 	BinDir string
 
 	// Systemd makes the nodes hosts that boot systemd, on which the lab sets nothing up. Of the fields below only
-	// Files, FenceReboot, ReadyTimeout, Keep and Tied apply to them.
+	// Guests, Files, FenceReboot, ReadyTimeout, Keep and Tied apply to them.
 	Systemd Hosts
+	// Guests are those of the nodes that boot Debian's kernel in QEMU: see guest.go. They need HostsInstalled.
+	Guests []string
 	// Files of this machine are put into /root of each such host, and of the client.
 	Files []string
 
@@ -234,7 +236,8 @@ func (c Config) validate() error {
 	if c.Disks && c.Systemd != "" {
 		return errors.New("hosts that boot systemd have no disks that lose writes")
 	}
-	if err := errors.Join(c.validateHosts(), c.validateInit(), c.validateClientNetwork()); err != nil {
+	err := errors.Join(c.validateHosts(), c.validateGuests(), c.validateInit(), c.validateClientNetwork())
+	if err != nil {
 		return err
 	}
 	if slices.Contains(packagedAgents, c.Agent) {

@@ -45,6 +45,7 @@
 //     pacemaker.go, shellagent.go, patroni.go, vip.go: each of them
 //   - tree.go, sandbox.go: the Debian tree, and one throw-away root of it
 //   - hosts.go, host*.go, bmc.go, watchdog.go: nodes that boot systemd (Config.Systemd);
+//     guest.go: those of them that boot Debian's kernel in QEMU (Config.Guests);
 //     terminal.go: a command on a terminal, with answers to its prompts
 //   - powerd*.go, init.go, fenceagent.go, measure.go: the helpers that Hook runs
 //

@@ -43,6 +43,9 @@ func (l *Lab) Exec(ctx context.Context, node string, o ExecOptions, argv ...stri
 	if len(argv) == 0 {
 		return Result{}, errors.New("exec: no command given")
 	}
+	if l.plan.isGuest(node) {
+		return l.execInGuest(ctx, node, o, argv)
+	}
 	pid, err := l.initPid(node)
 	if err != nil {
 		return Result{}, err
@@ -127,6 +130,9 @@ func (l *Lab) runAs(ctx context.Context, node, user string, argv ...string) (str
 func (l *Lab) initPid(node string) (int, error) {
 	if _, err := l.node(node); err != nil {
 		return 0, err
+	}
+	if l.plan.isGuest(node) {
+		return 0, fmt.Errorf("%s is a guest, and has no namespaces to enter", node)
 	}
 	off := fmt.Errorf("%s has no power", node)
 	b, err := os.ReadFile(initPidFile(l.dir, node))

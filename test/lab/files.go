@@ -35,6 +35,9 @@ func (l *Lab) ReadLog(node, path string) string {
 // WriteFile writes a file of a powered node, with the directories above it.
 // owner is "user" or "user:group" of the node, "" for root.
 func (l *Lab) WriteFile(node, path string, b []byte, mode fs.FileMode, owner string) error {
+	if l.plan.isGuest(node) {
+		return l.writeInGuest(node, path, b, mode, owner)
+	}
 	return l.inNode(node, func() error {
 		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 			return err

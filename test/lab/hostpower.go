@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
-	"syscall"
 	"time"
 )
 
@@ -23,6 +22,9 @@ func (m *machine) asHost(labDir string, p plan) {
 	if m.node == hostClient {
 		m.root.Tree = p.ClientTree
 	}
+	if m.guest = p.isGuest(m.node.Name); m.guest {
+		m.root.Tree = p.GuestTree
+	}
 	m.subnet = bmcPrefix + "0/24"
 	m.root.Binds = []Bind{
 		{Host: sharedDir(labDir), Inside: "/srv/shared", Write: true},
@@ -36,8 +38,10 @@ func (d *powerd) wireHosts() error {
 		if !m.systemd {
 			continue
 		}
-		// In a PID namespace reboot(2) ends the init: with SIGHUP for a restart, with SIGINT for a halt.
-		m.ended = func(generation int, by syscall.Signal) { d.reset(m, generation, m.node.Name, by == syscall.SIGHUP) }
+		m.ended = func(generation int, by string, again bool) { d.reset(m, generation, by, again) }
+		if m.guest {
+			continue
+		}
 		w := &watchdog{generation: m.generation, expired: func(generation int) {
 			d.reset(m, generation, ByWatchdog, true)
 		}}

@@ -83,6 +83,9 @@ func planHosts(ctx context.Context, cfg Config, progress func(string)) (plan, er
 	if cfg.Systemd == HostsBare {
 		p.Tree = serverTree.dir(cfg.Suite)
 	}
+	if err == nil && len(cfg.Guests) > 0 {
+		p.GuestTree, err = guestTree.get(ctx, cfg.Suite, progress)
+	}
 	if err == nil && cfg.Systemd == HostsMigrating {
 		p.Tree, err = migratingTree.get(ctx, cfg.Suite, progress)
 	}
@@ -103,6 +106,12 @@ func (l *Lab) bootHosts(ctx context.Context) error {
 		return err
 	}
 	if err := l.installWatchdogs(ctx); err != nil { // before the nodes boot: sbd may start then
+		return err
+	}
+	if err := l.makeSSHKey(ctx); err != nil {
+		return err
+	}
+	if err := l.eachNode(func(n Node) error { return l.installGuest(ctx, n) }); err != nil {
 		return err
 	}
 	if err := each(l.plan.machines(), func(n Node) error { return l.Boot(ctx, n.Name) }); err != nil {
@@ -143,7 +152,7 @@ func (l *Lab) AwaitBoot(ctx context.Context, node string) error {
 
 // equipHosts does what is left to do after the first boot.
 func (l *Lab) equipHosts(ctx context.Context) error {
-	if err := errors.Join(l.shareSSHKey(ctx), l.PutFiles(l.plan.Config.Files...)); err != nil {
+	if err := errors.Join(l.shareSSHKey(), l.PutFiles(l.plan.Config.Files...)); err != nil {
 		return err
 	}
 	return l.eachNode(func(n Node) error { return errors.Join(l.createInstance(ctx, n.Name), l.awaitBMC(ctx, n)) })
@@ -183,15 +192,20 @@ func (l *Lab) Reinstall(ctx context.Context, node string) error {
 	return l.createInstance(ctx, node)
 }
 
-// shareSSHKey lets root log in from each host to each other one. All have the tree's host key.
-func (l *Lab) shareSSHKey(ctx context.Context) error {
+const authorizedKeys = "/root/.ssh/authorized_keys"
+
+// makeSSHKey makes root's key on the client. All hosts have the tree's host key.
+func (l *Lab) makeSSHKey(ctx context.Context) error {
 	const script = `cd /root/.ssh
 ssh-keygen -q -N '' -t ed25519 -f id_ed25519
 cp id_ed25519.pub authorized_keys
 echo "* $(cat /etc/ssh/ssh_host_ed25519_key.pub)" >known_hosts`
-	if _, err := l.Run(ctx, Client, "sh", "-ec", "mkdir -p -m 0700 /root/.ssh\n"+script); err != nil {
-		return err
-	}
+	_, err := l.Run(ctx, Client, "sh", "-ec", "mkdir -p -m 0700 /root/.ssh\n"+script)
+	return err
+}
+
+// shareSSHKey lets root log in from each host to each other one.
+func (l *Lab) shareSSHKey() error {
 	for _, name := range []string{"id_ed25519", "id_ed25519.pub", "authorized_keys", "known_hosts"} {
 		path := "/root/.ssh/" + name
 		text, err := l.ReadFile(Client, path)

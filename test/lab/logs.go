@@ -26,8 +26,10 @@ func (l *Lab) CollectLogs(dir string) error {
 	}
 	for _, n := range l.plan.machines() {
 		to := filepath.Join(dir, n.Name)
-		errs = append(errs,
-			copyIfThere(filepath.Join(nodeDir(l.dir, n.Name), "console.log"), filepath.Join(to, "console.log")))
+		errs = append(errs, copyIfThere(consoleLog(nodeDir(l.dir, n.Name)), consoleLog(to)))
+		if l.plan.isGuest(n.Name) {
+			errs = append(errs, copyGuestsLogs(nodeDir(l.dir, n.Name), to))
+		}
 		for _, path := range logsOfNode {
 			errs = append(errs, copyIfThere(l.LogFile(n.Name, path), filepath.Join(to, filepath.Base(path))))
 		}

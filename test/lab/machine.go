@@ -35,9 +35,10 @@ type machine struct {
 
 	// Of hosts that boot systemd, and their BMCs.
 	systemd bool
+	guest   bool
 	subnet  string // the other one, which it has a route to
-	// ended is told when the init of a generation has ended, and by which signal.
-	ended func(generation int, by syscall.Signal)
+	// ended is told when a generation has ended, by whom as in Fencing.By, and whether it is to boot again.
+	ended func(generation int, by string, again bool)
 
 	mu       sync.Mutex
 	power    bool
@@ -102,6 +103,7 @@ func newMachine(labDir string, p plan, n Node) *machine {
 const powerDirInNode = "/run/pgsqlms-lab"
 
 func nodeDir(labDir, node string) string     { return filepath.Join(labDir, "nodes", node) }
+func consoleLog(nodeDir string) string       { return filepath.Join(nodeDir, "console.log") }
 func nodeCgroup(p plan, node string) cgroup  { return cgroup(filepath.Join(p.Cgroup, node)) }
 func initPidFile(labDir, node string) string { return filepath.Join(nodeDir(labDir, node), "init.pid") }
 
@@ -125,6 +127,9 @@ func (m *machine) on(ctx context.Context, services bool) error {
 }
 
 func (m *machine) start(ctx context.Context, services bool) error {
+	if m.guest {
+		return m.startGuest(ctx)
+	}
 	if tree, err := os.ReadFile(ownTreeFile(m.dir)); err == nil {
 		m.root.Tree = string(tree)
 	}
@@ -216,7 +221,7 @@ func (m *machine) startInit(services bool) (int, error) {
 		return 0, err
 	}
 	defer cg.Close()
-	console, err := os.OpenFile(filepath.Join(m.dir, "console.log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
+	console, err := os.OpenFile(consoleLog(m.dir), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
 	if err != nil {
 		return 0, err
 	}
@@ -240,7 +245,8 @@ func (m *machine) startInit(services bool) (int, error) {
 		generation := m.gen
 		go func() {
 			logf("%s, end of its init: %s", m.node.Name, orOK(<-ended))
-			m.ended(generation, cmd.ProcessState.Sys().(syscall.WaitStatus).Signal())
+			// In a PID namespace reboot(2) ends the init: with SIGHUP for a restart, with SIGINT for a halt.
+			m.ended(generation, m.node.Name, cmd.ProcessState.Sys().(syscall.WaitStatus).Signal() == syscall.SIGHUP)
 		}()
 	}
 	return cmd.Process.Pid, nil

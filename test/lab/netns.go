@@ -50,7 +50,7 @@ func (n network) plug(ctx context.Context, machine, addr string, id int) error {
 		return err
 	}
 	err := ipBatch(ctx, n.switchNS(),
-		fmt.Sprintf("link add %s type veth peer name eth0 address 02:00:00:00:00:%02x netns %s", machine, id, ns),
+		fmt.Sprintf("link add %s type veth peer name eth0 address %s netns %s", machine, hardwareAddress(id), ns),
 		fmt.Sprintf("link set %s master br0", machine))
 	if err != nil {
 		return err
@@ -59,6 +59,16 @@ func (n network) plug(ctx context.Context, machine, addr string, id int) error {
 		"link set lo up",
 		fmt.Sprintf("addr add %s/%d brd + dev eth0", addr, netBits),
 		"link set eth0 up")
+}
+
+func hardwareAddress(id int) string { return fmt.Sprintf("02:00:00:00:00:%02x", id) }
+
+// plugTap makes a guest's port, which stays down.
+func (n network) plugTap(ctx context.Context, machine string, joined bool) error {
+	if err := ipBatch(ctx, n.switchNS(), "tuntap add "+machine+" mode tap"); err != nil || !joined {
+		return err
+	}
+	return n.join(ctx, machine)
 }
 
 // siteLink is the port of the cable between two labs, in each one's switch.

@@ -187,6 +187,27 @@ func TestConfigValidate(t *testing.T) {
 	}
 }
 
+func TestGuestsAreNodesOfInstalledHosts(t *testing.T) {
+	require.ErrorContains(t, Config{Nodes: 3, Guests: []string{"n1"}}.validateGuests(), "kind installed")
+	beyond := Config{Nodes: 3, Systemd: HostsInstalled, Guests: []string{"n4"}}
+	require.ErrorContains(t, beyond.validateGuests(), "n1 to n3")
+}
+
+func TestGuestsEnd(t *testing.T) {
+	const (
+		greeting = `{"QMP": {"capabilities": ["oob"]}} {"return": {}}`
+		expired  = `{"event": "WATCHDOG", "data": {"action": "reset"}}`
+		reset    = `{"event": "SHUTDOWN", "data": {"guest": true, "reason": "guest-reset"}}`
+		halted   = `{"event": "SHUTDOWN", "data": {"guest": true, "reason": "guest-shutdown"}}`
+	)
+	for events, want := range map[string][]any{
+		expired + reset: {ByWatchdog, true}, reset: {"n1", true}, halted: {"n1", false}, "": {"n1", false},
+	} {
+		by, again := guestsEnd("n1", strings.NewReader(greeting+events))
+		require.Equal(t, want, []any{by, again}, events)
+	}
+}
+
 func TestConfigDefaultsDoNotShareMaps(t *testing.T) {
 	mine := map[string]string{"resource-stickiness": "99"}
 	c := Config{RscMeta: mine}.withDefaults()

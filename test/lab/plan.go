@@ -18,6 +18,7 @@ type plan struct {
 	Tree   string
 	// ClientTree is that of the client and the BMCs, beside hosts that boot systemd.
 	ClientTree string
+	GuestTree  string
 	Cgroup     string
 	Facts      treeFacts
 	// InitParams are the parameters of the resource that init has made, once it has.

@@ -106,14 +106,23 @@ func (l *Lab) nodeStatus(ctx context.Context, node string, p PowerState) NodeSta
 	if !p.Powered || p.Frozen {
 		return ns
 	}
-	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, l.plan.patience(3*time.Second))
 	defer cancel()
 	ns.SQL, ns.timeline = l.sqlRole(ctx, node)
+	ns.HasVIP = l.hasVIP(ctx, node)
+	return ns
+}
+
+func (l *Lab) hasVIP(ctx context.Context, node string) (has bool) {
+	if l.plan.isGuest(node) {
+		found, _ := l.Run(ctx, node, "ip", "-oneline", "address", "show", "to", l.VIP())
+		return found != ""
+	}
 	_ = l.inNode(node, func() (err error) {
-		ns.HasVIP, err = hasAddress(l.VIP())
+		has, err = hasAddress(l.VIP())
 		return err
 	})
-	return ns
+	return has
 }
 
 func (l *Lab) isPrimary(ctx context.Context, node string) bool {
@@ -140,7 +149,7 @@ func (l *Lab) sqlRole(ctx context.Context, node string) (role, timeline string) 
 // addStreaming takes neither side's word alone. A primary that was one a moment ago, and a standby with the VIP's
 // address between, still lists those who streamed from it then, until wal_sender_timeout.
 func (l *Lab) addStreaming(ctx context.Context, primary string, s *Status) {
-	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, l.plan.patience(3*time.Second))
 	defer cancel()
 	out, err := l.SQL(ctx, primary,
 		"select application_name, sync_state from pg_stat_replication where state = 'streaming'")
@@ -211,7 +220,7 @@ func (l *Lab) askCluster(ctx context.Context, nodes map[string]NodeStatus) (*clu
 }
 
 func (l *Lab) clusterStatus(ctx context.Context, node string) (*clusterState, error) {
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, l.plan.patience(10*time.Second))
 	defer cancel()
 	mon, err := l.Run(ctx, node, "crm_mon", "-1", "--output-as=xml")
 	if err != nil {

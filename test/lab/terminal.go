@@ -21,7 +21,13 @@ func (l *Lab) Converse(
 	ctx context.Context, node string, o ExecOptions, answers []Answer, argv ...string,
 ) (Result, error) {
 	var keyboard, terminal *os.File
-	err := l.inNode(node, func() (err error) {
+	at := node
+	if l.plan.isGuest(node) { // ssh connects the client's terminal to one of the guest
+		at = Client
+	} else {
+		argv = append([]string{"setsid", "--ctty", "--wait"}, argv...)
+	}
+	err := l.inNode(at, func() (err error) {
 		keyboard, terminal, err = openTerminal()
 		return err
 	})
@@ -37,7 +43,7 @@ func (l *Lab) Converse(
 	}()
 	o.Stdin, o.Stdout, o.Stderr, o.Terminal = terminal, terminal, terminal, true
 	o.Env = append([]string{"TERM=dumb", "PAGER=cat"}, o.Env...)
-	res, err := l.Exec(ctx, node, o, append([]string{"setsid", "--ctty", "--wait"}, argv...)...)
+	res, err := l.Exec(ctx, node, o, argv...)
 	terminal.Close()
 	err = errors.Join(err, keyboard.SetReadDeadline(time.Now().Add(2*time.Second))) // for what the command left running
 	<-read

@@ -71,6 +71,9 @@ func (l *Lab) installWatchdogs(ctx context.Context) error {
 		return err
 	}
 	return l.eachNode(func(n Node) error {
+		if l.plan.isGuest(n.Name) {
+			return nil
+		}
 		return errors.Join(l.writeToDisk(n, watchdogLibrary, library),
 			l.writeToDisk(n, "/etc/ld.so.preload", []byte(watchdogLibrary+"\n")))
 	})

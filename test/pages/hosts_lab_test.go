@@ -20,9 +20,14 @@ func newHosts(t *testing.T, suffix string, hosts lab.Hosts) *reader {
 
 // newHostsWithSpares also has the hosts n4, n5 and so on, which do not count as the cluster's: see lab.Lab.Cluster.
 func newHostsWithSpares(t *testing.T, suffix string, hosts lab.Hosts, spares int) *reader {
+	return atHosts(t, suffix, lab.Config{Systemd: hosts, Nodes: 3 + spares})
+}
+
+func atHosts(t *testing.T, suffix string, config lab.Config) *reader {
 	file, err := Package(root)
 	require.NoError(t, err)
-	r := inLab(t, suffix, lab.Config{Systemd: hosts, Nodes: 3 + spares, Files: []string{file}})
+	config.Files = []string{file}
+	r := inLab(t, suffix, config)
 	r.Reader = OnHosts(r.ctx, r.Cluster(r.VIP(), "n1", "n2", "n3"), root, r.log)
 	r.rename(packageOnPages, filepath.Base(file))
 	return r

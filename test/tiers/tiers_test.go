@@ -67,7 +67,7 @@ func TestMakefileNamesTests(t *testing.T) {
 // No command runs all tests with these build tags, so each has to be chosen by its name or its directory.
 func TestEachLongTestHasAPart(t *testing.T) {
 	commands := read(t, "Makefile") + read(t, "tools/matrix.sh")
-	longTag := regexp.MustCompile(`&& (matrix|soak)$`)
+	longTag := regexp.MustCompile(`&& (matrix|soak|qemu)$`)
 	for _, f := range declaredTests(t) {
 		if longTag.MatchString(f.constraint) && f.name != "TestMain" {
 			assert.True(t, strings.Contains(commands, f.name) || strings.Contains(commands, "./"+f.dir+" . "), f.name)

@@ -71,6 +71,11 @@ func upFlags(c *call) {
 		hosts(o, lab.HostsInstalled))
 	c.fs.BoolFunc("systemd-bare", "such hosts without those packages, which are in apt's cache",
 		hosts(o, lab.HostsBare))
+	c.fs.Func("guest", "with -systemd: this node boots Debian's kernel in QEMU; may be repeated",
+		func(node string) error {
+			o.Guests = append(o.Guests, node)
+			return nil
+		})
 	c.fs.BoolVar(&o.Init, "init", false,
 		"the cluster that pgsqlms init and join make, with their defaults; needs -agent FILE")
 	c.fs.BoolVar(&o.Disks, "disks", false,
