@@ -19,22 +19,22 @@ import (
 // The commands of the manual setup for Debian, word for word, and the same for crmsh.
 const (
 	withPcs = `
-    cib=$(mktemp)
-    pcs cluster cib "$cib"
-    pcs -f "$cib" resource defaults update migration-threshold=5 resource-stickiness=10
-    pcs -f "$cib" resource create pgsqld ocf:heartbeat:pgsqlms \
-        bindir=/usr/lib/postgresql/15/bin pgdata=/var/lib/postgresql/15/main pghost=/var/run/postgresql \
-        start_opts="-c config_file=/etc/postgresql/15/main/postgresql.conf" \
-        op start timeout=60s op stop timeout=60s op promote timeout=30s op demote timeout=120s \
-        op monitor interval=1s timeout=10s role=Promoted op monitor interval=2s timeout=10s role=Unpromoted \
-        op notify timeout=60s promotable
-    pcs -f "$cib" resource meta pgsqld-clone notify=true resource-stickiness=2000
-    pcs -f "$cib" resource create pgsqld-ip ocf:heartbeat:IPaddr2 ip=192.0.2.10 cidr_netmask=24 op monitor interval=10s meta failure-timeout=30s
-    pcs -f "$cib" constraint colocation add pgsqld-ip with Promoted pgsqld-clone
-    pcs -f "$cib" constraint order promote pgsqld-clone then start pgsqld-ip symmetrical=false kind=Mandatory
-    pcs -f "$cib" constraint order demote pgsqld-clone then stop pgsqld-ip symmetrical=false kind=Optional
-    pcs cluster cib-push "$cib"
-    rm "$cib"
+cib=$(mktemp)
+pcs cluster cib "$cib"
+pcs -f "$cib" resource defaults update migration-threshold=5 resource-stickiness=10
+pcs -f "$cib" resource create pgsqld ocf:heartbeat:pgsqlms \
+    bindir=/usr/lib/postgresql/15/bin pgdata=/var/lib/postgresql/15/main pghost=/var/run/postgresql \
+    start_opts="-c config_file=/etc/postgresql/15/main/postgresql.conf" \
+    op start timeout=60s op stop timeout=60s op promote timeout=30s op demote timeout=120s \
+    op monitor interval=1s timeout=10s role=Promoted op monitor interval=2s timeout=10s role=Unpromoted \
+    op notify timeout=60s promotable
+pcs -f "$cib" resource meta pgsqld-clone notify=true resource-stickiness=2000
+pcs -f "$cib" resource create pgsqld-ip ocf:heartbeat:IPaddr2 ip=192.0.2.10 cidr_netmask=24 op monitor interval=10s meta failure-timeout=30s
+pcs -f "$cib" constraint colocation add pgsqld-ip with Promoted pgsqld-clone
+pcs -f "$cib" constraint order promote pgsqld-clone then start pgsqld-ip symmetrical=false kind=Mandatory
+pcs -f "$cib" constraint order demote pgsqld-clone then stop pgsqld-ip symmetrical=false kind=Optional
+pcs cluster cib-push "$cib"
+rm "$cib"
 `
 	withCrmsh = `
     primitive pgsqld ocf:heartbeat:pgsqlms \
@@ -60,7 +60,7 @@ func TestResourcesCreatedAsInTheQuickStart(t *testing.T) {
 	require.NoError(t, err)
 	c := beginBare(t, 3)
 	t.Run("pcs", func(t *testing.T) {
-		require.Contains(t, string(page), strings.TrimRight(withPcs, "\n"))
+		require.Contains(t, string(page), withPcs)
 		defer c.shell(t, "pcs resource delete "+lab.VIPResource+"\npcs resource delete pgsqld")
 		c.shell(t, withDBus+c.here(withPcs))
 		c.assertAsInTheQuickStart(t)

@@ -1,7 +1,7 @@
 // Package pages tries the pages that tell a person what to type: manual setup, operations, recovery and others. What is
 // run is the page's own text, so that the two cannot drift apart.
 //
-// An HTML comment in front of an indented block says where the block is run, and comments after it what has to come of
+// An HTML comment in front of a fenced block says where the block is run, and comments after it what has to come of
 // it. Nobody who reads the page sees them:
 //
 //	<!-- on n1 n2 -->                  the block is run there as root, on one after the other, by sh -e

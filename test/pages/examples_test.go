@@ -18,9 +18,11 @@ var (
 
 // harmfulExamples returns the commands of a page that skip a confirmation or replace a file, in blocks and in the text.
 func harmfulExamples(page string) (found []string) {
-	for line := range strings.SplitSeq(strings.ReplaceAll(page, "\\\n", ""), "\n") {
+	page = strings.ReplaceAll(page, "\\\n", "")
+	outside := prose(page)
+	for i, line := range strings.Split(page, "\n") {
 		commands := inlineCommand.FindAllString(line, -1)
-		if strings.HasPrefix(line, indent) {
+		if line != outside[i] {
 			commands = []string{line}
 		}
 		for _, command := range commands {
@@ -42,16 +44,16 @@ func TestExamplesAskAndOverwriteNothing(t *testing.T) {
 
 func TestHarmfulExamples(t *testing.T) {
 	for text, want := range map[string]int{
-		"    pgsqlms rejoin --yes":                         1,
-		"Run `pgsqlms rejoin --yes`.":                      1,
-		"    cat > /etc/a <<'END'":                         1,
-		"    cat <<'END' >/etc/a":                          1,
-		"Run `echo a > /etc/a`.":                           1,
-		"    (set -C; echo a >/etc/a) 2>/dev/null":         0,
-		"    cat >> /etc/a <<'END'":                        0,
-		"`--yes` skips the question.":                      0,
-		"    systemd-run \\\n    pgsqlms switchover --yes": 0,
-		"    ansible.builtin.command: pgsqlms join --yes":  0,
+		"```\npgsqlms rejoin --yes":                         1,
+		"Run `pgsqlms rejoin --yes`.":                       1,
+		"```\ncat > /etc/a <<'END'":                         1,
+		"```\ncat <<'END' >/etc/a":                          1,
+		"Run `echo a > /etc/a`.":                            1,
+		"```\n(set -C; echo a >/etc/a) 2>/dev/null":         0,
+		"```\ncat >> /etc/a <<'END'":                        0,
+		"`--yes` skips the question.":                       0,
+		"```\nsystemd-run \\\n    pgsqlms switchover --yes": 0,
+		"```\nansible.builtin.command: pgsqlms join --yes":  0,
 	} {
 		assert.Len(t, harmfulExamples(text), want, text)
 	}

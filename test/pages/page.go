@@ -35,14 +35,13 @@ var kinds = []string{"on", "until", "shows", "fault", "copy", "same"}
 
 var comment = regexp.MustCompile(`^<!-- ([a-z]+)(?: (.*))? -->$`)
 
-const indent = "    "
-
 // parse finds the steps of a page, in their order.
 func parse(page string) ([]step, error) {
 	lines := strings.Split(page, "\n")
 	var steps []step
 	task, back := "", false
-	for i, line := range lines {
+	for i, line := range prose(page) {
+		line = strings.TrimLeft(line, " ") // in a list
 		if name, ok := strings.CutPrefix(line, "## "); ok {
 			task, back = name, false
 		}
@@ -126,7 +125,7 @@ func (s step) parseOn(rest string, after []string) (step, error) {
 	case len(s.words) == 0:
 		return s, fmt.Errorf("no node is named")
 	case s.script == "":
-		return s, fmt.Errorf("no indented block follows")
+		return s, fmt.Errorf("no block follows")
 	}
 	return s, nil
 }
@@ -154,31 +153,48 @@ func parseAnswers(list string) (answers []answer, rest string) {
 	}
 }
 
-// block is the indented text at the beginning of the lines.
+// isFence reports whether a line begins or ends a block.
+func isFence(line string) bool { return strings.HasPrefix(strings.TrimLeft(line, " "), "```") }
+
+// prose returns the lines of a page, with an empty line in the place of each line inside a block.
+func prose(page string) []string {
+	lines, inside := strings.Split(page, "\n"), false
+	for i, line := range lines {
+		if isFence(line) {
+			inside = !inside
+		} else if inside {
+			lines[i] = ""
+		}
+	}
+	return lines
+}
+
+// block is the text of the block at the beginning of the lines, without the indentation that it has in a list.
 func block(lines []string) string {
+	at := slices.IndexFunc(lines, func(line string) bool { return line != "" })
+	if at < 0 || !isFence(lines[at]) {
+		return ""
+	}
+	indent, _, _ := strings.Cut(lines[at], "`")
 	var b strings.Builder
-	for _, line := range lines {
-		text, ok := strings.CutPrefix(line, indent)
-		if !ok && strings.TrimSpace(line) != "" {
+	for _, line := range lines[at+1:] {
+		if isFence(line) {
 			break
 		}
-		b.WriteString(text + "\n")
+		b.WriteString(strings.TrimPrefix(line, indent) + "\n")
 	}
-	if text := strings.Trim(b.String(), "\n"); text != "" {
-		return text + "\n"
-	}
-	return ""
+	return b.String()
 }
 
 // blockUnder is the first block under a heading of any level; empty if there is none.
 func blockUnder(page, heading string) string {
-	lines := strings.Split(page, "\n")
+	lines := prose(page)
 	at := slices.IndexFunc(lines, func(line string) bool {
 		return strings.HasPrefix(line, "#") && strings.TrimLeft(line, "# ") == heading
 	})
 	for i := at + 1; at >= 0 && i < len(lines) && !strings.HasPrefix(lines[i], "#"); i++ {
-		if strings.HasPrefix(lines[i], indent) {
-			return block(lines[i:])
+		if isFence(lines[i]) {
+			return block(strings.Split(page, "\n")[i:])
 		}
 	}
 	return ""

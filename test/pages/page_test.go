@@ -22,18 +22,21 @@ func read(t *testing.T, name string) string {
 	return string(text)
 }
 
+const one = "\n```sh\none\n```\n"
+
 func TestParse(t *testing.T) {
-	steps, err := parse("text\n\n<!-- on n1 n2, typing a\\nb\\n -->\n\n    one \\\n      two\n\n    three\n\nmore\n" +
-		"<!-- on n1, asking, exit 1 -->\n    four\n<!-- shows a, b -->\n<!-- until ready; primary n2 -->\n")
+	steps, err := parse("text\n\n<!-- on n1 n2, typing a\\nb\\n -->\n\n```sh\none \\\n  two\n\n## three\n```\n" +
+		"1. more\n   <!-- on n1, asking, exit 1 -->\n   ```sh\n   four\n   ```\n" +
+		"<!-- shows a, b -->\n<!-- until ready; primary n2 -->\n")
 	require.NoError(t, err)
 	assert.Equal(t, []step{
-		{line: 3, kind: "on", words: []string{"n1", "n2"}, script: "one \\\n  two\n\nthree\n", typed: "a\nb\n"},
-		{line: 11, kind: "on", words: []string{"n1"}, script: "four\n", code: 1, asks: true},
-		{line: 13, kind: "shows", text: "a, b"},
-		{line: 14, kind: "until", words: []string{"ready", "primary n2"}},
+		{line: 3, kind: "on", words: []string{"n1", "n2"}, script: "one \\\n  two\n\n## three\n", typed: "a\nb\n"},
+		{line: 12, kind: "on", words: []string{"n1"}, script: "four\n", code: 1, asks: true},
+		{line: 16, kind: "shows", text: "a, b"},
+		{line: 17, kind: "until", words: []string{"ready", "primary n2"}},
 	}, steps)
 	for _, wrong := range []string{
-		"<!-- onn n1 -->", "<!-- on -->\n    a", "<!-- on n1 -->\ntext", "<!-- on n1, now -->\n    a", "<!--x",
+		"<!-- onn n1 -->", "<!-- on -->" + one, "<!-- on n1 -->\ntext" + one, "<!-- on n1, now -->" + one, "<!--x",
 	} {
 		_, err := parse(wrong)
 		assert.Error(t, err, wrong)
@@ -41,12 +44,11 @@ func TestParse(t *testing.T) {
 }
 
 func TestParseAnswers(t *testing.T) {
-	steps, err := parse(`<!-- on n1 n2, together, answering "New password:" a b, "yes, or no:" no, exit 1 -->` +
-		"\n    one\n")
+	steps, err := parse(`<!-- on n1 n2, together, answering "New password:" a b, "yes, or no:" no, exit 1 -->` + one)
 	require.NoError(t, err)
 	assert.Equal(t, []step{{line: 1, kind: "on", words: []string{"n1", "n2"}, script: "one\n", code: 1, together: true,
 		answers: []answer{{"New password:", "a b"}, {"yes, or no:", "no"}}}}, steps)
-	_, err = parse("<!-- on n1, answering yes -->\n    one\n")
+	_, err = parse("<!-- on n1, answering yes -->" + one)
 	assert.Error(t, err, "an answer without its prompt")
 }
 
@@ -67,9 +69,8 @@ func TestPagesCanBeTried(t *testing.T) {
 }
 
 func TestBlockUnder(t *testing.T) {
-	page := "# One\n\n    a\n\n### Two words\n\ntext\n\n    b\n    c\n\n    d\ntext\n    e\n## Three\n\ntext\n## " +
-		"Four\n    f\n"
-	assert.Equal(t, "b\nc\n\nd\n", blockUnder(page, "Two words"))
+	page := "# One" + one + "### Two words\n\ntext\n\n```text\n# b\n\nc\n```" + one + "## Three\n\ntext\n## Four" + one
+	assert.Equal(t, "# b\n\nc\n", blockUnder(page, "Two words"))
 	assert.Empty(t, blockUnder(page, "Three"), "the next heading's block is another one")
 	assert.Empty(t, blockUnder(page, "Five"))
 }
@@ -108,9 +109,8 @@ func TestPagesOfAPackageCanBeCopiedFrom(t *testing.T) {
 	for _, page := range pages(t, doc) {
 		text, err := os.ReadFile(page)
 		require.NoError(t, err)
-		assert.NotRegexp(t, `(?m)^    END$`, string(text), page)
-		assert.NotRegexp(t, `(?m)^<!-- (`+strings.Join(kinds, "|")+`) `, string(text), page)
-		assert.Zero(t, strings.Count(string(text), "\n```\n")%2, page)
+		assert.NotRegexp(t, `(?m)^ +END$`, string(text), page)
+		assert.NotRegexp(t, `<!-- (`+strings.Join(kinds, "|")+`) `, string(text), page)
 	}
 }
 
@@ -163,8 +163,8 @@ func TestRowsOfTablesAreWhole(t *testing.T) {
 // brokenRows are the numbers of the lines that follow a row and are none.
 func brokenRows(page string) (lines []int) {
 	row := false
-	for i, line := range strings.Split(page, "\n") {
-		is := strings.HasPrefix(line, "|")
+	for i, line := range prose(page) {
+		is := strings.HasPrefix(strings.TrimLeft(line, " "), "|")
 		if row && !is && line != "" {
 			lines = append(lines, i+1)
 		}
@@ -201,7 +201,7 @@ func anchors(t *testing.T, page string) []string {
 	text, err := os.ReadFile(page)
 	require.NoError(t, err)
 	var names []string
-	for _, m := range heading.FindAllStringSubmatch(string(text), -1) {
+	for _, m := range heading.FindAllStringSubmatch(strings.Join(prose(string(text)), "\n"), -1) {
 		names = append(names, anchor(strings.ReplaceAll(m[1], "`", "")))
 	}
 	slices.Sort(names)

@@ -81,8 +81,9 @@ var beyondTheLab = []task{
 }
 
 var (
-	taskInSource = regexp.MustCompile(`(?:task|\t)\{"([a-z-]+\.md)", "([^"]+)"`)
-	namedTask    = regexp.MustCompile(`(\w+) += (task\{.*\})`)
+	taskInSource  = regexp.MustCompile(`(?:task|\t)\{"([a-z-]+\.md)", "([^"]+)"`)
+	numberedSteps = regexp.MustCompile(`(?s)\n1\. .*\n +` + "```sh")
+	namedTask     = regexp.MustCompile(`(\w+) += (task\{.*\})`)
 )
 
 // testSources returns the other files of this package, with this file's names of tasks replaced by their values.
@@ -112,7 +113,7 @@ func TestEveryTaskHasATest(t *testing.T) {
 		}
 		for _, section := range strings.Split(text, "\n## ")[1:] {
 			title, body, _ := strings.Cut(section, "\n")
-			if k := (task{page, title}); strings.Contains(body, "\n**1.** ") {
+			if k := (task{page, title}); numberedSteps.MatchString(body) {
 				assert.True(t, found[k] || slices.Contains(beyondTheLab, k) && strings.Contains(body, "untested"),
 					"%v has numbered steps, but no marked block", k)
 			}

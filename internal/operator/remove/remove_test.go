@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -154,7 +155,9 @@ func TestRemovePrintsTheCommandsOfTheManual(t *testing.T) {
 		v := View{removalPlan: planRemoval(f, "n3", host{}), Outcome: procedure.OutcomeDone}
 		_, commands, found := strings.Cut(v.EndText(console.NewStyle(false, 0, nil)), "run:\n")
 		require.True(t, found)
-		assert.Contains(t, section, "\n\n"+commands+"\n")
+		indentation := regexp.MustCompile(`(?m)^ +`)
+		assert.Contains(t, indentation.ReplaceAllString(section, ""),
+			"```sh\n"+indentation.ReplaceAllString(commands, "")+"```\n")
 	}
 
 	f := cluster(t, allJoined)
