@@ -118,7 +118,8 @@ func (p *Play) returnToHangingCommit(ctx context.Context, old, primary, blocked 
 }
 
 // startByHand does what the agent has refused. PostgreSQL connects to the primary by itself. It gets no archive: with
-// the new timeline's history file from there, the segment switch does not stop it (docs/data-safety.md).
+// the new timeline's history file from there, the segment switch does not stop it ("Diverged node started" in
+// docs/reference-limits.md).
 func (p *Play) startByHand(ctx context.Context, commit <-chan error, old, primary string) error {
 	p.Allow.Starts[old]++
 	if err := p.Lab.WriteFile(old, p.Lab.PGData()+"/standby.signal", nil, 0o600, "postgres"); err != nil {

@@ -16,8 +16,8 @@ import (
 	"pgsqlms/test/sim/postgres"
 )
 
-// This file has what docs/data-safety.md takes out of the guarantee, as far as the simulator can make it happen.
-// Nothing else is excused. Asynchronous commits never enter the ledger.
+// This file has what docs/reference-limits.md takes out of the guarantee, as far as the simulator can make it happen.
+// The names in quotes are that page's headings. Nothing else is excused. Asynchronous commits never enter the ledger.
 
 // never is the time of what has not happened.
 const never time.Duration = -1
@@ -137,7 +137,7 @@ func (c *cluster) noteAbandoned(n *node) { n.abandoned = true }
 // noteUnfenced treats a primary like one that was wrongly reported as fenced, if Pacemaker promotes another node
 // without any fencing. Pacemaker fences only a node that it has seen join. One of which it has seen only Corosync, or
 // whose return it has missed, is taken to be down. A node that was shut down is no such case, nor is any other on which
-// the agent has reported a stop.
+// the agent has reported a stop. See "If fencing reports success wrongly".
 func (c *cluster) noteUnfenced(promoted *node) {
 	state := c.pacemaker.State(promoted.Node)
 	for _, n := range c.others(promoted) {
@@ -152,7 +152,7 @@ func (c *cluster) noteUnfenced(promoted *node) {
 }
 
 // giveUpAbsentWAL forgets the commits of which site promote says that they may be lost: only nodes that do not answer
-// hold them.
+// hold them. That is the case "Forced promotion".
 func (c *cluster) giveUpAbsentWAL() {
 	l, holders := &c.ledger, c.siteHolders()
 	l.verified, l.guaranteed = 0, slices.DeleteFunc(l.guaranteed, func(d commit) bool {
@@ -210,29 +210,30 @@ func (c *cluster) noteOutOfReach(n *node, since, at time.Duration) {
 	}
 }
 
-// excusedByLie reports whether a commit is one of the exceptions for fencing that is reported wrongly.
+// excusedByLie reports whether a commit falls under "Old primary needs no standby", "Old primary keeps a standby" or
+// "Standby returns to the old primary".
 func (c *cluster) excusedByLie(d commit) bool {
 	old := d.node
 	if old.liedAt == never {
-		// "With two nodes, a fence device that reports success wrongly lets both go on alone."
+		// "Old primary needs no standby": with two nodes, a wrong report of fencing lets both go on alone.
 		return c.plan.Setup.Sync == metadata.SyncPrefer && len(c.nodes) == 2 && !d.Synchronous &&
 			c.others(old)[0].liedAt != never
 	}
 	return !d.Synchronous || slices.ContainsFunc(d.ConfirmedBy, func(by *machine.Node) bool {
-		if by == nil { // "a standby that it needs is outside the cluster"
+		if by == nil { // "Old primary keeps a standby", which is outside the cluster
 			return true
 		}
 		standby := c.of(by)
 		unwritable := standby.host.RunFull || standby.runWasFull > old.liedAt
-		if c.hasLostSuccessor(standby, old) { // "or the new one was lost meanwhile"
+		if c.hasLostSuccessor(standby, old) { // "Standby returns to the old primary"
 			standby.wentOnBlind[old.Index] = c.world.Elapsed() // the connection stays if the new primary comes back
 		}
 		return standby.liedAt != never || unwritable || standby.wentOnBlind[old.Index] > old.liedAt
 	})
 }
 
-// noteReturnToUnfenced is called when a promotion has failed. "The new primary is lost while the old one still runs.
-// The promotion of the next candidate fails, and that candidate streams from the old primary again."
+// noteReturnToUnfenced is called when a promotion has failed. If the new primary was lost while the old one still runs,
+// that is the case "Candidate returns to the old primary".
 func (c *cluster) noteReturnToUnfenced(candidate *node) {
 	successor := c.lastTerm.node
 	for _, old := range c.others(candidate) {
@@ -257,7 +258,8 @@ func (c *cluster) hasLostItsPrimary(standby *node) bool {
 }
 
 // tookUnfencedPrimaryForOutsider reports whether no node is promoted because one has streamed from a primary that was
-// reported as fenced. It cannot tell that from the primary of another site.
+// reported as fenced. It cannot tell that from the primary of another site. That is the case "Old primary taken for
+// another site's".
 func (c *cluster) tookUnfencedPrimaryForOutsider() bool {
 	return !c.anyWritable() && slices.ContainsFunc(c.nodes, func(n *node) bool {
 		return n.followedUnfenced && n.host.Stored().FollowsForeignPrimary
@@ -266,6 +268,7 @@ func (c *cluster) tookUnfencedPrimaryForOutsider() bool {
 
 // excusedByUnfencedStandby reports whether a commit was lost to a standby that was wrongly reported as fenced before
 // it, and was promoted without it. With sync, the primary had taken that standby off its list without asking it.
+// That is the case "Unfenced standby promoted".
 func (c *cluster) excusedByUnfencedStandby(d commit) bool {
 	return c.plan.Setup.Sync != "" && slices.ContainsFunc(c.promotedWhileFenced, func(p fencedPromotion) bool {
 		return p.uninformed && p.replaced == d.node.Name && p.liedAt < d.acknowledged && d.acknowledged < p.at &&
@@ -275,7 +278,7 @@ func (c *cluster) excusedByUnfencedStandby(d commit) bool {
 
 // excusedByCorosyncQuorum reports whether a commit was lost to a node that was wrongly reported as fenced before it,
 // and was promoted with a quorum that it owed to nodes on which only Corosync ran. Those could not tell it what it had
-// missed, but a member with the commit could.
+// missed, but a member with the commit could. That is the case "Old primary prevails".
 func (c *cluster) excusedByCorosyncQuorum(d commit) bool {
 	return slices.ContainsFunc(c.promotedWhileFenced, func(p fencedPromotion) bool {
 		return p.corosyncQuorum && p.liedAt < d.acknowledged && d.acknowledged < p.at &&
@@ -333,7 +336,8 @@ func waitsFor(r *election.Record, n *node) bool {
 
 // excusedByDamage reports whether a commit was lost with a primary's damaged WAL, and either PostgreSQL has restarted
 // by itself, or all nodes that hold the commit have been away since. If that primary has gone on with its timeline, its
-// later commits are lost when a node is promoted that has the earlier ones.
+// later commits are lost when a node is promoted that has the earlier ones. The cases are "Damaged WAL and a backend
+// crash" and "Damaged WAL and no standby to compare".
 func (c *cluster) excusedByDamage(d commit, primary *node) bool {
 	if primary.damagedAt == never && c.damagedBefore(d.acknowledged) &&
 		c.postgres.SplitFrom(primary.Node, d.Commit) == postgres.WithinTimeline {
@@ -356,7 +360,7 @@ func (c *cluster) damagedBefore(moment time.Duration) bool {
 
 // hidesDivergence reports whether no history shows that a node has diverged from the primary, in a case that the manual
 // names: a primary has taken damage for the end of its WAL, or two nodes were promoted at once after a wrong report of
-// fencing.
+// fencing. See "Damaged WAL and no standby to compare" and "Old primary prevails".
 func (c *cluster) hidesDivergence(n, primary *node) bool {
 	switch c.postgres.Split(n.Node, primary.Node) {
 	case postgres.WithinTimeline:
@@ -370,7 +374,8 @@ func (c *cluster) hidesDivergence(n, primary *node) bool {
 }
 
 // streamedFromRivalByLie reports whether one of two nodes has flushed WAL of the other that it cannot replay. After a
-// wrong report of fencing both have continued alone, and have begun different timelines with the same number.
+// wrong report of fencing both have continued alone, and have begun different timelines with the same number. That is
+// the case "Rival timelines".
 func (c *cluster) streamedFromRivalByLie(n *node) bool {
 	if len(c.nodes) != 2 || c.plan.Setup.Sync != metadata.SyncPrefer {
 		return false
@@ -398,7 +403,7 @@ func (c *cluster) excusesFailure(n *node, r pacemaker.Result) bool {
 
 // divergedByLie reports whether a node has WAL that the primary lacks, while another node runs that was wrongly
 // reported as fenced. A standby of that node counts as healthy until the successor acknowledges a commit, which may be
-// during the monitor.
+// during the monitor. See "If fencing reports success wrongly".
 func (c *cluster) divergedByLie(n *node) bool {
 	primary := c.primary()
 	return primary != nil && c.postgres.Diverged(n.Node, primary.Node) &&

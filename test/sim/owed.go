@@ -9,8 +9,8 @@ import (
 
 // This file decides whether the cluster owes its clients a promotion. It goes by the ledger, and by what has happened
 // to PostgreSQL and Pacemaker. It reads nothing that the agent has stored or published, so a wrong or unreadable record
-// excuses no wait. Each exception stands in docs/data-safety.md, under "No node is promoted", or for outsiders in
-// docs/topologies.md.
+// excuses no wait. Each exception stands in docs/reference-limits.md, under "When a promotion waits" or "Limits of
+// Barman as a synchronous standby". The names in quotes are that page's headings.
 
 // owedWinner returns a node that an election among these voters has to find, or nil if the election may wait.
 func (c *cluster) owedWinner(voters []*node) *node {
@@ -30,6 +30,7 @@ func (c *cluster) owedWinner(voters []*node) *node {
 }
 
 // canBePromoted reports whether a node may run, may be the primary, has not diverged, and can become consistent.
+// See "Node in standby mode" and "Inconsistent standby".
 func (c *cluster) canBePromoted(n *node) bool {
 	return !c.isInStandbyMode(n) && c.mayBePrimary(n) && !c.hasLeftHistory(n) &&
 		!c.postgres.EndsBeforeConsistency(n.Node)
@@ -67,14 +68,17 @@ func (c *cluster) canProveCommits(voters []*node) bool {
 	case len(absent) == 0:
 		return true
 	case c.postgres.OutsiderIsFarBehind(c.lastTerm.node.Node), c.mayShareUnknownTimeline(absent, voters):
-		return false
+		return false // "Barman's WAL cannot be fetched", "Unknown timeline"
 	case prefers && len(c.nodes) == 2 && slices.ContainsFunc(voters, (*node).mayHaveBeenOutside):
-		return false // the other node had a quorum of its own meanwhile, and may have been promoted by force
+		// "Pacemaker restarted on one of two nodes": the other node had a quorum of its own meanwhile, and may have
+		// been promoted by force.
+		return false
 	case !c.mayIncludePrimary(absent, voters):
 		return true
-	case len(absent) > 1: // a commit may be on that primary and one standby alone
+	case len(absent) > 1: // "Two nodes missing": a commit may be on that primary and one standby alone
 		return false
 	}
+	// "Primary without a standby", "Standby just restarted"
 	return !prefers || !absent[0].mayRunAlone && c.wouldKnowOfLonePrimary(voters)
 }
 
@@ -108,6 +112,7 @@ func (c *cluster) isOnUnknownTimeline(n *node) bool {
 
 // mayIncludePrimary reports whether an absent node was the primary, or may have been promoted unnoticed. For example,
 // n1 waits for ANY 1 (n2) and is stopped. n2 needs no other vote then, so n1 and n3 cannot know what has become of it.
+// That is the case "Unnoticed promotion".
 func (c *cluster) mayIncludePrimary(absent, voters []*node) bool {
 	isSuspect := func(n *node) bool {
 		return n.mayRunAlone || slices.ContainsFunc(voters, func(voter *node) bool {
@@ -137,7 +142,8 @@ func count(nodes []*node, such func(*node) bool) (found int) {
 	return found
 }
 
-// filesCanVote reports whether a probe may read the end of the WAL on a node in standby mode.
+// filesCanVote reports whether a probe may read the end of the WAL on a node in standby mode. See "Node in
+// standby mode".
 func (c *cluster) filesCanVote(n *node) bool {
 	return !c.hasFailed(c.of(c.console()), n) && !c.postgres.CrashedAsPrimary(n.Node) &&
 		!c.postgres.HasNotRunSinceCopy(n.Node)

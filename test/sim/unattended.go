@@ -10,7 +10,8 @@ import (
 )
 
 // This file checks the second guarantee of docs/data-safety.md. Some clusters are set up as pgsqlms init does it, and
-// no administrator cleans up or rejoins there. Each exception in this file stands in the manual, under "Exceptions".
+// no administrator cleans up or rejoins there. Each exception in this file stands in docs/reference-limits.md, whose
+// headings are the names in quotes.
 
 const (
 	// writesWithin is the guarantee's minute. It counts from the last fault, on a stopwatch.
@@ -28,6 +29,7 @@ var (
 	slowness = []Kind{Load, SlowCIB, AttrdSlow, SlowReplay, SlowResource, FencingSlow, Lag}
 
 	// outsideGuarantee are the faults that the guarantee rules out: disks keep what was flushed, and fencing works.
+	// See "Loss through storage" and "If fencing reports success wrongly".
 	outsideGuarantee = []Kind{DamagedWAL, FencingLies}
 )
 
@@ -94,7 +96,7 @@ func (c *cluster) faultsHaveStopped() bool {
 }
 
 // isAsConfigured reports whether Pacemaker runs or starts wherever it should, and has the modes that the administrator
-// wants: see restoreSetup.
+// wants: see restoreSetup. The cases are "Pacemaker exits", "Shutdown hangs" and "Mode left on".
 func (c *cluster) isAsConfigured() bool {
 	console := c.console()
 	return !c.pacemaker.InMaintenanceMode(console) && !slices.ContainsFunc(c.nodes, func(n *node) bool {
@@ -107,7 +109,7 @@ func (c *cluster) isAsConfigured() bool {
 func (n *node) isWanted() bool { return n.heldOff+n.heldStopped == 0 }
 
 // canHaveQuorum reports whether the faults leave enough nodes. One of two keeps its quorum, but cannot gain one alone.
-// It is not enough while Corosync keeps the quorum on the other node, too.
+// It is not enough while Corosync keeps the quorum on the other node, too. See "No quorum" and "Only Corosync runs".
 func (c *cluster) canHaveQuorum() bool {
 	wanted := count(c.nodes, (*node).isWanted)
 	differs := func(n *node) bool { return n.isWanted() != c.pacemaker.Quorate(n.Node) }
@@ -115,6 +117,7 @@ func (c *cluster) canHaveQuorum() bool {
 }
 
 // awaitsProbe reports whether no instance is started because a fault has left only Corosync running on a node.
+// That is the case "Only Corosync runs".
 func (c *cluster) awaitsProbe() bool {
 	return slices.ContainsFunc(c.nodes, func(n *node) bool { return n.heldStopped > 0 }) &&
 		c.pacemaker.StartsAwaitProbe()
@@ -148,7 +151,7 @@ func (c *cluster) checkStreaming(n, primary *node, applies bool) {
 	case c.advance(&n.withoutStream) <= writesWithin:
 		n.needsClone = c.postgres.NeedsClone(n.Node, primary.Node)
 	case n.withoutStream.counted <= streamsWithin:
-	case n.needsClone: // which repair=rewind does not allow
+	case n.needsClone: // "WAL removed": repair=rewind allows no re-clone
 		n.attended = true
 	default:
 		c.violate(StaysOut, "%s, %s: %s", n.Name, n.withoutStream, c.describe())
