@@ -1,0 +1,180 @@
+//go:build lab
+
+package pages
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/test/lab"
+)
+
+var (
+	plainArchive    = task{"backups.md", "A plain archive"}
+	pointInTime     = task{"restore.md", "Point-in-time recovery"}
+	plainRecovery   = task{"restore.md", "Point-in-time recovery with a plain archive"}
+	ontoNewMachines = task{"restore.md", "Restore onto new machines"}
+)
+
+// The quick start's cluster loses all its nodes, and is restored onto new machines: from pgBackRest and Barman with its
+// saved configuration, and from a plain archive without. The plain archive also takes it back in time.
+func TestNewMachinesOnHosts(t *testing.T) {
+	r := newHosts(t, "w", lab.HostsEquipped)
+	c := r.quickStart()
+	r.rename("backup.example.com", lab.Client, "$(date +%F)", "2027-01-15")
+	r.part("pgbackrest-setup", func() { r.shareRootsKey(); c.setUpBackups(withPgBackRest) })
+	r.part("pgbackrest-machines", func() { c.newMachinesFromTool(withPgBackRest) })
+	r.part("plain-setup", c.setUpPlainArchive)
+	r.part("plain-recovery", c.dropAndRecoverPlain)
+	r.part("plain-machines", c.newMachinesFromPlainArchive)
+	r.part("barman-setup", func() {
+		c.stopArchiving()
+		r.giveRole("n1")
+		r.perform(task{"backups.md", "Prepare for Barman"})
+		c.setUpBackups(withBarmanRsync)
+	})
+	r.part("barman-machines", func() { c.newMachinesFromTool(withBarmanRsync) })
+}
+
+// newMachinesFromTool restores a backup of an earlier timeline, with the saved files of another node.
+func (c *clients) newMachinesFromTool(m backupMethod) {
+	r, setup := c.r, task{"backups.md", m.heading}
+	r.giveRole(c.nextTarget())
+	r.as("n2", "tar -C / -cf /srv/shared/etc.tar etc/postgresql")
+	steps := r.ontoNewMachinesWith(setup, m.otherTool, "pg_verifybackup")
+	c.restoresAfterLoss(func() {
+		archive := r.stepsOf(task{"restore.md", droppedTable}, m.otherTool)[0]
+		if archive.words[0] != lab.Client {
+			archive.words = []string{c.write()}
+		}
+		require.NoError(r.t, r.do(archive))
+	}, func() {
+		if m == withPgBackRest {
+			r.perform(setup, r.stepsOf(setup)[0])
+		}
+		r.perform(ontoNewMachines, steps[0])
+		r.as("n1", "tar -C / -xf /srv/shared/etc.tar")
+		r.perform(ontoNewMachines, steps[1:]...)
+	})
+	r.backUp(m, "") // it waits for its WAL in the archive
+}
+
+// ontoNewMachinesWith returns the steps without the blocks of other tools, and with the archive's settings from a setup.
+func (r *reader) ontoNewMachinesWith(setup task, otherTools ...string) (steps []step) {
+	kept := true
+	for _, s := range r.stepsOf(ontoNewMachines) {
+		if strings.Contains(s.script, "config set") && setup.heading != withPgBackRest.heading {
+			s.script = r.stepWith(setup, "config set").script
+		}
+		if s.kind == "on" { // what a block shows goes with it
+			kept = !slices.ContainsFunc(otherTools, func(tool string) bool { return strings.Contains(s.script, tool) })
+		}
+		if kept {
+			steps = append(steps, s)
+		}
+	}
+	return steps
+}
+
+func (c *clients) setUpPlainArchive() {
+	r := c.r
+	c.stopArchiving()
+	c.losesNoMore(plainArchive.heading, func() {
+		r.perform(plainArchive, r.stepsOf(plainArchive, "pg_switch_wal")...)
+	})
+	r.giveRole("n1")
+	r.perform(task{"backups.md", "pg_basebackup"})
+	r.as("n1", "cp -a /var/backups/pg /srv/shared/")
+}
+
+// archivePlain types the check that the primary's latest WAL arrives.
+func (c *clients) archivePlain() {
+	check := c.r.stepWith(plainArchive, "pg_switch_wal")
+	check.words = []string{c.write()}
+	c.r.perform(plainArchive, check)
+}
+
+// dropAndRecoverPlain wants all commits from before the target back, which is on a later timeline than the backup.
+func (c *clients) dropAndRecoverPlain() {
+	r := c.r
+	r.giveRole("n2")
+	r.sqlInShop("n2", "insert into orders values (1)")
+	rows, history := r.sqlInShop("n2", "select count(*) from orders"), c.History()
+	earlier := c.lostRows(history)
+	r.rename(targetOnPage, r.sqlOn("n2", "select now()"))
+	c.write() // so the recovery pauses before the table is locked
+	r.sqlInShop("n2", "drop table orders")
+	c.during(plainRecovery.heading, func() {
+		c.archivePlain()
+		steps := r.stepsOf(pointInTime, "pgbackrest", "barman")
+		start := slices.IndexFunc(steps, func(s step) bool { return strings.Contains(s.script, "main start") })
+		r.perform(pointInTime, slices.Insert(steps, start, r.stepsOf(plainRecovery)...)...)
+	})
+	assert.Equal(r.t, rows, r.sqlInShop("n1", "select count(*) from orders"))
+	assert.Equal(r.t, earlier, c.lostRows(history))
+	r.as("n3", "pgsqlms join --discard-data --yes")
+	r.asked("n1", 0, "all is well", "pgsqlms status")
+	c.archivePlain()
+}
+
+// newMachinesFromPlainArchive uses the backup from before the recovery, so the replay passes a timeline that was given
+// up.
+func (c *clients) newMachinesFromPlainArchive() {
+	r := c.r
+	c.restoresAfterLoss(c.archivePlain, func() {
+		r.as("n1", "cp -a /srv/shared/pg /var/backups/")
+		r.perform(ontoNewMachines, r.ontoNewMachinesWith(plainArchive, "pgbackrest", "barman")...)
+	})
+	c.archivePlain()
+}
+
+// restoresAfterLoss replaces all machines, and wants restore to bring back exactly what archive has archived. It leaves
+// another node as the primary, which must have the archive's settings too.
+func (c *clients) restoresAfterLoss(archive, restore func()) {
+	r, primary := c.r, c.write()
+	archived := c.History()
+	earlier := c.lostRows(archived)
+	archive()
+	r.sqlOn(primary, "create table only_on_lost_disks ()")
+	c.during(ontoNewMachines.heading, func() { r.replaceAllMachines(); restore() })
+	assert.Equal(r.t, earlier, c.lostRows(archived))
+	assert.Empty(r.t, r.sqlOn("n1", "select to_regclass('only_on_lost_disks')"))
+	c.losesNoMore("a switchover", func() { r.giveRole("n2") })
+	r.asked("n2", 0, "", "pgsqlms check")
+}
+
+// replaceAllMachines gives all nodes new disks, and does steps 1 and 2 of the quick start there.
+func (r *reader) replaceAllMachines() {
+	nodes := []string{"n1", "n2", "n3"}
+	for _, node := range nodes {
+		require.NoError(r.t, r.PullCord(r.ctx, node))
+	}
+	errs := make([]error, len(nodes))
+	var all sync.WaitGroup
+	for i, node := range nodes {
+		all.Go(func() { errs[i] = r.Reinstall(r.ctx, node) })
+	}
+	all.Wait()
+	require.NoError(r.t, errors.Join(errs...))
+	require.NoError(r.t, r.onAll("test ! -e ~postgres/.pgpass; test ! -e /var/lib/pgsqlms; mkdir -p -m 0700 /root/.ssh"))
+	for _, name := range []string{"id_ed25519", "authorized_keys", "known_hosts"} {
+		require.NoError(r.t, r.copy(lab.Client, "/root/.ssh/"+name, nodes))
+	}
+	r.shareRootsKey()
+	r.installAgent()
+	r.perform(task{"quickstart.md", "2. The cluster and its fencing"})
+}
+
+// stepWith returns the first block of a task that has a text.
+func (r *reader) stepWith(k task, text string) step {
+	steps := r.stepsOf(k)
+	at := slices.IndexFunc(steps, func(s step) bool { return strings.Contains(s.script, text) })
+	require.GreaterOrEqual(r.t, at, 0, "%v has no block with %q", k, text)
+	return steps[at]
+}
