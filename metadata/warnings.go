@@ -33,7 +33,7 @@ var warnings = []Warning{
 			"too: `/var/lib/pacemaker/cib/cib-*.raw` are the earlier configurations"},
 	{[]string{"the WAL in ... ends at ..., but this node has held WAL up to"},
 		"The data was replaced by an older copy, or its WAL is damaged. The node [does not count in an " +
-			"election](data-safety.md#when-a-promotion-waits) until it has caught up with a primary"},
+			"election](reference-limits.md#when-a-promotion-waits) until it has caught up with a primary"},
 	{[]string{
 		"only the CIB keeps the promotion record here",
 		"a node may be promoted when the primary at ... no longer answers",
@@ -54,7 +54,7 @@ var warnings = []Warning{
 	{[]string{"the instance in ... is a primary on timeline ..., and whether the cluster has promoted it is not known"},
 		"The promotion record or the scores could not be read: check pacemaker-based and pacemaker-attrd"},
 	{[]string{"an election waits for this node, and its files do not tell how much WAL it holds"},
-		"PostgreSQL is [stopped on purpose](data-safety.md#when-a-promotion-waits) here. End the node's standby mode " +
+		"PostgreSQL is [stopped on purpose](reference-limits.md#when-a-promotion-waits) here. End the node's standby mode " +
 			"or its ban, so that it votes"},
 	{[]string{"timeline ... has no history file in pg_wal"},
 		"The agent goes on without the origin of that timeline. Copy the file (`0000000B.history` for timeline 11) " +
@@ -82,7 +82,7 @@ var warnings = []Warning{
 			"primary may have been lost while it was copied"},
 	{[]string{"no replication slot is made"},
 		"`slots=true` needs a limit: set `max_slot_wal_keep_size` above 0 on that node, then reload. [Replication " +
-			"slots](operations.md#replication-slots)"},
+			"slots](operations.md#wal-for-absent-standbys)"},
 	{[]string{"the replication slots of the cluster's nodes could not be brought up to date"},
 		"The cause is at the end of the line. `max_replication_slots`: raise it on every node. The next monitors try " +
 			"again"},
@@ -200,7 +200,7 @@ var warnings = []Warning{
 			"and needs `pgsqlms rejoin`"},
 	{[]string{"removed pg_wal/..., with which PostgreSQL does not start"},
 		"Nothing to do: this standby had fetched the history file of [a timeline that the cluster has " +
-			"abandoned](data-safety.md#if-fencing-reports-success-wrongly). PostgreSQL may fetch it again, together " +
+			"abandoned](reference-limits.md#if-fencing-reports-success-wrongly). PostgreSQL may fetch it again, together " +
 			"with the cluster's"},
 	{[]string{"the history file of an abandoned timeline cannot be removed"},
 		"If the start fails with \"requested timeline ...\", [re-clone the node](recovery.md#re-clone-a-standby)"},

@@ -150,7 +150,7 @@ func streamedArchive(d *Diagnosis, hasSkipped bool) (found []Case) {
 		return nil
 	}
 	text, todo := "a failover may skip a timeline number, whose history file it does not fetch",
-		"set archive_command as in docs/backups.md, Complete a streamed archive"
+		"set archive_command as in docs/backups.md#complete-a-streamed-archive"
 	if hasSkipped {
 		text, todo = fmt.Sprintf("timeline %d was skipped, whose history file it does not fetch", skipped[0]),
 			"take a new backup, and "+todo

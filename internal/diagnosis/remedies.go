@@ -248,7 +248,7 @@ func QuorumToDo(s *survey.Survey) string {
 const LostMajority = "docs/recovery.md#two-of-three-nodes-are-lost"
 
 const (
-	TwoNodesPage  = ": docs/topologies.md, Two nodes"
+	TwoNodesPage  = ": docs/two-nodes.md"
 	TwoNode       = "two_node: 1" + TwoNodesPage
 	QuorumMatters = "pcs property set " + crm.NoQuorumProperty + "=" + crm.NoQuorumStop
 )

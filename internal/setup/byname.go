@@ -21,7 +21,7 @@ import (
 const (
 	restartForHosts = "pgsqlms restart --pending, once pgsqlms status shows that: PostgreSQL 12 takes other hosts in " +
 		"primary_conninfo only at a start"
-	whyNotByName = `see docs/setup.md, "Stream from the nodes' names"`
+	whyNotByName = `see docs/setup.md#stream-from-the-nodes-names`
 )
 
 // streamByName appends the steps after which no standby streams through the virtual IP.

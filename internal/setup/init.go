@@ -278,7 +278,7 @@ func (p *initPlanner) compareOptions(followers []string) {
 	if a := p.o.VirtualIP; a.IsValid() && !slices.Contains(p.CIB.Addresses(followers), a.String()) {
 		p.Checks.Warn(AddressCheck, "", "the resource exists without "+a.String()+", and keeps its addresses",
 			"that address, as the flags say",
-			`to change it: docs/nodes.md, "Change the virtual IP"`)
+			`to change it: docs/nodes.md#change-the-virtual-ip`)
 	}
 	if dir := p.o.DataDir; dir != "" && dir != p.Layout.DataDir && !strings.Contains(p.Layout.StartOpts, dir+"/") {
 		p.Checks.Fail("resource", "", "the cluster has the resource "+p.Resource+" already, with the data in "+

@@ -140,7 +140,7 @@ func (p *initPlanner) askRunning(ctx context.Context) {
 			p.Checks.Warn("slots", "", "the instance has the replication slots "+strings.Join(slots, ", ")+
 				", which a failover loses and max_slot_wal_keep_size limits",
 				"none, or consumers that can bear that", "keep the slot of a standby until that has joined, and then "+
-					"drop it; for any other: docs/operations.md, Replication slots")
+					"drop it; for any other: docs/operations.md#wal-for-absent-standbys")
 		}
 		return err
 	})

@@ -13,7 +13,7 @@ import (
 // warnOfUnlogged says what becomes of the unlogged tables of an instance that init takes. Only a running one can name
 // them.
 func (p *initPlanner) warnOfUnlogged(ctx context.Context) {
-	const check, manual = "unlogged", "docs/operations.md, Unlogged tables"
+	const check, manual = "unlogged", "docs/operations.md#unlogged-tables"
 	fate := "init keeps the rows, but every switchover and failover empties"
 	if unlogged.CheckVersion(p.DB) != nil {
 		fate = "on this version of PostgreSQL, init empties"

@@ -142,7 +142,7 @@ var codes = []problem{
 	{"no-quorum", "This partition has no quorum, so no node is promoted",
 		"Start the other nodes, or [go on without them](recovery.md#two-of-three-nodes-are-lost)"},
 	{"no-quorum-ignored", "There is no quorum, and `no-quorum-policy=ignore` lets each partition have a primary",
-		"Bring the other nodes back. With [two nodes](topologies.md#two-nodes), set `two_node: 1`; then " +
+		"Bring the other nodes back. With [two nodes](two-nodes.md), set `two_node: 1`; then " +
 			"`no-quorum-policy=stop`"},
 	{"no-record", "The cluster has no promotion record yet",
 		"Wait for the primary's monitor"},
@@ -363,7 +363,7 @@ var checks = []problem{
 	{"fencing", "Fencing is off, or a fencing is pending or has failed",
 		"[Set up fencing](fencing.md), or repair the device"},
 	{"fencing delay", "Two nodes could fence each other at the same moment",
-		"[Set a delay](topologies.md#two-nodes)"},
+		"[Set a delay](two-nodes.md)"},
 	{"files", "A file in the data directory would stop `pg_rewind` or `pg_basebackup`",
 		"Move it away, or give it to PostgreSQL's user"},
 	{"free space", "A volume is short of space or inodes, or a rejoin has kept old data",
@@ -417,7 +417,7 @@ var checks = []problem{
 	{"queries", "A query holds up a standby's replay",
 		"Wait, or cancel it"},
 	{"quorum", "There is no quorum or DC, quorum is ignored, or Corosync's options do not suit two nodes",
-		"Check `corosync-quorumtool -s`; see [Two nodes](topologies.md#two-nodes)"},
+		"Check `corosync-quorumtool -s`; see [Two nodes](two-nodes.md)"},
 	{"receivers", "A WAL receiver does not read, which delays the primary's shutdown",
 		"Check that client"},
 	{"repair", "An automatic repair would lack rights, disk space or a suitable data directory",
@@ -448,5 +448,5 @@ var checks = []problem{
 	{"waits", "It is not known what a shutdown or a promotion would wait for",
 		"`pgsqlms check` on that node"},
 	{"watchdog", "The timeouts of SBD, Corosync and Pacemaker do not fit, or sbd's file is incomplete or not in effect",
-		"Correct [the timeouts](fencing.md#timeouts) or [the file](fencing.md#a-clean-stop)"},
+		"Correct [the timeouts](fencing.md#timeouts) or [the file](manual-operations.md#let-sbd-recognize-a-clean-stop)"},
 }

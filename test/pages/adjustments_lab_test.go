@@ -16,13 +16,13 @@ func TestAdjustmentsOnHosts(t *testing.T) {
 	r := newHosts(t, "ao", lab.HostsInstalled)
 	h := inUse{r, r.quickStart()}
 	r.healthyAfterEach([]taskTest{
-		{"performance.md", "Change the token", h.changeToken},
+		{"fencing.md", "Change the token", h.changeToken},
 		{"setup.md", "Switch to IPaddr2", h.switchToIPaddr2},
 		{"setup.md", "Change the networks of the clients", h.changeClientNetworks},
-		{"production.md", "Add keepalives", h.addKeepalives},
+		{"manual-operations.md", "Add keepalives", h.addKeepalives},
 		{"security.md", "Require TLS", h.keepStricterTLS},
-		{"security.md", "Rotate the password by hand", h.rotateByHand},
-		{"configuration.md", "Reload with systemctl", h.reloadWithSystemctl},
+		{"manual-operations.md", "Rotate the password by hand", h.rotateByHand},
+		{"manual-operations.md", "Reload with systemctl", h.reloadWithSystemctl},
 	})
 }
 

@@ -84,7 +84,7 @@ func (r *reader) sqlInShop(node, sql string) string {
 
 // dropAndGetFromDelayed gets a table back as a delayed standby has it. n3 stands for n4.
 func (c *clients) dropAndGetFromDelayed() {
-	r, primary, k := c.r, c.write(), task{"backups.md", "Get a table from a delayed standby"}
+	r, primary, k := c.r, c.write(), task{"restore.md", "Get a table from a delayed standby"}
 	onN3 := func(steps []step) []step {
 		for i, s := range steps {
 			if slices.Contains(s.words, "n4") {

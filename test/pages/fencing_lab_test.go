@@ -23,7 +23,7 @@ func TestFencingOnHosts(t *testing.T) {
 	r := newHosts(t, "f", lab.HostsInstalled)
 	r.part("setup", func() {
 		r.setUpCorosync()
-		require.NoError(r.t, r.fencingTask(watchdogSetup.heading))
+		require.NoError(r.t, r.followForth(watchdogSetup.page, watchdogSetup.heading))
 		require.NoError(r.t, r.fault("busy", "n1"))
 		r.runPlaybook(1)
 		r.awaitWhole()
@@ -34,7 +34,7 @@ func TestFencingOnHosts(t *testing.T) {
 	h.part("clean stop", func() {
 		h.as("n3", "sed -i /SBD_SYNC_RESOURCE_STARTUP/d /etc/default/sbd")
 		assert.Contains(h.t, h.output("n3", "pgsqlms check --output json || true"), "lacks SBD_SYNC")
-		h.c.unnoticed(task{fencingPage, "A clean stop"})
+		h.c.unnoticed(task{"manual-operations.md", "Let sbd recognize a clean stop"})
 		assert.NotContains(h.t, h.output("n3", "pgsqlms check --output json"), "lacks SBD_SYNC")
 	})
 	h.part("watchdog alone", h.fenceByWatchdog)
@@ -50,7 +50,7 @@ func TestFencingOnHosts(t *testing.T) {
 	h.part("IPMI alone", h.c.waitForConfirmation)
 }
 
-var watchdogSetup = task{fencingPage, "SBD with a watchdog"}
+var watchdogSetup = task{"manual-operations.md", "Set up the watchdog"}
 
 func (h inUse) fenceByWatchdog() {
 	frozen := h.c.failOver("freeze")
@@ -71,7 +71,7 @@ func (h inUse) fenceByWatchdog() {
 func (h inUse) fenceByLevels() {
 	require.NoError(h.t, h.AddIPMI())
 	assert.NotContains(h.t, h.output("n1", "cibadmin --query"), lab.BMCPassword)
-	h.perform(task{fencingPage, "Try it"})
+	h.perform(task{fencingPage, "Test fencing"})
 	assert.Equal(h.t, lab.BMC("n3"), h.lastReset("n3").By)
 	h.awaitWhole()
 	unplugged := h.c.failOver("pull")

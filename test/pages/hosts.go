@@ -64,11 +64,25 @@ func (r *Reader) Configure(settings map[string]string) error {
 	return nil
 }
 
-// QuickStart types the quick start from its second step on, without the drill.
+// onPhysicalMachines turns the quick start's commands into the variant that the page describes for those.
+var onPhysicalMachines = strings.NewReplacer(
+	" --enable --force", " totem token=1000 --enable --force", " SBD_DELAY_START=30", "")
+
+// QuickStart types the quick start for physical machines, from its second step on, and without the drill.
 func (r *Reader) QuickStart() error {
-	return r.follow("quickstart.md", func(heading string) bool {
-		return heading != "1. Packages" && heading != "Run a drill"
-	})
+	return r.quickStartSteps(func(heading string) bool { return heading != "1. Packages" && heading != "Run a drill" })
+}
+
+func (r *Reader) quickStartSteps(about func(heading string) bool) error {
+	const page = "quickstart.md"
+	steps, err := r.steps(page, about)
+	for i := range steps {
+		steps[i].script = onPhysicalMachines.Replace(steps[i].script)
+	}
+	if err == nil {
+		_, err = r.doAll(page, steps)
+	}
+	return err
 }
 
 // AddIPMI makes IPMI the first fencing level of a cluster with watchdogs.

@@ -32,7 +32,7 @@ const testBound = time.Hour
 
 // The manual setup for Debian from its second step on, and the role that replaces its superuser.
 func TestManualSetupDebian(t *testing.T) {
-	r, role := newDebian(t, "d"), task{"security.md", "The replication role"}
+	r, role := newDebian(t, "d"), task{"manual-operations.md", "Create a replication role"}
 	r.perform(role, r.stepsOf(role)[0])
 }
 

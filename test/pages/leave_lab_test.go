@@ -27,7 +27,7 @@ func TestLeaveOnHosts(t *testing.T) {
 		require.NoError(t, r.await([]string{"stopped n1 n2 n3", "idle"}))
 		r.expect(step{words: []string{"n1"}, script: "pgsqlms leave --dry-run", code: 1},
 			"pcs constraint delete pgsqlms-leave-")
-		r.as("n1", blockUnder(read(t, "docs/install.md"), "The way back"))
+		r.as("n1", blockUnder(read(t, "docs/leave.md"), "The way back"))
 		require.NoError(t, r.await([]string{"ready", "primary n2", "idle"}))
 	})
 	assert.Empty(t, lost)
@@ -48,7 +48,7 @@ func TestLeaveOnHosts(t *testing.T) {
 	assert.Empty(t, lost)
 
 	r.sqlOn("n2", "create unlogged table cache as select 1")
-	gap, lost := c.during("leave", func() { r.perform(task{"install.md", "Leave pgsqlms"}) })
+	gap, lost := c.during("leave", func() { r.perform(task{"leave.md", "Leave pgsqlms"}) })
 	assert.Empty(t, lost)
 	assert.Less(t, gap, time.Minute)
 	assert.Equal(t, "1", r.sqlOn("n2", "select count(*) from cache"))

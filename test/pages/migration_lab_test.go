@@ -30,7 +30,7 @@ func TestMigrationOnHosts(t *testing.T) {
 		k := task{"migration.md", "From PAF"}
 		r.clientsOf(clientLogin()).keepsRows(k, r.stepsOf(k))
 	})
-	r.part("leave", func() { r.typeForth(task{"install.md", "Leave pgsqlms"}) })
+	r.part("leave", func() { r.typeForth(task{"leave.md", "Leave pgsqlms"}) })
 	r.part("to Patroni", func() {
 		r.clientsOf(clientLogin()).keepsRows(fromPatroni, back)
 		r.awaitPatroni("n2")
@@ -85,14 +85,13 @@ func (r *reader) awaitPatroni(primary string) {
 // addPacemaker does steps 1 and 2 of the quick start.
 func (r *reader) addPacemaker(context.Context, string) error {
 	r.installAgent()
-	r.perform(task{"quickstart.md", "2. The cluster and its fencing"})
-	return nil
+	return r.quickStartSteps(func(heading string) bool { return heading == "2. The cluster and its fencing" })
 }
 
 // applyRecommended types the recommended settings, with the monitors that their last step links to.
 func (r *reader) applyRecommended(_ context.Context, node string) error {
-	r.typeForth(task{"production.md", "Apply the recommended settings"})
-	r.recommendedMonitors(task{"operations.md", "Change the monitor intervals"})
+	r.typeForth(task{"manual-operations.md", "Apply the recommended settings"})
+	r.recommendedMonitors(task{"nodes.md", "Change the monitor intervals"})
 	r.asked(node, 0, "all is well", "pgsqlms status")
 	return r.await([]string{"ready", "idle"})
 }

@@ -28,17 +28,17 @@ func TestOperationsOnHosts(t *testing.T) {
 		{"operations.md", "Check status", h.c.unnoticed},
 		{"operations.md", "Switchover", h.withDowntime},
 		{"operations.md", "Stop and start the cluster", h.stopAndStart},
-		{"operations.md", "Turn the slots off", h.slotsOff},
-		{"operations.md", "Replication slots", h.slotsOn},
+		{"nodes.md", "Turn the slots off", h.slotsOff},
+		{"manual-operations.md", "Turn on replication slots", h.slotsOn},
 		{"operations.md", "Maintenance mode", h.c.unnoticed},
-		{"production.md", "Apply the recommended settings", h.recommended},
-		{"operations.md", "Change the monitor intervals", h.monitors},
-		{"operations.md", "Data on a separate volume", h.c.unnoticed},
-		{"security.md", "The replication role", h.replaceRole},
+		{"manual-operations.md", "Apply the recommended settings", h.recommended},
+		{"nodes.md", "Change the monitor intervals", h.monitors},
+		{"nodes.md", "Data on a separate volume", h.c.unnoticed},
+		{"manual-operations.md", "Create a replication role", h.replaceRole},
 		{"security.md", "Replace the certificates", h.certificates},
 		{"security.md", "Require TLS", h.requireTLS},
 		{"security.md", "Rotate the replication password", h.rotatePassword},
-		{"install.md", "Upgrade", h.upgradeAgent},
+		{"upgrades.md", "Upgrade pgsqlms", h.upgradeAgent},
 		{"operations.md", "Take a node out of service", h.withDowntime},
 		{"configuration.md", "Change a setting", h.changeSetting},
 		{"production.md", "Limits of the operating system", h.limits},
@@ -46,7 +46,7 @@ func TestOperationsOnHosts(t *testing.T) {
 		{"upgrades.md", "Minor upgrade of PostgreSQL", h.upgradeMinor},
 		{"upgrades.md", "Upgrade the system or Pacemaker", h.upgradeSystem},
 	})
-	leave, remove := task{"install.md", "Leave without a primary"}, task{"install.md", "Remove"}
+	leave, remove := task{"leave.md", "Leave without a primary"}, task{"install.md", "Remove"}
 	r.part(leave.heading, func() { h.leaveWithoutPrimary(leave) })
 	r.part(remove.heading, func() { h.removePackage(remove) })
 }

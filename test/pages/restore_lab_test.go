@@ -103,7 +103,7 @@ func (c *clients) restoreAndUndo() {
 // dropAndRestoreBaseBackup gets a table back from a backup of n3, whose slot name n1 must not keep.
 // A second restore is undone before its adopt.
 func (c *clients) dropAndRestoreBaseBackup() {
-	r, restore := c.r, task{"backups.md", "Restore without an archive"}
+	r, restore := c.r, task{"restore.md", "Restore without an archive"}
 	r.giveRole("n1")
 	r.answers("n3", "show primary_slot_name", "pgsqlms_n3")
 	r.typeForBackups("pg_basebackup", "barman", "$(date +%F)", "2027-01-15")
@@ -118,7 +118,7 @@ func (c *clients) dropAndRestoreBaseBackup() {
 	c.losesNoMore("undoing a restore before its adopt", func() {
 		r.perform(restore, steps[:adopt]...)
 		r.typeFromText(restore.page, "n1", "pg_ctlcluster 15 main stop")
-		r.perform(task{"backups.md", "Undo a restore"})
+		r.perform(task{"restore.md", "Undo a restore"})
 	})
 	r.giveRole("n1")
 }

@@ -56,7 +56,7 @@ func (s sites) prepareMachines() {
 		ip -4 address flush dev eth0; ip address add 198.51.100.$(uname -n | tr -d n)/24 dev eth0; ip route add 192.0.2.0/24 dev eth0
 		sed -i '/ n[456]$/s/192.0.2/198.51.100/' /etc/hosts`}))
 	script := strings.NewReplacer("n1 n2 n3", "n4 n5 n6", "pcs cluster destroy", "").
-		Replace(blockUnder(read(s.t, "docs/quickstart.md"), "2. The cluster and its fencing"))
+		Replace(onPhysicalMachines.Replace(blockUnder(read(s.t, "docs/quickstart.md"), "2. The cluster and its fencing")))
 	require.NoError(s.t, s.run(step{words: []string{"n4"}, script: script, answers: []answer{{"Password:", password}}}))
 	require.NoError(s.t, s.standsLoad(s.ctx, "n4"))
 }
@@ -116,7 +116,7 @@ func (s sites) switchOverAndBack() {
 	s.faults = map[string]func(context.Context, string) error{"note": s.noteLSN}
 	before := s.clientsAt(s.first)
 	began := time.Now()
-	s.typeForth(task{"second-site.md", "Make this cluster the standby site"})
+	s.typeForth(task{"second-site.md", "Switch over between sites"})
 	after := s.clientsAt(s.second)
 	s.t.Logf("clients write at the second site after %.1f s", time.Since(began).Seconds())
 	assert.Empty(s.t, after.lostRows(before.Stop()))
@@ -147,7 +147,7 @@ func (s sites) loseFirst() {
 	s.typed("n5", 1, "without --lsn it is lost", "pgsqlms site promote --lsn F/0 --yes")
 	s.asked("n5", 2, "no WAL arrives", "pgsqlms status --output nagios")
 	s.asked("n4", 0, "both sites will take writes", "pgsqlms site promote --dry-run --output json")
-	s.typeForth(task{"second-site.md", "Make it the active site"})
+	s.typeForth(task{"second-site.md", "Fail over to the second site"})
 	lost := s.clientsAt(s.second).lostRows(before.Stop())
 	s.t.Logf("clients write at the second site after %.1f s, %d rows lost", time.Since(began).Seconds(), len(lost))
 }
@@ -161,7 +161,7 @@ func (s sites) returnFirst() {
 	primary, err := s.Primary(s.ctx)
 	require.NoError(s.t, errors.Join(err, s.onAll(routeToSecond)))
 	s.sqlOn(primary, "create table lost ()")
-	inUse{s.reader, s.clientsAt(s.second)}.apply(task{"second-site.md", "The way back after a loss"})
+	inUse{s.reader, s.clientsAt(s.second)}.apply(task{"second-site.md", "Bring a lost site back"})
 	assert.Contains(s.t, s.said, "(pg_rewind, ")
 	s.asked("n2", 0, "all is well", "pgsqlms status")
 	assert.Equal(s.t, "kept", s.sqlOn("n3", "select tablename from pg_tables where tablename in ('kept', 'lost')"))

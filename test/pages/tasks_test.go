@@ -27,7 +27,7 @@ var (
 	removeNode       = task{"nodes.md", "Remove a node"}
 	removeDeadNode   = task{"nodes.md", "Remove a dead node"}
 	returnToThree    = task{"nodes.md", "Return to three nodes"}
-	networkWork      = task{"nodes.md", "Network work"}
+	networkWork      = task{"operations.md", "Network work"}
 )
 
 // The tasks of TestRecoveryOnHosts.
@@ -46,7 +46,7 @@ var (
 	uncountedVote   = task{"troubleshooting.md", "A vote does not count"}
 	outsidePrimary  = task{"troubleshooting.md", "A primary outside the cluster answers"}
 	wrongFencing    = task{"troubleshooting.md", "After a wrongly reported fencing"}
-	hangWithoutSync = task{"troubleshooting.md", "Commits hang without sync"}
+	hangWithoutSync = task{"manual-operations.md", "Commits hang without sync"}
 	hangingCommits  = task{"troubleshooting.md", "Commits hang"}
 	failedFencing   = task{"troubleshooting.md", "Fencing does not work"}
 	keepPromotion   = task{"troubleshooting.md", "A standby was promoted by hand"}
@@ -63,11 +63,11 @@ var (
 	nodeAttributes     = task{"topologies.md", "Node attributes"}
 	delayedStandby     = task{"topologies.md", "A delayed standby"}
 	promoteDelayed     = task{"topologies.md", "Promote a delayed standby"}
-	qdeviceWithoutSBD  = task{"topologies.md", "A qdevice without watchdogs"}
+	qdeviceWithoutSBD  = task{"two-nodes.md", "A qdevice without watchdogs"}
 	readOnlyIP         = task{"topologies.md", "A read-only virtual IP"}
-	twoNodes           = task{"topologies.md", "Two nodes"}
-	qdevice            = task{"topologies.md", "A third vote: qdevice"}
-	quorumOnlyNode     = task{"topologies.md", "A quorum-only node"}
+	twoNodes           = task{"two-nodes.md", "Fence devices instead of watchdogs"}
+	qdevice            = task{"two-nodes.md", "A qdevice"}
+	quorumOnlyNode     = task{"two-nodes.md", "A quorum-only node"}
 	synchronousBarman  = task{"topologies.md", "Barman as a synchronous standby"}
 	logicalReplication = task{"topologies.md", "Logical replication"}
 )
@@ -77,7 +77,7 @@ var typedWhole = []string{"quickstart.md", "manual-setup.md", "manual-setup-el.m
 
 // beyondTheLab are the procedures that need SELinux or a hypervisor. Their pages must call them untested.
 var beyondTheLab = []task{
-	{"install.md", "SELinux"}, {"fencing.md", "Virtual machines"}, {"fencing.md", "The hypervisor's fence agent"},
+	{"manual-operations.md", "SELinux"}, {"fencing.md", "Virtual machines"}, {"fencing.md", "The hypervisor's fence agent"},
 }
 
 var (

@@ -45,10 +45,13 @@ func TestEveryWarningOfTheReferenceIsInTheSource(t *testing.T) {
 
 // What the program tells a person to read is there, where the package has it: below docs/.
 func TestPagesThatTheProgramNames(t *testing.T) {
-	page := regexp.MustCompile(`[\w./-]+\.md`)
+	page := regexp.MustCompile(`([\w./-]+\.md)(?:#([\w-]+))?`)
 	for _, text := range literals(t) {
-		for _, name := range page.FindAllString(text, -1) {
-			assert.FileExists(t, filepath.Join(root, "docs", strings.TrimPrefix(name, "docs/")), "%q", text)
+		for _, m := range page.FindAllStringSubmatch(text, -1) {
+			file := filepath.Join(root, "docs", strings.TrimPrefix(m[1], "docs/"))
+			if assert.FileExists(t, file, "%q", text) && m[2] != "" {
+				assert.Contains(t, anchors(t, file), m[2], "%q", text)
+			}
 		}
 	}
 }

@@ -482,7 +482,7 @@ func TestCheckOfTwoNodes(t *testing.T) {
 	ignored.State.Nodes = []crm.Node{{Name: "n1"}, {Name: "n2"}}
 	all := twoNodeFindings(ignored)
 	require.Len(t, all, 1, "it is said once")
-	require.Equal(t, "two_node: 1: docs/topologies.md, Two nodes; then pcs property set no-quorum-policy=stop",
+	require.Equal(t, "two_node: 1: docs/two-nodes.md; then pcs property set no-quorum-policy=stop",
 		all[0].ToDo, "the other way round both would stop")
 	three := flags("Quorate")
 	three.State.Nodes = []crm.Node{{Name: "n1"}, {Name: "n2"}, {Name: "n3"}}

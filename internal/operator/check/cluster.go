@@ -89,7 +89,7 @@ func (j *checker) twoNodes() {
 		j.Fail("two-node-of-more", check, "", fmt.Sprintf("two_node, and %d expected votes", q.Expected),
 			"2: one vote is a quorum, also for a part that has lost the others",
 			"take the nodes that no longer exist out of corosync.conf, on both nodes, then corosync-cfgtool -R: "+
-				"docs/nodes.md, Remove a node")
+				"docs/nodes.md#remove-a-node")
 	case !j.needsTwoNode():
 	case ignore: // advise two_node first: changing only the policy would stop both nodes
 		j.Warn("two-nodes-ignoring-quorum", check, "", "two nodes, flags "+console.OrNone(q.Flags)+", "+

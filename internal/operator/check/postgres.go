@@ -176,7 +176,7 @@ func (j *checker) conninfoThroughAddress(check string) {
 	}
 	todo := "pgsqlms init --resource " + shell.Word(j.Resource.Name) + ", on the primary"
 	if j.Resource.Meta[crm.ReplacedHost] == j.Hosts {
-		todo = `its agent has not changed that: see docs/setup.md, "Stream from the nodes' names"`
+		todo = `its agent has not changed that: see docs/setup.md#stream-from-the-nodes-names`
 	}
 	j.Warn("conninfo-through-virtual-ip", check, j.Node,
 		"host="+j.Hosts+" is the virtual IP, so commits stop while it is down", "the other nodes' names", todo)

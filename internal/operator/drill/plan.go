@@ -180,7 +180,7 @@ func (p *Plan) checkClients(f facts, u usage) {
 	if u.publication != "" {
 		p.Checks.Fail(check, "", fmt.Sprintf("publication %q of the database postgres is for all tables, so its "+
 			"subscribers would stop at the drill's table", u.publication), "",
-			"test by hand instead: docs/fencing.md#try-it")
+			"test by hand instead: docs/fencing.md#test-fencing")
 	}
 	if f.sshServer != "" && slices.Contains(f.VirtualIPs(), f.sshServer) {
 		p.Checks.Fail(check, "", "you are logged in at the virtual IP "+f.sshServer+", which the drill moves", "",

@@ -287,7 +287,7 @@ func TestWithoutQuorum(t *testing.T) {
 		f.State.Nodes = f.State.Nodes[:2]
 		rejoin := refused(assess.Of(assess.Facts{Survey: f.Survey}, assess.Options{}).Checks)
 		require.Equal(t, policy == "ignore", strings.HasPrefix(rejoin.ToDo,
-			"two_node: 1: docs/topologies.md, Two nodes; then pcs property set no-quorum-policy=stop"), rejoin)
+			"two_node: 1: docs/two-nodes.md; then pcs property set no-quorum-policy=stop"), rejoin)
 	}
 }
 

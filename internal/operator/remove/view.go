@@ -76,7 +76,7 @@ func (v *View) writeRest(e *console.Ending) {
 		e.Line("and then on %s:", v.Node)
 		e.WriteString("    pgsqlms join\n")
 	case stays:
-		e.ToDo("declare the node as in docs/topologies.md#a-quorum-only-node")
+		e.ToDo("declare the node as in docs/two-nodes.md#a-quorum-only-node")
 	}
 }
 

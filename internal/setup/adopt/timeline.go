@@ -42,7 +42,7 @@ func (p *planner) leaveHistory(ctx context.Context) error {
 	}
 	if exist, err := unlogged.Exist(ctx, p.DB); exist || err != nil {
 		p.Checks.Warn("unlogged", "", "the new timeline empties all unlogged tables", "none whose rows are needed",
-			"docs/operations.md, Unlogged tables")
+			"docs/operations.md#unlogged-tables")
 	}
 	p.addRecheck()
 	p.Steps = append(p.Steps, plan.Step{

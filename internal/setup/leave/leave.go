@@ -90,7 +90,7 @@ func (p *planner) checkLeaving(context.Context) error {
 		otherwise := "to keep this server: pgsqlms switchover " + shell.Word(p.Node) +
 			"; to take out only this node: pgsqlms remove " + shell.Word(p.Node) + ", on another node"
 		if p.Primary() == "" {
-			otherwise = "otherwise see docs/install.md#leave-without-a-primary"
+			otherwise = "otherwise see docs/leave.md#leave-without-a-primary"
 		}
 		p.Checks.Fail("primary", "", err.Error(), "the primary with its virtual IP, since this ends the whole cluster",
 			"pgsqlms leave, first on the primary, or where it was interrupted; "+otherwise)
