@@ -178,10 +178,15 @@ lint: $(LINT)
 reference:
 	$(GO) run ./metadata/gen .
 
+.PHONY: site
+## build the manual as a site with a search, in site/; needs mdbook or micromamba
+site:
+	tools/site.sh site
+
 .PHONY: clean
 ## remove what was built; the lab's cached tree stays
 clean:
-	rm -rf bin dist .cache coverage.out
+	rm -rf bin dist site .cache coverage.out
 
 .PHONY: help
 ## show this

@@ -83,6 +83,15 @@ var (
 // Every link of a page leads to a file, and to a heading in it.
 func TestLinksLeadSomewhere(t *testing.T) { checkLinks(t, root) }
 
+// The site has only the pages that the index lists.
+func TestTheIndexListsEveryPage(t *testing.T) {
+	for _, page := range namesIn(t, "docs", "*.md") {
+		if page != "README.md" {
+			assert.Regexp(t, `(?m)^(-|\d+\.) \[[^]]*\]\(`+page+`\)`, read(t, "docs/README.md"))
+		}
+	}
+}
+
 // Also in a package, which has the pages and no sources.
 func TestLinksOfAPackageLeadSomewhere(t *testing.T) {
 	checkLinks(t, pagesOfAPackage(t))
