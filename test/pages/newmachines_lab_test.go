@@ -65,7 +65,7 @@ func (c *clients) newMachinesFromTool(m backupMethod) {
 	r.backUp(m, "") // it waits for its WAL in the archive
 }
 
-// ontoNewMachinesWith returns the steps without the blocks of other tools, and with the archive's settings from a setup.
+// ontoNewMachinesWith returns the steps without the blocks of other tools, and with a setup's archive settings.
 func (r *reader) ontoNewMachinesWith(setup task, otherTools ...string) (steps []step) {
 	kept := true
 	for _, s := range r.stepsOf(ontoNewMachines) {
@@ -162,7 +162,7 @@ func (r *reader) replaceAllMachines() {
 	}
 	all.Wait()
 	require.NoError(r.t, errors.Join(errs...))
-	require.NoError(r.t, r.onAll("test ! -e ~postgres/.pgpass; test ! -e /var/lib/pgsqlms; mkdir -p -m 0700 /root/.ssh"))
+	require.NoError(r.t, r.onAll("test ! -e ~postgres/.pgpass; mkdir -p -m 0700 /root/.ssh"))
 	for _, name := range []string{"id_ed25519", "authorized_keys", "known_hosts"} {
 		require.NoError(r.t, r.copy(lab.Client, "/root/.ssh/"+name, nodes))
 	}
