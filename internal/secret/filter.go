@@ -80,9 +80,6 @@ func (f *Filter) HideLines(text string) string {
 	return masked(text, spans)
 }
 
-// HideJSON applies Hide to each string of a JSON document.
-func (f *Filter) HideJSON(document []byte) []byte { return hideStrings(document, f.Hide) }
-
 // span is a range of a text's bytes.
 type span struct{ begin, end int }
 

@@ -1,7 +1,6 @@
 package secret
 
 import (
-	"encoding/json"
 	"strings"
 	"testing"
 
@@ -92,9 +91,6 @@ func TestLearnedValuesAreHiddenEverywhere(t *testing.T) {
 		for _, quoted := range quotations {
 			assert.NotContains(t, f.Hide("found "+quoted), "hunter2", value)
 			assert.NotContains(t, f.HideLines("found\n"+quoted), "hunter2", value)
-			document, err := json.Marshal([]string{quoted, "stays"})
-			require.NoError(t, err)
-			assert.Regexp(t, `^\["[^2]*","stays"\]$`, string(f.HideJSON(document)))
 		}
 	}
 }

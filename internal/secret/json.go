@@ -6,9 +6,7 @@ import (
 )
 
 // HideJSON applies Hide to each string of a JSON document. The document stays valid, and keeps its layout.
-func HideJSON(document []byte) []byte { return hideStrings(document, Hide) }
-
-func hideStrings(document []byte, hide func(string) string) []byte {
+func HideJSON(document []byte) []byte {
 	var out []byte
 	for {
 		begin := bytes.IndexByte(document, '"')
@@ -16,7 +14,7 @@ func hideStrings(document []byte, hide func(string) string) []byte {
 			return append(out, document...)
 		}
 		end := begin + stringLength(document[begin:])
-		out = append(append(out, document[:begin]...), hideString(document[begin:end], hide)...)
+		out = append(append(out, document[:begin]...), hideString(document[begin:end])...)
 		document = document[end:]
 	}
 }
@@ -34,11 +32,11 @@ func stringLength(part []byte) int {
 	return len(part)
 }
 
-func hideString(literal []byte, hide func(string) string) []byte {
+func hideString(literal []byte) []byte {
 	var text string
-	if json.Unmarshal(literal, &text) != nil || hide(text) == text {
+	if json.Unmarshal(literal, &text) != nil || Hide(text) == text {
 		return literal
 	}
-	hidden, _ := json.Marshal(hide(text)) // marshalling a string cannot fail
+	hidden, _ := json.Marshal(Hide(text)) // marshalling a string cannot fail
 	return hidden
 }

@@ -68,8 +68,8 @@ func TestReportHoldsNoPassword(t *testing.T) {
 		}
 	}
 	expected := map[string]string{
-		"versions.txt": "(PostgreSQL)", "status.txt": lab.CloneResource, "check.json": `"findings"`,
-		"explain.txt": node, "history.json": `"promotions"`, "cib.xml": `name="passwd" value="********"`,
+		"versions.txt": "(PostgreSQL)", "status.txt": lab.CloneResource, "check.txt": node,
+		"explain.txt": node, "history.txt": node, "cib.xml": `name="passwd" value="********"`,
 		"corosync.conf": "token: ", "postgresql.conf": "log_statement = 'ddl'", "pg_hba.conf": "ldapuser",
 		"logs/agent.journal": `"action":"promote"`, "logs/pacemaker.log": "pgsqlms(", "logs/corosync.log": "[QUORUM]",
 		"logs/postgresql.log": "create extension postgres_fdw", "logs/postgresql-output.log": "redirecting log output",

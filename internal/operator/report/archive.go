@@ -70,15 +70,12 @@ func (p *part) cutTo(most int) {
 	if p.log != nil {
 		p.log.trim(most)
 		var b strings.Builder
-		for n, m := range p.log.messages {
+		for _, m := range p.log.messages {
 			b.WriteString(m.text)
-			p.From, p.To = cmp.Or(p.From, &p.log.messages[n].time), &p.log.messages[n].time
 		}
 		p.text, p.Cut = b.String(), p.Cut || p.log.cut
 	} else if len(p.text) > most {
 		p.text, p.Cut = p.text[:strings.LastIndexByte(p.text[:most], '\n')+1], true
 	}
-	if p.Bytes = len(p.text); p.Untimed {
-		p.From, p.To = nil, nil
-	}
+	p.Bytes = len(p.text)
 }

@@ -1,7 +1,6 @@
 package report
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -60,7 +59,9 @@ type part struct {
 }
 
 func (c *collector) add(name, source, text string) {
-	c.parts = append(c.parts, part{Item: Item{Name: name, Source: source}, text: text})
+	if text != "" {
+		c.parts = append(c.parts, part{Item: Item{Name: name, Source: source}, text: text})
+	}
 }
 
 // miss notes an error as the reason why something is missing, and reports whether there is one.
@@ -91,8 +92,7 @@ func (c *collector) collect(ctx context.Context, s survey.Surveyor, f survey.Sur
 	c.miss("PostgreSQL's settings and log", err)
 	c.addVersions(ctx, instance)
 	for _, line := range []string{"status", "check --verbose", "explain --verbose", "history --verbose"} {
-		c.addCommand(ctx, line, cli.OutputText)
-		c.addCommand(ctx, line, cli.OutputJSON)
+		c.addCommand(ctx, line)
 	}
 	c.addLogs(ctx, f.Resource.Name, instance, server, corosync)
 }
@@ -125,13 +125,8 @@ func (c *collector) addVersions(ctx context.Context, i survey.Instance) {
 		}
 	}
 	sbin := cmp.Or(command.Variable(c.Environ, "HA_SBIN_DIR"), crm.DefaultSbinDir)
-	packages := []string{"pacemaker", "corosync", "sbd", "pcs", "resource-agents"} // sbd has no option for its version
 	programs := []command.Cmd{
 		{Path: sbin + "/pacemakerd", Args: []string{"--version"}}, {Path: sbin + "/corosync", Args: []string{"-v"}},
-		{Path: c.root + "/usr/bin/rpm", Args: append([]string{"--query"}, packages...)},
-	}
-	if dpkg := c.root + "/usr/bin/dpkg-query"; exists(dpkg) {
-		programs[2] = command.Cmd{Path: dpkg, Args: append([]string{"--show"}, packages...)}
 	}
 	if i.BinDir != "" {
 		postgres := command.Cmd{Path: i.BinDir + "/postgres", Args: []string{"--version"}, User: &i.User}
@@ -145,7 +140,7 @@ func (c *collector) addVersions(ctx context.Context, i survey.Instance) {
 			text += "\n" + name + " " + program.Args[0] + ":\n" + out.Stdout + out.Stderr
 		}
 	}
-	c.add("versions.txt", "the programs and packages", c.filter.HideLines(text))
+	c.add("versions.txt", "the programs", c.filter.HideLines(text))
 }
 
 func exists(path string) bool {
@@ -154,32 +149,22 @@ func exists(path string) bool {
 }
 
 // addCommand adds the output of one of this program's commands.
-func (c *collector) addCommand(ctx context.Context, line string, form cli.Output) {
-	args := strings.Fields(line + " --output " + string(form) + " --query-timeout " + c.Patience.String())
+func (c *collector) addCommand(ctx context.Context, line string) {
+	args := strings.Fields(line + " --query-timeout " + c.Patience.String())
 	if c.Resource != "" {
 		args = append(args, "--resource", c.Resource)
 	}
-	type result struct {
-		stdout, stderr bytes.Buffer
-		code           int
-	}
 	process, run := cli.Process{Args: args, Environ: c.Environ, Version: c.Version}, c.run
-	r, err := within(ctx, max(commandWait, 10*c.Patience), args[0], func(ctx context.Context) (*result, error) {
-		r := &result{}
-		process.Stdout, process.Stderr = &r.stdout, &r.stderr
-		r.code = int(run(ctx, process))
-		return r, nil
+	r, err := within(ctx, max(commandWait, 10*c.Patience), args[0], func(ctx context.Context) (command.Result, error) {
+		var stdout, stderr strings.Builder
+		process.Stdout, process.Stderr = &stdout, &stderr
+		code := int(run(ctx, process))
+		return command.Result{Code: code, Stdout: stdout.String(), Stderr: stderr.String()}, nil
 	})
-	name := args[0] + map[cli.Output]string{cli.OutputText: ".txt", cli.OutputJSON: ".json"}[form]
-	if err == nil && r.stdout.Len() == 0 {
-		err = fmt.Errorf("exit code %d: %s", r.code, strings.TrimSpace(r.stderr.String()))
+	if err == nil && r.Stdout == "" {
+		err = fmt.Errorf("exit code %d: %s", r.Code, strings.TrimSpace(r.Stderr))
 	}
-	if c.miss(name, err) {
-		return
+	if name := args[0] + ".txt"; !c.miss(name, err) {
+		c.add(name, fmt.Sprintf("pgsqlms %s: exit code %d", line, r.Code), c.filter.HideLines(r.Stdout+r.Stderr))
 	}
-	text := c.filter.HideLines(r.stdout.String() + r.stderr.String())
-	if form == cli.OutputJSON {
-		text = string(c.filter.HideJSON(r.stdout.Bytes()))
-	}
-	c.parts = append(c.parts, part{Item: Item{Name: name, Source: "pgsqlms " + line, ExitCode: &r.code}, text: text})
 }

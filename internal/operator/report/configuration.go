@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"maps"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"pgsqlms/internal/crm"
@@ -23,11 +22,11 @@ import (
 
 // serverFiles is what PostgreSQL's files say, with their secrets.
 type serverFiles struct {
-	settings    []file            // postgresql.conf, its includes and postgresql.auto.conf
-	values      map[string]string // that a start would use
-	rules, maps []conftext.Entry
-	passwords   string // the system user's .pgpass
-	errs        []error
+	settings  []file            // postgresql.conf, its includes and postgresql.auto.conf
+	values    map[string]string // that a start would use
+	rules     []conftext.Entry
+	passwords string // the system user's .pgpass
+	errs      []error
 }
 
 // forgiving reads files for conftext.Load, and keeps their texts. It notes an error and lets Load go on, since a broken
@@ -69,11 +68,9 @@ func readServerFiles(i survey.Instance) serverFiles {
 		s.values[name] = a.Value
 	}
 	maps.Copy(s.values, options)
-	access, accessErr := conftext.Load(files, conftext.Roots{
-		HBA:   inDataDir(i, cmp.Or(s.values["hba_file"], pgdata+"/pg_hba.conf")),
-		Ident: inDataDir(i, cmp.Or(s.values["ident_file"], pgdata+"/pg_ident.conf")),
-	})
-	s.rules, s.maps, s.errs = access.Rules, access.Maps, append(files.errs, optionsErr, configErr, accessErr)
+	hba := inDataDir(i, cmp.Or(s.values["hba_file"], pgdata+"/pg_hba.conf"))
+	access, accessErr := conftext.Load(files, conftext.Roots{HBA: hba})
+	s.rules, s.errs = access.Rules, append(files.errs, optionsErr, configErr, accessErr)
 	var err error
 	if s.passwords, err = files.disk.Read(i.User.Home + "/.pgpass"); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		s.errs = append(s.errs, fmt.Errorf("the passwords to hide are not known: %w", err))
@@ -99,18 +96,14 @@ func (c *collector) addConfiguration(f survey.Survey, s serverFiles, corosync, s
 	if f.FromDisk {
 		cibSource = crm.CIBFile
 	}
-	render := func() []part {
-		return []part{
-			{Item: Item{Name: "cib.xml", Source: cibSource}, text: f.CIB.Export(c.attribute)},
-			{Item: Item{Name: "corosync.conf", Source: corosync.path}, text: c.plainFile(corosync.text)},
-			{Item: Item{Name: "sbd.conf", Source: sbd.path}, text: c.plainFile(sbd.text)},
-			{Item: Item{Name: "postgresql.conf", Source: withIncludes}, text: c.settingsFiles(s.settings)},
-			{Item: Item{Name: "pg_hba.conf", Source: withIncludes}, text: c.entries(s.rules, c.rule)},
-			{Item: Item{Name: "pg_ident.conf", Source: withIncludes}, text: c.entries(s.maps, conftext.Rule.Line)},
-		}
+	for range 2 { // a file may quote a secret that only a later one shows to be one
+		c.parts = nil
+		c.add("cib.xml", cibSource, f.CIB.Export(c.attribute))
+		c.add("corosync.conf", corosync.path, c.plainFile(corosync.text))
+		c.add("sbd.conf", sbd.path, c.plainFile(sbd.text))
+		c.add("postgresql.conf", "PostgreSQL's files, without comments", c.settingsFiles(s.settings))
+		c.add("pg_hba.conf", "PostgreSQL's files, without comments and options", c.rules(s.rules))
 	}
-	render() // a file may quote a secret that only a later one shows to be one
-	c.parts = slices.DeleteFunc(render(), func(p part) bool { return p.text == "" })
 	c.miss("the live CIB", f.LiveCIBErr)
 	if len(c.parts) == 0 || c.parts[0].Name != "cib.xml" {
 		c.miss("cib.xml", errors.New("neither Pacemaker nor its file on disk has given the CIB"))
@@ -119,8 +112,6 @@ func (c *collector) addConfiguration(f survey.Survey, s serverFiles, corosync, s
 		c.miss("a file of PostgreSQL's", err)
 	}
 }
-
-const withIncludes = "PostgreSQL's file with its includes, without comments"
 
 // hidden learns a secret, and returns what stands for it.
 func (c *collector) hidden(value string) string {
@@ -192,35 +183,22 @@ func (c *collector) settingsFiles(files []file) string {
 	return b.String()
 }
 
-func (c *collector) entries(all []conftext.Entry, show func(conftext.Rule) string) string {
+// rules returns the rules of pg_hba.conf without their options, and learns the secrets in those.
+func (c *collector) rules(all []conftext.Entry) string {
 	var b strings.Builder
 	for _, e := range all {
-		b.WriteString(e.Place() + ": " + c.filter.Hide(show(e.Rule)) + "\n")
+		for option := range strings.SplitSeq(conftext.MeaningOf(e.Text).Options, "\x00") {
+			if name, value, assigns := strings.Cut(option, "="); !assigns { // the rest of a password with a blank
+				c.filter.Learn(option)
+			} else if secret.Named(name) {
+				for _, one := range append(strings.Split(value, ","), value) { // radiussecrets is a list
+					c.filter.Learn(strings.Trim(one, `" `))
+				}
+			}
+		}
+		b.WriteString(e.Place() + ": " + c.filter.Hide(e.Brief()) + "\n")
 	}
 	return b.String()
-}
-
-// rule returns a rule of pg_hba.conf. Of its options, only those that cannot hold a secret have their value.
-func (c *collector) rule(r conftext.Rule) string {
-	text := r.Brief()
-	for option := range strings.SplitSeq(conftext.MeaningOf(r.Text).Options, "\x00") {
-		name, value, assigns := strings.Cut(option, "=")
-		switch {
-		case option == "":
-			continue
-		case !assigns: // the rest of a password with a blank
-			option = c.hidden(option)
-		case secret.Named(name):
-			for one := range strings.SplitSeq(value, ",") { // radiussecrets is a list
-				c.filter.Learn(strings.Trim(one, `" `))
-			}
-			option = name + "=" + c.hidden(value)
-		case !slices.Contains([]string{"map", "clientcert", "clientname"}, name):
-			option = name + "=" + secret.Mask
-		}
-		text += " " + option
-	}
-	return text
 }
 
 // plainFile returns corosync.conf or sbd's file without comments.

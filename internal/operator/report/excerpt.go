@@ -36,7 +36,6 @@ type excerpt struct {
 	messages []message
 	size     int
 	cut      bool // messages of the window are left out
-	untimed  bool // some have no time, and may be older than the window
 
 	wanted func(text string) bool // nil for all
 	file   int                    // the place of the file that is being read; an older one has a lower number
@@ -90,98 +89,64 @@ func (e *excerpt) readFile(ctx context.Context, f *os.File, size int64, c clock)
 		if err != nil {
 			return err
 		}
-		return e.read(ctx, unpacked, c, false)
+		return e.readStream(ctx, unpacked, c)
 	}
 	piece, reach := make([]byte, searchStep), int64(e.most+searchStep)
-	timeAt := func(offset int64) (t time.Time) {
-		for end := min(size, offset+reach); offset < end && t.IsZero() && ctx.Err() == nil; offset += searchStep {
-			n, _ := f.ReadAt(piece, offset) // the reading below reports an error
+	middle := searchStep * int64(sort.Search(int(size/searchStep), func(step int) bool {
+		var t time.Time
+		for ahead := int64(0); ahead < reach && t.IsZero() && ctx.Err() == nil; ahead += searchStep {
+			n, _ := f.ReadAt(piece, int64(step)*searchStep+ahead) // the reading below reports an error
 			t = c.firstIn(piece[:n])
 		}
-		return t
-	}
-	middle := searchStep * int64(sort.Search(int(size/searchStep), func(step int) bool {
-		return timeAt(int64(step) * searchStep).After(e.at)
+		return t.After(e.at)
 	}))
-	begin, end := max(0, middle-reach), min(size, middle+reach)
-	e.cut = e.cut || begin > 0 && e.has(timeAt(begin)) || e.has(timeAt(end))
-	return e.read(ctx, io.NewSectionReader(f, begin, end-begin), c, begin > 0)
+	begin := max(0, middle-reach)
+	return e.read(ctx, bufio.NewReaderSize(io.NewSectionReader(f, begin, size-begin), searchStep), c, begin > 0)
 }
 
-// read reads the window from a stream. If that begins midway, it leaves out the message that it begins in, since the
-// words that announce a secret may be missing there.
-func (e *excerpt) read(ctx context.Context, from io.Reader, c clock, midway bool) error {
-	r, skipped := e.approach(ctx, from, c)
-	if midway = midway || skipped; midway {
+// readStream reads the window from a stream. It does not parse what is too far before the time to be kept.
+func (e *excerpt) readStream(ctx context.Context, from io.Reader, c clock) error {
+	r := bufio.NewReaderSize(from, 2*(e.most+searchStep))
+	for skipped := false; ; skipped = true {
+		ahead, err := r.Peek(r.Size())
+		t := c.firstIn(ahead[max(0, len(ahead)-searchStep):])
+		if err != nil || ctx.Err() != nil || t.IsZero() || !t.Before(e.at) {
+			return e.read(ctx, r, c, skipped)
+		}
+		_, _ = r.Discard(e.most) // these bytes are in the buffer
+	}
+}
+
+// read reads messages until no further one can be kept. If it begins midway, it leaves out the message that it begins
+// in, since the words that announce a secret may be missing there.
+func (e *excerpt) read(ctx context.Context, r *bufio.Reader, c clock, midway bool) error {
+	if midway {
 		_, _ = readLine(ctx, r) // the next call returns the error again
 	}
-	ahead, _ := r.Peek(2 * searchStep)
-	timed := !c.firstIn(ahead).IsZero()
-	text, at := "", slices.MinFunc([]time.Time{c.written, e.at}, time.Time.Compare) // until a line has a time
-	for p := (progress{}); !p.done(e.window); {
+	ahead, _ := r.Peek(searchStep)
+	first := c.firstIn(ahead)
+	text, at := "", cmp.Or(first, slices.MinFunc([]time.Time{c.written, e.at}, time.Time.Compare))
+	e.cut = e.cut || midway && e.has(at)
+	for timed, late := !first.IsZero(), 0; late <= e.most+searchStep; {
 		line, err := readLine(ctx, r)
 		if t := c.timeOf(line); err != nil || !t.IsZero() || !timed && !continuation.MatchString(line) {
 			e.add(at, text)
-			e.untimed = e.untimed || !timed && text != ""
 			text, at, midway, timed = "", cmp.Or(t, at), false, timed || !t.IsZero()
 		}
-		p.count(e.window, at, len(line))
-		if err != nil {
-			return unlessEOF(err)
+		if errors.Is(err, io.EOF) {
+			return nil
+		} else if err != nil {
+			return err
 		}
 		if !midway {
 			text = extended(text, line)
 		}
+		if late += len(line); !at.After(e.at) { // only bytes in a row count, since one time may be wrong
+			late = 0
+		}
 	}
 	e.cut = e.cut || e.has(at)
 	return nil
-}
-
-// progress counts the bytes in a row that are after the window's time, and after its end.
-type progress struct{ afterTime, afterEnd int }
-
-func (p *progress) count(w window, t time.Time, bytes int) {
-	if p.afterTime += bytes; !t.After(w.at) {
-		p.afterTime = 0
-	}
-	if p.afterEnd += bytes; !t.After(w.to) {
-		p.afterEnd = 0
-	}
-}
-
-// done reports whether nothing further can be kept. One message is no proof, since its time may be wrong.
-func (p *progress) done(w window) bool {
-	return p.afterTime > w.most+searchStep || p.afterEnd > searchStep
-}
-
-func unlessEOF(err error) error {
-	if errors.Is(err, io.EOF) {
-		return nil
-	}
-	return err
-}
-
-// approach skips most of what is before the window, or too far before its time to be kept, without parsing each line.
-func (e *excerpt) approach(ctx context.Context, from io.Reader, c clock) (r *bufio.Reader, skipped bool) {
-	// skip discards a part of the buffer for as long as the buffer ends before a time.
-	skip := func(part int, before time.Time) (some bool) {
-		for ; ctx.Err() == nil; some = true {
-			ahead, _ := r.Peek(r.Size())
-			if t := c.firstIn(ahead[min(len(ahead), r.Size()-searchStep):]); t.IsZero() || !t.Before(before) {
-				break
-			}
-			_, _ = r.Discard(part) // these bytes are in the buffer
-		}
-		return some
-	}
-	r = bufio.NewReaderSize(from, 2*searchStep)
-	skipped = skip(searchStep, e.from)
-	if ahead, err := r.Peek(r.Size()); err == nil && c.firstIn(ahead).Before(e.at) {
-		if r = bufio.NewReaderSize(r, 2*(e.most+searchStep)); skip(e.most, e.at) {
-			skipped, e.cut = true, true
-		}
-	}
-	return r, skipped
 }
 
 // cutMark ends a message that was too long.

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"bufio"
 	"bytes"
 	"compress/gzip"
 	"context"
@@ -83,7 +84,7 @@ func TestTheWindowIsReadFromRotatedFiles(t *testing.T) {
 	writeLog(t, path, append(make([]byte, 300<<10), logOf(10, 20000)...), incident.Add(24*time.Hour))
 	p := excerptOf(t, path, time.Minute, 1<<20)
 	assert.Equal(t, string(logOf(-60, 60)), p.text)
-	assert.False(t, p.Cut || p.Untimed)
+	assert.False(t, p.Cut)
 }
 
 func TestOfAHugeLogOnlyThePartNearTheTimeIsRead(t *testing.T) {
@@ -101,7 +102,7 @@ func TestOfAHugeLogOnlyThePartNearTheTimeIsRead(t *testing.T) {
 
 func TestOfAStreamOnlyThePartNearTheTimeIsParsed(t *testing.T) {
 	e := excerpt{window: window{incident, incident.Add(-24 * time.Hour), incident.Add(24 * time.Hour), 200 << 10}}
-	require.NoError(t, e.read(t.Context(), bytes.NewReader(logOf(-50000, 50000)), clock{cet, incident}, false))
+	require.NoError(t, e.readStream(t.Context(), bytes.NewReader(logOf(-50000, 50000)), clock{cet, incident}))
 	assert.Less(t, e.number, 20000)
 	p := part{log: &e}
 	p.cutTo(len(logOf(-1000, 1000)))
@@ -113,7 +114,7 @@ func TestOfAStreamOnlyThePartNearTheTimeIsParsed(t *testing.T) {
 func TestNoMessageIsTakenWithoutItsBeginning(t *testing.T) {
 	e := excerpt{window: window{incident, incident.Add(-time.Hour), incident.Add(time.Hour), 1 << 20}}
 	text := "sword\n\t'S3CRET'\n" + string(logOf(0, 0))
-	require.NoError(t, e.read(t.Context(), strings.NewReader(text), clock{cet, incident}, true))
+	require.NoError(t, e.read(t.Context(), bufio.NewReader(strings.NewReader(text)), clock{cet, incident}, true))
 	require.Len(t, e.messages, 1)
 	assert.Equal(t, string(logOf(0, 0)), e.messages[0].text)
 }
@@ -132,7 +133,6 @@ func TestOfALogWithoutTimesTheEndIsKept(t *testing.T) {
 	writeLog(t, path, []byte(strings.Repeat("LOG:  early\n", 50000)+"LOG:  last\n"), incident.Add(time.Hour))
 	p := excerptOf(t, path, time.Minute, 30)
 	assert.Equal(t, "LOG:  early\nLOG:  last\n", p.text)
-	assert.Contains(t, p.note(), "no time")
 }
 
 func TestALogThatHangsIsGivenUp(t *testing.T) {

@@ -94,7 +94,7 @@ func (c *collector) addLog(ctx context.Context, name string, from source) {
 		e.messages[n].text = c.filter.Hide(e.messages[n].text)
 		e.size += len(e.messages[n].text)
 	}
-	item := Item{Name: name, Source: c.filter.Hide(from.name), Cut: err != nil, Untimed: e.untimed}
+	item := Item{Name: name, Source: c.filter.Hide(from.name), Cut: err != nil}
 	c.parts = append(c.parts, part{Item: item, log: e})
 }
 
@@ -127,7 +127,7 @@ func program(path string, args ...string) source {
 			}
 			ended <- err
 		}()
-		err = e.read(ctx, r, clock{time.Local, time.Now()}, false)
+		err = e.readStream(ctx, r, clock{time.Local, time.Now()})
 		_, _ = io.Copy(io.Discard, r) // so that the program can end
 		return cmp.Or(err, <-ended)
 	}}

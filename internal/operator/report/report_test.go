@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -147,7 +148,7 @@ func TestNoSecretIsInTheArchive(t *testing.T) {
 		"pg_hba.conf":     {"pg_hba.conf:2: host all all all radius"},
 		"corosync.conf":   {"token: 3000"},
 		"index.txt":       {"missing.conf", "history.txt: exit code 3: found", "may quote user data"},
-		"status.txt":      {" here"}, "status.json": {` here"]`}, "logs/agent.journal": {" here"},
+		"status.txt":      {" here"}, "logs/agent.journal": {" here"},
 		"logs/postgresql.log": {" here\n", "LOG:  ready"}, "logs/pacemaker.log": {" here"}, "logs/journal.log": {" here"},
 	} {
 		for _, text := range texts {
@@ -171,7 +172,7 @@ func TestItWorksWithoutACluster(t *testing.T) {
 	v, files := n.report()
 	assert.Contains(t, files["logs/corosync.log"], "Members")
 	assert.Regexp(t, `^[^\n]*sbd\[4\]: lost\n$`, files["logs/syslog.log"])
-	assert.Contains(t, files["check.json"], "check --verbose --output json")
+	assert.Contains(t, files["check.txt"], "check --verbose")
 	assert.Contains(t, files["index.txt"], "pgsqlms status: exit code 1")
 	for _, what := range []string{"cib.xml", "PostgreSQL's settings and log", "logs/pacemaker.log"} {
 		assert.Contains(t, fmt.Sprint(v.Missing), "{"+what+" ")
@@ -211,7 +212,7 @@ func TestTheSizeLimitIsKept(t *testing.T) {
 	}
 	n.put("/pg/log/postgresql-1-2-3_4.log", log.String())
 	n.put("/var/log/pacemaker/pacemaker.log", log.String())
-	n.put("/pg/pg_ident.conf", strings.Repeat("admins root postgres\n", 5000))
+	n.put("/pg/pg_hba.conf", strings.Repeat("local all all peer\n", 5000))
 	v, files := n.report("--max-size", "256kB", "--at", at.Format(time.RFC3339))
 	total := 0
 	for _, text := range files {
@@ -219,9 +220,9 @@ func TestTheSizeLimitIsKept(t *testing.T) {
 	}
 	assert.InDelta(t, 224<<10, total, 32<<10)
 	for _, f := range v.Files {
-		cut := f.Name == "pg_ident.conf" || strings.HasPrefix(f.Name, "logs/p")
+		cut := f.Name == "pg_hba.conf" || strings.HasPrefix(f.Name, "logs/p")
 		assert.Equal(t, cut, f.Cut, f.Name)
-		assert.Equal(t, cut, strings.Contains(files["index.txt"], f.Name+": "), f.Name)
+		assert.Equal(t, cut, regexp.MustCompile(f.Name+" +cut to ").MatchString(files["index.txt"]), f.Name)
 	}
 	assert.Regexp(t, `(?s)<-50> .*<0> .*<50> `, files["logs/postgresql.log"])
 }

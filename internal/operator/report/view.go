@@ -24,14 +24,10 @@ type View struct {
 
 // Item is a file of the archive.
 type Item struct {
-	Name     string     `json:"name"`
-	Source   string     `json:"source"`
-	Bytes    int        `json:"bytes"`
-	ExitCode *int       `json:"exit_code,omitempty"` // of a command
-	Cut      bool       `json:"cut"`                 // it is incomplete, because of `--max-size` or an error
-	Untimed  bool       `json:"untimed,omitempty"`   // the log's lines have no time, so this is its end
-	From     *time.Time `json:"from,omitempty"`      // the time of a log's first message
-	To       *time.Time `json:"to,omitempty"`        // and of its last one
+	Name   string `json:"name"`
+	Source string `json:"source"` // a file, or a command with its exit code
+	Bytes  int    `json:"bytes"`
+	Cut    bool   `json:"cut"` // it is incomplete, because of `--max-size` or an error
 }
 
 // Missing is what could not be read, or not all of it.
@@ -48,40 +44,22 @@ func (v View) text(s console.Style) string {
 	fmt.Fprintf(&b, "Report of %s at %s\nLogs from %s to %s\n\n", console.Clean(v.Node), console.Time(v.Taken),
 		console.Time(v.From), console.Time(v.To))
 	var rows [][]console.Cell
-	var incomplete, missing []cli.Remark
+	var missing []cli.Remark
 	for _, f := range v.Files {
-		if f.ExitCode != nil {
-			f.Source += fmt.Sprintf(": exit code %d", *f.ExitCode)
+		size := console.Bytes(uint64(f.Bytes))
+		if f.Cut {
+			size = "cut to " + size
 		}
-		rows = append(rows, []console.Cell{
-			{Text: f.Name}, {Text: console.Bytes(uint64(f.Bytes))}, {Text: console.Clip(f.Source, 100)},
-		})
-		if note := f.note(); note != "" {
-			incomplete = append(incomplete, cli.Remark{Text: f.Name + ": " + note})
-		}
+		rows = append(rows, []console.Cell{{Text: f.Name}, {Text: size}, {Text: console.Clip(f.Source, 100)}})
 	}
 	for _, m := range v.Missing {
 		missing = append(missing, cli.Remark{Text: m.What + ": " + m.Why})
 	}
 	s.Table(&b, []string{"File", "Size", "From"}, []bool{false, true, false}, rows)
-	cli.Section(s, &b, "Cut", console.Yellow, incomplete)
 	cli.Section(s, &b, "Not read", console.Yellow, missing)
 	b.WriteString("\n" + strings.Join(console.Wrap(v.Warning, s.Columns), "\n") + "\n")
 	if v.Bytes > 0 {
 		fmt.Fprintf(&b, "\nWritten to %s (%s)\n", console.Clean(v.File), console.Bytes(uint64(v.Bytes)))
 	}
 	return b.String()
-}
-
-// note says how a file differs from what was asked for; empty if it does not.
-func (f Item) note() string {
-	switch {
-	case f.Untimed:
-		return "its lines have no time, so this is the end of the log"
-	case f.Cut && f.From != nil:
-		return "only from " + console.Time(*f.From) + " to " + console.Time(*f.To)
-	case f.Cut:
-		return "its end is missing"
-	}
-	return ""
 }
