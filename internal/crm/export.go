@@ -2,13 +2,15 @@ package crm
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/beevik/etree"
 )
 
 // Export returns the CIB as XML, without comments and text. Each attribute has the value that show returns for it. The
-// value of an nvpair is passed with the pair's name. A CIB that was not read gives "".
-func (c CIB) Export(show func(name, value string) string) string {
+// value of an nvpair is passed with the pair's name, and with whether it is an agent's parameter. A CIB that was not
+// read gives "".
+func (c CIB) Export(show func(name, value string, parameter bool) string) string {
 	if c.root == nil {
 		return ""
 	}
@@ -19,13 +21,14 @@ func (c CIB) Export(show func(name, value string) string) string {
 	return text
 }
 
-func export(e *etree.Element, show func(name, value string) string) {
+func export(e *etree.Element, show func(name, value string, parameter bool) string) {
 	pair := attr(e, "name")
 	for n, a := range e.Attr {
+		parameter := a.Key == "value" && isParameter(e)
 		if a.Key == "value" && pair != "" {
 			a.Key = pair
 		}
-		e.Attr[n].Value = show(a.Key, a.Value)
+		e.Attr[n].Value = show(a.Key, a.Value, parameter)
 	}
 	for _, child := range slices.Clone(e.Child) {
 		if element, is := child.(*etree.Element); is {
@@ -34,4 +37,11 @@ func export(e *etree.Element, show func(name, value string) string) {
 			e.RemoveChild(child)
 		}
 	}
+}
+
+// isParameter reports whether an element's value is for the agent of a resource, a fence device or an alert.
+func isParameter(e *etree.Element) bool {
+	path := e.GetPath()
+	return e.Tag == "recipient" || strings.HasSuffix(path, "/instance_attributes/nvpair") &&
+		!strings.Contains(path, "/nodes/") && !strings.Contains(path, "/status/")
 }

@@ -1,6 +1,7 @@
 package secret
 
 import (
+	"encoding/json"
 	"net/url"
 	"slices"
 	"strconv"
@@ -12,6 +13,8 @@ import (
 // the patterns of secretFrom. The zero Filter knows no value yet.
 type Filter struct {
 	known [][]string // each as its words, since a message may break it into lines
+
+	harmless string // names that are never guessed to be secrets
 }
 
 // shortest is the length of the shortest value that is looked for. A shorter one would be found in every text.
@@ -37,24 +40,70 @@ func (f *Filter) Learn(value string) {
 			f.add(decoded)
 		}
 	}
-	words := strings.FieldsFunc(value, func(r rune) bool { return strings.ContainsRune(blanks+`'";&|=()`, r) })
-	for n, next := range append(words, "")[1:] {
-		if word := words[n]; Named(word) && !strings.Contains(word, "/") || word == "echo" ||
-			word == "-p" && strings.Contains(value, "sshpass") {
-			f.add(next)
+	f.Suspect(value)
+}
+
+// Allow notes a name, such as a node's, that later calls must not guess to be a secret.
+func (f *Filter) Allow(name string) { f.harmless += name + "\n" }
+
+// Suspect adds those words of a value that stand where a password would, or look like one. Other texts need the rest.
+func (f *Filter) Suspect(value string) {
+	before := ""
+	for _, word := range split(value, blanks+`'";&|=()`) {
+		switch {
+		case before == "echo" && word[0] == '-':
+			continue
+		case Named(before) && !strings.Contains(before, "/"), before == "echo",
+			before == "-p" && strings.Contains(value, "sshpass"):
+			f.add(word)
+		default:
+			f.add(passwordOfLogin(word, before))
 		}
+		for _, part := range split(word, ":@,") {
+			if looksRandom(part) && !strings.Contains(f.harmless, part) && !slices.Contains(plainKeywords, before) {
+				f.add(part)
+			}
+		}
+		before = word
 	}
 }
 
-// add adds a value as it is, and as SQL, JSON, XML and a URI spell it.
+// passwordOfLogin returns the password in user:password@host, or in user:password after curl's option; else "".
+func passwordOfLogin(word, before string) string {
+	end := strings.IndexAny(word, ":/")
+	password := word[end+1:]
+	if end <= 0 || strings.HasPrefix(word[end:], "://") {
+		return ""
+	} else if before == "-u" || before == "--user" {
+		return password
+	}
+	return password[:max(0, strings.LastIndexByte(password, '@'))]
+}
+
+// plainKeywords are those of a connection string whose value is a name.
+var plainKeywords = []string{"host", "user", "dbname", "application_name"}
+
+func split(text, separators string) []string {
+	return strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(separators, r) })
+}
+
+// looksRandom reports whether a word is long, mixes letters and digits, and is no path, option or number with a unit.
+func looksRandom(word string) bool {
+	const digits, long, longestUnit = "0123456789", 7, 3
+	return len(word) >= long && word[0] != '/' && !strings.HasPrefix(word, "--") && strings.ContainsAny(word, digits) &&
+		strings.ContainsFunc(word, unicode.IsLetter) && len(strings.TrimLeft(word, digits)) > longestUnit
+}
+
+// add adds a value as it is, and as SQL, CSV, Go, JSON, XML and a URI spell it.
 func (f *Filter) add(value string) {
 	if value = strings.TrimSpace(value); len(value) < shortest || value == "true" || value == "false" {
 		return
 	}
 	quoted := strconv.Quote(value)
+	inJSON, _ := json.Marshal(value) // marshalling a string cannot fail
 	for _, spelled := range []string{
 		value, strings.ReplaceAll(value, "'", "''"), quoted[1 : len(quoted)-1], inXML.Replace(value),
-		url.QueryEscape(value),
+		url.QueryEscape(value), strings.ReplaceAll(value, `"`, `""`), string(inJSON[1 : len(inJSON)-1]),
 	} {
 		words := strings.Fields(spelled)
 		if !slices.ContainsFunc(f.known, func(other []string) bool { return slices.Equal(other, words) }) {

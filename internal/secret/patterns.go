@@ -12,7 +12,7 @@ var (
 
 	// nameWords and nameEnds mean one in the name of a value. Corosync's token is none.
 	nameWords = []string{"token", "community", "credential", "ldapurl", "conninfo"}
-	nameEnds  = []string{"key", "pass", "pwd", "_pw", "_kg", "_command"}
+	nameEnds  = []string{"key", "pass", "pwd", "pw", "auth", "_kg", "_command"}
 
 	// harmlessEnds are those of places where a secret is kept, of rules for passwords, and of Pacemaker's actions.
 	harmlessEnds = []string{
@@ -38,7 +38,7 @@ var introductions = [][]string{
 	{"alter subscription "}, {"identified by "}, {"scram-sha-256$"},
 	// PostgreSQL's messages
 	{"command was: "}, {` command "`}, {"connection matched ", `: "`}, {"at or near "}, {"connection string"},
-	{`parameter "`, ".", `" changed to `}, {"sshpass "},
+	{"parameters: $"}, {"copy ", " program '"}, {`program "`}, {"sshpass "},
 	// Pacemaker's. It logs a changed value without its name.
 	{"/primitive[", "/instance_attributes[", "@value="}, {"<recipient ", "value="}, {"/recipient[", "@value="},
 	{`name="settings"`}, {`name="start_opts"`}, {" settings="}, {" start_opts="}, {"hash was "},
@@ -69,9 +69,27 @@ func secretFrom(text string) int {
 			return begin
 		} else if word != "" && Named(word) && !isActionKey(word, text[:begin]) {
 			from = min(from, len(text)-len(valueAfter(word, text[end:], strings.HasSuffix(text[:begin], "/"))))
+		} else if strings.Contains(word, ".") {
+			from = min(from, len(text)-len(extensionValue(text[:begin], text[end:])))
 		}
 	}
 	return from
+}
+
+// extensionValue returns the text from the value on, if a name with a dot between before and rest is an extension's
+// setting. Anything may be in one.
+func extensionValue(before, rest string) string {
+	before, rest = strings.TrimRight(before, blanks+quotes+"(«»"), strings.TrimLeft(rest, blanks+quotes+"«»")
+	switch {
+	case strings.HasSuffix(before, "parameter"):
+		if at := strings.IndexAny(rest, `"«»`); at >= 0 {
+			return rest[at:]
+		}
+	case has(strings.HasSuffix, before, "set", "set local", "set session", "set_config") &&
+		has(strings.HasPrefix, rest, "=", "to ", ","):
+		return rest
+	}
+	return ""
 }
 
 func isOfName(c byte) bool {

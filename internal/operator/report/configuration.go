@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"maps"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"pgsqlms/internal/crm"
@@ -88,6 +89,12 @@ func inDataDir(i survey.Instance, path string) string {
 
 // addConfiguration adds the CIB and the configuration files, and learns their secrets. So it comes before other parts.
 func (c *collector) addConfiguration(f survey.Survey, s serverFiles, corosync, sbd file) {
+	f.CIB.Export(func(name, value string, parameter bool) string {
+		if parameter && plainParameter(name) || !parameter && (name == "id" || name == "uname") {
+			c.filter.Allow(value)
+		}
+		return value
+	})
 	for line := range strings.Lines(s.passwords) {
 		entry, _ := libpq.ParsePassEntry(strings.TrimLeft(line, "#"))
 		c.filter.Learn(entry.Password)
@@ -120,9 +127,9 @@ func (c *collector) hidden(value string) string {
 }
 
 // attribute returns a value of the CIB as it may be shown.
-func (c *collector) attribute(name, value string) string {
+func (c *collector) attribute(name, value string, parameter bool) string {
 	switch {
-	case value == "", name == metadata.PauseRestoreCommand:
+	case value == "", name == metadata.PauseRestoreCommand, parameter && name == "auth" && ipmiAuth.MatchString(value):
 	case name == metadata.Settings:
 		list, err := settings.Parse(value)
 		if err != nil {
@@ -143,6 +150,9 @@ func (c *collector) attribute(name, value string) string {
 		}
 	case secret.Named(name), secret.In(value), strings.Contains(value, "://"): // the path of a web hook is its key
 		return c.hidden(value)
+	case parameter && !plainParameter(name) && !trivial.MatchString(value), slices.Contains(freeAttributes, name):
+		c.filter.Learn(`value="` + value + `"`) // as Pacemaker logs it
+		return secret.Mask
 	}
 	return c.filter.Hide(value)
 }
@@ -153,8 +163,11 @@ func (c *collector) setting(name, value string) string {
 	case value == "":
 	case settings.Shown(name, value) != value, secret.Named(name):
 		return c.hidden(value)
-	case strings.Contains(name, "."):
-		return secret.Mask // anything may be here, but most are words such as "all", which other texts need
+	case strings.Contains(name, ".") && !trivial.MatchString(value):
+		c.filter.Suspect(value) // anything may be here, but most are words such as "all", which other texts need
+		return secret.Mask
+	case !plainValue.MatchString(value) && !freeSetting.MatchString(name): // perhaps a command with a mistyped name
+		return c.hidden(value)
 	}
 	return c.filter.Hide(value)
 }
@@ -163,16 +176,19 @@ func (c *collector) setting(name, value string) string {
 func (c *collector) settingsFiles(files []file) string {
 	var b strings.Builder
 	for _, f := range files {
+		quoted := false
 		for n, line := range strings.Split(f.text, "\n") {
 			name, value := conftext.Split(strings.TrimLeft(line, "# \t"))
 			_, malformed := settings.Name(name)
+			continued := quoted
+			quoted = endsQuoted(line, quoted)
 			switch line = strings.TrimSpace(line); {
 			case line == "":
 			case line[0] == '#':
-				if strings.Contains(line, "= '") { // the logs may quote an earlier value
+				if malformed == nil && quotedSetting.MatchString(line) { // the logs may quote an earlier value
 					c.setting(name, value)
 				}
-			case malformed != nil || strings.EqualFold(line, name): // it may be the rest of a long value
+			case continued || malformed != nil || strings.EqualFold(line, name): // it may be the rest of a long value
 				fmt.Fprintf(&b, "%s:%d: %s\n", f.path, n+1, c.hidden(line))
 			default:
 				shown := conftext.Setting{Name: name, Value: c.setting(name, value)}
@@ -181,6 +197,19 @@ func (c *collector) settingsFiles(files []file) string {
 		}
 	}
 	return b.String()
+}
+
+// endsQuoted reports whether a line of settings ends inside quotes. The argument says whether it begins so.
+func endsQuoted(line string, quoted bool) bool {
+	for n := 0; n < len(line) && (quoted || line[n] != '#'); n++ {
+		switch line[n] {
+		case '\\':
+			n++
+		case '\'':
+			quoted = !quoted
+		}
+	}
+	return quoted
 }
 
 // rules returns the rules of pg_hba.conf without their options, and learns the secrets in those.
@@ -196,7 +225,11 @@ func (c *collector) rules(all []conftext.Entry) string {
 				}
 			}
 		}
-		b.WriteString(e.Place() + ": " + c.filter.Hide(e.Brief()) + "\n")
+		brief := e.Brief()
+		if !plainRule.MatchString(brief) { // it may be the rest of another line's options
+			brief = c.hidden(e.Text)
+		}
+		b.WriteString(e.Place() + ": " + c.filter.Hide(brief) + "\n")
 	}
 	return b.String()
 }

@@ -129,7 +129,8 @@ func (e *excerpt) read(ctx context.Context, r *bufio.Reader, c clock, midway boo
 	e.cut = e.cut || midway && e.has(at)
 	for timed, late := !first.IsZero(), 0; late <= e.most+searchStep; {
 		line, err := readLine(ctx, r)
-		if t := c.timeOf(line); err != nil || !t.IsZero() || !timed && !continuation.MatchString(line) {
+		t := c.timeOf(line)
+		if err != nil || !t.IsZero() || !continues(text, line, timed, midway) {
 			e.add(at, text)
 			text, at, midway, timed = "", cmp.Or(t, at), false, timed || !t.IsZero()
 		}
@@ -147,6 +148,13 @@ func (e *excerpt) read(ctx context.Context, r *bufio.Reader, c clock, midway boo
 	}
 	e.cut = e.cut || e.has(at)
 	return nil
+}
+
+// continues reports whether a line without a time belongs to the message before it. In a log with times it may be in a
+// quoted field of a CSV record, unless the whole message is known and has closed its quotes.
+func continues(text, line string, timed, midway bool) bool {
+	return continuation.MatchString(line) ||
+		timed && (midway || strings.HasSuffix(text, cutMark) || strings.Count(text, `"`)%2 == 1)
 }
 
 // cutMark ends a message that was too long.

@@ -104,8 +104,8 @@ func (c *collector) report(ctx context.Context, file string) (cli.ExitCode, erro
 	}
 	archive, err := c.pack(name)
 	if err == nil {
-		_, err = within(ctx, logWait, c.view.File, func(ctx context.Context) (any, error) {
-			return nil, create(ctx, c.view.File, archive)
+		_, err = within(ctx, logWait, c.view.File, func(ctx context.Context) (struct{}, error) {
+			return struct{}{}, create(ctx, c.view.File, archive)
 		})
 	}
 	if err != nil {
