@@ -114,7 +114,7 @@ func (r *reader) drillWithDeadWatchdogs() {
 // interruptDrills ends drills while another node is the primary, or about to be.
 func (r *reader) interruptDrills() {
 	r.as("n1", `mkfifo /run/said; pgsqlms drill --yes >/run/said & exec 3</run/said; rm /run/said
-		grep -m 1 'is promoted' <&3; kill -TERM $!; cat <&3; wait $! || code=$?; [ "$code" = 3 ]`)
+		grep -m 1 'n[23] is promoted' <&3; kill -TERM $!; cat <&3; wait $! || code=$?; [ "$code" = 3 ]`)
 	r.assertNoDrillIsLeft()
 	r.returnToFirst()
 
@@ -127,7 +127,7 @@ func (r *reader) interruptDrills() {
 	r.expect(step{words: []string{"n1"}, script: "pgsqlms drill --yes --cleanup"}, "the resource pgsqlms-watchdog-test")
 	r.assertNoDrillIsLeft()
 
-	r.killAt("n1", "pgsqlms drill --yes --steps switchover", "is promoted", 1)
+	r.killAt("n1", "pgsqlms drill --yes --steps switchover", "n[23] is promoted", 1)
 	require.NoError(r.t, r.await([]string{"streams n1", "idle"}))
 	r.expect(step{words: []string{"n1"}, script: "pgsqlms drill --yes --steps switchover"}, "the constraint cli-prefer")
 	r.assertNoDrillIsLeft()

@@ -83,6 +83,9 @@ func (r *driller) End(o procedure.Outcome) (cli.ExitCode, error) {
 func (r *driller) Execute(ctx context.Context) (cli.ExitCode, error) {
 	unlock, err := r.lock(ctx)
 	defer unlock()
+	if ctx.Err() != nil {
+		return r.End(procedure.OutcomeInterrupted)
+	}
 	if err != nil {
 		r.v.Refused, r.v.Reason = true, err.Error()
 		return r.End(procedure.OutcomeRefused)
