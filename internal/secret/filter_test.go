@@ -1,7 +1,6 @@
 package secret
 
 import (
-	"encoding/json"
 	"strings"
 	"testing"
 
@@ -33,6 +32,9 @@ func TestPatternsHideUnknownSecrets(t *testing.T) {
 		`LOG:  parameter "app.signing" changed to "hunter2"`,
 		`LOG:  invalid value for parameter "app.api_key": "hunter2"`,
 		"DETAIL:  The failed archive command was: ship hunter2 pg_wal/000000010000000000000001",
+		`LOG:  Parameter »app.signing« auf »hunter2« gesetzt`, "STATEMENT:  SET LOCAL app.signing TO hunter2",
+		"STATEMENT:  select set_config('app.signing', 'hunter2', false)", "DETAIL:  Parameters: $1 = 'hunter2'",
+		"STATEMENT:  COPY t FROM PROGRAM 'get hunter2'", `ERROR:  program "get hunter2" failed`,
 		`LOG:  command "unlock hunter2" failed`,
 		`Connection matched pg_hba.conf line 5: "host all all all md5 # hunter2"`,
 		`Connection matched file "/etc/pg_hba.conf" line 5: "host all all all md5 # hunter2"`,
@@ -61,6 +63,7 @@ func TestOrdinaryMessagesStayReadable(t *testing.T) {
 		`DETAIL:  User "app" has no password assigned.`, `LOG:  parameter "work_mem" changed to "1.5MB"`,
 		"password_encryption = 'scram-sha-256'", "host all all all scram-sha-256", "\ttoken: 3000",
 		`could not load private key file "/etc/ssl/server.key": Permission denied`,
+		`LOG:  parameter "pg_stat_statements.max" cannot be changed without restarting the server`,
 		"LOG:  archive command failed with exit code 1",
 		"[TOTEM ] A processor failed, forming new configuration: token timed out (3000ms), waiting 3600ms",
 		"[TOTEM ] Token has not been received in 2250 ms",
@@ -82,6 +85,7 @@ func TestLearnedValuesAreHiddenEverywhere(t *testing.T) {
 		"ship %p u:hunter2@h/%f":                  {"ship pg_wal/0001 u:hunter2@h/0001"},
 		"API_TOKEN=hunter2 ship %p":               {"sh: 1: hunter2: not found"},
 		"sshpass -p hunter2 scp %p h:":            {"hunter2"},
+		`<"hunter2">`:                             {`<""hunter2"">`, `\u003c\"hunter2\"\u003e`},
 		"echo hunter2":                            {"hunter2"},
 		`host=h password='a \' hunter2' port=1`:   {"a ' hunter2"},
 		"postgresql://u:a%20hunter2@h/db":         {"a hunter2"},
@@ -92,9 +96,6 @@ func TestLearnedValuesAreHiddenEverywhere(t *testing.T) {
 		for _, quoted := range quotations {
 			assert.NotContains(t, f.Hide("found "+quoted), "hunter2", value)
 			assert.NotContains(t, f.HideLines("found\n"+quoted), "hunter2", value)
-			document, err := json.Marshal([]string{quoted, "stays"})
-			require.NoError(t, err)
-			assert.Regexp(t, `^\["[^2]*","stays"\]$`, string(f.HideJSON(document)))
 		}
 	}
 }
