@@ -174,7 +174,7 @@ lint: $(LINT)
 	$(LINT) run ./...
 
 .PHONY: reference
-## write docs/reference*.md and the manual pages anew from package metadata
+## write docs/reference*.md, docs/dev/agent-internals.md and the manual pages anew from package metadata
 reference:
 	$(GO) run ./metadata/gen .
 

@@ -42,7 +42,7 @@ var actions = []Action{
 	{Name: Stop, Timeout: 60 * time.Second,
 		Short: "Stops the instance, and proves that nothing of it is left running."},
 	{Name: Reload, Timeout: 20 * time.Second,
-		Short: "Writes the settings of the parameter settings, and makes the instance read its configuration again. " +
+		Short: "Writes the values of the parameter `settings`, and makes the instance read its configuration again. " +
 			"Called when a parameter that is not unique has changed."},
 	{Name: Promote, Timeout: 30 * time.Second,
 		Short: "Makes the standby the primary, unless a better candidate is known or the switchover was cancelled."},

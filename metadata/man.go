@@ -63,32 +63,18 @@ func AgentManual() string {
 
 func writeParameterItems(p *page) {
 	p.section("PARAMETERS")
-	p.text("None is required. When a unique parameter changes, Pacemaker restarts the instance; when another one " +
-		"does, it calls `reload`, and the new value holds from the next action on.")
+	p.text(parametersHead)
 	for _, param := range parameters {
-		kind := string(param.Type)
-		if param.Unique {
-			kind = "unique " + kind
-		}
-		p.item(fmt.Sprintf("`%s` (%s; default: %s)", param.Name, kind,
-			strings.ReplaceAll(shownDefault(param), "`", "")),
+		p.item(fmt.Sprintf("`%s` (%s; default: %s)", param.Name, param.kind(), plain(shownDefault(param))),
 			param.Short+".\n\n"+param.description())
 	}
 }
 
 func writeActionItems(p *page) {
 	p.section("ACTIONS")
-	p.text("The timings are suggestions, and the least that should be set.")
+	p.text(actionsHead)
 	for _, a := range actions {
-		label := "`" + a.Name + "`"
-		if a.Role != RoleAny {
-			label += ", role " + string(a.Role)
-		}
-		label += ": timeout " + seconds(a.Timeout)
-		if a.Interval > 0 {
-			label += ", interval " + seconds(a.Interval)
-		}
-		p.item(label, a.Short)
+		p.item(a.label(), a.Short)
 	}
 }
 

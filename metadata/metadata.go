@@ -8,7 +8,6 @@
 package metadata
 
 import (
-	"fmt"
 	"strings"
 	"time"
 )
@@ -56,25 +55,39 @@ type Parameter struct {
 	Required bool
 
 	Short string // a few words, for lists
-	Long  string // whole sentences; an empty line begins a paragraph
-	Cases []Case // follow Long: as a table in the reference, and as paragraphs elsewhere
+
+	// These are whole sentences, with names and commands between backquotes. The reference prints Cases and Limits as
+	// lists; elsewhere they are paragraphs.
+	Long   string   // the meaning, in one paragraph
+	Cases  []Case   // the values
+	Limits []string // requirements and exceptions
 }
 
-// Case is the effect of one value of a parameter in one situation.
+// Case is the effect of one value of a parameter.
 type Case struct {
-	Value  string
-	When   string // a phrase that follows the value
-	Effect string // whole sentences
+	Value  string // empty for a parameter that is not set
+	When   string // a phrase that follows the value, if the effect depends on the situation
+	Effect string
 }
 
-// description returns Long, and a paragraph for each case.
+func (c Case) label() string {
+	if c.Value == "" {
+		return "Not set"
+	}
+	return strings.TrimSuffix(code(c.Value)+", "+c.When, ", ")
+}
+
+// description returns Long, and a paragraph for each case and each limit.
 func (p Parameter) description() string {
 	paragraphs := []string{p.Long}
 	for _, c := range p.Cases {
-		paragraphs = append(paragraphs, fmt.Sprintf("%s, %s: %s", c.Value, c.When, c.Effect))
+		paragraphs = append(paragraphs, c.label()+": "+c.Effect)
 	}
-	return strings.Join(paragraphs, "\n\n")
+	return strings.Join(append(paragraphs, p.Limits...), "\n\n")
 }
+
+// plain returns a text without its backquotes.
+func plain(text string) string { return strings.ReplaceAll(text, "`", "") }
 
 // Role is a role of a promotable clone's instance, as an operation names it.
 type Role string

@@ -13,12 +13,14 @@ func writeMetricsSection(b *strings.Builder, metrics []Metric) {
 	if len(metrics) == 0 {
 		return
 	}
-	b.WriteString("\n## Metrics\n\nOf `pgsqlms status --output prometheus` and of `/metrics`. All are gauges with " +
-		"the label `resource`. One that is not known, or has nothing to say, is absent.\n\n")
-	writeRow(b, "metric", "further labels", "meaning")
-	writeRule(b, 3)
+	b.WriteString("\n## Metrics\n\n`pgsqlms status --output prometheus` prints these metrics, and `pgsqlms http` " +
+		"serves them at `/metrics`. All are gauges with the label `resource`; further labels are in braces. The " +
+		"label `code` is a [problem code](reference-messages.md#problem-codes). A metric is absent if its value is " +
+		"not known, or if there is nothing to report.\n\n")
 	for _, m := range metrics {
-		writeRow(b, code(m.Name), m.Labels, m.Help)
+		if m.Labels != "" {
+			m.Name += "{" + m.Labels + "}"
+		}
+		writeEntry(b, code(m.Name), m.Help)
 	}
-	b.WriteString("\nThe label `code` is a [problem code](reference-messages.md#problem-codes).\n")
 }

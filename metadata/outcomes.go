@@ -33,9 +33,9 @@ func ExitCodes() []ExitCode { return slices.Clone(exitCodes) }
 func Outcomes() []Outcome { return slices.Clone(outcomes) }
 
 var exitCodes = []ExitCode{
-	{0, "SUCCESS", "done; of a monitor: it runs as a standby", "goes on"},
-	{1, "ERR_GENERIC", "it did not work",
-		"recovers the instance; after a failed start, bans the node; after a failed stop, fences it"},
+	{0, "SUCCESS", "the action has succeeded; for a monitor, the instance runs as a standby", "goes on"},
+	{1, "ERR_GENERIC", "the action has failed",
+		"recovers the instance. It bans the node after a failed start, and fences the node after a failed stop"},
 	{2, "ERR_ARGS", "a parameter, PostgreSQL's configuration or the data on this node is wrong, or its storage hangs",
 		"moves the instance away from this node"},
 	{3, "ERR_UNIMPLEMENTED", "there is no such action", "moves the instance away from this node"},
@@ -44,13 +44,13 @@ var exitCodes = []ExitCode{
 	{5, "ERR_INSTALLED", "a binary or the system user is missing on this node, or a version does not fit",
 		"moves the instance away from this node"},
 	{6, "ERR_CONFIGURED", "the resource is configured wrongly, for all nodes alike", "stops the whole clone"},
-	{7, "NOT_RUNNING", "the instance does not run", "starts it, if it should run"},
-	{8, "RUNNING_PROMOTED", "it runs as the primary", "goes on"},
-	{9, "FAILED_PROMOTED", "it was the primary and has failed",
+	{7, "NOT_RUNNING", "the instance does not run", "starts the instance, if it should run"},
+	{8, "RUNNING_PROMOTED", "the instance runs as the primary", "goes on"},
+	{9, "FAILED_PROMOTED", "the instance was the primary, and has failed",
 		"demotes, stops and starts the instance, then promotes the best one"},
-	{190, "DEGRADED", "of a monitor: as 0, and an administrator should check the reason",
+	{190, "DEGRADED", "a monitor has found a running standby, but you should check the exit reason",
 		"goes on, and shows the reason (since 2.0.5)"},
-	{191, "DEGRADED_PROMOTED", "of a monitor: as 8, and an administrator should check the reason",
+	{191, "DEGRADED_PROMOTED", "a monitor has found a running primary, but you should check the exit reason",
 		"goes on, and shows the reason (since 2.0.5)"},
 }
 
@@ -100,7 +100,7 @@ var outcomes = []Outcome{
 	{Monitor, 9, "is a primary that crashed, or that another node has replaced"},
 	{Monitor, 190,
 		"runs as a standby, and the agent cannot ask it as configured: the reason says why, and what repairs it"},
-	{Monitor, 191, "runs as the primary, the same"},
+	{Monitor, 191, "as 190, but runs as the primary"},
 
 	{Notify, 0, "always: Pacemaker ignores the result, so what `promote` has to know is left in private attributes"},
 

@@ -8,98 +8,103 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func allPages(f Facts) string { return Reference(f) + MessageReference(f) + CommandReference(f) }
+// unwrapped returns a page in one line.
+func unwrapped(page string) string { return strings.Join(strings.Fields(page), " ") }
 
 func TestReferencePrintsProblems(t *testing.T) {
 	page := MessageReference(Facts{Codes: []Problem{{"a", "b", "c"}}, Checks: []Problem{{"d", "e", "f"}}})
-	require.Contains(t, page, "| `a` | b | c |\n\n## Checks\n")
-	require.Contains(t, page, "| `d` | e | f |\n")
+	require.Contains(t, page, "- `a`: b.\n  **To do:** c.\n\n## Checks\n")
+	require.Contains(t, page, "- `d`: e.\n  **To do:** f.\n")
 }
 
 func TestReferenceNamesEverything(t *testing.T) {
-	page := allPages(Facts{})
+	page := unwrapped(Reference(Facts{Scores: []Score{{-7, "waits"}}}) + MessageReference(Facts{}))
 	for _, p := range Parameters() {
-		require.Contains(t, page, "| `"+p.Name+"` |")
-		require.Contains(t, page, p.Long)
+		require.Contains(t, page, "### "+p.Name+" ")
 	}
 	for _, a := range Actions() {
-		require.Contains(t, page, "| `"+a.Name+"` |")
+		require.Contains(t, page, "- "+a.label()+": "+a.Short)
 	}
 	for _, c := range ExitCodes() {
 		require.Contains(t, page, "`OCF_"+c.Name+"`")
 	}
+	for _, w := range Warnings() {
+		require.Contains(t, page, w.Help)
+	}
+	require.Contains(t, page, "- `-7`: The node waits.")
 	require.NotContains(t, page, "## Exit reasons")
 }
 
-func TestCasesAreInEveryDescription(t *testing.T) {
-	p, _ := ParameterNamed(AfterCrash)
-	require.NotEmpty(t, p.Cases)
-	for _, c := range p.Cases {
-		require.Contains(t, Reference(Facts{}), "| `"+c.Value+"` | "+c.When+" | "+c.Effect+" |\n")
-		paragraph := c.Value + ", " + c.When + ": " + c.Effect
-		require.Contains(t, XML("1"), paragraph)
-		require.Contains(t, AgentManual(), roff(paragraph))
+func TestMeaningValuesAndLimitsAreInEveryDescription(t *testing.T) {
+	page, xml, manual := unwrapped(Reference(Facts{})), XML("1"), AgentManual()
+	for _, p := range Parameters() {
+		texts := append([]string{p.Long}, p.Limits...)
+		for _, c := range p.Cases {
+			texts = append(texts, c.label()+": "+c.Effect)
+		}
+		for _, text := range texts {
+			require.Contains(t, page, text)
+			require.Contains(t, xml, escape(plain(text)))
+			require.Contains(t, manual, roff(text))
+		}
 	}
+	require.NotContains(t, xml, "`")
 }
 
 func TestReferencePrintsReasons(t *testing.T) {
-	page := MessageReference(Facts{Reasons: []Reason{{"name", 1, "a | %q of %s, %d", "wait"}}})
-	require.Contains(t, page, "## Exit reasons")
-	require.Contains(t, page, "| `name` | 1 | a \\| … of …, … | wait |")
-}
-
-// A row with a cell too many or too few is not shown as a table.
-func TestReferenceTablesAreRegular(t *testing.T) {
-	columns := 0
-	for _, line := range strings.Split(allPages(Facts{
-		Reasons: []Reason{{"name", 1, "x | y", "z"}}, Scores: []Score{{1, "a | b"}}, Exits: []CommandExit{{3, "c | d"}},
-		Commands: []Command{{Name: "e", Flags: []Flag{{"f", "", "g | h"}}}},
-	}), "\n") {
-		if !strings.HasPrefix(line, "|") {
-			columns = 0
-			continue
-		}
-		n := strings.Count(line, "|") - strings.Count(line, `\|`)
-		if columns == 0 {
-			columns = n
-		}
-		require.Equal(t, columns, n, line)
-	}
+	page := MessageReference(Facts{Reasons: []Reason{{"name", 1, "a %q of %s, %d", "wait"}}})
+	require.Contains(t, page, "- [Exit reasons](#exit-reasons)\n")
+	require.Contains(t, page, "- `name` (1): a … of …, …\n  **To do:** wait\n")
 }
 
 func TestReferencePrintsCommands(t *testing.T) {
+	output := Flag{"output", "form", "how"}
 	page := CommandReference(Facts{Commands: []Command{
-		{Name: "one", Flags: []Flag{{"output", "form", "how"}, {"yes", "", "does not ask"}}},
-		{Name: "two", Flags: []Flag{{"output", "form", "how"}}},
+		{Name: "one", Args: " NODE", Purpose: "does it", Effect: "Asks, unless --yes.", Example: "pgsqlms one n1\n",
+			Flags: []Flag{output, {"yes", "", "does not ask"}}},
+		{Name: "two", Flags: []Flag{output}},
 	}})
-	require.Contains(t, page, "| all | `--output FORM` | how |\n| `one` | `--yes` | does not ask |\n")
+	require.Contains(t, page, "- `--output FORM`: how.\n\n## pgsqlms one\n\nDoes it.\n\n"+
+		"```text\npgsqlms one [flags] NODE\n```\n\nAsks, unless `--yes`.\n\nFlags:\n\n- `--yes`: does not ask.\n\n"+
+		"Example:\n\n```sh\npgsqlms one n1\n```\n")
 }
 
 func TestJSONReferencePrintsObjects(t *testing.T) {
 	page := JSONReference([]Object{{"one", []Field{{"nodes[].node", "string", "its name"}}}})
-	require.Contains(t, page, "\n## JSON of one\n\n```\nnodes[].node  string  its name\n```\n")
+	require.Contains(t, page, "\n## JSON of one\n\n```text\nnodes[].node  string  its name\n```\n")
 }
 
 func TestFieldsStandInColumns(t *testing.T) {
 	lines := fieldLines([]Field{{"a", "number", ""}, {"long", "string?", strings.Repeat("`word` ", 30)}})
 	require.Equal(t, "a     number\n"+
-		"long  string?  "+strings.Repeat("word ", 20)+"word\n"+
-		"               "+strings.Repeat("word ", 8)+"word\n", lines)
+		"long  string?  "+strings.Repeat("word ", 16)+"word\n"+
+		"               "+strings.Repeat("word ", 12)+"word\n", lines)
 }
 
-// Two actions that mean the same by a code share a row.
-func TestReferenceSaysAnOutcomeOnce(t *testing.T) {
-	page := allPages(Facts{})
+func TestInternalsAreOnlyOnThePageForDevelopers(t *testing.T) {
+	internal, public := unwrapped(InternalReference()), Reference(Facts{})
+	for _, a := range attributes {
+		require.Equal(t, a.Kind == private, strings.Contains(internal, "- "+code(a.Name)), a.Name)
+		require.Equal(t, a.Kind != private, strings.Contains(public, "- "+code(a.Name)), a.Name)
+	}
 	for _, o := range Outcomes() {
-		require.Equal(t, 1, strings.Count(page, "| "+strconv.Itoa(o.Code)+" | "+o.Meaning+" |"), o)
+		require.Equal(t, 1, strings.Count(internal, "### "+o.Action+" "), o)
+		require.Contains(t, internal, code(strconv.Itoa(o.Code))+": "+o.Meaning)
 	}
-	require.Contains(t, page, "| `start`, `validate-all` | 5 |")
 }
 
-func TestReferenceHasWarnings(t *testing.T) {
-	page := allPages(Facts{Scores: []Score{{-7, "waits"}}})
-	for _, w := range Warnings() {
-		require.Contains(t, page, w.Help)
+func TestWrap(t *testing.T) {
+	long := strings.Repeat("x", pageWidth-4)
+	for text, want := range map[string]string{
+		long + " fit and":             long + " fit\nand",
+		"- " + long + " item":         "- " + long + "\n  item",
+		"  " + long + " item":         "  " + long + "\n  item",
+		long + " (`a b`).":            long + "\n(`a b`).",
+		long + " [a b](c.md)":         long + "\n[a b](c.md)",
+		long + " one - two":           long + "\none - two",
+		long + " not 1. Then":         long + "\nnot 1. Then",
+		"```sh\n" + long + " command": "```sh\n" + long + " command",
+	} {
+		require.Equal(t, want+"\n", wrap(text+"\n"))
 	}
-	require.Contains(t, page, "| -7 | waits |")
 }

@@ -9,6 +9,9 @@ type Score struct {
 // Attribute is something that the agent keeps in the cluster.
 type Attribute struct{ Name, Kind, Meaning string }
 
+// private is the kind of the attributes that only the page for developers lists.
+const private = "private node attribute"
+
 // Attributes are named with RESOURCE for the name of the resource.
 var attributes = []Attribute{
 	{"master-RESOURCE", "node attribute, until the node's reboot", "the promotion score"},
@@ -19,54 +22,46 @@ var attributes = []Attribute{
 		"`up` or `down`: the link to the network of the virtual IP whose resource is ADDRESS; only if [a constraint " +
 			"refers to it](setup.md#when-the-network-fails)"},
 	{"pgsqlms-RESOURCE", "property in the CIB, permanent", "[the promotion record](pacemaker.md#glossary)"},
-	{"lsn_location-RESOURCE", "private node attribute", "the vote: timeline and end of WAL, in PAF's form"},
-	{"ballot-RESOURCE", "private node attribute", "the vote's history of the timeline, and what the voter has stored"},
-	{"stored-RESOURCE", "private node attribute",
+	{"lsn_location-RESOURCE", private, "the vote: timeline and end of WAL, in PAF's form"},
+	{"ballot-RESOURCE", private, "the vote's history of the timeline, and what the voter has stored"},
+	{"stored-RESOURCE", private,
 		"which promotion record the node has on its disk, whom it has voted for, and whether it has run without a " +
 			"break"},
-	{"crashes-RESOURCE", "private node attribute",
-		"the last crashes that were recovered in place, for `pgsqlms history`"},
-	{"alone-RESOURCE", "private node attribute", "the diverged node there ran without a standby"},
-	{"failover-RESOURCE", "private node attribute",
-		"`pgsqlms failover` allows the promotion of that node, in one election"},
-	{"summons-RESOURCE", "private node attribute",
-		"an election wants to know where the WAL of the stopped standby there ends"},
-	{"witness-RESOURCE", "private node attribute", "the answer to that"},
-	{"shutdown_lsn-RESOURCE", "private node attribute", "where the WAL of a demoted primary ended"},
-	{"archived-RESOURCE", "private node attribute", "the WAL file up to which the archive has all"},
-	{"archive-gap-RESOURCE", "private node attribute",
-		"the first WAL file that the archive lacks, and the first one after the gap"},
-	{"version-RESOURCE", "private node attribute", "the version of pgsqlms on the node"},
-	{"checkpoint-RESOURCE", "private node attribute",
+	{"crashes-RESOURCE", private, "the last crashes that were recovered in place, for `pgsqlms history`"},
+	{"alone-RESOURCE", private, "the diverged node there ran without a standby"},
+	{"failover-RESOURCE", private, "`pgsqlms failover` allows the promotion of that node, in one election"},
+	{"summons-RESOURCE", private, "an election wants to know where the WAL of the stopped standby there ends"},
+	{"witness-RESOURCE", private, "the answer to `summons-RESOURCE`"},
+	{"shutdown_lsn-RESOURCE", private, "where the WAL of a demoted primary ended"},
+	{"archived-RESOURCE", private, "the WAL file up to which the archive is complete"},
+	{"archive-gap-RESOURCE", private, "the first WAL file that the archive lacks, and the first one after the gap"},
+	{"version-RESOURCE", private, "the version of pgsqlms on the node"},
+	{"checkpoint-RESOURCE", private,
 		"a rejoin of that node asks the primary's agent for the first checkpoint on this timeline"},
-	{"repairing-RESOURCE", "private node attribute",
+	{"repairing-RESOURCE", private,
 		"changes as long as the repair process lives; if it stands still, another node has this one probed"},
 	{"pgsqlms.command-CONSTRAINT", "cluster property, and private node attribute",
-		"names the node of the command that has created that constraint; the agents remove both when that node is " +
-			"lost"},
+		"names the node of the command that has created that constraint; if that node is lost, the agents remove the " +
+			"property and the constraint"},
 	{"switchover-target-RESOURCE", "node attribute, until the node's reboot",
-		"the node is the target of `pgsqlms switchover`, whose constraint applies only while this is set"},
-	{"restart-RESOURCE", "private node attribute",
+		"marks the target of `pgsqlms switchover`; that command's constraint applies only while the attribute is set"},
+	{"restart-RESOURCE", private,
 		"`pgsqlms restart` asks the agent there to restart the primary in place; gone within seconds"},
-	{"status-RESOURCE", "private node attribute",
-		"the whole of `RESOURCE-status`, with its code and values, for `pgsqlms status`"},
-	{"self-test-RESOURCE", "private node attribute",
+	{"status-RESOURCE", private, "the whole of `RESOURCE-status`, with its code and values, for `pgsqlms status`"},
+	{"self-test-RESOURCE", private,
 		"the node's low volumes, its libraries, the nodes that refuse its login, and why its standby has failed"},
-	{"next-start-RESOURCE", "private node attribute",
+	{"next-start-RESOURCE", private,
 		"what a restart of PostgreSQL there brings, and SQL does not tell: the version of newer binaries, new values " +
 			"of settings such as `max_connections`"},
-	{"diverged-RESOURCE", "private node attribute",
-		"where the node's WAL has left the cluster's, and how much only it has"},
-	{"takeover-RESOURCE", "private node attribute", "the next promotion makes this standby site the active one"},
-	{"slots-RESOURCE", "private node attribute", "the positions to which the standbys advance their replication slots"},
-	{"permanent-slots-RESOURCE", "private node attribute", "the same for `permanent_slots`"},
-	{"cascade-RESOURCE", "private node attribute",
-		"a cascading standby's position, to which the primary advances its slot"},
-	{"keeps-list-RESOURCE", "private node attribute", "the agent there knows the parameter `sync`"},
+	{"diverged-RESOURCE", private, "where the node's WAL has left the cluster's, and how much only it has"},
+	{"takeover-RESOURCE", private, "the next promotion makes this standby site the active one"},
+	{"slots-RESOURCE", private, "the positions to which the standbys advance their replication slots"},
+	{"permanent-slots-RESOURCE", private, "as `slots-RESOURCE`, for `permanent_slots`"},
+	{"cascade-RESOURCE", private, "a cascading standby's position, to which the primary advances its slot"},
+	{"keeps-list-RESOURCE", private, "the agent there knows the parameter `sync`"},
 	{"pgsqlms.repairs-RESOURCE-on-NODE", "property in the CIB, permanent",
 		"the node's last five repairs, for `pgsqlms history`"},
-	{"misses-RESOURCE", "private node attribute",
-		"monitors in a row without an answer, where `/run` cannot be written to"},
+	{"misses-RESOURCE", private, "monitors in a row without an answer, where `/run` cannot be written to"},
 }
 
 // Object is the output of a command with --output json, or a part of several.

@@ -49,7 +49,7 @@ var warnings = []Warning{
 	{[]string{"the promotion record cannot be restored"},
 		"Check pacemaker-based. The next vote, start or monitor tries again"},
 	{[]string{"the instance in ... is a primary on timeline ..., but the cluster did not promote it"},
-		"It was promoted by hand, or is an old primary that still runs or was started by hand: [two " +
+		"The instance was promoted by hand, or is an old primary that still runs or was started by hand: [two " +
 			"primaries](troubleshooting.md#two-primaries)"},
 	{[]string{"the instance in ... is a primary on timeline ..., and whether the cluster has promoted it is not known"},
 		"The promotion record or the scores could not be read: check pacemaker-based and pacemaker-attrd"},
@@ -60,8 +60,8 @@ var warnings = []Warning{
 		"The agent goes on without the origin of that timeline. Copy the file (`0000000B.history` for timeline 11) " +
 			"from another node or the archive"},
 	{[]string{"this node's standby was repaired automatically (...)"},
-		"By the parameter [`repair`](reference.md#repair). Check whether rows are missing that only this node had: " +
-			"they are in the old data or the WAL that the line names"},
+		"The parameter [`repair`](reference.md#repair) allows that. Check whether rows that only this node had are " +
+			"missing: they are in the old data or the WAL that the line names"},
 	{[]string{"PostgreSQL on ... is kept stopped, and no repair process runs there"},
 		"With [`repair`](reference.md#repair), the failures there are cleared, and an interrupted repair goes on. " +
 			"Find out why PostgreSQL has failed so often, or what has killed the process"},
@@ -71,28 +71,28 @@ var warnings = []Warning{
 	{[]string{"this node's standby is not repaired automatically"},
 		"The line says why. [Repair it](recovery.md#rejoin-a-diverged-node)"},
 	{[]string{"the archive lacks WAL from ..."},
-		"The last primary had not archived it, and the new primary has removed it since. Take a new backup. If the " +
-			"old primary comes back diverged, `pgsqlms rejoin` there archives what it has"},
+		"The last primary had not archived that WAL, and the new primary has removed it since. Take a new backup. If " +
+			"the old primary comes back diverged, `pgsqlms rejoin` there archives what it has"},
 	{[]string{"a restore from a backup before timeline ... may end at a skipped timeline number"},
 		"The archive may lack [the history file of a skipped number](backups.md#the-wal-archive). Repair the cause " +
 			"that the line names; the primary keeps trying"},
 	{[]string{"the archive refuses ..."},
-		"From a new primary, which archives what the last one may have left. Nothing to do if `archive_command` " +
-			"refuses a file that is there. Check whether the last file named is whole in the archive: the old " +
-			"primary may have been lost while it was copied"},
+		"A new primary archives the files that the last primary may have left unarchived. Nothing to do if " +
+			"`archive_command` refuses a file that is already in the archive. Check whether the last file named is " +
+			"whole in the archive: the old primary may have been lost while it was copied"},
 	{[]string{"no replication slot is made"},
 		"`slots=true` needs a limit: set `max_slot_wal_keep_size` above 0 on that node, then reload. [Replication " +
 			"slots](operations.md#replication-slots)"},
 	{[]string{"the replication slots of the cluster's nodes could not be brought up to date"},
-		"The cause is at the end of the line. `max_replication_slots`: raise it on every node. The next monitors try " +
-			"again"},
+		"The cause is at the end of the line. If it names `max_replication_slots`, raise that setting on every node. " +
+			"The next monitors try again"},
 	{[]string{"a synchronous standby outside the cluster does not flush each commit, and is disconnected so that it " +
 		"restarts"},
 		"Barman started its receiver while `synchronous_standby_names` lacked it, and starts it again within a " +
 			"minute. `pg_receivewal` needs `--synchronous`"},
 	{[]string{"the permanent replication slots could not be brought up to date"},
-		"The cause is at the end of the line. `max_replication_slots`: raise it on every node. `already exists`: a " +
-			"logical slot has that name"},
+		"The cause is at the end of the line. If it names `max_replication_slots`, raise that setting on every node. " +
+			"If it says `already exists`, a logical slot has that name"},
 	{[]string{"the logical slots could not be prepared for a failover"},
 		"The cause is at the end of the line. The next monitors try again; `pgsqlms check` says what is missing. " +
 			"[Logical slots](topologies.md#logical-replication)"},
@@ -100,27 +100,28 @@ var warnings = []Warning{
 		"The standby was away beyond `max_slot_wal_keep_size`, and has caught up from the archive. Nothing to do: it " +
 			"has a new slot within three minutes"},
 	{[]string{"the primary refuses the slot of this standby, and primary_slot_name cannot be changed"},
-		"`alter system reset primary_slot_name` on that node, then reload: it streams without a slot"},
+		"Run `alter system reset primary_slot_name` on that node, and reload. The standby then streams without a slot"},
 	{[]string{"the promotion scores could not be brought up to date"},
 		"The scores, the promotion record or the managed `synchronous_standby_names` may be outdated. " +
 			"The next monitor tries again. If the line names `synchronous_standby_names`, write that setting in a " +
 			"simpler form. Otherwise check pacemaker-attrd and pacemaker-based"},
 	{[]string{"no standby is left to acknowledge commits, and this primary runs without a synchronous standby"},
-		"With `sync=prefer`. Bring a standby back, or wait for it to catch up. [What that " +
+		"`sync=prefer` allows that. Bring a standby back, or wait for it to catch up. [What that " +
 			"means](data-safety.md#managed-synchronous-replication)"},
 	{[]string{"synchronous_standby_names is left as it is: the agent on ... does not know the parameter sync"},
 		"Upgrade pgsqlms on that node. If it is up to date, check its monitors and pacemaker-attrd"},
 	{[]string{"somebody else has changed ... from ... to ...: the agent manages this setting"},
-		"An administrator or a configuration tool has overwritten it. The agent sets `synchronous_standby_names` " +
-			"again: use [`sync_standbys`](reference.md#sync_standbys) for your own list. It also sets " +
-			"`synchronized_standby_slots` again. A `primary_slot_name` of your own stays"},
+		"An administrator or a configuration tool has overwritten the setting. The agent sets " +
+			"`synchronous_standby_names` again: use [`sync_standbys`](reference.md#sync_standbys) for your own list. " +
+			"It also sets `synchronized_standby_slots` again. A `primary_slot_name` of your own stays"},
 	{[]string{"this primary starts without a synchronous standby"},
-		"Its `synchronous_standby_names` was empty and could not be changed. The next monitor tries again"},
+		"The primary's `synchronous_standby_names` was empty and could not be changed. The next monitor tries again"},
 	{[]string{"... counts as absent"},
 		"That node took no part in an election, or its vote was not understood. Its own log says why"},
 	{[]string{"PostgreSQL (postmaster ...) runs but did not answer the monitor"},
-		"The cause is at the end of the line. `too many clients`: use a pool or raise `max_connections`. " +
-			"`pg_hba.conf`: it needs `local` and `peer` for `system_user`. No answer in time: load"},
+		"The cause is at the end of the line. If it says `too many clients`, use a pool or raise `max_connections`. " +
+			"If it names `pg_hba.conf`, that file needs a `local` rule with `peer` for `system_user`. If there was " +
+			"no answer in time, check the load"},
 	{[]string{"PostgreSQL is killed, and these end only when its storage answers"},
 		"The processes are in state D, and can do no harm. [The primary's storage " +
 			"hangs](troubleshooting.md#the-primarys-storage-hangs)"},
@@ -131,7 +132,8 @@ var warnings = []Warning{
 		"the WAL receiver was halted for a vote, and no process has woken it",
 		"the WAL receiver goes on at the next monitor only",
 	},
-		"Nothing to do: a monitor wakes it. The process that does so at once was killed or could not be started"},
+		"Nothing to do: a monitor wakes the WAL receiver. The process that would have woken it at once was killed or " +
+			"could not be started"},
 	{[]string{"this node has not caught up"},
 		"The candidate could not fetch or replay another standby's WAL. If no node is promoted, `pgsqlms status` " +
 			"says what is awaited: see [what that needs](topologies.md#a-reporting-standby)"},
@@ -169,7 +171,8 @@ var warnings = []Warning{
 	{[]string{"PostgreSQL does not say how much WAL it holds, so its files are read"},
 		"The vote is given all the same. `pgsqlms check` says why PostgreSQL refuses the agent's connection"},
 	{[]string{"PostgreSQL runs and refuses the agent's connection"},
-		"From a start or a demotion, which does not fail for that reason. `pgsqlms check` says what repairs it"},
+		"A start or a demotion logs this, and does not fail because of it. `pgsqlms check` says how to repair the " +
+			"connection"},
 	{[]string{"Pacemaker may promote this node before it has replayed its WAL"},
 		"This node could not vote, or a score could not be written. If the promotion fails, wait until `pgsqlms " +
 			"status` shows that the replay is over, then clean up"},
@@ -228,29 +231,30 @@ var warnings = []Warning{
 		"Switchovers and failovers wait for the archive. The agent's path and the resource's name must have no " +
 			"spaces, and no special characters of a shell"},
 	{[]string{"the primary has removed WAL that this standby needs, and it runs without restore_command"},
-		"Nothing to do if the archive answers again. Otherwise this is tried every ten minutes"},
+		"Nothing to do if the archive answers again. Otherwise the archive is tried every ten minutes"},
 	{[]string{"the promotion of ... is held up by a query of"},
 		"The query kept WAL from being replayed, or its client did not read the result. It was ended"},
 	{[]string{"the promotion of ... is held up by archive_command"},
-		"From 19 on, PostgreSQL waits for it with `archive_mode=always`. The file is archived later. Check that the " +
-			"archive answers"},
+		"With `archive_mode=always`, PostgreSQL 19 and newer wait for `archive_command`. The file is archived later. " +
+			"Check that the archive answers"},
 	{[]string{"the promotion of ... goes on: PostgreSQL"},
 		"There is much WAL to replay. Clients cannot write until that is done; the monitors watch the promotion"},
 	{[]string{"the candidate in ... cannot be asked, and is promoted by what its files tell"},
 		"PostgreSQL does not let the agent in: check `pg_hba.conf`, the socket and the role of `system_user`"},
 	{[]string{"the postmaster of ... was killed: PostgreSQL was started again where it was"},
-		"Clients can write again. Find out who killed it: the kernel says so in its log if memory was short"},
+		"Clients can write again. Find out what killed the postmaster: the kernel says so in its log if memory was " +
+			"short"},
 	{[]string{"the crashed primary is not started in place"},
 		"It is not proved that its WAL holds every commit, so an election decides. If the WAL is damaged, check the " +
 			"disk. If a standby refuses the connection, `pgsqlms check` says what `pg_hba.conf` lacks"},
 	{[]string{"the crashed primary could not be started in place"},
 		"Pacemaker recovers it, or promotes another node. PostgreSQL's log says why it did not start"},
 	{[]string{"the postmaster of ... was killed: a standby takes over"},
-		"That is quicker than the replay. If this node has diverged then, [rejoin " +
+		"A failover is quicker than the replay of the WAL. If this node has diverged as a result, [rejoin " +
 			"it](recovery.md#rejoin-a-diverged-node). `dmesg` shows whether memory was short"},
 	{[]string{"the constraint ... could not be removed"},
-		"It expires, and the next start removes it. If the instance stays down, `pgsqlms check` has the command. " +
-			"Check pacemaker-based"},
+		"The constraint expires, and the next start removes it. If the instance stays down, `pgsqlms check` has the " +
+			"command. Check pacemaker-based"},
 	{[]string{
 		"the postmaster of ... was killed: Pacemaker is told",
 		"the postmaster of ... was killed: the next monitor reports it",
@@ -271,15 +275,15 @@ var warnings = []Warning{
 	{[]string{"does not stream: ...", "does not stream, though the primary would let it"},
 		"[A standby does not stream](troubleshooting.md#a-standby-does-not-stream)"},
 	{[]string{"it is not known whether this standby can follow the primary, as the promotion record cannot be read"},
-		"It runs until the promotion record can be read, and a halted WAL receiver stays halted: check " +
+		"The standby runs until the promotion record can be read, and a halted WAL receiver stays halted: check " +
 			"pacemaker-based"},
 	{[]string{
 		"cannot tell the other nodes where the WAL ended",
 		"the standby is up, and cannot tell the other nodes where the WAL ended",
 		"the standby is up, and still replays what it had",
 	},
-		"From an old primary. A switchover may be cancelled, which loses nothing. Repair the cause that the line " +
-			"names, wait until that node streams, and try again"},
+		"An old primary logs this. A switchover may be cancelled, which loses nothing. Repair the cause that the " +
+			"line names, wait until that node streams, and try again"},
 	{[]string{"the note of where the WAL ended in an earlier demotion cannot be deleted"},
 		"Check pacemaker-attrd. Before the next switchover `pgsqlms status` should find no problem"},
 	{[]string{
@@ -305,24 +309,25 @@ var warnings = []Warning{
 		"Clients may reach the new primary only when their neighbor cache expires. Repair the cause, or [use " +
 			"IPaddr2](setup.md#the-virtual-ip)"},
 	{[]string{"the old primary is not up as a standby"},
-		"After a switchover. If it does not come up, Pacemaker restarts it. PostgreSQL's log says why"},
+		"This follows a switchover. If the instance does not come up, Pacemaker restarts it. PostgreSQL's log says " +
+			"why"},
 	{[]string{
 		"it is not known whether a node should be promoted",
 		"it is not known whether this node should be promoted first",
 	},
-		"From a standby without a primary; its monitors ask again. If it stays, check pacemaker-based and " +
+		"A standby without a primary logs this, and its monitors ask again. If it stays, check pacemaker-based and " +
 			"pacemaker-attrd"},
 	{[]string{"the WAL receiver cannot be started again"},
 		"PostgreSQL tries again automatically after `wal_retrieve_retry_interval`. If it stays, read its log"},
 	{[]string{"this node's promotion score cannot be taken away"},
-		"From a diverged standby or a replaced primary, which is stopped anyway. Check pacemaker-attrd"},
+		"A diverged standby or a replaced primary logs this, and is stopped anyway. Check pacemaker-attrd"},
 	{[]string{"the node's status cannot be shown (...)"},
 		"The text in parentheses is the problem; if empty, a problem has ended. `crm_mon -A` and `pgsqlms status` " +
 			"may show an outdated status. Check pacemaker-attrd"},
 	{[]string{"removed a postmaster.pid in ... whose postmaster is gone"},
-		"Nothing to do: it was left by a crash or a reboot"},
+		"Nothing to do: the file was left by a crash or a reboot"},
 	{[]string{"nothing runs on ..., which was not shut down"},
-		"From a probe, after a crash or a fencing. Nothing to do: the next start replays the WAL"},
+		"A probe logs this after a crash or a fencing. Nothing to do: the next start replays the WAL"},
 	{[]string{"postmaster.pid is left as it is"},
 		"PostgreSQL may refuse to start, and says why in its log"},
 	{[]string{"notification ...: ..."},
@@ -332,6 +337,6 @@ var warnings = []Warning{
 		"[The hook](monitoring.md#run-a-hook-at-each-promotion) runs without the timeline and LSN, or with the " +
 			"default of `hook_timeout`"},
 	{[]string{"promoted by hand: no node was asked whether it holds more WAL"},
-		"`crm_resource --force-promote` was used. What only another node held is lost. Run `pgsqlms status` before " +
-			"clients connect"},
+		"`crm_resource --force-promote` was used. Commits that only another node held are lost. Run `pgsqlms status` " +
+			"before clients connect"},
 }

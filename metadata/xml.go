@@ -69,7 +69,7 @@ func writeDescriptions(b *strings.Builder, long, short string) {
 func writeParameter(b *strings.Builder, p Parameter) {
 	fmt.Fprintf(b, "<parameter name=\"%s\" unique=\"%s\" required=\"%s\">\n", escape(p.Name), bit(p.Unique),
 		bit(p.Required))
-	writeDescriptions(b, p.description(), p.Short)
+	writeDescriptions(b, plain(p.description()), p.Short)
 	fmt.Fprintf(b, "<content type=\"%s\"", p.Type)
 	if p.Default != "" {
 		fmt.Fprintf(b, " default=\"%s\"", escape(p.Default))

@@ -31,11 +31,12 @@ import (
 
 // exitMeanings describe the exit codes in --help and the manual page.
 var exitMeanings = []metadata.CommandExit{
-	{Code: int(cli.ExitWell), Meaning: "no problem was found, though there may be notices or warnings; or it is done"},
+	{Code: int(cli.ExitWell), Meaning: "the command has done its work, or has found no problem; there may still be " +
+		"notices or warnings"},
 	{Code: int(cli.ExitWrong), Meaning: "something is wrong, and the output says what"},
 	{Code: int(cli.ExitUsage), Meaning: "the command line is not understood, and nothing was done"},
 	{Code: int(cli.ExitUnknown),
-		Meaning: "the command could not find out, or could not act, and the output or standard error says why"},
+		Meaning: "the command could not find out or could not act; the output or standard error says why"},
 }
 
 // commands returns the commands for users, in the order in which they are listed.

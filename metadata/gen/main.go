@@ -1,5 +1,5 @@
-// Command gen writes docs/reference*.md and the manual pages in man/ from the tables of the package
-// metadata. Its argument is the root of the checkout.
+// Command gen writes docs/reference*.md, docs/dev/agent-internals.md and the manual pages in man/ from the tables of
+// the package metadata. Its argument is the root of the checkout.
 package main
 
 import (
@@ -52,6 +52,7 @@ func pages(root string) (map[string]string, error) {
 		"docs/reference-messages.md":  metadata.MessageReference(facts),
 		"docs/reference-commands.md":  metadata.CommandReference(facts),
 		"docs/reference-json.md":      metadata.JSONReference(documents),
+		"docs/dev/agent-internals.md": metadata.InternalReference(),
 		"man/ocf_heartbeat_pgsqlms.7": metadata.AgentManual(),
 		"man/pgsqlms.8":               metadata.CommandManual(commands, exits),
 	}, nil
@@ -70,7 +71,8 @@ var scores = []metadata.Score{
 	{Value: election.ScoreBest,
 		Meaning: "is the standby with the highest priority, and then the most WAL; the next ones have 990, 980, ..."},
 	{Value: election.ScoreFirstStart,
-		Meaning: "is to be promoted, and no node has another score yet: it was the primary last, or won the votes"},
+		Meaning: "is to be promoted while no other node has a score yet: it was the last primary, or has won the " +
+			"election"},
 	{Value: election.ScoreNotReady, Meaning: "is a standby that is being set up, or lags by more than `maxlag`"},
 	{Value: election.ScoreSuspended, Meaning: "could be promoted, but an election waits for a vote"},
 	{Value: election.ScoreNotConnected, Meaning: "does not stream from the primary"},

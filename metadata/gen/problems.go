@@ -38,7 +38,7 @@ var codes = []problem{
 		"On the primary, read the log, and count `pg_wal/archive_status/*.ready`"},
 	{"bindir-unknown", "It is not known whether `bindir` has PostgreSQL's binaries",
 		"Check the kernel's log for storage that hangs"},
-	{"blocked", "Pacemaker has given the instance up",
+	{"blocked", "Pacemaker has given up on the instance",
 		"Repair the cause" + thenClear},
 	{"can-be-forced", "The promotion that waits can be forced, which may lose commits",
 		"Only if the awaited nodes are lost for good, [force it](recovery.md#force-a-promotion)"},
@@ -164,7 +164,7 @@ var codes = []problem{
 		"Wait for the fencing, which needs a quorum. If it fails, repair the device"},
 	{"node-name", "The node's name cannot be an `application_name`, so it is never promoted",
 		"[Rename the node](nodes.md): at most 63 printable ASCII characters"},
-	{"node-name-unknown", "Pacemaker has not told this node's name",
+	{"node-name-unknown", "Pacemaker has not reported this node's name",
 		"Check `crm_node -n`"},
 	{"node-offline", "The node is down or cut off, or does not run Pacemaker",
 		"Check the machine; then `pcs cluster start NODE`. If it is lost for good, [replace " +
@@ -246,7 +246,7 @@ var codes = []problem{
 		"Wait until it has caught up"},
 	{"score-of-not-streaming", "The primary's last monitor did not find the standby streaming",
 		"If it stays, read the standby's log"},
-	{"score-outdated", "The standby streams, but did not, or had not caught up, at the primary's last monitor",
+	{"score-outdated", "The standby streams, but at the primary's last monitor it did not stream or had not caught up",
 		"Wait for the next monitor"},
 	{"setting-not-applied", "The node has not applied a change of `pgsqlms config` yet",
 		"If it stays, upgrade an older agent, or read its warnings in Pacemaker's log"},
@@ -405,7 +405,8 @@ var checks = []problem{
 	{"parameters", "A parameter of the resource is wrong or unknown",
 		"Correct [the parameter](reference.md#parameters)"},
 	{"primary_conninfo",
-		"It is refused, does not always lead to the primary, or names the virtual IP in a cluster made by `init`",
+		"The setting is refused, does not always lead to the primary, or names the virtual IP in a cluster made by " +
+			"`init`",
 		"Name all other nodes with `target_session_attrs=primary` (`read-write` before PostgreSQL 14), as [a second " +
 			"`init`](setup.md#stream-from-the-nodes-names) does; a manual setup may name the virtual IP"},
 	{"promotable", "The resource is not a promotable clone",

@@ -10,7 +10,7 @@ import (
 	"pgsqlms/metadata"
 )
 
-// checkDocumented: docs/reference-messages.md, which is made from the same tables, has this exit code for this action,
+// checkDocumented: the generated pages, which are made from the same tables, have this exit code for this action,
 // and this reason with this code.
 func checkDocumented(r *run) error {
 	if args := r.arguments(); len(args) > 0 && isAction(args[0]) && !isOutcome(args[0], r.code) {

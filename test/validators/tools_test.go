@@ -26,7 +26,7 @@ func TestPcsDescribesTheAgent(t *testing.T) {
 		if p.Unique {
 			name += " (unique)"
 		}
-		require.Contains(t, out, name+": "+p.Long)
+		require.Contains(t, out, name+": "+strings.ReplaceAll(p.Long, "`", ""))
 	}
 	require.Contains(t, out, "demote: interval=0s timeout=120s")
 	require.Contains(t, out, "monitor: interval=1s timeout=10s role=Promoted")
@@ -37,7 +37,7 @@ func TestPcsDescribesTheAgent(t *testing.T) {
 func TestCrmshDescribesTheAgent(t *testing.T) {
 	out := spaced(sandbox(t, "crm ra info ocf:heartbeat:pgsqlms"))
 	for _, p := range metadata.Parameters() {
-		require.Contains(t, out, p.Short+" "+p.Long)
+		require.Contains(t, out, p.Short+" "+strings.ReplaceAll(p.Long, "`", ""))
 	}
 	require.Contains(t, out, "pgport (integer, [5432])")
 	require.Contains(t, out, "demote timeout=120s")

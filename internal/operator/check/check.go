@@ -25,7 +25,7 @@ func Command() cli.Command {
 			"pgsqlms check --verbose            # also what is as expected\n" +
 			"pgsqlms check --output json | jq '.findings[] | select(.level != \"ok\")'\n",
 		Setup: func(f *pflag.FlagSet) cli.Action {
-			verbose := f.Bool("verbose", false, "list also what is as expected, and what only another node can tell")
+			verbose := f.Bool("verbose", false, "also list what is as expected, and what only another node can check")
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) { return check(ctx, c, *verbose) }
 		},
 	}

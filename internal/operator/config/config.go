@@ -20,14 +20,14 @@ func Command() cli.Command {
 			"pgsqlms config unset work_mem      # back to each node's postgresql.conf\n",
 		Nested: []cli.Command{{
 			Name:    "show",
-			Purpose: "the settings that are set for all nodes, and those that differ between them",
+			Purpose: "show the settings for all nodes, and those that differ between them",
 			Args:    " [NAME...]",
 			Example: "pgsqlms config show                # what is set for all nodes, and what differs between them\n" +
 				"pgsqlms config show work_mem       # one setting, on each node\n",
 			Setup: func(*pflag.FlagSet) cli.Action { return showConfig },
 		}, {
 			Name:    "set",
-			Purpose: "set settings on all nodes, also on those that are down",
+			Purpose: "change settings on all nodes, including those that are down",
 			Effect:  settingsEffect,
 			Args:    " NAME=VALUE...",
 			Example: "pgsqlms config set work_mem=64MB 'log_line_prefix=%m [%p] '\n" +
@@ -38,7 +38,7 @@ func Command() cli.Command {
 			}),
 		}, {
 			Name:    "unset",
-			Purpose: "leave settings to each node's postgresql.conf again",
+			Purpose: "remove settings for all nodes, so that each node's postgresql.conf applies again",
 			Effect:  settingsEffect,
 			Args:    " NAME...",
 			Example: "pgsqlms config unset work_mem\n",

@@ -29,18 +29,18 @@ func hbaCommand() cli.Command {
 		Example: add,
 		Nested: []cli.Command{{
 			Name:    "show",
-			Purpose: "the rules of pg_hba.conf that are set for all nodes",
+			Purpose: "show the rules of pg_hba.conf that are set for all nodes",
 			Example: "pgsqlms config hba show\n",
 			Setup:   func(*pflag.FlagSet) cli.Action { return showRules },
 		}, {
 			Name:    "add",
-			Purpose: "add rules to pg_hba.conf on all nodes, also on those that are down",
+			Purpose: "add rules to pg_hba.conf on all nodes, including those that are down",
 			Effect:  rulesEffect,
 			Args:    " RULE...",
 			Example: add + "pgsqlms config hba add --before 1 'host all all 198.51.100.7/32 reject'\n",
 			Setup: func(f *pflag.FlagSet) cli.Action {
 				before := f.Int("before", 0,
-					"put them before the rule with this `number` in config hba show, instead of last")
+					"insert before the rule with this `number` in config hba show, instead of at the end")
 				return configSetup("rule", func(o *configOptions, args []string) (err error) {
 					if o.before = *before; f.Changed("before") && o.before < 1 {
 						return fmt.Errorf("found --before %d, expected a rule's number, from 1", o.before)

@@ -24,9 +24,9 @@ func Command() cli.Command {
 	return cli.Command{
 		Name:    drillName,
 		Purpose: "try a crash, a switchover and the reset of a node, and measure what they cost a client",
-		Effect: "Kills the primary's PostgreSQL, switches over, has the new primary's node reset, and switches back. " +
-			"Each step disconnects the clients, stops writes, and empties unlogged tables. A role, a schema and a " +
-			"rule in pg_hba.conf exist for the time of the drill.",
+		Effect: "Kills the primary's PostgreSQL, switches over, causes a reset of the new primary's node, and " +
+			"switches back. Each step disconnects the clients, stops writes, and empties unlogged tables. A role, a " +
+			"schema and a rule in pg_hba.conf exist only while the drill runs.",
 		Example: "pgsqlms drill --dry-run            # the plan, and the expected downtime\n" +
 			"pgsqlms drill --report drill.md    # all steps, and a report; asks first\n" +
 			"pgsqlms drill --steps reset        # only the reset, and the switchovers that it needs\n" +
@@ -34,7 +34,7 @@ func Command() cli.Command {
 		Setup: func(f *pflag.FlagSet) cli.Action {
 			var o options
 			o.Flags(f, "check, say what would be done, and do nothing")
-			steps := f.String("steps", "", "only these `names`, separated by commas: crash, switchover, reset")
+			steps := f.String("steps", "", "`names` of the steps to run, separated by commas: crash, switchover, reset")
 			f.StringVar(&o.report, "report", "", "save a report in Markdown to this new `file`")
 			f.DurationVar(&o.wait, "wait", defaultWait,
 				"the longest `time` for one step, including a reboot; by default 20m")

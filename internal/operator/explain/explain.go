@@ -17,7 +17,7 @@ import (
 func Command() cli.Command {
 	return cli.Command{
 		Name:    "explain",
-		Purpose: "why a node is promoted or not, how long the last failover took, and what a loss would do",
+		Purpose: "say why a node is promoted or not, how long a failover took, and what a node's loss would do",
 		Args:    " [NODE] | --if-lost [NODE...]",
 		Example: "pgsqlms explain                    # what is wrong, and what to do\n" +
 			"pgsqlms explain --verbose          # also every node, and the last role changes step by step\n" +

@@ -18,7 +18,7 @@ import (
 func HistoryCommand() cli.Command {
 	return cli.Command{
 		Name:    "history",
-		Purpose: "the promotions of this cluster: when, from which node to which, why, and what was lost",
+		Purpose: "list the cluster's promotions: when, from which node to which, why, and what was lost",
 		Example: "pgsqlms history                    # the oldest first\n" +
 			"pgsqlms history --output json | jq '.promotions[-1]'\n",
 		Setup: func(f *pflag.FlagSet) cli.Action {

@@ -27,7 +27,7 @@ func Command() cli.Command {
 		Formats: []cli.Output{},
 		Setup: func(f *pflag.FlagSet) cli.Action {
 			address := f.String("listen", "",
-				"serve at this `address` and port, not at the socket of systemd or standard input")
+				"listen on this `address` and port, instead of using systemd's socket or standard input")
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) { return serveHTTP(ctx, c, *address) }
 		},
 	}

@@ -39,8 +39,9 @@ func Command() cli.Command {
 		Setup: func(f *pflag.FlagSet) cli.Action {
 			var o options
 			o.Flags(f, "check, say what would be done, and do nothing")
-			replace := f.Bool("replace", false, "a new machine takes the name and the addresses of this dead node")
-			keep := f.Bool("keep-node", false, "the machine stays in Pacemaker, as a quorum-only node")
+			replace := f.Bool("replace", false, "prepare for a new machine that takes the dead node's name and "+
+				"addresses")
+			keep := f.Bool("keep-node", false, "keep the machine in Pacemaker, as a quorum-only node")
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
 				if len(c.Operands) != 1 {
 					return cli.ExitUsage,

@@ -26,13 +26,13 @@ func Command(run Runner) cli.Command { return commandBelow("", run) }
 func commandBelow(root string, run Runner) cli.Command {
 	return cli.Command{
 		Name:    "report",
-		Purpose: "one archive for a bug report: this node's state, configuration and logs, without passwords",
+		Purpose: "pack this node's state, configuration and logs for a bug report, without passwords",
 		Example: "pgsqlms report                     # with the logs of the last 30 minutes\n" +
 			"pgsqlms report --at 03:12          # with those from 02:42 to 03:42\n" +
 			"pgsqlms report --at '2027-01-04 03:12' --span 2h --file /root/failover.tar.gz\n",
 		Setup: func(f *pflag.FlagSet) cli.Action {
 			at := f.String("at", "now", "`time` of the incident, as in '2027-01-04 03:12' or 03:12; by default now")
-			span := f.Duration("span", 30*time.Minute, "`time` of logs before and after that; by default 30m")
+			span := f.Duration("span", 30*time.Minute, "`time` to cover before and after --at; by default 30m")
 			size := f.String("max-size", "20MB", "largest `size` of the archive, even unpacked; by default 20MB")
 			file := f.String("file", "", "`path` of the new archive; by default pgsqlms-report-NODE-TIME.tar.gz")
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {

@@ -32,7 +32,7 @@ func Command() cli.Command {
 			var o restartOptions
 			o.Flags(f, "check, say what would be done, and do nothing")
 			f.BoolVar(&o.pending, "pending", false,
-				"only instances with settings that wait for a restart, or with a newer PostgreSQL installed")
+				"restart only where settings wait for a restart, or a newer PostgreSQL is installed")
 			pause.Flag(f, &o.conninfos, "the primary's restart")
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) { return restart(ctx, c, o) }
 		},

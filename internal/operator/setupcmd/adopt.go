@@ -19,11 +19,11 @@ import (
 func AdoptCommand() cli.Command {
 	return cli.Command{
 		Name:    "adopt",
-		Purpose: "after a restore or an upgrade: make this node's data the cluster's",
-		Effect: "Promotes this node. Unless repair is off, the other nodes delete their data and are re-cloned. " +
-			"A node keeps its data if --keep names it, an earlier adopt has kept it, or a constraint of yours bans " +
-			"it. Commits that only other nodes have are lost. " +
-			"Clients cannot write until the promotion, or until a standby streams if commits need one.",
+		Purpose: "after a restore or an upgrade: make this node's data the data of the cluster",
+		Effect: "Promotes this node. Unless repair is off, the other nodes delete their data and are re-cloned. A " +
+			"node keeps its data if --keep names it, an earlier adopt has kept it, or a constraint of yours bans it. " +
+			"Commits that only other nodes have are lost. Clients cannot write until the promotion. If commits need " +
+			"a standby, they also wait until one streams.",
 		Example: "pgsqlms adopt                        # after a restore; the other nodes are re-cloned\n" +
 			"pgsqlms adopt --keep n3              # n3 keeps its old data, and stays stopped\n" +
 			"pgsqlms adopt --pgdata /srv/pg/17    # after pg_upgrade\n",
@@ -32,7 +32,7 @@ func AdoptCommand() cli.Command {
 			var o adopt.Options
 			s.Flags(f, "print every file and command, and do nothing")
 			f.Func("pgdata", "new data `directory`, for all nodes", directoryFlag(&o.DataDir))
-			f.Func("bindir", "`directory` of its binaries, if they are not the distribution's",
+			f.Func("bindir", "`directory` of PostgreSQL's binaries, if they are not the distribution's",
 				directoryFlag(&o.BinDir))
 			f.Func("keep", "`nodes` that keep their old data until you run join there, as in n2,n3",
 				func(text string) error {

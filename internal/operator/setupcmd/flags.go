@@ -24,7 +24,7 @@ type setupFlags struct {
 
 func (s *setupFlags) declare(f *pflag.FlagSet) {
 	s.Flags(f, "print every file and command, and do nothing")
-	f.Func("clients", "all `networks` whose clients may log in, as in 192.0.2.0/24,2001:db8::/64; drops earlier ones",
+	f.Func("clients", "client `networks` to admit, as in 192.0.2.0/24,2001:db8::/64; replaces the earlier list",
 		func(text string) error {
 			for part := range strings.SplitSeq(text, ",") {
 				network, err := netip.ParsePrefix(strings.TrimSpace(part))

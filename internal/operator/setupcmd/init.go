@@ -22,8 +22,8 @@ func InitCommand() cli.Command {
 		Name:    "init",
 		Purpose: "on the first node of a new cluster: make its PostgreSQL the primary",
 		Effect: "Configures PostgreSQL for replication, and hands it over to Pacemaker. A running instance keeps its " +
-			"data, and is restarted once. Clients cannot write during that restart; with --sync strict, until a " +
-			"standby has joined.",
+			"data, and is restarted once. Clients cannot write during that restart. With --sync=strict, they cannot " +
+			"write until a standby has joined.",
 		Example: "pgsqlms init --dry-run                  # every file and command, and nothing is done\n" +
 			"pgsqlms init --virtual-ip 192.0.2.10    # asks first; then pgsqlms join, on each other node\n" +
 			"pgsqlms init --sync off --repair off    # asynchronous replication, and no automatic pg_rewind\n",
@@ -54,7 +54,7 @@ func InitCommand() cli.Command {
 				"admit the nodes and --clients only with TLS (hostssl); needs ssl=on")
 			noSlots := f.Bool("no-slots", false, "keep no replication slots for standbys that are away")
 			noInPlace := f.Bool("no-repair-in-place", false,
-				"have an automatic repair work on a copy, and keep the old data")
+				"make automatic repairs work on a copy, and keep the old data")
 			noChecksums := f.Bool("no-checksums", false,
 				"do not turn on data checksums in an instance without user data")
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {

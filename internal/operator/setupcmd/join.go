@@ -14,7 +14,7 @@ import (
 func JoinCommand() cli.Command {
 	return cli.Command{
 		Name:    "join",
-		Purpose: "on each other node, also later: clone the primary, and run a standby",
+		Purpose: "on each further node, at any time: clone the primary, and run a standby",
 		Effect: "Copies the primary's configuration and data to this node. The primary keeps running. An instance " +
 			"with user data is replaced only with --discard-data.",
 		Example: "pgsqlms join --dry-run         # every file and command, and nothing is done\n" +

@@ -31,7 +31,7 @@ func Command() cli.Command {
 				var o siteOptions
 				o.Flags(f, "check, say what would be done, and do nothing")
 				f.BoolVar(&o.force, "force", false,
-					"also if the other site does not stream from this one, or has other data")
+					"proceed even if the other site does not stream from this one, or has other data")
 				return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
 					if len(c.Operands) != 1 || !isSiteAddress(c.Operands[0]) {
 						// not quoted: it may be a connection string with a password
@@ -46,8 +46,9 @@ func Command() cli.Command {
 		}, {
 			Name:    "promote",
 			Purpose: "make this standby site the active one",
-			Effect: "Promotes a node of this site. Commits that this site has not received are lost; after a planned " +
-				"pgsqlms site follow, --lsn rules that out. Unlogged tables are empty afterwards.",
+			Effect: "Promotes a node of this site. Commits that this site has not received are lost. After a planned " +
+				"pgsqlms site follow at the other site, --lsn rules out such a loss. Unlogged tables are empty " +
+				"afterwards.",
 			Example: "pgsqlms site promote --dry-run       # what may be lost\n" +
 				"pgsqlms site promote --lsn 0/5000A0  # after pgsqlms site follow at the other site, which names the " +
 				"LSN\n",
@@ -55,7 +56,7 @@ func Command() cli.Command {
 				var o siteOptions
 				o.Flags(f, "check, say what would be done, and do nothing")
 				f.BoolVar(&o.force, "force", false,
-					"also if the other site's primary can be reached: both sites then take writes")
+					"proceed even if the other site's primary can be reached: both sites then take writes")
 				lsn := f.String("lsn", "", "refuse unless this site has the WAL up to this `LSN`")
 				return func(ctx context.Context, c *cli.Call) (_ cli.ExitCode, err error) {
 					if f.Changed("lsn") {

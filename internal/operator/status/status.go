@@ -26,7 +26,7 @@ func Command() cli.Command {
 			"pgsqlms status --output json | jq '.nodes[] | {node, role, state, lag_bytes}'\n",
 		Setup: func(f *pflag.FlagSet) cli.Action {
 			var again watchFlag
-			f.VarPF(&again, "watch", "", "show it again every so many `seconds`, by default 2").NoOptDefVal = "true"
+			f.VarPF(&again, "watch", "", "repeat at this interval in `seconds`; by default 2").NoOptDefVal = "true"
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) { return status(ctx, c, again) }
 		},
 	}
