@@ -23,11 +23,11 @@ import (
 
 // serverFiles is what PostgreSQL's files say, with their secrets.
 type serverFiles struct {
-	settings    []file            // postgresql.conf, its includes and postgresql.auto.conf
-	values      map[string]string // that a start would use
-	rules, maps []conftext.Entry
-	passwords   string // the system user's .pgpass
-	errs        []error
+	settings  []file            // postgresql.conf, its includes and postgresql.auto.conf
+	values    map[string]string // that a start would use
+	rules     []conftext.Entry
+	passwords string // the system user's .pgpass
+	errs      []error
 }
 
 // forgiving reads files for conftext.Load, and keeps their texts. It notes an error and lets Load go on, since a broken
@@ -69,11 +69,9 @@ func readServerFiles(i survey.Instance) serverFiles {
 		s.values[name] = a.Value
 	}
 	maps.Copy(s.values, options)
-	access, accessErr := conftext.Load(files, conftext.Roots{
-		HBA:   inDataDir(i, cmp.Or(s.values["hba_file"], pgdata+"/pg_hba.conf")),
-		Ident: inDataDir(i, cmp.Or(s.values["ident_file"], pgdata+"/pg_ident.conf")),
-	})
-	s.rules, s.maps, s.errs = access.Rules, access.Maps, append(files.errs, optionsErr, configErr, accessErr)
+	hba := inDataDir(i, cmp.Or(s.values["hba_file"], pgdata+"/pg_hba.conf"))
+	access, accessErr := conftext.Load(files, conftext.Roots{HBA: hba})
+	s.rules, s.errs = access.Rules, append(files.errs, optionsErr, configErr, accessErr)
 	var err error
 	if s.passwords, err = files.disk.Read(i.User.Home + "/.pgpass"); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		s.errs = append(s.errs, fmt.Errorf("the passwords to hide are not known: %w", err))
@@ -91,6 +89,12 @@ func inDataDir(i survey.Instance, path string) string {
 
 // addConfiguration adds the CIB and the configuration files, and learns their secrets. So it comes before other parts.
 func (c *collector) addConfiguration(f survey.Survey, s serverFiles, corosync, sbd file) {
+	f.CIB.Export(func(name, value string, parameter bool) string {
+		if parameter && plainParameter(name) || !parameter && (name == "id" || name == "uname") {
+			c.filter.Allow(value)
+		}
+		return value
+	})
 	for line := range strings.Lines(s.passwords) {
 		entry, _ := libpq.ParsePassEntry(strings.TrimLeft(line, "#"))
 		c.filter.Learn(entry.Password)
@@ -99,18 +103,14 @@ func (c *collector) addConfiguration(f survey.Survey, s serverFiles, corosync, s
 	if f.FromDisk {
 		cibSource = crm.CIBFile
 	}
-	render := func() []part {
-		return []part{
-			{Item: Item{Name: "cib.xml", Source: cibSource}, text: f.CIB.Export(c.attribute)},
-			{Item: Item{Name: "corosync.conf", Source: corosync.path}, text: c.plainFile(corosync.text)},
-			{Item: Item{Name: "sbd.conf", Source: sbd.path}, text: c.plainFile(sbd.text)},
-			{Item: Item{Name: "postgresql.conf", Source: withIncludes}, text: c.settingsFiles(s.settings)},
-			{Item: Item{Name: "pg_hba.conf", Source: withIncludes}, text: c.entries(s.rules, c.rule)},
-			{Item: Item{Name: "pg_ident.conf", Source: withIncludes}, text: c.entries(s.maps, conftext.Rule.Line)},
-		}
+	for range 2 { // a file may quote a secret that only a later one shows to be one
+		c.parts = nil
+		c.add("cib.xml", cibSource, f.CIB.Export(c.attribute))
+		c.add("corosync.conf", corosync.path, c.plainFile(corosync.text))
+		c.add("sbd.conf", sbd.path, c.plainFile(sbd.text))
+		c.add("postgresql.conf", "PostgreSQL's files, without comments", c.settingsFiles(s.settings))
+		c.add("pg_hba.conf", "PostgreSQL's files, without comments and options", c.rules(s.rules))
 	}
-	render() // a file may quote a secret that only a later one shows to be one
-	c.parts = slices.DeleteFunc(render(), func(p part) bool { return p.text == "" })
 	c.miss("the live CIB", f.LiveCIBErr)
 	if len(c.parts) == 0 || c.parts[0].Name != "cib.xml" {
 		c.miss("cib.xml", errors.New("neither Pacemaker nor its file on disk has given the CIB"))
@@ -120,8 +120,6 @@ func (c *collector) addConfiguration(f survey.Survey, s serverFiles, corosync, s
 	}
 }
 
-const withIncludes = "PostgreSQL's file with its includes, without comments"
-
 // hidden learns a secret, and returns what stands for it.
 func (c *collector) hidden(value string) string {
 	c.filter.Learn(value)
@@ -129,9 +127,9 @@ func (c *collector) hidden(value string) string {
 }
 
 // attribute returns a value of the CIB as it may be shown.
-func (c *collector) attribute(name, value string) string {
+func (c *collector) attribute(name, value string, parameter bool) string {
 	switch {
-	case value == "", name == metadata.PauseRestoreCommand:
+	case value == "", name == metadata.PauseRestoreCommand, parameter && name == "auth" && ipmiAuth.MatchString(value):
 	case name == metadata.Settings:
 		list, err := settings.Parse(value)
 		if err != nil {
@@ -152,6 +150,9 @@ func (c *collector) attribute(name, value string) string {
 		}
 	case secret.Named(name), secret.In(value), strings.Contains(value, "://"): // the path of a web hook is its key
 		return c.hidden(value)
+	case parameter && !plainParameter(name) && !trivial.MatchString(value), slices.Contains(freeAttributes, name):
+		c.filter.Learn(`value="` + value + `"`) // as Pacemaker logs it
+		return secret.Mask
 	}
 	return c.filter.Hide(value)
 }
@@ -162,8 +163,11 @@ func (c *collector) setting(name, value string) string {
 	case value == "":
 	case settings.Shown(name, value) != value, secret.Named(name):
 		return c.hidden(value)
-	case strings.Contains(name, "."):
-		return secret.Mask // anything may be here, but most are words such as "all", which other texts need
+	case strings.Contains(name, ".") && !trivial.MatchString(value):
+		c.filter.Suspect(value) // anything may be here, but most are words such as "all", which other texts need
+		return secret.Mask
+	case !plainValue.MatchString(value) && !freeSetting.MatchString(name): // perhaps a command with a mistyped name
+		return c.hidden(value)
 	}
 	return c.filter.Hide(value)
 }
@@ -172,16 +176,19 @@ func (c *collector) setting(name, value string) string {
 func (c *collector) settingsFiles(files []file) string {
 	var b strings.Builder
 	for _, f := range files {
+		quoted := false
 		for n, line := range strings.Split(f.text, "\n") {
 			name, value := conftext.Split(strings.TrimLeft(line, "# \t"))
 			_, malformed := settings.Name(name)
+			continued := quoted
+			quoted = endsQuoted(line, quoted)
 			switch line = strings.TrimSpace(line); {
 			case line == "":
 			case line[0] == '#':
-				if strings.Contains(line, "= '") { // the logs may quote an earlier value
+				if malformed == nil && quotedSetting.MatchString(line) { // the logs may quote an earlier value
 					c.setting(name, value)
 				}
-			case malformed != nil || strings.EqualFold(line, name): // it may be the rest of a long value
+			case continued || malformed != nil || strings.EqualFold(line, name): // it may be the rest of a long value
 				fmt.Fprintf(&b, "%s:%d: %s\n", f.path, n+1, c.hidden(line))
 			default:
 				shown := conftext.Setting{Name: name, Value: c.setting(name, value)}
@@ -192,35 +199,39 @@ func (c *collector) settingsFiles(files []file) string {
 	return b.String()
 }
 
-func (c *collector) entries(all []conftext.Entry, show func(conftext.Rule) string) string {
-	var b strings.Builder
-	for _, e := range all {
-		b.WriteString(e.Place() + ": " + c.filter.Hide(show(e.Rule)) + "\n")
+// endsQuoted reports whether a line of settings ends inside quotes. The argument says whether it begins so.
+func endsQuoted(line string, quoted bool) bool {
+	for n := 0; n < len(line) && (quoted || line[n] != '#'); n++ {
+		switch line[n] {
+		case '\\':
+			n++
+		case '\'':
+			quoted = !quoted
+		}
 	}
-	return b.String()
+	return quoted
 }
 
-// rule returns a rule of pg_hba.conf. Of its options, only those that cannot hold a secret have their value.
-func (c *collector) rule(r conftext.Rule) string {
-	text := r.Brief()
-	for option := range strings.SplitSeq(conftext.MeaningOf(r.Text).Options, "\x00") {
-		name, value, assigns := strings.Cut(option, "=")
-		switch {
-		case option == "":
-			continue
-		case !assigns: // the rest of a password with a blank
-			option = c.hidden(option)
-		case secret.Named(name):
-			for one := range strings.SplitSeq(value, ",") { // radiussecrets is a list
-				c.filter.Learn(strings.Trim(one, `" `))
+// rules returns the rules of pg_hba.conf without their options, and learns the secrets in those.
+func (c *collector) rules(all []conftext.Entry) string {
+	var b strings.Builder
+	for _, e := range all {
+		for option := range strings.SplitSeq(conftext.MeaningOf(e.Text).Options, "\x00") {
+			if name, value, assigns := strings.Cut(option, "="); !assigns { // the rest of a password with a blank
+				c.filter.Learn(option)
+			} else if secret.Named(name) {
+				for _, one := range append(strings.Split(value, ","), value) { // radiussecrets is a list
+					c.filter.Learn(strings.Trim(one, `" `))
+				}
 			}
-			option = name + "=" + c.hidden(value)
-		case !slices.Contains([]string{"map", "clientcert", "clientname"}, name):
-			option = name + "=" + secret.Mask
 		}
-		text += " " + option
+		brief := e.Brief()
+		if !plainRule.MatchString(brief) { // it may be the rest of another line's options
+			brief = c.hidden(e.Text)
+		}
+		b.WriteString(e.Place() + ": " + c.filter.Hide(brief) + "\n")
 	}
-	return text
+	return b.String()
 }
 
 // plainFile returns corosync.conf or sbd's file without comments.
