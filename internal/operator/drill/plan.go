@@ -49,8 +49,18 @@ type facts struct {
 	sshServer  string          // the address at which the administrator has logged in
 }
 
-// gather surveys the cluster.
-func (r *driller) gather(ctx context.Context) (facts, error) {
+// gather surveys the cluster, and waits if it is about to be well, as just after a standby has joined.
+func (r *driller) gather(ctx context.Context) (f facts, err error) {
+	r.AwaitPassing(ctx, r.o.DryRun || r.o.cleanup, func() string {
+		if f, err = r.gatherOnce(ctx); err != nil {
+			return ""
+		}
+		return status.ViewOf(f.Diagnosis).PassingTrouble()
+	})
+	return f, err
+}
+
+func (r *driller) gatherOnce(ctx context.Context) (facts, error) {
 	found, plan, err := switchover.SurveyAndPlan(ctx, r.Call, r.s, "", nil, r.idleWait())
 	if err != nil {
 		return facts{}, err

@@ -46,6 +46,8 @@ func (v View) title(s console.Style) string {
 		s.Paint(v.verdict()))
 }
 
+const notReadyYet = "not ready yet"
+
 // verdict returns the end of the title.
 func (v View) verdict() (string, console.Color) {
 	switch {
@@ -58,7 +60,7 @@ func (v View) verdict() (string, console.Color) {
 	case len(v.alerts()) > 0:
 		return console.Plural(len(v.alerts()), "warning"), console.Yellow
 	case v.isSettling():
-		return "not ready yet", console.Yellow
+		return notReadyYet, console.Yellow
 	case slices.ContainsFunc(v.causes, diagnosis.Cause.HasRemedy):
 		return console.Plural(len(v.causes), "notice"), console.Yellow
 	}
@@ -77,6 +79,14 @@ func (v View) Trouble() string {
 		}
 	}
 	return verdict
+}
+
+// PassingTrouble returns Trouble if all of it ends without a person; otherwise it is empty.
+func (v View) PassingTrouble() string {
+	if verdict, _ := v.verdict(); verdict != notReadyYet {
+		return ""
+	}
+	return v.Trouble()
 }
 
 // isSettling reports whether something is under way that ends without a person.
