@@ -23,6 +23,8 @@ const patiently = " --query-timeout 30s"
 
 // forEmulation are the quick start's timeouts, and what is typed instead.
 var forEmulation = []string{
+	"pcs cluster", "pcs --request-timeout=900 cluster",
+	"pcs stonith", "pcs --request-timeout=900 stonith",
 	"token=1000", "token=10000",
 	"sbd enable", "sbd enable SBD_WATCHDOG_TIMEOUT=30 SBD_DELAY_START=60",
 	"stonith-watchdog-timeout=10", "stonith-watchdog-timeout=60",
