@@ -25,8 +25,8 @@ const patiently = " --query-timeout 30s"
 var forEmulation = []string{
 	"pcs cluster", "pcs --request-timeout=900 cluster",
 	"pcs stonith", "pcs --request-timeout=900 stonith",
-	"token=1000", "token=10000",
-	"sbd enable", "sbd enable SBD_WATCHDOG_TIMEOUT=30 SBD_DELAY_START=60",
+	"n3 --enable", "n3 totem token=10000 --enable",
+	"SBD_DELAY_START=30", "SBD_DELAY_START=60 SBD_WATCHDOG_TIMEOUT=30",
 	"stonith-watchdog-timeout=10", "stonith-watchdog-timeout=60",
 	"pgsqlms init", "pgsqlms init" + patiently,
 	"pgsqlms join", "pgsqlms join" + patiently,
