@@ -33,6 +33,7 @@ ACTIONLINT         := .cache/bin/actionlint-$(ACTIONLINT_VERSION)
 
 # What packages and releases are made in, and the version of every build.
 DIST    ?= dist
+KEY     :=
 VERSION ?= $(shell tools/version.sh)
 
 BUILD = $(GO) build -trimpath -buildvcs=auto -ldflags='-s -w -X main.packaged=$(VERSION)'
@@ -86,11 +87,13 @@ packages: $(NFPM)
 	@$(MAKE) --no-print-directory package-$(shell $(GO) env GOARCH)
 
 .PHONY: release
-## make packages and archives for amd64 and arm64, and their checksums, in an empty dist/
+## make packages and archives for amd64 and arm64, and their checksums, in an empty dist/; with KEY, a key of
+## gpg, dist/ is also a signed repository for apt and dnf
 release:
+	KEY="$(KEY)" tools/repositories.sh --check
 	rm -rf $(DIST)
 	@$(MAKE) --no-print-directory package-amd64 package-arm64
-	GO="$(GO)" VERSION="$(VERSION)" tools/release.sh $(DIST) amd64 arm64
+	GO="$(GO)" VERSION="$(VERSION)" KEY="$(KEY)" tools/release.sh $(DIST) amd64 arm64
 
 .PHONY: demo
 ## show failovers and switchovers on a real cluster, on this machine (root); KEEP=1 leaves it up

@@ -119,7 +119,8 @@ overrides:
     provides: [resource-agents-paf]
   rpm:
     depends: ["pacemaker-cli >= 1.1.13", resource-agents]
-    replaces: [resource-agents-paf] # Obsoletes
+    # No Obsoletes, with which a routine "dnf upgrade" would replace PAF in a running cluster.
+    conflicts: [resource-agents-paf]
     provides: [resource-agents-paf]
 
 deb:

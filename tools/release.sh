@@ -1,6 +1,6 @@
 #!/bin/sh
-# Adds to the packages in a directory an archive for each architecture, the checksums of all, and, where dpkg-deb is
-# there, the files that make the directory an apt repository: tools/release.sh DIRECTORY GOARCH...
+# Adds to the packages in a directory an archive for each architecture, and what tools/repositories.sh writes:
+# tools/release.sh DIRECTORY GOARCH...
 set -eu
 
 [ $# -ge 2 ] || { echo "usage: $0 DIRECTORY GOARCH..." >&2; exit 2; }
@@ -24,21 +24,9 @@ for arch in "$@"; do
 		gzip -9 -n >"$directory/$name.tar.gz"
 done
 
-cd "$directory"
-sha256sum pgsqlms* >SHA256SUMS
-rm -rf stage build
-
-if command -v dpkg-deb >/dev/null && ls pgsqlms_*.deb >/dev/null 2>&1; then
-	for deb in pgsqlms_*.deb; do
-		dpkg-deb --field "$deb"
-		printf 'Filename: ./%s\nSize: %s\nSHA256: %s\n\n' \
-			"$deb" "$(stat -c %s "$deb")" "$(sha256sum "$deb" | cut -d' ' -f1)"
-	done >Packages
-	printf 'Origin: pgsqlms\nDate: %s\nSHA256:\n %s %s Packages\n' \
-		"$(LC_ALL=C date -u -d "@$epoch" '+%a, %d %b %Y %H:%M:%S UTC')" \
-		"$(sha256sum Packages | cut -d' ' -f1)" "$(stat -c %s Packages)" >Release
-fi
-cat SHA256SUMS
+rm -rf "$directory/stage" "$directory/build"
+SOURCE_DATE_EPOCH=$epoch tools/repositories.sh "$directory"
+cat "$directory/SHA256SUMS"
 
 case $version in
 *+*)

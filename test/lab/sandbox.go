@@ -21,9 +21,10 @@ import (
 // Sandbox describes a throw-away machine without a cluster: the tree's root
 // under a layer in memory, and a network that has only its loopback.
 type Sandbox struct {
-	Suite  string // "bookworm"
-	Binds  []Bind // directories and files of the host to be seen in there
-	Dir    string // "/"
+	Suite  string   // "bookworm"
+	More   []string // packages beyond those of the lab's tree
+	Binds  []Bind   // directories and files of the host to be seen in there
+	Dir    string   // "/"
 	Env    []string
 	Stdin  io.Reader
 	Stdout io.Writer
@@ -47,11 +48,11 @@ func RunInTree(ctx context.Context, s Sandbox, argv ...string) (int, error) {
 		return 0, errors.New("sandbox: no command given")
 	}
 	def(&s.Suite, DefaultSuite())
-	if missing := sandboxRequirements(treeDir(s.Suite, nil)); len(missing) > 0 {
+	if missing := sandboxRequirements(treeDir(s.Suite, s.More)); len(missing) > 0 {
 		return 0, requirementsError(missing)
 	}
 	def(&s.Dir, "/")
-	tree, err := Tree(ctx, s.Suite, s.Progress)
+	tree, err := Tree(ctx, s.Suite, s.Progress, s.More...)
 	if err != nil {
 		return 0, err
 	}

@@ -15,7 +15,7 @@ import (
 // An archive has what the program needs beside it, and whoever makes one of a checkout that is no release is told.
 func TestRelease(t *testing.T) {
 	c := newCheckout(t)
-	for _, name := range []string{"tools/release.sh", "tools/doc.sh", "tools/plain.awk"} {
+	for _, name := range []string{"tools/release.sh", "tools/repositories.sh", "tools/doc.sh", "tools/plain.awk"} {
 		script, err := os.ReadFile("../../" + name)
 		require.NoError(t, err)
 		c.write(name, string(script), 0o755)

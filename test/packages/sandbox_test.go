@@ -48,16 +48,17 @@ func sandbox(t *testing.T, script string) string {
 
 func inSandbox(t *testing.T, binds []lab.Bind, script string) string {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute) // the first one may have to make the tree
+	return runIn(t, lab.Sandbox{Binds: binds}, script)
+}
+
+func runIn(t *testing.T, s lab.Sandbox, script string) string {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), 15*time.Minute) // the first one may have to make the tree
 	defer cancel()
 	var out bytes.Buffer
-	code, err := lab.RunInTree(ctx, lab.Sandbox{
-		Binds:  binds,
-		Dir:    "/tmp",
-		Env:    []string{"LC_ALL=C.UTF-8", "TERM=dumb", "DEBIAN_FRONTEND=noninteractive"},
-		Stdout: &out,
-		Stderr: &out,
-	}, "/bin/bash", "-ec", script)
+	s.Dir, s.Stdout, s.Stderr = "/tmp", &out, &out
+	s.Env = []string{"LC_ALL=C.UTF-8", "TERM=dumb", "DEBIAN_FRONTEND=noninteractive"}
+	code, err := lab.RunInTree(ctx, s, "/bin/bash", "-ec", script)
 	require.NoError(t, err)
 	require.Zero(t, code, "%s\n%s", script, &out)
 	return out.String()
@@ -250,7 +251,14 @@ const packPAF = shell + `
 	dpkg-deb --root-owner-group -Zgzip -z1 -b paf paf.deb >/dev/null
 `
 
-// A rpm with the name, the version and the agent's file of the one that Enterprise Linux ships stands for it.
+// packPAFAsRpm makes an rpm in noarch/ with the name, the version and the agent's file of the one that Enterprise Linux
+// ships.
+const packPAFAsRpm = `
+	printf '%s\n' 'Name: resource-agents-paf' 'Version: 4.10.0' 'Release: 1' 'Summary: s' 'License: l' 'BuildArch: noarch' \
+		%description d %install "mkdir -p %{buildroot}${agent%/*}" "echo paf >%{buildroot}$agent" %files $agent >paf.spec
+	rpmbuild --quiet -bb --define '_rpmdir /tmp' --define '__os_install_post %{nil}' paf.spec
+`
+
 func TestRpm(t *testing.T) {
 	out := sandbox(t, shell+"root=/tmp/root"+`
 		# what the script of the package runs in
@@ -262,16 +270,9 @@ func TestRpm(t *testing.T) {
 		`+standIns+`
 		exec 2>/dev/null # rpm says that this is a Debian
 		rpm -K /rpm
-		rpm -qp --qf '%{NAME} %{VENDOR} %{LICENSE}\n' --requires --obsoletes --scripts /rpm
+		rpm -qp --qf '%{NAME} %{VENDOR} %{LICENSE}\n' --requires --conflicts --scripts /rpm
 		rpm -qlvp /rpm | grep -v /usr/share/doc
-		printf '%s\n' 'Name: resource-agents-paf' 'Version: 4.10.0' 'Release: 1' 'Summary: s' 'License: l' 'BuildArch: noarch' \
-			%description d %install "mkdir -p %{buildroot}${agent%/*}" "echo paf >%{buildroot}$agent" %files $agent >paf.spec
-		rpmbuild --quiet -bb --define '_rpmdir /tmp' --define '__os_install_post %{nil}' paf.spec
-		rpm --root /tmp/root -i noarch/resource-agents-paf-4.10.0-1.noarch.rpm
-		cat root$agent
-		rpm --root /tmp/root -U --nodeps --test /rpm
 		rpm --root /tmp/root -U --nodeps /rpm
-		rpm --root /tmp/root -qa
 		rpm --root /tmp/root -V --nodeps pgsqlms
 		cmp root$agent root/usr/sbin/pgsqlms
 		test root$agent-ip -ef root$agent
@@ -285,12 +286,11 @@ func TestRpm(t *testing.T) {
 		find root -name '*pgsqlms*' | sed 's/^/left behind: /'`)
 	require.Contains(t, out, "digests OK\n")
 	require.Contains(t, out, "pacemaker-cli >= 1.1.13\nresource-agents\n")
-	require.Contains(t, out, "\nresource-agents-paf\n", "Obsoletes")
+	require.Contains(t, out, "\nresource-agents-paf\n", "Conflicts")
 	require.Regexp(t, `-rwxr-xr-x +1 root +root .* /usr/lib/ocf/resource.d/heartbeat/pgsqlms\n`, out)
 	require.Contains(t, out, "/usr/sbin/pgsqlms -> ../lib/ocf/resource.d/heartbeat/pgsqlms\n")
 	require.Contains(t, out,
 		"\n/etc/logrotate.d/pgsqlms\n/etc/needrestart/conf.d/10-pgsqlms.conf\npgsqlms: not removed: ")
-	require.Contains(t, out, "\npaf\npgsqlms-", "after the obsolete package only ours is installed")
 	require.NotContains(t, out, "left behind")
 }
 
