@@ -36,7 +36,15 @@ create-missing = false
 use-default-preprocessors = false
 
 [output.html]
+additional-css = ["site.css"]
 no-section-label = true
 smart-punctuation = false
+END
+# Output has up to 100 columns. Commands have a colored edge, output has none, and files have a frame.
+cat >"$book/site.css" <<'END'
+:root { --content-max-width: 940px; }
+pre > code { border: 1px solid var(--table-border-color); }
+pre > code.language-sh, pre > code.language-sql { border: 0; border-left: 4px solid var(--links); }
+pre > code.language-text, pre > code.language-console { border: 0; background: none; }
 END
 mdbook build --dest-dir "$site" "$book"
