@@ -64,7 +64,7 @@ func (n Description) String() string {
 
 func (n Description) whyNeverPrimary() string {
 	if n.OnlyVotes {
-		return "it has no PostgreSQL, and only votes"
+		return "it is a quorum-only node, without PostgreSQL"
 	}
 	var causes []string
 	if n.DelaySeconds > 0 {

@@ -32,7 +32,7 @@ var followerConditions = []Condition{
 				if d.CIB.IsNotInstalled(v.Name, name) && len(neverPrimary(d, v)) == 0 {
 					found = append(found, Report(name+" cannot follow a primary to this node: Pacemaker has found "+
 						d.CIB.TypeOf(name)+" not installed",
-						"that agent on every node that may be the primary", "install or upgrade its package, then "+
+						"that agent on every node that can be promoted", "install or upgrade its package, then "+
 							shell.Line("crm_resource", "--cleanup", "-r", name, "-N", v.Name))...)
 				}
 			}

@@ -96,7 +96,7 @@ func refusedLogins(d *Diagnosis) (found []Case) {
 			where = "as a standby after a switchover, a failover or a restart"
 		}
 		one := Report(strings.Join(r.From, ", ")+" would be unable to log in "+where+": "+r.Message,
-			"a login at each node that may be the primary", d.LoginToDo(r))[0]
+			"a login at each node that can be promoted", d.LoginToDo(r))[0]
 		if one.About = r.at; r.at == "" || r.at == d.Primary { // no standby could be restarted either
 			one.Blocks = BlocksSwitchover
 		}

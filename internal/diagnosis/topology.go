@@ -33,7 +33,7 @@ var topologyConditions = []Condition{
 			return ReportIf(v.hasAnswered() && !v.report.InRecovery && v.report.ApplyDelay > 0,
 				"the primary has a recovery_min_apply_delay: after its next start it is a delayed standby, and is "+
 					"not promoted again",
-				"0 on a node that may be the primary", "set recovery_min_apply_delay = 0 on "+v.Name+", then reload")
+				"0 on a node that can be promoted", "set recovery_min_apply_delay = 0 on "+v.Name+", then reload")
 		}},
 	{Code: "wrong-node-attribute", Check: topologyCheck, Level: LevelWarning, Shown: InStatus | InCheck,
 		OfNode: func(d *Diagnosis, v *Node) (found []Case) {
@@ -89,7 +89,7 @@ func neverPrimary(d *Diagnosis, v *Node) []Case {
 	default:
 		return nil
 	}
-	return Report("it is never the primary: "+n.whyNeverPrimary(), "a node that may be the primary", todo)
+	return Report("it is never the primary: "+n.whyNeverPrimary(), "a node that can be promoted", todo)
 }
 
 // noSuccessor reports a cluster without any failover. A node that has yet to join has a notice of its own.
@@ -98,11 +98,11 @@ func noSuccessor(d *Diagnosis) []Case {
 		slices.ContainsFunc(d.NodeNames(), d.HasNotJoined) {
 		return nil
 	}
-	found := "no other node may be the primary, so there is no failover: "
+	found := "no other node can be promoted, so there is no failover: "
 	if d.Primary == "" {
-		found = "no node may be the primary: "
+		found = "no node can be promoted: "
 	}
-	return Report(found+d.WhyNoSuccessor(d.Primary), "two nodes that may be the primary",
+	return Report(found+d.WhyNoSuccessor(d.Primary), "two nodes that can be promoted",
 		"remove a ban or a delay, or add a node")
 }
 

@@ -58,7 +58,7 @@ func (p *Planner) ChooseResource(context.Context) error {
 			crm.AgentType, "one to join", "pgsqlms init, on the first node")
 	}
 	if id := p.CIB.VoterConstraint(p.Primitive, p.Node); id != "" {
-		p.Checks.Fail("resource", "", "constraint "+id+" declares that this node only votes", "no such constraint",
+		p.Checks.Fail("resource", "", "constraint "+id+" declares this a quorum-only node", "no such constraint",
 			"cibadmin --delete --xml-text "+shell.Word(`<rsc_location id="`+id+`"/>`))
 	}
 	return nil

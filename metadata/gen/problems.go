@@ -150,7 +150,7 @@ var codes = []problem{
 		"Grant it `pg_monitor` on the primary"},
 	{"no-score", "The node has no promotion score, so it cannot become or stay the primary",
 		"Wait for the primary's next monitors"},
-	{"no-successor", "No other node may be the primary, so there is no failover",
+	{"no-successor", "No other node can be promoted, so there is no failover",
 		"Remove a ban or a delay, or add a node"},
 	{"nobody-to-stream-from", "The standby does not stream, because there is no primary",
 		"`pgsqlms explain`"},

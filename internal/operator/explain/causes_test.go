@@ -78,7 +78,7 @@ func TestExplainNamesTheBansOfAllNodes(t *testing.T) {
 	operatortest.BanRole(&f.Survey, "n1", "n2", "n3")
 	style := console.Style{Columns: 200}
 	for _, text := range []string{ViewOf(f, "", 0).text(style), status.Of(f.Survey).Text(style)} {
-		assert.Contains(t, text, "no node may be the primary: n1 (banned by constraint never-n1)")
+		assert.Contains(t, text, "no node can be promoted: n1 (banned by constraint never-n1)")
 		assert.NotContains(t, text, "pgsqlms failover")
 	}
 }

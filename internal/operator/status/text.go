@@ -174,7 +174,7 @@ func markByDesign(n diagnosis.Node, cells []console.Cell) {
 	case n.AwaitsDelay:
 		cells[columnState] = console.Cell{Text: "delayed"}
 	case n.Description.OnlyVotes && n.State == diagnosis.StateStopped:
-		cells[columnState] = console.Cell{Text: "only votes"}
+		cells[columnState] = console.Cell{Text: "quorum only"}
 	}
 	if !n.Description.MayBePrimary && n.Role != diagnosis.RolePrimary {
 		cells[columnScore] = console.Cell{Text: "never"}

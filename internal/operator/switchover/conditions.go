@@ -135,7 +135,7 @@ func (s *Move) endpointConditions() []diagnosis.Condition {
 		{Code: "no-target", Check: "target", Level: diagnosis.LevelError, Blocks: diagnosis.BlocksSwitchover,
 			Find: s.ofSwitchover(func(d *diagnosis.Diagnosis, s *Move) []diagnosis.Case {
 				if s.Target == "" && s.From != "" && len(d.NodeNames()) > 1 && len(d.Topology.Successors(s.From)) == 0 {
-					return diagnosis.Report("no other node may be the primary: "+d.WhyNoSuccessor(s.From),
+					return diagnosis.Report("no other node can be promoted: "+d.WhyNoSuccessor(s.From),
 						"a standby that can be promoted", "pgsqlms status")
 				}
 				return diagnosis.ReportIf(s.Target == "", "no standby that streams and has a positive promotion score",

@@ -148,11 +148,11 @@ func (p *planner) checkNodes(context.Context) error {
 			"run the command there")
 	}
 	if p.CIB.IsLeftOut(p.Primitive, p.Node) {
-		p.Checks.Fail("nodes", "", p.Node+" has not joined", "a node that may be the primary",
+		p.Checks.Fail("nodes", "", p.Node+" has not joined", "a node that can be promoted",
 			"use a node that has joined")
 	}
 	if id := p.otherBan(p.Node, crm.RolePromoted); id != "" {
-		p.Checks.Fail("nodes", "", "constraint "+id+" bans "+p.Node, "a node that may be the primary",
+		p.Checks.Fail("nodes", "", "constraint "+id+" bans "+p.Node, "a node that can be promoted",
 			diagnosis.Deletion(id))
 	}
 	return nil

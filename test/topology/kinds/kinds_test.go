@@ -132,14 +132,14 @@ func TestNoSyncAndAVotingNode(t *testing.T) {
 	c.run("n3", "sed -i /^postgres:/d /etc/passwd && rm -r /var/lib/postgresql/*", 0)
 	c.await("n1", list, `ANY 1 ("n2")`)
 	for node, verdict := range map[string]string{"n1": "all is well", "n3": "1 notice"} {
-		c.await(node, "pgsqlms status", verdict, "only votes")
+		c.await(node, "pgsqlms status", verdict, "quorum only")
 		c.await(node, "pgsqlms status --output nagios", "OK - n1 is the primary")
 		assert.NotContains(t, c.await(node, "pgsqlms check"), "votes")
 	}
 	c.run("n3", "pgsqlms switchover --yes", 1)
 
 	c.run("n1", fmt.Sprintf(constraint, `id="never" node="n2" role="Promoted"`), 0)
-	c.await("n1", "pgsqlms status", ": no other node could be promoted\n", "no other node may be the primary")
+	c.await("n1", "pgsqlms status", ": no other node could be promoted\n", "no other node can be promoted")
 	assert.Contains(t, c.run("n2", "pgsqlms restart --yes", 0), "n1 is a primary again")
 }
 
@@ -160,14 +160,14 @@ func TestAVoterWithoutAnySoftware(t *testing.T) {
 			c.rejoinsCluster("n3")
 			c.await("n1", list, `ANY 1 ("n2")`)
 			c.await("n1", psql("create table t as select 1 x"))
-			c.await("n1", "pgsqlms status", "all is well", "only votes")
+			c.await("n1", "pgsqlms status", "all is well", "quorum only")
 			c.await("n1", "pgsqlms status --output nagios", "OK - n1 is the primary")
 			c.await("n1", "pgsqlms check")
 			c.run("n1", "pgsqlms switchover --yes", 0)
 			c.await("n2", "pgsqlms status --output nagios", "OK - n2 is the primary")
 
 			c.installCommand("n3")
-			c.await("n3", "pgsqlms status", "1 notice", "only votes", "this node has no PostgreSQL")
+			c.await("n3", "pgsqlms status", "1 notice", "quorum only", "this node has no PostgreSQL")
 			c.await("n3", "pgsqlms status --output nagios",
 				"OK - n2 is the primary, as far as Pacemaker and the agents know")
 			c.await("n3", "pgsqlms check", "no instance is checked")
