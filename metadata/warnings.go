@@ -54,7 +54,8 @@ var warnings = []Warning{
 	{[]string{"the instance in ... is a primary on timeline ..., and whether the cluster has promoted it is not known"},
 		"The promotion record or the scores could not be read: check pacemaker-based and pacemaker-attrd"},
 	{[]string{"an election waits for this node, and its files do not tell how much WAL it holds"},
-		"PostgreSQL is [stopped on purpose](reference-limits.md#when-a-promotion-waits) here. End the node's standby mode " +
+		"PostgreSQL is [stopped on " +
+			"purpose](reference-limits.md#when-a-promotion-waits) here. End the node's standby mode " +
 			"or its ban, so that it votes"},
 	{[]string{"timeline ... has no history file in pg_wal"},
 		"The agent goes on without the origin of that timeline. Copy the file (`0000000B.history` for timeline 11) " +
@@ -203,7 +204,8 @@ var warnings = []Warning{
 			"and needs `pgsqlms rejoin`"},
 	{[]string{"removed pg_wal/..., with which PostgreSQL does not start"},
 		"Nothing to do: this standby had fetched the history file of [a timeline that the cluster has " +
-			"abandoned](reference-limits.md#if-fencing-reports-success-wrongly). PostgreSQL may fetch it again, together " +
+			"abandoned](reference-limits.md#if-fencing-reports-success-wrongly). " +
+			"PostgreSQL may fetch it again, together " +
 			"with the cluster's"},
 	{[]string{"the history file of an abandoned timeline cannot be removed"},
 		"If the start fails with \"requested timeline ...\", [re-clone the node](recovery.md#re-clone-a-standby)"},

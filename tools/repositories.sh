@@ -1,7 +1,7 @@
 #!/bin/sh
 # Writes the checksums of a directory of packages, and makes it a repository: tools/repositories.sh DIRECTORY
-# KEY names a secret key of gpg. With it, the rpms and the checksums are signed, and the directory is a signed repository
-# for apt and for dnf. Without it, the directory is an unsigned one for apt, and has the same bytes in every build.
+# KEY names a secret key of gpg. With it, the rpms and the checksums are signed, and the directory is a signed
+# repository for apt and dnf. Without it, the directory is an unsigned one for apt, with the same bytes in every build.
 # SOURCE_DATE_EPOCH is the repository's date. tools/repositories.sh --check only checks that KEY can be used.
 set -eu
 

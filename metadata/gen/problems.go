@@ -449,5 +449,6 @@ var checks = []problem{
 	{"waits", "It is not known what a shutdown or a promotion would wait for",
 		"`pgsqlms check` on that node"},
 	{"watchdog", "The timeouts of SBD, Corosync and Pacemaker do not fit, or sbd's file is incomplete or not in effect",
-		"Correct [the timeouts](fencing.md#timeouts) or [the file](manual-operations.md#let-sbd-recognize-a-clean-stop)"},
+		"Correct [the timeouts](fencing.md#timeouts) or [the " +
+			"file](manual-operations.md#let-sbd-recognize-a-clean-stop)"},
 }
