@@ -186,6 +186,12 @@ reference:
 site:
 	tools/site.sh site
 
+.PHONY: recording
+## record the README's failover anew, on an idle machine (root)
+recording: root build
+	tools/host-tools.sh termtosvg:termtosvg
+	tools/recording.sh docs/failover.svg
+
 .PHONY: clean
 ## remove what was built; the lab's cached tree stays
 clean:
