@@ -21,10 +21,12 @@ var guestNames = flag.String("guests", "n1 n2 n3", "the nodes that are guests; t
 
 const patiently = " --query-timeout 30s"
 
+// patientPcs raises pcs's timeout in its source, because "pcs cluster setup" has no option for it.
+const patientPcs = `sed -i 's/^default_request_timeout = .*/default_request_timeout = 900/' ` +
+	`/usr/lib/python3/dist-packages/pcs/settings.py`
+
 // forEmulation are the quick start's timeouts, and what is typed instead.
 var forEmulation = []string{
-	"pcs cluster", "pcs --request-timeout=900 cluster",
-	"pcs stonith", "pcs --request-timeout=900 stonith",
 	"token=1000", "token=10000",
 	"sbd enable", "sbd enable SBD_WATCHDOG_TIMEOUT=30 SBD_DELAY_START=60",
 	"stonith-watchdog-timeout=10", "stonith-watchdog-timeout=60",
@@ -46,6 +48,7 @@ func TestQuickStartOnGuests(t *testing.T) {
 	t.Log(r.output("n2", "uname -srv; systemd-detect-virt; sbd query-watchdog; networkctl list"))
 
 	r.part("Setup", func() {
+		require.NoError(r.t, r.onAll(patientPcs))
 		require.NoError(r.t, r.follow(drill.page, func(heading string) bool { return heading != drill.heading }))
 		for _, n := range r.Nodes() {
 			r.asked(n.Name, 0, "", "pgsqlms check"+patiently)
