@@ -80,14 +80,16 @@ var outsiderConditions = []Condition{
 			if err != nil {
 				return nil
 			}
-			slow, err := waits.SlowRestore.Get()
+			took, _ := waits.RestoreTime.Get()
+			limit := pg.RestoreTimeout
 			todo := "check whether the archive can be reached: run restore_command by hand there, as PostgreSQL's user"
 			if !survey.Parameters(d.Resource).PauseRestoreCommand {
+				limit = time.Second // a promotion then waits for about ten calls, and not for one
 				todo += "; if it is only slow: " + SetParameter(d.Resource, metadata.PauseRestoreCommand, "true") +
 					", then pgsqlms restart"
 			}
-			return ReportIf(err == nil && slow, "restore_command on "+d.Node+" has not answered within "+
-				console.Duration(pg.RestoreTimeout),
+			return ReportIf(took >= limit, "restore_command on "+d.Node+" has not answered within "+
+				console.Duration(limit),
 				"a quick answer: a promotion waits for it, and does without it after some seconds", todo)
 		}},
 	{Code: "query-holds-replay", Check: "queries", Level: LevelWarning, Shown: InCheck, Blocks: WarnsSwitchover,

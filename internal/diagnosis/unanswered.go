@@ -119,6 +119,6 @@ func waitsUnknown(d *Diagnosis, v *Node) []Case {
 	waits, err := d.Waits[v.Name].Get()
 	todo := "pgsqlms check, on " + v.Name
 	return append(Unanswered("what a shutdown or a promotion there would wait for",
-		cmp.Or(err, waits.SlowRestore.Failure()), todo),
+		cmp.Or(err, waits.RestoreTime.Failure()), todo),
 		Unanswered("from where on it has kept WAL", waits.KeepsFrom.Failure(), todo)...)
 }

@@ -31,33 +31,34 @@ func (i *Instance) Waits(ctx context.Context) (query.Waits, error) {
 	defer c.Close()
 	w, err := c.Waits(ctx)
 	if err == nil {
-		w.SlowRestore = probe.Of(i.restoresSlowly(ctx))
+		w.RestoreTime = probe.Of(i.timeRestore(ctx))
 	}
 	return w, err
 }
 
 // RestoreTimeout is how long restore_command may take to report a missing file.
-const RestoreTimeout = time.Second
+const RestoreTimeout = 3 * time.Second
 
-// restoresSlowly reports whether restore_command times out on the request that a promotion makes: the history file of a
+// timeRestore returns how long restore_command takes for the request that a promotion makes: the history file of a
 // timeline that does not exist. A streaming standby never runs the command, so nothing else would show that it hangs.
 //
 // The command comes from the configuration files, because the server may run the agent's filter, which may be paused.
-func (i *Instance) restoresSlowly(ctx context.Context) (bool, error) {
+func (i *Instance) timeRestore(ctx context.Context) (time.Duration, error) {
 	const setting = "restore_command"
 	values, err := i.Settings(ctx, setting)
 	restore := values[setting]
 	if err != nil || restore == "" {
-		return false, err
+		return 0, err
 	}
 	if end, bounded := ctx.Deadline(); bounded && time.Until(end) < RestoreTimeout {
-		return false, errors.New("no time was left to try restore_command")
+		return 0, errors.New("no time was left to try restore_command")
 	}
 	ctx, cancel := context.WithTimeout(ctx, RestoreTimeout)
 	defer cancel()
+	began := time.Now()
 	_, err = i.RunWALCommand(ctx, restore, "FFFFFFFF.history", os.DevNull)
 	if query.IsTimeout(err) {
-		return true, nil
+		return RestoreTimeout, nil
 	}
-	return false, err
+	return time.Since(began), err
 }

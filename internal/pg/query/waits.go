@@ -13,8 +13,8 @@ type Waits struct {
 	Silent  []WALSender // WAL senders whose client has WAL to confirm and has not replied for silentFor
 	Queries []Session   // sessions that block a standby's replay
 
-	// restore_command did not answer within RestoreTimeout; asked of the local instance only
-	SlowRestore probe.Result[bool]
+	// of one call of restore_command, at most pg.RestoreTimeout; asked of the local instance only
+	RestoreTime probe.Result[time.Duration]
 
 	// KeepsFrom is the oldest segment of a standby that leaves archiving to the primary; empty for any other instance.
 	KeepsFrom probe.Result[string]
