@@ -25,12 +25,18 @@ const patiently = " --query-timeout 30s"
 const patientPcs = `sed -i 's/^default_request_timeout = .*/default_request_timeout = 900/' ` +
 	`/usr/lib/python3/dist-packages/pcs/settings.py`
 
+// patientOperations gives each operation ten times its timeout, and lets the monitors run every 5 and 6 s.
+const patientOperations = `cibadmin --query --scope resources |
+	sed -E 's/(timeout="[0-9]+)s"/\10s"/; s/interval="1s"/interval="5s"/; s/interval="2s"/interval="6s"/' |
+	cibadmin --replace --scope resources --xml-pipe`
+
 // forEmulation are the quick start's timeouts, and what is typed instead.
 var forEmulation = []string{
 	"n3 --enable", "n3 totem token=10000 --enable",
 	"SBD_DELAY_START=30", "SBD_DELAY_START=60 SBD_WATCHDOG_TIMEOUT=30",
 	"stonith-watchdog-timeout=10", "stonith-watchdog-timeout=60",
 	"pgsqlms init", "pgsqlms init" + patiently,
+	"--clients 192.0.2.0/24", "--clients 192.0.2.0/24\n" + patientOperations,
 	"pgsqlms join", "pgsqlms join" + patiently,
 	"pgsqlms status", "pgsqlms status" + patiently,
 	"pgsqlms drill", "pgsqlms drill" + patiently,
