@@ -24,6 +24,7 @@ import (
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/readiness"
 	"pgsqlms/internal/pg/remote"
+	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/pg/unlogged"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
@@ -178,6 +179,9 @@ var examples = map[diagnosis.Code]func(*cluster){
 
 	"not-one-primary":     (*cluster).demoted,
 	"settings-unreadable": func(f *cluster) { f.Resource.Params["settings"] = "work_mem" },
+	"drill-unfinished": func(f *cluster) {
+		f.Resource.Params["settings"] = settings.Access + "='" + diagnosis.DrillRule + "'"
+	},
 	"setting-not-applied": func(f *cluster) { f.Resource.Params["settings"] = "work_mem=8MB" },
 	"setting-refused": func(f *cluster) {
 		f.Resource.Params["settings"] = "ssl=on"
@@ -372,7 +376,7 @@ var examples = map[diagnosis.Code]func(*cluster){
 		f.CIB.Properties[crm.PropertyName("pgsqld")] = "serial=1 timeline=4 node=n1 from=1@0/1742110 sync=n1:1:n2,n3"
 	},
 	"receiver-silent":    func(f *cluster) { f.waits("n1", query.Waits{Silent: []query.WALSender{{PID: 7}}}) },
-	"restore-slow":       func(f *cluster) { f.waits(f.Node, query.Waits{SlowRestore: probe.Answered(true)}) },
+	"restore-slow":       func(f *cluster) { f.waits(f.Node, query.Waits{RestoreTime: probe.Answered(time.Hour)}) },
 	"query-holds-replay": func(f *cluster) { f.waits("n3", query.Waits{Queries: []query.Session{{PID: 7}}}) },
 
 	"node-name-unknown":   func(f *cluster) { f.NodeErr = errSilent },

@@ -1,6 +1,8 @@
 package diagnosis
 
 import (
+	"slices"
+
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/shell"
 	"pgsqlms/metadata"
@@ -43,6 +45,26 @@ var settingConditions = []Condition{
 				" is not applied", "within seconds of the change",
 				NotAppliedToDo(v.Name))
 		}},
+	{Code: "drill-unfinished", Check: ConfigCheck, Level: LevelWarning, Shown: InCheck,
+		Find: func(d *Diagnosis) []Case {
+			return ReportIf(d.HasDrillRule(), "pg_hba.conf admits "+DrillRole+": a drill is running, or was killed", "",
+				"unless it is running: "+DrillCleanup+", on the node that ran it")
+		}},
+}
+
+// What pgsqlms drill adds for its client, and the command that removes it.
+const (
+	DrillRole = "pgsqlms_drill"
+	// DrillRule has no address, because the client's address changes while its node has the virtual IP.
+	DrillRule    = "host postgres " + DrillRole + " all scram-sha-256"
+	DrillCleanup = "pgsqlms drill --cleanup"
+)
+
+// HasDrillRule reports whether the cluster's rules for pg_hba.conf have that of a drill.
+func (d *Diagnosis) HasDrillRule() bool {
+	wanted, _ := d.Wanted() // settings-unreadable reports an error
+	rules, _ := wanted.AccessRules()
+	return slices.Contains(rules, DrillRule)
 }
 
 // RulesRefusedToDo is the remedy for a node that has refused the rules of pg_hba.conf.

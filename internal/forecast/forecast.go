@@ -94,6 +94,8 @@ func IfLost(d *diagnosis.Diagnosis, lost ...string) Forecast {
 		f.Acknowledged = f.safety()
 	}
 	switch policy := d.CIB.NoQuorumPolicy(); {
+	case len(f.left) == 0:
+		f.Outcome, f.Reason = NoQuorum, "no node remains"
 	case f.survivorResets():
 		f.Outcome, f.Reason = NoQuorum, "sbd resets the last of two nodes, because they have no qdevice"
 	case f.Quorum || policy == crm.NoQuorumIgnore:
@@ -105,6 +107,11 @@ func IfLost(d *diagnosis.Diagnosis, lost ...string) Forecast {
 	default:
 		f.Outcome = NoQuorum
 		f.Reason = fmt.Sprintf("the other nodes lose the quorum (%s=%s)", crm.NoQuorumProperty, policy)
+	}
+	for _, n := range f.left {
+		if node, _ := d.State.Node(n.Name); f.Outcome == NoQuorum && !node.Online {
+			f.Reason += "; " + n.Name + " is offline already"
+		}
 	}
 	if f.Primary != "" {
 		f.Commits = f.commits()

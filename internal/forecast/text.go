@@ -39,7 +39,7 @@ func (c Commits) Text() string {
 func (s Safety) Text() string {
 	return map[Safety]string{
 		Safe:        "no acknowledged commit is lost",
-		OnLostNodes: "the last acknowledged commits may be only on the lost nodes, and are lost if their data is",
+		OnLostNodes: "the last acknowledged commits may be only on the lost nodes, so those disks must survive",
 		AtRisk:      "the last acknowledged commits can be lost: the next primary need not have them",
 	}[s]
 }

@@ -37,6 +37,7 @@ func TestDrillOnHosts(t *testing.T) {
 	r.part("IPMI fails, and the watchdog takes over", func() {
 		defer r.beforeIPMI(`*"power off"*) exit 1`)()
 		r.drill("n1", "--steps reset", 1, "FAILED at the reset of n", "the fence device has probably failed")
+		assert.Regexp(r.t, `reset of n\d +FAILED +[\d.]+ s +0 +[\d.]+ s `, r.said)
 		c.assertAllKept()
 	})
 	r.part("fencing fails", func() {
@@ -114,7 +115,8 @@ func (r *reader) drillWithDeadWatchdogs() {
 // interruptDrills ends drills while another node is the primary, or about to be.
 func (r *reader) interruptDrills() {
 	r.as("n1", `mkfifo /run/said; pgsqlms drill --yes >/run/said & exec 3</run/said; rm /run/said
-		grep -m 1 'n[23] is promoted' <&3; kill -TERM $!; cat <&3; wait $! || code=$?; [ "$code" = 3 ]`)
+		grep -m 1 'n1 is demoted' <&3; kill -TERM $!; cat <&3; wait $! || code=$?; [ "$code" = 3 ]`)
+	r.asked("n1", 0, "Standby", "pgsqlms status | grep ' n1 .*streaming'")
 	r.assertNoDrillIsLeft()
 	r.returnToFirst()
 
@@ -123,6 +125,7 @@ func (r *reader) interruptDrills() {
 
 	r.killAt("n1", "pgsqlms drill --yes --steps reset", "the cluster has lost", 1)
 	r.returnToFirst() // the node does not reset again
+	r.asked("n2", 0, "drill --cleanup", "pgsqlms check")
 	r.asked("n2", 1, "was killed there", "pgsqlms drill --yes")
 	r.expect(step{words: []string{"n1"}, script: "pgsqlms drill --yes --cleanup"}, "the resource pgsqlms-watchdog-test")
 	r.assertNoDrillIsLeft()

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"strconv"
 	"time"
 
@@ -18,12 +17,9 @@ import (
 
 // What a drill creates. The role may use only its table, and its password never leaves the drill's memory.
 const (
-	role   = "pgsqlms_drill"
+	role   = diagnosis.DrillRole
 	schema = "pgsqlms_drill"
 	table  = schema + ".numbered_rows"
-
-	// accessRule has no address, because the client's address changes while this node has the virtual IP.
-	accessRule = "host " + conninfo.Database + " " + role + " all scram-sha-256"
 )
 
 // removalSQL is a block of PL/pgSQL that removes the schema and the role.
@@ -138,11 +134,4 @@ func removeObjects(ctx context.Context, d *diagnosis.Diagnosis) error {
 		return conn.Query(ctx, "SELECT "+removalFunction)
 	})
 	return err
-}
-
-// hasRule reports whether the drill's rule is among those for all nodes.
-func hasRule(f *survey.Survey) bool {
-	wanted, _ := f.Wanted() // status reports an error
-	rules, _ := wanted.AccessRules()
-	return slices.Contains(rules, accessRule)
 }

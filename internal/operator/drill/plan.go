@@ -95,7 +95,7 @@ func planOf(f facts, o options) Plan {
 			"run the command on "+console.OrUnknown(f.Primary, false))
 	case f.rival != nil:
 		p.Checks.Fail("drill", "", f.rival.Error(), "",
-			"wait until that drill has ended; if it was killed, run "+cleanupCommand+" on its node")
+			"wait until that drill has ended; if it was killed, run "+diagnosis.DrillCleanup+" on its node")
 	case o.cleanup && err == nil:
 	default:
 		p.checkCluster(f, o)
@@ -127,7 +127,7 @@ func (p *Plan) checkCluster(f facts, o options) {
 	case p.Checks.HasError() && len(p.Left) > 0 && err == nil && onlyOwnTrouble(f.Diagnosis):
 		p.Checks = diagnosis.Findings{} // the checks follow after the removal
 	case p.Checks.HasError() && len(p.Left) > 0:
-		p.Checks.Warn("drill", "", "an interrupted drill has left "+console.And(p.Left), "", cleanupCommand)
+		p.Checks.Warn("drill", "", "an interrupted drill has left "+console.And(p.Left), "", diagnosis.DrillCleanup)
 		return
 	case p.Checks.HasError():
 		return
@@ -135,7 +135,7 @@ func (p *Plan) checkCluster(f facts, o options) {
 		p.Checks.Fail("primary", f.Primary, "the primary has not listed its clients: "+console.FirstLine(err),
 			"an answer", "run the command on "+f.Primary)
 		return
-	default:
+	case f.Primary != f.Node || !slices.Equal(o.chosen, []Kind{Crash}):
 		p.Checks = append(p.Checks, slices.DeleteFunc(f.switchover.Checks, func(one diagnosis.Finding) bool {
 			return one.Level == diagnosis.LevelOK
 		})...)
@@ -234,15 +234,13 @@ func (f facts) expected(step Step) time.Duration {
 	return (f.detection + restart).Round(time.Second)
 }
 
-const cleanupCommand = "pgsqlms drill --cleanup"
-
 // leftovers names what an earlier drill has not removed.
 func leftovers(f facts) []string {
 	left := []string{}
 	if u, _ := f.usage.Get(); u.hasObjects {
 		left = append(left, "the role and the schema "+role)
 	}
-	if hasRule(&f.Survey) {
+	if f.HasDrillRule() {
 		left = append(left, "its rule in pg_hba.conf")
 	}
 	if f.CIB.HasWatchdogTest() {

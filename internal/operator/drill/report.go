@@ -54,12 +54,12 @@ After each step, it read the rows back from the primary.
 - **All stream after:** the time until every standby received the primary's changes again.
 
 A step has passed if the client could write again, no acknowledged row was lost, and all standbys returned without an
-administrator. A dash stands for a figure that was not measured. In a first switchover to the node that ran the drill,
-the client had no login yet, and the write gap comes from queries of both servers.
+administrator. A dash stands for a figure that was not measured.%s
 
 ## Not covered
 
-This drill has not tested %sbackups, the applications' reconnects, a power loss, or the loss of several nodes at once.
+This drill has not tested %sbackups, the applications' reconnects, a power loss, a cut network, or the loss of several
+nodes at once. A reset tests the fencing of one node only.
 `
 
 // describeSteps explains the kinds of steps that were played, and lists the others.
@@ -114,7 +114,12 @@ func (v *View) markdown() string {
 		}
 	}
 	played, leftOut := v.describeSteps()
-	fmt.Fprintf(&b, "\n"+method, rowInterval.Milliseconds(), escape(console.And(v.Hosts)), played, leftOut)
+	first := ""
+	if v.From != v.AskedOn {
+		first = " In the first switchover, the client had no login yet, so its write gap comes from queries of both " +
+			"servers."
+	}
+	fmt.Fprintf(&b, "\n"+method, rowInterval.Milliseconds(), escape(console.And(v.Hosts)), played, first, leftOut)
 	return b.String()
 }
 

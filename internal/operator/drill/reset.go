@@ -81,11 +81,15 @@ func (r *driller) reset(ctx context.Context, d *diagnosis.Diagnosis) error {
 			"now, or there may be two primaries", node)
 	}
 	if wait := watchdogWait(d); d.CIB.WatchdogCovers(node) && (silent-wait).Abs() < fallbackTolerance {
-		return fmt.Errorf("the fence device has probably failed: %s was silent for %s before its fencing was "+
-			"confirmed, and that is Pacemaker's wait for the watchdog", node, console.Duration(silent))
+		return fmt.Errorf("%w: %s was silent for %s before its fencing was confirmed, and that is Pacemaker's wait "+
+			"for the watchdog; test %s", errFallback, node, console.Duration(silent),
+			console.And(d.CIB.DevicesFor(node)))
 	}
 	return nil
 }
+
+// errFallback fails a step whose failover still takes place, and is measured.
+var errFallback = errors.New("the fence device has probably failed")
 
 // fallbackTolerance recognizes the fallback from a fence device to the watchdog, of which Pacemaker's history says
 // nothing. The node then reboots itself at once, and Pacemaker confirms that exactly after its wait for the watchdog.

@@ -129,7 +129,7 @@ func (r *driller) playAll(ctx context.Context) error {
 	if _, err := r.awaitReadiness(ctx); err != nil {
 		return err
 	}
-	if err := config.AddRule(ctx, r.Call, r.s, accessRule); err != nil {
+	if err := config.AddRule(ctx, r.Call, r.s, diagnosis.DrillRule); err != nil {
 		return fmt.Errorf("the rule for %s was not added to pg_hba.conf: %w", role, err)
 	}
 	for !r.v.hasFailedStep() {
@@ -138,7 +138,9 @@ func (r *driller) playAll(ctx context.Context) error {
 		}
 	}
 	// The way back. A cluster that is not well soon needs an administrator.
-	r.v.route.pending = nil
+	if r.v.route.pending = nil; r.v.Steps[len(r.v.Steps)-1].Primary == r.v.From {
+		return nil
+	}
 	soon, cancel := context.WithTimeout(ctx, removalWait)
 	defer cancel()
 	if _, err := r.awaitReadiness(soon); err != nil {
@@ -256,7 +258,7 @@ func (r *driller) removeAll(ctx context.Context) error {
 	hasRuleNow := true
 	err := r.AwaitCluster(ctx, r.s, removalWait+cli.Slowness(ctx, 4), "the role and the schema were not removed",
 		func(ctx context.Context, d *diagnosis.Diagnosis) (missing, fatal error) {
-			hasRuleNow, r.v.Primary = hasRule(&d.Survey), d.Primary
+			hasRuleNow, r.v.Primary = d.HasDrillRule(), d.Primary
 			if d.CIB.HasWatchdogTest() {
 				missing = r.s.Cluster.EndWatchdogTest(ctx, d.CIB)
 			}
@@ -271,7 +273,7 @@ func (r *driller) removeAll(ctx context.Context) error {
 			return cmp.Or(missing, removeObjects(ctx, d)), nil
 		})
 	if hasRuleNow {
-		if stays := config.RemoveRule(ctx, r.Call, r.s, accessRule); stays != nil {
+		if stays := config.RemoveRule(ctx, r.Call, r.s, diagnosis.DrillRule); stays != nil {
 			err = errors.Join(err, fmt.Errorf("the rule for %s was not removed: %w", role, stays))
 		}
 	}
@@ -305,9 +307,9 @@ func (r *driller) conclude(ctx context.Context, err error) {
 	}
 	switch {
 	case !v.CleanedUp && v.Outcome == procedure.OutcomeDone:
-		v.Outcome, v.Reason, v.ToDo = procedure.OutcomeStopped, "it could not clean up", cleanupCommand
+		v.Outcome, v.Reason, v.ToDo = procedure.OutcomeStopped, "it could not clean up", diagnosis.DrillCleanup
 	case !v.CleanedUp:
-		v.ToDo = "pgsqlms status; when there is a primary: " + cleanupCommand
+		v.ToDo = "pgsqlms status; when there is a primary: " + diagnosis.DrillCleanup
 	case v.Primary != v.From:
 		v.ToDo = "pgsqlms status; when all is well: pgsqlms switchover " + shell.Word(v.From)
 	case v.Outcome != procedure.OutcomeDone:

@@ -52,6 +52,9 @@ type Result struct {
 	StreamSeconds *float64 `json:"streaming_after_seconds"`
 }
 
+// interrupted is the reason of a step that Ctrl-C has ended.
+const interrupted = "interrupted"
+
 // play plays one step on a cluster that is ready, and measures it.
 func (r *driller) play(ctx context.Context, d *diagnosis.Diagnosis, step Step) Result {
 	result := Result{Step: step, Began: r.Call.Now()}
@@ -66,8 +69,8 @@ func (r *driller) play(ctx context.Context, d *diagnosis.Diagnosis, step Step) R
 	case Reset:
 		err = r.reset(bounded, d)
 	}
-	if err == nil {
-		err = r.awaitRecovery(bounded, &result)
+	if err == nil || errors.Is(err, errFallback) {
+		err = errors.Join(err, r.awaitRecovery(bounded, &result))
 	} else if after, unknown := look(ctx, r.Call, r.s); unknown == nil {
 		result.Primary = after.Primary
 	}
@@ -76,7 +79,7 @@ func (r *driller) play(ctx context.Context, d *diagnosis.Diagnosis, step Step) R
 	}
 	switch {
 	case ctx.Err() != nil:
-		result.Reason = "interrupted"
+		result.Reason = interrupted
 	case err != nil:
 		result.Reason = strings.ReplaceAll(err.Error(), "\n", "; ")
 	default:
@@ -113,7 +116,13 @@ func (r *driller) switchOver(ctx context.Context, step Step) (*float64, error) {
 		return nil, errors.New("the switchover was refused: " +
 			cmp.Or(plan.Checks.FirstError(), step.Node+" has become the primary meanwhile"))
 	}
-	v, err := switchover.RunAsStep(ctx, &r.Runner, drillName, r.s, found, plan)
+	// Ctrl-C lets a switchover end: taking it back would cost the clients as much, and leave less to explain.
+	whole, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.o.wait)
+	defer cancel()
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	v, err := switchover.RunAsStep(whole, &r.Runner, drillName, r.s, found, plan)
 	if err == nil && v.Outcome != procedure.OutcomeDone {
 		err = fmt.Errorf("the switchover's outcome is %q: %s", v.Outcome, v.Reason)
 	}

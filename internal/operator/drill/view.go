@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/console"
+	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/procedure"
 )
@@ -69,7 +70,7 @@ func (v *View) planText(s console.Style) string {
 	b.WriteByte('\n')
 	s.Labelled(&b, "Client", fmt.Sprintf("writes numbered rows at %s. For that, the role and the schema %s in the "+
 		"database postgres, and this rule on all nodes, exist until the drill ends: %s",
-		console.And(v.Hosts), role, accessRule))
+		console.And(v.Hosts), role, diagnosis.DrillRule))
 	s.Labelled(&b, "Downtime", fmt.Sprintf("about %.0f s in all, in %s; more under load, or with a slow fence device",
 		v.ExpectedSeconds, console.Plural(len(v.Planned), "part")))
 	return b.String()
@@ -104,8 +105,12 @@ func (r Result) fields() []string {
 	if r.LostRows != nil {
 		lost = strconv.Itoa(*r.LostRows)
 	}
+	result := console.YesNo(&r.Passed, "passed", "FAILED")
+	if r.Reason == interrupted {
+		result = interrupted
+	}
 	return []string{
-		console.Clean(r.title()), console.YesNo(&r.Passed, "passed", "FAILED"), seconds(r.GapSeconds), lost,
+		console.Clean(r.title()), result, seconds(r.GapSeconds), lost,
 		seconds(r.StreamSeconds), console.Clean(console.OrUnknown(r.Primary, false)),
 	}
 }
@@ -119,6 +124,9 @@ func seconds(s *float64) string {
 
 // summary is the line with which a step ends.
 func (r Result) summary() string {
+	if r.Reason == interrupted {
+		return interrupted
+	}
 	if !r.Passed {
 		return "FAILED: " + r.Reason
 	}

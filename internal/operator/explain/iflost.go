@@ -155,7 +155,7 @@ func (v lossView) table(s console.Style) string {
 			primary, notes = string(f.Outcome), append(notes, f.Headline())
 		}
 		rows = append(rows, []console.Cell{
-			{Text: console.Clean(f.Lost[0]), Color: colorOf(f)}, {Text: console.YesNo(&f.Quorum, "remains", "lost")},
+			{Text: console.Clean(f.Lost[0]), Color: colorOf(f)}, {Text: console.YesNo(&f.Quorum, "remains", "is lost")},
 			{Text: console.Clean(primary)}, {Text: string(f.Commits)}, {Text: string(f.Acknowledged)},
 		})
 		notes, unknown = append(notes, f.Notes...), append(unknown, f.Unknown...)

@@ -33,7 +33,7 @@ func commandBelow(root string, run Runner) cli.Command {
 		Setup: func(f *pflag.FlagSet) cli.Action {
 			at := f.String("at", "now", "`time` of the incident, as in '2027-01-04 03:12' or 03:12; by default now")
 			span := f.Duration("span", 30*time.Minute, "`time` to cover before and after --at; by default 30m")
-			size := f.String("max-size", "20MB", "largest `size` of the archive, even unpacked; by default 20MB")
+			size := f.String("max-size", "20MB", "largest unpacked `size`, 256kB to 200MB; by default 20MB")
 			file := f.String("file", "", "`path` of the new archive; by default pgsqlms-report-NODE-TIME.tar.gz")
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
 				w, err := windowOf(*at, *span, *size, c.Now())

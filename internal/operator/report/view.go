@@ -2,6 +2,7 @@ package report
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -56,6 +57,10 @@ func (v View) text(s console.Style) string {
 		missing = append(missing, cli.Remark{Text: m.What + ": " + m.Why})
 	}
 	s.Table(&b, []string{"File", "Size", "From"}, []bool{false, true, false}, rows)
+	hasLines := func(f Item) bool { return strings.HasPrefix(f.Name, "logs/") && f.Bytes > 0 }
+	if !slices.ContainsFunc(v.Files, hasLines) {
+		b.WriteString("\n" + s.Paint("No log has a message of that time: check --at and --span", console.Yellow) + "\n")
+	}
 	cli.Section(s, &b, "Not read", console.Yellow, missing)
 	b.WriteString("\n" + strings.Join(console.Wrap(v.Warning, s.Columns), "\n") + "\n")
 	if v.Bytes > 0 {
