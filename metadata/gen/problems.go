@@ -69,8 +69,6 @@ var codes = []problem{
 		"Keep its data, and run `pgsqlms rejoin --dry-run` there"},
 	{"draws-primary", "A colocated resource's constraint moves the primary to the node whenever possible",
 		"Unless it is intended, remove it as `pgsqlms explain` says"},
-	{"drill-unfinished", "A drill is running, or was killed and has left its login",
-		"Unless it is running, [remove what it has left](drill.md#what-a-drill-leaves-behind)"},
 	{"election-waits", "A promotion could lose commits, so it waits for another node's vote or WAL",
 		"Bring back the node that `pgsqlms explain` names, with its data. If fetching WAL fails, let the standbys " +
 			"connect to each other"},
