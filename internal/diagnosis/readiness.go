@@ -63,7 +63,7 @@ var readinessConditions = []Condition{
 				d.Readiness.Needs.Failure(),
 				"install the same packages on "+v.Name+" as on "+d.PromotedNode()+"; or "+askLonger)
 		}},
-	{Code: "login-unanswered", Check: readinessCheck, Level: LevelWarning, Shown: InStatus, Blocks: WarnsSwitchover,
+	{Code: LoginUnanswered, Check: readinessCheck, Level: LevelWarning, Shown: InStatus, Blocks: WarnsSwitchover,
 		OfNode: unansweredLogins},
 	{Code: "locales-unknown", Check: readinessCheck, Level: LevelUnknown, Shown: InStatus | InCheck,
 		Blocks: BlocksService,
@@ -129,6 +129,9 @@ func groupedRefusals(d *Diagnosis) (all []RefusedLogin) {
 
 // testedWithin is how old a published self-test can be, with the longest usual interval of the monitors.
 const testedWithin = time.Minute
+
+// LoginUnanswered is the code of unansweredLogins.
+const LoginUnanswered Code = "login-unanswered"
 
 // unansweredLogins reports the nodes that got no answer from an instance, although that was up.
 func unansweredLogins(d *Diagnosis, at *Node) (found []Case) {

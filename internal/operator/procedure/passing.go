@@ -6,11 +6,15 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/operator/cli"
 )
 
 // passingWait is how long a command waits for an obstacle that ends without a person. It covers the fencing by a
 // watchdog, a start, and two monitors at PAF's intervals.
 const passingWait = time.Minute
+
+// passingAnswers lengthens that wait on a slow machine, to this multiple of --query-timeout.
+const passingAnswers = 10
 
 // AwaitPassing plans again for as long as the plan has an obstacle that ends without a person, and for passingWait at
 // most, even if the command plans again after its prompt. plan returns that obstacle; empty if there is none. A dry run
@@ -18,8 +22,9 @@ const passingWait = time.Minute
 func (r *Runner) AwaitPassing(ctx context.Context, dryRun bool, plan func() (obstacle string)) {
 	for obstacle := plan(); obstacle != "" && !dryRun && ctx.Err() == nil; obstacle = plan() {
 		if r.passingUntil.IsZero() {
-			r.passingUntil = time.Now().Add(passingWait)
-			r.Call.Say("waits, for " + console.Duration(passingWait) + " at most: " + obstacle)
+			wait := max(passingWait, cli.Slowness(ctx, passingAnswers))
+			r.passingUntil = time.Now().Add(wait)
+			r.Call.Say("waits, for " + console.Duration(wait) + " at most: " + obstacle)
 		}
 		if !time.Now().Before(r.passingUntil) {
 			return

@@ -14,4 +14,10 @@ func TestOnlyTroubleThatEndsByItselfIsPassing(t *testing.T) {
 		v := ViewOf(diagnosis.Of(operatortest.Situation(t, situation)))
 		assert.Equal(t, passing, v.PassingTrouble() != "", situation)
 	}
+	v := ViewOf(diagnosis.Of(operatortest.Situation(t, "healthy")))
+	for code, passing := range map[diagnosis.Code]bool{diagnosis.LoginUnanswered: true, "constraint": false} {
+		v.causes = []diagnosis.Cause{{}}
+		v.causes[0].Code, v.causes[0].Level, v.causes[0].ToDo = code, diagnosis.LevelWarning, "pgsqlms check"
+		assert.Equal(t, passing, v.PassingTrouble() != "", code)
+	}
 }

@@ -81,9 +81,12 @@ func (v View) Trouble() string {
 	return verdict
 }
 
-// PassingTrouble returns Trouble if all of it ends without a person; otherwise it is empty.
+// PassingTrouble returns Trouble if all of it may end without a person; otherwise it is empty. That includes a test
+// login without an answer, which has less than a second, and is repeated.
 func (v View) PassingTrouble() string {
-	if verdict, _ := v.verdict(); verdict != notReadyYet {
+	lasts := func(c diagnosis.Cause) bool { return c.Code != diagnosis.LoginUnanswered && c.HasRemedy() }
+	if verdict, _ := v.verdict(); verdict != notReadyYet &&
+		(!v.Well || v.noFailover || slices.ContainsFunc(v.causes, lasts)) {
 		return ""
 	}
 	return v.Trouble()
