@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"time"
 
+	"pgsqlms/internal/console"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/survey"
@@ -29,8 +32,28 @@ func runAsStep(ctx context.Context, c *cli.Call, s survey.Surveyor, o configOpti
 	if err == nil && outcome == procedure.Proceed {
 		outcome = r.change(ctx)
 	}
+	if outcome == procedure.OutcomeIncomplete || outcome == procedure.OutcomeTimeout {
+		return r.awaitAllNodes(ctx)
+	}
 	if err != nil || outcome == procedure.OutcomeDone || outcome == procedure.OutcomeNothing {
 		return err
 	}
 	return errors.New(cmp.Or(r.v.Checks.FirstError(), r.v.Reason, string(outcome)))
+}
+
+// retryWait covers two more attempts of an agent whose trial start was too slow, and which has refused the change.
+const retryWait = 150 * time.Second
+
+// awaitAllNodes waits until every running node has applied the change.
+func (r *configurer) awaitAllNodes(ctx context.Context) error {
+	missing, fatal := r.Await(ctx, retryWait, func(ctx context.Context) (missing, fatal error) {
+		if missing, fatal = r.applied(ctx); fatal != nil {
+			return nil, fatal
+		}
+		if nodes := r.v.nodesIn(configRefused, configWaiting, configUnknown); len(nodes) > 0 {
+			return fmt.Errorf("the change is not applied on %s; pgsqlms status says why", console.And(nodes)), nil
+		}
+		return missing, nil
+	})
+	return cmp.Or(fatal, missing)
 }
