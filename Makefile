@@ -299,11 +299,11 @@ cookbook: root host-tools build
 soak: root host-tools packages
 	$(GO) test -tags lab,soak -count=1 -v -timeout $(TEST_TIMEOUT) -run '^TestLoadFencesNoNodeOnHosts$$' ./test/pages
 
-GUESTS ?= n1 n2 n3
+GUESTS ?= n1
 
 .PHONY: qemu
-## type the quick start and its drill on QEMU guests with Debian's kernel and a watchdog device (root, 30 min); GUESTS
-## names the nodes that are guests
+## type the quick start and its drill with the primary in QEMU, on Debian's kernel with a watchdog device (root,
+## 30 min); GUESTS names the nodes that are guests
 qemu: root packages
 	tools/host-tools.sh qemu-system-x86_64:qemu-system-x86
 	$(GO) test -tags lab,qemu -count=1 -v -timeout $(TEST_TIMEOUT) -run '^TestQuickStartOnGuests$$' ./test/pages \

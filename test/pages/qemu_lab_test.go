@@ -17,7 +17,7 @@ import (
 	"pgsqlms/test/lab"
 )
 
-var guestNames = flag.String("guests", "n1 n2 n3", "the nodes that are guests; the others are hosts of the lab")
+var guestNames = flag.String("guests", "n1", "the nodes that are guests; the others are hosts of the lab")
 
 const patiently = " --query-timeout 30s"
 
@@ -46,12 +46,12 @@ var forEmulation = []string{
 // systemd-networkd.
 func TestQuickStartOnGuests(t *testing.T) {
 	guests, drill := strings.Fields(*guestNames), quickStartDrill
-	require.Subset(t, guests, []string{"n2", "n3"}, "the drill resets one of them")
+	require.Contains(t, guests, "n1", "the drill resets the primary")
 	r := atHosts(t, "g", lab.Config{
 		Systemd: lab.HostsInstalled, Nodes: 3, Guests: guests, ReadyTimeout: 15 * time.Minute,
 	})
 	r.rename(forEmulation...)
-	t.Log(r.output("n2", "uname -srv; systemd-detect-virt; sbd query-watchdog; networkctl list"))
+	t.Log(r.output("n1", "uname -srv; systemd-detect-virt; sbd query-watchdog; networkctl list"))
 
 	r.part("Setup", func() {
 		require.NoError(r.t, r.onAll(patientPcs))
@@ -62,11 +62,13 @@ func TestQuickStartOnGuests(t *testing.T) {
 		assert.Zero(r.t, r.resetCount())
 	})
 	r.part("Drill", func() {
-		r.watchdogResetsOne(func() { r.perform(drill) })
+		steps := r.stepsOf(drill)
+		steps[0].words = []string{"n2"} // a drill resets the primary only if it runs on a standby
+		assert.Equal(r.t, "n1", r.watchdogResetsOne(func() { r.perform(drill, steps...) }))
 		require.NoError(r.t, r.await([]string{"ready", "primary n1"}))
 	})
-	r.part("Networkd", func() { r.restartNetworkd(guests[0]) })
-	r.part("Watchdog", func() { r.stopSBD(guests[0]) })
+	r.part("Networkd", func() { r.restartNetworkd("n1") })
+	r.part("Watchdog", func() { r.stopSBD("n1") })
 }
 
 // watchdogResetsOne wants QEMU to report one reset during a procedure, by the watchdog, and only that node to have a
