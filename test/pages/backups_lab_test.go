@@ -28,7 +28,6 @@ var (
 )
 
 const (
-	droppedTable = "Get a dropped table back"
 	targetOnPage = "2027-01-15 09:30:00+00"
 )
 
@@ -42,7 +41,7 @@ func (r *reader) typeFromText(page, host string, commands ...string) {
 }
 
 func (c *clients) setUpBackups(m backupMethod) time.Duration {
-	return c.losesNoMore(m.heading, func() { c.r.typeForBackups(m.heading, m.otherTool) })
+	return c.losesNoMore(m.heading, func() { c.r.typeForBackups(m.task(), m.otherTool) })
 }
 
 func (c *clients) stopArchiving() {
@@ -69,7 +68,9 @@ func (c *clients) dropAndGetBack(m backupMethod) {
 	}
 	before := state()
 	target := r.sqlInShop(primary, "begin; drop table orders; select clock_timestamp(); commit") + `"`
-	gap := c.losesNoMore(droppedTable, func() { r.typeForBackups(droppedTable, m.otherTool, targetOnPage+`"`, target) })
+	gap := c.losesNoMore(droppedTable.heading, func() {
+		r.typeForBackups(droppedTable, m.otherTool, targetOnPage+`"`, target)
+	})
 	assert.Less(r.t, gap, briefGap)
 	assert.Equal(r.t, before, state())
 	r.asked("n3", 0, "all is well", "pgsqlms status")
@@ -138,7 +139,7 @@ func (c *clients) powerOnAgain(node string) {
 // again.
 func (r *reader) backUp(m backupMethod, deadNode string) {
 	r.t.Helper()
-	steps := slices.DeleteFunc(r.backupSteps(m.heading, m.otherTool), func(s step) bool { return s.kind != "on" })
+	steps := slices.DeleteFunc(r.backupSteps(m.task(), m.otherTool), func(s step) bool { return s.kind != "on" })
 	job := steps[len(steps)-1]
 	job.words = slices.DeleteFunc(job.words, func(node string) bool { return node == deadNode })
 	const list = "echo /var/lib/pgbackrest/backup/main/*F /srv/shared/pgbackrest/backup/main/*F " +
@@ -177,3 +178,5 @@ func (r *reader) leaveAsFenced(node string) {
 	require.NoError(r.t, r.await([]string{"stopped " + node, "idle"}))
 	r.as(node, "cp -p /tmp/postmaster.pid "+pid)
 }
+
+func (m backupMethod) task() task { return task{"backups.md", m.heading} }

@@ -44,12 +44,12 @@ func TestNewMachinesOnHosts(t *testing.T) {
 
 // newMachinesFromTool restores a backup of an earlier timeline, with the saved files of another node.
 func (c *clients) newMachinesFromTool(m backupMethod) {
-	r, setup := c.r, task{"backups.md", m.heading}
+	r, setup := c.r, m.task()
 	r.giveRole(c.nextTarget())
 	r.as("n2", "tar -C / -cf /srv/shared/etc.tar etc/postgresql")
 	steps := r.ontoNewMachinesWith(setup, m.otherTool, "pg_verifybackup")
 	c.restoresAfterLoss(func() {
-		archive := r.stepsOf(task{"restore.md", droppedTable}, m.otherTool)[0]
+		archive := r.stepsOf(droppedTable, m.otherTool)[0]
 		if archive.words[0] != lab.Client {
 			archive.words = []string{c.write()}
 		}

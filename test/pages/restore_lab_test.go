@@ -95,7 +95,7 @@ func (r *reader) reachesArchive(command, shows string) {
 func (c *clients) restoreAndUndo() {
 	r, givenUp := c.r, c.lostRows(c.History())
 	beforeRestore := c.dropAndRestore(withPgBackRest, killedAdopt+"pgsqlms adopt")
-	c.during("undoing the restore", func() { r.typeForBackups("Undo a restore", "barman") })
+	c.during("undoing the restore", func() { r.typeForBackups(undoRestore, "barman") })
 	assert.ElementsMatch(r.t, givenUp, c.lostRows(beforeRestore))
 	r.sqlInShop("n3", "set role shop; create table orders as select 1 as n") // fails unless it is dropped again
 }
@@ -106,7 +106,7 @@ func (c *clients) dropAndRestoreBaseBackup() {
 	r, restore := c.r, task{"restore.md", "Restore without an archive"}
 	r.giveRole("n1")
 	r.answers("n3", "show primary_slot_name", "pgsqlms_n3")
-	r.typeForBackups("pg_basebackup", "barman", "$(date +%F)", "2027-01-15")
+	r.typeForBackups(task{"backups.md", "pg_basebackup"}, "barman", "$(date +%F)", "2027-01-15")
 	r.sqlInShop("n1", "drop table orders")
 	c.during("restore with pg_basebackup", func() { r.perform(restore) })
 	r.sqlInShop("n3", "table orders")
@@ -118,7 +118,7 @@ func (c *clients) dropAndRestoreBaseBackup() {
 	c.losesNoMore("undoing a restore before its adopt", func() {
 		r.perform(restore, steps[:adopt]...)
 		r.typeFromText(restore.page, "n1", "pg_ctlcluster 15 main stop")
-		r.perform(task{"restore.md", "Undo a restore"})
+		r.perform(undoRestore)
 	})
 	r.giveRole("n1")
 }
@@ -148,7 +148,7 @@ func (c *clients) dropAndRestore(m backupMethod, adopt string) writer.History {
 	beforeRestore := c.History()
 	c.during("restore with "+m.heading, func() {
 		r.archiveLatestWAL(m)
-		r.typeForBackups("Restore the cluster", m.otherTool, targetOnPage, target, "pgsqlms adopt --keep n3", adopt)
+		r.typeForBackups(restoreInTime, m.otherTool, targetOnPage, target, "pgsqlms adopt --keep n3", adopt)
 	})
 	r.t.Logf("%d of these rows were lost before", len(earlier))
 	assert.Equal(r.t, rows, r.sqlInShop("n1", "select count(*) from orders"))
@@ -163,11 +163,11 @@ func (r *reader) archiveLatestWAL(m backupMethod) {
 	require.NoError(r.t, r.do(r.backupSteps(droppedTable, m.otherTool)[0]))
 }
 
-// backupSteps returns a task of backups.md without the blocks for the other tool. For a dropped table, n1 stands for
+// backupSteps returns a task without the blocks for the other tool. For a dropped table, n1 stands for
 // the primary.
-func (r *reader) backupSteps(heading, otherTool string) []step {
-	steps := r.stepsOf(task{"backups.md", heading}, otherTool)
-	if heading == droppedTable && steps[0].words[0] == "n1" {
+func (r *reader) backupSteps(k task, otherTool string) []step {
+	steps := r.stepsOf(k, otherTool)
+	if k == droppedTable && steps[0].words[0] == "n1" {
 		primary, err := r.Primary(r.ctx)
 		require.NoError(r.t, err)
 		steps[0].words = []string{primary}
@@ -176,11 +176,11 @@ func (r *reader) backupSteps(heading, otherTool string) []step {
 }
 
 // typeForBackups types those steps, with texts replaced.
-func (r *reader) typeForBackups(heading, otherTool string, replaced ...string) {
+func (r *reader) typeForBackups(k task, otherTool string, replaced ...string) {
 	r.t.Helper()
 	undo := r.rename(replaced...)
 	defer undo()
-	r.perform(task{"backups.md", heading}, r.backupSteps(heading, otherTool)...)
+	r.perform(k, r.backupSteps(k, otherTool)...)
 }
 
 // shareRootsKey lets postgres and barman log in on all hosts, and gives barman its password.

@@ -27,6 +27,9 @@ var (
 	removeNode       = task{"nodes.md", "Remove a node"}
 	removeDeadNode   = task{"nodes.md", "Remove a dead node"}
 	returnToThree    = task{"nodes.md", "Return to three nodes"}
+	droppedTable     = task{"restore.md", "Get a dropped table back"}
+	restoreInTime    = task{"restore.md", "Point-in-time recovery"}
+	undoRestore      = task{"restore.md", "Undo a restore"}
 	networkWork      = task{"operations.md", "Network work"}
 )
 
