@@ -108,15 +108,20 @@ func IfLost(d *diagnosis.Diagnosis, lost ...string) Forecast {
 		f.Outcome = NoQuorum
 		f.Reason = fmt.Sprintf("the other nodes lose the quorum (%s=%s)", crm.NoQuorumProperty, policy)
 	}
-	for _, n := range f.left {
-		if node, _ := d.State.Node(n.Name); f.Outcome == NoQuorum && !node.Online {
-			f.Reason += "; " + n.Name + " is offline already"
-		}
-	}
+	f.nameOfflineNodes()
 	if f.Primary != "" {
 		f.Commits = f.commits()
 	}
 	return f.Forecast
+}
+
+// nameOfflineNodes adds them to the reason why the quorum is lost.
+func (f *forecaster) nameOfflineNodes() {
+	for _, n := range f.left {
+		if node, _ := f.d.State.Node(n.Name); f.Outcome == NoQuorum && !node.Online {
+			f.Reason += "; " + n.Name + " is offline already"
+		}
+	}
 }
 
 func (f *forecaster) isLost(node string) bool { return slices.Contains(f.Lost, node) }

@@ -158,8 +158,9 @@ func (r *reader) drillAsynchronously() {
 	require.NoError(r.t, r.onAll(`su - postgres -c "psql -c 'alter system reset synchronous_standby_names' `+
 		`-c 'select pg_reload_conf()'"`))
 	r.asked("n1", 1, "can be lost", "pgsqlms explain --if-lost n1")
-	defer r.beforeIPMI(`*"power off"*) ssh "n$(echo "$*" | sed 's/.*10\.0\.0\.\(.\).*/\1/')" ` +
-		`"pkill -STOP -f '[w]alsender'"; sleep 1`)()
+	undo := r.beforeIPMI(`*"power off"*) ssh "n$(echo "$*" | sed 's/.*10\.0\.0\.\(.\).*/\1/')" ` +
+		`"pkill -STOP -f '[w]alsender'"; sleep 1`)
+	defer undo()
 	r.asked("n1", 0, "", "pgsqlms drill --dry-run")
 	r.expect(step{words: []string{"n1"}, script: "pgsqlms drill --yes --steps reset", code: 1}, "rows lost")
 	assert.NoError(r.t, r.shows("a failover can lose acknowledged commits"))

@@ -54,6 +54,11 @@ func TestTheLossOfNamedNodes(t *testing.T) {
 		"the primary": {unchanged, []string{"n1", "n1"}, forecast.Failover, cli.ExitWell,
 			"If n1 were lost now, n2 would be promoted, or n3 if it has more WAL by then"},
 		"two nodes": {unchanged, []string{"n2", "n1"}, forecast.NoQuorum, cli.ExitWrong, "only on the lost nodes"},
+		"all nodes": {unchanged, []string{"n1", "n2", "n3"}, forecast.NoQuorum, cli.ExitWrong, "no node remains"},
+		"a second node": {func(f *survey.Survey) {
+			votes(crm.Quorum{Expected: 3, Total: 2, Needed: 2})(f)
+			f.State.Nodes[2].Online = false
+		}, []string{"n2"}, forecast.NoQuorum, cli.ExitWrong, "n3 is offline already"},
 		"two nodes, without regard to the quorum": {property(crm.NoQuorumProperty, "ignore"), []string{"n1", "n2"},
 			forecast.ElectionWaits, cli.ExitWrong, "would wait for n1 or n2"},
 		"fencing is off": {property("stonith-enabled", "false"), []string{"n1"}, forecast.Failover, cli.ExitWrong,
