@@ -28,14 +28,16 @@ jobs:
         run: |
           version=$(git config --global safe.directory "$PWD" && tools/version.sh)
           [ "v${version/\~/-}" = "$GITHUB_REF_NAME" ] || { echo "$GITHUB_REF_NAME builds as $version" >&2; exit 1; }
-      - name: Build and sign
+      - run: .ci/run release
+      - name: Sign, in a step that runs no code of other projects
         env:
           RELEASE_KEY: ${{ secrets.RELEASE_KEY }}
         run: |
           gpg --batch --import <<<"$RELEASE_KEY"
           unset RELEASE_KEY
           key=$(gpg --with-colons --list-secret-keys | awk -F : '$1 == "fpr" && !seen++ { print $10 }')
-          .ci/run release KEY="${key:?RELEASE_KEY has no secret key}"
+          epoch=$(tools/version.sh --time)
+          KEY=${key:?RELEASE_KEY has no secret key} SOURCE_DATE_EPOCH=$epoch tools/repositories.sh dist
       - uses: actions/upload-artifact@v4
         with:
           name: pgsqlms-${{ github.ref_name }}

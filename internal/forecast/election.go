@@ -2,6 +2,7 @@ package forecast
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 
 	"pgsqlms/internal/console"
@@ -20,7 +21,13 @@ func (f *forecaster) safety() Safety {
 		holders = append(holders, n.Name)
 	}
 	const setting = "synchronous_commit"
-	configuration, _ := f.d.Configurations[f.d.Primary].Get() // status names an instance that does not answer
+	answer, asked := f.d.Configurations[f.d.Primary]
+	configuration, err := answer.Get()
+	if unread := setting + " of " + f.d.Primary + " is taken to be on"; errors.Is(err, settings.ErrHidden) {
+		f.Notes = append(f.Notes, unread+", because the role of the standbys may not read the settings")
+	} else if asked && err != nil {
+		f.Unknown = append(f.Unknown, unread+", because the settings could not be read: "+console.FirstLine(err))
+	}
 	switch caution := settings.Caution(setting, configuration.Settings[setting].Value); {
 	case !f.d.CIB.Fencing():
 		f.Notes = append(f.Notes, "fencing is off: if "+f.d.Primary+" is only cut off, there are two primaries")

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -21,6 +23,7 @@ import (
 	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/operator/switchover"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
 )
@@ -171,16 +174,44 @@ func TestItsOwnNodeIsNeverReset(t *testing.T) {
 	assert.NoFileExists(t, filepath.Join(w.Dir, "calls"))
 }
 
+func TestANodeThatCannotBeFencedIsNotPromoted(t *testing.T) {
+	f := healthy(t, func(f *survey.Survey) {
+		f.CIB.FenceDevices = []crm.FenceDevice{{Params: map[string]string{"pcmk_host_list": "n1"}}}
+	})
+	f.Node = f.Primary
+	var p Plan
+	p.checkSteps(f, options{chosen: allKinds})
+	assert.Contains(t, p.Checks.FirstError(), "nothing can fence this node")
+}
+
+func TestNoStepRisksMoreThanThePlanHasSaid(t *testing.T) {
+	safe, unsafe := healthy(t, unchanged), healthy(t, func(f *survey.Survey) {
+		f.Configurations = map[string]probe.Result[settings.Snapshot]{"n1": probe.Answered(settings.Snapshot{
+			Settings: map[string]settings.Setting{"synchronous_commit": {Value: "local"}},
+		})}
+	})
+	reset := Step{Kind: Reset, Node: "n1"}
+	unwarned, warned := planOf(safe, options{chosen: allKinds}), planOf(unsafe, options{chosen: allKinds})
+	assert.NoError(t, unwarned.risksMore(safe.Diagnosis, reset))
+	assert.ErrorContains(t, unwarned.risksMore(unsafe.Diagnosis, reset), "could lose")
+	assert.NoError(t, warned.risksMore(unsafe.Diagnosis, reset))
+}
+
 func TestOneDrillRunsAtATime(t *testing.T) {
 	const beyondPIDMax = 1<<22 + 1
+	threads, err := os.ReadDir("/proc/self/task") // one of them stands for another process of this program
+	require.NoError(t, err)
+	threads = slices.DeleteFunc(threads, func(e os.DirEntry) bool { return e.Name() == strconv.Itoa(os.Getpid()) })
+	another, err := strconv.Atoi(threads[0].Name())
+	require.NoError(t, err)
 	for _, c := range []struct {
 		node   string
 		pid    int
 		says   string
 		killed bool
 	}{
-		{"n1", beyondPIDMax, "running on n1", false}, {"n2", os.Getppid(), "running on this node", false},
-		{"n2", beyondPIDMax, "", true}, {"n2", os.Getpid(), "", false},
+		{"n1", beyondPIDMax, "running on n1", false}, {"n2", another, "running on this node", false},
+		{"n2", beyondPIDMax, "", true}, {"n2", 1, "", true}, {"n2", os.Getpid(), "", false},
 	} {
 		w := operatortest.NewFakeCluster(t)
 		w.Tool("attrd_updater", fmt.Sprintf(`echo 'name="%s" host="%s" value="%d"'`, lockAttribute, c.node, c.pid))

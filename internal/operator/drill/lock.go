@@ -2,13 +2,11 @@ package drill
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"os"
 	"slices"
 	"strconv"
-	"syscall"
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/operator/cli"
@@ -30,7 +28,7 @@ func (r *driller) otherDrill(ctx context.Context, here string) (killed bool, err
 		case node != here:
 			return false, fmt.Errorf("another drill is running on %s, or was killed there", node)
 		case pid == os.Getpid():
-		case pid > 0 && !errors.Is(syscall.Kill(pid, 0), syscall.ESRCH):
+		case programOf(strconv.Itoa(pid)) == programOf("self"): // and no other program, which has its process ID by now
 			return false, fmt.Errorf("another drill is running on this node, as process %d", pid)
 		default:
 			killed = true
@@ -39,13 +37,21 @@ func (r *driller) otherDrill(ctx context.Context, here string) (killed bool, err
 	return killed, nil
 }
 
+// programOf returns the name of a process; empty if there is none.
+func programOf(pid string) string {
+	name, _ := os.ReadFile("/proc/" + pid + "/comm")
+	return string(name)
+}
+
 // lock announces this drill. Of two that begin at the same moment, at least one sees the other and gives up.
 func (r *driller) lock(ctx context.Context) (unlock func(), err error) {
 	node, pid := r.v.AskedOn, strconv.Itoa(os.Getpid())
 	unlock = func() {
 		ctx, cancel := command.WithTimeout(context.WithoutCancel(ctx), cli.RemovalWait)
 		defer cancel()
-		if holder, _, _ := r.s.Cluster.Private(ctx, node, lockAttribute); holder == pid {
+		// After Ctrl-C, the value may not have arrived yet.
+		holder, _, err := r.s.Cluster.Private(ctx, node, lockAttribute)
+		if holder == pid || holder == "" && err == nil {
 			_ = r.s.Cluster.DeletePrivate(ctx, node, lockAttribute) // the next drill on this node removes it, too
 		}
 	}

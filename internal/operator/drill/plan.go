@@ -33,6 +33,7 @@ type Plan struct {
 	// the sum for the planned steps on an idle cluster, without the time that a fence device takes
 	ExpectedSeconds float64 `json:"expected_downtime_seconds"`
 
+	mayLose    bool // the plan has warned that acknowledged commits can be lost
 	route      route
 	switchover switchover.Plan // the first one
 }
@@ -125,7 +126,8 @@ func (p *Plan) checkCluster(f facts, o options) {
 	u, err := f.usage.Get()
 	switch {
 	case p.Checks.HasError() && len(p.Left) > 0 && err == nil && onlyOwnTrouble(f.Diagnosis):
-		p.Checks = diagnosis.Findings{} // the checks follow after the removal
+		p.Checks = diagnosis.Findings{} // the errors are looked for again after the removal
+		p.addSwitchoverChecks(f, o, diagnosis.LevelWarning)
 	case p.Checks.HasError() && len(p.Left) > 0:
 		p.Checks.Warn("drill", "", "an interrupted drill has left "+console.And(p.Left), "", diagnosis.DrillCleanup)
 		return
@@ -135,13 +137,32 @@ func (p *Plan) checkCluster(f facts, o options) {
 		p.Checks.Fail("primary", f.Primary, "the primary has not listed its clients: "+console.FirstLine(err),
 			"an answer", "run the command on "+f.Primary)
 		return
-	case f.Primary != f.Node || !slices.Equal(o.chosen, []Kind{Crash}):
-		p.Checks = append(p.Checks, slices.DeleteFunc(f.switchover.Checks, func(one diagnosis.Finding) bool {
-			return one.Level == diagnosis.LevelOK
-		})...)
+	default:
+		p.addSwitchoverChecks(f, o, diagnosis.LevelError, diagnosis.LevelUnknown, diagnosis.LevelWarning)
 	}
 	p.checkClients(f, u)
 	p.checkSteps(f, o)
+}
+
+// addSwitchoverChecks adds the first switchover's findings of these levels, if the drill has a switchover.
+func (p *Plan) addSwitchoverChecks(f facts, o options, levels ...diagnosis.Level) {
+	if f.Primary == f.Node && slices.Equal(o.chosen, []Kind{Crash}) {
+		return
+	}
+	for _, one := range f.switchover.Checks {
+		if slices.Contains(levels, one.Level) {
+			p.Checks = append(p.Checks, one)
+		}
+	}
+}
+
+// risksMore returns an error if a step could lose acknowledged commits, and the plan has not warned of that.
+func (p *Plan) risksMore(d *diagnosis.Diagnosis, step Step) error {
+	if step.Kind == Switchover || p.mayLose || forecast.IfLost(d, d.Primary).Acknowledged == forecast.Safe {
+		return nil
+	}
+	return fmt.Errorf("no %s was tried: it could lose commits, as pgsqlms explain --if-lost %s shows",
+		step.title(), d.Primary)
 }
 
 // onlyOwnTrouble reports whether status shows nothing but what an interrupted drill leaves: the fail count of its
@@ -203,12 +224,17 @@ func (p *Plan) checkSteps(f facts, o options) {
 	const check = "failover"
 	loss, resets := forecast.IfLost(f.Diagnosis, f.Primary), slices.Contains(o.chosen, Reset)
 	if loss.Acknowledged != forecast.Safe && (resets || slices.Contains(o.chosen, Crash)) {
+		p.mayLose = true
 		p.Checks.Warn(check, "", "a failover can lose acknowledged commits, including those of your applications",
 			"synchronous replication", "docs/data-safety.md")
 	}
 	if onFail := crm.UnusualOnFail(f.Resource.Ops, crm.RolePromoted); onFail != "" && slices.Contains(o.chosen, Crash) {
 		p.Checks.Fail("operations", "", "the primary's monitor has on-fail="+onFail+", so a crash may stop the "+
 			"resource, or get this node fenced", "on-fail=restart", "pgsqlms drill --steps switchover,reset")
+	}
+	if resets && f.victim() != "" && !f.CanFence(f.victim()) {
+		p.Checks.Fail(check, f.victim(), "nothing can fence this node, which the drill would promote and reset", "",
+			"pgsqlms check")
 	}
 	if resets && f.bystanders != nil {
 		p.Checks.Fail(check, "", f.bystanders.Error(), "", "pgsqlms drill --steps crash,switchover")

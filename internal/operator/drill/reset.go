@@ -64,14 +64,16 @@ func (r *driller) reset(ctx context.Context, d *diagnosis.Diagnosis) error {
 		now, err := survey.Bounded(ctx, survey.ToolWait, switchover.RemoteProbe(d.Survey, at.At(node)))
 		return err == nil && now.Started.Equal(before.Started)
 	}
-	if err := r.otherResources(ctx, d, node); err != nil {
+	if err := cmp.Or(r.otherResources(ctx, d, node), ctx.Err()); err != nil {
 		return err
 	}
 	if usesWatchdog(d.CIB, node) {
 		return r.resetByWatchdog(ctx, node, watchdogWait(d), stillRuns)
 	}
 	r.Say("asks Pacemaker to fence %s", node)
-	if err := r.s.Cluster.Reboot(ctx, d.CIB, node); err != nil {
+	if err := r.toItsEnd(ctx, func(ctx context.Context) error {
+		return r.s.Cluster.Reboot(ctx, d.CIB, node)
+	}); err != nil {
 		return fmt.Errorf("the fencing of %s has failed, so no failover would follow its loss: %w", node, err)
 	}
 	silent := r.client.Silence()

@@ -90,29 +90,32 @@ func (r *driller) Execute(ctx context.Context) (cli.ExitCode, error) {
 		r.v.Refused, r.v.Reason = true, err.Error()
 		return r.End(procedure.OutcomeRefused)
 	}
-	var report *os.File
-	if r.o.report != "" {
-		if report, err = os.OpenFile(r.o.report, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644); err != nil {
-			return cli.ExitUnknown, fmt.Errorf("%w; nothing was done", err)
-		}
-		defer report.Close()
-	}
 	stop := r.Begin()
 	defer stop()
 	r.v.Taken = r.Began
 	r.conclude(ctx, r.playAll(ctx))
-	var unsaved error
-	if report != nil {
-		_, unsaved = report.WriteString(r.v.markdown())
-		if unsaved = errors.Join(unsaved, report.Sync()); unsaved == nil {
-			r.v.Report = r.o.report
-		}
-	}
+	unsaved := r.saveReport()
 	code, err := r.End(r.v.Outcome)
 	if unsaved != nil {
 		return max(code, cli.ExitUnknown), fmt.Errorf("the report was not saved: %w", unsaved)
 	}
 	return code, err
+}
+
+// saveReport writes the report, if one is asked for. The file is created only now, so that a killed drill leaves none.
+func (r *driller) saveReport() error {
+	if r.o.report == "" {
+		return nil
+	}
+	f, err := os.OpenFile(r.o.report, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteString(r.v.markdown())
+	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
+		r.v.Report = r.o.report
+	}
+	return err
 }
 
 // playAll plays the steps, up to the first that fails.
@@ -166,6 +169,9 @@ func (r *driller) playNext(ctx context.Context) (bool, error) {
 	}
 	step, more := route.next(d.Primary)
 	if more {
+		if err := r.v.risksMore(d, step); err != nil {
+			return false, err
+		}
 		r.Call.Say("")
 		r.Call.Say(fmt.Sprintf("Step %d: %s", len(r.v.Steps)+1, step.title()))
 		r.v.Steps = append(r.v.Steps, r.play(ctx, d, step))

@@ -80,6 +80,8 @@ func (r *driller) play(ctx context.Context, d *diagnosis.Diagnosis, step Step) R
 	switch {
 	case ctx.Err() != nil:
 		result.Reason = interrupted
+	case err == nil && step.Kind == Switchover && result.Primary != step.Node:
+		result.Reason = "the primary has moved on to " + result.Primary
 	case err != nil:
 		result.Reason = strings.ReplaceAll(err.Error(), "\n", "; ")
 	default:
@@ -116,17 +118,26 @@ func (r *driller) switchOver(ctx context.Context, step Step) (*float64, error) {
 		return nil, errors.New("the switchover was refused: " +
 			cmp.Or(plan.Checks.FirstError(), step.Node+" has become the primary meanwhile"))
 	}
-	// Ctrl-C lets a switchover end: taking it back would cost the clients as much, and leave less to explain.
-	whole, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.o.wait)
-	defer cancel()
-	if ctx.Err() != nil {
-		return nil, ctx.Err()
-	}
-	v, err := switchover.RunAsStep(whole, &r.Runner, drillName, r.s, found, plan)
+	var v switchover.View
+	err = r.toItsEnd(ctx, func(ctx context.Context) (err error) {
+		v, err = switchover.RunAsStep(ctx, &r.Runner, drillName, r.s, found, plan)
+		return err
+	})
 	if err == nil && v.Outcome != procedure.OutcomeDone {
 		err = fmt.Errorf("the switchover's outcome is %q: %s", v.Outcome, v.Reason)
 	}
 	return v.CommitGapSeconds, err
+}
+
+// toItsEnd makes a request that Ctrl-C does not cut short. A switchover that is taken back costs the clients as much,
+// and a fencing cannot be taken back.
+func (r *driller) toItsEnd(ctx context.Context, request func(context.Context) error) error {
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.o.wait)
+	defer cancel()
+	return request(ctx)
 }
 
 // awaitRecovery waits until a row is acknowledged and all nodes stream, and tells each change of a node on the way.

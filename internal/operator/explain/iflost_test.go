@@ -84,6 +84,11 @@ func TestTheLossOfNamedNodes(t *testing.T) {
 				Settings: map[string]settings.Setting{"synchronous_commit": {Value: "local"}},
 			})}
 		}, []string{"n1"}, forecast.Failover, cli.ExitWrong, "synchronous_commit"},
+		"the settings are not read": {func(f *survey.Survey) {
+			f.Configurations = map[string]probe.Result[settings.Snapshot]{
+				"n1": probe.Failed[settings.Snapshot](operatortest.ErrSlow),
+			}
+		}, []string{"n1"}, forecast.Failover, cli.ExitUnknown, "is taken to be on"},
 		"a node with two votes": {votes(crm.Quorum{Expected: 4, Total: 4, Needed: 3}), []string{"n1"},
 			forecast.Failover, cli.ExitUnknown, "more votes than there are nodes"},
 		"Corosync does not answer": {func(f *survey.Survey) { f.Corosync = probe.Failed[crm.Quorum](operatortest.ErrSlow) },
