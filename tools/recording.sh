@@ -1,7 +1,7 @@
-#!/bin/sh
+#!/usr/bin/env bash
 # Records "pgsqlms status --watch" during a real failover, as an animated picture: tools/recording.sh FILE
 # It needs bin/lab and bin/pgsqlms, root, and termtosvg.
-set -eu
+set -euo pipefail
 
 [ $# = 1 ] || { echo "usage: $0 FILE" >&2; exit 2; }
 name=recording
@@ -11,9 +11,9 @@ trap 'lab down' EXIT
 trap 'exit 130' HUP INT TERM
 lab up --init --agent bin/pgsqlms
 
-# The pauses are for the viewer.
+# The pauses are for the viewer. termtosvg ends with its input, which the pipe keeps open.
 {
-	trap 'lab exec n2 -- pkill -INT -f "^pgsqlms status --watch"' EXIT
+	exec 3>&1 >&2 </dev/null
 	sleep 5
 	lab kill-node n1
 	lab wait
@@ -21,8 +21,5 @@ lab up --init --agent bin/pgsqlms
 	lab boot n1
 	lab wait -all
 	sleep 6
-} </dev/null >&2 &
-failover=$!
-termtosvg "$1" --screen-geometry 104x20 --template base16_default_dark --min-frame-duration 200 \
+} | termtosvg "$1" --screen-geometry 104x20 --template base16_default_dark --min-frame-duration 200 \
 	--command "bin/lab exec --name $name n2 -- env TERM=xterm COLUMNS=104 pgsqlms status --watch"
-wait $failover

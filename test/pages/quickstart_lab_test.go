@@ -30,7 +30,24 @@ func TestQuickStartOnHosts(t *testing.T) {
 	r.as("n2", "PGPASSWORD="+password+" psql -h "+r.VIP()+" -U shop -c 'insert into orders values (1)'")
 	require.NoError(t, r.PlugCord(r.ctx, "n1"))
 	r.awaitWhole()
+	assert.True(t, c.waitForQuickBoot(), "fencing.md says that they do")
+	r.perform(task{"fencing.md", "Machines that boot quickly"})
+	assert.False(t, c.waitForQuickBoot())
 	c.assertAllKept()
+}
+
+// waitForQuickBoot boots the primary's node right after its loss. It reports whether the clients write again only when
+// Pacemaker runs there.
+func (c *clients) waitForQuickBoot() (waited bool) {
+	r, old := c.r, c.write()
+	c.during("a failover with a quick boot", func() {
+		require.NoError(r.t, r.KillNode(r.ctx, old))
+		require.NoError(r.t, r.Boot(r.ctx, old))
+		c.write()
+		waited = r.output(old, "pgrep -x pacemakerd || true") != ""
+	})
+	r.awaitWhole()
+	return waited
 }
 
 var recapChanged = regexp.MustCompile(`(?m)^n\d +: ok=1 +changed=(\d) +unreachable=0 +failed=0`)
