@@ -152,7 +152,7 @@ var parameters = []Parameter{
 			{AfterCrashFailover, "with asynchronous replication",
 				"A standby is promoted at once. Commits that no standby has received are lost."},
 			{AfterCrashFailover, "if only a backend has crashed, and the postmaster runs on",
-				"As with `auto`, a standby is promoted only with more than 500 MB to replay."},
+				"A standby is promoted only with more than 500 MB to replay, as `auto` does for a backend."},
 		},
 		Limits: []string{
 			"With `auto`, the threshold is 500 MB instead of 200 MB if replication is asynchronous. It is also 500 " +
@@ -301,7 +301,7 @@ var parameters = []Parameter{
 		Short: "Let the consumers of logical slots go on after a failover",
 		Long: "With `true`, the agent sets `synchronized_standby_slots` on each node with `ALTER SYSTEM`. A " +
 			"logical slot with `failover=true` then delivers only changes that are as safe as an acknowledged " +
-			"commit. It does not wait for a lost standby that commits do not need. If the new primary has such a " +
+			"commit. If a standby is lost and commits go on, the slot goes on too. If the new primary has such a " +
 			"slot, a former primary drops its own, so that PostgreSQL can copy the slot from the new primary.",
 		Limits: []string{
 			"The parameter needs PostgreSQL 17 or newer, and `slots=true`.",

@@ -129,7 +129,7 @@ const whatIsChecked = "\n## What is checked, and when\n\n" +
 
 // These begin the lists of parameters and actions, in the reference and in the manual page.
 const (
-	parametersHead = "No parameter is required. If you change a unique parameter, Pacemaker restarts the instance. " +
+	parametersHead = "No parameter is required. Changing a parameter that is marked as unique restarts PostgreSQL. " +
 		"If you change any other, Pacemaker calls `reload`, and the new value applies from the next action on. " +
 		"The defaults are the agent's: `pgsqlms init` sets other values for some parameters, such as `sync`."
 	actionsHead = "The timings are suggestions, and the least that should be set."

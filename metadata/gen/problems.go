@@ -176,7 +176,8 @@ var codes = []problem{
 	{"not-asked", "The instance could not be queried from here",
 		"`pgsqlms status` there"},
 	{"not-joined", "The node has not joined, or lacks the data that the cluster has adopted",
-		"`pgsqlms join` there, unless it is only for the quorum. After `adopt`, wait for the rebuild, or delete its " +
+		"Run `pgsqlms join` there, unless it is a quorum-only node. After `adopt`, wait for the rebuild, or " +
+			"delete its " +
 			"data with `--discard-data`"},
 	{"not-known-yet", "Pacemaker is probing the instance, as after a cleanup",
 		"Wait"},
@@ -218,7 +219,7 @@ var codes = []problem{
 	{"receiver-hangs", "The standby's WAL receiver hangs, or its connection is dead",
 		"Check the network and the process `walreceiver`"},
 	{"record-of-other-nodes",
-		"The election waits for nodes that the promotion record names, and the cluster does not have",
+		"The election waits for a name in the promotion record that is not a node of this cluster",
 		"Start PostgreSQL on all nodes; then [force a promotion](recovery.md#force-a-promotion). List a receiver " +
 			"such as Barman in `sync_outsiders` instead"},
 	{"record-unreadable", "The promotion record in the CIB cannot be parsed",

@@ -18,7 +18,7 @@ const (
 	baseBackup = lab.SharedInNode + "/base"
 )
 
-// A backup from before a failover and a switchover is restored across their timelines, as docs/backups.md has it.
+// A backup from before a failover and a switchover is restored across their timelines, as docs/restore.md has it.
 // Afterwards every node has exactly the rows from before the target.
 func TestFailoverSwitchoverAndRestore(t *testing.T) {
 	c := beginOn(t, lab.Config{Init: true, PGDirs: []string{lab.SharedInNode, walArchive}, PGConf: map[string]string{

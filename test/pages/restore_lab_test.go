@@ -14,8 +14,8 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// backups.md in the quick start's cluster. Each tool is set up, brings a dropped table back, makes a standby, and
-// follows the primary.
+// backups.md and restore.md in the quick start's cluster. Each tool is set up, brings a dropped table back, makes a
+// standby, and follows the primary.
 func TestRestoreOnHosts(t *testing.T) {
 	r := newHosts(t, "r", lab.HostsEquipped)
 	c := r.quickStart()

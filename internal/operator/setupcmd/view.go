@@ -19,7 +19,7 @@ type View struct {
 	Resource string             `json:"resource"`
 	Node     string             `json:"node"`
 	Checks   diagnosis.Findings `json:"checks"`
-	// those that were left when this run began; the first steps_done of them are done
+	// the steps that remained when this run began; steps_done says how many it has completed
 	Steps []setupStep `json:"steps"`
 	// for how long a running PostgreSQL will be down, in words
 	Downtime string `json:"downtime,omitempty"`

@@ -289,7 +289,7 @@ func TestRealAdoptLeavesTheTimelineOfAnUnfinishedRestore(t *testing.T) {
 	assert.EqualValues(t, 3, i.Data.Control.Timeline)
 }
 
-// This follows "Restore without an archive" in docs/backups.md, with an idle source.
+// This follows "Restore without an archive" in docs/restore.md, with an idle source.
 func TestRealAdoptTakesABaseBackup(t *testing.T) {
 	for _, ofStandby := range []bool{false, true} {
 		from, i := withTable(t), newInstance(t)
