@@ -80,7 +80,7 @@ var outsiderConditions = []Condition{
 			if err != nil {
 				return nil
 			}
-			took, _ := waits.RestoreTime.Get()
+			took, err := waits.RestoreTime.Get()
 			limit := pg.RestoreTimeout
 			todo := "check whether the archive can be reached: run restore_command by hand there, as PostgreSQL's user"
 			if !survey.Parameters(d.Resource).PauseRestoreCommand {
@@ -88,7 +88,7 @@ var outsiderConditions = []Condition{
 				todo += "; if it is only slow: " + SetParameter(d.Resource, metadata.PauseRestoreCommand, "true") +
 					", then pgsqlms restart"
 			}
-			return ReportIf(took >= limit, "restore_command on "+d.Node+" has not answered within "+
+			return ReportIf(err == nil && took >= limit, "restore_command on "+d.Node+" has not answered within "+
 				console.Duration(limit),
 				"a quick answer: a promotion waits for it, and does without it after some seconds", todo)
 		}},

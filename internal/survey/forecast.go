@@ -33,12 +33,12 @@ func (s Surveyor) AskForForecast(ctx context.Context, f *Survey, uid int) {
 	asked.Go(func() { versions = s.AskVersions(ctx, before) })
 	texts, err := s.PrivateAttribute(ctx, crm.StoredAttribute(before.Resource.Name))
 	asked.Wait()
-	versionOf, _ := versions.Get()
+	versionOf, unread := versions.Get()
 	stored := map[string]election.StoredSummary{}
 	for node, text := range texts {
 		if summary, valid := election.ParsePublishedSummary(text, versionOf[node]); valid {
 			stored[node] = summary
 		}
 	}
-	f.Stored = probe.Of(stored, errors.Join(err, versions.Failure()))
+	f.Stored = probe.Of(stored, errors.Join(err, probe.Failure(unread)))
 }

@@ -263,7 +263,7 @@ func (f facts) expected(step Step) time.Duration {
 // leftovers names what an earlier drill has not removed.
 func leftovers(f facts) []string {
 	left := []string{}
-	if u, _ := f.usage.Get(); u.hasObjects {
+	if u, err := f.usage.Get(); err == nil && u.hasObjects { // planOf refuses after an error
 		left = append(left, "the role and the schema "+role)
 	}
 	if f.HasDrillRule() {

@@ -166,7 +166,7 @@ func (c *collector) setting(name, value string) string {
 	case strings.Contains(name, ".") && !trivial.MatchString(value):
 		c.filter.Suspect(value) // anything may be here, but most are words such as "all", which other texts need
 		return secret.Mask
-	case !plainValue.MatchString(value) && !freeSetting.MatchString(name): // perhaps a command with a mistyped name
+	case !plainValue.MatchString(value) && !isFreeSetting(name): // perhaps a command with a mistyped name
 		return c.hidden(value)
 	}
 	return c.filter.Hide(value)

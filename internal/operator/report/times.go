@@ -39,8 +39,9 @@ func parseTyped(text string, now time.Time) (time.Time, bool) {
 }
 
 var (
-	// stamp finds the time at the beginning of a line: without a year as in syslog, or with one near the beginning.
-	stamp = pattern.New(`^([A-Z][a-z]{2} [ \d]\d \d\d:\d\d:\d\d(?:\.\d+)?)|` +
+	// syslogStamp finds a time without a year at the beginning of a line, and datedStamp one with a year near it.
+	syslogStamp = pattern.New(`^[A-Z][a-z]{2} [ \d]\d \d\d:\d\d:\d\d(?:\.\d+)?`)
+	datedStamp  = pattern.New(
 		`^.{0,32}?(\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d(?:[.,]\d+)?)(Z| ?[+-]\d\d(?::?\d\d)?| [A-Z]{3,5}\b)?`)
 
 	// continuation matches the further lines of a message: indented, or numbered as PostgreSQL sends them to syslog.
@@ -55,21 +56,22 @@ type clock struct {
 
 // timeOf returns the time with which a line begins a message, or zero.
 func (c clock) timeOf(line string) time.Time {
-	if !strings.Contains(line[:min(len(line), 64)], ":") { // much faster than the pattern
+	// The search for a colon is much faster than the patterns.
+	if !strings.Contains(line[:min(len(line), 64)], ":") || continuation.MatchString(line) {
 		return time.Time{}
 	}
-	found := stamp.FindStringSubmatch(line)
-	if found == nil || continuation.MatchString(line) {
-		return time.Time{}
-	}
-	if found[1] == "" {
-		t, ok := parseDated(found[2]+found[3], c.zone)
+	found := syslogStamp.FindStringSubmatch(line)
+	if found == nil {
+		if found = datedStamp.FindStringSubmatch(line); found == nil {
+			return time.Time{}
+		}
+		t, ok := parseDated(found[1]+found[2], c.zone)
 		if !ok {
-			t, _ = parseDated(found[2], c.zone)
+			t, _ = parseDated(found[1], c.zone)
 		}
 		return t
 	}
-	t, err := time.ParseInLocation(time.Stamp, found[1], c.zone)
+	t, err := time.ParseInLocation(time.Stamp, found[0], c.zone)
 	if err != nil {
 		return time.Time{}
 	}
