@@ -43,7 +43,6 @@ func TestOperationsOnHosts(t *testing.T) {
 		{"configuration.md", "Change a setting", h.changeSetting},
 		{"production.md", "Limits of the operating system", h.limits},
 		{"configuration.md", "Show and unset", h.unsetSetting},
-		{"upgrades.md", "Minor upgrade of PostgreSQL", h.upgradeMinor},
 		{"upgrades.md", "Upgrade the system or Pacemaker", h.upgradeSystem},
 	})
 	leave, remove := task{"leave.md", "Leave without a primary"}, task{"install.md", "Remove"}
@@ -183,8 +182,10 @@ func (h inUse) limits(k task) {
 
 func (h inUse) unsetSetting(k task) {
 	h.rename("unset work_mem", "unset work_mem shared_buffers")
-	h.c.unnoticed(k)
+	h.unnoticedSteps(k, h.stepsOf(k))
+	h.asked("n1", 0, "changed settings need a restart: shared_buffers", "pgsqlms status")
 	h.assertOnAll("4MB", "show work_mem")
+	h.upgradeMinor(task{"upgrades.md", "Minor upgrade of PostgreSQL"}) // all is well only after its restart
 }
 
 // upgradeAgent begins with the way back. The old package is this one with a lower number.
