@@ -271,6 +271,17 @@ func ParsePublishedSummary(text, version string) (summary StoredSummary, valid b
 	return summary, err == nil
 }
 
+// ParsePublishedSummaries returns the valid summaries among the attributes. All three maps are by node.
+func ParsePublishedSummaries(texts, versions map[string]string) map[string]StoredSummary {
+	summaries := map[string]StoredSummary{}
+	for node, text := range texts {
+		if summary, valid := ParsePublishedSummary(text, versions[node]); valid {
+			summaries[node] = summary
+		}
+	}
+	return summaries
+}
+
 // storedSummary parses the labels of a stored summary, which a ballot has, too. In stored=17.3 for=n2:1 the node has
 // stored serial 17 with revision 3, and a vote that lets n2 begin term 1.
 func (l *labels) storedSummary() (summary StoredSummary) {

@@ -29,16 +29,12 @@ func (s Surveyor) AskForForecast(ctx context.Context, f *Survey, uid int) {
 	var asked sync.WaitGroup
 	before := *f
 	asked.Go(func() { s.AskCorosync(ctx, f, uid) })
-	asked.Go(func() { f.Configurations = before.AskConfigurations(ctx) })
+	if f.Configurations == nil { // the plan of a switchover has read them
+		asked.Go(func() { f.Configurations = before.AskConfigurations(ctx) })
+	}
 	asked.Go(func() { versions = s.AskVersions(ctx, before) })
 	texts, err := s.PrivateAttribute(ctx, crm.StoredAttribute(before.Resource.Name))
 	asked.Wait()
 	versionOf, unread := versions.Get()
-	stored := map[string]election.StoredSummary{}
-	for node, text := range texts {
-		if summary, valid := election.ParsePublishedSummary(text, versionOf[node]); valid {
-			stored[node] = summary
-		}
-	}
-	f.Stored = probe.Of(stored, errors.Join(err, probe.Failure(unread)))
+	f.Stored = probe.Of(election.ParsePublishedSummaries(texts, versionOf), errors.Join(err, probe.Failure(unread)))
 }

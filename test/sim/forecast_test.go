@@ -125,14 +125,11 @@ func (c *cluster) surveyForForecast(t *testing.T, on *node) (s survey.Survey) {
 	})
 	c.world.RunUntil(time.Minute, func() bool { return done })
 	require.True(t, done)
-	stored := map[string]election.StoredSummary{}
+	texts := map[string]string{}
 	for _, n := range c.nodes {
-		text := c.pacemaker.Private(on.Node, n.Node, crm.StoredAttribute(c.resource))
-		if summary, valid := election.ParsePublishedSummary(text, ""); valid {
-			stored[n.Name] = summary
-		}
+		texts[n.Name] = c.pacemaker.Private(on.Node, n.Node, crm.StoredAttribute(c.resource))
 	}
-	s.Stored = probe.Answered(stored)
+	s.Stored = probe.Answered(election.ParsePublishedSummaries(texts, nil))
 	// The model's CIB has no fencing.
 	s.CIB.FenceDevices = []crm.FenceDevice{{Name: "fencing"}}
 	s.State.Instances = append(s.State.Instances, crm.Instance{Agent: "stonith:model", Role: crm.RoleStarted})

@@ -23,11 +23,9 @@ func (rk *Keeper) publishedOrReplaced(
 	ctx context.Context,
 ) (known map[string]election.StoredSummary, replaced []string, err error) {
 	texts, versions, err := rk.readAttributes(ctx)
-	known = map[string]election.StoredSummary{}
-	for node, text := range texts {
-		if summary, valid := election.ParsePublishedSummary(text, versions[node]); valid {
-			known[node] = summary
-		} else if _, wellFormed := election.ParsePublishedSummary(text, ""); wellFormed {
+	known = election.ParsePublishedSummaries(texts, versions)
+	for node := range election.ParsePublishedSummaries(texts, nil) {
+		if _, valid := known[node]; !valid {
 			replaced = append(replaced, node)
 		}
 	}
