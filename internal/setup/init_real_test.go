@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -13,6 +14,7 @@ import (
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/setup/hba"
 	"pgsqlms/internal/setup/local"
 )
@@ -52,6 +54,27 @@ func TestRealAConfigurationWithoutAlterSystemIsRefused(t *testing.T) {
 		assert.True(t, i.Refused())
 		i.Ctl("restart")
 	}
+}
+
+func TestRealInitKeepsTheSettingsOfARestoredBackup(t *testing.T) {
+	i := newInstance(t)
+	i.Layout.User.Home = i.Root
+	_, err := settings.Apply(t.Context(), i.Layout.Config, settings.List{"archive_command": "true"})
+	require.NoError(t, err)
+
+	p := i.lookedAt(InitOptions{})
+	require.NoError(t, p.prepareInstance(t.Context()))
+	for _, step := range p.Steps {
+		if strings.HasSuffix(step.Text, AutoConfigName) {
+			require.NoError(t, step.Do(t.Context(), nil))
+		}
+	}
+
+	_, err = settings.Apply(t.Context(), i.Layout.Config, nil) // as the new resource's agent does
+	require.NoError(t, err)
+	have, err := i.DB.Settings(t.Context(), "archive_command")
+	require.NoError(t, err)
+	assert.Equal(t, "true", have["archive_command"])
 }
 
 func (i *instance) tryLogins() error {

@@ -15,6 +15,7 @@ import (
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/pg/volumes"
 	"pgsqlms/internal/setup/local"
 	"pgsqlms/internal/setup/plan"
@@ -155,14 +156,14 @@ func (p *initPlanner) askRunning(ctx context.Context) {
 // server.
 func (p *initPlanner) prepareInstance(ctx context.Context) error {
 	p.chooseLogin(p.o.Password, false)
-	settings, err := p.settings()
+	wanted, err := p.settings()
 	if err != nil {
 		return err
 	}
 	l := p.Layout
 	on := p.hba().Current()
 	on.First = true
-	edits := append([]plan.Edit{p.SettingsEdit(settings)}, p.hba().AccessEdits(on, p.o.Clients)...)
+	edits := append([]plan.Edit{p.SettingsEdit(wanted)}, p.hba().AccessEdits(on, p.o.Clients)...)
 	dirs := []string{l.DataDir}
 	if p.isNew() {
 		p.addCreation(ctx)
@@ -170,9 +171,10 @@ func (p *initPlanner) prepareInstance(ctx context.Context) error {
 			p.AddLateEdit(e)
 		}
 	} else {
-		for _, s := range settings {
+		for _, s := range wanted {
 			edits = append(edits, p.ResetEdit(s.Name))
 		}
+		edits = append(edits, p.notesEdit())
 		for _, e := range edits {
 			p.AddEdit(e)
 		}
@@ -187,6 +189,15 @@ func (p *initPlanner) prepareInstance(ctx context.Context) error {
 	return p.Host().Prepare(ctx, dirs)
 }
 
+// notesEdit returns the edit that removes another cluster's notes, as a restored backup has them. The agent would
+// otherwise delete the settings that they list, such as archive_command, because the new resource does not have those.
+func (p *initPlanner) notesEdit() plan.Edit {
+	e := p.ResetEdit("pgsqlms.*")
+	e.Text = "keep the settings of an earlier cluster's pgsqlms config, as if ALTER SYSTEM had made them"
+	e.Change = func(old string) (string, error) { return settings.WithoutNotes(old), nil }
+	return e
+}
+
 // settings returns what init writes to postgresql.conf.
 func (p *initPlanner) settings() ([]conftext.Setting, error) {
 	n, err := p.needs(p.created.Params, p.Data.Control.Checksums || p.enablesChecksums() || p.isNew() && p.o.Checksums)
@@ -194,13 +205,13 @@ func (p *initPlanner) settings() ([]conftext.Setting, error) {
 		return nil, err
 	}
 	n.scram = len(p.o.Clients) > 0
-	settings := append(missingSettings(p.have, n), p.conninfo("", pg.Conninfo{}))
+	wanted := append(missingSettings(p.have, n), p.conninfo("", pg.Conninfo{}))
 	if p.isNew() && !p.IsDebian() { // the default depends on the build
-		settings = append(settings, conftext.Setting{
+		wanted = append(wanted, conftext.Setting{
 			Name: "unix_socket_directories", Value: strings.Join(slices.Compact([]string{p.Layout.Host, "/tmp"}), ", "),
 		})
 	}
-	return settings, nil
+	return wanted, nil
 }
 
 // checksumsByDefaultMajor is the first version whose initdb turns checksums on.
