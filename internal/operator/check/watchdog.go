@@ -28,7 +28,7 @@ func (j *checker) watchdogTimeouts() {
 		if sbd.SyncUnset {
 			j.Warn("sbd-sync-unset", WatchdogCheck, j.Node,
 				sbd.File+" lacks SBD_SYNC_RESOURCE_STARTUP: sbd may reset the node after a clean stop of Pacemaker",
-				"SBD_SYNC_RESOURCE_STARTUP=yes", diagnosis.FencingPage+", A clean stop")
+				"SBD_SYNC_RESOURCE_STARTUP=yes", "docs/manual-operations.md#let-sbd-recognize-a-clean-stop")
 		}
 		j.watchdogAndCorosync(sbd, sync)
 		j.watchdogWait(sbd, sync)
@@ -46,14 +46,14 @@ func (j *checker) watchdogAndCorosync(sbd crm.SBD, sync time.Duration) {
 			fmt.Sprintf("the qdevice's sync_timeout is %g s, and the watchdog's timeout %g s: sbd distrusts the "+
 				"quorum, so it resets the node, or keeps Pacemaker from starting", sync.Seconds(),
 				sbd.Timeout.Seconds()),
-			"a watchdog's timeout of at least sync_timeout", diagnosis.FencingPage+", SBD with a qdevice")
+			"a watchdog's timeout of at least sync_timeout", "docs/fencing.md#sbd-with-a-qdevice")
 	}
 	if d, err := j.Detection.Get(); err == nil && d.Token >= sbd.Timeout {
 		j.Warn("token-outlasts-watchdog", WatchdogCheck, j.Node,
 			fmt.Sprintf("Corosync's token is %g s, and the watchdog's timeout %g s: a stall that Corosync tolerates "+
 				"resets the node", d.Token.Seconds(), sbd.Timeout.Seconds()),
 			"a watchdog's timeout above the token", "lower the token, or raise SBD_WATCHDOG_TIMEOUT: "+
-				diagnosis.FencingPage+", Timeouts")
+				"docs/fencing.md#timeouts")
 	}
 }
 
