@@ -21,7 +21,7 @@ const (
 
 // plotted are the scenarios of the plot. The tables have all others.
 var plotted = []struct{ what, title string }{
-	{whatWatchdog, "Loss of the primary's node, with the quick start's watchdog"},
+	{whatWatchdog, "Loss of the primary's node, with a watchdog"},
 	{whatSwitchover, "Switchover"},
 	{whatKillPG, "Crash of the primary's PostgreSQL"},
 	{whatKillNode, "Loss of the primary's node, with simulated fencing"},
