@@ -140,7 +140,7 @@ func CommandManual(commands []Command, exits []CommandExit) string {
 		"Prints the commands. `pgsqlms COMMAND --help` prints those of one, with its flags and an example.")
 	p.item("`meta-data`", "Prints the meta-data: version, parameters and actions. Needs no cluster.")
 	p.item("`methods`", "Prints the names of the actions.")
-	p.item("`alert`", "Only Pacemaker calls this, for alerts: see monitoring.md in /usr/share/doc/pgsqlms/docs.")
+	p.item("`alert`", "Only Pacemaker calls this, for alerts: see hooks.md in /usr/share/doc/pgsqlms/docs.")
 	if len(exits) > 0 {
 		p.section("EXIT STATUS")
 		for _, e := range exits {

@@ -75,8 +75,8 @@ var warnings = []Warning{
 		"The last primary had not archived that WAL, and the new primary has removed it since. Take a new backup. If " +
 			"the old primary comes back diverged, `pgsqlms rejoin` there archives what it has"},
 	{[]string{"a restore from a backup before timeline ... may end at a skipped timeline number"},
-		"The archive may lack [the history file of a skipped number](backups.md#the-wal-archive). Repair the cause " +
-			"that the line names; the primary keeps trying"},
+		"The archive may lack [the history file of a skipped number](backups.md#skipped-timeline-numbers). Repair " +
+			"the cause that the line names; the primary keeps trying"},
 	{[]string{"the archive refuses ..."},
 		"A new primary archives the files that the last primary may have left unarchived. Nothing to do if " +
 			"`archive_command` refuses a file that is already in the archive. Check whether the last file named is " +
@@ -220,7 +220,7 @@ var warnings = []Warning{
 			"demotion or a restart in place fails. If it repeats, raise the timeout of `stop` or `demote`"},
 	{[]string{"the shutdown of ... is held up by"},
 		"PostgreSQL waits for the archive or for a receiver of WAL, and the agent ends that wait. Repair what is " +
-			"named. [What this means for the archive](backups.md#the-wal-archive)"},
+			"named. [What this means for the archive](backups.md#a-slow-archive)"},
 	{[]string{"the promotion of ... is held up by restore_command"},
 		"The archive does not answer. The standby is promoted with the WAL that it has"},
 	{[]string{
@@ -336,7 +336,7 @@ var warnings = []Warning{
 		"A step of that phase failed, such as the vote, the checkpoint or a change of `synchronous_standby_names`. " +
 			"The cause follows the colon. The transition goes on"},
 	{[]string{"alert: the promotion record does not tell of the", "alert: ...; using ..."},
-		"[The hook](monitoring.md#run-a-hook-at-each-promotion) runs without the timeline and LSN, or with the " +
+		"[The hook](hooks.md) runs without the timeline and LSN, or with the " +
 			"default of `hook_timeout`"},
 	{[]string{"promoted by hand: no node was asked whether it holds more WAL"},
 		"`crm_resource --force-promote` was used. Commits that only another node held are lost. Run `pgsqlms status` " +

@@ -45,7 +45,7 @@ var outsiderConditions = []Condition{
 		OfNode: func(d *Diagnosis, v *Node) []Case { return archiving(d, v, true) }},
 	{Code: UnarchivedNotKept, Check: "archiving", Level: LevelWarning, Shown: InCheck, Blocks: BlocksMoveTo,
 		OfNode: unarchivedNotKept},
-	{Code: "archive-gap", Check: "archiving", Level: LevelWarning, Shown: InStatus | InCheck,
+	{Code: "archive-gap", Check: "archiving", Level: LevelWarning, Shown: InStatus | InCheck | InAlerts,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			gaps, err := d.ArchiveGaps.Get()
 			from, to, _ := strings.Cut(gaps[v.Name], " ")
@@ -55,7 +55,7 @@ var outsiderConditions = []Condition{
 				"take a new backup; after one from a standby also: attrd_updater -p -D -n "+
 					shell.Word(crm.ArchiveGapAttribute(d.Resource.Name))+" -N "+shell.Word(v.Name))
 		}},
-	{Code: "streamed-archive-gap", Check: "archiving", Level: LevelWarning, Shown: InStatus | InCheck,
+	{Code: "streamed-archive-gap", Check: "archiving", Level: LevelWarning, Shown: InStatus | InCheck | InAlerts,
 		Find: func(d *Diagnosis) []Case { return streamedArchive(d, true) }},
 	{Code: "streamed-archive-only", Check: "archiving", Level: LevelWarning, Shown: InCheck,
 		Find: func(d *Diagnosis) []Case { return streamedArchive(d, false) }},

@@ -42,9 +42,9 @@ var (
 	prometheusSetup = task{"monitoring.md", "Prometheus and Grafana"}
 )
 
-// clients.md and monitoring.md in the quick start's cluster. HAProxy, PgBouncer, Prometheus and libpq's list of hosts
-// then find the primary again after a switchover and after the loss of its node. At the end, the hosts get the cluster
-// of cloud.md.
+// clients.md, monitoring.md and hooks.md in the quick start's cluster. HAProxy, PgBouncer, Prometheus and libpq's list
+// of hosts then find the primary again after a switchover and after the loss of its node. At the end, the hosts get the
+// cluster of cloud.md.
 func TestClientsOnHosts(t *testing.T) {
 	r := newHosts(t, "cr", lab.HostsEquipped)
 	c := r.quickStart()
@@ -101,7 +101,7 @@ func (r *reader) restrictHealthChecks() {
 // hookAndPause has one switchover serve both procedures. The pool's clients see no error, nor on the way back.
 func (c *clients) hookAndPause() {
 	r := c.r
-	hook, pause := task{"monitoring.md", "Run a hook at each promotion"}, task{
+	hook, pause := task{"hooks.md", "Run a hook at each promotion"}, task{
 		"clients.md", "Pause the pool for a switchover",
 	}
 	steps := r.stepsOf(hook)

@@ -22,7 +22,7 @@ func Command() cli.Command {
 		Purpose: "called by Pacemaker: when the primary's role has changed, run the administrator's hook",
 		Example: "pgsqlms alert --help               # Pacemaker runs this command; to set it up:\n" +
 			"pcs alert create path=/usr/sbin/pgsqlms id=pgsqlms\n" +
-			"pcs alert recipient add pgsqlms value=/usr/local/sbin/on-promotion   # docs/monitoring.md\n",
+			"pcs alert recipient add pgsqlms value=/usr/local/sbin/on-promotion   # docs/hooks.md\n",
 		Setup: func(*pflag.FlagSet) cli.Action { return runAlert },
 	}
 }
@@ -103,7 +103,7 @@ func runAlert(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
 	e := eventOf(c.Environ, c.Now())
 	switch {
 	case e.kind == "":
-		return cli.ExitUsage, cli.Usagef("is called by Pacemaker, which tells it what has happened: docs/monitoring.md")
+		return cli.ExitUsage, cli.Usagef("is called by Pacemaker, which tells it what has happened: docs/hooks.md")
 	case e.kind != "resource" || e.task != "promote" || e.failed:
 		return cli.ExitWell, nil
 	case c.UID() == 0:

@@ -211,6 +211,9 @@ func TestNagiosAndFailoverReadyLookAhead(t *testing.T) {
 		"sync_guard off": {func(f *survey.Survey) {
 			f.Resource.Params["sync_guard"] = "false"
 		}, cli.NagiosWarning, "sync_guard=false", true},
+		"a gap in the archive": {func(f *survey.Survey) {
+			f.ArchiveGaps = probe.Answered(map[string]string{"n1": "000000020000000000000017 00000002000000000000001A"})
+		}, cli.NagiosWarning, "the archive lacks WAL", true},
 		"low":                 {free("n3", 10<<30), cli.NagiosWarning, "n3: disk space is low", true},
 		"nearly full":         {free("n3", 1<<30), cli.NagiosWarning, "n3: a volume is nearly full", true},
 		"full on a standby":   {free("n3", 0), cli.NagiosCritical, "/srv/tables", false},
