@@ -40,15 +40,15 @@ var actions = []Action{
 	{Name: Start, Timeout: 60 * time.Second,
 		Short: "Starts the instance, always as a standby."},
 	{Name: Stop, Timeout: 60 * time.Second,
-		Short: "Stops the instance, and proves that nothing of it is left running."},
+		Short: "Stops the instance, and verifies that none of its processes is left running."},
 	{Name: Reload, Timeout: 20 * time.Second,
 		Short: "Writes the values of the parameter `settings`, and makes the instance read its configuration again. " +
-			"Called when a parameter that is not unique has changed."},
+			"Pacemaker calls this action when you change a parameter that is not marked as unique."},
 	{Name: Promote, Timeout: 30 * time.Second,
 		Short: "Makes the standby the primary, unless a better candidate is known or the switchover was cancelled."},
 	{Name: Demote, Timeout: 120 * time.Second,
-		Short: "Shuts the primary down cleanly and starts it as a standby. In a switchover, that start follows the " +
-			"promotion."},
+		Short: "Shuts the primary down cleanly and starts it as a standby. In a switchover, the old primary is " +
+			"started only after the new primary has been promoted."},
 	{Name: Monitor, Role: RolePromoted, Timeout: 10 * time.Second, Interval: time.Second,
 		Short: "Finds out whether the instance runs and in which role. On the primary, keeps the promotion scores up " +
 			"to date."},
@@ -56,10 +56,10 @@ var actions = []Action{
 		Short: "Finds out whether the instance runs and in which role. After a switchover, starts the old primary as " +
 			"a standby."},
 	{Name: Notify, Timeout: 60 * time.Second,
-		Short: "Prepares and cleans up around the other actions: the vote before a promotion, the checkpoint before " +
-			"a demotion."},
+		Short: "Runs on the nodes before and after a start, stop, promotion or demotion. For example, the nodes vote " +
+			"before a promotion, and the primary makes a checkpoint before its demotion."},
 	{Name: MetaData, Timeout: 5 * time.Second,
-		Short: "Prints the meta-data."},
+		Short: "Prints the description of the parameters and actions that Pacemaker reads, in XML."},
 	{Name: ValidateAll, Timeout: 5 * time.Second,
 		Short: "Checks the parameters and the instance's configuration."},
 	{Name: Methods, Timeout: 5 * time.Second,

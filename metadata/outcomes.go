@@ -35,23 +35,24 @@ func Outcomes() []Outcome { return slices.Clone(outcomes) }
 var exitCodes = []ExitCode{
 	{0, "SUCCESS", "the action has succeeded; for a monitor, the instance runs as a standby", "goes on"},
 	{1, "ERR_GENERIC", "the action has failed",
-		"recovers the instance. It bans the node after a failed start, and fences the node after a failed stop"},
+		"recovers the instance. After a failed start it keeps PostgreSQL off the node, and after a failed stop it " +
+			"fences the node"},
 	{2, "ERR_ARGS", "a parameter, PostgreSQL's configuration or the data on this node is wrong, or its storage hangs",
-		"moves the instance away from this node"},
-	{3, "ERR_UNIMPLEMENTED", "there is no such action", "moves the instance away from this node"},
+		"keeps PostgreSQL stopped on this node"},
+	{3, "ERR_UNIMPLEMENTED", "there is no such action", "keeps PostgreSQL stopped on this node"},
 	{4, "ERR_PERM", "a file or directory is not accessible to the system user, or has the wrong owner or mode",
-		"moves the instance away from this node"},
+		"keeps PostgreSQL stopped on this node"},
 	{5, "ERR_INSTALLED", "a binary or the system user is missing on this node, or a version does not fit",
-		"moves the instance away from this node"},
-	{6, "ERR_CONFIGURED", "the resource is configured wrongly, for all nodes alike", "stops the whole clone"},
+		"keeps PostgreSQL stopped on this node"},
+	{6, "ERR_CONFIGURED", "the resource is configured wrongly, for all nodes alike", "stops PostgreSQL on all nodes"},
 	{7, "NOT_RUNNING", "the instance does not run", "starts the instance, if it should run"},
 	{8, "RUNNING_PROMOTED", "the instance runs as the primary", "goes on"},
 	{9, "FAILED_PROMOTED", "the instance was the primary, and has failed",
-		"demotes, stops and starts the instance, then promotes the best one"},
+		"demotes, stops and starts the instance, and then promotes the node with the best score"},
 	{190, "DEGRADED", "a monitor has found a running standby, but you should check the exit reason",
-		"goes on, and shows the reason (since 2.0.5)"},
+		"goes on, and shows the reason (since Pacemaker 2.0.5)"},
 	{191, "DEGRADED_PROMOTED", "a monitor has found a running primary, but you should check the exit reason",
-		"goes on, and shows the reason (since 2.0.5)"},
+		"goes on, and shows the reason (since Pacemaker 2.0.5)"},
 }
 
 var outcomes = []Outcome{

@@ -58,8 +58,9 @@ const RepairProcess = "repair-standby"
 // Parameters returns the agent's parameters in the order in which they are shown.
 func Parameters() []Parameter { return slices.Clone(parameters) }
 
-const unparsedSync = "If the value cannot be parsed, the agent leaves `synchronous_standby_names` as it is, unless " +
-	"the primary runs without a synchronous standby."
+const unparsedSync = "If the value cannot be parsed, the agent leaves `synchronous_standby_names` as it is. The " +
+	"exception is a primary that runs without a synchronous standby: the agent then manages the setting with default " +
+	"values, so that a returning standby becomes synchronous again."
 
 // Names, types and defaults are those of PAF, so that an existing resource keeps its meaning; those from sync_guard to
 // settings are new.
@@ -95,8 +96,8 @@ var parameters = []Parameter{
 		Short: "Socket directory or host name to connect to",
 		Long: "The directory of the instance's Unix socket, or a host name or address of this node at which the " +
 			"instance listens. The packages of Debian and of the PGDG place the socket in `/var/run/postgresql`. The " +
-			"agent accepts no answer from another instance, from a virtual IP on another node, or from a connection " +
-			"pooler.",
+			"agent verifies that it is connected to this node's own instance, so do not name a virtual IP or a " +
+			"connection pooler.",
 	},
 	{
 		Name: PGPort, Type: TypeInteger, Default: "5432",
@@ -112,8 +113,9 @@ var parameters = []Parameter{
 		Limits: []string{
 			"If the primary is lost and no standby was within the limit, no standby is promoted. To promote the best " +
 				"standby anyway, set the parameter to 0.",
-			"The limit does not apply if nothing can be lost. That is the case if the votes prove that the standby " +
-				"holds every acknowledged commit, or if the primary was shut down and the standby holds all its WAL.",
+			"The limit does not apply if nothing can be lost. That is the case if the election proves that the " +
+				"standby holds every acknowledged commit, or if the primary was shut down and the standby holds all " +
+				"its WAL.",
 		},
 	},
 	{
@@ -123,9 +125,10 @@ var parameters = []Parameter{
 			"replication, a commit is acknowledged when it is on the primary and on as many standbys as " +
 			"`synchronous_standby_names` asks for.",
 		Cases: []Case{
-			{"true", "", "If the primary is lost, the promotion waits until enough nodes have voted to give that " +
-				"proof. The status names the awaited nodes, and the promotion continues automatically when they are " +
-				"back. `pgsqlms failover` ends one such wait."},
+			{"true", "", "If the primary is lost, the promotion waits until enough nodes have voted, that is, " +
+				"reported how much WAL they hold. `pgsqlms status` names the nodes that are missing, and the " +
+				"promotion continues automatically when they are back. `pgsqlms failover` forces a single promotion " +
+				"without them."},
 			{"false", "", "The best available standby is promoted at once, and acknowledged commits may be lost."},
 		},
 		Limits: []string{
@@ -135,31 +138,36 @@ var parameters = []Parameter{
 	{
 		Name: AfterCrash, Type: TypeString, Default: AfterCrashAuto,
 		Short: "After a crash of the primary: auto, recover or failover",
-		Long: "Decides whether a crashed primary is restarted in place or replaced by a standby, if its node has " +
-			"survived. A restart has to replay the WAL since the last checkpoint. No client can write until the " +
-			"replay ends or a standby is promoted.",
+		Long: "Decides what happens if the primary's PostgreSQL crashes while its node keeps running: PostgreSQL is " +
+			"either restarted in place, or replaced by a standby. A restart has to replay the WAL since the last " +
+			"checkpoint. No client can write until the replay ends or a standby is promoted.",
 		Cases: []Case{
 			{AfterCrashAuto, "with up to 200 MB to replay, or without a standby",
-				"The agent restarts PostgreSQL in place. After a second crash within 5 minutes, Pacemaker restarts " +
-					"it."},
+				"The agent restarts PostgreSQL in place. If it crashes again within 5 minutes, Pacemaker restarts it " +
+					"as a standby, and an election chooses the primary."},
 			{AfterCrashAuto, "with more to replay",
 				"A standby that is known to hold every acknowledged commit is promoted. Without such a standby, the " +
 					"cluster waits for the replay."},
 			{AfterCrashRecover, "with any amount to replay",
-				"PostgreSQL is restarted in place. After a second crash within 5 minutes, Pacemaker restarts it."},
+				"PostgreSQL is restarted in place. If it crashes again within 5 minutes, Pacemaker restarts it as a " +
+					"standby, and an election chooses the primary."},
 			{AfterCrashFailover, "with synchronous replication",
 				"A standby is promoted at once if it is proved to hold every acknowledged commit."},
 			{AfterCrashFailover, "with asynchronous replication",
 				"A standby is promoted at once. Commits that no standby has received are lost."},
-			{AfterCrashFailover, "if only a backend has crashed, and the postmaster runs on",
-				"A standby is promoted only with more than 500 MB to replay, as `auto` does for a backend."},
+			{AfterCrashFailover, "if only a backend has crashed and the postmaster still runs",
+				"PostgreSQL recovers by itself, and a standby is promoted only if there is more than 500 MB to " +
+					"replay. `auto` treats the crash of a backend in the same way."},
 		},
 		Limits: []string{
 			"With `auto`, the threshold is 500 MB instead of 200 MB if replication is asynchronous. It is also 500 " +
-				"MB if there are too few standbys to elect a primary and acknowledge its commits, as with two nodes.",
-			"The agent restarts the primary in place only if the primary's WAL reaches as far as the standbys have " +
-				"flushed. It queries the standbys as `pgsqlms status` does.",
-			"If the monitor has an `on-fail` other than `restart`, the agent leaves the crash to that monitor.",
+				"MB if the standbys cannot do without the crashed node, as in a cluster of two nodes: they are too " +
+				"few to elect a new primary, or to acknowledge its commits.",
+			"The agent restarts the primary in place only if the primary still has all the WAL that the standbys " +
+				"have flushed. To find that out, the agent connects to the standbys in the same way as `pgsqlms " +
+				"status`.",
+			"If you have set the monitor's option `on-fail` to anything but `restart`, the agent does not handle the " +
+				"crash itself. The next monitor reports the crash, and Pacemaker reacts as `on-fail` says.",
 			"After a failover, the crashed node may hold WAL that the new primary lacks. The node then needs an " +
 				"automatic repair or `pgsqlms rejoin`.",
 		},
@@ -167,9 +175,9 @@ var parameters = []Parameter{
 	{
 		Name: Sync, Type: TypeString,
 		Short: "Managed synchronous_standby_names: strict or prefer",
-		Long: "Lets the agent manage `synchronous_standby_names`, with `ALTER SYSTEM` and a reload. Commits then " +
-			"wait for any one of the standbys that stream, and not for a standby that was stopped or lost. The " +
-			"values differ in what happens when no standby is left.",
+		Long: "Lets the agent manage `synchronous_standby_names`, with `ALTER SYSTEM` and a reload. A commit then " +
+			"waits for any one of the streaming standbys, and the agent takes stopped or lost standbys out of the " +
+			"setting. The values differ in what happens when no standby is left.",
 		Cases: []Case{
 			{SyncStrict, "", "Commits wait until a standby is back. `true` means the same."},
 			{SyncPrefer, "", "The primary runs without a synchronous standby as soon as all standbys are stopped, " +
@@ -185,30 +193,31 @@ var parameters = []Parameter{
 	},
 	{
 		Name: SyncStandbys, Type: TypeString,
-		Short: "With sync: for how many standbys commits wait, and for which",
-		Long: "With `sync`, says for how many standbys commits wait, and for which. Write it like " +
-			"`synchronous_standby_names`, with the names of nodes: `ANY 2 (*)`, or `FIRST 1 (n1, n2, n3)`. If it is " +
-			"not set, `ANY 1 (*)` applies. The agent leaves out the primary, and standbys that were stopped or lost.",
+		Short: "With sync: how many standbys a commit waits for, and which",
+		Long: "If `sync` is set, this parameter says how many standbys a commit waits for, and which ones. Write it " +
+			"like `synchronous_standby_names`, with the names of nodes: `ANY 2 (*)`, or `FIRST 1 (n1, n2, n3)`. If " +
+			"it is not set, `ANY 1 (*)` applies. The agent leaves out the primary, and standbys that were stopped or " +
+			"lost.",
 		Limits: []string{
-			"If fewer standbys are left than the list asks for, commits wait with `sync=strict`. With `sync=prefer` " +
-				"they go on, with standbys outside the list or with fewer standbys.",
-			"If the list names too few nodes besides the primary, all standbys count. For example, after `n2` is " +
-				"promoted, `ANY 1 (n2)` makes commits wait for any one of the other nodes.",
+			"If fewer standbys are left than the list asks for, commits wait with `sync=strict`. With `sync=prefer`, " +
+				"commits continue: they wait for standbys that the list does not name, or for fewer standbys.",
+			"If the list names too few nodes besides the primary, any standby may acknowledge a commit. For example, " +
+				"after `n2` is promoted, `ANY 1 (n2)` makes commits wait for any one of the other nodes.",
 			"Commits never wait for more standbys than there are other nodes.",
 			unparsedSync,
 		},
 	},
 	{
 		Name: SyncOutsiders, Type: TypeString,
-		Short: "Standbys outside the cluster whose WAL restore_command reaches",
-		Long: "Names synchronous standbys outside the cluster by their `application_name`, separated by commas, " +
-			"such as `barman_receive_wal`. If an election needs the vote of such a standby, the candidate fetches " +
-			"that standby's WAL with `restore_command` instead. If the candidate cannot fetch the WAL, the promotion " +
-			"waits.",
+		Short: "Synchronous standbys outside the cluster, such as Barman",
+		Long: "Names synchronous standbys outside the cluster by their `application_name`, separated by commas, such " +
+			"as `barman_receive_wal`. Such a standby cannot vote in an election. So if it may hold commits that the " +
+			"nodes lack, the node that is to be promoted fetches that standby's WAL with `restore_command`. If the " +
+			"node cannot fetch the WAL, the promotion waits.",
 		Limits: []string{
-			"On every node, `restore_command` must reach all WAL that the standby has flushed, and must exit with 1 " +
-				"only for a file that does not exist. Otherwise acknowledged commits may be lost. `pgsqlms check` " +
-				"tries the command.",
+			"On every node, `restore_command` must be able to fetch all WAL that the standby has flushed, and must " +
+				"exit with 1 only for a file that does not exist. Otherwise acknowledged commits may be lost. " +
+				"`pgsqlms check` tries the command.",
 			"The last segment may have the suffix `.partial`: the agent asks for that name, too.",
 			"The standby must also be named in `synchronous_standby_names` or in `sync_standbys`.",
 		},
@@ -218,7 +227,8 @@ var parameters = []Parameter{
 		Short: "Automatic repair of a standby that cannot follow: off, rewind or copy",
 		Long: "Decides whether the agent repairs a standby that can never follow the primary again. Such a standby " +
 			"holds WAL that the primary lacks, or lacks WAL that the primary has removed. With `rewind` or `copy`, " +
-			"the agent also clears the failures that keep PostgreSQL off a node whose data needs no repair.",
+			"the agent also helps a node whose data needs no repair: if Pacemaker keeps PostgreSQL stopped there " +
+			"because of earlier failures, the agent clears those failures.",
 		Cases: []Case{
 			{RepairOff, "", "The standby waits for `pgsqlms rejoin`. `false` means the same."},
 			{RepairRewind, "", "The agent runs `pg_rewind`, as `pgsqlms rejoin` does. `true` means the same."},
@@ -226,24 +236,26 @@ var parameters = []Parameter{
 				"`pg_basebackup`."},
 		},
 		Limits: []string{
-			"The agent never repairs a node that may hold acknowledged commits, such as a primary that ran without a " +
-				"standby. `pgsqlms status` reports such a node as an error. Asynchronous commits that a failover has " +
-				"lost do not usually prevent a repair.",
+			"The agent never repairs a node that may hold acknowledged commits which the primary lacks, such as a " +
+				"former primary that ran without a standby. `pgsqlms status` reports such a node as an error. But " +
+				"the agent usually does repair a node that holds only asynchronous commits which were lost in a " +
+				"failover.",
 			"Only one node of the cluster is repaired at a time.",
 			"Unless `repair_in_place` is set, a repair needs disk space for the old data beside the new data.",
-			"`repair_attempts` limits how often the agent tries, and `repair_keep` how many old data directories stay.",
+			"`repair_attempts` limits how often the agent tries, and `repair_keep` limits how many old data " +
+				"directories are kept.",
 		},
 	},
 	{
 		Name: RepairAttempts, Type: TypeInteger, Default: "3",
-		Short: "With repair: the most repairs of one node from one primary in 24 hours",
-		Long: "The number of automatic repairs that one node may have from one primary in 24 hours; at least 1. If " +
-			"the node needs more, the agent gives up, and the standby waits for `pgsqlms rejoin` or for the next " +
-			"promotion.",
+		Short: "With repair: how often a node may be repaired in 24 hours",
+		Long: "How often the agent may repair one node within 24 hours; at least 1. Each promotion starts a new " +
+			"count. If the node needs more, the agent gives up, and the standby waits for `pgsqlms rejoin` or for " +
+			"the next promotion.",
 		Limits: []string{
 			"A failed repair counts, too, unless it has failed for the same reason as the repair before it.",
-			"A repair that was interrupted, or has lost the primary, does not count. The agent gives up after ten of " +
-				"those.",
+			"A repair does not count if it was interrupted, or if the primary was lost meanwhile. But the agent also " +
+				"gives up after ten such repairs.",
 		},
 	},
 	{
@@ -251,19 +263,21 @@ var parameters = []Parameter{
 		Short: "With repair: how many old data directories a node keeps",
 		Long: "The number of old data directories that a node keeps from automatic repairs; at least 1. After a " +
 			"repair, the agent removes the directories beyond this number, and with them any commits that only this " +
-			"node had. Directories without WAL of their own go first, then the oldest.",
+			"node had. The agent first removes directories that had not diverged, because the primary has everything " +
+			"in them, and then the oldest ones.",
 		Limits: []string{
 			"The old data of the last repair always stays.",
-			"Data that a manual `pgsqlms rejoin` has kept stays, and does not count.",
+			"If you run `pgsqlms rejoin` yourself, the agent neither counts nor removes the old data that the " +
+				"command keeps.",
 			"If the value cannot be parsed, nothing is removed.",
 		},
 	},
 	{
 		Name: RepairInPlace, Type: TypeBoolean, Default: "false",
 		Short: "With repair: work in the data directory, and keep only the diverged WAL",
-		Long: "With `true`, an automatic repair does what `pgsqlms rejoin --in-place` does. That also works with a " +
-			"data directory that is a mount point, with tablespaces, and with a linked `pg_wal`. Of the old data, " +
-			"only the diverged WAL is kept. Together with a base backup, that WAL gives the lost rows back.",
+		Long: "With `true`, an automatic repair does what `pgsqlms rejoin --in-place` does. Such a repair also works " +
+			"if the data directory is a mount point, has tablespaces, or has a symbolic link as `pg_wal`. Of the old " +
+			"data, only the diverged WAL is kept. You can recover the lost rows from that WAL and a base backup.",
 		Limits: []string{
 			"If both the primary and another standby hold the WAL up to the point where this node diverged, the " +
 				"repair makes no copy. An interrupted `pg_rewind` then leaves the data unusable, and the next repair " +
@@ -274,10 +288,10 @@ var parameters = []Parameter{
 	},
 	{
 		Name: Slots, Type: TypeBoolean, Default: "false",
-		Short: "Keep WAL for standbys that are away, on every node",
+		Short: "On every node, keep WAL for standbys that are away",
 		Long: "With `true`, each node has a physical replication slot for every other node that has streamed, and " +
-			"advances the slot as that node receives WAL. So a standby that was away finds its WAL again, even after " +
-			"a failover. The slots of a node that has left the cluster are dropped.",
+			"advances the slot as that node receives WAL. So a standby that was away can still get the WAL that it " +
+			"needs, even after a failover. The slots of a node that has left the cluster are dropped.",
 		Limits: []string{
 			"`max_slot_wal_keep_size` limits the WAL that is kept. Without that setting, and before PostgreSQL 13, " +
 				"no slot is made.",
@@ -287,10 +301,10 @@ var parameters = []Parameter{
 	{
 		Name: PermanentSlots, Type: TypeString,
 		Short: "Replication slots of servers outside the cluster, kept on every node",
-		Long: "Names of replication slots that every node keeps, separated by commas, such as the slot of Barman. " +
-			"On the primary, only a slot's consumer advances it; the standbys follow once a minute. So the consumer " +
-			"finds its WAL after a failover, and an old primary releases WAL like any standby. This does not need " +
-			"the parameter `slots`.",
+		Long: "A comma-separated list of replication slots that every node keeps, such as the slot of Barman. On the " +
+			"primary, such a slot advances only as its consumer reads. Once a minute, the standbys advance their own " +
+			"slots to the same position. So the consumer can continue after a failover, and the slot of a former " +
+			"primary does not pile up WAL. The parameter also works without `slots=true`.",
 		Limits: []string{
 			"Set `max_slot_wal_keep_size`. Otherwise a consumer that stays away fills the disks of all nodes.",
 			"If you remove a name, the standbys drop that slot, but the primary keeps it.",
@@ -299,24 +313,26 @@ var parameters = []Parameter{
 	{
 		Name: LogicalFailover, Type: TypeBoolean, Default: "false",
 		Short: "Let the consumers of logical slots go on after a failover",
-		Long: "With `true`, the agent sets `synchronized_standby_slots` on each node with `ALTER SYSTEM`. A " +
-			"logical slot with `failover=true` then delivers only changes that are as safe as an acknowledged " +
-			"commit. If a standby is lost and commits go on, the slot goes on too. If the new primary has such a " +
-			"slot, a former primary drops its own, so that PostgreSQL can copy the slot from the new primary.",
+		Long: "With `true`, the agent sets `synchronized_standby_slots` on each node with `ALTER SYSTEM`. A logical " +
+			"slot with `failover=true` then delivers only changes that are as safe as an acknowledged commit. If a " +
+			"standby is lost and commits continue without it, the slot also continues to deliver changes. After a " +
+			"failover or switchover, the former primary drops each such slot that the new primary has too, so that " +
+			"PostgreSQL can copy the slot from the new primary.",
 		Limits: []string{
 			"The parameter needs PostgreSQL 17 or newer, and `slots=true`.",
-			"PostgreSQL needs further settings to copy slots, which `pgsqlms check` names.",
+			"PostgreSQL copies slots to the standbys only with further settings. `pgsqlms check` names those settings.",
 		},
 	},
 	{
 		Name: PauseRestoreCommand, Type: TypeBoolean, Default: "false",
 		Short: "Do not wait for restore_command while the primary changes",
-		Long: "With `true`, the standbys do not call `restore_command` during a switchover or failover. Nor do " +
-			"they call it while commits wait for them and the primary has the WAL that they need. The candidate asks " +
-			"the archive once: for the next timeline and, in a failover, for more WAL.",
+		Long: "With `true`, the standbys do not call `restore_command` during a switchover or failover. A standby " +
+			"also skips the command while commits wait for that standby, provided that the primary has the WAL that " +
+			"the standby needs. The node that is to be promoted still checks once whether the archive has the next " +
+			"timeline's history file or, in a failover, more WAL.",
 		Limits: []string{
-			"The parameter takes effect at each instance's next start. The instance then gets the agent as its " +
-				"`restore_command`, and the agent runs the command from your configuration files.",
+			"The parameter takes effect at each instance's next start. PostgreSQL then calls the agent as its " +
+				"`restore_command`, and the agent runs the `restore_command` that your configuration files set.",
 			"`SHOW restore_command` therefore shows the agent. `pgsqlms config show` and `pg_file_settings` show " +
 				"your command.",
 		},
@@ -326,27 +342,28 @@ var parameters = []Parameter{
 		Short: "PostgreSQL settings for all nodes",
 		Long: "The PostgreSQL settings for all nodes. Change them with `pgsqlms config set` and `pgsqlms config " +
 			"unset`, which validate first. The agent keeps the settings in `postgresql.auto.conf` on every node, and " +
-			"reloads. The value consists of words of the form `name=value`, quoted as for a shell. The word " +
+			"reloads. The value consists of words of the form `name=value`, quoted as for a shell. The entry named " +
 			"`pgsqlms.hba` holds the rules of `pgsqlms config hba`.",
 		Limits: []string{
-			"The agent leaves out a setting with which PostgreSQL would not start, and `pgsqlms status` reports that " +
-				"setting.",
+			"If a setting would keep PostgreSQL from starting, the agent does not apply that setting, and `pgsqlms " +
+				"status` reports it.",
 		},
 	},
 	{
 		Name: RemotePrimary, Type: TypeString,
 		Short: "Address of the primary at another site",
 		Long: "While this parameter is set, the standbys stream from the host that it names, and hold no election. " +
-			"If it names several hosts, separated by commas, they stream from the primary among them. `pgsqlms site " +
-			"follow` sets the parameter, and `pgsqlms site promote` removes it; do not change it by hand.",
+			"If the parameter names several hosts, separated by commas, the standbys stream from the host that is " +
+			"the primary. `pgsqlms site follow` sets the parameter, and `pgsqlms site promote` removes it; do not " +
+			"change it by hand.",
 	},
 	{
 		Name: RecoveryTemplate, Type: TypeString, DefaultFrom: "`recovery.conf.pcmk` in the directory `pgdata`",
 		Unique: true,
 		Short:  "Template of recovery.conf, which must not exist",
-		Long: "If this file exists, the agent refuses to start the instance. PAF copies the file to " +
-			"`recovery.conf` for PostgreSQL 11 and older, which this agent does not support. PostgreSQL 12 and newer " +
-			"take these settings from `postgresql.conf`.",
+		Long: "If this file exists, the agent refuses to start the instance. The parameter comes from PAF, the agent " +
+			"that pgsqlms replaces, which copies the file to `recovery.conf` for PostgreSQL 11 and older. pgsqlms " +
+			"supports only PostgreSQL 12 and newer, which take the recovery settings from `postgresql.conf`.",
 	},
 	{
 		Name: StartOpts, Type: TypeString,

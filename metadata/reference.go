@@ -30,13 +30,15 @@ func Reference(f Facts) string {
 	b.WriteString(whatIsChecked)
 	writeScoresSection(&b, f.Scores)
 	b.WriteString("\n## What is kept in the cluster\n\nRESOURCE stands for the name of the resource, such as " +
-		"`pgsqld`. The agents also exchange private node attributes, which are internal and not in the CIB.\n\n")
+		"`pgsqld`. The list omits the private node attributes, which the agents use only among themselves, and which " +
+		"are not in the CIB.\n\n")
 	for _, a := range attributes {
 		if a.Kind != private {
 			writeEntry(&b, code(a.Name)+" ("+a.Kind+")", a.Meaning+".")
 		}
 	}
-	return document("Parameters and actions of ocf:heartbeat:pgsqlms", "This page describes the resource agent. "+
+	return document("Parameters and actions of ocf:heartbeat:pgsqlms", "This page describes the resource agent, the "+
+		"part of pgsqlms that Pacemaker calls. [The glossary](pacemaker.md#glossary) explains Pacemaker's terms. "+
 		"Other pages list the [commands and metrics](reference-commands.md), the [JSON fields](reference-json.md), "+
 		"and the [problem codes, exit reasons and warnings](reference-messages.md).", b.String())
 }
@@ -90,15 +92,18 @@ func InternalReference() string {
 }
 
 const (
-	messagesHead = "Look a message up by where you have seen it.\n\n" +
+	messagesHead = "To look a message up, choose the section by where you saw the message. [The " +
+		"glossary](pacemaker.md#glossary) explains Pacemaker's terms.\n\n" +
 		"| Seen in | Section |\n|---|---|\n" +
 		"| an alert, a metric, or the JSON of `status` and `explain` | Problem codes |\n" +
 		"| `pgsqlms check` | Checks |\n" +
 		"| a failed action in `pcs status` | Exit reasons, Exit codes |\n" +
 		"| Pacemaker's log | Warnings |"
-	codesHead = "\n## Problem codes\n\nThese are the values of `code` in the metrics and in JSON, for problems, " +
-		"notices and unknowns. Run `pgsqlms status` first: it separates causes from their results, and prints " +
-		"commands with your cluster's names. Run `rejoin` and `join` on the affected node.\n\n"
+	codesHead = "\n## Problem codes\n\n`pgsqlms status` reports problems, notices, and facts that it could not " +
+		"determine. Each has one of these codes, which the metrics and JSON show as `code`. Run `pgsqlms status` " +
+		"first: it separates causes from their consequences, and prints the commands with the names of your nodes " +
+		"and resources filled in. If an entry advises `pgsqlms rejoin` or `pgsqlms join`, run that command on the " +
+		"affected node.\n\n"
 	checksHead = "\n## Checks\n\n`pgsqlms check` lists each finding under one of these names; in JSON, the name is " +
 		"in the field `check`. The finding itself has the exact cause and remedy. The level `unknown` means that the " +
 		"check could not be made.\n\n"
@@ -116,23 +121,28 @@ func writeProblemsSection(b *strings.Builder, head string, problems []Problem) {
 }
 
 const whatIsChecked = "\n## What is checked, and when\n\n" +
-	"- A start checks everything, and refuses before PostgreSQL runs. If a parameter that the start does not need is " +
-	"wrong, such as `maxlag`, the start only warns. `validate-all` refuses such a value, too.\n" +
+	"- The action `start` checks the parameters and the configuration first, and does not start PostgreSQL if it " +
+	"finds a mistake. But if the mistake is in a parameter that a start does not need, such as `maxlag`, `start` " +
+	"only warns. `validate-all` fails on every wrong value.\n" +
 	"- A monitor only warns of a wrong parameter. A running instance keeps running, and a healthy primary stays the " +
 	"primary.\n" +
-	"- A stop checks only what it needs, and succeeds whatever the parameters say. It fails if it cannot prove that " +
-	"nothing runs.\n" +
-	"- [Exit code](reference-messages.md#exit-codes) 6 stops the whole clone, so the agent uses it only for a " +
-	"mistake that affects all nodes. The codes 2, 4 and 5 keep the instance away from one node.\n" +
-	"- If a check runs out of time, or its process is killed, the exit code is 1. With Pacemaker's defaults, code 1 " +
-	"bans a node only after a failed start, and fences the node only after a failed stop.\n"
+	"- The action `stop` does not fail because of a wrong parameter. It fails if it cannot prove that the instance's " +
+	"processes have ended.\n" +
+	"- [Exit code](reference-messages.md#exit-codes) 6 makes Pacemaker stop PostgreSQL on all nodes, so the agent " +
+	"uses that code only for a mistake that affects all nodes. After the codes 2, 4 and 5, Pacemaker keeps " +
+	"PostgreSQL stopped only on the node where the action has failed.\n" +
+	"- If a check runs out of time, or its process is killed, the exit code is 1. By default, Pacemaker then " +
+	"recovers the instance. But after a failed start it keeps PostgreSQL off that node, and after a failed stop it " +
+	"fences the node.\n"
 
 // These begin the lists of parameters and actions, in the reference and in the manual page.
 const (
-	parametersHead = "No parameter is required. Changing a parameter that is marked as unique restarts PostgreSQL. " +
-		"If you change any other, Pacemaker calls `reload`, and the new value applies from the next action on. " +
-		"The defaults are the agent's: `pgsqlms init` sets other values for some parameters, such as `sync`."
-	actionsHead = "The timings are suggestions, and the least that should be set."
+	parametersHead = "No parameter is required. If you change a parameter whose type is marked as unique, Pacemaker " +
+		"restarts PostgreSQL. If you change any other parameter, Pacemaker only calls the action `reload`, and the " +
+		"agent uses the new value from its next action on. A default applies if the parameter is not set; `pgsqlms " +
+		"init` sets some parameters, such as `sync`, to other values."
+	actionsHead = "Pacemaker controls PostgreSQL by calling these actions of the agent. The timeouts and intervals " +
+		"are the recommended ones; do not set lower values."
 )
 
 func writeParametersSection(b *strings.Builder) {
@@ -221,20 +231,23 @@ func writeReasonsSection(b *strings.Builder, reasons []Reason) {
 		return
 	}
 	b.WriteString("\n## Exit reasons\n\nPacemaker shows the reason of a failed action in `crm_mon` and `pcs status`; " +
-		"the agent logs it as well. Each entry has the reason's name, its [exit code](#exit-codes) and its text, in " +
-		"which an ellipsis stands for what was found. A primary exits with 191 instead of 190. For a parameter's " +
-		"wrong value, only `validate-all` exits with 6; a start or a monitor logs a warning.\n\n")
+		"the agent logs it as well. Each entry has the reason's name, its [exit code](#exit-codes) in parentheses, " +
+		"and its text. An ellipsis stands for a part that varies, such as a path or a value. Where an entry says " +
+		"190, the code is 191 on the primary. Where an entry says 6 for a parameter's wrong value, only the action " +
+		"`validate-all` fails; a start or a monitor just logs a warning. In the commands, replace RESOURCE and CLONE " +
+		"by your names, such as `pgsqld` and `pgsqld-clone`.\n\n")
 	for _, r := range reasons {
 		writeEntry(b, fmt.Sprintf("`%s` (%d)", r.Name, r.Code), verb.ReplaceAllString(r.Text, "…"), toDo+r.Help)
 	}
 }
 
 func writeWarningsSection(b *strings.Builder) {
-	b.WriteString("\n## Warnings\n\nA line of the log with `WARNING` means that the action went on. Each entry " +
-		"gives the beginnings of such lines, their meaning, and what to do. Some lasting problems are logged only " +
-		"once. The agent also logs a node's new status as a warning, which `pgsqlms status` explains.\n\n" +
-		"pacemaker-attrd and pacemaker-based are processes of Pacemaker. If an entry names one, read Pacemaker's log " +
-		"on the node that has logged the warning.\n")
+	b.WriteString("\n## Warnings\n\nThe agent logs a line with `WARNING` if it meets a problem, but can continue its " +
+		"action. Each entry shows how such a line begins, what it means, and what to do. Some lasting problems are " +
+		"logged only once. The agent also logs a warning when it reports a new problem of a node to the cluster; " +
+		"`pgsqlms status` explains those problems.\n\nTwo processes of Pacemaker are often named: pacemaker-attrd " +
+		"keeps the node attributes, such as scores and votes, and pacemaker-based keeps the CIB. To check one of " +
+		"them, read its lines in Pacemaker's log, on the node that has logged the warning.\n")
 	for _, w := range warnings {
 		fmt.Fprintf(b, "\n- `%s`\n\n  %s.\n", strings.Join(w.Texts, "`,\n  `"), w.Help)
 	}
@@ -246,7 +259,8 @@ func writeScoresSection(b *strings.Builder, scores []Score) {
 	}
 	b.WriteString("\n## Promotion scores\n\n`crm_mon -1 -A` shows the scores as `master-RESOURCE`. Pacemaker " +
 		"promotes the node with the highest score. It never promotes a node whose score is negative or missing, " +
-		"unless a location constraint outweighs the score.\n\n")
+		"unless a location constraint (a rule that prefers a node) adds enough to the score. `-INFINITY` is " +
+		"Pacemaker's lowest score, which no constraint can outweigh.\n\n")
 	for _, s := range scores {
 		writeEntry(b, code(strconv.Itoa(s.Value)), "The node "+s.Meaning+".")
 	}
@@ -318,9 +332,15 @@ func JSONReference(objects []Object) string {
 		writeBlock(&b, "text", fieldLines(o.Fields))
 	}
 	return document("JSON fields", "The commands print these fields with `--output json`, and `pgsqlms http` answers "+
-		"with its own. Fields are only ever added. Each line has a field's name, type and meaning. `[]` marks a list, "+
-		"and `?` a value that may be `null` or absent. Other pages list the [flags and exit "+
-		"codes](reference-commands.md), and the [values of `code`](reference-messages.md#problem-codes).", b.String())
+		"with fields of its own. New versions may add fields, but do not remove or rename any. Each line has a "+
+		"field's name, type and meaning. `[]` marks a list, and `?` a value that may be `null` or absent. The types "+
+		"[`remark`](#json-of-a-remark) and [`finding`](#json-of-a-finding) are objects, which the last two sections "+
+		"describe.\n\nIn the field `outcome`, `nothing` means that there was nothing to do, `refused` that a check "+
+		"has failed, and `declined` that the plan was not confirmed. A switchover has three outcomes of its own in "+
+		"which a node is promoted: `not followed` if a resource such as the virtual IP did not start on the target, "+
+		"`elsewhere` if a third node has become the primary, and `returned` if the target was the primary only "+
+		"briefly.\n\nOther pages list the [flags and exit codes](reference-commands.md), and the [values of "+
+		"`code`](reference-messages.md#problem-codes).", b.String())
 }
 
 // fieldLines has a line for each field, in columns: what it is called, its type, and what it means.

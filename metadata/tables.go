@@ -19,8 +19,9 @@ var attributes = []Attribute{
 		"what is wrong with a standby, or for which vote it waits; absent when all is well"},
 	{"RESOURCE-apply-delay", "node attribute, permanent", "a standby's `recovery_min_apply_delay`; absent without one"},
 	{"ADDRESS-link", "node attribute, until the node's reboot",
-		"`up` or `down`: the link to the network of the virtual IP whose resource is ADDRESS; only if [a constraint " +
-			"refers to it](setup.md#when-the-network-fails)"},
+		"whether the node's link to the network of the virtual IP is `up` or `down`. ADDRESS stands for the name of " +
+			"the virtual IP's resource. The attribute exists only if [a constraint refers to " +
+			"it](setup.md#when-the-network-fails)"},
 	{"pgsqlms-RESOURCE", "property in the CIB, permanent", "[the promotion record](pacemaker.md#glossary)"},
 	{"lsn_location-RESOURCE", private, "the vote: timeline and end of WAL, in PAF's form"},
 	{"ballot-RESOURCE", private, "the vote's history of the timeline, and what the voter has stored"},
@@ -41,10 +42,11 @@ var attributes = []Attribute{
 	{"repairing-RESOURCE", private,
 		"changes as long as the repair process lives; if it stands still, another node has this one probed"},
 	{"pgsqlms.command-CONSTRAINT", "cluster property, and private node attribute",
-		"names the node of the command that has created that constraint; if that node is lost, the agents remove the " +
-			"property and the constraint"},
+		"the node on which a pgsqlms command has created the temporary constraint CONSTRAINT. If that node is lost, " +
+			"the agents remove the property and the constraint"},
 	{"switchover-target-RESOURCE", "node attribute, until the node's reboot",
-		"marks the target of `pgsqlms switchover`; that command's constraint applies only while the attribute is set"},
+		"marks the node that `pgsqlms switchover` is to promote. The constraint by which that command moves the " +
+			"primary applies only while the attribute is set"},
 	{"restart-RESOURCE", private,
 		"`pgsqlms restart` asks the agent there to restart the primary in place; gone within seconds"},
 	{"status-RESOURCE", private, "the whole of `RESOURCE-status`, with its code and values, for `pgsqlms status`"},

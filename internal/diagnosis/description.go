@@ -13,14 +13,15 @@ import (
 
 // Description is what a node is for, as topology.Node has it.
 type Description struct {
-	MayBePrimary  bool    `json:"may_be_primary"`
-	OnlyVotes     bool    `json:"only_votes"`          // it has no PostgreSQL, and only counts for the quorum
-	BannedBy      string  `json:"banned_by,omitempty"` // the constraint that keeps the promoted role off the node
-	DelaySeconds  float64 `json:"delay_seconds"`       // a standby's recovery_min_apply_delay
-	Priority      int     `json:"priority"`            // the highest is promoted first
-	NoSync        bool    `json:"nosync"`              // it is kept out of the managed synchronous_standby_names
-	NoLoadBalance bool    `json:"noloadbalance"`       // it is kept out of the health check /replica
-	Upstream      string  `json:"upstream,omitempty"`  // the node from which a cascading standby is to stream
+	MayBePrimary bool `json:"may_be_primary"`
+	OnlyVotes    bool `json:"only_votes"` // it has no PostgreSQL, and only counts for the quorum
+	// the constraint that forbids the node's promotion
+	BannedBy      string  `json:"banned_by,omitempty"`
+	DelaySeconds  float64 `json:"delay_seconds"`      // a standby's recovery_min_apply_delay
+	Priority      int     `json:"priority"`           // the node with the highest priority is promoted first
+	NoSync        bool    `json:"nosync"`             // it is kept out of the managed synchronous_standby_names
+	NoLoadBalance bool    `json:"noloadbalance"`      // it is kept out of the health check /replica
+	Upstream      string  `json:"upstream,omitempty"` // the node from which a cascading standby is to stream
 }
 
 // describe fills in what a node is for. A standby's own answer has a delay that its agent has not published yet.

@@ -78,8 +78,10 @@ var followerConditions = []Condition{
 
 // Follower is a resource that is colocated with the primary, such as a virtual IP.
 type Follower struct {
-	Name   string   `json:"name"`
-	Nodes  []string `json:"nodes"`  // where it runs
+	Name string `json:"name"`
+	// the nodes on which this resource runs; a follower is a resource that runs with the primary, such as the virtual
+	// IP
+	Nodes  []string `json:"nodes"`
 	Failed bool     `json:"failed"` // failed or blocked
 
 	bound     bool // it may run nowhere else

@@ -14,17 +14,18 @@ type Node struct {
 	Sync  string `json:"sync_state,omitempty"` // for a standby, as in pg_stat_replication
 	State State  `json:"state"`
 
-	Timeline       wal.Timeline `json:"timeline,omitempty"`
-	LSN            string       `json:"lsn,omitempty"`
-	End            wal.LSN      `json:"-"`               // the same as a number
-	LagBytes       *uint64      `json:"lag_bytes"`       // WAL that the primary has and this node has not flushed
-	ToReplayBytes  *uint64      `json:"to_replay_bytes"` // WAL that was received but not replayed yet
-	BehindSeconds  *float64     `json:"behind_seconds"`  // replay lag: the age of the data that a reader sees here
-	Upstream       string       `json:"upstream,omitempty"`
-	Score          *int         `json:"promotion_score"`
-	ScoreKnown     bool         `json:"promotion_score_known"` // false if it is unknown whether the node has a score
-	PendingRestart []string     `json:"pending_restart"`       // names of settings; null if not known
-	// time since it last archived a WAL file; null if it does not archive, or has not yet
+	Timeline      wal.Timeline `json:"timeline,omitempty"`
+	LSN           string       `json:"lsn,omitempty"`
+	End           wal.LSN      `json:"-"`               // the same as a number
+	LagBytes      *uint64      `json:"lag_bytes"`       // WAL that the primary has and this node has not flushed
+	ToReplayBytes *uint64      `json:"to_replay_bytes"` // WAL that was received but not replayed yet
+	BehindSeconds *float64     `json:"behind_seconds"`  // replay lag: the age of the data that a reader sees here
+	Upstream      string       `json:"upstream,omitempty"`
+	Score         *int         `json:"promotion_score"`
+	ScoreKnown    bool         `json:"promotion_score_known"` // false if it is unknown whether the node has a score
+	// the settings that wait for a restart; null if not known
+	PendingRestart []string `json:"pending_restart"`
+	// time since the node last archived a WAL file; null if it does not archive, or has not archived a file yet
 	ArchivedSeconds *float64 `json:"archived_seconds"`
 	Asked           bool     `json:"asked"` // the instance itself has answered
 	// a delayed standby that streams only when it has replayed the WAL that it holds

@@ -19,7 +19,7 @@ const mostNamed = 10
 type Unlogged struct {
 	Count     int                `json:"count"`
 	Relations []UnloggedRelation `json:"relations"`         // the first 100
-	Unknown   string             `json:"unknown,omitempty"` // why there may be more than are counted
+	Unknown   string             `json:"unknown,omitempty"` // why count may be too low
 }
 
 // UnloggedRelation is one of them. A sequence that belongs to an unlogged table is left out.

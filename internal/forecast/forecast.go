@@ -15,15 +15,19 @@ import (
 // Forecast is what would happen if some nodes were lost at the same moment, and stayed away.
 type Forecast struct {
 	Lost   []string `json:"lost"`
-	Quorum bool     `json:"quorum"` // the other nodes keep it
+	Quorum bool     `json:"quorum"` // the remaining nodes would have a quorum
 	// `primary stays`, `failover`, `election waits`, `no failover`, `no quorum`
 	Outcome Outcome `json:"outcome"`
-	Reason  string  `json:"reason,omitempty"`  // why there would be no primary
-	Primary string  `json:"primary,omitempty"` // afterwards, by the WAL that the nodes have now
-	// the nodes that a failover may promote, depending on which has the most WAL by then; primary comes first
+	Reason  string  `json:"reason,omitempty"` // why there would be no primary
+	// the primary after the loss, judged by the WAL that the nodes have now
+	Primary string `json:"primary,omitempty"`
+	// the nodes that a failover may promote, depending on which has the most WAL by then; the node in the field primary
+	// comes first
 	Candidates []string `json:"candidates"`
 	Awaited    []string `json:"awaited"` // the nodes whose votes an election would wait for
-	Commits    Commits  `json:"commits"` // `synchronous`, `asynchronous`, `one copy`, `wait`, `none`
+	// how new commits would be acknowledged: `synchronous`, `asynchronous`, `one copy` (without a standby), `wait` (for
+	// a standby), `none` (there is no primary)
+	Commits Commits `json:"commits"`
 	// what becomes of the commits that were acknowledged: `safe`, `on lost nodes`, `at risk`
 	Acknowledged Safety   `json:"acknowledged_commits"`
 	Notes        []string `json:"notes"`   // what else could go wrong

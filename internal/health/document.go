@@ -4,22 +4,27 @@ import "pgsqlms/internal/wal"
 
 // document is the JSON of a node. It has those of Patroni's fields that apply here, under Patroni's names.
 type document struct {
-	State       string       `json:"state"`          // running; or stopped, also if PostgreSQL does not answer
+	// running or stopped; an instance that does not answer counts as stopped
+	State       string       `json:"state"`
 	Role        string       `json:"role,omitempty"` // primary or replica
 	Timeline    wal.Timeline `json:"timeline,omitempty"`
 	XLog        *xlog        `json:"xlog,omitempty"`
 	Replication []Standby    `json:"replication,omitempty"`
-	Streaming   string       `json:"replication_state,omitempty"` // streaming, of a standby that does
-	Sync        bool         `json:"sync_standby,omitempty"`      // commits may wait for it
-	Pause       bool         `json:"pause,omitempty"`             // maintenance mode
-	Seen        int64        `json:"dcs_last_seen,omitempty"`     // when Pacemaker last answered, in seconds of Unix
-	Patroni     self         `json:"patroni"`
+	// streaming, if the node is a standby that streams
+	Streaming string `json:"replication_state,omitempty"`
+	Sync      bool   `json:"sync_standby,omitempty"` // commits may wait for it
+	Pause     bool   `json:"pause,omitempty"`        // maintenance mode
+	// when Pacemaker last answered, as a Unix time in seconds
+	Seen    int64 `json:"dcs_last_seen,omitempty"`
+	Patroni self  `json:"patroni"`
 }
 
 type xlog struct {
-	Location *wal.LSN `json:"location,omitempty"`          // of a primary, in bytes
-	Received *wal.LSN `json:"received_location,omitempty"` // of a standby
-	Replayed *wal.LSN `json:"replayed_location,omitempty"` // the same
+	Location *wal.LSN `json:"location,omitempty"` // a primary's current LSN, as a number of bytes
+	// the LSN up to which a standby has received WAL
+	Received *wal.LSN `json:"received_location,omitempty"`
+	// the LSN up to which a standby has replayed WAL
+	Replayed *wal.LSN `json:"replayed_location,omitempty"`
 	Paused   *bool    `json:"paused,omitempty"`
 }
 

@@ -54,7 +54,7 @@ func (o outputFlag) list() string {
 func declareFlags(cmd cli.Command, c *cli.Call, flags *pflag.FlagSet) cli.Action {
 	flags.StringVar(&c.Resource, "resource", "", "`name` of the pgsqlms resource, if the cluster has more than one")
 	flags.DurationVar(&c.Patience, "query-timeout", 0,
-		"`time` to wait for each answer of Pacemaker and PostgreSQL on a slow machine, as in 30s")
+		"`time` to wait for each answer of Pacemaker or PostgreSQL, as in 30s; for slow machines")
 	forms := cmd.Formats
 	if forms == nil {
 		forms = defaultFormats

@@ -36,7 +36,8 @@ var exitMeanings = []metadata.CommandExit{
 	{Code: int(cli.ExitWrong), Meaning: "something is wrong, and the output says what"},
 	{Code: int(cli.ExitUsage), Meaning: "the command line is not understood, and nothing was done"},
 	{Code: int(cli.ExitUnknown),
-		Meaning: "the command could not find out or could not act; the output or standard error says why"},
+		Meaning: "the command could not get the facts that it needs, or could not do its work; the output or " +
+			"standard error says why"},
 }
 
 // commands returns the commands for users, in the order in which they are listed.

@@ -69,18 +69,21 @@ func reasons() []metadata.Reason {
 var scores = []metadata.Score{
 	{Value: election.ScorePrimary, Meaning: "is the primary"},
 	{Value: election.ScoreBest,
-		Meaning: "is the standby with the highest priority, and then the most WAL; the next ones have 990, 980, ..."},
+		Meaning: "is the best standby. Standbys are ranked by their priority, and at equal priority by their amount " +
+			"of WAL; the next ones have 990, 980, and so on"},
 	{Value: election.ScoreFirstStart,
-		Meaning: "is to be promoted while no other node has a score yet: it was the last primary, or has won the " +
-			"election"},
+		Meaning: "is to be promoted, because it was the last primary or has won the election. This score is used " +
+			"while no other node has a score yet"},
 	{Value: election.ScoreNotReady, Meaning: "is a standby that is being set up, or lags by more than `maxlag`"},
-	{Value: election.ScoreSuspended, Meaning: "could be promoted, but an election waits for a vote"},
+	{Value: election.ScoreSuspended, Meaning: "could be promoted, but the election waits for another node's vote"},
 	{Value: election.ScoreNotConnected, Meaning: "does not stream from the primary"},
 	{Value: election.ScoreBanned,
-		Meaning: "was refused a promotion or a switchover, and has not streamed since; to Pacemaker this is " +
-			"`-INFINITY`"},
+		Meaning: "has not streamed since its promotion was refused, or a switchover to it was cancelled. To " +
+			"Pacemaker this is `-INFINITY`"},
 	{Value: election.ScoreBannedSuspended,
-		Meaning: "is the one whose promotion waits for a vote; to Pacemaker this is `-INFINITY`"},
+		Meaning: "was chosen for promotion, but that promotion waits for another node's vote. To Pacemaker this is " +
+			"`-INFINITY`"},
 	{Value: election.ScoreNever,
-		Meaning: "streams, and is banned from the promoted role or delayed; to Pacemaker this is `-INFINITY`"},
+		Meaning: "streams but must not be promoted, because a constraint forbids that, or because it is a delayed " +
+			"standby. To Pacemaker this is `-INFINITY`"},
 }

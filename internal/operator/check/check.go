@@ -40,7 +40,8 @@ type View struct {
 	Warnings int                `json:"warnings"`
 	Unknown  int                `json:"unknown"`
 	Findings diagnosis.Findings `json:"findings"`
-	Noticed  float64            `json:"lost_node_noticed_after"` // seconds, by Corosync's settings; 0 if not known
+	// seconds until Corosync notices a lost node, according to its settings; 0 if not known
+	Noticed float64 `json:"lost_node_noticed_after"`
 
 	unanswered diagnosis.Findings // the unknown findings whose probe has failed
 	verbose    bool

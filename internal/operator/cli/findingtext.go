@@ -82,5 +82,6 @@ type Remark struct {
 	Node string `json:"node,omitempty"`
 	Text string `json:"text"`
 	ToDo string `json:"to_do,omitempty"` // a command, or what to check
-	Code string `json:"code,omitempty"`  // names the condition; it stays when the text changes
+	// identifies the condition; unlike the text, it does not change between versions
+	Code string `json:"code,omitempty"`
 }

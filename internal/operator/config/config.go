@@ -95,5 +95,5 @@ func settingNames(args []string) (names []string, err error) {
 }
 
 // settingsEffect is the Effect of set and unset.
-const settingsEffect = "Each node reloads, without downtime. A setting that needs a restart waits for pgsqlms " +
-	"restart --pending. Ctrl-C does not undo a change that is already stored."
+const settingsEffect = "Each node reloads, without downtime. If a setting needs a restart, it takes effect when you " +
+	"run pgsqlms restart --pending. Ctrl-C does not undo a change that is already stored."

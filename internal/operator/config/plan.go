@@ -23,8 +23,9 @@ type configPlan struct {
 	Done    bool               `json:"nothing_to_do"`
 	// wanted is the new value; the nodes' values are from before the change
 	Settings []settingView `json:"settings"`
-	Rules    []string      `json:"rules,omitzero"` // of `config hba`: those for all nodes, afterwards
-	Steps    []string      `json:"steps"`
+	// for `config hba`: the rules for all nodes, after the change
+	Rules []string `json:"rules,omitzero"`
+	Steps []string `json:"steps"`
 
 	removed        []string // the rules that go
 	before, wanted settings.List

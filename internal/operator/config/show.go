@@ -25,19 +25,21 @@ type showView struct {
 
 // settingView is one setting on all nodes. A value that may hold a secret is masked.
 type settingView struct {
-	Name         string        `json:"name"`
-	Wanted       *string       `json:"wanted"`        // for all nodes; null if each node's files decide
-	NeedsRestart bool          `json:"needs_restart"` // a change does
-	Differs      bool          `json:"differs"`       // between nodes, and should not
-	Nodes        []settingHere `json:"nodes"`
+	Name string `json:"name"`
+	// the value that is set for all nodes; null if each node's own files decide
+	Wanted       *string `json:"wanted"`
+	NeedsRestart bool    `json:"needs_restart"` // a change of this setting needs a restart
+	// the value differs between nodes, although it should not
+	Differs bool          `json:"differs"`
+	Nodes   []settingHere `json:"nodes"`
 }
 
 // settingHere is one setting on one node.
 type settingHere struct {
 	Node string `json:"node"`
-	// after a pending restart; null if it is not known, or there is none
+	// the node's value, or the one that it will have after a pending restart; null if it is not known, or there is none
 	Value   *string `json:"value"`
-	Running *string `json:"running_value,omitempty"` // until that restart
+	Running *string `json:"running_value,omitempty"` // the value in effect until a pending restart
 
 	text string
 }

@@ -22,7 +22,7 @@ type View struct {
 	// `done`, `nothing`, `dry run`, `refused`, `declined`, `incomplete`, `timeout`, `interrupted`, `failed`
 	Outcome procedure.Outcome `json:"outcome"`
 	Reason  string            `json:"reason,omitempty"`
-	Nodes   []configProgress  `json:"nodes"`           // afterwards
+	Nodes   []configProgress  `json:"nodes"`           // each node's state after the change
 	Pending []string          `json:"pending_restart"` // the settings that wait for a restart on any node
 	Seconds float64           `json:"seconds,omitempty"`
 	ToDo    string            `json:"to_do,omitempty"`
@@ -42,7 +42,8 @@ const (
 // configProgress is one node's state after a change.
 type configProgress struct {
 	Node string `json:"node"`
-	// `applied`, `refused`, `not applied`, `unknown`; or `down`: it applies the change before its next start
+	// `applied`, `refused`, `not applied`, `unknown` or `down`; a node that is down applies the change before its next
+	// start
 	State  configState `json:"state"`
 	Reason string      `json:"reason,omitempty"`
 	ToDo   string      `json:"to_do,omitempty"`

@@ -25,8 +25,8 @@ func Command() cli.Command {
 		Name:    drillName,
 		Purpose: "try a crash, a switchover and the reset of a node, and measure what they cost a client",
 		Effect: "Kills the primary's PostgreSQL, switches over, causes a reset of the new primary's node, and " +
-			"switches back. Each step disconnects the clients, stops writes, and empties unlogged tables. A role, a " +
-			"schema and a rule in pg_hba.conf exist only while the drill runs.",
+			"switches back. Each step disconnects the clients, stops writes, and empties unlogged tables. For its " +
+			"test client, the drill adds a role, a schema and a rule in pg_hba.conf, and removes them at the end.",
 		Example: "pgsqlms drill --dry-run            # the plan, and the expected downtime\n" +
 			"pgsqlms drill --report drill.md    # all steps, and a report; asks first\n" +
 			"pgsqlms drill --steps reset        # only the reset, and the switchovers that it needs\n" +

@@ -25,11 +25,12 @@ type Plan struct {
 	Checks  diagnosis.Findings `json:"checks"`
 	Refused bool               `json:"refused"`
 	From    string             `json:"primary_before,omitempty"`
-	Hosts   []string           `json:"hosts"`     // where the client writes: the virtual IP, or a list of nodes
-	Left    []string           `json:"leftovers"` // of an interrupted drill, which are removed first
-	// a crash that ends in a failover changes the steps after it
+	Hosts   []string           `json:"hosts"` // where the client writes: the virtual IP, or a list of nodes
+	// what an interrupted drill has left behind; the drill removes that first
+	Left []string `json:"leftovers"`
+	// the plan; if the crash leads to a failover, the later steps differ from the plan
 	Planned    []Step `json:"planned_steps"`
-	ByWatchdog bool   `json:"reset_by_watchdog"` // and not by a fence device
+	ByWatchdog bool   `json:"reset_by_watchdog"` // the watchdog resets the node, and not a fence device
 	// the sum for the planned steps on an idle cluster, without the time that a fence device takes
 	ExpectedSeconds float64 `json:"expected_downtime_seconds"`
 

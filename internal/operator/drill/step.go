@@ -21,9 +21,10 @@ import (
 
 // Step is one thing that is done to the primary.
 type Step struct {
-	Kind Kind   `json:"step"`           // `crash`, `switchover`, `reset`
-	From string `json:"from,omitempty"` // the primary before; absent in a plan if that is not known
-	Node string `json:"node"`           // the target of a switchover; otherwise the primary
+	Kind Kind `json:"step"` // `crash`, `switchover`, `reset`
+	// the primary before the step; absent in a plan if that is not known
+	From string `json:"from,omitempty"`
+	Node string `json:"node"` // the target of a switchover; otherwise the primary
 }
 
 func (s Step) title() string {
@@ -43,10 +44,11 @@ type Result struct {
 	Began   time.Time `json:"began"`
 	Passed  bool      `json:"passed"`
 	Reason  string    `json:"reason,omitempty"`  // why it has not passed
-	Primary string    `json:"primary,omitempty"` // afterwards
-	// the longest time without an acknowledged row; before the client has its login, as pgsqlms switchover measures it
+	Primary string    `json:"primary,omitempty"` // the primary after the step
+	// the longest time in which the test client had no row acknowledged; for a switchover before that client has
+	// started, the downtime that pgsqlms switchover measures
 	GapSeconds *float64 `json:"write_gap_seconds"`
-	Rows       *int     `json:"acknowledged_rows"` // since the step before
+	Rows       *int     `json:"acknowledged_rows"` // rows acknowledged since the previous step
 	LostRows   *int     `json:"lost_rows"`         // acknowledged, and missing afterwards
 	// from the step's beginning until all nodes stream
 	StreamSeconds *float64 `json:"streaming_after_seconds"`

@@ -22,15 +22,16 @@ type View struct {
 	Plan
 	DryRun bool `json:"dry_run"`
 	// `done` if all steps have passed, `stopped` if not; `nothing`, `dry run`, `refused`, `declined`, `interrupted`
-	Outcome      procedure.Outcome `json:"outcome"`
-	Reason       string            `json:"reason,omitempty"` // unless a step has it
-	Steps        []Result          `json:"steps"`
-	Primary      string            `json:"primary,omitempty"` // in the end
-	CleanedUp    bool              `json:"cleaned_up"`        // the role, the schema and the rule were removed
-	CleanupError string            `json:"cleanup_error,omitempty"`
-	Seconds      float64           `json:"seconds,omitempty"`
-	Report       string            `json:"report,omitempty"` // the file that was saved
-	ToDo         string            `json:"to_do,omitempty"`
+	Outcome procedure.Outcome `json:"outcome"`
+	// why the drill ended early; absent if a step gives the reason
+	Reason       string   `json:"reason,omitempty"`
+	Steps        []Result `json:"steps"`
+	Primary      string   `json:"primary,omitempty"` // the primary at the end
+	CleanedUp    bool     `json:"cleaned_up"`        // the role, the schema and the rule were removed
+	CleanupError string   `json:"cleanup_error,omitempty"`
+	Seconds      float64  `json:"seconds,omitempty"`
+	Report       string   `json:"report,omitempty"` // the file that was saved
+	ToDo         string   `json:"to_do,omitempty"`
 
 	cleanup bool // that is all that was asked for
 }

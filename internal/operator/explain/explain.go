@@ -29,7 +29,8 @@ func Command() cli.Command {
 			last := f.Int("last", 3, "show this `number` of role changes, 0 to 100; implies --verbose")
 			verbose := f.Bool("verbose", false, "also show every node, and the last role changes step by step")
 			var lost ifLostFlag
-			f.VarPF(&lost, "if-lost", "", "say what the loss of the named nodes would do; without names, of each node").
+			f.VarPF(&lost, "if-lost", "", "say what would happen if the named nodes were lost; without names, for "+
+				"each node in turn").
 				NoOptDefVal = withoutNodes
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
 				switch {

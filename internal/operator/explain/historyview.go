@@ -18,13 +18,15 @@ type HistoryView struct {
 	AskedOn    string          `json:"asked_on"`
 	Resource   string          `json:"resource"`
 	Promotions []promotionView `json:"promotions"` // the oldest first
-	// automatic repairs: all of this node and the last five of each other one, the oldest first
+	// automatic repairs, the oldest first: all repairs of this node, and the last five of each other node
 	Repairs []RepairView `json:"repairs"`
-	// recovered in place: all of this node and the last ten of the cluster, the oldest first
+	// crashes after which the primary was restarted in place, the oldest first: all crashes on this node, and the last
+	// ten in the cluster
 	Crashes   []crashView     `json:"crashes"`
 	Adoptions []past.Adoption `json:"adoptions"` // the last five runs of `adopt`, the oldest first
-	Log       *logSpan        `json:"log"`       // the agent's journal on this node; null: there is none
-	// commits at risk, what could not be read, and where the journal begins
+	// the file in which the agent notes its actions on this node (its journal); null if there is none
+	Log *logSpan `json:"log"`
+	// notes on commits that are at risk, on what could not be read, and on when the journal begins
 	Notes []string `json:"notes"`
 
 	verbose bool
@@ -38,26 +40,32 @@ type logSpan struct {
 
 // promotionView is a promotion, that is, the start of a timeline.
 type promotionView struct {
-	At       *time.Time   `json:"time"`
-	AtMost   bool         `json:"time_is_a_bound"` // it was at that time or before, when this node heard of it
-	From     string       `json:"from,omitempty"`  // the primary before, empty if not known
-	To       string       `json:"to,omitempty"`    // the promoted node, empty if not known
+	At *time.Time `json:"time"`
+	// the promotion may have happened earlier: the field time only says when this node learned of it
+	AtMost   bool         `json:"time_is_a_bound"`
+	From     string       `json:"from,omitempty"` // the primary before, empty if not known
+	To       string       `json:"to,omitempty"`   // the promoted node, empty if not known
 	Timeline wal.Timeline `json:"timeline"`
-	Parent   wal.Timeline `json:"parent,omitempty"` // the timeline before it
-	LSN      string       `json:"lsn,omitempty"`    // where it left the timeline before it
+	Parent   wal.Timeline `json:"parent,omitempty"` // the timeline from which the new one branched off
+	LSN      string       `json:"lsn,omitempty"`    // where the new timeline branched off
 	Reason   string       `json:"reason,omitempty"`
-	Command  string       `json:"command,omitempty"` // `switchover` or `restart`, if that command has asked for it
-	Forced   bool         `json:"forced,omitempty"`  // by `failover --allow-data-loss`
-	Adopted  bool         `json:"adopted,omitempty"` // the first promotion after `adopt`
-	// WAL that the new primary lacked: of wal_lost_on, otherwise of the old primary; null if not known
-	LostBytes *uint64      `json:"wal_lost_bytes"`
-	LostOn    string       `json:"wal_lost_on,omitempty"`
-	Settled   bool         `json:"acknowledged_commits_kept"` // false: not proved, so some may be lost
-	Risk      history.Risk `json:"commits_at_risk,omitempty"` // why acknowledged commits may be missing
-	// the node that came back diverged, and may have held them
-	RiskOn  string `json:"commits_at_risk_on,omitempty"`
-	Lineage *bool  `json:"in_the_clusters_history"` // null: not known here
-	// never begun here: the number was left out, as another node may have begun it
+	// `switchover` or `restart`, if that command has caused the promotion
+	Command string `json:"command,omitempty"`
+	// the promotion was forced with `failover --allow-data-loss`
+	Forced  bool `json:"forced,omitempty"`
+	Adopted bool `json:"adopted,omitempty"` // the first promotion after `adopt`
+	// how much WAL the new primary lacked, compared with the node in wal_lost_on, or with the old primary if that field
+	// is absent; null if not known
+	LostBytes *uint64 `json:"wal_lost_bytes"`
+	LostOn    string  `json:"wal_lost_on,omitempty"`
+	// true if the new primary is proved to have every acknowledged commit; if false, some may be lost
+	Settled bool         `json:"acknowledged_commits_kept"`
+	Risk    history.Risk `json:"commits_at_risk,omitempty"` // why acknowledged commits may be missing
+	// the node that came back diverged, and may have held those commits
+	RiskOn string `json:"commits_at_risk_on,omitempty"`
+	// the cluster's current timeline is this one, or descends from it; null if this node cannot tell
+	Lineage *bool `json:"in_the_clusters_history"`
+	// this entry is not a promotion: the timeline number was skipped, because another node may have used it
 	Skipped bool `json:"skipped,omitempty"`
 
 	reason string // Reason for people

@@ -20,8 +20,8 @@ type lossView struct {
 	Taken    time.Time `json:"time"`
 	AskedOn  string    `json:"asked_on"`
 	Resource string    `json:"resource"`
-	Primary  string    `json:"primary"` // now
-	// one for the nodes that were named; without names, one for each node
+	Primary  string    `json:"primary"` // the current primary
+	// one forecast for the loss of all named nodes together; without names, one forecast for each node
 	Forecasts []forecast.Forecast `json:"forecasts"`
 }
 

@@ -10,15 +10,16 @@ import (
 
 // RepairView is an automatic repair, or an attempt at one.
 type RepairView struct {
-	At        time.Time `json:"time"`
-	Node      string    `json:"node"`                    // whose data was repaired
-	Way       string    `json:"way"`                     // `rewind`, `clone`, `sweep`
-	Streams   bool      `json:"streams"`                 // the standby streamed again
-	Reason    string    `json:"reason,omitempty"`        // why it did not
-	Left      string    `json:"lsn,omitempty"`           // where that node's log left the primary's
-	LostBytes *uint64   `json:"wal_lost_bytes"`          // that only that node had; null if it had not diverged
-	Kept      string    `json:"old_data_kept,omitempty"` // where the old data was put on that node
-	// that directory has only the diverged WAL, after a repair in place
+	At      time.Time `json:"time"`
+	Node    string    `json:"node"`             // whose data was repaired
+	Way     string    `json:"way"`              // `rewind`, `clone`, `sweep`
+	Streams bool      `json:"streams"`          // the standby streamed again
+	Reason  string    `json:"reason,omitempty"` // why the standby did not stream again
+	Left    string    `json:"lsn,omitempty"`    // where that node's WAL diverged from the primary's
+	// WAL that only that node had; null if the node had not diverged
+	LostBytes *uint64 `json:"wal_lost_bytes"`
+	Kept      string  `json:"old_data_kept,omitempty"` // where the old data was put on that node
+	// the repair was in place, so old_data_kept has only the diverged WAL
 	OnlyWAL bool `json:"only_wal_kept,omitempty"`
 }
 

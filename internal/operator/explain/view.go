@@ -14,19 +14,23 @@ type View struct {
 	Taken    time.Time `json:"time"`
 	AskedOn  string    `json:"asked_on"`
 	Resource string    `json:"resource"`
-	Asked    string    `json:"asked_about,omitempty"` // the node, where one was named
+	// the node that was named on the command line, if any
+	Asked string `json:"asked_about,omitempty"`
 
 	Verdict string     `json:"verdict"` // one sentence
 	Primary string     `json:"primary,omitempty"`
-	Since   *time.Time `json:"primary_since"` // null: none, or not known
-	// why no node is promoted, the most important cause first; with a primary, what endangers its role
+	Since   *time.Time `json:"primary_since"` // null if there is no primary, or the time is not known
+	// why no node is promoted, the most important cause first; if there is a primary, what could make it lose that role
 	Because []cli.Remark `json:"because"`
 
 	Nodes   []nodeVerdict `json:"nodes"`
-	Changes []changeView  `json:"changes"` // the latest first
-	Crashes []crashView   `json:"crashes"` // recovered in place, as many as --last says, the latest first
-	Log     *logSpan      `json:"log"`     // the agent's journal on this node; null: there is none
-	Notes   []string      `json:"notes"`   // commits at risk, what could not be read, and where the journal begins
+	Changes []changeView  `json:"changes"` // the changes of the primary, the latest first
+	// crashes after which the primary was restarted in place, the latest first; --last limits their number
+	Crashes []crashView `json:"crashes"`
+	// the file in which the agent notes its actions on this node (its journal); null if there is none
+	Log *logSpan `json:"log"`
+	// notes on commits that are at risk, on what could not be read, and on when the journal begins
+	Notes []string `json:"notes"`
 
 	headline string // Verdict without what causes says
 	causes   []diagnosis.Cause
@@ -39,12 +43,14 @@ type View struct {
 type nodeVerdict struct {
 	Node     string `json:"node"`
 	Promoted bool   `json:"promoted"`
-	// it is a primary that answers, or nothing known here prevents it; always false without a primary
+	// true for a primary that answers, and for a standby if nothing known here prevents its promotion; always false
+	// while there is no primary
 	Could   bool         `json:"could_be_promoted"`
 	Verdict string       `json:"verdict"`
 	Because []cli.Remark `json:"because"` // what keeps it from being promoted
 	Score   *int         `json:"promotion_score"`
-	Vote    string       `json:"vote,omitempty"` // if no node is promoted: how far its WAL goes, by its own vote
+	// while there is no primary: how far the node's WAL goes, according to its vote
+	Vote string `json:"vote,omitempty"`
 }
 
 // changeView is one change of the promoted role, or the current period without a primary.
@@ -55,15 +61,18 @@ type changeView struct {
 	LSN      string       `json:"lsn,omitempty"`
 	Reason   string       `json:"reason,omitempty"`
 
-	Begun   *time.Time  `json:"begun"`            // the first sign of it that is known here
-	Ended   *time.Time  `json:"ended"`            // null: it goes on, or is not known here
-	AtLeast bool        `json:"begun_is_a_bound"` // it began then or before
-	Spent   []spentView `json:"spent"`            // adds up to the time from begun to ended, or to now
-	Steps   []stepView  `json:"steps"`
-	// by node; the present ones while no node is promoted; null: not known
-	Scores  map[string]int `json:"promotion_scores_before"`
-	Why     []string       `json:"why_there"`
-	Unknown []cli.Remark   `json:"unknown"` // what this node cannot tell, and where it can be told
+	Begun *time.Time `json:"begun"` // the earliest sign of the change that this node knows of
+	// null if the change is still under way, or its end is not known here
+	Ended   *time.Time `json:"ended"`
+	AtLeast bool       `json:"begun_is_a_bound"` // the change may have begun earlier than begun says
+	// what the time was spent on; the parts add up to the time from begun to ended, or until now
+	Spent []spentView `json:"spent"`
+	Steps []stepView  `json:"steps"`
+	// each node's score before the change, or its current score while no node is promoted; null if not known
+	Scores map[string]int `json:"promotion_scores_before"`
+	Why    []string       `json:"why_there"`
+	// what cannot be determined on this node, and where to ask instead
+	Unknown []cli.Remark `json:"unknown"`
 
 	beginUnknown bool   // only a pending fencing is known, which Pacemaker shows without a time
 	byWatchdog   bool   // the fencing was the wait for it
@@ -78,10 +87,11 @@ type spentView struct {
 
 // stepView is one event of a change.
 type stepView struct {
-	At      time.Time `json:"time"`
-	Seconds *float64  `json:"took_seconds"` // null: it is a moment, or its begin or end is not known
-	Node    string    `json:"node,omitempty"`
-	What    string    `json:"what"`
+	At time.Time `json:"time"`
+	// null if the step has no duration, or if its beginning or end is not known
+	Seconds *float64 `json:"took_seconds"`
+	Node    string   `json:"node,omitempty"`
+	What    string   `json:"what"`
 
 	once  string // the text of one occurrence, if the step was repeated
 	times int

@@ -20,8 +20,9 @@ func Command() cli.Command {
 	return cli.Command{
 		Name:    "failover",
 		Purpose: "promote a standby although the election waits for lost nodes",
-		Effect: "With --allow-data-loss, forces the promotion: commits that only the awaited nodes have are lost, " +
-			"even acknowledged ones. Without that flag, it only shows what may be lost.",
+		Effect: "With --allow-data-loss, the command promotes a standby without waiting for the missing nodes. " +
+			"Commits that exist only on those nodes are lost, even acknowledged ones. Without that flag, the command " +
+			"only shows what may be lost.",
 		Args: " [NODE]",
 		Example: "pgsqlms failover                    # which nodes are awaited, and what may be lost\n" +
 			"pgsqlms failover --allow-data-loss  # promote the standby with the most WAL\n",

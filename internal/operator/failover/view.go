@@ -18,7 +18,7 @@ type View struct {
 	// `done`, `nothing`, `dry run`, `refused`, `declined`, `incomplete`, `interrupted`, `failed`
 	Outcome procedure.Outcome `json:"outcome"`
 	Reason  string            `json:"reason,omitempty"`
-	// afterwards; with the outcome `incomplete`, its commits may hang
+	// the primary at the end; if the outcome is `incomplete`, its commits may hang
 	Primary string  `json:"primary,omitempty"`
 	Seconds float64 `json:"seconds,omitempty"`
 	ToDo    string  `json:"to_do,omitempty"`

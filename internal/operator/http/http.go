@@ -20,7 +20,7 @@ import (
 func Command() cli.Command {
 	return cli.Command{
 		Name:    "http",
-		Purpose: "answer load balancers and Prometheus about this node, with Patroni's paths and codes",
+		Purpose: "serve this node's health checks and metrics, with Patroni's URLs and status codes",
 		Example: "pgsqlms http --listen 10.0.0.1:8008          # until Ctrl-C\n" +
 			"systemctl enable --now pgsqlms-http.socket   # instead: systemd runs it on demand\n" +
 			"curl -i http://n1:8008/primary               # 200 on the primary, 503 elsewhere\n",

@@ -64,7 +64,7 @@ type poolReport struct {
 // Pool is a pool that was paused.
 type Pool struct {
 	Name    string  `json:"name"`
-	Seconds float64 `json:"seconds"`         // for which its clients were held, at most
+	Seconds float64 `json:"seconds"`         // the longest time for which this pool's clients were held
 	Error   string  `json:"error,omitempty"` // why it may still be paused
 	ToDo    string  `json:"to_do,omitempty"`
 }

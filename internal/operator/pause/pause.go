@@ -36,7 +36,7 @@ const (
 
 // Flag declares --pool. Its values are parsed later, because package flag would quote a wrong one, password included.
 func Flag(f *pflag.FlagSet, conninfos *[]string, when string) {
-	f.Func("pool", "pause the PgBouncer at `conninfo` during "+when+"; may be repeated", func(s string) error {
+	f.Func("pool", "pause the PgBouncer at this `conninfo` during "+when+"; may be repeated", func(s string) error {
 		*conninfos = append(*conninfos, s)
 		return nil
 	})

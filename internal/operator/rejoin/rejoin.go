@@ -32,7 +32,7 @@ func Command() cli.Command {
 			var o rejoinOptions
 			a.Flags(f, "check, say what would be done, and do nothing")
 			f.BoolVar(&o.discard, "discard-old", false,
-				"do not keep the old data: pg_rewind needs no copy, and pg_basebackup may remove it first")
+				"keep no old data: a rewind makes no copy first, and a re-clone may delete the data first")
 			f.BoolVar(&o.inPlace, "in-place", false,
 				"make no copy, and keep only the diverged WAL; works with mount points and tablespaces, too")
 			f.BoolVar(&o.clone, "clone", false,

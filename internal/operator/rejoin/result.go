@@ -13,25 +13,26 @@ type rejoinResult struct {
 	Outcome procedure.Outcome `json:"outcome"`
 	Reason  string            `json:"reason,omitempty"`
 	Seconds float64           `json:"seconds,omitempty"` // from the request to the end
-	// how the data was made in the end: `rewind` or `clone`
+	// the method that was used in the end: `rewind` or `clone`
 	Used   assess.Way `json:"used,omitempty"`
-	Copied uint64     `json:"bytes_copied,omitempty"`  // or fetched
+	Copied uint64     `json:"bytes_copied,omitempty"`  // the bytes that were copied or fetched
 	Kept   string     `json:"old_data_kept,omitempty"` // where the old data is
-	// after a rejoin in place: the directory whose pg_wal has what only this node had
+	// after a rejoin in place: the directory whose pg_wal holds the WAL that only this node had
 	KeptWAL string `json:"diverged_wal_kept,omitempty"`
-	// that this node had not archived as the primary
+	// how many WAL files the rejoin has archived, which this node had left unarchived as the primary
 	Archived int `json:"wal_files_archived,omitempty"`
-	// those that archive_command did not take; the archive may have them
+	// the files for which archive_command failed; the archive may already have them
 	Unarchived []string `json:"wal_files_not_archived,omitempty"`
-	// past the fork: not archived, because a restore would follow them
+	// the files after the point where this node diverged; they are not archived, because a restore would follow them
 	Withheld []string `json:"wal_files_diverged,omitempty"`
-	// of the old data: it is not complete, and in no archive
+	// the last WAL file of the old data, which is incomplete and in no archive
 	Partial string `json:"last_wal_file,omitempty"`
-	// where what could not be removed of the old data is
+	// where the rest of the old data is, if it could not be removed completely
 	Left string `json:"old_data_left,omitempty"`
-	// where work was left that keeps the instance from starting
+	// the directory with the unfinished work of this rejoin; while it exists, the instance is not started
 	HalfDone string `json:"half_done,omitempty"`
-	// set only with the outcomes `failed` and `interrupted`; false after a success
+	// the rejoin has failed or was interrupted, but the new data is already in the data directory; always false after a
+	// success
 	Placed bool `json:"new_data_in_place"`
 	// the command has removed its own constraint; false if it made none
 	Cleared    bool   `json:"constraint_removed"`

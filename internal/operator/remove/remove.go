@@ -28,10 +28,10 @@ func Command() cli.Command {
 	return cli.Command{
 		Name:    "remove",
 		Purpose: "take a standby or a dead node out of the replication",
-		Effect: "Stops the node's standby, and takes it out of the synchronous standbys and the replication slots. " +
-			"Its data stays, and the primary keeps running. The command prints the pcs commands that remove or " +
-			"replace the node itself. With --replace, it also deletes the node from this node's corosync.conf, and " +
-			"keeps a copy of that file.",
+		Effect: "Stops the node's standby, takes it out of the synchronous standbys, and drops its replication " +
+			"slots. The node keeps its data, and the primary keeps running. The command prints the pcs commands that " +
+			"remove or replace the node itself. With --replace, the command also deletes the node from the local " +
+			"corosync.conf, and keeps a copy of that file.",
 		Args: " NODE",
 		Example: "pgsqlms remove n3 --dry-run   # the checks, the steps, and the pcs commands that follow\n" +
 			"pgsqlms remove n3             # on another node; the data on n3 stays\n" +

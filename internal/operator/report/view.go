@@ -17,7 +17,7 @@ type View struct {
 	Node    string    `json:"node"`
 	Taken   time.Time `json:"taken"`
 	From    time.Time `json:"from"` // the logs were searched from this time
-	To      time.Time `json:"to"`   // up to this one
+	To      time.Time `json:"to"`   // the logs were searched up to this time
 	Files   []Item    `json:"files"`
 	Missing []Missing `json:"missing,omitempty"`
 	Warning string    `json:"warning"` // what the archive may still reveal

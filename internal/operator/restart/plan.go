@@ -24,7 +24,7 @@ import (
 // restartPlan says which instances are restarted in which order, and whether the checks allow it.
 type restartPlan struct {
 	From string `json:"from,omitempty"` // the primary
-	// of the switchover: the planned one, then the actual one; empty without one
+	// the target of the switchover: the planned one at first, then the actual one; empty if there is no switchover
 	Target    string             `json:"target,omitempty"`
 	Checks    diagnosis.Findings `json:"checks"`
 	Refused   bool               `json:"refused"`
@@ -32,7 +32,7 @@ type restartPlan struct {
 	Instances []instanceRestart  `json:"instances"` // in the order of their restarts
 	Steps     []string           `json:"steps"`
 
-	// by the switchover, for each standby that may be its target
+	// the logical slots that the switchover would lose, for each standby that may be its target
 	LostSlots diagnosis.LostSlots `json:"lost_logical_slots,omitempty"`
 	// the unlogged tables and sequences, which the switchover empties
 	Unlogged *diagnosis.Unlogged `json:"emptied_unlogged,omitempty"`
@@ -42,18 +42,21 @@ type restartPlan struct {
 
 // instanceRestart is an instance that is to be restarted.
 type instanceRestart struct {
-	Node    string `json:"node"`
-	Primary bool   `json:"primary"` // the switchover restarts it, unless that is done in place
-	// it is restarted as a primary: first if a setting such as max_connections gets smaller, last if no other node may
-	// be the primary
-	InPlace    bool     `json:"in_place"`
-	Settings   []string `json:"settings"`              // that wait for it
-	Version    string   `json:"version,omitempty"`     // of the server that runs
-	NewVersion string   `json:"new_version,omitempty"` // of the installed binaries, if it is another one
-	// of a standby: commits wait while it is away; with sync=prefer, only for a moment
+	Node string `json:"node"`
+	// this instance is the primary; the switchover restarts it, unless in_place is true
+	Primary bool `json:"primary"`
+	// the primary is restarted without a switchover: before the standbys if a setting such as max_connections is
+	// lowered, or after them if no other node may be promoted
+	InPlace  bool     `json:"in_place"`
+	Settings []string `json:"settings"`          // the settings that wait for this restart
+	Version  string   `json:"version,omitempty"` // of the server that runs
+	// the version of the installed binaries, if it differs
+	NewVersion string `json:"new_version,omitempty"`
+	// commits wait while this standby restarts; with sync=prefer, only for a moment
 	WritesWait bool `json:"writes_wait"`
 	Restarted  bool `json:"restarted"`
-	// until it streamed again, a delayed standby ran again, or a primary had its synchronous standbys back
+	// how long the restart took: until a standby streamed again, a delayed standby ran again, or a primary had its
+	// synchronous standbys back
 	Seconds float64 `json:"away_seconds,omitempty"`
 
 	delay time.Duration // of a delayed standby

@@ -21,18 +21,20 @@ type View struct {
 	primitive string
 	DryRun    bool `json:"dry_run"`
 	// `done`, `nothing`, `dry run`, `refused`, `declined`, `interrupted`, `stopped`
-	Outcome    procedure.Outcome `json:"outcome"`
-	Reason     string            `json:"reason,omitempty"`
-	Primary    string            `json:"primary,omitempty"` // the promoted node in the end, as Pacemaker says
-	Seconds    float64           `json:"seconds,omitempty"`
-	GapSeconds *float64          `json:"without_primary_seconds"`
-	GapSource  string            `json:"without_primary_measured,omitempty"`
-	// until the new primary had its synchronous standbys and its virtual IP; null if not known
+	Outcome procedure.Outcome `json:"outcome"`
+	Reason  string            `json:"reason,omitempty"`
+	// the primary at the end, according to Pacemaker
+	Primary    string   `json:"primary,omitempty"`
+	Seconds    float64  `json:"seconds,omitempty"`
+	GapSeconds *float64 `json:"without_primary_seconds"`
+	GapSource  string   `json:"without_primary_measured,omitempty"`
+	// how long clients could not commit: until the new primary had its synchronous standbys and its virtual IP; null if
+	// not known
 	CommitGapSeconds *float64 `json:"without_commits_seconds"`
-	// that were paused while the primary was restarted
+	// the PgBouncers that were paused while the primary was restarted
 	Pools []pause.Pool `json:"pools,omitempty"`
 	ToDo  string       `json:"to_do,omitempty"`
-	GoOn  string       `json:"go_on,omitempty"` // the command that does the rest
+	GoOn  string       `json:"go_on,omitempty"` // the command that restarts the remaining instances
 }
 
 // planText returns the plan as it is shown before the confirmation prompt.

@@ -20,10 +20,11 @@ func AdoptCommand() cli.Command {
 	return cli.Command{
 		Name:    "adopt",
 		Purpose: "after a restore or an upgrade: make this node's data the data of the cluster",
-		Effect: "Promotes this node. Unless repair is off, the other nodes delete their data and are re-cloned. A " +
-			"node keeps its data if --keep names it, an earlier adopt has kept it, or a constraint of yours bans it. " +
-			"Commits that only other nodes have are lost. Clients cannot write until the promotion. If commits need " +
-			"a standby, they also wait until one streams.",
+		Effect: "Promotes this node. Unless the parameter repair is off, the other nodes delete their data and are " +
+			"re-cloned. A node keeps its data if --keep names the node, if an earlier adopt has kept its data, or if " +
+			"a constraint of yours keeps PostgreSQL off the node. Commits that only other nodes have are lost. " +
+			"Clients cannot write until the promotion. If commits need a synchronous standby, they also wait until a " +
+			"standby streams.",
 		Example: "pgsqlms adopt                        # after a restore; the other nodes are re-cloned\n" +
 			"pgsqlms adopt --keep n3              # n3 keeps its old data, and stays stopped\n" +
 			"pgsqlms adopt --pgdata /srv/pg/17    # after pg_upgrade\n",
@@ -34,7 +35,7 @@ func AdoptCommand() cli.Command {
 			f.Func("pgdata", "new data `directory`, for all nodes", directoryFlag(&o.DataDir))
 			f.Func("bindir", "`directory` of PostgreSQL's binaries, if they are not the distribution's",
 				directoryFlag(&o.BinDir))
-			f.Func("keep", "`nodes` that keep their old data until you run join there, as in n2,n3",
+			f.Func("keep", "`nodes` that keep their old data until you run join --discard-data there, as in n2,n3",
 				func(text string) error {
 					o.Keep = append(o.Keep, strings.Split(text, ",")...)
 					return nil

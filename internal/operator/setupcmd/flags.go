@@ -36,7 +36,7 @@ func (s *setupFlags) declare(f *pflag.FlagSet) {
 			return nil
 		})
 	f.StringVar(&s.passwordFile, "password-file", "",
-		"`file` with the replication role's password; without it, one is derived from Corosync's key")
+		"`file` with the replication role's password, which is otherwise derived from Corosync's key")
 }
 
 // validate checks what the flags' own parsers cannot, and reads the password.

@@ -31,7 +31,8 @@ func InitCommand() cli.Command {
 			var s setupFlags
 			o := setup.InitOptions{Sync: metadata.SyncPrefer, Repair: metadata.RepairRewind}
 			s.declare(f)
-			f.Func("virtual-ip", "an unused `address` as the primary's virtual IP; without one, clients list all nodes",
+			f.Func("virtual-ip", "unused `address` for the primary's virtual IP; without one, clients must list all "+
+				"nodes",
 				func(text string) (err error) {
 					if o.VirtualIP, err = netip.ParseAddr(text); err != nil || !o.VirtualIP.IsGlobalUnicast() ||
 						o.VirtualIP.Zone() != "" {
@@ -41,9 +42,9 @@ func InitCommand() cli.Command {
 					return nil
 				})
 			f.Func("pgdata",
-				"data `directory` of the instance to take or create, if it is not the distribution's only one",
+				"data `directory` to take over or create; by default that of the distribution's only instance",
 				directoryFlag(&o.DataDir))
-			f.Func("bindir", "`directory` of PostgreSQL's binaries, if they are not the distribution's newest",
+			f.Func("bindir", "`directory` of PostgreSQL's binaries; by default the distribution's newest version",
 				directoryFlag(&o.BinDir))
 			f.Func("sync", "synchronous replication `mode`: prefer (the default), strict or off",
 				choiceFlag(&o.Sync, metadata.SyncPrefer, metadata.SyncStrict, off))
@@ -51,7 +52,7 @@ func InitCommand() cli.Command {
 				"`way` to repair a standby automatically: rewind (the default), copy (also re-clone) or off",
 				choiceFlag(&o.Repair, metadata.RepairRewind, metadata.RepairCopy, metadata.RepairOff))
 			f.BoolVar(&o.RequireTLS, "require-tls", false,
-				"admit the nodes and --clients only with TLS (hostssl); needs ssl=on")
+				"require TLS (hostssl) from the nodes and from the networks of --clients; needs ssl=on")
 			noSlots := f.Bool("no-slots", false, "keep no replication slots for standbys that are away")
 			noInPlace := f.Bool("no-repair-in-place", false,
 				"make automatic repairs work on a copy, and keep the old data")

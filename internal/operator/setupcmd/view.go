@@ -19,7 +19,7 @@ type View struct {
 	Resource string             `json:"resource"`
 	Node     string             `json:"node"`
 	Checks   diagnosis.Findings `json:"checks"`
-	// the steps that remained when this run began; steps_done says how many it has completed
+	// the steps that were still to do when this run began; steps_done says how many of them the run has completed
 	Steps []setupStep `json:"steps"`
 	// for how long a running PostgreSQL will be down, in words
 	Downtime string `json:"downtime,omitempty"`
@@ -40,8 +40,9 @@ type View struct {
 
 // setupStep is a step of init or join.
 type setupStep struct {
-	Text   string `json:"text"`
-	ByHand string `json:"by_hand"` // the commands and lines that do the same
+	Text string `json:"text"`
+	// the commands and configuration lines with which you could do this step by hand
+	ByHand string `json:"by_hand"`
 }
 
 // show takes a plan into the view.

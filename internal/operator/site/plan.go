@@ -26,7 +26,7 @@ import (
 type sitePlan struct {
 	Address string `json:"other_site,omitempty"`
 	From    string `json:"from,omitempty"` // the primary that is demoted
-	// the node that is to be promoted; the election has the last word
+	// the node that is expected to be promoted; the election may choose another
 	Target  string             `json:"target,omitempty"`
 	Checks  diagnosis.Findings `json:"checks"`
 	Refused bool               `json:"refused"`

@@ -46,9 +46,9 @@ func Command() cli.Command {
 		}, {
 			Name:    "promote",
 			Purpose: "make this standby site the active one",
-			Effect: "Promotes a node of this site. Commits that this site has not received are lost. After a planned " +
-				"pgsqlms site follow at the other site, --lsn rules out such a loss. Unlogged tables are empty " +
-				"afterwards.",
+			Effect: "Promotes a node of this site. Commits that this site has not received are lost. To rule out " +
+				"that loss in a planned change, first run pgsqlms site follow at the other site, which prints an " +
+				"LSN. Then give that LSN to --lsn. Unlogged tables are empty afterwards.",
 			Example: "pgsqlms site promote --dry-run       # what may be lost\n" +
 				"pgsqlms site promote --lsn 0/5000A0  # after pgsqlms site follow at the other site, which names the " +
 				"LSN\n",

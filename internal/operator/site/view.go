@@ -22,8 +22,9 @@ type View struct {
 	// `done`, `nothing`, `dry run`, `refused`, `declined`, `incomplete`, `interrupted`, `failed`
 	Outcome procedure.Outcome `json:"outcome"`
 	Reason  string            `json:"reason,omitempty"`
-	Primary string            `json:"primary,omitempty"` // of this cluster, afterwards
-	// of this cluster, while neither site has a primary: the other site's `--lsn`
+	Primary string            `json:"primary,omitempty"` // this cluster's primary at the end
+	// where this cluster's WAL ends, while neither site has a primary; pass it as `--lsn` to site promote at the other
+	// site
 	End      string   `json:"end_of_wal,omitempty"`
 	Diverged []string `json:"diverged,omitempty"` // the nodes that need a rejoin
 	Seconds  float64  `json:"seconds,omitempty"`

@@ -19,26 +19,27 @@ var metrics = []metadata.Metric{
 	{Name: "pgsqlms_info", Labels: "version, node", Help: "Version of pgsqlms, and the node that was asked."},
 	{Name: "pgsqlms_well", Help: "1 if pgsqlms status finds nothing wrong, and nothing unknown."},
 	{Name: "pgsqlms_problem", Labels: "code, node",
-		Help: "What is wrong, by the code of pgsqlms status: how often it was found."},
+		Help: "Number of problems with this code that pgsqlms status reports now."},
 	{Name: "pgsqlms_notice", Labels: "code, node",
-		Help: "What is intentional, or is temporary: how often it was found."},
+		Help: "Number of notices with this code: states that are intended, temporary, or only a warning."},
 	{Name: "pgsqlms_unknown", Labels: "code, node",
-		Help: "What could not be asked, by the code of pgsqlms status: how often it was found."},
-	{Name: "pgsqlms_writable", Help: "1 if there is one primary with its virtual IP, and commits do not wait for " +
-		"standbys that are absent or silent."},
+		Help: "Number of facts with this code that pgsqlms status could not determine."},
+	{Name: "pgsqlms_writable", Help: "1 if clients can write: there is one primary, it has its virtual IP and no " +
+		"full volume, and its commits do not hang for lack of a standby."},
 	{Name: "pgsqlms_failover_ready",
 		Help: "1 if another node would be promoted automatically after the loss of the primary's node."},
 	{Name: "pgsqlms_standby_site",
 		Help: "1 if the cluster is the standby of another site. It is then neither writable nor ready for a failover."},
 	{Name: "pgsqlms_primary", Labels: "node", Help: "1 for the node that the promotion record names as the primary."},
-	{Name: "pgsqlms_timeline", Help: "The primary's timeline by the promotion record. It rises with each promotion."},
+	{Name: "pgsqlms_timeline", Help: "The primary's timeline, according to the promotion record. It rises with each " +
+		"promotion."},
 	{Name: "pgsqlms_diverged", Labels: "node",
-		Help: "1 if the node has WAL that the primary has not: pgsqlms rejoin repairs it."},
+		Help: "1 if the node has WAL that the primary lacks. pgsqlms rejoin repairs such a node."},
 	{Name: "pgsqlms_election_waits", Help: "1 if no node is promoted because an election waits for a vote."},
 	{Name: "pgsqlms_election_awaited", Labels: "node", Help: "1 for a node whose vote an election waits for."},
-	{Name: "pgsqlms_lag_bytes", Labels: "node", Help: "WAL that would be missing after a failover to this node."},
+	{Name: "pgsqlms_lag_bytes", Labels: "node", Help: "WAL that the primary has and this node has not flushed."},
 	{Name: "pgsqlms_archived_age_seconds", Labels: "node",
-		Help: "Time since the node has archived a WAL file, where archiving is on."},
+		Help: "Time since the node last archived a WAL file; only for nodes that archive."},
 }
 
 // Metrics returns the metrics, for the reference.

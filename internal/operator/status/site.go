@@ -7,9 +7,10 @@ import (
 
 // followedSite is the site whose standby a cluster is.
 type followedSite struct {
-	Address  string  `json:"address"`
-	LSN      string  `json:"lsn,omitempty"` // how far its primary has written
-	LagBytes *uint64 `json:"lag_bytes"`     // WAL that its primary has, and no node here
+	Address string `json:"address"`
+	LSN     string `json:"lsn,omitempty"` // how far the other site's primary has written
+	// WAL that the other site's primary has, and that no node of this site has
+	LagBytes *uint64 `json:"lag_bytes"`
 }
 
 // followedSiteOf returns nil unless the cluster is a standby site.

@@ -32,7 +32,8 @@ type View struct {
 
 	Problems []cli.Remark `json:"problems"` // what is wrong
 	Notices  []cli.Remark `json:"notices"`  // what is intended, temporary, or only a warning, such as low disk space
-	Unknown  []cli.Remark `json:"unknown"`  // what cannot be known from here, and where it can
+	// what cannot be determined on this node, and where to ask instead
+	Unknown []cli.Remark `json:"unknown"`
 
 	causes     []diagnosis.Cause // the same findings for people
 	noFailover bool              // there are other nodes, and none could take the primary's place
@@ -56,13 +57,16 @@ type pacemakerView struct {
 
 // recordView is the cluster's record of its timeline and primary (docs/data-safety.md).
 type recordView struct {
-	Text      string       `json:"text"`
-	Serial    uint64       `json:"serial"`
-	Node      string       `json:"node"`
-	Timeline  wal.Timeline `json:"timeline"`
-	Begun     string       `json:"begun_at,omitempty"` // the LSN; empty for timeline 1
-	Sync      []string     `json:"sync_rules"`         // whose acknowledgements commits wait for
-	Promoting []string     `json:"promoting"`          // nodes whose promotion has begun, and is not noted as ended
+	Text     string       `json:"text"`
+	Serial   uint64       `json:"serial"`
+	Node     string       `json:"node"`
+	Timeline wal.Timeline `json:"timeline"`
+	// the LSN at which the timeline began; empty for timeline 1
+	Begun string `json:"begun_at,omitempty"`
+	// which standbys must acknowledge a commit, and how many of them
+	Sync []string `json:"sync_rules"`
+	// nodes whose promotion has begun, but is not yet recorded as finished
+	Promoting []string `json:"promoting"`
 }
 
 type eventView struct {
@@ -90,8 +94,9 @@ type failureView struct {
 }
 
 type constraintView struct {
-	ID       string `json:"id"`
-	Resource string `json:"resource"` // this one, its clone, or one that runs with its promoted instance
+	ID string `json:"id"`
+	// what the constraint applies to: the PostgreSQL resource, its clone, or a resource that runs with the primary
+	Resource string `json:"resource"`
 	Node     string `json:"node,omitempty"`
 	Role     string `json:"role,omitempty"`
 	Score    int    `json:"score"`

@@ -22,13 +22,15 @@ import (
 
 // Plan says what a switchover would do, and whether the checks allow it.
 type Plan struct {
-	From      string              `json:"from,omitempty"`
-	Target    string              `json:"target,omitempty"`
-	Checks    diagnosis.Findings  `json:"checks"`
-	Refused   bool                `json:"refused"`
-	Done      bool                `json:"nothing_to_do"`                // the target is the primary already
-	Followers []string            `json:"followers"`                    // what moves along, such as a virtual IP
-	LostSlots diagnosis.LostSlots `json:"lost_logical_slots,omitempty"` // whose consumers cannot go on at the target
+	From    string             `json:"from,omitempty"`
+	Target  string             `json:"target,omitempty"`
+	Checks  diagnosis.Findings `json:"checks"`
+	Refused bool               `json:"refused"`
+	Done    bool               `json:"nothing_to_do"` // the target is the primary already
+	// the resources that move with the primary, such as a virtual IP
+	Followers []string `json:"followers"`
+	// the logical slots whose consumers cannot continue on the target
+	LostSlots diagnosis.LostSlots `json:"lost_logical_slots,omitempty"`
 	// the unlogged tables and sequences, which are empty at the target
 	Unlogged *diagnosis.Unlogged `json:"emptied_unlogged,omitempty"`
 	Steps    []string            `json:"steps"`

@@ -24,17 +24,20 @@ type View struct {
 	DryRun      bool `json:"dry_run"`
 	// `done`, `nothing`, `dry run`, `refused`, `declined`, `interrupted`, `failed`, `timeout`, `cancelled`,
 	// `not followed`, `elsewhere`, `returned`
-	Outcome    procedure.Outcome `json:"outcome"`
-	Reason     string            `json:"reason,omitempty"`
-	NotStarted []string          `json:"not_started,omitempty"` // of the followers
-	Primary    string            `json:"primary,omitempty"`     // the promoted node in the end, as Pacemaker says
+	Outcome procedure.Outcome `json:"outcome"`
+	Reason  string            `json:"reason,omitempty"`
+	// the followers that did not start on the target
+	NotStarted []string `json:"not_started,omitempty"`
+	Primary    string   `json:"primary,omitempty"` // the primary at the end, according to Pacemaker
 	// from the request to the outcome, without the cleanup and the wait for standbys
 	Seconds    float64  `json:"seconds,omitempty"`
 	GapSeconds *float64 `json:"without_primary_seconds"`
 	GapSource  string   `json:"without_primary_measured,omitempty"`
-	// until the new primary had its synchronous standbys and its virtual IP; null if not known
-	CommitGapSeconds *float64     `json:"without_commits_seconds"`
-	Pools            []pause.Pool `json:"pools,omitempty"` // that were paused meanwhile
+	// how long clients could not commit: until the new primary had its synchronous standbys and its virtual IP; null if
+	// not known
+	CommitGapSeconds *float64 `json:"without_commits_seconds"`
+	// the PgBouncers that were paused during the switchover
+	Pools []pause.Pool `json:"pools,omitempty"`
 	// the command has removed its own constraint; false if it made none
 	Cleared    bool   `json:"constraint_removed"`
 	ClearError string `json:"constraint_error,omitempty"`

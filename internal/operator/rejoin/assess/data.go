@@ -31,11 +31,11 @@ const (
 type Rejoin struct {
 	Nothing bool `json:"nothing_to_do"` // the standby streams
 
-	Problem   string   `json:"found,omitempty"`               // what is wrong with it
+	Problem   string   `json:"found,omitempty"`               // what is wrong with the standby
 	Lost      string   `json:"would_be_lost,omitempty"`       // what only this node has
 	LostBytes *uint64  `json:"would_be_lost_bytes,omitempty"` // bytes of WAL
 	LostSlots []string `json:"would_be_lost_slots,omitempty"` // this node's own replication slots
-	// `rewind`; `clone`: a re-clone; or `sweep`: only clean up after a killed rejoin
+	// `rewind` (pg_rewind), `clone` (a re-clone), or `sweep` (only clean up after a killed rejoin)
 	Way      Way    `json:"way,omitempty"`
 	WhyClone string `json:"why_not_rewind,omitempty"` // why pg_rewind cannot be used
 	NoCopy   bool   `json:"in_place"`                 // the data directory itself is changed
@@ -52,7 +52,8 @@ type Rejoin struct {
 	InPlace  bool                `json:"-"` // the data directory is repaired where it is, and not moved
 	SavedWAL rejoin.WALSelection `json:"-"` // what is kept of the old data then
 
-	// the data becomes unusable, and only the primary is known to hold its commits
+	// this node's data will be unusable during the repair, and no other standby is known to hold its commits, only the
+	// primary
 	SoleCopy bool `json:"last_other_copy,omitempty"`
 	// the data are usable now, and will not be until the repair is done
 	Destroys bool `json:"-"`
@@ -63,7 +64,8 @@ type Rejoin struct {
 	NoSafetyCopy string `json:"-"`
 	Curable      bool   `json:"-"` // WhyClone lies with the primary, and may end
 
-	Risk history.Risk `json:"commits_at_risk,omitempty"` // why acknowledged commits may be among what would be lost
+	// why the loss may include acknowledged commits
+	Risk history.Risk `json:"commits_at_risk,omitempty"`
 	// nodes that do not stream: if they have diverged too, most nodes have
 	Unseen []string `json:"-"`
 
