@@ -42,17 +42,17 @@ var (
 	AfterCrash = register(ocf.Reason{
 		Name: "after-crash", Code: ocf.ErrConfigured,
 		Text: wrongValue(metadata.AfterCrash),
-		Help: "set after_crash to one of the three, or leave it out",
+		Help: "set after_crash to an expected value, or leave it out",
 	})
 	Sync = register(ocf.Reason{
 		Name: "sync", Code: ocf.ErrConfigured,
 		Text: wrongValue(metadata.Sync),
-		Help: "set sync to one of the two, or leave it out",
+		Help: "set sync to prefer or strict, or leave it out",
 	})
 	Repair = register(ocf.Reason{
 		Name: "repair", Code: ocf.ErrConfigured,
 		Text: wrongValue(metadata.Repair),
-		Help: "set repair to one of the three, or leave it out",
+		Help: "set repair to rewind, copy or off, or leave it out",
 	})
 	RepairAttempts = register(ocf.Reason{
 		Name: "repair-attempts", Code: ocf.ErrConfigured,
@@ -124,7 +124,7 @@ var (
 	GloballyUnique = register(ocf.Reason{
 		Name: "globally-unique", Code: ocf.ErrConfigured,
 		Text: "meta attribute globally-unique of the clone: found %q, expected false",
-		Help: "set globally-unique to false, or leave it out: the nodes tell the instances apart",
+		Help: "set globally-unique to false, or leave it out: each node runs one instance",
 	})
 	FeatureSet = register(ocf.Reason{
 		Name: "feature-set", Code: ocf.ErrInstalled,
@@ -381,13 +381,13 @@ var (
 	BetterCandidate = register(ocf.Reason{
 		Name: "better-candidate", Code: ocf.ErrGeneric,
 		Text: "%s holds more WAL (%s) than this node (%s): promoting it instead",
-		Help: "nothing to do: Pacemaker promotes the other node next; if a rule keeps that one from being promoted " +
-			"(pgsqlms status), remove the rule, or stop that instance to give up what only it holds",
+		Help: "nothing to do: Pacemaker promotes the other node next. If pgsqlms status shows a rule that prevents " +
+			"that, remove the rule, or stop the other instance, which gives up the WAL that only it has",
 	})
 	PrimaryRuns = register(ocf.Reason{
 		Name: "primary-runs", Code: ocf.ErrGeneric,
-		Text: "%s runs as the primary, and stays it",
-		Help: "nothing to do: Pacemaker had taken it for a standby, and promotes it again",
+		Text: "%s runs as the primary, and remains the primary",
+		Help: "nothing to do: Pacemaker had mistaken that node for a standby, and promotes it again",
 	})
 	OldPrimaryStillSends = register(ocf.Reason{
 		Name: "old-primary-lives", Code: ocf.ErrGeneric,
@@ -433,10 +433,9 @@ var (
 	})
 	VoteNotStored = register(ocf.Reason{
 		Name: "vote-not-stored", Code: ocf.ErrGeneric,
-		Text: "not promoted: %s stored no vote for this node, or a later promotion record than the CIB has; expected " +
-			"such a vote",
-		Help: "the promotion is tried again; if it is refused again, see that the instance there runs, and read that " +
-			"node's log",
+		Text: "not promoted: %s has not stored a vote for this node, or has a later promotion record than the CIB",
+		Help: "the promotion is tried again; if it is refused again, check that PostgreSQL runs on the named node, " +
+			"and read that node's log",
 	})
 	ReceivedAfterVote = register(ocf.Reason{
 		Name: "moved-after-vote", Code: ocf.ErrGeneric,
@@ -526,8 +525,9 @@ var (
 	SwitchoverOrFenced = register(ocf.Reason{
 		Name: "switchover-or-fenced", Code: ocf.ErrGeneric,
 		Text: "switchover cancelled: the old primary %s did not say where its WAL ends, and may have been fenced: " +
-			"found no note of the notification in %s, expected one",
-		Help: "if it is lost, an election follows automatically. See with df whether that directory has free space",
+			"the state file in %s lacks Pacemaker's notification of the demotion",
+		Help: "if the old primary is lost, an election follows automatically. Check with df that the directory of " +
+			"the state file has free space",
 	})
 	RecordNotWritten = register(ocf.Reason{
 		Name: "record", Code: ocf.ErrGeneric,
