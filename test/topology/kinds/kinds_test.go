@@ -98,6 +98,7 @@ func TestDelayedStandby(t *testing.T) {
 	c.await("n1", attribute, "1h0m0s")
 	c.await("n1", list, `ANY 1 ("n2")`)
 	c.run("n1", psql("create table t as select generate_series(1, 500000)"), 0)
+	c.await("n2", psql("select count(*) from t"), "500000") // until then, n2 has a notice of its own
 	assert.NotContains(t, c.await("n2", "pgsqlms status", "n3: never the primary (delayed by"), "Notices")
 	assert.Contains(t, c.run("n1", "pgsqlms switchover n3 --yes", 1), "it is never the primary")
 	c.await("n3", http("/replica"), "503")
