@@ -91,8 +91,11 @@ func (d *Diagnosis) WhyNoSuccessor(primary string) string {
 // isDescribed reports whether a constraint says for good what a node is for, and so is no cause for a warning. The ban
 // of crm_resource is not meant to stay, and a rule that names no node may hold because something has failed.
 func isDescribed(d *Diagnosis, l crm.Location) bool {
-	if l.ID == d.CIB.VoterConstraint(d.Resource, l.Node) {
-		return true
+	if declaration := d.CIB.VoterConstraint(d.Resource, l.Node); declaration != "" {
+		// What runs with the primary, such as the virtual IP, does not belong on a quorum-only node either.
+		if _, of := NameOf(&d.Survey, l); l.ID == declaration || of.Name != d.Resource.Name && !crm.IsMove(l.ID) {
+			return true
+		}
 	}
 	return l.ID == d.Topology.Node(l.Node).BannedBy && !crm.IsMove(l.ID) &&
 		slices.ContainsFunc(d.CIB.LocationsOf(d.Resource), func(c crm.Location) bool {

@@ -74,6 +74,10 @@ func TestWhatIsShownOfUnequalNodes(t *testing.T) {
 				`role="Promoted" score="-INFINITY"/>`)
 		}, []diagnosis.Code{"constraint"}},
 		"only votes": {func(f *cluster) { f.onlyVotes("n3") }, nil},
+		"only votes, and the virtual IP is kept off": {func(f *cluster) {
+			f.write("</constraints>", `<rsc_location id="no-ip" rsc="pgsql-vip" node="n3" score="-INFINITY"/>`)
+			f.onlyVotes("n3")
+		}, nil},
 		"only votes, standby": {func(f *cluster) {
 			f.onlyVotes("n3")
 			f.member("n3", func(n *crm.Node) { n.Standby = true })
