@@ -22,6 +22,7 @@ type Description struct {
 	NoSync        bool    `json:"nosync"`             // it is kept out of the managed synchronous_standby_names
 	NoLoadBalance bool    `json:"noloadbalance"`      // it is kept out of the health check /replica
 	Upstream      string  `json:"upstream,omitempty"` // the node from which a cascading standby is to stream
+	NotJoined     bool    `json:"-"`                  // it is without PostgreSQL only until pgsqlms join
 }
 
 // describe fills in what a node is for. A standby's own answer has a delay that its agent has not published yet.
@@ -33,6 +34,7 @@ func (d *Diagnosis) describe(v *Node) {
 	v.Description = Description{
 		MayBePrimary: n.MayBePrimary(), OnlyVotes: n.OnlyVotes, BannedBy: n.BannedBy, DelaySeconds: n.Delay.Seconds(),
 		Priority: n.Priority, NoSync: n.NoSync, NoLoadBalance: n.NoLoadBalance, Upstream: n.Upstream,
+		NotJoined: d.HasNotJoined(v.Name),
 	}
 	holdsWAL := v.report == nil || v.report.AwaitsDelay() // any other cause is soon in the status of its agent
 	v.AwaitsDelay = n.Delay > 0 && v.State == StateNotStreaming && v.withoutStatus() &&
@@ -55,7 +57,7 @@ func (n Description) String() string {
 			parts = append(parts, text)
 		}
 	}
-	add(!n.MayBePrimary, "never the primary ("+n.whyNeverPrimary()+")")
+	add(!n.MayBePrimary && !n.NotJoined, "never the primary ("+n.whyNeverPrimary()+")")
 	add(n.Priority != 0, fmt.Sprintf("priority %d", n.Priority))
 	add(n.NoSync, "nosync")
 	add(n.NoLoadBalance, "noloadbalance")
@@ -64,6 +66,9 @@ func (n Description) String() string {
 }
 
 func (n Description) whyNeverPrimary() string {
+	if n.NotJoined {
+		return "it has not joined"
+	}
 	if n.OnlyVotes {
 		return "it is a quorum-only node, without PostgreSQL"
 	}

@@ -176,10 +176,12 @@ func markByDesign(n diagnosis.Node, cells []console.Cell) {
 	switch {
 	case n.AwaitsDelay:
 		cells[columnState] = console.Cell{Text: "delayed"}
+	case n.Description.NotJoined && n.State == diagnosis.StateStopped:
+		cells[columnState] = console.Cell{Text: "not joined"}
 	case n.Description.OnlyVotes && n.State == diagnosis.StateStopped:
 		cells[columnState] = console.Cell{Text: "quorum only"}
 	}
-	if !n.Description.MayBePrimary && n.Role != diagnosis.RolePrimary {
+	if !n.Description.MayBePrimary && !n.Description.NotJoined && n.Role != diagnosis.RolePrimary {
 		cells[columnScore] = console.Cell{Text: "never"}
 	}
 }

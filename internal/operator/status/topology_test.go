@@ -41,3 +41,15 @@ func TestStatusShowsABanOnce(t *testing.T) {
 		assert.Equal(t, 1, strings.Count(v.Text(console.Style{Columns: 120}), id), id)
 	}
 }
+
+func TestANodeThatHasYetToJoinIsNotCalledQuorumOnly(t *testing.T) {
+	f := operatortest.Situation(t, "banned")
+	f.CIB = operatortest.CIBWith(t, "healthy", "</constraints>", `
+		<rsc_location id="pgsqld-clone-joined-by-n1" rsc="pgsqld-clone" node="n1" score="0" resource-discovery="exclusive"/>
+		<rsc_location id="pgsqld-clone-joined-by-n2" rsc="pgsqld-clone" node="n2" score="0" resource-discovery="exclusive"/>
+		</constraints>`)
+	text := Of(f).Text(console.Style{Columns: 120})
+	assert.Regexp(t, `n3 +- +not joined`, text)
+	assert.NotRegexp(t, `never[ (]`, text)
+	assert.NotContains(t, text, "quorum only")
+}
