@@ -60,7 +60,11 @@ func TestClientsOnHosts(t *testing.T) {
 	})
 	r.part("restrict", r.restrictHealthChecks)
 	r.part("haproxy", func() { c.unnoticed(haproxySetup) })
-	r.part("pgbouncer", func() { c.unnoticed(task{"clients.md", "PgBouncer"}); r.reachesBothRoles() })
+	r.part("pgbouncer", func() {
+		c.unnoticed(task{"clients.md", "PgBouncer"})
+		r.as(balancer, "systemctl kill --signal=KILL pgbouncer") // it has to come back by itself
+		r.reachesBothRoles()
+	})
 	r.part("prometheus", func() { c.unnoticed(prometheusSetup); r.scraped("n1") })
 	r.part("nagios", func() {
 		require.NoError(r.t, r.onAll("id nagios || useradd --system nagios"))
