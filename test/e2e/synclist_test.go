@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/election"
 	"pgsqlms/internal/writer"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/scenario"
@@ -65,9 +66,14 @@ func listIs(ctx context.Context, l *lab.Lab, node string, standbys ...string) er
 // recordIs says whether an election after the loss of this primary needs the vote of one of these standbys, and of no
 // other node.
 func recordIs(ctx context.Context, l *lab.Lab, primary string, standbys ...string) error {
-	record, err := l.Run(ctx, primary, "crm_attribute", "-t", "crm_config", "-n", "pgsqlms-"+lab.Resource, "-G", "-q")
-	if err == nil && !strings.Contains(record, " sync="+primary+":1:"+strings.Join(standbys, ",")+" system=") {
-		err = fmt.Errorf("the record is %s", record)
+	text, err := l.Run(ctx, primary, "crm_attribute", "-t", "crm_config", "-n", "pgsqlms-"+lab.Resource, "-G", "-q")
+	if err != nil {
+		return err
+	}
+	record, err := election.ParseRecord(strings.TrimSpace(text))
+	want := election.Rule{Primary: primary, Need: 1, Of: standbys}
+	if err == nil && (len(record.Sync) != 1 || !record.Sync[0].Same(want) || len(record.Next) > 0) {
+		err = fmt.Errorf("the record is %s", text)
 	}
 	return err
 }
@@ -227,9 +233,7 @@ func TestTheLastStandbyIsFarBehind(t *testing.T) {
 	writesWithin(lab.HangLimit, time.Now())
 
 	require.NoError(t, l.Unblock(ctx, slow))
-	await("both standbys count again", func() error {
-		return recordIs(ctx, l, next, slices.Sorted(slices.Values([]string{old, slow}))...)
-	})
+	await("both standbys count again", func() error { return recordIs(ctx, l, next, old, slow) })
 	assertAllKept(ctx, t, clients, config)
 }
 
