@@ -106,6 +106,10 @@ func newReader(t *testing.T, suffix string, config lab.Config) *reader {
 	r.here = strings.NewReplacer(r.pair...)
 	for _, n := range l.Nodes() {
 		require.NoError(t, l.WriteFile(n.Name, "/usr/bin/systemctl", []byte(r.here.Replace(systemctl)), 0o755, ""))
+		if l.Config().Suite == "bullseye" { // its pcs calls systemctl only if systemd has made a directory in /run
+			r.as(n.Name, "sed -i s,/var/run/systemd/system,/lib/systemd/system, /usr/share/pcsd/bootstrap.rb "+
+				"/usr/lib/python3/dist-packages/pcs/common/system.py")
+		}
 	}
 	require.NoError(t, l.InstallAgent(agent))
 	return r
