@@ -83,6 +83,8 @@ type backfill struct {
 	onlyAsPrimary bool
 
 	seen []string // the files whose .done mark has been removed once
+
+	heldBack []string // the files that the archiver is to try only when they are offered
 }
 
 func (bf *backfill) run(ctx context.Context) (err error) {

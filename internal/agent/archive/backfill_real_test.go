@@ -3,6 +3,7 @@
 package archive_test
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"slices"
@@ -175,6 +176,36 @@ func TestRealArchiveHasAHistoryBeforeItsSegments(t *testing.T) {
 	for _, name := range lacks {
 		require.FileExists(t, filepath.Join(archive, name))
 	}
+}
+
+// A checkpoint marks the old files as ready that it would like to remove, also while the backfill holds them back.
+func TestRealACheckpointDoesNotHoldUpTheBackfill(t *testing.T) {
+	a, archive := archiving(t)
+	for range 3 {
+		a.SQL(t, "CREATE TABLE written (); DROP TABLE written; SELECT pg_switch_wal()")
+	}
+	archivesAll(a, t)
+	promotedAgain(a, t)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	over := make(chan error, 1)
+	go func() {
+		_, err := a.Archive.Backfill(ctx)
+		over <- err
+	}()
+	requireAnswer(t, a, "SELECT coalesce(last_failed_wal, '') FROM pg_stat_archiver", "00000002.history")
+	keep := map[bool]string{true: "wal_keep_segments", false: "wal_keep_size"}[a.Before13(t)]
+	a.SQL(t, "ALTER SYSTEM SET "+keep+" = 0")
+	a.SQL(t, "SELECT pg_reload_conf()")
+	requireAnswer(t, a, "SHOW "+keep, "0")
+	a.SQL(t, "CREATE TABLE written (); DROP TABLE written")
+	own := a.SQL(t, "SELECT pg_walfile_name(pg_switch_wal())")
+	a.SQL(t, "CHECKPOINT")
+
+	require.NoError(t, <-over)
+	require.NoError(t, ctx.Err(), "the archiver has kept trying a file that the archive refuses")
+	archivesAll(a, t)
+	require.FileExists(t, filepath.Join(archive, own))
 }
 
 // A backup ends the warning about a gap, also on another node than the one that published it, and after a restart.

@@ -25,6 +25,7 @@ func (bf *backfill) refused(ctx context.Context, h wal.History, names []string) 
 	if err := bf.ar.DB.MarkWALFiles(names, datadir.Unmarked); err != nil {
 		return nil, err
 	}
+	bf.heldBack = names
 	var histories, others []string
 	for _, name := range names {
 		if (datadir.WALFile{Name: name}).IsHistory() {
@@ -123,7 +124,7 @@ func (bf *backfill) offer(ctx context.Context, name string) (taken bool, err err
 		return false, err
 	}
 	tries := failures{matches: func(failed string) bool { return failed == name }, last: before}
-	err = bf.await(ctx, func(now query.Archived) (bool, error) {
+	err = bf.await(ctx, name, func(now query.Archived) (bool, error) {
 		if taken, err = bf.ar.DB.HasMark(name, datadir.ArchiveDone); taken || err != nil {
 			return taken, err
 		}
@@ -144,7 +145,7 @@ func (bf *backfill) checkAccepts(ctx context.Context, h wal.History) error {
 		return err
 	}
 	tries := failures{matches: func(failed string) bool { return isOwn(datadir.WALFile{Name: failed}) }, last: before}
-	return bf.await(ctx, func(now query.Archived) (bool, error) {
+	return bf.await(ctx, "", func(now query.Archived) (bool, error) {
 		switch {
 		case now.Files > before.Files:
 			return true, nil
@@ -178,8 +179,8 @@ func (f *failures) enough(now query.Archived) bool {
 	return f.count >= archiverRetries
 }
 
-// await wakes and polls the archiver until done returns true.
-func (bf *backfill) await(ctx context.Context, done func(query.Archived) (bool, error)) error {
+// await wakes and polls the archiver until done returns true. offered is the file that the archiver is to try, if any.
+func (bf *backfill) await(ctx context.Context, offered string, done func(query.Archived) (bool, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, fileTimeout)
 	defer cancel()
 	woken := time.Time{}
@@ -191,9 +192,26 @@ func (bf *backfill) await(ctx context.Context, done func(query.Archived) (bool, 
 			}
 		}
 		now, err := bf.conn.Archived(ctx)
+		if err == nil {
+			err = bf.holdBackAgain(now.LastFailed, offered)
+		}
 		if err != nil {
 			return false, err
 		}
 		return done(now)
 	})
+}
+
+// holdBackAgain frees an archiver that fails at a file which was not offered. A checkpoint marks the old files as ready
+// that it would like to remove (XLogArchiveCheckDone), and the archiver gets to no file behind a refused one.
+func (bf *backfill) holdBackAgain(failed, offered string) error {
+	isStray := func(name string) bool {
+		ready, _ := bf.ar.DB.HasMark(name, datadir.ArchiveReady) // in doubt, the next poll looks again
+		return ready && name != offered
+	}
+	if !slices.Contains(bf.heldBack, failed) || !isStray(failed) {
+		return nil
+	}
+	stray := slices.DeleteFunc(slices.Clone(bf.heldBack), func(name string) bool { return !isStray(name) })
+	return bf.ar.DB.MarkWALFiles(stray, datadir.Unmarked)
 }
