@@ -208,6 +208,35 @@ func TestRealACheckpointDoesNotHoldUpTheBackfill(t *testing.T) {
 	require.FileExists(t, filepath.Join(archive, own))
 }
 
+// A checkpoint marks files in any order. If the archive then refused the one that it has got that way, all before it
+// would count as archived.
+func TestRealAFileThatWasArchivedMeanwhileIsNotOffered(t *testing.T) {
+	a, archive := archiving(t)
+	a.SQL(t, "CREATE TABLE written (); DROP TABLE written")
+	lacked := a.SQL(t, "SELECT pg_walfile_name(pg_switch_wal())")
+	archivesAll(a, t)
+	promotedAgain(a, t)
+	archivesAll(a, t)
+	require.NoError(t, os.Remove(filepath.Join(archive, lacked)))
+	a.Configure(t, "archive_command = 'cd "+archive+" && echo %f >>offered && test ! -f %f && cp "+
+		a.Conf.DataDir+"/%p %f'\n")
+	a.SQL(t, "SELECT pg_reload_conf()")
+	require.NoError(t, a.DB.MarkWALFiles([]string{"00000002.history", lacked}, datadir.Unmarked))
+	a.Remember(func(m *assembly.ActionState) { m.ArchiveReviewedFor = 3 })
+	over := make(chan error, 1)
+	go func() {
+		_, err := a.Archive.Backfill(t.Context())
+		over <- err
+	}()
+	requireAnswer(t, a, "SELECT coalesce(last_failed_wal, '') FROM pg_stat_archiver", "00000002.history")
+	require.NoError(t, a.DB.MarkWALFile(lacked, datadir.ArchiveReady))
+
+	require.NoError(t, <-over)
+	offered, err := os.ReadFile(filepath.Join(archive, "offered"))
+	require.NoError(t, err)
+	require.Equal(t, 1, strings.Count(string(offered), lacked+"\n"))
+}
+
 // A backup ends the warning about a gap, also on another node than the one that published it, and after a restart.
 func TestRealBackupClosesAGapOfAnotherPrimary(t *testing.T) {
 	a, _ := archiving(t)

@@ -85,7 +85,7 @@ func (bf *backfill) prepareHistories(h wal.History) (numbers []wal.Timeline, err
 		}
 	}
 	if err == nil && bf.onlyAsPrimary {
-		err = bf.ar.DB.MarkWALFiles(pending, datadir.Unmarked)
+		err = bf.holdBack(pending)
 	}
 	slices.Sort(numbers)
 	slices.Reverse(numbers)

@@ -22,10 +22,9 @@ var (
 //
 // A file counts as archived only if the archive refuses it, takes another file, and then refuses it again.
 func (bf *backfill) refused(ctx context.Context, h wal.History, names []string) ([]string, error) {
-	if err := bf.ar.DB.MarkWALFiles(names, datadir.Unmarked); err != nil {
+	if err := bf.holdBack(names); err != nil {
 		return nil, err
 	}
-	bf.heldBack = names
 	var histories, others []string
 	for _, name := range names {
 		if (datadir.WALFile{Name: name}).IsHistory() {
@@ -116,6 +115,11 @@ func (bf *backfill) offerEach(ctx context.Context, h wal.History, names []string
 
 // offer has the archiver try a file, and removes its mark again if the archive refuses it.
 func (bf *backfill) offer(ctx context.Context, name string) (taken bool, err error) {
+	// A checkpoint may have handed it over already. A refusal now would suggest that the old primary had archived it,
+	// and with it all earlier segments.
+	if taken, err = bf.ar.DB.HasMark(name, datadir.ArchiveDone); taken || err != nil {
+		return taken, err
+	}
 	before, err := bf.conn.Archived(ctx)
 	if err == nil {
 		err = bf.ar.DB.MarkWALFile(name, datadir.ArchiveReady)
@@ -200,6 +204,12 @@ func (bf *backfill) await(ctx context.Context, offered string, done func(query.A
 		}
 		return done(now)
 	})
+}
+
+// holdBack keeps the archiver from trying these files until they are offered.
+func (bf *backfill) holdBack(names []string) error {
+	bf.heldBack = slices.Clone(names)
+	return bf.ar.DB.MarkWALFiles(names, datadir.Unmarked)
 }
 
 // holdBackAgain frees an archiver that fails at a file which was not offered. A checkpoint marks the old files as ready
