@@ -14,7 +14,8 @@ import (
 // Description is what a node is for, as topology.Node has it.
 type Description struct {
 	MayBePrimary bool `json:"may_be_primary"`
-	OnlyVotes    bool `json:"only_votes"` // it has no PostgreSQL, and only counts for the quorum
+	// it has no PostgreSQL, and only counts for the quorum; also true until the node has joined
+	OnlyVotes bool `json:"only_votes"`
 	// the constraint that forbids the node's promotion
 	BannedBy      string  `json:"banned_by,omitempty"`
 	DelaySeconds  float64 `json:"delay_seconds"`      // a standby's recovery_min_apply_delay
@@ -66,9 +67,6 @@ func (n Description) String() string {
 }
 
 func (n Description) whyNeverPrimary() string {
-	if n.NotJoined {
-		return "it has not joined"
-	}
 	if n.OnlyVotes {
 		return "it is a quorum-only node, without PostgreSQL"
 	}

@@ -81,6 +81,8 @@ func unknownAttributes(d *Diagnosis, v *Node) (found []Case) {
 func neverPrimary(d *Diagnosis, v *Node) []Case {
 	n, todo := v.Description, "choose another node"
 	switch {
+	case n.NotJoined: // see not-joined
+		return nil
 	case n.OnlyVotes:
 	case n.DelaySeconds > 0:
 		todo += "; or set recovery_min_apply_delay = 0 on " + v.Name + ", then reload"
