@@ -279,7 +279,7 @@ for word; do
 			*) [ -e "/etc/enabled-$unit" ] || { echo disabled; exit 1; }; echo enabled ;;
 			esac ;;
 		show) echo 'Listen=[::]:8008 (Stream)' ;;
-		is-active) if runs "$unit"; then echo active; exit; fi; echo inactive; exit 3 ;;
+		is-active|status) if runs "$unit"; then echo active; exit; fi; echo inactive; exit 3 ;;
 		*) echo "$verb is not known here" >&2; exit 1 ;;
 		esac ;;
 	esac
