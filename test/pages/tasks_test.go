@@ -78,7 +78,7 @@ var (
 // typedWhole are the pages whose tests go through all headings.
 var typedWhole = []string{"quickstart.md", "manual-setup.md", "manual-setup-el.md"}
 
-// beyondTheLab are the procedures that need SELinux or a hypervisor. Their pages must call them untested.
+// beyondTheLab are the procedures that need SELinux or a hypervisor. The list of what is untested has them.
 var beyondTheLab = []task{
 	{"manual-operations.md", "SELinux"}, {"fencing.md", "Virtual machines"}, {"fencing.md", "The hypervisor's fence agent"},
 }
@@ -107,6 +107,7 @@ func testSources(t *testing.T) (sources []string) {
 // A heading that is renamed or added would otherwise be noticed only in the lab, or not be typed at all.
 func TestEveryTaskHasATest(t *testing.T) {
 	sources, found := testSources(t), map[task]bool{}
+	_, untested, _ := strings.Cut(read(t, "docs/install.md"), "**Untested** are:")
 	for _, page := range namesIn(t, "docs", "*.md") {
 		text := read(t, "docs/"+page)
 		steps, err := parse(text)
@@ -117,7 +118,8 @@ func TestEveryTaskHasATest(t *testing.T) {
 		for _, section := range strings.Split(text, "\n## ")[1:] {
 			title, body, _ := strings.Cut(section, "\n")
 			if k := (task{page, title}); numberedSteps.MatchString(body) {
-				assert.True(t, found[k] || slices.Contains(beyondTheLab, k) && strings.Contains(body, "untested"),
+				isListed := strings.Contains(untested, "("+page+"#"+anchor(title)+")")
+				assert.True(t, found[k] || slices.Contains(beyondTheLab, k) && isListed,
 					"%v has numbered steps, but no marked block", k)
 			}
 		}
