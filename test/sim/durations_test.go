@@ -29,6 +29,7 @@ func TestHowLongClientsCannotWrite(t *testing.T) {
 		fault       Fault
 		sync        string
 		nodes       int
+		later       time.Duration // than ten seconds after the cluster is calm
 		least, most time.Duration
 		moves       bool // another node becomes the primary
 	}{
@@ -40,7 +41,11 @@ func TestHowLongClientsCannotWrite(t *testing.T) {
 		"lost node": {fault: Fault{Kind: PowerLoss, For: time.Minute}, least: time.Second,
 			most: detection + fencing + promotion, moves: true},
 		"stopped postmaster, whose sessions go on": {fault: Fault{Kind: Hang, For: 2 * time.Minute}, least: clientPause,
-			most: promotion},
+			later: 20 * time.Second, most: promotion},
+		// In a new cluster, the standbys connect once more to use their slots. Commits wait if they cannot.
+		"stopped postmaster, before the standbys use their slots": {
+			fault: Fault{Kind: Hang, For: 2 * time.Minute}, least: clientPause, most: hangs + monitor + promotion,
+		},
 		"hanging storage": {
 			fault: Fault{Kind: DataDiskHang, For: 2 * time.Minute}, least: hangs - time.Second,
 			most: hangs + monitor + promotion, moves: true,
@@ -57,7 +62,7 @@ func TestHowLongClientsCannotWrite(t *testing.T) {
 			}
 			for run := range 2 * timings(5) {
 				seed, setup := run/2, []Setup{manual, byInit}[run%2]
-				c.fault.When, c.fault.Choice = Trigger{Calm: true, Delay: 10 * time.Second}, seed
+				c.fault.When, c.fault.Choice = Trigger{Calm: true, Delay: 10*time.Second + c.later}, seed
 				// the run ends soon after its last fault
 				pause := Fault{When: Trigger{Delay: 40 * time.Second}, Kind: Reconfigure}
 				r := Play(t, Plan{Seed: seed, Setup: setup, Faults: []Fault{c.fault, pause}}, Brief)
