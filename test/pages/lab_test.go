@@ -100,8 +100,7 @@ func newReader(t *testing.T, suffix string, config lab.Config) *reader {
 		r.pair = append(r.pair, name, strings.Replace(name, "15", r.major(), 1))
 	}
 	if l.Config().Suite == "bullseye" { // as the manual setup says for Debian 11
-		r.pair = append(r.pair, "role=Unpromoted", "role=Slave", "role=Promoted", "role=Master", "-clone:Promoted",
-			"-clone:Master")
+		r.pair = append(r.pair, "Unpromoted", "Slave", "Promoted", "Master")
 	}
 	r.here = strings.NewReplacer(r.pair...)
 	for _, n := range l.Nodes() {
