@@ -1,9 +1,11 @@
 package restart
 
 import (
+	"cmp"
 	"context"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
@@ -14,6 +16,8 @@ type Facts struct {
 	survey.Survey
 	Version  string                          // this program's version
 	Versions probe.Result[map[string]string] // its version on the nodes that have published one
+
+	Installed probe.Result[string] // the version of PostgreSQL's binaries on this node
 }
 
 // gather reads what the agents publish about the next start of each instance.
@@ -22,6 +26,11 @@ func gather(ctx context.Context, s survey.Surveyor, f survey.Survey, version str
 	if f.StateErr == nil {
 		r.Versions = probe.Of(s.PrivateAttribute(ctx, crm.VersionAttribute(f.Resource.Name)))
 		r.Next = probe.Of(s.NextStarts(ctx, f))
+	}
+	if f.ReportOf(f.Node) != nil {
+		r.Installed = probe.Of(survey.Bounded(ctx, survey.ToolWait, func(ctx context.Context) (string, error) {
+			return survey.Ask(ctx, f.Instance, func(i *pg.Instance) (string, error) { return i.InstalledVersion(ctx) })
+		}))
 	}
 	return r
 }
@@ -57,6 +66,20 @@ func (f Facts) NewProgram(node string) string {
 		return ""
 	}
 	return next[node].Version
+}
+
+// ProgramsDiffer reports whether the nodes seem to have different versions of PostgreSQL installed. Just after an
+// upgrade of all nodes, that only means that an agent has not published the new version yet.
+func (f Facts) ProgramsDiffer() bool {
+	installed, err := f.Installed.Get()
+	versions := map[string]bool{installed: true}
+	for _, node := range f.NodeNames() {
+		if report := f.ReportOf(node); report != nil {
+			versions[cmp.Or(f.NewProgram(node), report.Version)] = true
+		}
+	}
+	delete(versions, "")
+	return len(versions) > 1 || probe.Failure(err) != nil // in doubt, the agents get their time
 }
 
 // primaryReport returns the report of the primary on a node or, without a node, at the site that this cluster follows.

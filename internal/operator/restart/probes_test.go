@@ -29,6 +29,10 @@ func TestEveryProbeOfAGuard(t *testing.T) {
 		if operatortest.NotNeeded[path] != "" {
 			continue
 		}
+		if path == "Installed" {
+			assert.True(t, f.ProgramsDiffer(), "the command waits for the agents instead")
+			continue
+		}
 		if path == "Versions" || path == "Next" {
 			assert.True(t, planRestart(f, restartOptions{pending: true}).Refused, path)
 			continue

@@ -94,11 +94,13 @@ func (r *restarter) Recheck(ctx context.Context) (procedure.Outcome, error) {
 
 func (r *restarter) End(o procedure.Outcome) (cli.ExitCode, error) { return r.v.end(r.Call, o) }
 
-// newValuesWait is how long the agents get to publish new values of settings. Their monitors check every ten seconds.
+// newValuesWait is how long the agents get to publish new values of settings, or a new version of PostgreSQL. Their
+// monitors check every ten seconds.
 const newValuesWait = 15 * time.Second
 
 // surveyAndPlan surveys the cluster and plans the restarts. If another node has a pending setting whose new value
-// decides the order, it waits for that node's agent to publish the value.
+// decides the order, it waits for that node's agent to publish the value. With --pending it waits for a new version
+// of PostgreSQL too, or it would leave out a node that has just got one.
 func (r *restarter) surveyAndPlan(ctx context.Context) (Facts, restartPlan, error) {
 	began, idle := r.Call.Now(), &procedure.IdleWait{Cluster: r.s.Cluster, AllResources: true, Say: r.Call.Say}
 	for {
@@ -109,7 +111,8 @@ func (r *restarter) surveyAndPlan(ctx context.Context) (Facts, restartPlan, erro
 		found.Waits, found.Configurations = found.AskWaits(ctx), found.AskConfigurations(ctx)
 		found.Unlogged = found.AskUnlogged(ctx)
 		f := gather(ctx, r.s, found, r.Call.Version)
-		if len(f.NodesWithUnknownSizes()) > 0 && r.Call.Now().Sub(began) < newValuesWait && ctx.Err() == nil {
+		unpublished := len(f.NodesWithUnknownSizes()) > 0 || r.o.pending && f.ProgramsDiffer()
+		if unpublished && r.Call.Now().Sub(began) < newValuesWait && ctx.Err() == nil {
 			r.Pause(ctx)
 			continue
 		}

@@ -164,6 +164,29 @@ func TestRestartPlanText(t *testing.T) {
 	}
 }
 
+func TestAnUpgradeThatNotAllAgentsHavePublishedIsNoticed(t *testing.T) {
+	for name, c := range map[string]struct {
+		installed string
+		published []string
+		differ    bool
+	}{
+		"no upgrade":                {"15.6", nil, false},
+		"no agent has published it": {"15.7", nil, true},
+		"one agent has not":         {"15.7", []string{"n1", "n2"}, true},
+		"asked without binaries":    {"", []string{"n1", "n2"}, true},
+		"all have":                  {"15.7", []string{"n1", "n2", "n3"}, false},
+	} {
+		f := restartable(t)
+		if c.installed != "" {
+			f.Installed = probe.Answered(c.installed)
+		}
+		for _, node := range c.published {
+			publishNextStart(&f, node, pg.NextStart{Version: "15.7"})
+		}
+		require.Equal(t, c.differ, f.ProgramsDiffer(), name)
+	}
+}
+
 // The closing text, and the command that does the rest.
 func TestRestartEnding(t *testing.T) {
 	for name, c := range map[string]struct {
