@@ -27,12 +27,16 @@ func gather(ctx context.Context, s survey.Surveyor, f survey.Survey, version str
 		r.Versions = probe.Of(s.PrivateAttribute(ctx, crm.VersionAttribute(f.Resource.Name)))
 		r.Next = probe.Of(s.NextStarts(ctx, f))
 	}
+	return r
+}
+
+// askInstalled fills in Installed, if this node's instance has answered.
+func (f *Facts) askInstalled(ctx context.Context) {
 	if f.ReportOf(f.Node) != nil {
-		r.Installed = probe.Of(survey.Bounded(ctx, survey.ToolWait, func(ctx context.Context) (string, error) {
+		f.Installed = probe.Of(survey.Bounded(ctx, survey.ToolWait, func(ctx context.Context) (string, error) {
 			return survey.Ask(ctx, f.Instance, func(i *pg.Instance) (string, error) { return i.InstalledVersion(ctx) })
 		}))
 	}
-	return r
 }
 
 // PublishesNextStart reports whether a node's agent publishes what the next start changes. If it has published nothing,

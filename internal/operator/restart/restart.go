@@ -111,7 +111,11 @@ func (r *restarter) surveyAndPlan(ctx context.Context) (Facts, restartPlan, erro
 		found.Waits, found.Configurations = found.AskWaits(ctx), found.AskConfigurations(ctx)
 		found.Unlogged = found.AskUnlogged(ctx)
 		f := gather(ctx, r.s, found, r.Call.Version)
-		unpublished := len(f.NodesWithUnknownSizes()) > 0 || r.o.pending && f.ProgramsDiffer()
+		unpublished := len(f.NodesWithUnknownSizes()) > 0
+		if r.o.pending && !unpublished {
+			f.askInstalled(ctx)
+			unpublished = f.ProgramsDiffer()
+		}
 		if unpublished && r.Call.Now().Sub(began) < newValuesWait && ctx.Err() == nil {
 			r.Pause(ctx)
 			continue
