@@ -16,7 +16,6 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
@@ -87,14 +86,10 @@ func TestRealArchiveOfALostPrimary(t *testing.T) {
 			a.Down(t, pg.Immediate)
 
 			b.Req.Request = agenttest.RecurringMonitor()
-			over := make(chan ocf.ExitCode, 1)
-			go func() {
-				code, _ := b.Archive.Backfill(t.Context())
-				over <- code
-			}()
+			over := startBackfill(t.Context(), b)
 			require.NoError(t, os.Remove(filepath.Join(archive, "hold")))
 			b.Promoted(t)
-			require.Equal(t, ocf.Success, <-over)
+			require.NoError(t, <-over)
 			own := write(b)
 			require.Eventually(t, func() bool {
 				return b.SQL(t, "SELECT count(*) FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'") == "0"
@@ -145,6 +140,26 @@ func promotedAgain(a agenttest.RealInstance, t *testing.T) {
 	a.Promoted(t)
 }
 
+// startBackfill runs the backfill beside the test. The channel gets its result.
+func startBackfill(ctx context.Context, a agenttest.RealInstance) <-chan error {
+	over := make(chan error, 1)
+	go func() {
+		_, err := a.Archive.Backfill(ctx)
+		over <- err
+	}()
+	return over
+}
+
+func walKeepSetting(a agenttest.RealInstance, t *testing.T) string {
+	t.Helper()
+	if a.Before13(t) {
+		return "wal_keep_segments"
+	}
+	return "wal_keep_size"
+}
+
+const lastFailedWAL = "SELECT coalesce(last_failed_wal, '') FROM pg_stat_archiver"
+
 // PostgreSQL archives a history file before older segments. So after two promotions the archive may have it, and lack
 // them.
 func TestRealArchiveHasAHistoryBeforeItsSegments(t *testing.T) {
@@ -188,13 +203,9 @@ func TestRealACheckpointDoesNotHoldUpTheBackfill(t *testing.T) {
 	promotedAgain(a, t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	over := make(chan error, 1)
-	go func() {
-		_, err := a.Archive.Backfill(ctx)
-		over <- err
-	}()
-	requireAnswer(t, a, "SELECT coalesce(last_failed_wal, '') FROM pg_stat_archiver", "00000002.history")
-	keep := map[bool]string{true: "wal_keep_segments", false: "wal_keep_size"}[a.Before13(t)]
+	over := startBackfill(ctx, a)
+	requireAnswer(t, a, lastFailedWAL, "00000002.history")
+	keep := walKeepSetting(a, t)
 	a.SQL(t, "ALTER SYSTEM SET "+keep+" = 0")
 	a.SQL(t, "SELECT pg_reload_conf()")
 	requireAnswer(t, a, "SHOW "+keep, "0")
@@ -223,12 +234,8 @@ func TestRealAFileThatWasArchivedMeanwhileIsNotOffered(t *testing.T) {
 	a.SQL(t, "SELECT pg_reload_conf()")
 	require.NoError(t, a.DB.MarkWALFiles([]string{"00000002.history", lacked}, datadir.Unmarked))
 	a.Remember(func(m *assembly.ActionState) { m.ArchiveReviewedFor = 3 })
-	over := make(chan error, 1)
-	go func() {
-		_, err := a.Archive.Backfill(t.Context())
-		over <- err
-	}()
-	requireAnswer(t, a, "SELECT coalesce(last_failed_wal, '') FROM pg_stat_archiver", "00000002.history")
+	over := startBackfill(t.Context(), a)
+	requireAnswer(t, a, lastFailedWAL, "00000002.history")
 	require.NoError(t, a.DB.MarkWALFile(lacked, datadir.ArchiveReady))
 
 	require.NoError(t, <-over)
@@ -268,7 +275,7 @@ func TestRealStandbyRemovesWhatIsNotArchived(t *testing.T) {
 	a.Configure(t, "archive_command = 'false'\n")
 	b.Configure(t,
 		"primary_conninfo = 'host="+a.Conf.Host+" port=5432 user=postgres'\nwal_retrieve_retry_interval = '100ms'\n"+
-			map[bool]string{true: "wal_keep_segments", false: "wal_keep_size"}[b.Before13(t)]+" = 0\n")
+			walKeepSetting(b, t)+" = 0\n")
 	require.NoError(t, a.Server.StartStandby(t.Context()))
 	a.Promoted(t)
 	require.NoError(t, b.Server.StartStandby(t.Context()))
@@ -294,12 +301,8 @@ func TestRealStandbyRemovesWhatIsNotArchived(t *testing.T) {
 func TestRealLostConnectionIsNoFailureOfTheArchive(t *testing.T) {
 	a, _ := archiving(t)
 	promotedAgain(a, t)
-	over := make(chan error, 1)
-	go func() {
-		_, err := a.Archive.Backfill(t.Context())
-		over <- err
-	}()
-	requireAnswer(t, a, "SELECT coalesce(last_failed_wal, '') FROM pg_stat_archiver", "00000002.history")
+	over := startBackfill(t.Context(), a)
+	requireAnswer(t, a, lastFailedWAL, "00000002.history")
 	require.Equal(t, "t", a.SQL(t, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE backend_type = "+
 		"'client backend' AND query LIKE '%pg_stat_archiver%' "+
 		"AND application_name <> 'psql'"))

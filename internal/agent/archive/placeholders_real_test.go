@@ -3,6 +3,7 @@
 package archive_test
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"slices"
@@ -174,6 +175,33 @@ func TestRealPlaceholderLeavesARealHistoryFile(t *testing.T) {
 	}
 }
 
+// The archive refuses a placeholder, and must take a new segment before that counts. Meanwhile a checkpoint marks an
+// old segment as ready, which the archive refuses, too.
+func TestRealACheckpointDoesNotHoldUpThePlaceholders(t *testing.T) {
+	s := newSkipping(t, false)
+	s.Promoted(t) // on timeline 3
+	s.SQL(t, "CREATE TABLE written ()")
+	old := s.SQL(t, "SELECT pg_walfile_name(pg_switch_wal())")
+	archivesAll(s.RealInstance, t)
+	s.Down(t, pg.Fast)
+	require.NoError(t, s.Server.StartStandby(t.Context()))
+	require.NoError(t, s.DB.SkipTimeline(t.Context(), 4))
+	s.Promoted(t)
+	archivesAll(s.RealInstance, t)
+	require.NoError(t, os.WriteFile(filepath.Join(s.archive, "00000004.history"), []byte("1\t0/1000000\tx\n"), 0o666))
+	require.NoError(t, s.DB.MarkWALFile(old, datadir.Unmarked))
+	s.Remember(func(m *assembly.ActionState) { m.ArchiveReviewedFor = 5 })
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	over := startBackfill(ctx, s.RealInstance)
+	requireAnswer(t, s.RealInstance, lastFailedWAL, "00000004.history")
+	require.NoError(t, s.DB.MarkWALFile(old, datadir.ArchiveReady))
+
+	require.NoError(t, <-over)
+	require.NoError(t, ctx.Err(), "the archiver has kept trying a file that the archive refuses")
+	require.EqualValues(t, 5, s.Remembered().PlaceholdersFor)
+}
+
 // rsync ends with 23 for a missing file, and with other codes if it cannot reach the archive.
 func TestRealPlaceholdersWaitForRestoreCommand(t *testing.T) {
 	for name, change := range map[string]func(*testing.T, skipping){
@@ -227,12 +255,8 @@ func TestRealPlaceholdersWaitForTheRealHistoryFiles(t *testing.T) {
 	s.promoteAgain(t)
 	require.NoError(t, s.DB.MarkWALFiles([]string{"00000002.history", "00000003.history"}, datadir.ArchiveReady),
 		"as an interrupted backfill leaves them")
-	over := make(chan error, 1)
-	go func() {
-		_, err := s.Archive.Backfill(t.Context())
-		over <- err
-	}()
-	requireAnswer(t, s.RealInstance, "SELECT coalesce(last_failed_wal, '') FROM pg_stat_archiver", "00000006.history")
+	over := startBackfill(t.Context(), s.RealInstance)
+	requireAnswer(t, s.RealInstance, lastFailedWAL, "00000006.history")
 	require.NoError(t, os.Truncate(filepath.Join(s.archive, "offered"), 0))
 	require.NoError(t, os.Remove(hold))
 	require.NoError(t, s.DB.WakeArchiver())
