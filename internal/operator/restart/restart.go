@@ -102,7 +102,7 @@ const newValuesWait = 15 * time.Second
 // decides the order, it waits for that node's agent to publish the value. With --pending it waits for a new version
 // of PostgreSQL too, or it would leave out a node that has just got one.
 func (r *restarter) surveyAndPlan(ctx context.Context) (Facts, restartPlan, error) {
-	began, idle := r.Call.Now(), &procedure.IdleWait{Cluster: r.s.Cluster, AllResources: true, Say: r.Call.Say}
+	idle := &procedure.IdleWait{Cluster: r.s.Cluster, AllResources: true, Say: r.Call.Say}
 	for {
 		found, err := r.s.Look(ctx, r.Call.Now())
 		if err != nil {
@@ -116,8 +116,7 @@ func (r *restarter) surveyAndPlan(ctx context.Context) (Facts, restartPlan, erro
 			f.askInstalled(ctx)
 			unpublished = f.ProgramsDiffer()
 		}
-		if unpublished && r.Call.Now().Sub(began) < newValuesWait && ctx.Err() == nil {
-			r.Pause(ctx)
+		if unpublished && r.waitForAgents(ctx) {
 			continue
 		}
 		if plan := planRestart(f, r.o); !plan.Refused || r.o.DryRun || !idle.Wait(ctx, found) {
@@ -125,4 +124,19 @@ func (r *restarter) surveyAndPlan(ctx context.Context) (Facts, restartPlan, erro
 			return f, plan, nil
 		}
 	}
+}
+
+// waitForAgents pauses, and reports whether the agents still have time. They get it only once: nodes that really have
+// different versions would otherwise delay the command again after its question.
+func (r *restarter) waitForAgents(ctx context.Context) bool {
+	if r.publishedBy.IsZero() {
+		r.publishedBy = r.Call.Now().Add(newValuesWait)
+		r.Call.Say("waits for the agents to publish what a restart would change, for " +
+			console.Duration(newValuesWait) + " at most")
+	}
+	if !r.Call.Now().Before(r.publishedBy) || ctx.Err() != nil {
+		return false
+	}
+	r.Pause(ctx)
+	return true
 }

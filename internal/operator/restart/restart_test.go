@@ -187,6 +187,21 @@ func TestAnUpgradeThatNotAllAgentsHavePublishedIsNoticed(t *testing.T) {
 	}
 }
 
+func TestTheWaitForTheAgentsIsAnnouncedAndNotRepeated(t *testing.T) {
+	var out strings.Builder
+	now := time.Now()
+	call := operatortest.NewFakeCluster(t).Call
+	call.Stdout, call.Output, call.Now = &out, cli.OutputText, func() time.Time { return now }
+	r := newRestarter(call, survey.Surveyor{}, restartOptions{})
+	synctest.Test(t, func(t *testing.T) {
+		require.True(t, r.waitForAgents(t.Context()))
+		now = now.Add(newValuesWait)
+		require.False(t, r.waitForAgents(t.Context()))
+		require.False(t, r.waitForAgents(t.Context()), "after the question")
+	})
+	require.Equal(t, "waits for the agents to publish what a restart would change, for 15 s at most\n", out.String())
+}
+
 // The closing text, and the command that does the rest.
 func TestRestartEnding(t *testing.T) {
 	for name, c := range map[string]struct {

@@ -25,6 +25,8 @@ type restarter struct {
 	s survey.Surveyor
 	o restartOptions
 	v View
+
+	publishedBy time.Time // when the wait for the agents ends; zero until it begins
 }
 
 func newRestarter(c *cli.Call, s survey.Surveyor, o restartOptions) *restarter {
