@@ -45,6 +45,21 @@ func (runningStandby) WALPosition(context.Context) (datadir.WALPosition, error) 
 	return datadir.WALPosition{End: end, Replayed: end, Read: true}, nil
 }
 
+// The standby still streams from the old primary, so its next monitor ends its candidacy.
+func TestAVoteForPAFStaysWhenItHasReplacedAnUnpromptedVote(t *testing.T) {
+	a, cluster := agenttest.WithoutServer(t)
+	a.Req.Notify = ocf.Notification{
+		Active: []string{"a", "b", "c"}, Promoted: []string{"a"}, Unpromoted: []string{"b", "c"},
+		Demote: []string{"a"}, Promote: []string{"c"},
+	}
+	a.DB = runningStandby{a.DB}
+	a.Wire()
+	a.Ballots.NoteUnpromptedVote()
+	require.NoError(t, a.Ballots.VoteForPAF(t.Context(), "b"))
+	a.Ballots.EndCandidacy(t.Context())
+	require.Equal(t, "1#512", cluster.Attributes["b lsn_location-pgsqld"])
+}
+
 // After a reload Pacemaker promotes the running primary again. A standby that was just started has no record to
 // recognize that by.
 func TestOneSlowReadKeepsNoReceiverHaltedBesideTheLastPrimary(t *testing.T) {
