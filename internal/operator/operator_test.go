@@ -172,7 +172,8 @@ func TestSurveyIsBounded(t *testing.T) {
 	}
 	began := time.Now()
 	s := survey.NewSurveyor(environ, "")
-	s.CIBFile = operatortest.CapturePath("disk.cib.xml")
+	s.CIBFile = filepath.Join(sbin, "cib.xml")
+	require.NoError(t, os.WriteFile(s.CIBFile, []byte(operatortest.IsolatedCIB(t, "disk.cib.xml", "nobody")), 0o600))
 	f, err := s.Look(t.Context(), began)
 	require.NoError(t, err)
 	require.True(t, f.FromDisk)
@@ -207,9 +208,7 @@ func TestInterrupted(t *testing.T) {
 // An interrupted survey does not count: --watch ends with the exit code of the one before.
 func TestWatchEndsAsItsLastLook(t *testing.T) {
 	t.Parallel()
-	cib, err := os.ReadFile(operatortest.CapturePath("healthy.cib.xml"))
-	require.NoError(t, err)
-	environ := tools(t, string(cib))
+	environ := tools(t, operatortest.IsolatedCIB(t, "healthy.cib.xml", "nobody"))
 	sbin := strings.TrimPrefix(environ[0], "HA_SBIN_DIR=")
 	script := "#!/bin/sh\ncd '" + sbin +
 		"'\nif [ -e looked ]; then touch again; exec sleep 1000; fi\ntouch looked; exit 102\n"
@@ -235,9 +234,7 @@ func TestSlowPacemakerIsWaitedFor(t *testing.T) {
 	t.Parallel()
 	mon, err := os.ReadFile(operatortest.CapturePath("healthy.mon.xml"))
 	require.NoError(t, err)
-	cib, err := os.ReadFile(operatortest.CapturePath("healthy.cib.xml"))
-	require.NoError(t, err)
-	environ := tools(t, string(cib))
+	environ := tools(t, operatortest.IsolatedCIB(t, "healthy.cib.xml", "nobody"))
 	sbin := strings.TrimPrefix(environ[0], "HA_SBIN_DIR=")
 	require.NoError(t, operatortest.WriteProgram(filepath.Join(sbin, "crm_mon"),
 		[]byte("#!/bin/sh\nsleep 6\ncat <<'END'\n"+string(mon)+"\nEND\n"), 0o755))

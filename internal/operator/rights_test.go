@@ -2,7 +2,6 @@ package operator
 
 import (
 	"bytes"
-	"os"
 	"os/user"
 	"path/filepath"
 	"strconv"
@@ -20,10 +19,7 @@ import (
 // A member of haclient can ask Pacemaker, and not PostgreSQL. No command takes that for a fault of the cluster.
 func TestAnotherUserIsToldToRunItAsRoot(t *testing.T) {
 	const member = 54321
-	cib, err := os.ReadFile(operatortest.CapturePath("healthy.cib.xml"))
-	require.NoError(t, err)
-	environ := tools(t, strings.Replace(string(cib), `name="pgdata"`,
-		`name="system_user" value="nobody"/><nvpair id="p" name="pgdata"`, 1))
+	environ := tools(t, operatortest.IsolatedCIB(t, "healthy.cib.xml", "nobody"))
 	for _, args := range [][]string{
 		{"status"}, {"status", "--watch"}, {"status", "--output", "prometheus"}, {"status", "--output", "nagios"},
 		{"check"}, {"switchover", "--dry-run"}, {"restart", "--dry-run"}, {"rejoin", "--dry-run"},
@@ -53,16 +49,9 @@ func TestAnotherUserIsToldToRunItAsRoot(t *testing.T) {
 
 // Alert hooks run as hacluster, and releases have answered them from what Pacemaker knows.
 func TestAnotherUserGetsWhatPacemakerKnows(t *testing.T) {
-	cib, err := os.ReadFile(operatortest.CapturePath("healthy.cib.xml"))
-	require.NoError(t, err)
 	state, err := filepath.Abs(operatortest.CapturePath("healthy.mon.xml"))
 	require.NoError(t, err)
-	// so that no query of PostgreSQL takes time, which would count as a server that does not answer
-	nowhere := t.TempDir()
-	require.NoError(t, os.Chmod(nowhere, 0)) // closed even if the system user runs the test
-	environ := tools(t,
-		strings.NewReplacer(`name="pgdata"`, `name="system_user" value="nobody"/><nvpair id="p" name="pgdata"`,
-			`"/usr/lib/`, `"`+nowhere+"/", `"/var/`, `"`+nowhere+"/", `"/etc/`, `"`+nowhere+"/").Replace(string(cib)))
+	environ := tools(t, operatortest.IsolatedCIB(t, "healthy.cib.xml", "nobody"))
 	w := operatortest.FakeTools{T: t, Dir: command.Variable(environ, "HA_SBIN_DIR")}
 	w.Tool("crm_mon", "cat '"+state+"'")
 	w.Tool("crm_node", "echo n2")

@@ -137,7 +137,7 @@ func TestCommitsNeedTheVirtualIP(t *testing.T) {
 func planned(t *testing.T) (*operatortest.FakeCluster, *forcer) {
 	w := operatortest.NewFakeCluster(t)
 	w.Write("now.mon", operatortest.Capture(t, "guard.mon.xml"))
-	w.Write("now.cib", operatortest.Capture(t, "guard.cib.xml"))
+	w.Write("now.cib", operatortest.IsolatedCIB(t, "guard.cib.xml", "nobody"))
 	w.Write("ballot", ballot("0/1774488"))
 	w.Tool("attrd_updater",
 		`case "$*" in *ballot-*) echo "name=\"ballot-pgsqld\" host=\"n3\" value=\"$(cat "$d/ballot")\"";; esac`)

@@ -6,8 +6,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/stretchr/testify/require"
-
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/survey"
@@ -56,12 +54,9 @@ func (h *HangingStorage) InstanceOn(t *testing.T, dir string) survey.Instance {
 // NewHangingNode returns node n2 of a healthy cluster, with storage that hangs.
 func NewHangingNode(t *testing.T) (FakeTools, *HangingStorage) {
 	w := FakeTools{T: t, Dir: t.TempDir()}
-	for _, kind := range []string{"mon", "cib"} {
-		text, err := os.ReadFile(CapturePath("healthy." + kind + ".xml"))
-		require.NoError(t, err)
-		w.Write(kind, strings.Replace(string(text), `<nvpair id="pgsqld-params-bindir"`,
-			`<nvpair id="u" name="system_user" value="nobody"/><nvpair id="pgsqld-params-bindir"`, 1))
-	}
+	w.Write("mon", Capture(t, "healthy.mon.xml"))
+	w.Write("cib", strings.NewReplacer(`name="pgdata"`, withSystemUser("nobody"), "/var/run/postgresql", w.Dir).
+		Replace(Capture(t, "healthy.cib.xml")))
 	w.Tool("crm_mon", `cat "$d/mon"`)
 	w.Tool("cibadmin", `cat "$d/cib"`)
 	w.Tool("crm_node", "echo n2")

@@ -87,7 +87,7 @@ func NewFakeCluster(t *testing.T) *FakeCluster {
 	t.Helper()
 	w := &FakeCluster{FakeTools: FakeTools{T: t, Dir: t.TempDir()}}
 	w.Write("now.mon", Capture(t, "healthy.mon.xml"))
-	w.Write("now.cib", Capture(t, "healthy.cib.xml"))
+	w.Write("now.cib", IsolatedCIB(t, "healthy.cib.xml", NoInstance))
 	w.Tool("attrd_updater", "")
 	w.Tool("crm_mon", `cat "$d/now.mon"`)
 	w.Tool("crm_node", "echo n1")
@@ -103,6 +103,27 @@ func Capture(t *testing.T, name string) string {
 	require.NoError(t, err)
 	return string(text)
 }
+
+// IsolatedCIB returns a captured CIB for a fake cibadmin, with another system_user and with paths that lead nowhere.
+// The captured paths are those of Debian's default instance, which may run on this machine, too.
+func IsolatedCIB(t *testing.T, name, systemUser string) string {
+	t.Helper()
+	nowhere := t.TempDir()
+	require.NoError(t, os.Chmod(nowhere, 0)) // closed even if the system user runs the test
+	return strings.NewReplacer(
+		`name="pgdata"`, withSystemUser(systemUser),
+		`"/usr/lib/`, `"`+nowhere+"/", `"/var/`, `"`+nowhere+"/", `=/etc/`, `=`+nowhere+"/",
+	).Replace(Capture(t, name))
+}
+
+// withSystemUser returns the replacement for the text name="pgdata" in a CIB that adds the parameter system_user.
+func withSystemUser(name string) string {
+	return `name="system_user" value="` + name + `"/><nvpair id="p" name="pgdata"`
+}
+
+// NoInstance is a system_user with which a command opens no instance. A test in a bubble needs that: the thread with
+// which root acts as another user would outlive the bubble, or come from outside of it.
+const NoInstance = "root"
 
 // CapturePath returns where that file is.
 func CapturePath(name string) string { return FromOperator("../crm/testdata/" + name) }

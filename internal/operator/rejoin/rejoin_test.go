@@ -108,11 +108,10 @@ func newRejoinFixture(t *testing.T) *rejoinFixture {
 	mon, err := os.ReadFile(operatortest.CapturePath("diverged.mon.xml"))
 	require.NoError(t, err)
 	w.Write("mon", string(mon))
-	cib, err := os.ReadFile(operatortest.CapturePath("diverged.cib.xml"))
-	require.NoError(t, err)
-	w.Write("cib", string(cib))
+	cib := operatortest.IsolatedCIB(t, "diverged.cib.xml", operatortest.NoInstance)
+	w.Write("cib", cib)
 	w.Write("kept",
-		strings.Replace(string(cib), "</constraints>",
+		strings.Replace(cib, "</constraints>",
 			`<rsc_location id="pgsqlms-rejoin-pgsqld-clone-on-n1" rsc="pgsqld-clone" node="n1" `+
 				`score="-INFINITY"/></constraints>`, 1))
 	w.Tool("crm_mon", `cat "$d/mon"`)

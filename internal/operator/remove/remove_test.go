@@ -189,8 +189,8 @@ func TestTheLastNodeIsNotToldToChangeCorosync(t *testing.T) {
 func TestRemoveDeletesNothingBeforeTheNodeIsReleased(t *testing.T) {
 	operatortest.InBubble(t, func(t *testing.T) {
 		w := operatortest.NewFakeCluster(t)
-		w.Write("now.cib",
-			strings.Replace(operatortest.Capture(t, "healthy.cib.xml"), "<constraints>", "<constraints>"+allJoined, 1))
+		cib := operatortest.IsolatedCIB(t, "healthy.cib.xml", operatortest.NoInstance)
+		w.Write("now.cib", strings.Replace(cib, "<constraints>", "<constraints>"+allJoined, 1))
 		before := removal{diagnosis.New(cluster(t, allJoined)), "n3"}
 		r := &remover{
 			Runner: procedure.NewRunner(w.Call), s: survey.NewSurveyor(w.Call.Environ, ""), last: before, v: View{

@@ -248,12 +248,6 @@ func TestRestartStopsNoPrimary(t *testing.T) {
 // The pools are checked before the first standby is restarted, and in a dry run.
 func TestRestartChecksPools(t *testing.T) {
 	w := operatortest.NewFakeCluster(t)
-	cib, err := os.ReadFile(filepath.Join(w.Dir, "now.cib"))
-	require.NoError(t, err)
-	// not this machine's server
-	w.Write("now.cib",
-		strings.NewReplacer("/var/run/postgresql", w.Dir, "/var/lib/postgresql", w.Dir, "/usr/lib/postgresql", w.Dir).
-			Replace(string(cib)))
 	for node, checked := range map[string]bool{"n1": true, "n3": false} {
 		pools, err := pause.OpenPools([]string{"host=" + t.TempDir() + " user=admin"}, nil) // nobody listens there
 		require.NoError(t, err)

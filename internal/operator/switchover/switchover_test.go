@@ -39,7 +39,8 @@ type switchoverFixture struct {
 func newSwitchoverFixture(t *testing.T) *switchoverFixture {
 	t.Helper()
 	w := &switchoverFixture{FakeTools: operatortest.FakeTools{T: t, Dir: t.TempDir()}}
-	mon, cib := operatortest.Capture(t, "healthy.mon.xml"), operatortest.Capture(t, "healthy.cib.xml")
+	mon := operatortest.Capture(t, "healthy.mon.xml")
+	cib := operatortest.IsolatedCIB(t, "healthy.cib.xml", operatortest.NoInstance)
 	w.Write("now.mon", mon)
 	w.Write("now.cib", cib)
 	w.Write("moved.mon", switched(mon))
