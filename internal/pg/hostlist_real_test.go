@@ -4,6 +4,7 @@ package pg
 
 import (
 	"context"
+	"io"
 	"net"
 	"os"
 	"testing"
@@ -47,4 +48,33 @@ func TestRealSenderInAListIsAStandby(t *testing.T) {
 	standby, err := s[0].SenderIsStandby(t.Context(), s[1].file("socket")+"/.s.PGSQL.5432")
 	require.NoError(t, err)
 	require.True(t, standby)
+}
+
+// The list may name the lost primary first, and an old primary that still runs is no standby.
+func TestRealOnlyTheSenderInAListIsAsked(t *testing.T) {
+	primary, s := family(t, "a", "b")
+	first, second := primary.file("socket"), s[1].file("socket")
+	silent, err := net.ListenUnix("unix", &net.UnixAddr{Name: first + "/.s.PGSQL.77"})
+	require.NoError(t, err)
+	defer silent.Close()
+	require.NoError(t, os.Chmod(silent.Addr().String(), 0o777))
+	// without a reload, so that the WAL receiver does not connect
+	s[0].configure("primary_conninfo = 'host=" + first + "," + second + "," + first + " port=77,5432,5432'")
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	for sockets, want := range map[string]bool{first: false, second: true} {
+		standby, err := s[0].SenderIsStandby(ctx, sockets+"/.s.PGSQL.5432")
+		require.NoError(t, err)
+		require.Equal(t, want, standby, sockets)
+	}
+
+	last, err := net.Dial("unix", silent.Addr().String())
+	require.NoError(t, err)
+	require.NoError(t, last.Close())
+	accepted, err := silent.Accept()
+	require.NoError(t, err)
+	defer accepted.Close()
+	received, err := io.ReadAll(accepted)
+	require.NoError(t, err)
+	require.Empty(t, received, "the test's own connection is the first one")
 }

@@ -2,13 +2,21 @@ package remote
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net"
+	"net/netip"
+
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/query"
 )
 
 // SenderIsStandby reports whether the server at address, one of those in primary_conninfo, is itself a standby.
+//
+// No other address is dialed. Example: the list is n1, n3, and n1 is lost. The receiver was halted while it asked n3.
+// Clients would wait for the timeout of a connection to n1.
 func (cl *Client) SenderIsStandby(ctx context.Context, address string) (bool, error) {
 	settings, err := cl.dir.Settings(ctx, "primary_conninfo")
 	if err != nil {
@@ -21,17 +29,30 @@ func (cl *Client) SenderIsStandby(ctx context.Context, address string) (bool, er
 	for n, config := range configs {
 		// with target_session_attrs the receiver may have been halted before it left a standby
 		config.ValidateConnect = nil
+		config.DialFunc = dialOnly(address, config.DialFunc)
 		conn, err := connectOneOf(ctx, config, len(configs)-n)
 		if err != nil {
 			continue
 		}
 		c := &query.Conn{PgConn: conn}
-		there := conn.Conn().RemoteAddr().String() == address
 		standby, err := c.IsStandby(ctx)
 		c.Close()
-		if there {
-			return standby, err
-		}
+		return standby, err
 	}
 	return false, fmt.Errorf("nothing answers at %s", address)
+}
+
+var errOtherAddress = errors.New("it is another server")
+
+// dialOnly returns a dialer that refuses all addresses but one, however that is spelled.
+func dialOnly(wanted string, dial pgconn.DialFunc) pgconn.DialFunc {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		if ip, err := netip.ParseAddrPort(address); err == nil {
+			address = netip.AddrPortFrom(ip.Addr().Unmap(), ip.Port()).String()
+		}
+		if address != wanted {
+			return nil, errOtherAddress
+		}
+		return dial(ctx, network, address)
+	}
 }

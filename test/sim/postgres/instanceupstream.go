@@ -100,7 +100,10 @@ func (i *instance) FirstServer(ctx context.Context) (remote.Server, error) {
 func (i *instance) SenderIsStandby(ctx context.Context, address string) (bool, error) {
 	hosts, _ := i.node.receiverHosts()
 	for n, host := range hosts {
-		if s, err := i.dialShare(ctx, "SenderIsStandby", host, len(hosts)-n); err == nil && addressOf(host) == address {
+		if addressOf(host) != address {
+			continue
+		}
+		if s, err := i.dialShare(ctx, "SenderIsStandby", host, len(hosts)-n); err == nil {
 			if i.node.rejectsItself(host) {
 				return false, errRejected
 			}
