@@ -241,12 +241,14 @@ unit:
 unprivileged: root host-tools
 	GO="$(GO)" tools/unprivileged.sh go test ./...
 
-# In the black-box tests, the detector would see only the fakes: the agent is a program of its own there.
+# In the black-box tests, the detector would see only the fakes: the agent is a program of its own there. The
+# simulator runs one goroutine at a time, by synctest.Wait. The detector misses that order for a goroutine that blocks
+# in WaitGroup.Wait (Go 1.26), and reports races in the models.
 .PHONY: race
-## "go test ./..." with the race detector, except the black box; needs a C compiler
+## "go test ./..." with the race detector, except the black box and the simulator; needs a C compiler
 race:
 	CGO_ENABLED=1 PGSQLMS_FULL= $(GO) test -race -count=1 -timeout $(TEST_TIMEOUT) \
-		$$($(GO) list ./... | grep -v /test/blackbox)
+		$$($(GO) list ./... | grep -v -e /test/blackbox -e /test/sim)
 
 .PHONY: grafana
 ## check the dashboard against Grafana's own definition
