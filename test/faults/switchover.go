@@ -24,9 +24,12 @@ func manySwitchovers() Fault {
 		ID: "F18", Title: "switchovers under load, every seventh to a starved standby",
 		Must:  "each one timeline; unsafe ones cancelled and the old primary back",
 		Bound: 2 * time.Hour,
-		Prepare: func(_ context.Context, p *Play) error {
+		Prepare: func(ctx context.Context, p *Play) error {
 			p.Load = Load{Writers: 2, Every: 2 * time.Millisecond, Payload: 500}
-			return nil
+
+			// The last scenario's backfill may still run. It takes seconds for each file that the archive refuses, and
+			// each switchover would make it begin again; see "The WAL archive" in docs/backups.md.
+			return p.awaitBackfill(ctx, lab.HangLimit)
 		},
 		Play: func(ctx context.Context, p *Play) error {
 			n := p.Size.Switchovers

@@ -142,17 +142,16 @@ func (p *Play) lossWithTheArchive(ctx context.Context) trigger {
 			// a node may have lost its power, or be diverged: the command does not hang any more
 			p.note("%v", err)
 		}
-		p.awaitBackfill(ctx)
+		// The backfill's call of restore_command may have begun while that hung, and then the fault lasts until that
+		// call has ended. The process may have more work afterwards, so its end is not demanded: I9 judges the result.
+		_ = p.awaitBackfill(ctx, 25*time.Second) // what hangingRestore takes, and a moment for each history file
 		return allowPause(true)
 	}, 60 * time.Second}
 }
 
-// awaitBackfill waits for the process that archives the history files of skipped timeline numbers. Its call of
-// restore_command may have begun while that hung, and then the fault lasts until that call has ended. The process may
-// have more work afterwards, so its end is not demanded: I9 judges the result.
-func (p *Play) awaitBackfill(ctx context.Context) {
-	const bound = 25 * time.Second // what hangingRestore takes, and a moment for each history file
-	_ = lab.Await(ctx, bound, time.Second, func(ctx context.Context) error {
+// awaitBackfill waits for the end of the process that archives the WAL and the history files of earlier timelines.
+func (p *Play) awaitBackfill(ctx context.Context, bound time.Duration) error {
+	return lab.Await(ctx, bound, time.Second, func(ctx context.Context) error {
 		for _, node := range p.Lab.Nodes() {
 			if _, err := p.Lab.Run(ctx, node.Name, "pgrep", "-f", string(background.BackfillArchive)); err == nil {
 				return errors.New(string(background.BackfillArchive) + " still runs on " + node.Name)

@@ -225,15 +225,33 @@ func (bf *backfill) unmarkAfter(h wal.History, last string) error {
 	return bf.ar.DB.MarkWALFiles(doubtful, datadir.Unmarked)
 }
 
-// archivePending marks the files that the archive already has as done, and hands the others to the archiver.
+// archivePending has the WAL of earlier timelines archived, and begins again if the archiver gets stuck at a file.
+//
+// The search for the files that the archive has assumes that they come first, which may be wrong. Example: the archive
+// had the segments 10 to 14, and its retention has removed 10 and 11. It takes those two, and then refuses 12. Each
+// round settles at least one file.
 func (bf *backfill) archivePending(ctx context.Context, h wal.History) error {
+	for {
+		handed, err := bf.handOver(ctx, h)
+		if err != nil || len(handed) == 0 {
+			return err
+		}
+		if stuck, err := bf.failsAtOneOf(ctx, handed); !stuck {
+			return err
+		}
+	}
+}
+
+// handOver marks the files that the archive already has as done, and hands the others to the archiver. It returns
+// those if another round could help with them.
+func (bf *backfill) handOver(ctx context.Context, h wal.History) (handed []string, err error) {
 	files, err := bf.ar.DB.WALFiles(h)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	_, names := progress(files, h.Timeline)
 	if len(names) == 0 {
-		return nil
+		return nil, nil
 	}
 	has, err := bf.refused(ctx, h, names)
 	if err != nil {
@@ -253,13 +271,17 @@ func (bf *backfill) archivePending(ctx context.Context, h wal.History) error {
 		bf.ar.Log.Infof("%s of the last timeline, which the last primary may not have archived, are archived here",
 			describeFiles(rest))
 	}
+	if err == nil || errors.Is(err, errArchiveInconsistent) { // even then the archive has taken a file
+		handed = rest
+	}
 	if err := bf.ar.DB.MarkWALFiles(has, datadir.ArchiveDone); err != nil {
-		return err
+		return nil, err
 	}
+	bf.heldBack = nil
 	if err := bf.ar.DB.MarkUnarchivedReady(rest); err != nil {
-		return err
+		return nil, err
 	}
-	return bf.ar.DB.WakeArchiver()
+	return handed, bf.ar.DB.WakeArchiver()
 }
 
 // describeFiles names a sorted list of files in a message.

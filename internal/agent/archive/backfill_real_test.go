@@ -193,6 +193,34 @@ func TestRealArchiveHasAHistoryBeforeItsSegments(t *testing.T) {
 	}
 }
 
+// The archive's retention has removed old segments that pg_wal still has. So it takes the first ones, and refuses later
+// ones. No monitor runs here that would start another backfill.
+func TestRealArchiveLacksItsOldestSegments(t *testing.T) {
+	a, archive := archiving(t)
+	var segments []string
+	for range 4 {
+		a.SQL(t, "CREATE TABLE written (); DROP TABLE written")
+		segments = append(segments, a.SQL(t, "SELECT pg_walfile_name(pg_switch_wal())"))
+	}
+	promotedAgain(a, t)
+	archivesAll(a, t)
+	lacks := []string{segments[0], segments[3]}
+	for _, name := range lacks {
+		require.NoError(t, os.Remove(filepath.Join(archive, name)))
+	}
+	require.NoError(t, a.DB.MarkWALFiles(segments, datadir.Unmarked))
+	a.Remember(func(m *assembly.ActionState) { m.ArchiveReviewedFor = 3 })
+
+	_, err := a.Archive.Backfill(t.Context())
+	require.NoError(t, err)
+	for _, name := range segments {
+		require.FileExists(t, filepath.Join(archive, name))
+		done, err := a.DB.HasMark(name, datadir.ArchiveDone)
+		require.NoError(t, err)
+		require.True(t, done, "%s holds up the archiver", name)
+	}
+}
+
 // A checkpoint marks the old files as ready that it would like to remove, also while the backfill holds them back.
 func TestRealACheckpointDoesNotHoldUpTheBackfill(t *testing.T) {
 	a, archive := archiving(t)
