@@ -116,7 +116,9 @@ func (r *restarter) surveyAndPlan(ctx context.Context) (Facts, restartPlan, erro
 			f.askInstalled(ctx)
 			unpublished = f.ProgramsDiffer()
 		}
-		if unpublished && r.waitForAgents(ctx) {
+		if !unpublished {
+			r.publishedBy = time.Time{} // a later change gets its own wait
+		} else if r.waitForAgents(ctx) {
 			continue
 		}
 		if plan := planRestart(f, r.o); !plan.Refused || r.o.DryRun || !idle.Wait(ctx, found) {
@@ -126,7 +128,7 @@ func (r *restarter) surveyAndPlan(ctx context.Context) (Facts, restartPlan, erro
 	}
 }
 
-// waitForAgents pauses, and reports whether the agents still have time. They get it only once: nodes that really have
+// waitForAgents pauses, and reports whether the agents still have time. It runs out only once: nodes that really have
 // different versions would otherwise delay the command again after its question.
 func (r *restarter) waitForAgents(ctx context.Context) bool {
 	if r.publishedBy.IsZero() {
