@@ -27,7 +27,7 @@ func manySwitchovers() Fault {
 		Prepare: func(ctx context.Context, p *Play) error {
 			p.Load = Load{Writers: 2, Every: 2 * time.Millisecond, Payload: 500}
 
-			// The last scenario's backfill may still run. It takes seconds for each file that the archive refuses, and
+			// The last scenario's backfill may still run. Each refusal by the archive costs it seconds, and
 			// each switchover would make it begin again; see "The WAL archive" in docs/backups.md.
 			return p.awaitBackfill(ctx, lab.HangLimit)
 		},

@@ -231,8 +231,8 @@ func (bf *backfill) unmarkAfter(h wal.History, last string) error {
 // had the segments 10 to 14, and its retention has removed 10 and 11. It takes those two, and then refuses 12. Each
 // round settles at least one file.
 func (bf *backfill) archivePending(ctx context.Context, h wal.History) error {
-	for {
-		handed, err := bf.handOver(ctx, h)
+	for firstRound := true; ; firstRound = false {
+		handed, err := bf.handOver(ctx, h, firstRound)
 		if err != nil || len(handed) == 0 {
 			return err
 		}
@@ -244,7 +244,7 @@ func (bf *backfill) archivePending(ctx context.Context, h wal.History) error {
 
 // handOver marks the files that the archive already has as done, and hands the others to the archiver. It returns
 // those if another round could help with them.
-func (bf *backfill) handOver(ctx context.Context, h wal.History) (handed []string, err error) {
+func (bf *backfill) handOver(ctx context.Context, h wal.History, firstRound bool) (handed []string, err error) {
 	files, err := bf.ar.DB.WALFiles(h)
 	if err != nil {
 		return nil, err
@@ -258,8 +258,8 @@ func (bf *backfill) handOver(ctx context.Context, h wal.History) (handed []strin
 		bf.ar.Log.Debugf("%s of the last timeline are left to the archiver: %v", describeFiles(names), err)
 	}
 	// Only a failing archive starts the pause. After another error, such as a crash of the server, a refused file must
-	// not hold up all WAL for that long.
-	if errors.Is(err, errArchiveFails) {
+	// not hold up all WAL for that long. Nor after a short outage, which is what may have begun a later round.
+	if firstRound && errors.Is(err, errArchiveFails) {
 		bf.ar.State.Save(func(st *State) { st.ArchiveFailedAt = bf.ar.Host.Now() })
 	}
 	rest := slices.DeleteFunc(names, func(name string) bool { return slices.Contains(has, name) })

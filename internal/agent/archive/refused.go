@@ -166,23 +166,25 @@ func (bf *backfill) checkAccepts(ctx context.Context, h wal.History) error {
 	})
 }
 
-// failsAtOneOf waits until the archiver has archived all of these files, or keeps failing at one of them.
+// failsAtOneOf waits until the archiver has archived all of these files, or keeps failing at one of them. Each file
+// has its own timeout, and its own count of failures.
 func (bf *backfill) failsAtOneOf(ctx context.Context, names []string) (fails bool, err error) {
-	before, err := bf.conn.Archived(ctx)
-	if err != nil {
-		return false, err
-	}
-	tries := failures{matches: func(failed string) bool { return slices.Contains(names, failed) }, last: before}
-	err = bf.await(ctx, "", func(now query.Archived) (bool, error) {
-		for ; len(names) > 0; names = names[1:] {
-			if ready, err := bf.ar.DB.HasMark(names[0], datadir.ArchiveReady); ready || err != nil {
-				fails = err == nil && tries.enough(now)
-				return fails, err
-			}
+	for _, name := range names {
+		before, err := bf.conn.Archived(ctx)
+		if err != nil {
+			return false, err
 		}
-		return true, nil
-	})
-	return fails, err
+		tries := failures{matches: func(failed string) bool { return slices.Contains(names, failed) }, last: before}
+		err = bf.await(ctx, "", func(now query.Archived) (bool, error) {
+			ready, err := bf.ar.DB.HasMark(name, datadir.ArchiveReady)
+			fails = ready && tries.enough(now)
+			return fails || !ready, err
+		})
+		if fails || err != nil {
+			return fails, err
+		}
+	}
+	return false, nil
 }
 
 // failures counts the archiver's failures for the files that match. PostgreSQL keeps trying the previous file for a

@@ -16,7 +16,7 @@ import (
 // SenderIsStandby reports whether the server at address, one of those in primary_conninfo, is itself a standby.
 //
 // No other address is dialed. Example: the list is n1, n3, and n1 is lost. The receiver was halted while it asked n3.
-// Clients would wait for the timeout of a connection to n1.
+// If n1 were dialed, clients would wait for the timeout of that connection.
 func (cl *Client) SenderIsStandby(ctx context.Context, address string) (bool, error) {
 	settings, err := cl.dir.Settings(ctx, "primary_conninfo")
 	if err != nil {
