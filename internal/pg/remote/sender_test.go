@@ -9,6 +9,7 @@ import (
 )
 
 func TestOnlyTheSenderIsDialed(t *testing.T) {
+	dial := func(context.Context, string, string) (net.Conn, error) { return &net.TCPConn{}, nil }
 	for _, c := range []struct {
 		sender, address string
 		want            error
@@ -19,8 +20,7 @@ func TestOnlyTheSenderIsDialed(t *testing.T) {
 		{"192.0.2.3:5432", "192.0.2.1:5432", errOtherAddress},
 		{"192.0.2.3:5432", "192.0.2.3:5433", errOtherAddress},
 	} {
-		dial := dialOnly(c.sender, func(context.Context, string, string) (net.Conn, error) { return &net.TCPConn{}, nil })
-		_, err := dial(t.Context(), "tcp", c.address)
+		_, err := dialOnly(c.sender, dial)(t.Context(), "tcp", c.address)
 		assert.Equal(t, c.want, err, c.address)
 	}
 }
