@@ -53,7 +53,8 @@ func TestRealLocalesAndLibraries(t *testing.T) {
 	defer conn.Close()
 	icu, err := conn.Rows(t.Context(), "SELECT 1 FROM pg_collation WHERE collname = 'und-x-icu'", 1)
 	require.NoError(t, err)
-	require.True(t, len(icu) > 0 || machine.Major != 15, "Debian's PostgreSQL has ICU; conda-forge's may lack it")
+	mayLackICU := machine.Major < 17 && machine.Major != 15
+	require.True(t, len(icu) > 0 || mayLackICU, "only conda-forge's PostgreSQL before 17 is built without ICU")
 	providers := []Provider{Libc}
 	if len(icu) > 0 {
 		run("shop", `CREATE TABLE public.t (name text COLLATE "und-x-icu" PRIMARY KEY)`)
