@@ -127,7 +127,7 @@ func TestAStandbyThatHasCaughtUpIsNotSaidToLag(t *testing.T) {
 	f := healthy(t)
 	f.scored("-1")
 	d := diagnosis.Of(f.Survey)
-	assert.True(t, d.Has(diagnosis.ScoreOutdated))
+	assert.True(t, d.Has("score-outdated"))
 	assert.False(t, d.Has("score-not-ready"))
 }
 

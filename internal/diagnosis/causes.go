@@ -56,7 +56,7 @@ var (
 		"not-streaming", "receiver-hangs",
 	}
 	lowScore = []Code{
-		"no-score", "score-banned", "score-held", "score-not-ready", "score-of-not-streaming", ScoreOutdated,
+		"no-score", "score-banned", "score-held", "score-not-ready", "score-of-not-streaming", scoreOutdated,
 	}
 )
 

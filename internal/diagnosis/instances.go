@@ -474,8 +474,19 @@ func countText(n int) string {
 	return fmt.Sprint(n)
 }
 
-// ScoreOutdated is the code of a standby that has begun to stream since the primary's last monitor.
-const ScoreOutdated Code = "score-outdated"
+// scoreOutdated is the code of a standby that has begun to stream since the primary's last monitor.
+const scoreOutdated Code = "score-outdated"
+
+// StreamingHasChanged reports whether a standby has begun or ceased to stream since the primary's last monitor, which
+// has set its promotion score.
+//
+// Example: the agent has just set primary_slot_name, so PostgreSQL restarts the WAL receiver. Either the standby
+// streams again in a moment, or the next monitor lowers its score.
+func (d *Diagnosis) StreamingHasChanged() bool {
+	return d.Has(scoreOutdated) || d.Primary != "" && slices.ContainsFunc(d.Nodes, func(v Node) bool {
+		return v.ScoreOrNegative() > 0 && (v.State == StateNotStreaming || v.State == StateCatchingUp)
+	})
+}
 
 const wasRefused = "a promotion or a switchover of it was refused, and it has not streamed since"
 
@@ -508,7 +519,7 @@ var scoreConditions = []Condition{
 				"host in primary_conninfo, on "+v.Name+": an address that goes with the primary, or all other nodes "+
 					"with target_session_attrs=primary (read-write before PostgreSQL 14)")
 		}},
-	ofScore(ScoreOutdated, LevelWarning, func(d *Diagnosis, v *Node) bool {
+	ofScore(scoreOutdated, LevelWarning, func(d *Diagnosis, v *Node) bool {
 		return v.unseenByPrimary() && v.State == StateStreaming && !followsStandby(d, v) ||
 			v.ScoreOrNegative() == election.ScoreNotReady && v.hasCaughtUp()
 	}, "it did not stream, or had not caught up, at the primary's last monitor; the next monitor checks again", ""),

@@ -25,7 +25,7 @@ type stateReader interface {
 // IdleWait is one command's wait for Pacemaker's pending actions. A nil IdleWait does not wait.
 type IdleWait struct {
 	Cluster      stateReader
-	AllResources bool // wait for the actions of all resources, and for the score of a standby that has begun to stream
+	AllResources bool // wait for the actions of all resources, and for a standby that begins or ceases to stream
 	Say          func(string)
 	until        time.Time // the deadline; zero until the first wait
 }
@@ -48,7 +48,7 @@ func (w *IdleWait) Wait(ctx context.Context, found survey.Survey) bool {
 	}
 	busy := found.State.UnderWay(resource)
 	awaited := crm.Actions(busy)
-	if found.PrimaryAwaitingMonitor() != "" || w.AllResources && diagnosis.Of(found).Has(diagnosis.ScoreOutdated) {
+	if found.PrimaryAwaitingMonitor() != "" || w.AllResources && diagnosis.Of(found).StreamingHasChanged() {
 		awaited = append(awaited, "the primary's next monitor")
 	}
 	if len(awaited) == 0 {

@@ -9,6 +9,7 @@ import (
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/operator/operatortest"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/survey"
 )
 
@@ -77,6 +78,27 @@ func TestCommandsWaitForThePrimarysMonitorAfterAReload(t *testing.T) {
 			}
 			idle := &IdleWait{Cluster: cluster, Say: func(string) {}}
 			require.Equal(t, c.waits, idle.Wait(t.Context(), found), name)
+		})
+	}
+}
+
+func TestCommandsWaitForAStandbyThatStreamedAtTheLastMonitor(t *testing.T) {
+	reconnecting := operatortest.HealthyCluster(t)
+	operatortest.ChangeReport(&reconnecting, "n3", func(r *query.Report) { r.Receiver = nil })
+	for name, c := range map[string]struct {
+		found survey.Survey
+		waits bool
+	}{
+		"all stream":                {operatortest.HealthyCluster(t), false},
+		"its WAL receiver restarts": {reconnecting, true},
+		"it catches up":             {operatortest.Situation(t, "lagging"), true},
+		"the monitor has seen it":   {operatortest.Situation(t, "banned"), false},
+		"there is no primary":       {operatortest.Situation(t, "primary-down"), false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			_, cluster := operatortest.BusySurvey(t, "pgsqld")
+			idle := &IdleWait{Cluster: cluster, AllResources: true, Say: func(string) {}}
+			require.Equal(t, c.waits, idle.Wait(t.Context(), c.found), name)
 		})
 	}
 }
