@@ -11,10 +11,13 @@ import (
 func LookupHost(ctx context.Context, host string) ([]netip.Addr, error) {
 	found, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 	for n := range found {
-		found[n] = found[n].Unmap().WithZone("")
+		found[n] = canonical(found[n])
 	}
 	return found, err
 }
+
+// canonical returns an address as the kernel lists its sockets: IPv4 is not mapped to IPv6, and there is no zone.
+func canonical(a netip.Addr) netip.Addr { return a.Unmap().WithZone("") }
 
 // ShareAddress reports whether two results of LookupHost stand for the same host.
 func ShareAddress(a, b []netip.Addr) bool {

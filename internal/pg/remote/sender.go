@@ -47,10 +47,11 @@ var errOtherAddress = errors.New("it is another server")
 // dialOnly returns a dialer that refuses all addresses but one, however that is spelled.
 func dialOnly(wanted string, dial pgconn.DialFunc) pgconn.DialFunc {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		listed := address
 		if ip, err := netip.ParseAddrPort(address); err == nil {
-			address = netip.AddrPortFrom(ip.Addr().Unmap(), ip.Port()).String()
+			listed = netip.AddrPortFrom(canonical(ip.Addr()), ip.Port()).String()
 		}
-		if address != wanted {
+		if listed != wanted {
 			return nil, errOtherAddress
 		}
 		return dial(ctx, network, address)
