@@ -197,20 +197,42 @@ func TestRealArchiveHasAHistoryBeforeItsSegments(t *testing.T) {
 // ones. No monitor runs here that would start another backfill.
 func TestRealArchiveLacksItsOldestSegments(t *testing.T) {
 	a, archive := archiving(t)
-	var segments []string
+	segments := inheritedSegments(a, t, archive, 0, 3)
+	requireBackfilled(a, t, archive, segments)
+}
+
+// The archive is unavailable while the search offers the third segment, so the search takes that one for archived. It
+// notices the mistake, and the first two segments still must not hold up the archiver.
+func TestRealArchiveFailsForAMomentOfTheSearch(t *testing.T) {
+	a, archive := archiving(t)
+	segments := inheritedSegments(a, t, archive, 2, 3)
+	command := "test %f != " + segments[2] + " -o -f " + filepath.Join(archive, segments[3]) + " && " +
+		a.SQL(t, "SHOW archive_command")
+	a.SQL(t, "ALTER SYSTEM SET archive_command = '"+command+"'")
+	a.SQL(t, "SELECT pg_reload_conf()")
+	requireAnswer(t, a, "SHOW archive_command", command)
+	requireBackfilled(a, t, archive, segments)
+}
+
+// inheritedSegments leaves a new primary four unmarked segments of the last timeline. The archive lacks some of them.
+func inheritedSegments(a agenttest.RealInstance, t *testing.T, archive string, lacks ...int) (segments []string) {
+	t.Helper()
 	for range 4 {
 		a.SQL(t, "CREATE TABLE written (); DROP TABLE written")
 		segments = append(segments, a.SQL(t, "SELECT pg_walfile_name(pg_switch_wal())"))
 	}
 	promotedAgain(a, t)
 	archivesAll(a, t)
-	lacks := []string{segments[0], segments[3]}
-	for _, name := range lacks {
-		require.NoError(t, os.Remove(filepath.Join(archive, name)))
+	for _, n := range lacks {
+		require.NoError(t, os.Remove(filepath.Join(archive, segments[n])))
 	}
 	require.NoError(t, a.DB.MarkWALFiles(segments, datadir.Unmarked))
 	a.Remember(func(m *assembly.ActionState) { m.ArchiveReviewedFor = 3 })
+	return segments
+}
 
+func requireBackfilled(a agenttest.RealInstance, t *testing.T, archive string, segments []string) {
+	t.Helper()
 	_, err := a.Archive.Backfill(t.Context())
 	require.NoError(t, err)
 	for _, name := range segments {

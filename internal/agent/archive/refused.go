@@ -170,6 +170,9 @@ func (bf *backfill) checkAccepts(ctx context.Context, h wal.History) error {
 // has its own timeout, and its own count of failures.
 func (bf *backfill) failsAtOneOf(ctx context.Context, names []string) (fails bool, err error) {
 	for _, name := range names {
+		if done, _ := bf.ar.DB.HasMark(name, datadir.ArchiveDone); done { // in doubt, the wait looks again
+			continue
+		}
 		before, err := bf.conn.Archived(ctx)
 		if err != nil {
 			return false, err
