@@ -62,6 +62,8 @@ func TestJudge(t *testing.T) {
 			control: inState(datadir.StateCrashRecovery)}, ocf.NotRunning, false},
 		"probe, a rejoin has recovered": {Observation{probe: true, rejoining: true, processes: single,
 			control: inState(datadir.StateInProduction)}, ocf.NotRunning, false},
+		"probe, pg_rewind writes pg_control": {Observation{probe: true, rejoining: true, controlErr: unreadable},
+			ocf.NotRunning, false},
 		"probe, a rejoin and a server": {Observation{probe: true, rejoining: true, processes: alive,
 			control: inState(datadir.StateInProduction)}, ocf.RunningPromoted, true},
 		"probe, a rejoin and orphans": {

@@ -26,7 +26,7 @@ type Observation struct {
 	controlErr  error
 	installErr  error // what is wrong with the data directory or the programs
 	backupLabel bool
-	rejoining   bool // a rejoin's work directory exists; looked for only beside a server in single-user mode
+	rejoining   bool // a rejoin's work directory exists; only a probe looks for it
 	standby     bool // standby.signal exists, which it does only on a standby
 	standbyErr  error
 	misses      int // consecutive monitors without an answer, including this one
@@ -49,7 +49,7 @@ func (j *Judge) Examine(queryErr error, found pg.Processes) Observation {
 	}
 	o.standby, o.standbyErr = j.Validator.StandbySignal()
 	o.backupLabel, _ = j.DB.BackupLabel() // if it cannot be read, pg_control decides
-	if found.SingleUser {
+	if o.probe {
 		work, err := j.DB.UnfinishedRejoin()
 		o.rejoining = err == nil && work != ""
 	}
@@ -75,12 +75,14 @@ func (o Observation) missed() bool {
 	return o.runs() && (query.IsTimeout(o.queryErr) || o.recurring && query.IsStartingUp(o.queryErr))
 }
 
-// probesRejoin reports whether a probe has found nothing but the crash recovery of a rejoin. That is not the instance:
-// it accepts no connections, and the rejoin's work directory keeps the agent from starting the data.
+// probesRejoin reports whether a probe has found the data of a rejoin, and no server but its crash recovery. That is
+// not the instance: it accepts no connections, and the rejoin's work directory keeps the agent from starting the data.
 //
-// If the probe reported that server, Pacemaker would stop the recovery. A stop still ends it.
+// If the probe reported that server, Pacemaker would stop the recovery. A stop still ends it. If the probe reported a
+// damaged pg_control, which pg_rewind empties before it writes it, Pacemaker would ban the node.
 func (o Observation) probesRejoin() bool {
-	return o.probe && o.rejoining && o.processes.SingleUser && len(o.processes.Orphans) == 0
+	onlyRecovery := o.processes.SingleUser && len(o.processes.Orphans) == 0
+	return o.probe && o.rejoining && (onlyRecovery || !o.processes.Running())
 }
 
 // runs reports whether there is a postmaster that is not stopped by a signal.
