@@ -67,7 +67,8 @@ func (j *Judge) askPrimary(ctx context.Context, occasion Occasion, local *Local)
 // would never get the answer, and never stream.
 //
 // If no server has accepted the connection, there is no second attempt. Example: n1 has lost power while the monitor of
-// n2 asks it. Pacemaker waits for that monitor before it begins the failover.
+// n2 asks it. Pacemaker waits for that monitor before it begins the failover. For the same reason, the second
+// attempt gives no server more time to accept the connection: the host list may name n1 and a slow standby.
 func AskPatiently(
 	ctx context.Context, timeout time.Duration, ask func(context.Context) (remote.Upstream, error),
 ) (answer Answer) {
@@ -78,7 +79,7 @@ func AskPatiently(
 	}
 	long, cancel := timing.ForSlowStep(ctx, timing.MonitorShare)
 	defer cancel()
-	answer.Upstream, answer.Err = ask(long)
+	answer.Upstream, answer.Err = ask(remote.WithDialTimeout(long, timeout))
 	return answer
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -31,6 +32,9 @@ func connectFirst(ctx context.Context, configs []*pgconn.Config) (*query.Conn, U
 	for n, config := range configs {
 		address := query.AddressOf(config.Host, int(config.Port))
 		config, unreachable := watchDial(config)
+		if timeout, limited := DialTimeout(ctx); limited {
+			config.DialFunc = dialWithin(timeout, config.DialFunc)
+		}
 		conn, err := connectOneOf(ctx, config, len(configs)-n)
 		if err == nil {
 			return &query.Conn{PgConn: conn}, Upstream{Address: address}, nil
@@ -60,6 +64,39 @@ func watchDial(config *pgconn.Config) (watched *pgconn.Config, unreachable func(
 		return conn, err
 	}
 	return watched, func() bool { return dialed.Load() && !accepted.Load() }
+}
+
+type dialTimeoutKey struct{}
+
+// WithDialTimeout returns a context for a question to the primary in which each server has only timeout to accept the
+// connection. The rest of the context's time is for the servers that have accepted it.
+func WithDialTimeout(ctx context.Context, timeout time.Duration) context.Context {
+	return context.WithValue(ctx, dialTimeoutKey{}, timeout)
+}
+
+// DialTimeout returns what WithDialTimeout has set.
+func DialTimeout(ctx context.Context) (timeout time.Duration, limited bool) {
+	timeout, limited = ctx.Value(dialTimeoutKey{}).(time.Duration)
+	return timeout, limited
+}
+
+// dialWithin returns a dialer that gives an address up after timeout, and does not try it again. With sslmode=prefer,
+// pgconn would dial it a second time.
+func dialWithin(timeout time.Duration, dial pgconn.DialFunc) pgconn.DialFunc {
+	var mutex sync.Mutex // pgconn sends a cancel request from another goroutine
+	failed := map[string]error{}
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		mutex.Lock()
+		defer mutex.Unlock()
+		if err := failed[address]; err != nil {
+			return nil, err
+		}
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		conn, err := dial(ctx, network, address)
+		failed[address] = err
+		return conn, err
+	}
 }
 
 // connectOneOf connects to one of many remaining servers, within its share of the remaining time: after a failover the

@@ -50,3 +50,28 @@ func TestASlowServerIsNotAbsent(t *testing.T) {
 		})
 	}
 }
+
+func TestALostServerGetsOnlyTheDialTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		lost, err := pgconn.ParseConfig("host=192.0.2.1 sslmode=prefer")
+		require.NoError(t, err)
+		lost.DialFunc = func(ctx context.Context, _, _ string) (net.Conn, error) {
+			<-ctx.Done()
+			return nil, ctx.Err()
+		}
+		began, reachedSlow := time.Now(), time.Duration(0)
+		slow, err := pgconn.ParseConfig("host=192.0.2.2 sslmode=disable")
+		require.NoError(t, err)
+		slow.DialFunc = func(context.Context, string, string) (net.Conn, error) {
+			reachedSlow = time.Since(began)
+			unanswered, _ := net.Pipe()
+			return unanswered, nil
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		_, _, err = connectFirst(WithDialTimeout(ctx, time.Second), []*pgconn.Config{lost, slow})
+		assert.True(t, query.IsTimeout(err), err)
+		assert.Equal(t, time.Second, reachedSlow)
+		assert.Equal(t, time.Minute, time.Since(began), "the slow server gets the rest")
+	})
+}
