@@ -477,15 +477,23 @@ func countText(n int) string {
 // scoreOutdated is the code of a standby that has begun to stream since the primary's last monitor.
 const scoreOutdated Code = "score-outdated"
 
-// StreamingHasChanged reports whether a standby has begun or ceased to stream since the primary's last monitor, which
-// has set its promotion score.
+// StreamingHasChanged reports whether a standby has begun to stream since the primary's last monitor, or is
+// reconnecting to a primary that answers.
 //
 // Example: the agent has just set primary_slot_name, so PostgreSQL restarts the WAL receiver. Either the standby
-// streams again in a moment, or the next monitor lowers its score.
+// streams again in a moment, or the next monitor lowers its promotion score.
 func (d *Diagnosis) StreamingHasChanged() bool {
-	return d.Has(scoreOutdated) || d.Primary != "" && slices.ContainsFunc(d.Nodes, func(v Node) bool {
-		return v.ScoreOrNegative() > 0 && (v.State == StateNotStreaming || v.State == StateCatchingUp)
-	})
+	if d.InMaintenanceMode() { // no monitor runs
+		return false
+	}
+	return d.Has(scoreOutdated) || d.ReportOf(d.Primary) != nil && slices.ContainsFunc(d.Nodes, isReconnecting)
+}
+
+// isReconnecting reports whether the standby streamed at the primary's last monitor, and now has no connection, or one
+// that is about to stream.
+func isReconnecting(v Node) bool {
+	nearlyCaughtUp := v.State == StateCatchingUp && (v.LagBytes == nil || *v.LagBytes <= maxTargetLag)
+	return v.ScoreOrNegative() > 0 && (v.State == StateNotStreaming || v.State == stateStartup || nearlyCaughtUp)
 }
 
 const wasRefused = "a promotion or a switchover of it was refused, and it has not streamed since"

@@ -62,6 +62,7 @@ type State string
 const (
 	StateRunning        State = "running"         // a primary
 	StateStreaming      State = "streaming"       //
+	stateStartup        State = "startup"         // connected, and has not requested WAL yet
 	StateCatchingUp     State = "catching up"     //
 	StateNotStreaming   State = "not streaming"   //
 	StateFollowsAnother State = "follows another" // streams from a server outside the cluster

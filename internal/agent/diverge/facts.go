@@ -68,7 +68,7 @@ func (j *Judge) askPrimary(ctx context.Context, occasion Occasion, local *Local)
 //
 // If no server has accepted the connection, there is no second attempt. Example: n1 has lost power while the monitor of
 // n2 asks it. Pacemaker waits for that monitor before it begins the failover. For the same reason, the second
-// attempt gives no server more time to accept the connection: the host list may name n1 and a slow standby.
+// attempt gives each server only timeout to accept the connection: the host list may name n1 and a slow standby.
 func AskPatiently(
 	ctx context.Context, timeout time.Duration, ask func(context.Context) (remote.Upstream, error),
 ) (answer Answer) {

@@ -83,17 +83,30 @@ func TestCommandsWaitForThePrimarysMonitorAfterAReload(t *testing.T) {
 }
 
 func TestCommandsWaitForAStandbyThatStreamedAtTheLastMonitor(t *testing.T) {
-	reconnecting := operatortest.HealthyCluster(t)
-	operatortest.ChangeReport(&reconnecting, "n3", func(r *query.Report) { r.Receiver = nil })
+	// state is that of the standby's row in pg_stat_replication; empty if it has no WAL receiver
+	connected := func(state string) survey.Survey {
+		found := operatortest.HealthyCluster(t)
+		operatortest.ChangeReport(&found, "n1", func(r *query.Report) { r.Standbys[1].State = state })
+		if state == "" {
+			operatortest.ChangeReport(&found, "n3", func(r *query.Report) { r.Receiver = nil })
+		}
+		return found
+	}
+	crashed, unmonitored := connected(""), connected("")
+	crashed.Others["n1"] = operatortest.NoAnswer(operatortest.ErrConnRefused)
+	unmonitored.State.Maintenance = true
 	for name, c := range map[string]struct {
 		found survey.Survey
 		waits bool
 	}{
-		"all stream":                {operatortest.HealthyCluster(t), false},
-		"its WAL receiver restarts": {reconnecting, true},
-		"it catches up":             {operatortest.Situation(t, "lagging"), true},
+		"all stream":                {connected("streaming"), false},
+		"its WAL receiver restarts": {connected(""), true},
+		"it has connected":          {connected("startup"), true},
+		"it has nearly caught up":   {connected("catchup"), true},
+		"it is far behind":          {operatortest.Situation(t, "lagging"), false},
 		"the monitor has seen it":   {operatortest.Situation(t, "banned"), false},
-		"there is no primary":       {operatortest.Situation(t, "primary-down"), false},
+		"the primary has crashed":   {crashed, false},
+		"in maintenance mode":       {unmonitored, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			_, cluster := operatortest.BusySurvey(t, "pgsqld")
