@@ -51,7 +51,8 @@ func TestRealNewPrimaryStartsAsAStandbyAfterACrash(t *testing.T) {
 
 	require.NoError(t, a.Server.StartStandby(t.Context()))
 	require.Equal(t, "7", a.SQL(t, "SELECT id FROM orders"), "the first query sees the last commit")
-	require.Equal(t, crashed.End.LSN.String(), a.SQL(t, "SELECT pg_last_wal_replay_lsn()"), "no WAL was added")
+	require.Equal(t, "0", a.SQL(t, "SELECT pg_last_wal_replay_lsn() - '"+crashed.End.LSN.String()+"'"),
+		"no WAL was added")
 	a.Promoted(t)
 	require.Equal(t, "7", a.SQL(t, "SELECT id FROM orders"))
 }
