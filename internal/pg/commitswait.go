@@ -2,32 +2,35 @@ package pg
 
 import (
 	"context"
+	"errors"
+	"io/fs"
 	"strconv"
+	"syscall"
 
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
-// waitingCheckpointerSQL finds the checkpointer if it is idle. The checkpointer tells the sessions whether commits wait
-// for standbys at all (SyncRepUpdateSyncStandbysDefined in syncrep.c). It applies changed settings before it sleeps:
-// between checkpoints, and within one that is ahead of schedule.
-const waitingCheckpointerSQL = `
-SELECT pid FROM pg_catalog.pg_stat_activity
-WHERE backend_type = 'checkpointer' AND wait_event IN ('CheckpointerMain', 'CheckpointWriteDelay')`
+const (
+	processSQL = "SELECT pid FROM pg_catalog.pg_stat_activity WHERE "
+
+	// idleCheckpointerSQL finds the checkpointer if it is idle. The checkpointer tells the sessions whether commits wait
+	// for standbys at all (SyncRepUpdateSyncStandbysDefined in syncrep.c). It applies changed settings before it sleeps:
+	// between checkpoints, and within one that is ahead of schedule.
+	idleCheckpointerSQL = processSQL +
+		"backend_type = 'checkpointer' AND wait_event IN ('CheckpointerMain', 'CheckpointWriteDelay')"
+
+	// unnamedWaitSQL finds the checkpointer if it shows no wait event. Before PostgreSQL 14 it shows none while it
+	// sleeps within a checkpoint, which lasts minutes. But it also shows none in waits that apply no settings.
+	unnamedWaitSQL = processSQL + "backend_type = 'checkpointer' AND wait_event IS NULL"
+
+	waitingCommitSQL = processSQL + "wait_event_type = 'IPC' AND wait_event = 'SyncRep' LIMIT 1"
+)
 
 // CommitsWaitFrom returns an LSN on a primary after which every commit obeys the synchronous_standby_names that an
 // earlier action set. It returns zero while commits may still use an older value.
 func (i *Instance) CommitsWaitFrom(ctx context.Context, conn *query.Conn) (wal.LSN, error) {
-	checkpointer, err := conn.Query(ctx, waitingCheckpointerSQL)
-	if err != nil || len(checkpointer) != 1 || len(checkpointer[0]) != 1 {
-		return 0, err
-	}
-	// A checkpointer that the reload woke but that has not been scheduled yet still shows the wait event.
-	pid, err := strconv.Atoi(checkpointer[0][0].Text(0))
-	if err != nil {
-		return 0, err
-	}
-	if sleeps, err := i.Sleeps(pid); err != nil || !sleeps {
+	if applied, err := i.checkpointerKnowsList(ctx, conn); !applied {
 		return 0, err
 	}
 	r, err := conn.Single(ctx, "SELECT pg_catalog.pg_current_wal_lsn()", 1)
@@ -35,4 +38,36 @@ func (i *Instance) CommitsWaitFrom(ctx context.Context, conn *query.Conn) (wal.L
 		return 0, err
 	}
 	return wal.ParseLSN(r.Text(0))
+}
+
+// checkpointerKnowsList reports whether the checkpointer has told the sessions to wait for standbys.
+func (i *Instance) checkpointerKnowsList(ctx context.Context, conn *query.Conn) (bool, error) {
+	if idle, err := i.findsSleeping(ctx, conn, idleCheckpointerSQL); idle || err != nil {
+		return idle, err
+	}
+
+	// A commit that waits proves it, too, unless the checkpointer is just applying an earlier, empty list. One that
+	// sleeps is not doing that, and it reads the present list the next time.
+	if sleeps, err := i.findsSleeping(ctx, conn, unnamedWaitSQL); !sleeps {
+		return false, err
+	}
+	return i.findsSleeping(ctx, conn, waitingCommitSQL)
+}
+
+// findsSleeping reports whether the query finds a process, and that process sleeps. One that has been woken, but not
+// scheduled yet, still shows its wait event.
+func (i *Instance) findsSleeping(ctx context.Context, conn *query.Conn, sql string) (bool, error) {
+	found, err := conn.Query(ctx, sql)
+	if err != nil || len(found) != 1 || len(found[0]) != 1 {
+		return false, err
+	}
+	pid, err := strconv.Atoi(found[0][0].Text(0))
+	if err != nil {
+		return false, err
+	}
+	sleeps, err := i.Sleeps(pid)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ESRCH) { // the session has ended
+		return false, nil
+	}
+	return sleeps && err == nil, err
 }

@@ -69,16 +69,21 @@ func (a RealInstance) HangingCommit(t *testing.T) (ended <-chan struct{}) {
 	require.Eventually(t, func() bool {
 		return a.SQL(t, "SHOW synchronous_standby_names") != "" && a.commitsWait(t)
 	}, time.Minute, timing.PollInterval)
-	client, err := command.Start(t.Context(), command.Cmd{
-		Path: filepath.Join(a.Conf.BinDir, "psql"),
-		Args: []string{"-h", a.Conf.Host, "-Xc", "CREATE TABLE acknowledged ()",
-			"postgres"}, User: &a.Conf.User,
-	})
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = syscall.Kill(client.Pid, syscall.SIGKILL); <-client.Done() })
+	ended = a.SQLInBackground(t, "CREATE TABLE acknowledged ()")
 	require.Eventually(t, func() bool {
 		return a.SQL(t, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'") == "1"
 	}, time.Minute, timing.PollInterval)
+	return ended
+}
+
+// SQLInBackground starts a client that runs a statement. The channel is closed when the client ends.
+func (a RealInstance) SQLInBackground(t *testing.T, sql string) (ended <-chan struct{}) {
+	client, err := command.Start(t.Context(), command.Cmd{
+		Path: filepath.Join(a.Conf.BinDir, "psql"),
+		Args: []string{"-h", a.Conf.Host, "-Xc", sql, "postgres"}, User: &a.Conf.User,
+	})
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = syscall.Kill(client.Pid, syscall.SIGKILL); <-client.Done() })
 	return client.Done()
 }
 

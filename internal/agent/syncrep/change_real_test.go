@@ -203,6 +203,24 @@ func TestRealCommitsPassUntilTheCheckpointerRuns(t *testing.T) {
 	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, timing.PollInterval)
 }
 
+// A checkpoint is spread over minutes. Before PostgreSQL 14, the checkpointer shows no wait event in its pauses.
+func TestRealASpreadCheckpointDoesNotKeepThePrimaryAlone(t *testing.T) {
+	a, monitor, alone := alonePrimary(t, "shared_buffers = 128MB\nmax_wal_size = 4GB\ncheckpoint_timeout = 1h\n")
+	a.SQL(t, "CHECKPOINT")
+	a.SQL(t, "CREATE TABLE dirty AS SELECT n, repeat('x', 1000) FROM generate_series(1, 30000) n")
+	begin := a.SQL(t, "SELECT proname FROM pg_proc WHERE proname IN ('pg_start_backup', 'pg_backup_start')")
+	a.SQLInBackground(t, "SELECT "+begin+"('spread', false)")
+	require.Eventually(t, func() bool {
+		return checkpointerWaitsFor(a, t) != "CheckpointerMain"
+	}, time.Minute, timing.PollInterval)
+
+	monitor()
+	require.Equal(t, `ANY 1 ("a")`, a.SQL(t, "SHOW synchronous_standby_names"))
+	a.SQLInBackground(t, "DO $$BEGIN LOOP INSERT INTO dirty VALUES (0); COMMIT; END LOOP; END$$")
+	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, timing.PollInterval)
+	require.NotEqual(t, "CheckpointerMain", checkpointerWaitsFor(a, t), "the checkpoint goes on")
+}
+
 // As long as the checkpointer is busy, commits follow the older setting.
 func TestRealCommitsPassUntilTheCheckpointerKnowsTheList(t *testing.T) {
 	a, monitor, alone := alonePrimary(t, "shared_buffers = 128MB\nmax_wal_size = 4GB\ncheckpoint_timeout = 1h\n")
