@@ -2,10 +2,7 @@ package pg
 
 import (
 	"context"
-	"errors"
-	"io/fs"
 	"strconv"
-	"syscall"
 
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
@@ -14,9 +11,9 @@ import (
 const (
 	processSQL = "SELECT pid FROM pg_catalog.pg_stat_activity WHERE "
 
-	// idleCheckpointerSQL finds the checkpointer if it is idle. The checkpointer tells the sessions whether commits wait
-	// for standbys at all (SyncRepUpdateSyncStandbysDefined in syncrep.c). It applies changed settings before it sleeps:
-	// between checkpoints, and within one that is ahead of schedule.
+	// idleCheckpointerSQL finds the checkpointer if it is idle. The checkpointer tells the sessions whether commits
+	// wait for standbys at all (SyncRepUpdateSyncStandbysDefined in syncrep.c). It applies changed settings before it
+	// sleeps: between checkpoints, and within one that is ahead of schedule.
 	idleCheckpointerSQL = processSQL +
 		"backend_type = 'checkpointer' AND wait_event IN ('CheckpointerMain', 'CheckpointWriteDelay')"
 
@@ -28,7 +25,8 @@ const (
 )
 
 // CommitsWaitFrom returns an LSN on a primary after which every commit obeys the synchronous_standby_names that an
-// earlier action set. It returns zero while commits may still use an older value.
+// earlier action set. It returns zero while commits may still use an older value. After a change to an empty
+// list, later commits may still wait; that loses nothing.
 func (i *Instance) CommitsWaitFrom(ctx context.Context, conn *query.Conn) (wal.LSN, error) {
 	if applied, err := i.checkpointerKnowsList(ctx, conn); !applied {
 		return 0, err
@@ -65,9 +63,5 @@ func (i *Instance) findsSleeping(ctx context.Context, conn *query.Conn, sql stri
 	if err != nil {
 		return false, err
 	}
-	sleeps, err := i.Sleeps(pid)
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ESRCH) { // the session has ended
-		return false, nil
-	}
-	return sleeps && err == nil, err
+	return i.Sleeps(pid)
 }

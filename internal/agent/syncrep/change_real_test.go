@@ -216,6 +216,12 @@ func TestRealASpreadCheckpointDoesNotKeepThePrimaryAlone(t *testing.T) {
 
 	monitor()
 	require.Equal(t, `ANY 1 ("a")`, a.SQL(t, "SHOW synchronous_standby_names"))
+	if a.SQL(t, "SELECT current_setting('server_version_num')::int < 140000") == "t" {
+		for range 10 {
+			monitor()
+		}
+		require.True(t, alone(), "a checkpointer without a wait event proves nothing by itself")
+	}
 	a.SQLInBackground(t, "DO $$BEGIN LOOP INSERT INTO dirty VALUES (0); COMMIT; END LOOP; END$$")
 	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, timing.PollInterval)
 	require.NotEqual(t, "CheckpointerMain", checkpointerWaitsFor(a, t), "the checkpoint goes on")

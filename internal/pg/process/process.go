@@ -217,8 +217,12 @@ func (t *Table) isSingleUser(pid int) bool {
 	return err == nil && strings.HasPrefix(arguments, "--single\x00")
 }
 
-// Sleeps reports whether a process is in interruptible sleep, state S.
+// Sleeps reports whether a process is in interruptible sleep, state S. One that has ended does not sleep.
 func (t *Table) Sleeps(pid int) (bool, error) {
-	status, err := readStatus(filepath.Join(t.proc, strconv.Itoa(pid)))
+	base := filepath.Join(t.proc, strconv.Itoa(pid))
+	status, err := readStatus(base)
+	if err != nil && hasEnded(base) {
+		return false, nil
+	}
 	return status.sleeps(), err
 }
