@@ -96,7 +96,7 @@ var outcomes = []Outcome{
 	{Monitor, 4, "does not run, and the system user may not read the data directory"},
 	{Monitor, 5, "does not run, and PostgreSQL's binaries are missing; a probe answers 7 instead"},
 	{Monitor, 7, "does not run and was shut down cleanly, or there is no data directory; or was killed for storage " +
-		"that still hangs; a probe also answers 7 after a crash"},
+		"that still hangs; a probe also answers 7 after a crash, and beside a rejoin's work directory"},
 	{Monitor, 8, "runs as the primary"},
 	{Monitor, 9, "is a primary that crashed, or that another node has replaced"},
 	{Monitor, 190,
