@@ -20,8 +20,8 @@ func TestRealPromotionDoesNotWaitForAClient(t *testing.T) {
 	waitsFor := func(event string) bool {
 		return a.SQL(t, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = '"+event+"'") == "1"
 	}
-	inBackground(a, t, "SELECT pg_sleep(100)")
-	inBackground(a, t, `\copy (SELECT repeat('x', 1000000) FROM generate_series(1, 100)) TO PROGRAM 'sleep 100'`)
+	a.SQLInBackground(t, "SELECT pg_sleep(100)")
+	a.SQLInBackground(t, `\copy (SELECT repeat('x', 1000000) FROM generate_series(1, 100)) TO PROGRAM 'sleep 100'`)
 	require.Eventually(t, func() bool {
 		return waitsFor("PgSleep") && waitsFor("ClientWrite")
 	}, time.Minute, timing.PollInterval)

@@ -15,7 +15,6 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/promotion"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
 )
@@ -54,14 +53,6 @@ func promotesInTime(a agenttest.RealInstance, t *testing.T) {
 	require.NoError(t, a.Promoter.AwaitWrites(ctx, attempt))
 }
 
-// inBackground runs psql until the test ends.
-func inBackground(a agenttest.RealInstance, t *testing.T, text string) {
-	go command.Run(t.Context(), command.Cmd{
-		Path: filepath.Join(a.Conf.BinDir, "psql"), Args: []string{"-XAtqc", text, "postgres"},
-		Env: []string{"PGHOST=" + a.Conf.Host}, User: &a.Conf.User,
-	})
-}
-
 // syncsByWorker starts a standby whose primary accepts connections and never answers.
 func syncsByWorker(a agenttest.RealInstance, t *testing.T) {
 	t.Helper()
@@ -80,14 +71,14 @@ func syncsBySession(a agenttest.RealInstance, t *testing.T) {
 	primary := a.Copied(t)
 	require.NoError(t, primary.Server.StartStandby(t.Context()))
 	primary.Promoted(t)
-	inBackground(primary, t, "SET allow_system_table_mods = on; ALTER VIEW pg_replication_slots SET "+
+	primary.SQLInBackground(t, "SET allow_system_table_mods = on; ALTER VIEW pg_replication_slots SET "+
 		"(security_barrier); SELECT pg_sleep(100)")
 	require.Eventually(t, func() bool {
 		return primary.SQL(t, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'") == "1"
 	}, time.Minute, timing.PollInterval)
 	a.Configure(t, "primary_conninfo = 'host="+primary.Conf.Host+" port=5432 dbname=postgres'\n")
 	require.NoError(t, a.Server.StartStandby(t.Context()))
-	inBackground(a, t, "SELECT pg_sync_replication_slots()")
+	a.SQLInBackground(t, "SELECT pg_sync_replication_slots()")
 	require.Eventually(t, func() bool {
 		return primary.SQL(t, "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock'") == "1"
 	}, time.Minute, timing.PollInterval)

@@ -3,7 +3,6 @@
 package server_test
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -16,7 +15,6 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/command"
 )
 
 // A busy backend does not notice that its postmaster is gone. It gets time to finish.
@@ -26,14 +24,7 @@ func TestRealOrphansMayEndByThemselves(t *testing.T) {
 	statement := fmt.Sprintf(`DO $$ DECLARE until timestamptz := clock_timestamp() + '%d ms';
 		BEGIN COPY (SELECT 1) TO '%s'; WHILE clock_timestamp() < until LOOP END LOOP; COPY (SELECT 1) TO '%s'; END $$`,
 		(server.OrphanTimeout / 2).Milliseconds(), begun, ended)
-	over := make(chan struct{})
-	go func() {
-		defer close(over)
-		_, _ = command.Run(context.WithoutCancel(t.Context()), command.Cmd{
-			Path: filepath.Join(a.Conf.BinDir, "psql"), Args: []string{"-XAtqc", statement, "postgres"},
-			Env: []string{"PGHOST=" + a.Conf.Host}, User: &a.Conf.User,
-		})
-	}()
+	over := a.SQLInBackground(t, statement)
 	require.Eventually(t, func() bool { _, err := os.Stat(begun); return err == nil }, time.Minute, timing.PollInterval)
 	processes, err := a.DB.Processes()
 	require.NoError(t, err)
