@@ -45,8 +45,8 @@ func (cl *Client) AwaitPrimaryAs(ctx context.Context, self StandbyState) (u Upst
 	return Upstream{}, false, nil
 }
 
-// PrimaryTimeout limits the questions of AwaitPrimary. It doubles whenever a server was too slow. A lost server in a
-// list uses up its share, too, but more time for that one would only delay the failover.
+// PrimaryTimeout limits the questions of AwaitPrimary. It doubles whenever a server was too slow. The time to accept
+// the connection does not grow: the list may name a lost server, and more time for it would only delay the failover.
 type PrimaryTimeout struct{ extra time.Duration }
 
 // Ask puts one question.
@@ -54,7 +54,7 @@ func (t *PrimaryTimeout) Ask(ctx context.Context, ask func(context.Context) (Ups
 	limit := queryTimeout + t.extra
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	u, err := ask(ctx)
+	u, err := ask(WithDialTimeout(ctx, queryTimeout))
 	if WasTooSlow(ctx, u, err) {
 		t.extra += limit
 	}

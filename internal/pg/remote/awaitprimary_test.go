@@ -32,3 +32,20 @@ func TestAListenerIsFoundByTheFirstAttemptAfterItsMove(t *testing.T) {
 		require.Equal(t, dialInterval+time.Second, time.Since(began))
 	})
 }
+
+func TestASlowServerGainsALostOneNoTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var timeout PrimaryTimeout
+		for _, limit := range []time.Duration{queryTimeout, 2 * queryTimeout, 4 * queryTimeout} {
+			began := time.Now()
+			_, err := timeout.Ask(t.Context(), func(ctx context.Context) (Upstream, error) {
+				toAccept, _ := DialTimeout(ctx)
+				require.Equal(t, queryTimeout, toAccept)
+				<-ctx.Done()
+				return Upstream{}, ctx.Err()
+			})
+			require.Error(t, err)
+			require.Equal(t, limit, time.Since(began))
+		}
+	})
+}
