@@ -28,12 +28,8 @@ var errSlow = fmt.Errorf("no answer: %w", context.DeadlineExceeded)
 func (i *instance) dial(ctx context.Context, name, host string) (*server, error) {
 	err := i.caller.Call(ctx, machine.Query, name, host)
 	reached := i.node.reach(host) != nil
-	for waited := time.Duration(0); err == nil && i.node.reach(host) == nil; waited += waited + time.Second {
-		if waited >= arpWait {
-			err = syscall.EHOSTUNREACH
-		} else {
-			err = i.caller.Sleep(ctx, waited+time.Second)
-		}
+	if err == nil {
+		err = i.awaitRoute(ctx, host)
 	}
 	var s *server
 	if err == nil {
@@ -47,6 +43,24 @@ func (i *instance) dial(ctx context.Context, name, host string) (*server, error)
 		return nil, fmt.Errorf("%s: %w", addressOf(host), err)
 	}
 	return s, nil
+}
+
+// awaitRoute sends the first packet to a host, and repeats it as the kernel does, until the host can be reached.
+func (i *instance) awaitRoute(ctx context.Context, host string) error {
+	if timeout, limited := remote.DialTimeout(ctx); limited {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, timeout)
+		defer cancel()
+	}
+	for waited := time.Duration(0); i.node.reach(host) == nil; waited += waited + time.Second {
+		if waited >= arpWait {
+			return syscall.EHOSTUNREACH
+		}
+		if err := i.caller.Sleep(ctx, waited+time.Second); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // dialShare is dial within a host's share of the time, if so many hosts are left to try.
