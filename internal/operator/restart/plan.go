@@ -109,6 +109,17 @@ func planRestart(f Facts, o restartOptions) restartPlan {
 	return p.plan
 }
 
+// refuseAfterFailover refuses to restart a named node that has become the primary while the command waited. Whoever
+// named a standby does not expect a switchover.
+func (p *restartPlan) refuseAfterFailover(from string, named []string) {
+	if p.Refused || p.Done || p.From == from || !slices.Contains(named, p.From) {
+		return
+	}
+	p.Checks.Fail("primary", "", p.From+" has become the primary while the command waited", "a standby",
+		"run the command again, if the primary is to be restarted")
+	p.Refused, p.Steps = true, []string{}
+}
+
 // withPools checks the pools before any instance is restarted, and adds their step. Only the primary's restart needs
 // them.
 func (p *restartPlan) withPools(ctx context.Context, pools []*pool.Pool, cib crm.CIB) {

@@ -103,10 +103,14 @@ const newValuesWait = 15 * time.Second
 // of PostgreSQL too, or it would leave out a node that has just got one.
 func (r *restarter) surveyAndPlan(ctx context.Context) (Facts, restartPlan, error) {
 	idle := &procedure.IdleWait{Cluster: r.s.Cluster, AllResources: true, Say: r.Call.Say}
-	for {
+	var firstPrimary string
+	for first := true; ; first = false {
 		found, err := r.s.Look(ctx, r.Call.Now())
 		if err != nil {
 			return Facts{Survey: found}, restartPlan{}, err
+		}
+		if first {
+			firstPrimary = found.PrimaryNode()
 		}
 		found.Waits, found.Configurations = found.AskWaits(ctx), found.AskConfigurations(ctx)
 		found.Unlogged = found.AskUnlogged(ctx)
@@ -122,6 +126,7 @@ func (r *restarter) surveyAndPlan(ctx context.Context) (Facts, restartPlan, erro
 			continue
 		}
 		if plan := planRestart(f, r.o); !plan.Refused || r.o.DryRun || !idle.Wait(ctx, found) {
+			plan.refuseAfterFailover(firstPrimary, r.o.nodes)
 			plan.withPools(ctx, r.o.pools, found.CIB)
 			return f, plan, nil
 		}

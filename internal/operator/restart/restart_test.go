@@ -202,6 +202,25 @@ func TestTheWaitForTheAgentsIsAnnouncedAndNotRepeated(t *testing.T) {
 	require.Equal(t, "waits for the agents to publish what a restart would change, for 15 s at most\n", out.String())
 }
 
+func TestANamedNodeIsNotRestartedAfterItsPromotion(t *testing.T) {
+	for name, c := range map[string]struct {
+		firstPrimary string
+		named        []string
+		refused      bool
+	}{
+		"it was promoted":           {"n2", []string{"n1"}, true},
+		"the failover had begun":    {"", []string{"n3", "n1"}, true},
+		"it was the primary before": {"n1", []string{"n1"}, false},
+		"another node was promoted": {"n2", []string{"n3"}, false},
+		"all nodes are restarted":   {"n2", nil, false},
+	} {
+		plan := planRestart(restartable(t), restartOptions{nodes: c.named})
+		plan.refuseAfterFailover(c.firstPrimary, c.named)
+		require.Equal(t, c.refused, plan.Refused, name)
+		require.Equal(t, c.refused, plan.Checks.HasError(), name)
+	}
+}
+
 // The closing text, and the command that does the rest.
 func TestRestartEnding(t *testing.T) {
 	for name, c := range map[string]struct {

@@ -1,7 +1,6 @@
 package switchover
 
 import (
-	"cmp"
 	"context"
 	"time"
 
@@ -152,7 +151,7 @@ func planWhenIdle(
 		found.Configurations, found.Unlogged = found.AskConfigurations(ctx), found.AskUnlogged(ctx)
 		plan = NewPlan(found, target)
 		if first == nil {
-			first = &Plan{From: primaryOf(found, plan)}
+			first = &Plan{From: found.PrimaryNode()}
 		}
 		return found, plan.Refused
 	})
@@ -160,11 +159,6 @@ func planWhenIdle(
 		plan.refuseAfterFailover(first.From)
 	}
 	return found, plan, err
-}
-
-// primaryOf returns the primary's node, also while a reload hides its role from Pacemaker.
-func primaryOf(found survey.Survey, plan Plan) string {
-	return cmp.Or(plan.From, found.PrimaryAwaitingMonitor())
 }
 
 // askNext returns NextStarts for a switchover, which restarts the primary. It queries only if the new value of a

@@ -97,6 +97,6 @@ func TestAReloadIsNoFailover(t *testing.T) {
 		operatortest.Change(found.State, primary, func(i *crm.Instance, _ *crm.Node) {
 			i.Role, i.Pending = crm.RoleUnpromoted, pending
 		})
-		require.Equal(t, want, primaryOf(found, NewPlan(found, "")), pending)
+		require.Equal(t, want, found.PrimaryNode(), pending)
 	}
 }
