@@ -52,8 +52,8 @@ func FinalRecord(t *testing.T, primary RealInstance, node string) string {
 	return begun.Promoted(node, h, election.Rule{}).String()
 }
 
-// commitsWait reports whether commits already obey the current synchronous_standby_names.
-func (a RealInstance) commitsWait(t *testing.T) bool {
+// CommitsWait reports whether commits already obey the current synchronous_standby_names.
+func (a RealInstance) CommitsWait(t *testing.T) bool {
 	conn, err := a.DB.Connect(t.Context())
 	require.NoError(t, err)
 	defer conn.Close()
@@ -67,7 +67,7 @@ func (a RealInstance) HangingCommit(t *testing.T) (ended <-chan struct{}) {
 	a.Configure(t, "synchronous_standby_names = 'ANY 1 (a, b)'\n")
 	require.NoError(t, a.DB.Reload(t.Context()))
 	require.Eventually(t, func() bool {
-		return a.SQL(t, "SHOW synchronous_standby_names") != "" && a.commitsWait(t)
+		return a.SQL(t, "SHOW synchronous_standby_names") != "" && a.CommitsWait(t)
 	}, time.Minute, timing.PollInterval)
 	ended = a.SQLInBackground(t, "CREATE TABLE acknowledged ()")
 	require.Eventually(t, func() bool {

@@ -203,6 +203,17 @@ func TestRealCommitsPassUntilTheCheckpointerRuns(t *testing.T) {
 	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, timing.PollInterval)
 }
 
+// A checkpointer that does not sleep may be applying an earlier, empty list, which would release the waiting commit.
+func TestRealAWaitingCommitProvesNothingUnlessTheCheckpointerSleeps(t *testing.T) {
+	a := agenttest.RealAgent(t, "")
+	a.Promoted(t)
+	a.HangingCommit(t)
+	pid := checkpointer(a, t)
+	require.NoError(t, syscall.Kill(pid, syscall.SIGSTOP))
+	t.Cleanup(func() { _ = syscall.Kill(pid, syscall.SIGCONT) })
+	require.False(t, a.CommitsWait(t))
+}
+
 // A checkpoint is spread over minutes. Before PostgreSQL 14, the checkpointer shows no wait event in its pauses.
 func TestRealASpreadCheckpointDoesNotKeepThePrimaryAlone(t *testing.T) {
 	a, monitor, alone := alonePrimary(t, "shared_buffers = 128MB\nmax_wal_size = 4GB\ncheckpoint_timeout = 1h\n")
