@@ -1,7 +1,6 @@
 package survey
 
 import (
-	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -229,9 +228,6 @@ func (s *Survey) Stopped() bool {
 func RunsResources(n crm.Node) bool {
 	return n.Online && !n.Standby && !n.Maintenance && !n.Unclean && !n.Shutdown
 }
-
-// PrimaryNode returns the primary's node, also while a reload hides its role from Pacemaker.
-func (s *Survey) PrimaryNode() string { return cmp.Or(s.PromotedNode(), s.PrimaryAwaitingMonitor()) }
 
 // PrimaryAwaitingMonitor returns the node of a running primary whose role a monitor has yet to report, or "". Pacemaker
 // records a reload as a pending monitor, and then as a start, so after each change of a parameter it shows the primary

@@ -111,13 +111,15 @@ func planRestart(f Facts, o restartOptions) restartPlan {
 
 // refuseAfterFailover refuses to restart a named node that has become the primary while the command waited. Whoever
 // named a standby does not expect a switchover.
-func (p *restartPlan) refuseAfterFailover(from string, named []string) {
-	if p.Refused || p.Done || p.From == from || !slices.Contains(named, p.From) {
+func (p *restartPlan) refuseAfterFailover(first procedure.FirstPrimary, o restartOptions) {
+	restartsPrimary := slices.ContainsFunc(p.Instances, func(i instanceRestart) bool { return i.Primary })
+	if p.Refused || len(o.nodes) == 0 || !restartsPrimary {
 		return
 	}
-	p.Checks.Fail("primary", "", p.From+" has become the primary while the command waited", "a standby",
-		"run the command again, if the primary is to be restarted")
-	p.Refused, p.Steps = true, []string{}
+	toDo := "leave " + p.From + " out, or run the command again to restart it as the primary"
+	if !first.Require(&p.Checks, p.From, toDo) {
+		p.Refused, p.Steps = true, []string{}
+	}
 }
 
 // withPools checks the pools before any instance is restarted, and adds their step. Only the primary's restart needs

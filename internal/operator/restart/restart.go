@@ -66,6 +66,7 @@ func (r *restarter) Plan(ctx context.Context) (procedure.Outcome, error) {
 	if err := procedure.SurveyError(ctx, err); err != nil {
 		return procedure.Proceed, err
 	}
+	plan.refuseAfterFailover(r.first, r.o)
 	r.v = View{
 		restartPlan: plan, Taken: found.Taken, Resource: found.Resource.Clone, primitive: found.Resource.Name,
 		DryRun: r.o.DryRun, options: r.o,
@@ -103,15 +104,12 @@ const newValuesWait = 15 * time.Second
 // of PostgreSQL too, or it would leave out a node that has just got one.
 func (r *restarter) surveyAndPlan(ctx context.Context) (Facts, restartPlan, error) {
 	idle := &procedure.IdleWait{Cluster: r.s.Cluster, AllResources: true, Say: r.Call.Say}
-	var firstPrimary string
-	for first := true; ; first = false {
+	for {
 		found, err := r.s.Look(ctx, r.Call.Now())
 		if err != nil {
 			return Facts{Survey: found}, restartPlan{}, err
 		}
-		if first {
-			firstPrimary = found.PrimaryNode()
-		}
+		r.first.Note(found)
 		found.Waits, found.Configurations = found.AskWaits(ctx), found.AskConfigurations(ctx)
 		found.Unlogged = found.AskUnlogged(ctx)
 		f := gather(ctx, r.s, found, r.Call.Version)
@@ -126,7 +124,6 @@ func (r *restarter) surveyAndPlan(ctx context.Context) (Facts, restartPlan, erro
 			continue
 		}
 		if plan := planRestart(f, r.o); !plan.Refused || r.o.DryRun || !idle.Wait(ctx, found) {
-			plan.refuseAfterFailover(firstPrimary, r.o.nodes)
 			plan.withPools(ctx, r.o.pools, found.CIB)
 			return f, plan, nil
 		}

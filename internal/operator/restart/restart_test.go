@@ -204,20 +204,25 @@ func TestTheWaitForTheAgentsIsAnnouncedAndNotRepeated(t *testing.T) {
 
 func TestANamedNodeIsNotRestartedAfterItsPromotion(t *testing.T) {
 	for name, c := range map[string]struct {
-		firstPrimary string
-		named        []string
-		refused      bool
+		promoted bool // n1, during the wait
+		options  restartOptions
+		refused  bool
 	}{
-		"it was promoted":           {"n2", []string{"n1"}, true},
-		"the failover had begun":    {"", []string{"n3", "n1"}, true},
-		"it was the primary before": {"n1", []string{"n1"}, false},
-		"another node was promoted": {"n2", []string{"n3"}, false},
-		"all nodes are restarted":   {"n2", nil, false},
+		"it was promoted":           {true, restartOptions{nodes: []string{"n3", "n1"}}, true},
+		"it was the primary before": {false, restartOptions{nodes: []string{"n1"}}, false},
+		"another node was promoted": {true, restartOptions{nodes: []string{"n3"}}, false},
+		"it needs no restart":       {true, restartOptions{nodes: []string{"n3", "n1"}, pending: true}, false},
+		"all nodes are restarted":   {true, restartOptions{}, false},
 	} {
-		plan := planRestart(restartable(t), restartOptions{nodes: c.named})
-		plan.refuseAfterFailover(c.firstPrimary, c.named)
+		f := restartable(t)
+		pendingOn(&f, "n3", nil, "shared_buffers")
+		var first procedure.FirstPrimary
+		if !c.promoted {
+			first.Note(f.Survey)
+		}
+		plan := planRestart(f, c.options)
+		plan.refuseAfterFailover(first, c.options)
 		require.Equal(t, c.refused, plan.Refused, name)
-		require.Equal(t, c.refused, plan.Checks.HasError(), name)
 	}
 }
 

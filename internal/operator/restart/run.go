@@ -26,6 +26,7 @@ type restarter struct {
 	o restartOptions
 	v View
 
+	first       procedure.FirstPrimary
 	publishedBy time.Time // when the wait for the agents ends; zero until it begins
 }
 

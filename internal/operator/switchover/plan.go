@@ -183,15 +183,12 @@ func bestScored(cib crm.CIB, r crm.Resource, node string) bool {
 	return true
 }
 
-// refuseAfterFailover refuses a switchover without a target if the primary changed while it waited for Pacemaker. After
-// a failover the role must not move once more.
-func (p *Plan) refuseAfterFailover(from string) {
-	if p.Refused || p.From == from {
-		return
+// refuseAfterFailover refuses a switchover without a target if the primary changed while it waited for Pacemaker.
+func (p *Plan) refuseAfterFailover(first procedure.FirstPrimary) {
+	const toDo = "pgsqlms switchover NODE, if another node is to be the primary"
+	if !p.Refused && !first.Require(&p.Checks, p.From, toDo) {
+		p.Refused, p.Steps = true, []string{}
 	}
-	p.Checks.Fail("primary", "", p.From+" has become the primary while the command waited",
-		"the primary that there was", "pgsqlms switchover NODE, if another node is to be the primary")
-	p.Refused, p.Steps = true, []string{}
 }
 
 // ChangedFrom describes why the confirmed plan no longer holds; empty if it does.

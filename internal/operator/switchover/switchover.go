@@ -142,7 +142,7 @@ func SurveyAndPlan(
 func planWhenIdle(
 	ctx context.Context, s survey.Surveyor, target string, now func() time.Time, idle *procedure.IdleWait,
 ) (found survey.Survey, plan Plan, err error) {
-	var first *Plan
+	var first procedure.FirstPrimary
 	idle.Retry(ctx, func() (survey.Survey, bool) {
 		if found, err = s.Look(ctx, now()); err != nil {
 			return found, false
@@ -150,13 +150,11 @@ func planWhenIdle(
 		found.Waits, found.Next = found.AskWaits(ctx), askNext(ctx, s, found)
 		found.Configurations, found.Unlogged = found.AskConfigurations(ctx), found.AskUnlogged(ctx)
 		plan = NewPlan(found, target)
-		if first == nil {
-			first = &Plan{From: found.PrimaryNode()}
-		}
+		first.Note(found)
 		return found, plan.Refused
 	})
 	if err == nil && target == "" {
-		plan.refuseAfterFailover(first.From)
+		plan.refuseAfterFailover(first)
 	}
 	return found, plan, err
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/console"
-	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/operatortest"
@@ -80,23 +79,13 @@ func TestASwitchoverWaitsForTheScoreOfAStandbyThatStreams(t *testing.T) {
 
 // After a failover during the wait, the role moves again only to an explicit target.
 func TestSwitchoverAfterAFailover(t *testing.T) {
-	plan := NewPlan(operatortest.Situation(t, "healthy"), "")
+	found := operatortest.Situation(t, "healthy")
+	plan := NewPlan(found, "")
+	var first procedure.FirstPrimary
+	first.Note(found)
+	plan.refuseAfterFailover(first)
 	require.False(t, plan.Refused)
-	plan.refuseAfterFailover(plan.From)
-	require.False(t, plan.Refused)
-	plan.refuseAfterFailover("")
+	plan.refuseAfterFailover(procedure.FirstPrimary{})
 	require.True(t, plan.Refused)
 	require.Equal(t, 1, plan.Checks.Count(diagnosis.LevelError))
-}
-
-func TestAReloadIsNoFailover(t *testing.T) {
-	primary := NewPlan(operatortest.HealthyCluster(t), "").From
-	require.NotEmpty(t, primary)
-	for pending, want := range map[string]string{"Monitoring": primary, crm.Promoting: ""} {
-		found := operatortest.HealthyCluster(t)
-		operatortest.Change(found.State, primary, func(i *crm.Instance, _ *crm.Node) {
-			i.Role, i.Pending = crm.RoleUnpromoted, pending
-		})
-		require.Equal(t, want, found.PrimaryNode(), pending)
-	}
 }
