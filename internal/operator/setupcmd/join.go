@@ -25,7 +25,7 @@ func JoinCommand() cli.Command {
 			var o setup.JoinOptions
 			s.declare(f)
 			f.BoolVar(&o.DiscardData, "discard-data", false, "delete this node's instance even if it has user data")
-			f.Func("user", "`superuser` for reading the primary's configuration if init was not used; by default "+
+			f.Func("user", "`superuser` that reads the configuration of a primary set up without init; by default "+
 				"postgres",
 				func(text string) error {
 					if o.User = text; text == "" || !isPrintable(text) {
