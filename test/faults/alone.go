@@ -2,6 +2,7 @@ package faults
 
 import (
 	"context"
+	"encoding/xml"
 	"errors"
 	"fmt"
 	"strings"
@@ -41,6 +42,10 @@ func coldStartAfterAlone() Fault {
 				return err
 			}
 			p.Allow.Fencings[stale] = 1
+			ofPrimary, err := p.adminEpoch(ctx, p.Primary)
+			if err != nil {
+				return err
+			}
 			if err := p.powerLoss(ctx, p.Primary, informed); err != nil {
 				return err
 			}
@@ -59,12 +64,42 @@ func coldStartAfterAlone() Fault {
 			if err := p.nobodyPromoted(ctx, waitWatched); err != nil {
 				return err
 			}
-			if err := p.standbyMode(ctx, informed, "off"); err != nil {
-				return err
-			}
-			return p.promotedOnlyWithPrimary(ctx)
+			return p.resumeAfterColdStart(ctx, informed, ofPrimary)
 		},
 	}
+}
+
+// resumeAfterColdStart ends the standby mode of a node, and then gives the last primary its power back.
+//
+// The power loss can take the last change of the CIB from that node's disk, and leave it on the primary's. If that
+// change has raised admin_epoch, the primary's CIB wins, and brings the standby mode back. Only then is the mode ended
+// again, as the manual says under "Mode left on".
+func (p *Play) resumeAfterColdStart(ctx context.Context, node string, primaryEpoch int) error {
+	epoch, err := p.adminEpoch(ctx, node)
+	if err != nil {
+		return err
+	}
+	if err := p.standbyMode(ctx, node, "off"); err != nil {
+		return err
+	}
+	if err := p.promotedOnlyWithPrimary(ctx); err != nil || epoch >= primaryEpoch {
+		return err
+	}
+	p.note("the standbys had booted with admin_epoch %d, and %s had %d", epoch, p.Primary, primaryEpoch)
+	return p.standbyMode(ctx, node, "off")
+}
+
+// adminEpoch returns that of a node's CIB.
+func (p *Play) adminEpoch(ctx context.Context, node string) (int, error) {
+	text, err := p.Lab.Run(ctx, node, "cibadmin", "--query")
+	if err != nil {
+		return 0, err
+	}
+	var cib struct {
+		AdminEpoch int `xml:"admin_epoch,attr"`
+	}
+	err = xml.Unmarshal([]byte(text), &cib)
+	return cib.AdminEpoch, err
 }
 
 // goAlone leaves the primary acknowledging commits alone. One standby's node is in standby mode and knows it. The other
