@@ -206,12 +206,34 @@ func TestRealArchiveLacksItsOldestSegments(t *testing.T) {
 func TestRealArchiveFailsForAMomentOfTheSearch(t *testing.T) {
 	a, archive := archiving(t)
 	segments := inheritedSegments(a, t, archive, 2, 3)
-	command := "test %f != " + segments[2] + " -o -f " + filepath.Join(archive, segments[3]) + " && " +
-		a.SQL(t, "SHOW archive_command")
+	archiveOnlyIf(a, t, "%f != "+segments[2]+" -o -f "+filepath.Join(archive, segments[3]))
+	requireBackfilled(a, t, archive, segments)
+}
+
+// The archive takes the first segment, and is then unavailable. That outage may be short, so the next monitor has to
+// try again. Only a backfill that finds the archive unavailable from its beginning starts the pause.
+func TestRealOutageDuringTheBackfillStartsNoPause(t *testing.T) {
+	a, archive := archiving(t)
+	segments := inheritedSegments(a, t, archive, 0, 1, 2, 3)
+	archiveOnlyIf(a, t, "%f = "+segments[0])
+
+	_, err := a.Archive.Backfill(t.Context())
+	require.NoError(t, err)
+	require.FileExists(t, filepath.Join(archive, segments[0]))
+	require.Zero(t, a.Remembered().ArchiveFailedAt)
+
+	_, err = a.Archive.Backfill(t.Context())
+	require.NoError(t, err)
+	require.NotZero(t, a.Remembered().ArchiveFailedAt)
+}
+
+// archiveOnlyIf makes archive_command fail unless the condition holds, which is an expression of test(1).
+func archiveOnlyIf(a agenttest.RealInstance, t *testing.T, condition string) {
+	t.Helper()
+	command := "test " + condition + " && " + a.SQL(t, "SHOW archive_command")
 	a.SQL(t, "ALTER SYSTEM SET archive_command = '"+command+"'")
 	a.SQL(t, "SELECT pg_reload_conf()")
 	requireAnswer(t, a, "SHOW archive_command", command)
-	requireBackfilled(a, t, archive, segments)
 }
 
 // inheritedSegments leaves a new primary four unmarked segments of the last timeline. The archive lacks some of them.
