@@ -267,8 +267,8 @@ var parameters = []Parameter{
 			"in them, and then the oldest ones.",
 		Limits: []string{
 			"The old data of the last repair always stays.",
-			"A directory also stays if it diverged at a position that is not in the primary's timeline history, " +
-				"as after a forced promotion. It may hold the last copy of acknowledged commits.",
+			"A directory also stays if its WAL branched off at a point that the primary's timeline history does not " +
+				"contain, as after a forced promotion. The directory may hold the last copy of acknowledged commits.",
 			"If you run `pgsqlms rejoin` yourself, the agent neither counts nor removes the old data that the " +
 				"command keeps.",
 			"If the value cannot be parsed, nothing is removed.",

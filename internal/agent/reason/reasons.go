@@ -433,7 +433,8 @@ var (
 	})
 	VoteNotStored = register(ocf.Reason{
 		Name: "vote-not-stored", Code: ocf.ErrGeneric,
-		Text: "not promoted: %s has not stored a vote for this node, or has a later promotion record than the CIB",
+		Text: "not promoted: %s has not stored a vote for this promotion, or has a newer promotion record " +
+			"than the CIB",
 		Help: "the promotion is tried again; if it is refused again, check that PostgreSQL runs on the named node, " +
 			"and read that node's log",
 	})

@@ -25,8 +25,8 @@ func JoinCommand() cli.Command {
 			var o setup.JoinOptions
 			s.declare(f)
 			f.BoolVar(&o.DiscardData, "discard-data", false, "delete this node's instance even if it has user data")
-			f.Func("user", "`superuser` that reads the configuration of a primary set up without init; by default "+
-				"postgres",
+			f.Func("user", "`superuser` to read the primary's configuration, if init did not set it up; "+
+				"by default postgres",
 				func(text string) error {
 					if o.User = text; text == "" || !isPrintable(text) {
 						return expected("the name of a role")
