@@ -12,6 +12,6 @@ tools/lab-test.sh list | sed 's/.*/& make lab-test LABS=&/'
 echo 'cookbook make cookbook'
 echo 'soak make soak'
 for mode in sync async; do
-	echo "faults-$mode make faults FAULTSFLAGS='-mode $mode -evidence test-out/faults-$mode'"
+	echo "faults-$mode make faults FAULTSFLAGS='-mode $mode -name $mode -evidence test-out/faults-$mode'"
 done
 tools/matrix.sh list | tr ' ' '\n' | sed 's/.*/matrix-& make matrix SLICE=&/'
