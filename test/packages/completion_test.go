@@ -56,13 +56,13 @@ func TestCompletion(t *testing.T) {
 			needShell(t, shell)
 			for line, want := range map[string]string{
 				"pgsqlms s":                "site status switchover",
-				"pgsqlms status --":        "--help --output --resource --watch",
+				"pgsqlms status --":        "--help --output --query-timeout --resource --watch",
 				"pgsqlms status --output ": "text json prometheus nagios",
 				"pgsqlms check --output ":  "text json",
 				"pgsqlms switchover ":      "n1 n2 n22",
 				"pgsqlms restart n1 n2":    "n2 n22",
 				"pgsqlms explain ":         "n1 n2 n22",
-				"pgsqlms config ":          "set show unset",
+				"pgsqlms config ":          "hba set show unset",
 				"pgsqlms config set --d":   "--dry-run",
 				"pgsqlms status ":          "",
 				"pgsqlms keep":             "",
