@@ -25,7 +25,7 @@ func JoinCommand() cli.Command {
 			var o setup.JoinOptions
 			s.declare(f)
 			f.BoolVar(&o.DiscardData, "discard-data", false, "delete this node's instance even if it has user data")
-			f.Func("user", "`superuser` to read the primary's configuration, if init did not set it up; "+
+			f.Func("user", "`superuser` to read the configuration of a primary that init did not set up; "+
 				"by default postgres",
 				func(text string) error {
 					if o.User = text; text == "" || !isPrintable(text) {
