@@ -181,12 +181,14 @@ func (p *Play) useArchiveAgain(ctx context.Context) error {
 const rebuildWait = 90 * time.Second
 
 // lossOfTwoInTurn has a timeline begun that the next primary does not hold, and that nobody is there to tell of: nobody
-// can stream from who has begun it, and that one stays away until the next promotion.
+// can stream from who has begun it, and that one stays away until the next promotion. The archive takes nothing
+// meanwhile, or a standby could restore that timeline.
 func (p *Play) lossOfTwoInTurn(ctx context.Context) trigger {
 	const away = 45 * time.Second
 	one, other := p.Standbys[0], p.Standbys[1]
 	return trigger{"power loss of the primary, and of the next one, which nobody can follow", func() error {
-		err := errors.Join(p.Lab.BlockPort(ctx, one, other, pgPort), p.Lab.BlockPort(ctx, other, one, pgPort))
+		err := errors.Join(p.Lab.BlockPort(ctx, one, other, pgPort), p.Lab.BlockPort(ctx, other, one, pgPort),
+			hangArchive(p.Lab))
 		if err != nil {
 			return err
 		}
@@ -213,7 +215,8 @@ func (p *Play) lossOfTwoInTurn(ctx context.Context) trigger {
 		if err := p.losePrimary(ctx, next); err != nil {
 			return err
 		}
-		return errors.Join(p.awaitFenced(ctx, next), p.Lab.SetFencing(ctx, lab.FencingMode{Reboot: p.stand.reboot()}))
+		return errors.Join(releaseArchive(p.Lab), p.awaitFenced(ctx, next),
+			p.Lab.SetFencing(ctx, lab.FencingMode{Reboot: p.stand.reboot()}))
 	}, func() error {
 		err := p.eachOf(p.Standbys, func(n string) error { return p.unblock(ctx, n) })
 		return errors.Join(err, p.rebuildOneOfTwo(ctx))
