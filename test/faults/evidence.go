@@ -60,6 +60,7 @@ type Evidence struct {
 	Copies   []Copy             // what the nodes hold that are the primary or stream from it, the primary first
 	Diverged []Divergence       // nodes that could not follow
 	Repairs  []Repair           // that the agents made
+	Rejoined []string           // nodes on which the runner ran "pgsqlms rejoin"
 	Started  int                // nodes whose Pacemaker had ended for good and was started by hand
 	// a node may hear of its own fencing: it was frozen, boots within a second, or the device lied
 	ToldLate bool

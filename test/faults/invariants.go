@@ -331,6 +331,9 @@ func wholeAgain(e Evidence, a Allowance, f *Finding) {
 			f.breach("%s had diverged and repaired itself, which nothing in this scenario explains", r.Node)
 		}
 	}
+	for _, node := range e.Rejoined {
+		f.Figure += ", " + node + " rejoined by hand"
+	}
 	if e.Started > 0 {
 		f.Figure += fmt.Sprintf(", Pacemaker started by hand on %d", e.Started)
 		if !e.ToldLate {

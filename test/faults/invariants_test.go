@@ -303,6 +303,12 @@ func TestFigureOfPacemakerStartedByHand(t *testing.T) {
 	assert.Equal(t, "all streamed, Pacemaker started by hand on 1", Check(e, a)[4].Figure)
 }
 
+func TestFigureOfNodesRejoinedByHand(t *testing.T) {
+	e, a := good()
+	e.Rejoined = []string{"n1", "n2"}
+	assert.Equal(t, "all streamed, n1 rejoined by hand, n2 rejoined by hand", Check(e, a)[4].Figure)
+}
+
 func TestWhoHearsOfItsOwnFencing(t *testing.T) {
 	fencings := []lab.Fencing{{Victim: "n1", Early: true}, {Victim: "n2"}}
 	assert.True(t, hearsOfFencing("n1", fencings, false), "it lived when the device answered")

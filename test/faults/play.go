@@ -48,6 +48,7 @@ type Play struct {
 	rebuilt  time.Duration  // spent on rebuilding nodes
 	toldLate bool           // as in Evidence
 	armed    string         // what the failpoint's file says
+	rejoined []string       // nodes on which the runner ran "pgsqlms rejoin"
 	started  map[string]int // how often Pacemaker of a node was started after it had ended for good
 }
 
@@ -286,7 +287,7 @@ func (p *Play) served(ctx context.Context) error {
 func (p *Play) gather(ctx context.Context, vip, all writer.History) Evidence {
 	e := Evidence{
 		Mode: p.Mode, Fault: p.fault, Calm: p.injected, Before: p.Primary, VIP: vip, All: all, Diverged: p.diverged,
-		Started: len(p.started),
+		Started: len(p.started), Rejoined: p.rejoined,
 	}
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second+replayBound)
 	defer cancel()

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"pgsqlms/test/lab"
@@ -12,7 +13,7 @@ import (
 )
 
 // A cluster that init has made comes back by itself. The runner only watches: it rebuilds no node, starts no Pacemaker,
-// and cleans up no failure.
+// and cleans up no failure. The one exception is rejoinMostAtRisk.
 
 const (
 	// guaranteedTime is how soon clients write again when the faults have stopped, apart from the time to replay WAL.
@@ -35,7 +36,7 @@ func (p *Play) wholeByItself(ctx context.Context) (time.Duration, error) {
 				noted = text
 				p.note("missing: %s", text)
 			}
-			return nil
+			return p.rejoinMostAtRisk(bounded)
 		})
 	}
 	switch took := time.Since(began); {
@@ -46,6 +47,39 @@ func (p *Play) wholeByItself(ctx context.Context) (time.Duration, error) {
 	default:
 		return took, nil
 	}
+}
+
+// rejoinMostAtRisk does what the agents ask of an administrator if most nodes have diverged under asynchronous
+// replication. Example: two of three nodes were primaries in turn, and each lost its power with commits that it had
+// acknowledged and not sent. No vote can prove that WAL harmless, so the agents repair neither node.
+func (p *Play) rejoinMostAtRisk(ctx context.Context) error {
+	areMost := func(nodes []string) bool { return 2*len(nodes) > len(p.nodes()) }
+	mayDiverge := slices.Compact(slices.Sorted(slices.Values(p.Allow.Diverging)))
+	if p.Mode == Sync || !areMost(mayDiverge) {
+		return nil
+	}
+	atRisk := slices.DeleteFunc(mayDiverge, func(node string) bool { return !p.holdsCommitsAtRisk(ctx, node) })
+	if !areMost(atRisk) {
+		return nil
+	}
+	for _, node := range atRisk {
+		p.note("most nodes may hold acknowledged commits: pgsqlms rejoin on %s", node)
+		p.Allow.allowRebuilding(node)
+		p.rejoined = append(p.rejoined, node)
+		if _, err := p.Lab.Run(ctx, node, "pgsqlms", "rejoin", "--yes"); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// holdsCommitsAtRisk reports whether the node's own status says so. A node that does not answer is asked again later.
+func (p *Play) holdsCommitsAtRisk(ctx context.Context, node string) bool {
+	type problem struct{ Node, Code string }
+	var status struct{ Problems []problem }
+	result, err := p.Lab.Exec(ctx, node, lab.ExecOptions{}, "pgsqlms", "status", "--output", "json")
+	return err == nil && json.Unmarshal([]byte(result.Stdout), &status) == nil &&
+		slices.Contains(status.Problems, problem{node, "commits-at-risk"})
 }
 
 // endLongTransaction ends an endless transaction, but not before all standbys are started and stream: none may need its
