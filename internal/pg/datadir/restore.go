@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"pgsqlms/internal/pg/walfile"
 )
 
 // Restoring reports whether restore_command has written something within the given time. PostgreSQL removes
@@ -14,7 +16,7 @@ func (d *Dir) Restoring(lately time.Duration) (yes bool) {
 	_ = d.AsUser(func() error {
 		files, err := os.ReadDir(d.Path("pg_wal"))
 		yes = slices.ContainsFunc(files, func(file os.DirEntry) bool {
-			if !strings.HasPrefix(file.Name(), "RECOVERYXLOG") {
+			if !strings.HasPrefix(file.Name(), walfile.RestoredFile) {
 				return false
 			}
 			info, err := file.Info()

@@ -7,10 +7,8 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 
-	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/wal"
 )
 
@@ -92,8 +90,7 @@ func (f *segmentFiles) open(start wal.LSN) error {
 		if t < oldest {
 			break
 		}
-		name := wal.Position{Timeline: t, LSN: start}.SegmentFile(f.segment)
-		file, err := safefile.Open(filepath.Join(f.dir, name), os.O_RDONLY, 0)
+		file, err := f.openSegment(wal.Position{Timeline: t, LSN: start})
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}

@@ -6,6 +6,7 @@ package walfile
 import (
 	"cmp"
 	"context"
+	"errors"
 
 	"pgsqlms/internal/wal"
 )
@@ -59,11 +60,18 @@ func (d Dir) LastFile(ctx context.Context, start wal.LSN) (end wal.Position, byt
 	r := &recordReader{page: files.page, segment: d.Segment}
 	end = wal.Position{Timeline: d.History.Timeline, LSN: start}
 	for {
-		if _, _, err := r.header(end.LSN); err != nil {
-			// otherwise the WAL ends before this segment
-			return end, bytes, cmp.Or(CheckMajor(d.Major), r.format.check(), ctx.Err())
+		next := end.LSN + wal.LSN(d.Segment)
+		switch _, _, err := r.header(end.LSN); {
+		case err == nil:
+			bytes += r.filled(end.LSN)
+			end = wal.Position{Timeline: files.timeline, LSN: next}
+		case errors.Is(err, errBeingRestored):
+			bytes += d.Segment
+			end = wal.Position{Timeline: d.History.At(next), LSN: next}
+		case errors.Is(err, ErrEnd):
+			return end, bytes, cmp.Or(CheckMajor(d.Major), r.format.check())
+		default:
+			return end, bytes, err
 		}
-		bytes += r.filled(end.LSN)
-		end = wal.Position{Timeline: files.timeline, LSN: end.LSN + wal.LSN(d.Segment)}
 	}
 }
