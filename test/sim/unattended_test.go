@@ -395,3 +395,22 @@ func TestAPrimaryWithoutAFreeConnectionHandsOverBesideALostStandby(t *testing.T)
 	require.Nil(t, r.Violation, r.Report(reportLines))
 	assert.Less(t, r.LongestGap, 20*time.Second, r.Report(reportLines))
 }
+
+// All nodes lose their power. n3 is nominated by the exact votes of n1 and n2, which replay for minutes. If both voted
+// for the end of their last file before the promotion, n3 would step back, again and again.
+func TestReplayingNodesKeepTheirExactVotes(t *testing.T) {
+	t.Parallel()
+	assert.Empty(t, sabotage(t, initSetup(3), func(c *cluster) {
+		c.postgres.Load(c.nodes[0].Node, 200<<20)
+		c.wait(10 * time.Second)
+		for _, n := range c.nodes {
+			n.PowerOff()
+			c.world.After(time.Second, n.boot)
+		}
+		n1, n2 := c.nodes[0], c.nodes[1]
+		c.postgres.SetReplayRate(n1.Node, 1<<20)
+		c.postgres.SetReplayRate(n2.Node, 1<<20)
+		assert.True(t, c.runUntil(5*time.Minute, func() bool { return c.primary() != nil }), c.describe())
+		assert.False(t, n1.server.answers() || n2.server.answers(), "the promotion has waited for a replay")
+	}))
+}

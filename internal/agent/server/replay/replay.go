@@ -155,14 +155,17 @@ func (r *Tracker) BytesLeft(ctx context.Context, segment uint64) (uint64, error)
 	return r.DB.ToReplay(ctx, r.State.Get().ReplayFile, segment)
 }
 
-// WALEnd returns a position that covers all WAL which the server may have confirmed. With roughly, or if that cannot be
-// read in time, it is the end of the last file.
+// WALEnd returns a position that covers all WAL which the server may have confirmed. It is the end of the last file if
+// the WAL cannot be read in time, and with roughly, unless an earlier call has begun to read it.
+//
+// An election may rely on the result of that earlier call. Example: n1 and n2 replay, and n3 is nominated because it
+// has as much WAL as they have. If both then voted for the end of their last file, n3 would not be promoted.
 func (r *Tracker) WALEnd(ctx context.Context, roughly bool) (wal.Position, error) {
 	control, err := r.DB.Control(ctx)
 	if err != nil {
 		return wal.Position{}, err
 	}
-	if !roughly {
+	if !roughly || r.State.Get().ReadTo != "" {
 		wait, cancel := timing.Part(ctx, walEndShare)
 		defer cancel()
 		if end, known := r.ExactEnd(wait, control); known {
