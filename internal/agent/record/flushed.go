@@ -34,8 +34,8 @@ const (
 // FlushedLSN returns the LSN that this node's WAL must reach for its vote to count.
 func (rk *Keeper) FlushedLSN() wal.LSN { return max(rk.State.Get().FlushedLSN, rk.Stored().FlushedLSN) }
 
-// CheckData finds out whether the data of a stopped instance was replaced, and stores the result with the data's system
-// identifier.
+// CheckData finds out whether the data of a stopped instance was replaced or may lack a segment, and stores the result
+// with the data's system identifier.
 func (rk *Keeper) CheckData(ctx context.Context, control datadir.ControlData) {
 	// An empty record file belongs to a new node, or to a node that has lost its system disk. Only the record can tell
 	// whether this node should have stored something; see election.Stored.AfterSeeing.
@@ -55,14 +55,21 @@ func (rk *Keeper) CheckData(ctx context.Context, control datadir.ControlData) {
 
 	// Any other base backup may be older than a commit that this node has confirmed since its last monitor.
 	isBaseBackup := !rejoined && rk.Server.MayBeBackup()
-	replaced := isBaseBackup || rk.isReplaced(ctx, control)
-	if replaced {
-		rk.State.Save(func(st *State) { st.FlushedLSN = election.FlushedLSNUnknown })
+	var mustReach wal.LSN
+	if isBaseBackup || rk.isReplaced(ctx, control) {
+		mustReach = election.FlushedLSNUnknown
+	} else if segment := rk.DB.RestoredSegment(control); segment != 0 {
+		// A crash while a segment is replaced with the archive's copy leaves a gap, until the replay restores that
+		// segment again. Example: n3 has confirmed commits in segment 20, and loses segment 19 that way. Its next start
+		// removes the copy, and its WAL then seems to end with segment 18.
+		mustReach = segment + 1
+	}
+	if mustReach != 0 {
+		rk.State.Save(func(st *State) { st.FlushedLSN = max(st.FlushedLSN, mustReach) })
 	}
 	rk.StoreOrLog(ctx, func(s election.Stored) election.Stored {
-		if s = s.ForSystem(control.SystemIdentifier); replaced {
-			s.FlushedLSN = election.FlushedLSNUnknown
-		}
+		s = s.ForSystem(control.SystemIdentifier)
+		s.FlushedLSN = max(s.FlushedLSN, mustReach)
 		return s
 	})
 }

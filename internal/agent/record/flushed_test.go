@@ -21,12 +21,15 @@ import (
 type data struct {
 	system.Postgres
 	end      wal.LSN
+	restored wal.LSN
 	isBackup bool
 	rewound  bool
 	upstream remote.Server
 }
 
 func (d *data) BackupLabel() (bool, error) { return d.isBackup, nil }
+
+func (d *data) RestoredSegment(datadir.ControlData) wal.LSN { return d.restored }
 
 func (d *data) IsRejoined() bool { return d.rewound }
 
@@ -65,7 +68,9 @@ func TestAStartFindsReplacedData(t *testing.T) {
 		"rewound": {"7", func(_ *agenttest.Agent, d *data) {
 			d.isBackup, d.rewound, d.end = true, true, 400
 		}, 0},
-		"a snapshot": {"7", func(_ *agenttest.Agent, d *data) { d.end = 499 }, election.FlushedLSNUnknown},
+		"an unfinished restore": {"7", func(_ *agenttest.Agent, d *data) { d.restored = 600 }, 601},
+		"an earlier restore":    {"7", func(_ *agenttest.Agent, d *data) { d.restored = 400 }, 500},
+		"a snapshot":            {"7", func(_ *agenttest.Agent, d *data) { d.end = 499 }, election.FlushedLSNUnknown},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a, _, d := standbyOfSystem7(t)

@@ -79,6 +79,7 @@ type DataDirectory interface {
 	RaiseMinRecovery(ctx context.Context) (wal.LSN, error)
 	RemoveHistory(ctx context.Context, t wal.Timeline) error
 	ReplayEnd(ctx context.Context, c datadir.ControlData, from wal.Position) (wal.Position, error)
+	RestoredSegment(c datadir.ControlData) (start wal.LSN)
 	SetStandby(ctx context.Context) error
 	ShutdownEnd(ctx context.Context, c datadir.ControlData) (end wal.Position, ok bool)
 	SkipTimeline(ctx context.Context, t wal.Timeline) error

@@ -20,8 +20,9 @@ const localEndWait = 5 * time.Second
 const shutdownEndWait = 500 * time.Millisecond
 
 // LocalEnd reads pg_wal record by record beyond the known position, along the newest timeline that continues from what
-// was replayed. It returns the end of the WAL and whether it got there. On a timeout, or for a version that package
-// walfile does not know, it returns how far it got; if nothing can be read, the known position.
+// was replayed. It returns the end of the WAL and whether it got there. On a timeout, at a segment whose restore is
+// unfinished, or for a version that package walfile does not know, it returns how far it got; if nothing can be read,
+// the known position.
 //
 // After a restart PostgreSQL reports only what it has replayed, so a standby may have more WAL than it reports.
 // pg_waldump cannot find the end: it reads one timeline, takes old records in recycled segments for new ones, and does

@@ -12,8 +12,7 @@ import (
 
 // WALPositionOnDisk returns the WAL position of an instance that is down or cannot be queried, from pg_control and by
 // reading pg_wal to its end. WAL that a crashed server had not replayed counts. Replayed is what the data files are
-// known to contain. If the WAL cannot be read within localEndWait, or is of a version after NewestMajor, Read is false
-// and End is as far as it got.
+// known to contain. If LocalEnd does not get to the end, Read is false and End is as far as it got.
 //
 // A running standby keeps receiving WAL unless its receiver was halted.
 func (d *Dir) WALPositionOnDisk(ctx context.Context) (WALPosition, error) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/pg/walfile"
+	"pgsqlms/internal/wal"
 )
 
 // Restoring reports whether restore_command has written something within the given time. PostgreSQL removes
@@ -25,4 +26,14 @@ func (d *Dir) Restoring(lately time.Duration) (yes bool) {
 		return err
 	})
 	return yes
+}
+
+// RestoredSegment returns the LSN of a whole segment that restore_command has delivered, and that the server has not
+// given its name yet. It is zero if there is none.
+func (d *Dir) RestoredSegment(c ControlData) (start wal.LSN) {
+	_ = d.AsUser(func() error {
+		start = d.walDir(wal.History{}, c.Segment).RestoredSegment()
+		return nil
+	})
+	return start
 }

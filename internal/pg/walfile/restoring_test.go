@@ -1,10 +1,13 @@
 package walfile
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"runtime"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -35,16 +38,32 @@ func segmentPath(dir Dir, number wal.LSN) string {
 }
 
 func TestTheWALDoesNotEndAtASegmentThatIsBeingRestored(t *testing.T) {
-	for _, replaced := range []wal.LSN{1, 2, 3} {
-		dir, _ := threeSegments(t)
-		require.NoError(t, os.Rename(segmentPath(dir, replaced), filepath.Join(dir.Path, RestoredFile)))
+	synctest.Test(t, func(t *testing.T) {
+		for _, replaced := range []wal.LSN{1, 2, 3} {
+			dir, _ := threeSegments(t)
+			require.NoError(t, os.Rename(segmentPath(dir, replaced), filepath.Join(dir.Path, RestoredFile)))
 
-		_, err := dir.End(t.Context(), testSegment+longPageHeader)
-		require.ErrorIs(t, err, errBeingRestored)
-		last, _, err := dir.LastFile(t.Context(), testSegment)
-		require.NoError(t, err)
-		assert.Equal(t, wal.Position{Timeline: 1, LSN: 4 * testSegment}, last)
-	}
+			_, err := dir.End(t.Context(), testSegment+longPageHeader)
+			require.ErrorIs(t, err, errBeingRestored)
+			last, _, err := dir.LastFile(t.Context(), testSegment)
+			require.NoError(t, err)
+			assert.Equal(t, wal.Position{Timeline: 1, LSN: 4 * testSegment}, last)
+			assert.Equal(t, replaced*testSegment, dir.RestoredSegment())
+		}
+	})
+}
+
+func TestTheReadingWaitsForARestoredSegment(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir, whole := threeSegments(t)
+		segment, restored := segmentPath(dir, 2), filepath.Join(dir.Path, RestoredFile)
+		require.NoError(t, os.Rename(segment, restored))
+		time.AfterFunc(time.Second, func() { assert.NoError(t, os.Rename(restored, segment)) })
+
+		end, err := dir.End(t.Context(), testSegment+longPageHeader)
+		require.ErrorIs(t, err, ErrEnd)
+		assert.Equal(t, whole, end.LSN)
+	})
 }
 
 func TestOtherRestoredFilesDoNotHideTheEndOfTheWAL(t *testing.T) {
@@ -69,9 +88,11 @@ func TestOtherRestoredFilesDoNotHideTheEndOfTheWAL(t *testing.T) {
 	}
 }
 
-// The server renames the restored file at any moment of the reading. Once it has, the whole WAL is read.
+// The server may rename the restored file between any two steps of the reader.
 func TestASegmentThatIsRenamedDuringTheReadingIsFound(t *testing.T) {
-	dir, whole := threeSegments(t)
+	noWait, cancel := context.WithCancel(t.Context())
+	cancel()
+	dir, _ := threeSegments(t)
 	segment, restored := segmentPath(dir, 3), filepath.Join(dir.Path, RestoredFile)
 	for range 3000 {
 		require.NoError(t, os.Rename(segment, restored))
@@ -83,16 +104,13 @@ func TestASegmentThatIsRenamedDuringTheReadingIsFound(t *testing.T) {
 				require.NoError(t, err)
 				done = true
 			default:
-				files := dir.files(t.Context())
+				files := dir.files(noWait)
 				require.NotErrorIs(t, files.open(3*testSegment), ErrEnd)
 				files.close()
 				runtime.Gosched()
 			}
 		}
 	}
-	end, err := dir.End(t.Context(), testSegment+longPageHeader)
-	require.ErrorIs(t, err, ErrEnd)
-	assert.Equal(t, whole, end.LSN)
 }
 
 func TestTheWALDoesNotEndAtASegmentThatCannotBeRead(t *testing.T) {

@@ -65,7 +65,7 @@ func (d Dir) LastFile(ctx context.Context, start wal.LSN) (end wal.Position, byt
 		case err == nil:
 			bytes += r.filled(end.LSN)
 			end = wal.Position{Timeline: files.timeline, LSN: next}
-		case errors.Is(err, errBeingRestored):
+		case errors.Is(err, errBeingRestored): // this may overstate, and at a fork also the timeline
 			bytes += d.Segment
 			end = wal.Position{Timeline: d.History.At(next), LSN: next}
 		case errors.Is(err, ErrEnd):

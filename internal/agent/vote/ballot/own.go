@@ -91,9 +91,9 @@ func (b *Box) voteOf(self string, s datadir.WALPosition) (election.Vote, error) 
 // replayingVote returns the vote of a node that cannot be promoted yet, from its WAL files. That node still replays, or
 // it is not consistent, so that a promotion would shut it down.
 //
-// If the files cannot be read in time, or the election does not need the exact end, the vote names the end of the last
-// file. That may overstate, which loses no commit: the node counts as having more WAL than it has, and never wins by
-// it.
+// If the files cannot be read in time, or the election does not need the exact end, the vote may name the end of the
+// last file. That may overstate, which loses no commit: the node counts as having more WAL than it has, and never wins
+// by it.
 func (b *Box) replayingVote(
 	ctx context.Context, self string, record *election.Record, inconsistent bool,
 ) (election.Vote, error) {
