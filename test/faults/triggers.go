@@ -206,6 +206,7 @@ func (p *Play) lossOfTwoInTurn(ctx context.Context) trigger {
 			p.setFailpoint(ctx, p.armed)); err != nil {
 			return err
 		}
+		p.awaitJoined(ctx, p.Primary) // or it may become the DC and never hear of the next loss; see awaitCoordinator
 		if killingOf(p.Variant).what == killNode { // a third node is lost meanwhile, and there is no quorum
 			p.Allow.Serve += away
 		}
