@@ -33,7 +33,7 @@ type Vote struct {
 	// System is the system identifier of the node's data. It is empty in a vote from an older agent.
 	System string
 
-	// LacksWAL marks a node whose data was replaced, or has less WAL than before. See Under.
+	// LacksWAL marks a node whose data was replaced, or may have less WAL than before. See Under.
 	LacksWAL bool
 
 	// Offline marks a node whose instance is down, but whose end of WAL is known. Its vote counts; it cannot be

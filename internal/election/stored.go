@@ -36,7 +36,7 @@ type Stored struct {
 
 	System string // the system identifier of the node's data; empty until its instance is started
 
-	// FlushedLSN is an LSN that the node's WAL has reached, or FlushedLSNUnknown. A vote below it proves nothing: see
+	// FlushedLSN is an LSN that the node's WAL must reach, or FlushedLSNUnknown. A vote below it proves nothing: see
 	// Vote.Under.
 	FlushedLSN wal.LSN
 

@@ -206,7 +206,8 @@ func (p *Play) lossOfTwoInTurn(ctx context.Context) trigger {
 			p.setFailpoint(ctx, p.armed)); err != nil {
 			return err
 		}
-		p.awaitJoined(ctx, p.Primary) // or it may become the DC and never hear of the next loss; see awaitCoordinator
+		// If the old primary joined after the next loss, it could become the DC and miss it; see awaitCoordinator.
+		p.awaitJoined(ctx, p.Primary)
 		if killingOf(p.Variant).what == killNode { // a third node is lost meanwhile, and there is no quorum
 			p.Allow.Serve += away
 		}

@@ -29,13 +29,17 @@ const (
 
 	// flushedLSNTimeout is how long a monitor waits for the write, which then continues without it.
 	flushedLSNTimeout = 200 * time.Millisecond
+
+	// intoSegment is added to the start of a segment that the WAL must reach, because that start is also the end of the
+	// previous segment. The sum lies within the segment's header, where no WAL ends.
+	intoSegment = 1
 )
 
 // FlushedLSN returns the LSN that this node's WAL must reach for its vote to count.
 func (rk *Keeper) FlushedLSN() wal.LSN { return max(rk.State.Get().FlushedLSN, rk.Stored().FlushedLSN) }
 
-// CheckData finds out whether the data of a stopped instance was replaced or may lack a segment, and stores the result
-// with the data's system identifier.
+// CheckData raises the flushed LSN if the data of a stopped instance was replaced, or may lack a segment. It also
+// stores the data's system identifier.
 func (rk *Keeper) CheckData(ctx context.Context, control datadir.ControlData) {
 	// An empty record file belongs to a new node, or to a node that has lost its system disk. Only the record can tell
 	// whether this node should have stored something; see election.Stored.AfterSeeing.
@@ -58,11 +62,11 @@ func (rk *Keeper) CheckData(ctx context.Context, control datadir.ControlData) {
 	var mustReach wal.LSN
 	if isBaseBackup || rk.isReplaced(ctx, control) {
 		mustReach = election.FlushedLSNUnknown
-	} else if segment := rk.DB.RestoredSegment(control); segment != 0 {
+	} else if segment := rk.DB.MissingSegment(ctx, control); segment != 0 {
 		// A crash while a segment is replaced with the archive's copy leaves a gap, until the replay restores that
 		// segment again. Example: n3 has confirmed commits in segment 20, and loses segment 19 that way. Its next start
-		// removes the copy, and its WAL then seems to end with segment 18.
-		mustReach = segment + 1
+		// removes the copy, and its WAL then seems to end with segment 18. n2 could win without those commits.
+		mustReach = segment + intoSegment
 	}
 	if mustReach != 0 {
 		rk.State.Save(func(st *State) { st.FlushedLSN = max(st.FlushedLSN, mustReach) })
@@ -83,12 +87,18 @@ func (rk *Keeper) isReplaced(ctx context.Context, control datadir.ControlData) b
 		return true
 	case control.Replayed().LSN >= flushed:
 		return false
+	case control.Segment != 0 && uint64(flushed)%control.Segment == intoSegment:
+		return false // the WAL is known to end early, until the missing segment is restored
 	}
 
 	// pg_control lags behind the WAL, so the WAL itself is read. Example: n3 has flushed up to LSN 200, and its volume
 	// is reset to a snapshot that ends at LSN 100. A snapshot has no backup_label, so only its shorter WAL gives it
 	// away.
 	found, err := rk.DB.WALPositionOnDisk(ctx)
+	if err == nil && !found.Read && rk.DB.MissingSegment(ctx, control) != 0 {
+		found.End, _, err = rk.DB.Backlog(ctx, control) // the WAL ends there at the latest
+		found.Read = true
+	}
 	if err != nil || !found.Read || found.End.LSN >= flushed { // the vote compares the position again
 		return false
 	}

@@ -21,7 +21,7 @@ import (
 type data struct {
 	system.Postgres
 	end      wal.LSN
-	restored wal.LSN
+	missing  wal.LSN
 	isBackup bool
 	rewound  bool
 	upstream remote.Server
@@ -29,14 +29,18 @@ type data struct {
 
 func (d *data) BackupLabel() (bool, error) { return d.isBackup, nil }
 
-func (d *data) RestoredSegment(datadir.ControlData) wal.LSN { return d.restored }
+func (d *data) MissingSegment(context.Context, datadir.ControlData) wal.LSN { return d.missing }
+
+func (d *data) Backlog(context.Context, datadir.ControlData) (wal.Position, uint64, error) {
+	return wal.Position{Timeline: 2, LSN: d.end}, 0, nil
+}
 
 func (d *data) IsRejoined() bool { return d.rewound }
 
 func (d *data) FirstServer(context.Context) (remote.Server, error) { return d.upstream, nil }
 
 func (d *data) WALPositionOnDisk(context.Context) (datadir.WALPosition, error) {
-	return datadir.WALPosition{End: wal.Position{Timeline: 2, LSN: d.end}, Read: true}, nil
+	return datadir.WALPosition{End: wal.Position{Timeline: 2, LSN: d.end}, Read: d.missing == 0}, nil
 }
 
 func streaming(at wal.LSN) query.Status {
@@ -68,9 +72,11 @@ func TestAStartFindsReplacedData(t *testing.T) {
 		"rewound": {"7", func(_ *agenttest.Agent, d *data) {
 			d.isBackup, d.rewound, d.end = true, true, 400
 		}, 0},
-		"an unfinished restore": {"7", func(_ *agenttest.Agent, d *data) { d.restored = 600 }, 601},
-		"an earlier restore":    {"7", func(_ *agenttest.Agent, d *data) { d.restored = 400 }, 500},
-		"a snapshot":            {"7", func(_ *agenttest.Agent, d *data) { d.end = 499 }, election.FlushedLSNUnknown},
+		"a missing segment": {"7", func(_ *agenttest.Agent, d *data) { d.missing = 400 }, 500},
+		"a snapshot with a missing segment": {"7", func(_ *agenttest.Agent, d *data) {
+			d.missing, d.end = 400, 499
+		}, election.FlushedLSNUnknown},
+		"a snapshot": {"7", func(_ *agenttest.Agent, d *data) { d.end = 499 }, election.FlushedLSNUnknown},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a, _, d := standbyOfSystem7(t)
@@ -80,6 +86,17 @@ func TestAStartFindsReplacedData(t *testing.T) {
 			reboot(t, a)
 			assert.Equal(t, c.want, a.Records.FlushedLSN())
 		})
+	}
+}
+
+// The first start removes the archive's copy of the segment, so the second start finds only a WAL that ends early.
+func TestTheWALMustReachIntoAMissingSegment(t *testing.T) {
+	a, _, d := standbyOfSystem7(t)
+	for _, missing := range []wal.LSN{600, 0} {
+		d.missing = missing
+		a.Records.CheckData(t.Context(), datadir.ControlData{SystemIdentifier: "7", Segment: 100})
+		reboot(t, a)
+		assert.Equal(t, wal.LSN(601), a.Records.FlushedLSN())
 	}
 }
 

@@ -75,11 +75,11 @@ type DataDirectory interface {
 	EndsWithShutdown(ctx context.Context, end wal.Position) (shutdown bool, err error)
 	History(t wal.Timeline) (wal.History, error)
 	IsRejoined() bool
+	MissingSegment(ctx context.Context, c datadir.ControlData) (start wal.LSN)
 	NewestTimeline() (newest wal.Timeline, err error)
 	RaiseMinRecovery(ctx context.Context) (wal.LSN, error)
 	RemoveHistory(ctx context.Context, t wal.Timeline) error
 	ReplayEnd(ctx context.Context, c datadir.ControlData, from wal.Position) (wal.Position, error)
-	RestoredSegment(c datadir.ControlData) (start wal.LSN)
 	SetStandby(ctx context.Context) error
 	ShutdownEnd(ctx context.Context, c datadir.ControlData) (end wal.Position, ok bool)
 	SkipTimeline(ctx context.Context, t wal.Timeline) error

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"context"
 	"os"
 	"slices"
 	"strings"
@@ -28,11 +29,11 @@ func (d *Dir) Restoring(lately time.Duration) (yes bool) {
 	return yes
 }
 
-// RestoredSegment returns the LSN of a whole segment that restore_command has delivered, and that the server has not
-// given its name yet. It is zero if there is none.
-func (d *Dir) RestoredSegment(c ControlData) (start wal.LSN) {
+// MissingSegment returns the start of a segment that is only in RECOVERYXLOG, or zero. The server may have removed its
+// own file of that segment.
+func (d *Dir) MissingSegment(ctx context.Context, c ControlData) (start wal.LSN) {
 	_ = d.AsUser(func() error {
-		start = d.walDir(wal.History{}, c.Segment).RestoredSegment()
+		start = d.walDir(d.newestFrom(c.Replayed()), c.Segment).MissingSegment(ctx)
 		return nil
 	})
 	return start

@@ -1,6 +1,8 @@
 package walfile
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"io/fs"
 	"os"
@@ -24,15 +26,24 @@ const (
 // server may have removed its own file of that segment, so it is not known where the WAL ends.
 var errBeingRestored = errors.New("a WAL segment is being restored from the archive")
 
-// RestoredSegment returns the LSN at which the segment in RestoredFile begins, or zero if no whole segment is there.
-func (d Dir) RestoredSegment() wal.LSN { return restoredSegment(d.Path, d.Segment) }
+// MissingSegment returns the start of the whole segment in RestoredFile, if that segment has no file under its own
+// name. Otherwise it returns zero.
+func (d Dir) MissingSegment(ctx context.Context) wal.LSN {
+	files := d.filesAsTheyAre(ctx)
+	defer files.close()
+	if start := files.restored(); start != 0 && errors.Is(files.open(start), errBeingRestored) {
+		return start
+	}
+	return 0
+}
 
-func restoredSegment(dir string, size uint64) wal.LSN {
-	restored, err := readWritten(filepath.Join(dir, RestoredFile))
-	if err != nil || restored.Size != size {
+// restored returns the start of the segment in RestoredFile, or zero if no whole segment is there.
+func (f *segmentFiles) restored() wal.LSN {
+	copied, err := readWritten(filepath.Join(f.dir, RestoredFile))
+	if err != nil || copied.Size != f.segment {
 		return 0
 	}
-	return restored.Start
+	return copied.Start
 }
 
 // openSegment opens the file of a timeline's segment, and waits for it if the segment is being restored.
@@ -47,9 +58,9 @@ func (f *segmentFiles) openSegment(segment wal.Position) (*os.File, error) {
 	if !errors.Is(err, fs.ErrNotExist) {
 		return file, err
 	}
-	for began := time.Now(); segment.LSN != 0 && restoredSegment(f.dir, f.segment) == segment.LSN; {
-		if f.ctx.Err() != nil || time.Since(began) >= renameWait {
-			return nil, errBeingRestored
+	for began := time.Now(); segment.LSN != 0 && f.restored() == segment.LSN; {
+		if f.ctx.Err() != nil || time.Since(began) >= f.renameWait {
+			return nil, cmp.Or(f.ctx.Err(), errBeingRestored)
 		}
 		time.Sleep(renamePoll)
 	}

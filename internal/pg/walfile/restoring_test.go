@@ -1,7 +1,6 @@
 package walfile
 
 import (
-	"context"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -48,7 +47,7 @@ func TestTheWALDoesNotEndAtASegmentThatIsBeingRestored(t *testing.T) {
 			last, _, err := dir.LastFile(t.Context(), testSegment)
 			require.NoError(t, err)
 			assert.Equal(t, wal.Position{Timeline: 1, LSN: 4 * testSegment}, last)
-			assert.Equal(t, replaced*testSegment, dir.RestoredSegment())
+			assert.Equal(t, replaced*testSegment, dir.MissingSegment(t.Context()))
 		}
 	})
 }
@@ -85,13 +84,12 @@ func TestOtherRestoredFilesDoNotHideTheEndOfTheWAL(t *testing.T) {
 		last, _, err := dir.LastFile(t.Context(), testSegment)
 		require.NoError(t, err, name)
 		assert.Equal(t, wal.LSN(3*testSegment), last.LSN, name)
+		assert.Zero(t, dir.MissingSegment(t.Context()), name)
 	}
 }
 
 // The server may rename the restored file between any two steps of the reader.
 func TestASegmentThatIsRenamedDuringTheReadingIsFound(t *testing.T) {
-	noWait, cancel := context.WithCancel(t.Context())
-	cancel()
 	dir, _ := threeSegments(t)
 	segment, restored := segmentPath(dir, 3), filepath.Join(dir.Path, RestoredFile)
 	for range 3000 {
@@ -104,7 +102,7 @@ func TestASegmentThatIsRenamedDuringTheReadingIsFound(t *testing.T) {
 				require.NoError(t, err)
 				done = true
 			default:
-				files := dir.files(noWait)
+				files := dir.filesAsTheyAre(t.Context())
 				require.NotErrorIs(t, files.open(3*testSegment), ErrEnd)
 				files.close()
 				runtime.Gosched()

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"slices"
+	"time"
 
 	"pgsqlms/internal/wal"
 )
@@ -23,6 +24,8 @@ type segmentFiles struct {
 	segment uint64
 	history wal.History
 	major   int
+
+	renameWait time.Duration // for a segment that is being restored
 
 	file     *os.File
 	start    wal.LSN // of the segment opened last

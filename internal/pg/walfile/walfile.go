@@ -21,6 +21,13 @@ type Dir struct {
 }
 
 func (d Dir) files(ctx context.Context) *segmentFiles {
+	files := d.filesAsTheyAre(ctx)
+	files.renameWait = renameWait
+	return files
+}
+
+// filesAsTheyAre is files for a reader that does not wait for a segment which is being restored.
+func (d Dir) filesAsTheyAre(ctx context.Context) *segmentFiles {
 	return &segmentFiles{ctx: ctx, dir: d.Path, segment: d.Segment, history: d.History, major: d.Major}
 }
 
@@ -55,7 +62,7 @@ func (d Dir) CrashEnd(ctx context.Context, system uint64, redo wal.LSN) (CrashEn
 // LastFile returns the end of the last segment of the WAL, and how many bytes of WAL there are from the segment that
 // begins at start. The first page of each file holds its address; a file recycled for later use holds another address.
 func (d Dir) LastFile(ctx context.Context, start wal.LSN) (end wal.Position, bytes uint64, err error) {
-	files := d.files(ctx)
+	files := d.filesAsTheyAre(ctx)
 	defer files.close()
 	r := &recordReader{page: files.page, segment: d.Segment}
 	end = wal.Position{Timeline: d.History.Timeline, LSN: start}
@@ -65,7 +72,7 @@ func (d Dir) LastFile(ctx context.Context, start wal.LSN) (end wal.Position, byt
 		case err == nil:
 			bytes += r.filled(end.LSN)
 			end = wal.Position{Timeline: files.timeline, LSN: next}
-		case errors.Is(err, errBeingRestored): // this may overstate, and at a fork also the timeline
+		case errors.Is(err, errBeingRestored): // It counts as full. At a fork, its timeline may be too new.
 			bytes += d.Segment
 			end = wal.Position{Timeline: d.History.At(next), LSN: next}
 		case errors.Is(err, ErrEnd):

@@ -242,8 +242,8 @@ func (i *instance) Backlog(ctx context.Context, c datadir.ControlData) (end wal.
 		i.data.wal.volumeFrom(c.Redo), nil
 }
 
-// RestoredSegment finds none, because the model restores a segment in one step.
-func (i *instance) RestoredSegment(datadir.ControlData) wal.LSN { return 0 }
+// MissingSegment finds none, because the model restores a segment in one step.
+func (i *instance) MissingSegment(context.Context, datadir.ControlData) wal.LSN { return 0 }
 
 func (i *instance) ToReplay(ctx context.Context, file string, _ uint64) (uint64, error) {
 	if _, err := wal.TimelineOfSegment(file); err != nil {

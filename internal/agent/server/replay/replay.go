@@ -156,11 +156,10 @@ func (r *Tracker) BytesLeft(ctx context.Context, segment uint64) (uint64, error)
 }
 
 // WALEnd returns a position that covers all WAL which the server may have confirmed. It is the end of the last file if
-// the WAL cannot be read in time. roughly skips the reading, and also gives the end of the last file.
+// the WAL cannot be read in time, or if roughly is set and no reading has begun.
 //
-// A reading that has begun is continued even with roughly, because an election may rely on its result. Example: n1 and
-// n2 replay, and n3 is nominated because it has as much WAL as they have. If both then voted for the end of their last
-// file, n3 would not be promoted.
+// An election may rely on the result of an earlier reading. Example: n1 and n2 replay, and n3 is nominated because it
+// has as much WAL as they have. If both then voted for the end of their last file, n3 would not be promoted.
 func (r *Tracker) WALEnd(ctx context.Context, roughly bool) (wal.Position, error) {
 	control, err := r.DB.Control(ctx)
 	if err != nil {

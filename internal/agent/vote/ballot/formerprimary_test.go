@@ -24,7 +24,7 @@ func (primaryFiles) StandbySignal() (bool, error)      { return false, nil }
 func (primaryFiles) BackupLabel() (bool, error)        { return false, nil }
 func (primaryFiles) UnfinishedRejoin() (string, error) { return "", nil }
 
-func (primaryFiles) RestoredSegment(datadir.ControlData) wal.LSN { return 0 }
+func (primaryFiles) MissingSegment(context.Context, datadir.ControlData) wal.LSN { return 0 }
 
 func (primaryFiles) History(t wal.Timeline) (wal.History, error) {
 	return wal.History{Timeline: t}, nil

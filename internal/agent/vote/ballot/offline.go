@@ -325,7 +325,8 @@ func (b *Box) offlineVote(ctx context.Context, self, candidate string) (vote ele
 		// n2 from winning with LSN 150.
 		return vote, errors.New("they are being replaced, or are a backup that has not run yet")
 	case !onDisk.Read:
-		return vote, errors.New("the end of the WAL was not reached in time, the restore of a segment is unfinished, " +
+		return vote, errors.New("the end of the WAL was not reached in time, " +
+			"a segment is only in pg_wal/RECOVERYXLOG until PostgreSQL is started, " +
 			"or PostgreSQL is newer than this agent knows")
 	case record == nil:
 		return vote, errors.New("the cluster has no record")
