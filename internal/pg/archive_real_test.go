@@ -15,9 +15,7 @@ import (
 // through a shell.
 func TestRealArchiveWithoutAServer(t *testing.T) {
 	s := newPrimary(t)
-	archive := s.file("archive")
-	require.NoError(t, os.Mkdir(archive, 0o755))
-	s.own(archive)
+	archive := s.newArchive()
 	s.configure("archive_mode = on", "archive_command = 'false'")
 	s.start()
 	var names []string
@@ -43,4 +41,12 @@ func TestRealArchiveWithoutAServer(t *testing.T) {
 	s.configure("archive_command = ''")
 	_, err = s.Archive(t.Context(), names)
 	require.ErrorIs(t, err, datadir.ErrNoArchiveCommand)
+}
+
+// newArchive makes a directory into which the server can archive its WAL, and returns the path.
+func (s *server) newArchive() string {
+	archive := s.file("archive")
+	require.NoError(s.t, os.Mkdir(archive, 0o755))
+	s.own(archive)
+	return archive
 }

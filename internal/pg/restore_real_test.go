@@ -15,9 +15,7 @@ import (
 // then in which that timeline was left before it began, and a standby follows it.
 func TestRealRestoreToBeforeAFailover(t *testing.T) {
 	primary := newPrimary(t)
-	archive := primary.file("archive")
-	require.NoError(t, os.Mkdir(archive, 0o755))
-	primary.own(archive)
+	archive := primary.newArchive()
 	keep := []string{"archive_mode = on", "archive_command = 'cp %p " + archive + "/%f'"}
 	primary.configure(keep...)
 	primary.start()

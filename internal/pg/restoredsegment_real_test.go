@@ -3,11 +3,9 @@
 package pg
 
 import (
-	"os"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/wal"
 )
@@ -15,9 +13,7 @@ import (
 // A crashed standby replaces each of its segments with the archive's copy, while its files are read all the time.
 func TestRealTheFilesShowAllWALWhileSegmentsAreRestored(t *testing.T) {
 	primary := newPrimary(t)
-	archive := primary.file("archive")
-	require.NoError(t, os.Mkdir(archive, 0o755))
-	primary.own(archive)
+	archive := primary.newArchive()
 	primary.configure("archive_mode = on", "archive_command = 'cp %p "+archive+"/%f'")
 	primary.start()
 	standby := newStandby(t, primary, "b").start()

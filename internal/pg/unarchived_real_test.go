@@ -15,9 +15,7 @@ import (
 // primary has archived a segment gets all whole segments before the fork, and later follows the new primary.
 func TestRealRestoreDoesNotFollowDivergedWAL(t *testing.T) {
 	old := newPrimary(t)
-	archive := old.file("archive")
-	require.NoError(t, os.Mkdir(archive, 0o755))
-	old.own(archive)
+	archive := old.newArchive()
 	archives := "archive_command = 'cp %p " + archive + "/%f'"
 	old.configure("archive_mode = on", "archive_command = 'false'", "wal_keep_size = 1GB")
 	old.start().sql("CREATE TABLE public.rows (what text)")
