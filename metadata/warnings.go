@@ -246,8 +246,11 @@ var warnings = []Warning{
 	{[]string{"the primary has removed WAL that this standby needs, and it runs without restore_command"},
 		"The agent restarts the standby with `restore_command`, because the archive may have that WAL. Nothing to do " +
 			"if the archive answers. If it does not, the agent tries again every ten minutes"},
-	{[]string{"the promotion of ... is held up by a query of"},
-		"The query kept WAL from being replayed, or its client did not read the result. The agent has ended the query"},
+	{[]string{"clients wait for the replay of ..., and readers hold it up"},
+		"The agent has ended every session with an open transaction on this standby. Their clients can connect " +
+			"again. See [readers on a standby](clients.md#readers-on-a-standby)"},
+	{[]string{"the readers that hold up the replay of ... cannot be ended"},
+		"Clients wait meanwhile, and the agent tries again. End the sessions on this standby yourself"},
 	{[]string{"the promotion of ... is held up by archive_command"},
 		"With `archive_mode=always`, PostgreSQL 19 and newer wait for `archive_command`. The agent ends the command, " +
 			"and the file is archived later. Check that the archive answers"},

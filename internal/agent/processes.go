@@ -37,7 +37,7 @@ func processes() []process {
 		{
 			name:    background.FollowNewPrimary,
 			timeout: hold.FollowerTimeout,
-			run:     func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Receiver.Follow(ctx) },
+			run:     (*agent).followNewPrimary,
 		},
 		{
 			name:    background.AwaitReplay,
@@ -103,6 +103,13 @@ func limitsOf(a *assembly.Parts, name background.Name) background.Limits {
 		l.Lock = p.lock(a)
 	}
 	return l
+}
+
+// followNewPrimary resumes the WAL receiver. PostgreSQL starts the next one only when it has replayed all its WAL.
+func (a *agent) followNewPrimary(ctx context.Context) (ocf.ExitCode, error) {
+	code, err := a.Receiver.Follow(ctx)
+	a.Standby.ClearReplay(ctx, false)
+	return code, err
 }
 
 func watchPostmaster(ctx context.Context, sys system.System, p Process, req ocf.Request, log *ocf.Logger) ocf.ExitCode {

@@ -88,9 +88,9 @@ func (a *agent) promoteStandby(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	failpoint.Hit("promote-writes")
 	a.RememberPromotion()
-	if status.Closed == datadir.NotClosed {
+	if attempt.Conn != nil {
 		a.Promoter.SwitchSegment(ctx, attempt.Conn)
-	} else { // the attempt has no connection
+	} else {
 		a.Promoter.SwitchSegmentLate(ctx)
 	}
 	a.Claim.EnsureWatcher(ctx)

@@ -95,21 +95,6 @@ func TestRealPromotionWithoutTheHoldFile(t *testing.T) {
 	a.SQL(t, "create table t()")
 }
 
-// A query that sees what replay is to remove is ended for a promotion: here one with an open transaction that holds a
-// lock.
-func TestRealConflictsAreFound(t *testing.T) {
-	a := agenttest.RealAgent(t, "")
-	conn, err := pg.New(a.Conf.Instance()).Connect(t.Context())
-	require.NoError(t, err)
-	defer conn.Close()
-	found, err := conn.Conflicts(t.Context(), 0)
-	require.NoError(t, err)
-	require.Empty(t, found)
-	w, err := conn.Waits(t.Context())
-	require.NoError(t, err)
-	require.Equal(t, query.Waits{KeepsFrom: probe.Answered("")}, w)
-}
-
 // A monitor that cannot connect does not mistake a promotion that has outlasted its action for a standby.
 func TestRealPromotionGoesOnWithoutSQL(t *testing.T) {
 	a := agenttest.RealAgent(t, "restore_command = 'while test -e hold; do sleep 0.1; done; exit 1'\n")

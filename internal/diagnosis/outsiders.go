@@ -93,19 +93,19 @@ var outsiderConditions = []Condition{
 				"a quick answer: a promotion waits for it, and does without it after some seconds", todo)
 		}},
 	{Code: "query-holds-replay", Check: "queries", Level: LevelWarning, Shown: InCheck, Blocks: WarnsSwitchover,
-		OfNode: func(d *Diagnosis, v *Node) (found []Case) {
+		OfNode: func(d *Diagnosis, v *Node) []Case {
 			waits, err := d.Waits[v.Name].Get()
-			if err != nil || v.Name == d.Primary {
+			if err != nil || v.Name == d.Primary || len(waits.Queries) == 0 {
 				return nil
 			}
-			for _, q := range waits.Queries {
-				found = append(found,
-					Report(fmt.Sprintf("a query of %s (user %s, from %s) holds up replay; it has run for %s",
-						console.OrUnset(q.Name), q.User, cmp.Or(q.Address, v.Name), console.Duration(q.Since)),
-						"none: a promotion waits for it for some seconds, and ends it",
-						Psql(d.Resource, v.Name, fmt.Sprintf("select pg_cancel_backend(%d)", q.PID)))...)
-			}
-			return found
+			q := waits.Queries[0]
+			return Report(fmt.Sprintf(
+				"a reader holds up replay; the oldest of %s is that of %s (user %s, from %s), %s old",
+				console.Plural(len(waits.Queries), "open transaction"), console.OrUnset(q.Name), q.User,
+				cmp.Or(q.Address, v.Name), console.Duration(q.Since)),
+				"none: as soon as clients wait for this replay, the agent ends all those sessions",
+				"wait, or end the readers, the oldest first: "+
+					Psql(d.Resource, v.Name, fmt.Sprintf("select pg_terminate_backend(%d)", q.PID)))
 		}},
 }
 

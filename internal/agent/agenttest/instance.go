@@ -55,3 +55,6 @@ func (f *FakeInstance) IsPrimaryAt(_ context.Context, c pg.Conninfo, _ string) b
 func (f *FakeInstance) SelfTest(context.Context, []string) (readiness.SelfTest, error) {
 	return readiness.SelfTest{}, nil
 }
+
+// ClearReplay finds no reader.
+func (*FakeInstance) ClearReplay(context.Context, func() bool) (int, error) { return 0, nil }

@@ -6,6 +6,7 @@ import (
 
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
@@ -18,7 +19,7 @@ type Attempt struct {
 
 	checkedAt       time.Time // the last check for obstacles
 	startupActivity activity  // of the startup process
-	endedPIDs       []int     // the processes whose query or command was ended
+	endedPIDs       []int     // the archivers whose command was ended
 }
 
 // Close closes the connection, if there is one.
@@ -53,11 +54,16 @@ func (p *Promoter) AwaitWrites(ctx context.Context, a *Attempt) error {
 }
 
 // acceptsWrites reports whether the promotion is complete. It uses the connection that was open before, which a
-// promotion does not close, or else the files.
+// promotion does not close, or else the files. PostgreSQL itself may cancel that connection's query, like any other
+// that conflicts with the replay.
 func (p *Promoter) acceptsWrites(ctx context.Context, a *Attempt) (bool, error) {
-	if a.Conn == nil {
-		return p.DB.PromotedByFiles(ctx, a.Before)
+	if a.Conn != nil {
+		inRecovery, err := a.Conn.InRecovery(ctx)
+		if err == nil || query.IsTimeout(err) {
+			return err == nil && !inRecovery, err
+		}
+		p.Log.Infof("the promotion of %s is followed by its files: %v", p.Conf.DataDir, err)
+		a.Close()
 	}
-	inRecovery, err := a.Conn.InRecovery(ctx)
-	return err == nil && !inRecovery, err
+	return p.DB.PromotedByFiles(ctx, a.Before)
 }

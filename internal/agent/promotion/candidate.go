@@ -2,6 +2,7 @@ package promotion
 
 import (
 	"context"
+	"time"
 
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/system"
@@ -21,6 +22,10 @@ const answerShare = 0.4
 func (p *Promoter) Connect(ctx context.Context) (conn system.Conn, status query.Status, err error) {
 	ctx, cancel := timing.Part(ctx, answerShare)
 	defer cancel()
+
+	// Readers may keep the agent out: they take the last connection slot, or replay waits for their lock on a catalog.
+	clearing := time.AfterFunc(obstacleInterval, func() { p.Server.ClearReplay(ctx) })
+	defer clearing.Stop()
 	err = p.Server.RetryWhileFull(ctx, func() error {
 		if conn, err = p.DB.Connect(ctx); err != nil {
 			if conn = nil; query.IsStartingUp(err) {

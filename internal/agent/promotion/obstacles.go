@@ -1,11 +1,9 @@
 package promotion
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"pgsqlms/internal/agent/server"
@@ -13,14 +11,14 @@ import (
 )
 
 // A standby that is told to promote first replays the WAL that it has. It waits for restore_command, which it calls for
-// more WAL and for newer timelines, for queries that conflict with recovery, and from PostgreSQL 19 on for an answer
+// more WAL and for newer timelines, for readers that conflict with recovery, and from PostgreSQL 19 on for an answer
 // from each of its processes. No such wait has a timeout unless the administrator has set one, and the cluster has no
 // primary meanwhile. The election has already proved that this node holds every acknowledged commit, so each is waited
 // for only until it is seen to hang.
 
 const (
-	// conflictTimeout is how long queries that block replay get to end by themselves.
-	conflictTimeout = 2 * time.Second
+	// barrierTimeout is how long an archive_command that holds up the promotion gets to end by itself.
+	barrierTimeout = 2 * time.Second
 
 	// obstacleInterval is the pause between two checks of what holds up a promotion.
 	obstacleInterval = 500 * time.Millisecond
@@ -49,12 +47,10 @@ func (p *Promoter) endObstacles(ctx context.Context, a *Attempt) error {
 	switch {
 	case len(w.Programs) > 0 && p.DB.RestoreHangs(server.RestoreCommandTimeout) != "":
 		return p.leaveArchive(ctx, a, w)
-	case waitsForQueries(w) && idle >= conflictTimeout:
-		p.endConflicts(ctx, a, idle)
-	case idle >= conflictTimeout && p.waitsAtBarrier(ctx, a):
-		p.endConflicts(ctx, a, idle)
+	case idle >= barrierTimeout && p.waitsAtBarrier(ctx, a):
 		p.endArchiveCommand(a)
 	}
+	p.Server.ClearReplay(ctx)
 	return nil
 }
 
@@ -123,10 +119,6 @@ func (p *Promoter) endSlotSync(ctx context.Context, a *Attempt) {
 	}
 }
 
-// waitsForQueries reports whether replay has a recovery conflict. PostgreSQL then appends "waiting" to the process
-// title. "waiting for" a file means something else.
-func waitsForQueries(w pg.Worker) bool { return strings.HasSuffix(w.Doing, " waiting") }
-
 // leaveArchive has the promotion do without a restore_command that hangs.
 func (p *Promoter) leaveArchive(ctx context.Context, a *Attempt, w pg.Worker) error {
 	switch {
@@ -173,29 +165,4 @@ func (p *Promoter) restartWithoutArchive(ctx context.Context, a *Attempt, w pg.W
 	}
 	a.startupActivity = activity{since: time.Now()}
 	return nil
-}
-
-// endConflicts cancels the queries that block replay, and ends their sessions the second time. Their clients can retry
-// on what is about to be the primary.
-func (p *Promoter) endConflicts(ctx context.Context, a *Attempt, waited time.Duration) {
-	if a.Conn == nil {
-		return
-	}
-	sessions, err := a.Conn.Conflicts(ctx, waited)
-	if err != nil {
-		p.Log.Infof("it is not known which queries hold up replay: %v", err)
-		return
-	}
-	for _, s := range sessions {
-		again := slices.Contains(a.endedPIDs, s.PID)
-		if !again {
-			p.Log.Warnf(
-				"the promotion of %s is held up by a query of %q (user %s, from %s, process %d), %s old: it is ended",
-				p.Conf.DataDir, s.Name, s.User, cmp.Or(s.Address, "this node"), s.PID, s.Since.Round(time.Second))
-		}
-		if err := a.Conn.EndConflict(ctx, s, again); err != nil {
-			p.Log.Warnf("%v", err)
-		}
-		a.endedPIDs = append(a.endedPIDs, s.PID)
-	}
 }

@@ -52,7 +52,7 @@ func (p *Promoter) SwitchSegment(ctx context.Context, conn system.Conn) {
 	p.State.Update(func(m *State) { m.AtFork = false })
 }
 
-// SwitchSegmentLate is SwitchSegment for a primary's monitor, and for a standby that was closed until its promotion. It
+// SwitchSegmentLate is SwitchSegment for a primary's monitor, and for a promotion without a connection. It
 // tries only once: on a slow disk each attempt would cost another segment.
 func (p *Promoter) SwitchSegmentLate(ctx context.Context) {
 	if !p.State.Get().AtFork {

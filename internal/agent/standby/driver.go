@@ -23,6 +23,9 @@ func (sb *Monitor) check(ctx context.Context, status query.Status) error {
 		return err
 	}
 	sb.Server.EndOldRestorePause()
+	if status.Conflict || !status.Streams() {
+		sb.ClearReplay(ctx, status.Streams())
+	}
 	lacksPrimary, settled := !status.Streams() || sb.Receiver.StaysHalted() || sb.repeatsEndOfTimeline(status), true
 	if !lacksPrimary {
 		lacksPrimary, settled = sb.streamsWithoutPrimary(ctx, status)

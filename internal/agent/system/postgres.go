@@ -122,6 +122,7 @@ type Postmaster interface {
 
 // Recovery covers a standby's replay, its WAL receiver and its promotion.
 type Recovery interface {
+	ClearReplay(ctx context.Context, clientsWait func() bool) (ended int, err error)
 	HaltReceiver(ctx context.Context) (halted bool, err error)
 	Promote(ctx context.Context) error
 	PromotedByFiles(ctx context.Context, before wal.Timeline) (bool, error)
@@ -149,6 +150,7 @@ type Upstream interface {
 	AskPrimaryOrUseFiles(ctx context.Context) (remote.Upstream, error)
 	AskPrimaryOffline(ctx context.Context, held datadir.WALPosition) (remote.Upstream, error)
 	AwaitPrimary(ctx context.Context, host string) (u remote.Upstream, found bool, err error)
+	CommitsAwaitReplay(ctx context.Context, standby string) (bool, error)
 	FetchWAL(ctx context.Context, from pg.Conninfo, until wal.Position) error // see walcopy.FromStandby
 	FirstServer(ctx context.Context) (remote.Server, error)
 	FlushedAt(ctx context.Context, c pg.Conninfo, system string) (wal.Position, error)
@@ -196,9 +198,7 @@ type Conn interface {
 	ChangeSetting(ctx context.Context, name, value string) error
 	Checkpoint(ctx context.Context) error
 	Close()
-	Conflicts(ctx context.Context, waited time.Duration) ([]query.Session, error)
 	DropSlot(ctx context.Context, name string) error
-	EndConflict(ctx context.Context, s query.Session, session bool) error
 	EndFirstSegment(ctx context.Context, began wal.LSN, restores bool) error
 	EndSlotSyncSessions(ctx context.Context) (bool, error)
 	InRecovery(ctx context.Context) (bool, error)

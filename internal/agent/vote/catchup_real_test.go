@@ -207,3 +207,19 @@ func TestOtherWALOfTheSameTimelineIsRefused(t *testing.T) {
 	require.ErrorContains(t, fetch(other, source, position(t, source).End)(t.Context()), "found other WAL")
 	assert.Equal(t, before, position(t, other).End)
 }
+
+// A restart would end the reader, too, but would replay all WAL since the last restartpoint.
+func TestAReaderDoesNotHoldUpACatchUp(t *testing.T) {
+	source, behind := pair(t)
+	source.Run(t, "pg_ctl", "-D", source.Conf.DataDir, "-l", source.Conf.LogPath, "-w", "start")
+	source.SQL(t, "TRUNCATE t")
+	source.Down(t, pg.Fast)
+	write(t, source)
+	startHalted(t, source)
+	behind.Configure(t, "max_standby_streaming_delay = -1\nmax_standby_archive_delay = -1\n")
+	startHalted(t, behind)
+	behind.Session(t, agenttest.LockConflict.Read)
+	idle := behind.Session(t, "SELECT 1")
+	catchesUp(t, behind, source, "50000")
+	assert.True(t, idle())
+}

@@ -18,8 +18,7 @@ const (
 	// wakeInterval is how long the replay may stand still before the startup process is woken again.
 	wakeInterval = 3 * replayInterval
 
-	// stallTimeout is how long the replay may stand still at all. It may be paused, or wait for a query or for
-	// restore_command.
+	// stallTimeout is how long the replay may stand still at all. It may be paused, or wait for restore_command.
 	stallTimeout = 3 * time.Second
 )
 
@@ -39,6 +38,7 @@ func (r *CatchUpRunner) awaitReplay(ctx context.Context, fetched datadir.WALPosi
 	err := timing.Poll(ctx, replayInterval, func() (bool, error) {
 		if time.Since(woken) > wakeInterval {
 			r.wake(ctx)
+			r.Server.ClearReplay(ctx)
 			woken = time.Now()
 		}
 		now, err := r.DB.WALPosition(ctx)

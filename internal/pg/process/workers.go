@@ -94,7 +94,6 @@ func parseTitle(title string) (kind WorkerKind, doing string) {
 		text = text[n+2:]
 	}
 	first, rest, _ := strings.Cut(text, " ")
-	isOrigin := func(word string) bool { return word == "[local]" || strings.HasSuffix(word, ")") }
 	if !ours || first != string(Walsender) && slices.ContainsFunc(strings.Fields(rest), isOrigin) {
 		return "", ""
 	}

@@ -4,20 +4,38 @@ import (
 	"context"
 	"strconv"
 	"time"
+
+	"pgsqlms/internal/pg/conninfo"
 )
 
-// Session is a client's session that keeps a standby from replaying.
-type Session struct {
-	PID     int
-	User    string
-	Name    string // application_name
-	Address string // empty for a Unix socket
-	Active  bool   // it runs a query; otherwise it is idle in a transaction
-	Since   time.Duration
-}
+// PostgreSQL does not show which session a standby's replay waits for: pg_blocking_pids() is empty for the startup
+// process, nothing lists the holders of a buffer pin, and a session between two statements has no backend_xmin. But
+// only a transaction holds a lock, a pin or a snapshot. So every session with an open transaction counts as a reader.
+//
+// These queries call the functions behind the views, which read pg_authid and pg_database: replay may wait for a lock
+// on those.
 
-const barrierSQL = `EXISTS (
-	SELECT FROM pg_catalog.pg_stat_activity WHERE backend_type = 'startup' AND wait_event = 'ProcSignalBarrier')`
+const (
+	startupSQL = `SELECT FROM pg_catalog.pg_stat_get_activity(NULL) WHERE backend_type = 'startup'`
+
+	// conflictSQL tells whether replay has a recovery conflict. PostgreSQL 12 shows none with a snapshot. The type of
+	// the wait for a buffer pin is Buffer from PostgreSQL 19 on.
+	conflictSQL = `EXISTS (` + startupSQL + ` AND (wait_event_type IN ('Lock', 'BufferPin')
+	OR wait_event IN ('RecoveryConflictSnapshot', 'RecoveryConflictTablespace', 'BufferCleanup')))`
+
+	barrierSQL = `EXISTS (` + startupSQL + ` AND wait_event = 'ProcSignalBarrier')`
+
+	// restsSQL tells whether replay has nothing to do: it has ended, has run out of WAL (see walEndsSQL), is paused, or
+	// waits for its delay.
+	restsSQL = `NOT EXISTS (` + startupSQL + ` AND COALESCE(wait_event, '') NOT IN (
+	'RecoveryRetrieveRetryInterval', 'RecoveryWalStream', 'RecoveryWalAll', 'RecoveryPause', 'RecoveryApplyDelay'))`
+
+	// readerSQL is the condition for a reader. Each transaction locks its virtual ID, whatever track_activities says.
+	// This program's own transactions are single statements.
+	readerSQL = `datid IS NOT NULL AND pid <> pg_catalog.pg_backend_pid()
+	AND application_name IS DISTINCT FROM '` + conninfo.ApplicationName + `'
+	AND pid IN (SELECT pid FROM pg_catalog.pg_lock_status() WHERE locktype = 'virtualxid')`
+)
 
 // WaitsAtBarrier reports whether the startup process waits until every other process has answered a signal. It does so
 // to replay DROP DATABASE and, from PostgreSQL 19 on, at the end of each promotion. A process cannot answer while it
@@ -27,50 +45,68 @@ func (c *Conn) WaitsAtBarrier(ctx context.Context) (bool, error) {
 	return err == nil && r.Bool(0), err
 }
 
-// conflictsSQL finds the sessions that hold a lock that replay waits for, or else all sessions with a snapshot older
-// than the wait: PostgreSQL does not show which of them sees the rows to be removed. The manual calls these
-// "conflicting queries". At a barrier it finds the sessions whose clients do not read.
-const conflictsSQL = `
-WITH blocking AS (
-	SELECT pg_catalog.unnest(pg_catalog.pg_blocking_pids(pid)) AS pid FROM pg_catalog.pg_stat_activity
-	  WHERE backend_type = 'startup')
-SELECT pid, usename, application_name, pg_catalog.host(client_addr), state = 'active',
-       extract(epoch FROM pg_catalog.clock_timestamp() - xact_start)
-FROM pg_catalog.pg_stat_activity
-WHERE CASE WHEN ` + barrierSQL + ` THEN wait_event = 'ClientWrite'
-ELSE backend_type = 'client backend' AND pid <> pg_catalog.pg_backend_pid()
-  AND (pid IN (SELECT pid FROM blocking)
-    OR NOT EXISTS (SELECT FROM blocking) AND backend_xmin IS NOT NULL
-       AND pg_catalog.clock_timestamp() - xact_start > `
+// Replay is what a standby's startup process does at one moment.
+type Replay struct {
+	Conflict bool // it waits for a reader
+	Barrier  bool // see WaitsAtBarrier
+	Rests    bool // it has nothing to do
+}
 
-// Conflicts returns the sessions that have blocked a standby's replay for that long.
-func (c *Conn) Conflicts(ctx context.Context, waited time.Duration) ([]Session, error) {
-	tables, err := c.Query(ctx, conflictsSQL+strconv.FormatFloat(waited.Seconds(), 'f', 3, 64)+
-		" * interval '1 second') END")
+// Replay queries what the startup process does.
+func (c *Conn) Replay(ctx context.Context) (Replay, error) {
+	r, err := c.Single(ctx, "SELECT "+conflictSQL+", "+barrierSQL+", "+restsSQL, 3)
+	return Replay{Conflict: r.Bool(0), Barrier: r.Bool(1), Rests: r.Bool(2)}, err
+}
+
+// EndReaders terminates what that replay waits for, and returns the process IDs: all readers, or at a barrier the
+// processes whose clients do not read. A cancellation would not do, because an idle transaction has nothing to cancel.
+func (c *Conn) EndReaders(ctx context.Context, replay Replay) (pids []int, err error) {
+	which := readerSQL
+	if replay.Barrier {
+		which = "wait_event = 'ClientWrite'"
+	}
+	tables, err := c.Query(ctx,
+		"SELECT pid, pg_catalog.pg_terminate_backend(pid) FROM pg_catalog.pg_stat_get_activity(NULL) WHERE "+which)
 	if err != nil || len(tables) != 1 {
 		return nil, err
 	}
-	var all []Session
 	for _, r := range tables[0] {
-		s := Session{User: r.Text(1), Name: r.Text(2), Address: r.Text(3), Active: r.Bool(4)}
+		if pid, err := strconv.Atoi(r.Text(0)); err == nil {
+			pids = append(pids, pid)
+		}
+	}
+	return pids, nil
+}
+
+// Session is a reader on a standby.
+type Session struct {
+	PID     int
+	User    string
+	Name    string        // application_name
+	Address string        // empty for a Unix socket
+	Since   time.Duration // the age of its transaction
+}
+
+const blockingReadersSQL = `
+SELECT pid, pg_catalog.pg_get_userbyid(usesysid), application_name, pg_catalog.host(client_addr),
+       extract(epoch FROM pg_catalog.clock_timestamp() - xact_start)
+FROM pg_catalog.pg_stat_get_activity(NULL) WHERE ` + conflictSQL + ` AND ` + readerSQL + ` ORDER BY xact_start`
+
+// blockingReaders returns the readers, the oldest first, if replay waits for one of them.
+func (c *Conn) blockingReaders(ctx context.Context) (all []Session, err error) {
+	tables, err := c.Query(ctx, blockingReadersSQL)
+	if err != nil || len(tables) != 1 {
+		return nil, err
+	}
+	for _, r := range tables[0] {
+		s := Session{User: r.Text(1), Name: r.Text(2), Address: r.Text(3)}
 		if s.PID, err = strconv.Atoi(r.Text(0)); err != nil {
 			return nil, err
 		}
-		if d := duration(r, 5); d != nil {
+		if d := duration(r, 4); d != nil {
 			s.Since = *d
 		}
 		all = append(all, s)
 	}
 	return all, nil
-}
-
-// EndConflict cancels a session's query, or terminates the session: an idle transaction has nothing to cancel, and a
-// query can catch the cancellation.
-func (c *Conn) EndConflict(ctx context.Context, s Session, session bool) error {
-	function := "pg_cancel_backend"
-	if session || !s.Active {
-		function = "pg_terminate_backend"
-	}
-	_, err := c.Query(ctx, "SELECT pg_catalog."+function+"("+strconv.Itoa(s.PID)+")")
-	return err
 }

@@ -32,6 +32,7 @@ type Status struct {
 	Replay       *wal.LSN  // the last replayed
 	Receiver     *Receiver // nil while no WAL receiver runs
 	ReplayPaused bool
+	Conflict     bool          // replay waits for a reader
 	ApplyDelay   time.Duration // recovery_min_apply_delay
 
 	// The clients that stream from this instance, which may itself be a standby.
@@ -116,7 +117,8 @@ SELECT role.standby,
        CASE WHEN NOT role.standby THEN ` + waitersSQL + ` END,
        pg_catalog.current_setting('max_wal_senders') = '0',
        ` + applyDelaySQL + `,
-       CASE WHEN NOT role.standby THEN pg_catalog.pg_current_wal_flush_lsn() END
+       CASE WHEN NOT role.standby THEN pg_catalog.pg_current_wal_flush_lsn() END,
+       CASE WHEN role.standby THEN ` + conflictSQL + ` END
 FROM role LEFT JOIN ` + connectedReceiverSQL + ` ON role.standby;
 SELECT application_name, state, sync_state, sent_lsn, write_lsn, flush_lsn, replay_lsn
 FROM (SELECT w.*, a.application_name FROM pg_catalog.pg_stat_get_wal_senders() w,
@@ -199,7 +201,7 @@ func (s *Status) readStandbySide(r Row) (err error) {
 	if s.Replay, err = r.LSN(5); err != nil {
 		return err
 	}
-	s.ReplayPaused, s.ApplyDelay = r.Bool(6), parseTime(r.Text(13))
+	s.ReplayPaused, s.ApplyDelay, s.Conflict = r.Bool(6), parseTime(r.Text(13)), r.Bool(15)
 	if r.null(7) {
 		return nil
 	}

@@ -11,7 +11,7 @@ import (
 // Waits lists what a shutdown or promotion of an instance would wait for, as far as the querying role can see.
 type Waits struct {
 	Silent  []WALSender // WAL senders whose client has WAL to confirm and has not replied for silentFor
-	Queries []Session   // sessions that block a standby's replay
+	Queries []Session   // a standby's readers, the oldest first, if its replay waits for one of them
 
 	// of one call of restore_command, at most pg.RestoreTimeout; asked of the local instance only
 	RestoreTime probe.Result[time.Duration]
@@ -36,9 +36,6 @@ ORDER BY pg_catalog.substr(name, 9) COLLATE "C" LIMIT 1)`
 // 10 s by default, and has unflushed WAL until a segment is full.
 const silentFor = 15 * time.Second
 
-const replayWaitsSQL = `SELECT FROM pg_catalog.pg_stat_activity
-WHERE backend_type = 'startup' AND (wait_event LIKE 'RecoveryConflict%' OR wait_event_type IN ('Lock', 'BufferPin'))`
-
 // Waits queries the server's Waits. A role without pg_read_all_stats sees no WAL senders and no queries.
 func (c *Conn) Waits(ctx context.Context) (w Waits, err error) {
 	if w.Silent, err = c.queryWALSenders(ctx,
@@ -48,10 +45,6 @@ func (c *Conn) Waits(ctx context.Context) (w Waits, err error) {
 	}
 	r, err := c.Single(ctx, keepsFromSQL, 1)
 	w.KeepsFrom = probe.Of(r.Text(0), err)
-	tables, err := c.Query(ctx, replayWaitsSQL)
-	if err != nil || len(tables) != 1 || len(tables[0]) == 0 {
-		return w, err
-	}
-	w.Queries, err = c.Conflicts(ctx, 0)
+	w.Queries, err = c.blockingReaders(ctx)
 	return w, err
 }

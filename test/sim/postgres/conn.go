@@ -344,13 +344,9 @@ func (c *conn) Archived(ctx context.Context) (query.Archived, error) {
 
 // No query holds up the replay, and no session copies logical slots.
 
-func (c *conn) Conflicts(ctx context.Context, _ time.Duration) ([]query.Session, error) {
-	return nil, c.query(ctx, "Conflicts", "")
-}
+func (i *instance) ClearReplay(context.Context, func() bool) (int, error) { return 0, nil }
 
-func (c *conn) EndConflict(ctx context.Context, _ query.Session, _ bool) error {
-	return c.query(ctx, "EndConflict", "")
-}
+func (i *instance) CommitsAwaitReplay(context.Context, string) (bool, error) { return false, nil }
 
 func (c *conn) WaitsAtBarrier(context.Context) (bool, error) { return false, nil }
 
