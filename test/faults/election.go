@@ -453,41 +453,46 @@ func lossOfAll() Fault {
 		},
 		Play: func(ctx context.Context, p *Play) error {
 			c := coldStarts[slices.Index(coldStartNames(), p.Variant)]
-			order := p.byRoles(c.order)
-			first := slices.Contains(order[:2], p.Primary) // then nobody has to do without what it holds
-			p.Allow = Allowance{
-				AsyncLoss: !first, Promotions: Exactly(1), Starts: each(3, order...), Fencings: each(2, order...),
-				Serve: 150 * time.Second, Whole: 2 * streamTime,
-			}
-			if !first {
-				p.Allow.Diverging = []string{p.Primary}
-			}
-			if c.leftOut {
-				if err := p.staysDown(ctx); err != nil {
-					return err
-				}
-			}
-			if err := p.powerLoss(ctx, order...); err != nil {
-				return err
-			}
-			began := time.Now()
-			booted := order
-			if c.leftOut {
-				booted = order[:2]
-			}
-			if err := p.bootInTurn(ctx, booted); err != nil {
-				return err
-			}
-			if _, err := p.awaitPromotion(ctx, began, 120*time.Second); err != nil {
-				return err
-			}
-			if !c.leftOut {
-				return nil
-			}
-			if err := p.awaitWrites(ctx, time.Now(), 30*time.Second); err != nil {
-				return err
-			}
-			return p.boot(ctx, order[2])
+			return p.loseAll(ctx, p.byRoles(c.order), c.leftOut)
 		},
 	}
+}
+
+// loseAll takes the power from all nodes, and boots them in an order. With leftOut, the last one boots only when
+// clients write again.
+func (p *Play) loseAll(ctx context.Context, order []string, leftOut bool) error {
+	first := slices.Contains(order[:2], p.Primary) // then nobody has to do without what it holds
+	p.Allow = Allowance{
+		AsyncLoss: !first, Promotions: Exactly(1), Starts: each(3, order...), Fencings: each(2, order...),
+		Serve: 150 * time.Second, Whole: 2 * streamTime,
+	}
+	if !first {
+		p.Allow.Diverging = []string{p.Primary}
+	}
+	if leftOut {
+		if err := p.staysDown(ctx); err != nil {
+			return err
+		}
+	}
+	if err := p.powerLoss(ctx, order...); err != nil {
+		return err
+	}
+	began := time.Now()
+	booted := order
+	if leftOut {
+		booted = order[:2]
+	}
+	if err := p.bootInTurn(ctx, booted); err != nil {
+		return err
+	}
+	if _, err := p.awaitPromotion(ctx, began, 120*time.Second); err != nil {
+		return err
+	}
+	if !leftOut {
+		return nil
+	}
+	if err := p.awaitWrites(ctx, time.Now(), 30*time.Second); err != nil {
+		return err
+	}
+	return p.boot(ctx, order[2])
 }
