@@ -55,8 +55,8 @@ func TestOnlyTheFailuresOfTheAddressMustExpire(t *testing.T) {
 }
 
 func TestTheAddressScenariosNeedThatOfInit(t *testing.T) {
-	for _, s := range []Shape{{Nodes: 3, Manual: true}, {Nodes: 3, HostList: true}} {
-		_, leftOut := s.Playable(Catalogue())
-		assert.Equal(t, []string{"F40", "F41", "F42"}, leftOut)
-	}
+	_, leftOut := Shape{Nodes: 3, HostList: true}.Playable(Catalogue())
+	assert.Equal(t, []string{"F40", "F41", "F42"}, leftOut)
+	_, leftOut = Shape{Nodes: 3, Manual: true}.Playable(Catalogue())
+	assert.Equal(t, []string{"F40", "F41", "F42", "F43"}, leftOut, "F43 needs the slots of init")
 }

@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"pgsqlms/internal/operator/status"
 	"pgsqlms/internal/wal"
 	"pgsqlms/internal/writer"
 	"pgsqlms/test/lab"
@@ -25,6 +27,7 @@ const (
 	archiveName = "archive"
 	backupName  = "backup"
 	hangsName   = "archive-hangs" // archive_command waits while this file exists
+	awayName    = "archive-away"  // archive_command and restore_command fail while this file exists
 	restoreLog  = "restore.log"
 
 	archiveDir = lab.SharedInNode + "/" + archiveName
@@ -35,9 +38,10 @@ const (
 // rest of a segment takes no space.
 const (
 	archiveCommand = "while test -e " + lab.SharedInNode + "/" + hangsName + "; do sleep 1; done; " +
-		"a=" + archiveDir +
-		"; test ! -e $a/%f && t=$(mktemp $a/.XXXXXX) && cp --sparse=always %p $t && ln $t $a/%f && rm $t"
-	restoreCommand = "cp " + archiveDir + "/%f %p"
+		"a=" + archiveDir + "; " + unlessAway +
+		"test ! -e $a/%f && t=$(mktemp $a/.XXXXXX) && cp --sparse=always %p $t && ln $t $a/%f && rm $t"
+	restoreCommand = unlessAway + "cp " + archiveDir + "/%f %p"
+	unlessAway     = "test ! -e " + lab.SharedInNode + "/" + awayName + " && "
 )
 
 func archiveSettings() map[string]string {
@@ -50,6 +54,13 @@ func hangArchive(l *lab.Lab) error {
 }
 
 func releaseArchive(l *lab.Lab) error { return os.RemoveAll(filepath.Join(l.SharedDir(), hangsName)) }
+
+// removeArchive has archive_command and restore_command fail on all nodes, until returnArchive.
+func removeArchive(l *lab.Lab) error {
+	return os.WriteFile(filepath.Join(l.SharedDir(), awayName), nil, 0o644)
+}
+
+func returnArchive(l *lab.Lab) error { return os.RemoveAll(filepath.Join(l.SharedDir(), awayName)) }
 
 // backUp replaces the last backup by one of the primary, and removes the segments from before the last one. A backup
 // has no WAL of its own, so all of that has to come from the archive.
@@ -83,6 +94,8 @@ const (
 type Restored struct {
 	Rows      map[int64]struct{} // the ids in the writers' table
 	Err       error              // why there are none
+	Lacks     error              // what had not reached the archive in time
+	Gaps      []string           // what pgsqlms status said of a gap afterwards; asked only after an outage
 	Histories []string           // the timelines whose history files the archive has
 }
 
@@ -91,9 +104,10 @@ func (p *Play) restore(ctx context.Context, primary string) *Restored {
 	ctx, cancel := context.WithTimeout(ctx, restoreBound)
 	defer cancel()
 	began := time.Now()
-	r := &Restored{Err: p.archiveAll(ctx, primary)}
-	if r.Err == nil {
-		r.Rows, r.Err = p.recoverBackup(ctx)
+	r := &Restored{Lacks: p.archiveAll(ctx, primary)}
+	r.Rows, r.Err = p.recoverBackup(ctx)
+	if p.outage {
+		r.Gaps = p.reportedGaps(ctx)
 	}
 	files, _ := filepath.Glob(filepath.Join(p.Lab.SharedDir(), archiveName, "*.history")) // the pattern is valid
 	for _, file := range files {
@@ -108,7 +122,7 @@ func (p *Play) restore(ctx context.Context, primary string) *Restored {
 func (p *Play) archiveAll(ctx context.Context, primary string) error {
 	ctx, cancel := context.WithTimeout(ctx, archiveBound)
 	defer cancel()
-	if err := releaseArchive(p.Lab); err != nil {
+	if err := errors.Join(releaseArchive(p.Lab), returnArchive(p.Lab)); err != nil {
 		return err
 	}
 	last, err := p.Lab.SQL(ctx, primary, "select pg_walfile_name(pg_switch_wal())")
@@ -142,6 +156,29 @@ func checkNoGap(shared, last string) error {
 		}
 	}
 	return err
+}
+
+// reportedGaps asks every node whether the archive has a gap. A node that cannot tell counts, too.
+func (p *Play) reportedGaps(ctx context.Context) (gaps []string) {
+	for _, node := range p.nodes() {
+		view, err := p.status(ctx, node)
+		if err != nil {
+			gaps = append(gaps, fmt.Sprintf("on %s: %v", node, err))
+		}
+		for _, text := range gapsIn(view) {
+			gaps = append(gaps, "on "+node+": "+text)
+		}
+	}
+	return gaps
+}
+
+func gapsIn(view status.View) (texts []string) {
+	for _, remark := range slices.Concat(view.Problems, view.Notices, view.Unknown) {
+		if remark.Code == "archive-gap" || remark.Code == "archive-gap-unknown" {
+			texts = append(texts, remark.Text)
+		}
+	}
+	return texts
 }
 
 // recoveryScript sets no recovery target and no timeline. It prints the ids.
@@ -216,6 +253,12 @@ func allRestored(e Evidence, _ Allowance, f *Finding) {
 		return
 	}
 	archive := "the archive has the history files [" + strings.Join(r.Histories, " ") + "]"
+	if r.Lacks != nil {
+		f.breach("the archive is not complete: %v", r.Lacks)
+	}
+	if len(r.Gaps) > 0 {
+		f.breach("pgsqlms status does not rule out a gap: %s", strings.Join(r.Gaps, "; "))
+	}
 	if r.Err != nil {
 		f.Figure = "not restored"
 		f.breach("a restore without options has failed: %v; %s", r.Err, archive)

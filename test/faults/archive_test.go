@@ -12,6 +12,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/operator/status"
 	"pgsqlms/test/lab"
 )
 
@@ -36,6 +38,10 @@ func TestTheRestoreIsComparedWithTheLedger(t *testing.T) {
 		}, "4 of 4 rows restored", ""},
 		"a row of an abandoned timeline": {func(e *Evidence) { delete(e.Stored, 2) }, "4 of 4 rows restored",
 			"has 1 rows that the primary has not: 2"},
+		"a segment is missing": {func(e *Evidence) { e.Restored.Lacks = errors.New("0/B000028") },
+			"5 of 5 rows restored", "is not complete: 0/B000028"},
+		"a gap is reported": {func(e *Evidence) { e.Restored.Gaps = []string{"on n2: lacks WAL"} },
+			"5 of 5 rows restored", "does not rule out a gap: on n2: lacks WAL"},
 		"it does not open": {func(e *Evidence) {
 			e.Restored.Err = errors.New("FATAL")
 		}, "not restored", "has failed: FATAL"},
@@ -57,17 +63,42 @@ func TestTheRestoreIsComparedWithTheLedger(t *testing.T) {
 	}
 }
 
-func TestTheArchiveOverwritesNothing(t *testing.T) {
-	dir := t.TempDir()
+// onFile makes an empty archive, and returns a function that runs one of its commands on a file with a text.
+func onFile(t *testing.T) (dir string, run func(command, text string) error) {
+	t.Helper()
+	dir = t.TempDir()
 	require.NoError(t, os.Mkdir(filepath.Join(dir, archiveName), 0o755))
-	archive := func(text string) error {
+	return dir, func(command, text string) error {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "file"), []byte(text), 0o644))
 		return exec.Command("sh", "-c",
-			strings.NewReplacer(lab.SharedInNode, dir, "%p", dir+"/file", "%f", "name").Replace(archiveCommand)).Run()
+			strings.NewReplacer(lab.SharedInNode, dir, "%p", dir+"/file", "%f", "name").Replace(command)).Run()
 	}
-	require.NoError(t, archive("first"))
-	require.Error(t, archive("second"))
+}
+
+func TestTheArchiveOverwritesNothing(t *testing.T) {
+	dir, run := onFile(t)
+	require.NoError(t, run(archiveCommand, "first"))
+	require.Error(t, run(archiveCommand, "second"))
 	text, err := os.ReadFile(filepath.Join(dir, archiveName, "name"))
 	require.NoError(t, err)
 	assert.Equal(t, "first", string(text))
+}
+
+func TestAnArchiveThatIsAwayTakesAndGivesNothing(t *testing.T) {
+	dir, run := onFile(t)
+	away := filepath.Join(dir, awayName)
+	for _, command := range []string{archiveCommand, restoreCommand} {
+		require.NoError(t, os.WriteFile(away, nil, 0o644))
+		require.Error(t, run(command, "WAL"))
+		require.NoError(t, os.Remove(away))
+		require.NoError(t, run(command, "WAL"))
+	}
+}
+
+func TestAGapIsFoundInEveryListOfTheStatus(t *testing.T) {
+	assert.Equal(t, []string{"a", "b", "c"}, gapsIn(status.View{
+		Problems: []cli.Remark{{Code: "archiving-fails", Text: "no gap"}, {Code: "archive-gap", Text: "a"}},
+		Notices:  []cli.Remark{{Code: "archive-gap", Text: "b"}},
+		Unknown:  []cli.Remark{{Code: "archive-gap-unknown", Text: "c"}},
+	}))
 }

@@ -15,7 +15,7 @@ func Catalogue() []Fault {
 		busyPrimary(), skewedClocks(), divergedConfirmer(), lyingFencing(), longReplay(), takenBack(), mutedCandidate(),
 		deafAgent(), outsiders(), ruledCrash(), thawedPrimary(), damagedWAL(), hungVolume(), coldStartAfterAlone(),
 		cutWhileGoingAlone(), oldPrimaryInTheList(), restartedHandover(), splitWithNewcomer(), secondSite(), slowLoss(),
-		removedAddress(), lostLink(), deadSwitch(),
+		removedAddress(), lostLink(), deadSwitch(), archiveOutage(),
 	}
 }
 

@@ -47,6 +47,7 @@ type Play struct {
 	diverged []Divergence
 	rebuilt  time.Duration  // spent on rebuilding nodes
 	toldLate bool           // as in Evidence
+	outage   bool           // the archive is away, or was
 	armed    string         // what the failpoint's file says
 	rejoined []string       // nodes on which the runner ran "pgsqlms rejoin"
 	started  map[string]int // how often Pacemaker of a node was started after it had ended for good

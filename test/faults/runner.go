@@ -276,7 +276,10 @@ func (r *Runner) underWriters(ctx context.Context, f Fault, p *Play) (whole time
 		return 0, err
 	}
 	if whole, err = p.whole(ctx); err == nil {
-		return whole, p.worksAgain(ctx)
+		if err := p.worksAgain(ctx); err != nil {
+			return whole, err
+		}
+		return whole, p.endOutage(ctx)
 	}
 	if ctx.Err() == nil {
 		if _, is := asBreach(err); !is {

@@ -8,12 +8,14 @@ import (
 	"slices"
 	"time"
 
+	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/operator/status"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/workload"
 )
 
 // A cluster that init has made comes back by itself. The runner only watches: it rebuilds no node, starts no Pacemaker,
-// and cleans up no failure. The one exception is rejoinMostAtRisk.
+// and cleans up no failure. The exceptions are rejoinMostAtRisk and loseAndReclone.
 
 const (
 	// guaranteedTime is how soon clients write again when the faults have stopped, apart from the time to replay WAL.
@@ -75,11 +77,22 @@ func (p *Play) rejoinMostAtRisk(ctx context.Context) error {
 
 // holdsCommitsAtRisk reports whether the node's own status says so. A node that does not answer is asked again later.
 func (p *Play) holdsCommitsAtRisk(ctx context.Context, node string) bool {
-	type problem struct{ Node, Code string }
-	var status struct{ Problems []problem }
+	view, err := p.status(ctx, node)
+	return err == nil && slices.ContainsFunc(view.Problems, func(r cli.Remark) bool {
+		return r.Node == node && r.Code == "commits-at-risk"
+	})
+}
+
+// status runs pgsqlms status on a node.
+func (p *Play) status(ctx context.Context, node string) (view status.View, err error) {
 	result, err := p.Lab.Exec(ctx, node, lab.ExecOptions{}, "pgsqlms", "status", "--output", "json")
-	return err == nil && json.Unmarshal([]byte(result.Stdout), &status) == nil &&
-		slices.Contains(status.Problems, problem{node, "commits-at-risk"})
+	if err == nil {
+		err = json.Unmarshal([]byte(result.Stdout), &view)
+	}
+	if err == nil && view.Resource == "" {
+		err = fmt.Errorf("found %q, expected the status of a resource", result.Stdout)
+	}
+	return view, err
 }
 
 // endLongTransaction ends an endless transaction, but not before all standbys are started and stream: none may need its
