@@ -32,6 +32,11 @@ func Random(plan Plan) Fault {
 			if err := p.Lab.SetFencing(ctx, plan.fencing()); err != nil {
 				return err
 			}
+			if plan.ArchiveAway {
+				if err := p.beginOutage(ctx); err != nil {
+					return err
+				}
+			}
 			return p.carryOut(ctx, plan)
 		},
 	}

@@ -20,6 +20,8 @@ type Plan struct {
 	Steps   []Step
 	// Overlapping says that it is one of DrawOverlapping: every step is done and taken back as soon as that can be.
 	Overlapping bool
+	// ArchiveAway says that the steps fall into an outage of the archive, which ends when all nodes stream again.
+	ArchiveAway bool
 }
 
 // Step is one injection. Nodes are named by the role that they have when it comes to it.
@@ -189,6 +191,7 @@ func DrawOverlapping(seed uint64) Plan {
 		p.Steps = append(p.Steps, s)
 		at += time.Duration(r.Int64N(s.reach().Milliseconds())) * time.Millisecond
 	}
+	p.ArchiveAway = r.IntN(4) == 0
 	return p
 }
 
@@ -253,6 +256,9 @@ func (s Step) String() string {
 
 func (p Plan) String() string {
 	var steps []string
+	if p.ArchiveAway {
+		steps = append(steps, "the archive is away")
+	}
 	for _, s := range p.Steps {
 		steps = append(steps, s.String())
 	}

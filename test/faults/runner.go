@@ -35,6 +35,8 @@ type Options struct {
 	RestToken bool   // the same
 	Evidence  string // a directory, made when something has to be kept
 	Say       func(string)
+	// ArchiveAway gives every plan of the random mode an outage of the archive. It needs the cluster that init makes.
+	ArchiveAway bool
 }
 
 // Run is one scenario played once, as it is reported.
@@ -373,10 +375,13 @@ func Plays(faults []Fault, modes []Mode, rounds int) int {
 // plan is that of a seed on the runner's cluster.
 func (r *Runner) plan(seed uint64) Plan {
 	switch {
-	case r.config.Init && r.config.HostList:
-		return DrawOverlapping(seed).kept(r.options.Nodes).withoutAddress()
 	case r.config.Init:
-		return DrawOverlapping(seed).kept(r.options.Nodes)
+		plan := DrawOverlapping(seed).kept(r.options.Nodes)
+		plan.ArchiveAway = plan.ArchiveAway || r.options.ArchiveAway
+		if r.config.HostList {
+			return plan.withoutAddress()
+		}
+		return plan
 	case r.options.KeepList != "":
 		return Draw(seed).kept(r.options.Nodes)
 	}

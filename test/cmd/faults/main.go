@@ -88,6 +88,7 @@ func play(ctx context.Context, o options, report *faults.Report, stdout io.Write
 			Agent: agent, Manual: o.manual, Name: o.name, Suite: o.suite, Monitor: o.monitor, Modes: o.modes,
 			Rounds: o.rounds, Seed: o.seed, Every: o.every, Wish: o.wish, RestToken: o.restToken, Size: o.size,
 			HostList: o.hostList, KeepList: o.keepList, Nodes: o.nodes, Evidence: o.evidence, Say: say,
+			ArchiveAway: o.away,
 		})
 		done := func(run faults.Run) {
 			report.Runs = append(report.Runs, run)

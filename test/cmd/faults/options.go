@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -41,6 +42,7 @@ type options struct {
 	name       string
 	list       bool
 	brief      bool
+	away       bool // the archive, in every random run
 }
 
 // comparing says that PAF takes part: what it does wrong is a result, and no failure of the run.
@@ -74,6 +76,8 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	flags.StringVar(&o.variant, "variant", "", "only those variants of the scenarios whose name contains this")
 	flags.IntVar(&o.runs, "runs", 0, "the random mode: so many runs, each with a seed of its own, the first with -seed")
 	flags.DurationVar(&o.length, "for", 0, "the random mode: begin no further run after this time")
+	flags.BoolVar(&o.away, "archive-away", false,
+		"the random mode: the archive is away in every run, not only in one of four")
 	flags.StringVar(&o.failpoints, "failpoints", "bin/pgsqlms-failpoint", "the agent built with -tags failpoint, for "+
 		faults.StepsID)
 	flags.StringVar(&o.json, "json", "", "write the result to this file")
@@ -108,6 +112,9 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	o.manual = o.manual || !slices.ContainsFunc(o.agents, func(agent string) bool { return agent != lab.AgentPAF })
 	if !o.manual && o.monitor != time.Second {
 		return o, fmt.Errorf("-monitor %s: init sets its own interval; add -manual", o.monitor)
+	}
+	if o.away && (!o.random() || o.manual || o.comparing()) {
+		return o, errors.New("-archive-away needs -runs or -for, and the cluster that init makes")
 	}
 	return o, nil
 }

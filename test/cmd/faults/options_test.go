@@ -42,6 +42,8 @@ func TestWrongOptions(t *testing.T) {
 		"-n":                                    {"-agents", "paf", "-n", "0"},
 		"lab name \"Faults\"":                   {"-agents", "paf", "-name", "Faults"},
 		"takes no names":                        {"-agents", "paf", "-runs", "5", "F1"},
+		"-archive-away needs -runs":             {"-agents", agentFile(t), "-archive-away"},
+		"the cluster that init makes":           {"-agents", agentFile(t), "-archive-away", "-runs", "1", "-manual"},
 		"-runs -1":                              {"-agents", "paf", "-runs", "-1"},
 		"make build":                            {"-agents", "/nonexistent/pgsqlms"},
 		"flag provided but not defined: -wrong": {"-wrong"},
