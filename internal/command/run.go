@@ -68,8 +68,7 @@ type Result struct {
 // When this process is killed, so is the program, though not what it has started.
 //
 // The program gets a clean environment (LC_ALL=C, a fixed PATH, HOME, USER and
-// LOGNAME of the user, and Env), /dev/null as input, and a process group of
-// its own.
+// LOGNAME of the user, and Env), /dev/null as input, and a session of its own.
 func Run(ctx context.Context, c Cmd) (Result, error) {
 	if err := ctx.Err(); err != nil {
 		return Result{}, fmt.Errorf("%s not started: %w", c.Path, err)
@@ -83,7 +82,6 @@ func Run(ctx context.Context, c Cmd) (Result, error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL
-	cmd.SysProcAttr.Setpgid = true
 	cmd.Cancel = func() error { return killGroup(cmd.Process.Pid) }
 	cmd.WaitDelay = outputDelay
 	stdout, stderr := capture(&cmd.Stdout, c.Stdout), capture(&cmd.Stderr, c.Stderr)
@@ -113,7 +111,9 @@ func build(ctx context.Context, c Cmd) (*exec.Cmd, error) {
 	if cmd.Dir == "" {
 		cmd.Dir = "/"
 	}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: credential}
+	// A session is a process group, too. SELinux denies setpgid(2) to a confined PostgreSQL, which runs this program as
+	// its restore_command, and has no rule for setsid(2).
+	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: credential, Setsid: true}
 	return cmd, nil
 }
 

@@ -27,7 +27,6 @@ func Start(ctx context.Context, c Cmd) (*Process, error) {
 	if err != nil {
 		return nil, err
 	}
-	cmd.SysProcAttr.Setsid = true
 	direct(cmd, c.Stdin, c.Stdout, c.Stderr)
 	if err := cmd.Start(); err != nil {
 		return nil, notStarted(c.Path, err)
