@@ -3,6 +3,7 @@ package archive
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"pgsqlms/internal/agent/system"
@@ -147,8 +148,9 @@ func (bf *backfill) hasWaitedForRestoreCommand() bool {
 // may be that of a timeline which the cluster has given up, and which an administrator may still want to restore.
 // pgBackRest would overwrite it, and Barman would report an error.
 //
-// Commands have different exit codes for a missing file. So a failure means that only if the file of timeline own is
-// delivered after it.
+// No exit code tells a missing file from an error: cp has 1 for both, and WAL-G has 1 for an error only. So the file
+// counts as missing only if that of timeline own is delivered after the failure, and a second request then fails as one
+// for a file that no archive has.
 func (bf *backfill) isRestorable(ctx context.Context, t, own wal.Timeline) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, restoreTimeout)
 	defer cancel()
@@ -158,9 +160,18 @@ func (bf *backfill) isRestorable(ctx context.Context, t, own wal.Timeline) (bool
 	} else if err != nil {
 		return false, err
 	}
-	if _, err = restorer.History(ctx, t, false); err == nil || errors.Is(err, restored.ErrAbsent) {
-		return err == nil, nil
+	if _, err = restorer.History(ctx, t, false); err == nil {
+		return true, nil
 	}
-	_, err = restorer.History(ctx, own, false)
-	return false, err
+	if _, err = restorer.History(ctx, own, false); err != nil {
+		return false, fmt.Errorf("%s: %w", own.HistoryFile(), err)
+	}
+	if _, err = restorer.History(ctx, t, false); err == nil {
+		return true, nil
+	}
+	if _, missing := restorer.History(ctx, restored.NeverArchived, false); !restored.FailAlike(err, missing) {
+		return false, fmt.Errorf("restore_command fails for %s in another way than for a missing file: %w",
+			t.HistoryFile(), err)
+	}
+	return false, nil
 }

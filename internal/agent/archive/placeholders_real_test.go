@@ -228,6 +228,35 @@ func TestRealPlaceholdersWaitForRestoreCommand(t *testing.T) {
 	}
 }
 
+// WAL-G exits with 74 for a missing file, and with 1 for an error. cp exits with 1 for both.
+func TestRealAnErrorOfRestoreCommandIsNoMissingFile(t *testing.T) {
+	const (
+		begun = "1\t0/1000000\tx\n2\t0/1000100\tx\n"
+		walG  = "test -e $a/%f || exit 74; cp $a/%f %p"
+	)
+	for name, command := range map[string]string{
+		"for all files": "test -e $a/mended || exit 1; " + walG,
+		"for that file": "test -e $a/mended -o %f != 00000003.history || exit 1; " + walG,
+		"once":          "mkdir $a/failed 2>/dev/null && exit 1; cp $a/%f %p",
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSkipping(t, true)
+			s.promote(t)
+			s.Remember(func(m *assembly.ActionState) { m.Promoted = time.Now() })
+			require.NoError(t, os.WriteFile(filepath.Join(s.archive, "00000003.history"), []byte(begun), 0o666))
+			require.NoError(t, os.Chmod(filepath.Join(s.archive, "00000003.history"), 0o666))
+			s.Configure(t, "restore_command = '"+strings.ReplaceAll(command, "$a", s.archive)+"'\n")
+			s.backfill(t)
+			require.Equal(t, begun, s.archived(t, "00000003.history"))
+
+			require.NoError(t, os.WriteFile(filepath.Join(s.archive, "mended"), nil, 0o644))
+			s.backfill(t)
+			require.Equal(t, begun, s.archived(t, "00000003.history"))
+			require.Equal(t, wal.Placeholder, s.archived(t, "00000004.history"))
+		})
+	}
+}
+
 // This node has really begun timeline 3, which the cluster has skipped.
 func TestRealStartToVoteKeepsTheHistoryFile(t *testing.T) {
 	s := newSkipping(t, false)

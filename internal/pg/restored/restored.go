@@ -8,6 +8,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -30,15 +31,31 @@ const (
 	partialSuffix = ".partial"
 
 	// codeAbsent is the exit code for a missing file, of cp, barman-wal-restore and pgBackRest. The last two have
-	// others for a server that they cannot reach.
+	// others for a server that they cannot reach. WAL-G has it for an error, and 74 for a missing file.
 	codeAbsent = 1
 
 	maxSegmentSize = 1 << 30
 )
 
+// NeverArchived is a timeline whose history file no archive has.
+const NeverArchived wal.Timeline = math.MaxUint32
+
 // ErrAbsent means that restore_command has failed as it does for a file that does not exist. Some commands do the same
 // when they cannot reach the archive.
 var ErrAbsent = errors.New("restore_command finds no such file")
+
+// exitError is an exit code other than 0 and codeAbsent.
+type exitError struct {
+	code int
+	error
+}
+
+// FailAlike reports whether restore_command has run to its end twice, and has failed with the same exit code.
+func FailAlike(a, b error) bool {
+	var one, other exitError
+	return errors.Is(a, ErrAbsent) && errors.Is(b, ErrAbsent) ||
+		errors.As(a, &one) && errors.As(b, &other) && one.code == other.code
+}
 
 // ErrNoCommand means that there is no restore_command to run.
 var ErrNoCommand = errors.New("restore_command is not set")
@@ -127,6 +144,19 @@ func (a *Archive) History(ctx context.Context, t wal.Timeline) (string, error) {
 	return string(data), err
 }
 
+// CheckAbsent fails unless a missing file gives ErrAbsent. A command that has another exit code for that may give
+// ErrAbsent for an error.
+func (a *Archive) CheckAbsent(ctx context.Context) error {
+	_, err := a.History(ctx, NeverArchived)
+	switch {
+	case errors.Is(err, ErrAbsent):
+		return nil
+	case err == nil:
+		err = errors.New("restore_command has succeeded")
+	}
+	return fmt.Errorf("a missing file must give exit code %d: %w", codeAbsent, err)
+}
+
 // Has reports whether restore_command delivers a file, or has begun to when ctx ends. As for PostgreSQL, every exit
 // code but zero means that the file is missing.
 func (a *Archive) Has(ctx context.Context, name string) (has bool, err error) {
@@ -186,8 +216,8 @@ func (a *Archive) file(ctx context.Context, name string) ([]byte, error) {
 	case result.Code == codeAbsent:
 		return nil, ErrAbsent
 	case result.Code != 0:
-		return nil, fmt.Errorf("restore_command has ended with exit code %d for %s: %s", result.Code, name,
-			cmp.Or(command.FirstLine(result.Stderr), "it says nothing"))
+		return nil, exitError{result.Code, fmt.Errorf("restore_command has ended with exit code %d for %s: %s",
+			result.Code, name, cmp.Or(command.FirstLine(result.Stderr), "it says nothing"))}
 	}
 	data, err := safefile.ReadAs(c.User, path, maxSegmentSize)
 	if err != nil {
