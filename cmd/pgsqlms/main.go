@@ -13,10 +13,12 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent"
+	"pgsqlms/internal/names"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/operator"
 	"pgsqlms/internal/operator/alert"
 	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/recordfile"
 	"pgsqlms/internal/virtualip"
 	"pgsqlms/metadata"
 )
@@ -25,6 +27,7 @@ func main() {
 	if filepath.Base(os.Args[0]) == metadata.AddressAgent {
 		os.Exit(runAddressAgent())
 	}
+	names.Default.Books = recordfile.AddressBook(os.Environ(), "*")
 	os.Exit(run(os.Args[1:], os.Environ(), os.Stdout, os.Stderr))
 }
 

@@ -35,13 +35,29 @@ func IsOwn(info fs.FileInfo) bool {
 
 // ReplaceFile replaces a file atomically, so that nobody reads half of it.
 func ReplaceFile(path string, text []byte) error {
+	return replace(path, text, func(*os.File) error { return nil })
+}
+
+// ReplaceDurably is ReplaceFile for a file that must survive a power loss.
+func ReplaceDurably(path string, text []byte) error {
+	if err := replace(path, text, (*os.File).Sync); err != nil {
+		return err
+	}
+	dir, err := os.Open(filepath.Dir(path))
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Sync(), dir.Close())
+}
+
+func replace(path string, text []byte, flush func(*os.File) error) error {
 	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".")
 	if err != nil {
 		return err
 	}
 	defer os.Remove(f.Name())
 	_, err = f.Write(text)
-	if err = errors.Join(err, f.Close()); err != nil {
+	if err = errors.Join(err, flush(f), f.Close()); err != nil {
 		return err
 	}
 	return os.Rename(f.Name(), path)

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"pgsqlms/internal/names"
 )
 
 // notHonoured are the parameters about trust or identity that this package cannot implement. Connecting without them
@@ -64,7 +66,7 @@ func (c Client) config(v Values, s Server, database string) (*pgconn.Config, err
 	if seconds, _ := number(v["connect_timeout"]); seconds > 0 {
 		config.ConnectTimeout = time.Duration(seconds) * time.Second
 	}
-	if s.Address != "" {
+	if config.LookupFunc = names.Default.LookupHost; s.Address != "" {
 		config.LookupFunc = func(context.Context, string) ([]string, error) { return []string{s.Address}, nil }
 	}
 	if config.Password, err = c.Password(v, config); err != nil || s.OverSocket() {

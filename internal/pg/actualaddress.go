@@ -12,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"pgsqlms/internal/names"
 	"pgsqlms/internal/pg/process"
 	"pgsqlms/internal/pg/query"
 )
@@ -97,7 +98,7 @@ func dialLocal(ctx context.Context, network, address string) (net.Conn, error) {
 func lookUpLocal(ctx context.Context, host string) ([]string, error) {
 	bounded, cancel := context.WithTimeout(ctx, localDialTimeout)
 	defer cancel()
-	found, err := net.DefaultResolver.LookupHost(bounded, host)
+	found, err := names.Default.LookupHost(bounded, host)
 	return found, markNoResponse(ctx, err)
 }
 

@@ -26,7 +26,18 @@ type rows []map[string]string
 // ErrNoLogin means that the console has neither accepted nor refused a login in time.
 var ErrNoLogin = errors.New("the server did not answer in time")
 
+// lookUp returns the addresses of a pool's host; none for a socket. It waits for a slow name service, so that later
+// lookups need not.
+func lookUp(ctx context.Context, config *pgconn.Config) []string {
+	if network, _ := pgconn.NetworkAddress(config.Host, config.Port); network == "unix" {
+		return nil
+	}
+	addresses, _ := config.LookupFunc(ctx, config.Host) // a connection reports that error
+	return addresses
+}
+
 func connect(ctx context.Context, config *pgconn.Config) (*session, error) {
+	lookUp(ctx, config)
 	ctx, cancel := context.WithTimeout(ctx, answerWait)
 	defer cancel()
 	conn, err := pgconn.ConnectConfig(ctx, config)

@@ -50,10 +50,7 @@ func (p *Pool) User() string { return p.config.User }
 
 // IsAt reports whether the pool's host resolves to one of these IP addresses.
 func (p *Pool) IsAt(ctx context.Context, addresses []string) bool {
-	ctx, cancel := context.WithTimeout(ctx, answerWait)
-	defer cancel()
-	own, _ := p.config.LookupFunc(ctx, p.config.Host) // none for a socket
-	return slices.ContainsFunc(own, func(ip string) bool { return slices.Contains(addresses, ip) })
+	return slices.ContainsFunc(lookUp(ctx, p.config), func(ip string) bool { return slices.Contains(addresses, ip) })
 }
 
 func (p *Pool) command(verb string) string {

@@ -15,6 +15,7 @@ import (
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/names"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/wal"
 )
@@ -39,7 +40,16 @@ type File struct {
 
 // Of returns the record file of a resource, for a process with this environment.
 func Of(environ []string, resource string) File {
-	name := past.FileName(resource) + ".record"
+	return named(environ, past.FileName(resource)+".record")
+}
+
+// AddressBook returns the file beside it that has the last known addresses of the resource's hosts. For the resource
+// "*", it returns patterns for the books of all resources.
+func AddressBook(environ []string, resource string) names.Book {
+	return names.Book(named(environ, past.FileName(resource)+".addresses"))
+}
+
+func named(environ []string, name string) File {
 	return File{
 		Path: cmp.Or(command.Variable(environ, DirVariable), DefaultDir) + "/" + name,
 		Copy: cmp.Or(command.Variable(environ, "HA_RSCTMP"), past.DefaultRecentDir) + "/pgsqlms-" + name,

@@ -7,8 +7,8 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/names"
 	"pgsqlms/internal/pg/datadir"
-	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/setup/network"
 	"pgsqlms/internal/virtualip"
 )
@@ -26,10 +26,10 @@ func (p *Planner) LookAtNetwork(ctx context.Context) error {
 	}
 	p.network.Of = map[string][]netip.Addr{}
 	for _, node := range p.CIB.NodeNames {
-		found, err := remote.LookupHost(ctx, node)
+		found, err := names.Default.Fresh(ctx, node) // the rules of pg_hba.conf outlast any remembered address
 		for _, a := range found {
 			if a.IsGlobalUnicast() {
-				p.network.Of[node] = append(p.network.Of[node], a)
+				p.network.Of[node] = append(p.network.Of[node], a.WithZone(""))
 			}
 		}
 		if err != nil {

@@ -22,7 +22,8 @@ var mayImport = map[string][]string{
 	"cmd/pgsqlms": {
 		"internal/agent", "internal/operator", "internal/operator/alert", "internal/operator/cli", "internal/ocf",
 		"internal/pg", "internal/crm",
-		"internal/election", "internal/wal", "internal/command", "internal/virtualip", "metadata",
+		"internal/election", "internal/wal", "internal/command", "internal/virtualip", "internal/recordfile",
+		"metadata",
 	},
 
 	"internal/virtualip": {"internal/background", "internal/ocf", "internal/command", "metadata"},
@@ -134,17 +135,18 @@ var mayImport = map[string][]string{
 	},
 	"internal/pg/conninfo": {"internal/pg/safefile", "internal/libpq", "internal/command", "internal/pattern",
 		"internal/secret"},
-	"internal/pg/process":    {"internal/pg/safefile", "internal/pg/textparse", "internal/command", "internal/wal"},
-	"internal/pg/walfile":    {"internal/pg/safefile", "internal/wal"},
-	"internal/pg/volumes":    {"internal/pg/safefile", "internal/command", "internal/systemd"},
-	"internal/pg/limits":     {"internal/command", "internal/systemd"},
-	"internal/pg/hook":       {"internal/pg/safefile", "internal/command"},
-	"internal/pg/safefile":   {"internal/command"},
-	"internal/pg/serverlog":  {"internal/command"},
-	"internal/pg/conftext":   nil,
-	"internal/pg/shellwords": nil,
-	"internal/pg/textparse":  nil,
-	"internal/pg/pgtest":     {"internal/command"}, // for tests only
+	"internal/pg/process":      {"internal/pg/safefile", "internal/pg/textparse", "internal/command", "internal/wal"},
+	"internal/pg/walfile":      {"internal/pg/safefile", "internal/wal"},
+	"internal/pg/volumes":      {"internal/pg/safefile", "internal/command", "internal/systemd"},
+	"internal/pg/limits":       {"internal/command", "internal/systemd"},
+	"internal/pg/hook":         {"internal/pg/safefile", "internal/command"},
+	"internal/pg/safefile":     {"internal/command"},
+	"internal/pg/serverlog":    {"internal/command"},
+	"internal/pg/conftext":     nil,
+	"internal/pg/shellwords":   nil,
+	"internal/pg/textparse":    nil,
+	"internal/names/namestest": nil,                  // for tests only
+	"internal/pg/pgtest":       {"internal/command"}, // for tests only
 
 	"internal/crm": {"internal/ocf", "internal/command", "internal/pattern"},
 
@@ -158,6 +160,7 @@ var mayImport = map[string][]string{
 	"internal/election":  {"internal/wal"},
 	"internal/wal":       nil,
 	"internal/libpq":     nil,
+	"internal/names":     {"internal/command"},
 	"internal/command":   nil,
 	"internal/console":   nil,
 	"internal/failpoint": nil,
@@ -173,8 +176,9 @@ var mayImport = map[string][]string{
 		"internal/operator/status", "internal/election"},
 }
 
-// forAll names the packages that every other may import. They work on text alone.
-var forAll = []string{"internal/probe", "internal/secret", "internal/shell", "internal/spelling"}
+// forAll names the packages that every other may import. They work on text alone, except for the one that looks up
+// host names.
+var forAll = []string{"internal/probe", "internal/secret", "internal/shell", "internal/spelling", "internal/names"}
 
 // onlyIn names the imports that have one home among the packages of the agent, or none (their home is the tests).
 // An import is meant with everything below it.

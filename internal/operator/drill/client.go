@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/names"
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/writer"
@@ -42,16 +43,18 @@ func clientConfig(d *diagnosis.Diagnosis, password string, tls bool) writer.Conf
 		ControlContext:  setUserTimeout,
 		KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: deadAfter, Interval: deadAfter, Count: 1},
 	}
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		return names.Default.Dial(ctx, &dialer, network, address)
+	}
 	return writer.Config{
-		Name: role, Address: addresses[0], Others: addresses[1:], PrimaryOnly: true, TLS: tls, Dial: dialer.DialContext,
+		Name: role, Address: addresses[0], Others: addresses[1:], PrimaryOnly: true, TLS: tls, Dial: dial,
 		User: role, Password: password, Database: conninfo.Database, Table: table,
 		Every: rowInterval, Retry: retryInterval, Stagger: retryInterval,
 		ConnectTimeout: slowestAnswer, StatementTimeout: slowestAnswer,
 	}
 }
 
-// setUserTimeout does what libpq's tcp_user_timeout does. It also ends an attempt to connect, but not a slow lookup of
-// the host's name.
+// setUserTimeout does what libpq's tcp_user_timeout does. It also ends an attempt to connect.
 func setUserTimeout(_ context.Context, _, _ string, conn syscall.RawConn) error {
 	var refused error
 	err := conn.Control(func(fd uintptr) {

@@ -12,6 +12,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/libpq"
+	"pgsqlms/internal/names"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/query"
@@ -37,8 +38,10 @@ func furtherAddresses(s survey.Surveyor) ([]string, error) {
 	return found, nil
 }
 
-// askSite queries each host of a site as this node's WAL receiver would connect to it.
+// askSite queries each host of a site as this node's WAL receiver would connect to it. The agent does not know the
+// addresses of a new site, so the lookups come first: a slow name service must not pass for a silent site.
 func askSite(ctx context.Context, s *survey.Survey, address string) []survey.SiteAnswer {
+	s.Resolved = s.Resolved.With(ctx, names.Patience, survey.SiteHosts(address))
 	return s.Identified(s.AskHosts(ctx, address))
 }
 

@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"pgsqlms/internal/names"
 )
 
 // AsPrimary returns the settings with which this standby would connect to a node that has become the primary. They lead
@@ -14,16 +16,16 @@ import (
 //
 // found is false unless the node is one of the hosts, or is in the network of the only one, the virtual IP.
 func (c Conninfo) AsPrimary(ctx context.Context, node string) (at Conninfo, found bool) {
-	own, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", node) // a name that does not resolve matches nothing
+	own, _ := names.Default.Lookup(ctx, node) // a name that does not resolve matches nothing
 	hosts := strings.Split(c.Host(), ",")
 	for n, host := range hosts {
-		theirs, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+		theirs, _ := names.Default.Lookup(ctx, host)
 		for _, a := range own {
 			if slices.ContainsFunc(theirs, func(b netip.Addr) bool {
-				return a.Unmap() == b.Unmap() || len(hosts) == 1 && inOneNetwork(a, b)
+				return a == b || len(hosts) == 1 && inOneNetwork(a, b)
 			}) {
 				at = c.At(cmp.Or(listEntry(c.values["host"], n), host))
-				at.values["hostaddr"], at.values["port"] = a.Unmap().String(), listEntry(c.values["port"], n)
+				at.values["hostaddr"], at.values["port"] = a.String(), listEntry(c.values["port"], n)
 				return at, true
 			}
 		}

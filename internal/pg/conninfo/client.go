@@ -134,6 +134,9 @@ func (cl Client) ForProgram(
 	}
 	values := libpq.Values{}
 	maps.Copy(values, c.values.WithPaths(cl.Locate))
+	if addresses, needed := c.Addresses(ctx); needed {
+		maps.Copy(values, addresses)
+	}
 	for _, name := range []string{"password", "dbname", "replication", "service", "servicefile"} {
 		// the service's values are already merged in
 		delete(values, name)

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"pgsqlms/internal/names"
 )
 
 // fromOwnAddress wraps dial so that connections come from this node's own address, as a standby's would. The primary's
@@ -36,7 +38,7 @@ func ownAddress(ctx context.Context, address, moving string) net.IP {
 	if !ok {
 		return nil
 	}
-	away, err := net.DefaultResolver.LookupHost(ctx, moving)
+	away, err := names.Default.LookupHost(ctx, moving)
 	if err != nil || !slices.Contains(away, chosen.IP.String()) {
 		return nil
 	}

@@ -2,14 +2,15 @@ package remote
 
 import (
 	"context"
-	"net"
 	"net/netip"
 	"slices"
+
+	"pgsqlms/internal/names"
 )
 
 // LookupHost returns the IP addresses of a host, in a form that does not depend on how they are spelled.
 func LookupHost(ctx context.Context, host string) ([]netip.Addr, error) {
-	found, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+	found, err := names.Default.Lookup(ctx, host)
 	for n := range found {
 		found[n] = canonical(found[n])
 	}

@@ -219,9 +219,9 @@ func (p *planner) cleanUp(ctx context.Context) error {
 	}))
 	p.AddReload()
 	err := p.Host().Release(ctx, p.isShared())
-	record := recordfile.Of(p.Environ, p.Resource)
+	record, book := recordfile.Of(p.Environ, p.Resource), recordfile.AddressBook(p.Environ, p.Resource)
 	p.AddRemoval("what pgsqlms has stored of the resource", p.Root+record.Copy, p.Root+record.Path,
-		p.BlockCopyFile().Path, p.noteFile().Path)
+		p.Root+book.Copy, p.Root+book.Path, p.BlockCopyFile().Path, p.noteFile().Path)
 	return err
 }
 
