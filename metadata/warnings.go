@@ -22,6 +22,11 @@ var warnings = []Warning{
 	{[]string{"the hosts in primary_conninfo are not changed to ..."},
 		"[The list of hosts](setup.md#the-list-of-nodes) in this node's `primary_conninfo` may lack the primary, or " +
 			"may still consist of the virtual IP. Repair the cause; monitors try again every 20 s"},
+	{[]string{"the name service is slow or fails for ..., so the last known addresses are used"},
+		"Repair DNS. The cluster [works without it](setup.md#when-dns-fails) meanwhile"},
+	{[]string{"the addresses in primary_conninfo are not changed"},
+		"[DNS fails](setup.md#when-dns-fails), and this standby may not reach the next primary. Repair DNS, or add " +
+			"the names to `/etc/hosts`"},
 	{[]string{"primary_conninfo cannot be changed for a change of sites"},
 		"The standby streams from the wrong site, or from none. Repair the cause; each monitor tries again. See " +
 			"[what both sites need](second-site.md#what-both-sites-need)"},

@@ -136,6 +136,7 @@ func (a *agent) monitorUp(ctx context.Context, status query.Status) (ocf.ExitCod
 // keepHosts leaves primary_conninfo alone during a vote: replay would stop until the halted WAL receiver has exited.
 func (a *agent) keepHosts(ctx context.Context, status query.Status) {
 	if a.Receiver.State() == hold.Streaming {
+		a.Addresses.Monitor(ctx, status)
 		a.Hosts.Monitor(ctx, status)
 	}
 }

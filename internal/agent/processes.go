@@ -9,6 +9,7 @@ import (
 	"pgsqlms/internal/agent/outsider"
 	"pgsqlms/internal/agent/server/replay"
 	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/upstream"
 	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/background"
 	"pgsqlms/internal/ocf"
@@ -62,6 +63,12 @@ func processes() []process {
 			lock:    func(a *assembly.Parts) string { return a.Dir.Path(outsider.LockSuffix) },
 			timeout: outsider.TrialTimeout,
 			run:     func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Outsiders.RunTrial(ctx) },
+		},
+		{
+			name:    background.LookUpNames,
+			lock:    func(a *assembly.Parts) string { return a.Dir.Path(upstream.LockSuffix) },
+			timeout: upstream.LookupTimeout,
+			run:     func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Addresses.LookUp(ctx) },
 		},
 		{
 			name: background.FindCause,

@@ -16,6 +16,7 @@ const (
 	AwaitReplay      Name = "await-replay"
 	BackfillArchive  Name = "archive-left-wal"
 	TryOutsiders     Name = "try-outsider-wal"
+	LookUpNames      Name = "look-up-names"
 	RestartPrimary   Name = "restart-primary"
 	FindCause        Name = past.CauseAction
 	StoreJournal     Name = past.StoreAction

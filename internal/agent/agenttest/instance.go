@@ -58,3 +58,5 @@ func (f *FakeInstance) SelfTest(context.Context, []string) (readiness.SelfTest, 
 
 // ClearReplay finds no reader.
 func (*FakeInstance) ClearReplay(context.Context, func() bool) (int, error) { return 0, nil }
+
+func (f *FakeInstance) HostNames(context.Context, []string) ([]string, error) { return nil, nil }

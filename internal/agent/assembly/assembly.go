@@ -83,6 +83,7 @@ type Parts struct {
 	List       *syncrep.Keeper
 	Upstream   *upstream.Router
 	Hosts      *upstream.HostKeeper
+	Addresses  *upstream.AddressKeeper
 	Divergence *diverge.Judge
 	Ballots    *ballot.Box
 	Receiver   *hold.Holder
@@ -178,7 +179,7 @@ func (a *Parts) wireProtocols() {
 		Env: a.Env, State: section[upstream.State](a), Peers: a.Peers, Nodes: a.Nodes, Scores: a.Scores,
 		Records: a.Records,
 	}
-	a.Hosts = &upstream.HostKeeper{Env: a.Env, State: section[upstream.HostsState](a), Peers: a.Peers, Nodes: a.Nodes}
+	a.wireHosts()
 	a.Divergence = &diverge.Judge{
 		Env: a.Env, State: section[diverge.State](a), Journal: a.Journal, Launcher: a.Launcher, Peers: a.Peers,
 		Status: a.Status, Server: view, Scores: a.Scores, Records: a.Records,
@@ -216,5 +217,15 @@ func (a *Parts) wireProtocols() {
 	a.Leftovers = &leftover.Finder{Env: a.Env, Version: a.Program, State: section[leftover.State](a)}
 	a.Primary = &primary.Monitor{
 		Env: a.Env, Server: view, Scores: a.Scores, Records: a.Records, List: a.List, Ballots: a.Ballots,
+	}
+}
+
+// wireHosts builds the parts that keep the hosts in primary_conninfo.
+func (a *Parts) wireHosts() {
+	a.Addresses = &upstream.AddressKeeper{
+		Env: a.Env, State: section[upstream.AddressesState](a), Launcher: a.Launcher, Dir: a.Dir, Nodes: a.Nodes,
+	}
+	a.Hosts = &upstream.HostKeeper{
+		Env: a.Env, State: section[upstream.HostsState](a), Peers: a.Peers, Nodes: a.Nodes, Addresses: a.Addresses,
 	}
 }

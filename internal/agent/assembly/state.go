@@ -59,6 +59,7 @@ type ActionState struct {
 	slots.ConsumersState
 	UpstreamState
 	upstream.HostsState
+	upstream.AddressesState
 	OutsiderState
 	server.SettingsState
 	peers.TopologyState
@@ -112,6 +113,7 @@ func (m ActionState) keptByStart() ActionState {
 		SettingsState:   m.SettingsState,
 		TopologyState:   m.TopologyState,
 		HostsState:      m.HostsState,
+		AddressesState:  m.AddressesState,
 		DelayState:      m.DelayState,
 		AttributeState:  m.AttributeState.KeptByStart(),
 		CreatedAt:       m.CreatedAt,

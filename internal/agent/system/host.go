@@ -9,6 +9,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/names"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg/remote"
 )
@@ -23,6 +24,8 @@ type Host interface {
 
 	// RecordFile returns the node's own copy of a resource's record.
 	RecordFile(resource string) RecordFile
+	// AddressBook returns the last known addresses of the hosts that a resource needs.
+	AddressBook(resource string) AddressBook
 	// CIBSaved returns when Pacemaker last saved the CIB on this node.
 	CIBSaved() (time.Time, error)
 	// IsOn reports whether a server runs on the host of that name.
@@ -124,4 +127,10 @@ type RecordFile interface {
 	// Replace changes the content from before to after, and returns when that is flushed. After an error it may still
 	// be written.
 	Replace(ctx context.Context, before, after string) error
+}
+
+// AddressBook is a names.Book, which documents the methods.
+type AddressBook interface {
+	Compare(ctx context.Context, hosts []string) names.Finding
+	Update(ctx context.Context, hosts []string) error
 }

@@ -48,6 +48,10 @@ func (h localHost) RecordFile(resource string) RecordFile {
 	return localRecordFile{recordfile.Of(h.environ, resource), h.program, resource}
 }
 
+func (h localHost) AddressBook(resource string) AddressBook {
+	return recordfile.AddressBook(h.environ, resource)
+}
+
 func (localHost) CIBSaved() (time.Time, error) {
 	info, err := os.Stat(crm.CIBFile)
 	if err != nil {

@@ -2,9 +2,11 @@ package system
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"pgsqlms/internal/command"
+	"pgsqlms/internal/names"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/hostlist"
 	"pgsqlms/internal/pg/remote"
@@ -42,4 +44,14 @@ func (l localPostgres) TryHosts(ctx context.Context, hosts, needed []string) err
 		return struct{}{}, hostlist.Try(ctx, l.Instance, hosts, needed)
 	})
 	return err
+}
+
+func (l localPostgres) HostNames(ctx context.Context, nodes []string) ([]string, error) {
+	return command.Within(ctx, 0, func() ([]string, error) {
+		c, err := l.Conninfo(ctx)
+		if err != nil || c.Empty() {
+			return nil, err
+		}
+		return names.Among(slices.Concat(nodes, c.Names(), []string{l.Config().Host})...), nil
+	})
 }

@@ -168,6 +168,10 @@ type Upstream interface {
 	Hosts(ctx context.Context) (hostlist.List, error)
 	SetHosts(ctx context.Context, hosts []string) error
 	TryHosts(ctx context.Context, hosts, needed []string) error
+
+	// HostNames returns the names that the agent and the WAL receiver look up: these nodes, the hosts in
+	// primary_conninfo, and the instance's own. It returns none without a primary_conninfo.
+	HostNames(ctx context.Context, nodes []string) ([]string, error)
 }
 
 // WALArchive covers the archiver and the files in archive_status.

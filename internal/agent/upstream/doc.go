@@ -6,4 +6,5 @@
 // cascading one, too. Only a monitor leads it to its upstream, after it has compared the three servers.
 //
 // SiteFollower leads a standby to the primary of another site. HostKeeper keeps the list of nodes in primary_conninfo.
+// AddressKeeper gives the WAL receiver the last known addresses while the name service fails.
 package upstream

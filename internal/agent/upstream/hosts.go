@@ -28,9 +28,10 @@ import (
 // for the administrator's line, and never update it.
 type HostKeeper struct {
 	action.Env
-	State state.Section[HostsState]
-	Peers *peers.View
-	Nodes *peers.TopologyReader
+	State     state.Section[HostsState]
+	Peers     *peers.View
+	Nodes     *peers.TopologyReader
+	Addresses *AddressKeeper
 }
 
 // HostsState is the HostKeeper's part of the state file. It survives a start and a change of role.
@@ -51,6 +52,7 @@ const hostsPause = 20 * time.Second
 
 // BeforeStart corrects the list of a stopped instance.
 func (k *HostKeeper) BeforeStart(ctx context.Context) {
+	k.Addresses.BeforeConnect(ctx)
 	if list := k.read(ctx); len(list.Hosts) > 0 {
 		k.readNodes(ctx)
 		if hosts, ours := k.wanted(list); ours {
@@ -118,6 +120,7 @@ func neededHosts(status query.Status, hosts, promoted []string) []string {
 // AfterSwitchover puts the new primary first if a node without an instance may be in the way. Clients wait for this
 // notification.
 func (k *HostKeeper) AfterSwitchover(ctx context.Context) {
+	k.Addresses.BeforeConnect(ctx)
 	t, list := k.Req.Transition(), k.read(ctx)
 	before := slices.Index(list.Hosts, t.Candidate)
 	if before < 0 || len(action.Without(list.Hosts[:before], t.Voters...)) > 0 {

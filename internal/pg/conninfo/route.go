@@ -20,6 +20,10 @@ type Route struct {
 
 	// Upstream is a standby to which only the WAL receiver connects. Client.Read leaves it out.
 	Upstream string
+
+	// ByAddress gives the WAL receiver the addresses of its hosts, so that it needs no name service. Client.Read leaves
+	// them out, too.
+	ByAddress bool
 }
 
 // Each part of a route begins with a keyword that the WAL receiver overrides (libpqrcv_connect).
@@ -28,6 +32,8 @@ const (
 
 	// UpstreamMark is in a primary_conninfo that leads to a standby.
 	UpstreamMark = " fallback_application_name=pgsqlms-upstream "
+
+	addressMark = " fallback_application_name=pgsqlms-addresses "
 )
 
 // ErrInlineSecret means that a primary_conninfo cannot be given a route without disclosing its password.
@@ -35,7 +41,7 @@ var ErrInlineSecret = errors.New("found a password in primary_conninfo, expected
 	"PostgreSQL would write the changed setting to its log")
 
 // Apply returns the primary_conninfo that follows the route. own is the administrator's. port is the port that own
-// leads to, which may come from a service file; of a list, the first counts.
+// leads to, which may come from a service file; of a list, the first counts. ByAddress is left to WithAddresses.
 func (r Route) Apply(own, port string) (string, error) {
 	values, err := libpq.Parse(own) // a URI takes no further keywords
 	if err != nil {
@@ -62,20 +68,30 @@ func (r Route) Apply(own, port string) (string, error) {
 	return text, nil
 }
 
+// WithAddresses returns a result of Apply with the values of Conninfo.Addresses.
+func WithAddresses(text string, addresses libpq.Values) string {
+	return text + addressMark + libpq.Format(addresses)
+}
+
 // RouteOf returns the route in a primary_conninfo.
 func RouteOf(text string) Route {
 	hostOf := func(part string) string { values, _ := libpq.Parse(part); return values["host"] }
+	text, _, byAddress := strings.Cut(text, addressMark)
 	text, upstream, _ := strings.Cut(text, UpstreamMark)
 	_, primary, _ := strings.Cut(text, primaryMark)
-	return Route{Primary: hostOf(primary), Upstream: hostOf(upstream)}
+	return Route{Primary: hostOf(primary), Upstream: hostOf(upstream), ByAddress: byAddress}
 }
 
 // OfReceiver returns a primary_conninfo in a form that Client.Read takes whole, so that it leads to where the WAL
 // receiver connects.
-func OfReceiver(text string) string { return strings.Replace(text, UpstreamMark, " ", 1) }
+func OfReceiver(text string) string {
+	text, _, _ = strings.Cut(text, addressMark)
+	return strings.Replace(text, UpstreamMark, " ", 1)
+}
 
-// ofPrimary returns a primary_conninfo without the route's upstream.
+// ofPrimary returns a primary_conninfo without the route's upstream and addresses.
 func ofPrimary(text string) string {
+	text, _, _ = strings.Cut(text, addressMark)
 	text, _, _ = strings.Cut(text, UpstreamMark)
 	return text
 }

@@ -49,31 +49,33 @@ func Read(i *pg.Instance) (pg.Route, error) {
 	return split(text).route, err
 }
 
-// Write puts a route into the configuration, or removes it if it is zero. It takes up changes of the administrator's
-// primary_conninfo. changed means that a running server has to reload the file.
-func Write(ctx context.Context, i *pg.Instance, r pg.Route) (changed bool, err error) {
+// write puts a route into the configuration, or removes it if it is zero. It takes up changes of the administrator's
+// primary_conninfo, and of the addresses. written lacks ByAddress if there are none to add. changed means that a
+// running server has to reload the file.
+func write(ctx context.Context, i *pg.Instance, r pg.Route) (written pg.Route, changed bool, err error) {
 	before, err := settings.ReadAutoConf(i.Config())
 	if err != nil {
-		return false, err
+		return r, false, err
 	}
 	f := split(before)
-	after := f.others
+	after, value := f.others, ""
 	if r != (pg.Route{}) {
-		value, err := f.following(ctx, i, r)
-		if err != nil {
-			return false, err
+		if value, err = f.following(ctx, i, r); err != nil {
+			return r, false, err
 		}
+	}
+	if written = conninfo.RouteOf(value); written != (pg.Route{}) {
 		after = conftext.WithLineEnd(after) + conftext.Setting{Name: setting, Value: value}.Line() + "\n"
 	}
 	if after == before {
-		return false, nil
+		return written, false, nil
 	}
-	return true, settings.ReplaceAutoConf(ctx, i.Config(), before, after)
+	return written, true, settings.ReplaceAutoConf(ctx, i.Config(), before, after)
 }
 
-// Set is Write, and has a running server follow the route before it returns.
+// Set puts a route into the configuration, and has a running server follow it before it returns.
 func Set(ctx context.Context, i *pg.Instance, r pg.Route) error {
-	changed, err := Write(ctx, i, r)
+	r, changed, err := write(ctx, i, r)
 	if err != nil {
 		return err
 	}
@@ -84,7 +86,7 @@ func Set(ctx context.Context, i *pg.Instance, r pg.Route) error {
 func Renew(ctx context.Context, i *pg.Instance) error {
 	r, err := Read(i)
 	if err == nil {
-		_, err = Write(ctx, i, r)
+		r, _, err = write(ctx, i, r)
 	}
 	if err != nil {
 		return err
@@ -168,7 +170,17 @@ func (f file) following(ctx context.Context, i *pg.Instance, r pg.Route) (string
 	if c.Empty() {
 		return "", errors.New("primary_conninfo is empty")
 	}
-	return r.Apply(own, c.Value("port"))
+	value, err := r.Apply(own, c.Value("port"))
+	if err != nil || !r.ByAddress {
+		return value, err
+	}
+	if c, err = i.UsableConninfo(ctx, conninfo.OfReceiver(value)); err != nil {
+		return "", err
+	}
+	if addresses, _ := c.Addresses(ctx); addresses != nil {
+		value = conninfo.WithAddresses(value, addresses)
+	}
+	return value, nil
 }
 
 // ownConninfo returns the administrator's primary_conninfo. To read the other files alone, postgres is given a data

@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/background"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/names"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/test/sim/machine"
 )
@@ -150,3 +151,11 @@ func (v view) change(name, path string, effect func() error) error {
 }
 
 func pathError(op, path string, err error) error { return &fs.PathError{Op: op, Path: path, Err: err} }
+
+func (view) AddressBook(string) system.AddressBook { return emptyBook{} }
+
+// emptyBook is the address book of a host without a name service.
+type emptyBook struct{}
+
+func (emptyBook) Compare(context.Context, []string) names.Finding { return names.Finding{} }
+func (emptyBook) Update(context.Context, []string) error          { return nil }

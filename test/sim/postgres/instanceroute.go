@@ -118,3 +118,6 @@ func (i *instance) describe(s *server, slot string, replayed, end wal.Position) 
 	}
 	return found
 }
+
+// HostNames returns none, because the model has no name service.
+func (i *instance) HostNames(context.Context, []string) ([]string, error) { return nil, nil }

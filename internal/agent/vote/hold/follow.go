@@ -101,6 +101,7 @@ func (h *Holder) awaitPrimary(hold context.Context) <-chan remote.Upstream {
 			// and confirm commits that n2 lacks.
 			isNew := primary.Timeline > replaced
 			if isNew && !primary.LacksSlot() {
+				h.Hosts.Addresses.BeforeConnect(ctx)
 				break
 			}
 			if isNew {

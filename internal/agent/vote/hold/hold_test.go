@@ -259,6 +259,34 @@ func TestTheFollowerPassesOverTheLostNodeOnlyIfTheReceiverWill(t *testing.T) {
 	require.Equal(t, []string{"next", ""}, follow(errors.New("no space left")).asked)
 }
 
+// withoutDNS is a listing on a host whose name service fails.
+type withoutDNS struct {
+	*listing
+	listedThen []string // when the addresses were added
+}
+
+func (w *withoutDNS) SetRoute(_ context.Context, r pg.Route) error {
+	if r.ByAddress {
+		w.listedThen = w.hosts
+	}
+	return nil
+}
+
+// A new order starts a WAL receiver. Without the addresses, it would be in a lookup when they arrive.
+func TestTheFollowerAddsTheAddressesBeforeItChangesTheOrder(t *testing.T) {
+	a, _ := agenttest.New(nil)
+	instance := &withoutDNS{listing: &listing{Postgres: a.DB, hosts: []string{"lost", "next"}}}
+	a.DB, a.Req.Notify = instance, ocf.Notification{Promote: []string{"next"}}
+	a.Wire()
+	a.Remember(func(m *assembly.ActionState) {
+		m.Topology = topology.Topology{{Name: "lost"}, {Name: "next"}, {Name: a.Req.Node()}}
+		m.NamesFailedAt = time.Now()
+	})
+	<-a.Receiver.AwaitPrimary(t.Context())
+	require.Equal(t, []string{"lost", "next"}, instance.listedThen)
+	require.Equal(t, []string{"next", "lost"}, instance.hosts)
+}
+
 func TestTheEndOfAHoldShortensNoQuestionToAHost(t *testing.T) {
 	a, _ := agenttest.New(nil)
 	instance := asked{a.DB, make(chan context.Context)}

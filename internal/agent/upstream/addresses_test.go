@@ -1,0 +1,91 @@
+package upstream_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/assembly"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/background"
+	"pgsqlms/internal/names"
+	"pgsqlms/internal/pg"
+)
+
+// nameService is a host whose address book gives the same finding each time.
+type nameService struct {
+	system.Host
+	finding names.Finding
+	asked   []string
+	started []background.Name
+}
+
+func (n *nameService) AddressBook(string) system.AddressBook  { return n }
+func (n *nameService) Update(context.Context, []string) error { return nil }
+
+func (n *nameService) Compare(_ context.Context, hosts []string) names.Finding {
+	n.asked = hosts
+	return n.finding
+}
+
+func (n *nameService) Start(_ context.Context, name background.Name, _ []string) error {
+	n.started = append(n.started, name)
+	return nil
+}
+
+func (s *servers) HostNames(_ context.Context, nodes []string) ([]string, error) { return nodes, nil }
+
+func withNameService(t *testing.T) (*listed, *nameService) {
+	l, dns := newListed(t, "b,a", "a,b,c"), &nameService{Host: agenttest.LocalHost}
+	l.Host = dns
+	l.Assemble()
+	l.clusterHas("a,b,c", "")
+	return l, dns
+}
+
+func TestTheAddressesAreInUseWhileTheNameServiceFails(t *testing.T) {
+	l, dns := withNameService(t)
+	monitor := func() {
+		l.Remember(func(m *assembly.ActionState) { m.NamesCheckedAt = time.Time{} })
+		l.Addresses.Monitor(t.Context(), l.status)
+	}
+	l.route.Upstream = "b"
+	monitor()
+	require.Equal(t, []string{"a", "b", "c"}, dns.asked)
+	require.False(t, l.route.ByAddress)
+	require.Empty(t, dns.started)
+
+	dns.finding = names.Finding{Failing: []string{"a"}, Outdated: true}
+	l.Addresses.Monitor(t.Context(), l.status)
+	require.False(t, l.route.ByAddress, "not every monitor asks")
+	monitor()
+	require.Equal(t, pg.Route{Upstream: "b", ByAddress: true}, l.route)
+	require.Equal(t, []background.Name{background.LookUpNames}, dns.started)
+
+	dns.finding = names.Finding{}
+	monitor()
+	require.True(t, l.route.ByAddress, "it may fail again")
+	l.Remember(func(m *assembly.ActionState) { m.NamesFailedAt = time.Now().Add(-time.Hour) })
+	monitor()
+	require.Equal(t, pg.Route{Upstream: "b"}, l.route)
+}
+
+func TestAStandbyThatMustConnectGetsTheAddressesAtOnce(t *testing.T) {
+	for name, step := range map[string]func(*listed){
+		"start":      func(l *listed) { l.Agent.Hosts.BeforeStart(t.Context()) },
+		"switchover": func(l *listed) { l.Agent.Hosts.AfterSwitchover(t.Context()) },
+		"monitor": func(l *listed) {
+			l.status.Receiver = nil
+			l.Addresses.Monitor(t.Context(), l.status)
+		},
+	} {
+		l, dns := withNameService(t)
+		l.Addresses.Monitor(t.Context(), l.status)
+		dns.finding.Failing = []string{"a"}
+		step(l)
+		require.True(t, l.route.ByAddress, name)
+	}
+}
