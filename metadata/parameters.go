@@ -216,8 +216,8 @@ var parameters = []Parameter{
 			"node cannot fetch the WAL, the promotion waits.",
 		Limits: []string{
 			"On every node, `restore_command` must be able to fetch all WAL that the standby has flushed, and must " +
-				"exit with 1 only for a file that does not exist. Otherwise acknowledged commits may be lost. " +
-				"`pgsqlms check` tries the command.",
+				"exit with 1 for a file that does not exist, and only then. Otherwise acknowledged commits may be " +
+				"lost. WAL-G needs a wrapper for that. `pgsqlms check` tries the command.",
 			"The last segment may have the suffix `.partial`: the agent asks for that name, too.",
 			"The standby must also be named in `synchronous_standby_names` or in `sync_standbys`.",
 		},

@@ -419,6 +419,9 @@ var checks = []problem{
 		"Set this meta attribute, for example to 5"},
 	{"mounts", "At boot, Pacemaker does not wait for a volume of the instance",
 		"Add the printed line with `systemctl edit pacemaker`"},
+	{"name service", "DNS is slow or fails on this node, so the agent uses [the last known " +
+		"addresses](setup.md#when-dns-fails)",
+		"Repair DNS, or add the names to `/etc/hosts`"},
 	{"needrestart", "After the upgrade of a library, needrestart may restart Pacemaker and Corosync, which stops " +
 		"PostgreSQL",
 		"Run the command that the finding prints. It adds the exception that the package of pgsqlms normally installs"},
@@ -465,6 +468,9 @@ var checks = []problem{
 	{"replication", "A node cannot connect to another for replication, or a node accepts a replication connection " +
 		"from itself",
 		"Correct `pg_hba.conf`, the password, the certificate or the network"},
+	{"restore_command", "PostgreSQL calls the agent as its `restore_command`, and the agent or your command cannot " +
+		"be started there",
+		"Read PostgreSQL's log. Correct the command, its permissions, or [its labels](manual-operations.md#selinux)"},
 	{"service", "systemd would start PostgreSQL at boot, or the running instance was started outside Pacemaker's " +
 		"systemd unit",
 		"Disable that service, or restart the instance as the finding says"},

@@ -30,6 +30,7 @@ import (
 	"pgsqlms/internal/pg/readiness"
 	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/remote"
+	"pgsqlms/internal/pg/restored"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
@@ -55,8 +56,9 @@ func wellSetUp(t *testing.T) Facts {
 			"n1": probe.Answered([]string{"fencing"}), "n3": probe.Answered([]string{"fencing"}),
 		},
 		Versions: probe.Answered(map[string]string{"n1": "v1", "n3": "v1"}), Hosts: "10.77.0.100", SelfTried: true,
-		SelfErr: &pgconn.PgError{Code: "28000"},
-		Space:   []datadir.Space{{Path: "/data", Free: 60 << 30, Total: 100 << 30}},
+		SelfErr: &pgconn.PgError{Code: "28000"}, Filter: probe.Answered(false),
+		Remembered: probe.Answered([]string{}),
+		Space:      []datadir.Space{{Path: "/data", Free: 60 << 30, Total: 100 << 30}},
 		Units: probe.Answered(map[string]string{
 			"postgresql.service": "disabled", "postgresql@15-main.service": "enabled-runtime",
 		}),
@@ -171,6 +173,12 @@ func TestCheckFindsEach(t *testing.T) {
 		level  diagnosis.Level
 		breaks func(*Facts)
 	}{
+		"filter": {"restore_command", diagnosis.LevelError, func(f *Facts) {
+			f.Filter = probe.Of(true, restored.ErrFilterFails)
+		}},
+		"slow DNS": {"name service", diagnosis.LevelWarning, func(f *Facts) {
+			f.Remembered = probe.Answered([]string{"n1"})
+		}},
 		"sync wildcard": {"synchronous", diagnosis.LevelWarning, everywhere("synchronous_standby_names", "ANY 1 (*)")},
 		"sync stranger": {"synchronous", diagnosis.LevelWarning,
 			everywhere("synchronous_standby_names", "ANY 1 (n1, n2, n3, backup)")},

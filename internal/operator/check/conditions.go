@@ -77,6 +77,8 @@ func Conditions(f *Facts) diagnosis.Own {
 			setup("kept-data", (*checker).keptData),
 			setup("files", (*checker).copyableFiles),
 			setup("repair-needs", (*checker).repairNeeds),
+			setup("restore-filter", (*checker).restoreFilter),
+			setup("name-service", (*checker).nameService),
 		},
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/names"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
@@ -46,6 +47,10 @@ type Facts struct {
 	Detection probe.Result[crm.Detection] // how long Corosync takes to detect a lost node
 
 	OutsiderWAL map[string]probe.Result[restored.Segment] // by outsider: the segment that it has last confirmed
+
+	Filter probe.Result[bool] // see restored.TryFilter; of this node's server
+
+	Remembered probe.Result[[]string] // the hosts for which the name service is slow or fails
 
 	Subscriptions probe.Result[[]query.Subscription] // from this node's instance, which has the primary's catalog
 
@@ -120,11 +125,13 @@ func gather(ctx context.Context, cluster *crm.Cluster, s survey.Survey, version 
 		f.AppName, f.Hosts, f.Sessions, f.Database = conninfo.ApplicationName(), conninfo.Host(),
 			conninfo.TargetSessionAttrs(), conninfo.Database()
 		there = s.QueryableNodes()
+		asked.Go(func() { f.Remembered = rememberedAmong(ctx, slices.Concat(s.CIB.NodeNames, conninfo.Names())) })
 		asked.Go(func() { f.Repair = askRepairNeeds(ctx, &s, conninfo) })
 	}
 	if s.Local.OK() {
 		here = []string{s.Node}
 		asked.Go(func() { f.Subscriptions = probe.Of(survey.Query(ctx, s.Instance, (*pg.Instance).Subscriptions)) })
+		asked.Go(func() { f.Filter = tryFilter(longer, s.Instance) })
 	}
 	if f.SelfTried = err == nil && s.Local.OK() && s.Node != ""; f.SelfTried {
 		asked.Go(func() {
@@ -141,7 +148,18 @@ func gather(ctx context.Context, cluster *crm.Cluster, s survey.Survey, version 
 	return f
 }
 
-// outsiderWait limits the test of restore_command, which may log in to another machine twice.
+func tryFilter(ctx context.Context, i survey.Instance) probe.Result[bool] {
+	return probe.Of(survey.Ask(ctx, i, func(of *pg.Instance) (bool, error) { return restored.TryFilter(ctx, of) }))
+}
+
+// rememberedAmong returns the hosts that this node reaches only by their last known addresses.
+func rememberedAmong(ctx context.Context, hosts []string) probe.Result[[]string] {
+	hosts = names.Among(hosts...)
+	known := names.Default.Known(ctx, hosts)
+	return probe.Of(slices.DeleteFunc(hosts, func(host string) bool { return !known[host].Remembered }), ctx.Err())
+}
+
+// outsiderWait limits the tests of restore_command, which may log in to another machine three times.
 const outsiderWait = 15 * time.Second
 
 // tryOutsiders has this node's restore_command fetch, for each outsider that streams, the segment that it has last
@@ -159,6 +177,9 @@ func tryOutsiders(ctx context.Context, s *survey.Survey) map[string]probe.Result
 				return restored.Segment{}, err
 			}
 			segment, _, err := archive.Segment(ctx, wal.Position{Timeline: timeline, LSN: *row.Flush - 1})
+			if err == nil {
+				err = archive.CheckAbsent(ctx)
+			}
 			return segment, err
 		}))
 	})

@@ -5,6 +5,7 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/names"
 	"pgsqlms/internal/shell"
 	"pgsqlms/internal/systemd"
 )
@@ -72,5 +73,19 @@ func (j *checker) needrestart() {
 			console.And(services)+", which stops PostgreSQL",
 			"an exception for the cluster's services, as the package of pgsqlms installs it",
 			shell.Line("echo", needrestartLine)+" >>"+shell.Word(needrestartFile))
+	}
+}
+
+// nameService warns while the agent makes up for DNS, which hides the trouble from everything else.
+func (j *checker) nameService() {
+	const check = "name service"
+	switch hosts, err := j.Remembered.Get(); {
+	case j.ConninfoErr != nil: // other conditions say why
+	case err != nil:
+		j.unanswered("name-service-unasked", check, "whether the nodes' names resolve", err, "run pgsqlms check again")
+	case len(hosts) > 0:
+		j.Warn("name-service-fails", check, j.Node,
+			"lookups of "+strings.Join(hosts, ", ")+" are slow or fail, so the last known addresses are used",
+			"an answer within "+names.Prompt.String(), "repair DNS, or add the names to /etc/hosts, on "+j.Node)
 	}
 }

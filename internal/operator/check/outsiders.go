@@ -55,6 +55,22 @@ func (j *checker) filtersPartial(segment restored.Segment) {
 	}
 }
 
+// restoreFilter checks that this node's server can run restore_command through the agent.
+func (j *checker) restoreFilter() {
+	const check = "restore_command"
+	const todo = `read the last lines of PostgreSQL's log; with SELinux, also "ausearch -m avc -ts recent"`
+	switch filtered, err := j.Filter.Get(); {
+	case !j.Local.OK(): // other conditions say why
+	case errors.Is(err, restored.ErrFilterFails):
+		j.Fail("restore-filter-fails", check, j.Node, err.Error(),
+			"a command that PostgreSQL can start: otherwise this node gets no WAL from the archive", todo)
+	case err != nil:
+		j.unanswered("restore-filter-unasked", check, "whether PostgreSQL can run restore_command", err, todo)
+	case filtered:
+		j.Pass(check, j.Node, "the agent can run restore_command on PostgreSQL's behalf")
+	}
+}
+
 // permanentSlots checks that each node has the permanent slots.
 func (j *checker) permanentSlots() {
 	const check = "kept WAL"

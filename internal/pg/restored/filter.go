@@ -3,6 +3,7 @@ package restored
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"os/signal"
 	"strings"
@@ -49,7 +50,11 @@ type FilterOptions struct {
 	PassesPartial bool // partial segments are not withheld
 }
 
-// Hook is the filter as a hook. Exit codes above 125 would shut the server down.
+// lastHarmlessCode is the highest exit code that PostgreSQL takes for a missing file. A higher one shuts a standby down
+// (RestoreArchivedFile in xlogarchive.c), and so all that ask the same archive. Commits may wait for them.
+const lastHarmlessCode = 125
+
+// Hook is the filter as a hook. It turns every failure into a missing file, also one of this program itself.
 var Hook = hook.Hook{Setting: Setting, Suffix: " " + FilterArgument + " %f %p || exit 1"}
 
 // Command returns the value of restore_command that calls the filter.
@@ -79,10 +84,17 @@ func Filter(ctx context.Context, name, path string) (code int, err error) {
 	// A shutdown signals the process group of the startup process. The configured command has a group of its own.
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM, syscall.SIGQUIT, syscall.SIGINT)
 	defer stop()
+	if name == trialName {
+		return runTrial(ctx)
+	}
 	go o.cancelOnPause(ctx, stop)
 	code, err = runConfigured(ctx, name, path)
 	if ctx.Err() != nil {
 		return codeAbsent, nil // PostgreSQL removes what the command has written before its next call
+	}
+	if code > lastHarmlessCode {
+		return codeAbsent, fmt.Errorf("restore_command has exited with %d; the file counts as missing, and the "+
+			"server keeps running", code)
 	}
 	if _, notSegment := wal.TimelineOfSegment(name); code != 0 || o.PassesPartial || notSegment != nil {
 		return code, err
@@ -116,6 +128,10 @@ func runConfigured(ctx context.Context, name, path string) (code int, err error)
 	if err != nil || line == "" {
 		return codeAbsent, err
 	}
+	return run(ctx, line, name, path)
+}
+
+func run(ctx context.Context, line, name, path string) (code int, err error) {
 	cmd := datadir.WALCommand(line, name, path)
 	cmd.Dir, cmd.Inherited, cmd.Stdout, cmd.Stderr = ".", os.Environ(), os.Stdout, os.Stderr
 	result, err := command.Run(ctx, cmd)
