@@ -237,7 +237,7 @@ func TestRealAnErrorOfRestoreCommandIsNoMissingFile(t *testing.T) {
 	for name, command := range map[string]string{
 		"for all files": "test -e $a/mended || exit 1; " + walG,
 		"for that file": "test -e $a/mended -o %f != 00000003.history || exit 1; " + walG,
-		"once":          "mkdir $a/failed 2>/dev/null && exit 1; cp $a/%f %p",
+		"once":          "test %f = 00000003.history && mkdir $a/failed && exit 1; cp $a/%f %p",
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSkipping(t, true)
