@@ -338,6 +338,7 @@ func JSONReference(objects []Object) string {
 		"describe.\n\nIn the field `outcome`, `nothing` means that there was nothing to do, `refused` that a check "+
 		"has failed, and `declined` that the plan was not confirmed. A switchover has three outcomes of its own in "+
 		"which a node is promoted: `not followed` if a resource such as the virtual IP did not start on the target, "+
+		"or commits still wait for a standby, "+
 		"`elsewhere` if a third node has become the primary, and `returned` if the target was the primary only "+
 		"briefly.\n\nOther pages list the [flags and exit codes](reference-commands.md), and the [values of "+
 		"`code`](reference-messages.md#problem-codes).", b.String())

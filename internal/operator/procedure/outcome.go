@@ -35,7 +35,7 @@ const (
 	outcomeDryRun     Outcome = "dry run"  // nothing was done
 	outcomeDeclined   Outcome = "declined" // the plan was not confirmed
 	OutcomeDone       Outcome = "done"
-	OutcomeUnfollowed Outcome = "not followed" // the target is promoted, but a colocated resource did not start there
+	OutcomeUnfollowed Outcome = "not followed" // the target is promoted, but lacks a colocated resource or a standby
 	OutcomeElsewhere  Outcome = "elsewhere"    // a third node has the role
 	// the target had the role, and lost it again when the constraint was removed
 	OutcomeReturned    Outcome = "returned"

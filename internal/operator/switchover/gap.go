@@ -52,8 +52,18 @@ type Gap struct {
 	firstNew      time.Time // when a primary answered first after that: the target, or the old one again
 	firstCommit   time.Time // when the target first had the standbys that its commits wait for
 	lacksStandbys bool      // by its last answer as a primary
+	target        role      // by its last answer
 	running       sync.WaitGroup
 }
+
+// role is what an instance has answered.
+type role int
+
+const (
+	unknownRole role = iota
+	standbyRole      // also while it is being promoted
+	primaryRole
+)
 
 // StartGap runs both probes repeatedly until ctx ends. If one is nil, it runs neither.
 func StartGap(ctx context.Context, c *cli.Call, probes [2]PrimaryProbe) *Gap {
@@ -79,6 +89,9 @@ func StartGap(ctx context.Context, c *cli.Call, probes [2]PrimaryProbe) *Gap {
 func (g *Gap) once(ctx context.Context, ask PrimaryProbe, old bool) {
 	asked := time.Now()
 	report, err := survey.Bounded(ctx, survey.InstanceWait, ask)
+	if !old {
+		defer g.noteTarget(report, err) // last, so that its standbys are known by then
+	}
 	if err != nil || report.InRecovery {
 		return
 	}
@@ -86,6 +99,25 @@ func (g *Gap) once(ctx context.Context, ask PrimaryProbe, old bool) {
 	if missing, known := MissingStandbys(report); known && !old {
 		g.noteStandbys(missing > 0, time.Now())
 	}
+}
+
+func (g *Gap) noteTarget(report query.Report, err error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	switch {
+	case err != nil:
+		g.target = unknownRole
+	case report.InRecovery:
+		g.target = standbyRole
+	default:
+		g.target = primaryRole
+	}
+}
+
+func (g *Gap) targetRole() role {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.target
 }
 
 func (g *Gap) noteStandbys(lacking bool, answered time.Time) {

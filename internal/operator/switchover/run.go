@@ -10,6 +10,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/pause"
 	"pgsqlms/internal/operator/procedure"
@@ -22,9 +23,10 @@ type mover struct {
 	crm      *crm.Cluster
 	found    survey.Survey
 	v        View
-	moved    time.Time // when the target was first seen with the role, and with the best score
+	moved    time.Time // when the target was first seen as the primary, and with the best score
 	marked   time.Time // when the target's attribute was last set
 	progress progress
+	gap      *Gap
 	keeper   *pause.Process // nil for none
 
 	followerWait time.Duration
@@ -34,7 +36,7 @@ type mover struct {
 func newMover(c *cli.Call, s survey.Surveyor, found survey.Survey, v View) *mover {
 	return &mover{
 		Runner: procedure.NewRunner(c), crm: s.Cluster, found: found, v: v, followerWait: procedure.FollowerWait,
-		settleWait: procedure.QuietWait,
+		settleWait: procedure.QuietWait, gap: &Gap{},
 		progress: progress{
 			found: found, resource: found.Resource.Name, from: v.From, target: v.Target, followers: v.Followers,
 		},
@@ -115,7 +117,7 @@ func (m *mover) unmarkTarget(ctx context.Context) {
 func (m *mover) move(ctx context.Context) {
 	asked, stopAsking := context.WithCancel(ctx)
 	defer stopAsking()
-	gap := StartGap(asked, m.Call, m.primaryProbes(ctx))
+	m.gap = StartGap(asked, m.Call, m.primaryProbes(ctx))
 	m.Say("asks Pacemaker for a switchover to %s", m.v.Target)
 
 	constraint := &cli.ActiveConstraint{
@@ -147,11 +149,11 @@ func (m *mover) move(ctx context.Context) {
 		m.v.Outcome = procedure.OutcomeReturned
 	}
 	if moved {
-		m.awaitCommits(ctx, gap)
+		m.awaitCommits(ctx)
 	}
 	stopAsking()
-	m.v.measure(gap.Wait(), m.progress)
-	m.v.measureCommits(gap, m.progress)
+	m.v.measure(m.gap.Wait(), m.progress)
+	m.v.measureCommits(m.gap, m.progress)
 	if m.keeper != nil {
 		m.v.Pools = <-m.keeper.Resumed // bounded by the timeouts of the pools
 	}
@@ -191,7 +193,7 @@ func (m *mover) outcomeOf(ctx context.Context, state crm.State) (procedure.Outco
 	if reason, lost := m.progress.targetLost(state); lost {
 		return procedure.OutcomeCancelled, m.progress.withFollowerFailure(state, reason)
 	}
-	if !m.progress.moved(state) || m.moved.IsZero() && !m.targetHasBestScore(ctx) {
+	if !m.progress.moved(state) || m.moved.IsZero() && !m.targetHasTakenOver(ctx) {
 		return procedure.Proceed, ""
 	}
 	if m.moved.IsZero() {
@@ -221,11 +223,22 @@ func (m *mover) queryState(ctx context.Context) (crm.State, error) {
 	return state, nil
 }
 
-// targetHasBestScore reports whether the new primary's promotion score is written. The constraint must stay until then:
-// with neither, Pacemaker would demote it again.
-func (m *mover) targetHasBestScore(ctx context.Context) bool {
+// targetHasTakenOver reports whether the target accepts writes, and its promotion score is written. The constraint must
+// stay until then: with neither, Pacemaker would demote it again.
+//
+// Pacemaker shows the role as soon as the promote action has ended, which a long replay outlasts. Without an answer
+// over SQL the record tells: only a monitor that has found a primary notes the end of a promotion there.
+func (m *mover) targetHasTakenOver(ctx context.Context) bool {
 	cib, err := survey.Bounded(ctx, survey.ToolWait, m.crm.CIB)
-	return err == nil && bestScored(cib, m.found.Resource, m.v.Target)
+	if err != nil || !bestScored(cib, m.found.Resource, m.v.Target) {
+		return false
+	}
+	if known := m.gap.targetRole(); known != unknownRole {
+		return known == primaryRole
+	}
+	text := cib.Record(m.found.Resource.Name)
+	record, err := election.ParseRecord(text)
+	return text == "" || err == nil && len(record.Next) == 0
 }
 
 // removeConstraint removes the constraint that this switchover created.
@@ -272,9 +285,9 @@ func (m *mover) awaitQuiet(ctx context.Context) {
 }
 
 // awaitCommits waits while the new primary answers, and its commits wait for a standby.
-func (m *mover) awaitCommits(ctx context.Context, g *Gap) {
+func (m *mover) awaitCommits(ctx context.Context) {
 	_, _ = m.Await(ctx, m.followerWait, func(context.Context) (missing, fatal error) {
-		if g.commitsWait() {
+		if m.gap.commitsWait() {
 			return procedure.ErrNotYet, nil
 		}
 		return nil, nil
@@ -290,12 +303,11 @@ func (m *mover) recordPrimary(ctx context.Context) (known bool) {
 	return err == nil
 }
 
-// finish prints the outcome. A constraint or a paused pool that is left behind makes the exit code ExitWrong, as do
-// commits that hang.
+// finish prints the outcome. A constraint or a paused pool that is left behind makes the exit code ExitWrong.
 func (m *mover) finish() (cli.ExitCode, error) {
 	code, err := m.v.end(m.Call, m.v.Outcome)
 	paused := slices.ContainsFunc(m.v.Pools, func(p pause.Pool) bool { return p.Error != "" })
-	if code == cli.ExitWell && (!m.v.Cleared || paused || m.v.commitsWait) {
+	if code == cli.ExitWell && (!m.v.Cleared || paused) {
 		code = cli.ExitWrong
 	}
 	return code, err

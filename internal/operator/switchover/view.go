@@ -18,10 +18,9 @@ type View struct {
 	Taken    time.Time `json:"time"`
 	Resource string    `json:"resource"` // the clone's name
 	Plan
-	primitive   string
-	commitsWait bool // they still wait for a standby
-	byAgent     bool // the target's agent cancelled the switchover
-	DryRun      bool `json:"dry_run"`
+	primitive string
+	byAgent   bool // the target's agent cancelled the switchover
+	DryRun    bool `json:"dry_run"`
 	// `done`, `nothing`, `dry run`, `refused`, `declined`, `interrupted`, `failed`, `timeout`, `cancelled`,
 	// `not followed`, `elsewhere`, `returned`
 	Outcome procedure.Outcome `json:"outcome"`
@@ -60,9 +59,12 @@ func (v *View) measure(bySQL time.Duration, p progress) {
 	v.GapSeconds = &seconds
 }
 
-// measureCommits stores the time until a client could commit again, which also takes the virtual IP.
+// measureCommits stores the time until a client could commit again, which also takes the virtual IP. A switchover is
+// not done while commits wait for a standby.
 func (v *View) measureCommits(g *Gap, p progress) {
-	v.commitsWait = g.commitsWait()
+	if v.Outcome == procedure.OutcomeDone && g.commitsWait() {
+		v.Outcome, v.Reason = procedure.OutcomeUnfollowed, "commits still wait for a synchronous standby"
+	}
 	if v.Outcome == procedure.OutcomeDone {
 		v.CommitGapSeconds = g.WithoutCommits(p.followed)
 	}
@@ -114,11 +116,11 @@ func (v View) Remedy() string {
 	case procedure.OutcomeReturned:
 		return "check for a constraint that prefers another node: pgsqlms status, crm_mon -1 -r -f"
 	case procedure.OutcomeUnfollowed:
+		if len(v.NotStarted) == 0 {
+			return "pgsqlms status"
+		}
 		return "crm_mon -1 -r -f, which says why; then crm_resource --cleanup -r " + shell.Word(v.NotStarted[0])
 	case procedure.OutcomeTimeout, procedure.OutcomeInterrupted, procedure.OutcomeFailed, procedure.OutcomeElsewhere:
-		return "pgsqlms status"
-	}
-	if v.commitsWait {
 		return "pgsqlms status"
 	}
 	return ""
@@ -158,9 +160,6 @@ func (v View) EndText(s console.Style) string {
 			console.OrUnknown(v.Primary, true))
 	}
 	GapText(e, v.CommitGapSeconds, v.GapSeconds, v.GapSource)
-	if v.commitsWait {
-		e.Line("commits still wait for a synchronous standby")
-	}
 	pause.PoolsText(e, v.Pools)
 	if v.ClearError != "" && !v.Cleared {
 		e.Line("the constraint could not be removed: %s", v.ClearError)

@@ -3,6 +3,7 @@ package switchover
 import (
 	"context"
 	"os"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -32,12 +33,39 @@ func TestASwitchoverEndsWhenACommitIsPossible(t *testing.T) {
 		answer(false)
 		v.measureCommits(g, progress{})
 		assert.Contains(t, v.EndText(console.Style{Columns: 100}), "commits still wait")
+		assert.Equal(t, procedure.OutcomeUnfollowed, v.Outcome)
+		assert.Equal(t, "pgsqlms status", v.Remedy())
+		v = View{Outcome: procedure.OutcomeDone}
 		answer(false, operatortest.StreamingAt("n1", 1))
 		v.measureCommits(g, progress{})
 		assert.Contains(t, v.EndText(console.Style{Columns: 100}), "no commit was possible for at most 2.0 s")
 		v.measureCommits(g, progress{followed: time.Now()})
 		assert.Contains(t, v.EndText(console.Style{Columns: 100}), "no commit was possible for at most 3.0 s")
 	})
+}
+
+// Pacemaker shows the target as promoted, while PostgreSQL still replays.
+func TestASwitchoverIsNotDoneBeforeThePromotionHasEnded(t *testing.T) {
+	t.Parallel()
+	w := newSwitchoverFixture(t)
+	w.Write("moved", "")
+	w.Write("constraint", "")
+	ended, err := os.ReadFile(w.Dir + "/moved.cib")
+	require.NoError(t, err)
+	w.Write("moved.cib", strings.Replace(string(ended), "sync=n1:1:n2,n3", "sync=n1:1:n2,n3 next=n2:1:n1,n3:2@0/500", 1))
+	outcome := func(report query.Report, err error) procedure.Outcome {
+		w.m.moved = time.Time{}
+		w.m.gap.once(t.Context(), func(context.Context) (query.Report, error) { return report, err }, false)
+		state, err := w.m.queryState(t.Context())
+		require.NoError(t, err)
+		o, _ := w.m.outcomeOf(t.Context(), state)
+		return o
+	}
+	assert.Equal(t, procedure.Proceed, outcome(query.Report{InRecovery: true}, nil))
+	assert.Equal(t, procedure.Proceed, outcome(query.Report{}, operatortest.ErrSlow))
+	assert.Equal(t, procedure.OutcomeDone, outcome(query.Report{}, nil))
+	w.Write("moved.cib", string(ended))
+	assert.Equal(t, procedure.OutcomeDone, outcome(query.Report{}, operatortest.ErrSlow))
 }
 
 // The measurement of the gap times out; the role moves, and the constraint is removed.
