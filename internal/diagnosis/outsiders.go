@@ -100,7 +100,7 @@ var outsiderConditions = []Condition{
 			}
 			q := waits.Queries[0]
 			return Report(fmt.Sprintf(
-				"a reader holds up replay; the oldest of %s is that of %s (user %s, from %s), %s old",
+				"a reader holds up replay; found %s, the oldest from %s (user %s, on %s), %s old",
 				console.Plural(len(waits.Queries), "open transaction"), console.OrUnset(q.Name), q.User,
 				cmp.Or(q.Address, v.Name), console.Duration(q.Since)),
 				"none: as soon as clients wait for this replay, the agent ends all those sessions",

@@ -14,12 +14,29 @@ import (
 // RestoreHangs returns the program names of a restore_command that has run for longer than patience without writing
 // anything in that time; otherwise "".
 func (i *Instance) RestoreHangs(patience time.Duration) string {
-	workers, _ := i.Workers()
-	n := slices.IndexFunc(workers, func(w Worker) bool { return w.Kind == Startup && len(w.Programs) > 0 })
-	if n < 0 || i.RunsFor(workers[n].Programs[0].PID) < patience || i.Restoring(patience) {
+	w, runs := i.restoringStartup()
+	if !runs || i.RunsFor(w.Programs[0].PID) < patience || i.Restoring(patience) {
 		return ""
 	}
-	return workers[n].Names()
+	return w.Names()
+}
+
+// RestoreRunsFor returns the age of the running call of restore_command; zero if there is none.
+func (i *Instance) RestoreRunsFor() time.Duration {
+	if w, runs := i.restoringStartup(); runs {
+		return i.RunsFor(w.Programs[0].PID)
+	}
+	return 0
+}
+
+// restoringStartup returns the startup process if it runs restore_command.
+func (i *Instance) restoringStartup() (Worker, bool) {
+	workers, _ := i.Workers()
+	n := slices.IndexFunc(workers, func(w Worker) bool { return w.Kind == Startup && len(w.Programs) > 0 })
+	if n < 0 {
+		return Worker{}, false
+	}
+	return workers[n], true
 }
 
 // Waits connects to the running instance, queries its Waits and tests restore_command.

@@ -8,6 +8,7 @@ import (
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/restored"
 )
 
@@ -43,6 +44,18 @@ func (sb *Monitor) useArchive(ctx context.Context) error {
 	sb.Log.Warnf("the primary has removed WAL that this standby needs, and it runs without restore_command: it is " +
 		"started again with it")
 	return sb.Server.RestartStandby(ctx)
+}
+
+// archiveUse finds out whether the replay can use the archive.
+func (sb *Monitor) archiveUse(status query.Status) ArchiveUse {
+	_, halted := sb.Receiver.Current()
+	recovery, err := sb.DB.Recovery()
+	segments, unlisted := sb.DB.CompleteSegments()
+	return ArchiveUse{
+		Prevented: halted || status.ReplayPaused || status.Conflict || sb.Server.MayRestoreBePaused() ||
+			sb.DB.RunsWithout(restored.Setting) > 0 || err != nil || unlisted != nil,
+		AttemptAge: max(sb.DB.RestoreRunsFor(), recovery.ReceiverAge), Segments: segments,
+	}
 }
 
 // writesWaitForThisNode reports whether the primary needs more standbys for a commit than it has without this one.

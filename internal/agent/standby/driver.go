@@ -31,7 +31,7 @@ func (sb *Monitor) check(ctx context.Context, status query.Status) error {
 		lacksPrimary, settled = sb.streamsWithoutPrimary(ctx, status)
 	}
 	if lacksPrimary {
-		return sb.run(ctx, Observation{Event: DoesNotStream, Replay: status.Replay})
+		return sb.run(ctx, status, Observation{Event: DoesNotStream, Replay: status.Replay})
 	}
 	sb.ClearTrouble(ctx)
 	sb.verifyScoreInLongHold(ctx)
@@ -79,7 +79,8 @@ func (sb *Monitor) repeatsEndOfTimeline(status query.Status) bool {
 // MonitorRefused monitors a standby that refuses the agent's connection. It votes if no node has a promotion score.
 func (sb *Monitor) MonitorRefused(ctx context.Context) {
 	sb.Upstream.Leave(ctx, "PostgreSQL refuses the agent")
-	_ = sb.run(ctx, Observation{Event: DoesNotStream, AgentRefused: true}) // only remedies fail, and none is tried
+	// Only remedies fail, and none is tried.
+	_ = sb.run(ctx, query.Status{}, Observation{Event: DoesNotStream, AgentRefused: true})
 }
 
 // ClearTrouble handles a standby that streams. If it did not before, this clears its status and withdraws its vote,
@@ -117,13 +118,16 @@ func (sb *Monitor) step(o Observation) (d Decision) {
 }
 
 // run carries out the decisions of Step, and passes it their results, until nothing is left to do.
-func (sb *Monitor) run(ctx context.Context, o Observation) error {
+func (sb *Monitor) run(ctx context.Context, status query.Status, o Observation) error {
 	for {
 		switch d := sb.step(o); d.Action {
 		case Elect:
 			o = sb.elect(ctx, d, o.AgentRefused, o.Replay)
 		case AskPrimary:
 			o = Observation{Event: PrimaryAsked, Answer: diverge.AskPatiently(ctx, d.Timeout, sb.Server.AskPrimary)}
+			if o.Answer.Upstream.Cause.Removed() {
+				o.Archive = sb.archiveUse(status)
+			}
 		case ShowAwaited:
 			sb.Status.Show(ctx, o.Awaited)
 			return nil

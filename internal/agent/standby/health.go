@@ -7,6 +7,7 @@ import (
 	"pgsqlms/internal/agent/nodestatus"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/nodereport"
+	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
@@ -72,7 +73,6 @@ const (
 	PrimaryExpected  // the result of Elect: a node has a promotion score
 	PrimaryAsked     // the result of AskPrimary
 	RestartRequested // the monitor fails, so that Pacemaker restarts the instance
-	RestoreResumed   // a pause of restore_command has ended, because the standby needs the archive
 )
 
 // Observation is an event with its details.
@@ -89,6 +89,21 @@ type Observation struct {
 	Awaited      nodestatus.Notice // with ElectionWaits
 	Replay       *wal.LSN          // with PrimaryExpected: the replay position, if it is known
 	Answer       diverge.Answer    // with PrimaryAsked and RestartRequested
+	Archive      ArchiveUse        // with PrimaryAsked, if the primary has removed the standby's WAL
+}
+
+// ArchiveUse is what tells an archive that lacks a standby's next WAL from one that has not had its chance.
+type ArchiveUse struct {
+	// Prevented means that the replay cannot ask restore_command: it is halted or paused, it waits for a reader, or the
+	// agent has it do without the archive. It is also set if that is not known.
+	Prevented bool
+
+	// AttemptAge is the age of a running restore_command, or of a WAL receiver, whose end the next call waits for.
+	AttemptAge time.Duration
+
+	// Segments changes with each segment that arrives. The replay position may not: from PostgreSQL 15 on, the replay
+	// reads ahead by dozens of records, and so by as many segments as archive_timeout has left nearly empty.
+	Segments int
 }
 
 // Action is what the driver does next.
@@ -123,7 +138,8 @@ type Election struct {
 // Remedies are what a monitor may try for a standby that does not stream, in this order.
 type Remedies struct {
 	UseArchive    bool // the primary has removed WAL: run with restore_command again
-	Repair        bool // that has lasted: start a repair
+	CannotStream  bool // that has lasted: commits need not wait
+	Repair        bool // the archive lacks that WAL, too: start a repair
 	BypassArchive bool // do without restore_command, if commits wait for it
 	Restart       bool // the replay waits for WAL that will never come: have the instance restarted
 	// the primary would have let it stream for a while: commits need not wait, with sync=prefer
@@ -156,11 +172,10 @@ func Step(s State, o Observation) (State, Decision) {
 			s.PrimaryUnreachableCount)
 		s.PrimaryAcceptsCount = timing.CountIf(o.Answer.Err == nil && up.LetsStream() && !up.Delayed,
 			s.PrimaryAcceptsCount)
-		return s, Decision{Action: Remedy, Remedies: s.remedies(o.Answer, o.Interval)}
+		s = s.withArchive(o)
+		return s, Decision{Action: Remedy, Remedies: s.remedies(o)}
 	case RestartRequested:
 		s.RestartWanted = o.Answer.Upstream.Timeline
-	case RestoreResumed:
-		s.NotStreamingCount = 1
 	}
 	return s, Decision{}
 }
@@ -190,7 +205,7 @@ func stepElection(s State, o Observation) (State, Decision) {
 	s.Undecided = timing.CountIf(o.Event == ElectionFailed, s.Undecided)
 	switch o.Event {
 	case ElectionWaits:
-		s.NoPrimaryCount, s.NotStreamingCount = s.NoPrimaryCount+1, 0
+		s.NoPrimaryCount, s.NotStreamingCount, s.OutOfWALCount = s.NoPrimaryCount+1, 0, 0
 		return s.withReplay(nil), s.showAwaited(o.Interval)
 	case PrimaryExpected:
 		s.NoPrimaryCount, s.NotStreamingCount = 0, s.NotStreamingCount+1
@@ -216,7 +231,7 @@ func stepRefused(s State, o Observation) (State, Decision) {
 
 // cleared returns the state of a standby that streams again. Undecided and Restarted stay.
 func (s State) cleared() State {
-	s.NotStreaming, s.RestartWanted = false, 0
+	s.NotStreaming, s.RestartWanted, s.OutOfWALCount, s.LastSegments = false, 0, 0, 0
 	s.NoPrimaryCount, s.NotStreamingCount, s.PrimaryUnreachableCount, s.PrimaryAcceptsCount = 0, 0, 0, 0
 	return s.withReplay(nil)
 }
@@ -231,6 +246,17 @@ func (s State) withReplay(replay *wal.LSN) State {
 	default:
 		s.LastReplayLSN, s.SameReplayCount = *replay, 1
 	}
+	return s
+}
+
+// withArchive counts the consecutive monitors that have found the standby's WAL removed, and no progress although its
+// replay was free to ask the archive.
+func (s State) withArchive(o Observation) State {
+	if moved := s.SameReplayCount == 1 || o.Archive.Segments != s.LastSegments; moved {
+		s.OutOfWALCount, s.LastSegments = 0, o.Archive.Segments
+	}
+	up := o.Answer.Upstream
+	s.OutOfWALCount = timing.CountIf(up.Cause.Removed() && !up.Replaying && !o.Archive.Prevented, s.OutOfWALCount)
 	return s
 }
 
@@ -265,12 +291,24 @@ func (s State) askTimeout(interval time.Duration) time.Duration {
 	return timing.SilentPrimaryTimeout
 }
 
+// isBeyondHelp reports whether neither the primary nor the archive has the standby's next WAL: its replay has stood
+// still for a while, although it was free to ask the archive. An attempt that has taken most of that time may be the
+// first, and the archive may yet deliver.
+//
+// It proves nothing that the replay has run out of WAL once. Example: n3 catches up from the archive, and a failover
+// pauses its restore_command for some seconds.
+func (s State) isBeyondHelp(o Observation) bool {
+	stood := time.Duration(s.OutOfWALCount-1) * o.Interval
+	return hasSettled(s.OutOfWALCount, o.Interval) && o.Archive.AttemptAge <= stood/2
+}
+
 // remedies returns what to try after the primary's answer has been counted.
-func (s State) remedies(a diverge.Answer, interval time.Duration) Remedies {
-	up, settled := a.Upstream, hasSettled(s.NotStreamingCount, interval)
+func (s State) remedies(o Observation) Remedies {
+	up, interval := o.Answer.Upstream, o.Interval
+	settled := hasSettled(s.NotStreamingCount, interval)
 	r := Remedies{
-		UseArchive: up.Cause.Removed(), Repair: up.Cause.Removed() && settled, CheckRecord: settled,
-		Notice: s.notice(a, interval),
+		UseArchive: up.Cause.Removed(), CannotStream: up.Cause.Removed() && settled, Repair: s.isBeyondHelp(o),
+		CheckRecord: settled, Notice: s.notice(o),
 	}
 	if s.Health() != PrimaryAccepts {
 		return r
@@ -295,10 +333,14 @@ func (s State) remedies(a diverge.Answer, interval time.Duration) Remedies {
 
 // notice returns why the standby does not stream, once that has lasted. The primary reads these texts with
 // election.ShowsNoStreaming.
-func (s State) notice(a diverge.Answer, interval time.Duration) (why nodestatus.Notice) {
+func (s State) notice(o Observation) (why nodestatus.Notice) {
+	a, interval := o.Answer, o.Interval
 	switch up := a.Upstream; {
 	case a.Err != nil && s.hasLasted(a.Err, interval):
 		why = notStreaming(a, a.Err.Error())
+	case up.Cause.Removed() && !s.isBeyondHelp(o): // at once, since no failover explains it
+		why.Text = "does not stream: it is behind the primary's oldest WAL, and needs the archive to catch up" +
+			ocf.HelpMark + "wait; if it makes no progress, check its restore_command and its readers"
 	case a.Err != nil || !hasSettled(s.NotStreamingCount, interval):
 	case up.Refusal != "":
 		why = notStreaming(a, up.Refusal)

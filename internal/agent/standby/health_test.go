@@ -14,6 +14,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/libpq"
+	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/wal"
@@ -228,10 +229,50 @@ func TestAStuckReplayIsRestartedOncePerTimeline(t *testing.T) {
 	assert.True(t, asked(&s, time.Minute, stale, 2).Restart)
 }
 
+// removedFor plays the monitors of a minute that find the standby's WAL removed, and returns the last remedies.
+func removedFor(s *State, monitor func(n int) (replay wal.LSN, archive ArchiveUse)) (r Remedies) {
+	removed := diverge.Answer{Upstream: remote.Upstream{Refusal: "removed", Cause: query.CauseRemoved}}
+	for n := range 30 {
+		replay, archive := monitor(n)
+		r = play(s, 2*time.Second, Observation{Event: PrimaryExpected, Replay: &replay},
+			Observation{Event: PrimaryAsked, Answer: removed, Archive: archive}).Remedies
+	}
+	return r
+}
+
+func TestAStandbyIsBeyondHelpOnlyIfTheArchiveHadItsChance(t *testing.T) {
+	age := func(monitors int) ArchiveUse {
+		return ArchiveUse{AttemptAge: time.Duration(monitors) * 2 * time.Second}
+	}
+	for name, c := range map[string]struct {
+		monitor func(n int) (wal.LSN, ArchiveUse)
+		want    bool
+	}{
+		"stands":           {func(int) (wal.LSN, ArchiveUse) { return 1, ArchiveUse{} }, true},
+		"slow calls fail":  {func(n int) (wal.LSN, ArchiveUse) { return 1, age(n % 10) }, true},
+		"reaches a gap":    {func(n int) (wal.LSN, ArchiveUse) { return wal.LSN(min(n, 20)), ArchiveUse{} }, true},
+		"advances":         {func(n int) (wal.LSN, ArchiveUse) { return wal.LSN(n / 5), ArchiveUse{} }, false},
+		"advances again":   {func(n int) (wal.LSN, ArchiveUse) { return wal.LSN(n / 29), ArchiveUse{} }, false},
+		"reads ahead":      {func(n int) (wal.LSN, ArchiveUse) { return 1, ArchiveUse{Segments: n / 5} }, false},
+		"first call":       {func(n int) (wal.LSN, ArchiveUse) { return 1, age(n) }, false},
+		"prevented":        {func(int) (wal.LSN, ArchiveUse) { return 1, ArchiveUse{Prevented: true} }, false},
+		"lately prevented": {func(n int) (wal.LSN, ArchiveUse) { return 1, ArchiveUse{Prevented: n < 25} }, false},
+	} {
+		r := removedFor(&State{NotStreaming: true}, c.monitor)
+		assert.Equal(t, c.want, r.Repair, name)
+		assert.Equal(t, c.want, r.Notice.Code == nodereport.WALRemoved, name)
+		assert.True(t, election.ShowsNoStreaming(r.Notice.Text), name)
+		assert.True(t, r.UseArchive && r.CannotStream, name)
+	}
+}
+
 func TestRemovedWALIsRepairedOnlyAfterAWhile(t *testing.T) {
 	removed := diverge.Answer{Upstream: remote.Upstream{Refusal: "removed", Cause: query.CauseRemoved}}
 	s := State{NotStreaming: true}
-	assert.Equal(t, Remedies{UseArchive: true}, asked(&s, time.Minute, removed, 0))
+	for range 3 {
+		asked(&s, time.Minute, noAnswer, 0)
+	}
+	assert.False(t, asked(&s, time.Minute, removed, 0).Repair)
 	assert.True(t, asked(&s, time.Minute, removed, 0).Repair)
 }
 
@@ -273,7 +314,7 @@ func TestThePrimaryCanReadWhyAStandbyDoesNotStream(t *testing.T) {
 		"no obstacle":  {accepted, true},
 		"replays only": {diverge.Answer{Upstream: remote.Upstream{Replaying: true}}, false},
 	} {
-		text := State{NotStreamingCount: 100}.notice(c.answer, time.Minute).Text
+		text := State{NotStreamingCount: 100}.notice(Observation{Answer: c.answer, Interval: time.Minute}).Text
 		require.NotEmpty(t, text, name)
 		assert.Equal(t, c.lasts, election.ShowsNoStreaming(text), name)
 	}

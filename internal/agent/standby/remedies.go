@@ -57,20 +57,16 @@ func (sb *Monitor) showOldPrimary(ctx context.Context, a diverge.Answer) bool {
 
 // tryRemedies tries the remedies that may get the standby to stream.
 func (sb *Monitor) tryRemedies(ctx context.Context, a diverge.Answer, r Remedies) error {
-	// A paused standby looks as if the archive had nothing more for it. Example: n3 catches up from the archive, and a
-	// switchover pauses it. A repair would clone n3 needlessly, so the time until a repair begins again.
-	if r.UseArchive && sb.Server.MayRestoreBePaused() {
-		sb.Server.ResumeRestore()
-		sb.step(Observation{Event: RestoreResumed})
-		return nil
-	}
 	if r.UseArchive {
+		sb.Server.ResumeRestore()
 		if err := sb.useArchive(ctx); err != nil {
 			return err
 		}
 	}
-	if r.Repair {
+	if r.CannotStream {
 		sb.List.NoteCannotStream(ctx)
+	}
+	if r.Repair {
 		sb.Divergence.RepairLost(ctx)
 	}
 	if r.BypassArchive {

@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
-	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/standby"
 	"pgsqlms/internal/agent/system"
 )
@@ -32,14 +31,4 @@ func TestRestoreIsPausedOnlyIfCommitsWaitForTheStandby(t *testing.T) {
 		require.NoError(t, b.Standby.TryRemedies(t.Context(), standby.Remedies{BypassArchive: true}))
 		assert.Equal(t, paused, b.Server.MayRestoreBePaused(), rule)
 	}
-}
-
-func TestAPausedStandbyTriesTheArchiveBeforeARepair(t *testing.T) {
-	b, _ := agenttest.WithoutServer(t)
-	b.Conf.PauseRestoreCommand = true
-	b.Server.PauseRestore()
-	b.Remember(func(m *assembly.ActionState) { m.NotStreaming, m.NotStreamingCount = true, 100 })
-	require.NoError(t, b.Standby.TryRemedies(t.Context(), standby.Remedies{UseArchive: true, Repair: true}))
-	assert.False(t, b.Server.MayRestoreBePaused())
-	assert.Equal(t, 1, b.Remembered().NotStreamingCount, "the time until a repair begins again")
 }

@@ -21,6 +21,9 @@ type State struct {
 	NotStreamingCount int     `json:"mute,omitempty"`
 	LastReplayLSN     wal.LSN `json:"stood,omitempty"`  // its replay position then
 	SameReplayCount   int     `json:"stands,omitempty"` // the replay position was the same
+	// the primary had removed its next WAL, and the archive has delivered none; see withArchive
+	OutOfWALCount int `json:"outOfWAL,omitempty"`
+	LastSegments  int `json:"segments,omitempty"` // ArchiveUse.Segments then
 	// no server at the primary's address let the standby in
 	PrimaryUnreachableCount int `json:"silent,omitempty"`
 	PrimaryAcceptsCount     int `json:"willing,omitempty"` // the primary would have let the standby stream

@@ -123,6 +123,7 @@ type Postmaster interface {
 // Recovery covers a standby's replay, its WAL receiver and its promotion.
 type Recovery interface {
 	ClearReplay(ctx context.Context, clientsWait func() bool) (ended int, err error)
+	CompleteSegments() (int, error)
 	HaltReceiver(ctx context.Context) (halted bool, err error)
 	Promote(ctx context.Context) error
 	PromotedByFiles(ctx context.Context, before wal.Timeline) (bool, error)
@@ -135,6 +136,7 @@ type Recovery interface {
 	Replaying() (file string, err error)
 	RestartReceiver(ctx context.Context) (bool, error)
 	RestoreHangs(patience time.Duration) string
+	RestoreRunsFor() time.Duration
 	Restoring(lately time.Duration) (yes bool)
 	ResumeReceiver() error
 	IsStandbyByFiles(ctx context.Context) (bool, error)

@@ -311,10 +311,10 @@ func rejoinCases(t *testing.T) map[string]rejoinCase {
 		f.Upstream.Refusal, f.Upstream.Cause = walRemoved, query.CauseRemoved
 	})
 	standby("archive-replaying", rejoinOptions{}, func(f *assess.Facts) {
-		f.Restore, f.Asked.Replaying, f.Asked.Refusal, f.Asked.Cause = "cp /archive/%f %p", true, walRemoved,
-			query.CauseRemoved
+		f.Restore, f.Asked.Refusal, f.Asked.Cause = "cp /archive/%f %p", walRemoved, query.CauseRemoved
 	})
 	standby("archive-lost", rejoinOptions{}, func(f *assess.Facts) {
+		f.AwaitsWAL = true
 		f.Restore, f.Asked.Refusal, f.Asked.Cause = "cp /archive/%f %p", walRemoved, query.CauseRemoved
 	})
 	standby("alone-clone", rejoinOptions{clone: true}, func(f *assess.Facts) { f.AskedErr = operatortest.ErrSlow })

@@ -29,6 +29,24 @@ func (d *Dir) Restoring(lately time.Duration) (yes bool) {
 	return yes
 }
 
+// CompleteSegments returns the number of segments that have a mark in archive_status. A standby marks each one that it
+// has restored or received, whatever archive_mode says (KeepFileRestoredFromArchive in xlogarchive.c). The files in
+// pg_wal would not tell, since a restored segment may replace a recycled one.
+func (d *Dir) CompleteSegments() (int, error) {
+	segments := map[string]bool{}
+	err := d.AsUser(func() error {
+		marks, err := os.ReadDir(d.Path("pg_wal/archive_status"))
+		for _, mark := range marks {
+			name, _, _ := strings.Cut(mark.Name(), ".")
+			if _, notSegment := wal.TimelineOfSegment(name); notSegment == nil {
+				segments[name] = true
+			}
+		}
+		return err
+	})
+	return len(segments), err
+}
+
 // MissingSegment returns the start of a segment that is only in RECOVERYXLOG, or zero. The server may have removed its
 // own file of that segment.
 func (d *Dir) MissingSegment(ctx context.Context, c ControlData) (start wal.LSN) {

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
 
 	"pgsqlms/internal/pg/textparse"
 )
@@ -18,6 +19,7 @@ type Recovery struct {
 	// Receiver is set if a WAL receiver runs, which is started only at the end of the local WAL. Streams is set if that
 	// has been sent WAL, and has not come to the end of the timeline.
 	Receiver, Streams bool
+	ReceiverAge       time.Duration
 	// BytesRead is how much the startup process has read, of WAL and of data files; zero if the kernel does not say.
 	BytesRead uint64
 }
@@ -34,7 +36,7 @@ func (t *Table) Recovery() (Recovery, error) {
 		r.Waits = (status.state == 'S' || status.stopped()) && waitsForEvents(base)
 	}
 	if r.Receiver {
-		r.Streams = t.streams(found.receiver)
+		r.Streams, r.ReceiverAge = t.streams(found.receiver), t.RunsFor(found.receiver)
 	}
 	_ = t.inspect(func() bool { r.BytesRead = bytesRead(base); return r.BytesRead > 0 })
 	return r, nil

@@ -228,13 +228,24 @@ func (t *Table) EndSlotSync(w Worker) error { return t.Signal(syscall.SIGTERM, w
 
 // RunsWithout returns the postmaster's uptime if its command line sets the named setting to empty; otherwise 0.
 func (t *Table) RunsWithout(name string) time.Duration {
+	if value, postmaster := t.StartedWith(name); postmaster != 0 && value == "" {
+		return t.RunsFor(postmaster)
+	}
+	return 0
+}
+
+// StartedWith returns the value that the postmaster's command line gives the named setting, and the postmaster's
+// process ID. That is zero if there is no such value.
+func (t *Table) StartedWith(name string) (value string, postmaster int) {
 	found, err := t.Processes()
 	if err != nil || found.Postmaster == 0 {
-		return 0
+		return "", 0
 	}
-	text, err := safefile.Read(filepath.Join(t.proc, strconv.Itoa(found.Postmaster), "cmdline"), safefile.MaxLarge)
-	if err != nil || !slices.Contains(strings.Split(string(text), "\x00"), name+"=") {
-		return 0
+	text, _ := safefile.Read(filepath.Join(t.proc, strconv.Itoa(found.Postmaster), "cmdline"), safefile.MaxLarge)
+	for _, argument := range slices.Backward(strings.Split(string(text), "\x00")) {
+		if value, sets := strings.CutPrefix(argument, name+"="); sets {
+			return value, found.Postmaster
+		}
 	}
-	return t.RunsFor(found.Postmaster)
+	return "", 0
 }

@@ -320,4 +320,8 @@ func (i *instance) EndSender(worker pg.Worker) error {
 func (i *instance) EndPrograms(pg.Worker, bool) error { return nil }
 func (i *instance) EndSlotSync(pg.Worker) error       { return nil }
 func (i *instance) RestoreHangs(time.Duration) string { return "" }
+
+func (i *instance) CompleteSegments() (int, error) { return 0, nil }
+
+func (i *instance) RestoreRunsFor() time.Duration { return 0 }
 func (i *instance) Restoring(time.Duration) bool      { return false }

@@ -108,7 +108,7 @@ func (j *checker) repair() {
 func (j *checker) findProblem() {
 	s := j.Upstream
 	refusal := cmp.Or(s.Refusal, j.Asked.Refusal)
-	removed := s.Cause.Removed() || j.Asked.Cause.Removed()
+	removed := j.isWALRemoved()
 	switch {
 	case j.DataDirState.Filled:
 		j.Problem, j.Way, j.Lost =
@@ -198,7 +198,7 @@ func (j *checker) archiveMayHelp(refusal string) bool {
 		return false
 	case j.Stopped():
 		todo = diagnosis.Cleanup(j.Resource.Name, j.Node) + " starts it"
-	case j.Local.OK() && j.Asked.Replaying, j.IsClosed() && !j.AwaitsWAL:
+	case (j.Local.OK() || j.IsClosed()) && !j.AwaitsWAL:
 		todo = "wait for its replay (pgsqlms status)"
 	default:
 		return false

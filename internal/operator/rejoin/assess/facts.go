@@ -44,7 +44,7 @@ type Facts struct {
 	End             wal.Position // the end of WAL of a stopped or closed instance; zero if unknown
 	EndErr          error        // why End may be too early
 	EndsEarly       bool         // its replay would end before the minimum recovery point
-	AwaitsWAL       bool         // a closed standby has replayed all that its archive has
+	AwaitsWAL       bool         // a running standby has replayed all that its archive has; see awaitsWAL
 
 	From         pg.Conninfo // how the primary is reached
 	FromErr      error
@@ -84,24 +84,13 @@ func Gather(ctx context.Context, found survey.Survey) Facts {
 		return f
 	}
 	f.askSource(ctx, i, f.ReadWAL(ctx, Queries{i}))
-	f.AwaitsWAL = f.IsClosed() && f.Restore != "" && awaitsWAL(ctx, i)
 	if streams, _ := f.Streams(); f.Local.OK() && f.Local.Report.InRecovery && !streams {
 		f.Asked, f.AskedErr = survey.QueryFor(ctx, SourceWait, i, (*pg.Instance).AskPrimary)
 	}
-	return f
-}
-
-// awaitsWAL reports whether the replay of a standby has come to the end of the WAL that it can get without a primary.
-func awaitsWAL(ctx context.Context, i survey.Instance) bool {
-	const delay = "recovery_min_apply_delay" // for which the startup process waits as it does for WAL
-	r, err := survey.Look(ctx, i, (*pg.Instance).Recovery)
-	if err != nil || r.Receiver || !r.Waits {
-		return r.Receiver
+	if f.isWALRemoved() && f.Restore != "" && (f.Local.OK() || f.IsClosed()) {
+		f.AwaitsWAL = f.awaitsWAL(ctx, i)
 	}
-	ctx, cancel := command.WithTimeout(ctx, dataWait)
-	defer cancel()
-	settings, err := Queries{i}.RejoinSettings(ctx, delay)
-	return err == nil && settings[delay] == "0"
+	return f
 }
 
 // SourceNode returns the one promoted node, from which the data come, or "" if there is none. It excludes a node that
