@@ -67,9 +67,21 @@ func TestRealPromotionDoesNotWaitForReadersThatReconnect(t *testing.T) {
 	for range 3 {
 		a.ReadAgainAndAgain(t, agenttest.LockConflict.Read)
 	}
-	primary.SQL(t, strings.Repeat("BEGIN; TRUNCATE t; COMMIT;", 150))
+	primary.SQL(t, strings.Repeat("BEGIN; TRUNCATE t; INSERT INTO t SELECT generate_series(1, 5000); COMMIT;", 100))
 	primary.Down(t, pg.Fast)
 	promotesInTime(a, t)
+}
+
+// The conflict lasts, because the lock belongs to a session of this program.
+func TestRealAReaderThatReconnectsIsEndedAgain(t *testing.T) {
+	primary, a := agenttest.StreamingPair(t, "")
+	own := agenttest.LockConflict
+	own.Read = "SET application_name = pgsqlms; " + own.Read
+	a.Block(t, primary, own)
+	a.ReadAgainAndAgain(t, "BEGIN")
+	ended, err := a.DB.ClearReplay(t.Context(), func() bool { return true })
+	require.NoError(t, err)
+	assert.Greater(t, ended, 1)
 }
 
 func TestRealPromotionDoesNotWaitForReadersThatKeepTheAgentOut(t *testing.T) {

@@ -324,4 +324,4 @@ func (i *instance) RestoreHangs(time.Duration) string { return "" }
 func (i *instance) CompleteSegments() (int, error) { return 0, nil }
 
 func (i *instance) RestoreRunsFor() time.Duration { return 0 }
-func (i *instance) Restoring(time.Duration) bool      { return false }
+func (i *instance) Restoring(time.Duration) bool  { return false }
