@@ -352,7 +352,8 @@ func (s State) notice(o Observation) (why nodestatus.Notice) {
 		why.Text = "does not stream yet: it replays the WAL that it was started with"
 	case s.PrimaryAcceptsCount == 1: // the obstacle has just gone, and the standby may be connecting
 	default:
-		why.Text = "does not stream, though the primary would let it"
+		why.Text = "does not stream, though the primary would let it" + ocf.HelpMark +
+			"wait while it replays its own WAL and the archive's; otherwise check its readers and PostgreSQL's log"
 	}
 	return why
 }

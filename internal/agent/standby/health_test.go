@@ -15,6 +15,7 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/libpq"
 	"pgsqlms/internal/nodereport"
+	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/wal"
@@ -264,6 +265,15 @@ func TestAStandbyIsBeyondHelpOnlyIfTheArchiveHadItsChance(t *testing.T) {
 		assert.True(t, election.ShowsNoStreaming(r.Notice.Text), name)
 		assert.True(t, r.UseArchive && r.CannotStream, name)
 	}
+}
+
+// PostgreSQL prefers the archive, even for the WAL that the primary still has. Without a remedy of the agent's, status
+// would suggest a rejoin.
+func TestTheEndOfACatchUpHasItsOwnRemedy(t *testing.T) {
+	s := State{NotStreaming: true}
+	removedFor(&s, func(n int) (wal.LSN, ArchiveUse) { return wal.LSN(n), ArchiveUse{} })
+	asked(&s, 2*time.Second, accepted, 100)
+	assert.Contains(t, asked(&s, 2*time.Second, accepted, 101).Notice.Text, ocf.HelpMark+"wait")
 }
 
 func TestRemovedWALIsRepairedOnlyAfterAWhile(t *testing.T) {
