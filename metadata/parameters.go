@@ -293,7 +293,8 @@ var parameters = []Parameter{
 		Short: "On every node, keep WAL for standbys that are away",
 		Long: "With `true`, each node has a physical replication slot for every other node that has streamed, and " +
 			"advances the slot as that node receives WAL. So a standby that was away can still get the WAL that it " +
-			"needs, even after a failover. The slots of a node that has left the cluster are dropped.",
+			"needs, even after a failover. The slots of a node that has left the cluster are dropped. With " +
+			"`archive_mode=on`, each standby has one more slot, which keeps the WAL that the archive lacks.",
 		Limits: []string{
 			"`max_slot_wal_keep_size` limits the WAL that is kept. Without that setting, and before PostgreSQL 13, " +
 				"no slot is made.",

@@ -80,10 +80,12 @@ var warnings = []Warning{
 			"again if it is still needed"},
 	{[]string{"this node's standby is not repaired automatically"},
 		"The line says why. [Repair the standby yourself](recovery.md#rejoin-a-diverged-node)"},
-	{[]string{"the archive lacks WAL from ..."},
-		"The last primary had not archived that WAL, and the new primary has removed it since. Take a new backup. If " +
-			"the old primary comes back diverged, `pgsqlms rejoin` on that node archives the WAL that the node still " +
-			"has"},
+	{[]string{"the archive has a gap from ..."},
+		"The new primary does not have WAL that the last one may not have archived. A node that has it archives it. " +
+			"If `pgsqlms status` keeps reporting [the gap](backups.md#a-gap-in-the-archive), take a new backup"},
+	{[]string{"the WAL that this node has not archived is not kept"},
+		"Repair the cause that the line names, such as a full disk. The standby's monitor tries again, and " +
+			"`pgsqlms status` reports a gap if one results"},
 	{[]string{"a restore from a backup before timeline ... may end at a skipped timeline number"},
 		"The archive may lack [the history file of a skipped number](backups.md#skipped-timeline-numbers). Repair " +
 			"the cause that the line names; the primary keeps trying"},

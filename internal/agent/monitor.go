@@ -159,6 +159,9 @@ func (a *agent) monitorRole(ctx context.Context, status query.Status) (ocf.ExitC
 	}
 	if status.Closed == datadir.NotClosed {
 		a.Consumers.MonitorStandby(ctx, status)
+		if status.Streams() && a.Receiver.State() == hold.Streaming && !a.Storage.IsStalled() {
+			a.Archive.Monitor(ctx, status)
+		}
 	}
 	a.SelfTest.Monitor(ctx, status, a.Nodes.Last())
 	return ocf.Success, nil
@@ -189,7 +192,7 @@ func (a *agent) monitorPrimary(ctx context.Context, status query.Status) (ocf.Ex
 		a.Status.PublishVersion(ctx)
 		a.Restarts.Monitor(ctx)
 		a.Upstream.Monitor(ctx, status)
-		a.Archive.Monitor(ctx, status.Current.Timeline)
+		a.Archive.Monitor(ctx, status)
 		a.Slots.MonitorPrimary(ctx, status)
 		a.Divergence.HastenCheckpoint(ctx, status.Current.Timeline)
 		a.SelfTest.Monitor(ctx, status, a.Nodes.Last())

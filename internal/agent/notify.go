@@ -116,8 +116,10 @@ func (a *agent) beforeDemote(ctx context.Context) error {
 
 // prepareShutdown shortens the shutdown of a primary that is to be demoted: it writes the dirty buffers, and
 // disconnects stalled standbys. A slow checkpoint is repeated while half of the action's time is left and another node
-// is to be promoted. Only a switchover also lets the archiver catch up: a primary that is stopped next may have failed,
-// and its clients may be waiting already.
+// is to be promoted.
+//
+// In a switchover the archiver is paused, so that the shutdown does not wait for it: the next primary archives the
+// rest. A primary that is stopped next may stay away, and so archives what it can.
 func (a *agent) prepareShutdown(ctx context.Context) error {
 	if !slices.Contains(a.Req.Notify.Demote, a.Req.Node()) || a.Storage.HasHung() {
 		return nil
@@ -128,14 +130,17 @@ func (a *agent) prepareShutdown(ctx context.Context) error {
 		return nil
 	}
 	defer conn.Close()
+	if a.Req.MovesOnlyPrimary() {
+		if err := a.DB.PauseArchiver(); err != nil {
+			a.Log.Infof("the shutdown may have to wait for archive_command: %v", err)
+		}
+	}
 	failpoint.Hit("notify-checkpoint")
 	again := func() bool { return time.Until(a.Req.Deadline) >= a.Req.Timeout/2 && a.Req.HasSuccessor() }
 	if err := server.CheckpointRepeatedly(ctx, conn, again); err != nil {
 		return err
 	}
-	disconnected := a.Server.DisconnectStalledStandbys(ctx)
-	waited := a.Req.MovesOnlyPrimary() && again() && a.Archive.AwaitArchiver(ctx, conn)
-	if disconnected || waited {
+	if a.Server.DisconnectStalledStandbys(ctx) {
 		return server.CheckpointRepeatedly(ctx, conn, again) // clients have written meanwhile
 	}
 	return nil

@@ -10,22 +10,19 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/pg"
 )
 
-func TestRealSwitchoverAwaitsTheArchiver(t *testing.T) {
-	a := agenttest.RealAgent(t, "archive_mode = on\n"+
-		"archive_command = 'while test -e hold; do sleep 0.1; done; case %f in *.*) ;; *) sleep 1; esac'\n")
+func TestRealSwitchoverDoesNotWaitForTheArchiver(t *testing.T) {
+	a := agenttest.RealAgent(t, "archive_mode = on\narchive_command = 'echo %f >>archived'\n")
 	a.Promoted(t)
-	isBehindAfterNotification := func() string {
-		agenttest.NextAction(a.Agent, "notify", "master_uname=b", "demote_uname=b", "promote_uname=a")
-		require.NoError(t, actionsOn(a.Parts).prepareShutdown(t.Context()))
-		return a.SQL(t, "SELECT count(*) > 0 FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'")
-	}
-	hold := filepath.Join(a.Conf.DataDir, "hold")
-	require.NoError(t, os.WriteFile(hold, nil, 0o644))
-	a.SQL(t, "CREATE TABLE written (); SELECT pg_switch_wal()")
-	require.Equal(t, "t", isBehindAfterNotification(), "an archive that hangs does not hold the demotion up")
-
-	require.NoError(t, os.Remove(hold))
-	require.Equal(t, "f", isBehindAfterNotification())
+	a.AwaitSQL(t, "SELECT archived_count > 0 FROM pg_stat_archiver", "t")
+	agenttest.NextAction(a.Agent, "notify", "master_uname=b", "demote_uname=b", "promote_uname=a")
+	require.NoError(t, actionsOn(a.Parts).prepareShutdown(t.Context()))
+	last := a.SegmentNow(t)
+	a.Down(t, pg.Fast)
+	archived, err := os.ReadFile(filepath.Join(a.Conf.DataDir, "archived"))
+	require.NoError(t, err)
+	require.NotContains(t, string(archived), last)
+	require.FileExists(t, filepath.Join(a.Conf.DataDir, "pg_wal/archive_status", last+".ready"))
 }

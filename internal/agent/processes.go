@@ -59,6 +59,12 @@ func processes() []process {
 			run:     func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Archive.Backfill(ctx) },
 		},
 		{
+			name:    background.ArchiveKept,
+			lock:    func(a *assembly.Parts) string { return a.Dir.Path(archive.KeptLockSuffix) },
+			timeout: archive.BackfillTimeout,
+			run:     func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Archive.ArchiveKept(ctx) },
+		},
+		{
 			name:    background.TryOutsiders,
 			lock:    func(a *assembly.Parts) string { return a.Dir.Path(outsider.LockSuffix) },
 			timeout: outsider.TrialTimeout,

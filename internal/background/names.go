@@ -15,6 +15,7 @@ const (
 	FollowNewPrimary Name = "follow-new-primary"
 	AwaitReplay      Name = "await-replay"
 	BackfillArchive  Name = "archive-left-wal"
+	ArchiveKept      Name = "archive-kept-wal"
 	TryOutsiders     Name = "try-outsider-wal"
 	LookUpNames      Name = "look-up-names"
 	RestartPrimary   Name = "restart-primary"

@@ -193,10 +193,6 @@ func RestartAttribute(resource string) string { return "restart-" + resource }
 // checkpoint. It is set for the rejoin's own node, and its value is the timeline that the checkpoint must be on.
 func CheckpointAttribute(resource string) string { return "checkpoint-" + resource }
 
-// ArchiveGapAttribute returns the name of the private node attribute in which a primary reports WAL that the archive
-// may lack (see `pgsqlms check`): the first missing file, and the first one after the gap.
-func ArchiveGapAttribute(resource string) string { return "archive-gap-" + resource }
-
 // ScoreAttribute returns the name of the node attribute that holds a resource's promotion score. It is the same in
 // every version of Pacemaker.
 func ScoreAttribute(resource string) string { return "master-" + resource }

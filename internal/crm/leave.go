@@ -88,8 +88,9 @@ func (c CIB) DeletionOf(r Resource) (d Deletion) {
 		}
 	}
 	for _, e := range c.root.FindElements("./configuration/crm_config//nvpair") {
-		if name := attr(e, "name"); name == PropertyName(r.Name) || name == AdoptionsProperty(r.Name) ||
-			strings.HasPrefix(name, RepairsProperty(r.Name, "")) {
+		name := attr(e, "name")
+		if _, isGap := archiveGapNamed(name, r.Name); isGap || name == PropertyName(r.Name) ||
+			name == AdoptionsProperty(r.Name) || strings.HasPrefix(name, RepairsProperty(r.Name, "")) {
 			d.ids = append(d.ids, attr(e, "id"))
 		}
 	}

@@ -351,7 +351,7 @@ var examples = map[diagnosis.Code]func(*cluster){
 	},
 	"target-without-score": func(f *cluster) { f.scored("0") },
 
-	diagnosis.ArchivingStuck: func(f *cluster) {
+	"archiving-stuck": func(f *cluster) {
 		f.report("n1", func(r *query.Report) {
 			r.Backlog = probe.Answered(query.Backlog{Files: 3, Since: time.Minute})
 		})
@@ -361,14 +361,18 @@ var examples = map[diagnosis.Code]func(*cluster){
 			r.Backlog = probe.Answered(query.Backlog{Files: 3, Since: time.Hour, Fails: true})
 		})
 	},
-	diagnosis.UnarchivedNotKept: func(f *cluster) {
+	"unarchived-not-kept": func(f *cluster) {
 		f.report("n1", func(r *query.Report) {
 			r.Backlog = probe.Answered(query.Backlog{Files: 9, Fails: true, Oldest: "000000020000000000000017"})
 		})
-		f.waits("n3", query.Waits{KeepsFrom: probe.Answered("00000002000000000000001A")})
+	},
+	diagnosis.UnarchivedNotOnTarget: func(f *cluster) {
+		f.report("n1", func(r *query.Report) {
+			r.Backlog = probe.Answered(query.Backlog{Fails: true, Library: true, Oldest: "000000020000000000000017"})
+		})
 	},
 	"archive-gap": func(f *cluster) {
-		f.ArchiveGaps = probe.Answered(map[string]string{"n1": "000000020000000000000017 00000002000000000000001A"})
+		f.CIB.Properties["pgsqlms.archive-gap-2-pgsqld"] = "000000010000000000000017 00000002000000000000001A"
 	},
 	"streamed-archive-only": (*cluster).onlyStreamsToBarman,
 	"streamed-archive-gap": func(f *cluster) {
@@ -379,20 +383,19 @@ var examples = map[diagnosis.Code]func(*cluster){
 	"restore-slow":       func(f *cluster) { f.waits(f.Node, query.Waits{RestoreTime: probe.Answered(time.Hour)}) },
 	"query-holds-replay": func(f *cluster) { f.waits("n3", query.Waits{Queries: []query.Session{{PID: 7}}}) },
 
-	"node-name-unknown":   func(f *cluster) { f.NodeErr = errSilent },
-	"cib-unknown":         func(f *cluster) { f.LiveCIBErr = errSilent },
-	"corosync-unknown":    func(f *cluster) { f.Corosync = probe.Failed[crm.Quorum](errSilent) },
-	"archive-gap-unknown": func(f *cluster) { f.ArchiveGaps = probe.Failed[map[string]string](errSilent) },
-	"diverged-unknown":    func(f *cluster) { f.DivergedErr = errSilent },
+	"node-name-unknown": func(f *cluster) { f.NodeErr = errSilent },
+	"cib-unknown":       func(f *cluster) { f.LiveCIBErr = errSilent },
+	"corosync-unknown":  func(f *cluster) { f.Corosync = probe.Failed[crm.Quorum](errSilent) },
+	"diverged-unknown":  func(f *cluster) { f.DivergedErr = errSilent },
 	"synchronous-unknown": func(f *cluster) {
 		f.report("n1", func(r *query.Report) { r.SynchronousStandbyNames = "ANY (" })
 	},
 	"votes-unknown":      func(f *cluster) { f.Votes = probe.Failed[map[string]string](errSilent) },
 	"next-start-unknown": func(f *cluster) { f.Next = probe.Failed[map[string]pg.NextStart](errSilent) },
-	diagnosis.BacklogUnknown: func(f *cluster) {
+	"backlog-unknown": func(f *cluster) {
 		f.report("n1", func(r *query.Report) { r.Backlog = probe.Failed[query.Backlog](errSilent) })
 	},
-	"waits-unknown": func(f *cluster) { f.waits("n3", query.Waits{KeepsFrom: probe.Failed[string](errSilent)}) },
+	"waits-unknown": func(f *cluster) { f.waits("n3", query.Waits{RestoreTime: probe.Failed[time.Duration](errSilent)}) },
 
 	"remote-node": func(f *cluster) {
 		f.State.Nodes = append(f.State.Nodes, crm.Node{Name: "far", Online: true, Remote: true})

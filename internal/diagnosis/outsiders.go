@@ -4,11 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"pgsqlms/internal/console"
-	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/shell"
@@ -20,7 +18,7 @@ import (
 // receiver that does not read, and queries on a standby.
 
 const (
-	// archiveBehind is how long a file may wait for archive_command before a shutdown is expected to wait for it, too.
+	// archiveBehind is how long a file may wait for archive_command before the archiver counts as stuck.
 	archiveBehind = 10 * time.Second
 
 	// archiveLate is longer than any burst of writes. WAL that has waited this long is missing from a restore, and
@@ -29,32 +27,23 @@ const (
 )
 
 const (
-	// ArchivingStuck is the code of an archiver for which a shutdown would wait.
-	ArchivingStuck Code = "archiving-stuck"
-
-	// UnarchivedNotKept is the code of a standby that lacks WAL which the primary has not archived.
-	UnarchivedNotKept Code = "unarchived-not-kept"
+	// UnarchivedNotOnTarget is the code of a standby whose promotion would leave a gap in the archive.
+	UnarchivedNotOnTarget Code = "unarchived-not-on-target"
 
 	ArchivingFails Code = "archiving-fails"
 )
 
 var outsiderConditions = []Condition{
-	{Code: ArchivingStuck, Check: "archiving", Level: LevelWarning, Shown: InStatus | InCheck, Blocks: BlocksMoveFrom,
-		OfNode: func(d *Diagnosis, v *Node) []Case { return archiving(d, v, false) }},
+	{Code: "archiving-stuck", Check: "archiving", Level: LevelWarning, Shown: InStatus | InCheck,
+		Blocks: WarnsSwitchover, OfNode: func(d *Diagnosis, v *Node) []Case { return archiving(d, v, false) }},
 	{Code: ArchivingFails, Check: "archiving", Level: LevelWarning, Shown: InStatus | InCheck, Blocks: WarnsSwitchover,
 		OfNode: func(d *Diagnosis, v *Node) []Case { return archiving(d, v, true) }},
-	{Code: UnarchivedNotKept, Check: "archiving", Level: LevelWarning, Shown: InCheck, Blocks: BlocksMoveTo,
-		OfNode: unarchivedNotKept},
+	{Code: "unarchived-not-kept", Check: "archiving", Level: LevelWarning, Shown: InStatus | InCheck | InAlerts,
+		Blocks: WarnsSwitchover, OfNode: unarchivedNotKept},
+	{Code: UnarchivedNotOnTarget, Check: "archiving", Level: LevelWarning, Blocks: BlocksMoveTo,
+		OfNode: unarchivedNotOnTarget},
 	{Code: "archive-gap", Check: "archiving", Level: LevelWarning, Shown: InStatus | InCheck | InAlerts,
-		OfNode: func(d *Diagnosis, v *Node) []Case {
-			gaps, err := d.ArchiveGaps.Get()
-			from, to, _ := strings.Cut(gaps[v.Name], " ")
-			return ReportIf(err == nil && gaps[v.Name] != "", "the archive lacks WAL from "+from+" to before "+to+
-				", which the last primary had not archived",
-				"no gap: no restore from an older backup gets past it",
-				"take a new backup; after one from a standby also: attrd_updater -p -D -n "+
-					shell.Word(crm.ArchiveGapAttribute(d.Resource.Name))+" -N "+shell.Word(v.Name))
-		}},
+		Find: archiveGaps},
 	{Code: "streamed-archive-gap", Check: "archiving", Level: LevelWarning, Shown: InStatus | InCheck | InAlerts,
 		Find: func(d *Diagnosis) []Case { return streamedArchive(d, true) }},
 	{Code: "streamed-archive-only", Check: "archiving", Level: LevelWarning, Shown: InCheck,
@@ -109,17 +98,17 @@ var outsiderConditions = []Condition{
 		}},
 }
 
-// archiving reports WAL that the primary has not archived yet. fails selects a failing archiver, which a shutdown
-// abandons, or a hanging one, for which a shutdown waits.
+// archiving reports WAL that the primary has not archived yet. fails selects a failing archiver, or a hanging one.
 func archiving(d *Diagnosis, v *Node, fails bool) []Case {
 	if v.Name != d.Primary || v.report == nil {
 		return nil
 	}
 	b, err := v.report.Backlog.Get()
-	if err != nil || b.Fails != fails || b.Files == 0 || b.Since <= archiveBehind {
+	if err != nil || b.Fails != fails || b.Files == 0 || b.Since <= archiveBehind && (!fails || b.Age <= archiveLate) {
 		return nil
 	}
-	text := fmt.Sprintf("%s not archived, the first for %s", console.Plural(b.Files, "file"), console.Duration(b.Since))
+	waited := max(b.Since, b.Age)
+	text := fmt.Sprintf("%s not archived, the first for %s", console.Plural(b.Files, "file"), console.Duration(waited))
 	todo := "read PostgreSQL's log on " + v.Name + ", and check with ps there what hangs below its archiver"
 	switch {
 	case b.Empty:
@@ -128,10 +117,8 @@ func archiving(d *Diagnosis, v *Node, fails bool) []Case {
 	case fails:
 		text += ": archive_command fails"
 	}
-	found := Report(text, "all WAL archived: a shutdown waits for it, and if this node is lost, the archive may lack "+
-		"what no standby has kept",
-		todo)
-	if b.Since > archiveLate {
+	found := Report(text, "all WAL archived: no restore has it until then, and it fills the disks", todo)
+	if waited > archiveLate {
 		found[0].Level = LevelError
 	}
 	return found
@@ -168,33 +155,69 @@ func streamedArchive(d *Diagnosis, hasSkipped bool) (found []Case) {
 	return found
 }
 
-// unarchivedNotKept reports a standby whose promotion would leave a gap in the archive: it cannot archive WAL that it
-// lacks, and the old primary removes that WAL once it is a standby. An archiver that keeps up finishes its files during
-// the shutdown.
-func unarchivedNotKept(d *Diagnosis, v *Node) []Case {
-	if v.Role != RoleStandby || d.upstream == nil {
-		return nil
+// heldUp returns the primary's backlog, and whether segments wait for an archive that fails or hangs.
+func heldUp(d *Diagnosis) (b query.Backlog, yes bool) {
+	if d.upstream == nil {
+		return b, false
 	}
-	b, err := d.upstream.Backlog.Get()
-	if err != nil || b.Oldest == "" || !b.Fails && b.Since <= archiveBehind {
-		return nil
-	}
-	found := fmt.Sprintf("%s has not archived WAL from %s on, and ", d.Primary, b.Oldest)
-	expected := "all WAL that is not archived also on " + v.Name +
-		": otherwise its promotion leaves a gap in the archive"
-	todo := "repair archiving on " + d.Primary +
-		" (PostgreSQL's log there says what fails), and wait until the archive has caught up"
-	from, err := keepsFrom(d, v.Name)
-	if err != nil {
-		return Report(found+"whether "+v.Name+" has that WAL is not known: "+console.FirstLine(err), expected, todo)
-	}
-	return ReportIf(query.LacksSegment(from, b.Oldest), found+v.Name+" has WAL only from "+from+" on", expected, todo)
+	b, err := d.upstream.Backlog.Get() // another condition reports the error
+	return b, err == nil && b.Oldest != "" && (b.Fails || b.Since > archiveBehind)
 }
 
-func keepsFrom(d *Diagnosis, node string) (string, error) {
-	waits, err := d.Waits[node].Get()
-	if err != nil {
-		return "", err
+// keepsBacklog reports whether a standby is known to keep all that WAL. A slot that has passed its limit is lost at the
+// next restartpoint. With archive_mode=always, a standby archives for itself.
+func keepsBacklog(v *Node, b query.Backlog) bool {
+	if v.Role != RoleStandby || v.report == nil {
+		return false
 	}
-	return waits.KeepsFrom.Get()
+	return b.Always || slices.ContainsFunc(v.report.Slots, func(s query.Slot) bool {
+		return s.Name == query.ArchiveSlot && s.Keeps(b.OldestEnd)
+	})
+}
+
+func repairArchive(d *Diagnosis) string {
+	return "repair archiving on " + d.Primary + "; PostgreSQL's log there says what fails"
+}
+
+// unarchivedNotKept reports unarchived WAL that is at risk, because it would be lost with the primary's disk.
+func unarchivedNotKept(d *Diagnosis, v *Node) []Case {
+	b, yes := heldUp(d)
+	if !yes || v.Name != d.Primary {
+		return nil
+	}
+	for n := range d.Nodes {
+		if keepsBacklog(&d.Nodes[n], b) {
+			return nil
+		}
+	}
+	return Report("the WAL from "+b.Oldest+" on is not archived, and no standby is known to keep it",
+		"a second copy, as the parameter "+metadata.Slots+" keeps up to "+SlotLimit+": if the disk of "+d.Primary+
+			" is lost, the archive keeps a gap", repairArchive(d))
+}
+
+// unarchivedNotOnTarget reports a standby whose promotion would leave a gap in the archive. A former primary archives
+// what its successor lacks, but it cannot call an archive_library.
+func unarchivedNotOnTarget(d *Diagnosis, v *Node) []Case {
+	b, yes := heldUp(d)
+	return ReportIf(yes && b.Library && v.Role == RoleStandby && !keepsBacklog(v, b),
+		d.Primary+" has not archived WAL from "+b.Oldest+" on, and "+v.Name+" is not known to keep it",
+		"all unarchived WAL also on "+v.Name+": with archive_library, only the primary can archive", repairArchive(d))
+}
+
+// archiveGaps reports the gaps that primaries have noted, unless the cluster is known not to archive any more.
+func archiveGaps(d *Diagnosis) (found []Case) {
+	if d.upstream != nil {
+		if b, err := d.upstream.Backlog.Get(); err == nil && b.Off {
+			return nil
+		}
+	}
+	for _, g := range d.CIB.ArchiveGaps(d.Resource.Name) {
+		found = append(found, Report("the archive has a gap from "+g.From+" to before "+g.To+
+			": this WAL is not known to be archived, and the primary does not have it",
+			"no gap: no restore from an older backup gets past it",
+			"make sure that archiving works, and start all nodes, since one may have this WAL; if the gap stays, "+
+				"take a new backup, and after one from a standby also run "+
+				shell.Line(g.CloseCommand(d.Resource.Name)...))...)
+	}
+	return found
 }

@@ -11,9 +11,6 @@ import (
 	"pgsqlms/internal/probe"
 )
 
-// BacklogUnknown is the code of a primary of which it is not known whether a shutdown would wait for its archiver.
-const BacklogUnknown Code = "backlog-unknown"
-
 // unansweredConditions report the probes that have failed, so that the conditions which use their answers need not.
 // Each blocks what its worst possible answer would block. TestEveryProbe checks that no probe of a survey is left out.
 var unansweredConditions = []Condition{
@@ -33,10 +30,6 @@ var unansweredConditions = []Condition{
 		Find: func(d *Diagnosis) []Case {
 			return Unanswered("whether a quorum remains without the primary's node", d.Corosync.Failure(),
 				"corosync-quorumtool -s")
-		}},
-	{Code: "archive-gap-unknown", Check: "archiving", Level: LevelUnknown, Shown: InStatus | InCheck,
-		Find: func(d *Diagnosis) []Case {
-			return Unanswered("whether the archive has a gap", d.ArchiveGaps.Failure(), LookAtAttributes)
 		}},
 	{Code: "diverged-unknown", Check: "commits", Level: LevelUnknown, Shown: InStatus, Blocks: ShownBeforeRejoin,
 		Find: func(d *Diagnosis) []Case {
@@ -72,8 +65,8 @@ var unansweredConditions = []Condition{
 			return ReportOn(d.Node, Unanswered("whether bindir has PostgreSQL's binaries", d.BinariesErr,
 				"check for storage that hangs, in the kernel's log"))
 		}},
-	{Code: BacklogUnknown, Check: "archiving", Level: LevelUnknown, Shown: InStatus | InCheck, Blocks: BlocksMoveFrom,
-		OfNode: backlogUnknown},
+	{Code: "backlog-unknown", Check: "archiving", Level: LevelUnknown, Shown: InStatus | InCheck,
+		Blocks: WarnsSwitchover, OfNode: backlogUnknown},
 	{Code: "waits-unknown", Check: "waits", Level: LevelUnknown, Shown: InCheck, Blocks: WarnsSwitchover,
 		OfNode: waitsUnknown},
 }
@@ -117,8 +110,6 @@ func backlogUnknown(d *Diagnosis, v *Node) []Case {
 
 func waitsUnknown(d *Diagnosis, v *Node) []Case {
 	waits, err := d.Waits[v.Name].Get()
-	todo := "pgsqlms check, on " + v.Name
-	return append(Unanswered("what a shutdown or a promotion there would wait for",
-		cmp.Or(err, waits.RestoreTime.Failure()), todo),
-		Unanswered("from where on it has kept WAL", waits.KeepsFrom.Failure(), todo)...)
+	return Unanswered("what a shutdown or a promotion there would wait for", cmp.Or(err, waits.RestoreTime.Failure()),
+		"pgsqlms check, on "+v.Name)
 }

@@ -54,7 +54,7 @@ func TestRealRestoreDoesNotFollowDivergedWAL(t *testing.T) {
 	})
 	require.Equal(t, "a whole segment", rows())
 
-	require.NoError(t, primary.open().EndFirstSegment(t.Context(), source.History.Parent().End, true))
+	require.NoError(t, primary.open().EndSegment(t.Context(), source.History.Parent().End, true))
 	backup.wait("the rest comes from the new primary's first segment", func() bool {
 		return rows() != "a whole segment"
 	})

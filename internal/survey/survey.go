@@ -83,9 +83,6 @@ type Survey struct {
 
 	Start probe.Result[pg.StartTrial] // a trial start of this node's instance, if that has answered
 
-	// by node: the gap in the archive that a primary has published, as two WAL file names
-	ArchiveGaps probe.Result[map[string]string]
-
 	Diverged    map[string]past.Divergence // by node, as each publishes it, even after a rejoin; nil if not queried
 	DivergedErr error
 
@@ -169,7 +166,6 @@ func (s Surveyor) lookWith(ctx context.Context, now time.Time, prepare func(Inst
 	}
 	var asked sync.WaitGroup
 	if f.StateErr == nil {
-		asked.Go(func() { f.ArchiveGaps = probe.Of(s.PrivateAttribute(ctx, crm.ArchiveGapAttribute(f.Resource.Name))) })
 		s.askAgents(ctx, &f, &asked)
 	}
 	if f.StateErr == nil && len(f.ClusterSources().DivergedNow()) > 0 {

@@ -45,11 +45,14 @@ func TimelineOfSegment(name string) (Timeline, error) {
 	return Timeline(n), nil
 }
 
+// MaxSegmentSize is the size of the largest segment that PostgreSQL allows, in bytes.
+const MaxSegmentSize = 1 << 30
+
 // SegmentSuffix returns the last sixteen hexadecimal digits of the name of the WAL segment that holds the byte at l,
 // for segments of segmentBytes bytes. Segment sizes are powers of two from 1 MiB to 1 GiB; anything else gives the
 // empty string.
 func SegmentSuffix(l LSN, segmentBytes uint64) string {
-	if segmentBytes < 1<<20 || segmentBytes > 1<<30 || segmentBytes&(segmentBytes-1) != 0 {
+	if segmentBytes < 1<<20 || segmentBytes > MaxSegmentSize || segmentBytes&(segmentBytes-1) != 0 {
 		return ""
 	}
 	number := uint64(l) / segmentBytes
@@ -62,17 +65,19 @@ func (p Position) SegmentFile(segmentBytes uint64) string {
 	return fmt.Sprintf("%08X%s", uint32(p.Timeline), SegmentSuffix(p.LSN, segmentBytes))
 }
 
-// NextSegment returns the name of the following segment on the same timeline; empty if name is not a segment's.
-func NextSegment(name string, segmentBytes uint64) string {
-	if _, err := TimelineOfSegment(name); err != nil || SegmentSuffix(0, segmentBytes) == "" {
-		return ""
+// ParseSegmentFile returns the position at which the segment of that name begins.
+func ParseSegmentFile(name string, segmentBytes uint64) (Position, error) {
+	t, err := TimelineOfSegment(name)
+	if err != nil {
+		return Position{}, err
 	}
-	high, errHigh := parseHex32(name[8:16])
-	low, errLow := parseHex32(name[16:])
-	if errHigh != nil || errLow != nil {
-		return ""
+	high, _ := parseHex32(name[8:16])
+	low, _ := parseHex32(name[16:])
+	p := Position{Timeline: t, LSN: LSN(uint64(high)<<32 + uint64(low)*segmentBytes)}
+	if p.SegmentFile(segmentBytes) != name {
+		return Position{}, fmt.Errorf("%s names no segment of %d bytes", name, segmentBytes)
 	}
-	return name[:8] + SegmentSuffix(LSN(uint64(high)<<32+(uint64(low)+1)*segmentBytes), segmentBytes)
+	return p, nil
 }
 
 func isUpperHex(c byte) bool { return isDigit(c) || (c >= 'A' && c <= 'F') }

@@ -25,10 +25,9 @@ var codes = []problem{
 		"Follow the text in `pgsqlms status`, and read PostgreSQL's log"},
 	{"all-stopped", "The property `stop-all-resources` is true",
 		"`pcs property set stop-all-resources=false`"},
-	{"archive-gap", "The archive lacks WAL of the last primary, so a restore from an older backup stops at that gap",
-		"Take a new backup from the primary"},
-	{"archive-gap-unknown", "It is not known whether the archive has a gap",
-		askAgain},
+	{"archive-gap", "Some WAL is not known to be archived, and the primary does not have it. A restore from an older " +
+		"backup stops at that gap",
+		"Repair the archive, and start all nodes. If the gap stays, take a new backup from the primary"},
 	{"archiving-fails", "`archive_command` fails, and WAL piles up. This is a notice at first, and a problem after 5 " +
 		"minutes",
 		"Read the primary's log, and repair the archive"},
@@ -343,6 +342,8 @@ var codes = []problem{
 		"Remove a `nosync` or a delay, or add a node"},
 	{"two-primaries", "More than one node runs a primary",
 		"Keep clients away, and see [Two primaries](troubleshooting.md#two-primaries)"},
+	{"unarchived-not-kept", "The archive fails or hangs, and no standby keeps the WAL that waits for it",
+		"Repair the archive at once. Until then, raise `max_slot_wal_keep_size` if the disks allow it"},
 	{"under-repair", "An automatic repair of the node is running",
 		"Wait"},
 	{"under-way", "Pacemaker is running an action on the instance",

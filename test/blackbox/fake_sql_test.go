@@ -31,7 +31,11 @@ func (s *server) answer(backend *pgproto3.Backend, sql string, replication bool)
 			time.Sleep(duration(long))
 			s.mu.Lock()
 		}
-		s.send(backend, table{{"f"}})
+		answer := table{{"f"}}
+		if strings.Contains(sql, "wal_segment_size") { // older releases ask only whether it archives
+			answer[0] = append(answer[0], "f", "f", "16777216")
+		}
+		s.send(backend, answer)
 	case strings.Contains(sql, "pg_postmaster_start_time"): // what it would tell its primary
 		answer := table{{s.read("upstream"), "", strconv.Itoa(systemIdentifier), ""}}
 		if strings.Contains(sql, "recovery_min_apply_delay") { // older releases do not ask for the delay

@@ -174,7 +174,7 @@ func (p *Play) reportedGaps(ctx context.Context) (gaps []string) {
 
 func gapsIn(view status.View) (texts []string) {
 	for _, remark := range slices.Concat(view.Problems, view.Notices, view.Unknown) {
-		if remark.Code == "archive-gap" || remark.Code == "archive-gap-unknown" {
+		if remark.Code == "archive-gap" || remark.Code == "cib-unknown" {
 			texts = append(texts, remark.Text)
 		}
 	}

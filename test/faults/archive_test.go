@@ -99,6 +99,6 @@ func TestAGapIsFoundInEveryListOfTheStatus(t *testing.T) {
 	assert.Equal(t, []string{"a", "b", "c"}, gapsIn(status.View{
 		Problems: []cli.Remark{{Code: "archiving-fails", Text: "no gap"}, {Code: "archive-gap", Text: "a"}},
 		Notices:  []cli.Remark{{Code: "archive-gap", Text: "b"}},
-		Unknown:  []cli.Remark{{Code: "archive-gap-unknown", Text: "c"}},
+		Unknown:  []cli.Remark{{Code: "cib-unknown", Text: "c"}},
 	}))
 }

@@ -145,6 +145,7 @@ func (c *cluster) postgresConfig() postgres.Config {
 	}
 	config.LongTransactions, config.BusyRewinds, config.ArchiveRefusesCopies = s.LongTransactions, s.BusyRewinds,
 		s.ArchiveRefuses
+	config.ArchiveRestores = s.ArchiveRestores
 	if config.KeptHosts = s.KeptHosts; s.streamsThroughAddress() {
 		config.VIP = c.addressFrom
 	}

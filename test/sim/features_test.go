@@ -28,6 +28,9 @@ var features = map[string]func(Plan) bool{
 	"disks": func(p Plan) bool {
 		return slices.ContainsFunc(p.Faults, func(f Fault) bool { return slices.Contains(diskKinds, f.Kind) })
 	},
+	"archive-away": func(p Plan) bool {
+		return slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind == ArchiveAway })
+	},
 	"lost-state": func(p Plan) bool {
 		return slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind == StateLost })
 	},

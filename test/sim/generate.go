@@ -17,7 +17,7 @@ func NewPlan(seed uint64) Plan { return newPlan(seed, stateLossShare) }
 
 // newPlan is NewPlan, with the share of the seeds that lose state files.
 func newPlan(seed uint64, losingState float64) Plan {
-	plan := planOfEpisodes(seed)
+	plan := planOfEpisodes(seed).withArchiveAway(machine.NewRand(seed, "archive away"))
 	if machine.NewRand(seed, "loses state").Chance(losingState) {
 		return plan.withStateLosses()
 	}
@@ -37,6 +37,9 @@ func planOfEpisodes(seed uint64) Plan {
 	g.plan.Setup.Upstreams = randomUpstreams(machine.NewRand(seed, "upstreams"), g.plan.Setup)
 	if g.plan.Setup = g.plan.Setup.withOutsider(machine.NewRand(seed, "outsider")); g.plan.Setup.Outsider {
 		g.others = append(g.others, OutsiderStops, ArchiveCut)
+	}
+	if s := &g.plan.Setup; s.Archive { // an outsider's restore_command alone would pass its WAL off as archived
+		s.ArchiveRestores = s.Outsider || machine.NewRand(seed, "archive").Chance(0.5)
 	}
 	closed := g.drawClosed()
 	episodes := 6 + r.IntN(10)

@@ -38,6 +38,8 @@ const (
 	NoTakeover       Check = "a standby site cannot take over"
 	LostCommandMoves Check = "the constraint of a command that has lost its node demotes a primary"
 	ArchiveGap       Check = "a restore from the archive does not find the primary's timeline"
+	ArchiveLacks     Check = "the archive lacks WAL"
+	ArchiveBurden    Check = "a gap is noted, or WAL is kept, although the archive is complete"
 	RepairCorrupts   Check = "a repair corrupts the data"
 	Panicked         Check = "the agent panics"
 )

@@ -30,6 +30,8 @@ type Setup struct {
 	Archive bool
 	// ArchiveRefuses says that archive_command fails for a file that the archive has.
 	ArchiveRefuses bool `json:",omitempty"`
+	// ArchiveRestores says that the agent can ask the archive for a file.
+	ArchiveRestores bool `json:",omitempty"`
 	// Outsider says that a receiver outside the cluster streams, and that sync_outsiders and permanent_slots name it.
 	Outsider bool `json:",omitempty"`
 	// NoQuorumFreeze says that no-quorum-policy is freeze instead of stop: a minority runs on until it is fenced.
@@ -151,6 +153,9 @@ func (s Setup) String() string {
 		parts = append(parts, "archive that refuses copies")
 	} else if s.Archive {
 		parts = append(parts, "archive")
+	}
+	if s.ArchiveRestores {
+		parts = append(parts, "restore_command")
 	}
 	if s.LongTransactions {
 		parts = append(parts, "long transactions")

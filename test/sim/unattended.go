@@ -26,7 +26,7 @@ var (
 	absences = []Kind{PowerLoss, StopNode, StandbyMode}
 
 	// slowness delays the cluster, and must not keep it from coming back.
-	slowness = []Kind{Load, SlowCIB, AttrdSlow, SlowReplay, SlowResource, FencingSlow, Lag}
+	slowness = []Kind{Load, SlowCIB, AttrdSlow, SlowReplay, SlowResource, FencingSlow, Lag, ArchiveAway}
 
 	// outsideGuarantee are the faults that the guarantee rules out: disks keep what was flushed, and fencing works.
 	// See "Loss through storage" and "If fencing reports success wrongly".

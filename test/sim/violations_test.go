@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/logical"
@@ -26,6 +27,7 @@ func TestEachViolationCanFire(t *testing.T) {
 	manual, asynchronous, bothStandbys := DefaultSetup(), DefaultSetup(), DefaultSetup()
 	asynchronous.List, bothStandbys.List = "", "ANY 2 (n1, n2, n3)"
 	byInit, archive, consumer, rewinds := initSetup(3), initSetup(3), initSetup(3), initSetup(3)
+	archive.ArchiveRestores = true
 	archive.Archive, consumer.LogicalFailover, rewinds.BusyRewinds = true, true, true
 	cases := map[Check]struct {
 		setup Setup
@@ -168,6 +170,19 @@ func TestEachViolationCanFire(t *testing.T) {
 			c.postgres.SetArchiveDown(true)
 			c.nodes[0].lose()
 			c.expectPrimary()
+			c.expectArchive()
+		}},
+		ArchiveLacks: {archive, func(c *cluster) {
+			c.postgres.SetArchiveDown(true)
+			c.postgres.Load(c.primary().Node, 100<<20)
+			c.wait(time.Minute)
+			c.expectArchive()
+		}},
+		ArchiveBurden: {archive, func(c *cluster) {
+			gap := crm.ArchiveGap{FoundOn: 1, From: "000000010000000000000001", To: "000000010000000000000002"}
+			c.pacemaker.SetMaintenance(c.console(), true)
+			c.pacemaker.SetProperty(c.console(), gap.Property(c.resource), gap.Value())
+			c.wait(10 * time.Second)
 			c.expectArchive()
 		}},
 		RepairCorrupts: {rewinds, func(c *cluster) {

@@ -47,6 +47,18 @@ func (f *FakeCluster) State(context.Context) (crm.State, error) { return f.Clust
 
 func (f *FakeCluster) CIB(context.Context) (crm.CIB, error) { return f.Configuration, f.Failing }
 
+func (f *FakeCluster) SetArchiveGap(_ context.Context, resource string, g crm.ArchiveGap) error {
+	properties := map[string]string{g.Property(resource): g.Value()}
+	for name, value := range f.Configuration.Properties {
+		if name != g.Property(resource) {
+			properties[name] = value
+		}
+	}
+	maps.DeleteFunc(properties, func(_, value string) bool { return value == "" })
+	f.Configuration.Properties = properties
+	return f.Failing
+}
+
 func (f *FakeCluster) DeleteNoteAndConstraint(ctx context.Context, n crm.CommandNote) error {
 	f.Configuration.Locations = slices.DeleteFunc(f.Configuration.Locations, func(l crm.Location) bool {
 		return l.ID == n.Constraint

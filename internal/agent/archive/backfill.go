@@ -7,7 +7,6 @@ import (
 	"math"
 	"slices"
 
-	"pgsqlms/internal/agent/attribute"
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
@@ -57,9 +56,9 @@ func (ar *Keeper) connectAfterPromotion(ctx context.Context) (conn system.Conn, 
 	defer cancel()
 	settings, err := ar.DB.Settings(ctx, "archive_mode")
 	if err == nil && settings["archive_mode"] != "off" {
-		var published map[string]string
-		if published, err = ar.CRM.PrivateOfAll(ctx, ar.Req.Attribute(attribute.Archived.Name)); err == nil {
-			err = (&backfill{ar: ar}).unmarkBeforePromotion(published)
+		var control datadir.ControlData
+		if control, err = ar.DB.Control(ctx); err == nil {
+			err = (&backfill{ar: ar, size: wal.LSN(control.Segment)}).unmarkBeforePromotion(ctx)
 		}
 	}
 	if err != nil {
@@ -82,63 +81,54 @@ type backfill struct {
 	// the server archives, but not as a standby, so it has marked files as done that nobody may have archived
 	onlyAsPrimary bool
 
+	size wal.LSN // of a segment
+
 	seen []string // the files whose .done mark has been removed once
 
 	heldBack []string // the files that the archiver is to try only when they are offered
 }
 
-func (bf *backfill) run(ctx context.Context) (err error) {
-	if bf.onlyAsPrimary, err = bf.conn.Archives(ctx); err != nil {
+func (bf *backfill) run(ctx context.Context) error {
+	archiving, err := bf.conn.Archiving(ctx)
+	if err != nil {
 		return err
 	}
+	bf.onlyAsPrimary, bf.size = archiving.Archives(), wal.LSN(archiving.Segment)
 	status, err := bf.conn.Status(ctx)
 	if err != nil {
 		return err
 	}
-	t := status.Current.Timeline
-	if bf.onlyAsPrimary {
-		t, err = bf.prepare(ctx, status)
+	if status.InRecovery && bf.onlyAsPrimary {
+		if status, err = bf.awaitPromotion(ctx); err != nil {
+			return err
+		}
 	} else if status.InRecovery { // no mark is in doubt, and a monitor of the primary asks for the placeholders
 		return nil
 	}
+	v, err := bf.ar.look(ctx, status)
 	if err != nil {
 		return err
 	}
-	h, err := bf.ar.Server.History(t)
-	if err != nil {
-		return err
+	if bf.onlyAsPrimary && !v.isReviewed() {
+		if err := bf.review(ctx, v); err != nil {
+			return err
+		}
 	}
 	// The placeholders come first: without them no restore gets to the new timeline's WAL, which is being archived
 	// already.
-	bf.archivePlaceholders(ctx, h)
+	bf.archivePlaceholders(ctx, v.History)
 	if !bf.onlyAsPrimary {
 		return nil
 	}
-	return bf.archivePending(ctx, h)
-}
-
-// prepare waits for the end of the promotion, and returns the new timeline. Afterwards the archive can lack only files
-// that are not marked as done.
-func (bf *backfill) prepare(ctx context.Context, status query.Status) (wal.Timeline, error) {
-	if !status.InRecovery && bf.ar.State.Get().ArchiveReviewedFor == status.Current.Timeline {
-		return status.Current.Timeline, nil
-	}
-	wait, cancel := context.WithTimeout(ctx, promotionTimeout)
-	defer cancel()
-	published, err := bf.ar.CRM.PrivateOfAll(wait, bf.ar.Req.Attribute(attribute.Archived.Name))
-	if err == nil && status.InRecovery {
-		status, err = bf.awaitPromotion(wait, published)
-	}
-	if err != nil {
-		return 0, err
-	}
-	return status.Current.Timeline, bf.review(ctx, status.Current.Timeline, published)
+	return bf.archivePending(ctx, v.History)
 }
 
 // awaitPromotion removes doubtful marks and then waits for the promotion. The first checkpoint after it would remove
-// marked files.
-func (bf *backfill) awaitPromotion(ctx context.Context, published map[string]string) (status query.Status, err error) {
-	if err := bf.unmarkBeforePromotion(published); err != nil {
+// marked files that no slot keeps.
+func (bf *backfill) awaitPromotion(ctx context.Context) (status query.Status, err error) {
+	ctx, cancel := context.WithTimeout(ctx, promotionTimeout)
+	defer cancel()
+	if err := bf.unmarkBeforePromotion(ctx); err != nil {
 		return status, err
 	}
 	err = timing.Poll(ctx, pollInterval, func() (bool, error) {
@@ -149,7 +139,7 @@ func (bf *backfill) awaitPromotion(ctx context.Context, published map[string]str
 }
 
 // unmarkBeforePromotion removes the marks of the files that the last primary may not have archived.
-func (bf *backfill) unmarkBeforePromotion(published map[string]string) error {
+func (bf *backfill) unmarkBeforePromotion(ctx context.Context) error {
 	t, err := bf.ar.DB.NewestTimeline()
 	if err != nil {
 		return err
@@ -158,35 +148,31 @@ func (bf *backfill) unmarkBeforePromotion(published map[string]string) error {
 	if err != nil {
 		return err
 	}
-	h.Ancestors = append(slices.Clone(h.Ancestors), wal.Ancestor{Timeline: t, End: math.MaxUint64})
-	h.Timeline = t + 1
-	return bf.unmarkAfter(h, lastPublished(published, h))
+	_, err = bf.unmarkUnarchived(ctx, &view{segments: segments{h.After(t+1, math.MaxUint64), bf.size}})
+	return err
 }
 
-// review removes the marks of files that the archive may lack, and publishes a gap if some of them no longer exist
-// here.
-func (bf *backfill) review(ctx context.Context, t wal.Timeline, published map[string]string) error {
-	h, err := bf.ar.Server.History(t)
+// review removes the marks of files that the archive may lack, and notes a gap if some of them no longer exist here.
+// Afterwards the archive can lack only that gap, and files that are not marked as done.
+func (bf *backfill) review(ctx context.Context, v *view) error {
+	end, err := bf.unmarkUnarchived(ctx, v)
 	if err != nil {
 		return err
 	}
-	last := lastPublished(published, h)
-	if err := bf.unmarkAfter(h, last); err != nil {
+	bf.archiveFirstSegment(ctx, v.History)
+	if v.files, err = bf.ar.DB.WALFiles(v.History); err != nil { // a checkpoint may have come first
 		return err
 	}
-	bf.ar.inheritGaps(ctx)
-	if last == "" {
+	if end != 0 {
+		err = bf.ar.noteGap(ctx, v, span{end, v.heldFrom()})
+	} else if len(v.Ancestors) > 0 {
 		bf.ar.Log.Infof("it is not known what the last primary had archived: all WAL of its timeline that is here is " +
 			"archived again")
-	} else if files, err := bf.ar.DB.WALFiles(h); err == nil {
-		control, _ := bf.ar.DB.Control(ctx) // without the segment size, no gap is found
-		if from, to := gap(last, files, control.Segment); from != "" {
-			bf.ar.publishGap(ctx, from, to)
-		}
 	}
-	bf.archiveFirstSegment(ctx, h)
-	bf.ar.State.Save(func(st *State) { st.ArchiveReviewedFor = t })
-	return nil
+	if err != nil {
+		return err
+	}
+	return bf.ar.DB.NoteArchiveEnd(ctx, wal.Position{Timeline: v.Timeline, LSN: end})
 }
 
 // archiveFirstSegment has the first segment of the new timeline archived soon. An old primary that was cut off may
@@ -199,30 +185,54 @@ func (bf *backfill) archiveFirstSegment(ctx context.Context, h wal.History) {
 	if len(h.Ancestors) == 0 {
 		return
 	}
-	_, noRestorer := bf.ar.DB.OpenRestorer(ctx) // the server itself may only show the agent's filter
-	if err := bf.conn.EndFirstSegment(ctx, h.Parent().End, noRestorer == nil); err != nil {
+	if err := bf.endSegment(ctx, h.Parent().End); err != nil {
 		bf.ar.Log.Infof("the archive gets the first WAL file of timeline %d only when that is full: %v",
 			h.Timeline, err)
 	}
 }
 
-// unmarkAfter removes the .done marks of earlier timelines' complete files after last, the last file known to be
-// archived.
-func (bf *backfill) unmarkAfter(h wal.History, last string) error {
-	files, err := bf.ar.DB.WALFiles(h)
+// archiveLastSegment has the current segment archived if the archive has failed since the start. An administrator who
+// has repaired the archive expects a restore to reach all commits up to then, even if the primary writes little.
+func (bf *backfill) archiveLastSegment(ctx context.Context) error {
+	archived, err := bf.conn.Archived(ctx)
+	if err != nil || archived.Failures == 0 {
+		return err
+	}
+	status, err := bf.conn.Status(ctx)
 	if err != nil {
 		return err
 	}
+	return bf.endSegment(ctx, status.Current.LSN)
+}
+
+func (bf *backfill) endSegment(ctx context.Context, at wal.LSN) error {
+	_, noRestorer := bf.ar.DB.OpenRestorer(ctx) // the server itself may only show the agent's filter
+	return bf.conn.EndSegment(ctx, at, noRestorer == nil)
+}
+
+// unmarkUnarchived removes the .done marks of earlier timelines' complete files after the archive's end or in a gap,
+// and returns that end; zero if it is not known.
+func (bf *backfill) unmarkUnarchived(ctx context.Context, v *view) (end wal.LSN, err error) {
+	published, publishedErr := bf.ar.published(ctx)
+	stored, storedErr := bf.ar.DB.ArchiveEnd()
+	files, filesErr := bf.ar.DB.WALFiles(v.History)
+	if err := errors.Join(publishedErr, storedErr, filesErr); err != nil {
+		return 0, err
+	}
+	last := "" // the last segment that is known to be archived
+	if end = v.reachOfLatest(stored, published); end != 0 {
+		last = v.name(end - v.size)
+	}
 	var doubtful []string
 	for _, f := range files {
-		if f.Mark != datadir.ArchiveDone || f.Name <= last || f.Timeline() == h.Timeline || !f.IsSegmentOrHistory() ||
-			slices.Contains(bf.seen, f.Name) {
+		if f.Mark != datadir.ArchiveDone || f.Name <= last && !v.isInGap(f.Name) || f.Timeline() == v.Timeline ||
+			!f.IsSegment() && !f.IsHistory() || slices.Contains(bf.seen, f.Name) {
 			continue
 		}
 		doubtful = append(doubtful, f.Name)
 	}
 	bf.seen = append(bf.seen, doubtful...)
-	return bf.ar.DB.MarkWALFiles(doubtful, datadir.Unmarked)
+	return end, bf.ar.DB.MarkWALFiles(doubtful, datadir.Unmarked)
 }
 
 // archivePending has the WAL of earlier timelines archived, and begins again if the archiver gets stuck at a file.
@@ -231,36 +241,39 @@ func (bf *backfill) unmarkAfter(h wal.History, last string) error {
 // had the segments 10 to 14, and its retention has removed 10 and 11. It takes those two, and then refuses 12. Each
 // round settles at least one file.
 func (bf *backfill) archivePending(ctx context.Context, h wal.History) error {
-	for firstRound := true; ; firstRound = false {
-		handed, err := bf.handOver(ctx, h, firstRound)
+	for {
+		handed, err := bf.handOver(ctx, h)
 		if err != nil || len(handed) == 0 {
 			return err
 		}
-		if stuck, err := bf.failsAtOneOf(ctx, handed); !stuck {
+		if stuck, err := bf.failsAtOneOf(ctx, handed); err != nil {
 			return err
+		} else if !stuck {
+			return bf.archiveLastSegment(ctx)
 		}
 	}
 }
 
 // handOver marks the files that the archive already has as done, and hands the others to the archiver. It returns
 // those if another round could help with them.
-func (bf *backfill) handOver(ctx context.Context, h wal.History, firstRound bool) (handed []string, err error) {
+func (bf *backfill) handOver(ctx context.Context, h wal.History) (handed []string, err error) {
 	files, err := bf.ar.DB.WALFiles(h)
 	if err != nil {
 		return nil, err
 	}
-	_, names := progress(files, h.Timeline)
+	names := pending(files, h.Timeline)
 	if len(names) == 0 {
 		return nil, nil
 	}
 	has, err := bf.refused(ctx, h, names)
+	for errors.Is(err, errArchiveFails) {
+		// The files stay held back. If one that the archive has were ready, it would stop the archiver afterwards.
+		if err = bf.awaitArchive(ctx, h); err == nil {
+			has, err = bf.refused(ctx, h, names)
+		}
+	}
 	if err != nil {
 		bf.ar.Log.Debugf("%s of the last timeline are left to the archiver: %v", describeFiles(names), err)
-	}
-	// Only a failing archive starts the pause. After another error, such as a crash of the server, a refused file must
-	// not hold up all WAL for that long. Nor after a short outage, which is what may have begun a later round.
-	if firstRound && errors.Is(err, errArchiveFails) {
-		bf.ar.State.Save(func(st *State) { st.ArchiveFailedAt = bf.ar.Host.Now() })
 	}
 	rest := slices.DeleteFunc(names, func(name string) bool { return slices.Contains(has, name) })
 	if len(has) > 0 {

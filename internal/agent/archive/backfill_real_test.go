@@ -14,11 +14,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
-	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
-	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/wal"
 )
 
 // A primary is lost while its archiver is blocked. The new one archives what is missing, even if it does not know what
@@ -140,6 +139,12 @@ func promotedAgain(a agenttest.RealInstance, t *testing.T) {
 	a.Promoted(t)
 }
 
+// reviewed leaves a primary as after the review of its marks.
+func reviewed(t *testing.T, a agenttest.RealInstance, own wal.Timeline) {
+	t.Helper()
+	require.NoError(t, a.DB.NoteArchiveEnd(t.Context(), wal.Position{Timeline: own}))
+}
+
 // startBackfill runs the backfill beside the test. The channel gets its result.
 func startBackfill(ctx context.Context, a agenttest.RealInstance) <-chan error {
 	over := make(chan error, 1)
@@ -180,7 +185,7 @@ func TestRealArchiveHasAHistoryBeforeItsSegments(t *testing.T) {
 		require.NoError(t, os.Remove(filepath.Join(archive, name)))
 	}
 	require.NoError(t, a.DB.MarkWALFiles(append([]string{has}, lacks...), datadir.Unmarked))
-	a.Remember(func(m *assembly.ActionState) { m.ArchiveReviewedFor = 5 })
+	reviewed(t, a, 5)
 
 	_, err := a.Archive.Backfill(t.Context())
 	require.NoError(t, err)
@@ -210,21 +215,16 @@ func TestRealArchiveFailsForAMomentOfTheSearch(t *testing.T) {
 	requireBackfilled(a, t, archive, segments)
 }
 
-// The archive takes the first segment, and is then unavailable. That outage may be short, so the next monitor has to
-// try again. Only a backfill that finds the archive unavailable from its beginning starts the pause.
-func TestRealOutageDuringTheBackfillStartsNoPause(t *testing.T) {
+// The archive is away when the search begins. It has the first two segments, and refuses them once it is back.
+func TestRealBackfillWaitsForTheArchive(t *testing.T) {
 	a, archive := archiving(t)
-	segments := inheritedSegments(a, t, archive, 0, 1, 2, 3)
-	archiveOnlyIf(a, t, "%f = "+segments[0])
-
-	_, err := a.Archive.Backfill(t.Context())
-	require.NoError(t, err)
-	require.FileExists(t, filepath.Join(archive, segments[0]))
-	require.Zero(t, a.Remembered().ArchiveFailedAt)
-
-	_, err = a.Archive.Backfill(t.Context())
-	require.NoError(t, err)
-	require.NotZero(t, a.Remembered().ArchiveFailedAt)
+	segments := inheritedSegments(a, t, archive, 2, 3)
+	require.NoError(t, os.Rename(archive, archive+".away"))
+	over := startBackfill(t.Context(), a)
+	a.AwaitSQL(t, "SELECT failed_count > 6 FROM pg_stat_archiver", "t") // three each for a segment and for the check
+	require.NoError(t, os.Rename(archive+".away", archive))
+	require.NoError(t, <-over)
+	requireDone(a, t, archive, segments)
 }
 
 // archiveOnlyIf makes archive_command fail unless the condition holds, which is an expression of test(1).
@@ -249,7 +249,7 @@ func inheritedSegments(a agenttest.RealInstance, t *testing.T, archive string, l
 		require.NoError(t, os.Remove(filepath.Join(archive, segments[n])))
 	}
 	require.NoError(t, a.DB.MarkWALFiles(segments, datadir.Unmarked))
-	a.Remember(func(m *assembly.ActionState) { m.ArchiveReviewedFor = 3 })
+	reviewed(t, a, 3)
 	return segments
 }
 
@@ -257,6 +257,11 @@ func requireBackfilled(a agenttest.RealInstance, t *testing.T, archive string, s
 	t.Helper()
 	_, err := a.Archive.Backfill(t.Context())
 	require.NoError(t, err)
+	requireDone(a, t, archive, segments)
+}
+
+func requireDone(a agenttest.RealInstance, t *testing.T, archive string, segments []string) {
+	t.Helper()
 	for _, name := range segments {
 		require.FileExists(t, filepath.Join(archive, name))
 		done, err := a.DB.HasMark(name, datadir.ArchiveDone)
@@ -305,7 +310,7 @@ func TestRealAFileThatWasArchivedMeanwhileIsNotOffered(t *testing.T) {
 		a.Conf.DataDir+"/%p %f'\n")
 	a.SQL(t, "SELECT pg_reload_conf()")
 	require.NoError(t, a.DB.MarkWALFiles([]string{"00000002.history", lacked}, datadir.Unmarked))
-	a.Remember(func(m *assembly.ActionState) { m.ArchiveReviewedFor = 3 })
+	reviewed(t, a, 3)
 	over := startBackfill(t.Context(), a)
 	requireAnswer(t, a, lastFailedWAL, "00000002.history")
 	require.NoError(t, a.DB.MarkWALFile(lacked, datadir.ArchiveReady))
@@ -314,70 +319,4 @@ func TestRealAFileThatWasArchivedMeanwhileIsNotOffered(t *testing.T) {
 	offered, err := os.ReadFile(filepath.Join(archive, "offered"))
 	require.NoError(t, err)
 	require.Equal(t, 1, strings.Count(string(offered), lacked+"\n"))
-}
-
-// A backup ends the warning about a gap, also on another node than the one that published it, and after a restart.
-func TestRealBackupClosesAGapOfAnotherPrimary(t *testing.T) {
-	a, _ := archiving(t)
-	cluster := a.Cluster.(*agenttest.FakeCluster)
-	cluster.Attributes["a archive-gap-pgsqld"] = "000000010000000000000001 000000010000000000000002"
-	cluster.Attributes["b archived-pgsqld"] = "00000002.history"
-	_, err := a.Archive.Backfill(t.Context())
-	require.NoError(t, err)
-	a.Forget()
-	monitor := func() {
-		a.Req.Request = agenttest.RecurringMonitor()
-		a.Remember(func(m *assembly.ActionState) { m.ArchiveCheckedAt = time.Time{} })
-		a.Archive.Monitor(t.Context(), 2)
-	}
-	monitor()
-	require.Contains(t, cluster.Attributes, "a archive-gap-pgsqld")
-
-	a.Run(t, "pg_basebackup", "-D", filepath.Join(a.Conf.Host, "backup"), "-c", "fast", "--no-sync")
-	monitor()
-	require.NotContains(t, cluster.Attributes, "a archive-gap-pgsqld")
-	require.Empty(t, a.Remembered().ArchiveGapEnd, "so later monitors ask nothing")
-}
-
-// While the archive fails, the primary keeps what waits for it, and a standby does not. The commands can see that.
-func TestRealStandbyRemovesWhatIsNotArchived(t *testing.T) {
-	a, _ := archiving(t)
-	a.Down(t, pg.Fast)
-	b := a.Copied(t)
-	a.Configure(t, "archive_command = 'false'\n")
-	b.Configure(t,
-		"primary_conninfo = 'host="+a.Conf.Host+" port=5432 user=postgres'\nwal_retrieve_retry_interval = '100ms'\n"+
-			walKeepSetting(b, t)+" = 0\n")
-	require.NoError(t, a.Server.StartStandby(t.Context()))
-	a.Promoted(t)
-	require.NoError(t, b.Server.StartStandby(t.Context()))
-	lacks := func() bool {
-		r, err := a.DB.Report(t.Context())
-		w, _ := pg.New(b.Conf.Instance()).Waits(t.Context())
-		backlog, _ := r.Backlog.Get()
-		from, _ := w.KeepsFrom.Get()
-		return err == nil && query.LacksSegment(from, backlog.Oldest)
-	}
-	require.False(t, lacks())
-	for range 3 {
-		a.SQL(t, "CREATE TABLE written (); DROP TABLE written; SELECT pg_switch_wal()")
-	}
-	a.SQL(t, "CHECKPOINT")
-	require.Eventually(t, func() bool {
-		b.SQL(t, "CHECKPOINT")
-		return lacks()
-	}, 2*time.Minute, timing.PollInterval)
-}
-
-// The files stay ready, and one that the archive refuses holds up all others. So the next monitor has to try again.
-func TestRealLostConnectionIsNoFailureOfTheArchive(t *testing.T) {
-	a, _ := archiving(t)
-	promotedAgain(a, t)
-	over := startBackfill(t.Context(), a)
-	requireAnswer(t, a, lastFailedWAL, "00000002.history")
-	require.Equal(t, "t", a.SQL(t, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE backend_type = "+
-		"'client backend' AND query LIKE '%pg_stat_archiver%' "+
-		"AND application_name <> 'psql'"))
-	require.NoError(t, <-over)
-	require.Zero(t, a.Remembered().ArchiveFailedAt)
 }

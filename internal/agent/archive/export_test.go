@@ -1,20 +1,7 @@
 package archive
 
-import (
-	"context"
-	"time"
+import "context"
 
-	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/wal"
-)
-
-const (
-	CheckInterval = checkInterval
-	FailurePause  = failurePause
-)
-
-func (s State) NeedsBackfill(clock system.Clock, promoted time.Time, t wal.Timeline, pending []string) bool {
-	return s.needsBackfill(clock, promoted, t, pending)
+func (ar *Keeper) PublishArchived(ctx context.Context, last string) error {
+	return ar.publishArchived(ctx, last)
 }
-
-func (ar *Keeper) PublishArchived(ctx context.Context, last string) { ar.publishArchived(ctx, last) }

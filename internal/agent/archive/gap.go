@@ -2,83 +2,122 @@ package archive
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/agent/parallel"
-	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 )
 
-// gap returns the range of segments that is missing between the last archived file and the first later local one, if
-// any.
-func gap(last string, files []datadir.WALFile, segmentBytes uint64) (from, to string) {
-	from = wal.NextSegment(last, segmentBytes)
-	for _, f := range files {
-		if _, err := wal.TimelineOfSegment(f.Name); err == nil && from != "" && f.Name[8:] >= last[8:] {
-			if f.Name[8:] <= from[8:] {
-				return "", ""
+// span is the segments from one LSN up to another.
+type span struct{ from, to wal.LSN }
+
+func (r span) isEmpty() bool { return r.from >= r.to }
+
+// rangeOf returns the segments of a gap. It is not valid if they are not of this history, as after a restore to an
+// earlier time.
+func (s segments) rangeOf(g crm.ArchiveGap) (r span, valid bool) {
+	to, err := wal.ParseSegmentFile(g.To, uint64(s.size))
+	r.from, valid = s.start(g.From)
+	r.to = min(to.LSN, s.first())
+	return r, valid && err == nil && !r.isEmpty()
+}
+
+// gap returns the note for a span that the primary of timeline t has found.
+func (s segments) gap(t uint32, r span) crm.ArchiveGap {
+	if r.isEmpty() {
+		return crm.ArchiveGap{FoundOn: t}
+	}
+	return crm.ArchiveGap{FoundOn: t, From: s.name(r.from), To: s.name(r.to)}
+}
+
+// isInGap reports whether a segment is in a gap that is noted.
+func (v *view) isInGap(name string) bool {
+	start, own := v.start(name)
+	return own && slices.ContainsFunc(v.gaps, func(g crm.ArchiveGap) bool {
+		r, valid := v.rangeOf(g)
+		return valid && r.from <= start && start < r.to
+	})
+}
+
+// holdsEdgeOf reports whether this node can make a gap smaller.
+func (v *view) holdsEdgeOf(r span) bool { return v.holds(r.from) || v.holds(r.to-v.size) }
+
+// worksOn reports whether a gap is this node's business. Only the primary sees a backup, and knows for sure that a gap
+// is not of its history.
+func (v *view) worksOn(g crm.ArchiveGap) bool {
+	r, valid := v.rangeOf(g)
+	return v.primary || valid && v.holdsEdgeOf(r)
+}
+
+// hasBackupAfter reports whether a later backup makes the segments needless. A backup from a primary leaves a backup
+// history file, whose name begins with that of the backup's first segment.
+func (v *view) hasBackupAfter(r span) bool {
+	return slices.ContainsFunc(v.files, func(f datadir.WALFile) bool {
+		segment, _, _ := strings.Cut(f.Name, ".")
+		start, own := v.start(segment)
+		return strings.HasSuffix(f.Name, ".backup") && own && start >= r.to
+	})
+}
+
+// noteGap notes the segments that a new primary lacks, as far as the archive does not turn out to have them. It may
+// have them, because the archive's end is published only once in checkInterval.
+func (ar *Keeper) noteGap(ctx context.Context, v *view, r span) error {
+	for !r.isEmpty() && v.isInGap(v.name(r.from)) { // an earlier primary has noted it
+		r.from += v.size
+	}
+	if r = ar.narrow(ctx, v, r); r.isEmpty() {
+		return nil
+	}
+	g := v.gap(uint32(v.Timeline), r)
+	ar.Log.Warnf("the archive has a gap from %s to before %s: this WAL is not known to be archived, and the new "+
+		"primary does not have it", g.From, g.To)
+	return ar.CRM.SetArchiveGap(ctx, v.cib, ar.Req.Instance, g)
+}
+
+// closeGaps makes each gap as small as this node can.
+func (ar *Keeper) closeGaps(ctx context.Context, v *view) error {
+	for _, g := range v.gaps {
+		if !v.worksOn(g) {
+			continue
+		}
+		var rest span
+		if r, valid := v.rangeOf(g); valid && !v.hasBackupAfter(r) {
+			if rest = ar.narrow(ctx, v, r); rest == r {
+				continue
 			}
-			return from, f.Name
+		}
+		// Another node may have been quicker, or an administrator may have deleted the note.
+		cib, err := ar.CRM.CIB(ctx)
+		if err != nil {
+			return err
+		}
+		if !rest.isEmpty() && !slices.Contains(cib.ArchiveGaps(ar.Req.Instance), g) {
+			continue
+		}
+		if err := ar.CRM.SetArchiveGap(ctx, cib, ar.Req.Instance, v.gap(g.FoundOn, rest)); err != nil {
+			return err
+		}
+		if rest.isEmpty() {
+			ar.Log.Infof("the archive's gap from %s to before %s is closed", g.From, g.To)
 		}
 	}
-	return "", ""
+	return nil
 }
 
-// publishGap warns about WAL that no node has any more, and publishes the range for `pgsqlms check`.
-func (ar *Keeper) publishGap(ctx context.Context, from, to string) {
-	ar.Log.Warnf("the archive lacks WAL from %s to before %s: the last primary had not archived it, and it is not "+
-		"here any more",
-		from, to)
-	if err := ar.CRM.SetPrivate(ctx, ar.Req.Node(), crm.ArchiveGapAttribute(ar.Req.Instance), from+" "+to); err != nil {
-		ar.Log.Infof("pgsqlms check does not know what the archive lacks: %v", err)
+// narrow returns what is left of a gap without the segments at its edges that the archive has, or takes now. It stops
+// after narrowTime, so that its progress is noted.
+func (ar *Keeper) narrow(ctx context.Context, v *view, r span) span {
+	began := ar.Host.Now()
+	delivers := func(start wal.LSN) bool {
+		return !r.isEmpty() && ar.Host.Now().Sub(began) < narrowTime && ar.deliver(ctx, v, start) == nil
 	}
-	ar.State.Save(func(st *State) { st.ArchiveGapEnd = to })
-}
-
-// inheritGaps takes over the gaps that earlier primaries have published, because only a primary sees the backup that
-// closes them. It runs in the backfill, so that monitors need not ask.
-func (ar *Keeper) inheritGaps(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, promotionTimeout)
-	defer cancel()
-	published, err := ar.CRM.PrivateOfAll(ctx, crm.ArchiveGapAttribute(ar.Req.Instance))
-	if err != nil {
-		ar.Log.Debugf("it is not known whether an earlier primary has found a gap in the archive: %v", err)
-		return
+	for delivers(r.from) {
+		r.from += v.size
 	}
-	last := ""
-	for _, gap := range published {
-		_, to, _ := strings.Cut(gap, " ")
-		if _, err := wal.TimelineOfSegment(to); err == nil {
-			last = max(last, to)
-		}
+	for r.to-v.size > r.from && delivers(r.to-v.size) {
+		r.to -= v.size
 	}
-	ar.State.Save(func(st *State) { st.ArchiveGapEnd = last })
-}
-
-// closeGap deletes the published gaps once a later backup makes the missing WAL unnecessary. A backup from a primary
-// leaves a backup history file.
-func (ar *Keeper) closeGap(ctx context.Context, files []datadir.WALFile) {
-	after := ar.State.Get().ArchiveGapEnd
-	isLaterBackup := func(f datadir.WALFile) bool {
-		return strings.HasSuffix(f.Name, ".backup") && f.Name[8:] >= after[8:]
-	}
-	if after == "" || !slices.ContainsFunc(files, isLaterBackup) {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
-	defer cancel()
-	name := crm.ArchiveGapAttribute(ar.Req.Instance)
-	published, err := ar.CRM.PrivateOfAll(ctx, name)
-	if err == nil {
-		err = parallel.Each(slices.Collect(maps.Keys(published)), func(node string) error {
-			return ar.CRM.DeletePrivate(ctx, node, name)
-		})
-	}
-	if err == nil {
-		ar.State.Update(func(st *State) { st.ArchiveGapEnd = "" })
-	}
+	return r
 }

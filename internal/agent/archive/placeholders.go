@@ -78,15 +78,15 @@ func (bf *backfill) prepareHistories(h wal.History) (numbers []wal.Timeline, err
 		return nil, err
 	}
 	files, err := bf.ar.DB.WALFiles(h)
-	_, pending := progress(files, h.Timeline)
+	unarchived := pending(files, h.Timeline)
 	lowest := slices.Min(numbers)
-	for _, name := range pending {
+	for _, name := range unarchived {
 		if f := (datadir.WALFile{Name: name}); f.IsHistory() && f.Timeline() > lowest {
 			numbers = append(numbers, f.Timeline())
 		}
 	}
 	if err == nil && bf.onlyAsPrimary {
-		err = bf.holdBack(pending)
+		err = bf.holdBack(unarchived)
 	}
 	slices.Sort(numbers)
 	slices.Reverse(numbers)
@@ -141,7 +141,7 @@ func (bf *backfill) offerHistories(ctx context.Context, h wal.History, numbers [
 // that is replaced. The action that has started this process may not have noted the promotion yet.
 func (bf *backfill) hasWaitedForRestoreCommand() bool {
 	promoted := bf.ar.Server.PromotedAt()
-	return !promoted.IsZero() && !system.Within(bf.ar.Host, promoted, failurePause)
+	return !promoted.IsZero() && !system.Within(bf.ar.Host, promoted, restorePatience)
 }
 
 // isRestorable reports whether restore_command delivers the history file of timeline t. Such a file is not offered. It

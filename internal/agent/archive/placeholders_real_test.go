@@ -41,7 +41,7 @@ func newSkipping(t *testing.T, overwrites bool) skipping {
 		command = strings.Replace(command, " && test ! -f $a/%f", "", 1)
 	}
 	a.Configure(t, "archive_command = '"+strings.ReplaceAll(command, "$a", archive)+"'\n")
-	a.Cluster.(*agenttest.FakeCluster).Attributes["b archived-pgsqld"] = "00000002FFFFFFFFFFFFFFFF" // all of timeline 2
+	a.Cluster.(*agenttest.FakeCluster).Attributes["b archived-pgsqld"] = "000000020000FFFF00000000" // all of timeline 2
 	require.NoError(t, a.Server.StartStandby(t.Context()))
 	return s
 }
@@ -57,7 +57,7 @@ func (s skipping) promote(t *testing.T) {
 func (s skipping) promoteAgain(t *testing.T) {
 	t.Helper()
 	promotedAgain(s.RealInstance, t)
-	s.Cluster.(*agenttest.FakeCluster).Attributes["b archived-pgsqld"] = "00000005FFFFFFFFFFFFFFFF"
+	s.Cluster.(*agenttest.FakeCluster).Attributes["b archived-pgsqld"] = "000000050000FFFF00000000"
 }
 
 func (s skipping) backfill(t *testing.T) {
@@ -190,7 +190,7 @@ func TestRealACheckpointDoesNotHoldUpThePlaceholders(t *testing.T) {
 	archivesAll(s.RealInstance, t)
 	require.NoError(t, os.WriteFile(filepath.Join(s.archive, "00000004.history"), []byte("1\t0/1000000\tx\n"), 0o666))
 	require.NoError(t, s.DB.MarkWALFile(old, datadir.Unmarked))
-	s.Remember(func(m *assembly.ActionState) { m.ArchiveReviewedFor = 5 })
+	reviewed(t, s.RealInstance, 5)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	over := startBackfill(ctx, s.RealInstance)

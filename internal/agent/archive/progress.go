@@ -2,68 +2,95 @@ package archive
 
 import (
 	"context"
-	"slices"
+	"errors"
 
 	"pgsqlms/internal/agent/attribute"
-	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 )
 
+// Each node stores the archive's end on its disk, because attrd forgets it when all nodes restart. The position has the
+// timeline of the primary that has vouched for it. So a primary finds its own timeline there only once it has reviewed
+// the marks that it has set as a standby, and has noted what it lacks.
+
+// advance stores and publishes the archive's end on a primary that has made that review.
+func (ar *Keeper) advance(ctx context.Context, v *view) error {
+	if err := ar.storeEnd(ctx, v, wal.Position{Timeline: v.Timeline, LSN: v.archivedByMarks(v.files)}); err != nil {
+		return err
+	}
+	if v.end.LSN < v.size {
+		return nil
+	}
+	return ar.publishArchived(ctx, v.name(v.end.LSN-v.size))
+}
+
 // publishArchived sets the attribute on every node, if the file or the nodes have changed, or it has not been set for a
 // while.
-func (ar *Keeper) publishArchived(ctx context.Context, last string) {
-	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
-	defer cancel()
+func (ar *Keeper) publishArchived(ctx context.Context, last string) error {
 	scores := ar.Scores.Last()
-	if err := ar.Attributes.PublishOn(ctx, attribute.Archived, last, scores.Nodes, scores.Ready); err != nil {
-		ar.Log.Debugf("the other nodes do not know how far the archive reaches: %v", err)
-	}
+	return ar.Attributes.PublishOn(ctx, attribute.Archived, last, scores.Nodes, scores.Ready)
 }
 
-// PublishAtShutdown publishes the last archived file after a primary's shutdown, during which its archiver has made
-// more progress.
-func (ar *Keeper) PublishAtShutdown(ctx context.Context, t wal.Timeline) {
-	h, err := ar.Server.History(t)
+// follow stores the archive's end on a standby.
+func (ar *Keeper) follow(ctx context.Context, v *view) error {
+	published, err := ar.published(ctx)
 	if err != nil {
+		return err
+	}
+	end := v.reachOfLatest(v.end, published)
+	return ar.storeEnd(ctx, v, wal.Position{Timeline: v.At(end), LSN: end})
+}
+
+func (ar *Keeper) published(ctx context.Context) (map[string]string, error) {
+	return ar.CRM.PrivateOfAll(ctx, ar.Req.Attribute(attribute.Archived.Name))
+}
+
+// storeEnd stores the archive's end, if that has advanced.
+func (ar *Keeper) storeEnd(ctx context.Context, v *view, end wal.Position) error {
+	if end.LSN <= v.reach(v.end) {
+		return nil
+	}
+	v.end = end
+	return ar.DB.NoteArchiveEnd(ctx, end)
+}
+
+// forgetEnd is for a node that has nothing to archive. What it knows would later look like the beginning of a gap.
+func (ar *Keeper) forgetEnd(ctx context.Context, v *view) error {
+	if v.end.IsZero() {
+		return nil
+	}
+	if err := ar.Attributes.Write(ctx, attribute.Archived, ""); err != nil {
+		return err
+	}
+	return ar.DB.NoteArchiveEnd(ctx, wal.Position{})
+}
+
+// PublishAtShutdown publishes the last archived segment after a primary's shutdown, since its archiver has made
+// progress after the last monitor.
+func (ar *Keeper) PublishAtShutdown(ctx context.Context, t wal.Timeline) {
+	if end, _ := ar.DB.ArchiveEnd(); end.Timeline != t { // it does not archive, or its marks are in doubt
 		return
 	}
+	h, historyErr := ar.Server.History(t)
 	files, err := ar.DB.WALFiles(h)
-	if last, _ := progress(files, t); err == nil && last != "" && isArchiving(files, t) {
+	if last := lastArchived(files); historyErr == nil && err == nil && last != "" && !lacksHistory(files) {
 		err = ar.Attributes.Write(ctx, attribute.Archived, last)
 	}
-	if err != nil {
+	if err := errors.Join(historyErr, err); err != nil {
 		ar.Log.Debugf("the other nodes do not know how far the archive reaches: %v", err)
 	}
 }
 
-// isArchiving reports whether a primary on timeline t archives. If it does, its own files have marks.
-func isArchiving(files []datadir.WALFile, t wal.Timeline) bool {
-	return slices.ContainsFunc(files, func(f datadir.WALFile) bool { return f.Timeline() == t })
-}
-
-// lastPublished returns the latest of the published files that belong to an ancestor of h.
-func lastPublished(published map[string]string, h wal.History) (last string) {
-	for _, name := range published {
-		if h.IsAncestor(datadir.WALFile{Name: name}.Timeline()) {
-			last = max(last, name)
+// lastArchived returns the last segment before the first one that is not marked as done; empty if there is none.
+func lastArchived(files []datadir.WALFile) (last string) {
+	for _, f := range files {
+		switch {
+		case !f.IsSegment():
+		case f.Mark != datadir.ArchiveDone:
+			return last
+		default:
+			last = f.Name
 		}
 	}
 	return last
-}
-
-// progress returns the file up to which the archive has all WAL of a primary on timeline t, or "" if that is unknown.
-// pending are the files of earlier timelines that the archive may lack.
-func progress(files []datadir.WALFile, t wal.Timeline) (last string, pending []string) {
-	complete := true
-	for _, f := range files {
-		complete = complete && f.Mark == datadir.ArchiveDone
-		switch {
-		case complete && f.IsSegmentOrHistory():
-			last = f.Name
-		case f.Mark != datadir.ArchiveDone && f.Timeline() < t:
-			pending = append(pending, f.Name)
-		}
-	}
-	return last, pending
 }

@@ -159,16 +159,16 @@ func (a *Parts) wireProtocols() {
 	}
 	a.Judge = &judge.Judge{Env: a.Env, State: section[judge.State](a), Validator: a.Validator}
 	a.Promoter = &promotion.Promoter{Env: a.Env, State: section[promotion.State](a), Server: a.Server}
+	a.Slots = &slots.Manager{
+		Env: a.Env, State: section[slots.State](a), Server: view, Scores: a.Scores, Attributes: a.Attributes,
+	}
 	a.Archive = &archive.Keeper{
 		Env: a.Env, State: section[archive.State](a), Launcher: a.Launcher, Dir: a.Dir, Server: view, Scores: a.Scores,
-		Attributes: a.Attributes,
+		Attributes: a.Attributes, Slots: a.Slots,
 	}
 	a.KeptRows = &promotion.RowDiscarder{Env: a.Env, Records: a.Records}
 	a.Outsiders = &outsider.Fetcher{
 		Env: a.Env, State: section[outsider.State](a), Launcher: a.Launcher, Dir: a.Dir, Nodes: a.Nodes,
-	}
-	a.Slots = &slots.Manager{
-		Env: a.Env, State: section[slots.State](a), Server: view, Scores: a.Scores, Attributes: a.Attributes,
 	}
 	a.Consumers = &slots.ConsumerKeeper{Env: a.Env, State: section[slots.ConsumersState](a), Nodes: a.Nodes}
 	a.List = &syncrep.Keeper{

@@ -125,24 +125,24 @@ func TestChangesAreNotAddedToANewStateFile(t *testing.T) {
 
 	a.StateFile().Remove()
 	a.Parts.Assemble() // another process
-	a.RememberNow(func(m *assembly.ActionState) { m.ArchiveReviewedFor, m.Voted = 4, false })
+	a.RememberNow(func(m *assembly.ActionState) { m.PlaceholdersFor, m.Voted = 4, false })
 
 	require.Error(t, earlier.Flush())
 	found := agenttest.ReadState(a.StateFile())
 	assert.Zero(t, found.TopologyReadAt)
 	assert.True(t, found.Voted)
-	assert.EqualValues(t, 4, found.ArchiveReviewedFor)
+	assert.EqualValues(t, 4, found.PlaceholdersFor)
 
 	background := a.State
 	a.Next()
 	a.Forget()
-	background.Update(func(m *assembly.ActionState) { m.ArchiveReviewedFor = 5 })
+	background.Update(func(m *assembly.ActionState) { m.PlaceholdersFor = 5 })
 	require.NoError(t, background.Flush(), "a start is no loss")
 
 	a.StateFile().Remove()
 	a.Next()
 	a.Forget()
-	background.Update(func(m *assembly.ActionState) { m.ArchiveReviewedFor = 6 })
+	background.Update(func(m *assembly.ActionState) { m.PlaceholdersFor = 6 })
 	require.Error(t, background.Flush(), "a start has begun a new file")
 }
 

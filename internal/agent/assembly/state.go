@@ -107,7 +107,6 @@ func (m ActionState) keptByStart() ActionState {
 		RecordState:     m.RecordState.KeptByStart(),
 		StandbyState:    m.StandbyState.KeptByStart(),
 		BallotState:     m.BallotState.KeptByStart(),
-		ArchiveState:    m.ArchiveState.KeptByStart(),
 		SyncrepState:    m.SyncrepState.KeptByStart(),
 		SlotsState:      m.SlotsState.KeptByStart(),
 		SettingsState:   m.SettingsState,

@@ -79,7 +79,7 @@ func TestTheTableHasTheNamesThatTheCommandsRead(t *testing.T) {
 		names = append(names, a.Name+"-pgsqld")
 	}
 	for _, nameOf := range []func(resource string) string{
-		crm.VersionAttribute, crm.NextStartAttribute, crm.BallotAttribute, crm.ArchiveGapAttribute,
+		crm.VersionAttribute, crm.NextStartAttribute, crm.BallotAttribute,
 		crm.CrashesAttribute, crm.DivergedAttribute, crm.AloneAttribute, crm.CheckpointAttribute,
 		crm.StoredAttribute, nodereport.SelfTestAttribute, nodereport.StatusAttribute,
 	} {

@@ -57,7 +57,7 @@ var (
 		Name: "slots", Owner: "slots", Lifetime: Role, renewal: timing.RepublishInterval,
 		cache: func(s *State) (*string, *time.Time) { return &s.SlotsPublished, &s.SlotsPublishedAt },
 	}
-	// Archived names the WAL file up to which the archive is complete. The primary sets it on every node.
+	// Archived names the last segment before the archive's end; see package archive. The primary sets it on every node.
 	Archived = Attribute{
 		Name: "archived", Owner: "archive", Lifetime: Role, renewal: timing.RepublishInterval,
 		cache: func(s *State) (*string, *time.Time) { return &s.ArchivePublished, &s.ArchivePublishedAt },
@@ -99,7 +99,6 @@ var Table = []Attribute{
 	{Name: "cascade", Owner: "slots", Lifetime: Role},
 	{Name: "permanent-slots", Owner: "slots", Lifetime: Role},
 	{Name: "misses", Owner: "judge", Lifetime: Role},
-	{Name: "archive-gap", Owner: "archive", Lifetime: Node},
 	{Name: "crashes", Owner: "crash", Lifetime: Node},
 	{Name: "diverged", Owner: "diverge", Lifetime: Node},
 	{Name: "alone", Owner: "diverge", Lifetime: Node},

@@ -37,6 +37,13 @@ func (c Client) SetNodeAttribute(ctx context.Context, cib crm.CIB, node, name, v
 	})
 }
 
+// SetArchiveGap notes a gap in the archive, or that it is closed.
+func (c Client) SetArchiveGap(ctx context.Context, cib crm.CIB, resource string, g crm.ArchiveGap) error {
+	return c.withQuorum(ctx, cib, func(ctx context.Context) error {
+		return c.cluster.SetArchiveGap(ctx, resource, g)
+	})
+}
+
 // DeleteCommandNote removes the note of a command that has ended.
 func (c Client) DeleteCommandNote(ctx context.Context, cib crm.CIB, n crm.CommandNote) error {
 	return c.withQuorum(ctx, cib, func(ctx context.Context) error {

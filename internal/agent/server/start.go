@@ -56,6 +56,7 @@ func (s *Server) startStandby(ctx context.Context, wait time.Duration) (replayin
 	failpoint.Hit("start-signal")
 	s.raiseMinRecovery(ctx)
 	s.Settings.BeforeStart(ctx)
+	s.keepUnarchived(ctx)
 	starter := s.withOutput().keepingUnlogged(ctx)
 	replaying, killed, err := starter.launchStandby(ctx, wait)
 	if errors.Is(err, errArchiveHangs) {

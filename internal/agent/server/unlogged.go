@@ -7,7 +7,7 @@ import (
 	"pgsqlms/internal/pg/unlogged"
 )
 
-// keepShare is the share of a start's time that keeping the files of unlogged tables may take.
+// keepShare is the share of a start's time that keeping the files of unlogged tables, or unarchived WAL, may take.
 const keepShare = 0.5
 
 // keepingUnlogged keeps the files that a start as a standby would delete, and returns the Server that is to launch that

@@ -50,25 +50,10 @@ func (sl *Manager) monitorPermanent(ctx context.Context, run task) {
 	sl.State.Update(func(st *State) { st.Permanent = PermanentState{CheckedAt: sl.Host.Now(), Names: names} })
 	ctx, cancel := timing.ForUpkeep(ctx, last.CheckSoon)
 	defer cancel()
-	if err := sl.withPermanentSlots(ctx, run); err != nil {
+	if err := sl.withOtherSlots(ctx, names, run); err != nil {
 		sl.State.Update(func(st *State) { st.Permanent.CheckSoon = true })
 		sl.Log.Warnf("the permanent replication slots could not be brought up to date: %v", err)
 	}
-}
-
-// withPermanentSlots is withSlots for a session that sees only the permanent slots.
-func (sl *Manager) withPermanentSlots(ctx context.Context, run task) error {
-	return sl.withSession(ctx, func(ctx context.Context, ss *session) error {
-		ss.slots.ByName = map[string]query.MemberSlotState{}
-		for _, name := range sl.State.Get().Permanent.Names {
-			if slot, exists := ss.slots.Others[name]; exists {
-				// it was never used: it keeps nothing, and cannot be advanced
-				slot.Lost = slot.Lost || slot.Restart == 0
-				ss.slots.ByName[name] = slot
-			}
-		}
-		return run(ctx, ss)
-	})
 }
 
 // permanentOnPrimary creates the slots that are missing or lost, and publishes the positions. It advances none.

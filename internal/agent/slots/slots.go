@@ -100,6 +100,21 @@ func (sl *Manager) withSlots(ctx context.Context, run task) error {
 	})
 }
 
+// withOtherSlots is withSlots for a session that sees only the named slots, which are not those of members.
+func (sl *Manager) withOtherSlots(ctx context.Context, names []string, run task) error {
+	return sl.withSession(ctx, func(ctx context.Context, ss *session) error {
+		ss.slots.ByName = map[string]query.MemberSlotState{}
+		for _, name := range names {
+			if slot, exists := ss.slots.Others[name]; exists {
+				// it was never used: it keeps nothing, and cannot be advanced
+				slot.Lost = slot.Lost || slot.Restart == 0
+				ss.slots.ByName[name] = slot
+			}
+		}
+		return run(ctx, ss)
+	})
+}
+
 // withSession connects to the instance, reads its slots, and runs a task.
 func (sl *Manager) withSession(ctx context.Context, run task) error {
 	self, err := sl.Req.NodeName(ctx)

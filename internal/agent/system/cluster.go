@@ -36,6 +36,7 @@ type Cluster interface {
 	Probe(ctx context.Context, resource, node string) error
 	Quorum(ctx context.Context) (crm.Quorum, error)
 	SetProperty(ctx context.Context, resource, value string) error
+	SetArchiveGap(ctx context.Context, resource string, g crm.ArchiveGap) error
 	SetStatus(ctx context.Context, node, resource, text string) error
 	SetLink(ctx context.Context, node, address string, up bool) error
 	Promoted(ctx context.Context, resource string) (nodes []string, err error)

@@ -45,17 +45,16 @@ func (l localPostgres) ApplyAccess(
 }
 
 func (l localPostgres) ChangeSetting(ctx context.Context, name, value string) error {
-	_, err := command.Within(ctx, time.Second, func() (struct{}, error) {
-		return struct{}{}, settings.Alter(ctx, l.Instance, name, value)
-	})
-	return err
+	return soon(ctx, func() error { return settings.Alter(ctx, l.Instance, name, value) })
 }
 
-// FetchWAL returns soon after ctx has ended, even if the storage hangs.
 func (l localPostgres) FetchWAL(ctx context.Context, from pg.Conninfo, until wal.Position) error {
-	_, err := command.Within(ctx, time.Second, func() (struct{}, error) {
-		return struct{}{}, walcopy.FromStandby(ctx, l.Instance, from, until)
-	})
+	return soon(ctx, func() error { return walcopy.FromStandby(ctx, l.Instance, from, until) })
+}
+
+// soon runs a step, and returns soon after ctx has ended, even if the storage hangs.
+func soon(ctx context.Context, step func() error) error {
+	_, err := command.Within(ctx, time.Second, func() (struct{}, error) { return struct{}{}, step() })
 	return err
 }
 

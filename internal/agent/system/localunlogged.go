@@ -3,7 +3,6 @@ package system
 import (
 	"context"
 	"io"
-	"time"
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/unlogged"
@@ -18,10 +17,7 @@ func (l localPostgres) KeptUnlogged(ctx context.Context) (unlogged.Kept, error) 
 }
 
 func (l localPostgres) DiscardUnlogged(ctx context.Context) error {
-	_, err := command.Within(ctx, time.Second, func() (struct{}, error) {
-		return struct{}{}, unlogged.Discard(ctx, l.Instance)
-	})
-	return err
+	return soon(ctx, func() error { return unlogged.Discard(ctx, l.Instance) })
 }
 
 // RestoreUnlogged runs this program as PostgreSQL's recovery_end_command, if the arguments ask for that; see

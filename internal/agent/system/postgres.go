@@ -176,7 +176,7 @@ type Upstream interface {
 	HostNames(ctx context.Context, nodes []string) ([]string, error)
 }
 
-// WALArchive covers the archiver and the files in archive_status.
+// WALArchive covers the archiver, the files in archive_status, and the segments that a former primary keeps.
 type WALArchive interface {
 	Archive(ctx context.Context, names []string) (refused []string, err error)
 	MarkUnarchivedReady(names []string) error
@@ -184,8 +184,20 @@ type WALArchive interface {
 	WALFiles(h wal.History) (files []datadir.WALFile, err error)
 	MarkWALFile(name string, mark datadir.ArchiveMark) error
 	MarkWALFiles(names []string, mark datadir.ArchiveMark) error
+	PauseArchiver() error
 	WakeArchiver() error
 	WritePlaceholder(t wal.Timeline) error
+
+	ArchiveEnd() (wal.Position, error)
+	ArchiveSegment(ctx context.Context, name string) (taken bool, err error)
+	DiscardSegment(name string) error
+	KeptSegments() ([]string, error)
+
+	// KeepUnarchived links the segments that a stopped instance has yet to archive, and pauses their recycling; see
+	// datadir.KeptWALDir. It returns soon after ctx has ended, even if the storage hangs, and so do the next two.
+	KeepUnarchived(ctx context.Context) ([]string, error)
+	ResumeRecycling(ctx context.Context) error // see settings.ResumeRecycling
+	NoteArchiveEnd(ctx context.Context, end wal.Position) error
 }
 
 // UnloggedTables keeps their files through a start as a standby. These are unlogged.Keep, unlogged.Look and
@@ -200,12 +212,12 @@ type UnloggedTables interface {
 type Conn interface {
 	AdvanceSlot(ctx context.Context, name string, to wal.LSN) error
 	Archived(ctx context.Context) (a query.Archived, err error)
-	Archives(ctx context.Context) (bool, error)
+	Archiving(ctx context.Context) (query.Archiving, error)
 	ChangeSetting(ctx context.Context, name, value string) error
 	Checkpoint(ctx context.Context) error
 	Close()
 	DropSlot(ctx context.Context, name string) error
-	EndFirstSegment(ctx context.Context, began wal.LSN, restores bool) error
+	EndSegment(ctx context.Context, at wal.LSN, restores bool) error
 	EndSlotSyncSessions(ctx context.Context) (bool, error)
 	InRecovery(ctx context.Context) (bool, error)
 	LogicalSlots(ctx context.Context) (logical.State, error) // see logical.Read

@@ -295,7 +295,7 @@ func TestCheckFindsEach(t *testing.T) {
 			f.Checkups["n1"] = c
 		}},
 		"archive with a gap": {"archiving", diagnosis.LevelWarning, func(f *Facts) {
-			f.ArchiveGaps = probe.Answered(map[string]string{"n1": "000000020000000000000017 00000002000000000000001A"})
+			f.CIB.Properties["pgsqlms.archive-gap-2-pgsqld"] = "000000010000000000000017 00000002000000000000001A"
 		}},
 		"blind": {"settings", diagnosis.LevelWarning, func(f *Facts) {
 			other := f.Others["n3"]

@@ -581,6 +581,7 @@ func (j *checker) slots(check, node string, c survey.Checkup) {
 	for _, slot := range c.Slots {
 		switch {
 		case slot.Synced && node != j.Primary:
+		case slot.Name == query.ArchiveSlot: // the check "archiving" reports what holds it back
 		case j.IsPermanentSlot(slot.Name) && node != j.Primary: // it follows the primary's
 		case j.IsManagedSlot(slot.Name) && !slot.Active && isFine(slot, node == j.Primary, most):
 		case slot.Lost():

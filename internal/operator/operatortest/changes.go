@@ -55,7 +55,7 @@ func WithWaits(f *survey.Survey) {
 	for _, node := range f.NodeNames() {
 		f.Readiness.Locales[node] = probe.Answered(readiness.Locales{})
 		f.Configurations[node] = probe.Answered(settings.Snapshot{Rules: probe.Answered([]settings.Rule{})})
-		f.Waits[node] = probe.Answered(query.Waits{KeepsFrom: probe.Answered("")})
+		f.Waits[node] = probe.Answered(query.Waits{})
 	}
 }
 

@@ -3,6 +3,7 @@ package rejoin
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"time"
 
 	"pgsqlms/internal/console"
@@ -20,15 +21,32 @@ func unarchived(f assess.Facts) (shared, diverged []string) {
 	if !f.Archives {
 		return nil, nil
 	}
+	return clusterWAL(f).Split(f.DataDirState.Unarchived)
+}
+
+func clusterWAL(f assess.Facts) datadir.ClusterWAL {
 	log := datadir.ClusterWAL{History: f.Upstream.History, Segment: cmp.Or(f.Disk.Segment, f.DataDirState.Segment)}
 	if d := cmp.Or(f.Upstream.Divergence, f.Asked.Divergence); d != nil {
 		log.Left = d.Left
 	}
-	return log.Split(f.DataDirState.Unarchived)
+	return log
 }
 
-// archive runs archive_command for the shared WAL files. The repair continues even if that fails.
-func (r *rejoiner) archive(ctx context.Context) {
+// archive runs archive_command for the shared WAL files, and keeps the segments that it does not take. The agent
+// archives those later. Half-changed data may have the primary's files, and its own were kept before the change.
+func (r *rejoiner) archive(ctx context.Context) (err error) {
+	r.runArchiveCommand(ctx)
+	if r.found.DataDirState.Changed {
+		return nil
+	}
+	if r.result.keptUnarchived, err = r.work.KeepUnarchived(ctx, clusterWAL(r.found)); err != nil {
+		return fmt.Errorf("the WAL that this node has not archived cannot be kept, so the data was not changed; "+
+			"repair the archive, or free disk space: %w", err)
+	}
+	return nil
+}
+
+func (r *rejoiner) runArchiveCommand(ctx context.Context) {
 	var left []string
 	if left, r.result.Withheld = unarchived(r.found); len(left) == 0 {
 		return
@@ -67,6 +85,9 @@ func (v View) archiveText(e *console.Ending) {
 	}
 	if len(v.Unarchived) > 0 {
 		e.Line("archive_command did not take %s; the archive may have them", filesNamed(v.Unarchived))
+	}
+	if v.keptUnarchived != "" {
+		e.Line("unarchived WAL is kept in %s; the agent removes it when the archive has it", v.keptUnarchived)
 	}
 	if len(v.Withheld) > 0 {
 		e.Line("the archive has not got %s", withheldText(v.Withheld))

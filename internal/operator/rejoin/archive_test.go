@@ -51,3 +51,32 @@ func TestRejoinArchivesNoDivergedWAL(t *testing.T) {
 		})
 	}
 }
+
+// The archive is away, and the old data is removed. The agent has linked one segment at an earlier start.
+func TestRejoinKeepsWhatTheArchiveDoesNotTake(t *testing.T) {
+	const linked, before, fork = "000000020000000000000015", "000000020000000000000016", "000000020000000000000017"
+	w := newRejoinFixture(t)
+	for _, dir := range []string{"archive_status", datadir.KeptWALDir} {
+		require.NoError(t, os.MkdirAll(filepath.Join(w.data, "pg_wal", dir), 0o700))
+	}
+	w.Write("data/pg_wal/"+datadir.KeptWALDir+"/"+linked, linked)
+	for _, file := range []string{before, fork} {
+		w.Write("data/pg_wal/"+file, file)
+		w.Write("data/pg_wal/archive_status/"+file+".ready", "")
+	}
+	w.Tool("postgres", `case "$*" in *archive_mode*) echo on;; *archive_command*) echo false;; `+
+		`*) echo "postgres (PostgreSQL) 15.6";; esac`)
+	f := &w.r.found
+	f.Archives, f.Disk.Segment, f.DataDirState.Unarchived = true, 1<<20, []string{before, fork}
+	w.r.plan = planRejoin(*f, rejoinOptions{clone: true})
+
+	w.runUntilCleanup()
+	kept, err := f.Instance.Instance.KeptSegments()
+	require.NoError(t, err)
+	require.Equal(t, []string{linked, before}, kept, w.out.String())
+	for _, name := range kept {
+		text, err := os.ReadFile(filepath.Join(w.data+datadir.KeptWALSuffix, name))
+		require.NoError(t, err)
+		assert.Equal(t, name, string(text))
+	}
+}

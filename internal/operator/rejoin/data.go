@@ -36,7 +36,9 @@ func (r *rejoiner) rebuildBeside(ctx context.Context) (err error) {
 		return err
 	}
 	if r.plan.Way != assess.BySweep {
-		r.archive(ctx)
+		if err := r.archive(ctx); err != nil {
+			return err
+		}
 	}
 	switch r.plan.Way {
 	case assess.BySweep:

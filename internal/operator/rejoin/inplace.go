@@ -7,7 +7,6 @@ import (
 	"sync"
 
 	"pgsqlms/internal/operator/rejoin/assess"
-	pgrejoin "pgsqlms/internal/pg/rejoin"
 )
 
 // rebuildInPlace repairs the data directory where it is. A failure leaves either the old data, or a work directory that
@@ -39,13 +38,15 @@ func (r *rejoiner) changeInPlace(ctx context.Context, work InPlaceWork) error {
 			return err
 		}
 	}
-	r.archive(ctx)
+	if err := r.archive(ctx); err != nil {
+		return err
+	}
 	if r.plan.Way == assess.ByRewind {
 		if err := r.awaitCheckpoint(ctx, checkpointRequested); err != nil { // it runs during the crash recovery
 			return err
 		}
 	}
-	save := r.walToSave()
+	save := r.plan.SavedWAL
 	if save.Diverged {
 		r.say("saves this node's own files and WAL")
 	}
@@ -58,15 +59,6 @@ func (r *rejoiner) changeInPlace(ctx context.Context, work InPlaceWork) error {
 		}
 	}
 	return r.cloneInPlace(ctx, work)
-}
-
-// walToSave returns the WAL that is kept of the old data: what has diverged, and what the archive has not taken.
-func (r *rejoiner) walToSave() pgrejoin.WALSelection {
-	save := r.plan.SavedWAL
-	if save.Diverged {
-		save.Also = r.result.Unarchived
-	}
-	return save
 }
 
 // rewindInPlace runs pg_rewind, and switches the plan to a new copy if the data do not allow that. A primary that

@@ -220,7 +220,7 @@ func TestRejoinInPlaceMovesDataBackFirst(t *testing.T) {
 		return w.out.Write(text)
 	})
 	require.Contains(t, w.rejoinWith(rejoinOptions{inPlace: true}), "archive_command gets")
-	require.FileExists(t, filepath.Join(w.r.result.KeptWAL, "pg_wal/000000020000000000000016"),
+	require.FileExists(t, filepath.Join(w.r.result.keptUnarchived, "000000020000000000000016"),
 		"which the archive has not taken")
 }
 

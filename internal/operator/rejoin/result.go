@@ -22,7 +22,8 @@ type rejoinResult struct {
 	// how many WAL files the rejoin has archived, which this node had left unarchived as the primary
 	Archived int `json:"wal_files_archived,omitempty"`
 	// the files for which archive_command failed; the archive may already have them
-	Unarchived []string `json:"wal_files_not_archived,omitempty"`
+	Unarchived     []string `json:"wal_files_not_archived,omitempty"`
+	keptUnarchived string   // the directory in which unarchived segments wait for the agent
 	// the files after the point where this node diverged; they are not archived, because a restore would follow them
 	Withheld []string `json:"wal_files_diverged,omitempty"`
 	// the last WAL file of the old data, which is incomplete and in no archive

@@ -31,7 +31,7 @@ func (r *rejoiner) keepSafetyCopy(ctx context.Context, work InPlaceWork) error {
 	r.say("copies the data as a way back, since no node but %s is known to hold its commits", r.plan.Primary)
 	r.meter.Start("copied")
 	total := r.found.DataDirState.Files.Bytes
-	if err := work.KeepSafetyCopy(ctx, r.Call.Now(), r.plan.Fork, r.walToSave(),
+	if err := work.KeepSafetyCopy(ctx, r.Call.Now(), r.plan.Fork, r.plan.SavedWAL,
 		func(done uint64) { r.meter.Update(done, total) }); err != nil {
 		return fmt.Errorf("the data cannot be copied as a way back: %w", err)
 	}

@@ -75,6 +75,7 @@ type Work interface {
 	Left() string
 	Placed() bool
 	TakeBack() error
+	KeepUnarchived(ctx context.Context, of datadir.ClusterWAL) (dir string, err error)
 	RecoverInPlace(ctx context.Context) error
 	Rewindable(ctx context.Context, c pg.Conninfo, stall time.Duration) error
 	InPlace() InPlaceWork

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -14,12 +13,11 @@ import (
 	"pgsqlms/internal/operator/status"
 	"pgsqlms/internal/operator/switchover"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/probe"
 )
 
 // A switchover and a restart name each failed probe, and are refused if it guards them.
 func TestEveryProbeOfAGuard(t *testing.T) {
-	refuses := []string{"StateErr", "LiveCIBErr", "Others[n1].Err", "Others[n1].Report.Backlog", "Start",
+	refuses := []string{"StateErr", "LiveCIBErr", "Others[n1].Err", "Start",
 		"Readiness.Published", "Readiness.OwnErr"}
 	for path, f := range operatortest.WithEachProbeFailed(t, func(t *testing.T) Facts {
 		f := restartable(t)
@@ -68,25 +66,5 @@ func TestRestartOfAStandbyNeedsThePrimarysAnswer(t *testing.T) {
 		}
 		require.NotContains(t, status.PrometheusText(diagnosis.Of(f.Survey), status.Of(f.Survey), "v1"),
 			"pgsqlms_writable", name)
-	}
-}
-
-// If the archive is behind, a target that has not said which WAL it has is taken to lack some.
-func TestSwitchoverNeedsTheTargetsAnswer(t *testing.T) {
-	behind := func(t *testing.T) Facts {
-		f := restartable(t)
-		operatortest.WithWaits(&f.Survey)
-		operatortest.ChangeReport(&f.Survey, "n1", func(r *query.Report) {
-			r.Backlog = probe.Answered(query.Backlog{
-				Files: 9, Since: time.Hour, Fails: true, Oldest: "000000020000000000000017",
-			})
-		})
-		return f
-	}
-	require.False(t, switchover.NewPlan(behind(t).Survey, "n3").Refused)
-	all := operatortest.WithEachProbeFailed(t, behind)
-	for _, path := range []string{"Waits[n3]", "Waits[n3].KeepsFrom"} {
-		require.Contains(t, all, path)
-		require.True(t, switchover.NewPlan(all[path].Survey, "n3").Refused, path)
 	}
 }

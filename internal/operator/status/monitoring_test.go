@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -20,6 +21,7 @@ import (
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/operatortest"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/readiness"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
@@ -212,8 +214,22 @@ func TestNagiosAndFailoverReadyLookAhead(t *testing.T) {
 			f.Resource.Params["sync_guard"] = "false"
 		}, cli.NagiosWarning, "sync_guard=false", true},
 		"a gap in the archive": {func(f *survey.Survey) {
-			f.ArchiveGaps = probe.Answered(map[string]string{"n1": "000000020000000000000017 00000002000000000000001A"})
-		}, cli.NagiosWarning, "the archive lacks WAL", true},
+			f.CIB.Properties["pgsqlms.archive-gap-2-pgsqld"] = "000000010000000000000017 00000002000000000000001A"
+		}, cli.NagiosWarning, "the archive has a gap", true},
+		"unarchived WAL is at risk": {func(f *survey.Survey) {
+			primary := f.Others["n1"]
+			primary.Report.Backlog = probe.Answered(query.Backlog{
+				Files: 1, Since: time.Second, Fails: true, Oldest: "000000020000000000000017",
+			})
+			f.Others["n1"] = primary
+		}, cli.NagiosWarning, "no standby is known to keep it", true},
+		"the archive has failed since before a failover": {func(f *survey.Survey) {
+			primary := f.Others["n1"]
+			primary.Report.Backlog = probe.Answered(query.Backlog{
+				Files: 1, Since: time.Second, Age: time.Hour, Fails: true,
+			})
+			f.Others["n1"] = primary
+		}, cli.NagiosWarning, "archive_command fails", true},
 		"low":                 {free("n3", 10<<30), cli.NagiosWarning, "n3: disk space is low", true},
 		"nearly full":         {free("n3", 1<<30), cli.NagiosWarning, "n3: a volume is nearly full", true},
 		"full on a standby":   {free("n3", 0), cli.NagiosCritical, "/srv/tables", false},

@@ -1,6 +1,7 @@
 package switchover
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -23,7 +24,7 @@ func TestSwitchoverNamesWhoHoldsItUp(t *testing.T) {
 	}{
 		"nothing":        {nil, query.Backlog{}, "", false},
 		"just switched":  {nil, query.Backlog{Files: 1, Since: time.Second}, "", false},
-		"archive hangs":  {nil, query.Backlog{Files: 3, Since: time.Minute}, "archiving", true},
+		"archive hangs":  {nil, query.Backlog{Files: 3, Since: time.Minute}, "archiving", false},
 		"archive fails":  {nil, query.Backlog{Files: 3, Since: time.Minute, Fails: true}, "archiving", false},
 		"fails for long": {nil, query.Backlog{Files: 3, Since: time.Hour, Fails: true}, "archiving", false},
 		"silent receiver": {map[string]query.Waits{"n1": {Silent: []query.WALSender{{PID: 7, Name: "pg_receivewal"}}}},
@@ -59,40 +60,41 @@ func TestSwitchoverNamesWhoHoldsItUp(t *testing.T) {
 	}
 }
 
-// As a standby the old primary removes the WAL that it has not archived, so the target must have all of it.
+// The old primary archives later what the target lacks. It cannot call an archive_library, though.
 func TestSwitchoverLeavesNoGapInTheArchive(t *testing.T) {
-	const older, oldest, later = "000000020000000000000016", "000000020000000000000017", "000000020000000000000018"
-	fails := query.Backlog{Files: 9, Since: time.Hour, Fails: true, Oldest: oldest}
+	const oldest, end = "000000020000000000000017", 0x18000000
+	command := query.Backlog{Files: 9, Since: time.Hour, Fails: true, Oldest: oldest, OldestEnd: end}
+	library, keepsUp := command, query.Backlog{Files: 2, Since: time.Second, Oldest: oldest, Library: true}
+	library.Library = true
+	keeps, lacks := query.Slot{Restart: end - 1}, query.Slot{Restart: end}
 	for name, c := range map[string]struct {
-		backlog       query.Backlog
-		target, other string // their oldest segments
-		refused       bool
+		backlog         query.Backlog
+		target, other   query.Slot
+		refused, atRisk bool
 	}{
-		"the target has removed it":       {fails, later, older, true},
-		"its timeline does not count":     {fails, "000000010000000000000018", older, true},
-		"the target has it":               {fails, oldest, older, false},
-		"only another one has removed it": {fails, older, later, false},
-		"the target archives by itself":   {fails, "", later, false},
-		"no segment waits": {query.Backlog{Files: 1, Since: time.Hour, Fails: true}, later,
-			later, false},
-		"the shutdown gets it all archived": {query.Backlog{Files: 2, Since: time.Second, Oldest: oldest}, later,
-			later, false},
+		"archive_command":            {command, lacks, lacks, false, true},
+		"the target lacks it":        {library, lacks, keeps, true, false},
+		"the target keeps it":        {library, keeps, lacks, false, false},
+		"its slot is lost":           {library, query.Slot{Restart: end - 1, Status: query.SlotLost}, lacks, true, true},
+		"its slot is past the limit": {library, query.Slot{Restart: end - 1, Status: "unreserved"}, lacks, true, true},
+		"the archiver keeps up":      {keepsUp, lacks, lacks, false, false},
 	} {
 		f := operatortest.Situation(t, "healthy")
-		f.Waits = map[string]probe.Result[query.Waits]{
-			"n2": probe.Answered(query.Waits{KeepsFrom: probe.Answered(c.target)}),
-			"n3": probe.Answered(query.Waits{KeepsFrom: probe.Answered(c.other)}),
-		}
-		primary := f.Others["n1"]
+		primary, other := f.Others["n1"], f.Others["n3"]
+		c.target.Name, c.other.Name = query.ArchiveSlot, query.ArchiveSlot
 		primary.Report.Backlog = probe.Answered(c.backlog)
-		f.Others["n1"] = primary
+		f.Local.Report.Slots, other.Report.Slots = []query.Slot{c.target}, []query.Slot{c.other}
+		f.Others["n1"], f.Others["n3"] = primary, other
 		p := NewPlan(f, "n2")
 		require.Equal(t, c.refused, p.Refused, name)
+		atRisk := false
 		for _, one := range p.Checks {
+			atRisk = atRisk || strings.Contains(one.Found, "no standby is known to keep it")
 			if one.Level == diagnosis.LevelError {
 				require.Contains(t, one.Found, oldest, name)
 				require.Contains(t, one.ToDo, "to switch over anyway: crm_resource", name)
 			}
 		}
+		require.Equal(t, c.atRisk, atRisk, name)
 	}
 }

@@ -135,8 +135,7 @@ func (p *switchoverPlanner) conditions() {
 		if slices.Contains([]string{"", "node", "managed"}, f.Check) {
 			f.Check = map[bool]string{true: "primary", false: "target"}[one.About == p.From]
 		}
-		if slices.Contains([]diagnosis.Code{diagnosis.ArchivingStuck, diagnosis.BacklogUnknown,
-			diagnosis.UnarchivedNotKept}, one.Code) && p.Target != "" {
+		if one.Code == diagnosis.UnarchivedNotOnTarget && p.Target != "" {
 			f.ToDo += "; to switch over anyway: " +
 				moveCommand(p.Survey, p.Target, moveLifetime(procedure.SwitchoverBound(p.Resource), 0))
 		}

@@ -32,7 +32,10 @@ const (
 	ArchiveConfirmed ArchiveMark = ".pgsqlms"
 )
 
-const archiveStatus = "pg_wal/archive_status"
+const (
+	statusDir     = "archive_status"
+	archiveStatus = "pg_wal/" + statusDir
+)
 
 // WALFile is a file in pg_wal that belongs in the archive.
 type WALFile struct {
@@ -49,11 +52,10 @@ func timelineOfFile(name string) wal.Timeline {
 	return t
 }
 
-// IsSegmentOrHistory reports whether the file is a complete segment or a history file, which standbys have too. Other
-// files exist only on a primary.
-func (f WALFile) IsSegmentOrHistory() bool {
+// IsSegment reports whether the file is a complete segment. A standby has only those, and history files.
+func (f WALFile) IsSegment() bool {
 	_, err := wal.TimelineOfSegment(f.Name)
-	return err == nil || f.IsHistory()
+	return err == nil
 }
 
 // IsHistory reports whether the file is a timeline history file.

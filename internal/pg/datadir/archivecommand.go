@@ -41,16 +41,12 @@ func Unarchived(dir string) (names []string) {
 // server's environment. It returns the files that the command refused, which may already be in the archive. The error
 // is for a command that did not finish; no further file is tried then.
 func (d *Dir) Archive(ctx context.Context, names []string) (refused []string, err error) {
-	const mode, archive = "archive_mode", "archive_command"
-	settings, err := d.Settings(ctx, mode, archive)
+	line, err := d.archiveCommand(ctx)
 	if err != nil {
 		return names, err
 	}
-	if settings[mode] == "off" || settings[archive] == "" {
-		return names, ErrNoArchiveCommand
-	}
 	for n, name := range names {
-		taken, err := d.archiveFile(ctx, settings[archive], name)
+		taken, err := d.archiveFile(ctx, line, "pg_wal/"+name)
 		if err != nil {
 			return append(refused, names[n:]...), err
 		}
@@ -63,11 +59,22 @@ func (d *Dir) Archive(ctx context.Context, names []string) (refused []string, er
 	return refused, nil
 }
 
+// archiveCommand reads archive_command from the configuration files.
+func (d *Dir) archiveCommand(ctx context.Context) (string, error) {
+	const mode, archive = "archive_mode", "archive_command"
+	settings, err := d.Settings(ctx, mode, archive)
+	if err == nil && (settings[mode] == "off" || settings[archive] == "") {
+		err = ErrNoArchiveCommand
+	}
+	return settings[archive], err
+}
+
 // archiveFile runs archive_command for one file and reports whether it succeeded.
-func (d *Dir) archiveFile(ctx context.Context, line, name string) (taken bool, err error) {
+func (d *Dir) archiveFile(ctx context.Context, line, path string) (taken bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, archiveTimeout)
 	defer cancel()
-	if taken, err = d.RunWALCommand(ctx, line, name, "pg_wal/"+name); err != nil {
+	name := filepath.Base(path)
+	if taken, err = d.RunWALCommand(ctx, line, name, path); err != nil {
 		return false, fmt.Errorf("archive_command, for %s: %w", name, err)
 	}
 	return taken, nil

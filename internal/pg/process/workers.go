@@ -213,11 +213,17 @@ func (t *Table) RunsFor(pid int) time.Duration {
 
 // WakeArchiver signals the archiver to look for files, as PostgreSQL does when a segment is complete. On its own it
 // looks once a minute.
-func (t *Table) WakeArchiver() error {
+func (t *Table) WakeArchiver() error { return t.signalArchiver(syscall.SIGUSR1) }
+
+// PauseArchiver lets the archiver finish its file and begin no other, not even in a shutdown. Without a shutdown it
+// exits after a minute, and PostgreSQL starts a new one (pgarch_MainLoop in pgarch.c).
+func (t *Table) PauseArchiver() error { return t.signalArchiver(syscall.SIGTERM) }
+
+func (t *Table) signalArchiver(signal syscall.Signal) error {
 	workers, err := t.Workers()
 	for _, w := range workers {
 		if w.Kind == Archiver {
-			err = errors.Join(err, t.Signal(syscall.SIGUSR1, w.PID))
+			err = errors.Join(err, t.Signal(signal, w.PID))
 		}
 	}
 	return err

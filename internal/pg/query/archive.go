@@ -5,13 +5,35 @@ import (
 	"strconv"
 )
 
-const archivesSQL = `SELECT pg_catalog.current_setting('archive_mode') = 'on' AND pg_catalog.concat(
-  pg_catalog.current_setting('archive_command', true), pg_catalog.current_setting('archive_library', true)) <> ''`
+// ArchiveSlot is the slot by which a standby keeps the WAL that the archive lacks. No node's name begins with an
+// underscore, so it is no member's.
+const ArchiveSlot = memberSlotPrefix + "_archive"
 
-// Archives reports whether the server is configured to archive as a primary but not as a standby.
-func (c *Conn) Archives(ctx context.Context) (bool, error) {
-	r, err := c.Single(ctx, archivesSQL, 1)
-	return r.Bool(0), err
+// Archiving is how a server is set up to archive.
+type Archiving struct {
+	On         bool   // archive_mode is "on": it archives as a primary, but not as a standby
+	HasCommand bool   // archive_command or archive_library is set
+	HasSlot    bool   // it has ArchiveSlot
+	Segment    uint64 // the size of a segment in bytes
+}
+
+// Archives reports whether the server archives as a primary, and only then.
+func (a Archiving) Archives() bool { return a.On && a.HasCommand }
+
+const archivingSQL = `SELECT pg_catalog.current_setting('archive_mode') = 'on',
+  pg_catalog.concat(pg_catalog.current_setting('archive_command', true),
+    pg_catalog.current_setting('archive_library', true)) <> '',
+  EXISTS (SELECT FROM pg_catalog.pg_replication_slots WHERE slot_name = '` + ArchiveSlot + `'),
+  pg_catalog.pg_size_bytes(pg_catalog.current_setting('wal_segment_size'))`
+
+// Archiving queries how the server is set up to archive.
+func (c *Conn) Archiving(ctx context.Context) (Archiving, error) {
+	r, err := c.Single(ctx, archivingSQL, 4)
+	if err != nil {
+		return Archiving{}, err
+	}
+	segment, err := strconv.ParseUint(r.Text(3), 10, 64)
+	return Archiving{On: r.Bool(0), HasCommand: r.Bool(1), HasSlot: r.Bool(2), Segment: segment}, err
 }
 
 // Archived counts the successes and failures of a server's archiver.

@@ -41,6 +41,7 @@ type Slot struct {
 
 	Temporary bool    // it ends with its session; a Synced one is not ready for use yet
 	Confirmed wal.LSN // how far the consumer of a logical slot has read
+	Restart   wal.LSN // from where it keeps WAL; zero if it keeps none
 }
 
 // SlotRemoved is the Reason of a slot that was invalidated because the server has removed its WAL.
@@ -48,6 +49,11 @@ const SlotRemoved = "wal_removed"
 
 // Lost reports whether the slot has been invalidated.
 func (s Slot) Lost() bool { return s.Status == SlotLost }
+
+// Keeps reports whether the slot keeps the segment that ends at an LSN, and is within max_slot_wal_keep_size.
+func (s Slot) Keeps(segmentEnd wal.LSN) bool {
+	return s.Restart != 0 && s.Restart < segmentEnd && !s.Lost() && s.Status != "unreserved"
+}
 
 // LostWAL reports whether the slot was invalidated because its WAL is gone. Versions that know no other reason give
 // none.
@@ -67,7 +73,7 @@ SELECT slot_name, active, pg_catalog.pg_wal_lsn_diff(
       ELSE pg_catalog.pg_current_wal_lsn() END, restart_lsn),
   ` + SlotStatusSQL + `, slot_type = 'logical', (pg_catalog.to_jsonb(s) ->> 'synced')::pg_catalog.bool,
   pg_catalog.to_jsonb(s) ->> 'invalidation_reason',
-  (pg_catalog.to_jsonb(s) ->> 'failover')::pg_catalog.bool, temporary, confirmed_flush_lsn
+  (pg_catalog.to_jsonb(s) ->> 'failover')::pg_catalog.bool, temporary, confirmed_flush_lsn, restart_lsn
 FROM pg_catalog.pg_replication_slots s ORDER BY slot_name`
 
 const checkupSQL = `
@@ -134,6 +140,7 @@ func readSlots(rows []Row) (all []Slot) {
 			s.Retained = uint64(n)
 		}
 		s.Confirmed, _ = wal.ParseLSN(r.Text(9)) // NULL for a physical slot
+		s.Restart, _ = wal.ParseLSN(r.Text(10))  // NULL if it keeps no WAL
 		all = append(all, s)
 	}
 	return all

@@ -110,7 +110,7 @@ func (c *Conn) MemberSlots(ctx context.Context) (m MemberSlots, err error) {
 	m.Others = map[string]MemberSlotState{}
 	for _, r := range tables[1] {
 		into := m.Others
-		if IsMemberSlot(r.Text(0)) {
+		if IsMemberSlot(r.Text(0)) && r.Text(0) != ArchiveSlot {
 			into = m.ByName
 		}
 		restart, err := r.LSN(3)

@@ -30,14 +30,14 @@ WHERE pg_catalog.current_setting('synchronous_standby_names') <> ''
 	return err
 }
 
-// EndFirstSegment makes an archiving primary switch away from the segment in which its timeline began, if it still
-// writes to it. It does so only if standbys can get that segment afterwards, from the primary or the archive.
+// EndSegment makes an archiving primary switch away from the segment with an LSN, if it still writes to it.
+// It does so only if standbys can get that segment afterwards, from the primary or the archive.
 // restores means that there is a restore_command.
-func (c *Conn) EndFirstSegment(ctx context.Context, began wal.LSN, restores bool) error {
+func (c *Conn) EndSegment(ctx context.Context, at wal.LSN, restores bool) error {
 	// Before PostgreSQL 17, pg_walfile_name assigns a segment's first byte to the previous segment.
 	_, err := c.Query(ctx, switchSegmentSQL+`
 WHERE pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_insert_lsn()) =
-    pg_catalog.pg_walfile_name(`+Literal((began+1).String())+`)
+    pg_catalog.pg_walfile_name(`+Literal((at+1).String())+`)
   AND (`+strconv.FormatBool(restores)+" OR "+keepsSegments+")")
 	return err
 }

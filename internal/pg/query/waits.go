@@ -15,22 +15,7 @@ type Waits struct {
 
 	// of one call of restore_command, at most pg.RestoreTimeout; asked of the local instance only
 	RestoreTime probe.Result[time.Duration]
-
-	// KeepsFrom is the oldest segment of a standby that leaves archiving to the primary; empty for any other instance.
-	KeepsFrom probe.Result[string]
 }
-
-// LacksSegment reports whether segment is older than keepsFrom, so that the standby has removed it or never had it.
-// PostgreSQL removes segments by number, regardless of timeline.
-func LacksSegment(keepsFrom, segment string) bool {
-	return len(segment) > 8 && len(keepsFrom) > 8 && segment[8:] < keepsFrom[8:]
-}
-
-// keepsFromSQL finds a standby's oldest segment. It excludes archive_mode=always, with which a standby removes nothing
-// unarchived.
-const keepsFromSQL = `SELECT (SELECT name FROM pg_catalog.pg_ls_waldir()
-WHERE pg_catalog.pg_is_in_recovery() AND pg_catalog.current_setting('archive_mode') = 'on' AND name ~ '^[0-9A-F]{24}$'
-ORDER BY pg_catalog.substr(name, 9) COLLATE "C" LIMIT 1)`
 
 // silentFor is longer than a working receiver takes to reply. Without --synchronous, pg_receivewal replies only every
 // 10 s by default, and has unflushed WAL until a segment is full.
@@ -43,8 +28,6 @@ func (c *Conn) Waits(ctx context.Context) (w Waits, err error) {
 			strconv.Itoa(int(silentFor.Seconds()))+` seconds'`); err != nil {
 		return w, err
 	}
-	r, err := c.Single(ctx, keepsFromSQL, 1)
-	w.KeepsFrom = probe.Of(r.Text(0), err)
 	w.Queries, err = c.blockingReaders(ctx)
 	return w, err
 }

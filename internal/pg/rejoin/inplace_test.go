@@ -253,7 +253,7 @@ func TestWhichWALIsSaved(t *testing.T) {
 		{WALSelection{Diverged: true}, "abc"},
 		{WALSelection{Diverged: true, From: size - 1}, "abc"},
 		{WALSelection{Diverged: true, From: size}, "bc"},
-		{WALSelection{Diverged: true, From: 2 * size, Also: []string{"a"}}, "ac"},
+		{WALSelection{Diverged: true, From: 2 * size}, "c"},
 	} {
 		var saved strings.Builder
 		for _, one := range all {

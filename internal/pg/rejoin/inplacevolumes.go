@@ -85,8 +85,9 @@ func foreignInWAL(dir string) string {
 	log := filepath.Join(dir, walDir)
 	names, _ := safefile.ListNames(log)
 	slices.Sort(names)
+	known := []string{"archive_status", "summaries", lostAndFound, stagingDir, datadir.KeptWALDir}
 	for _, name := range names {
-		if slices.Contains([]string{"archive_status", "summaries", lostAndFound, stagingDir}, name) {
+		if slices.Contains(known, name) {
 			continue
 		}
 		if found, _ := isDirectory(filepath.Join(log, name)); found {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"pgsqlms/internal/pg/safefile"
@@ -14,16 +13,15 @@ import (
 
 // WALSelection says which WAL a rejoin in place saves. The zero value saves none.
 type WALSelection struct {
-	Diverged bool     // the segments that end after From
-	From     wal.LSN  // the fork; zero if it is not known
-	Also     []string // further files, such as those that the archive lacks
+	Diverged bool    // the segments that end after From
+	From     wal.LSN // the fork; zero if it is not known
 }
 
 // Segment is a file in pg_wal that holds WAL.
 type Segment = walfile.Written
 
 func (s WALSelection) has(one Segment) bool {
-	return s.Diverged && one.End() > s.From || slices.Contains(s.Also, one.Name)
+	return s.Diverged && one.End() > s.From
 }
 
 // Bytes returns the size of the selected segments.

@@ -35,6 +35,7 @@ func AppliedIn(c conftext.Configuration) List {
 // WithoutNotes returns the text of postgresql.auto.conf without the agent's notes. The settings that it has applied
 // stay.
 func WithoutNotes(text string) string {
+	text = string(autoConf(text).recycling()) // nothing would end the pause without its note
 	notes := autoConf(text).values()
 	maps.DeleteFunc(notes, func(name, _ string) bool { return !strings.HasPrefix(name, notePrefix) })
 	return conftext.Without(text, Names(notes)...)

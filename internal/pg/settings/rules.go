@@ -130,6 +130,6 @@ var ofSession = []string{
 // isCompared reports whether a setting should be the same on all nodes. The agent's lists have checks of their own.
 func isCompared(name string) bool {
 	return !slices.Contains(ofNode, name) && !slices.Contains(ofSession, name) &&
-		!strings.HasPrefix(name, notePrefix) &&
+		!strings.HasPrefix(name, notePrefix) && name != recycleSetting &&
 		name != "synchronous_standby_names" && name != "primary_slot_name" && name != "synchronized_standby_slots"
 }

@@ -138,6 +138,11 @@ func (c *Cluster) HasScore(on, of *machine.Node) bool {
 	return c.cibOf(on).nodes[of.Index].attributes[crm.ScoreAttribute(c.config.Resource)] != ""
 }
 
+// ArchiveGaps returns the gaps that a node's CIB has notes of.
+func (c *Cluster) ArchiveGaps(on *machine.Node) []crm.ArchiveGap {
+	return crm.CIB{Properties: c.cibOf(on).properties}.ArchiveGaps(c.config.Resource)
+}
+
 // FailCount returns the clone's fail count on a node.
 func (c *Cluster) FailCount(on, of *machine.Node) int { return c.cibOf(on).nodes[of.Index].failCount() }
 

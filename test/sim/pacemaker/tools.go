@@ -175,6 +175,10 @@ func (t tools) SetNodeAttribute(ctx context.Context, node, name, value string) e
 		setPermanent(permanentAttribute{node, name, value}))
 }
 
+func (t tools) SetArchiveGap(ctx context.Context, resource string, g crm.ArchiveGap) error {
+	return t.configure(ctx, "SetArchiveGap", g.Value(), setClusterProperty(g.Property(resource), g.Value()))
+}
+
 func (t tools) Property(ctx context.Context, _ string) (value string, ok bool, err error) {
 	d, err := t.connect(ctx, "crm_attribute", "Property", "")
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/test/sim/machine"
 )
 
@@ -48,6 +49,15 @@ func (c *Cluster) Rewind(m, from *machine.Node) error {
 		return errors.New("PostgreSQL runs on the data directory")
 	case !c.AcceptsWrites(from) || !c.world.Data.Reaches(m, from):
 		return errors.New("the source is no primary that can be reached")
+	}
+	if !n.data.changed && n.data.system == source.system {
+		of := datadir.ClusterWAL{History: source.history(source.wal.last().timeline), Segment: segmentSize}
+		if first := n.data.wal.firstLacking(source.wal.last()); first != nil && first.prev != nil {
+			of.Left = first.prev.position()
+		}
+		n.data.unarchived = union(n.data.unarchived, n.data.toKeep(of))
+	}
+	switch {
 	case n.data.changed || n.data.system != source.system || n.data.commonCheckpoint(source).begin < source.wal.oldest:
 		n.cloneOf(source)
 	default:

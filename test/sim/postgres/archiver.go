@@ -9,15 +9,17 @@ import (
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
+	"pgsqlms/test/sim/machine"
 )
 
 const archiveTries = 3 // NUM_ARCHIVE_RETRIES
 
-// archiver is a primary's archiver (pgarch.c). wake and finish may be called on nil.
+// archiver is a primary's archiver (pgarch.c). wake, pause and finish may be called on nil.
 type archiver struct {
 	*process
 	server *server
 	busy   bool
+	paused bool // by SIGTERM
 	stats  query.Archived
 }
 
@@ -38,6 +40,23 @@ func (c *Cluster) ArchivedHistory(t wal.Timeline) (h wal.History, found bool) {
 	h, found = c.archivedHistories[t]
 	return h, found
 }
+
+// Unarchived returns the names of the complete segments in a node's history that the archive lacks, from the first
+// record on.
+func (c *Cluster) Unarchived(m *machine.Node) (names []string) {
+	log := c.on(m).data.wal
+	last := log.lastFlushed()
+	h := c.on(m).data.history(last.timeline)
+	for at := segmentStart(log.records[0].begin); at+segmentSize <= last.end; at += segmentSize {
+		if name := segmentName(h.At(at+segmentSize), at); !c.archive[name] {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// KeptSegments returns how many segments the agent keeps for the archive on a node.
+func (c *Cluster) KeptSegments(m *machine.Node) int { return len(c.on(m).data.kept()) }
 
 // ArchivedTimelines returns the timelines that have a history file in the archive, in ascending order.
 func (c *Cluster) ArchivedTimelines() []wal.Timeline {
@@ -65,7 +84,7 @@ func (a *archiver) wake() {
 // work tries the first file that waits. After some failures it pauses until it is woken, or for a minute.
 func (a *archiver) work(attempt int) {
 	switch names := a.ready(); {
-	case len(names) == 0:
+	case len(names) == 0 || a.paused:
 		a.busy = false
 	case a.archive(names[0]):
 		a.after(20*time.Millisecond, func() { a.work(1) })
@@ -88,9 +107,20 @@ func (a *archiver) archive(name string) bool {
 	return true
 }
 
+// pause has it archive nothing for a minute. The postmaster then starts another one.
+func (a *archiver) pause() {
+	if a != nil && !a.paused {
+		a.paused = true
+		a.after(time.Minute, func() {
+			a.paused = false
+			a.wake()
+		})
+	}
+}
+
 // finish is the last pass, after the shutdown checkpoint.
 func (a *archiver) finish() {
-	if a == nil {
+	if a == nil || a.paused {
 		return
 	}
 	for _, name := range a.ready() {

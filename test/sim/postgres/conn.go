@@ -324,15 +324,16 @@ func (c *conn) SwitchSegmentIfSynchronous(ctx context.Context) error {
 	return c.switchIf(ctx, "SwitchSegmentIfSynchronous", func() bool { return c.server.list.Need > 0 })
 }
 
-func (c *conn) EndFirstSegment(ctx context.Context, began wal.LSN, _ bool) error {
-	return c.switchIf(ctx, "EndFirstSegment", func() bool {
-		return segmentStart(c.server.data.wal.last().end) == segmentStart(began)
+func (c *conn) EndSegment(ctx context.Context, at wal.LSN, _ bool) error {
+	return c.switchIf(ctx, "EndSegment", func() bool {
+		return segmentStart(c.server.data.wal.last().end) == segmentStart(at)
 	})
 }
 
-func (c *conn) Archives(ctx context.Context) (bool, error) {
-	err := c.query(ctx, "Archives", "")
-	return err == nil && c.server.node.cluster.config.Archive, err
+func (c *conn) Archiving(ctx context.Context) (query.Archiving, error) {
+	err := c.query(ctx, "Archiving", "")
+	archives, hasSlot := c.server.node.cluster.config.Archive, c.server.data.slots[query.ArchiveSlot] != nil
+	return query.Archiving{On: archives, HasCommand: archives, HasSlot: hasSlot, Segment: segmentSize}, err
 }
 
 func (c *conn) Archived(ctx context.Context) (query.Archived, error) {

@@ -27,7 +27,7 @@ func (c *conn) MemberSlots(ctx context.Context) (query.MemberSlots, error) {
 	}
 	for name, slot := range s.data.slots {
 		into := found.Others
-		if query.IsMemberSlot(name) {
+		if query.IsMemberSlot(name) && name != query.ArchiveSlot {
 			into = found.ByName
 		}
 		into[name] = query.MemberSlotState{Active: slot.active(), Lost: slot.restart == 0, Restart: slot.restart}

@@ -27,6 +27,10 @@ type dataDir struct {
 	files     map[string]datadir.ArchiveMark // the complete segments and the history files
 	slots     map[string]*slot
 
+	// what the agent keeps in pg_wal
+	archiveEnd wal.Position
+	linked     []string // unarchived segments
+
 	// pg_control. A checkpoint's redo location is its own record.
 	state       datadir.State
 	checkpoint  *record
@@ -40,6 +44,7 @@ type dataDir struct {
 	rewound                                 bool // the last backup_label is a rejoin's
 
 	rejoinFiles
+	unarchived []string // the segments that rejoins have copied beside it
 }
 
 // historyFile has no ancestors if the agent has written it, to skip a timeline.

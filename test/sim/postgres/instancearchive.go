@@ -1,11 +1,14 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
 
+	"pgsqlms/internal/background"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/restored"
 	"pgsqlms/internal/wal"
 	"pgsqlms/test/sim/machine"
 )
@@ -96,4 +99,46 @@ func (i *instance) WakeArchiver() error {
 		s.archiver.wake()
 	}
 	return nil
+}
+
+func (i *instance) PauseArchiver() error {
+	s, err := look(i, "PauseArchiver", i.node.server)
+	if s != nil {
+		s.archiver.pause()
+	}
+	return err
+}
+
+// asksArchive reports whether this process has a restore_command for the archive. A promotion has none, because
+// PostgreSQL's own use of it is not modelled.
+func (i *instance) asksArchive() bool {
+	name := background.Name(i.caller.Name)
+	return i.node.cluster.config.ArchiveRestores &&
+		(name == background.BackfillArchive || name == background.ArchiveKept)
+}
+
+type archiveRestorer struct{ *instance }
+
+func (archiveRestorer) SegmentSize() uint64 { return segmentSize }
+
+func (r archiveRestorer) Has(ctx context.Context, name string) (bool, error) {
+	err := r.caller.Call(ctx, machine.Exec, "Restore", name)
+	return err == nil && !r.node.cluster.archiveDown && r.node.cluster.archive[name], err
+}
+
+func (r archiveRestorer) fetch(ctx context.Context, name string) error {
+	if has, err := r.Has(ctx, name); !has {
+		return cmp.Or(err, restored.ErrAbsent)
+	}
+	return nil
+}
+
+func (r archiveRestorer) Segment(ctx context.Context, start wal.Position, _ bool) (restored.Segment, error) {
+	name := segmentName(start.Timeline, start.LSN)
+	return restored.Segment{Name: name, Complete: true}, r.fetch(ctx, name)
+}
+
+func (r archiveRestorer) History(ctx context.Context, t wal.Timeline, _ bool) (wal.History, error) {
+	err := r.fetch(ctx, t.HistoryFile())
+	return r.node.cluster.archivedHistories[t], err
 }

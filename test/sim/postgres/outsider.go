@@ -171,6 +171,9 @@ type restorer struct {
 }
 
 func (i *instance) OpenRestorer(ctx context.Context) (system.Restorer, error) {
+	if i.asksArchive() {
+		return archiveRestorer{i}, nil
+	}
 	err := i.caller.Call(ctx, machine.Exec, "OpenRestorer", "")
 	if err == nil && i.node.cluster.outsider == nil {
 		err = restored.ErrNoCommand

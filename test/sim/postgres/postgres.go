@@ -41,6 +41,7 @@ type Config struct {
 
 	Archive              bool // archive_mode is on
 	ArchiveRefusesCopies bool // archive_command fails for a file that the archive has
+	ArchiveRestores      bool // restore_command delivers its files to the processes that look after the archive
 
 	WALKeep       uint64        // wal_keep_size in bytes; 1 GB by default
 	SlotLimit     uint64        // max_slot_wal_keep_size in bytes; 10 GB by default

@@ -140,6 +140,16 @@ func (*Rejoin) Left() string    { return "" }
 func (*Rejoin) TakeBack() error { return nil }
 func (r *Rejoin) Placed() bool  { return r.placed }
 
+func (r *Rejoin) KeepUnarchived(ctx context.Context, of datadir.ClusterWAL) (dir string, err error) {
+	names := r.data.toKeep(of)
+	if len(names) > 0 {
+		if err = r.step(ctx, "KeepUnarchived"); err == nil {
+			r.data.unarchived = union(r.data.unarchived, names)
+		}
+	}
+	return "", err
+}
+
 // step lets the time of an access to the data pass. PostgreSQL must not run.
 func (r *Rejoin) step(ctx context.Context, name string) error {
 	if err := r.caller.Call(ctx, machine.DataIO, name, ""); err != nil {
@@ -360,6 +370,7 @@ func (n *node) rewindTo(source *dataDir) {
 		shared = first.prev
 	}
 	n.data.copyOf(source, start)
+	n.data.files, n.data.archiveEnd = maps.Clone(source.files), source.archiveEnd // it copies all of pg_wal
 	n.data.rewound, n.data.wal.oldest = true, min(oldest, source.wal.oldest)
 	switch {
 	case shared.end < source.wal.oldest:
@@ -373,6 +384,10 @@ func (n *node) rewindTo(source *dataDir) {
 func (n *node) cloneOf(source *dataDir) {
 	n.data.copyOf(source, source.checkpoint)
 	n.data.rewound, n.data.system = false, source.system
+	first := wal.SegmentSuffix(source.checkpoint.begin, segmentSize) // it streams the WAL from there on
+	maps.DeleteFunc(n.data.files, func(name string, _ datadir.ArchiveMark) bool {
+		return datadir.WALFile{Name: name}.IsSegment() && name[8:] < first
+	})
 }
 
 // copyOf makes the data a standby's that recovers from start to the end of a source's WAL. It keeps its own settings,
@@ -386,6 +401,7 @@ func (d *dataDir) copyOf(source *dataDir, start *record) {
 	for name := range d.files {
 		d.files[name] = datadir.ArchiveDone
 	}
+	d.archiveEnd, d.linked = wal.Position{}, nil
 	d.state, d.checkpoint, d.minRecovery = datadir.StateArchiveRecovery, start, d.wal.last().position()
 	d.pidFile, d.standbySignal, d.promoteFile, d.backupLabel = 0, true, false, true
 }

@@ -60,6 +60,7 @@ func (d *dataDir) goBack(index int) {
 	wasPrimary := !d.standbySignal && d.checkpoint.timeline == d.newestTimeline()
 	d.wal.oldest, d.wal.damaged = min(d.wal.oldest, segmentStart(d.checkpoint.begin)), nil
 	d.files, d.slots, d.promoteFile, d.rewound = map[string]datadir.ArchiveMark{}, map[string]*slot{}, false, false
+	d.archiveEnd, d.linked = wal.Position{}, nil
 	for _, t := range slices.Collect(maps.Keys(d.histories)) {
 		if d.files[t.HistoryFile()] = datadir.ArchiveDone; t > last.timeline {
 			d.removeHistory(t)

@@ -24,11 +24,6 @@ func (j *checker) upstreamSlot() {
 		j.Warn("slot-setting-unread", slotCheck, "",
 			diagnosis.SlotSetting+" is not known: "+console.FirstLine(j.SettingsErr),
 			"a name that can be read: without that slot on "+j.Source+" "+j.streamer()+" would not stream", "")
-		if left := len(j.DataDirState.Unarchived); left > 0 {
-			j.Warn("archiving-unread", "archiving", "", "whether this node archives is not known, so "+
-				console.Plural(left, "WAL file")+" that may wait for the archive will not be archived",
-				"settings that can be read", "take a new backup afterwards")
-		}
 		return
 	}
 	if j.Slot == "" || j.IsManagedSlot(j.Slot) { // this node streams even without a slot that the agent manages

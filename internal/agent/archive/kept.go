@@ -1,0 +1,149 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/wal"
+)
+
+// A former primary keeps the segments that it has not archived; see datadir.KeptWALDir. As a rule the next primary has
+// them, too. So they are left alone until the archive's end has passed them, because two nodes should not archive one
+// file at the same time. Only the segments of a gap are archived at once.
+
+// KeptLockSuffix is the suffix of the runtime file that the process of ArchiveKept locks.
+const KeptLockSuffix = ".kept-wal"
+
+var errRefused = errors.New("archive_command has failed")
+
+// keepLate keeps the segments that are marked as ready on a running standby. That is left to do if the standby was
+// started by hand, or its start had no time or no disk space for it.
+func (ar *Keeper) keepLate(ctx context.Context, v *view) error {
+	if !slices.ContainsFunc(v.files, func(f datadir.WALFile) bool {
+		return f.Mark == datadir.ArchiveReady && f.IsSegment() && !v.keeps(f.Name)
+	}) {
+		return nil
+	}
+	kept, err := ar.DB.KeepUnarchived(ctx)
+	v.kept = slices.Compact(slices.Sorted(slices.Values(append(kept, v.kept...))))
+	return errors.Join(err, ar.DB.Reload(ctx))
+}
+
+// ArchiveKept is the body of the process that calls deliverOwed.
+func (ar *Keeper) ArchiveKept(ctx context.Context) (ocf.ExitCode, error) {
+	lock, err := ar.Host.TryLock(ar.Dir.Path(KeptLockSuffix))
+	if err != nil {
+		return ocf.Success, nil //nolint:nilerr // another one is running
+	}
+	defer lock.Close()
+	status, err := ar.Server.Status(ctx)
+	if err == nil && (!status.InRecovery || status.Streams()) { // otherwise its history may be outdated
+		var v *view
+		if v, err = ar.look(ctx, status); err == nil {
+			err = ar.deliverOwed(ctx, v)
+		}
+	}
+	if err != nil {
+		ar.Log.Infof("a later monitor sees to the WAL that this node keeps for the archive: %v", err)
+	}
+	return ocf.Success, nil
+}
+
+// hasOwedWAL reports whether deliverOwed has something to do.
+func (v *view) hasOwedWAL() bool {
+	return v.ownsArchive && slices.ContainsFunc(v.gaps, v.worksOn) || slices.ContainsFunc(v.kept, v.isDue)
+}
+
+// isDue reports whether it is time to get rid of a kept segment.
+func (v *view) isDue(name string) bool {
+	start, own := v.start(name)
+	if !own || !v.ownsArchive {
+		return true
+	}
+	// Only a segment of the primary's own timeline shows that the archive has worked since the promotion.
+	return v.reach(v.end) > max(start, v.first()) && !v.isInGap(name)
+}
+
+// deliverOwed has the archive take what this node has of a gap, and removes the kept segments that are due.
+//
+// Each of those is tried first, since a primary that did not know the archive's end has noted no gap. If the primary
+// has vouched for a segment, a refusal means that the archive has it.
+func (ar *Keeper) deliverOwed(ctx context.Context, v *view) error {
+	if v.ownsArchive {
+		if err := ar.closeGaps(ctx, v); err != nil {
+			return err
+		}
+	}
+	for _, name := range v.kept {
+		if !v.isDue(name) {
+			continue
+		}
+		// A restore would follow a diverged segment.
+		if start, own := v.start(name); own && v.archiving.On {
+			if err := ar.settle(ctx, v, start); err != nil {
+				return fmt.Errorf("%s: %w", name, err)
+			}
+		}
+		if err := ar.DB.DiscardSegment(name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// settle returns nil if a kept segment that is due is of no more use. It then marks the file in pg_wal as done, so that
+// it is not kept again.
+func (ar *Keeper) settle(ctx context.Context, v *view, start wal.LSN) error {
+	err := ar.deliver(ctx, v, start)
+	isVouchedFor := v.ownsArchive && (errors.Is(err, errRefused) || errors.Is(err, datadir.ErrNoArchiveCommand))
+	if err != nil && !isVouchedFor && !errors.Is(err, datadir.ErrOtherWAL) {
+		return err
+	}
+	if !v.hasInWAL(v.name(start)) {
+		return nil
+	}
+	return ar.DB.MarkWALFile(v.name(start), datadir.ArchiveDone)
+}
+
+// deliver returns nil if the archive has the segment that begins at an LSN, or takes this node's copy now.
+func (ar *Keeper) deliver(ctx context.Context, v *view, start wal.LSN) error {
+	name := v.name(start)
+	if mark, found := v.markOf(name); found && v.primary { // its archiver sees to it
+		if mark != datadir.ArchiveDone || !v.isReviewed() {
+			return fmt.Errorf("%s waits for the archiver", name)
+		}
+		return nil
+	}
+	if ar.isArchived(ctx, v, start) {
+		return nil
+	}
+	if !v.holds(start) {
+		return fmt.Errorf("this node does not have %s", name)
+	}
+	taken, err := ar.DB.ArchiveSegment(ctx, name)
+	switch {
+	case taken:
+		ar.Log.Infof("%s is archived from this node's copy", name)
+		return nil
+	case err == nil:
+		err = errRefused
+	}
+	ar.Log.Debugf("%s is not archived from this node's copy: %v", name, err)
+	return err
+}
+
+// isArchived reports whether restore_command delivers the whole segment that begins at an LSN.
+func (ar *Keeper) isArchived(ctx context.Context, v *view, start wal.LSN) bool {
+	ctx, cancel := context.WithTimeout(ctx, restoreTimeout)
+	defer cancel()
+	restorer, err := ar.DB.OpenRestorer(ctx)
+	if err != nil {
+		return false
+	}
+	found, err := restorer.Segment(ctx, wal.Position{Timeline: v.At(start + v.size), LSN: start}, false)
+	return err == nil && found.Complete && found.Name == v.name(start)
+}

@@ -1,0 +1,36 @@
+package system
+
+import (
+	"context"
+	"time"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg/settings"
+	"pgsqlms/internal/wal"
+)
+
+func (l localPostgres) KeepUnarchived(ctx context.Context) ([]string, error) {
+	return command.Within(ctx, time.Second, func() ([]string, error) {
+		owed, err := l.OwedSegments()
+		if err != nil || len(owed) == 0 {
+			return nil, err
+		}
+		// With "always", PostgreSQL keeps and archives them itself.
+		const mode = "archive_mode"
+		if found, err := l.Settings(ctx, mode); err != nil || found[mode] != "on" {
+			return nil, err
+		}
+		if err := settings.PauseRecycling(ctx, l.Config()); err != nil {
+			return nil, err
+		}
+		return owed, l.LinkSegments(owed)
+	})
+}
+
+func (l localPostgres) ResumeRecycling(ctx context.Context) error {
+	return soon(ctx, func() error { return settings.ResumeRecycling(ctx, l.Instance) })
+}
+
+func (l localPostgres) NoteArchiveEnd(ctx context.Context, end wal.Position) error {
+	return soon(ctx, func() error { return l.Instance.NoteArchiveEnd(end) })
+}

@@ -1,0 +1,59 @@
+package rejoin
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/safefile"
+)
+
+// KeepUnarchived copies the segments that this node has yet to archive beside the data directory, where the agent finds
+// them afterwards; see datadir.KeptWALSuffix. It leaves out those that are not the cluster's. It returns the directory,
+// or the empty string if there is nothing to keep. Links would not do, because pg_rewind overwrites files.
+func (r *Rejoin) KeepUnarchived(ctx context.Context, of datadir.ClusterWAL) (dir string, err error) {
+	owed, err := r.data.db.OwedSegments()
+	if err != nil {
+		return "", err
+	}
+	kept, _ := r.data.db.KeptSegments() // data that is too damaged for that needs its rejoin
+	names, _ := of.Split(slices.Concat(owed, kept))
+	if len(names) == 0 {
+		return "", nil
+	}
+	dir = r.dir + datadir.KeptWALSuffix
+	if err := r.data.makeBeside(r.dir, dir); err != nil {
+		return "", err
+	}
+	return dir, r.data.asUser(func() error {
+		for _, name := range names {
+			if err := r.copySegment(ctx, name, dir); err != nil {
+				return err
+			}
+		}
+		return safefile.SyncDirectory(dir)
+	})
+}
+
+// copySegment copies a segment into a directory, unless it is there. A copy gets its name only when it is complete. It
+// runs as the system user.
+func (r *Rejoin) copySegment(ctx context.Context, name, dir string) error {
+	to, next := filepath.Join(dir, name), filepath.Join(dir, "next")
+	if _, err := os.Lstat(to); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	from, err := r.data.db.SegmentPath(name)
+	if err != nil {
+		return ignoreNotExist(err) // a mark may outlast its file
+	}
+	_ = os.Remove(next)
+	defer os.Remove(next)
+	if err := (&copier{ctx: ctx, sync: true}).copy(r.data.path(from), next); err != nil {
+		return err
+	}
+	return os.Rename(next, to)
+}
