@@ -31,7 +31,9 @@ func (a *agent) start(ctx context.Context) (ocf.ExitCode, error) {
 		return a.stateUnknown(err)
 	}
 	if processes.Postmaster == 0 {
-		a.Settings.BeforeStart(ctx) // which may repair what the next check refuses
+		// These may repair what the next check refuses, such as another node's primary_conninfo in a restored backup.
+		a.Settings.BeforeStart(ctx)
+		a.Addresses.BeforeConnect(ctx)
 	}
 	if err := a.Validator.CheckSettings(ctx); err != nil {
 		return reason.Refuse(err)

@@ -103,7 +103,7 @@ func TestRealStandbyStreamsWithoutDNS(t *testing.T) {
 	dns.NewProcess()
 	standby.LoseState()
 	require.NoError(t, os.Remove(recordfile.AddressBook(environ, standby.Req.Instance).Copy))
-	standby.Hosts.BeforeStart(ctx)
+	standby.Addresses.BeforeConnect(ctx)
 	require.Contains(t, autoConf(), "127.0.0.8,127.0.0.9,127.0.0.1")
 	require.NoError(t, standby.Server.StartStandby(ctx))
 	const sender = "SELECT sender_host FROM pg_stat_wal_receiver WHERE status = 'streaming'"

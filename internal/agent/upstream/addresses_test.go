@@ -75,7 +75,7 @@ func TestTheAddressesAreInUseWhileTheNameServiceFails(t *testing.T) {
 
 func TestAStandbyThatMustConnectGetsTheAddressesAtOnce(t *testing.T) {
 	for name, step := range map[string]func(*listed){
-		"start":      func(l *listed) { l.Agent.Hosts.BeforeStart(t.Context()) },
+		"start":      func(l *listed) { l.Addresses.BeforeConnect(t.Context()) },
 		"switchover": func(l *listed) { l.Agent.Hosts.AfterSwitchover(t.Context()) },
 		"monitor": func(l *listed) {
 			l.status.Receiver = nil

@@ -52,7 +52,6 @@ const hostsPause = 20 * time.Second
 
 // BeforeStart corrects the list of a stopped instance.
 func (k *HostKeeper) BeforeStart(ctx context.Context) {
-	k.Addresses.BeforeConnect(ctx)
 	if list := k.read(ctx); len(list.Hosts) > 0 {
 		k.readNodes(ctx)
 		if hosts, ours := k.wanted(list); ours {
