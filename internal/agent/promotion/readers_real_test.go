@@ -103,6 +103,12 @@ func TestRealPromotionDoesNotWaitForReadersThatKeepTheAgentOut(t *testing.T) {
 			primary.Down(t, pg.Immediate)
 			ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 			defer cancel()
+			require.Eventually(t, func() bool {
+				r, err := a.DB.Recovery()
+				return err == nil && !r.Receiver
+			}, time.Minute, 10*time.Millisecond)
+			_, err := a.DB.HaltReceiver(ctx) // as the vote does
+			require.NoError(t, err)
 			conn, _, err := a.Promoter.Connect(ctx)
 			require.NoError(t, err)
 			conn.Close()

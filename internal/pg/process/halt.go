@@ -76,7 +76,9 @@ func (t *Table) haltOnce(r recoveryProcesses) (bool, error) {
 		}
 		return true, t.Signal(syscall.SIGTERM, r.receiver) // delivered when it is continued
 	}
-	if r.startup == 0 {
+	// A startup process that waits for a reader still replays. If it were stopped, it would get the reader's lock and
+	// keep it, and with a lock on a catalog no session could begin.
+	if r.startup == 0 || t.showsConflict(r.startup) {
 		return false, nil
 	}
 	idle, err := t.stopIdle(r.startup)

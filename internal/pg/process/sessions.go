@@ -10,10 +10,11 @@ import (
 // "waiting" to it, unless update_process_title is off. "waiting for" a file means something else.
 func (t *Table) HasConflict() bool {
 	r, err := t.recoveryProcesses()
-	if err != nil || r.startup == 0 {
-		return false
-	}
-	_, doing := parseTitle(t.title(r.startup))
+	return err == nil && r.startup != 0 && t.showsConflict(r.startup)
+}
+
+func (t *Table) showsConflict(startup int) bool {
+	_, doing := parseTitle(t.title(startup))
 	return strings.HasSuffix(" "+doing, " waiting")
 }
 
