@@ -209,7 +209,7 @@ func (p *joinPlanner) addBaseBackup() {
 	reset := p.ResetEdit(ConninfoSetting, "primary_slot_name") // they are the primary's
 	backup := command.Cmd{Path: l.Program("pg_basebackup"), User: &l.User, Args: []string{
 		"-D", l.DataDir, "-h", s.node, "-p", l.PortText(), "-U", p.login.user, "--wal-method=stream",
-		"--checkpoint=fast", "--progress",
+		"--checkpoint=fast", "--progress", "--label=" + datadir.OwnLabel,
 	}}
 	f := filling{DataDir: l.DataDir, System: s.report.System, Tablespaces: s.tablespaces}
 	signal := command.Cmd{

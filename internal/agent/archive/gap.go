@@ -52,12 +52,14 @@ func (v *view) worksOn(g crm.ArchiveGap) bool {
 }
 
 // hasBackupAfter reports whether a later backup makes the segments needless. A backup from a primary leaves a backup
-// history file, whose name begins with that of the backup's first segment.
-func (v *view) hasBackupAfter(r span) bool {
+// history file, whose name begins with that of the backup's first segment. So does the copy for a new or a repaired
+// node, which isUsers tells apart.
+func (v *view) hasBackupAfter(r span, isUsers func(name string) bool) bool {
 	return slices.ContainsFunc(v.files, func(f datadir.WALFile) bool {
 		segment, _, _ := strings.Cut(f.Name, ".")
 		start, own := v.start(segment)
-		return strings.HasSuffix(f.Name, ".backup") && own && start >= r.to
+		return strings.HasSuffix(f.Name, ".backup") && f.Mark == datadir.ArchiveDone && own && start >= r.to &&
+			isUsers(f.Name)
 	})
 }
 
@@ -83,7 +85,7 @@ func (ar *Keeper) closeGaps(ctx context.Context, v *view) error {
 			continue
 		}
 		var rest span
-		if r, valid := v.rangeOf(g); valid && !v.hasBackupAfter(r) {
+		if r, valid := v.rangeOf(g); valid && !v.hasBackupAfter(r, ar.DB.IsUsersBackup) {
 			if rest = ar.narrow(ctx, v, r); rest == r {
 				continue
 			}

@@ -17,6 +17,7 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/rejoin"
 )
 
 // pair is a primary and its standby that keep no WAL by wal_keep_size, with an archive that refuses copies.
@@ -276,7 +277,17 @@ func TestRealAGapStaysUntilALaterBackup(t *testing.T) {
 	upkeep()
 	require.Len(t, p.gaps(), 1)
 
+	joined := agenttest.NewRealAgent(t)
+	from, err := p.primary.DB.ReadConninfo(t.Context(), "host="+p.primary.Conf.Host+" port=5432 user=postgres")
+	require.NoError(t, err)
+	data := rejoin.Of(pg.New(joined.Conf.Instance()))
+	require.NoError(t, data.Clone(t.Context(), from, time.Minute, nil))
+	archivesAll(p.primary, t)
+	upkeep()
+	require.Len(t, p.gaps(), 1, "the copy for a new node is no backup")
+
 	p.primary.Run(t, "pg_basebackup", "-D", filepath.Join(p.primary.Conf.Host, "backup"), "-c", "fast", "--no-sync")
+	archivesAll(p.primary, t)
 	upkeep()
 	require.Empty(t, p.gaps())
 }

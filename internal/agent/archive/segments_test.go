@@ -93,9 +93,10 @@ func TestWhatANewPrimaryHolds(t *testing.T) {
 }
 
 func TestOnlyALaterBackupClosesAGap(t *testing.T) {
-	gap := span{3 * size, 5 * size}
-	assert.True(t, primaryWith(old5+".00000028.backup.done").hasBackupAfter(gap))
-	assert.False(t, primaryWith(old4+".00000028.backup.done", old5).hasBackupAfter(gap))
+	gap, isUsers := span{3 * size, 5 * size}, func(string) bool { return true }
+	assert.True(t, primaryWith(old5+".00000028.backup.done").hasBackupAfter(gap, isUsers))
+	assert.False(t, primaryWith(old5+".00000028.backup.ready").hasBackupAfter(gap, isUsers), "it has not ended")
+	assert.False(t, primaryWith(old4+".00000028.backup.done", old5).hasBackupAfter(gap, isUsers))
 
 	_, valid := second.rangeOf(crm.ArchiveGap{From: "000000010000000000000008", To: "000000030000000000000009"})
 	assert.False(t, valid, "the cluster was restored to an earlier time")

@@ -191,6 +191,7 @@ type WALArchive interface {
 	ArchiveEnd() (wal.Position, error)
 	ArchiveSegment(ctx context.Context, name string) (taken bool, err error)
 	DiscardSegment(name string) error
+	IsUsersBackup(name string) bool
 	KeptSegments() ([]string, error)
 
 	// KeepUnarchived links the segments that a stopped instance has yet to archive, and pauses their recycling; see

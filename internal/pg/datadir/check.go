@@ -96,7 +96,16 @@ func (d *Dir) BackupLabel() (bool, error) {
 
 // RejoinLabel is the label of a base backup that a rejoin takes of the cluster's primary, while this node's instance is
 // stopped.
-const RejoinLabel = "pgsqlms rejoin"
+const RejoinLabel = OwnLabel + " rejoin"
+
+// OwnLabel begins the label of every base backup that pgsqlms takes. None of them is kept as a backup.
+const OwnLabel = "pgsqlms"
+
+// IsUsersBackup reports whether a backup history file in pg_wal is known to be of another program's backup.
+func (d *Dir) IsUsersBackup(name string) bool {
+	text, err := d.ReadFile("pg_wal/"+name, safefile.MaxSmall)
+	return err == nil && !bytes.Contains(text, []byte("\nLABEL: "+OwnLabel))
+}
 
 // IsRejoined reports whether backup_label is that of pg_rewind, or of a base backup with RejoinLabel. Such data have
 // all that the primary had, unlike a backup that is restored. PostgreSQL reads the same lines (read_backup_label).

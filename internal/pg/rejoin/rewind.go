@@ -242,7 +242,8 @@ func (r *Rejoin) BaseBackup(ctx context.Context, c pg.Conninfo, fast bool, stall
 
 // Clone fills the data directory itself, which must be empty, with pg_basebackup. It requests an immediate checkpoint.
 func (d *DataDir) Clone(ctx context.Context, c pg.Conninfo, stall time.Duration, told Progress) error {
-	return d.baseBackup(ctx, d.cfg.DataDir, c, true, stall, told, func() error { return nil })
+	return d.baseBackup(ctx, d.cfg.DataDir, c, true, stall, told, func() error { return nil },
+		"--label="+datadir.OwnLabel)
 }
 
 // baseBackup runs pg_basebackup into dir. It calls before as the system user, once nothing else can keep the program

@@ -38,9 +38,9 @@ func (t BackupTrial) Run(ctx context.Context, from *Client, c conninfo.Conninfo)
 	if err != nil {
 		return nil, err
 	}
-	request := "BASE_BACKUP (PROGRESS, CHECKPOINT 'fast', WAIT false)"
+	request := "BASE_BACKUP (LABEL '" + datadir.OwnLabel + "', PROGRESS, CHECKPOINT 'fast', WAIT false)"
 	if major < backupOptionsMajor {
-		request = "BASE_BACKUP PROGRESS FAST NOWAIT"
+		request = "BASE_BACKUP LABEL '" + datadir.OwnLabel + "' PROGRESS FAST NOWAIT"
 	}
 	conn.PgConn.Frontend().Send(&pgproto3.Query{String: request})
 	if err := conn.PgConn.Frontend().Flush(); err != nil {

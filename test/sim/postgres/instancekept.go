@@ -14,6 +14,9 @@ import (
 
 func (i *instance) ResumeRecycling(context.Context) error { return nil }
 
+// IsUsersBackup is never needed, because nobody takes a backup.
+func (*instance) IsUsersBackup(string) bool { return false }
+
 func (i *instance) ArchiveEnd() (wal.Position, error) {
 	return look(i, "ArchiveEnd", func() wal.Position { return i.data.archiveEnd })
 }
