@@ -75,6 +75,7 @@ func (a *agent) monitorInstance(ctx context.Context) (ocf.ExitCode, error) {
 	code, err := a.monitorNoAnswer(ctx, queryErr, processes)
 	if code == ocf.NotRunning && a.Req.Probe() {
 		a.Ballots.PublishOfflineLSN(ctx)
+		a.Archive.PublishStopped(ctx)
 	}
 	return code, err
 }

@@ -69,6 +69,9 @@ func (a *agent) startStopped(ctx context.Context) (ocf.ExitCode, error) {
 	// data.
 	wasPrimary := a.Server.WasPrimary(control.State)
 	a.Records.CheckData(ctx, control)
+	if wasPrimary {
+		a.Archive.PublishStopped(ctx)
+	}
 
 	// 3. Undo what is left of the last run, and decide where the standby will connect. Steps 4 and 5 ask the server
 	// that primary_conninfo leads to, which must be the one that PostgreSQL will stream from. Example: n3 has streamed

@@ -120,7 +120,10 @@ func (bf *backfill) run(ctx context.Context) error {
 	if !bf.onlyAsPrimary {
 		return nil
 	}
-	return bf.archivePending(ctx, v.History)
+	if err := bf.archivePending(ctx, v.History); err != nil {
+		return err
+	}
+	return bf.ar.archiveKept(ctx) // the archive may just have come back, and be asked for the segments of a gap
 }
 
 // awaitPromotion removes doubtful marks and then waits for the promotion. The first checkpoint after it would remove

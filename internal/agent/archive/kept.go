@@ -35,22 +35,27 @@ func (ar *Keeper) keepLate(ctx context.Context, v *view) error {
 
 // ArchiveKept is the body of the process that calls deliverOwed.
 func (ar *Keeper) ArchiveKept(ctx context.Context) (ocf.ExitCode, error) {
-	lock, err := ar.Host.TryLock(ar.Dir.Path(KeptLockSuffix))
-	if err != nil {
-		return ocf.Success, nil //nolint:nilerr // another one is running
-	}
-	defer lock.Close()
-	status, err := ar.Server.Status(ctx)
-	if err == nil && (!status.InRecovery || status.Streams()) { // otherwise its history may be outdated
-		var v *view
-		if v, err = ar.look(ctx, status); err == nil {
-			err = ar.deliverOwed(ctx, v)
-		}
-	}
-	if err != nil {
+	if err := ar.archiveKept(ctx); err != nil {
 		ar.Log.Infof("a later monitor sees to the WAL that this node keeps for the archive: %v", err)
 	}
 	return ocf.Success, nil
+}
+
+func (ar *Keeper) archiveKept(ctx context.Context) error {
+	lock, err := ar.Host.TryLock(ar.Dir.Path(KeptLockSuffix))
+	if err != nil {
+		return nil //nolint:nilerr // another process does it
+	}
+	defer lock.Close()
+	status, err := ar.Server.Status(ctx)
+	if err != nil || status.InRecovery && !status.Streams() { // its history may be outdated
+		return err
+	}
+	v, err := ar.look(ctx, status)
+	if err != nil {
+		return err
+	}
+	return ar.deliverOwed(ctx, v)
 }
 
 // hasOwedWAL reports whether deliverOwed has something to do.

@@ -260,6 +260,26 @@ func TestRealNoGapIsNotedThatDoesNotExist(t *testing.T) {
 	require.Empty(t, p.gaps())
 }
 
+// The same while the archive is away, so that it cannot be asked. The marks of the crashed primary show what it has.
+func TestRealAStoppedPrimaryPublishesWhatItHasArchived(t *testing.T) {
+	p := newPair(t, false)
+	archived := p.write(3)
+	archivesAll(p.primary, t)
+	p.age()
+	require.NoError(t, os.Rename(p.archive, p.archive+".away"))
+	p.write(1)
+	p.primary.Down(t, pg.Immediate)
+	p.standby.Down(t, pg.Fast)
+	published := func(a agenttest.RealInstance) string {
+		clear(p.cluster.Attributes)
+		a.Archive.PublishStopped(t.Context())
+		return p.cluster.Attributes["b archived-pgsqld"]
+	}
+	require.Equal(t, archived[2], published(p.primary))
+	require.NotEmpty(t, published(p.standby))
+	require.Less(t, published(p.standby), archived[0], "a standby's marks say nothing")
+}
+
 // The old primary never returns. Its gap stays although the archive works again, and ends with a backup.
 func TestRealAGapStaysUntilALaterBackup(t *testing.T) {
 	p := newPair(t, false)

@@ -2,15 +2,13 @@ package archive
 
 import (
 	"context"
-	"errors"
 
 	"pgsqlms/internal/agent/attribute"
-	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 )
 
 // Each node stores the archive's end on its disk, because attrd forgets it when all nodes restart. The position has the
-// timeline of the primary that has vouched for it. So a primary finds its own timeline there only once it has reviewed
+// timeline of the primary that has published it. So a primary finds its own timeline there only once it has reviewed
 // the marks that it has set as a standby, and has noted what it lacks.
 
 // advance stores and publishes the archive's end on a primary that has made that review.
@@ -65,32 +63,37 @@ func (ar *Keeper) forgetEnd(ctx context.Context, v *view) error {
 	return ar.DB.NoteArchiveEnd(ctx, wal.Position{})
 }
 
-// PublishAtShutdown publishes the last archived segment after a primary's shutdown, since its archiver has made
-// progress after the last monitor.
-func (ar *Keeper) PublishAtShutdown(ctx context.Context, t wal.Timeline) {
-	if end, _ := ar.DB.ArchiveEnd(); end.Timeline != t { // it does not archive, or its marks are in doubt
-		return
-	}
-	h, historyErr := ar.Server.History(t)
-	files, err := ar.DB.WALFiles(h)
-	if last := lastArchived(files); historyErr == nil && err == nil && last != "" && !lacksHistory(files) {
-		err = ar.Attributes.Write(ctx, attribute.Archived, last)
-	}
-	if err := errors.Join(historyErr, err); err != nil {
+// PublishStopped publishes what a stopped instance knows of the archive's end, for the next primary. After a restart of
+// all nodes attrd knows nothing, and the promoted node may be too new to have stored anything. The marks of a former
+// primary also show what it has archived since its last monitor.
+func (ar *Keeper) PublishStopped(ctx context.Context) {
+	if err := ar.publishStopped(ctx); err != nil {
 		ar.Log.Debugf("the other nodes do not know how far the archive reaches: %v", err)
 	}
 }
 
-// lastArchived returns the last segment before the first one that is not marked as done; empty if there is none.
-func lastArchived(files []datadir.WALFile) (last string) {
-	for _, f := range files {
-		switch {
-		case !f.IsSegment():
-		case f.Mark != datadir.ArchiveDone:
-			return last
-		default:
-			last = f.Name
-		}
+func (ar *Keeper) publishStopped(ctx context.Context) error {
+	end, err := ar.DB.ArchiveEnd()
+	if err != nil || end.IsZero() {
+		return err
 	}
-	return last
+	control, err := ar.DB.Control(ctx)
+	if err != nil || control.Segment == 0 {
+		return err
+	}
+	s := segments{size: wal.LSN(control.Segment)}
+	if s.History, err = ar.Server.History(end.Timeline); err != nil {
+		return err
+	}
+	if ar.Server.WasPrimary(control.State) && control.Timeline == end.Timeline { // so it has reviewed its marks
+		files, err := ar.DB.WALFiles(s.History)
+		if err != nil {
+			return err
+		}
+		end.LSN = max(end.LSN, s.archivedByMarks(files))
+	}
+	if end.LSN < s.size {
+		return nil
+	}
+	return ar.Attributes.Write(ctx, attribute.Archived, s.name(end.LSN-s.size))
 }

@@ -50,19 +50,17 @@ func TestTheMarksShowTheEndOfTheArchive(t *testing.T) {
 	for name, c := range map[string]struct {
 		files []string
 		end   wal.LSN
-		last  string
 	}{
-		"nothing yet":                  {nil, 0, ""},
-		"all":                          {[]string{old5 + ".done", history + ".done", own6 + ".done"}, 7 * size, own6},
-		"a history file is no segment": {[]string{history + ".done", own6 + ".ready"}, 6 * size, ""},
-		"the archive has never worked": {[]string{old4 + ".ready", old5 + ".ready"}, 4 * size, ""},
+		"nothing yet":                  {nil, 0},
+		"all":                          {[]string{old5 + ".done", history + ".done", own6 + ".done"}, 7 * size},
+		"a history file is no segment": {[]string{history + ".done", own6 + ".ready"}, 6 * size},
+		"the archive has never worked": {[]string{old4 + ".ready", old5 + ".ready"}, 4 * size},
 		"a partial one holds nothing up": {
-			[]string{old5 + ".done", diverged + ".partial.ready", own6 + ".done"}, 7 * size, own6,
+			[]string{old5 + ".done", diverged + ".partial.ready", own6 + ".done"}, 7 * size,
 		},
-		"of the last primary": {[]string{old3 + ".done", old4, history + ".done", own6 + ".done"}, 4 * size, old3},
+		"of the last primary": {[]string{old3 + ".done", old4, history + ".done", own6 + ".done"}, 4 * size},
 	} {
 		assert.Equal(t, c.end, second.archivedByMarks(filesOf(c.files...)), name)
-		assert.Equal(t, c.last, lastArchived(filesOf(c.files...)), name)
 	}
 	assert.Zero(t, second.archivedByMarks(filesOf(old5+".done", history+".ready")), "a history file waits")
 	assert.Equal(t, []string{old4, old5}, pending(filesOf(old3+".done", old4, old5+".ready", own6+".ready"), 2))

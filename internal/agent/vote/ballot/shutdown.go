@@ -23,7 +23,7 @@ func (b *Box) PublishShutdownLSN(ctx context.Context, end wal.Position) {
 	self, err := b.Req.NodeName(ctx)
 	if err == nil {
 		err = parallel.Both(
-			func() { b.Archive.PublishAtShutdown(ctx, end.Timeline) },
+			func() { b.Archive.PublishStopped(ctx) },
 			func() error { return b.CRM.SetPrivate(ctx, self, b.Req.Attribute(attrShutdown), end.String()) })
 	}
 	if err != nil {
