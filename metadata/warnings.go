@@ -81,8 +81,15 @@ var warnings = []Warning{
 	{[]string{"this node's standby is not repaired automatically"},
 		"The line says why. [Repair the standby yourself](recovery.md#rejoin-a-diverged-node)"},
 	{[]string{"the archive has a gap from ..."},
-		"The new primary does not have WAL that the last one may not have archived. A node that has it archives it. " +
-			"If `pgsqlms status` keeps reporting [the gap](backups.md#a-gap-in-the-archive), take a new backup"},
+		"The new primary does not have WAL that the last one may not have archived. Another node archives that " +
+			"WAL if it has a copy. If `pgsqlms status` keeps reporting " +
+			"[the gap](backups.md#a-gap-in-the-archive), take a new backup"},
+	{[]string{"the kept WAL file ... is removed without being archived"},
+		"PostgreSQL has recycled the file because `wal_recycle` was turned on, or the file is left from another " +
+			"cluster. If `pgsqlms status` reports a gap in the archive, take a new backup"},
+	{[]string{"the replication slot for the archive could not be brought up to date"},
+		"This standby may not keep the WAL that the archive lacks. If the line names `max_replication_slots`, raise " +
+			"that setting on every node. The next monitors try again"},
 	{[]string{"the WAL that this node has not archived is not kept"},
 		"Repair the cause that the line names, such as a full disk. The standby's monitor tries again, and " +
 			"`pgsqlms status` reports a gap if one results"},

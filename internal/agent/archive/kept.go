@@ -8,6 +8,7 @@ import (
 
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/restored"
 	"pgsqlms/internal/wal"
 )
 
@@ -75,18 +76,15 @@ func (v *view) isDue(name string) bool {
 
 // deliverOwed has the archive take what this node has of a gap, and removes the kept segments that are due.
 //
-// Each of those is tried first, since a primary that did not know the archive's end has noted no gap. If the primary
-// has vouched for a segment, a refusal means that the archive has it.
+// Each of those is tried first, since a primary that did not know the archive's end has noted no gap.
 func (ar *Keeper) deliverOwed(ctx context.Context, v *view) error {
 	if v.ownsArchive {
 		if err := ar.closeGaps(ctx, v); err != nil {
 			return err
 		}
 	}
-	for _, name := range v.kept {
-		if !v.isDue(name) {
-			continue
-		}
+	due := slices.DeleteFunc(slices.Clone(v.kept), func(name string) bool { return !v.isDue(name) })
+	for _, name := range due {
 		// A restore would follow a diverged segment.
 		if start, own := v.start(name); own && v.archiving.On {
 			if err := ar.settle(ctx, v, start); err != nil {
@@ -97,15 +95,24 @@ func (ar *Keeper) deliverOwed(ctx context.Context, v *view) error {
 			return err
 		}
 	}
+	if len(due) > 0 {
+		ar.Log.Infof("the archive does not need %s any more, which this node has kept", describeFiles(due))
+	}
 	return nil
 }
 
 // settle returns nil if a kept segment that is due is of no more use. It then marks the file in pg_wal as done, so that
 // it is not kept again.
+//
+// Without a restore_command, a refusal is all that an archive can say of a file that it has. The archive's end has
+// passed the segment then, and that has to do, as it does with an archive_library.
 func (ar *Keeper) settle(ctx context.Context, v *view, start wal.LSN) error {
-	err := ar.deliver(ctx, v, start)
-	isVouchedFor := v.ownsArchive && (errors.Is(err, errRefused) || errors.Is(err, datadir.ErrNoArchiveCommand))
-	if err != nil && !isVouchedFor && !errors.Is(err, datadir.ErrOtherWAL) {
+	switch err := ar.deliver(ctx, v, start); {
+	case errors.Is(err, datadir.ErrOtherWAL):
+		ar.Log.Warnf("the kept WAL file %s is removed without being archived: %v", v.name(start), err)
+	case v.ownsArchive && errors.Is(err, datadir.ErrNoArchiveCommand):
+	case v.ownsArchive && errors.Is(err, errRefused) && !ar.hasRestoreCommand(ctx):
+	case err != nil:
 		return err
 	}
 	if !v.hasInWAL(v.name(start)) {
@@ -139,6 +146,11 @@ func (ar *Keeper) deliver(ctx context.Context, v *view, start wal.LSN) error {
 	}
 	ar.Log.Debugf("%s is not archived from this node's copy: %v", name, err)
 	return err
+}
+
+func (ar *Keeper) hasRestoreCommand(ctx context.Context) bool {
+	_, err := ar.DB.OpenRestorer(ctx)
+	return !errors.Is(err, restored.ErrNoCommand)
 }
 
 // isArchived reports whether restore_command delivers the whole segment that begins at an LSN.

@@ -67,7 +67,12 @@ func (ar *Keeper) keepForArchive(ctx context.Context, v *view) error {
 		}
 	}
 	if ar.Conf.Slots || v.archiving.HasSlot {
-		err = errors.Join(err, ar.Slots.KeepForArchive(ctx, from))
+		if failed := ar.Slots.KeepForArchive(ctx, from); failed != nil {
+			if !ar.State.Get().ArchiveCheckSoon {
+				ar.Log.Warnf("the replication slot for the archive could not be brought up to date: %v", failed)
+			}
+			return failed
+		}
 	}
 	return err
 }

@@ -234,6 +234,30 @@ func TestRealAFormerPrimaryArchivesWhatItsSuccessorLacks(t *testing.T) {
 	p.standby.AwaitSQL(t, "SHOW wal_recycle", "on")
 }
 
+// The note of the gap was deleted, and archive_command fails only on the old primary. It has the only copies, in the
+// directory that a rejoin leaves.
+func TestRealAFailureRemovesNoKeptSegment(t *testing.T) {
+	p := newPair(t, false)
+	owed := p.outage()
+	p.changeRoles()
+	p.cluster.Configuration.Properties = nil
+	command := p.primary.SQL(t, "SHOW archive_command")
+	p.standby.Configure(t, "archive_command = 'false'\n")
+	require.NoError(t, p.standby.Server.StartStandby(t.Context()))
+	beside := p.standby.Conf.DataDir + datadir.KeptWALSuffix
+	require.NoError(t, os.Rename(inWAL(p.standby, datadir.KeptWALDir), beside))
+	p.write(1)
+	p.archiveReturns()
+	p.monitors()
+	require.FileExists(t, filepath.Join(beside, owed[0]))
+	require.NoFileExists(t, filepath.Join(p.archive, owed[0]))
+
+	p.standby.Configure(t, "archive_command = '"+command+"'\n")
+	p.monitors()
+	p.requireArchived(owed)
+	require.NoDirExists(t, beside)
+}
+
 // The old primary was started by hand.
 func TestRealAMonitorKeepsWhatTheStartHasNot(t *testing.T) {
 	p := newPair(t, false)
