@@ -80,3 +80,21 @@ func TestRejoinKeepsWhatTheArchiveDoesNotTake(t *testing.T) {
 		assert.Equal(t, name, string(text))
 	}
 }
+
+func TestRejoinChangesNothingIfUnarchivedWALCannotBeKept(t *testing.T) {
+	const segment = "000000020000000000000016"
+	w := newRejoinFixture(t)
+	require.NoError(t, os.MkdirAll(filepath.Join(w.data, "pg_wal/archive_status"), 0o700))
+	w.Write("data/pg_wal/"+segment, segment)
+	w.Write("data/pg_wal/archive_status/"+segment+".ready", "")
+	w.Write("data"+datadir.KeptWALSuffix, "a file is in the directory's place")
+	w.r.found.Disk.Segment = 1 << 20
+	w.r.plan = planRejoin(w.r.found, rejoinOptions{clone: true})
+	var err error
+	w.r.work, err = w.r.node.Lock(w.r.found.Instance)
+	require.NoError(t, err)
+	defer w.r.work.Close()
+
+	require.ErrorContains(t, w.r.rebuildBeside(t.Context()), "cannot be kept")
+	require.NotContains(t, w.Calls(), "pg_basebackup")
+}

@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/rejoin/assess"
 	"pgsqlms/internal/operator/rejoin/repair"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/metadata"
 )
 
@@ -100,6 +101,8 @@ func (p rejoinSteps) archiveSteps(add func(string, ...any)) {
 	shared, diverged := unarchived(p.Facts)
 	if len(shared) > 0 {
 		add("archive_command gets %s", filesNamed(shared))
+		add("the segments that it does not take are copied to %s, and archived later",
+			p.DataDirState.DataDir+datadir.KeptWALSuffix)
 	}
 	if len(diverged) > 0 {
 		add("archive_command does not get %s", withheldText(diverged))

@@ -2,14 +2,14 @@ package rejoin
 
 import (
 	"context"
-	"errors"
-	"io/fs"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/pg/volumes"
 )
 
 // KeepUnarchived copies the segments that this node has yet to archive beside the data directory, where the agent finds
@@ -30,6 +30,13 @@ func (r *Rejoin) KeepUnarchived(ctx context.Context, of datadir.ClusterWAL) (dir
 		return "", err
 	}
 	return dir, r.data.asUser(func() error {
+		names = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(names))), func(name string) bool {
+			_, err := os.Lstat(filepath.Join(dir, name))
+			return err == nil
+		})
+		if err := checkRoom(dir, uint64(len(names))*of.Segment); err != nil {
+			return err
+		}
 		for _, name := range names {
 			if err := r.copySegment(ctx, name, dir); err != nil {
 				return err
@@ -39,13 +46,21 @@ func (r *Rejoin) KeepUnarchived(ctx context.Context, of datadir.ClusterWAL) (dir
 	})
 }
 
-// copySegment copies a segment into a directory, unless it is there. A copy gets its name only when it is complete. It
-// runs as the system user.
+// spareRoom is what the copies leave free. The directory may be on the system's disk, if the data has its own.
+const spareRoom = 64 << 20
+
+func checkRoom(dir string, bytes uint64) error {
+	free, err := volumes.FreeSpace(dir)
+	if err == nil && bytes > 0 && free < bytes+spareRoom {
+		return fmt.Errorf("%s has less than the %d MB that are needed free", dir, (bytes+spareRoom)>>20)
+	}
+	return err
+}
+
+// copySegment copies a segment into a directory. The copy gets its name only when it is complete. It runs as the
+// system user.
 func (r *Rejoin) copySegment(ctx context.Context, name, dir string) error {
 	to, next := filepath.Join(dir, name), filepath.Join(dir, "next")
-	if _, err := os.Lstat(to); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
 	from, err := r.data.db.SegmentPath(name)
 	if err != nil {
 		return ignoreNotExist(err) // a mark may outlast its file
