@@ -131,9 +131,7 @@ func (a *agent) prepareShutdown(ctx context.Context) error {
 	}
 	defer conn.Close()
 	if a.Req.MovesOnlyPrimary() {
-		if err := a.DB.PauseArchiver(); err != nil {
-			a.Log.Infof("the shutdown may have to wait for archive_command: %v", err)
-		}
+		a.Archive.PauseArchiver(ctx, conn)
 	}
 	failpoint.Hit("notify-checkpoint")
 	again := func() bool { return time.Until(a.Req.Deadline) >= a.Req.Timeout/2 && a.Req.HasSuccessor() }

@@ -33,7 +33,7 @@ func (s *server) answer(backend *pgproto3.Backend, sql string, replication bool)
 		}
 		answer := table{{"f"}}
 		if strings.Contains(sql, "wal_segment_size") { // older releases ask only whether it archives
-			answer[0] = append(answer[0], "f", "f", "16777216")
+			answer[0] = append(answer[0], "f", "f", "16777216", "f")
 		}
 		s.send(backend, answer)
 	case strings.Contains(sql, "pg_postmaster_start_time"): // what it would tell its primary

@@ -15,9 +15,9 @@ import (
 )
 
 // A fast shutdown ends the sessions at once. It then waits, without a timeout, until the archiver has archived what is
-// left and every receiver has all WAL. A switchover relies on that for the cluster's standbys. Everything else gets a
-// limited time, and then the shutdown continues without it. pg_receivewal, a backup server and a subscription
-// reconnect, and the remaining files are archived once archive_command works again.
+// left, unless it was paused, and until every receiver has all WAL. A switchover relies on that for the cluster's
+// standbys. Everything else gets a limited time, and then the shutdown continues without it. pg_receivewal, a backup
+// server and a subscription reconnect, and the remaining files are archived once archive_command works again.
 
 const (
 	// externalReceiverTimeout is how long a receiver that is not a standby of the cluster gets to take the remaining

@@ -13,6 +13,7 @@ const ArchiveSlot = memberSlotPrefix + "_archive"
 type Archiving struct {
 	On         bool   // archive_mode is "on": it archives as a primary, but not as a standby
 	HasCommand bool   // archive_command or archive_library is set
+	Library    bool   // archive_library is set, which no other process can call
 	HasSlot    bool   // it has ArchiveSlot
 	Segment    uint64 // the size of a segment in bytes
 }
@@ -24,16 +25,19 @@ const archivingSQL = `SELECT pg_catalog.current_setting('archive_mode') = 'on',
   pg_catalog.concat(pg_catalog.current_setting('archive_command', true),
     pg_catalog.current_setting('archive_library', true)) <> '',
   EXISTS (SELECT FROM pg_catalog.pg_replication_slots WHERE slot_name = '` + ArchiveSlot + `'),
-  pg_catalog.pg_size_bytes(pg_catalog.current_setting('wal_segment_size'))`
+  pg_catalog.pg_size_bytes(pg_catalog.current_setting('wal_segment_size')),
+  pg_catalog.current_setting('archive_library', true) <> ''`
 
 // Archiving queries how the server is set up to archive.
 func (c *Conn) Archiving(ctx context.Context) (Archiving, error) {
-	r, err := c.Single(ctx, archivingSQL, 4)
+	r, err := c.Single(ctx, archivingSQL, 5)
 	if err != nil {
 		return Archiving{}, err
 	}
 	segment, err := strconv.ParseUint(r.Text(3), 10, 64)
-	return Archiving{On: r.Bool(0), HasCommand: r.Bool(1), HasSlot: r.Bool(2), Segment: segment}, err
+	return Archiving{
+		On: r.Bool(0), HasCommand: r.Bool(1), HasSlot: r.Bool(2), Segment: segment, Library: r.Bool(4),
+	}, err
 }
 
 // Archived counts the successes and failures of a server's archiver.
