@@ -14,3 +14,14 @@ func TestArchiveGapsAreOfOneResource(t *testing.T) {
 	assert.Equal(t, []ArchiveGap{{FoundOn: 2, From: from, To: to}}, cib.ArchiveGaps("db"))
 	assert.Empty(t, cib.ArchiveGaps("2"))
 }
+
+func TestTheDeletionOfAResourceTakesItsGaps(t *testing.T) {
+	cib, err := ParseCIB(`<cib><configuration><crm_config><cluster_property_set id="s">
+		<nvpair id="own" name="pgsqlms.archive-gap-2-db" value="x y"/>
+		<nvpair id="other" name="pgsqlms.archive-gap-2-db2" value="x y"/>
+		</cluster_property_set></crm_config></configuration></cib>`)
+	assert.NoError(t, err)
+	ids := cib.DeletionOf(Resource{Name: "db"}).ids
+	assert.Contains(t, ids, "own")
+	assert.NotContains(t, ids, "other")
+}

@@ -31,15 +31,15 @@ const (
 	linkedWAL = "pg_wal/" + KeptWALDir
 )
 
-// archiveEndFile has the position that NoteArchiveEnd was given. It is in pg_wal, so that no base backup has it.
-const archiveEndFile = "pg_wal/pgsqlms.archived"
+// ArchiveEndFile has the position that NoteArchiveEnd was given. It is in pg_wal, so that no base backup has it.
+const ArchiveEndFile = "pg_wal/pgsqlms.archived"
 
 // ErrOtherWAL means that a kept file does not hold the WAL that its name says.
 var ErrOtherWAL = errors.New("it holds other WAL than its name says")
 
 // ArchiveEnd returns what NoteArchiveEnd has stored; zero if there is nothing that can be understood.
 func (d *Dir) ArchiveEnd() (wal.Position, error) {
-	text, err := d.ReadFile(archiveEndFile, safefile.MaxSmall)
+	text, err := d.ReadFile(ArchiveEndFile, safefile.MaxSmall)
 	if errors.Is(err, fs.ErrNotExist) {
 		return wal.Position{}, nil
 	}
@@ -51,9 +51,9 @@ func (d *Dir) ArchiveEnd() (wal.Position, error) {
 func (d *Dir) NoteArchiveEnd(end wal.Position) error {
 	return d.AsUser(func() error {
 		if end.IsZero() {
-			return safefile.RemoveDurably(d.Path(archiveEndFile))
+			return safefile.RemoveDurably(d.Path(ArchiveEndFile))
 		}
-		return safefile.Replace(d.Path(archiveEndFile), end.String()+"\n", safefile.FileMode(d.cfg.DataDir))
+		return safefile.Replace(d.Path(ArchiveEndFile), end.String()+"\n", safefile.FileMode(d.cfg.DataDir))
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/recordfile"
@@ -218,11 +219,31 @@ func (p *planner) cleanUp(ctx context.Context) error {
 		return is
 	}))
 	p.AddReload()
+	p.leaveArchive()
 	err := p.Host().Release(ctx, p.isShared())
 	record, book := recordfile.Of(p.Environ, p.Resource), recordfile.AddressBook(p.Environ, p.Resource)
 	p.AddRemoval("what pgsqlms has stored of the resource", p.Root+record.Copy, p.Root+record.Path,
 		p.Root+book.Copy, p.Root+book.Path, p.BlockCopyFile().Path, p.noteFile().Path)
 	return err
+}
+
+// leaveArchive warns of the WAL that the agent would have archived, and has the node forget the archive's end. That
+// would look like the beginning of a gap if the instance became a cluster again.
+func (p *planner) leaveArchive() {
+	if kept, _ := p.DB.KeptSegments(); len(kept) > 0 { // without an answer there is nothing to say
+		p.Checks.Warn("archiving", "", "this node keeps WAL from "+kept[0]+" on that the archive may lack",
+			"none: nothing archives it afterwards", "take a new backup afterwards, and remove "+
+				p.DB.Path("pg_wal/"+datadir.KeptWALDir)+" and "+p.Layout.DataDir+datadir.KeptWALSuffix)
+	}
+	for _, g := range p.CIB.ArchiveGaps(p.Resource) {
+		p.Checks.Warn("archiving", "", "the archive has a gap from "+g.From+" to before "+g.To,
+			"none: nothing reports it afterwards", "take a new backup")
+	}
+	if end, _ := p.DB.ArchiveEnd(); !end.IsZero() {
+		p.Add("forget how far the archive reaches",
+			shell.As(p.Layout.User.Name, "rm", p.DB.Path(datadir.ArchiveEndFile)),
+			func(context.Context) error { return p.DB.NoteArchiveEnd(wal.Position{}) })
+	}
 }
 
 // unblockEdit returns the edit that removes some lines from the cluster's block, and the marks of all blocks.
