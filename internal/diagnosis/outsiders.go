@@ -192,7 +192,7 @@ func unarchivedNotKept(d *Diagnosis, v *Node) []Case {
 	}
 	return Report("the WAL from "+b.Oldest+" on is not archived, and no standby is known to keep it",
 		"a second copy, as the parameter "+metadata.Slots+" keeps up to "+SlotLimit+": if the disk of "+d.Primary+
-			" is lost, the archive keeps a gap", repairArchive(d))
+			" is lost, the archive has a gap", repairArchive(d))
 }
 
 // unarchivedNotOnTarget reports a standby whose promotion would leave a gap in the archive. A former primary archives
