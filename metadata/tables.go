@@ -61,7 +61,8 @@ var attributes = []Attribute{
 	{"cascade-RESOURCE", private, "a cascading standby's position, to which the primary advances its slot"},
 	{"keeps-list-RESOURCE", private, "the agent there knows the parameter `sync`"},
 	{"pgsqlms.archive-gap-TIMELINE-RESOURCE", "property in the CIB, permanent",
-		"[a gap in the archive](backups.md#a-gap-in-the-archive): its first segment, and the first one after it"},
+		"[a gap in the archive](backups.md#a-gap-in-the-archive): its first segment and the first one after it, " +
+			"or `closed`"},
 	{"pgsqlms.repairs-RESOURCE-on-NODE", "property in the CIB, permanent",
 		"the node's last five repairs, for `pgsqlms history`"},
 	{"misses-RESOURCE", private, "monitors in a row without an answer, where `/run` cannot be written to"},

@@ -48,13 +48,9 @@ func (f *FakeCluster) State(context.Context) (crm.State, error) { return f.Clust
 func (f *FakeCluster) CIB(context.Context) (crm.CIB, error) { return f.Configuration, f.Failing }
 
 func (f *FakeCluster) SetArchiveGap(_ context.Context, resource string, g crm.ArchiveGap) error {
-	properties := map[string]string{g.Property(resource): g.Value()}
-	for name, value := range f.Configuration.Properties {
-		if name != g.Property(resource) {
-			properties[name] = value
-		}
-	}
-	maps.DeleteFunc(properties, func(_, value string) bool { return value == "" })
+	properties := map[string]string{}
+	maps.Copy(properties, f.Configuration.Properties)
+	properties[g.Property(resource)] = g.Value()
 	f.Configuration.Properties = properties
 	return f.Failing
 }

@@ -10,6 +10,7 @@ import (
 	"pgsqlms/internal/agent/slots"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/background"
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/wal"
 )
 
@@ -61,7 +62,13 @@ type State struct {
 	// that check has failed, or has found a primary that has yet to archive WAL of earlier timelines
 	ArchiveCheckSoon bool `json:"archiveAwaited,omitempty"`
 
+	// the open gaps that the CIB had at the last check
+	ArchiveGaps []crm.ArchiveGap `json:"archiveGaps,omitempty"`
+
 	// PlaceholdersFor is the timeline whose skipped numbers all have their history files, also in the archive if there
 	// is one.
 	PlaceholdersFor wal.Timeline `json:"placeholdersOf,omitempty"`
 }
+
+// KeptByStart returns the part of the state that is still valid after a start, a stop or a promotion.
+func (s State) KeptByStart() State { return State{ArchiveGaps: s.ArchiveGaps} }

@@ -2,6 +2,7 @@ package archive
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
@@ -75,7 +76,20 @@ func (ar *Keeper) noteGap(ctx context.Context, v *view, r span) error {
 	g := v.gap(uint32(v.Timeline), r)
 	ar.Log.Warnf("the archive has a gap from %s to before %s: this WAL is not known to be archived, and the new "+
 		"primary does not have it", g.From, g.To)
+	ar.State.Save(func(st *State) { st.ArchiveGaps = append(slices.Clone(v.gaps), g) })
 	return ar.CRM.SetArchiveGap(ctx, v.cib, ar.Req.Instance, g)
+}
+
+// restoreGaps writes back the notes that the CIB has lost, as when an administrator has pushed an older copy of it.
+func (ar *Keeper) restoreGaps(ctx context.Context, v *view) (err error) {
+	for _, g := range ar.State.Get().ArchiveGaps {
+		if _, isNoted := v.cib.Properties[g.Property(ar.Req.Instance)]; !isNoted {
+			v.gaps = append(v.gaps, g)
+			err = errors.Join(err, ar.CRM.SetArchiveGap(ctx, v.cib, ar.Req.Instance, g))
+		}
+	}
+	ar.State.Update(func(st *State) { st.ArchiveGaps = v.gaps })
+	return err
 }
 
 // closeGaps makes each gap as small as this node can.
@@ -90,7 +104,7 @@ func (ar *Keeper) closeGaps(ctx context.Context, v *view) error {
 				continue
 			}
 		}
-		// Another node may have been quicker, or an administrator may have deleted the note.
+		// Another node may have been quicker, or an administrator may have closed the gap.
 		cib, err := ar.CRM.CIB(ctx)
 		if err != nil {
 			return err

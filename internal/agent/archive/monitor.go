@@ -35,6 +35,11 @@ func (ar *Keeper) check(ctx context.Context, status query.Status) (*view, error)
 	if err != nil {
 		return nil, err
 	}
+	if v.ownsArchive {
+		if err := ar.restoreGaps(ctx, v); err != nil {
+			return nil, err
+		}
+	}
 	switch {
 	case !v.ownsArchive:
 		err = errors.Join(ar.forgetEnd(ctx, v), ar.releaseSlot(ctx, v, "this node has nothing to archive"))

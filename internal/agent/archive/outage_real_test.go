@@ -234,13 +234,13 @@ func TestRealAFormerPrimaryArchivesWhatItsSuccessorLacks(t *testing.T) {
 	p.standby.AwaitSQL(t, "SHOW wal_recycle", "on")
 }
 
-// The note of the gap was deleted, and archive_command fails only on the old primary. It has the only copies, in the
+// The gap was closed by hand, and archive_command fails only on the old primary. It has the only copies, in the
 // directory that a rejoin leaves.
 func TestRealAFailureRemovesNoKeptSegment(t *testing.T) {
 	p := newPair(t, false)
 	owed := p.outage()
 	p.changeRoles()
-	p.cluster.Configuration.Properties = nil
+	require.NoError(t, p.cluster.SetArchiveGap(t.Context(), "pgsqld", crm.ArchiveGap{FoundOn: p.gaps()[0].FoundOn}))
 	command := p.primary.SQL(t, "SHOW archive_command")
 	p.standby.Configure(t, "archive_command = 'false'\n")
 	require.NoError(t, p.standby.Server.StartStandby(t.Context()))
@@ -320,6 +320,9 @@ func TestRealAGapStaysUntilALaterBackup(t *testing.T) {
 	}
 	upkeep()
 	require.Len(t, p.gaps(), 1)
+	p.cluster.Configuration.Properties = nil
+	upkeep()
+	require.Len(t, p.gaps(), 1, "an older CIB has been pushed")
 
 	joined := agenttest.NewRealAgent(t)
 	from, err := p.primary.DB.ReadConninfo(t.Context(), "host="+p.primary.Conf.Host+" port=5432 user=postgres")
@@ -332,6 +335,7 @@ func TestRealAGapStaysUntilALaterBackup(t *testing.T) {
 
 	p.primary.Run(t, "pg_basebackup", "-D", filepath.Join(p.primary.Conf.Host, "backup"), "-c", "fast", "--no-sync")
 	archivesAll(p.primary, t)
+	upkeep()
 	upkeep()
 	require.Empty(t, p.gaps())
 }

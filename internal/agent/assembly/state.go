@@ -112,6 +112,7 @@ func (m ActionState) keptByStart() ActionState {
 		SettingsState:   m.SettingsState,
 		TopologyState:   m.TopologyState,
 		HostsState:      m.HostsState,
+		ArchiveState:    m.ArchiveState.KeptByStart(),
 		AddressesState:  m.AddressesState,
 		DelayState:      m.DelayState,
 		AttributeState:  m.AttributeState.KeptByStart(),
