@@ -46,10 +46,10 @@ func (v *view) isInGap(name string) bool {
 func (v *view) holdsEdgeOf(r span) bool { return v.holds(r.from) || v.holds(r.to-v.size) }
 
 // worksOn reports whether a gap is this node's business. Only the primary sees a backup, and knows for sure that a gap
-// is not of its history.
+// is not of its history. A standby that has yet to reach the timeline on which it was found sees only a part of it.
 func (v *view) worksOn(g crm.ArchiveGap) bool {
 	r, valid := v.rangeOf(g)
-	return v.primary || valid && v.holdsEdgeOf(r)
+	return v.primary || valid && wal.Timeline(g.FoundOn) <= v.Timeline && v.holdsEdgeOf(r)
 }
 
 // hasBackupAfter reports whether a later backup makes the segments needless. A backup from a primary leaves a backup

@@ -100,6 +100,13 @@ func TestOnlyALaterBackupClosesAGap(t *testing.T) {
 	assert.False(t, valid, "the cluster was restored to an earlier time")
 }
 
+func TestAStandbyThatLagsLeavesAGapAlone(t *testing.T) {
+	v := primaryWith(old4, old5)
+	v.primary = false
+	assert.True(t, v.worksOn(crm.ArchiveGap{FoundOn: 2, From: old4, To: own6}))
+	assert.False(t, v.worksOn(crm.ArchiveGap{FoundOn: 3, From: old4, To: "000000030000000000000009"}))
+}
+
 func TestWhenAKeptSegmentIsDue(t *testing.T) {
 	v := primaryWith()
 	assert.False(t, v.isDue(old4), "the primary may be archiving it")
