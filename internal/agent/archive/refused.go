@@ -129,7 +129,9 @@ func (bf *backfill) offer(ctx context.Context, name string) (taken bool, err err
 	}
 	tries := failures{matches: func(failed string) bool { return failed == name }, last: before}
 	err = bf.await(ctx, name, func(now query.Archived) (bool, error) {
-		if taken, err = bf.ar.DB.HasMark(name, datadir.ArchiveDone); taken || err != nil {
+		// A checkpoint may remove the file, and its mark as done, before the next poll.
+		ready, err := bf.ar.DB.HasMark(name, datadir.ArchiveReady)
+		if taken = !ready && err == nil; taken || err != nil {
 			return taken, err
 		}
 		if !tries.enough(now) {
