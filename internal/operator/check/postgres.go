@@ -581,8 +581,7 @@ func (j *checker) slots(check, node string, c survey.Checkup) {
 	for _, slot := range c.Slots {
 		switch {
 		case slot.Synced && node != j.Primary:
-		case slot.Name == query.ArchiveSlot: // the check "archiving" reports what holds it back
-		case j.IsPermanentSlot(slot.Name) && node != j.Primary: // it follows the primary's
+		case j.followsPrimary(node, slot):
 		case j.IsManagedSlot(slot.Name) && !slot.Active && isFine(slot, node == j.Primary, most):
 		case slot.Lost():
 			j.lostSlot(check, node, slot)
@@ -594,6 +593,12 @@ func (j *checker) slots(check, node string, c survey.Checkup) {
 			j.slotBehind(check, node, slot, most)
 		}
 	}
+}
+
+// followsPrimary reports whether the agent advances a slot as the primary tells it. Other checks report what holds
+// back the primary's slot, or its archive.
+func (j *checker) followsPrimary(node string, slot query.Slot) bool {
+	return slot.Name == query.ArchiveSlot || j.IsPermanentSlot(slot.Name) && node != j.Primary
 }
 
 // slotBehind reports a slot that may soon lose the WAL that it retains.

@@ -103,8 +103,8 @@ func (d *Dir) LinkSegments(names []string) error {
 
 // keptDirs returns the directories with kept segments, as archive_command gets them. It runs as the system user.
 func (d *Dir) keptDirs() ([]string, error) {
-	real, err := d.cfg.RealDataDir()
-	return []string{linkedWAL, real + KeptWALSuffix}, err
+	dir, err := d.cfg.RealDataDir()
+	return []string{linkedWAL, dir + KeptWALSuffix}, err
 }
 
 // absolute returns the full path for one that may be relative to the data directory.
