@@ -13,7 +13,7 @@ import (
 // nodeConditions are checked for each node. Those about the machine come first, because nothing more is reported about
 // the instance on an absent machine.
 var nodeConditions = slices.Concat(machineConditions, instanceConditions, scoreConditions, cascadeConditions,
-	targetConditions, outsiderConditions)
+	targetConditions, archiveConditions, outsiderConditions)
 
 var machineConditions = []Condition{
 	{Code: NodeLost, Check: "node", Level: LevelError, Shown: InStatus,
