@@ -47,6 +47,7 @@ var mayImport = map[string][]string{
 		"metadata",
 	},
 	"internal/setup/leave": {
+		"internal/pg/datadir",
 		"internal/setup", "internal/setup/local", "internal/setup/network", "internal/setup/plan",
 		"internal/recordfile", "internal/crm", "internal/wal", "internal/pg/conftext", "internal/pg/query",
 		"internal/pg/settings", "internal/console", "metadata",

@@ -96,5 +96,5 @@ func TestRejoinChangesNothingIfUnarchivedWALCannotBeKept(t *testing.T) {
 	defer w.r.work.Close()
 
 	require.ErrorContains(t, w.r.rebuildBeside(t.Context()), "cannot be kept")
-	require.NotContains(t, w.Calls(), "pg_basebackup")
+	require.FileExists(t, filepath.Join(w.data, "pg_wal", segment))
 }
