@@ -89,3 +89,15 @@ func TestAStandbyThatMustConnectGetsTheAddressesAtOnce(t *testing.T) {
 		require.True(t, l.route.ByAddress, name)
 	}
 }
+
+func TestAChangeOfSitesKeepsTheAddresses(t *testing.T) {
+	l, _ := withNameService(t)
+	l.route = pg.Route{Upstream: "b", ByAddress: true}
+	l.Conf.RemotePrimary = "far"
+	l.Site.BeforeStart(t.Context())
+	require.Equal(t, pg.Route{Primary: "far", ByAddress: true}, l.route)
+
+	l.Conf.RemotePrimary, l.status.Route = "", l.route
+	l.Site.Monitor(t.Context(), l.status)
+	require.Equal(t, pg.Route{ByAddress: true}, l.route)
+}

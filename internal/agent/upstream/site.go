@@ -40,7 +40,7 @@ func (f *SiteFollower) Monitor(ctx context.Context, status query.Status) {
 func (f *SiteFollower) lead(ctx context.Context, found pg.Route) {
 	route := found
 	if found.Primary != f.Conf.RemotePrimary {
-		route = pg.Route{Primary: f.Conf.RemotePrimary}
+		route.Primary, route.Upstream = f.Conf.RemotePrimary, ""
 	}
 	switch err := f.DB.SetRoute(ctx, route); {
 	case err != nil:
