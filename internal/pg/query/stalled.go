@@ -1,11 +1,8 @@
 package query
 
 import (
-	"context"
 	"slices"
-	"time"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/wal"
 )
 
@@ -40,39 +37,4 @@ func StallBetween(before, after Report) (s Stall) {
 		}
 	}
 	return s
-}
-
-// oldestWaitSQL identifies the commit that has waited longest for a standby.
-const oldestWaitSQL = `
-SELECT pg_catalog.min(COALESCE(query_start, backend_start)), pg_catalog.pg_current_wal_flush_lsn()
-FROM pg_catalog.pg_stat_activity WHERE wait_event = 'SyncRep'`
-
-// replayPatience is how long a commit must wait before CommitsAwaitReplay counts it.
-const replayPatience = 500 * time.Millisecond
-
-// CommitsAwaitReplay reports whether a commit on this primary waits for the replay of a synchronous standby, as it does
-// with synchronous_commit = remote_apply: the standby has flushed the commit, and the wait lasts. A role without
-// pg_read_all_stats sees no such commit.
-func (c *Conn) CommitsAwaitReplay(ctx context.Context, standby string) (bool, error) {
-	before, err := c.Single(ctx, oldestWaitSQL, 2)
-	if err != nil || before.null(0) {
-		return false, err
-	}
-	end, err := before.LSN(1)
-	if err != nil {
-		return false, err
-	}
-	if err := command.Pause(ctx, replayPatience); err != nil {
-		return false, err
-	}
-	status, err := c.Status(ctx)
-	hasFlushed := func(s Standby) bool {
-		return s.ApplicationName == standby && (s.SyncState == "sync" || s.SyncState == "quorum") &&
-			orZero(s.Flush) >= orZero(end)
-	}
-	if err != nil || !slices.ContainsFunc(status.Standbys, hasFlushed) {
-		return false, err
-	}
-	after, err := c.Single(ctx, oldestWaitSQL, 2)
-	return err == nil && after.Text(0) == before.Text(0), err
 }
