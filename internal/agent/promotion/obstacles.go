@@ -67,11 +67,11 @@ func (p *Promoter) waitsAtBarrier(ctx context.Context, a *Attempt) bool {
 	if a.Conn == nil {
 		return false
 	}
-	waits, err := a.Conn.WaitsAtBarrier(ctx)
+	replay, err := a.Conn.Replay(ctx)
 	if err != nil {
 		p.Log.Infof("it is not known whether the promotion waits for another process: %v", err)
 	}
-	return waits
+	return replay.Barrier
 }
 
 // endArchiveCommand ends the archive_command of a standby with archive_mode=always, and kills it the second time. The

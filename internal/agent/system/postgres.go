@@ -225,10 +225,10 @@ type Conn interface {
 	MakeSlot(ctx context.Context, name string) error
 	MakeSlotUpTo(ctx context.Context, name string, limit wal.LSN) (made bool, err error)
 	MemberSlots(ctx context.Context) (m query.MemberSlots, err error)
+	Replay(ctx context.Context) (query.Replay, error)
 	RequestCheckpoint(ctx context.Context) error
 	Status(ctx context.Context) (query.Status, error)
 	SwitchSegment(ctx context.Context) error
-	WaitsAtBarrier(ctx context.Context) (bool, error)
 	SwitchSegmentIfSynchronous(ctx context.Context) error
 	CommitsWaitFrom(ctx context.Context) (wal.LSN, error)
 }

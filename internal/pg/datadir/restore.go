@@ -35,7 +35,7 @@ func (d *Dir) Restoring(lately time.Duration) (yes bool) {
 func (d *Dir) CompleteSegments() (int, error) {
 	segments := map[string]bool{}
 	err := d.AsUser(func() error {
-		marks, err := os.ReadDir(d.Path("pg_wal/archive_status"))
+		marks, err := os.ReadDir(d.Path(archiveStatus))
 		for _, mark := range marks {
 			name, _, _ := strings.Cut(mark.Name(), ".")
 			if _, notSegment := wal.TimelineOfSegment(name); notSegment == nil {

@@ -9,11 +9,10 @@ package query
 const applyDelaySQL = `pg_catalog.current_setting('recovery_min_apply_delay')`
 
 // DelayedSQL tells whether a delayed standby has WAL left to replay before it can ask for more. It tests for the wait
-// events of a startup process that has run out of WAL (see walEndsSQL), because one that is busy does not sleep at
-// every moment.
+// events of a startup process that has run out of WAL, because one that is busy does not sleep at every moment.
 const DelayedSQL = `pg_catalog.current_setting('recovery_min_apply_delay') <> '0' AND NOT EXISTS (
            SELECT FROM pg_catalog.pg_stat_activity WHERE backend_type = 'startup'
-           AND wait_event IN ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream', 'RecoveryWalAll'))`
+           AND wait_event IN (` + outOfWALEvents + `))`
 
 // AwaitsDelay reports whether a delayed standby does not stream yet, because it still holds WAL that it has not
 // replayed.

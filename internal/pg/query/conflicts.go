@@ -27,10 +27,10 @@ const (
 
 	barrierSQL = `EXISTS (` + startupSQL + ` AND wait_event = 'ProcSignalBarrier')`
 
-	// restsSQL tells whether replay has nothing to do: it has ended, has run out of WAL (see walEndsSQL), is paused, or
-	// waits for its delay.
+	// restsSQL tells whether replay has nothing to do: it has ended, has run out of WAL, is paused, or waits for its
+	// delay.
 	restsSQL = `NOT EXISTS (` + startupSQL + ` AND COALESCE(wait_event, '') NOT IN (
-	'RecoveryRetrieveRetryInterval', 'RecoveryWalStream', 'RecoveryWalAll', 'RecoveryPause', 'RecoveryApplyDelay'))`
+	` + outOfWALEvents + `, 'RecoveryPause', 'RecoveryApplyDelay'))`
 
 	// readerSQL is the condition for a reader. Each transaction locks its virtual ID, whatever track_activities says.
 	// This program's own transactions are single statements.
@@ -39,19 +39,15 @@ const (
 	AND pid IN (SELECT pid FROM pg_catalog.pg_lock_status() WHERE locktype = 'virtualxid')`
 )
 
-// WaitsAtBarrier reports whether the startup process waits until every other process has answered a signal. It does so
-// to replay DROP DATABASE and, from PostgreSQL 19 on, at the end of each promotion. A process cannot answer while it
-// waits for its client to read, or for archive_command.
-func (c *Conn) WaitsAtBarrier(ctx context.Context) (bool, error) {
-	r, err := c.Single(ctx, "SELECT "+barrierSQL, 1)
-	return err == nil && r.Bool(0), err
-}
-
 // Replay is what a standby's startup process does at one moment.
 type Replay struct {
 	Conflict bool // it waits for a reader
-	Barrier  bool // see WaitsAtBarrier
 	Rests    bool // it has nothing to do
+
+	// Barrier means that it waits until every other process has answered a signal. It does so to replay DROP DATABASE
+	// and, from PostgreSQL 19 on, at the end of each promotion. A process cannot answer while it waits for its client
+	// to read, or for archive_command.
+	Barrier bool
 }
 
 // Replay queries what the startup process does.

@@ -21,10 +21,12 @@ type WALEnds struct {
 	SegmentBytes    uint64
 }
 
-// walEndsSQL is the query for walEnds. It checks the startup process only if nothing was received. Its wait events with
-// all WAL sources exhausted are RecoveryWalStream and RecoveryWalAll in PostgreSQL 12, and
-// RecoveryRetrieveRetryInterval and RecoveryWalStream since 13. Each function for pg_control is called once, so that a
-// timeline and its LSN belong together.
+// outOfWALEvents are the wait events of a startup process that has exhausted all WAL sources: the first two since
+// PostgreSQL 13, and the last two in 12.
+const outOfWALEvents = `'RecoveryRetrieveRetryInterval', 'RecoveryWalStream', 'RecoveryWalAll'`
+
+// walEndsSQL is the query for walEnds. It checks the startup process only if nothing was received. Each function for
+// pg_control is called once, so that a timeline and its LSN belong together.
 const walEndsSQL = `
 WITH role AS (SELECT pg_catalog.pg_is_in_recovery() AS standby),
 received AS (SELECT CASE WHEN standby THEN pg_catalog.pg_last_wal_receive_lsn() END AS lsn FROM role)
@@ -34,7 +36,7 @@ SELECT role.standby,
        received.lsn,
        received.lsn IS NOT NULL OR (role.standby AND EXISTS (
            SELECT FROM pg_catalog.pg_stat_activity WHERE backend_type = 'startup'
-           AND wait_event IN ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream', 'RecoveryWalAll'))),
+           AND wait_event IN (` + outOfWALEvents + `))),
        CASE WHEN role.standby THEN pg_catalog.pg_last_wal_replay_lsn() END,
        receiver.latest_end_lsn,
        receiver.received_tli,

@@ -99,7 +99,7 @@ func Filter(ctx context.Context, name, path string) (code int, err error) {
 	if _, notSegment := wal.TimelineOfSegment(name); code != 0 || o.PassesPartial || notSegment != nil {
 		return code, err
 	}
-	data, err := safefile.Read(path, maxSegmentSize)
+	data, err := safefile.Read(path, wal.MaxSegmentSize)
 	if err != nil {
 		return codeAbsent, err
 	}

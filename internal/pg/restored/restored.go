@@ -33,8 +33,6 @@ const (
 	// codeAbsent is the exit code for a missing file, of cp, barman-wal-restore and pgBackRest. The last two have
 	// others for a server that they cannot reach. WAL-G has it for an error, and 74 for a missing file.
 	codeAbsent = 1
-
-	maxSegmentSize = 1 << 30
 )
 
 // NeverArchived is a timeline whose history file no archive has.
@@ -219,7 +217,7 @@ func (a *Archive) file(ctx context.Context, name string) ([]byte, error) {
 		return nil, exitError{result.Code, fmt.Errorf("restore_command has ended with exit code %d for %s: %s",
 			result.Code, name, cmp.Or(command.FirstLine(result.Stderr), "it says nothing"))}
 	}
-	data, err := safefile.ReadAs(c.User, path, maxSegmentSize)
+	data, err := safefile.ReadAs(c.User, path, wal.MaxSegmentSize)
 	if err != nil {
 		return nil, fmt.Errorf("restore_command has succeeded for %s: %w", name, err)
 	}

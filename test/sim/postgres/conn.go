@@ -349,6 +349,6 @@ func (i *instance) ClearReplay(context.Context, func() bool) (int, error) { retu
 
 func (i *instance) CommitsAwaitReplay(context.Context, string) (bool, error) { return false, nil }
 
-func (c *conn) WaitsAtBarrier(context.Context) (bool, error) { return false, nil }
+func (c *conn) Replay(context.Context) (query.Replay, error) { return query.Replay{}, nil }
 
 func (c *conn) EndSlotSyncSessions(context.Context) (bool, error) { return false, nil }
