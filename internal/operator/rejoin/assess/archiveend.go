@@ -24,8 +24,9 @@ const (
 	// attemptTime is how long the primary usually takes to refuse a WAL receiver.
 	attemptTime = time.Second
 
-	// longestRetry limits the wal_retrieve_retry_interval that is waited for.
-	longestRetry = 30 * time.Second
+	// longestRetry is the longest wal_retrieve_retry_interval with which the replay is watched. That takes up to three
+	// intervals, and prints nothing.
+	longestRetry = 10 * time.Second
 )
 
 // isWALRemoved reports whether the primary has removed the WAL that this standby needs next.
@@ -44,7 +45,7 @@ func (f *Facts) awaitsWAL(ctx context.Context, i survey.Instance) bool {
 	milliseconds, _ := strconv.Atoi(settings[retry])
 	mayBeDelayed := f.IsClosed() && settings[delay] != "0"
 	look := func(i *pg.Instance) (replayLook, error) { return lookAtReplay(i, mayBeDelayed) }
-	return err == nil && staysOutOfWAL(ctx, min(time.Duration(milliseconds)*time.Millisecond, longestRetry),
+	return err == nil && staysOutOfWAL(ctx, time.Duration(milliseconds)*time.Millisecond,
 		func() (replayLook, error) { return survey.Look(ctx, i, look) })
 }
 
@@ -68,8 +69,11 @@ func lookAtReplay(i *pg.Instance, mayBeDelayed bool) (replayLook, error) {
 }
 
 // staysOutOfWAL reports whether the replay is out of WAL, and again after its next attempt. Once is not enough: a pause
-// of restore_command may just have ended.
+// of restore_command may just have ended. If the next attempt is too far away, the archive may still have the WAL.
 func staysOutOfWAL(ctx context.Context, retry time.Duration, look func() (replayLook, error)) bool {
+	if retry > longestRetry {
+		return false
+	}
 	retry += attemptTime
 	var first time.Time
 	for end := time.Now().Add(3 * retry); time.Now().Before(end); {

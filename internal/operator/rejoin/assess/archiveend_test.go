@@ -31,3 +31,12 @@ func TestAReplayMustStayOutOfWAL(t *testing.T) {
 		})
 	}
 }
+
+func TestAReplayThatSleepsLongIsNotOutOfWAL(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		sleeps := func() (replayLook, error) { return replayLook{outOfWAL: true}, nil }
+		assert.False(t, staysOutOfWAL(t.Context(), time.Minute, sleeps))
+		assert.Zero(t, time.Since(began))
+	})
+}
