@@ -10,7 +10,7 @@ import (
 // time that max_standby_streaming_delay gives them.
 //
 // A standby that does not stream connects to the primary only when it has replayed all its WAL. One that streams
-// confirms commits whatever its replay does, except for those with synchronous_commit = remote_apply.
+// acknowledges commits whatever its replay does, except for those with synchronous_commit = remote_apply.
 func (sb *Monitor) ClearReplay(ctx context.Context, streams bool) {
 	if _, halted := sb.Receiver.Current(); halted { // the hold may have stopped the startup process
 		return

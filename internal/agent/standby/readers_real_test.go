@@ -33,7 +33,7 @@ func TestRealReadersAreEndedIfCommitsNeedTheStandby(t *testing.T) {
 
 	cluster.Record = "serial=1 timeline=2 node=c sync=c:1:a,b"
 	checkStandby(t, b)
-	require.True(t, reader(), "another standby confirms the commits")
+	require.True(t, reader(), "another standby acknowledges the commits")
 
 	cluster.ScoreOf["a"] = -1000
 	checkStandby(t, b)
