@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"context"
 	"os"
 	"regexp"
 	"strings"
@@ -9,6 +10,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/background"
 	"pgsqlms/internal/operator"
 )
@@ -34,4 +37,29 @@ func TestTheManualListsAllProcesses(t *testing.T) {
 		all = append(all, p.name)
 	}
 	assert.ElementsMatch(t, all, listed)
+}
+
+// heldUpReplay is a standby whose replay waits for a reader.
+type heldUpReplay struct {
+	system.Postgres
+	cleared bool
+}
+
+func (h *heldUpReplay) ClearReplay(_ context.Context, clientsWait func() bool) (int, error) {
+	h.cleared = clientsWait()
+	return 0, nil
+}
+
+func TestTheFollowerEndsTheReadersOfAStandbyThatCommitsNeed(t *testing.T) {
+	for standby, want := range map[string]bool{"b": true, "a": false} {
+		a, cluster := agenttest.WithoutServer(t)
+		db := &heldUpReplay{Postgres: a.DB}
+		a.DB = db
+		a.Wire()
+		agenttest.NextAction(a, "monitor")
+		cluster.Record = "serial=1 timeline=2 node=c sync=c:1:" + standby
+		_, err := actionsOn(a.Parts).followNewPrimary(t.Context())
+		require.NoError(t, err)
+		assert.Equal(t, want, db.cleared, "commits wait for %s", standby)
+	}
 }

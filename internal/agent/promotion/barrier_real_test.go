@@ -47,3 +47,24 @@ func TestRealPromotionDoesNotWaitForTheArchiver(t *testing.T) {
 	}, time.Minute, timing.PollInterval)
 	promotesInTime(a, t)
 }
+
+// The replay of DROP DATABASE waits for every process, too.
+func TestRealOnlyAClientThatDoesNotReadIsEndedAtABarrier(t *testing.T) {
+	primary, a := agenttest.StreamingPair(t, "")
+	if a.SQL(t, "SELECT current_setting('server_version_num')::int < 150000") == "t" {
+		t.Skip("DROP DATABASE has a barrier since PostgreSQL 15")
+	}
+	const waiting = "SELECT count(*) FROM pg_stat_activity WHERE wait_event = "
+	primary.SQL(t, "CREATE DATABASE dropped")
+	reader := a.Session(t, "BEGIN")
+	a.SQLInBackground(t, `\copy (SELECT repeat('x', 1000000) FROM generate_series(1, 100)) TO PROGRAM 'sleep 100'`)
+	a.AwaitSQL(t, waiting+"'ClientWrite'", "1")
+	primary.SQLInBackground(t, "DROP DATABASE dropped")
+	a.AwaitSQL(t, waiting+"'ProcSignalBarrier'", "1")
+
+	ended, err := a.DB.ClearReplay(t.Context(), func() bool { return true })
+	require.NoError(t, err)
+	require.Equal(t, 1, ended)
+	a.AwaitSQL(t, "SELECT count(*) FROM pg_database WHERE datname = 'dropped'", "0")
+	require.True(t, reader())
+}
