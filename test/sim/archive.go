@@ -129,7 +129,8 @@ func (c *cluster) archiveBurden() string {
 		return fmt.Sprintf("the noted gaps are %v", gaps)
 	}
 	for _, n := range c.nodes {
-		if kept := c.postgres.KeptSegments(n.Node); kept > 0 {
+		// The agent waits for a closed standby to accept connections.
+		if kept := c.postgres.KeptSegments(n.Node); kept > 0 && !c.postgres.IsClosed(n.Node) {
 			return fmt.Sprintf("%s keeps %d segments", n.Name, kept)
 		}
 	}

@@ -281,7 +281,7 @@ func TestRealNoGapIsNotedThatDoesNotExist(t *testing.T) {
 	require.NoFileExists(t, inWAL(p.standby, archived[0]))
 	p.changeRoles()
 	require.NoError(t, <-p.backfilled)
-	require.Empty(t, p.gaps())
+	require.Empty(t, p.cluster.Configuration.Properties, "not even for a moment")
 }
 
 // The same while the archive is away, so that it cannot be asked. The marks of the crashed primary show what it has.
