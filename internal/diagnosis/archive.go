@@ -50,10 +50,11 @@ func archiving(d *Diagnosis, v *Node, fails bool) []Case {
 		return nil
 	}
 	b, err := v.report.Backlog.Get()
-	if err != nil || b.Fails != fails || b.Files == 0 || b.Since <= archiveBehind && (!fails || b.Age <= archiveLate) {
+	waited := max(b.Since, b.Age)
+	// An archiver that does not fail may just have been given old files by a promotion.
+	if err != nil || b.Fails != fails || b.Files == 0 || waited <= archiveBehind || !fails && b.Since <= archiveBehind {
 		return nil
 	}
-	waited := max(b.Since, b.Age)
 	text := fmt.Sprintf("%s not archived, the first for %s", console.Plural(b.Files, "file"), console.Duration(waited))
 	todo := "read PostgreSQL's log on " + v.Name + ", and check with ps there what hangs below its archiver"
 	switch {
@@ -61,7 +62,7 @@ func archiving(d *Diagnosis, v *Node, fails bool) []Case {
 		text, todo = text+": archive_command is empty",
 			"set archive_command, or turn archive_mode off and run pgsqlms restart --pending"
 	case fails:
-		text += ": archive_command fails"
+		text, todo = text+": archive_command fails", repairArchive(d)
 	}
 	found := Report(text, "all WAL archived: no restore has it until then, and it fills the disks", todo)
 	if waited > archiveLate {
@@ -159,8 +160,8 @@ func archiveGaps(d *Diagnosis) (found []Case) {
 	}
 	for _, g := range d.CIB.ArchiveGaps(d.Resource.Name) {
 		found = append(found, Report("the archive has a gap from "+g.From+" to before "+g.To+
-			": this WAL is not known to be archived, and the primary does not have it",
-			"no gap: no restore from an older backup gets past it",
+			", at which a restore from an older backup ends",
+			"no gap: this WAL is not known to be archived, and the primary does not have it",
 			"make sure that archiving works, and start all nodes, since one may have this WAL; if the gap stays, "+
 				"take a new backup, and after one from a standby also run "+
 				shell.Line(g.CloseCommand(d.Resource.Name)...))...)

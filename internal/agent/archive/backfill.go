@@ -206,8 +206,7 @@ func (bf *backfill) handOver(ctx context.Context, h wal.History) (handed []strin
 			describeFiles(has))
 	}
 	if len(rest) > 0 && err == nil {
-		bf.ar.Log.Infof("%s of the last timeline, which the last primary may not have archived, are archived here",
-			describeFiles(rest))
+		bf.ar.Log.Infof("this node archives %s, which the last primary may not have archived", describeFiles(rest))
 	}
 	if err == nil || errors.Is(err, errArchiveInconsistent) { // even then the archive has taken a file
 		handed = rest

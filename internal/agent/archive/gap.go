@@ -116,7 +116,8 @@ func (ar *Keeper) closeGaps(ctx context.Context, v *view) error {
 			return err
 		}
 		if rest.isEmpty() {
-			ar.Log.Infof("the archive's gap from %s to before %s is closed", g.From, g.To)
+			ar.Log.Infof("the archive's gap from %s to before %s is closed, or lies before the latest backup",
+				g.From, g.To)
 		}
 	}
 	return nil

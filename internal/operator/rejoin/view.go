@@ -90,13 +90,13 @@ func (v View) EndText(s console.Style) string {
 		e.Line("the work is half-done in %s: PostgreSQL is not started on %s until it is done", v.HalfDone, v.Node)
 		e.Line("do not remove it: %s/own may hold this node's only configuration", v.HalfDone)
 	}
+	v.archiveText(e) // before the old data, which the last line may advise to remove
 	if v.Kept != "" && (!v.keptSafetyCopy || v.Outcome != procedure.OutcomeDone) {
 		e.Line("the old data is kept in %s", v.Kept)
 	}
 	if v.KeptWAL != "" {
 		e.Line("the WAL that only this node had is kept in %s/pg_wal", v.KeptWAL)
 	}
-	v.archiveText(e)
 	if v.ClearError != "" && !v.Cleared {
 		e.Line("the constraint could not be removed: %s", v.ClearError)
 		e.ToDo(diagnosis.Deletion(crm.RejoinID(v.Resource, v.Node)))
