@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// checkInterval is the time between two checks of the archive by a monitor. retryInterval is the same while
-	// State.ArchiveCheckSoon is set, and for a backfill that waits for the archive.
+	// checkInterval is the time between two checks of the archive by a monitor, and retryInterval is the same while
+	// State.ArchiveCheckSoon is set.
 	checkInterval = time.Minute
 	retryInterval = 10 * time.Second
 

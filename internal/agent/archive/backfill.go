@@ -193,7 +193,7 @@ func (bf *backfill) handOver(ctx context.Context, h wal.History) (handed []strin
 	has, err := bf.refused(ctx, h, names)
 	for errors.Is(err, errArchiveFails) {
 		// The files stay held back. If one that the archive has were ready, it would stop the archiver afterwards.
-		if err = bf.awaitArchive(ctx, h); err == nil {
+		if err = bf.checkAccepts(ctx, h); err == nil {
 			has, err = bf.refused(ctx, h, names)
 		}
 	}

@@ -168,16 +168,6 @@ func (bf *backfill) checkAccepts(ctx context.Context, h wal.History) error {
 	})
 }
 
-// awaitArchive waits until the archive accepts a file.
-func (bf *backfill) awaitArchive(ctx context.Context, h wal.History) error {
-	return timing.Poll(ctx, retryInterval, func() (bool, error) {
-		if err := bf.checkAccepts(ctx, h); !errors.Is(err, errArchiveFails) {
-			return true, err
-		}
-		return false, nil
-	})
-}
-
 // failsAtOneOf waits until the archiver has archived all of these files, or keeps failing at one of them. Each file
 // has its own timeout, and its own count of failures.
 func (bf *backfill) failsAtOneOf(ctx context.Context, names []string) (fails bool, err error) {
