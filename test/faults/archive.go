@@ -117,8 +117,9 @@ func (p *Play) restore(ctx context.Context, primary string) *Restored {
 	return r
 }
 
-// archiveAll ends the primary's segment, and waits until the archive has all segments from the backup up to that one.
-// They do not arrive in order: a new primary archives what its predecessors have left beside its own WAL.
+// archiveAll ends the primary's segment, and waits until the archive has all segments from the backup up to that one,
+// and all history files. They do not arrive in order: a new primary archives what its predecessors have left beside its
+// own WAL.
 func (p *Play) archiveAll(ctx context.Context, primary string) error {
 	ctx, cancel := context.WithTimeout(ctx, archiveBound)
 	defer cancel()
@@ -133,8 +134,17 @@ func (p *Play) archiveAll(ctx context.Context, primary string) error {
 		if _, err := os.Stat(filepath.Join(p.Lab.SharedDir(), archiveName, last)); err != nil {
 			return fmt.Errorf("%s has not archived its segment %s", primary, last)
 		}
-		return checkNoGap(p.Lab.SharedDir(), last)
+		return errors.Join(checkHistories(p.Lab.SharedDir(), last), checkNoGap(p.Lab.SharedDir(), last))
 	})
+}
+
+// checkHistories returns an error if a timeline up to that of the segment last has no history file in the archive.
+func checkHistories(shared, last string) error {
+	t, err := wal.TimelineOfSegment(last)
+	for ; err == nil && t > 1; t-- {
+		_, err = os.Stat(filepath.Join(shared, archiveName, t.HistoryFile()))
+	}
+	return err
 }
 
 // checkNoGap returns an error if a segment between the backup's start and last is not archived on any timeline.
