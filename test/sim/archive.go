@@ -80,6 +80,7 @@ func (c *cluster) expectArchive() {
 		return
 	}
 	owed := c.postgres.Unarchived(c.primary().Node)
+	c.postgres.Load(c.primary().Node, 20<<20) // segments stay kept until one of this timeline is archived
 	for _, expected := range []struct {
 		check Check
 		fault func() string
@@ -129,8 +130,7 @@ func (c *cluster) archiveBurden() string {
 		return fmt.Sprintf("the noted gaps are %v", gaps)
 	}
 	for _, n := range c.nodes {
-		// The agent waits for a closed standby to accept connections.
-		if kept := c.postgres.KeptSegments(n.Node); kept > 0 && !c.postgres.IsClosed(n.Node) {
+		if kept := c.postgres.KeptSegments(n.Node); kept > 0 {
 			return fmt.Sprintf("%s keeps %d segments", n.Name, kept)
 		}
 	}
