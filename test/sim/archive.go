@@ -96,17 +96,18 @@ func (c *cluster) expectArchive() {
 	}
 }
 
-// lacksSegments says which of these segments the archive lacks; empty if there is none. Once a disk is lost, a noted
-// gap excuses them.
+// lacksSegments says which of these segments the archive lacks; empty if there is none. A noted gap excuses them once
+// a disk is lost, or if the agent cannot tell a file that the archive refuses from one that it has.
 func (c *cluster) lacksSegments(owed []string) string {
 	primary := c.primary()
 	if primary == nil {
 		return "there is no primary"
 	}
 	gaps := c.pacemaker.ArchiveGaps(primary.Node)
-	lostDisk := slices.ContainsFunc(c.plan.Faults, func(f Fault) bool { return slices.Contains(diskKinds, f.Kind) })
+	mayStay := c.plan.Setup.ArchiveRefuses && !c.plan.Setup.ArchiveRestores ||
+		slices.ContainsFunc(c.plan.Faults, func(f Fault) bool { return slices.Contains(diskKinds, f.Kind) })
 	lacks := slices.DeleteFunc(c.postgres.Unarchived(primary.Node), func(name string) bool {
-		return !slices.Contains(owed, name) || lostDisk && slices.ContainsFunc(gaps, func(g crm.ArchiveGap) bool {
+		return !slices.Contains(owed, name) || mayStay && slices.ContainsFunc(gaps, func(g crm.ArchiveGap) bool {
 			return g.From[8:] <= name[8:] && name[8:] < g.To[8:]
 		})
 	})
