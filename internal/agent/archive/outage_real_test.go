@@ -252,7 +252,8 @@ func TestRealAFailureRemovesNoKeptSegment(t *testing.T) {
 	require.FileExists(t, filepath.Join(beside, owed[0]))
 	require.NoFileExists(t, filepath.Join(p.archive, owed[0]))
 
-	p.standby.Configure(t, "archive_command = '"+command+"'\n")
+	asPgBackRest := "test -f ./$(dirname %p)/archive_status/%f.ready && " // with archive-async
+	p.standby.Configure(t, "archive_command = '"+asPgBackRest+command+"'\n")
 	p.monitors()
 	p.requireArchived(owed)
 	require.NoDirExists(t, beside)

@@ -101,7 +101,8 @@ func (d *Dir) LinkSegments(names []string) error {
 	})
 }
 
-// keptDirs returns the directories with kept segments, as archive_command gets them. It runs as the system user.
+// keptDirs returns the directories with kept segments. The one in pg_wal is relative to the data directory. It runs as
+// the system user.
 func (d *Dir) keptDirs() ([]string, error) {
 	dir, err := d.cfg.RealDataDir()
 	return []string{linkedWAL, dir + KeptWALSuffix}, err
@@ -148,8 +149,8 @@ func (d *Dir) DiscardSegment(name string) error {
 	})
 }
 
-// SegmentPath returns where this node has a segment, as archive_command gets it. It prefers a kept file. It runs as the
-// system user.
+// SegmentPath returns where this node has a segment, perhaps relative to the data directory. It prefers a kept file.
+// It runs as the system user.
 func (d *Dir) SegmentPath(name string) (string, error) {
 	dirs, err := d.keptDirs()
 	if err != nil {
@@ -174,42 +175,65 @@ func (d *Dir) ArchiveSegment(ctx context.Context, name string) (taken bool, err 
 	if err != nil {
 		return false, err
 	}
-	var path, mark string
+	var path string
 	if err := d.AsUser(func() error {
-		if path, err = d.SegmentPath(name); err != nil {
-			return err
-		}
-		if err := checkSegment(d.absolute(path), control); err != nil {
-			return err
-		}
-		// pgBackRest's asynchronous mode takes only the files that are marked as ready beside the one that it is given.
-		mark = filepath.Join(filepath.Dir(d.absolute(path)), statusDir, name)
-		return errors.Join(os.MkdirAll(filepath.Dir(mark), 0o750), markFile(mark, ArchiveReady))
+		path, err = d.offerSegment(name, control)
+		return err
 	}); err != nil {
 		return false, err
 	}
 	if taken, err = d.archiveFile(ctx, line, path); !taken {
 		return false, err
 	}
-	return true, d.AsUser(func() error { return markFile(mark, ArchiveDone) })
+	return true, d.AsUser(func() error { return markFile(d.markBeside(path), ArchiveDone) })
 }
 
-// checkSegment compares the header of a segment file with its name, and with the instance's system identifier.
-func checkSegment(path string, control ControlData) error {
+// offerSegment puts a segment where archive_command expects one, and returns its path. It runs as the system user.
+//
+// PostgreSQL gives the command a path in the data directory, of a file that is marked as ready. pgBackRest's
+// asynchronous mode takes no other.
+func (d *Dir) offerSegment(name string, control ControlData) (path string, err error) {
+	if path, err = d.SegmentPath(name); err != nil {
+		return "", err
+	}
+	data, err := readSegment(d.absolute(path), control)
+	if err != nil {
+		return "", err
+	}
+	isOutside := filepath.IsAbs(path)
+	if isOutside {
+		path = filepath.Join(linkedWAL, name)
+	}
+	if err = os.MkdirAll(filepath.Dir(d.markBeside(path)), 0o750); err == nil && isOutside {
+		err = safefile.Replace(d.Path(path), string(data), safefile.FileMode(d.cfg.DataDir))
+	}
+	if err != nil {
+		return "", err
+	}
+	return path, markFile(d.markBeside(path), ArchiveReady)
+}
+
+// markBeside returns the path of a file's mark, without its suffix.
+func (d *Dir) markBeside(path string) string {
+	return d.Path(filepath.Join(filepath.Dir(path), statusDir, filepath.Base(path)))
+}
+
+// readSegment reads a segment file, and compares its header with its name, and with the instance's system identifier.
+func readSegment(path string, control ControlData) ([]byte, error) {
 	start, err := wal.ParseSegmentFile(filepath.Base(path), control.Segment)
 	if err != nil {
-		return errors.Join(ErrOtherWAL, err)
+		return nil, errors.Join(ErrOtherWAL, err)
 	}
 	data, err := safefile.Read(path, int64(min(control.Segment, wal.MaxSegmentSize)))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	c, err := walfile.ReadSegment(data)
 	switch {
 	case errors.Is(err, walfile.ErrNewerVersion):
-		return err
+		return nil, err
 	case err != nil, c.Start != start.LSN, strconv.FormatUint(c.System, 10) != control.SystemIdentifier:
-		return ErrOtherWAL
+		return nil, ErrOtherWAL
 	}
-	return nil
+	return data, nil
 }
