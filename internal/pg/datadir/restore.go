@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/walfile"
 	"pgsqlms/internal/wal"
 )
@@ -35,9 +36,9 @@ func (d *Dir) Restoring(lately time.Duration) (yes bool) {
 func (d *Dir) CompleteSegments() (int, error) {
 	segments := map[string]bool{}
 	err := d.AsUser(func() error {
-		marks, err := os.ReadDir(d.Path(archiveStatus))
+		marks, err := safefile.ListNames(d.Path(archiveStatus))
 		for _, mark := range marks {
-			name, _, _ := strings.Cut(mark.Name(), ".")
+			name, _, _ := strings.Cut(mark, ".")
 			if _, notSegment := wal.TimelineOfSegment(name); notSegment == nil {
 				segments[name] = true
 			}
