@@ -23,3 +23,14 @@ func (p *Pattern) MatchString(s string) bool { return p.compiled().MatchString(s
 
 // FindStringSubmatch calls regexp.Regexp.FindStringSubmatch.
 func (p *Pattern) FindStringSubmatch(s string) []string { return p.compiled().FindStringSubmatch(s) }
+
+// ReplaceAllString calls regexp.Regexp.ReplaceAllString.
+func (p *Pattern) ReplaceAllString(s, with string) string {
+	return p.compiled().ReplaceAllString(s, with)
+}
+
+// FindAllString returns all matches.
+func (p *Pattern) FindAllString(s string) []string { return p.compiled().FindAllString(s, -1) }
+
+// Split returns the texts before, between and after the matches.
+func (p *Pattern) Split(s string) []string { return p.compiled().Split(s, -1) }

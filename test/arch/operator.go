@@ -28,7 +28,7 @@ var belowOperator = []string{
 	"internal/pg/readiness", "internal/pg/restored", "internal/libpq", "internal/pg/conftext", "internal/pg/conninfo",
 	"internal/pg/safefile", "internal/pg/unlogged", "internal/pg/volumes", "internal/setup/adopt",
 	"internal/setup/leave", "internal/setup/local", "internal/setup/plan", "internal/forecast", "internal/writer",
-	"internal/pattern",
+	"internal/pattern", "internal/pg/wording",
 }
 
 // mayImportInOperator returns what a package of the commands may import. The table of commands may import each one that

@@ -124,7 +124,7 @@ var mayImport = map[string][]string{
 	"internal/pg/settings": {
 		"internal/pg", "internal/pg/conftext", "internal/pg/safefile", "internal/pg/serverlog",
 		"internal/pg/shellwords", "internal/command", "internal/console",
-		"internal/pg/hook", "internal/pg/restored", "internal/pg/unlogged", "internal/pg/conninfo",
+		"internal/pg/hook", "internal/pg/restored", "internal/pg/unlogged", "internal/pg/conninfo", "internal/pattern",
 	},
 	"internal/pg/unlogged": {
 		"internal/pg", "internal/pg/hook", "internal/pg/safefile", "internal/pg/volumes", "internal/pg/walfile",
@@ -142,7 +142,8 @@ var mayImport = map[string][]string{
 	"internal/pg/limits":       {"internal/command", "internal/systemd"},
 	"internal/pg/hook":         {"internal/pg/safefile", "internal/command"},
 	"internal/pg/safefile":     {"internal/command"},
-	"internal/pg/serverlog":    {"internal/command"},
+	"internal/pg/serverlog":    {"internal/command", "internal/pg/wording"},
+	"internal/pg/wording":      {"internal/pattern", "internal/secret"},
 	"internal/pg/conftext":     nil,
 	"internal/pg/shellwords":   nil,
 	"internal/pg/textparse":    nil,

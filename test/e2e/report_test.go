@@ -55,8 +55,8 @@ func TestReportHoldsNoPassword(t *testing.T) {
 		}
 	}
 
-	examine := func(file string, expected map[string]string) {
-		said := c.run(node, c.Agent(), "report", "--file", file)
+	examine := func(file string, expected map[string]string, flags ...string) {
+		said := c.run(node, append([]string{c.Agent(), "report", "--file", file}, flags...)...)
 		t.Log(said)
 		assert.Equal(t, "600\n", c.run(node, "stat", "--format=%a", file))
 		for line := range strings.Lines(said + c.run(node, "tar", "-xOf", file)) {
@@ -74,11 +74,12 @@ func TestReportHoldsNoPassword(t *testing.T) {
 		"logs/agent.journal": `"action":"promote"`, "logs/pacemaker.log": "pgsqlms(", "logs/corosync.log": "[QUORUM]",
 		"logs/postgresql.log": "create extension postgres_fdw", "logs/postgresql-output.log": "redirecting log output",
 	}
-	examine("/root/up.tar.gz", expected)
+	examine("/root/up.tar.gz", expected, "--with-user-data")
 
 	require.NoError(t, c.eachNode(func(n lab.Node) error { return c.StopCluster(c.ctx, n.Name) }))
 	expected["index.txt"], expected["logs/postgresql.log"] = "the live CIB", "database system is shut down"
 	examine("/root/down.tar.gz", expected)
+	assert.NotContains(t, c.run(node, "tar", "-xOf", "/root/down.tar.gz"), "create extension")
 
 	if !t.Failed() { // no other test can use this cluster
 		require.NoError(t, takeDown())

@@ -46,6 +46,8 @@ type collector struct {
 	root string
 	run  Runner
 
+	userData bool // PostgreSQL's log keeps rows and statements
+
 	filter secret.Filter
 	parts  []part
 	view   View

@@ -30,6 +30,9 @@ type message struct {
 	text         string
 }
 
+// reducer returns what the archive may have of the first of these messages.
+type reducer func(from []string) string
+
 // excerpt holds the messages of a window. If they are too many, it holds those nearest to the window's time.
 type excerpt struct {
 	window
@@ -38,6 +41,7 @@ type excerpt struct {
 	cut      bool // messages of the window are left out
 
 	wanted func(text string) bool // nil for all
+	reduce reducer                // nil keeps all
 	file   int                    // the place of the file that is being read; an older one has a lower number
 	number int
 }

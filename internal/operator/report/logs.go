@@ -27,8 +27,23 @@ type source struct {
 	read func(context.Context, *excerpt) error
 }
 
+// reducedBy returns the source with only what reduce leaves of each message; with all, if reduce is nil.
+func (s source) reducedBy(reduce reducer) source {
+	return source{s.name, func(ctx context.Context, e *excerpt) error {
+		e.reduce = reduce
+		return s.read(ctx, e)
+	}}
+}
+
+func syslogIdent(values map[string]string) string { return cmp.Or(values["syslog_ident"], "postgres") }
+
 func (c *collector) addLogs(ctx context.Context, resource string, i survey.Instance, s serverFiles, corosync file) {
-	dirs, ident := survey.SystemJournals(c.Environ), cmp.Or(s.values["syslog_ident"], "postgres")
+	dirs, ident := survey.SystemJournals(c.Environ), syslogIdent(s.values)
+	var ofFile, ofSyslog reducer
+	if !c.userData {
+		words := c.readServerWords(ctx, i, s.values)
+		ofFile, ofSyslog = words.ofFile, words.ofSyslog
+	}
 	if resource != "" {
 		c.addLog(ctx, "agent.journal", agentJournal(dirs, resource))
 	}
@@ -44,15 +59,16 @@ func (c *collector) addLogs(ctx context.Context, resource string, i survey.Insta
 	if i.Instance != nil {
 		output := rotated(filepath.Join(dirs.Dir, past.FileName(resource)+".log"))
 		output.user, output.zone = i.User, serverZone(s.values) // only root may list the directory
-		c.addLog(ctx, "postgresql-output.log", output.source())
+		c.addLog(ctx, "postgresql-output.log", output.source().reducedBy(ofFile))
 		if collects, _ := parameters.Boolean(s.values["logging_collector"]); collects {
-			c.addLog(ctx, "postgresql.log", collectorFiles(i, s.values).source())
+			c.addLog(ctx, "postgresql.log", collectorFiles(i, s.values).source().reducedBy(ofFile))
 		}
 	}
 	if journalctl := c.root + "/usr/bin/journalctl"; exists(journalctl) {
-		query := func(matches ...string) source {
+		query := func(matches ...string) source { // PostgreSQL runs in Pacemaker's unit
 			return program(journalctl, append(matches, "--quiet", "--all", "--output=short-iso-precise",
-				"--since=@"+strconv.FormatInt(c.from.Unix(), 10), "--until=@"+strconv.FormatInt(c.to.Unix()+1, 10))...)
+				"--since=@"+strconv.FormatInt(c.from.Unix(), 10), "--until=@"+strconv.FormatInt(c.to.Unix()+1, 10))...,
+			).reducedBy(ofSyslog)
 		}
 		c.addLog(ctx, "journal.log", query("--unit=pacemaker", "--unit=corosync*", "--unit=sbd"))
 		c.addLog(ctx, "kernel.log", query("_TRANSPORT=kernel")) // unlike --dmesg, also from before a reset
@@ -65,7 +81,7 @@ func (c *collector) addLogs(ctx context.Context, resource string, i survey.Insta
 	for _, name := range []string{"syslog", "messages"} { // the journal may not have survived a reset
 		if syslog := rotated(c.root + "/var/log/" + name); exists(filepath.Join(syslog.dir, name)) {
 			syslog.tags = []string{"pacemaker", "corosync", "sbd", "pgsqlms", "kernel:", ident + "["}
-			c.addLog(ctx, name+".log", syslog.source())
+			c.addLog(ctx, name+".log", syslog.source().reducedBy(ofSyslog))
 		}
 	}
 }
@@ -87,11 +103,18 @@ func (c *collector) addLog(ctx context.Context, name string, from source) {
 	}
 	e.trim(e.most)
 	e.size = 0
-	for n := range e.messages {
+	var texts []string
+	for _, m := range e.messages {
+		texts = append(texts, m.text)
+	}
+	for n, text := range texts {
 		if ctx.Err() != nil {
 			return
 		}
-		e.messages[n].text = c.filter.Hide(e.messages[n].text)
+		if e.reduce != nil {
+			text = e.reduce(texts[n:])
+		}
+		e.messages[n].text = c.filter.Hide(text)
 		e.size += len(e.messages[n].text)
 	}
 	item := Item{Name: name, Source: c.filter.Hide(from.name), Cut: err != nil}

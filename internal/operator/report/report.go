@@ -26,7 +26,7 @@ func Command(run Runner) cli.Command { return commandBelow("", run) }
 func commandBelow(root string, run Runner) cli.Command {
 	return cli.Command{
 		Name:    "report",
-		Purpose: "pack this node's state, configuration and logs for a bug report, without passwords",
+		Purpose: "pack this node's state, configuration and logs for a bug report, without passwords or user data",
 		Example: "pgsqlms report                     # with the logs of the last 30 minutes\n" +
 			"pgsqlms report --at 03:12          # with those from 02:42 to 03:42\n" +
 			"pgsqlms report --at '2027-01-04 03:12' --span 2h --file /root/failover.tar.gz\n",
@@ -35,6 +35,7 @@ func commandBelow(root string, run Runner) cli.Command {
 			span := f.Duration("span", 30*time.Minute, "`time` to cover before and after --at; by default 30m")
 			size := f.String("max-size", "20MB", "largest unpacked `size`, 256kB to 200MB; by default 20MB")
 			file := f.String("file", "", "`path` of the new archive; by default pgsqlms-report-NODE-TIME.tar.gz")
+			userData := f.Bool("with-user-data", false, "keep the statements and values that PostgreSQL's log quotes")
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
 				w, err := windowOf(*at, *span, *size, c.Now())
 				if err == nil && f.Changed("file") {
@@ -43,7 +44,7 @@ func commandBelow(root string, run Runner) cli.Command {
 				if err != nil {
 					return cli.ExitUsage, cli.Usagef("%w", err)
 				}
-				return (&collector{Call: c, root: root, run: run, window: w}).report(ctx, *file)
+				return (&collector{Call: c, root: root, run: run, window: w, userData: *userData}).report(ctx, *file)
 			}
 		},
 	}
@@ -92,7 +93,7 @@ func (c *collector) report(ctx context.Context, file string) (cli.ExitCode, erro
 		return cli.ExitUsage, err
 	}
 	host, _ := os.Hostname() // the name is only a label
-	c.view = View{Node: cmp.Or(f.Node, host), Taken: f.Taken, From: c.from, To: c.to, Warning: warning}
+	c.view = View{Node: cmp.Or(f.Node, host), Taken: f.Taken, From: c.from, To: c.to, Warning: warning(c.userData)}
 	name := "pgsqlms-report-" + past.FileName(c.view.Node) + f.Taken.Format("-20060102-150405")
 	c.view.File = cmp.Or(file, name+".tar.gz")
 	if err := checkFile(ctx, c.view.File); err != nil {

@@ -137,7 +137,7 @@ func TestNoSecretIsInTheArchive(t *testing.T) {
 		return cli.ExitUnknown
 	}
 
-	_, files := n.report()
+	_, files := n.report("--with-user-data")
 	assert.NotContains(t, n.Out.String(), "S3CRET")
 	for name, text := range files {
 		assert.NotContains(t, text, "S3CRET", name)
@@ -213,7 +213,7 @@ func TestTheSizeLimitIsKept(t *testing.T) {
 	n.put("/pg/log/postgresql-1-2-3_4.log", log.String())
 	n.put("/var/log/pacemaker/pacemaker.log", log.String())
 	n.put("/pg/pg_hba.conf", strings.Repeat("local all all peer\n", 5000))
-	v, files := n.report("--max-size", "256kB", "--at", at.Format(time.RFC3339))
+	v, files := n.report("--with-user-data", "--max-size", "256kB", "--at", at.Format(time.RFC3339))
 	total := 0
 	for _, text := range files {
 		total += len(text) + 1024

@@ -17,7 +17,7 @@ func reportOf(t *testing.T, fence, settings string, messages ...string) map[stri
 	}
 	n.put("/pg/conf.d/a.conf", settings)
 	n.put("/pg/log/postgresql-1-2-3_4.log", log)
-	_, files := n.report()
+	_, files := n.report("--with-user-data")
 	return files
 }
 
@@ -79,7 +79,7 @@ func TestBrokenRulesGiveNoSecretAway(t *testing.T) {
 	n.put("/pg/pg_hba.conf", "host all all all ldap ldapbindpasswd=\nhunter21 ldapport=1\n"+
 		"host all all radius radiussecrets=hunter22\nhostssl all all 192.0.2.0/24 md5\nlocal all all peer\n")
 	n.put("/pg/log/postgresql-1-2-3_4.log", serverLine(time.Now(), `LOG:  invalid type "hunter21", found hunter22`))
-	_, files := n.report()
+	_, files := n.report("--with-user-data")
 	assert.NotContains(t, fmt.Sprint(files), "hunter")
 	assert.Regexp(t, `3: \*+\n.*4: hostssl all all 192.0.2.0/24 md5\n.*5: local all all peer`, files["pg_hba.conf"])
 }

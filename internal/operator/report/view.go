@@ -37,8 +37,14 @@ type Missing struct {
 	Why  string `json:"why"`
 }
 
-const warning = "Passwords are hidden, but PostgreSQL's log may quote user data, such as statements and their " +
-	"values. The archive also names hosts, addresses, roles and databases. Read it before you send it."
+func warning(userData bool) string {
+	hidden := "Passwords are hidden, and so are the statements and values in PostgreSQL's log."
+	if userData {
+		hidden = "Passwords are hidden, but PostgreSQL's log may quote user data, such as statements and their values."
+	}
+	return hidden + " The archive names hosts, addresses, files, roles, databases and tables. " +
+		"Read it before you send it."
+}
 
 func (v View) text(s console.Style) string {
 	var b strings.Builder

@@ -6,8 +6,10 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"sync"
 
 	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg/wording"
 )
 
 // EnglishOnly is the setting that makes a server log in English, which this package parses.
@@ -28,7 +30,10 @@ var (
 	}
 
 	// routine are prefixes of LOG lines that report no error.
-	routine = []string{"skipping missing", "listening on ", "redirecting log output", "ending log output"}
+	routine = []string{
+		"skipping missing", "listening on ", "redirecting log output", "ending log output",
+		"statement: ", "duration: ", "execute ",
+	}
 )
 
 // FatalIn returns the last error of level FATAL or PANIC in the server's last run, with its cause or detail; empty if
@@ -90,16 +95,18 @@ func lastRun(output string) string {
 	return output[start:]
 }
 
-// message splits a log line into level and text, whatever log_line_prefix puts before the level.
+// message splits a log line into level and text. It has none for a line that may quote a row or a statement, such as
+// one of level ERROR, or one that continues a message.
 func message(line string) (level, text string) {
-	first := len(line)
-	for _, one := range []string{"LOG", "DETAIL", "FATAL", "PANIC"} {
-		if at := strings.Index(line, one+":  "); at >= 0 && at < first {
-			first, level, text = at, one, strings.TrimSpace(line[at+len(one)+1:])
-		}
+	_, label, text := english().Cut(line)
+	level, _, _ = strings.Cut(label, ":")
+	if line[0] == '\t' || !slices.Contains([]string{"LOG", "DETAIL", "FATAL", "PANIC"}, level) {
+		return "", ""
 	}
-	return level, text
+	return level, strings.TrimSpace(text)
 }
+
+var english = sync.OnceValue(func() *wording.Catalog { return wording.New(nil, nil) })
 
 func beginsWithAny(text string, prefixes []string) bool {
 	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(text, prefix) })

@@ -52,3 +52,9 @@ func TestOnlyAnErrorOfTheReplayIsTheCauseOfACrash(t *testing.T) {
 	assert.Empty(t, CrashIn(start+crash+start), "an earlier run")
 	assert.Empty(t, CrashIn(start+client+"LOG:  startup process (PID 7) was terminated by signal 9: Killed\n"))
 }
+
+func TestNoStatementIsTakenForTheCause(t *testing.T) {
+	const log = "LOG:  statement: select 'alice'\nFATAL:  could not load library\n" +
+		"ERROR:  bad value \"FATAL:  alice\"\nSTATEMENT:  insert 'PANIC:  alice\n\tFATAL:  alice'\n"
+	assert.Equal(t, "could not load library", FatalIn(log))
+}
