@@ -2,7 +2,6 @@ package settings
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"maps"
@@ -53,12 +52,13 @@ func (l List) WithAccessRules(rules []string) List {
 	return l.With(List{Access: strings.Join(rules, "; ")})
 }
 
-// asNoted returns the list with a digest in place of the rules, because every role can read the notes.
+// asNoted returns the list with digests in place of the rules and the hidden values.
 func (l List) asNoted() List {
+	noted := l.withDigests()
 	if rules, set := l[Access]; set {
-		return l.With(List{Access: fmt.Sprintf("%.8x", sha256.Sum256([]byte(rules)))})
+		noted[Access] = digest(rules)
 	}
-	return l
+	return noted
 }
 
 // withAccessOf returns a copy of the list that has what other has under the name Access.
@@ -102,7 +102,7 @@ func ApplyAccess(ctx context.Context, c pg.Config, wanted List, nodes Nodes) (ch
 		}
 		why := rejected([]string{err.Error()}).Error()
 		change.Changed, change.Refused = nil, List{Access: why}
-		err = note(func(n *Notes) { n.refused = n.refused.With(List{Access: request(wanted.asNoted(), Access) + why}) })
+		err = note(func(n *Notes) { n.refused = n.refused.With(List{Access: refusal(wanted, Access, why)}) })
 	}
 	return change, err
 }

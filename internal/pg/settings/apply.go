@@ -90,7 +90,7 @@ func revise(file autoConf, wanted List, try trial) (autoConf, Change, error) {
 	notes := old.after(wanted, reasons)
 	notes.Applied, notes.refused = notes.Applied.withAccessOf(old.Applied), notes.refused.withAccessOf(old.refused)
 	change := Change{Changed: slices.DeleteFunc(open, func(name string) bool { return reasons[name] != "" })}
-	requested := wanted.Differing(old.Applied)
+	requested := wanted.withDigests().Differing(old.Applied.withDigests())
 	change.Restored = slices.DeleteFunc(slices.Clone(change.Changed), func(name string) bool {
 		return slices.Contains(requested, name)
 	})

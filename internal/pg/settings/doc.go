@@ -8,5 +8,5 @@
 // The same parameter and notes carry the rules of pg_hba.conf for all nodes; see Access.
 //
 // The notes are pgsqlms.settings and pgsqlms.settings_refused. They cannot disagree with the file after a crash or a
-// copy.
+// copy. Every role can read them, so they have digests of the values that PostgreSQL hides.
 package settings

@@ -19,8 +19,8 @@ const (
 
 // Notes say what a node has made of the wanted settings.
 type Notes struct {
-	Applied List
-	refused List // by name: the request, as request formats it, and the reason
+	Applied List // with digests of hidden values; an older agent notes the values
+	refused List // by name: the request, and the reason; see refusal
 	unset   List // those of controlLabels that were removed, until a standby starts without them; see ApplyBeforeStart
 }
 
@@ -63,21 +63,27 @@ func (n Notes) list() List {
 func (n Notes) after(wanted, reasons List) Notes {
 	next := Notes{Applied: wanted.With(nil, Names(reasons)...), refused: List{}}
 	for name, why := range reasons {
-		next.refused[name] = request(wanted, name) + why
+		next.refused[name] = refusal(wanted, name, why)
 		if value, set := n.Applied[name]; set {
 			next.Applied[name] = value
 		}
 	}
+	next.Applied = next.Applied.withDigests()
 	next.unset = n.unset.With(n.Applied, Names(next.Applied)...)
 	maps.DeleteFunc(next.unset, func(name, _ string) bool { return controlLabels[name] == "" })
 	return next
 }
 
+// refusal returns the note for a wanted change that is refused.
+func refusal(wanted List, name, why string) string {
+	return request(wanted, wanted.asNoted(), name) + wanted.notedReason(why)
+}
+
 // request identifies what is wanted of a setting, so that the refusal of one value is not taken for that of the next. A
 // value that the rules refuse may be a secret, and is left out.
-func request(wanted List, name string) string {
+func request(wanted, noted List, name string) string {
 	if value, set := wanted[name]; set && (name == Access || Refuse(name, value) == nil) {
-		return shell.Exact(value) + ": "
+		return shell.Exact(noted[name]) + ": "
 	}
 	return ": "
 }
@@ -85,13 +91,15 @@ func request(wanted List, name string) string {
 // Missing returns the wanted changes that the node has not made: those that it has refused, with their reasons, and the
 // names of the others.
 func (n Notes) Missing(wanted List) (refused List, waiting []string) {
-	refused, wanted = List{}, wanted.asNoted()
+	refused, noted := List{}, wanted.asNoted()
 	for _, name := range Names(wanted, n.Applied) {
-		if why, found := strings.CutPrefix(n.refused[name], request(wanted, name)); found {
-			refused[name] = why
+		for _, values := range []List{noted, wanted} { // an older agent notes the value itself
+			if why, found := strings.CutPrefix(n.refused[name], request(wanted, values, name)); found {
+				refused[name] = wanted.readableReason(why)
+			}
 		}
 	}
-	for _, name := range wanted.Differing(n.Applied) {
+	for _, name := range noted.Differing(n.Applied.withDigests()) {
 		if _, found := refused[name]; !found {
 			waiting = append(waiting, name)
 		}

@@ -124,7 +124,7 @@ func TestRealSettingsSurviveAlterSystem(t *testing.T) {
 	require.NoError(t, s.control("restart"))
 	report, err := pg.New(s.Config).Report(t.Context())
 	require.NoError(t, err)
-	assert.Equal(t, wanted, NotesOf(&report).Applied)
+	assert.Equal(t, wanted.asNoted(), NotesOf(&report).Applied)
 	snapshot, err := s.snapshot("NONE")
 	require.NoError(t, err)
 	for name, value := range wanted {
@@ -378,5 +378,17 @@ func TestRealTrialHasTheAdministratorsFilesOfAnyName(t *testing.T) {
 			assert.DirExists(t, filepath.Join(dir, entry.Name()),
 				"a link would let the trial change the server's files")
 		}
+	}
+}
+
+func TestRealHiddenSettingsAreKnown(t *testing.T) {
+	s := newServer(t)
+	require.NoError(t, s.control("start"))
+	s.sql("CREATE ROLE app")
+	s.sql("CREATE FUNCTION seen() RETURNS SETOF text SET ROLE app LANGUAGE sql AS 'SELECT name FROM pg_settings'")
+	hidden := s.sql("SELECT string_agg(name, ' ') FROM pg_settings WHERE name NOT IN (SELECT seen())")
+	require.Contains(t, hidden, "shared_preload_libraries")
+	for name := range strings.FieldsSeq(hidden) {
+		assert.True(t, isHidden(name), name)
 	}
 }
