@@ -215,7 +215,7 @@ func TestRealUnloggedRelationsAreListed(t *testing.T) {
 	i := pg.New(a.Conf.Instance())
 	at, err := i.ReadConninfo(t.Context(), "host="+a.Conf.Host+" port=5432 user=postgres")
 	require.NoError(t, err)
-	remote, err := unlogged.ListAt(t.Context(), i, at)
+	remote, err := unlogged.ListAt(t.Context(), i, at, nil)
 	require.NoError(t, err)
 	require.Equal(t, want, remote.Relations)
 	require.Len(t, remote.Unanswered, 2, "without the files, each closed database may have some")
@@ -223,10 +223,42 @@ func TestRealUnloggedRelationsAreListed(t *testing.T) {
 	a.Run(t, "psql", "-Xc",
 		"DO $$BEGIN FOR n IN 1..150 LOOP EXECUTE format('CREATE UNLOGGED TABLE t%s ()', n); END LOOP; END$$", "many")
 	asStandby(t, a, pg.Fast)
-	local, err := unlogged.ListLocal(t.Context(), i)
+	local, err := unlogged.ListLocal(t.Context(), i, nil)
 	require.NoError(t, err)
 	require.Equal(t, 150+len(want), local.Count)
 	require.Len(t, local.Relations, unlogged.MaxListed)
 	require.Len(t, local.Unanswered, 1)
 	require.Equal(t, "closed", local.Unanswered[0].Database)
+}
+
+func TestRealEmptyUnloggedTablesAreLeftOut(t *testing.T) {
+	a := withUnlogged(t, "")
+	a.SQL(t, "CREATE DATABASE closed ALLOW_CONNECTIONS false")
+	a.SQL(t, "TRUNCATE import")
+	i := pg.New(a.Conf.Instance())
+	conn, err := i.Connect(t.Context())
+	require.NoError(t, err)
+	defer conn.Close()
+	run := func(statements ...string) {
+		for _, sql := range statements {
+			_, err := conn.Query(t.Context(), sql)
+			require.NoError(t, err)
+		}
+	}
+	list := func() unlogged.List {
+		files, err := unlogged.ReadFiles(t.Context(), conn)
+		require.NoError(t, err)
+		l, err := unlogged.ListLocal(t.Context(), i, files)
+		require.NoError(t, err)
+		return l
+	}
+	run("SET allow_in_place_tablespaces = on", "CREATE TABLESPACE far LOCATION ''",
+		"CREATE UNLOGGED TABLE public.queue (n serial PRIMARY KEY, t text) TABLESPACE far")
+	require.Zero(t, list())
+	run("INSERT INTO public.queue DEFAULT VALUES")
+	require.Equal(t, unlogged.List{Count: 1, Relations: []unlogged.Relation{
+		{Database: "postgres", Schema: "public", Name: "queue", Kind: "table"},
+	}}, list())
+	run("TRUNCATE public.queue", "BEGIN", "CREATE UNLOGGED TABLE public.unseen AS SELECT 1")
+	require.Len(t, list().Unanswered, 1, "as on a standby that has not replayed its creation")
 }

@@ -15,7 +15,8 @@ const UnloggedCheck = "unlogged"
 // mostNamed is how many relations or databases a finding names.
 const mostNamed = 10
 
-// Unlogged are the unlogged tables and sequences, which are empty on every new primary.
+// Unlogged are the unlogged tables and sequences, which are empty on every new primary. A table that is known to have
+// no rows is left out.
 type Unlogged struct {
 	Count     int                `json:"count"`
 	Relations []UnloggedRelation `json:"relations"`         // the first 100
@@ -80,6 +81,19 @@ func (u *Unlogged) Findings(empties string) (found Findings) {
 				"where relpersistence = 'u'")
 	}
 	return found
+}
+
+// Loss names what is lost with them; empty for nothing.
+func (u *Unlogged) Loss() string {
+	switch {
+	case u == nil:
+		return ""
+	case u.Count == 0:
+		return "the rows of any unlogged tables, which could not be listed"
+	case u.Unknown != "":
+		return "the contents of the unlogged " + relationNames(u.Relations, u.Count) + ", and perhaps of others"
+	}
+	return "the contents of the unlogged " + relationNames(u.Relations, u.Count)
 }
 
 // Since names the relations that a confirmed plan did not show; empty if there are none. A plan that could not name

@@ -17,11 +17,13 @@ func (p *initPlanner) warnOfUnlogged(ctx context.Context) {
 	fate := "init keeps the rows, but every switchover and failover empties"
 	if unlogged.CheckVersion(p.DB) != nil {
 		fate = "on this version of PostgreSQL, init empties"
+		p.NoteEmptied(ctx)
 	}
 	if p.Data.postmaster != 0 {
 		ctx, cancel := context.WithTimeout(ctx, connectWait)
 		defer cancel()
-		p.Checks = append(p.Checks, diagnosis.UnloggedOf(probe.Of(unlogged.ListLocal(ctx, p.DB))).Findings(fate)...)
+		list := probe.Of(unlogged.ListLocal(ctx, p.DB, nil))
+		p.Checks = append(p.Checks, diagnosis.UnloggedOf(list).Findings(fate)...)
 		return
 	}
 	switch exist, err := unlogged.Exist(ctx, p.DB); {
@@ -36,5 +38,13 @@ func (p *initPlanner) warnOfUnlogged(ctx context.Context) {
 		p.Checks.Warn(check, "",
 			"the instance was not shut down cleanly, so its next start empties its unlogged tables, with or without "+
 				"init", "a clean shutdown", manual)
+	}
+}
+
+// NoteEmptied is for a plan that empties the instance's unlogged tables. It notes that as the plan's loss, unless they
+// are known to have no rows.
+func (p *Planner) NoteEmptied(ctx context.Context) {
+	if filled, err := unlogged.HaveRows(ctx, p.DB); filled || err != nil {
+		p.Loss = "the rows of the unlogged tables in " + p.Layout.DataDir
 	}
 }

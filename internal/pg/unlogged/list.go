@@ -1,10 +1,8 @@
 package unlogged
 
 import (
-	"cmp"
 	"context"
 	"slices"
-	"strconv"
 	"sync"
 
 	"pgsqlms/internal/command"
@@ -43,39 +41,54 @@ const (
 	databasesSQL = `SELECT oid, datname, datallowconn FROM pg_catalog.pg_database WHERE datconnlimit <> -2 ORDER BY ` +
 		`datname`
 
+	// The kind is empty for what is not listed: an index, a TOAST table, and a sequence of an unlogged table.
 	relationsSQL = `
-SELECT n.nspname, c.relname, CASE c.relkind WHEN 'S' THEN 'sequence' ELSE 'table' END, pg_catalog.count(*) OVER ()
-FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
-WHERE c.relpersistence = 'u' AND (c.relkind = 'r' OR c.relkind = 'S' AND NOT EXISTS (
+SELECT n.nspname, c.relname, CASE WHEN c.relkind = 'r' THEN 'table' WHEN c.relkind = 'S' AND NOT EXISTS (
 	SELECT FROM pg_catalog.pg_depend d JOIN pg_catalog.pg_class t ON t.oid = d.refobjid
 	WHERE d.classid = c.tableoid AND d.objid = c.oid AND d.refclassid = t.tableoid AND t.relpersistence = 'u'
-	  AND t.relkind = 'r'))
-ORDER BY 1, 2 LIMIT `
+	  AND t.relkind = 'r') THEN 'sequence' ELSE '' END, pg_catalog.pg_relation_filepath(c.oid)
+FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
+WHERE c.relpersistence = 'u' ORDER BY 1, 2`
 )
 
-// ListLocal lists the relations of this node's instance, which may be a standby. It connects only to the databases that
-// have an init fork, so without unlogged relations it opens no connection.
+// ListLocal lists the relations by the catalogs of this node's instance, which may be a standby. It leaves out the
+// tables that files shows as empty. It connects only to the databases that have an init fork, so without unlogged
+// relations it opens no connection.
 //
 // A plan asks this instance rather than the primary, whose pg_hba.conf may open only one database to this node.
-func ListLocal(ctx context.Context, i *pg.Instance) (List, error) {
+func ListLocal(ctx context.Context, i *pg.Instance, files Files) (List, error) {
+	connect := func(name string) (*query.Conn, error) {
+		return i.InDatabase(name).Connect(ctx)
+	}
+	if files != nil {
+		return files.list(ctx, connect)
+	}
 	found, err := scanInstance(ctx, i)
 	if err != nil || len(found) == 0 {
 		return List{}, err
 	}
-	connect := func(name string) (*query.Conn, error) {
-		return i.InDatabase(name).Connect(ctx)
-	}
-	return list(ctx, connect, func(oid, _ string, _ bool) bool {
+	return list(ctx, connect, nil, func(oid, _ string, _ bool) bool {
 		return slices.ContainsFunc(found, func(d database) bool { return d.oid() == oid })
 	})
 }
 
-// ListAt lists the relations of another server, in each database but the closed template0.
-func ListAt(ctx context.Context, i *pg.Instance, at pg.Conninfo) (List, error) {
+// ListAt is ListLocal for another server. Without files, it asks each database but the closed template0.
+func ListAt(ctx context.Context, i *pg.Instance, at pg.Conninfo, files Files) (List, error) {
 	connect := func(name string) (*query.Conn, error) {
 		return i.InDatabase(name).ConnectRemote(ctx, at)
 	}
-	return list(ctx, connect, func(_, name string, open bool) bool { return open || name != "template0" })
+	if files != nil {
+		return files.list(ctx, connect)
+	}
+	return list(ctx, connect, nil, func(_, name string, open bool) bool { return open || name != "template0" })
+}
+
+// list asks the databases that have files.
+func (f Files) list(ctx context.Context, connect connector) (List, error) {
+	if len(f) == 0 {
+		return List{}, nil
+	}
+	return list(ctx, connect, f, func(oid, _ string, _ bool) bool { return len(f.in(oid)) > 0 })
 }
 
 // connector opens a connection to a database; to the usual one if the name is empty.
@@ -90,7 +103,9 @@ func (connect connector) rows(ctx context.Context, database, sql string, columns
 	return conn.Rows(ctx, sql, columns)
 }
 
-func list(ctx context.Context, connect connector, wanted func(oid, name string, open bool) bool) (all List, err error) {
+func list(
+	ctx context.Context, connect connector, files Files, wanted func(oid, name string, open bool) bool,
+) (all List, err error) {
 	databases, err := connect.rows(ctx, "", databasesSQL, 3)
 	if err != nil {
 		return List{}, err
@@ -102,7 +117,7 @@ func list(ctx context.Context, connect connector, wanted func(oid, name string, 
 		turns <- struct{}{}
 		asked.Go(func() {
 			defer func() { <-turns }()
-			lists[n] = listDatabase(ctx, connect, d[1])
+			lists[n] = listDatabase(ctx, connect, files, d[0], d[1])
 		})
 	}
 	asked.Wait()
@@ -114,16 +129,21 @@ func list(ctx context.Context, connect connector, wanted func(oid, name string, 
 	return all, nil
 }
 
-func listDatabase(ctx context.Context, connect connector, name string) (l List) {
-	rows, err := connect.rows(ctx, name, relationsSQL+strconv.Itoa(MaxListed), 4)
-	for _, r := range rows {
-		var countErr error
-		l.Relations = append(l.Relations, Relation{Database: name, Schema: r[0], Name: r[1], Kind: r[2]})
-		l.Count, countErr = strconv.Atoi(r[3])
-		err = cmp.Or(err, countErr)
-	}
+func listDatabase(ctx context.Context, connect connector, files Files, oid, name string) (l List) {
+	rows, err := connect.rows(ctx, name, relationsSQL, 4)
 	if err != nil {
 		return List{Unanswered: []Unanswered{{name, command.FirstLine(err.Error())}}}
+	}
+	named := map[string]bool{}
+	for _, r := range rows {
+		if named[r[3]] = true; r[2] != "" && !files[r[3]].empty {
+			l.Relations = append(l.Relations, Relation{Database: name, Schema: r[0], Name: r[1], Kind: r[2]})
+		}
+	}
+	l.Count = len(l.Relations)
+	unseen := func(path string) bool { return files[path].table && !files[path].empty && !named[path] }
+	if slices.ContainsFunc(files.in(oid), unseen) {
+		l.Unanswered = []Unanswered{{name, "a table with rows is not committed yet, or not replayed on this node"}}
 	}
 	return l
 }

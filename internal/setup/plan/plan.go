@@ -22,6 +22,7 @@ type Plan struct {
 	Steps    []Step   // none if there is nothing to do, or a check has failed
 	Downtime string   // for how long a running PostgreSQL will be down, in words
 	Next     []string // what to do after the steps
+	Loss     string   // the data that the steps lose; empty for none
 
 	Passing string             // the refusal that probably ends within seconds, if there is one
 	Ignored diagnosis.Findings // those of Checks that say why a flag has no effect
