@@ -221,7 +221,7 @@ func (p *Play) loseAndReclone(ctx context.Context) error {
 func (p *Play) switchOverByCommand(ctx context.Context) error {
 	p.Allow = moving(1)
 	p.Allow.Starts[p.Primary] = 1
-	err := p.command(ctx, p.Primary, "switchover", p.Standbys[0], "--yes")
+	err := p.command(ctx, p.Primary, "switchover", p.Standbys[0], "--yes", "--allow-data-loss")
 	if err != nil && ctx.Err() == nil {
 		return breach(I6, "%v", err)
 	}

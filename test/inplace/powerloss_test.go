@@ -32,7 +32,7 @@ func (c cluster) repairByHand() {
 	c.boot()
 	c.awaitRefusal("diverged")
 
-	ended := c.startRejoin("--in-place")
+	ended := c.startRejoin("--in-place --allow-data-loss")
 	c.awaitHalfway("pg_rewind")
 	saved, starts := c.savedWAL("$data.pgsqlms-rejoin"), c.starts()
 	c.cutPower()

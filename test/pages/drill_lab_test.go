@@ -162,7 +162,9 @@ func (r *reader) drillAsynchronously() {
 		`"pkill -STOP -f '[w]alsender'"; sleep 1`)
 	defer undo()
 	r.asked("n1", 0, "", "pgsqlms drill --dry-run")
-	r.expect(step{words: []string{"n1"}, script: "pgsqlms drill --yes --steps reset", code: 1}, "rows lost")
+	const reset = "pgsqlms drill --yes --steps reset"
+	r.expect(step{words: []string{"n1"}, script: reset, code: 1}, "add --allow-data-loss")
+	r.expect(step{words: []string{"n1"}, script: reset + " --allow-data-loss", code: 1}, "rows lost")
 	assert.NoError(r.t, r.shows("a failover can lose acknowledged commits"))
 	assert.Regexp(r.t, `reset of n\d +FAILED +[\d.]+ s +[1-9]\d* `, r.said)
 	r.assertNoDrillIsLeft()

@@ -274,7 +274,7 @@ func (c *clients) followsForeignPrimary() {
 		r.perform(outsidePrimary)
 		r.sqlOn("n4", "create table outside ()")
 		r.as("n4", "pg_ctlcluster 15 main stop")
-		r.as("n1", "pgsqlms site promote --yes")
+		r.as("n1", "pgsqlms site promote --yes --allow-data-loss")
 	})
 	r.sqlOn(c.write(), "table outside")
 }

@@ -50,12 +50,21 @@ func TestUnloggedTable(t *testing.T) {
 	assert.NotContains(t, c.run("n1", "pgsqlms restart --pending --yes"), "unlogged")
 	requireRows("1000", "a restart in place")
 
-	assert.Contains(t, c.run("n3", "pgsqlms restart --dry-run"), named)
-	assert.Contains(t, c.run("n2", "pgsqlms switchover n2 --dry-run"), named)
-	c.moveTo("n2")
+	assert.Contains(t, c.run("n3", "pgsqlms restart --yes"), "the primary is n1")
+	requireRows("1000", "a restart of all nodes")
+
+	for _, command := range []string{"switchover n2", "drill"} {
+		assert.Contains(t, c.run("n2", "! pgsqlms "+command+" --yes"), named)
+	}
+	c.run("n2", "pgsqlms switchover n2 --yes --allow-data-loss")
 	c.await("n1", `test -z "$(find /var/lib/postgresql -name 'pgsql_tmp.*')"`)
-	c.moveTo("n1")
+	c.moveTo("n1") // an empty table is no loss
 	requireRows("0", "another node was the primary")
+
+	assert.Contains(t, c.run("n1", `pgsqlms restart --yes | { while read -r line; do
+		case $line in *"streams again") break; esac; done
+		`+inApp+`"insert into import values (1)"; cat; }`), "so n1 is restarted in place")
+	requireRows("1", "a restart whose plan had a switchover")
 }
 
 // setTargetRole does what pcs resource disable and enable do, and waits for Pacemaker.

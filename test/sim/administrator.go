@@ -289,7 +289,7 @@ func maintenance(i *injection) func() {
 func restart(i *injection) func() {
 	n := i.node
 	if n == i.primary() {
-		// the agent restarts only for a smaller one
+		// a smaller one is a reason for a restart in place
 		i.postgres.AlterSystem(n.Node, "max_connections", strconv.Itoa(100-i.result.Injected))
 		n.Start("pgsqlms restart", func(p *machine.Process) int {
 			if report, err := i.postgres.Open(p)(pg.Config{}).Report(p.Context()); err == nil {

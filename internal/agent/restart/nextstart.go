@@ -12,8 +12,7 @@ import (
 // checkInterval is how often a monitor checks what the next start would change. Each check costs a connection.
 const checkInterval = 10 * time.Second
 
-// Monitor publishes what a restart of the instance would change, and on the primary acts on a request for one. If
-// nothing would change, as after every start, it runs no program.
+// Monitor publishes what a restart of the instance would change, and on the primary acts on a request for one.
 func (p *Planner) Monitor(ctx context.Context) {
 	checked := func(m *State) *time.Time { return &m.NextStartChecked }
 	if !p.Req.Recurring() || !p.State.Due(p.Host, checkInterval, checked) {
@@ -25,18 +24,12 @@ func (p *Planner) Monitor(ctx context.Context) {
 	if err == nil {
 		err = p.Attributes.Publish(ctx, attribute.NextStart, next.String())
 	}
-	if err == nil && p.Req.RolePromoted() && (len(next.Sizes) > 0 || p.lacksSuccessor(ctx)) {
+	if err == nil && p.Req.RolePromoted() {
 		err = p.restartIfRequested(ctx)
 	}
 	if err != nil {
 		p.Log.Debugf("the other nodes could not be told what a restart of PostgreSQL would change: %v", err)
 	}
-}
-
-// lacksSuccessor reports whether no other node may be the primary, so that no switchover can restart this one.
-func (p *Planner) lacksSuccessor(ctx context.Context) bool {
-	t, err := p.Nodes.Recent(ctx)
-	return err == nil && len(t.Successors(p.Req.Node())) == 0
 }
 
 // nextStart returns the settings and the version that the next start would change.

@@ -15,9 +15,6 @@ import (
 const requestLifetime = 5 * time.Minute
 
 // restartIfRequested consumes the attribute restart, and launches RestartPrimary if the request is valid.
-//
-// A monitor reads the attribute only while a setting such as max_connections waits for a restart, or no other node may
-// be the primary.
 func (p *Planner) restartIfRequested(ctx context.Context) error {
 	name := crm.RestartAttribute(p.Req.Instance)
 	request, found, err := p.CRM.Private(ctx, p.Req.Node(), name)

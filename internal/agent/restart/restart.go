@@ -7,7 +7,6 @@ import (
 	"pgsqlms/internal/agent/attribute"
 	"pgsqlms/internal/agent/crash/claim"
 	"pgsqlms/internal/agent/nodestatus"
-	"pgsqlms/internal/agent/peers"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/background"
@@ -22,7 +21,6 @@ type Planner struct {
 	Status     *nodestatus.Reporter
 	Claim      *claim.Claim
 	Server     *server.Server
-	Nodes      *peers.TopologyReader
 }
 
 // State is what the monitors know of the next start.

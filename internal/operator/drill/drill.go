@@ -25,7 +25,9 @@ func Command() cli.Command {
 		Name:    drillName,
 		Purpose: "try a crash, a switchover and the reset of a node, and measure what they cost a client",
 		Effect: "Kills the primary's PostgreSQL, switches over, causes a reset of the new primary's node, and " +
-			"switches back. Each step disconnects the clients, stops writes, and empties unlogged tables. For its " +
+			"switches back. Each step disconnects the clients, and stops writes. If rows of unlogged tables, " +
+			"logical slots or acknowledged commits could be lost, the command asks a second question, and --yes " +
+			"refuses without --allow-data-loss. For its " +
 			"test client, the drill adds a role, a schema and a rule in pg_hba.conf, and removes them at the end.",
 		Example: "pgsqlms drill --dry-run            # the plan, and the expected downtime\n" +
 			"pgsqlms drill --report drill.md    # all steps, and a report; asks first\n" +
@@ -34,6 +36,7 @@ func Command() cli.Command {
 		Setup: func(f *pflag.FlagSet) cli.Action {
 			var o options
 			o.Flags(f, "check, say what would be done, and do nothing")
+			o.LossFlag(f, "give up the rows of unlogged tables, logical slots, and commits that no standby has")
 			steps := f.String("steps", "", "`names` of the steps to run, separated by commas: crash, switchover, reset")
 			f.StringVar(&o.report, "report", "", "save a report in Markdown to this new `file`")
 			f.DurationVar(&o.wait, "wait", defaultWait,

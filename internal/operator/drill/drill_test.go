@@ -248,3 +248,13 @@ func TestTheResultAndItsReport(t *testing.T) {
 	operatortest.Golden(t, "drill-failed.txt", v.EndText(style))
 	operatortest.Golden(t, "drill-report.md", v.markdown())
 }
+
+func TestADrillNamesItsLoss(t *testing.T) {
+	harmless := planOf(healthy(t, unchanged), options{chosen: allKinds})
+	assert.Empty(t, harmless.loss)
+	f := healthy(t, func(f *survey.Survey) { f.Unlogged = probe.Answered(operatortest.UnloggedTables("import")) })
+	lossy, crash := planOf(f, options{chosen: []Kind{Crash}}), Step{Kind: Crash, Node: "n1"}
+	assert.Contains(t, lossy.loss, "app.public.import")
+	require.NoError(t, lossy.losesMore(f.Diagnosis, crash))
+	require.ErrorContains(t, harmless.losesMore(f.Diagnosis, crash), "app.public.import")
+}

@@ -34,7 +34,8 @@ type Plan struct {
 	// the sum for the planned steps on an idle cluster, without the time that a fence device takes
 	ExpectedSeconds float64 `json:"expected_downtime_seconds"`
 
-	mayLose    bool // the plan has warned that acknowledged commits can be lost
+	mayLose    bool   // the plan has warned that acknowledged commits can be lost
+	loss       string // all that the steps may lose; empty for nothing
 	route      route
 	switchover switchover.Plan // the first one
 }
@@ -110,7 +111,24 @@ func planOf(f facts, o options) Plan {
 		p.ByWatchdog = p.ByWatchdog || step.Kind == Reset && usesWatchdog(f.CIB, step.Node)
 		p.ExpectedSeconds += f.expected(step).Seconds()
 	}
+	if p.loss = lossBy(f.Diagnosis, p.Planned...); p.mayLose {
+		p.loss = diagnosis.JoinLosses(p.loss, "any acknowledged commits that no standby has at a failover")
+	}
 	return p
+}
+
+// lossBy names the unlogged relations and logical slots that steps may lose. A crash or a reset may lead to the
+// promotion of any standby.
+func lossBy(d *diagnosis.Diagnosis, steps ...Step) string {
+	var targets []string
+	for _, step := range steps {
+		if step.Kind == Switchover {
+			targets = append(targets, step.Node)
+		} else {
+			targets = append(targets, d.Topology.Successors(d.Primary)...)
+		}
+	}
+	return d.LossBy(d.Primary, slices.DeleteFunc(targets, func(node string) bool { return node == d.Primary })...)
 }
 
 // victim returns the node that a reset would hit: the primary, or else the best standby.
@@ -164,6 +182,14 @@ func (p *Plan) risksMore(d *diagnosis.Diagnosis, step Step) error {
 	}
 	return fmt.Errorf("no %s was tried: it could lose commits, as pgsqlms explain --if-lost %s shows",
 		step.title(), d.Primary)
+}
+
+// losesMore returns an error if a step would lose data, and the plan had no loss.
+func (p *Plan) losesMore(d *diagnosis.Diagnosis, step Step) error {
+	if loss := lossBy(d, step); loss != "" && p.loss == "" {
+		return fmt.Errorf("no %s was tried: it would lose %s", step.title(), loss)
+	}
+	return nil
 }
 
 // onlyOwnTrouble reports whether status shows nothing but what an interrupted drill leaves: the fail count of its

@@ -33,6 +33,8 @@ type driller struct {
 	hasCrashed bool // the drill has killed PostgreSQL, and has not cleared that failure yet
 }
 
+var _ procedure.Lossy = (*driller)(nil)
+
 // idleWait returns the wait for Pacemaker's pending actions. A dry run has none.
 func (r *driller) idleWait() *procedure.IdleWait {
 	if r.o.DryRun {
@@ -60,6 +62,12 @@ func (r *driller) Plan(ctx context.Context) (procedure.Outcome, error) {
 }
 
 func (r *driller) PlanText(s console.Style) string { return r.v.planText(s) }
+
+func (r *driller) Loss() string { return r.v.loss }
+
+func (r *driller) Refuse(check diagnosis.Finding, reason string) {
+	r.v.Checks, r.v.Refused, r.v.Reason = append(r.v.Checks, check), true, reason
+}
 
 func (r *driller) Recheck(ctx context.Context) (procedure.Outcome, error) {
 	f, err := r.gather(ctx)
@@ -169,7 +177,12 @@ func (r *driller) playNext(ctx context.Context) (bool, error) {
 	}
 	step, more := route.next(d.Primary)
 	if more {
-		if err := r.v.risksMore(d, step); err != nil {
+		err := r.v.risksMore(d, step)
+		if err == nil && !r.o.AllowLoss {
+			d.Unlogged = d.AskUnlogged(ctx)
+			err = r.v.losesMore(d, step)
+		}
+		if err != nil {
 			return false, err
 		}
 		r.Call.Say("")

@@ -12,8 +12,7 @@ import (
 
 type options struct {
 	procedure.Consent
-	node      string // empty for the best one
-	allowLoss bool
+	node string // empty for the best one
 }
 
 func Command() cli.Command {
@@ -29,7 +28,7 @@ func Command() cli.Command {
 		Setup: func(f *pflag.FlagSet) cli.Action {
 			var o options
 			o.Flags(f, "check, say what would be done, and do nothing")
-			f.BoolVar(&o.allowLoss, "allow-data-loss", false, "give up the commits that only the awaited nodes have")
+			o.LossFlag(f, "give up the commits that only the awaited nodes have")
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) { return run(ctx, c, o) }
 		},
 	}
@@ -44,7 +43,7 @@ func run(ctx context.Context, c *cli.Call, o options) (cli.ExitCode, error) {
 			return cli.ExitUsage, cli.Usagef("found an empty argument, expected the name of a node")
 		}
 	}
-	if err := o.Validate(c); err != nil && o.allowLoss { // without that flag, no question is asked
+	if err := o.Validate(c); err != nil && o.AllowLoss { // without that flag, no question is asked
 		return cli.ExitUsage, err
 	}
 	return procedure.Run(ctx, c, o.Consent, &forcer{

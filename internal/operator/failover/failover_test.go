@@ -38,7 +38,7 @@ func says(p failoverPlan) string {
 
 func TestThePlanNeedsConsentToTheLoss(t *testing.T) {
 	for _, allowed := range []bool{false, true} {
-		p := makePlan(waiting(t), options{allowLoss: allowed})
+		p := makePlan(waiting(t), options{Consent: procedure.Consent{AllowLoss: allowed}})
 		assert.Equal(t, !allowed, p.Refused, says(p))
 		assert.Equal(t, []string{"n1", "n2"}, p.Awaited)
 		assert.Contains(t, says(p), "all commits after 0/1774488 on timeline 4, where the WAL of n3 ends: at least 256")
@@ -72,7 +72,7 @@ func TestRefusals(t *testing.T) {
 			f.Survey, o.node = operatortest.HealthyCluster(t), "n2"
 		},
 	} {
-		f, o := waiting(t), options{allowLoss: true}
+		f, o := waiting(t), options{Consent: procedure.Consent{AllowLoss: true}}
 		change(&f, &o)
 		p := makePlan(f, o)
 		assert.True(t, p.Refused, text)
@@ -143,7 +143,8 @@ func planned(t *testing.T) (*operatortest.FakeCluster, *forcer) {
 		`case "$*" in *ballot-*) echo "name=\"ballot-pgsqld\" host=\"n3\" value=\"$(cat "$d/ballot")\"";; esac`)
 	w.Tool("crm_node", `case "$*" in -p) echo n3 n2;; *) echo n3;; esac`)
 	r := &forcer{
-		Runner: procedure.NewRunner(w.Call), s: survey.NewSurveyor(w.Call.Environ, ""), o: options{allowLoss: true},
+		Runner: procedure.NewRunner(w.Call), s: survey.NewSurveyor(w.Call.Environ, ""),
+		o: options{Consent: procedure.Consent{AllowLoss: true}},
 	}
 	o, err := r.Plan(t.Context())
 	require.NoError(t, err)
@@ -185,7 +186,7 @@ func TestAnInterruptedCommandGivesNoPermit(t *testing.T) {
 
 func TestANodeInStandbyModeIsToBeBroughtBack(t *testing.T) {
 	f := waiting(t)
-	text := says(makePlan(f, options{node: "n2", allowLoss: true}))
+	text := says(makePlan(f, options{node: "n2", Consent: procedure.Consent{AllowLoss: true}}))
 	assert.Regexp(t, "may have more WAL than n3.*pcs node unstandby n2", text)
 	assert.NotContains(t, text, "failover n3")
 

@@ -187,8 +187,8 @@ func (p *planner) checkTarget() {
 			"its agent's version is "+cmp.Or(version, "not known")+", and an older one goes on waiting",
 			p.facts.version, "if it does, upgrade pgsqlms there; or "+byHand)
 	}
-	if !p.o.allowLoss {
-		p.plan.Checks.Fail("data loss", "", "the promotion of "+target+" may lose acknowledged commits",
+	if !p.o.AllowLoss {
+		p.plan.Checks.Fail(diagnosis.LossCheck, "", "the promotion of "+target+" may lose acknowledged commits",
 			"--allow-data-loss",
 			"if you accept that: pgsqlms failover --allow-data-loss "+shell.Word(target))
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"pgsqlms/internal/console"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/cli"
 )
@@ -17,11 +18,13 @@ type Consent struct {
 	Yes    bool // do not ask for confirmation
 	DryRun bool // show the plan only
 
+	AllowLoss bool // see Lossy
+
 	Verbose bool // show the checks that have passed, too
 }
 
 func (a *Consent) Flags(f *pflag.FlagSet, dryRun string) {
-	f.BoolVar(&a.Yes, "yes", false, "do it without asking")
+	f.BoolVar(&a.Yes, "yes", false, "do it without asking, unless that loses data")
 	f.BoolVar(&a.DryRun, "dry-run", false, dryRun)
 	f.BoolVar(&a.Verbose, "verbose", false, "also show the checks that have passed")
 }
@@ -35,12 +38,25 @@ func (a Consent) Validate(c *cli.Call) error {
 	return nil
 }
 
-// confirmed prompts for confirmation, and reports whether the answer is yes. Ctrl-C means no.
-func confirmed(ctx context.Context, c *cli.Call) bool {
-	fmt.Fprint(c.Stdout, "\nDo it? yes or no: ")
+// confirmed asks for confirmation of the plan, and then of its loss if it has one.
+func confirmed(ctx context.Context, c *cli.Call, loss string) bool {
+	in := bufio.NewReader(c.Stdin)
+	if !answersYes(ctx, c, in, "Do it?") {
+		return false
+	}
+	if loss == "" {
+		return true
+	}
+	text := strings.Join(console.Wrap(console.Clean("This loses "+loss+"."), c.Style().Columns), "\n")
+	return answersYes(ctx, c, in, text+"\nAccept this loss of data?")
+}
+
+// answersYes asks a question, and reports whether the answer is yes. Ctrl-C means no.
+func answersYes(ctx context.Context, c *cli.Call, in *bufio.Reader, question string) bool {
+	fmt.Fprint(c.Stdout, "\n"+question+" yes or no: ")
 	answer := make(chan string, 1)
 	go func() {
-		line, _ := bufio.NewReader(c.Stdin).ReadString('\n')
+		line, _ := in.ReadString('\n')
 		answer <- strings.ToLower(strings.TrimSpace(line))
 	}()
 	select {

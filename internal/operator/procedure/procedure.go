@@ -35,6 +35,9 @@ func Run(ctx context.Context, c *cli.Call, a Consent, p Procedure) (cli.ExitCode
 	if err != nil {
 		return cli.ExitUnknown, err
 	}
+	if o == Proceed && a.Yes {
+		o = a.refuseLoss(p, "--yes does not accept the loss of ")
+	}
 	style := c.Style()
 	style.Brief = !a.Verbose
 	// A failure leaves no plan to show.
@@ -48,10 +51,21 @@ func Run(ctx context.Context, c *cli.Call, a Consent, p Procedure) (cli.ExitCode
 		return p.End(outcomeDryRun)
 	case a.Yes:
 		return p.Execute(ctx)
-	case !confirmed(ctx, c):
+	}
+	return askAndExecute(ctx, c, a, p)
+}
+
+// askAndExecute executes a plan that is confirmed, and still holds afterwards.
+func askAndExecute(ctx context.Context, c *cli.Call, a Consent, p Procedure) (cli.ExitCode, error) {
+	accepted := a.openLoss(p)
+	if !confirmed(ctx, c, accepted) {
 		return p.End(outcomeDeclined)
 	}
-	switch o, err := p.Recheck(ctx); {
+	o, err := p.Recheck(ctx)
+	if err == nil && o == Proceed && accepted == "" {
+		o = a.refuseLoss(p, "since you were asked, the plan has changed, and would lose ")
+	}
+	switch {
 	case errors.Is(err, ErrNothingDone):
 		return cli.ExitUnknown, err
 	case err != nil:

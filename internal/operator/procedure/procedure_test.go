@@ -124,6 +124,6 @@ func TestOnlyYesConfirms(t *testing.T) {
 		"yes\n": true, "Y\n": true, "no\n": false, "\n": false, "": false, "yess\n": false,
 	} {
 		c := &cli.Call{Process: cli.Process{Stdin: strings.NewReader(text), Stdout: &bytes.Buffer{}}}
-		require.Equal(t, want, confirmed(t.Context(), c), text)
+		require.Equal(t, want, confirmed(t.Context(), c, ""), text)
 	}
 }

@@ -31,6 +31,7 @@ func Command() cli.Command {
 			var a procedure.Consent
 			var o rejoinOptions
 			a.Flags(f, "check, say what would be done, and do nothing")
+			a.LossFlag(f, "with --in-place: give up commits that may have been acknowledged")
 			f.BoolVar(&o.discard, "discard-old", false,
 				"keep no old data: a rewind makes no copy first, and a re-clone may delete the data first")
 			f.BoolVar(&o.inPlace, "in-place", false,
@@ -106,6 +107,20 @@ func (p *rejoinProcedure) Plan(ctx context.Context) (procedure.Outcome, error) {
 }
 
 func (p *rejoinProcedure) PlanText(s console.Style) string { return p.v.planText(s) }
+
+var _ procedure.Lossy = (*rejoinProcedure)(nil)
+
+// Loss is empty if the old data is kept, if --discard-old has given it up, or if it is unusable already.
+func (p *rejoinProcedure) Loss() string {
+	if !p.v.Unproved || !p.v.Destroys || p.o.discard {
+		return ""
+	}
+	return "the commits that only " + p.v.Node + " has, which may have been acknowledged"
+}
+
+func (p *rejoinProcedure) Refuse(check diagnosis.Finding, reason string) {
+	p.v.Checks, p.v.Refused, p.v.Reason = append(p.v.Checks, check), true, reason
+}
 
 // Recheck leaves the check to rejoiner.execute, which makes it under the lock of the data directory.
 func (p *rejoinProcedure) Recheck(context.Context) (procedure.Outcome, error) {

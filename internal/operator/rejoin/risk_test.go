@@ -241,3 +241,15 @@ func TestAloneIsOfOneFork(t *testing.T) {
 	require.Equal(t, unacknowledged.String(), alone.String(), "what older versions read")
 	require.Empty(t, past.Divergence{Left: operatortest.At(3, 0x1742228)}.WithAlone(alone.AloneText()).Alone)
 }
+
+func TestRejoinNeedsConsentToDestroyCommits(t *testing.T) {
+	const asynchronous = " sync=n3:0 past=3:1795271000:n1:n3:fenced:%:?-"
+	for record, unproved := range map[string]bool{settledRecord: false, forcedRecord: true, asynchronous: true} {
+		plan := fork{record: record, n1: unacknowledged}.found(t).plan
+		for o, loses := range map[rejoinOptions]bool{{}: false, {inPlace: true}: unproved, {discard: true}: false} {
+			plan.Destroys = o != rejoinOptions{}
+			p := rejoinProcedure{o: o, v: View{rejoinPlan: plan}}
+			assert.Equal(t, loses, p.Loss() != "", "%s %+v", record, o)
+		}
+	}
+}

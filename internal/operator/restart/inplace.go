@@ -33,6 +33,21 @@ func (r *restarter) restartInPlace(ctx context.Context, i *instanceRestart) erro
 	return r.pauseAndRestart(ctx, found, i)
 }
 
+// restartInPlaceInstead is for a planned switchover that would lose data by now, as when a table has been filled, or
+// another standby has become the best.
+func (r *restarter) restartInPlaceInstead(
+	ctx context.Context, found survey.Survey, i *instanceRestart, loss string,
+) error {
+	plan := planRestart(gather(ctx, r.s, found, r.Call.Version), restartOptions{nodes: []string{i.Node}})
+	if plan.Refused {
+		return fmt.Errorf("a switchover would lose %s, and a restart in place is refused: %s", loss,
+			plan.Checks.FirstError())
+	}
+	r.Say("a switchover would lose %s, so %s is restarted in place", loss, i.Node)
+	i.InPlace, r.v.Target = true, ""
+	return r.restartInPlace(ctx, i)
+}
+
 // pauseAndRestart pauses the pools and then requests the restart, because the agent may act on the request at any
 // moment.
 func (r *restarter) pauseAndRestart(ctx context.Context, found survey.Survey, i *instanceRestart) error {

@@ -32,11 +32,6 @@ type restartPlan struct {
 	Instances []instanceRestart  `json:"instances"` // in the order of their restarts
 	Steps     []string           `json:"steps"`
 
-	// the logical slots that the switchover would lose, for each standby that may be its target
-	LostSlots diagnosis.LostSlots `json:"lost_logical_slots,omitempty"`
-	// the unlogged tables and sequences, which the switchover empties
-	Unlogged *diagnosis.Unlogged `json:"emptied_unlogged,omitempty"`
-
 	along []string // the resources that are colocated with the primary
 }
 
@@ -46,7 +41,7 @@ type instanceRestart struct {
 	// this instance is the primary; the switchover restarts it, unless in_place is true
 	Primary bool `json:"primary"`
 	// the primary is restarted without a switchover: before the standbys if a setting such as max_connections is
-	// lowered, or after them if no other node may be promoted
+	// lowered, or after them if no other node may be promoted, or a switchover would lose data
 	InPlace  bool     `json:"in_place"`
 	Settings []string `json:"settings"`          // the settings that wait for this restart
 	Version  string   `json:"version,omitempty"` // of the server that runs
@@ -59,7 +54,8 @@ type instanceRestart struct {
 	// synchronous standbys back
 	Seconds float64 `json:"away_seconds,omitempty"`
 
-	delay time.Duration // of a delayed standby
+	delay      time.Duration // of a delayed standby
+	whyInPlace string        // why the primary is restarted in place after the standbys
 }
 
 // why describes why the instance needs a restart.
@@ -96,10 +92,9 @@ func planRestart(f Facts, o restartOptions) restartPlan {
 	d, move := p.Diagnosis, switchover.Move{}
 	if p.needsSwitchover() {
 		d, move = switchover.Diagnose(f.Survey, "")
-		p.plan.Target, p.plan.along, p.plan.Unlogged = move.Target, move.Along, diagnosis.UnloggedOf(f.Unlogged)
+		p.plan.Target, p.plan.along = move.Target, move.Along
 	}
 	p.checkOtherTargets()
-	p.findLostSlots()
 	p.plan.Checks = append(switchover.ChecksOfMove(d, move), p.plan.Checks...)
 	p.plan.Refused = p.plan.Checks.HasError()
 	p.plan.Done = !p.plan.Refused && len(p.plan.Instances) == 0
@@ -194,10 +189,32 @@ func (p *restartPlanner) choose() {
 		if p.o.pending && !p.isPending(v, i) {
 			continue
 		}
-		i.WritesWait, i.InPlace = !i.Primary && p.blocksCommits(v.Name), i.Primary && p.lacksSuccessor()
+		if i.Primary {
+			i.whyInPlace = p.whyNoSwitchover()
+		}
+		i.WritesWait, i.InPlace = !i.Primary && p.blocksCommits(v.Name), i.whyInPlace != ""
 		i.delay = v.Description.Delay()
 		p.plan.Instances = append(p.plan.Instances, i)
 	}
+}
+
+// whyNoSwitchover returns why the primary has to be restarted in place; empty if a switchover can restart it.
+func (p *restartPlanner) whyNoSwitchover() string {
+	if len(p.Topology.Successors(p.plan.From)) == 0 {
+		return "no other node may take its place"
+	}
+	_, move := switchover.Diagnose(p.Survey, "")
+	loss := p.LossBy(p.plan.From, move.Target)
+	if loss == "" {
+		return ""
+	}
+	versions, err := p.facts.Versions.Get()
+	if version := versions[p.plan.From]; err != nil || version != p.facts.Version {
+		p.plan.Checks.Warn("primary", p.plan.From,
+			"its agent's version is "+cmp.Or(version, "not known")+", and an older one does not restart it in place",
+			p.facts.Version, "upgrade pgsqlms on "+p.plan.From)
+	}
+	return "a switchover would lose " + loss
 }
 
 func primaryLast(v diagnosis.Node) int {
@@ -288,10 +305,10 @@ func (p *restartPlanner) steps() {
 			why = " (" + text + ")"
 		}
 		switch {
-		case i.InPlace && p.lacksSuccessor():
+		case i.whyInPlace != "":
 			p.plan.Steps = append(p.plan.Steps,
-				fmt.Sprintf("%s is restarted as a primary%s: no other node may take its place; clients lose their "+
-					"connections, and cannot write for some seconds", i.Node, why))
+				fmt.Sprintf("%s is restarted as a primary%s: %s; clients lose their connections, and cannot write "+
+					"for some seconds", i.Node, why, i.whyInPlace))
 		case i.delay > 0 && !i.WritesWait:
 			p.plan.Steps = append(p.plan.Steps,
 				fmt.Sprintf("%s is restarted%s; clients can write meanwhile; it is delayed, and streams again within "+
@@ -349,5 +366,5 @@ func (p restartPlan) changedFrom(agreed restartPlan) string {
 		return fmt.Sprintf("when you were asked, a restart of %s was needed, and now of %s",
 			console.OrNone(nodes(agreed)), console.OrNone(nodes(p)))
 	}
-	return cmp.Or(switchover.SlotsLostSincePrompt(p.LostSlots, agreed.LostSlots), p.Unlogged.Since(agreed.Unlogged))
+	return ""
 }

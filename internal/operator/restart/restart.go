@@ -19,10 +19,10 @@ const restartName = "restart"
 func Command() cli.Command {
 	return cli.Command{
 		Name:    restartName,
-		Purpose: "restart PostgreSQL on one node after the other, with one switchover",
-		Effect: "Each instance disconnects its clients when it restarts. Writes stop for one switchover, which " +
-			"empties unlogged tables. If no other node may be promoted, or if a setting such as max_connections is " +
-			"lowered, there is no switchover: the primary restarts in place.",
+		Purpose: "restart PostgreSQL on one node after the other, with at most one switchover",
+		Effect: "Each instance disconnects its clients when it restarts. Writes stop for one switchover. The " +
+			"primary restarts in place instead if a switchover would lose rows of unlogged tables or logical " +
+			"slots, if no other node may be promoted, or if a setting such as max_connections is lowered.",
 		Args: " [NODE...]",
 		Example: "pgsqlms restart --pending           # where changed settings, or a newer PostgreSQL, wait for it\n" +
 			"pgsqlms restart --pending --dry-run # which ones, in which order, and why\n" +

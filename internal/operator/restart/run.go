@@ -284,6 +284,9 @@ func (r *restarter) restartBySwitchover(ctx context.Context, i *instanceRestart)
 	if err != nil {
 		return err
 	}
+	if plan.Loss != "" {
+		return r.restartInPlaceInstead(ctx, found, i, plan.Loss)
+	}
 	moving := r.Call.Now()
 	moved, err := switchover.RunAsStep(ctx, &r.Runner, restartName, r.s, found, plan)
 	if err != nil {

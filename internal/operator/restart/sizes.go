@@ -107,7 +107,7 @@ func (p *restartPlanner) planDecrease(smaller []string, after map[string]int, ne
 	}
 	n := slices.IndexFunc(p.plan.Instances, func(i instanceRestart) bool { return i.Primary })
 	first := p.plan.Instances[n]
-	first.InPlace = true
+	first.InPlace, first.whyInPlace = true, ""
 	p.plan.Instances = slices.Insert(slices.Delete(p.plan.Instances, n, n+1), 0, first)
 	for _, i := range p.plan.Instances[1:] {
 		p.checkEnough(i.Node, next[i.Node], after, "the primary")

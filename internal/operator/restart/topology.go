@@ -10,10 +10,6 @@ import (
 	"pgsqlms/internal/shell"
 )
 
-// lacksSuccessor reports whether no switchover can restart the primary. It goes by the topology alone, as the agent
-// does that is asked for a restart in place.
-func (p *restartPlanner) lacksSuccessor() bool { return len(p.Topology.Successors(p.plan.From)) == 0 }
-
 // checkDelayed refuses to restart a delayed standby that commits need, and leaves out one that would not start again.
 func (p *restartPlanner) checkDelayed() {
 	p.plan.Instances = slices.DeleteFunc(p.plan.Instances, func(i instanceRestart) bool {

@@ -21,28 +21,26 @@ func inOneLine(text string) string { return strings.Join(strings.Fields(text), "
 func TestPlansNameUnloggedTables(t *testing.T) {
 	f := restartable(t)
 	f.Unlogged = probe.Answered(unlogged.List{})
-	before, restartBefore := switchover.NewPlan(f.Survey, "n3"), planRestart(f, restartOptions{})
+	before := switchover.NewPlan(f.Survey, "n3")
 	assert.Nil(t, before.Unlogged)
+	assert.Empty(t, before.Loss)
 	assert.Empty(t, operatortest.NotOK(before.Checks))
 
 	f.Unlogged = probe.Answered(operatortest.UnloggedTables("import", "a\n\x1b[2J"))
 	const warning = `the switchover empties 2 unlogged relations: "app.public.import", "app.public.a\n\x1b[2J"`
-	move, restart := switchover.NewPlan(f.Survey, "n3"), planRestart(f, restartOptions{})
+	move := switchover.NewPlan(f.Survey, "n3")
 	require.False(t, move.Refused)
 	assert.Contains(t, inOneLine(switchover.View{Plan: move}.PlanText(console.Style{})), warning)
-	assert.Contains(t, inOneLine(View{restartPlan: restart}.planText(console.Style{})), warning)
 	text, err := json.Marshal(move)
 	require.NoError(t, err)
 	assert.Contains(t, string(text),
 		`"emptied_unlogged":{"count":2,"relations":[{"database":"app","schema":"public","name":"import","kind":"table"}`)
-	assert.Equal(t, move.Unlogged, restart.Unlogged)
+	assert.Contains(t, move.Loss, `"app.public.import"`)
 
 	assert.Contains(t, move.ChangedFrom(before), `more unlogged relations would be emptied: "app.public.import"`)
-	assert.Contains(t, restart.changedFrom(restartBefore), "more unlogged relations would be emptied")
 	assert.Empty(t, move.ChangedFrom(move))
 
 	stays := planRestart(f, restartOptions{nodes: []string{"n2"}})
-	assert.Nil(t, stays.Unlogged)
 	assert.NotContains(t, View{restartPlan: stays}.planText(console.Style{}), "unlogged")
 	assert.Nil(t, switchover.NewPlan(f.Survey, "n1").Unlogged, "n1 is the primary already")
 }

@@ -31,6 +31,7 @@ func InitCommand() cli.Command {
 			var s setupFlags
 			o := setup.InitOptions{Sync: metadata.SyncPrefer, Repair: metadata.RepairRewind}
 			s.declare(f)
+			s.LossFlag(f, "give up the rows of unlogged tables, if PostgreSQL is too new for pgsqlms to keep them")
 			f.Func("virtual-ip", "unused `address` for the primary's virtual IP; without one, clients must list all "+
 				"nodes",
 				func(text string) (err error) {

@@ -11,6 +11,7 @@ import (
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
+	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/setup/local"
@@ -67,6 +68,7 @@ type setupProcedure struct {
 
 	steps    []plan.Step
 	remember func() error
+	loss     string
 	v        View
 }
 
@@ -85,7 +87,7 @@ func (p *setupProcedure) Plan(ctx context.Context) (procedure.Outcome, error) {
 	if err := procedure.SurveyError(ctx, err); err != nil {
 		return procedure.Proceed, err
 	}
-	p.steps, p.remember = plan.Steps, plan.Remember
+	p.steps, p.remember, p.loss = plan.Steps, plan.Remember, plan.Loss
 	p.v.show(plan, p.Call.Now())
 	switch {
 	case plan.Refused():
@@ -97,6 +99,14 @@ func (p *setupProcedure) Plan(ctx context.Context) (procedure.Outcome, error) {
 }
 
 func (p *setupProcedure) PlanText(s console.Style) string { return p.v.planText(s) }
+
+var _ procedure.Lossy = (*setupProcedure)(nil)
+
+func (p *setupProcedure) Loss() string { return p.loss }
+
+func (p *setupProcedure) Refuse(check diagnosis.Finding, reason string) {
+	p.v.Checks, p.v.Reason, p.v.Next = append(p.v.Checks, check), reason, nil
+}
 
 // Recheck lets the execution begin only if the same steps are planned again.
 func (p *setupProcedure) Recheck(ctx context.Context) (procedure.Outcome, error) {

@@ -37,8 +37,13 @@ type sitePlan struct {
 	// the unlogged tables and sequences, which are empty at the site that becomes active
 	Unlogged *diagnosis.Unlogged `json:"emptied_unlogged,omitempty"`
 
+	loss    string // what needs consent of its own; empty for nothing
 	passing string // the refusal that probably ends without a person, if there is one
 }
+
+// staysHere is the one entry of Lost that the command itself does not lose.
+const staysHere = "both sites have a primary: what only this one has committed stays here until pgsqlms rejoin " +
+	"removes it"
 
 // since returns why the confirmation of an earlier plan does not cover this one; empty if it does.
 func (p sitePlan) since(agreed sitePlan) string {
@@ -89,19 +94,26 @@ func planSite(f siteFacts, o siteOptions) sitePlan {
 	if p.plan.Refused = p.plan.Checks.HasError(); p.plan.Refused {
 		p.plan.Done, p.plan.Steps = false, []string{}
 	}
-	p.findUnlogged()
+	p.findLoss()
 	return p.plan
 }
 
-// findUnlogged adds the unlogged relations to what may be lost, if the plan demotes or promotes a node.
-func (p *sitePlanner) findUnlogged() {
+// findLoss adds the logical slots and the unlogged relations to what may be lost, if the plan demotes or promotes a
+// node.
+func (p *sitePlanner) findLoss() {
 	if len(p.plan.Steps) == 0 || p.plan.From == "" && p.plan.Target == "" {
 		return
+	}
+	losses := slices.DeleteFunc(slices.Clone(p.plan.Lost), func(text string) bool { return text == staysHere })
+	slots := p.SlotLossBy(p.plan.From, p.plan.Address) // the other site has not said whether it has copies
+	if slots != "" {
+		p.mayLose("%s", slots)
 	}
 	p.plan.Unlogged = diagnosis.UnloggedOf(p.facts.Unlogged)
 	for _, f := range p.plan.Unlogged.Findings("the change of sites empties") {
 		p.mayLose("%s", f.Found)
 	}
+	p.plan.loss = diagnosis.JoinLosses(append(losses, slots, p.plan.Unlogged.Loss())...)
 }
 
 // siteInQuestion returns the address of the site that is to be followed, or is followed now; empty if there is none.
@@ -171,8 +183,7 @@ func (p *sitePlanner) checkSiteToFollow() {
 			fmt.Sprintf("a primary answers at %s, on timeline %s", site.Host, site.Report.End.Timeline))
 		p.checkSiteList()
 		if p.Primary != "" {
-			p.mayLose("both sites have a primary: what only this one has committed stays here until pgsqlms rejoin " +
-				"removes it")
+			p.mayLose(staysHere)
 		}
 	case p.Primary == "":
 		p.plan.Checks.Warn("other site", "", siteText(site), "a primary", "")

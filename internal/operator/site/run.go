@@ -102,6 +102,14 @@ func (r *siteChanger) Plan(ctx context.Context) (procedure.Outcome, error) {
 
 func (r *siteChanger) PlanText(s console.Style) string { return r.v.planText(s) }
 
+var _ procedure.Lossy = (*siteChanger)(nil)
+
+func (r *siteChanger) Loss() string { return r.v.loss }
+
+func (r *siteChanger) Refuse(check diagnosis.Finding, reason string) {
+	r.v.Checks, r.v.Refused, r.v.Reason = append(r.v.Checks, check), true, reason
+}
+
 func (r *siteChanger) Recheck(ctx context.Context) (procedure.Outcome, error) {
 	found, now, err := r.surveyAndPlan(ctx, nil)
 	if err != nil {

@@ -13,6 +13,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
+const lossUsage = "give up what the plan lists under \"May be lost\""
+
 func Command() cli.Command {
 	return cli.Command{
 		Name:    "site",
@@ -30,6 +32,7 @@ func Command() cli.Command {
 			Setup: func(f *pflag.FlagSet) cli.Action {
 				var o siteOptions
 				o.Flags(f, "check, say what would be done, and do nothing")
+				o.LossFlag(f, lossUsage)
 				f.BoolVar(&o.force, "force", false,
 					"proceed even if the other site does not stream from this one, or has other data")
 				return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
@@ -55,6 +58,7 @@ func Command() cli.Command {
 			Setup: func(f *pflag.FlagSet) cli.Action {
 				var o siteOptions
 				o.Flags(f, "check, say what would be done, and do nothing")
+				o.LossFlag(f, lossUsage)
 				f.BoolVar(&o.force, "force", false,
 					"proceed even if the other site's primary can be reached: both sites then take writes")
 				lsn := f.String("lsn", "", "refuse unless this site has the WAL up to this `LSN`")

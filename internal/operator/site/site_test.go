@@ -349,6 +349,7 @@ func TestSitePlansNameUnloggedTables(t *testing.T) {
 	} {
 		assert.Contains(t, siteSays(plan), loss)
 		assert.NotNil(t, plan.Unlogged)
+		assert.Contains(t, plan.loss, "app.public.import")
 	}
 	assert.Nil(t, planSite(standby, siteOptions{address: "other", force: true}).Unlogged, "it stays a standby site")
 }

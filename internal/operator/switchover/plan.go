@@ -37,6 +37,9 @@ type Plan struct {
 	Command  string              `json:"command"`
 	Bound    time.Duration       `json:"-"`
 
+	// what the switchover loses; empty for nothing
+	Loss string `json:"-"`
+
 	lifetime time.Duration // of the constraint, by this node's clock
 	pools    []*pool.Pool  // to be paused during the switchover
 }
@@ -61,6 +64,7 @@ func NewPlan(f survey.Survey, target string) Plan {
 		p.Checks.Pass("constraints", "", "none in the way")
 	}
 	p.LostSlots, p.Unlogged = d.SlotsLostBy(p.From, p.Target), diagnosis.UnloggedOf(f.Unlogged)
+	p.Loss = d.LossBy(p.From, p.Target)
 	p.Checks = p.Checks.InOrder(switchoverChecks)
 	if p.Refused = p.Checks.HasError(); p.Refused {
 		return p.Plan
@@ -196,12 +200,12 @@ func (p Plan) ChangedFrom(agreed Plan) string {
 		return fmt.Sprintf("the primary was %s when you were asked, and is %s now", agreed.From,
 			console.OrUnknown(p.From, true))
 	}
-	return cmp.Or(procedure.ErrorsSincePrompt(p.Checks), SlotsLostSincePrompt(p.LostSlots, agreed.LostSlots),
+	return cmp.Or(procedure.ErrorsSincePrompt(p.Checks), slotsLostSincePrompt(p.LostSlots, agreed.LostSlots),
 		p.Unlogged.Since(agreed.Unlogged))
 }
 
-// SlotsLostSincePrompt names the logical slots whose loss the confirmed plan did not show; empty if there are none.
-func SlotsLostSincePrompt(now, agreed diagnosis.LostSlots) string {
+// slotsLostSincePrompt names the logical slots whose loss the confirmed plan did not show; empty if there are none.
+func slotsLostSincePrompt(now, agreed diagnosis.LostSlots) string {
 	var names []string
 	for _, lost := range now {
 		if !agreed.Has(lost.Slot) && !slices.Contains(names, lost.Slot) {

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"pgsqlms/internal/console"
+	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/pause"
 	"pgsqlms/internal/operator/procedure"
@@ -23,8 +24,9 @@ func Command() cli.Command {
 		Name:    switchoverName,
 		Purpose: "make a standby the primary, and report the write downtime",
 		Effect: "Shuts the primary down, promotes the standby, and restarts the old primary as a standby. The " +
-			"primary's clients are disconnected, and cannot write until the new primary is ready. No commit is lost, " +
-			"but unlogged tables are emptied.",
+			"primary's clients are disconnected, and cannot write until the new primary is ready. No commit is lost. " +
+			"If rows of unlogged tables or logical slots would be lost, the command asks a second question, and " +
+			"--yes refuses without --allow-data-loss.",
 		Args: " [NODE]",
 		Example: "pgsqlms switchover                 # to the standby with the best promotion score; asks first\n" +
 			"pgsqlms switchover n2 --dry-run    # what is checked, and what would be done\n" +
@@ -34,6 +36,7 @@ func Command() cli.Command {
 			var a procedure.Consent
 			var conninfos []string
 			a.Flags(f, "check, say what would be done, and do nothing")
+			a.LossFlag(f, "give up the rows of unlogged tables, and the logical slots that the target lacks")
 			pause.Flag(f, &conninfos, "the switchover")
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
 				return switchover(ctx, c, a, conninfos)
@@ -80,6 +83,8 @@ type switchoverProcedure struct {
 	v     View
 }
 
+var _ procedure.Lossy = (*switchoverProcedure)(nil)
+
 func (p *switchoverProcedure) Plan(ctx context.Context) (procedure.Outcome, error) {
 	found, plan, err := p.look(ctx, p.target)
 	if err := procedure.SurveyError(ctx, err); err != nil {
@@ -101,6 +106,12 @@ func (p *switchoverProcedure) Plan(ctx context.Context) (procedure.Outcome, erro
 }
 
 func (p *switchoverProcedure) PlanText(s console.Style) string { return p.v.PlanText(s) }
+
+func (p *switchoverProcedure) Loss() string { return p.v.Loss }
+
+func (p *switchoverProcedure) Refuse(check diagnosis.Finding, reason string) {
+	p.v.Checks, p.v.Refused, p.v.Reason = append(p.v.Checks, check), true, reason
+}
 
 // Recheck plans for the target that was confirmed, even if another standby has the best score by now.
 func (p *switchoverProcedure) Recheck(ctx context.Context) (procedure.Outcome, error) {

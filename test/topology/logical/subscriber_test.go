@@ -39,7 +39,7 @@ func TestSubscriberGoesOn(t *testing.T) {
 
 	c.sql("n1", "select pg_create_logical_replication_slot('plain', 'pgoutput')")
 	c.sql("n3", "select pg_create_logical_replication_slot('on_standby', 'pgoutput')")
-	require.Equal(t, []lostSlot{{"plain", "no failover"}}, c.switchover("n2"))
+	require.Equal(t, []lostSlot{{"plain", "no failover"}}, c.switchover("n2", "--allow-data-loss"))
 	status := c.run("n3", "pgsqlms", "status")
 	require.Contains(t, status, "n1: logical slot plain is left")
 	require.NotContains(t, status, "on_standby")
@@ -147,14 +147,14 @@ type lostSlot struct{ Slot, Reason string }
 
 // switchover moves the role once the target has the subscriber's slot, and returns the slots whose loss the plan has
 // named.
-func (c *cluster) switchover(target string) []lostSlot {
+func (c *cluster) switchover(target string, flags ...string) []lostSlot {
 	c.t.Helper()
 	c.awaitCopy(target)
 	var plan struct {
 		Lost []lostSlot `json:"lost_logical_slots"`
 	}
-	require.NoError(c.t,
-		json.Unmarshal([]byte(c.run(target, "pgsqlms", "switchover", target, "--yes", "--output", "json")), &plan))
+	argv := append([]string{"pgsqlms", "switchover", target, "--yes", "--output", "json"}, flags...)
+	require.NoError(c.t, json.Unmarshal([]byte(c.run(target, argv...)), &plan))
 	c.awaitNewRows(target, "the switchover to "+target)
 	return plan.Lost
 }

@@ -66,6 +66,8 @@ type Rejoin struct {
 
 	// why the loss may include acknowledged commits
 	Risk history.Risk `json:"commits_at_risk,omitempty"`
+	// the lost WAL is not proved to be free of acknowledged commits, as with asynchronous replication
+	Unproved bool `json:"-"`
 	// nodes that do not stream: if they have diverged too, most nodes have
 	Unseen []string `json:"-"`
 
@@ -349,12 +351,13 @@ func (j *checker) risk() {
 	if j.Risk = sources.Risk(j.Node, d); j.IsStandbySite() {
 		j.Risk = diagnosis.SiteRisk
 	}
+	j.Unproved = j.Risk != "" || !sources.IsProvedHarmless(j.Node, d)
 	if j.Risk != "" {
 		j.Warn(diagnosis.CommitsAtRisk, "commits", j.Node, diagnosis.RiskText(j.Risk),
 			"only WAL that no client was told of", diagnosis.SaveFirst(j.Node))
 		return
 	}
-	if unseen := j.possiblyDiverged(); !sources.IsProvedHarmless(j.Node, d) &&
+	if unseen := j.possiblyDiverged(); j.Unproved &&
 		sources.AreMost(slices.Concat(sources.CountAsDiverged(j.Node, d), unseen)) {
 		j.Unseen = unseen
 	}
