@@ -69,7 +69,7 @@ func (c *cluster) restore(node, point string) {
 		echo "recovery_target_name = '%s'" >>postgresql.auto.conf`, c.PGData(), baseBackup, point))
 	require.NoError(c.t, c.PgCtl(c.ctx, node, "start"))
 	c.awaitTrue(node, "select pg_is_wal_replay_paused()")
-	c.t.Log(c.run(node, c.Agent(), "adopt", "--yes"))
+	c.t.Log(c.run(node, c.Agent(), "adopt", "--yes", "--discard-data"))
 	require.NoError(c.t, c.WaitWhole(c.ctx))
 }
 

@@ -74,7 +74,10 @@ func TestRestoreOnHosts(t *testing.T) {
 	})
 	r.part("rsync-table", func() { r.giveRole("n2"); c.dropAndGetBack(withBarmanRsync) })
 	r.part("rsync-standby", func() { r.standbyFromBackup("n3", "Barman") })
-	r.part("rsync-restore", func() { c.powerPrimaryOff(); c.dropAndRestore(withBarmanRsync, "pgsqlms adopt") })
+	r.part("rsync-restore", func() {
+		c.powerPrimaryOff()
+		c.dropAndRestore(withBarmanRsync, "pgsqlms adopt --discard-data")
+	})
 	r.part("rsync-follows", func() {
 		r.backUp(withBarmanRsync, "n2")
 		c.powerOnAgain("n2") // with its data, record and CIB from before the restore

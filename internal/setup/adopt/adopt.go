@@ -27,6 +27,7 @@ type Options struct {
 	Resource        string   // empty for the only one
 	DataDir, BinDir string   // empty for the resource's
 	Keep            []string // the nodes that are not rebuilt
+	DiscardData     bool     // rebuild even the nodes that have the last copy of commits
 }
 
 // planner plans `pgsqlms adopt`.
@@ -36,6 +37,7 @@ type planner struct {
 
 	oldDataDir string            // the resource's
 	changed    map[string]string // the parameters that get another value; an empty one is deleted
+	lastCopies []string          // the nodes without which commits may be gone for good
 }
 
 const targetRole = "target-role"
@@ -175,8 +177,8 @@ func (p *planner) otherBan(node string, role crm.Role) string {
 func (p *planner) handOver(ctx context.Context) error {
 	p.addRecheck()
 	p.AddAdminEpoch()
-	repairs := setup.ParametersOf(p.Primitive.Params).Repair != metadata.RepairOff
-	rebuilt := p.banStandbys(func(node string) bool { return repairs && !p.CIB.KeepsOldData(p.Primitive.Clone, node) })
+	rebuilt := p.banStandbys(func(node string) bool { return !p.keepsAnyway(node) && !p.keepsLastCopy(node) })
+	p.reportLastCopies()
 	for _, name := range slices.Sorted(maps.Keys(p.changed)) {
 		value := p.changed[name]
 		p.Add(fmt.Sprintf("set the parameter %s to %q", name, value),
@@ -200,6 +202,17 @@ func (p *planner) handOver(ctx context.Context) error {
 	p.Downtime = p.downtime()
 	p.Next = append(p.Next, "take a backup")
 	return nil
+}
+
+// keepsAnyway reports whether the administrator has chosen that a node keeps its data.
+func (p *planner) keepsAnyway(node string) bool {
+	return setup.ParametersOf(p.Primitive.Params).Repair == metadata.RepairOff ||
+		p.CIB.KeepsOldData(p.Primitive.Clone, node) || p.isSpared(node)
+}
+
+// isSpared reports whether --keep or a constraint prevents a node's rebuild, even one that is ordered already.
+func (p *planner) isSpared(node string) bool {
+	return slices.Contains(p.o.Keep, node) || p.otherBan(node, crm.RoleUnpromoted) != ""
 }
 
 // addNote appends the step by which pgsqlms history can name this run.
@@ -272,7 +285,7 @@ func (p *planner) banStandbys(mayRebuild func(node string) bool) (rebuilt []stri
 		if p.Primary() != "" && !p.CIB.HasOldData(p.Primitive.Clone, node) { // it has the new data
 			continue
 		}
-		rebuild := mayRebuild(node) && !slices.Contains(p.o.Keep, node) && p.otherBan(node, crm.RoleUnpromoted) == ""
+		rebuild := mayRebuild(node) && !p.isSpared(node)
 		text := "keep PostgreSQL off " + node + ", which keeps its old data"
 		if rebuild {
 			text = "keep PostgreSQL off " + node + " until it has the new data"
@@ -288,7 +301,7 @@ func (p *planner) banStandbys(mayRebuild func(node string) bool) (rebuilt []stri
 	}
 	if len(rebuilt) > 0 {
 		p.Checks.Warn("standbys", "", "on "+console.And(rebuilt)+", any data in "+p.Layout.DataDir+
-			" is deleted, with all commits that "+p.Node+" lacks",
+			" is deleted",
 			"that you do not need that data", "to keep a node's data, add --keep NODE")
 	}
 	return rebuilt

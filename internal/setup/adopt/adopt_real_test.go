@@ -54,7 +54,7 @@ func withTable(t *testing.T) *instance {
 
 // adoption returns the plan for a disabled resource, with c offline.
 func (i *instance) adoption(change func(*planner)) plan.Plan {
-	p := &planner{Planner: i.Planner}
+	p := &planner{Planner: i.Planner, o: Options{DiscardData: true}}
 	p.Cluster = crm.New(i.t.TempDir(), nil) // without tools, so no other node has published anything
 	p.Primitive = crm.Resource{Name: "pgsqld", Clone: "db", Params: map[string]string{"repair": "rewind"},
 		Meta: map[string]string{targetRole: "Stopped"}}
@@ -102,6 +102,8 @@ func TestRealAdoptBansOldDataBeforeItResetsTheRecord(t *testing.T) {
 		setuptest.CommandsIn(i.adoption(func(p *planner) { p.o.Keep = []string{"b"} })))
 	assert.NotContains(t, setuptest.CommandsIn(i.adoption(func(p *planner) { clear(p.Primitive.Params) })),
 		"rebuild-db")
+	assert.NotContains(t, setuptest.CommandsIn(i.adoption(func(p *planner) { p.o.DiscardData = false })),
+		"rebuild-db", "without a record, too, a node whose WAL is not known keeps its data")
 	assert.NotContains(t,
 		setuptest.CommandsIn(i.adoption(func(p *planner) {
 			p.CIB.Locations = []crm.Location{setuptest.BanOf("kept", "b")}
@@ -270,7 +272,7 @@ func TestRealAdoptLeavesTheTimelineOfAnUnfinishedRestore(t *testing.T) {
 	require.NoError(t,
 		here.Configure(i.Layout.ConfigFile, "max_prepared_transactions = 1\nrestore_command = 'cp "+i.Root+"/%f %p'"))
 	i.Ctl("start")
-	i.SQL("postgres", "create unlogged table cache ()")
+	i.SQL("postgres", "create unlogged table cache as select 1")
 	i.SQL("postgres", `begin; do $$begin for n in 1..100 loop begin insert into t default values; exception when others then null; end; end loop; end$$;
 		prepare transaction 'job'`)
 	i.SQL("postgres", "checkpoint")
@@ -278,7 +280,7 @@ func TestRealAdoptLeavesTheTimelineOfAnUnfinishedRestore(t *testing.T) {
 	require.NoError(t, i.DB.SetStandby(t.Context()))
 
 	made := i.adoption(nil)
-	assert.Contains(t, fmt.Sprint(made.Checks), "empties all unlogged tables")
+	assert.Contains(t, made.Loss, "unlogged tables")
 	n := slices.IndexFunc(made.Steps,
 		func(s plan.Step) bool { return strings.HasPrefix(s.Text, "begin a timeline after 1") })
 	require.Positive(t, n, setuptest.RefusalsIn(made))
@@ -293,6 +295,9 @@ func TestRealAdoptLeavesTheTimelineOfAnUnfinishedRestore(t *testing.T) {
 func TestRealAdoptTakesABaseBackup(t *testing.T) {
 	for _, ofStandby := range []bool{false, true} {
 		from, i := withTable(t), newInstance(t)
+		from.Ctl("start")
+		from.SQL("postgres", "create unlogged table cache as select 1")
+		from.Ctl("stop")
 		if ofStandby {
 			require.NoError(t, from.DB.SetStandby(t.Context()))
 		}
@@ -311,6 +316,10 @@ func TestRealAdoptTakesABaseBackup(t *testing.T) {
 		i.Ctl("start")
 		made := i.adoption(nil)
 		require.Empty(t, setuptest.RefusalsIn(made))
+		assert.Empty(t, made.Loss, "a backup has no rows of unlogged tables")
+		p := &planner{Planner: i.Planner}
+		p.keepUnloggedRows(t.Context(), "b")
+		assert.Equal(t, []string{"b"}, p.lastCopies, "but the last primary may have some")
 		i.Ctl("stop")
 		n := slices.IndexFunc(made.Steps,
 			func(s plan.Step) bool { return strings.HasPrefix(s.Text, "begin a timeline after 3") })

@@ -2,6 +2,7 @@ package adopt
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -121,4 +122,37 @@ func TestAdoptWaitsForNoRebuildThatWillNotSucceed(t *testing.T) {
 	require.NoError(t, w.newFailure(t.Context()))
 	report(nodereport.RebuildFailed, 4)
 	require.Error(t, w.newFailure(t.Context()))
+}
+
+func TestAdoptKeepsTheLastCopyOfCommits(t *testing.T) {
+	type ends = map[string]wal.Position
+	at := func(lsn wal.LSN) wal.Position { return wal.Position{Timeline: 3, LSN: lsn} }
+	record := election.Record{
+		Node: "c", History: wal.History{Timeline: 3, Ancestors: []wal.Ancestor{{Timeline: 2, End: 40}}},
+	}
+	for name, c := range map[string]struct {
+		ends ends
+		o    Options
+		kept string
+	}{
+		"none is ahead":       {ends{"b": at(100), "c": at(90)}, Options{}, ""},
+		"the most WAL":        {ends{"b": at(130), "c": at(120)}, Options{}, "b"},
+		"the last primary":    {ends{"b": at(120), "c": at(120)}, Options{}, "c"},
+		"--keep is enough":    {ends{"b": at(120), "c": at(120)}, Options{Keep: []string{"b"}}, "b"},
+		"--keep has too few":  {ends{"b": at(110), "c": at(120)}, Options{Keep: []string{"b"}}, "bc"},
+		"one is unknown":      {ends{"c": at(120)}, Options{}, "bc"},
+		"one has diverged":    {ends{"b": {Timeline: 2, LSN: 50}, "c": at(100)}, Options{}, "b"},
+		"with --discard-data": {ends{"c": at(120)}, Options{DiscardData: true}, ""},
+	} {
+		p := adopting(t, "")
+		p.o, p.CIB.NodeNames = c.o, []string{"a", "b", "c"}
+		p.Primitive.Params = map[string]string{"repair": "rewind"}
+		p.compareWAL(record, at(100), c.ends)
+		require.NoError(t, p.handOver(t.Context()))
+		for _, node := range []string{"b", "c"} {
+			kept := strings.Contains(c.kept, node)
+			assert.Equal(t, kept, strings.Contains(setuptest.CommandsIn(p.Plan), "kept-db-on-"+node), name)
+			assert.Equal(t, !kept, strings.Contains(setuptest.CommandsIn(p.Plan), "rebuild-db-on-"+node), name)
+		}
+	}
 }

@@ -10,7 +10,6 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/settings"
-	"pgsqlms/internal/pg/unlogged"
 	"pgsqlms/internal/setup"
 	"pgsqlms/internal/setup/plan"
 	"pgsqlms/internal/wal"
@@ -20,30 +19,35 @@ import (
 // timeline. The agent starts it as a standby, which would otherwise follow a later timeline in the archive, or fail on
 // it, or use its number again.
 func (p *planner) leaveHistory(ctx context.Context) error {
-	record, found := p.RecordOfData()
-	if !found && !p.CIB.HasOldData(p.Primitive.Clone, p.Node) {
-		// an unfinished adopt on another node leaves the ban, and no record
-		return nil
-	}
 	h, end, err := p.Lineage(ctx, p.Data.Control)
 	s, unread := p.settingsAtStart(ctx, "restore_command")
 	if err := errors.Join(err, unread); err != nil {
 		return err
 	}
 	last := end.Timeline
-	if found {
+	record, found := p.RecordOfData()
+	switch _, unrecorded := p.PromotionRecord(); {
+	case found:
 		at := record.History.Shared(h, end)
 		p.reportFork(at, record.History.Timeline)
 		p.compareWAL(record, at, p.walEnds(ctx))
+		p.keepUnloggedRows(ctx, record.Node)
 		last = election.HighestTimeline(election.Vote{}, nil, &record)
+	case unrecorded != nil:
+		p.compareWAL(election.Record{History: h}, end, p.walEnds(ctx))
+	}
+	if p.oldDataDir != p.Layout.DataDir && p.Data.Standby {
+		// as on the way back from an upgrade; what the nodes have published is about the other directory
+		p.lastCopies = p.standbys()
+	}
+	if !found && !p.CIB.HasOldData(p.Primitive.Clone, p.Node) {
+		// an unfinished adopt on another node leaves the ban, and no record
+		return nil
 	}
 	if end.Timeline > last || end.Timeline == last && s["restore_command"] == "" {
 		return nil
 	}
-	if exist, err := unlogged.Exist(ctx, p.DB); exist || err != nil {
-		p.Checks.Warn("unlogged", "", "the new timeline empties all unlogged tables", "none whose rows are needed",
-			"docs/operations.md#unlogged-tables")
-	}
+	p.NoteEmptied(ctx)
 	p.addRecheck()
 	p.Steps = append(p.Steps, plan.Step{
 		Text:    fmt.Sprintf("begin a timeline after %d, unless the data has one by then", last),
