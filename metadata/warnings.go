@@ -114,6 +114,9 @@ var warnings = []Warning{
 	{[]string{"the permanent replication slots could not be brought up to date"},
 		"The cause is at the end of the line. If it names `max_replication_slots`, raise that setting on every node. " +
 			"If it says `already exists`, a logical slot has that name"},
+	{[]string{"a subscription may still have synchronous_commit off, and lose rows in a failover"},
+		"The agent could not read or change [a subscription](topologies.md#the-cluster-as-a-subscriber), and tries " +
+			"again every 10 s. After a statement timeout, end the transaction that alters or drops a subscription"},
 	{[]string{"the logical slots could not be prepared for a failover"},
 		"The cause is at the end of the line. The next monitors try again; `pgsqlms check` says what is missing. See " +
 			"[Logical slots](topologies.md#logical-replication)"},

@@ -198,6 +198,7 @@ func (a *agent) monitorPrimary(ctx context.Context, status query.Status) (ocf.Ex
 		a.Divergence.HastenCheckpoint(ctx, status.Current.Timeline)
 		a.SelfTest.Monitor(ctx, status, a.Nodes.Last())
 		a.Ballots.AllowPromotion(ctx)
+		a.Subscriptions.Monitor(ctx, status)
 	}
 	return ocf.RunningPromoted, nil
 }

@@ -8,6 +8,7 @@ import (
 	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/outsider"
 	"pgsqlms/internal/agent/server/replay"
+	"pgsqlms/internal/agent/subscription"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/upstream"
 	"pgsqlms/internal/agent/vote/hold"
@@ -75,6 +76,12 @@ func processes() []process {
 			lock:    func(a *assembly.Parts) string { return a.Dir.Path(upstream.LockSuffix) },
 			timeout: upstream.LookupTimeout,
 			run:     func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Addresses.LookUp(ctx) },
+		},
+		{
+			name:    background.AlterSubscriptions,
+			lock:    func(a *assembly.Parts) string { return a.Dir.Path(subscription.LockSuffix) },
+			timeout: subscription.Timeout,
+			run:     func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Subscriptions.Alter(ctx) },
 		},
 		{
 			name: background.FindCause,

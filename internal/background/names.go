@@ -11,18 +11,19 @@ type Name string
 
 // The background processes.
 const (
-	WatchPostmaster  Name = "watch-postmaster"
-	FollowNewPrimary Name = "follow-new-primary"
-	AwaitReplay      Name = "await-replay"
-	BackfillArchive  Name = "archive-left-wal"
-	ArchiveKept      Name = "archive-kept-wal"
-	TryOutsiders     Name = "try-outsider-wal"
-	LookUpNames      Name = "look-up-names"
-	RestartPrimary   Name = "restart-primary"
-	FindCause        Name = past.CauseAction
-	StoreJournal     Name = past.StoreAction
-	StoreRecord      Name = "store-record"
-	RepairStandby    Name = metadata.RepairProcess
-	KeepPools        Name = "keep-pools"
-	AnnounceAddress  Name = "announce-address" // of the agent of the virtual IP
+	WatchPostmaster    Name = "watch-postmaster"
+	FollowNewPrimary   Name = "follow-new-primary"
+	AwaitReplay        Name = "await-replay"
+	BackfillArchive    Name = "archive-left-wal"
+	ArchiveKept        Name = "archive-kept-wal"
+	TryOutsiders       Name = "try-outsider-wal"
+	LookUpNames        Name = "look-up-names"
+	AlterSubscriptions Name = "alter-subscriptions"
+	RestartPrimary     Name = "restart-primary"
+	FindCause          Name = past.CauseAction
+	StoreJournal       Name = past.StoreAction
+	StoreRecord        Name = "store-record"
+	RepairStandby      Name = metadata.RepairProcess
+	KeepPools          Name = "keep-pools"
+	AnnounceAddress    Name = "announce-address" // of the agent of the virtual IP
 )

@@ -21,7 +21,7 @@ var agentFloors = [][]string{
 	{"server"},
 	{"score", "restart"},
 	{"record", "slots", "outsider"},
-	{"judge", "promotion", "syncrep", "upstream", "crash", "archive"},
+	{"judge", "promotion", "syncrep", "upstream", "crash", "archive", "subscription"},
 	{"diverge", "vote/ballot"},
 	{"vote/hold", "primary"},
 	{"vote"},

@@ -25,6 +25,7 @@ import (
 	"pgsqlms/internal/agent/slots"
 	"pgsqlms/internal/agent/standby"
 	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/agent/subscription"
 	"pgsqlms/internal/agent/syncrep"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/upstream"
@@ -97,6 +98,8 @@ type Parts struct {
 	Primary    *primary.Monitor
 	SelfTest   *nodestatus.SelfTester
 	Leftovers  *leftover.Finder
+
+	Subscriptions *subscription.Keeper
 }
 
 // Assemble opens the state file in RunDir, and builds the parts. The fields above State must be set.
@@ -146,6 +149,9 @@ func (a *Parts) Wire() {
 	a.Records = &record.Keeper{
 		Env: a.Env, Disk: a.Disk, Program: a.Program, State: section[record.State](a), Journal: a.Journal,
 		Attributes: a.Attributes, Peers: a.Peers, Server: view, Cause: a.Cause, NotStreaming: a.notStreaming,
+	}
+	a.Subscriptions = &subscription.Keeper{
+		Env: a.Env, State: section[subscription.State](a), Launcher: a.Launcher, Dir: a.Dir, Records: a.Records,
 	}
 	a.wireProtocols()
 }

@@ -21,6 +21,7 @@ import (
 	"pgsqlms/internal/agent/slots"
 	"pgsqlms/internal/agent/standby"
 	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/agent/subscription"
 	"pgsqlms/internal/agent/syncrep"
 	"pgsqlms/internal/agent/upstream"
 	"pgsqlms/internal/agent/vote"
@@ -67,6 +68,7 @@ type ActionState struct {
 	server.DemotedState
 	LeftoverState
 	AttributeState
+	SubscriptionState
 
 	CreatedAt time.Time `json:"created,omitzero"` // see state.Store.CreatedAt
 }
@@ -95,6 +97,8 @@ type (
 	UpstreamState   = upstream.State
 	LeftoverState   = leftover.State
 	AttributeState  = attribute.State
+
+	SubscriptionState = subscription.State
 )
 
 // section returns the part of the state file that has the type T.

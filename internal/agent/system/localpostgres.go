@@ -66,6 +66,14 @@ func (l localPostgres) Connect(ctx context.Context) (Conn, error) {
 	return localConn{conn, l.Instance}, nil
 }
 
+func (l localPostgres) OpenSubscriber(ctx context.Context, database string) (Subscriber, error) {
+	conn, err := l.InDatabase(database).Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return conn, nil
+}
+
 func (l localPostgres) Launch(ctx context.Context) (Launched, error) {
 	server, err := l.Instance.Launch(ctx)
 	if err != nil {

@@ -37,6 +37,7 @@ type Postgres interface {
 	ChangeSetting(ctx context.Context, name, value string) error
 	ConfiguredSlots(ctx context.Context) (logical.State, error) // see logical.ReadFiles
 	Connect(ctx context.Context) (Conn, error)
+	OpenSubscriber(ctx context.Context, database string) (Subscriber, error) // "" for the usual database
 	OpenRestorer(ctx context.Context) (Restorer, error)
 	WithSetting(name, value string) Postgres
 	WALSenders(ctx context.Context) ([]query.WALSender, error)
@@ -231,6 +232,14 @@ type Conn interface {
 	SwitchSegment(ctx context.Context) error
 	SwitchSegmentIfSynchronous(ctx context.Context) error
 	CommitsWaitFrom(ctx context.Context) (wal.LSN, error)
+}
+
+// Subscriber is a connection that reads and changes subscriptions. query.Conn documents each method.
+type Subscriber interface {
+	Close()
+	LimitWaits(ctx context.Context, limit time.Duration) error
+	MakeWait(ctx context.Context, s query.Subscription) error
+	Subscriptions(ctx context.Context) ([]query.Subscription, error)
 }
 
 // Launched is a server that was started and is not waited for, see pg.Launched.

@@ -50,8 +50,8 @@ func (j *checker) commitDefaults() {
 	}
 }
 
-// subscriptions warns of the subscriptions whose commits do not wait for a standby's flush, as is their default. They
-// confirm rows that only the primary has, and the publisher does not send those again.
+// subscriptions warns of the subscriptions whose commits do not wait for a standby's flush: by the administrator's
+// choice, or because the agent has failed to change them.
 func (j *checker) subscriptions() {
 	const check = "synchronous"
 	if !slices.ContainsFunc(j.DatabaseNodes(), func(node string) bool {
@@ -66,8 +66,7 @@ func (j *checker) subscriptions() {
 	for _, s := range all {
 		if risk := settings.Caution(CommitSetting, s.Commit); risk != "" {
 			j.Warn("subscription-commit", check, "",
-				fmt.Sprintf("subscription %q in database %q: %s, and the publisher does not send them again", s.Name,
-					s.Database, risk),
+				fmt.Sprintf("%s: %s, and the publisher does not send them again", s, risk),
 				expectedCommit, diagnosis.PsqlIn(j.Resource, j.Primary, s.Database, s.WaitSQL()))
 		}
 	}

@@ -26,6 +26,7 @@ type Status struct {
 	SynchronousStandbyNames string           // set on a standby too, without effect there
 	NoWALSenders            bool             // max_wal_senders is 0, so commits wait for no standby
 	Waiters                 []process.Waiter // its processes that wait for storage
+	MaySubscribe            bool             // false if it has no subscription
 
 	// Standby only. An LSN is nil if the server returns NULL.
 	Receive      *wal.LSN  // the last LSN received; only a segment boundary after a restart
@@ -118,7 +119,8 @@ SELECT role.standby,
        pg_catalog.current_setting('max_wal_senders') = '0',
        ` + applyDelaySQL + `,
        CASE WHEN NOT role.standby THEN pg_catalog.pg_current_wal_flush_lsn() END,
-       CASE WHEN role.standby THEN ` + conflictSQL + ` END
+       CASE WHEN role.standby THEN ` + conflictSQL + ` END,
+       CASE WHEN NOT role.standby THEN ` + maySubscribeSQL + ` END
 FROM role LEFT JOIN ` + connectedReceiverSQL + ` ON role.standby;
 SELECT application_name, state, sync_state, sent_lsn, write_lsn, flush_lsn, replay_lsn
 FROM (SELECT w.*, a.application_name FROM pg_catalog.pg_stat_get_wal_senders() w,
@@ -188,7 +190,7 @@ func (s *Status) readPrimarySide(r Row) (err error) {
 	if s.Current, err = currentPosition(r); err != nil {
 		return err
 	}
-	s.Waiters = readWaiters(r.Text(11))
+	s.Waiters, s.MaySubscribe = readWaiters(r.Text(11)), r.Bool(16)
 	flush, err := r.LSN(14)
 	s.Flush = orZero(flush)
 	return err

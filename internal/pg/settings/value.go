@@ -43,6 +43,9 @@ func plainBool(value string) string {
 	return value
 }
 
+// IsOff reports whether PostgreSQL reads a value as off.
+func IsOff(value string) bool { return plainBool(strings.ToLower(value)) == "off" }
+
 // AtLeast reports whether PostgreSQL reads the value of an integer setting without a unit as least or more. It may be
 // octal, hexadecimal or a fraction (parse_int in guc.c).
 func AtLeast(value string, least int) bool {

@@ -2,10 +2,12 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/pg/logical"
 	"pgsqlms/test/sim/machine"
 )
@@ -37,6 +39,11 @@ func (i *instance) ConfiguredSlots(ctx context.Context) (logical.State, error) {
 
 // PrimarySlots is never needed, because no node has a logical slot.
 func (*instance) PrimarySlots(context.Context) (logical.State, error) { return logical.State{}, nil }
+
+// OpenSubscriber is never needed, because no node has a subscription.
+func (*instance) OpenSubscriber(context.Context, string) (system.Subscriber, error) {
+	return nil, errors.ErrUnsupported
+}
 
 // LastFlushed returns the end of a node's flushed WAL, for Decodes and Holds.
 func (c *Cluster) LastFlushed(m *machine.Node) *Commit {
