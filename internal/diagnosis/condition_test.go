@@ -452,6 +452,7 @@ var examples = map[diagnosis.Code]func(*cluster){
 	diagnosis.SlotLeftBehind:    func(f *cluster) { f.hasSlots("n3", query.Slot{Name: "cdc", Logical: true}) },
 	"logical-failover-unused":   func(f *cluster) { f.Resource.Params["logical_failover"] = "true" },
 	"slots-refused":             func(f *cluster) { f.Resource.Params["slots"] = "true" },
+	diagnosis.CommitLowered:     func(f *cluster) { f.CIB.Properties[crm.PropertyName("pgsqld")] += " lowered=off" },
 	diagnosis.ListFixed: func(f *cluster) {
 		f.Resource.Params["sync"], f.Resource.Params["start_opts"] = "strict", "-c synchronous_standby_names=n1"
 	},

@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/diagnosis"
-	"pgsqlms/internal/operator/check"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
@@ -17,7 +16,7 @@ import (
 
 func TestCommitsOutsideTheGuarantee(t *testing.T) {
 	f := healthy(t)
-	c := survey.Checkup{Checkup: query.Checkup{Settings: map[string]string{check.CommitSetting: "remote_write"},
+	c := survey.Checkup{Checkup: query.Checkup{Settings: map[string]string{query.CommitSetting: "remote_write"},
 		CommitDefaults: []query.SessionDefault{
 			{Role: "app", Value: "FALSE"}, {Database: "shop", Value: "local"}, {Role: "bank", Value: "remote_apply"},
 		}}}
@@ -25,7 +24,7 @@ func TestCommitsOutsideTheGuarantee(t *testing.T) {
 	assert.Empty(t, f.checked("commit-default"), "an asynchronous cluster promises nothing")
 
 	f.Resource.Params[metadata.Sync] = metadata.SyncPrefer
-	assert.Len(t, f.checked("setting-"+check.CommitSetting), 2)
+	assert.Len(t, f.checked("setting-"+query.CommitSetting), 2)
 	found := f.checked("commit-default")
 	require.Len(t, found, 2)
 	assert.Contains(t, found[0].ToDo, "alter role app reset synchronous_commit")

@@ -8,6 +8,8 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/parameters"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/secret"
 	"pgsqlms/internal/shell"
 	"pgsqlms/internal/survey"
@@ -39,9 +41,31 @@ var listConditions = []Condition{
 			}
 			return nil
 		}},
+	{Code: CommitLowered, Check: "synchronous", Level: LevelError, Shown: InStatus | InCheck,
+		Find: func(d *Diagnosis) []Case {
+			risk := settings.Caution(query.CommitSetting, d.Record.Lowered)
+			return ReportOn(d.Record.Node, ReportIf(risk != "", risk, ExpectedCommit, CommitToDo(d.Resource)))
+		}},
 	{Code: "too-few-for-quorum", Check: "synchronous", Level: LevelWarning, Shown: InCheck, Find: tooFewForQuorum},
 	{Code: BadSyncStandbys, Check: "synchronous", Level: LevelWarning, Shown: InStatus | InCheck,
 		Find: syncStandbysProblem},
+}
+
+// CommitLowered is the code of a primary whose commits are meant to be synchronous, and do not wait for a standby.
+const CommitLowered Code = "commit-lowered"
+
+// ExpectedCommit names the values of synchronous_commit that keep the guarantee.
+const ExpectedCommit = "on or remote_apply: only such commits are safe on a standby"
+
+// CommitToDo returns the two remedies for a server whose synchronous_commit is lower.
+func CommitToDo(r crm.Resource) string {
+	return "pgsqlms config set " + query.CommitSetting + "=on; or " + AsynchronousToDo(r)
+}
+
+// AsynchronousToDo returns the second of them.
+func AsynchronousToDo(r crm.Resource) string {
+	return "make replication asynchronous: " + SetParameter(r, metadata.Sync, "false") +
+		", and empty synchronous_standby_names on each node"
 }
 
 // BadSyncStandbys is the code of a parameter sync_standbys that is invalid or has no effect.

@@ -148,7 +148,8 @@ func decide(q Question) Outcome {
 	leaderHasEnough := !c.guarded || len(outcome.Ahead) == 0
 	if len(outcome.Awaits) == 0 && leaderHasEnough {
 		// A vote without a history may come from other WAL than it seems to, so it proves nothing.
-		outcome.Winner, outcome.Settled = leader.Node, c.guarded && len(outcome.WithoutHistory) == 0
+		outcome.Winner = leader.Node
+		outcome.Settled = c.guarded && len(outcome.WithoutHistory) == 0 && q.Record.Lowered == ""
 	}
 	return outcome
 }

@@ -58,7 +58,7 @@ func (r Record) Keep(have, want Rule, since wal.LSN, flushed map[string]wal.LSN)
 	//
 	// This step does not depend on want. Otherwise a primary would stay on record as alone for as long as one standby
 	// after the other joins and changes the wanted rule.
-	if r.hasRuleFor(have) && since != 0 && have.countFlushed(since, flushed) >= have.Need {
+	if r.hasRuleFor(have) && have.HasFlushed(since, flushed) {
 		kept.Sync = []Rule{have}
 	}
 

@@ -55,6 +55,11 @@ type Record struct {
 	// depends on it.
 	AloneSince uint64
 
+	// Lowered is the primary's synchronous_commit if that is below on, and stays until the standbys have the commits of
+	// that time. Such commits follow no rule, so an election is held as usual but proves nothing. An older agent drops
+	// it.
+	Lowered string
+
 	// Past are the latest promotions, the latest first. They never decide who wins an election.
 	Past []Promotion
 }
@@ -96,7 +101,7 @@ func (r *Record) Promoting(winner Vote, rule Rule) Record {
 func (r *Record) Promoted(node string, history wal.History, rule Rule) Record {
 	ended := Record{Serial: 1, Node: node, History: history.Latest(MaxAncestors), Sync: []Rule{rule.withPrimary(node)}}
 	if r != nil {
-		ended.Serial, ended.Majority = r.Serial+1, r.Majority
+		ended.Serial, ended.Majority, ended.Lowered = r.Serial+1, r.Majority, r.Lowered
 		// Earlier rules stay until Update or Keep finds them obsolete. Example: n1 needed 1 of n2, n3, and only n2 has
 		// confirmed its last commit. n2 is promoted, needs 1 of n3, and is lost before n3 has caught up. The vote of n3
 		// settles the new rule, but n3 lacks the commit.
@@ -137,7 +142,7 @@ func (r Record) Update(rule Rule, since wal.LSN, flushed map[string]wal.LSN) (Re
 		updated.keepUncovered(r.Sync)
 		return updated, true
 	}
-	if len(r.Sync) == 1 || since == 0 || rule.countFlushed(since, flushed) < rule.Need {
+	if len(r.Sync) == 1 || !rule.HasFlushed(since, flushed) {
 		return r, false
 	}
 	// Every commit under an older rule lies before since. As many standbys as the current rule needs have flushed that
@@ -147,8 +152,8 @@ func (r Record) Update(rule Rule, since wal.LSN, flushed map[string]wal.LSN) (Re
 	return updated, true
 }
 
-// countFlushed returns how many of the rule's standbys have flushed up to lsn.
-func (r Rule) countFlushed(lsn wal.LSN, flushed map[string]wal.LSN) int {
+// HasFlushed reports whether as many standbys as the rule needs have flushed up to lsn. Zero is an unknown LSN.
+func (r Rule) HasFlushed(lsn wal.LSN, flushed map[string]wal.LSN) bool {
 	count := 0
 	for _, name := range r.Of {
 		for application, at := range flushed {
@@ -158,7 +163,7 @@ func (r Rule) countFlushed(lsn wal.LSN, flushed map[string]wal.LSN) int {
 			}
 		}
 	}
-	return count
+	return lsn != 0 && count >= r.Need
 }
 
 // keepUncovered appends each of the older rules, newest first, that no newer rule covers. Promoted and Update have
@@ -227,6 +232,9 @@ func (r Record) String() string {
 	if r.AloneSince != 0 {
 		fmt.Fprintf(&b, " alone=%d", r.AloneSince)
 	}
+	if r.Lowered != "" {
+		b.WriteString(" lowered=" + escape(r.Lowered))
+	}
 	if past := pastText(r.Past); past != "" {
 		b.WriteString(" past=" + past)
 	}
@@ -255,6 +263,9 @@ func ParseRecord(text string) (Record, error) {
 	}
 	record.System, record.Reserved = fields.system(), fields.timeline("reserved", false)
 	record.AloneSince, record.Majority = fields.number("alone", false), fields.number("majority", false)
+	if lowered, found := fields.text("lowered", false); found {
+		record.Lowered = fields.name(lowered)
+	}
 	if past, found := fields.text("past", false); found {
 		record.Past = readPast(past)
 	}

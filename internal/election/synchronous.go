@@ -54,10 +54,12 @@ func (r *Record) Forecast(guard bool, standbys, outsiders []string) Forecast {
 	switch {
 	case !guard || !r.Synchronous():
 		return WouldGuess
+	case !r.SettledBy(slices.Concat(standbys, outsiders)):
+		return WouldWait
+	case r.Lowered != "":
+		return WouldGuess
 	case r.SettledBy(standbys):
 		return WouldProve
-	case r.SettledBy(slices.Concat(standbys, outsiders)):
-		return WouldFetch
 	}
-	return WouldWait
+	return WouldFetch
 }

@@ -28,7 +28,7 @@ func (f *forecaster) safety() Safety {
 	} else if asked && err != nil {
 		f.Unknown = append(f.Unknown, unread+", because the settings could not be read: "+console.FirstLine(err))
 	}
-	switch caution := settings.Caution(setting, configuration.Settings[setting].Value); {
+	switch caution := settings.Caution(setting, cmp.Or(f.d.Record.Lowered, configuration.Settings[setting].Value)); {
 	case !f.d.CIB.Fencing():
 		f.Notes = append(f.Notes, "fencing is off: if "+f.d.Primary+" is only cut off, there are two primaries")
 		return AtRisk

@@ -56,6 +56,33 @@ func TestRealAConfigurationWithoutAlterSystemIsRefused(t *testing.T) {
 	}
 }
 
+func TestRealALoweredCommitSettingIsRefusedUnlessReplicationIsAsynchronous(t *testing.T) {
+	i := newInstance(t)
+	i.append(texts{local.ConfigName: "synchronous_commit = remote_write\n"})
+	i.Ctl("start")
+	assert.True(t, i.lookedAt(InitOptions{Sync: "prefer"}).Refused())
+	assert.False(t, i.lookedAt(InitOptions{}).Refused())
+	i.askAs(&i.joinPlanner)
+	assert.False(t, i.Refused())
+
+	i.append(texts{local.ConfigName: "synchronous_standby_names = 'own'\n"})
+	i.Ctl("restart")
+	assert.True(t, i.lookedAt(InitOptions{}).Refused())
+	i.askAs(&i.joinPlanner)
+	assert.True(t, i.Refused())
+	i.Checks = nil
+	require.NoError(t, i.checkOwnCommit(t.Context()))
+	assert.True(t, i.Refused())
+
+	i.append(texts{local.ConfigName: "synchronous_commit = on\n"})
+	i.Ctl("restart")
+	i.askAs(&i.joinPlanner)
+	assert.False(t, i.Refused())
+	i.append(texts{local.ConfigName: "synchronous_commit = False\n"})
+	i.askAs(&i.joinPlanner)
+	assert.True(t, i.Refused(), "a clone would start with the files")
+}
+
 func TestRealInitKeepsTheSettingsOfARestoredBackup(t *testing.T) {
 	i := newInstance(t)
 	i.Layout.User.Home = i.Root

@@ -61,6 +61,7 @@ func (p *initPlanner) lookAtInstance(ctx context.Context) (err error) {
 			return err
 		}
 		p.describeExisting(ctx)
+		p.checkCommit()
 		err = p.checkAlterSystem(ctx)
 	}
 	if err != nil || p.Refused() {

@@ -147,7 +147,7 @@ func (p *joinPlanner) takeInStandby(ctx context.Context) error {
 		return err
 	}
 	p.hba().CheckRuleOrder(plan.Edited{Files: p.Disk(), Edits: edits}, false)
-	return p.Run(ctx, p.checkAlterSystem, p.prepareNode, p.Host().TakeFromService)
+	return p.Run(ctx, p.checkAlterSystem, p.checkOwnCommit, p.prepareNode, p.Host().TakeFromService)
 }
 
 // lackingSettings returns what a standby with a configuration of its own lacks to follow the primary, and to replace

@@ -15,6 +15,7 @@ import (
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/hostlist"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/setup/hba"
 	"pgsqlms/internal/setup/plan"
@@ -44,6 +45,7 @@ func defaultValues(major int) Values {
 		"listen_addresses": "localhost", "wal_level": "replica", "hot_standby": "on", "max_wal_senders": "10",
 		"max_replication_slots": "10", "wal_log_hints": "off", "wal_retrieve_retry_interval": "5000",
 		"recovery_target_timeline": "latest", "logging_collector": "off", "log_destination": "stderr",
+		query.CommitSetting: "on",
 		// before PostgreSQL 14, by the --auth-host that init gives to initdb
 		"synchronous_standby_names": "", encryptionSetting: hba.SCRAM,
 	}

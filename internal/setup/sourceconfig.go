@@ -60,6 +60,7 @@ func (c sourceConfig) load() (conftext.Configuration, error) {
 func (p *joinPlanner) checkSourceConfig(context.Context) error {
 	s := &p.source
 	if s.config.files == nil {
+		p.checkSourceCommit("")
 		p.Checks.Warn(checkConfiguration, "", "only the regular files in the data directory of "+s.node+
 			" are copied, and nothing is compared: "+console.FirstLine(s.config.unread),
 			"the right to read its configuration files", p.connectionToDo(s.config.unread))
@@ -101,6 +102,7 @@ func (p *joinPlanner) checkSourceContents(loaded conftext.Configuration) {
 		inFile != "" && !allowed.Is(inFile) {
 		p.reportAlterSystem(p.Checks.Fail, s.node)
 	}
+	p.checkSourceCommit(loaded.Settings[query.CommitSetting].Value)
 	if pending := slices.DeleteFunc(slices.Sorted(maps.Keys(all)),
 		func(name string) bool { return !all[name].Pending }); len(pending) > 0 {
 		p.Checks.Warn(checkConfiguration, "",

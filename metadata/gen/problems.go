@@ -48,6 +48,8 @@ var codes = []problem{
 		"Wait"},
 	{"cib-unknown", "The live CIB could not be read",
 		"Check `cibadmin --query`"},
+	{"commit-lowered", "The primary's `synchronous_commit` is below `on`, so a failover can lose acknowledged commits",
+		"Set it to `on`. The problem ends when the standbys have the commits of that time"},
 	{"commits-at-risk", "A diverged node may hold acknowledged commits that the primary lacks",
 		"[Save its rows](troubleshooting.md#a-diverged-node-may-hold-acknowledged-commits) before you rejoin it"},
 	{"commits-hang", "Commits hang, because too few synchronous standbys are connected, or the connected ones do not " +

@@ -37,6 +37,11 @@ type State struct {
 
 	ForeignSeen int `json:"outsideSeen,omitempty"` // consecutive monitors that found a foreign primary
 
+	// CommitRaisedAt is an LSN that was reached after synchronous_commit was raised again, or zero. CommitReadAt is
+	// when that setting was last read from the files.
+	CommitRaisedAt wal.LSN   `json:"commitRaised,omitempty"`
+	CommitReadAt   time.Time `json:"commitRead,omitzero"`
+
 	// When a primary could not read its system identifier for the record.
 	SystemUnreadAt time.Time `json:"systemUnread,omitzero"`
 

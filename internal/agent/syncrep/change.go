@@ -52,10 +52,10 @@ func (sy *Keeper) keepList(
 	flushedLSNs := flushed(status.Standbys, history.Parent().End)
 	flushedLSNs[self] = status.Current.LSN // the rule of a primary that is alone names the primary itself
 	record, rulesChanged := record.Keep(have, change.Want, sy.inForceSince(ctx, record, have), flushedLSNs)
-	identified := sy.Records.Identify(ctx, &record)
+	annotated := sy.Records.Annotate(ctx, &record, status, flushedLSNs)
 	majorityChanged := sy.keepMajority(ctx, &record, status)
 	contentChanged := begins || rulesChanged
-	labelsChanged := identified || majorityChanged
+	labelsChanged := annotated || majorityChanged
 	lacksRevision := record.Revision == 0 // with a managed list every record has one, but an older agent drops it
 	change.record, change.RecordOutdated = record, contentChanged || labelsChanged || lacksRevision
 

@@ -37,12 +37,12 @@ func (sy *Keeper) KeepRecord(ctx context.Context, self string, status query.Stat
 	if err != nil {
 		return fmt.Errorf("synchronous_standby_names: %w", err)
 	}
-	lastSeen := sy.Records.LastSeen()
+	lastSeen, flushedLSNs := sy.Records.LastSeen(), flushed(status.Standbys, history.Parent().End)
 	wanted, changed := present.Promoted(self, history, rule), true
 	if present.Describes(self, history) && len(present.Next) == 0 {
-		wanted, changed = present.Update(rule, lastSeen.RuleInForceAt, flushed(status.Standbys, history.Parent().End))
+		wanted, changed = present.Update(rule, lastSeen.RuleInForceAt, flushedLSNs)
 	}
-	if identified := sy.Records.Identify(ctx, &wanted); !changed && !identified {
+	if annotated := sy.Records.Annotate(ctx, &wanted, status, flushedLSNs); !changed && !annotated {
 		// An earlier monitor has recorded the rule. The older rules go once the standbys have flushed this far.
 		if lastSeen.RuleInForceAt == 0 {
 			sy.Records.SetRuleInForceAt(status.Current.LSN)

@@ -10,6 +10,7 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/assembly"
+	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
@@ -60,4 +61,28 @@ func TestARecordThatMayBeWrittenIsTheOneToKeep(t *testing.T) {
 	cluster.Failing, cluster.Record = nil, present
 	require.NoError(t, a.List.KeepRecord(t.Context(), "b", status, h))
 	assert.Equal(t, wanted, cluster.Record)
+}
+
+func TestTheRecordShowsALoweredCommitSettingUntilAStandbyHasItsCommits(t *testing.T) {
+	a, cluster := agenttest.New(nil)
+	a.Req.Request = agenttest.PromotedMonitor()
+	cluster.Record = "serial=1 timeline=1 node=b sync=b:1:c"
+	a.Remember(func(m *assembly.ActionState) { m.Nodes = []string{"b", "c"} })
+	monitor := func(list, commit string, current, flushed wal.LSN) string {
+		status := query.Status{
+			SynchronousStandbyNames: list, SynchronousCommit: commit, Current: wal.Position{Timeline: 1, LSN: current},
+			Standbys: []query.Standby{{ApplicationName: "c", State: "streaming", Sent: &flushed, Flush: &flushed}},
+		}
+		require.NoError(t, a.List.KeepRecord(t.Context(), "b", status, wal.History{Timeline: 1}))
+		record, err := election.ParseRecord(cluster.Record)
+		require.NoError(t, err)
+		return record.Lowered
+	}
+	assert.Empty(t, monitor("c", "remote_apply", 100, 100))
+	assert.Equal(t, "remote_write", monitor("c", "remote_write", 100, 100))
+	assert.Equal(t, "off", monitor("c", "off", 200, 100))
+	assert.Equal(t, "off", monitor("c", "on", 300, 100))
+	assert.Equal(t, "off", monitor("c", "on", 400, 299))
+	assert.Empty(t, monitor("c", "on", 500, 300))
+	assert.Empty(t, monitor("", "off", 600, 600), "asynchronous replication promises nothing")
 }

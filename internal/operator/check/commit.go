@@ -11,10 +11,6 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-const CommitSetting = "synchronous_commit"
-
-const expectedCommit = "on or remote_apply: only such commits are safe on a standby"
-
 // synchronousCheckup is like checkup, for a node whose commits are meant to be synchronous.
 func (j *checker) synchronousCheckup(node string) (c survey.Checkup, is bool) {
 	c, answered := j.checkup(node)
@@ -30,22 +26,24 @@ func (j *checker) commitDefaults() {
 		if !synchronous {
 			continue
 		}
-		value := c.Settings[CommitSetting]
-		if s, found := j.Snapshots(node)[node].Settings[CommitSetting]; found && !s.Unknown {
+		value := c.Settings[query.CommitSetting]
+		if s, found := j.Snapshots(node)[node].Settings[query.CommitSetting]; found && !s.Unknown {
 			// without the default of our own role
 			value = s.Value
 		}
-		if risk := settings.Caution(CommitSetting, value); risk != "" {
-			j.Warn("setting-"+CommitSetting, "settings", node, risk, expectedCommit, j.settingToDo(node, CommitSetting))
+		isReported := node == j.Record.Node && j.Has(diagnosis.CommitLowered)
+		if risk := settings.Caution(query.CommitSetting, value); risk != "" && !isReported {
+			j.Warn("setting-"+query.CommitSetting, "settings", node, risk, diagnosis.ExpectedCommit,
+				j.settingToDo(node, query.CommitSetting))
 		}
 		if _, ofPrimary := j.checkup(j.Primary); node == j.Primary || !ofPrimary {
 			defaults = c.CommitDefaults
 		}
 	}
 	for _, d := range defaults {
-		if risk := settings.Caution(CommitSetting, d.Value); risk != "" {
-			j.Warn("commit-default", "synchronous", "", whoseDefault(d)+": "+risk, expectedCommit,
-				"unless that is intended, "+diagnosis.Psql(j.Resource, j.Primary, d.ResetSQL(CommitSetting)))
+		if risk := settings.Caution(query.CommitSetting, d.Value); risk != "" {
+			j.Warn("commit-default", "synchronous", "", whoseDefault(d)+": "+risk, diagnosis.ExpectedCommit,
+				"unless that is intended, "+diagnosis.Psql(j.Resource, j.Primary, d.ResetSQL(query.CommitSetting)))
 		}
 	}
 }
@@ -64,10 +62,10 @@ func (j *checker) subscriptions() {
 	j.unanswered("subscriptions-unasked", check, "whether the commits of subscriptions wait for a standby", err,
 		diagnosis.Psql(j.Resource, j.Node, "select subname, subsynccommit from pg_subscription"))
 	for _, s := range all {
-		if risk := settings.Caution(CommitSetting, s.Commit); risk != "" {
+		if risk := settings.Caution(query.CommitSetting, s.Commit); risk != "" {
 			j.Warn("subscription-commit", check, "",
 				fmt.Sprintf("%s: %s, and the publisher does not send them again", s, risk),
-				expectedCommit, diagnosis.PsqlIn(j.Resource, j.Primary, s.Database, s.WaitSQL()))
+				diagnosis.ExpectedCommit, diagnosis.PsqlIn(j.Resource, j.Primary, s.Database, s.WaitSQL()))
 		}
 	}
 }

@@ -102,7 +102,7 @@ func (c *Conn) Checkup(ctx context.Context) (Checkup, error) {
 	}
 	p, err := readCheckup(tables, asked, time.Now())
 	if err == nil {
-		p.CommitDefaults, err = c.sessionDefaults(ctx, "synchronous_commit")
+		p.CommitDefaults, err = c.sessionDefaults(ctx, CommitSetting)
 	}
 	return p, err
 }

@@ -27,6 +27,7 @@ type Status struct {
 	NoWALSenders            bool             // max_wal_senders is 0, so commits wait for no standby
 	Waiters                 []process.Waiter // its processes that wait for storage
 	MaySubscribe            bool             // false if it has no subscription
+	SynchronousCommit       string           // the server's; CommitHidden if this session does not show it
 
 	// Standby only. An LSN is nil if the server returns NULL.
 	Receive      *wal.LSN  // the last LSN received; only a segment boundary after a restart
@@ -120,7 +121,8 @@ SELECT role.standby,
        ` + applyDelaySQL + `,
        CASE WHEN NOT role.standby THEN pg_catalog.pg_current_wal_flush_lsn() END,
        CASE WHEN role.standby THEN ` + conflictSQL + ` END,
-       CASE WHEN NOT role.standby THEN ` + maySubscribeSQL + ` END
+       CASE WHEN NOT role.standby THEN ` + maySubscribeSQL + ` END,
+       CASE WHEN NOT role.standby THEN ` + serverCommitSQL + ` END
 FROM role LEFT JOIN ` + connectedReceiverSQL + ` ON role.standby;
 SELECT application_name, state, sync_state, sent_lsn, write_lsn, flush_lsn, replay_lsn
 FROM (SELECT w.*, a.application_name FROM pg_catalog.pg_stat_get_wal_senders() w,
@@ -190,7 +192,7 @@ func (s *Status) readPrimarySide(r Row) (err error) {
 	if s.Current, err = currentPosition(r); err != nil {
 		return err
 	}
-	s.Waiters, s.MaySubscribe = readWaiters(r.Text(11)), r.Bool(16)
+	s.Waiters, s.MaySubscribe, s.SynchronousCommit = readWaiters(r.Text(11)), r.Bool(16), r.Text(17)
 	flush, err := r.LSN(14)
 	s.Flush = orZero(flush)
 	return err

@@ -41,7 +41,8 @@ SELECT subname, datname, subsynccommit FROM pg_catalog.pg_subscription JOIN pg_c
 // LimitWaits makes the session's commits wait for no disk and no standby, and has the server cancel a statement that
 // runs or waits for longer than limit. The end of a context alone would leave the session in the queue of a lock.
 func (c *Conn) LimitWaits(ctx context.Context, limit time.Duration) error {
-	_, err := c.Query(ctx, fmt.Sprintf("SET synchronous_commit = off; SET statement_timeout = %d", limit.Milliseconds()))
+	_, err := c.Query(ctx,
+		fmt.Sprintf("SET synchronous_commit = off; SET statement_timeout = %d", limit.Milliseconds()))
 	return err
 }
 
