@@ -42,7 +42,7 @@ func TestParametersAreThoseOfPAF(t *testing.T) {
 		{"repair_in_place", "false", TypeBoolean, false},
 		{"slots", "false", TypeBoolean, false},
 		{"permanent_slots", "", TypeString, false},
-		{"logical_failover", "false", TypeBoolean, false},
+		{"logical_failover", "true", TypeBoolean, false},
 		{"pause_restore_command", "false", TypeBoolean, false},
 		{"settings", "", TypeString, false},
 		{"remote_primary", "", TypeString, false},

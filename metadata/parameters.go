@@ -314,16 +314,20 @@ var parameters = []Parameter{
 		},
 	},
 	{
-		Name: LogicalFailover, Type: TypeBoolean, Default: "false",
+		Name: LogicalFailover, Type: TypeBoolean, Default: "true",
 		Short: "Let the consumers of logical slots go on after a failover",
-		Long: "With `true`, the agent sets `synchronized_standby_slots` on each node with `ALTER SYSTEM`. A logical " +
-			"slot with `failover=true` then delivers only changes that are as safe as an acknowledged commit. If a " +
+		Long: "On each node that has a logical slot with `failover=true`, the agent sets " +
+			"`synchronized_standby_slots` with `ALTER SYSTEM`. Such a " +
+			"slot then delivers only changes that are as safe as an acknowledged commit. If a " +
 			"standby is lost and commits continue without it, the slot also continues to deliver changes. After a " +
 			"failover or switchover, the former primary drops each such slot that the new primary has too, so that " +
 			"PostgreSQL can copy the slot from the new primary.",
 		Limits: []string{
-			"The parameter needs PostgreSQL 17 or newer, and `slots=true`.",
-			"PostgreSQL copies slots to the standbys only with further settings. `pgsqlms check` names those settings.",
+			"The parameter has no effect before PostgreSQL 17, or with `slots=false`.",
+			"By default, a `synchronized_standby_slots` of your own stays. If you set the parameter to `true` " +
+				"yourself, the agent replaces that value, and does not wait for a logical slot to appear.",
+			"PostgreSQL copies slots to the standbys only with further settings. `init` makes them if `wal_level` is " +
+				"`logical`, and `pgsqlms check` names any that is missing.",
 		},
 	},
 	{

@@ -66,7 +66,7 @@ func (a *agent) promoteStandby(ctx context.Context) (ocf.ExitCode, error) {
 	if status.Closed == datadir.Inconsistent {
 		return reason.Refuse(a.refuseInconsistent(ctx))
 	}
-	a.Consumers.BeforePromotion(ctx)
+	a.Consumers.BeforePromotion(ctx, status)
 	a.KeptRows.DiscardSuperseded(ctx)
 
 	// Halt the WAL receiver, count the votes, write the record, and check that no WAL has arrived since.

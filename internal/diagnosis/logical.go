@@ -26,7 +26,7 @@ var logicalConditions = []Condition{
 	{Code: "logical-failover-unused", Check: LogicalCheck, Level: LevelWarning, Shown: InStatus | InCheck,
 		Find: func(d *Diagnosis) []Case {
 			why, todo := d.whyNoLogicalFailover()
-			return ReportIf(survey.Parameters(d.Resource).LogicalFailover && why != "",
+			return ReportIf(survey.Parameters(d.Resource).LogicalFailoverSet && why != "",
 				"the parameter "+metadata.LogicalFailover+" is true, and the agent does not keep "+
 					logical.Setting+": "+why,
 				"that setting kept by the agent: otherwise the consumers of logical slots may get ahead of the next "+
@@ -54,7 +54,8 @@ func (d *Diagnosis) whyNoLogicalFailover() (why, todo string) {
 	return "", ""
 }
 
-// KeepsStandbySlots reports whether the agent keeps synchronized_standby_slots.
+// KeepsStandbySlots reports whether the agent keeps synchronized_standby_slots, unless the administrator has set it on
+// a node.
 func (d *Diagnosis) KeepsStandbySlots() bool {
 	why, _ := d.whyNoLogicalFailover()
 	return survey.Parameters(d.Resource).LogicalFailover && why == ""

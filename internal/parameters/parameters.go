@@ -38,6 +38,7 @@ type Parameters struct {
 	Wrong          []Wrong
 
 	LogicalFailover     bool
+	LogicalFailoverSet  bool // it is true by the administrator's choice, and not by default
 	PauseRestoreCommand bool
 }
 
@@ -85,6 +86,7 @@ func Read(values func(name string) string) Parameters {
 	p.PermanentSlots = p.names(metadata.PermanentSlots, get(metadata.PermanentSlots), isPermanentSlot)
 	p.SyncOutsiders = p.names(metadata.SyncOutsiders, get(metadata.SyncOutsiders), isOutsider)
 	p.LogicalFailover = p.flag(metadata.LogicalFailover, get(metadata.LogicalFailover))
+	p.LogicalFailoverSet, _ = Boolean(values(metadata.LogicalFailover))
 	p.PauseRestoreCommand = p.flag(metadata.PauseRestoreCommand, get(metadata.PauseRestoreCommand))
 	return p
 }

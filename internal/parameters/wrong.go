@@ -42,7 +42,7 @@ var tuning = map[string]struct{ expected, meanwhile string }{
 	metadata.SyncOutsiders: {"application names without quotes, separated by commas", "only the valid names count"},
 	metadata.Slots:         {"true or false", "the agent neither makes nor advances replication slots"},
 
-	metadata.LogicalFailover: {"true or false", "synchronized_standby_slots stays as it is, also if a standby is lost"},
+	metadata.LogicalFailover: {"true or false", "it counts as not set"},
 
 	metadata.PauseRestoreCommand: {"true or false", "a change of the primary waits for restore_command"},
 }

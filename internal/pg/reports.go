@@ -41,8 +41,10 @@ func (i *Instance) ConfiguredStatus(ctx context.Context) (query.Status, error) {
 	if err != nil {
 		return query.Status{}, fmt.Errorf("recovery_min_apply_delay: %w", err)
 	}
+	major, _ := i.Version() // postgres has just read the same file
 	return query.Status{
-		InRecovery: true, SynchronousStandbyNames: found["synchronous_standby_names"],
+		MayCopySlots: major >= query.SlotSyncMajor,
+		InRecovery:   true, SynchronousStandbyNames: found["synchronous_standby_names"],
 		NoWALSenders: found["max_wal_senders"] == "0",
 		ApplyDelay:   time.Duration(delay) * time.Millisecond, Route: conninfo.RouteOf(found["primary_conninfo"]),
 	}, nil

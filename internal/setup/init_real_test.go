@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/logical"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/setup/hba"
@@ -88,6 +89,9 @@ func TestRealInitKeepsTheSettingsOfARestoredBackup(t *testing.T) {
 	i.Layout.User.Home = i.Root
 	_, err := settings.Apply(t.Context(), i.Layout.Config, settings.List{"archive_command": "true"})
 	require.NoError(t, err)
+	list := logical.Setting + " = 'a'\n"
+	assert.Equal(t, list, logical.WithoutAgentsValue(list))
+	assert.NotContains(t, logical.WithoutAgentsValue(list+logical.Note+" = 'a'\n"), logical.Setting)
 
 	p := i.lookedAt(InitOptions{})
 	require.NoError(t, p.prepareInstance(t.Context()))

@@ -14,6 +14,7 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/logical"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/pg/volumes"
@@ -192,10 +193,11 @@ func (p *initPlanner) prepareInstance(ctx context.Context) error {
 
 // notesEdit returns the edit that removes another cluster's notes, as a restored backup has them. The agent would
 // otherwise delete the settings that they list, such as archive_command, because the new resource does not have those.
+// That cluster's list of standby slots goes, too.
 func (p *initPlanner) notesEdit() plan.Edit {
 	e := p.ResetEdit("pgsqlms.*")
 	e.Text = "keep the settings of an earlier cluster's pgsqlms config, as if ALTER SYSTEM had made them"
-	e.Change = func(old string) (string, error) { return settings.WithoutNotes(old), nil }
+	e.Change = func(old string) (string, error) { return settings.WithoutNotes(logical.WithoutAgentsValue(old)), nil }
 	return e
 }
 

@@ -34,6 +34,21 @@ func changes(have Values, n needs) Values {
 	return found
 }
 
+func TestLogicalSlotsAreCopiedIfTheVersionAndWALLevelAllowIt(t *testing.T) {
+	for _, c := range []struct {
+		major   int
+		level   string
+		logical bool
+		want    string
+	}{{17, "logical", true, "on"}, {17, "logical", false, ""}, {17, "replica", true, ""}, {16, "logical", true, ""}} {
+		have := defaultValues(c.major)
+		have["wal_level"] = c.level
+		found := changes(have, needs{logical: c.logical})
+		assert.Equal(t, c.want, found["sync_replication_slots"], c)
+		assert.Equal(t, c.want, found["hot_standby_feedback"], c)
+	}
+}
+
 func TestOnlyMissingSettingsAreWritten(t *testing.T) {
 	n := needs{nodes: 3, checksums: true, slotLimit: slotLimit(100 << 30)}
 	assert.Equal(t, Values{"listen_addresses": "*", "wal_retrieve_retry_interval": "200ms", "wal_keep_size": "1GB",

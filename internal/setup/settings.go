@@ -54,6 +54,9 @@ func defaultValues(major int) Values {
 	} else {
 		v["wal_keep_size"], v["max_slot_wal_keep_size"] = "0", "-1"
 	}
+	if major >= query.SlotSyncMajor {
+		v["sync_replication_slots"], v["hot_standby_feedback"] = "off", "off"
+	}
 	return v
 }
 
@@ -67,6 +70,7 @@ type needs struct {
 	nodes     int
 	checksums bool   // data checksums are or will be on
 	slotLimit uint64 // in bytes; zero without slots
+	logical   bool   // the standbys are to copy logical slots
 	logFile   string // where the distribution's service has the server's output written; empty if nowhere
 	scram     bool   // clients get rules with that method
 	again     bool   // an earlier run has written its settings
@@ -83,6 +87,7 @@ func (p *Planner) needs(params map[string]string, checksums bool) (needs, error)
 	if !ParametersOf(params).Slots {
 		return n, nil
 	}
+	n.logical = ParametersOf(params).LogicalFailover
 	free, err := p.freeSpace(filepath.Join(p.Layout.DataDir, "pg_wal"))
 	n.slotLimit = slotLimit(free)
 	return n, err
@@ -131,6 +136,10 @@ func missingSettings(have Values, n needs) []conftext.Setting {
 	set(n.slotLimit > 0 && have["max_slot_wal_keep_size"] == "-1", "max_slot_wal_keep_size",
 		fmt.Sprintf("%dMB", n.slotLimit>>20),
 		"the most WAL that is kept for a standby that is away")
+	for _, name := range []string{"sync_replication_slots", "hot_standby_feedback"} {
+		set(n.logical && have["wal_level"] == "logical" && have[name] != "on", name, "on",
+			"the standbys copy logical slots with failover=true")
+	}
 	if n.logFile != "" && have["logging_collector"] == "off" && have["log_destination"] == "stderr" {
 		missing = append(missing, logSettings(n.logFile)...)
 	}
@@ -160,6 +169,7 @@ func (p *Planner) conninfo(address string, earlier pg.Conninfo) conftext.Setting
 		"keepalives_idle": "10",
 	}
 	maps.Copy(all, earlier.Shared())
+	p.addDatabase(all)
 	if p.requireTLS {
 		all["sslmode"] = "require"
 	}
@@ -167,6 +177,13 @@ func (p *Planner) conninfo(address string, earlier pg.Conninfo) conftext.Setting
 		all = hostlist.With(all, hostlist.OfNodes(p.CIB.NodeNames, p.Node), p.Layout.Major)
 	}
 	return hostlist.Setting(all)
+}
+
+// addDatabase completes a primary_conninfo for the copying of logical slots. The WAL receiver ignores the database.
+func (p *Planner) addDatabase(all libpq.Values) {
+	if p.Layout.Major >= query.SlotSyncMajor && all["dbname"] == "" && all["service"] == "" {
+		all["dbname"] = conninfo.Database
+	}
 }
 
 // blockConninfo returns the value of primary_conninfo in the block; empty if it has none.
@@ -177,8 +194,10 @@ func (p *Planner) blockConninfo() string {
 }
 
 // hostsEdit returns the edit that brings the block's primary_conninfo up to date with the nodes: its list of them, and
-// this node's name. Its other keywords stay, and the order that the agent has given the list. So does a line outside
-// the block, which is the administrator's. restored are the lines of a block that an earlier step restores.
+// this node's name. It adds a missing database. The other keywords stay, and the order that the agent has given the
+// list. So does a line outside the block, which is the administrator's.
+//
+// restored are the lines of a block that an earlier step restores.
 func (p *Planner) hostsEdit(restored ...string) plan.Edit {
 	var own libpq.Values
 	if value := cmp.Or(conftext.ValueIn(restored, ConninfoSetting), p.blockConninfo()); value != "" {
@@ -187,6 +206,7 @@ func (p *Planner) hostsEdit(restored ...string) plan.Edit {
 	wanted, nodes := maps.Clone(own), hostlist.OfNodes(p.CIB.NodeNames, p.Node)
 	if own != nil {
 		wanted["application_name"] = p.Node
+		p.addDatabase(wanted)
 	}
 	list := hostlist.List{Hosts: strings.Split(conninfo.New(own).Host(), ",")}
 	if !list.Has(nodes) &&

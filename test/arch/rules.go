@@ -33,6 +33,7 @@ var mayImport = map[string][]string{
 		"internal/wal", "internal/command", "internal/recordfile", "metadata",
 	},
 	"internal/setup": {
+		"internal/pg/logical",
 		"internal/diagnosis", "internal/parameters", "internal/recordfile", "internal/crm", "internal/ocf",
 		"internal/election", "internal/pg", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/hostlist",
 		"internal/pg/rejoin", "internal/pg/safefile", "internal/pg/settings", "internal/pg/volumes", "internal/survey",
@@ -107,7 +108,7 @@ var mayImport = map[string][]string{
 		"internal/pg/serverlog", "internal/pg/limits", "internal/pg/shellwords", "internal/pg/textparse",
 		"internal/libpq", "internal/command", "internal/wal", "internal/pattern",
 	},
-	"internal/pg/logical": {"internal/pg"},
+	"internal/pg/logical": {"internal/pg", "internal/pg/conftext", "internal/pg/settings", "internal/command"},
 	"internal/pg/rejoin": {
 		"internal/pg", "internal/pg/conninfo", "internal/pg/safefile", "internal/pg/serverlog",
 		"internal/pg/shellwords", "internal/command", "internal/pattern", "internal/pg/volumes", "internal/pg/walfile",

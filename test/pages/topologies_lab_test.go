@@ -74,11 +74,7 @@ func TestTopologiesOnHosts(t *testing.T) {
 		r.sqlOn("n1", "insert into orders values (4711)")
 		h.answers("n4", "table orders", "4711")
 	})
-	r.part("logical way back", func() {
-		h.revert(logicalReplication)
-		assert.Empty(r.t, r.sqlOn("n1", "show synchronized_standby_slots"))
-		r.sqlOn("n4", "drop subscription orders")
-	})
+	r.part("drop the subscription", func() { r.sqlOn("n4", "drop subscription orders") })
 }
 
 // The quick start's cluster shrinks to two instances, with each kind of third vote, and with none.

@@ -25,8 +25,8 @@ type ConsumersState struct {
 	ConsumersManaged server.ManagedValue `json:"consumersManaged,omitzero"` // the value that the agent has set
 }
 
-// ConsumerKeeper lets the consumers of logical slots go on after a change of the primary (logical_failover=true). It
-// owns the setting synchronized_standby_slots, and drops a former primary's logical slots that are in the way of their
+// ConsumerKeeper lets the consumers of logical slots go on after a change of the primary (logical_failover). It
+// keeps the setting synchronized_standby_slots, and drops a former primary's logical slots that are in the way of their
 // copies. None of its failures fails an action.
 //
 // A consumer gets WAL only when that is as safe as an acknowledged commit. If commits wait for k of some standbys, the
@@ -48,10 +48,21 @@ type consumerSession struct {
 	found  logical.State
 }
 
-// run does a task, if the parameters ask for it and PostgreSQL can copy slots.
-func (k *ConsumerKeeper) run(ctx context.Context, task func(context.Context, *consumerSession) error) {
-	if !k.Conf.LogicalFailover || !k.Conf.Slots {
-		return
+// mayHaveConsumers reports whether logical_failover applies to an instance, as far as its status tells.
+func mayHaveConsumers(conf *action.Config, status query.Status) bool {
+	return conf.Slots && (conf.LogicalFailoverSet || conf.LogicalFailover && status.MayCopySlots)
+}
+
+// run does a task, if PostgreSQL can copy slots. If the parameters do not ask for that, it only takes the agent's value
+// of the setting back, since nothing would keep that up to date.
+func (k *ConsumerKeeper) run(
+	ctx context.Context, status query.Status, task func(context.Context, *consumerSession) error,
+) {
+	if !mayHaveConsumers(k.Conf, status) {
+		if !status.MayCopySlots {
+			return
+		}
+		task = func(ctx context.Context, s *consumerSession) error { return s.release(ctx) }
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
 	defer cancel()
@@ -105,11 +116,25 @@ func (k *ConsumerKeeper) otherNodes(ctx context.Context, self string) (others []
 // pacemakerShare is the most that one query to Pacemaker gets of a task's remaining time.
 const pacemakerShare = 0.6
 
-// await sets the slots for which consumers wait, unless the administrator has set them in a place that the agent must
-// not fight.
+// isNeeded reports whether consumers are to wait for standbys. By default, the setting stays empty unless a slot needs
+// it: before 17.7, it fails parallel queries while a slot that it names is missing.
+func (s *consumerSession) isNeeded() bool {
+	return s.Conf.LogicalFailoverSet || s.found.HasFailoverSlot() && !s.found.NoLimit
+}
+
+// release empties the setting, if its value is the agent's.
+func (s *consumerSession) release(ctx context.Context) error {
+	if s.found.IsAdministrators() {
+		return nil
+	}
+	return s.await(ctx, nil)
+}
+
+// await sets the slots for which consumers wait, unless the setting is the administrator's.
 func (s *consumerSession) await(ctx context.Context, slots []string) error {
 	forAll, _ := settings.Parse(s.Conf.Settings) // a value that cannot be parsed sets nothing
-	if _, set := forAll[logical.Setting]; set || s.found.Fixed {
+	_, isForAll := forAll[logical.Setting]
+	if isForAll || s.found.Fixed || s.found.IsAdministrators() && !s.Conf.LogicalFailoverSet {
 		return nil
 	}
 	last := state.Field(s.State, func(st *ConsumersState) *server.ManagedValue { return &st.ConsumersManaged })
@@ -123,11 +148,29 @@ func (s *consumerSession) await(ctx context.Context, slots []string) error {
 	}
 	value := settingOf(slots)
 	if value == s.found.Setting {
-		return nil
+		return s.note(ctx, value)
+	}
+	// The note comes first, or the value of a killed action would pass for the administrator's.
+	if !s.Conf.LogicalFailoverSet {
+		if err := s.note(ctx, s.found.Setting, value); err != nil {
+			return err
+		}
 	}
 	s.Log.Infof("%s is set to '%s'", logical.Setting, value)
-	if s.conn == nil {
-		return setting.Change(ctx, s.DB, value)
+	return setting.Change(ctx, s.changer(), value)
+}
+
+// note marks values of the setting as the agent's.
+func (s *consumerSession) note(ctx context.Context, values ...string) error {
+	if note := logical.NoteOf(values...); note != s.found.Note {
+		return s.changer().ChangeSetting(ctx, logical.Note, note)
 	}
-	return setting.Change(ctx, s.conn, value)
+	return nil
+}
+
+func (s *consumerSession) changer() server.SettingChanger {
+	if s.conn == nil {
+		return s.DB
+	}
+	return s.conn
 }

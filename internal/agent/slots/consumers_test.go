@@ -47,8 +47,12 @@ func (i *instance) Connect(context.Context) (system.Conn, error) {
 
 func (i *instance) ConfiguredSlots(context.Context) (logical.State, error) { return i.found, nil }
 
-func (i *instance) ChangeSetting(_ context.Context, _, value string) error {
-	i.found.Setting = value
+func (i *instance) ChangeSetting(_ context.Context, name, value string) error {
+	if name == logical.Note {
+		i.found.Note = value
+	} else {
+		i.found.Setting = value
+	}
 	return nil
 }
 
@@ -58,9 +62,8 @@ func (i *instance) PrimarySlots(context.Context) (logical.State, error) {
 func (c conn) Close()                                              {}
 func (c conn) LogicalSlots(context.Context) (logical.State, error) { return c.found, nil }
 
-func (c conn) ChangeSetting(_ context.Context, _, value string) error {
-	c.found.Setting = value
-	return nil
+func (c conn) ChangeSetting(ctx context.Context, name, value string) error {
+	return c.instance.ChangeSetting(ctx, name, value)
 }
 
 func (c conn) DropSlot(_ context.Context, name string) error {
@@ -73,7 +76,7 @@ func newAgent() (*agenttest.Agent, *instance) {
 	a, cluster := agenttest.New(nil)
 	cluster.Failing = errors.New("no answer")
 	db := &instance{found: logical.State{Version: 170007, Setting: "before"}}
-	a.DB, a.Conf.Slots, a.Conf.LogicalFailover = db, true, true
+	a.DB, a.Conf.Slots, a.Conf.LogicalFailoverSet = db, true, true
 	a.UseRequest(agenttest.EverySecond("10000").Req.Request)
 	a.Wire()
 	a.Remember(func(s *assembly.ActionState) {
@@ -88,7 +91,7 @@ func TestSettingBeforeAPromotion(t *testing.T) {
 		want   string
 	}{
 		"all other nodes": {func(*agenttest.Agent, *instance) {}, "pgsqlms_a, pgsqlms_c"},
-		"not asked for":   {func(a *agenttest.Agent, _ *instance) { a.Conf.LogicalFailover = false }, "before"},
+		"not asked for":   {func(a *agenttest.Agent, _ *instance) { a.Conf.LogicalFailoverSet = false }, "before"},
 		"without slots":   {func(a *agenttest.Agent, _ *instance) { a.Conf.Slots = false }, "before"},
 		"in settings": {func(a *agenttest.Agent, _ *instance) {
 			a.Conf.Settings = logical.Setting + "=before"
@@ -104,8 +107,49 @@ func TestSettingBeforeAPromotion(t *testing.T) {
 	} {
 		a, db := newAgent()
 		c.change(a, db)
-		a.Consumers.BeforePromotion(t.Context())
+		a.Consumers.BeforePromotion(t.Context(), query.Status{})
 		assert.Equal(t, c.want, db.found.Setting, name)
+	}
+}
+
+func TestByDefaultOnlyAFailoverSlotGetsTheSettingAndAnOwnValueStays(t *testing.T) {
+	const all = "pgsqlms_a, pgsqlms_c"
+	slot, plain := []logical.Slot{{Name: "cdc", Failover: true}}, []logical.Slot{{Name: "cdc"}}
+	for name, c := range map[string]struct {
+		found logical.State
+		want  string
+	}{
+		"a failover slot":        {logical.State{Slots: slot}, all},
+		"another logical slot":   {logical.State{Slots: plain}, ""},
+		"no slots for standbys":  {logical.State{Slots: slot, NoLimit: true}, ""},
+		"an own value":           {logical.State{Slots: slot, Setting: "pgsqlms_a"}, "pgsqlms_a"},
+		"an own value, no slot":  {logical.State{Setting: "pgsqlms_a"}, "pgsqlms_a"},
+		"an own value, later":    {logical.State{Slots: slot, Setting: "pgsqlms_a", Note: all}, "pgsqlms_a"},
+		"the agent's value":      {logical.State{Slots: slot, Setting: "pgsqlms_a", Note: "pgsqlms_a"}, all},
+		"an interrupted change":  {logical.State{Slots: slot, Setting: "pgsqlms_a", Note: "pgsqlms_a|pgsqlms_c"}, all},
+		"the last slot has gone": {logical.State{Setting: all, Note: all}, ""},
+	} {
+		a, db := newAgent()
+		a.Conf.LogicalFailover, a.Conf.LogicalFailoverSet = true, false
+		db.found, db.found.Version = c.found, 170007
+		a.Consumers.BeforePromotion(t.Context(), query.Status{})
+		assert.Equal(t, c.found.Setting, db.found.Setting, "%s: the status rules out logical slots", name)
+
+		a.Consumers.BeforePromotion(t.Context(), query.Status{MayCopySlots: true})
+		assert.Equal(t, c.want, db.found.Setting, name)
+		assert.Equal(t, c.found.IsAdministrators(), db.found.IsAdministrators(), name)
+		if a.Consumers.BeforePromotion(t.Context(), query.Status{MayCopySlots: true}); !c.found.IsAdministrators() {
+			assert.Equal(t, c.want, db.found.Note, name)
+		}
+	}
+}
+
+func TestWithoutSlotsOnlyTheAgentsValueIsTakenBack(t *testing.T) {
+	for note, want := range map[string]string{"": "before", "before": ""} {
+		a, db := newAgent()
+		a.Conf.Slots, db.found.Note = false, note
+		a.Consumers.MonitorPrimary(t.Context(), query.Status{MayCopySlots: true})
+		assert.Equal(t, want, db.found.Setting)
 	}
 }
 
@@ -115,7 +159,7 @@ func TestAClosedCandidateGetsTheSettingByItsFile(t *testing.T) {
 	a.Consumers.MonitorPrimary(t.Context(), query.Status{})
 	assert.Equal(t, "before", db.found.Setting, "the files do not show who streams")
 	a.Req.Action = metadata.Promote
-	a.Consumers.BeforePromotion(t.Context())
+	a.Consumers.BeforePromotion(t.Context(), query.Status{})
 	assert.Equal(t, "pgsqlms_a, pgsqlms_c", db.found.Setting)
 }
 

@@ -27,7 +27,10 @@ type flush struct {
 
 // MonitorPrimary has the consumers wait for the right standbys. It must come before the monitor's work on the record.
 func (k *ConsumerKeeper) MonitorPrimary(ctx context.Context, status query.Status) {
-	k.run(ctx, func(ctx context.Context, s *consumerSession) error {
+	k.run(ctx, status, func(ctx context.Context, s *consumerSession) error {
+		if !s.isNeeded() {
+			return s.release(ctx)
+		}
 		rule, err := s.commitRule(status)
 		if err != nil {
 			return err

@@ -21,7 +21,7 @@ func (k *ConsumerKeeper) MonitorStandby(ctx context.Context, status query.Status
 		system.Within(k.Host, k.State.Get().ConsumersCheckedAt, copyCheckInterval) {
 		return
 	}
-	k.run(ctx, func(ctx context.Context, s *consumerSession) error {
+	k.run(ctx, status, func(ctx context.Context, s *consumerSession) error {
 		k.State.Update(func(st *ConsumersState) { st.ConsumersCheckedAt = k.Host.Now() })
 		return errors.Join(s.awaitAll(ctx), s.dropReplaced(ctx))
 	})
@@ -29,12 +29,17 @@ func (k *ConsumerKeeper) MonitorStandby(ctx context.Context, status query.Status
 
 // BeforePromotion prepares a standby that no monitor has prepared, such as a former primary that has not streamed
 // since, or a closed one.
-func (k *ConsumerKeeper) BeforePromotion(ctx context.Context) {
-	k.run(ctx, func(ctx context.Context, s *consumerSession) error { return s.awaitAll(ctx) })
+func (k *ConsumerKeeper) BeforePromotion(ctx context.Context, status query.Status) {
+	k.run(ctx, status, func(ctx context.Context, s *consumerSession) error { return s.awaitAll(ctx) })
 }
 
 // awaitAll lists all other nodes, which is safe by any rule. The first monitor after the promotion shortens the list.
-func (s *consumerSession) awaitAll(ctx context.Context) error { return s.await(ctx, slotsOf(s.others)) }
+func (s *consumerSession) awaitAll(ctx context.Context) error {
+	if !s.isNeeded() {
+		return s.release(ctx)
+	}
+	return s.await(ctx, slotsOf(s.others))
+}
 
 // dropReplaced drops the slots from this node's time as the primary whose consumers have moved on to the present
 // primary. While one exists, PostgreSQL's worker ends with an error, and does not copy it or the slots after it

@@ -23,7 +23,7 @@ func (sl *Manager) primaryTask(status query.Status) task {
 			return err
 		}
 		ss.releaseXmin(ctx, func(name string) bool { _, streams := streaming[name]; return !streams })
-		ss.hasConsumers = sl.Conf.LogicalFailover
+		ss.hasConsumers = mayHaveConsumers(sl.Conf, status)
 		if err := ss.keep(ctx, streaming); err != nil {
 			return err
 		}

@@ -100,7 +100,7 @@ func (s *slotCluster) before(one, other string) bool {
 // Consumers of logical slots could read up to a new slot's position at once, and so past what the standby has.
 func TestRealANewSlotWaitsForItsStandbyIfThereAreConsumers(t *testing.T) {
 	s := newSlotCluster(t, "max_slot_wal_keep_size = '1GB'\nwal_keep_size = '1GB'\n")
-	s.a.Conf.LogicalFailover = true
+	s.a.Conf.LogicalFailoverSet = true
 	behind, err := s.a.Server.Status(t.Context())
 	require.NoError(t, err)
 	s.write()

@@ -135,9 +135,10 @@ func (j *checker) holdsBackConsumers(check, node string, c survey.Checkup) {
 	toList := j.settingToDo(node, logical.Setting) + "; or " +
 		diagnosis.SetParameter(j.Resource, metadata.LogicalFailover, "true")
 	if j.KeepsStandbySlots() {
-		meanwhile = "; the agent takes it out of the setting as soon as that is safe"
-		toList = "run the command again in a minute: the agent lists a standby once it streams by its slot; " +
-			"otherwise see the agent's log on " + node
+		const unlessOwn = "; if the value is your own, correct it, or remove it to leave it to the agent"
+		meanwhile = "; the agent takes it out of the setting as soon as that is safe" + unlessOwn
+		toList = "run the command again in a minute: the agent lists a standby once it streams by its slot" +
+			unlessOwn + "; otherwise see the agent's log on " + node
 	}
 	if awaited := slices.DeleteFunc(slices.Clone(named), func(name string) bool { return !idle(name) }); len(
 		awaited) > 0 {

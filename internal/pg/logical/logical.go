@@ -8,19 +8,35 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/settings"
 )
 
 // Setting names the physical slots whose standbys must have flushed WAL before a slot with failover=true decodes it.
 const Setting = "synchronized_standby_slots"
+
+// Note is the custom setting that has the value which the agent has given Setting. During a change it has the old and
+// the new value; see NoteOf.
+const Note = "pgsqlms.standby_slots"
+
+const noteSeparator = "|"
+
+// NoteOf returns the Note for values of Setting.
+func NoteOf(values ...string) string { return strings.Join(values, noteSeparator) }
 
 // State is what an instance says of its slots.
 type State struct {
 	Version int    // server_version_num
 	Setting string // its value
 	Fixed   bool   // it is on the server's command line, which overrides ALTER SYSTEM
+	Note    string
+	NoLimit bool   // max_slot_wal_keep_size sets none, so the agent makes no slots for the standbys
 	Slots   []Slot // without temporary ones
 }
 
@@ -41,6 +57,25 @@ func (s State) Supported() bool { return s.Version >= query.SlotSyncMajor*10000 
 // RefusesMissing reports whether the setting may name only slots that exist, as before 17.7 and 18.1.
 func (s State) RefusesMissing() bool { return s.Version < 170007 || s.Version == 180000 }
 
+// IsAdministrators reports whether the setting has a value that is not the agent's.
+func (s State) IsAdministrators() bool {
+	return s.Setting != "" && !slices.Contains(strings.Split(s.Note, noteSeparator), s.Setting)
+}
+
+// WithoutAgentsValue returns the text of postgresql.auto.conf without the setting, unless that is the administrator's.
+func WithoutAgentsValue(text string) string {
+	lines := strings.Split(text, "\n")
+	if (State{Setting: conftext.ValueIn(lines, Setting), Note: conftext.ValueIn(lines, Note)}).IsAdministrators() {
+		return text
+	}
+	return conftext.Without(text, Setting)
+}
+
+// HasFailoverSlot reports whether there is a slot that the setting holds back.
+func (s State) HasFailoverSlot() bool {
+	return slices.ContainsFunc(s.Slots, func(s Slot) bool { return s.Failover })
+}
+
 // Slot returns the slot of that name.
 func (s State) Slot(name string) (slot Slot, found bool) {
 	if n := slices.IndexFunc(s.Slots, func(s Slot) bool { return s.Name == name }); n >= 0 {
@@ -51,7 +86,10 @@ func (s State) Slot(name string) (slot Slot, found bool) {
 
 const settingSQL = `
 SELECT pg_catalog.current_setting('server_version_num'), pg_catalog.current_setting('` + Setting + `', true),
-       EXISTS (SELECT FROM pg_catalog.pg_settings WHERE name = '` + Setting + `' AND source = 'command line')`
+       EXISTS (SELECT FROM pg_catalog.pg_settings WHERE name = '` + Setting + `' AND source = 'command line'),
+       pg_catalog.current_setting('` + Note + `', true), pg_catalog.current_setting('` + limitSetting + `', true)`
+
+const limitSetting = "max_slot_wal_keep_size"
 
 const slotsSQL = `
 SELECT s.slot_name, s.slot_type = 'physical', s.invalidation_reason IS NULL, s.active, r.application_name, s.failover,
@@ -61,7 +99,7 @@ WHERE NOT s.temporary ORDER BY s.slot_name`
 
 // Read asks a server.
 func Read(ctx context.Context, conn *query.Conn) (s State, err error) {
-	rows, err := conn.Rows(ctx, settingSQL, 3)
+	rows, err := conn.Rows(ctx, settingSQL, 5)
 	if err != nil {
 		return s, err
 	}
@@ -72,6 +110,7 @@ func Read(ctx context.Context, conn *query.Conn) (s State, err error) {
 		return s, err
 	}
 	s.Setting, s.Fixed = rows[0][1], rows[0][2] == "t"
+	s.Note, s.NoLimit = rows[0][3], !query.SlotsBounded(rows[0][4])
 	rows, err = conn.Rows(ctx, slotsSQL, 7)
 	for _, r := range rows {
 		s.Slots = append(s.Slots, Slot{
@@ -82,7 +121,8 @@ func Read(ctx context.Context, conn *query.Conn) (s State, err error) {
 	return s, err
 }
 
-// ReadFiles is Read for a standby that accepts no connections. Of the slots it has only the names.
+// ReadFiles is Read for a standby that accepts no connections. Of the slots it has only the names, and it takes each
+// logical slot for one with failover=true.
 func ReadFiles(ctx context.Context, i *pg.Instance) (s State, err error) {
 	const version = "server_version_num"
 	found, err := i.Settings(ctx, version)
@@ -92,15 +132,22 @@ func ReadFiles(ctx context.Context, i *pg.Instance) (s State, err error) {
 	if s.Version, err = strconv.Atoi(found[version]); err != nil || !s.Supported() {
 		return s, err
 	}
-	if found, err = i.Settings(ctx, Setting); err != nil {
+	if found, err = i.Settings(ctx, Setting, limitSetting); err != nil {
 		return s, err
 	}
 	s.Setting, s.Fixed = found[Setting], i.SettingOverride(Setting) == "start_opts"
+	auto, autoErr := settings.ReadAutoConf(i.Config())
+	s.Note, s.NoLimit = conftext.ValueIn(strings.Split(auto, "\n"), Note), !query.SlotsBounded(found[limitSetting])
+	var logical []string
+	logicalErr := command.AsUser(i.Config().User, func() (err error) {
+		logical, err = datadir.LogicalSlots(i.Config().DataDir)
+		return err
+	})
 	names, err := i.SlotDirectories()
 	for _, name := range names {
-		s.Slots = append(s.Slots, Slot{Name: name})
+		s.Slots = append(s.Slots, Slot{Name: name, Failover: slices.Contains(logical, name)})
 	}
-	return s, err
+	return s, errors.Join(autoErr, logicalErr, err)
 }
 
 // ReadPrimary asks the server that a standby's primary_conninfo leads to. It fails if that is no primary: the virtual

@@ -23,7 +23,7 @@ func (c *Conn) ChangeSetting(ctx context.Context, name, value string) error {
 	ctx, cancel := command.WithTimeout(ctx, settingWait)
 	defer cancel()
 	for {
-		r, err := c.Single(ctx, "SELECT pg_catalog.current_setting("+Literal(name)+")", 1)
+		r, err := c.Single(ctx, "SELECT pg_catalog.current_setting("+Literal(name)+", true)", 1)
 		switch {
 		case err != nil:
 			return fmt.Errorf("%s was changed to %q, and the server does not go by it: %w", name, value, err)

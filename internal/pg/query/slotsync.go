@@ -29,3 +29,7 @@ func (c *Conn) EndSlotSyncSessions(ctx context.Context) (bool, error) {
 
 // SlotSyncMajor is the first version that copies logical slots to the standbys.
 const SlotSyncMajor = 17
+
+// From PostgreSQL 19 on, a logical slot raises effective_wal_level, and needs no wal_level=logical.
+const mayCopySlotsSQL = `pg_catalog.current_setting('sync_replication_slots', true) IS NOT NULL AND 'logical' IN
+    (pg_catalog.current_setting('wal_level'), pg_catalog.current_setting('effective_wal_level', true))`

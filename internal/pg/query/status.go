@@ -37,6 +37,9 @@ type Status struct {
 	Conflict     bool          // replay waits for a reader
 	ApplyDelay   time.Duration // recovery_min_apply_delay
 
+	// MayCopySlots means that it can have logical slots, and that its version copies them to the standbys.
+	MayCopySlots bool
+
 	// The clients that stream from this instance, which may itself be a standby.
 	Standbys []Standby
 
@@ -122,7 +125,8 @@ SELECT role.standby,
        CASE WHEN NOT role.standby THEN pg_catalog.pg_current_wal_flush_lsn() END,
        CASE WHEN role.standby THEN ` + conflictSQL + ` END,
        CASE WHEN NOT role.standby THEN ` + maySubscribeSQL + ` END,
-       CASE WHEN NOT role.standby THEN ` + serverCommitSQL + ` END
+       CASE WHEN NOT role.standby THEN ` + serverCommitSQL + ` END,
+       ` + mayCopySlotsSQL + `
 FROM role LEFT JOIN ` + connectedReceiverSQL + ` ON role.standby;
 SELECT application_name, state, sync_state, sent_lsn, write_lsn, flush_lsn, replay_lsn
 FROM (SELECT w.*, a.application_name FROM pg_catalog.pg_stat_get_wal_senders() w,
@@ -157,7 +161,7 @@ func readStatusTables(self, standbys []Row) (s Status, err error) {
 	}
 	s.InRecovery = r.Bool(0)
 	s.SynchronousStandbyNames = r.Text(3)
-	s.NoWALSenders = r.Bool(12)
+	s.NoWALSenders, s.MayCopySlots = r.Bool(12), r.Bool(18)
 	if s.InRecovery {
 		err = s.readStandbySide(r)
 	} else {

@@ -20,7 +20,10 @@ func (c *conn) LogicalSlots(ctx context.Context) (logical.State, error) {
 		return logical.State{}, err
 	}
 	s := c.server
-	found := logical.State{Version: logicalVersion, Setting: s.postmaster.settings[logical.Setting]}
+	found := logical.State{
+		Version: logicalVersion, Setting: s.postmaster.settings[logical.Setting],
+		Note: s.postmaster.settings[logical.Note],
+	}
 	for _, name := range slices.Sorted(maps.Keys(s.data.slots)) {
 		slot := s.data.slots[name]
 		row := logical.Slot{Name: name, Physical: true, Valid: slot.restart != 0, Active: slot.active()}

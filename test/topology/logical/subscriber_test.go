@@ -85,7 +85,7 @@ func newCluster(t *testing.T) *cluster {
 	l, err := lab.Up(ctx, lab.Config{
 		Name: fmt.Sprintf("l%d", os.Getpid()%1_000_000), Suite: "trixie", Agent: agent, OtherSite: true,
 		FenceReboot: -1, Tied: true, RestToken: true,
-		Params: map[string]string{"sync": "strict", "slots": "true", "logical_failover": "true"},
+		Params: map[string]string{"sync": "strict", "slots": "true"},
 		PGConf: map[string]string{
 			"wal_level": "logical", "max_slot_wal_keep_size": "1GB", "hot_standby_feedback": "on",
 			"sync_replication_slots": "on",
