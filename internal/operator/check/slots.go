@@ -88,7 +88,8 @@ func (j *checker) copiesSlots(check, node string, c survey.Checkup, copied []str
 				"on: without it, a standby does not copy "+slotsText(copied), j.settingToDo(node, name))
 		}
 	}
-	if c.Settings[diagnosis.SlotSetting] == "" {
+	isSetLater := node == j.Primary && j.ManagesSlots() // when it becomes a standby
+	if c.Settings[diagnosis.SlotSetting] == "" && !isSetLater {
 		todo := j.settingToDo(node, diagnosis.SlotSetting)
 		if !j.ManagesSlots() {
 			todo += "; or crm_resource -r " + shell.Word(j.Resource.Name) + " -p " + metadata.Slots +
