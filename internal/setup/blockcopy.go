@@ -25,8 +25,8 @@ func (p *Planner) BlockCopyFile() plan.Edit {
 	return plan.Edit{Path: filepath.Join(p.Root, recordfile.DefaultDir, p.Resource+".blocks"), Root: true, Mode: 0o600}
 }
 
-// lastBlocks returns the copy of this instance's blocks; an empty one if there is none.
-func (p *Planner) lastBlocks() (c BlockCopy) {
+// LastBlocks returns the copy of this instance's blocks; an empty one if there is none.
+func (p *Planner) LastBlocks() (c BlockCopy) {
 	file := p.BlockCopyFile()
 	text, err := p.Read(file)
 	if text != "" {
@@ -46,25 +46,20 @@ func (p *Planner) lastBlocks() (c BlockCopy) {
 // copy, together with the rules that were outside it.
 func (p *Planner) CopyBlocks() error {
 	others, err := p.hba().RulesOutsideBlocks()
-	linesIn := func(block conftext.Block, path string) []string {
-		text, unread := p.Disk().Read(path)
-		found, _ := block.Find(text) // the edit of that block reports broken marks
-		err = errors.Join(err, unread)
-		return found.Lines
-	}
 	l, file := p.Layout, p.BlockCopyFile()
-	c := BlockCopy{
-		DataDir: l.DataDir, Settings: linesIn(conftext.Cluster, l.ConfigFile),
-		RulesCopy: hba.RulesCopy{
-			Nodes: linesIn(conftext.Cluster, l.HBAFile), Clients: linesIn(conftext.Clients, l.HBAFile),
-			OtherRules: hba.BriefsOf(others),
-		},
-	}
-	rules, _ := conftext.Cluster.Find(p.hba().Current().Text)
+	config, configErr := p.Disk().Read(l.ConfigFile)
+	rules, rulesErr := p.Disk().Read(l.HBAFile)
+	err = errors.Join(err, configErr, rulesErr)
+	settings, _ := conftext.Cluster.Find(config) // the edit of a block reports broken marks
+	nodes, _ := conftext.Cluster.Find(rules)
 	file.Change = func(old string) (string, error) {
 		var last BlockCopy
-		if json.Unmarshal([]byte(old), &last) == nil && last.DataDir == c.DataDir && len(last.Nodes) > 0 &&
-			!rules.Exists {
+		if json.Unmarshal([]byte(old), &last) != nil || last.DataDir != l.DataDir {
+			last = BlockCopy{}
+		}
+		c := BlockCopy{DataDir: l.DataDir, Settings: settings.Lines, RulesCopy: last.After(rules)}
+		c.OtherRules = hba.BriefsOf(others)
+		if len(last.Nodes) > 0 && !nodes.Exists {
 			c.Nodes, c.OtherRules = last.Nodes, last.OtherRules
 		}
 		text, wrong := json.MarshalIndent(c, "", "  ")

@@ -5,11 +5,14 @@ import (
 	"context"
 	"errors"
 	"net/netip"
+	"slices"
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/setup/plan"
 )
 
@@ -39,7 +42,7 @@ func (p *Planner) Refresh(ctx context.Context, password string, clients []netip.
 	stages := []plan.Stage{p.checkAlterSystem}
 	if len(clients) > 0 {
 		p.warnOfMD5(ctx)
-		stages = append(stages, p.warnOfNewMD5)
+		stages = append(stages, p.checkRulesLoad, p.warnOfNewMD5)
 	}
 	return errors.Join(p.Run(ctx, stages...), p.Host().Prepare(ctx, []string{p.Layout.DataDir}))
 }
@@ -47,7 +50,7 @@ func (p *Planner) Refresh(ctx context.Context, password string, clients []netip.
 // refreshBlocks appends the steps that restore and update the blocks. It returns the node's primary_conninfo.
 func (p *Planner) refreshBlocks(ctx context.Context, clients []netip.Prefix) (pg.Conninfo, error) {
 	p.Remember = p.CopyBlocks
-	last, before := p.lastBlocks(), len(p.Steps)
+	last, before := p.LastBlocks(), len(p.Steps)
 	restored, err := p.lostSettings(ctx, last)
 	if err != nil || p.Refused() {
 		return pg.Conninfo{}, err
@@ -66,7 +69,7 @@ func (p *Planner) refreshBlocks(ctx context.Context, clients []netip.Prefix) (pg
 	}
 	p.AddEdit(p.hostsEdit(restored...))
 	on := p.hba().Current()
-	on.Lost = p.hba().LostRules(on.Text, last.RulesCopy)
+	on.Lost, on.Last = p.hba().LostRules(on.Text, last.RulesCopy), last.RulesCopy
 	edits := p.hba().AccessEdits(on, clients)
 	p.AddEdit(edits[0])
 	if len(edits) > 1 && p.AddEdit(edits[1]) && len(clients) > 0 {
@@ -110,4 +113,18 @@ func (p *Planner) checkPassword(ctx context.Context, own pg.Conninfo, setsPasswo
 		return
 	}
 	conn.Close()
+}
+
+// checkRulesLoad refuses a change of the clients' networks that the reload would ignore.
+func (p *Planner) checkRulesLoad(ctx context.Context) error {
+	var rules []settings.Rule
+	_ = p.WithConn(ctx, func(conn *query.Conn) (err error) { // a server that is down does not start with such a file
+		rules, err = settings.ReadRules(ctx, conn)
+		return err
+	})
+	if slices.ContainsFunc(rules, settings.Rule.SpoilsFile) {
+		p.Checks.Fail("access", "", p.Layout.HBAFile+" has an error, so a reload keeps the former rules",
+			"a file that PostgreSQL loads", "correct the file: "+settings.ShowRuleErrors)
+	}
+	return nil
 }

@@ -162,12 +162,12 @@ func TestRealATemplatesRuleForReplicationReplacesNoBlock(t *testing.T) {
 	const replication = "host replication all 10.0.0.0/24 md5\n"
 	i, _ := newMember(t)
 	i.runAgain()
-	want := i.lastBlocks().Nodes
+	want := i.LastBlocks().Nodes
 	i.overwrite(texts{i.Layout.HBAFile: replication + "host all all 10.0.0.0/24 md5\n"})
 	for range 2 {
 		i.runAgain()
 		assert.NotContains(t, i.hba().Current().Text, query.ReplicationRole, "these rules replace the block")
-		assert.Equal(t, want, i.lastBlocks().Nodes)
+		assert.Equal(t, want, i.LastBlocks().Nodes)
 	}
 	i.overwrite(texts{i.Layout.HBAFile: replication})
 	i.runAgain()

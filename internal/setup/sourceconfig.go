@@ -86,12 +86,10 @@ func (p *joinPlanner) checkSourceConfig(context.Context) error {
 // checkSourceContents checks that a node could run with the primary's files, which the primary may not have read yet.
 func (p *joinPlanner) checkSourceContents(loaded conftext.Configuration) {
 	s := p.source
-	// A rule that merely cannot match, as hostssl without ssl, has an error too, but keeps its type.
 	rules, _ := s.config.running.Rules.Get() // without the right to this view, the standby's start tells
-	if slices.ContainsFunc(rules, func(r settings.Rule) bool { return r.Broken && r.Type == "" }) {
+	if slices.ContainsFunc(rules, settings.Rule.SpoilsFile) {
 		p.Checks.Fail(checkConfiguration, "", s.config.roots.HBA+" on "+s.node+" has an error",
-			"rules with which PostgreSQL starts",
-			"there: select * from pg_hba_file_rules where error is not null")
+			"rules with which PostgreSQL starts", "there: "+settings.ShowRuleErrors)
 	}
 	if p.usesOwnRole() && loaded.Settings[ConninfoSetting].Value == "" {
 		p.Checks.Fail(checkConfiguration, "", s.config.roots.Config+" on "+s.node+" has no "+ConninfoSetting,

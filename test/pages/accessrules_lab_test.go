@@ -55,7 +55,7 @@ func TestAccessRulesOnHosts(t *testing.T) {
 	r.expect(step{words: []string{"n3"}, script: "pgsqlms config hba add --before 1" + usual}, "applied on: n1, n2, n3")
 	r.asked("n2", 0, "n3: applied", "pgsqlms config hba show; pgsqlms check")
 	r.killAt("n2", "pgsqlms config hba remove"+usual, "is changed", 1)
-	r.as("n2", "pgsqlms config hba remove"+usual)
+	r.as("n2", "pgsqlms config hba remove --if-exists"+usual)
 	for _, n := range r.Nodes() {
 		assert.NotContains(t, r.output(n.Name, "cat "+r.PGConf()+"/pg_hba.conf"), "barman", n.Name)
 	}

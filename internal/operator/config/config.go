@@ -58,6 +58,8 @@ type configOptions struct {
 
 	add, remove []string // rules of pg_hba.conf
 	removeAt    []int    // the numbers of further rules to remove
+	ifExists    bool     // a rule to remove need not be set
+	unjudged    bool     // the nodes' notes suffice as the proof of a removal
 	before      int      // the number that the first new rule gets; 0 for the last
 }
 

@@ -147,7 +147,7 @@ func TestRulesPlan(t *testing.T) {
 	assert.Equal(t, []string{a, c, b}, planConfig(f, configOptions{add: []string{c}, before: 2}).Rules)
 	assert.True(t, planConfig(f, configOptions{add: []string{c}, before: 4}).Refused)
 	assert.False(t, planConfig(f, configOptions{add: []string{a}}).Done, "a repeated command waits for the nodes")
-	assert.Equal(t, "jit=off", planConfig(f, configOptions{remove: []string{a, b, c}}).wanted.String())
+	assert.Equal(t, "jit=off", planConfig(f, configOptions{remove: []string{a, b, c}, ifExists: true}).wanted.String())
 	assert.True(t, planConfig(f, configOptions{set: settings.List{settings.Access: c}}).Refused)
 
 	f.validateAccess = func(settings.List) error { return operatortest.ErrProbe }
@@ -251,16 +251,55 @@ func TestARuleIsRemovedByItsMeaningOrItsNumber(t *testing.T) {
 	for _, arg := range []string{"0", "3"} {
 		assert.True(t, remove(arg).Refused, arg)
 	}
-	assert.Contains(t, fmt.Sprint(remove("host all x 10.0.0.0/24 scram-sha-256").Checks),
-		"stays in effect for the same clients")
+	assert.True(t, remove("host all x 10.0.0.0/24 scram-sha-256").Refused, "another method")
+}
 
-	delete(f.Resource.Params, metadata.Settings)
-	assert.False(t, remove(a).Refused, "a repeated command")
-	own := settings.Rule{
-		Type: "host", Databases: "all", Users: "x", Address: "10.0.0.0", Netmask: "255.255.255.0", Method: "md5",
+// withRules gives n1 and n2 no rule, and n3 these.
+func withRules(f *configFacts, rules probe.Result[[]settings.Rule]) {
+	none := probe.Answered(settings.Snapshot{Rules: probe.Answered([]settings.Rule{})})
+	f.Configurations["n1"], f.Configurations["n2"] = none, none
+	f.Configurations["n3"] = probe.Answered(settings.Snapshot{Rules: rules})
+}
+
+func TestARemovalIsJudgedByItsEffect(t *testing.T) {
+	const rule = `host b,"my db" x 10.0.0.7/24 md5`
+	listed := func(kind, users, method string) probe.Result[[]settings.Rule] {
+		return probe.Answered([]settings.Rule{{
+			Type: kind, Databases: "my db,b", Users: users, Address: "10.0.0.0", Netmask: "255.255.255.0", Method: method,
+		}})
 	}
-	f.Configurations["n3"] = probe.Answered(settings.Snapshot{Rules: probe.Answered([]settings.Rule{own})})
-	assert.True(t, remove(a).Refused, "n3 still admits those clients")
+	for name, c := range map[string]struct {
+		rules probe.Result[[]settings.Rule]
+		want  procedure.Outcome
+		wider bool
+	}{
+		"gone":           {listed("host", "y", "md5"), procedure.OutcomeDone, false},
+		"with TLS":       {listed("hostssl", "x", "md5"), procedure.OutcomeDone, false},
+		"rejected":       {listed("host", "x", "reject"), procedure.OutcomeDone, false},
+		"a wider rule":   {listed("host", "all", "md5"), procedure.OutcomeDone, true},
+		"a twin":         {listed("host", "x", "md5"), procedure.OutcomeIncomplete, true},
+		"another method": {listed("host", "x", "trust"), procedure.OutcomeIncomplete, true},
+		"not loaded":     {probe.Answered([]settings.Rule{{Broken: true}}), procedure.OutcomeIncomplete, false},
+		"unreadable":     {probe.Failed[[]settings.Rule](operatortest.ErrProbe), procedure.OutcomeTimeout, false},
+	} {
+		f := configurable(t)
+		f.validateAccess = func(settings.List) error { return nil }
+		withRules(&f, c.rules)
+		assert.True(t, planConfig(f, configOptions{remove: []string{rule}}).Refused, name)
+
+		p := planConfig(f, configOptions{remove: []string{rule}, ifExists: true})
+		assert.Equal(t, c.want == procedure.OutcomeDone, p.Done, name)
+		assert.Equal(t, c.want == procedure.OutcomeIncomplete, p.Refused, name)
+		assert.Equal(t, c.wider, strings.Contains(fmt.Sprint(p.Checks), "can still log in"), name)
+
+		f.Resource.Params[metadata.Settings] = settings.List{}.WithAccessRules([]string{rule}).String()
+		for _, o := range []configOptions{{removeAt: []int{1}}, {unset: []string{settings.Access}}} {
+			v := View{configPlan: planConfig(f, o)}
+			require.False(t, v.Refused, name)
+			v.Nodes = v.revocation.judge(&f.Survey, configProgressOf(&f.Survey, v.running, v.wanted, o.names()))
+			assert.Equal(t, c.want, v.conclude(), name)
+		}
+	}
 }
 
 func TestAnUnsetArchiveCommandIsNoSecret(t *testing.T) {

@@ -60,7 +60,14 @@ func hbaCommand() cli.Command {
 			Args:    " RULE|NUMBER...",
 			Example: strings.Replace(add, "add", "remove", 1) +
 				"pgsqlms config hba remove 2   # by its number in config hba show\n",
-			Setup: configSetup("rule", readRemovals),
+			Setup: func(f *pflag.FlagSet) cli.Action {
+				ifExists := f.Bool("if-exists", false,
+					"do not refuse a rule that no node has, so that a script can repeat the command")
+				return configSetup("rule", func(o *configOptions, args []string) error {
+					o.ifExists = *ifExists
+					return readRemovals(o, args)
+				})(f)
+			},
 		}},
 	}
 }
@@ -101,12 +108,7 @@ func (p *configPlanner) planRules() {
 		}
 		removed = append(removed, rules[number-1])
 	}
-	for _, rule := range p.o.remove {
-		removed = append(removed, rule)
-		if !slices.ContainsFunc(rules, sameAs(rule)) {
-			p.reportUnset(rule, rules)
-		}
-	}
+	removed = append(removed, p.o.remove...)
 	p.Rules = slices.DeleteFunc(rules, func(rule string) bool {
 		goes := slices.ContainsFunc(removed, sameAs(rule))
 		if goes {
@@ -121,45 +123,6 @@ func (p *configPlanner) planRules() {
 func sameAs(rule string) func(string) bool {
 	meaning := conftext.MeaningOf(rule)
 	return func(other string) bool { return conftext.MeaningOf(other) == meaning }
-}
-
-// reportUnset reports a rule that is to be removed, and is not among those for all nodes. That is no error, so that the
-// command can be repeated, unless a node has that very rule in its own part of the file: the administrator would take
-// its clients for locked out.
-func (p *configPlanner) reportUnset(rule string, rules []string) {
-	meaning := conftext.MeaningOf(rule)
-	if n := slices.IndexFunc(rules, func(other string) bool {
-		return conftext.MeaningOf(other).Connections == meaning.Connections
-	}); n >= 0 {
-		p.Checks.Warn("rule", "",
-			fmt.Sprintf("%q is not set for all nodes, and %q stays in effect for the same clients", rule, rules[n]), "",
-			"pgsqlms config hba show")
-		return
-	}
-	isSame := func(r settings.Rule) bool {
-		own := conftext.MeaningOf(r.String()) // which lacks the options
-		return own.Connections == meaning.Connections && own.Method == meaning.Method
-	}
-	for _, node := range p.NodeNames() {
-		snapshot, report := p.Snapshots(node)[node], p.ReportOf(node)
-		inFile, err := snapshot.Rules.Get()
-		if err != nil || report == nil {
-			continue
-		}
-		upToDate := progressByNotes(node, settings.NotesOf(report), p.before,
-			[]string{settings.Access}).State == configApplied
-		if upToDate && slices.ContainsFunc(inFile, isSame) {
-			p.Checks.Fail("rule", node,
-				fmt.Sprintf("%q is not set for all nodes, but its pg_hba.conf has such a line of its own", rule),
-				"a rule of pgsqlms config hba add",
-				"delete that line on "+node+
-					", and reload; for the rule of --clients, run pgsqlms join with the other networks on each node")
-			return
-		}
-	}
-	p.Checks.Warn("rule", "",
-		fmt.Sprintf("%q is not set for all nodes; any other rule that matches its clients stays in effect", rule), "",
-		"pgsqlms config hba show")
 }
 
 // readRemovals takes the rules to remove from the arguments, each of which is a rule or its number.

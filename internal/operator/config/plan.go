@@ -28,6 +28,7 @@ type configPlan struct {
 	Steps []string `json:"steps"`
 
 	removed        []string // the rules that go
+	revocation     revocation
 	before, wanted settings.List
 	running        []string // the nodes on which Pacemaker runs an instance
 }
@@ -67,6 +68,7 @@ func planConfig(f configFacts, o configOptions) configPlan {
 			p.checkTLS()
 		}
 		if slices.Contains(o.names(), settings.Access) && p.Checks.Count(diagnosis.LevelError) == 0 {
+			p.checkRemovals()
 			p.checkAccess()
 		}
 		p.checkNodes()
@@ -76,7 +78,7 @@ func planConfig(f configFacts, o configOptions) configPlan {
 		return p.configPlan
 	}
 	if p.Done = maps.Equal(p.before, p.wanted) &&
-		allApplied(configProgressOf(&f.Survey, p.running, p.wanted, o.names())); !p.Done {
+		allApplied(p.revocation.judge(&f.Survey, configProgressOf(&f.Survey, p.running, p.wanted, o.names()))); !p.Done {
 		p.steps()
 	}
 	return p.configPlan

@@ -104,6 +104,9 @@ func (r *configurer) change(ctx context.Context) procedure.Outcome {
 	switch {
 	case fatal != nil:
 		r.v.Reason, r.v.ToDo = fatal.Error(), show+"; then run the command again"
+		if len(r.o.remove) > 0 {
+			r.v.ToDo += ", with --if-exists"
+		}
 		if len(r.o.removeAt) > 0 {
 			r.v.ToDo += ", with the numbers that the rules have by then"
 		}
@@ -172,7 +175,10 @@ func (r *configurer) applied(ctx context.Context) (missing, fatal error) {
 		return nil, fmt.Errorf("somebody else has changed the parameter %s at the same time", metadata.Settings)
 	}
 	before := r.v.Nodes
-	r.v.Nodes = configProgressOf(&found, procedure.RunningNodes(&found), now, names)
+	if len(r.v.revocation.gone) > 0 {
+		found.Configurations = found.AskConfigurations(ctx)
+	}
+	r.v.Nodes = r.v.revocation.judge(&found, configProgressOf(&found, procedure.RunningNodes(&found), now, names))
 	r.v.notePending(&found)
 	if found.PrimaryAwaitingMonitor() != "" {
 		missing = procedure.ErrNotYet

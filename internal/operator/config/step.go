@@ -18,9 +18,9 @@ func AddRule(ctx context.Context, c *cli.Call, s survey.Surveyor, rule string) e
 	return runAsStep(ctx, c, s, configOptions{add: []string{rule}, before: 1})
 }
 
-// RemoveRule undoes AddRule.
+// RemoveRule undoes AddRule. It needs no right to read pg_hba_file_rules.
 func RemoveRule(ctx context.Context, c *cli.Call, s survey.Surveyor, rule string) error {
-	return runAsStep(ctx, c, s, configOptions{remove: []string{rule}})
+	return runAsStep(ctx, c, s, configOptions{remove: []string{rule}, ifExists: true, unjudged: true})
 }
 
 // runAsStep plans and makes a change, and prints nothing.

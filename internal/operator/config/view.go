@@ -32,18 +32,19 @@ type View struct {
 type configState string
 
 const (
-	configApplied configState = "applied"
-	configRefused configState = "refused"
-	configWaiting configState = "not applied"
-	configUnknown configState = "unknown"
-	configDown    configState = "down"
+	configApplied  configState = "applied"
+	configRefused  configState = "refused"
+	configWaiting  configState = "not applied"
+	configInEffect configState = "still in effect"
+	configUnknown  configState = "unknown"
+	configDown     configState = "down"
 )
 
 // configProgress is one node's state after a change.
 type configProgress struct {
 	Node string `json:"node"`
-	// `applied`, `refused`, `not applied`, `unknown` or `down`; a node that is down applies the change before its next
-	// start
+	// `applied`, `refused`, `not applied`, `still in effect` (a removed rule), `unknown` or `down`; a node that is down
+	// applies the change before its next start
 	State  configState `json:"state"`
 	Reason string      `json:"reason,omitempty"`
 	ToDo   string      `json:"to_do,omitempty"`
@@ -64,7 +65,7 @@ func (v *View) notePending(f *survey.Survey) {
 // conclude returns the outcome by the nodes' states.
 func (v *View) conclude() procedure.Outcome {
 	switch {
-	case len(v.nodesIn(configRefused, configWaiting)) > 0:
+	case len(v.nodesIn(configRefused, configWaiting, configInEffect)) > 0:
 		return procedure.OutcomeIncomplete
 	case len(v.nodesIn(configUnknown)) > 0:
 		return procedure.OutcomeTimeout

@@ -101,6 +101,12 @@ func Unmarked(text string) string {
 // Around returns the text before and after the block. A text without the block is all before it.
 func (f Found) Around() (before, after string) { return f.before, f.after }
 
+// WithoutRules returns the same pg_hba.conf without some of the rules around the block.
+func (f Found) WithoutRules(goes func(Rule) bool) Found {
+	f.before, f.after = WithoutRules(f.before, goes), WithoutRules(f.after, goes)
+	return f
+}
+
 // MoveOnly returns the text with the block at its end, and settings in it. If a line after the block can override one
 // in it, the block's other lines stay where they are, without the marks.
 func (f Found) MoveOnly(settings []Setting) string {

@@ -35,6 +35,18 @@ func splitRules(text string, continues bool) (rules []Rule) {
 	return rules
 }
 
+// WithoutRules returns the text of a pg_hba.conf without some rules. Comments stay.
+func WithoutRules(text string, goes func(Rule) bool) string {
+	var kept strings.Builder
+	for _, r := range Rules(text) {
+		line := text[:min(len(r.Text)+1, len(text))]
+		if text = text[len(line):]; r.Disabled || r.Type == "" || !goes(r) {
+			kept.WriteString(line)
+		}
+	}
+	return kept.String()
+}
+
 // joinLines returns a rule's text as one line.
 func joinLines(text string) string {
 	return strings.NewReplacer("\\\r\n", "", "\\\n", "").Replace(text)
@@ -50,12 +62,18 @@ func parseRule(text string) Rule {
 	if len(f) < 5 || !strings.HasPrefix(r.Type, "host") {
 		return r
 	}
-	if mask, err := netip.ParseAddr(f[4]); err == nil && len(f) > 5 {
-		bits, _ := net.IPMask(mask.AsSlice()).Size()
-		f = slices.Replace(f, 3, 5, fmt.Sprintf("%s/%d", f[3], bits))
+	if _, err := netip.ParseAddr(f[4]); err == nil && len(f) > 5 {
+		f = slices.Replace(f, 3, 5, WithPrefixLength(f[3], f[4]))
 	}
 	r.Databases, r.Users, r.Address, r.Method, r.Options = f[1], f[2], f[3], f[4], f[5:]
 	return r
+}
+
+// WithPrefixLength returns an address and its netmask as one field.
+func WithPrefixLength(address, netmask string) string {
+	mask, _ := netip.ParseAddr(netmask)
+	bits, _ := net.IPMask(mask.AsSlice()).Size()
+	return fmt.Sprintf("%s/%d", address, bits)
 }
 
 // fields splits a line as next_token in hba.c does: double quotes protect blanks and #, and a comma continues a field.

@@ -81,3 +81,20 @@ func TestALineIsReadAsThatVersionReadsIt(t *testing.T) {
 	require.Zero(t, rules(continued, 14))
 	require.Equal(t, 1, rules(`"include" other`+"\n", 16))
 }
+
+func TestARuleThatHasLeftTheManagedBlockIsTakenBack(t *testing.T) {
+	const a, b, own = "host a a 10.0.0.0 255.0.0.0 md5", "local b b peer", "local all all peer\n"
+	written, err := WithManagedRules(own, []string{a, b})
+	require.NoError(t, err)
+	// as Ansible's module leaves it
+	sorted := WithoutRules(written, func(Rule) bool { return true }) + b + "\n" + own + "host\ta a 10.0.0.0/8 md5\n"
+	for _, rules := range [][]string{{a, b}, {b}, nil} {
+		want, _ := WithManagedRules(own, rules)
+		found, err := WithManagedRules(sorted, rules)
+		require.NoError(t, err)
+		require.Equal(t, want, found)
+	}
+	found, err := WithManagedRules(written+b+"\n", nil)
+	require.NoError(t, err)
+	require.Equal(t, own+b+"\n", found, "the administrator's twin of a rule in the block")
+}

@@ -1,7 +1,9 @@
 package conftext
 
 import (
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -46,21 +48,48 @@ func HasInnerQuote(rule string) bool {
 	})
 }
 
+// checksumsMark begins the block's first line, which has a checksum of each rule. Ansible's module postgresql_pg_hba
+// moves all comments to the top, and sorts the rules below them. That line then tells which rules have left the block.
+const checksumsMark = "# checksums:"
+
+func checksumOf(rule string) string {
+	return fmt.Sprintf("%.6x", sha256.Sum256(fmt.Appendf(nil, "%q", MeaningOf(rule))))
+}
+
+// withoutStrays returns the text around the block without the rules that have left the block.
+func (f Found) withoutStrays() Found {
+	var strays []string
+	for _, line := range f.Lines {
+		if sums, found := strings.CutPrefix(line, checksumsMark); found {
+			strays = strings.Fields(sums)
+		}
+	}
+	for _, line := range f.Lines {
+		strays = slices.DeleteFunc(strays, func(sum string) bool { return sum == checksumOf(line) })
+	}
+	return f.WithoutRules(func(r Rule) bool { return slices.Contains(strays, checksumOf(r.Text)) })
+}
+
 // WithManagedRules returns a pg_hba.conf that has these rules in that block, and no such block without a rule. A new
 // block goes before all rules but those for the nodes, because the first rule that matches decides.
 func WithManagedRules(text string, rules []string) (string, error) {
 	found, err := Managed.Find(text)
+	found, sums := found.withoutStrays(), checksumsMark
+	for _, rule := range rules {
+		sums += " " + checksumOf(rule)
+	}
+	lines := append([]string{sums}, rules...)
 	switch {
 	case err != nil:
 		return "", err
 	case len(rules) == 0:
 		return found.before + found.after, nil
 	case found.Exists:
-		return found.Replace(rules, Top), nil
+		return found.Replace(lines, Top), nil
 	}
 	nodes, err := Cluster.Find(text)
 	if !nodes.Exists {
-		return found.Move(rules, Top), err
+		return found.Move(lines, Top), err
 	}
-	return WithLineEnd(strings.TrimSuffix(text, nodes.after)) + Managed.Text(rules) + nodes.after, nil
+	return WithLineEnd(strings.TrimSuffix(text, nodes.after)) + Managed.Text(lines) + nodes.after, nil
 }

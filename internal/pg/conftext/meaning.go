@@ -50,6 +50,36 @@ func listMeaning(field string, keywords ...string) string {
 	return strings.Join(slices.Compact(names), "\x01")
 }
 
+// Listed is a rule as pg_hba_file_rules lists it: without quotes. It has no options here.
+type Listed struct{ Type, Databases, Users, Address, Method string }
+
+// ListedAs returns how that view lists a line of pg_hba.conf.
+func ListedAs(text string) Listed {
+	r := parseRule(text).withLocalFields()
+	return Listed{dequote(r.Type), dequote(r.Databases), dequote(r.Users), dequote(r.Address), dequote(r.Method)}
+}
+
+// Covers reports whether the rule is known to match all connections that the other one matches.
+func (l Listed) Covers(other Listed) bool {
+	has := func(all, some, notInAll string) bool {
+		names := strings.Split(all, ",")
+		return !slices.ContainsFunc(strings.Split(some, ","), func(name string) bool {
+			return !slices.Contains(names, name) && (name == notInAll || !slices.Contains(names, "all"))
+		})
+	}
+	outer, _ := netip.ParsePrefix(l.Address) // the zero value of a name contains nothing
+	inner, _ := netip.ParsePrefix(other.Address)
+	return (l.Type == other.Type || l.Type == "host" && other.Type != "local") &&
+		has(l.Databases, other.Databases, Replication) && has(l.Users, other.Users, "") &&
+		(l.Address == "all" || strings.EqualFold(l.Address, other.Address) ||
+			outer.Contains(inner.Addr()) && outer.Bits() <= inner.Bits())
+}
+
+// ActsAs reports whether the rule admits the same connections as the other one, by whatever method, or rejects the same.
+func (l Listed) ActsAs(other Listed) bool {
+	return l.Covers(other) && other.Covers(l) && (l.Method == "reject") == (other.Method == "reject")
+}
+
 // withLocalFields returns the rule with its fields also if it is for the Unix socket.
 func (r Rule) withLocalFields() Rule {
 	if f := fields(r.Text); len(f) >= 4 && dequote(r.Type) == "local" {

@@ -65,9 +65,7 @@ func (e accessEdit) parse(ctx context.Context, place trialPlace, candidate strin
 				return errors.New("PostgreSQL does not accept the rules: " + firstComplaint(out.Stderr))
 			}
 		}
-		return fmt.Errorf(
-			"%s has an error outside the block %q: select * from pg_hba_file_rules where error is not null", e.path,
-			conftext.Managed)
+		return fmt.Errorf("%s has an error outside the block %q: %s", e.path, conftext.Managed, ShowRuleErrors)
 	})
 }
 

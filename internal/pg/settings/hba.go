@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/query"
 )
 
@@ -24,8 +25,8 @@ SELECT type, pg_catalog.array_to_string(database, ','), pg_catalog.array_to_stri
        options, error IS NOT NULL
 FROM pg_catalog.pg_hba_file_rules`
 
-// readRules returns the rules that the file has now, in their order.
-func readRules(ctx context.Context, conn *query.Conn) (rules []Rule, err error) {
+// ReadRules returns the rules that the file has now, in their order.
+func ReadRules(ctx context.Context, conn *query.Conn) (rules []Rule, err error) {
 	rows, err := conn.Rows(ctx, rulesSQL, 8)
 	for _, r := range rows {
 		rule := Rule{
@@ -51,6 +52,22 @@ func (r Rule) String() string {
 	}
 	return line
 }
+
+// Listed returns the rule in the form in which it can be compared with a line of the file.
+func (r Rule) Listed() conftext.Listed {
+	address := r.Address
+	if r.Netmask != "" {
+		address = conftext.WithPrefixLength(address, r.Netmask)
+	}
+	return conftext.Listed{Type: r.Type, Databases: r.Databases, Users: r.Users, Address: address, Method: r.Method}
+}
+
+// SpoilsFile reports whether PostgreSQL loads no pg_hba.conf with this line, so that a reload keeps the former rules. A
+// rule that merely cannot match, as hostssl without ssl, has an error too, but keeps its type.
+func (r Rule) SpoilsFile() bool { return r.Broken && r.Type == "" }
+
+// ShowRuleErrors is the query that lists such lines.
+const ShowRuleErrors = "select * from pg_hba_file_rules where error is not null"
 
 // isOfNode reports whether a rule may name a node, and so differs between nodes: one that rejects replication, or one
 // that is only for the replication role from a single host. check tries those connections instead.

@@ -124,7 +124,7 @@ func Read(ctx context.Context, conn *query.Conn) (Snapshot, error) {
 	}
 	return Snapshot{
 		Role: role[0][0], Settings: readSettings(rows, inFiles, inOptions, filesErr == nil), FilesErr: filesErr,
-		Rules: probe.Of(readRules(ctx, conn)),
+		Rules: probe.Of(ReadRules(ctx, conn)),
 	}, nil
 }
 

@@ -34,6 +34,7 @@ type Occasion struct {
 	Primary, Primarys string // for a joining node: the primary's node, and its pg_hba.conf
 
 	Lost map[conftext.Block][]string // the lines that a missing block gets back
+	Last RulesCopy                   // tells which rules have left a block
 }
 
 // Current returns the occasion for the file that this node has now.
@@ -59,6 +60,9 @@ func (h Editor) ClientEdits(on Occasion, clients []netip.Prefix) []plan.Edit {
 		}
 		return admitClients(f, clients, on.First, withTLS(clientRules, h.RequireTLS))
 	}
+	if len(clients) > 0 {
+		h.warnOfFormerClients(on, clients)
+	}
 	return []plan.Edit{h.rulesEdit("let clients log in", conftext.Clients, conftext.Bottom, on, admit)}
 }
 
@@ -76,12 +80,13 @@ func (h Editor) rulesEdit(
 		if err != nil {
 			return admission{}, "", err
 		}
+		strays := f.takeBack(block, on.Last)
 		before := linesOf(f.inside)
 		a, err := admit(f)
-		if lines := linesOf(a.rules); !slices.Equal(lines, before) {
-			return a, f.Replace(lines, place), err
+		if slices.Equal(linesOf(a.rules), before) {
+			return a, old, err
 		}
-		return a, old, err
+		return a, f.with(a.rules, strays, place), err
 	}
 	planned, _, err := rewrite(on.Text)
 	if errors.Is(err, errRulesDiffer) {

@@ -15,6 +15,7 @@ import (
 type RulesCopy struct {
 	Nodes   []string `json:"nodes,omitempty"`
 	Clients []string `json:"clients,omitempty"`
+	Strays  []string `json:"strays,omitempty"` // those of these lines that have left their block
 
 	// OtherRules are the rules outside the blocks, in brief. Only a rule that has appeared since can be meant to
 	// replace a block.

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/setup/network"
 	"pgsqlms/internal/setup/plan"
@@ -157,4 +158,36 @@ func TestThePlanNamesTheNetworksWhoseRulesGo(t *testing.T) {
 		assert.Equal(t, want,
 			editorIn("10.0.0.3").ClientEdits(on, []netip.Prefix{netip.MustParsePrefix("10.1.0.0/16")})[0].Text)
 	}
+}
+
+func TestRulesThatHaveLeftTheBlockOfTheClients(t *testing.T) {
+	const first, second = "hostssl all all 192.0.2.0/24 scram;", "hostssl all all 198.51.100.0/24 scram;"
+	const own = "host all bob all reject;"
+	last := RulesCopy{Clients: strings.Split(strings.ReplaceAll(first+second, "scram", SCRAM), ";")[:2]}
+	for name, c := range map[string]struct {
+		hbaCase
+		last    RulesCopy
+		clients string
+	}{
+		"kept":    {hbaCase{before: "[]" + first + own}, last, "192.0.2.0/24"},
+		"removed": {hbaCase{before: "[]" + first + second + own, after: first + own + "[]"}, last, "192.0.2.0/24"},
+		"replaced": {hbaCase{before: "[]" + first + own, after: own + "[hostssl all all 203.0.113.0/24 scram;]"}, last,
+			"203.0.113.0/24"},
+		"no copy": {hbaCase{"[]" + first, first + "[hostssl all all 203.0.113.0/24 scram;]", warning}, RulesCopy{},
+			"203.0.113.0/24"},
+		"a twin": {hbaCase{second + "[" + first + second + "]", second + "[" + first + "]", warning}, last,
+			"192.0.2.0/24"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := editorIn("10.0.0.3")
+			c.play(t, p, "pgsqlms clients", func(text string) plan.Edit {
+				return p.ClientEdits(Occasion{Text: text, Last: c.last}, []netip.Prefix{netip.MustParsePrefix(c.clients)})[0]
+			})
+		})
+	}
+	next := last.After(conftext.Clients.Text(nil) + last.Clients[0])
+	assert.Equal(t, RulesCopy{Clients: last.Clients[:1], Strays: last.Clients[:1]}, next)
+	assert.Len(t, next.After(last.Clients[0]+"\n"+conftext.Clients.Text(last.Clients[1:])).Clients, 2)
+	assert.Equal(t, conftext.Cluster.Text(nil),
+		RulesCopy{Nodes: last.Clients}.WithoutStrays(conftext.Cluster.Text(nil)+last.Clients[0], "all"))
 }

@@ -211,9 +211,7 @@ func (p *planner) cleanUp(ctx context.Context) error {
 	p.AddEdit(p.unblockEdit(p.Layout.ConfigFile, strings.Join(forStandbys, ", "), func(line string) bool {
 		return conftext.Without(line+"\n", forStandbys...) == ""
 	}))
-	p.AddEdit(p.unblockEdit(p.Layout.HBAFile, "the rules for "+query.ReplicationRole, func(line string) bool {
-		return !strings.HasSuffix(line, `\`) && conftext.Rules(line + "\n")[0].Users == query.ReplicationRole
-	}))
+	p.AddEdit(p.rulesEdit())
 	p.AddEdit(p.unblockEdit(p.PassFile(), "the password of "+query.ReplicationRole, func(line string) bool {
 		_, is := p.EntryOf(query.ReplicationRole, line)
 		return is
@@ -244,6 +242,16 @@ func (p *planner) leaveArchive() {
 			shell.As(p.Layout.User.Name, "rm", p.DB.Path(datadir.ArchiveEndFile)),
 			func(context.Context) error { return p.DB.NoteArchiveEnd(wal.Position{}) })
 	}
+}
+
+// rulesEdit returns the edit that removes the rules for the nodes from pg_hba.conf.
+func (p *planner) rulesEdit() plan.Edit {
+	e := p.unblockEdit(p.Layout.HBAFile, "the rules for "+query.ReplicationRole, func(line string) bool {
+		return !strings.HasSuffix(line, `\`) && conftext.Rules(line + "\n")[0].Users == query.ReplicationRole
+	})
+	unblock, last := e.Change, p.LastBlocks()
+	e.Change = func(old string) (string, error) { return unblock(last.WithoutStrays(old, query.ReplicationRole)) }
+	return e
 }
 
 // unblockEdit returns the edit that removes some lines from the cluster's block, and the marks of all blocks.
