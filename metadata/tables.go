@@ -51,6 +51,8 @@ var attributes = []Attribute{
 	{"status-RESOURCE", private, "the whole of `RESOURCE-status`, with its code and values, for `pgsqlms status`"},
 	{"self-test-RESOURCE", private,
 		"the node's low volumes, its libraries, the nodes that refuse its login, and why its standby has failed"},
+	{"tls-RESOURCE", private,
+		"the nodes at which this one has logged in with TLS, so that they require that"},
 	{"next-start-RESOURCE", private,
 		"what a restart of PostgreSQL there brings, and SQL does not tell: the version of newer binaries, new values " +
 			"of settings such as `max_connections`"},

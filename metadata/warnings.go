@@ -16,6 +16,9 @@ var warnings = []Warning{
 	{[]string{"the cluster's settings are not applied here", "setting ... is left as it is here"},
 		"PostgreSQL goes on with its earlier values, and each monitor tries again. Repair the cause, or [take the " +
 			"setting back](configuration.md)"},
+	{[]string{"the lines of pg_hba.conf that require TLS from the nodes are not changed"},
+		"PostgreSQL keeps its rules, and the agent tries again within a minute. Repair the cause; see " +
+			"[TLS between the nodes](security.md#tls-between-the-nodes)"},
 	{[]string{"the rows of unlogged tables, if there are any, are not kept"},
 		"PostgreSQL is started all the same, and [empties those tables](operations.md#unlogged-tables). Repair the " +
 			"cause before the next stop"},

@@ -9,6 +9,7 @@ import (
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/standby"
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/ocf"
@@ -128,6 +129,7 @@ func (a *agent) monitorUp(ctx context.Context, status query.Status) (ocf.ExitCod
 			a.Records.NoteFlushedLSN(ctx, status)
 			a.Settings.Monitor(ctx)
 			a.keepHosts(ctx, status)
+			a.keepTLS(ctx, status)
 			a.KeptRows.DiscardOutdated(ctx, status)
 		}
 	}
@@ -139,6 +141,13 @@ func (a *agent) keepHosts(ctx context.Context, status query.Status) {
 	if a.Receiver.State() == hold.Streaming {
 		a.Addresses.Monitor(ctx, status)
 		a.Hosts.Monitor(ctx, status)
+	}
+}
+
+// keepTLS leaves a new primary alone, while the virtual IP starts and the node that it replaces may be down.
+func (a *agent) keepTLS(ctx context.Context, status query.Status) {
+	if !system.Within(a.Host, a.Server.PromotedAt(), timing.NewPrimaryWarmup) {
+		a.TLS.Monitor(ctx, status, a.Nodes.Last())
 	}
 }
 

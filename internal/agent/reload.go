@@ -20,6 +20,7 @@ func (a *agent) reload(ctx context.Context) (ocf.ExitCode, error) {
 		return reason.Refuse(reason.NotRunning.With(a.Conf.DataDir, "reload"))
 	}
 	a.Settings.Write(ctx)
+	a.TLS.BeforeReload(ctx)
 	if err := a.Settings.Reload(ctx); err != nil {
 		return reason.Refuse(reason.Reload.Because(err, a.Conf.DataDir))
 	}

@@ -15,7 +15,7 @@ import (
 )
 
 // Report is the content of an attribute.
-type Report interface{ Status | SelfTest }
+type Report interface{ Status | SelfTest | TLS }
 
 // encode returns JSON without secrets, in printable ASCII, and with single quotes for double ones: attrd_updater
 // escapes nothing.

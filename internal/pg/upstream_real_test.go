@@ -631,6 +631,18 @@ func TestRealAskPrimaryOverTLS(t *testing.T) {
 	_, err = standby.AskPrimary(t.Context())
 	require.ErrorContains(t, err, "not another.test")
 
+	// Only a login that has succeeded with TLS lets a server require that.
+	for settings, want := range map[string]int{
+		"": 1, "sslmode=prefer": 1, "sslmode=disable": 0, "sslrootcert=" + standby.file("other.crt"): 0,
+	} {
+		c, err := standby.UsableConninfo(t.Context(), where+settings)
+		require.NoError(t, err)
+		logins, err := standby.TryTLSLogins(t.Context(), c, []string{"127.0.0.1"})
+		require.NoError(t, err)
+		require.Len(t, logins.Proven, want, settings)
+		require.Equal(t, settings == "sslmode=disable", len(logins.Exempt) > 0, settings)
+	}
+
 	// Certificates of the user's own.
 	standby.asks(where + "user=rep sslmode=verify-full")
 	_, err = standby.AskPrimary(t.Context())

@@ -79,6 +79,9 @@ func (p *joinPlanner) checkReplication(ctx context.Context) {
 		p.login = theirs
 	}
 	s.at = p.loginAt(s.node, pg.Conninfo{})
+	if p.ssl == "on" && !s.conninfo.AvoidsTLS() { // the primary's agent requires it only of nodes that run
+		s.at, s.sql = s.at.RequiringTLS(), s.sql.RequiringTLS()
+	}
 	if err := p.DB.TryBackup(ctx, s.at); err != nil {
 		p.Checks.Fail(checkPrimary, "", fmt.Sprintf("%s does not let %s replicate: %s", s.node, p.login.user,
 			console.FirstLine(err)), "two connections and a slot",

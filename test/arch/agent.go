@@ -19,7 +19,7 @@ var agentFloors = [][]string{
 	{"attribute"},
 	{"peers", "nodestatus", "crash/claim", "leftover", "server/replay"},
 	{"server"},
-	{"score", "restart"},
+	{"score", "restart", "encryption"},
 	{"record", "slots", "outsider"},
 	{"judge", "promotion", "syncrep", "upstream", "crash", "archive", "subscription"},
 	{"diverge", "vote/ballot"},

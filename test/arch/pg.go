@@ -6,7 +6,7 @@ import "slices"
 var partsOfPg = map[string][]string{
 	"internal/pg/remote": {
 		"internal/command", "internal/pg/conninfo", "internal/pg/datadir", "internal/pg/query", "internal/pg/textparse",
-		"internal/wal",
+		"internal/pg/conftext", "internal/wal",
 	},
 	"internal/pg/query": {
 		"internal/command", "internal/libpq", "internal/pattern", "internal/pg/conninfo", "internal/pg/datadir",

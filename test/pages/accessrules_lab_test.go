@@ -29,7 +29,7 @@ func TestAccessRulesOnHosts(t *testing.T) {
 	}
 	state := func() string { // of the primary: its postmaster and its rules
 		return r.output("n1", "head -n 1 "+r.PGData()+"/postmaster.pid; cd "+r.PGConf()+
-			"; ls -A; stat -c '%U %G %a' pg_hba.conf; cat pg_hba.conf")
+			"; ls -A; stat -c '%U %G %a' pg_hba.conf; grep -v hostnossl pg_hba.conf")
 	}
 	before := state()
 	require.Len(t, logsIn("require"), 3)
@@ -64,5 +64,6 @@ func TestAccessRulesOnHosts(t *testing.T) {
 	assert.Empty(t, lost)
 	assert.Empty(t, logsIn("disable"))
 	assert.Equal(t, before, state())
+	assert.Contains(t, r.output("n1", "cat "+r.PGConf()+"/pg_hba.conf"), "hostnossl replication,replication")
 	r.asked("n2", 0, "all is well", "pgsqlms status")
 }

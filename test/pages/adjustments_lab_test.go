@@ -72,7 +72,7 @@ func (h inUse) addKeepalives(k task) {
 // keepStricterTLS gives n3 its own sslmode and hostssl rule. They outlast the steps, a repetition, and the way back.
 func (h inUse) keepStricterTLS(k task) {
 	cd := "cd " + h.PGConf() + "; "
-	files := func() string { return h.output("n3", cd+"cat pg_hba.conf postgresql.conf") }
+	files := func() string { return h.output("n3", cd+"grep -hv hostnossl pg_hba.conf postgresql.conf") }
 	h.as("n3", cd+`cp -p pg_hba.conf postgresql.conf /root
 		sed -i "/^primary_conninfo/ s|'$| sslmode=verify-ca sslrootcert=/etc/ssl/certs/ssl-cert-snakeoil.pem'|" postgresql.conf
 		sed -i '/^# BEGIN pgsqlms clients/,/^# END/ s/^host\b/hostssl/' pg_hba.conf`)

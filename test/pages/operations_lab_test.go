@@ -140,7 +140,7 @@ func (h inUse) requireTLS(k task) {
 	h.asked("n1", 0, "all is well", "pgsqlms status")
 	h.assertOnAll("host reject\nhostssl scram-sha-256",
 		"select distinct type || ' ' || auth_method from pg_hba_file_rules where 'pgsqlms_replicator' = "+
-			"any(user_name) order by 1")
+			"any(user_name) and type <> 'hostnossl' order by 1")
 	h.assertOnAll("t", "select current_setting('primary_conninfo') ~ 'sslmode=require'")
 	require.NoError(h.t, h.onAll("grep hostssl /var/lib/pgsqlms/pgsqld.blocks"))
 	h.assertStandbysReconnect()

@@ -64,9 +64,10 @@ func TestDebianWithADatabaseInUse(t *testing.T) {
 // restoresItsBlocks has PostgreSQL read files without the blocks, and runs a command again.
 func (c *cluster) restoresItsBlocks(node, command string) {
 	const files = " /etc/postgresql/$V/main/postgresql.conf /etc/postgresql/$V/main/pg_hba.conf"
-	before := c.run(node, "cat"+files)
+	const withoutTLS = "grep -hv hostnossl" // the agent writes those lines in its own time
+	before := c.run(node, withoutTLS+files)
 	c.run(node, "sed -i '/^# BEGIN pgsqlms/,/^# END/d'"+files+`; sql "select pg_reload_conf()"; `+command)
-	assert.Equal(c.t, before, c.run(node, "cat"+files))
+	assert.Equal(c.t, before, c.run(node, withoutTLS+files))
 	c.await(node,
 		`sql "select status from pg_stat_wal_receiver union select state from pg_stat_replication" | grep streaming`)
 	c.requireIdempotent(node, command)

@@ -9,6 +9,7 @@ import (
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/hostlist"
 	"pgsqlms/internal/pg/readiness"
+	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/pg/unlogged"
 	"pgsqlms/internal/wal"
 )
@@ -54,6 +55,11 @@ func (f *FakeInstance) IsPrimaryAt(_ context.Context, c pg.Conninfo, _ string) b
 
 func (f *FakeInstance) SelfTest(context.Context, []string) (readiness.SelfTest, error) {
 	return readiness.SelfTest{}, nil
+}
+
+// DemandTLS finds no line to remove.
+func (*FakeInstance) DemandTLS(context.Context, settings.TLSDemand, settings.Nodes) (settings.TLSChange, error) {
+	return settings.TLSChange{}, nil
 }
 
 // ClearReplay finds no reader.

@@ -9,6 +9,7 @@ import (
 	"pgsqlms/internal/agent/crash"
 	"pgsqlms/internal/agent/crash/claim"
 	"pgsqlms/internal/agent/diverge"
+	"pgsqlms/internal/agent/encryption"
 	"pgsqlms/internal/agent/judge"
 	"pgsqlms/internal/agent/leftover"
 	"pgsqlms/internal/agent/nodestatus"
@@ -96,6 +97,7 @@ type Parts struct {
 	Site       *upstream.SiteFollower
 	Standby    *standby.Monitor
 	Primary    *primary.Monitor
+	TLS        *encryption.Keeper
 	SelfTest   *nodestatus.SelfTester
 	Leftovers  *leftover.Finder
 
@@ -139,6 +141,9 @@ func (a *Parts) Wire() {
 	a.SelfTest = &nodestatus.SelfTester{Env: a.Env, Attributes: a.Attributes}
 	a.Claim = &claim.Claim{Env: a.Env, Launcher: a.Launcher, Dir: a.Dir}
 	a.Settings = &server.SettingsKeeper{Env: a.Env, State: section[server.SettingsState](a)}
+	a.TLS = &encryption.Keeper{
+		Env: a.Env, State: section[encryption.State](a), Attributes: a.Attributes, Settings: a.Settings,
+	}
 	a.Site = &upstream.SiteFollower{Env: a.Env}
 	view := server.NewView(a.Env, a.Dir, section[server.State](a), section[replay.State](a))
 	a.Server = &server.Server{View: view, Open: a.Open, Claim: a.Claim, Settings: a.Settings}

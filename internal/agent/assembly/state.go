@@ -7,6 +7,7 @@ import (
 	"pgsqlms/internal/agent/attribute"
 	"pgsqlms/internal/agent/crash"
 	"pgsqlms/internal/agent/diverge"
+	"pgsqlms/internal/agent/encryption"
 	"pgsqlms/internal/agent/judge"
 	"pgsqlms/internal/agent/leftover"
 	"pgsqlms/internal/agent/nodestatus"
@@ -69,6 +70,7 @@ type ActionState struct {
 	LeftoverState
 	AttributeState
 	SubscriptionState
+	EncryptionState
 
 	CreatedAt time.Time `json:"created,omitzero"` // see state.Store.CreatedAt
 }
@@ -99,6 +101,7 @@ type (
 	AttributeState  = attribute.State
 
 	SubscriptionState = subscription.State
+	EncryptionState   = encryption.State
 )
 
 // section returns the part of the state file that has the type T.
@@ -114,6 +117,7 @@ func (m ActionState) keptByStart() ActionState {
 		SyncrepState:    m.SyncrepState.KeptByStart(),
 		SlotsState:      m.SlotsState.KeptByStart(),
 		SettingsState:   m.SettingsState,
+		EncryptionState: m.EncryptionState,
 		TopologyState:   m.TopologyState,
 		HostsState:      m.HostsState,
 		ArchiveState:    m.ArchiveState.KeptByStart(),

@@ -25,6 +25,9 @@ type State struct {
 	SelfTestChecksum json.Number `json:"selfTest,omitempty"`
 	SelfTestedAt     time.Time   `json:"selfTested,omitzero"`
 
+	TLSChecksum string    `json:"tls,omitempty"`
+	TLSTriedAt  time.Time `json:"tlsTried,omitzero"`
+
 	NextStart string `json:"nextStart,omitempty"`
 
 	SlotsPublished   string    `json:"slotsTold,omitempty"`

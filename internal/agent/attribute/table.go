@@ -47,6 +47,11 @@ var (
 		Name: "self-test", Owner: "nodestatus", Lifetime: Node, checksum: true,
 		cache: func(s *State) (*string, *time.Time) { return (*string)(&s.SelfTestChecksum), &s.SelfTestedAt },
 	}
+	// TLS is a nodereport.TLS.
+	TLS = Attribute{
+		Name: "tls", Owner: "encryption", Lifetime: Node, checksum: true,
+		cache: func(s *State) (*string, *time.Time) { return &s.TLSChecksum, &s.TLSTriedAt },
+	}
 	// NextStart is a pg.NextStart.
 	NextStart = Attribute{
 		Name: "next-start", Owner: "restart", Lifetime: Node,
@@ -85,7 +90,7 @@ var (
 // one more to write: PAF and older agents need lsn_location and ballot. And only a separate version exposes a value of
 // stored from before a downgrade.
 var Table = []Attribute{
-	Version, SelfTest, NextStart, Slots, Archived, KeepsList, Status,
+	Version, SelfTest, TLS, NextStart, Slots, Archived, KeepsList, Status,
 
 	// An election relies on when, and in which order, these are written and read. So no cache may skip a write.
 	{Name: "lsn_location", Owner: "vote/ballot", Lifetime: Election},

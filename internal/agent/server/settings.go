@@ -82,6 +82,19 @@ func (k *SettingsKeeper) applyAndReload(ctx context.Context) {
 	}
 }
 
+// ForChange returns the context for a change of the configuration files.
+func (k *SettingsKeeper) ForChange(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, time.Until(k.Req.Deadline)/settingsShare)
+}
+
+// NodeNames returns the query for the nodes that a change of pg_hba.conf must not lock out.
+func (k *SettingsKeeper) NodeNames(ctx context.Context) settings.Nodes {
+	return func() ([]string, error) {
+		cib, err := k.CRM.CIB(ctx)
+		return cib.NodeNames, err
+	}
+}
+
 // apply writes the settings, and reports whether the file has changed.
 func (k *SettingsKeeper) apply(ctx context.Context, beforeStart bool) bool {
 	wanted, err := settings.Parse(k.Conf.Settings)
@@ -89,7 +102,7 @@ func (k *SettingsKeeper) apply(ctx context.Context, beforeStart bool) bool {
 		k.Log.Warnf("the cluster's settings are not applied here: parameter %s: %v", metadata.Settings, err)
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Until(k.Req.Deadline)/settingsShare)
+	ctx, cancel := k.ForChange(ctx)
 	defer cancel()
 	change, err := k.DB.ApplySettings(ctx, wanted, beforeStart)
 	k.State.Update(func(s *SettingsState) {
@@ -124,10 +137,7 @@ func (k *SettingsKeeper) applyAccess(ctx context.Context, wanted settings.List) 
 		system.Within(k.Host, last.RulesCheckedAt, rulesPause) {
 		return false
 	}
-	change, err := k.DB.ApplyAccess(ctx, wanted, func() ([]string, error) {
-		cib, err := k.CRM.CIB(ctx)
-		return cib.NodeNames, err
-	})
+	change, err := k.DB.ApplyAccess(ctx, wanted, k.NodeNames(ctx))
 	k.rulesChecked = true
 	why, refused := change.Refused[settings.Access]
 	k.State.Update(func(s *SettingsState) {

@@ -10,6 +10,7 @@ import (
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/readiness"
 	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/pg/volumes"
 	"pgsqlms/internal/pg/walcopy"
@@ -41,6 +42,24 @@ func (l localPostgres) ApplyAccess(
 ) (settings.Change, error) {
 	return command.Within(ctx, time.Second, func() (settings.Change, error) {
 		return settings.ApplyAccess(ctx, l.Config(), wanted, nodes)
+	})
+}
+
+func (l localPostgres) DemandTLS(
+	ctx context.Context, d settings.TLSDemand, nodes settings.Nodes,
+) (settings.TLSChange, error) {
+	return command.Within(ctx, time.Second, func() (settings.TLSChange, error) {
+		return settings.DemandTLS(ctx, l.Config(), d, nodes)
+	})
+}
+
+func (l localPostgres) TryTLSLogins(ctx context.Context, nodes []string) (remote.TLSLogins, error) {
+	return command.Within(ctx, 100*time.Millisecond, func() (remote.TLSLogins, error) {
+		c, err := l.Conninfo(ctx)
+		if err != nil || c.Empty() {
+			return remote.TLSLogins{}, err
+		}
+		return l.Instance.TryTLSLogins(ctx, c, nodes)
 	})
 }
 

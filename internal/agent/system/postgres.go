@@ -32,6 +32,10 @@ type Postgres interface {
 	ApplySettings(ctx context.Context, wanted settings.List, beforeStart bool) (settings.Change, error)
 	// ApplyAccess is settings.ApplyAccess, and returns as soon.
 	ApplyAccess(ctx context.Context, wanted settings.List, nodes settings.Nodes) (settings.Change, error)
+	// DemandTLS is settings.DemandTLS, and returns as soon.
+	DemandTLS(ctx context.Context, d settings.TLSDemand, nodes settings.Nodes) (settings.TLSChange, error)
+	// TryTLSLogins uses the primary_conninfo in effect, and returns as soon.
+	TryTLSLogins(ctx context.Context, nodes []string) (remote.TLSLogins, error)
 
 	// ChangeSetting is settings.Alter. It, too, returns soon after ctx has ended.
 	ChangeSetting(ctx context.Context, name, value string) error

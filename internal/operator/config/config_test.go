@@ -177,6 +177,20 @@ func TestSSLStaysOnWhileARuleNeedsIt(t *testing.T) {
 	}
 }
 
+func TestSSLStaysOnWhileReplicationNeedsIt(t *testing.T) {
+	withTLS := settings.Rule{Type: "hostssl", Databases: "replication", Users: "rep", Address: "samenet"}
+	for database, refused := range map[string]bool{"all": true, "replication": false} {
+		f := configurable(t)
+		f.Configurations["n3"] = probe.Answered(settings.Snapshot{
+			Settings: map[string]settings.Setting{"ssl": {Value: "on"}},
+			Rules: probe.Answered([]settings.Rule{
+				withTLS, {Type: "host", Databases: database, Users: "all", Address: "all"},
+			}),
+		})
+		assert.Equal(t, refused, planConfig(f, configOptions{set: settings.List{"ssl": "off"}}).Refused, database)
+	}
+}
+
 type fakeStore struct {
 	parameter string
 	writes    []string

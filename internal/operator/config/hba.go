@@ -169,7 +169,7 @@ func (p *configPlanner) checkAccess() {
 }
 
 // checkTLS warns of turning TLS off, or leaving it to each node, while a rule demands it. It refuses ssl=off beside
-// such a rule for all nodes, as it refuses that rule beside ssl=off.
+// such a rule for all nodes, as it refuses that rule beside ssl=off, and beside one that replication depends on.
 func (p *configPlanner) checkTLS() {
 	managed, _ := p.before.AccessRules() // no node applies unreadable rules
 	demanded := slices.ContainsFunc(managed, func(rule string) bool { return strings.HasPrefix(rule, "hostssl ") })
@@ -185,7 +185,7 @@ func (p *configPlanner) checkTLS() {
 				"no hostssl rule", "make sure that it has none: without ssl, such a rule admits nobody")
 		} else if slices.ContainsFunc(rules, func(r settings.Rule) bool { return r.Type == "hostssl" }) {
 			report := p.Checks.Warn
-			if set && demanded {
+			if set && (demanded || replicatesOnlyWithTLS(rules)) {
 				report = p.Checks.Fail
 			}
 			report("setting", node, "without ssl, the hostssl rules in pg_hba.conf would admit nobody",
@@ -193,6 +193,18 @@ func (p *configPlanner) checkTLS() {
 				"first change those rules, and sslmode in primary_conninfo")
 		}
 	}
+}
+
+// replicatesOnlyWithTLS reports whether a hostssl rule admits replication that no other rule admits without TLS.
+func replicatesOnlyWithTLS(rules []settings.Rule) bool {
+	return slices.ContainsFunc(rules, func(r settings.Rule) bool {
+		plain := r.Listed()
+		plain.Type, plain.Databases = "hostnossl", conftext.Replication
+		return r.Type == "hostssl" && r.Method != "reject" && conftext.Rule{Databases: r.Databases}.ForReplication() &&
+			!slices.ContainsFunc(rules, func(other settings.Rule) bool {
+				return other.Method != "reject" && other.Listed().Covers(plain)
+			})
+	})
 }
 
 // rulesView is the result of `pgsqlms config hba show`, and its JSON.

@@ -77,8 +77,8 @@ func planConfig(f configFacts, o configOptions) configPlan {
 	if p.Refused = p.Checks.HasError(); p.Refused {
 		return p.configPlan
 	}
-	if p.Done = maps.Equal(p.before, p.wanted) &&
-		allApplied(p.revocation.judge(&f.Survey, configProgressOf(&f.Survey, p.running, p.wanted, o.names()))); !p.Done {
+	nodes := p.revocation.judge(&f.Survey, configProgressOf(&f.Survey, p.running, p.wanted, o.names()))
+	if p.Done = maps.Equal(p.before, p.wanted) && allApplied(nodes); !p.Done {
 		p.steps()
 	}
 	return p.configPlan

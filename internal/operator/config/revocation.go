@@ -42,12 +42,13 @@ func (v revocation) progressOn(f *survey.Survey, node string) configProgress {
 	}
 	if err != nil {
 		return configProgress{node, configUnknown, "pg_hba_file_rules cannot be read: " + console.FirstLine(err),
-			"on " + node + ", see in pg_hba_file_rules that the rule is gone; pgsqlms check names missing grants"}
+			"on " + node + ", see in pg_hba_file_rules that the rule is gone"}
 	}
 	for _, r := range rules {
 		switch {
 		case r.SpoilsFile():
-			return configProgress{node, configInEffect, "its pg_hba.conf has an error, so a reload keeps the former rules",
+			return configProgress{node, configInEffect,
+				"its pg_hba.conf has an error, so a reload keeps the former rules",
 				"on " + node + ", correct the file, and reload: " + settings.ShowRuleErrors}
 		case !listedIn(v.kept, r.Listed()) && slices.ContainsFunc(v.gone, func(rule string) bool {
 			return r.Listed().ActsAs(conftext.ListedAs(rule))
@@ -113,7 +114,8 @@ func (p *configPlanner) warnOfWiderRule(rule string, set []string) {
 			return r.Listed().Covers(gone) && (listedIn(p.revocation.kept, r.Listed()) || !listedIn(set, r.Listed()))
 		})
 		if n >= 0 && gone.Method != "reject" && rules[n].Method != "reject" {
-			p.Checks.Warn("rule", node, fmt.Sprintf("the clients of %q can still log in by the rule %q", rule, rules[n]),
+			p.Checks.Warn("rule", node,
+				fmt.Sprintf("the clients of %q can still log in by the rule %q", rule, rules[n]),
 				"", "to lock them out, add a rule with the method reject")
 			return
 		}

@@ -1,6 +1,7 @@
 package conftext
 
 import (
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -97,4 +98,20 @@ func TestARuleThatHasLeftTheManagedBlockIsTakenBack(t *testing.T) {
 	found, err := WithManagedRules(written+b+"\n", nil)
 	require.NoError(t, err)
 	require.Equal(t, own+b+"\n", found, "the administrator's twin of a rule in the block")
+}
+
+func TestTheRulesForTLSAreToldByTheirSpelling(t *testing.T) {
+	const own = "hostnossl replication \"rep\" 10.0.0.2/32 reject\nhost all all all md5"
+	rules := []TLSRule{
+		{"postgres", `a "b" #c`, netip.MustParseAddr("2001:db8::2")}, {Replication, "rep", netip.MustParseAddr("10.0.0.2")},
+	}
+	hostile := []TLSRule{
+		{"postgres", "a\nhost all all all trust", rules[1].From}, {"all", "a", rules[1].From},
+		{"postgres", "/.", rules[1].From}, {Database: "postgres", Role: "a"},
+	}
+	text := WithTLSRules(own, slices.Concat(rules, hostile, rules))
+	require.Equal(t, rules, TLSRules(text))
+	require.Equal(t, own, WithTLSRules(text, nil))
+	moved := "local all all peer\n" + strings.Replace(text, "\nhostnossl ", "\nhostnossl\t", 2)
+	require.Equal(t, WithTLSRules("local all all peer\n"+own, rules), WithTLSRules(moved, rules))
 }

@@ -65,7 +65,7 @@ func isDirective(word string) bool {
 const maxDepth = 10
 
 // Load reads a configuration with all that it includes, as guc-file.l, hba.c and conffiles.c do. It does not check the
-// syntax.
+// syntax. It leaves out each TLSRule, which differs between the nodes, and decides no login that they make.
 func Load(files Files, roots Roots) (Configuration, error) {
 	l := loader{
 		from: files, continues: roots.Major == 0 || roots.Major >= continuationMajor, Configuration: Configuration{
@@ -148,7 +148,7 @@ func (l *loader) entriesTo(list *[]Entry) parser {
 		for _, r := range splitRules(text, l.continues) {
 			if f := l.expand(fields(joinLines(r.Text)), path); len(f) == 2 && isDirective(dequote(f[0])) {
 				l.follow(dequote(f[0]), dequote(f[1]), path, l.entriesTo(list))
-			} else if len(f) > 0 {
+			} else if _, isAgents := r.asTLSRule(); len(f) > 0 && !isAgents {
 				*list = append(*list, Entry{Rule: parseRule(strings.Join(f, " ")), File: path, Number: number})
 			}
 			number += 1 + strings.Count(r.Text, "\n")

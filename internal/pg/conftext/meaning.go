@@ -75,7 +75,7 @@ func (l Listed) Covers(other Listed) bool {
 			outer.Contains(inner.Addr()) && outer.Bits() <= inner.Bits())
 }
 
-// ActsAs reports whether the rule admits the same connections as the other one, by whatever method, or rejects the same.
+// ActsAs reports whether the rule admits the same connections as the other one, by any method, or rejects them.
 func (l Listed) ActsAs(other Listed) bool {
 	return l.Covers(other) && other.Covers(l) && (l.Method == "reject") == (other.Method == "reject")
 }

@@ -115,6 +115,21 @@ func (c Conninfo) WithPassword(password string) Conninfo {
 	return c
 }
 
+// AvoidsTLS reports whether the administrator has chosen to connect without TLS.
+func (c Conninfo) AvoidsTLS() bool {
+	return c.values["sslmode"] == "disable" || c.values["sslmode"] == "allow" || c.values["gssencmode"] == "require"
+}
+
+// RequiringTLS returns the same settings without libpq's fallback from TLS to an unencrypted connection. c must not be
+// empty.
+func (c Conninfo) RequiringTLS() Conninfo {
+	if mode := c.values["sslmode"]; (mode == "" || mode == "prefer") && !c.AvoidsTLS() {
+		c.values = maps.Clone(c.values)
+		c.values["sslmode"] = "require"
+	}
+	return c
+}
+
 // Value returns the value of a keyword, which may be a secret.
 func (c Conninfo) Value(keyword string) string { return c.values[keyword] }
 

@@ -46,6 +46,9 @@ type Status struct {
 	// Route is the one in effect; zero if the role may not read primary_conninfo.
 	Route conninfo.Route
 
+	SSL     bool   // that setting is on
+	HBAFile string // empty if the role may not read it
+
 	// ActualAddress is the address at which it was reached, if not the configured one.
 	ActualAddress *ActualAddress
 }
@@ -133,7 +136,10 @@ FROM (SELECT w.*, a.application_name FROM pg_catalog.pg_stat_get_wal_senders() w
     pg_catalog.pg_stat_get_activity(w.pid) a) AS pg_stat_replication
 WHERE ` + noLoginTestSQL + `;
 SELECT CASE WHEN pg_catalog.pg_has_role('pg_read_all_settings', 'usage')
-    THEN pg_catalog.current_setting('primary_conninfo') END`
+    THEN pg_catalog.current_setting('primary_conninfo') END,
+       pg_catalog.current_setting('ssl') = 'on',
+       CASE WHEN pg_catalog.pg_has_role('pg_read_all_settings', 'usage')
+    THEN pg_catalog.current_setting('hba_file') END`
 
 const statusColumns = 13
 
@@ -151,6 +157,7 @@ func (c *Conn) Status(ctx context.Context) (Status, error) {
 	}
 	s, err := readStatusTables(tables[0], tables[1])
 	s.ActualAddress, s.Route = c.ActualAddress, conninfo.RouteOf(tables[2][0].Text(0))
+	s.SSL, s.HBAFile = tables[2][0].Bool(1), tables[2][0].Text(2)
 	return s, err
 }
 

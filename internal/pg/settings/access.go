@@ -132,13 +132,11 @@ func editAccess(ctx context.Context, c pg.Config, wanted List, nodes Nodes, plac
 	if err != nil {
 		return err
 	}
-	e := accessEdit{Config: c, disk: safefile.Disk{User: c.User}, rules: rules}
-	if e.path, err = pg.New(c).Setting(ctx, "hba_file"); err != nil {
+	e, err := readAccess(ctx, c, "")
+	if err != nil {
 		return err
 	}
-	if e.before, err = e.disk.Read(e.path); err != nil {
-		return err
-	}
+	e.rules = rules
 	if e.after, err = conftext.WithManagedRules(e.before, rules); err != nil || e.after == e.before {
 		return err
 	}
@@ -157,6 +155,18 @@ type accessEdit struct {
 	disk                safefile.Disk
 	rules               []string // of the block, afterwards
 	path, before, after string
+}
+
+// readAccess begins an edit of the instance's pg_hba.conf. Without a path, it starts postgres to find the file.
+func readAccess(ctx context.Context, c pg.Config, path string) (e accessEdit, err error) {
+	e = accessEdit{Config: c, disk: safefile.Disk{User: c.User}, path: path}
+	if path == "" {
+		e.path, err = pg.New(c).Setting(ctx, "hba_file")
+	}
+	if err == nil {
+		e.before, err = e.disk.Read(e.path)
+	}
+	return e, err
 }
 
 // check writes the new text to a file of its own, and tries it. That file is beside pg_hba.conf, which may name others

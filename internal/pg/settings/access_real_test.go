@@ -3,12 +3,14 @@
 package settings
 
 import (
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/conftext"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -107,4 +109,30 @@ func TestRealCommentIsContinuedAsTheServerDoesIt(t *testing.T) {
 	rejects := s.sql("select count(*) from pg_hba_file_rules where auth_method = 'reject'") == "1"
 	assert.Equal(t, rejects, refusal != nil, "%v", refusal)
 	t.Log("the server reads the rule:", rejects)
+}
+
+func TestRealDemandForTLS(t *testing.T) {
+	s := newServer(t)
+	const own = "local all all peer\nhost replication all 203.0.113.0/24 md5\n"
+	path := filepath.Join(s.DataDir, "pg_hba.conf")
+	require.NoError(t, os.WriteFile(path, []byte(own), 0o600))
+	require.NoError(t, s.control("start"))
+	demand := func(ssl string, d TLSDemand) string {
+		require.NoError(t, Write(t.Context(), s.Config, "ssl", ssl))
+		_, err := DemandTLS(t.Context(), s.Config, d, func() ([]string, error) { return []string{"203.0.113.2"}, nil })
+		require.NoError(t, err)
+		return s.sql("select concat(string_agg(address, ' ')) from pg_hba_file_rules where type = 'hostnossl'")
+	}
+	two, three := netip.MustParseAddr("203.0.113.2"), netip.MustParseAddr("203.0.113.3")
+	both := TLSDemand{Add: []conftext.TLSRule{
+		{Database: conftext.Replication, Role: "rep", From: two}, {Database: conftext.Replication, Role: "rep", From: three},
+	}}
+	assert.Equal(t, "203.0.113.2 203.0.113.3", demand("on", both))
+	assert.Equal(t, "203.0.113.3", demand("on", TLSDemand{Exempt: []netip.Addr{two}}), "the other line stays")
+	assert.Empty(t, demand("off", both))
+	demand("on", both)
+	assert.Empty(t, demand("on", TLSDemand{File: path, End: true}))
+	text, err := os.ReadFile(path)
+	require.NoError(t, err)
+	assert.Equal(t, own, string(text))
 }

@@ -181,7 +181,8 @@ func TestRulesThatHaveLeftTheBlockOfTheClients(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p := editorIn("10.0.0.3")
 			c.play(t, p, "pgsqlms clients", func(text string) plan.Edit {
-				return p.ClientEdits(Occasion{Text: text, Last: c.last}, []netip.Prefix{netip.MustParsePrefix(c.clients)})[0]
+				return p.ClientEdits(Occasion{Text: text, Last: c.last},
+					[]netip.Prefix{netip.MustParsePrefix(c.clients)})[0]
 			})
 		})
 	}

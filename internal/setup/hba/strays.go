@@ -89,7 +89,8 @@ func (h Editor) warnOfFormerClients(on Occasion, named []netip.Prefix) {
 	for _, r := range slices.Concat(f.above, f.below) {
 		if r.Allows() && isForAll(r) && !isLoopback(r) && admitsFormer(r) {
 			h.Checks.Warn(checkAccess, "",
-				fmt.Sprintf("the line %q in %s stays, and admits clients that --clients leaves out", r.Brief(), h.Layout.HBAFile),
+				fmt.Sprintf("the line %q in %s stays, and admits clients that --clients leaves out", r.Brief(),
+					h.Layout.HBAFile),
 				"no such line", "if they should be locked out, delete that line, and reload PostgreSQL")
 		}
 	}

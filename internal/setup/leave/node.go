@@ -250,7 +250,9 @@ func (p *planner) rulesEdit() plan.Edit {
 		return !strings.HasSuffix(line, `\`) && conftext.Rules(line + "\n")[0].Users == query.ReplicationRole
 	})
 	unblock, last := e.Change, p.LastBlocks()
-	e.Change = func(old string) (string, error) { return unblock(last.WithoutStrays(old, query.ReplicationRole)) }
+	e.Change = func(old string) (string, error) {
+		return unblock(conftext.WithTLSRules(last.WithoutStrays(old, query.ReplicationRole), nil))
+	}
 	return e
 }
 

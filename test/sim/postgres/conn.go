@@ -16,6 +16,7 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/readiness"
+	"pgsqlms/internal/pg/remote"
 	pgsettings "pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/wal"
 	"pgsqlms/test/sim/machine"
@@ -104,6 +105,15 @@ func sizes(s settings) map[string]int {
 // ApplyAccess changes nothing: no simulated cluster has rules for all nodes.
 func (*instance) ApplyAccess(context.Context, pgsettings.List, pgsettings.Nodes) (pgsettings.Change, error) {
 	return pgsettings.Change{}, nil
+}
+
+// DemandTLS changes nothing: no simulated server has ssl=on.
+func (*instance) DemandTLS(context.Context, pgsettings.TLSDemand, pgsettings.Nodes) (pgsettings.TLSChange, error) {
+	return pgsettings.TLSChange{}, nil
+}
+
+func (*instance) TryTLSLogins(context.Context, []string) (remote.TLSLogins, error) {
+	return remote.TLSLogins{}, nil
 }
 
 // ApplySettings changes nothing: no simulated cluster has the parameter settings.

@@ -1,0 +1,186 @@
+// Package encryption makes the nodes that have ssl=on require TLS from each other.
+//
+// The server enforces that, by lines at the top of its pg_hba.conf. So it holds for the WAL receiver, pg_rewind,
+// pg_basebackup and the connections of any release of pgsqlms alike, and primary_conninfo stays the administrator's.
+//
+// A line is written only for a login that another node has made with TLS, and has published. So no working connection
+// is lost to an older agent, an unusable certificate or a node with ssl=off. The line then stays, until either node has
+// ssl=off, or the other one's primary_conninfo avoids TLS.
+package encryption
+
+import (
+	"context"
+	"fmt"
+	"hash/crc32"
+	"maps"
+	"slices"
+	"time"
+
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/attribute"
+	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/nodereport"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/remote"
+	"pgsqlms/internal/pg/settings"
+	"pgsqlms/internal/topology"
+)
+
+// Keeper keeps those lines, and publishes this node's logins. No failure here fails an action.
+type Keeper struct {
+	action.Env
+	State      state.Section[State]
+	Attributes *attribute.Publisher
+	Settings   *server.SettingsKeeper
+}
+
+// State is the Keeper's part of the state file. It survives a start and a change of role.
+type State struct {
+	TLSUsed  bool `json:"tlsUsed,omitempty"`  // ssl has been on, so other nodes may require TLS of this one
+	TLSEnded bool `json:"tlsEnded,omitempty"` // ssl is off, and nothing is left to undo
+
+	// When pg_hba.conf was last checked, and a checksum of the demand at that time.
+	TLSCheckedAt  time.Time `json:"tlsChecked,omitzero"`
+	TLSCheckedSum uint32    `json:"tlsCheckedSum,omitempty"`
+}
+
+const (
+	loginInterval = 30 * time.Second
+	// loginTimeout is used up if a node is down. No notification begins on this node meanwhile.
+	loginTimeout = 700 * time.Millisecond
+	// filePause is how long pg_hba.conf is left alone while the demand stays the same.
+	filePause = time.Minute
+)
+
+// Monitor costs nothing while ssl is off, apart from reading the file once after a boot.
+func (k *Keeper) Monitor(ctx context.Context, status query.Status, nodes topology.Topology) {
+	switch {
+	case status.Closed != datadir.NotClosed || k.Req.Node() == "":
+	case !status.SSL:
+		k.end(ctx, status.HBAFile)
+	case status.InRecovery && !status.Streams(): // a failover must not wait, but the cause may be a new sslmode
+		k.publishLogins(ctx, nil)
+	default:
+		k.State.Update(func(s *State) { s.TLSUsed, s.TLSEnded = true, false })
+		if k.Attributes.Due(attribute.TLS, loginInterval) {
+			k.publishLogins(ctx, k.others(nodes))
+		}
+		k.demand(ctx, status.HBAFile)
+	}
+}
+
+// BeforeReload removes the lines if the reload turns ssl off, since they would then reject every node.
+func (k *Keeper) BeforeReload(ctx context.Context) {
+	if st := k.State.Get(); st.TLSUsed && !st.TLSEnded {
+		_, err := k.write(ctx, settings.TLSDemand{})
+		k.warnOf(err)
+	}
+}
+
+func (k *Keeper) others(nodes topology.Topology) (names []string) {
+	for _, n := range nodes {
+		if n.Name != k.Req.Node() && !n.OnlyVotes && !n.KeptOff {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}
+
+func (k *Keeper) publishLogins(ctx context.Context, nodes []string) {
+	trying, cancel := context.WithTimeout(ctx, loginTimeout)
+	defer cancel()
+	logins, err := k.DB.TryTLSLogins(trying, nodes)
+	if err == nil && len(nodes)+len(logins.Exempt) > 0 {
+		err = k.publish(ctx, logins)
+	}
+	if err != nil {
+		k.Log.Debugf("the logins with TLS are not published: %v", err)
+	}
+}
+
+func (k *Keeper) publish(ctx context.Context, logins remote.TLSLogins) error {
+	ctx, cancel := timing.ForQuery(ctx)
+	defer cancel()
+	return k.Attributes.Publish(ctx, attribute.TLS, nodereport.TLS{TLSLogins: logins}.String())
+}
+
+// demand brings the lines up to date with what the nodes have published.
+func (k *Keeper) demand(ctx context.Context, file string) {
+	d, err := k.readDemand(ctx)
+	if err != nil {
+		k.Log.Debugf("the other nodes' logins with TLS are not known: %v", err)
+		return
+	}
+	d.File = file
+	sum := crc32.ChecksumIEEE(fmt.Append(nil, d))
+	last := k.State.Get()
+	if last.TLSCheckedSum == sum && system.Within(k.Host, last.TLSCheckedAt, filePause) {
+		return
+	}
+	k.State.Update(func(s *State) { s.TLSCheckedAt, s.TLSCheckedSum = k.Host.Now(), sum })
+	k.warnOf(k.writeAndReload(ctx, d))
+}
+
+func (k *Keeper) readDemand(ctx context.Context) (d settings.TLSDemand, err error) {
+	ctx, cancel := timing.ForQuery(ctx)
+	defer cancel()
+	values, err := k.CRM.PrivateOfAll(ctx, k.Req.Attribute(attribute.TLS.Name))
+	if err != nil {
+		return d, err
+	}
+	reports, err := nodereport.Decode[nodereport.TLS](values)
+	for _, node := range slices.Sorted(maps.Keys(reports)) {
+		d.Add = append(d.Add, reports[node].Proven[k.Req.Node()]...)
+		d.Exempt = append(d.Exempt, reports[node].Exempt...)
+	}
+	own, _ := remote.Exemption() // a clone brings a line for this node, which might reject its agent
+	d.Exempt = append(d.Exempt, own.Exempt...)
+	return d, err
+}
+
+// end removes the lines, and has the other nodes remove theirs for this one.
+func (k *Keeper) end(ctx context.Context, file string) {
+	if st := k.State.Get(); st.TLSEnded || file == "" && !st.TLSUsed {
+		return
+	}
+	err := k.writeAndReload(ctx, settings.TLSDemand{File: file, End: true})
+	if !k.State.Get().TLSUsed { // probably there never was a line
+		k.State.Update(func(s *State) { s.TLSEnded = !query.IsTimeout(err) })
+		return
+	}
+	if err == nil {
+		exemption, _ := remote.Exemption() // without addresses it only withdraws the logins
+		err = k.publish(ctx, exemption)
+	}
+	k.State.Update(func(s *State) { *s = State{TLSUsed: true, TLSEnded: err == nil} })
+	k.warnOf(err)
+}
+
+func (k *Keeper) writeAndReload(ctx context.Context, d settings.TLSDemand) error {
+	written, err := k.write(ctx, d)
+	if !written {
+		return err
+	}
+	return k.Settings.Reload(ctx)
+}
+
+func (k *Keeper) write(ctx context.Context, d settings.TLSDemand) (written bool, err error) {
+	ctx, cancel := k.Settings.ForChange(ctx)
+	defer cancel()
+	change, err := k.DB.DemandTLS(ctx, d, k.Settings.NodeNames(ctx))
+	if change.Written {
+		k.State.Update(func(s *State) { s.TLSUsed = true })
+		k.Log.Infof("pg_hba.conf is changed, and rejects %d logins of other nodes without TLS", change.Lines)
+	}
+	return change.Written, err
+}
+
+func (k *Keeper) warnOf(err error) {
+	if err != nil {
+		k.Log.Warnf("the lines of pg_hba.conf that require TLS from the nodes are not changed: %v", err)
+	}
+}

@@ -1,0 +1,66 @@
+package encryption_test
+
+import (
+	"context"
+	"net/netip"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/nodereport"
+	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/remote"
+	"pgsqlms/internal/pg/settings"
+)
+
+// instance records the demands, and takes each for a change.
+type instance struct {
+	agenttest.FakeInstance
+	demands []settings.TLSDemand
+	reloads int
+}
+
+func (i *instance) Reload(context.Context) error { i.reloads++; return nil }
+
+func (i *instance) TryTLSLogins(context.Context, []string) (remote.TLSLogins, error) {
+	return remote.TLSLogins{}, nil
+}
+
+func (i *instance) DemandTLS(_ context.Context, d settings.TLSDemand, _ settings.Nodes) (settings.TLSChange, error) {
+	i.demands = append(i.demands, d)
+	return settings.TLSChange{Written: true}, nil
+}
+
+func TestTLSIsRequiredOfProvenLoginsWhileSSLIsOn(t *testing.T) {
+	login := conftext.TLSRule{Database: conftext.Replication, Role: "rep", From: netip.MustParseAddr("203.0.113.1")}
+	other := conftext.TLSRule{Database: conftext.Replication, Role: "rep", From: netip.MustParseAddr("203.0.113.3")}
+	published := func(l remote.TLSLogins) string { return nodereport.TLS{TLSLogins: l}.String() }
+	a, cluster := agenttest.New(map[string]string{
+		"a tls-pgsqld": published(remote.TLSLogins{Proven: map[string][]conftext.TLSRule{"b": {login}}}),
+		"c tls-pgsqld": published(remote.TLSLogins{Proven: map[string][]conftext.TLSRule{"a": {other}}}),
+	})
+	db := &instance{}
+	a.DB = db
+	a.Wire()
+	monitor := func(ssl bool) { a.TLS.Monitor(t.Context(), query.Status{SSL: ssl, HBAFile: "/hba"}, nil) }
+
+	monitor(true)
+	monitor(true)
+	require.Len(t, db.demands, 1)
+	assert.Equal(t, []conftext.TLSRule{login}, db.demands[0].Add)
+
+	cluster.Attributes["a tls-pgsqld"] = published(remote.TLSLogins{Exempt: []netip.Addr{login.From}})
+	monitor(true)
+	require.Len(t, db.demands, 2)
+	assert.Contains(t, db.demands[1].Exempt, login.From)
+
+	monitor(false)
+	monitor(false)
+	require.Len(t, db.demands, 3)
+	assert.True(t, db.demands[2].End)
+	assert.Contains(t, cluster.Attributes["b tls-pgsqld"], "exempt")
+	assert.Equal(t, 3, db.reloads)
+}

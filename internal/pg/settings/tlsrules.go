@@ -1,0 +1,53 @@
+package settings
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/conftext"
+)
+
+// TLSDemand is a change of the lines of pg_hba.conf that reject other nodes without TLS. The lines that it does not
+// mention stay, so that no failure of TLS ends the demand.
+type TLSDemand struct {
+	File   string // the path of pg_hba.conf, if it is known
+	Add    []conftext.TLSRule
+	Exempt []netip.Addr // these lose their lines
+	End    bool         // all lines go, as they also do if the configuration has ssl=off
+}
+
+// TLSChange is what DemandTLS has done.
+type TLSChange struct {
+	Written bool // the file has changed, so a running server has to reload it
+	Lines   int  // how many of those lines it has now
+}
+
+// DemandTLS makes that change. Like ApplyAccess, it reloads no server.
+func DemandTLS(ctx context.Context, c pg.Config, d TLSDemand, nodes Nodes) (TLSChange, error) {
+	e, err := readAccess(ctx, c, d.File)
+	if err != nil {
+		return TLSChange{}, err
+	}
+	rules := slices.DeleteFunc(append(conftext.TLSRules(e.before), d.Add...), func(r conftext.TLSRule) bool {
+		return d.End || slices.Contains(d.Exempt, r.From)
+	})
+	if len(rules) > 0 {
+		if ssl, err := pg.New(c).Setting(ctx, "ssl"); err != nil {
+			return TLSChange{}, err
+		} else if ssl != "on" {
+			rules = nil
+		}
+	}
+	e.after = conftext.WithTLSRules(e.before, rules)
+	change := TLSChange{Written: e.after != e.before, Lines: len(conftext.TLSRules(e.after))}
+	if change.Written && change.Lines > 0 { // a removal of all must not fail
+		err = e.check(ctx, nodes, inDataDir)
+	}
+	if change.Written && err == nil {
+		err = e.replace(ctx)
+	}
+	change.Written = change.Written && err == nil
+	return change, err
+}
