@@ -33,17 +33,17 @@ func TestParametersAreThoseOfPAF(t *testing.T) {
 		{"maxlag", "0", TypeInteger, false},
 		{"sync_guard", "true", TypeBoolean, false}, // not PAF's
 		{"after_crash", "auto", TypeString, false}, // nor is this
-		{"sync", "", TypeString, false},            // nor is this
+		{"sync", "auto", TypeString, false},        // nor is this
 		{"sync_standbys", "", TypeString, false},
 		{"sync_outsiders", "", TypeString, false},
-		{"repair", "off", TypeString, false},
+		{"repair", "auto", TypeString, false},
 		{"repair_attempts", "3", TypeInteger, false},
 		{"repair_keep", "2", TypeInteger, false},
-		{"repair_in_place", "false", TypeBoolean, false},
-		{"slots", "false", TypeBoolean, false},
+		{"repair_in_place", "true", TypeBoolean, false},
+		{"slots", "true", TypeBoolean, false},
 		{"permanent_slots", "", TypeString, false},
 		{"logical_failover", "true", TypeBoolean, false},
-		{"pause_restore_command", "false", TypeBoolean, false},
+		{"pause_restore_command", "true", TypeBoolean, false},
 		{"settings", "", TypeString, false},
 		{"remote_primary", "", TypeString, false},
 	}, got)

@@ -38,14 +38,16 @@ const (
 	AfterCrashFailover = "failover"
 )
 
-// The values of sync, besides none.
+// The values of sync, besides false.
 const (
+	SyncAuto   = "auto"
 	SyncStrict = "strict"
 	SyncPrefer = "prefer"
 )
 
 // The values of repair.
 const (
+	RepairAuto   = "auto"
 	RepairOff    = "off"
 	RepairRewind = "rewind"
 	RepairCopy   = "copy"
@@ -173,28 +175,38 @@ var parameters = []Parameter{
 		},
 	},
 	{
-		Name: Sync, Type: TypeString,
-		Short: "Managed synchronous_standby_names: strict or prefer",
-		Long: "Lets the agent manage `synchronous_standby_names`, with `ALTER SYSTEM` and a reload. A commit then " +
-			"waits for any one of the streaming standbys, and the agent takes stopped or lost standbys out of the " +
-			"setting. The values differ in what happens when no standby is left.",
+		Name: Sync, Type: TypeString, Default: SyncAuto,
+		Short: "Synchronous replication: auto, strict, prefer or false",
+		Long: "The agent manages `synchronous_standby_names`, with `ALTER SYSTEM` and a reload. A commit waits for " +
+			"any one of the streaming standbys, and the agent takes stopped or lost standbys out of the setting. The " +
+			"values differ in what happens when no standby is left.",
 		Cases: []Case{
+			{SyncAuto, "with three or more database nodes",
+				"As `strict`, so no commit is acknowledged that only one disk has. The exception is a last node that " +
+					"you promote with `pgsqlms failover`."},
+			{SyncAuto, "with one or two database nodes", "As `prefer`, since any failure would stop the writes."},
+			{SyncAuto, "on a node where you have set `synchronous_standby_names`",
+				"The agent leaves your list as it is."},
 			{SyncStrict, "", "Commits wait until a standby is back. `true` means the same."},
 			{SyncPrefer, "", "The primary runs without a synchronous standby as soon as all standbys are stopped, " +
 				"fenced or far behind. Commits wait for a standby again when one has caught up."},
-			{"", "", "The agent does not change `synchronous_standby_names`. `false` means the same."},
+			{"false", "", "The agent removes its value of `synchronous_standby_names`. Without a list of your own, " +
+				"replication is asynchronous, and a failover loses the commits that no standby has received."},
 		},
 		Limits: []string{
 			"Running without a synchronous standby does not itself lose an acknowledged commit. But until a standby " +
 				"has caught up, such a primary is the only node that can be promoted.",
+			"A database node is one that has joined, and that no permanent constraint keeps PostgreSQL off. It " +
+				"counts while it is off or in standby mode, too.",
+			"`strict` and `prefer` replace a list of your own.",
 			"`prefer` needs fencing. In a cluster of two nodes, it also needs Corosync's `wait_for_all`.",
 			unparsedSync,
 		},
 	},
 	{
 		Name: SyncStandbys, Type: TypeString,
-		Short: "With sync: how many standbys a commit waits for, and which",
-		Long: "If `sync` is set, this parameter says how many standbys a commit waits for, and which ones. Write it " +
+		Short: "How many standbys a commit waits for, and which",
+		Long: "Where the agent manages the list, this says how many standbys a commit waits for, and which. Write it " +
 			"like `synchronous_standby_names`, with the names of nodes: `ANY 2 (*)`, or `FIRST 1 (n1, n2, n3)`. If " +
 			"it is not set, `ANY 1 (*)` applies. The agent leaves out the primary, and standbys that were stopped or " +
 			"lost.",
@@ -223,25 +235,28 @@ var parameters = []Parameter{
 		},
 	},
 	{
-		Name: Repair, Type: TypeString, Default: RepairOff,
-		Short: "Automatic repair of a standby that cannot follow: off, rewind or copy",
+		Name: Repair, Type: TypeString, Default: RepairAuto,
+		Short: "Automatic repair of a standby: auto, rewind, copy or off",
 		Long: "Decides whether the agent repairs a standby that can never follow the primary again. Such a standby " +
-			"holds WAL that the primary lacks, or lacks WAL that the primary has removed. With `rewind` or `copy`, " +
+			"holds WAL that the primary lacks, or lacks WAL that the primary has removed. Unless it is `off`, " +
 			"the agent also helps a node whose data needs no repair: if Pacemaker keeps PostgreSQL stopped there " +
 			"because of earlier failures, the agent clears those failures.",
 		Cases: []Case{
-			{RepairOff, "", "The standby waits for `pgsqlms rejoin`. `false` means the same."},
+			{RepairAuto, "", "The agent rewinds a standby that has diverged, and re-clones one that only lacks WAL. " +
+				"A node with asynchronous commits that the primary lacks waits for `pgsqlms rejoin`."},
 			{RepairRewind, "", "The agent runs `pg_rewind`, as `pgsqlms rejoin` does. `true` means the same."},
 			{RepairCopy, "", "As `rewind`, but if `pg_rewind` cannot help, the agent re-clones the node with " +
 				"`pg_basebackup`."},
+			{RepairOff, "", "The standby waits for `pgsqlms rejoin`. `false` means the same."},
 		},
 		Limits: []string{
 			"The agent never repairs a node that may hold acknowledged commits which the primary lacks, such as a " +
 				"former primary that ran without a standby. `pgsqlms status` reports such a node as an error. But " +
-				"the agent usually does repair a node that holds only asynchronous commits which were lost in a " +
-				"failover.",
+				"with `rewind` or `copy`, the agent usually does repair a node that holds only asynchronous commits " +
+				"which were lost in a failover.",
+			"`pg_rewind` needs `wal_log_hints` or data checksums.",
 			"Only one node of the cluster is repaired at a time.",
-			"Unless `repair_in_place` is set, a repair needs disk space for the old data beside the new data.",
+			"With `repair_in_place=false`, a repair needs disk space for the old data beside the new data.",
 			"`repair_attempts` limits how often the agent tries, and `repair_keep` limits how many old data " +
 				"directories are kept.",
 		},
@@ -275,7 +290,7 @@ var parameters = []Parameter{
 		},
 	},
 	{
-		Name: RepairInPlace, Type: TypeBoolean, Default: "false",
+		Name: RepairInPlace, Type: TypeBoolean, Default: "true",
 		Short: "With repair: work in the data directory, and keep only the diverged WAL",
 		Long: "With `true`, an automatic repair does what `pgsqlms rejoin --in-place` does. Such a repair also works " +
 			"if the data directory is a mount point, has tablespaces, or has a symbolic link as `pg_wal`. Of the old " +
@@ -289,15 +304,16 @@ var parameters = []Parameter{
 		},
 	},
 	{
-		Name: Slots, Type: TypeBoolean, Default: "false",
+		Name: Slots, Type: TypeBoolean, Default: "true",
 		Short: "On every node, keep WAL for standbys that are away",
 		Long: "With `true`, each node has a physical replication slot for every other node that has streamed, and " +
 			"advances the slot as that node receives WAL. So a standby that was away can still get the WAL that it " +
 			"needs, even after a failover. The slots of a node that has left the cluster are dropped. With " +
 			"`archive_mode=on`, each standby has one more slot, which keeps the WAL that the archive lacks.",
 		Limits: []string{
-			"`max_slot_wal_keep_size` limits the WAL that is kept. Without that setting, and before PostgreSQL 13, " +
-				"no slot is made.",
+			"`max_slot_wal_keep_size` limits the WAL that is kept, by your own slots, too. If you have not set it, " +
+				"the agent sets it to a quarter of the free space, between 1 and 64 GB. If you set it to -1, and " +
+				"before PostgreSQL 13, no slot is made.",
 			"The agent sets `primary_slot_name` on each node with `ALTER SYSTEM`, unless you have set it yourself.",
 		},
 	},
@@ -307,9 +323,9 @@ var parameters = []Parameter{
 		Long: "A comma-separated list of replication slots that every node keeps, such as the slot of Barman. On the " +
 			"primary, such a slot advances only as its consumer reads. Once a minute, the standbys advance their own " +
 			"slots to the same position. So the consumer can continue after a failover, and the slot of a former " +
-			"primary does not pile up WAL. The parameter also works without `slots=true`.",
+			"primary does not pile up WAL. The parameter also works with `slots=false`.",
 		Limits: []string{
-			"Set `max_slot_wal_keep_size`. Otherwise a consumer that stays away fills the disks of all nodes.",
+			"Without a limit in `max_slot_wal_keep_size`, a consumer that stays away fills the disks of all nodes.",
 			"If you remove a name, the standbys drop that slot, but the primary keeps it.",
 		},
 	},
@@ -331,7 +347,7 @@ var parameters = []Parameter{
 		},
 	},
 	{
-		Name: PauseRestoreCommand, Type: TypeBoolean, Default: "false",
+		Name: PauseRestoreCommand, Type: TypeBoolean, Default: "true",
 		Short: "Do not wait for restore_command while the primary changes",
 		Long: "With `true`, the standbys do not call `restore_command` during a switchover or failover. A standby " +
 			"also skips the command while commits wait for that standby, provided that the primary has the WAL that " +

@@ -109,6 +109,7 @@ func RunOn(ctx context.Context, sys system.System, p Process) ocf.ExitCode {
 		return action.RecoverPanic(log, func() (ocf.ExitCode, error) {
 			a := newAgent(ctx, sys, p, req, log, journal)
 			defer a.SaveState()
+			a.yieldToPAF(ctx)
 			return do(a, ctx)
 		})
 	})

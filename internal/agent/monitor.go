@@ -15,7 +15,6 @@ import (
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/metadata"
 )
 
 // monitor reports the state of the instance. While PostgreSQL answers, that costs one connection and no other process,
@@ -37,9 +36,7 @@ func (a *agent) monitorInstance(ctx context.Context) (ocf.ExitCode, error) {
 	if !a.Req.Recurring() {
 		a.List.ForgetContactIfRestarted(ctx)
 		a.resetPublished()
-		if a.Conf.Repair != metadata.RepairOff { // the other nodes have only their own version probed again
-			a.Status.PublishVersionAgain(ctx)
-		}
+		a.Status.PublishVersionAgain(ctx) // a node without a version counts as one with PAF
 		a.Divergence.ResumeRepair(ctx)
 		a.Status.ResetDegraded()
 	}
@@ -128,6 +125,7 @@ func (a *agent) monitorUp(ctx context.Context, status query.Status) (ocf.ExitCod
 		if !a.Storage.IsStalled() {
 			a.Records.NoteFlushedLSN(ctx, status)
 			a.Settings.Monitor(ctx)
+			a.List.ReleaseIfOff(ctx, status)
 			a.keepHosts(ctx, status)
 			a.keepTLS(ctx, status)
 			a.KeptRows.DiscardOutdated(ctx, status)

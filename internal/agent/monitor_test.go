@@ -70,16 +70,16 @@ func TestAMonitorReleasesAnOverdueHold(t *testing.T) {
 	}
 }
 
-// No monitor follows if the start fails, and the other nodes must know whether they may have this one probed.
-func TestWithRepairAProbePublishesTheVersion(t *testing.T) {
-	for repair, want := range map[string]string{metadata.RepairOff: "", metadata.RepairRewind: "2.0"} {
+// No monitor follows if the start fails, and a node without a version passes for one with PAF.
+func TestAProbePublishesTheVersion(t *testing.T) {
+	for _, repair := range []string{metadata.RepairOff, metadata.RepairRewind} {
 		a, cluster := agenttest.WithoutServer(t)
 		a.Program, a.Conf.Repair = "2.0", repair
 		a.UseRequest(ocf.ParseRequest([]string{"monitor"},
 			[]string{"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b"}, time.Now()))
 		a.Wire()
 		_, _ = actionsOn(a.Parts).monitor(t.Context())
-		require.Equal(t, want, cluster.Attributes["b "+crm.VersionAttribute("pgsqld")])
+		require.Equal(t, "2.0", cluster.Attributes["b "+crm.VersionAttribute("pgsqld")])
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/parameters"
 	"pgsqlms/metadata"
 )
 
@@ -42,7 +43,8 @@ func idle(r ocf.Request) bool {
 		return !standby.MayCascade(r) && !syncrep.PromotesWithoutStandby(r)
 	}
 	if syncMode, _ := r.Param(metadata.Sync); phase == action.PostStop {
-		return !standby.LeavesNoPrimary(r) && (syncMode == "" || !slices.Contains(r.Notify.Promoted, r.Node()))
+		return !standby.LeavesNoPrimary(r) &&
+			(!slices.Contains(r.Notify.Promoted, r.Node()) || !parameters.ManagesList(syncMode))
 	}
 	return phases[phase] == nil
 }

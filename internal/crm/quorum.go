@@ -30,6 +30,10 @@ func (q Quorum) Has(flags ...string) bool {
 	return slices.ContainsFunc(flags, func(flag string) bool { return slices.Contains(q.Flags, flag) })
 }
 
+// HasGivenUpOthers reports whether Corosync expects one vote. In a larger cluster, the administrator has then let the
+// last node serve, and keeps the others from forming a quorum of their own.
+func (q Quorum) HasGivenUpOthers() bool { return q.Expected == 1 }
+
 // Quorum queries Corosync on this node. That works without quorum, too.
 func (c *Cluster) Quorum(ctx context.Context) (q Quorum, err error) {
 	const tool = "corosync-quorumtool"

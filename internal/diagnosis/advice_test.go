@@ -166,7 +166,7 @@ func TestTheStandbysWithWhichEveryQuorumCanElect(t *testing.T) {
 			assert.Contains(t, found[0].ToDo, c.want)
 		}
 	}
-	assert.Empty(t, advice(nil, 5, 4, ""), "asynchronous replication")
+	assert.Empty(t, advice(map[string]string{"sync": "false"}, 5, 4, ""), "asynchronous replication")
 	assert.NotEmpty(t, advice(nil, 5, 4, "ANY 1 (*)"))
 }
 

@@ -138,7 +138,8 @@ func unarchivedNotKept(d *Diagnosis, v *Node) []Case {
 		}
 	}
 	return Report("the WAL from "+b.Oldest+" on is not archived, and no standby is known to keep it",
-		"a second copy, as the parameter "+metadata.Slots+" keeps up to "+SlotLimit+": if the disk of "+d.Primary+
+		"a second copy, as the parameter "+metadata.Slots+" keeps up to "+query.SlotLimitSetting+
+			": if the disk of "+d.Primary+
 			" is lost, the archive has a gap", repairArchive(d))
 }
 

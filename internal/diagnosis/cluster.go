@@ -12,7 +12,6 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/shell"
-	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
 )
 
@@ -344,7 +343,7 @@ func aloneRemedy(d *Diagnosis, record election.Record) string {
 // hangingRemedy says how to end the wait of commits for standbys. first is the way that keeps them synchronous.
 func hangingRemedy(d *Diagnosis, first string) string {
 	todo := first + ", or let the primary wait for fewer (synchronous_standby_names, then reload)"
-	switch survey.Parameters(d.Resource).Sync {
+	switch d.Sync() {
 	case metadata.SyncStrict:
 		todo = first + "; or let the primary run without a synchronous standby: " +
 			SetParameter(d.Resource, metadata.Sync, metadata.SyncPrefer)

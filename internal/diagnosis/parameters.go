@@ -106,7 +106,7 @@ func unknownNames(r crm.Resource) (found []Case) {
 		}
 		found = append(found, Report(fmt.Sprintf("parameter %q has no effect: the agent has none of that name", name),
 			"one of "+strings.Join(names, ", "),
-			shell.Line("crm_resource", "-r", r.Name, "--delete-parameter", name)+
+			DeleteParameter(r, name)+
 				"; if it is misspelt, set the right one")...)
 	}
 	return found
@@ -129,6 +129,11 @@ func wrongMeta(d *Diagnosis) (found []Case) {
 		}
 	}
 	return found
+}
+
+// DeleteParameter returns the command that gives a parameter its default.
+func DeleteParameter(r crm.Resource, name string) string {
+	return shell.Line("crm_resource", "-r", r.Name, "--delete-parameter", name)
 }
 
 // SetParameter returns the command that gives a parameter a value.

@@ -19,12 +19,12 @@ import (
 // run PostgreSQL. setting is the primary's synchronous_standby_names, and counts only if the agent does not manage it.
 func TooFewForQuorum(f *survey.Survey, servers []string, setting string) []Case {
 	r, nodes := f.Resource, len(f.NodeNames())
-	p, lost := survey.Parameters(r), (nodes-1)/2
+	managed, lost := f.Sync() != "", (nodes-1)/2
 	unfit := f.ReadTopology().Unsynchronized(func(string) bool { return false })
 	standbys := len(slices.DeleteFunc(slices.Clone(servers), func(node string) bool {
 		return slices.Contains(unfit, node)
 	})) - 1
-	if p.Sync != "" {
+	if managed {
 		setting = cmp.Or(r.Params[metadata.SyncStandbys], "ANY 1 (*)")
 	}
 	spec, err := election.ParseSyncSpec(setting) // other conditions report an error
@@ -34,7 +34,7 @@ func TooFewForQuorum(f *survey.Survey, servers []string, setting string) []Case 
 	}
 	todo := fmt.Sprintf("raise the number in synchronous_standby_names to %d on every node, and reload", need)
 	switch {
-	case p.Sync == "":
+	case !managed:
 	case slices.Equal(spec.Names, []string{"*"}):
 		todo = SetParameter(r, metadata.SyncStandbys, fmt.Sprintf("ANY %d (*)", need))
 	default:

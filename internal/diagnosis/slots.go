@@ -2,31 +2,27 @@ package diagnosis
 
 import (
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/shell"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
 )
 
-// SlotLimit is the setting without which the agent makes no slots.
-const SlotLimit = "max_slot_wal_keep_size"
-
 var slotConditions = []Condition{
 	{Code: "slots-refused", Check: "kept WAL", Level: LevelWarning, Shown: InStatus | InCheck,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			if !d.ManagesSlots() || !v.hasAnswered() || query.SlotsBounded(v.report.SlotLimit) {
+			asked := d.ManagesSlots() && d.Resource.Params[metadata.Slots] != "" // the default yields to PostgreSQL
+			if !asked || !v.hasAnswered() || query.SlotsBounded(v.report.SlotLimit) {
 				return nil
 			}
 			const expected = "a limit: without one, a standby that stays away fills the disk"
 			if v.report.SlotLimit == "" {
 				return Report(
 					"the parameter slots is true, and no replication slot is made: this version of PostgreSQL has no "+
-						SlotLimit, expected,
-					"upgrade to PostgreSQL 13 or newer, or crm_resource -r "+shell.Word(d.Resource.Name)+
-						" --delete-parameter "+metadata.Slots)
+						query.SlotLimitSetting, expected,
+					"upgrade to PostgreSQL 13 or newer, or "+DeleteParameter(d.Resource, metadata.Slots))
 			}
-			return Report("the parameter slots is true, and no replication slot is made: "+SlotLimit+"="+
+			return Report("the parameter slots is true, and no replication slot is made: "+query.SlotLimitSetting+"="+
 				v.report.SlotLimit, expected,
-				Psql(d.Resource, v.Name, "alter system set "+SlotLimit+" = '10GB'")+"; then "+
+				Psql(d.Resource, v.Name, "alter system set "+query.SlotLimitSetting+" = '10GB'")+"; then "+
 					Psql(d.Resource, v.Name, "select pg_reload_conf()"))
 		}},
 }

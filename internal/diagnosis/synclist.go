@@ -6,7 +6,6 @@ import (
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/parameters"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/settings"
@@ -24,7 +23,7 @@ var listConditions = []Condition{
 		Find: func(d *Diagnosis) []Case {
 			const name = "synchronous_standby_names"
 			mode := survey.Parameters(d.Resource).Sync
-			if mode == "" || mode == parameters.SyncUnknown {
+			if mode != metadata.SyncStrict && mode != metadata.SyncPrefer {
 				return nil
 			}
 			found := metadata.StartOpts + " sets " + name + ", which " + metadata.Sync + "=" + mode +
@@ -80,8 +79,12 @@ func syncStandbysProblem(d *Diagnosis) []Case {
 	case text == "":
 		return nil
 	case survey.Parameters(d.Resource).Sync == "":
-		return Report(found+" has no effect", "the parameter "+metadata.Sync+", too",
-			SetParameter(d.Resource, metadata.Sync, metadata.SyncStrict))
+		return Report(found+" has no effect, because "+metadata.Sync+" is false", "a list that the agent manages",
+			DeleteParameter(d.Resource, metadata.Sync))
+	case d.HasUsersList(d.Primary):
+		return Report(found+" has no effect beside your own synchronous_standby_names", "only one of them",
+			"remove your synchronous_standby_names on every node, and reload; or "+
+				DeleteParameter(d.Resource, metadata.SyncStandbys))
 	case err != nil:
 		return invalidSyncStandbys(found+
 			" cannot be read: synchronous_standby_names may stay as it is, even if a standby is lost",
@@ -139,7 +142,7 @@ func withoutOption(startOpts, name string) (rest []string, set bool) {
 // changeStartOpts returns the command that sets start_opts to these words.
 func changeStartOpts(r crm.Resource, words []string) string {
 	if len(words) == 0 {
-		return shell.Line("crm_resource", "-r", r.Name, "--delete-parameter", metadata.StartOpts)
+		return DeleteParameter(r, metadata.StartOpts)
 	}
 	if slices.ContainsFunc(words, secret.In) { // the command would be printed, and pasted, without the password
 		return "take that option out of " + metadata.StartOpts + ", and keep the others: " +

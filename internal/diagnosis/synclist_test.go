@@ -63,7 +63,7 @@ func TestAWishThatDoesNotDoWhatItSays(t *testing.T) {
 		"": false, "ANY 2 (*)": false, "N2, n3": false, "ANY 3 (*)": true, "n2, db9": true, "ANY (": true,
 	} {
 		f := healthy(t)
-		f.Resource.Params["sync_standbys"] = wish
+		f.Resource.Params["sync"], f.Resource.Params["sync_standbys"] = "false", wish
 		assert.Equal(t, wish != "", diagnosis.Of(f.Survey).Has(diagnosis.BadSyncStandbys), "%s without sync", wish)
 		f.Resource.Params["sync"] = "prefer"
 		assert.Equal(t, amiss, diagnosis.Of(f.Survey).Has(diagnosis.BadSyncStandbys), wish)

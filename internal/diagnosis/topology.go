@@ -9,7 +9,6 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/shell"
-	"pgsqlms/internal/survey"
 	"pgsqlms/internal/topology"
 	"pgsqlms/metadata"
 )
@@ -115,7 +114,7 @@ func (d *Diagnosis) NoneMayBePrimary() bool { return d.Primary == "" && d.Has(No
 // tooFewMayConfirm reports that nosync or a delay leaves the managed list fewer standbys than it needs, see
 // election.StandbySet.
 func tooFewMayConfirm(d *Diagnosis) []Case {
-	mode := survey.Parameters(d.Resource).Sync
+	mode := d.Sync()
 	spec, err := election.ParseSyncSpec(d.Resource.Params[metadata.SyncStandbys])
 	if mode == "" || err != nil {
 		return nil
@@ -163,7 +162,7 @@ func unfitStandbyListed(d *Diagnosis, v *Node) []Case {
 // listedIn returns the list that the administrator has written, and whether commits may wait for a node by it.
 func listedIn(d *Diagnosis, node string, noSync bool) (where string, listed bool) {
 	const setting = "synchronous_standby_names"
-	if survey.Parameters(d.Resource).Sync != "" {
+	if d.Sync() != "" {
 		// another condition reports an error
 		spec, _ := election.ParseSyncSpec(d.Resource.Params[metadata.SyncStandbys])
 		return metadata.SyncStandbys, spec.HasName(node) && !noSync

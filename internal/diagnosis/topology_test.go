@@ -12,6 +12,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/check"
+	"pgsqlms/internal/operator/operatortest"
 	"pgsqlms/internal/operator/switchover"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/survey"
@@ -50,6 +51,7 @@ func (f *cluster) awaitsDelay() {
 }
 
 func (f *cluster) lists(setting string) {
+	operatortest.ChangeReport(&f.Survey, "n1", func(r *query.Report) { r.SynchronousStandbyNames = setting })
 	f.Checkups = map[string]survey.Checkup{
 		"n1": {Checkup: query.Checkup{Settings: map[string]string{"synchronous_standby_names": setting}}},
 	}

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/survey"
 )
 
 // A node without PostgreSQL has no login to any server. The commands there go by what Pacemaker and the agents publish.
@@ -31,7 +30,7 @@ var voterConditions = []Condition{
 	{Code: "voter-undeclared", Check: topologyCheck, Level: LevelWarning, Shown: InCheck,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			optedOut := d.KeptOffBy(v.Name) != "" && !d.Bans(v.Name) && !v.Description.OnlyVotes
-			return ReportIf(optedOut && survey.Parameters(d.Resource).Sync != "",
+			return ReportIf(optedOut && d.Sync() != "",
 				"it runs no PostgreSQL, but may have data: an election may wait for its vote",
 				"a constraint with resource-discovery=never, if it has no data", keepOff(d.Resource, v.Name))
 		}},

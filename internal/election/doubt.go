@@ -25,7 +25,8 @@ const (
 	Prefer
 )
 
-// SyncModeOf parses the parameter sync. An unknown value counts as the loosest mode.
+// SyncModeOf parses the parameter sync. An unknown value counts as the loosest mode, and so does auto: the primary
+// then chooses by the number of nodes and by its own setting, and an election need not know what it has chosen.
 func SyncModeOf(sync string) SyncMode {
 	switch lower(sync) {
 	case "":

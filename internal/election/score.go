@@ -192,6 +192,16 @@ func lag(head, at wal.LSN) uint64 {
 	return uint64(head - at)
 }
 
+// MayLackWAL reports whether the nominee's last score keeps it from being promoted without a person. With asynchronous
+// replication or with maxlag, a standby that lagged is promoted only if it is proved to lack nothing.
+//
+// Example: replication is asynchronous, and n2 and n3 have not streamed for an hour. n1 is lost. A nomination would
+// lose that hour, although n1 may be back in a minute.
+func (n Nomination) MayLackWAL(record *Record, score int, maxLag uint64) bool {
+	limited := maxLag > 0 || record != nil && !record.Synchronous()
+	return n.Node != "" && limited && Lagged(score) && !n.Outcome.Settled && !record.PromotedLast(n.Node)
+}
+
 // Lagged reports whether a score says that the standby may lack WAL: it lagged, was not connected, or has not streamed
 // since its promotion was refused. The scores of an election that waits say nothing of the kind.
 func Lagged(score int) bool {

@@ -14,8 +14,8 @@ type StatusCode string
 const (
 	StatusOther           StatusCode = ""
 	StatusDiverged        StatusCode = "diverged"
-	StatusWaits           StatusCode = "waits for "                  // an election waits for a vote
-	StatusNoneWithinLimit StatusCode = "no standby is within maxlag" // the only promotable standby lags more
+	StatusWaits           StatusCode = "waits for "            // an election waits for a vote
+	StatusNoneWithinLimit StatusCode = "no standby is current" // see Nomination.MayLackWAL
 	StatusStorageHangs    StatusCode = "storage hangs"
 	StatusClosed          StatusCode = "accepts no connections" // a standby that waits for the end of a transaction
 	StatusInconsistent    StatusCode = "is not consistent"      // a standby that needs WAL from a primary

@@ -13,7 +13,7 @@ func TestStatusCodes(t *testing.T) {
 	for text, code := range map[string]StatusCode{
 		"diverged: left timeline 4 at 0/5000060": StatusDiverged,
 		"waits for n1 or n2; n3 leads":           StatusWaits,
-		"no standby is within maxlag: n3":        StatusNoneWithinLimit,
+		"no standby is current: n3":              StatusNoneWithinLimit,
 		"storage hangs: the primary waits":       StatusStorageHangs,
 		"does not stream: no entry":              StatusOther,
 		"":                                       StatusOther,

@@ -7,7 +7,6 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
 )
 
@@ -47,7 +46,10 @@ func (f *forecaster) confirming() (names []string) {
 
 // rule returns the standbys that commits would wait for.
 func (f *forecaster) rule(confirming []string) election.Rule {
-	d, mode := f.d, survey.Parameters(f.d.Resource).Sync
+	d, mode := f.d, f.d.Sync()
+	if d.HasUsersList(f.Primary) {
+		mode = ""
+	}
 	have := election.Rule{Primary: f.Primary}
 	if len(d.Record.Sync) > 0 {
 		have = d.Record.Sync[0]

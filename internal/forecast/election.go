@@ -69,10 +69,10 @@ func (f *forecaster) elect() {
 	}
 }
 
-// lagsTooFar reports whether maxlag would keep the nominee from being promoted.
+// lagsTooFar reports whether its score would keep the nominee from being promoted.
 func (f *forecaster) lagsTooFar(n election.Nomination) bool {
 	score, _ := f.d.CIB.Score(n.Node, f.d.Resource.Name)
-	return n.Node != "" && survey.Parameters(f.d.Resource).MaxLag > 0 && election.Lagged(score) && !n.Outcome.Settled
+	return n.MayLackWAL(&f.d.Record, score, survey.Parameters(f.d.Resource).MaxLag)
 }
 
 // candidates returns the winner, and the nodes that would win if one of the standbys had got further than the others.

@@ -9,8 +9,7 @@ import (
 	"pgsqlms/metadata"
 )
 
-// Parameters are the resource's parameters, parsed. An invalid value is replaced by its default, except for paths and
-// sync.
+// Parameters are the resource's parameters, parsed. Wrong.Meanwhile says what stands for an invalid value.
 type Parameters struct {
 	SystemUser string
 	BinDir     string
@@ -23,7 +22,7 @@ type Parameters struct {
 	MaxLag     uint64
 	SyncGuard  bool
 	AfterCrash string // a value of the parameter after_crash
-	// a value of the parameter sync, or SyncUnknown; empty if the agent does not manage PostgreSQL's setting
+	// a value of the parameter sync, or SyncUnknown; empty if it is false
 	Sync           string
 	SyncStandbys   string
 	Repair         string // a value of the parameter repair
@@ -73,15 +72,12 @@ func Read(values func(name string) string) Parameters {
 	p.SyncGuard = p.flag(metadata.SyncGuard, get(metadata.SyncGuard))
 	p.AfterCrash = p.choice(metadata.AfterCrash, get(metadata.AfterCrash), metadata.AfterCrashAuto,
 		metadata.AfterCrashRecover, metadata.AfterCrashFailover)
-	p.Sync = p.mode(metadata.Sync, get(metadata.Sync), "", metadata.SyncStrict, metadata.SyncPrefer)
-	if p.IsWrong(metadata.Sync) {
-		p.Sync = SyncUnknown
-	}
+	p.readSync(get(metadata.Sync))
 	p.Repair = p.mode(metadata.Repair, get(metadata.Repair), metadata.RepairOff, metadata.RepairRewind,
-		metadata.RepairCopy)
+		metadata.RepairCopy, metadata.RepairAuto)
 	p.RepairAttempts = p.count(metadata.RepairAttempts, get(metadata.RepairAttempts))
 	p.RepairKeep = p.count(metadata.RepairKeep, get(metadata.RepairKeep))
-	p.RepairInPlace = p.flag(metadata.RepairInPlace, get(metadata.RepairInPlace))
+	p.RepairInPlace = p.flag(metadata.RepairInPlace, get(metadata.RepairInPlace)) && !p.IsWrong(metadata.RepairInPlace)
 	p.Slots = p.flag(metadata.Slots, get(metadata.Slots))
 	p.PermanentSlots = p.names(metadata.PermanentSlots, get(metadata.PermanentSlots), isPermanentSlot)
 	p.SyncOutsiders = p.names(metadata.SyncOutsiders, get(metadata.SyncOutsiders), isOutsider)
@@ -89,6 +85,20 @@ func Read(values func(name string) string) Parameters {
 	p.LogicalFailoverSet, _ = Boolean(values(metadata.LogicalFailover))
 	p.PauseRestoreCommand = p.flag(metadata.PauseRestoreCommand, get(metadata.PauseRestoreCommand))
 	return p
+}
+
+// ManagesList reports whether this value of the parameter sync may have the agent manage synchronous_standby_names.
+func ManagesList(sync string) bool {
+	var p Parameters
+	p.readSync(cmp.Or(sync, metadata.SyncAuto))
+	return p.Sync != ""
+}
+
+func (p *Parameters) readSync(value string) {
+	p.Sync = p.mode(metadata.Sync, value, "", metadata.SyncStrict, metadata.SyncPrefer, metadata.SyncAuto)
+	if p.IsWrong(metadata.Sync) {
+		p.Sync = SyncUnknown
+	}
 }
 
 // IsWrong reports whether a parameter's value cannot be used.
@@ -146,15 +156,15 @@ func (p *Parameters) choice(name, value string, of ...string) string {
 	return word(value)
 }
 
-// mode is like choice, but also accepts a boolean: false means off, and true the more cautious of the other two.
-func (p *Parameters) mode(name, value, off, cautious, other string) string {
+// mode is like choice, but also accepts a boolean: false means off, and true means cautious.
+func (p *Parameters) mode(name, value, off, cautious string, others ...string) string {
 	switch is, ok := Boolean(value); {
 	case is:
 		return cautious
 	case ok || word(value) == "none":
 		return off
 	}
-	return p.choice(name, value, off, cautious, other)
+	return p.choice(name, value, append([]string{off, cautious}, others...)...)
 }
 
 // count parses a positive integer. An invalid value is noted, and replaced by the parameter's default.

@@ -17,7 +17,8 @@ func TestWhatIsWrongIsTheDefault(t *testing.T) {
 	assert.Equal(t, Parameters{
 		SystemUser: "postgres", BinDir: "bin", PGData: "/data", DataDir: "/data", Host: "/tmp", Port: 5432,
 		Template: "/data/recovery.conf.pcmk", SyncGuard: true, AfterCrash: metadata.AfterCrashAuto, Sync: SyncUnknown,
-		Repair: metadata.RepairOff, RepairAttempts: 3, RepairKeep: 2, LogicalFailover: true,
+		Repair: metadata.RepairOff, RepairAttempts: 3, RepairKeep: 2,
+		RepairInPlace: true, Slots: true, PauseRestoreCommand: true, LogicalFailover: true,
 		Wrong: []Wrong{
 			{"bindir", "bin"}, {"pgport", "0"}, {"maxlag", "1e3"}, {"sync_guard", "perhaps"}, {"after_crash", "wait"},
 			{"sync", "stirct"}, {"repair", "always"}, {"repair_attempts", "0"}, {"repair_keep", "-1"}, {"slots", "all"},
@@ -39,7 +40,7 @@ func TestValuesAsPeopleTypeThem(t *testing.T) {
 		"slots":       {"false": {"FALSE", "of"}, "true": {"On", "tr"}},
 		"after_crash": {"failover": {"Failover", "FAILOVER "}, "recover": {"Recover"}},
 		"sync": {"strict": {"Strict", "STRICT", "on", "true"}, "prefer": {"Prefer"},
-			"": {"off", "False", "none", " "}},
+			"false": {"off", "False", "none", " "}, "": {"auto", "Auto"}},
 		"repair": {"off": {"Off", "false", "no", "0", "none"}, "rewind": {"Rewind", "true", "yes"},
 			"copy": {"COPY"}},
 		"repair_keep": {"5": {" 5"}},

@@ -30,9 +30,9 @@ var tuning = map[string]struct{ expected, meanwhile string }{
 		"a standby can be promoted however far it lags"},
 	metadata.SyncGuard:  {"true or false", "it counts as true"},
 	metadata.AfterCrash: {"auto, recover or failover", "it counts as auto"},
-	metadata.Sync: {"strict or prefer",
+	metadata.Sync: {"auto, strict, prefer or false",
 		"synchronous_standby_names stays as it is, also if a standby is lost"},
-	metadata.Repair: {"off, rewind or copy", "no standby is repaired automatically"},
+	metadata.Repair: {"auto, rewind, copy or off", "no standby is repaired automatically"},
 	metadata.RepairAttempts: {"a whole number, at least 1",
 		"it counts as " + metadata.Default(metadata.RepairAttempts)},
 	metadata.RepairKeep:    {"a whole number, at least 1", "no old data directory is removed"},
@@ -40,11 +40,11 @@ var tuning = map[string]struct{ expected, meanwhile string }{
 	metadata.PermanentSlots: {"names of a to z, 0 to 9 and _, not beginning with pgsqlms_",
 		"only the valid names count, and no slot is dropped"},
 	metadata.SyncOutsiders: {"application names without quotes, separated by commas", "only the valid names count"},
-	metadata.Slots:         {"true or false", "the agent neither makes nor advances replication slots"},
+	metadata.Slots:         {"true or false", "it counts as true"},
 
 	metadata.LogicalFailover: {"true or false", "it counts as not set"},
 
-	metadata.PauseRestoreCommand: {"true or false", "a change of the primary waits for restore_command"},
+	metadata.PauseRestoreCommand: {"true or false", "it counts as true"},
 }
 
 // genericNames are the parameter names that Pacemaker and the tools of resource-agents define for every resource.

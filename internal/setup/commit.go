@@ -8,8 +8,6 @@ import (
 	"pgsqlms/internal/pg/settings"
 )
 
-const listSetting = "synchronous_standby_names"
-
 // refuseLowered refuses a node's synchronous_commit if its commits would not wait for a standby's flush, and reports
 // whether it has.
 func (p *Planner) refuseLowered(node, value, todo string) bool {
@@ -27,9 +25,9 @@ const raiseCommit = "set " + query.CommitSetting + " = on in this node's configu
 // checkCommit checks the instance that init takes, unless replication is to be asynchronous.
 func (p *initPlanner) checkCommit() {
 	async := "add --sync off"
-	if p.have[listSetting] != "" {
-		async += ", and empty " + listSetting
-	} else if p.o.Sync == "" {
+	if p.have[query.StandbyNamesSetting] != "" {
+		async += ", and empty " + query.StandbyNamesSetting
+	} else if p.o.Sync == SyncOff {
 		return
 	}
 	p.refuseLowered("", p.have[query.CommitSetting], raiseCommit+"; or, for asynchronous replication, "+async)

@@ -29,13 +29,16 @@ type InitOptions struct {
 	VirtualIP       netip.Addr
 	Clients         []netip.Prefix
 	Password        string // of the replication role; empty to derive one
-	Sync            string // a value of the parameter sync; empty for none
-	Repair          string // a value of the parameter repair
+	Sync            string // a value of the parameter sync, or SyncOff; empty for its default
+	Repair          string // a value of the parameter repair; empty for its default
 	RepairInPlace   bool
 	Slots           bool
 	Checksums       bool
 	RequireTLS      bool
 }
+
+// SyncOff is how init spells sync=false.
+const SyncOff = "off"
 
 // DefaultResource is the name of a new resource.
 const DefaultResource = "pgsqld"
@@ -72,34 +75,24 @@ func (p *initPlanner) checkTLS(context.Context) error {
 	return nil
 }
 
-// chosenParameters returns the parameters that the options decide. One that is turned off is empty.
+// chosenParameters returns the parameters that the flags ask for. The others keep the agent's defaults.
 func (p *initPlanner) chosenParameters() map[string]string {
-	all := map[string]string{
-		metadata.Sync: p.o.Sync, metadata.Repair: p.o.Repair, metadata.RepairInPlace: "", metadata.Slots: "",
+	all := map[string]string{metadata.Sync: p.o.Sync, metadata.Repair: p.o.Repair}
+	for name, on := range map[string]bool{
+		metadata.Sync: p.o.Sync != SyncOff, metadata.RepairInPlace: p.o.RepairInPlace, metadata.Slots: p.o.Slots,
+	} {
+		if !on {
+			all[name] = "false"
+		}
 	}
-	if p.o.RepairInPlace {
-		all[metadata.RepairInPlace] = "true"
-	}
-	if p.o.Repair == metadata.RepairOff {
-		all[metadata.Repair], all[metadata.RepairInPlace] = "", ""
-	}
-	if p.o.Slots && p.Layout.Major >= slotLimitMajor {
-		all[metadata.Slots] = "true"
-	}
-	return all
-}
-
-// newParameters returns the parameters of a new resource, apart from the paths. One that is turned off is empty.
-func (p *initPlanner) newParameters() map[string]string {
-	all := p.chosenParameters()
-	all[metadata.PauseRestoreCommand] = "true"
+	maps.DeleteFunc(all, func(_, value string) bool { return value == "" })
 	return all
 }
 
 // describeResource describes the resource that is to be created, and checks that it can be.
 func (p *initPlanner) describeResource(ctx context.Context) error {
 	r := crm.NewResource{Name: p.Resource, Node: p.Node, Params: p.Layout.Parameters(), Ops: recommendedOperations()}
-	maps.Copy(r.Params, p.newParameters())
+	maps.Copy(r.Params, p.chosenParameters())
 	maps.DeleteFunc(r.Params, func(_, value string) bool { return value == "" })
 	if p.o.VirtualIP.IsValid() {
 		r.VirtualIP, r.IPAgent = p.checkVirtualIP(ctx, p.o.VirtualIP), p.chooseIPAgent(p.o.VirtualIP)
@@ -161,7 +154,8 @@ func (p *initPlanner) handOver(ctx context.Context) error {
 	}
 	p.addSingleUserRun()
 	var followers []string
-	text := "create the resource " + r.Name + " with " + describe(p.newParameters())
+	text := "create the resource " + r.Name + " with " +
+		cmp.Or(describe(p.chosenParameters()), "the default parameters")
 	if r.VirtualIP.IsValid() {
 		followers, text = []string{r.Address()}, text+", and the virtual IP "+r.VirtualIP.Addr().String()
 	}
@@ -202,11 +196,11 @@ func (p *initPlanner) addSingleUserRun() {
 	})
 }
 
-// describe lists parameters as in "repair=rewind, sync off".
+// describe lists parameters as in "repair=rewind, sync=false".
 func describe(params map[string]string) string {
 	var all []string
 	for _, name := range slices.Sorted(maps.Keys(params)) {
-		all = append(all, name+"="+cmp.Or(params[name], "off"))
+		all = append(all, name+"="+params[name])
 	}
 	return strings.Join(all, ", ")
 }
@@ -265,14 +259,10 @@ func (p *initPlanner) finish(ctx context.Context) error {
 func (p *initPlanner) compareOptions(followers []string) {
 	chosen := p.chosenParameters()
 	for _, name := range slices.Sorted(maps.Keys(chosen)) {
-		if has := p.Primitive.Params[name]; has != chosen[name] {
-			todo := shell.Line("crm_resource", "-r", p.Resource, "--set-parameter", name, "--parameter-value",
-				chosen[name])
-			if chosen[name] == "" {
-				todo = shell.Line("crm_resource", "-r", p.Resource, "--delete-parameter", name)
-			}
-			p.Checks.Warn("resource", "", fmt.Sprintf("it has %s=%s, and keeps that", name, cmp.Or(has, "off")),
-				cmp.Or(chosen[name], "off")+", as the flags say", "to change it: "+todo)
+		if has := cmp.Or(p.Primitive.Params[name], metadata.Default(name)); has != chosen[name] {
+			p.Checks.Warn("resource", "", fmt.Sprintf("it has %s=%s, and keeps that", name, has),
+				chosen[name]+", as the flags say",
+				"to change it: "+diagnosis.SetParameter(p.Primitive, name, chosen[name]))
 		}
 	}
 	if a := p.o.VirtualIP; a.IsValid() && !slices.Contains(p.CIB.Addresses(followers), a.String()) {

@@ -91,7 +91,7 @@ func TestRealInitKeepsTheSettingsOfARestoredBackup(t *testing.T) {
 	require.NoError(t, err)
 	list := logical.Setting + " = 'a'\n"
 	assert.Equal(t, list, logical.WithoutAgentsValue(list))
-	assert.NotContains(t, logical.WithoutAgentsValue(list+logical.Note+" = 'a'\n"), logical.Setting)
+	assert.NotContains(t, logical.WithoutAgentsValue(list+logical.MarkName+" = '|a|'\n"), logical.Setting)
 
 	p := i.lookedAt(InitOptions{})
 	require.NoError(t, p.prepareInstance(t.Context()))

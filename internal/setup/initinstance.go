@@ -105,12 +105,7 @@ func (p *initPlanner) describeExisting(ctx context.Context) {
 			"on, so that a broken disk is noticed",
 			"if you want them, stop PostgreSQL and run pg_checksums --enable before pgsqlms init")
 	}
-	if list := p.have["synchronous_standby_names"]; list != "" && p.o.Sync != "" {
-		p.Checks.Fail("synchronous", "",
-			fmt.Sprintf("synchronous_standby_names is %q, which the agent would replace", list), "an empty list",
-			"alter system reset synchronous_standby_names, or empty it where it is set; for standbys of your own, "+
-				"add --sync off")
-	}
+	p.checkOwnList()
 	if p.o.Sync == metadata.SyncStrict && d.Contents == UsedData {
 		p.Checks.Warn("synchronous", "", "with --sync strict, no commit is acknowledged until a node has joined",
 			"--sync prefer for a database that is in use",
@@ -278,4 +273,21 @@ func (p *initPlanner) utf8Locale(ctx context.Context) string {
 		return "C.UTF-8"
 	}
 	return locale
+}
+
+// checkOwnList says what becomes of a synchronous_standby_names that the instance has.
+func (p *initPlanner) checkOwnList() {
+	const reset = "alter system reset synchronous_standby_names, or empty it where it is set"
+	list := p.have[query.StandbyNamesSetting]
+	found := fmt.Sprintf("%s is %q", query.StandbyNamesSetting, list)
+	switch p.hasUsersList = list != ""; {
+	case list == "" || p.o.Sync == SyncOff:
+	case p.o.Sync == "":
+		p.Checks.Warn("synchronous", "",
+			found+", and stays yours: commits wait for those standbys, also after a failover",
+			"an empty list, which the agent manages", reset)
+	default:
+		p.Checks.Fail("synchronous", "", found+", which the agent would replace", "an empty list",
+			reset+"; to keep your list, leave out --sync")
+	}
 }

@@ -215,6 +215,11 @@ func (p *joinPlanner) admit(context.Context) error {
 				"a node in that network", "")
 		}
 	}
+	if nodes := p.Databases(); !slices.Contains(nodes, p.Node) && !p.source.report.HasUsersList() {
+		if change := diagnosis.SyncChange(p.Primitive, len(nodes), len(nodes)+1); change != "" {
+			p.Checks.Pass("synchronous", "", change)
+		}
+	}
 	p.AddValidation(p.Primitive.Params)
 	p.addComparison()
 	p.admitVirtualIPs()

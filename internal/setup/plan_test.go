@@ -13,6 +13,7 @@ import (
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/setup/hba"
 	"pgsqlms/internal/setup/local"
 	"pgsqlms/internal/setup/network"
@@ -50,9 +51,9 @@ func TestLogicalSlotsAreCopiedIfTheVersionAndWALLevelAllowIt(t *testing.T) {
 }
 
 func TestOnlyMissingSettingsAreWritten(t *testing.T) {
-	n := needs{nodes: 3, checksums: true, slotLimit: slotLimit(100 << 30)}
+	n := needs{nodes: 3, checksums: true, slotLimit: settings.SlotLimitFor(100 << 30)}
 	assert.Equal(t, Values{"listen_addresses": "*", "wal_retrieve_retry_interval": "200ms", "wal_keep_size": "1GB",
-		"max_slot_wal_keep_size": "25600MB"},
+		"max_slot_wal_keep_size": "25GB"},
 		changes(defaultValues(15), n))
 	assert.Equal(t, Values{"listen_addresses": "*", "wal_retrieve_retry_interval": "200ms", "wal_keep_segments": "64"},
 		changes(defaultValues(12), n))
@@ -76,8 +77,8 @@ func TestALaterRunKeepsNarrowedListenAddresses(t *testing.T) {
 }
 
 func TestTheSlotLimitHasBounds(t *testing.T) {
-	assert.EqualValues(t, 1<<30, slotLimit(0))
-	assert.EqualValues(t, 64<<30, slotLimit(1<<50))
+	assert.Equal(t, "1GB", settings.SlotLimitFor(0))
+	assert.Equal(t, "64GB", settings.SlotLimitFor(1<<50))
 }
 
 func TestConninfoKeepsAddressAndEncryption(t *testing.T) {

@@ -41,6 +41,7 @@ type Planner struct {
 	ssl       string // the instance's value of that setting
 
 	requireTLS     bool
+	hasUsersList   bool // init has found a synchronous_standby_names of the user's
 	Adopts         bool // the plan is that of adopt
 	IgnoresFencing bool // the plan lets Pacemaker start nothing
 }

@@ -3,7 +3,6 @@ package setup
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -17,6 +16,7 @@ import (
 	"pgsqlms/internal/pg/hostlist"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/remote"
+	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/setup/hba"
 	"pgsqlms/internal/setup/plan"
 	"pgsqlms/internal/shell"
@@ -69,7 +69,7 @@ func (p *Planner) currentValues(ctx context.Context) (Values, error) {
 type needs struct {
 	nodes     int
 	checksums bool   // data checksums are or will be on
-	slotLimit uint64 // in bytes; zero without slots
+	slotLimit string // empty without slots
 	logical   bool   // the standbys are to copy logical slots
 	logFile   string // where the distribution's service has the server's output written; empty if nowhere
 	scram     bool   // clients get rules with that method
@@ -89,7 +89,7 @@ func (p *Planner) needs(params map[string]string, checksums bool) (needs, error)
 	}
 	n.logical = ParametersOf(params).LogicalFailover
 	free, err := p.freeSpace(filepath.Join(p.Layout.DataDir, "pg_wal"))
-	n.slotLimit = slotLimit(free)
+	n.slotLimit = settings.SlotLimitFor(free)
 	return n, err
 }
 
@@ -133,8 +133,7 @@ func missingSettings(have Values, n needs) []conftext.Setting {
 	const keep = "for a standby that has no slot yet"
 	set(have["wal_keep_size"] == "0", "wal_keep_size", "1GB", keep)
 	set(have["wal_keep_segments"] == "0", "wal_keep_segments", "64", keep)
-	set(n.slotLimit > 0 && have["max_slot_wal_keep_size"] == "-1", "max_slot_wal_keep_size",
-		fmt.Sprintf("%dMB", n.slotLimit>>20),
+	set(n.slotLimit != "" && have[query.SlotLimitSetting] == "-1", query.SlotLimitSetting, n.slotLimit,
 		"the most WAL that is kept for a standby that is away")
 	for _, name := range []string{"sync_replication_slots", "hot_standby_feedback"} {
 		set(n.logical && have["wal_level"] == "logical" && have[name] != "on", name, "on",
@@ -157,9 +156,6 @@ func logSettings(file string) []conftext.Setting {
 		{Name: "log_rotation_size", Value: "0"},
 	}
 }
-
-// slotLimit returns a quarter of the free space, in whole gigabytes and between 1 and 64 of them.
-func slotLimit(free uint64) uint64 { return min(max(free/4>>30, 1), 64) << 30 }
 
 // conninfo returns this node's primary_conninfo. address is the one by which the other nodes reach the primary; without
 // one, the standby tries the other nodes. All else that an earlier one demands of a connection is kept.

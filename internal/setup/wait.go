@@ -15,6 +15,7 @@ import (
 	"pgsqlms/internal/setup/host"
 	"pgsqlms/internal/setup/plan"
 	"pgsqlms/internal/shell"
+	"pgsqlms/internal/topology"
 	"pgsqlms/metadata"
 )
 
@@ -89,10 +90,27 @@ func (p *joinPlanner) addWaitForStop() {
 		Until: until, Timeout: StartWait})
 }
 
+// Databases returns the nodes that are meant to run PostgreSQL. A new resource begins with this node.
+func (p *Planner) Databases() []string {
+	if _, exists := p.CIB.Resource(p.Resource); !exists {
+		return []string{p.Node}
+	}
+	return topology.Read(p.CIB, p.State, p.Resource).Databases()
+}
+
+// GoesOnAlone reports whether a primary with these parameters commits without a standby if it has none.
+func (p *Planner) GoesOnAlone(params map[string]string) bool {
+	mode := ParametersOf(params).Sync
+	if mode == metadata.SyncAuto && !p.hasUsersList {
+		mode = topology.AutoSyncWith(len(p.Databases()))
+	}
+	return mode == metadata.SyncPrefer
+}
+
 // AddWaitForPrimary appends the step that waits until clients can write. followers are the resources that run with the
 // primary.
 func (p *Planner) AddWaitForPrimary(params map[string]string, followers []string) {
-	goesOnAlone := ParametersOf(params).Sync == metadata.SyncPrefer
+	goesOnAlone := p.GoesOnAlone(params)
 	until := func(ctx context.Context) (missing, fatal error) {
 		now, err := p.Cluster.State(ctx)
 		if err != nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/election"
+	"pgsqlms/metadata"
 )
 
 // Node describes one node. The zero value of each field is that of an ordinary node.
@@ -47,11 +48,41 @@ type Mistake struct {
 	Expected  string `json:"expected"`
 }
 
+// HasDatabase reports whether the node is meant to run PostgreSQL, whatever state it is in.
+func (n Node) HasDatabase() bool { return !n.OnlyVotes && !n.KeptOff }
+
 // MayBePrimary reports whether the node may be promoted.
 func (n Node) MayBePrimary() bool { return !n.OnlyVotes && n.BannedBy == "" && n.Delay == 0 }
 
 // Topology has the description of each node, in the order of the CIB.
 type Topology []Node
+
+// Databases returns the nodes that are meant to run PostgreSQL.
+func (t Topology) Databases() (nodes []string) {
+	for _, n := range t {
+		if n.HasDatabase() {
+			nodes = append(nodes, n.Name)
+		}
+	}
+	return nodes
+}
+
+// AutoSync returns what sync=auto means with these nodes. It is strict if they are not known.
+func (t Topology) AutoSync() string {
+	if len(t) == 0 {
+		return metadata.SyncStrict
+	}
+	return AutoSyncWith(len(t.Databases()))
+}
+
+// AutoSyncWith returns what sync=auto means with this number of database nodes. With fewer than three, any failure
+// would make commits wait.
+func AutoSyncWith(databases int) string {
+	if databases >= 3 {
+		return metadata.SyncStrict
+	}
+	return metadata.SyncPrefer
+}
 
 // NeverPrimary returns the nodes that have PostgreSQL, and may not be promoted.
 func (t Topology) NeverPrimary() (nodes []string) {

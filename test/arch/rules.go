@@ -39,7 +39,7 @@ var mayImport = map[string][]string{
 		"internal/pg/rejoin", "internal/pg/safefile", "internal/pg/settings", "internal/pg/volumes", "internal/survey",
 		"internal/command", "internal/console", "internal/libpq", "internal/pg/unlogged", "internal/wal", "metadata",
 		"internal/setup/hba", "internal/setup/host", "internal/setup/local", "internal/setup/network",
-		"internal/setup/plan", "internal/virtualip",
+		"internal/setup/plan", "internal/virtualip", "internal/topology",
 	},
 	"internal/setup/adopt": {
 		"internal/setup", "internal/setup/local", "internal/setup/plan", "internal/diagnosis", "internal/nodereport",
@@ -124,7 +124,7 @@ var mayImport = map[string][]string{
 		"internal/command", "internal/wal"},
 	"internal/pg/settings": {
 		"internal/pg", "internal/pg/conftext", "internal/pg/safefile", "internal/pg/serverlog",
-		"internal/pg/shellwords", "internal/command", "internal/console",
+		"internal/pg/shellwords", "internal/pg/volumes", "internal/command", "internal/console",
 		"internal/pg/hook", "internal/pg/restored", "internal/pg/unlogged", "internal/pg/conninfo", "internal/pattern",
 	},
 	"internal/pg/unlogged": {
@@ -155,7 +155,7 @@ var mayImport = map[string][]string{
 
 	"internal/systemd": {"internal/command", "internal/pattern"},
 
-	"internal/topology": {"internal/crm", "internal/ocf", "internal/election"},
+	"internal/topology": {"internal/crm", "internal/ocf", "internal/election", "metadata"},
 
 	"internal/parameters": {"internal/ocf", "metadata"},
 

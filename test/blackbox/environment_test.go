@@ -25,6 +25,8 @@ func pacemakerEnvironment(w *world) map[string]string {
 	}
 	for name, value := range map[string]string{
 		"system_user": w.user.Username, "bindir": w.bin(), "pgdata": w.data(), "pghost": w.sockets(),
+		// The fakes play none of these, unless a script asks for it.
+		"sync": "false", "slots": "false", "repair": "off", "pause_restore_command": "false",
 	} {
 		env[param(name)] = value
 	}

@@ -113,7 +113,8 @@ func (c *cluster) slotsEverywhere() error {
 // withoutSlots ends the use of slots as docs/operations.md says.
 func (c *cluster) withoutSlots() {
 	c.t.Helper()
-	c.run(c.any(), "crm_resource", "--resource", lab.Resource, "--delete-parameter", metadata.Slots)
+	c.run(c.any(), "crm_resource", "--resource", lab.Resource, "--set-parameter", metadata.Slots,
+		"--parameter-value", "false")
 	c.settled()
 	for _, n := range c.Nodes() {
 		c.sql(n.Name, "alter system reset primary_slot_name")

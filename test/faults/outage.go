@@ -42,7 +42,7 @@ func archiveOutage() Fault {
 		Variants: []string{rebooted, rewound, recloned, switchedOver, movedTwice, blackedOut},
 		Fits:     func(s Shape, _ string) bool { return !s.Manual }, // which has no slots
 		Bound:    10 * time.Minute,
-		Prepare:  repairOfReclone(metadata.RepairOff), Restore: repairOfReclone(metadata.RepairRewind),
+		Prepare:  repairOfReclone(metadata.RepairOff), Restore: repairOfReclone(metadata.RepairAuto),
 		Play: func(ctx context.Context, p *Play) error {
 			if err := p.beginOutage(ctx); err != nil {
 				return err

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"pgsqlms/internal/topology"
 	"pgsqlms/metadata"
 	"pgsqlms/test/lab"
 )
@@ -25,7 +26,7 @@ func (s Shape) on(c lab.Config) lab.Config {
 	c.Nodes, c.HostList = cmp.Or(s.Nodes, c.Nodes), s.HostList || c.HostList
 	c.WALVolume, c.OtherSite = c.WALVolume || s.WALVolume, c.OtherSite || s.OtherSite
 	c.Init = c.Init && !s.Manual
-	if s.KeepList != "" && shapeOf(c).KeepList == "" {
+	if c.Params[metadata.Sync] == "" && s.KeepList != "" && s.KeepList != shapeOf(c).KeepList {
 		c = withParam(c, metadata.Sync, s.KeepList)
 	}
 	if s.NoRepair && c.Init {
@@ -59,7 +60,7 @@ func shapeOf(c lab.Config) Shape {
 	case s.KeepList == lab.SyncOff:
 		s.KeepList = ""
 	case s.KeepList == "" && c.Init:
-		s.KeepList = metadata.SyncPrefer
+		s.KeepList = topology.AutoSyncWith(s.Nodes)
 	}
 	return s
 }

@@ -45,8 +45,9 @@ func TestNoPrimaryGoesAloneWithStrict(t *testing.T) {
 
 func TestAPersonHelpsOnlyWhereNothingRepairs(t *testing.T) {
 	made := lab.Config{Init: true}
-	assert.Equal(t, made, inMode(Shape{KeepList: "prefer"}.on(made), Sync), "the defaults of init are not spelled out")
-	assert.Equal(t, Shape{Nodes: 3, KeepList: "prefer"}, shapeOf(made))
+	assert.Equal(t, made, inMode(Shape{KeepList: "strict"}.on(made), Sync), "the defaults of init are not spelled out")
+	assert.Equal(t, Shape{Nodes: 3, KeepList: "strict"}, shapeOf(made))
+	assert.Equal(t, Shape{Nodes: 3, KeepList: "prefer"}, shapeOf(Shape{KeepList: "prefer"}.on(made)))
 	assert.Equal(t, Shape{Nodes: 3}, shapeOf(inMode(made, Async)))
 	assert.True(t, shapeOf(made).unaided())
 	assert.False(t, shapeOf(Shape{NoRepair: true}.on(made)).unaided())

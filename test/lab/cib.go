@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"pgsqlms/metadata"
 )
 
 // cib renders the cluster's configuration for one Pacemaker version.
@@ -22,12 +24,18 @@ func (c cib) resourceParams() map[string]string {
 	if c.cfg.Agent == AgentShell {
 		return merged(c.shellParams(), c.cfg.Params)
 	}
-	return merged(map[string]string{
+	params := map[string]string{
 		"bindir":     c.facts.bindir(),
 		"pgdata":     c.facts.pgdata(),
 		"pghost":     "/var/run/postgresql",
 		"start_opts": "-c config_file=" + c.facts.pgconf() + "/postgresql.conf",
-	}, c.cfg.Params)
+	}
+	if c.cfg.Agent != AgentPAF { // a manual setup leaves to the test what PAF leaves to the administrator
+		for _, name := range []string{metadata.Sync, metadata.Repair, metadata.Slots, metadata.PauseRestoreCommand} {
+			params[name] = "false"
+		}
+	}
+	return merged(params, c.cfg.Params)
 }
 
 func (c cib) properties() map[string]string {

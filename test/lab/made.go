@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/parameters"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/metadata"
 )
@@ -179,7 +180,7 @@ func (l *Lab) runJoins(ctx context.Context) error {
 // missingSlots returns an error until each standby of a new cluster streams through its slot. It reconnects for that,
 // some seconds after it has joined.
 func (l *Lab) missingSlots(ctx context.Context) error {
-	if l.plan.InitParams[metadata.Slots] != "true" {
+	if !l.plan.initParameters().Slots || l.plan.Facts.PostgreSQL < 13 {
 		return nil
 	}
 	found, err := l.SQL(ctx, l.Nodes()[0].Name, "select count(*) from pg_replication_slots where active")
@@ -190,7 +191,12 @@ func (l *Lab) missingSlots(ctx context.Context) error {
 }
 
 // keepsList says that init has left it to the agent which standbys confirm commits.
-func (p plan) keepsList() bool { return p.InitParams[metadata.Sync] != "" }
+func (p plan) keepsList() bool { return p.InitParams != nil && p.initParameters().Sync != "" }
+
+// initParameters are those of the resource that init has made, with the agent's defaults.
+func (p plan) initParameters() parameters.Parameters {
+	return parameters.Read(func(name string) string { return p.InitParams[name] })
+}
 
 // missingInList is what keeps such a cluster from failing over: a standby enters the list only some monitors after it
 // has connected, and the record keeps the earlier rule for longer still.

@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -93,8 +94,8 @@ func (l *Lab) Settings() map[string]string {
 		s[name+" of the clone"] = value
 	}
 	for _, name := range []string{metadata.Sync, metadata.Slots, metadata.Repair} {
-		if value, set := l.plan.InitParams[name]; set {
-			s[name] = value
+		if l.plan.InitParams != nil {
+			s[name] = cmp.Or(l.plan.InitParams[name], metadata.Default(name))
 		}
 	}
 	if c.Agent == AgentShell {
@@ -154,7 +155,8 @@ func (l *Lab) Fences() bool { return fences(l.plan.Config.Agent) }
 
 // Rejoins says whether a node that has diverged mends itself.
 func (l *Lab) Rejoins() bool {
-	return l.plan.Config.Agent == AgentPatroni || l.plan.InitParams[metadata.Repair] != ""
+	return l.plan.Config.Agent == AgentPatroni ||
+		l.plan.InitParams != nil && l.plan.initParameters().Repair != metadata.RepairOff
 }
 
 // LeaveReplay keeps the system from resuming a replay that somebody has paused,

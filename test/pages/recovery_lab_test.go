@@ -147,7 +147,7 @@ func (c *clients) standbysAreBlocked() {
 func (c *clients) blockedWithoutSync() {
 	r := c.r
 	forth, back := r.stepsAround(hangWithoutSync)
-	r.as("n1", "crm_resource -r pgsqld --delete-parameter sync; crm_resource --wait")
+	r.as("n1", "crm_resource -r pgsqld -p sync -v false; crm_resource --wait")
 	c.losesNoMore(hangWithoutSync.heading, func() {
 		r.blockStandbys()
 		r.asked("n1", 1, "commits hang", "pgsqlms status")

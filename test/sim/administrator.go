@@ -163,6 +163,7 @@ func (c *cluster) restoreSetup() {
 			c.pacemaker.SetStandby(dc, n.Node, false)
 		}
 	}
+	c.rejoinRemoved(dc)
 	if state.Maintenance && c.maintenance == 0 {
 		c.pacemaker.SetMaintenance(dc, false)
 	}

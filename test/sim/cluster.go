@@ -52,6 +52,7 @@ type cluster struct {
 	lastRecord          *parsedRecord
 	lastTarget          *node
 	lastFault           time.Duration
+	oneDiskUntil        time.Duration // see checkSecondDisk
 	firstDamage         time.Duration // of any node's WAL; zero without one
 	promotedWhileFenced []fencedPromotion
 	maintenance         int           // faults that keep maintenance mode on
@@ -80,6 +81,8 @@ type node struct {
 	walHasShrunk  bool             // and has not caught up since
 	lastEnd       wal.LSN          // of its WAL
 	wasHealthy    bool             // at the beginning of the monitor that runs
+	removals      int              // faults that keep it removed
+	wasRemoved    bool             // at some time
 	lackedWAL     bool             // of another node, at the beginning of its last promotion
 }
 

@@ -216,7 +216,7 @@ func (c *cluster) excusedByLie(d commit) bool {
 	old := d.node
 	if old.liedAt == never {
 		// "Old primary needs no standby": with two nodes, a wrong report of fencing lets both go on alone.
-		return c.plan.Setup.Sync == metadata.SyncPrefer && len(c.nodes) == 2 && !d.Synchronous &&
+		return c.prefers() && len(c.nodes) == 2 && !d.Synchronous &&
 			c.others(old)[0].liedAt != never
 	}
 	return !d.Synchronous || slices.ContainsFunc(d.ConfirmedBy, func(by *machine.Node) bool {
@@ -377,7 +377,7 @@ func (c *cluster) hidesDivergence(n, primary *node) bool {
 // wrong report of fencing both have continued alone, and have begun different timelines with the same number. That is
 // the case "Rival timelines".
 func (c *cluster) streamedFromRivalByLie(n *node) bool {
-	if len(c.nodes) != 2 || c.plan.Setup.Sync != metadata.SyncPrefer {
+	if len(c.nodes) != 2 || !c.prefers() {
 		return false
 	}
 	own, theirs := c.postgres.History(n.Node), c.postgres.History(c.others(n)[0].Node)

@@ -49,6 +49,7 @@ type experience struct {
 	interrupted bool // it was stopped, or has lost the cluster or its attrd, so it may have missed any change
 	// a primary may go on alone without telling it, after some kinds of stop and after a change of sites
 	setAside bool
+	wasOut   bool    // it has not streamed from a primary at some time
 	forgot   bool    // it is one of two nodes, and has lost the state file which said that it had missed nothing
 	suspects []*node // these nodes were the primary, or may have been promoted
 
@@ -67,7 +68,7 @@ func (c *cluster) informAll() {
 
 func (c *cluster) inform(n, primary *node) {
 	n.informed, n.interrupted, n.setAside, n.stopped = c.world.Elapsed(), false, false, false
-	n.forgot, n.suspects = false, append(n.suspects[:0], primary)
+	n.forgot, n.wasOut, n.suspects = false, false, append(n.suspects[:0], primary)
 	c.noteCaughtUp(n)
 
 	// The primary takes "alone" out of its record in three steps, one in each monitor. It notes the first two in its
@@ -92,7 +93,7 @@ func (c *cluster) followStandbys(primary *node, undisturbed bool) {
 			n.lagging = 0
 		}
 		n.steppedAside = !keepsUp && (n.steppedAside || c.lagsByReplay(n, primary))
-		n.stopped = n.stopped && !keepsUp
+		n.stopped, n.wasOut = n.stopped && !keepsUp, n.wasOut || !keepsUp && c.anyWritable()
 		if !keepsUp || !undisturbed {
 			n.following = stopwatch{}
 		} else if c.advanceFollowing(n, primary) > needed {

@@ -119,6 +119,7 @@ var kinds = []kind{
 	{kind: ReplacedData, inject: replaceInStandbyMode, lasts: true, takesNodeAway: true},
 	{kind: StateLost, inject: loseState, lasts: true, standing: true, ownStream: true},
 	{kind: ArchiveAway, inject: takeArchiveAway, lasts: true, ownStream: true},
+	{kind: Removal, inject: remove, lasts: true, ownStream: true},
 	{kind: SiteFollow}, // injectAll carries out these two
 	{kind: SitePromote},
 	{kind: AbortTransition, inject: abortTransition, share: 0.25},

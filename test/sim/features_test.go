@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+
+	"pgsqlms/metadata"
 )
 
 // features tells for each kind of node or of cluster whether a plan has it.
@@ -33,6 +35,10 @@ var features = map[string]func(Plan) bool{
 	},
 	"lost-state": func(p Plan) bool {
 		return slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind == StateLost })
+	},
+	"defaults": func(p Plan) bool { return p.Setup.Sync == metadata.SyncAuto },
+	"removal": func(p Plan) bool {
+		return slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind == Removal })
 	},
 	"site": func(p Plan) bool {
 		return slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind == SiteFollow })

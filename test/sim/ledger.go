@@ -61,6 +61,7 @@ func (c *cluster) acknowledge(d commit) {
 		return
 	}
 	c.followTerms(d)
+	c.checkSecondDisk(d)
 	c.expectCommitsOn(d.node, d.begun)
 	if c.plan.Setup.synchronous() {
 		l.guaranteed = append(l.guaranteed, d)

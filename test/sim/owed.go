@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"pgsqlms/internal/crm"
-	"pgsqlms/metadata"
 )
 
 // This file decides whether the cluster owes its clients a promotion. It goes by the ledger, and by what has happened
@@ -22,7 +21,8 @@ func (c *cluster) owedWinner(voters []*node) *node {
 		return !slices.Contains(voters, n) && !c.isInStandbyMode(n) || c.canBePromoted(n) || c.onlyVotes(n)
 	})
 	for _, n := range voters {
-		if c.canBePromoted(n) && c.canGetCommits(n, ineligible) {
+		isOutdated := !c.plan.Setup.synchronous() && n.wasOut // "No standby is current"
+		if c.canBePromoted(n) && c.canGetCommits(n, ineligible) && !isOutdated {
 			return n
 		}
 	}
@@ -63,7 +63,7 @@ func (c *cluster) canGetCommits(n *node, ineligible []*node) bool {
 
 // canProveCommits reports whether the voters can rule out that the absent nodes hold a commit which they lack.
 func (c *cluster) canProveCommits(voters []*node) bool {
-	absent, prefers := c.absentFrom(voters), c.plan.Setup.Sync == metadata.SyncPrefer
+	absent, prefers := c.absentFrom(voters), c.plan.Setup.mayPrefer()
 	switch {
 	case len(absent) == 0:
 		return true

@@ -102,7 +102,7 @@ func (c *cluster) expectPrimary() {
 			return false
 		}
 		return c.primary() != nil && c.pacemaker.Idle() || c.awaitsAbsentNode() || c.awaitsEligibleNode() ||
-			c.nothingCanRun() ||
+			c.nothingCanRun() || c.awaitsAsynchronousPrimary() ||
 			c.tookUnfencedPrimaryForOutsider() || c.awaitsLostData()
 	})
 	if !settled {
@@ -123,6 +123,13 @@ func (c *cluster) awaitsAbsentNode() bool {
 		return !n.server.answers() || c.mayLackConfirmedWAL(n)
 	})
 	return c.owedWinner(voters) == nil
+}
+
+// awaitsAsynchronousPrimary reports whether a status says that no standby is current, and no promotion is owed.
+func (c *cluster) awaitsAsynchronousPrimary() bool {
+	return c.primary() == nil && slices.ContainsFunc(c.nodes, func(n *node) bool {
+		return election.StatusCodeOf(c.pacemaker.Status(c.console(), n.Node)) == election.StatusNoneWithinLimit
+	}) && !c.plan.Setup.synchronous() && !c.lastTerm.node.server.answers()
 }
 
 // awaitsDamagedNode reports whether the election waits for a node that its damaged WAL keeps from starting, or from

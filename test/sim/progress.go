@@ -256,7 +256,7 @@ func (c *cluster) checkRejoins(primary *node) {
 	followers, need := count(c.others(primary), canFollow), c.postgres.SynchronousStandbys(primary.Node).Need
 	switch {
 	case followers >= need:
-	case c.plan.Setup.Sync == metadata.SyncPrefer && c.advance(&p.awaitsDiverged) <= c.needlessWait(): // it lowers that
+	case c.prefers() && c.advance(&p.awaitsDiverged) <= c.needlessWait(): // it lowers that
 	default:
 		c.violate(NeedlessRejoin, "%s needs %d standbys, and %d can follow it: %s", primary.Name, need, followers,
 			c.describe())

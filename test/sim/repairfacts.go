@@ -68,7 +68,7 @@ func (r *repairNode) Survey(
 		return f, work, errors.Join(survey.ErrHangs, err)
 	}
 	f.Disk, f.DiskErr = data.RejoinControl(ctx)
-	if settings, err := r.db.Settings(ctx, list); r.plan.Setup.Sync != "" {
+	if settings, err := r.db.Settings(ctx, list); survey.Parameters(f.Resource).Sync != "" {
 		f.Alone = past.AloneBy(settings[list], err)
 	}
 	if f.Source = assess.SourceNode(&f.Survey); f.Source != "" && f.Source != f.Node {
@@ -97,6 +97,7 @@ func (r *repairNode) askSource(ctx context.Context, f *assess.Facts) {
 	if streams, _ := f.Streams(); f.Local.OK() && f.Local.Report.InRecovery && !streams {
 		f.Asked, f.AskedErr = survey.Bounded(ctx, assess.SourceWait, r.db.AskPrimary)
 	}
+	f.SearchCommits(ctx, data)
 }
 
 // TrySource finds no obstacle.

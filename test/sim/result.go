@@ -15,6 +15,7 @@ type Check string
 const (
 	CommitLost       Check = "an acknowledged commit is lost"
 	TwoPrimaries     Check = "two nodes acknowledge commits"
+	OneDisk          Check = "a commit is acknowledged that only one of three or more nodes has"
 	NoPrimary        Check = "there is no primary, and no status names who is awaited"
 	NotRecovered     Check = "the cluster does not recover"
 	NoWrites         Check = "clients cannot write although a majority can prove that it has every commit"

@@ -1,7 +1,10 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -18,8 +21,10 @@ type Setup struct {
 	Watchdog bool `json:",omitempty"`
 	// List is a fixed synchronous_standby_names. Without it and without Sync, replication is asynchronous.
 	List string
-	// The agent's parameters; empty for the default.
+	// The agent's parameters. Sync and Repair are empty for off, and the others for their default.
 	Sync, SyncStandbys, SyncGuard, AfterCrash, Repair string
+	// Defaults says that slots, pause_restore_command and repair_in_place are not set, nor is sync beside a List.
+	Defaults bool `json:",omitempty"`
 	// HostList says that primary_conninfo names all nodes instead of the virtual IP.
 	HostList bool
 	// KeptHosts says that it names them also beside a virtual IP, and that the agent keeps that list, as after init.
@@ -107,28 +112,21 @@ func (s Setup) synchronous() bool { return s.List != "" || s.Sync != "" }
 
 // parameters returns the resource's parameters that differ from their defaults, as names and values.
 func (s Setup) parameters() (set [][2]string) {
-	for _, p := range [][2]string{
-		{metadata.Sync, s.Sync}, {metadata.SyncStandbys, s.SyncStandbys}, {metadata.SyncGuard, s.SyncGuard},
-		{metadata.AfterCrash, s.AfterCrash}, {metadata.Repair, s.Repair},
+	sync := s.Sync
+	if sync == "" && (!s.Defaults || s.List == "") {
+		sync = "false"
+	}
+	all := [][2]string{
+		{metadata.Sync, sync}, {metadata.SyncStandbys, s.SyncStandbys}, {metadata.SyncGuard, s.SyncGuard},
+		{metadata.AfterCrash, s.AfterCrash}, {metadata.Repair, cmp.Or(s.Repair, metadata.RepairOff)},
 		{metadata.SyncOutsiders, s.outsider()}, {metadata.PermanentSlots, s.outsider()},
-	} {
-		if p[1] != "" {
-			set = append(set, p)
-		}
+		{metadata.LogicalFailover, strconv.FormatBool(s.LogicalFailover)},
 	}
-	if s.Repair != "" {
-		set = append(set, [2]string{metadata.RepairInPlace, "true"})
+	if !s.Defaults {
+		all = append(all, [2]string{metadata.Slots, strconv.FormatBool(s.LogicalFailover || s.Init)},
+			[2]string{metadata.PauseRestoreCommand, strconv.FormatBool(s.Init)})
 	}
-	if s.LogicalFailover || s.Init {
-		set = append(set, [2]string{metadata.Slots, "true"})
-	}
-	if s.Init {
-		set = append(set, [2]string{metadata.PauseRestoreCommand, "true"})
-	}
-	if s.LogicalFailover {
-		set = append(set, [2]string{metadata.LogicalFailover, "true"})
-	}
-	return set
+	return slices.DeleteFunc(all, func(p [2]string) bool { return p[1] == "" || p[1] == metadata.Default(p[0]) })
 }
 
 func (s Setup) String() string {

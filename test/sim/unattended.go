@@ -23,7 +23,7 @@ const (
 
 var (
 	// absences keep a node away, and do nothing to the others.
-	absences = []Kind{PowerLoss, StopNode, StandbyMode}
+	absences = []Kind{PowerLoss, StopNode, StandbyMode, Removal}
 
 	// slowness delays the cluster, and must not keep it from coming back.
 	slowness = []Kind{Load, SlowCIB, AttrdSlow, SlowReplay, SlowResource, FencingSlow, Lag, ArchiveAway}
@@ -33,7 +33,8 @@ var (
 	outsideGuarantee = []Kind{DamagedWAL, FencingLies}
 )
 
-// asInitMakesIt returns the setup with the parameters, operations and address of pgsqlms init.
+// asInitMakesIt returns the setup with the operations and address of pgsqlms init, and the parameters that it set
+// before they were the defaults.
 func (s Setup) asInitMakesIt(r *machine.Rand) Setup {
 	made := DefaultSetup()
 	made.KeptHosts = true
@@ -70,10 +71,11 @@ func (c *cluster) checkComeback(primary *node, undisturbed bool) {
 	b.needsPerson = unfenced || b.needsPerson && c.progress.lastWhole < now
 	applies := c.unattended() && undisturbed && c.canHaveQuorum() && !c.awaitsProbe() &&
 		(primary != nil || c.owedWinner(c.expectedVoters()) != nil)
-	if !applies {
+	owed := applies && !c.awaitsSecondDisk(primary)
+	if !owed {
 		b.lastExcused = now
 	}
-	if !applies || now < c.ledger.last.acknowledged+progressEvery {
+	if !owed || now < c.ledger.last.acknowledged+progressEvery {
 		b.withoutWrites = stopwatch{}
 	} else if c.advance(&b.withoutWrites) > writesWithin {
 		c.violate(NoWrites, "%s: %s", b.withoutWrites, c.describe())
@@ -145,14 +147,14 @@ func (c *cluster) checkStreaming(n, primary *node, applies bool) {
 		if !applies || n.informed == c.world.Elapsed() { // a moment of streaming in a loop of restarts does not count
 			n.withoutStream = stopwatch{}
 		}
-	case !applies || n.heldAway() || n.attended:
+	case !applies || n.heldAway() || n.attended || c.onlyVotes(n):
 		n.withoutStream = stopwatch{}
 	case primary == nil: // NoWrites bounds this pause
 	case c.advance(&n.withoutStream) <= writesWithin:
 		n.needsClone = c.postgres.NeedsClone(n.Node, primary.Node)
 	case n.withoutStream.counted <= streamsWithin:
-	case n.needsClone: // "WAL removed": repair=rewind allows no re-clone
-		n.attended = true
+	case n.needsClone && (!c.plan.Setup.Defaults || c.postgres.Diverged(n.Node, primary.Node)):
+		n.attended = true // "WAL removed": no re-clone is allowed
 	default:
 		c.violate(StaysOut, "%s, %s: %s", n.Name, n.withoutStream, c.describe())
 	}

@@ -72,7 +72,9 @@ func (c *cluster) declareUnequal() {
 	}
 }
 
-func (c *cluster) onlyVotes(n *node) bool { return n.Name == c.plan.Setup.Unequal.Voter }
+func (c *cluster) onlyVotes(n *node) bool {
+	return n.Name == c.plan.Setup.Unequal.Voter || c.isRemoved(n)
+}
 
 func (c *cluster) isDelayed(n *node) bool { return n.Name == c.plan.Setup.Unequal.Delayed }
 

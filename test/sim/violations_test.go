@@ -27,7 +27,8 @@ func TestEachViolationCanFire(t *testing.T) {
 	manual, asynchronous, bothStandbys := DefaultSetup(), DefaultSetup(), DefaultSetup()
 	asynchronous.List, bothStandbys.List = "", "ANY 2 (n1, n2, n3)"
 	byInit, archive, consumer, rewinds := initSetup(3), initSetup(3), initSetup(3), initSetup(3)
-	archive.ArchiveRestores = true
+	byDefault := initSetup(3)
+	archive.ArchiveRestores, byDefault.Sync = true, metadata.SyncAuto
 	archive.Archive, consumer.LogicalFailover, rewinds.BusyRewinds = true, true, true
 	cases := map[Check]struct {
 		setup Setup
@@ -39,6 +40,10 @@ func TestEachViolationCanFire(t *testing.T) {
 			c.postgres.AlterSystem(c.nodes[2].Node, "synchronous_standby_names", "")
 			c.nodes[0].lose()
 			c.postgres.PromoteByHand(c.nodes[2].Node)
+			c.wait(10 * time.Second)
+		}},
+		OneDisk: {byDefault, func(c *cluster) {
+			c.postgres.AlterSystem(c.primary().Node, "synchronous_standby_names", "")
 			c.wait(10 * time.Second)
 		}},
 		TwoPrimaries: {asynchronous, func(c *cluster) {

@@ -40,6 +40,8 @@ type Config struct {
 	SyncSpec        election.SyncSpec
 	SyncSpecInvalid bool
 
+	BesidePAF bool // see YieldToPAF
+
 	// Set if system_user cannot be looked up or does not own the data: the reason, and the owner. RunsAs is then
 	// system_user if that has a server in the data directory nevertheless.
 	StartRefusal *ocf.Error
@@ -109,11 +111,36 @@ func (c *Config) Address() string { return FormatAddress(c.Host, c.Port) }
 // FormatAddress formats a host and a port for a message.
 func FormatAddress(host string, port int) string { return fmt.Sprintf("%s port %d", host, port) }
 
+// YieldToPAF turns off the parameters that the request does not set, because another node runs PAF. If replication is
+// synchronous, the safeguards of sync stay, and only the setting is left alone.
+func (c *Config) YieldToPAF(r ocf.Request, synchronous bool) {
+	c.BesidePAF = true
+	c.Slots = c.Slots && isSet(r, metadata.Slots)
+	c.PauseRestoreCommand = c.PauseRestoreCommand && isSet(r, metadata.PauseRestoreCommand)
+	if c.Repair == metadata.RepairAuto {
+		c.Repair = metadata.RepairOff
+	}
+	if c.Sync == metadata.SyncAuto && !synchronous {
+		c.Sync = ""
+	}
+}
+
+// MayYieldToPAF reports whether YieldToPAF would change anything.
+func (c *Config) MayYieldToPAF(r ocf.Request) bool {
+	return c.Sync == metadata.SyncAuto || c.Repair == metadata.RepairAuto || !isSet(r, metadata.Slots) ||
+		!isSet(r, metadata.PauseRestoreCommand)
+}
+
+func isSet(r ocf.Request, parameter string) bool {
+	value, _ := r.Param(parameter)
+	return value != ""
+}
+
 // SyncUnknown reports whether the parameter sync has an invalid value.
 func (c *Config) SyncUnknown() bool { return c.Sync == parameters.SyncUnknown }
 
 // MayPrefer reports whether a primary may have continued without standbys, under this value of sync or the one before
-// an invalid one.
+// an invalid one. With auto it may, however many nodes there are now.
 func (c *Config) MayPrefer() bool { return election.SyncModeOf(c.Sync) == election.Prefer }
 
 // WantedList returns a text that changes whenever a standby's synchronous_standby_names has to be checked again.

@@ -33,6 +33,8 @@ func (f *FakeInstance) KeptUnlogged(context.Context) (unlogged.Kept, error) {
 	return unlogged.Kept{}, nil
 }
 
+func (*FakeInstance) MarkSetting(context.Context, string, string) error { return nil }
+
 func (f *FakeInstance) IsRejoined() bool { return false }
 
 func (f *FakeInstance) NewestTimeline() (wal.Timeline, error) { return 1, nil }

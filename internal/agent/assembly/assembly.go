@@ -64,6 +64,7 @@ type Parts struct {
 	Attributes *attribute.Publisher
 	Peers      *peers.View
 	Nodes      *peers.TopologyReader
+	PAF        *peers.PAFFinder
 	Delay      *nodestatus.DelayPublisher
 	Links      *nodestatus.LinkPublisher
 	Status     *nodestatus.Reporter
@@ -133,6 +134,7 @@ func (a *Parts) Wire() {
 	a.Attributes = &attribute.Publisher{Env: a.Env, State: section[attribute.State](a)}
 	a.Peers = &peers.View{Env: a.Env}
 	a.Nodes = &peers.TopologyReader{Env: a.Env, State: section[peers.TopologyState](a)}
+	a.PAF = &peers.PAFFinder{Env: a.Env, State: section[peers.PAFState](a), Nodes: a.Nodes}
 	a.Delay = &nodestatus.DelayPublisher{Env: a.Env, State: section[nodestatus.DelayState](a)}
 	a.Links = &nodestatus.LinkPublisher{Env: a.Env, Attributes: a.Attributes}
 	a.Status = &nodestatus.Reporter{

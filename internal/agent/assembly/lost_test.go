@@ -51,6 +51,10 @@ type settingsConn struct {
 	set []string
 }
 
+func (*settingsConn) Authorship(context.Context, string) (query.Authorship, error) {
+	return query.Authorship{Agents: true}, nil
+}
+
 func (c *settingsConn) ChangeSetting(_ context.Context, _, value string) error {
 	c.set = append(c.set, value)
 	return nil

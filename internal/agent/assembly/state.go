@@ -65,6 +65,7 @@ type ActionState struct {
 	OutsiderState
 	server.SettingsState
 	peers.TopologyState
+	peers.PAFState
 	nodestatus.DelayState
 	server.DemotedState
 	LeftoverState
@@ -119,6 +120,7 @@ func (m ActionState) keptByStart() ActionState {
 		SettingsState:   m.SettingsState,
 		EncryptionState: m.EncryptionState,
 		TopologyState:   m.TopologyState,
+		PAFState:        m.PAFState,
 		HostsState:      m.HostsState,
 		ArchiveState:    m.ArchiveState.KeptByStart(),
 		AddressesState:  m.AddressesState,

@@ -148,11 +148,11 @@ func (s *consumerSession) await(ctx context.Context, slots []string) error {
 	}
 	value := settingOf(slots)
 	if value == s.found.Setting {
-		return s.note(ctx, value)
+		return s.mark(ctx, value)
 	}
-	// The note comes first, or the value of a killed action would pass for the administrator's.
+	// The mark comes first, or the value of a killed action would pass for the administrator's.
 	if !s.Conf.LogicalFailoverSet {
-		if err := s.note(ctx, s.found.Setting, value); err != nil {
+		if err := s.mark(ctx, value); err != nil {
 			return err
 		}
 	}
@@ -160,12 +160,12 @@ func (s *consumerSession) await(ctx context.Context, slots []string) error {
 	return setting.Change(ctx, s.changer(), value)
 }
 
-// note marks values of the setting as the agent's.
-func (s *consumerSession) note(ctx context.Context, values ...string) error {
-	if note := logical.NoteOf(values...); note != s.found.Note {
-		return s.changer().ChangeSetting(ctx, logical.Note, note)
+// mark notes that a value of the setting is the agent's. An empty one is nobody's.
+func (s *consumerSession) mark(ctx context.Context, value string) error {
+	if value == "" || s.found.Mark.Has(value) {
+		return nil
 	}
-	return nil
+	return s.changer().ChangeSetting(ctx, logical.MarkName, string(s.found.Mark.Changing(s.found.Setting, value)))
 }
 
 func (s *consumerSession) changer() server.SettingChanger {

@@ -48,8 +48,8 @@ func (i *instance) Connect(context.Context) (system.Conn, error) {
 func (i *instance) ConfiguredSlots(context.Context) (logical.State, error) { return i.found, nil }
 
 func (i *instance) ChangeSetting(_ context.Context, name, value string) error {
-	if name == logical.Note {
-		i.found.Note = value
+	if name == logical.MarkName {
+		i.found.Mark = query.Mark(value)
 	} else {
 		i.found.Setting = value
 	}
@@ -124,10 +124,10 @@ func TestByDefaultOnlyAFailoverSlotGetsTheSettingAndAnOwnValueStays(t *testing.T
 		"no slots for standbys":  {logical.State{Slots: slot, NoLimit: true}, ""},
 		"an own value":           {logical.State{Slots: slot, Setting: "pgsqlms_a"}, "pgsqlms_a"},
 		"an own value, no slot":  {logical.State{Setting: "pgsqlms_a"}, "pgsqlms_a"},
-		"an own value, later":    {logical.State{Slots: slot, Setting: "pgsqlms_a", Note: all}, "pgsqlms_a"},
-		"the agent's value":      {logical.State{Slots: slot, Setting: "pgsqlms_a", Note: "pgsqlms_a"}, all},
-		"an interrupted change":  {logical.State{Slots: slot, Setting: "pgsqlms_a", Note: "pgsqlms_a|pgsqlms_c"}, all},
-		"the last slot has gone": {logical.State{Setting: all, Note: all}, ""},
+		"an own value, later":    {logical.State{Slots: slot, Setting: "pgsqlms_a", Mark: "|" + all + "|"}, "pgsqlms_a"},
+		"the agent's value":      {logical.State{Slots: slot, Setting: "pgsqlms_a", Mark: "|pgsqlms_a|"}, all},
+		"an interrupted change":  {logical.State{Slots: slot, Setting: "a", Mark: "|a|c|"}, all},
+		"the last slot has gone": {logical.State{Setting: all, Mark: "|" + all + "|"}, ""},
 	} {
 		a, db := newAgent()
 		a.Conf.LogicalFailover, a.Conf.LogicalFailoverSet = true, false
@@ -138,16 +138,13 @@ func TestByDefaultOnlyAFailoverSlotGetsTheSettingAndAnOwnValueStays(t *testing.T
 		a.Consumers.BeforePromotion(t.Context(), query.Status{MayCopySlots: true})
 		assert.Equal(t, c.want, db.found.Setting, name)
 		assert.Equal(t, c.found.IsAdministrators(), db.found.IsAdministrators(), name)
-		if a.Consumers.BeforePromotion(t.Context(), query.Status{MayCopySlots: true}); !c.found.IsAdministrators() {
-			assert.Equal(t, c.want, db.found.Note, name)
-		}
 	}
 }
 
 func TestWithoutSlotsOnlyTheAgentsValueIsTakenBack(t *testing.T) {
-	for note, want := range map[string]string{"": "before", "before": ""} {
+	for mark, want := range map[query.Mark]string{"": "before", "|before|": ""} {
 		a, db := newAgent()
-		a.Conf.Slots, db.found.Note = false, note
+		a.Conf.Slots, db.found.Mark = false, mark
 		a.Consumers.MonitorPrimary(t.Context(), query.Status{MayCopySlots: true})
 		assert.Equal(t, want, db.found.Setting)
 	}

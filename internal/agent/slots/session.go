@@ -1,7 +1,6 @@
 package slots
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -27,7 +26,7 @@ type session struct {
 func (ss *session) noteLimit() {
 	refused := ""
 	if !ss.slots.Bounded() {
-		refused = cmp.Or(ss.slots.Limit, "none")
+		refused = ss.slots.Limit // empty before PostgreSQL 13, where nothing can be done about it
 	}
 	if refused == ss.sl.State.Get().SlotsRefusedLimit {
 		return

@@ -95,6 +95,9 @@ type task = func(context.Context, *session) error
 // withSlots runs a task on the members' slots.
 func (sl *Manager) withSlots(ctx context.Context, run task) error {
 	return sl.withSession(ctx, func(ctx context.Context, ss *session) error {
+		if err := ss.keepLimit(ctx); err != nil {
+			sl.Log.Infof("%s is left as it is: %v", query.SlotLimitSetting, err)
+		}
 		ss.noteLimit()
 		return run(ctx, ss)
 	})

@@ -172,6 +172,10 @@ func TestRealSlotsFollowTheMembers(t *testing.T) {
 // Without a limit PostgreSQL would keep WAL until the disk is full.
 func TestRealNoSlotsWithoutALimit(t *testing.T) {
 	s := newSlotCluster(t, "")
+	if !s.a.Before13(t) {
+		s.a.Configure(t, "max_slot_wal_keep_size = -1\n")
+		s.b.Configure(t, "max_slot_wal_keep_size = -1\n")
+	}
 	s.check(s.a, s.b)
 	require.Empty(t, s.slots(s.a)+s.slots(s.b))
 	require.Empty(t, s.b.SQL(t, "SHOW primary_slot_name"))

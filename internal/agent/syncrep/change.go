@@ -20,6 +20,7 @@ type plan struct {
 	present *election.Record // in the CIB; nil if there is none
 	record  election.Record  // has both rules
 	setting string           // synchronous_standby_names as it is
+	yields  bool             // the wanted rule is that of the user's list, which the agent's value overrides
 }
 
 // keepList brings the record and the setting up to date, in an order that loses no commit. present is the record in the
@@ -38,14 +39,21 @@ func (sy *Keeper) keepList(
 
 	// 2. Choose the wanted rule. If that fails, the setting stays, but the record must still get the rule in force.
 	change := plan{Change: Change{Have: have, Want: have}, present: present, setting: status.SynchronousStandbyNames}
-	var wantErr error
-	if sy.mayChangeList(ctx, have) {
+	owner, wantErr := sy.owner(ctx, status)
+	sy.mark(ctx, owner, status)
+	switch {
+	case owner.hidden != "":
+		if want, err := sy.RuleOf(owner.hidden, self, sy.Scores.Last().Nodes, status.Synchronous()); err == nil {
+			change.Want, change.Reorder, change.yields = want, true, true
+		}
+	case !owner.isTheirs && sy.mayChangeList(ctx, have):
 		if change.Want, err = sy.wantedRule(ctx, self, status, present, have, stopped); err != nil {
 			wantErr = fmt.Errorf("it is not known which standbys there are: %w", err)
 		}
 		change.Reorder = sy.needsReorder(status.SynchronousStandbyNames, change.Want)
 	}
-	change.Interrupted, change.KnownInForce = sy.State.Get().ListChanging, sy.Records.LastSeen().RuleInForceAt != 0
+	change.Interrupted = sy.State.Get().ListChanging && !owner.isTheirs
+	change.KnownInForce = sy.Records.LastSeen().RuleInForceAt != 0
 
 	// 3. Compute the record that has both rules.
 	record, begins := recordOfTimeline(present, self, history, have)
@@ -84,6 +92,9 @@ func (sy *Keeper) runChange(ctx context.Context, at Stage, p *plan) (Stage, erro
 
 // take carries out one step, and reports whether the change may proceed in this action.
 func (sy *Keeper) take(ctx context.Context, step Step, p *plan) (proceed bool, err error) {
+	if p.yields && (step == Apply || step == Reapply) {
+		return true, sy.giveWay(ctx)
+	}
 	switch step {
 	case WriteRecord:
 		p.record.AloneSince = aloneSince(p.record, sy.Host.Now())

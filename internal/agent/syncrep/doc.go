@@ -1,5 +1,5 @@
 // Package syncrep keeps the rules in the record in step with synchronous_standby_names, which is called the list here.
-// With the parameter sync it also manages the list: in the primary's monitor, and in the notifications after a stop or
+// Unless sync is false it also manages the list: in the primary's monitor, and in the notifications after a stop or
 // a promotion. It owns the private attribute "keeps-list".
 //
 // An election learns from the record whose votes it needs. So before the list changes, the record must have every rule
@@ -18,7 +18,7 @@
 //  3. stages.go and change.go: [Next] decides the order of a change's steps, and Keeper.runChange takes them.
 //  4. stored.go: the wait until the other nodes have stored the record of a looser rule.
 //  5. wanted.go: which standbys the list should name. excluded.go, cascade.go and outsiders.go have the special cases.
-//  6. setting.go: how the setting is written, and what happens if somebody else sets it.
+//  6. setting.go: how the setting is written, and what happens if somebody else sets it. own.go: the user's list.
 //  7. prepare.go: the list of a standby, which comes into force with its promotion.
 //  8. majority.go and election.go: what a later election may assume.
 //  9. senders.go: the walsender that is left from a standby's last run.

@@ -66,8 +66,8 @@ func (sy *Keeper) allKeepMajority(ctx context.Context, nodes topology.Topology) 
 	quorum, err := sy.CRM.Quorum(ctx)
 	all, ruledOut = err == nil, quorum.Has(crm.FlagWaitForAll)
 	for _, node := range nodes {
-		// A node publishes its version in a monitor and, unless repair is off, in a probe and a stop. So a missing
-		// version may be that of a stopped instance, and decides nothing.
+		// A node publishes its version in a monitor and in a probe. So a missing version may be that of a stopped
+		// instance, and decides nothing.
 		version := versions[node.Name]
 		all = all && version != ""
 

@@ -2,9 +2,9 @@ package syncrep
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/attribute"
@@ -64,19 +64,34 @@ func (sy *Keeper) PrepareStandby(ctx context.Context, status query.Status) {
 	ctx, cancel := timing.ForSlowStep(ctx, timing.MonitorShare)
 	defer cancel()
 	excluded := sy.excluded(ctx)
-	inputs := sy.Conf.WantedList() + strings.Join(excluded, " ")
+	owner, unknown := sy.owner(ctx, status)
+	sy.mark(ctx, owner, status)
+	inputs := fmt.Sprint(sy.Conf.WantedList(), excluded, owner.isTheirs, owner.hidden)
 	published, _ := sy.Attributes.Last(attribute.KeepsList)
 	if published == attribute.ListPrepared && sy.State.Get().ListReadyFor == inputs {
 		return
 	}
-	if err := sy.prepareList(ctx, status, excluded); err != nil {
-		sy.Log.Infof("this standby's synchronous_standby_names is not ready for a promotion yet: %v", err)
-		return
+	var err error
+	switch {
+	case owner.hidden != "":
+		err = sy.giveWay(ctx)
+	case !owner.isTheirs:
+		err = sy.prepareList(ctx, status, excluded)
 	}
-	sy.State.Update(func(st *State) { st.ListReadyFor = inputs })
+
+	// The attribute comes last: the primary adds this node to its list only when it finds the attribute.
+	if err == nil {
+		err = sy.publish(ctx, attribute.ListPrepared)
+	}
+	if err == nil {
+		sy.State.Update(func(st *State) { st.ListReadyFor = inputs })
+	}
+	if err := errors.Join(err, unknown); err != nil {
+		sy.Log.Infof("this standby's synchronous_standby_names is not ready for a promotion yet: %v", err)
+	}
 }
 
-// prepareList sets a standby's list and publishes keeps-list.
+// prepareList sets a standby's list.
 func (sy *Keeper) prepareList(ctx context.Context, status query.Status, excluded []string) error {
 	self, err := sy.Req.NodeName(ctx)
 	if err != nil {
@@ -99,9 +114,7 @@ func (sy *Keeper) prepareList(ctx context.Context, status query.Status, excluded
 			return err
 		}
 	}
-
-	// The attribute comes last: the primary adds this node to its list only when it finds the attribute.
-	return sy.publish(ctx, attribute.ListPrepared)
+	return nil
 }
 
 // BeginAlone empties the list before a promotion whose record says that the new primary is alone.
@@ -110,6 +123,8 @@ func (sy *Keeper) BeginAlone(ctx context.Context, self string) {
 		sy.Log.Infof("commits may wait for standbys that are lost: %v", err)
 	}
 }
+
+var errUsersList = errors.New("the agent leaves the list in your configuration as it is")
 
 // PrepareForPromotion makes sure that a new primary does not begin alone; whether it may be alone is decided
 // afterwards. rule is the rule of the candidate's setting, and before is the record from before the promotion.
@@ -122,7 +137,10 @@ func (sy *Keeper) PrepareForPromotion(ctx context.Context, rule election.Rule, b
 	if !sy.Records.KeepsList() || !rule.IsAlone() || len(others) == 0 {
 		return nil
 	}
-	err := sy.setList(ctx, sy.Conf.SyncSpec.Rule(rule.Primary, sy.Conf.SyncSpec.Eligible(others, sy.excluded(ctx))))
+	err := errUsersList
+	if !sy.IsUsersList(ctx) {
+		err = sy.setList(ctx, sy.Conf.SyncSpec.Rule(rule.Primary, sy.Conf.SyncSpec.Eligible(others, sy.excluded(ctx))))
+	}
 	if err == nil {
 		return nil
 	}

@@ -10,6 +10,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/parameters"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 	"pgsqlms/metadata"
@@ -74,7 +75,7 @@ func (sy *Keeper) AfterStop(ctx context.Context) error {
 	if !sy.Records.KeepsList() || !staysPrimary {
 		return nil
 	}
-	if len(sy.stoppedNodes()) == 0 {
+	if len(sy.stoppedNodes()) == 0 || !sy.Records.Stored().Record.Synchronous() { // only a monitor begins to manage
 		return nil
 	}
 	return sy.shortenList(ctx, timing.NotificationShare)
@@ -91,7 +92,8 @@ func PromotesWithoutStandby(r ocf.Request) bool {
 	mode, _ := r.Param(metadata.Sync)
 	transition := election.Classify(action.Lists(r.Notify))
 	promotesSelf := transition.Candidate != "" && transition.Candidate == r.Node()
-	return mode != "" && promotesSelf && len(action.Without(transition.Voters, transition.Candidate)) == 0
+	return parameters.ManagesList(mode) && promotesSelf &&
+		len(action.Without(transition.Voters, transition.Candidate)) == 0
 }
 
 // AfterPromote empties the list of a primary that was promoted without a standby, if sync=prefer allows that. Example:
@@ -131,7 +133,7 @@ func (sy *Keeper) shortenList(ctx context.Context, share float64) error {
 	return sy.keepList(ctx, self, status, history, present, sy.stoppedNodes())
 }
 
-// staysAsynchronous reports whether replication stays asynchronous although sync is set, because a standby's agent does
+// staysAsynchronous reports whether replication stays asynchronous although sync is on, because a standby's agent does
 // not support the parameter yet.
 //
 // Example: the administrator sets sync while n2 still has an older agent. The list of n1 stays empty until n2 is

@@ -26,6 +26,9 @@ func (sy *Keeper) setList(ctx context.Context, want election.Rule) error {
 
 // setSetting changes the setting of this node's instance to a value.
 func (sy *Keeper) setSetting(ctx context.Context, value string) error {
+	if err := sy.DB.MarkSetting(ctx, ListSetting, value); err != nil && sy.Conf.Sync == metadata.SyncAuto {
+		return err
+	}
 	conn, err := sy.DB.Connect(ctx)
 
 	// A closed standby accepts no connection, so its setting is changed in postgresql.auto.conf, with a reload.
@@ -52,6 +55,9 @@ func (sy *Keeper) CheckOverwritten(status query.Status) {
 		// flushed up to LSN 600. By the noted LSN the record would drop the old rule, and n2 could be elected without
 		// the commit.
 		sy.Records.SetRuleInForceAt(0)
+	}
+	if sy.Conf.Sync == metadata.SyncAuto && status.SynchronousStandbyNames != "" { // a list of the user's stays
+		sy.State.Update(func(st *State) { st.ListManaged.Known = false })
 	}
 	if sy.managedList().CheckOverwritten(status.SynchronousStandbyNames) {
 		sy.Attributes.Doubt(attribute.KeepsList) // so that a standby prepares its setting again

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
@@ -27,6 +28,10 @@ type State struct {
 	ListChanging bool `json:"listChanging,omitempty"`
 
 	ListManaged server.ManagedValue `json:"listManaged,omitzero"` // the value that the agent has set
+
+	// Who has set the list, and the query.Status.ConfigLoaded for which that holds.
+	ListAuthor   query.Authorship `json:"listAuthor,omitzero"`
+	ListAuthorAt string           `json:"listAuthorAt,omitempty"`
 
 	ListByDefault bool `json:"listByDefault,omitempty"` // see mayChangeList
 
@@ -53,7 +58,9 @@ type State struct {
 }
 
 // KeptByStart returns the part of the state that is still valid after a start, a stop or a promotion.
-func (s State) KeptByStart() State { return State{KnowsLastPromotion: s.KnowsLastPromotion} }
+func (s State) KeptByStart() State {
+	return State{KnowsLastPromotion: s.KnowsLastPromotion, ListAuthor: s.ListAuthor, ListAuthorAt: s.ListAuthorAt}
+}
 
 // KeptByStop returns what is still valid after the instance was down. noOtherPrimary means that no other node was
 // promoted then.

@@ -61,7 +61,9 @@ func (sy *Keeper) yetToStore(
 		missing = unaware
 	} else if want.IsAlone() {
 		// The record must also outlast a power loss of all nodes: see Record.Majority.
-		missing = record.Uninformed(peers)
+		if missing = record.Uninformed(peers); len(missing) > 0 && sy.hasGivenUpOthers(ctx) {
+			missing = nil
+		}
 	}
 	for _, name := range missing {
 		// A failed instance is not probed, because the probe would erase its failure.
@@ -70,6 +72,12 @@ func (sy *Keeper) yetToStore(
 		}
 	}
 	return missing, stopped, nil
+}
+
+// hasGivenUpOthers is crm.Quorum.HasGivenUpOthers, and false without an answer.
+func (sy *Keeper) hasGivenUpOthers(ctx context.Context) bool {
+	quorum, err := sy.CRM.Quorum(ctx)
+	return err == nil && quorum.HasGivenUpOthers()
 }
 
 // peersOf returns what the other cluster nodes know of the record.

@@ -178,6 +178,10 @@ type atLSN500 struct{ agenttest.FakeInstance }
 
 type connAtLSN500 struct{ system.Conn }
 
+func (connAtLSN500) Authorship(context.Context, string) (query.Authorship, error) {
+	return query.Authorship{Agents: true}, nil
+}
+
 func (*atLSN500) Connect(context.Context) (system.Conn, error)        { return connAtLSN500{}, nil }
 func (connAtLSN500) CommitsWaitFrom(context.Context) (wal.LSN, error) { return 500, nil }
 func (connAtLSN500) Close()                                           {}

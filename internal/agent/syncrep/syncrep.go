@@ -10,10 +10,11 @@ import (
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/pg/query"
 )
 
 // ListSetting is the PostgreSQL setting that holds the list.
-const ListSetting = "synchronous_standby_names"
+const ListSetting = query.StandbyNamesSetting
 
 const (
 	// maxJoinLag is how many bytes a standby may still have to flush when commits begin to wait for it.

@@ -2,6 +2,7 @@ package syncrep
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
+	"pgsqlms/metadata"
 )
 
 // wantedRule returns the rule that commits should wait by, given the rule in force. stopped are the nodes whose standby
@@ -25,8 +27,8 @@ func (sy *Keeper) wantedRule(
 	ready, excluded := sy.confirming(status), sy.excluded(ctx)
 
 	// 1. A question to Pacemaker starts a process. So the rule in force stays for a while if nothing has changed.
-	inputs := strings.Join(ready, " ") + " / " + strings.Join(have.Of, " ") +
-		sy.Conf.SyncStandbys + strings.Join(excluded, " ")
+	prefer := sy.prefers(self, record, have)
+	inputs := fmt.Sprint(ready, have.Of, sy.Conf.SyncStandbys, excluded, prefer)
 	listed, pause := have.Listed(), changedInterval
 	specified := sy.Conf.SyncSpec.Rule(self, action.Without(ready, excluded...)).Of
 	isUnlisted := func(node string) bool { return !slices.Contains(listed, node) }
@@ -38,7 +40,7 @@ func (sy *Keeper) wantedRule(
 	}
 
 	// 2. Find out which standbys stream, and which are away.
-	set, err := sy.standbySet(ctx, self, status, have, stopped)
+	set, err := sy.standbySet(ctx, self, status, have, stopped, prefer)
 	if err != nil {
 		return have, err
 	}
@@ -59,6 +61,18 @@ func (sy *Keeper) wantedRule(
 		sy.State.Update(func(st *State) { st.ListInputs, st.ListChosenAt = "", status.Current.LSN })
 	}
 	return want, nil
+}
+
+// prefers reports whether commits continue with fewer standbys, or none, rather than wait.
+//
+// With sync=auto that depends on the number of nodes, and they wait if that is not known. The last node, whose
+// promotion the administrator has forced, stays alone until a standby is back.
+func (sy *Keeper) prefers(self string, record *election.Record, have election.Rule) bool {
+	if sy.Conf.Sync != metadata.SyncAuto {
+		return sy.Conf.MayPrefer()
+	}
+	forcedAlone := have.IsAlone() && record.Alone() && record.LeadsByForce(self)
+	return forcedAlone || sy.Nodes.Last().AutoSync() == metadata.SyncPrefer
 }
 
 // caughtUp returns the standbys that stream and have flushed nearly everything.
@@ -105,13 +119,13 @@ func (sy *Keeper) isFarBehind(status query.Status, have election.Rule, node stri
 // standbySet asks Pacemaker for the state of the other nodes. A node that neither streams nor is away keeps its place,
 // in the list or outside of it.
 func (sy *Keeper) standbySet(
-	ctx context.Context, self string, status query.Status, have election.Rule, stopped []string,
+	ctx context.Context, self string, status query.Status, have election.Rule, stopped []string, prefer bool,
 ) (set election.StandbySet, err error) {
 	cluster, err := sy.CRM.State(ctx)
 	if err != nil {
 		return set, err
 	}
-	set = election.StandbySet{Primary: self, Listed: have.Listed(), Spec: sy.Conf.SyncSpec, Prefer: sy.Conf.MayPrefer()}
+	set = election.StandbySet{Primary: self, Listed: have.Listed(), Spec: sy.Conf.SyncSpec, Prefer: prefer}
 	ready, before, since := sy.confirming(status), sy.State.Get().ListAwaySince, map[string]time.Time{}
 	hasLasted := func(node string, wait time.Duration) bool {
 		since[node] = sy.since(before[node], true)
@@ -209,7 +223,7 @@ func (sy *Keeper) awayNodesWillKnow(ctx context.Context, cluster crm.State) bool
 	// Example: in a cluster of two, n2 is off, and n1 continues alone and is lost. Only wait_for_all keeps n2 from
 	// getting a quorum by itself when it boots.
 	quorum, err := sy.CRM.Quorum(ctx)
-	return err == nil && quorum.Has(crm.FlagWaitForAll)
+	return err == nil && (quorum.Has(crm.FlagWaitForAll) || quorum.HasGivenUpOthers())
 }
 
 // allSupportSync reports whether the agents on these nodes support the parameter sync. The list stays as it is until

@@ -67,6 +67,18 @@ func (l localPostgres) ChangeSetting(ctx context.Context, name, value string) er
 	return soon(ctx, func() error { return settings.Alter(ctx, l.Instance, name, value) })
 }
 
+func (l localPostgres) MarkSetting(ctx context.Context, name, value string) error {
+	return soon(ctx, func() error { return settings.Mark(ctx, l.Config(), name, value) })
+}
+
+func (l localPostgres) GiveWay(ctx context.Context, name string) error {
+	return soon(ctx, func() error { return settings.GiveWay(ctx, l.Instance, name) })
+}
+
+func (l localPostgres) DefaultSlotLimit(ctx context.Context) (string, error) {
+	return command.Within(ctx, time.Second, func() (string, error) { return settings.DefaultSlotLimit(l.Config()) })
+}
+
 func (l localPostgres) FetchWAL(ctx context.Context, from pg.Conninfo, until wal.Position) error {
 	return soon(ctx, func() error { return walcopy.FromStandby(ctx, l.Instance, from, until) })
 }

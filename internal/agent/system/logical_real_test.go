@@ -52,9 +52,9 @@ func TestRealFilesAndSQLShowWhoseTheSettingIs(t *testing.T) {
 			require.Equal(t, own, found.IsAdministrators())
 			require.True(t, found.HasFailoverSlot() && !found.NoLimit)
 		}
-		require.NoError(t, conn.ChangeSetting(t.Context(), logical.Note, logical.NoteOf("", "b")))
+		require.NoError(t, conn.ChangeSetting(t.Context(), logical.MarkName, "|a|b|"))
 	}
-	require.NoError(t, a.DB.ChangeSetting(t.Context(), logical.Note, "b"))
+	require.NoError(t, a.DB.ChangeSetting(t.Context(), logical.MarkName, "|b|"))
 }
 
 // The virtual IP is still on the former primary, which would find its own slots there, and drop them.

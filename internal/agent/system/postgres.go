@@ -39,6 +39,11 @@ type Postgres interface {
 
 	// ChangeSetting is settings.Alter. It, too, returns soon after ctx has ended.
 	ChangeSetting(ctx context.Context, name, value string) error
+	// These are settings.Mark, settings.GiveWay and settings.DefaultSlotLimit, and return as soon.
+	MarkSetting(ctx context.Context, name, value string) error
+	GiveWay(ctx context.Context, name string) error
+	DefaultSlotLimit(ctx context.Context) (string, error)
+
 	ConfiguredSlots(ctx context.Context) (logical.State, error) // see logical.ReadFiles
 	Connect(ctx context.Context) (Conn, error)
 	OpenSubscriber(ctx context.Context, database string) (Subscriber, error) // "" for the usual database
@@ -219,6 +224,7 @@ type Conn interface {
 	AdvanceSlot(ctx context.Context, name string, to wal.LSN) error
 	Archived(ctx context.Context) (a query.Archived, err error)
 	Archiving(ctx context.Context) (query.Archiving, error)
+	Authorship(ctx context.Context, setting string) (query.Authorship, error)
 	ChangeSetting(ctx context.Context, name, value string) error
 	Checkpoint(ctx context.Context) error
 	Close()

@@ -65,20 +65,20 @@ func (v *Voter) usePermit(ctx context.Context) (forced bool) {
 	return forced
 }
 
-// beginsAlone reports whether this node begins without a synchronous standby. With sync=prefer it does if it is the
-// only member, and is either forced now or stays alone.
+// beginsAlone reports whether this node begins without a synchronous standby. With sync=prefer or auto it does if it
+// is the only member, and is either forced now or stays alone.
 //
 // Example: n1 and n3 are lost for good, and n2 is promoted by a permit. n2 could not empty its list later, because half
 // of the nodes must know of that first. So its commits would wait forever.
 func (v *Voter) beginsAlone(ctx context.Context, own election.Rule, record *election.Record, forced bool) bool {
-	if v.Conf.Sync != metadata.SyncPrefer {
+	if v.Conf.Sync != metadata.SyncPrefer && v.Conf.Sync != metadata.SyncAuto {
 		return false
 	}
 	if !forced && !v.staysAlone(ctx, own, record) {
 		return false
 	}
 	members, err := v.CRM.Members(ctx)
-	return err == nil && len(members) == 1
+	return err == nil && len(members) == 1 && !v.List.IsUsersList(ctx)
 }
 
 // staysAlone reports whether this node was the primary without a synchronous standby, and the administrator has given
@@ -97,5 +97,5 @@ func (v *Voter) staysAlone(ctx context.Context, own election.Rule, record *elect
 		return false
 	}
 	q, known := v.quorum(ctx)
-	return known && q.Expected == 1
+	return known && q.HasGivenUpOthers()
 }

@@ -189,13 +189,10 @@ func (v *Voter) nominateAmong(
 func (v *Voter) giveFirstScore(
 	ctx context.Context, vacancy election.Vacancy, n election.Nomination, scores map[string]int,
 ) (result Nomination, err error) {
-	// With maxlag set, a standby that lagged is nominated only if it is proved to lack nothing. Example: replication is
-	// asynchronous, n2 and n3 lag by more than maxlag, and n1 is lost. No node is promotable, as the administrator
-	// intended. A nomination would undo that, and lose more commits than maxlag allows.
-	lagged := v.Conf.MaxLag > 0 && election.Lagged(scores[n.Node]) && !v.State.Get().Permitted
-	if lagged && !n.Outcome.Settled && !v.Ballots.ReachesShutdownLSN(ctx, vacancy, n.Node) {
-		why := fmt.Sprintf(": %s could be promoted, but has a promotion score of %d from when there was a primary",
-			n.Node, scores[n.Node])
+	lagged := n.MayLackWAL(vacancy.Record, scores[n.Node], v.Conf.MaxLag) && !v.State.Get().Permitted
+	if lagged && !v.Ballots.ReachesShutdownLSN(ctx, vacancy, n.Node) {
+		why := fmt.Sprintf(": %s could be promoted, but did not stream, or lagged by more than maxlag, when there was "+
+			"a primary (promotion score %d)", n.Node, scores[n.Node])
 		return Nomination{Waiting: nodestatus.Notice{Text: election.StatusNoneWithinLimit.Text(why)}}, nil
 	}
 	v.Log.Infof("no node has a promotion score, that of %s is now %d: %s", n.Node, election.ScoreFirstStart, n.Reason)

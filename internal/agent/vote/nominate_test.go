@@ -16,8 +16,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// The primary is lost, and its last scores say that no standby is within maxlag. One of them is nominated only if the
-// votes prove that it lacks no acknowledged commit, or if there is no limit.
+// The primary is lost, and its last scores say that no standby was current. One of them is nominated only if it is
+// proved to lack no acknowledged commit.
 func TestMaxLagOutlivesThePrimary(t *testing.T) {
 	own := election.Vote{
 		Node: "b", Position: wal.Position{Timeline: 1, LSN: 500}, History: wal.History{Timeline: 1}, Serial: 1,
@@ -36,7 +36,8 @@ func TestMaxLagOutlivesThePrimary(t *testing.T) {
 		{"holds all, was not connected", 100, election.ScoreNotConnected, "serial=1 timeline=1 node=a sync=a:0",
 			"1#500", false},
 		{"lacks some", 100, election.ScoreNotConnected, "serial=1 timeline=1 node=a sync=a:0", "1#501", true},
-		{"no limit", 0, election.ScoreNotConnected, "serial=1 timeline=1 node=a sync=a:0", "", false},
+		{"no limit", 0, election.ScoreNotConnected, "serial=1 timeline=1 node=a sync=a:0", "", true},
+		{"was the primary", 0, election.ScoreBanned, "serial=1 timeline=1 node=b sync=b:0", "", false},
 		{"waited for a vote", 100, election.ScoreSuspended, "serial=1 timeline=1 node=a sync=a:0", "", false},
 		{"waited for a vote, and was asked", 100, election.ScoreBannedSuspended,
 			"serial=1 timeline=1 node=a sync=a:0", "", false},
@@ -54,7 +55,7 @@ func TestMaxLagOutlivesThePrimary(t *testing.T) {
 		result, err := a.Voter.NominateAmong(t.Context(), v, map[string]int{"b": c.score})
 		require.NoError(t, err)
 		if c.waits {
-			assert.Contains(t, result.Waiting.Text, "no standby is within maxlag: b could be promoted", c.name)
+			assert.Contains(t, result.Waiting.Text, "no standby is current: b could be promoted", c.name)
 			assert.Empty(t, cluster.ScoreOf, c.name)
 			continue
 		}

@@ -73,6 +73,9 @@ func wellSetUp(t *testing.T) Facts {
 	}
 	for _, node := range []string{"n1", "n2", "n3"} {
 		f.Checkups[node] = survey.Checkup{Checkup: query.Checkup{Settings: goodSettings(), Doubt: time.Millisecond}}
+		operatortest.ChangeReport(&f.Survey, node, func(r *query.Report) {
+			r.SynchronousStandbyNames = goodSettings()["synchronous_standby_names"]
+		})
 	}
 	return f
 }

@@ -14,7 +14,7 @@ import (
 // synchronousCheckup is like checkup, for a node whose commits are meant to be synchronous.
 func (j *checker) synchronousCheckup(node string) (c survey.Checkup, is bool) {
 	c, answered := j.checkup(node)
-	return c, answered && (c.Settings["synchronous_standby_names"] != "" || survey.Parameters(j.Resource).Sync != "")
+	return c, answered && (c.Settings["synchronous_standby_names"] != "" || j.Sync() != "")
 }
 
 // commitDefaults warns of the servers, roles and databases whose commits do not wait for a standby's flush, in a

@@ -409,7 +409,9 @@ func (j *checker) clock(node string, c survey.Checkup) {
 func (j *checker) synchronous() {
 	const check = "synchronous"
 	const name = "synchronous_standby_names"
-	if mode := survey.Parameters(j.Resource).Sync; mode != "" {
+	isKnown := survey.Parameters(j.Resource).Sync != metadata.SyncAuto || j.ReportOf(cmp.Or(j.Primary, j.Node)) != nil
+	mode := j.Sync()
+	if mode != "" && isKnown {
 		switch configured := j.Resource.Params[metadata.SyncStandbys]; {
 		case j.Has(diagnosis.ListFixed) || j.Has(diagnosis.BadSyncStandbys) || mode == parameters.SyncUnknown:
 		case configured != "" && mode == metadata.SyncStrict:
@@ -417,14 +419,13 @@ func (j *checker) synchronous() {
 				"name more nodes or a smaller number in "+metadata.SyncStandbys+", or set "+metadata.Sync+"="+
 					metadata.SyncPrefer)
 		default:
-			j.Pass(check, "", metadata.Sync+"="+mode+": the agent keeps "+name)
+			j.Pass(check, "", j.SyncText()+": the agent keeps "+name)
 		}
 		j.mayBeAlone(check, mode)
-		return
 	}
 	values := map[string][]string{}
 	for _, node := range j.possiblePrimaries() {
-		if c, answered := j.checkup(node); answered {
+		if c, answered := j.checkup(node); answered && (mode == "" || j.HasUsersList(node)) {
 			value := c.Settings[name]
 			values[value] = append(values[value], node)
 		}
@@ -446,13 +447,13 @@ func (j *checker) mayBeAlone(check, mode string) {
 		return
 	}
 	if !j.CIB.Fencing() {
-		j.Warn("alone-without-fencing", check, "", "fencing is off, and "+metadata.Sync+"="+mode,
+		j.Warn("alone-without-fencing", check, "", "fencing is off, and "+j.SyncText(),
 			"fencing: without it the primary never runs without a synchronous standby, and commits wait for a lost "+
 				"standby", diagnosis.FencingPage)
 	}
 	if q, err := j.Quorum.Get(); err == nil && j.HasTwoNodes() && !q.Has(crm.FlagWaitForAll) {
 		j.Warn("alone-without-wait-for-all", check, "", "two nodes, flags "+console.OrNone(q.Flags)+", and "+
-			metadata.Sync+"="+mode,
+			j.SyncText(),
 			"wait_for_all: without it the primary never runs without a synchronous standby, as the other node could "+
 				"be promoted without its commits",
 			"wait_for_all: 1 in the quorum section of corosync.conf, on both nodes, then corosync-cfgtool -R")
@@ -577,7 +578,7 @@ func (j *checker) keptWAL() {
 // slots checks one node's slots for those that are unused, have lost their WAL, or are about to. It skips slots that a
 // standby synchronizes from the primary, which PostgreSQL manages itself.
 func (j *checker) slots(check, node string, c survey.Checkup) {
-	most := uint64(max(diagnosis.Number(c.Settings[diagnosis.SlotLimit]), 0)) << 20
+	most := uint64(max(diagnosis.Number(c.Settings[query.SlotLimitSetting]), 0)) << 20
 	for _, slot := range c.Slots {
 		switch {
 		case slot.Synced && node != j.Primary:
@@ -610,9 +611,9 @@ func (j *checker) slotBehind(check, node string, slot query.Slot, most uint64) {
 	j.Add("slot-behind", diagnosis.Finding{
 		Check: check, Level: level, Node: node,
 		Found: fmt.Sprintf("slot %s is %s behind, %s=%s", slot.Name, console.Bytes(slot.Retained),
-			diagnosis.SlotLimit, console.Bytes(most)),
+			query.SlotLimitSetting, console.Bytes(most)),
 		Expected: "less than half of that: beyond it the slot is lost",
-		ToDo: "raise " + diagnosis.SlotLimit +
+		ToDo: "raise " + query.SlotLimitSetting +
 			" in postgresql.conf on every node, then reload; and find out what holds up the standby",
 	})
 }

@@ -7,7 +7,6 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/diagnosis"
-	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
 )
 
@@ -30,7 +29,7 @@ func setupOf(d *diagnosis.Diagnosis, version string) Setup {
 	if d.Record.Synchronous() && len(d.Record.Sync) > 0 {
 		s.Replication = "synchronous: to acknowledge a commit, " + d.Record.Sync[0].String()
 	}
-	if survey.Parameters(d.Resource).Sync == metadata.SyncPrefer {
+	if d.Sync() == metadata.SyncPrefer {
 		s.Replication += "; if no standby is left, commits continue without one"
 	}
 	for _, device := range d.CIB.FenceDevices {

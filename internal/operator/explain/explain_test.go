@@ -62,7 +62,7 @@ func explanations(t *testing.T) map[string]Facts {
 	limit.CIB = operatortest.CIBWith(t, "guard",
 		"waits for n1 or n2; for a commit n1 needs 1 of n2, n3, and only n3 votes; the furthest is n3 at 0/1774488 "+
 			"on timeline 4",
-		"no standby is within maxlag: n3 could be promoted, but has a promotion score of -1000 from when there was a "+
+		"no standby is current: n3 could be promoted, but has a promotion score of -1000 from when there was a "+
 			"primary")
 	recovered := capturedWithJournal(t, "killpg2", "n1", "killpg-n1")
 	banned := capturedWithJournal(t, "roleban", "n1", "")

@@ -112,7 +112,7 @@ func TestOnlyTheBanOfARemovalIsToBeDeleted(t *testing.T) {
 
 func TestAnOlderAgentNeedsTheSettingThatEndsItsWait(t *testing.T) {
 	for status, want := range map[string]string{
-		"waits for n1;": "sync_guard", "no standby is within maxlag:": "maxlag",
+		"waits for n1;": "sync_guard", "no standby is current:": "maxlag",
 	} {
 		f := waiting(t)
 		f.CIB = operatortest.CIBWith(t, "guard", "waits for n1 or n2;", status)

@@ -207,9 +207,9 @@ func (p *planner) describe(v election.Vacancy, o election.Outcome) {
 	}
 	p.plan.Steps = append(p.plan.Steps,
 		o.Winner+" is promoted without the awaited votes; that permission ends with this election")
-	switch sync := survey.Parameters(p.Resource).Sync; {
+	switch sync := p.Sync(); {
 	case len(v.Members) > 1:
-	case sync == metadata.SyncPrefer:
+	case sync == metadata.SyncPrefer || sync != "" && survey.Parameters(p.Resource).Sync == metadata.SyncAuto:
 		p.plan.Steps = append(p.plan.Steps, o.Winner+" runs without a synchronous standby until one has caught up")
 	case sync == metadata.SyncStrict:
 		p.plan.Checks.Warn("commits", "", "with sync=strict, they will hang until a standby is back", "",

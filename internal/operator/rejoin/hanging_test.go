@@ -153,7 +153,8 @@ func TestToldTwiceToEnd(t *testing.T) {
 // A rejoin of a diverged node shows each failed probe that it depends on.
 func TestEveryProbeOfARejoin(t *testing.T) {
 	ofSurvey := []string{"StateErr", "LiveCIBErr", "NodeErr", "ProcessesErr", "DivergedErr"}
-	unused := []string{"AskedErr", "UpstreamSQL.SlotsErr"} // the instance does not run, and has no slot
+	// The instance does not run, and has no slot. Only an automatic repair asks for commits.
+	unused := []string{"AskedErr", "UpstreamSQL.SlotsErr", "HasCommit"}
 	said := func(f assess.Facts) string {
 		p := planRejoin(f, rejoinOptions{})
 		return fmt.Sprint(operatortest.NotOK(p.Checks), p.WhyClone)

@@ -25,7 +25,7 @@ func (r *rejoiner) awaitOffList(ctx context.Context) error {
 		// closed standbys vote, too
 		return node == r.plan.Node || node == r.found.Source
 	})
-	if survey.Parameters(r.found.Resource).Sync == "" ||
+	if r.found.Sync() == "" ||
 		!electionNeeds(r.found.CIB.Record(r.found.Resource.Name), r.plan.Node, others) {
 		return nil
 	}

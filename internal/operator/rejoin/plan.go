@@ -12,6 +12,7 @@ import (
 	"pgsqlms/internal/operator/rejoin/assess"
 	"pgsqlms/internal/operator/rejoin/repair"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
 )
 
@@ -36,7 +37,7 @@ func planRejoin(f assess.Facts, o rejoinOptions) rejoinPlan {
 	a := assess.Of(f, options)
 	cloneFinishes := o.onlyRewind && a.NoClone == ""
 	if o.onlyRewind {
-		a.NoClone = cmp.Or(a.NoClone, metadata.Repair+"="+metadata.RepairRewind+" allows none")
+		a.NoClone = cmp.Or(a.NoClone, metadata.Repair+"="+survey.Parameters(f.Resource).Repair+" allows none")
 	}
 	p := rejoinPlan{
 		Node: f.Node, Primary: f.Source, Checks: a.Checks, Refused: a.Refused, Rejoin: a.Rejoin, Steps: []string{},

@@ -308,7 +308,7 @@ func (r *repairer) judgePlan(found repairSurvey) (_ repairSurvey, now repair.Ver
 	}()
 	var err error
 	allowed := survey.Parameters(found.Resource).Repair
-	if allowed == metadata.RepairRewind {
+	if repair.OnlyRewinds(allowed, found.plan.Rejoin) {
 		found.options.onlyRewind = true
 		found.plan = planRejoin(found.Facts, found.options)
 	}

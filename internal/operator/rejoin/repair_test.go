@@ -30,6 +30,7 @@ import (
 func toRepair(t *testing.T, allowed string, change func(*repairSurvey)) (found repairSurvey) {
 	t.Helper()
 	found.Facts = divergedFacts(t)
+	found.Resource.Params[metadata.RepairInPlace] = "false"
 	if change != nil {
 		change(&found)
 	}

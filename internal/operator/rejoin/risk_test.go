@@ -20,6 +20,7 @@ import (
 	"pgsqlms/internal/operator/rejoin/repair"
 	"pgsqlms/internal/operator/status"
 	"pgsqlms/internal/past"
+	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
 )
@@ -252,4 +253,31 @@ func TestRejoinNeedsConsentToDestroyCommits(t *testing.T) {
 			assert.Equal(t, loses, p.Loss() != "", "%s %+v", record, o)
 		}
 	}
+}
+
+func TestByDefaultAsynchronousCommitsWaitForAPerson(t *testing.T) {
+	const asynchronous = " sync=n3:0 past=3:1795271000:n1:n3:fenced:%:?-"
+	for name, c := range map[string]struct {
+		mode, record string
+		hasCommit    probe.Result[bool]
+		repairs      bool
+	}{
+		"commits":       {metadata.RepairAuto, asynchronous, probe.Answered(true), false},
+		"unknown":       {metadata.RepairAuto, asynchronous, probe.Failed[bool](os.ErrInvalid), false},
+		"no commit":     {metadata.RepairAuto, asynchronous, probe.Answered(false), true},
+		"repair is set": {metadata.RepairRewind, asynchronous, probe.Answered(true), true},
+		"synchronous":   {metadata.RepairAuto, settledRecord, probe.Answered(true), true},
+	} {
+		found := fork{record: c.record, n1: unacknowledged}.found(t)
+		found.HasCommit = c.hasCommit
+		verdict := repair.Judge(c.mode, found.Situation, found.Taken)
+		assert.Equal(t, c.repairs, verdict.Repair, "%s: %s", name, verdict.Reason)
+	}
+}
+
+func TestByDefaultDivergedDataAreNotReplaced(t *testing.T) {
+	found := fork{record: settledRecord, n1: unacknowledged}.found(t)
+	found.Disk.Hints, found.Disk.Checksums = false, false
+	assert.True(t, repair.Judge(metadata.RepairCopy, found.Situation, found.Taken).Repair)
+	assert.Contains(t, repair.Judge(metadata.RepairAuto, found.Situation, found.Taken).Reason, "pg_rewind cannot help")
 }

@@ -109,11 +109,8 @@ func (p *planner) checkNode() {
 // checkOwnLists refuses if the administrator's synchronous_standby_names includes the node. A standby's setting takes
 // effect with its promotion.
 func (p *planner) checkOwnLists() {
-	if survey.Parameters(p.Resource).Sync != "" {
-		return
-	}
 	for _, node := range p.others() {
-		if rule, err := p.ruleOn(node); err == nil && rule.Names(p.node) {
+		if rule, err := p.ruleOn(node); err == nil && p.HasUsersList(node) && rule.Names(p.node) {
 			p.plan.Checks.Fail("synchronous", node,
 				fmt.Sprintf("synchronous_standby_names is %q", p.ReportOf(node).SynchronousStandbyNames),
 				"a list of names without "+p.node, "change it on every node, and reload PostgreSQL")
@@ -167,6 +164,11 @@ func (p *planner) planSteps() {
 	}
 	if p.stillNeeded() != nil {
 		step("the primary takes %s out of the synchronous standbys and the promotion record", p.node)
+	}
+	if nodes := p.ReadTopology().Databases(); slices.Contains(nodes, p.node) && p.Sync() != "" {
+		if change := diagnosis.SyncChange(p.Resource, len(nodes), len(nodes)-1); change != "" {
+			step("%s", change)
+		}
 	}
 	if p.CIB.AwaitsRebuild(p.Resource.Clone, p.node) {
 		step("constraint %s marks the data on %s as given up, and cancels its rebuild",

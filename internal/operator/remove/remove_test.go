@@ -232,3 +232,18 @@ func TestRemoveLeavesJudgingSBDToCheck(t *testing.T) {
 	assert.Contains(t, checks, "pgsqlms check")
 	assert.NotContains(t, checks, "sbd")
 }
+
+func TestRemoveSaysWhenThePrimaryMayGoOnAlone(t *testing.T) {
+	for sync, says := range map[string]bool{"": true, "strict": false} {
+		plan := planRemoval(cluster(t, allJoined, func(f *survey.Survey) {
+			f.Resource.Params["sync"] = sync
+			for _, node := range f.NodeNames() {
+				operatortest.ChangeReport(f, node, func(r *query.Report) {
+					r.StandbyNamesMark = query.Mark("").Changing("", r.SynchronousStandbyNames)
+				})
+			}
+		}), "n3", host{})
+		steps := strings.Join(plan.Steps, "\n")
+		assert.Equal(t, says, strings.Contains(steps, "with 2 database nodes, the primary goes on alone"), steps)
+	}
+}

@@ -324,7 +324,7 @@ func (p *restartPlanner) steps() {
 				fmt.Sprintf("the switchover restarts %s%s, which becomes a standby", i.Node, why))
 		case p.IsStandbySite():
 			p.plan.Steps = append(p.plan.Steps, fmt.Sprintf("%s is restarted%s", i.Node, why))
-		case i.WritesWait && survey.Parameters(p.Resource).Sync == metadata.SyncPrefer:
+		case i.WritesWait && p.Sync() == metadata.SyncPrefer:
 			p.plan.Steps = append(p.plan.Steps,
 				fmt.Sprintf("%s is restarted%s: commits wait for a moment, and then go on without it; if the primary "+
 					"then has no synchronous standby, there is no failover until %[1]s has caught up", i.Node, why))

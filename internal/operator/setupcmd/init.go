@@ -29,7 +29,7 @@ func InitCommand() cli.Command {
 			"pgsqlms init --sync off --repair off    # asynchronous replication, and no automatic pg_rewind\n",
 		Setup: func(f *pflag.FlagSet) cli.Action {
 			var s setupFlags
-			o := setup.InitOptions{Sync: metadata.SyncPrefer, Repair: metadata.RepairRewind}
+			var o setup.InitOptions
 			s.declare(f)
 			s.LossFlag(f, "give up the rows of unlogged tables, if PostgreSQL is too new for pgsqlms to keep them")
 			f.Func("virtual-ip", "unused `address` for the primary's virtual IP; without one, clients must list all "+
@@ -47,10 +47,11 @@ func InitCommand() cli.Command {
 				directoryFlag(&o.DataDir))
 			f.Func("bindir", "`directory` of PostgreSQL's binaries; by default the distribution's newest version",
 				directoryFlag(&o.BinDir))
-			f.Func("sync", "synchronous replication `mode`: prefer (the default), strict or off",
-				choiceFlag(&o.Sync, metadata.SyncPrefer, metadata.SyncStrict, off))
+			f.Func("sync",
+				"synchronous replication `mode`: prefer, strict or off; by default strict from three nodes on",
+				choiceFlag(&o.Sync, metadata.SyncPrefer, metadata.SyncStrict, setup.SyncOff))
 			f.Func("repair",
-				"`way` to repair a standby automatically: rewind (the default), copy (also re-clone) or off",
+				"`way` to repair a standby automatically, in place of auto: rewind, copy (also re-clone) or off",
 				choiceFlag(&o.Repair, metadata.RepairRewind, metadata.RepairCopy, metadata.RepairOff))
 			f.BoolVar(&o.RequireTLS, "require-tls", false,
 				"require TLS (hostssl) from the nodes and from the networks of --clients; needs ssl=on")
@@ -64,9 +65,6 @@ func InitCommand() cli.Command {
 					o.Resource, o.Clients, o.Password, o.Slots, o.Checksums = c.Resource, s.clients, s.password,
 						!*noSlots, !*noChecksums
 					o.RepairInPlace = !*noInPlace
-					if o.Sync == off {
-						o.Sync = ""
-					}
 					return setup.Init(ctx, m, o)
 				})
 			}

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -106,6 +107,19 @@ func (d *Dir) StoppedEnd(ctx context.Context, c RejoinControl) (replayed, end wa
 		err = nil
 	}
 	return c.ReplayedBeforeStreaming(end), end, err
+}
+
+// HasCommit reports whether the WAL in pg_wal has a commit between an LSN and its end.
+func (d *Dir) HasCommit(ctx context.Context, c ControlData, after wal.LSN, end wal.Position) (found bool, err error) {
+	history, err := d.History(end.Timeline)
+	if err := cmp.Or(err, c.CheckSegmentSize()); err != nil {
+		return false, err
+	}
+	err = d.AsUser(func() error {
+		found, err = d.walDir(history, c.Segment).HasCommit(ctx, after, end.LSN)
+		return err
+	})
+	return found, err
 }
 
 // ReplayedBeforeStreaming returns the replay position of a stopped instance whose WAL ends at end. After a crash it

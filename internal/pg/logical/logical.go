@@ -21,21 +21,15 @@ import (
 // Setting names the physical slots whose standbys must have flushed WAL before a slot with failover=true decodes it.
 const Setting = "synchronized_standby_slots"
 
-// Note is the custom setting that has the value which the agent has given Setting. During a change it has the old and
-// the new value; see NoteOf.
-const Note = "pgsqlms.standby_slots"
-
-const noteSeparator = "|"
-
-// NoteOf returns the Note for values of Setting.
-func NoteOf(values ...string) string { return strings.Join(values, noteSeparator) }
+// MarkName is the custom setting that has the query.Mark of Setting.
+const MarkName = query.MarkPrefix + Setting
 
 // State is what an instance says of its slots.
 type State struct {
 	Version int    // server_version_num
 	Setting string // its value
 	Fixed   bool   // it is on the server's command line, which overrides ALTER SYSTEM
-	Note    string
+	Mark    query.Mark
 	NoLimit bool   // max_slot_wal_keep_size sets none, so the agent makes no slots for the standbys
 	Slots   []Slot // without temporary ones
 }
@@ -59,13 +53,14 @@ func (s State) RefusesMissing() bool { return s.Version < 170007 || s.Version ==
 
 // IsAdministrators reports whether the setting has a value that is not the agent's.
 func (s State) IsAdministrators() bool {
-	return s.Setting != "" && !slices.Contains(strings.Split(s.Note, noteSeparator), s.Setting)
+	return s.Setting != "" && !s.Mark.Has(s.Setting)
 }
 
 // WithoutAgentsValue returns the text of postgresql.auto.conf without the setting, unless that is the administrator's.
 func WithoutAgentsValue(text string) string {
 	lines := strings.Split(text, "\n")
-	if (State{Setting: conftext.ValueIn(lines, Setting), Note: conftext.ValueIn(lines, Note)}).IsAdministrators() {
+	found := State{Setting: conftext.ValueIn(lines, Setting), Mark: query.Mark(conftext.ValueIn(lines, MarkName))}
+	if found.IsAdministrators() {
 		return text
 	}
 	return conftext.Without(text, Setting)
@@ -87,9 +82,8 @@ func (s State) Slot(name string) (slot Slot, found bool) {
 const settingSQL = `
 SELECT pg_catalog.current_setting('server_version_num'), pg_catalog.current_setting('` + Setting + `', true),
        EXISTS (SELECT FROM pg_catalog.pg_settings WHERE name = '` + Setting + `' AND source = 'command line'),
-       pg_catalog.current_setting('` + Note + `', true), pg_catalog.current_setting('` + limitSetting + `', true)`
-
-const limitSetting = "max_slot_wal_keep_size"
+       pg_catalog.current_setting('` + MarkName + `', true),
+       pg_catalog.current_setting('` + query.SlotLimitSetting + `', true)`
 
 const slotsSQL = `
 SELECT s.slot_name, s.slot_type = 'physical', s.invalidation_reason IS NULL, s.active, r.application_name, s.failover,
@@ -110,7 +104,7 @@ func Read(ctx context.Context, conn *query.Conn) (s State, err error) {
 		return s, err
 	}
 	s.Setting, s.Fixed = rows[0][1], rows[0][2] == "t"
-	s.Note, s.NoLimit = rows[0][3], !query.SlotsBounded(rows[0][4])
+	s.Mark, s.NoLimit = query.Mark(rows[0][3]), !query.SlotsBounded(rows[0][4])
 	rows, err = conn.Rows(ctx, slotsSQL, 7)
 	for _, r := range rows {
 		s.Slots = append(s.Slots, Slot{
@@ -132,12 +126,13 @@ func ReadFiles(ctx context.Context, i *pg.Instance) (s State, err error) {
 	if s.Version, err = strconv.Atoi(found[version]); err != nil || !s.Supported() {
 		return s, err
 	}
-	if found, err = i.Settings(ctx, Setting, limitSetting); err != nil {
+	if found, err = i.Settings(ctx, Setting, query.SlotLimitSetting); err != nil {
 		return s, err
 	}
 	s.Setting, s.Fixed = found[Setting], i.SettingOverride(Setting) == "start_opts"
 	auto, autoErr := settings.ReadAutoConf(i.Config())
-	s.Note, s.NoLimit = conftext.ValueIn(strings.Split(auto, "\n"), Note), !query.SlotsBounded(found[limitSetting])
+	s.Mark = query.Mark(conftext.ValueIn(strings.Split(auto, "\n"), MarkName))
+	s.NoLimit = !query.SlotsBounded(found[query.SlotLimitSetting])
 	var logical []string
 	logicalErr := command.AsUser(i.Config().User, func() (err error) {
 		logical, err = datadir.LogicalSlots(i.Config().DataDir)

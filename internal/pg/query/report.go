@@ -48,7 +48,8 @@ type Report struct {
 	// The custom settings in which the agent notes what it has made of the cluster's settings; see package settings.
 	SettingsApplied, SettingsRefused string
 
-	SynchronousStandbyNames string          // set on a standby too, without effect there
+	SynchronousStandbyNames string // set on a standby too, without effect there
+	StandbyNamesMark        Mark
 	Standbys                []StandbyReport // who streams from this instance
 	WaitingCommits          int             // see waitingCommitsSQL
 
@@ -59,6 +60,11 @@ type Report struct {
 	Backlog  probe.Result[Backlog] // of a primary's archiver
 
 	ActualAddress *ActualAddress // as in Status
+}
+
+// HasUsersList reports whether synchronous_standby_names has a list that the agent has not written.
+func (p *Report) HasUsersList() bool {
+	return p.SynchronousStandbyNames != "" && !p.StandbyNamesMark.Has(p.SynchronousStandbyNames)
 }
 
 // ReceiverReport is a standby's WAL receiver.
@@ -132,7 +138,8 @@ SELECT role.standby,
        pg_catalog.current_setting('pgsqlms.settings', true),
        pg_catalog.current_setting('pgsqlms.settings_refused', true),
        ` + applyDelaySQL + `,
-       ` + waitingCommitsSQL + `
+       ` + waitingCommitsSQL + `,
+       pg_catalog.current_setting('` + MarkPrefix + StandbyNamesSetting + `', true)
 FROM role LEFT JOIN ` + connectedReceiverSQL + ` ON role.standby;
 SELECT application_name, state, sync_state, sent_lsn, write_lsn, flush_lsn, replay_lsn,
        pg_catalog.host(client_addr),
@@ -178,6 +185,7 @@ func readReport(self, standbys []Row) (Report, error) {
 		SettingsApplied: r.Text(26), SettingsRefused: r.Text(27), ApplyDelay: parseTime(r.Text(28)),
 	}
 	p.WaitingCommits, _ = strconv.Atoi(r.Text(29)) // a count is a number
+	p.StandbyNamesMark = Mark(r.Text(30))
 	if !r.Bool(19) {
 		p.UnprivilegedRole = r.Text(20)
 	}

@@ -20,6 +20,8 @@ type Status struct {
 	// incomplete.
 	Closed datadir.Closed
 
+	ConfigLoaded string // when the configuration files were last read; it changes with each reload
+
 	// Primary only.
 	Current                 wal.Position     // how far it has written; zero on a standby
 	Flush                   wal.LSN          // how far it has flushed
@@ -129,7 +131,8 @@ SELECT role.standby,
        CASE WHEN role.standby THEN ` + conflictSQL + ` END,
        CASE WHEN NOT role.standby THEN ` + maySubscribeSQL + ` END,
        CASE WHEN NOT role.standby THEN ` + serverCommitSQL + ` END,
-       ` + mayCopySlotsSQL + `
+       ` + mayCopySlotsSQL + `,
+       pg_catalog.pg_conf_load_time()
 FROM role LEFT JOIN ` + connectedReceiverSQL + ` ON role.standby;
 SELECT application_name, state, sync_state, sent_lsn, write_lsn, flush_lsn, replay_lsn
 FROM (SELECT w.*, a.application_name FROM pg_catalog.pg_stat_get_wal_senders() w,
@@ -168,7 +171,7 @@ func readStatusTables(self, standbys []Row) (s Status, err error) {
 	}
 	s.InRecovery = r.Bool(0)
 	s.SynchronousStandbyNames = r.Text(3)
-	s.NoWALSenders, s.MayCopySlots = r.Bool(12), r.Bool(18)
+	s.NoWALSenders, s.MayCopySlots, s.ConfigLoaded = r.Bool(12), r.Bool(18), r.Text(19)
 	if s.InRecovery {
 		err = s.readStandbySide(r)
 	} else {

@@ -127,9 +127,10 @@ var ofSession = []string{
 	"application_name", "client_encoding", "transaction_read_only", "transaction_isolation", "transaction_deferrable",
 }
 
-// isCompared reports whether a setting should be the same on all nodes. The agent's lists have checks of their own.
+// isCompared reports whether a setting should be the same on all nodes. The agent's lists have checks of their own,
+// and each node's free space decides its limit for the slots.
 func isCompared(name string) bool {
 	return !slices.Contains(ofNode, name) && !slices.Contains(ofSession, name) &&
-		!strings.HasPrefix(name, notePrefix) && name != recycleSetting &&
+		!strings.HasPrefix(name, notePrefix) && name != recycleSetting && name != "max_slot_wal_keep_size" &&
 		name != "synchronous_standby_names" && name != "primary_slot_name" && name != "synchronized_standby_slots"
 }

@@ -40,6 +40,7 @@ type recordReader struct {
 
 	at     wal.LSN // where the previous record ended
 	before wal.LSN // where it began; zero for not known
+	last   record  // the previous record
 	format magic   // the highest of the pages that were read
 }
 
@@ -105,7 +106,7 @@ func (r *recordReader) next() error {
 	case r.before != 0 && rec.before != r.before, rec.checksum != rec.computed, rec.before >= begin:
 		return ErrEnd
 	}
-	r.before, r.at = begin, rec.end
+	r.before, r.at, r.last = begin, rec.end, rec
 	if rec.manager == managerXLOG && rec.info&infoMask == infoSwitch {
 		r.at = roundUp(r.at, r.segment)
 	}

@@ -231,7 +231,7 @@ func (p *planner) addNote() {
 func (p *planner) downtime() string {
 	connect := "Clients can connect once " + p.Node + " is promoted. "
 	switch {
-	case setup.ParametersOf(p.Primitive.Params).Sync != metadata.SyncPrefer:
+	case !p.GoesOnAlone(p.Primitive.Params):
 		return connect + "With synchronous replication, their commits wait until a standby streams."
 	case 2*len(p.online(p.CIB.NodeNames)) < len(p.CIB.NodeNames):
 		return connect + "Most nodes are offline, so their commits may wait until another node is back."

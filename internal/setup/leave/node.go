@@ -144,7 +144,7 @@ func (p *planner) startIfLastPrimary(ctx context.Context) error {
 		}
 		p.Checks.Warn(setup.DataCheck, "", "this node is no standby, and is not known to be the last primary",
 			"that pgsqlms leave has deleted the resource",
-			"only if it was the last primary: remove "+syncSetting+" from "+setup.AutoConfigName+
+			"only if it was the last primary: remove "+query.StandbyNamesSetting+" from "+setup.AutoConfigName+
 				", enable and start PostgreSQL's service, "+
 				"add the virtual IP, and drop the slots pgsqlms_* and the role "+query.ReplicationRole)
 	}
@@ -153,16 +153,16 @@ func (p *planner) startIfLastPrimary(ctx context.Context) error {
 	return err
 }
 
-const syncSetting = "synchronous_standby_names"
-
 // agentsSettings are those that the agent writes to postgresql.auto.conf.
-var agentsSettings = []string{syncSetting, "synchronized_standby_slots", "primary_slot_name", setup.ConninfoSetting}
+var agentsSettings = []string{
+	query.StandbyNamesSetting, "synchronized_standby_slots", "primary_slot_name", setup.ConninfoSetting,
+}
 
 // startAlone appends the steps that start the last primary under systemd, and drop what served its standbys.
 func (p *planner) startAlone(ctx context.Context) error {
 	firstDown, reset := len(p.Steps), p.ResetEdit(agentsSettings...)
-	p.Add("turn synchronous replication off, and "+reset.Text, reset.Shown+"\n# if another file sets "+syncSetting+
-		", set it to '' there", p.endSynchronous)
+	p.Add("turn synchronous replication off, and "+reset.Text, reset.Shown+"\n# if another file sets "+
+		query.StandbyNamesSetting+", set it to '' there", p.endSynchronous)
 	err := p.Host().GiveToService(ctx, p.unit, p.note.Addresses)
 	p.Steps = append(p.Steps, plan.Step{ // Debian's service reports success even if the start has failed
 		Text: "wait until PostgreSQL accepts commits", ByHand: p.SQLByHand("SELECT 1"), Timeout: setup.StartWait,
@@ -196,11 +196,11 @@ func (p *planner) endSynchronous(ctx context.Context) error {
 	if err := p.Apply(e); err != nil {
 		return err
 	}
-	if left, err := p.DB.Settings(ctx, syncSetting); err != nil || left[syncSetting] == "" {
+	if left, err := p.DB.Settings(ctx, query.StandbyNamesSetting); err != nil || left[query.StandbyNamesSetting] == "" {
 		return err
 	}
 	e.Change = func(old string) (string, error) {
-		return conftext.WithLineEnd(old) + conftext.Setting{Name: syncSetting}.Line() + "\n", nil
+		return conftext.WithLineEnd(old) + conftext.Setting{Name: query.StandbyNamesSetting}.Line() + "\n", nil
 	}
 	return p.Apply(e)
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -109,7 +110,7 @@ func (c *cluster) allowRepair(ctx context.Context, may bool) error {
 	}
 	mode := metadata.RepairOff
 	if may {
-		mode = c.ResourceParams()[metadata.Repair]
+		mode = cmp.Or(c.ResourceParams()[metadata.Repair], metadata.RepairAuto)
 	}
 	_, err := c.Run(ctx, c.Nodes()[0].Name, "crm_resource", "--resource", lab.Resource, "--set-parameter",
 		metadata.Repair, "--parameter-value", mode)

@@ -22,6 +22,12 @@ func (c *Cluster) ChangeParameter(on *machine.Node) bool {
 	})
 }
 
+// SetParameter sets a parameter on all nodes at once, whatever their CIB has.
+func (c *Cluster) SetParameter(on *machine.Node, name, value string) bool {
+	c.config.Params[name] = value
+	return c.ChangeParameter(on)
+}
+
 // recordedAs returns the task under which the history has the result of an action. A reload counts as a start, and as a
 // monitor as long as it is pending (pcmk__create_history_xml).
 func recordedAs(task scheduler.Task) scheduler.Task {

@@ -118,6 +118,7 @@ func (c *Config) bans(in *scheduler.Input) (bans []crm.Ban) {
 type parsedAttributes struct {
 	from      []map[string]string
 	permanent []permanentAttribute
+	voters    string
 	cib       crm.CIB
 }
 
@@ -125,7 +126,9 @@ type parsedAttributes struct {
 // changes.
 func (d *daemons) attributesAsCIB() (crm.CIB, error) {
 	same := func(attributes map[string]string, n nodeState) bool { return maps.Equal(attributes, n.attributes) }
-	if slices.EqualFunc(d.parsed.from, d.cib.nodes, same) && slices.Equal(d.parsed.permanent, d.cib.attributes) {
+	voters := d.voterConstraints()
+	if slices.EqualFunc(d.parsed.from, d.cib.nodes, same) && slices.Equal(d.parsed.permanent, d.cib.attributes) &&
+		d.parsed.voters == voters {
 		return d.parsed.cib, nil
 	}
 	var from []map[string]string
@@ -145,11 +148,11 @@ func (d *daemons) attributesAsCIB() (crm.CIB, error) {
 		}
 		status.WriteString(`</instance_attributes></transient_attributes></node_state>`)
 	}
-	parsed, err := crm.ParseCIB("<cib><configuration><nodes>" + nodes.String() + "</nodes>" + d.voterConstraints() +
+	parsed, err := crm.ParseCIB("<cib><configuration><nodes>" + nodes.String() + "</nodes>" + voters +
 		"</configuration><status>" +
 		status.String() + "</status></cib>")
 	if err == nil {
-		d.parsed = parsedAttributes{from, d.cib.attributes, parsed}
+		d.parsed = parsedAttributes{from, d.cib.attributes, voters, parsed}
 	}
 	return parsed, err
 }

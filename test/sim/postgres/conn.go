@@ -154,6 +154,7 @@ func (i *instance) Report(ctx context.Context) (query.Report, error) {
 	report := query.Report{
 		System: s.data.system, Version: serverVersion, Started: p.started, InRecovery: s.inRecovery(),
 		End: s.standing().End, Sizes: sizes(p.settings), SynchronousStandbyNames: p.settings[standbyNames],
+		StandbyNamesMark: query.Mark(p.settings[query.MarkPrefix+standbyNames]),
 	}
 	if r := s.recovery; r != nil {
 		report.Receive, report.Replay = r.received.LSN, r.replayed.end
@@ -217,7 +218,7 @@ func (c *conn) Status(ctx context.Context) (query.Status, error) {
 	s := c.server
 	status := query.Status{
 		InRecovery: s.inRecovery(), SynchronousStandbyNames: s.postmaster.settings[standbyNames],
-		Standbys: s.standbys(),
+		Standbys: s.standbys(), ConfigLoaded: fmt.Sprint(s.postmaster.pid, s.postmaster.reloads),
 	}
 	status.Route = s.node.route()
 	if r := s.recovery; r != nil {

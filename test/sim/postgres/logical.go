@@ -9,6 +9,7 @@ import (
 
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/pg/logical"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/test/sim/machine"
 )
 
@@ -22,7 +23,7 @@ func (c *conn) LogicalSlots(ctx context.Context) (logical.State, error) {
 	s := c.server
 	found := logical.State{
 		Version: logicalVersion, Setting: s.postmaster.settings[logical.Setting],
-		Note: s.postmaster.settings[logical.Note],
+		Mark: query.Mark(s.postmaster.settings[logical.MarkName]),
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.data.slots)) {
 		slot := s.data.slots[name]

@@ -27,6 +27,7 @@ var (
 type postmaster struct {
 	*process
 	options  settings // of its command line
+	reloads  int
 	settings settings // in force
 	started  time.Time
 	status   pg.PostmasterStatus
@@ -81,6 +82,7 @@ func (p *postmaster) refusal() error {
 func (p *postmaster) reload() {
 	p.run(func() {
 		before := p.settings
+		p.reloads++
 		p.settings = p.node.data.settings(p.options)
 		p.settings[maxConnections] = before[maxConnections]
 		if p.server != nil {

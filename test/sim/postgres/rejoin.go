@@ -106,6 +106,13 @@ func (r *Rejoin) StoppedEnd(_ context.Context, c datadir.RejoinControl) (replaye
 	return c.ReplayedBeforeStreaming(end), end, nil
 }
 
+func (r *Rejoin) HasCommit(_ context.Context, _ datadir.ControlData, after wal.LSN, _ wal.Position) (bool, error) {
+	return look(r.instance, "HasCommit", func() bool {
+		isCommit := func(w *record) bool { return w.end > after && !w.committed.IsZero() }
+		return slices.ContainsFunc(r.data.wal.records, isCommit)
+	})
+}
+
 func (r *Rejoin) AskSource(ctx context.Context, c pg.Conninfo, replayed, end wal.Position) (remote.Source, error) {
 	s, err := r.dialSource(ctx, "AskSource", c)
 	if err != nil {

@@ -59,6 +59,8 @@ type Facts struct {
 
 	Asked    remote.Upstream // the primary's answer for an instance that runs but does not stream
 	AskedErr error
+
+	HasCommit probe.Result[bool] // whether the diverged WAL has one; see SearchCommits
 }
 
 // The timeouts for what a rejoin inspects before it asks for confirmation.
@@ -90,6 +92,7 @@ func Gather(ctx context.Context, found survey.Survey) Facts {
 	if f.isWALRemoved() && f.Restore != "" && (f.Local.OK() || f.IsClosed()) {
 		f.AwaitsWAL = f.awaitsWAL(ctx, i)
 	}
+	f.SearchCommits(ctx, Queries{i})
 	return f
 }
 

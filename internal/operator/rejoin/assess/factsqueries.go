@@ -60,6 +60,10 @@ func (q Queries) StoppedEnd(ctx context.Context, c datadir.RejoinControl) (repla
 	return ends[0], ends[1], err
 }
 
+func (q Queries) HasCommit(ctx context.Context, c datadir.ControlData, after wal.LSN, end wal.Position) (bool, error) {
+	return survey.Ask(ctx, q.Instance, func(of *pg.Instance) (bool, error) { return of.HasCommit(ctx, c, after, end) })
+}
+
 func (q Queries) CheckpointAt(ctx context.Context, c pg.Conninfo) error {
 	_, err := survey.Ask(ctx, q.Instance, func(of *pg.Instance) (struct{}, error) {
 		return struct{}{}, of.CheckpointAt(ctx, c)

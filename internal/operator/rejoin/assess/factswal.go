@@ -8,6 +8,7 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/remote"
+	"pgsqlms/internal/probe"
 	"pgsqlms/internal/wal"
 )
 
@@ -15,6 +16,7 @@ import (
 type WALFiles interface {
 	StoppedEnd(ctx context.Context, c datadir.RejoinControl) (replayed, end wal.Position, err error)
 	ReplayEnd(ctx context.Context, c datadir.ControlData, from wal.Position) (wal.Position, error)
+	HasCommit(ctx context.Context, c datadir.ControlData, after wal.LSN, end wal.Position) (bool, error)
 	AskSource(ctx context.Context, c pg.Conninfo, replayed, end wal.Position) (remote.Source, error)
 }
 
@@ -43,6 +45,18 @@ func (f *Facts) ReadWAL(ctx context.Context, files WALFiles) (held HeldWAL) {
 		held.needs = end
 	}
 	return held
+}
+
+// SearchCommits sets HasCommit, if the data have diverged and replication is asynchronous.
+func (f *Facts) SearchCommits(ctx context.Context, files WALFiles) {
+	diverged := cmp.Or(f.Upstream.Divergence, f.Asked.Divergence)
+	if diverged == nil || f.DiskErr != nil || f.IsSynchronous() {
+		return
+	}
+	ctx, cancel := command.WithTimeout(ctx, endWait)
+	defer cancel()
+	end := cmp.Or(f.End, f.Local.Report.End)
+	f.HasCommit = probe.Of(files.HasCommit(ctx, f.Disk.ControlData, diverged.Left.LSN, end))
 }
 
 // CompareWith describes a server, and whether the instance could stream from it. One that is not consistent has data up

@@ -3,6 +3,8 @@
 package repair
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -42,6 +44,7 @@ func Judge(mode string, f Situation, now time.Time) Verdict {
 	plan, halfChanged := assess.Of(f.Facts, Options(f.Facts)), leftHalfChanged(f)
 	interrupted, commits := wasInterrupted(f.Journal) || halfChanged, judgeCommits(f, plan)
 	byAttempts := judgeAttempts(f, plan.Way, survey.Parameters(f.Resource).RepairAttempts, now)
+	byAsynchronous := judgeAsynchronous(mode, f, plan)
 	switch {
 	case mode == metadata.RepairOff, plan.Nothing, followsWithDelay(f), isPrimary(f):
 		return Verdict{Final: true}
@@ -60,10 +63,12 @@ func Judge(mode string, f Situation, now time.Time) Verdict {
 		return Verdict{Final: true, Reason: plan.Problem}
 	case commits.Reason != "":
 		return commits
-	case !allows(mode, plan.Way, halfChanged || leftInconsistent(f)):
+	case byAsynchronous.Reason != "":
+		return byAsynchronous
+	case !allows(mode, plan, halfChanged || leftInconsistent(f)):
 		return Verdict{
 			Final:  !plan.Curable,
-			Reason: "pg_rewind cannot help (" + plan.WhyClone + "), and repair=rewind allows nothing else",
+			Reason: "pg_rewind cannot help (" + plan.WhyClone + "), and repair=" + mode + " allows nothing else",
 		}
 	case byAttempts.Reason != "":
 		return byAttempts
@@ -108,8 +113,32 @@ func isJustified(p assess.Assessment, interrupted, halfChanged bool) bool {
 
 // allows reports whether a value of the parameter repair allows a way. Only a new copy can finish data that a repair
 // has left unusable.
-func allows(mode string, way assess.Way, leftUnusable bool) bool {
-	return mode != metadata.RepairRewind || way != assess.ByClone || leftUnusable
+func allows(mode string, p assess.Assessment, leftUnusable bool) bool {
+	return !OnlyRewinds(mode, p.Rejoin) || p.Way != assess.ByClone || leftUnusable
+}
+
+// OnlyRewinds reports whether a value of the parameter repair rules out a re-clone. By default, only data that have not
+// diverged are replaced, because they hold nothing unique.
+func OnlyRewinds(mode string, r assess.Rejoin) bool {
+	return mode == metadata.RepairRewind || mode == metadata.RepairAuto && r.LostBytes != nil
+}
+
+// judgeAsynchronous leaves a node to a person if it has asynchronous commits that the primary lacks, unless the
+// parameter repair is set. It returns the zero Verdict if it has no objection.
+func judgeAsynchronous(mode string, f Situation, plan assess.Assessment) Verdict {
+	if mode != metadata.RepairAuto || plan.LostBytes == nil || !plan.Unproved || f.IsSynchronous() {
+		return Verdict{}
+	}
+	switch found, err := f.HasCommit.Get(); {
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, survey.ErrHangs):
+		return Verdict{Reason: "its diverged WAL was not searched for commits in time"}
+	case err != nil:
+		return Verdict{Final: true, Reason: "its diverged WAL may hold commits: " + console.FirstLine(err)}
+	case found:
+		return Verdict{Final: true, Reason: "it holds asynchronous commits that the primary lacks; " +
+			diagnosis.SaveFirst(f.Node)}
+	}
+	return Verdict{}
 }
 
 // judgeCommits refuses to repair data that may hold acknowledged commits: finally if a risk is found, and for now if

@@ -1,0 +1,50 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/test/sim/machine"
+)
+
+func (c *conn) Authorship(ctx context.Context, name string) (query.Authorship, error) {
+	if err := c.query(ctx, "Authorship", name); err != nil {
+		return query.Authorship{}, err
+	}
+	d := c.server.data
+	found := query.Sources{OtherFiles: d.conf[name], Mark: query.Mark(d.autoConf[query.MarkPrefix+name])}
+	if value, set := d.autoConf[name]; set {
+		found.AutoConf = &value
+	}
+	if value, set := c.server.postmaster.options[name]; set {
+		found.CommandLine = &value
+	}
+	return found.Authorship(), nil
+}
+
+func (i *instance) MarkSetting(ctx context.Context, name, value string) error {
+	markName := query.MarkPrefix + name
+	if err := i.caller.Call(ctx, machine.DataIO, "WriteAutoConf", markName); err != nil {
+		return err
+	}
+	conf := i.data.autoConf
+	conf[markName] = string(query.Mark(conf[markName]).Changing(conf[name], value))
+	return nil
+}
+
+func (i *instance) GiveWay(ctx context.Context, name string) error {
+	if err := i.caller.Call(ctx, machine.DataIO, "WriteAutoConf", name); err != nil {
+		return err
+	}
+	delete(i.data.autoConf, name)
+	if err := i.Reload(ctx); err != nil {
+		return err
+	}
+	delete(i.data.autoConf, query.MarkPrefix+name)
+	return nil
+}
+
+func (*instance) DefaultSlotLimit(context.Context) (string, error) {
+	return "", errors.New("every simulated server has a limit")
+}
