@@ -102,6 +102,43 @@ func (halted) UnreadSender() (string, error) { return "", nil }
 
 func (halted) ResumeReceiver() error { return nil }
 
+// unreadFromC is a halted standby with unread data from a server that does not admit it.
+type unreadFromC struct{ halted }
+
+func (unreadFromC) UnreadSender() (string, error) { return "c:5432", nil }
+
+func (unreadFromC) SenderIsStandby(context.Context, string) (bool, error) {
+	return false, errors.New("no pg_hba.conf entry")
+}
+
+// init restarts a primary whose standbys run, and have not joined. Their refusals are no WAL.
+func TestUnreadDataAtTheFirstStart(t *testing.T) {
+	for name, c := range map[string]struct {
+		wasPrimary, refused bool
+		record              *election.Record
+		lists               []string
+	}{
+		"the former primary":      {wasPrimary: true},
+		"a standby":               {refused: true},
+		"another node is lost":    {wasPrimary: true, lists: []string{"master_uname=a", "stop_uname=a"}, refused: true},
+		"another one is recorded": {wasPrimary: true, record: &election.Record{Node: "a"}, refused: true},
+	} {
+		t.Run(name, agenttest.InBubble(func(t *testing.T) {
+			a, _ := agenttest.New(nil)
+			me := election.Vote{Node: "b", Position: wal.Position{Timeline: 1, LSN: 500}}
+			a.DB = unreadFromC{halted{Postgres: a.DB, end: func() wal.Position { return me.Position }}}
+			a.UseRunDir(t.TempDir())
+			agenttest.NextAction(a, "promote", append(c.lists, "promote_uname=b", "slave_uname=b")...)
+			a.Voter.NoteWasPrimary(c.wasPrimary)
+			if err := a.Voter.CheckNoNewWAL(t.Context(), me, nil, c.record); c.refused {
+				assert.ErrorContains(t, err, "still sends WAL")
+			} else {
+				assert.NoError(t, err)
+			}
+		}))
+	}
+}
+
 // withdrawing is a cluster in which c withdraws its vote just before the record is written.
 type withdrawing struct{ *agenttest.FakeCluster }
 

@@ -35,9 +35,10 @@ func (v *Voter) checkNoNewWAL(
 		voted, received := action.FormatPosition(me.Position), action.FormatPosition(s.End)
 		return v.abandonPromotion(ctx, reason.ReceivedAfterVote.With(voted, received))
 	}
-	if lastPrimaryVoted(record, me, votes) {
-		// The last primary is a standby now, so unread data proves no primary. It is that server's refusal of the
-		// connection, or comes from this node itself by way of the virtual IP.
+	firstStart := record == nil && v.State.Get().WasPrimary && v.Req.Transition().OldPrimary == ""
+	if firstStart || lastPrimaryVoted(record, me, votes) {
+		// The last primary is a standby now, so unread data proves no primary. It is a standby's refusal of the
+		// connection, or comes from this node itself by way of the virtual IP. refuseLivePrimary asks instead.
 		return nil
 	}
 	from, err := v.DB.UnreadSender()
