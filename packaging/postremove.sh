@@ -8,6 +8,8 @@ case $1 in
 remove | purge | 0)
 	grep -qs -D skip ' type="pgsqlms-ip"' /var/lib/pacemaker/cib/cib.xml ||
 		rm -f /usr/lib/ocf/resource.d/heartbeat/pgsqlms-ip
+	# The state files say that no node runs PAF, and a second migration would believe that.
+	rm -f /run/resource-agents/pgsqlms-*.json
 	;;
 esac
 [ "$1" = purge ] || exit 0
