@@ -97,35 +97,40 @@ func (c *cluster) play(s scenario.Scenario) scenario.Result {
 // exchange gives a node another agent while clients write, and wants that nothing else happens.
 func (c *cluster) exchange(node, agent string) {
 	c.t.Helper()
+	c.unnoticed(node+" gets "+agent, func() { c.install(node, agent) })
+}
+
+// unnoticed does something while clients write, and wants that nothing else happens until all nodes are monitored.
+func (c *cluster) unnoticed(name string, do func()) {
+	c.t.Helper()
 	require.NoError(c.t, c.WaitWhole(c.ctx))
 	before := c.look()
 	c.play(scenario.Scenario{
-		Name: node + " gets " + agent,
+		Name: name,
 		Inject: func(ctx context.Context, _ *scenario.Play) error {
-			if err := c.InstallAgentOn(node, c.files[agent]); err != nil {
-				return err
-			}
-			if agent != newest && c.Config().Agent == lab.AgentPAF {
-				if err := c.deleteAttributes(ctx, node); err != nil {
-					return err
-				}
-			}
+			do()
 			return lab.Pause(ctx, c.pause)
 		},
 	})
-	c.has[node] = agent
-	require.Equal(c.t, before, c.look(), "after %s got %s", node, agent)
+	require.Equal(c.t, before, c.look(), name)
 }
 
-// deleteAttributes deletes what would make other nodes take PAF for this agent, as "Back to PAF" in the manual does.
-func (c *cluster) deleteAttributes(ctx context.Context, node string) error {
-	for _, name := range []string{"version", "stored"} {
-		if _, err := c.Run(ctx, node, "attrd_updater", "--private", "--delete", "--name",
-			name+"-"+lab.Resource); err != nil {
-			return err
-		}
+// install replaces a node's agent. With PAF, it deletes what "Back to PAF" in the manual and the package's removal do.
+func (c *cluster) install(node, agent string) {
+	c.t.Helper()
+	require.NoError(c.t, c.InstallAgentOn(node, c.files[agent]))
+	c.has[node] = agent
+	if agent != newest && c.Config().Agent == lab.AgentPAF {
+		c.sh(node, "for name in version stored; do attrd_updater --private --delete --name $name-"+lab.Resource+
+			"; done; rm -f /run/resource-agents/pgsqlms-*.json")
 	}
-	return nil
+}
+
+// sh runs a script that has to succeed.
+func (c *cluster) sh(node, script string) {
+	c.t.Helper()
+	_, err := c.Run(c.ctx, node, "sh", "-ec", script)
+	require.NoError(c.t, err)
 }
 
 // look says what an exchange must not change.

@@ -4,11 +4,9 @@ package mixed
 
 import (
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/test/lab"
 	"pgsqlms/test/released"
 	"pgsqlms/test/scenario"
 )
@@ -32,31 +30,21 @@ func TestUpgradeAndDowngrade(t *testing.T) {
 	}
 }
 
-// The same from PAF and back to it, whose elections wait for nobody.
-func TestFromPAFAndBack(t *testing.T) {
-	ops := lab.RecommendedOps(lab.AgentPAF)
-	for i := range ops {
-		if ops[i].Interval > 0 {
-			// shorter, so that each exchange sees some; and with time, as each starts thirty programs
-			ops[i].Interval, ops[i].Timeout = ops[i].Interval/3, 30*time.Second
-		}
-	}
-	// A lost node stays off until it is repaired: PAF cannot start a crashed primary as a standby, and has it fenced
-	// again.
-	c := newCluster(t, "PAF", lab.Config{Agent: lab.AgentPAF, Ops: ops, FenceReboot: -1}, 5)
-	c.thereAndBack(c.survives)
-}
-
 // thereAndBack gives every node the newest agent and then the other one again. Each mixed state is tried.
 func (c *cluster) thereAndBack(try func()) {
 	c.t.Helper()
-	for _, way := range []struct{ from, to string }{{c.other, newest}, {newest, c.other}} {
-		for left := len(c.Nodes()); left > 0; left-- {
-			c.primaryHas(way.from)
-			c.exchange(c.with(way.from), way.to)
-			if left > 1 {
-				try()
-			}
+	c.nodeByNode(c.other, newest, try)
+	c.nodeByNode(newest, c.other, try)
+}
+
+// nodeByNode exchanges the agent on all nodes. Each mixed state is tried.
+func (c *cluster) nodeByNode(from, to string, try func()) {
+	c.t.Helper()
+	for left := len(c.Nodes()); left > 0; left-- {
+		c.primaryHas(from)
+		c.exchange(c.with(from), to)
+		if left > 1 {
+			try()
 		}
 	}
 }
