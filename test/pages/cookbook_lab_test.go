@@ -33,18 +33,18 @@ func TestForcedPromotion(t *testing.T) {
 	r.asked("n3", 1, "May be lost", "pgsqlms failover")
 	r.expect(step{words: []string{"n3"}, script: "pgsqlms failover --allow-data-loss --yes", code: 1},
 		"let the primary wait for fewer")
-	steps := r.stepsOf(hangWithoutSync)
+	steps := r.stepsOf(hangWithOwnList)
 	for i := range steps {
 		if steps[i].kind == "on" {
 			steps[i].words = []string{"n3"}
 		}
 	}
 	forth, back := aroundSafetyCopy(steps)
-	r.perform(hangWithoutSync, forth...)
+	r.perform(hangWithOwnList, forth...)
 	require.NoError(t, r.write("n3", "create table alone ()"))
 	r.as("n3", "crm_attribute --node n2 --name maintenance --delete; pcs node unstandby n2")
 	require.NoError(t, r.await([]string{"primary n3", "streams n2"}))
-	r.perform(hangWithoutSync, back...)
+	r.perform(hangWithOwnList, back...)
 	r.answers("n3", "select sync_state from pg_stat_replication", "quorum")
 	require.NoError(t, r.await([]string{"primary n3", "streams n2", "candidate n2", "idle"}))
 	require.NoError(t, r.write("n3", "create table forced ()"))

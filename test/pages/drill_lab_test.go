@@ -155,8 +155,6 @@ func (r *reader) beforeIPMI(branches string) (undo func()) {
 // drillAsynchronously has the primary send no WAL in its last second, as under load.
 func (r *reader) drillAsynchronously() {
 	r.as("n1", "pcs resource update pgsqld sync=false; crm_resource --wait")
-	require.NoError(r.t, r.onAll(`su - postgres -c "psql -c 'alter system reset synchronous_standby_names' `+
-		`-c 'select pg_reload_conf()'"`))
 	r.asked("n1", 1, "can be lost", "pgsqlms explain --if-lost n1")
 	undo := r.beforeIPMI(`*"power off"*) ssh "n$(echo "$*" | sed 's/.*10\.0\.0\.\(.\).*/\1/')" ` +
 		`"pkill -STOP -f '[w]alsender'"; sleep 1`)

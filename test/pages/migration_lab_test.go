@@ -17,6 +17,7 @@ func TestMigrationOnHosts(t *testing.T) {
 	r := newHosts(t, "m", lab.HostsMigrating)
 	r.faults = map[string]func(context.Context, string) error{
 		"pacemaker": r.addPacemaker, "recommended": r.applyRecommended,
+		"slotless": func(context.Context, string) error { return r.followForth("nodes.md", "Turn the slots off") },
 	}
 	fromPatroni := task{"migration.md", "From Patroni, repmgr or plain replication"}
 	forth, back := r.stepsAround(fromPatroni)
@@ -25,16 +26,26 @@ func TestMigrationOnHosts(t *testing.T) {
 	r.part("to PAF", func() {
 		assert.Less(r.t, r.clientsOf(clientLogin()).keepsPrimary(task{"migration.md", "Back to PAF"}), briefGap)
 		assert.NotContains(r.t, r.said, "Failed")
+		r.assertOwnList()
+		require.NoError(r.t, r.onAll("test ! -e /run/resource-agents/pgsqlms-pgsqld.json"))
 	})
 	r.part("from PAF", func() {
 		k := task{"migration.md", "From PAF"}
 		r.clientsOf(clientLogin()).keepsRows(k, r.stepsOf(k))
+		r.assertOwnList()
 	})
 	r.part("leave", func() { r.typeForth(task{"leave.md", "Leave pgsqlms"}) })
 	r.part("to Patroni", func() {
 		r.clientsOf(clientLogin()).keepsRows(fromPatroni, back)
 		r.awaitPatroni("n2")
 	})
+}
+
+// assertOwnList wants the list that "Back to PAF" writes in force on all nodes.
+func (r *reader) assertOwnList() {
+	for _, n := range r.Nodes() {
+		assert.Equal(r.t, "ANY 1 (n1, n2, n3)", r.sqlOn(n.Name, "show synchronous_standby_names"), n.Name)
+	}
 }
 
 // forPatroni takes Debian's instance from its service, and configures Patroni with synchronous replication. etcd is on

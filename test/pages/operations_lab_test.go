@@ -5,7 +5,6 @@ package pages
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -108,14 +107,12 @@ func (h inUse) replaceRole(k task) {
 	h.answers("n1", roles, "{pgsqlms_replicator,pgsqlms_replicator}")
 }
 
-// recommended first removes the parameters, as the way back does.
 func (h inUse) recommended(k task) {
 	const source = "select setting, sourcefile ~ 'auto.conf' from pg_settings where name = 'wal_keep_size'"
 	forth, back := h.stepsAround(k)
-	h.unnoticedSteps(k, slices.Concat(back[:2], forth))
+	h.unnoticedSteps(k, forth)
 	h.assertOnAll("1024|t", source)
-	h.asked("n1", 0, "prefer", "crm_resource -r pgsqld --get-parameter sync")
-	h.unnoticedSteps(k, back[1:])
+	h.unnoticedSteps(k, back)
 	h.assertOnAll("1024|f", source)
 }
 

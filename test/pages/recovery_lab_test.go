@@ -21,7 +21,7 @@ func TestRecoveryOnHosts(t *testing.T) {
 	r.part("archive", r.archiveFromStart)
 	c := r.quickStart()
 	r.part("commits hang", c.standbysAreBlocked)
-	r.part("without sync", c.blockedWithoutSync)
+	r.part("own list", c.blockedWithOwnList)
 	r.part("sync", func() { c.unnoticed(changeSync) })
 	r.part("no quorum", c.nodesReturnInTurn)
 	r.part("fencing fails", c.fencingFails)
@@ -144,19 +144,24 @@ func (c *clients) standbysAreBlocked() {
 	r.asked("n1", 0, "n1 needs 1 of n2, n3", "pgsqlms status")
 }
 
-func (c *clients) blockedWithoutSync() {
-	r := c.r
-	forth, back := r.stepsAround(hangWithoutSync)
-	r.as("n1", "crm_resource -r pgsqld -p sync -v false; crm_resource --wait")
-	c.losesNoMore(hangWithoutSync.heading, func() {
+// blockedWithOwnList wants the agent to give way to the user's list, and to manage the setting again without it.
+func (c *clients) blockedWithOwnList() {
+	const reload = `; su - postgres -c "psql -c 'select pg_reload_conf()'"`
+	r, file := c.r, c.r.PGConf()+"/postgresql.conf"
+	forth, back := r.stepsAround(hangWithOwnList)
+	require.NoError(r.t, r.onAll(`echo "synchronous_standby_names = 'ANY 1 (*)'" >>`+file+reload))
+	r.answers("n1", "show synchronous_standby_names", "ANY 1 (*)")
+	c.losesNoMore(hangWithOwnList.heading, func() {
 		r.blockStandbys()
 		r.asked("n1", 1, "commits hang", "pgsqlms status")
-		r.perform(hangWithoutSync, forth...)
+		r.perform(hangWithOwnList, forth...)
 	})
 	require.NoError(r.t, r.Unblock(r.ctx, "n1"))
 	r.awaitWhole()
-	r.perform(hangWithoutSync, back...)
-	r.as("n1", "crm_resource -r pgsqld -p sync -v prefer")
+	r.perform(hangWithOwnList, back...)
+	r.answers("n1", "show synchronous_standby_names", "ANY 1 (*)")
+	require.NoError(r.t, r.onAll("sed -i /^synchronous_standby_names/d "+file+reload))
+	r.answers("n1", "show synchronous_standby_names", "n2")
 	r.asked("n1", 0, "n1 needs 1 of n2, n3", "pgsqlms status")
 }
 

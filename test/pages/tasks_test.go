@@ -49,7 +49,7 @@ var (
 	uncountedVote   = task{"troubleshooting.md", "A vote does not count"}
 	outsidePrimary  = task{"troubleshooting.md", "A primary outside the cluster answers"}
 	wrongFencing    = task{"troubleshooting.md", "After a wrongly reported fencing"}
-	hangWithoutSync = task{"manual-operations.md", "Commits hang without sync"}
+	hangWithOwnList = task{"manual-operations.md", "Commits hang with your own list"}
 	hangingCommits  = task{"troubleshooting.md", "Commits hang"}
 	failedFencing   = task{"troubleshooting.md", "Fencing does not work"}
 	keepPromotion   = task{"troubleshooting.md", "A standby was promoted by hand"}
