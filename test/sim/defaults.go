@@ -76,6 +76,7 @@ func remove(i *injection) func() {
 	i.await(func() bool { return joined || isFree() }, func() {
 		if !joined && isFree() && i.pacemaker.LeaveOut(primary.Node, removedID(n), n.Node) {
 			n.Notef("is removed")
+			i.forgetMajority()
 			n.wasRemoved, i.oneDiskUntil = true, Forever
 		}
 		endStandbyMode()
@@ -89,10 +90,18 @@ func remove(i *injection) func() {
 // rejoinRemoved lets the nodes join whose removal has ended. That takes a primary.
 func (c *cluster) rejoinRemoved(on *machine.Node) {
 	for _, n := range c.nodes {
-		if n.removals == 0 && c.isRemoved(n) && c.primary() != nil {
+		if n.removals == 0 && c.isRemoved(n) && c.pacemaker.IsUp(n.Node) && c.primary() != nil {
 			n.Notef("joins")
+			c.forgetMajority()
 			c.pacemaker.Unban(on, removedID(n))
 		}
+	}
+}
+
+// forgetMajority notes that no majority remembers whether a primary was alone, until the nodes have streamed again.
+func (c *cluster) forgetMajority() {
+	for _, n := range c.nodes {
+		n.setAside, n.following = true, stopwatch{}
 	}
 }
 

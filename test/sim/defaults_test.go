@@ -125,3 +125,17 @@ func TestAsynchronousCommitsAreLeftToAPerson(t *testing.T) {
 		w.expectUnrepaired(w.old)
 	})
 }
+
+func TestTheOnlyDatabaseNodeDoesNotWaitForTheOther(t *testing.T) {
+	t.Parallel()
+	playDefaults(t, "after a reboot", 2, nil, func(w *waiting) {
+		w.setStandbyMode(true, w.target)
+		w.target.wasRemoved, w.target.removals = true, 1
+		w.pacemaker.LeaveOut(w.old.Node, removedID(w.target), w.target.Node)
+		w.setStandbyMode(false, w.target)
+		w.lose(w.old)
+		w.world.Run(30 * time.Second)
+		w.bringBack(w.old)
+		require.True(w.t, w.commitsOn(w.old, 2*time.Minute), w.describe())
+	})
+}

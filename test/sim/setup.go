@@ -120,13 +120,16 @@ func (s Setup) parameters() (set [][2]string) {
 		{metadata.Sync, sync}, {metadata.SyncStandbys, s.SyncStandbys}, {metadata.SyncGuard, s.SyncGuard},
 		{metadata.AfterCrash, s.AfterCrash}, {metadata.Repair, cmp.Or(s.Repair, metadata.RepairOff)},
 		{metadata.SyncOutsiders, s.outsider()}, {metadata.PermanentSlots, s.outsider()},
-		{metadata.LogicalFailover, strconv.FormatBool(s.LogicalFailover)},
 	}
 	if !s.Defaults {
 		all = append(all, [2]string{metadata.Slots, strconv.FormatBool(s.LogicalFailover || s.Init)},
 			[2]string{metadata.PauseRestoreCommand, strconv.FormatBool(s.Init)})
 	}
-	return slices.DeleteFunc(all, func(p [2]string) bool { return p[1] == "" || p[1] == metadata.Default(p[0]) })
+	set = slices.DeleteFunc(all, func(p [2]string) bool { return p[1] == "" || p[1] == metadata.Default(p[0]) })
+	if s.LogicalFailover { // by default it waits for a logical slot, which the model lacks
+		set = append(set, [2]string{metadata.LogicalFailover, "true"})
+	}
+	return set
 }
 
 func (s Setup) String() string {

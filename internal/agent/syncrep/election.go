@@ -68,7 +68,7 @@ func (sy *Keeper) RecordForElection(ctx context.Context, self string, record *el
 	if err == nil && len(cib.NodeNames) > 2 {
 		return record
 	}
-	others := action.Without(cib.NodeNames, self)
+	others := action.Without(cib.DatabaseNodes(sy.Req.Instance), self) // a node that has not joined was no primary
 	if err != nil {
 		sy.Log.Infof("it is not known how many nodes there are: %v", err)
 		others = []string{record.Node}
