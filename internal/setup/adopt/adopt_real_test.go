@@ -100,7 +100,7 @@ func TestRealAdoptBansOldDataBeforeItResetsTheRecord(t *testing.T) {
 		setuptest.CommandsIn(i.adoption(nil)))
 	assert.Regexp(t, `(?s)kept-db-on-b.*rebuild-db-on-c`,
 		setuptest.CommandsIn(i.adoption(func(p *planner) { p.o.Keep = []string{"b"} })))
-	assert.NotContains(t, setuptest.CommandsIn(i.adoption(func(p *planner) { clear(p.Primitive.Params) })),
+	assert.NotContains(t, setuptest.CommandsIn(i.adoption(func(p *planner) { p.Primitive.Params["repair"] = "off" })),
 		"rebuild-db")
 	assert.NotContains(t, setuptest.CommandsIn(i.adoption(func(p *planner) { p.o.DiscardData = false })),
 		"rebuild-db", "without a record, too, a node whose WAL is not known keeps its data")
@@ -108,6 +108,14 @@ func TestRealAdoptBansOldDataBeforeItResetsTheRecord(t *testing.T) {
 		setuptest.CommandsIn(i.adoption(func(p *planner) {
 			p.CIB.Locations = []crm.Location{setuptest.BanOf("kept", "b")}
 		})), "db-on-b", "it stays kept")
+}
+
+func TestRealAdoptOfAnotherSystemKeepsTheOldData(t *testing.T) {
+	made := withTable(t).adoption(func(p *planner) {
+		p.o.DiscardData, p.oldDataDir = false, p.Layout.DataDir
+		p.CIB.Properties = map[string]string{crm.PropertyName("pgsqld"): "serial=1 timeline=1 node=b system=7"}
+	})
+	assert.Regexp(t, `(?s)kept-db-on-b.*kept-db-on-c`, setuptest.CommandsIn(made))
 }
 
 func TestRealAdoptContinues(t *testing.T) {

@@ -35,6 +35,9 @@ func (p *planner) leaveHistory(ctx context.Context) error {
 		last = election.HighestTimeline(election.Vote{}, nil, &record)
 	case unrecorded != nil:
 		p.compareWAL(election.Record{History: h}, end, p.walEnds(ctx))
+	case p.oldDataDir == p.Layout.DataDir:
+		// The data is that of another system, as from the wrong backup, and no upgrade has left the old directory.
+		p.lastCopies = p.standbys()
 	}
 	if p.oldDataDir != p.Layout.DataDir && p.Data.Standby {
 		// as on the way back from an upgrade; what the nodes have published is about the other directory
