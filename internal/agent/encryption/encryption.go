@@ -10,6 +10,7 @@ package encryption
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"maps"
@@ -42,6 +43,8 @@ type Keeper struct {
 type State struct {
 	TLSUsed  bool `json:"tlsUsed,omitempty"`  // ssl has been on, so other nodes may require TLS of this one
 	TLSEnded bool `json:"tlsEnded,omitempty"` // ssl is off, and nothing is left to undo
+
+	TLSReloadDue bool `json:"tlsReloadDue,omitempty"` // an action may have been killed between the write and the reload
 
 	// When pg_hba.conf was last checked, and a checksum of the demand at that time.
 	TLSCheckedAt  time.Time `json:"tlsChecked,omitzero"`
@@ -83,7 +86,7 @@ func (k *Keeper) BeforeReload(ctx context.Context) {
 
 func (k *Keeper) others(nodes topology.Topology) (names []string) {
 	for _, n := range nodes {
-		if n.Name != k.Req.Node() && !n.OnlyVotes && !n.KeptOff {
+		if n.Name != k.Req.Node() && n.HasDatabase() {
 			names = append(names, n.Name)
 		}
 	}
@@ -156,16 +159,21 @@ func (k *Keeper) end(ctx context.Context, file string) {
 		exemption, _ := remote.Exemption() // without addresses it only withdraws the logins
 		err = k.publish(ctx, exemption)
 	}
-	k.State.Update(func(s *State) { *s = State{TLSUsed: true, TLSEnded: err == nil} })
+	k.State.Update(func(s *State) { *s = State{TLSUsed: true, TLSEnded: err == nil, TLSReloadDue: s.TLSReloadDue} })
 	k.warnOf(err)
 }
 
 func (k *Keeper) writeAndReload(ctx context.Context, d settings.TLSDemand) error {
+	wasDue := k.State.Get().TLSReloadDue
+	k.State.Save(func(s *State) { s.TLSReloadDue = true })
 	written, err := k.write(ctx, d)
-	if !written {
-		return err
+	due := written || wasDue
+	if due {
+		unloaded := k.Settings.Reload(ctx)
+		due, err = unloaded != nil, errors.Join(err, unloaded)
 	}
-	return k.Settings.Reload(ctx)
+	k.State.Update(func(s *State) { s.TLSReloadDue = due })
+	return err
 }
 
 func (k *Keeper) write(ctx context.Context, d settings.TLSDemand) (written bool, err error) {

@@ -109,7 +109,10 @@ func (p *configPlanner) reportUnset(rule string, set []string) {
 func (p *configPlanner) warnOfWiderRule(rule string, set []string) {
 	gone := conftext.ListedAs(rule)
 	for _, node := range p.NodeNames() {
-		rules, _ := p.Snapshots(node)[node].Rules.Get() // judge reports that error
+		rules, err := p.Snapshots(node)[node].Rules.Get()
+		if err != nil {
+			continue // judge fails the command for that
+		}
 		n := slices.IndexFunc(rules, func(r settings.Rule) bool {
 			return r.Listed().Covers(gone) && (listedIn(p.revocation.kept, r.Listed()) || !listedIn(set, r.Listed()))
 		})
