@@ -45,8 +45,12 @@ func (l *Lab) makePrimary(ctx context.Context, node string) error {
 	if err != nil {
 		return err
 	}
-	sql := "create role " + replUser + " login superuser replication;" // superuser: pg_rewind reads files with it
-	// In single-user mode: there is no need to start a server for one statement.
+	// Without its superuser attribute, the role still has the rights that the manual gives it.
+	sql := "create role " + replUser + " login superuser replication in role pg_monitor; grant execute on function " +
+		"pg_ls_dir(text, boolean, boolean), pg_stat_file(text, boolean), pg_read_binary_file(text), " +
+		"pg_read_binary_file(text, bigint, bigint, boolean), pg_show_all_file_settings(), pg_hba_file_rules() to " +
+		replUser + "; grant select on pg_file_settings, pg_hba_file_rules to " + replUser + ";"
+	// In single-user mode: there is no need to start a server for this.
 	res, err := l.Exec(ctx, node, ExecOptions{User: "postgres", Stdin: strings.NewReader(sql + "\n")},
 		f.bindir()+"/postgres", "--single", "-D", f.pgdata(), "-c", "config_file="+f.pgconf()+"/postgresql.conf", "-c",
 		"logging_collector=off",
