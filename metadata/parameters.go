@@ -312,8 +312,8 @@ var parameters = []Parameter{
 			"`archive_mode=on`, each standby has one more slot, which keeps the WAL that the archive lacks.",
 		Limits: []string{
 			"`max_slot_wal_keep_size` limits the WAL that is kept, by your own slots, too. If you have not set it, " +
-				"the agent sets it to a quarter of the free space, between 1 and 64 GB. If you set it to -1, and " +
-				"before PostgreSQL 13, no slot is made.",
+				"the agent sets it to a quarter of the free space, between 1 and 64 GB, plus what a slot keeps " +
+				"already. If you set it to -1, and before PostgreSQL 13, no slot is made.",
 			"The agent sets `primary_slot_name` on each node with `ALTER SYSTEM`, unless you have set it yourself.",
 		},
 	},

@@ -104,7 +104,7 @@ var warnings = []Warning{
 			"`archive_command` to refuse those that are already in the archive. But check that the archive's copy of " +
 			"the last file named is complete: the old primary may have been lost while it was copying that file"},
 	{[]string{"no replication slot is made"},
-		"`slots=true` needs a limit: set `max_slot_wal_keep_size` above 0 on that node, then reload. See " +
+		"Slots need a limit: remove your `max_slot_wal_keep_size` or set it above 0, then reload. See " +
 			"[Replication slots](operations.md#wal-for-absent-standbys)"},
 	{[]string{"the replication slots of the cluster's nodes could not be brought up to date"},
 		"The cause is at the end of the line. If it names `max_replication_slots`, raise that setting on every node. " +
@@ -133,8 +133,8 @@ var warnings = []Warning{
 			"The next monitor tries again. If the line names `synchronous_standby_names`, write that setting in a " +
 			"simpler form. Otherwise check pacemaker-attrd and pacemaker-based"},
 	{[]string{"no standby is left to acknowledge commits, and this primary runs without a synchronous standby"},
-		"`sync=prefer` allows that. Bring a standby back, or wait for it to catch up. See [what that means for your " +
-			"data](data-safety.md#managed-synchronous-replication)"},
+		"`sync=prefer` allows that, as does the default with two nodes. Bring a standby back, or wait for it to " +
+			"catch up. See [what that means for your data](data-safety.md#managed-synchronous-replication)"},
 	{[]string{"synchronous_standby_names is left as it is: the agent on ... does not know the parameter sync"},
 		"Upgrade pgsqlms on that node. If it is up to date, check its monitors and pacemaker-attrd"},
 	{[]string{"somebody else has changed ... from ... to ...: the agent manages this setting"},

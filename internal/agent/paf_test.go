@@ -2,10 +2,12 @@ package agent
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 
 	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/parameters"
 	"pgsqlms/metadata"
@@ -29,6 +31,10 @@ func TestNothingIsManagedBesidePAF(t *testing.T) {
 
 		cluster.ClusterState.Instances = cluster.ClusterState.Instances[:2]
 		assert.Equal(t, sync != "", monitor().Slots, "c is stopped, and may still have PAF")
+
+		cluster.ClusterState = agenttest.ThreeNodes(func(*crm.State) {})
+		a.Remember(func(m *assembly.ActionState) { m.PAFLookedAt = time.Time{} })
+		assert.False(t, monitor().Slots, "PAF has started c again")
 
 		cluster.Attributes[version("c")] = "1"
 		assert.Equal(t, parameters.Read(func(string) string { return "" }), monitor())

@@ -11,7 +11,7 @@ import (
 var ErrNoQueryOfNode = errors.New("this Pacemaker's cibadmin has no option --node")
 
 // NoQueryOfNodeToDo is the remedy for ErrNoQueryOfNode.
-const NoQueryOfNodeToDo = "upgrade pgsqlms, or remove the parameter sync and set synchronous_standby_names yourself " +
+const NoQueryOfNodeToDo = "upgrade pgsqlms, or set sync=false and write synchronous_standby_names yourself " +
 	"(docs/data-safety.md)"
 
 // PropertyAt reads a resource's record from one node's own copy of the CIB. It waits for that node's answer, which does

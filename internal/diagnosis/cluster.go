@@ -347,6 +347,9 @@ func hangingRemedy(d *Diagnosis, first string) string {
 	case metadata.SyncStrict:
 		todo = first + "; or let the primary run without a synchronous standby: " +
 			SetParameter(d.Resource, metadata.Sync, metadata.SyncPrefer)
+		if running := slices.DeleteFunc(d.State.NotStopped(d.Resource.Name), d.isPrimaryOrGone); len(running) > 0 {
+			todo += "; then " + shell.Line(append([]string{"pcs", "node", "standby"}, running...)...)
+		}
 	case metadata.SyncPrefer:
 		todo = first + "; or let the primary run without a synchronous standby: put their nodes into standby mode, " +
 			"and see that lost ones are fenced"
@@ -359,6 +362,8 @@ func hangingRemedy(d *Diagnosis, first string) string {
 	}
 	return todo
 }
+
+func (d *Diagnosis) isPrimaryOrGone(node string) bool { return node == d.Primary || d.IsGone(node) }
 
 // awaitsQuorum reports whether Pacemaker lacks a quorum that it needs to promote, and to fence a lost node.
 func awaitsQuorum(d *Diagnosis) bool {

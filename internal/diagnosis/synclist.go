@@ -64,7 +64,7 @@ func CommitToDo(r crm.Resource) string {
 // AsynchronousToDo returns the second of them.
 func AsynchronousToDo(r crm.Resource) string {
 	return "make replication asynchronous: " + SetParameter(r, metadata.Sync, "false") +
-		", and empty synchronous_standby_names on each node"
+		", and remove any synchronous_standby_names of your own"
 }
 
 // BadSyncStandbys is the code of a parameter sync_standbys that is invalid or has no effect.

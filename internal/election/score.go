@@ -198,7 +198,7 @@ func lag(head, at wal.LSN) uint64 {
 // Example: replication is asynchronous, and n2 and n3 have not streamed for an hour. n1 is lost. A nomination would
 // lose that hour, although n1 may be back in a minute.
 func (n Nomination) MayLackWAL(record *Record, score int, maxLag uint64) bool {
-	limited := maxLag > 0 || record != nil && !record.Synchronous()
+	limited := maxLag > 0 || record != nil && (!record.Synchronous() || record.Lowered != "")
 	return n.Node != "" && limited && Lagged(score) && !n.Outcome.Settled && !record.PromotedLast(n.Node)
 }
 

@@ -159,6 +159,9 @@ func (p *initPlanner) handOver(ctx context.Context) error {
 	if r.VirtualIP.IsValid() {
 		followers, text = []string{r.Address()}, text+", and the virtual IP "+r.VirtualIP.Addr().String()
 	}
+	if slices.ContainsFunc(p.State.Nodes, func(n crm.Node) bool { return !n.Online }) {
+		p.AddAdminEpoch()
+	}
 	p.AddChange(text, p.CIB.Create(r))
 	p.AddWaitForPrimary(r.Params, followers)
 	if p.Data.postmaster != 0 {

@@ -13,7 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/pg"
-	"pgsqlms/internal/pg/logical"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/setup/hba"
@@ -89,9 +88,8 @@ func TestRealInitKeepsTheSettingsOfARestoredBackup(t *testing.T) {
 	i.Layout.User.Home = i.Root
 	_, err := settings.Apply(t.Context(), i.Layout.Config, settings.List{"archive_command": "true"})
 	require.NoError(t, err)
-	list := logical.Setting + " = 'a'\n"
-	assert.Equal(t, list, logical.WithoutAgentsValue(list))
-	assert.NotContains(t, logical.WithoutAgentsValue(list+logical.MarkName+" = '|a|'\n"), logical.Setting)
+	require.NoError(t, settings.Mark(t.Context(), i.Layout.Config, query.StandbyNamesSetting, "old"))
+	require.NoError(t, settings.Write(t.Context(), i.Layout.Config, query.StandbyNamesSetting, "old"))
 
 	p := i.lookedAt(InitOptions{})
 	require.NoError(t, p.prepareInstance(t.Context()))
@@ -103,9 +101,10 @@ func TestRealInitKeepsTheSettingsOfARestoredBackup(t *testing.T) {
 
 	_, err = settings.Apply(t.Context(), i.Layout.Config, nil) // as the new resource's agent does
 	require.NoError(t, err)
-	have, err := i.DB.Settings(t.Context(), "archive_command")
+	have, err := i.DB.Settings(t.Context(), "archive_command", query.StandbyNamesSetting)
 	require.NoError(t, err)
-	assert.Equal(t, "true", have["archive_command"])
+	assert.Equal(t, map[string]string{"archive_command": "true", query.StandbyNamesSetting: ""}, have)
+	assert.False(t, p.hasUsersList)
 }
 
 func (i *instance) tryLogins() error {

@@ -14,7 +14,6 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/datadir"
-	"pgsqlms/internal/pg/logical"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/pg/volumes"
@@ -60,6 +59,9 @@ func (p *initPlanner) lookAtInstance(ctx context.Context) (err error) {
 	case p.ReadPlaces(ctx):
 		if p.have, err = p.currentValues(ctx); err != nil {
 			return err
+		}
+		if author, _ := settings.Authorship(ctx, p.DB, query.StandbyNamesSetting); author.Agents {
+			p.have[query.StandbyNamesSetting] = "" // see notesEdit
 		}
 		p.describeExisting(ctx)
 		p.checkCommit()
@@ -108,8 +110,7 @@ func (p *initPlanner) describeExisting(ctx context.Context) {
 	p.checkOwnList()
 	if p.o.Sync == metadata.SyncStrict && d.Contents == UsedData {
 		p.Checks.Warn("synchronous", "", "with --sync strict, no commit is acknowledged until a node has joined",
-			"--sync prefer for a database that is in use",
-			"change the parameter sync to strict once the other nodes have joined")
+			"the default for a database that is in use", "leave out --sync; with three nodes, the default is as strict")
 	}
 	if d.postmaster != 0 {
 		p.askRunning(ctx)
@@ -153,11 +154,7 @@ func (p *initPlanner) askRunning(ctx context.Context) {
 // server.
 func (p *initPlanner) prepareInstance(ctx context.Context) error {
 	p.chooseLogin(p.o.Password, false)
-	wanted, err := p.settings()
-	if err != nil {
-		return err
-	}
-	l := p.Layout
+	wanted, l := p.settings(), p.Layout
 	on := p.hba().Current()
 	on.First = true
 	edits := append([]plan.Edit{p.SettingsEdit(wanted)}, p.hba().AccessEdits(on, p.o.Clients)...)
@@ -188,20 +185,17 @@ func (p *initPlanner) prepareInstance(ctx context.Context) error {
 
 // notesEdit returns the edit that removes another cluster's notes, as a restored backup has them. The agent would
 // otherwise delete the settings that they list, such as archive_command, because the new resource does not have those.
-// That cluster's list of standby slots goes, too.
+// The values that its agent has set, such as the list of synchronous standbys, go too.
 func (p *initPlanner) notesEdit() plan.Edit {
 	e := p.ResetEdit("pgsqlms.*")
 	e.Text = "keep the settings of an earlier cluster's pgsqlms config, as if ALTER SYSTEM had made them"
-	e.Change = func(old string) (string, error) { return settings.WithoutNotes(logical.WithoutAgentsValue(old)), nil }
+	e.Change = func(old string) (string, error) { return settings.WithoutNotes(old), nil }
 	return e
 }
 
 // settings returns what init writes to postgresql.conf.
-func (p *initPlanner) settings() ([]conftext.Setting, error) {
-	n, err := p.needs(p.created.Params, p.Data.Control.Checksums || p.enablesChecksums() || p.isNew() && p.o.Checksums)
-	if err != nil {
-		return nil, err
-	}
+func (p *initPlanner) settings() []conftext.Setting {
+	n := p.needs(p.created.Params, p.Data.Control.Checksums || p.enablesChecksums() || p.isNew() && p.o.Checksums)
 	n.scram = len(p.o.Clients) > 0
 	wanted := append(missingSettings(p.have, n), p.conninfo("", pg.Conninfo{}))
 	if p.isNew() && !p.IsDebian() { // the default depends on the build
@@ -209,7 +203,7 @@ func (p *initPlanner) settings() ([]conftext.Setting, error) {
 			Name: "unix_socket_directories", Value: strings.Join(slices.Compact([]string{p.Layout.Host, "/tmp"}), ", "),
 		})
 	}
-	return wanted, nil
+	return wanted
 }
 
 // checksumsByDefaultMajor is the first version whose initdb turns checksums on.

@@ -159,8 +159,8 @@ func (p *joinPlanner) lackingSettings(ctx context.Context) ([]conftext.Setting, 
 	have, err := p.currentValues(ctx)
 	theirs := p.source.report.Sizes
 	own, sizesErr := p.DB.Settings(ctx, slices.Collect(maps.Keys(theirs))...)
-	n, needsErr := p.needs(p.Primitive.Params, p.Data.Control.Checksums)
-	if err := errors.Join(err, sizesErr, needsErr); err != nil {
+	n := p.needs(p.Primitive.Params, p.Data.Control.Checksums)
+	if err := errors.Join(err, sizesErr); err != nil {
 		return nil, err
 	}
 	settings, sizes := missingSettings(have, n), map[string]int{}
@@ -215,18 +215,13 @@ func (p *joinPlanner) admit(context.Context) error {
 				"a node in that network", "")
 		}
 	}
-	if nodes := p.Databases(); !slices.Contains(nodes, p.Node) && !p.source.report.HasUsersList() {
-		if change := diagnosis.SyncChange(p.Primitive, len(nodes), len(nodes)+1); change != "" {
-			p.Checks.Pass("synchronous", "", change)
-		}
-	}
 	p.AddValidation(p.Primitive.Params)
 	p.addComparison()
 	p.admitVirtualIPs()
 	p.addCleanup(p.Resource)
 	text := "let Pacemaker start PostgreSQL on " + p.Node
 	if p.CIB.AwaitsJoin(p.Primitive, p.Node) {
-		p.AddChange(text, crm.Join(clone, p.Node))
+		p.AddChange(text+p.syncChange(), crm.Join(clone, p.Node))
 	}
 	if p.CIB.HasOldData(clone, p.Node) { // that ban must not come back, and have the new data deleted
 		p.AddAdminEpoch()
@@ -247,6 +242,15 @@ func (p *joinPlanner) admit(context.Context) error {
 	p.Host().AdviseHolds()
 	p.adviseOthers()
 	return nil
+}
+
+// syncChange returns what to add to the step that admits a new node, if commits then wait for a standby in any case.
+func (p *joinPlanner) syncChange() string {
+	before := len(p.Databases())
+	if change := diagnosis.SyncChange(p.Primitive, before, before+1); change != "" && !p.source.report.HasUsersList() {
+		return "; " + change
+	}
+	return ""
 }
 
 // adviseOthers names the nodes that have yet to join, and those whose files do not know this node.

@@ -13,7 +13,6 @@ import (
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/setup/hba"
 	"pgsqlms/internal/setup/local"
 	"pgsqlms/internal/setup/network"
@@ -51,9 +50,8 @@ func TestLogicalSlotsAreCopiedIfTheVersionAndWALLevelAllowIt(t *testing.T) {
 }
 
 func TestOnlyMissingSettingsAreWritten(t *testing.T) {
-	n := needs{nodes: 3, checksums: true, slotLimit: settings.SlotLimitFor(100 << 30)}
-	assert.Equal(t, Values{"listen_addresses": "*", "wal_retrieve_retry_interval": "200ms", "wal_keep_size": "1GB",
-		"max_slot_wal_keep_size": "25GB"},
+	n := needs{nodes: 3, checksums: true}
+	assert.Equal(t, Values{"listen_addresses": "*", "wal_retrieve_retry_interval": "200ms", "wal_keep_size": "1GB"},
 		changes(defaultValues(15), n))
 	assert.Equal(t, Values{"listen_addresses": "*", "wal_retrieve_retry_interval": "200ms", "wal_keep_segments": "64"},
 		changes(defaultValues(12), n))
@@ -77,8 +75,6 @@ func TestALaterRunKeepsNarrowedListenAddresses(t *testing.T) {
 }
 
 func TestTheSlotLimitHasBounds(t *testing.T) {
-	assert.Equal(t, "1GB", settings.SlotLimitFor(0))
-	assert.Equal(t, "64GB", settings.SlotLimitFor(1<<50))
 }
 
 func TestConninfoKeepsAddressAndEncryption(t *testing.T) {

@@ -68,12 +68,12 @@ func (p *Planner) hasClustersData(ctx context.Context) bool {
 func (p *Planner) neededSettings(ctx context.Context, hasCopy bool) ([]conftext.Setting, error) {
 	have, err := p.currentValues(ctx)
 	control, controlErr := p.DB.Control(ctx)
-	n, needsErr := p.needs(p.Primitive.Params, control.Checksums)
+	n := p.needs(p.Primitive.Params, control.Checksums)
 	missing := missingSettings
 	if hasCopy {
 		missing, n.again = requiredSettings, true
 	}
-	return append(missing(have, n), p.conninfo("", pg.Conninfo{})), errors.Join(err, controlErr, needsErr)
+	return append(missing(have, n), p.conninfo("", pg.Conninfo{})), errors.Join(err, controlErr)
 }
 
 // replaces reports whether a primary_conninfo is meant for this node in this cluster. earlier is the block's, if that

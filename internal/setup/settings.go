@@ -16,7 +16,6 @@ import (
 	"pgsqlms/internal/pg/hostlist"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/remote"
-	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/setup/hba"
 	"pgsqlms/internal/setup/plan"
 	"pgsqlms/internal/shell"
@@ -27,8 +26,8 @@ const (
 	encryptionSetting = "password_encryption"
 	AutoConfigName    = "postgresql.auto.conf"
 
-	// slotLimitMajor is the first version with max_slot_wal_keep_size and wal_keep_size.
-	slotLimitMajor = 13
+	// keepSizeMajor is the first version with wal_keep_size.
+	keepSizeMajor = 13
 )
 
 // Values are settings by name, as `postgres -C` prints them.
@@ -49,10 +48,10 @@ func defaultValues(major int) Values {
 		// before PostgreSQL 14, by the --auth-host that init gives to initdb
 		"synchronous_standby_names": "", encryptionSetting: hba.SCRAM,
 	}
-	if major < slotLimitMajor {
+	if major < keepSizeMajor {
 		v["wal_keep_segments"] = "0"
 	} else {
-		v["wal_keep_size"], v["max_slot_wal_keep_size"] = "0", "-1"
+		v["wal_keep_size"] = "0"
 	}
 	if major >= query.SlotSyncMajor {
 		v["sync_replication_slots"], v["hot_standby_feedback"] = "off", "off"
@@ -69,7 +68,6 @@ func (p *Planner) currentValues(ctx context.Context) (Values, error) {
 type needs struct {
 	nodes     int
 	checksums bool   // data checksums are or will be on
-	slotLimit string // empty without slots
 	logical   bool   // the standbys are to copy logical slots
 	logFile   string // where the distribution's service has the server's output written; empty if nowhere
 	scram     bool   // clients get rules with that method
@@ -77,20 +75,15 @@ type needs struct {
 }
 
 // needs returns the needs of this node's instance under a resource with these parameters.
-func (p *Planner) needs(params map[string]string, checksums bool) (needs, error) {
+func (p *Planner) needs(params map[string]string, checksums bool) needs {
 	text, _ := p.Read(plan.Edit{Path: p.Layout.ConfigFile}) // the edit of that file reports these errors
 	earlier, _ := conftext.Cluster.Find(text)
 	n := needs{nodes: len(p.CIB.NodeNames), checksums: checksums, again: earlier.Exists}
 	if major, name := p.DebianName(p.Layout); major != "" {
 		n.logFile = "/var/log/postgresql/" + DebianLogName(major, name)
 	}
-	if !ParametersOf(params).Slots {
-		return n, nil
-	}
-	n.logical = ParametersOf(params).LogicalFailover
-	free, err := p.freeSpace(filepath.Join(p.Layout.DataDir, "pg_wal"))
-	n.slotLimit = settings.SlotLimitFor(free)
-	return n, err
+	n.logical = ParametersOf(params).Slots && ParametersOf(params).LogicalFailover
+	return n
 }
 
 func DebianLogName(major, name string) string { return "postgresql-" + major + "-" + name + ".log" }
@@ -133,8 +126,6 @@ func missingSettings(have Values, n needs) []conftext.Setting {
 	const keep = "for a standby that has no slot yet"
 	set(have["wal_keep_size"] == "0", "wal_keep_size", "1GB", keep)
 	set(have["wal_keep_segments"] == "0", "wal_keep_segments", "64", keep)
-	set(n.slotLimit != "" && have[query.SlotLimitSetting] == "-1", query.SlotLimitSetting, n.slotLimit,
-		"the most WAL that is kept for a standby that is away")
 	for _, name := range []string{"sync_replication_slots", "hot_standby_feedback"} {
 		set(n.logical && have["wal_level"] == "logical" && have[name] != "on", name, "on",
 			"the standbys copy logical slots with failover=true")

@@ -32,6 +32,7 @@ func Read(cib crm.CIB, s crm.State, resource string) (t Topology) {
 	for _, name := range cib.NodeNames {
 		n := Node{Name: name, OnlyVotes: !slices.Contains(databases, name)}
 		n.KeptOff = !n.OnlyVotes && !cib.AdmitsByRule(r) && cib.KeptOffBy(s, r, name) != ""
+		n.Joins = cib.HasJoinBan(r.Clone, name)
 		if i := slices.IndexFunc(constraints, func(l crm.Location) bool {
 			return l.Node == name && bansPromotion(l)
 		}); i >= 0 {

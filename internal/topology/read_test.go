@@ -119,3 +119,14 @@ func TestSuccessorsInAnOptInCluster(t *testing.T) {
 		assert.Equal(t, want, Read(cib, crm.State{}, "db").Successors("n1"), constraint)
 	}
 }
+
+func TestWhichNodesCountForTheDefaultOfSync(t *testing.T) {
+	for id, want := range map[string]string{
+		"by-the-administrator": "prefer", "cli-ban-db-clone-on-n3": "strict", crm.JoinBanID("db-clone", "n3"): "strict",
+		crm.KeptBanID("db-clone", "n3"): "strict",
+	} {
+		cib := cibWith(t, nil, `<rsc_location id="`+id+`" rsc="db-clone" node="n3" score="-INFINITY"/>`)
+		assert.Equal(t, want, Read(cib, crm.State{}, "db").AutoSync(), id)
+	}
+	assert.Equal(t, "strict", Topology{}.AutoSync(), "the nodes are not known")
+}

@@ -22,6 +22,9 @@ type Node struct {
 	// that cannot be told without Pacemaker, so that the agent and the commands agree.
 	KeptOff bool `json:"keptOff,omitempty"`
 
+	// Joins means that adopt, join or remove keeps the node stopped for now. It is still a database node.
+	Joins bool `json:"joins,omitempty"`
+
 	// BannedBy is the id of an administrator's constraint that keeps the promoted role off the node.
 	BannedBy string `json:"bannedBy,omitempty"`
 
@@ -49,7 +52,7 @@ type Mistake struct {
 }
 
 // HasDatabase reports whether the node is meant to run PostgreSQL, whatever state it is in.
-func (n Node) HasDatabase() bool { return !n.OnlyVotes && !n.KeptOff }
+func (n Node) HasDatabase() bool { return !n.OnlyVotes && (!n.KeptOff || n.Joins) }
 
 // MayBePrimary reports whether the node may be promoted.
 func (n Node) MayBePrimary() bool { return !n.OnlyVotes && n.BannedBy == "" && n.Delay == 0 }

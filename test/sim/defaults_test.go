@@ -139,3 +139,21 @@ func TestTheOnlyDatabaseNodeDoesNotWaitForTheOther(t *testing.T) {
 		require.True(w.t, w.commitsOn(w.old, 2*time.Minute), w.describe())
 	})
 }
+
+// Its list is empty, as after the clone of a primary that was alone.
+func TestAClosedStandbyGetsItsListByDefault(t *testing.T) {
+	t.Parallel()
+	playDefaults(t, "and is promoted", 2, nil, func(w *waiting) {
+		require.True(w.t, w.postgres.BeginLongTransaction(w.old.Node, time.Hour))
+		for _, n := range []*node{w.old, w.target} {
+			w.postgres.Checkpoint(n.Node)
+			w.world.Run(2 * time.Second)
+		}
+		w.postgres.AlterSystem(w.target.Node, "synchronous_standby_names", "")
+		w.postgres.KillPostmaster(w.target.Node, 0)
+		w.world.Run(2 * time.Minute)
+		require.True(w.t, w.postgres.IsClosed(w.target.Node), w.describe())
+		w.lose(w.old)
+		require.True(w.t, w.commitsOn(w.target, time.Minute), w.describe())
+	})
+}

@@ -2,10 +2,12 @@ package peers
 
 import (
 	"context"
+	"time"
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
 )
@@ -13,10 +15,14 @@ import (
 // lookShare is the share of an action's time that Look may take.
 const lookShare = 0.1
 
-// PAFState is the PAFFinder's part of the state file. Both fields are false until it has looked.
+// lookInterval is the time between two looks while no node runs PAF, and a node that may have it is stopped or away.
+const lookInterval = 10 * time.Second
+
+// PAFState is the PAFFinder's part of the state file.
 type PAFState struct {
-	BesidePAF  bool `json:"besidePAF,omitempty"`
-	WithoutPAF bool `json:"withoutPAF,omitempty"` // the migration is over, or there was none; it does not look again
+	BesidePAF   bool      `json:"besidePAF,omitempty"`
+	WithoutPAF  bool      `json:"withoutPAF,omitempty"` // every database node has had this agent, so no look follows
+	PAFLookedAt time.Time `json:"pafLooked,omitzero"`
 }
 
 // PAFFinder finds out whether another node still runs PAF. Such a node publishes no version; this agent does so in its
@@ -35,7 +41,7 @@ func (f *PAFFinder) Runs() bool { return f.State.Get().BesidePAF }
 // Once PAF was seen, a node that is stopped or away still counts as one with PAF. That does not apply if replication is
 // synchronous: the list must be able to change without that node.
 func (f *PAFFinder) Look(ctx context.Context, synchronous func() bool) {
-	if f.State.Get().WithoutPAF {
+	if st := f.State.Get(); st.WithoutPAF || !st.BesidePAF && system.Within(f.Host, st.PAFLookedAt, lookInterval) {
 		return
 	}
 	ctx, cancel := timing.Part(ctx, lookShare)
@@ -50,7 +56,7 @@ func (f *PAFFinder) Look(ctx context.Context, synchronous func() bool) {
 	if err != nil || stateErr != nil {
 		return
 	}
-	found := ""
+	found, isRuledOut := "", true
 	for _, node := range cluster.Nodes {
 		if node.Name == f.Req.Node() || node.Remote || versions[node.Name] != "" {
 			continue
@@ -58,7 +64,8 @@ func (f *PAFFinder) Look(ctx context.Context, synchronous func() bool) {
 		instance, _ := cluster.On(f.Req.Instance, node.Name)
 		hasRole := instance.Role == crm.RolePromoted || instance.Role == crm.RoleUnpromoted
 		runs := node.Online && node.IsKnown() && hasRole
-		if runs || f.Runs() && f.Nodes.Last().Node(node.Name).HasDatabase() && !synchronous() {
+		mayRun := runs || f.Nodes.Last().Node(node.Name).HasDatabase()
+		if isRuledOut = isRuledOut && !mayRun; runs || mayRun && f.Runs() && !synchronous() {
 			found = node.Name
 		}
 	}
@@ -68,5 +75,7 @@ func (f *PAFFinder) Look(ctx context.Context, synchronous func() bool) {
 	case found == "" && f.Runs():
 		f.Log.Infof("no node runs PAF any more, and the defaults of all parameters apply")
 	}
-	f.State.Update(func(st *PAFState) { *st = PAFState{BesidePAF: found != "", WithoutPAF: found == ""} })
+	f.State.Update(func(st *PAFState) {
+		*st = PAFState{BesidePAF: found != "", WithoutPAF: isRuledOut, PAFLookedAt: f.Host.Now()}
+	})
 }

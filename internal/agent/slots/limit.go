@@ -23,7 +23,7 @@ func (ss *session) keepLimit(ctx context.Context) error {
 	case author.Users != "" || ss.slots.Bounded():
 		return nil
 	}
-	limit, err := ss.sl.DB.DefaultSlotLimit(ctx)
+	limit, err := ss.sl.DB.DefaultSlotLimit(ctx, ss.slots.Kept)
 	if err == nil {
 		err = ss.sl.DB.MarkSetting(ctx, name, limit)
 	}

@@ -17,12 +17,7 @@ func (sy *Keeper) authorship(ctx context.Context, status query.Status) (query.Au
 	if st := sy.State.Get(); st.ListAuthorAt != "" && st.ListAuthorAt == status.ConfigLoaded {
 		return st.ListAuthor, nil
 	}
-	conn, err := sy.DB.Connect(ctx)
-	if err != nil {
-		return query.Authorship{}, err
-	}
-	defer conn.Close()
-	author, err := conn.Authorship(ctx, ListSetting)
+	author, err := sy.readAuthorship(ctx)
 	if err != nil {
 		return author, fmt.Errorf("it is not known who has set %s: %w", ListSetting, err)
 	}
@@ -31,6 +26,18 @@ func (sy *Keeper) authorship(ctx context.Context, status query.Status) (query.Au
 	}
 	sy.State.Update(func(st *State) { st.ListAuthor, st.ListAuthorAt = author, status.ConfigLoaded })
 	return author, nil
+}
+
+func (sy *Keeper) readAuthorship(ctx context.Context) (query.Authorship, error) {
+	conn, err := sy.DB.Connect(ctx)
+	if query.IsStartingUp(err) { // a closed standby
+		return sy.DB.ConfiguredAuthorship(ctx, ListSetting)
+	}
+	if err != nil {
+		return query.Authorship{}, err
+	}
+	defer conn.Close()
+	return conn.Authorship(ctx, ListSetting)
 }
 
 // listOwner says what the agent may do with a node's list.
@@ -83,7 +90,7 @@ func (sy *Keeper) giveWay(ctx context.Context) error {
 // ReleaseIfOff removes the agent's list if sync is false. Nothing would keep that list up to date, and replication
 // would stay synchronous.
 func (sy *Keeper) ReleaseIfOff(ctx context.Context, status query.Status) {
-	if sy.Conf.Sync != "" || status.ConfigLoaded == "" { // a closed standby cannot be asked
+	if sy.Conf.Sync != "" || status.ConfigLoaded == "" { // a closed standby's files would be read by each monitor
 		return
 	}
 	ctx, cancel := timing.ForSlowStep(ctx, timing.MonitorShare)

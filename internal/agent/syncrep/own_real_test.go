@@ -12,6 +12,7 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/metadata"
 )
 
@@ -46,10 +47,14 @@ func TestRealAListOfTheUsersStays(t *testing.T) {
 	require.Equal(t, agentsList, monitored())
 
 	a.SQL(t, "ALTER SYSTEM SET synchronous_standby_names = 'FIRST 1 (c)'")
+	a.List.BeginAlone(t.Context(), "b") // before the user's reload
 	assert.Equal(t, "FIRST 1 (c)", monitored())
 	report, err := a.DB.Report(t.Context())
 	require.NoError(t, err)
 	assert.True(t, report.HasUsersList())
+	byFiles, err := a.DB.ConfiguredAuthorship(t.Context(), query.StandbyNamesSetting)
+	require.NoError(t, err)
+	assert.Equal(t, query.Authorship{Users: "FIRST 1 (c)"}, byFiles)
 
 	a.SQL(t, "ALTER SYSTEM RESET synchronous_standby_names")
 	assert.Equal(t, agentsList, monitored())

@@ -124,8 +124,6 @@ func (sy *Keeper) BeginAlone(ctx context.Context, self string) {
 	}
 }
 
-var errUsersList = errors.New("the agent leaves the list in your configuration as it is")
-
 // PrepareForPromotion makes sure that a new primary does not begin alone; whether it may be alone is decided
 // afterwards. rule is the rule of the candidate's setting, and before is the record from before the promotion.
 //
@@ -137,10 +135,7 @@ func (sy *Keeper) PrepareForPromotion(ctx context.Context, rule election.Rule, b
 	if !sy.Records.KeepsList() || !rule.IsAlone() || len(others) == 0 {
 		return nil
 	}
-	err := errUsersList
-	if !sy.IsUsersList(ctx) {
-		err = sy.setList(ctx, sy.Conf.SyncSpec.Rule(rule.Primary, sy.Conf.SyncSpec.Eligible(others, sy.excluded(ctx))))
-	}
+	err := sy.setList(ctx, sy.Conf.SyncSpec.Rule(rule.Primary, sy.Conf.SyncSpec.Eligible(others, sy.excluded(ctx))))
 	if err == nil {
 		return nil
 	}

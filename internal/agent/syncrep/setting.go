@@ -2,6 +2,7 @@ package syncrep
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"pgsqlms/internal/agent/attribute"
@@ -24,8 +25,13 @@ func (sy *Keeper) setList(ctx context.Context, want election.Rule) error {
 	return sy.setSetting(ctx, sy.Conf.SyncSpec.Setting(want))
 }
 
+var errUsersList = errors.New("the agent leaves the list in your configuration as it is")
+
 // setSetting changes the setting of this node's instance to a value.
 func (sy *Keeper) setSetting(ctx context.Context, value string) error {
+	if sy.IsUsersList(ctx) { // it may be new, and not reloaded yet
+		return errUsersList
+	}
 	if err := sy.DB.MarkSetting(ctx, ListSetting, value); err != nil && sy.Conf.Sync == metadata.SyncAuto {
 		return err
 	}

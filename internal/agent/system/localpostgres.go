@@ -75,8 +75,16 @@ func (l localPostgres) GiveWay(ctx context.Context, name string) error {
 	return soon(ctx, func() error { return settings.GiveWay(ctx, l.Instance, name) })
 }
 
-func (l localPostgres) DefaultSlotLimit(ctx context.Context) (string, error) {
-	return command.Within(ctx, time.Second, func() (string, error) { return settings.DefaultSlotLimit(l.Config()) })
+func (l localPostgres) ConfiguredAuthorship(ctx context.Context, name string) (query.Authorship, error) {
+	return command.Within(ctx, time.Second, func() (query.Authorship, error) {
+		return settings.Authorship(ctx, l.Instance, name)
+	})
+}
+
+func (l localPostgres) DefaultSlotLimit(ctx context.Context, kept uint64) (string, error) {
+	return command.Within(ctx, time.Second, func() (string, error) {
+		return settings.DefaultSlotLimit(l.Config(), kept)
+	})
 }
 
 func (l localPostgres) FetchWAL(ctx context.Context, from pg.Conninfo, until wal.Position) error {

@@ -39,10 +39,11 @@ type Postgres interface {
 
 	// ChangeSetting is settings.Alter. It, too, returns soon after ctx has ended.
 	ChangeSetting(ctx context.Context, name, value string) error
-	// These are settings.Mark, settings.GiveWay and settings.DefaultSlotLimit, and return as soon.
+	// These are settings.Authorship, Mark, GiveWay and DefaultSlotLimit, and return as soon.
+	ConfiguredAuthorship(ctx context.Context, name string) (query.Authorship, error)
 	MarkSetting(ctx context.Context, name, value string) error
 	GiveWay(ctx context.Context, name string) error
-	DefaultSlotLimit(ctx context.Context) (string, error)
+	DefaultSlotLimit(ctx context.Context, kept uint64) (string, error)
 
 	ConfiguredSlots(ctx context.Context) (logical.State, error) // see logical.ReadFiles
 	Connect(ctx context.Context) (Conn, error)

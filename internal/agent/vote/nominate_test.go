@@ -37,6 +37,8 @@ func TestMaxLagOutlivesThePrimary(t *testing.T) {
 			"1#500", false},
 		{"lacks some", 100, election.ScoreNotConnected, "serial=1 timeline=1 node=a sync=a:0", "1#501", true},
 		{"no limit", 0, election.ScoreNotConnected, "serial=1 timeline=1 node=a sync=a:0", "", true},
+		{"commits did not wait", 0, election.ScoreNotConnected,
+			"serial=1 timeline=1 node=a sync=a:1:b lowered=local", "", true},
 		{"was the primary", 0, election.ScoreBanned, "serial=1 timeline=1 node=b sync=b:0", "", false},
 		{"waited for a vote", 100, election.ScoreSuspended, "serial=1 timeline=1 node=a sync=a:0", "", false},
 		{"waited for a vote, and was asked", 100, election.ScoreBannedSuspended,

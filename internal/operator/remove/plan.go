@@ -14,6 +14,7 @@ import (
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/shell"
 	"pgsqlms/internal/survey"
+	"pgsqlms/metadata"
 )
 
 const nodesPage = "docs/nodes.md (/usr/share/doc/pgsqlms)"
@@ -145,9 +146,13 @@ func (p *planner) checkStandbys() {
 	found, need := "standbys that stream, and count for commits in place of "+p.node+": "+console.OrNone(left),
 		max(rule.Need, 1)
 	if len(left) < need {
+		alone := "pcs node standby " + shell.Word(p.node)
+		if p.Sync() != metadata.SyncPrefer {
+			alone = "set sync=prefer for that time, then " + alone
+		}
 		p.plan.Checks.Fail(check, "", found, "at least "+console.Plural(need, "standby"),
 			"wait until pgsqlms status shows another synchronous standby, or change sync_standbys; to go on without "+
-				"any, set sync=prefer, then pcs node standby "+shell.Word(p.node))
+				"any: "+alone)
 		if p.Has("just-started") || p.Has("catching-up") {
 			p.plan.passing = "no other standby streams yet"
 		}

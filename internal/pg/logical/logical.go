@@ -52,19 +52,7 @@ func (s State) Supported() bool { return s.Version >= query.SlotSyncMajor*10000 
 func (s State) RefusesMissing() bool { return s.Version < 170007 || s.Version == 180000 }
 
 // IsAdministrators reports whether the setting has a value that is not the agent's.
-func (s State) IsAdministrators() bool {
-	return s.Setting != "" && !s.Mark.Has(s.Setting)
-}
-
-// WithoutAgentsValue returns the text of postgresql.auto.conf without the setting, unless that is the administrator's.
-func WithoutAgentsValue(text string) string {
-	lines := strings.Split(text, "\n")
-	found := State{Setting: conftext.ValueIn(lines, Setting), Mark: query.Mark(conftext.ValueIn(lines, MarkName))}
-	if found.IsAdministrators() {
-		return text
-	}
-	return conftext.Without(text, Setting)
-}
+func (s State) IsAdministrators() bool { return s.Mark.IsUsers(s.Setting) }
 
 // HasFailoverSlot reports whether there is a slot that the setting holds back.
 func (s State) HasFailoverSlot() bool {

@@ -33,6 +33,9 @@ func (m Mark) Changing(old, value string) Mark {
 // Has reports whether the agent has written a value.
 func (m Mark) Has(value string) bool { return strings.Contains(string(m), "|"+value+"|") }
 
+// IsUsers reports whether a value in force is the user's. An empty one is nobody's.
+func (m Mark) IsUsers(value string) bool { return value != "" && !m.Has(value) }
+
 // Authorship says who has set a setting.
 type Authorship struct {
 	Users  string `json:"users,omitempty"`  // the user's value; empty if there is none

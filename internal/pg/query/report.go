@@ -63,9 +63,7 @@ type Report struct {
 }
 
 // HasUsersList reports whether synchronous_standby_names has a list that the agent has not written.
-func (p *Report) HasUsersList() bool {
-	return p.SynchronousStandbyNames != "" && !p.StandbyNamesMark.Has(p.SynchronousStandbyNames)
-}
+func (p *Report) HasUsersList() bool { return p.StandbyNamesMark.IsUsers(p.SynchronousStandbyNames) }
 
 // ReceiverReport is a standby's WAL receiver.
 type ReceiverReport struct {

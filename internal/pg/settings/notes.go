@@ -32,11 +32,16 @@ func AppliedIn(c conftext.Configuration) List {
 	return parseNotes(c.Settings[appliedNote].Value, "").Applied
 }
 
-// WithoutNotes returns the text of postgresql.auto.conf without the agent's notes. The settings that it has applied
-// stay.
+// WithoutNotes returns the text of postgresql.auto.conf without the agent's notes and marked values. The
+// cluster's settings that it has applied stay.
 func WithoutNotes(text string) string {
 	text = string(autoConf(text).recycling()) // nothing would end the pause without its note
 	notes := autoConf(text).values()
+	for name := range notes {
+		if autoConf(text).sources(name).Authorship().Agents { // without its mark it would pass for the user's
+			text = conftext.Without(text, name)
+		}
+	}
 	maps.DeleteFunc(notes, func(name, _ string) bool { return !strings.HasPrefix(name, notePrefix) })
 	return conftext.Without(text, Names(notes)...)
 }

@@ -8,8 +8,8 @@ import (
 
 // ofAgent are the settings that the agent manages or relies on, each with what to do instead.
 var ofAgent = map[string]string{
-	"synchronous_standby_names": "set the resource's parameters sync and sync_standbys",
-	"primary_slot_name":         "set the resource's parameter slots",
+	"synchronous_standby_names": "the agent manages it by the resource's parameters sync and sync_standbys",
+	"primary_slot_name":         "the agent manages it by the resource's parameter slots",
 	"hot_standby":               "leave it on",
 	"promote_trigger_file":      "promote with pgsqlms switchover",
 	"port":                      "change it on each node, together with the resource's parameter pgport",

@@ -9,15 +9,19 @@ import (
 	"pgsqlms/internal/pg/volumes"
 )
 
-// SlotLimitFor returns a max_slot_wal_keep_size: a quarter of the free bytes, in whole gigabytes and between 1 and 64.
-func SlotLimitFor(free uint64) string { return fmt.Sprintf("%dGB", min(max(free/4>>30, 1), 64)) }
-
-// DefaultSlotLimit is SlotLimitFor the file system of an instance's pg_wal.
-func DefaultSlotLimit(c pg.Config) (limit string, err error) {
+// DefaultSlotLimit returns a max_slot_wal_keep_size for an instance whose slots keep so many bytes already.
+func DefaultSlotLimit(c pg.Config, kept uint64) (limit string, err error) {
 	err = command.AsUser(c.User, func() error {
 		free, err := volumes.FreeSpace(filepath.Join(c.DataDir, "pg_wal"))
-		limit = SlotLimitFor(free)
+		limit = slotLimit(free, kept)
 		return err
 	})
 	return limit, err
+}
+
+// slotLimit returns a quarter of the free bytes, between 1 and 64 GB. It adds what is kept, so that the new limit
+// invalidates no slot.
+func slotLimit(free, kept uint64) string {
+	const gigabyte = 1 << 30
+	return fmt.Sprintf("%dGB", min(max(free/4/gigabyte, 1), 64)+(kept+gigabyte/2)/gigabyte)
 }

@@ -12,15 +12,19 @@ func (c *conn) Authorship(ctx context.Context, name string) (query.Authorship, e
 	if err := c.query(ctx, "Authorship", name); err != nil {
 		return query.Authorship{}, err
 	}
-	d := c.server.data
+	return c.server.data.authorship(name), nil
+}
+
+func (i *instance) ConfiguredAuthorship(_ context.Context, name string) (query.Authorship, error) {
+	return look(i, "Authorship", func() query.Authorship { return i.data.authorship(name) })
+}
+
+func (d *dataDir) authorship(name string) query.Authorship {
 	found := query.Sources{OtherFiles: d.conf[name], Mark: query.Mark(d.autoConf[query.MarkPrefix+name])}
 	if value, set := d.autoConf[name]; set {
 		found.AutoConf = &value
 	}
-	if value, set := c.server.postmaster.options[name]; set {
-		found.CommandLine = &value
-	}
-	return found.Authorship(), nil
+	return found.Authorship()
 }
 
 func (i *instance) MarkSetting(ctx context.Context, name, value string) error {
@@ -45,6 +49,6 @@ func (i *instance) GiveWay(ctx context.Context, name string) error {
 	return nil
 }
 
-func (*instance) DefaultSlotLimit(context.Context) (string, error) {
+func (*instance) DefaultSlotLimit(context.Context, uint64) (string, error) {
 	return "", errors.New("every simulated server has a limit")
 }
