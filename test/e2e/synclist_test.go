@@ -17,6 +17,7 @@ import (
 
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/writer"
+	"pgsqlms/metadata"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/scenario"
 )
@@ -167,10 +168,12 @@ func TestTwoNodesWithoutOne(t *testing.T) {
 	assertAllKept(ctx, t, clients, config)
 }
 
-// A standby is far behind a slow link when the primary is lost. The new primary goes on without it, and is then lost,
-// too: the standby is not promoted with less. When it has caught up, commits wait for it again.
+// A standby is far behind a slow link when the primary is lost. With sync=prefer the new primary goes on without
+// it, and is then lost, too: the standby is not promoted with less. When it has caught up, commits wait for it again.
 func TestTheLastStandbyIsFarBehind(t *testing.T) {
-	ctx, l := labWithoutReboots(t, lab.Config{Name: labName() + "f", Nodes: 3, Init: true})
+	ctx, l := labWithoutReboots(t, lab.Config{
+		Name: labName() + "f", Nodes: 3, Init: true, Params: parameters{metadata.Sync: metadata.SyncPrefer},
+	})
 	await := func(what string, missing func() error) {
 		t.Helper()
 		require.NoError(t, awaitErr(ctx, what, missing))

@@ -72,7 +72,7 @@
 // whoever wrote its configuration. Where clusters differ, as with the heavy ones' shared_buffers, all values are.
 //
 //   - This agent: the cluster that pgsqlms init and join make, with their defaults: monitors every second on the
-//     primary and every two on standbys, sync=prefer, slots and the automatic repair. PAF has the lab's manual setup,
+//     primary and every two on standbys, synchronous replication, slots and the repair. PAF has the lab's manual setup,
 //     and as operations those of its documentation, monitors every 15 and 16 s. Corosync's token is 1 s, as in the
 //     manual setup, for all that run under Pacemaker.
 //   - ocf:heartbeat:pgsql: monitors every 3 and 4 s, the first failure moves the primary. restart_on_promote, which
