@@ -345,7 +345,7 @@ func hangingRemedy(d *Diagnosis, first string) string {
 	todo := first + ", or let the primary wait for fewer (synchronous_standby_names, then reload)"
 	switch d.Sync() {
 	case metadata.SyncStrict:
-		todo = first + "; or let the primary run without a synchronous standby: " +
+		todo = first + "; or let the primary run without a synchronous standby, until you undo this: " +
 			SetParameter(d.Resource, metadata.Sync, metadata.SyncPrefer)
 		if running := slices.DeleteFunc(d.State.NotStopped(d.Resource.Name), d.isPrimaryOrGone); len(running) > 0 {
 			todo += "; then " + shell.Line(append([]string{"pcs", "node", "standby"}, running...)...)

@@ -250,7 +250,7 @@ var examples = map[diagnosis.Code]func(*cluster){
 	diagnosis.ElectionWaits:   func(f *cluster) { f.tells("waits for n1") },
 	"can-be-forced":           func(f *cluster) { f.tells("waits for n1") },
 	diagnosis.UnderRepair:     func(f *cluster) { f.tells("under repair since 2026-11-21 14:25:15 UTC (rewind)") },
-	diagnosis.NoneWithinLimit: func(f *cluster) { f.tells("no standby is current: n3") },
+	diagnosis.NoneWithinLimit: func(f *cluster) { f.demoted(); f.tells("no standby is current: n3") },
 	diagnosis.StorageHangs: func(f *cluster) {
 		f.tells("storage hangs: the primary waits for its disk; to do: repair the storage")
 	},

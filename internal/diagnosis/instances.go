@@ -27,7 +27,10 @@ var instanceConditions = []Condition{
 	{Code: ElectionWaits, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion | BlocksFailover,
 		OfNode: electionWaits},
 	{Code: NoneWithinLimit, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion | BlocksFailover,
-		OfNode: func(_ *Diagnosis, v *Node) []Case {
+		OfNode: func(d *Diagnosis, v *Node) []Case {
+			if !unpromoted(d) { // the node's next monitor removes that status
+				return nil
+			}
 			return v.statusOf(election.StatusNoneWithinLimit, "", "bring the old primary back, with the data it had")
 		}},
 	{Code: UnderRepair, Level: LevelWarning, Shown: InStatus | InTitle, Blocks: BlocksPromotion,

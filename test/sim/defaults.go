@@ -58,13 +58,19 @@ func (c *cluster) isRemoved(n *node) bool {
 	return n.wasRemoved && c.pacemaker.IsLeftOut(c.console(), removedID(n))
 }
 
-// remove stops a standby, and takes it out once no commit depends on it. Like the command, it leaves a node that may be
-// the primary, and a standby that streams if there was one.
+// mayRemove reports whether a node is a standby, and leaves a successor that streams if the cluster has another one.
+func (c *cluster) mayRemove(n, primary *node) bool {
+	if primary == nil || n == primary || c.onlyVotes(n) || n.removals > 0 {
+		return false
+	}
+	successor := func(other *node) bool { return other != n && c.mayBePrimary(other) && c.streamsFrom(other, primary) }
+	return slices.ContainsFunc(c.others(primary), successor) || count(c.nodes, c.onlyVotes) == len(c.nodes)-2
+}
+
+// remove stops a standby, and takes it out once no commit depends on it.
 func remove(i *injection) func() {
 	n, primary := i.node, i.primary()
-	successor := func(other *node) bool { return other != n && i.mayBePrimary(other) && i.streamsFrom(other, primary) }
-	if primary == nil || n == primary || i.onlyVotes(n) || n.removals > 0 ||
-		!slices.ContainsFunc(i.others(primary), successor) && count(i.nodes, i.onlyVotes) != len(i.nodes)-2 {
+	if !i.mayRemove(n, primary) {
 		return nil
 	}
 	n.removals++
@@ -129,4 +135,9 @@ func (c *cluster) awaitsSecondDisk(primary *node) bool {
 	return primary != nil && !c.prefers() && !slices.ContainsFunc(c.others(primary), func(n *node) bool {
 		return !n.heldAway() && !c.onlyVotes(n) && !c.postgres.IsRejoining(n.Node) && c.couldStream(n, primary)
 	})
+}
+
+// isClonedByDefault reports whether repair=auto applies, and a node has not diverged.
+func (c *cluster) isClonedByDefault(n, primary *node) bool {
+	return c.plan.Setup.Defaults && !c.postgres.Diverged(n.Node, primary.Node)
 }

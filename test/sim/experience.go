@@ -92,8 +92,11 @@ func (c *cluster) followStandbys(primary *node, undisturbed bool) {
 		if n.lagging += progressEvery; keepsUp || !c.anyWritable() {
 			n.lagging = 0
 		}
-		n.steppedAside = !keepsUp && (n.steppedAside || c.lagsByReplay(n, primary))
-		n.stopped, n.wasOut = n.stopped && !keepsUp, n.wasOut || !keepsUp && c.anyWritable()
+		if keepsUp {
+			n.steppedAside, n.stopped = false, false
+		} else {
+			n.steppedAside, n.wasOut = n.steppedAside || c.lagsByReplay(n, primary), n.wasOut || c.anyWritable()
+		}
 		if !keepsUp || !undisturbed {
 			n.following = stopwatch{}
 		} else if c.advanceFollowing(n, primary) > needed {

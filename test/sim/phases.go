@@ -101,13 +101,17 @@ func (c *cluster) expectPrimary() {
 		if c.world.Elapsed() < c.lastFault+noticedWithin || mayComeBack || c.owesWrites() {
 			return false
 		}
-		return c.primary() != nil && c.pacemaker.Idle() || c.awaitsAbsentNode() || c.awaitsEligibleNode() ||
-			c.nothingCanRun() || c.awaitsAsynchronousPrimary() ||
-			c.tookUnfencedPrimaryForOutsider() || c.awaitsLostData()
+		return c.primary() != nil && c.pacemaker.Idle() || c.mayLackPrimary()
 	})
 	if !settled {
 		c.violate(NoPrimary, "%s after the faults: %s", limit, c.describe())
 	}
+}
+
+// mayLackPrimary reports whether the cluster shows a good reason for having none.
+func (c *cluster) mayLackPrimary() bool {
+	return c.awaitsAbsentNode() || c.awaitsEligibleNode() || c.nothingCanRun() || c.awaitsAsynchronousPrimary() ||
+		c.tookUnfencedPrimaryForOutsider() || c.awaitsLostData()
 }
 
 // noticedWithin is the time in which Corosync notices the last fault.

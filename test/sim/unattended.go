@@ -153,7 +153,7 @@ func (c *cluster) checkStreaming(n, primary *node, applies bool) {
 	case c.advance(&n.withoutStream) <= writesWithin:
 		n.needsClone = c.postgres.NeedsClone(n.Node, primary.Node)
 	case n.withoutStream.counted <= streamsWithin:
-	case n.needsClone && (!c.plan.Setup.Defaults || c.postgres.Diverged(n.Node, primary.Node)):
+	case n.needsClone && !c.isClonedByDefault(n, primary):
 		n.attended = true // "WAL removed": no re-clone is allowed
 	default:
 		c.violate(StaysOut, "%s, %s: %s", n.Name, n.withoutStream, c.describe())

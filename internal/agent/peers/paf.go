@@ -2,6 +2,7 @@ package peers
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"pgsqlms/internal/agent/action"
@@ -56,26 +57,33 @@ func (f *PAFFinder) Look(ctx context.Context, synchronous func() bool) {
 	if err != nil || stateErr != nil {
 		return
 	}
-	found, isRuledOut := "", true
-	for _, node := range cluster.Nodes {
-		if node.Name == f.Req.Node() || node.Remote || versions[node.Name] != "" {
-			continue
-		}
-		instance, _ := cluster.On(f.Req.Instance, node.Name)
-		hasRole := instance.Role == crm.RolePromoted || instance.Role == crm.RoleUnpromoted
-		runs := node.Online && node.IsKnown() && hasRole
-		mayRun := runs || f.Nodes.Last().Node(node.Name).HasDatabase()
-		if isRuledOut = isRuledOut && !mayRun; runs || mayRun && f.Runs() && !synchronous() {
-			found = node.Name
-		}
+	running, others := f.withoutVersion(cluster, versions)
+	if f.Runs() && !synchronous() {
+		running = append(running, others...)
 	}
+	found := strings.Join(running, ", ")
 	switch {
 	case found != "" && !f.Runs():
-		f.Log.Infof("%s still runs PAF: synchronous replication, slots and repairs are not managed by default", found)
+		f.Log.Infof("PAF still runs on %s: synchronous standbys, slots and repairs are not managed by default", found)
 	case found == "" && f.Runs():
 		f.Log.Infof("no node runs PAF any more, and the defaults of all parameters apply")
 	}
 	f.State.Update(func(st *PAFState) {
-		*st = PAFState{BesidePAF: found != "", WithoutPAF: isRuledOut, PAFLookedAt: f.Host.Now()}
+		*st = PAFState{BesidePAF: found != "", WithoutPAF: found == "" && len(others) == 0, PAFLookedAt: f.Host.Now()}
 	})
+}
+
+// withoutVersion returns the other nodes that publish none: those that run an instance, and the other database nodes.
+func (f *PAFFinder) withoutVersion(cluster crm.State, versions map[string]string) (running, others []string) {
+	for _, node := range cluster.Nodes {
+		instance, _ := cluster.On(f.Req.Instance, node.Name)
+		switch hasRole := instance.Role == crm.RolePromoted || instance.Role == crm.RoleUnpromoted; {
+		case node.Name == f.Req.Node() || node.Remote || versions[node.Name] != "":
+		case node.Online && node.IsKnown() && hasRole:
+			running = append(running, node.Name)
+		case f.Nodes.Last().Node(node.Name).HasDatabase():
+			others = append(others, node.Name)
+		}
+	}
+	return running, others
 }

@@ -340,7 +340,7 @@ func (s State) notice(o Observation) (why nodestatus.Notice) {
 		why = notStreaming(a, a.Err.Error())
 	case up.Cause.Removed() && !s.isBeyondHelp(o): // at once, since no failover explains it
 		why.Text = "does not stream: it is behind the primary's oldest WAL, and needs the archive to catch up" +
-			ocf.HelpMark + "wait; if it makes no progress, check its restore_command and its readers"
+			ocf.HelpMark + "wait; without progress it needs a re-clone, which is automatic by default"
 	case a.Err != nil || !hasSettled(s.NotStreamingCount, interval):
 	case up.Refusal != "":
 		why = notStreaming(a, up.Refusal)

@@ -425,8 +425,8 @@ func (j *checker) synchronous() {
 	}
 	values := map[string][]string{}
 	for _, node := range j.possiblePrimaries() {
-		if c, answered := j.checkup(node); answered && (mode == "" || j.HasUsersList(node)) {
-			value := c.Settings[name]
+		c, answered := j.checkup(node)
+		if value := c.Settings[name]; answered && (j.HasUsersList(node) || mode == "" && value == "") {
 			values[value] = append(values[value], node)
 		}
 	}
@@ -434,7 +434,7 @@ func (j *checker) synchronous() {
 		all := diagnosis.WhoHasEach(slices.Sorted(maps.Keys(values)), values, "'")
 		j.Warn("synchronous-differs", check, "", strings.Join(all, "; "),
 			"the same everywhere: each primary uses its own",
-			"set "+name+" in postgresql.conf on every node, then reload")
+			"set "+name+" in postgresql.conf on every node, undo any ALTER SYSTEM of it, then reload")
 	}
 	for _, value := range slices.Sorted(maps.Keys(values)) {
 		j.synchronousNames(check, name+"='"+value+"'", value)
@@ -462,7 +462,8 @@ func (j *checker) mayBeAlone(check, mode string) {
 
 func (j *checker) synchronousNames(check, text, value string) {
 	todo := "synchronous_standby_names = 'ANY 1 (" + strings.Join(quoted(j.nodesToList()), ", ") +
-		")' in postgresql.conf on every node, then on each " + diagnosis.Psql(j.Resource, "", "select pg_reload_conf()")
+		")' in postgresql.conf on every node; undo any ALTER SYSTEM of it; then on each " +
+		diagnosis.Psql(j.Resource, "", "select pg_reload_conf()")
 	names, err := election.ParseSynchronousStandbyNames(value)
 	switch {
 	case err != nil:
@@ -721,7 +722,7 @@ func (j *checker) keptFor(check, primary string, c survey.Checkup) {
 	kept := keptBytes(c.Settings)
 	slots := 0
 	for _, slot := range c.Slots {
-		if slot.Active {
+		if slot.Active || j.IsManagedSlot(slot.Name) { // the agent advances such a slot until its standby uses it
 			slots++
 		}
 	}

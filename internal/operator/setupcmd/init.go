@@ -15,7 +15,6 @@ import (
 )
 
 // off is the value of a flag that turns a feature off.
-const off = "off"
 
 func InitCommand() cli.Command {
 	return cli.Command{

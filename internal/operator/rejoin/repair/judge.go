@@ -3,6 +3,7 @@
 package repair
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,9 +43,9 @@ type Verdict struct {
 // Judge decides whether a node's data may be repaired automatically now. mode is the value of the parameter repair.
 func Judge(mode string, f Situation, now time.Time) Verdict {
 	plan, halfChanged := assess.Of(f.Facts, Options(f.Facts)), leftHalfChanged(f)
-	interrupted, commits := wasInterrupted(f.Journal) || halfChanged, judgeCommits(f, plan)
+	interrupted, commits := wasInterrupted(f.Journal) || halfChanged, cmp.Or(judgeCommits(f, plan),
+		judgeAsynchronous(mode, f, plan))
 	byAttempts := judgeAttempts(f, plan.Way, survey.Parameters(f.Resource).RepairAttempts, now)
-	byAsynchronous := judgeAsynchronous(mode, f, plan)
 	switch {
 	case mode == metadata.RepairOff, plan.Nothing, followsWithDelay(f), isPrimary(f):
 		return Verdict{Final: true}
@@ -63,8 +64,6 @@ func Judge(mode string, f Situation, now time.Time) Verdict {
 		return Verdict{Final: true, Reason: plan.Problem}
 	case commits.Reason != "":
 		return commits
-	case byAsynchronous.Reason != "":
-		return byAsynchronous
 	case !allows(mode, plan, halfChanged || leftInconsistent(f)):
 		return Verdict{
 			Final:  !plan.Curable,
