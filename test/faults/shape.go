@@ -38,7 +38,7 @@ func (s Shape) on(c lab.Config) lab.Config {
 // inMode is a configuration for a mode. In the manual setup that is a setting, which is changed while the cluster runs.
 func inMode(c lab.Config, mode Mode) lab.Config {
 	if c.Init && mode == Async {
-		return withParam(c, metadata.Sync, lab.SyncOff)
+		return lab.Asynchronous(c)
 	}
 	return c
 }

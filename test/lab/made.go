@@ -23,6 +23,14 @@ import (
 // SyncOff is the value of the parameter sync in Config.Params for which init sets up asynchronous replication.
 const SyncOff = "off"
 
+// Asynchronous returns a Config for init with asynchronous replication. Unless it says otherwise, a node is rewound
+// even if it has commits that a failover has lost.
+func Asynchronous(c Config) Config {
+	c.Params = merged(map[string]string{metadata.Repair: metadata.RepairRewind}, c.Params)
+	c.Params[metadata.Sync] = SyncOff
+	return c
+}
+
 // Files below the directory of PostgreSQL's configuration.
 const (
 	ownSettings     = "/conf.d/lab.conf" // what the administrator had set before init

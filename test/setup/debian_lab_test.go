@@ -123,7 +123,8 @@ func (c *cluster) refusesInit() {
 	c.refused("n1", initDebian, "would not start again")
 	c.run("n1", `sed -i /mistake/d /etc/postgresql/$V/main/pg_hba.conf; sql "alter system set `+
 		`synchronous_standby_names = 'other'"`)
-	c.refused("n1", initDebian, "--sync off")
+	c.refused("n1", initDebian+" --sync strict", "leave out --sync")
+	assert.Contains(c.t, c.run("n1", initDebian+" --dry-run"), "stays yours")
 	c.run("n1", `sql "alter system reset synchronous_standby_names"; sql "alter system set shared_preload_libraries `+
 		`= missing"`)
 	said, _ := c.try("n1", initDebian)

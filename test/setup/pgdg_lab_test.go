@@ -36,7 +36,9 @@ func TestPGDGWithoutAnInstance(t *testing.T) {
 	assert.Equal(t, "on|UTF8|/var/lib/pgsql/"+c.run("n1", "echo $V")+"/data",
 		c.run("n1", `sql "select current_setting('data_checksums'), current_setting('server_encoding'), `+
 			`current_setting('data_directory')"`))
-	assert.NotRegexp(t, `"(slots|repair|repair_in_place)"`, c.run("n1", "cibadmin --query --scope resources"))
+	assert.Equal(t, "strict false off",
+		c.run("n1", "for p in sync slots repair; do crm_resource -r pgsqld -g $p; done"))
+	assert.NotRegexp(t, `"(pause_restore_command|repair_in_place)"`, c.run("n1", "cibadmin --query --scope resources"))
 
 	c.refused("n2", "echo wrong >/root/wrong; pgsqlms join --yes --password-file /root/wrong",
 		"password authentication failed")

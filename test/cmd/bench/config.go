@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"os"
 	"strings"
 	"time"
@@ -52,9 +51,7 @@ func (o options) manualConfigOf(a agent) lab.Config {
 // asynchronous is a lab whose commits wait for no standby.
 func asynchronous(c lab.Config) lab.Config {
 	if c.Sync = false; c.Init {
-		params := map[string]string{metadata.Sync: lab.SyncOff}
-		maps.Copy(params, c.Params)
-		c.Params = params
+		return lab.Asynchronous(c)
 	}
 	return c
 }
