@@ -229,10 +229,11 @@ func (c *cluster) expectRecovery() {
 	c.endFaults(func(Fault) bool { return true })
 	c.lastFault = c.world.Elapsed()
 	if c.attendUntil(recoveryWait, func() bool {
+		isWhole := c.calm() && c.held() == "" && !slices.ContainsFunc(c.nodes, c.isRemoved)
 		if c.unattended() {
-			return c.calm() && c.held() == "" || c.awaitsReplacedData()
+			return isWhole || c.awaitsReplacedData()
 		}
-		return c.calm() && c.held() == "" && c.allCascade() || c.awaitsDamagedNode() || c.awaitsLostData() ||
+		return isWhole && c.allCascade() || c.awaitsDamagedNode() || c.awaitsLostData() ||
 			c.tookUnfencedPrimaryForOutsider()
 	}) {
 		c.checkExcluded()
