@@ -91,10 +91,12 @@ func (c *cluster) refused(node, command, reason string) {
 }
 
 // fingerprint changes with the files that init and join write, with a restart, and with the resources and constraints.
+// The agent writes the lines that require TLS in its own time, so pg_hba.conf counts by its other lines.
 func (c *cluster) fingerprint(node string) string {
 	c.t.Helper()
 	return c.run(node, `find /etc/postgresql /var/lib/postgresql /var/lib/pgsql -type f \( -name '*.conf' -o -name .pgpass -o -name postmaster.opts \) \
-		! -name '*.auto.conf' -printf '%p %T@\n' 2>/dev/null | sort; cibadmin -Q -o resources | md5sum; cibadmin -Q -o constraints | md5sum`)
+		! -name '*.auto.conf' \( -name pg_hba.conf -exec grep -Hv hostnossl {} + -o -printf '%p %T@\n' \) 2>/dev/null | sort
+		cibadmin -Q -o resources | md5sum; cibadmin -Q -o constraints | md5sum`)
 }
 
 // await waits until a script succeeds.

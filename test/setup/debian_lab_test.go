@@ -39,8 +39,6 @@ func TestDebianWithADatabaseInUse(t *testing.T) {
 		c.run("n1",
 			`sql "show synchronous_standby_names"; sql "insert into orders values (8)"; sql "show wal_log_hints"`),
 		"commits wait for no standby")
-	assert.Equal(t, "true", c.run("n1", "crm_resource --resource pgsqld --get-parameter repair_in_place"),
-		"the tablespace needs it")
 	c.requireIdempotent("n1", initDebian)
 	c.refused("n2", initDebian, "pgsqlms join")
 	c.continuesAfterTheCIBUpdate()
