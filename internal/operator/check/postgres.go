@@ -412,15 +412,7 @@ func (j *checker) synchronous() {
 	isKnown := survey.Parameters(j.Resource).Sync != metadata.SyncAuto || j.ReportOf(cmp.Or(j.Primary, j.Node)) != nil
 	mode := j.Sync()
 	if mode != "" && isKnown {
-		switch configured := j.Resource.Params[metadata.SyncStandbys]; {
-		case j.Has(diagnosis.ListFixed) || j.Has(diagnosis.BadSyncStandbys) || mode == parameters.SyncUnknown:
-		case configured != "" && mode == metadata.SyncStrict:
-			j.enoughStandbys(check, metadata.SyncStandbys+"='"+configured+"'", configured,
-				"name more nodes or a smaller number in "+metadata.SyncStandbys+", or set "+metadata.Sync+"="+
-					metadata.SyncPrefer)
-		default:
-			j.Pass(check, "", j.SyncText()+": the agent keeps "+name)
-		}
+		j.managedList(check, name, mode)
 		j.mayBeAlone(check, mode)
 	}
 	values := map[string][]string{}
@@ -438,6 +430,19 @@ func (j *checker) synchronous() {
 	}
 	for _, value := range slices.Sorted(maps.Keys(values)) {
 		j.synchronousNames(check, name+"='"+value+"'", value)
+	}
+}
+
+// managedList checks the list that the agent keeps in the setting of this name.
+func (j *checker) managedList(check, name, mode string) {
+	switch configured := j.Resource.Params[metadata.SyncStandbys]; {
+	case j.Has(diagnosis.ListFixed) || j.Has(diagnosis.BadSyncStandbys) || mode == parameters.SyncUnknown:
+	case configured != "" && mode == metadata.SyncStrict:
+		j.enoughStandbys(check, metadata.SyncStandbys+"='"+configured+"'", configured,
+			"name more nodes or a smaller number in "+metadata.SyncStandbys+", or set "+metadata.Sync+"="+
+				metadata.SyncPrefer)
+	default:
+		j.Pass(check, "", j.SyncText()+": the agent keeps "+name)
 	}
 }
 
