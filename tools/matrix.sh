@@ -37,7 +37,7 @@ play() {
 	*-demo) bin/demo -suite "${1%-demo}" ;;
 	*-faults) bin/faults -suite "${1%-faults}" -name "${1%-faults}" -mode sync -brief ${FAULTSFLAGS:-} ;;
 	logical) tests lab,matrix ./test/topology/logical . ;;
-	paf) tests lab,matrix ./test/mixed '^TestFrom(Asynchronous)?PAFAndBack$' ;;
+	paf) tests lab,matrix ./test/mixed '^(TestFromPAFAndBack|TestFromAsynchronousPAFAndBack)$' ;;
 	older)
 		older='TestUpgradeAndDowngrade|TestUnequalNodesBesideAnOlderAgent'
 		tests lab,matrix ./test/mixed "^($older|TestASecondInitEndsTheDependenceOnTheVirtualIP)\$"
