@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -41,7 +42,6 @@ func TestScenarios(t *testing.T) {
 type scenario struct {
 	t        *testing.T
 	where    string
-	nodes    []string
 	record   *Record
 	votes    map[string]Vote
 	order    []string
@@ -55,7 +55,10 @@ type scenario struct {
 }
 
 func newScenario(t *testing.T) *scenario {
-	return &scenario{t: t, nodes: names("n1", "n2", "n3"), votes: map[string]Vote{}, vacancy: Vacancy{Guard: true}}
+	return &scenario{
+		t: t, votes: map[string]Vote{},
+		vacancy: Vacancy{Guard: true, Setup: Setup{SyncMode: SyncModeOf("auto"), Nodes: names("n1", "n2", "n3")}},
+	}
 }
 
 func (s *scenario) play(line string) {
@@ -69,7 +72,8 @@ func (s *scenario) play(line string) {
 		return
 	}
 	do, known := map[string]func(string){
-		"nodes":         func(v string) { s.nodes = strings.Fields(v) },
+		"nodes":         func(v string) { s.vacancy.Setup.Nodes = strings.Fields(v) },
+		"mode":          func(v string) { s.vacancy.Setup.SyncMode = SyncModeOf(v) },
 		"record":        s.setRecord,
 		"sync":          func(v string) { s.record.Sync = append(s.record.Sync, s.rule(v)) },
 		"promoting":     s.promoting,
@@ -160,6 +164,9 @@ func (s *scenario) setRecord(v string) {
 	words := strings.Fields(v)
 	require.GreaterOrEqual(s.t, len(words), 4, s.where)
 	s.record = &Record{Serial: 1, Node: words[0], History: s.history(words[3:])}
+	if nodes := len(s.vacancy.Setup.Nodes); nodes >= 3 && s.vacancy.Setup.SyncMode == Prefer {
+		s.record.Majority = uint64(nodes)
+	}
 }
 
 // rule reads "n1 ANY 1 (n1, n2, n3)": the primary and its synchronous_standby_names.
@@ -169,7 +176,7 @@ func (s *scenario) rule(v string) Rule {
 	if setting == "off" {
 		setting = ""
 	}
-	r, err := RuleFor(setting, primary, s.nodes, strings.Fields(connected))
+	r, err := RuleFor(setting, primary, s.vacancy.Setup.Nodes, strings.Fields(connected))
 	require.NoError(s.t, err, s.where)
 	return r
 }
@@ -209,7 +216,7 @@ func (s *scenario) confirmed(v string) {
 	s.record = &r
 }
 
-// vote reads "5 0/7000000 from 4@0/5000060 known 0/7000F00 serial 3 paf witness replays inconsistent closed".
+// vote reads "5 0/7000000 from 4@0/5000060 known 0/7000F00 paf restarted witness replays inconsistent closed".
 func (s *scenario) vote(node string, words []string) {
 	v := Vote{Node: node, Position: s.position(words)}
 	if s.record != nil {
@@ -219,8 +226,13 @@ func (s *scenario) vote(node string, words []string) {
 	if v.History.Timeline == 0 {
 		v.History = history(v.Position.Timeline)
 	}
+	if s.record.Synchronous() && !slices.Contains(words, "paf") {
+		summary := Stored{Record: s.record}.Vouched().StoredSummary(!slices.Contains(words, "restarted"))
+		v.StoredSummary = &summary
+	}
 	for i := 2; i < len(words); i++ {
 		switch words[i] {
+		case "restarted":
 		case "paf":
 			v.History, v.Serial = wal.History{}, 0
 		case "witness":
