@@ -17,7 +17,7 @@ import (
 //
 // The label lets a majority of the nodes rule out that an absent primary was alone. That holds only if every quorum has
 // at least half of the nodes that can store a record, and if each node, as the primary, tells half of the nodes before
-// it continues alone. So there must be three or more nodes, all with data and with this version of the agent.
+// it continues alone. So there must be three or more nodes, all with data and with this agent.
 func (sy *Keeper) keepMajority(ctx context.Context, record *election.Record, status query.Status) bool {
 	nodes, before := sy.Nodes.Last(), record.Majority
 
@@ -68,14 +68,7 @@ func (sy *Keeper) allKeepMajority(ctx context.Context, nodes topology.Topology) 
 	for _, node := range nodes {
 		// A node publishes its version in a monitor and in a probe. So a missing version may be that of a stopped
 		// instance, and decides nothing.
-		version := versions[node.Name]
-		all = all && version != ""
-
-		// Example: n1 has an older agent, and becomes the primary. n2 and n3 are stopped before they have stored its
-		// record, which lacks the label. n1 continues alone without telling them, and is lost. By the label of the
-		// earlier record, n2 and n3 would rule out that n1 was alone.
-		hasOtherAgent := version != "" && version != sy.Records.Program
-		ruledOut = ruledOut || hasOtherAgent
+		all = all && versions[node.Name] != ""
 	}
 	sy.State.Update(func(st *State) { st.MajorityRuledOut = ruledOut || err != nil })
 	return all, ruledOut

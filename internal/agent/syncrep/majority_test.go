@@ -22,7 +22,7 @@ func TestWhereTheRecordCountsOnAMajority(t *testing.T) {
 		"three equal nodes":         {three, "1.0", nil, 0, 3},
 		"one has not been seen yet": {three, "", nil, 0, 0},
 		"one is away":               {three, "", nil, 3, 3},
-		"one has another agent":     {three, "0.9", nil, 3, 0},
+		"one has another version":   {three, "0.9", nil, 3, 3},
 		"Corosync has wait_for_all": {three, "1.0", []string{crm.FlagWaitForAll}, 3, 0},
 		"two nodes":                 {three[:2], "1.0", nil, 3, 0},
 		"one of the nodes only votes": {append(three[:3:3], topology.Node{Name: "d", OnlyVotes: true}),
