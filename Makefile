@@ -284,8 +284,7 @@ lab-test: root build failpoint-agent packages
 
 # SLICE names some of the slices; "make matrix SLICE=list" lists them.
 .PHONY: matrix
-## the tests on other releases of Debian, PostgreSQL and Pacemaker, beside PAF and earlier releases (root, hours); SLICE
-## names some
+## the tests on other releases of Debian, PostgreSQL and Pacemaker, and beside PAF (root, hours); SLICE names some
 matrix: root host-tools build failpoint-agent
 	$(BUILD) -o bin/demo ./test/cmd/demo
 	$(BUILD) -o bin/faults ./test/cmd/faults

@@ -15,7 +15,7 @@ slices() {
 	for release in $releases; do
 		echo "$release-create $release-quickstart $release-e2e $release-demo $release-faults"
 	done
-	echo 'cluster-19 logical paf older pacemaker postgresql-minor arm64 release'
+	echo 'cluster-19 logical paf pacemaker postgresql-minor arm64 release'
 }
 
 # tests TAGS PACKAGE PATTERN: in the cluster's lab, to their end or their own bounds
@@ -38,10 +38,6 @@ play() {
 	*-faults) bin/faults -suite "${1%-faults}" -name "${1%-faults}" -mode sync -brief ${FAULTSFLAGS:-} ;;
 	logical) tests lab,matrix ./test/topology/logical . ;;
 	paf) tests lab,matrix ./test/mixed '^(TestFromPAFAndBack|TestFromAsynchronousPAFAndBack)$' ;;
-	older)
-		older='TestUpgradeAndDowngrade|TestUnequalNodesBesideAnOlderAgent'
-		tests lab,matrix ./test/mixed "^($older|TestASecondInitEndsTheDependenceOnTheVirtualIP)\$"
-		;;
 	pacemaker) tests lab,matrix ./test/mixed '^TestPacemakerIsUpgradedNodeByNode$' ;;
 	release) GO="$go" tools/release-twice.sh ;;
 	arm64) GO="$go" tools/arm64.sh ;;

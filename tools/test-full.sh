@@ -94,7 +94,7 @@ tested=$(sources)
 out=test-out/$tested
 if [ "$mode" = run ]; then
 	[ "$(git rev-parse --is-shallow-repository)" = false ] ||
-		die "this clone is shallow, so earlier releases would not be tested; run git fetch --unshallow --tags"
+		die "this clone is shallow, so the upgrade from 0.5.0 would not be tested; run git fetch --unshallow"
 	mkdir -p "$out"
 	exec 9>test-out/lock
 	flock --nonblock 9 || die "another run uses this checkout"

@@ -28,6 +28,6 @@ jobs:
     steps:
       - uses: actions/checkout@v6
         with:
-          fetch-depth: 0 # tests build earlier releases from the history
+          fetch-depth: 0 # the test of the upgrade builds 0.5.0 from the history
           persist-credentials: false
       - run: .ci/run

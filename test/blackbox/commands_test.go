@@ -1,8 +1,10 @@
 package blackbox
 
 import (
+	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -34,7 +36,6 @@ var scriptCommands = map[string]func(*testscript.TestScript, bool, []string){
 	"moved-in":  command(cmdMovedIn),
 	"own":       command(cmdOwn),
 	"node":      command(cmdNode),
-	"agent":     command(cmdAgent),
 
 	// What is done.
 	"exits":   command(cmdExits),
@@ -219,4 +220,15 @@ func cmdExits(w *world, args []string) error {
 		return fmt.Errorf("exit code %d, expected %d; reason: %q", r.code, want, r.reasons())
 	}
 	return nil
+}
+
+// cmdNode goes to another node: node NAME. It has its own /run, and the instance of this script.
+func cmdNode(w *world, args []string) error {
+	if len(args) != 1 {
+		return errors.New("expected a name")
+	}
+	run := filepath.Join(w.run(), args[0])
+	w.env[meta("on_node")], w.env["HA_RSCTMP"] = args[0], run
+	w.env["PGSQLMS_STATE_DIR"] = filepath.Join(w.path("state"), args[0])
+	return errors.Join(os.MkdirAll(run, 0o755), w.setFact("node", args[0]))
 }

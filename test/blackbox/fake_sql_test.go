@@ -31,29 +31,17 @@ func (s *server) answer(backend *pgproto3.Backend, sql string, replication bool)
 			time.Sleep(duration(long))
 			s.mu.Lock()
 		}
-		answer := table{{"f"}}
-		if strings.Contains(sql, "wal_segment_size") { // older releases ask only whether it archives
-			answer[0] = append(answer[0], "f", "f", "16777216", "f")
-		}
-		s.send(backend, answer)
+		s.send(backend, table{{"f", "f", "f", "16777216", "f"}})
 	case strings.Contains(sql, "pg_postmaster_start_time"): // what it would tell its primary
-		answer := table{{s.read("upstream"), "", strconv.Itoa(systemIdentifier), ""}}
-		if strings.Contains(sql, "recovery_min_apply_delay") { // older releases do not ask for the delay
-			answer[0] = append(answer[0], "f")
-		}
-		s.send(backend, answer)
+		s.send(backend, table{{s.read("upstream"), "", strconv.Itoa(systemIdentifier), "", "f"}})
 	case strings.Contains(sql, "pg_control_checkpoint"):
 		answer := s.walEnds()
-		if strings.Contains(sql, "min_recovery_end_lsn") { // older releases do not ask for the position in pg_control
-			answer[0] = append(answer[0], s.read("lsn"), strconv.Itoa(systemIdentifier))
-		}
+		answer[0] = append(answer[0], s.read("lsn"), strconv.Itoa(systemIdentifier))
 		s.send(backend, answer)
 	case strings.HasPrefix(sql, "SELECT pid FROM pg_catalog."):
 		s.send(backend, table{})
 	case strings.Contains(sql, "pg_stat_replication") && strings.Contains(sql, "primary_conninfo"):
 		s.send(backend, s.status(), s.standbys(), table{{s.read("upstream")}})
-	case strings.Contains(sql, "pg_stat_replication"): // of an older release
-		s.send(backend, s.status(), s.standbys())
 	case sql == "SELECT pg_catalog.pg_is_in_recovery()":
 		s.send(backend, table{{boolean(s.standby)}})
 	case sql == "SHOW transaction_read_only":

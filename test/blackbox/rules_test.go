@@ -19,9 +19,6 @@ import (
 // checkRun holds every call of the agent, in every script, to the rules that have no exception. foreign are the files
 // in the data directory that were not the system user's before.
 func (w *world) checkRun(r *run, foreign map[string]bool) error {
-	if w.agent != "" { // is what it is
-		return nil
-	}
 	return errors.Join(
 		checkReason(r),
 		checkDocumented(r),

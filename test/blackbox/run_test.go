@@ -2,7 +2,6 @@ package blackbox
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -70,7 +69,7 @@ func ignoreMissing(err error) error {
 
 func (w *world) execute(r *run) error {
 	var stdout, stderr bytes.Buffer
-	cmd := exec.Command(cmp.Or(w.agent, agentPath()), r.arguments()...)
+	cmd := exec.Command(agentPath(), r.arguments()...)
 	cmd.Env = w.environment(r.invocation)
 	cmd.Dir = "/"
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr

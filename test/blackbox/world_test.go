@@ -22,8 +22,6 @@ type world struct {
 	lists map[string]string // the lists of a notification, by their names without "_uname"
 	tty   bool              // the agent's standard error is a terminal
 	last  *run
-	agent string // the one that is called, if it is not the newest: see cmdAgent
-	older string // that of an earlier release, where a script is about one
 
 	bystander *os.Process      // what the script started last
 	guarded   []syscall.Stat_t // what root's files that nobody may open are like, see guard

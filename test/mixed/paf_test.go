@@ -3,6 +3,7 @@
 package mixed
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"time"
@@ -124,4 +125,44 @@ func (c *cluster) awaitOnAll(sql, want string) {
 	for _, n := range c.Nodes() {
 		c.awaitSQL(n.Name, sql, want)
 	}
+}
+
+// nodeByNode exchanges the agent on all nodes. Each mixed state is tried.
+func (c *cluster) nodeByNode(from, to string, try func()) {
+	c.t.Helper()
+	for left := len(c.Nodes()); left > 0; left-- {
+		c.primaryHas(from)
+		c.exchange(c.with(from), to)
+		if left > 1 {
+			try()
+		}
+	}
+}
+
+// primaryHas moves the promoted role to a node with this agent, so that the primary's is exchanged last.
+func (c *cluster) primaryHas(agent string) {
+	c.t.Helper()
+	primary, err := c.Primary(c.ctx)
+	require.NoError(c.t, err)
+	if c.has[primary] != agent {
+		c.switchover(c.with(agent))
+	}
+}
+
+func (c *cluster) sql(node, statement string) string {
+	c.t.Helper()
+	out, err := c.SQL(c.ctx, node, statement)
+	require.NoError(c.t, err)
+	return out
+}
+
+func (c *cluster) awaitSQL(node, query, want string) {
+	c.t.Helper()
+	require.NoError(c.t, lab.Await(c.ctx, lab.HangLimit, 200*time.Millisecond, func(ctx context.Context) error {
+		found, err := c.SQL(ctx, node, query)
+		if err == nil && found != want {
+			err = fmt.Errorf("on %s, %s: found %q, expected %q", node, query, found, want)
+		}
+		return err
+	}))
 }

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -14,7 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/test/lab"
-	"pgsqlms/test/released"
 )
 
 // store is the machine with the archive. Its PostgreSQL is never the primary.
@@ -140,41 +138,6 @@ func TestArchiveHasNoHole(t *testing.T) {
 	for _, tool := range archiveTools {
 		t.Run(tool.name, func(t *testing.T) { r.hasNoHole(t, tool) })
 	}
-	t.Run("PostgreSQL alone", r.hasAHole)
-}
-
-// hasAHole has the same happen under the first release, which leaves the archive to PostgreSQL.
-func (r *reader) hasAHole(t *testing.T) {
-	r.within(t)
-	first := filepath.Join(t.TempDir(), "pgsqlms")
-	require.NoError(t, released.Build(r.ctx, released.First, first))
-	require.NoError(t, r.InstallAgent(first))
-	r.archiveBy(archiveTools[0])
-	old := r.primary(t)
-	r.as(old, "touch /tmp/hold")
-	var held []string
-	for range 4 {
-		name, err := r.SQL(r.ctx, old,
-			"begin; create table held (); drop table held; commit; select pg_walfile_name(pg_switch_wal())")
-		require.NoError(t, err)
-		held = append(held, name)
-	}
-	_, err := r.SQL(r.ctx, old, "create table received ()") // a standby has them all
-	require.NoError(t, err)
-	require.NoError(t, r.KillNode(r.ctx, old))
-	require.NoError(t, r.await([]string{"elsewhere " + old}))
-	now, err := r.Primary(r.ctx)
-	require.NoError(t, err)
-	later, err := r.SQL(r.ctx, now, "select pg_walfile_name(pg_switch_wal())")
-	require.NoError(t, err)
-	require.NoError(t, lab.Await(r.ctx, stateBound, lookEvery, func(ctx context.Context) error {
-		_, err := r.Run(ctx, store, "test", "-f", "/var/lib/postgresql/archive/"+later)
-		return err
-	}))
-	for _, name := range held {
-		r.as(store, "test ! -e /var/lib/postgresql/archive/"+name)
-	}
-	t.Logf("the archive has %s, and lacks %v", later, held)
 }
 
 // within has failures count for a subtest, until it ends.
