@@ -1,85 +1,101 @@
 package released
 
 import (
-	"errors"
+	"flag"
 	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/beevik/etree"
 	"github.com/stretchr/testify/require"
-
-	"pgsqlms/test/tiers"
 )
 
-// Clusters, scripts and monitoring that were made for an earlier release go on working with the newest: no parameter,
-// default, action, command, flag, JSON field or name of a reason is gone, and each reason ends with the code that it
-// had.
+const top = "../.."
+
+// Clusters, scripts and monitoring that were made for a release go on working with the newest: no parameter, default,
+// action, command, flag, JSON field or name of a reason is gone, and each reason ends with the code that it had.
+//
+// The list omits the fields of the agent's state below /run, which each boot loses anyway.
 func TestNothingIsGone(t *testing.T) {
-	if !tiers.Full() {
-		t.Skip("builds earlier releases, which may need modules from the network")
+	now := names(t)
+	had := lines(t, "testdata/names.txt")
+	if *update {
+		had = slices.Concat(had, now)
+		slices.Sort(had)
+		had = slices.Compact(had)
+		require.NoError(t, os.WriteFile("testdata/names.txt", []byte(strings.Join(had, "\n")+"\n"), 0o644))
 	}
-	versions, err := Versions(t.Context())
-	if errors.Is(err, ErrNoHistory) {
-		t.Skip(err)
-	}
-	require.NoError(t, err)
-	top, err := root()
-	require.NoError(t, err)
-	newest := filepath.Join(t.TempDir(), "pgsqlms")
-	require.NoError(t, build(t.Context(), top, newest))
-	now := slices.Concat(words(t, top), commands(t, newest), metadata(t, newest))
-	for _, version := range versions {
-		t.Run(version, func(t *testing.T) {
-			dir := t.TempDir()
-			require.NoError(t, Sources(t.Context(), version, dir))
-			older := filepath.Join(t.TempDir(), "pgsqlms")
-			require.NoError(t, Build(t.Context(), version, older))
-			had := slices.Concat(words(t, dir), commands(t, older), metadata(t, older))
-			require.Greater(t, len(had), 200, "parameters, flags, fields and reasons together")
-			gone := slices.DeleteFunc(had, func(s string) bool {
-				return slices.Contains(now, s) || slices.Contains(corrected, s) || slices.Contains(unneeded, s)
-			})
-			require.Empty(t, gone)
-		})
-	}
+	require.Greater(t, len(had), 200, "parameters, flags, fields and reasons together")
+	gone := slices.DeleteFunc(had, func(s string) bool { return slices.Contains(now, changed.Replace(s)) })
+	require.Empty(t, gone)
 }
 
-// corrected are wrong results of a release. The changelog names each.
-var corrected = []string{
-	`Name: "unreachable", Code: ocf.ErrGeneric`, // had a running PostgreSQL stopped
-}
+var update = flag.Bool("update", false, "add today's names to testdata/names.txt, for a release")
 
-// unneeded are fields of the state file below /run that no command prints and the newest agent has no use for. An older
-// agent does without them, as it does after each boot.
-var unneeded = []string{`json:"logEnd`, `json:"logEndOf`, `json:"besideVoters`}
+// changed are the defaults that have changed on purpose: each old one, and then the new one.
+var changed = strings.NewReplacer(
+	" logical_failover=false ", " logical_failover=true ",
+	" pause_restore_command=false ", " pause_restore_command=true ",
+	" repair=off ", " repair=auto ",
+	" repair_in_place=false ", " repair_in_place=true ",
+	" slots=false ", " slots=true ",
+	" sync= ", " sync=auto ",
+)
+
+// names returns what the newest program has, as lines of the list.
+func names(t *testing.T) []string {
+	t.Helper()
+	agent := filepath.Join(t.TempDir(), "pgsqlms")
+	build := exec.CommandContext(t.Context(), "go", "build", "-buildvcs=false", "-o", agent, top+"/cmd/pgsqlms")
+	out, err := build.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	found := slices.Concat(words(t), commands(t, agent), metadata(t, agent))
+	for n, name := range found {
+		found[n] = strings.Join(strings.Fields(name), " ")
+	}
+	return found
+}
 
 // spoken are the words in the source that others rely on: JSON fields, and names of reasons with their exit codes.
-var spoken = []*regexp.Regexp{
-	regexp.MustCompile(`json:"\w+`),
-	regexp.MustCompile(`ocf\.Reason\{\s+Name: "[a-z-]+"`),
-	regexp.MustCompile(`Name: "[a-z-]+", Code: ocf\.\w+`),
+var spoken = map[string]*regexp.Regexp{
+	"field":  regexp.MustCompile(`json:"(\w+)`),
+	"reason": regexp.MustCompile(`ocf\.Reason\{\s+Name: "([a-z-]+)"`),
+	"code":   regexp.MustCompile(`Name: "([a-z-]+)", Code: ocf\.(\w+)`),
 }
 
-func words(t *testing.T, top string) (found []string) {
+// words reads all sources of the program. That also tells "go test" when a cached result is outdated.
+func words(t *testing.T) (found []string) {
 	t.Helper()
-	err := filepath.WalkDir(filepath.Join(top, "internal"), func(path string, _ fs.DirEntry, err error) error {
-		if test, _ := filepath.Match("*_test.go", filepath.Base(path)); err != nil || test ||
-			filepath.Ext(path) != ".go" {
+	for _, dir := range []string{"cmd", "internal", "metadata"} {
+		err := filepath.WalkDir(filepath.Join(top, dir), func(path string, _ fs.DirEntry, err error) error {
+			if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
+				return err
+			}
+			text, err := os.ReadFile(path)
+			for kind, pattern := range spoken {
+				if kind == "field" && isAgentsState(path) {
+					continue
+				}
+				for _, match := range pattern.FindAllStringSubmatch(string(text), -1) {
+					found = append(found, kind+" "+strings.Join(match[1:], " "))
+				}
+			}
 			return err
-		}
-		text, err := os.ReadFile(path)
-		for _, pattern := range spoken {
-			found = append(found, pattern.FindAllString(string(text), -1)...)
-		}
-		return err
-	})
-	require.NoError(t, err)
+		})
+		require.NoError(t, err)
+	}
 	return found
+}
+
+// isAgentsState reports whether the JSON fields of a source file are those of the agent's state below /run. The marker
+// of a hold is not, because it must be honored after an upgrade.
+func isAgentsState(path string) bool {
+	return strings.HasPrefix(path, top+"/internal/agent/") && !strings.HasSuffix(path, "/hold/marker.go")
 }
 
 // commands are the commands and their flags, with the kind of their values.
@@ -87,10 +103,10 @@ func commands(t *testing.T, agent string) (found []string) {
 	t.Helper()
 	for _, command := range regexp.MustCompile(`(?m)^  pgsqlms (\w+)`).FindAllStringSubmatch(run(t, agent, "--help"),
 		-1) {
-		found = append(found, command[1])
-		for _, flag := range regexp.MustCompile(`(?m)^  --[a-z-]+( [A-Z]+)?`).FindAllString(
+		found = append(found, "command "+command[1])
+		for _, option := range regexp.MustCompile(`(?m)^  --[a-z-]+( [A-Z]+)?`).FindAllString(
 			run(t, agent, command[1], "--help"), -1) {
-			found = append(found, command[1]+flag)
+			found = append(found, "command "+command[1]+option)
 		}
 	}
 	return found

@@ -1,42 +1,23 @@
 package released
 
 import (
-	"errors"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/setup/setuptest"
 )
 
-// The golden files of a release are its JSON for captured clusters. The newest has the same values for them.
-// test/mixed compares all commands on a running cluster.
+// testdata/json has the golden files of 0.5.0: its JSON for captured clusters. The newest has the same values for them.
 func TestNoValueIsLost(t *testing.T) {
-	versions, err := Versions(t.Context())
-	if errors.Is(err, ErrNoHistory) {
-		t.Skip(err)
-	}
-	require.NoError(t, err)
-	top, err := root()
-	require.NoError(t, err)
-	for _, version := range versions {
-		dir := t.TempDir()
-		require.NoError(t, Sources(t.Context(), version, dir))
-		files, err := filepath.Glob(filepath.Join(dir, "internal/operator/testdata/*/*.json"))
+	for _, file := range samples(t, "testdata/json/*/*.json") {
+		golden := filepath.Join(top, "internal/operator/testdata", strings.TrimPrefix(file, "testdata/json"))
+		found, err := Lost([]byte(setuptest.ContentOf(t, file)), []byte(setuptest.ContentOf(t, golden)))
 		require.NoError(t, err)
-		require.NotEmpty(t, files)
-		for _, file := range files {
-			name := strings.TrimPrefix(file, dir)
-			older, err := os.ReadFile(file)
-			require.NoError(t, err)
-			newest, err := os.ReadFile(filepath.Join(top, name))
-			require.NoError(t, err)
-			found, err := Lost(older, newest)
-			require.NoError(t, err)
-			assert.Empty(t, found, "%s of %s", name, version)
-		}
+		assert.Empty(t, found, file)
 	}
 }
 

@@ -1,0 +1,3 @@
+// Package released tests that the newest program keeps what was released: names, the values of JSON fields, and the
+// reading of stored formats. testdata has what the releases had and wrote, so no test here needs the git history.
+package released
