@@ -13,13 +13,6 @@ trap 'rm -rf "$home"' EXIT
 
 mkdir "$home/src"
 git ls-files -z --cached --others --exclude-standard | tar -c --null --ignore-failed-read -T - | tar -x -C "$home/src"
-# Tests read earlier releases from the history. A pack works for any kind of checkout, whoever owns it.
-git -C "$home/src" -c init.defaultBranch=main init --quiet
-if [ "$(git rev-parse --is-shallow-repository)" = false ]; then
-	git bundle create --quiet "$home/history" HEAD --tags
-	git -C "$home/src" fetch --quiet --no-auto-gc --tags "$home/history" HEAD
-	git -C "$home/src" reset --quiet FETCH_HEAD
-fi
 
 "$go" list -deps -test ./... >/dev/null # downloads the modules
 modules=$("$go" env GOMODCACHE)
