@@ -185,15 +185,14 @@ func (h inUse) unsetSetting(k task) {
 	h.upgradeMinor(task{"upgrades.md", "Minor upgrade of PostgreSQL"}) // all is well only after its restart
 }
 
-// upgradeAgent begins with the way back. The old package is this one with a lower number.
+// upgradeAgent first installs an old package, which is this one with a lower number.
 func (h inUse) upgradeAgent(k task) {
 	const isOld = "dpkg-query --show pgsqlms | grep -F 0.0.0+1"
 	require.NoError(h.t, h.onAll("dir=$(mktemp -d); dpkg-deb --raw-extract "+packageOnPages+` $dir/old
-		sed -i 's/^Version:.*/Version: 0.0.0+1/' $dir/old/DEBIAN/control; dpkg-deb -Znone --build $dir/old pgsqlms_OLD_amd64.deb`))
-	forth, back := h.stepsAround(k)
-	h.unnoticedSteps(k, back)
+		sed -i 's/^Version:.*/Version: 0.0.0+1/' $dir/old/DEBIAN/control; dpkg-deb -Znone --build $dir/old $dir/old.deb
+		dpkg -i $dir/old.deb`))
 	require.NoError(h.t, h.onAll(isOld))
-	h.unnoticedSteps(k, forth)
+	h.unnoticedSteps(k, h.stepsOf(k))
 	require.NoError(h.t, h.onAll("! "+isOld))
 	assert.Contains(h.t, h.output("n1", "pgsqlms --version"), strings.TrimSpace(read(h.t, "cmd/pgsqlms/VERSION")))
 }
