@@ -44,8 +44,9 @@ func (rk *Keeper) MarkOutdated(ctx context.Context) {
 		summary = stored.StoredSummary(false)
 	}
 
-	// The attribute is valid only beside its writer's version, and no monitor follows a probe to publish the version.
-	if err == nil && forMajority && rk.Req.Probe() {
+	// The attribute is valid only beside its writer's version, and no monitor follows to publish the version.
+	// Example: n3 is upgraded in standby mode, and its first start fails.
+	if err == nil && forMajority {
 		err = rk.Attributes.Write(ctx, attribute.Version, rk.Program)
 	}
 	if err == nil && summary.String() != published.String() {
