@@ -51,7 +51,7 @@ func ruledCrash() Fault {
 		Play: func(ctx context.Context, p *Play) error {
 			p.Allow = Allowance{
 				Promotions: Exactly(1), Starts: each(1, p.Primary), Diverging: []string{p.Primary},
-				Serve: p.monitor() + promoteTime + crashWAL*perMB, Whole: streamTime,
+				Serve: p.monitor() + promoteTime + crashWAL*perMB, Whole: streamTime, Uncounted: crashWAL * perMB,
 			}
 			if p.Variant == failoverUnsettled && len(p.Standbys) > 1 {
 				return p.crashWithAStandby(ctx)

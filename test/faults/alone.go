@@ -129,7 +129,7 @@ func (p *Play) goAlone(ctx context.Context) (stale, informed string, err error) 
 // promotedOnlyWithPrimary watches that nobody is promoted while the standbys run, and gives the last primary its power
 // back.
 func (p *Play) promotedOnlyWithPrimary(ctx context.Context) error {
-	err := lab.Await(ctx, streamTime, 200*time.Millisecond, func(ctx context.Context) error {
+	err := lab.Await(ctx, guaranteedTime, 200*time.Millisecond, func(ctx context.Context) error {
 		return p.eachOf(p.Standbys, func(node string) error {
 			_, err := p.Lab.SQL(ctx, node, "select 1")
 			return err

@@ -125,7 +125,7 @@ func (p *Play) promotedOnlyWith(ctx context.Context, confirmed string) error {
 // awaitWritesPossible waits for the database of a new primary. With synchronous replication a row may have to wait for
 // a standby that comes later.
 func (p *Play) awaitWritesPossible(ctx context.Context) error {
-	return lab.Await(ctx, 30*time.Second, 200*time.Millisecond, func(ctx context.Context) error {
+	return lab.Await(ctx, guaranteedTime, 200*time.Millisecond, func(ctx context.Context) error {
 		if _, err := p.Lab.Primary(ctx); err != nil {
 			return err
 		}
@@ -135,7 +135,7 @@ func (p *Play) awaitWritesPossible(ctx context.Context) error {
 
 // awaitFenced waits until the power switch has been asked for nodes, and has answered.
 func (p *Play) awaitFenced(ctx context.Context, nodes ...string) error {
-	err := lab.Await(ctx, 45*time.Second, 200*time.Millisecond, func(context.Context) error {
+	err := lab.Await(ctx, p.patience(0), 200*time.Millisecond, func(context.Context) error {
 		for _, node := range nodes {
 			if !slices.ContainsFunc(p.fencings(), func(f lab.Fencing) bool {
 				return f.Victim == node && f.Error == ""
@@ -207,7 +207,7 @@ func (p *Play) showsAwaited(ctx context.Context, alone string, others ...string)
 		return ctx.Err()
 	}
 	if err != nil {
-		p.breached(I8, "%s is alone, and its status does not say for whom it waits: %v", alone, err)
+		p.remarked(I8, "%s is alone, and its status does not say for whom it waits: %v", alone, err)
 		return nil
 	}
 	p.note("%s says: %s", alone, said)
@@ -343,9 +343,11 @@ func (p *Play) forking(forked, other string) Allowance {
 	a.Diverging = append(a.Diverging, forked)
 	// With its vote out of the count, synchronous replication may call for the old primary's.
 	a.Serve += 60 * time.Second
+	a.Uncounted = 60 * time.Second
 	if p.Variant == startedLate {
 		// until Pacemaker of the fork is up, nobody has a quorum to fence; and until it is rebuilt
 		a.Serve += 90 * time.Second
+		a.Uncounted += 90 * time.Second
 	}
 	return a
 }

@@ -20,7 +20,7 @@ const (
 	I3 Invariant = "I3" // the promoted node held the most among the voters
 	I4 Invariant = "I4" // a diverged instance neither serves nor follows, and is seen
 	I5 Invariant = "I5" // all nodes stream again without a person
-	I6 Invariant = "I6" // within the time budget
+	I6 Invariant = "I6" // clients write again as soon as the manual promises
 	I7 Invariant = "I7" // no needless restart, failover or fencing
 	I8 Invariant = "I8" // every refusal has its reason
 	I9 Invariant = "I9" // a restore without options returns every row
@@ -45,9 +45,10 @@ func breach(i Invariant, format string, args ...any) Breach {
 // Evidence is all that is known after a fault. The invariants are checked on nothing else.
 type Evidence struct {
 	Mode     Mode
-	Fault    time.Time // when the first injection began
-	Calm     time.Time // when the last one was over
-	Before   string    // who was primary
+	Fault    time.Time   // when the first injection began
+	Calm     time.Time   // when the last one was over
+	Changes  []time.Time // when something was done to the cluster: the begin and the end of each injection
+	Before   string      // who was primary
 	After    string
 	VIP      writer.History     // of the writer at the virtual IP
 	All      writer.History     // of every writer, this one too
@@ -69,6 +70,7 @@ type Evidence struct {
 	WholeErr string        // what was missing when the wait was over; empty when all is well
 	Ended    bool          // by a breach, before anybody waited for the nodes to stream
 	Found    []Breach      // what the scenario itself found
+	Remarks  []Breach      // the same, of what fails no run
 }
 
 // Copy is what a node's database holds, as far as it is compared.
@@ -113,6 +115,12 @@ type Finding struct {
 	Invariant Invariant `json:"invariant"`
 	Figure    string    `json:"figure"`
 	Breaches  []Breach  `json:"breaches,omitempty"`
+	// Remarks fail no run: a time budget that is exceeded, a needless restart, a failure without a reason.
+	Remarks []string `json:"remarks,omitempty"`
+}
+
+func (f *Finding) remark(format string, args ...any) {
+	f.Remarks = append(f.Remarks, fmt.Sprintf(format, args...))
 }
 
 func (f *Finding) breach(format string, args ...any) {

@@ -1,6 +1,7 @@
 package faults
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -44,7 +45,7 @@ type Fault struct {
 	Restore func(ctx context.Context, p *Play) error
 	// Spoils says that the cluster is of no use afterwards.
 	Spoils bool
-	// Bound is how long it may take in all, everything included; 6 min if zero.
+	// Bound is how long it may take in all, apart from wholeSlack; 6 min if zero.
 	Bound time.Duration
 }
 
@@ -90,12 +91,7 @@ func (f Fault) variant(play int, seed uint64) string {
 	return f.Variants[(uint64(play)+first)%n]
 }
 
-func (f Fault) bound() time.Duration {
-	if f.Bound == 0 {
-		return 6 * time.Minute
-	}
-	return f.Bound
-}
+func (f Fault) bound() time.Duration { return cmp.Or(f.Bound, 6*time.Minute) + wholeSlack }
 
 // Range is a number of times that something may happen.
 type Range struct{ Min, Max int }
@@ -103,8 +99,8 @@ type Range struct{ Min, Max int }
 // Exactly is a range of one number.
 func Exactly(n int) Range { return Range{Min: n, Max: n} }
 
-// Allowance is what a scenario allows, and demands. What it does not allow is a breach: the zero value is that of a
-// cluster to which nothing may happen.
+// Allowance is what a scenario allows, and demands. What it does not allow is a breach or a remark: the zero value is
+// that of a cluster to which nothing may happen.
 type Allowance struct {
 	AsyncLoss  bool           // with asynchronous replication, acknowledged rows may be lost
 	Promotions Range          // each begins a timeline
@@ -118,8 +114,10 @@ type Allowance struct {
 	Panicking []string
 	// FencedFirst is the node that must have been fenced before any other is promoted.
 	FencedFirst string
-	Serve       time.Duration // from the fault until writes are acknowledged again
-	Whole       time.Duration // from the end of the injection until all nodes stream
+	Serve       time.Duration // the budget from the fault until writes are acknowledged again
+	Whole       time.Duration // the budget from the end of the injection until all nodes stream
+	// Uncounted is what guaranteedTime does not count: the replay of WAL, and a fault that outlasts its injection.
+	Uncounted time.Duration
 	// Back, if set, is how soon after the end of the injection clients write again, and go on writing.
 	Back time.Duration
 	// FirstAttempt says that no promotion may fail.

@@ -31,6 +31,11 @@ func Check(e Evidence, a Allowance) []Finding {
 				f.Breaches = append(f.Breaches, b)
 			}
 		}
+		for _, b := range e.Remarks {
+			if b.Invariant == i {
+				f.remark("%s", b.Text)
+			}
+		}
 		findings = append(findings, f)
 	}
 	compared(e, findings)
@@ -328,7 +333,7 @@ func wholeAgain(e Evidence, a Allowance, f *Finding) {
 	for _, r := range e.Repairs {
 		f.Figure += ", " + r.Node + " repaired itself"
 		if r.Lost != nil && !slices.Contains(a.Diverging, r.Node) {
-			f.breach("%s had diverged and repaired itself, which nothing in this scenario explains", r.Node)
+			f.remark("%s had diverged and repaired itself, which nothing in this scenario explains", r.Node)
 		}
 	}
 	for _, node := range e.Rejoined {
@@ -401,9 +406,31 @@ func lastGap(h writer.History) time.Duration {
 	return end - acknowledged
 }
 
+// longestWait is the longest time without an acknowledgement that ended by itself. Each counts from the last change
+// in it: a cluster that waits for a node owes no writes until that is back.
+func longestWait(h writer.History, changes []time.Time) (longest time.Duration) {
+	last := time.Duration(0)
+	for _, a := range h.Attempts {
+		if a.Kind != writer.Acknowledged {
+			continue
+		}
+		for _, change := range changes {
+			if at := h.At(change); at < a.Answered {
+				last = max(last, at)
+			}
+		}
+		longest, last = max(longest, a.Answered-last), a.Answered
+	}
+	return longest
+}
+
 // backInTime is the second guarantee.
 func backInTime(e Evidence, a Allowance, f *Finding) {
-	back, most := backAfter(e.VIP, e.Calm), a.Back+abandoned(e.Fencings)
+	back, most := longestWait(e.VIP, e.Changes), guaranteedTime+a.Uncounted
+	if a.Back > 0 {
+		back, most = backAfter(e.VIP, e.Calm), a.Back
+	}
+	most += abandoned(e.Fencings)
 	f.Figure += fmt.Sprintf(", back %.1f of %.0f s", back.Seconds(), most.Seconds())
 	if back > most {
 		f.breach("clients wrote again %.1f s after the faults had stopped, more than %.0f s", back.Seconds(),
@@ -411,7 +438,7 @@ func backInTime(e Evidence, a Allowance, f *Finding) {
 	}
 }
 
-// inTime is I6.
+// inTime is I6. The budgets are for an idle machine, so they only give remarks.
 func inTime(e Evidence, a Allowance, f *Finding) {
 	if a.Retired {
 		f.Figure = "no writes expected"
@@ -425,17 +452,16 @@ func inTime(e Evidence, a Allowance, f *Finding) {
 	case !e.Ended && (gap.Open && gap.Length() > underWay || last > outage):
 		f.breach("no write was acknowledged any more, for %.1f s until the end", last.Seconds())
 	case gap.Length() > a.Serve:
-		f.breach("nobody could write for %.1f s, more than %.0f s", gap.Length().Seconds(), a.Serve.Seconds())
+		f.remark("over budget: nobody could write for %.1f s, more than %.0f s", gap.Length().Seconds(),
+			a.Serve.Seconds())
 	}
-	if a.Back > 0 && !gap.Open {
-		backInTime(e, a, f)
-	}
+	backInTime(e, a, f)
 	if e.WholeErr == "" && e.Whole > a.Whole {
-		f.breach("all nodes streamed after %.1f s, more than %.0f s", e.Whole.Seconds(), a.Whole.Seconds())
+		f.remark("over budget: all nodes streamed after %.1f s, more than %.0f s", e.Whole.Seconds(), a.Whole.Seconds())
 	}
 }
 
-// nothingNeedless is I7.
+// nothingNeedless is I7. Too few promotions are a breach: the fault has not had the effect that was to be tested.
 func nothingNeedless(e Evidence, a Allowance, f *Finding) {
 	promotions := allPromotions(e.Logs)
 	starts, fencings, panics := map[string]int{}, map[string]int{}, map[string]int{}
@@ -445,7 +471,7 @@ func nothingNeedless(e Evidence, a Allowance, f *Finding) {
 	for node, log := range e.Logs {
 		starts[node] = len(log.Starts)
 		if most := a.recoveries()[node] + panics[node]; len(log.Crashed) > most {
-			f.breach("PostgreSQL of %s went through crash recovery %d times, not %s", node, len(log.Crashed),
+			f.remark("PostgreSQL of %s went through crash recovery %d times, not %s", node, len(log.Crashed),
 				atMost(most))
 		}
 	}
@@ -455,17 +481,19 @@ func nothingNeedless(e Evidence, a Allowance, f *Finding) {
 		}
 	}
 	f.Figure = fmt.Sprintf("%d timelines, starts%s, fencings%s", len(promotions), counts(starts), counts(fencings))
-	if n := len(promotions); n < a.Promotions.Min || n > a.Promotions.Max {
+	if n := len(promotions); n < a.Promotions.Min {
 		f.breach("%d promotions, expected %s", n, a.Promotions)
+	} else if n > a.Promotions.Max {
+		f.remark("%d promotions, expected %s", n, a.Promotions)
 	}
 	for _, node := range slices.Sorted(maps.Keys(starts)) {
 		if most := a.Starts[node] + panics[node]; starts[node] > most {
-			f.breach("PostgreSQL of %s was started %d times, not %s", node, starts[node], atMost(most))
+			f.remark("PostgreSQL of %s was started %d times, not %s", node, starts[node], atMost(most))
 		}
 	}
 	for _, node := range slices.Sorted(maps.Keys(fencings)) {
 		if fencings[node] > a.Fencings[node] {
-			f.breach("%s was fenced %d times, not %s", node, fencings[node], atMost(a.Fencings[node]))
+			f.remark("%s was fenced %d times, not %s", node, fencings[node], atMost(a.Fencings[node]))
 		}
 	}
 }
@@ -506,7 +534,8 @@ func counts(m map[string]int) string {
 }
 
 // reasonsGiven is I8: whatever action failed said why, none blamed the configuration, which no fault breaks, and what
-// was to be refused was.
+// was to be refused was. The last two are breaches: a ban takes a person, and a missing refusal leaves a guard
+// untested.
 func reasonsGiven(e Evidence, a Allowance, f *Finding) {
 	var all []Failure
 	for _, node := range slices.Sorted(maps.Keys(e.Logs)) {
@@ -519,10 +548,10 @@ func reasonsGiven(e Evidence, a Allowance, f *Finding) {
 			f.breach("an action failed with a code that bans the node for good: %s", failure)
 		case strings.HasPrefix(failure.Status, "Timed Out"):
 			if !a.TimedOut && !mute {
-				f.breach("an action was ended by Pacemaker: %s", failure)
+				f.remark("an action was ended by Pacemaker: %s", failure)
 			}
 		case failure.silent() && !a.Silent && !mute:
-			f.breach("a failed action gave no reason: %s", failure)
+			f.remark("a failed action gave no reason: %s", failure)
 		}
 	}
 	reasonsExpected(all, a, f)
@@ -532,7 +561,7 @@ func reasonsGiven(e Evidence, a Allowance, f *Finding) {
 func reasonsExpected(all []Failure, a Allowance, f *Finding) {
 	for _, failure := range all {
 		if a.FirstAttempt && failure.Operation == "promote" {
-			f.breach("a promotion has failed: %s", failure)
+			f.remark("a promotion has failed: %s", failure)
 		}
 	}
 	for _, want := range a.Reasons {

@@ -35,7 +35,8 @@ func good() (Evidence, Allowance) {
 	add(6, 7000, 7010, "n2")
 	e := Evidence{
 		Mode: Sync, Fault: noon("12:00:01.500"), Before: "n1", After: "n2", VIP: h, All: h,
-		Stored: map[int64]struct{}{1: {}, 2: {}, 3: {}, 5: {}, 6: {}},
+		Changes: []time.Time{noon("12:00:01.500")},
+		Stored:  map[int64]struct{}{1: {}, 2: {}, 3: {}, 5: {}, 6: {}},
 		Logs: map[string]NodeLog{
 			"n1": {Starts: []time.Time{noon("12:00:10.000")}, Crashed: []time.Time{noon("12:00:10.000")}},
 			"n2": {Promotions: []Promotion{{At: noon("12:00:05.000"), Timeline: 2}},
@@ -70,28 +71,43 @@ func TestAGoodFailover(t *testing.T) {
 	figures := map[Invariant]string{}
 	for _, f := range findings {
 		assert.Empty(t, f.Breaches)
+		assert.Empty(t, f.Remarks)
 		figures[f.Invariant] = f.Figure
 	}
 	assert.Equal(t, map[Invariant]string{
 		I1: "0 lost of 4, 1 in doubt", I2: "0 overlapping", I3: "1 elections", I4: "2 alike, 0 diverged",
-		I5: "all streamed", I6: "gap 5.0 of 10 s, whole 10.0 of 20 s", I7: "1 timelines, starts n1:1, fencings n1:1",
+		I5: "all streamed", I6: "gap 5.0 of 10 s, whole 10.0 of 20 s, back 4.5 of 60 s",
+		I7: "1 timelines, starts n1:1, fencings n1:1",
 		I8: "0 failed actions", I9: "not restored",
 	}, figures)
 }
 
+// spoiled is a change of a good failover, and what the check of an invariant says of it.
+type spoiled struct {
+	name   string
+	change func(*Evidence, *Allowance)
+	by     Invariant
+	says   string
+}
+
+func log(e *Evidence, node string, change func(*NodeLog)) {
+	n := e.Logs[node]
+	change(&n)
+	e.Logs[node] = n
+}
+
+func remarksOf(e Evidence, a Allowance) (all []Breach) {
+	for _, f := range Check(e, a) {
+		for _, text := range f.Remarks {
+			all = append(all, Breach{f.Invariant, text})
+		}
+	}
+	return all
+}
+
 // Each case changes one thing of a good failover, and one breach must come of it.
 func TestBreaches(t *testing.T) {
-	log := func(e *Evidence, node string, change func(*NodeLog)) {
-		n := e.Logs[node]
-		change(&n)
-		e.Logs[node] = n
-	}
-	for _, c := range []struct {
-		name   string
-		change func(*Evidence, *Allowance)
-		breach Invariant
-		says   string
-	}{
+	for _, c := range []spoiled{
 		{"an acknowledged row is gone", func(e *Evidence, _ *Allowance) { delete(e.Stored, 2) }, I1,
 			"1 of 4 acknowledged rows are lost: 2"},
 		{"and with asynchronous replication, where nothing explains it", func(e *Evidence, a *Allowance) {
@@ -172,18 +188,46 @@ func TestBreaches(t *testing.T) {
 			e.Diverged = []Divergence{{Node: "n3", Said: "forked", Score: "-1000", Shown: "x"}}
 		}, I5, "n3 cannot follow"},
 		{"a node does not come back", func(e *Evidence, _ *Allowance) { e.WholeErr = "n1: power" }, I5, "n1: power"},
-		{"nobody can write for too long", func(_ *Evidence, a *Allowance) { a.Serve = 4 * time.Second }, I6,
-			"for 5.0 s, more than 4 s"},
 		{"nobody writes any more", func(e *Evidence, _ *Allowance) {
 			e.VIP.Attempts = e.VIP.Attempts[:4]
 		}, I6, "any more"},
+		{"no promotion", func(e *Evidence, a *Allowance) { a.Promotions = Exactly(2) }, I7, "1 promotions, expected 2"},
+		{"an action that blames the configuration", func(e *Evidence, a *Allowance) {
+			log(e, "n3", func(n *NodeLog) {
+				n.Failures = []Failure{{Node: "n3", Operation: "start", Status: "not installed",
+					Reason: "crm_node does not answer"}}
+			})
+			a.Mute, a.Silent, a.TimedOut = []string{"n3"}, true, true
+		}, I8, "bans the node for good: start on n3: not installed (crm_node"},
+		{"a refusal that did not come", func(_ *Evidence, a *Allowance) {
+			a.Reasons = []string{"promote on n3: .*more WAL"}
+		}, I8, "no failed action"},
+		{"what the scenario found", func(e *Evidence, _ *Allowance) {
+			e.Found = []Breach{breach(I3, "seen")}
+		}, I3, "seen"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			e, a := good()
+			c.change(&e, &a)
+			found := breachesOf(e, a)
+			require.Len(t, found, 1, fmt.Sprint(found))
+			assert.Equal(t, c.by, found[0].Invariant)
+			assert.Contains(t, found[0].Text, c.says)
+		})
+	}
+}
+
+// Each case gives one remark, and fails no run.
+func TestRemarks(t *testing.T) {
+	for _, c := range []spoiled{
+		{"nobody can write for too long", func(_ *Evidence, a *Allowance) { a.Serve = 4 * time.Second }, I6,
+			"for 5.0 s, more than 4 s"},
 		{"all stream, but late", func(e *Evidence, _ *Allowance) { e.Whole = 21 * time.Second }, I6, "after 21.0 s"},
 		{"two promotions", func(e *Evidence, _ *Allowance) {
 			log(e, "n2", func(n *NodeLog) {
 				n.Promotions = append(n.Promotions, Promotion{At: noon("12:00:08.000"), Timeline: 3})
 			})
 		}, I7, "2 promotions, expected 1"},
-		{"no promotion", func(e *Evidence, a *Allowance) { a.Promotions = Exactly(2) }, I7, "1 promotions, expected 2"},
 		{"a start too many", func(e *Evidence, _ *Allowance) {
 			log(e, "n3", func(n *NodeLog) { n.Starts = []time.Time{noon("12:00:07.000")} })
 		}, I7, "n3 was started 1 times, not at all"},
@@ -211,29 +255,57 @@ func TestBreaches(t *testing.T) {
 					Reason: "Resource agent did not complete"}}
 			})
 		}, I8, "ended by Pacemaker"},
-		{"an action that blames the configuration", func(e *Evidence, a *Allowance) {
-			log(e, "n3", func(n *NodeLog) {
-				n.Failures = []Failure{{Node: "n3", Operation: "start", Status: "not installed",
-					Reason: "crm_node does not answer"}}
-			})
-			a.Mute, a.Silent, a.TimedOut = []string{"n3"}, true, true
-		}, I8, "bans the node for good: start on n3: not installed (crm_node"},
-		{"a refusal that did not come", func(_ *Evidence, a *Allowance) {
-			a.Reasons = []string{"promote on n3: .*more WAL"}
-		}, I8, "no failed action"},
-		{"what the scenario found", func(e *Evidence, _ *Allowance) {
-			e.Found = []Breach{breach(I3, "seen")}
-		}, I3, "seen"},
+		{"what the scenario remarked", func(e *Evidence, _ *Allowance) {
+			e.Remarks = []Breach{breach(I8, "seen")}
+		}, I8, "seen"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			e, a := good()
 			c.change(&e, &a)
-			found := breachesOf(e, a)
+			assert.Empty(t, breachesOf(e, a))
+			found := remarksOf(e, a)
 			require.Len(t, found, 1, fmt.Sprint(found))
-			assert.Equal(t, c.breach, found[0].Invariant)
+			assert.Equal(t, c.by, found[0].Invariant)
 			assert.Contains(t, found[0].Text, c.says)
 		})
 	}
+}
+
+// Clients cannot write from 7 s to 77 s. No budget decides whether that is a breach.
+func TestEveryScenarioIsHeldToTheMinute(t *testing.T) {
+	for name, c := range map[string]struct {
+		changed   string
+		uncounted time.Duration
+		breaches  int
+	}{
+		"after the fault":             {"12:00:08.000", 0, 1},
+		"61 s after a node's return":  {"12:00:16.000", 0, 1},
+		"59 s after a node's return":  {"12:00:18.000", 0, 0},
+		"before the next injection":   {"12:01:18.000", 0, 1},
+		"with WAL to replay":          {"12:00:08.000", 10 * time.Second, 0},
+		"with less WAL than it takes": {"12:00:08.000", 8 * time.Second, 1},
+	} {
+		e, a := good()
+		e.VIP.Attempts = append(slices.Clone(e.VIP.Attempts), writer.Attempt{
+			ID: 7, Sent: ms(77_000), Answered: ms(77_000), Kind: writer.Acknowledged,
+		})
+		e.Changes, a.Uncounted, a.Serve = []time.Time{e.Fault, noon(c.changed)}, c.uncounted, time.Hour
+		assert.Len(t, breachesOf(e, a), c.breaches, name)
+	}
+}
+
+func TestAnInjectionBeginsTheMinuteAgain(t *testing.T) {
+	p := &Play{say: func(string) {}}
+	var during time.Time
+	require.NoError(t, p.inject("a boot", func() error { during = time.Now(); return nil }))
+	require.Len(t, p.changes, 2)
+	assert.WithinRange(t, during, p.changes[0], p.changes[1])
+}
+
+func TestNoWaitEndsBeforeTheMinute(t *testing.T) {
+	p := &Play{Allow: Allowance{Uncounted: 10 * time.Second}}
+	assert.Equal(t, 70*time.Second, p.patience(promoteTime))
+	assert.Equal(t, time.Hour, p.patience(time.Hour))
 }
 
 const halfSaid = "WAL location 0/3AC1FD68 belongs to timeline 23, but previous recovered WAL file came from timeline 24"
@@ -285,13 +357,13 @@ func TestASwitchoverCrashesNobody(t *testing.T) {
 	e, _ := good()
 	a := moving(1)
 	a.Starts["n1"], a.Fencings = 1, each(1, "n1")
-	found := breachesOf(e, a)
+	found := remarksOf(e, a)
 	require.Len(t, found, 1, fmt.Sprint(found))
 	assert.Equal(t, "I7: PostgreSQL of n1 went through crash recovery 1 times, not at all", found[0].Error())
 	n := e.Logs["n1"]
 	n.Crashed = nil
 	e.Logs["n1"] = n
-	assert.Empty(t, breachesOf(e, a))
+	assert.Empty(t, remarksOf(e, a))
 }
 
 func TestFigureOfPacemakerStartedByHand(t *testing.T) {
@@ -421,6 +493,7 @@ func TestAllowed(t *testing.T) {
 			e, a := good()
 			change(&e, &a)
 			assert.Empty(t, breachesOf(e, a))
+			assert.Empty(t, remarksOf(e, a))
 		})
 	}
 }
@@ -429,12 +502,12 @@ func TestAllowed(t *testing.T) {
 func TestAFencerThatWasLost(t *testing.T) {
 	e, a := good()
 	a.Serve = 4 * time.Second
-	require.Len(t, breachesOf(e, a), 1)
+	require.Len(t, remarksOf(e, a), 1)
 	e.Fencings = append(e.Fencings, lab.Fencing{
 		Asked: noon("12:00:03.000"), Answered: noon("12:00:03.500"), Victim: "n1", By: "n3", Error: "gone",
 		Abandoned: true,
 	})
-	require.Empty(t, breachesOf(e, a))
+	require.Empty(t, remarksOf(e, a))
 }
 
 // The minute counts until the end of the last outage, also if a commit was acknowledged after the faults had stopped.
@@ -467,17 +540,17 @@ func TestAPromotionThatFailedFirst(t *testing.T) {
 	n3 := e.Logs["n3"]
 	n3.Failures = []Failure{{Node: "n3", Operation: "promote", Status: "error", Reason: "no votes"}}
 	e.Logs["n3"] = n3
-	assert.Empty(t, breachesOf(e, a))
+	assert.Empty(t, remarksOf(e, a))
 	a.FirstAttempt = true
-	assert.Equal(t, []Breach{breach(I8, "a promotion has failed: promote on n3: error (no votes)")}, breachesOf(e, a))
+	assert.Equal(t, []Breach{breach(I8, "a promotion has failed: promote on n3: error (no votes)")}, remarksOf(e, a))
 }
 
 func TestARepairThatNothingExplains(t *testing.T) {
 	e, a := good()
 	e.Repairs = []Repair{{Node: "n1", Lost: new(uint64)}}
-	assert.Len(t, breachesOf(e, a), 1)
+	assert.Len(t, remarksOf(e, a), 1)
 	a.Diverging = []string{"n1"}
-	assert.Empty(t, breachesOf(e, a))
+	assert.Empty(t, remarksOf(e, a))
 }
 
 func TestOnlyAPanicExplainsTheRestartOfAStandby(t *testing.T) {
@@ -486,15 +559,15 @@ func TestOnlyAPanicExplainsTheRestartOfAStandby(t *testing.T) {
 			`No such file or directory` + "\n"
 		started = "2027-01-01 04:39:03.110 UTC [1427] LOG:  starting PostgreSQL 15.18\n"
 	)
-	breaches := func(text string, panicking ...string) []Breach {
+	remarks := func(text string, panicking ...string) []string {
 		var n NodeLog
 		var f Finding
 		n.parsePostgres(text)
 		nothingNeedless(Evidence{Logs: map[string]NodeLog{"n3": n}}, Allowance{Panicking: panicking}, &f)
-		return f.Breaches
+		return f.Remarks
 	}
-	assert.Empty(t, breaches(panicked+started+panicked+started, "n3"))
-	assert.Len(t, breaches(started, "n3"), 1)
-	assert.Len(t, breaches(panicked+started+started, "n3"), 1)
-	assert.Len(t, breaches(panicked+started), 1, "the scenario does not expect it")
+	assert.Empty(t, remarks(panicked+started+panicked+started, "n3"))
+	assert.Len(t, remarks(started, "n3"), 1)
+	assert.Len(t, remarks(panicked+started+started, "n3"), 1)
+	assert.Len(t, remarks(panicked+started), 1, "the scenario does not expect it")
 }

@@ -45,6 +45,7 @@ func splitWithNewcomer() Fault {
 			p.Allow.Starts = map[string]int{p.Primary: 2, newcomer: 2} // once before the power goes, and once after
 			p.Allow.Fencings, p.Allow.Diverging = each(1, minority...), minority
 			p.Allow.Serve += 2*fencing + 5*time.Second // Corosync's token is longer with five nodes
+			p.Allow.Uncounted = 2 * fencing
 			if err := p.Lab.SetFencing(ctx, lab.FencingMode{Delay: fencing, Reboot: -1}); err != nil {
 				return err
 			}

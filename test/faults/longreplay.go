@@ -58,6 +58,7 @@ func longReplay() Fault {
 			}
 			began := time.Now()
 			err := p.crashBefore(ctx, replay)
+			p.Allow.Uncounted = replay
 			if err != nil || p.Variant == replayStandby {
 				return err
 			}

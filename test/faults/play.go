@@ -43,7 +43,9 @@ type Play struct {
 	marks    map[string]int64
 	skew     map[string]time.Duration // how far a node's clock is ahead
 	events   []Event
+	changes  []time.Time // as in Evidence
 	found    []Breach
+	remarks  []Breach
 	diverged []Divergence
 	rebuilt  time.Duration  // spent on rebuilding nodes
 	toldLate bool           // as in Evidence
@@ -79,10 +81,27 @@ func (p *Play) inject(what string, do func() error) error {
 		p.fault = time.Now()
 	}
 	p.note("%s", what)
+	p.changed()
+	defer p.changed()
 	if err := do(); err != nil {
 		return fmt.Errorf("%s: %w", what, err)
 	}
 	return nil
+}
+
+// changed notes that something was done to the cluster, so that guaranteedTime begins again.
+func (p *Play) changed() { p.changes = append(p.changes, time.Now()) }
+
+// patience lengthens a wait for the cluster, so that it does not end before the guarantee is missed.
+func (p *Play) patience(bound time.Duration) time.Duration {
+	return max(bound, guaranteedTime+p.Allow.Uncounted)
+}
+
+// remarked notes what fails no run.
+func (p *Play) remarked(i Invariant, format string, args ...any) {
+	b := breach(i, format, args...)
+	p.remarks = append(p.remarks, b)
+	p.note("remark on %s", b)
 }
 
 // breached notes an invariant that did not hold, where the scenario can go on.
@@ -195,7 +214,7 @@ func (p *Play) promotions() []promotion {
 // awaitPromotion waits until a node has begun a timeline after an instant.
 func (p *Play) awaitPromotion(ctx context.Context, after time.Time, bound time.Duration) (string, error) {
 	node := ""
-	err := lab.Await(ctx, bound, 100*time.Millisecond, func(context.Context) error {
+	err := lab.Await(ctx, p.patience(bound), 100*time.Millisecond, func(context.Context) error {
 		for _, found := range p.promotions() {
 			if found.At.After(after) {
 				node = found.node
@@ -215,6 +234,7 @@ func (p *Play) awaitWrites(ctx context.Context, after time.Time, bound time.Dura
 	if err := p.awaitConfirmer(ctx); err != nil {
 		return err
 	}
+	bound = p.patience(bound)
 	a, err := p.awaitAck(ctx, after, bound)
 	if err != nil {
 		if ctx.Err() != nil {
@@ -246,6 +266,7 @@ func (p *Play) awaitAck(ctx context.Context, after time.Time, bound time.Duratio
 		return a, err
 	}
 	p.Allow.Serve += time.Since(began)
+	p.changed()
 	return await()
 }
 
@@ -274,7 +295,7 @@ func (p *Play) served(ctx context.Context) error {
 		return err
 	}
 	// Longer than I6 allows, so that a late cluster is told from one that needs a person, and its rows are counted.
-	bound := cmp.Or(p.Allow.Back, max(p.Allow.Serve, 10*time.Second)) + abandonedFencing + 30*time.Second
+	bound := cmp.Or(p.Allow.Back, p.patience(p.Allow.Serve)) + abandonedFencing + 30*time.Second
 	if _, err := p.awaitAck(ctx, p.injected, bound); err != nil {
 		if ctx.Err() != nil {
 			return ctx.Err()
@@ -288,7 +309,7 @@ func (p *Play) served(ctx context.Context) error {
 func (p *Play) gather(ctx context.Context, vip, all writer.History) Evidence {
 	e := Evidence{
 		Mode: p.Mode, Fault: p.fault, Calm: p.injected, Before: p.Primary, VIP: vip, All: all, Diverged: p.diverged,
-		Started: len(p.started), Rejoined: p.rejoined,
+		Started: len(p.started), Rejoined: p.rejoined, Changes: p.changes, Remarks: p.remarks,
 	}
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second+replayBound)
 	defer cancel()

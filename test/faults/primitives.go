@@ -104,6 +104,7 @@ func (p *Play) carryOut(ctx context.Context, plan Plan) error {
 		}
 	}
 	if !plan.Overlapping {
+		p.Allow.Uncounted = p.Allow.Serve - guaranteedTime // the time of the steps
 		return nil
 	}
 	p.note("the faults have stopped")

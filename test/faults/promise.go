@@ -112,8 +112,8 @@ func (p *Play) returnToHangingCommit(ctx context.Context, old, primary, blocked 
 	select {
 	case err := <-commit:
 		return err
-	case <-time.After(30 * time.Second):
-		return breach(I6, "the commit still hangs 30 s after %s can confirm it", blocked)
+	case <-time.After(guaranteedTime):
+		return breach(I6, "the commit still hangs %s after %s can confirm it", guaranteedTime, blocked)
 	}
 }
 
@@ -213,6 +213,7 @@ func lyingFencing() Fault {
 			p.Allow.Starts = each(refused, p.Standbys...)
 			p.Allow.Starts[p.Primary] = 2
 			p.Allow.Serve += early + 15*time.Second
+			p.Allow.Uncounted = early
 			if err := p.Lab.SetFencing(ctx, lab.FencingMode{Early: early, Reboot: -1}); err != nil {
 				return err
 			}

@@ -206,6 +206,7 @@ func pausedReplay() Fault {
 			}
 			if p.Variant == "much to replay" {
 				p.Allow.Serve += 60*time.Second + time.Duration(p.Size.ReplayMB)*100*time.Millisecond
+				p.Allow.Uncounted = time.Duration(p.Size.ReplayMB) * perMB
 				if err := p.inject(fmt.Sprintf("%d MB of WAL", p.Size.ReplayMB), func() error {
 					return p.writeWAL(ctx, p.Size.ReplayMB)
 				}); err != nil {

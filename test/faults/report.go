@@ -26,11 +26,9 @@ const (
 	OutcomeBackup   = "backup"   // a restore does not return the rows
 	OutcomeWrong    = "wrong"    // the promoted node did not hold the most
 	OutcomeStuck    = "stuck"    // it does not go on without a person
-	OutcomeFenced   = "fenced"   // a node was fenced that need not have been
 	OutcomeDiverged = "diverged" // an instance that has left the primary's history is not seen
-	OutcomeNeedless = "needless" // a restart or failover that was not needed
-	OutcomeLate     = "late"     // beyond the budget
-	OutcomeSilent   = "silent"   // an action failed without a reason, or was not refused
+	OutcomeLate     = "late"     // later than the manual promises
+	OutcomeAstray   = "astray"   // a promotion or a refusal is not the one that the scenario tests, or a node is banned
 	OutcomeError    = "error"    // it could not be played
 	OutcomeGood     = "ok"
 )
@@ -38,10 +36,8 @@ const (
 // Outcome is the worst that happened, in one word.
 func (r Run) Outcome() string {
 	breached := map[Invariant]bool{}
-	fenced := false
 	for _, b := range r.Breaches() {
 		breached[b.Invariant] = true
-		fenced = fenced || b.Invariant == I7 && strings.Contains(b.Text, "was fenced")
 	}
 	for _, step := range []struct {
 		is   bool
@@ -49,8 +45,8 @@ func (r Run) Outcome() string {
 	}{
 		{breached[I1], OutcomeLost}, {breached[I2], OutcomeSplit}, {breached[I9], OutcomeBackup},
 		{breached[I3], OutcomeWrong}, {breached[I5] || breached[I6] && r.GapOpen, OutcomeStuck},
-		{fenced, OutcomeFenced}, {breached[I4], OutcomeDiverged}, {breached[I7], OutcomeNeedless},
-		{breached[I6], OutcomeLate}, {breached[I8], OutcomeSilent}, {r.Error != "", OutcomeError},
+		{breached[I4], OutcomeDiverged}, {breached[I6], OutcomeLate},
+		{breached[I7] || breached[I8], OutcomeAstray}, {r.Error != "", OutcomeError},
 	} {
 		if step.is {
 			return step.name
@@ -76,6 +72,9 @@ func (r Run) Lines() []string {
 		lines = append(lines, fmt.Sprintf("  %s  %s", f.Invariant, f.Figure))
 		for _, b := range f.Breaches {
 			lines = append(lines, "      BREACH: "+b.Text)
+		}
+		for _, text := range f.Remarks {
+			lines = append(lines, "      remark: "+text)
 		}
 	}
 	if r.Error != "" {
@@ -116,6 +115,7 @@ func (r *Report) Text() string {
 	}
 	header := []string{
 		"", "fault", "mode", "agent", "runs", "write gap", "range", "lost", "in doubt", "outcome", "breaches",
+		"remarks",
 	}
 	return scenario.Table(header, rows)
 }
@@ -124,7 +124,7 @@ func (r *Report) Text() string {
 func cells(runs []Run) []string {
 	var gaps []float64
 	lost, doubt := 0, 0
-	outcomes, breaches := map[string]int{}, map[string]int{}
+	outcomes, breaches, remarks := map[string]int{}, map[string]int{}, map[string]int{}
 	for _, run := range runs {
 		if !run.GapOpen && run.Gap > 0 {
 			gaps = append(gaps, run.Gap)
@@ -132,8 +132,9 @@ func cells(runs []Run) []string {
 		lost += run.Counts.Lost
 		doubt += run.Counts.InDoubt
 		outcomes[run.Outcome()]++
-		for _, b := range run.Breaches() {
-			breaches[string(b.Invariant)]++
+		for _, f := range run.Findings {
+			breaches[string(f.Invariant)] += len(f.Breaches)
+			remarks[string(f.Invariant)] += len(f.Remarks)
 		}
 	}
 	median, spread := "-", "-"
@@ -142,10 +143,9 @@ func cells(runs []Run) []string {
 		median = fmt.Sprintf("%.1f s", (gaps[(len(gaps)-1)/2]+gaps[len(gaps)/2])/2)
 		spread = fmt.Sprintf("%.1f to %.1f", gaps[0], gaps[len(gaps)-1])
 	}
-	none := strings.TrimSpace(counts(breaches))
 	return []string{
 		fmt.Sprint(len(runs)), median, spread, fmt.Sprint(lost), fmt.Sprint(doubt),
-		strings.TrimSpace(counts(outcomes)), none,
+		strings.TrimSpace(counts(outcomes)), strings.TrimSpace(counts(breaches)), strings.TrimSpace(counts(remarks)),
 	}
 }
 

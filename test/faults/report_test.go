@@ -23,12 +23,10 @@ func TestOutcomeIsTheWorst(t *testing.T) {
 		OutcomeSplit:    run(false, breach(I2, "x"), breach(I5, "x")),
 		OutcomeWrong:    run(false, breach(I3, "x"), breach(I4, "x")),
 		OutcomeStuck:    run(false, breach(I4, "x"), breach(I5, "x")),
-		OutcomeFenced:   run(false, breach(I4, "x"), breach(I7, "n1 was fenced 1 times, not at all")),
 		OutcomeDiverged: run(false, breach(I7, "2 promotions"), breach(I4, "x"), breach(I6, "x")),
-		OutcomeNeedless: run(false, breach(I7, "2 promotions"), breach(I6, "x")),
 		OutcomeLate:     run(false, breach(I6, "x"), breach(I8, "x")),
 		OutcomeBackup:   run(false, breach(I9, "x"), breach(I6, "x")),
-		OutcomeSilent:   run(false, breach(I8, "x")),
+		OutcomeAstray:   run(false, breach(I8, "x")),
 		OutcomeError:    {Error: "x"},
 	} {
 		assert.Equal(t, want, r.Outcome())
@@ -41,7 +39,8 @@ func TestReport(t *testing.T) {
 		{Fault: "F1", Title: "a crash", Mode: Sync, Agent: "pgsqlms", Gap: 3, Counts: Counts{
 			Acknowledged: 10, InDoubt: 1,
 		}},
-		{Fault: "F1", Title: "a crash", Mode: Sync, Agent: "pgsqlms", Gap: 5, Counts: Counts{InDoubt: 2}},
+		{Fault: "F1", Title: "a crash", Mode: Sync, Agent: "pgsqlms", Gap: 5, Counts: Counts{InDoubt: 2},
+			Findings: []Finding{{Invariant: I6, Remarks: []string{"over budget"}}}},
 		{Fault: "F1", Title: "a crash", Mode: Sync, Agent: "paf", Gap: 60, GapOpen: true, Counts: Counts{Lost: 7},
 			Findings: []Finding{{Invariant: I1, Breaches: []Breach{breach(I1, "gone")}}}},
 		{Fault: "F2", Title: "another", Mode: Async, Agent: "pgsqlms", Error: "no lab"},
@@ -55,10 +54,12 @@ func TestReport(t *testing.T) {
 		rows = append(rows, row)
 	}
 	require.Len(t, rows, 5)
-	assert.Equal(t, []string{"F1", "a crash", "sync", "pgsqlms", "2", "4.0 s", "3.0 to 5.0", "0", "3", "ok:2", "0"},
+	assert.Equal(t, []string{"F1", "a crash", "sync", "pgsqlms", "2", "4.0 s", "3.0 to 5.0", "0", "3", "ok:2", "0", "I6:1"},
 		rows[2])
-	assert.Equal(t, []string{"F1", "a crash", "sync", "paf", "1", "-", "-", "7", "0", "lost:1", "I1:1"}, rows[3])
-	assert.Equal(t, []string{"F2", "another", "async", "pgsqlms", "1", "-", "-", "0", "0", "error:1", "0"}, rows[4])
+	assert.Contains(t, r.Runs[1].Lines(), "      remark: over budget")
+	assert.True(t, r.Runs[1].Healthy())
+	assert.Equal(t, []string{"F1", "a crash", "sync", "paf", "1", "-", "-", "7", "0", "lost:1", "I1:1", "0"}, rows[3])
+	assert.Equal(t, []string{"F2", "another", "async", "pgsqlms", "1", "-", "-", "0", "0", "error:1", "0", "0"}, rows[4])
 	total, text := r.Breaches()
 	assert.Equal(t, 2, total)
 	assert.Equal(t, "breaches: I1 1, I2 0, I3 0, I4 0, I5 0, I6 0, I7 0, I8 0, I9 0; not played to their end: 1", text)

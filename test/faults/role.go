@@ -97,6 +97,7 @@ func mutedCandidate() Fault {
 			} else {
 				p.Allow.Forked = []string{candidate} // not forked, but its vote reaches nobody, and nobody waits for it
 			}
+			p.Allow.Uncounted = p.Allow.Serve - promoteTime // the attribute manager hangs all the while
 			if err := p.inject("SIGSTOP of the attribute manager of "+candidate, func() error {
 				return p.signalManager(ctx, candidate, unix.SIGSTOP)
 			}); err != nil {

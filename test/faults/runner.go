@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"pgsqlms/internal/writer"
@@ -83,7 +84,12 @@ func (r Run) Breaches() []Breach {
 	return all
 }
 
-// Healthy says whether nothing was wrong.
+// remarkable says whether there is a remark that the time budgets do not explain.
+func (r Run) remarkable() bool {
+	return slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Invariant != I6 && len(f.Remarks) > 0 })
+}
+
+// Healthy says whether the run has passed.
 func (r Run) Healthy() bool { return r.Error == "" && len(r.Breaches()) == 0 }
 
 // Runner plays one scenario after the other.
@@ -313,7 +319,7 @@ func (r *Runner) afterwards(ctx context.Context, f Fault, p *Play, run *Run) err
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if !run.Healthy() {
+	if !run.Healthy() || run.remarkable() {
 		r.keep(ctx, p, run)
 		return r.stand.discard(ctx)
 	}

@@ -20,6 +20,7 @@ func slowLoss() Fault {
 		Play: func(ctx context.Context, p *Play) (err error) {
 			p.Allow = losing(p)
 			p.Allow.Serve, p.Allow.FirstAttempt = bound, true
+			p.Allow.Uncounted = bound - guaranteedTime // the processors stay scarce
 			if err := p.inject("10 % of the processors", func() error { return p.Lab.LimitCPU(percent) }); err != nil {
 				return err
 			}

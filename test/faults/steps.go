@@ -167,6 +167,7 @@ func everyStep(binary string, names []string) Fault {
 
 // step sets the failpoint on every node, pulls the trigger, and says whether the agent came by on one of them.
 func (p *Play) step(ctx context.Context, k killing, t trigger) (hit bool, err error) {
+	defer p.changed() // the failpoint is a fault until then
 	if err := p.setFailpoint(ctx, k.line()); err != nil {
 		return false, err
 	}

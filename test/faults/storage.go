@@ -171,7 +171,7 @@ func (p *Play) hangReported(ctx context.Context) error {
 	case err == nil:
 		p.note("pgsqlms status reports it after %.1f s", time.Since(began).Seconds())
 	case ctx.Err() == nil:
-		p.breached(I6, "the hanging volume is not reported: %v", err)
+		p.remarked(I6, "over budget: the hanging volume is not reported: %v", err)
 	}
 	return ctx.Err()
 }

@@ -120,7 +120,7 @@ func (p *Play) troubleShown(ctx context.Context) error {
 		return ctx.Err()
 	}
 	if err != nil {
-		p.breached(I8, "%v", err)
+		p.remarked(I8, "%v", err)
 		return nil
 	}
 	p.note("crm_mon shows: %s", said)

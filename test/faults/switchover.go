@@ -136,7 +136,7 @@ func (p *Play) switchover(ctx context.Context, unsafe bool) error {
 
 // ready waits for the next switchover's begin.
 func (p *Play) ready(ctx context.Context) error {
-	bounded, cancel := context.WithTimeout(ctx, p.Allow.Whole)
+	bounded, cancel := context.WithTimeout(ctx, p.Allow.Whole+wholeSlack)
 	defer cancel()
 	if err := p.Lab.WaitWhole(bounded); err != nil {
 		if ctx.Err() != nil {

@@ -210,6 +210,7 @@ func (p *Play) lossOfTwoInTurn(ctx context.Context) trigger {
 		p.awaitJoined(ctx, p.Primary)
 		if killingOf(p.Variant).what == killNode { // a third node is lost meanwhile, and there is no quorum
 			p.Allow.Serve += away
+			p.Allow.Uncounted += away
 		}
 		if err := p.Lab.SetFencing(ctx, lab.FencingMode{Reboot: away}); err != nil {
 			return err
@@ -233,6 +234,7 @@ func (p *Play) rebuildOneOfTwo(ctx context.Context) error {
 	}
 	if p.shape().unaided() {
 		p.Allow.Serve += rebuildWait // for the first of their repairs
+		p.Allow.Uncounted += rebuildWait
 		return nil
 	}
 	for end := time.Now().Add(rebuildWait); time.Now().Before(end); {

@@ -19,6 +19,7 @@ import (
 
 const (
 	// guaranteedTime is how soon clients write again when the faults have stopped, apart from the time to replay WAL.
+	// It is the second guarantee of docs/data-safety.md.
 	guaranteedTime = time.Minute
 	// repairTime is what a repair adds until its node streams.
 	repairTime = 30 * time.Second

@@ -12,8 +12,9 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// wholeSlack is how long the wait for all nodes goes on beyond its budget, to tell "late" from "never".
-const wholeSlack = 30 * time.Second
+// wholeSlack is how long the wait for all nodes goes on beyond its budget, to tell "late" from "never". The manual
+// promises that every standby streams again, and names no time.
+const wholeSlack = lab.HangLimit
 
 // whole waits until every node has power and streams. Where no agent may repair, it does so on the way: it rebuilds a
 // node that has left the primary's history, once it has seen whether the cluster shows that.
@@ -46,6 +47,7 @@ func (p *Play) awaitConfirmer(ctx context.Context) error {
 	began := time.Now()
 	_, err := p.whole(ctx)
 	p.Allow.Serve += time.Since(began)
+	p.changed()
 	if err != nil && ctx.Err() == nil {
 		return breach(I5, "%v", err)
 	}
@@ -330,6 +332,7 @@ func (p *Play) awaitJoined(ctx context.Context, node string) {
 
 // rebuild makes a node a standby again, with a fresh copy.
 func (p *Play) rebuild(ctx context.Context, node string) error {
+	defer p.changed()
 	p.Allow.allowRebuilding(node)
 	err := p.Lab.Rebuild(ctx, node)
 	if err != nil && ctx.Err() == nil { // a fencing that was answered too early may take the node's power now

@@ -1,6 +1,6 @@
 // Command faults injects faults into a real cluster in the lab and checks after each that nothing was lost, that there
-// was one primary, that the right node was promoted, that the cluster came back, in time, and without a needless
-// restart. "make faults" builds and runs it; docs/dev/faults.md says how, and -list what it injects.
+// was one primary, that the right node was promoted, that the cluster came back as the manual
+// promises. "make faults" builds and runs it; docs/dev/faults.md says how, and -list what it injects.
 package main
 
 import (
