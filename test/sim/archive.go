@@ -89,6 +89,11 @@ func (c *cluster) expectArchive() {
 		{ArchiveLacks, func() string { return c.lacksSegments(owed) }},
 		{ArchiveBurden, c.archiveBurden},
 	} {
+		if expected.check == ArchiveBurden { // a closed standby cannot be asked, and keeps its segments until it opens
+			c.pollUntil(longestBatchJob+time.Minute, func() bool {
+				return !slices.ContainsFunc(c.nodes, func(n *node) bool { return c.postgres.IsClosed(n.Node) })
+			})
+		}
 		if !c.pollUntil(archiveWait, func() bool { return expected.fault() == "" }) {
 			c.violate(expected.check, "%s after the recovery: %s", archiveWait, expected.fault())
 			return

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // All nodes lose their power, and the primary's stays away, so the promotion skips the numbers that it may have used.
@@ -37,4 +38,25 @@ func TestSkippedNumbersReachTheArchive(t *testing.T) {
 		})
 		assert.Equal(t, c.want, found, name)
 	}
+}
+
+// The former primary has segments that it has not archived, and the transaction outlasts archiveWait.
+func TestAClosedStandbyMayKeepSegmentsUntilItOpens(t *testing.T) {
+	t.Parallel()
+	playDefaults(t, "after an outage", 3, func(s *Setup) { s.Archive = true }, func(w *waiting) {
+		w.inject(Fault{Kind: ArchiveAway, For: 4 * time.Minute}, nil)
+		w.world.Run(50 * time.Second)
+		w.setStandbyMode(true, w.old)
+		w.setStandbyMode(false, w.old)
+		primary := w.primary()
+		require.True(w.t, w.postgres.BeginLongTransaction(primary.Node, archiveWait+4*time.Minute))
+		w.world.Run(35 * time.Second)
+		w.postgres.KillPostmaster(w.old.Node, 0)
+		w.world.Run(2 * time.Minute)
+		require.True(w.t, w.postgres.IsClosed(w.old.Node), w.describe())
+		require.Positive(w.t, w.postgres.KeptSegments(w.old.Node))
+		// Without batch jobs, only a checkpoint tells a standby that the transaction has ended.
+		w.world.After(archiveWait+2*time.Minute, func() { w.postgres.Checkpoint(primary.Node) })
+		w.expectArchive()
+	})
 }

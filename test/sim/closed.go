@@ -13,6 +13,8 @@ import (
 
 // This file has what leaves a standby closed, so that it accepts no connections until a primary has sent it more WAL.
 
+const longestBatchJob = 5 * time.Minute
+
 // startBatchJobs has each primary run long transactions with many subtransactions, one after the other. A checkpoint
 // passes during each, and then a restartpoint on the standbys.
 func (c *cluster) startBatchJobs() {
@@ -24,7 +26,8 @@ func (c *cluster) startBatchJobs() {
 	look = func() {
 		c.world.After(r.Between(time.Second, 20*time.Second), look)
 		primary := c.primary()
-		if primary == nil || !c.postgres.BeginLongTransaction(primary.Node, r.Between(20*time.Second, 5*time.Minute)) {
+		if primary == nil ||
+			!c.postgres.BeginLongTransaction(primary.Node, r.Between(20*time.Second, longestBatchJob)) {
 			return
 		}
 		c.postgres.Checkpoint(primary.Node)

@@ -83,6 +83,7 @@ type node struct {
 	wasHealthy    bool             // at the beginning of the monitor that runs
 	removals      int              // faults that keep it removed
 	wasRemoved    bool             // at some time
+	joinedAt      time.Duration    // when it joined after its last removal; zero if it has not
 	lackedWAL     bool             // of another node, at the beginning of its last promotion
 }
 

@@ -16,7 +16,7 @@ import (
 const Removal Kind = "node removed until it joins again"
 
 // withDefaults returns the plan with the agent's defaults for half of the clusters, and most of those that init makes.
-// The others set each parameter, as an earlier init did.
+// The others set each parameter, so that the values which an administrator can choose are played, too.
 func (p Plan) withDefaults(r *machine.Rand) Plan {
 	s := &p.Setup
 	if s.Defaults = r.Chance(0.5) || s.Init && r.Chance(0.5); !s.Defaults {
@@ -83,7 +83,7 @@ func remove(i *injection) func() {
 		if !joined && isFree() && i.pacemaker.LeaveOut(primary.Node, removedID(n), n.Node) {
 			n.Notef("is removed")
 			i.forgetMajority()
-			n.wasRemoved, i.oneDiskUntil = true, Forever
+			n.wasRemoved, n.joinedAt, i.oneDiskUntil = true, 0, Forever
 		}
 		endStandbyMode()
 	})
@@ -93,15 +93,24 @@ func remove(i *injection) func() {
 	}
 }
 
-// rejoinRemoved lets the nodes join whose removal has ended. That takes a primary.
+// rejoinRemoved lets the nodes join whose removal has ended. That takes a primary, unless an older CIB has undone
+// the join: then the administrator only deletes the constraint that has come back.
 func (c *cluster) rejoinRemoved(on *machine.Node) {
 	for _, n := range c.nodes {
-		if n.removals == 0 && c.isRemoved(n) && c.pacemaker.IsUp(n.Node) && c.primary() != nil {
+		if n.removals == 0 && c.isRemoved(n) && c.pacemaker.IsUp(n.Node) && (c.primary() != nil || n.joinedAt > 0) {
 			n.Notef("joins")
+			n.joinedAt = c.world.Elapsed()
 			c.forgetMajority()
 			c.pacemaker.Unban(on, removedID(n))
 		}
 	}
+}
+
+// joinIsUnsaved reports whether the primary may still take a node for removed. The agent reads the constraints again
+// only when Pacemaker has saved the CIB.
+func (c *cluster) joinIsUnsaved(n *node) bool {
+	return n.joinedAt > 0 && c.world.Elapsed() < n.joinedAt+latestCIBSave &&
+		c.progress.lastSeen[CIBSavedLate] >= n.joinedAt-progressEvery
 }
 
 // forgetMajority notes that no majority remembers whether a primary was alone, until the nodes have streamed again.

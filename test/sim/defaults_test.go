@@ -157,3 +157,39 @@ func TestAClosedStandbyGetsItsListByDefault(t *testing.T) {
 		require.True(w.t, w.commitsOn(w.target, time.Minute), w.describe())
 	})
 }
+
+// An older CIB has brought the constraint back, and the election may wait for that node.
+func TestTheAdministratorRepeatsAJoinThatWasUndone(t *testing.T) {
+	t.Parallel()
+	for name, joined := range map[string]bool{"without a primary": true, "but a first join needs one": false} {
+		playDefaults(t, name, 3, nil, func(w *waiting) {
+			w.banPromotions()
+			if w.third.wasRemoved = true; joined {
+				w.third.joinedAt = w.world.Elapsed()
+			}
+			w.pacemaker.LeaveOut(w.old.Node, removedID(w.third), w.third.Node)
+			w.world.Run(15 * time.Second)
+			require.Nil(w.t, w.primary(), w.describe())
+			assert.Equal(w.t, !joined, w.isAsConfigured())
+			w.restoreSetup()
+			w.world.Run(5 * time.Second)
+			assert.Equal(w.t, !joined, w.isRemoved(w.third))
+		})
+	}
+}
+
+func TestAPrimaryMayRunAloneUntilAJoinIsSaved(t *testing.T) {
+	t.Parallel()
+	for name, late := range map[string]bool{"saved late": true, "saved at once": false} {
+		playDefaults(t, name, 2, nil, func(w *waiting) {
+			if late {
+				w.inject(Fault{Kind: CIBSavedLate, For: Forever}, nil)
+			}
+			w.target.joinedAt = w.world.Elapsed()
+			w.world.Run(latestCIBSave + 2*time.Second)
+			assert.Equal(w.t, late, w.old.mayRunAlone)
+			w.world.Run(latestCIBSave)
+			assert.False(w.t, w.old.mayRunAlone)
+		})
+	}
+}

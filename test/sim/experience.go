@@ -97,7 +97,7 @@ func (c *cluster) followStandbys(primary *node, undisturbed bool) {
 		} else {
 			n.steppedAside, n.wasOut = n.steppedAside || c.lagsByReplay(n, primary), n.wasOut || c.anyWritable()
 		}
-		if !keepsUp || !undisturbed {
+		if !keepsUp || !undisturbed || c.joinIsUnsaved(n) {
 			n.following = stopwatch{}
 		} else if c.advanceFollowing(n, primary) > needed {
 			c.inform(n, primary)
@@ -137,7 +137,7 @@ func (c *cluster) notePrimary(n *node) {
 // noteIfAlone notes whether sync=prefer allows a primary or a candidate to do without a synchronous standby.
 func (c *cluster) noteIfAlone(primary *node) {
 	isStandby := func(n *node) bool {
-		isAway := n.stopped || n.steppedAside || n.lagging >= awayAfter
+		isAway := n.stopped || n.steppedAside || n.lagging >= awayAfter || c.joinIsUnsaved(n)
 		return n != primary && c.mayBeSynchronous(n) && !isAway && c.couldStream(n, primary)
 	}
 	if c.pacemaker.Quorate(primary.Node) && !slices.ContainsFunc(c.nodes, isStandby) {

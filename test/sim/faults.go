@@ -355,9 +355,11 @@ func delayAttrd(i *injection) func() {
 	return func() { i.pacemaker.DelayAttrd(i.node.Node, 0) }
 }
 
+const latestCIBSave = 20 * time.Second
+
 // delayCIBSave hits the target, or all nodes, as if they shared their storage.
 func delayCIBSave(i *injection) func() {
-	by, nodes := i.random.Between(0, 20*time.Second), machine.Pick(i.random, []*node{i.node}, i.nodes, i.nodes)
+	by, nodes := i.random.Between(0, latestCIBSave), machine.Pick(i.random, []*node{i.node}, i.nodes, i.nodes)
 	set := func(delay time.Duration) {
 		for _, n := range nodes {
 			i.pacemaker.DelayCIBSave(n.Node, delay)

@@ -156,7 +156,7 @@ func (g *generator) chooseKinds() {
 	for !slices.ContainsFunc(used, func(k Kind) bool { return describe(k).movesPrimary }) {
 		used = nil
 		for _, k := range kinds {
-			isRuledOut := g.plan.Setup.Init && slices.Contains(outsideGuarantee, k.kind)
+			isRuledOut := g.plan.Setup.Init && slices.Contains(outsideModel, k.kind)
 			if !k.ownStream && g.Chance(k.share) && !isRuledOut {
 				used = append(used, k.kind)
 				used = append(used,

@@ -69,9 +69,10 @@ func holdStack(kB int) byte {
 
 // outcome is what a worker answers for a seed.
 type outcome struct {
-	Counts Counts
-	Digest uint64
-	Report string // of a violation
+	Counts  Counts
+	Digest  uint64
+	Report  string // of a violation
+	Outside bool   // that violation needs a fault outside the fault model
 }
 
 func TestSearch(t *testing.T) {
@@ -164,22 +165,33 @@ func planFor(t *testing.T, seed uint64) Plan {
 	return plan
 }
 
-// playShrunk plays a seed, and shrinks and saves its plan if there is a violation.
-func playShrunk(t *testing.T, seed uint64) (whole, shrunk Result) {
-	whole = Play(t, planFor(t, seed), Brief)
-	if shrunk = whole; whole.Violation != nil && *shrink {
-		fmt.Printf("seed %d has a violation; shrinking its plan\n", whole.Plan.Seed) // a worker's output is not shown
-		shrunk = Shrink(whole, func(p Plan) Result { return Play(t, p, Brief) })
+// playShrunk plays a seed, and shrinks and saves its plan if there is a violation. A search spends no time on shrinking
+// one that needs a fault outside the fault model.
+func playShrunk(t *testing.T, seed uint64) (whole, shrunk Result, outside bool) {
+	play := func(p Plan) Result { return Play(t, p, Brief) }
+	if whole = play(planFor(t, seed)); whole.Violation == nil {
+		return whole, whole, false
 	}
-	if whole.Violation != nil && *saveDir != "" {
+	shrunk = withinModel(whole, play)
+	if outside = shrunk.Violation == nil; outside || !*shrink {
+		shrunk = whole
+	}
+	if *shrink && (!outside || !*isWorker) {
+		fmt.Printf("seed %d has a violation; shrinking its plan\n", whole.Plan.Seed) // a worker's output is not shown
+		shrunk = Shrink(shrunk, play)
+	}
+	if *saveDir != "" {
 		require.NoError(t, WritePlan(filepath.Join(*saveDir, fmt.Sprintf("%d.json", whole.Plan.Seed)), shrunk.Plan))
 	}
-	return whole, shrunk
+	return whole, shrunk, outside
 }
 
 func replay(t *testing.T) {
-	_, r := playShrunk(t, *firstSeed)
+	_, r, outside := playShrunk(t, *firstSeed)
 	fmt.Print(Play(t, r.Plan, Detail(*detail)).Report(math.MaxInt))
+	if outside {
+		fmt.Println("the violation needs a fault outside the fault model")
+	}
 	if r.Violation != nil {
 		t.Fail()
 	}
@@ -189,8 +201,8 @@ func replay(t *testing.T) {
 func work(t *testing.T) {
 	seeds, answers := json.NewDecoder(os.Stdin), json.NewEncoder(os.NewFile(3, "answers"))
 	for seed := uint64(0); seeds.Decode(&seed) == nil; {
-		whole, shrunk := playShrunk(t, seed)
-		o := outcome{Counts: whole.Counts, Digest: whole.Digest}
+		whole, shrunk, outside := playShrunk(t, seed)
+		o := outcome{Counts: whole.Counts, Digest: whole.Digest, Outside: outside}
 		if whole.Violation != nil {
 			o.Report = shrunk.Report(reportLines)
 		}
@@ -203,17 +215,20 @@ func work(t *testing.T) {
 type searcher struct {
 	first, runs uint64 // no limit if runs is 0
 	wanted      func(seed uint64) bool
+	excuses     bool // a violation that needs a fault outside the fault model is counted apart
 	began       time.Time
 	taken       atomic.Uint64
 
 	mu             sync.Mutex
 	counts         Counts
 	played, failed int
+	outside        []uint64 // the seeds that are counted apart
 	cpu            time.Duration
 }
 
 func search(t *testing.T) {
 	s := searcher{first: cmp.Or(*firstSeed, uint64(time.Now().Unix())%1e6*1e6), runs: *runs, wanted: isWanted}
+	s.excuses = *planFile == ""
 	s.run(t)
 }
 
@@ -239,6 +254,11 @@ func (s *searcher) run(t *testing.T) {
 		float64(c.Failovers)/took.Minutes(),
 		*workers, (s.cpu / time.Duration(max(1, c.Failovers))).Round(time.Millisecond), s.failed,
 		took.Round(time.Second))
+	if s.excuses {
+		slices.Sort(s.outside)
+		fmt.Printf("%d seeds need a fault outside the fault model, and are counted apart: %v\n", len(s.outside),
+			s.outside)
+	}
 	if s.failed > 0 {
 		t.Fail()
 	}
@@ -322,7 +342,9 @@ func (s *searcher) add(seed uint64, o outcome) {
 	if *digests {
 		fmt.Printf("digest %d %016x\n", seed, o.Digest)
 	}
-	if o.Report != "" {
+	if o.Outside && s.excuses {
+		s.outside = append(s.outside, seed)
+	} else if o.Report != "" {
 		s.failed++
 		again := fmt.Sprintf("make sim SEED=%d", seed)
 		if *planFile != "" {

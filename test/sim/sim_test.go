@@ -10,7 +10,7 @@ import (
 	"pgsqlms/test/tiers"
 )
 
-// timings returns how many seeds a test plays for one order of events: all in "make test-full", and otherwise a
+// timings returns how many seeds a test plays for one order of events: all in the full tier, and otherwise a
 // quarter.
 func timings(all uint64) uint64 {
 	if tiers.Full() {
@@ -19,7 +19,7 @@ func timings(all uint64) uint64 {
 	return (all + 2) / 4
 }
 
-// TestFixedSeeds plays the seeds up to 150 in "make test-full", and otherwise some of them, most made by init.
+// TestFixedSeeds plays the seeds up to 150 in the full tier, and otherwise some of them, most made by init.
 func TestFixedSeeds(t *testing.T) {
 	t.Parallel()
 	s := searcher{first: 1, runs: 150, wanted: func(seed uint64) bool {

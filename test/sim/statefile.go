@@ -71,6 +71,9 @@ func (c *cluster) loseStateOf(n *node) {
 		// The file had the counts of monitors for which the node has trusted a score, and waited for the last primary.
 		// Both waits begin again, so an election's time counts from the last loss.
 		c.progress.election = stopwatch{}
+		if !c.anyWritable() {
+			c.comeback.withoutWrites = stopwatch{}
+		}
 		if len(c.nodes) == 2 { // of more nodes, a majority has the record: see syncrep.Keeper.RecordForElection
 			n.forgot, n.following = true, stopwatch{}
 		}

@@ -27,14 +27,10 @@ var (
 
 	// slowness delays the cluster, and must not keep it from coming back.
 	slowness = []Kind{Load, SlowCIB, AttrdSlow, SlowReplay, SlowResource, FencingSlow, Lag, ArchiveAway}
-
-	// outsideGuarantee are the faults that the guarantee rules out: disks keep what was flushed, and fencing works.
-	// See "Loss through storage" and "If fencing reports success wrongly".
-	outsideGuarantee = []Kind{DamagedWAL, FencingLies}
 )
 
-// asInitMakesIt returns the setup with the operations and address of pgsqlms init, and the parameters that it set
-// before they were the defaults.
+// asInitMakesIt returns the setup with the operations and address of pgsqlms init, sync=prefer and repair=rewind.
+// See withDefaults for the other values.
 func (s Setup) asInitMakesIt(r *machine.Rand) Setup {
 	made := DefaultSetup()
 	made.KeptHosts = true
@@ -98,11 +94,13 @@ func (c *cluster) faultsHaveStopped() bool {
 }
 
 // isAsConfigured reports whether Pacemaker runs or starts wherever it should, and has the modes that the administrator
-// wants: see restoreSetup. The cases are "Pacemaker exits", "Shutdown hangs" and "Mode left on".
+// wants: see restoreSetup. The cases are "Pacemaker exits", "Shutdown hangs", "Mode left on" and "Change undone by a
+// returning node".
 func (c *cluster) isAsConfigured() bool {
 	console := c.console()
 	return !c.pacemaker.InMaintenanceMode(console) && !slices.ContainsFunc(c.nodes, func(n *node) bool {
 		return n.isWanted() != (c.pacemaker.IsUp(n.Node) || c.isBooting(n)) || c.pacemaker.ShutsDown(n.Node) ||
+			n.joinedAt > 0 && c.isRemoved(n) ||
 			c.pacemaker.IsUp(console) && c.pacemaker.InStandbyMode(console, n.Node) != (n.heldStandby > 0)
 	})
 }

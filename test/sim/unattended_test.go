@@ -414,3 +414,18 @@ func TestReplayingNodesKeepTheirExactVotes(t *testing.T) {
 		assert.False(t, n1.server.answers() || n2.server.answers(), "the promotion has waited for a replay")
 	}))
 }
+
+// The file has the count of monitors for which a standby has trusted a score.
+func TestALostStateFileBeginsTheMinuteAgainOnlyInAnElection(t *testing.T) {
+	t.Parallel()
+	playDefaults(t, "on a standby", 3, nil, func(w *waiting) {
+		countedAfterLoss := func(n *node) time.Duration {
+			w.comeback.withoutWrites.counted = time.Second
+			w.loseStateOf(n)
+			return w.comeback.withoutWrites.counted
+		}
+		assert.Equal(w.t, time.Second, countedAfterLoss(w.target))
+		w.lose(w.old)
+		assert.Zero(w.t, countedAfterLoss(w.third))
+	})
+}
