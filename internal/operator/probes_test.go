@@ -19,7 +19,7 @@ var plainFacts = map[reflect.Type]string{
 	reflect.TypeFor[survey.Survey](): "Taken Waited CIB FromDisk Resource Instance NoInstance WatchdogWait " +
 		"BeingReplaced",
 	reflect.TypeFor[check.Facts]():       "Version AppName Hosts Sessions Database SelfTried",
-	reflect.TypeFor[restart.Facts]():     "Version",
+	reflect.TypeFor[restart.Facts]():     "",
 	reflect.TypeFor[check.RepairNeeds](): "Allowed InPlace Source",
 }
 

@@ -23,8 +23,8 @@ import (
 
 func configurable(t *testing.T) configFacts {
 	f := configFacts{
-		Survey: operatortest.Situation(t, "healthy"), version: "v2",
-		versions: probe.Answered(map[string]string{"n1": "v2", "n2": "v2", "n3": "v2"}),
+		Survey:   operatortest.Situation(t, "healthy"),
+		versions: probe.Answered(map[string]string{"n1": "v2", "n2": "v2", "n3": "v1"}),
 		validate: func(settings.List) (settings.List, error) { return nil, nil },
 	}
 	usual := settings.Setting{Value: "4MB"}
@@ -75,9 +75,9 @@ func TestConfigPlan(t *testing.T) {
 		"in start_opts": {func(f *configFacts, _ *configOptions) {
 			operatortest.WithSetting(&f.Survey, "work_mem", settings.Setting{OnCommandLine: true})
 		}, true, "command line"},
-		"an older agent": {func(f *configFacts, _ *configOptions) {
-			f.versions = probe.Answered(map[string]string{"n1": "v2", "n2": "v2", "n3": "v1"})
-		}, false, "n3: the agent there is of version v1"},
+		"a node with PAF": {func(f *configFacts, _ *configOptions) {
+			f.versions = probe.Answered(map[string]string{"n1": "v2", "n2": "v2"})
+		}, false, "n3: its agent's version is not known"},
 		"needs a restart": {func(f *configFacts, _ *configOptions) {
 			operatortest.WithSetting(&f.Survey, "work_mem", settings.Setting{NeedsRestart: true})
 		}, false, "pgsqlms restart --pending"},

@@ -36,7 +36,6 @@ type configPlan struct {
 // configFacts are what the plan is made of.
 type configFacts struct {
 	survey.Survey
-	version  string
 	versions probe.Result[map[string]string]
 	validate func(wanted settings.List) (settings.List, error) // on this node
 
@@ -190,14 +189,13 @@ func (p *configPlanner) checkNodes() {
 		case report == nil:
 			p.Checks.Warn("nodes", node, "PostgreSQL has not answered, so the change cannot be confirmed there",
 				"an answer", "pgsqlms check")
-		case report.SettingsApplied != "" && !p.o.editsRules():
+		case report.SettingsApplied != "":
 		case err != nil:
 			p.Checks.Warn("nodes", node, "it is not known whether the agent there applies settings: "+
 				console.FirstLine(err), "an answer", "run the command again")
-		case versions[node] != p.version:
-			p.Checks.Warn("nodes", node, "the agent there is of version "+console.OrUnknown(versions[node], true)+
-				", and an older one may not apply the change",
-				"this version, "+p.version, "upgrade the agent on "+node+"; its next monitor applies the change")
+		case versions[node] == "":
+			p.Checks.Warn("nodes", node, "its agent's version is not known, and PAF does not apply the change",
+				"pgsqlms", "if "+node+" runs PAF, install pgsqlms there; its next monitor applies the change")
 		}
 	}
 }

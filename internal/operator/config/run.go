@@ -32,7 +32,7 @@ func (r *configurer) surveyAndPlan(ctx context.Context) (survey.Survey, configPl
 	}
 	found.Configurations = found.AskConfigurations(ctx)
 	plan := planConfig(configFacts{
-		Survey: found, version: r.Call.Version, versions: r.s.AskVersions(ctx, found),
+		Survey: found, versions: r.s.AskVersions(ctx, found),
 		validate: func(wanted settings.List) (settings.List, error) {
 			if found.Instance.Instance == nil {
 				return nil, found.Local.Err
@@ -224,7 +224,7 @@ func progressByNotes(node string, notes settings.Notes, wanted settings.List, na
 	}
 	if slices.ContainsFunc(names, func(name string) bool { return slices.Contains(waiting, name) }) {
 		return configProgress{
-			node, configWaiting, "an older agent does not apply it, nor does an unmanaged instance",
+			node, configWaiting, "an unmanaged instance does not apply it, nor does PAF",
 			diagnosis.NotAppliedToDo(node),
 		}
 	}

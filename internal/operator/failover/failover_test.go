@@ -110,15 +110,19 @@ func TestOnlyTheBanOfARemovalIsToBeDeleted(t *testing.T) {
 	assert.NotContains(t, planWithBan(strings.Replace(ban, "join", "kept", 1)), "pcs constraint delete")
 }
 
-func TestAnOlderAgentNeedsTheSettingThatEndsItsWait(t *testing.T) {
+func TestATargetWithoutAVersionNeedsTheSettingThatEndsTheWait(t *testing.T) {
 	for status, want := range map[string]string{
 		"waits for n1;": "sync_guard", "no standby is current:": "maxlag",
 	} {
 		f := waiting(t)
 		f.CIB = operatortest.CIBWith(t, "guard", "waits for n1 or n2;", status)
-		p := planner{Diagnosis: diagnosis.Of(f.Survey), facts: facts{version: "2"}, plan: failoverPlan{Target: "n2"}}
+		p := planner{Diagnosis: diagnosis.Of(f.Survey), plan: failoverPlan{Target: "n2"}}
 		p.checkTarget()
-		assert.Regexp(t, "upgrade pgsqlms there; or [^,]*"+want, says(p.plan))
+		assert.Regexp(t, "install pgsqlms there; or [^,]*"+want, says(p.plan))
+
+		p.facts.versions, p.plan.Checks = probe.Answered(map[string]string{"n2": "another"}), nil
+		p.checkTarget()
+		assert.NotContains(t, says(p.plan), "PAF")
 	}
 }
 

@@ -35,7 +35,6 @@ type failoverPlan struct {
 // facts are what the plan is made of.
 type facts struct {
 	survey.Survey
-	version  string
 	versions probe.Result[map[string]string]
 }
 
@@ -168,24 +167,23 @@ func (p *planner) choose(v election.Vacancy) (best election.Outcome, found bool)
 	return best, false
 }
 
-// checkTarget checks that Pacemaker would promote the target, that its agent knows permits, and that the loss is
-// accepted.
+// checkTarget checks that Pacemaker would promote the target, that it does not run PAF, which knows no permit, and
+// that the loss is accepted.
 func (p *planner) checkTarget() {
 	target := p.plan.Target
 	procedure.RefuseFor(&p.plan.Checks, "target", p.Select(func(one diagnosis.Case) bool {
 		const unusable = diagnosis.BlocksMoveTo | diagnosis.BlocksPromotion
 		return one.About == target && one.Blocks&unusable == unusable
 	}))
-	versions, err := p.facts.versions.Get()
+	versions, _ := p.facts.versions.Get() // without an answer, it may run PAF
 	byHand := diagnosis.SetParameter(p.Resource, metadata.SyncGuard, "false") + ", and true again after the promotion"
 	if p.Has(diagnosis.NoneWithinLimit) {
 		byHand = diagnosis.SetParameter(p.Resource, metadata.MaxLag, "0") +
 			", and its old value again after the promotion"
 	}
-	if version := versions[target]; target != p.Node && (err != nil || version != p.facts.version) {
-		p.plan.Checks.Warn("target", target,
-			"its agent's version is "+cmp.Or(version, "not known")+", and an older one goes on waiting",
-			p.facts.version, "if it does, upgrade pgsqlms there; or "+byHand)
+	if target != p.Node && versions[target] == "" {
+		p.plan.Checks.Warn("target", target, "its agent's version is not known, and PAF ignores this command",
+			"pgsqlms", "if the election still waits, install pgsqlms there; or "+byHand)
 	}
 	if !p.o.AllowLoss {
 		p.plan.Checks.Fail(diagnosis.LossCheck, "", "the promotion of "+target+" may lose acknowledged commits",

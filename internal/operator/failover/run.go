@@ -41,7 +41,7 @@ func (r *forcer) Plan(ctx context.Context) (procedure.Outcome, error) {
 			return ""
 		}
 		r.s.AskVotes(ctx, &r.found)
-		plan = makePlan(facts{Survey: r.found, version: r.Call.Version, versions: r.s.AskVersions(ctx, r.found)}, r.o)
+		plan = makePlan(facts{Survey: r.found, versions: r.s.AskVersions(ctx, r.found)}, r.o)
 		return plan.passing
 	})
 	if err := procedure.SurveyError(ctx, err); err != nil {
@@ -151,7 +151,7 @@ func (r *forcer) promote(ctx context.Context) error {
 				return errors.New("the return of " + strings.Join(joined, ", ") + " has ended the permission"), nil
 			}
 			return errors.New("the election still waits, as it does if " + target +
-				" has an older agent, or its clock is ahead"), nil
+				" runs PAF, or its clock is ahead"), nil
 		})
 }
 

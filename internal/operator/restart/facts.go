@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 
-	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/probe"
@@ -14,17 +13,16 @@ import (
 // Facts are a survey plus what is needed to plan restarts.
 type Facts struct {
 	survey.Survey
-	Version  string                          // this program's version
-	Versions probe.Result[map[string]string] // its version on the nodes that have published one
+	Versions probe.Result[map[string]string] // of pgsqlms, on the nodes that have published one
 
 	Installed probe.Result[string] // the version of PostgreSQL's binaries on this node
 }
 
 // gather reads what the agents publish about the next start of each instance.
-func gather(ctx context.Context, s survey.Surveyor, f survey.Survey, version string) Facts {
-	r := Facts{Survey: f, Version: version}
+func gather(ctx context.Context, s survey.Surveyor, f survey.Survey) Facts {
+	r := Facts{Survey: f}
 	if f.StateErr == nil {
-		r.Versions = probe.Of(s.PrivateAttribute(ctx, crm.VersionAttribute(f.Resource.Name)))
+		r.Versions = s.AskVersions(ctx, f)
 		r.Next = probe.Of(s.NextStarts(ctx, f))
 	}
 	return r
@@ -40,15 +38,14 @@ func (f *Facts) askInstalled(ctx context.Context) {
 }
 
 // PublishesNextStart reports whether a node's agent publishes what the next start changes. If it has published nothing,
-// that is certain only for an agent of this version.
+// its version tells it from PAF, which has none.
 func (f Facts) PublishesNextStart(node string) (bool, error) {
 	next, err := f.Next.Get()
 	if _, told := next[node]; told || err != nil {
 		return told, err
 	}
 	versions, err := f.Versions.Get()
-	version, told := versions[node]
-	return told && version == f.Version, err
+	return versions[node] != "", err
 }
 
 // NodesWithUnknownSizes returns the nodes with an unknown new value of a setting that decides the order of restarts.

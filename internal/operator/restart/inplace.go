@@ -38,7 +38,7 @@ func (r *restarter) restartInPlace(ctx context.Context, i *instanceRestart) erro
 func (r *restarter) restartInPlaceInstead(
 	ctx context.Context, found survey.Survey, i *instanceRestart, loss string,
 ) error {
-	plan := planRestart(gather(ctx, r.s, found, r.Call.Version), restartOptions{nodes: []string{i.Node}})
+	plan := planRestart(gather(ctx, r.s, found), restartOptions{nodes: []string{i.Node}})
 	if plan.Refused {
 		return fmt.Errorf("a switchover would lose %s, and a restart in place is refused: %s", loss,
 			plan.Checks.FirstError())

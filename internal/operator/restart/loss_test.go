@@ -1,6 +1,7 @@
 package restart
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -48,6 +49,16 @@ func TestThePrimaryRestartsInPlaceIfASwitchoverLosesData(t *testing.T) {
 		assert.Equal(t, loss != "", plan.Target == "", loss)
 		assert.Contains(t, inOneLine(View{restartPlan: plan}.planText(console.Style{})), loss)
 		assert.Equal(t, loss, switchover.NewPlan(f.Survey, "").Loss)
+	}
+}
+
+func TestOnlyAnAgentThatCannotRestartInPlaceIsWarnedOf(t *testing.T) {
+	for version, warns := range map[string]bool{"": true, "0.5.0": true, "0.5.0+1.g01234567": false, "1.0.0": false} {
+		f := restartable(t)
+		withSlot(&f)
+		operatortest.AnswerOf(t, f.Versions)["n1"] = version
+		text := inOneLine(View{restartPlan: planRestart(f, restartOptions{})}.planText(console.Style{}))
+		assert.Equal(t, warns, strings.Contains(text, "upgrade the agent on n1"), version)
 	}
 }
 

@@ -198,6 +198,9 @@ func (p *restartPlanner) choose() {
 	}
 }
 
+// withoutRestartInPlace is the version of docs/upgrades.md#upgrade-from-050. No attribute shows that ability.
+const withoutRestartInPlace = "0.5.0"
+
 // whyNoSwitchover returns why the primary has to be restarted in place; empty if a switchover can restart it.
 func (p *restartPlanner) whyNoSwitchover() string {
 	if len(p.Topology.Successors(p.plan.From)) == 0 {
@@ -208,11 +211,11 @@ func (p *restartPlanner) whyNoSwitchover() string {
 	if loss == "" {
 		return ""
 	}
-	versions, err := p.facts.Versions.Get()
-	if version := versions[p.plan.From]; err != nil || version != p.facts.Version {
-		p.plan.Checks.Warn("primary", p.plan.From,
-			"its agent's version is "+cmp.Or(version, "not known")+", and an older one does not restart it in place",
-			p.facts.Version, "upgrade pgsqlms on "+p.plan.From)
+	versions, _ := p.facts.Versions.Get() // without an answer, it may run PAF
+	if version := versions[p.plan.From]; version == "" || version == withoutRestartInPlace {
+		p.plan.Checks.Warn("primary", p.plan.From, "its agent's version is "+cmp.Or(version, "not known")+
+			", and neither PAF nor "+withoutRestartInPlace+" restarts it in place",
+			"a later version of pgsqlms", "upgrade the agent on "+p.plan.From)
 	}
 	return "a switchover would lose " + loss
 }
@@ -243,9 +246,9 @@ func (p *restartPlanner) isPending(v diagnosis.Node, i instanceRestart) bool {
 			console.FirstLine(err), "an answer", "run the command again")
 	case !tells:
 		p.plan.Checks.Warn("pending", v.Name,
-			"the agent there is of another version, so it is not known whether a newer PostgreSQL is installed",
-			"this version",
-			"upgrade the agent there; or restart it whatever is installed: pgsqlms restart "+shell.Word(v.Name))
+			"the agent there has not reported whether a newer PostgreSQL is installed", "an answer",
+			"if it is PAF, install pgsqlms there; or restart it whatever is installed: pgsqlms restart "+
+				shell.Word(v.Name))
 	}
 	return len(i.Settings) > 0 || i.NewVersion != ""
 }

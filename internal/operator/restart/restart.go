@@ -112,7 +112,7 @@ func (r *restarter) surveyAndPlan(ctx context.Context) (Facts, restartPlan, erro
 		r.first.Note(found)
 		found.Waits, found.Configurations = found.AskWaits(ctx), found.AskConfigurations(ctx)
 		found.Unlogged = found.AskUnlogged(ctx)
-		f := gather(ctx, r.s, found, r.Call.Version)
+		f := gather(ctx, r.s, found)
 		unpublished := len(f.NodesWithUnknownSizes()) > 0
 		if r.o.pending && !unpublished {
 			f.askInstalled(ctx)

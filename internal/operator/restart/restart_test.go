@@ -33,8 +33,8 @@ import (
 func restartable(t *testing.T) Facts {
 	t.Helper()
 	f := Facts{
-		Survey: operatortest.Situation(t, "healthy"), Version: "v1",
-		Versions: probe.Answered(map[string]string{"n1": "v1", "n2": "v1", "n3": "v1"}),
+		Survey:   operatortest.Situation(t, "healthy"),
+		Versions: probe.Answered(map[string]string{"n1": "v1", "n2": "v2", "n3": "v3"}),
 	}
 	f.Next = probe.Answered(map[string]pg.NextStart{})
 	for _, node := range []string{"n1", "n2", "n3"} {

@@ -25,7 +25,7 @@ func (p *restartPlanner) checkSizes() {
 		if len(untold) > 0 {
 			p.plan.Checks.Fail(sizesCheck, i.Node,
 				"the new value of "+strings.Join(untold, ", ")+" is not known: the agent there has not reported it",
-				"an agent of this version, which tells it within "+console.Duration(newValuesWait), "pgsqlms check")
+				"a report within "+console.Duration(newValuesWait), "pgsqlms check")
 			return
 		}
 		if senders, known := sizes["max_wal_senders"]; known && senders == 0 { // the agent refuses that, too

@@ -61,8 +61,6 @@ func (p sitePlan) since(agreed sitePlan) string {
 type siteFacts struct {
 	survey.Survey
 	following map[string]probe.Result[Following]
-	version   string
-	versions  probe.Result[map[string]string]
 	shutdown  wal.LSN // see askShutdown; only with --lsn
 
 	// Of site follow.
@@ -158,7 +156,6 @@ func (p *sitePlanner) planFollow() {
 	})
 	p.checkHostsAreOthers()
 	p.checkSiteToFollow()
-	p.checkAgents()
 	p.checkConninfos()
 	p.step("constraint %s bans all nodes from the promoted role, until pgsqlms site promote",
 		crm.SiteBanID(p.Resource.Clone))
@@ -237,22 +234,6 @@ func (p *sitePlanner) outsideStandbysOf(node string) (names []string) {
 		}
 	}
 	return names
-}
-
-// checkAgents warns of agents that may not know the parameter.
-func (p *sitePlanner) checkAgents() {
-	versions, err := p.facts.versions.Get()
-	if probe.Failure(err) != nil {
-		p.plan.Checks.Warn("nodes", "", "the versions of the agents are not known: "+console.FirstLine(err),
-			"an answer", "run the command again")
-	}
-	for _, node := range procedure.RunningNodes(&p.Survey) {
-		if version, told := versions[node]; told && version != p.facts.version {
-			p.plan.Checks.Warn("nodes", node,
-				"the agent there is of version "+version+", and an older one does not lead its standby to another site",
-				"this version, "+p.facts.version, "upgrade the agent on "+node)
-		}
-	}
 }
 
 const ownConninfoToDo = "set host in primary_conninfo to this cluster's own virtual IP or nodes, and reload"

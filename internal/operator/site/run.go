@@ -49,7 +49,7 @@ func (r *siteChanger) surveyAndPlan(
 	if err := procedure.SurveyError(ctx, err); err != nil {
 		return found, plan, err
 	}
-	facts := siteFacts{version: r.Call.Version}
+	var facts siteFacts
 	address := siteInQuestion(&found, r.o)
 	// A site that has not answered the survey is asked again, because its silence allows a promotion.
 	if address != "" && (r.o.address != "" || address != found.FollowedSite() || !found.Site.OK()) {
@@ -67,8 +67,7 @@ func (r *siteChanger) surveyAndPlan(
 	if r.o.lsn != 0 {
 		facts.shutdown = askShutdown(ctx, &found)
 	}
-	facts.Survey, facts.following, facts.versions = found, askFollowing(ctx, &found, address),
-		r.s.AskVersions(ctx, found)
+	facts.Survey, facts.following = found, askFollowing(ctx, &found, address)
 	return found, planSite(facts, r.o), procedure.SurveyError(ctx, nil)
 }
 

@@ -49,7 +49,7 @@ func Plan(ctx context.Context, m local.Machine, o Options) (plan.Plan, error) {
 	p := &planner{o: o}
 	p.Machine, p.Resource, p.Adopts = m, o.Resource, true
 	return p.Result(p.Run(ctx, p.LookAtCluster, p.LookAtNetwork, p.ChooseResource, p.TakeResourcesInstance,
-		p.checkVersions, p.chooseWay))
+		p.chooseWay))
 }
 
 // chooseWay plans by how far an earlier run has come. Enabling the resource is the last change, so all before it can be
@@ -106,19 +106,6 @@ func (p *planner) recheck(ctx context.Context) error {
 		return errors.New("the bans have changed since the plan, as by pgsqlms adopt on another node")
 	}
 	return nil
-}
-
-// checkVersions warns of agents that may not know how to rebuild their node. An agent that has not run since a reboot
-// has published no version.
-func (p *planner) checkVersions(ctx context.Context) error {
-	versions, err := p.Cluster.PrivateOfAll(ctx, crm.VersionAttribute(p.Resource))
-	for _, node := range p.standbys() {
-		if own, theirs := versions[p.Node], versions[node]; own != "" && theirs != "" && theirs != own {
-			p.Checks.Warn("versions", "", node+" has run pgsqlms "+theirs, own+
-				", as on this node: an older agent does not rebuild its node", "install the same version on all nodes")
-		}
-	}
-	return err
 }
 
 // standbys returns the other nodes that may have data.

@@ -62,15 +62,6 @@ func TestAdoptOnTheLastNodeSaysThatCommitsMayWait(t *testing.T) {
 	assert.Contains(t, p.downtime(), "commits may wait")
 }
 
-func TestAdoptWarnsOfAnotherVersion(t *testing.T) {
-	p := adopting(t, "")
-	setuptest.FakeTool(t, p.Root+"/attrd_updater",
-		`name="version-pgsqld" host="a" value="2"`+"\n"+`name="version-pgsqld" host="b" value="1"`)
-	require.NoError(t, p.checkVersions(t.Context()))
-	require.Len(t, p.Checks, 1)
-	assert.Equal(t, "b has run pgsqlms 1", p.Checks[0].Found)
-}
-
 func TestAdoptNamesTheNodesThatHoldMoreWAL(t *testing.T) {
 	at := func(lsn wal.LSN) wal.Position { return wal.Position{Timeline: 3, LSN: lsn} }
 	record := election.Record{
