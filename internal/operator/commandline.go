@@ -19,12 +19,12 @@ func parse(cmd cli.Command, p cli.Process) (*cli.Call, error) {
 	c := cli.NewCall(p)
 	c.Name = cmd.Name
 	root := tree(c, cmd)
-	found, words, err := root.Find(p.Args)
+	found, _, err := root.Find(p.Args)
 	if err != nil {
 		return c, err
 	}
 	c.Name, c.Flags = pathOf(found), found.Flags()
-	root.SetArgs(append(strings.Fields(c.Name), respell(c.Flags, words)...))
+	root.SetArgs(p.Args)
 	return c, root.Execute()
 }
 

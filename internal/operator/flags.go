@@ -65,34 +65,3 @@ func declareFlags(cmd cli.Command, c *cli.Call, flags *pflag.FlagSet) cli.Action
 	}
 	return cmd.Setup(flags)
 }
-
-// respell rewrites a command's words for pflag, so that they mean what they mean to Go's package flag, which scripts
-// rely on. A flag may begin with one hyphen, "--" protects only the next word, and --help ends the line.
-//
-// pflag by itself would read -yes as three flags of one letter.
-func respell(flags *pflag.FlagSet, words []string) []string {
-	var options, args []string
-	for n := 0; n < len(words); n++ {
-		word, more := words[n], n+1 < len(words)
-		long := "--" + strings.TrimPrefix(strings.TrimPrefix(word, "-"), "-")
-		name, _, hasValue := strings.Cut(long[2:], "=")
-		switch f := flags.Lookup(name); {
-		case word == "--":
-			if n++; more {
-				args = append(args, words[n])
-			}
-		case word == "-" || !strings.HasPrefix(word, "-"):
-			args = append(args, word)
-		case name == "help" || name == "h":
-			return append(options, "--help")
-		case f == nil || f.NoOptDefVal != "" || hasValue:
-			options = append(options, long)
-		case more:
-			n++
-			options = append(options, long+"="+words[n])
-		default:
-			return append(options, long) // pflag reports the missing value
-		}
-	}
-	return slices.Concat(options, []string{"--"}, args)
-}

@@ -66,10 +66,10 @@ func commands() []cli.Command {
 }
 
 // helpWords are the arguments that print the help.
-var helpWords = []string{"help", "--help", "-help", "-h"}
+var helpWords = []string{"help", "--help", "-h"}
 
 // versionWords are the arguments that print the version.
-var versionWords = []string{"version", "--version", "-version", "-V"}
+var versionWords = []string{"version", "--version", "-V"}
 
 // Knows reports whether the arguments name a command of this package rather than an action of the resource agent.
 func Knows(args []string) bool {

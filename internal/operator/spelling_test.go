@@ -2,8 +2,6 @@ package operator
 
 import (
 	"bytes"
-	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"strings"
@@ -11,7 +9,6 @@ import (
 
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
-	"pgregory.net/rapid"
 
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/switchover"
@@ -24,8 +21,8 @@ type reading struct {
 	Args               []string
 }
 
-// readNow parses the words after "switchover".
-func readNow(words []string) reading {
+// read parses the words after "switchover".
+func read(words []string) reading {
 	c, err := parse(switchover.Command(), cli.Process{
 		Args: append([]string{"switchover"}, words...), Stdout: io.Discard,
 	})
@@ -38,56 +35,22 @@ func readNow(words []string) reading {
 	}
 }
 
-// readAsReleased parses them as the released commands do, with Go's package flag.
-func readAsReleased(words []string) (r reading) {
-	flags := flag.NewFlagSet("", flag.ContinueOnError)
-	flags.SetOutput(io.Discard)
-	flags.BoolVar(&r.Yes, "yes", false, "")
-	flags.StringVar(&r.Resource, "resource", "", "")
-	for {
-		if err := flags.Parse(words); err != nil {
-			return reading{Help: errors.Is(err, flag.ErrHelp), Refused: !errors.Is(err, flag.ErrHelp)}
-		}
-		if flags.NArg() == 0 {
-			return r
-		}
-		r.Args, words = append(r.Args, flags.Arg(0)), flags.Args()[1:]
-	}
-}
-
 func TestSpellings(t *testing.T) {
 	for line, want := range map[string]reading{
-		"-yes":                      {Yes: true},
-		"--yes=false":               {},
-		"-yes=1 n2":                 {Yes: true, Args: []string{"n2"}},
-		"n2 -yes -resource r":       {Yes: true, Resource: "r", Args: []string{"n2"}},
-		"-resource=r -output=json":  {Resource: "r"},
-		"-output json --resource -": {Resource: "-"},
-		"--resource -yes":           {Resource: "-yes"},
-		"--resource -- n2":          {Resource: "--", Args: []string{"n2"}},
-		"-- -yes":                   {Args: []string{"-yes"}},
-		"-- n2 --yes":               {Yes: true, Args: []string{"n2"}},
-		"n2 --":                     {Args: []string{"n2"}},
-		"help":                      {Args: []string{"help"}},
-		"-help":                     {Help: true},
-		"--h":                       {Help: true},
-		"n2 -h --nonsense":          {Help: true},
-		"--nonsense -h":             {Refused: true},
-		"-y":                        {Refused: true},
-		"---yes":                    {Refused: true},
-		"n2 --resource":             {Refused: true},
+		"--yes":                 {Yes: true},
+		"--yes=false":           {},
+		"n2 --yes --resource r": {Yes: true, Resource: "r", Args: []string{"n2"}},
+		"--resource --yes":      {Resource: "--yes"},
+		"-- n2 --yes":           {Args: []string{"n2", "--yes"}},
+		"help":                  {Args: []string{"help"}},
+		"n2 -h":                 {Help: true},
+		"--nonsense -h":         {Refused: true},
+		"-yes":                  {Refused: true},
+		"-resource=r":           {Refused: true},
+		"n2 --resource":         {Refused: true},
 	} {
-		require.Equal(t, want, readNow(strings.Fields(line)), line)
+		require.Equal(t, want, read(strings.Fields(line)), line)
 	}
-}
-
-func TestEveryLineMeansWhatItMeantInTheReleases(t *testing.T) {
-	words := strings.Fields(`n1 help - -- --- -= --=x -yes --yes ---yes -yes=false --yes=x -yes= -resource --resource -resource=a=b
-		--resource= -h --h -help --help=false -y -1 -test.v`)
-	rapid.Check(t, func(t *rapid.T) {
-		line := rapid.SliceOfN(rapid.SampledFrom(words), 0, 5).Draw(t, "line")
-		require.Equal(t, readAsReleased(line), readNow(line))
-	})
 }
 
 func TestWordsOfTheProgram(t *testing.T) {
@@ -98,7 +61,7 @@ func TestWordsOfTheProgram(t *testing.T) {
 		require.Equal(t, runCommand(t, nil, "help"), runCommand(t, nil, word))
 	}
 	for _, line := range []string{
-		"status --nonsense -output nagios", "status -output=nagios n1", "status --output nagios --resource",
+		"status --nonsense --output nagios", "status --output=nagios n1", "status --output nagios --resource",
 	} {
 		got := runCommand(t, nil, strings.Fields(line)...)
 		require.Equal(t, cli.ExitUnknown, got.code, line)
@@ -112,12 +75,12 @@ func TestNestedCommands(t *testing.T) {
 		{Name: "one", Purpose: "the first", Args: " WORD", Setup: func(*pflag.FlagSet) cli.Action { return nil }},
 	}}
 	for line, want := range map[string]string{
-		"group one a -resource r": "group one [a] r <nil>",
-		"group":                   "group []  no command, expected one of one",
-		"group two":               `group []  unknown command "two", expected one of one`,
-		"group one --x":           "group one []  unknown flag: --x",
-		"group -help":             "  one                    the first\n",
-		"group one -h":            "usage: pgsqlms group one [flags] WORD\n",
+		"group one a --resource r": "group one [a] r <nil>",
+		"group":                    "group []  no command, expected one of one",
+		"group two":                `group []  unknown command "two", expected one of one`,
+		"group one --x":            "group one []  unknown flag: --x",
+		"group --help":             "  one                    the first\n",
+		"group one -h":             "usage: pgsqlms group one [flags] WORD\n",
 	} {
 		var out bytes.Buffer
 		c, err := parse(group, cli.Process{Args: strings.Fields(line), Stdout: &out})

@@ -21,8 +21,7 @@ var nagiosWords = []string{"OK", "WARNING", "CRITICAL", "UNKNOWN"}
 // ExitUsage, 2, as a critical state.
 func forNagios(args []string) bool {
 	for n, arg := range args {
-		if arg == "--output=nagios" || arg == "-output=nagios" ||
-			arg == string(OutputNagios) && n > 0 && strings.TrimLeft(args[n-1], "-") == "output" {
+		if arg == "--output=nagios" || arg == string(OutputNagios) && n > 0 && args[n-1] == "--output" {
 			return true
 		}
 	}
