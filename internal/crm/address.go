@@ -116,7 +116,7 @@ func addLinkRule(constraints *etree.Element, address string) {
 		"value", linkDown)
 }
 
-// AddressUpdate is what the virtual IP of an earlier `pgsqlms init` lacks.
+// AddressUpdate is what an existing virtual IP lacks of the configuration that `pgsqlms init` gives a new one.
 type AddressUpdate struct {
 	Address string
 	Lacks   []string // for people; empty if there is nothing to change

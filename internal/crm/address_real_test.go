@@ -98,7 +98,7 @@ func TestRealTheWinnerOfAnElectionNeedsNoLink(t *testing.T) {
 	}
 }
 
-func TestRealAnOlderAddressIsUpdated(t *testing.T) {
+func TestRealAnIncompleteAddressIsUpdated(t *testing.T) {
 	c := newAddressCIB(t)
 	require.Empty(t, c.update().Lacks)
 	assert.Equal(t, []LinkedAddress{{Resource: "p-ip", IP: netip.MustParseAddr("192.0.2.10")}},

@@ -12,14 +12,3 @@ func (c *Cluster) SetParameter(ctx context.Context, resource, name, value string
 	_, err := c.run(ctx, "crm_resource", args...)
 	return err
 }
-
-// SetMetaArgs returns the arguments with which crm_resource sets a meta attribute.
-func SetMetaArgs(resource, name, value string) []string {
-	return []string{"--resource", resource, "--meta", "--set-parameter", name, "--parameter-value", value}
-}
-
-// SetMeta sets a meta attribute of a resource.
-func (c *Cluster) SetMeta(ctx context.Context, resource, name, value string) error {
-	_, err := c.run(ctx, "crm_resource", SetMetaArgs(resource, name, value)...)
-	return err
-}

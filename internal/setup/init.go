@@ -234,9 +234,6 @@ func (p *initPlanner) finish(ctx context.Context) error {
 	if u := p.CIB.AddressUpdate(p.Primitive); len(u.Lacks) > 0 {
 		p.AddChange("give "+u.Address+", which keeps running, "+strings.Join(u.Lacks, "; "), u.Change)
 	}
-	if err := p.streamByName(ctx, followers); err != nil {
-		return err
-	}
 	p.adviseJoin(slices.DeleteFunc(p.others(), func(node string) bool { return !p.CIB.AwaitsJoin(p.Primitive, node) }))
 	primary := p.Primary()
 	if primary == "" && p.Primitive.Params[metadata.RemotePrimary] != "" { // a standby site promotes no node

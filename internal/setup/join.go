@@ -270,7 +270,8 @@ func (p *joinPlanner) adviseOthers() {
 	case !p.CIB.NeedsJoin(p.Primitive) && !listed:
 		p.Next = append(p.Next, "add "+p.Node+" to the hosts in primary_conninfo, on "+console.OrNone(joined))
 	case !listed && p.Layout.Major < pg.ReloadsConninfoMajor:
-		p.Next = append(p.Next, restartForHosts)
+		p.Next = append(p.Next, "pgsqlms restart --pending, once pgsqlms status shows that: PostgreSQL 12 takes "+
+			"other hosts in primary_conninfo only at a start")
 	}
 	if p.CIB.NeedsJoin(p.Primitive) && !slices.Contains(p.network.NodeAddresses(), "samenet") {
 		p.Next = append(p.Next, "pgsqlms join, again on "+console.And(joined)+", so that their files name "+p.Node)

@@ -451,9 +451,8 @@ var checks = []problem{
 	{"primary_conninfo",
 		"libpq refuses the setting, or the setting does not always lead to the primary. In a cluster made by `init`, " +
 			"a setting that names the virtual IP is also reported",
-		"Name all other nodes with `target_session_attrs=primary` (`read-write` before PostgreSQL 14). [Running " +
-			"`init` again](setup.md#stream-from-the-nodes-names) does that for you. A manual setup may name the " +
-			"virtual IP instead"},
+		"[Name all other nodes](clients.md#a-list-of-hosts) with `target_session_attrs=primary` (`read-write` " +
+			"before PostgreSQL 14). A manual setup may name the virtual IP instead"},
 	{"promotable", "The resource is not a promotable clone",
 		"[Configure it as one](manual-setup.md)"},
 	{"promoted-max", "The clone does not allow exactly one primary",
@@ -493,9 +492,8 @@ var checks = []problem{
 	{"versions", "The nodes' versions of PostgreSQL or pgsqlms differ, or PostgreSQL is too new for pgsqlms",
 		"[Upgrade](upgrades.md) the older one"},
 	{"virtual IP",
-		"The virtual IP was set up by `init` of an earlier version, and may not come back after a network failure",
-		"When all nodes are upgraded, run `pgsqlms init` [again](setup.md#when-the-network-fails). It restarts " +
-			"nothing"},
+		"The virtual IP lacks a constraint or setting, and may not come back after a network failure",
+		"Run `pgsqlms init` [again](setup.md#when-the-network-fails). It restarts nothing"},
 	{"waits", "It is not known what a shutdown or a promotion would wait for",
 		"`pgsqlms check` on that node"},
 	{"watchdog", "The timeouts of SBD, Corosync and Pacemaker do not fit together, or sbd's configuration file is " +

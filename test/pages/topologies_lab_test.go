@@ -28,7 +28,6 @@ func TestTopologiesOnHosts(t *testing.T) {
 	r, h := newTopology(t, lab.HostsEquipped, 1)
 	r.part("read-only IP", h.readOnlyIP)
 	r.part("IPv6", h.readOnlyIPv6)
-	r.part("by name", h.streamByName)
 	r.part("change the IP", h.changeIP)
 	r.part("template", h.template)
 
@@ -165,16 +164,6 @@ func (h inUse) changeIP() {
 		h.asked("n2", 0, "all is well", "pgsqlms status")
 		h.rename(first, second, second, first)
 	}
-}
-
-// streamByName begins with the line that an earlier init has written.
-func (h inUse) streamByName() {
-	require.NoError(h.t, h.onAll(`su - postgres -c "sed -i -E '/^primary_conninfo/ { s/host=[^ ]*/host=192.0.2.10/; `+
-		`s/ target_session_attrs.*3000// }' `+
-		h.PGConf()+`/postgresql.conf && psql -c 'select pg_reload_conf()'"`))
-	h.answers("n2", "select sender_host from pg_stat_wal_receiver", h.VIP())
-	h.apply(task{"setup.md", "Stream from the nodes' names"})
-	h.answers("n2", "select sender_host from pg_stat_wal_receiver", "n1")
 }
 
 func (h inUse) template() {

@@ -46,7 +46,7 @@ func TestTheVirtualIPComesBackByItself(t *testing.T) {
 	}
 	const stopped, noFailures = "crm_resource --locate -r pgsqld-ip 2>&1 | grep 'NOT running'", "! cibadmin -Q -o status | grep fail-count-pgsqld-ip"
 
-	t.Log("a second init updates the address of an earlier version, and restarts nothing")
+	t.Log("a second init completes the address, and restarts nothing")
 	c.run("n1", `cibadmin --delete-all --force --xpath '//*[@id="pgsqld-ip-failure-timeout" or @id="pgsqld-ip-needs-link"]'
 		cibadmin --modify --xml-text '<rsc_order id="pgsqld-ip-after-demote" kind="Mandatory"/>'`)
 	const starts = `crm_resource --wait; cibadmin -Q -o status | grep -E 'operation="(start|stop|promote)"' | grep ` +

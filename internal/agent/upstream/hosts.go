@@ -4,12 +4,10 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"time"
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/peers"
 	"pgsqlms/internal/agent/state"
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg/hostlist"
 	"pgsqlms/internal/pg/query"
@@ -23,9 +21,6 @@ import (
 //
 // A WAL receiver does not heed connect_timeout; the 3 s are tcp_user_timeout. No node is dropped for being dead, so the
 // checks for a primary that has outlived its fencing still reach it.
-//
-// The HostKeeper edits the block that init has written, and adds no route: an older agent would take an unknown route
-// for the administrator's line, and never update it.
 type HostKeeper struct {
 	action.Env
 	State     state.Section[HostsState]
@@ -42,13 +37,7 @@ type HostsState struct {
 
 	// HostsUnreached means that the last monitor has found a standby that did not stream.
 	HostsUnreached bool `json:"hostsUnreached,omitempty"`
-
-	// HostsFailedAt is when a monitor has last failed to change the list.
-	HostsFailedAt time.Time `json:"hostsFailed,omitzero"`
 }
-
-// hostsPause is how long monitors wait after such a failure. A trial takes all its time if a node is down.
-const hostsPause = 20 * time.Second
 
 // BeforeStart corrects the list of a stopped instance.
 func (k *HostKeeper) BeforeStart(ctx context.Context) {
@@ -63,25 +52,15 @@ func (k *HostKeeper) BeforeStart(ctx context.Context) {
 // Monitor corrects the list of a running instance. Its WAL receiver must not be halted.
 func (k *HostKeeper) Monitor(ctx context.Context, status query.Status) {
 	list := k.read(ctx)
-	if len(list.Hosts) == 0 || system.Within(k.Host, k.State.Get().HostsFailedAt, hostsPause) {
+	if len(list.Hosts) == 0 {
 		return
 	}
 	stuck := k.staysApart(status)
 	if stuck { // the monitor of a standby that streams has done that
 		k.readNodes(ctx)
 	}
-	hosts, ours := k.wanted(list)
-	replaces := !ours && slices.Equal(list.Hosts, []string{k.Nodes.ReplacedHost()})
-	if len(hosts) == 0 || !ours && !replaces {
-		return
-	}
-	promoted, asked := k.primariesFor(ctx, status, list, hosts, stuck)
-	if replaces && asked && len(promoted) == 0 {
-		return
-	}
-	if replaces && !k.answerByName(ctx, hosts, neededHosts(status, hosts, promoted)) ||
-		!k.set(ctx, list, withFirst(hosts, promoted...)) {
-		k.State.Update(func(st *HostsState) { st.HostsFailedAt = k.Host.Now() })
+	if hosts, ours := k.wanted(list); ours {
+		k.set(ctx, list, withFirst(hosts, k.primariesFor(ctx, status, list, hosts, stuck)...))
 	}
 }
 
@@ -96,24 +75,13 @@ func (k *HostKeeper) staysApart(status query.Status) bool {
 // primariesFor asks Pacemaker for the primary, if a standby has to connect anyway: its list changes, or it is stuck.
 func (k *HostKeeper) primariesFor(
 	ctx context.Context, status query.Status, list hostlist.List, hosts []string, stuck bool,
-) (promoted []string, asked bool) {
+) []string {
 	reorders := stuck && len(hosts) > 1 && !list.NeedsRestart
 	if !status.InRecovery || k.Conf.RemotePrimary != "" || list.Has(hosts) && !reorders {
-		return nil, false
+		return nil
 	}
-	promoted, _ = k.Peers.Promoted(ctx, timing.StandbyQueryTimeout)
-	return promoted, true
-}
-
-// neededHosts returns the hosts that must answer by name: for a standby the primary, and for the primary the standbys
-// that stream, one of which is the next primary.
-func neededHosts(status query.Status, hosts, promoted []string) []string {
-	if status.InRecovery {
-		return promoted
-	}
-	return slices.DeleteFunc(slices.Clone(hosts), func(host string) bool {
-		return !slices.ContainsFunc(status.Standbys, func(s query.Standby) bool { return s.ApplicationName == host })
-	})
+	promoted, _ := k.Peers.Promoted(ctx, timing.StandbyQueryTimeout)
+	return promoted
 }
 
 // AfterSwitchover puts the new primary first if a node without an instance may be in the way. Clients wait for this
@@ -189,21 +157,6 @@ func withFirst(hosts []string, first ...string) (ordered []string) {
 		}
 	}
 	return ordered
-}
-
-// answerByName reports whether the nodes' names can replace the virtual IP. A certificate or a line of .pgpass may be
-// for that alone, and a firewall may admit only its network. So the needed hosts must answer; any other may be down.
-func (k *HostKeeper) answerByName(ctx context.Context, hosts, needed []string) bool {
-	if slices.Contains(hosts, k.Req.Node()) { // there is no other node
-		return true
-	}
-	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
-	defer cancel()
-	err := k.DB.TryHosts(ctx, hosts, needed)
-	if err != nil {
-		k.Log.Warnf("the hosts in primary_conninfo are not changed to %s: %v", strings.Join(hosts, ","), err)
-	}
-	return err == nil
 }
 
 // set makes hosts the list, and reports whether they are.

@@ -2,21 +2,17 @@ package upstream_test
 
 import (
 	"context"
-	"errors"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/libpq"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/hostlist"
-	"pgsqlms/internal/pg/query"
 )
 
 // listed is the node c with a block of init.
@@ -24,8 +20,6 @@ type listed struct {
 	*servers
 	list       hostlist.List
 	overridden string // the host of a later line
-	denied     error
-	needed     []string
 }
 
 func (l *listed) Hosts(context.Context) (hostlist.List, error) { return l.list, nil }
@@ -33,11 +27,6 @@ func (l *listed) Hosts(context.Context) (hostlist.List, error) { return l.list, 
 func (l *listed) SetHosts(_ context.Context, hosts []string) error {
 	l.list.Hosts = hosts
 	return nil
-}
-
-func (l *listed) TryHosts(_ context.Context, _, needed []string) error {
-	l.needed = needed
-	return l.denied
 }
 
 func (l *listed) Conninfo(context.Context) (pg.Conninfo, error) {
@@ -57,9 +46,9 @@ func newListed(t *testing.T, hosts, nodes string) *listed {
 	return l
 }
 
-func (l *listed) clusterHas(nodes, replaced string) {
+func (l *listed) clusterHas(nodes, _ string) {
 	cib, err := crm.ParseCIB(`<cib><configuration><nodes><node uname="` + strings.ReplaceAll(nodes, ",", `"/><node uname="`) + `"/></nodes>
-		<resources><clone id="pgsqld-clone"><meta_attributes><nvpair name="` + crm.ReplacedHost + `" value="` + replaced + `"/></meta_attributes>
+		<resources><clone id="pgsqld-clone">
 		<primitive id="pgsqld" class="ocf" provider="heartbeat" type="pgsqlms"/></clone></resources></configuration></cib>`)
 	require.NoError(l.t, err)
 	l.cluster.Configuration = cib
@@ -117,30 +106,4 @@ func TestASwitchoverChangesTheOrderOnlyForANodeThatIsAway(t *testing.T) {
 		l.Agent.Hosts.AfterSwitchover(t.Context())
 		require.Equal(t, want, l.hosts())
 	}
-}
-
-func TestTheVirtualIPIsReplacedOnRequestIfTheNamesWork(t *testing.T) {
-	const address = "192.0.2.10"
-	l := newListed(t, address, "b,a,c")
-	require.Equal(t, address, l.monitored(), "nobody has asked for it")
-	l.clusterHas("b,a,c", address)
-	l.cluster.PromotedNodes = nil
-	require.Equal(t, address, l.monitored(), "the primary cannot be tried")
-	l.cluster.PromotedNodes, l.denied = []string{"a"}, errors.New("the certificate is for another name")
-	require.Equal(t, address, l.monitored())
-	require.Equal(t, []string{"a"}, l.needed)
-	l.denied = nil
-	require.Equal(t, address, l.monitored(), "not every monitor tries")
-	l.Remember(func(m *assembly.ActionState) { m.HostsFailedAt = time.Time{} })
-	require.Equal(t, "a,b", l.monitored())
-}
-
-func TestThePrimaryNeedsTheNamesOfItsStandbys(t *testing.T) {
-	const address = "192.0.2.10"
-	l := newListed(t, address, "b,a,c")
-	l.clusterHas("b,a,c", address)
-	l.status, l.denied = query.Status{Standbys: []query.Standby{{ApplicationName: "a"}, {ApplicationName: "barman"}}},
-		errors.New("a does not answer")
-	require.Equal(t, address, l.monitored())
-	require.Equal(t, []string{"a"}, l.needed)
 }

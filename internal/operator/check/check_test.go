@@ -432,9 +432,7 @@ func TestAClusterOfInitIsToldToStreamByName(t *testing.T) {
 		}
 		return all
 	}
-	require.Contains(t, advice(), "pgsqlms init")
-	f.Resource.Meta[crm.ReplacedHost] = f.Hosts
-	require.Contains(t, advice(), "its agent has not changed that")
+	require.Contains(t, advice(), "#a-list-of-hosts")
 	f.Hosts, f.Sessions = "n3,n1", "read-write"
 	require.Empty(t, advice())
 }

@@ -386,13 +386,13 @@ func (j *checker) ordersOf(follower string) {
 	}
 }
 
-// address warns of a virtual IP that an earlier version's init has made.
+// address warns of a virtual IP that init would complete.
 func (j *checker) address() {
 	if u := j.CIB.AddressUpdate(j.Resource); len(u.Lacks) > 0 {
 		j.Warn("address-outdated", "virtual IP", "", u.Address+" lacks "+strings.Join(u.Lacks, "; "),
-			"what init sets today: without it, the address can stay away after a fault of the network, or block a "+
+			"what init sets: without it, the address can stay away after a fault of the network, or block a "+
 				"node's shutdown",
-			"when all nodes have this version, on the primary: pgsqlms init --resource "+shell.Word(j.Resource.Name))
+			"on the primary: pgsqlms init --resource "+shell.Word(j.Resource.Name))
 	}
 }
 

@@ -168,18 +168,15 @@ func (j *checker) conninfoHosts() {
 	}
 }
 
-// conninfoThroughAddress warns of the virtual IP that an earlier version's init has written to primary_conninfo.
+// conninfoThroughAddress warns of the virtual IP in primary_conninfo, unless the cluster was set up by hand.
 func (j *checker) conninfoThroughAddress(check string) {
 	if !j.CIB.NeedsJoin(j.Resource) ||
 		!slices.Contains(j.CIB.Addresses(j.CIB.MandatoryFollowers(j.Resource)), j.Hosts) {
 		return
 	}
-	todo := "pgsqlms init --resource " + shell.Word(j.Resource.Name) + ", on the primary"
-	if j.Resource.Meta[crm.ReplacedHost] == j.Hosts {
-		todo = `its agent has not changed that: see docs/setup.md#stream-from-the-nodes-names`
-	}
 	j.Warn("conninfo-through-virtual-ip", check, j.Node,
-		"host="+j.Hosts+" is the virtual IP, so commits stop while it is down", "the other nodes' names", todo)
+		"host="+j.Hosts+" is the virtual IP, so commits stop while it is down", "the other nodes' names",
+		"write them into primary_conninfo on "+j.Node+", and reload: see docs/clients.md#a-list-of-hosts")
 }
 
 // selfTest checks that this node refuses a replication connection from itself. Otherwise a standby whose node still, or
