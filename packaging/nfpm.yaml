@@ -44,7 +44,7 @@ contents:
     dst: /etc/logrotate.d/pgsqlms
     type: config|noreplace
     file_info: {mode: 0644}
-  # Not pgsqlms.conf, which earlier releases had init or the administrator write: dpkg would stop and ask about that file.
+  # Not pgsqlms.conf, which the administrator may have written: dpkg would stop and ask about that file.
   - src: packaging/pgsqlms-needrestart.conf
     dst: /etc/needrestart/conf.d/10-pgsqlms.conf
     type: config|noreplace

@@ -14,7 +14,3 @@ remove | purge | 0)
 esac
 [ "$1" = purge ] || exit 0
 rm -rf /var/log/pgsqlms /var/lib/pgsqlms /var/lib/pacemaker/pgsqlms
-# What init has written for needrestart in earlier releases, unless somebody has changed it.
-earlier=/etc/needrestart/conf.d/pgsqlms.conf
-# shellcheck disable=SC2016 # Perl's variable
-[ "$(cat $earlier 2>/dev/null)" != '$nrconf{override_rc}{qr(^(corosync|pacemaker|sbd))} = 0;' ] || rm $earlier

@@ -151,7 +151,7 @@ func (l *Lab) installFile(node string, b []byte) error {
 			return err
 		}
 		if !bytes.Contains(b, []byte(background.AnnounceAddress)) {
-			// an older package leaves the agent of the virtual IP as it is
+			// PAF, or a test's script, cannot be the agent of the virtual IP
 			return nil
 		}
 		return errors.Join(os.Link(agentPath, fresh), os.Rename(fresh, ipAgentPath))

@@ -91,8 +91,8 @@ func assertSameBytes(ctx context.Context, t *testing.T, dist string) {
 // dpkg and rpm take the versions that tools/version.sh makes for later ones as they were made.
 func TestVersionsSort(t *testing.T) {
 	out := inSandbox(t, nil, `
-		older=0.0.0+99.g01234567
-		for newer in 0.0.0+1449.gec39e7f8 0.4.0 0.4.0+0.gffffffff.dirty 0.4.0+1.g01234567 \
+		older=0.5.0
+		for newer in 0.5.0+0.gffffffff.dirty 0.5.0+1.g01234567 \
 			1.0.0~rc1 1.0.0~rc1+2.g01234567 1.0.0~rc2 1.0.0 1.0.0+3.gffffffff 1.0.0+12.g01234567 1.0.1 1.9.0 1.10.0; do
 			dpkg --compare-versions $older lt $newer || echo "dpkg: $older is not before $newer"
 			rpm --eval "%{lua: print(rpm.vercmp('$older', '$newer'))}" | grep -qx -- -1 || echo "rpm: $older is not before $newer"

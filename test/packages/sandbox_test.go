@@ -144,7 +144,7 @@ func TestDebIsUpgradedAndRemoved(t *testing.T) {
 	require.NotContains(t, out, "left behind")
 }
 
-// needrestart may be installed at any time. An earlier release has had init, or the administrator, write a file for it.
+// needrestart may be installed at any time. The administrator may have written a file for it.
 func TestDebKeepsNeedrestartFromTheCluster(t *testing.T) {
 	out := sandbox(t, shell+`
 		dir=/etc/needrestart/conf.d
@@ -152,9 +152,7 @@ func TestDebKeepsNeedrestartFromTheCluster(t *testing.T) {
 		perl -e 'do $ARGV[0]; for $unit (qw(corosync pacemaker pacemaker_remote sbd ssh)) {
 			print "$unit is left alone\n" if grep { "$unit.service" =~ $_ && !$nrconf{override_rc}{$_} } keys %{$nrconf{override_rc}} }' $dir/*.conf
 		line=$(grep -v '^#' $dir/*.conf)
-		echo "$line" >$dir/pgsqlms.conf
 		dpkg -P pgsqlms
-		test ! -e $dir/pgsqlms.conf
 		mkdir -p $dir
 		printf '# mine\n%s\n' "$line" >$dir/pgsqlms.conf
 		dpkg -i /deb </dev/null
@@ -173,12 +171,6 @@ func TestTheAgentOfTheVirtualIPStaysWhileInUse(t *testing.T) {
 		newer /deb new.deb
 		dpkg -i new.deb
 		test $agent-ip -ef $agent
-		rm /tmp/newer/DEBIAN/post* # a version that does not have it
-		echo 'exit 3' >/tmp/newer$agent
-		dpkg-deb --root-owner-group -Zgzip -z1 -b /tmp/newer older.deb
-		dpkg -i older.deb
-		$agent-ip meta-data >/dev/null
-		dpkg -i /deb
 		echo '<primitive id="ip" type="pgsqlms-ip"/>' >/var/lib/pacemaker/cib/cib.xml
 		dpkg -P pgsqlms
 		crm_resource --show-metadata ocf:heartbeat:pgsqlms-ip`)
@@ -292,27 +284,6 @@ func TestRpm(t *testing.T) {
 	require.Contains(t, out,
 		"\n/etc/logrotate.d/pgsqlms\n/etc/needrestart/conf.d/10-pgsqlms.conf\npgsqlms: not removed: ")
 	require.NotContains(t, out, "left behind")
-}
-
-// The packages up to 0.3.0 have the version 0.0.0+N. Empty ones stand for them.
-func TestAPackageWithoutANumberIsUpgraded(t *testing.T) {
-	out := sandbox(t, `
-		old=0.0.0+1449.gec39e7f8
-		install -d -m 0755 old/DEBIAN
-		dpkg-deb -f /deb | sed "s/^Version: .*/Version: $old/" >old/DEBIAN/control
-		dpkg-deb -b old old.deb
-		dpkg -i old.deb
-		dpkg -i --refuse-downgrade /deb
-		echo "dpkg has $(/usr/sbin/pgsqlms --version)"
-
-		printf '%s\n' 'Name: pgsqlms' "Version: $old" 'Release: 1' 'Summary: s' 'License: l' 'BuildArch: noarch' %description d %files >old.spec
-		rpmbuild --quiet -bb --define "_rpmdir $PWD" old.spec
-		rpm --root $PWD/root -i noarch/*.rpm
-		rpm --root $PWD/root -U --nodeps --noscripts /rpm
-		echo "rpm has $(rpm --root $PWD/root -qa --qf '%{NAME} %{VERSION}')"`)
-	version := strings.Split(filepath.Base(deb(t)), "_")[1]
-	require.Contains(t, out, "dpkg has pgsqlms "+version+"\n")
-	require.Contains(t, out, "rpm has pgsqlms "+version+"\n")
 }
 
 func TestManualPages(t *testing.T) {

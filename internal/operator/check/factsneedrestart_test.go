@@ -21,7 +21,7 @@ func TestServicesThatNeedrestartRestarts(t *testing.T) {
 	}{
 		{needrestartConfig, "qr(^dbus) => 0,", both},
 		{needrestartFile[1:], string(packaged), nil},
-		{needrestartDropIns + "/pgsqlms.conf", needrestartLine, nil}, // as init wrote it in earlier releases
+		{needrestartDropIns + "/pgsqlms.conf", needrestartLine, nil}, // the administrator's
 		{needrestartFile[1:] + ".dpkg-old", needrestartLine, both},
 		{needrestartFile[1:], "# " + needrestartLine, both},
 		{needrestartConfig, "qr(^pacemaker) => 0,", []string{"corosync"}},
