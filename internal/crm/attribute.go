@@ -60,5 +60,4 @@ func quotedText(s string) (text, rest string, ok bool) {
 func DivergedAttribute(resource string) string { return "diverged-" + resource }
 
 // AloneAttribute returns the name of the private node attribute that says that a diverged node ran without a standby.
-// It is separate from DivergedAttribute, whose value older versions could otherwise not parse.
 func AloneAttribute(resource string) string { return "alone-" + resource }

@@ -10,7 +10,7 @@ import (
 )
 
 // banKind is the reason for a ban: a location constraint that keeps a clone, or its promoted role, off one node. The
-// value is the prefix of the constraint's id. Other releases look for these ids, so they never change.
+// value is the prefix of the constraint's id. These ids are stored in the CIB, so they never change.
 type banKind string
 
 const (

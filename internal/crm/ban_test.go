@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Agents and commands of other releases find and remove these constraints, so their ids and XML must not change.
+// These constraints stay in the CIB during an upgrade, so their ids and XML must not change.
 func TestCommandsOfBans(t *testing.T) {
 	dir := t.TempDir()
 	script := "#!/bin/sh\nprintf '%s\\n' \"$*\" >\"$0.called\"\n"

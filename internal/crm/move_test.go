@@ -61,7 +61,6 @@ func TestRules(t *testing.T) {
 			Mandatory: true}}, c.Orders)
 }
 
-// Older agents and commands read the constraint by the same node and end.
 func TestAMoveAppliesOnlyToAMarkedTarget(t *testing.T) {
 	dir, until := t.TempDir(), time.Date(2130, 1, 2, 3, 4, 5, 0, time.UTC)
 	require.NoError(t, os.WriteFile(dir+"/cibadmin", []byte("#!/bin/sh\nprintf %s \"$6\" >\"$0.xml\"\n"), 0o700))

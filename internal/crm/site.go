@@ -12,7 +12,7 @@ import (
 // disabling and enabling the clone, and no promotion score or move outweighs it. Its rule reads "#uname ne HOST", which
 // holds on every node and names the other site.
 
-// siteBanPrefix begins the constraint's id. Other releases look for it, so it never changes.
+// siteBanPrefix begins the constraint's id. It is stored in the CIB, so it never changes.
 const siteBanPrefix = "pgsqlms-standby-site-"
 
 // SiteBanID returns the id of the constraint that makes a cluster a standby site.

@@ -50,7 +50,7 @@ func TestOneCauseIsToldOnce(t *testing.T) {
 				Text: "waits for n2; " + long, Code: nodereport.AwaitsVotes, Nodes: []string{"n2"},
 			})
 		}, "the end", "pcs node unstandby n2"},
-		"the same by an older agent": {func(f *cluster) {
+		"the same without the private attribute": {func(f *cluster) {
 			f.demoted()
 			f.member("n1", func(n *crm.Node) { n.Standby = true })
 			f.tells(("waits for n1; " + long)[:crm.MaxStatus])

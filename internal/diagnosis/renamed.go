@@ -61,8 +61,8 @@ func electionWaits(d *Diagnosis, v *Node) []Case {
 	return found
 }
 
-// BringBack returns how to get the votes of the awaited nodes, the easiest way first. An older agent does not name
-// them.
+// BringBack returns how to get the votes of the awaited nodes, the easiest way first. Without their names, it takes
+// every node to be awaited.
 func (d *Diagnosis) BringBack(awaited []string) string {
 	var inStandby, offline, steps []string
 	for _, v := range d.Nodes {

@@ -56,7 +56,7 @@ func TestWhenAChangeBegan(t *testing.T) {
 	}{
 		"an aborted switchover": {[]past.Entry{call("n2", 0, true), call("n2", 18, true)},
 			election.CauseMoved, nil, 18},
-		"in an older agent's journal": {[]past.Entry{call("n2", 0, false), call("n2", 18, false)},
+		"in a journal without the cause": {[]past.Entry{call("n2", 0, false), call("n2", 18, false)},
 			election.CauseMoved, nil, 18},
 		"before the cause is noted": {[]past.Entry{call("n2", 0, false), call("n2", 18, true)}, "", nil, 18},
 		"standby mode, twice": {[]past.Entry{call("n2", 0, false), call("n2", 18, false)},

@@ -168,7 +168,8 @@ func (p *Promotion) take(told election.Promotion) {
 // primary's first monitor.
 const afterPromote = 90 * time.Second
 
-// fromOperations takes the time of a promotion that an older agent recorded from Pacemaker's operation history.
+// fromOperations takes the time of a promotion from Pacemaker's operation history if the record has none, as after a
+// promotion by PAF.
 func (h *builder) fromOperations() {
 	for _, p := range h.found {
 		op, found := h.CIB.Last(h.Resource.Name, p.To, "promote")
@@ -248,8 +249,8 @@ func (h *builder) markAdoptions(all []Promotion) {
 	}
 }
 
-// explainLast determines the cause of the last promotion from Pacemaker's status, if it is not recorded: either an
-// older agent runs the primary, or the new primary has not recorded it yet.
+// explainLast determines the cause of the last promotion from Pacemaker's status, if it is not recorded: either
+// PAF has promoted the primary, or the new primary has not recorded it yet.
 func (h *builder) explainLast(all []Promotion) {
 	if len(all) == 0 {
 		return

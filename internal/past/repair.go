@@ -18,7 +18,7 @@ type Repair struct {
 	Kept    string `json:"kept,omitempty"`     // where the old data are
 	OnlyWAL bool   `json:"only_wal,omitempty"` // Kept has only the diverged WAL, after a repair in place
 
-	Timeline   wal.Timeline `json:"timeline,omitempty"`    // of the primary; earlier releases name none
+	Timeline   wal.Timeline `json:"timeline,omitempty"`    // of the primary; a stored entry may lack it
 	SourceLost bool         `json:"source_lost,omitempty"` // it has failed because the primary was gone
 }
 

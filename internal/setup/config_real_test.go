@@ -115,8 +115,7 @@ func TestRealTheFunctionOfAnEarlierReleaseLosesNoFile(t *testing.T) {
 	assert.Empty(t, i.Checks)
 }
 
-// PostgreSQL 19 takes memory by the planner's estimate. The function of an earlier release has no LIMIT, and pg_upgrade
-// keeps it.
+// PostgreSQL 19 takes memory by the planner's estimate. A stored function may have no LIMIT, and pg_upgrade keeps it.
 func TestRealTheFilesAreReadWithLittleMemory(t *testing.T) {
 	i := newInstance(t)
 	i.Ctl("start")
@@ -134,7 +133,7 @@ func TestRealTheFilesAreReadWithLittleMemory(t *testing.T) {
 	}
 	read()
 	i.CreateRole()
-	i.SQL("postgres", "select * from pgsqlms.configuration_files()") // as the join of an earlier release asks
+	i.SQL("postgres", "select * from pgsqlms.configuration_files()") // its LIMIT alone suffices
 
 	earlier := regexp.MustCompile(`LIMIT \d\d+`).ReplaceAllString(query.FilesFunctionSQL, "")
 	require.NotEqual(t, query.FilesFunctionSQL, earlier)

@@ -52,7 +52,8 @@ func (p *initPlanner) createRole(password string) roleStep {
 	return s
 }
 
-// updateFunction returns the step that replaces the function of another release. Data without the function stays so.
+// updateFunction returns the step that replaces an outdated function: the database stores it, so no upgrade of a
+// package changes it. Data without the function stays so.
 func (p *Planner) updateFunction() roleStep {
 	return roleStep{
 		text:   "update the function by which join reads the configuration",
@@ -139,7 +140,7 @@ func (p *Planner) SQLByHand(sql string) string {
 func (p *Planner) AddFunctionUpdate() {
 	if p.CIB.NeedsJoin(p.Primitive) {
 		s := p.updateFunction()
-		s.text += ", if it is another release's"
+		s.text += ", if it is outdated"
 		p.addRoleStep(s)
 	}
 }

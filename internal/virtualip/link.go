@@ -62,8 +62,9 @@ const (
 // awaitLink returns when the address's network has a link, after linkWait, or after three quarters of the action's
 // timeout.
 //
-// The wait lets the rule about the link act first. The monitor's failure after it covers an older agent, and a setup
-// without the rule. A start never waits for a link, because a failover would wait with it.
+// The wait lets the rule about the link act first. The monitor's failure after it covers a node with PAF, which
+// publishes no link, and a setup without the rule. A start never waits for a link, because a failover would wait
+// with it.
 func awaitLink(ctx context.Context, ip netip.Addr, timeout time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, min(linkWait, timeout*3/4))
 	defer cancel()

@@ -15,7 +15,7 @@ const Placeholder = "1\t0/1\tpgsqlms has skipped this timeline number, because a
 var placeholderParent = Ancestor{Timeline: 1, End: 1}
 
 // IsPlaceholder reports whether h was parsed from the file of a skipped number. That is Placeholder, or a file without
-// a parent, as releases up to 0.4.0 write it, and as a full disk leaves it.
+// a parent, which a full disk leaves, and which data directories and archives may already hold.
 func (h History) IsPlaceholder() bool { return h.Timeline > 1 && len(h.Ancestors) == 0 }
 
 // Skipped returns the numbers between h's ancestors, and between its parent and its timeline, from the highest down.

@@ -199,8 +199,8 @@ var codes = []problem{
 		"Wait"},
 	{"not-promotable", "The resource is not a promotable clone",
 		"[Configure it as one](manual-setup.md)"},
-	{"not-self-tested", "The node's agent has not reported on disk space, libraries and logins. The agent is of an " +
-		"older version, or the instance has just started",
+	{"not-self-tested", "The node's agent has not reported on disk space, libraries and logins. The instance has " +
+		"just started, or the node runs PAF",
 		"`pgsqlms check` on that node"},
 	{"not-started", "Pacemaker does not run PostgreSQL on the node",
 		"`pgsqlms status` on that node"},

@@ -154,7 +154,7 @@ func (v HistoryView) footnotes() (notes []string) {
 	if has(func(p promotionView) bool {
 		return !p.Skipped && (p.At == nil || p.AtMost || p.To == "" || p.Reason == "")
 	}) {
-		notes = append(notes, "- not noted: the promotion was made by hand, by a restore, by an older version, or "+
+		notes = append(notes, "- not noted: the promotion was made by hand, by a restore, by PAF, or "+
 			"before the last ones that the promotion record keeps; "+
 			"Pacemaker's log of that time may tell")
 	}

@@ -146,7 +146,7 @@ func (v *HistoryView) addNotes(f Facts) {
 	}
 	if len(f.Journal) == 0 {
 		if f.JournalErr == nil {
-			add("the agent has no journal on this node yet (%s): it begins with the first action of this version; "+
+			add("the agent has no journal on this node yet (%s): it begins with the first action of pgsqlms; "+
 				"what was before is in Pacemaker's log", f.JournalPath)
 		}
 		return

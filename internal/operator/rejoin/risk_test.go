@@ -239,7 +239,7 @@ func TestAloneIsOfOneFork(t *testing.T) {
 	alone := unacknowledged
 	alone.Alone = past.WasAlone
 	require.Equal(t, alone, unacknowledged.WithAlone(alone.AloneText()))
-	require.Equal(t, unacknowledged.String(), alone.String(), "what older versions read")
+	require.Equal(t, unacknowledged.String(), alone.String(), "it has an attribute of its own")
 	require.Empty(t, past.Divergence{Left: operatortest.At(3, 0x1742228)}.WithAlone(alone.AloneText()).Alone)
 }
 

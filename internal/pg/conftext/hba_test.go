@@ -58,7 +58,7 @@ func TestAQuoteInsideANameIsRefused(t *testing.T) {
 	require.True(t, HasInnerQuote(`local al"l" all reject`))
 	require.False(t, HasInnerQuote(`host "a b" +"My Group" all cert map="m"`))
 	_, err := ManagedRule(`local sh"op" all peer`)
-	require.NoError(t, err, "an earlier release may have stored it")
+	require.NoError(t, err, "the CIB may hold such a rule")
 }
 
 type oneFile string

@@ -70,8 +70,8 @@ WHERE n.nspname = 'pgsqlms' AND p.proname = 'configuration_files' AND p.pronargs
           UNION SELECT regexp_replace(path, '/([.]?|(?![.][.]?/)[^/]+/[.][.])/', '/') FROM shortened)
         SELECT rtrim(path, '/') FROM shortened ORDER BY length(path) LIMIT 1`
 
-	// lowEstimateSQL does for the rest of a transaction what the LIMIT does, since the function of an earlier release
-	// lacks that.
+	// lowEstimateSQL does for the rest of a transaction what the LIMIT does, since the function that is stored in a
+	// database may lack that.
 	lowEstimateSQL = `SELECT pg_catalog.set_config(name, min_val, true) FROM pg_catalog.pg_settings WHERE name = ` +
 		`'recursive_worktable_factor';`
 

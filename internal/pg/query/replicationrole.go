@@ -97,7 +97,7 @@ func (c *Conn) ChangeRole(ctx context.Context, role, sql, password string) error
 type RoleState struct {
 	Exists      bool
 	HasFunction bool // the one by which a joining node reads the configuration
-	OldFunction bool // that function is another release's
+	OldFunction bool // the stored function differs from FilesFunctionSQL
 	HasPassword bool // the one that was asked about
 }
 

@@ -31,8 +31,8 @@ import (
 // FilterArgument is the first argument of this program as that filter. %f and %p follow.
 const FilterArgument = "restore-complete"
 
-// The options are environment variables. After a downgrade, an older program then ignores them, and still runs the
-// configured command.
+// The options are environment variables. A running server keeps its restore_command during an upgrade, so their names
+// must not change.
 const (
 	pauseVariable   = "PGSQLMS_PAUSE_FILE"
 	partialVariable = "PGSQLMS_PASS_PARTIAL"

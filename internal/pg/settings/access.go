@@ -15,8 +15,7 @@ import (
 	"pgsqlms/internal/pg/safefile"
 )
 
-// Access is the name under which a List has the rules of pg_hba.conf for all nodes. Older agents refuse a name with its
-// prefix, and apply the others.
+// Access is the name under which a List has the rules of pg_hba.conf for all nodes. No setting may have its prefix.
 //
 // The rules are one word of the parameter settings, so Pacemaker needs no new meta-data.
 const Access = notePrefix + "hba"

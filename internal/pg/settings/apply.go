@@ -77,7 +77,7 @@ func revise(file autoConf, wanted List, try trial) (autoConf, Change, error) {
 	reasons := List{}
 	for _, name := range Names(wanted, old.Applied) {
 		value, set := wanted[name]
-		if r := Refuse(name, value); set && r != nil { // what an older agent has written can still be removed
+		if r := Refuse(name, value); set && r != nil { // a refused setting that is in the file can still be removed
 			reasons[name] = r.Found
 		} else if slices.Contains(differing, name) {
 			open = append(open, name)

@@ -19,7 +19,7 @@ const (
 
 // Notes say what a node has made of the wanted settings.
 type Notes struct {
-	Applied List // with digests of hidden values; an older agent notes the values
+	Applied List // with digests of hidden values; a stored note may have the values instead
 	refused List // by name: the request, and the reason; see refusal
 	unset   List // those of controlLabels that were removed, until a standby starts without them; see ApplyBeforeStart
 }
@@ -98,7 +98,7 @@ func request(wanted, noted List, name string) string {
 func (n Notes) Missing(wanted List) (refused List, waiting []string) {
 	refused, noted := List{}, wanted.asNoted()
 	for _, name := range Names(wanted, n.Applied) {
-		for _, values := range []List{noted, wanted} { // an older agent notes the value itself
+		for _, values := range []List{noted, wanted} { // a stored note may have the value, not its digest
 			if why, found := strings.CutPrefix(n.refused[name], request(wanted, values, name)); found {
 				refused[name] = wanted.readableReason(why)
 			}

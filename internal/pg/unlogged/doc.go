@@ -9,12 +9,12 @@
 // says that the server is in recovery, so after a crash at any step PostgreSQL resets all unlogged relations, as it
 // would without this package.
 //
-// A start as a primary would keep the rows, too, but without an election and a new timeline. This way the election, the
-// record and older agents see nothing new. The tables are empty after the promotion if:
+// A start as a primary would keep the rows, too, but without an election and a new timeline. This way the election and
+// the record see nothing new. The tables are empty after the promotion if:
 //   - the primary has crashed. Only the state "shut down" in pg_control lets a start keep files.
 //   - another node was the primary meanwhile.
 //   - a file is missing, or pg_checksums has run. The note has the number of files and the state of the checksums.
-//   - an older agent or a person has started the standby again, so that the server lacks the command.
+//   - PAF or a person has started the standby again, so that the server lacks the command.
 //
 // The empty files exist for a moment, while the server is still a standby and refuses queries of unlogged relations. A
 // COPY or a function that reads such a file directly in that moment is not prevented.

@@ -162,7 +162,7 @@ func TestRealAdoptUpdatesTheFunctionBeforeTheRebuilds(t *testing.T) {
 	i.Ctl("start")
 	assert.Zero(t, updated(), "data from before init")
 	i.CreateRole()
-	i.SQL("postgres", strings.Replace(query.FilesFunctionSQL, "AS $$", "AS $$ /* another release's */", 1))
+	i.SQL("postgres", strings.Replace(query.FilesFunctionSQL, "AS $$", "AS $$ /* outdated */", 1))
 	assert.Equal(t, query.RoleState{Exists: true, HasFunction: true}, updated())
 }
 

@@ -174,8 +174,8 @@ func fetchesPartialWAL(restoreCommand string) bool {
 	return n >= 0 && (slices.Contains(words[n:], "-P") || slices.Contains(words[n:], "--partial"))
 }
 
-// addLogName appends the step that renames the log file which init has chosen for an earlier version. pg_dropcluster
-// deletes that one.
+// addLogName appends the step that renames the log file which init has chosen for an earlier major version of
+// PostgreSQL. pg_dropcluster deletes that one.
 func (p *planner) addLogName(major, name string) {
 	text, _ := p.Read(plan.Edit{Path: p.Layout.ConfigFile}) // refresh reports these errors
 	found, _ := conftext.Cluster.Find(text)

@@ -18,8 +18,8 @@ import (
 
 // This file has the warnings by which adopt says what it is about to give up, and chooses what it keeps.
 
-// warnOfOtherSystem warns of data that is no copy of the cluster's database. An older agent leaves the system
-// identifier out of the record.
+// warnOfOtherSystem warns of data that is no copy of the cluster's database. A stored record may lack the
+// system identifier.
 func (p *planner) warnOfOtherSystem(context.Context) error {
 	record, _ := p.PromotionRecord()
 	stored, _ := recordfile.Of(p.Environ, p.Resource).Read()

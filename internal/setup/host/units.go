@@ -32,8 +32,8 @@ func (h Editor) addDaemonReload() {
 const unitSection = "[Unit]"
 
 // mountsEdit returns the edit that makes Pacemaker wait for the instance's volumes at boot. It keeps the directories
-// that the file has, and removes all other lines: earlier releases wrote the line breaks in a directory's name, and
-// what followed them.
+// that the file has, and removes all other lines: a stored file may have the line breaks of a directory's name,
+// and what followed them.
 func (h Editor) mountsEdit(dirs []string) plan.Edit {
 	path := h.dropIn(systemd.Pacemaker)
 	old, _ := h.Read(plan.Edit{Path: path, Root: true}) // AddEdit reports the error

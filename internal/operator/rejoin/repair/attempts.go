@@ -35,8 +35,7 @@ type attempts struct {
 	last     past.Entry
 }
 
-// attemptsOn returns the repairs from the primary of a timeline. An entry of an earlier release names none, and counts
-// for each.
+// attemptsOn returns the repairs from the primary of a timeline. A stored entry that names none counts for each.
 func attemptsOn(t wal.Timeline, journal []past.Entry, now time.Time) (a attempts) {
 	for _, e := range past.Repairs(journal) {
 		switch r := e.Repair; {
