@@ -332,7 +332,8 @@ func JSONReference(objects []Object) string {
 		writeBlock(&b, "text", fieldLines(o.Fields))
 	}
 	return document("JSON fields", "The commands print these fields with `--output json`, and `pgsqlms http` answers "+
-		"with fields of its own. New versions may add fields, but do not remove or rename any. Each line has a "+
+		"with fields of its own. New versions may add fields. They remove or rename one only with an upgrade step "+
+		"in [the changelog](../CHANGELOG.md). Each line has a "+
 		"field's name, type and meaning. `[]` marks a list, and `?` a value that may be `null` or absent. The types "+
 		"[`remark`](#json-of-a-remark) and [`finding`](#json-of-a-finding) are objects, which the last two sections "+
 		"describe.\n\nIn the field `outcome`, `nothing` means that there was nothing to do, `refused` that a check "+
