@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"pgsqlms/internal/pg/safefile"
@@ -15,13 +16,17 @@ import (
 type WALSelection struct {
 	Diverged bool    // the segments that end after From
 	From     wal.LSN // the fork; zero if it is not known
+
+	// Also are further segments, which the archive lacked. Only the stored note of a safety copy has any, and that copy
+	// may be their last one.
+	Also []string `json:",omitempty"`
 }
 
 // Segment is a file in pg_wal that holds WAL.
 type Segment = walfile.Written
 
 func (s WALSelection) has(one Segment) bool {
-	return s.Diverged && one.End() > s.From
+	return s.Diverged && one.End() > s.From || slices.Contains(s.Also, one.Name)
 }
 
 // Bytes returns the size of the selected segments.
