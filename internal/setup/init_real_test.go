@@ -61,13 +61,13 @@ func TestRealALoweredCommitSettingIsRefusedUnlessReplicationIsAsynchronous(t *te
 	i.append(texts{local.ConfigName: "synchronous_commit = remote_write\n"})
 	i.Ctl("start")
 	assert.True(t, i.lookedAt(InitOptions{Sync: "prefer"}).Refused())
-	assert.False(t, i.lookedAt(InitOptions{}).Refused())
+	assert.False(t, i.lookedAt(InitOptions{Sync: SyncOff}).Refused())
 	i.askAs(&i.joinPlanner)
 	assert.False(t, i.Refused())
 
 	i.append(texts{local.ConfigName: "synchronous_standby_names = 'own'\n"})
 	i.Ctl("restart")
-	assert.True(t, i.lookedAt(InitOptions{}).Refused())
+	assert.True(t, i.lookedAt(InitOptions{Sync: SyncOff}).Refused())
 	i.askAs(&i.joinPlanner)
 	assert.True(t, i.Refused())
 	i.Checks = nil
