@@ -4,16 +4,17 @@
 # log is in the directory OUT.
 set -u
 
-releases='bullseye bookworm trixie testing'
+# Debian 12 and its PostgreSQL 15 have no slice: all other tests run on them.
+releases='bullseye trixie testing'
 out=${OUT:-matrix-out}
 go=${GO:-go}
 
 slices() {
-	for major in 12 13 14 15 16 17 18 19; do
+	for major in 12 13 14 16 17 18 19; do
 		echo "postgresql-$major"
 	done
 	for release in $releases; do
-		echo "$release-create $release-quickstart $release-e2e $release-demo $release-faults"
+		echo "$release-quickstart $release-e2e $release-faults"
 	done
 	echo 'cluster-19 logical paf pacemaker postgresql-minor arm64 release'
 }
@@ -32,9 +33,7 @@ play() {
 			-run '^TestClusterOfAnotherPostgreSQL$' ./test/mixed
 		;;
 	*-quickstart) PGSQLMS_SUITE=${1%-quickstart} tests lab ./test/pages '^TestManualSetupDebian$' ;;
-	*-create) PGSQLMS_SUITE=${1%-create} tests lab ./test/e2e '^TestResourcesCreatedAsInTheQuickStart$' ;;
 	*-e2e) PGSQLMS_SUITE=${1%-e2e} tests lab ./test/e2e . ;;
-	*-demo) bin/demo -suite "${1%-demo}" ;;
 	*-faults) bin/faults -suite "${1%-faults}" -name "${1%-faults}" -mode sync -brief ${FAULTSFLAGS:-} ;;
 	logical) tests lab,matrix ./test/topology/logical . ;;
 	paf) tests lab,matrix ./test/mixed '^(TestFromPAFAndBack|TestFromAsynchronousPAFAndBack)$' ;;
