@@ -38,8 +38,8 @@ VERSION ?= $(shell tools/version.sh)
 
 BUILD = $(GO) build -trimpath -buildvcs=auto -ldflags='-s -w -X main.packaged=$(VERSION)'
 
-# How long each fuzz target runs in "make test-full". A number of executions and not a time, because "go test" sometimes
-# takes the end of the time for a failure.
+# How long each fuzz target runs. A number of executions and not a time, because "go test" sometimes takes the end of
+# the time for a failure.
 FUZZTIME ?= 20000x
 
 .DEFAULT_GOAL := build
@@ -116,22 +116,31 @@ test: root host-tools build
 	@$(MAKE) --no-print-directory -o build lab-quick & lab=$$!; \
 		$(MAKE) --no-print-directory -o build realpg-quick; realpg=$$?; wait $$lab && exit $$realpg
 
-full = set -f; GO="$(GO)" exec tools/test-full.sh $(1) tools/test-parts.sh $(PARTS)
+parts = set -f; GO="$(GO)" exec tools/run-parts.sh $(1) tools/test-parts.sh $(2)
+RELEASE_PARTS = $(or $(shell tools/test-parts.sh release),$(error tools/test-parts.sh names no part for a release))
 
-.PHONY: test-full
-## every test that has not passed on this commit yet (root, many hours); PARTS='race hosts-*' chooses
-test-full: root host-tools
-	@$(call full,run)
+# Parts that run beside each other share these files, so no such part builds them.
+test-release test-some: root host-tools build failpoint-agent packages
+
+.PHONY: test-release
+## the parts of the tests that a release needs, unless they have passed on this commit (root, an hour)
+test-release: root disk-space
+	@$(call parts,run,$(RELEASE_PARTS))
+
+.PHONY: test-some
+## the same for other parts, as in PARTS='race hosts-*' (root)
+test-some:
+	@$(call parts,run,$(or $(PARTS),$(error PARTS names no part; "make test-parts" lists them)))
 
 .PHONY: test-parts
-## list the parts of test-full
+## list all parts of the tests
 test-parts:
-	@$(call full,list)
+	@$(call parts,list,$(PARTS))
 
 .PHONY: test-results
-## show the table of test-full for this commit, and fail unless all chosen parts have passed
+## show the table of test-release, or of PARTS, for this commit; fail unless all have passed
 test-results:
-	@$(call full,table)
+	@$(call parts,table,$(or $(PARTS),$(RELEASE_PARTS)))
 
 .PHONY: guards
 ## take each guard out, and expect its test to fail (root); GUARDS names some
@@ -202,7 +211,7 @@ clean:
 help:
 	@awk -F : '/^##@ / { printf "\n%s\n", substr($$0, 5) } \
 		/^## / { text = text substr($$0, 3); next } \
-		/^[a-z-]+:/ && text != "" { printf "  %-12s%s\n", $$1, text } \
+		/^[a-z-]+:/ && text != "" { printf "  %-15s%s\n", $$1, text } \
 		{ text = "" }' $(firstword $(MAKEFILE_LIST))
 
 ##@ Single steps
@@ -286,7 +295,6 @@ lab-test: root build failpoint-agent packages
 .PHONY: matrix
 ## the tests on other releases of Debian, PostgreSQL and Pacemaker, and beside PAF (root, hours); SLICE names some
 matrix: root host-tools build failpoint-agent
-	$(BUILD) -o bin/demo ./test/cmd/demo
 	$(BUILD) -o bin/faults ./test/cmd/faults
 	GO="$(GO)" tools/matrix.sh $(SLICE)
 
@@ -329,6 +337,14 @@ package-%: $(NFPM)
 ## install what the lab needs on this machine, where apt-get is there
 host-tools:
 	tools/host-tools.sh
+
+# Hosts see the file system of the lab's state, and "pgsqlms status" warns below datadir.LowPercent.
+.PHONY: disk-space
+disk-space:
+	@dir=$${PGSQLMS_LAB_STATE:-/var/lib/pgsqlms-lab}; mkdir -p "$$dir" && \
+		df -P "$$dir" | awk 'NR == 2 { exit ($$4 < $$2 * 0.15) }' || \
+		{ echo "$$dir needs 15% of its file system free, or the tests on hosts fail for a warning of" \
+			"\"pgsqlms status\". Free disk space, or set PGSQLMS_LAB_STATE to a directory elsewhere." >&2; exit 1; }
 
 .PHONY: root
 root:

@@ -1,3 +1,4 @@
+# Runs the parts of "make test-release", and a seventh of the other parts: each of those runs once a week.
 name: Nightly
 
 on:
@@ -22,14 +23,16 @@ jobs:
     container: golang:1.26-bookworm
     outputs:
       names: ${{ steps.list.outputs.names }}
+      json: ${{ steps.list.outputs.json }}
     steps:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
       - id: list
         run: |
-          names=$(.ci/run --silent test-parts | sed 's/.*/"&"/' | paste -sd ,)
-          echo "names=[$names]" >>"$GITHUB_OUTPUT"
+          names=$(tools/test-parts.sh night "$(date -u +%u)")
+          echo "names=$(paste -sd ' ' <<<"$names")" >>"$GITHUB_OUTPUT"
+          echo "json=[$(sed 's/.*/"&"/' <<<"$names" | paste -sd ,)]" >>"$GITHUB_OUTPUT"
 
   # GitHub ends a job after six hours, so each part is a job of its own.
   test:
@@ -37,7 +40,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: ${{ fromJSON(needs.parts.outputs.names) }}
+        part: ${{ fromJSON(needs.parts.outputs.json) }}
     runs-on: ubuntu-24.04
     container: # as in ci.yml
       image: golang:1.26-bookworm
@@ -58,7 +61,7 @@ jobs:
         uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      - run: .ci/run test-full PARTS=${{ matrix.part }}
+      - run: .ci/run test-some PARTS=${{ matrix.part }}
         timeout-minutes: 345 # leaves time to save the log
       - if: always()
         uses: actions/upload-artifact@v4
@@ -71,7 +74,7 @@ jobs:
             **/testdata/fuzz
 
   table:
-    needs: test
+    needs: [parts, test]
     if: ${{ !cancelled() }}
     runs-on: ubuntu-24.04
     timeout-minutes: 15
@@ -83,4 +86,6 @@ jobs:
       - uses: actions/download-artifact@v4
         with:
           merge-multiple: true
-      - run: .ci/run --silent test-results | sed 's/^/    /' | tee "$GITHUB_STEP_SUMMARY"
+      - run: .ci/run --silent test-results PARTS="$NAMES" | sed 's/^/    /' | tee "$GITHUB_STEP_SUMMARY"
+        env:
+          NAMES: ${{ needs.parts.outputs.names }}

@@ -1,3 +1,3 @@
-// Package tiers tells a test whether it runs in "make test-full". It also tests the runner of that command,
-// tools/test-full.sh.
+// Package tiers tells a test whether it may take its long form. It also tests the list of the tests' parts and their
+// runner, tools/test-parts.sh and tools/run-parts.sh.
 package tiers

@@ -2,5 +2,5 @@ package tiers
 
 import "os"
 
-// Full reports whether "make test-full" runs the test, which may then take minutes.
+// Full reports whether the test may take minutes, as in the part "unit" of the nightly workflow.
 func Full() bool { return os.Getenv("PGSQLMS_FULL") == "1" }

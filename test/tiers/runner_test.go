@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// checkout is a repository with tools/test-full.sh and the parts a, b1 and b2. Each part notes that it has run, and b1
+// checkout is a repository with tools/run-parts.sh and the parts a, b1 and b2. Each part notes that it has run, and b1
 // then runs the variable B1.
 type checkout struct {
 	t   *testing.T
@@ -21,18 +21,21 @@ type checkout struct {
 
 const (
 	threeParts = `#!/bin/sh
-echo 'a echo a >>ran'
-echo 'b1 echo b1 >>ran; eval "$B1"'
-echo 'b2 echo b2 >>ran'
+echo 'a alone echo a >>ran'
+echo 'b1 alone echo b1 >>ran; eval "$B1"'
+echo 'b2 alone echo b2 >>ran'
 `
 	commit = "git add . && git -c user.name=test -c user.email=test@example.com commit -qm change"
 	runAll = "bash runner run ./parts"
 )
 
-func newCheckout(t *testing.T) checkout {
+func newCheckout(t *testing.T) checkout { return checkoutWith(t, threeParts) }
+
+// checkoutWith has another program that lists the parts.
+func checkoutWith(t *testing.T, parts string) checkout {
 	c := checkout{t, t.TempDir()}
 	files := map[string]string{
-		"runner": read(t, "tools/test-full.sh"), "parts": threeParts, ".gitignore": "ran\ntest-out\n",
+		"runner": read(t, "tools/run-parts.sh"), "parts": parts, ".gitignore": "ran\ntest-out\n",
 	}
 	for name, text := range files {
 		require.NoError(t, os.WriteFile(filepath.Join(c.dir, name), []byte(text), 0o755))
@@ -114,4 +117,49 @@ func TestAPartRunsInFull(t *testing.T) {
 func TestOneRunAtATime(t *testing.T) {
 	assert.Contains(t, newCheckout(t).expect("B1='"+runAll+" b2' "+runAll+" b1", 1, "b1"),
 		"another run uses this checkout")
+}
+
+func TestTheTableHasTheTimeOfTheRun(t *testing.T) {
+	c := newCheckout(t)
+	assert.Regexp(t, `\nb2 +passed +\d+\nthis run +[1-9]\d* +\d+ min\n`, c.expect("B1='sleep 1' "+runAll, 0, "a b1 b2"))
+	assert.NotContains(t, c.expect("bash runner table ./parts", 0, ""), "this run")
+}
+
+// checkoutOf has parts that are given as "NAME KIND COMMAND". A command may use "note WORD", and "after WORD", which
+// waits for that note.
+func checkoutOf(t *testing.T, parts ...string) checkout {
+	const functions = `note() { echo $1 >>ran; }; ` +
+		`after() { for _ in $(seq 1200); do grep -qx $1 ran && return; sleep 0.05; done; false; }; `
+	list := ""
+	for _, part := range parts {
+		words := strings.SplitN(part, " ", 3)
+		list += words[0] + " " + words[1] + " " + functions + words[2] + "\n"
+	}
+	return checkoutWith(t, "#!/bin/sh\ncat <<'END'\n"+list+"END\n")
+}
+
+// The long part ends only after two others have used the second lane in turn. Each pause gives a part that begins too
+// early the time to show.
+func TestPartsRunBesideEachOther(t *testing.T) {
+	c := checkoutOf(t,
+		"first alone sleep 0.3; note first",
+		"long beside note long-$PGSQLMS_LAB; after next-my1 && sleep 0.3 && note long-ends",
+		"short beside after long-my0; sleep 0.3; note short-$PGSQLMS_LAB; false",
+		"next beside note next-$PGSQLMS_LAB",
+		"last alone note last")
+	assert.Regexp(t, `\nlong +passed .*\nshort +failed .*\nnext +passed `,
+		c.expect("PGSQLMS_LAB=my "+runAll, 1, "first long-my0 short-my1 next-my1 long-ends last"))
+}
+
+func TestLabJobsLimitsTheLanes(t *testing.T) {
+	c := checkoutOf(t, "a beside sleep 0.3; note a$PGSQLMS_LAB", "b beside note b$PGSQLMS_LAB")
+	assert.Contains(t, c.expect("LAB_JOBS=0 "+runAll, 2, ""), "expected 1 to 9")
+	c.expect("LAB_JOBS=1 "+runAll, 0, "a b")
+}
+
+func TestTheEndOfARunEndsAllLanes(t *testing.T) {
+	const waits = "a beside trap 'note ended; exit' TERM; note a; after nothing"
+	checkoutOf(t, waits, "b beside after a; kill $PPID; after nothing").expect("exec "+runAll, 130, "a ended")
+	assert.Contains(t, checkoutOf(t, waits, "b beside after a; touch new").expect(runAll, 2, "a ended"),
+		"the sources have changed")
 }

@@ -1,15 +1,18 @@
 #!/usr/bin/env bash
-# Runs the parts of "make test-full" that have not passed with these sources yet, and prints a table:
+# Runs the parts of the tests that have not passed with these sources yet, and prints a table:
 #
-#   tools/test-full.sh run|table|list PROGRAM [PATTERN...]
+#   tools/run-parts.sh run|table|list PROGRAM [PATTERN...]
 #
-# PROGRAM prints a line "NAME COMMAND" for each part. Shell patterns choose among the names.
+# PROGRAM prints a line "NAME alone|beside COMMAND" for each part. Shell patterns choose among the names, and give the
+# order. Of the parts with "beside", LAB_JOBS run at a time. No other part runs beside one with "alone".
 # The exit code is 0 if all chosen parts have passed, 1 if not, and 2 if the run cannot go on.
 set -euo pipefail
 exec </dev/null
 
+: "${LAB_JOBS:=2}"
+
 die() {
-	echo "test-full: $*" >&2
+	echo "run-parts: $*" >&2
 	exit 2
 }
 
@@ -41,18 +44,65 @@ choose() {
 # A part's file of results has a line "passed|failed SECONDS" for each run that has ended.
 count() { if [ -e "$out/$1.result" ]; then grep -c "^$2 " "$out/$1.result" || true; else echo 0; fi; }
 
-run() {
-	local log began=$SECONDS result=passed
-	log=$out/$1.$(($(count "$1" failed) + 1)).log
+log_of() { echo "$out/$1.$(($(count "$1" failed) + 1)).log"; }
+
+# start PART runs a part in the first free lane. The arrays running, pids and began have an entry for each busy lane.
+start() {
+	local lane=0 log
+	while [ -n "${running[lane]:-}" ]; do lane=$((lane + 1)); done
+	log=$(log_of "$1")
 	echo "$1: ${commands[$1]} >$log"
 	set -m # a process group of its own, so that an interruption reaches all of the part
-	bash -c "${commands[$1]}" >"$log" 2>&1 9>&- &
+	# Labs beside each other cannot share a name. Without one, each test takes a name of its own.
+	PGSQLMS_LAB=${PGSQLMS_LAB:+$PGSQLMS_LAB$lane} bash -c "${commands[$1]}" >"$log" 2>&1 9>&- &
 	set +m
-	wait $! || result=failed
+	running[lane]=$1 pids[lane]=$! began[lane]=$SECONDS
+}
+
+# finish LANE keeps the result of a part that has ended.
+finish() {
+	local part=${running[$1]} seconds=$((SECONDS - began[$1])) result=passed
+	wait "${pids[$1]}" || result=failed
+	unset "running[$1]"
 	[ "$(sources)" = "$tested" ] ||
-		die "the sources have changed while $1 ran, so its result is not kept:" $'\n'"$(git status --short)"
-	echo "$result $((SECONDS - began))" >>"$out/$1.result"
-	[ "$result" = passed ] || tail -n 30 "$log"
+		die "the sources have changed while $part ran, so its result is not kept:" $'\n'"$(git status --short)"
+	[ "$result" = passed ] || tail -n 30 "$(log_of "$part")"
+	echo "$result $seconds" >>"$out/$part.result"
+	echo "$part: $result after $seconds s"
+}
+
+# await COUNT returns when no more parts than that run. It polls, because "wait -n" can miss a part that has ended.
+await() {
+	local lane
+	while [ "${#running[@]}" -gt "$1" ]; do
+		sleep 0.1
+		for lane in "${!running[@]}"; do
+			kill -0 "${pids[lane]}" 2>/dev/null || finish "$lane"
+		done
+	done
+}
+
+end_parts() {
+	local pid
+	for pid in $(jobs -p); do kill -- "-$pid" 2>/dev/null || true; done
+	wait
+}
+
+run() {
+	local part
+	for part in "${chosen[@]}"; do
+		if [ "$(count "$part" passed)" != 0 ]; then
+			kept[$part]=yes
+		elif [ "${kinds[$part]}" = beside ]; then
+			await $((LAB_JOBS - 1))
+			start "$part"
+		else
+			await 0
+			start "$part"
+			await 0
+		fi
+	done
+	await 0
 }
 
 table() {
@@ -68,6 +118,7 @@ table() {
 		printf "$row" "$name" "$result" "$seconds" "$note"
 		total[$result]=$((${total[$result]} + 1))
 	done
+	[ "$mode" != run ] || printf "$row" 'this run' '' "$SECONDS" "  $(((SECONDS + 30) / 60)) min"
 	[[ $tested != *-dirty-* ]] || echo "uncommitted changes have results of their own; see git status"
 	echo "$tested, ${#chosen[@]} of ${#names[@]} parts:" \
 		"${total[passed]} passed, ${total[failed]} failed, ${total['not run']} not run"
@@ -75,14 +126,15 @@ table() {
 }
 
 [[ $# -ge 2 && $1 =~ ^(run|table|list)$ ]] || die "usage: $0 run|table|list PROGRAM [PATTERN...]"
+[[ $LAB_JOBS =~ ^[1-9]$ ]] || die "LAB_JOBS is $LAB_JOBS, expected 1 to 9"
 mode=$1
 parts=$("$2") || die "$2 cannot list the parts"
 shift 2
-names=() chosen=()
-declare -A commands kept
-while read -r name command; do
+names=() chosen=() running=() pids=() began=()
+declare -A kinds commands kept
+while read -r name kind command; do
 	names+=("$name")
-	commands[$name]=$command
+	kinds[$name]=$kind commands[$name]=$command
 done <<<"$parts"
 choose "${@:-*}"
 if [ "$mode" = list ]; then
@@ -102,9 +154,8 @@ if [ "$mode" = run ]; then
 	unset MAKEFLAGS FAULTSFLAGS FUZZTIME GUARDS KEEP N RUNS SCENARIOS SEED FOR SIMFLAGS OUT
 	unset PGSQLMS_AGENT PGSQLMS_BINDIR PGSQLMS_SUITE RAPID_CHECKS
 	export PGSQLMS_FULL=1
-	trap 'kill -- -${!:-} 2>/dev/null || true; wait; table || true; exit 130' INT TERM HUP
-	for part in "${chosen[@]}"; do
-		if [ "$(count "$part" passed)" = 0 ]; then run "$part"; else kept[$part]=yes; fi
-	done
+	trap end_parts EXIT
+	trap 'end_parts; table || true; exit 130' INT TERM HUP
+	run
 fi
 table
