@@ -30,7 +30,7 @@ type Vote struct {
 	// from the record's is left over from before the last promotion.
 	Serial uint64
 
-	// System is the system identifier of the node's data. It is empty in a vote from an older agent.
+	// System is the system identifier of the node's data. It is empty in a vote of PAF's.
 	System string
 
 	// LacksWAL marks a node whose data was replaced, or may have less WAL than before. See Under.
@@ -57,8 +57,8 @@ type Vote struct {
 	// Unreplayed marks a node that has fetched WAL, and must replay it before its promotion. It is not published.
 	Unreplayed bool
 
-	// StoredSummary describes what the node has stored on its disk. It is nil in a vote from an older agent, and where
-	// no decision depends on it.
+	// StoredSummary describes what the node has stored on its disk. It is nil in a vote of PAF's, and where no decision
+	// depends on it.
 	StoredSummary *StoredSummary
 }
 
@@ -76,9 +76,7 @@ func (v Vote) Ballot() string {
 	if v.LacksWAL {
 		b.WriteString(" lacks=yes")
 	}
-	// witness=yes is the label of an offline vote. A replaying node sets it, too, so that an older agent, which ignores
-	// replays=yes, does not let that node win either.
-	if v.Offline || v.Replays {
+	if v.Offline {
 		b.WriteString(" witness=yes")
 	}
 	if v.Replays {
@@ -113,7 +111,6 @@ func ParseBallot(node, text string) (Vote, error) {
 	}
 	if replays, _ := fields.text("replays", false); replays == "yes" {
 		inconsistent, _ := fields.text("inconsistent", false)
-		// Here witness=yes was only meant for older agents: see Ballot.
 		vote.Replays, vote.Offline, vote.Inconsistent = true, false, inconsistent == "yes"
 	}
 	primary, _ := fields.text("primary", false)

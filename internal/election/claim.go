@@ -204,9 +204,9 @@ func (r *Record) Supersedes(other *Record) bool {
 		return true
 	}
 
-	// other has serial 1, and may still be the newer record: an older agent starts again at 1 after the record was
-	// deleted. So r must descend from other. Example: the administrator deletes the record, and recovers n1 to an
-	// earlier point in time. n2 still has serial 9 for the abandoned timeline, and must not bring that record back.
+	// other has serial 1, and may still be the newer record: after a deletion, the serials begin again at 1 if no
+	// running node remembers one. So r must descend from other. Example: n2 is off, the administrator deletes the record,
+	// and restores n1 on a new machine. n2 still has serial 9 for the abandoned timeline, and must not bring it back.
 	before, found := r.History.Until(other.History.Timeline)
 	descends := found && before.Same(other.History)
 	promotedSince := len(r.Next) > 0 || r.History.Timeline > other.History.Timeline

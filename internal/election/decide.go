@@ -59,9 +59,6 @@ type Outcome struct {
 	Replaying        []string // nodes whose replay is awaited
 	ForeignFollowers []string // nodes that follow a foreign primary: nobody wins
 
-	// Unproved means that the outcome trusts an older agent's word that the record is the newest one.
-	Unproved bool
-
 	// MayBeLost is how many bytes are known to have been written on the leader's timeline beyond the leader's end of
 	// WAL.
 	MayBeLost uint64

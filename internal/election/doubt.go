@@ -67,17 +67,14 @@ func (r *Record) NeedsNodes(votes []Vote) bool {
 	replays := slices.ContainsFunc(votes, func(v Vote) bool { return v.Replays })
 	onOtherTimeline := slices.ContainsFunc(votes, func(v Vote) bool { return !r.HasHistory(v.History) })
 	needsSecondVote := slices.ContainsFunc(votes, r.onlyProposesAlone)
-	mayBeOutdated := !r.SettledBy(recordIsCurrent(votes, false)) || len(absentCandidates(votes)) > 0
+	mayBeOutdated := !r.SettledBy(recordIsCurrent(votes)) || len(absentCandidates(votes)) > 0
 	return replays || onOtherTimeline || needsSecondVote || mayBeOutdated
 }
 
-// recordIsCurrent returns the voters that cannot have missed a newer record (see StoredSummary.RecordIsCurrent). An
-// older agent does not report this, and its node is included if trusting is set.
-func recordIsCurrent(votes []Vote, trusting bool) (nodes []string) {
+// recordIsCurrent returns the voters that cannot have missed a newer record (see StoredSummary.RecordIsCurrent).
+func recordIsCurrent(votes []Vote) (nodes []string) {
 	for _, v := range votes {
-		trusted := v.StoredSummary == nil && trusting
-		reported := v.StoredSummary != nil && v.StoredSummary.RecordIsCurrent
-		if trusted || reported {
+		if v.StoredSummary != nil && v.StoredSummary.RecordIsCurrent {
 			nodes = append(nodes, v.Node)
 		}
 	}
@@ -98,11 +95,11 @@ type doubt struct {
 	outsiders []string // among nodes, and never absent
 }
 
-// doubt returns the doubt of this election. With trusting, the record of a voter with an older agent counts as current.
-func (c *tally) doubt(trusting bool) doubt { return c.doubtAmong(c.voters, trusting) }
+// doubt returns the doubt of this election.
+func (c *tally) doubt() doubt { return c.doubtAmong(c.voters) }
 
 // doubtAmong returns the doubt of an election in which only the given voters vote.
-func (c *tally) doubtAmong(voters []voter, trusting bool) doubt {
+func (c *tally) doubtAmong(voters []voter) doubt {
 	d := doubt{record: c.q.Record, syncMode: c.q.Setup.SyncMode, outsiders: c.q.Setup.Outsiders}
 	for _, v := range voters {
 		d.votes = append(d.votes, v.Vote)
@@ -117,7 +114,7 @@ func (c *tally) doubtAmong(voters []voter, trusting bool) doubt {
 		d.nodes = union(d.nodes, []string{rule.Primary}, rule.Of)
 	}
 	d.absent = except(d.nodes, union(NodesOf(d.votes), d.outsiders)...)
-	d.recordIsCurrent = recordIsCurrent(d.votes, trusting)
+	d.recordIsCurrent = recordIsCurrent(d.votes)
 
 	// A primary continues alone only when every node whose record is current has stored that (Rule.MayChange). So one
 	// such voter is enough. Without one, a majority may still remember.
@@ -194,7 +191,7 @@ func (d doubt) absentCouldElect() bool {
 func (d doubt) wasBlocked(candidate string) bool {
 	votedForCandidate := func(v Vote) bool { return v.StoredSummary.HasVotedFor(candidate) }
 	others := slices.DeleteFunc(slices.Clone(d.votes), votedForCandidate)
-	return d.record.SettledBy(recordIsCurrent(others, false))
+	return d.record.SettledBy(recordIsCurrent(others))
 }
 
 // loosestRules returns the loosest rules that primary can have had while it waited for at least one standby.
@@ -227,17 +224,13 @@ func (c *tally) awaitUnrecorded(outcome *Outcome, counted []string) {
 	}
 
 	// The votes must also settle the worst rule that each suspect may have had.
-	d := c.doubt(true)
+	d := c.doubt()
 	outcome.doubt = d
 	for _, rule := range d.unrecordedRules() {
 		if !rule.settledBy(counted) {
 			outcome.Awaits = append(outcome.Awaits, c.waitFor(rule, counted, LaterRule))
 		}
 	}
-
-	// The waits above trust older agents. The outcome notes whether that trust was needed.
-	unsettled := func(rule Rule) bool { return !rule.settledBy(counted) }
-	outcome.Unproved = slices.ContainsFunc(c.doubt(false).unrecordedRules(), unsettled)
 	c.awaitUnrecordedTimeline(outcome, d, counted)
 }
 
@@ -272,7 +265,7 @@ func (c *tally) awaitUnrecordedTimeline(outcome *Outcome, d doubt, counted []str
 
 // isOutsideLineage reports whether a voter has diverged, and is on a timeline that the lineage lacks. An old primary
 // that has only written past the switch point is not: its timeline is an ancestor, and shows no unknown promotion. A
-// vote from an older agent is not considered.
+// vote of PAF's has no history, and is not considered.
 func (c *tally) isOutsideLineage(v voter) bool {
 	own, found := c.line.Until(v.Position.Timeline)
 	timelineIsInLineage := found && own.Same(v.history)
@@ -295,7 +288,7 @@ func (c *tally) otherTimelinesAreOlder() bool {
 			others = append(others, v)
 		}
 	}
-	return len(c.doubtAmong(others, false).suspects()) == 0
+	return len(c.doubtAmong(others).suspects()) == 0
 }
 
 // Doubt is the reason for awaiting a vote that the record does not require.

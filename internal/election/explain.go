@@ -23,7 +23,7 @@ func (o Outcome) String() string {
 		said = append(said, o.winnerText())
 		if o.Fetch.Needed() {
 			said = append(said, o.Fetch.Subject()+" is fetched in place of a vote")
-		} else if o.Settled && !o.Unproved {
+		} else if o.Settled {
 			said = append(said, "every acknowledged commit is there")
 		}
 		said = append(said, o.loss(), o.unknownLoss())

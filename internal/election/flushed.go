@@ -81,8 +81,8 @@ func (c *tally) awaitUncountedWAL(outcome *Outcome, leader *voter) {
 	}
 }
 
-// IsOfOtherSystem reports whether the record is about other data than the data with this system identifier. Older
-// agents name no identifier, and a missing identifier matches any.
+// IsOfOtherSystem reports whether the record is about other data than the data with this system identifier. A
+// missing identifier, as in a vote of PAF's, matches any.
 func (r *Record) IsOfOtherSystem(system string) bool {
 	bothKnown := r != nil && r.System != "" && system != ""
 	return bothKnown && r.System != system

@@ -31,7 +31,7 @@ func TestWhichVoteProvesThatNoCommitIsMissing(t *testing.T) {
 		why  string
 	}{
 		"all that it has held": {voteOnTimeline("n2", "7", 2, 0x4000010), 0x4000010, ""},
-		"of an older agent":    {voteOnTimeline("n2", "", 2, 0x4000010), 0, ""},
+		"without a system":     {voteOnTimeline("n2", "", 2, 0x4000010), 0, ""},
 		"an empty instance":    {voteOnTimeline("n2", "8", 1, 0x1500000), 0, otherSystem},
 		"a snapshot":           {voteOnTimeline("n2", "7", 2, 0x4000010), 0x4000018, lacksWAL},
 		"a backup":             {voteOnTimeline("n2", "7", 2, 0x9000010), FlushedLSNUnknown, lacksWAL},
@@ -49,7 +49,7 @@ func TestWhichVoteProvesThatNoCommitIsMissing(t *testing.T) {
 			}
 			assert.Empty(t, o.Winner)
 			assert.Contains(t, o.String(), "waits for n1 or n2; the vote of n2 does not count: "+c.why)
-			assert.Zero(t, given.Serial, "an older agent goes by the serial alone")
+			assert.Zero(t, given.Serial)
 		})
 	}
 }

@@ -25,7 +25,7 @@ func (r Record) Uninformed(peers []Peer) (nodes []string) {
 		countsAndLacksRecord := counts && summary.Version.Before(r.Version())
 
 		// A peer that publishes no summary may count all the same. The exception is a peer that is online while the
-		// record has no Majority: that peer has an older agent.
+		// record has no Majority: that peer runs PAF, or has not counted yet.
 		silenceProvesNothing := r.Majority > 0 || p.Offline
 		mayCount := summary == nil && silenceProvesNothing
 		if countsAndLacksRecord || mayCount {
@@ -105,16 +105,6 @@ func (s Stored) AfterSeeingAs(node string, r Record) Stored {
 		return s
 	}
 	return s.AfterSeeing(r)
-}
-
-// VouchedBy is Vouched for a standby. The standby counts for the majority only if the primary does.
-//
-// Example: n1 is downgraded to an agent that does not keep to the rule. The record keeps Majority until n1 writes it
-// again. If n2 and n3 counted, they would later rule out that n1 was alone, although n1 need not have told them.
-func (s Stored) VouchedBy(primary StoredSummary) Stored {
-	s = s.Vouched()
-	s.InMajority = s.InMajority && primary.InMajority
-	return s
 }
 
 // Released returns what a node stores when it stops counting for the majority, so that the primary may continue alone

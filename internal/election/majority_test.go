@@ -77,7 +77,7 @@ func TestWhoKeepsAPrimaryFromGoingOnAlone(t *testing.T) {
 		"it has stored the record":         {" majority=3", "stored=5.2 majority=yes", false},
 		"it was released":                  {" majority=3", "stored=5.1", false},
 		"it says nothing":                  {" majority=3", "", true},
-		"it has an older agent":            {"", "", false},
+		"it runs PAF":                      {"", "", false},
 		"it counts by a record of its own": {"", "stored=5.1 majority=yes", true},
 	} {
 		n2 := Peer{Node: "n2", Away: true}
@@ -96,7 +96,6 @@ func TestANodeCountsOnceVouchedForUntilItsRelease(t *testing.T) {
 	s = s.Vouched()
 	assert.True(t, s.InMajority)
 	assert.True(t, s.AfterSeeing(with.Promoted("n2", history(2), with.Sync[0])).InMajority, "after a promotion")
-	assert.False(t, s.VouchedBy(StoredSummary{RecordIsCurrent: true}).InMajority, "the primary has an older agent")
 	assert.False(t, s.Released().InMajority)
 	assert.False(t,
 		s.AfterSeeing(*recordOf(t, "serial=5 timeline=1 node=n1 revision=2 sync=n1:1:n2,n3")).Vouched().InMajority)

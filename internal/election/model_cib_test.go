@@ -321,7 +321,7 @@ func (w *lossyWorld) keepItsList(p *machine, r Record, have Rule) {
 		m := w.node(name)
 		peer := Peer{Node: name, Offline: !w.hosts[m].on}
 		if seen := w.hosts[m].cut == w.hosts[p].cut; seen {
-			peer.Away, peer.StoredSummary, peer.HasCopy = !m.up, w.knowledge(m), true
+			peer.Away, peer.StoredSummary, peer.ClaimsNothing = !m.up, w.knowledge(m), true
 		}
 		if peer.Away || !m.up && w.oneIn(2) { // it was stopped before the split
 			c.Away = append(c.Away, name)

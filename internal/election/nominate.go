@@ -108,7 +108,7 @@ func (v Vacancy) withInconsistentPrimary(n Nomination) Nomination {
 // administrator ends that on one node after the other, on n1 last. If n1 were not awaited, n2 would be promoted, and
 // the unlogged tables would be empty.
 func (v Vacancy) MayPassOverLastPrimary() bool {
-	return v.WaitForLastPrimary && v.guarded() && len(recordIsCurrent(v.Votes, false)) > 0
+	return v.WaitForLastPrimary && v.guarded() && len(recordIsCurrent(v.Votes)) > 0
 }
 
 // guarded reports whether acknowledged commits are at stake, and the guard is on.

@@ -73,7 +73,7 @@ const skippedByRetries = 16
 // Example: the lineage ends on timeline 1. n1 is promoted to timeline 2, where barman confirms its commits, and is lost
 // before any node has heard of that timeline. If n2 fetched only timeline 1 from barman, it would miss the commits.
 func (c *tally) unrecordedTimelines() (timelines []wal.Timeline) {
-	doubt, record := c.doubt(false), c.q.Record
+	doubt, record := c.doubt(), c.q.Record
 
 	// There are none if no promotion can have begun. The record must show none, and no voter may have voted for an
 	// absent node. And the voters whose record is current must be so many that no node was promoted without a vote of

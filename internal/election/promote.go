@@ -16,13 +16,13 @@ type Peer struct {
 	Away          bool // Pacemaker has stopped its instance, or has fenced the node
 	Offline       bool
 	StoredSummary *StoredSummary // nil if it publishes none
-	HasCopy       bool           // without StoredSummary: the node is off, or its copy of the CIB has the record
+	ClaimsNothing bool           // without StoredSummary: the node is off or a member, so it has none of its own either
 }
 
 // Unaware returns the peers that could still vote by a record older than version, and whose vote would be trusted.
 func Unaware(version Version, peers []Peer) (nodes []string) {
 	for _, p := range peers {
-		aware := p.HasCopy
+		aware := p.ClaimsNothing
 		if summary := p.StoredSummary; summary != nil {
 			hasStored := !summary.Version.Before(version)
 
@@ -121,8 +121,8 @@ func decideByStoredVotes(q Question) Outcome {
 
 	// Count again, without the voters that have stored no vote for the candidate, or only one from an earlier term.
 	// Example: n2 wins by a vote that n3 has not stored. n2 is promoted and lost, and so is its write to the CIB. When
-	// n1 and n3 hold the next election, nothing would tell them that n2 may have been the primary. An older agent
-	// stores nothing, and its vote is taken as it is.
+	// n1 and n3 hold the next election, nothing would tell them that n2 may have been the primary. PAF stores
+	// nothing, and its vote is taken as it is.
 	q.Others = slices.DeleteFunc(slices.Clone(q.Others), func(v Vote) bool {
 		return v.StoredSummary != nil && v.StoredSummary.VotedFor[candidate] <= q.Record.Version().Term()
 	})

@@ -21,7 +21,7 @@ type Promotion struct {
 	Subject  string       // the operation or constraint that Cause refers to; usually empty
 	Command  string       // the command of pgsqlms that has made that constraint; usually empty
 	Lost     Loss
-	Forced   bool // by a Permit; an older agent drops it
+	Forced   bool // by a Permit
 
 	// GivenUp are the earlier, unfinished promotions that the lineage does not continue. Lost also covers the commits
 	// that their nodes have acknowledged.
@@ -160,8 +160,7 @@ func (p Promotion) text() string {
 	return text
 }
 
-// pastText returns the value of the label "past". It holds all promotions, the latest first, because older agents
-// accept the label only once.
+// pastText returns the value of the label "past". It holds all promotions, the latest first.
 func pastText(past []Promotion) string {
 	var texts []string
 	length := 0
@@ -277,7 +276,7 @@ func (r *Record) pastAfter(node string, history wal.History) (past []Promotion) 
 			}
 		}
 	}
-	// No entry was written before this promotion, as when it was made by hand, or by an older agent.
+	// No entry was written before this promotion, as when it was made by hand, or by PAF.
 	if !containsTimeline(past, history.Timeline) {
 		p := Promotion{Timeline: history.Timeline, To: node}
 		if r != nil {
@@ -346,7 +345,7 @@ func (r Record) KeepsFailingBack(node string) bool {
 	return true
 }
 
-// WithoutPast returns the record without Past, as older agents write it.
+// WithoutPast returns the record without Past, which decides no election.
 func (r Record) WithoutPast() Record {
 	r.Past = nil
 	return r

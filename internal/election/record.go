@@ -26,12 +26,11 @@ type Record struct {
 	Node    string      // the node that was promoted, and began the timeline
 	History wal.History // the history of that timeline, with at most MaxAncestors
 
-	// System is the system identifier of the cluster's data. An older agent drops it, and the next newer primary adds
-	// it again.
+	// System is the system identifier of the cluster's data. A primary adds it to a record that has none.
 	System string
 
 	// Majority is the number of nodes if no primary continues alone unless at least half of them know, and otherwise
-	// zero; see Uninformed. An older agent drops it.
+	// zero; see Uninformed.
 	Majority uint64
 
 	// Revision counts the changes of the rules under one serial. With a list that the agent manages it is set from the
@@ -56,8 +55,7 @@ type Record struct {
 	AloneSince uint64
 
 	// Lowered is the primary's synchronous_commit if that is below on, and stays until the standbys have the commits of
-	// that time. Such commits follow no rule, so an election is held as usual but proves nothing. An older agent drops
-	// it.
+	// that time. Such commits follow no rule, so an election is held as usual but proves nothing.
 	Lowered string
 
 	// Past are the latest promotions, the latest first. They never decide who wins an election.

@@ -3,7 +3,6 @@ package election
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -72,16 +71,7 @@ func (s Stored) InForce(cib Record) (inForce Record, outdated bool) {
 	}
 	// The CIB has lost a change of the rules. Example: revision 2 says that n1 is alone, and the CIB falls back to
 	// revision 1, "n1 needs 1 of n2". The vote of n2 would settle that rule.
-	inForce = own.clone()
-
-	// A record without a revision is either the first of its serial, or was written by an older agent, which drops the
-	// revision. It is then unknown which of the two records is newer, so the rules of both count.
-	for _, rule := range cib.Sync {
-		if cib.Revision == 0 && !slices.ContainsFunc(inForce.Sync, rule.Same) {
-			inForce.Sync = append(inForce.Sync, rule)
-		}
-	}
-	return inForce, true
+	return own.clone(), true
 }
 
 // AfterSeeing returns what the node stores after it has seen a record.
@@ -91,8 +81,8 @@ func (s Stored) AfterSeeing(seen Record) Stored {
 	}
 	// A node that has stored nothing may have lost its system disk. Example: only n3 confirms a commit. n3 is then
 	// restored from an older backup, without its record file, and n1 is lost. The votes of n2 and n3 would settle the
-	// record, although neither has the commit. A record without a system identifier comes from an older agent, under
-	// which the node may never have had the file.
+	// record, although neither has the commit. The system identifier is optional in the record's format, and a
+	// record without one does not show that the node has ever had the file.
 	if s.IsEmpty() && seen.System != "" {
 		s.FlushedLSN = FlushedLSNUnknown
 	}
@@ -239,8 +229,9 @@ func (summary StoredSummary) String() string {
 	return text
 }
 
-// ParseStoredSummary parses the text that String returns. It ignores unknown labels.
+// ParseStoredSummary parses the text that String or Published returns. It ignores unknown labels.
 func ParseStoredSummary(text string) (StoredSummary, error) {
+	text, _, _ = strings.Cut(text, writtenBy)
 	fields := readLabels(text)
 	summary := fields.storedSummary()
 	if fields.err != nil {
@@ -249,10 +240,7 @@ func ParseStoredSummary(text string) (StoredSummary, error) {
 	return summary, nil
 }
 
-// writtenBy precedes the agent's version in the attribute, which is valid only beside the same value in the node's
-// attribute "version". Example: n3 is downgraded to an agent that does not update "stored". The old value remains, and
-// would still claim that the record of n3 is current. Only a separate attribute can expose that, so the two are not
-// merged.
+// writtenBy precedes the agent's version in the attribute: see docs/dev/upgrade.md.
 const writtenBy = " agent="
 
 // Published returns the value of the node attribute in which an agent of that version publishes the summary.
@@ -260,22 +248,11 @@ func (summary StoredSummary) Published(version string) string {
 	return summary.String() + writtenBy + version
 }
 
-// ParsePublishedSummary parses the attribute of a node whose agent has the given version. An empty version matches any
-// writer.
-func ParsePublishedSummary(text, version string) (summary StoredSummary, valid bool) {
-	text, writer, _ := strings.Cut(text, writtenBy)
-	if version != "" && version != writer {
-		return summary, false
-	}
-	summary, err := ParseStoredSummary(text)
-	return summary, err == nil
-}
-
-// ParsePublishedSummaries returns the valid summaries among the attributes. All three maps are by node.
-func ParsePublishedSummaries(texts, versions map[string]string) map[string]StoredSummary {
+// ParsePublishedSummaries returns the valid summaries among the attributes. Both maps are by node.
+func ParsePublishedSummaries(texts map[string]string) map[string]StoredSummary {
 	summaries := map[string]StoredSummary{}
 	for node, text := range texts {
-		if summary, valid := ParsePublishedSummary(text, versions[node]); valid {
+		if summary, err := ParseStoredSummary(text); err == nil {
 			summaries[node] = summary
 		}
 	}

@@ -24,9 +24,8 @@ func TestTheRecordInForce(t *testing.T) {
 			begun + "revision=2 sync=n1:1:n1"},
 		"it has lost one": {begun + "revision=2 sync=n1:1:n1", begun + "revision=1 sync=n1:1:n2",
 			begun + "revision=2 sync=n1:1:n1"},
-		"an older agent may have written it": {
-			begun + "revision=2 sync=n1:1:n2", begun + "sync=n1:1:n3", begun + "revision=2 sync=n1:1:n2 sync=n1:1:n3",
-		},
+		"it has lost the first one": {begun + "revision=1 sync=n1:1:n2", begun + "sync=n1:1:n3",
+			begun + "revision=1 sync=n1:1:n2"},
 		"it has lost a promotion": {begun + "sync=n1:0", "serial=5 timeline=2 node=n2 revision=9 sync=n2:0",
 			begun + "sync=n1:0"},
 		"two were promoted apart": {"serial=7 timeline=3 node=n2 from=2@0/200 sync=n2:0", begun + "sync=n1:0",
@@ -81,7 +80,7 @@ func addBallot(t *testing.T, q *Question, node, ballot string) {
 
 // An election among n1, n2 and n3, which all hold the same WAL. The first voter is the candidate.
 func TestAnElectionDoubtsItsRecord(t *testing.T) {
-	const current, outdated, older = " stored=5.1 for=n2:1 unbroken=yes", " stored=5.1 for=n2:1", ""
+	const current, outdated, silent = " stored=5.1 for=n2:1 unbroken=yes", " stored=5.1 for=n2:1", ""
 	for name, c := range map[string]struct {
 		keeping SyncMode
 		votes   map[string]string
@@ -106,8 +105,8 @@ func TestAnElectionDoubtsItsRecord(t *testing.T) {
 			"n3": " stored=5.2 for=n2:1 unbroken=yes"}, "n3 has stored a later record", 0},
 		"a vote was not stored": {Fixed,
 			map[string]string{"n2": current, "n3": " stored=5.1 unbroken=yes"}, "waits for n1 or n3", 0},
-		"an older agent is believed": {Prefer, map[string]string{"n2": outdated, "n3": older},
-			"n2 holds the most WAL of n2 and n3: 0/100 on timeline 1.", 1},
+		"a vote without a summary proves nothing": {Prefer, map[string]string{"n2": outdated, "n3": silent},
+			"waits for n1", 0},
 		"a voter has followed another site": {Fixed, map[string]string{"n2": outdated, "n1": outdated,
 			"n3": outdated + " outside=yes"}, "outside the cluster has sent WAL to n3", 0},
 		"a silent candidate has a later term": {Fixed, map[string]string{"n2": outdated,
@@ -126,7 +125,6 @@ func TestAnElectionDoubtsItsRecord(t *testing.T) {
 			o.Winner == "n2", name)
 		if o.Winner != "" {
 			assert.Equal(t, c.term, o.Term, name)
-			assert.Equal(t, c.votes["n3"] == older && len(c.votes["n1"]) == 0, o.Unproved, name)
 		}
 	}
 }
@@ -196,25 +194,25 @@ func TestATimelineThatTheClusterHasLeft(t *testing.T) {
 // n4 has returned on a timeline of its own, and n5 is absent. The candidate is n2.
 func TestAnAbandonedTimelineHoldsUpNoElection(t *testing.T) {
 	const (
-		olderAgent = "timeline=5 lsn=0/300 from=1@0/100"
-		outdated   = olderAgent + " stored=5.1 for=n2:1"
-		current    = outdated + " unbroken=yes"
-		abandoned  = "timeline=2 lsn=0/200 from=1@0/100 stored=5.1 for=n2:1"
-		later      = "timeline=7 lsn=0/200 from=1@0/100 stored=5.1 for=n2:1"
+		noSummary = "timeline=5 lsn=0/300 from=1@0/100"
+		outdated  = noSummary + " stored=5.1 for=n2:1"
+		current   = outdated + " unbroken=yes"
+		abandoned = "timeline=2 lsn=0/200 from=1@0/100 stored=5.1 for=n2:1"
+		later     = "timeline=7 lsn=0/200 from=1@0/100 stored=5.1 for=n2:1"
 	)
 	for name, c := range map[string]struct {
 		rule           string
 		n1, n2, n3, n4 string
 		waits          bool
 	}{
-		"the standbys have run all along":        {"1:n2,n3", "", current, current, abandoned, false},
-		"the primary votes":                      {"1:n2,n3", outdated, outdated, outdated, abandoned, false},
-		"the timeline has a higher number":       {"1:n2,n3", outdated, outdated, outdated, later, true},
-		"the absent nodes were enough to elect":  {"1:n2,n3", "", outdated, outdated, abandoned, true},
-		"n4 and n5 were enough to elect":         {"1:n4,n5", outdated, outdated, outdated, abandoned, true},
-		"the others do not settle the record":    {"1:n2,n3,n4", "", current, current, abandoned, true},
-		"n4 has voted for n5":                    {"1:n2,n3", outdated, outdated, outdated, abandoned + ",n5:1", true},
-		"an older agent may have voted for them": {"1:n3", outdated, outdated, olderAgent, abandoned, true},
+		"the standbys have run all along":          {"1:n2,n3", "", current, current, abandoned, false},
+		"the primary votes":                        {"1:n2,n3", outdated, outdated, outdated, abandoned, false},
+		"the timeline has a higher number":         {"1:n2,n3", outdated, outdated, outdated, later, true},
+		"the absent nodes were enough to elect":    {"1:n2,n3", "", outdated, outdated, abandoned, true},
+		"n4 and n5 were enough to elect":           {"1:n4,n5", outdated, outdated, outdated, abandoned, true},
+		"the others do not settle the record":      {"1:n2,n3,n4", "", current, current, abandoned, true},
+		"n4 has voted for n5":                      {"1:n2,n3", outdated, outdated, outdated, abandoned + ",n5:1", true},
+		"a vote without a summary hides its votes": {"1:n3", outdated, outdated, noSummary, abandoned, true},
 	} {
 		q := Question{
 			Record: recordOf(t, "serial=5 timeline=5 node=n1 from=1@0/100 revision=1 sync=n1:"+c.rule), Guard: true,

@@ -2,7 +2,6 @@ package survey
 
 import (
 	"context"
-	"errors"
 	"sync"
 
 	"pgsqlms/internal/crm"
@@ -25,16 +24,13 @@ func (s Surveyor) AskCorosync(ctx context.Context, f *Survey, uid int) {
 // AskForForecast adds to a survey what only a forecast needs: Corosync's votes, the settings, and what the nodes have
 // stored.
 func (s Surveyor) AskForForecast(ctx context.Context, f *Survey, uid int) {
-	var versions probe.Result[map[string]string]
 	var asked sync.WaitGroup
 	before := *f
 	asked.Go(func() { s.AskCorosync(ctx, f, uid) })
 	if f.Configurations == nil { // the plan of a switchover has read them
 		asked.Go(func() { f.Configurations = before.AskConfigurations(ctx) })
 	}
-	asked.Go(func() { versions = s.AskVersions(ctx, before) })
 	texts, err := s.PrivateAttribute(ctx, crm.StoredAttribute(before.Resource.Name))
 	asked.Wait()
-	versionOf, unread := versions.Get()
-	f.Stored = probe.Of(election.ParsePublishedSummaries(texts, versionOf), errors.Join(err, probe.Failure(unread)))
+	f.Stored = probe.Of(election.ParsePublishedSummaries(texts), err)
 }

@@ -129,7 +129,7 @@ func (c *cluster) surveyForForecast(t *testing.T, on *node) (s survey.Survey) {
 	for _, n := range c.nodes {
 		texts[n.Name] = c.pacemaker.Private(on.Node, n.Node, crm.StoredAttribute(c.resource))
 	}
-	s.Stored = probe.Answered(election.ParsePublishedSummaries(texts, nil))
+	s.Stored = probe.Answered(election.ParsePublishedSummaries(texts))
 	// The model's CIB has no fencing.
 	s.CIB.FenceDevices = []crm.FenceDevice{{Name: "fencing"}}
 	s.State.Instances = append(s.State.Instances, crm.Instance{Agent: "stonith:model", Role: crm.RoleStarted})

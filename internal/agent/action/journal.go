@@ -129,8 +129,8 @@ func (j *Journal) NoteDivergence(d past.Divergence) {
 	j.add(func(e *past.Entry) { e.Diverged = &d })
 }
 
-// NoteRecord notes the cluster's record if it describes a promotion that the previous one does not. An older agent that
-// rewrites the record drops what was lost and why.
+// NoteRecord notes the cluster's record if it describes a promotion that the previous one does not. The record itself
+// keeps only the latest promotions.
 func (j *Journal) NoteRecord(before, now string) {
 	r, err := election.ParseRecord(now)
 	previous, beforeErr := election.ParseRecord(before)

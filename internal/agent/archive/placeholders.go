@@ -24,8 +24,8 @@ import (
 // archivePlaceholders gives each skipped number of h a history file in pg_wal, where standbys ask for it, and in the
 // archive.
 //
-// The numbers come from the primary's own history, which also covers those that an earlier release or another node has
-// skipped. PostgreSQL's archiver does the work, so archive_library and pgBackRest's asynchronous mode need nothing
+// The numbers come from the primary's own history, which also covers those that another node has skipped.
+// PostgreSQL's archiver does the work, so archive_library and pgBackRest's asynchronous mode need nothing
 // special. The other cases:
 //   - The archive refuses a placeholder, because it has the real file. That counts as archived. The node marks the file
 //     as .pgsqlms in archive_status, or every promotion would cost failed attempts.

@@ -127,16 +127,16 @@ func TestRealRestoreGetsPastSkippedTimelines(t *testing.T) {
 
 	mark, err := os.ReadFile(filepath.Join(s.Conf.DataDir, "pg_wal/archive_status/00000003.history.pgsqlms"))
 	require.NoError(t, err)
-	require.NotEmpty(t, mark, "an older agent does not rewind from a primary with an unknown empty file")
+	require.NotEmpty(t, mark, "a rewind would have to tell an empty file from a FIFO")
 	s.promoteAgain(t)
 	s.backfill(t)
 	require.Equal(t, 1, strings.Count(s.archived(t, "offered"), "00000003.history"),
 		"the archive would refuse it at every promotion")
 }
 
-// Releases up to 0.4.0 have archived no placeholder. Theirs is a comment, which a standby marks as done, and which a
-// clone lacks.
-func TestRealGapOfAnEarlierReleaseIsClosed(t *testing.T) {
+// The archive lacks two placeholders. One is stored as a mere comment, which a standby has marked as done, and a clone
+// lacks the other.
+func TestRealGapAmongThePlaceholdersIsClosed(t *testing.T) {
 	s := newSkipping(t, false)
 	s.promote(t)
 	archivesAll(s.RealInstance, t)

@@ -155,7 +155,7 @@ func (a *Parts) Wire() {
 	a.Cause = &record.CauseFinder{Env: a.Env, Journal: a.Journal, Launcher: a.Launcher, Dir: a.Dir, Scores: a.Scores}
 	a.Records = &record.Keeper{
 		Env: a.Env, Disk: a.Disk, Program: a.Program, State: section[record.State](a), Journal: a.Journal,
-		Attributes: a.Attributes, Peers: a.Peers, Server: view, Cause: a.Cause, NotStreaming: a.notStreaming,
+		Peers: a.Peers, Server: view, Cause: a.Cause,
 	}
 	a.Subscriptions = &subscription.Keeper{
 		Env: a.Env, State: section[subscription.State](a), Launcher: a.Launcher, Dir: a.Dir, Records: a.Records,
@@ -227,7 +227,7 @@ func (a *Parts) wireProtocols() {
 		Scores: a.Scores, Records: a.Records, Slots: a.Slots, List: a.List, Upstream: a.Upstream,
 		Divergence: a.Divergence, Receiver: a.Receiver, Voter: a.Voter, Restarts: a.Restarts,
 	}
-	a.Leftovers = &leftover.Finder{Env: a.Env, Version: a.Program, State: section[leftover.State](a)}
+	a.Leftovers = &leftover.Finder{Env: a.Env, State: section[leftover.State](a)}
 	a.Primary = &primary.Monitor{
 		Env: a.Env, Server: view, Scores: a.Scores, Records: a.Records, List: a.List, Ballots: a.Ballots,
 	}

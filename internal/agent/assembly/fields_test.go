@@ -50,7 +50,8 @@ func TestAStateThatMeansTheSameIsNotWritten(t *testing.T) {
 	a.Remember(func(m *assembly.ActionState) {
 		m.Verified, m.Scores = at.In(time.FixedZone("", 3600)), map[string]int{}
 	})
-	require.NoError(t, a.StateFile().Replace(assembly.ActionState{}))
+	emptied := assembly.ActionState{CreatedAt: agenttest.ReadState(a.StateFile()).CreatedAt}
+	require.NoError(t, a.StateFile().Replace(emptied))
 	before, err := os.Stat(a.StateFile().Path)
 	require.NoError(t, err)
 	require.NoError(t, a.WriteState())

@@ -150,7 +150,7 @@ func TestChangesAreNotAddedToANewStateFile(t *testing.T) {
 	require.Error(t, background.Flush(), "a start has begun a new file")
 }
 
-// A background process of an older agent may write a new state file before the monitor adds the time of its read.
+// A background process may write a new state file before the monitor adds the time of its read.
 func TestAnEmptyCacheDoesNotShowThatThereIsNoRecord(t *testing.T) {
 	a, _ := withStateFile(t, recordOfA)
 	a.Records.CIBChanged()

@@ -31,7 +31,7 @@ import (
 )
 
 // ActionState is the content of the state file, which one action leaves for the next on this node. Each part has one
-// owner. The JSON keys are flat and must not change, because an older agent on this node reads them.
+// owner. The JSON keys must not change: see docs/dev/upgrade.md.
 //
 // The file can be lost at any time, so a field that guards commits must be cautious when it is zero, or have its
 // cautious value in lostState. A loss then costs queries, a restart or a wait: with sync=prefer, one of two nodes
@@ -187,9 +187,6 @@ func (a *Parts) remember(change func(*ActionState)) { a.State.Update(change) }
 
 // SaveState writes the state file, if anything has changed.
 func (a *Parts) SaveState() { a.State.All().FlushOrLog() }
-
-// notStreaming reports whether the last monitor found a standby that does not stream.
-func (a *Parts) notStreaming() bool { return a.remembered().NotStreaming }
 
 // readLastMonitor reads from the file what the last monitor has left, for the watcher, which outlives many monitors.
 func (a *Parts) readLastMonitor() crash.LastMonitor {

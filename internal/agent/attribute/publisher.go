@@ -16,8 +16,7 @@ import (
 	"pgsqlms/internal/agent/system"
 )
 
-// State is what this node has published. Each attribute keeps the keys that older agents use for it,
-// so that an upgrade or a downgrade forgets no value that has yet to be deleted.
+// State is what this node has published.
 type State struct {
 	PublishedVersion string    `json:"version,omitempty"`
 	VersionCheckedAt time.Time `json:"versionChecked,omitzero"`
@@ -37,7 +36,6 @@ type State struct {
 	ArchivePublishedAt time.Time `json:"archiveToldAt,omitzero"`
 
 	KeepsList string `json:"keepsList,omitempty"`
-	ListReady bool   `json:"listReady,omitempty"` // KeepsList is ListPrepared; agents up to 0.4.0 know only this key
 
 	StatusText      string    `json:"trouble,omitempty"`
 	StatusWrittenAt time.Time `json:"shown,omitzero"`
@@ -58,9 +56,6 @@ func (s State) KeptByStart() State {
 func (s *State) set(a Attribute, value string, at time.Time) {
 	cachedValue, cachedAt := a.cache(s)
 	*cachedValue, *cachedAt = value, at
-	if a.Name == KeepsList.Name {
-		s.ListReady = value == ListPrepared
-	}
 }
 
 // Publisher writes attributes, and remembers their values, so that a monitor starts no process for an unchanged one.

@@ -2,7 +2,6 @@ package attribute_test
 
 import (
 	"context"
-	"encoding/json"
 	"testing"
 	"time"
 
@@ -47,18 +46,6 @@ func TestAValueIsWrittenAgainOnlyWhenItMayBeLost(t *testing.T) {
 	}
 }
 
-// An agent that cannot decode one key takes the whole state file for empty.
-func TestTheCacheHasTheFormatOfOlderAgents(t *testing.T) {
-	const text = `{"version":"0.4.0","versionChecked":"2026-11-21T14:04:37Z","selfTest":4294967295,
-		"selfTested":"2026-11-21T14:04:38Z","nextStart":"x","slotsTold":"3","slotsToldAt":"2026-11-21T14:04:39Z",
-		"archiveTold":"f n1","archiveToldAt":"2026-11-21T14:04:40Z","links":{"ip":true}}`
-	var s attribute.State
-	require.NoError(t, json.Unmarshal([]byte(text), &s))
-	written, err := json.Marshal(s)
-	require.NoError(t, err)
-	assert.JSONEq(t, text, string(written))
-}
-
 func TestAValueIsWrittenAfterAWriteThatMayHaveReplacedIt(t *testing.T) {
 	for _, published := range []attribute.Attribute{attribute.NextStart, attribute.SelfTest} {
 		a, cluster := agenttest.New(nil)
@@ -85,18 +72,4 @@ func TestTheTableHasTheNamesThatTheCommandsRead(t *testing.T) {
 	} {
 		assert.Contains(t, names, nameOf("pgsqld"))
 	}
-}
-
-func TestTheCacheOfKeepsListIsSharedWithOlderAgents(t *testing.T) {
-	a, _ := agenttest.New(nil)
-	a.Attributes.State.Update(func(s *attribute.State) { s.ListReady = true })
-	published, _ := a.Attributes.Last(attribute.KeepsList)
-	require.Equal(t, attribute.ListPrepared, published)
-
-	require.NoError(t, a.Attributes.Publish(t.Context(), attribute.KeepsList, "lost-wal"))
-	require.False(t, a.Remembered().ListReady)
-	require.NoError(t, a.Attributes.Publish(t.Context(), attribute.KeepsList, attribute.ListPrepared))
-	require.True(t, a.Remembered().ListReady)
-	a.Attributes.Reset()
-	require.False(t, a.Remembered().ListReady)
 }

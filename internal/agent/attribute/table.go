@@ -70,12 +70,7 @@ var (
 	// KeepsList says that a node's agent supports the parameter sync, and has prepared its setting.
 	KeepsList = Attribute{
 		Name: "keeps-list", Owner: "syncrep", Lifetime: Role,
-		cache: func(s *State) (*string, *time.Time) {
-			if s.ListReady {
-				s.KeepsList = ListPrepared
-			}
-			return &s.KeepsList, new(time.Time)
-		},
+		cache: func(s *State) (*string, *time.Time) { return &s.KeepsList, new(time.Time) },
 	}
 	// Status is a nodereport.Status, which also sets the public attribute that crm_mon shows. Its text is cached.
 	Status = Attribute{
@@ -85,10 +80,6 @@ var (
 )
 
 // Table has every private attribute that the agent writes.
-//
-// A node's facts stay in separate attributes. attrd answers one name for each query, but a common attribute would be
-// one more to write: PAF and older agents need lsn_location and ballot. And only a separate version exposes a value of
-// stored from before a downgrade.
 var Table = []Attribute{
 	Version, SelfTest, TLS, NextStart, Slots, Archived, KeepsList, Status,
 

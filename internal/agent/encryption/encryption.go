@@ -4,7 +4,7 @@
 // pg_basebackup and the connections of any release of pgsqlms alike, and primary_conninfo stays the administrator's.
 //
 // A line is written only for a login that another node has made with TLS, and has published. So no working connection
-// is lost to an older agent, an unusable certificate or a node with ssl=off. The line then stays, until either node has
+// is lost to a node with PAF, an unusable certificate or a node with ssl=off. The line then stays, until either node has
 // ssl=off, or the other one's primary_conninfo avoids TLS.
 package encryption
 

@@ -74,12 +74,11 @@ func (f *Finder) isLeftAlone(node string, seen Banned, record election.Record) b
 		system.Within(f.Host, probes.Last, probes.Pause)
 }
 
-// probe has a node probed, unless it may run an older agent. That one's repair process shows no sign of life, and a
-// probe would disturb it.
+// probe has a node probed, unless it may run PAF, whose failures are left to the administrator.
 func (f *Finder) probe(ctx context.Context, cib crm.CIB, node string, seen Banned) error {
 	if seen.Repairing == "" {
 		versions, err := f.CRM.PrivateOfAll(ctx, crm.VersionAttribute(f.Req.Instance))
-		if err != nil || versions[node] != f.Version && !f.hasLostAttributes(cib, node, versions[node]) {
+		if err != nil || versions[node] == "" && !f.hasLostAttributes(cib, node) {
 			return err
 		}
 	}
@@ -98,12 +97,11 @@ func (f *Finder) probe(ctx context.Context, cib crm.CIB, node string, seen Banne
 		f.CRM.Probe(ctx, f.Req.Instance, node))
 }
 
-// hasLostAttributes reports whether attrd was restarted on a node with a rejoin's constraint. No action follows there
-// that would publish the version again. An older agent may not have published one either, but its repair shows a
-// status.
-func (f *Finder) hasLostAttributes(cib crm.CIB, node, version string) bool {
+// hasLostAttributes reports whether a node without a version has a rejoin's constraint. Its attrd was then restarted,
+// and no action follows there that would publish the version again.
+func (f *Finder) hasLostAttributes(cib crm.CIB, node string) bool {
 	r, _ := cib.Resource(f.Req.Instance)
-	return version == "" && cib.AwaitsRepair(r.Clone, node) && cib.Status(node, f.Req.Instance) == ""
+	return cib.AwaitsRepair(r.Clone, node)
 }
 
 // bannedNodes returns the other nodes that Pacemaker would run PostgreSQL on, but for their failures or the constraint

@@ -39,8 +39,6 @@ const (
 type Finder struct {
 	action.Env
 	State state.Section[State]
-
-	Version string // of this program
 }
 
 // MonitorPrimary looks once after each change of the CIB, and again as long as there is a reason. allStream says that

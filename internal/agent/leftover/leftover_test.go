@@ -154,23 +154,13 @@ func TestABannedNodeWithoutARepairProcessIsProbed(t *testing.T) {
 			set(crm.RepairEnded(2))(w)
 			w.cluster.ClusterState.Instances = nil
 		}, 1},
-		"an older agent": {func(w *world) {
+		"another version": {func(w *world) {
 			w.cluster.Attributes["a version-pgsqld"] = "1.0"
-		}, 0},
-		"an unknown agent": {func(w *world) {
+		}, 1},
+		"PAF": {func(w *world) {
 			delete(w.cluster.Attributes, "a version-pgsqld")
 		}, 0},
 		"attrd has lost all attributes": {func(w *world) { banByRejoin(w); clear(w.cluster.Attributes) }, 1},
-		"the repair of an unknown agent": {func(w *world) {
-			shown, err := crm.ParseCIB(`<cib have-quorum="1"><configuration><nodes><node id="1" uname="a"/></nodes></configuration><status>
-				<node_state id="1" uname="a"><transient_attributes><instance_attributes>
-				<nvpair name="` + crm.StatusAttribute("pgsqld") + `" value="repair"/></instance_attributes></transient_attributes></node_state></status></cib>`)
-			require.NoError(t, err)
-			shown.Resources, shown.Properties = w.cluster.Configuration.Resources, w.cluster.Configuration.Properties
-			w.cluster.Configuration = shown
-			banByRejoin(w)
-			clear(w.cluster.Attributes)
-		}, 0},
 		"it keeps failing back": {func(w *world) {
 			w.cluster.Configuration.Properties[crm.PropertyName("pgsqld")] = "serial=9 timeline=6 node=b " +
 				"from=5@0/1000000 " +

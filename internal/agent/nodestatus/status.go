@@ -95,8 +95,7 @@ func (r *Reporter) ShowOfRepair(ctx context.Context, node string, status noderep
 	return err
 }
 
-// mayShowUnknownText reports whether the attribute may have a text that the state file lacks: the file is new, or an
-// older release has repaired this node, and written the attribute itself.
+// mayShowUnknownText reports whether the attribute may have a text that the state file lacks, because the file is new.
 func (r *Reporter) mayShowUnknownText() bool {
 	_, shownAt := r.Attributes.Last(attribute.Status)
 	return r.Conf.Repair != metadata.RepairOff && shownAt.IsZero()

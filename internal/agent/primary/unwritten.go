@@ -40,7 +40,7 @@ func (pm *Monitor) AwaitFirstStandby(ctx context.Context) {
 // old primary's score if the constraint of a move is cleared early. The new scores abort that transition.
 //
 // A promotion leaves them out only if the stored votes stand in for the record; not with asynchronous replication, nor
-// beside an older agent. Either write aborts the transition. If the old primary's node is the DC and shuts down, the
+// beside PAF. Either write aborts the transition. If the old primary's node is the DC and shuts down, the
 // virtual IP would then wait for the next DC. The write before a demotion cancels that demotion, unless the CIB or
 // attrd hangs.
 func (pm *Monitor) WriteUnwrittenPromotion(ctx context.Context) {

@@ -2,9 +2,7 @@ package record
 
 import (
 	"context"
-	"errors"
 
-	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
@@ -13,60 +11,32 @@ import (
 
 // Published returns the valid attributes of all nodes.
 func (rk *Keeper) Published(ctx context.Context) (map[string]election.StoredSummary, error) {
-	known, _, err := rk.publishedOrReplaced(ctx)
-	return known, err
-}
-
-// publishedOrReplaced is Published, and also returns the nodes that now run another agent than the one which wrote
-// their attribute.
-func (rk *Keeper) publishedOrReplaced(
-	ctx context.Context,
-) (known map[string]election.StoredSummary, replaced []string, err error) {
-	texts, versions, err := rk.readAttributes(ctx)
-	known = election.ParsePublishedSummaries(texts, versions)
-	for node := range election.ParsePublishedSummaries(texts, nil) {
-		if _, valid := known[node]; !valid {
-			replaced = append(replaced, node)
-		}
-	}
-	return known, replaced, err
-}
-
-// readAttributes returns, by node, the attribute stored and the version of the agent.
-func (rk *Keeper) readAttributes(ctx context.Context) (texts, versions map[string]string, err error) {
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
-	var versionsErr error
-	err = parallel.Both(
-		func() { versions, versionsErr = rk.CRM.PrivateOfAll(ctx, crm.VersionAttribute(rk.Req.Instance)) },
-		func() (err error) {
-			texts, err = rk.CRM.PrivateOfAll(ctx, crm.StoredAttribute(rk.Req.Instance))
-			return err
-		})
-	return texts, versions, errors.Join(err, versionsErr)
+	texts, err := rk.CRM.PrivateOfAll(ctx, crm.StoredAttribute(rk.Req.Instance))
+	return election.ParsePublishedSummaries(texts), err
 }
 
-// storingNodes returns the nodes that are known to have stored this version of the record: the agent has published its
-// own version, and has written the attribute stored itself. A node that publishes no version may have been downgraded.
+// storingNodes returns the nodes that are known to have stored this version of the record.
 //
 // An earlier record is not enough. Example: n2 of two nodes is in standby mode, and its CIB lags. sync is changed from
 // strict to prefer, n1 continues alone, and is lost. n2 would still read strict, and win by its own vote.
 func (rk *Keeper) storingNodes(ctx context.Context, wanted election.Version) (nodes []string) {
-	texts, versions, _ := rk.readAttributes(ctx) // without an answer, no node is known to store the record
-	for node, version := range versions {
-		summary, valid := election.ParsePublishedSummary(texts[node], version)
-		if valid && version != "" && !summary.Version.Before(wanted) {
+	summaries, _ := rk.Published(ctx) // without an answer, no node is known to store the record
+	for node, summary := range summaries {
+		if !summary.Version.Before(wanted) {
 			nodes = append(nodes, node)
 		}
 	}
 	return nodes
 }
 
-// ownSummary returns this node's attribute, or the zero value if it has no valid one.
-func (rk *Keeper) ownSummary(ctx context.Context) (election.StoredSummary, error) {
+// ownSummary returns this node's attribute, or the zero value if it has no valid one. beforeUpgrade means that the
+// attribute names another version than this program's.
+func (rk *Keeper) ownSummary(ctx context.Context) (_ election.StoredSummary, beforeUpgrade bool, _ error) {
 	text, _, err := rk.CRM.Private(ctx, rk.Req.Node(), crm.StoredAttribute(rk.Req.Instance))
-	summary, _ := election.ParsePublishedSummary(text, rk.Program)
-	return summary, err
+	summary, invalid := election.ParseStoredSummary(text)
+	return summary, invalid == nil && text != summary.Published(rk.Program), err
 }
 
 // publish sets this node's attribute.
@@ -92,11 +62,11 @@ func (rk *Keeper) publishAndWait(ctx context.Context, summary election.StoredSum
 // lost means that the attribute was missing although an earlier action had published it. A restart of attrd loses all
 // attributes of its node, and lost shows that up to a minute before the attribute "version" is read back.
 func (rk *Keeper) PublishStored(ctx context.Context) (summary election.StoredSummary, lost bool, err error) {
-	published, err := rk.ownSummary(ctx)
-	before, _ := election.ParsePublishedSummary(rk.State.Get().StoredPublished, "")
+	published, beforeUpgrade, err := rk.ownSummary(ctx)
+	before, _ := election.ParseStoredSummary(rk.State.Get().StoredPublished)
 	lost = err == nil && published.Version.Serial == 0 && before.Version.Serial != 0
 	summary = rk.Stored().StoredSummary(published.RecordIsCurrent)
-	if err == nil && summary.String() != published.String() {
+	if err == nil && (summary.String() != published.String() || beforeUpgrade) {
 		err = rk.publishAndWait(ctx, summary)
 	}
 	return summary, lost, err

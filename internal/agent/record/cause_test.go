@@ -90,7 +90,7 @@ func TestCauseIsFromTheCurrentTenure(t *testing.T) {
 	}{
 		"fenced before, and gone cleanly": {recorded, crm.State{Nodes: gone, Fencings: fenced(10 * time.Minute)},
 			election.CauseShutdown},
-		"fenced before, by the first release": {withoutPast,
+		"fenced before, without a past": {withoutPast,
 			crm.State{Nodes: leaving, Fencings: fenced(10 * time.Minute)}, election.CauseShutdown},
 		"fenced now": {recorded, crm.State{Nodes: gone, Fencings: fenced(time.Second)},
 			election.CauseFenced},

@@ -100,7 +100,6 @@ func TestTheWALMustReachIntoAMissingSegment(t *testing.T) {
 	}
 }
 
-// The agents of the first releases had no record file, so after an upgrade of a stopped cluster no node has one.
 func TestAMissingRecordFileCountsIfTheRecordNamesItsSystem(t *testing.T) {
 	for label, want := range map[string]wal.LSN{" system=7": election.FlushedLSNUnknown, "": 0} {
 		for name, first := range map[string]func(*agenttest.Agent){

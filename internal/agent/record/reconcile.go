@@ -186,7 +186,7 @@ func (rk *Keeper) inForce(present election.Record) (election.Record, bool) {
 	seen := rk.Stored()
 	last, err := election.ParseRecord(rk.State.Get().Record)
 	if err == nil && !last.Version().Before(seen.Record.Version()) {
-		seen.Record = &last // an older agent has read it, or the disk has failed
+		seen.Record = &last // it is a proposal, or the disk has failed
 	}
 
 	// Example: n2 replaces n1. n1 returns, and its older CIB wins. By that record the vote of n1 would settle an
@@ -205,14 +205,6 @@ func (rk *Keeper) inForce(present election.Record) (election.Record, bool) {
 // theirs. When n1 rejoins, the CIB with the higher version replaces the others (seen on Pacemaker 2.1.5; the version is
 // admin_epoch.epoch.num_updates). The record in the CIB is also older after StoreUnwritten.
 func (rk *Keeper) restore(ctx context.Context, present, later election.Record) {
-	// A streaming standby leaves rules without a revision alone. Example: n1 is downgraded, and its older agent writes
-	// new rules without a revision. n2 has stored revision 3, which looks later. If n2 restored it, the record would
-	// get back rules that n1 has given up.
-	mayBeFromOlderAgent := present.Serial == later.Serial && present.Revision == 0
-	isStandbyMonitor := rk.Req.Recurring() && !rk.Req.RolePromoted()
-	if mayBeFromOlderAgent && isStandbyMonitor && !rk.NotStreaming() {
-		return
-	}
 	if rk.HasUnwrittenPromotion() {
 		if err := rk.writeUnwritten(ctx, later); err != nil {
 			rk.Log.Warnf("the CIB does not show this node's promotion yet: %v", err)

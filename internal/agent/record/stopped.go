@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/attribute"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
@@ -38,16 +37,10 @@ func (rk *Keeper) MarkOutdated(ctx context.Context) {
 	}
 	ctx, cancel := command.WithTimeout(ctx, timing.WithdrawTimeout)
 	defer cancel()
-	published, err := rk.ownSummary(ctx)
+	published, _, err := rk.ownSummary(ctx)
 	summary := published
 	if summary.RecordIsCurrent = false; forMajority || published.InMajority {
 		summary = stored.StoredSummary(false)
-	}
-
-	// The attribute is valid only beside its writer's version, and no monitor follows to publish the version.
-	// Example: n3 is upgraded in standby mode, and its first start fails.
-	if err == nil && forMajority {
-		err = rk.Attributes.Write(ctx, attribute.Version, rk.Program)
 	}
 	if err == nil && summary.String() != published.String() {
 		err = rk.publish(ctx, summary)

@@ -46,7 +46,6 @@ func TestWhenAStopTakesANodeOutOfTheMajority(t *testing.T) {
 		a, cluster := counting(t)
 		cluster.ClusterState = agenttest.ThreeNodes(c.state)
 		agenttest.NextAction(a, "stop", "master_uname=a", "slave_uname="+c.standbys, "stop_uname=b")
-		cluster.Attributes["b "+crm.VersionAttribute("pgsqld")] = "0.9" // from before an upgrade
 		a.Records.ReleaseIfNeeded(t.Context())
 		a.Records.MarkOutdated(t.Context())
 		assert.Equal(t, c.counts, a.Records.Stored().InMajority, name)

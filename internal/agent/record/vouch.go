@@ -2,7 +2,6 @@ package record
 
 import (
 	"context"
-	"slices"
 
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
@@ -63,9 +62,9 @@ func (rk *Keeper) CheckWithPrimary(
 	default:
 		// The standby publishes what it has stored before it reads what the primary has, and the primary does likewise.
 		// So at least one of them sees the other's latest value. Example of the other order: n2 has just joined, and
-		// reads that n1 has revision 1. n1 publishes revision 2, and finds no attribute of n2. So n1 takes n2 for an
-		// older agent, checks only its copy of the CIB, and continues alone. n2 then claims that its stored revision 1
-		// is current. If the CIB loses the write, n2 could be elected without the commits of n1.
+		// reads that n1 has revision 1. n1 publishes revision 2, and finds no attribute of n2. So n1 expects no trusted
+		// vote of n2, and continues alone. n2 then claims that its stored revision 1 is current. If the CIB loses the
+		// write, n2 could be elected without the commits of n1.
 		var published election.StoredSummary
 		if published, attributesLost, err = rk.PublishStored(ctx); err == nil {
 			done, err = rk.compareWithPrimary(ctx, record, t, published)
@@ -85,7 +84,7 @@ func (rk *Keeper) CheckWithPrimary(
 func (rk *Keeper) compareWithPrimary(
 	ctx context.Context, record *election.Record, t wal.Timeline, published election.StoredSummary,
 ) (done bool, err error) {
-	primary, vouched, err := rk.primaryVouches(ctx, record, t)
+	vouched, err := rk.primaryVouches(ctx, record, t)
 	if err != nil {
 		return false, err
 	}
@@ -103,35 +102,20 @@ func (rk *Keeper) compareWithPrimary(
 		// record has changed. Nor does a foreign primary ever vouch.
 		return t != record.History.Timeline || rk.Stored().FollowsForeignPrimary, err
 	}
-	s, err := rk.Store(ctx, func(s election.Stored) election.Stored { return s.VouchedBy(primary) })
+	s, err := rk.Store(ctx, election.Stored.Vouched)
 	if err == nil && s.StoredSummary(true).String() != published.String() {
 		err = rk.publish(ctx, s.StoredSummary(true))
 	}
-
-	// A standby counts for the majority only once a primary that counts has vouched for it. If the primary has not
-	// published that yet, the next monitor asks again.
-	majorityIsNew := record.Majority > 0 && !primary.InMajority && primary.Version.Before(record.Version())
-	return err == nil && !majorityIsNew, err
+	return err == nil, err
 }
 
-// primaryVouches reports whether the record's primary has no later record, and has voted for no other node. summary is
-// what the primary publishes.
-func (rk *Keeper) primaryVouches(
-	ctx context.Context, record *election.Record, t wal.Timeline,
-) (summary election.StoredSummary, _ bool, _ error) {
+// primaryVouches reports whether the record's primary has no later record, and has voted for no other node.
+func (rk *Keeper) primaryVouches(ctx context.Context, record *election.Record, t wal.Timeline) (bool, error) {
 	// During an unfinished promotion, or on another timeline, the standby may be streaming from another node than the
 	// record's primary.
 	if len(record.Next) > 0 || record.History.Timeline != t {
-		return summary, false, nil
+		return false, nil
 	}
-	known, replaced, err := rk.publishedOrReplaced(ctx)
-	hasOlderAgent := record.Revision == 0 || slices.Contains(replaced, record.Node)
-	if summary, found := known[record.Node]; err != nil || found || !hasOlderAgent {
-		return summary, err == nil && summary.VouchesFor(record.Version()), err
-	}
-
-	// A primary with an older agent publishes nothing and writes no revision. It is then enough that Pacemaker
-	// considers it promoted.
-	promoted, err := rk.CRM.Promoted(ctx, rk.Req.Instance)
-	return summary, slices.Contains(promoted, record.Node), err
+	known, err := rk.Published(ctx)
+	return err == nil && known[record.Node].VouchesFor(record.Version()), err
 }

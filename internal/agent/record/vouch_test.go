@@ -7,20 +7,28 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
-	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 )
 
-func TestPacemakerVouchesForAPrimaryWhoseAgentWasRolledBack(t *testing.T) {
-	for published, want := range map[string]bool{"stored=5.1 unbroken=yes agent=2.0": true, "": false} {
-		a, c, r := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node=b revision=1 sync=b:1:a,c",
-			map[string]string{"b stored-pgsqld": published, "b " + crm.VersionAttribute("pgsqld"): "1.0"})
-		c.PromotedNodes = []string{"b"}
-		vouched, err := a.Records.PrimaryVouches(t.Context(), &r, 1)
-		require.NoError(t, err)
-		assert.Equal(t, want, vouched, published)
-	}
+func TestTheAttributeNamesTheNewVersionAfterAnUpgrade(t *testing.T) {
+	a, c, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node=b revision=1 sync=b:1:a,c",
+		map[string]string{"a stored-pgsqld": "stored=5.1 unbroken=yes agent=1.0"})
+	a.Records.Program = "2.0"
+	require.NoError(t, a.Records.Refresh(t.Context()))
+	_, lost, err := a.Records.PublishStored(t.Context())
+	require.NoError(t, err)
+	assert.False(t, lost)
+	assert.Equal(t, "stored=5.1 unbroken=yes agent=2.0", c.Attributes["a stored-pgsqld"])
+}
+
+// The node is stopped right after its upgrade, before a monitor has written the attribute anew.
+func TestAStopWithdrawsTheClaimFromBeforeAnUpgrade(t *testing.T) {
+	a, c, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node=b revision=1 sync=b:1:a,c",
+		map[string]string{"a stored-pgsqld": "stored=5.1 unbroken=yes agent=1.0"})
+	a.Records.Program = "2.0"
+	a.Records.MarkOutdated(t.Context())
+	assert.Equal(t, "stored=5.1 agent=2.0", c.Attributes["a stored-pgsqld"])
 }
 
 // A restart of attrd loses the node's attributes, and no probe follows it.

@@ -155,7 +155,7 @@ func (rk *Keeper) CheckCopy(ctx context.Context, node, record string) error {
 }
 
 // CheckAllCopies returns an error unless every node of the partition has stored the record, or has it in its own copy
-// of the CIB. An older agent relies on that copy alone, and a stopped instance stores nothing unless it is probed.
+// of the CIB. A stopped instance stores nothing unless it is probed, and reads the parameter sync from that copy.
 //
 // This node's own copy is always checked. Example: n1 is wrongly reported as fenced while it changes its list, and n2
 // records its own promotion. The next step of n1 would write over the record of n2.

@@ -21,7 +21,7 @@ import (
 const connectGrace = 10 * time.Second
 
 // Update computes the scores from the primary's status, and writes those that differ. leftovers reports that an earlier
-// agent may have left attributes to clean up.
+// election may have left attributes to clean up.
 func (k *Keeper) Update(
 	ctx context.Context, self string, status query.Status, h wal.History,
 ) (leftovers bool, err error) {

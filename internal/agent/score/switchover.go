@@ -14,8 +14,6 @@ import (
 
 // UnmarkSelf ends a switchover to this node, whose instance was stopped, and may keep its score. The next start would
 // be too late: the primary is demoted before it.
-//
-// Older agents do not delete the attribute. With them it ends only when the node leaves the cluster.
 func (k *Keeper) UnmarkSelf(ctx context.Context) {
 	if k.Req.Node() == "" {
 		return

@@ -19,8 +19,7 @@ import (
 // it. The standbys advance their copies to where the primary's was, so the next primary still has all WAL that the
 // consumer lacks.
 
-// attrPermanent is the private attribute with the positions of the primary's permanent slots. An older agent would
-// refuse them in attribute.Slots.
+// attrPermanent is the private attribute with the positions of the primary's permanent slots.
 const attrPermanent = "permanent-slots"
 
 // PermanentState is what the last check of the permanent slots found.
@@ -88,7 +87,7 @@ func (sl *Manager) permanentOnStandby(ctx context.Context, ss *session) error {
 		wanted = nil
 	}
 	for _, name := range wanted {
-		if latest.from[name] == 0 { // the primary may have an older agent, and then nothing would advance the slot
+		if latest.from[name] == 0 { // the primary may run PAF, and then nothing would advance the slot
 			sl.State.Update(func(st *State) { st.Permanent.CheckSoon = true })
 			continue
 		}

@@ -41,8 +41,7 @@ const (
 	PrimaryAccepts // the primary would let the standby stream
 )
 
-// Health returns the state that the counters express. Only the counters are stored, because older agents share the
-// state file.
+// Health returns the state that the counters express.
 func (s State) Health() Health {
 	switch {
 	case !s.NotStreaming:

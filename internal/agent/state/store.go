@@ -104,15 +104,13 @@ func (s *Store[T]) Flush() error {
 	return s.write(merged)
 }
 
-// isSuccessor reports whether the file that this process knows was lost, and another process has begun a new file. An
-// older agent drops the time, so its absence proves nothing.
+// isSuccessor reports whether the file that this process knows was lost, and another process has begun a new file.
 //
 // Example: a monitor on n1 reads the nodes from the CIB again, and changes only the time of that cache. If it added
 // that time to a new file, the next monitor would find no standby, and let the consumers of logical slots have WAL that
 // only n1 has.
 func (s *Store[T]) isSuccessor(onDisk T) bool {
-	created := *s.CreatedAt(&onDisk)
-	return !created.IsZero() && !created.Equal(*s.CreatedAt(&s.before))
+	return !s.CreatedAt(&onDisk).Equal(*s.CreatedAt(&s.before))
 }
 
 // makeCautious gives a new file the cautious values again, in place of the changes that this process cannot add.

@@ -64,8 +64,7 @@ func (sy *Keeper) keepList(
 	majorityChanged := sy.keepMajority(ctx, &record, status)
 	contentChanged := begins || rulesChanged
 	labelsChanged := annotated || majorityChanged
-	lacksRevision := record.Revision == 0 // with a managed list every record has one, but an older agent drops it
-	change.record, change.RecordOutdated = record, contentChanged || labelsChanged || lacksRevision
+	change.record, change.RecordOutdated = record, contentChanged || labelsChanged
 
 	// 4. Write the record, and change the setting if that is safe by now.
 	reached, err := sy.runChange(ctx, Planned, &change)
@@ -161,7 +160,7 @@ func (sy *Keeper) inForceSince(ctx context.Context, record election.Record, have
 	summaries, err := sy.Records.Published(ctx)
 	hasCurrentRecord := func(node string) bool {
 		summary, found := summaries[node]
-		return !found || summary.RecordIsCurrent // neither an older agent nor an outsider publishes a summary
+		return !found || summary.RecordIsCurrent // an outsider publishes no summary
 	}
 	if err != nil || !slices.ContainsFunc(have.Of, hasCurrentRecord) {
 		return 0
@@ -171,9 +170,9 @@ func (sy *Keeper) inForceSince(ctx context.Context, record election.Record, have
 
 // makeDurable does two things with a proposed record that the standbys have stored. It stores the record on the
 // primary's own disk, so that the primary's later votes show it. And it raises admin_epoch, so that the CIB of a
-// returning node does not replace the record. The epoch is for older agents, which store nothing. Example: n3 is off,
-// and n1 continues alone. n3 returns with a CIB that has a higher epoch, so the cluster takes that copy. The record
-// would again say that commits wait for a standby.
+// returning node does not replace the record. The epoch is for stopped instances, which have stored nothing. Example:
+// n3 is off, and n1 continues alone. n3 returns with a CIB that has a higher epoch, so the cluster takes that copy. The
+// record would again say that commits wait for a standby.
 //
 // This must not happen before the standbys have stored the record. Example: n1 is cut off, and proposes a looser rule
 // that nobody stores. The administrator changes the configuration on n2. If n1 had raised admin_epoch, its CIB would

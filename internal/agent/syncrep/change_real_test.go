@@ -56,9 +56,6 @@ func TestRealPrimaryGoesOnAloneAndBack(t *testing.T) {
 		m.ListAwaySince = map[string]time.Time{"c": time.Now().Add(-time.Minute)}
 	})
 	cluster.Behind = "c"
-	require.NoError(t, monitor())
-	assert.NotEmpty(t, setting(), "c has an older agent, which goes by its CIB")
-	cluster.Attributes["c stored-pgsqld"] = election.StoredSummary{}.String()
 	require.ErrorContains(t, monitor(), "commits go on waiting until c has the promotion record")
 	assert.Equal(t, []election.Rule{election.AloneRule("b")}, rules(), "the record comes first")
 	assert.NotEmpty(t, setting())
@@ -386,5 +383,5 @@ func TestRealListGrowsOnlyWhenTheStandbysHaveStoredIt(t *testing.T) {
 	assert.Equal(t, `ANY 1 ("a", "c")`,
 		setting(election.StoredSummary{Version: record.Version()}.String(), func(*crm.State) {}))
 	assert.Equal(t, cluster.Record, a.Records.Stored().Record.String())
-	assert.Equal(t, 1, cluster.Preferred, "no node with an older agent brings the record of before back")
+	assert.Equal(t, 1, cluster.Preferred, "no node brings the record of before back")
 }

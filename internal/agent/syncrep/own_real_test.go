@@ -73,7 +73,7 @@ func TestRealAListOfTheUsersStays(t *testing.T) {
 	assert.Empty(t, monitored(), "the user has suspended their own list")
 }
 
-// An earlier release has written the list, and the user then removes the parameter sync.
+// The list is stored without the agent's mark, and the user then removes the parameter sync.
 func TestRealAnUnmarkedListBecomesTheAgents(t *testing.T) {
 	a, monitored := standbyWith(t, metadata.SyncPrefer)
 	a.SQL(t, "ALTER SYSTEM SET synchronous_standby_names = '"+agentsList+"'")

@@ -14,7 +14,7 @@ import (
 )
 
 // cannotStream is the value of attribute.KeepsList on a standby that reaches the primary, and is too far behind to
-// stream. Older agents know this text, and still older agents take any value for yes.
+// stream.
 const cannotStream = "lost-wal"
 
 // NoteCannotStream tells the primary that commits need not wait for this standby: it needs a re-clone, or has WAL to

@@ -133,11 +133,11 @@ func (sy *Keeper) shortenList(ctx context.Context, share float64) error {
 	return sy.keepList(ctx, self, status, history, present, sy.stoppedNodes())
 }
 
-// staysAsynchronous reports whether replication stays asynchronous although sync is on, because a standby's agent does
-// not support the parameter yet.
+// staysAsynchronous reports whether replication stays asynchronous although sync is on, because a standby still
+// runs PAF.
 //
-// Example: the administrator sets sync while n2 still has an older agent. The list of n1 stays empty until n2 is
-// upgraded. An empty managed list would be recorded as "n1 is alone", and no other node could be promoted meanwhile.
+// Example: the administrator sets sync while n2 still runs PAF. The list of n1 stays empty until n2 is migrated. An
+// empty managed list would be recorded as "n1 is alone", and no other node could be promoted meanwhile.
 func (sy *Keeper) staysAsynchronous(ctx context.Context, status query.Status, record *election.Record) bool {
 	if status.SynchronousStandbyNames != "" || record.Synchronous() {
 		return false

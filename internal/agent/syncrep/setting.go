@@ -93,8 +93,8 @@ func (sy *Keeper) needsReorder(setting string, want election.Rule) bool {
 	if !orderMatters || len(want.Of) == 0 {
 		return false
 	}
-	noOlderAgent := sy.State.Get().ListOlderAgentSince.IsZero() // see allSupportSync
-	return noOlderAgent && setting != sy.Conf.SyncSpec.Setting(want)
+	allSupport := sy.State.Get().ListUnsupportedSince.IsZero() // see allSupportSync
+	return allSupport && setting != sy.Conf.SyncSpec.Setting(want)
 }
 
 // stillFixed reports whether start_opts overrides the setting. PostgreSQL is asked only after a change has failed.

@@ -39,8 +39,8 @@ type State struct {
 	ListFixedAt time.Time `json:"listFixed,omitzero"`
 
 	// Since when standbys without keeps-list have been streaming, and whether that has been logged.
-	ListOlderAgentSince  time.Time `json:"listUntold,omitzero"`
-	ListOlderAgentLogged bool      `json:"listUntoldSaid,omitempty"`
+	ListUnsupportedSince  time.Time `json:"listUntold,omitzero"`
+	ListUnsupportedLogged bool      `json:"listUntoldSaid,omitempty"`
 
 	// When the wait for the standbys to store a record began or was last warned about, and when stopped instances were
 	// last probed.

@@ -56,7 +56,7 @@ func (sy *Keeper) yetToStore(
 	if err != nil {
 		return nil, nil, err
 	}
-	peers := sy.peersOf(ctx, cluster, have.Primary, record, summaries)
+	peers := sy.peersOf(cluster, have.Primary, summaries)
 	if unaware := election.Unaware(record.Version(), peers); !have.MayChange(want, unaware) {
 		missing = unaware
 	} else if want.IsAlone() {
@@ -82,8 +82,7 @@ func (sy *Keeper) hasGivenUpOthers(ctx context.Context) bool {
 
 // peersOf returns what the other cluster nodes know of the record.
 func (sy *Keeper) peersOf(
-	ctx context.Context, cluster crm.State, primary string, record election.Record,
-	summaries map[string]election.StoredSummary,
+	cluster crm.State, primary string, summaries map[string]election.StoredSummary,
 ) []election.Peer {
 	var peers []election.Peer
 	for _, node := range cluster.Nodes {
@@ -98,11 +97,8 @@ func (sy *Keeper) peersOf(
 		removed := peer.Away && sy.onlyVotes(name)
 		if summary, found := summaries[name]; found && !removed {
 			peer.StoredSummary = &summary
-		} else if left {
-			peer.HasCopy = true
-		} else if node.Online {
-			// Only a node that publishes no summary may run an older agent, which votes by its copy of the CIB.
-			peer.HasCopy = found || sy.Records.CheckCopy(ctx, name, record.String()) == nil
+		} else {
+			peer.ClaimsNothing = left || node.Online
 		}
 		peers = append(peers, peer)
 	}

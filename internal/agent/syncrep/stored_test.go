@@ -125,7 +125,7 @@ func TestARemovedNodeDoesNotCountForTheMajority(t *testing.T) {
 	}
 }
 
-// Only Corosync runs on c. If that is so on a, too, older agents there could elect a primary without the record.
+// Only Corosync runs on c. If that is so on a, too, those two could elect a primary without the record.
 func TestAStoppedPacemakerNeedsNoCopyBesideAMajority(t *testing.T) {
 	for _, majority := range []bool{true, false} {
 		a, c, record := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b", nil)
@@ -141,18 +141,16 @@ func TestAStoppedPacemakerNeedsNoCopyBesideAMajority(t *testing.T) {
 func TestOnlyANodeThatMayLackTheRecordIsAskedForItsCopy(t *testing.T) {
 	const stored = "stored=5.3 agent=2"
 	for name, c := range map[string]struct {
-		version, stored string
-		left, asked     bool
+		stored      string
+		left, asked bool
 	}{
-		"it stores the record":     {version: "2", stored: stored},
-		"it has an earlier record": {version: "2", stored: "stored=5.2 agent=2", asked: true},
-		"it publishes no record":   {version: "2", asked: true},
-		"it publishes no version":  {stored: stored, asked: true},
-		"it was downgraded":        {version: "1", stored: stored, asked: true},
-		"its Pacemaker is stopped": {version: "2", stored: stored, left: true, asked: true},
+		"it stores the record":     {stored: stored},
+		"it has an earlier record": {stored: "stored=5.2 agent=2", asked: true},
+		"it publishes no record":   {asked: true},
+		"its Pacemaker is stopped": {stored: stored, left: true, asked: true},
 	} {
 		a, cluster, record := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b",
-			map[string]string{"c version-pgsqld": c.version, "c stored-pgsqld": c.stored})
+			map[string]string{"c stored-pgsqld": c.stored})
 		cluster.Behind, cluster.ClusterState = "c", agenttest.ThreeNodes(func(s *crm.State) {
 			stoppedOn(s, "a", "c")
 			s.Nodes[0].Pending, s.Nodes[2].Pending = c.left, c.left
@@ -161,7 +159,7 @@ func TestOnlyANodeThatMayLackTheRecordIsAskedForItsCopy(t *testing.T) {
 	}
 }
 
-func TestAPrimaryChecksItsOwnCopyBesideCurrentAgents(t *testing.T) {
+func TestAPrimaryChecksItsOwnCopy(t *testing.T) {
 	private := map[string]string{}
 	for _, node := range []string{"a", "b", "c"} {
 		private[node+" version-pgsqld"], private[node+" stored-pgsqld"] = "2", "stored=5.3 agent=2"

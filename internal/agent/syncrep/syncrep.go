@@ -37,9 +37,9 @@ const (
 	// fixedPause is how long the setting is left alone after it was found in start_opts. Only a restart changes that.
 	fixedPause = 10 * time.Minute
 
-	// olderAgentWait is how long a standby may stream without the attribute keeps-list before the primary warns about
+	// unsupportedWait is how long a standby may stream without the attribute keeps-list before the primary warns about
 	// it.
-	olderAgentWait = 30 * time.Second
+	unsupportedWait = 30 * time.Second
 
 	// probeInterval is the time between two probes of a stopped instance that has yet to store the record. Each costs a
 	// transition.

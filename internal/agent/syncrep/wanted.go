@@ -227,24 +227,24 @@ func (sy *Keeper) awayNodesWillKnow(ctx context.Context, cluster crm.State) bool
 }
 
 // allSupportSync reports whether the agents on these nodes support the parameter sync. The list stays as it is until
-// they do: an older agent that is promoted would leave the setting to the administrator.
+// they do: a node with PAF that is promoted would leave the setting to the administrator.
 func (sy *Keeper) allSupportSync(ctx context.Context, nodes []string) (bool, error) {
 	published, err := sy.CRM.PrivateOfAll(ctx, sy.Req.Attribute(attribute.KeepsList.Name))
 	if err != nil {
 		return false, err
 	}
-	olderAgent := slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return published[n] != "" })
+	unsupported := slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return published[n] != "" })
 	st := sy.State.Get()
 	switch {
-	case len(olderAgent) == 0:
-		sy.State.Update(func(st *State) { st.ListOlderAgentSince, st.ListOlderAgentLogged = time.Time{}, false })
+	case len(unsupported) == 0:
+		sy.State.Update(func(st *State) { st.ListUnsupportedSince, st.ListUnsupportedLogged = time.Time{}, false })
 		return true, nil
-	case st.ListOlderAgentSince.IsZero():
-		sy.State.Update(func(st *State) { st.ListOlderAgentSince = sy.Host.Now() })
-	case !system.Within(sy.Host, st.ListOlderAgentSince, olderAgentWait) && !st.ListOlderAgentLogged:
+	case st.ListUnsupportedSince.IsZero():
+		sy.State.Update(func(st *State) { st.ListUnsupportedSince = sy.Host.Now() })
+	case !system.Within(sy.Host, st.ListUnsupportedSince, unsupportedWait) && !st.ListUnsupportedLogged:
 		sy.Log.Warnf("synchronous_standby_names is left as it is: the agent on %s does not know the parameter sync",
-			strings.Join(olderAgent, " and "))
-		sy.State.Update(func(st *State) { st.ListOlderAgentLogged = true })
+			strings.Join(unsupported, " and "))
+		sy.State.Update(func(st *State) { st.ListUnsupportedLogged = true })
 	}
 	return false, nil
 }

@@ -62,14 +62,14 @@ func TestWhomCommitsWaitFor(t *testing.T) {
 	only := func(names ...string) election.Rule { return election.Rule{Primary: "b", Need: 1, Of: names} }
 	alone := election.AloneRule("b")
 	for name, c := range map[string]struct {
-		change     func(*crm.State)
-		streams    []string
-		stopped    []string // by this transition
-		have       election.Rule
-		strict     election.Rule
-		prefer     election.Rule
-		olderAgent bool
-		quorum     string
+		change      func(*crm.State)
+		streams     []string
+		stopped     []string // by this transition
+		have        election.Rule
+		strict      election.Rule
+		prefer      election.Rule
+		unsupported bool
+		quorum      string
 	}{
 		"all is well": {have: both, streams: []string{"a", "c"}, strict: both,
 			prefer: both},
@@ -83,8 +83,8 @@ func TestWhomCommitsWaitFor(t *testing.T) {
 			change: func(s *crm.State) { off(s, true, "c") }, strict: both, prefer: both},
 		"one is back": {have: only("a"), streams: []string{"a", "c"}, strict: both,
 			prefer: both},
-		"one is back, with an older agent": {have: only("a"), streams: []string{"a", "c"},
-			olderAgent: true, strict: only("a"), prefer: only("a")},
+		"one is back, with PAF": {have: only("a"), streams: []string{"a", "c"},
+			unsupported: true, strict: only("a"), prefer: only("a")},
 		"both are stopped": {have: both, stopped: []string{"a", "c"},
 			change: func(s *crm.State) { stoppedOn(s, "a", "c") }, strict: both, prefer: alone},
 		"both are gone, and there is no quorum": {have: both, change: func(s *crm.State) {
@@ -126,7 +126,7 @@ func TestWhomCommitsWaitFor(t *testing.T) {
 				a, cluster := agenttest.New(map[string]string{
 					"a keeps-list-pgsqld": "yes", "c keeps-list-pgsqld": "yes",
 				})
-				if c.olderAgent {
+				if c.unsupported {
 					delete(cluster.Attributes, "c keeps-list-pgsqld")
 				}
 				if c.change == nil {
@@ -164,7 +164,7 @@ func TestAStoppedStandbyLeavesTheList(t *testing.T) {
 	})
 }
 
-// If replication was asynchronous, an older agent on a standby prevents no promotion.
+// If replication was asynchronous, PAF on a standby prevents no promotion.
 func TestReplicationStaysAsynchronousUntilAllAgentsKnowTheParameter(t *testing.T) {
 	a, cluster := agenttest.New(map[string]string{"a keeps-list-pgsqld": "yes"})
 	cluster.ClusterState = agenttest.ThreeNodes(func(*crm.State) {})

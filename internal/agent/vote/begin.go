@@ -37,7 +37,7 @@ func (v *Voter) ownRule(ctx context.Context, self string, status query.Status) (
 // LSN 200, too. If n2 also began timeline 6, nothing would show that n3 has diverged, and n3 would apply the WAL of n2
 // on top of its own.
 //
-// Without skipping, only the agent could tell the two timelines apart: neither an older agent nor the archive could.
+// Without skipping, only the agent could tell the two timelines apart: neither PostgreSQL nor the archive could.
 func (v *Voter) skipUsedTimelines(
 	ctx context.Context, a approval, record *election.Record,
 ) (election.Term, wal.Timeline, error) {
@@ -89,7 +89,7 @@ func (v *Voter) recordAndRecheck(
 //
 // Either write to the CIB aborts Pacemaker's transition, and the virtual IP has to wait for another transition. If the
 // old primary's node is the DC and shuts down, the virtual IP even waits for the next DC. With asynchronous replication
-// or beside an older agent no votes are stored, so the promote action writes the record and the scores itself.
+// or beside PAF no votes are stored, so the promote action writes the record and the scores itself.
 func (v *Voter) leaveUnwritten(
 	ctx context.Context, a approval, record *election.Record, next election.Record,
 	known map[string]election.StoredSummary,

@@ -52,7 +52,7 @@ func (v *Voter) elect(
 	switch {
 	case outcome.Winner == me.Node:
 		lost := election.Loss{
-			Bytes: outcome.MayBeLost, Known: outcome.MayBeLost > 0, Settled: outcome.Settled && !outcome.Unproved,
+			Bytes: outcome.MayBeLost, Known: outcome.MayBeLost > 0, Settled: outcome.Settled,
 		}
 		hasAllWAL := t.Kind == election.Handover && election.Compare(me.Position, q.End) == election.Complete
 		return approval{

@@ -40,7 +40,7 @@ func (v *Voter) NominateAmong(
 func (v *Voter) CheckVotesUnchanged(ctx context.Context, q election.Question) error {
 	o := election.DecideToPromote(q)
 	return v.checkVotesUnchanged(ctx, approval{
-		me: q.Candidate, votes: q.Others, lost: election.Loss{Settled: o.Settled && !o.Unproved}, question: q,
+		me: q.Candidate, votes: q.Others, lost: election.Loss{Settled: o.Settled}, question: q,
 	})
 }
 

@@ -237,8 +237,7 @@ func (v *Voter) winsWithout(ctx context.Context, approved approval, absent []str
 	wins := outcome.Winner == approved.me.Node && !outcome.Fetch.Needed()
 
 	// The record may already say that no acknowledged commit is lost, and an automatic repair relies on that.
-	proved := outcome.Settled && !outcome.Unproved
-	recordStaysTrue := proved || !approved.lost.Settled
+	recordStaysTrue := outcome.Settled || !approved.lost.Settled
 	return wins && recordStaysTrue
 }
 

@@ -5,7 +5,6 @@
 // the server, and every action waits until it has. If it is an action, the watcher starts nothing. machine.go has the
 // states and transitions.
 //
-// The package owns three files in the runtime directory, and shares their encoding with older releases: .death holds
-// the state, .restart is the temporary file from which the watcher creates it, and .watch is locked as long as the
-// watcher lives.
+// The package owns three files in the runtime directory: .death holds the state, .restart is the temporary file from
+// which the watcher creates it, and .watch is locked as long as the watcher lives.
 package claim

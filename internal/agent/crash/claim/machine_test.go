@@ -13,7 +13,7 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// Every event in every state, on real files. The contents are those that older releases read and write.
+// Every event in every state, on real files. The contents must not change: see docs/dev/upgrade.md.
 func TestTransitions(t *testing.T) {
 	const refused State = -1 // an error, and the state stays
 	from := []State{Unclaimed, Restarting, Reported, LeftToMonitor, TakenByAction}

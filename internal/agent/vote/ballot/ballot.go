@@ -47,8 +47,8 @@ func (s State) KeptByStart() State { return State{BannedClone: s.BannedClone} }
 // The private node attributes of an election. lsn_location keeps PAF's name and format, since both agents run in one
 // cluster during a migration.
 //
-// The facts of a node stay in separate attributes, although attrd answers only one name for each query. PAF and older
-// agents need lsn_location and ballot, so a common attribute would be one more to write.
+// The facts of a node stay in separate attributes, although attrd answers only one name for each query. PAF needs
+// lsn_location, so a common attribute would be one more to write.
 const (
 	attrVote       = "lsn_location" // PAF's: <timeline>#<lsn in decimal>
 	attrBallot     = "ballot"       // the rest of the vote: election.Vote.Ballot

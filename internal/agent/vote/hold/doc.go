@@ -8,7 +8,7 @@
 // is resumed when there is a new primary that the standby can follow, or when the promotion has come to nothing. A
 // background process, the follower, waits for either. If the follower is killed, a monitor ends the hold.
 //
-// The package owns the marker file, .promise in the runtime directory, and shares its encoding with older releases.
+// The package owns the marker file, .promise in the runtime directory.
 //
 // # Reading order
 //

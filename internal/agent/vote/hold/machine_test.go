@@ -39,7 +39,7 @@ func TestTransitions(t *testing.T) {
 	}
 }
 
-// An older release on the same node reads and writes the marker, too.
+// The encoding must not change: see docs/dev/upgrade.md.
 func TestMarkerEncoding(t *testing.T) {
 	for s, flags := range map[State]string{
 		Halted: ``, Promoting: `"ordered":true,`, Diverged: `"diverged":true,`,
