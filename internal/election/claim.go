@@ -205,8 +205,8 @@ func (r *Record) Supersedes(other *Record) bool {
 	}
 
 	// other has serial 1, and may still be the newer record: after a deletion, the serials begin again at 1 if no
-	// running node remembers one. So r must descend from other. Example: n2 is off, the administrator deletes the record,
-	// and restores n1 on a new machine. n2 still has serial 9 for the abandoned timeline, and must not bring it back.
+	// running node remembers one. So r must descend from other. Example: while n2 is off, the record is deleted, and
+	// n1 is restored on a new machine. n2 still has serial 9 for the abandoned timeline, and must not bring it back.
 	before, found := r.History.Until(other.History.Timeline)
 	descends := found && before.Same(other.History)
 	promotedSince := len(r.Next) > 0 || r.History.Timeline > other.History.Timeline

@@ -7,7 +7,7 @@ import (
 
 // StatusCode is the prefix of a node's status, the one text in which its agent reports a problem with the instance
 // (shown by crm_mon -A). Agents and commands act on the code; the rest of the text is for people. The codes are words
-// because people read them too. They never change, because other releases on other nodes look for them.
+// because people read them too. They never change: see docs/dev/upgrade.md.
 type StatusCode string
 
 // The codes that an agent or a command acts on.

@@ -8,7 +8,7 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Agents and commands of other releases look for the same codes.
+// The codes must not change: see docs/dev/upgrade.md.
 func TestStatusCodes(t *testing.T) {
 	for text, code := range map[string]StatusCode{
 		"diverged: left timeline 4 at 0/5000060": StatusDiverged,

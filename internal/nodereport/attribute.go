@@ -2,7 +2,7 @@
 // commands make the sentences, because crm_mon has space for 240 characters of a status, and Pacemaker keeps 128 of an
 // exit reason.
 //
-// The values are JSON. A newer agent may add fields and codes, and an older one publishes nothing.
+// The values are JSON. A newer agent may add fields and codes, and PAF publishes nothing.
 package nodereport
 
 import (

@@ -56,7 +56,7 @@ func named(environ []string, name string) File {
 	}
 }
 
-// content is the file's format. Other releases read the same file, so the keys never change.
+// content is the file's format. Users have stored it, so the keys never change.
 type content struct {
 	Record                string                  `json:"record,omitempty"`
 	System                string                  `json:"system,omitempty"`

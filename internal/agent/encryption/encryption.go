@@ -1,10 +1,10 @@
 // Package encryption makes the nodes that have ssl=on require TLS from each other.
 //
 // The server enforces that, by lines at the top of its pg_hba.conf. So it holds for the WAL receiver, pg_rewind,
-// pg_basebackup and the connections of any release of pgsqlms alike, and primary_conninfo stays the administrator's.
+// pg_basebackup and the connections of pgsqlms alike, and primary_conninfo stays the administrator's.
 //
 // A line is written only for a login that another node has made with TLS, and has published. So no working connection
-// is lost to a node with PAF, an unusable certificate or a node with ssl=off. The line then stays, until either node has
+// is lost to PAF, an unusable certificate or a node with ssl=off. The line then stays, until either node has
 // ssl=off, or the other one's primary_conninfo avoids TLS.
 package encryption
 

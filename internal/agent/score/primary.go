@@ -100,7 +100,7 @@ func (k *Keeper) refresh(ctx context.Context, m *State, status query.Status) (le
 		k.RewriteLost(ctx, m.Scores)
 	}
 	m.Verified = k.Host.Now()
-	// A probe may come after another agent, and a node that has joined may bring such an agent's attributes.
+	// A probe may come after PAF, and a node that has joined may bring PAF's attributes.
 	return k.Req.Probe() || known != nil && anyJoined(known, m.Nodes), nil
 }
 
