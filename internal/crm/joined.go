@@ -51,10 +51,6 @@ func (c CIB) AwaitsJoin(r Resource, node string) bool {
 	})
 }
 
-// ReplacedHost is the meta attribute by which init has the agents replace a host in primary_conninfo, the virtual IP,
-// with the nodes.
-const ReplacedHost = "pgsqlms-replace-host"
-
 // HasID reports whether any element of the configuration has that id.
 func (c CIB) HasID(id string) bool {
 	return c.root != nil && byID(c.root.FindElements("./configuration//*[@id]"), id) != nil

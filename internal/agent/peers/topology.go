@@ -25,7 +25,6 @@ type TopologyState struct {
 	TopologyFailedAt time.Time `json:"topologyFailed,omitzero"` // when a later read has failed
 
 	LinkedAddresses []crm.LinkedAddress `json:"linkedAddresses,omitempty"`
-	ReplacedHost    string              `json:"replacedHost,omitempty"` // see crm.ReplacedHost
 }
 
 // TopologyReader reads the cluster's topology for the agent, and remembers it between monitors.
@@ -39,9 +38,6 @@ func (r *TopologyReader) Last() topology.Topology { return r.State.Get().Topolog
 
 // LinkedAddresses returns the virtual IPs that were read with Last.
 func (r *TopologyReader) LinkedAddresses() []crm.LinkedAddress { return r.State.Get().LinkedAddresses }
-
-// ReplacedHost returns the resource's crm.ReplacedHost, as of Last.
-func (r *TopologyReader) ReplacedHost() string { return r.State.Get().ReplacedHost }
 
 // retryInterval is how long Recent waits after a failed read, and how long it trusts a ban. A ban by a rule, as for a
 // ping resource, ends without a change of the configuration.
@@ -93,11 +89,9 @@ func (r *TopologyReader) Read(ctx context.Context) (topology.Topology, error) {
 		return r.Last(), fmt.Errorf("the constraints and attributes of the nodes cannot be read: %w", err)
 	}
 	t := topology.Read(cib, s, r.Req.Instance)
-	resource, _ := cib.Resource(r.Req.Instance)
 	r.State.Update(func(st *TopologyState) {
 		*st = TopologyState{Topology: t, TopologyReadAt: r.Host.Now(), TopologyCIBSaved: saved, TopologyByRule: byRule}
 		st.LinkedAddresses = cib.LinkedAddresses(r.Req.Instance, r.Req.Node())
-		st.ReplacedHost = resource.Meta[crm.ReplacedHost]
 	})
 	return t, nil
 }

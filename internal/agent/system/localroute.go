@@ -3,7 +3,6 @@ package system
 import (
 	"context"
 	"slices"
-	"time"
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/names"
@@ -34,14 +33,6 @@ func (l localPostgres) Hosts(ctx context.Context) (hostlist.List, error) {
 func (l localPostgres) SetHosts(ctx context.Context, hosts []string) error {
 	_, err := command.Within(ctx, 0, func() (struct{}, error) {
 		return struct{}{}, hostlist.Set(ctx, l.Instance, hosts)
-	})
-	return err
-}
-
-func (l localPostgres) TryHosts(ctx context.Context, hosts, needed []string) error {
-	const grace = 100 * time.Millisecond // a node that is down is found to be so only when ctx ends
-	_, err := command.Within(ctx, grace, func() (struct{}, error) {
-		return struct{}{}, hostlist.Try(ctx, l.Instance, hosts, needed)
 	})
 	return err
 }

@@ -177,10 +177,9 @@ type Upstream interface {
 	SetRoute(ctx context.Context, r pg.Route) error
 	AskUpstream(ctx context.Context, r pg.Route, end wal.Position) (remote.Source, error)
 
-	// These are hostlist.Read, hostlist.Set and hostlist.Try, and return as soon.
+	// These are hostlist.Read and hostlist.Set, and return as soon.
 	Hosts(ctx context.Context) (hostlist.List, error)
 	SetHosts(ctx context.Context, hosts []string) error
-	TryHosts(ctx context.Context, hosts, needed []string) error
 
 	// HostNames returns the names that the agent and the WAL receiver look up: these nodes, the hosts in
 	// primary_conninfo, and the instance's own. It returns none without a primary_conninfo.

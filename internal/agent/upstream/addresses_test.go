@@ -42,7 +42,7 @@ func withNameService(t *testing.T) (*listed, *nameService) {
 	l, dns := newListed(t, "b,a", "a,b,c"), &nameService{Host: agenttest.LocalHost}
 	l.Host = dns
 	l.Assemble()
-	l.clusterHas("a,b,c", "")
+	l.clusterHas("a,b,c")
 	return l, dns
 }
 

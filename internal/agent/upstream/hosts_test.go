@@ -42,11 +42,11 @@ func newListed(t *testing.T, hosts, nodes string) *listed {
 	l := &listed{servers: newServers(t, "a:1:b,c"), list: hostlist.List{Hosts: strings.Split(hosts, ",")}}
 	l.DB = l
 	l.Wire()
-	l.clusterHas(nodes, "")
+	l.clusterHas(nodes)
 	return l
 }
 
-func (l *listed) clusterHas(nodes, _ string) {
+func (l *listed) clusterHas(nodes string) {
 	cib, err := crm.ParseCIB(`<cib><configuration><nodes><node uname="` + strings.ReplaceAll(nodes, ",", `"/><node uname="`) + `"/></nodes>
 		<resources><clone id="pgsqld-clone">
 		<primitive id="pgsqld" class="ocf" provider="heartbeat" type="pgsqlms"/></clone></resources></configuration></cib>`)
@@ -64,11 +64,11 @@ func (l *listed) monitored() string {
 func TestTheListFollowsTheNodes(t *testing.T) {
 	l := newListed(t, "b,a", "a,b,c")
 	require.Equal(t, "b,a", l.monitored(), "a new order would end the connection")
-	l.clusterHas("a,b,c,d", "")
+	l.clusterHas("a,b,c,d")
 	require.Equal(t, "a,b,d", l.monitored())
-	l.clusterHas("a,c", "")
+	l.clusterHas("a,c")
 	require.Equal(t, "a", l.monitored())
-	l.clusterHas("c,e", "")
+	l.clusterHas("c,e")
 	require.Equal(t, "e", l.monitored(), "the only other node was replaced")
 
 	require.Equal(t, "a-fast,b-fast", newListed(t, "a-fast,b-fast", "a,b,c").monitored(),

@@ -3,21 +3,18 @@
 package hostlist
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/libpq"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/datadir"
-	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/route"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/secret"
@@ -154,29 +151,4 @@ func Set(ctx context.Context, i *pg.Instance, hosts []string) error {
 		return err
 	}
 	return route.Renew(ctx, i)
-}
-
-// Try logs in at each host as the WAL receiver would after Set. None may refuse. One that does not answer is taken to
-// be down, unless it is needed.
-func Try(ctx context.Context, i *pg.Instance, hosts, needed []string) error {
-	f, err := read(i.Config())
-	if err != nil {
-		return err
-	}
-	c, err := i.UsableConninfo(ctx, f.value)
-	if err != nil {
-		return err
-	}
-	errs := make([]error, len(hosts))
-	var trials sync.WaitGroup
-	for n, host := range hosts {
-		trials.Go(func() {
-			_, err := i.TryReplication(ctx, c.At(host))
-			if !query.IsTransient(err) || query.IsUnknownHost(err) || slices.Contains(needed, host) {
-				errs[n] = err
-			}
-		})
-	}
-	trials.Wait()
-	return cmp.Or(errs...)
 }

@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 
@@ -96,10 +95,6 @@ func (i *instance) SetHosts(ctx context.Context, hosts []string) error {
 	i.node.hosts = hosts
 	i.data.conf[primaryConninfo] = i.node.conninfo()
 	return i.SetRoute(ctx, conninfo.RouteOf(i.data.autoConf[primaryConninfo]))
-}
-
-func (i *instance) TryHosts(context.Context, []string, []string) error {
-	return errors.New("the virtual IP is never replaced in a simulation")
 }
 
 // describe is remote.Client.AskSource for a server that has answered.
