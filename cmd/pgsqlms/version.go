@@ -18,8 +18,7 @@ var packaged string
 // version returns the version that the Makefile has set, or else that of a plain "go build".
 //
 // The number is in a file, because a clone may lack tags, and an archive has no git. Later commits add their count,
-// which makes a later package an upgrade, and their hash, which tells builds apart. Agents and commands compare the
-// nodes' versions only for equality.
+// which makes a later package an upgrade, and their hash, which tells builds apart.
 func version() string {
 	if packaged != "" {
 		return packaged
@@ -31,8 +30,7 @@ func version() string {
 	return numberWithCommit(settings)
 }
 
-// numberWithCommit appends the commit to the number, if Go has recorded one: agents take equal versions for the same
-// code.
+// numberWithCommit appends the commit to the number, if Go has recorded one.
 func numberWithCommit(settings []debug.BuildSetting) string {
 	var commit, dirty string
 	for _, s := range settings {

@@ -6,7 +6,7 @@ import (
 )
 
 // Name is the argument with which this program is started as a background process. None is an action of Pacemaker's.
-// The names must not change, because two releases of the agent may run on one node.
+// The names must not change: see docs/dev/upgrade.md.
 type Name string
 
 // The background processes.

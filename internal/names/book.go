@@ -21,7 +21,7 @@ type Book struct {
 	Copy string // below /run, so that no monitor waits for the disk
 }
 
-// content is the file's format. Other releases read the same file, so the keys never change.
+// content is the file's format. Users have stored it, so the keys never change.
 type content struct {
 	Addresses map[string][]netip.Addr `json:"addresses"`
 	Unsaved   bool                    `json:"unsaved,omitempty"` // in the copy: the disk has not taken this
