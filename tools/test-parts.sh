@@ -8,7 +8,7 @@ set -euo pipefail
 
 # In the order in which they run. Of those that run beside each other, the longest begin first.
 release='workflow-check tidy-check grafana test seeds realpg lab-packages
-	hosts-restore faults-main matrix-paf hosts-migration hosts-quickstart lab-mixed'
+	restore-main faults-main matrix-paf hosts-migration hosts-quickstart lab-mixed'
 
 # A part with "beside" has one lab that mostly waits. It must not replace what make has built before the run.
 all() {
@@ -22,6 +22,8 @@ all() {
 	echo 'seeds-long alone make sim FOR=1h'
 	# lab-packages compiles the program for two architectures.
 	tools/lab-test.sh list | awk '{ print $1, ($1 == "lab-packages" ? "alone" : "beside"), "tools/lab-test.sh", $1 }'
+	echo "restore-main beside ${GO:-go} test -tags lab -count=1 -v -timeout 2h -run '^TestRestoreOnHosts\$'" \
+		"-skip '^TestRestoreOnHosts\$/^(barman|slot|rsync)-' ./test/pages"
 	echo "faults-main beside make faults SCENARIOS='F1 F5 F6 F10 F17 F18 F23'" \
 		"FAULTSFLAGS='-mode sync -name main -evidence test-out/faults-main'"
 	for mode in sync async; do

@@ -57,7 +57,8 @@ func read(t *testing.T, file string) string {
 // "go test -run" passes if no test has the name.
 func TestMakefileNamesTests(t *testing.T) {
 	tests := declaredTests(t)
-	names := regexp.MustCompile(`Test[A-Z]\w+`).FindAllString(read(t, "Makefile")+read(t, "tools/matrix.sh"), -1)
+	commands := read(t, "Makefile") + read(t, "tools/matrix.sh") + read(t, "tools/test-parts.sh")
+	names := regexp.MustCompile(`Test[A-Z]\w+`).FindAllString(commands, -1)
 	require.NotEmpty(t, names)
 	for _, name := range names {
 		assert.True(t, slices.ContainsFunc(tests, func(f testFunc) bool { return f.name == name }), name)
