@@ -77,10 +77,10 @@ func (c Client) config(v Values, s Server, database string) (*pgconn.Config, err
 
 // EmptyConfig returns a configuration to fill in. pgconn insists on parsing a string first, and lets the environment
 // change the result or even make it fail. So libpq's variables are removed from this process; started programs get
-// their own anyway.
+// their own anyway. This project's variables stay, although they start with PG: the tests read theirs later, too.
 func EmptyConfig() (*pgconn.Config, error) {
 	for _, entry := range os.Environ() {
-		if name, _, _ := strings.Cut(entry, "="); IsVariable(name) {
+		if name, _, _ := strings.Cut(entry, "="); IsVariable(name) && !strings.HasPrefix(name, "PGSQLMS_") {
 			_ = os.Unsetenv(name) // fails only for an impossible name
 		}
 	}
