@@ -155,7 +155,7 @@ func (a *Parts) Wire() {
 	a.Cause = &record.CauseFinder{Env: a.Env, Journal: a.Journal, Launcher: a.Launcher, Dir: a.Dir, Scores: a.Scores}
 	a.Records = &record.Keeper{
 		Env: a.Env, Disk: a.Disk, Program: a.Program, State: section[record.State](a), Journal: a.Journal,
-		Peers: a.Peers, Server: view, Cause: a.Cause,
+		Attributes: a.Attributes, Peers: a.Peers, Server: view, Cause: a.Cause,
 	}
 	a.Subscriptions = &subscription.Keeper{
 		Env: a.Env, State: section[subscription.State](a), Launcher: a.Launcher, Dir: a.Dir, Records: a.Records,

@@ -115,6 +115,7 @@ func TestChangesAreLostWithTheStateFile(t *testing.T) {
 	a.Remember(func(m *assembly.ActionState) { m.Recorded = time.Now() })
 	a.StateFile().Remove()
 	a.SaveState()
+	assert.True(t, a.State.IsNew(), "the next action begins a file, with its time")
 	assert.Equal(t, recordOfA, a.Remembered().Record, "the action goes on with what it knows")
 	a.Next()
 	assert.Zero(t, a.Remembered().Recorded)

@@ -3,6 +3,7 @@ package record
 import (
 	"context"
 
+	"pgsqlms/internal/agent/attribute"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
@@ -14,7 +15,11 @@ func (rk *Keeper) Published(ctx context.Context) (map[string]election.StoredSumm
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	texts, err := rk.CRM.PrivateOfAll(ctx, crm.StoredAttribute(rk.Req.Instance))
-	return election.ParsePublishedSummaries(texts), err
+	known := election.ParsePublishedSummaries(texts)
+	if own, beforeUpgrade := rk.parseOwn(texts[rk.Req.Node()]); beforeUpgrade {
+		known[rk.Req.Node()] = own
+	}
+	return known, err
 }
 
 // storingNodes returns the nodes that are known to have stored this version of the record.
@@ -31,16 +36,27 @@ func (rk *Keeper) storingNodes(ctx context.Context, wanted election.Version) (no
 	return nodes
 }
 
-// ownSummary returns this node's attribute, or the zero value if it has no valid one. beforeUpgrade means that the
-// attribute names another version than this program's.
+// ownSummary returns this node's attribute, or the zero value if it has no valid one. See parseOwn.
 func (rk *Keeper) ownSummary(ctx context.Context) (_ election.StoredSummary, beforeUpgrade bool, _ error) {
 	text, _, err := rk.CRM.Private(ctx, rk.Req.Node(), crm.StoredAttribute(rk.Req.Instance))
-	summary, invalid := election.ParseStoredSummary(text)
-	return summary, invalid == nil && text != summary.Published(rk.Program), err
+	summary, beforeUpgrade := rk.parseOwn(text)
+	return summary, beforeUpgrade, err
 }
 
-// publish sets this node's attribute.
+// parseOwn parses this node's attribute. beforeUpgrade means that it names another version than this program's. It must
+// then be written anew, and its claim of a current record no longer holds: see docs/dev/upgrade.md.
+func (rk *Keeper) parseOwn(text string) (_ election.StoredSummary, beforeUpgrade bool) {
+	summary, invalid := election.ParseStoredSummary(text)
+	beforeUpgrade = invalid == nil && text != summary.Published(rk.Program)
+	summary.RecordIsCurrent = summary.RecordIsCurrent && !beforeUpgrade
+	return summary, beforeUpgrade
+}
+
+// publish sets this node's attribute, after the version that it names.
 func (rk *Keeper) publish(ctx context.Context, summary election.StoredSummary) error {
+	if err := rk.Attributes.Publish(ctx, attribute.Version, rk.Program); err != nil {
+		return err
+	}
 	// Forget the cached value first: after a failure it is not known which value attrd has.
 	rk.State.Update(func(st *State) { st.StoredPublished = "" })
 	return rk.CRM.SetPrivate(ctx, rk.Req.Node(), crm.StoredAttribute(rk.Req.Instance), summary.Published(rk.Program))

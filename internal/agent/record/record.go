@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/attribute"
 	"pgsqlms/internal/agent/peers"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
@@ -14,13 +15,14 @@ import (
 // Keeper reads the record, and is its only writer on this node.
 type Keeper struct {
 	action.Env
-	Disk    system.RecordFile
-	Program string // this agent's version
-	State   state.Section[State]
-	Journal *action.Journal
-	Peers   *peers.View
-	Server  *server.View
-	Cause   *CauseFinder
+	Disk       system.RecordFile
+	Program    string // this agent's version
+	State      state.Section[State]
+	Attributes *attribute.Publisher
+	Journal    *action.Journal
+	Peers      *peers.View
+	Server     *server.View
+	Cause      *CauseFinder
 }
 
 // KeepsList reports whether the agent manages synchronous_standby_names. An invalid value of the parameter sync changes

@@ -37,12 +37,12 @@ func (rk *Keeper) MarkOutdated(ctx context.Context) {
 	}
 	ctx, cancel := command.WithTimeout(ctx, timing.WithdrawTimeout)
 	defer cancel()
-	published, _, err := rk.ownSummary(ctx)
+	published, beforeUpgrade, err := rk.ownSummary(ctx)
 	summary := published
 	if summary.RecordIsCurrent = false; forMajority || published.InMajority {
 		summary = stored.StoredSummary(false)
 	}
-	if err == nil && summary.String() != published.String() {
+	if err == nil && (summary.String() != published.String() || beforeUpgrade) {
 		err = rk.publish(ctx, summary)
 	}
 	if err != nil {

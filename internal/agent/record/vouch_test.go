@@ -11,24 +11,22 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-func TestTheAttributeNamesTheNewVersionAfterAnUpgrade(t *testing.T) {
-	a, c, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node=b revision=1 sync=b:1:a,c",
-		map[string]string{"a stored-pgsqld": "stored=5.1 unbroken=yes agent=1.0"})
-	a.Records.Program = "2.0"
-	require.NoError(t, a.Records.Refresh(t.Context()))
-	_, lost, err := a.Records.PublishStored(t.Context())
-	require.NoError(t, err)
-	assert.False(t, lost)
-	assert.Equal(t, "stored=5.1 unbroken=yes agent=2.0", c.Attributes["a stored-pgsqld"])
-}
-
-// The node is stopped right after its upgrade, before a monitor has written the attribute anew.
-func TestAStopWithdrawsTheClaimFromBeforeAnUpgrade(t *testing.T) {
-	a, c, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node=b revision=1 sync=b:1:a,c",
-		map[string]string{"a stored-pgsqld": "stored=5.1 unbroken=yes agent=1.0"})
-	a.Records.Program = "2.0"
-	a.Records.MarkOutdated(t.Context())
-	assert.Equal(t, "stored=5.1 agent=2.0", c.Attributes["a stored-pgsqld"])
+func TestAfterAnUpgradeTheAttributeIsWrittenAnewWithoutItsClaim(t *testing.T) {
+	for name, next := range map[string]func(*agenttest.Agent){
+		"a monitor": func(a *agenttest.Agent) { _, _, _ = a.Records.PublishStored(t.Context()) },
+		"a stop":    func(a *agenttest.Agent) { a.Records.MarkOutdated(t.Context()) },
+	} {
+		a, c, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node=b revision=1 sync=b:1:a,c",
+			map[string]string{"a stored-pgsqld": "stored=5.1 unbroken=yes agent=1.0", "a version-pgsqld": "1.0"})
+		a.Records.Program = "2.0"
+		require.NoError(t, a.Records.Refresh(t.Context()))
+		known, err := a.Records.Published(t.Context())
+		require.NoError(t, err)
+		assert.False(t, known["a"].RecordIsCurrent, "a vote takes its claim from here")
+		next(a)
+		assert.Equal(t, "stored=5.1 agent=2.0", c.Attributes["a stored-pgsqld"], name)
+		assert.Equal(t, "2.0", c.Attributes["a version-pgsqld"], name)
+	}
 }
 
 // A restart of attrd loses the node's attributes, and no probe follows it.
