@@ -133,10 +133,11 @@ func (f *forecaster) voteOf(n *diagnosis.Node, record *election.Record, runs boo
 	} else if runs {
 		vote.Position.LSN = max(vote.Position.LSN, n.End)
 	}
-	stored, _ := f.d.Stored.Get()
-	if summary, found := stored[n.Name]; found || !runs {
-		summary.RecordIsCurrent = summary.RecordIsCurrent && runs
-		vote.StoredSummary = &summary
+	summary := election.StoredSummary{Version: record.Version(), RecordIsCurrent: true} // vacancy notes that assumption
+	if stored, err := f.d.Stored.Get(); err == nil {
+		summary = stored[n.Name]
 	}
+	summary.RecordIsCurrent = summary.RecordIsCurrent && runs
+	vote.StoredSummary = &summary
 	return vote
 }
