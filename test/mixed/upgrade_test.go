@@ -9,24 +9,50 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/crm"
+	"pgsqlms/metadata"
 	"pgsqlms/test/lab"
 )
 
 // upgradedFrom is the commit of 0.5.0, which has no tag.
 const upgradedFrom = "410d158964adbee3ef0eb0e47c4f8dcbf29a971e"
 
-// A cluster in the middle of an upgrade from 0.5.0: one standby has the newest agent. It changes roles with the others,
-// and survives the loss of the primary's node.
+// A cluster with a managed list and slots is upgraded one node after the other. Half way, a standby with the newest
+// agent changes roles with the others, and the cluster survives the loss of the primary's node.
 func TestUpgradeHalfWay(t *testing.T) {
-	c := newCluster(t, "the agent of 0.5.0", lab.Config{Agent: buildAgentOf(t, upgradedFrom)}, 1)
+	c := newCluster(t, "the agent of 0.5.0", lab.Config{
+		Agent: buildAgentOf(t, upgradedFrom),
+		Params: map[string]string{
+			metadata.Sync: metadata.SyncPrefer, metadata.Slots: "true", metadata.PauseRestoreCommand: "true",
+		},
+	}, 2)
+	c.awaitMajority()
 	c.exchange(c.with(c.other), newest)
 	c.survives()
 	c.allTell()
+	for range len(c.Nodes()) - 1 {
+		c.exchange(c.with(c.other), newest)
+	}
+	c.awaitMajority()
+	c.switchover(c.with(newest))
+}
+
+// awaitMajority waits until each node has a current record, and counts for the majority.
+func (c *cluster) awaitMajority() {
+	c.t.Helper()
+	require.NoError(c.t, lab.Await(c.ctx, lab.HangLimit, time.Second, func(ctx context.Context) error {
+		said, err := c.Run(ctx, "n1", "attrd_updater", "--query", "--all", "--name", crm.StoredAttribute(lab.Resource))
+		if err == nil && strings.Count(said, "unbroken=yes majority=yes") != len(c.Nodes()) {
+			err = fmt.Errorf("not all nodes count for the majority: %s", said)
+		}
+		return err
+	}))
 }
 
 // buildAgentOf builds a commit's agent as it is installed on nodes: static. It returns the path of the file.

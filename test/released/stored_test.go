@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg/conftext"
@@ -29,6 +30,19 @@ func TestRecordsInTheCIBAreRead(t *testing.T) {
 			require.NoError(t, err, file)
 			assert.Equal(t, text, record.String(), file)
 		}
+	}
+}
+
+func TestNotesInTheCIBAreRead(t *testing.T) {
+	for _, file := range samples(t, stored+"*/cib-adoptions.txt") {
+		text := lines(t, file)[0]
+		cib := crm.CIB{Properties: map[string]string{"pgsqlms.adoptions-pgsqld": text}}
+		assert.Equal(t, text, past.AdoptionNotes(past.Adoptions(cib, "pgsqld")), file)
+	}
+	for _, file := range samples(t, stored+"*/cib-repairs.txt") {
+		text := lines(t, file)[0]
+		cib := crm.CIB{Properties: map[string]string{crm.RepairsProperty("pgsqld", "n1"): text}}
+		assert.Equal(t, text, past.RepairNotes(past.KnownRepairs(cib, "pgsqld", nil), "n1"), file)
 	}
 }
 
