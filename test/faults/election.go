@@ -326,7 +326,7 @@ func (p *Play) meetFork(ctx context.Context, forked string) (lost time.Time, err
 // awaitCoordinator waits until a node that is alone knows it. Pacemaker 2.1.5 takes a dead node for online, and does
 // not fence it, if one that joins in the seconds after its death becomes the coordinator.
 func (p *Play) awaitCoordinator(ctx context.Context, node string) error {
-	return lab.Await(ctx, 30*time.Second, 500*time.Millisecond, func(ctx context.Context) error {
+	return lab.Await(ctx, p.patience(0), 500*time.Millisecond, func(ctx context.Context) error {
 		status, err := p.Lab.Status(ctx)
 		if err == nil && (status.DC != node || len(status.Online) > 1) {
 			err = fmt.Errorf("the coordinator is %q, and online are %v", status.DC, status.Online)

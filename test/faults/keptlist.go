@@ -111,7 +111,7 @@ func (p *Play) standbyMode(ctx context.Context, node, value string) error {
 
 // awaitRole waits until Pacemaker has a node's instance in a role, and nothing more to do.
 func (p *Play) awaitRole(ctx context.Context, node, role string) error {
-	return lab.Await(ctx, streamTime, 300*time.Millisecond, func(ctx context.Context) error {
+	return lab.Await(ctx, p.patience(streamTime), 300*time.Millisecond, func(ctx context.Context) error {
 		status, err := p.Lab.Status(ctx)
 		if err != nil {
 			return err
@@ -128,7 +128,7 @@ func (p *Play) awaitRole(ctx context.Context, node, role string) error {
 // that it is alone.
 func (p *Play) awaitList(ctx context.Context, nodes ...string) error {
 	want := election.Rule{Primary: p.Primary, Need: 1, Of: slices.Sorted(slices.Values(nodes))}
-	err := lab.Await(ctx, streamTime, 300*time.Millisecond, func(ctx context.Context) error {
+	err := lab.Await(ctx, p.patience(streamTime), 300*time.Millisecond, func(ctx context.Context) error {
 		record, err := p.record(ctx, p.Primary)
 		if err != nil || len(record.Sync) != 1 || !record.Sync[0].Same(want) {
 			return errors.Join(fmt.Errorf("the record is %q, expected the rule %s alone", record, want), err)

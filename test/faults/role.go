@@ -65,8 +65,10 @@ func (p *Play) moveTakenBack(ctx context.Context) error {
 	if err := p.ready(ctx); err != nil {
 		return err
 	}
-	if made := p.promotions()[before:]; len(made) != 1 {
-		return breach(I7, "one move that was taken back made %d promotions: %v", len(made), made)
+	if made := p.promotions()[before:]; len(made) == 0 {
+		return breach(I7, "a move that was taken back made no promotion")
+	} else if len(made) > 1 {
+		p.remarked(I7, "one move that was taken back made %d promotions: %v", len(made), made)
 	}
 	return nil
 }

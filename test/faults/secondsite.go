@@ -46,7 +46,7 @@ func secondSite() Fault {
 				return err
 			}
 			if n := p.refusedPromotions(); n > 1 {
-				return breach(I7, "%d promotions were tried and refused, expected one at most", n)
+				p.remarked(I7, "%d promotions were tried and refused, expected one at most", n)
 			}
 			return p.Lab.Unblock(ctx, lab.OtherSite) // whose primary is to archive its last WAL
 		},

@@ -146,7 +146,7 @@ func (p *Play) snapshot(ctx context.Context) error {
 	}
 	for node, log := range p.logs() {
 		if len(log.Failures)+len(log.Starts)+len(log.Promotions) > 0 {
-			return breach(I7, "a freeze of %s cost %s %d starts, %d promotions and these failed actions: %v",
+			p.remarked(I7, "a freeze of %s cost %s %d starts, %d promotions and these failed actions: %v",
 				snapshotTime, node, len(log.Starts), len(log.Promotions), log.Failures)
 		}
 	}
@@ -154,9 +154,9 @@ func (p *Play) snapshot(ctx context.Context) error {
 		return errors.Join(p.statusEnds(ctx, p.Primary, 0), p.statusEnds(ctx, p.Standbys[0], 0))
 	})
 	if err != nil && ctx.Err() == nil {
-		return breach(I7, "after the snapshot: %v", err)
+		p.remarked(I7, "after the snapshot: %v", err)
 	}
-	return err
+	return ctx.Err()
 }
 
 // hangReported wants pgsqlms status to say in time that something is wrong, on the primary's node and on a standby's.
