@@ -119,12 +119,12 @@ test: root host-tools build
 parts = set -f; GO="$(GO)" exec tools/run-parts.sh $(1) tools/test-parts.sh $(2)
 RELEASE_PARTS = $(or $(shell tools/test-parts.sh release),$(error tools/test-parts.sh names no part for a release))
 
-# Parts that run beside each other share these files, so no such part builds them.
-test-release test-some: root host-tools build failpoint-agent packages
+# Parts that run beside each other share these files, so they are built first.
+test-release test-some: root disk-space host-tools build failpoint-agent packages
 
 .PHONY: test-release
 ## the parts of the tests that a release needs, unless they have passed on this commit (root, an hour)
-test-release: root disk-space
+test-release:
 	@$(call parts,run,$(RELEASE_PARTS))
 
 .PHONY: test-some

@@ -136,7 +136,7 @@ var warnings = []Warning{
 		"`sync=prefer` allows that, as does the default with two nodes. Bring a standby back, or wait for it to " +
 			"catch up. See [what that means for your data](data-safety.md#managed-synchronous-replication)"},
 	{[]string{"synchronous_standby_names is left as it is: the agent on ... does not know the parameter sync"},
-		"Upgrade pgsqlms on that node. If it is up to date, check its monitors and pacemaker-attrd"},
+		"If that node runs PAF, finish the migration. Otherwise check its monitors and pacemaker-attrd"},
 	{[]string{"somebody else has changed ... from ... to ...: the agent manages this setting"},
 		"An administrator or a configuration tool has overwritten the setting. The agent restores its own values of " +
 			"`synchronous_standby_names` and `synchronized_standby_slots`, but leaves your value of " +

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Tries other releases of Debian, PostgreSQL, Pacemaker and the agent, in slices: tools/matrix.sh [SLICE...]
+# Tries other releases of Debian, PostgreSQL and Pacemaker, and PAF, in slices: tools/matrix.sh [SLICE...]
 # Without a name it plays all, which takes hours; "list" lists them. The result of each is a line of a table, and its
 # log is in the directory OUT.
 set -u

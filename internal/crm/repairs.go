@@ -7,8 +7,8 @@ import (
 )
 
 // RepairsProperty returns the name of the cluster property in which a node notes its latest repairs. Only that node
-// writes it, so no update is lost. Every record's name begins with "pgsqlms-", so the dot keeps any release from
-// mistaking this property for a record.
+// writes it, so no update is lost. Every record's name begins with "pgsqlms-", so the dot keeps this property from
+// being mistaken for a record.
 //
 // The notes are not in the record, which has one writer: a standby's write could undo a promotion's.
 func RepairsProperty(resource, node string) string {

@@ -40,8 +40,8 @@ var readinessConditions = []Condition{
 			_, err := d.Readiness.Published.Get()
 			tested := v.Here || d.SelfTestOf(v.Name).Libraries != nil
 			return ReportIf(err == nil && !tested && v.serves() && v.instance.Managed,
-				"its agent has not reported the node's disk space, libraries and logins: it is older, or was just "+
-					"started",
+				"its agent has not reported the node's disk space, libraries and logins: it was just started, or "+
+					"the node runs PAF",
 				"a report", "pgsqlms check, on "+v.Name)
 		}},
 	{Code: "readiness-unknown", Check: readinessCheck, Level: LevelUnknown, Shown: InStatus | InCheck,

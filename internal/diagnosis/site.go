@@ -62,8 +62,8 @@ var siteConditions = []Condition{
 			return ReportIf(v.hasAnswered() && v.State == StateStreaming && d.isUnknownToSite(v.Name),
 				"it streams from "+v.Upstream+", and the primary at "+d.Site.Host+" has no connection from it",
 				"a standby of the other site",
-				"pgsqlms status again, since the servers were asked one after the other; if it stays, upgrade the "+
-					"agent on "+v.Name+", and read its log")
+				"pgsqlms status again, since the servers were asked one after the other; if it stays, read the "+
+					"agent's log on "+v.Name)
 		}},
 	{Code: "site-behind", Check: "site", Level: LevelError, Shown: InStatus | InCheck,
 		OfNode: func(d *Diagnosis, v *Node) []Case {

@@ -24,7 +24,7 @@ func TestASwitchoverLeavesAStandbyThatCanStart(t *testing.T) {
 		"smaller after the next start": {from: 100, target: 100, pending: true, next: 50,
 			todo: "pgsqlms restart --pending"},
 		"changed a moment ago": {from: 100, target: 100, pending: true,
-			todo: "run the command again; if that does not help, upgrade the agent on n1"},
+			todo: "run the command again; if n1 runs PAF, install pgsqlms there"},
 		"smaller already, and the target is not": {from: 50, target: 100,
 			todo: "set max_connections to the same on all nodes, then pgsqlms restart --pending"},
 		"bigger on the target, and soon here too": {from: 100, target: 200, pending: true, next: 200},

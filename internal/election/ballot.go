@@ -111,7 +111,7 @@ func ParseBallot(node, text string) (Vote, error) {
 	}
 	if replays, _ := fields.text("replays", false); replays == "yes" {
 		inconsistent, _ := fields.text("inconsistent", false)
-		vote.Replays, vote.Offline, vote.Inconsistent = true, false, inconsistent == "yes"
+		vote.Replays, vote.Offline, vote.Inconsistent = true, false, inconsistent == "yes" // see docs/dev/upgrade.md
 	}
 	primary, _ := fields.text("primary", false)
 	lacks, _ := fields.text("lacks", false)

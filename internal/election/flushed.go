@@ -35,7 +35,7 @@ func FlushedLSNAfter(stored, flushed wal.LSN) wal.LSN {
 // Under returns the vote as its node gives it under record r. flushed is Stored.FlushedLSN, and guard the parameter
 // sync_guard.
 //
-// A vote that proves nothing gets no serial. An agent of any release then leaves it out, and the node counts as absent.
+// A vote that proves nothing gets no serial, so the node counts as absent.
 func (v Vote) Under(r *Record, flushed wal.LSN, guard bool) Vote {
 	v.Serial = r.Version().Serial
 	guarded := guard && r.Synchronous()

@@ -10,8 +10,7 @@ import (
 // rule before the first commit is acknowledged under it: see Keep.
 
 // AloneRule returns the rule of a primary that acknowledges commits without any standby. These commits are on the
-// primary only, so no election is settled without its vote. The rule is stored as "1 of itself", which has the same
-// effect on agents that predate it.
+// primary only, so no election is settled without its vote. The rule is stored as "1 of itself".
 func AloneRule(primary string) Rule { return Rule{Primary: primary, Need: 1, Of: []string{primary}} }
 
 // IsAlone reports whether commits under this rule are on the primary only.

@@ -512,7 +512,7 @@ func (w *lossyWorld) recover() bool {
 var lossyWorlds = flag.Uint64("worlds", scaled(1000),
 	"how many worlds with a CIB that loses writes are played of each kind")
 
-// scaled is how many of a full run's random cases this run plays.
+// scaled is how many of the long form's random cases this run plays.
 func scaled(cases uint64) uint64 {
 	if tiers.Full() {
 		return cases
@@ -641,7 +641,7 @@ func TestCommitsAreLostWhereTheCIBIsTrusted(t *testing.T) {
 	}
 }
 
-// losingSeeds are where the default run starts to search for a loss without each safeguard: the seeds that the full run
+// losingSeeds are where the default run starts to search for a loss without each safeguard: seeds that the long form
 // logs. If a change of the model makes them stale, the test still finds a loss, but takes longer.
 var losingSeeds = map[safeguard]uint64{
 	storesRecord: 24, storesVotes: 591, primaryVouches: 1293, beginsTerms: 1085, confirmsLoosened: 86680,

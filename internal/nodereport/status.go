@@ -77,7 +77,7 @@ func (s Status) Publish(ctx context.Context, to Publisher, node, resource string
 		to.SetPrivate(ctx, node, StatusAttribute(resource), encode(s)))
 }
 
-// Explaining returns s if it belongs to the text that crm_mon shows. Otherwise s is outdated or the agent is older, and
+// Explaining returns s if it belongs to the text that crm_mon shows. Otherwise s is outdated or missing, and
 // only that text is known.
 func (s Status) Explaining(shown string) Status {
 	if shown != "" && crm.ShownStatus(s.Text) == shown {

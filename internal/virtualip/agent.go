@@ -135,8 +135,6 @@ func (a Agent) start(ctx context.Context, ip netip.Addr, bits int) error {
 // assign adds the address with the prefix of its network: with another, the kernel would route the node's own traffic
 // differently. A parameter that differs is only reported, because a refusal would leave the clients without the address
 // in a failover.
-//
-// Such a parameter may have worked so far, and the first start after an upgrade may be that of a failover.
 func (a Agent) assign(ctx context.Context, ip netip.Addr, bits int) (*net.Interface, error) {
 	link, network, err := place(ctx, ip)
 	if err != nil {

@@ -274,8 +274,7 @@ var codes = []problem{
 	{"score-outdated", "The standby streams, but at the primary's last monitor it did not stream or had not caught up",
 		"Wait for the next monitor"},
 	{"setting-not-applied", "The node has not applied a change of `pgsqlms config` yet",
-		"If this persists, upgrade pgsqlms on that node if it is older. Otherwise read the agent's warnings in " +
-			"Pacemaker's log there"},
+		"If this persists, read the agent's warnings in Pacemaker's log there. PAF applies no settings"},
 	{"setting-refused", "The node cannot apply a setting or a rule of `pgsqlms config`",
 		"Repair the cause there, or [take the change back](configuration.md)"},
 	{"settings-unreadable", "The parameter `settings` cannot be parsed, so no node applies it",
@@ -292,7 +291,7 @@ var codes = []problem{
 	{"site-confirms-commits", "The other site counts this node as a synchronous standby",
 		"Give the sites different node names, and list only a site's own nodes as synchronous"},
 	{"site-not-followed", "The node streams, but not from the other site's primary",
-		"If this persists, upgrade the agent there, and read its log"},
+		"If this persists, read the agent's log there"},
 	{"site-unreachable", "The other site's primary cannot be queried",
 		"Check the link, and `pg_hba.conf` there. Promote this site only if that primary is lost or stopped"},
 	{"site-without-primary", "The other site's address leads to a standby, or to the wrong server",

@@ -15,7 +15,7 @@ import (
 )
 
 // A cluster of the PostgreSQL in PGSQLMS_BINDIR is made by init and join, and changes its primary under writes. Then
-// adopt has the standbys rebuilt, from data that has the function of another release, as it has after pg_upgrade.
+// adopt has the standbys rebuilt, from data that has an outdated function, as it has after pg_upgrade.
 func TestClusterOfAnotherPostgreSQL(t *testing.T) {
 	agent, err := filepath.Abs("../../bin/pgsqlms")
 	require.NoError(t, err)
@@ -43,7 +43,7 @@ func TestClusterOfAnotherPostgreSQL(t *testing.T) {
 
 	const body = "select prosrc from pg_proc where proname = 'configuration_files'"
 	want := sql("n1", body)
-	sql("n1", strings.Replace(query.FilesFunctionSQL, "AS $$", "AS $$ /* another release's */", 1))
+	sql("n1", strings.Replace(query.FilesFunctionSQL, "AS $$", "AS $$ /* outdated */", 1))
 	require.NotEqual(t, want, sql("n1", body))
 	run("n1", "pcs", "resource", "disable", lab.CloneResource)
 	run("n1", "crm_resource", "--wait")

@@ -45,8 +45,8 @@ func TestStateSurvivesAnAction(t *testing.T) {
 		a.Remembered())
 }
 
-// During an upgrade, two versions of the agent take turns on a node.
-func TestStateOfAnotherVersion(t *testing.T) {
+// The keys must not change: see docs/dev/upgrade.md.
+func TestStateKeys(t *testing.T) {
 	text := `{"lonely":true,"alone":1,"mute":2,"stood":3,"stands":4,"silent":5,"willing":6,"wasPrimary":true,"voted":true,
 		"since":7,"promoting":"recovering","progressed":"2026-11-21T14:04:37Z","replays":"000000020000000000000001","moved":"2026-11-21T14:04:38Z",
 		"began":"2026-11-21T14:04:39Z","leftOnce":8}`

@@ -95,7 +95,8 @@ func (r *Reporter) ShowOfRepair(ctx context.Context, node string, status noderep
 	return err
 }
 
-// mayShowUnknownText reports whether the attribute may have a text that the state file lacks, because the file is new.
+// mayShowUnknownText reports whether the attribute may have a text that the state file lacks: the file is new, and a
+// repair may have shown one before.
 func (r *Reporter) mayShowUnknownText() bool {
 	_, shownAt := r.Attributes.Last(attribute.Status)
 	return r.Conf.Repair != metadata.RepairOff && shownAt.IsZero()

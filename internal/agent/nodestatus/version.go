@@ -10,7 +10,7 @@ import (
 
 // PublishVersion writes this program's version into a private attribute, which causes no transition. `pgsqlms check`
 // compares the nodes' versions. It is written once after Pacemaker's start and after an upgrade, by a recurring
-// monitor, as nothing waits for that.
+// monitor, or before the attribute stored.
 func (r *Reporter) PublishVersion(ctx context.Context) {
 	if r.Req.Recurring() {
 		r.logUnpublished(r.Attributes.Publish(ctx, attribute.Version, r.Version))

@@ -136,8 +136,8 @@ func (rk *Keeper) writePromotion(ctx context.Context, next election.Record, rais
 	return nil
 }
 
-// CheckCopy returns an error unless a node's own copy of the CIB has the record.
-func (rk *Keeper) CheckCopy(ctx context.Context, node, record string) error {
+// checkCopy returns an error unless a node's own copy of the CIB has the record.
+func (rk *Keeper) checkCopy(ctx context.Context, node, record string) error {
 	var there string
 	var err error
 	if node == rk.Req.Node() {
@@ -187,6 +187,6 @@ func (rk *Keeper) CheckAllCopies(ctx context.Context, record election.Record) er
 		if node != rk.Req.Node() && slices.Contains(storing, node) && !cluster.HasLeft(rk.Req.Instance, node) {
 			return nil
 		}
-		return rk.CheckCopy(ctx, node, record.String())
+		return rk.checkCopy(ctx, node, record.String())
 	})
 }

@@ -64,7 +64,7 @@ func (k *SettingsKeeper) Reload(ctx context.Context) error {
 	return k.DB.Reload(ctx)
 }
 
-// Monitor makes up for what the other actions have missed, as before an upgrade of the agent or the installation of a
+// Monitor makes up for what the other actions have missed, as before the installation of a
 // library. And Pacemaker sends no reload to an instance whose last action was a demotion. Monitor does nothing while
 // nothing is set, and reads one file if all is applied; for pg_hba.conf, see rulesPause.
 func (k *SettingsKeeper) Monitor(ctx context.Context) {

@@ -123,7 +123,7 @@ func (r *driller) resetByWatchdog(
 			r.Say("the cluster has lost %s, and waits %s for its watchdog", node, console.Duration(wait))
 			return nil, nil
 		case failed:
-			return nil, fmt.Errorf("%s.service has not started on %s (%s); that node needs this version of pgsqlms",
+			return nil, fmt.Errorf("%s.service has not started on %s (%s); that node needs the package of pgsqlms",
 				crm.WatchdogTest, node, failure.Text)
 		case frozen.IsZero() && test.Role == crm.RoleStarted:
 			frozen = r.Call.Now()

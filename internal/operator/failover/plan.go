@@ -175,13 +175,13 @@ func (p *planner) checkTarget() {
 		const unusable = diagnosis.BlocksMoveTo | diagnosis.BlocksPromotion
 		return one.About == target && one.Blocks&unusable == unusable
 	}))
-	versions, _ := p.facts.versions.Get() // without an answer, it may run PAF
+	versions, err := p.facts.versions.Get()
 	byHand := diagnosis.SetParameter(p.Resource, metadata.SyncGuard, "false") + ", and true again after the promotion"
 	if p.Has(diagnosis.NoneWithinLimit) {
 		byHand = diagnosis.SetParameter(p.Resource, metadata.MaxLag, "0") +
 			", and its old value again after the promotion"
 	}
-	if target != p.Node && versions[target] == "" {
+	if target != p.Node && (err != nil || versions[target] == "") {
 		p.plan.Checks.Warn("target", target, "its agent's version is not known, and PAF ignores this command",
 			"pgsqlms", "if the election still waits, install pgsqlms there; or "+byHand)
 	}

@@ -53,12 +53,12 @@ func TestThePrimaryRestartsInPlaceIfASwitchoverLosesData(t *testing.T) {
 }
 
 func TestOnlyAnAgentThatCannotRestartInPlaceIsWarnedOf(t *testing.T) {
-	for version, warns := range map[string]bool{"": true, "0.5.0": true, "0.5.0+1.g01234567": false, "1.0.0": false} {
+	for version, warns := range map[string]bool{"": true, "1.0.0": false} {
 		f := restartable(t)
 		withSlot(&f)
 		operatortest.AnswerOf(t, f.Versions)["n1"] = version
 		text := inOneLine(View{restartPlan: planRestart(f, restartOptions{})}.planText(console.Style{}))
-		assert.Equal(t, warns, strings.Contains(text, "upgrade the agent on n1"), version)
+		assert.Equal(t, warns, strings.Contains(text, "install pgsqlms on n1"), version)
 	}
 }
 

@@ -198,9 +198,6 @@ func (p *restartPlanner) choose() {
 	}
 }
 
-// withoutRestartInPlace is the version of docs/upgrades.md#upgrade-from-050. No attribute shows that ability.
-const withoutRestartInPlace = "0.5.0"
-
 // whyNoSwitchover returns why the primary has to be restarted in place; empty if a switchover can restart it.
 func (p *restartPlanner) whyNoSwitchover() string {
 	if len(p.Topology.Successors(p.plan.From)) == 0 {
@@ -211,11 +208,9 @@ func (p *restartPlanner) whyNoSwitchover() string {
 	if loss == "" {
 		return ""
 	}
-	versions, _ := p.facts.Versions.Get() // without an answer, it may run PAF
-	if version := versions[p.plan.From]; version == "" || version == withoutRestartInPlace {
-		p.plan.Checks.Warn("primary", p.plan.From, "its agent's version is "+cmp.Or(version, "not known")+
-			", and neither PAF nor "+withoutRestartInPlace+" restarts it in place",
-			"a later version of pgsqlms", "upgrade the agent on "+p.plan.From)
+	if versions, err := p.facts.Versions.Get(); err != nil || versions[p.plan.From] == "" {
+		p.plan.Checks.Warn("primary", p.plan.From, "its agent's version is not known, and PAF does not restart it in "+
+			"place", "pgsqlms", "install pgsqlms on "+p.plan.From+" if it runs PAF")
 	}
 	return "a switchover would lose " + loss
 }

@@ -204,7 +204,7 @@ func loweredSettings(d *diagnosis.Diagnosis, s *Move) (found []diagnosis.Case) {
 			fmt.Sprintf("%s on %s changes with its next start, and the agent there has not reported the new value",
 				strings.Join(untold, ", "), s.From),
 			"the new value, within 15 s of the change: if it is smaller, PostgreSQL does not start there as a standby",
-			"run the command again; if that does not help, upgrade the agent on "+s.From)
+			"run the command again; if "+s.From+" runs PAF, install pgsqlms there")
 	}
 	smaller := query.SmallerSettings(next, is.Sizes)
 	for _, name := range smaller {
