@@ -24,9 +24,11 @@ func PromoteWithoutCheckpoint(t *testing.T, sql func(string) string, promote fun
 			t.Fatal(err)
 		}
 	}
-	process := func(kind string) int {
-		pid, err := strconv.Atoi(sql("SELECT pid FROM pg_stat_activity WHERE backend_type = '" + kind + "'"))
-		must(err)
+	process := func(kind string) (pid int) { // a process may show itself later than the server accepts connections
+		await(t, "the process "+kind, func() bool {
+			pid, _ = strconv.Atoi(sql("SELECT pid FROM pg_stat_activity WHERE backend_type = '" + kind + "'"))
+			return pid != 0
+		})
 		return pid
 	}
 	signal := func(pid int, s syscall.Signal, state string) {
