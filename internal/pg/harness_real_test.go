@@ -193,8 +193,14 @@ func (s *server) start() *server {
 // stop shuts the server down and waits for the end of everything.
 func (s *server) stop(mode ShutdownMode) {
 	s.t.Helper()
+	before, err := s.Processes()
+	require.NoError(s.t, err)
 	require.NoError(s.t, s.Shutdown(s.t.Context(), mode))
 	s.waitGone()
+	// PostgreSQL takes a zombie for the owner of postmaster.pid.
+	s.wait("the postmaster is reaped", func() bool {
+		return before.Postmaster == 0 || syscall.Kill(before.Postmaster, 0) != nil
+	})
 }
 
 func (s *server) waitGone() {
