@@ -74,6 +74,7 @@ func emptyBinDir(t *testing.T, top string) string {
 
 // server is an instance with a directory of its own.
 type server struct {
+	started *Launched // by start
 	*Instance
 	t   *testing.T
 	dir string
@@ -187,20 +188,18 @@ func (s *server) start() *server {
 		require.False(s.t, ended, "the server ended: %v", how)
 		return s.PostmasterStatus() == StatusReady
 	})
+	s.started = launched
 	return s
 }
 
 // stop shuts the server down and waits for the end of everything.
 func (s *server) stop(mode ShutdownMode) {
 	s.t.Helper()
-	before, err := s.Processes()
-	require.NoError(s.t, err)
 	require.NoError(s.t, s.Shutdown(s.t.Context(), mode))
 	s.waitGone()
-	// PostgreSQL takes a zombie for the owner of postmaster.pid.
-	s.wait("the postmaster is reaped", func() bool {
-		return before.Postmaster == 0 || syscall.Kill(before.Postmaster, 0) != nil
-	})
+	if s.started != nil { // PostgreSQL takes a zombie for the owner of postmaster.pid
+		s.wait("the postmaster is reaped", func() bool { ended, _ := s.started.process.Exited(); return ended })
+	}
 }
 
 func (s *server) waitGone() {
