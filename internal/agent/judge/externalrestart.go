@@ -24,8 +24,13 @@ func (j *Judge) IsBeingRestarted(o Observation) bool {
 			!query.IsTimeout(o.queryErr) &&
 			status != pg.StatusReady && status != pg.StatusStandby
 	}
-	if hasPidFile, err := j.DB.HasPidFile(); !o.recurring || err != nil || hasPidFile || o.processes.Running() {
+	hasPidFile, err := j.DB.HasPidFile()
+	if !o.recurring || err != nil || o.processes.Running() {
 		return false
+	}
+	if hasPidFile { // that of a dead postmaster, or of one that has started since the processes were listed
+		now, err := j.DB.Processes()
+		return err == nil && now.Postmaster != 0
 	}
 	return o.controlErr == nil &&
 		(o.control.State == datadir.StateShutDown || o.control.State == datadir.StateShutDownRecovery) ||
