@@ -22,3 +22,9 @@ func TestRealMonitorWaitsForNoDeadServer(t *testing.T) {
 		require.Equal(t, waits, a.Judge.IsBeingRestarted(a.Judge.Examine(nil, found)), "%s", how)
 	}
 }
+
+func TestRealMonitorWaitsForAServerThatItsListOfProcessesLacks(t *testing.T) {
+	a := agenttest.RealAgent(t, "")
+	a.Req.Request = agenttest.RecurringMonitor()
+	require.True(t, a.Judge.IsBeingRestarted(a.Judge.Examine(nil, pg.Processes{})))
+}
