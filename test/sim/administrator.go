@@ -174,10 +174,18 @@ func (c *cluster) restoreSetup() {
 
 func (c *cluster) removeCommandsConstraints(dc *machine.Node) {
 	for _, l := range c.pacemaker.Constraints(dc) {
-		if crm.IsRestartBan(l.ID) || strings.HasPrefix(l.ID, "cli-") {
+		if crm.IsRestartBan(l.ID) || strings.HasPrefix(l.ID, "cli-") || c.isOfFinishedRejoin(l.ID) {
 			c.pacemaker.Unban(dc, l.ID)
 		}
 	}
+}
+
+// isOfFinishedRejoin reports whether an older CIB has brought back the constraint of the administrator's rejoin. With a
+// primary, attend runs that command again. With automatic repairs, the constraint may be theirs.
+func (c *cluster) isOfFinishedRejoin(id string) bool {
+	return c.plan.Setup.Repair == "" && c.primary() == nil && slices.ContainsFunc(c.nodes, func(n *node) bool {
+		return n.rejoinedByHand && id == crm.RejoinID(c.clone, n.Name)
+	})
 }
 
 // commandWait is how long a command of the administrator waits for its result at most.

@@ -70,21 +70,22 @@ type node struct {
 	experience
 	nodeComeback
 
-	heldOff       int              // faults that keep the node without power
-	heldStopped   int              // faults that keep Pacemaker from running
-	heldStandby   int              // faults that keep it in standby mode
-	addressSince  time.Duration    // when it took the virtual IP, if it has that
-	slowCalls     [2]time.Duration // when a fault has last delayed a call of a notification, and when before that
-	startedBeside *node            // an old primary that it could reach during its last start, until it streams
-	promotedBy    uint64           // the serial of the record when PostgreSQL was last told to promote
-	lostData      bool             // with a disk, and has not caught up since
-	walHasShrunk  bool             // and has not caught up since
-	lastEnd       wal.LSN          // of its WAL
-	wasHealthy    bool             // at the beginning of the monitor that runs
-	removals      int              // faults that keep it removed
-	wasRemoved    bool             // at some time
-	joinedAt      time.Duration    // when it joined after its last removal; zero if it has not
-	lackedWAL     bool             // of another node, at the beginning of its last promotion
+	heldOff        int              // faults that keep the node without power
+	heldStopped    int              // faults that keep Pacemaker from running
+	rejoinedByHand bool             // the administrator's rejoin has removed its constraint
+	heldStandby    int              // faults that keep it in standby mode
+	addressSince   time.Duration    // when it took the virtual IP, if it has that
+	slowCalls      [2]time.Duration // when a fault has last delayed a call of a notification, and when before that
+	startedBeside  *node            // an old primary that it could reach during its last start, until it streams
+	promotedBy     uint64           // the serial of the record when PostgreSQL was last told to promote
+	lostData       bool             // with a disk, and has not caught up since
+	walHasShrunk   bool             // and has not caught up since
+	lastEnd        wal.LSN          // of its WAL
+	wasHealthy     bool             // at the beginning of the monitor that runs
+	removals       int              // faults that keep it removed
+	wasRemoved     bool             // at some time
+	joinedAt       time.Duration    // when it joined after its last removal; zero if it has not
+	lackedWAL      bool             // of another node, at the beginning of its last promotion
 }
 
 // server is PostgreSQL on one node.

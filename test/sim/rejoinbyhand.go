@@ -54,10 +54,12 @@ func (r manualRejoin) run() error {
 	}); err != nil {
 		return err
 	}
+	n.rejoinedByHand = false
 	failed := r.replaceData()
 	if err := r.await(time.Minute, func() bool { return r.pacemaker.Unban(n.Node, id) }); err != nil || failed != nil {
 		return errors.Join(failed, err)
 	}
+	n.rejoinedByHand = true
 	r.pacemaker.Cleanup(n.Node, n.Node)
 	if err := r.await(2*time.Minute, func() bool { return r.postgres.StreamsFrom(n.Node) != nil }); err != nil {
 		return err
