@@ -14,7 +14,7 @@ func (a *agent) yieldToPAF(ctx context.Context) {
 	begins := a.Req.Action == metadata.Start || a.Req.Action == metadata.Promote || a.Req.Recurring()
 	synchronous := func() bool { return a.Records.Stored().Record.Synchronous() }
 	if begins && a.Req.Node() != "" && a.Conf.MayYieldToPAF(a.Req.Request) {
-		a.PAF.Look(ctx, synchronous)
+		a.PAF.Look(ctx, func() bool { return synchronous() && !a.List.WasUsersList() })
 	}
 	if a.PAF.Runs() {
 		a.Conf.YieldToPAF(a.Req.Request, synchronous())

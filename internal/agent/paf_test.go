@@ -30,6 +30,9 @@ func TestNothingIsManagedBesidePAF(t *testing.T) {
 		assert.False(t, p.Slots || p.PauseRestoreCommand)
 
 		cluster.ClusterState.Instances = cluster.ClusterState.Instances[:2]
+		a.Remember(func(m *assembly.ActionState) { m.ListAuthor.Users = "ANY 1 (a, c)" })
+		assert.False(t, monitor().Slots, "c is stopped, and no list of the agent's has to change without it")
+		a.Remember(func(m *assembly.ActionState) { m.ListAuthor.Users = "" })
 		assert.Equal(t, sync != "", monitor().Slots, "c is stopped, and may still have PAF")
 
 		cluster.ClusterState = agenttest.ThreeNodes(func(*crm.State) {})

@@ -39,9 +39,10 @@ func (f *PAFFinder) Runs() bool { return f.State.Get().BesidePAF }
 
 // Look asks Pacemaker, unless PAF is ruled out. Without an answer, the last one holds.
 //
-// Once PAF was seen, a node that is stopped or away still counts as one with PAF. That does not apply if replication is
-// synchronous: the list must be able to change without that node.
-func (f *PAFFinder) Look(ctx context.Context, synchronous func() bool) {
+// Once PAF was seen, a node that is stopped or away still counts as one with PAF. Example: n1 has PAF, and is fenced.
+// If n3 began to stream through a slot meanwhile, it could not follow n1 after a switchover. That does not apply if the
+// agent manages a list of synchronous standbys: the list must be able to change without that node.
+func (f *PAFFinder) Look(ctx context.Context, managesList func() bool) {
 	if st := f.State.Get(); st.WithoutPAF || !st.BesidePAF && system.Within(f.Host, st.PAFLookedAt, lookInterval) {
 		return
 	}
@@ -58,7 +59,7 @@ func (f *PAFFinder) Look(ctx context.Context, synchronous func() bool) {
 		return
 	}
 	running, others := f.withoutVersion(cluster, versions)
-	if f.Runs() && !synchronous() {
+	if f.Runs() && !managesList() {
 		running = append(running, others...)
 	}
 	found := strings.Join(running, ", ")

@@ -69,6 +69,11 @@ func (sy *Keeper) IsUsersList(ctx context.Context) bool {
 	return owner.isTheirs
 }
 
+// WasUsersList reports whether the last look has found a list of the user's, which the agent leaves as it is.
+func (sy *Keeper) WasUsersList() bool {
+	return sy.Conf.Sync == metadata.SyncAuto && sy.State.Get().ListAuthor.Users != ""
+}
+
 // mark notes that the list in force is the agent's, if that is missing. The user can then remove the parameter sync.
 func (sy *Keeper) mark(ctx context.Context, owner listOwner, status query.Status) {
 	if !owner.unmarked {
