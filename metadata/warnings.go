@@ -346,6 +346,10 @@ var warnings = []Warning{
 		"The virtual IP works, but its parameter `cidr_netmask` differs from the network's prefix, and is ignored. " +
 			"Remove the parameter; Pacemaker then restarts the virtual IP: `pcs resource update pgsqld-ip " +
 			"cidr_netmask=`"},
+	{[]string{"after a failover, the clients of ... will not be reset"},
+		"Load the kernel's module tcp_diag, or give the clients [timeouts](clients.md#timeouts)"},
+	{[]string{"clients of the previous primary may wait for their own timeouts"},
+		"If an application hangs, restart it. See [timeouts](clients.md#timeouts)"},
 	{[]string{"the virtual IP may not be announced on"},
 		"Clients may reach the new primary only when their ARP or neighbor cache expires. Repair the cause, or [use " +
 			"IPaddr2](setup.md#the-virtual-ip)"},

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent"
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/names"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/operator"
@@ -35,7 +36,10 @@ func runAddressAgent() int {
 	req := ocf.ParseRequest(os.Args[1:], os.Environ(), time.Now())
 	log := ocf.NewLogger(metadata.AddressAgent, req.Instance, os.Environ(), os.Stderr, isTerminal(os.Stderr))
 	defer log.Close()
-	return int(virtualip.Agent{Req: req, Log: log, Stdout: os.Stdout, Version: version()}.Run(context.Background()))
+	return int(virtualip.Agent{
+		Req: req, Log: log, Stdout: os.Stdout, Version: version(), Environ: os.Environ(),
+		Cluster: crm.New(os.Getenv("HA_SBIN_DIR"), os.Environ()),
+	}.Run(context.Background()))
 }
 
 func run(args, environ []string, stdout, stderr io.Writer) int {

@@ -198,6 +198,7 @@ func (a *agent) monitorPrimary(ctx context.Context, status query.Status) (ocf.Ex
 	if inTime && !a.Storage.IsStalled() { // otherwise the cluster or the storage does not answer
 		a.Status.ShowText(ctx, "")
 		a.Status.PublishVersion(ctx)
+		a.Clients.Monitor(ctx, a.Nodes.OwnAddresses(), a.Scores.Last().Nodes, a.Scores.Last().Ready)
 		a.Restarts.Monitor(ctx)
 		a.Upstream.Monitor(ctx, status)
 		a.Archive.Monitor(ctx, status)

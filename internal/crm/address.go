@@ -38,21 +38,34 @@ func (c *Cluster) SetLink(ctx context.Context, node, address string, up bool) er
 	return err
 }
 
-// LinkedAddress is a virtual IP whose LinkAttribute a rule refers to.
-type LinkedAddress struct {
+// Address is a virtual IP.
+type Address struct {
 	Resource  string     `json:"resource"`
 	IP        netip.Addr `json:"ip,omitzero"`   // zero if the parameter is wrong
 	Interface string     `json:"nic,omitempty"` // the parameter nic of IPaddr2
 }
 
-// LinkedAddresses returns the virtual IPs of a resource for which a node has to publish its link.
-func (c CIB) LinkedAddresses(resource, node string) (found []LinkedAddress) {
+// LinkedAddresses returns the virtual IPs of a resource for which a node has to publish its link: a rule refers to
+// their LinkAttribute.
+func (c CIB) LinkedAddresses(resource, node string) []Address {
+	return c.addresses(resource, node, func(name string) bool { return c.UsesAttribute(LinkAttribute(name)) })
+}
+
+// OwnAddresses returns the virtual IPs of a resource that have the agent AddressType.
+func (c CIB) OwnAddresses(resource, node string) []Address {
+	return c.addresses(resource, node, func(name string) (own bool) {
+		c.withPrimitive(name, func(e, _ *etree.Element) { own = attr(e, "type") == AddressType })
+		return own
+	})
+}
+
+func (c CIB) addresses(resource, node string, wanted func(name string) bool) (found []Address) {
 	r, _ := c.Resource(resource)
 	for _, name := range c.Followers(r) {
-		if c.UsesAttribute(LinkAttribute(name)) {
+		if wanted(name) {
 			text, _, nic := c.VirtualIP(name, node)
 			ip, _ := netip.ParseAddr(text)
-			found = append(found, LinkedAddress{name, ip, nic})
+			found = append(found, Address{name, ip, nic})
 		}
 	}
 	return found

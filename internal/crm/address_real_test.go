@@ -101,7 +101,7 @@ func TestRealTheWinnerOfAnElectionNeedsNoLink(t *testing.T) {
 func TestRealAnIncompleteAddressIsUpdated(t *testing.T) {
 	c := newAddressCIB(t)
 	require.Empty(t, c.update().Lacks)
-	assert.Equal(t, []LinkedAddress{{Resource: "p-ip", IP: netip.MustParseAddr("192.0.2.10")}},
+	assert.Equal(t, []Address{{Resource: "p-ip", IP: netip.MustParseAddr("192.0.2.10")}},
 		c.read().LinkedAddresses("p", "n1"))
 	assert.Empty(t, c.read().LocationsOf(Resource{Name: "p-ip"}))
 	age := func() {

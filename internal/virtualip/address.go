@@ -24,15 +24,18 @@ const forever = min(math.MaxUint32, math.MaxInt)
 // loopback is the index of the interface lo, in every network namespace.
 const loopback = 1
 
+func familyOf(ip netip.Addr) int {
+	if ip.Is4() {
+		return unix.AF_INET
+	}
+	return unix.AF_INET6
+}
+
 // list reads a table of the kernel for the family of ip. It reads again if the table has changed meanwhile, since
 // entries may be missing then.
 func list[T any](ctx context.Context, ip netip.Addr, read func(netlink.Link, int) ([]T, error)) ([]T, error) {
-	family := netlink.FAMILY_V6
-	if ip.Is4() {
-		family = netlink.FAMILY_V4
-	}
 	for {
-		if all, err := read(nil, family); !errors.Is(err, netlink.ErrDumpInterrupted) || ctx.Err() != nil {
+		if all, err := read(nil, familyOf(ip)); !errors.Is(err, netlink.ErrDumpInterrupted) || ctx.Err() != nil {
 			return all, err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/netip"
 	"strconv"
+	"sync"
 
 	"pgsqlms/internal/background"
 	"pgsqlms/internal/command"
@@ -24,6 +25,10 @@ type Agent struct {
 	Log     *ocf.Logger
 	Stdout  io.Writer
 	Version string
+	Cluster interface {
+		PrivateOfAll(ctx context.Context, name string) (map[string]string, error)
+	}
+	Environ []string // of the action, for its background process
 }
 
 // Run runs the action, and returns its exit code. It logs no success: Pacemaker does, and a line costs a process.
@@ -65,7 +70,7 @@ func (a Agent) act(ctx context.Context) error {
 		_, err := holder(ctx, ip)
 		return err
 	case string(background.AnnounceAddress):
-		return repeatAnnouncement(ctx, ip)
+		return a.afterStart(ctx, ip)
 	}
 	return &ocf.Error{
 		Code: ocf.ErrUnimplemented,
@@ -125,11 +130,23 @@ func (a Agent) start(ctx context.Context, ip netip.Addr, bits int) error {
 		return err
 	}
 	self, _ := background.Self() // Start reports that error
-	options := command.Cmd{Env: []string{"OCF_RESKEY_" + metadata.AddressIP + "=" + ip.String()}}
+	options := command.Cmd{Env: a.Environ}
 	if err := errors.Join(announce(link, ip), self.Start(ctx, background.AnnounceAddress, options)); err != nil {
 		a.Log.Warnf("the virtual IP may not be announced on %s: %v", link.Name, err)
 	}
 	return nil
+}
+
+// afterStart is the background process of a start.
+func (a Agent) afterStart(ctx context.Context, ip netip.Addr) error {
+	var resetting sync.WaitGroup
+	defer resetting.Wait()
+	resetting.Go(func() {
+		if err := a.resetClients(ctx, ip); err != nil && !errors.Is(err, errAbsent) {
+			a.Log.Warnf("clients of the previous primary may wait for their own timeouts: %v", err)
+		}
+	})
+	return repeatAnnouncement(ctx, ip)
 }
 
 // assign adds the address with the prefix of its network: with another, the kernel would route the node's own traffic

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"pgsqlms/internal/background"
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/pgtest"
 )
@@ -35,7 +36,7 @@ func run(action string, environ ...string) (ocf.ExitCode, string) {
 	var out strings.Builder
 	a := Agent{
 		Req: ocf.ParseRequest([]string{action}, environ, time.Now()), Log: ocf.NewLogger("", "", nil, &out, true),
-		Stdout: &out,
+		Stdout: &out, Environ: environ, Cluster: published(command.Variable(environ, publishedVariable)),
 	}
 	code := a.Run(context.Background())
 	return code, out.String()

@@ -17,7 +17,7 @@ var agentFloors = [][]string{
 	{"action"},
 	{"state", "validate"},
 	{"attribute"},
-	{"peers", "nodestatus", "crash/claim", "leftover", "server/replay"},
+	{"peers", "nodestatus", "clients", "crash/claim", "leftover", "server/replay"},
 	{"server"},
 	{"score", "restart", "encryption"},
 	{"record", "slots", "outsider"},

@@ -6,6 +6,7 @@ import (
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/archive"
 	"pgsqlms/internal/agent/attribute"
+	"pgsqlms/internal/agent/clients"
 	"pgsqlms/internal/agent/crash"
 	"pgsqlms/internal/agent/crash/claim"
 	"pgsqlms/internal/agent/diverge"
@@ -67,6 +68,7 @@ type Parts struct {
 	PAF        *peers.PAFFinder
 	Delay      *nodestatus.DelayPublisher
 	Links      *nodestatus.LinkPublisher
+	Clients    *clients.Publisher
 	Status     *nodestatus.Reporter
 	Claim      *claim.Claim
 	Server     *server.Server
@@ -136,6 +138,7 @@ func (a *Parts) Wire() {
 	a.Nodes = &peers.TopologyReader{Env: a.Env, State: section[peers.TopologyState](a)}
 	a.PAF = &peers.PAFFinder{Env: a.Env, State: section[peers.PAFState](a), Nodes: a.Nodes}
 	a.Delay = &nodestatus.DelayPublisher{Env: a.Env, State: section[nodestatus.DelayState](a)}
+	a.Clients = &clients.Publisher{Env: a.Env, State: section[clients.State](a)}
 	a.Links = &nodestatus.LinkPublisher{Env: a.Env, Attributes: a.Attributes}
 	a.Status = &nodestatus.Reporter{
 		Env: a.Env, Version: a.Program, State: section[nodestatus.State](a), Attributes: a.Attributes,

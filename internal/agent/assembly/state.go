@@ -5,6 +5,7 @@ import (
 
 	"pgsqlms/internal/agent/archive"
 	"pgsqlms/internal/agent/attribute"
+	"pgsqlms/internal/agent/clients"
 	"pgsqlms/internal/agent/crash"
 	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/encryption"
@@ -72,6 +73,7 @@ type ActionState struct {
 	AttributeState
 	SubscriptionState
 	EncryptionState
+	ClientsState
 
 	CreatedAt time.Time `json:"created,omitzero"` // see state.Store.CreatedAt
 }
@@ -103,6 +105,7 @@ type (
 
 	SubscriptionState = subscription.State
 	EncryptionState   = encryption.State
+	ClientsState      = clients.State
 )
 
 // section returns the part of the state file that has the type T.

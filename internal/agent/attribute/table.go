@@ -92,6 +92,7 @@ var Table = []Attribute{
 	{Name: "stored", Owner: "record", Lifetime: Role},
 
 	// These are written at each occasion.
+	{Name: "clients", Owner: "clients", Lifetime: Node}, // its name ends with that of the virtual IP
 	{Name: "cascade", Owner: "slots", Lifetime: Role},
 	{Name: "permanent-slots", Owner: "slots", Lifetime: Role},
 	{Name: "misses", Owner: "judge", Lifetime: Role},

@@ -20,7 +20,7 @@ type LinkPublisher struct {
 }
 
 // Publish starts no process unless a link has changed.
-func (p *LinkPublisher) Publish(ctx context.Context, addresses []crm.LinkedAddress) {
+func (p *LinkPublisher) Publish(ctx context.Context, addresses []crm.Address) {
 	for _, address := range addresses {
 		if err := p.publish(ctx, address); err != nil {
 			p.Log.Infof("the next monitor tries again to publish this node's link for %s: %v", address.Resource, err)
@@ -28,7 +28,7 @@ func (p *LinkPublisher) Publish(ctx context.Context, addresses []crm.LinkedAddre
 	}
 }
 
-func (p *LinkPublisher) publish(ctx context.Context, address crm.LinkedAddress) error {
+func (p *LinkPublisher) publish(ctx context.Context, address crm.Address) error {
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	up, err := p.Host.HasLink(ctx, address)

@@ -18,7 +18,7 @@ type cabledHost struct {
 	err error
 }
 
-func (h *cabledHost) HasLink(context.Context, crm.LinkedAddress) (bool, error) { return h.up, h.err }
+func (h *cabledHost) HasLink(context.Context, crm.Address) (bool, error) { return h.up, h.err }
 
 func TestALinkIsPublishedOnlyWhenItChanges(t *testing.T) {
 	a, cluster := agenttest.New(map[string]string{"CRM_meta_on_node": "b"})
@@ -27,7 +27,7 @@ func TestALinkIsPublishedOnlyWhenItChanges(t *testing.T) {
 	const untouched, key = "untouched", "b ip-link"
 	expect := func(want, why string) {
 		cluster.Attributes[key] = untouched
-		a.Links.Publish(t.Context(), []crm.LinkedAddress{{Resource: "ip"}})
+		a.Links.Publish(t.Context(), []crm.Address{{Resource: "ip"}})
 		assert.Equal(t, want, cluster.Attributes[key], why)
 	}
 	expect("up", "an earlier value may be left")

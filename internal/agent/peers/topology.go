@@ -24,7 +24,8 @@ type TopologyState struct {
 	TopologyByRule   bool      `json:"topologyByRule,omitempty"`
 	TopologyFailedAt time.Time `json:"topologyFailed,omitzero"` // when a later read has failed
 
-	LinkedAddresses []crm.LinkedAddress `json:"linkedAddresses,omitempty"`
+	LinkedAddresses []crm.Address `json:"linkedAddresses,omitempty"`
+	OwnAddresses    []crm.Address `json:"ownAddresses,omitempty"`
 }
 
 // TopologyReader reads the cluster's topology for the agent, and remembers it between monitors.
@@ -37,7 +38,10 @@ type TopologyReader struct {
 func (r *TopologyReader) Last() topology.Topology { return r.State.Get().Topology }
 
 // LinkedAddresses returns the virtual IPs that were read with Last.
-func (r *TopologyReader) LinkedAddresses() []crm.LinkedAddress { return r.State.Get().LinkedAddresses }
+func (r *TopologyReader) LinkedAddresses() []crm.Address { return r.State.Get().LinkedAddresses }
+
+// OwnAddresses returns crm.CIB.OwnAddresses, as of Last.
+func (r *TopologyReader) OwnAddresses() []crm.Address { return r.State.Get().OwnAddresses }
 
 // retryInterval is how long Recent waits after a failed read, and how long it trusts a ban. A ban by a rule, as for a
 // ping resource, ends without a change of the configuration.
@@ -92,6 +96,7 @@ func (r *TopologyReader) Read(ctx context.Context) (topology.Topology, error) {
 	r.State.Update(func(st *TopologyState) {
 		*st = TopologyState{Topology: t, TopologyReadAt: r.Host.Now(), TopologyCIBSaved: saved, TopologyByRule: byRule}
 		st.LinkedAddresses = cib.LinkedAddresses(r.Req.Instance, r.Req.Node())
+		st.OwnAddresses = cib.OwnAddresses(r.Req.Instance, r.Req.Node())
 	})
 	return t, nil
 }

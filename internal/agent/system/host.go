@@ -3,6 +3,7 @@ package system
 import (
 	"context"
 	"io/fs"
+	"net/netip"
 	"time"
 
 	"pgsqlms/internal/background"
@@ -12,6 +13,7 @@ import (
 	"pgsqlms/internal/names"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg/remote"
+	"pgsqlms/internal/virtualip"
 )
 
 // Host is the operating system.
@@ -31,7 +33,9 @@ type Host interface {
 	// IsOn reports whether a server runs on the host of that name.
 	IsOn(ctx context.Context, server remote.Server, name string) bool
 	// HasLink reports whether the interface for a virtual IP is up and has a carrier.
-	HasLink(ctx context.Context, address crm.LinkedAddress) (bool, error)
+	HasLink(ctx context.Context, address crm.Address) (bool, error)
+	// Connections returns the connections that other machines have to an address of this node.
+	Connections(ip netip.Addr) (virtualip.Connections, error)
 }
 
 // Clock returns the wall-clock time, which may jump and may differ between nodes. Every time that is stored or passed

@@ -2,6 +2,7 @@ package system
 
 import (
 	"context"
+	"net/netip"
 	"os"
 	"runtime/debug"
 	"slices"
@@ -64,7 +65,11 @@ func (localHost) IsOn(ctx context.Context, server remote.Server, name string) bo
 	return server.IsOn(ctx, name)
 }
 
-func (localHost) HasLink(ctx context.Context, address crm.LinkedAddress) (bool, error) {
+func (localHost) Connections(ip netip.Addr) (virtualip.Connections, error) {
+	return virtualip.Established(ip)
+}
+
+func (localHost) HasLink(ctx context.Context, address crm.Address) (bool, error) {
 	return virtualip.HasLink(ctx, address.IP, address.Interface)
 }
 

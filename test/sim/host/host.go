@@ -5,6 +5,7 @@ package host
 import (
 	"context"
 	"io/fs"
+	"net/netip"
 	"time"
 
 	"pgsqlms/internal/agent/system"
@@ -13,6 +14,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/names"
 	"pgsqlms/internal/pg/remote"
+	"pgsqlms/internal/virtualip"
 	"pgsqlms/test/sim/machine"
 )
 
@@ -82,8 +84,11 @@ func (v view) IsOn(ctx context.Context, server remote.Server, name string) bool 
 	return v.p.Call(ctx, machine.Syscall, "IsOn", name) == nil && v.config.IsOn(server, name)
 }
 
+// Connections returns none: the simulated clients have no TCP.
+func (view) Connections(netip.Addr) (virtualip.Connections, error) { return nil, nil }
+
 // HasLink is true: the simulated clients' network has no faults.
-func (view) HasLink(context.Context, crm.LinkedAddress) (bool, error) { return true, nil }
+func (view) HasLink(context.Context, crm.Address) (bool, error) { return true, nil }
 
 func (v view) Start(ctx context.Context, name background.Name, environ []string) error {
 	argument := string(name)

@@ -1,0 +1,99 @@
+package virtualip
+
+import (
+	"context"
+	"encoding/binary"
+	"net/netip"
+	"slices"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"pgsqlms/internal/command"
+)
+
+// A client that waits for an answer of the lost primary sends nothing, so it never learns that the address has moved.
+// Any segment that does not fit its connection makes it send an acknowledgment (RFC 9293, 3.10.7.4). This node's kernel
+// does not know that connection, and resets it. A connection that is still alive takes no harm.
+
+// The flags of a tickle. A firewall that tracks connections drops a bare ACK with wrong numbers. Linux lets SYN with
+// ACK pass, and the client answers it in the same way (RFC 5961, 4.2). Other firewalls do the opposite.
+const (
+	flagACK = 0x10
+	flagSYN = 0x02
+)
+
+// resetClients resets the connections that the address has had on another node, or on this one before a boot. It
+// repeats that beside the announcements, because a client's answer goes astray until one of them has arrived.
+func (a Agent) resetClients(ctx context.Context, ip netip.Addr) error {
+	values, err := a.Cluster.PrivateOfAll(ctx, ClientsAttribute(a.Req.Instance))
+	if err != nil {
+		return err
+	}
+	list := publishedFor(ip, values, time.Now())
+	for i := 0; len(list) > 0; i++ {
+		if _, err := holder(ctx, ip); err != nil {
+			return err
+		}
+		if err := tickle(ip, list, flagACK|byte(i%2)*flagSYN); err != nil || i == repetitions {
+			return err
+		}
+		if err := command.Pause(ctx, firstPause<<i); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// tickle sends a segment to the peer of each connection. Each peer has a socket of its own: the segments for a machine
+// that is gone wait for its hardware address, and would fill the buffer for all.
+func tickle(ip netip.Addr, list Connections, flags byte) error {
+	for len(list) > 0 {
+		peer := list[0].Peer.Addr()
+		end := slices.IndexFunc(list, func(c Connection) bool { return c.Peer.Addr() != peer })
+		if end < 0 {
+			end = len(list)
+		}
+		if err := ticklePeer(ip, list[:end], flags); err != nil {
+			return err
+		}
+		list = list[end:]
+	}
+	return nil
+}
+
+func ticklePeer(ip netip.Addr, list Connections, flags byte) error {
+	socket, err := unix.Socket(familyOf(ip), unix.SOCK_RAW|socketFlags, unix.IPPROTO_TCP)
+	if err != nil {
+		return err
+	}
+	defer unix.Close(socket)
+	if err := unix.Bind(socket, socketAddress(ip)); err != nil {
+		return err
+	}
+	_ = unix.SetsockoptInt(socket, unix.SOL_SOCKET, unix.SO_SNDBUFFORCE, len(list)<<10)
+	for _, c := range list {
+		_ = unix.Sendto(socket, segment(ip, c, flags), 0, socketAddress(c.Peer.Addr())) // there may be no route
+	}
+	return nil
+}
+
+func socketAddress(ip netip.Addr) unix.Sockaddr {
+	if ip.Is4() {
+		return &unix.SockaddrInet4{Addr: ip.As4()}
+	}
+	return &unix.SockaddrInet6{Addr: ip.As16()}
+}
+
+// segment returns a TCP header whose sequence and acknowledgment numbers are zero.
+func segment(ip netip.Addr, c Connection, flags byte) []byte {
+	header := []byte{12: 5 << 4, 13: flags, 14: 4, 19: 0} // five words, and a window of 1,024 bytes
+	binary.BigEndian.PutUint16(header, c.Port)
+	binary.BigEndian.PutUint16(header[2:], c.Peer.Port())
+	sum := unix.IPPROTO_TCP + len(header)
+	for word := range slices.Chunk(slices.Concat(ip.AsSlice(), c.Peer.Addr().AsSlice(), header), 2) {
+		sum += int(binary.BigEndian.Uint16(word))
+	}
+	binary.BigEndian.PutUint16(header[16:], uint16(0xffff-sum%0xffff))
+	return header
+}

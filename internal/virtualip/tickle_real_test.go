@@ -1,0 +1,107 @@
+//go:build realpg
+
+package virtualip
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"os/exec"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"golang.org/x/sys/unix"
+
+	"pgsqlms/internal/ocf"
+)
+
+// publishedVariable hands the attribute to the background process of a start.
+const publishedVariable = "TEST_PUBLISHED"
+
+// published is a cluster in which one node has this value of the attribute.
+type published string
+
+func (p published) PrivateOfAll(context.Context, string) (map[string]string, error) {
+	return map[string]string{"n2": string(p)}, nil
+}
+
+func (n network) inClient(do func()) {
+	require.NoError(n, unix.Setns(int(n.client.Fd()), unix.CLONE_NEWNET))
+	do()
+	require.NoError(n, unix.Setns(int(n.node.Fd()), unix.CLONE_NEWNET))
+}
+
+// connect returns both ends of new connections to an address of the node.
+func (n network) connect(ip netip.Addr, count int) (clients, servers []*net.TCPConn) {
+	listener, err := net.ListenTCP("tcp", net.TCPAddrFromAddrPort(netip.AddrPortFrom(ip, 0)))
+	require.NoError(n, err)
+	defer listener.Close()
+	for range count {
+		n.inClient(func() {
+			client, err := (&net.Dialer{KeepAlive: -1}).Dial("tcp", listener.Addr().String())
+			require.NoError(n, err)
+			clients = append(clients, client.(*net.TCPConn))
+		})
+		server, err := listener.AcceptTCP()
+		require.NoError(n, err)
+		servers = append(servers, server)
+	}
+	n.Cleanup(func() {
+		for _, c := range append(clients, servers...) {
+			c.Close()
+		}
+	})
+	return clients, servers
+}
+
+// vanish closes a connection without a word to its peer, as the loss of a node does.
+func (n network) vanish(c *net.TCPConn) {
+	raw, err := c.SyscallConn()
+	require.NoError(n, err)
+	require.NoError(n, raw.Control(func(fd uintptr) {
+		require.NoError(n, unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_REPAIR, 1))
+	}))
+	require.NoError(n, c.Close())
+}
+
+func (n network) assertStartResetsLostConnections(count int) {
+	ip := n.virtual.Addr()
+	n.expect(ocf.Success, "start")
+	n.connect(n.own.Addr(), 1)
+	clients, servers := n.connect(ip, count+1)
+	list, err := Established(ip)
+	require.NoError(n, err)
+	require.Len(n, list, count+1, "and none to the node's own address")
+	for _, server := range servers[1:] {
+		n.vanish(server)
+	}
+	n.misleadClient()
+	n.expect(ocf.Success, "start", publishedVariable+"="+Published(ip, time.Now(), list.String()))
+	deadline := time.Now().Add(time.Minute)
+	for _, client := range clients[1:] {
+		require.NoError(n, client.SetDeadline(deadline))
+		_, err := client.Read(make([]byte, 1))
+		require.ErrorIs(n, err, unix.ECONNRESET)
+	}
+	_, err = servers[0].Write([]byte("x"))
+	require.NoError(n, err)
+	_, err = clients[0].Read(make([]byte, 1))
+	assert.NoError(n, err, "a connection that is alive stays")
+}
+
+func TestRealStartResetsTheConnectionsOfALostNode(t *testing.T) {
+	inEachFamily(t, func(n network) { n.assertStartResetsLostConnections(1000) })
+}
+
+func TestRealResetPassesAFirewallThatDropsInvalidPackets(t *testing.T) {
+	inEachFamily(t, func(n network) {
+		n.inClient(func() {
+			out, err := exec.Command("nft", "add table inet f; add chain inet f in { type filter hook input priority 0; }; "+
+				"add rule inet f in ct state invalid drop").CombinedOutput()
+			require.NoError(n, err, "%s", out)
+		})
+		n.assertStartResetsLostConnections(3)
+	})
+}
