@@ -81,7 +81,7 @@ func (v *View) EndWALSendersTo(ctx context.Context, nodes []string, why string) 
 // The shutdown would disconnect a standby that receives nothing after blockerTimeout, and no client could write
 // meanwhile. Here that time passes while the primary still serves them. Whatever this misses is left to the shutdown.
 //
-// Clients still wait if their commits need that standby, or if --pool has paused them. The shutdown remains responsible
+// Clients still wait if their commits need that standby, or if their pool is paused. The shutdown remains responsible
 // for a standby that stalls later or that the same transition stops, for the old connection of a standby that has
 // reconnected, and for all standbys if the notification has less than twice blockerTimeout left.
 func (s *Server) DisconnectStalledStandbys(ctx context.Context) (waited bool) {

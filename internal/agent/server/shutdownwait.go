@@ -69,6 +69,20 @@ func (s *Server) leastWait(ctx context.Context) time.Duration {
 	return 0
 }
 
+// AwaitArchiver waits for the file of a paused archiver, while clients can still write. The shutdown then has nothing
+// to wait for: it ends at once a command that has had archiveFileTimeout.
+func (s *Server) AwaitArchiver(ctx context.Context) {
+	const interval = 50 * time.Millisecond
+	ctx, cancel := context.WithTimeout(ctx, archiveFileTimeout)
+	defer cancel()
+	_ = timing.Poll(ctx, interval, func() (bool, error) {
+		workers, err := s.DB.Workers()
+		return !slices.ContainsFunc(workers, func(w pg.Worker) bool {
+			return w.Kind == pg.Archiver && len(w.Programs) > 0 && w.Waited < archiveFileTimeout
+		}), err
+	})
+}
+
 // members returns the nodes of this partition, or none if Pacemaker does not answer in time.
 func (s *Server) members(ctx context.Context) []string {
 	ctx, cancel := timing.ForQuery(ctx)
@@ -158,7 +172,8 @@ func (w *shutdownWait) isOverdue(worker pg.Worker, now time.Time) bool {
 	case waited < w.leastWait:
 		return false
 	case worker.Kind == pg.Archiver:
-		return len(worker.Programs) > 0 && (idle >= archiveFileTimeout || waited >= blockerTimeout)
+		hadItsTime := w.startsAgain && worker.Waited >= archiveFileTimeout // see AwaitArchiver
+		return len(worker.Programs) > 0 && (hadItsTime || idle >= archiveFileTimeout || waited >= blockerTimeout)
 	case worker.Kind != pg.Walsender:
 		return false
 	case w.isExternal(worker):

@@ -13,6 +13,8 @@ import (
 // want is the number of seconds after which a worker that makes no progress is overdue; -1 for not within a minute.
 func TestHowLongAShutdownWaits(t *testing.T) {
 	archiver := pg.Worker{PID: 1, Kind: pg.Archiver, Programs: []pg.Program{{PID: 9, Name: "cp"}}}
+	hung := archiver
+	hung.Waited = time.Minute
 	sender := func(pid int) pg.Worker { return pg.Worker{PID: pid, Kind: pg.Walsender} }
 	senders := map[int]query.WALSender{2: {Name: "b"}, 3: {Name: "pg_receivewal"}, 4: {Name: "b", Logical: true}}
 	for _, c := range []struct {
@@ -24,6 +26,8 @@ func TestHowLongAShutdownWaits(t *testing.T) {
 		want        int
 	}{
 		{"archive_command", archiver, true, 0, []string{"a", "b"}, 5},
+		{"it has hung since before the shutdown", hung, true, 0, []string{"a", "b"}, 0},
+		{"the same, and the node may stay away", hung, false, 0, []string{"a", "b"}, 5},
 		{"archive_command, nobody waits for the role", archiver, true, 20 * time.Second, []string{"a", "b"}, 20},
 		{"an archiver without a command ends by itself", pg.Worker{PID: 1, Kind: pg.Archiver}, true, 0, nil, -1},
 		{"a standby, demoted", sender(2), true, 0, []string{"a", "b"}, 8},

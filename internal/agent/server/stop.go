@@ -92,6 +92,9 @@ func (s *Server) shutDownOnce(ctx context.Context, st step, wait *shutdownWait) 
 	if err := s.DB.Shutdown(ctx, st.mode); err != nil {
 		return false, reason.Stop.Because(err, s.Conf.DataDir, DescribeProcesses(processes))
 	}
+	if wait.startsAgain {
+		s.terminateBlockers(ctx, wait)
+	}
 	return s.awaitDown(ctx, st.mode, wait), nil
 }
 

@@ -33,8 +33,9 @@ const walreceiver WorkerKind = "walreceiver"
 type Worker struct {
 	PID      int
 	Kind     WorkerKind
-	Doing    string    // the rest of its title; for a walsender the user, address and LSN
-	Programs []Program // what it has started and waits for
+	Doing    string        // the rest of its title; for a walsender the user, address and LSN
+	Programs []Program     // what it has started and waits for
+	Waited   time.Duration // for the first of Programs
 }
 
 // Program is a descendant of a server process. Its arguments are omitted because they may hold a password.
@@ -80,7 +81,9 @@ func (t *Table) Workers() ([]Worker, error) {
 		return !slices.Contains(below[found.Postmaster], w.PID)
 	})
 	for n, w := range workers {
-		workers[n].Programs = t.programs(below, w.PID)
+		if workers[n].Programs = t.programs(below, w.PID); len(workers[n].Programs) > 0 {
+			workers[n].Waited = t.RunsFor(workers[n].Programs[0].PID)
+		}
 	}
 	return workers, nil
 }
