@@ -87,10 +87,11 @@ func (c CIB) DeletionOf(r Resource) (d Deletion) {
 			d.Obstacles = append(d.Obstacles, attr(e.Parent(), "id"))
 		}
 	}
+	properties := []string{PropertyName(r.Name), AdoptionsProperty(r.Name), PoolsProperty(r.Name)}
 	for _, e := range c.root.FindElements("./configuration/crm_config//nvpair") {
 		name := attr(e, "name")
-		if _, isGap := archiveGapNamed(name, r.Name); isGap || name == PropertyName(r.Name) ||
-			name == AdoptionsProperty(r.Name) || strings.HasPrefix(name, RepairsProperty(r.Name, "")) {
+		if _, isGap := archiveGapNamed(name, r.Name); isGap || slices.Contains(properties, name) ||
+			strings.HasPrefix(name, RepairsProperty(r.Name, "")) {
 			d.ids = append(d.ids, attr(e, "id"))
 		}
 	}

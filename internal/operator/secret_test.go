@@ -17,6 +17,7 @@ func TestAWrongCommandLineShowsNoPassword(t *testing.T) {
 		{"switchover", "--pool host=h password=hunter2"},
 		{"switchover", "--output", "password='a hunter2'"},
 		{"switchover", "--yes=postgresql://a:hunter2@h"},
+		{"config", "pool", "set", "host=h password=hunter2"},
 		{"restart", "--pool", "postgresql://a:hunter2@h:port"},
 		{"status", "--output=nagios", "password=hunter2"},
 		{"help", "password=hunter2"},

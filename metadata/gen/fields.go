@@ -27,6 +27,10 @@ func viewOf(command string) string {
 		return "explain.HistoryView"
 	case "config hba show":
 		return "config.rulesView"
+	case "config pool show":
+		return "config.poolsView"
+	case "config pool set", "config pool unset":
+		return "config.poolChange"
 	case "config show":
 		return "config.showView"
 	}

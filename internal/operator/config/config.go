@@ -46,7 +46,7 @@ func Command() cli.Command {
 				o.unset, err = settingNames(args)
 				return err
 			}),
-		}, hbaCommand()},
+		}, hbaCommand(), poolCommand()},
 	}
 }
 

@@ -6,6 +6,7 @@
 package drill
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/operator/pause"
 	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/survey"
 )
@@ -41,6 +43,7 @@ func Command() cli.Command {
 			f.StringVar(&o.report, "report", "", "save a report in Markdown to this new `file`")
 			f.DurationVar(&o.wait, "wait", defaultWait,
 				"the longest `time` for one step, including a reboot; by default 20m")
+			o.pools.Flags(f, "each switchover")
 			f.BoolVar(&o.cleanup, "cleanup", false, "only remove what an interrupted drill has left")
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
 				if err := o.read(c, *steps); err != nil {
@@ -62,6 +65,7 @@ type options struct {
 	report  string
 	wait    time.Duration
 	cleanup bool
+	pools   pause.Choice
 }
 
 // read completes the options, and returns a usage error for those that cannot work.
@@ -84,7 +88,7 @@ func (o *options) read(c *cli.Call, steps string) (err error) {
 			return cli.Usagef("%w", err)
 		}
 	}
-	return o.Validate(c)
+	return cmp.Or(o.pools.Read(c.Environ), o.Validate(c))
 }
 
 // kindsOf reads the value of --steps.

@@ -64,13 +64,14 @@ func (r *driller) gather(ctx context.Context) (f facts, err error) {
 }
 
 func (r *driller) gatherOnce(ctx context.Context) (facts, error) {
-	found, plan, err := switchover.SurveyAndPlan(ctx, r.Call, r.s, "", nil, r.idleWait())
+	found, plan, err := switchover.SurveyAndPlan(ctx, r.Call, r.s, "", r.o.pools, r.idleWait())
 	if err != nil {
 		return facts{}, err
 	}
 	f := facts{switchover: plan}
 	if f.switchover.From != found.Node {
 		f.switchover = switchover.NewPlan(found, found.Node)
+		f.switchover.WithPools(ctx, r.o.pools, found)
 	}
 	r.s.AskForForecast(ctx, &found, r.Call.UID())
 	f.Diagnosis = diagnosis.Of(found)

@@ -91,7 +91,7 @@ func keepPools(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
 	if err = errors.Join(err, json.Unmarshal(line, &task)); err != nil {
 		return cli.ExitUsage, cli.Usagef("it is run by pgsqlms switchover --pool: %w", err)
 	}
-	pools, err := OpenPools(task.Pools, c.Environ)
+	pools, err := Parse(task.Pools, c.Environ)
 	if err != nil {
 		return cli.ExitUsage, err
 	}
@@ -215,18 +215,18 @@ func poolTrouble(p *pool.Pool, why error) (found, expected, todo string) {
 	case errors.Is(why, pool.ErrPaused):
 		return fmt.Sprintf("%s is paused already", p), "one that serves its clients", p.ResumeByHand()
 	case errors.Is(why, errMoves):
-		return found, "the address of the node on which it runs", "give --pool that node's own address"
+		return found, "the address of the node on which it runs", "name the pool by that node's own address"
 	case errors.Is(why, pool.ErrSharedPort):
 		return found, "the address of one process", eachSocket
 	case errors.Is(why, pool.ErrBalanced):
 		return found, "the address of one process",
-			"give --pool once for each PgBouncer, with its own address and not a load balancer's"
+			"name each PgBouncer, by its own address and not a load balancer's"
 	case errors.Is(why, pool.ErrNoDatabase):
 		return found, `a name in its section [databases], or one that clients use by the entry "*"`,
 			"correct dbname, or leave it out to pause all databases; they are listed by " + p.ByHand("SHOW DATABASES")
 	case errors.Is(why, pool.ErrNoAdmin):
 		return found, fmt.Sprintf("one that %s can pause", p.User()),
-			fmt.Sprintf("add %s to admin_users in pgbouncer.ini, or give --pool another user", p.User())
+			fmt.Sprintf("add %s to admin_users in pgbouncer.ini, or name another user", p.User())
 	case errors.Is(why, pool.ErrNoLogin):
 		return found, "a login; one that auth_query checks waits while PgBouncer is paused",
 			"if it is paused, " + p.ResumeAtSocket()
@@ -235,7 +235,7 @@ func poolTrouble(p *pool.Pool, why error) (found, expected, todo string) {
 }
 
 // eachSocket is the advice for processes that share a port.
-const eachSocket = "give --pool once for each process, with its unix_socket_dir as host"
+const eachSocket = "name each process, with its unix_socket_dir as host"
 
 // awaitPrimary waits until clients can write again, or Limit is over. After the switchover has ended, any primary
 // will do.

@@ -6,18 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strings"
 	"time"
-
-	"github.com/spf13/pflag"
 
 	"pgsqlms/internal/background"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
-	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pool"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/systemd"
@@ -33,55 +30,6 @@ const (
 	// keeperWork exceeds the time that the process can take for any of its steps.
 	keeperWork = TransactionWait + Limit + 2*resumeWait
 )
-
-// Flag declares --pool. Its values are parsed later, because package flag would quote a wrong one, password included.
-func Flag(f *pflag.FlagSet, conninfos *[]string, when string) {
-	f.Func("pool", "pause the PgBouncer at this `conninfo` during "+when+"; may be repeated", func(s string) error {
-		*conninfos = append(*conninfos, s)
-		return nil
-	})
-}
-
-// OpenPools parses the connection strings of --pool.
-func OpenPools(conninfos, environ []string) (pools []*pool.Pool, err error) {
-	for _, one := range conninfos {
-		p, err := pool.New(one, environ)
-		if err != nil {
-			return nil, cli.Usagef("--pool: %w", err)
-		}
-		pools = append(pools, p)
-	}
-	return pools, nil
-}
-
-// CheckPools adds a finding for each pool, and returns their names. It refuses a pool at an address that moves with the
-// primary: RESUME would reach another PgBouncer, and this one would stay paused until somebody notices.
-func CheckPools(ctx context.Context, checks *diagnosis.Findings, pools []*pool.Pool, moving []string) string {
-	troubles := withEach(pools, func(p *pool.Pool) error {
-		if p.IsAt(ctx, moving) {
-			return errMoves
-		}
-		return p.Check(ctx)
-	})
-	var names []string
-	for n, one := range pools {
-		names = append(names, one.String())
-		if troubles[n] == nil {
-			checks.Pass("pool", "", one.String()+" answers")
-			continue
-		}
-		found, expected, todo := poolTrouble(one, troubles[n])
-		checks.Fail("pool", "", found, expected, todo)
-	}
-	if len(pools) == 1 && troubles[0] == nil && pools[0].SharesPort() {
-		checks.Warn("pool", "",
-			names[0]+" has so_reuseport on, and the clients of other processes at its port do not wait",
-			"all processes", eachSocket)
-	}
-	return strings.Join(names, ", ")
-}
-
-var errMoves = errors.New("its address moves with the primary")
 
 // Process is the command's handle on the process that has paused the pools.
 type Process struct {
@@ -160,7 +108,8 @@ func (h *Process) awaitResumed(k *poolKeeper) []Pool {
 	return k.resume()
 }
 
-// checkpointBeforePause requests a checkpoint, so that the one during the pause has little to write.
+// checkpointBeforePause has the primary make a checkpoint, so that the one during the pause has little to write. The
+// role of primary_conninfo may not run CHECKPOINT, but it may begin a base backup, which does the same.
 func checkpointBeforePause(ctx context.Context, run *procedure.Runner, i survey.Instance, primary string) {
 	if i.Instance == nil {
 		return
@@ -169,7 +118,7 @@ func checkpointBeforePause(ctx context.Context, run *procedure.Runner, i survey.
 		conninfo, err := survey.Query(ctx, i, (*pg.Instance).Conninfo)
 		if err == nil {
 			_, err = survey.Ask(ctx, i, func(of *pg.Instance) (any, error) {
-				return nil, of.CheckpointAt(ctx, conninfo.At(primary))
+				return remote.BackupTrial{Stall: checkpointBefore}.Run(ctx, of.Client, conninfo.At(primary))
 			})
 		}
 		return struct{}{}, err

@@ -51,7 +51,7 @@ func (r *restarter) restartInPlaceInstead(
 // pauseAndRestart pauses the pools and then requests the restart, because the agent may act on the request at any
 // moment.
 func (r *restarter) pauseAndRestart(ctx context.Context, found survey.Survey, i *instanceRestart) error {
-	keeper, resumed, err := pause.Start(ctx, &r.Runner, found, r.o.pools, pause.Task{From: i.Node, Target: i.Node})
+	keeper, resumed, err := pause.Start(ctx, &r.Runner, found, r.v.pools, pause.Task{From: i.Node, Target: i.Node})
 	if err != nil {
 		r.v.Pools = resumed
 		return fmt.Errorf("%s was not restarted: %w", i.Node, err)

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"pgsqlms/internal/console"
-	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/pause"
 	"pgsqlms/internal/operator/procedure"
@@ -32,7 +31,8 @@ type restartPlan struct {
 	Instances []instanceRestart  `json:"instances"` // in the order of their restarts
 	Steps     []string           `json:"steps"`
 
-	along []string // the resources that are colocated with the primary
+	along []string     // the resources that are colocated with the primary
+	pools []*pool.Pool // to be paused for the primary's restart
 }
 
 // instanceRestart is an instance that is to be restarted.
@@ -119,14 +119,16 @@ func (p *restartPlan) refuseAfterFailover(first procedure.FirstPrimary, o restar
 
 // withPools checks the pools before any instance is restarted, and adds their step. Only the primary's restart needs
 // them.
-func (p *restartPlan) withPools(ctx context.Context, pools []*pool.Pool, cib crm.CIB) {
+func (p *restartPlan) withPools(ctx context.Context, pools pause.Choice, found survey.Survey) {
 	n := slices.IndexFunc(p.Instances, func(i instanceRestart) bool { return i.Primary })
-	if len(pools) == 0 || n < 0 {
+	if n < 0 {
 		return
 	}
-	names := pause.CheckPools(ctx, &p.Checks, pools, cib.Addresses(p.along))
+	p.pools = pools.Check(ctx, &p.Checks, found, found.CIB.Addresses(p.along))
 	if p.Refused = p.Checks.HasError(); p.Refused {
 		p.Steps = []string{}
+	}
+	if p.Refused || len(p.pools) == 0 {
 		return
 	}
 	during := "during the switchover"
@@ -136,7 +138,7 @@ func (p *restartPlan) withPools(ctx context.Context, pools []*pool.Pool, cib crm
 	p.Steps = slices.Insert(p.Steps, n,
 		fmt.Sprintf(
 			"%s: the clients wait %s, at most %s; if their transactions take more than %s, the command ends here",
-			names, during, console.Duration(pause.Limit), console.Duration(pause.TransactionWait)))
+			pause.Names(p.pools), during, console.Duration(pause.Limit), console.Duration(pause.TransactionWait)))
 }
 
 // needsSwitchover reports whether the plan includes a switchover.

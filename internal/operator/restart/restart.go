@@ -10,7 +10,6 @@ import (
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/pause"
 	"pgsqlms/internal/operator/procedure"
-	"pgsqlms/internal/pool"
 	"pgsqlms/internal/survey"
 )
 
@@ -33,7 +32,7 @@ func Command() cli.Command {
 			o.Flags(f, "check, say what would be done, and do nothing")
 			f.BoolVar(&o.pending, "pending", false,
 				"restart only where settings wait for a restart, or a newer PostgreSQL is installed")
-			pause.Flag(f, &o.conninfos, "the primary's restart")
+			o.pools.Flags(f, "the primary's restart")
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) { return restart(ctx, c, o) }
 		},
 	}
@@ -42,18 +41,16 @@ func Command() cli.Command {
 // restartOptions are the options of a restart.
 type restartOptions struct {
 	procedure.Consent
-	pending   bool
-	conninfos []string // of PgBouncers
-	pools     []*pool.Pool
-	nodes     []string // empty for all
+	pending bool
+	pools   pause.Choice
+	nodes   []string // empty for all
 }
 
 func restart(ctx context.Context, c *cli.Call, o restartOptions) (cli.ExitCode, error) {
 	if err := o.Validate(c); err != nil {
 		return cli.ExitUsage, err
 	}
-	var err error
-	if o.pools, err = pause.OpenPools(o.conninfos, c.Environ); err != nil {
+	if err := o.pools.Read(c.Environ); err != nil {
 		return cli.ExitUsage, err
 	}
 	o.nodes = c.Operands
@@ -124,7 +121,7 @@ func (r *restarter) surveyAndPlan(ctx context.Context) (Facts, restartPlan, erro
 			continue
 		}
 		if plan := planRestart(f, r.o); !plan.Refused || r.o.DryRun || !idle.Wait(ctx, found) {
-			plan.withPools(ctx, r.o.pools, found.CIB)
+			plan.withPools(ctx, r.o.pools, found)
 			return f, plan, nil
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -273,9 +274,11 @@ func TestRestartStopsNoPrimary(t *testing.T) {
 func TestRestartChecksPools(t *testing.T) {
 	w := operatortest.NewFakeCluster(t)
 	for node, checked := range map[string]bool{"n1": true, "n3": false} {
-		pools, err := pause.OpenPools([]string{"host=" + t.TempDir() + " user=admin"}, nil) // nobody listens there
-		require.NoError(t, err)
-		o := restartOptions{Consent: procedure.Consent{DryRun: true}, nodes: []string{node}, pools: pools}
+		o := restartOptions{Consent: procedure.Consent{DryRun: true}, nodes: []string{node}}
+		flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+		o.pools.Flags(flags, "")
+		require.NoError(t, flags.Set("pool", "host="+t.TempDir()+" user=admin")) // nobody listens there
+		require.NoError(t, o.pools.Read(nil))
 		_, p, err := newRestarter(w.Call, survey.NewSurveyor(w.Call.Environ, "pgsqld"), o).surveyAndPlan(t.Context())
 		require.NoError(t, err)
 		require.Equal(t, checked, slices.ContainsFunc(p.Checks, func(f diagnosis.Finding) bool {
@@ -284,7 +287,7 @@ func TestRestartChecksPools(t *testing.T) {
 
 		f := restartable(t)
 		p = planRestart(f, o)
-		p.withPools(t.Context(), pools, f.CIB)
+		p.withPools(t.Context(), o.pools, f.Survey)
 		require.Equal(t, checked, p.Refused, node)
 	}
 }
@@ -293,9 +296,10 @@ func TestRestartChecksPools(t *testing.T) {
 func TestRestartInPlacePausesFirst(t *testing.T) {
 	w := operatortest.NewFakeCluster(t)
 	w.Tool("attrd_updater", "exit 1")
-	pools, err := pause.OpenPools([]string{"host=" + t.TempDir() + " user=admin"}, nil) // nobody listens there
+	pools, err := pause.Parse([]string{"host=" + t.TempDir() + " user=admin"}, nil) // nobody listens there
 	require.NoError(t, err)
-	r := newRestarter(w.Call, survey.NewSurveyor(w.Call.Environ, "pgsqld"), restartOptions{pools: pools})
+	r := newRestarter(w.Call, survey.NewSurveyor(w.Call.Environ, "pgsqld"), restartOptions{})
+	r.v.pools = pools
 	found := operatortest.Situation(t, "healthy")
 	found.Instance.Instance = nil // no checkpoint is made
 	require.ErrorContains(t, r.pauseAndRestart(t.Context(), found, &instanceRestart{Node: "n1"}),

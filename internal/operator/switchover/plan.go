@@ -218,20 +218,21 @@ func slotsLostSincePrompt(now, agreed diagnosis.LostSlots) string {
 	return "since you were asked, more logical slots would be lost: " + strings.Join(names, ", ")
 }
 
-// withPools checks the pools, and adds their findings and steps to the plan.
-func (p *Plan) withPools(ctx context.Context, pools []*pool.Pool, moving []string) {
-	if len(pools) == 0 || p.Done {
+// WithPools checks the pools, and adds their findings and steps to the plan.
+func (p *Plan) WithPools(ctx context.Context, pools pause.Choice, found survey.Survey) {
+	if p.Done {
 		return
 	}
-	p.pools = pools
-	names := pause.CheckPools(ctx, &p.Checks, pools, moving)
+	p.pools = pools.Check(ctx, &p.Checks, found, found.CIB.Addresses(p.Followers))
 	if p.Refused = p.Checks.HasError(); p.Refused {
 		p.Steps = []string{}
+	}
+	if p.Refused || len(p.pools) == 0 {
 		return
 	}
 	hold := fmt.Sprintf(
 		"%s: the clients wait once their transactions are done; if that takes more than %s, nothing else is done",
-		names, console.Duration(pause.TransactionWait))
+		pause.Names(p.pools), console.Duration(pause.TransactionWait))
 	resume := fmt.Sprintf("the clients go on as soon as %s accepts writes, or after %s, also if this command is killed",
 		p.Target, console.Duration(pause.Limit))
 	p.Steps = append(append([]string{hold}, p.Steps...), resume)

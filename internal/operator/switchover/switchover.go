@@ -12,7 +12,6 @@ import (
 	"pgsqlms/internal/operator/pause"
 	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/pg"
-	"pgsqlms/internal/pool"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
 )
@@ -34,26 +33,25 @@ func Command() cli.Command {
 			"pgsqlms switchover --pool 'host=pool1 user=admin'   # the clients of PgBouncer there wait\n",
 		Setup: func(f *pflag.FlagSet) cli.Action {
 			var a procedure.Consent
-			var conninfos []string
+			var pools pause.Choice
 			a.Flags(f, "check, say what would be done, and do nothing")
 			a.LossFlag(f, "give up the rows of unlogged tables, and the logical slots that the target lacks")
-			pause.Flag(f, &conninfos, "the switchover")
+			pools.Flags(f, "the switchover")
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
-				return switchover(ctx, c, a, conninfos)
+				return switchover(ctx, c, a, pools)
 			}
 		},
 	}
 }
 
-func switchover(ctx context.Context, c *cli.Call, a procedure.Consent, conninfos []string) (cli.ExitCode, error) {
+func switchover(ctx context.Context, c *cli.Call, a procedure.Consent, pools pause.Choice) (cli.ExitCode, error) {
 	if len(c.Operands) > 1 {
 		return cli.ExitUsage, cli.Usagef("takes one node at most, found %q", c.Operands[1])
 	}
 	if err := a.Validate(c); err != nil {
 		return cli.ExitUsage, err
 	}
-	pools, err := pause.OpenPools(conninfos, c.Environ)
-	if err != nil {
+	if err := pools.Read(c.Environ); err != nil {
 		return cli.ExitUsage, err
 	}
 	target := ""
@@ -135,7 +133,7 @@ func (p *switchoverProcedure) End(o procedure.Outcome) (cli.ExitCode, error) { r
 
 // SurveyAndPlan surveys the cluster and plans a switchover. An empty target means the best standby.
 func SurveyAndPlan(
-	ctx context.Context, c *cli.Call, s survey.Surveyor, target string, pools []*pool.Pool, idle *procedure.IdleWait,
+	ctx context.Context, c *cli.Call, s survey.Surveyor, target string, pools pause.Choice, idle *procedure.IdleWait,
 ) (survey.Survey, Plan, error) {
 	found, plan, err := planWhenIdle(ctx, s, target, c.Now, idle)
 	if err != nil {
@@ -145,7 +143,7 @@ func SurveyAndPlan(
 		plan.setLifetime(found,
 			moveLifetime(plan.Bound+cli.Slowness(ctx, cli.CreationAnswers+cli.RemovalAnswers), found.DCClockAhead(ctx)))
 	}
-	plan.withPools(ctx, pools, found.CIB.Addresses(plan.Followers))
+	plan.WithPools(ctx, pools, found)
 	return found, plan, nil
 }
 
