@@ -35,6 +35,9 @@ type Config struct {
 	// Payload is how many bytes the text of a row has at least: the writer's name, filled up. For load.
 	Payload int
 
+	// Work is how long each statement takes in the server before it writes its row.
+	Work time.Duration
+
 	Every            time.Duration // between two attempts: 5 ms
 	Retry            time.Duration // between two attempts when the first failed: 10 ms
 	ConnectTimeout   time.Duration // for connection and login together: 300 ms

@@ -50,8 +50,11 @@ func (s *session) insert(ctx context.Context, config Config, id int64) answer {
 	if config.Payload > len(config.Name) {
 		text = fmt.Sprintf("rpad($2::text, %d, '.')", config.Payload)
 	}
-	sql := fmt.Sprintf("insert into %s (id, writer) values ($1::bigint, %s) returning (%s)::text",
-		config.Table, text, config.NodeSQL)
+	row := "values ($1::bigint, " + text + ")"
+	if config.Work > 0 {
+		row = fmt.Sprintf("select $1::bigint, %s from pg_sleep(%g)", text, config.Work.Seconds())
+	}
+	sql := fmt.Sprintf("insert into %s (id, writer) %s returning (%s)::text", config.Table, row, config.NodeSQL)
 	parameters := [][]byte{[]byte(fmt.Sprint(id)), []byte(config.Name)}
 	result := s.conn.ExecParams(ctx, sql, parameters, nil, nil, nil).Read()
 	return judge(result, s.warnings)

@@ -38,7 +38,7 @@ func TestAResultThatIsWell(t *testing.T) {
 	r := played()
 	r.conclude(stored(1, 2, 4))
 	assert.Empty(t, r.Complaints())
-	assert.Equal(t, []string{"a fault", "n1 -> n2", "2.00 s", "3", "1", "0", "1 (n1)", "12.3 s"}, r.Row())
+	assert.Equal(t, []string{"a fault", "n1 -> n2", "2.00 s", "-", "3", "1", "0", "1 (n1)", "12.3 s"}, r.Row())
 }
 
 func TestAResultWithLosses(t *testing.T) {
@@ -63,13 +63,13 @@ func TestAResultThatNeverCameBack(t *testing.T) {
 	r.conclude(stored(1, 2))
 	assert.Equal(t, []string{"no write was acknowledged after the fault", "not all nodes streamed again"},
 		r.Complaints())
-	assert.Equal(t, []string{"a fault", "n1 -> -", "> 2.00 s", "2", "1", "0", "1 (n1)", "never"}, r.Row())
+	assert.Equal(t, []string{"a fault", "n1 -> -", "> 2.00 s", "-", "2", "1", "0", "1 (n1)", "never"}, r.Row())
 }
 
 func TestAResultThatWasNotJudged(t *testing.T) {
 	r := Result{Scenario: "a fault"}
 	assert.NotEmpty(t, r.Complaints())
-	assert.Equal(t, []string{"a fault", "- -> -", "?", "?", "?", "?", "0", "never"}, r.Row())
+	assert.Equal(t, []string{"a fault", "- -> -", "?", "-", "?", "?", "?", "0", "never"}, r.Row())
 }
 
 func TestSomeNamesOnlyAFew(t *testing.T) {

@@ -37,6 +37,9 @@ type Runner struct {
 	// Pinned adds a writer to every node's own address, with a session opened beforehand, to look for two primaries.
 	// They cost some load: not for measuring.
 	Pinned bool
+	// Crowd adds that many connections with a driver's default settings at the VIP. Steady must leave the cluster some
+	// seconds to learn of them.
+	Crowd int
 	// Metered counts what the nodes use from the fault until all stream again.
 	Metered bool
 	// Repair, where it is set, makes a standby again of a node that died with WAL that nobody had received, as an
@@ -91,7 +94,11 @@ func (r Runner) Run(ctx context.Context, s Scenario) (Result, error) {
 		return result, fmt.Errorf("%s: %w", s.Name, err)
 	}
 	play.Writer = clients.vip
-	courseErr := r.course(ctx, s, play, &result)
+	crowd, courseErr := writer.StartCrowd(clients.config, r.Crowd)
+	if courseErr == nil {
+		courseErr = r.course(ctx, s, play, &result)
+	}
+	result.measureCrowd(ctx, crowd)
 	play.stop()
 	result.Dirty, result.Backlog = play.Dirty, play.Backlog
 	result.History, result.PinnedHistory = clients.stop()

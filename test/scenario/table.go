@@ -9,7 +9,8 @@ import (
 
 // Header names the columns of Row.
 var Header = []string{
-	"scenario", "primary", "write gap", "acknowledged", "in doubt", "lost", "fencings", "all streaming after",
+	"scenario", "primary", "write gap", "with defaults", "acknowledged", "in doubt", "lost", "fencings",
+	"all streaming after",
 }
 
 // Row is the result as a line of the table.
@@ -28,8 +29,19 @@ func (r Result) Row() []string {
 		streaming = Seconds(r.Streaming)
 	}
 	return []string{
-		r.Scenario, orDash(r.Before) + " -> " + orDash(r.After), gap, acknowledged, doubt, lost, r.fenced(), streaming,
+		r.Scenario, orDash(r.Before) + " -> " + orDash(r.After), gap, r.crowdGap(), acknowledged, doubt, lost,
+		r.fenced(), streaming,
 	}
+}
+
+func (r Result) crowdGap() string {
+	switch {
+	case r.CrowdGap.Open:
+		return "never"
+	case r.CrowdGap.Length() == 0:
+		return "-"
+	}
+	return Seconds(r.CrowdGap.Length())
 }
 
 func orDash(name string) string {

@@ -50,8 +50,13 @@ func clientConfig(d *diagnosis.Diagnosis, password string, tls bool) writer.Conf
 		Name: role, Address: addresses[0], Others: addresses[1:], PrimaryOnly: true, TLS: tls, Dial: dial,
 		User: role, Password: password, Database: conninfo.Database, Table: table,
 		Every: rowInterval, Retry: retryInterval, Stagger: retryInterval,
-		ConnectTimeout: slowestAnswer, StatementTimeout: slowestAnswer,
+		ConnectTimeout: slowestAnswer, StatementTimeout: slowestAnswer, IDs: &writer.IDs{},
 	}
+}
+
+// plainDial connects without the client's timeouts.
+func plainDial(ctx context.Context, network, address string) (net.Conn, error) {
+	return names.Default.Dial(ctx, &net.Dialer{}, network, address)
 }
 
 // setUserTimeout does what libpq's tcp_user_timeout does. It also ends an attempt to connect.

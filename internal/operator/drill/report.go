@@ -51,13 +51,15 @@ After each step, it read the rows back from the primary.
 %s- **Write gap:** the longest time without an acknowledged row. This is the observed recovery time (RTO).
 - **Lost rows:** rows that were acknowledged, and missing afterwards. This is the observed data loss (RPO).
 - **All stream after:** the time until every standby received the primary's changes again.
+- **With default settings:** the write gap of the last of five further connections, which had a query under way, and no
+  timeouts.
 
 A step has passed if the client could write again, no acknowledged row was lost, and all standbys returned without an
 administrator. A dash stands for a figure that was not measured.%s
 
 ## Not covered
 
-This drill has not tested %sbackups, the applications' reconnects, a power loss, a cut network, or the loss of several
+This drill has not tested %sbackups, your own applications, a power loss, a cut network, or the loss of several
 nodes at once. A reset tests the fencing of one node only.
 `
 
@@ -93,10 +95,11 @@ func (v *View) markdown() string {
 		b.WriteString("|\n")
 	}
 	fmt.Fprintf(&b, "# PostgreSQL failover drill\n\n**Result: %s.**\n\n", escape(v.verdict()))
-	b.WriteString("| Step | Result | Write gap | Lost rows | All stream after | Primary afterwards | Began |\n")
-	b.WriteString("|---|---|--:|--:|--:|---|---|\n")
+	b.WriteString("| Step | Result | Write gap | Lost rows | All stream after | Primary afterwards | Began | " +
+		"With default settings |\n")
+	b.WriteString("|---|---|--:|--:|--:|---|---|--:|\n")
 	for _, r := range v.Steps {
-		row(append(r.fields(), console.Time(r.Began))...)
+		row(append(r.fields(), console.Time(r.Began), seconds(r.DefaultGapSeconds))...)
 	}
 	b.WriteString("\n## The cluster\n\n| | |\n|---|---|\n")
 	row("Cluster and resource", strings.TrimPrefix(v.Setup.Cluster+", "+v.Resource, ", "))

@@ -48,8 +48,10 @@ type Result struct {
 	// the longest time in which the test client had no row acknowledged; for a switchover before that client has
 	// started, the downtime that pgsqlms switchover measures
 	GapSeconds *float64 `json:"write_gap_seconds"`
-	Rows       *int     `json:"acknowledged_rows"` // rows acknowledged since the previous step
-	LostRows   *int     `json:"lost_rows"`         // acknowledged, and missing afterwards
+	// the same for the last of five connections with a driver's default settings; null if one hangs
+	DefaultGapSeconds *float64 `json:"default_connections_gap_seconds"`
+	Rows              *int     `json:"acknowledged_rows"` // rows acknowledged since the previous step
+	LostRows          *int     `json:"lost_rows"`         // acknowledged, and missing afterwards
 	// from the step's beginning until all nodes stream
 	StreamSeconds *float64 `json:"streaming_after_seconds"`
 }
@@ -59,25 +61,14 @@ const interrupted = "interrupted"
 
 // play plays one step on a cluster that is ready, and measures it.
 func (r *driller) play(ctx context.Context, d *diagnosis.Diagnosis, step Step) Result {
-	result := Result{Step: step, Began: r.Call.Now()}
-	bounded, cancel := context.WithTimeout(ctx, r.o.wait)
-	defer cancel()
-	var err error
-	switch step.Kind {
-	case Crash:
-		err = r.crash(bounded, d)
-	case Switchover:
-		result.GapSeconds, err = r.switchOver(bounded, step)
-	case Reset:
-		err = r.reset(bounded, d)
+	crowd, err := r.startCrowd(ctx, step)
+	defer crowd.Stop()
+	result := Result{Step: step, Began: r.Call.Now(), Primary: d.Primary}
+	if err == nil {
+		err = r.strike(ctx, d, &result)
 	}
-	if err == nil || errors.Is(err, errFallback) {
-		err = errors.Join(err, r.awaitRecovery(bounded, &result))
-	} else if after, unknown := look(ctx, r.Call, r.s); unknown == nil {
-		result.Primary = after.Primary
-	}
-	if r.client != nil && ctx.Err() == nil {
-		err = errors.Join(err, r.countRows(ctx, &result))
+	if err == nil && len(crowd) > 0 {
+		err = r.judgeCrowd(ctx, d, crowd, &result)
 	}
 	switch {
 	case ctx.Err() != nil:
@@ -91,6 +82,30 @@ func (r *driller) play(ctx context.Context, d *diagnosis.Diagnosis, step Step) R
 	}
 	r.Say("%s", result.summary())
 	return result
+}
+
+// strike does what a step says, waits for the recovery, and counts the rows.
+func (r *driller) strike(ctx context.Context, d *diagnosis.Diagnosis, result *Result) (err error) {
+	bounded, cancel := context.WithTimeout(ctx, r.o.wait)
+	defer cancel()
+	result.Primary = ""
+	switch result.Kind {
+	case Crash:
+		err = r.crash(bounded, d)
+	case Switchover:
+		result.GapSeconds, err = r.switchOver(bounded, result.Step)
+	case Reset:
+		err = r.reset(bounded, d)
+	}
+	if err == nil || errors.Is(err, errFallback) {
+		err = errors.Join(err, r.awaitRecovery(bounded, result))
+	} else if after, unknown := look(ctx, r.Call, r.s); unknown == nil {
+		result.Primary = after.Primary
+	}
+	if r.client != nil && ctx.Err() == nil {
+		err = errors.Join(err, r.countRows(ctx, result))
+	}
+	return err
 }
 
 // crash kills the primary's processes, which are on this node.
@@ -112,7 +127,7 @@ func (r *driller) crash(ctx context.Context, d *diagnosis.Diagnosis) error {
 
 // switchOver runs a switchover with all its checks, and returns the write gap by its own measurement.
 func (r *driller) switchOver(ctx context.Context, step Step) (*float64, error) {
-	found, plan, err := switchover.SurveyAndPlan(ctx, r.Call, r.s, step.Node, nil, r.idleWait())
+	found, plan, err := switchover.SurveyAndPlan(ctx, r.Call, r.s, step.Node, r.o.pools, r.idleWait())
 	if err != nil {
 		return nil, err
 	}

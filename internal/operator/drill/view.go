@@ -135,8 +135,11 @@ func (r Result) summary() string {
 	if r.LostRows != nil {
 		lost = fmt.Sprintf("%d of %d rows lost", *r.LostRows, *r.Rows)
 	}
-	return fmt.Sprintf("passed: write gap %s, %s, all nodes stream after %s", seconds(r.GapSeconds), lost,
-		seconds(r.StreamSeconds))
+	gap := seconds(r.GapSeconds)
+	if r.DefaultGapSeconds != nil {
+		gap += " (" + seconds(r.DefaultGapSeconds) + " with a driver's defaults)"
+	}
+	return fmt.Sprintf("passed: write gap %s, %s, all nodes stream after %s", gap, lost, seconds(r.StreamSeconds))
 }
 
 // verdict says in one sentence how the drill has ended.

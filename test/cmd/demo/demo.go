@@ -83,7 +83,9 @@ func (d *demo) play(ctx context.Context) (*lab.Lab, error) {
 }
 
 func (d *demo) one(ctx context.Context, l *lab.Lab, s scenario.Scenario) error {
-	runner := scenario.Runner{Lab: l, Progress: d.progress.within(s.Name), Repair: l.Rebuild}
+	runner := scenario.Runner{
+		Lab: l, Progress: d.progress.within(s.Name), Repair: l.Rebuild, Crowd: 20, Steady: 5 * time.Second,
+	}
 	result, err := runner.Run(ctx, s)
 	d.add(result, err)
 	return err

@@ -1,0 +1,59 @@
+package drill
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/writer"
+)
+
+const (
+	// crowdSize is small, because the server may be short of connections.
+	crowdSize = 5
+
+	// crowdAge is how long the connections exist before a reset. Younger ones may be unknown to the other nodes: see
+	// docs/clients.md.
+	crowdAge = 8 * time.Second
+)
+
+// startCrowd opens connections with a driver's default settings for one step. It opens none before the login exists.
+func (r *driller) startCrowd(ctx context.Context, step Step) (writer.Crowd, error) {
+	if r.client == nil {
+		return nil, nil
+	}
+	config := r.config
+	config.Dial = plainDial
+	began := time.Now()
+	crowd, err := writer.StartCrowd(config, crowdSize)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, slowestAnswer)
+	defer cancel()
+	if err = crowd.AwaitAcks(ctx, began); err == nil && step.Kind == Reset {
+		err = command.Pause(ctx, crowdAge)
+	}
+	return crowd, err
+}
+
+// judgeCrowd notes when the last of the connections wrote again. One that hangs is an error only behind a virtual IP:
+// with a list of hosts, nothing but its own timeouts could end its wait.
+func (r *driller) judgeCrowd(ctx context.Context, d *diagnosis.Diagnosis, crowd writer.Crowd, result *Result) error {
+	ctx, cancel := context.WithTimeout(ctx, writer.CrowdWait)
+	defer cancel()
+	err := crowd.AwaitAcks(ctx, time.Now())
+	switch {
+	case err == nil:
+		result.DefaultGapSeconds = known(writer.LongestGap(crowd.Stop(), result.Began).Length().Seconds())
+	case len(d.VirtualIPs()) == 0:
+		r.Say("%v; give your clients timeouts", err)
+	case len(d.CIB.OwnAddresses(d.Resource.Name, d.Node)) == 0:
+		return fmt.Errorf("%w; only a virtual IP with the agent pgsqlms-ip resets them", err)
+	default:
+		return err
+	}
+	return nil
+}
