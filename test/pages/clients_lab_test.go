@@ -121,7 +121,8 @@ func (c *clients) hookAndPause() {
 	r.typeFromText(hook.page, "n1", "pcs alert remove pgsqlms")
 
 	r.rename("switchover n2", "switchover "+c.nextTarget())
-	c.losesNoMore("the way back", func() { r.repeatBlock(pause, "--pool") })
+	c.losesNoMore("the way back", func() { r.repeatBlock(pause, "pgsqlms switchover") })
+	r.as("n1", "pgsqlms config pool unset --yes")
 	ended()
 	assert.Equal(r.t, "n1", c.write())
 	assert.NotContains(r.t, r.output("n1", "journalctl -t on-promotion"), "is the primary")
