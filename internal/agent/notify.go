@@ -133,8 +133,8 @@ func (a *agent) prepareShutdown(ctx context.Context) error {
 	}
 	defer conn.Close()
 	if a.Req.MovesOnlyPrimary() {
-		a.Archive.PauseArchiver(ctx, conn)
-		a.Server.AwaitArchiver(ctx)
+		a.Server.PauseArchiver(ctx, conn)
+		defer a.Server.AwaitArchiver(ctx)
 	}
 	failpoint.Hit("notify-checkpoint")
 	again := func() bool { return time.Until(a.Req.Deadline) >= a.Req.Timeout/2 && a.Req.HasSuccessor() }

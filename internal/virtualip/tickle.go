@@ -17,11 +17,14 @@ import (
 // does not know that connection, and resets it. A connection that is still alive takes no harm.
 
 // The flags of a tickle. A firewall that tracks connections drops a bare ACK with wrong numbers. Linux lets SYN with
-// ACK pass, and the client answers it in the same way (RFC 5961, 4.2). Other firewalls do the opposite.
+// ACK pass, and the client answers it in the same way (RFC 5961, 4.2). Other firewalls may drop that instead.
 const (
 	flagACK = 0x10
 	flagSYN = 0x02
 )
+
+// flagsOfRound tries both kinds early, and both late. A client answers only one such segment in half a second.
+var flagsOfRound = [repetitions + 1]byte{flagACK, flagSYN | flagACK, flagSYN | flagACK, flagACK, flagSYN | flagACK}
 
 // resetClients resets the connections that the address has had on another node, or on this one before a boot. It
 // repeats that beside the announcements, because a client's answer goes astray until one of them has arrived.
@@ -35,7 +38,7 @@ func (a Agent) resetClients(ctx context.Context, ip netip.Addr) error {
 		if _, err := holder(ctx, ip); err != nil {
 			return err
 		}
-		if err := tickle(ip, list, flagACK|byte(i%2)*flagSYN); err != nil || i == repetitions {
+		if err := tickle(ip, list, flagsOfRound[i]); err != nil || i == repetitions {
 			return err
 		}
 		if err := command.Pause(ctx, firstPause<<i); err != nil {

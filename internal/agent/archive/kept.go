@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/restored"
@@ -164,16 +163,4 @@ func (ar *Keeper) isArchived(ctx context.Context, v *view, start wal.LSN) bool {
 	}
 	found, err := restorer.Segment(ctx, wal.Position{Timeline: v.At(start + v.size), LSN: start}, false)
 	return err == nil && found.Complete && found.Name == v.name(start)
-}
-
-// PauseArchiver keeps a primary that is about to be demoted from archiving more. It does not with an archive_library,
-// because the instance could not archive later what its successor lacks.
-func (ar *Keeper) PauseArchiver(ctx context.Context, conn system.Conn) {
-	archiving, err := conn.Archiving(ctx)
-	if err == nil && !archiving.Library {
-		err = ar.DB.PauseArchiver()
-	}
-	if err != nil {
-		ar.Log.Infof("the shutdown may have to wait for archive_command: %v", err)
-	}
 }

@@ -32,16 +32,12 @@ func CheckpointRepeatedly(ctx context.Context, conn system.Conn, hasTime func() 
 }
 
 // CheckpointBeforeRestart runs the checkpoints before a restart in place. No other node waits for the role, so there is
-// time for all. The archiver is paused, because the same server can archive the rest afterwards.
+// time for all.
 func (s *Server) CheckpointBeforeRestart(ctx context.Context) error {
 	conn, err := s.ConnectToPrimary(ctx)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	if err := s.DB.PauseArchiver(); err != nil {
-		s.Log.Infof("the shutdown may have to wait for archive_command: %v", err)
-	}
-	s.AwaitArchiver(ctx)
 	return CheckpointRepeatedly(ctx, conn, func() bool { return true })
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
@@ -28,6 +29,9 @@ const (
 	// remaining files, and how long a standby may receive nothing.
 	archiveFileTimeout = 5 * time.Second
 	blockerTimeout     = 8 * time.Second
+
+	// archiveHangsAfter is the age from which an archive_command gets no further time before a planned change.
+	archiveHangsAfter = 30 * time.Second
 )
 
 // shutdownWait tracks the processes and programs that a shutdown waits for.
@@ -69,8 +73,20 @@ func (s *Server) leastWait(ctx context.Context) time.Duration {
 	return 0
 }
 
-// AwaitArchiver waits for the file of a paused archiver, while clients can still write. The shutdown then has nothing
-// to wait for: it ends at once a command that has had archiveFileTimeout.
+// PauseArchiver keeps a primary that is about to be shut down from archiving more. It does not with an archive_library,
+// because a former primary could not archive later what its successor lacks.
+func (s *Server) PauseArchiver(ctx context.Context, conn system.Conn) {
+	archiving, err := conn.Archiving(ctx)
+	if err == nil && !archiving.Library {
+		err = s.DB.PauseArchiver()
+	}
+	if err != nil {
+		s.Log.Infof("the shutdown may have to wait for archive_command: %v", err)
+	}
+}
+
+// AwaitArchiver waits for the file of a paused archiver before the shutdown, which would wait for it with the clients
+// disconnected. It does not wait for a command that hangs: the shutdown ends that one at once.
 func (s *Server) AwaitArchiver(ctx context.Context) {
 	const interval = 50 * time.Millisecond
 	ctx, cancel := context.WithTimeout(ctx, archiveFileTimeout)
@@ -78,7 +94,7 @@ func (s *Server) AwaitArchiver(ctx context.Context) {
 	_ = timing.Poll(ctx, interval, func() (bool, error) {
 		workers, err := s.DB.Workers()
 		return !slices.ContainsFunc(workers, func(w pg.Worker) bool {
-			return w.Kind == pg.Archiver && len(w.Programs) > 0 && w.Waited < archiveFileTimeout
+			return w.Kind == pg.Archiver && len(w.Programs) > 0 && w.Waited < archiveHangsAfter
 		}), err
 	})
 }
@@ -172,8 +188,8 @@ func (w *shutdownWait) isOverdue(worker pg.Worker, now time.Time) bool {
 	case waited < w.leastWait:
 		return false
 	case worker.Kind == pg.Archiver:
-		hadItsTime := w.startsAgain && worker.Waited >= archiveFileTimeout // see AwaitArchiver
-		return len(worker.Programs) > 0 && (hadItsTime || idle >= archiveFileTimeout || waited >= blockerTimeout)
+		hangs := w.startsAgain && worker.Waited >= archiveHangsAfter
+		return len(worker.Programs) > 0 && (hangs || idle >= archiveFileTimeout || waited >= blockerTimeout)
 	case worker.Kind != pg.Walsender:
 		return false
 	case w.isExternal(worker):

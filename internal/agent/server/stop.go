@@ -63,6 +63,11 @@ func (s *Server) ShutDownForDemotion(ctx context.Context, senders map[int]query.
 // ShutDownForRestart shuts the primary down cleanly before RestartInPlace. It grants no extra time to a slow archiver
 // or receiver: no client can write meanwhile, and the same server serves them again afterwards.
 func (s *Server) ShutDownForRestart(ctx context.Context) error {
+	if conn, err := s.ConnectToPrimary(ctx); err == nil {
+		s.PauseArchiver(ctx, conn)
+		conn.Close()
+		s.AwaitArchiver(ctx)
+	}
 	return s.shutDown(ctx, cleanSteps, s.newShutdownWait(s.WALSenders(ctx), true, 0))
 }
 

@@ -6,21 +6,28 @@ import (
 	"time"
 
 	"pgsqlms/internal/command"
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/writer"
 )
 
-const (
-	// crowdSize is small, because the server may be short of connections.
-	crowdSize = 5
+// crowdSize is small, because the server may be short of connections.
+const crowdSize = 5
 
-	// crowdAge is how long the connections exist before a reset. Younger ones may be unknown to the other nodes: see
-	// docs/clients.md.
-	crowdAge = 8 * time.Second
-)
+// crowdAge returns how long the connections exist before a reset. Younger ones may be unknown to the other nodes: see
+// docs/clients.md.
+func crowdAge(r crm.Resource) time.Duration {
+	age := 6 * time.Second
+	for _, op := range r.Ops {
+		if every, _ := crm.Interval(op.Interval); op.Monitors(crm.RolePromoted) {
+			age += 2 * every
+		}
+	}
+	return age
+}
 
 // startCrowd opens connections with a driver's default settings for one step. It opens none before the login exists.
-func (r *driller) startCrowd(ctx context.Context, step Step) (writer.Crowd, error) {
+func (r *driller) startCrowd(ctx context.Context, d *diagnosis.Diagnosis, step Step) (writer.Crowd, error) {
 	if r.client == nil {
 		return nil, nil
 	}
@@ -31,10 +38,10 @@ func (r *driller) startCrowd(ctx context.Context, step Step) (writer.Crowd, erro
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, slowestAnswer)
+	bounded, cancel := context.WithTimeout(ctx, slowestAnswer)
 	defer cancel()
-	if err = crowd.AwaitAcks(ctx, began); err == nil && step.Kind == Reset {
-		err = command.Pause(ctx, crowdAge)
+	if err = crowd.AwaitAcks(bounded, began); err == nil && step.Kind == Reset {
+		err = command.Pause(ctx, crowdAge(d.Resource))
 	}
 	return crowd, err
 }
@@ -50,10 +57,14 @@ func (r *driller) judgeCrowd(ctx context.Context, d *diagnosis.Diagnosis, crowd 
 		result.DefaultGapSeconds = known(writer.LongestGap(crowd.Stop(), result.Began).Length().Seconds())
 	case len(d.VirtualIPs()) == 0:
 		r.Say("%v; give your clients timeouts", err)
-	case len(d.CIB.OwnAddresses(d.Resource.Name, d.Node)) == 0:
+	case !resetsClients(d):
 		return fmt.Errorf("%w; only a virtual IP with the agent pgsqlms-ip resets them", err)
 	default:
 		return err
 	}
 	return nil
+}
+
+func resetsClients(d *diagnosis.Diagnosis) bool {
+	return len(d.CIB.OwnAddresses(d.Resource.Name, d.Node)) > 0
 }

@@ -236,6 +236,10 @@ func (p *Plan) checkClients(f facts, u usage) {
 			console.Plural(u.clients, "other client"), console.Clip(u.roles, 100)), "",
 			"run the drill before going live, or in a maintenance window")
 	}
+	if len(f.VirtualIPs()) > 0 && !resetsClients(f.Diagnosis) && slices.Contains(p.route.pending, Reset) {
+		p.Checks.Warn(check, "", "the virtual IP does not reset the connections of a lost primary, so the step reset "+
+			"will fail", "the agent pgsqlms-ip", "take the way back in docs/setup.md#switch-to-ipaddr2")
+	}
 	if u.publication != "" {
 		p.Checks.Fail(check, "", fmt.Sprintf("publication %q of the database postgres is for all tables, so its "+
 			"subscribers would stop at the drill's table", u.publication), "",

@@ -61,7 +61,7 @@ const interrupted = "interrupted"
 
 // play plays one step on a cluster that is ready, and measures it.
 func (r *driller) play(ctx context.Context, d *diagnosis.Diagnosis, step Step) Result {
-	crowd, err := r.startCrowd(ctx, step)
+	crowd, err := r.startCrowd(ctx, d, step)
 	defer crowd.Stop()
 	result := Result{Step: step, Began: r.Call.Now(), Primary: d.Primary}
 	if err == nil {

@@ -79,7 +79,7 @@ func (c Choice) Check(
 func Stored(checks *diagnosis.Findings, found survey.Survey, environ []string, otherwise string) (pools []*pool.Pool) {
 	conninfos, err := found.CIB.Pools(found.Resource.Name)
 	if err != nil {
-		checks.Fail("pool", "", err.Error(), "what pgsqlms config pool add writes",
+		checks.Fail("pool", "", err.Error(), "what pgsqlms config pool set writes",
 			shell.Line("crm_attribute", "--delete", "--name", crm.PoolsProperty(found.Resource.Name))+otherwise)
 	}
 	for _, one := range conninfos {

@@ -49,7 +49,7 @@ func Start(
 	if len(pools) == 0 {
 		return nil, nil, nil
 	}
-	checkpointBeforePause(ctx, run, found.Instance, task.From)
+	checkpointBeforePause(ctx, run, found, task.From)
 	task.Resource, task.InPlace = found.Resource.Name, task.From == task.Target
 	for _, p := range pools {
 		task.Pools = append(task.Pools, p.Conninfo)
@@ -109,19 +109,28 @@ func (h *Process) awaitResumed(k *poolKeeper) []Pool {
 }
 
 // checkpointBeforePause has the primary make a checkpoint, so that the one during the pause has little to write. The
-// role of primary_conninfo may not run CHECKPOINT, but it may begin a base backup, which does the same.
-func checkpointBeforePause(ctx context.Context, run *procedure.Runner, i survey.Instance, primary string) {
+// role of primary_conninfo may not run CHECKPOINT, but on another node it may begin a base backup, which makes one.
+func checkpointBeforePause(ctx context.Context, run *procedure.Runner, found survey.Survey, primary string) {
+	i := found.Instance
 	if i.Instance == nil {
 		return
 	}
-	_, err := survey.Bounded(ctx, checkpointBefore, func(ctx context.Context) (struct{}, error) {
-		conninfo, err := survey.Query(ctx, i, (*pg.Instance).Conninfo)
-		if err == nil {
-			_, err = survey.Ask(ctx, i, func(of *pg.Instance) (any, error) {
-				return remote.BackupTrial{Stall: checkpointBefore}.Run(ctx, of.Client, conninfo.At(primary))
-			})
+	_, err := survey.Bounded(ctx, checkpointBefore, func(ctx context.Context) (any, error) {
+		if primary == found.Node {
+			conn, err := survey.Query(ctx, i, (*pg.Instance).Connect)
+			if err != nil {
+				return nil, err
+			}
+			defer conn.Close()
+			return nil, conn.Checkpoint(ctx)
 		}
-		return struct{}{}, err
+		conninfo, err := survey.Query(ctx, i, (*pg.Instance).Conninfo)
+		if err != nil {
+			return nil, err
+		}
+		return survey.Ask(ctx, i, func(of *pg.Instance) (any, error) {
+			return remote.BackupTrial{Stall: checkpointBefore}.Run(ctx, of.Client, conninfo.At(primary))
+		})
 	})
 	if err != nil {
 		run.Say("no checkpoint before the pause, which may take longer for that: %s", console.FirstLine(err))
