@@ -62,7 +62,7 @@ func TestCompletion(t *testing.T) {
 				"pgsqlms switchover ":      "n1 n2 n22",
 				"pgsqlms restart n1 n2":    "n2 n22",
 				"pgsqlms explain ":         "n1 n2 n22",
-				"pgsqlms config ":          "hba set show unset",
+				"pgsqlms config ":          "hba pool set show unset",
 				"pgsqlms config set --d":   "--dry-run",
 				"pgsqlms status ":          "",
 				"pgsqlms keep":             "",
