@@ -164,11 +164,22 @@ func (c *cluster) with(agent string) string {
 // survives has a cluster of both agents do a switchover from one to the other and back, and a failover.
 func (c *cluster) survives() {
 	c.t.Helper()
+	c.losePrimary(c.switchBothWays())
+}
+
+// switchBothWays moves the promoted role to a node with the other agent, and back to the primary that it returns.
+func (c *cluster) switchBothWays() (primary string) {
+	c.t.Helper()
 	primary, err := c.Primary(c.ctx)
 	require.NoError(c.t, err)
-	unlike := c.with(c.unlike(c.has[primary]))
-	c.switchover(unlike)
+	c.switchover(c.with(c.unlike(c.has[primary])))
 	c.switchover(primary)
+	return primary
+}
+
+// losePrimary wants no other node to be fenced or repaired.
+func (c *cluster) losePrimary(primary string) {
+	c.t.Helper()
 	loss := scenario.KillNode()
 	if c.Config().FenceReboot < 0 { // an administrator repairs the node before it comes back
 		loss.Mend = func(ctx context.Context, p *scenario.Play) error { return c.Rebuild(ctx, p.Primary) }

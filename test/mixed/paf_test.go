@@ -28,11 +28,11 @@ const (
 func TestFromPAFAndBack(t *testing.T) {
 	c := newPAF(t, nil, 5)
 	own := c.sql("n1", standbyList)
-	c.nodeByNode(paf, newest, c.survives)
+	c.nodeByNode(paf, newest, c.survivesBesidePAF)
 	c.awaitOnAll("select count(*) from pg_replication_slots", "2")
 	c.requireOnAll(standbyList, own)
 	c.turnOffWhatPAFLacks()
-	c.nodeByNode(newest, paf, c.survives)
+	c.nodeByNode(newest, paf, c.survivesBesidePAF)
 	c.requireOnAll(standbyList, own)
 }
 
@@ -55,6 +55,17 @@ func TestFromAsynchronousPAFAndBack(t *testing.T) {
 
 	c.migrate("crm_resource -r " + lab.Resource + " -p sync -v false")
 	c.requireOnAll(standbyList, "")
+}
+
+// survivesBesidePAF loses the primary only when the standbys have replayed its first checkpoint. Until then PAF votes
+// with the timeline before, and the failover waits for the lost node, as the manual says.
+func (c *cluster) survivesBesidePAF() {
+	c.t.Helper()
+	primary := c.switchBothWays()
+	c.sql(primary, "checkpoint")
+	end := c.sql(primary, "select pg_current_wal_lsn()")
+	c.awaitOnAll("select not pg_is_in_recovery() or pg_last_wal_replay_lsn() >= '"+end+"'", "t")
+	c.losePrimary(primary)
 }
 
 // newPAF is a cluster with PAF on all nodes, and further settings of PostgreSQL.
