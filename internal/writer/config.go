@@ -117,9 +117,9 @@ func (c Config) connConfig() (*pgconn.Config, error) {
 	config.Host, config.Port, config.TLSConfig = servers[0].Host, servers[0].Port, servers[0].TLSConfig
 	config.User, config.Password, config.Database, config.Fallbacks = c.User, c.Password, c.Database, servers[1:]
 	config.LookupFunc = func(_ context.Context, host string) ([]string, error) { return []string{host}, nil }
-	config.RuntimeParams = map[string]string{
-		"application_name":  c.Name,
-		"statement_timeout": fmt.Sprint(c.StatementTimeout.Milliseconds()),
+	config.RuntimeParams = map[string]string{"application_name": c.Name}
+	if c.StatementTimeout != never { // PgBouncer refuses the parameter
+		config.RuntimeParams["statement_timeout"] = fmt.Sprint(c.StatementTimeout.Milliseconds())
 	}
 	if c.PrimaryOnly {
 		config.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsPrimary

@@ -14,6 +14,7 @@ type Crowd []*Writer
 
 const (
 	crowdWork    = 100 * time.Millisecond
+	crowdRate    = 1000 // rows a second of all connections together, at most
 	crowdRetry   = 200 * time.Millisecond
 	crowdConnect = 10 * time.Second // pgJDBC's default; libpq has none
 	never        = 24 * time.Hour
@@ -26,7 +27,8 @@ const (
 // StartCrowd starts connections with the address, the login, the ids and the epoch of config.
 func StartCrowd(config Config, size int) (Crowd, error) {
 	config = config.withDefaults()
-	config.Work, config.Every, config.Retry, config.Stagger = crowdWork, crowdWork, crowdRetry, 0
+	work := max(crowdWork, time.Duration(size)*time.Second/crowdRate)
+	config.Work, config.Every, config.Retry, config.Stagger = work, work, crowdRetry, 0
 	config.ConnectTimeout, config.StatementTimeout = crowdConnect, never
 	dial := config.Dial
 	config.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {

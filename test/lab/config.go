@@ -122,6 +122,8 @@ type Config struct {
 	WALVolume bool
 	// OtherSite adds the machine OtherSite, for a PostgreSQL that is not the cluster's.
 	OtherSite bool
+	// Proxy adds the machine Proxy, for StartPool.
+	Proxy bool
 	// StandbyOf names a lab that is up, and makes this one its second site: see secondsite.go.
 	StandbyOf string
 	// Patient leaves PostgreSQL the time-outs of its connections that it has by itself, but for what the manual setup

@@ -42,7 +42,8 @@
 //   - faults.go: power, cables, freezing, killing processes, packet filters
 //   - status.go, ready.go: what the cluster looks like
 //   - system.go: what differs between the systems that keep PostgreSQL up;
-//     pacemaker.go, shellagent.go, patroni.go, vip.go: each of them
+//     pacemaker.go, shellagent.go, patroni.go: each of them
+//   - proxy.go: HAProxy and PgBouncer, on a machine between the client and the nodes
 //   - tree.go, sandbox.go: the Debian tree, and one throw-away root of it
 //   - hosts.go, host*.go, bmc.go, watchdog.go: nodes that boot systemd (Config.Systemd);
 //     guest.go: those of them that boot Debian's kernel in QEMU (Config.Guests);

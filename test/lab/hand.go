@@ -14,7 +14,7 @@ const AgentHand = "hand"
 type hand struct{}
 
 func (hand) packages() []string                            { return nil }
-func (hand) services(Node) string                          { return "" }
+func (hand) services() string                              { return "" }
 func (hand) equip(*Lab, Node) error                        { return nil }
 func (hand) missing(*Status) []string                      { return nil }
 func (hand) clearMove(context.Context, *Lab, string) error { return nil }

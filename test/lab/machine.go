@@ -77,7 +77,7 @@ func newMachine(labDir string, p plan, n Node) *machine {
 		},
 		net:           network{p.Config.Name},
 		cgroup:        nodeCgroup(p, n.Name),
-		boots:         systemOf(p.Config.Agent).services(n),
+		boots:         p.services(n),
 		clientNetwork: p.Config.ClientNetwork,
 		filter: func(ctx context.Context, script string) error {
 			return (&Lab{dir: labDir, plan: p}).nft(ctx, n.Name, script)

@@ -72,6 +72,9 @@ func (l *Lab) makeDebiansInstance(ctx context.Context) error {
 		return err
 	}
 	rules := "host all postgres " + clientAddr + "/32 trust\nhost all postgres samehost trust\n"
+	if l.plan.Config.Proxy {
+		rules += "host all postgres " + proxyAddr + "/32 trust\n"
+	}
 	if l.plan.Config.ClientNetwork {
 		rules += "host all postgres " + inClientNetwork(clientAddr) + "/32 trust\n"
 	}

@@ -15,12 +15,7 @@ type pacemaker struct{}
 
 func (pacemaker) packages() []string { return nil }
 
-func (pacemaker) services(n Node) string {
-	if n == otherSite {
-		return ""
-	}
-	return "all"
-}
+func (pacemaker) services() string { return "all" }
 
 func (pacemaker) steps(l *Lab) []step {
 	return []step{{"corosync", l.startCorosync}, {"pacemaker", l.startPacemaker}, {"resources", l.loadResources}}

@@ -8,14 +8,13 @@ import (
 	"io"
 	"maps"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"time"
 )
 
 // patroni is Patroni on every node, with an etcd of as many members beside it.
-// No node is fenced. The clients' address is moved by Patroni's own callback.
+// No node is fenced. The clients connect to HAProxy, on the machine Proxy.
 type patroni struct{}
 
 const (
@@ -23,7 +22,6 @@ const (
 	patroniPort  = "8008"
 	etcdPort     = "2379"
 	etcdPeerPort = "2380"
-	vipHelper    = "/usr/local/sbin/lab-vip" // the callback
 )
 
 // PatroniConfig are the settings that decide how soon Patroni acts. The zero
@@ -46,36 +44,37 @@ func (p PatroniConfig) withDefaults() PatroniConfig {
 	return p
 }
 
-// dynamic is the configuration that Patroni keeps in etcd. With synchronous
-// replication a crashed primary is not waited for: its documentation advises
-// against that only where a failover loses commits.
+// dynamic is the configuration that Patroni keeps in etcd. With the default of primary_start_timeout, Patroni restarts a
+// crashed primary.
 func (p PatroniConfig) dynamic(sync bool) map[string]any {
-	start := 300
-	if sync {
-		start = 0
-	}
 	return map[string]any{
 		"ttl": int(p.TTL.Seconds()), "loop_wait": int(p.LoopWait.Seconds()),
 		"retry_timeout": int(p.RetryTimeout.Seconds()), "maximum_lag_on_failover": 1048576,
-		"primary_start_timeout": start, "synchronous_mode": sync, "postgresql": map[string]any{"use_pg_rewind": true},
+		"synchronous_mode": sync, "postgresql": map[string]any{"use_pg_rewind": true},
 	}
 }
 
 func (p PatroniConfig) settings(sync bool) map[string]string {
-	s := map[string]string{"etcd heartbeat-interval": ms(p.EtcdHeartbeat), "etcd election-timeout": ms(p.EtcdElection)}
+	s := map[string]string{
+		"etcd heartbeat-interval": ms(p.EtcdHeartbeat), "etcd election-timeout": ms(p.EtcdElection),
+		"HAProxy": haproxyChecks,
+	}
 	d := p.dynamic(sync)
-	for _, name := range []string{"ttl", "loop_wait", "retry_timeout", "primary_start_timeout", "synchronous_mode"} {
+	for _, name := range []string{"ttl", "loop_wait", "retry_timeout", "synchronous_mode"} {
 		s[name] = fmt.Sprint(d[name])
 	}
 	return s
 }
 
-func (patroni) packages() []string { return []string{"etcd-server", "patroni", "python3-etcd"} }
+func (patroni) packages() []string {
+	return []string{"etcd-server", "patroni", "python3-etcd", "haproxy"}
+}
 
-func (patroni) services(Node) string { return "peer" }
+func (patroni) services() string { return "peer" }
 
 func (p patroni) steps(l *Lab) []step {
 	return []step{
+		{"HAProxy", l.startHAProxy},
 		{"etcd", func(ctx context.Context) error { return p.startEtcd(ctx, l) }},
 		{"patroni", func(ctx context.Context) error { return p.start(ctx, l) }},
 	}
@@ -125,20 +124,11 @@ func patroniConf(c Config, f treeFacts, etcd []Node, n Node) map[string]any {
 			},
 			"parameters":    map[string]any{"unix_socket_directories": "/var/run/postgresql"},
 			"recovery_conf": recovery,
-			"callbacks":     map[string]any{"on_start": vipHelper, "on_stop": vipHelper, "on_role_change": vipHelper},
 		},
 	}
 }
 
 func (patroni) equip(l *Lab, n Node) error {
-	helper, err := os.ReadFile(l.helper())
-	if err != nil {
-		return err
-	}
-	// Patroni runs as postgres, and an address needs root.
-	if err := l.WriteFile(n.Name, vipHelper, helper, 0o755|os.ModeSetuid, ""); err != nil {
-		return err
-	}
 	for path, conf := range map[string]map[string]any{
 		"/etc/etcd.yml":           etcdConf(l.plan.Config, l.plan.nodes(), n),
 		"/etc/patroni/config.yml": patroniConf(l.plan.Config, l.plan.Facts, l.plan.nodes(), n),
@@ -268,9 +258,6 @@ func (patroni) look(ctx context.Context, l *Lab, s *Status) {
 		n.Role, n.Failed = m.Role, m.State != "running" && m.State != "streaming"
 		if n.Streaming && (!sync || m.Role == "sync_standby" && n.SyncState == "sync") {
 			n.Score = "1"
-		}
-		if n.HasVIP {
-			s.VIPNode = m.Name
 		}
 		s.Nodes[m.Name] = n
 	}

@@ -58,7 +58,18 @@ func (p plan) machines() []Node {
 	if p.Config.OtherSite {
 		machines = append(machines, otherSite)
 	}
+	if proxy, has := p.Config.proxy(); has {
+		machines = append(machines, proxy)
+	}
 	return machines
+}
+
+// services are what a machine starts when it is powered, see servicesMain.
+func (p plan) services(n Node) string {
+	if n == otherSite || n.Name == Proxy {
+		return ""
+	}
+	return systemOf(p.Config.Agent).services()
 }
 
 func planFile(labDir string) string { return filepath.Join(labDir, "lab.json") }

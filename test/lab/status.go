@@ -54,7 +54,8 @@ func (l *Lab) Status(ctx context.Context) (*Status, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.system, s.withoutVIP, s.keepsList = l.system(), l.plan.Config.HostList, l.plan.keepsList()
+	s.system, s.keepsList = l.system(), l.plan.keepsList()
+	s.withoutVIP = l.plan.Config.HostList || l.plan.Config.Agent == AgentPatroni
 	s.system.look(ctx, l, s)
 	if l.plan.systemd() { // the resource has whatever name it was given
 		s.VIPNode = s.withVIP()

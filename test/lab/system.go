@@ -31,7 +31,7 @@ func PackagedAgents() []string { return slices.Clone(packagedAgents) }
 // address of the clients are the same for all systems; so are the faults.
 type system interface {
 	packages() []string                          // of Debian, beyond those of every tree
-	services(n Node) string                      // what a machine starts when it is powered, see servicesMain
+	services() string                            // what a node starts when it is powered, see servicesMain
 	equip(l *Lab, n Node) error                  // writes a node's configuration
 	steps(l *Lab) []step                         // brings it up, once the databases are there
 	look(ctx context.Context, l *Lab, s *Status) // adds what its own tools say

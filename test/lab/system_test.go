@@ -64,10 +64,9 @@ func TestPatroniIsReady(t *testing.T) {
 func TestPatroniConf(t *testing.T) {
 	c := Config{Agent: AgentPatroni, Sync: true, Patroni: PatroniConfig{LoopWait: 2 * time.Second}}.withDefaults()
 	require.Equal(t, map[string]string{
-		"ttl": "20", "loop_wait": "2", "retry_timeout": "3", "primary_start_timeout": "0", "synchronous_mode": "true",
-		"etcd heartbeat-interval": "100ms", "etcd election-timeout": "1s",
+		"ttl": "20", "loop_wait": "2", "retry_timeout": "3", "synchronous_mode": "true",
+		"etcd heartbeat-interval": "100ms", "etcd election-timeout": "1s", "HAProxy": haproxyChecks,
 	}, c.Patroni.settings(c.Sync))
-	require.Equal(t, 300, c.Patroni.dynamic(false)["primary_start_timeout"], "a failover could lose commits")
 
 	nodes := nodesOf(3)
 	text, err := json.Marshal(patroniConf(Config{PGConf: map[string]string{"restore_command": "false"}},

@@ -15,7 +15,7 @@ import (
 // packageOnPages is what the pages call the built package.
 const packageOnPages = "pgsqlms_VERSION_amd64.deb"
 
-const fencingPage = "fencing.md"
+const quickStartPage, fencingPage = "quickstart.md", "fencing.md"
 
 // Package returns the path of the package that was built in a source tree.
 func Package(root string) (string, error) {
@@ -69,18 +69,20 @@ var onPhysicalMachines = strings.NewReplacer(
 	" --enable --force", " totem token=1000 --enable --force", " SBD_DELAY_START=30", "")
 
 // QuickStart types the quick start for physical machines, from its second step on, and without the drill.
-func (r *Reader) QuickStart() error {
-	return r.quickStartSteps(func(heading string) bool { return heading != "1. Packages" && heading != "Run a drill" })
-}
+func (r *Reader) QuickStart() error { return r.quickStartSteps(setsUp) }
+
+// QuickStartForVirtualMachines does the same with the commands as they stand on the page.
+func (r *Reader) QuickStartForVirtualMachines() error { return r.follow(quickStartPage, setsUp) }
+
+func setsUp(heading string) bool { return heading != "1. Packages" && heading != "Run a drill" }
 
 func (r *Reader) quickStartSteps(about func(heading string) bool) error {
-	const page = "quickstart.md"
-	steps, err := r.steps(page, about)
+	steps, err := r.steps(quickStartPage, about)
 	for i := range steps {
 		steps[i].script = onPhysicalMachines.Replace(steps[i].script)
 	}
 	if err == nil {
-		_, err = r.doAll(page, steps)
+		_, err = r.doAll(quickStartPage, steps)
 	}
 	return err
 }

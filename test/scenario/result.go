@@ -20,7 +20,7 @@ type Result struct {
 	Injected      time.Time
 	Streaming     time.Duration // from the fault until all nodes streamed and the DC was idle
 	Gap           writer.Gap
-	CrowdGap      writer.Gap     // the longest of Runner.Crowd; open if a connection hangs
+	Crowd         CrowdResult
 	Verdict       writer.Verdict // over all writers
 	Overlaps      []writer.Overlap
 	Fencings      []lab.Fencing
@@ -53,15 +53,6 @@ func (r *Result) measure(ctx context.Context, l *lab.Lab) {
 	}
 }
 
-// measureCrowd waits until the last connection writes again, and ends them all.
-func (r *Result) measureCrowd(ctx context.Context, crowd writer.Crowd) {
-	ctx, cancel := context.WithTimeout(ctx, writer.CrowdWait)
-	defer cancel()
-	hangs := crowd.AwaitAcks(ctx, time.Now()) != nil
-	r.CrowdGap = writer.LongestGap(crowd.Stop(), r.Fault)
-	r.CrowdGap.Open = hangs
-}
-
 // conclude draws the figures from the histories and the ids that the table holds.
 func (r *Result) conclude(stored map[int64]struct{}) {
 	all := writer.Merge(r.History, r.PinnedHistory)
@@ -87,7 +78,7 @@ func (r Result) Complaints() []string {
 	add(len(phantom) > 0, "%d refused rows are in the table: %s", len(phantom), Some(phantom))
 	add(len(r.Overlaps) > 0, "%d times two nodes acknowledged at once", len(r.Overlaps))
 	add(r.Gap.Open, "no write was acknowledged after the fault")
-	add(r.CrowdGap.Open, "a connection with default settings hangs")
+	add(r.Crowd.Gap.Open, "a connection with default settings hangs")
 	add(r.Streaming == 0, "not all nodes streamed again")
 	return complaints
 }

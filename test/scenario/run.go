@@ -40,6 +40,8 @@ type Runner struct {
 	// Crowd adds that many connections with a driver's default settings at the VIP. Steady must leave the cluster some
 	// seconds to learn of them.
 	Crowd int
+	// CrowdAddress is a pool that they connect to instead.
+	CrowdAddress string
 	// Metered counts what the nodes use from the fault until all stream again.
 	Metered bool
 	// Repair, where it is set, makes a standby again of a node that died with WAL that nobody had received, as an
@@ -94,11 +96,13 @@ func (r Runner) Run(ctx context.Context, s Scenario) (Result, error) {
 		return result, fmt.Errorf("%s: %w", s.Name, err)
 	}
 	play.Writer = clients.vip
-	crowd, courseErr := writer.StartCrowd(clients.config, r.Crowd)
-	if courseErr == nil {
+	crowdConfig := clients.config
+	crowdConfig.Address = cmp.Or(r.CrowdAddress, crowdConfig.Address)
+	crowd, courseErr := writer.StartCrowd(crowdConfig, r.Crowd)
+	if play.crowd = crowd; courseErr == nil {
 		courseErr = r.course(ctx, s, play, &result)
 	}
-	result.measureCrowd(ctx, crowd)
+	result.Crowd = measureCrowd(ctx, crowd, result.Fault)
 	play.stop()
 	result.Dirty, result.Backlog = play.Dirty, play.Backlog
 	result.History, result.PinnedHistory = clients.stop()
@@ -196,6 +200,9 @@ func (r Runner) steady(ctx context.Context, play *Play) error {
 	bounded, cancel := context.WithTimeout(ctx, r.Ready)
 	defer cancel()
 	if _, err := play.Writer.AwaitAck(bounded, time.Now()); err != nil {
+		return err
+	}
+	if err := play.crowd.AwaitAcks(bounded, time.Now()); err != nil {
 		return err
 	}
 	return lab.Pause(ctx, r.writing(ctx))

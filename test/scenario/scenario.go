@@ -55,6 +55,7 @@ type Play struct {
 	Dirty   map[string]float64 // MB of dirty buffers on each node, where a scenario made some
 	Backlog map[string]float64 // MB received and not replayed when the fault came
 	login   writer.Config
+	crowd   writer.Crowd
 	fault   time.Time
 	stops   []func()
 }

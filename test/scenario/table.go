@@ -36,12 +36,12 @@ func (r Result) Row() []string {
 
 func (r Result) crowdGap() string {
 	switch {
-	case r.CrowdGap.Open:
+	case r.Crowd.Gap.Open:
 		return "never"
-	case r.CrowdGap.Length() == 0:
+	case r.Crowd.Gap.Length() == 0:
 		return "-"
 	}
-	return Seconds(r.CrowdGap.Length())
+	return Seconds(r.Crowd.Gap.Length())
 }
 
 func orDash(name string) string {

@@ -143,13 +143,14 @@ func sampleReport() *report {
 	corosync := &corosyncFigures{Token: 1, Consensus: 1.2}
 	r.Faults = []faultFigures{
 		{What: whatSwitchover, Agent: "pgsqlms", Measured: true, Gap: 0.5,
-			Split: map[string]float64{"stop": 0.2, "client": 0.1, "standby": 0.2}, Transitions: 2,
+			Application: &applicationFigures{Gap: 0.8, AfterFirst: 0.2, Errors: 40},
+			Split:       map[string]float64{"stop": 0.2, "client": 0.1, "standby": 0.2}, Transitions: 2,
 			Spent: &spentFigures{CPU: 4, Agents: 1, Tasks: 300, Programs: lab.Executed{"pgsqlms": {"crm_mon": 97}},
 				InGap: lab.Executed{"pgsqlms": {"crm_mon": 2, "pgsqlms": 5}, "": {"sh": 1}}}},
 		{What: whatSwitchover, Agent: floorName, Measured: true, Gap: 0.25, Before: "n1", Dirty: map[string]float64{
 			"n2": 7, "n1": 9,
 		}},
-		{What: whatSwitchover, Agent: "paf", Measured: true, Gap: 2},
+		{What: whatSwitchover, Agent: "paf", Measured: true, Gap: 2, Application: &applicationFigures{Gap: 3}},
 		{What: whatKillPG, Agent: "pgsqlms", Measured: true, Gap: 2.04, Interval: 15, Split: map[string]float64{
 			"start": 1.04, "detection": 0.04,
 		}},
@@ -159,11 +160,13 @@ func sampleReport() *report {
 				OutOfMembership: 1.5, FenceAsked: 1.6, FenceConfirmed: 2.1, Promoted: 2.5, VIP: 2.8, Commit: 3,
 			}},
 		{What: whatKillNode, Agent: "paf", Measured: true, Gap: 6, Before: "n1", Coordinator: "n2", Corosync: corosync,
-			Lost: 3, Complaints: []string{"3 acknowledged rows are lost"},
+			Application: &applicationFigures{Gap: 30, Hangs: true},
+			Lost:        3, Complaints: []string{"3 acknowledged rows are lost"},
 			Loss: &lossFigure{OutOfMembership: 1.5, FenceAsked: 1.6, FenceConfirmed: 2.1, Promoted: -1, VIP: 2.8}},
 		{What: whatKillNode, Agent: "paf", Turn: 2, Gap: 90, Error: "did not come back"},
 		{What: whatKillNodeClean, Agent: "pgsqlms", Measured: true, Gap: 3, Dirty: map[string]float64{"n1": 1}},
-		{What: whatKillNodeDirty, Agent: "pgsqlms", Measured: true, Gap: 4.5, Dirty: map[string]float64{"n1": 2048}},
+		{What: whatKillNodeDirty, Agent: "pgsqlms", Measured: true, Gap: 4.5, Dirty: map[string]float64{"n1": 2048},
+			Application: &applicationFigures{Gap: 5, AfterFirst: 0.5, Errors: 20}},
 		{What: whatKillNodeBacklog, Agent: "pgsqlms", Measured: true, Gap: 4, Backlog: map[string]float64{"n2": 500}},
 	}
 	r.Monitors = []monitorFigures{
@@ -193,8 +196,9 @@ func TestPlot(t *testing.T) {
 	text := sampleReport().plot()
 	require.NoError(t, xml.Unmarshal([]byte(text), new(struct{})))
 	assert.Contains(t, text, ">Switchover</text>")
-	assert.Contains(t, text, ">0.5 s (n=1)</text>")
-	assert.Equal(t, 3, strings.Count(text, ">pgsqlms</text>"), "the heavy scenarios are left out")
+	assert.Contains(t, text, ">0.8 s (n=1)</text>")
+	assert.Contains(t, text, ">connections hung in 1 of 1 samples</text>")
+	assert.Equal(t, 1, strings.Count(text, ">pgsqlms</text>"), "the heavy scenarios are left out")
 	assert.Equal(t, 2, strings.Count(text, ">PAF</text>"), "it has no figure of a crash")
 	assert.NotContains(t, text, "Patroni", "it was not measured")
 	assert.NotContains(t, text, floorName)
@@ -206,7 +210,7 @@ func TestThePlotComparesUnderTheSameConditions(t *testing.T) {
 			{Name: "patroni equal", Path: lab.AgentPatroni, Settings: equal}}}
 	for i, a := range r.Agents {
 		r.Faults = append(r.Faults, faultFigures{
-			What: whatKillNode, Agent: a.Name, Measured: true, Gap: float64(i + 1),
+			What: whatKillNode, Agent: a.Name, Measured: true, Application: &applicationFigures{Gap: float64(i + 1)},
 		})
 	}
 	text := r.plot()

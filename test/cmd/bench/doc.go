@@ -9,9 +9,9 @@
 //
 //   - make bench: the light five (idle, monitor, switchover, kill-pg, kill-node) for all systems and the floor, and the
 //     repairs, three turns; no turn begins after 90 min (-for); about an hour, and 18 GB of disk
-//   - bin/bench -suite testing -published bin/pgsqlms: all figures of docs/performance.md, and the targets; 40 min, 18
-//     GB of disk. Run it in the source tree, after make packages. With -what it measures only some. The watchdog's rows
-//     run Debian 12, whatever -suite says
+//   - bin/bench -suite testing -published bin/pgsqlms: all figures of docs/performance.md, and the targets; 80 min, 18
+//     GB of disk. Run it in the source tree, after make packages. With -what and -settings it measures only some. The
+//     rows on hosts run Debian 12, whatever -suite says
 //   - bin/bench -what switchover -cpu 25 -n 1 -repeat 6 -swap -agents old,new: what a change gains; a minute for the
 //     cluster, and one for each file. The spread is the distance between the extremes, as a share of the median
 //   - bin/bench -what repairs -agents bin/pgsqlms,patroni: only the repairs, at 0.5 and 5 GB (-repair-mb)
@@ -77,8 +77,8 @@
 //     manual setup, for all that run under Pacemaker.
 //   - ocf:heartbeat:pgsql: monitors every 3 and 4 s, the first failure moves the primary. restart_on_promote, which
 //     the wiki page sets, is left at its default: the meta-data says that it makes a failover slower.
-//   - Patroni: ttl 20, loop_wait 1, retry_timeout 3, the least that its documentation has. With synchronous
-//     replication primary_start_timeout is 0: it fails over instead of waiting for a crash recovery.
+//   - Patroni: ttl 20, loop_wait 1, retry_timeout 3, the least that its documentation has. It restarts a crashed
+//     primary, as it does by default.
 //
 // With -published, PAF's monitors run as often as this agent's.
 //
@@ -90,11 +90,8 @@
 // Those of later Debian releases do not, so -suite trixie needs -detection 20s. Patroni renews the key every loop_wait,
 // so what it really waits is between the ttl less a second and the ttl.
 //
-// Patroni has no address of its own. Its users put haproxy in front, or have the address moved by vip-manager or by
-// Patroni's callbacks. The lab uses the callbacks: on_role_change is called right after pg_ctl promote, before Patroni
-// itself knows that it has ended, so nothing that moves an address is quicker. Debian's vip-manager (1.0.2) asks etcd
-// once a second, which would add up to a second to each of Patroni's figures, and only speaks etcd's old interface;
-// haproxy in Patroni's example asks every 3 s.
+// Patroni has no address of its own, so its clients connect to HAProxy, which ends the sessions of a server that is no
+// longer the primary. HAProxy checks every second, three times as often as in Patroni's example (test/lab/proxy.go).
 //
 // Two things differ by design, and are left as each system has them. ANY 1 of this agent and PAF holds from the first
 // write after a promotion: it waits for a standby to come back. Patroni and ocf:heartbeat:pgsql name one synchronous
@@ -106,7 +103,22 @@
 // start as a standby, promote on the other node, and the address moved with ip address. The ratio to it stands beside
 // each figure. pg_ctl looks every 100 ms, so even less is possible.
 //
+// # The application's downtime
+//
+// This is the headline. Twenty connections with a driver's default settings (writer.Crowd) each have a query in flight
+// most of the time. The figure is the longest time in which one of them had no row acknowledged. A connection hangs if
+// it does not write within 20 s after the cluster is whole again; such a sample has no figure, and counts as failed.
+//
+// -what applications measures this agent alone, without load:
+//
+//   - kill-node-1000: kill-node with 1,000 connections, whose queries take a second each
+//   - kill-node-pgbouncer: kill-node with the connections behind a PgBouncer that has its default settings
+//   - switchover-pgbouncer, restart-pgbouncer: those commands without a flag, behind a PgBouncer in transaction mode
+//     that pgsqlms config pool has named. The errors are counted
+//
 // # The write gap
+//
+// The write gap shows when the cluster could first be written to, and is what the budgets and the split are about.
 //
 // A client in a namespace beside the nodes writes one row every 5 ms through the VIP (test/writer), connection and
 // statement time-outs 300 ms each, reconnecting at once, at most every 10 ms. While an attempt to connect hangs another
@@ -129,10 +141,12 @@
 //   - kill-node: the primary's link goes down, then all its processes are killed; fencing confirms it and boots it
 //     again. With PAF, and where nobody fences, the lab gives the power back once another node writes
 //   - kill-node-watchdog: the primary's host and its BMC lose power. The hosts boot systemd, run sbd, and are set up by
-//     the text of docs/quickstart.md (test/pages), whatever -suite and -sync say. It is compared with Patroni's
-//     kill-node
-//   - kill-node-ipmi: the same after docs/fencing.md has made IPMI the first level, which has to time out. A monitor of
-//     the device is made to fall into each failover
+//     the text of docs/quickstart.md (test/pages) for virtual machines, whatever -suite and -sync say. Like the next
+//     two, it is compared with Patroni's kill-node
+//   - kill-node-bmc: the primary's host dies, and its BMC answers. The hosts have the quick start's settings for
+//     physical machines, and docs/fencing.md has made IPMI the first level
+//   - kill-node-ipmi: there the BMC loses power too, so IPMI has to time out. A monitor of the device is made to fall
+//     into each failover
 //   - stop-node: the primary's node stops Pacemaker and corosync cleanly, as for a reboot, on a fresh cluster. It is
 //     noted whether that node was the DC
 //   - switchover-load: a switchover while the cluster has the load of -settings production, but no archive

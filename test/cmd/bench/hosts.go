@@ -44,12 +44,16 @@ func (s *series) hostsTurn(ctx context.Context, turn int, tasks []task) []error 
 }
 
 // quickStart types the quick start, with the measured file in place of the package's binary.
-func (c *cluster) quickStart(ctx context.Context, loadMB int) error {
+func (c *cluster) quickStart(ctx context.Context, virtual bool, loadMB int) error {
 	r := pages.OnHosts(ctx, c.Lab, sourceTree, c.say)
 	if err := errors.Join(r.InstallPackage(), c.InstallAgent(c.agent.Path)); err != nil {
 		return err
 	}
-	if err := r.QuickStart(); err != nil {
+	setUp := r.QuickStart
+	if virtual {
+		setUp = r.QuickStartForVirtualMachines
+	}
+	if err := setUp(); err != nil {
 		return err
 	}
 	if c.agent.Settings == production {
@@ -63,19 +67,20 @@ func (c *cluster) quickStart(ctx context.Context, loadMB int) error {
 	return errors.Join(loginErr, err, c.NoteParams(ctx))
 }
 
-// withIPMI gives a scenario IPMI as the first fencing level, in its worst case: a monitor of the dead BMC's device
-// falls into the failover. At the manual's interval that would be rare, so the device is monitored every 3 s.
-func (h *hosts) withIPMI(s scenario.Scenario) scenario.Scenario {
-	s.Prepare = func(ctx context.Context, p *scenario.Play) error {
-		if !h.ipmi {
-			h.ipmi = true
-			if err := h.reader.AddIPMI(); err != nil {
-				return err
-			}
+// withIPMI gives a scenario IPMI as the first fencing level. A dead BMC is played in its worst case: a monitor of its
+// device falls into the failover. At the manual's interval that would be rare, so the device is monitored every 3 s.
+func (h *hosts) withIPMI(s scenario.Scenario, dead bool) scenario.Scenario {
+	s.Prepare = func(context.Context, *scenario.Play) error {
+		if h.ipmi {
+			return nil
 		}
-		return monitorDeviceOften(ctx, p)
+		h.ipmi = true
+		return h.reader.AddIPMI()
 	}
-	s.TidyUp = func(context.Context, *scenario.Play) error { return h.reader.AfterPowerLoss() }
+	if dead {
+		s.Prepare = scenario.Then(s.Prepare, monitorDeviceOften)
+		s.TidyUp = func(context.Context, *scenario.Play) error { return h.reader.AfterPowerLoss() }
+	}
 	return s
 }
 

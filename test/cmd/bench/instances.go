@@ -33,7 +33,7 @@ func (s *series) instancesTurn(ctx context.Context, turn int, tasks []task) []er
 	config := s.options.manualConfigOf(a)
 	config.Nodes, config.NoResources, config.Sync = 1, true, false
 	counts := slices.Sorted(slices.Values(s.options.instances))
-	err := s.withLab(ctx, turn, a, config, func(c *cluster) error {
+	err := s.withLab(ctx, turn, tasks[0], config, func(c *cluster) error {
 		if err := c.MakeInstances(ctx, slices.Max(counts)); err != nil {
 			return err
 		}

@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -32,7 +33,12 @@ const (
 	whatKillNodeDirty   = "kill-node-dirty"
 	whatKillNodeBacklog = "kill-node-backlog"
 	whatWatchdog        = "kill-node-watchdog"
+	whatBMC             = "kill-node-bmc"
 	whatIPMI            = "kill-node-ipmi"
+	whatKillNodeCrowd   = "kill-node-1000"
+	whatKillNodePool    = "kill-node-pgbouncer"
+	whatSwitchoverPool  = "switchover-pgbouncer"
+	whatRestartPool     = "restart-pgbouncer"
 	whatStopNode        = "stop-node"
 	whatInstances       = "instances"
 	whatRepair          = "repair"
@@ -48,15 +54,19 @@ var (
 	archives       = []string{whatSwitchoverSlow, whatKillNodeSlow, whatSwitchoverHung, whatKillNodeHung}
 	onLightCluster = slices.Concat(light, archives)
 	// apart are what needs clusters of its own kind.
-	apart      = []string{whatStopNode, whatInstances}
-	onHosts    = []string{whatWatchdog, whatIPMI}
-	repairs    = []string{whatRepair, whatRejoin}
-	everything = slices.Concat(onLightCluster, heavy, onHosts, apart, repairs)
+	apart = []string{whatStopNode, whatInstances}
+	// The quick start has settings for each kind of machine, and only physical ones have a BMC.
+	onVirtual, onPhysical = []string{whatWatchdog}, []string{whatBMC, whatIPMI}
+	onHosts               = slices.Concat(onVirtual, onPhysical)
+	applications          = []string{whatKillNodeCrowd, whatKillNodePool, whatSwitchoverPool, whatRestartPool}
+	repairs               = []string{whatRepair, whatRejoin}
+	everything            = slices.Concat(onLightCluster, heavy, onHosts, applications, apart, repairs)
 )
 
 // groups are the short names for several things.
 var groups = map[string][]string{
-	"light": light, "archives": archives, "heavy": heavy, "hosts": onHosts, "repairs": repairs, "all": everything,
+	"light": light, "archives": archives, "heavy": heavy, "hosts": onHosts, "applications": applications,
+	"repairs": repairs, "all": everything,
 }
 
 // Settings that an agent is measured with.
@@ -115,6 +125,9 @@ func (a agent) has(what string) bool {
 	if slices.Contains(repairs, what) {
 		return a.ours() || a.Path == lab.AgentPatroni && what == whatRepair
 	}
+	if slices.Contains(applications, what) {
+		return a.ours() && a.Settings == recommended
+	}
 	if slices.Contains(archives, what) {
 		return a.Settings == recommended && a.Path != lab.AgentHand
 	}
@@ -161,11 +174,11 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.SetOutput(stderr)
 	flags.StringVar(&what, "what", "light,repairs", "comma-separated, of "+strings.Join(everything, ", ")+
-		"; or light (the first five), archives (the next four), heavy (the next five), hosts (the next two), "+
-		"repairs (repair and rejoin), all")
+		"; or light (the first five), archives (the next four), heavy (the next five), hosts (the next three), "+
+		"applications (the next four), repairs (repair and rejoin), all")
 	flags.StringVar(&published, "published", "",
-		"measure all figures of docs/performance.md, with this file as the agent; -what chooses some of them; "+
-			"excludes -agents, -settings, -cpu and -detection")
+		"measure all figures of docs/performance.md, with this file as the agent; -what and -settings choose some of "+
+			"them; excludes -agents, -cpu and -detection")
 	flags.IntVar(&o.n, "n", 3, "turns for each agent, each on a fresh cluster; 1 with -published")
 	flags.IntVar(&o.repeat, "repeat", 0, "samples of each figure in a turn (default 1; -published has its own numbers)")
 	flags.BoolVar(&o.swap, "swap", false,
@@ -200,7 +213,7 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	var errs [6]error
 	o.what, errs[0] = chosen(what)
 	if published != "" {
-		errs[1] = o.choosePublished(published, flags)
+		errs[1] = o.choosePublished(published, settings, flags)
 	} else {
 		var shares []int
 		shares, errs[5] = numbers("cpu", cpus, 5, 100)
@@ -290,8 +303,8 @@ func chosen(list string) ([]string, error) {
 		case slices.Contains(everything, name):
 			names = append(names, name)
 		default:
-			return nil, fmt.Errorf("-what %q: want some of %s, or light, archives, heavy, hosts, repairs, all", name,
-				strings.Join(everything, ", "))
+			return nil, fmt.Errorf("-what %q: want some of %s, or of the groups %s", name,
+				strings.Join(everything, ", "), strings.Join(slices.Sorted(maps.Keys(groups)), ", "))
 		}
 	}
 	return among(everything, names), nil

@@ -22,6 +22,7 @@ const (
 // plotted are the scenarios of the plot. The tables have all others.
 var plotted = []struct{ what, title string }{
 	{whatWatchdog, "Loss of the primary's node, with a watchdog"},
+	{whatBMC, "Loss of the primary's node, with a fence device that answers"},
 	{whatSwitchover, "Switchover"},
 	{whatKillPG, "Crash of the primary's PostgreSQL"},
 	{whatKillNode, "Loss of the primary's node, with simulated fencing"},
@@ -33,10 +34,11 @@ type product struct {
 	label, colour string
 }
 
-// bar is a product's write gaps in one scenario.
+// bar is an application's downtime with a product in one scenario.
 type bar struct {
 	product
 	gaps summary
+	hung int // samples in which a connection hung
 }
 
 // products are the first build of this agent, and PAF and Patroni as they were measured under the same conditions.
@@ -60,8 +62,8 @@ func (r *report) bars(what string) []bar {
 		if len(bars) > 0 { // a counterpart alone compares nothing
 			own = counterpart(what, p.agent.Path)
 		}
-		if one, _ := r.faultRow(own, p.agent); one.Stats.N > 0 {
-			bars = append(bars, bar{p, one.Stats})
+		if b := (bar{p, r.application(own, p.agent.Name, downtime), r.hung(own, p.agent.Name)}); b.gaps.N+b.hung > 0 {
+			bars = append(bars, b)
 		}
 	}
 	return bars
@@ -85,15 +87,19 @@ func (p *plotter) line(weight, s string) {
 }
 
 func (p *plotter) bar(b bar) {
-	width := int(b.gaps.Median / p.longest * (plotWidth - plotLeft - plotRight))
+	defer func() { p.y += plotRow }()
 	p.text(plotLeft-8, "end", "normal", b.label)
+	if b.hung > 0 {
+		p.text(plotLeft, "start", "normal", fmt.Sprintf("connections hung in %d of %d samples", b.hung, b.hung+b.gaps.N))
+		return
+	}
+	width := int(b.gaps.Median / p.longest * (plotWidth - plotLeft - plotRight))
 	fmt.Fprintf(p, `<rect x="%d" y="%d" width="%d" height="%d" fill="%s"/>`+"\n", plotLeft, p.y, width,
 		plotBar, b.colour)
 	p.text(plotLeft+width+8, "start", "normal", fmt.Sprintf("%.1f s (n=%d)", b.gaps.Median, b.gaps.N))
-	p.y += plotRow
 }
 
-// plot draws the median write gaps of the scenarios and three products, all on one scale.
+// plot draws the median downtimes of the scenarios and three products, all on one scale.
 func (r *report) plot() string {
 	p := &plotter{y: plotMargin}
 	for _, s := range plotted {
@@ -101,7 +107,7 @@ func (r *report) plot() string {
 			p.longest = max(p.longest, b.gaps.Median)
 		}
 	}
-	p.line("normal", "Write downtime: median of n samples, shorter is better")
+	p.line("normal", "Write downtime of 20 connections with default settings: median of n samples, shorter is better")
 	for _, s := range plotted {
 		bars := r.bars(s.what)
 		if len(bars) == 0 {

@@ -4,6 +4,8 @@ import (
 	"flag"
 	"fmt"
 	"maps"
+	"slices"
+	"strings"
 
 	"pgsqlms/test/lab"
 )
@@ -19,11 +21,13 @@ var publishedComparisons = []struct {
 	cpus     []int
 	samples  samples
 }{
-	{"," + lab.AgentPAF + "," + lab.AgentPatroni, production, []int{100},
-		samples{whatIdle: 3, whatSwitchover: 4, whatKillPG: 3, whatKillNode: 3, whatWatchdog: 3, whatIPMI: 3}},
+	{"," + lab.AgentPAF + "," + lab.AgentPatroni, production, []int{100}, samples{
+		whatIdle: 5, whatSwitchover: 6, whatKillPG: 5, whatKillNode: 5, whatWatchdog: 5, whatBMC: 5, whatIPMI: 5,
+	}},
 	{"", recommended, []int{100}, samples{
 		whatSwitchover: 4, whatKillNode: 3,
 		whatSwitchoverSlow: 4, whatKillNodeSlow: 3, whatSwitchoverHung: 4, whatKillNodeHung: 3,
+		whatKillNodeCrowd: 5, whatKillNodePool: 5, whatSwitchoverPool: 5, whatRestartPool: 5,
 	}},
 	{"," + lab.AgentPatroni, recommended, []int{100}, samples{whatRepair: 3}},
 	{"," + lab.AgentPatroni, equal, []int{100}, samples{whatSwitchover: 4, whatKillNode: 3}},
@@ -35,10 +39,10 @@ const publishedRepairMB = "5000"
 
 // choosePublished makes the options those of publishedComparisons, with this agent's file. It refuses the flags that it
 // would ignore.
-func (o *options) choosePublished(file string, flags *flag.FlagSet) error {
+func (o *options) choosePublished(file, settings string, flags *flag.FlagSet) error {
 	given := map[string]bool{}
 	flags.Visit(func(f *flag.Flag) { given[f.Name] = true })
-	for _, name := range []string{"agents", "settings", "cpu", "detection", "swap"} {
+	for _, name := range []string{"agents", "cpu", "detection", "swap"} {
 		if given[name] {
 			return fmt.Errorf("-%s cannot be combined with -published", name)
 		}
@@ -54,8 +58,22 @@ func (o *options) choosePublished(file string, flags *flag.FlagSet) error {
 			return err
 		}
 	}
+	if !given["settings"] {
+		settings = strings.Join(allSettings, ",")
+	}
+	return o.addPublished(file, strings.Split(settings, ","))
+}
+
+// addPublished adds the agents and the samples of the comparisons with some settings.
+func (o *options) addPublished(file string, settings []string) error {
+	if len(among(allSettings, settings)) < len(settings) {
+		return fmt.Errorf("-settings %q: want some of %s", settings, strings.Join(allSettings, ", "))
+	}
 	o.detection, o.published = leastTTL, map[string]samples{}
 	for _, c := range publishedComparisons {
+		if !slices.Contains(settings, c.settings) {
+			continue
+		}
 		agents, err := agentsOf(file+c.peers, c.settings, o.suite, c.cpus)
 		if err != nil {
 			return err

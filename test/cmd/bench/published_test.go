@@ -29,8 +29,8 @@ func parsed(t *testing.T, args ...string) options {
 
 // planned has a line for each cluster of a turn.
 func planned(o options) (lines []string) {
-	for _, tasks := range slices.Concat(o.clustersOf(onLightCluster), o.clustersOf(heavy), o.clustersOf(onHosts),
-		o.clustersOf(apart), o.clustersOf(repairs)) {
+	for _, tasks := range slices.Concat(o.clustersOf(onLightCluster), o.clustersOf(heavy), o.clustersOf(onVirtual),
+		o.clustersOf(onPhysical), o.clustersOf(applications), o.clustersOf(apart), o.clustersOf(repairs)) {
 		var words []string
 		for i, one := range tasks {
 			if i == 0 || one.agent != tasks[i-1].agent {
@@ -46,7 +46,7 @@ func planned(o options) (lines []string) {
 func TestWhatIsMeasuredForThePublishedFigures(t *testing.T) {
 	file := agentFile(t, "pgsqlms")
 	o := parsed(t, "-published", file)
-	rounds := strings.Repeat(" idle", 3) + strings.Repeat(" switchover kill-pg kill-node", 3) + " switchover"
+	rounds := strings.Repeat(" idle", 5) + strings.Repeat(" switchover kill-pg kill-node", 5) + " switchover"
 	slow := strings.Repeat(" switchover kill-node switchover-slow-archive kill-node-slow-archive"+
 		" switchover-hung-archive kill-node-hung-archive", 3)
 	alike, six := strings.Repeat(" switchover kill-node", 3)+" switchover", strings.Repeat(" switchover", 6)
@@ -55,7 +55,9 @@ func TestWhatIsMeasuredForThePublishedFigures(t *testing.T) {
 		"pgsqlms:" + slow + " switchover switchover-slow-archive switchover-hung-archive",
 		"pgsqlms equal:" + alike + " pgsqlms equal at 25 %:" + six,
 		"patroni equal:" + alike + " patroni equal at 25 %:" + six,
-		"pgsqlms production:" + strings.Repeat(" kill-node-watchdog", 3) + strings.Repeat(" kill-node-ipmi", 3),
+		"pgsqlms production:" + strings.Repeat(" kill-node-watchdog", 5),
+		"pgsqlms production:" + strings.Repeat(" kill-node-bmc", 5) + strings.Repeat(" kill-node-ipmi", 5),
+		"pgsqlms:" + strings.Repeat(" kill-node-1000 kill-node-pgbouncer switchover-pgbouncer restart-pgbouncer", 5),
 		"pgsqlms: repair repair repair", "patroni: repair repair repair",
 	}, planned(o))
 	assert.Equal(t, []int{5000}, o.repairMB)
@@ -71,7 +73,11 @@ func TestWhatIsMeasuredForThePublishedFigures(t *testing.T) {
 
 	assert.Equal(t, []string{"pgsqlms production: kill-node-ipmi"},
 		planned(parsed(t, "-published", file, "-what", whatIPMI, "-repeat", "1")))
-	_, err := parse([]string{"-published", file, "-cpu", "50"}, io.Discard)
+	assert.Equal(t, []string{"pgsqlms equal: kill-node", "patroni equal: kill-node"},
+		planned(parsed(t, "-published", file, "-settings", equal, "-what", whatKillNode, "-repeat", "1")))
+	_, err := parse([]string{"-published", file, "-settings", "best"}, io.Discard)
+	assert.ErrorContains(t, err, "want some of recommended")
+	_, err = parse([]string{"-published", file, "-cpu", "50"}, io.Discard)
 	assert.ErrorContains(t, err, "-cpu cannot be combined with -published")
 }
 
@@ -91,12 +97,23 @@ func TestASecondCrashNeedsAReboot(t *testing.T) {
 
 func TestTargets(t *testing.T) {
 	r := newReport(nil, parsed(t, "-published", agentFile(t, "pgsqlms"), "-repair-mb", "500,5000"))
-	assert.Equal(t, 13, strings.Count(r.text(), notMeasured))
+	assert.Equal(t, 19, strings.Count(r.text(), notMeasured))
 	gaps := func(what, agent string, gaps ...float64) {
 		for _, gap := range gaps {
-			r.Faults = append(r.Faults, faultFigures{What: what, Agent: agent, Measured: gap > 0, Gap: gap})
+			r.Faults = append(r.Faults, faultFigures{What: what, Agent: agent, Measured: gap > 0, Gap: gap,
+				Application: &applicationFigures{Gap: gap}})
 		}
 	}
+	saw := func(what, agent string, seen ...applicationFigures) {
+		for _, one := range seen {
+			r.Faults = append(r.Faults, faultFigures{What: what, Agent: agent, Measured: true, Application: &one})
+		}
+	}
+	saw(whatKillNode, "pgsqlms production", applicationFigures{AfterFirst: 1}, applicationFigures{Hangs: true})
+	saw(whatKillNodeCrowd, "pgsqlms", applicationFigures{AfterFirst: 5.5})
+	saw(whatKillNodePool, "pgsqlms", applicationFigures{AfterFirst: 4})
+	saw(whatSwitchoverPool, "pgsqlms", applicationFigures{})
+	saw(whatRestartPool, "pgsqlms", applicationFigures{}, applicationFigures{}, applicationFigures{Errors: 1})
 	gaps(whatSwitchover, "pgsqlms production", 2, 0)
 	gaps(whatSwitchover, "patroni production", 5)
 	gaps(whatWatchdog, "pgsqlms production", 15, 17)
@@ -123,9 +140,12 @@ func TestTargets(t *testing.T) {
 		found = append(found, figure+": "+b.Verdict)
 	}
 	assert.Equal(t, []string{
-		"0.40: not met", // one switchover had no end
+		"1.00 s (1.00 to 1.00, n=1), and 1 with a connection that hung: not met",
+		"2.00 s (2.00 to 2.00, n=1), and 1 without an end: not met", "0.40: not met",
 		"0.80: not met", "23.00 s (22.00 to 45.00, n=3): not met", "2.00: not met",
-		"3.00 s: met", "3.50 s: not met", "6.50 s: not met", "6.00 s: met", "0.80: met", "1.20: not met",
+		"3.00 s: met", "3.50 s: not met", "6.50 s: not met", "6.00 s: met",
+		"5.50 s (5.50 to 5.50, n=1): not met", "4.00 s (4.00 to 4.00, n=1): met", "0 at most: met",
+		"1 at most: not met", "0.80: met", "1.20: not met",
 		"0.50: not met", "0.90: met", "1.10: met",
 	}, found)
 	assert.Len(t, r.bars(whatWatchdog), 2, "beside Patroni's lost node")

@@ -51,7 +51,7 @@ func (s *series) repairTurns(ctx context.Context, turn int, tasks []task) []erro
 		return nil
 	}
 	return untilDone(ctx, slices.Sorted(slices.Values(s.options.repairMB)), func(sizes []int) (done int, err error) {
-		err = s.withLab(ctx, turn, a, s.options.repairConfig(a), func(c *cluster) error {
+		err = s.withLab(ctx, turn, tasks[0], s.options.repairConfig(a), func(c *cluster) error {
 			c.say = func(text string) { s.progress(a.Name + ": " + text) }
 			err := c.pgbench(ctx, "--initialize", "--quiet", "--scale", scenario.PgbenchScale)
 			for ; err == nil && done < len(sizes); done++ {

@@ -64,6 +64,7 @@ func (r *report) summary() []row {
 			rows = append(rows, r.monitorRows()...)
 			continue
 		}
+		rows = append(rows, r.applicationRows(what)...)
 		rows = append(rows, r.compared(func(a agent) (row, bool) { return r.faultRow(what, a) })...)
 		rows = append(rows, r.rowsOf(what+", programs in the gap", "", func(agent string) summary {
 			return r.spent(what, agent, func(f faultFigures) float64 { return total(f.Spent.InGap) })

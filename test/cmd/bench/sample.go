@@ -18,27 +18,28 @@ const (
 
 // faultFigures is one fault under a writer. Times are seconds.
 type faultFigures struct {
-	What         string             `json:"what"`
-	Agent        string             `json:"agent"`
-	Turn         int                `json:"turn"`
-	Interval     float64            `json:"interval"`           // between two looks at the primary
-	Corosync     *corosyncFigures   `json:"corosync,omitempty"` // in effect
-	Measured     bool               `json:"measured"`           // the gap is a figure, whatever went wrong besides
-	Gap          float64            `json:"gap"`
-	Before       string             `json:"before"`
-	After        string             `json:"after"`
-	Acknowledged int                `json:"acknowledged"`
-	InDoubt      int                `json:"in_doubt"`
-	Lost         int                `json:"lost"`
-	Fencings     int                `json:"fencings"`
-	Loss         *lossFigure        `json:"loss,omitempty"`   // of the primary's node
-	Split        map[string]float64 `json:"split,omitempty"`  // of the gap, by scenario.Parts
-	Transitions  int                `json:"transitions"`      // that Pacemaker calculated until the gap's end
-	Rounds       int                `json:"rounds,omitempty"` // of notifications, in the same time
-	Spent        *spentFigures      `json:"spent,omitempty"`
-	Coordinator  string             `json:"coordinator"` // before the fault: Pacemaker's DC, or etcd's leader
-	Dirty        map[string]float64 `json:"dirty_mb,omitempty"`
-	Backlog      map[string]float64 `json:"backlog_mb,omitempty"`
+	What         string              `json:"what"`
+	Agent        string              `json:"agent"`
+	Turn         int                 `json:"turn"`
+	Interval     float64             `json:"interval"`           // between two looks at the primary
+	Corosync     *corosyncFigures    `json:"corosync,omitempty"` // in effect
+	Measured     bool                `json:"measured"`           // the gap is a figure, whatever went wrong besides
+	Gap          float64             `json:"gap"`
+	Application  *applicationFigures `json:"application,omitempty"`
+	Before       string              `json:"before"`
+	After        string              `json:"after"`
+	Acknowledged int                 `json:"acknowledged"`
+	InDoubt      int                 `json:"in_doubt"`
+	Lost         int                 `json:"lost"`
+	Fencings     int                 `json:"fencings"`
+	Loss         *lossFigure         `json:"loss,omitempty"`   // of the primary's node
+	Split        map[string]float64  `json:"split,omitempty"`  // of the gap, by scenario.Parts
+	Transitions  int                 `json:"transitions"`      // that Pacemaker calculated until the gap's end
+	Rounds       int                 `json:"rounds,omitempty"` // of notifications, in the same time
+	Spent        *spentFigures       `json:"spent,omitempty"`
+	Coordinator  string              `json:"coordinator"` // before the fault: Pacemaker's DC, or etcd's leader
+	Dirty        map[string]float64  `json:"dirty_mb,omitempty"`
+	Backlog      map[string]float64  `json:"backlog_mb,omitempty"`
 	// from the fault until all nodes streamed; 0: they did not
 	Streaming  float64  `json:"streaming"`
 	Rebuilt    []string `json:"rebuilt,omitempty"` // nodes that died with WAL that nobody had
@@ -77,7 +78,7 @@ func faultSample(what string, r scenario.Result, err error) faultFigures {
 		What: what, Measured: r.Measured(), Gap: r.Gap.Length().Seconds(), Before: r.Before, After: r.After,
 		Acknowledged: r.Verdict.Acknowledged, InDoubt: r.Verdict.InDoubt, Lost: len(r.Verdict.Lost),
 		Fencings: len(r.Fencings), Rebuilt: r.Repaired, Streaming: r.Streaming.Seconds(),
-		Story: writer.Story(r.History, r.Gap),
+		Story: writer.Story(r.History, r.Gap), Application: applicationOf(r),
 	}
 	if losesNode(what) && (r.Fenced() || r.Phases.Fencing() > 0) {
 		f.Loss = lossOf(r)

@@ -29,7 +29,8 @@ func (s *series) run(ctx context.Context) error {
 	parts := []struct {
 		what []string
 		do   func(context.Context, int, []task) []error
-	}{{onLightCluster, s.turn}, {[]string{whatStopNode}, s.turn}, {heavy, s.heavyTurn}, {onHosts, s.hostsTurn},
+	}{{onLightCluster, s.turn}, {[]string{whatStopNode}, s.turn}, {heavy, s.heavyTurn},
+		{onVirtual, s.hostsTurn}, {onPhysical, s.hostsTurn}, {applications, s.applicationsTurn},
 		{[]string{whatInstances}, s.instancesTurn}, {repairs, s.repairTurns}}
 	for turn := 1; turn <= s.options.n; turn++ {
 		for _, part := range parts {
@@ -110,7 +111,7 @@ type cluster struct {
 // onClusters brings a cluster up, does the tasks, and takes it down.
 func (s *series) onClusters(ctx context.Context, turn int, configOf func(agent) lab.Config, tasks []task) []error {
 	return untilDone(ctx, tasks, func(left []task) (done int, err error) {
-		err = s.withLab(ctx, turn, left[0].agent, configOf(left[0].agent), func(c *cluster) error {
+		err = s.withLab(ctx, turn, left[0], configOf(left[0].agent), func(c *cluster) error {
 			for _, one := range untilSecondCrash(left) {
 				done++
 				if err := s.handOver(ctx, c, one.agent); err != nil {
@@ -157,13 +158,13 @@ func untilDone[T any](ctx context.Context, what []T, onCluster func(left []T) (d
 }
 
 // withLab does something with a fresh lab, keeps its logs, and takes it down.
-func (s *series) withLab(ctx context.Context, turn int, a agent, config lab.Config, do func(*cluster) error) error {
-	c := &cluster{turn: turn, agent: a}
+func (s *series) withLab(ctx context.Context, turn int, first task, config lab.Config, do func(*cluster) error) error {
+	c := &cluster{turn: turn, agent: first.agent}
 	c.say = func(text string) {
 		s.progress(fmt.Sprintf("turn %d of %d, %s: %s", turn+1, s.options.n, c.agent.Name, text))
 	}
 	c.say("bringing the cluster up")
-	s.report.loaded(turn+1, a)
+	s.report.loaded(turn+1, c.agent)
 	err := replaced(func() (err error) { c.Lab, err = lab.Up(ctx, config, nil); return err },
 		func() error { return lab.Down(ctx, config.Name) }, c.say)
 	if err != nil {
@@ -176,18 +177,26 @@ func (s *series) withLab(ctx context.Context, turn int, a agent, config lab.Conf
 			c.say("take the cluster down: " + err.Error())
 		}
 	}()
-	if config.Systemd != "" {
-		err = c.quickStart(ctx, s.options.loadMB)
-	} else {
-		err = s.describe(ctx, c)
-	}
-	if err == nil && a.Settings == production {
-		err = c.createRepository(ctx)
-	}
-	if err == nil {
+	if err = s.complete(ctx, c, first.what); err == nil {
 		err = do(c)
 	}
 	return errors.Join(err, s.keepLogs(c))
+}
+
+// complete adds to a fresh lab what its settings, and the first thing that is measured in it, need.
+func (s *series) complete(ctx context.Context, c *cluster, what string) (err error) {
+	if slices.Contains(onHosts, what) {
+		err = c.quickStart(ctx, slices.Contains(onVirtual, what), s.options.loadMB)
+	} else {
+		err = s.describe(ctx, c)
+	}
+	if err == nil && c.agent.Settings == production {
+		err = c.createRepository(ctx)
+	}
+	if err == nil && slices.Contains(applications, what) {
+		err = c.startPools(ctx)
+	}
+	return err
 }
 
 // replaced brings a lab up. One of that name that is there already was left by a cluster that could not be taken down,
@@ -280,6 +289,7 @@ func (s *series) play(ctx context.Context, c *cluster, t task) (faultFigures, er
 		SteadyFrom: func(ctx context.Context) time.Duration {
 			return steady(ctx, c.Lab, what, number, s.options.n*rounds)
 		}}
+	runner.Crowd, runner.CrowdAddress = crowdOf(what)
 	if slices.Contains(heavy, what) || slices.Contains(onHosts, what) || c.agent.Path == lab.AgentPAF {
 		runner.Settle *= 3
 	}
@@ -287,7 +297,8 @@ func (s *series) play(ctx context.Context, c *cluster, t task) (faultFigures, er
 	sample := faultSample(what, result, err)
 	sample.Agent, sample.Turn = c.agent.Name, number+1
 	sample.Corosync, sample.Interval = c.corosync, lookInterval(c.Lab).Seconds()
-	c.say(fmt.Sprintf("%s: write gap %s", what, seconds(sample.Gap)))
+	c.say(fmt.Sprintf("%s: write gap %s, with default settings %s", what, seconds(sample.Gap),
+		seconds(sample.Application.Gap)))
 	if err != nil && sample.Measured {
 		err = fmt.Errorf("%w: %w", errFinding, err)
 	}
@@ -304,8 +315,8 @@ func (o options) faultOn(c *cluster, what string) scenario.Scenario {
 	if what == whatKillPG && c.agent.Settings == production {
 		fault = scenario.KillPostgres() // the load leaves WAL to replay
 	}
-	if what == whatIPMI {
-		fault = c.hosts.withIPMI(fault)
+	if slices.Contains(onPhysical, what) {
+		fault = c.hosts.withIPMI(fault, what == whatIPMI)
 	}
 	if c.agent.Settings == production {
 		fault = withArchive(scenario.WithLoad(fault, o.loadMB), archiveSlow)
@@ -345,6 +356,10 @@ func (o options) fault(what string) scenario.Scenario {
 		return scenario.WithLoad(scenario.Switchover(""), o.loadMB)
 	case whatWatchdog, whatIPMI:
 		return scenario.PullCord()
+	case whatSwitchoverPool:
+		return typed("switchover")
+	case whatRestartPool:
+		return typed("restart")
 	case whatStopNode:
 		return scenario.StopNode()
 	case whatKillPG:
@@ -381,12 +396,15 @@ const settle = time.Minute
 // slowestMonitor is the longest interval of a monitor that any agent has, see lab.RecommendedOps.
 const slowestMonitor = 16 * time.Second
 
-// leastSteady is how long there is writing before any fault.
-const leastSteady = 2 * time.Second
+// leastSteady is how long there is writing before any fault. In that time the agent learns of the connections.
+const leastSteady = 3 * time.Second
 
 // steady is the writing before the fault. What a crash of PostgreSQL costs hangs on how far away the next look at it
 // is: the turns spread over the interval, in the same way for every agent.
 func steady(ctx context.Context, l *lab.Lab, what string, turn, turns int) time.Duration {
+	if what == whatKillNodeCrowd {
+		return leastSteady + largeCrowdSteady
+	}
 	if !crashes(what) {
 		return leastSteady
 	}

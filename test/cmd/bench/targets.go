@@ -43,7 +43,9 @@ func (r *report) productionTargets(a agent) []budget {
 	ipmi := judged(fmt.Sprintf("lost node, IPMI first and a dead BMC: never over %d s", limit), a, most(gaps),
 		gaps.Max <= limit, "%s", gaps.text("s"))
 	return []budget{
-		r.gapBesidePatroni("switchover", a, whatSwitchover, 0.5),
+		r.applicationTarget("lost node, after the first commit", a, whatKillNode, afterFirst, 2),
+		r.applicationTarget("switchover", a, whatSwitchover, downtime, 1),
+		r.gapBesidePatroni("switchover", a, whatSwitchover, 0.2),
 		r.gapBesidePatroni("lost node, watchdog only", a, whatWatchdog, 0.75),
 		r.all(ipmi, whatIPMI),
 		besidePatroni("idle CPU of the primary's node", a, r.idle(a.Name), r.idle(a.peer(lab.AgentPatroni)), "%", 1),
@@ -55,6 +57,9 @@ func (r *report) defaultTargets(a agent) []budget {
 	all := []budget{
 		r.gapAdded(a, whatSwitchoverSlow, whatSwitchover, 3), r.gapAdded(a, whatKillNodeSlow, whatKillNode, 3),
 		r.gapAdded(a, whatSwitchoverHung, whatSwitchover, 6), r.gapAdded(a, whatKillNodeHung, whatKillNode, 6),
+		r.applicationTarget(whatKillNodeCrowd+", after the first commit", a, whatKillNodeCrowd, afterFirst, 5),
+		r.applicationTarget(whatKillNodePool+", after the first commit", a, whatKillNodePool, afterFirst, 5),
+		r.noErrorTarget(a, whatSwitchoverPool), r.noErrorTarget(a, whatRestartPool),
 	}
 	for _, mb := range r.Run.RepairMB {
 		own, other := r.repairPlays(a.Name, bySystem, mb), r.repairPlays(a.peer(lab.AgentPatroni), bySystem, mb)
@@ -72,9 +77,10 @@ func (r *report) gapAdded(a agent, what, plain string, limit float64) budget {
 		"%.2f s: %s against %s", added, with.text("s"), without.text("s")), what, plain)
 }
 
+// gapBesidePatroni compares what an application sees.
 func (r *report) gapBesidePatroni(title string, a agent, what string, limit float64) budget {
-	other := r.gaps(counterpart(what, lab.AgentPatroni), a.peer(lab.AgentPatroni))
-	return r.all(besidePatroni(title, a, r.gaps(what, a.Name), other, "s", limit), what)
+	other := r.application(counterpart(what, lab.AgentPatroni), a.peer(lab.AgentPatroni), downtime)
+	return r.noneHung(besidePatroni(title, a, r.application(what, a.Name, downtime), other, "s", limit), what)
 }
 
 func besidePatroni(title string, a agent, own, other summary, unit string, limit float64) budget {

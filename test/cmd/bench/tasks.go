@@ -24,8 +24,8 @@ func (o options) samplesOf(a agent, what string) int {
 	return cmp.Or(o.repeat, usual)
 }
 
-// stages put all samples of a thing before or after the rounds of the others: faults leave work behind, and IPMI stays
-// once it is added.
+// stages put all samples of a thing before or after the rounds of the others: faults leave work behind, and the
+// frequent monitors of a fence device stay once they are set.
 var stages = map[string]int{whatIdle: -1, whatIPMI: 1}
 
 // tasksOf returns an agent's samples of some things, round by round.

@@ -1,0 +1,40 @@
+package scenario
+
+import (
+	"context"
+	"time"
+
+	"pgsqlms/internal/writer"
+)
+
+// CrowdResult is what the connections of Runner.Crowd saw from the fault on.
+type CrowdResult struct {
+	Gap    writer.Gap    // the longest of any connection; open if one hangs
+	Back   time.Duration // the end of the last connection's gap, on the history's clock
+	Errors int           // attempts that were not acknowledged
+}
+
+// measureCrowd waits until the last connection writes again, and ends them all.
+func measureCrowd(ctx context.Context, crowd writer.Crowd, fault time.Time) CrowdResult {
+	ctx, cancel := context.WithTimeout(ctx, writer.CrowdWait)
+	defer cancel()
+	hangs := crowd.AwaitAcks(ctx, time.Now()) != nil
+	end := time.Now()
+	result := crowdResultOf(crowd.Stop(), fault, end)
+	result.Gap.Open = hangs
+	return result
+}
+
+// crowdResultOf leaves out the errors after the end, which come from stopping the connections.
+func crowdResultOf(histories []writer.History, fault, end time.Time) CrowdResult {
+	result := CrowdResult{Gap: writer.LongestGap(histories, fault)}
+	for _, h := range histories {
+		result.Back = max(result.Back, writer.WriteGap(h, h.At(fault)).To)
+		for _, a := range h.Attempts {
+			if a.Kind != writer.Acknowledged && a.Answered >= h.At(fault) && a.Answered < h.At(end) {
+				result.Errors++
+			}
+		}
+	}
+	return result
+}
