@@ -174,9 +174,8 @@ func (p *poolSetter) Recheck(context.Context) (procedure.Outcome, error) {
 }
 
 func (p *poolSetter) Execute(ctx context.Context) (cli.ExitCode, error) {
-	if _, err := survey.Bounded(ctx, cli.ConstraintWait, func(ctx context.Context) (struct{}, error) {
-		return struct{}{}, p.s.Cluster.SetPools(ctx, p.v.Resource, p.c.Operands)
-	}); err != nil {
+	store := func(ctx context.Context) error { return p.s.Cluster.SetPools(ctx, p.v.Resource, p.c.Operands) }
+	if err := procedure.Change(ctx, store); err != nil {
 		p.v.Reason = fmt.Sprintf("the pools may not be stored: %s", console.FirstLine(err))
 		return p.End(procedure.OutcomeFailed)
 	}
