@@ -44,6 +44,11 @@ func TestNotesInTheCIBAreRead(t *testing.T) {
 		cib := crm.CIB{Properties: map[string]string{crm.RepairsProperty("pgsqld", "n1"): text}}
 		assert.Equal(t, text, past.RepairNotes(past.KnownRepairs(cib, "pgsqld", nil), "n1"), file)
 	}
+	for _, file := range samples(t, stored+"*/cib-pools.txt") {
+		pools, err := crm.CIB{Properties: map[string]string{"pgsqlms.pools-pgsqld": lines(t, file)[0]}}.Pools("pgsqld")
+		require.NoError(t, err, file)
+		assert.Equal(t, []string{"host=pool1 user=admin dbname=rw", "host=/run/postgresql port=6433 user=admin"}, pools)
+	}
 }
 
 func TestRecordFilesAreRead(t *testing.T) {
