@@ -134,7 +134,7 @@ func (a *agent) prepareShutdown(ctx context.Context) error {
 	defer conn.Close()
 	if a.Req.MovesOnlyPrimary() {
 		a.Server.PauseArchiver(ctx, conn)
-		defer a.Server.AwaitArchiver(ctx)
+		a.Server.AwaitArchiver(ctx) // before the checkpoint, since clients write meanwhile
 	}
 	failpoint.Hit("notify-checkpoint")
 	again := func() bool { return time.Until(a.Req.Deadline) >= a.Req.Timeout/2 && a.Req.HasSuccessor() }

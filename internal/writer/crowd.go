@@ -46,6 +46,7 @@ func StartCrowd(config Config, size int) (Crowd, error) {
 			return nil, err // the first one, since they differ only in their names
 		}
 		crowd = append(crowd, w)
+		time.Sleep(work / time.Duration(size)) // in step, all would meet a fault in the same state
 	}
 	return crowd, nil
 }

@@ -30,8 +30,8 @@ const (
 	archiveFileTimeout = 5 * time.Second
 	blockerTimeout     = 8 * time.Second
 
-	// archiveHangsAfter is the age from which an archive_command gets no further time before a planned change.
-	archiveHangsAfter = 30 * time.Second
+	// archiveHangsAfter is how long a call of archive_command may run in all when a planned change waits for it.
+	archiveHangsAfter = 10 * time.Second
 )
 
 // shutdownWait tracks the processes and programs that a shutdown waits for.
@@ -86,10 +86,10 @@ func (s *Server) PauseArchiver(ctx context.Context, conn system.Conn) {
 }
 
 // AwaitArchiver waits for the file of a paused archiver before the shutdown, which would wait for it with the clients
-// disconnected. It does not wait for a command that hangs: the shutdown ends that one at once.
+// disconnected. It waits until the command counts as hanging, so the shutdown ends what is left at once.
 func (s *Server) AwaitArchiver(ctx context.Context) {
 	const interval = 50 * time.Millisecond
-	ctx, cancel := context.WithTimeout(ctx, archiveFileTimeout)
+	ctx, cancel := context.WithTimeout(ctx, archiveHangsAfter)
 	defer cancel()
 	_ = timing.Poll(ctx, interval, func() (bool, error) {
 		workers, err := s.DB.Workers()

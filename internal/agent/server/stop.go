@@ -60,8 +60,8 @@ func (s *Server) ShutDownForDemotion(ctx context.Context, senders map[int]query.
 	return s.shutDown(ctx, cleanSteps, s.newShutdownWait(senders, !s.Req.StoppedNext(), s.leastWait(ctx)))
 }
 
-// ShutDownForRestart shuts the primary down cleanly before RestartInPlace. It grants no extra time to a slow archiver
-// or receiver: no client can write meanwhile, and the same server serves them again afterwards.
+// ShutDownForRestart shuts the primary down cleanly before RestartInPlace. The shutdown grants no extra time to a
+// slow archiver or receiver: no client can write meanwhile, and the same server serves them again afterwards.
 func (s *Server) ShutDownForRestart(ctx context.Context) error {
 	if conn, err := s.ConnectToPrimary(ctx); err == nil {
 		s.PauseArchiver(ctx, conn)

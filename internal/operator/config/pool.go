@@ -65,7 +65,7 @@ func newPoolsView(found survey.Survey, conninfos []string) poolsView {
 }
 
 func (v *poolsView) check(ctx context.Context, found survey.Survey, pools []*pool.Pool) {
-	pause.CheckPools(ctx, &v.Checks, pools, found.CIB.Addresses(found.CIB.Followers(found.Resource)), "")
+	pause.CheckPools(ctx, &v.Checks, pools, found.VirtualIPs(), "")
 }
 
 func (v *poolsView) list() string {
