@@ -29,7 +29,19 @@ func (a *agent) monitor(ctx context.Context) (ocf.ExitCode, error) {
 	if code == ocf.ErrGeneric && a.Req.Recurring() && !a.Req.RolePromoted() { // a failover would wait for the primary's
 		a.SelfTest.AfterFailure(ctx, err)
 	}
+	if code == ocf.RunningPromoted && a.Req.RolePromoted() {
+		a.publishClients(ctx)
+	}
 	return code, err
+}
+
+// publishClients needs neither PostgreSQL nor its storage: pools open the most connections while those are in trouble.
+func (a *agent) publishClients(ctx context.Context) {
+	if last := a.Scores.Last(); !last.UpkeepLate && !a.Primary.DefersWork() {
+		ctx, cancel := timing.Part(ctx, 0.5)
+		defer cancel()
+		a.Clients.Monitor(ctx, a.Nodes.OwnAddresses(), last.Nodes, last.Ready)
+	}
 }
 
 func (a *agent) monitorInstance(ctx context.Context) (ocf.ExitCode, error) {
@@ -198,7 +210,6 @@ func (a *agent) monitorPrimary(ctx context.Context, status query.Status) (ocf.Ex
 	if inTime && !a.Storage.IsStalled() { // otherwise the cluster or the storage does not answer
 		a.Status.ShowText(ctx, "")
 		a.Status.PublishVersion(ctx)
-		a.Clients.Monitor(ctx, a.Nodes.OwnAddresses(), a.Scores.Last().Nodes, a.Scores.Last().Ready)
 		a.Restarts.Monitor(ctx)
 		a.Upstream.Monitor(ctx, status)
 		a.Archive.Monitor(ctx, status)
@@ -222,5 +233,6 @@ func (a *agent) noteAttributesLost() {
 // of attrd alone.
 func (a *agent) resetPublished() {
 	a.Attributes.Reset()
+	a.Clients.Reset()
 	a.Records.RepublishStored() // it has no cache in attribute.Table, which gives the reason
 }

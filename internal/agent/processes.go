@@ -6,6 +6,7 @@ import (
 
 	"pgsqlms/internal/agent/archive"
 	"pgsqlms/internal/agent/assembly"
+	"pgsqlms/internal/agent/leftover"
 	"pgsqlms/internal/agent/outsider"
 	"pgsqlms/internal/agent/server/replay"
 	"pgsqlms/internal/agent/subscription"
@@ -82,6 +83,13 @@ func processes() []process {
 			lock:    func(a *assembly.Parts) string { return a.Dir.Path(subscription.LockSuffix) },
 			timeout: subscription.Timeout,
 			run:     func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Subscriptions.Alter(ctx) },
+		},
+		{
+			name:    background.ResumePools,
+			timeout: leftover.ResumeTimeout,
+			run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) {
+				return a.Leftovers.ResumePools(ctx, a.Environ)
+			},
 		},
 		{
 			name: background.FindCause,

@@ -25,5 +25,6 @@ const (
 	StoreRecord        Name = "store-record"
 	RepairStandby      Name = metadata.RepairProcess
 	KeepPools          Name = "keep-pools"
+	ResumePools        Name = "resume-pools"
 	AnnounceAddress    Name = "announce-address" // of the agent of the virtual IP
 )

@@ -40,6 +40,14 @@ const commandNotePrefix = "pgsqlms.command-"
 // Name returns the name of the property and of the attribute.
 func (n CommandNote) Name() string { return commandNotePrefix + n.Constraint }
 
+// Subject names what the note is about.
+func (n CommandNote) Subject() string {
+	if n.IsPause() {
+		return "the pause of the pools"
+	}
+	return "constraint " + n.Constraint
+}
+
 // String returns the value of the property.
 func (n CommandNote) String() string {
 	text := "node=" + url.QueryEscape(n.Node) + " on=" + url.QueryEscape(n.On)

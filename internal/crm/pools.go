@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"strings"
 )
 
 // PoolsProperty returns the name of the cluster property with the connection strings of the pools that are paused for a
@@ -27,3 +28,12 @@ func (c *Cluster) SetPools(ctx context.Context, resource string, conninfos []str
 	text, _ := json.Marshal(conninfos) // strings cannot fail
 	return c.setClusterProperty(ctx, PoolsProperty(resource), string(text))
 }
+
+const pausePrefix = "pause-of-"
+
+// PauseID stands for the constraint in the CommandNote of a command that pauses the stored pools. The agents resume
+// them when they remove that note.
+func PauseID(resource string) string { return pausePrefix + resource }
+
+// IsPause reports whether the note has the PauseID of a resource.
+func (n CommandNote) IsPause() bool { return strings.HasPrefix(n.Constraint, pausePrefix) }

@@ -33,7 +33,11 @@ type Agent struct {
 
 // Run runs the action, and returns its exit code. It logs no success: Pacemaker does, and a line costs a process.
 func (a Agent) Run(ctx context.Context) ocf.ExitCode {
-	ctx, cancel := context.WithDeadline(ctx, a.Req.Deadline)
+	deadline := a.Req.Deadline
+	if a.Req.Action == string(background.AnnounceAddress) {
+		deadline = deadline.Add(resetFor)
+	}
+	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	err := a.act(ctx)
 	if errors.Is(err, errAbsent) {
@@ -142,7 +146,7 @@ func (a Agent) afterStart(ctx context.Context, ip netip.Addr) error {
 	var resetting sync.WaitGroup
 	defer resetting.Wait()
 	resetting.Go(func() {
-		if err := a.resetClients(ctx, ip); err != nil && !errors.Is(err, errAbsent) {
+		if err := a.resetClients(ctx, ip); err != nil {
 			a.Log.Warnf("clients of the previous primary may wait for their own timeouts: %v", err)
 		}
 	})

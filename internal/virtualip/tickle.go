@@ -3,10 +3,12 @@ package virtualip
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"net/netip"
 	"slices"
 	"time"
 
+	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
 	"pgsqlms/internal/command"
@@ -23,28 +25,65 @@ const (
 	flagSYN = 0x02
 )
 
-// flagsOfRound tries both kinds early, and both late. A client answers only one such segment in half a second.
-var flagsOfRound = [repetitions + 1]byte{flagACK, flagSYN | flagACK, flagSYN | flagACK, flagACK, flagSYN | flagACK}
+// flagsOfRound is a cycle of both kinds. A client answers only one such segment in half a second.
+var flagsOfRound = []byte{flagACK, flagSYN | flagACK, flagSYN | flagACK, flagACK, flagSYN | flagACK}
 
-// resetClients resets the connections that the address has had on another node, or on this one before a boot. It
-// repeats that beside the announcements, because a client's answer goes astray until one of them has arrived.
+// The fault that took the primary may have cut off its clients, too. So the rounds go on, after pauses that double.
+const (
+	longestPause = time.Minute
+	resetFor     = time.Hour
+)
+
+// resetClients resets the connections that the address has had on another node, or on this one before a boot. It goes
+// on until ctx ends or the address is removed.
 func (a Agent) resetClients(ctx context.Context, ip netip.Addr) error {
-	values, err := a.Cluster.PrivateOfAll(ctx, ClientsAttribute(a.Req.Instance))
-	if err != nil {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if err := onRemoval(ctx, ip, cancel); err != nil {
 		return err
 	}
-	list := publishedFor(ip, values, time.Now())
-	for i := 0; len(list) > 0; i++ {
-		if _, err := holder(ctx, ip); err != nil {
-			return err
+	var list Connections
+	var failed error
+	for round, pause := 0, firstPause; ; round, pause = round+1, min(2*pause, longestPause) {
+		if len(list) == 0 {
+			if list, failed = a.published(ctx, ip); failed == nil && len(list) == 0 {
+				return nil
+			}
 		}
-		if err := tickle(ip, list, flagsOfRound[i]); err != nil || i == repetitions {
-			return err
+		if _, err := holder(ctx, ip); errors.Is(err, errAbsent) {
+			return nil
 		}
-		if err := command.Pause(ctx, firstPause<<i); err != nil {
-			return err
+		failed = errors.Join(failed, tickle(ip, list, flagsOfRound[round%len(flagsOfRound)]))
+		if failed != nil && round == 0 {
+			a.Log.Warnf("the clients of the previous primary are not reset yet: %v", failed)
+		}
+		if command.Pause(ctx, pause) != nil {
+			return nil //nolint:nilerr // the time is over, or the address is gone
 		}
 	}
+}
+
+func (a Agent) published(ctx context.Context, ip netip.Addr) (Connections, error) {
+	ctx, cancel := context.WithTimeout(ctx, a.Req.Timeout)
+	defer cancel()
+	values, err := a.Cluster.PrivateOfAll(ctx, ClientsAttribute(a.Req.Instance))
+	return publishedFor(ip, values, time.Now()), err
+}
+
+// onRemoval calls do when this node loses the address. Polling would miss a removal that the next start undoes, and
+// each start would leave a process behind.
+func onRemoval(ctx context.Context, ip netip.Addr, do func()) error {
+	updates := make(chan netlink.AddrUpdate)
+	if err := netlink.AddrSubscribe(updates, ctx.Done()); err != nil {
+		return err
+	}
+	go func() {
+		for update := range updates {
+			if !update.NewAddr && update.LinkAddress.IP.Equal(ip.AsSlice()) {
+				do()
+			}
+		}
+	}()
 	return nil
 }
 

@@ -95,13 +95,44 @@ func TestRealStartResetsTheConnectionsOfALostNode(t *testing.T) {
 	inEachFamily(t, func(n network) { n.assertStartResetsLostConnections(1000) })
 }
 
+// dropInClient has the client's firewall drop the packets that match.
+func (n network) dropInClient(match string) {
+	n.inClient(func() {
+		out, err := exec.Command("nft", "add table inet f; add chain inet f in { type filter hook input priority 0; }; "+
+			"add rule inet f in "+match+" drop").CombinedOutput()
+		require.NoError(n, err, "%s", out)
+	})
+}
+
 func TestRealResetPassesAFirewallThatDropsInvalidPackets(t *testing.T) {
 	inEachFamily(t, func(n network) {
-		n.inClient(func() {
-			out, err := exec.Command("nft", "add table inet f; add chain inet f in { type filter hook input priority 0; }; "+
-				"add rule inet f in ct state invalid drop").CombinedOutput()
-			require.NoError(n, err, "%s", out)
-		})
+		n.dropInClient("ct state invalid")
 		n.assertStartResetsLostConnections(3)
+	})
+}
+
+func TestRealResetReachesAClientThatMissesTheFirstRounds(t *testing.T) {
+	inEachFamily(t, func(n network) {
+		n.dropInClient("tcp window 1024 limit rate 1/hour burst 10 packets") // five rounds to two connections
+		n.assertStartResetsLostConnections(1)
+	})
+}
+
+// restarting is a cluster that stops and starts the address while it is asked.
+type restarting struct{ network }
+
+func (r restarting) PrivateOfAll(context.Context, string) (map[string]string, error) {
+	r.expect(ocf.Success, "stop")
+	r.expect(ocf.Success, "start")
+	return map[string]string{"n2": Published(r.virtual.Addr(), time.Now(), "5432/"+r.own.Addr().Next().String()+"/1")}, nil
+}
+
+func TestRealResetEndsWhenTheAddressIsStartedAgain(t *testing.T) {
+	inEachFamily(t, func(n network) {
+		n.expect(ocf.Success, "start")
+		ctx, cancel := context.WithTimeout(n.Context(), 20*time.Second)
+		defer cancel()
+		require.NoError(n, Agent{Cluster: restarting{n}}.resetClients(ctx, n.virtual.Addr()))
+		assert.NoError(n, ctx.Err())
 	})
 }

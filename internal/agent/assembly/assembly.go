@@ -230,7 +230,7 @@ func (a *Parts) wireProtocols() {
 		Scores: a.Scores, Records: a.Records, Slots: a.Slots, List: a.List, Upstream: a.Upstream,
 		Divergence: a.Divergence, Receiver: a.Receiver, Voter: a.Voter, Restarts: a.Restarts,
 	}
-	a.Leftovers = &leftover.Finder{Env: a.Env, State: section[leftover.State](a)}
+	a.Leftovers = &leftover.Finder{Env: a.Env, State: section[leftover.State](a), Launcher: a.Launcher}
 	a.Primary = &primary.Monitor{
 		Env: a.Env, Server: view, Scores: a.Scores, Records: a.Records, List: a.List, Ballots: a.Ballots,
 	}

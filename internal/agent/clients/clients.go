@@ -58,6 +58,9 @@ func (p *Publisher) Monitor(ctx context.Context, addresses []crm.Address, nodes,
 	}
 }
 
+// Reset has the lists written again.
+func (p *Publisher) Reset() { p.State.Update(func(st *State) { st.Clients = nil }) }
+
 func (p *Publisher) monitor(
 	ctx context.Context, address crm.Address, st addressState, nodes, ready []string,
 ) addressState {

@@ -78,6 +78,9 @@ func TestAListIsWrittenAgainIfANodeMayLackIt(t *testing.T) {
 		assert.Equal(p, "1", p.monitor("1"), "after an error")
 		p.ready = []string{"a"}
 		assert.Equal(p, "1", p.monitor("1"), "a standby is back")
+		p.agent.Clients.Reset()
+		p.monitor("1")
+		assert.Equal(p, "1", p.monitor("1"), "the attributes are lost")
 		time.Sleep(time.Hour)
 		assert.Empty(p, p.monitor(""), "the list is renewed")
 		time.Sleep(time.Hour)

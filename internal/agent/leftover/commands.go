@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/background"
 	"pgsqlms/internal/crm"
 )
 
@@ -52,6 +53,12 @@ func (f *Finder) endCommands(ctx context.Context, cib crm.CIB, s crm.State, note
 // end removes a command's note and its constraint, and then the attribute of a switchover's target, which does nothing
 // by itself. So that last step is not tried again if it fails.
 func (f *Finder) end(ctx context.Context, cib crm.CIB, note crm.CommandNote, hasConstraint bool) (err error) {
+	if note.IsPause() {
+		f.Log.Warnf("the pools are resumed: the command on %s that paused them has ended", note.Node)
+		if err := f.Launcher.Start(ctx, background.ResumePools); err != nil {
+			return err
+		}
+	}
 	if !hasConstraint {
 		err = f.CRM.DeleteCommandNote(ctx, cib, note)
 	} else if err = f.CRM.DeleteNoteAndConstraint(ctx, cib, note); err == nil {

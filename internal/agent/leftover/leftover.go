@@ -1,16 +1,18 @@
-// Package leftover takes up what a process on another node has left behind: the constraint of a command whose node is
-// lost, and a banned instance that no repair process looks after. No agent on that node can, because Pacemaker runs no
-// action there.
+// Package leftover takes up what a process on another node has left behind: the constraint and the paused pools of a
+// command whose node is lost, and a banned instance that no repair process looks after. No agent on that node can,
+// because Pacemaker runs no action there.
 package leftover
 
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/background"
 	"pgsqlms/internal/crm"
 	"pgsqlms/metadata"
 )
@@ -38,7 +40,8 @@ const (
 // Finder looks for leftovers.
 type Finder struct {
 	action.Env
-	State state.Section[State]
+	State    state.Section[State]
+	Launcher *background.Launcher
 }
 
 // MonitorPrimary looks once after each change of the CIB, and again as long as there is a reason. allStream says that
@@ -96,7 +99,9 @@ func (f *Finder) takeUp(ctx context.Context, mayBeBanned bool) error {
 	if err != nil || !cib.MayConfigure() {
 		return err
 	}
-	notes := cib.CommandNotes()
+	notes := slices.DeleteFunc(cib.CommandNotes(), func(n crm.CommandNote) bool {
+		return n.IsPause() && n.Constraint != crm.PauseID(f.Req.Instance) // that resource's agent has to resume them
+	})
 	if len(notes) == 0 && !mayBeBanned {
 		f.State.Update(func(st *State) { st.Commands = nil })
 		return nil

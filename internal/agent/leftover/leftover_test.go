@@ -1,6 +1,7 @@
 package leftover_test
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"time"
@@ -10,6 +11,7 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/background"
 	"pgsqlms/internal/crm"
 	"pgsqlms/metadata"
 )
@@ -21,6 +23,12 @@ type world struct {
 	now, saved time.Time
 	agent      *agenttest.Agent
 	cluster    *agenttest.FakeCluster
+	started    []background.Name
+}
+
+func (w *world) Start(_ context.Context, name background.Name, _ []string) error {
+	w.started = append(w.started, name)
+	return nil
 }
 
 func (w *world) Now() time.Time               { return w.now }
@@ -105,6 +113,21 @@ func TestACommandsConstraintEndsWithItsNode(t *testing.T) {
 		assert.Equal(t, c.constraint, len(w.cluster.Configuration.Locations) == 1, name)
 		assert.Equal(t, c.noted, len(w.cluster.Configuration.CommandNotes()) == 1, name)
 		assert.Equal(t, c.noted, w.cluster.Attributes["c "+crm.TargetAttribute("pgsqld")] != "", name)
+	}
+}
+
+func TestPoolsAreResumedWhenTheNodeThatPausedThemIsLost(t *testing.T) {
+	for resource, resumed := range map[string][]background.Name{"pgsqld": {background.ResumePools}, "other": nil} {
+		w := newWorld(t)
+		note := crm.CommandNote{Constraint: crm.PauseID(resource), Node: "a"}
+		w.cluster.Attributes["a "+note.Name()] = note.String()
+		w.cluster.Configuration.Properties[note.Name()] = note.String()
+		w.monitors(time.Minute)
+		require.Empty(t, w.started, "the command still runs")
+		w.cluster.ClusterState.Nodes[0].Online = false
+		w.monitors(11 * time.Second)
+		assert.Equal(t, resumed, w.started, resource)
+		assert.Equal(t, resumed == nil, len(w.cluster.Configuration.CommandNotes()) == 1, resource)
 	}
 }
 

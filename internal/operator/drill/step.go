@@ -11,6 +11,7 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/operator/pause"
 	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/operator/switchover"
 	"pgsqlms/internal/pg"
@@ -143,7 +144,7 @@ func (r *driller) switchOver(ctx context.Context, step Step) (*float64, error) {
 	if err == nil && v.Outcome != procedure.OutcomeDone {
 		err = fmt.Errorf("the switchover's outcome is %q: %s", v.Outcome, v.Reason)
 	}
-	return v.CommitGapSeconds, err
+	return v.CommitGapSeconds, cmp.Or(err, pause.NotResumed(v.Pools))
 }
 
 // toItsEnd makes a request that Ctrl-C does not cut short. A switchover that is taken back costs the clients as much,

@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"pgsqlms/internal/background"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/pg"
@@ -38,7 +40,8 @@ type Process struct {
 	reports *json.Decoder
 	over    context.Context // ends when that pipe is closed
 	end     func()
-	Resumed chan []Pool
+	resumed chan []Pool
+	forget  func() // removes the note in the CIB
 }
 
 // Start has all pools paused before a switchover, or a restart of the primary in place. Without pools there is no
@@ -54,14 +57,17 @@ func Start(
 	for _, p := range pools {
 		task.Pools = append(task.Pools, p.Conninfo)
 	}
+	forget := noteStoredPools(ctx, run, found, task.Pools)
 	// Log in now: if the process is killed, the command resumes the pools, and may be unable to log in then. The
 	// process reports a failed login.
 	withEach(pools, func(p *pool.Pool) error { return p.Open(ctx) })
 	h, err := startKeeper(ctx, run.Call, task)
 	if err != nil {
 		closePools(pools)
+		forget()
 		return nil, nil, err
 	}
+	h.forget = forget
 	stop := context.AfterFunc(ctx, h.Release)
 	defer stop()
 	k := newPoolKeeper(run.Call, task, pools)
@@ -80,16 +86,46 @@ func Start(
 	if r.WhyNot != "" {
 		h.close()
 		closePools(pools)
-		return nil, r.Pools, errors.New(r.WhyNot)
+		return nil, h.ended(r.Pools), errors.New(r.WhyNot)
 	}
 	run.Say("the clients of the pools wait")
 	go func() {
 		defer func() { run.Call.CleanUpAfterPanic(run.Call.Name, recover()) }()
 		resumed := h.awaitResumed(k)
 		closePools(k.pools)
-		h.Resumed <- resumed
+		h.resumed <- resumed
 	}()
 	return h, nil, nil
+}
+
+// noteStoredPools has the agents resume the pools if this node is lost. They know only the stored ones.
+func noteStoredPools(ctx context.Context, run *procedure.Runner, found survey.Survey, pools []string) (forget func()) {
+	if stored, _ := found.CIB.Pools(found.Resource.Name); !slices.Equal(stored, pools) {
+		return func() {}
+	}
+	cluster := survey.NewSurveyor(run.Call.Environ, run.Call.Resource).Cluster
+	return run.NoteConstraint(ctx, cluster, crm.CommandNote{Constraint: crm.PauseID(found.Resource.Name), Node: found.Node})
+}
+
+// Wait returns the pools when they are resumed, which their timeouts bound.
+func (h *Process) Wait() []Pool { return h.ended(<-h.resumed) }
+
+// ended leaves the note to the agents if a pool may still be paused, so that they try again.
+func (h *Process) ended(pools []Pool) []Pool {
+	if NotResumed(pools) == nil {
+		h.forget()
+	}
+	return pools
+}
+
+// NotResumed returns an error if a pool may still be paused.
+func NotResumed(pools []Pool) error {
+	for _, p := range pools {
+		if p.Error != "" {
+			return fmt.Errorf("%s was not resumed", p.Name)
+		}
+	}
+	return nil
 }
 
 func closePools(pools []*pool.Pool) {
@@ -171,7 +207,7 @@ func openKeeper(ctx context.Context, c *cli.Call, program background.Program) (*
 	stdin, input, inErr := os.Pipe()
 	output, stdout, outErr := os.Pipe()
 	defer func() { _, _ = stdin.Close(), stdout.Close() }()
-	h := &Process{input: input, output: output, reports: json.NewDecoder(output), Resumed: make(chan []Pool, 1)}
+	h := &Process{input: input, output: output, reports: json.NewDecoder(output), resumed: make(chan []Pool, 1)}
 	h.over, h.end = context.WithCancel(context.WithoutCancel(ctx))
 	err := errors.Join(inErr, outErr)
 	if err == nil {

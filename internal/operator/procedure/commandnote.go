@@ -29,7 +29,7 @@ func (r *Runner) NoteConstraint(ctx context.Context, cluster NoteWriter, note cr
 		err = cluster.WriteCommandNote(bounded, note)
 	}
 	if err != nil {
-		r.Say("constraint %s will stay if this node is lost: %s", note.Constraint, console.FirstLine(err))
+		r.Say("%s will stay if this node is lost: %s", note.Subject(), console.FirstLine(err))
 	}
 	return func() {
 		bounded, cancel := context.WithTimeout(uninterrupted, max(cli.RemovalWait, cli.Slowness(ctx, cli.NoteAnswers)))

@@ -1,10 +1,10 @@
 package restart
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"pgsqlms/internal/command"
@@ -61,11 +61,8 @@ func (r *restarter) pauseAndRestart(ctx context.Context, found survey.Survey, i 
 	}
 	err = r.requestRestart(ctx, found, i, keeper.Release)
 	keeper.Release()
-	r.v.Pools = <-keeper.Resumed // bounded by the timeouts of the pools
-	if n := slices.IndexFunc(r.v.Pools, func(p pause.Pool) bool { return p.Error != "" }); n >= 0 && err == nil {
-		return fmt.Errorf("%s was not resumed", r.v.Pools[n].Name)
-	}
-	return err
+	r.v.Pools = keeper.Wait()
+	return cmp.Or(err, pause.NotResumed(r.v.Pools))
 }
 
 // requestRestart requests the restart and waits for it. It calls back as soon as the new server accepts writes.

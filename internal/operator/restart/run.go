@@ -13,6 +13,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/operator/pause"
 	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/operator/switchover"
 	"pgsqlms/internal/survey"
@@ -301,6 +302,9 @@ func (r *restarter) restartBySwitchover(ctx context.Context, i *instanceRestart)
 		}
 		return fmt.Errorf("the switchover to %s ended with %q: %s", moved.Target, moved.Outcome,
 			cmp.Or(moved.Reason, moved.ClearError))
+	}
+	if err := pause.NotResumed(moved.Pools); err != nil {
+		return err
 	}
 	if err := r.awaitBack(ctx, found, i); err != nil {
 		return err

@@ -3,7 +3,6 @@ package switchover
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -155,7 +154,7 @@ func (m *mover) move(ctx context.Context) {
 	m.v.measure(m.gap.Wait(), m.progress)
 	m.v.measureCommits(m.gap, m.progress)
 	if m.keeper != nil {
-		m.v.Pools = <-m.keeper.Resumed // bounded by the timeouts of the pools
+		m.v.Pools = m.keeper.Wait()
 	}
 }
 
@@ -306,8 +305,7 @@ func (m *mover) recordPrimary(ctx context.Context) (known bool) {
 // finish prints the outcome. A constraint or a paused pool that is left behind makes the exit code ExitWrong.
 func (m *mover) finish() (cli.ExitCode, error) {
 	code, err := m.v.end(m.Call, m.v.Outcome)
-	paused := slices.ContainsFunc(m.v.Pools, func(p pause.Pool) bool { return p.Error != "" })
-	if code == cli.ExitWell && (!m.v.Cleared || paused) {
+	if code == cli.ExitWell && (!m.v.Cleared || pause.NotResumed(m.v.Pools) != nil) {
 		code = cli.ExitWrong
 	}
 	return code, err
