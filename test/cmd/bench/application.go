@@ -34,7 +34,7 @@ type applicationFigures struct {
 
 func applicationOf(r scenario.Result) *applicationFigures {
 	return &applicationFigures{
-		Gap: r.Crowd.Gap.Length().Seconds(), AfterFirst: (r.Crowd.Back - r.Gap.To).Seconds(),
+		Gap: r.Crowd.Gap.Length().Seconds(), AfterFirst: (r.Crowd.Last - min(r.Gap.To, r.Crowd.First)).Seconds(),
 		Hangs: r.Crowd.Gap.Open, Errors: r.Crowd.Errors,
 	}
 }
