@@ -87,18 +87,13 @@ func processes() []process {
 		{
 			name:    background.ResumePools,
 			timeout: leftover.ResumeTimeout,
-			run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) {
-				return a.Leftovers.ResumePools(ctx, a.Environ)
-			},
+			run:     (*agent).resumePools,
 		},
 		{
 			name: background.FindCause,
 			run:  func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Cause.Find(ctx) },
 		},
-		{
-			name:      background.StoreJournal,
-			unbounded: storeJournal,
-		},
+		{name: background.StoreJournal, unbounded: storeJournal},
 		{
 			name:      background.StoreRecord, // a vote waits for its exit code
 			unbounded: storeRecord,
@@ -107,9 +102,7 @@ func processes() []process {
 			name: background.RepairStandby, // package operator runs it
 			lock: func(a *assembly.Parts) string { return past.RepairLock(a.RunDir, a.Req.Instance) },
 		},
-		{
-			name: background.KeepPools, // package operator starts and runs it
-		},
+		{name: background.KeepPools}, // package operator starts and runs it
 	}
 }
 
@@ -138,6 +131,10 @@ func (a *agent) followNewPrimary(ctx context.Context) (ocf.ExitCode, error) {
 	code, err := a.Receiver.Follow(ctx)
 	a.Standby.ClearReplay(ctx, false)
 	return code, err
+}
+
+func (a *agent) resumePools(ctx context.Context) (ocf.ExitCode, error) {
+	return a.Leftovers.ResumePools(ctx, a.Environ)
 }
 
 func watchPostmaster(ctx context.Context, sys system.System, p Process, req ocf.Request, log *ocf.Logger) ocf.ExitCode {

@@ -7,6 +7,7 @@ package pool
 import (
 	"context"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -51,6 +52,12 @@ func (p *Pool) User() string { return p.config.User }
 // IsAt reports whether the pool's host resolves to one of these IP addresses.
 func (p *Pool) IsAt(ctx context.Context, addresses []string) bool {
 	return slices.ContainsFunc(lookUp(ctx, p.config), func(ip string) bool { return slices.Contains(addresses, ip) })
+}
+
+// IsLocal reports whether the pool is reached over a Unix socket or the loopback interface.
+func (p *Pool) IsLocal(ctx context.Context) bool {
+	isLoopback := func(ip string) bool { return net.ParseIP(ip).IsLoopback() }
+	return p.overSocket() || slices.ContainsFunc(lookUp(ctx, p.config), isLoopback)
 }
 
 func (p *Pool) command(verb string) string {

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -70,9 +71,9 @@ func (v *poolsView) check(ctx context.Context, found survey.Survey, pools []*poo
 
 func (v *poolsView) list() string {
 	if len(v.Pools) == 0 {
-		return "pools that are paused: none\n"
+		return "switchover, restart and drill pause no pool\n"
 	}
-	return "pools that are paused:\n" + cli.Indent(strings.Join(v.Pools, "\n")+"\n", "  ")
+	return "switchover, restart and drill pause these pools:\n" + cli.Indent(strings.Join(v.Pools, "\n")+"\n", "  ")
 }
 
 func showPools(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
@@ -106,7 +107,7 @@ func (v *poolChange) EndText(s console.Style) string {
 	case v.Reason != "":
 		e.Line("%s", v.Reason)
 	case len(v.Pools) == 0:
-		e.Line("no pool is paused any more")
+		e.Line("switchover, restart and drill now pause no pool")
 	default:
 		e.Line("switchover, restart and drill now pause %s", console.Plural(len(v.Pools), "pool"))
 		e.ToDo("on each other node, check the login with pgsqlms config pool show")
@@ -131,8 +132,8 @@ func poolSetup(sets bool) func(*pflag.FlagSet) cli.Action {
 				return cli.ExitUsage, cli.Usagef("found no pool, expected one or more connection strings")
 			}
 			pools, err := pause.Parse(c.Operands, c.Environ)
-			if err != nil {
-				return cli.ExitUsage, cli.Usagef("%w", err)
+			if err = cmp.Or(err, mayStore(ctx, pools)); err != nil {
+				return cli.ExitUsage, cli.Usagef("%w; write each pool in quotes, as in 'host=pool1 port=6432 user=admin'", err)
 			}
 			if err := consent.Validate(c); err != nil {
 				return cli.ExitUsage, err
@@ -142,6 +143,19 @@ func poolSetup(sets bool) func(*pflag.FlagSet) cli.Action {
 			})
 		}
 	}
+}
+
+// mayStore refuses what would not name each pool once, on every node alike.
+func mayStore(ctx context.Context, pools []*pool.Pool) error {
+	for n, p := range pools {
+		if p.IsLocal(ctx) {
+			return fmt.Errorf("found %s, which is another one on each node, expected a host that all nodes reach", p)
+		}
+		if slices.ContainsFunc(pools[:n], func(earlier *pool.Pool) bool { return earlier.String() == p.String() }) {
+			return fmt.Errorf("found %s twice, expected once", p)
+		}
+	}
+	return nil
 }
 
 func (p *poolSetter) Plan(ctx context.Context) (procedure.Outcome, error) {

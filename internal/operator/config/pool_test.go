@@ -10,6 +10,9 @@ import (
 
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/operatortest"
+	"pgsqlms/internal/operator/pause"
+	"pgsqlms/internal/operator/procedure"
+	"pgsqlms/internal/survey"
 )
 
 // withPool returns a cluster whose CIB names a pool at which nobody listens.
@@ -39,13 +42,28 @@ func TestAPoolWithAPasswordIsNotStored(t *testing.T) {
 	}
 }
 
+func TestOnlyPoolsThatAllNodesReachAreStored(t *testing.T) {
+	for says, conninfos := range map[string][]string{
+		"another one on each node": {"host=127.0.0.1 port=2 user=admin"},
+		"in quotes":                {"host=192.0.2.1", "user=admin"},
+		"twice":                    {"host=192.0.2.1 user=admin", "user=admin host=192.0.2.1"},
+	} {
+		_, err := changePools(t, withPool(t), conninfos...)
+		assert.True(t, cli.IsUsage(err), says)
+		assert.ErrorContains(t, err, says)
+	}
+}
+
 func TestAPoolThatDoesNotAnswerIsNotStored(t *testing.T) {
 	w := withPool(t)
-	code, err := changePools(t, w, "host=127.0.0.1 port=2 user=admin")
+	w.Call.Operands = []string{"host=127.0.0.1 port=2 user=admin"}
+	pools, err := pause.Parse(w.Call.Operands, nil)
 	require.NoError(t, err)
-	assert.NotEqual(t, cli.ExitWell, code)
-	assert.Contains(t, w.Out.String(), "127.0.0.1:2")
-	assert.NotContains(t, w.Calls(), "pgsqlms.pools-pgsqld")
+	setter := &poolSetter{c: w.Call, s: survey.NewSurveyor(w.Call.Environ, ""), pools: pools}
+	outcome, err := setter.Plan(t.Context())
+	require.NoError(t, err)
+	assert.Equal(t, procedure.OutcomeRefused, outcome)
+	assert.Contains(t, setter.v.Checks[0].ToDo, "check that PgBouncer runs")
 }
 
 func TestPoolsAreUnsetWithoutAnAnswerFromThem(t *testing.T) {

@@ -232,9 +232,12 @@ func readiness(d *diagnosis.Diagnosis) (checks diagnosis.Findings) {
 func (p *Plan) checkClients(f facts, u usage) {
 	const check = "clients"
 	if u.clients > 0 {
-		p.Checks.Warn(check, f.Primary, fmt.Sprintf("%s connected, as %s: each step disconnects them",
-			console.Plural(u.clients, "other client"), console.Clip(u.roles, 100)), "",
-			"run the drill before going live, or in a maintenance window")
+		found := fmt.Sprintf("%s connected, as %s: each step disconnects them",
+			console.Plural(u.clients, "other client"), console.Clip(u.roles, 100))
+		if pools := f.switchover.PausedPools(); pools != "" {
+			found += ", but each switchover pauses " + pools
+		}
+		p.Checks.Warn(check, f.Primary, found, "", "run the drill before going live, or in a maintenance window")
 	}
 	if len(f.VirtualIPs()) > 0 && !resetsClients(f.Diagnosis) && slices.Contains(p.route.pending, Reset) {
 		p.Checks.Warn(check, "", "the virtual IP does not reset the connections of a lost primary, so the step reset "+

@@ -211,6 +211,7 @@ func (k *poolKeeper) explain(ctx context.Context, p *pool.Pool, why error) error
 // poolTrouble describes why a pool cannot be paused.
 func poolTrouble(p *pool.Pool, why error) (found, expected, todo string) {
 	found = fmt.Sprintf("%s: %s", p, console.FirstLine(why))
+	canPause := "a PgBouncer that the user " + p.User() + " can pause"
 	switch {
 	case errors.Is(why, pool.ErrPaused):
 		return fmt.Sprintf("%s is paused already", p), "one that serves its clients", p.ResumeByHand()
@@ -225,17 +226,18 @@ func poolTrouble(p *pool.Pool, why error) (found, expected, todo string) {
 		return found, `a name in its section [databases], or one that clients use by the entry "*"`,
 			"correct dbname, or leave it out to pause all databases; they are listed by " + p.ByHand("SHOW DATABASES")
 	case errors.Is(why, pool.ErrNoAdmin):
-		return found, fmt.Sprintf("one that %s can pause", p.User()),
+		return found, canPause,
 			fmt.Sprintf("add %s to admin_users in pgbouncer.ini, or name another user", p.User())
 	case errors.Is(why, pool.ErrNoLogin):
 		return found, "a login; one that auth_query checks waits while PgBouncer is paused",
 			"if it is paused, " + p.ResumeAtSocket()
 	}
-	return found, fmt.Sprintf("one that %s can pause", p.User()), p.ByHand("SHOW DATABASES")
+	return found, canPause, "check that PgBouncer runs at that host and port, that the user is in its admin_users, and " +
+		"that root's ~/.pgpass has the password; this must work: " + p.ByHand("SHOW DATABASES")
 }
 
 // eachSocket is the advice for processes that share a port.
-const eachSocket = "name each process, with its unix_socket_dir as host"
+const eachSocket = "name each process with --pool, and its unix_socket_dir as host"
 
 // awaitPrimary waits until clients can write again, or Limit is over. After the switchover has ended, any primary
 // will do.

@@ -218,6 +218,9 @@ func slotsLostSincePrompt(now, agreed diagnosis.LostSlots) string {
 	return "since you were asked, more logical slots would be lost: " + strings.Join(names, ", ")
 }
 
+// PausedPools names the pools that WithPools has chosen; it is empty if there are none.
+func (p *Plan) PausedPools() string { return pause.Names(p.pools) }
+
 // WithPools checks the pools, and adds their findings and steps to the plan.
 func (p *Plan) WithPools(ctx context.Context, pools pause.Choice, found survey.Survey) {
 	if p.Done {

@@ -80,6 +80,9 @@ func (c *cluster) startPools(ctx context.Context) error {
 	return err
 }
 
+// typedBehindPool are the commands whose errors are counted.
+var typedBehindPool = map[string]string{whatSwitchoverPool: "switchover", whatRestartPool: "restart"}
+
 // typed is a command of this agent, with no flag but --yes.
 func typed(command string) scenario.Scenario {
 	return scenario.Scenario{Name: command, Inject: func(ctx context.Context, p *scenario.Play) error {

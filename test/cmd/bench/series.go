@@ -356,10 +356,8 @@ func (o options) fault(what string) scenario.Scenario {
 		return scenario.WithLoad(scenario.Switchover(""), o.loadMB)
 	case whatWatchdog, whatIPMI:
 		return scenario.PullCord()
-	case whatSwitchoverPool:
-		return typed("switchover")
-	case whatRestartPool:
-		return typed("restart")
+	case whatSwitchoverPool, whatRestartPool:
+		return typed(typedBehindPool[what])
 	case whatStopNode:
 		return scenario.StopNode()
 	case whatKillPG:
