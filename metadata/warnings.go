@@ -81,6 +81,11 @@ var warnings = []Warning{
 	{[]string{"constraint ... is removed: the command on ... that created it has ended"},
 		"That node was lost, or its Pacemaker restarted, during a switchover, restart or rejoin. Run the command " +
 			"again if it is still needed"},
+	{[]string{"the pools are resumed: the command on ... that paused them has ended"},
+		"That node was lost during a switchover or a restart, or the command could not resume a pool. Nothing is " +
+			"left to do"},
+	{[]string{"a pool may still be paused"},
+		"`pgsqlms config pool show` tells which. [Resume it by hand](clients.md#resume-a-pool-by-hand)"},
 	{[]string{"this node's standby is not repaired automatically"},
 		"The line says why. [Repair the standby yourself](recovery.md#rejoin-a-diverged-node)"},
 	{[]string{"the archive has a gap from ..."},

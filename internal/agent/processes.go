@@ -87,7 +87,7 @@ func processes() []process {
 		{
 			name:    background.ResumePools,
 			timeout: leftover.ResumeTimeout,
-			run:     (*agent).resumePools,
+			run:     func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Leftovers.ResumePools(ctx) },
 		},
 		{
 			name: background.FindCause,
@@ -131,10 +131,6 @@ func (a *agent) followNewPrimary(ctx context.Context) (ocf.ExitCode, error) {
 	code, err := a.Receiver.Follow(ctx)
 	a.Standby.ClearReplay(ctx, false)
 	return code, err
-}
-
-func (a *agent) resumePools(ctx context.Context) (ocf.ExitCode, error) {
-	return a.Leftovers.ResumePools(ctx, a.Environ)
 }
 
 func watchPostmaster(ctx context.Context, sys system.System, p Process, req ocf.Request, log *ocf.Logger) ocf.ExitCode {

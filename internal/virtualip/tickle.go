@@ -55,7 +55,7 @@ func (a Agent) resetClients(ctx context.Context, ip netip.Addr) error {
 		}
 		failed = errors.Join(failed, tickle(ip, list, flagsOfRound[round%len(flagsOfRound)]))
 		if failed != nil && round == 0 {
-			a.Log.Warnf("the clients of the previous primary are not reset yet: %v", failed)
+			a.Log.Warnf("clients of the previous primary may wait for their own timeouts: %v", failed)
 		}
 		if command.Pause(ctx, pause) != nil {
 			return nil //nolint:nilerr // the time is over, or the address is gone

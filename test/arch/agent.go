@@ -36,7 +36,7 @@ var belowAgent = []string{
 	"internal/failpoint", "internal/past", "internal/parameters", "internal/recordfile", "internal/background",
 	"internal/pg/volumes", "internal/pg/logical", "internal/pg/settings", "internal/pg/restored", "internal/pg/route",
 	"internal/topology", "internal/pg/walcopy", "internal/pg/unlogged", "internal/pg/rejoin", "internal/pg/readiness",
-	"internal/nodereport", "internal/virtualip", "internal/pg/hostlist",
+	"internal/nodereport", "internal/virtualip", "internal/pg/hostlist", "internal/pool",
 }
 
 // floorsBelow returns the packages on the floors below that of from. If from has no floor, it returns all, and false.

@@ -44,8 +44,8 @@ func (p PatroniConfig) withDefaults() PatroniConfig {
 	return p
 }
 
-// dynamic is the configuration that Patroni keeps in etcd. With the default of primary_start_timeout, Patroni restarts a
-// crashed primary.
+// dynamic is the configuration that Patroni keeps in etcd. With the default of primary_start_timeout, Patroni restarts
+// a crashed primary.
 func (p PatroniConfig) dynamic(sync bool) map[string]any {
 	return map[string]any{
 		"ttl": int(p.TTL.Seconds()), "loop_wait": int(p.LoopWait.Seconds()),

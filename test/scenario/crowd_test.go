@@ -20,7 +20,8 @@ func TestWhatACrowdSaw(t *testing.T) {
 		{Epoch: epoch, Attempts: []writer.Attempt{at(3, ack), at(6, refused), at(8, ack), at(10, refused)}},
 	}
 	assert.Equal(t, CrowdResult{
-		Gap: writer.Gap{From: time.Second, To: 7 * time.Second}, First: 7 * time.Second, Last: 8 * time.Second, Errors: 2,
+		Gap:   writer.Gap{From: time.Second, To: 7 * time.Second},
+		First: 7 * time.Second, Last: 8 * time.Second, Errors: 2,
 	},
 		crowdResultOf(histories, epoch.Add(4*time.Second), epoch.Add(9*time.Second)))
 }

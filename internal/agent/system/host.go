@@ -36,6 +36,8 @@ type Host interface {
 	HasLink(ctx context.Context, address crm.Address) (bool, error)
 	// Connections returns the connections that other machines have to an address of this node.
 	Connections(ip netip.Addr) (virtualip.Connections, error)
+	// ResumePool resumes a PgBouncer, and tries again until ctx ends.
+	ResumePool(ctx context.Context, conninfo string) error
 }
 
 // Clock returns the wall-clock time, which may jump and may differ between nodes. Every time that is stored or passed

@@ -18,6 +18,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg/remote"
+	"pgsqlms/internal/pool"
 	"pgsqlms/internal/recordfile"
 	"pgsqlms/internal/virtualip"
 )
@@ -67,6 +68,14 @@ func (localHost) IsOn(ctx context.Context, server remote.Server, name string) bo
 
 func (localHost) Connections(ip netip.Addr) (virtualip.Connections, error) {
 	return virtualip.Established(ip)
+}
+
+func (h localHost) ResumePool(ctx context.Context, conninfo string) error {
+	p, err := pool.New(conninfo, h.environ)
+	if err != nil {
+		return err
+	}
+	return p.Resume(ctx)
 }
 
 func (localHost) HasLink(ctx context.Context, address crm.Address) (bool, error) {

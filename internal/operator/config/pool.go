@@ -133,7 +133,8 @@ func poolSetup(sets bool) func(*pflag.FlagSet) cli.Action {
 			}
 			pools, err := pause.Parse(c.Operands, c.Environ)
 			if err = cmp.Or(err, mayStore(ctx, pools)); err != nil {
-				return cli.ExitUsage, cli.Usagef("%w; write each pool in quotes, as in 'host=pool1 port=6432 user=admin'", err)
+				return cli.ExitUsage,
+					cli.Usagef("%w; write each pool in quotes, as in 'host=pool1 port=6432 user=admin'", err)
 			}
 			if err := consent.Validate(c); err != nil {
 				return cli.ExitUsage, err

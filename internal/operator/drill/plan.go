@@ -242,7 +242,8 @@ func (p *Plan) checkClients(f facts, u usage) {
 	if len(f.VirtualIPs()) > 0 && !resetsClients(f.Diagnosis) && slices.Contains(p.route.pending, Reset) {
 		p.Checks.Warn(check, "", "the virtual IP does not reset the connections of a lost primary, so the step reset "+
 			"will fail", "the agent pgsqlms-ip",
-			"take the way back in docs/setup.md#switch-to-ipaddr2; if the network needs IPaddr2, leave reset out of --steps")
+			"take the way back in docs/setup.md#switch-to-ipaddr2; if the network needs IPaddr2, "+
+				"leave reset out of --steps")
 	}
 	if u.publication != "" {
 		p.Checks.Fail(check, "", fmt.Sprintf("publication %q of the database postgres is for all tables, so its "+

@@ -232,8 +232,8 @@ func poolTrouble(p *pool.Pool, why error) (found, expected, todo string) {
 		return found, "a login; one that auth_query checks waits while PgBouncer is paused",
 			"if it is paused, " + p.ResumeAtSocket()
 	}
-	return found, canPause, "check that PgBouncer runs at that host and port, that the user is in its admin_users, and " +
-		"that root's ~/.pgpass has the password; this must work: " + p.ByHand("SHOW DATABASES")
+	return found, canPause, "check that PgBouncer runs at that host and port, that the user is in its " +
+		"admin_users, and that root's ~/.pgpass has the password; this must work: " + p.ByHand("SHOW DATABASES")
 }
 
 // eachSocket is the advice for processes that share a port.

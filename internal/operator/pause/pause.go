@@ -104,7 +104,8 @@ func noteStoredPools(ctx context.Context, run *procedure.Runner, found survey.Su
 		return func() {}
 	}
 	cluster := survey.NewSurveyor(run.Call.Environ, run.Call.Resource).Cluster
-	return run.NoteConstraint(ctx, cluster, crm.CommandNote{Constraint: crm.PauseID(found.Resource.Name), Node: found.Node})
+	note := crm.CommandNote{Constraint: crm.PauseID(found.Resource.Name), Node: found.Node}
+	return run.NoteConstraint(ctx, cluster, note)
 }
 
 // Wait returns the pools when they are resumed, which their timeouts bound.

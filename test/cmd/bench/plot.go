@@ -90,7 +90,8 @@ func (p *plotter) bar(b bar) {
 	defer func() { p.y += plotRow }()
 	p.text(plotLeft-8, "end", "normal", b.label)
 	if b.hung > 0 {
-		p.text(plotLeft, "start", "normal", fmt.Sprintf("connections hung in %d of %d samples", b.hung, b.hung+b.gaps.N))
+		p.text(plotLeft, "start", "normal",
+			fmt.Sprintf("connections hung in %d of %d samples", b.hung, b.hung+b.gaps.N))
 		return
 	}
 	width := int(b.gaps.Median / p.longest * (plotWidth - plotLeft - plotRight))

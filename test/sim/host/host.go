@@ -4,6 +4,7 @@ package host
 
 import (
 	"context"
+	"errors"
 	"io/fs"
 	"net/netip"
 	"time"
@@ -86,6 +87,9 @@ func (v view) IsOn(ctx context.Context, server remote.Server, name string) bool 
 
 // Connections returns none: the simulated clients have no TCP.
 func (view) Connections(netip.Addr) (virtualip.Connections, error) { return nil, nil }
+
+// ResumePool fails: the simulated clients have no pool.
+func (view) ResumePool(context.Context, string) error { return errors.ErrUnsupported }
 
 // HasLink is true: the simulated clients' network has no faults.
 func (view) HasLink(context.Context, crm.Address) (bool, error) { return true, nil }
