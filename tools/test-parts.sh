@@ -7,7 +7,7 @@
 set -euo pipefail
 
 # In the order in which they run. Of those that run beside each other, the longest begin first.
-release='workflow-check tidy-check grafana realpg test seeds lab-packages
+release='workflow-check tidy-check grafana seeds realpg test lab-packages
 	restore-main faults-main matrix-paf hosts-migration hosts-quickstart lab-mixed'
 
 # A part with "beside" has one lab that mostly waits. It must not replace what make has built before the run.
