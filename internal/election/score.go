@@ -199,7 +199,22 @@ func lag(head, at wal.LSN) uint64 {
 // lose that hour, although n1 may be back in a minute.
 func (n Nomination) MayLackWAL(record *Record, score int, maxLag uint64) bool {
 	limited := maxLag > 0 || record != nil && (!record.Synchronous() || record.Lowered != "")
-	return n.Node != "" && limited && Lagged(score) && !n.Outcome.Settled && !record.PromotedLast(n.Node)
+	return n.Node != "" && limited && Lagged(score) && !n.Outcome.Settled && !n.isLastPrimary(record)
+}
+
+// isLastPrimary reports whether the nominee is the record's node, and has all WAL of the nodes whose promotion began
+// since.
+//
+// Example: n2 is promoted in place of n1, and crashes before the record says so. n1 has followed n2, and both vote the
+// same position. n1 is nominated, and still has the score from when it was stopped.
+func (n Nomination) isLastPrimary(record *Record) bool {
+	o := n.Outcome
+	mayHaveMore := func(a Attempt) bool {
+		node := a.Rule.Primary
+		heard := containsName(o.votes, node) && !containsName(o.Doubted, node)
+		return !sameName(node, n.Node) && (!heard || len(o.Ahead)+len(o.Diverged) > 0)
+	}
+	return record != nil && record.Node == n.Node && !slices.ContainsFunc(record.Next, mayHaveMore)
 }
 
 // Lagged reports whether a score says that the standby may lack WAL: it lagged, was not connected, or has not streamed
