@@ -15,14 +15,17 @@ type samples map[string]int
 
 // publishedComparisons are those of docs/performance.md. The systems of each are measured under the same conditions.
 // Switchovers alternate between two nodes, of which one may be the DC, so those that are judged have an even number.
+// Of two numbers for the same system, the later one counts.
 var publishedComparisons = []struct {
 	peers    string // what follows this agent in -agents
 	settings string
 	cpus     []int
 	samples  samples
 }{
-	{"," + lab.AgentPAF + "," + lab.AgentPatroni, production, []int{100}, samples{
-		whatIdle: 5, whatSwitchover: 6, whatKillPG: 5, whatKillNode: 5, whatWatchdog: 5, whatBMC: 5, whatIPMI: 5,
+	{"," + lab.AgentPAF, production, []int{100},
+		samples{whatIdle: 3, whatSwitchover: 4, whatKillPG: 3, whatKillNode: 3}},
+	{"," + lab.AgentPatroni, production, []int{100}, samples{
+		whatIdle: 5, whatSwitchover: 6, whatKillPG: 5, whatKillNode: 5, whatWatchdog: 5, whatBMC: 5, whatIPMI: 3,
 	}},
 	{"", recommended, []int{100}, samples{
 		whatSwitchover: 4, whatKillNode: 3,
