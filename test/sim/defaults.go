@@ -121,14 +121,14 @@ func (c *cluster) forgetMajority() {
 }
 
 // checkSecondDisk reports a commit that only the primary has, although sync=auto has three database nodes. After a
-// join, that counts once the primary has had a calm minute to notice it.
+// join, that counts once the primary has had a calm minute, and three monitors, to notice it.
 func (c *cluster) checkSecondDisk(d commit) {
 	now := c.world.Elapsed()
 	switch {
 	case c.plan.Setup.Sync != metadata.SyncAuto || d.decoded || len(c.nodes) < 3:
 	case c.oneDiskUntil == Forever:
 		if !c.prefers() && c.allStream() && !c.faultsLast() {
-			c.oneDiskUntil = now + time.Minute
+			c.oneDiskUntil = now + c.atLeastMonitors(time.Minute, 3)
 		}
 	case now < c.oneDiskUntil:
 		if c.prefers() || c.faultsLast() {
