@@ -16,7 +16,7 @@ type Peer struct {
 	Away          bool // Pacemaker has stopped its instance, or has fenced the node
 	Offline       bool
 	StoredSummary *StoredSummary // nil if it publishes none
-	ClaimsNothing bool           // without StoredSummary: it is online or has left, and claims no current record
+	ClaimsNothing bool           // without StoredSummary: it is a member or has left, and claims no current record
 }
 
 // Unaware returns the peers that could still vote by a record older than version, and whose vote would be trusted.

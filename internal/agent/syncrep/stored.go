@@ -2,6 +2,7 @@ package syncrep
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -56,7 +57,11 @@ func (sy *Keeper) yetToStore(
 	if err != nil {
 		return nil, nil, err
 	}
-	peers := sy.peersOf(cluster, have.Primary, summaries)
+	lost, err := sy.justLost(ctx, cluster, have.Primary, summaries)
+	if err != nil {
+		return nil, nil, err
+	}
+	peers := sy.peersOf(cluster, lost, have.Primary, summaries)
 	if unaware := election.Unaware(record.Version(), peers); !have.MayChange(want, unaware) {
 		missing = unaware
 	} else if want.IsAlone() {
@@ -74,6 +79,27 @@ func (sy *Keeper) yetToStore(
 	return missing, stopped, nil
 }
 
+// justLost returns the nodes that are online and publish nothing only because they have left this partition: attrd
+// drops the attributes of a lost node before the CIB shows the loss.
+//
+// Example: n1 and n2 are cut off from n3, n4 and n5. For a moment those three seem to claim no current record. If n1
+// added n2 to its list then, the election of the three would not ask n2 for the commits that it confirms.
+func (sy *Keeper) justLost(
+	ctx context.Context, cluster crm.State, primary string, summaries map[string]election.StoredSummary,
+) ([]string, error) {
+	var silent []string
+	for _, node := range cluster.Nodes {
+		if _, found := summaries[node.Name]; !found && node.Online && !node.Remote && node.Name != primary {
+			silent = append(silent, node.Name)
+		}
+	}
+	if len(silent) == 0 {
+		return nil, nil
+	}
+	members, err := sy.CRM.Members(ctx)
+	return slices.DeleteFunc(silent, func(name string) bool { return slices.Contains(members, name) }), err
+}
+
 // hasGivenUpOthers is crm.Quorum.HasGivenUpOthers, and false without an answer.
 func (sy *Keeper) hasGivenUpOthers(ctx context.Context) bool {
 	quorum, err := sy.CRM.Quorum(ctx)
@@ -82,7 +108,7 @@ func (sy *Keeper) hasGivenUpOthers(ctx context.Context) bool {
 
 // peersOf returns what the other cluster nodes know of the record.
 func (sy *Keeper) peersOf(
-	cluster crm.State, primary string, summaries map[string]election.StoredSummary,
+	cluster crm.State, lost []string, primary string, summaries map[string]election.StoredSummary,
 ) []election.Peer {
 	var peers []election.Peer
 	for _, node := range cluster.Nodes {
@@ -98,7 +124,7 @@ func (sy *Keeper) peersOf(
 		if summary, found := summaries[name]; found && !removed {
 			peer.StoredSummary = &summary
 		} else {
-			peer.ClaimsNothing = left || node.Online
+			peer.ClaimsNothing = left || node.Online && !slices.Contains(lost, name)
 		}
 		peers = append(peers, peer)
 	}

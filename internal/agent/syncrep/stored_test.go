@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/attribute"
+	"pgsqlms/internal/agent/pacemaker"
 	"pgsqlms/internal/agent/syncrep"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/crm"
@@ -34,6 +35,26 @@ func TestAStoppedStandbyThatIsUnbrokenIsProbed(t *testing.T) {
 		a.Remember(func(m *assembly.ActionState) {
 			m.ListProbedAt = m.ListProbedAt.Add(-syncrep.ProbeInterval * 2 / 3)
 		})
+	}
+}
+
+// partition is a cluster whose CIB may not show the membership yet.
+type partition struct {
+	system.Cluster
+	members []string
+}
+
+func (p partition) Members(context.Context) ([]string, error) { return p.members, nil }
+
+func TestANodeThatWasJustLostMayHaveACurrentRecord(t *testing.T) {
+	for mayChange, members := range map[bool][]string{true: {"a", "b", "c"}, false: {"b", "c"}} {
+		a, c, r := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:a,c", nil)
+		c.ClusterState = agenttest.ThreeNodes(func(*crm.State) {})
+		a.List.CRM = pacemaker.NewClient(partition{c, members}, &a.Req.Request)
+		confirmed, err := a.List.EnoughHaveStored(t.Context(), r,
+			election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}, r.Sync[0])
+		require.NoError(t, err)
+		assert.Equal(t, mayChange, confirmed, members)
 	}
 }
 
