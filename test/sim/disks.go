@@ -104,7 +104,8 @@ func (p *progress) lastLoss() (at time.Duration) {
 // awaitsLostData reports whether the election waits for a node that has lost a disk or WAL. Only a person ends that.
 func (c *cluster) awaitsLostData() bool {
 	hasRemedy := func(n *node) bool { return c.locksInWAL(c.pacemaker.DC(), n) }
-	return c.primary() == nil && c.awaits(c.mayLackConfirmedWAL) && !slices.ContainsFunc(c.nodes, hasRemedy)
+	return c.primary() == nil && c.awaits(c.mayLackConfirmedWAL) && !slices.ContainsFunc(c.nodes, hasRemedy) ||
+		c.noStandbyIsCurrent() && c.lastTerm.node.lostData
 }
 
 // mayLackConfirmedWAL reports whether a node has lost a disk or cannot read WAL that it has flushed, and has not caught

@@ -131,9 +131,13 @@ func (c *cluster) awaitsAbsentNode() bool {
 
 // awaitsAsynchronousPrimary reports whether a status says that no standby is current, and no promotion is owed.
 func (c *cluster) awaitsAsynchronousPrimary() bool {
-	return c.primary() == nil && slices.ContainsFunc(c.nodes, func(n *node) bool {
+	return c.noStandbyIsCurrent() && !c.lastTerm.node.server.answers()
+}
+
+func (c *cluster) noStandbyIsCurrent() bool {
+	return c.primary() == nil && !c.plan.Setup.synchronous() && slices.ContainsFunc(c.nodes, func(n *node) bool {
 		return election.StatusCodeOf(c.pacemaker.Status(c.console(), n.Node)) == election.StatusNoneWithinLimit
-	}) && !c.plan.Setup.synchronous() && !c.lastTerm.node.server.answers()
+	})
 }
 
 // awaitsDamagedNode reports whether the election waits for a node that its damaged WAL keeps from starting, or from
