@@ -22,11 +22,11 @@ var publishedComparisons = []struct {
 	cpus     []int
 	samples  samples
 }{
-	{"," + lab.AgentPAF, production, []int{100},
-		samples{whatIdle: 3, whatSwitchover: 4, whatKillPG: 3, whatKillNode: 3}},
-	{"," + lab.AgentPatroni, production, []int{100}, samples{
-		whatIdle: 5, whatSwitchover: 6, whatKillPG: 5, whatKillNode: 5, whatWatchdog: 5, whatBMC: 5, whatIPMI: 3,
+	{"," + lab.AgentPAF + "," + lab.AgentPatroni, production, []int{100}, samples{
+		whatIdle: 3, whatSwitchover: 4, whatKillPG: 3, whatKillNode: 3, whatWatchdog: 3, whatBMC: 3, whatIPMI: 3,
 	}},
+	{"," + lab.AgentPatroni, production, []int{100}, samples{whatSwitchover: 6}},
+	{"", production, []int{100}, samples{whatKillNode: 5}},
 	{"", recommended, []int{100}, samples{
 		whatSwitchover: 4, whatKillNode: 3,
 		whatSwitchoverSlow: 4, whatKillNodeSlow: 3, whatSwitchoverHung: 4, whatKillNodeHung: 3,

@@ -46,18 +46,18 @@ func planned(o options) (lines []string) {
 func TestWhatIsMeasuredForThePublishedFigures(t *testing.T) {
 	file := agentFile(t, "pgsqlms")
 	o := parsed(t, "-published", file)
-	rounds := strings.Repeat(" idle", 5) + strings.Repeat(" switchover kill-pg kill-node", 5) + " switchover"
-	fewer := strings.Repeat(" idle", 3) + strings.Repeat(" switchover kill-pg kill-node", 3) + " switchover"
+	rounds := strings.Repeat(" idle", 3) + strings.Repeat(" switchover kill-pg kill-node", 3) + " switchover"
 	slow := strings.Repeat(" switchover kill-node switchover-slow-archive kill-node-slow-archive"+
 		" switchover-hung-archive kill-node-hung-archive", 3)
 	alike, six := strings.Repeat(" switchover kill-node", 3)+" switchover", strings.Repeat(" switchover", 6)
 	assert.Equal(t, []string{
-		"pgsqlms production:" + rounds, "paf production:" + fewer, "patroni production:" + rounds,
+		"pgsqlms production:" + rounds + " kill-node switchover kill-node switchover", "paf production:" + rounds,
+		"patroni production:" + rounds + " switchover switchover",
 		"pgsqlms:" + slow + " switchover switchover-slow-archive switchover-hung-archive",
 		"pgsqlms equal:" + alike + " pgsqlms equal at 25 %:" + six,
 		"patroni equal:" + alike + " patroni equal at 25 %:" + six,
-		"pgsqlms production:" + strings.Repeat(" kill-node-watchdog", 5),
-		"pgsqlms production:" + strings.Repeat(" kill-node-bmc", 5) + strings.Repeat(" kill-node-ipmi", 3),
+		"pgsqlms production:" + strings.Repeat(" kill-node-watchdog", 3),
+		"pgsqlms production:" + strings.Repeat(" kill-node-bmc", 3) + strings.Repeat(" kill-node-ipmi", 3),
 		"pgsqlms:" + strings.Repeat(" kill-node-1000 kill-node-pgbouncer switchover-pgbouncer restart-pgbouncer", 5),
 		"pgsqlms: repair repair repair", "patroni: repair repair repair",
 	}, planned(o))
