@@ -18,7 +18,7 @@ jobs:
     timeout-minutes: 60
     container:
       # Debian 12 with Go, make and git. Its steps run as root.
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       # The lab creates namespaces, mounts and cgroups. The init reaps the processes that tests orphan.
       options: --privileged --init
       # Each node's root is an overlay, whose directories cannot be on the container's own overlay.

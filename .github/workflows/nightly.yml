@@ -20,7 +20,7 @@ jobs:
   parts:
     runs-on: ubuntu-24.04
     timeout-minutes: 15
-    container: golang:1.26-bookworm
+    container: golang:1.27-bookworm
     outputs:
       names: ${{ steps.list.outputs.names }}
       json: ${{ steps.list.outputs.json }}
@@ -43,7 +43,7 @@ jobs:
         part: ${{ fromJSON(needs.parts.outputs.json) }}
     runs-on: ubuntu-24.04
     container: # as in ci.yml
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init
       volumes:
         - /var/lib/pgsqlms-lab
@@ -78,7 +78,7 @@ jobs:
     if: ${{ !cancelled() }}
     runs-on: ubuntu-24.04
     timeout-minutes: 15
-    container: golang:1.26-bookworm
+    container: golang:1.27-bookworm
     steps:
       - uses: actions/checkout@v6
         with:

@@ -17,7 +17,7 @@ jobs:
   release:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
-    container: golang:1.26-bookworm
+    container: golang:1.27-bookworm
     steps:
       - uses: actions/checkout@v6
         with:

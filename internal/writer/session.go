@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -25,7 +26,8 @@ func open(ctx context.Context, config Config) (*session, error) {
 		return nil, err
 	}
 	s := &session{}
-	connConfig.DialFunc = dialer(config)
+	var connected atomic.Bool
+	connConfig.DialFunc = dialer(config, &connected)
 	connConfig.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
 		if n.Severity == "WARNING" || n.SeverityUnlocalized == "WARNING" {
 			s.warnings = append(s.warnings, n.Code+" "+n.Message)
@@ -36,8 +38,7 @@ func open(ctx context.Context, config Config) (*session, error) {
 	if s.conn, err = pgconn.ConnectConfig(ctx, connConfig); err != nil {
 		return nil, err
 	}
-	config.Stagger = 0 // to cancel a statement one dial is enough
-	connConfig.DialFunc = dialer(config)
+	connected.Store(true)
 	return s, nil
 }
 

@@ -3,18 +3,19 @@ package writer
 import (
 	"context"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // dialer is how a session's connection is opened: every dial bounded, because pgx dials once more by itself, for up to
-// 15 s, to cancel a statement that it gave up.
-func dialer(config Config) pgconn.DialFunc {
+// 15 s, to cancel a statement that it gave up. For that, one dial is enough.
+func dialer(config Config, connected *atomic.Bool) pgconn.DialFunc {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, config.ConnectTimeout)
 		defer cancel()
-		if config.Stagger > 0 {
+		if config.Stagger > 0 && !connected.Load() {
 			return staggered(ctx, config.Dial, config.Stagger, network, address)
 		}
 		return config.Dial(ctx, network, address)

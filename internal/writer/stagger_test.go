@@ -60,7 +60,7 @@ func TestStaggeredDialsAreBounded(t *testing.T) {
 		d := &dark{}
 		config := Config{Dial: d.dial, ConnectTimeout: 100 * time.Millisecond, Stagger: 20 * time.Millisecond}
 		began := time.Now()
-		_, err := dialer(config)(soon(t), "tcp", "192.0.2.1:5432")
+		_, err := dialer(config, new(atomic.Bool))(soon(t), "tcp", "192.0.2.1:5432")
 		assert.ErrorIs(t, err, context.DeadlineExceeded)
 		assert.GreaterOrEqual(t, time.Since(began), config.ConnectTimeout, "the patience is the same")
 		assert.LessOrEqual(t, d.begun.Load(), int32(6))
