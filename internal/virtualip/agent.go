@@ -145,11 +145,7 @@ func (a Agent) start(ctx context.Context, ip netip.Addr, bits int) error {
 func (a Agent) afterStart(ctx context.Context, ip netip.Addr) error {
 	var resetting sync.WaitGroup
 	defer resetting.Wait()
-	resetting.Go(func() {
-		if err := a.resetClients(ctx, ip); err != nil {
-			a.Log.Warnf("clients of the previous primary may wait for their own timeouts: %v", err)
-		}
-	})
+	resetting.Go(func() { a.resetClients(ctx, ip) })
 	return repeatAnnouncement(ctx, ip)
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -47,27 +48,48 @@ type diagRequest [56]byte
 func (r *diagRequest) Len() int          { return len(r) }
 func (r *diagRequest) Serialize() []byte { return r[:] }
 
-// Established asks the kernel for the connections that other machines have to an address of this node.
-func Established(ip netip.Addr) (Connections, error) {
+// sockets asks the kernel for the connections in one state that other machines have to an address of this node. With
+// each, it returns the request that names it.
+func sockets(ip netip.Addr, state int) (map[Connection]diagRequest, error) {
 	question := diagRequest{byte(familyOf(ip)), unix.IPPROTO_TCP}
-	binary.NativeEndian.PutUint32(question[4:], 1<<netlink.TCP_ESTABLISHED)
+	binary.NativeEndian.PutUint32(question[4:], 1<<state)
 	request := nl.NewNetlinkRequest(nl.SOCK_DIAG_BY_FAMILY, unix.NLM_F_DUMP)
 	request.AddData(&question)
-	var found []Connection
+	found := map[Connection]diagRequest{}
 	err := request.ExecuteIter(unix.NETLINK_INET_DIAG, nl.SOCK_DIAG_BY_FAMILY, func(message []byte) bool {
 		id, size := message[4:], ip.BitLen()/8 // inet_diag_sockid: two ports, and two addresses of 16 bytes
 		own, _ := netip.AddrFromSlice(id[4:][:size])
 		peer, _ := netip.AddrFromSlice(id[20:][:size])
 		if own == ip && peer != ip {
-			port, peerPort := binary.BigEndian.Uint16(id), binary.BigEndian.Uint16(id[2:])
-			found = append(found, Connection{port, netip.AddrPortFrom(peer, peerPort)})
+			port, peerPort, named := binary.BigEndian.Uint16(id), binary.BigEndian.Uint16(id[2:]), question
+			copy(named[8:], id)
+			found[Connection{port, netip.AddrPortFrom(peer, peerPort)}] = named
 		}
 		return true
 	})
 	if err != nil && !errors.Is(err, netlink.ErrDumpInterrupted) {
 		return nil, fmt.Errorf("the connections to %s cannot be read: %w", ip, err)
 	}
-	return sorted(found), nil
+	return found, nil
+}
+
+// Established returns the connections that other machines have to an address of this node.
+func Established(ip netip.Addr) (Connections, error) {
+	found, err := sockets(ip, netlink.TCP_ESTABLISHED)
+	return sorted(slices.Collect(maps.Keys(found))), err
+}
+
+// forgetClosed removes this node's sockets in TIME_WAIT that have the ports of a listed connection. They are left if
+// the node had the address less than a minute ago, and the kernel would answer with an acknowledgment, not a reset.
+func forgetClosed(ip netip.Addr, list Connections) {
+	closed, _ := sockets(ip, netlink.TCP_TIME_WAIT)
+	for c, named := range closed {
+		if list.Has(c) {
+			request := nl.NewNetlinkRequest(nl.SOCK_DESTROY, unix.NLM_F_ACK)
+			request.AddData(&named)
+			_, _ = request.Execute(unix.NETLINK_INET_DIAG, 0) // not every kernel can; see longestPause
+		}
+	}
 }
 
 // maxText bounds the text of a list. That is room for 5,000 connections of a few machines, or 1,200 machines with IPv4.

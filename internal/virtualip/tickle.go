@@ -29,36 +29,41 @@ const (
 var flagsOfRound = []byte{flagACK, flagSYN | flagACK, flagSYN | flagACK, flagACK, flagSYN | flagACK}
 
 // The fault that took the primary may have cut off its clients, too. So the rounds go on, after pauses that double.
+// The longest outlasts a socket in TIME_WAIT, whose minute begins again with each answer of the client.
 const (
-	longestPause = time.Minute
+	longestPause = 70 * time.Second
 	resetFor     = time.Hour
 )
 
 // resetClients resets the connections that the address has had on another node, or on this one before a boot. It goes
 // on until ctx ends or the address is removed.
-func (a Agent) resetClients(ctx context.Context, ip netip.Addr) error {
+func (a Agent) resetClients(ctx context.Context, ip netip.Addr) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	if err := onRemoval(ctx, ip, cancel); err != nil {
-		return err
+	warned := false
+	warn := func(err error) {
+		if err != nil && !warned && ctx.Err() == nil {
+			a.Log.Warnf("clients of the previous primary may wait for their own timeouts: %v", err)
+			warned = true
+		}
 	}
+	warn(onRemoval(ctx, ip, cancel))
 	var list Connections
-	var failed error
 	for round, pause := 0, firstPause; ; round, pause = round+1, min(2*pause, longestPause) {
 		if len(list) == 0 {
-			if list, failed = a.published(ctx, ip); failed == nil && len(list) == 0 {
-				return nil
+			var err error
+			if list, err = a.published(ctx, ip); err == nil && len(list) == 0 {
+				return
 			}
+			warn(err)
+			forgetClosed(ip, list)
 		}
 		if _, err := holder(ctx, ip); errors.Is(err, errAbsent) {
-			return nil
+			return
 		}
-		failed = errors.Join(failed, tickle(ip, list, flagsOfRound[round%len(flagsOfRound)]))
-		if failed != nil && round == 0 {
-			a.Log.Warnf("clients of the previous primary may wait for their own timeouts: %v", failed)
-		}
+		warn(tickle(ip, list, flagsOfRound[round%len(flagsOfRound)]))
 		if command.Pause(ctx, pause) != nil {
-			return nil //nolint:nilerr // the time is over, or the address is gone
+			return
 		}
 	}
 }

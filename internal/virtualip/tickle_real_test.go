@@ -4,14 +4,17 @@ package virtualip
 
 import (
 	"context"
+	"io"
 	"net"
 	"net/netip"
 	"os/exec"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
 	"pgsqlms/internal/ocf"
@@ -58,12 +61,16 @@ func (n network) connect(ip netip.Addr, count int) (clients, servers []*net.TCPC
 
 // vanish closes a connection without a word to its peer, as the loss of a node does.
 func (n network) vanish(c *net.TCPConn) {
+	n.setRepairMode(c, 1)
+	require.NoError(n, c.Close())
+}
+
+func (n network) setRepairMode(c *net.TCPConn, mode int) {
 	raw, err := c.SyscallConn()
 	require.NoError(n, err)
 	require.NoError(n, raw.Control(func(fd uintptr) {
-		require.NoError(n, unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_REPAIR, 1))
+		require.NoError(n, unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_REPAIR, mode))
 	}))
-	require.NoError(n, c.Close())
 }
 
 func (n network) assertStartResetsLostConnections(count int) {
@@ -93,6 +100,43 @@ func (n network) assertStartResetsLostConnections(count int) {
 
 func TestRealStartResetsTheConnectionsOfALostNode(t *testing.T) {
 	inEachFamily(t, func(n network) { n.assertStartResetsLostConnections(1000) })
+}
+
+// The client has used the same port before, for a connection that this node has closed.
+func TestRealResetPassesASocketInTimeWait(t *testing.T) {
+	inEachFamily(t, func(n network) {
+		ip := n.virtual.Addr()
+		n.expect(ocf.Success, "start")
+		clients, servers := n.connect(ip, 1)
+		list, err := Established(ip)
+		require.NoError(n, err)
+		own, peer := clients[0].LocalAddr(), clients[0].RemoteAddr()
+		require.NoError(n, servers[0].Close())
+		_, err = clients[0].Read(make([]byte, 1))
+		require.ErrorIs(n, err, io.EOF)
+		require.NoError(n, clients[0].Close())
+		var client net.Conn
+		n.inClient(func() { client, err = inRepairMode(own).Dial("tcp", peer.String()) })
+		require.NoError(n, err)
+		defer client.Close()
+		n.setRepairMode(client.(*net.TCPConn), -1) // off, without a probe
+		closed, err := sockets(ip, netlink.TCP_TIME_WAIT)
+		require.NoError(n, err)
+		require.Len(n, closed, 1)
+
+		n.expect(ocf.Success, "start", publishedVariable+"="+Published(ip, time.Now(), list.String()))
+		require.NoError(n, client.SetDeadline(time.Now().Add(30*time.Second)))
+		_, err = client.Read(make([]byte, 1))
+		require.ErrorIs(n, err, unix.ECONNRESET)
+	})
+}
+
+// inRepairMode returns a dialer that sends nothing, as if it had connected to another node.
+func inRepairMode(from net.Addr) *net.Dialer {
+	return &net.Dialer{LocalAddr: from, KeepAlive: -1, Control: func(_, _ string, raw syscall.RawConn) (err error) {
+		_ = raw.Control(func(fd uintptr) { err = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_REPAIR, 1) })
+		return err
+	}}
 }
 
 // dropInClient has the client's firewall drop the packets that match.
@@ -132,7 +176,7 @@ func TestRealResetEndsWhenTheAddressIsStartedAgain(t *testing.T) {
 		n.expect(ocf.Success, "start")
 		ctx, cancel := context.WithTimeout(n.Context(), 20*time.Second)
 		defer cancel()
-		require.NoError(n, Agent{Cluster: restarting{n}}.resetClients(ctx, n.virtual.Addr()))
+		Agent{Cluster: restarting{n}}.resetClients(ctx, n.virtual.Addr())
 		assert.NoError(n, ctx.Err())
 	})
 }
