@@ -354,7 +354,7 @@ func fieldLines(fields []Field) string {
 	var b strings.Builder
 	for _, f := range fields {
 		line := fmt.Sprintf("%-*s  %-*s ", path, f.Path, kind, f.Type)
-		for _, word := range strings.Fields(strings.ReplaceAll(f.Meaning, "`", "")) {
+		for word := range strings.FieldsSeq(strings.ReplaceAll(f.Meaning, "`", "")) {
 			if len(line)+1+len(word) > pageWidth {
 				b.WriteString(line + "\n")
 				line = strings.Repeat(" ", path+kind+3)

@@ -100,7 +100,7 @@ func itoa(n uint32) string { return strconv.FormatUint(uint64(n), 10) }
 // sorted puts the kernel's order of groups, by number, into ours.
 func sorted(groups string, first uint32) string {
 	rest := []string{}
-	for _, g := range strings.Fields(groups) {
+	for g := range strings.FieldsSeq(groups) {
 		if g != itoa(first) {
 			rest = append(rest, g)
 		}

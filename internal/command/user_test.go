@@ -108,7 +108,7 @@ func TestLookupUser(t *testing.T) {
 }
 
 func FuzzParsePasswd(f *testing.F) {
-	for _, line := range strings.Split(somePasswd, "\n") {
+	for line := range strings.SplitSeq(somePasswd, "\n") {
 		f.Add(line)
 	}
 	f.Fuzz(func(t *testing.T, line string) {

@@ -79,7 +79,7 @@ func (s Style) Item(b *strings.Builder, indent, text string) {
 // Wrap breaks text at blanks into lines of at most width characters. A longer word gets a line of its own.
 func Wrap(text string, width int) (lines []string) {
 	line := ""
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		if line != "" && utf8.RuneCountInString(line)+1+utf8.RuneCountInString(word) > width {
 			lines, line = append(lines, line), ""
 		}

@@ -10,7 +10,7 @@ import "strings"
 // A deleted attribute has an empty value, and is left out.
 func parseAttribute(output, name string) map[string]string {
 	values := map[string]string{}
-	for _, line := range strings.Split(output, "\n") {
+	for line := range strings.SplitSeq(output, "\n") {
 		fields, ok := parseFields(line)
 		if ok && fields["name"] == name && fields["host"] != "" && fields["value"] != "" {
 			values[fields["host"]] = fields["value"]

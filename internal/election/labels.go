@@ -23,7 +23,7 @@ type labels struct {
 // repeated may occur twice.
 func readLabels(text string, repeated ...string) *labels {
 	l := &labels{values: map[string][]string{}}
-	for _, field := range strings.Split(text, " ") {
+	for field := range strings.SplitSeq(text, " ") {
 		label, value, found := strings.Cut(field, "=")
 		hasLabel := found && isWord(label)
 		hasValue := value != "" && isPlain(value)
@@ -165,7 +165,7 @@ func (l *labels) rule(label, text string) Rule {
 	}
 	rule.Need = int(need)
 	if hasNames {
-		for _, name := range strings.Split(parts[2], ",") {
+		for name := range strings.SplitSeq(parts[2], ",") {
 			rule.Of = append(rule.Of, l.name(name))
 		}
 	}

@@ -82,7 +82,7 @@ func newLossyWorld(seed uint64, keeping SyncMode, lacks ...safeguard) *lossyWorl
 	if keeping == Prefer && len(w.nodes) > 2 && seed%4 != 0 {
 		w.cib.Majority = uint64(len(w.nodes))
 	}
-	w.cib.Revision, w.record = 1, ptr(w.cib)
+	w.cib.Revision, w.record = 1, new(w.cib)
 	w.written = []Record{w.cib}
 	for _, m := range w.machines {
 		w.recordInUse(m)
@@ -396,7 +396,7 @@ func (w *lossyWorld) holdElection() {
 			q.Others = append(q.Others, w.voteOf(m, candidate.name))
 		}
 	}
-	q.Candidate, q.Record = w.voteOf(candidate, candidate.name), ptr(w.recordInUse(candidate))
+	q.Candidate, q.Record = w.voteOf(candidate, candidate.name), new(w.recordInUse(candidate))
 	if !q.Record.NeedsNodes(append(q.Others, q.Candidate)) {
 		q.Setup.Nodes = nil
 	}
@@ -428,7 +428,7 @@ func (w *lossyWorld) switchOver() {
 	}
 	target.disk, w.primary = slices.Clone(p.disk), nil
 	w.logf("switchover to %s", target.name)
-	w.begin(target, Question{Candidate: w.voteOf(target, target.name), Record: ptr(w.recordInUse(target))}, 0)
+	w.begin(target, Question{Candidate: w.voteOf(target, target.name), Record: new(w.recordInUse(target))}, 0)
 }
 
 // begin runs the promotion, which may be interrupted before or after the record is written.
@@ -471,7 +471,7 @@ func (w *lossyWorld) rebuildOne() {
 		return
 	}
 	m := w.any(func(m *machine, _ *host) bool { return m.up && !startsWith(p.disk, m.disk) })
-	if m == nil || !ptr(w.recordInUse(m)).IsPrimary(p.name, historyOnDisk(p.disk)) {
+	if m == nil || !new(w.recordInUse(m)).IsPrimary(p.name, historyOnDisk(p.disk)) {
 		// it follows only the record's primary
 		return
 	}
@@ -665,8 +665,6 @@ func TestEachSafeguardIsNeeded(t *testing.T) {
 		})
 	}
 }
-
-func ptr[T any](v T) *T { return &v }
 
 func parsed(setting string) StandbyNames {
 	s, err := ParseSynchronousStandbyNames(setting)

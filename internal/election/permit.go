@@ -33,7 +33,7 @@ func ParsePermit(s string) Permit {
 	l := readLabels(s)
 	p := Permit{Serial: l.number("serial", true), LSN: l.lsn("lsn", true), Until: int64(l.number("until", true))}
 	members, _ := l.text("members", true)
-	for _, name := range strings.Split(members, ",") {
+	for name := range strings.SplitSeq(members, ",") {
 		p.Members = append(p.Members, l.name(name))
 	}
 	if l.err != nil {

@@ -177,7 +177,7 @@ func pastText(past []Promotion) string {
 // readPast parses the value of the label "past", and skips entries that it cannot parse: no decision depends on them,
 // and they must not make an election fail.
 func readPast(s string) (past []Promotion) {
-	for _, text := range strings.Split(s, ",") {
+	for text := range strings.SplitSeq(s, ",") {
 		if p, ok := readPromotion(text); ok {
 			past = append(past, p)
 		}

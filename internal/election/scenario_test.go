@@ -209,7 +209,7 @@ func (s *scenario) setting(v string) {
 // confirmed reads "n3 n4": whose flushed positions are past the change of the rule.
 func (s *scenario) confirmed(v string) {
 	flushed := map[string]wal.LSN{}
-	for _, node := range strings.Fields(v) {
+	for node := range strings.FieldsSeq(v) {
 		flushed[node] = 2
 	}
 	r, _ := s.record.Update(s.record.Sync[0], 1, flushed)

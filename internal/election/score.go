@@ -209,12 +209,10 @@ func (n Nomination) MayLackWAL(record *Record, score int, maxLag uint64) bool {
 // same position. n1 is nominated, and still has the score from when it was stopped.
 func (n Nomination) isLastPrimary(record *Record) bool {
 	o := n.Outcome
-	mayHaveMore := func(a Attempt) bool {
-		node := a.Rule.Primary
-		heard := containsName(o.votes, node) && !containsName(o.Doubted, node)
-		return !sameName(node, n.Node) && (!heard || len(o.Ahead)+len(o.Diverged) > 0)
+	mayHaveMore := func(node string) bool {
+		return !containsName(o.votes, node) || containsName(o.Doubted, node) || len(o.Ahead)+len(o.Diverged) > 0
 	}
-	return record != nil && record.Node == n.Node && !slices.ContainsFunc(record.Next, mayHaveMore)
+	return record.promotedLastOf(n.Node, mayHaveMore)
 }
 
 // Lagged reports whether a score says that the standby may lack WAL: it lagged, was not connected, or has not streamed

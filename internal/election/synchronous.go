@@ -33,8 +33,13 @@ func (r Rule) WaitsFor(node string) bool { return r.Need > 0 && containsName(r.L
 // It is false while another node's promotion is unfinished. Example: the record names n1, and shows that n2 was told to
 // promote. n2 may be a primary by now, with commits that n1 lacks.
 func (r *Record) PromotedLast(node string) bool {
-	isOfOtherNode := func(a Attempt) bool { return !sameName(a.Rule.Primary, node) }
-	return r != nil && r.Node == node && !slices.ContainsFunc(r.Next, isOfOtherNode)
+	return r.promotedLastOf(node, func(string) bool { return true })
+}
+
+// promotedLastOf is PromotedLast for the unfinished promotions of only those nodes that count.
+func (r *Record) promotedLastOf(node string, counts func(other string) bool) bool {
+	isRival := func(a Attempt) bool { return !sameName(a.Rule.Primary, node) && counts(a.Rule.Primary) }
+	return r != nil && r.Node == node && !slices.ContainsFunc(r.Next, isRival)
 }
 
 // Forecast is how an election without the primary would end, by the record's rules. It assumes that each voter's record

@@ -27,8 +27,7 @@ func badCertificate(format string, args ...any) error {
 
 // CertificateCause returns the certificate error among the errors of several attempts; nil if there is none.
 func CertificateCause(err error) error {
-	var cause certificateError
-	if errors.As(err, &cause) {
+	if cause, ok := errors.AsType[certificateError](err); ok {
 		return cause
 	}
 	return nil

@@ -74,8 +74,7 @@ func CodeOf(err error) ExitCode {
 	if err == nil {
 		return Success
 	}
-	var refused *Error
-	if errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*Error](err); ok {
 		return refused.Code
 	}
 	return ErrGeneric

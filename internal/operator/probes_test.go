@@ -26,8 +26,7 @@ var plainFacts = map[reflect.Type]string{
 // A plain field would read as a healthy zero when its probe fails, and the tests above would not find it.
 func TestNewFactsAreProbes(t *testing.T) {
 	for facts, plain := range plainFacts {
-		for n := range facts.NumField() {
-			f := facts.Field(n)
+		for f := range facts.Fields() {
 			_, hasErr := facts.FieldByName(f.Name + "Err")
 			assert.True(t, !f.IsExported() || hasErr || operatortest.HasProbes(f.Type) ||
 				slices.Contains(strings.Fields(plain), f.Name),

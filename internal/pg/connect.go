@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"maps"
 	"net"
 	"path/filepath"
 
@@ -43,9 +44,7 @@ func (i *Instance) connectTo(ctx context.Context, more map[string]string) (*quer
 	if err != nil {
 		return nil, err
 	}
-	for name, value := range more {
-		config.RuntimeParams[name] = value
-	}
+	maps.Copy(config.RuntimeParams, more)
 	conn, err := conninfo.Open(ctx, config)
 	if query.SQLState(err) == query.CodeNoDatabase && i.cfg.Database == "" { // dropped, or renamed
 		config.Database = templateDatabase

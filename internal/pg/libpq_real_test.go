@@ -213,7 +213,7 @@ var settings = func() (all [][2]string) {
 			"tty", []string{"1", "x"}},
 		{"keepalive_idle sslmod username database timeout ssl Host ssl2 servicefile", []string{"1"}},
 	} {
-		for _, keyword := range strings.Fields(one.keywords) {
+		for keyword := range strings.FieldsSeq(one.keywords) {
 			for _, value := range one.values {
 				all = append(all, [2]string{keyword, value})
 			}

@@ -38,7 +38,7 @@ func (n NextStart) String() string {
 // ParseNextStart parses what String writes.
 func ParseNextStart(text string) (n NextStart) {
 	var rest []string
-	for _, field := range strings.Split(text, ";") {
+	for field := range strings.SplitSeq(text, ";") {
 		if version, found := strings.CutPrefix(field, nextVersion+"="); found {
 			n.Version = version
 			continue

@@ -19,9 +19,9 @@ const (
 	crowdConnect = 10 * time.Second // pgJDBC's default; libpq has none
 	never        = 24 * time.Hour
 
-	// CrowdWait is how long after another client's first commit a connection counts as hanging. It covers an attempt to
+	// crowdWait is how long after another client's first commit a connection counts as hanging. It covers an attempt to
 	// connect that has just begun.
-	CrowdWait = 2 * crowdConnect
+	crowdWait = 2 * crowdConnect
 )
 
 // StartCrowd starts connections with the address, the login, the ids and the epoch of config.
@@ -61,6 +61,13 @@ func (c Crowd) AwaitAcks(ctx context.Context, after time.Time) error {
 		}
 	}
 	return nil
+}
+
+// AwaitRecovery waits until each connection writes from now on, and fails if one hangs.
+func (c Crowd) AwaitRecovery(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, crowdWait)
+	defer cancel()
+	return c.AwaitAcks(ctx, time.Now())
 }
 
 // Stop ends all connections, and returns their histories.

@@ -115,7 +115,7 @@ func TestBadInputNamesScripts(t *testing.T) {
 		if len(cells) < 3 || !regexp.MustCompile(`^[a-z_/]+(, [a-z_/]+)*$`).MatchString(last) || last == "test" {
 			continue
 		}
-		for _, script := range strings.Split(last, ", ") {
+		for script := range strings.SplitSeq(last, ", ") {
 			assert.FileExists(t, "testdata/"+script+".txt")
 		}
 	}

@@ -1,6 +1,7 @@
 package blackbox
 
 import (
+	"maps"
 	"slices"
 	"strings"
 )
@@ -117,9 +118,7 @@ func (w *world) environment(i invocation) []string {
 	if before, operation, ok := strings.Cut(i.phase, "-"); ok {
 		own[meta("notify_type")], own[meta("notify_operation")] = before, operation
 	}
-	for name, value := range w.env {
-		own[name] = value
-	}
+	maps.Copy(own, w.env)
 	if i.action == probe {
 		delete(own, meta("interval"))
 	}

@@ -52,8 +52,7 @@ func warnOfChecksum(p place) {
 
 // reasonOf is the system's own text for an error about a file.
 func reasonOf(err error) error {
-	var path *fs.PathError
-	if errors.As(err, &path) {
+	if path, ok := errors.AsType[*fs.PathError](err); ok {
 		return path.Err
 	}
 	return err

@@ -2,6 +2,7 @@ package blackbox
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"strings"
 	"time"
@@ -98,9 +99,7 @@ func (c commandLine) settings() (map[string]string, error) {
 	if err := readSettings(settings, file); err != nil {
 		return nil, err
 	}
-	for name, value := range c.options {
-		settings[name] = value
-	}
+	maps.Copy(settings, c.options)
 	return settings, nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 
@@ -164,9 +165,7 @@ func (c *cluster) connectAs(node, role string, parameters map[string]string) (*p
 		return nil, err
 	}
 	config.User, config.DialFunc = role, c.Dialer(lab.Client)
-	for name, value := range parameters {
-		config.RuntimeParams[name] = value
-	}
+	maps.Copy(config.RuntimeParams, parameters)
 	return pgconn.ConnectConfig(c.ctx, config)
 }
 

@@ -65,7 +65,7 @@ func TestOneSmallWatcher(t *testing.T) {
 	assert.Less(t, number("awk '/^RssAnon/ { print $2 }' status"), 3<<10, "memory of its own, in kB")
 	assert.Equal(t, pid, of("awk '{ print $6 }' stat"), "its session, which no action's end reaches")
 	assert.Equal(t, "/", of("readlink cwd"))
-	for _, file := range strings.Fields(of("readlink fd/*")) {
+	for file := range strings.FieldsSeq(of("readlink fd/*")) {
 		assert.Regexp(t, `^(/dev/null|anon_inode:.*|pidfd:.*|/sys/fs/cgroup/.*|/run/resource-agents/.*\.watch)$`, file)
 	}
 

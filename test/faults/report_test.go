@@ -48,7 +48,7 @@ func TestReport(t *testing.T) {
 	var rows [][]string
 	for line := range strings.Lines(r.Text()) {
 		var row []string
-		for _, cell := range strings.Split(line, "|") {
+		for cell := range strings.SplitSeq(line, "|") {
 			row = append(row, strings.TrimSpace(cell))
 		}
 		rows = append(rows, row)

@@ -218,8 +218,7 @@ func (r *Runner) course(whole context.Context, f Fault, p *Play, run *Run) {
 		}
 		evidence.Restored = p.restore(whole, primary)
 	}
-	var late *notWhole
-	if errors.As(err, &late) {
+	if late, ok := errors.AsType[*notWhole](err); ok {
 		evidence.WholeErr = late.Error()
 	} else if b, ok := asBreach(err); ok {
 		evidence.Found = append(evidence.Found, b)

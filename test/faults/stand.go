@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 	"time"
 
@@ -109,9 +110,7 @@ func settings(l *lab.Lab, mode Mode, more map[string]string) map[string]string {
 	default:
 		s["synchronous_standby_names"] = ""
 	}
-	for name, value := range more {
-		s[name] = value
-	}
+	maps.Copy(s, more)
 	return s
 }
 

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"os/user"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -147,10 +148,8 @@ func (l *Lab) initPid(node string) (int, error) {
 	if err != nil {
 		return 0, off
 	}
-	for _, p := range pids {
-		if p == pid {
-			return pid, nil
-		}
+	if slices.Contains(pids, pid) {
+		return pid, nil
 	}
 	return 0, off
 }

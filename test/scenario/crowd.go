@@ -16,9 +16,7 @@ type CrowdResult struct {
 
 // measureCrowd waits until the last connection writes again, and ends them all.
 func measureCrowd(ctx context.Context, crowd writer.Crowd, fault time.Time) CrowdResult {
-	ctx, cancel := context.WithTimeout(ctx, writer.CrowdWait)
-	defer cancel()
-	hangs := crowd.AwaitAcks(ctx, time.Now()) != nil
+	hangs := crowd.AwaitRecovery(ctx) != nil
 	end := time.Now()
 	result := crowdResultOf(crowd.Stop(), fault, end)
 	result.Gap.Open = hangs

@@ -62,8 +62,7 @@ func (j *Journal) End(code ocf.ExitCode, err error) {
 	if err != nil {
 		e.Text = truncate(err)
 	}
-	var refused *ocf.Error
-	if errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*ocf.Error](err); ok {
 		e.Reason = refused.Name
 	}
 	failed := err != nil && e.Action == metadata.Monitor && code != ocf.NotRunning

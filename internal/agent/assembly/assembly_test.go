@@ -19,8 +19,7 @@ func TestEveryPartHasAllThatItDependsOn(t *testing.T) {
 	}
 	a.Assemble()
 	parts := reflect.ValueOf(&a).Elem()
-	for n := range parts.NumField() {
-		part := parts.Field(n)
+	for _, part := range parts.Fields() {
 		if part.Kind() != reflect.Pointer || !assert.False(t, part.IsNil(), "%s", part.Type()) {
 			continue
 		}

@@ -20,8 +20,7 @@ func TestEachFieldOfTheStateHasItsOwnKey(t *testing.T) {
 	owners := map[string]string{}
 	var check func(section reflect.Type)
 	check = func(section reflect.Type) {
-		for n := range section.NumField() {
-			field := section.Field(n)
+		for field := range section.Fields() {
 			if field.Anonymous {
 				check(field.Type)
 				continue

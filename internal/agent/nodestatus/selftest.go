@@ -62,8 +62,7 @@ func (t *SelfTester) AfterFailure(ctx context.Context, why error) {
 	ctx, cancel := t.Req.FinalContext(ctx)
 	defer cancel()
 	failure := nodereport.Failure{Text: why.Error()}
-	var refusal *ocf.Error
-	if errors.As(why, &refusal) {
+	if refusal, ok := errors.AsType[*ocf.Error](why); ok {
 		failure.Reason, failure.ToDo = refusal.Name, refusal.Help
 	}
 	found, _ := t.run(ctx, nil) // the server is probably down

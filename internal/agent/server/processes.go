@@ -105,8 +105,7 @@ func (s *Server) awaitNoProcessesFor(ctx context.Context, d time.Duration) bool 
 
 // processListError returns the exit reason for a failure to list the instance's processes.
 func (s *Server) processListError(err error) error {
-	var moved *pg.MovedAwayError
-	if errors.As(err, &moved) {
+	if moved, ok := errors.AsType[*pg.MovedAwayError](err); ok {
 		return reason.Stop.With(s.Conf.DataDir, moved)
 	}
 	return reason.Stop.Because(err, s.Conf.DataDir, "its processes cannot be listed")

@@ -34,7 +34,7 @@ func parsePositions(text string, valid func(name string) bool) (p positions, err
 		return p, err
 	}
 	p.from = map[string]wal.LSN{}
-	for _, word := range strings.Fields(rest) {
+	for word := range strings.FieldsSeq(rest) {
 		name, at, _ := strings.Cut(word, "=")
 		if !valid(name) {
 			return p, fmt.Errorf("%q is no such slot", name)

@@ -57,11 +57,10 @@ func (sy *Keeper) yetToStore(
 	if err != nil {
 		return nil, nil, err
 	}
-	lost, err := sy.justLost(ctx, cluster, have.Primary, summaries)
-	if err != nil {
+	peers := sy.peersOf(cluster, have.Primary, summaries)
+	if err := sy.doubtJustLost(ctx, peers); err != nil {
 		return nil, nil, err
 	}
-	peers := sy.peersOf(cluster, lost, have.Primary, summaries)
 	if unaware := election.Unaware(record.Version(), peers); !have.MayChange(want, unaware) {
 		missing = unaware
 	} else if want.IsAlone() {
@@ -79,25 +78,23 @@ func (sy *Keeper) yetToStore(
 	return missing, stopped, nil
 }
 
-// justLost returns the nodes that are online and publish nothing only because they have left this partition: attrd
+// doubtJustLost corrects the peers that are online and claim nothing only because they have left this partition: attrd
 // drops the attributes of a lost node before the CIB shows the loss.
 //
 // Example: n1 and n2 are cut off from n3, n4 and n5. For a moment those three seem to claim no current record. If n1
 // added n2 to its list then, the election of the three would not ask n2 for the commits that it confirms.
-func (sy *Keeper) justLost(
-	ctx context.Context, cluster crm.State, primary string, summaries map[string]election.StoredSummary,
-) ([]string, error) {
-	var silent []string
-	for _, node := range cluster.Nodes {
-		if _, found := summaries[node.Name]; !found && node.Online && !node.Remote && node.Name != primary {
-			silent = append(silent, node.Name)
-		}
-	}
-	if len(silent) == 0 {
-		return nil, nil
+func (sy *Keeper) doubtJustLost(ctx context.Context, peers []election.Peer) error {
+	isSilent := func(p election.Peer) bool { return p.ClaimsNothing && !p.Offline }
+	if !slices.ContainsFunc(peers, isSilent) {
+		return nil
 	}
 	members, err := sy.CRM.Members(ctx)
-	return slices.DeleteFunc(silent, func(name string) bool { return slices.Contains(members, name) }), err
+	for i, peer := range peers {
+		if isSilent(peer) {
+			peers[i].ClaimsNothing = slices.Contains(members, peer.Node)
+		}
+	}
+	return err
 }
 
 // hasGivenUpOthers is crm.Quorum.HasGivenUpOthers, and false without an answer.
@@ -108,7 +105,7 @@ func (sy *Keeper) hasGivenUpOthers(ctx context.Context) bool {
 
 // peersOf returns what the other cluster nodes know of the record.
 func (sy *Keeper) peersOf(
-	cluster crm.State, lost []string, primary string, summaries map[string]election.StoredSummary,
+	cluster crm.State, primary string, summaries map[string]election.StoredSummary,
 ) []election.Peer {
 	var peers []election.Peer
 	for _, node := range cluster.Nodes {
@@ -124,7 +121,7 @@ func (sy *Keeper) peersOf(
 		if summary, found := summaries[name]; found && !removed {
 			peer.StoredSummary = &summary
 		} else {
-			peer.ClaimsNothing = left || node.Online && !slices.Contains(lost, name)
+			peer.ClaimsNothing = left || node.Online
 		}
 		peers = append(peers, peer)
 	}

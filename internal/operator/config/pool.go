@@ -133,8 +133,7 @@ func poolSetup(sets bool) func(*pflag.FlagSet) cli.Action {
 			}
 			pools, err := pause.Parse(c.Operands, c.Environ)
 			if err = cmp.Or(err, mayStore(ctx, pools)); err != nil {
-				return cli.ExitUsage,
-					cli.Usagef("%w; write each pool in quotes, as in 'host=pool1 port=6432 user=admin'", err)
+				return cli.ExitUsage, cli.Usagef("%w%s", err, quotesAdvice(c.Operands))
 			}
 			if err := consent.Validate(c); err != nil {
 				return cli.ExitUsage, err
@@ -144,6 +143,14 @@ func poolSetup(sets bool) func(*pflag.FlagSet) cli.Action {
 			})
 		}
 	}
+}
+
+// quotesAdvice is for operands that may be the words of one connection string, which the shell has split.
+func quotesAdvice(operands []string) string {
+	if len(operands) < 2 || strings.Contains(strings.Join(operands, ""), " ") {
+		return ""
+	}
+	return "; write each pool in quotes, as in 'host=pool1 port=6432 user=admin'"
 }
 
 // mayStore refuses what would not name each pool once, on every node alike.

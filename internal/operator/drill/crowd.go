@@ -49,12 +49,10 @@ func (r *driller) startCrowd(ctx context.Context, d *diagnosis.Diagnosis, step S
 // judgeCrowd notes when the last of the connections wrote again. One that hangs is an error only behind a virtual IP:
 // with a list of hosts, nothing but its own timeouts could end its wait.
 func (r *driller) judgeCrowd(ctx context.Context, d *diagnosis.Diagnosis, crowd writer.Crowd, result *Result) error {
-	ctx, cancel := context.WithTimeout(ctx, writer.CrowdWait)
-	defer cancel()
-	err := crowd.AwaitAcks(ctx, time.Now())
+	err := crowd.AwaitRecovery(ctx)
 	switch {
 	case err == nil:
-		result.DefaultGapSeconds = known(writer.LongestGap(crowd.Stop(), result.Began).Length().Seconds())
+		result.DefaultGapSeconds = new(writer.LongestGap(crowd.Stop(), result.Began).Length().Seconds())
 	case len(d.VirtualIPs()) == 0:
 		r.Say("%v; give your clients timeouts", err)
 	case !resetsClients(d):

@@ -239,8 +239,8 @@ func TestTheResultAndItsReport(t *testing.T) {
 	v.Setup.Cluster = "<b>|*"
 	for n, step := range v.Planned[:3] {
 		v.Steps = append(v.Steps, Result{
-			Step: step, Began: f.Taken, Passed: n < 2, Primary: step.Node, GapSeconds: known(1.25),
-			Rows: known(100), LostRows: known(n / 2 * 7), StreamSeconds: known(5.0),
+			Step: step, Began: f.Taken, Passed: n < 2, Primary: step.Node, GapSeconds: new(1.25),
+			Rows: new(100), LostRows: new(n / 2 * 7), StreamSeconds: new(5.0),
 		})
 	}
 	v.Steps[0].Rows, v.Steps[0].LostRows = nil, nil

@@ -181,7 +181,7 @@ func (r *driller) awaitRecovery(ctx context.Context, result *Result) error {
 			fatal = r.clearCrash(ctx, d)
 		}
 		if missing == nil && fatal == nil {
-			result.StreamSeconds = known(r.Call.Now().Sub(result.Began).Seconds())
+			result.StreamSeconds = new(r.Call.Now().Sub(result.Began).Seconds())
 		}
 		return missing, fatal
 	})
@@ -240,7 +240,7 @@ func (r *driller) countRows(ctx context.Context, result *Result) error {
 	if result.GapSeconds = nil; gap.Open && gap.Length() > deadAfter {
 		return fmt.Errorf("no row was acknowledged for %s", console.Duration(gap.Length()))
 	}
-	result.GapSeconds = known(gap.Length().Seconds())
+	result.GapSeconds = new(gap.Length().Seconds())
 	var stored map[int64]struct{}
 	if unread, _ := r.Await(ctx, slowestAnswer, func(ctx context.Context) (missing, _ error) {
 		stored, missing = writer.Stored(ctx, r.config, 0)
@@ -250,11 +250,9 @@ func (r *driller) countRows(ctx context.Context, result *Result) error {
 	}
 	verdict := writer.Judge(history, stored)
 	rows, lost := r.v.totals()
-	result.Rows, result.LostRows = known(verdict.Acknowledged-rows), known(len(verdict.Lost)-lost)
+	result.Rows, result.LostRows = new(verdict.Acknowledged-rows), new(len(verdict.Lost)-lost)
 	if *result.LostRows > 0 {
 		return fmt.Errorf("%s lost", console.Plural(*result.LostRows, "acknowledged row"))
 	}
 	return nil
 }
-
-func known[T any](figure T) *T { return &figure }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -514,12 +515,7 @@ func TestRejoinGoesByTheSizeOfACopyOnly(t *testing.T) {
 }
 
 func contains(list []string, text string) bool {
-	for _, one := range list {
-		if one == text {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(list, text)
 }
 
 func TestRejoinWays(t *testing.T) {

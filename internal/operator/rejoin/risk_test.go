@@ -2,6 +2,7 @@ package rejoin
 
 import (
 	"errors"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -64,9 +65,7 @@ func (c fork) found(t *testing.T) (found repairSurvey) {
 		f.CIB, err = crm.ParseCIB(cib)
 		require.NoError(t, err)
 		f.Diverged = map[string]past.Divergence{"n1": c.n1}
-		for node, d := range c.others {
-			f.Diverged[node] = d
-		}
+		maps.Copy(f.Diverged, c.others)
 		f.Upstream.Divergence.Left, f.Alone = c.n1.Left, c.n1.Alone
 	})
 }

@@ -35,14 +35,14 @@ func TestSettingsOfAUnit(t *testing.T) {
 			Unit: "b",
 		}},
 		"the package": {"LoadState=loaded\nOOMScoreAdjust=-900\nFragmentPath=" + own, Settings{
-			Unit: "b", OOMScore: scoreOf(-900),
+			Unit: "b", OOMScore: new(-900),
 		}},
 		"masked": {"LoadState=masked\nOOMScoreAdjust=0\nFragmentPath=/dev/null\nDropInPaths=" + dropIn, Settings{
-			Unit: "b", OOMScore: scoreOf(-1000), Limits: memlock,
+			Unit: "b", OOMScore: new(-1000), Limits: memlock,
 		}},
 		"with drop-in": {
 			"LoadState=loaded\nOOMScoreAdjust=-900\nEnvironment=\"A=b c\" PG_OOM_ADJUST_VALUE=7\nFragmentPath=" + own +
-				"\nDropInPaths=" + dropIn, Settings{"b", scoreOf(-900), "7", memlock},
+				"\nDropInPaths=" + dropIn, Settings{"b", new(-900), "7", memlock},
 		},
 	} {
 		systemctl := write(t, "#!/bin/sh\ncat <<'END'\nId=a\nLoadState=not-found\n\nId=b\n"+values+c.shown+"\nEND\n")
@@ -55,7 +55,7 @@ func TestSettingsOfAUnit(t *testing.T) {
 func TestSystemdThatHangs(t *testing.T) {
 	found, err := ofFirstUnit(t.Context(), systemd.Systemctl(write(t, "#!/bin/sh\nexec sleep 600\n")), []string{"a"})
 	require.ErrorContains(t, err, "did not end in time")
-	assert.Equal(t, Settings{OOMScore: scoreOf(-1000)}, found)
+	assert.Equal(t, Settings{OOMScore: new(-1000)}, found)
 }
 
 // seenBy starts a shell in place of a postmaster, and returns what it has been given.
@@ -83,7 +83,7 @@ func seenBy(t *testing.T, s Settings) (seen string, unapplied error) {
 
 func TestStartWithSettings(t *testing.T) {
 	seen, unapplied := seenBy(t, Settings{
-		OOMScore: scoreOf(900), ChildScore: "950", Limits: []Limit{{"NOFILE", unix.Rlimit{Cur: 300, Max: 400}}},
+		OOMScore: new(900), ChildScore: "950", Limits: []Limit{{"NOFILE", unix.Rlimit{Cur: 300, Max: 400}}},
 	})
 	require.NoError(t, unapplied)
 	assert.Equal(t, "300:400 900 /proc/self/oom_score_adj 950\n", seen)
@@ -94,7 +94,7 @@ func TestWhatCannotBeAppliedFailsNoStart(t *testing.T) {
 	require.NoError(t, unix.Getrlimit(unix.RLIMIT_NOFILE, &own))
 	// Even root gets no more files than fs.nr_open, and no score below -1000.
 	seen, unapplied := seenBy(t, Settings{
-		OOMScore: scoreOf(-1001), Limits: []Limit{{"NOFILE", unix.Rlimit{Cur: 300, Max: 1 << 40}}},
+		OOMScore: new(-1001), Limits: []Limit{{"NOFILE", unix.Rlimit{Cur: 300, Max: 1 << 40}}},
 	})
 	assert.Regexp(t, fmt.Sprintf("^300:%d ", own.Max), seen)
 	assert.ErrorContains(t, unapplied, "LimitNOFILE")

@@ -41,8 +41,6 @@ var resources = map[string]int{
 // PostgreSQL's manual recommends this value, and the units for Enterprise Linux have it.
 const protected = -1000
 
-func scoreOf(n int) *int { return &n }
-
 // systemdWait limits the query, which delays every launch, also the one in a switchover.
 const systemdWait = time.Second
 
@@ -71,7 +69,7 @@ func ofFirstUnit(ctx context.Context, systemctl systemd.Systemctl, units []strin
 	}
 	all, err := systemctl.Show(ctx, units, properties...)
 	if err != nil {
-		return Settings{OOMScore: scoreOf(protected)}, fmt.Errorf("its unit cannot be read: %w", err)
+		return Settings{OOMScore: new(protected)}, fmt.Errorf("its unit cannot be read: %w", err)
 	}
 	for _, unit := range all {
 		if unit["LoadState"] != "not-found" {
@@ -87,7 +85,7 @@ func settingsOf(unit systemd.Properties) (Settings, error) {
 	if score, err := strconv.Atoi(unit["OOMScoreAdjust"]); err == nil && slices.Contains(named, "OOMScoreAdjust") {
 		s.OOMScore = &score
 	} else if unit["LoadState"] != "loaded" {
-		s.OOMScore = scoreOf(protected)
+		s.OOMScore = new(protected)
 	}
 	for _, entry := range unit.List("Environment") {
 		if value, found := strings.CutPrefix(entry, childScoreVariable+"="); found {

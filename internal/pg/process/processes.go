@@ -96,8 +96,7 @@ func (t *Table) scan(dir directory) ([]process, error) {
 	var found []process
 	for _, pid := range pids {
 		p, err := t.examine(pid, dir)
-		var moved *MovedAwayError
-		if errors.As(err, &moved) {
+		if moved, ok := errors.AsType[*MovedAwayError](err); ok {
 			return nil, moved
 		}
 		if err != nil {

@@ -77,8 +77,7 @@ func AfterCertificate(err error) string {
 
 // ServerError returns the server's own message without the address, if err has one; otherwise err.
 func ServerError(err error) error {
-	var server *pgconn.PgError
-	if errors.As(err, &server) {
+	if server, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return fmt.Errorf("%s (SQLSTATE %s)", server.Message, server.Code)
 	}
 	return err
@@ -86,8 +85,7 @@ func ServerError(err error) error {
 
 // innermost strips pgconn's wrapper from an error: it only adds the role and repeats the address.
 func innermost(err error) error {
-	var wrapped *pgconn.ConnectError
-	if errors.As(err, &wrapped) {
+	if wrapped, ok := errors.AsType[*pgconn.ConnectError](err); ok {
 		return wrapped.Unwrap()
 	}
 	return err
@@ -97,8 +95,7 @@ func oneLine(err error) string { return strings.Join(strings.Fields(err.Error())
 
 // SQLState returns the server's code for the error, or "".
 func SQLState(err error) string {
-	var server *pgconn.PgError
-	if errors.As(err, &server) {
+	if server, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return server.Code
 	}
 	return ""

@@ -30,7 +30,7 @@ const maxWaiters = 8
 // readWaiters parses the result of waitersSQL, with the writers of WAL first. If there is a writer, those waiting for
 // its lock are omitted: they would appear stuck while it makes progress.
 func readWaiters(text string) (found []process.Waiter) {
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		number, wait, _ := strings.Cut(word, "=")
 		if pid, err := strconv.Atoi(number); err == nil {
 			found = append(found, process.Waiter{PID: pid, Wait: process.Wait(wait)})

@@ -124,8 +124,7 @@ func (cl *Client) AskAs(ctx context.Context, self StandbyState) (Upstream, error
 	}
 	defer conn.Close()
 	err = cl.ask(ctx, conn, self, &u)
-	var said *pgconn.PgError
-	if errors.As(err, &said) {
+	if said, ok := errors.AsType[*pgconn.PgError](err); ok {
 		u.Refusal, u.Cause, err = query.ServerMessage(said), query.CauseOf(err), nil
 	}
 	if err != nil {

@@ -53,8 +53,8 @@ func crowdOf(what string) (size int, address string) {
 	}
 }
 
-// largeCrowdSteady is how much longer a large crowd writes before the fault. The agent publishes a long list of clients
-// less often than a short one.
+// largeCrowdSteady is how much longer a large crowd writes before the fault. It takes several monitors to connect, and
+// the agent limits how often it publishes a list of clients that keeps changing.
 const largeCrowdSteady = 5 * time.Second
 
 // applicationsTurn measures applications on a fresh cluster with a proxy, and with room for the large crowd.

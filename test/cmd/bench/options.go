@@ -283,7 +283,7 @@ func (o options) mayWrite() error {
 // numbers reads a list of numbers within bounds.
 func numbers(name, list string, least, most int) ([]int, error) {
 	var all []int
-	for _, text := range strings.Split(list, ",") {
+	for text := range strings.SplitSeq(list, ",") {
 		var n int
 		if _, err := fmt.Sscan(text, &n); err != nil || n < least || n > most {
 			return nil, fmt.Errorf("-%s %q: want numbers from %d to %d", name, text, least, most)
@@ -296,7 +296,7 @@ func numbers(name, list string, least, most int) ([]int, error) {
 // chosen gives what is to be measured, in the order of everything.
 func chosen(list string) ([]string, error) {
 	var names []string
-	for _, name := range strings.Split(list, ",") {
+	for name := range strings.SplitSeq(list, ",") {
 		switch group, ok := groups[name]; {
 		case ok:
 			names = append(names, group...)
@@ -326,11 +326,11 @@ func among(list, chosen []string) []string {
 func agentsOf(list, settings, suite string, shares []int) ([]agent, error) {
 	var agents []agent
 	for _, share := range shares {
-		for _, kind := range strings.Split(settings, ",") {
+		for kind := range strings.SplitSeq(settings, ",") {
 			if !slices.Contains(allSettings, kind) {
 				return nil, fmt.Errorf("-settings %q: want some of %s", kind, strings.Join(allSettings, ", "))
 			}
-			for _, named := range strings.Split(list, ",") {
+			for named := range strings.SplitSeq(list, ",") {
 				a, err := agentOf(named, kind, suite, share)
 				if err != nil {
 					return nil, err

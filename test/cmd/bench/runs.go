@@ -120,7 +120,7 @@ func either(values, value string) string {
 		return values + value
 	}
 	all := strings.Split(values, or)
-	for _, one := range strings.Split(value, or) {
+	for one := range strings.SplitSeq(value, or) {
 		if !slices.Contains(all, one) {
 			all = append(all, one)
 		}

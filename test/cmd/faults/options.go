@@ -47,12 +47,7 @@ type options struct {
 
 // comparing says that PAF takes part: what it does wrong is a result, and no failure of the run.
 func (o options) comparing() bool {
-	for _, a := range o.agents {
-		if a == lab.AgentPAF {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(o.agents, lab.AgentPAF)
 }
 
 // random says that chance draws the faults.
