@@ -43,8 +43,9 @@ var sessionSettings = []sessionSetting{
 	{name: "jit", value: "off"},
 	{name: "max_parallel_workers_per_gather", value: "0"},
 
-	// How its result is written.
-	{name: "client_encoding", value: "UTF8"},
+	// How its result is written. The server converts nothing for SQL_ASCII: files, and the names of roles and
+	// databases, need not be in the encoding of the database postgres.
+	{name: "client_encoding", value: "SQL_ASCII"},
 	{name: "client_min_messages", value: "error"},
 	{name: "DateStyle", value: "ISO, MDY"},
 	{name: "IntervalStyle", value: "postgres"},
@@ -86,10 +87,10 @@ func (s Session) Settings() map[string]string {
 }
 
 // programOptions returns the settings as libpq's parameter options, for pg_rewind and pg_basebackup. Their warnings are
-// wanted, and they need file names in the server's encoding.
+// wanted.
 func (s Session) programOptions() string {
 	all := s.Settings()
-	all["client_min_messages"], all["client_encoding"] = "warning", "SQL_ASCII"
+	all["client_min_messages"] = "warning"
 	var options []string
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		options = append(options, "-c", name+"="+strings.ReplaceAll(all[name], " ", `\ `))
