@@ -52,9 +52,10 @@ func Inherited() []string {
 	return append(env, "PATH="+strings.Join(dirs, ":"))
 }
 
-// Variable returns the value of a variable in env, which has the form of os.Environ.
+// Variable returns the value of a variable in env, which has the form of os.Environ. As for a program that gets
+// env, the last one counts.
 func Variable(env []string, name string) string {
-	for _, kv := range env {
+	for _, kv := range slices.Backward(env) {
 		if v, found := strings.CutPrefix(kv, name+"="); found {
 			return v
 		}

@@ -47,7 +47,7 @@ type Cmd struct {
 	// Inherited replaces the clean environment if it is set; see the function Inherited.
 	Inherited []string
 
-	// Stdin is the input of a program run by Start. Otherwise, or if it is nil, the input is empty.
+	// Stdin is the program's input, which is empty if this is nil.
 	Stdin *os.File
 
 	// Stdout and Stderr, when set, receive the output directly instead of the Result. They are files because a server
@@ -68,7 +68,7 @@ type Result struct {
 // When this process is killed, so is the program, though not what it has started.
 //
 // The program gets a clean environment (LC_ALL=C, a fixed PATH, HOME, USER and
-// LOGNAME of the user, and Env), /dev/null as input, and a session of its own.
+// LOGNAME of the user, and Env), and a session of its own.
 func Run(ctx context.Context, c Cmd) (Result, error) {
 	if err := ctx.Err(); err != nil {
 		return Result{}, fmt.Errorf("%s not started: %w", c.Path, err)
@@ -84,6 +84,7 @@ func Run(ctx context.Context, c Cmd) (Result, error) {
 	cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL
 	cmd.Cancel = func() error { return killGroup(cmd.Process.Pid) }
 	cmd.WaitDelay = outputDelay
+	direct(cmd, c.Stdin, nil, nil)
 	stdout, stderr := capture(&cmd.Stdout, c.Stdout), capture(&cmd.Stderr, c.Stderr)
 	err = cmd.Run()
 	result := Result{Stdout: stdout.String(), Stderr: stderr.String()}

@@ -3,7 +3,6 @@ package crm
 import (
 	"context"
 	"net/netip"
-	"slices"
 	"strconv"
 	"time"
 
@@ -80,6 +79,9 @@ func (l Location) NeedsLink() bool {
 // Pacemaker wakes up for it, whatever cluster-recheck-interval is.
 const addressFailureTimeout = "30s"
 
+// addressMonitor brings an address back within three seconds after a network manager has removed it.
+var addressMonitor = Op{Name: "monitor", Interval: "2s", Timeout: "20s"}
+
 func addressName(resource string) string { return resource + "-ip" }
 
 func stopOrderID(address string) string { return address + "-after-demote" }
@@ -94,21 +96,25 @@ func (c CIB) addVirtualIP(resources, constraints *etree.Element, r NewResource) 
 	name := r.Address()
 	address := c.addPrimitive(resources, name, r.IPAgent,
 		values{"ip": r.VirtualIP.Addr().String(), "cidr_netmask": strconv.Itoa(r.VirtualIP.Bits())}, []Op{
-			{Name: "start", Timeout: "20s"}, {Name: "stop", Timeout: "20s"},
-			{Name: "monitor", Interval: "10s", Timeout: "20s"},
+			{Name: "start", Timeout: "20s"}, {Name: "stop", Timeout: "20s"}, addressMonitor,
 		})
 	addSet(address, "meta_attributes", name+"-meta", name, values{
-		"migration-threshold": "5", "failure-timeout": addressFailureTimeout,
+		"migration-threshold": migrationThreshold, "failure-timeout": addressFailureTimeout,
 	})
 	addElement(constraints, "rsc_colocation", "id", name+"-with-primary",
 		"score", "INFINITY", "rsc", name, "with-rsc", r.Clone(), "with-rsc-role", c.roleName(RolePromoted))
-	addOrder := func(id, kind, first, then string) {
-		addElement(constraints, "rsc_order", "id", id, "kind", kind, "symmetrical", "false", "first", r.Clone(),
-			"first-action", first, "then", name, "then-action", then)
+	for _, o := range addressOrders(r.Clone(), name) {
+		o.addTo(constraints)
 	}
-	addOrder(name+"-after-promote", "Mandatory", "promote", "start")
-	addOrder(stopOrderID(name), "Optional", "demote", "stop")
 	addLinkRule(constraints, name)
+}
+
+func addressOrders(clone, address string) []Order {
+	return []Order{
+		{ID: address + "-after-promote", First: clone, FirstAction: "promote", Then: address, ThenAction: "start",
+			Mandatory: true},
+		{ID: stopOrderID(address), First: clone, FirstAction: "demote", Then: address, ThenAction: "stop"},
+	}
 }
 
 // addLinkRule bans an address from the nodes without a link. The colocation lowers their promotion scores to 1, and no
@@ -127,41 +133,4 @@ func addLinkRule(constraints *etree.Element, address string) {
 		"score", "-INFINITY")
 	addElement(rule, "expression", "id", id+"-down", "attribute", LinkAttribute(address), "operation", "eq",
 		"value", linkDown)
-}
-
-// AddressUpdate is what an existing virtual IP lacks of the configuration that `pgsqlms init` gives a new one.
-type AddressUpdate struct {
-	Address string
-	Lacks   []string // for people; empty if there is nothing to change
-	Change  Change   // restarts no resource
-}
-
-// AddressUpdate returns the update of the virtual IP that `pgsqlms init` has made for a resource. It keeps an
-// administrator's failure-timeout, also a default one, an order that has been replaced, and any rule about the link.
-func (c CIB) AddressUpdate(r Resource) AddressUpdate {
-	name := addressName(r.Name)
-	u := AddressUpdate{Address: name}
-	if !c.NeedsJoin(r) || !c.HasID(name+"-with-primary") || !slices.Contains(c.MandatoryFollowers(r), name) {
-		return u
-	}
-	configuration := etree.NewElement("configuration")
-	resources, constraints := configuration.CreateElement("resources"), configuration.CreateElement("constraints")
-	c.withPrimitive(name, func(e, template *etree.Element) {
-		if _, set := c.reader("").resource(e, template).Meta["failure-timeout"]; !set && e.Parent().Tag == "resources" {
-			addSet(addElement(resources, "primitive", "id", name), "meta_attributes", name+"-meta", name, values{
-				"failure-timeout": addressFailureTimeout,
-			})
-			u.Lacks = append(u.Lacks, "failure-timeout="+addressFailureTimeout)
-		}
-	})
-	if !c.UsesAttribute(LinkAttribute(name)) {
-		addLinkRule(constraints, name)
-		u.Lacks = append(u.Lacks, "a rule that keeps it off nodes without a link")
-	}
-	if slices.ContainsFunc(c.Orders, func(o Order) bool { return o.ID == stopOrderID(name) && o.Mandatory }) {
-		addElement(constraints, "rsc_order", "id", stopOrderID(name), "kind", "Optional")
-		u.Lacks = append(u.Lacks, "kind=Optional in "+stopOrderID(name))
-	}
-	u.Change = changeOf(configuration, "--modify", "--scope", "configuration")
-	return u
 }

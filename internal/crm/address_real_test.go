@@ -54,7 +54,7 @@ func (c addressCIB) read() CIB {
 	return cib
 }
 
-func (c addressCIB) update() AddressUpdate {
+func (c addressCIB) update() Update {
 	cib := c.read()
 	return cib.AddressUpdate(cib.Resources[0])
 }
@@ -123,4 +123,42 @@ func TestRealAnIncompleteAddressIsUpdated(t *testing.T) {
 			`value="0"/></meta_attributes></rsc_defaults>`)
 	require.Len(t, c.update().Lacks, 2, "the administrator's value stays")
 	assert.NotContains(t, c.update().Change.XML, "failure-timeout")
+}
+
+func TestRealAResourceFromPAFIsCompleted(t *testing.T) {
+	c := newAddressCIB(t)
+	c.tool("cibadmin", "--replace", "--scope", "constraints", "--xml-text", "<constraints/>")
+	c.tool("cibadmin", "--replace", "--scope", "resources", "--xml-text", `<resources>
+		<clone id="c"><meta_attributes id="m"><nvpair id="m1" name="promotable" value="true"/></meta_attributes>
+		<primitive id="p" class="ocf" provider="heartbeat" type="pgsqlms">
+		<meta_attributes id="n"><nvpair id="n1" name="resource-stickiness" value="10"/></meta_attributes>
+		<operations><op id="a" name="monitor" interval="15s" role="Master" timeout="30s"/>
+		<op id="b" name="monitor" interval="16s" timeout="5s"/></operations></primitive></clone>
+		<primitive id="ip" class="ocf" provider="heartbeat" type="IPaddr2"/></resources>`)
+	c.tool("cibadmin", "--replace", "--scope", "constraints", "--xml-text", `<constraints>
+		<rsc_colocation id="with" score="INFINITY" rsc="ip" with-rsc="c" with-rsc-role="Master"/>
+		<rsc_order id="up" first="c" first-action="promote" then="ip" then-action="start"/></constraints>`)
+	ops := []Op{
+		{Name: "monitor", Role: RolePromoted, Interval: "1s", Timeout: "10s"},
+		{Name: "monitor", Role: RoleUnpromoted, Interval: "2s", Timeout: "10s"}, {Name: "start", Timeout: "60s"},
+	}
+	updates := func() []Update {
+		cib := c.read()
+		return append(cib.AddressUpdates(cib.Resources[0]), cib.CloneUpdate(cib.Resources[0], ops, 1002))
+	}
+	for _, u := range updates() {
+		require.NoError(t, c.Apply(t.Context(), u.Change), u.Change.XML)
+	}
+	for _, u := range updates() {
+		assert.Empty(t, u.Lacks)
+	}
+	require.NoError(t, c.Apply(t.Context(), JoinAll("c", []string{"n1", "n2"})))
+	cib := c.read()
+	r, found := cib.Resources[0], ""
+	for _, op := range r.Ops {
+		found += op.Title() + " " + op.Interval + " " + op.Timeout + ", "
+	}
+	assert.Equal(t, "monitor Promoted 1s 30s, monitor 2s 10s, start 0s 60s, ", found)
+	assert.Equal(t, []int{2000, 5, 2}, []int{r.Stickiness(), cib.MigrationThreshold(r), len(cib.Orders)})
+	assert.True(t, cib.AwaitsJoin(r, "n3"))
 }

@@ -3,6 +3,7 @@ package crm
 import (
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/beevik/etree"
@@ -26,6 +27,30 @@ type Order struct {
 	Then, ThenAction   string // the action defaults to FirstAction
 	Symmetrical        bool   // the reverse holds for the opposite actions
 	Mandatory          bool   // if false, it applies only when both actions are in one transition
+}
+
+func (o Order) kind() string {
+	if o.Mandatory {
+		return "Mandatory"
+	}
+	return "Optional"
+}
+
+func (o Order) addTo(constraints *etree.Element) {
+	addElement(constraints, "rsc_order", "id", o.ID, "kind", o.kind(), "symmetrical", strconv.FormatBool(o.Symmetrical),
+		"first", o.First, "first-action", o.FirstAction, "then", o.Then, "then-action", o.ThenAction)
+}
+
+// OrderOf finds the constraint that orders an action of a resource before one of its follower, or of that one's group.
+func (c CIB) OrderOf(r Resource, follower, firstAction, thenAction string) (Order, bool) {
+	for _, o := range c.Orders {
+		ours := o.First == r.Clone || o.First == r.Name
+		its := o.Then == follower || slices.Contains(c.Group(o.Then), follower)
+		if ours && its && o.FirstAction == firstAction && o.ThenAction == thenAction {
+			return o, true
+		}
+	}
+	return Order{}, false
 }
 
 func (c *CIB) readRules(root *etree.Element) {
@@ -133,6 +158,9 @@ func (c CIB) Group(name string) []string { return c.groups[name] }
 // Addresses returns the parameter ip of each of the resources that has one, that is, their virtual addresses. An IPv6
 // address is in its canonical form, so that it can be compared as text.
 func (c CIB) Addresses(resources []string) (found []string) {
+	if len(resources) == 0 {
+		return nil
+	}
 	r := c.reader("")
 	eachPrimitive(c.root, func(e, template *etree.Element) {
 		params := values{}

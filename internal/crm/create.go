@@ -1,6 +1,7 @@
 package crm
 
 import (
+	"cmp"
 	"maps"
 	"net/netip"
 	"slices"
@@ -19,6 +20,12 @@ type NewResource struct {
 	IPAgent   string       // the agent of VirtualIP
 }
 
+// The meta attributes of a new resource; docs/production.md has their reasons.
+const (
+	cloneStickiness    = "2000"
+	migrationThreshold = "5"
+)
+
 // Clone returns the name of the clone.
 func (r NewResource) Clone() string { return r.Name + "-clone" }
 
@@ -36,7 +43,8 @@ func (c CIB) Create(r NewResource) Change {
 	resources, constraints := configuration.CreateElement("resources"), configuration.CreateElement("constraints")
 	clone := addElement(resources, "clone", "id", r.Clone())
 	addSet(clone, "meta_attributes", r.Clone()+"-meta-by-"+r.Node, r.Clone(), values{
-		"promotable": "true", "notify": "true", "resource-stickiness": "2000", "migration-threshold": "5",
+		"promotable": "true", "notify": "true", "resource-stickiness": cloneStickiness,
+		"migration-threshold": migrationThreshold,
 	})
 	c.addPrimitive(clone, r.Name, AgentType, r.Params, r.Ops)
 	constraints.AddChild(joinedLocation(r.Clone(), r.Node))
@@ -53,16 +61,18 @@ func (c CIB) addPrimitive(
 	addSet(primitive, "instance_attributes", name+"-instance_attributes", name+"-instance_attributes", params)
 	operations := primitive.CreateElement("operations")
 	for _, op := range ops {
-		if op.Interval == "" {
-			op.Interval = "0s"
-		}
-		e := addElement(operations, "op", "id", name+"-"+op.Name+"-"+op.Interval, "name", op.Name, "interval",
-			op.Interval, "timeout", op.Timeout)
-		if op.Role != "" {
-			e.CreateAttr("role", c.roleName(op.Role))
-		}
+		c.addOperation(operations, name, op)
 	}
 	return primitive
+}
+
+func (c CIB) addOperation(operations *etree.Element, primitive string, op Op) {
+	interval := cmp.Or(op.Interval, "0s")
+	e := addElement(operations, "op", "id", primitive+"-"+op.Name+"-"+interval, "name", op.Name, "interval", interval,
+		"timeout", op.Timeout)
+	if op.Role != "" {
+		e.CreateAttr("role", c.roleName(op.Role))
+	}
 }
 
 // addSet adds a set of attributes, whose ids begin with prefix.
@@ -81,3 +91,13 @@ func (c CIB) roleName(r Role) string {
 	}
 	return map[Role]string{RolePromoted: "Master", RoleUnpromoted: "Slave"}[r]
 }
+
+// CIBOfNewCluster returns the CIB that a cluster of these nodes will have after its first start.
+func CIBOfNewCluster(nodes []string) (CIB, error) {
+	c, err := ParseCIB("<cib><configuration/></cib>")
+	c.NodeNames = nodes
+	return c, err
+}
+
+// IsEmpty reports whether the CIB has no resource of any agent.
+func (c CIB) IsEmpty() bool { return c.root.FindElement("./configuration/resources/*") == nil }

@@ -10,6 +10,9 @@ import (
 // CorosyncFile is Corosync's configuration, which every user may read.
 const CorosyncFile = "/etc/corosync/corosync.conf"
 
+// CorosyncKey is the secret that all nodes of a Corosync cluster share, and only root can read.
+const CorosyncKey = "/etc/corosync/authkey"
+
 // QuorumByFile derives the vote count from corosync.conf and Pacemaker's node list, for a user who may not query
 // Corosync. It fails unless each node has exactly one vote: only Corosync knows whether a qdevice gives its vote.
 func QuorumByFile(path string, s State) (Quorum, error) {

@@ -1,8 +1,10 @@
 package crm
 
 import (
+	"cmp"
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/beevik/etree"
 
@@ -71,6 +73,24 @@ type Op struct {
 	// Own are the options that the operation sets itself, as they are spelled there. They exclude the defaults, its id
 	// and its name.
 	Own map[string]string
+}
+
+// Title returns the operation's name with its role, if it has one.
+func (o Op) Title() string { return strings.TrimSpace(o.Name + " " + string(o.Role)) }
+
+// Operation finds an operation by its name, and by its role unless that is empty. A monitor without a role is that of
+// unpromoted instances (pcmk__create_recurring_actions in Pacemaker's pcmk_sched_recurring.c).
+func (r Resource) Operation(name string, role Role) (Op, bool) {
+	if at := r.operationIndex(name, role); at >= 0 {
+		return r.Ops[at], true
+	}
+	return Op{}, false
+}
+
+func (r Resource) operationIndex(name string, role Role) int {
+	return slices.IndexFunc(r.Ops, func(op Op) bool {
+		return op.Name == name && (role == "" || cmp.Or(op.Role, RoleUnpromoted) == role)
+	})
 }
 
 // TopLevelName returns the name to use for moving the resource, or setting its role or meta attributes: the clone's, or

@@ -9,20 +9,30 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"pgsqlms/internal/ocf"
 )
 
 // SBD is the configuration of the daemon that feeds this node's watchdog.
 type SBD struct {
 	File     string
 	Timeout  time.Duration // of the watchdog, unless HasDisk
+	Delay    time.Duration // of each start
 	Devices  []string      // the shared disks
 	Watchdog string        // SBD_WATCHDOG_DEV
 	Changed  bool          // the file was written after the daemon had started
 
 	// SyncUnset means that SBD_SYNC_RESOURCE_STARTUP is left to the defaults of sbd and Pacemaker, which differ on
-	// Debian 12.
+	// Debian 12. Without SBD_PACEMAKER, sbd refuses that setting.
 	SyncUnset bool
 }
+
+// SBDSync is the setting by which Pacemaker tells sbd of a clean stop.
+const SBDSync = "SBD_SYNC_RESOURCE_STARTUP"
+
+// RestartWithSBD restarts the cluster on a node. Unlike pcs, systemd stops sbd right after Pacemaker, so this is safe
+// before SBDSync is in effect.
+const RestartWithSBD = "systemctl stop corosync && pcs cluster start"
 
 // ReadSBD reads sbd's file below root, where Debian or the other systems have it. The daemon does not tell its
 // settings.
@@ -57,8 +67,19 @@ func ReadSBD(root string) (SBD, error) {
 		File: path, Timeout: timeout.Truncate(time.Second),
 		Devices: slices.Concat(devices, optionValues(options, "-d")), Watchdog: variables["SBD_WATCHDOG_DEV"],
 		Changed:   err == nil && written.ModTime().After(started.ModTime()),
-		SyncUnset: variables["SBD_SYNC_RESOURCE_STARTUP"] == "",
+		SyncUnset: variables[SBDSync] == "" && ocf.IsTrue(cmp.Or(variables["SBD_PACEMAKER"], "yes")),
+		Delay:     startDelay(variables["SBD_DELAY_START"], timeout),
 	}, nil
+}
+
+// startDelay reads SBD_DELAY_START, where 1 means yes (main in sbd-inquisitor.c). With a disk, yes means the msgwait in
+// its header, which is usually twice the watchdog's timeout, too.
+func startDelay(value string, watchdog time.Duration) time.Duration {
+	if ocf.IsTrue(value) {
+		return 2 * watchdog
+	}
+	delay, _ := Duration(value)
+	return delay.Truncate(time.Second)
 }
 
 // HasDisk reports whether sbd uses a shared disk, whose header has the watchdog's timeout.

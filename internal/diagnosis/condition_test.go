@@ -189,6 +189,7 @@ var examples = map[diagnosis.Code]func(*cluster){
 	},
 	"outsider-is-node":     func(f *cluster) { f.Resource.Params["sync_outsiders"] = "n3" },
 	"outsider-unready":     func(f *cluster) { f.Resource.Params["sync_outsiders"] = "barman_receive_wal" },
+	"slot-receiver-away":   func(f *cluster) { f.Resource.Params["permanent_slots"] = "barman" },
 	"next-primary-differs": func(f *cluster) { f.configured("work_mem", "8MB", "4MB", "4MB") },
 	"no-target":            func(f *cluster) { f.Others["n1"] = leads() },
 	"unknown-target":       func(f *cluster) { f.target = "n9" },

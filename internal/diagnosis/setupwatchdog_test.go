@@ -10,6 +10,7 @@ import (
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/check"
 	"pgsqlms/internal/probe"
+	"pgsqlms/internal/systemd"
 )
 
 func TestWatchdogTimeouts(t *testing.T) {
@@ -43,5 +44,23 @@ func TestWatchdogTimeouts(t *testing.T) {
 			found += one.Code
 		}
 		assert.Equal(t, c.want, found, name)
+	}
+}
+
+func TestCorosyncStartsAsLateAsSBD(t *testing.T) {
+	for _, c := range []struct {
+		sleeps map[string]string
+		warns  bool
+	}{
+		{map[string]string{}, true},
+		{map[string]string{systemd.CorosyncDelayFile: "/bin/sleep 30"}, true},
+		{map[string]string{systemd.CorosyncDelayFile: "/bin/sleep 45"}, false},
+		{map[string]string{"/etc/own.conf": "/bin/sleep 30"}, false},
+	} {
+		f := healthy(t)
+		f.Watchdog = check.Watchdog{
+			SBD: probe.Answered(crm.SBD{Delay: 45 * time.Second}), Sleeps: probe.Answered(c.sleeps),
+		}
+		assert.Equal(t, c.warns, check.Diagnose(f.Facts).Has("corosync-not-delayed"), c.sleeps)
 	}
 }

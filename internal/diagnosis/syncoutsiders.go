@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
 )
@@ -25,6 +26,28 @@ var syncOutsiderConditions = []Condition{
 		}},
 	{Code: "outsider-unready", Check: OutsiderCheck, Level: LevelWarning, Shown: InStatus | InCheck,
 		Find: unreadyOutsiders},
+	{Code: "slot-receiver-away", Check: "archiving", Level: LevelWarning, Shown: InStatus | InCheck | InAlerts,
+		Find: absentReceivers},
+}
+
+// ResetBarman is what Barman needs after a restore. It would otherwise ask for WAL beyond the new timeline's start.
+const ResetBarman = "barman receive-wal --reset SERVER"
+
+// absentReceivers reports the permanent slots from which nothing streams. Such a slot usually feeds the archive.
+func absentReceivers(d *Diagnosis) (found []Case) {
+	primary := d.ReportOf(d.PromotedNode())
+	if primary == nil || primary.InRecovery {
+		return nil
+	}
+	for _, name := range survey.Parameters(d.Resource).PermanentSlots {
+		if !slices.ContainsFunc(primary.Slots, func(s query.Slot) bool { return s.Name == name && s.Active }) {
+			found = append(found, Report("nothing receives WAL from the slot "+name+" of "+metadata.PermanentSlots,
+				"a receiver: an archive that streams from this slot lacks all WAL since it has left",
+				"start it; Barman does that within a minute, or says why not: barman check SERVER; after a restore "+
+					"it needs: "+ResetBarman)...)
+		}
+	}
+	return found
 }
 
 // unreadyOutsiders reports the outsiders that could not confirm commits in place of a standby.

@@ -10,6 +10,7 @@ import (
 
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/check"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/restored"
 	"pgsqlms/internal/probe"
 )
@@ -32,5 +33,15 @@ func TestTheDeclarationOfAnOutsiderIsTried(t *testing.T) {
 				assert.Equal(t, want, found[0].Level)
 			}
 		}
+	}
+}
+
+func TestAPermanentSlotNeedsItsReceiver(t *testing.T) {
+	for _, active := range []bool{true, false} {
+		f := healthy(t)
+		primary := leads("n2", "n3")
+		primary.Report.Slots = []query.Slot{{Name: "barman", Active: active}}
+		f.Resource.Params["permanent_slots"], f.Others["n1"] = "barman", primary
+		assert.Equal(t, !active, check.Diagnose(f.Facts).Has("slot-receiver-away"))
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"pgsqlms/internal/console"
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/libpq"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
@@ -30,9 +31,6 @@ type login struct {
 	password string // empty if the administrator's own .pgpass has it, or none is needed
 	from     string // where the password comes from, for messages
 }
-
-// authKey is the secret that all nodes of a Corosync cluster share, and only root can read.
-const authKey = "/etc/corosync/authkey"
 
 // ReadPassword reads the first line of a file as a password.
 func ReadPassword(path string) (string, error) {
@@ -58,15 +56,15 @@ func ReadPassword(path string) (string, error) {
 //
 // The key is the only secret that all nodes share already, and whoever has it can change the CIB anyway.
 func (p *Planner) derivedLogin() (login, error) {
-	key, err := safefile.Read(safefile.Resolve(p.Root+authKey), safefile.MaxSmall)
+	key, err := safefile.Read(safefile.Resolve(p.Root+crm.CorosyncKey), safefile.MaxSmall)
 	const shortestKey = 16
 	if err == nil && len(key) < shortestKey {
-		err = fmt.Errorf("%s has only %d bytes", authKey, len(key))
+		err = fmt.Errorf("%s has only %d bytes", crm.CorosyncKey, len(key))
 	}
 	mac := hmac.New(sha256.New, key)
 	mac.Write([]byte("pgsqlms replication password of " + p.Resource))
 	return login{user: query.ReplicationRole, password: hex.EncodeToString(mac.Sum(nil)),
-		from: "derived from " + authKey}, err
+		from: "derived from " + crm.CorosyncKey}, err
 }
 
 // storedLogin returns the login of the replication role that .pgpass has. It reports whether there is one.
@@ -99,7 +97,7 @@ func (p *Planner) chooseLogin(given string, keep bool) {
 	default:
 		p.login, err = p.derivedLogin()
 	}
-	if err != nil {
+	if err != nil && p.Preparing == 0 { // pcs writes the key of a new cluster
 		p.Checks.Fail("password", "", "none can be derived: "+console.FirstLine(err), "Corosync's key",
 			"add --password-file FILE, with the same password on every node")
 	}

@@ -44,12 +44,12 @@ func (p *Planner) LookAtCluster(ctx context.Context) (err error) {
 	}
 	if err != nil {
 		p.Checks.Fail(check, "", "Pacemaker does not answer on this node: "+console.FirstLine(err), "a running cluster",
-			"pcs cluster start --all --wait; a cluster is created as in "+quickStart)
+			"pcs cluster start --all --wait; to create a cluster: "+createCluster)
 		return nil
 	}
 	if p.CIB.Properties["cluster-name"] == "debian" && slices.Equal(p.CIB.NodeNames, []string{"node1"}) {
 		p.Checks.Fail(check, "", "this node runs the example cluster of Debian's packages", "a node of your cluster",
-			"create the cluster as in "+quickStart+", or add this node to it as in docs/nodes.md")
+			"to create a cluster: "+createCluster+"; to add this node to one: docs/nodes.md#add-a-node")
 		return nil
 	}
 	node, known := p.State.Node(p.Node)
@@ -66,6 +66,9 @@ func (p *Planner) LookAtCluster(ctx context.Context) (err error) {
 			"pcs node unstandby "+shell.Word(p.Node))
 	default:
 		p.Checks.Pass(check, "", "nodes "+strings.Join(p.CIB.NodeNames, ", ")+", with quorum")
+	}
+	if p.CIB.HasWatchdog() {
+		p.sbd, _ = crm.ReadSBD(p.Root) // pgsqlms check reports the error
 	}
 	p.checkNames()
 	p.checkAgent(crm.AgentType, "install the package pgsqlms")
@@ -194,5 +197,4 @@ func (p *Planner) AddValidation(params map[string]string) {
 		})
 }
 
-// quickStart is where the package installs the page on setting up a cluster.
-const quickStart = "docs/quickstart.md (/usr/share/doc/pgsqlms)"
+const createCluster = "pgsqlms init --nodes with the names of all nodes, on the first node"

@@ -129,7 +129,7 @@ func TestRealReplicationRoleHasItsPasswordAndTheFiles(t *testing.T) {
 		has := func(password string) bool {
 			role, err := conn.ReplicationRoleState(t.Context(), password)
 			require.NoError(t, err)
-			return role == query.RoleState{Exists: true, HasFunction: true, HasPassword: true}
+			return role == query.RoleState{Exists: true, HasFunction: true, MayRewind: true, HasPassword: true}
 		}
 		require.False(t, has("a"))
 		for _, password := range []string{"a", "b"} {

@@ -17,6 +17,7 @@ import (
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/setup/local"
+	"pgsqlms/internal/setup/pcs"
 	"pgsqlms/internal/setup/plan"
 	"pgsqlms/internal/shell"
 	"pgsqlms/metadata"
@@ -35,6 +36,7 @@ type InitOptions struct {
 	Slots           bool
 	Checksums       bool
 	RequireTLS      bool
+	Cluster         pcs.Options // without nodes, the cluster has to run
 }
 
 // SyncOff is how init spells sync=false.
@@ -48,8 +50,9 @@ type initPlanner struct {
 	Planner
 	o InitOptions
 
-	have    Values // the instance's settings
-	created crm.NewResource
+	have      Values // the instance's settings
+	receivers int    // see needs
+	created   crm.NewResource
 }
 
 // Init plans what makes this node's PostgreSQL the primary of a new resource.
@@ -58,9 +61,13 @@ func Init(ctx context.Context, m local.Machine, o InitOptions) (plan.Plan, error
 	defer cancel()
 	p := &initPlanner{o: o}
 	p.Machine, p.Resource, p.requireTLS = m, cmp.Or(o.Resource, DefaultResource), o.RequireTLS
-	return p.Result(p.Run(ctx, p.LookAtCluster, p.LookAtNetwork, func(ctx context.Context) error {
+	return p.Result(p.Run(ctx, p.createCluster, p.LookAtNetwork, func(ctx context.Context) error {
 		if p.FindResource(o.Resource) {
-			return p.Run(ctx, p.checkOwnResource, p.TakeResourcesInstance, p.CheckPrograms, p.finish, p.checkTLS)
+			rest := p.complete
+			if p.CIB.NeedsJoin(p.Primitive) {
+				rest = p.finish
+			}
+			return p.Run(ctx, p.checkJoined, p.TakeResourcesInstance, p.CheckPrograms, rest, p.checkTLS)
 		}
 		return p.Run(ctx, p.findInstance, p.CheckPrograms, p.LookAtData, p.lookAtInstance, p.checkTLS, p.CheckPort,
 			p.describeResource,
@@ -214,9 +221,9 @@ func (p *initPlanner) adviseJoin(nodes []string) {
 	}
 }
 
-// checkOwnResource checks that an existing resource is one that init has made, and that this node has joined it.
-func (p *initPlanner) checkOwnResource(context.Context) error {
-	if !p.CIB.NeedsJoin(p.Primitive) || !p.IsAdmitted() {
+// checkJoined checks that this node has joined an existing resource.
+func (p *initPlanner) checkJoined(context.Context) error {
+	if !p.IsAdmitted() {
 		p.Checks.Fail("resource", "", "the cluster has the resource "+p.Resource+" already", "none",
 			"to add this node to it: pgsqlms join; for a second instance: create it with a port of its own, then add "+
 				"--resource NAME and --pgdata DIRECTORY")
@@ -231,9 +238,8 @@ func (p *initPlanner) finish(ctx context.Context) error {
 	if err := p.Refresh(ctx, p.o.Password, p.o.Clients, p.o.Password != ""); err != nil || p.Refused() {
 		return err
 	}
-	if u := p.CIB.AddressUpdate(p.Primitive); len(u.Lacks) > 0 {
-		p.AddChange("give "+u.Address+", which keeps running, "+strings.Join(u.Lacks, "; "), u.Change)
-	}
+	p.addUpdates(p.CIB.Restorations(p.Primitive, recommendedOperations())...)
+	p.addUpdates(p.CIB.AddressUpdate(p.Primitive))
 	p.adviseJoin(slices.DeleteFunc(p.others(), func(node string) bool { return !p.CIB.AwaitsJoin(p.Primitive, node) }))
 	primary := p.Primary()
 	if primary == "" && p.Primitive.Params[metadata.RemotePrimary] != "" { // a standby site promotes no node

@@ -160,3 +160,24 @@ func TestRealAMemberWithoutAlterSystemGetsAWarning(t *testing.T) {
 	}
 	assert.Contains(t, i.Checks[0].ToDo, "config unset")
 }
+
+func TestRealInitCountsTheSlotsInUse(t *testing.T) {
+	i := newInstance(t)
+	i.Ctl("start")
+	i.SQL("postgres", "select pg_create_physical_replication_slot('s' || n) from generate_series(1, 3) n")
+	assert.Equal(t, 3, i.lookedAt(InitOptions{}).receivers)
+	i.Ctl("stop")
+	assert.Equal(t, 3, i.lookedAt(InitOptions{}).receivers)
+}
+
+func TestRealAJoinGetsTheEnvironmentIfThatHasVariables(t *testing.T) {
+	i := newInstance(t)
+	i.append(texts{"environment": "# VARIABLE = value"})
+	i.Ctl("start")
+	i.askAs(&i.joinPlanner)
+	assert.NotContains(t, i.source.config.files, i.Layout.EnvironmentFile())
+	i.append(texts{"environment": "STORE = 'a'"})
+	i.askAs(&i.joinPlanner)
+	assert.Contains(t, i.source.config.files, i.Layout.EnvironmentFile())
+	assert.False(t, i.Refused())
+}

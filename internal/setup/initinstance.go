@@ -112,9 +112,11 @@ func (p *initPlanner) describeExisting(ctx context.Context) {
 		p.Checks.Warn("synchronous", "", "with --sync strict, no commit is acknowledged until a node has joined",
 			"the default for a database that is in use", "leave out --sync; with three nodes, the default is as strict")
 	}
-	if d.postmaster != 0 {
+	slots, _ := p.list(filepath.Join(l.DataDir, "pg_replslot")) // a start fails without that directory
+	if p.receivers = len(slots); d.postmaster != 0 {
 		p.askRunning(ctx)
 	}
+	p.checkEnvironment(ctx)
 	if len(p.o.Clients) > 0 {
 		p.warnOfMD5(ctx)
 	}
@@ -134,6 +136,10 @@ func (p *initPlanner) askRunning(ctx context.Context) {
 				"PostgreSQL would not start again: there is an error in "+strings.Join(places, ", "), "none",
 				"select * from pg_hba_file_rules where error is not null")
 		}
+		senders, err := conn.SendersWithoutSlot(ctx)
+		if p.receivers += senders; err != nil {
+			return err
+		}
 		slots, err := conn.SlotNames(ctx)
 		if len(slots) > 0 {
 			p.Checks.Warn("slots", "", "the instance has the replication slots "+strings.Join(slots, ", ")+
@@ -152,7 +158,7 @@ func (p *initPlanner) askRunning(ctx context.Context) {
 
 // prepareInstance appends the steps that create the instance if necessary, and write its files. None disturbs a running
 // server.
-func (p *initPlanner) prepareInstance(ctx context.Context) error {
+func (p *initPlanner) prepareInstance(ctx context.Context) (err error) {
 	p.chooseLogin(p.o.Password, false)
 	wanted, l := p.settings(), p.Layout
 	on := p.hba().Current()
@@ -173,14 +179,18 @@ func (p *initPlanner) prepareInstance(ctx context.Context) error {
 			p.AddEdit(e)
 		}
 		p.hba().CheckRuleOrder(plan.Edited{Files: p.Disk(), Edits: edits}, true)
-		linked, err := volumes.Directories(l.User, l.PGData, l.DataDir)
-		if err != nil {
+		if dirs, err = p.directories(); err != nil {
 			return err
 		}
-		dirs = append(dirs, linked...)
 	}
 	p.AddEdit(p.passwordEdit())
 	return p.Host().Prepare(ctx, dirs)
+}
+
+// directories returns the data directory, and those to which it has links.
+func (p *initPlanner) directories() ([]string, error) {
+	linked, err := volumes.Directories(p.Layout.User, p.Layout.PGData, p.Layout.DataDir)
+	return append([]string{p.Layout.DataDir}, linked...), err
 }
 
 // notesEdit returns the edit that removes another cluster's notes, as a restored backup has them. The agent would
@@ -196,7 +206,7 @@ func (p *initPlanner) notesEdit() plan.Edit {
 // settings returns what init writes to postgresql.conf.
 func (p *initPlanner) settings() []conftext.Setting {
 	n := p.needs(p.created.Params, p.Data.Control.Checksums || p.enablesChecksums() || p.isNew() && p.o.Checksums)
-	n.scram = len(p.o.Clients) > 0
+	n.scram, n.receivers = len(p.o.Clients) > 0, p.receivers
 	wanted := append(missingSettings(p.have, n), p.conninfo("", pg.Conninfo{}))
 	if p.isNew() && !p.IsDebian() { // the default depends on the build
 		wanted = append(wanted, conftext.Setting{

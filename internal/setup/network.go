@@ -5,9 +5,7 @@ import (
 	"net"
 	"net/netip"
 
-	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/names"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/setup/network"
 	"pgsqlms/internal/virtualip"
@@ -26,15 +24,10 @@ func (p *Planner) LookAtNetwork(ctx context.Context) error {
 	}
 	p.network.Of = map[string][]netip.Addr{}
 	for _, node := range p.CIB.NodeNames {
-		found, err := names.Default.Fresh(ctx, node) // the rules of pg_hba.conf outlast any remembered address
-		for _, a := range found {
+		for _, a := range p.Resolve(ctx, node) {
 			if a.IsGlobalUnicast() {
 				p.network.Of[node] = append(p.network.Of[node], a.WithZone(""))
 			}
-		}
-		if err != nil {
-			p.Checks.Fail("names", "", "the name "+node+" does not resolve: "+console.FirstLine(err),
-				"an address for each node", "add it to DNS or /etc/hosts")
 		}
 	}
 	return nil

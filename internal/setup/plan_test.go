@@ -67,6 +67,13 @@ func TestOnlyMissingSettingsAreWritten(t *testing.T) {
 	assert.Equal(t, Values{"wal_level": "replica", "max_wal_senders": "10", "wal_log_hints": "on"}, changes(tuned, n))
 }
 
+func TestTheLimitsLeaveRoomBesideTheReceiversInUse(t *testing.T) {
+	for receivers, want := range map[int]string{4: "", 5: "16", 12: "18"} {
+		found := changes(defaultValues(15), needs{nodes: 3, receivers: receivers})
+		assert.Equal(t, []string{want, want}, []string{found["max_wal_senders"], found["max_replication_slots"]})
+	}
+}
+
 func TestALaterRunKeepsNarrowedListenAddresses(t *testing.T) {
 	have := defaultValues(15)
 	have["listen_addresses"] = "localhost, n1"
@@ -103,11 +110,16 @@ func TestALaterRunChangesOnlyTheNodesInConninfo(t *testing.T) {
 	}
 	for before, after := range map[string]string{
 		block("host=n2" + rest):                                  block("host=n2,n3" + rest),
+		block("host=203.0.113.9" + rest):                         block("host=n2,n3" + rest),
 		block("sslmode=require  host=n2,n3 application_name=n1"): "",
 		block("host=n2.example.com,n3.example.com" + rest):       "",
 		"primary_conninfo = 'host=n2 sslmode=require'\n":         "",
 	} {
 		p := newPlanner(t)
+		cib, err := crm.ParseCIB(setuptest.CIBWith(""))
+		require.NoError(t, err)
+		cib.NodeNames = p.CIB.NodeNames
+		p.CIB, p.Primitive = cib, cib.Resources[0]
 		setuptest.Write(t, p.Layout.ConfigFile, before)
 		require.NoError(t, p.Apply(p.hostsEdit()))
 		assert.Equal(t, cmp.Or(after, before), setuptest.ContentOf(t, p.Layout.ConfigFile))
@@ -137,6 +149,9 @@ func TestANewPasswordKeepsTheHostsOfItsLines(t *testing.T) {
 func TestALaterRunLeavesTheRoleAsItIs(t *testing.T) {
 	p := &initPlanner{Planner: *newPlanner(t)}
 	assert.Len(t, p.missingOfRole(query.RoleState{}), 1)
+	assert.Empty(t, p.missingOfRole(query.RoleState{Exists: true, MayRewind: true}))
+	assert.Len(t, p.missingOfRole(query.RoleState{Exists: true}), 1, "a repair needs the rights")
+	p.Primitive.Params = map[string]string{"repair": "off"}
 	assert.Empty(t, p.missingOfRole(query.RoleState{Exists: true}))
 	p.o.Password = "given"
 	steps := p.missingOfRole(query.RoleState{Exists: true})
@@ -167,7 +182,7 @@ func TestAVirtualIPMustBeFreeAndNear(t *testing.T) {
 
 func TestThePasswordIsStoredAndNeverShown(t *testing.T) {
 	p := newPlanner(t)
-	setuptest.Write(t, p.Root+authKey, "0123456789abcdef")
+	setuptest.Write(t, p.Root+crm.CorosyncKey, "0123456789abcdef")
 	setuptest.Write(t, p.PassFile(), "own:*:*:me:mine\n")
 	p.chooseLogin("", true)
 	derived := p.login.password
@@ -185,12 +200,12 @@ func TestThePasswordIsStoredAndNeverShown(t *testing.T) {
 	assert.Equal(t, `a:b\c`, p.login.password)
 	p.chooseLogin("", false)
 	assert.Equal(t, derived, p.login.password)
-	setuptest.Write(t, p.Root+authKey, "0123456789abcdeX")
+	setuptest.Write(t, p.Root+crm.CorosyncKey, "0123456789abcdeX")
 	p.chooseLogin("", false)
 	assert.NotEqual(t, derived, p.login.password)
 
 	assert.False(t, p.Refused())
-	setuptest.Write(t, p.Root+authKey, "")
+	setuptest.Write(t, p.Root+crm.CorosyncKey, "")
 	p.chooseLogin("", false)
 	assert.True(t, p.Refused(), "everybody could derive a password from an empty key")
 }

@@ -38,7 +38,8 @@ type Planner struct {
 	Data      Data
 	login     login
 	network   network.Addresses
-	ssl       string // the instance's value of that setting
+	ssl       string  // the instance's value of that setting
+	sbd       crm.SBD // zero if the cluster has none
 
 	requireTLS     bool
 	hasUsersList   bool // init has found a synchronous_standby_names of the user's
@@ -54,7 +55,8 @@ func (p *Planner) hba() hba.Editor {
 
 // Host returns the editor of the operating system, with what is known by now.
 func (p *Planner) Host() host.Editor {
-	return host.Editor{Builder: &p.Builder, DB: p.DB, Postmaster: p.Data.postmaster, HasData: !p.Data.IsVacant()}
+	return host.Editor{Builder: &p.Builder, DB: p.DB, Postmaster: p.Data.postmaster, HasData: !p.Data.IsVacant(),
+		SBD: p.sbd}
 }
 
 // PromotionRecord parses the record in the CIB. A missing record is an error, too.

@@ -8,6 +8,7 @@ import (
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/setup/plan"
 	"pgsqlms/internal/shell"
+	"pgsqlms/metadata"
 )
 
 const (
@@ -68,12 +69,13 @@ func (p *Planner) updateFunction() roleStep {
 }
 
 // missingOfRole returns what a later run does to the role. The administrator may have changed its password, or taken
-// rights away. So it gets a password only from --password-file, and its rights only if a node needs them to join.
+// rights away. So it gets a password only from --password-file, and its rights only if a repair or a join needs
+// them. They are lost with the database postgres, as by the restore of a dump from pg_dumpall --clean.
 func (p *initPlanner) missingOfRole(role query.RoleState) (steps []roleStep) {
 	if !role.Exists {
 		return []roleStep{p.createRole(p.login.password)}
 	}
-	if !role.HasFunction &&
+	if !role.MayRewind && ParametersOf(p.Primitive.Params).Repair != metadata.RepairOff || !role.HasFunction &&
 		slices.ContainsFunc(p.others(), func(node string) bool { return p.CIB.AwaitsJoin(p.Primitive, node) }) {
 		steps = append(steps, p.createRole(""))
 	}

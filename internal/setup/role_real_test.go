@@ -38,3 +38,19 @@ func TestRealOnlyANewRoleIsTakenOutOfTheLog(t *testing.T) {
 	assert.NotContains(t, setuptest.ContentOf(t, i.Root+"/log"), "SET idle_session_timeout",
 		"the startup message has it")
 }
+
+func TestRealTheRoleGetsBackTheRightsOfARepair(t *testing.T) {
+	i := newInstance(t)
+	i.Ctl("start")
+	i.CreateRole()
+	i.Node = "n1"
+	i.SQL("postgres", "revoke execute on function pg_stat_file(text, boolean) from "+query.ReplicationRole)
+	for _, steps := range []int{1, 0} {
+		p := &initPlanner{Planner: i.Planner}
+		require.NoError(t, p.finishRole(t.Context(), "n1"))
+		require.Len(t, p.Steps, steps)
+		for _, step := range p.Steps {
+			require.NoError(t, step.Do(t.Context(), nil))
+		}
+	}
+}

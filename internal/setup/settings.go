@@ -24,6 +24,7 @@ import (
 const (
 	ConninfoSetting   = "primary_conninfo"
 	encryptionSetting = "password_encryption"
+	hintsSetting      = "wal_log_hints"
 	AutoConfigName    = "postgresql.auto.conf"
 
 	// keepSizeMajor is the first version with wal_keep_size.
@@ -67,6 +68,7 @@ func (p *Planner) currentValues(ctx context.Context) (Values, error) {
 // needs is what decides the settings, besides their current values.
 type needs struct {
 	nodes     int
+	receivers int    // the slots, and the WAL senders without one, that the instance has besides those of the nodes
 	checksums bool   // data checksums are or will be on
 	logical   bool   // the standbys are to copy logical slots
 	logFile   string // where the distribution's service has the server's output written; empty if nowhere
@@ -109,16 +111,20 @@ func requiredSettings(have Values, n needs) (missing []conftext.Setting) {
 	set(have["recovery_target_timeline"] != "latest", "recovery_target_timeline", "latest", "")
 	const spare = 3 // two for pg_basebackup, and one for the commands
 	for _, name := range []string{"max_wal_senders", "max_replication_slots"} {
-		set(have.Number(name) < n.nodes+spare, name, strconv.Itoa(max(10, have.Number(name)+n.nodes+spare)), "")
+		set(have.Number(name) < n.receivers+n.nodes+spare, name,
+			strconv.Itoa(max(10, max(have.Number(name), n.receivers)+n.nodes+spare)), "")
 	}
 	return missing
 }
 
 // missingSettings returns the required and the recommended settings that an instance lacks.
 func missingSettings(have Values, n needs) []conftext.Setting {
-	missing := requiredSettings(have, n)
+	return append(requiredSettings(have, n), recommendedSettings(have, n)...)
+}
+
+func recommendedSettings(have Values, n needs) (missing []conftext.Setting) {
 	set := have.collector(&missing)
-	set(!n.checksums && have["wal_log_hints"] != "on", "wal_log_hints", "on", "for pg_rewind")
+	set(!n.checksums && have[hintsSetting] != "on", hintsSetting, "on", "for pg_rewind")
 	set(have["wal_retrieve_retry_interval"] == "5000", "wal_retrieve_retry_interval", "200ms",
 		"after a failover, commits wait for a standby to connect")
 	set(n.scram && have[encryptionSetting] != hba.SCRAM, encryptionSetting, hba.SCRAM,
@@ -181,8 +187,8 @@ func (p *Planner) blockConninfo() string {
 }
 
 // hostsEdit returns the edit that brings the block's primary_conninfo up to date with the nodes: its list of them, and
-// this node's name. It adds a missing database. The other keywords stay, and the order that the agent has given the
-// list. So does a line outside the block, which is the administrator's.
+// this node's name. The list replaces the virtual IP. It adds a missing database. The other keywords stay, and the
+// order that the agent has given the list. So does a line outside the block, which is the administrator's.
 //
 // restored are the lines of a block that an earlier step restores.
 func (p *Planner) hostsEdit(restored ...string) plan.Edit {
@@ -196,8 +202,9 @@ func (p *Planner) hostsEdit(restored ...string) plan.Edit {
 		p.addDatabase(wanted)
 	}
 	list := hostlist.List{Hosts: strings.Split(conninfo.New(own).Host(), ",")}
+	ours := append(p.CIB.Addresses(p.CIB.MandatoryFollowers(p.Primitive)), p.CIB.NodeNames...)
 	if !list.Has(nodes) &&
-		slices.ContainsFunc(list.Hosts, func(host string) bool { return slices.Contains(p.CIB.NodeNames, host) }) {
+		slices.ContainsFunc(list.Hosts, func(host string) bool { return slices.Contains(ours, host) }) {
 		wanted = hostlist.With(wanted, nodes, p.Layout.Major)
 	}
 	settings := []conftext.Setting{hostlist.Setting(wanted)}

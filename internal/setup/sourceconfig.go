@@ -10,6 +10,7 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/settings"
 )
@@ -38,7 +39,14 @@ func readSourceConfig(ctx context.Context, conn *query.Conn, roots conftext.Root
 		return c, err
 	}
 	c.files, err = conn.ConfigurationFiles(ctx)
+	if len(conftext.Variables(c.files[c.environmentFile()])) == 0 { // as Debian's package has written it
+		delete(c.files, c.environmentFile())
+	}
 	return c, err
+}
+
+func (c sourceConfig) environmentFile() string {
+	return filepath.Join(filepath.Dir(c.roots.Config), datadir.EnvironmentName)
 }
 
 // hba returns the text of pg_hba.conf; empty if that cannot be read.
@@ -49,7 +57,7 @@ func (c sourceConfig) hba() string { return c.files[c.roots.HBA] }
 func (c sourceConfig) load() (conftext.Configuration, error) {
 	loaded, err := conftext.Load(c.files, c.roots)
 	for _, path := range c.files.paths() {
-		if err == nil && !slices.Contains(loaded.Files, path) {
+		if err == nil && !slices.Contains(loaded.Files, path) && path != c.environmentFile() {
 			err = fmt.Errorf("the file that includes %q is missing", path)
 		}
 	}

@@ -286,8 +286,8 @@ func (s Surveyor) choose(f Survey) (crm.Resource, error) {
 	}
 	if f.cibErr != nil {
 		return crm.Resource{},
-			fmt.Errorf("the cluster's configuration cannot be read: %w; to do: run it as root on a node of the cluster",
-				f.cibErr)
+			fmt.Errorf("the cluster's configuration cannot be read: %w; to do: run it as root on a node of the "+
+				"cluster; on a new node, Pacemaker must have started once", f.cibErr)
 	}
 	var names []string
 	for _, r := range f.CIB.Resources {

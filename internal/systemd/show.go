@@ -3,17 +3,26 @@ package systemd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"pgsqlms/internal/command"
 )
 
 // Pacemaker is the service in which the agent, and every postmaster that it launches, runs.
 const Pacemaker = "pacemaker.service"
+
+// Corosync is the service of the cluster's messaging layer.
+const Corosync = "corosync.service"
+
+// CorosyncDelayFile is the drop-in by which init and join delay the start of Corosync.
+const CorosyncDelayFile = "/etc/systemd/system/" + Corosync + ".d/pgsqlms.conf"
 
 // Booted reports whether systemd runs here, see sd_booted(3).
 func Booted() bool { return BootedBelow("") }
@@ -79,6 +88,13 @@ func (p Properties) List(name string) (items []string) {
 // Assigned returns the sorted names of the settings that the unit's file and its drop-ins assign. systemctl does not
 // tell these from defaults. It needs the properties FragmentPath and DropInPaths, and skips a file that it cannot read.
 func (p Properties) Assigned() (names []string, err error) {
+	err = p.eachSetting(func(_, name, _ string) { names = append(names, name) })
+	slices.Sort(names)
+	return slices.Compact(names), err
+}
+
+// eachSetting calls do for each line of the unit's files that assigns a setting.
+func (p Properties) eachSetting(do func(path, name, value string)) (err error) {
 	for _, path := range append(p.List("DropInPaths"), p["FragmentPath"]) {
 		if path == "" {
 			continue
@@ -86,11 +102,31 @@ func (p Properties) Assigned() (names []string, err error) {
 		text, readErr := os.ReadFile(path)
 		err = cmp.Or(err, readErr)
 		for line := range strings.Lines(string(text)) {
-			if name, _, assigns := strings.Cut(line, "="); assigns && !strings.ContainsAny(name, "#;") {
-				names = append(names, strings.TrimSpace(name))
+			if name, value, assigns := strings.Cut(line, "="); assigns && !strings.ContainsAny(name, "#;") {
+				do(path, strings.TrimSpace(name), strings.TrimSpace(value))
 			}
 		}
 	}
-	slices.Sort(names)
-	return slices.Compact(names), err
+	return err
 }
+
+// Sleeps returns the commands with sleep that run before a service starts, by the path of their file.
+func (s Systemctl) Sleeps(ctx context.Context, unit string) (map[string]string, error) {
+	shown, err := s.Show(ctx, []string{unit}, "DropInPaths", "FragmentPath")
+	if err != nil {
+		return nil, err
+	}
+	found := map[string]string{}
+	err = shown[0].eachSetting(func(path, name, value string) {
+		if name == "ExecStartPre" && strings.Contains(value, "sleep ") {
+			found[path] = value
+		}
+	})
+	if errors.Is(err, fs.ErrNotExist) { // deleted since systemd has read it
+		err = nil
+	}
+	return found, err
+}
+
+// Delay returns the command by which a service waits before its start.
+func Delay(d time.Duration) string { return fmt.Sprintf("/bin/sleep %g", d.Seconds()) }

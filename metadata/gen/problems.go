@@ -296,6 +296,9 @@ var codes = []problem{
 		"Check the link, and `pg_hba.conf` there. Promote this site only if that primary is lost or stopped"},
 	{"site-without-primary", "The other site's address leads to a standby, or to the wrong server",
 		"Check the address. If neither site is active, [promote one](second-site.md)"},
+	{"slot-receiver-away", "Nothing streams from a slot of `permanent_slots`, so its archive gets no WAL",
+		"Start the receiver. After [a restore](restore.md#point-in-time-recovery), Barman needs " +
+			"`barman receive-wal --reset`"},
 	{"slots-refused", "`slots=true` is set, but the agent makes no slots, because nothing limits the WAL that they " +
 		"would keep",
 		"Set `max_slot_wal_keep_size`, which needs PostgreSQL 13 or newer"},
@@ -498,5 +501,5 @@ var checks = []problem{
 	{"watchdog", "The timeouts of SBD, Corosync and Pacemaker do not fit together, or sbd's configuration file is " +
 		"incomplete or not in effect",
 		"Correct [the timeouts](fencing.md#timeouts) or [the " +
-			"file](manual-operations.md#let-sbd-recognize-a-clean-stop)"},
+			"file](fencing.md#what-sbd-needs-on-each-node)"},
 }

@@ -26,6 +26,7 @@ var withoutLookup = map[string]string{
 	"internal/pg/conninfo/client.go":         "a result of LookupFunc",
 	"internal/pg/conninfo/ownaddress.go":     "a result of LookupFunc",
 	"internal/pg/remote/awaitprimary.go":     "a result of LookupFunc",
+	"internal/setup/pcs/pcs.go":              "the dialer is passed to package names",
 	"internal/setup/network/network.go":      "an IP address",
 }
 

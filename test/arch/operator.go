@@ -27,7 +27,8 @@ var belowOperator = []string{
 	"internal/parameters", "internal/systemd", "internal/pg/rejoin", "internal/pg/settings", "internal/pg/logical",
 	"internal/pg/readiness", "internal/pg/restored", "internal/libpq", "internal/pg/conftext", "internal/pg/conninfo",
 	"internal/pg/safefile", "internal/pg/unlogged", "internal/pg/volumes", "internal/setup/adopt",
-	"internal/setup/leave", "internal/setup/local", "internal/setup/plan", "internal/forecast", "internal/writer",
+	"internal/setup/leave", "internal/setup/local", "internal/setup/pcs", "internal/setup/plan", "internal/forecast",
+	"internal/writer",
 	"internal/pattern", "internal/pg/wording",
 }
 

@@ -39,7 +39,7 @@ var mayImport = map[string][]string{
 		"internal/pg/rejoin", "internal/pg/safefile", "internal/pg/settings", "internal/pg/volumes", "internal/survey",
 		"internal/command", "internal/console", "internal/libpq", "internal/pg/unlogged", "internal/wal", "metadata",
 		"internal/setup/hba", "internal/setup/host", "internal/setup/local", "internal/setup/network",
-		"internal/setup/plan", "internal/virtualip", "internal/topology",
+		"internal/setup/pcs", "internal/setup/plan", "internal/virtualip", "internal/topology",
 	},
 	"internal/setup/adopt": {
 		"internal/setup", "internal/setup/local", "internal/setup/plan", "internal/diagnosis", "internal/nodereport",
@@ -62,7 +62,9 @@ var mayImport = map[string][]string{
 		"internal/pg/query", "internal/console",
 	},
 	"internal/setup/host": {"internal/setup/network", "internal/setup/plan", "internal/systemd", "internal/pg",
-		"internal/pg/process", "internal/command"},
+		"internal/pg/process", "internal/pg/conftext", "internal/crm", "internal/command"},
+	"internal/setup/pcs": {"internal/setup/plan", "internal/crm", "internal/command", "internal/console",
+		"internal/systemd"},
 	"internal/setup/plan": {
 		"internal/setup/local", "internal/diagnosis", "internal/crm", "internal/pg/conftext", "internal/pg/rejoin",
 		"internal/pg/safefile", "internal/command", "internal/console",
@@ -193,6 +195,7 @@ var onlyIn = map[string][]string{
 		"internal/pg/conninfo", "internal/pg/walcopy", "internal/pool", "internal/libpq", "internal/writer"},
 	"github.com/beevik/etree":         {"internal/crm"},
 	"github.com/vishvananda":          {"internal/virtualip"},
+	"golang.org/x/term":               {"internal/operator/setupcmd"},
 	"github.com/spf13":                {"internal/operator"},
 	"github.com/stretchr/testify":     {agentTest, operatorTest, setupTest},
 	"github.com/rogpeppe/go-internal": nil,

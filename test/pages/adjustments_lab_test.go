@@ -19,7 +19,6 @@ func TestAdjustmentsOnHosts(t *testing.T) {
 		{"fencing.md", "Change the token", h.changeToken},
 		{"setup.md", "Switch to IPaddr2", h.switchToIPaddr2},
 		{"setup.md", "Change the networks of the clients", h.changeClientNetworks},
-		{"manual-operations.md", "Add keepalives", h.addKeepalives},
 		{"security.md", "Require TLS", h.keepStricterTLS},
 		{"manual-operations.md", "Rotate the password by hand", h.rotateByHand},
 		{"manual-operations.md", "Reload with systemctl", h.reloadWithSystemctl},
@@ -55,18 +54,6 @@ func (h inUse) changeClientNetworks(k task) {
 	h.unnoticedSteps(k, h.stepsOf(k))
 	assert.Contains(h.t, h.said, "198.51.100.0/24", "the plan names what it removes")
 	h.assertOnAll("192.0.2.0", networks)
-}
-
-// addKeepalives begins with the way back, since init has set them. A second run adds nothing.
-func (h inUse) addKeepalives(k task) {
-	const count = "select regexp_count(current_setting('primary_conninfo'), 'keepalives_idle=10')"
-	forth, back := h.stepsAround(k)
-	h.unnoticedSteps(k, back)
-	h.assertOnAll("0", count)
-	for range 2 {
-		h.unnoticedSteps(k, forth)
-		h.assertOnAll("1", count)
-	}
 }
 
 // keepStricterTLS gives n3 its own sslmode and hostssl rule. They outlast the steps, a repetition, and the way back.

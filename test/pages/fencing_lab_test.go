@@ -34,8 +34,9 @@ func TestFencingOnHosts(t *testing.T) {
 	h.part("clean stop", func() {
 		h.as("n3", "sed -i /SBD_SYNC_RESOURCE_STARTUP/d /etc/default/sbd")
 		assert.Contains(h.t, h.output("n3", "pgsqlms check --output json || true"), "lacks SBD_SYNC")
-		h.c.unnoticed(task{"manual-operations.md", "Let sbd recognize a clean stop"})
-		assert.NotContains(h.t, h.output("n3", "pgsqlms check --output json"), "lacks SBD_SYNC")
+		h.as("n3", "pgsqlms join --yes; systemctl stop corosync && pcs cluster start --wait")
+		h.awaitWhole()
+		assert.NotContains(h.t, h.output("n3", "pgsqlms check --output json"), "/etc/default/sbd")
 	})
 	h.part("watchdog alone", h.fenceByWatchdog)
 	h.part("both levels", h.fenceByLevels)

@@ -65,19 +65,11 @@ func (r *Reader) Configure(settings map[string]string) error {
 }
 
 // onPhysicalMachines turns the quick start's commands into the variant that the page describes for those.
-var onPhysicalMachines = strings.NewReplacer(
-	" --enable --force", " totem token=1000 --enable --force", " SBD_DELAY_START=30", "")
+var onPhysicalMachines = strings.NewReplacer("init --nodes", "init --machines physical --nodes")
 
 // QuickStart types the quick start for physical machines, from its second step on, and without the drill.
-func (r *Reader) QuickStart() error { return r.quickStartSteps(setsUp) }
-
-// QuickStartForVirtualMachines does the same with the commands as they stand on the page.
-func (r *Reader) QuickStartForVirtualMachines() error { return r.follow(quickStartPage, setsUp) }
-
-func setsUp(heading string) bool { return heading != "1. Packages" && heading != "Run a drill" }
-
-func (r *Reader) quickStartSteps(about func(heading string) bool) error {
-	steps, err := r.steps(quickStartPage, about)
+func (r *Reader) QuickStart() error {
+	steps, err := r.steps(quickStartPage, setsUp)
 	for i := range steps {
 		steps[i].script = onPhysicalMachines.Replace(steps[i].script)
 	}
@@ -86,6 +78,11 @@ func (r *Reader) quickStartSteps(about func(heading string) bool) error {
 	}
 	return err
 }
+
+// QuickStartForVirtualMachines does the same with the commands as they stand on the page.
+func (r *Reader) QuickStartForVirtualMachines() error { return r.follow(quickStartPage, setsUp) }
+
+func setsUp(heading string) bool { return heading != "1. Packages" && heading != "Run a drill" }
 
 // AddIPMI makes IPMI the first fencing level of a cluster with watchdogs.
 func (r *Reader) AddIPMI() error {

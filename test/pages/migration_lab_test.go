@@ -16,9 +16,10 @@ import (
 func TestMigrationOnHosts(t *testing.T) {
 	r := newHosts(t, "m", lab.HostsMigrating)
 	r.faults = map[string]func(context.Context, string) error{
-		"pacemaker": r.addPacemaker, "recommended": r.applyRecommended,
+		"packages": func(context.Context, string) error { return r.InstallPackage() }, "complete": r.completeResource,
 		"slotless": func(context.Context, string) error { return r.followForth("nodes.md", "Turn the slots off") },
 	}
+	r.rename("init --nodes", "init --machines physical --nodes")
 	fromPatroni := task{"migration.md", "From Patroni, repmgr or plain replication"}
 	forth, back := r.stepsAround(fromPatroni)
 	r.part("start", r.startPatroni)
@@ -93,16 +94,22 @@ func (r *reader) awaitPatroni(primary string) {
 		"where usename = 'replicator' and state = 'streaming' and replay_lsn is not null", "{async,sync}")
 }
 
-// addPacemaker does steps 1 and 2 of the quick start.
-func (r *reader) addPacemaker(context.Context, string) error {
-	r.installAgent()
-	return r.quickStartSteps(func(heading string) bool { return heading == "2. The cluster and its fencing" })
-}
-
-// applyRecommended types the recommended settings, with the monitors that their last step links to.
-func (r *reader) applyRecommended(_ context.Context, node string) error {
-	r.typeForth(task{"manual-operations.md", "Apply the recommended settings"})
-	r.recommendedMonitors(task{"nodes.md", "Change the monitor intervals"})
-	r.asked(node, 0, "all is well", "pgsqlms status")
+// completeResource first makes the cluster one as PAF's manual sets it up, which the way back to PAF has not done.
+func (r *reader) completeResource(_ context.Context, node string) error {
+	require.NoError(r.t, r.onAll(`cd `+r.PGConf()+`; sed -i -E '/^# (BEGIN|END) pgsqlms/d; /pgsqlms_replicator/d' *.conf
+		echo 'host replication replicator all scram-sha-256' >>pg_hba.conf
+		echo "primary_conninfo = 'host=`+r.VIP()+` user=replicator application_name=$(uname -n)'" >>postgresql.conf
+		echo '*:*:*:replicator:`+password+`' >~postgres/.pgpass; rm /var/lib/pgsqlms/*.blocks; systemctl reload postgresql`))
+	r.answers(node, "select array_agg(usename) from pg_stat_replication", "{replicator,replicator}")
+	r.as(node, `su - postgres -c 'psql -c "drop owned by pgsqlms_replicator" -c "drop role pgsqlms_replicator"'
+		cibadmin --delete-all --force --xpath '//rsc_location | //nvpair[@name="resource-stickiness"]'
+		pcs resource update pgsqld op monitor role=Promoted interval=15s timeout=10s \
+			op monitor role=Unpromoted interval=16s timeout=10s
+		crm_resource --wait`)
+	r.perform(task{"setup.md", "Complete an existing resource"})
+	r.answers(node, "select array_agg(usename) from pg_stat_replication", "{pgsqlms_replicator,pgsqlms_replicator}")
+	for _, n := range r.Nodes() {
+		r.asked(n.Name, 0, ", 0 warnings,", "pgsqlms check")
+	}
 	return r.await([]string{"ready", "idle"})
 }

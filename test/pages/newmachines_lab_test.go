@@ -149,7 +149,7 @@ func (c *clients) restoresAfterLoss(archive, restore func()) {
 	r.asked("n2", 0, "", "pgsqlms check")
 }
 
-// replaceAllMachines gives all nodes new disks, and does steps 1 and 2 of the quick start there.
+// replaceAllMachines gives all nodes new disks, and creates a Pacemaker cluster there.
 func (r *reader) replaceAllMachines() {
 	nodes := []string{"n1", "n2", "n3"}
 	for _, node := range nodes {
@@ -168,7 +168,7 @@ func (r *reader) replaceAllMachines() {
 	}
 	r.shareRootsKey()
 	r.installAgent()
-	r.perform(task{"quickstart.md", "2. The cluster and its fencing"})
+	r.perform(clusterWithPcs)
 }
 
 // stepWith returns the first block of a task that has a text.

@@ -30,7 +30,6 @@ func TestOperationsOnHosts(t *testing.T) {
 		{"nodes.md", "Turn the slots off", h.slotsOff},
 		{"manual-operations.md", "Turn on replication slots", h.slotsOn},
 		{"operations.md", "Maintenance mode", h.c.unnoticed},
-		{"manual-operations.md", "Apply the recommended settings", h.recommended},
 		{"nodes.md", "Change the monitor intervals", h.monitors},
 		{"nodes.md", "Data on a separate volume", h.c.unnoticed},
 		{"manual-operations.md", "Create a replication role", h.replaceRole},
@@ -105,15 +104,6 @@ func (h inUse) replaceRole(k task) {
 	h.rename("user=replicator", "user=pgsqlms_replicator")
 	h.perform(k, steps[len(steps)-1])
 	h.answers("n1", roles, "{pgsqlms_replicator,pgsqlms_replicator}")
-}
-
-func (h inUse) recommended(k task) {
-	const source = "select setting, sourcefile ~ 'auto.conf' from pg_settings where name = 'wal_keep_size'"
-	forth, back := h.stepsAround(k)
-	h.unnoticedSteps(k, forth)
-	h.assertOnAll("1024|t", source)
-	h.unnoticedSteps(k, back)
-	h.assertOnAll("1024|f", source)
 }
 
 func (h inUse) certificates(k task) {

@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/test/lab"
 )
 
 // stepsOf returns the steps of a task, without the blocks that contain one of the texts.
@@ -142,6 +144,9 @@ func (r *reader) giveRole(node string) {
 	if primary, _ := r.Primary(r.ctx); primary != node {
 		r.asked(node, 0, "", "pgsqlms switchover --dry-run "+node)
 		r.as(node, "pgsqlms switchover --yes "+node)
+	}
+	if r.Config().Systemd == lab.HostsEquipped { // a change of the primary ends Barman's receiver
+		r.as(lab.Client, "test ! -e /etc/barman.d/main.conf || su - barman -c 'barman -q cron'")
 	}
 	r.asked(node, 0, "all is well", "pgsqlms status")
 }

@@ -55,7 +55,13 @@ func TestQuickStartOnGuests(t *testing.T) {
 
 	r.part("Setup", func() {
 		require.NoError(r.t, r.onAll(patientPcs))
-		require.NoError(r.t, r.follow(drill.page, func(heading string) bool { return heading != drill.heading }))
+		r.perform(task{drill.page, "1. Packages"})
+		r.perform(clusterWithPcs) // init has no flag for these timeouts, and keeps a cluster that exists
+		cluster := task{drill.page, "2. The cluster"}
+		steps := r.stepsOf(cluster)
+		steps[0].answers = steps[0].answers[:1]
+		r.perform(cluster, steps...)
+		r.perform(task{drill.page, "Try it"})
 		for _, n := range r.Nodes() {
 			r.asked(n.Name, 0, "", "pgsqlms check"+patiently)
 		}

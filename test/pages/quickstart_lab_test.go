@@ -14,15 +14,16 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// The quick start on bare hosts, from the built package. Then the primary's cord is pulled together with its BMC, and
-// put back.
+// The quick start on bare hosts that boot at once, from the built package. Then the primary's cord is pulled together
+// with its BMC, and put back.
 func TestQuickStartOnHosts(t *testing.T) {
-	r := newHosts(t, "q", lab.HostsBare)
+	r := atHosts(t, "q", lab.Config{Systemd: lab.HostsBare, Nodes: 3, FenceReboot: time.Second})
 	began := time.Now()
 	r.try("quickstart.md")
 	t.Logf("the page took %.0f s", time.Since(began).Seconds())
 	for _, n := range r.Nodes() {
-		r.asked(n.Name, 0, "", "pgsqlms check") // a standby reconnects once more, when it gets its slot
+		// A standby reconnects once more, when it gets its slot. The drill's repair has kept some WAL.
+		r.asked(n.Name, 0, "", "pgsqlms check >/run/said; ! grep ^warning /run/said | grep -v 'free space'")
 	}
 
 	c := r.startClients()
@@ -30,10 +31,40 @@ func TestQuickStartOnHosts(t *testing.T) {
 	r.as("n2", "PGPASSWORD="+password+" psql -h "+r.VIP()+" -U shop -c 'insert into orders values (1)'")
 	require.NoError(t, r.PlugCord(r.ctx, "n1"))
 	r.awaitWhole()
-	assert.True(t, c.waitForQuickBoot(), "fencing.md says that they do")
-	r.perform(task{"fencing.md", "Machines that boot quickly"})
 	assert.False(t, c.waitForQuickBoot())
 	c.assertAllKept()
+}
+
+// Each refusal of init --nodes names its cause and leaves PostgreSQL alone, and a later run succeeds.
+func TestRefusalsOfANewClusterOnHosts(t *testing.T) {
+	r := newHosts(t, "qr", lab.HostsInstalled)
+	r.installAgent()
+	const create = "pgsqlms init --yes --machines physical --hacluster-password-file /root/password --nodes n1,n2"
+	const started = "select pg_postmaster_start_time()"
+	before := r.sqlOn("n1", started)
+	const inPlan, inStep = 1, 3 // exit codes
+	refused := func(more string, code int, cause string) {
+		r.expect(step{words: []string{"n1"}, script: create + more, code: code}, cause)
+		require.Equal(t, before, r.sqlOn("n1", started))
+	}
+	r.as("n1", "echo wrong >/root/password")
+	refused("", inPlan, "docs/two-nodes.md")
+	r.as("n3", "systemctl stop pcsd")
+	refused(",n3", inPlan, "n3 cannot be reached")
+	r.as("n3", "systemctl start pcsd")
+	r.as("n1", "cp /etc/hosts /root; echo 127.0.1.1 n1 >>/etc/hosts")
+	refused(",n3", inPlan, "resolves to 127.0.1.1")
+	r.as("n1", "cp /root/hosts /etc")
+	refused(",n3", inStep, "password is incorrect")
+	r.as("n1", "echo "+password+" >/root/password")
+	r.as("n2", "sed -i.example s/node1/other/ /etc/corosync/corosync.conf")
+	refused(",n3", inStep, "n2 is in a cluster of other")
+	r.as("n2", "grep other /etc/corosync/corosync.conf; mv /etc/corosync/corosync.conf.example /etc/corosync/corosync.conf")
+	r.as("n3", "mount --bind /etc/hostname /dev/watchdog")
+	refused(",n3", inStep, "on node 'n3'")
+	r.as("n3", "umount /dev/watchdog")
+	r.expect(step{words: []string{"n1"}, script: create + ",n3"}, "done in")
+	r.expect(step{words: []string{"n1"}, script: create + ",n3"}, "nothing to do")
 }
 
 // waitForQuickBoot boots the primary's node right after its loss. It reports whether the clients write again only when

@@ -20,8 +20,9 @@ func TestTheQuickStartHasAsManyCommandsAsItSays(t *testing.T) {
 			commands += len(s.words) * strings.Count(s.script, "\n")
 		}
 	}
-	assert.Equal(t, 15, commands)
-	assert.Contains(t, page, "15 commands")
+	assert.Equal(t, 9, commands)
+	assert.Contains(t, page, "nine commands")
+	assert.NotContains(t, page, "--force")
 }
 
 // Only the quick start's test types these commands on a machine without the packages.

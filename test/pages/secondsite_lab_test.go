@@ -25,6 +25,7 @@ type sites struct {
 func TestSecondSiteOnHosts(t *testing.T) {
 	r := newHostsWithSpares(t, "z", lab.HostsInstalled, 3)
 	s := sites{r, r.Lab, r.Cluster("198.51.100.10", "n4", "n5", "n6")}
+	r.rename("init --nodes n4", "init --machines physical --nodes n4")
 	r.part("first site", func() { r.quickStart() })
 	r.part("machines", s.prepareMachines)
 	r.part("build", func() {
@@ -45,7 +46,7 @@ func TestSecondSiteOnHosts(t *testing.T) {
 
 const routeToSecond = "ip route replace 198.51.100.0/24 dev eth0"
 
-// prepareMachines moves the spare hosts to their subnet, and types step 2 of the quick start there.
+// prepareMachines moves the spare hosts to their subnet.
 func (s sites) prepareMachines() {
 	for _, host := range []string{"n1", "n2", "n3", lab.Client} {
 		s.as(host, routeToSecond)
@@ -55,10 +56,6 @@ func (s sites) prepareMachines() {
 	require.NoError(s.t, s.run(step{words: spares, together: true, script: `
 		ip -4 address flush dev eth0; ip address add 198.51.100.$(uname -n | tr -d n)/24 dev eth0; ip route add 192.0.2.0/24 dev eth0
 		sed -i '/ n[456]$/s/192.0.2/198.51.100/' /etc/hosts`}))
-	script := strings.NewReplacer("n1 n2 n3", "n4 n5 n6", "pcs cluster destroy", "").
-		Replace(onPhysicalMachines.Replace(blockUnder(read(s.t, "docs/quickstart.md"), "2. The cluster and its fencing")))
-	require.NoError(s.t, s.run(step{words: []string{"n4"}, script: script, answers: []answer{{"Password:", password}}}))
-	require.NoError(s.t, s.standsLoad(s.ctx, "n4"))
 }
 
 // clientsAt starts clients that write to another cluster's address.

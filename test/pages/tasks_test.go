@@ -19,6 +19,7 @@ type task struct{ page, heading string }
 
 // Tasks that tests refer to.
 var (
+	clusterWithPcs   = task{"setup.md", "Create the cluster with pcs"}
 	timedSwitchover  = task{"operations.md", "Switchover at a set time"}
 	forcedPromotion  = task{"recovery.md", "Force a promotion"}
 	twoLost          = task{"recovery.md", "Two of three nodes are lost"}

@@ -30,6 +30,10 @@ func (c *cluster) primaryAndTimeline() (node, timeline string) {
 	return node, c.run(node, `sql "select left(pg_walfile_name(pg_current_wal_lsn()), 8)"`)
 }
 
+// starts prints what changes with each start, stop and promotion of a resource.
+const starts = `crm_resource --wait; cibadmin -Q -o status | grep -E 'operation="(start|stop|promote)"' | grep ` +
+	`-o ' call-id="[0-9]*"'`
+
 // The steps build on each other, because a cluster takes longer to make than they do.
 func TestTheVirtualIPComesBackByItself(t *testing.T) {
 	c := newCluster(t, lab.Config{Init: true, ClientNetwork: true})
@@ -48,9 +52,8 @@ func TestTheVirtualIPComesBackByItself(t *testing.T) {
 
 	t.Log("a second init completes the address, and restarts nothing")
 	c.run("n1", `cibadmin --delete-all --force --xpath '//*[@id="pgsqld-ip-failure-timeout" or @id="pgsqld-ip-needs-link"]'
-		cibadmin --modify --xml-text '<rsc_order id="pgsqld-ip-after-demote" kind="Mandatory"/>'`)
-	const starts = `crm_resource --wait; cibadmin -Q -o status | grep -E 'operation="(start|stop|promote)"' | grep ` +
-		`-o ' call-id="[0-9]*"'`
+		cibadmin --modify --xml-text '<rsc_order id="pgsqld-ip-after-demote" kind="Mandatory"/>'
+		cibadmin --modify --xml-text '<op id="pgsqld-ip-monitor-2s" interval="10s"/>'`)
 	before := c.run("n1", starts)
 	c.run("n1", "pgsqlms check | grep 'pgsqld-ip lacks'; pgsqlms init --yes; ! pgsqlms check | grep 'pgsqld-ip lacks'")
 	require.Equal(t, before, c.run("n1", starts))
@@ -62,8 +65,11 @@ func TestTheVirtualIPComesBackByItself(t *testing.T) {
 	}
 
 	t.Log("a removed address returns, and its failure expires")
+	c.run(first, `cibadmin --query --xpath '//primitive[@id="pgsqld-ip"]//op[@interval="2s"]'`)
 	require.NoError(t, c.RemoveVIP(c.ctx, first))
+	removed := time.Now()
 	c.writesWithinAMinute()
+	t.Logf("the client wrote again after %.1f s", time.Since(removed).Seconds())
 	c.await(first, noFailures)
 	requireNoSwitchover()
 

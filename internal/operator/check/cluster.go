@@ -159,7 +159,7 @@ func (j *checker) operations() {
 			metadata.Notify}, want.Name) {
 			continue
 		}
-		op, found := operationOf(j.Resource, want.Name, string(want.Role))
+		op, found := j.Resource.Operation(want.Name, crm.Role(want.Role))
 		if !found {
 			l := diagnosis.LevelWarning
 			if want.Name == metadata.Monitor {
@@ -186,7 +186,7 @@ func (j *checker) slowMonitor() string {
 		if want.Name != metadata.Monitor {
 			continue
 		}
-		op, _ := operationOf(j.Resource, want.Name, string(want.Role))
+		op, _ := j.Resource.Operation(want.Name, crm.Role(want.Role))
 		if d, ok := crm.Interval(op.Interval); ok && d > want.Interval {
 			return fmt.Sprintf(
 				"; a PostgreSQL that hangs in the role %s is noticed up to %s later, interval=%s is recommended",
@@ -223,7 +223,7 @@ func (j *checker) updateOpCommand(op crm.Op, changes map[string]string) string {
 	return opCommand(j.Resource.Name, op.Name, all)
 }
 
-func opName(a metadata.Action) string { return strings.TrimSpace(a.Name + " " + string(a.Role)) }
+func opName(a metadata.Action) string { return diagnosis.RecommendedOp(a).Title() }
 
 // commonOptions checks the options that every operation has.
 func (j *checker) commonOptions(want metadata.Action, op crm.Op) {
@@ -326,21 +326,6 @@ func (j *checker) prefersStandby(resource string) bool {
 	})
 }
 
-// operationOf finds an operation by its name and role. A monitor without a role is that of unpromoted instances
-// (pcmk__create_recurring_actions in Pacemaker's pcmk_sched_recurring.c).
-func operationOf(r crm.Resource, name, role string) (crm.Op, bool) {
-	for _, op := range r.Ops {
-		of := string(op.Role)
-		if of == "" && role == string(metadata.RoleUnpromoted) {
-			of = role
-		}
-		if op.Name == name && (role == "" || of == role) {
-			return op, true
-		}
-	}
-	return crm.Op{}, false
-}
-
 // orders checks the constraints that start a follower, such as a virtual IP, after the promotion and stop it after the
 // demotion. A symmetrical order reverses the latter: the address goes first, and standbys that connect to it miss the
 // old primary's last WAL.
@@ -363,7 +348,7 @@ func (j *checker) ordersOf(follower string) {
 		crmsh := fmt.Sprintf("crm configure order %s-then-%s-%s %[5]s: %[4]s:%[1]s %[3]s:%[2]s symmetrical=false",
 			shell.Word(want.first), shell.Word(want.then), shell.Word(moved), j.Resource.TopLevelName(),
 			shell.Word(want.kind))
-		o, found := j.orderOf(follower, want.first, want.then)
+		o, found := j.CIB.OrderOf(j.Resource, follower, want.first, want.then)
 		switch {
 		case !found && len(j.CIB.OrderSets) > 0:
 			j.notAsked("order-sets", check, "", "order sets are not read ("+strings.Join(j.CIB.OrderSets, ", ")+
@@ -389,21 +374,12 @@ func (j *checker) ordersOf(follower string) {
 // address warns of a virtual IP that init would complete.
 func (j *checker) address() {
 	if u := j.CIB.AddressUpdate(j.Resource); len(u.Lacks) > 0 {
-		j.Warn("address-outdated", "virtual IP", "", u.Address+" lacks "+strings.Join(u.Lacks, "; "),
+		j.Warn("address-outdated", "virtual IP", "", u.Resource+" lacks "+strings.Join(u.Lacks, "; "),
 			"what init sets: without it, the address can stay away after a fault of the network, or block a "+
 				"node's shutdown",
-			"on the primary: pgsqlms init --resource "+shell.Word(j.Resource.Name))
+			"on the primary: "+j.initAgain())
 	}
 }
 
-// orderOf finds the constraint that orders an action of the clone before one of the follower, or of its group.
-func (j *checker) orderOf(follower, firstAction, thenAction string) (crm.Order, bool) {
-	for _, o := range j.CIB.Orders {
-		ours := o.First == j.Resource.Clone || o.First == j.Resource.Name
-		its := o.Then == follower || slices.Contains(j.CIB.Group(o.Then), follower)
-		if ours && its && o.FirstAction == firstAction && o.ThenAction == thenAction {
-			return o, true
-		}
-	}
-	return crm.Order{}, false
-}
+// initAgain returns the command that completes the resource.
+func (j *checker) initAgain() string { return "pgsqlms init --resource " + shell.Word(j.Resource.Name) }

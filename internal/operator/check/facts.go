@@ -17,6 +17,7 @@ import (
 	"pgsqlms/internal/pg/restored"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
+	"pgsqlms/internal/systemd"
 	"pgsqlms/internal/wal"
 )
 
@@ -188,7 +189,8 @@ func tryOutsiders(ctx context.Context, s *survey.Survey) map[string]probe.Result
 // Watchdog is what decides when this node's watchdog resets it.
 type Watchdog struct {
 	SBD         probe.Result[crm.SBD]
-	QdeviceSync probe.Result[time.Duration] // 0 without a qdevice
+	QdeviceSync probe.Result[time.Duration]     // 0 without a qdevice
+	Sleeps      probe.Result[map[string]string] // of Corosync's service; not asked unless sbd has a delay
 }
 
 // askWatchdog queries nothing in a cluster without sbd, or on a node that is left out of the fencing by watchdog.
@@ -196,5 +198,9 @@ func askWatchdog(ctx context.Context, s *survey.Survey, cluster *crm.Cluster) Wa
 	if !s.CIB.HasWatchdog() || s.CIB.WatchdogFencing() && !s.CIB.WatchdogCovers(s.Node) {
 		return Watchdog{}
 	}
-	return Watchdog{SBD: probe.Of(crm.ReadSBD("")), QdeviceSync: probe.Of(cluster.QdeviceSync(ctx))}
+	w := Watchdog{SBD: probe.Of(crm.ReadSBD("")), QdeviceSync: probe.Of(cluster.QdeviceSync(ctx))}
+	if sbd, err := w.SBD.Get(); err == nil && sbd.Delay > 0 && systemd.Booted() {
+		w.Sleeps = probe.Of(systemd.System.Sleeps(ctx, systemd.Corosync))
+	}
+	return w
 }

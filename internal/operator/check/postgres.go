@@ -176,7 +176,7 @@ func (j *checker) conninfoThroughAddress(check string) {
 	}
 	j.Warn("conninfo-through-virtual-ip", check, j.Node,
 		"host="+j.Hosts+" is the virtual IP, so commits stop while it is down", "the other nodes' names",
-		"write them into primary_conninfo on "+j.Node+", and reload: see docs/clients.md#a-list-of-hosts")
+		j.joinAgain()+"; for a line outside the block of pgsqlms: docs/clients.md#a-list-of-hosts")
 }
 
 // selfTest checks that this node refuses a replication connection from itself. Otherwise a standby whose node still, or

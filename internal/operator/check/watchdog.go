@@ -6,6 +6,8 @@ import (
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/shell"
+	"pgsqlms/internal/systemd"
 )
 
 const WatchdogCheck = "watchdog"
@@ -17,18 +19,19 @@ func (j *checker) watchdogTimeouts() {
 	j.unanswered("watchdog-unasked", WatchdogCheck, "the watchdog's timeout", err, "pcs stonith sbd config")
 	j.unanswered("qdevice-unasked", WatchdogCheck, "whether a qdevice suits the watchdog", syncErr,
 		"corosync-cmapctl quorum.device.")
+	j.corosyncDelay(sbd)
 	switch {
 	case err != nil:
 	case !sbd.HasDisk():
 		if sbd.Changed {
 			j.Warn("sbd-changed", WatchdogCheck, j.Node, sbd.File+" was changed after sbd had started",
-				"an sbd that runs with the timeout in that file",
-				"pcs cluster stop; pcs cluster start, on "+j.Node)
+				"an sbd and a Pacemaker that run with the settings in that file",
+				crm.RestartWithSBD+", on "+j.Node+" while it is a standby")
 		}
 		if sbd.SyncUnset {
 			j.Warn("sbd-sync-unset", WatchdogCheck, j.Node,
-				sbd.File+" lacks SBD_SYNC_RESOURCE_STARTUP: sbd may reset the node after a clean stop of Pacemaker",
-				"SBD_SYNC_RESOURCE_STARTUP=yes", "docs/manual-operations.md#let-sbd-recognize-a-clean-stop")
+				sbd.File+" lacks "+crm.SBDSync+": sbd may reset the node after a clean stop of Pacemaker",
+				crm.SBDSync+"=yes", j.joinAgain())
 		}
 		j.watchdogAndCorosync(sbd, sync)
 		j.watchdogWait(sbd, sync)
@@ -36,6 +39,29 @@ func (j *checker) watchdogTimeouts() {
 		j.notAsked("watchdog-on-disk", WatchdogCheck, j.Node,
 			"the watchdog's timeout is on SBD's disk, which is not read", "sbd -d DEVICE dump")
 	}
+}
+
+// corosyncDelay checks that Corosync starts as late as sbd. A delay of the administrator's counts, however long it is.
+func (j *checker) corosyncDelay(sbd crm.SBD) {
+	sleeps, err := j.Watchdog.Sleeps.Get()
+	j.unanswered("corosync-delay-unasked", WatchdogCheck, "whether Corosync's start is delayed", err,
+		"systemctl cat "+systemd.Corosync)
+	own, written := sleeps[systemd.CorosyncDelayFile]
+	if err == nil && sleeps != nil && (len(sleeps) == 0 || written && own != systemd.Delay(sbd.Delay)) {
+		j.Warn("corosync-not-delayed", WatchdogCheck, j.Node,
+			fmt.Sprintf("sbd delays Pacemaker's start by %g s, and Corosync does not wait as long",
+				sbd.Delay.Seconds()),
+			"the same delay: otherwise a failover waits for the old primary's Pacemaker if that node boots quickly",
+			j.joinAgain())
+	}
+}
+
+// joinAgain returns the remedy for what init and join write on each node.
+func (j *checker) joinAgain() string {
+	if j.NoInstance {
+		return "docs/fencing.md#what-sbd-needs-on-each-node"
+	}
+	return "pgsqlms join --resource " + shell.Word(j.Resource.Name) + ", on " + j.Node
 }
 
 // watchdogAndCorosync checks that the watchdog outlasts Corosync's waits. sync is a qdevice's sync_timeout, which sbd

@@ -60,10 +60,14 @@ func isPrintable(text string) bool {
 }
 
 // choiceFlag returns the parser of a flag that has one of a few values.
-func choiceFlag(to *string, choices ...string) func(string) error {
+func choiceFlag[T ~string](to *T, choices ...T) func(string) error {
 	return func(text string) error {
-		if *to = text; !slices.Contains(choices, text) {
-			return expected("one of " + strings.Join(choices, ", "))
+		var all []string
+		for _, choice := range choices {
+			all = append(all, string(choice))
+		}
+		if *to = T(text); !slices.Contains(all, text) {
+			return expected("one of " + strings.Join(all, ", "))
 		}
 		return nil
 	}

@@ -4,32 +4,36 @@ import (
 	"context"
 	"net/netip"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"github.com/spf13/pflag"
 
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/setup"
 	"pgsqlms/internal/setup/local"
+	"pgsqlms/internal/setup/pcs"
 	"pgsqlms/internal/setup/plan"
 	"pgsqlms/metadata"
 )
-
-// off is the value of a flag that turns a feature off.
 
 func InitCommand() cli.Command {
 	return cli.Command{
 		Name:    "init",
 		Purpose: "on the first node of a new cluster: make its PostgreSQL the primary",
-		Effect: "Configures PostgreSQL for replication, and hands it over to Pacemaker. A running instance keeps its " +
-			"data, and is restarted once. Clients cannot write during that restart. With --sync=strict, they cannot " +
-			"write until a standby has joined.",
+		Effect: "With --nodes, first creates the Pacemaker cluster and its fencing. Configures PostgreSQL for " +
+			"replication, and hands it over to Pacemaker. A running instance keeps its data, and is restarted once. " +
+			"Clients cannot write during that restart. With --sync=strict, they cannot write until a standby has " +
+			"joined. If the resource exists, adds what it lacks, and restarts nothing.",
 		Example: "pgsqlms init --dry-run                  # every file and command, and nothing is done\n" +
-			"pgsqlms init --virtual-ip 192.0.2.10    # asks first; then pgsqlms join, on each other node\n" +
+			"pgsqlms init --nodes n1,n2,n3           # asks first; then pgsqlms join, on each other node\n" +
+			"pgsqlms init --virtual-ip 192.0.2.10    # in a Pacemaker cluster that runs already\n" +
 			"pgsqlms init --sync off --repair off    # asynchronous replication, and no automatic pg_rewind\n",
 		Setup: func(f *pflag.FlagSet) cli.Action {
 			var s setupFlags
 			var o setup.InitOptions
 			s.declare(f)
+			haclusterFile := declareCluster(f, &o.Cluster)
 			s.LossFlag(f, "give up the rows of unlogged tables, if PostgreSQL is too new for pgsqlms to keep them")
 			f.Func("virtual-ip", "unused `address` for the primary's virtual IP; without one, clients must list all "+
 				"nodes",
@@ -59,7 +63,13 @@ func InitCommand() cli.Command {
 				"make automatic repairs work on a copy, and keep the old data")
 			noChecksums := f.Bool("no-checksums", false,
 				"do not turn on data checksums in an instance without user data")
-			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
+			return func(ctx context.Context, c *cli.Call) (_ cli.ExitCode, err error) {
+				if len(o.Cluster.Nodes) == 0 && (c.Flags.Changed("machines") || c.Flags.Changed(haclusterFlag)) {
+					return cli.ExitUsage, cli.Usagef("--machines and --" + haclusterFlag + " need --nodes")
+				}
+				if o.Cluster.Password, err = haclusterPassword(c, *haclusterFile, s.DryRun); err != nil {
+					return cli.ExitUsage, err
+				}
 				return runSetup(ctx, c, &s, func(ctx context.Context, m local.Machine) (plan.Plan, error) {
 					o.Resource, o.Clients, o.Password, o.Slots, o.Checksums = c.Resource, s.clients, s.password,
 						!*noSlots, !*noChecksums
@@ -69,6 +79,25 @@ func InitCommand() cli.Command {
 			}
 		},
 	}
+}
+
+// declareCluster declares the flags about a new Pacemaker cluster, and returns the value of haclusterFlag.
+func declareCluster(f *pflag.FlagSet, o *pcs.Options) *string {
+	f.Func("nodes", "create a Pacemaker cluster with watchdogs, of the nodes with these `names`, as in n1,n2,n3",
+		func(text string) error {
+			for part := range strings.SplitSeq(text, ",") {
+				node := strings.TrimSpace(part)
+				if _, err := netip.ParseAddr(node); err == nil || !setup.IsName(node) || node[0] == '-' ||
+					slices.ContainsFunc(o.Nodes, func(other string) bool { return strings.EqualFold(other, node) }) {
+					return expected("different host names with commas between them, such as n1,n2,n3")
+				}
+				o.Nodes = append(o.Nodes, node)
+			}
+			return nil
+		})
+	f.Func("machines", "`kind` of nodes, for their timeouts: virtual or physical; by default that of this node",
+		choiceFlag(&o.Machines, pcs.Virtual, pcs.Physical))
+	return f.String(haclusterFlag, "", "`file` with hacluster's password, which --nodes otherwise asks for")
 }
 
 // directoryFlag returns the parser of a flag whose value is a directory.

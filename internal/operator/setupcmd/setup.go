@@ -66,10 +66,11 @@ type setupProcedure struct {
 	procedure.Runner
 	makePlan func(context.Context) (plan.Plan, error)
 
-	steps    []plan.Step
-	remember func() error
-	loss     string
-	v        View
+	steps     []plan.Step
+	preparing int // see plan.Plan.Preparing
+	remember  func() error
+	loss      string
+	v         View
 }
 
 func newSetupProcedure(c *cli.Call, dryRun bool, makePlan func(context.Context) (plan.Plan, error)) *setupProcedure {
@@ -81,13 +82,11 @@ func newSetupProcedure(c *cli.Call, dryRun bool, makePlan func(context.Context) 
 }
 
 func (p *setupProcedure) Plan(ctx context.Context) (procedure.Outcome, error) {
-	var plan plan.Plan
-	var err error
-	p.AwaitPassing(ctx, p.v.DryRun, func() string { plan, err = p.makePlan(ctx); return plan.Passing })
-	if err := procedure.SurveyError(ctx, err); err != nil {
+	plan, err := p.awaitPlan(ctx)
+	if err != nil {
 		return procedure.Proceed, err
 	}
-	p.steps, p.remember, p.loss = plan.Steps, plan.Remember, plan.Loss
+	p.steps, p.preparing, p.remember, p.loss = plan.Steps, plan.Preparing, plan.Remember, plan.Loss
 	p.v.show(plan, p.Call.Now())
 	switch {
 	case plan.Refused():
@@ -96,6 +95,28 @@ func (p *setupProcedure) Plan(ctx context.Context) (procedure.Outcome, error) {
 		return procedure.OutcomeNothing, nil
 	}
 	return procedure.Proceed, nil
+}
+
+func (p *setupProcedure) awaitPlan(ctx context.Context) (plan plan.Plan, err error) {
+	p.AwaitPassing(ctx, p.v.DryRun, func() string { plan, err = p.makePlan(ctx); return plan.Passing })
+	return plan, procedure.SurveyError(ctx, err)
+}
+
+// planRest replaces the steps that were a forecast, once the cluster runs. They must be the ones that were agreed to.
+func (p *setupProcedure) planRest(ctx context.Context) error {
+	rest, err := p.awaitPlan(ctx)
+	switch {
+	case err != nil:
+		return err
+	case rest.Refused():
+		return errors.New(rest.Checks.FirstError())
+	case rest.Loss != p.loss ||
+		!slices.EqualFunc(p.steps[p.preparing:], rest.Steps, func(a, b plan.Step) bool { return a.Text == b.Text }):
+		return errors.New("other steps have become necessary")
+	}
+	copy(p.steps[p.preparing:], rest.Steps)
+	p.remember = rest.Remember
+	return nil
 }
 
 func (p *setupProcedure) PlanText(s console.Style) string { return p.v.planText(s) }
@@ -148,8 +169,13 @@ func (p *setupProcedure) runSteps(ctx context.Context) procedure.Outcome {
 			stepCtx = context.WithoutCancel(ctx)
 		}
 		p.Say("%s", step.Text)
-		if err := p.runStep(stepCtx, step); err != nil {
-			p.v.Reason, p.v.down = fmt.Sprintf("step %d, %s: %v", n+1, step.Text, err), step.Down
+		err := p.runStep(stepCtx, step)
+		if err == nil && n+1 == p.preparing {
+			err = p.planRest(ctx)
+		}
+		if err != nil {
+			p.v.Reason = fmt.Sprintf("step %d, %s: %v", n+1, step.Text, err)
+			p.v.down, p.v.remedy = step.Down, step.Remedy
 			if stepCtx.Err() != nil {
 				return procedure.OutcomeInterrupted
 			}

@@ -23,17 +23,22 @@ import (
 
 // runPlans confirms the first of the plans, and has the check after the confirmation find the last.
 func runPlans(ctx context.Context, t *testing.T, plans ...[]plan.Step) (cli.ExitCode, string) {
+	return runPlanner(ctx, t, func(context.Context) (plan.Plan, error) {
+		steps := plans[0]
+		plans = plans[len(plans)-1:]
+		return plan.Plan{Steps: steps}, nil
+	})
+}
+
+func runPlanner(
+	ctx context.Context, t *testing.T, makePlan func(context.Context) (plan.Plan, error),
+) (cli.ExitCode, string) {
 	var out bytes.Buffer
 	c := &cli.Call{
 		Process: cli.Process{Stdin: strings.NewReader("yes\n"), Stdout: &out}, Name: "init", Output: cli.OutputText,
 		Now: time.Now,
 	}
-	code, err := procedure.Run(ctx, c, procedure.Consent{},
-		newSetupProcedure(c, false, func(context.Context) (plan.Plan, error) {
-			steps := plans[0]
-			plans = plans[len(plans)-1:]
-			return plan.Plan{Steps: steps}, nil
-		}))
+	code, err := procedure.Run(ctx, c, procedure.Consent{}, newSetupProcedure(c, false, makePlan))
 	require.NoError(t, err)
 	return code, out.String()
 }
@@ -92,5 +97,24 @@ func TestOnlyARealRunOfASetupIsRemembered(t *testing.T) {
 		_, err := procedure.Run(t.Context(), c, procedure.Consent{DryRun: dryRun}, p)
 		require.NoError(t, err)
 		assert.Equal(t, want, p.v.Outcome)
+	}
+}
+
+func TestAForecastIsPlannedAgainAndMustHold(t *testing.T) {
+	for later, want := range map[string]string{"restart": "create real", "delete": "create"} {
+		var done []string
+		step := func(text, name string) plan.Step {
+			return plan.Step{Text: text, Do: plan.WithoutProgress(func(context.Context) error {
+				done = append(done, name)
+				return nil
+			})}
+		}
+		runPlanner(t.Context(), t, func(context.Context) (plan.Plan, error) {
+			if len(done) == 0 {
+				return plan.Plan{Preparing: 1, Steps: []plan.Step{step("create", "create"), step("restart", "forecast")}}, nil
+			}
+			return plan.Plan{Steps: []plan.Step{step(later, "real")}}, nil
+		})
+		assert.Equal(t, want, strings.Join(done, " "))
 	}
 }

@@ -21,6 +21,8 @@ type View struct {
 	Checks   diagnosis.Findings `json:"checks"`
 	// the steps that were still to do when this run began; steps_done says how many of them the run has completed
 	Steps []setupStep `json:"steps"`
+	// the timeouts that init has chosen for a new cluster, in words
+	Choices string `json:"choices,omitempty"`
 	// for how long a running PostgreSQL will be down, in words
 	Downtime string `json:"downtime,omitempty"`
 	DryRun   bool   `json:"dry_run"`
@@ -35,6 +37,7 @@ type View struct {
 
 	command string
 	ignored diagnosis.Findings // see plan.Plan.Ignored
+	remedy  string             // of the step that failed
 	down    bool               // the step that failed was part of the downtime
 }
 
@@ -48,7 +51,7 @@ type setupStep struct {
 // show takes a plan into the view.
 func (v *View) show(p plan.Plan, now time.Time) {
 	v.Taken, v.Resource, v.Node, v.Checks, v.Downtime, v.Next = now, p.Resource, p.Node, p.Checks, p.Downtime, p.Next
-	v.Steps, v.ignored = []setupStep{}, p.Ignored
+	v.Steps, v.ignored, v.Choices = []setupStep{}, p.Ignored, p.Choices
 	for _, s := range p.Steps {
 		v.Steps = append(v.Steps, setupStep{Text: s.Text, ByHand: s.ByHand})
 	}
@@ -65,9 +68,11 @@ func (v View) planText(s console.Style) string {
 	if len(texts) > 0 {
 		s.Steps(&b, texts)
 	}
-	if v.Downtime != "" {
-		b.WriteString("\n")
-		s.Item(&b, "", v.Downtime)
+	for _, paragraph := range []string{v.Choices, v.Downtime} {
+		if paragraph != "" {
+			b.WriteString("\n")
+			s.Item(&b, "", paragraph)
+		}
 	}
 	for n, step := range v.Steps {
 		if !v.DryRun {
@@ -95,7 +100,7 @@ func (v *View) EndText(s console.Style) string {
 		if v.down {
 			e.Line("PostgreSQL may be down")
 		}
-		e.ToDo("correct that, then " + again)
+		e.ToDo(cmp.Or(v.remedy, "correct that") + "; then " + again)
 	default:
 		v.writeSuccess(s, e)
 	}

@@ -57,7 +57,8 @@ const (
 	includeDir      = "include_dir"
 )
 
-func isDirective(word string) bool {
+// IsDirective reports whether a line that begins with this word includes other files.
+func IsDirective(word string) bool {
 	return word == include || word == includeIfExists || word == includeDir
 }
 
@@ -133,7 +134,7 @@ func (l *loader) follow(directive, path, caller string, parse parser) {
 
 func (l *loader) settings(path, text string) {
 	for line := range strings.Lines(text) {
-		if name, value := Split(line); isDirective(name) {
+		if name, value := Split(line); IsDirective(name) {
 			l.follow(name, value, path, l.settings)
 		} else if name != "" {
 			l.Settings[name] = Assignment{Value: value, File: path}
@@ -146,7 +147,7 @@ func (l *loader) entriesTo(list *[]Entry) parser {
 	return func(path, text string) {
 		number := 1
 		for _, r := range splitRules(text, l.continues) {
-			if f := l.expand(fields(joinLines(r.Text)), path); len(f) == 2 && isDirective(dequote(f[0])) {
+			if f := l.expand(fields(joinLines(r.Text)), path); len(f) == 2 && IsDirective(dequote(f[0])) {
 				l.follow(dequote(f[0]), dequote(f[1]), path, l.entriesTo(list))
 			} else if _, isAgents := r.asTLSRule(); len(f) > 0 && !isAgents {
 				*list = append(*list, Entry{Rule: parseRule(strings.Join(f, " ")), File: path, Number: number})

@@ -69,12 +69,27 @@ func WithLineEnd(text string) string {
 // Split returns the name, in lower case, and the value of a line; both are empty for a comment. As in guc-file.l, the
 // equals sign and the quotation marks are optional.
 func Split(line string) (name, value string) {
+	name, value = splitExactly(line)
+	return strings.ToLower(name), value
+}
+
+// Variables returns the lines of a file in this syntax that sets environment variables, whose names keep their case.
+func Variables(text string) (all []Setting) {
+	for line := range strings.Lines(text) {
+		if name, value := splitExactly(line); name != "" {
+			all = append(all, Setting{Name: name, Value: value})
+		}
+	}
+	return all
+}
+
+func splitExactly(line string) (name, value string) {
 	line = strings.TrimSpace(line)
 	end := strings.IndexAny(line, " \t='#")
 	if end <= 0 {
 		return "", ""
 	}
-	name, rest := strings.ToLower(line[:end]), strings.TrimLeft(line[end:], " \t=")
+	name, rest := line[:end], strings.TrimLeft(line[end:], " \t=")
 	if quoted, is := strings.CutPrefix(rest, "'"); is {
 		return name, unquote(quoted)
 	}

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -14,7 +13,6 @@ import (
 	"pgsqlms/internal/libpq"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
-	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/route"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/secret"
@@ -97,10 +95,7 @@ type file struct {
 
 // read finds the file as the postmaster does, without starting a program.
 func read(c pg.Config) (f file, err error) {
-	options, _ := datadir.SplitOptions(c.StartOpts) // a start reports that error
-	if f.path = datadir.SettingsInOptions(options)["config_file"]; f.path == "" {
-		f.path = filepath.Join(c.PGData, "postgresql.conf")
-	}
+	f.path = c.ConfigPath()
 	text, err := safefile.Disk{User: c.User}.Read(f.path)
 	if err != nil {
 		return f, err

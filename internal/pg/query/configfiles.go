@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+
+	"pgsqlms/internal/pg/datadir"
 )
 
 const (
@@ -48,7 +50,9 @@ WHERE n.nspname = 'pgsqlms' AND p.proname = 'configuration_files' AND p.pronargs
         WHERE CASE WHEN name ~ '^[^.].*[.]conf$' ` +
 		`THEN NOT (pg_stat_file(absolute.path || '/' || name, true)).isdir END) AS named (path)
       LIMIT 10000))
-  SELECT path, pg_read_binary_file(path, 0, 1048577, true) FROM files WHERE path IS NOT NULL `
+  SELECT path, pg_read_binary_file(path, 0, 1048577, true) FROM (SELECT path FROM files
+    UNION SELECT regexp_replace(current_setting('config_file'), '[^/]*$', '` + datadir.EnvironmentName + `')) AS f
+  WHERE path IS NOT NULL `
 
 	// referencesSQL finds the directives and @files in body. Among rules it matches comments and all other tokens too,
 	// to skip them.
@@ -78,8 +82,8 @@ WHERE n.nspname = 'pgsqlms' AND p.proname = 'configuration_files' AND p.pronargs
 	maxConfigurationFile = 1 << 20
 )
 
-// ConfigurationFiles returns the files from which the server reads its settings and access rules, by path. They may
-// hold passwords. It needs ReplicationRole or a superuser; see IsNoPrivilege.
+// ConfigurationFiles returns the files from which the server reads its settings, access rules and environment, by
+// path. They may hold passwords. It needs ReplicationRole or a superuser; see IsNoPrivilege.
 func (c *Conn) ConfigurationFiles(ctx context.Context) (map[string]string, error) {
 	r, err := c.Single(ctx, "SELECT "+filesFunctionBodySQL, 1)
 	if err != nil {
@@ -123,6 +127,13 @@ func (c *Conn) Tablespaces(ctx context.Context) ([]string, error) {
 // SlotNames returns the names of the server's replication slots.
 func (c *Conn) SlotNames(ctx context.Context) ([]string, error) {
 	return c.column(ctx, "SELECT slot_name FROM pg_catalog.pg_replication_slots ORDER BY 1")
+}
+
+// SendersWithoutSlot counts the WAL senders that use no slot.
+func (c *Conn) SendersWithoutSlot(ctx context.Context) (int, error) {
+	pids, err := c.column(ctx, "SELECT pid FROM pg_catalog.pg_stat_replication "+
+		"EXCEPT SELECT active_pid FROM pg_catalog.pg_replication_slots")
+	return len(pids), err
 }
 
 // RolesWithMD5 returns the roles that can log in, and whose password is stored as an MD5 hash. It needs a superuser.

@@ -93,10 +93,17 @@ func (c *Conn) ChangeRole(ctx context.Context, role, sql, password string) error
 	return err
 }
 
+// MayRewindSQL tells whether the role in a row of pg_roles may call the functions in the "Notes" on pg_rewind in
+// PostgreSQL's manual. A superuser may.
+const MayRewindSQL = `(SELECT bool_and(pg_catalog.has_function_privilege(rolname, 'pg_catalog.' || f, 'execute'))
+  FROM pg_catalog.unnest(ARRAY['pg_ls_dir(text,boolean,boolean)', 'pg_stat_file(text,boolean)',
+    'pg_read_binary_file(text)', 'pg_read_binary_file(text,bigint,bigint,boolean)']) AS f)`
+
 // RoleState is what a server has of the result of CreateReplicationRole.
 type RoleState struct {
 	Exists      bool
 	HasFunction bool // the one by which a joining node reads the configuration
+	MayRewind   bool
 	OldFunction bool // the stored function differs from FilesFunctionSQL
 	HasPassword bool // the one that was asked about
 }
@@ -104,12 +111,13 @@ type RoleState struct {
 // ReplicationRoleState returns the state of that role.
 func (c *Conn) ReplicationRoleState(ctx context.Context, password string) (RoleState, error) {
 	const role = " FROM pg_catalog.pg_authid WHERE rolname = '" + ReplicationRole + "')"
-	r, err := c.Single(ctx, "SELECT EXISTS (SELECT"+role+", "+filesFunctionBodySQL+", (SELECT rolpassword"+role, 3)
+	r, err := c.Single(ctx, "SELECT EXISTS (SELECT"+role+", "+filesFunctionBodySQL+", (SELECT rolpassword"+role+
+		", coalesce((SELECT "+MayRewindSQL+role+", false)", 4)
 	if err != nil {
 		return RoleState{}, err
 	}
 	return RoleState{
-		Exists: r.Bool(0), HasFunction: !r.null(1),
+		Exists: r.Bool(0), HasFunction: !r.null(1), MayRewind: r.Bool(3),
 		OldFunction: !r.null(1) && !slices.Equal(strings.Fields(r.Text(1)), strings.Fields(configurationFilesSQL)),
 		HasPassword: isSecretOf(r.Text(2), password),
 	}, nil

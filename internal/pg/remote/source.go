@@ -86,8 +86,7 @@ func (cl *Client) AskSource(
 		return s, err
 	}
 	err = conn.StartReplication(ctx, slot, s.History.Onward(end), s.End)
-	var said *pgconn.PgError
-	if errors.As(err, &said) {
+	if said, ok := errors.AsType[*pgconn.PgError](err); ok {
 		s.Refusal, s.Cause, err = query.ServerMessage(said), query.CauseOf(err), nil
 	}
 	return s, err
@@ -110,15 +109,9 @@ type RewindSource struct {
 // up to PostgreSQL 15 sees the timeline from before the promotion and does nothing.
 func (s RewindSource) CheckpointedOnTimeline() bool { return s.Timeline == s.Checkpoint }
 
-// rewindSourceSQL is the query for RewindSource. It checks the functions listed in the "Notes" on pg_rewind in
-// PostgreSQL's manual.
+// rewindSourceSQL is the query for RewindSource.
 const rewindSourceSQL = `
-SELECT (SELECT rolsuper FROM pg_catalog.pg_roles WHERE rolname = current_user)
-       OR (pg_catalog.has_function_privilege('pg_catalog.pg_ls_dir(text,boolean,boolean)', 'execute')
-           AND pg_catalog.has_function_privilege('pg_catalog.pg_stat_file(text,boolean)', 'execute')
-           AND pg_catalog.has_function_privilege('pg_catalog.pg_read_binary_file(text)', 'execute')
-           AND pg_catalog.has_function_privilege('pg_catalog.pg_read_binary_file(text,bigint,bigint,boolean)',
-             'execute')),
+SELECT (SELECT ` + query.MayRewindSQL + ` FROM pg_catalog.pg_roles WHERE rolname = current_user),
        (SELECT rolsuper FROM pg_catalog.pg_roles WHERE rolname = current_user)
        OR EXISTS (SELECT FROM pg_catalog.pg_roles WHERE rolname = 'pg_checkpoint'
          AND pg_catalog.pg_has_role(oid, 'member')),

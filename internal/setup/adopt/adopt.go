@@ -254,6 +254,10 @@ func (p *planner) finish(ctx context.Context) {
 // addWaitForRecord appends the steps that wait for the primary and its first record, without which no node deletes its
 // data.
 func (p *planner) addWaitForRecord() {
+	if len(setup.ParametersOf(p.Primitive.Params).PermanentSlots) > 0 {
+		p.Next = append(p.Next, "if Barman streams the WAL, run on its machine, before the next backup: "+
+			diagnosis.ResetBarman)
+	}
 	p.AddWaitForPrimary(p.Primitive.Params, p.CIB.MandatoryFollowers(p.Primitive))
 	until := func(ctx context.Context) (missing, fatal error) {
 		_, written, err := p.Cluster.Property(ctx, p.Resource)

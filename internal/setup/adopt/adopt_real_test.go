@@ -163,7 +163,7 @@ func TestRealAdoptUpdatesTheFunctionBeforeTheRebuilds(t *testing.T) {
 	assert.Zero(t, updated(), "data from before init")
 	i.CreateRole()
 	i.SQL("postgres", strings.Replace(query.FilesFunctionSQL, "AS $$", "AS $$ /* outdated */", 1))
-	assert.Equal(t, query.RoleState{Exists: true, HasFunction: true}, updated())
+	assert.Equal(t, query.RoleState{Exists: true, HasFunction: true, MayRewind: true}, updated())
 }
 
 func TestRealAdoptRefusesAnUnfinishedRecovery(t *testing.T) {

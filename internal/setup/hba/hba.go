@@ -30,7 +30,8 @@ type Editor struct {
 // Occasion is what is known of a pg_hba.conf before it is edited.
 type Occasion struct {
 	Text              string // what it holds, or will hold once an earlier step has copied it
-	First             bool   // the resource does not exist yet
+	First             bool   // no run has written a block yet
+	InUse             bool   // with First: the file's demand for TLS is meant for the nodes, too
 	Primary, Primarys string // for a joining node: the primary's node, and its pg_hba.conf
 
 	Lost map[conftext.Block][]string // the lines that a missing block gets back

@@ -18,9 +18,9 @@ func (h Editor) admitNodes(f hbaFile, on Occasion) (admission, error) {
 	case f.Exists:
 	case primarys.Exists:
 		f.inside = primarys.inside
-	case on.First:
+	case on.First && !on.InUse:
 		return h.usualNodeRules(nodeRules), nil
-	case !slices.ContainsFunc(f.all(), func(r conftext.Rule) bool {
+	case on.First, !slices.ContainsFunc(f.all(), func(r conftext.Rule) bool {
 		return r.Includes() || isForNodes(r) && !isLoopback(r)
 	}):
 		return h.usualNodeRules(usualIn(f, nodeRules)), nil

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"pgsqlms/internal/command"
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/process"
 	"pgsqlms/internal/setup/plan"
@@ -20,13 +21,14 @@ import (
 type Editor struct {
 	*plan.Builder
 	DB         *pg.Instance
-	Postmaster int  // zero if none runs
-	HasData    bool // the data directory is neither empty nor left by an interrupted run
+	Postmaster int     // zero if none runs
+	HasData    bool    // the data directory is neither empty nor left by an interrupted run
+	SBD        crm.SBD // zero if the cluster has none
 }
 
 // Prepare appends the steps that make the operating system fit for an instance with files in these directories.
 func (h Editor) Prepare(ctx context.Context, dirs []string) error {
-	if err := h.prepareUnits(ctx, dirs); err != nil {
+	if err := h.prepareUnits(ctx, dirs, true); err != nil {
 		return err
 	}
 	return h.markPackages(ctx, hold, "hold the packages that you upgrade node by node")

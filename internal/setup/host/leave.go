@@ -74,15 +74,18 @@ func isMissing(path string) bool {
 // Release appends the steps that undo Prepare. If the host is shared with another resource, what that needs too stays.
 // The holds on a node that was set up by hand are the administrator's.
 func (h Editor) Release(ctx context.Context, shared bool) (err error) {
-	if !h.IsPrepared() {
-		return nil
-	}
 	files := []string{h.dropIn(debianService), h.dropIn(systemd.Pacemaker)}
 	if !shared {
+		files = append(files, h.corosyncDropIn())
+	}
+	if files = slices.DeleteFunc(files, isMissing); len(files) == 0 {
+		return nil
+	}
+	if !shared && h.IsPrepared() {
 		err = h.markPackages(ctx, unhold,
 			"release the holds that stop security updates, even if you had set them before")
 	}
-	h.AddRemoval("the drop-ins of init and join", slices.DeleteFunc(files, isMissing)...)
+	h.AddRemoval("the drop-ins of init and join", files...)
 	h.addDaemonReload()
 	return err
 }

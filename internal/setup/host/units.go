@@ -11,15 +11,24 @@ import (
 	"pgsqlms/internal/systemd"
 )
 
-// prepareUnits appends the steps that write this resource's drop-ins, for an instance with files in these directories.
-func (h Editor) prepareUnits(ctx context.Context, dirs []string) error {
+// prepareUnits appends the steps that sbd needs. With own, it also writes this resource's drop-ins, for an instance
+// with files in these directories.
+func (h Editor) prepareUnits(ctx context.Context, dirs []string, own bool) error {
 	if !h.HasSystemd() {
 		return nil
 	}
-	changed := h.AddEdit(h.mountsEdit(dirs))
-	changed = h.IsDebian() && h.AddEdit(h.reloadEdit()) || changed
-	shown, err := h.Systemctl().Show(ctx, []string{systemd.Pacemaker}, "NeedDaemonReload") // after an interruption
-	if err == nil && (changed || shown[0]["NeedDaemonReload"] == "yes") {
+	changed, err := h.suitSBD(ctx)
+	if err != nil {
+		return err
+	}
+	if own {
+		changed = h.AddEdit(h.mountsEdit(dirs)) || changed
+		changed = h.IsDebian() && h.AddEdit(h.reloadEdit()) || changed
+	}
+	// after an interruption
+	shown, err := h.Systemctl().Show(ctx, []string{systemd.Pacemaker, systemd.Corosync}, "NeedDaemonReload")
+	isStale := func(unit systemd.Properties) bool { return unit["NeedDaemonReload"] == "yes" }
+	if changed || slices.ContainsFunc(shown, isStale) {
 		h.addDaemonReload()
 	}
 	return err
@@ -83,10 +92,5 @@ func (h Editor) dropIn(unit string) string {
 	return filepath.Join(h.Root, "/etc/systemd/system", unit+".d", "pgsqlms-"+h.Resource+".conf")
 }
 
-// MendUnits is prepareUnits for a node that may have been set up by hand, and then gets no drop-in.
-func (h Editor) MendUnits(ctx context.Context) error {
-	if text, err := h.Read(plan.Edit{Path: h.dropIn(systemd.Pacemaker), Root: true}); err != nil || text == "" {
-		return err
-	}
-	return h.prepareUnits(ctx, nil)
-}
+// MendUnits is prepareUnits for a node that may have been set up by hand, and then gets no drop-in of the resource.
+func (h Editor) MendUnits(ctx context.Context) error { return h.prepareUnits(ctx, nil, h.IsPrepared()) }

@@ -36,7 +36,7 @@ func TestTheLinesThatAnEarlierReleaseLetInAreRemoved(t *testing.T) {
 	p := newEditor(t)
 	path := p.dropIn(systemd.Pacemaker)
 	setuptest.Write(t, p.Root+"/run/systemd/system/any", "")
-	setuptest.Write(t, string(p.Systemctl()), "#!/bin/sh\necho Id=pacemaker.service\n")
+	setuptest.Write(t, string(p.Systemctl()), "#!/bin/sh\necho Id=pacemaker.service; echo; echo Id=corosync.service\n")
 	require.NoError(t, os.Chmod(string(p.Systemctl()), 0o700))
 	require.NoError(t, p.MendUnits(t.Context()))
 	require.Empty(t, p.Steps, "a node without the file gets none")

@@ -3,12 +3,15 @@ package plan
 import (
 	"context"
 	"fmt"
+	"net/netip"
 	"strings"
 	"time"
 
 	"pgsqlms/internal/command"
+	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/names"
 	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/setup/local"
 	"pgsqlms/internal/shell"
@@ -20,9 +23,14 @@ type Plan struct {
 	Node     string
 	Checks   diagnosis.Findings
 	Steps    []Step   // none if there is nothing to do, or a check has failed
+	Choices  string   // the timeouts of a new cluster, in words
 	Downtime string   // for how long a running PostgreSQL will be down, in words
 	Next     []string // what to do after the steps
 	Loss     string   // the data that the steps lose; empty for none
+
+	// Preparing counts the first steps, which create the cluster. The others are then only a forecast: the command
+	// plans again when it gets to them.
+	Preparing int
 
 	Passing string             // the refusal that probably ends within seconds, if there is one
 	Ignored diagnosis.Findings // those of Checks that say why a flag has no effect
@@ -40,6 +48,7 @@ func (p Plan) Refused() bool { return p.Checks.HasError() }
 type Step struct {
 	Text   string
 	ByHand string // the commands and file contents that do the same, without passwords
+	Remedy string // what to do if the step fails; may be empty
 
 	// Do carries the step out, within Timeout unless that is zero. It may be nil.
 	Do func(context.Context, rejoin.Progress) error
@@ -86,7 +95,7 @@ func (b *Builder) Run(ctx context.Context, stages ...Stage) error {
 // Result returns the plan, without steps if it is refused.
 func (b *Builder) Result(err error) (Plan, error) {
 	if b.Refused() || b.Steps == nil {
-		b.Steps, b.Downtime = []Step{}, ""
+		b.Steps, b.Choices, b.Downtime = []Step{}, "", ""
 	}
 	if b.Refused() {
 		b.Next = nil
@@ -151,4 +160,15 @@ func RunProgram(ctx context.Context, c command.Cmd) error {
 func (b *Builder) IsDebian() bool {
 	major, _ := b.DebianName(b.Layout)
 	return major != ""
+}
+
+// Resolve returns the addresses of a node, and refuses a name without any. It takes no remembered address, because the
+// files that the plan writes outlast that.
+func (b *Builder) Resolve(ctx context.Context, node string) []netip.Addr {
+	found, err := names.Default.Fresh(ctx, node)
+	if err != nil {
+		b.Checks.Fail("names", "", "the name "+node+" does not resolve: "+console.FirstLine(err),
+			"an address for each node", "add it to DNS, or to /etc/hosts on every node")
+	}
+	return found
 }

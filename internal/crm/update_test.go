@@ -1,0 +1,33 @@
+package crm
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func withFailCount(t *testing.T, count string) CIB {
+	cib, err := ParseCIB(`<cib><configuration><nodes><node id="1" uname="n1"/></nodes><resources><clone id="c">
+		<primitive id="p" type="pgsqlms"><operations><op id="a" name="monitor" interval="9s"/></operations></primitive>
+		</clone></resources></configuration><status><node_state id="1" uname="n1"><transient_attributes>
+		<instance_attributes><nvpair name="fail-count-p#monitor_9000" value="` + count + `"/></instance_attributes>
+		</transient_attributes></node_state></status></cib>`)
+	require.NoError(t, err)
+	return cib
+}
+
+func TestAThresholdIsNotSetBesideOldFailures(t *testing.T) {
+	for count, want := range map[string][]string{"0": {"migration-threshold=5"}, "7": nil} {
+		cib := withFailCount(t, count)
+		assert.Equal(t, want, cib.CloneUpdate(cib.Resources[0], nil, 0).Lacks)
+	}
+}
+
+func TestALaterRunAddsOnlyAbsentOperations(t *testing.T) {
+	cib := withFailCount(t, "0")
+	found := cib.Restorations(cib.Resources[0], []Op{
+		{Name: "monitor", Role: RolePromoted, Interval: "1s"}, {Name: "monitor", Role: RoleUnpromoted, Interval: "2s"},
+	})
+	assert.Equal(t, []string{"the operation monitor Promoted"}, found[0].Lacks)
+}
