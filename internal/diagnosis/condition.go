@@ -103,11 +103,26 @@ type Case struct {
 
 	NotAsked bool // with LevelUnknown: no probe failed, but it cannot be queried from here
 
+	cuts []stream // the replication connections that could not be made anew
+
 	virtualIP string // the resource that it is about, if that is a virtual IP
 
 	brief  string   // replaces Found below a cause
 	awaits []string // the nodes that an election waits for
 	place  int      // the condition's index in the list
+}
+
+// stream is the replication connection of a standby to a primary. An empty primary stands for any.
+type stream struct{ standby, primary string }
+
+// StopsStreaming reports whether the finding would keep a standby from connecting to a new primary.
+func (c Case) StopsStreaming(standby, primary string) bool {
+	return slices.Contains(c.cuts, stream{standby, primary}) || slices.Contains(c.cuts, stream{standby, ""})
+}
+
+// StopsClients reports whether the finding would keep clients from working on a primary, whatever its standbys do.
+func (c Case) StopsClients(primary string) bool {
+	return c.Blocks&BlocksService != 0 && len(c.cuts) == 0 && (c.About == "" || c.isAbout(primary))
 }
 
 // StopsSwitchover reports whether the finding prevents a switchover from one node to another.

@@ -15,10 +15,15 @@ var conninfoConditions = []Condition{
 		Blocks: BlocksMoveFrom,
 		Find: func(d *Diagnosis) []Case {
 			err := refusedConninfo(d)
-			return ReportOn(d.Node, ReportIf(err != nil, console.FirstLine(err),
+			if err == nil {
+				return nil
+			}
+			found := ReportOn(d.Node, Report(console.FirstLine(err),
 				"settings that libpq accepts: otherwise this node cannot stream as a standby",
 				"correct primary_conninfo, or the file that it leads to; then "+
 					Psql(d.Resource, d.Node, "select pg_reload_conf()")))
+			found[0].cuts = []stream{{standby: d.Node}}
+			return found
 		}},
 }
 

@@ -100,6 +100,9 @@ func refusedLogins(d *Diagnosis) (found []Case) {
 		if one.About = r.at; r.at == "" || r.at == d.Primary { // no standby could be restarted either
 			one.Blocks = BlocksSwitchover
 		}
+		for _, from := range r.From {
+			one.cuts = append(one.cuts, stream{from, r.at})
+		}
 		found = append(found, one)
 	}
 	return found
@@ -137,9 +140,12 @@ const LoginUnanswered Code = "login-unanswered"
 func unansweredLogins(d *Diagnosis, at *Node) (found []Case) {
 	age, _ := startedAgo(d, at)
 	for _, from := range d.Nodes {
-		found = append(found, ReportIf(age > testedWithin && refusalOf(d, &from, at).Cause == remote.LoginUnanswered,
-			"it has not answered the last login of "+from.Name+" as a standby, or had no free WAL sender", "an answer",
-			"pgsqlms check, on "+from.Name)...)
+		if age > testedWithin && refusalOf(d, &from, at).Cause == remote.LoginUnanswered {
+			one := Report("it has not answered the last login of "+from.Name+" as a standby, or had no free WAL sender",
+				"an answer", "pgsqlms check, on "+from.Name)[0]
+			one.cuts = []stream{{from.Name, at.Name}}
+			found = append(found, one)
+		}
 	}
 	return found
 }
