@@ -1,10 +1,7 @@
 package health
 
 import (
-	"bufio"
 	"context"
-	"errors"
-	"io"
 	"net"
 	"net/http"
 	"os"
@@ -17,8 +14,8 @@ import (
 )
 
 const (
-	// maxClients limits the concurrent connections; further ones wait. Load balancers and monitoring need fewer.
-	maxClients = 256
+	// requestWait is how long a client may take to send its request.
+	requestWait = 5 * time.Second
 
 	// answerWait bounds the time for an answer.
 	answerWait = 15 * time.Second
@@ -26,12 +23,8 @@ const (
 	// idleWait is how long an idle connection is kept open.
 	idleWait = 30 * time.Second
 
-	// lastWait is the time that running requests get when the server ends, and that a client gets to read the last
-	// answer.
+	// lastWait is the time that running requests get when the server ends.
 	lastWait = time.Second
-
-	// acceptRetry is the pause after a failed accept, as when no file descriptor is free.
-	acceptRetry = 50 * time.Millisecond
 )
 
 // Listen serves HTTP at an address until ctx ends.
@@ -41,7 +34,7 @@ func Listen(ctx context.Context, address string, h http.Handler) error {
 	if err != nil {
 		return err
 	}
-	return serve(ctx, []net.Listener{listener}, httpHandler(h))
+	return serve(ctx, []net.Listener{listener}, serveHTTP(h))
 }
 
 // systemdLife is the lifetime of a socket-activated process. The next request starts a new one, so an upgraded package
@@ -54,11 +47,11 @@ const systemdLife = 10 * time.Minute
 // ListenForSystemd serves HTTP on the listening sockets that systemd has passed, for systemdLife. passed is false if
 // there is none; with Accept=yes, systemd passes a connection.
 func ListenForSystemd(ctx context.Context, environment []string, h http.Handler) (passed bool, err error) {
-	return serveForSystemd(ctx, environment, httpHandler(h))
+	return serveForSystemd(ctx, environment, serveHTTP(h))
 }
 
 // serveForSystemd serves the sockets that are passed as sd_listen_fds(3) describes: one for each ListenStream.
-func serveForSystemd(ctx context.Context, environment []string, talk connHandler) (passed bool, err error) {
+func serveForSystemd(ctx context.Context, environment []string, talk protocol) (passed bool, err error) {
 	const first = 3
 	count, _ := strconv.Atoi(command.Variable(environment, "LISTEN_FDS"))
 	if command.Variable(environment, "LISTEN_PID") != strconv.Itoa(os.Getpid()) || count < 1 {
@@ -83,28 +76,25 @@ func serveForSystemd(ctx context.Context, environment []string, talk connHandler
 	return true, serve(ctx, listeners, talk)
 }
 
-// connHandler serves one connection. When ctx ends, it finishes the current request and begins no other.
-type connHandler func(ctx context.Context, conn net.Conn)
+// protocol serves the connections of a door until that is closed.
+type protocol func(ctx context.Context, d door) error
 
 // serve accepts connections until ctx ends or a socket stops listening.
-func serve(ctx context.Context, listeners []net.Listener, talk connHandler) error {
+func serve(ctx context.Context, listeners []net.Listener, talk protocol) error {
 	serving, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
-	var all sync.WaitGroup
+	var open places
+	var doors sync.WaitGroup
 	for _, listener := range listeners {
 		// systemd keeps later connections for the next process
 		context.AfterFunc(serving, func() { _ = listener.Close() })
-		all.Go(func() { fail(accept(serving, listener, talk, &all)) })
+		doors.Go(func() { fail(talk(serving, door{listener, &open})) })
 	}
-	<-serving.Done()
-	over := make(chan struct{})
-	go func() {
-		all.Wait()
-		close(over)
-	}()
-	select {
-	case <-over:
-	case <-time.After(lastWait): // requests that still run end with the process
+	doors.Wait()
+	// Not http.Server.Shutdown, which drops a connection that is accepted and whose request is not read yet. Requests
+	// that still run after this wait end with the process.
+	for end := time.Now().Add(lastWait); !open.areFree() && time.Now().Before(end); {
+		time.Sleep(pollInterval)
 	}
 	if ctx.Err() != nil {
 		return nil
@@ -112,61 +102,35 @@ func serve(ctx context.Context, listeners []net.Listener, talk connHandler) erro
 	return context.Cause(serving)
 }
 
-func accept(ctx context.Context, listener net.Listener, talk connHandler, all *sync.WaitGroup) error {
-	places := make(chan struct{}, maxClients)
-	for {
-		places <- struct{}{}
-		conn, err := listener.Accept()
-		if errors.Is(err, net.ErrClosed) || errors.Is(err, syscall.EINVAL) {
-			return err
-		}
-		if err != nil {
-			<-places
-			time.Sleep(acceptRetry)
-			continue
-		}
-		all.Go(func() {
-			defer func() { <-places }()
-			defer conn.Close()
-			talk(ctx, conn)
-		})
+func serveHTTP(h http.Handler) protocol {
+	return func(_ context.Context, d door) error {
+		s := httpServer(h)
+		defer s.SetKeepAlivesEnabled(false)
+		return s.Serve(lenient{d})
 	}
 }
 
-// httpHandler returns a connHandler that answers HTTP requests.
-func httpHandler(h http.Handler) connHandler {
-	return func(ctx context.Context, conn net.Conn) {
-		in := bufio.NewReader(conn)
-		for {
-			_ = conn.SetReadDeadline(time.Now().Add(requestWait))
-			_ = conn.SetWriteDeadline(time.Now().Add(requestWait + answerWait))
-			r, err := readRequest(in)
-			if err == nil && ctx.Err() != nil {
-				r.Close = true
-			}
-			if respond(ctx, conn, h, r, err) != nil || err != nil || r.Close {
-				drain(conn)
-				return
-			}
-			if !awaitRequest(ctx, conn, in) {
-				return
-			}
-		}
-	}
-}
+// connKey finds a request's connection in its context.
+type connKey struct{}
 
-// awaitRequest waits for another request on a kept connection, and reports whether one has begun.
-func awaitRequest(ctx context.Context, conn net.Conn, in *bufio.Reader) bool {
-	_ = conn.SetReadDeadline(time.Now().Add(idleWait))
-	stop := context.AfterFunc(ctx, func() { _ = conn.SetReadDeadline(time.Now()) })
-	_, err := in.Peek(1)
-	return stop() && err == nil
-}
-
-// drain reads what the client still sends. Closing a connection with unread data resets it, and the answer may be lost.
-func drain(conn net.Conn) {
-	if half, ok := conn.(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
-		_ = conn.SetReadDeadline(time.Now().Add(lastWait))
-		_, _ = io.Copy(io.Discard, conn)
+// httpServer returns the server for the connections of a lenient listener.
+func httpServer(h http.Handler) *http.Server {
+	const slack = 4 << 10 // what net/http adds to MaxHeaderBytes
+	return &http.Server{
+		ReadTimeout: requestWait, WriteTimeout: answerWait, IdleTimeout: idleWait, MaxHeaderBytes: maxRequest - slack,
+		DisableGeneralOptionsHandler: true, // it would answer "OPTIONS *" with 200 on every node
+		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
+			return context.WithValue(ctx, connKey{}, c)
+		},
+		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if c, found := r.Context().Value(connKey{}).(*mendedConn); found {
+				c.setWorking(true)
+				defer c.setWorking(false)
+			}
+			if r.ContentLength != 0 { // the answer does not wait for a body
+				w.Header().Set("Connection", "close")
+			}
+			h.ServeHTTP(w, r)
+		}),
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -42,7 +43,7 @@ func local(t testing.TB, l Snapshot) *Local {
 func ask(t testing.TB, h http.Handler, request string) (code int, header http.Header, body string) {
 	t.Helper()
 	var out bytes.Buffer
-	require.NoError(t, Once(t.Context(), strings.NewReader(request), &out, h))
+	Once(t.Context(), strings.NewReader(request), &out, h)
 	method, _, _ := strings.Cut(request, " ")
 	r, err := http.ReadResponse(bufio.NewReader(&out), &http.Request{Method: method})
 	require.NoError(t, err, "%q", request)
@@ -58,7 +59,7 @@ func listening(t *testing.T, h http.Handler) (address string) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	over := make(chan error, 1)
-	go func() { over <- serve(t.Context(), []net.Listener{listener}, httpHandler(h)) }()
+	go func() { over <- serve(t.Context(), []net.Listener{listener}, serveHTTP(h)) }()
 	t.Cleanup(func() { require.NoError(t, <-over) })
 	return listener.Addr().String()
 }
@@ -170,18 +171,19 @@ func TestDocument(t *testing.T) {
 		"dcs_last_seen": 1795269600, "patroni": {"version": "1.2.3", "scope": "pgsqld", "name": "n1"}}`, body)
 }
 
-// A silent client times out, and one that only checks the port gets no answer.
+// A silent client times out, and neither it nor one that only checks the port gets an answer.
 func TestSilentClients(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
-	defer cancel()
-	silent, other := net.Pipe()
-	defer other.Close()
-	var out bytes.Buffer
-	require.NoError(t, Once(ctx, silent, &out, handler(t, primaryNode())))
-	require.Contains(t, out.String(), " 408 ")
-	out.Reset()
-	require.NoError(t, Once(t.Context(), strings.NewReader(""), &out, handler(t, primaryNode())))
-	require.Empty(t, out.String())
+	synctest.Test(t, func(t *testing.T) {
+		silent, other := net.Pipe()
+		defer other.Close()
+		var out bytes.Buffer
+		began := time.Now()
+		Once(t.Context(), silent, &out, handler(t, primaryNode()))
+		require.Equal(t, requestWait, time.Since(began))
+		Once(t.Context(), strings.NewReader(""), &out, handler(t, primaryNode()))
+		require.Equal(t, requestWait, time.Since(began))
+		require.Empty(t, out.String())
+	})
 }
 
 // Without current metrics the answer is 503, so that Prometheus stores nothing.
@@ -204,7 +206,7 @@ func TestListen(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	over := make(chan error, 1)
-	go func() { over <- serve(ctx, []net.Listener{listener}, httpHandler(handler(t, primaryNode()))) }()
+	go func() { over <- serve(ctx, []net.Listener{listener}, serveHTTP(handler(t, primaryNode()))) }()
 	for path, want := range map[string]int{"/primary": 200, "/replica": 503, "/nothing": 404} {
 		r, err := http.Get("http://" + listener.Addr().String() + path)
 		require.NoError(t, err)
@@ -224,7 +226,8 @@ func TestConnectionIsKept(t *testing.T) {
 	defer conn.Close()
 	const body = "GET /primary HTTP/1.1\r\n\r\n"
 	_, err = io.WriteString(conn,
-		body+"OPTIONS * HTTP/1.1\r\n\r\nGET /replica HTTP/1.1\r\nContent-Length: 25\r\n\r\n"+body)
+		body+"OPTIONS * HTTP/1.1\r\nHost: a\r\n\r\n"+
+			"GET /replica/ HTTP/1.1\r\nHost: a\r\nContent-Length: 25\r\n\r\n"+body)
 	require.NoError(t, err)
 	answers := bufio.NewReader(conn)
 	for _, want := range []int{200, 503, 503} {
@@ -250,13 +253,13 @@ func FuzzRequest(f *testing.F) {
 	h := handler(f, standbyNode())
 	f.Fuzz(func(t *testing.T, request []byte) {
 		var out bytes.Buffer
-		require.NoError(t, Once(t.Context(), bytes.NewReader(request), &out, h))
+		Once(t.Context(), bytes.NewReader(request), &out, h)
 		if out.Len() == 0 {
 			return
 		}
 		r, err := http.ReadResponse(bufio.NewReader(&out), nil)
 		require.NoError(t, err)
-		require.Contains(t, []int{200, 400, 404, 405, 414, 431, 503}, r.StatusCode)
+		require.Contains(t, []int{200, 400, 404, 405, 414, 417, 431, 501, 503, 505}, r.StatusCode)
 		require.NoError(t, r.Body.Close())
 	})
 }

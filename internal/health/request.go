@@ -2,103 +2,84 @@ package health
 
 import (
 	"bufio"
-	"errors"
 	"io"
-	"net/http"
-	"net/url"
+	"net"
+	"slices"
 	"strings"
+	"sync"
 )
-
-// This file parses requests instead of net/http, whose server answers "OPTIONS *" with 200 by itself, and rejects forms
-// that HAProxy sends and Patroni accepts.
 
 // maxRequest limits the size of a request with its headers, in bytes.
 const maxRequest = 16 << 10
 
-var (
-	errTooLong   = errors.New("the request is too long")
-	errMalformed = errors.New("expected a request of HTTP/1.0 or 1.1")
-)
+// lenient is a listener for net/http, which rejects forms that load balancers send and Patroni accepts. So the first
+// request of each connection is mended. Clients that send further ones speak proper HTTP.
+type lenient struct{ door }
 
-// readRequest reads a request without its body. Its error is io.EOF if the client has sent nothing.
-func readRequest(in *bufio.Reader) (*http.Request, error) {
-	lines, err := readHead(in)
+func (l lenient) Accept() (net.Conn, error) {
+	c, err := l.next()
 	if err != nil {
 		return nil, err
 	}
-	words := strings.Fields(lines[0])
+	return &mendedConn{c, sync.OnceValue(func() io.Reader { return mended(c) })}, nil
+}
+
+type mendedConn struct {
+	*client
+	in func() io.Reader
+}
+
+func (c *mendedConn) Read(text []byte) (int, error) { return c.in().Read(text) }
+
+// CloseWrite lets net/http deliver a refusal to a client that is still sending.
+func (c *mendedConn) CloseWrite() error {
+	if half, can := c.Conn.(interface{ CloseWrite() error }); can {
+		return half.CloseWrite()
+	}
+	return nil
+}
+
+// mended returns what a client sends, with a proper first line, one Host, and no header that is malformed. A request
+// that is incomplete or too long is left as it is.
+func mended(conn io.Reader) io.Reader {
+	var sent, head strings.Builder
+	in := bufio.NewReader(io.LimitReader(conn, maxRequest))
+	for {
+		raw, err := in.ReadString('\n')
+		sent.WriteString(raw)
+		line := strings.TrimSpace(raw)
+		name, _, isHeader := strings.Cut(strings.TrimRight(raw, "\r\n"), ":")
+		switch {
+		case err != nil:
+			return io.MultiReader(strings.NewReader(sent.String()), conn)
+		case line == "" && head.Len() > 0:
+			return io.MultiReader(strings.NewReader(head.String()+"\r\n"), in, conn)
+		case line != "" && head.Len() == 0:
+			head.WriteString(mendedLine(line) + "\r\nHost:\r\n")
+		case isHeader && !strings.EqualFold(name, "Host") && !strings.ContainsAny(name, " \t"):
+			head.WriteString(raw)
+		}
+	}
+}
+
+// mendedLine returns a request's first line in the proper form. HAProxy uses a single word after "option httpchk" as
+// the target, so "OPTIONS/master" and "master" arrive unchanged.
+func mendedLine(line string) string {
+	words := strings.Fields(line)
 	if len(words) == 2 { // no blank after the method
 		method, _, _ := strings.Cut(words[0], "/")
 		words = append([]string{method}, words...)
 	}
 	if len(words) != 3 {
-		return nil, errMalformed
+		return line
 	}
-	r := &http.Request{Method: words[0], RequestURI: words[1], Proto: words[2]}
-	var known bool
-	r.ProtoMajor, r.ProtoMinor, known = http.ParseHTTPVersion(r.Proto)
-	if r.URL, err = parseTarget(r.RequestURI); err != nil || !known {
-		return nil, errMalformed
+	target := words[1]
+	if method, path, found := strings.Cut(target, "/"); found && slices.Contains(methods, strings.ToUpper(method)) {
+		target = path
 	}
-	r.Close = r.Proto != "HTTP/1.1" || endsConnection(lines[1:])
-	return r, nil
-}
-
-// readHead reads the request's line and its headers.
-func readHead(in *bufio.Reader) (lines []string, err error) {
-	var line []byte
-	for range maxRequest {
-		b, err := in.ReadByte()
-		switch {
-		case errors.Is(err, io.EOF) && len(lines)+len(line) > 0:
-			return nil, errMalformed
-		case err != nil:
-			return nil, err
-		case b != '\n':
-			line = append(line, b)
-			continue
-		}
-		if text := strings.TrimSuffix(string(line), "\r"); text != "" {
-			lines = append(lines, text)
-		} else if len(lines) > 0 {
-			return lines, nil
-		}
-		line = line[:0]
+	before, _, absolute := strings.Cut(target, "://")
+	if target != "*" && (!absolute || strings.ContainsAny(before, "/?")) {
+		target = "/" + strings.TrimLeft(target, "/")
 	}
-	return nil, errTooLong
-}
-
-// endsConnection reports whether a request with these headers is the last of its connection: the client says so, or a
-// body follows.
-func endsConnection(headers []string) bool {
-	for _, header := range headers {
-		name, value, _ := strings.Cut(strings.ToLower(header), ":")
-		name, value = strings.TrimSpace(name), strings.TrimSpace(value)
-		if name == "connection" && strings.Contains(value, "close") || name == "transfer-encoding" ||
-			name == "content-length" && value != "0" {
-			return true
-		}
-	}
-	return false
-}
-
-// parseTarget parses the request target. HAProxy uses a single word after "option httpchk" as the target, so
-// "OPTIONS/master" and "master" arrive unchanged. Slashes at either end of the path are ignored.
-func parseTarget(target string) (*url.URL, error) {
-	if target == "*" {
-		return &url.URL{Path: target}, nil
-	}
-	for _, method := range methods {
-		if len(target) > len(method) && strings.EqualFold(target[:len(method)+1], method+"/") {
-			target = target[len(method):]
-		}
-	}
-	if before, _, absolute := strings.Cut(target, "://"); !absolute || strings.ContainsAny(before, "/?") {
-		target = "/" + target
-	}
-	u, err := url.ParseRequestURI(target)
-	if err != nil {
-		return nil, err
-	}
-	return &url.URL{Path: "/" + strings.Trim(u.Path, "/"), RawQuery: u.RawQuery}, nil
+	return words[0] + " " + target + " " + words[2]
 }

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -29,6 +30,7 @@ var methods = []string{http.MethodGet, http.MethodHead, http.MethodOptions}
 
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
+	path := "/" + strings.Trim(r.URL.Path, "/")
 	switch {
 	case len(r.RequestURI) > maxTarget:
 		refuse(w, http.StatusRequestURITooLong, "expected a path such as /primary")
@@ -37,17 +39,17 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		refuse(w, http.StatusMethodNotAllowed, "expected GET, HEAD or OPTIONS")
 	case r.URL.Path == "*": // it names no role, and a load balancer must not take every node for the primary
 		refuse(w, http.StatusServiceUnavailable, "expected a path such as /primary")
-	case r.URL.Path == "/metrics":
+	case path == "/metrics":
 		h.metrics(w, r)
-	case r.URL.Path == "/patroni":
-		h.check(w, r, func(l Snapshot, q conditions) bool { return q.metBy(l) })
+	case path == "/patroni":
+		h.check(w, r, path, func(l Snapshot, q conditions) bool { return q.metBy(l) })
 	default:
-		check, found := checks[r.URL.Path]
+		check, found := checks[path]
 		if !found {
 			refuse(w, http.StatusNotFound, "expected a path such as /primary, /replica, /health or /metrics")
 			return
 		}
-		h.check(w, r, check)
+		h.check(w, r, path, check)
 	}
 }
 
@@ -57,13 +59,13 @@ func refuse(w http.ResponseWriter, code int, text string) {
 	_, _ = w.Write([]byte(text + "\n")) // a client that has left needs no answer
 }
 
-func (h *Handler) check(w http.ResponseWriter, r *http.Request, is check) {
+func (h *Handler) check(w http.ResponseWriter, r *http.Request, path string, is check) {
 	values, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
 		refuse(w, http.StatusBadRequest, "the part behind the question mark cannot be read")
 		return
 	}
-	q, err := parseConditions(r.URL.Path, values)
+	q, err := parseConditions(path, values)
 	if errors.Is(err, errNotEvaluated) {
 		refuse(w, http.StatusServiceUnavailable, err.Error())
 		return
@@ -82,7 +84,7 @@ func (h *Handler) check(w http.ResponseWriter, r *http.Request, is check) {
 	if is(look, q) {
 		code = http.StatusOK
 	}
-	if r.Method != http.MethodGet || withoutBody[r.URL.Path] {
+	if r.Method != http.MethodGet || withoutBody[path] {
 		w.WriteHeader(code)
 		return
 	}
@@ -107,6 +109,7 @@ func (h *Handler) metrics(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
 	if r.Method == http.MethodGet {
+		w.Header().Set("Content-Length", strconv.Itoa(len(text))) // not in chunks, which a script cannot read
 		_, _ = io.WriteString(w, text)
 	}
 }

@@ -92,17 +92,34 @@ type Sources func(ctx context.Context, resource string) (Source, error)
 // SupplyForSystemd serves Remote's queries on the socket that systemd has passed, for systemdLife. passed is false if
 // there is none.
 func SupplyForSystemd(ctx context.Context, environment []string, sources Sources) (passed bool, err error) {
-	return serveForSystemd(ctx, environment, sources.serveConn)
+	return serveForSystemd(ctx, environment, eachConn(sources.serveConn))
+}
+
+// eachConn returns the protocol that calls talk for each connection.
+func eachConn(talk func(context.Context, *client)) protocol {
+	return func(ctx context.Context, d door) error {
+		for {
+			c, err := d.next()
+			if err != nil {
+				return err
+			}
+			go func() {
+				defer c.Close()
+				talk(ctx, c)
+			}()
+		}
+	}
 }
 
 // serveConn answers the single query of a connection.
-func (find Sources) serveConn(ctx context.Context, conn net.Conn) {
+func (find Sources) serveConn(ctx context.Context, conn *client) {
 	_ = conn.SetReadDeadline(time.Now().Add(requestWait))
 	_ = conn.SetWriteDeadline(time.Now().Add(requestWait + answerWait))
 	var q sourceQuery
 	if json.NewDecoder(io.LimitReader(conn, maxQuery)).Decode(&q) != nil {
 		return
 	}
+	conn.setWorking(true)
 	r, err := find.answer(context.WithoutCancel(ctx), q)
 	if err != nil {
 		r = reply{Error: err.Error()}

@@ -17,18 +17,18 @@ import (
 )
 
 // remoteOf returns a Remote for a socket that talk serves.
-func remoteOf(t *testing.T, talk connHandler) Remote {
+func remoteOf(t *testing.T, talk func(context.Context, *client)) Remote {
 	t.Helper()
 	socket := filepath.Join(t.TempDir(), "s")
 	listener, err := net.Listen("unix", socket)
 	require.NoError(t, err)
 	over := make(chan error, 1)
-	go func() { over <- serve(t.Context(), []net.Listener{listener}, talk) }()
+	go func() { over <- serve(t.Context(), []net.Listener{listener}, eachConn(talk)) }()
 	t.Cleanup(func() { require.NoError(t, <-over) })
 	return Remote{Socket: socket}
 }
 
-func supplies(s Source) connHandler {
+func supplies(s Source) func(context.Context, *client) {
 	return Sources(func(context.Context, string) (Source, error) { return s, nil }).serveConn
 }
 
@@ -80,8 +80,8 @@ func TestSourceKeepsTheParameters(t *testing.T) {
 func TestNoAnswerOfTheSourceIs503(t *testing.T) {
 	for name, s := range map[string]Source{
 		"missing":  Remote{Socket: filepath.Join(t.TempDir(), "s")},
-		"hangs up": remoteOf(t, func(context.Context, net.Conn) {}),
-		"garbage": remoteOf(t, func(_ context.Context, conn net.Conn) {
+		"hangs up": remoteOf(t, func(context.Context, *client) {}),
+		"garbage": remoteOf(t, func(_ context.Context, conn *client) {
 			_, _ = conn.Write([]byte(`{"look":{"Database":{"running":true}},`))
 		}),
 	} {
@@ -97,7 +97,7 @@ func TestNoAnswerOfTheSourceIs503(t *testing.T) {
 func TestNextSourceIsAsked(t *testing.T) {
 	var ended atomic.Bool
 	next := supplies(local(t, primaryNode()))
-	s := remoteOf(t, func(ctx context.Context, conn net.Conn) {
+	s := remoteOf(t, func(ctx context.Context, conn *client) {
 		if ended.Swap(true) {
 			next(ctx, conn)
 		}
