@@ -22,7 +22,8 @@ import (
 func handler(t testing.TB, l Snapshot) *Handler { return handlerOf(local(t, l)) }
 
 func handlerOf(s Source) *Handler {
-	return &Handler{Version: "1.2.3", Source: s, Now: func() time.Time { return now }}
+	only := func(context.Context, string) (Source, error) { return s, nil }
+	return &Handler{Version: "1.2.3", Sources: only, Now: func() time.Time { return now }}
 }
 
 func local(t testing.TB, l Snapshot) *Local {

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"io"
@@ -16,9 +17,10 @@ import (
 
 // Handler answers requests about this node.
 type Handler struct {
-	Version string
-	Source  Source
-	Now     func() time.Time
+	Version  string
+	Sources  Sources
+	Resource string // for a request that names none; empty for the default of Sources
+	Now      func() time.Time
 }
 
 const (
@@ -59,10 +61,30 @@ func refuse(w http.ResponseWriter, code int, text string) {
 	_, _ = w.Write([]byte(text + "\n")) // a client that has left needs no answer
 }
 
-func (h *Handler) check(w http.ResponseWriter, r *http.Request, path string, is check) {
+// sourceFor returns the source of the resource that a request is about, and the request's parameters. Without a source,
+// it has refused the request.
+func (h *Handler) sourceFor(w http.ResponseWriter, r *http.Request) (Source, url.Values) {
 	values, err := url.ParseQuery(r.URL.RawQuery)
-	if err != nil {
+	named := values["resource"]
+	switch {
+	case err != nil:
 		refuse(w, http.StatusBadRequest, "the part behind the question mark cannot be read")
+		return nil, nil
+	case len(named) > 1 || slices.Contains(named, ""):
+		refuse(w, http.StatusBadRequest, "resource: expected one name")
+		return nil, nil
+	}
+	source, err := h.Sources(r.Context(), cmp.Or(values.Get("resource"), h.Resource))
+	if err != nil {
+		refuse(w, http.StatusServiceUnavailable, err.Error())
+		return nil, nil
+	}
+	return source, values
+}
+
+func (h *Handler) check(w http.ResponseWriter, r *http.Request, path string, is check) {
+	source, values := h.sourceFor(w, r)
+	if source == nil {
 		return
 	}
 	q, err := parseConditions(path, values)
@@ -74,7 +96,7 @@ func (h *Handler) check(w http.ResponseWriter, r *http.Request, path string, is 
 		refuse(w, http.StatusBadRequest, err.Error())
 		return
 	}
-	look, err := h.Source.Snapshot(r.Context())
+	look, err := source.Snapshot(r.Context())
 	if err != nil {
 		refuse(w, http.StatusServiceUnavailable, err.Error())
 		return
@@ -102,7 +124,11 @@ func (h *Handler) check(w http.ResponseWriter, r *http.Request, path string, is 
 var withoutBody = map[string]bool{"/liveness": true, "/readiness": true}
 
 func (h *Handler) metrics(w http.ResponseWriter, r *http.Request) {
-	text, err := h.Source.Metrics(r.Context())
+	source, _ := h.sourceFor(w, r)
+	if source == nil {
+		return
+	}
+	text, err := source.Metrics(r.Context())
 	if err != nil {
 		refuse(w, http.StatusServiceUnavailable, err.Error())
 		return

@@ -25,7 +25,7 @@ const maxQuery = 1 << 10
 
 // sourceQuery is the only message that an unprivileged process can send to the source.
 type sourceQuery struct {
-	Resource string `json:"resource"` // empty for the only one
+	Resource string `json:"resource"` // empty for the default
 	Metrics  bool   `json:"metrics"`  // false for a snapshot
 }
 

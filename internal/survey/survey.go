@@ -123,7 +123,8 @@ type Surveyor struct {
 	Certain      bool     // get the parameters from Pacemaker itself, if it can supply them
 	Hanging      *Hanging // the queries that hung storage has not returned
 
-	Trial *rejoin.Trial // remembers from one survey to the next
+	Trial   *rejoin.Trial        // remembers from one survey to the next
+	Default func(crm.CIB) string // if set, it chooses the resource when none is named
 }
 
 // ForWholeSurvey returns the context for all queries of a survey.
@@ -292,6 +293,9 @@ func (s Surveyor) choose(f Survey) (crm.Resource, error) {
 	var names []string
 	for _, r := range f.CIB.Resources {
 		names = append(names, r.Name)
+	}
+	if s.resource == "" && s.Default != nil {
+		s.resource = s.Default(f.CIB)
 	}
 	if s.resource != "" {
 		r, found := f.CIB.Resource(s.resource)

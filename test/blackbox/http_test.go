@@ -1,6 +1,7 @@
 package blackbox
 
 import (
+	"io"
 	"net"
 	"net/http"
 	"os"
@@ -33,11 +34,7 @@ func TestHTTPAtSystemdsSocket(t *testing.T) {
 // With a source, the process that reads the requests runs none of Pacemaker's tools. Without an answer from there, no
 // path is 200.
 func TestHTTPWithASource(t *testing.T) {
-	tools, shelves := t.TempDir(), t.TempDir()
-	cib := ownCIB(t)
-	for tool, script := range map[string]string{"cibadmin": "exec cat " + cib, "crm_node": "echo n1"} {
-		require.NoError(t, os.WriteFile(filepath.Join(tools, tool), []byte("#!/bin/sh\n"+script+"\n"), 0o755))
-	}
+	tools, shelves := toolsFor(t, ownCIB(t)), t.TempDir()
 	source := socketAt(t, "unix", filepath.Join(t.TempDir(), "s"))
 	activate(t, "http-source", []string{"HA_SBIN_DIR=" + tools, "RUNTIME_DIRECTORY=" + shelves}, source)
 	front := func(command, source string) socket {
@@ -55,6 +52,46 @@ func TestHTTPWithASource(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, made, "any user can name a resource")
 	require.Equal(t, 503, codeOf(t, front("http", filepath.Join(tools, "missing")), "/patroni"))
+}
+
+// A second resource, even one before it in the CIB, does not take the checks of the first. It has checks of its own.
+func TestHTTPWithASecondResource(t *testing.T) {
+	cib, state := ownCIB(t), t.TempDir()
+	tools := toolsFor(t, cib)
+	boot := func() socket { // with an empty /run
+		source, port := socketAt(t, "unix", filepath.Join(t.TempDir(), "s")), socketAt(t, "tcp", "127.0.0.1:0")
+		activate(t, "http-source",
+			[]string{"HA_SBIN_DIR=" + tools, "RUNTIME_DIRECTORY=" + t.TempDir(), "PGSQLMS_STATE_DIR=" + state}, source)
+		activate(t, "http", []string{"PGSQLMS_HTTP_SOURCE=" + source.Addr().String()}, port)
+		return port
+	}
+	text, err := os.ReadFile(cib)
+	require.NoError(t, err)
+	// Under another name the first has no record, so only its age tells it from the second.
+	first := strings.ReplaceAll(string(text), `<primitive id="pgsqld"`, `<primitive id="one"`)
+	require.NoError(t, os.WriteFile(cib, []byte(first), 0o644))
+	require.Contains(t, bodyOf(t, boot(), "/patroni"), `"scope":"one"`)
+
+	dir := t.TempDir()
+	second := `<resources><clone id="a-clone"><primitive id="a" class="ocf" provider="heartbeat" type="pgsqlms">` +
+		`<instance_attributes id="a-i"><nvpair id="a-1" name="pgdata" value="` + dir + `"/>` +
+		`<nvpair id="a-2" name="pghost" value="` + dir + `"/><nvpair id="a-3" name="bindir" value="` + dir + `"/>` +
+		`</instance_attributes></primitive></clone>`
+	require.NoError(t, os.WriteFile(cib, []byte(strings.Replace(first, "<resources>", second, 1)), 0o644))
+	port := boot()
+	require.Contains(t, bodyOf(t, port, "/patroni"), `"scope":"one"`)
+	require.Contains(t, bodyOf(t, port, "/patroni?resource=a"), `"scope":"a"`)
+	require.Contains(t, bodyOf(t, port, "/patroni?resource=b"), `no resource "b"`)
+}
+
+// toolsFor returns a directory with the tools of a Pacemaker that has the CIB in this file.
+func toolsFor(t *testing.T, cib string) (dir string) {
+	t.Helper()
+	dir = t.TempDir()
+	for tool, script := range map[string]string{"cibadmin": "exec cat " + cib, "crm_node": "echo n1"} {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, tool), []byte("#!/bin/sh\n"+script+"\n"), 0o755))
+	}
+	return dir
 }
 
 // ownCIB writes a healthy cluster's CIB that names neither the user nor the paths of this machine's PostgreSQL.
@@ -90,7 +127,7 @@ func socketAt(t *testing.T, network, address string) socket {
 func activate(t *testing.T, command string, env []string, sockets ...socket) *exec.Cmd {
 	t.Helper()
 	cmd := exec.Command("/bin/sh", "-c", `LISTEN_PID=$$ exec "$0" `+command, agentPath())
-	cmd.Env = append([]string{"LISTEN_FDS=" + strconv.Itoa(len(sockets))}, env...)
+	cmd.Env = append([]string{"LISTEN_FDS=" + strconv.Itoa(len(sockets)), "PGSQLMS_STATE_DIR=" + t.TempDir()}, env...)
 	for _, s := range sockets {
 		file, err := s.File()
 		require.NoError(t, err)
@@ -104,11 +141,25 @@ func activate(t *testing.T, command string, env []string, sockets ...socket) *ex
 
 func codeOf(t *testing.T, at socket, path string) int {
 	t.Helper()
+	code, _ := answerOf(t, at, path)
+	return code
+}
+
+func bodyOf(t *testing.T, at socket, path string) string {
+	t.Helper()
+	_, body := answerOf(t, at, path)
+	return body
+}
+
+func answerOf(t *testing.T, at socket, path string) (code int, body string) {
+	t.Helper()
 	client := http.Client{Timeout: time.Minute}
 	r, err := client.Get("http://" + at.Addr().String() + path)
 	require.NoError(t, err)
-	require.NoError(t, r.Body.Close())
-	return r.StatusCode
+	defer r.Body.Close()
+	text, err := io.ReadAll(r.Body)
+	require.NoError(t, err)
+	return r.StatusCode, string(text)
 }
 
 // inetd, and systemd with Accept=yes, pass a connection on as standard input and output.

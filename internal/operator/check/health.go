@@ -37,8 +37,7 @@ func (j *checker) healthSocket() {
 		case p.Code != alive && j.Live():
 			j.Fail("health-socket-blind", check, j.Node, fmt.Sprintf("%s answers /liveness at %s with %d: %s", unit,
 				p.Address, p.Code, cmp.Or(p.Said, "it does not see the cluster")),
-				"200, as Pacemaker runs here; a cluster with several resources needs --resource in ExecStart",
-				both+"; journalctl -u 'pgsqlms-http*'")
+				"200, as Pacemaker runs here", both+"; journalctl -u 'pgsqlms-http*'")
 		default:
 			j.Pass(check, j.Node, unit+" answers at "+p.Address)
 		}

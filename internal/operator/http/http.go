@@ -23,7 +23,8 @@ func Command() cli.Command {
 		Purpose: "serve this node's health checks and metrics, with Patroni's URLs and status codes",
 		Example: "pgsqlms http --listen 10.0.0.1:8008          # until Ctrl-C\n" +
 			"systemctl enable --now pgsqlms-http.socket   # instead: systemd runs it on demand\n" +
-			"curl -i http://n1:8008/primary               # 200 on the primary, 503 elsewhere\n",
+			"curl -i http://n1:8008/primary               # 200 on the primary, 503 elsewhere\n" +
+			"curl -i http://n1:8008/primary?resource=two  # the same for a second resource\n",
 		Formats: []cli.Output{},
 		Setup: func(f *pflag.FlagSet) cli.Action {
 			address := f.String("listen", "",
@@ -54,11 +55,12 @@ func serveHTTP(ctx context.Context, c *cli.Call, address string) (cli.ExitCode, 
 		return cli.ExitUsage,
 			cli.Usagef("--listen %q: expected an address and a port, such as 10.0.0.1:8008 or :8008", address)
 	}
-	h := &health.Handler{Version: c.Version, Now: c.Now}
-	local := localSource(c, c.Resource)
-	h.Source = local
+	local := newSources(c)
+	h := &health.Handler{Version: c.Version, Now: c.Now, Sources: local.find, Resource: c.Resource}
 	if socket := command.Variable(c.Environ, sourceVariable); socket != "" {
-		h.Source = health.Remote{Socket: socket, Resource: c.Resource}
+		h.Sources = func(_ context.Context, resource string) (health.Source, error) {
+			return health.Remote{Socket: socket, Resource: resource}, nil
+		}
 	}
 	if address != "" {
 		return exitOf(health.Listen(ctx, address, h))
@@ -69,7 +71,7 @@ func serveHTTP(ctx context.Context, c *cli.Call, address string) (cli.ExitCode, 
 	if c.Asks {
 		return cli.ExitUsage, cli.Usagef("standard input is a terminal, expected a request, or --listen ADDRESS")
 	}
-	defer local.Finish()
+	defer local.finish()
 	health.Once(ctx, c.Stdin, c.Stdout, h)
 	return cli.ExitWell, nil
 }
@@ -81,9 +83,10 @@ func exitOf(err error) (cli.ExitCode, error) {
 	return cli.ExitWell, nil
 }
 
-// localSource returns the source for a resource on this node. An empty name means the only resource.
+// localSource returns the source for a resource on this node. An empty name means the eldest resource.
 func localSource(c *cli.Call, resource string) *health.Local {
 	s := survey.NewSurveyor(c.Environ, resource)
+	s.Default = health.NewSeniority(c.Environ).Eldest
 	name := "pgsqlms-http"
 	if resource != "" {
 		name += "-" + past.FileName(resource)

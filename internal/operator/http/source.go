@@ -3,6 +3,8 @@ package http
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"sync"
 
 	"github.com/spf13/pflag"
@@ -29,8 +31,7 @@ func SourceCommand() cli.Command {
 }
 
 func serveHTTPSource(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
-	all := sources{c: c, known: map[string]*health.Local{}}
-	passed, err := health.SupplyForSystemd(ctx, c.Environ, all.find)
+	passed, err := health.SupplyForSystemd(ctx, c.Environ, newSources(c).find)
 	if !passed {
 		return cli.ExitUsage, cli.Usagef("it is run by pgsqlms-http-source.socket")
 	}
@@ -39,10 +40,26 @@ func serveHTTPSource(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
 
 // sources holds one source for each resource that was requested.
 type sources struct {
-	c      *cli.Call
-	mu     sync.Mutex
-	known  map[string]*health.Local
-	asking sync.Mutex // held while Pacemaker is asked for a name
+	c     *cli.Call
+	mu    sync.Mutex
+	known map[string]*health.Local
+	names health.Cache // of the cluster's resources
+}
+
+func newSources(c *cli.Call) *sources {
+	return &sources{
+		c: c, known: map[string]*health.Local{c.Resource: localSource(c, c.Resource)},
+		names: health.Cache{Fresh: snapshotMaxAge, Wait: survey.ToolWait},
+	}
+}
+
+// finish waits for the running probes of all sources.
+func (s *sources) finish() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, source := range s.known {
+		source.Finish()
+	}
 }
 
 // find returns the source of a resource. It accepts only names that the cluster has, because each gets files in /run,
@@ -51,9 +68,8 @@ func (s *sources) find(ctx context.Context, resource string) (health.Source, err
 	s.mu.Lock()
 	known := s.known[resource] != nil
 	s.mu.Unlock()
-	if !known && resource != "" && !s.exists(ctx, resource) {
-		return nil, fmt.Errorf("--resource: no resource %q of ocf:heartbeat:%s is known on this node", resource,
-			crm.AgentType)
+	if !known && !s.exists(ctx, resource) {
+		return nil, fmt.Errorf("no resource %q of ocf:heartbeat:%s is known on this node", resource, crm.AgentType)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -64,7 +80,7 @@ func (s *sources) find(ctx context.Context, resource string) (health.Source, err
 }
 
 // exists reports whether the cluster has the resource. It reads the CIB's file first, which is there even if Pacemaker
-// is slow, or stopped in maintenance mode.
+// is slow, or stopped in maintenance mode. Requests for other names share one query of Pacemaker.
 func (s *sources) exists(ctx context.Context, resource string) bool {
 	surveyor := survey.NewSurveyor(s.c.Environ, resource)
 	if cib, err := crm.CIBOnDisk(surveyor.CIBFile); err == nil {
@@ -72,11 +88,14 @@ func (s *sources) exists(ctx context.Context, resource string) bool {
 			return true
 		}
 	}
-	ctx, cancel := command.WithTimeout(ctx, survey.ToolWait)
-	defer cancel()
-	s.asking.Lock()
-	defer s.asking.Unlock()
-	cib, err := surveyor.Cluster.CIB(ctx)
-	_, found := cib.Resource(resource)
-	return err == nil && found
+	names := s.names.Get(func([]byte) (names []byte) {
+		ctx, cancel := command.WithTimeout(context.WithoutCancel(ctx), survey.ToolWait)
+		defer cancel()
+		cib, _ := surveyor.Cluster.CIB(ctx) // without an answer no resource is known
+		for _, r := range cib.Resources {
+			names = fmt.Appendln(names, r.Name, r.Clone)
+		}
+		return names
+	})
+	return slices.Contains(strings.Fields(string(names)), resource)
 }
