@@ -64,6 +64,12 @@ contents:
   - src: packaging/pgsqlms-http-source.service
     dst: /usr/lib/systemd/system/pgsqlms-http-source.service
     file_info: {mode: 0644}
+  - src: packaging/pgsqlms-check.service
+    dst: /usr/lib/systemd/system/pgsqlms-check.service
+    file_info: {mode: 0644}
+  - src: packaging/pgsqlms-check.timer
+    dst: /usr/lib/systemd/system/pgsqlms-check.timer
+    file_info: {mode: 0644}
   - src: packaging/pgsqlms-watchdog-test.service
     dst: /usr/lib/systemd/system/pgsqlms-watchdog-test.service
     file_info: {mode: 0644}

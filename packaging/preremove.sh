@@ -7,10 +7,10 @@ remove | 0) ;;
 *) exit 0 ;; # an upgrade
 esac
 
-# Nothing can answer at the port any more.
+# Nothing can answer at the port any more, or run the daily check.
 leave() {
 	[ ! -d /run/systemd/system ] || timeout -k 1 10 systemctl --quiet disable --now \
-		pgsqlms-http.socket pgsqlms-http.service \
+		pgsqlms-check.timer pgsqlms-http.socket pgsqlms-http.service \
 		pgsqlms-http-source.socket pgsqlms-http-source.service </dev/null 2>/dev/null
 	exit 0
 }

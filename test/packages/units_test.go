@@ -52,10 +52,20 @@ func TestSocketTakesAnotherAddress(t *testing.T) {
 func TestEveryUnitIsPackaged(t *testing.T) {
 	contents, err := os.ReadFile("../../packaging/nfpm.yaml")
 	require.NoError(t, err)
-	units, err := filepath.Glob("../../packaging/pgsqlms-http*")
+	units, err := filepath.Glob("../../packaging/pgsqlms-*.[st]*") // services, sockets and timers
 	require.NoError(t, err)
-	require.NotEmpty(t, units)
+	require.Contains(t, units, "../../packaging/pgsqlms-check.timer")
 	for _, unit := range units {
 		require.Contains(t, string(contents), "dst: /usr/lib/systemd/system/"+filepath.Base(unit)+"\n")
 	}
+}
+
+// The timer starts the service of its name, and must not outlast the package.
+func TestTheDailyCheck(t *testing.T) {
+	require.Equal(t, []string{"/usr/sbin/pgsqlms check --strict --all"},
+		settingsOf(t, "pgsqlms-check.service")["ExecStart"])
+	require.Equal(t, []string{"timers.target"}, settingsOf(t, "pgsqlms-check.timer")["WantedBy"])
+	script, err := os.ReadFile("../../packaging/preremove.sh")
+	require.NoError(t, err)
+	require.Contains(t, string(script), "pgsqlms-check.timer")
 }

@@ -2,6 +2,7 @@ package check
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -23,10 +24,20 @@ func Command() cli.Command {
 		Purpose: "find mistakes in the configuration of Pacemaker, PostgreSQL and this node",
 		Example: "pgsqlms check                      # on each node: some things only the node itself can tell\n" +
 			"pgsqlms check --verbose            # also what is as expected\n" +
+			"pgsqlms check --strict --all       # what pgsqlms-check.timer runs every day\n" +
 			"pgsqlms check --output json | jq '.findings[] | select(.level != \"ok\")'\n",
 		Setup: func(f *pflag.FlagSet) cli.Action {
-			verbose := f.Bool("verbose", false, "also list what is as expected, and what only another node can check")
-			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) { return check(ctx, c, *verbose) }
+			var o flags
+			f.BoolVar(&o.verbose, "verbose", false,
+				"also list what is as expected, and what only another node can check")
+			f.BoolVar(&o.strict, "strict", false, "exit with 1 also after a warning")
+			all := f.Bool("all", false, "check each of the cluster's resources in turn")
+			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
+				if *all {
+					return checkAll(ctx, c, o)
+				}
+				return check(ctx, c, c.Resource, o)
+			}
 		},
 	}
 }
@@ -48,8 +59,38 @@ type View struct {
 	noInstance bool // this node has no PostgreSQL
 }
 
-func check(ctx context.Context, c *cli.Call, verbose bool) (cli.ExitCode, error) {
-	s := survey.NewSurveyor(c.Environ, c.Resource)
+type flags struct{ verbose, strict bool }
+
+// checkAll checks every resource, also after one that cannot be checked. A mistake outweighs what is unknown.
+func checkAll(ctx context.Context, c *cli.Call, o flags) (cli.ExitCode, error) {
+	if c.Resource != "" {
+		return cli.ExitUsage, cli.Usagef("found --all and --resource, expected one of them")
+	}
+	found, _ := survey.NewSurveyor(c.Environ, "").Begin(ctx, c.Now()) // it fails for several, and has their names
+	if len(found.CIB.Resources) < 2 {
+		return check(ctx, c, "", o)
+	}
+	worst := cli.ExitWell
+	for n, r := range found.CIB.Resources {
+		if n > 0 {
+			c.Say("")
+		}
+		code, err := check(ctx, c, r.Name, o)
+		if errors.Is(err, cli.ErrInterrupted) {
+			return code, err
+		}
+		if err != nil {
+			c.Warn(c.Name, "%s: %v", r.Name, err)
+		}
+		if code != cli.ExitWell && worst != cli.ExitWrong {
+			worst = code
+		}
+	}
+	return worst, nil
+}
+
+func check(ctx context.Context, c *cli.Call, resource string, o flags) (cli.ExitCode, error) {
+	s := survey.NewSurveyor(c.Environ, resource)
 	found, err := s.Look(ctx, c.Now())
 	if ctx.Err() != nil {
 		return cli.ExitUnknown, cli.ErrInterrupted
@@ -63,17 +104,21 @@ func check(ctx context.Context, c *cli.Call, verbose bool) (cli.ExitCode, error)
 		return cli.ExitUnknown, cli.ErrInterrupted
 	}
 	v := ViewOf(f)
-	v.verbose = verbose
-	err = c.Print(v, v.text)
-	switch {
-	case err != nil:
+	v.verbose = o.verbose
+	if err := c.Print(v, v.text); err != nil {
 		return cli.ExitUnknown, err
-	case v.Errors > 0:
-		return cli.ExitWrong, nil
-	case len(v.unanswered) > 0:
-		return cli.ExitUnknown, nil
 	}
-	return cli.ExitWell, nil
+	return v.exitCode(o.strict), nil
+}
+
+func (v View) exitCode(strict bool) cli.ExitCode {
+	switch {
+	case v.Errors > 0, strict && v.Warnings > 0:
+		return cli.ExitWrong
+	case len(v.unanswered) > 0:
+		return cli.ExitUnknown
+	}
+	return cli.ExitWell
 }
 
 // checkOrder lists the checks that are shown first; the others follow in the order of the conditions.

@@ -1,0 +1,45 @@
+package check
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/operator/operatortest"
+)
+
+func TestWarningsCountOnlyIfStrict(t *testing.T) {
+	unanswered := diagnosis.Findings{{}}
+	for name, c := range map[string]struct {
+		view          View
+		plain, strict cli.ExitCode
+	}{
+		"nothing":                   {View{}, cli.ExitWell, cli.ExitWell},
+		"only another node can say": {View{Unknown: 1}, cli.ExitWell, cli.ExitWell},
+		"a warning":                 {View{Warnings: 1}, cli.ExitWell, cli.ExitWrong},
+		"an error":                  {View{Errors: 1}, cli.ExitWrong, cli.ExitWrong},
+		"no answer":                 {View{unanswered: unanswered}, cli.ExitUnknown, cli.ExitUnknown},
+		"a warning, and no answer":  {View{Warnings: 1, unanswered: unanswered}, cli.ExitUnknown, cli.ExitWrong},
+	} {
+		require.Equal(t, c.plain, c.view.exitCode(false), name)
+		require.Equal(t, c.strict, c.view.exitCode(true), name)
+	}
+}
+
+func TestAllResourcesAreChecked(t *testing.T) {
+	w := operatortest.NewFakeCluster(t)
+	w.Write("now.cib", strings.Replace(operatortest.IsolatedCIB(t, "healthy.cib.xml", operatortest.NoInstance),
+		"</resources>", operatortest.Primitive("two",
+			`<nvpair id="u" name="system_user" value="`+operatortest.NoInstance+`"/>`)+"</resources>", 1))
+	code, err := checkAll(t.Context(), w.Call, flags{})
+	require.NoError(t, err)
+	require.Equal(t, cli.ExitWrong, code)
+	require.Regexp(t, `(?sm)^pgsqld, checked on n1.*^two, checked on n1`, w.Out.String())
+
+	w.Call.Resource = "two"
+	_, err = checkAll(t.Context(), w.Call, flags{})
+	require.True(t, cli.IsUsage(err))
+}
