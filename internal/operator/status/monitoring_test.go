@@ -42,7 +42,7 @@ func TestStatusForMonitoring(t *testing.T) {
 		c := cli.Call{Process: cli.Process{Stdout: &lines}}
 		code, said := NagiosVerdict(d, v)
 		lines.WriteString(name + ", " + string('0'+rune(code)) + ": ")
-		c.NagiosLine(code, said, nagiosPerfData(v))
+		c.NagiosLine(code, said, nagiosPerfData(d, v))
 	}
 	operatortest.Golden(t, "status/nagios.txt", lines.String())
 }

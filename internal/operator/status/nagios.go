@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -27,21 +28,31 @@ func nagios(ctx context.Context, c *cli.Call, s survey.Surveyor) (cli.ExitCode, 
 	d := diagnosis.Of(found)
 	v := ViewOf(d)
 	code, said := NagiosVerdict(d, v)
-	c.NagiosLine(code, said, nagiosPerfData(v))
+	c.NagiosLine(code, said, nagiosPerfData(d, v))
 	return code, nil
 }
 
 // NagiosVerdict returns the plugin's code and text. It is critical if clients cannot write, or could not after the loss
 // of one more node. Everything else can wait until the morning.
 func NagiosVerdict(d *diagnosis.Diagnosis, v View) (cli.ExitCode, string) {
+	verdict := nagiosOfActiveSite
 	if d.IsStandbySite() {
-		return nagiosOfStandbySite(d, v)
+		verdict = nagiosOfStandbySite
 	}
-	return nagiosOfActiveSite(d, v)
+	code, said := verdict(d, v)
+	for _, n := range d.Nodes {
+		if lag := replayLagOf(d, n); lag.isTooLong() || lag.isTooLarge() {
+			code, said = cmp.Or(code, cli.NagiosWarning), append(said, n.Name+": "+lag.String())
+		}
+	}
+	if !v.Well {
+		said = append(said, "to do: pgsqlms status")
+	}
+	return code, strings.Join(said, "; ")
 }
 
 // nagiosOfActiveSite is NagiosVerdict for a cluster that should have a primary.
-func nagiosOfActiveSite(d *diagnosis.Diagnosis, v View) (cli.ExitCode, string) {
+func nagiosOfActiveSite(d *diagnosis.Diagnosis, v View) (cli.ExitCode, []string) {
 	writes, ready := writable(d), failoverReady(d) || !d.Live()
 	code, said := v.nagiosByFindings(), []string{d.Primary + " is the primary"}
 	notices := v.alerts()
@@ -65,11 +76,11 @@ func nagiosOfActiveSite(d *diagnosis.Diagnosis, v View) (cli.ExitCode, string) {
 		// no problem or notice says it
 		said = append(said, "without "+d.Primary+" the other nodes have no quorum: corosync-quorumtool")
 	}
-	return code, strings.Join(append(said, nagiosRemarks(v, notices)...), "; ")
+	return code, append(said, nagiosRemarks(v, notices)...)
 }
 
 // nagiosOfStandbySite is NagiosVerdict for a standby site. It is critical if no WAL arrives there.
-func nagiosOfStandbySite(d *diagnosis.Diagnosis, v View) (cli.ExitCode, string) {
+func nagiosOfStandbySite(d *diagnosis.Diagnosis, v View) (cli.ExitCode, []string) {
 	code := v.nagiosByFindings()
 	switch {
 	case !d.Live():
@@ -77,7 +88,7 @@ func nagiosOfStandbySite(d *diagnosis.Diagnosis, v View) (cli.ExitCode, string) 
 	case len(v.Problems) > 0 && !d.NoInstance && len(d.StreamingFromOutside()) == 0:
 		code = cli.NagiosCritical
 	}
-	return code, strings.Join(append([]string{v.Site.text()}, nagiosRemarks(v, v.alerts())...), "; ")
+	return code, append([]string{v.Site.text()}, nagiosRemarks(v, v.alerts())...)
 }
 
 // nagiosByFindings returns the code of a cluster in which nothing is critical.
@@ -91,7 +102,7 @@ func (v View) nagiosByFindings() cli.ExitCode {
 	return cli.NagiosOK
 }
 
-// nagiosRemarks returns the end of the line. Unknowns are listed only if there is no problem.
+// nagiosRemarks returns the findings of the line. Unknowns are listed only if there is no problem.
 func nagiosRemarks(v View, notices []diagnosis.Cause) (said []string) {
 	causes := append(cli.CausesAt(diagnosis.LevelError, v.causes), notices...)
 	if len(v.Problems) == 0 {
@@ -100,19 +111,24 @@ func nagiosRemarks(v View, notices []diagnosis.Cause) (said []string) {
 	for _, one := range causes {
 		said = append(said, one.Sentence())
 	}
-	if !v.Well {
-		said = append(said, "to do: pgsqlms status")
-	}
 	return said
 }
 
 // nagiosPerfData returns the performance data: 'label'=value[unit];[warn];[crit];[min];[max]
-func nagiosPerfData(v View) string {
+func nagiosPerfData(d *diagnosis.Diagnosis, v View) string {
 	figures := []string{"problems=" + strconv.Itoa(len(v.Problems)) + ";;;0"}
 	for _, n := range v.Nodes {
 		name := strings.NewReplacer("'", "", "=", "", "|", "").Replace(console.Clean(n.Name))
 		if n.LagBytes != nil {
 			figures = append(figures, fmt.Sprintf("'lag %s'=%dB;;;0", name, *n.LagBytes))
+		}
+		lag := replayLagOf(d, n)
+		if lag.bytes != nil {
+			figures = append(figures, fmt.Sprintf("'replay %s'=%dB;;;0", name, *lag.bytes))
+		}
+		if lag.seconds != nil {
+			figures = append(figures,
+				fmt.Sprintf("'replay time %s'=%.0fs;%.0f;;0", name, *lag.seconds, lag.maxSeconds()))
 		}
 		if n.ArchivedSeconds != nil {
 			figures = append(figures, fmt.Sprintf("'archived %s'=%.0fs;;;0", name, *n.ArchivedSeconds))

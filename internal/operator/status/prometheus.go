@@ -38,6 +38,12 @@ var metrics = []metadata.Metric{
 	{Name: "pgsqlms_election_waits", Help: "1 if no node is promoted because an election waits for a vote."},
 	{Name: "pgsqlms_election_awaited", Labels: "node", Help: "1 for a node whose vote an election waits for."},
 	{Name: "pgsqlms_lag_bytes", Labels: "node", Help: "WAL that the primary has and this node has not flushed."},
+	{Name: "pgsqlms_replay_lag_bytes", Labels: "node",
+		Help: "WAL that the primary has and this standby has not replayed; absent if unknown."},
+	{Name: "pgsqlms_replay_lag_seconds", Labels: "node",
+		Help: "Time by which this standby's replay is behind; 0 if it has replayed everything, absent if unknown."},
+	{Name: "pgsqlms_replay_delay_seconds", Labels: "node",
+		Help: "This standby's recovery_min_apply_delay: the replay lag that is intended."},
 	{Name: "pgsqlms_archived_age_seconds", Labels: "node",
 		Help: "Time since the node last archived a WAL file; only for nodes that archive."},
 }
@@ -108,14 +114,32 @@ func samplesOf(d *diagnosis.Diagnosis, v View, version string) map[string][]samp
 			add("pgsqlms_primary", boolValue(n.Name == record.Node), "node", n.Name)
 		}
 		add("pgsqlms_diverged", boolValue(n.IsDiverged()), "node", n.Name)
-		if n.LagBytes != nil {
-			add("pgsqlms_lag_bytes", float64(*n.LagBytes), "node", n.Name)
-		}
-		if n.ArchivedSeconds != nil {
-			add("pgsqlms_archived_age_seconds", *n.ArchivedSeconds, "node", n.Name)
+		for name, value := range figuresOf(d, n) {
+			add(name, value, "node", n.Name)
 		}
 	}
 	return all
+}
+
+// figuresOf returns what is known of a node's lag and archive, by the metrics' names.
+func figuresOf(d *diagnosis.Diagnosis, n diagnosis.Node) map[string]float64 {
+	figures, lag := map[string]float64{}, replayLagOf(d, n)
+	if n.LagBytes != nil {
+		figures["pgsqlms_lag_bytes"] = float64(*n.LagBytes)
+	}
+	if lag.bytes != nil {
+		figures["pgsqlms_replay_lag_bytes"] = float64(*lag.bytes)
+	}
+	if lag.seconds != nil {
+		figures["pgsqlms_replay_lag_seconds"] = *lag.seconds
+	}
+	if n.Role == diagnosis.RoleStandby {
+		figures["pgsqlms_replay_delay_seconds"] = lag.delay
+	}
+	if n.ArchivedSeconds != nil {
+		figures["pgsqlms_archived_age_seconds"] = *n.ArchivedSeconds
+	}
+	return figures
 }
 
 // countCodes returns one sample for each code and node, because Prometheus rejects duplicate labels.

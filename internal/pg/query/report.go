@@ -37,7 +37,8 @@ type Report struct {
 	Receiver     *ReceiverReport
 
 	// ApplyDelay is recovery_min_apply_delay. It is set on a primary too, without effect there.
-	ApplyDelay time.Duration
+	ApplyDelay  time.Duration
+	WithinDelay bool // the replay waits at a commit that is not due yet
 
 	// Sizes are the settings that must be at least as high on a standby as on its primary.
 	Sizes map[string]int
@@ -137,7 +138,8 @@ SELECT role.standby,
        pg_catalog.current_setting('pgsqlms.settings_refused', true),
        ` + applyDelaySQL + `,
        ` + waitingCommitsSQL + `,
-       pg_catalog.current_setting('` + MarkPrefix + StandbyNamesSetting + `', true)
+       pg_catalog.current_setting('` + MarkPrefix + StandbyNamesSetting + `', true),
+       EXISTS (SELECT FROM pg_catalog.pg_stat_activity WHERE wait_event = 'RecoveryApplyDelay')
 FROM role LEFT JOIN ` + connectedReceiverSQL + ` ON role.standby;
 SELECT application_name, state, sync_state, sent_lsn, write_lsn, flush_lsn, replay_lsn,
        pg_catalog.host(client_addr),
@@ -183,7 +185,7 @@ func readReport(self, standbys []Row) (Report, error) {
 		SettingsApplied: r.Text(26), SettingsRefused: r.Text(27), ApplyDelay: parseTime(r.Text(28)),
 	}
 	p.WaitingCommits, _ = strconv.Atoi(r.Text(29)) // a count is a number
-	p.StandbyNamesMark = Mark(r.Text(30))
+	p.StandbyNamesMark, p.WithinDelay = Mark(r.Text(30)), r.Bool(31)
 	if !r.Bool(19) {
 		p.UnprivilegedRole = r.Text(20)
 	}
