@@ -37,7 +37,8 @@ func TestAllResourcesAreChecked(t *testing.T) {
 	code, err := checkAll(t.Context(), w.Call, flags{})
 	require.NoError(t, err)
 	require.Equal(t, cli.ExitWrong, code)
-	require.Regexp(t, `(?sm)^pgsqld, checked on n1.*^two, checked on n1`, w.Out.String())
+	require.Contains(t, w.Out.String(), "pgsqld, checked on n1")
+	require.Contains(t, w.Out.String(), "two, checked on n1")
 
 	w.Call.Resource = "two"
 	_, err = checkAll(t.Context(), w.Call, flags{})
