@@ -106,13 +106,14 @@ func (c *Cluster) Fencers(ctx context.Context, node string) (devices []string, e
 }
 
 // Reboot has the fencer reset a node, and waits until that is confirmed or has failed. Each device gets the time that
-// the cluster itself would give it.
-func (c *Cluster) Reboot(ctx context.Context, cib CIB, node string) error {
+// the cluster itself would give it. tag becomes part of the client's name, in the fencer's history and log.
+func (c *Cluster) Reboot(ctx context.Context, cib CIB, node, tag string) error {
 	const defaultTimeout = time.Minute // of the property, see pacemaker-schedulerd(7)
 	timeout, set := Duration(cmp.Or(cib.Properties["fencing-timeout"], cib.Properties["stonith-timeout"]))
 	if !set || timeout < time.Second {
 		timeout = defaultTimeout
 	}
-	_, err := c.run(ctx, "stonith_admin", "--reboot", node, "--timeout", strconv.Itoa(int(timeout.Seconds())))
+	_, err := c.run(ctx, "stonith_admin", "--reboot", node, "--timeout", strconv.Itoa(int(timeout.Seconds())),
+		"--tag", tag)
 	return err
 }

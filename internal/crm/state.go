@@ -151,6 +151,8 @@ type Fencing struct {
 	Action    string // as in reboot
 	Target    string
 	By        string // the node that asked for it
+	Client    string // the program that asked for it
+	Delegate  string // the node that has run the device; By if none was run, as for a watchdog
 	Status    string // success, failed, or pending
 	Reason    string
 	Completed time.Time // zero while it is pending
@@ -223,6 +225,7 @@ func ParseState(text string) (State, error) {
 		}
 		s.Fencings = append(s.Fencings, Fencing{
 			Action: attr(e, "action"), Target: attr(e, "target"), By: attr(e, "origin"), Status: attr(e, "status"),
+			Client: attr(e, "client"), Delegate: attr(e, "delegate"),
 			Reason: unescapeAgain(attr(e, "exit-reason")), Completed: parseTime(attr(e, "completed")),
 		})
 	}

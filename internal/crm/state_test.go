@@ -83,9 +83,9 @@ func TestParseStateOfTrouble(t *testing.T) {
 
 	fencings := stateOf(t, "after.mon.xml").Fencings
 	require.Len(t, fencings, 1)
-	require.Equal(t, Fencing{Action: "reboot", Target: "n1", By: "n3", Status: "success",
-		Completed: time.Date(2026, 11, 21, 14, 4, 52, 0, time.UTC)}, Fencing{fencings[0].Action, fencings[0].Target,
-		fencings[0].By, fencings[0].Status, fencings[0].Reason, fencings[0].Completed.UTC()})
+	fencings[0].Completed = fencings[0].Completed.UTC()
+	require.Equal(t, Fencing{Action: "reboot", Target: "n1", By: "n3", Client: "pacemaker-controld.59", Delegate: "n2",
+		Status: "success", Completed: time.Date(2026, 11, 21, 14, 4, 52, 0, time.UTC)}, fencings[0])
 
 	n3, found := stateOf(t, "onedown.mon.xml").Node("n3")
 	require.True(t, found)

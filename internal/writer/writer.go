@@ -79,12 +79,6 @@ func (w *Writer) HasAckAfter(after time.Time) bool {
 	return ok && a.Sent >= after.Sub(w.config.Epoch)
 }
 
-// Silence returns the time since the last acknowledgement.
-func (w *Writer) Silence() time.Duration {
-	newest, _ := w.Newest()
-	return w.now() - newest.Answered
-}
-
 // AwaitAck waits until a row is acknowledged that was sent after the instant.
 func (w *Writer) AwaitAck(ctx context.Context, after time.Time) (Attempt, error) {
 	tick := time.NewTicker(w.config.Every)

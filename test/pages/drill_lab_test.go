@@ -34,9 +34,15 @@ func TestDrillOnHosts(t *testing.T) {
 		assert.Equal(r.t, lab.BMC("n1"), r.lastReset("n1").By)
 		c.assertAllKept()
 	})
+	r.part("IPMI is slow", func() { // the node is silent for about as long as Pacemaker waits for a watchdog
+		defer r.beforeIPMI(`*"power o"*) /usr/local/sbin/fence-ipmitool.real "$@" && sleep 2.5; exit`)()
+		r.drill("n1", "--steps reset", 0, "the drill has passed")
+		assert.NotContains(r.t, r.said, "not known")
+		c.assertAllKept()
+	})
 	r.part("IPMI fails, and the watchdog takes over", func() {
 		defer r.beforeIPMI(`*"power off"*) exit 1`)()
-		r.drill("n1", "--steps reset", 1, "FAILED at the reset of n", "the fence device has probably failed")
+		r.drill("n1", "--steps reset", 1, "FAILED at the reset of n", "the fence device has failed")
 		assert.Regexp(r.t, `reset of n\d +FAILED +[\d.]+ s +0 +[\d.]+ s `, r.said)
 		c.assertAllKept()
 	})

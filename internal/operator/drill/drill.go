@@ -49,8 +49,10 @@ func Command() cli.Command {
 				if err := o.read(c, *steps); err != nil {
 					return cli.ExitUsage, err
 				}
-				s := survey.NewSurveyor(c.Environ, c.Resource)
-				return procedure.Run(ctx, c, o.Consent, &driller{Runner: procedure.NewRunner(c), s: s, o: o})
+				return procedure.Run(ctx, c, o.Consent, &driller{
+					Runner: procedure.NewRunner(c), s: survey.NewSurveyor(c.Environ, c.Resource), o: o,
+					pacemakerLog: cmp.Or(survey.PacemakerVariable("PCMK_logfile"), "/var/log/pacemaker/pacemaker.log"),
+				})
 			}
 		},
 	}

@@ -170,7 +170,7 @@ func TestItsOwnNodeIsNeverReset(t *testing.T) {
 	w.Tool("stonith_admin", "")
 	f.Node, f.Instance.Instance = f.Primary, pg.New(pg.Config{DataDir: w.Dir})
 	r := &driller{Runner: procedure.NewRunner(w.Call), s: survey.NewSurveyor(w.Call.Environ, "")}
-	assert.ErrorContains(t, r.reset(t.Context(), f.Diagnosis), "never resets")
+	assert.ErrorContains(t, r.reset(t.Context(), f.Diagnosis, &Result{}), "never resets")
 	assert.NoFileExists(t, filepath.Join(w.Dir, "calls"))
 }
 

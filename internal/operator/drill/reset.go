@@ -3,10 +3,14 @@ package drill
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
+	"os"
 	"time"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
@@ -51,7 +55,7 @@ func (r *driller) otherResources(ctx context.Context, d *diagnosis.Diagnosis, no
 }
 
 // reset has the primary's node reset by its fence device, or else by its watchdog. It takes nobody's word for that.
-func (r *driller) reset(ctx context.Context, d *diagnosis.Diagnosis) error {
+func (r *driller) reset(ctx context.Context, d *diagnosis.Diagnosis, result *Result) error {
 	node, before := d.Primary, d.ReportOf(d.Primary)
 	if node == d.Node {
 		return errors.New("the primary is on this node, which a drill never resets")
@@ -70,32 +74,70 @@ func (r *driller) reset(ctx context.Context, d *diagnosis.Diagnosis) error {
 	if usesWatchdog(d.CIB, node) {
 		return r.resetByWatchdog(ctx, node, watchdogWait(d), stillRuns)
 	}
+	return r.resetByDevice(ctx, d, result, stillRuns)
+}
+
+// resetByDevice has the primary's node fenced. That also succeeds if the devices fail and the watchdog takes over.
+func (r *driller) resetByDevice(
+	ctx context.Context, d *diagnosis.Diagnosis, result *Result, stillRuns func(context.Context) bool,
+) error {
+	node, tag := d.Primary, drillName+"-"+rand.Text()[:8]
 	r.Say("asks Pacemaker to fence %s", node)
 	if err := r.toItsEnd(ctx, func(ctx context.Context) error {
-		return r.s.Cluster.Reboot(ctx, d.CIB, node)
+		return r.s.Cluster.Reboot(ctx, d.CIB, node, tag)
 	}); err != nil {
 		return fmt.Errorf("the fencing of %s has failed, so no failover would follow its loss: %w", node, err)
 	}
-	silent := r.client.Silence()
 	r.Say("Pacemaker reports %s as fenced", node)
 	if stillRuns(ctx) {
 		return fmt.Errorf("the fencing has reported success, but PostgreSQL still runs on %s: power that node off "+
 			"now, or there may be two primaries", node)
 	}
-	if wait := watchdogWait(d); d.CIB.WatchdogCovers(node) && (silent-wait).Abs() < fallbackTolerance {
-		return fmt.Errorf("%w: %s was silent for %s before its fencing was confirmed, and that is Pacemaker's wait "+
-			"for the watchdog; test %s", errFallback, node, console.Duration(silent),
-			console.And(d.CIB.DevicesFor(node)))
+	if !d.CIB.WatchdogCovers(node) {
+		return nil
+	}
+	switch devices := console.And(d.CIB.DevicesFor(node)); r.fencedBy(ctx, tag) {
+	case crm.FencedByWatchdog:
+		return fmt.Errorf("%w, and Pacemaker has fallen back on the watchdog of %s; test %s",
+			errFallback, node, devices)
+	case crm.FencedByUnknown:
+		result.Note = fmt.Sprintf("it is not known whether %s or the watchdog has reset %s, because Pacemaker's log "+
+			"(%s) does not tell; look for a failure of the device in the journal of %s",
+			devices, node, r.pacemakerLog, d.Node)
+	case crm.FencedByDevice:
 	}
 	return nil
 }
 
 // errFallback fails a step whose failover still takes place, and is measured.
-var errFallback = errors.New("the fence device has probably failed")
+var errFallback = errors.New("the fence device has failed")
 
-// fallbackTolerance recognizes the fallback from a fence device to the watchdog, of which Pacemaker's history says
-// nothing. The node then reboots itself at once, and Pacemaker confirms that exactly after its wait for the watchdog.
-const fallbackTolerance = 2 * time.Second
+// fencedBy finds out what has carried out the request with this tag.
+func (r *driller) fencedBy(ctx context.Context, tag string) crm.FencedBy {
+	state, _ := survey.Bounded(ctx, survey.ToolWait, r.s.Cluster.State)
+	if by := state.FencedBy(tag); by != crm.FencedByUnknown {
+		return by
+	}
+	log, _ := survey.Bounded(ctx, survey.ToolWait, func(ctx context.Context) ([]byte, error) {
+		return command.Within(ctx, 0, func() ([]byte, error) { return endOf(r.pacemakerLog) })
+	})
+	return crm.FencedByInLog(string(log), tag)
+}
+
+// endOf returns the end of a log, which is enough for the last seconds.
+func endOf(path string) ([]byte, error) {
+	const size = 8 << 20
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return nil, err
+	}
+	return io.ReadAll(io.NewSectionReader(f, max(0, info.Size()-size), size))
+}
 
 // freezeWait is how long Pacemaker gets to start the test, and to notice the reset.
 const freezeWait = 2 * time.Minute

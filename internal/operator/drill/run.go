@@ -27,6 +27,8 @@ type driller struct {
 	o options
 	v View
 
+	pacemakerLog string // its path
+
 	config writer.Config
 	client *writer.Writer // nil until the login exists
 

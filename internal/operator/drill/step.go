@@ -45,6 +45,7 @@ type Result struct {
 	Began   time.Time `json:"began"`
 	Passed  bool      `json:"passed"`
 	Reason  string    `json:"reason,omitempty"`  // why it has not passed
+	Note    string    `json:"note,omitempty"`    // what the step could not prove
 	Primary string    `json:"primary,omitempty"` // the primary after the step
 	// the longest time in which the test client had no row acknowledged; for a switchover before that client has
 	// started, the downtime that pgsqlms switchover measures
@@ -96,7 +97,7 @@ func (r *driller) strike(ctx context.Context, d *diagnosis.Diagnosis, result *Re
 	case Switchover:
 		result.GapSeconds, err = r.switchOver(bounded, result.Step)
 	case Reset:
-		err = r.reset(bounded, d)
+		err = r.reset(bounded, d, result)
 	}
 	if err == nil || errors.Is(err, errFallback) {
 		err = errors.Join(err, r.awaitRecovery(bounded, result))

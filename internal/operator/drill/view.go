@@ -153,8 +153,12 @@ func (v *View) verdict() string {
 	case v.Outcome != procedure.OutcomeDone:
 		return "the drill has FAILED: " + v.Reason
 	}
-	return fmt.Sprintf("the drill has passed: %s, and none of %d acknowledged rows was lost",
+	passed := fmt.Sprintf("the drill has passed: %s, and none of %d acknowledged rows was lost",
 		console.Plural(len(v.Steps), "step"), rows)
+	if n := slices.IndexFunc(v.Steps, func(r Result) bool { return r.Note != "" }); n >= 0 {
+		return passed + "; but " + v.Steps[n].Note
+	}
+	return passed
 }
 
 func (v *View) EndText(s console.Style) string {
