@@ -31,58 +31,70 @@ import (
 func titles(steps []Step) string {
 	var all []string
 	for _, s := range steps {
-		all = append(all, s.title())
+		all = append(all, s.title()+map[bool]string{true: "?"}[s.From == ""])
 	}
 	return strings.Join(all, "; ")
 }
 
 func TestThePlannedRoute(t *testing.T) {
+	const crash, reset = "crash of PostgreSQL on a; switchover to a?", "switchover to b; reset of b; switchover to "
 	for want, r := range map[string]route{
-		"crash of PostgreSQL on a; switchover to b; reset of b; switchover to a": {home: "a", pending: allKinds},
-		"switchover to b; reset of b; switchover to a":                           {home: "a", pending: []Kind{Reset}},
-		"switchover to b; switchover to a":                                       {home: "a", pending: []Kind{Switchover}},
-		"crash of PostgreSQL on a":                                               {home: "a", pending: []Kind{Crash}},
-		"switchover to a; switchover to b":                                       {home: "b", pending: []Kind{Switchover}},
-		"switchover to a; crash of PostgreSQL on a; switchover to b; reset of b; switchover to b": {
-			home: "b", pending: allKinds,
-		},
+		crash + "; " + reset + "a?":                       {home: "a", chosen: allKinds},
+		reset + "a?":                                      {home: "a", chosen: []Kind{Reset}},
+		"switchover to b; switchover to a":                {home: "a", chosen: []Kind{Switchover}},
+		crash:                                             {home: "a", chosen: []Kind{Crash}},
+		"switchover to a; switchover to b":                {home: "b", chosen: []Kind{Switchover}},
+		"switchover to a; " + crash + "; " + reset + "b?": {home: "b", chosen: allKinds},
 	} {
 		r.here, r.other = "a", "b"
 		assert.Equal(t, want, titles(r.planned()))
 	}
 }
 
-// Wherever a crash and a reset leave the primary, each chosen step is played, a crash hits only this node and a reset
-// never does, and the primary ends where it was.
+// Wherever a crash and a reset leave the primary, the plan is enough: each chosen step is played, a crash hits only
+// this node and a reset never does, and the primary ends where it was.
 func TestEveryRoute(t *testing.T) {
 	nodes := []string{"a", "b", "c"}
 	for choice := range 2 * 7 * 3 * 3 {
 		r := route{here: "a", other: "b", home: nodes[choice%2]}
 		for bit, kind := range allKinds {
 			if (choice/2%7+1)&(1<<bit) != 0 {
-				r.pending = append(r.pending, kind)
+				r.chosen = append(r.chosen, kind)
 			}
 		}
 		after := map[Kind]string{Crash: nodes[choice/14%3], Reset: nodes[choice/42]}
-		chosen, primary := r.pending, r.home
+		primary := r.home
 		var played []Kind
-		for {
-			r.loggedIn = r.loggedIn || primary == r.here
-			step, more := r.next(primary)
-			if !more {
-				break
+		for _, step := range r.planned() {
+			needed, err := step.isNeeded(primary)
+			require.NoError(t, err)
+			if !needed {
+				continue
 			}
 			played = append(played, step.Kind)
-			require.Less(t, len(played), 8)
 			assert.True(t, step.Kind == Switchover || (step.Kind == Crash) == (step.Node == r.here), step)
 			assert.Equal(t, step.Kind != Switchover, step.Node == primary, step)
 			if primary = step.Node; step.Kind != Switchover {
 				primary = after[step.Kind]
 			}
 		}
-		assert.Subset(t, played, chosen)
+		assert.Subset(t, played, r.chosen)
 		assert.Equal(t, r.home, primary)
 	}
+}
+
+func TestNoStepIsTakenThatThePlanHasNotShown(t *testing.T) {
+	reset := Step{Kind: Reset, From: "n1", Node: "n1"}
+	needed, err := reset.isNeeded("n3")
+	assert.False(t, needed)
+	require.ErrorContains(t, err, "the primary is n3, and the plan expected n1")
+
+	f := healthy(t, unchanged)
+	p := planOf(f, options{chosen: allKinds})
+	require.NoError(t, p.resetsOtherwise(f.Diagnosis, reset))
+	f.CIB.FenceDevices = nil
+	f.CIB.Properties["have-watchdog"], f.CIB.Properties["stonith-watchdog-timeout"] = "true", "10"
+	require.ErrorContains(t, p.resetsOtherwise(f.Diagnosis, reset), "has changed")
 }
 
 // healthy returns the facts of a drill on n2, whose primary is n1.

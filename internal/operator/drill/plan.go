@@ -28,7 +28,7 @@ type Plan struct {
 	Hosts   []string           `json:"hosts"` // where the client writes: the virtual IP, or a list of nodes
 	// what an interrupted drill has left behind; the drill removes that first
 	Left []string `json:"leftovers"`
-	// the plan; if the crash leads to a failover, the later steps differ from the plan
+	// every step that may be taken; a switchover without `from` is left out if its target is the primary by then
 	Planned    []Step `json:"planned_steps"`
 	ByWatchdog bool   `json:"reset_by_watchdog"` // the watchdog resets the node, and not a fence device
 	// the sum for the planned steps on an idle cluster, without the time that a fence device takes
@@ -36,7 +36,6 @@ type Plan struct {
 
 	mayLose    bool   // the plan has warned that acknowledged commits can be lost
 	loss       string // all that the steps may lose; empty for nothing
-	route      route
 	switchover switchover.Plan // the first one
 }
 
@@ -91,7 +90,6 @@ func (r *driller) gatherOnce(ctx context.Context) (facts, error) {
 // planOf makes the plan from the facts.
 func planOf(f facts, o options) Plan {
 	p := Plan{Checks: diagnosis.Findings{}, From: f.Primary, Hosts: []string{}, Planned: []Step{}, Left: leftovers(f)}
-	p.route = route{here: f.Node, home: f.Primary, other: f.victim(), pending: o.chosen}
 	_, err := f.usage.Get()
 	switch {
 	case f.Live() && !o.cleanup && !f.Topology.Node(f.Node).MayBePrimary():
@@ -107,7 +105,8 @@ func planOf(f facts, o options) Plan {
 	if p.Refused = p.Checks.HasError(); p.Refused || o.cleanup {
 		return p
 	}
-	p.Hosts, p.Planned, p.switchover = hostsOf(f.Diagnosis), p.route.planned(), f.switchover
+	p.Hosts, p.switchover = hostsOf(f.Diagnosis), f.switchover
+	p.Planned = route{here: f.Node, home: f.Primary, other: f.victim(), chosen: o.chosen}.planned()
 	for _, step := range p.Planned {
 		p.ByWatchdog = p.ByWatchdog || step.Kind == Reset && usesWatchdog(f.CIB, step.Node)
 		p.ExpectedSeconds += f.expected(step).Seconds()
@@ -160,11 +159,11 @@ func (p *Plan) checkCluster(f facts, o options) {
 	default:
 		p.addSwitchoverChecks(f, o, diagnosis.LevelError, diagnosis.LevelUnknown, diagnosis.LevelWarning)
 	}
-	p.checkClients(f, u)
+	p.checkClients(f, o, u)
 	p.checkSteps(f, o)
 }
 
-// addSwitchoverChecks adds the first switchover's findings of these levels, if the drill has a switchover.
+// addSwitchoverChecks adds the first switchover's findings of these levels, unless the drill may well do without one.
 func (p *Plan) addSwitchoverChecks(f facts, o options, levels ...diagnosis.Level) {
 	if f.Primary == f.Node && slices.Equal(o.chosen, []Kind{Crash}) {
 		return
@@ -183,6 +182,14 @@ func (p *Plan) risksMore(d *diagnosis.Diagnosis, step Step) error {
 	}
 	return fmt.Errorf("no %s was tried: it could lose commits, as pgsqlms explain --if-lost %s shows",
 		step.title(), d.Primary)
+}
+
+// resetsOtherwise returns an error if a step would reset its node by other means than the plan has shown.
+func (p *Plan) resetsOtherwise(d *diagnosis.Diagnosis, step Step) error {
+	if step.Kind == Reset && usesWatchdog(d.CIB, step.Node) != p.ByWatchdog {
+		return fmt.Errorf("no %s was tried: its fencing has changed since the plan", step.title())
+	}
+	return nil
 }
 
 // losesMore returns an error if a step would lose data, and the plan had no loss.
@@ -229,7 +236,7 @@ func readiness(d *diagnosis.Diagnosis) (checks diagnosis.Findings) {
 }
 
 // checkClients looks for those whom the drill would disturb.
-func (p *Plan) checkClients(f facts, u usage) {
+func (p *Plan) checkClients(f facts, o options, u usage) {
 	const check = "clients"
 	if u.clients > 0 {
 		found := fmt.Sprintf("%s connected, as %s: each step disconnects them",
@@ -239,7 +246,7 @@ func (p *Plan) checkClients(f facts, u usage) {
 		}
 		p.Checks.Warn(check, f.Primary, found, "", "run the drill before going live, or in a maintenance window")
 	}
-	if len(f.VirtualIPs()) > 0 && !resetsClients(f.Diagnosis) && slices.Contains(p.route.pending, Reset) {
+	if len(f.VirtualIPs()) > 0 && !resetsClients(f.Diagnosis) && slices.Contains(o.chosen, Reset) {
 		p.Checks.Warn(check, "", "the virtual IP does not reset the connections of a lost primary, so the step reset "+
 			"will fail", "the agent pgsqlms-ip",
 			"take the way back in docs/setup.md#switch-to-ipaddr2; if the network needs IPaddr2, "+

@@ -1,5 +1,7 @@
 package drill
 
+import "fmt"
+
 // Kind is what a step does to the primary.
 type Kind string
 
@@ -13,54 +15,52 @@ const (
 // allKinds are in the order in which they are played.
 var allKinds = []Kind{Crash, Switchover, Reset}
 
-// route chooses the next step by where the primary is, since a crash and a reset may leave it on any node.
+// route is what the steps are planned from.
 //
 // Example: the drill runs on n1, which is the primary. PostgreSQL is killed there, n2 becomes the primary by a
 // switchover, and n2 is reset. If n3 is promoted then, a last switchover goes back to n1.
 type route struct {
-	here    string // the node on which the drill runs
-	home    string // the primary at the beginning and the end
-	other   string // the node that is to be reset; never here
-	pending []Kind
-
-	loggedIn bool // the login exists; it can be created only while the primary is here
+	here   string // the node on which the drill runs
+	home   string // the primary at the beginning and the end
+	other  string // the node that is to be reset; never here
+	chosen []Kind
 }
 
-// next returns the step for a cluster with this primary, and whether there is one.
-func (r *route) next(primary string) (Step, bool) {
-	move := func(to string) (Step, bool) { return Step{Kind: Switchover, From: primary, Node: to}, true }
-	if len(r.pending) == 0 {
-		step, _ := move(r.home)
-		return step, primary != r.home
-	}
-	kind := r.pending[0]
-	switch {
-	case primary != r.here && (!r.loggedIn || kind == Crash):
-		return move(r.here)
-	case primary != r.other && kind == Reset:
-		return move(r.other)
-	}
-	r.pending = r.pending[1:]
-	switch {
-	case kind != Switchover:
-		return Step{Kind: kind, From: primary, Node: primary}, true
-	case primary == r.other:
-		return move(r.here)
-	}
-	return move(r.other)
-}
-
-// planned returns the steps if a crash leaves the primary where it is. The primary after a reset is left open.
+// planned returns every step that the drill may take. A crash and a reset may leave the primary on any node, so a
+// switchover without From follows each, which is left out if its target is the primary by then.
 func (r route) planned() []Step {
-	steps := []Step{}
-	for primary := r.home; ; {
-		r.loggedIn = r.loggedIn || primary == r.here
-		step, more := r.next(primary)
-		if !more {
-			return steps
-		}
-		if steps, primary = append(steps, step), step.Node; step.Kind == Reset {
-			primary = ""
+	steps, primary := []Step{}, r.home
+	moveTo := func(node string) {
+		if primary != node {
+			steps, primary = append(steps, Step{Kind: Switchover, From: primary, Node: node}), node
 		}
 	}
+	strike := func(kind Kind, node string) {
+		moveTo(node)
+		steps, primary = append(steps, Step{Kind: kind, From: node, Node: node}), ""
+	}
+	moveTo(r.here) // only the primary's node can create the login
+	for _, kind := range r.chosen {
+		switch kind {
+		case Crash:
+			strike(Crash, r.here)
+		case Switchover:
+			moveTo(r.here)
+			moveTo(r.other)
+		case Reset:
+			strike(Reset, r.other)
+		}
+	}
+	moveTo(r.home)
+	return steps
+}
+
+// isNeeded reports whether a planned step is to be played on a cluster with this primary. It returns an error if the
+// plan has not foreseen that primary.
+func (s Step) isNeeded(primary string) (bool, error) {
+	if s.From != "" && s.From != primary {
+		return false, fmt.Errorf("no %s was tried: the primary is %s, and the plan expected %s",
+			s.title(), primary, s.From)
+	}
+	return s.Kind != Switchover || s.Node != primary, nil
 }

@@ -145,13 +145,21 @@ func (r *driller) playAll(ctx context.Context) error {
 	if err := config.AddRule(ctx, r.Call, r.s, diagnosis.DrillRule); err != nil {
 		return fmt.Errorf("the rule for %s was not added to pg_hba.conf: %w", role, err)
 	}
-	for !r.v.hasFailedStep() {
-		if more, err := r.playNext(ctx); !more || err != nil {
+	for n, step := range r.v.Planned {
+		if err := r.playIfNeeded(ctx, step); err != nil {
 			return err
 		}
+		if r.v.hasFailedStep() {
+			return r.switchBack(ctx, r.v.Planned[n+1:])
+		}
 	}
-	// The way back. A cluster that is not well soon needs an administrator.
-	if r.v.route.pending = nil; r.v.Steps[len(r.v.Steps)-1].Primary == r.v.From {
+	return nil
+}
+
+// switchBack plays the last of the steps that remain after a failure: that is the way back. A cluster that is not well
+// soon needs an administrator.
+func (r *driller) switchBack(ctx context.Context, remaining []Step) error {
+	if len(remaining) == 0 || r.v.Steps[len(r.v.Steps)-1].Primary == r.v.From {
 		return nil
 	}
 	soon, cancel := context.WithTimeout(ctx, removalWait)
@@ -159,39 +167,36 @@ func (r *driller) playAll(ctx context.Context) error {
 	if _, err := r.awaitReadiness(soon); err != nil {
 		return errors.New("the drill has not switched back, because the cluster is not well")
 	}
-	_, err := r.playNext(ctx)
-	return err
+	return r.playIfNeeded(ctx, Step{Kind: Switchover, Node: remaining[len(remaining)-1].Node})
 }
 
-// playNext plays one step, and reports whether there was one.
-func (r *driller) playNext(ctx context.Context) (bool, error) {
+// playIfNeeded plays a step of the plan, once the cluster is ready.
+func (r *driller) playIfNeeded(ctx context.Context, step Step) error {
 	d, err := r.awaitReadiness(ctx)
+	if err == nil && r.client == nil && step.From == d.Node && d.Primary == d.Node {
+		if err = r.logIn(ctx, d); err == nil {
+			d, err = r.awaitReadiness(ctx) // that has taken time
+		}
+	}
 	if err != nil {
-		return false, err
+		return err
 	}
-	route := &r.v.route
-	if r.client == nil && d.Primary == route.here && len(route.pending) > 0 {
-		if err := r.logIn(ctx, d); err != nil {
-			return false, err
-		}
-		route.loggedIn = true
-		return true, nil // that has taken time, so the cluster is checked again
+	if needed, err := step.isNeeded(d.Primary); !needed {
+		return err
 	}
-	step, more := route.next(d.Primary)
-	if more {
-		err := r.v.risksMore(d, step)
-		if err == nil && !r.o.AllowLoss {
-			d.Unlogged = d.AskUnlogged(ctx)
-			err = r.v.losesMore(d, step)
-		}
-		if err != nil {
-			return false, err
-		}
-		r.Call.Say("")
-		r.Call.Say(fmt.Sprintf("Step %d: %s", len(r.v.Steps)+1, step.title()))
-		r.v.Steps = append(r.v.Steps, r.play(ctx, d, step))
+	step.From = d.Primary
+	err = cmp.Or(r.v.risksMore(d, step), r.v.resetsOtherwise(d, step))
+	if err == nil && !r.o.AllowLoss {
+		d.Unlogged = d.AskUnlogged(ctx)
+		err = r.v.losesMore(d, step)
 	}
-	return more && ctx.Err() == nil, ctx.Err()
+	if err = cmp.Or(ctx.Err(), err); err != nil {
+		return err
+	}
+	r.Call.Say("")
+	r.Call.Say(fmt.Sprintf("Step %d: %s", len(r.v.Steps)+1, step.title()))
+	r.v.Steps = append(r.v.Steps, r.play(ctx, d, step))
+	return ctx.Err()
 }
 
 // look surveys a resource for a forecast.

@@ -72,7 +72,8 @@ func (v *View) planText(s console.Style) string {
 	s.Labelled(&b, "Client", fmt.Sprintf("writes numbered rows at %s. For that, the role and the schema %s in the "+
 		"database postgres, and this rule on all nodes, exist until the drill ends: %s",
 		console.And(v.Hosts), role, diagnosis.DrillRule))
-	s.Labelled(&b, "Downtime", fmt.Sprintf("about %.0f s in all, in %s; more under load, or with a slow fence device",
+	s.Labelled(&b, "Downtime", fmt.Sprintf(
+		"about %.0f s in all, in up to %s; more under load, or with a slow fence device",
 		v.ExpectedSeconds, console.Plural(len(v.Planned), "part")))
 	return b.String()
 }
@@ -81,7 +82,8 @@ func (v *View) planText(s console.Style) string {
 func (v *View) planOfStep(n int, step Step) string {
 	switch {
 	case step.Kind == Crash:
-		return "crash: the primary's PostgreSQL on " + step.Node + " is killed, and the cluster recovers it"
+		return "crash: the primary's PostgreSQL on " + step.Node + " is killed, and the cluster recovers it, or " +
+			"promotes a standby; the drill clears the fail count"
 	case step.Kind == Reset:
 		by := map[bool]string{true: "its watchdog", false: "its fence device"}[v.ByWatchdog]
 		return "reset: " + by + " resets " + step.Node + ", with all else that runs there; a standby is promoted, " +
