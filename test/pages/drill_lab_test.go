@@ -120,8 +120,9 @@ func (r *reader) drillWithDeadWatchdogs() {
 
 // interruptDrills ends drills while another node is the primary, or about to be.
 func (r *reader) interruptDrills() {
-	r.as("n1", `mkfifo /run/said; pgsqlms drill --yes >/run/said & exec 3</run/said; rm /run/said
+	r.as("n1", `mkfifo /run/said; pgsqlms drill --yes >/run/said 2>&1 & exec 3</run/said; rm /run/said
 		grep -m 1 'n1 is demoted' <&3; kill -TERM $!; cat <&3; wait $! || code=$?; [ "$code" = 3 ]`)
+	assert.NoError(r.t, r.shows("waits for the end of the switchover to n"))
 	r.asked("n1", 0, "Standby", "pgsqlms status | grep ' n1 .*streaming'")
 	r.assertNoDrillIsLeft()
 	r.returnToFirst()

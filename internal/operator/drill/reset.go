@@ -83,7 +83,7 @@ func (r *driller) resetByDevice(
 ) error {
 	node, tag := d.Primary, drillName+"-"+rand.Text()[:8]
 	r.Say("asks Pacemaker to fence %s", node)
-	if err := r.toItsEnd(ctx, func(ctx context.Context) error {
+	if err := r.toItsEnd(ctx, "the fencing of "+node, func(ctx context.Context) error {
 		return r.s.Cluster.Reboot(ctx, d.CIB, node, tag)
 	}); err != nil {
 		return fmt.Errorf("the fencing of %s has failed, so no failover would follow its loss: %w", node, err)

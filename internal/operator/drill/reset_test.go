@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/operatortest"
 	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/survey"
@@ -60,4 +61,25 @@ END`)
 		v := View{Outcome: procedure.OutcomeDone, Steps: []Result{result}}
 		assert.Equal(t, c.unknown, strings.Contains(v.verdict(), "not known whether fence-n1"), name)
 	}
+}
+
+// lines passes on each write.
+type lines chan string
+
+func (l lines) Write(b []byte) (int, error) { l <- string(b); return len(b), nil }
+
+func TestCtrlCIsAnsweredBeforeTheRequestEnds(t *testing.T) {
+	said := make(lines, 1)
+	r := &driller{Runner: procedure.NewRunner(cli.NewCall(cli.Process{Stderr: said})), o: options{wait: time.Minute}}
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer r.answerInterrupt(ctx)()
+	require.NoError(t, r.toItsEnd(ctx, "the fencing of n1", func(ctx context.Context) error {
+		interrupt()
+		select {
+		case line := <-said:
+			assert.Contains(t, line, "waits for the end of the fencing of n1, and then removes its role")
+		case <-ctx.Done():
+		}
+		return ctx.Err()
+	}))
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"pgsqlms/internal/console"
@@ -31,6 +32,8 @@ type driller struct {
 
 	config writer.Config
 	client *writer.Writer // nil until the login exists
+
+	request atomic.Pointer[string] // what toItsEnd waits for; nil for nothing
 
 	hasCrashed bool // the drill has killed PostgreSQL, and has not cleared that failure yet
 }
@@ -103,13 +106,35 @@ func (r *driller) Execute(ctx context.Context) (cli.ExitCode, error) {
 	stop := r.Begin()
 	defer stop()
 	r.v.Taken = r.Began
+	stopAnswering := r.answerInterrupt(ctx)
 	r.conclude(ctx, r.playAll(ctx))
+	stopAnswering()
 	unsaved := r.saveReport()
 	code, err := r.End(r.v.Outcome)
 	if unsaved != nil {
 		return max(code, cli.ExitUnknown), fmt.Errorf("the report was not saved: %w", unsaved)
 	}
 	return code, err
+}
+
+// answerInterrupt says what is left to do as soon as ctx ends, which may be minutes before the drill does. It uses the
+// standard error, which JSON output has too.
+func (r *driller) answerInterrupt(ctx context.Context) (stop func()) {
+	said := make(chan struct{})
+	cancel := context.AfterFunc(ctx, func() {
+		defer close(said)
+		left := "removes its role, its schema and its rule"
+		if request := r.request.Load(); request != nil {
+			left = "waits for the end of " + *request + ", and then " + left
+		}
+		r.Call.Warn(drillName, "interrupted: the drill begins no further step, but %s; Ctrl-C again ends it at once",
+			left)
+	})
+	return func() {
+		if !cancel() {
+			<-said
+		}
+	}
 }
 
 // saveReport writes the report, if one is asked for. The file is created only now, so that a killed drill leaves none.

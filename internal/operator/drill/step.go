@@ -138,7 +138,7 @@ func (r *driller) switchOver(ctx context.Context, step Step) (*float64, error) {
 			cmp.Or(plan.Checks.FirstError(), step.Node+" has become the primary meanwhile"))
 	}
 	var v switchover.View
-	err = r.toItsEnd(ctx, func(ctx context.Context) (err error) {
+	err = r.toItsEnd(ctx, "the "+step.title(), func(ctx context.Context) (err error) {
 		v, err = switchover.RunAsStep(ctx, &r.Runner, drillName, r.s, found, plan)
 		return err
 	})
@@ -150,7 +150,9 @@ func (r *driller) switchOver(ctx context.Context, step Step) (*float64, error) {
 
 // toItsEnd makes a request that Ctrl-C does not cut short. A switchover that is taken back costs the clients as much,
 // and a fencing cannot be taken back.
-func (r *driller) toItsEnd(ctx context.Context, request func(context.Context) error) error {
+func (r *driller) toItsEnd(ctx context.Context, what string, request func(context.Context) error) error {
+	r.request.Store(&what)
+	defer r.request.Store(nil)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
