@@ -34,12 +34,14 @@ type State struct {
 type Node struct {
 	Name        string
 	Online      bool
-	Standby     bool // in standby mode
+	Standby     bool // in standby mode; Pacemaker also says so of a pending node
 	Maintenance bool // in maintenance mode
 	Pending     bool // a Corosync member on which Pacemaker has not joined yet, or has left
 	Unclean     bool // lost, and not fenced yet
 	Shutdown    bool // shutting down
 	Remote      bool // a Pacemaker Remote node; instances are started there as on any other
+
+	StandbyOnFail bool // a failure with on-fail=standby has put it into standby mode
 }
 
 // Instance is one instance of a clone, or a plain resource.
@@ -268,7 +270,7 @@ func readNode(e *etree.Element) Node {
 		Standby:     ocf.IsTrue(attr(e, "standby")) || ocf.IsTrue(attr(e, "standby_onfail")),
 		Maintenance: ocf.IsTrue(attr(e, "maintenance")), Pending: ocf.IsTrue(attr(e, "pending")),
 		Unclean: ocf.IsTrue(attr(e, "unclean")), Shutdown: ocf.IsTrue(attr(e, "shutdown")),
-		Remote: attr(e, "type") == "remote",
+		Remote: attr(e, "type") == "remote", StandbyOnFail: ocf.IsTrue(attr(e, "standby_onfail")),
 	}
 }
 

@@ -131,7 +131,7 @@ func TestOtherReleases(t *testing.T) {
 	require.Empty(t, s.DC)
 	require.False(t, s.Quorum)
 	require.False(t, s.Fencing)
-	require.Equal(t, []Node{{Name: "n1", Online: true, Standby: true, Unclean: true},
+	require.Equal(t, []Node{{Name: "n1", Online: true, Standby: true, StandbyOnFail: true, Unclean: true},
 		{Name: "far", Online: true, Remote: true}}, s.Nodes)
 	require.Equal(t, []string{"n1"}, s.Promoted("pgsqld"))
 	i, _ := s.On("pgsqld", "n1")

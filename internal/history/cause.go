@@ -47,6 +47,10 @@ func (p Promotion) Reason() string {
 		return "pgsqlms " + p.Command
 	case p.Cause == election.CauseShutdown:
 		return p.From + " was shut down or rebooted"
+	case p.Cause == election.CauseHandover:
+		return p.From + " was stopped or lost"
+	case p.Cause == election.CauseSwitched:
+		return "moved by Pacemaker"
 	case p.Cause == election.CauseNoPrimary && p.Replaced != "":
 		return "the primary had been down"
 	}

@@ -2,10 +2,12 @@ package history
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
 	"pgsqlms/internal/past"
 )
 
@@ -23,5 +25,46 @@ func TestAPrimaryThatIsKeptDownWasKilled(t *testing.T) {
 		}
 		cause, subject := past.Tenure{From: "n1", To: "n2"}.EndCause(s, "pgsqld")
 		assert.Equal(t, want, CauseText(cause, subject, "n1"), "%+v", ban)
+	}
+}
+
+func TestOnlyWhatIsProvedIsACause(t *testing.T) {
+	underWay := []crm.Fencing{{Target: "n1", Action: "reboot", Status: "pending"}}
+	for name, c := range map[string]struct {
+		node     crm.Node
+		fencings []crm.Fencing
+		want     election.Cause
+	}{
+		"standby mode":      {node: crm.Node{Online: true, Standby: true}, want: election.CauseStandby},
+		"shutting down":     {node: crm.Node{Online: true, Shutdown: true}, want: election.CauseShutdown},
+		"back from a reset": {node: crm.Node{Online: true, Standby: true, Pending: true}},
+		"on-fail=standby":   {node: crm.Node{Online: true, Standby: true, StandbyOnFail: true}},
+		"being fenced":      {node: crm.Node{Online: true, Shutdown: true}, fencings: underWay},
+		"offline":           {},
+	} {
+		c.node.Name = "n1"
+		s := crm.State{Nodes: []crm.Node{c.node}, Fencings: c.fencings}
+		cause, _ := past.Tenure{From: "n1", To: "n2", Until: time.Now()}.EndCause(s, "pgsqld")
+		assert.Equal(t, c.want, cause, name)
+	}
+}
+
+func TestALaterStateOfANodeIsNoCause(t *testing.T) {
+	for _, node := range []crm.Node{{Name: "n1", Online: true, Standby: true}, {Name: "n1", Unclean: true}} {
+		h := builder{Sources: Sources{State: crm.State{Nodes: []crm.Node{node}}}}
+		all := []Promotion{{From: "n1", To: "n2", Time: time.Now().Add(-time.Hour)}}
+		h.explainLast(all)
+		assert.Empty(t, all[0].Cause, node)
+	}
+}
+
+func TestAnExpiredConstraintIsNoCause(t *testing.T) {
+	for lifetime, want := range map[time.Duration]election.Cause{time.Hour: election.CauseMoved, -time.Hour: ""} {
+		cib := crm.CIB{
+			Resources: []crm.Resource{{Name: "pgsqld", Clone: "c"}},
+			Locations: []crm.Location{{ID: "cli-prefer-c", Resource: "c", Node: "n2", Until: time.Now().Add(lifetime)}},
+		}
+		cause, _ := past.Tenure{From: "n1", To: "n2"}.MoveCause(cib, "pgsqld")
+		assert.Equal(t, want, cause, lifetime)
 	}
 }

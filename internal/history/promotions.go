@@ -264,6 +264,6 @@ func (h *builder) explainLast(all []Promotion) {
 		tenure.Since = all[len(all)-2].Time
 	}
 	if p.From != "" {
-		p.Cause, p.Subject = tenure.EndCause(h.State, h.Resource.Name)
+		p.Cause, p.Subject = tenure.DatedCause(h.State, h.Resource.Name)
 	}
 }

@@ -39,27 +39,51 @@ func (g Tenure) has(at time.Time) bool {
 	return at.After(since) && !at.After(g.Until)
 }
 
-// EndCause returns why the primary lost its role, from Pacemaker's current status. The most telling cause wins. It is
-// empty if nothing happened to the primary.
+// EndCause returns why the primary loses its role, from Pacemaker's status at that time. The most telling cause wins.
+// It is empty if the status proves none.
 func (g Tenure) EndCause(s crm.State, resource string) (cause election.Cause, subject string) {
-	if g.From == "" {
-		return election.CauseNoPrimary, ""
+	node, _ := s.Node(g.From)
+	if node.Unclean && g.From != g.To { // an unclean node is fenced before another one is promoted
+		return election.CauseFenced, ""
 	}
-	failed := g.failed(s, resource)
-	node, known := s.Node(g.From)
+	if cause, subject = g.DatedCause(s, resource); cause != "" {
+		return cause, subject
+	}
 	switch {
+	case g.keptDown(s, resource):
+		return election.CauseFailed, crm.ReportedTask
+	case !isInGoodOrder(node, s):
+		return "", ""
+	case node.Shutdown:
+		return election.CauseShutdown, ""
+	case node.Standby:
+		return election.CauseStandby, ""
+	}
+	return "", ""
+}
+
+// isInGoodOrder reports whether a node's shutdown or standby mode can be taken for an administrator's request. An
+// offline node may as well have been lost. Pacemaker also shows standby mode for a node that has only just come back,
+// as from a reset, and after a failure with on-fail=standby.
+func isInGoodOrder(node crm.Node, s crm.State) bool {
+	return node.Online && !node.Pending && !node.StandbyOnFail &&
+		!slices.ContainsFunc(s.Fencings, func(f crm.Fencing) bool {
+			return f.Target == node.Name && f.Status == "pending"
+		})
+}
+
+// DatedCause is EndCause for a status from any later time. It uses only the fencings and failures, which have a date:
+// what a node is like now does not tell what it was like then.
+func (g Tenure) DatedCause(s crm.State, resource string) (cause election.Cause, subject string) {
+	switch failed := g.failed(s, resource); {
+	case g.From == "":
+		return election.CauseNoPrimary, ""
 	case g.From == g.To:
 		return election.CauseRecovered, failed
-	case g.fenced(s), known && node.Unclean: // an unclean node is fenced before another one is promoted
+	case g.fenced(s):
 		return election.CauseFenced, ""
 	case failed != "":
 		return election.CauseFailed, failed
-	case g.keptDown(s, resource):
-		return election.CauseFailed, crm.ReportedTask
-	case known && (node.Shutdown || !node.Online):
-		return election.CauseShutdown, ""
-	case known && node.Standby:
-		return election.CauseStandby, ""
 	}
 	return "", ""
 }
@@ -93,7 +117,7 @@ func (g Tenure) fenced(s crm.State) bool {
 }
 
 // MoveCause returns the constraint from crm_resource that asked for another primary, on the resource or on one
-// colocated with its primary. It is empty if there is none.
+// colocated with its primary. It is empty if there is none, or its lifetime has ended.
 func (g Tenure) MoveCause(c crm.CIB, resource string) (cause election.Cause, subject string) {
 	r, _ := c.Resource(resource)
 	names := append([]string{r.Name, r.Clone}, c.Followers(r)...)
@@ -103,7 +127,8 @@ func (g Tenure) MoveCause(c crm.CIB, resource string) (cause election.Cause, sub
 	for _, l := range c.Locations {
 		byHand := strings.HasPrefix(l.ID, "cli-prefer-") && l.Node == g.To ||
 			strings.HasPrefix(l.ID, "cli-ban-") && l.Node == g.From
-		if byHand && l.Resource != "" && slices.Contains(names, l.Resource) {
+		expired := !l.Until.IsZero() && l.Until.Before(time.Now())
+		if byHand && !expired && l.Resource != "" && slices.Contains(names, l.Resource) {
 			return election.CauseMoved, l.ID
 		}
 	}

@@ -88,8 +88,8 @@ func TestCauseIsFromTheCurrentTenure(t *testing.T) {
 		state  crm.State
 		want   election.Cause
 	}{
-		"fenced before, and gone cleanly": {recorded, crm.State{Nodes: gone, Fencings: fenced(10 * time.Minute)},
-			election.CauseShutdown},
+		"fenced before, and gone": {recorded, crm.State{Nodes: gone, Fencings: fenced(10 * time.Minute)},
+			election.CauseHandover},
 		"fenced before, without a past": {withoutPast,
 			crm.State{Nodes: leaving, Fencings: fenced(10 * time.Minute)}, election.CauseShutdown},
 		"fenced now": {recorded, crm.State{Nodes: gone, Fencings: fenced(time.Second)},
