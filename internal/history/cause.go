@@ -57,6 +57,30 @@ func (p Promotion) Reason() string {
 	return CauseText(p.Cause, p.Subject, p.From)
 }
 
+// Class says whether somebody has asked for a promotion. Hooks get these words.
+type Class string
+
+// The classes.
+const (
+	ClassPlanned Class = "planned"
+	ClassFailure Class = "failure"
+	ClassUnknown Class = "unknown"
+)
+
+// Class is planned only if an administrator's request is on record. Pacemaker also moves the role by itself, and a
+// start without a primary may follow a power loss.
+func (p Promotion) Class() Class {
+	switch {
+	case p.Forced, p.Cause == election.CauseFenced, p.Cause == election.CauseFailed,
+		p.Cause == election.CauseRecovered && p.Subject != "":
+		return ClassFailure
+	case p.Adopted, p.Cause == election.CauseMoved, p.Cause == election.CauseStandby,
+		p.Cause == election.CauseShutdown:
+		return ClassPlanned
+	}
+	return ClassUnknown
+}
+
 // failedText describes a failed action. A reported failure means that the agent found the postmaster killed.
 func failedText(task, node string) string {
 	if task == crm.ReportedTask {

@@ -11,6 +11,7 @@ import (
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/history"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/survey"
@@ -187,9 +188,10 @@ type roleChange struct {
 	from, to          string // from is empty where there was no primary, or none is known
 	timeline, lsn     string // empty where they are not known
 	at                time.Time
-	serial            uint64   // of the record when it last showed this promotion; 0 if it never has
-	ended             bool     // the record shows the promotion as complete
-	ids               []string // its eventID, and its changeID if the record has shown it
+	why               history.Promotion // zero if the record does not tell
+	serial            uint64            // of the record when it last showed this promotion; 0 if it never has
+	ended             bool              // the record shows the promotion as complete
+	ids               []string          // its eventID, and its changeID if the record has shown it
 }
 
 // String describes the promotion for the log.

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/operatortest"
@@ -87,11 +88,13 @@ func (a *alertFixture) hookLog() string {
 	return string(text)
 }
 
-const toldOnce = `PGSQLMS_CLUSTER=pg
+const toldOnce = `PGSQLMS_CAUSE=unknown
+PGSQLMS_CLUSTER=pg
 PGSQLMS_EVENT=promoted
 PGSQLMS_LSN=0/1742318
 PGSQLMS_NEW_PRIMARY=n2
 PGSQLMS_OLD_PRIMARY=n1
+PGSQLMS_REASON=
 PGSQLMS_RESOURCE=pgsqld
 PGSQLMS_SERIAL=5
 PGSQLMS_TIME=2026-11-21T17:47:33Z
@@ -124,6 +127,34 @@ func TestHookIsRunOnceForAChange(t *testing.T) {
 	a.hook = other
 	require.Equal(t, cli.ExitWell, a.handle(t.Context(), time.Minute))
 	require.Contains(t, a.hookLog(), "other", "each hook has its own mark")
+}
+
+// Only a request that is on record counts as planned.
+func TestHookLearnsTheCause(t *testing.T) {
+	for _, c := range []struct {
+		recorded      election.Promotion
+		cause, reason string
+	}{
+		{election.Promotion{Cause: election.CauseMoved, Subject: "cli-prefer-c", Command: "switchover"},
+			"planned", "pgsqlms switchover"},
+		{election.Promotion{Cause: election.CauseStandby}, "planned", "n1 was put into standby mode"},
+		{election.Promotion{Cause: election.CauseShutdown, Forced: true}, "failure", "forced by pgsqlms failover"},
+		{election.Promotion{Cause: election.CauseFenced}, "failure", "n1 was fenced"},
+		{election.Promotion{Cause: election.CauseFailed, Subject: "monitor"}, "failure", "monitor of n1 failed"},
+		{election.Promotion{Cause: election.CauseSwitched}, "unknown", "moved by Pacemaker"},
+		{election.Promotion{Cause: election.CauseHandover}, "unknown", "n1 was stopped or lost"},
+		{election.Promotion{Cause: election.CauseNoPrimary}, "unknown", "there was no primary"},
+		{election.Promotion{Cause: "newer"}, "unknown", "newer"},
+	} {
+		r, err := election.ParseRecord(recordEnded)
+		require.NoError(t, err)
+		c.recorded.Timeline, c.recorded.From, c.recorded.To = 3, "n1", "n2"
+		r.Past = []election.Promotion{c.recorded}
+		a := newAlertFixture(t, recordBegun, r.String())
+		require.Equal(t, cli.ExitWell, a.handle(t.Context(), time.Minute))
+		require.Contains(t, a.hookLog(), "PGSQLMS_CAUSE="+c.cause+"\n", c.reason)
+		require.Contains(t, a.hookLog(), "PGSQLMS_REASON="+c.reason+"\n")
+	}
 }
 
 // Concurrent alerts run the hook once.
@@ -161,7 +192,8 @@ func TestLateAlert(t *testing.T) {
 	const told = recordEnded + " past=3:1795283253:n1:n2:fenced:%:?+"
 	a := newAlertFixture(t, told, told)
 	require.Equal(t, cli.ExitWell, a.handle(t.Context(), time.Minute))
-	require.Equal(t, toldOnce, a.hookLog())
+	withCause := strings.NewReplacer("CAUSE=unknown", "CAUSE=failure", "REASON=", "REASON=n1 was fenced")
+	require.Equal(t, withCause.Replace(toldOnce), a.hookLog())
 }
 
 // The wait for the record is bounded. The hook then runs once, with what is known.

@@ -82,6 +82,8 @@ func (c roleChange) environment() []string {
 		"PGSQLMS_RESOURCE=" + c.resource,
 		"PGSQLMS_OLD_PRIMARY=" + c.from,
 		"PGSQLMS_NEW_PRIMARY=" + c.to,
+		"PGSQLMS_CAUSE=" + string(c.why.Class()),
+		"PGSQLMS_REASON=" + c.why.Reason(),
 		"PGSQLMS_TIMELINE=" + c.timeline,
 		"PGSQLMS_LSN=" + c.lsn,
 		"PGSQLMS_SERIAL=" + serial,

@@ -3,12 +3,15 @@ package alert
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/history"
+	"pgsqlms/internal/wal"
 )
 
 // awaitRecord waits until the record shows the promotion as complete. Until then the record's node is the previous
@@ -28,6 +31,7 @@ func (a *alerter) awaitRecord(ctx context.Context, cib crm.CIB, r crm.Resource) 
 			c.serial, c.ended = p.record.Serial, true
 			c.timeline, c.lsn = p.record.History.Timeline.String(), p.record.History.Parent().End.String()
 			c.ids = append(event, changeID(p.record.Serial, a.node))
+			c.why = lastPromotion(cib, r, text, p.record.History)
 			if !begun {
 				c.from = primaryBefore(p.record)
 			}
@@ -55,6 +59,18 @@ func (a *alerter) awaitRecord(ctx context.Context, cib crm.CIB, r crm.Resource) 
 			text = now
 		}
 	}
+}
+
+// lastPromotion returns what pgsqlms history has for the last promotion of a record, which may be newer than the CIB.
+func lastPromotion(cib crm.CIB, r crm.Resource, record string, last wal.History) history.Promotion {
+	cib.Properties = maps.Clone(cib.Properties)
+	cib.Properties[crm.PropertyName(r.Name)] = record
+	for _, p := range (history.Sources{Resource: r, CIB: cib}).Promotions() {
+		if p.Timeline == last.Timeline {
+			return p
+		}
+	}
+	return history.Promotion{}
 }
 
 // supersededBy returns the node that was promoted after c, given a record that does not name c's node; empty for none.

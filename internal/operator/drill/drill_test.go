@@ -39,11 +39,11 @@ func titles(steps []Step) string {
 func TestThePlannedRoute(t *testing.T) {
 	const crash, reset = "crash of PostgreSQL on a; switchover to a?", "switchover to b; reset of b; switchover to "
 	for want, r := range map[string]route{
-		crash + "; " + reset + "a?":                       {home: "a", chosen: allKinds},
-		reset + "a?":                                      {home: "a", chosen: []Kind{Reset}},
-		"switchover to b; switchover to a":                {home: "a", chosen: []Kind{Switchover}},
-		crash:                                             {home: "a", chosen: []Kind{Crash}},
-		"switchover to a; switchover to b":                {home: "b", chosen: []Kind{Switchover}},
+		crash + "; " + reset + "a?":        {home: "a", chosen: allKinds},
+		reset + "a?":                       {home: "a", chosen: []Kind{Reset}},
+		"switchover to b; switchover to a": {home: "a", chosen: []Kind{Switchover}},
+		crash:                              {home: "a", chosen: []Kind{Crash}},
+		"switchover to a; switchover to b": {home: "b", chosen: []Kind{Switchover}},
 		"switchover to a; " + crash + "; " + reset + "b?": {home: "b", chosen: allKinds},
 	} {
 		r.here, r.other = "a", "b"

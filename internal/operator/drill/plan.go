@@ -34,8 +34,8 @@ type Plan struct {
 	// the sum for the planned steps on an idle cluster, without the time that a fence device takes
 	ExpectedSeconds float64 `json:"expected_downtime_seconds"`
 
-	mayLose    bool   // the plan has warned that acknowledged commits can be lost
-	loss       string // all that the steps may lose; empty for nothing
+	mayLose    bool            // the plan has warned that acknowledged commits can be lost
+	loss       string          // all that the steps may lose; empty for nothing
 	switchover switchover.Plan // the first one
 }
 
