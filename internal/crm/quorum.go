@@ -23,6 +23,8 @@ type Quorum struct {
 	Expected int // votes of all nodes and of a qdevice; zero if not reported
 	Total    int // votes that are present
 	Needed   int // votes needed for quorum; one with two_node
+
+	TieBreaker string // with FlagTieBreaker: see TieBreakerByFile
 }
 
 // Has reports whether one of these flags is set.

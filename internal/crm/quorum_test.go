@@ -12,8 +12,10 @@ import (
 func TestQuorum(t *testing.T) {
 	for script, want := range map[string]Quorum{
 		"printf 'Votequorum information\n----\nExpected votes:   2\nTotal votes:      2\nQuorum:           1  " +
-			"\nFlags:            2Node Quorate WaitForAll \n'": {[]string{"2Node", "Quorate", "WaitForAll"}, 2, 2, 1},
-		"printf 'Quorum:           2 Activity blocked\nFlags:            \n'; exit 2": {[]string{}, 0, 0, 2},
+			"\nFlags:            2Node Quorate WaitForAll \n'": {
+			Flags: []string{"2Node", "Quorate", "WaitForAll"}, Expected: 2, Total: 2, Needed: 1,
+		},
+		"printf 'Quorum:           2 Activity blocked\nFlags:            \n'; exit 2": {Flags: []string{}, Needed: 2},
 	} {
 		dir := t.TempDir()
 		require.NoError(t,

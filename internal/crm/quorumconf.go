@@ -20,14 +20,12 @@ func QuorumByFile(path string, s State) (Quorum, error) {
 	if err != nil {
 		return Quorum{}, fmt.Errorf("only root may ask Corosync, and %w", err)
 	}
-	nodes, twoNode := 0, false
+	nodes := 0
 	for line := range strings.Lines(string(text)) {
 		name, value, _ := strings.Cut(strings.Join(strings.Fields(line), ""), ":")
 		switch {
 		case name == "node{":
 			nodes++
-		case name == "two_node":
-			twoNode = value == "1"
 		case changesVotes(name, value, s.Members()):
 			return Quorum{},
 				fmt.Errorf("only root may ask Corosync, and its votes cannot be counted from outside: %s has %q", path,
@@ -36,7 +34,11 @@ func QuorumByFile(path string, s State) (Quorum, error) {
 	}
 	q := Quorum{Expected: max(nodes, s.Members())}
 	q.Needed = q.Expected/2 + 1
-	if twoNode && q.Expected == 2 {
+	isOn := func(option string) bool { return optionIn(string(text), option) == "1" }
+	switch { // as in votequorum_readconfig
+	case isOn("auto_tie_breaker") && (q.Expected%2 == 0 || isOn("wait_for_all")):
+		q.Flags = []string{FlagTieBreaker}
+	case isOn("two_node") && q.Expected == 2:
 		q.Flags, q.Needed = []string{FlagTwoNode}, 1
 	}
 	for _, n := range s.Nodes {

@@ -12,13 +12,20 @@ import (
 // AskCorosync adds Corosync's vote count to f; Pacemaker reports only whether there is quorum. Corosync refuses any
 // user but root, and logs an error for each attempt, so other users get the count from its file.
 func (s Surveyor) AskCorosync(ctx context.Context, f *Survey, uid int) {
+	var q crm.Quorum
+	var err error
 	switch {
 	case f.StateErr != nil:
+		return
 	case uid == 0:
-		f.Corosync = probe.Of(Bounded(ctx, ToolWait, s.Cluster.Quorum))
+		q, err = Bounded(ctx, ToolWait, s.Cluster.Quorum)
 	default:
-		f.Corosync = probe.Of(crm.QuorumByFile(s.CorosyncFile, f.State))
+		q, err = crm.QuorumByFile(s.CorosyncFile, f.State)
 	}
+	if q.Has(crm.FlagTieBreaker) {
+		q.TieBreaker = crm.TieBreakerByFile(s.CorosyncFile, f.State)
+	}
+	f.Corosync = probe.Of(q, err)
 }
 
 // AskForForecast adds to a survey what only a forecast needs: Corosync's votes, the settings, and what the nodes have

@@ -98,7 +98,8 @@ type Survey struct {
 
 	BeingReplaced []string // the nodes for which crm.AwaitsReplacement holds on this node
 
-	WatchdogWait time.Duration // see crm.AdvisedWatchdogWait; only if sbd runs
+	WatchdogWait time.Duration         // see crm.AdvisedWatchdogWait; only if sbd runs
+	SBD          probe.Result[crm.SBD] // this node's; only if sbd runs
 }
 
 // Answer is one instance's report, or the error of querying it.

@@ -17,7 +17,7 @@ func (s *Survey) WatchdogFences(node string) bool {
 // askWatchdog reads the files of Corosync and sbd, because Corosync itself answers only root, and sbd nobody.
 func (s Surveyor) askWatchdog(f *Survey) {
 	if f.CIB.HasWatchdog() {
-		f.WatchdogWait = crm.AdvisedWatchdogWait("")
+		f.WatchdogWait, f.SBD = crm.AdvisedWatchdogWait(""), probe.Of(crm.ReadSBD(""))
 	}
 	if f.NeedsQdevice() {
 		f.Qdevice = probe.Of(crm.HasQdevice(s.CorosyncFile))

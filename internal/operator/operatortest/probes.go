@@ -118,6 +118,7 @@ var NotNeeded = map[string]string{
 	"OutsiderWAL[barman]":       "asked only with sync_outsiders, see TestTheDeclarationOfAnOutsiderIsTried",
 	"Statuses":                  "the CIB has the same in brief",
 	"Readiness.Needs":           "asked only if the nodes differ, see TestEachCondition",
+	"SBD":                       "without it, a forecast goes by the fence devices, and check reads the file itself",
 	"Qdevice":                   "asked only of two nodes with watchdogs, see TestFencingByWatchdog",
 	"Quorum":                    "asked only of two nodes, see TestCheckOfTwoNodes",
 }
