@@ -508,6 +508,8 @@ func constraints(d *Diagnosis, strong bool) (found []Case) {
 		}
 		if of.Name == d.Resource.Name {
 			one.Blocks = blockedBy(d, l)
+		} else if slices.Contains(d.bansOfAllAddresses(l.Node), l.ID) {
+			one.Blocks = BlocksAddress
 		}
 		one.virtualIP = d.ifVirtualIP(of.Name)
 		found = append(found, one)

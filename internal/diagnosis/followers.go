@@ -109,6 +109,25 @@ func (d *Diagnosis) ifVirtualIP(resource string) string {
 	return ""
 }
 
+// bansOfAllAddresses returns the constraints that keep the virtual IPs off a node; none if one of them may run there.
+func (d *Diagnosis) bansOfAllAddresses(node string) (ids []string) {
+	for _, name := range d.CIB.MandatoryFollowers(d.Resource) {
+		if d.ifVirtualIP(name) == "" {
+			continue
+		}
+		before := len(ids)
+		for _, l := range d.FollowerConstraints() {
+			if l.Node == node && l.Score <= -crm.Infinity && (l.Resource == name || l.Resource == d.CIB.GroupOf(name)) {
+				ids = append(ids, l.ID)
+			}
+		}
+		if len(ids) == before {
+			return nil
+		}
+	}
+	return ids
+}
+
 func (c Case) isVirtualIPDown() bool {
 	return c.virtualIP != "" && (c.Code == followerFailed || c.Code == followerAway)
 }

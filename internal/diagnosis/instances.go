@@ -303,7 +303,9 @@ var instanceConditions = []Condition{
 				return AsExpected("paused: no")
 			}
 			why, todo := pausedReplay(d, v)
-			return Report(why+": it receives WAL and does not apply it", "no pause", todo)
+			found := Report(why+": it receives WAL and does not apply it", "no pause", todo)
+			found[0].cuts = []stream{{standby: v.Name}} // only the replay moves on to a new timeline
+			return found
 		}},
 	{Code: "much-to-replay", Level: LevelWarning, Shown: InStatus,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
