@@ -10,10 +10,10 @@ import (
 	"pgsqlms/metadata"
 )
 
-// commits returns how the primary of the forecast would acknowledge commits.
-func (f *forecaster) commits() Commits {
-	confirming := f.confirming()
-	rule := f.rule(confirming)
+// commits returns how a primary would acknowledge commits.
+func (f *forecaster) commits(primary string) Commits {
+	confirming := f.confirming(primary)
+	rule := f.rule(primary, confirming)
 	waitsFor := slices.DeleteFunc(confirming, func(name string) bool { return !rule.WaitsFor(name) })
 	switch {
 	case rule.IsAlone():
@@ -27,14 +27,10 @@ func (f *forecaster) commits() Commits {
 }
 
 // confirming returns the standbys that would stream from that primary. Outsiders are taken to follow it.
-func (f *forecaster) confirming() (names []string) {
-	for _, n := range f.left {
-		if n.Name != f.Primary && (n.State == diagnosis.StateStreaming || n.State == diagnosis.StateCatchingUp) {
-			names = append(names, n.Name)
-		}
-	}
-	if primary := f.d.ReportOf(f.d.Primary); primary != nil {
-		for _, row := range primary.Standbys {
+func (f *forecaster) confirming(primary string) (names []string) {
+	names = slices.DeleteFunc(f.standbysOf(primary), func(name string) bool { return f.cannotFollow(name, primary) })
+	if report := f.d.ReportOf(f.d.Primary); report != nil {
+		for _, row := range report.Standbys {
 			isNode := func(node string) bool { return strings.EqualFold(node, row.ApplicationName) }
 			if row.State == "streaming" && !slices.ContainsFunc(f.d.NodeNames(), isNode) {
 				names = append(names, row.ApplicationName)
@@ -45,12 +41,12 @@ func (f *forecaster) confirming() (names []string) {
 }
 
 // rule returns the standbys that commits would wait for.
-func (f *forecaster) rule(confirming []string) election.Rule {
+func (f *forecaster) rule(primary string, confirming []string) election.Rule {
 	d, mode := f.d, f.d.Sync()
-	if d.HasUsersList(f.Primary) {
+	if d.HasUsersList(primary) {
 		mode = ""
 	}
-	have := election.Rule{Primary: f.Primary}
+	have := election.Rule{Primary: primary}
 	if len(d.Record.Sync) > 0 {
 		have = d.Record.Sync[0]
 	}
@@ -58,31 +54,31 @@ func (f *forecaster) rule(confirming []string) election.Rule {
 		return have
 	}
 	if mode != "" {
-		return f.managedRule(have, confirming, mode == metadata.SyncPrefer)
+		return f.managedRule(primary, have, confirming, mode == metadata.SyncPrefer)
 	}
-	report := d.ReportOf(f.Primary)
+	report := d.ReportOf(primary)
 	if report == nil {
-		f.Unknown = append(f.Unknown, f.Primary+" has not told its synchronous_standby_names")
+		f.Unknown = append(f.Unknown, primary+" has not told its synchronous_standby_names")
 		return have
 	}
 	// A server does not load a value that cannot be parsed.
-	rule, _ := election.RuleFor(report.SynchronousStandbyNames, f.Primary, d.NodeNames(), confirming)
+	rule, _ := election.RuleFor(report.SynchronousStandbyNames, primary, d.NodeNames(), confirming)
 	return rule
 }
 
 // managedRule returns the rule that the agent would choose once the lost nodes are fenced.
-func (f *forecaster) managedRule(have election.Rule, confirming []string, prefer bool) election.Rule {
+func (f *forecaster) managedRule(primary string, have election.Rule, confirming []string, prefer bool) election.Rule {
 	d := f.d
 	spec, _ := election.ParseSyncSpec(d.Resource.Params[metadata.SyncStandbys]) // status reports an error
 	quorum, _ := d.Corosync.Get()
 	set := election.StandbySet{
-		Primary: f.Primary, Spec: spec, Prefer: prefer, Streams: confirming, IsAlone: have.IsAlone(),
+		Primary: primary, Spec: spec, Prefer: prefer, Streams: confirming, IsAlone: have.IsAlone(),
 		Excluded: d.Topology.Unsynchronized(spec.HasName),
 		AwayNodesWillKnow: d.CIB.Fencing() && len(f.unfenced()) == 0 &&
 			(f.hasMajority() || quorum.Has(crm.FlagWaitForAll)),
 	}
 	for _, n := range d.Nodes {
-		if n.Name == f.Primary || n.Description.OnlyVotes {
+		if n.Name == primary || n.Description.OnlyVotes {
 			continue
 		}
 		if set.Others = append(set.Others, n.Name); f.isLost(n.Name) || n.Role != diagnosis.RoleStandby {
@@ -90,6 +86,6 @@ func (f *forecaster) managedRule(have election.Rule, confirming []string, prefer
 		}
 	}
 	set.Others = spec.WithOutsiders(set.Others, d.Outsiders())
-	set.Listed = slices.DeleteFunc(slices.Clone(have.Listed()), func(name string) bool { return name == f.Primary })
+	set.Listed = slices.DeleteFunc(slices.Clone(have.Listed()), func(name string) bool { return name == primary })
 	return set.Rule()
 }

@@ -26,12 +26,14 @@ type Forecast struct {
 	Candidates []string `json:"candidates"`
 	Awaited    []string `json:"awaited"` // the nodes whose votes an election would wait for
 	// how new commits would be acknowledged: `synchronous`, `asynchronous`, `one copy` (without a standby), `wait` (for
-	// a standby), `none` (there is no primary)
+	// a standby), `hindered` (an obstacle makes clients fail), `none` (there is no primary)
 	Commits Commits `json:"commits"`
 	// what becomes of the commits that were acknowledged: `safe`, `on lost nodes`, `at risk`
-	Acknowledged Safety   `json:"acknowledged_commits"`
-	Notes        []string `json:"notes"`   // what else could go wrong
-	Unknown      []string `json:"unknown"` // what the forecast had to assume
+	Acknowledged Safety `json:"acknowledged_commits"`
+	// what would keep clients from working on one of the candidates, or a standby from following it
+	Obstacles diagnosis.Findings `json:"obstacles"`
+	Notes     []string           `json:"notes"`   // what else could go wrong
+	Unknown   []string           `json:"unknown"` // what the forecast had to assume
 }
 
 // Outcome is what becomes of the primary.
@@ -55,6 +57,7 @@ const (
 	Asynchronous Commits = "asynchronous"
 	OneCopy      Commits = "one copy" // sync=prefer continues without a synchronous standby
 	CommitsWait  Commits = "wait"     // for a standby
+	Hindered     Commits = "hindered" // some or all clients fail, see Forecast.Obstacles
 	NoCommits    Commits = "none"     // there is no primary
 )
 
@@ -69,10 +72,14 @@ const (
 )
 
 // Writes reports whether clients could write again without an administrator.
-func (f Forecast) Writes() bool { return f.Commits != CommitsWait && f.Commits != NoCommits }
+func (f Forecast) Writes() bool {
+	return f.Commits != CommitsWait && f.Commits != Hindered && f.Commits != NoCommits
+}
 
-// IsHarmful reports whether clients would need an administrator, or an acknowledged commit could be lost.
-func (f Forecast) IsHarmful() bool { return !f.Writes() || f.Acknowledged != Safe }
+// IsHarmful reports whether clients or standbys would need an administrator, or an acknowledged commit could be lost.
+func (f Forecast) IsHarmful() bool {
+	return !f.Writes() || len(f.Obstacles) > 0 || f.Acknowledged != Safe
+}
 
 // forecaster makes one forecast.
 type forecaster struct {
@@ -85,7 +92,7 @@ type forecaster struct {
 // after survey.Surveyor.AskForForecast.
 func IfLost(d *diagnosis.Diagnosis, lost ...string) Forecast {
 	f := forecaster{d: d, Forecast: Forecast{
-		Lost: lost, Commits: NoCommits, Acknowledged: Safe,
+		Lost: lost, Commits: NoCommits, Acknowledged: Safe, Obstacles: diagnosis.Findings{},
 		Candidates: []string{}, Awaited: []string{}, Notes: []string{}, Unknown: []string{},
 	}}
 	for n := range d.Nodes {
@@ -102,10 +109,10 @@ func IfLost(d *diagnosis.Diagnosis, lost ...string) Forecast {
 		f.Outcome, f.Reason = NoQuorum, "no node remains"
 	case f.survivorResets():
 		f.Outcome, f.Reason = NoQuorum, "sbd resets the last of two nodes, because they have no qdevice"
+	case !f.Quorum && f.sbdIsDiskless():
+		f.Outcome, f.Reason = NoQuorum, "the other nodes lose the quorum, and their watchdogs reset them"
 	case f.Quorum || policy == crm.NoQuorumIgnore:
 		f.withQuorum()
-	case d.CIB.HasWatchdog():
-		f.Outcome, f.Reason = NoQuorum, "the other nodes lose the quorum, and their watchdogs reset them"
 	case !f.isLost(d.Primary) && (policy == crm.NoQuorumFreeze || d.InMaintenanceMode()):
 		f.Outcome, f.Primary = PrimaryStays, d.Primary
 	default:
@@ -114,7 +121,7 @@ func IfLost(d *diagnosis.Diagnosis, lost ...string) Forecast {
 	}
 	f.nameOfflineNodes()
 	if f.Primary != "" {
-		f.Commits = f.commits()
+		f.serve()
 	}
 	return f.Forecast
 }
@@ -134,10 +141,15 @@ func (f *forecaster) isLost(node string) bool { return slices.Contains(f.Lost, n
 // that two_node gives to one node (sbd-cluster.c).
 func (f *forecaster) survivorResets() bool {
 	quorum, _ := f.d.Corosync.Get()
-	hasDisk := slices.ContainsFunc(f.d.CIB.FenceDevices, func(d crm.FenceDevice) bool {
-		return d.Agent == "fence_sbd" || d.Agent == "external/sbd"
-	})
-	return f.d.CIB.HasWatchdog() && quorum.Has(crm.FlagTwoNode) && !hasDisk && len(f.lostMembers()) > 0
+	return f.sbdIsDiskless() && quorum.Has(crm.FlagTwoNode) && len(f.lostMembers()) > 0
+}
+
+// sbdIsDiskless reports whether sbd runs without a shared disk. It then resets a node that has lost the quorum, under
+// every no-quorum-policy. While it can read a disk, it never does (inquisitor_child in sbd-inquisitor.c).
+func (f *forecaster) sbdIsDiskless() bool {
+	usesDisk := func(d crm.FenceDevice) bool { return d.Agent == "fence_sbd" || d.Agent == "external/sbd" }
+	sbd, _ := f.d.SBD.Get() // without its file, the fence devices tell
+	return f.d.CIB.HasWatchdog() && !sbd.HasDisk() && !slices.ContainsFunc(f.d.CIB.FenceDevices, usesDisk)
 }
 
 // withQuorum forecasts for nodes on which Pacemaker continues to act.
@@ -174,17 +186,12 @@ func (f *forecaster) lostMembers() []string {
 	})
 }
 
-// noteRisksOfFailover adds what a failover depends on, and what may keep clients from working after it.
+// noteRisksOfFailover adds what a failover depends on.
 func (f *forecaster) noteRisksOfFailover() {
 	for _, node := range f.lostMembers() {
 		if f.d.FencingNeedsPower(node) {
 			f.Notes = append(f.Notes, "if the management controller of "+node+" loses its power too, the fencing "+
 				"fails, and no node is promoted until an administrator confirms that the node is off")
-		}
-	}
-	for _, one := range f.d.ServiceBlockers() {
-		if one.Level != diagnosis.LevelUnknown && !f.isLost(one.About) {
-			f.Notes = append(f.Notes, one.Sentence())
 		}
 	}
 }
@@ -200,9 +207,11 @@ func (f *forecaster) countQuorum() {
 		return
 	}
 	votes := q.Total - len(f.lostMembers())
-	f.Quorum = votes >= q.Needed
+	// The lost nodes might only be cut off, so they must have no quorum of their own (are_we_quorate in votequorum.c).
+	tied := q.Has(crm.FlagTieBreaker) && votes == q.Expected/2 && q.Total-votes < q.Needed
+	f.Quorum = votes >= q.Needed || tied && q.TieBreaker != "" && !f.isLost(q.TieBreaker)
 	switch {
-	case !f.Quorum && q.Has(crm.FlagTieBreaker) && 2*votes == q.Expected:
+	case tied && q.TieBreaker == "":
 		f.Unknown = append(f.Unknown,
 			"half of the votes remain, and they keep the quorum if the node of auto_tie_breaker is among them")
 	case !q.Has(crm.FlagQdevice) && q.Expected > f.d.State.Members():

@@ -100,12 +100,13 @@ func lossViewOf(d *diagnosis.Diagnosis, lost []string) (lossView, error) {
 	return v, nil
 }
 
-// exitCode returns ExitWell if clients would write again automatically, and no acknowledged commit would be lost.
+// exitCode returns ExitWell if no forecast is harmful or rests on an assumption. An obstacle is known whatever else is
+// not.
 func (v lossView) exitCode() cli.ExitCode {
 	code := cli.ExitWell
 	for _, f := range v.Forecasts {
 		switch {
-		case len(f.Unknown) > 0:
+		case len(f.Unknown) > 0 && len(f.Obstacles) == 0:
 			code = cli.ExitUnknown
 		case f.IsHarmful():
 			return cli.ExitWrong
@@ -125,9 +126,28 @@ func (v lossView) text(s console.Style) string {
 	s.Labelled(&b, "Quorum", console.YesNo(&f.Quorum, "remains", "is lost"))
 	s.Labelled(&b, "Commits", f.Commits.Text())
 	s.Labelled(&b, "Data", f.Acknowledged.Text())
-	cli.Section(s, &b, "Notes", console.Yellow, noteRemarks(f.Notes))
-	cli.Section(s, &b, "Not known here", console.Plain, noteRemarks(f.Unknown))
+	writeRemarks(s, &b, f.Obstacles, f.Notes, f.Unknown)
 	return b.String()
+}
+
+// writeRemarks writes the sections below the verdicts. What several forecasts share is written once.
+func writeRemarks(s console.Style, b *strings.Builder, obstacles diagnosis.Findings, notes, unknown []string) {
+	var remarks []cli.Remark
+	for _, one := range distinct(obstacles) {
+		remarks = append(remarks, cli.Remark{Node: one.Node, Text: one.Found, ToDo: one.ToDo})
+	}
+	cli.Section(s, b, "Obstacles", console.Red, remarks)
+	cli.Section(s, b, "Notes", console.Yellow, noteRemarks(distinct(notes)))
+	cli.Section(s, b, "Not known here", console.Plain, noteRemarks(distinct(unknown)))
+}
+
+func distinct[T comparable](all []T) (kept []T) {
+	for _, one := range all {
+		if !slices.Contains(kept, one) {
+			kept = append(kept, one)
+		}
+	}
+	return kept
 }
 
 func colorOf(f forecast.Forecast) console.Color {
@@ -146,6 +166,7 @@ var lossHeading = []string{"If lost", "Quorum", "Primary", "Commits", "Acknowled
 func (v lossView) table(s console.Style) string {
 	var b strings.Builder
 	var rows [][]console.Cell
+	var obstacles diagnosis.Findings
 	var notes, unknown []string
 	for _, f := range v.Forecasts {
 		primary := map[forecast.Outcome]string{
@@ -158,12 +179,11 @@ func (v lossView) table(s console.Style) string {
 			{Text: console.Clean(f.Lost[0]), Color: colorOf(f)}, {Text: console.YesNo(&f.Quorum, "remains", "is lost")},
 			{Text: console.Clean(primary)}, {Text: string(f.Commits)}, {Text: string(f.Acknowledged)},
 		})
+		obstacles = append(obstacles, f.Obstacles...)
 		notes, unknown = append(notes, f.Notes...), append(unknown, f.Unknown...)
 	}
 	s.Table(&b, lossHeading, make([]bool, len(lossHeading)), rows)
-	cli.Section(s, &b, "Notes", console.Yellow, noteRemarks(notes))
-	slices.Sort(unknown)
-	cli.Section(s, &b, "Not known here", console.Plain, noteRemarks(slices.Compact(unknown)))
+	writeRemarks(s, &b, obstacles, notes, unknown)
 	b.WriteString("\nmore: pgsqlms explain --if-lost NODE...\n")
 	return b.String()
 }

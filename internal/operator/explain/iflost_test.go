@@ -2,6 +2,7 @@ package explain
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -10,8 +11,13 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/forecast"
+	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/operatortest"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/readiness"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
@@ -73,7 +79,7 @@ func TestTheLossOfNamedNodes(t *testing.T) {
 			"maintenance mode is on"},
 		"a banned standby": {func(f *survey.Survey) { operatortest.BanRole(f, "n2") }, []string{"n1"},
 			forecast.Failover, cli.ExitWell, "n3 would be promoted\n"},
-		"a tie breaker": {votes(crm.Quorum{Flags: []string{crm.FlagTieBreaker}, Expected: 4, Total: 3, Needed: 3}),
+		"an unknown tie breaker": {votes(crm.Quorum{Flags: []string{crm.FlagTieBreaker}, Expected: 4, Total: 3, Needed: 3}),
 			[]string{"n3"}, forecast.NoQuorum, cli.ExitUnknown, "auto_tie_breaker"},
 		"two_node with a watchdog": {func(f *survey.Survey) {
 			votes(crm.Quorum{Flags: []string{crm.FlagTwoNode}, Expected: 2, Total: 2, Needed: 1})(f)
@@ -105,6 +111,144 @@ func TestTheLossOfNamedNodes(t *testing.T) {
 			assert.Equal(t, c.code, v.exitCode())
 			assert.Contains(t, v.text(console.Style{Columns: 500}), c.says)
 		})
+	}
+}
+
+// selfTested changes what a node's agent has found out about it.
+func selfTested(node string, test readiness.SelfTest) func(*survey.Survey) {
+	return func(f *survey.Survey) {
+		all := map[string]nodereport.SelfTest{}
+		for _, name := range f.NodeNames() {
+			one := readiness.SelfTest{}
+			if name == node {
+				one = test
+			}
+			one.Libraries = []string{"plpgsql"}
+			all[name] = nodereport.SelfTest{SelfTest: one}
+		}
+		f.Local.Report.Started = f.Taken.Add(-time.Hour)
+		f.Readiness.Published = probe.Answered(all)
+	}
+}
+
+func TestWhatStatusKnowsGoesIntoTheVerdict(t *testing.T) {
+	refused := func(from, at string, cause remote.LoginCause) func(*survey.Survey) {
+		refusal := remote.LoginRefusal{Cause: cause, Message: "refused"}
+		return selfTested(from, readiness.SelfTest{Refusals: map[string]remote.LoginRefusal{at: refusal}})
+	}
+	hasFree := func(node string, free uint64) func(*survey.Survey) {
+		volume := datadir.Space{Path: "/srv", Free: free, Total: 100 << 30}
+		return selfTested(node, readiness.SelfTest{LowSpace: []datadir.Space{volume}})
+	}
+	password := refused("n3", "n1", remote.LoginPassword)
+	locale := selfTested("n3", readiness.SelfTest{Locales: readiness.Locales{Missing: map[string][]string{"de": {"a"}}}})
+	paused := func(f *survey.Survey) {
+		operatortest.ChangeReport(f, "n3", func(r *query.Report) { r.ReplayPaused = true })
+	}
+	for name, c := range map[string]struct {
+		change  func(*survey.Survey)
+		lost    string
+		commits forecast.Commits
+		code    cli.ExitCode
+		says    string
+	}{
+		"a new password":                  {password, "n1", forecast.CommitsWait, cli.ExitWrong, "commits could hang"},
+		"a new password, and no failover": {password, "n2", forecast.Synchronous, cli.ExitWell, "stay the primary\n"},
+		"a new password, asynchronously": {func(f *survey.Survey) {
+			password(f)
+			f.Local.Report.SynchronousStandbyNames = ""
+			f.Others["n3"] = f.Local
+		}, "n1", forecast.Asynchronous, cli.ExitWrong, "a standby could be unable to follow"},
+		"a new password, and Corosync does not answer": {func(f *survey.Survey) {
+			password(f)
+			f.Corosync = probe.Failed[crm.Quorum](operatortest.ErrSlow)
+		}, "n1", forecast.CommitsWait, cli.ExitWrong, "to do: store the role's password"},
+		"the second candidate's pg_hba.conf": {refused("n2", "n3", remote.LoginRule), "n1", forecast.CommitsWait,
+			cli.ExitWrong, "correct pg_hba.conf on n3"},
+		"a rule against the lost node": {refused("n1", "n2", remote.LoginRule), "n1", forecast.Synchronous,
+			cli.ExitWell, "Notes\n  n2: n1 would be unable"},
+		"a blocked port": {refused("n3", "n2", remote.LoginUnanswered), "n1", forecast.CommitsWait, cli.ExitWrong,
+			"has not answered the last login of n3"},
+		"a paused replay": {paused, "n1", forecast.CommitsWait, cli.ExitWrong, "replay is paused"},
+		"a locale":        {locale, "n1", forecast.Hindered, cli.ExitWrong, "clients could fail"},
+		"a locale on a node that is never promoted": {func(f *survey.Survey) {
+			locale(f)
+			operatortest.BanRole(f, "n3")
+		}, "n1", forecast.Synchronous, cli.ExitWell, "n2 would be promoted\n"},
+		"the primary's full volume": {hasFree("n1", 0), "n2", forecast.Hindered, cli.ExitWrong, "a volume is full"},
+		"a nearly full volume": {hasFree("n2", 1<<30), "n1", forecast.Synchronous, cli.ExitWell,
+			"Notes\n  n2: a volume is nearly full"},
+		"a ban of the virtual IP": {func(f *survey.Survey) {
+			f.CIB.Locations = append(f.CIB.Locations, crm.Location{
+				ID: "ban", Resource: f.CIB.MandatoryFollowers(f.Resource)[0], Node: "n3", Score: -crm.Infinity,
+			})
+		}, "n1", forecast.Hindered, cli.ExitWrong, "n3: constraint ban"},
+		"the agents' reports are not read": {func(f *survey.Survey) {
+			f.Readiness.Published = probe.Failed[map[string]nodereport.SelfTest](operatortest.ErrSlow)
+		}, "n1", forecast.Synchronous, cli.ExitUnknown, "libraries and logins of the other nodes"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := withVotes(t, "healthy", func(f *survey.Survey) {
+				f.Others["n3"] = f.Local // with its list of standbys
+				c.change(f)
+			})
+			v, err := lossViewOf(d, []string{c.lost})
+			require.NoError(t, err)
+			assert.Equal(t, c.commits, v.Forecasts[0].Commits)
+			assert.Equal(t, c.code, v.exitCode())
+			assert.Contains(t, v.text(console.Style{Columns: 500}), c.says)
+			v, err = lossViewOf(d, nil)
+			require.NoError(t, err)
+			for _, one := range forecast.IfLost(d, c.lost).Obstacles {
+				assert.Contains(t, v.table(console.Style{Columns: 500}), one.Found)
+			}
+		})
+	}
+}
+
+// The rules are those of compute_status in sbd-pacemaker.c, and of inquisitor_child in sbd-inquisitor.c.
+func TestOnlySBDWithoutADiskResetsANodeWithoutQuorum(t *testing.T) {
+	const reset, stays = "their watchdogs reset them", "n1 would stay the primary"
+	for _, c := range []struct{ disk, policy, says string }{
+		{"", "stop", reset}, {"", "freeze", reset}, {"", "ignore", reset},
+		{"device", "stop", "lose the quorum (no-quorum-policy=stop)"}, {"device", "freeze", stays},
+		{"device", "ignore", stays}, {"file", "freeze", stays},
+	} {
+		d := withVotes(t, "healthy", func(f *survey.Survey) {
+			f.CIB.Properties["have-watchdog"], f.CIB.Properties[crm.NoQuorumProperty] = "true", c.policy
+			switch c.disk {
+			case "file":
+				f.SBD = probe.Answered(crm.SBD{Devices: []string{"/dev/sdb"}})
+			case "device":
+				f.CIB.FenceDevices = []crm.FenceDevice{{Name: "sbd", Agent: "fence_sbd"}}
+			}
+		})
+		assert.Contains(t, forecast.IfLost(d, "n2", "n3").Headline(), c.says, c)
+	}
+}
+
+// The rules are those of are_we_quorate in Corosync's votequorum.c.
+func TestTheTieBreakerDecidesBetweenHalves(t *testing.T) {
+	for name, c := range map[string]struct {
+		expected, total int
+		lost            []string
+		quorum          bool
+	}{
+		"the other half":            {4, 4, []string{"n2", "n3"}, true},
+		"its own half":              {4, 4, []string{"n1", "n3"}, false},
+		"less than half":            {4, 3, []string{"n2", "n3"}, false},
+		"two of five, from four":    {5, 4, []string{"n2", "n3"}, true},
+		"the lost have a majority":  {3, 3, []string{"n2", "n3"}, false},
+		"a majority remains anyway": {4, 4, []string{"n1"}, true},
+	} {
+		f := forecast.IfLost(withVotes(t, "healthy", func(f *survey.Survey) {
+			f.Corosync = probe.Answered(crm.Quorum{
+				Flags: []string{crm.FlagTieBreaker}, TieBreaker: "n1",
+				Expected: c.expected, Total: c.total, Needed: c.expected/2 + 1,
+			})
+		}), c.lost...)
+		assert.Equal(t, c.quorum, f.Quorum, name)
+		assert.Equal(t, c.quorum, f.Primary != "", name)
 	}
 }
 

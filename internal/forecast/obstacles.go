@@ -1,0 +1,60 @@
+package forecast
+
+import (
+	"slices"
+
+	"pgsqlms/internal/diagnosis"
+)
+
+// serve forecasts how clients would fare. The votes choose among the candidates, so the worst one counts.
+func (f *forecaster) serve() {
+	f.Commits = f.commits(f.Primary)
+	for _, other := range f.Candidates {
+		if other != f.Primary && f.commits(other) == CommitsWait {
+			f.Commits = CommitsWait
+		}
+	}
+	for _, one := range f.d.Select(func(one diagnosis.Case) bool { return !f.isLost(one.About) }) {
+		f.weigh(one)
+	}
+}
+
+// weigh adds a finding to the forecast, according to what it blocks. What stands against a switchover to a candidate,
+// but is not known to harm after a failover, becomes a note.
+func (f *forecaster) weigh(one diagnosis.Case) {
+	stopsClients := slices.ContainsFunc(f.Candidates, one.StopsClients) ||
+		one.About == f.Primary && one.StopsClients(f.Primary)
+	stopsStandby := slices.ContainsFunc(f.Candidates, func(primary string) bool {
+		return slices.ContainsFunc(f.standbysOf(primary), func(n string) bool { return one.StopsStreaming(n, primary) })
+	})
+	switch {
+	case stopsClients && one.Level == diagnosis.LevelUnknown:
+		f.Unknown = append(f.Unknown, one.Sentence())
+	case stopsClients || stopsStandby:
+		if f.Obstacles = append(f.Obstacles, one.Finding); stopsClients && f.Writes() {
+			f.Commits = Hindered
+		}
+	case one.Shown&diagnosis.InStatus != 0 && slices.ContainsFunc(f.Candidates, func(to string) bool {
+		return one.StopsSwitchover("", to) || one.WarnsOfSwitchover("", to)
+	}):
+		f.Notes = append(f.Notes, one.Sentence())
+	}
+}
+
+// standbysOf returns the nodes that stream now, and would be the standbys of that primary.
+func (f *forecaster) standbysOf(primary string) (names []string) {
+	for _, n := range f.left {
+		if n.Name != primary && (n.State == diagnosis.StateStreaming || n.State == diagnosis.StateCatchingUp) {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}
+
+// cannotFollow reports whether a standby is known not to stream from a new primary soon. A delayed one first replays
+// the WAL that it holds. Each keeps its connection to a primary that stays.
+func (f *forecaster) cannotFollow(standby, primary string) bool {
+	isDelayed := func(n *diagnosis.Node) bool { return n.Name == standby && n.Description.DelaySeconds > 0 }
+	return f.Outcome == Failover && (slices.ContainsFunc(f.left, isDelayed) ||
+		len(f.d.Select(func(one diagnosis.Case) bool { return one.StopsStreaming(standby, primary) })) > 0)
+}
