@@ -74,7 +74,25 @@ func planRemoval(f survey.Survey, node string, h host) removalPlan {
 		}
 	case stays:
 	}
+	if len(p.plan.Next) > 0 {
+		p.plan.Next = append(p.otherRemovals(h.future), p.plan.Next...)
+	}
 	return p.plan
+}
+
+// otherRemovals returns the commands that remove the node from the cluster's other instances. Their commits may depend
+// on it, too.
+func (r removal) otherRemovals(f future) (commands []string) {
+	rest := shell.Word(r.node)
+	if f == replaced {
+		rest = "--replace " + rest
+	}
+	for _, other := range r.CIB.Resources {
+		if other.Name != r.Resource.Name && r.isMemberOf(other) {
+			commands = append(commands, "pgsqlms remove --resource "+shell.Word(other.Name)+" "+rest)
+		}
+	}
+	return commands
 }
 
 func (p *planner) checkCluster() {
@@ -243,9 +261,10 @@ func (r removal) stillNeeded() error {
 }
 
 // needsBan reports whether the node may have data, and lacks the command's own ban.
-func (r removal) needsBan() bool {
-	return slices.Contains(r.CIB.DatabaseNodes(r.Resource.Name), r.node) &&
-		!r.CIB.HasBanForJoin(r.Resource.Clone, r.node)
+func (r removal) needsBan() bool { return r.isMemberOf(r.Resource) }
+
+func (r removal) isMemberOf(of crm.Resource) bool {
+	return slices.Contains(r.CIB.DatabaseNodes(of.Name), r.node) && !r.CIB.HasBanForJoin(of.Clone, r.node)
 }
 
 // obsoleteConstraints returns the constraints to delete, in order. The command's own ban goes last. It stays if

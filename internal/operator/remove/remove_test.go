@@ -247,3 +247,14 @@ func TestRemoveSaysWhenThePrimaryMayGoOnAlone(t *testing.T) {
 		assert.Equal(t, says, strings.Contains(steps, "with 2 database nodes, the primary goes on alone"), steps)
 	}
 }
+
+func TestANodeLeavesTheOtherInstancesBeforeTheCluster(t *testing.T) {
+	next := func(constraints string) []string {
+		f := cluster(t, "")
+		f.CIB = operatortest.CIBWith(t, "healthy", "</resources>\n    <constraints>", `<clone id="two-clone">`+
+			operatortest.Primitive("two", "")+"</clone></resources><constraints>"+allJoined+constraints)
+		return planRemoval(f, "n3", host{}).Next
+	}
+	assert.Equal(t, []string{"pgsqlms remove --resource two n3", "pcs cluster node remove n3"}, next(""))
+	assert.Equal(t, []string{"pcs cluster node remove n3"}, next(crm.BanForJoin("two-clone", "n3").XML))
+}
