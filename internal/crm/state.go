@@ -71,6 +71,17 @@ func (s State) UnderWay(resource string) (busy []Instance) {
 	return busy
 }
 
+// Without returns the state as if these resources did not exist.
+func (s State) Without(resources []string) State {
+	s.Instances = slices.DeleteFunc(slices.Clone(s.Instances), func(i Instance) bool {
+		return slices.Contains(resources, i.Resource)
+	})
+	s.Failures = slices.DeleteFunc(slices.Clone(s.Failures), func(f Failure) bool {
+		return slices.Contains(resources, f.Resource())
+	})
+	return s
+}
+
 // Actions describes the pending action of each instance.
 func Actions(busy []Instance) (names []string) {
 	for _, i := range busy {

@@ -132,7 +132,9 @@ func Run(ctx context.Context, p cli.Process) cli.ExitCode {
 		return c.Usage(cli.Usagef("--query-timeout: found %s, expected a time up to %s, as in 20s", c.Patience,
 			console.Duration(maxPatience)))
 	}
-	return c.RunAction(command.WithMaxTimeout(ctx, c.Patience), c.Name, c.Run)
+	ctx = command.WithMaxTimeout(ctx, c.Patience)
+	c.Remedies = remediesOf(ctx, c)
+	return c.RunAction(ctx, c.Name, c.Run)
 }
 
 // maxPatience limits --query-timeout.

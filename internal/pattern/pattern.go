@@ -32,5 +32,8 @@ func (p *Pattern) ReplaceAllString(s, with string) string {
 // FindAllString returns all matches.
 func (p *Pattern) FindAllString(s string) []string { return p.compiled().FindAllString(s, -1) }
 
+// FindAllStringIndex returns where each match begins and ends.
+func (p *Pattern) FindAllStringIndex(s string) [][]int { return p.compiled().FindAllStringIndex(s, -1) }
+
 // Split returns the texts before, between and after the matches.
 func (p *Pattern) Split(s string) []string { return p.compiled().Split(s, -1) }

@@ -13,6 +13,9 @@ import (
 	"pgsqlms/metadata"
 )
 
+// Own returns a state without the other instances of the cluster, so that their failures and actions block nothing.
+func (s *Survey) Own(state crm.State) crm.State { return state.Without(s.CIB.Apart(s.Resource)) }
+
 // FencingResolved reports whether a failed fencing no longer matters: a later one succeeded, or the node is back in the
 // cluster.
 func (s *Survey) FencingResolved(f crm.Fencing) bool {

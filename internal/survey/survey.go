@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -49,12 +50,14 @@ type Survey struct {
 
 	Waited time.Duration // the timeout for each of Pacemaker's tools
 
-	State      crm.State // live, from crm_mon
+	State      crm.State // live, from crm_mon; see Own
 	StateErr   error
 	CIB        crm.CIB
 	cibErr     error
 	FromDisk   bool  // CIB is this node's copy on disk, without a status section
 	LiveCIBErr error // why the live CIB could not be read
+
+	Beside []string // the other resources of this agent that run on some node
 
 	Resource     crm.Resource
 	Instance     Instance
@@ -214,6 +217,12 @@ func (s Surveyor) Begin(ctx context.Context, now time.Time) (Survey, error) {
 	if f.Resource, err = s.choose(f); err != nil {
 		return f, err
 	}
+	for _, other := range f.CIB.Resources {
+		if other.Name != f.Resource.Name && len(f.State.NotStopped(other.Name)) > 0 {
+			f.Beside = append(f.Beside, other.Name)
+		}
+	}
+	f.State = f.Own(f.State)
 	if f.Node != "" && f.HasNotJoined(f.Node) { // its PostgreSQL is not the cluster's
 		return f, fmt.Errorf("%s has not joined %s; to do: pgsqlms join, or run this on a node that has joined", f.Node,
 			f.Resource.Name)
@@ -317,6 +326,18 @@ func (s Surveyor) choose(f Survey) (crm.Resource, error) {
 	return crm.Resource{},
 		notChosen("the cluster has more than one resource of ocf:heartbeat:%s; say which with --resource, one of %s",
 			crm.AgentType, console.OrNone(names))
+}
+
+// NeedsName reports whether the cluster has, or may have, another resource than the requested one, which need not exist
+// yet.
+func (s Surveyor) NeedsName(ctx context.Context) bool {
+	cib, err := Bounded(ctx, ToolWait, s.Cluster.CIB)
+	if err != nil {
+		cib, err = crm.CIBOnDisk(s.CIBFile)
+	}
+	return err != nil || slices.ContainsFunc(cib.Resources, func(r crm.Resource) bool {
+		return r.Name != s.resource && r.Clone != s.resource
+	})
 }
 
 // askLocal queries this node's instance. If it does not answer, it inspects its processes and pg_control.

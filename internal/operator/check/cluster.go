@@ -377,9 +377,9 @@ func (j *checker) address() {
 		j.Warn("address-outdated", "virtual IP", "", u.Resource+" lacks "+strings.Join(u.Lacks, "; "),
 			"what init sets: without it, the address can stay away after a fault of the network, or block a "+
 				"node's shutdown",
-			"on the primary: "+j.initAgain())
+			"on the primary: "+initAgain)
 	}
 }
 
 // initAgain returns the command that completes the resource.
-func (j *checker) initAgain() string { return "pgsqlms init --resource " + shell.Word(j.Resource.Name) }
+const initAgain = "pgsqlms init"

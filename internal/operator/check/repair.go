@@ -33,7 +33,7 @@ func (j *checker) repairNeeds() {
 		Found: "the role in primary_conninfo " + map[bool]string{true: "may", false: "may not"}[n.Source.Allowed] +
 			" run pg_rewind",
 		Expected: "the right to call four functions, for " + setting,
-		ToDo: "on the primary: " + j.initAgain() + "; for a role of your own: " +
+		ToDo: "on the primary: " + initAgain + "; for a role of your own: " +
 			"docs/manual-operations.md#create-a-replication-role",
 	})
 	if n.InPlace {

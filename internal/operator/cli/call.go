@@ -83,6 +83,7 @@ type Call struct {
 	UID        func() int
 	Constraint atomic.Pointer[ActiveConstraint]
 	Run        Action
+	Remedies   Remedies
 	OneLine    bool // print each JSON document on one line
 }
 
@@ -109,7 +110,7 @@ func (c *Call) RunAction(ctx context.Context, name string, run Action) ExitCode 
 	case IsUsage(o.err):
 		return c.Usage(o.err)
 	case o.err != nil:
-		fmt.Fprintf(c.Stderr, "pgsqlms %s: %s\n", name, console.Clean(o.err.Error()))
+		c.Warn(name, "%v", o.err)
 	}
 	return o.code
 }
@@ -140,10 +141,10 @@ func (c *Call) Usage(err error) ExitCode {
 // Say prints a line before the execution begins. JSON output has no such lines.
 func (c *Call) Say(line string) {
 	if c.Output == OutputText {
-		fmt.Fprintln(c.Stdout, console.Clean(line))
+		fmt.Fprintln(c.Stdout, c.Remedies.InText(console.Clean(line)))
 	}
 }
 
 func (c *Call) Warn(name, format string, args ...any) {
-	fmt.Fprintf(c.Stderr, "pgsqlms %s: %s\n", name, console.Clean(fmt.Sprintf(format, args...)))
+	fmt.Fprintf(c.Stderr, "pgsqlms %s: %s\n", name, c.Remedies.InText(console.Clean(fmt.Sprintf(format, args...))))
 }

@@ -38,5 +38,5 @@ func (c *Call) NagiosLine(code ExitCode, said, figures string) {
 	if figures != "" {
 		line += " | " + figures
 	}
-	fmt.Fprintln(c.Stdout, line)
+	fmt.Fprintln(c.Stdout, c.Remedies.InText(line))
 }

@@ -34,7 +34,7 @@ func (c *Call) Print(v any, text func(console.Style) string) error {
 	if c.Output == OutputJSON {
 		return WriteJSON(c, v)
 	}
-	_, err := fmt.Fprint(c.Stdout, text(c.Style()))
+	_, err := fmt.Fprint(c.Stdout, c.Remedies.InText(text(c.Style())))
 	return err
 }
 
@@ -49,7 +49,7 @@ func WriteJSON(c *Call, v any) error {
 	if err := e.Encode(v); err != nil {
 		return err
 	}
-	_, err := c.Stdout.Write(secret.HideJSON(document.Bytes()))
+	_, err := c.Stdout.Write(secret.HideJSON(c.Remedies.InJSON(document.Bytes())))
 	return err
 }
 

@@ -35,20 +35,17 @@ func watchdogWait(d *diagnosis.Diagnosis) time.Duration {
 
 // otherResources returns an error if the reset of a node would harm another resource of this agent.
 func (r *driller) otherResources(ctx context.Context, d *diagnosis.Diagnosis, node string) error {
-	for _, other := range d.CIB.Resources {
-		if other.Name == d.Resource.Name || len(d.State.NotStopped(other.Name)) == 0 {
-			continue
-		}
-		of, err := look(ctx, r.Call, survey.NewSurveyor(r.Call.Environ, other.Name))
+	for _, other := range d.Beside {
+		of, err := look(ctx, r.Call, survey.NewSurveyor(r.Call.Environ, other))
 		if err != nil {
-			return fmt.Errorf("it is not known what the reset of %s would do to %s: %w", node, other.Name, err)
+			return fmt.Errorf("it is not known what the reset of %s would do to %s: %w", node, other, err)
 		}
 		if of.IsStandbySite() {
 			continue
 		}
 		if loss := forecast.IfLost(of, node); of.Primary == "" || loss.IsHarmful() || len(loss.Unknown) > 0 {
 			return fmt.Errorf("the reset of %s may harm %s, as pgsqlms explain --if-lost shows for that resource",
-				node, other.Name)
+				node, other)
 		}
 	}
 	return nil

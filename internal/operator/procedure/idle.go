@@ -25,7 +25,7 @@ type stateReader interface {
 // IdleWait is one command's wait for Pacemaker's pending actions. A nil IdleWait does not wait.
 type IdleWait struct {
 	Cluster      stateReader
-	AllResources bool // wait for the actions of all resources, and for a standby that begins or ceases to stream
+	AllResources bool // wait for all actions in a survey, and for a standby that begins or ceases to stream
 	Say          func(string)
 	until        time.Time // the deadline; zero until the first wait
 }
@@ -69,7 +69,7 @@ func (w *IdleWait) Wait(ctx context.Context, found survey.Survey) bool {
 	r.Pause(ctx)
 	_, _ = r.Poll(ctx, func(ctx context.Context) (missing, fatal error) { // the caller looks again in any case
 		state, err := survey.Bounded(ctx, survey.ToolWait, w.Cluster.State)
-		if err != nil || len(state.UnderWay(resource)) > 0 {
+		if err != nil || len(found.Own(state).UnderWay(resource)) > 0 {
 			return ErrNotYet, nil
 		}
 		return nil, nil

@@ -42,7 +42,7 @@ func Run(ctx context.Context, c *cli.Call, a Consent, p Procedure) (cli.ExitCode
 	style.Brief = !a.Verbose
 	// A failure leaves no plan to show.
 	if o != OutcomeFailed && (o != OutcomeNothing || a.Verbose) && c.Output == cli.OutputText {
-		fmt.Fprint(c.Stdout, p.PlanText(style))
+		fmt.Fprint(c.Stdout, c.Remedies.InText(p.PlanText(style)))
 	}
 	switch {
 	case o != Proceed:

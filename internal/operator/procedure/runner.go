@@ -50,7 +50,8 @@ func (r *Runner) Seconds() float64 { return r.Call.Now().Sub(r.Began).Seconds() 
 // Say prints a step with the time since begin. JSON output has no steps.
 func (r *Runner) Say(format string, args ...any) {
 	if r.Call.Output == cli.OutputText {
-		fmt.Fprintf(r.Call.Stdout, "%7.1f s  %s\n", r.Seconds(), console.Clean(fmt.Sprintf(format, args...)))
+		step := r.Call.Remedies.InText(console.Clean(fmt.Sprintf(format, args...)))
+		fmt.Fprintf(r.Call.Stdout, "%7.1f s  %s\n", r.Seconds(), step)
 	}
 }
 

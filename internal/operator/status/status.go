@@ -95,7 +95,7 @@ func watch(ctx context.Context, c *cli.Call, again watchFlag, s survey.Surveyor)
 		case errors.Is(wrong, cli.ErrInterrupted):
 			return last, err
 		case wrong != nil: // the next survey may succeed
-			fmt.Fprintf(c.Stderr, "pgsqlms status: %s\n", console.Clean(wrong.Error()))
+			c.Warn("status", "%v", wrong)
 		}
 		last, err = code, nil
 		select {
