@@ -126,9 +126,9 @@ func conclude(req ocf.Request, log *ocf.Logger, code ocf.ExitCode, err error) oc
 	switch {
 	case err == nil:
 	case nodestatus.IsDegraded(code):
-		log.Degraded(ocf.Explain(err))
+		log.Degraded(req.Explain(err))
 	default:
-		log.ExitReason(ocf.Explain(err))
+		log.ExitReason(req.Explain(err))
 	}
 	return code
 }

@@ -58,10 +58,10 @@ func (d *Diagnosis) ExitReason(f crm.Failure) (found, todo string) {
 	if f.Reason != "" && strings.HasPrefix(whole.Text+ocf.HelpMark+whole.ToDo, f.Reason) {
 		found, todo = whole.Text, whole.ToDo
 	}
-	return found, strings.ReplaceAll(naming(f.Node, todo), "-r RESOURCE", "-r "+shell.Word(d.Resource.Name))
+	return found, ocf.Fill(naming(f.Node, todo), f.Resource(), "")
 }
 
-// naming returns an agent's remedy for a reader on any node.
+// naming returns an agent's remedy for a reader on any node. Older agents leave the placeholders in it.
 func naming(node, todo string) string {
 	return strings.NewReplacer("on this node", "on "+node, "--node NODE", "--node "+shell.Word(node)).Replace(todo)
 }

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"pgsqlms/internal/shell"
 )
 
 // Reason is one kind of refusal: its message, its exit code, and what an administrator should do about it. The agent
@@ -42,6 +44,25 @@ func Explain(err error) string {
 		return err.Error() + HelpMark + refused.Help
 	}
 	return err.Error()
+}
+
+// Explain is the function Explain, with this request's resource and node filled in.
+func (r Request) Explain(err error) string {
+	text := err.Error()
+	return text + Fill(Explain(err)[len(text):], r.Instance, r.Node())
+}
+
+// Fill replaces the placeholders of a Reason's remedy: RESOURCE, and NODE for the node that has refused. One whose
+// value is empty stays.
+func Fill(help, resource, node string) string {
+	var pairs []string
+	if resource != "" {
+		pairs = append(pairs, " RESOURCE", " "+shell.Word(resource))
+	}
+	if node != "" {
+		pairs = append(pairs, " NODE", " "+shell.Word(node))
+	}
+	return strings.NewReplacer(pairs...).Replace(help)
 }
 
 // With returns the error for this reason, with args filled into its text.

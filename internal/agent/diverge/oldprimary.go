@@ -9,7 +9,6 @@ import (
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
@@ -88,7 +87,7 @@ func (j *Judge) RefuseOldPrimary(ctx context.Context, control datadir.ControlDat
 // refuseBeside refuses a start beside a primary that is not the cluster's, and shows the refusal in the node's status.
 func (j *Judge) refuseBeside(ctx context.Context, address string, t wal.Timeline) error {
 	refusal := reason.OldPrimaryAnswers.With(address, t)
-	j.Status.ShowText(ctx, ocf.Explain(refusal))
+	j.Status.ShowText(ctx, j.Req.Explain(refusal))
 	return refusal
 }
 

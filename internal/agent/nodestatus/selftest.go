@@ -63,7 +63,7 @@ func (t *SelfTester) AfterFailure(ctx context.Context, why error) {
 	defer cancel()
 	failure := nodereport.Failure{Text: why.Error()}
 	if refusal, ok := errors.AsType[*ocf.Error](why); ok {
-		failure.Reason, failure.ToDo = refusal.Name, refusal.Help
+		failure.Reason, failure.ToDo = refusal.Name, ocf.Fill(refusal.Help, t.Req.Instance, t.Req.Node())
 	}
 	found, _ := t.run(ctx, nil) // the server is probably down
 	t.publishUntilMonitor(ctx, nodereport.SelfTest{SelfTest: found, Failure: failure})

@@ -102,7 +102,7 @@ var (
 	Notify = register(ocf.Reason{
 		Name: "notify", Code: ocf.ErrConfigured,
 		Text: "meta attribute notify of the clone: found %q, expected true",
-		Help: "set it: pcs resource meta CLONE notify=true, or crm resource meta CLONE set notify true",
+		Help: "set it: crm_resource --meta -r RESOURCE -p notify -v true",
 	})
 	PromotedMax = register(ocf.Reason{
 		Name: "promoted-max", Code: ocf.ErrConfigured,
@@ -359,13 +359,13 @@ var (
 	NotifyDisabled = register(ocf.Reason{
 		Name: "promote-notify", Code: ocf.ErrGeneric,
 		Text: "Pacemaker does not say which nodes can vote: meta attribute notify of the clone is %q, expected true",
-		Help: "set it: pcs resource meta CLONE notify=true, or crm resource meta CLONE set notify true; a standby's " +
+		Help: "set it: crm_resource --meta -r RESOURCE -p notify -v true; a standby's " +
 			"monitor then finds out which node to promote",
 	})
 	ManualPromotion = register(ocf.Reason{
 		Name: "promote-by-hand", Code: ocf.ErrGeneric,
 		Text: "the standby in %s receives WAL from a primary, so a promotion by hand would make a second one",
-		Help: "switch over instead: crm_resource --move -r CLONE --promoted --node NODE",
+		Help: "switch over instead: pgsqlms switchover NODE",
 	})
 	OwnPositionUnknown = register(ocf.Reason{
 		Name: "own-vote", Code: ocf.ErrGeneric,
@@ -394,7 +394,7 @@ var (
 		Text: "not promoted: the old primary still sends WAL, from %s, though Pacemaker says that it is stopped or " +
 			"fenced",
 		Help: "switch the old primary's node off by hand; then find out why its fence device reports success while " +
-			"the node runs (stonith_admin --history NODE, and its delay and power_wait parameters)",
+			"the node runs (stonith_admin --history '*', and its delay and power_wait parameters)",
 	})
 	PrimaryAnswers = register(ocf.Reason{
 		Name: "primary-answers", Code: ocf.ErrGeneric,
@@ -488,7 +488,8 @@ var (
 	ForeignHistory = register(ocf.Reason{
 		Name: "no-lineage", Code: ocf.ErrGeneric,
 		Text: "not promoted: %s",
-		Help: "if the data was restored on purpose: disable the resource, then pgsqlms adopt on that node",
+		Help: "pgsqlms explain; only if the data was restored on purpose: disable the resource, then pgsqlms adopt " +
+			"on that node",
 	})
 	Diverged = register(ocf.Reason{
 		Name: "diverged", Code: ocf.ErrGeneric,

@@ -5,7 +5,6 @@ import (
 
 	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/reason"
-	"pgsqlms/internal/ocf"
 )
 
 // remedy acts on the primary's answer. A divergence, a replaced primary and a refused slot come first, and rule out the
@@ -50,7 +49,7 @@ func (sb *Monitor) showOldPrimary(ctx context.Context, a diverge.Answer) bool {
 	}
 	refusal := sb.Divergence.OldPrimaryAnswers(ctx, record)
 	if refusal != nil {
-		sb.Status.ShowText(ctx, ocf.Explain(refusal))
+		sb.Status.ShowText(ctx, sb.Req.Explain(refusal))
 	}
 	return refusal != nil
 }
