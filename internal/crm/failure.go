@@ -109,3 +109,11 @@ func (c *Cluster) Probe(ctx context.Context, resource, node string) error {
 	_, err := c.run(ctx, "crm_resource", "--refresh", "--resource", resource, "--node", node)
 	return err
 }
+
+// FailureTimeout returns after how long Pacemaker forgets the failures of a primitive; zero for never.
+func (c CIB) FailureTimeout(resource string) (timeout time.Duration) {
+	c.withPrimitive(resource, func(e, template *etree.Element) {
+		timeout, _ = Interval(c.reader("").resource(e, template).Meta["failure-timeout"])
+	})
+	return timeout
+}

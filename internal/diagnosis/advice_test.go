@@ -84,7 +84,7 @@ func TestNothingIsToBeStartedDuringARestore(t *testing.T) {
 		}
 		return f
 	}
-	assert.Regexp(t, "pgsqlms adopt.*deletes.*if no node's data is being replaced, then: .*target-role",
+	assert.Regexp(t, "^if no node's data is being replaced: .*target-role; only after .*pgsqlms adopt.*deletes",
 		disabled().remedy("target-role"))
 	for node, restore := range map[string]func(*cluster){
 		"n2": func(f *cluster) { f.HasBackup = probe.Answered(true) },

@@ -379,24 +379,7 @@ const (
 // pastConditions concern Pacemaker's failure history and the cluster's record.
 var pastConditions = []Condition{
 	{Code: FailedActions, Check: "failed actions", Level: LevelError, Shown: InStatus, Blocks: BlocksSwitchover,
-		Find: func(d *Diagnosis) []Case {
-			var all, cleanups []string
-			for _, f := range slices.DeleteFunc(slices.Clone(d.State.Failures), d.isEndedWait) {
-				all = append(all, f.Operation+" on "+f.Node)
-				if command := Cleanup(f.Resource(), f.Node); !slices.Contains(cleanups, command) {
-					cleanups = append(cleanups, command)
-				}
-			}
-			switch {
-			case !d.Live():
-				return nil
-			case len(all) == 0:
-				return AsExpected("none")
-			}
-			return Report(fmt.Sprintf("Pacemaker remembers %s: %s", console.Plural(len(all), "failed action"),
-				strings.Join(all, ", ")),
-				"none", "repair the cause, then "+strings.Join(cleanups, "; "))
-		}},
+		Find: failedActions},
 	{Code: "promotion-waited", Level: LevelWarning, Shown: InStatus,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			return ReportIf(slices.ContainsFunc(d.failuresOf(v.Name), d.isEndedWait),
@@ -445,6 +428,36 @@ var pastConditions = []Condition{
 			}
 			return found
 		}},
+}
+
+// failedActions reports the failures that Pacemaker remembers.
+func failedActions(d *Diagnosis) []Case {
+	var all, cleanups []string
+	for _, f := range slices.DeleteFunc(slices.Clone(d.State.Failures), d.isEndedWait) {
+		all = append(all, f.Operation+" on "+f.Node)
+		if command := Cleanup(f.Resource(), f.Node); !d.expiresSoon(f) && !slices.Contains(cleanups, command) {
+			cleanups = append(cleanups, command)
+		}
+	}
+	todo := "repair the cause, then " + strings.Join(cleanups, "; ")
+	switch {
+	case !d.Live():
+		return nil
+	case len(all) == 0:
+		return AsExpected("none")
+	case len(cleanups) == 0:
+		todo = "wait: what has failed runs again, and Pacemaker forgets the failure within a minute"
+	}
+	return Report(fmt.Sprintf("Pacemaker remembers %s: %s", console.Plural(len(all), "failed action"),
+		strings.Join(all, ", ")), "none", todo)
+}
+
+// expiresSoon reports whether a resource runs again where it has failed, and its failure-timeout ends within a minute.
+func (d *Diagnosis) expiresSoon(f crm.Failure) bool {
+	timeout := d.CIB.FailureTimeout(f.Resource())
+	i, runs := d.State.On(f.Resource(), f.Node)
+	return timeout > 0 && f.At.Add(timeout).Sub(d.Taken).Abs() <= time.Minute && runs && !i.Failed &&
+		i.Role != crm.RoleStopped
 }
 
 // isEndedWait reports whether a failure is only a promotion that waited for an election, which has a winner by now.
@@ -506,6 +519,7 @@ func constraints(d *Diagnosis, strong bool) (found []Case) {
 		if crm.IsJoinBan(l.ID) {
 			one.ToDo = cmp.Or(undoRemoval(d, l.Node), oldDataBanToDo(d, l.Node), one.ToDo)
 		}
+		one.ToDo = cmp.Or(awaitSwitchover(d, l), one.ToDo)
 		if of.Name == d.Resource.Name {
 			one.Blocks = blockedBy(d, l)
 		} else if slices.Contains(d.bansOfAllAddresses(l.Node), l.ID) {

@@ -28,7 +28,7 @@ func (d *Diagnosis) WouldLack(from, target string) (found []Case) {
 	both := d.Snapshots(from, target)
 	for _, name := range both.Differing() {
 		found = append(found, Report("as the primary it would have another "+name+": "+DescribeAll(both, name),
-			SameEverywhere, SameToDo(name))...)
+			SameEverywhere, d.SameToDo(name))...)
 	}
 	if text := d.RuleDifference(from, target); text != "" {
 		found = append(found, Report(text, SameEverywhere, RulesToDo)...)
@@ -66,12 +66,17 @@ func DescribeAll(all settings.Snapshots, name string) string {
 	return strings.Join(values, ", ")
 }
 
-// SameToDo returns how to give a setting the same value on all nodes.
-func SameToDo(name string) string {
-	if r := settings.Refuse(name, "VALUE"); r != nil {
+// SameToDo returns how to give a setting the same value on all nodes: that of the primary, if it can be shown.
+func (d *Diagnosis) SameToDo(name string) string {
+	value := "VALUE"
+	if one, set := d.Snapshots(d.Primary)[d.Primary].Settings[name]; set && !one.Unknown &&
+		settings.Shown(name, one.Value) == one.Value {
+		value = one.Value
+	}
+	if r := settings.Refuse(name, value); r != nil {
 		return r.ToDo
 	}
-	return "pgsqlms config set " + shell.Word(name) + "=VALUE"
+	return "pgsqlms config set " + shell.Word(name+"="+value)
 }
 
 // RuleDifference describes how a node's pg_hba.conf differs from that of base. It is empty if they agree, or one was

@@ -43,7 +43,7 @@ func (d *Diagnosis) whyNoLogicalFailover() (why, todo string) {
 	switch {
 	case d.upstream != nil && datadir.Major(d.upstream.Version) < query.SlotSyncMajor:
 		return "this version of PostgreSQL copies no logical slots",
-			"upgrade to PostgreSQL 17 or newer, or " + SetParameter(d.Resource, metadata.LogicalFailover, "false")
+			SetParameter(d.Resource, metadata.LogicalFailover, "false") + "; or upgrade to PostgreSQL 17 or newer"
 	case !p.Slots:
 		return "the parameter " + metadata.Slots + " is not true", SetParameter(d.Resource, metadata.Slots, "true")
 	case isSet:

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
@@ -142,6 +143,24 @@ func Removal(l crm.Location, r crm.Resource) string {
 			shell.Double("//rsc_location[@id='"+l.ID+"']")
 	}
 	return Deletion(l.ID)
+}
+
+// lastSteps is more than a switchover takes after the promotion, for which it waits for the colocated resources.
+const lastSteps = time.Minute
+
+// awaitSwitchover returns the remedy for the constraint of a switchover that may be running, and "" for any other.
+// Without the constraint, Pacemaker would turn back halfway.
+func awaitSwitchover(d *Diagnosis, l crm.Location) string {
+	notes := d.CIB.CommandNotes()
+	n := slices.IndexFunc(notes, func(note crm.CommandNote) bool { return note.Describes(l) })
+	promoted, at := d.LastPromotion()
+	target := d.ReportOf(l.Node)
+	isOver := promoted == l.Node && d.Taken.Sub(at) > lastSteps && target != nil && !target.InRecovery
+	if n < 0 || !crm.IsMove(l.ID) || isOver {
+		return ""
+	}
+	return "wait: it is of a switchover that was started on " + notes[n].Node + ", which removes it; if that command " +
+		"was killed, it expires at " + console.Time(l.Until.Local())
 }
 
 // oldDataBanToDo returns the remedy for the ban of a node whose data adopt has given up, and "" for another node.

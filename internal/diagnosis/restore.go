@@ -41,8 +41,8 @@ const adoptDeletes = "pgsqlms adopt on the node with the right data, which delet
 
 // toDo is the remedy while data is being worked on. A server may also have been started only to read old rows.
 func (r restore) toDo() string {
-	return "finish your work on " + console.And(r) + "; after a restore or an upgrade, run " + adoptDeletes +
-		"; if you have started a server only to read from it, stop it, and ask again"
+	return "finish your work on " + console.And(r) + "; if you have started a server only to read from it, stop it, " +
+		"and ask again; after a restore or an upgrade, run " + adoptDeletes
 }
 
 // enableToDo returns the remedy for a disabled resource. enable is the command that ends that. During a restore,
@@ -52,8 +52,8 @@ func enableToDo(d *Diagnosis, enable string) string {
 	case len(r) > 0:
 		return r.toDo()
 	case d.ToldToStop():
-		return "after a restore or an upgrade, run " + adoptDeletes +
-			"; if no node's data is being replaced, then: " + enable
+		return "if no node's data is being replaced: " + enable + "; only after a restore or an upgrade, run instead " +
+			adoptDeletes
 	}
 	return enable
 }

@@ -75,8 +75,7 @@ func RulesRefusedToDo(node string) string {
 
 // NotAppliedToDo is the remedy for a running node that neither has nor refuses a setting.
 func NotAppliedToDo(node string) string {
-	return "install pgsqlms on " + node +
-		" if it runs PAF; otherwise read the warnings of pgsqlms in Pacemaker's log there"
+	return "read the warnings of pgsqlms in Pacemaker's log on " + node + "; if it runs PAF, install pgsqlms there"
 }
 
 // missingSettings returns the changes of the cluster's settings that a running instance has refused, and those that it

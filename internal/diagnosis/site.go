@@ -40,7 +40,7 @@ var siteConditions = []Condition{
 				fmt.Sprintf("a change of sites is under way, or was interrupted: the constraint names %s, and the "+
 					"parameter %s names %s",
 					console.OrUnknown(banned, true), metadata.RemotePrimary, console.OrUnknown(led, true)),
-				"the same site", todo)
+				"the same site", "wait if the command still runs; otherwise, "+todo)
 		}},
 	{Code: SiteNoPrimary, Check: "site", Level: LevelError, Shown: InStatus | InCheck,
 		Find: OfStandbySite(func(d *Diagnosis, _ string) []Case {
@@ -163,7 +163,18 @@ func lacksPrimary(d *Diagnosis) bool { return d.Live() && d.Primary == "" && !d.
 // declared so.
 func noPrimaryToDo(d *Diagnosis) string {
 	if len(d.State.Promoted(d.Resource.Name)) == 0 && d.ByAddress.OK() && !d.ByAddress.Report.InRecovery {
-		return "a primary answers where primary_conninfo leads; if it is another site's: pgsqlms site follow HOST"
+		return "a primary answers where primary_conninfo leads; if it is another site's: pgsqlms site follow " +
+			shell.Word(d.OutsideHost())
 	}
 	return "pgsqlms explain; if an election waits, bring back the nodes that it names, or see pgsqlms failover"
+}
+
+// OutsideHost returns the host outside the cluster from which a standby streams, or else a placeholder.
+func (d *Diagnosis) OutsideHost() string {
+	for _, node := range d.StreamingFromOutside() {
+		if r := d.ReportOf(node).Receiver; r != nil && r.Host != "" {
+			return r.Host
+		}
+	}
+	return "HOST"
 }

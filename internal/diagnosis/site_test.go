@@ -94,5 +94,5 @@ func TestAnUndeclaredStandbySiteIsToldTheCommand(t *testing.T) {
 	f.demoted()
 	f.ByAddress = leads("n1", "n2", "n3")
 	found := diagnosis.Of(f.Survey).Select(func(one diagnosis.Case) bool { return one.Code == "no-primary" })
-	assert.Contains(t, found[0].ToDo, "pgsqlms site follow HOST")
+	assert.Contains(t, found[0].ToDo, "pgsqlms site follow 10.77.0.100")
 }

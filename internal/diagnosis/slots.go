@@ -18,7 +18,7 @@ var slotConditions = []Condition{
 				return Report(
 					"the parameter slots is true, and no replication slot is made: this version of PostgreSQL has no "+
 						query.SlotLimitSetting, expected,
-					"upgrade to PostgreSQL 13 or newer, or "+DeleteParameter(d.Resource, metadata.Slots))
+					DeleteParameter(d.Resource, metadata.Slots)+"; or upgrade to PostgreSQL 13 or newer")
 			}
 			return Report("the parameter slots is true, and no replication slot is made: "+query.SlotLimitSetting+"="+
 				v.report.SlotLimit, expected,

@@ -33,6 +33,10 @@ var syncOutsiderConditions = []Condition{
 // ResetBarman is what Barman needs after a restore. It would otherwise ask for WAL beyond the new timeline's start.
 const ResetBarman = "barman receive-wal --reset SERVER"
 
+// StartReceiver is the remedy for a permanent slot from which nothing streams.
+const StartReceiver = "start its receiver; Barman does that within a minute, or says why not: barman check SERVER; " +
+	"after a restore it needs: " + ResetBarman
+
 // absentReceivers reports the permanent slots from which nothing streams. Such a slot usually feeds the archive.
 func absentReceivers(d *Diagnosis) (found []Case) {
 	primary := d.ReportOf(d.PromotedNode())
@@ -43,8 +47,7 @@ func absentReceivers(d *Diagnosis) (found []Case) {
 		if !slices.ContainsFunc(primary.Slots, func(s query.Slot) bool { return s.Name == name && s.Active }) {
 			found = append(found, Report("nothing receives WAL from the slot "+name+" of "+metadata.PermanentSlots,
 				"a receiver: an archive that streams from this slot lacks all WAL since it has left",
-				"start it; Barman does that within a minute, or says why not: barman check SERVER; after a restore "+
-					"it needs: "+ResetBarman)...)
+				StartReceiver)...)
 		}
 	}
 	return found

@@ -340,7 +340,7 @@ var codes = []problem{
 	{"synchronous-unknown", "`synchronous_standby_names` cannot be parsed, so it is not known whether commits hang",
 		"Write it as in `ANY 1 (n1, n2)`, and reload"},
 	{"target-role", "The resource's `target-role` forbids a promotion",
-		"After a restore or an upgrade, run `pgsqlms adopt`. Otherwise remove that meta attribute"},
+		"Remove that meta attribute. Only after a restore or an upgrade, run `pgsqlms adopt` instead"},
 	{"too-few-may-confirm", "Too few standbys can acknowledge commits, because delayed standbys and nodes with the " +
 		"attribute `nosync` are left out",
 		"Remove a `nosync` or a delay, or add a node"},

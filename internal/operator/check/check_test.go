@@ -611,6 +611,10 @@ func TestCheckKeepsSlotsThatAreWanted(t *testing.T) {
 		withSlot(f, "n1", slot)
 	}), "bring these back; only if the slot is not needed")
 	require.NotContains(t, todo(func(f *Facts) { withSlot(f, "n1", slot) }), "bring these back")
+	require.NotContains(t, todo(func(f *Facts) {
+		f.Resource.Params["permanent_slots"] = "n3"
+		withSlot(f, "n1", slot)
+	}), "drop")
 	there := todo(func(f *Facts) {
 		f.Checkups["n3"].Settings["primary_slot_name"] = "n3"
 		withSlot(f, "n1", query.Slot{Name: "n3", Active: true})

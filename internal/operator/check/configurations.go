@@ -20,7 +20,7 @@ func (j *checker) compareConfigurations() {
 	for _, name := range all.Differing() {
 		if !j.Has(diagnosis.Code("nodes-differ-in-" + name)) { // which says why it matters
 			j.Warn("setting-differs", diagnosis.ConfigCheck, "", name+": "+diagnosis.DescribeAll(all, name),
-				diagnosis.SameEverywhere, diagnosis.SameToDo(name))
+				diagnosis.SameEverywhere, j.SameToDo(name))
 		}
 	}
 	nodes = slices.DeleteFunc(nodes, func(node string) bool { return all[node].Rules.Failure() != nil })

@@ -637,6 +637,10 @@ func (j *checker) lostSlot(check, node string, slot query.Slot) {
 			diagnosis.DropSlot(j.Resource, node, slot.Name))
 	case slot.Active:
 		j.lostInUse(check, node, slot)
+	case j.IsPermanentSlot(slot.Name):
+		j.Fail("slot-lost", check, node, fmt.Sprintf("slot %s is lost%s", slot.Name, diagnosis.ReasonOfSlot(slot)),
+			"a slot that its receiver can stream by",
+			"wait: the agent re-creates it; then take a new backup, because its receiver lacks WAL")
 	case !slot.LostWAL():
 		j.Fail("slot-invalid", check, node, fmt.Sprintf("slot %s is invalid%s", slot.Name,
 			diagnosis.ReasonOfSlot(slot)), "a slot that a standby can stream by",
@@ -651,6 +655,9 @@ func (j *checker) lostSlot(check, node string, slot query.Slot) {
 // unusedSlotAdvice returns the expectation and the remedy for an inactive slot. The slot of an absent standby should be
 // dropped only if that standby never comes back.
 func (j *checker) unusedSlotAdvice(node string, slot query.Slot) (expected, todo string) {
+	if j.IsPermanentSlot(slot.Name) { // the agent would create it again, without the WAL that its receiver lacks
+		return "a receiver: " + metadata.PermanentSlots + " names the slot", diagnosis.StartReceiver
+	}
 	drop := diagnosis.DropSlot(j.Resource, node, slot.Name)
 	var notQueried []string
 	for _, other := range j.DatabaseNodes() {

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/shell"
 )
 
 // queryOfNode checks that Pacemaker can still be asked for a node's own copy of the CIB. The agent needs that before it
@@ -18,5 +19,5 @@ func (j *checker) queryOfNode() {
 		return
 	}
 	j.unanswered("query-of-node-unasked", check, "whether a node's own copy of the CIB can be read", err,
-		"cibadmin --query --node NODE")
+		"cibadmin --query --node "+shell.Word(j.Node))
 }

@@ -37,7 +37,8 @@ func (j *checker) watchdogTimeouts() {
 		j.watchdogWait(sbd, sync)
 	case j.CIB.WatchdogCovers(j.Node):
 		j.notAsked("watchdog-on-disk", WatchdogCheck, j.Node,
-			"the watchdog's timeout is on SBD's disk, which is not read", "sbd -d DEVICE dump")
+			"the watchdog's timeout is on SBD's disk, which is not read",
+			shell.Line("sbd", "-d", sbd.Devices[0], "dump"))
 	}
 }
 
@@ -61,7 +62,7 @@ func (j *checker) joinAgain() string {
 	if j.NoInstance {
 		return "docs/fencing.md#what-sbd-needs-on-each-node"
 	}
-	return "pgsqlms join --resource " + shell.Word(j.Resource.Name) + ", on " + j.Node
+	return "pgsqlms join, on " + j.Node
 }
 
 // watchdogAndCorosync checks that the watchdog outlasts Corosync's waits. sync is a qdevice's sync_timeout, which sbd

@@ -17,6 +17,7 @@ import (
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/probe"
+	"pgsqlms/internal/shell"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/wal"
 	"pgsqlms/metadata"
@@ -277,7 +278,7 @@ func (p *sitePlanner) planPromote() {
 		if p.plan.Done = p.Primary != ""; !p.plan.Done {
 			p.plan.Checks.Fail("cluster", "", "this cluster is no standby site, and has no primary", "a standby site",
 				"pgsqlms explain; if the cluster has followed another site, declare that first: pgsqlms site follow "+
-					"HOST")
+					shell.Word(p.OutsideHost()))
 		}
 		return
 	}
@@ -294,10 +295,18 @@ func (p *sitePlanner) planPromote() {
 	p.step("the nodes vote, and one is promoted; the command waits until the others stream from it")
 }
 
+// ownAddress returns how the other site reaches this one: by its virtual IP, or else by its nodes.
+func (p *sitePlanner) ownAddress() string {
+	if addresses := p.CIB.Addresses(p.CIB.MandatoryFollowers(p.Resource)); len(addresses) > 0 {
+		return addresses[0]
+	}
+	return strings.Join(p.CIB.DatabaseNodes(p.Resource.Name), ",")
+}
+
 // checkSiteIsDown refuses a promotion while the other site may have a primary that can be reached.
 func (p *sitePlanner) checkSiteIsDown() {
 	const expected = "no primary there"
-	const todo = "at the other site: pgsqlms site follow HOST, with this site's address; or stop its primary. With " +
+	todo := "at the other site: pgsqlms site follow " + shell.Word(p.ownAddress()) + "; or stop its primary. With " +
 		"--force both sites take writes"
 	site, streaming := p.Site, slices.DeleteFunc(p.StreamingFromOutside(), p.endsAtDemotion)
 	switch {

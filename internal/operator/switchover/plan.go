@@ -188,7 +188,7 @@ func bestScored(cib crm.CIB, r crm.Resource, node string) bool {
 
 // refuseAfterFailover refuses a switchover without a target if the primary changed while it waited for Pacemaker.
 func (p *Plan) refuseAfterFailover(first procedure.FirstPrimary) {
-	const toDo = "pgsqlms switchover NODE, if another node is to be the primary"
+	toDo := "pgsqlms switchover " + shell.Word(p.Target) + ", if that node is to be the primary all the same"
 	if !p.Refused && !first.Require(&p.Checks, p.From, toDo) {
 		p.Refused, p.Steps = true, []string{}
 	}

@@ -326,8 +326,8 @@ func (j *checker) system(here string) {
 	there := j.Upstream.System
 	j.must("other-system", "system", here == there, fmt.Sprintf("system identifier %s here, %s on %s", here, there,
 		j.Source), "the same: other data are never replaced",
-		"to delete the data here and clone the primary: pgsqlms join --discard-data; to keep it, or if join refuses: "+
-			diagnosis.MoveDataAway(j.Node, j.DataDirState.DataDir)+"; pgsqlms rejoin")
+		"to keep the data here: "+diagnosis.MoveDataAway(j.Node, j.DataDirState.DataDir)+
+			"; pgsqlms rejoin; or, to delete it and clone the primary: pgsqlms join --discard-data")
 }
 
 func answered(err error) string {
