@@ -86,6 +86,7 @@ const (
 	// a switchover to the node: Pacemaker would promote it, but clients could not work there
 	BlocksService
 	BlocksAddress     // clients would find no virtual IP on the node; a switchover has a rule of its own
+	BlocksReplay      // the standby could log in at a new primary, but would not move on to its timeline
 	BlocksRejoin      // a rejoin of the node, or of any node if it concerns the cluster
 	WarnsSwitchover   // nothing, but it is shown as a warning before a switchover
 	ShownBeforeRejoin // nothing, but it is shown before a rejoin
@@ -116,9 +117,15 @@ type Case struct {
 // stream is the replication connection of a standby to a primary. An empty primary stands for any.
 type stream struct{ standby, primary string }
 
-// StopsStreaming reports whether the finding would keep a standby from connecting to a new primary.
+// StopsStreaming reports whether the finding would keep a standby from following a new primary.
 func (c Case) StopsStreaming(standby, primary string) bool {
-	return slices.Contains(c.cuts, stream{standby, primary}) || slices.Contains(c.cuts, stream{standby, ""})
+	return c.StopsReplay(standby) ||
+		slices.Contains(c.cuts, stream{standby, primary}) || slices.Contains(c.cuts, stream{standby, ""})
+}
+
+// StopsReplay reports whether the finding keeps a standby from replaying WAL.
+func (c Case) StopsReplay(standby string) bool {
+	return c.Blocks&BlocksReplay != 0 && c.isAbout(standby)
 }
 
 // StopsClients reports whether the finding would keep clients from working on a primary, whatever its standbys do.

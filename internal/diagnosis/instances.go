@@ -294,7 +294,7 @@ var instanceConditions = []Condition{
 			}
 			return Report(text, "at most "+console.Bytes(maxTargetReplay)+": the promotion waits for it", "wait")
 		}},
-	{Code: "replay-paused", Check: "replay", Level: LevelError, Shown: InStatus, Blocks: BlocksMoveTo,
+	{Code: "replay-paused", Check: "replay", Level: LevelError, Shown: InStatus, Blocks: BlocksMoveTo | BlocksReplay,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			switch {
 			case !v.hasAnswered():
@@ -303,9 +303,7 @@ var instanceConditions = []Condition{
 				return AsExpected("paused: no")
 			}
 			why, todo := pausedReplay(d, v)
-			found := Report(why+": it receives WAL and does not apply it", "no pause", todo)
-			found[0].cuts = []stream{{standby: v.Name}} // only the replay moves on to a new timeline
-			return found
+			return Report(why+": it receives WAL and does not apply it", "no pause", todo)
 		}},
 	{Code: "much-to-replay", Level: LevelWarning, Shown: InStatus,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {

@@ -81,7 +81,8 @@ func (f *forecaster) managedRule(primary string, have election.Rule, confirming 
 		if n.Name == primary || n.Description.OnlyVotes {
 			continue
 		}
-		if set.Others = append(set.Others, n.Name); f.isLost(n.Name) || n.Role != diagnosis.RoleStandby {
+		set.Others = append(set.Others, n.Name)
+		if f.isLost(n.Name) || n.Role != diagnosis.RoleStandby || prefer && f.staysBehind(n.Name) {
 			set.Away = append(set.Away, n.Name)
 		}
 	}

@@ -14,7 +14,7 @@ func (f *forecaster) serve() {
 			f.Commits = CommitsWait
 		}
 	}
-	for _, one := range f.d.Select(func(one diagnosis.Case) bool { return !f.isLost(one.About) }) {
+	for _, one := range f.findings() {
 		f.weigh(one)
 	}
 }
@@ -51,10 +51,22 @@ func (f *forecaster) standbysOf(primary string) (names []string) {
 	return names
 }
 
-// cannotFollow reports whether a standby is known not to stream from a new primary soon. A delayed one first replays
-// the WAL that it holds. Each keeps its connection to a primary that stays.
+// cannotFollow reports whether a standby is known not to stream from a new primary soon. Each keeps its connection to a
+// primary that stays.
 func (f *forecaster) cannotFollow(standby, primary string) bool {
+	return f.staysBehind(standby) || f.Outcome == Failover &&
+		slices.ContainsFunc(f.findings(), func(one diagnosis.Case) bool { return one.StopsStreaming(standby, primary) })
+}
+
+// staysBehind reports whether a standby's replay would not reach a new primary's timeline soon. With sync=prefer, its
+// agent then lets commits go on without it, which it does not for a login that fails.
+func (f *forecaster) staysBehind(standby string) bool {
 	isDelayed := func(n *diagnosis.Node) bool { return n.Name == standby && n.Description.DelaySeconds > 0 }
 	return f.Outcome == Failover && (slices.ContainsFunc(f.left, isDelayed) ||
-		len(f.d.Select(func(one diagnosis.Case) bool { return one.StopsStreaming(standby, primary) })) > 0)
+		slices.ContainsFunc(f.findings(), func(one diagnosis.Case) bool { return one.StopsReplay(standby) }))
+}
+
+// findings returns those that would outlast the lost nodes.
+func (f *forecaster) findings() []diagnosis.Case {
+	return f.d.Select(func(one diagnosis.Case) bool { return !f.isLost(one.About) })
 }

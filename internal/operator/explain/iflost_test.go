@@ -21,6 +21,7 @@ import (
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
+	"pgsqlms/metadata"
 )
 
 func withVotes(t *testing.T, situation string, change func(*survey.Survey)) *diagnosis.Diagnosis {
@@ -145,6 +146,15 @@ func TestWhatStatusKnowsGoesIntoTheVerdict(t *testing.T) {
 	paused := func(f *survey.Survey) {
 		operatortest.ChangeReport(f, "n3", func(r *query.Report) { r.ReplayPaused = true })
 	}
+	preferring := func(change func(*survey.Survey)) func(*survey.Survey) {
+		return func(f *survey.Survey) {
+			change(f)
+			f.Resource.Params[metadata.Sync] = metadata.SyncPrefer
+			for _, node := range f.NodeNames() { // no list is the user's own
+				operatortest.ChangeReport(f, node, func(r *query.Report) { r.SynchronousStandbyNames = "" })
+			}
+		}
+	}
 	for name, c := range map[string]struct {
 		change  func(*survey.Survey)
 		lost    string
@@ -169,8 +179,13 @@ func TestWhatStatusKnowsGoesIntoTheVerdict(t *testing.T) {
 			cli.ExitWell, "Notes\n  n2: n1 would be unable"},
 		"a blocked port": {refused("n3", "n2", remote.LoginUnanswered), "n1", forecast.CommitsWait, cli.ExitWrong,
 			"has not answered the last login of n3"},
-		"a paused replay": {paused, "n1", forecast.CommitsWait, cli.ExitWrong, "replay is paused"},
-		"a locale":        {locale, "n1", forecast.Hindered, cli.ExitWrong, "clients could fail"},
+		"a paused replay":              {paused, "n1", forecast.CommitsWait, cli.ExitWrong, "replay is paused"},
+		"a paused replay, with prefer": {preferring(paused), "n1", forecast.OneCopy, cli.ExitWrong, "unable to follow"},
+		"a new password, with prefer":  {preferring(password), "n1", forecast.CommitsWait, cli.ExitWrong, "could hang"},
+		"a delayed standby": {func(f *survey.Survey) {
+			operatortest.ChangeReport(f, "n3", func(r *query.Report) { r.ApplyDelay = time.Hour })
+		}, "n1", forecast.CommitsWait, cli.ExitWrong, "n2 would be promoted\n"},
+		"a locale": {locale, "n1", forecast.Hindered, cli.ExitWrong, "clients could fail"},
 		"a locale on a node that is never promoted": {func(f *survey.Survey) {
 			locale(f)
 			operatortest.BanRole(f, "n3")
