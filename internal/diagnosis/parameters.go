@@ -126,6 +126,9 @@ func wrongMeta(d *Diagnosis) (found []Case) {
 			found = append(found,
 				Report("the clone has "+one.Found+
 					": the next start of any instance fails, and Pacemaker then stops all", one.Expected, one.ToDo)...)
+			if one.Check == "notify" { // no node would vote
+				found[len(found)-1].Blocks = BlocksFailover
+			}
 		}
 	}
 	return found

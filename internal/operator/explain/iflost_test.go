@@ -78,6 +78,8 @@ func TestTheLossOfNamedNodes(t *testing.T) {
 		}, []string{"n1"}, forecast.Failover, cli.ExitWell, "loses its power too"},
 		"maintenance mode": {property("maintenance-mode", "true"), []string{"n1"}, forecast.NoFailover, cli.ExitWrong,
 			"maintenance mode is on"},
+		"no notifications": {func(f *survey.Survey) { f.Resource.Meta["notify"] = "false" }, []string{"n1"},
+			forecast.NoFailover, cli.ExitWrong, "notify=false"},
 		"a banned standby": {func(f *survey.Survey) { operatortest.BanRole(f, "n2") }, []string{"n1"},
 			forecast.Failover, cli.ExitWell, "n3 would be promoted\n"},
 		"an unknown tie breaker": {votes(crm.Quorum{Flags: []string{crm.FlagTieBreaker}, Expected: 4, Total: 3, Needed: 3}),
