@@ -82,7 +82,7 @@ func TestTheLossOfNamedNodes(t *testing.T) {
 			forecast.NoFailover, cli.ExitWrong, "notify=false"},
 		"a banned standby": {func(f *survey.Survey) { operatortest.BanRole(f, "n2") }, []string{"n1"},
 			forecast.Failover, cli.ExitWell, "n3 would be promoted\n"},
-		"an unknown tie breaker": {votes(crm.Quorum{Flags: []string{crm.FlagTieBreaker}, Expected: 4, Total: 3, Needed: 3}),
+		"a tie breaker": {votes(crm.Quorum{Flags: []string{crm.FlagTieBreaker}, Expected: 4, Total: 3, Needed: 3}),
 			[]string{"n3"}, forecast.NoQuorum, cli.ExitUnknown, "auto_tie_breaker"},
 		"two_node with a watchdog": {func(f *survey.Survey) {
 			votes(crm.Quorum{Flags: []string{crm.FlagTwoNode}, Expected: 2, Total: 2, Needed: 1})(f)
@@ -144,7 +144,8 @@ func TestWhatStatusKnowsGoesIntoTheVerdict(t *testing.T) {
 		return selfTested(node, readiness.SelfTest{LowSpace: []datadir.Space{volume}})
 	}
 	password := refused("n3", "n1", remote.LoginPassword)
-	locale := selfTested("n3", readiness.SelfTest{Locales: readiness.Locales{Missing: map[string][]string{"de": {"a"}}}})
+	locale := selfTested("n3",
+		readiness.SelfTest{Locales: readiness.Locales{Missing: map[string][]string{"de_DE": {"shop"}}}})
 	paused := func(f *survey.Survey) {
 		operatortest.ChangeReport(f, "n3", func(r *query.Report) { r.ReplayPaused = true })
 	}
