@@ -86,6 +86,7 @@ func TestNothingIsToBeStartedDuringARestore(t *testing.T) {
 	}
 	assert.Regexp(t, "^if no node's data is being replaced: .*target-role; only after .*pgsqlms adopt.*deletes",
 		disabled().remedy("target-role"))
+	assert.Equal(t, disabled().remedy("target-role"), disabled().remedy(diagnosis.NoPrimary))
 	for node, restore := range map[string]func(*cluster){
 		"n2": func(f *cluster) { f.HasBackup = probe.Answered(true) },
 		"n3": func(f *cluster) {

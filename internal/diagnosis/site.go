@@ -162,6 +162,9 @@ func lacksPrimary(d *Diagnosis) bool { return d.Live() && d.Primary == "" && !d.
 // noPrimaryToDo returns the remedy for a cluster without a primary, which may follow another site without being
 // declared so.
 func noPrimaryToDo(d *Diagnosis) string {
+	if d.TargetRole() != "" {
+		return enableToDo(d, d.Resource.UnsetCommand("target-role"))
+	}
 	if len(d.State.Promoted(d.Resource.Name)) == 0 && d.ByAddress.OK() && !d.ByAddress.Report.InRecovery {
 		return "a primary answers where primary_conninfo leads; if it is another site's: pgsqlms site follow " +
 			shell.Word(d.OutsideHost())

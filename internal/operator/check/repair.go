@@ -23,9 +23,12 @@ func (j *checker) repairNeeds() {
 	setting := metadata.Repair + "=" + n.Allowed
 	j.repairLayout(setting)
 	if n.Err != nil {
+		todo := "correct the password here, or pg_hba.conf on the primary"
+		if j.Primary == "" && !j.IsStandbySite() {
+			todo = "pgsqlms status, because no node is the primary"
+		}
 		j.Warn("repair-unasked", check, j.Node, "the primary accepts no SQL from this node: "+console.FirstLine(n.Err),
-			"an answer: "+setting+" needs pg_rewind, which asks by SQL",
-			"correct the password here, or pg_hba.conf on the primary")
+			"an answer: "+setting+" needs pg_rewind, which asks by SQL", todo)
 		return
 	}
 	j.Verify("repair-role", n.Source.Allowed, diagnosis.Finding{

@@ -44,7 +44,8 @@ func (p *progress) advance(s crm.State, now time.Time) (lines []string) {
 	target, _ := s.On(p.resource, p.target)
 	away := from.Role != crm.RolePromoted
 	for _, i := range s.UnderWay("") { // Pacemaker begins no transition while an action of the last one runs
-		say(!away && slices.Contains(p.found.Beside, i.Resource), "Pacemaker is also at work on "+i.Resource)
+		say(!away && slices.Contains(p.found.CIB.Apart(p.found.Resource), i.Resource),
+			"Pacemaker is also at work on "+i.Resource)
 	}
 	say(from.Pending == "Demoting", p.from+" is being demoted")
 	say(away, p.from+" is demoted")
