@@ -28,16 +28,16 @@ func (s State) FencedBy(tag string) FencedBy {
 }
 
 // FencedByInLog tells the same from Pacemaker's log on the asking node, which alone records the end of a wait for a
-// watchdog (remote_op_watchdog_done). That line comes before the one with the result.
-func FencedByInLog(log, tag string) FencedBy {
+// watchdog (remote_op_watchdog_done). A result without that line is a device's.
+func FencedByInLog(log, tag string) (by FencedBy) {
 	for line := range strings.Lines(log) {
 		switch {
 		case !strings.Contains(line, tag):
 		case strings.Contains(line, "Self-fencing"):
 			return FencedByWatchdog
-		case strings.Contains(line, "Operation 'reboot' targeting"):
-			return FencedByDevice
+		case strings.Contains(line, "Operation 'reboot' targeting"): // also that of a device that could not be run
+			by = FencedByDevice
 		}
 	}
-	return FencedByUnknown
+	return by
 }

@@ -78,7 +78,7 @@ func (r *driller) reset(ctx context.Context, d *diagnosis.Diagnosis, result *Res
 func (r *driller) resetByDevice(
 	ctx context.Context, d *diagnosis.Diagnosis, result *Result, stillRuns func(context.Context) bool,
 ) error {
-	node, tag := d.Primary, drillName+"-"+rand.Text()[:8]
+	node, tag := d.Primary, "pgsqlms-drill-"+rand.Text()[:8]
 	r.Say("asks Pacemaker to fence %s", node)
 	if err := r.toItsEnd(ctx, "the fencing of "+node, func(ctx context.Context) error {
 		return r.s.Cluster.Reboot(ctx, d.CIB, node, tag)

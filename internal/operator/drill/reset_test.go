@@ -19,6 +19,7 @@ import (
 
 // Lines of Pacemaker's log. $tag is that of the request.
 const (
+	logNotRun   = "error: Operation 'reboot' targeting n1 using fence-n1 could not be executed | call 2 from x.$tag.7\n"
 	logWatchdog = "notice: Self-fencing (reboot) by n1 for stonith_admin.$tag.7 assumed complete | id=5e1c\n"
 	logResult   = "notice: Operation 'reboot' targeting n1 by n2 for stonith_admin.$tag.7@n2: OK (complete)\n"
 )
@@ -37,7 +38,7 @@ func TestWhatHasResetANode(t *testing.T) {
 	}{
 		"a device on another node": {delegate: "n3"},
 		"a device on this node":    {delegate: "n2", log: earlier + logResult},
-		"the watchdog":             {delegate: "n2", log: logWatchdog + logResult, want: errFallback},
+		"the watchdog":             {delegate: "n2", log: logNotRun + logWatchdog + logResult, want: errFallback},
 		"nothing is logged":        {delegate: "n2", log: earlier, unknown: true},
 	} {
 		w := operatortest.NewFakeCluster(t)
@@ -72,7 +73,8 @@ func TestCtrlCIsAnsweredBeforeTheRequestEnds(t *testing.T) {
 	said := make(lines, 1)
 	r := &driller{Runner: procedure.NewRunner(cli.NewCall(cli.Process{Stderr: said})), o: options{wait: time.Minute}}
 	ctx, interrupt := context.WithCancel(t.Context())
-	defer r.answerInterrupt(ctx)()
+	stop := r.answerInterrupt(ctx)
+	defer stop()
 	require.NoError(t, r.toItsEnd(ctx, "the fencing of n1", func(ctx context.Context) error {
 		interrupt()
 		select {
