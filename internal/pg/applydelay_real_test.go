@@ -26,6 +26,17 @@ func TestRealApplyDelayInEveryUnit(t *testing.T) {
 	}
 }
 
+func TestRealStandbyTellsThatItIsWithinItsDelay(t *testing.T) {
+	primary := newPrimary(t).start()
+	standby := newStandby(t, primary, "n2").start()
+	primary.waitStreaming("n2")
+	require.False(t, must(standby.Report(t.Context())).WithinDelay)
+	standby.again(anHourLate)
+	primary.waitStreaming("n2")
+	primary.write()
+	standby.wait("it waits for its delay", func() bool { return must(standby.Report(t.Context())).WithinDelay })
+}
+
 // A restarted standby streams only after its delay. The primary need not have the WAL at its replay position.
 func TestRealDelayedStandbyIsNotRefused(t *testing.T) {
 	primary := newPrimary(t).start()
