@@ -21,6 +21,7 @@ const (
 	RepairAttempts   = "repair_attempts"
 	RepairKeep       = "repair_keep"
 	RepairInPlace    = "repair_in_place"
+	CloneMaxRate     = "clone_max_rate"
 	Slots            = "slots"
 	PermanentSlots   = "permanent_slots"
 	SyncOutsiders    = "sync_outsiders"
@@ -301,6 +302,19 @@ var parameters = []Parameter{
 				"re-clones the node, even with `repair=rewind`.",
 			"Without such a standby, the repair keeps a copy of the data until the node streams. If there is no disk " +
 				"space for the copy, the repair waits.",
+		},
+	},
+	{
+		Name: CloneMaxRate, Type: TypeString, Default: "0",
+		Short: "How much a clone may read from the primary per second; 0 for no limit",
+		Long: "Limits `pg_basebackup` in `pgsqlms join`, `pgsqlms rejoin` and the automatic repair, so that a clone " +
+			"leaves the primary's disk and network to the applications. The value is a size from `32kB` to `1GB`, " +
+			"such as `100MB`. The flag `--max-rate` of the two commands overrides the parameter.",
+		Limits: []string{
+			"A slower clone leaves the cluster longer without that standby: a terabyte takes three hours at `100MB`. " +
+				"If commits wait for that standby, they wait as long.",
+			"The limit does not apply to the WAL, to `pg_rewind`, or to a restore from a backup.",
+			"A clone that has begun keeps its limit.",
 		},
 	},
 	{

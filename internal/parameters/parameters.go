@@ -29,6 +29,7 @@ type Parameters struct {
 	RepairAttempts int
 	RepairKeep     int
 	RepairInPlace  bool
+	CloneMaxRate   uint64 // in bytes per second; 0 for no limit
 	Slots          bool
 	PermanentSlots []string
 	SyncOutsiders  []string // application names
@@ -68,7 +69,7 @@ func Read(values func(name string) string) Parameters {
 	}
 	p.checkPaths()
 	p.readPort(get(metadata.PGPort))
-	p.readMaxLag(get(metadata.MaxLag))
+	p.MaxLag = p.limit(metadata.MaxLag, get(metadata.MaxLag), Size)
 	p.SyncGuard = p.flag(metadata.SyncGuard, get(metadata.SyncGuard))
 	p.AfterCrash = p.choice(metadata.AfterCrash, get(metadata.AfterCrash), metadata.AfterCrashAuto,
 		metadata.AfterCrashRecover, metadata.AfterCrashFailover)
@@ -78,6 +79,7 @@ func Read(values func(name string) string) Parameters {
 	p.RepairAttempts = p.count(metadata.RepairAttempts, get(metadata.RepairAttempts))
 	p.RepairKeep = p.count(metadata.RepairKeep, get(metadata.RepairKeep))
 	p.RepairInPlace = p.flag(metadata.RepairInPlace, get(metadata.RepairInPlace)) && !p.IsWrong(metadata.RepairInPlace)
+	p.CloneMaxRate = p.limit(metadata.CloneMaxRate, get(metadata.CloneMaxRate), Rate)
 	p.Slots = p.flag(metadata.Slots, get(metadata.Slots))
 	p.PermanentSlots = p.names(metadata.PermanentSlots, get(metadata.PermanentSlots), isPermanentSlot)
 	p.SyncOutsiders = p.names(metadata.SyncOutsiders, get(metadata.SyncOutsiders), isOutsider)
@@ -128,13 +130,14 @@ func (p *Parameters) readPort(value string) {
 	p.Port = int(port)
 }
 
-func (p *Parameters) readMaxLag(value string) {
-	lag, ok := Size(value)
+// limit parses a limit in bytes. An invalid value is noted, and replaced by 0, which is no limit.
+func (p *Parameters) limit(name, value string, parse func(string) (uint64, bool)) uint64 {
+	bytes, ok := parse(value)
 	if !ok {
-		p.wrong(metadata.MaxLag, value)
-		lag = 0
+		p.wrong(name, value)
+		return 0
 	}
-	p.MaxLag = lag
+	return bytes
 }
 
 // flag parses a boolean. An invalid value is noted, and replaced by the parameter's default.

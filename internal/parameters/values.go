@@ -47,3 +47,20 @@ func Size(value string) (bytes uint64, ok bool) {
 	}
 	return uint64(math.Ceil(n * factor)), true
 }
+
+// The rates that a server accepts for a base backup (MAX_RATE_LOWER and MAX_RATE_UPPER in basebackup.h).
+const (
+	minRate = 32 << 10
+	maxRate = 1 << 30
+)
+
+// Rate parses 0 or a size per second: 100MB, 100MB/s, or 100M as for pg_basebackup. The size needs a unit, because
+// pg_basebackup takes a bare number for kilobytes, and Size takes it for bytes.
+func Rate(value string) (bytes uint64, ok bool) {
+	w := strings.TrimSuffix(word(value), "/s")
+	if strings.Trim(w, "0123456789") == "" {
+		return 0, w == "0"
+	}
+	bytes, ok = Size(strings.TrimSuffix(w, "b") + "b")
+	return bytes, ok && (bytes == 0 || bytes >= minRate && bytes <= maxRate)
+}

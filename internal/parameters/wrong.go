@@ -37,6 +37,7 @@ var tuning = map[string]struct{ expected, meanwhile string }{
 		"it counts as " + metadata.Default(metadata.RepairAttempts)},
 	metadata.RepairKeep:    {"a whole number, at least 1", "no old data directory is removed"},
 	metadata.RepairInPlace: {"true or false", "a repair keeps the old data"},
+	metadata.CloneMaxRate:  {"a size from 32kB to 1GB with its unit, or 0 for no limit", "a clone has no limit"},
 	metadata.PermanentSlots: {"names of a to z, 0 to 9 and _, not beginning with pgsqlms_",
 		"only the valid names count, and no slot is dropped"},
 	metadata.SyncOutsiders: {"application names without quotes, separated by commas", "only the valid names count"},

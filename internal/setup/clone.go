@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -81,7 +82,11 @@ func (p *joinPlanner) checkPlaces(ctx context.Context) error {
 	if err := p.checkWritable(ctx, slices.Compact(slices.Sorted(slices.Values(dirs)))...); err != nil {
 		return err
 	}
-	if err := p.checkSourceFiles(ctx); err != nil {
+	checkSource := p.checkSourceFiles
+	if p.o.FromBackup {
+		checkSource = p.chooseBackup
+	}
+	if err := checkSource(ctx); err != nil {
 		return err
 	}
 	return p.checkRoom(ctx)
@@ -203,35 +208,57 @@ func (p *joinPlanner) clone(ctx context.Context) error {
 	return nil
 }
 
-// addBaseBackup appends the step that removes the old contents and copies the primary's data.
+// filler is a way to fill the empty data directory.
+type filler struct {
+	text, byHand string
+	verify       func(context.Context) error // runs just before the old contents are removed
+	fill         func(context.Context, rejoin.Progress) error
+}
+
+// primaryFiller fills the data directory with pg_basebackup.
+func (p *joinPlanner) primaryFiller() filler {
+	l, s, params := p.Layout, p.source, ParametersOf(p.Primitive.Params)
+	clone := rejoin.Clone{From: s.at, Fast: true, MaxRate: *cmp.Or(p.o.MaxRate, &params.CloneMaxRate), Stall: stallWait}
+	return filler{
+		text: "clone " + s.node + " into " + l.DataDir + " with pg_basebackup" + clone.Limit(),
+		byHand: plan.ByHand(command.Cmd{Path: l.Program("pg_basebackup"), User: &l.User, Args: slices.Concat(
+			[]string{"-D", l.DataDir, "-h", s.node, "-p", l.PortText(), "-U", p.login.user}, clone.Options(),
+			[]string{"--label=" + datadir.OwnLabel})}),
+		verify: func(ctx context.Context) error { return p.verifySource(ctx, clone) },
+		fill: func(ctx context.Context, progress rejoin.Progress) error {
+			clone.Told = progress
+			return rejoin.Of(p.DB).Clone(ctx, clone)
+		},
+	}
+}
+
+// addBaseBackup appends the step that removes the old contents and puts the cluster's data there.
 func (p *joinPlanner) addBaseBackup() {
-	l, s := p.Layout, p.source
+	l, s, by := p.Layout, p.source, p.primaryFiller()
+	if p.o.FromBackup {
+		by = p.backupFiller()
+	}
 	reset := p.ResetEdit(ConninfoSetting, "primary_slot_name") // they are the primary's
-	backup := command.Cmd{Path: l.Program("pg_basebackup"), User: &l.User, Args: []string{
-		"-D", l.DataDir, "-h", s.node, "-p", l.PortText(), "-U", p.login.user, "--wal-method=stream",
-		"--checkpoint=fast", "--progress", "--label=" + datadir.OwnLabel,
-	}}
 	f := filling{DataDir: l.DataDir, System: s.report.System, Tablespaces: s.tablespaces}
 	signal := command.Cmd{
 		Path: "touch", Args: []string{filepath.Join(l.DataDir, datadir.StandbySignalFile)}, User: &l.User,
 	}
-	text := "clone " + s.node + " into " + l.DataDir + " with pg_basebackup"
 	if p.Data.Contents != NoData {
-		text += "; all files in that directory are deleted first"
+		by.text += "; all files in that directory are deleted first"
 	}
 	p.Steps = append(p.Steps, plan.Step{
-		Text: text,
-		ByHand: strings.Join([]string{p.emptyByHand(f), plan.ByHand(backup), plan.ByHand(signal), copyLinkedByHand,
-			reset.Shown}, "\n"),
+		Text: by.text,
+		ByHand: strings.Join([]string{p.emptyByHand(f), by.byHand, plan.ByHand(signal), copyLinkedByHand, reset.Shown},
+			"\n"),
 		Do: func(ctx context.Context, progress rejoin.Progress) error {
 			if err := p.checkStillDisposable(ctx); err != nil {
 				return err
 			}
-			if err := errors.Join(p.verifySource(ctx), p.checkStillOrdered(ctx)); err != nil {
+			if err := errors.Join(by.verify(ctx), p.checkStillOrdered(ctx)); err != nil {
 				return err
 			}
 			return p.refill(f, func() error {
-				if err := rejoin.Of(p.DB).Clone(ctx, s.at, stallWait, progress); err != nil {
+				if err := by.fill(ctx, progress); err != nil {
 					return err
 				}
 				return errors.Join(p.DB.SetStandby(ctx), p.copyLinked(), p.Apply(reset), p.markUncompared())

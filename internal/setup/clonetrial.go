@@ -7,7 +7,6 @@ import (
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/rejoin"
-	"pgsqlms/internal/pg/remote"
 )
 
 // checkSourceFiles refuses a primary with files on which pg_basebackup would fail.
@@ -40,13 +39,13 @@ func (p *joinPlanner) trySourceFiles(ctx context.Context) (all []rejoin.Obstacle
 
 // verifySource returns an error unless the primary would give a base backup. It runs just before the old contents are
 // removed.
-func (p *joinPlanner) verifySource(ctx context.Context) error {
+func (p *joinPlanner) verifySource(ctx context.Context, clone rejoin.Clone) error {
 	s := &p.source
 	all, err := rejoin.CloneTrial{
 		Connect: func(ctx context.Context) error { return p.DB.TryBackup(ctx, s.at) }, ConnectWait: connectWait,
 		Files: p.trySourceFiles,
 		Backup: func(ctx context.Context) error {
-			_, err := remote.BackupTrial{Whole: true, Stall: stallWait}.Run(ctx, p.DB.Client, s.at)
+			_, err := clone.Trial().Run(ctx, p.DB.Client, s.at)
 			return err
 		},
 		HasData: !p.Data.IsVacant(),

@@ -15,6 +15,7 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/setup/hba"
 	"pgsqlms/internal/setup/local"
 	"pgsqlms/internal/setup/plan"
@@ -29,8 +30,10 @@ type JoinOptions struct {
 	User        string
 	Password    string // empty to derive it, or to leave it to .pgpass
 	Clients     []netip.Prefix
-	DiscardData bool // remove what the data directory holds, also user data
-	Rebuild     bool // adopt has ordered it, and no person attends
+	DiscardData bool    // remove what the data directory holds, also user data
+	FromBackup  bool    // restore the last backup instead of cloning the primary
+	MaxRate     *uint64 // of a clone, in bytes per second; nil for that of the resource
+	Rebuild     bool    // adopt has ordered it, and no person attends
 }
 
 // joinPlanner plans `pgsqlms join`.
@@ -39,6 +42,7 @@ type joinPlanner struct {
 	o JoinOptions
 
 	source   source
+	backup   rejoin.Backup // with FromBackup
 	compared comparison
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
@@ -163,13 +164,40 @@ func CommitsWait(s query.Status) error {
 	return nil
 }
 
+// replay follows the WAL that a new standby replays before it streams. After a long clone, or from an archive, that can
+// take hours.
+type replay struct {
+	segment string    // the furthest that was seen
+	since   time.Time // when it was seen first
+}
+
+// headwayEvery is how often a wait tells of the replay.
+const headwayEvery = time.Minute
+
+// headway returns plan.Headway if the replay has moved on to this segment, but no more often than headwayEvery.
+func (r *replay) headway(segment string, now time.Time) error {
+	if segment <= r.segment || now.Sub(r.since) < headwayEvery {
+		return nil
+	}
+	first := r.segment == ""
+	if r.segment, r.since = segment, now; first {
+		return nil
+	}
+	return plan.Headway("the standby is still in recovery, at " + segment)
+}
+
 // addWaitForStreaming appends the step that waits until this node's instance streams from the primary.
 func (p *joinPlanner) addWaitForStreaming() {
+	var seen replay
 	until := func(ctx context.Context) (missing, fatal error) {
-		if missing, fatal := p.notStarted(ctx); missing != nil {
-			return missing, fatal
+		if missing, fatal = p.notStarted(ctx); missing == nil {
+			missing = p.WithStatus(ctx, doesNotStream)
 		}
-		return p.WithStatus(ctx, doesNotStream), nil
+		if missing != nil && fatal == nil {
+			segment, _ := p.DB.Replaying() // without it, the wait ends in time
+			fatal = seen.headway(segment, time.Now())
+		}
+		return missing, fatal
 	}
 	p.Steps = append(p.Steps, plan.Step{Text: "wait until Pacemaker has started the standby, and it streams",
 		ByHand: "pgsqlms status", Until: until, Timeout: StartWait})

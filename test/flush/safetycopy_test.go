@@ -80,7 +80,7 @@ func TestDataThatWasPutBackOutlastsAPowerLoss(t *testing.T) {
 		keepSafetyCopy(t, p)
 		primary, err := db.ReadConninfo(t.Context(), "host="+t.TempDir())
 		require.NoError(t, err)
-		require.ErrorContains(t, p.Clone(t.Context(), primary, nil, true, lab.HangLimit, nil), "pg_basebackup")
+		require.ErrorContains(t, p.Clone(t.Context(), rejoin.Clone{From: primary, Fast: true, Stall: lab.HangLimit}, nil), "pg_basebackup")
 		require.NoDirExists(t, disk.Path("main/base"))
 	})
 	require.NoError(t, disk.PowerCycle(t.Context()))

@@ -133,7 +133,7 @@ func beginClone(t *testing.T, c *cluster, n *node) {
 		work := c.postgres.Rejoin(p)
 		work.BeforeChange = func(*machine.Node) {}
 		assert.NoError(t, work.Begin(p.Context(), rejoin.WALSelection{}, rejoin.Tablespaces{}))
-		assert.Error(t, work.Clone(p.Context(), source, rejoin.Tablespaces{}, false, 0, nil))
+		assert.Error(t, work.Clone(p.Context(), rejoin.Clone{From: source}, rejoin.Tablespaces{}))
 		return 0
 	})
 	assert.True(t, c.runUntil(time.Second, func() bool { return c.postgres.IsHalfReplaced(n.Node) }))

@@ -80,6 +80,7 @@ var wrongParameters = map[string]ocf.Reason{
 	metadata.RepairAttempts: reason.RepairAttempts,
 	metadata.RepairKeep:     reason.RepairKeep,
 	metadata.RepairInPlace:  reason.RepairInPlace,
+	metadata.CloneMaxRate:   reason.CloneMaxRate,
 	metadata.PermanentSlots: reason.PermanentSlots,
 	metadata.SyncOutsiders:  reason.SyncOutsiders,
 	metadata.Slots:          reason.Slots,

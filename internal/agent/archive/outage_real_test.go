@@ -329,7 +329,7 @@ func TestRealAGapStaysUntilALaterBackup(t *testing.T) {
 	from, err := p.primary.DB.ReadConninfo(t.Context(), "host="+p.primary.Conf.Host+" port=5432 user=postgres")
 	require.NoError(t, err)
 	data := rejoin.Of(pg.New(joined.Conf.Instance()))
-	require.NoError(t, data.Clone(t.Context(), from, time.Minute, nil))
+	require.NoError(t, data.Clone(t.Context(), rejoin.Clone{From: from, Fast: true, Stall: time.Minute}))
 	archivesAll(p.primary, t)
 	upkeep()
 	require.Len(t, p.gaps(), 1, "the copy for a new node is no backup")

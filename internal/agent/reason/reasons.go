@@ -69,6 +69,11 @@ var (
 		Text: wrongValue(metadata.RepairInPlace),
 		Help: "set repair_in_place to true, or leave it out",
 	})
+	CloneMaxRate = register(ocf.Reason{
+		Name: "clone-max-rate", Code: ocf.ErrConfigured,
+		Text: wrongValue(metadata.CloneMaxRate),
+		Help: "set clone_max_rate to a size such as 100MB, or leave it out",
+	})
 	PauseRestoreCommand = register(ocf.Reason{
 		Name: "pause-restore-command", Code: ocf.ErrConfigured,
 		Text: wrongValue(metadata.PauseRestoreCommand),

@@ -108,14 +108,18 @@ func (r *rejoiner) makeData(ctx context.Context) error {
 			return err
 		}
 	}
-	return r.runBaseBackup(r.work.Dir(), func() error {
-		return r.work.Beside().BaseBackup(ctx, r.found.From, r.checkpoint, r.copyStall(), r.meter.Update)
-	})
+	return r.runBaseBackup(r.work.Dir(), func() error { return r.work.Beside().Clone(ctx, r.clone()) })
+}
+
+func (r *rejoiner) clone() pgrejoin.Clone {
+	return pgrejoin.Clone{
+		From: r.found.From, Fast: r.checkpoint, MaxRate: r.plan.MaxRate, Stall: r.copyStall(), Told: r.meter.Update,
+	}
 }
 
 // runBaseBackup shows the progress of a pg_basebackup into dir, and notes its result.
 func (r *rejoiner) runBaseBackup(dir string, run func() error) error {
-	r.say("pg_basebackup copies %s to %s%s", r.plan.Primary, dir, r.checkpointText())
+	r.say("pg_basebackup copies %s to %s%s%s", r.plan.Primary, dir, r.clone().Limit(), r.checkpointText())
 	r.meter.Start("fetched")
 	if err := run(); err != nil {
 		if errors.Is(err, pgrejoin.ErrStalled) && r.meter.Done == 0 {

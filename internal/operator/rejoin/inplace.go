@@ -105,9 +105,7 @@ func (r *rejoiner) cloneInPlace(ctx context.Context, work InPlaceWork) error {
 		return err
 	}
 	r.say("removes the old data")
-	clone := func(ctx context.Context) error {
-		return work.Clone(ctx, r.found.From, r.found.UpstreamSQL.Locations, r.checkpoint, r.copyStall(), r.meter.Update)
-	}
+	clone := func(ctx context.Context) error { return work.Clone(ctx, r.clone(), r.found.UpstreamSQL.Locations) }
 	return r.runBaseBackup(r.found.DataDirState.DataDir, func() error { return r.whileSourceLasts(ctx, clone) })
 }
 
@@ -117,7 +115,7 @@ func (p rejoinSteps) inPlaceSteps(add func(string, ...any)) {
 	if p.SavedWAL.Diverged {
 		add("the WAL that only this node has is saved, and kept as %s.before-rejoin-TIME/pg_wal", dir)
 	}
-	clone := fmt.Sprintf("the data in %s is removed, and pg_basebackup copies %s there", dir, p.Source)
+	clone := fmt.Sprintf("the data in %s is removed, and pg_basebackup copies %s there%s", dir, p.Source, p.limit)
 	if p.Way == assess.ByClone {
 		add("%s%s, because %s", clone, p.sizeText(" (about %s)"), p.WhyClone)
 		return

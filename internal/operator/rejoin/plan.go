@@ -12,6 +12,7 @@ import (
 	"pgsqlms/internal/operator/rejoin/assess"
 	"pgsqlms/internal/operator/rejoin/repair"
 	"pgsqlms/internal/pg/datadir"
+	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
 )
@@ -23,7 +24,8 @@ type rejoinPlan struct {
 	Checks  diagnosis.Findings `json:"checks"`
 	Refused bool               `json:"refused"`
 	assess.Rejoin
-	Steps []string `json:"steps"`
+	Steps   []string `json:"steps"`
+	MaxRate uint64   `json:"-"` // of a clone, in bytes per second
 
 	cloneFinishes bool // only the parameter repair is against a clone, and it allows one for half-changed data
 }
@@ -35,16 +37,17 @@ func planRejoin(f assess.Facts, o rejoinOptions) rejoinPlan {
 		options = repair.Options(f)
 	}
 	a := assess.Of(f, options)
+	params := survey.Parameters(f.Resource)
 	cloneFinishes := o.onlyRewind && a.NoClone == ""
 	if o.onlyRewind {
-		a.NoClone = cmp.Or(a.NoClone, metadata.Repair+"="+survey.Parameters(f.Resource).Repair+" allows none")
+		a.NoClone = cmp.Or(a.NoClone, metadata.Repair+"="+params.Repair+" allows none")
 	}
 	p := rejoinPlan{
 		Node: f.Node, Primary: f.Source, Checks: a.Checks, Refused: a.Refused, Rejoin: a.Rejoin, Steps: []string{},
-		cloneFinishes: cloneFinishes,
+		MaxRate: *cmp.Or(o.maxRate, &params.CloneMaxRate), cloneFinishes: cloneFinishes,
 	}
 	if !p.Refused && !p.Nothing {
-		p.Steps = rejoinSteps{f, a.Rejoin}.all()
+		p.Steps = rejoinSteps{f, a.Rejoin, pgrejoin.Clone{MaxRate: p.MaxRate}.Limit()}.all()
 	}
 	return p
 }
@@ -58,6 +61,7 @@ func (p rejoinPlan) fetches() bool {
 type rejoinSteps struct {
 	assess.Facts
 	assess.Rejoin
+	limit string // see pgrejoin.Clone.Limit
 }
 
 func (p rejoinSteps) all() (steps []string) {
@@ -155,8 +159,8 @@ func (p rejoinSteps) cloneSteps(add func(string, ...any)) {
 		add("%s restores its last backup%s, because %s; %s", p.Backup, p.sizeText(" (about %s)"), p.WhyClone,
 			p.oldDataText())
 	default:
-		add("pg_basebackup re-clones this node from %s%s, because %s; %s", p.Source, p.sizeText(" (about %s)"),
-			p.WhyClone, p.oldDataText())
+		add("pg_basebackup re-clones this node from %s%s%s, because %s; %s", p.Source, p.sizeText(" (about %s)"),
+			p.limit, p.WhyClone, p.oldDataText())
 	}
 }
 
@@ -165,7 +169,7 @@ func (p rejoinSteps) fallbackText() string {
 	if p.Backup != "" {
 		return p.Backup + " restores its last backup"
 	}
-	return "pg_basebackup re-clones this node from " + p.Source
+	return "pg_basebackup re-clones this node from " + p.Source + p.limit
 }
 
 // sizeText formats the size of the copy; empty if it is unknown.

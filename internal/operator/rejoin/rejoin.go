@@ -42,6 +42,7 @@ func Command() cli.Command {
 				"re-clone from the last backup of pgBackRest or Barman, not from the primary")
 			f.BoolVar(&o.checkpoint, "checkpoint", false,
 				"have the primary make a checkpoint at once, instead of waiting for its next one")
+			procedure.RateFlag(f, &o.maxRate)
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) { return rejoin(ctx, c, a, o) }
 		},
 	}
@@ -215,4 +216,6 @@ type rejoinOptions struct {
 	fromBackup bool // restore the new copy from a backup
 	onlyRewind bool // do not fall back to a new copy if pg_rewind fails
 	lockFirst  bool // make the plan under the lock, because nobody is asked to confirm it
+
+	maxRate *uint64 // of a clone, in bytes per second; nil for that of the resource
 }

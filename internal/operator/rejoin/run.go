@@ -89,7 +89,7 @@ func newRejoiner(c *cli.Call, s System, o rejoinOptions, found assess.Facts, pla
 	r.tryBackup = func(ctx context.Context) error { return r.queries().TryBackup(ctx, r.found.From) }
 	r.tryFiles = func(ctx context.Context) ([]pgrejoin.Obstacle, error) { return s.Node.TrySource(ctx, &r.found).Get() }
 	r.readBackup = func(ctx context.Context) error {
-		return r.queries().RunBackupTrial(ctx, remote.BackupTrial{Whole: true, Stall: stallWait}, r.found.From)
+		return r.queries().RunBackupTrial(ctx, r.clone().Trial(), r.found.From)
 	}
 	r.look = func(ctx context.Context) (survey.Survey, error) { return s.Node.Look(ctx, c.Now()) }
 	r.askSelf = func(ctx context.Context) (query.Report, error) { return r.queries().Report(ctx) }

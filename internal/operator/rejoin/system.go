@@ -93,10 +93,7 @@ type InPlaceWork interface {
 	SafetyCopy() string
 	Changed() bool
 	Rewind(ctx context.Context, c pg.Conninfo, stall time.Duration, told pgrejoin.Progress) error
-	Clone(
-		ctx context.Context, c pg.Conninfo, primary pgrejoin.Tablespaces, fast bool, stall time.Duration,
-		told pgrejoin.Progress,
-	) error
+	Clone(ctx context.Context, c pgrejoin.Clone, primary pgrejoin.Tablespaces) error
 	PutBack(ctx context.Context) (done bool, err error)
 	Finish(now time.Time) (kept string, err error)
 	Abandon() (unfinished bool, err error)

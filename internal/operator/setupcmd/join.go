@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/setup"
 	"pgsqlms/internal/setup/local"
 	"pgsqlms/internal/setup/plan"
@@ -25,6 +26,9 @@ func JoinCommand() cli.Command {
 			var o setup.JoinOptions
 			s.declare(f)
 			f.BoolVar(&o.DiscardData, "discard-data", false, "delete this node's instance even if it has user data")
+			f.BoolVar(&o.FromBackup, "from-backup", false,
+				"start from the last backup of pgBackRest or Barman, not from the primary")
+			procedure.RateFlag(f, &o.MaxRate)
 			f.Func("user", "`superuser` to read the configuration of a primary that init did not set up; "+
 				"by default postgres",
 				func(text string) error {

@@ -188,7 +188,20 @@ func (p *setupProcedure) runSteps(ctx context.Context) procedure.Outcome {
 	return procedure.OutcomeDone
 }
 
+// runStep carries a step out, and waits again for as long as it makes headway.
 func (p *setupProcedure) runStep(ctx context.Context, step plan.Step) error {
+	for {
+		err := p.runInTime(ctx, step)
+		headway, goesOn := errors.AsType[plan.Headway](err)
+		if !goesOn {
+			return err
+		}
+		p.Say("%s", headway)
+		step.Do = nil
+	}
+}
+
+func (p *setupProcedure) runInTime(ctx context.Context, step plan.Step) error {
 	if step.Timeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, step.Timeout)

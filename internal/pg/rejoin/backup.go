@@ -17,6 +17,7 @@ import (
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/shellwords"
 )
 
@@ -55,6 +56,9 @@ type restoreTarget struct {
 // ErrNoBackup means that restore_command does not use a tool that can also restore whole backups.
 var ErrNoBackup = errors.New("neither pgbackrest nor barman-wal-restore")
 
+// BackupCommands describes the values of restore_command that BackupOf accepts.
+const BackupCommands = "pgbackrest ... archive-get, or barman-wal-restore"
+
 // BackupOf derives the backup repository from the restore_command that reads its WAL archive.
 func BackupOf(restoreCommand string) (Backup, error) {
 	words, err := shellwords.Split(restoreCommand)
@@ -85,23 +89,26 @@ const (
 )
 
 // FindBackup returns an error if there is no backup to restore. Call it before removing old data to make room for one.
-func (r *Rejoin) FindBackup(ctx context.Context, b Backup) error {
-	if err := b.tool.hasBackup(r.toolRunner(ctx, b)); err != nil {
+func (d *DataDir) FindBackup(ctx context.Context, b Backup) error {
+	if err := b.tool.hasBackup(d.toolRunner(ctx, b)); err != nil {
 		return fmt.Errorf("%s shows no backup to restore, and the old data were not removed for it: %w", b.Tool, err)
 	}
 	return nil
 }
 
-func (r *Rejoin) toolRunner(ctx context.Context, b Backup) runFunc {
+// FindBackup is that of the data directory.
+func (r *Rejoin) FindBackup(ctx context.Context, b Backup) error { return r.data.FindBackup(ctx, b) }
+
+func (d *DataDir) toolRunner(ctx context.Context, b Backup) runFunc {
 	return func(args []string) (string, error) {
-		program, err := r.data.lookPath(b.program)
+		program, err := d.lookPath(b.program)
 		if err != nil {
 			return "", err
 		}
 		ctx, cancel := context.WithTimeout(ctx, catalogWait)
 		defer cancel()
 		out, err := command.Run(ctx, command.Cmd{
-			Path: program, Args: args, User: &r.data.cfg.User, Inherited: r.data.cfg.ServerEnvironment(),
+			Path: program, Args: args, User: &d.cfg.User, Inherited: d.cfg.ServerEnvironment(),
 		})
 		if err == nil && out.Code != 0 {
 			err = fmt.Errorf("%s ended with exit code %d: %s", filepath.Base(program), out.Code,
@@ -131,10 +138,7 @@ func (r *Rejoin) Restore(ctx context.Context, b Backup, node string, stall time.
 	if err != nil {
 		return err
 	}
-	if b.silent {
-		stall = silentWait
-	}
-	said, err := r.data.runWatched(ctx, program, b.tool.restoreArgs(to), nil, stall, readRestoreOutput)
+	said, err := r.data.restore(ctx, b, program, to, stall)
 	if said.failed && before != "" {
 		err = errors.Join(err, r.data.asUser(func() error {
 			if fingerprint(to.dir) != before {
@@ -144,6 +148,33 @@ func (r *Rejoin) Restore(ctx context.Context, b Backup, node string, stall time.
 		}))
 	}
 	return err
+}
+
+// Restore fills the data directory itself, which must be empty, from a backup. It leaves no file that says how to start.
+func (d *DataDir) Restore(ctx context.Context, b Backup, node string, stall time.Duration) error {
+	program, err := d.lookPath(b.program)
+	if err != nil {
+		return err
+	}
+	to := restoreTarget{dir: d.cfg.DataDir, user: d.cfg.User.Name, node: node}
+	if _, err := d.restore(ctx, b, program, to, stall); err != nil {
+		return err
+	}
+	return d.asUser(func() error { return safefile.RemoveEntries(to.dir, isStartupFile) })
+}
+
+// RestoreCommand returns the command that restores the last backup into an empty directory of a node's user.
+func (b Backup) RestoreCommand(dir, user, node string) (program string, args []string) {
+	return b.program, b.tool.restoreArgs(restoreTarget{dir: dir, user: user, node: node})
+}
+
+func (d *DataDir) restore(
+	ctx context.Context, b Backup, program string, to restoreTarget, stall time.Duration,
+) (toolOutput, error) {
+	if b.silent {
+		stall = silentWait
+	}
+	return d.runWatched(ctx, program, b.tool.restoreArgs(to), nil, stall, readRestoreOutput)
 }
 
 // deltaOf reports whether the restore can start from the data that Take moved. If not, those must be removed, so it
@@ -159,7 +190,7 @@ func (r *Rejoin) deltaOf(ctx context.Context, b Backup, dir string) (delta delta
 		return delta, err
 	}
 	if versioned {
-		if delta, err = b.tool.delta(r.toolRunner(ctx, b)); err != nil || delta.possible {
+		if delta, err = b.tool.delta(r.data.toolRunner(ctx, b)); err != nil || delta.possible {
 			return delta, err
 		}
 	}

@@ -217,3 +217,5 @@ func signal(t *testing.T, pid int, what syscall.Signal) {
 	t.Helper()
 	require.NoError(t, syscall.Kill(pid, what))
 }
+
+func cloneOf(c pg.Conninfo) Clone { return Clone{From: c, Fast: true, Stall: stallTest} }

@@ -171,12 +171,12 @@ func TestRealCloneFinishesARewindInPlace(t *testing.T) {
 	old.plant("postgresql.auto.conf", "primary_conninfo = 'host=/nowhere'\n") // as if it were the primary's
 
 	p, spaces := old.beginInPlace(r, WALSelection{})
-	halfChanged(p.Clone(t.Context(), old.conninfo(), spaces, true, stallTest, nil))
+	halfChanged(p.Clone(t.Context(), cloneOf(old.conninfo()), spaces))
 
 	require.NoError(t, os.Remove(primary.data("unreadable")))
 	require.NoError(t, os.Mkdir(old.file("a=space/lost+found"), 0o755))
 	p, spaces = old.beginInPlace(r, WALSelection{})
-	require.NoError(t, p.Clone(t.Context(), old.conninfo(), spaces, true, stallTest, nil))
+	require.NoError(t, p.Clone(t.Context(), cloneOf(old.conninfo()), spaces))
 	require.True(t, old.IsRejoined())
 	old.finishedInPlace(p, primary)
 	require.DirExists(t, old.file("a=space/lost+found"))
@@ -239,7 +239,7 @@ func TestRealNothingIsChangedInPlaceWhilePostgreSQLRuns(t *testing.T) {
 	const runs = "PostgreSQL runs in"
 	require.ErrorContains(t, p.Begin(t.Context(), WALSelection{}, nil), runs)
 	require.ErrorContains(t, p.Rewind(t.Context(), pg.Conninfo{}, stallTest, nil), runs)
-	require.ErrorContains(t, p.Clone(t.Context(), pg.Conninfo{}, nil, true, stallTest, nil), runs)
+	require.ErrorContains(t, p.Clone(t.Context(), Clone{}, nil), runs)
 	_, err := p.Finish(time.Now())
 	require.ErrorContains(t, err, runs)
 }

@@ -11,9 +11,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
-	"time"
 
-	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/safefile"
 )
 
@@ -29,9 +27,7 @@ const (
 
 // Clone removes the data, and copies the primary's with pg_basebackup. The node's own files stay, and so do the places
 // of pg_wal and of the tablespaces. primary has the tablespaces' directories there.
-func (p *InPlace) Clone(
-	ctx context.Context, c pg.Conninfo, primary Tablespaces, fast bool, stall time.Duration, told Progress,
-) error {
+func (p *InPlace) Clone(ctx context.Context, c Clone, primary Tablespaces) error {
 	r := p.r
 	if err := p.checkSafe(); err != nil {
 		return err
@@ -50,8 +46,7 @@ func (p *InPlace) Clone(
 		args = append(args, "--tablespace-mapping="+escape(primary[oid])+"="+escape(filepath.Join(here, stagingDir)))
 	}
 	empty := func() error { return p.empty(prefix) }
-	if err := r.data.baseBackup(ctx, filepath.Join(r.dir, stagingDir), c, fast, stall, told, empty,
-		args...); err != nil {
+	if err := r.data.clone(ctx, c, filepath.Join(r.dir, stagingDir), empty, args...); err != nil {
 		return err
 	}
 	return r.data.asUser(func() error {

@@ -219,7 +219,7 @@ func TestRealRejoinInPlaceBrokenOff(t *testing.T) {
 	from = old.conninfo() // of the files that were put aside
 	require.Contains(t, from.Host(), primary.file("socket"))
 	require.NoError(t, r.Begin(t.Context()))
-	require.NoError(t, r.BaseBackup(t.Context(), from, true, stallTest, nil))
+	require.NoError(t, r.Clone(t.Context(), cloneOf(from)))
 	kept, err := r.Finish(true, time.Now())
 	require.NoError(t, err)
 	require.True(t, r.Placed())
@@ -479,7 +479,8 @@ func TestRealRejoinClones(t *testing.T) {
 	require.NoError(t, r.Begin(t.Context()))
 	fetched := uint64(0)
 	require.NoError(t,
-		r.BaseBackup(t.Context(), standby.conninfo(), true, stallTest, func(done, _ uint64) { fetched = done }))
+		r.Clone(t.Context(), Clone{From: standby.conninfo(), Fast: true, Stall: stallTest,
+			Told: func(done, _ uint64) { fetched = done }}))
 	require.Positive(t, fetched)
 	_, err = r.Finish(false, time.Now())
 	require.NoError(t, err)
@@ -699,10 +700,10 @@ func TestRealToolThatStalls(t *testing.T) {
 	r := s.lockRejoin()
 	require.NoError(t, r.Begin(t.Context()))
 	script("echo '10/20 kB (50%), 0/1 tablespace' >&2; exec sleep 1000")
-	err := r.BaseBackup(t.Context(), s.conninfoTo(s), false, 300*time.Millisecond, nil)
+	err := r.Clone(t.Context(), Clone{From: s.conninfoTo(s), Stall: 300 * time.Millisecond})
 	require.ErrorIs(t, err, ErrStalled)
 	script("echo 'pg_basebackup: error: no' >&2; exit 1")
-	err = r.BaseBackup(t.Context(), s.conninfoTo(s), false, stallTest, nil)
+	err = r.Clone(t.Context(), Clone{From: s.conninfoTo(s), Stall: stallTest})
 	require.ErrorContains(t, err, "pg_basebackup ended with exit code 1: pg_basebackup: error: no")
 	require.False(t, errors.Is(err, ErrStalled))
 
@@ -776,7 +777,7 @@ func TestRealServiceWithARelativePassfile(t *testing.T) {
 	require.NoError(t, r.Begin(t.Context()))
 	require.NoError(t, r.Drop())
 	require.NoFileExists(t, standby.data("pass"))
-	require.NoError(t, r.BaseBackup(t.Context(), c, true, stallTest, nil))
+	require.NoError(t, r.Clone(t.Context(), cloneOf(c)))
 	_, err = r.Finish(false, time.Now())
 	require.NoError(t, err)
 	standby.start()

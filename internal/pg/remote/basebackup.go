@@ -3,6 +3,7 @@ package remote
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -17,8 +18,9 @@ import (
 type BackupTrial struct {
 	// Whole has the server send every file. Without it the trial ends after the server has walked its directories to
 	// estimate the size, which opens no file.
-	Whole bool
-	Stall time.Duration // limits the wait for each message, of which the first comes after the checkpoint
+	Whole   bool
+	MaxRate uint64        // in bytes per second; 0 for no limit
+	Stall   time.Duration // limits the wait for each message, of which the first comes after the checkpoint
 }
 
 // backupOptionsMajor is the first version whose BASE_BACKUP takes its options in parentheses.
@@ -38,11 +40,7 @@ func (t BackupTrial) Run(ctx context.Context, from *Client, c conninfo.Conninfo)
 	if err != nil {
 		return nil, err
 	}
-	request := "BASE_BACKUP (LABEL '" + datadir.OwnLabel + "', PROGRESS, CHECKPOINT 'fast', WAIT false)"
-	if major < backupOptionsMajor {
-		request = "BASE_BACKUP LABEL '" + datadir.OwnLabel + "' PROGRESS FAST NOWAIT"
-	}
-	conn.PgConn.Frontend().Send(&pgproto3.Query{String: request})
+	conn.PgConn.Frontend().Send(&pgproto3.Query{String: t.request(major)})
 	if err := conn.PgConn.Frontend().Flush(); err != nil {
 		return nil, err
 	}
@@ -64,6 +62,18 @@ func (t BackupTrial) Run(ctx context.Context, from *Client, c conninfo.Conninfo)
 			return warnings, nil
 		}
 	}
+}
+
+// request returns the replication command for a server of that major version.
+func (t BackupTrial) request(major int) string {
+	options := []string{"LABEL '" + datadir.OwnLabel + "'", "PROGRESS"}
+	if t.MaxRate > 0 {
+		options = append(options, fmt.Sprintf("MAX_RATE %d", t.MaxRate>>10))
+	}
+	if major < backupOptionsMajor {
+		return "BASE_BACKUP " + strings.Join(options, " ") + " FAST NOWAIT"
+	}
+	return "BASE_BACKUP (" + strings.Join(options, ", ") + ", CHECKPOINT 'fast', WAIT false)"
 }
 
 // bounded calls do with a context that expires after wait. Unlike command.WithTimeout, it does not stretch the wait.

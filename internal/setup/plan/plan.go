@@ -53,7 +53,8 @@ type Step struct {
 	// Do carries the step out, within Timeout unless that is zero. It may be nil.
 	Do func(context.Context, rejoin.Progress) error
 
-	// Until is then checked until nothing is missing, within Timeout. It may be nil.
+	// Until is then checked until nothing is missing, within Timeout. It may be nil. If it returns Headway as fatal,
+	// Timeout begins again.
 	Until func(context.Context) (missing, fatal error)
 
 	Timeout time.Duration
@@ -62,6 +63,11 @@ type Step struct {
 	// Down means that the step is part of the downtime, which an interruption would make longer.
 	Down bool
 }
+
+// Headway says how far a step has got that takes as long as the data demand.
+type Headway string //nolint:errname // it is no failure
+
+func (h Headway) Error() string { return string(h) }
 
 // The timeouts of steps.
 const (

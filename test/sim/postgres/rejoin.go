@@ -270,13 +270,11 @@ func (r *Rejoin) Rewind(ctx context.Context, c pg.Conninfo, _ time.Duration, _ r
 	return r.fetch(ctx, "pg_rewind", s, r.node.rewindTo)
 }
 
-func (r *Rejoin) Clone(
-	ctx context.Context, c pg.Conninfo, _ rejoin.Tablespaces, _ bool, _ time.Duration, _ rejoin.Progress,
-) error {
+func (r *Rejoin) Clone(ctx context.Context, c rejoin.Clone, _ rejoin.Tablespaces) error {
 	if err := r.step(ctx, "pg_basebackup"); err != nil {
 		return err
 	}
-	s, err := r.dialSource(ctx, "pg_basebackup connects", c)
+	s, err := r.dialSource(ctx, "pg_basebackup connects", c.From)
 	if err != nil {
 		return fmt.Errorf("%w: %w", rejoin.ErrConnectionLost, err)
 	}

@@ -18,7 +18,7 @@ func (j *checker) tools() {
 		found, err := rejoin.BackupOf(j.Restore)
 		j.FromBackup, j.Backup = found, found.Tool
 		j.must("backup-unknown", "backup", err == nil, "restore_command: "+
-			cmp.Or(console.FirstLine(err), "of "+j.Backup), "pgbackrest ... archive-get, or barman-wal-restore",
+			cmp.Or(console.FirstLine(err), "of "+j.Backup), rejoin.BackupCommands,
 			"set it in postgresql.conf on every node, or leave --from-backup out")
 	}
 	if err := j.From.Withheld(); err != nil {

@@ -1,0 +1,23 @@
+package procedure
+
+import (
+	"errors"
+
+	"github.com/spf13/pflag"
+
+	"pgsqlms/internal/parameters"
+	"pgsqlms/metadata"
+)
+
+// RateFlag declares the flag that limits a clone. The rate, in bytes per second, stays nil unless the flag is given.
+func RateFlag(f *pflag.FlagSet, rate **uint64) {
+	f.Func("max-rate", "limit pg_basebackup to this `size` per second, such as 100MB, or 0 for no limit; by default "+
+		"the parameter "+metadata.CloneMaxRate, func(text string) error {
+		bytes, ok := parameters.Rate(text)
+		if !ok {
+			return errors.New("expected " + parameters.Expected(metadata.CloneMaxRate))
+		}
+		*rate = &bytes
+		return nil
+	})
+}

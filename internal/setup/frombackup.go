@@ -1,0 +1,97 @@
+package setup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/setup/plan"
+)
+
+const checkBackup = "backup"
+
+// chooseBackup finds the repository that the primary's restore_command reads, and checks that it has a backup.
+func (p *joinPlanner) chooseBackup(ctx context.Context) error {
+	s := &p.source
+	if s.config.files == nil { // the backup's own configuration is of another day, and its tool has edited it
+		p.Checks.Fail(checkBackup, "", "the configuration of "+s.node+" cannot be read, and a backup has an older one",
+			"the right to read it", p.connectionToDo(s.config.unread)+"; or leave --from-backup out")
+		return nil
+	}
+	loaded, err := s.config.load()
+	if err != nil {
+		return err
+	}
+	if p.backup, err = rejoin.BackupOf(loaded.Settings["restore_command"].Value); err != nil {
+		p.Checks.Fail(checkBackup, "", "restore_command on "+s.node+": "+console.FirstLine(err),
+			rejoin.BackupCommands, "set it in postgresql.conf on every node, or leave --from-backup out")
+		return nil
+	}
+	if _, needsVariables := s.config.files[s.config.environmentFile()]; needsVariables {
+		return nil // the tool can be asked only once that file is copied
+	}
+	if err := rejoin.Of(p.DB).FindBackup(ctx, p.backup); err != nil {
+		p.Checks.Fail(checkBackup, "", console.FirstLine(err), "a backup that this node can read",
+			"install "+p.backup.Tool+" here with the configuration and keys that "+s.node+" has, and take a backup if "+
+				"there is none; or leave --from-backup out")
+		return nil
+	}
+	p.Checks.Pass(checkBackup, "", p.backup.Tool+" has a backup")
+	return nil
+}
+
+// backupFiller fills the data directory from the last backup. The WAL since then comes from the archive.
+func (p *joinPlanner) backupFiller() filler {
+	data, l := rejoin.Of(p.DB), p.Layout
+	program, args := p.backup.RestoreCommand(l.DataDir, l.User.Name, p.Node)
+	return filler{
+		text: "restore the last backup of " + p.backup.Tool + " into " + l.DataDir + ", with the configuration of " +
+			p.source.node,
+		byHand: plan.ByHand(command.Cmd{Path: program, Args: args, User: &l.User}) +
+			"\n# replace the configuration files in the data directory by those of " + p.source.node,
+		verify: func(ctx context.Context) error { return data.FindBackup(ctx, p.backup) },
+		fill: func(ctx context.Context, _ rejoin.Progress) error {
+			if err := data.Restore(ctx, p.backup, p.Node, stallWait); err != nil {
+				return err
+			}
+			return errors.Join(p.checkRestored(ctx), p.AsUser(p.removeRestoredConfiguration))
+		},
+	}
+}
+
+// checkRestored returns an error unless the restored data are this cluster's.
+func (p *joinPlanner) checkRestored(ctx context.Context) error {
+	control, err := p.DB.Control(ctx)
+	if ours := p.source.report.System; err == nil && control.SystemIdentifier != ours {
+		err = fmt.Errorf("the last backup of %s has the system identifier %s, expected %s as on %s; take a new backup, "+
+			"or leave --from-backup out", p.backup.Tool, control.SystemIdentifier, ours, p.source.node)
+	}
+	return err
+}
+
+// removeRestoredConfiguration removes the backup's configuration, so that copyLinked writes the primary's. Barman turns
+// archive_command off in it, and pgBackRest adds a restore_command of its own. It runs as the system user.
+func (p *joinPlanner) removeRestoredConfiguration() (err error) {
+	s := p.source
+	outside := func(path string) bool { return !isBelow(path, p.Layout.DataDir) }
+	paths := append(s.config.files.paths(), s.config.roots.AutoConfig)
+	for _, dir := range slices.DeleteFunc(slices.Clone(s.directories), outside) {
+		names, _ := safefile.ListNames(dir) // the backup may be older than the directory
+		for _, name := range names {
+			if strings.HasSuffix(name, ".conf") {
+				paths = append(paths, filepath.Join(dir, name))
+			}
+		}
+	}
+	for _, path := range slices.DeleteFunc(paths, outside) {
+		err = errors.Join(err, safefile.RemoveDurably(path))
+	}
+	return err
+}
