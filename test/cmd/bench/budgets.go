@@ -48,7 +48,7 @@ func (r *report) budgets() []budget {
 	var all []budget
 	for _, a := range r.Agents {
 		if a.ours() && a.Settings == recommended && !r.Run.Published {
-			all = slices.Concat(all, r.monitorBudgets(a), r.gapBudgets(a), r.repairBudgets(a))
+			all = slices.Concat(all, r.monitorBudgets(a), r.gapBudgets(a), r.repairBudgets(a), r.largeBudgets(a))
 		}
 	}
 	return all

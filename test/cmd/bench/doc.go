@@ -255,6 +255,18 @@
 // after the last turn, which grows from size to size and plays all turns at each. The big table has one row on each
 // page.
 //
+// # Large databases
+//
+// -what large times the commands on a database of 5 GB (-large-mb), and on one of 300,000 files (-large-files), which
+// are those of empty tables. Each gets a cluster of its own, on which the repair is off, and all turns are played on it.
+//
+//   - join gives an emptied standby its data, and ends when that streams. pg_basebackup alone does the copy before
+//   - rejoin repairs a primary that was lost as for the repairs, in place and beside the old data. pg_rewind alone
+//     includes the primary's checkpoint and the crash recovery
+//   - the other commands run on the primary's node
+//
+// join and rejoin --in-place may take 1.2 times as long as the program alone, plus five seconds.
+//
 // # Targets and budgets
 //
 // The targets (targets.go) are what a user of the manual is to get, mostly beside Patroni. -published judges only

@@ -43,6 +43,7 @@ const (
 	whatInstances       = "instances"
 	whatRepair          = "repair"
 	whatRejoin          = "rejoin"
+	whatLarge           = "large"
 )
 
 var (
@@ -54,7 +55,7 @@ var (
 	archives       = []string{whatSwitchoverSlow, whatKillNodeSlow, whatSwitchoverHung, whatKillNodeHung}
 	onLightCluster = slices.Concat(light, archives)
 	// apart are what needs clusters of its own kind.
-	apart = []string{whatStopNode, whatInstances}
+	apart = []string{whatStopNode, whatInstances, whatLarge}
 	// The quick start has settings for each kind of machine, and only physical ones have a BMC.
 	onVirtual, onPhysical = []string{whatWatchdog}, []string{whatBMC, whatIPMI}
 	onHosts               = slices.Concat(onVirtual, onPhysical)
@@ -125,7 +126,7 @@ func (a agent) has(what string) bool {
 	if slices.Contains(repairs, what) {
 		return a.ours() || a.Path == lab.AgentPatroni && what == whatRepair
 	}
-	if slices.Contains(applications, what) {
+	if slices.Contains(applications, what) || what == whatLarge {
 		return a.ours() && a.Settings == recommended
 	}
 	if slices.Contains(archives, what) {
@@ -144,28 +145,30 @@ func (a agent) has(what string) bool {
 }
 
 type options struct {
-	what      []string
-	n         int
-	repeat    int // 0 unless it is given
-	swap      bool
-	monitors  int
-	agents    []agent
-	published map[string]samples // by the name of an agent; nil without -published
-	sooner    time.Duration      // after this no further turn begins
-	detection time.Duration      // of equal settings
-	dirtyMB   int
-	loadMB    int
-	backlogMB int
-	replayMB  int
-	repairMB  []int
-	instances []int
-	json      string
-	markdown  string
-	svg       string
-	logs      string
-	suite     string
-	name      string
-	sync      bool
+	what       []string
+	n          int
+	repeat     int // 0 unless it is given
+	swap       bool
+	monitors   int
+	agents     []agent
+	published  map[string]samples // by the name of an agent; nil without -published
+	sooner     time.Duration      // after this no further turn begins
+	detection  time.Duration      // of equal settings
+	dirtyMB    int
+	loadMB     int
+	backlogMB  int
+	replayMB   int
+	repairMB   []int
+	largeMB    int
+	largeFiles int
+	instances  []int
+	json       string
+	markdown   string
+	svg        string
+	logs       string
+	suite      string
+	name       string
+	sync       bool
 }
 
 func parse(args []string, stderr io.Writer) (options, error) {
@@ -231,6 +234,8 @@ func (o *options) heavyFlags(flags *flag.FlagSet) {
 	flags.IntVar(&o.loadMB, "load-mb", 300, "dirty buffers of "+whatSwitchoverLoad+" and of the settings "+production)
 	flags.IntVar(&o.backlogMB, "backlog-mb", 512, "WAL that the standbys have not replayed in "+whatKillNodeBacklog)
 	flags.IntVar(&o.replayMB, "replay-mb", 3072, "WAL that the primary of "+whatKillPGDirty+" has to replay")
+	flags.IntVar(&o.largeMB, "large-mb", 5000, "the size of the first database of "+whatLarge+"; 0 for none")
+	flags.IntVar(&o.largeFiles, "large-files", 300000, "the files of the second database of "+whatLarge+"; 0 for none")
 }
 
 func (o *options) outputFlags(flags *flag.FlagSet) {

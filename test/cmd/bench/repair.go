@@ -194,7 +194,10 @@ func (c *cluster) repair(ctx context.Context, d divergence, way repairWay) ([]st
 	defer cancel()
 	switch way {
 	case byHand:
-		return nil, c.rewindByHand(ctx, d)
+		if err := c.rewindByHand(ctx, d); err != nil {
+			return nil, err
+		}
+		return nil, c.PgCtl(ctx, d.old, "start")
 	case byCommand:
 		out, err := c.Run(ctx, d.old, metadata.Name, "rejoin", "--yes", "--checkpoint", "--in-place")
 		return strings.Split(strings.TrimSpace(out), "\n"), err
@@ -206,7 +209,7 @@ func (c *cluster) repair(ctx context.Context, d divergence, way repairWay) ([]st
 // directory.
 const configFileMajor = 15
 
-// rewindByHand is the least that makes the old primary a standby. pg_rewind runs the crash recovery by itself.
+// rewindByHand is the least that lets the old primary start as a standby. pg_rewind runs the crash recovery.
 func (c *cluster) rewindByHand(ctx context.Context, d divergence) error {
 	if _, err := c.SQL(ctx, d.primary, "checkpoint"); err != nil {
 		return err
@@ -223,19 +226,19 @@ func (c *cluster) rewindByHand(ctx context.Context, d divergence) error {
 	if c.PGVersion() >= configFileMajor {
 		rewind = append(rewind, "--config-file", c.PGConf()+"/postgresql.conf")
 	}
-	result, err := c.Exec(ctx, d.old, lab.ExecOptions{User: "postgres"}, rewind...)
-	if err != nil {
+	if err := c.asPostgres(ctx, d.old, rewind...); err != nil {
 		return err
 	}
-	if result.Code != 0 {
-		return fmt.Errorf("pg_rewind ended with exit code %d: %s", result.Code, result.Stderr)
-	}
-	err = errors.Join(c.WriteFile(d.old, autoConf, own, 0o600, "postgres"),
+	return errors.Join(c.WriteFile(d.old, autoConf, own, 0o600, "postgres"),
 		c.WriteFile(d.old, c.PGData()+"/standby.signal", nil, 0o600, "postgres"))
-	if err != nil {
-		return err
+}
+
+func (c *cluster) asPostgres(ctx context.Context, node string, argv ...string) error {
+	result, err := c.Exec(ctx, node, lab.ExecOptions{User: "postgres"}, argv...)
+	if err == nil && result.Code != 0 {
+		err = fmt.Errorf("%s ended with exit code %d: %s", argv[0], result.Code, result.Stderr)
 	}
-	return c.PgCtl(ctx, d.old, "start")
+	return err
 }
 
 // afterRepair hands a node that was started by hand back to Pacemaker, and waits until the cluster is whole.

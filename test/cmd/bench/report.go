@@ -26,6 +26,7 @@ type report struct {
 	Idle      []idleFigure                 `json:"idle,omitempty"`
 	Instances []instancesFigure            `json:"instances,omitempty"`
 	Repairs   []repairFigures              `json:"repairs,omitempty"`
+	Large     []largeFigure                `json:"large,omitempty"`
 }
 
 // row is one line of the summary: one figure of one agent.
@@ -199,7 +200,7 @@ func (r *report) text() string {
 	}
 	b.WriteString("\n" + scenario.Table(header, cells))
 	for _, text := range []func() string{r.targetsText, r.budgetsText, r.lossText, r.coordinatorText, r.splitText,
-		r.inGapText, r.spentText, r.instancesText,
+		r.inGapText, r.spentText, r.instancesText, r.largeText,
 		r.repairsText, r.settingsText, r.versionsText, r.preparedText, r.complaintsText, r.repairComplaints} {
 		b.WriteString(text())
 	}

@@ -31,7 +31,7 @@ func (s *series) run(ctx context.Context) error {
 		do   func(context.Context, int, []task) []error
 	}{{onLightCluster, s.turn}, {[]string{whatStopNode}, s.turn}, {heavy, s.heavyTurn},
 		{onVirtual, s.hostsTurn}, {onPhysical, s.hostsTurn}, {applications, s.applicationsTurn},
-		{[]string{whatInstances}, s.instancesTurn}, {repairs, s.repairTurns}}
+		{[]string{whatInstances}, s.instancesTurn}, {repairs, s.repairTurns}, {[]string{whatLarge}, s.largeTurns}}
 	for turn := 1; turn <= s.options.n; turn++ {
 		for _, part := range parts {
 			for _, tasks := range s.options.clustersOf(part.what) {
