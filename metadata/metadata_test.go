@@ -40,6 +40,7 @@ func TestParametersAreThoseOfPAF(t *testing.T) {
 		{"repair_attempts", "3", TypeInteger, false},
 		{"repair_keep", "2", TypeInteger, false},
 		{"repair_in_place", "true", TypeBoolean, false},
+		{"clone_max_rate", "0", TypeString, false},
 		{"slots", "true", TypeBoolean, false},
 		{"permanent_slots", "", TypeString, false},
 		{"logical_failover", "true", TypeBoolean, false},

@@ -44,6 +44,8 @@ func TestValuesAsPeopleTypeThem(t *testing.T) {
 		"repair": {"off": {"Off", "false", "no", "0", "none"}, "rewind": {"Rewind", "true", "yes"},
 			"copy": {"COPY"}},
 		"repair_keep": {"5": {" 5"}},
+		"clone_max_rate": {"100MB": {"100M", "100 MB/s", "102400k", "100mb"}, "0": {"", "0MB"}, "32kB": {"32k"},
+			"1GB": {"1024M", "1G"}},
 	} {
 		for plain, others := range spellings {
 			want := read(name, plain)
@@ -59,8 +61,9 @@ func TestValuesThatStayWrong(t *testing.T) {
 	for name, values := range map[string][]string{
 		"maxlag": {"nan", "inf", "-1", "-1MB", "1e3", "1.5", "16M", "MB", "1.2.3MB", "1,5GB", "16 MB 1", "9999999TB",
 			"99999999999999999999", " "},
-		"slots": {"o", "2", "true!"},
-		"sync":  {"unknown", "quorum"},
+		"clone_max_rate": {"100", "102400", "31kB", "1025MB", "-1MB", "100Mbit", "MB", "/s", " "},
+		"slots":          {"o", "2", "true!"},
+		"sync":           {"unknown", "quorum"},
 	} {
 		for _, value := range values {
 			p := read(name, value)

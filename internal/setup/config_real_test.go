@@ -233,6 +233,6 @@ func TestRealLinkedCertificatesAreNamedBeforeAnyChange(t *testing.T) {
 		i.source.settings["ssl"], i.source.settings["ssl_cert_file"], i.Layout.User.Home = "on", file, i.Root
 		require.NoError(t, i.checkPlaces(t.Context()))
 		assert.Equal(t, linked, i.Refused(), "%s: %v", file, i.Checks)
-		assert.Equal(t, linked, i.verifySource(t.Context()) != nil, file)
+		assert.Equal(t, linked, i.primaryFiller().verify(t.Context()) != nil, file)
 	}
 }

@@ -159,11 +159,11 @@ func TestRealAJoinTriesThePrimarysFiles(t *testing.T) {
 	to, err := i.DB.UsableConninfo(t.Context(), "host="+i.Root+" user="+here.User.Name)
 	require.NoError(t, err)
 	i.source.node, i.source.sql, i.source.at = "n1", to, to
-	require.NoError(t, errors.Join(i.checkSourceFiles(t.Context()), i.verifySource(t.Context())))
+	require.NoError(t, errors.Join(i.checkSourceFiles(t.Context()), i.primaryFiller().verify(t.Context())))
 	require.False(t, i.Refused())
 
 	require.NoError(t, os.WriteFile(filepath.Join(i.Layout.DataDir, "root.bak"), []byte("a"), 0o600))
-	require.ErrorContains(t, i.verifySource(t.Context()), "of n1, root.bak cannot be read")
+	require.ErrorContains(t, i.primaryFiller().verify(t.Context()), "of n1, root.bak cannot be read")
 	require.NoError(t, i.checkSourceFiles(t.Context()))
 	require.True(t, i.Refused())
 }
@@ -178,7 +178,7 @@ func TestRealAJoinWithoutRightsReadsABackupFirst(t *testing.T) {
 	require.NoError(t, err)
 	i.source.node, i.source.sql, i.source.at = "n1", to, to
 	require.NoError(t, os.WriteFile(filepath.Join(i.Layout.DataDir, "root.bak"), []byte("a"), 0o600))
-	require.NoError(t, i.verifySource(t.Context()), "an empty directory has nothing to lose")
+	require.NoError(t, i.primaryFiller().verify(t.Context()), "an empty directory has nothing to lose")
 	i.Data.Contents = UnusedData
-	require.ErrorContains(t, i.verifySource(t.Context()), "root.bak")
+	require.ErrorContains(t, i.primaryFiller().verify(t.Context()), "root.bak")
 }

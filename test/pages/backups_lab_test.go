@@ -155,11 +155,16 @@ func (r *reader) backUp(m backupMethod, deadNode string) {
 }
 
 // standbyFromBackup re-clones a node without the primary: in a new directory, and in the old one, which has the
-// postmaster.pid of a server that was killed.
+// postmaster.pid of a server that was killed. Then it joins with an empty directory.
 func (r *reader) standbyFromBackup(node, tool string) {
 	r.cloneFromBackup(node, tool, "")
 	r.leaveAsFenced(node)
 	r.cloneFromBackup(node, tool, "--discard-old")
+	r.leaveAsFenced(node)
+	r.as(node, "find "+r.PGData()+"/ -mindepth 1 -delete")
+	r.expect(step{words: []string{node}, script: "pgsqlms join --from-backup --yes"}, "last backup of "+tool)
+	require.NoError(r.t, r.await([]string{"ready", "idle"}))
+	r.answers(node, "select count(*) from pg_file_settings where setting = 'false' and name = 'archive_command'", "0")
 }
 
 func (r *reader) cloneFromBackup(node, tool, option string) {

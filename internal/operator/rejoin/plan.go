@@ -36,15 +36,16 @@ func planRejoin(f assess.Facts, o rejoinOptions) rejoinPlan {
 	if o.automatic {
 		options = repair.Options(f)
 	}
-	a := assess.Of(f, options)
 	params := survey.Parameters(f.Resource)
+	options.MaxRate = *cmp.Or(o.maxRate, &params.CloneMaxRate)
+	a := assess.Of(f, options)
 	cloneFinishes := o.onlyRewind && a.NoClone == ""
 	if o.onlyRewind {
 		a.NoClone = cmp.Or(a.NoClone, metadata.Repair+"="+params.Repair+" allows none")
 	}
 	p := rejoinPlan{
 		Node: f.Node, Primary: f.Source, Checks: a.Checks, Refused: a.Refused, Rejoin: a.Rejoin, Steps: []string{},
-		MaxRate: *cmp.Or(o.maxRate, &params.CloneMaxRate), cloneFinishes: cloneFinishes,
+		MaxRate: options.MaxRate, cloneFinishes: cloneFinishes,
 	}
 	if !p.Refused && !p.Nothing {
 		p.Steps = rejoinSteps{f, a.Rejoin, pgrejoin.Clone{MaxRate: p.MaxRate}.Limit()}.all()

@@ -320,6 +320,7 @@ func rejoinCases(t *testing.T) map[string]rejoinCase {
 	})
 	standby("alone-clone", rejoinOptions{clone: true}, func(f *assess.Facts) { f.AskedErr = operatortest.ErrSlow })
 	hasBackups := func(f *assess.Facts) { f.Restore = "pgbackrest --stanza=main archive-get %f %p" }
+	diverged("clone-limited", rejoinOptions{clone: true, maxRate: new(uint64(100 << 20))}, func(*assess.Facts) {})
 	diverged("backup", rejoinOptions{fromBackup: true}, hasBackups)
 	diverged("backup-clone", rejoinOptions{clone: true, fromBackup: true}, hasBackups)
 	diverged("backup-clone-discard", rejoinOptions{clone: true, discard: true, fromBackup: true}, hasBackups)

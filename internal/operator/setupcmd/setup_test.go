@@ -86,6 +86,22 @@ func TestAWaitOfASetupEndsWithWhatIsMissing(t *testing.T) {
 	})
 }
 
+func TestAWaitOfASetupGoesOnWhileItMakesHeadway(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began, done := time.Now(), 0
+		replays := func(ctx context.Context) (missing, fatal error) {
+			if missing = command.Pause(ctx, 40*time.Second); missing != nil || time.Since(began) > time.Hour {
+				return missing, nil
+			}
+			return procedure.ErrNotYet, plan.Headway("further")
+		}
+		p := newSetupProcedure(&cli.Call{Output: cli.OutputJSON, Now: time.Now}, false, nil)
+		require.NoError(t, p.runStep(t.Context(), plan.Step{Until: replays, Timeout: time.Minute,
+			Do: plan.WithoutProgress(func(context.Context) error { done++; return nil })}))
+		assert.Equal(t, 1, done)
+	})
+}
+
 func TestOnlyARealRunOfASetupIsRemembered(t *testing.T) {
 	for dryRun, want := range map[bool]procedure.Outcome{
 		true: procedure.OutcomeNothing, false: procedure.OutcomeFailed,

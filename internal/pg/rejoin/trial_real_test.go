@@ -14,7 +14,6 @@ import (
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/pg/remote"
 )
 
 // asReplicator returns how to reach a running server as the role that init creates.
@@ -69,7 +68,7 @@ func TestRealObstaclesAreFound(t *testing.T) {
 		local, err := Of(s.Instance).Files(t.Context())
 		require.NoError(t, err)
 		require.Equal(t, found, local.Obstacles)
-		_, err = remote.BackupTrial{Whole: true, Stall: stallTest}.Run(t.Context(), other.Client, c)
+		_, err = Clone{MaxRate: 1 << 30, Stall: stallTest}.Trial().Run(t.Context(), other.Client, c)
 		require.Equal(t, one.StopsClone(), err != nil, "%s: %v", one.Path, err)
 		require.NoError(t, os.Remove(s.data(one.Path)))
 	}

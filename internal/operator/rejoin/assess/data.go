@@ -93,6 +93,8 @@ type Options struct {
 	InPlace bool // repair the data directory where it is
 	Backup  bool // take a new copy from a backup, not from the primary
 
+	MaxRate uint64 // of a new copy from the primary, in bytes per second; 0 for no limit
+
 	Automatic bool // no person has ordered it, so it takes no risk
 }
 

@@ -155,10 +155,13 @@ const muchCheaper = 1 << 30
 
 // estimate describes the time and the disk space that the new data take.
 func (j *checker) estimate() {
-	d := j.DataDirState
-	took := time.Duration(float64(j.Bytes) / copyRate * float64(time.Second))
+	d, rate := j.DataDirState, uint64(copyRate)
+	if j.Way == ByClone && j.Backup == "" && j.options.MaxRate > 0 {
+		rate = min(rate, j.options.MaxRate)
+	}
+	took := time.Duration(float64(j.Bytes) / float64(rate) * float64(time.Second))
 	copying := fmt.Sprintf("about %s for copying %s at %s/s", console.Duration(took), console.Bytes(j.Bytes),
-		console.Bytes(copyRate))
+		console.Bytes(rate))
 	switch {
 	case j.Bytes > 0:
 		j.Seconds = uint64(math.Ceil(took.Seconds()))
