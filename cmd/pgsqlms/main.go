@@ -37,7 +37,7 @@ func runAddressAgent() int {
 	log := ocf.NewLogger(metadata.AddressAgent, req.Instance, os.Environ(), os.Stderr, isTerminal(os.Stderr))
 	defer log.Close()
 	return int(virtualip.Agent{
-		Req: req, Log: log, Stdout: os.Stdout, Version: version(), Environ: os.Environ(),
+		Req: req, Log: log, Stdout: os.Stdout, Stderr: os.Stderr, Version: version(), Environ: os.Environ(),
 		Cluster: crm.New(os.Getenv("HA_SBIN_DIR"), os.Environ()),
 	}.Run(context.Background()))
 }

@@ -88,16 +88,19 @@ func RunOn(ctx context.Context, sys system.System, p Process) ocf.ExitCode {
 			return ocf.Success
 		}
 	}
-	do, known := actions[req.Action]
-	if b, found := backgroundProcess(background.Name(req.Action)); found && b.unbounded != nil {
-		return b.unbounded(ctx, sys, p, req, log)
-	} else if found && b.run != nil {
-		do, known = b.run, true
-	}
-	if !known {
+	do, isAction := actions[req.Action]
+	b, _ := backgroundProcess(background.Name(req.Action))
+	switch {
+	case !isAction && b.run == nil && b.unbounded == nil:
 		err := reason.UnknownAction.With(req.Action, strings.Join(metadata.MethodNames(), ", "))
 		log.ExitReason(ocf.Explain(err))
 		return err.Code
+	case !req.HasResource:
+		return req.RefuseTyped(p.Stderr, metadata.Name, meantBy(ctx, sys.Cluster, req.Action))
+	case b.unbounded != nil:
+		return b.unbounded(ctx, sys, p, req, log)
+	case b.run != nil:
+		do = b.run
 	}
 	if idle(req) {
 		return ocf.Success

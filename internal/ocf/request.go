@@ -1,6 +1,9 @@
 package ocf
 
 import (
+	"fmt"
+	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -18,6 +21,10 @@ type Request struct {
 	Deadline time.Time     // when the agent must have answered
 
 	Notify Notification
+
+	// HasResource is set if the environment names a resource or one of its parameters. It is not if a person has typed
+	// the action, even in a shell that has OCF_ROOT.
+	HasResource bool
 
 	node string
 	get  func(string) (string, bool)
@@ -43,6 +50,8 @@ func ParseRequest(args, environ []string, started time.Time) Request {
 	if len(args) > 0 {
 		r.Action = args[0]
 	}
+	r.HasResource = env["OCF_RESOURCE_INSTANCE"] != "" ||
+		slices.ContainsFunc(environ, func(kv string) bool { return strings.HasPrefix(kv, "OCF_RESKEY_") })
 	r.node, _ = r.get("CRM_meta_on_node")
 	r.Instance = instanceName(env["OCF_RESOURCE_INSTANCE"], r.node == "")
 	r.Role, _ = r.get("CRM_meta_role")
@@ -106,6 +115,14 @@ func (r Request) Recurring() bool { return r.Action == "monitor" && r.Interval >
 // administrator wrote it, which was Master before Pacemaker 2.1.
 func (r Request) RolePromoted() bool {
 	return r.Recurring() && (strings.EqualFold(r.Role, "Promoted") || strings.EqualFold(r.Role, "Master"))
+}
+
+// RefuseTyped refuses a request without a resource, which would run with the default parameters. meant is the remedy.
+// The exit code is also that of the commands for a command line that is not understood.
+func (r Request) RefuseTyped(stderr io.Writer, agent, meant string) ExitCode {
+	fmt.Fprintf(stderr, "%s: %s is for Pacemaker to call, and nothing was done: found no OCF_RESOURCE_INSTANCE%s%s\n",
+		agent, r.Action, HelpMark, oneLine(meant))
+	return ErrArgs
 }
 
 // milliseconds parses a variable as milliseconds. It returns 0 if it is absent or invalid.

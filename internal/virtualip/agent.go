@@ -10,6 +10,7 @@ import (
 	"io"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"sync"
 
@@ -24,6 +25,7 @@ type Agent struct {
 	Req     ocf.Request
 	Log     *ocf.Logger
 	Stdout  io.Writer
+	Stderr  io.Writer
 	Version string
 	Cluster interface {
 		PrivateOfAll(ctx context.Context, name string) (map[string]string, error)
@@ -31,8 +33,17 @@ type Agent struct {
 	Environ []string // of the action, for its background process
 }
 
+// needResource are the arguments that act on the resource's address.
+var needResource = []string{
+	metadata.Start, metadata.Stop, metadata.Monitor, metadata.ValidateAll, string(background.AnnounceAddress),
+}
+
 // Run runs the action, and returns its exit code. It logs no success: Pacemaker does, and a line costs a process.
 func (a Agent) Run(ctx context.Context) ocf.ExitCode {
+	if !a.Req.HasResource && slices.Contains(needResource, a.Req.Action) {
+		return a.Req.RefuseTyped(a.Stderr, metadata.AddressAgent, "pcs resource status shows where the virtual IP "+
+			"is; it moves with the primary, by pgsqlms switchover")
+	}
 	deadline := a.Req.Deadline
 	if a.Req.Action == string(background.AnnounceAddress) {
 		deadline = deadline.Add(resetFor)

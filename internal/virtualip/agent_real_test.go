@@ -36,7 +36,7 @@ func run(action string, environ ...string) (ocf.ExitCode, string) {
 	var out strings.Builder
 	a := Agent{
 		Req: ocf.ParseRequest([]string{action}, environ, time.Now()), Log: ocf.NewLogger("", "", nil, &out, true),
-		Stdout: &out, Environ: environ, Cluster: published(command.Variable(environ, publishedVariable)),
+		Stdout: &out, Stderr: &out, Environ: environ, Cluster: published(command.Variable(environ, publishedVariable)),
 	}
 	code := a.Run(context.Background())
 	return code, out.String()
