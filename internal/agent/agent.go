@@ -14,6 +14,7 @@ import (
 	"pgsqlms/internal/agent/nodestatus"
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/trace"
 	"pgsqlms/internal/background"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/failpoint"
@@ -103,7 +104,11 @@ func RunOn(ctx context.Context, sys system.System, p Process) ocf.ExitCode {
 		do = b.run
 	}
 	if idle(req) {
+		trace.Result(log, req, ocf.Success, nil)
 		return ocf.Success
+	}
+	if log.Debugging() {
+		sys, do = trace.System(sys, log), traced(do, isAction && req.Node() == "")
 	}
 	ctx, cancel := context.WithDeadline(ctx, req.Deadline)
 	defer cancel()
@@ -120,12 +125,26 @@ func RunOn(ctx context.Context, sys system.System, p Process) ocf.ExitCode {
 	return conclude(req, log, code, err)
 }
 
+// traced adds debug output to an action. Only one that a person runs makes further queries for it: when Pacemaker runs
+// the action, the setting must not delay a failover.
+func traced(do actionFunc, byHand bool) actionFunc {
+	return func(a *agent, ctx context.Context) (ocf.ExitCode, error) {
+		trace.Request(a.Env)
+		code, err := do(a, ctx)
+		if byHand && !a.Storage.HasHung() {
+			trace.Survey(ctx, a.Env)
+		}
+		return code, err
+	}
+}
+
 // conclude passes the exit reason to Pacemaker, and returns the exit code.
 func conclude(req ocf.Request, log *ocf.Logger, code ocf.ExitCode, err error) ocf.ExitCode {
 	if err != nil && req.Action == metadata.Notify { // which always succeeds
 		log.Warnf("%v", err)
-		return ocf.Success
+		code, err = ocf.Success, nil
 	}
+	trace.Result(log, req, code, err)
 	switch {
 	case err == nil:
 	case nodestatus.IsDegraded(code):

@@ -50,6 +50,7 @@ func (a *agent) demote(ctx context.Context) (ocf.ExitCode, error) {
 	standby := a.Server.IsStandby(ctx)
 	asking.Wait()
 	if standby {
+		a.Log.Debugf("the instance is a standby already, so there is nothing to demote")
 		return ocf.Success, nil
 	}
 	err = parallel.Both(

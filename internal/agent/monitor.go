@@ -53,12 +53,13 @@ func (a *agent) monitorInstance(ctx context.Context) (ocf.ExitCode, error) {
 		a.Status.ResetDegraded()
 	}
 	action.LogProblems(a.Log, a.Conf.Ignored, a.Conf.Problems)
-	if _, remain := a.Storage.KilledProcesses(); remain { // killed for hung storage, and unable to exit
+	if _, remain := a.Storage.KilledProcesses(); remain {
+		a.Log.Debugf("the processes were killed because the storage hangs, and cannot exit yet")
 		return ocf.NotRunning, nil
 	}
 	a.releaseHold(ctx)
 	if a.Req.Recurring() && a.Demoted.StartIfDeferred(ctx) {
-		// unfinished: the instance is a standby, as the demotion has reported
+		a.Log.Debugf("the start after the demotion is unfinished: the instance is a standby, as that has reported")
 		return ocf.Success, nil
 	}
 	if a.Req.RolePromoted() {

@@ -115,6 +115,7 @@ func (a *agent) promoteServer(ctx context.Context, p *promotion.Attempt) (err er
 // promoteAgain handles an instance that is a primary already: an interrupted promotion has completed meanwhile, or
 // somebody has promoted it by hand. It succeeds unless the record names another primary.
 func (a *agent) promoteAgain(ctx context.Context, status query.Status) (ocf.ExitCode, error) {
+	a.Log.Debugf("the instance is a primary already")
 	if !a.Req.Notify.Present() {
 		return ocf.Success, nil
 	}

@@ -160,6 +160,7 @@ func (a *agent) startStopped(ctx context.Context) (ocf.ExitCode, error) {
 // Pacemaker takes a started instance for a standby. Example: n2 was promoted by hand, while n1 is the primary. If the
 // start of n2 succeeded, Pacemaker would show one primary while two accept writes.
 func (a *agent) startRunning(ctx context.Context) (ocf.ExitCode, error) {
+	a.Log.Debugf("PostgreSQL runs already, so only its role is checked")
 	status, err := a.Server.StatusOrRole(ctx)
 	switch {
 	case err != nil:

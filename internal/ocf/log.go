@@ -1,6 +1,7 @@
 package ocf
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"net"
@@ -18,7 +19,7 @@ import (
 // Logger writes the agent's messages where resource-agents' ocf_log would. On a terminal they go only to standard
 // error. Otherwise they go to syslog if HA_LOGFACILITY names a facility, and to the file HA_LOGFILE. If there is
 // neither, or the file cannot be written in time, they go to standard error, which Pacemaker logs. Debug lines are
-// written only if HA_debug asks for them.
+// written only with the debug setting: see Debugging.
 //
 // A log that cannot be written never fails or delays an action, even on hung storage: Pacemaker's log is on a disk, and
 // an agent that is blocked on it cannot be killed. Call Close when done.
@@ -30,6 +31,7 @@ type Logger struct {
 	facility int               // syslog's number, -1 for none
 	file     *command.Appender // nil for none
 	debug    bool
+	echo     bool // a person waits for the debug output, so standard error gets each line, too
 }
 
 const ReasonPrefix = "ocf-exit-reason:"
@@ -46,8 +48,10 @@ func NewLogger(agent, instance string, environ []string, stderr io.Writer, termi
 		tag:      fmt.Sprintf("%s(%s)[%d]", agent, instance, os.Getpid()),
 		terminal: terminal,
 		facility: syslogFacility(env["HA_LOGFACILITY"]),
-		debug:    env["HA_debug"] != "" && env["HA_debug"] != "0",
+		debug: env["HA_debug"] != "" && env["HA_debug"] != "0" ||
+			IsTrue(cmp.Or(env["OCF_TRACE_RA"], env["OCF_RESKEY_trace_ra"])),
 	}
+	l.echo = l.debug && env["OCF_TRACE_FILE"] == "/dev/stderr"
 	if path := env["HA_LOGFILE"]; path != "" {
 		l.file = command.NewAppender(path, logWait)
 	}
@@ -87,7 +91,17 @@ func (l *Logger) Warnf(format string, args ...any) {
 // Infof logs a step of an action.
 func (l *Logger) Infof(format string, args ...any) { l.write(severityInfo, "INFO", format, args) }
 
-// Debugf logs detail for HA_debug=1.
+// Debugging reports whether debug lines are wanted: by HA_debug, or by the variable or the parameter that has a shell
+// agent traced. crm_resource --force-* sets HA_debug=1 for -V, OCF_TRACE_RA=1 for -VV, and always
+// OCF_TRACE_FILE=/dev/stderr (set_agent_environment in crm_resource_runtime.c). pcs passes -VV for --full.
+func (l *Logger) Debugging() bool { return l.debug }
+
+// Result logs, as a debug line, why an action returns an exit code.
+func (l *Logger) Result(r Request, code ExitCode, why string) {
+	l.Debugf("%s returns %d (%s): %s", r.Action, int(code), code, why)
+}
+
+// Debugf logs a detail, if Debugging.
 func (l *Logger) Debugf(format string, args ...any) {
 	if l.debug {
 		l.write(severityDebug, "DEBUG", format, args)
@@ -120,18 +134,16 @@ func (l *Logger) write(severity int, level, format string, args []any) {
 		l.toStderr(text)
 		return
 	}
-	if l.facility < 0 && l.file == nil {
-		l.toStderr(l.tag + ": " + text)
-		return
-	}
-	if l.facility >= 0 {
+	logged := l.facility >= 0
+	if logged {
 		l.toSyslog(severity, text)
 	}
 	if l.file != nil {
 		err := l.file.Write(fmt.Sprintf("%s:\t%s %s\n", l.tag, time.Now().Format("Jan 02 15:04:05"), text))
-		if err != nil && l.facility < 0 {
-			l.toStderr(l.tag + ": " + text)
-		}
+		logged = logged || err == nil
+	}
+	if !logged || l.echo {
+		l.toStderr(l.tag + ": " + text)
 	}
 }
 

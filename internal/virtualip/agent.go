@@ -10,7 +10,6 @@ import (
 	"io"
 	"net"
 	"net/netip"
-	"slices"
 	"strconv"
 	"sync"
 
@@ -33,14 +32,20 @@ type Agent struct {
 	Environ []string // of the action, for its background process
 }
 
-// needResource are the arguments that act on the resource's address.
-var needResource = []string{
-	metadata.Start, metadata.Stop, metadata.Monitor, metadata.ValidateAll, string(background.AnnounceAddress),
+// achieved has the meaning of success for each action that needs the resource's address.
+var achieved = map[string]string{
+	metadata.Start:       "this node has the address",
+	metadata.Stop:        errAbsent.Error(),
+	metadata.Monitor:     "this node has the address, on an interface that works",
+	metadata.ValidateAll: "the parameters have passed the checks",
+
+	string(background.AnnounceAddress): "the address is announced",
 }
 
 // Run runs the action, and returns its exit code. It logs no success: Pacemaker does, and a line costs a process.
 func (a Agent) Run(ctx context.Context) ocf.ExitCode {
-	if !a.Req.HasResource && slices.Contains(needResource, a.Req.Action) {
+	why, onAddress := achieved[a.Req.Action]
+	if !a.Req.HasResource && onAddress {
 		return a.Req.RefuseTyped(a.Stderr, metadata.AddressAgent, "pcs resource status shows where the virtual IP "+
 			"is; it moves with the primary, by pgsqlms switchover")
 	}
@@ -50,14 +55,44 @@ func (a Agent) Run(ctx context.Context) ocf.ExitCode {
 	}
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
+	tracing := onAddress && a.Log.Debugging()
+	if tracing {
+		a.trace(ctx)
+	}
 	err := a.act(ctx)
+	code := ocf.CodeOf(err)
 	if errors.Is(err, errAbsent) {
-		return ocf.NotRunning
+		code = ocf.NotRunning
 	}
 	if err != nil {
+		why = err.Error()
+	}
+	if tracing {
+		a.Log.Result(a.Req, code, why)
+	}
+	if err != nil && code != ocf.NotRunning {
 		a.Log.ExitReason(ocf.Explain(err))
 	}
-	return ocf.CodeOf(err)
+	return code
+}
+
+// trace logs what the kernel has of the address before the action.
+func (a Agent) trace(ctx context.Context) {
+	ip, _, _ := a.parameters()
+	if !ip.IsValid() {
+		a.Log.Debugf("the parameter %s has no unicast address", metadata.AddressIP)
+		return
+	}
+	if link, bits, err := place(ctx, ip); err != nil {
+		a.Log.Debugf("network of %s: %v", ip, err)
+	} else {
+		a.Log.Debugf("network of %s: prefix /%d on interface %s, which is up and has a carrier", ip, bits, link.Name)
+	}
+	if link, err := holder(ctx, ip); err != nil {
+		a.Log.Debugf("address %s: %v", ip, err)
+	} else {
+		a.Log.Debugf("address %s: on interface %s", ip, link.Name)
+	}
 }
 
 // act runs the action. Only a start and a validation refuse a wrong parameter, because a failed stop has the node

@@ -26,7 +26,7 @@ var agentFloors = [][]string{
 	{"vote/hold", "primary"},
 	{"vote"},
 	{"standby"},
-	{"assembly"},
+	{"assembly", "trace"},
 	{".", "agenttest"}, // agenttest is for tests only: no package stands above it
 }
 
