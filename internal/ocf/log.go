@@ -26,7 +26,8 @@ import (
 type Logger struct {
 	stderr   io.Writer
 	writing  sync.Mutex // for stderr: the steps of an action run side by side
-	tag      string
+	source   string     // the agent and its resource, as in pgsqlms(pgsqld)
+	tag      string     // the same with the process ID
 	terminal bool
 	facility int               // syslog's number, -1 for none
 	file     *command.Appender // nil for none
@@ -45,6 +46,7 @@ func NewLogger(agent, instance string, environ []string, stderr io.Writer, termi
 	env := environment(environ)
 	l := &Logger{
 		stderr:   stderr,
+		source:   agent + "(" + instance + ")",
 		tag:      fmt.Sprintf("%s(%s)[%d]", agent, instance, os.Getpid()),
 		terminal: terminal,
 		facility: syslogFacility(env["HA_LOGFACILITY"]),
@@ -154,8 +156,13 @@ func (l *Logger) toSyslog(severity int, text string) {
 	}
 	defer conn.Close()
 	_ = conn.SetWriteDeadline(time.Now().Add(logWait))
-	stamp := time.Now().Format(time.Stamp)
-	fmt.Fprintf(conn, "<%d>%s %s: %s", l.facility<<3|severity, stamp, l.tag, text)
+	fmt.Fprint(conn, l.syslogLine(severity, text))
+}
+
+// syslogLine has the same identifier for all agents and resources, because journalctl -t compares it whole.
+func (l *Logger) syslogLine(severity int, text string) string {
+	return fmt.Sprintf("<%d>%s pgsqlms[%d]: %s: %s", l.facility<<3|severity, time.Now().Format(time.Stamp), os.Getpid(),
+		l.source, text)
 }
 
 // syslogFacility returns the number of a facility (RFC 5424, 6.2.1), or -1 for an unknown name.

@@ -19,3 +19,10 @@ func TestAnyTextBecomesOnePrintableLine(t *testing.T) {
 		require.False(t, strings.ContainsFunc(line, func(r rune) bool { return !unicode.IsPrint(r) }), "%q", line)
 	})
 }
+
+// journald takes the word before the process ID for the identifier.
+func TestSyslogHasOneIdentifier(t *testing.T) {
+	log := NewLogger("pgsqlms-ip", "sales-ip", []string{"HA_LOGFACILITY=daemon"}, nil, false)
+	require.Regexp(t, `^<28>\w{3} [ \d]\d [\d:]{8} pgsqlms\[\d+\]: pgsqlms-ip\(sales-ip\): WARNING: text$`,
+		log.syslogLine(severityWarning, "WARNING: text"))
+}
