@@ -9,12 +9,18 @@ import (
 // What the agent is, in a few words and in whole sentences.
 const (
 	shortDescription = "PostgreSQL streaming replication as a promotable clone"
-	longDescription  = `Manages one PostgreSQL instance per node, joined by streaming replication, as a promotable ` +
+	longDescription  = `To begin, run "pgsqlms init" on the first node and "pgsqlms join" on the others: they ` +
+		`set up replication, fencing and this resource. "pgsqlms status" shows what is wrong and what to do, ` +
+		`"pgsqlms check" finds mistakes in the configuration, and "pgsqlms switchover" changes the primary. ` +
+		`Do not start, stop or promote PostgreSQL with systemctl or pg_ctl. The manual is in /usr/share/doc/pgsqlms.
+
+The agent manages one PostgreSQL instance per node, joined by streaming replication, as a promotable ` +
 		`clone: the promoted instance is the primary, the others are its standbys. ` +
 		`When the primary is lost, the standby that has received most of its WAL is promoted.
 
-Replication itself is set up by the administrator, with a primary_conninfo whose application_name is the name of the ` +
-		`node and with recovery_target_timeline = latest. The clone needs notify=true, and fencing has to work.`
+A manual setup needs working fencing, notify=true on the clone, the parameters bindir and pgdata unless their ` +
+		`defaults fit, and on each node a primary_conninfo whose application_name is the node's name, with ` +
+		`recovery_target_timeline = latest.`
 )
 
 // XML renders the meta-data. version is the version of the agent's own software.
