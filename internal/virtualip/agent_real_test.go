@@ -279,3 +279,15 @@ func TestRealWrongParameters(t *testing.T) {
 		n.expect(ocf.ErrUnimplemented, "promote")
 	})
 }
+
+func TestRealDebugOutputSaysWhatWasFound(t *testing.T) {
+	inEachFamily(t, func(n network) {
+		const debug = "HA_debug=1"
+		assert.Contains(n, n.expect(ocf.NotRunning, "monitor", debug),
+			"monitor returns 7 (OCF_NOT_RUNNING): this node does not have the address")
+		assert.Contains(n, n.expect(ocf.Success, "start", debug), "on interface e0, which is up and has a carrier")
+		assert.Contains(n, n.expect(ocf.Success, "monitor", debug), n.virtual.Addr().String()+": on interface e0")
+		assert.Empty(n, n.expect(ocf.Success, "monitor"))
+		assert.Contains(n, n.expect(ocf.Success, "stop", debug), "stop returns 0 (OCF_SUCCESS): ")
+	})
+}

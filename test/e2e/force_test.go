@@ -37,6 +37,34 @@ func TestForceCheckTellsTheRole(t *testing.T) {
 	c.end(outcome{})
 }
 
+// With the debug setting, the agent says what it has found. Without it, it stays silent.
+func TestDebugMonitorSaysWhatItFinds(t *testing.T) {
+	c := begin(t)
+	debug := func(node, resource string) string {
+		return c.try(node, "pcs", "resource", "debug-monitor", resource, "--full").Stdout
+	}
+	primary, standby := c.before.primary, c.before.standbys[0]
+	said := debug(primary, lab.Resource)
+	assert.Regexp(t, `role primary, at LSN \w+/\w+ on timeline \d+`, said)
+	assert.Regexp(t, "promotion scores: .*"+primary+" has 1001", said)
+	assert.Contains(t, said, "monitor returns 8 (OCF_RUNNING_PROMOTED): ")
+	said = debug(standby, lab.Resource)
+	assert.Regexp(t, `role standby, received up to LSN \w+/\w+, .* streaming on timeline \d+`, said)
+	assert.Regexp(t, `its upstream is host "[^"]+"`, said)
+	assert.Regexp(t, "promotion scores: .*"+standby+` has \d+`, said)
+	assert.NotContains(t, c.byHand(standby, "check", ocfSuccess), "DEBUG")
+	c.end(outcome{})
+}
+
+// An action that is typed as a command is refused, and the remedy has the clone's name.
+func TestATypedStopIsRefused(t *testing.T) {
+	c := begin(t)
+	result := c.try(c.before.primary, agentFile, "stop")
+	assert.Equal(t, 2, result.Code)
+	assert.Contains(t, result.Stderr, "pcs resource disable "+lab.CloneResource)
+	c.end(outcome{})
+}
+
 // byHand has an action run on a node, asserts its result, and returns what was said.
 func (c *cluster) byHand(node, action string, code int) (said string) {
 	c.t.Helper()

@@ -50,7 +50,11 @@ func (s State) HadNoCandidate(self string) bool {
 
 // Read returns the scores that attrd has for the given nodes. A node without a score is left out.
 func (k *Keeper) Read(ctx context.Context, nodes []string) (map[string]int, error) {
-	return k.CRM.Scores(ctx, k.Req.Instance, nodes)
+	scores, err := k.CRM.Scores(ctx, k.Req.Instance, nodes)
+	if err == nil {
+		k.Log.Debugf("read the promotion scores of %q: %v", nodes, scores)
+	}
+	return scores, err
 }
 
 // AnyPromotable reports whether any of the scores allows a promotion.

@@ -16,6 +16,7 @@ func (k *Keeper) apply(ctx context.Context, node string, e Event, current Curren
 	if !write {
 		return false, nil
 	}
+	k.Log.Debugf("promotion score of %s: %d", node, score)
 	return true, k.CRM.SetScore(ctx, node, k.Req.Instance, score)
 }
 

@@ -5,24 +5,25 @@ import (
 	"fmt"
 	"strings"
 
-	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/election"
 )
 
-// cluster logs the promotion scores and the promotion record. The votes are logged where they are counted.
-type cluster struct {
-	system.Cluster
-	*tracer
+// surveyCluster logs the promotion scores and the promotion record.
+func surveyCluster(ctx context.Context, env action.Env) {
+	t := &tracer{log: env.Log}
+	scores, err := describeScores(ctx, env)
+	t.note("promotion scores", err, "%s", scores)
+	record, err := describeRecord(ctx, env)
+	t.note("promotion record", err, "%s", record)
 }
 
-func (c cluster) NodeName(ctx context.Context) (string, error) {
-	name, err := c.Cluster.NodeName(ctx)
-	c.note("this node's name", err, "%s", name)
-	return name, err
-}
-
-func (c cluster) Scores(ctx context.Context, resource string, nodes []string) (map[string]int, error) {
-	scores, err := c.Cluster.Scores(ctx, resource, nodes)
+func describeScores(ctx context.Context, env action.Env) (string, error) {
+	nodes, err := env.CRM.Members(ctx)
+	if err != nil {
+		return "", err
+	}
+	scores, err := env.CRM.Scores(ctx, env.Req.Instance, nodes)
 	var each []string
 	for _, node := range nodes {
 		if score, has := scores[node]; has {
@@ -31,25 +32,18 @@ func (c cluster) Scores(ctx context.Context, resource string, nodes []string) (m
 			each = append(each, node+" has none")
 		}
 	}
-	c.note("promotion scores", err, "%s", strings.Join(each, ", "))
-	return scores, err
+	return strings.Join(each, ", "), err
 }
 
-func (c cluster) SetScore(ctx context.Context, node, resource string, score int) error {
-	err := c.Cluster.SetScore(ctx, node, resource, score)
-	c.note("setting the promotion score of "+node, err, "%d", score)
-	return err
-}
-
-func (c cluster) Property(ctx context.Context, resource string) (string, bool, error) {
-	value, exists, err := c.Cluster.Property(ctx, resource)
-	found := "none"
-	if record, unreadable := election.ParseRecord(value); exists && unreadable != nil {
-		found = unreadable.Error()
-	} else if exists {
-		found = fmt.Sprintf("%s is the primary of timeline %d; unfinished promotions: %d", record.Node,
-			record.History.Timeline, len(record.Next))
+func describeRecord(ctx context.Context, env action.Env) (string, error) {
+	value, exists, err := env.CRM.Property(ctx, env.Req.Instance)
+	if err != nil || !exists {
+		return "none", err
 	}
-	c.note("promotion record", err, "%s", found)
-	return value, exists, err
+	record, err := election.ParseRecord(value)
+	if err != nil {
+		return "", err
+	}
+	return fmt.Sprintf("%s was promoted, and began timeline %d; unfinished promotions: %d", record.Node,
+		record.History.Timeline, len(record.Next)), nil
 }

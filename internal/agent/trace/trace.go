@@ -1,5 +1,5 @@
 // Package trace writes the agent's debug output: what an action was asked, what it has found, and why it returns its
-// exit code. It wraps the calls to PostgreSQL and Pacemaker, so an action without the debug setting runs none of it.
+// exit code. It wraps the calls to PostgreSQL, so an action without the debug setting runs none of it.
 //
 // No line has the value of a setting, a connection string, or a parameter that may hold one.
 package trace
@@ -37,10 +37,9 @@ func (t *tracer) note(subject string, err error, format string, args ...any) {
 	}
 }
 
-// System returns a system that logs what is read of the instance and the cluster, and what is done to them.
+// System returns a system that logs what is read of the instance, and what is done to it.
 func System(sys system.System, log *ocf.Logger) system.System {
 	t, open := &tracer{log: log}, sys.Open
-	sys.Cluster = cluster{sys.Cluster, t}
 	sys.Open = func(c pg.Config) system.Postgres { return postgres{open(c), t} }
 	return sys
 }
@@ -79,16 +78,6 @@ func Survey(ctx context.Context, env action.Env) {
 	if err != nil {
 		env.Log.Debugf("the state after the action is not known in full: %v", err)
 	}
-}
-
-func surveyCluster(ctx context.Context, env action.Env) {
-	nodes, err := env.CRM.Members(ctx)
-	if err != nil {
-		env.Log.Debugf("the promotion scores are not known: %v", err)
-		return
-	}
-	_, _ = env.CRM.Scores(ctx, env.Req.Instance, nodes)
-	_, _, _ = env.CRM.Property(ctx, env.Req.Instance)
 }
 
 func surveyInstance(ctx context.Context, db system.Postgres) {
