@@ -12,6 +12,7 @@ import (
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/nodestatus"
+	"pgsqlms/internal/agent/pacemaker"
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/trace"
@@ -97,7 +98,8 @@ func RunOn(ctx context.Context, sys system.System, p Process) ocf.ExitCode {
 		log.ExitReason(ocf.Explain(err))
 		return err.Code
 	case !req.HasResource:
-		return req.RefuseTyped(p.Stderr, metadata.Name, meantBy(ctx, sys.Cluster, req.Action))
+		meant := meantBy(ctx, pacemaker.NewClient(sys.Cluster, &req), req.Action)
+		return req.RefuseTyped(p.Stderr, metadata.Name, meant)
 	case b.unbounded != nil:
 		return b.unbounded(ctx, sys, p, req, log)
 	case b.run != nil:

@@ -3,22 +3,19 @@ package agent
 import (
 	"context"
 
-	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/agent/pacemaker"
 	"pgsqlms/internal/shell"
 	"pgsqlms/metadata"
 )
 
 // meantBy returns the commands that a person who has typed an action was probably looking for, the most harmless first.
-func meantBy(ctx context.Context, cluster system.Cluster, action string) string {
+func meantBy(ctx context.Context, client pacemaker.Client, action string) string {
 	switch action {
 	case metadata.Start:
 		return "pgsqlms status says why PostgreSQL is stopped, and how to start it"
 	case metadata.Stop:
 		meant := "pgsqlms restart restarts PostgreSQL; pcs node standby stops it on this node"
-		ctx, cancel := timing.ForQuery(ctx)
-		defer cancel()
-		if cib, err := cluster.CIB(ctx); err == nil && len(cib.Resources) == 1 && cib.Resources[0].Clone != "" {
+		if cib, err := client.CIB(ctx); err == nil && len(cib.Resources) == 1 && cib.Resources[0].Clone != "" {
 			meant += "; pcs resource disable " + shell.Word(cib.Resources[0].Clone) + " stops it on all nodes"
 		}
 		return meant
