@@ -91,7 +91,7 @@ func RunOn(ctx context.Context, sys system.System, p Process) ocf.ExitCode {
 		}
 	}
 	do, isAction := actions[req.Action]
-	b, _ := backgroundProcess(background.Name(req.Action))
+	b := backgroundProcess(background.Name(req.Action))
 	switch {
 	case !isAction && b.run == nil && b.unbounded == nil:
 		err := reason.UnknownAction.With(req.Action, strings.Join(metadata.MethodNames(), ", "))

@@ -106,19 +106,19 @@ func processes() []process {
 	}
 }
 
-// backgroundProcess finds a process by its name.
-func backgroundProcess(name background.Name) (process, bool) {
+// backgroundProcess finds a process by its name. The result is zero if there is none.
+func backgroundProcess(name background.Name) process {
 	for _, p := range processes() {
 		if p.name == name {
-			return p, true
+			return p
 		}
 	}
-	return process{}, false
+	return process{}
 }
 
 // limitsOf returns how the launcher is to start a process.
 func limitsOf(a *assembly.Parts, name background.Name) background.Limits {
-	p, _ := backgroundProcess(name)
+	p := backgroundProcess(name)
 	l := background.Limits{Timeout: p.timeout}
 	if p.lock != nil {
 		l.Lock = p.lock(a)
