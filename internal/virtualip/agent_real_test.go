@@ -35,7 +35,7 @@ func TestMain(m *testing.M) {
 func run(action string, environ ...string) (ocf.ExitCode, string) {
 	var out strings.Builder
 	a := Agent{
-		Req: ocf.ParseRequest([]string{action}, environ, time.Now()), Log: ocf.NewLogger("", "", nil, &out, true),
+		Req: ocf.ParseRequest([]string{action}, environ, time.Now()), Log: ocf.NewLogger("", "", environ, &out, true),
 		Stdout: &out, Stderr: &out, Environ: environ, Cluster: published(command.Variable(environ, publishedVariable)),
 	}
 	code := a.Run(context.Background())
