@@ -84,3 +84,11 @@ func progressText(what string, done, total uint64, took time.Duration, bar bool)
 	}
 	return b.String()
 }
+
+// RateLimit returns the words that follow a copy in a plan if it is limited to so many bytes per second; empty for 0.
+func RateLimit(bytes uint64) string {
+	if bytes == 0 {
+		return ""
+	}
+	return " at no more than " + Bytes(bytes) + "/s"
+}

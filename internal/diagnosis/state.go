@@ -194,8 +194,7 @@ func (d *Diagnosis) behindSeconds(v *Node) *float64 {
 	case v.replication != nil && v.replication.Replay != nil && d.upstream != nil &&
 		*v.replication.Replay >= d.upstream.End.LSN:
 		return seconds(0)
-	case v.replication != nil && v.replication.ReplayLag != nil && !v.cascades():
-		// an upstream measures from its own receipt
+	case v.replication != nil && v.replication.ReplayLag != nil: // in a cascade, since its upstream's receipt
 		return seconds(*v.replication.ReplayLag)
 	case v.report == nil || v.report.Behind == nil:
 		return nil

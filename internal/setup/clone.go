@@ -220,7 +220,7 @@ func (p *joinPlanner) primaryFiller() filler {
 	l, s, params := p.Layout, p.source, ParametersOf(p.Primitive.Params)
 	clone := rejoin.Clone{From: s.at, Fast: true, MaxRate: *cmp.Or(p.o.MaxRate, &params.CloneMaxRate), Stall: stallWait}
 	return filler{
-		text: "clone " + s.node + " into " + l.DataDir + " with pg_basebackup" + clone.Limit(),
+		text: "clone " + s.node + " into " + l.DataDir + " with pg_basebackup" + console.RateLimit(clone.MaxRate),
 		byHand: plan.ByHand(command.Cmd{Path: l.Program("pg_basebackup"), User: &l.User, Args: slices.Concat(
 			[]string{"-D", l.DataDir, "-h", s.node, "-p", l.PortText(), "-U", p.login.user}, clone.Options(),
 			[]string{"--label=" + datadir.OwnLabel})}),

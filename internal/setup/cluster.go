@@ -54,7 +54,7 @@ func (p *Planner) LookAtCluster(ctx context.Context) (err error) {
 	}
 	node, known := p.State.Node(p.Node)
 	switch {
-	case !known || !node.Online || p.State.DC == "":
+	case !known || !node.Online || node.Pending || p.State.DC == "":
 		p.RefuseForNow(check, p.Node+" is not online yet", "an online node", "wait until pcs status shows it online")
 	case !p.State.Quorum:
 		p.Checks.Fail(check, "", "this partition has no quorum", "most nodes online", "pcs cluster start --all --wait")

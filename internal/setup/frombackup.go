@@ -39,7 +39,7 @@ func (p *joinPlanner) chooseBackup(ctx context.Context) error {
 	}
 	if err := rejoin.Of(p.DB).FindBackup(ctx, p.backup); err != nil {
 		p.Checks.Fail(checkBackup, "", console.FirstLine(err), "a backup that this node can read",
-			"install "+p.backup.Tool+" here with the configuration and keys that "+s.node+" has, and take a backup if "+
+			"set "+p.backup.Tool+" up here with the configuration and keys that "+s.node+" has, and take a backup if "+
 				"there is none; or leave --from-backup out")
 		return nil
 	}
@@ -70,8 +70,8 @@ func (p *joinPlanner) backupFiller() filler {
 func (p *joinPlanner) checkRestored(ctx context.Context) error {
 	control, err := p.DB.Control(ctx)
 	if ours := p.source.report.System; err == nil && control.SystemIdentifier != ours {
-		err = fmt.Errorf("the last backup of %s has the system identifier %s, expected %s as on %s; take a new backup, "+
-			"or leave --from-backup out", p.backup.Tool, control.SystemIdentifier, ours, p.source.node)
+		err = fmt.Errorf("the last backup of %s has the system identifier %s, expected %s as on %s; take a new "+
+			"backup, or leave --from-backup out", p.backup.Tool, control.SystemIdentifier, ours, p.source.node)
 	}
 	return err
 }

@@ -37,6 +37,11 @@ func SystemJournals(environment []string) Journals {
 	return Journals{cmp.Or(PacemakerVariable(past.DirVariable), past.DefaultDir), recent}
 }
 
+// PacemakerLog returns the path of Pacemaker's detailed log.
+func PacemakerLog() string {
+	return cmp.Or(PacemakerVariable("PCMK_logfile"), "/var/log/pacemaker/pacemaker.log")
+}
+
 // PacemakerVariable returns the value that Pacemaker's file of variables gives to one; empty if none.
 func PacemakerVariable(name string) (last string) {
 	for _, file := range []string{"/etc/default/pacemaker", "/etc/sysconfig/pacemaker"} {

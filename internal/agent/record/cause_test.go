@@ -94,6 +94,9 @@ func TestCauseIsFromTheCurrentTenure(t *testing.T) {
 			crm.State{Nodes: leaving, Fencings: fenced(10 * time.Minute)}, election.CauseShutdown},
 		"fenced now": {recorded, crm.State{Nodes: gone, Fencings: fenced(time.Second)},
 			election.CauseFenced},
+		"back before its fencing has ended": {recorded, crm.State{
+			Nodes: []crm.Node{{Name: "a", Online: true, Pending: true, Standby: true}}, Fencings: fenced(time.Second),
+		}, election.CauseFenced},
 		"failed before": {recorded,
 			crm.State{Nodes: leaving, Failures: failed(10*time.Minute, ocf.ErrGeneric)}, election.CauseShutdown},
 		"failed now": {recorded,

@@ -77,7 +77,7 @@ func (f *CauseFinder) causeOf(ctx context.Context, t election.Transition) foundC
 	}
 	if state, err := f.CRM.State(ctx); err == nil {
 		tenure.Until = f.Host.Now().Add(time.Second) // a fencing may have ended meanwhile
-		if node, _ := state.Node(t.OldPrimary); node.Online && !node.Unclean {
+		if node, _ := state.Node(t.OldPrimary); node.Online && node.IsKnown() {
 			state.Fencings = nil // the node has rejoined since it was last fenced
 		}
 

@@ -51,7 +51,7 @@ func Command() cli.Command {
 				}
 				return procedure.Run(ctx, c, o.Consent, &driller{
 					Runner: procedure.NewRunner(c), s: survey.NewSurveyor(c.Environ, c.Resource), o: o,
-					pacemakerLog: cmp.Or(survey.PacemakerVariable("PCMK_logfile"), "/var/log/pacemaker/pacemaker.log"),
+					pacemakerLog: survey.PacemakerLog(),
 				})
 			}
 		},

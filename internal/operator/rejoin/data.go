@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"pgsqlms/internal/console"
 	"pgsqlms/internal/operator/rejoin/assess"
 	pgrejoin "pgsqlms/internal/pg/rejoin"
 )
@@ -119,7 +120,8 @@ func (r *rejoiner) clone() pgrejoin.Clone {
 
 // runBaseBackup shows the progress of a pg_basebackup into dir, and notes its result.
 func (r *rejoiner) runBaseBackup(dir string, run func() error) error {
-	r.say("pg_basebackup copies %s to %s%s%s", r.plan.Primary, dir, r.clone().Limit(), r.checkpointText())
+	r.say("pg_basebackup copies %s to %s%s%s", r.plan.Primary, dir, console.RateLimit(r.plan.MaxRate),
+		r.checkpointText())
 	r.meter.Start("fetched")
 	if err := run(); err != nil {
 		if errors.Is(err, pgrejoin.ErrStalled) && r.meter.Done == 0 {

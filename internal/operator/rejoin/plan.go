@@ -12,7 +12,6 @@ import (
 	"pgsqlms/internal/operator/rejoin/assess"
 	"pgsqlms/internal/operator/rejoin/repair"
 	"pgsqlms/internal/pg/datadir"
-	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
 )
@@ -48,7 +47,7 @@ func planRejoin(f assess.Facts, o rejoinOptions) rejoinPlan {
 		MaxRate: options.MaxRate, cloneFinishes: cloneFinishes,
 	}
 	if !p.Refused && !p.Nothing {
-		p.Steps = rejoinSteps{f, a.Rejoin, pgrejoin.Clone{MaxRate: p.MaxRate}.Limit()}.all()
+		p.Steps = rejoinSteps{f, a.Rejoin, console.RateLimit(p.MaxRate)}.all()
 	}
 	return p
 }
@@ -62,7 +61,7 @@ func (p rejoinPlan) fetches() bool {
 type rejoinSteps struct {
 	assess.Facts
 	assess.Rejoin
-	limit string // see pgrejoin.Clone.Limit
+	limit string // see console.RateLimit
 }
 
 func (p rejoinSteps) all() (steps []string) {

@@ -47,7 +47,7 @@ func (c *collector) addLogs(ctx context.Context, resource string, i survey.Insta
 	if resource != "" {
 		c.addLog(ctx, "agent.journal", agentJournal(dirs, resource))
 	}
-	pacemakerLog := cmp.Or(survey.PacemakerVariable("PCMK_logfile"), "/var/log/pacemaker/pacemaker.log")
+	pacemakerLog := survey.PacemakerLog()
 	corosyncLog := "/var/log/corosync/corosync.log"
 	for line := range strings.Lines(corosync.text) {
 		if path, found := strings.CutPrefix(strings.TrimSpace(line), "logfile:"); found {

@@ -150,7 +150,7 @@ func (r *Rejoin) Restore(ctx context.Context, b Backup, node string, stall time.
 	return err
 }
 
-// Restore fills the data directory itself, which must be empty, from a backup. It leaves no file that says how to start.
+// Restore fills the empty data directory itself from a backup. It leaves no file that says how to start.
 func (d *DataDir) Restore(ctx context.Context, b Backup, node string, stall time.Duration) error {
 	program, err := d.lookPath(b.program)
 	if err != nil {

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"time"
 
-	"pgsqlms/internal/console"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/remote"
@@ -33,14 +32,6 @@ func (c Clone) Options() []string {
 		options = append(options, "--max-rate="+strconv.FormatUint(c.MaxRate>>10, 10)+"k")
 	}
 	return options
-}
-
-// Limit returns the words that a plan adds for the rate; empty without a limit.
-func (c Clone) Limit() string {
-	if c.MaxRate == 0 {
-		return ""
-	}
-	return " at no more than " + console.Bytes(c.MaxRate) + "/s"
 }
 
 // Trial returns the trial that reads all that the clone would, and no faster.

@@ -70,9 +70,9 @@ func (p *planner) checkLeaving(context.Context) error {
 		return fmt.Errorf("the resource %s has just been deleted; to do: run the command again", p.Resource)
 	}
 	p.deletion = p.CIB.DeletionOf(p.Primitive)
-	if err := notAllOnline(p.State); err != nil {
-		p.Checks.Fail("nodes", "", err.Error(), "all nodes online",
-			"start it; if it is lost for good, run pgsqlms remove NODE and the commands that it prints (docs/nodes.md)")
+	if away, err := notAllOnline(p.State); err != nil {
+		p.Checks.Fail("nodes", "", err.Error(), "all nodes online", "start it; if it is lost for good, run pgsqlms "+
+			"remove "+shell.Word(away)+" and the commands that it prints (docs/nodes.md)")
 	}
 	if slices.ContainsFunc(p.State.Instances,
 		func(i crm.Instance) bool { return !i.Managed && slices.Contains(p.deleted(), i.Resource) }) {
@@ -98,13 +98,14 @@ func (p *planner) checkLeaving(context.Context) error {
 	return nil
 }
 
-func notAllOnline(s crm.State) error {
+func notAllOnline(s crm.State) (away string, err error) {
 	for _, n := range s.Nodes {
 		if !n.Remote && (!n.Online || !n.IsKnown()) {
-			return fmt.Errorf("%s is not online, and would return with a CIB that still has the resource", n.Name)
+			return n.Name, fmt.Errorf("%s is not online, and would return with a CIB that still has the resource",
+				n.Name)
 		}
 	}
-	return nil
+	return "", nil
 }
 
 // deleted returns the names of the primitives that are deleted.
@@ -214,7 +215,8 @@ func (p *planner) warnOfOutsiders(ctx context.Context, conn *query.Conn) error {
 // switchover writes it late.
 func (p *planner) confirmPrimary(ctx context.Context) error {
 	now, err := p.Cluster.State(ctx)
-	if err = cmp.Or(err, notAllOnline(now), p.notPrimary(now)); err == nil {
+	_, offline := notAllOnline(now)
+	if err = cmp.Or(err, offline, p.notPrimary(now)); err == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), plan.StepWait)

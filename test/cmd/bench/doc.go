@@ -258,7 +258,7 @@
 // # Large databases
 //
 // -what large times the commands on a database of 5 GB (-large-mb), and on one of 300,000 files (-large-files), which
-// are those of empty tables. Each gets a cluster of its own, on which the repair is off, and all turns are played on it.
+// are those of empty tables. Each gets a cluster of its own, on which the repair is off, for all turns.
 //
 //   - join gives an emptied standby its data, and ends when that streams. pg_basebackup alone does the copy before
 //   - rejoin repairs a primary that was lost as for the repairs, in place and beside the old data. pg_rewind alone

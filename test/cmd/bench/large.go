@@ -165,7 +165,8 @@ func (l largeCluster) playRewind(ctx context.Context) error {
 		if err != nil {
 			return "", err
 		}
-		return "", lab.Await(ctx, largeBound, repairPoll, func(ctx context.Context) error { return l.followsAgain(ctx, d) })
+		follows := func(ctx context.Context) error { return l.followsAgain(ctx, d) }
+		return "", lab.Await(ctx, largeBound, repairPoll, follows)
 	})
 	if err != nil {
 		return err

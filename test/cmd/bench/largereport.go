@@ -79,8 +79,9 @@ func (r *report) largeBudgets(a agent) (all []budget) {
 				continue
 			}
 			limit := 1.2*bare.Median + 5
-			all = append(all, judged(fmt.Sprintf("%s: at most 1.2 times %s plus 5 s, at %s", pair[0], pair[1], database),
-				a, own.Median, own.Median <= limit, "%s of %s", seconds(own.Median), seconds(limit)))
+			name := fmt.Sprintf("%s: at most 1.2 times %s plus 5 s, at %s", pair[0], pair[1], database)
+			all = append(all,
+				judged(name, a, own.Median, own.Median <= limit, "%s of %s", seconds(own.Median), seconds(limit)))
 		}
 	}
 	return all

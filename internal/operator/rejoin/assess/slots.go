@@ -1,6 +1,7 @@
 package assess
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/survey"
 )
 
 // The name of the check for this node's replication slot, and the remedy for an unusable slot name.
@@ -112,7 +114,8 @@ func (j *checker) unseenSlot(why error) {
 			console.FirstLine(why), j.slotToStreamBy(), "if it has none: "+create)
 		return
 	case query.CauseSlotDenied:
-		todo = "alter role NAME replication, on " + j.Source + ", for the role in primary_conninfo"
+		role := cmp.Or(j.From.Value("user"), survey.Parameters(j.Resource).SystemUser)
+		todo = diagnosis.Psql(j.Resource, j.Source, "alter role "+query.RoleInSQL(role)+" replication")
 	case query.CauseSlotMissing:
 		todo = create
 	case query.CauseSlotInvalid, query.CauseSlotRemoved:
