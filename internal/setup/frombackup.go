@@ -81,7 +81,11 @@ func (p *joinPlanner) checkRestored(ctx context.Context) error {
 func (p *joinPlanner) removeRestoredConfiguration() (err error) {
 	s := p.source
 	outside := func(path string) bool { return !isBelow(path, p.Layout.DataDir) }
-	paths := append(s.config.files.paths(), s.config.roots.AutoConfig)
+	var paths []string
+	for _, path := range append(s.config.files.paths(), s.config.roots.AutoConfig) {
+		inData := filepath.Join(p.Layout.DataDir, filepath.Base(path)) // where Barman puts a file from elsewhere
+		paths = append(paths, path, inData, inData+".origin")
+	}
 	for _, dir := range slices.DeleteFunc(slices.Clone(s.directories), outside) {
 		names, _ := safefile.ListNames(dir) // the backup may be older than the directory
 		for _, name := range names {

@@ -165,6 +165,7 @@ func (r *reader) standbyFromBackup(node, tool string) {
 	r.expect(step{words: []string{node}, script: "pgsqlms join --from-backup --yes"}, "last backup of "+tool)
 	require.NoError(r.t, r.await([]string{"ready", "idle"}))
 	r.answers(node, "select count(*) from pg_file_settings where setting = 'false' and name = 'archive_command'", "0")
+	r.as(node, "test ! -e "+r.PGData()+"/postgresql.conf")
 }
 
 func (r *reader) cloneFromBackup(node, tool, option string) {

@@ -41,6 +41,7 @@ func (s *series) largeTurns(ctx context.Context, turn int, tasks []task) (errs [
 			return err
 		})
 		if err != nil {
+			s.progress(err.Error()) // the next database takes long
 			errs = append(errs, err)
 		}
 	}
@@ -129,7 +130,7 @@ func (l largeCluster) playJoin(ctx context.Context) error {
 	}
 	err = l.timed(ctx, bareClone, func(ctx context.Context) (string, error) {
 		return "", l.asPostgres(ctx, node, l.PGBin()+"/pg_basebackup", "--pgdata", l.PGData(), "--checkpoint", "fast",
-			"--dbname", l.DSN(primary)+" user="+l.ReplicationUser())
+			"--dbname", l.replicationDSN(primary))
 	})
 	if err = errors.Join(err, empty(), l.StartCluster(ctx, node)); err != nil {
 		return err

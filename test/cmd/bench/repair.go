@@ -221,7 +221,7 @@ func (c *cluster) rewindByHand(ctx context.Context, d divergence) error {
 	}
 	rewind := []string{
 		c.PGBin() + "/pg_rewind", "--target-pgdata", c.PGData(), "--source-server",
-		c.DSN(c.VIP()) + " user=" + c.ReplicationUser(),
+		c.replicationDSN(c.VIP()),
 	}
 	if c.PGVersion() >= configFileMajor {
 		rewind = append(rewind, "--config-file", c.PGConf()+"/postgresql.conf")
@@ -231,6 +231,11 @@ func (c *cluster) rewindByHand(ctx context.Context, d divergence) error {
 	}
 	return errors.Join(c.WriteFile(d.old, autoConf, own, 0o600, "postgres"),
 		c.WriteFile(d.old, c.PGData()+"/standby.signal", nil, 0o600, "postgres"))
+}
+
+// replicationDSN is how one node logs in at another. The nodes require TLS of each other.
+func (c *cluster) replicationDSN(host string) string {
+	return c.DSN(host) + " sslmode=prefer user=" + c.ReplicationUser()
 }
 
 func (c *cluster) asPostgres(ctx context.Context, node string, argv ...string) error {
