@@ -234,8 +234,8 @@ func writeReasonsSection(b *strings.Builder, reasons []Reason) {
 		"the agent logs it as well. Each entry has the reason's name, its [exit code](#exit-codes) in parentheses, " +
 		"and its text. An ellipsis stands for a part that varies, such as a path or a value. Where an entry says " +
 		"190, the code is 191 on the primary. Where an entry says 6 for a parameter's wrong value, only the action " +
-		"`validate-all` fails; a start or a monitor just logs a warning. In the commands, replace RESOURCE and CLONE " +
-		"by your names, such as `pgsqld` and `pgsqld-clone`.\n\n")
+		"`validate-all` fails; a start or a monitor just logs a warning. In the commands, the agent fills in " +
+		"RESOURCE and NODE.\n\n")
 	for _, r := range reasons {
 		writeEntry(b, fmt.Sprintf("`%s` (%d)", r.Name, r.Code), verb.ReplaceAllString(r.Text, "…"), toDo+r.Help)
 	}

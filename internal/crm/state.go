@@ -52,6 +52,7 @@ type Instance struct {
 	Node     string // empty if it runs nowhere
 	Role     Role   // while an action is pending, the role from before it
 	Managed  bool   // false if Pacemaker leaves it alone
+	Disabled bool   // its target role is Stopped
 	Failed   bool
 	Blocked  bool   // Pacemaker can do nothing more for it
 	Pending  string // the pending action, as in Promoting; usually empty
@@ -291,6 +292,7 @@ func (s *State) readInstances(root *etree.Element) {
 		i := Instance{
 			Agent: attr(e, "resource_agent"), Role: roleOf(attr(e, "role")), Managed: ocf.IsTrue(attr(e, "managed")),
 			Failed: ocf.IsTrue(attr(e, "failed")), Blocked: ocf.IsTrue(attr(e, "blocked")), Pending: attr(e, "pending"),
+			Disabled: strings.EqualFold(attr(e, "target_role"), string(RoleStopped)),
 		}
 		i.Resource, _, _ = strings.Cut(attr(e, "id"), ":")
 		promotable := false

@@ -523,7 +523,7 @@ func constraints(d *Diagnosis, strong bool) (found []Case) {
 		if of.Name == d.Resource.Name {
 			one.Blocks = blockedBy(d, l)
 		} else if slices.Contains(d.bansOfAllAddresses(l.Node), l.ID) {
-			one.Blocks = BlocksAddress
+			one.Blocks = BlocksClients
 		}
 		one.virtualIP = d.ifVirtualIP(of.Name)
 		found = append(found, one)

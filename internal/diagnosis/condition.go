@@ -85,7 +85,7 @@ const (
 	BlocksFailover                      // the promotion of any node
 	// a switchover to the node: Pacemaker would promote it, but clients could not work there
 	BlocksService
-	BlocksAddress     // clients would find no virtual IP on the node; a switchover has a rule of its own
+	BlocksClients     // clients would not reach the node, or not get in; it does not stop a switchover
 	BlocksReplay      // the standby could log in at a new primary, but would not move on to its timeline
 	BlocksRejoin      // a rejoin of the node, or of any node if it concerns the cluster
 	WarnsSwitchover   // nothing, but it is shown as a warning before a switchover
@@ -130,7 +130,7 @@ func (c Case) StopsReplay(standby string) bool {
 
 // StopsClients reports whether the finding would keep clients from working on a primary, whatever its standbys do.
 func (c Case) StopsClients(primary string) bool {
-	return c.Blocks&(BlocksService|BlocksAddress) != 0 && len(c.cuts) == 0 && (c.About == "" || c.isAbout(primary))
+	return c.Blocks&(BlocksService|BlocksClients) != 0 && len(c.cuts) == 0 && (c.About == "" || c.isAbout(primary))
 }
 
 // StopsSwitchover reports whether the finding prevents a switchover from one node to another.

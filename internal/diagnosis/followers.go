@@ -46,6 +46,10 @@ var followerConditions = []Condition{
 	},
 	{Code: followerAway, Level: LevelError, Shown: InStatus,
 		Find: ofFollowers(func(d *Diagnosis, f Follower) []Case {
+			if f.disabled && misplaced(d, f) {
+				return stranded(d, f, Report(f.Name+" is disabled, and is to run with the primary", "",
+					"crm_resource -r "+shell.Word(f.Name)+" --meta -d target-role"))
+			}
 			where := "on " + console.And(f.Nodes)
 			if len(f.Nodes) == 0 {
 				where = "nowhere"
@@ -69,9 +73,9 @@ var followerConditions = []Condition{
 	},
 	{Code: "follower-unmanaged", Level: LevelWarning, Shown: InStatus,
 		Find: ofFollowers(func(d *Diagnosis, f Follower) []Case {
-			return ReportIf(f.unmanaged && !d.InMaintenanceMode(),
+			return stranded(d, f, ReportIf(f.unmanaged && !d.InMaintenanceMode(),
 				f.Name+" is unmanaged: Pacemaker does not recover it", "",
-				"crm_resource -r "+shell.Word(f.Name)+" --meta -d is-managed")
+				"crm_resource -r "+shell.Word(f.Name)+" --meta -d is-managed"))
 		}),
 	},
 }
@@ -87,6 +91,15 @@ type Follower struct {
 	bound     bool // it may run nowhere else
 	pending   string
 	unmanaged bool
+	disabled  bool
+}
+
+// stranded marks the findings about a follower that Pacemaker would start on no new primary. Clients need a virtual IP.
+func stranded(d *Diagnosis, f Follower, found []Case) []Case {
+	if len(found) > 0 && d.ifVirtualIP(f.Name) != "" {
+		found[0].Blocks = BlocksClients
+	}
+	return found
 }
 
 func ofFollowers(look func(*Diagnosis, Follower) []Case) func(*Diagnosis) []Case {
@@ -151,7 +164,7 @@ func (d *Diagnosis) FollowersOfPrimary() []Follower {
 				f.Nodes = append(f.Nodes, i.Node)
 			}
 			f.Failed = f.Failed || i.Failed || i.Blocked
-			f.unmanaged = f.unmanaged || !i.Managed
+			f.unmanaged, f.disabled = f.unmanaged || !i.Managed, f.disabled || i.Disabled
 			if f.pending == "" && i.UnderWay() {
 				f.pending = i.Pending
 			}

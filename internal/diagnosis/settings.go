@@ -28,6 +28,7 @@ var settingConditions = []Condition{
 			if why, is := refused[settings.Access]; is {
 				found = Report("the cluster's rules for pg_hba.conf are not applied: "+why,
 					"the same rules on all nodes", RulesRefusedToDo(v.Name))
+				found[0].Blocks = BlocksClients
 			}
 			for _, name := range settings.Names(refused.With(nil, settings.Access)) {
 				found = append(found, Report("the cluster's setting "+name+" is not applied: "+refused[name],

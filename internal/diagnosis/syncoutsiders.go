@@ -34,8 +34,9 @@ var syncOutsiderConditions = []Condition{
 const ResetBarman = "barman receive-wal --reset SERVER"
 
 // StartReceiver is the remedy for a permanent slot from which nothing streams.
-const StartReceiver = "start its receiver; Barman does that within a minute, or says why not: barman check SERVER; " +
-	"after a restore it needs: " + ResetBarman
+const StartReceiver = "start its receiver; " + barmanStarts + "; after a restore it needs: " + ResetBarman
+
+const barmanStarts = "Barman does that within a minute, or says why not: barman check SERVER"
 
 // absentReceivers reports the permanent slots from which nothing streams. Such a slot usually feeds the archive.
 func absentReceivers(d *Diagnosis) (found []Case) {
@@ -63,7 +64,7 @@ func unreadyOutsiders(d *Diagnosis) (found []Case) {
 		case !streams:
 			found = append(found, Report(name+" does not stream from the primary",
 				"a receiver that acknowledges commits while a standby is away",
-				"start it; Barman does that within a minute, or says why not: barman check SERVER")...)
+				"start it; "+barmanStarts)...)
 		case row.LeavesUnflushed():
 			found = append(found, Report(name+" does not flush each commit",
 				"pg_receivewal --synchronous: otherwise commits hang while they wait for it",

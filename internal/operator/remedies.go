@@ -15,7 +15,7 @@ import (
 // output only once.
 func remediesOf(ctx context.Context, c *cli.Call) cli.Remedies {
 	if c.Resource == "" || slices.Contains(internalCommands, c.Name) {
-		return cli.Remedies{}
+		return cli.Remedies{Commands: pathsOf("", commands())} // for check --all
 	}
 	s := survey.NewSurveyor(c.Environ, c.Resource)
 	needed := sync.OnceValue(func() bool { return s.NeedsName(ctx) })

@@ -31,7 +31,7 @@ func (p *joinPlanner) chooseBackup(ctx context.Context) error {
 	}
 	if p.backup, err = rejoin.BackupOf(loaded.Settings["restore_command"].Value); err != nil {
 		p.Checks.Fail(checkBackup, "", "restore_command on "+s.node+": "+console.FirstLine(err),
-			rejoin.BackupCommands, "set it in postgresql.conf on every node, or leave --from-backup out")
+			rejoin.BackupCommands, rejoin.NoBackupToDo)
 		return nil
 	}
 	if _, needsVariables := s.config.files[s.config.environmentFile()]; needsVariables {

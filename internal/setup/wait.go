@@ -169,18 +169,26 @@ func CommitsWait(s query.Status) error {
 type replay struct {
 	segment string    // the furthest that was seen
 	since   time.Time // when it was seen first
+	began   time.Time
 }
 
-// headwayEvery is how often a wait tells of the replay.
-const headwayEvery = time.Minute
+const (
+	// headwayEvery is how often a wait tells of the replay.
+	headwayEvery = time.Minute
+	// longestReplay ends the wait for a standby that cannot stream, and follows the archive instead.
+	longestReplay = 24 * time.Hour
+)
 
 // headway returns plan.Headway if the replay has moved on to this segment, but no more often than headwayEvery.
 func (r *replay) headway(segment string, now time.Time) error {
 	if segment <= r.segment || now.Sub(r.since) < headwayEvery {
 		return nil
 	}
-	first := r.segment == ""
-	if r.segment, r.since = segment, now; first {
+	if r.segment, r.since = segment, now; r.began.IsZero() {
+		r.began = now
+		return nil
+	}
+	if now.Sub(r.began) > longestReplay {
 		return nil
 	}
 	return plan.Headway("the standby is still in recovery, at " + segment)

@@ -17,6 +17,7 @@ func TestOnlyAReplayThatMovesOnIsHeadway(t *testing.T) {
 	}{
 		{0, "", false}, {time.Hour, "02", false}, {time.Second, "03", false}, {time.Minute, "04", true},
 		{time.Minute, "04", false}, {time.Minute, "", false}, {time.Minute, "03", false}, {0, "05", true},
+		{longestReplay, "06", false},
 	} {
 		now = now.Add(look.after)
 		assert.Equal(t, look.headway, r.headway(look.segment, now) != nil, look)

@@ -91,6 +91,7 @@ type repairQueries struct {
 }
 
 func (q repairQueries) Processes(context.Context) (pg.Processes, error) { return q.db.Processes() }
+func (q repairQueries) Replaying(context.Context) (string, error)       { return q.db.Replaying() }
 
 func (repairQueries) AskSize(context.Context, pg.Conninfo) (uint64, error) { return 0, nil }
 func (repairQueries) TryBackup(context.Context, pg.Conninfo) error         { return nil }

@@ -31,7 +31,8 @@ func Command() cli.Command {
 			f.BoolVar(&o.verbose, "verbose", false,
 				"also list what is as expected, and what only another node can check")
 			f.BoolVar(&o.strict, "strict", false, "exit with 1 also after a warning")
-			all := f.Bool("all", false, "check each of the cluster's resources in turn")
+			all := f.Bool("all", false,
+				"check each of the cluster's resources in turn; JSON has a document for each")
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
 				if *all {
 					return checkAll(ctx, c, o)
@@ -75,6 +76,7 @@ func checkAll(ctx context.Context, c *cli.Call, o flags) (cli.ExitCode, error) {
 		if n > 0 {
 			c.Say("")
 		}
+		c.Remedies.Resource, c.Remedies.Needed = r.Name, func() bool { return true }
 		code, err := check(ctx, c, r.Name, o)
 		if errors.Is(err, cli.ErrInterrupted) {
 			return code, err

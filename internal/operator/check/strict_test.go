@@ -34,11 +34,13 @@ func TestAllResourcesAreChecked(t *testing.T) {
 	w.Write("now.cib", strings.Replace(operatortest.IsolatedCIB(t, "healthy.cib.xml", operatortest.NoInstance),
 		"</resources>", operatortest.Primitive("two",
 			`<nvpair id="u" name="system_user" value="`+operatortest.NoInstance+`"/>`)+"</resources>", 1))
+	w.Call.Remedies.Commands = []string{"status", "check", "init", "join"}
 	code, err := checkAll(t.Context(), w.Call, flags{})
 	require.NoError(t, err)
 	require.Equal(t, cli.ExitWrong, code)
 	require.Contains(t, w.Out.String(), "pgsqld, checked on n1")
 	require.Contains(t, w.Out.String(), "two, checked on n1")
+	require.Regexp(t, "join --resource (two|pgsqld)$", w.Call.Remedies.InText("to do: pgsqlms join"))
 
 	w.Call.Resource = "two"
 	_, err = checkAll(t.Context(), w.Call, flags{})

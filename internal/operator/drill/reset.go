@@ -150,6 +150,12 @@ func (r *driller) resetByWatchdog(
 	}); err != nil {
 		return err
 	}
+	r.request.Store(new("removes " + crm.WatchdogTest + ", while " + node + " is reset all the same"))
+	defer func() {
+		if ctx.Err() == nil {
+			r.request.Store(nil)
+		}
+	}()
 	var frozen time.Time // at the latest
 	missing, fatal := r.Await(ctx, wait+freezeWait+cli.Slowness(ctx, 4), func(ctx context.Context) (_, fatal error) {
 		state, err := survey.Bounded(ctx, survey.ToolWait, r.s.Cluster.State)

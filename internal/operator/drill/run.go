@@ -33,7 +33,7 @@ type driller struct {
 	config writer.Config
 	client *writer.Writer // nil until the login exists
 
-	request atomic.Pointer[string] // what toItsEnd waits for; nil for nothing
+	request atomic.Pointer[string] // what an interrupted drill has to finish first; nil for nothing
 
 	hasCrashed bool // the drill has killed PostgreSQL, and has not cleared that failure yet
 }
@@ -114,6 +114,9 @@ func (r *driller) Execute(ctx context.Context) (cli.ExitCode, error) {
 	if unsaved != nil {
 		return max(code, cli.ExitUnknown), fmt.Errorf("the report was not saved: %w", unsaved)
 	}
+	if code == cli.ExitWell && r.v.doubt() != "" {
+		code = cli.ExitUnknown
+	}
 	return code, err
 }
 
@@ -125,7 +128,7 @@ func (r *driller) answerInterrupt(ctx context.Context) (stop func()) {
 		defer close(said)
 		left := "removes its role, its schema and its rule"
 		if request := r.request.Load(); request != nil {
-			left = "waits for the end of " + *request + ", and then " + left
+			left = *request + ", and then " + left
 		}
 		r.Call.Warn(drillName, "interrupted: the drill begins no further step, but %s; Ctrl-C again ends it at once",
 			left)

@@ -151,7 +151,7 @@ func (r *driller) switchOver(ctx context.Context, step Step) (*float64, error) {
 // toItsEnd makes a request that Ctrl-C does not cut short. A switchover that is taken back costs the clients as much,
 // and a fencing cannot be taken back.
 func (r *driller) toItsEnd(ctx context.Context, what string, request func(context.Context) error) error {
-	r.request.Store(&what)
+	r.request.Store(new("waits for the end of " + what))
 	defer r.request.Store(nil)
 	if ctx.Err() != nil {
 		return ctx.Err()

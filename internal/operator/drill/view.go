@@ -157,10 +157,18 @@ func (v *View) verdict() string {
 	}
 	passed := fmt.Sprintf("the drill has passed: %s, and none of %d acknowledged rows was lost",
 		console.Plural(len(v.Steps), "step"), rows)
-	if n := slices.IndexFunc(v.Steps, func(r Result) bool { return r.Note != "" }); n >= 0 {
-		return passed + "; but " + v.Steps[n].Note
+	if v.doubt() != "" {
+		return passed + "; but " + v.doubt()
 	}
 	return passed
+}
+
+// doubt returns what a step could not find out; usually empty.
+func (v *View) doubt() string {
+	if n := slices.IndexFunc(v.Steps, func(r Result) bool { return r.Note != "" }); n >= 0 {
+		return v.Steps[n].Note
+	}
+	return ""
 }
 
 func (v *View) EndText(s console.Style) string {

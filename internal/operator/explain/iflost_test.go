@@ -201,6 +201,15 @@ func TestWhatStatusKnowsGoesIntoTheVerdict(t *testing.T) {
 				ID: "ban", Resource: f.CIB.MandatoryFollowers(f.Resource)[0], Node: "n3", Score: -crm.Infinity,
 			})
 		}, "n1", forecast.Hindered, cli.ExitWrong, "n3: constraint ban"},
+		"a disabled virtual IP": {func(f *survey.Survey) {
+			operatortest.EachInstance(f, f.CIB.MandatoryFollowers(f.Resource)[0], func(i *crm.Instance) {
+				i.Role, i.Node, i.Disabled = crm.RoleStopped, "", true
+			})
+		}, "n1", forecast.Hindered, cli.ExitWrong, "-d target-role"},
+		"an unmanaged virtual IP": {func(f *survey.Survey) {
+			operatortest.EachInstance(f, f.CIB.MandatoryFollowers(f.Resource)[0],
+				func(i *crm.Instance) { i.Managed = false })
+		}, "n1", forecast.Hindered, cli.ExitWrong, "-d is-managed"},
 		"the agents' reports are not read": {func(f *survey.Survey) {
 			f.Readiness.Published = probe.Failed[map[string]nodereport.SelfTest](operatortest.ErrSlow)
 		}, "n1", forecast.Synchronous, cli.ExitUnknown, "libraries and logins of the other nodes"},

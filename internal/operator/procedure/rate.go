@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/parameters"
 	"pgsqlms/metadata"
 )
@@ -20,4 +21,12 @@ func RateFlag(f *pflag.FlagSet, rate **uint64) {
 		*rate = &bytes
 		return nil
 	})
+}
+
+// CheckRate returns a usage error for a rate that would limit nothing.
+func CheckRate(rate *uint64, fromBackup bool) error {
+	if rate != nil && fromBackup {
+		return cli.Usagef("found --max-rate and --from-backup, expected one of them: only pg_basebackup is limited")
+	}
+	return nil
 }

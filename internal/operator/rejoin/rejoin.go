@@ -1,6 +1,7 @@
 package rejoin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,7 +50,7 @@ func Command() cli.Command {
 }
 
 func rejoin(ctx context.Context, c *cli.Call, a procedure.Consent, o rejoinOptions) (cli.ExitCode, error) {
-	if err := a.Validate(c); err != nil {
+	if err := cmp.Or(procedure.CheckRate(o.maxRate, o.fromBackup), a.Validate(c)); err != nil {
 		return cli.ExitUsage, err
 	}
 	s := survey.NewSurveyor(c.Environ, c.Resource)

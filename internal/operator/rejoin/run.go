@@ -69,6 +69,7 @@ type rejoiner struct {
 	// Queries of the repaired instance. Tests replace them to simulate a standby that does not stream.
 	askSelf     func(context.Context) (query.Report, error)
 	askUpstream func(context.Context) (remote.Upstream, error)
+	askReplay   func(context.Context) (segment string, err error)
 
 	// replan surveys and plans again. Tests replace it to simulate a change.
 	replan func(context.Context) (assess.Facts, rejoinPlan, error)
@@ -94,6 +95,7 @@ func newRejoiner(c *cli.Call, s System, o rejoinOptions, found assess.Facts, pla
 	r.look = func(ctx context.Context) (survey.Survey, error) { return s.Node.Look(ctx, c.Now()) }
 	r.askSelf = func(ctx context.Context) (query.Report, error) { return r.queries().Report(ctx) }
 	r.askUpstream = func(ctx context.Context) (remote.Upstream, error) { return r.queries().AskPrimary(ctx) }
+	r.askReplay = func(ctx context.Context) (string, error) { return r.queries().Replaying(ctx) }
 	r.replan = func(ctx context.Context) (assess.Facts, rejoinPlan, error) {
 		o.lockFirst = false // it is held by now
 		p, err := planForRejoin(ctx, s, o, c.Now, &procedure.IdleWait{

@@ -19,7 +19,6 @@ import (
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/survey"
-	"pgsqlms/internal/wal"
 	"pgsqlms/metadata"
 )
 
@@ -68,13 +67,12 @@ func (r *rejoiner) awaitStreaming(ctx context.Context) error {
 	defer cancel()
 	over := time.AfterFunc(wait, cancel)
 	defer over.Stop()
-	var replayed wal.LSN
+	var furthest string
 	var compared time.Time
 	missing, err := r.Eagerly().Poll(bounded, func(ctx context.Context) (missing, fatal error) {
 		doubt, missing := r.checkStreaming(ctx)
-		// Replay from the archive may take hours, so progress extends the wait.
-		if last := r.last.Report; r.plan.Backup != "" && r.last.OK() && last.Replay > replayed {
-			replayed = last.Replay
+		if segment := r.catchesUpAt(ctx); missing != nil && segment > furthest {
+			furthest = segment
 			over.Reset(wait)
 		}
 		if missing == nil {
@@ -104,6 +102,15 @@ func (r *rejoiner) awaitStreaming(ctx context.Context) error {
 		return fmt.Errorf("not within %s: %w%s", console.Duration(wait), missing, r.primaryRefusal(ctx))
 	}
 	return err
+}
+
+// catchesUpAt returns the WAL segment of a replay that may take hours; empty for any other. That is the WAL which was
+// written during a copy, before which the instance accepts no connections, and after a restore that of the archive.
+func (r *rejoiner) catchesUpAt(ctx context.Context) (segment string) {
+	if r.plan.Backup != "" || query.IsStartingUp(r.last.Err) {
+		segment, _ = survey.Bounded(ctx, survey.ToolWait, r.askReplay)
+	}
+	return segment
 }
 
 // superviseStart returns the action that has failed here, if Pacemaker shows one, and removes what keeps Pacemaker from

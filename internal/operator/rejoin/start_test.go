@@ -1,13 +1,23 @@
 package rejoin
 
 import (
+	"context"
+	"fmt"
+	"io"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/operator/operatortest"
+	"pgsqlms/internal/operator/rejoin/assess"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
 )
 
@@ -41,3 +51,25 @@ func TestRewindInPlaceClearsFailuresEarly(t *testing.T) {
 		})
 	}
 }
+
+func TestRejoinWaitsWhileACloneReplays(t *testing.T) {
+	operatortest.InBubble(t, func(t *testing.T) {
+		w := newRejoinFixture(t)
+		began := time.Now()
+		w.r.askSelf = func(context.Context) (query.Report, error) {
+			return query.Report{}, &pgconn.PgError{Code: "57P03"}
+		}
+		w.r.askReplay = func(context.Context) (string, error) {
+			return fmt.Sprintf("%024X", int64(min(time.Since(began), time.Hour)/time.Minute)), nil
+		}
+		w.r.found.Restore, w.r.Every, w.r.crm = "false", time.Minute, silentCluster{w.r.crm}
+		w.r.askPrimary = func(context.Context, assess.Facts) survey.Answer { return operatortest.NoAnswer(io.EOF) }
+		require.ErrorContains(t, w.r.awaitStreaming(t.Context()), "not within")
+		require.Greater(t, time.Since(began), time.Hour)
+	})
+}
+
+// silentCluster does not tell its state.
+type silentCluster struct{ Cluster }
+
+func (silentCluster) State(context.Context) (crm.State, error) { return crm.State{}, io.EOF }

@@ -58,6 +58,7 @@ type Node interface {
 type InstanceQueries interface {
 	assess.WALFiles
 	Processes(ctx context.Context) (pg.Processes, error)
+	Replaying(ctx context.Context) (segment string, err error)
 	RejoinControl(ctx context.Context) (datadir.RejoinControl, error)
 	Report(ctx context.Context) (query.Report, error)
 	AskPrimary(ctx context.Context) (remote.Upstream, error)

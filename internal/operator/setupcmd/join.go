@@ -38,6 +38,9 @@ func JoinCommand() cli.Command {
 					return nil
 				})
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
+				if err := procedure.CheckRate(o.MaxRate, o.FromBackup); err != nil {
+					return cli.ExitUsage, err
+				}
 				return runSetup(ctx, c, &s, func(ctx context.Context, m local.Machine) (plan.Plan, error) {
 					o.Resource, o.Clients, o.Password = c.Resource, s.clients, s.password
 					return setup.Join(ctx, m, o)

@@ -16,11 +16,9 @@ func failoverReady(d *diagnosis.Diagnosis) bool {
 		hasPromotableStandby(d) && forecast.IfLost(d, d.Primary).Outcome == forecast.Failover
 }
 
-// mayPromoteUnfit reports whether a failover may end on a node that is known to be unable to serve.
+// mayPromoteUnfit reports whether something is known to hinder the next primary or its standbys.
 func mayPromoteUnfit(d *diagnosis.Diagnosis) bool {
-	return slices.ContainsFunc(d.ServiceBlockers(), func(one diagnosis.Case) bool {
-		return one.Level != diagnosis.LevelUnknown
-	})
+	return d.Live() && d.Primary != "" && len(forecast.IfLost(d, d.Primary).Obstacles) > 0
 }
 
 // hasPromotableStandby reports whether nothing prevents the promotion of at least one standby.

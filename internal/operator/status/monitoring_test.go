@@ -101,7 +101,10 @@ func TestFailoverReady(t *testing.T) {
 		"healthy":     {true, func(*survey.Survey) {}},
 		"no fencing":  {false, func(f *survey.Survey) { f.CIB.Properties["stonith-enabled"] = "false" }},
 		"maintenance": {false, func(f *survey.Survey) { f.CIB.Properties["maintenance-mode"] = "true" }},
-		"no quorum":   {false, func(f *survey.Survey) { f.State.Quorum = false }},
+		"a paused standby": {false, func(f *survey.Survey) {
+			operatortest.ChangeReport(f, "n3", func(r *query.Report) { r.ReplayPaused = true })
+		}},
+		"no quorum": {false, func(f *survey.Survey) { f.State.Quorum = false }},
 		"one standby is gone, and may hold the last commit alone": {false, func(f *survey.Survey) { withoutN3(f) }},
 		"the same, and the guard is off": {true, func(f *survey.Survey) {
 			withoutN3(f)

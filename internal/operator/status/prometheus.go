@@ -27,7 +27,8 @@ var metrics = []metadata.Metric{
 	{Name: "pgsqlms_writable", Help: "1 if clients can write: there is one primary, it has its virtual IP and no " +
 		"full volume, and its commits do not hang for lack of a standby."},
 	{Name: "pgsqlms_failover_ready",
-		Help: "1 if another node would be promoted automatically after the loss of the primary's node."},
+		Help: "1 if another node would be promoted automatically after the loss of the primary's node, and " +
+			"nothing is known to hinder it or its standbys."},
 	{Name: "pgsqlms_standby_site",
 		Help: "1 if the cluster is the standby of another site. It is then neither writable nor ready for a failover."},
 	{Name: "pgsqlms_primary", Labels: "node", Help: "1 for the node that the promotion record names as the primary."},

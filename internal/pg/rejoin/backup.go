@@ -56,8 +56,11 @@ type restoreTarget struct {
 // ErrNoBackup means that restore_command does not use a tool that can also restore whole backups.
 var ErrNoBackup = errors.New("neither pgbackrest nor barman-wal-restore")
 
-// BackupCommands describes the values of restore_command that BackupOf accepts.
-const BackupCommands = "pgbackrest ... archive-get, or barman-wal-restore"
+// The values of restore_command that BackupOf accepts, and what to do about any other.
+const (
+	BackupCommands = "pgbackrest ... archive-get, or barman-wal-restore"
+	NoBackupToDo   = "set it in postgresql.conf on every node, or leave --from-backup out"
+)
 
 // BackupOf derives the backup repository from the restore_command that reads its WAL archive.
 func BackupOf(restoreCommand string) (Backup, error) {

@@ -20,6 +20,10 @@ func (q Queries) Processes(ctx context.Context) (pg.Processes, error) {
 	return survey.Look(ctx, q.Instance, (*pg.Instance).Processes)
 }
 
+func (q Queries) Replaying(ctx context.Context) (string, error) {
+	return survey.Look(ctx, q.Instance, (*pg.Instance).Replaying)
+}
+
 func (q Queries) Report(ctx context.Context) (query.Report, error) {
 	return survey.Query(ctx, q.Instance, (*pg.Instance).Report)
 }

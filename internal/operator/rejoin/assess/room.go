@@ -19,7 +19,7 @@ func (j *checker) tools() {
 		j.FromBackup, j.Backup = found, found.Tool
 		j.must("backup-unknown", "backup", err == nil, "restore_command: "+
 			cmp.Or(console.FirstLine(err), "of "+j.Backup), rejoin.BackupCommands,
-			"set it in postgresql.conf on every node, or leave --from-backup out")
+			rejoin.NoBackupToDo)
 	}
 	if err := j.From.Withheld(); err != nil {
 		j.Fail("connection-withheld", "connection", "", console.FirstLine(err), "a primary_conninfo without it",
