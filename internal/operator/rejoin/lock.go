@@ -10,8 +10,8 @@ import (
 )
 
 // planValidity is how long a plan that was made under the lock needs no second survey. The command may have been
-// suspended since.
-const planValidity = 3 * time.Second
+// suspended since. It covers the survey of a million files, after which a second one would be just as old.
+const planValidity = 30 * time.Second
 
 // planLock passes the lock of the data directory from a plan to its execution. A nil planLock holds none.
 //

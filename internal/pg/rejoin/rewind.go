@@ -78,8 +78,11 @@ func (r *Rejoin) recover(ctx context.Context, fresh *DataDir, inPlace bool) erro
 	return err
 }
 
-// walKeepSizeMajor is the first version that has wal_keep_size in place of wal_keep_segments.
-const walKeepSizeMajor = 13
+// The first versions that have wal_keep_size in place of wal_keep_segments, and recovery_init_sync_method.
+const (
+	walKeepSizeMajor = 13
+	syncFSMajor      = 14
+)
 
 // recoverKeepingWAL runs crash recovery. Its checkpoints would remove the WAL that pg_rewind reads, from the last
 // checkpoint before the fork on.
@@ -92,7 +95,11 @@ func (d *DataDir) recoverKeepingWAL(ctx context.Context, lasting bool) error {
 	if major < walKeepSizeMajor {
 		return d.singleUser(ctx, lasting, "-c", "wal_keep_segments="+most)
 	}
-	return d.singleUser(ctx, lasting, "-c", "wal_keep_size="+most)
+	args := []string{"-c", "wal_keep_size=" + most}
+	if major >= syncFSMajor { // otherwise the recovery begins with a sync of each file: 10 s for 300,000 of them
+		args = append(args, "-c", "recovery_init_sync_method=syncfs")
+	}
+	return d.singleUser(ctx, lasting, args...)
 }
 
 // RunSingleUser starts a stopped primary without accepting connections, and shuts it down again.

@@ -167,10 +167,29 @@ func pathSQL(file string) string {
 var generatedName = pattern.New(
 	`^(t?[0-9A-F_]+(_fsm|_vm|_init)?(\.\d+)?|[0-9A-F]+[.\w]*\.(ready|done|pgsqlms)|map-[-_0-9a-fA-F]+|xlogtemp\.\d+)$`)
 
+// databaseDir matches the directory of a database. Nearly all files of an instance are its relations.
+var databaseDir = pattern.New(`^(base|pg_tblspc/\d+/PG_[^/]+)/\d+$`)
+
+// isRelationSQL is the condition that a name in such a directory is a relation's.
+const isRelationSQL = "(ascii(name) BETWEEN 49 AND 57 AND ltrim(name, '0123456789.') IN ('', '_fsm', '_vm', '_init'))"
+
+// entriesSQL returns a FROM clause with the names in a directory that are left to look at. It first has the server open
+// a database's relations all at once, which is several times faster. If that fails, they are left too.
+func (s *sourceScan) entriesSQL(ctx context.Context, dir string) string {
+	all := pathSQL(dir) + " AS dir, pg_ls_dir(dir, true, false) AS name"
+	if !databaseDir.MatchString(dir) {
+		return all
+	}
+	if _, err := s.rows(ctx, "SELECT count(pg_read_binary_file(dir || '/' || name, 0, 0, true)) FROM "+all+" WHERE "+
+		isRelationSQL, 1); err != nil {
+		return all
+	}
+	return "(SELECT dir, name FROM " + all + " WHERE NOT " + isRelationSQL + " OFFSET 0) AS others"
+}
+
 func (s *sourceScan) directory(ctx context.Context, dir string) error {
-	rows, err := s.rows(ctx, "SELECT name, isdir, size = 0, change FROM "+pathSQL(dir)+
-		" AS dir, pg_ls_dir(dir, true, false) AS name, pg_stat_file(dir || '/' || name, true) WHERE isdir IS NOT "+
-		"NULL ORDER BY 1", 4)
+	rows, err := s.rows(ctx, "SELECT name, isdir, size = 0, change FROM "+s.entriesSQL(ctx, dir)+
+		", pg_stat_file(dir || '/' || name, true) WHERE isdir IS NOT NULL ORDER BY 1", 4)
 	if err != nil {
 		return s.refused(dir, err)
 	}

@@ -54,6 +54,8 @@ func TestRealObstaclesAreFound(t *testing.T) {
 		{Obstacle{"postgresql.auto.conf.bak", Unreadable}, roots("a")},
 		{Obstacle{"empty", Unreadable}, roots("")},
 		{Obstacle{"base/saved", Unreadable}, directory},
+		{Obstacle{"base/1/99999.1", Unreadable}, roots("a")},
+		{Obstacle{"base/1/99999.bak", Unreadable}, roots("a")},
 		{Obstacle{version + "/note", Unreadable}, roots("a")},
 		{Obstacle{space + "/lost+found", Unreadable}, directory},
 		{Obstacle{"pg_wal/note", Unreadable}, roots("a")},
