@@ -23,8 +23,13 @@ import (
 // base backup does. That costs a checkpoint, so a Trial that is repeated remembers the answer. The zero value is ready
 // for use.
 type Trial struct {
-	kinds map[emptyFile]emptyKind
+	kinds  map[emptyFile]emptyKind
+	opened time.Time // when the relations were last found without an obstacle
 }
+
+// relationsTrusted is how long a repeated trial leaves the relations out. Only PostgreSQL makes those files, and
+// 300,000 of them take seconds.
+const relationsTrusted = time.Minute
 
 // emptyFile is an entry of size 0. Its time of change tells it from a later one of that name.
 type emptyFile struct{ path, changed string }
@@ -58,8 +63,11 @@ func (t *Trial) Run(ctx context.Context, db *pg.Instance, c pg.Conninfo) ([]Obst
 		return nil, err
 	}
 	defer conn.Close()
-	s := sourceScan{conn: conn}
-	if err := s.directory(ctx, "."); err != nil || len(s.empty) == 0 || len(AgainstClone(s.found)) > 0 {
+	s := sourceScan{conn: conn, trustsRelations: time.Since(t.opened) < relationsTrusted}
+	if err = s.directory(ctx, "."); err == nil && len(s.found) == 0 && !s.trustsRelations {
+		t.opened = time.Now()
+	}
+	if err != nil || len(s.empty) == 0 || len(AgainstClone(s.found)) > 0 {
 		return s.found, err
 	}
 	listed := s.listedAsRegular(ctx)
@@ -148,6 +156,8 @@ type sourceScan struct {
 	conn  *query.Conn
 	found []Obstacle
 	empty []emptyFile // not opened yet
+
+	trustsRelations bool
 }
 
 func (s *sourceScan) rows(ctx context.Context, sql string, columns int) ([][]string, error) {
@@ -180,9 +190,11 @@ func (s *sourceScan) entriesSQL(ctx context.Context, dir string) string {
 	if !databaseDir.MatchString(dir) {
 		return all
 	}
-	if _, err := s.rows(ctx, "SELECT count(pg_read_binary_file(dir || '/' || name, 0, 0, true)) FROM "+all+" WHERE "+
-		isRelationSQL, 1); err != nil {
-		return all
+	if !s.trustsRelations {
+		open := "SELECT count(pg_read_binary_file(dir || '/' || name, 0, 0, true)) FROM " + all + " WHERE "
+		if _, err := s.rows(ctx, open+isRelationSQL, 1); err != nil {
+			return all
+		}
 	}
 	return "(SELECT dir, name FROM " + all + " WHERE NOT " + isRelationSQL + " OFFSET 0) AS others"
 }

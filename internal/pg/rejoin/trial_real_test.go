@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path"
 	"path/filepath"
 	"syscall"
 	"testing"
@@ -64,6 +65,9 @@ func TestRealObstaclesAreFound(t *testing.T) {
 		{Obstacle{version + "/fifo", Special}, special(syscall.S_IFIFO)},
 	} {
 		require.NoError(t, one.make(s.data(one.Path)))
+		if databaseDir.MatchString(path.Dir(one.Path)) {
+			trial.opened = trial.opened.Add(-relationsTrusted)
+		}
 		found, err := trial.Run(t.Context(), other.Instance, c)
 		require.NoError(t, err, one.Path)
 		require.Equal(t, []Obstacle{one.Obstacle}, found)
