@@ -201,6 +201,13 @@ func TestWhatStatusKnowsGoesIntoTheVerdict(t *testing.T) {
 				ID: "ban", Resource: f.CIB.MandatoryFollowers(f.Resource)[0], Node: "n3", Score: -crm.Infinity,
 			})
 		}, "n1", forecast.Hindered, cli.ExitWrong, "n3: constraint ban"},
+		"rules that a candidate has refused": {func(f *survey.Survey) {
+			const rule = "host shop shop all md5"
+			f.Resource.Params[metadata.Settings] = settings.List{settings.Access: rule}.String()
+			operatortest.ChangeReport(f, "n3", func(r *query.Report) {
+				r.SettingsRefused = settings.List{settings.Access: "'" + rule + "': read-only"}.String()
+			})
+		}, "n1", forecast.Hindered, cli.ExitWrong, "pg_hba.conf are not applied"},
 		"a disabled virtual IP": {func(f *survey.Survey) {
 			operatortest.EachInstance(f, f.CIB.MandatoryFollowers(f.Resource)[0], func(i *crm.Instance) {
 				i.Role, i.Node, i.Disabled = crm.RoleStopped, "", true
