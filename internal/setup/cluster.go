@@ -52,9 +52,9 @@ func (p *Planner) LookAtCluster(ctx context.Context) (err error) {
 			"to create a cluster: "+createCluster+"; to add this node to one: docs/nodes.md#add-a-node")
 		return nil
 	}
-	node, known := p.State.Node(p.Node)
+	node, _ := p.State.Node(p.Node)
 	switch {
-	case !known || !node.Online || node.Pending || p.State.DC == "":
+	case !node.Online || node.Pending || p.State.DC == "":
 		p.RefuseForNow(check, p.Node+" is not online yet", "an online node", "wait until pcs status shows it online")
 	case !p.State.Quorum:
 		p.Checks.Fail(check, "", "this partition has no quorum", "most nodes online", "pcs cluster start --all --wait")

@@ -12,8 +12,8 @@ import (
 
 // RateFlag declares the flag that limits a clone. The rate, in bytes per second, stays nil unless the flag is given.
 func RateFlag(f *pflag.FlagSet, rate **uint64) {
-	f.Func("max-rate", "limit pg_basebackup to this `size` per second, such as 100MB, or 0 for no limit; by default "+
-		"the parameter "+metadata.CloneMaxRate, func(text string) error {
+	const usage = "limit a clone to this `size` per second, as in 100MB, or 0; by default " + metadata.CloneMaxRate
+	f.Func("max-rate", usage, func(text string) error {
 		bytes, ok := parameters.Rate(text)
 		if !ok {
 			return errors.New("expected " + parameters.Expected(metadata.CloneMaxRate))

@@ -365,6 +365,8 @@ type inconsistentNode struct {
 
 func (n inconsistentNode) Queries(survey.Instance) InstanceQueries { return n }
 
+func (inconsistentNode) Replaying(context.Context) (string, error) { return "", nil }
+
 func (inconsistentNode) Processes(context.Context) (pg.Processes, error) {
 	return pg.Processes{Postmaster: 7}, nil
 }

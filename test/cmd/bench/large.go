@@ -93,7 +93,8 @@ func (l largeCluster) timed(ctx context.Context, what string, do func(context.Co
 func (l largeCluster) command(ctx context.Context, node, line string) error {
 	return l.timed(ctx, strings.TrimSuffix(line, " --yes"), func(ctx context.Context) (string, error) {
 		result, err := l.Exec(ctx, node, lab.ExecOptions{}, "sh", "-c", "cd /tmp && "+metadata.Name+" "+line)
-		if reads := !strings.HasSuffix(line, " --yes"); err == nil && result.Code != 0 && !(reads && result.Code == 1) {
+		hasFinding := result.Code == 1 && !strings.HasSuffix(line, " --yes") // of a command that only reads
+		if err == nil && result.Code != 0 && !hasFinding {
 			err = fmt.Errorf("exit code %d: %s", result.Code, result.Stdout+result.Stderr)
 		}
 		return result.Stdout, err

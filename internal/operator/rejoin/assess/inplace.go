@@ -153,12 +153,17 @@ const copyRate = 200 << 20
 // muchCheaper is the least number of bytes that a rewind in place must save for a plan to name it.
 const muchCheaper = 1 << 30
 
+// expectedRate is copyRate, or the limit of a clone if that is lower.
+func (j *checker) expectedRate() uint64 {
+	if j.Way == ByClone && j.Backup == "" && j.options.MaxRate > 0 {
+		return min(copyRate, j.options.MaxRate)
+	}
+	return copyRate
+}
+
 // estimate describes the time and the disk space that the new data take.
 func (j *checker) estimate() {
-	d, rate := j.DataDirState, uint64(copyRate)
-	if j.Way == ByClone && j.Backup == "" && j.options.MaxRate > 0 {
-		rate = min(rate, j.options.MaxRate)
-	}
+	d, rate := j.DataDirState, j.expectedRate()
 	took := time.Duration(float64(j.Bytes) / float64(rate) * float64(time.Second))
 	copying := fmt.Sprintf("about %s for copying %s at %s/s", console.Duration(took), console.Bytes(j.Bytes),
 		console.Bytes(rate))
