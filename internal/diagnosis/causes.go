@@ -94,6 +94,7 @@ var links = []link{
 	{[]Code{"primary-by-hand"}, []Code{TwoPrimaries}, nil, brief},
 	{[]Code{AgentStatus, "not-streaming"}, []Code{loginRefused}, mayLackLogin, brief},
 	{lowScore, instanceDown, sameNode, hidden},
+	{[]Code{"no-score", "score-of-not-streaming"}, []Code{loginRefused}, standbyMayLackLogin, hidden},
 	{[]Code{"not-asked"}, []Code{loginRefused}, refusesThisNode, hidden},
 	{[]Code{FailedActions}, failureCauses, explainsAllFailures, hidden},
 	{[]Code{FailedActions}, []Code{diskSpace, inodes}, onlyFullNodeFailed, withRemedy},
@@ -136,6 +137,10 @@ func onlyFullNodeFailed(d *Diagnosis, _, cause Case) bool {
 
 func mayLackLogin(d *Diagnosis, result, cause Case) bool {
 	return cause.About == "" && (result.Code != AgentStatus || d.StatusOf(result.About).Code == nodereport.LoginRefused)
+}
+
+func standbyMayLackLogin(d *Diagnosis, result, cause Case) bool {
+	return result.About != d.Primary && mayLackLogin(d, result, cause)
 }
 
 // holdsUpPacemaker reports whether a fencing is pending although its node is back: the node that carried it out has not

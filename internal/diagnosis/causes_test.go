@@ -79,6 +79,11 @@ func TestOneCauseIsToldOnce(t *testing.T) {
 			f.failedToStart(nodereport.Failure{Text: "it has exited"})
 			f.hasFree("n3", 0)
 		}, "a volume is full", "df /srv/tables"},
+		"a new password, and a standby without a score": {func(f *cluster) {
+			f.refused("n1", "n2", remote.LoginPassword)
+			f.refused("n3", "n1", remote.LoginPassword)
+			f.scored("")
+		}, "n1, n3 would be unable to log in", "--password-file"},
 		"a new password": {func(f *cluster) {
 			f.refused("n1", "n2", remote.LoginPassword)
 			f.refused("n3", "n1", remote.LoginPassword)

@@ -70,6 +70,9 @@ func wrongValues(r crm.Resource) (found []Case) {
 				Report(fmt.Sprintf("parameter %s is %q: until it is corrected, %s", w.Name, w.Value, result),
 					parameters.Expected(w.Name), SetParameter(r, w.Name, "VALUE")+", where VALUE is "+
 						parameters.Expected(w.Name))...)
+			if w.Name == metadata.CloneMaxRate {
+				found[len(found)-1].Blocks = ShownBeforeRejoin
+			}
 		}
 	}
 	if _, err := datadir.SplitOptions(p.StartOpts); err != nil { // the value may hold a password

@@ -167,8 +167,8 @@ func (d *Diagnosis) LoginToDo(r RefusedLogin) string {
 	switch r.Cause {
 	case remote.LoginPassword:
 		if r.Role == query.ReplicationRole {
-			return "put the role's password into FILE; pgsqlms init --password-file FILE, on the primary; pgsqlms " +
-				"join --password-file FILE, on each standby"
+			return "put the role's password, or a new one, into FILE; pgsqlms init --password-file FILE, on the " +
+				"primary; pgsqlms join --password-file FILE, on each standby"
 		}
 		return "store the role's password in .pgpass or primary_conninfo, on " + strings.Join(r.From, ", ") +
 			"; check its VALID UNTIL"

@@ -12,6 +12,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/parameters"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/safefile"
@@ -108,7 +109,7 @@ func (p *Planner) TakeResourcesInstance(ctx context.Context) error {
 	params := ParametersOf(p.Primitive.Params)
 	for _, w := range params.Wrong {
 		p.Checks.Fail("resource", "", fmt.Sprintf("parameter %s is %q", w.Name, w.Value), parameters.Expected(w.Name),
-			"pgsqlms check, on the primary")
+			diagnosis.SetParameter(p.Primitive, w.Name, "VALUE"))
 	}
 	if len(p.Primitive.Undecided) > 0 || !p.Primitive.Promotable() {
 		p.Checks.Fail("resource", "", p.Resource+" is not a promotable clone, or a rule leaves its parameters open",

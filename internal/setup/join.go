@@ -111,7 +111,7 @@ func (p *joinPlanner) keepMember(ctx context.Context) error {
 		return err
 	}
 	if p.o.DiscardData {
-		p.Ignore(DataCheck, "they are kept in spite of --discard-data, because they are the cluster's", "a new node",
+		p.Ignore(DataCheck, "the data is kept in spite of --discard-data, because it is the cluster's", "a new node",
 			"to re-clone it: pgsqlms rejoin --clone")
 	}
 	if !p.isActive() || p.WithStatus(ctx, doesNotStream) != nil {

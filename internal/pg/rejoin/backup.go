@@ -94,7 +94,7 @@ const (
 // FindBackup returns an error if there is no backup to restore. Call it before removing old data to make room for one.
 func (d *DataDir) FindBackup(ctx context.Context, b Backup) error {
 	if err := b.tool.hasBackup(d.toolRunner(ctx, b)); err != nil {
-		return fmt.Errorf("%s shows no backup to restore, and the old data were not removed for it: %w", b.Tool, err)
+		return fmt.Errorf("%s shows no backup to restore, and nothing was removed: %w", b.Tool, err)
 	}
 	return nil
 }
@@ -246,7 +246,7 @@ func (d *DataDir) lookPath(name string) (string, error) {
 			return path, nil
 		}
 	}
-	return "", fmt.Errorf("%w: %s is not in the PATH", datadir.ErrBinary, name)
+	return "", fmt.Errorf("%s is not installed, or not in the PATH", name)
 }
 
 // readRestoreOutput reads a restore's output and calls alive for each line. It drops pgBackRest's progress lines, which
