@@ -13,6 +13,7 @@ import (
 	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/setup/plan"
+	"pgsqlms/internal/wal"
 )
 
 const checkBackup = "backup"
@@ -33,6 +34,12 @@ func (p *joinPlanner) chooseBackup(ctx context.Context) error {
 		p.Checks.Fail(checkBackup, "", "restore_command on "+s.node+": "+console.FirstLine(err),
 			rejoin.BackupCommands, rejoin.NoBackupToDo)
 		return nil
+	}
+	for _, name := range tlsFileSettings {
+		if file := p.tlsFiles()[name]; file != "" && isBelow(file, p.Layout.DataDir) {
+			p.Checks.Warn(checkBackup, "", file+" is restored as it was at the backup", "the file that "+s.node+" has",
+				"if it has changed since: take a new backup first")
+		}
 	}
 	if _, needsVariables := s.config.files[s.config.environmentFile()]; needsVariables {
 		return nil // the tool can be asked only once that file is copied
@@ -66,14 +73,29 @@ func (p *joinPlanner) backupFiller() filler {
 	}
 }
 
-// checkRestored returns an error unless the restored data are this cluster's.
+// checkRestored returns an error unless the restored data are this cluster's, and can follow its primary.
 func (p *joinPlanner) checkRestored(ctx context.Context) error {
+	const todo = "; take a new backup, or leave --from-backup out"
 	control, err := p.DB.Control(ctx)
-	if ours := p.source.report.System; err == nil && control.SystemIdentifier != ours {
-		err = fmt.Errorf("the last backup of %s has the system identifier %s, expected %s as on %s; take a new "+
-			"backup, or leave --from-backup out", p.backup.Tool, control.SystemIdentifier, ours, p.source.node)
+	if err != nil {
+		return err
 	}
-	return err
+	if ours := p.source.report.System; control.SystemIdentifier != ours {
+		return fmt.Errorf("the last backup of %s has the system identifier %s, expected %s as on %s"+todo,
+			p.backup.Tool, control.SystemIdentifier, ours, p.source.node)
+	}
+	at := wal.Position{Timeline: control.Timeline, LSN: control.Checkpoint}
+	if record, err := p.PromotionRecord(); err == nil && isAbandoned(at, record.History) {
+		return fmt.Errorf("the last backup of %s is from %s on timeline %d, which the cluster has given up, as by a "+
+			"restore"+todo, p.backup.Tool, at.LSN, at.Timeline)
+	}
+	return nil
+}
+
+// isAbandoned reports whether a position is known to lie off a history, which may lack its oldest timelines.
+func isAbandoned(at wal.Position, h wal.History) bool {
+	return !h.Contains(at) &&
+		slices.ContainsFunc(h.Ancestors, func(a wal.Ancestor) bool { return a.Timeline <= at.Timeline })
 }
 
 // removeRestoredConfiguration removes the backup's configuration, so that copyLinked writes the primary's. Barman turns

@@ -198,10 +198,12 @@ func (r *replay) headway(segment string, now time.Time) error {
 func (p *joinPlanner) addWaitForStreaming() {
 	var seen replay
 	until := func(ctx context.Context) (missing, fatal error) {
+		isOpen := false
 		if missing, fatal = p.notStarted(ctx); missing == nil {
-			missing = p.WithStatus(ctx, doesNotStream)
+			missing = p.WithStatus(ctx, func(s query.Status) error { isOpen = true; return doesNotStream(s) })
 		}
-		if missing != nil && fatal == nil {
+		// After a clone, the standby opens when it has replayed what it holds.
+		if missing != nil && fatal == nil && (p.o.FromBackup || !isOpen) {
 			segment, _ := p.DB.Replaying() // without it, the wait ends in time
 			fatal = seen.headway(segment, time.Now())
 		}

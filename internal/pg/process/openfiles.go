@@ -1,6 +1,7 @@
 package process
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -17,7 +18,8 @@ import (
 // segment is the later of the two.
 //
 // Before the first segment the server syncs every data file (SyncDataDirectory in fd.c), which takes minutes with very
-// many files. During that time the result is the absolute path being synced.
+// many files. During that time the result is the absolute path being synced. While restore_command runs, no segment is
+// open, and the result is the one that it fetches.
 func (t *Table) Replaying() (file string, err error) {
 	found, err := t.Processes()
 	if err != nil {
@@ -30,13 +32,26 @@ func (t *Table) Replaying() (file string, err error) {
 			}
 		}
 		for _, pid := range found.Children {
-			if kind, _ := parseTitle(t.title(pid)); file == "" && kind == Startup {
-				file = t.syncingPath(pid)
+			if kind, doing := parseTitle(t.title(pid)); file == "" && kind == Startup {
+				file = cmp.Or(t.syncingPath(pid), t.fetching(pid, doing))
 			}
 		}
 		return file != ""
 	})
 	return file, err
+}
+
+// fetching returns the segment for which the startup process runs restore_command; empty for none. Only its title tells
+// (XLogFileRead in xlogrecovery.c), and that stays after the command has ended.
+func (t *Table) fetching(startup int, doing string) string {
+	segment, waits := strings.CutPrefix(doing, "waiting for ")
+	if _, err := wal.TimelineOfSegment(segment); !waits || err != nil {
+		return ""
+	}
+	if below, _ := t.childrenByParent(); len(below[startup]) == 0 {
+		return ""
+	}
+	return segment
 }
 
 func (t *Table) openSegment(pid int) string {

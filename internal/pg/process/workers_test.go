@@ -44,3 +44,17 @@ func TestTheArchiversChildIsNoArchiver(t *testing.T) {
 	require.Len(t, workers, 1)
 	assert.Equal(t, 110, workers[0].PID)
 }
+
+func TestASegmentIsReplayedWhileRestoreCommandFetchesIt(t *testing.T) {
+	const segment = "00000001000000000000000E"
+	f := newFakeProc(t)
+	f.server(10, 1, masterTitle)
+	f.server(11, 10, "postgres: 15/main: startup waiting for "+segment)
+	file, err := f.table.Replaying()
+	require.NoError(t, err)
+	require.Empty(t, file)
+	f.add(12, 11, "sh -c pgbackrest", "/", "/bin/sh", 0)
+	file, err = f.table.Replaying()
+	require.NoError(t, err)
+	require.Equal(t, segment, file)
+}
