@@ -12,8 +12,11 @@ import (
 // quorum, a standby can be promoted and could serve, a lost node can be fenced, and the standbys' votes alone locate
 // every acknowledged commit.
 func failoverReady(d *diagnosis.Diagnosis) bool {
-	return d.Live() && d.Primary != "" && !d.Has(diagnosis.FencingOff) && !mayPromoteUnfit(d) &&
-		hasPromotableStandby(d) && forecast.IfLost(d, d.Primary).Outcome == forecast.Failover
+	if !d.Live() || d.Primary == "" || d.Has(diagnosis.FencingOff) || !hasPromotableStandby(d) {
+		return false
+	}
+	loss := forecast.IfLost(d, d.Primary)
+	return loss.Outcome == forecast.Failover && len(loss.Obstacles) == 0
 }
 
 // mayPromoteUnfit reports whether something is known to hinder the next primary or its standbys.
