@@ -58,12 +58,12 @@ func (d *Diagnosis) ExitReason(f crm.Failure) (found, todo string) {
 	if f.Reason != "" && strings.HasPrefix(whole.Text+ocf.HelpMark+whole.ToDo, f.Reason) {
 		found, todo = whole.Text, whole.ToDo
 	}
-	return found, ocf.Fill(naming(f.Node, todo), f.Resource(), "")
+	return found, naming(f.Node, todo)
 }
 
-// naming returns an agent's remedy for a reader on any node. Older agents leave the placeholders in it.
+// naming returns an agent's remedy for a reader on any node.
 func naming(node, todo string) string {
-	return strings.NewReplacer("on this node", "on "+node, "--node NODE", "--node "+shell.Word(node)).Replace(todo)
+	return strings.ReplaceAll(todo, "on this node", "on "+node)
 }
 
 const notRunning = "PostgreSQL does not run there"
