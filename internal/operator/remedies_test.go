@@ -44,8 +44,9 @@ func withSecondInstance(t *testing.T) *operatortest.FakeCluster {
 	t.Helper()
 	w := operatortest.NewFakeCluster(t)
 	cib := operatortest.IsolatedCIB(t, "healthy.cib.xml", operatortest.NoInstance)
+	two := operatortest.Primitive("two", `<nvpair id="u" name="system_user" value="`+operatortest.NoInstance+`"/>`)
 	w.Write("now.cib", strings.NewReplacer(
-		"</resources>", operatortest.Primitive("two", "")+`<primitive id="two-ip"/></resources>`,
+		"</resources>", two+`<primitive id="two-ip"/></resources>`,
 		"<constraints>", `<constraints><rsc_colocation id="c" rsc="two-ip" with-rsc="two" score="INFINITY"/>`,
 	).Replace(cib))
 	w.Write("now.mon", strings.Replace(operatortest.Capture(t, "healthy.mon.xml"), "</resources>",
