@@ -243,7 +243,7 @@ TEST_TIMEOUT ?= 2h
 ## unit, property and black-box tests, the fuzz targets' seeds, the simulator's fixed seeds
 unit:
 	$(GO) test -vet=off -count=1 -timeout $(TEST_TIMEOUT) ./...
-	$(GO) test -count=1 -tags failpoint ./internal/failpoint
+	$(GO) test -count=1 -tags failpoint ./internal/sys/failpoint
 
 .PHONY: unprivileged
 ## "go test ./..." as an ordinary user, without network (root)

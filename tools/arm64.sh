@@ -25,5 +25,5 @@ cat "$dir/said"
 
 # The election is played by its cases alone: the model of it draws thousands of worlds, which takes an emulator hours.
 "$go" test -exec "$emulator" \
-	./internal/wal ./internal/ocf ./internal/parameters ./internal/past ./internal/pg/... ./internal/crm
+	./internal/ocf ./internal/resource/parameters ./internal/store/journal ./internal/pg/... ./internal/crm
 "$go" test -exec "$emulator" -run "Scenarios|Record|Rule" ./internal/election

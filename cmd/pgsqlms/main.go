@@ -13,13 +13,13 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent"
+	"pgsqlms/internal/commands"
+	"pgsqlms/internal/commands/alert"
+	"pgsqlms/internal/commands/cli"
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/names"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/operator"
-	"pgsqlms/internal/operator/alert"
-	"pgsqlms/internal/operator/cli"
-	"pgsqlms/internal/recordfile"
+	"pgsqlms/internal/store/recordfile"
+	"pgsqlms/internal/sys/names"
 	"pgsqlms/internal/virtualip"
 	"pgsqlms/metadata"
 )
@@ -49,7 +49,7 @@ func run(args, environ []string, stdout, stderr io.Writer) int {
 	if alert.IsAlert(args, environ) {
 		args = alert.Arguments()
 	}
-	if operator.Knows(args) || operator.Mistyped(args, environ) {
+	if commands.Knows(args) || commands.Mistyped(args, environ) {
 		return runCommand(args, environ, stdout, stderr)
 	}
 	return int(agent.Run(context.Background(), agent.Process{
@@ -63,7 +63,7 @@ func runCommand(args, environ []string, stdout, stderr io.Writer) int {
 	ctx, again, stop := interruptible()
 	defer stop()
 	columns, rows := terminalSize(stdout)
-	return int(operator.Run(ctx, cli.Process{
+	return int(commands.Run(ctx, cli.Process{
 		Args: args, Environ: environ, Stdin: os.Stdin, Stdout: stdout, Stderr: stderr, Again: again,
 		Asks: isTerminal(os.Stdin), Terminal: isTerminal(stdout), Columns: columns, Rows: rows, Version: version(),
 		ShowStatus: agent.StatusWriter(environ),

@@ -16,11 +16,11 @@ import (
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/trace"
-	"pgsqlms/internal/background"
-	"pgsqlms/internal/command"
-	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/past"
+	"pgsqlms/internal/store/journal"
+	"pgsqlms/internal/sys/background"
+	"pgsqlms/internal/sys/failpoint"
+	"pgsqlms/internal/sys/runner"
 	"pgsqlms/metadata"
 )
 
@@ -161,7 +161,7 @@ func conclude(req ocf.Request, log *ocf.Logger, code ocf.ExitCode, err error) oc
 func newAgent(
 	ctx context.Context, sys system.System, p Process, req ocf.Request, log *ocf.Logger, journal *action.Journal,
 ) *agent {
-	conf := action.ReadConfig(ctx, sys, req, command.Variable(p.Environ, "PGSQLMS_LOG_DIR"))
+	conf := action.ReadConfig(ctx, sys, req, runner.Variable(p.Environ, "PGSQLMS_LOG_DIR"))
 	a := &assembly.Parts{
 		Env:     action.Env{Req: action.New(req, sys.Cluster), Conf: &conf, Log: log, Host: sys.Host},
 		Cluster: sys.Cluster, Journal: journal, Open: sys.Open, Disk: sys.Host.RecordFile(req.Instance),
@@ -175,7 +175,7 @@ func newAgent(
 
 // runDir returns the directory of the state file.
 func runDir(environ []string) string {
-	return cmp.Or(command.Variable(environ, "HA_RSCTMP"), past.DefaultRecentDir)
+	return cmp.Or(runner.Variable(environ, "HA_RSCTMP"), journal.DefaultRecentDir)
 }
 
 // stateUnknown fails an action that cannot find out the state of the instance.

@@ -10,10 +10,10 @@ import (
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/vote/ballot"
-	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/sys/failpoint"
 )
 
 // demote makes the primary a standby, by a clean shutdown and a start as a standby. If the transition stops the

@@ -5,18 +5,18 @@ import (
 	"context"
 
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/background"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/past"
+	"pgsqlms/internal/store/journal"
+	"pgsqlms/internal/sys/background"
+	"pgsqlms/internal/sys/runner"
 )
 
 // journalWriter returns a function that appends an entry to the journal below /run, where no disk can block it. Errors
 // are only logged.
-func journalWriter(journal system.Journal, p Process, req ocf.Request, log *ocf.Logger) func(past.Entry) {
+func journalWriter(host system.Journal, p Process, req ocf.Request, log *ocf.Logger) func(journal.Entry) {
 	recent := recentJournal(p.Environ, req)
-	return func(e past.Entry) {
-		if err := journal.Note(recent, e); err != nil {
+	return func(e journal.Entry) {
+		if err := host.Note(recent, e); err != nil {
 			log.Debugf("history and explain will not know of this action: %v", err)
 		}
 	}
@@ -24,7 +24,7 @@ func journalWriter(journal system.Journal, p Process, req ocf.Request, log *ocf.
 
 // recentJournal returns the path of the journal below /run.
 func recentJournal(environ []string, req ocf.Request) string {
-	return past.RecentPath(cmp.Or(command.Variable(environ, "HA_RSCTMP"), past.DefaultRecentDir), req.Instance)
+	return journal.RecentPath(cmp.Or(runner.Variable(environ, "HA_RSCTMP"), journal.DefaultRecentDir), req.Instance)
 }
 
 // storeJournalLater starts the process store-journal if a role change has left entries to store.
@@ -32,7 +32,7 @@ func recentJournal(environ []string, req ocf.Request) string {
 // The entries are moved to /var/log/pgsqlms once they are 10 s old. A separate process does that, so that no action
 // waits for a disk.
 func (a *agent) storeJournalLater(ctx context.Context) {
-	if !a.Host.ToStore(past.RecentPath(a.Dir.Name(), a.Req.Instance)) {
+	if !a.Host.ToStore(journal.RecentPath(a.Dir.Name(), a.Req.Instance)) {
 		return
 	}
 	if err := a.Launcher.Start(ctx, background.StoreJournal); err != nil {
@@ -42,8 +42,8 @@ func (a *agent) storeJournalLater(ctx context.Context) {
 
 // storeJournal is the process store-journal. It copies the journal to the disk.
 func storeJournal(_ context.Context, sys system.System, p Process, req ocf.Request, _ *ocf.Logger) ocf.ExitCode {
-	dir := cmp.Or(command.Variable(p.Environ, past.DirVariable), past.DefaultDir)
-	if sys.Host.Store(recentJournal(p.Environ, req), past.Path(dir, req.Instance)) != nil {
+	dir := cmp.Or(runner.Variable(p.Environ, journal.DirVariable), journal.DefaultDir)
+	if sys.Host.Store(recentJournal(p.Environ, req), journal.Path(dir, req.Instance)) != nil {
 		return ocf.ErrGeneric
 	}
 	return ocf.Success

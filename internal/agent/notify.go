@@ -13,9 +13,9 @@ import (
 	"pgsqlms/internal/agent/standby"
 	"pgsqlms/internal/agent/syncrep"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/parameters"
+	"pgsqlms/internal/resource/parameters"
+	"pgsqlms/internal/sys/failpoint"
 	"pgsqlms/metadata"
 )
 

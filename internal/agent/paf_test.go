@@ -9,7 +9,7 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/parameters"
+	"pgsqlms/internal/resource/parameters"
 	"pgsqlms/metadata"
 )
 

@@ -13,9 +13,9 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/upstream"
 	"pgsqlms/internal/agent/vote/hold"
-	"pgsqlms/internal/background"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/past"
+	"pgsqlms/internal/store/journal"
+	"pgsqlms/internal/sys/background"
 )
 
 // process is a background process: this program, started again for work that outlives an action or a command. Any of
@@ -99,10 +99,10 @@ func processes() []process {
 			unbounded: storeRecord,
 		},
 		{
-			name: background.RepairStandby, // package operator runs it
-			lock: func(a *assembly.Parts) string { return past.RepairLock(a.RunDir, a.Req.Instance) },
+			name: background.RepairStandby, // package commands runs it
+			lock: func(a *assembly.Parts) string { return journal.RepairLock(a.RunDir, a.Req.Instance) },
 		},
-		{name: background.KeepPools}, // package operator starts and runs it
+		{name: background.KeepPools}, // package commands starts and runs it
 	}
 }
 

@@ -12,13 +12,13 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/background"
-	"pgsqlms/internal/operator"
+	"pgsqlms/internal/commands"
+	"pgsqlms/internal/sys/background"
 )
 
 func TestEachProcessIsRunByTheAgentOrByACommand(t *testing.T) {
 	for _, p := range processes() {
-		assert.NotEqual(t, p.run != nil || p.unbounded != nil, operator.Knows([]string{string(p.name)}), p.name)
+		assert.NotEqual(t, p.run != nil || p.unbounded != nil, commands.Knows([]string{string(p.name)}), p.name)
 	}
 }
 

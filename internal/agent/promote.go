@@ -8,10 +8,10 @@ import (
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/sys/failpoint"
 )
 
 // promote makes the standby the primary, if it may become one, and returns as soon as it accepts writes. It does not

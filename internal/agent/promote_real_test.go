@@ -19,14 +19,14 @@ import (
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/probe"
+	"pgsqlms/internal/sys/maybe"
 )
 
 func TestRealPromotionDoesNotWaitForTheArchive(t *testing.T) {
 	a := agenttest.RealAgent(t, "restore_command = 'test -e hold && sleep 100; exit 1'\n")
 	foreseen := func() bool {
 		w, err := pg.New(a.Conf.Instance()).Waits(t.Context())
-		return err == nil && w.RestoreTime == probe.Answered(pg.RestoreTimeout)
+		return err == nil && w.RestoreTime == maybe.Answered(pg.RestoreTimeout)
 	}
 	require.Eventually(t, func() bool { return !foreseen() }, time.Minute, timing.PollInterval)
 	require.NoError(t, os.WriteFile(filepath.Join(a.Conf.DataDir, "hold"), nil, 0o644))

@@ -13,10 +13,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/sys/runner"
 )
 
 // A rejoin runs the crash recovery in single-user mode. If a probe took that for the instance, Pacemaker would demote
@@ -31,7 +31,7 @@ func TestRealProbeDuringTheCrashRecoveryOfARejoin(t *testing.T) {
 	input, keepsRunning, err := os.Pipe()
 	require.NoError(t, err)
 	defer input.Close()
-	single, err := command.Start(t.Context(), command.Cmd{
+	single, err := runner.Start(t.Context(), runner.Cmd{
 		Path: filepath.Join(a.Conf.BinDir, "postgres"), Args: []string{"--single", "-D", a.Conf.DataDir, "postgres"},
 		User: &a.Conf.User, Dir: a.Conf.DataDir, Stdin: input,
 	})

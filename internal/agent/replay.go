@@ -8,8 +8,8 @@ import (
 	"pgsqlms/internal/agent/server/replay"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/agent/vote"
-	"pgsqlms/internal/background"
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/sys/background"
 )
 
 // leaveReplaying ends a start whose server is still replaying WAL. It records the former role for the monitors.

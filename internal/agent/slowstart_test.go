@@ -11,10 +11,10 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/restored"
+	"pgsqlms/internal/sys/runner"
 )
 
 // slowInstance is an instance whose restore_command hangs. Without that command it is ready a second after its launch.
@@ -47,7 +47,7 @@ func (db slowInstance) Launch(ctx context.Context) (system.Launched, error) {
 	if db.launchErr != nil {
 		return nil, db.launchErr
 	}
-	if err := command.Pause(ctx, db.launchTakes); err != nil {
+	if err := runner.Pause(ctx, db.launchTakes); err != nil {
 		return nil, err
 	}
 	p := db.slowPostmaster

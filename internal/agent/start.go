@@ -5,9 +5,9 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/reason"
-	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/sys/failpoint"
 	"pgsqlms/metadata"
 )
 

@@ -8,8 +8,8 @@ import (
 	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/pacemaker"
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/resource/nodereport"
 	"pgsqlms/metadata"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"pgsqlms/internal/agent/pacemaker"
-	"pgsqlms/internal/shell"
+	"pgsqlms/internal/text/shell"
 	"pgsqlms/metadata"
 )
 

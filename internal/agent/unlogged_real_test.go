@@ -18,7 +18,7 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/pg/unlogged"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 const countBoth = "SET enable_seqscan = off; SELECT (SELECT count(*) FROM import WHERE id > 0), (SELECT count(p) " +

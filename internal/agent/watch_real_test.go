@@ -17,10 +17,10 @@ import (
 	"pgsqlms/internal/agent/crash/claim"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/background"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/sys/background"
 	"pgsqlms/metadata"
 )
 

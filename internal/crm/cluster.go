@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"pgsqlms/internal/command"
+	"pgsqlms/internal/sys/runner"
 )
 
 // DefaultSbinDir is where Debian and Enterprise Linux keep Pacemaker's tools.
@@ -30,7 +30,7 @@ func New(sbin string, environ []string) *Cluster {
 	}
 	return &Cluster{
 		sbin: sbin, env: clusterEnvironment(environ),
-		features: parseFeatureSet(command.Variable(environ, featureSetVariable)),
+		features: parseFeatureSet(runner.Variable(environ, featureSetVariable)),
 	}
 }
 
@@ -107,8 +107,8 @@ func (c *Cluster) run(ctx context.Context, tool string, args ...string) (string,
 }
 
 // result runs a tool and returns its output, whatever its exit code.
-func (c *Cluster) result(ctx context.Context, tool string, args ...string) (command.Result, error) {
-	result, err := command.Run(ctx, command.Cmd{Path: filepath.Join(c.sbin, tool), Args: args, Env: c.env})
+func (c *Cluster) result(ctx context.Context, tool string, args ...string) (runner.Result, error) {
+	result, err := runner.Run(ctx, runner.Cmd{Path: filepath.Join(c.sbin, tool), Args: args, Env: c.env})
 	if err != nil {
 		return result, fmt.Errorf("%s: %w", tool, err)
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/beevik/etree"
 
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/shell"
+	"pgsqlms/internal/text/shell"
 )
 
 // AgentType is the name under which the agent is installed, and so the type of its resources.

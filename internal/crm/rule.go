@@ -8,7 +8,7 @@ import (
 
 	"github.com/beevik/etree"
 
-	"pgsqlms/internal/pattern"
+	"pgsqlms/internal/text/pattern"
 )
 
 // Pacemaker uses rules to decide whether an attribute set or a constraint applies. This file gives the same answer

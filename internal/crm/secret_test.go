@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"pgsqlms/internal/secret"
+	"pgsqlms/internal/text/secret"
 )
 
 func TestTheStatusAttributeHoldsNoPassword(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/secret"
+	"pgsqlms/internal/text/secret"
 )
 
 // StatusAttribute returns the name of the node attribute in which crm_mon -A shows a problem with the node's instance.

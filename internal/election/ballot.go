@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // Vote is what a node reports about itself before a promotion: where its WAL ends, and the history of that timeline.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // A node that is to be promoted may lack WAL that another running node has. It can fetch that WAL, and vote again. This

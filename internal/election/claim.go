@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // This file answers what the record proves outside an election: which node is the primary, which timelines the cluster

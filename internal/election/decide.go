@@ -3,7 +3,7 @@ package election
 import (
 	"slices"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // Question is the input of one election.

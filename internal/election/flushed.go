@@ -3,7 +3,7 @@ package election
 import (
 	"math"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // A vote proves that its node has confirmed no commit beyond a position. That is true only of the data with which the

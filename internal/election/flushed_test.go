@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 const recordOfSystem7 = "serial=4 timeline=2 node=n1 from=1@0/3000000 sync=n1:1:n2,n3 system=7"

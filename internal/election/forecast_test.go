@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 func TestForecast(t *testing.T) {

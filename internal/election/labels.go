@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // A record and a ballot are written as "label=value label=value", in ASCII without quotes, so that they pass unchanged

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // Neither a higher timeline number nor a higher LSN says where a node's WAL came from. A node numbers a new timeline by

@@ -3,7 +3,7 @@ package election
 import (
 	"slices"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // With the parameter sync, the agent manages the primary's synchronous_standby_names. The record must then contain a

@@ -3,7 +3,7 @@ package election
 import (
 	"slices"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // takeoverSkip is how many timeline numbers a site that takes over leaves to the other site.

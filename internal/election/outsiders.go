@@ -3,7 +3,7 @@ package election
 import (
 	"slices"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // An outsider is a synchronous standby that is no node of the cluster, and whose WAL every node can fetch (the

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // Permit is an administrator's permission to promote one node without the guard. Every promotion raises the record's

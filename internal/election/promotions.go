@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // Promotion is the record's permanent entry about one promotion. It lets every node report the same history, even a

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // MaxAncestors is how many of a timeline's latest ancestors a record or a ballot names. The limit keeps the value

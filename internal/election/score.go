@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sort"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // The promotion scores, the values PAF's administrators know from crm_mon. Pacemaker

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // The CIB carries the record from node to node, but is not trusted to keep it: a write may be lost, reach only a

@@ -3,7 +3,7 @@ package election
 import (
 	"slices"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // HighestTimeline returns the highest timeline number that any node may have used. A promotion must begin a higher

@@ -12,8 +12,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"pgsqlms/internal/command"
-	"pgsqlms/internal/secret"
+	"pgsqlms/internal/sys/runner"
+	"pgsqlms/internal/text/secret"
 )
 
 // Logger writes the agent's messages where resource-agents' ocf_log would. On a terminal they go only to standard
@@ -29,8 +29,8 @@ type Logger struct {
 	source   string     // the agent and its resource, as in pgsqlms(pgsqld)
 	tag      string     // the same with the process ID
 	terminal bool
-	facility int               // syslog's number, -1 for none
-	file     *command.Appender // nil for none
+	facility int              // syslog's number, -1 for none
+	file     *runner.Appender // nil for none
 	debug    bool
 	echo     bool // a person waits for the debug output, so standard error gets each line, too
 }
@@ -55,7 +55,7 @@ func NewLogger(agent, instance string, environ []string, stderr io.Writer, termi
 	}
 	l.echo = l.debug && env["OCF_TRACE_FILE"] == "/dev/stderr"
 	if path := env["HA_LOGFILE"]; path != "" {
-		l.file = command.NewAppender(path, logWait)
+		l.file = runner.NewAppender(path, logWait)
 	}
 	return l
 }

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"pgsqlms/internal/shell"
+	"pgsqlms/internal/text/shell"
 )
 
 // Reason is one kind of refusal: its message, its exit code, and what an administrator should do about it. The agent

@@ -12,9 +12,9 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"pgsqlms/internal/names"
 	"pgsqlms/internal/pg/process"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/sys/names"
 )
 
 // connectActualAddress tries the addresses in postmaster.pid after the configured one led to no server or to another

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"pgsqlms/internal/libpq"
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/libpq"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/remote"
 )

@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"pgsqlms/internal/libpq"
 	"pgsqlms/internal/pg/conninfo"
+	"pgsqlms/internal/pg/libpq"
 	"pgsqlms/internal/pg/query"
 )
 

@@ -21,7 +21,7 @@ import (
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/pgtest"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 func TestRealConnectsByPeerAsTheSystemUser(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // process returns the ID of a server process with that backend_type.

@@ -22,7 +22,7 @@ import (
 	"pgsqlms/internal/pg/pgtest"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/safefile"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // These tests start real servers. They run as root, because acting as another

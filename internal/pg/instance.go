@@ -4,7 +4,7 @@ import (
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/process"
 	"pgsqlms/internal/pg/remote"
-	"pgsqlms/internal/shell"
+	"pgsqlms/internal/text/shell"
 )
 
 // Config describes an instance to New. All its parts read the same one.

@@ -10,15 +10,15 @@ import (
 	"slices"
 	"time"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/limits"
 	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/sys/runner"
 )
 
 // Launched is a server that was started in the background.
 type Launched struct {
-	process  *command.Process
+	process  *runner.Process
 	instance *Instance
 	offset   int64 // where its output starts in the log file
 	began    time.Time
@@ -50,7 +50,7 @@ func (l *Launched) Exited() (bool, error) {
 // Killed reports whether the server was ended by SIGKILL, which leaves nothing in its log.
 func (l *Launched) Killed() bool {
 	_, how := l.process.Exited()
-	return command.WasKilled(how)
+	return runner.WasKilled(how)
 }
 
 // Done returns a channel that is closed when the server has exited.
@@ -85,7 +85,7 @@ func (i *Instance) Launch(ctx context.Context) (*Launched, error) {
 	settings, unread := serviceSettings(ctx, i)
 	uncreated := i.makeStatsDirectory(ctx)
 	began := time.Now()
-	process, unapplied, err := settings.Start(ctx, command.Cmd{
+	process, unapplied, err := settings.Start(ctx, runner.Cmd{
 		Path: i.cfg.Program("postgres"), Args: args, User: &i.cfg.User, Dir: i.cfg.DataDir,
 		Stdout: log, Stderr: log, Inherited: i.cfg.ServerEnvironment(),
 	})
@@ -99,10 +99,10 @@ func (i *Instance) Launch(ctx context.Context) (*Launched, error) {
 
 // RunLimited runs a program under the limits that Launch gives the server. Like Launch, it goes on without those that
 // it cannot set.
-func (i *Instance) RunLimited(ctx context.Context, c command.Cmd) (command.Result, error) {
+func (i *Instance) RunLimited(ctx context.Context, c runner.Cmd) (runner.Result, error) {
 	settings, _ := serviceSettings(ctx, i)
 	c, _ = settings.Limited(ctx, c)
-	return command.Run(ctx, c)
+	return runner.Run(ctx, c)
 }
 
 // serviceSettings returns what PostgreSQL's own service would set for the postmaster.

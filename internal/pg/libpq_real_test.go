@@ -21,9 +21,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/pgtest"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/sys/runner"
 )
 
 // These tests give the same connection string to psql and to this package. Both connect to a mirror, which asks for a
@@ -139,7 +139,7 @@ func (m *mirror) byLibpq(conninfo string) (outcome, said string) {
 	if here.Major < heedsHome {
 		env = append(env, "PGPASSFILE="+m.file(".pgpass"), "PGSERVICEFILE="+m.file(".pg_service.conf"))
 	}
-	out, err := command.Run(m.t.Context(), command.Cmd{
+	out, err := runner.Run(m.t.Context(), runner.Cmd{
 		Path: m.cfg.Program("psql"), Args: []string{"-X", "-w", "-d", conninfo, "-c", ""}, User: &m.cfg.User,
 		Dir: m.cfg.DataDir, Env: env,
 	})

@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/sys/runner"
 )
 
 // Promote tells a standby to become primary, and does not wait for it. pg_ctl is used, and not pg_promote(), because it
@@ -21,7 +21,7 @@ func (i *Instance) Promote(ctx context.Context) error {
 	if major, err := i.Version(); err == nil && major < promotionEndsPause {
 		i.resumeReplay(ctx)
 	}
-	out, err := command.Run(ctx, command.Cmd{
+	out, err := runner.Run(ctx, runner.Cmd{
 		Path: i.cfg.Program("pg_ctl"),
 		Args: []string{"-D", i.cfg.DataDir, "-W", "promote"},
 		User: &i.cfg.User,
@@ -30,7 +30,7 @@ func (i *Instance) Promote(ctx context.Context) error {
 		return fmt.Errorf("cannot promote: %w", err)
 	}
 	if out.Code != 0 && !i.isPrimary(ctx) {
-		return fmt.Errorf("cannot promote: %s", command.FirstLine(out.Stderr))
+		return fmt.Errorf("cannot promote: %s", runner.FirstLine(out.Stderr))
 	}
 	return nil
 }

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"pgsqlms/internal/pg/datadir"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // PromotedByFiles reports, without a connection, whether a standby that was on timeline before has finished its

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/sys/runner"
 )
 
 const (
@@ -48,7 +48,7 @@ func (i *Instance) ClearReplay(ctx context.Context, clientsWait func() bool) (in
 				return len(ended), err
 			}
 		}
-		if replay.Rests || time.Now().After(end) || command.Pause(ctx, clearInterval) != nil {
+		if replay.Rests || time.Now().After(end) || runner.Pause(ctx, clearInterval) != nil {
 			return len(ended), nil //nolint:nilerr // the caller sees the end of ctx itself
 		}
 	}
@@ -70,7 +70,7 @@ func (w *replayWatch) close() {
 }
 
 func (w *replayWatch) check(caller context.Context) query.Replay {
-	ctx, cancel := command.WithTimeout(caller, clearAnswerTimeout)
+	ctx, cancel := runner.WithTimeout(caller, clearAnswerTimeout)
 	defer cancel()
 	if w.conn == nil {
 		w.conn, _ = w.Connect(ctx)
@@ -92,7 +92,7 @@ func (w *replayWatch) endReaders(ctx context.Context, replay query.Replay) ([]in
 	if w.conn == nil {
 		return w.EndBusySessions()
 	}
-	ctx, cancel := command.WithTimeout(ctx, clearAnswerTimeout)
+	ctx, cancel := runner.WithTimeout(ctx, clearAnswerTimeout)
 	defer cancel()
 	pids, err := w.conn.EndReaders(ctx, replay)
 	if err != nil && replay.Conflict {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/probe"
+	"pgsqlms/internal/sys/maybe"
 )
 
 // RestoreHangs returns the program names of a restore_command that has run for longer than patience without writing
@@ -48,7 +48,7 @@ func (i *Instance) Waits(ctx context.Context) (query.Waits, error) {
 	defer c.Close()
 	w, err := c.Waits(ctx)
 	if err == nil {
-		w.RestoreTime = probe.Of(i.timeRestore(ctx))
+		w.RestoreTime = maybe.Of(i.timeRestore(ctx))
 	}
 	return w, err
 }

@@ -12,7 +12,7 @@ import (
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/pgtest"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 func (s *server) report() query.Report {

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/pg/safefile"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // logText returns the server's log so far.

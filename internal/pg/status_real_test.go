@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 func TestRealStatus(t *testing.T) {

@@ -26,8 +26,8 @@ import (
 	"pgsqlms/internal/pg/pgtest"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/remote"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/pg/walfile"
-	"pgsqlms/internal/wal"
 )
 
 // askPrimary fails the test when the primary could not be asked.

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/sys/runner"
 )
 
 // WALPosition returns how much WAL the running instance holds. It runs no checkpoint.
@@ -64,7 +64,7 @@ const positionTimeout = 3 * time.Second
 // newer than the replay position but never older, and its history shows which ancestor the position is on. replaying is
 // zero if it could not be queried.
 func (i *Instance) queryWALEnds(ctx context.Context) (w query.WALEnds, replaying wal.Position, err error) {
-	ctx, cancel := command.WithTimeout(ctx, positionTimeout)
+	ctx, cancel := runner.WithTimeout(ctx, positionTimeout)
 	defer cancel()
 	c, err := i.connect(ctx, map[string]string{"replication": "database"})
 	alone := query.IsTooManyConnections(err) || query.IsNoPrivilege(err) || query.IsAuth(err)

@@ -13,9 +13,9 @@ import (
 	"strconv"
 	"sync"
 
-	"pgsqlms/internal/background"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/sys/background"
+	"pgsqlms/internal/sys/runner"
 	"pgsqlms/metadata"
 )
 
@@ -180,7 +180,7 @@ func (a Agent) start(ctx context.Context, ip netip.Addr, bits int) error {
 		return err
 	}
 	self, _ := background.Self() // Start reports that error
-	options := command.Cmd{Env: a.Environ}
+	options := runner.Cmd{Env: a.Environ}
 	if err := errors.Join(announce(link, ip), self.Start(ctx, background.AnnounceAddress, options)); err != nil {
 		a.Log.Warnf("the virtual IP may not be announced on %s: %v", link.Name, err)
 	}

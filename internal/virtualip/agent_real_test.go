@@ -17,10 +17,10 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"pgsqlms/internal/background"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/pgtest"
+	"pgsqlms/internal/sys/background"
+	"pgsqlms/internal/sys/runner"
 )
 
 // A start runs the test's binary as its background process.
@@ -36,7 +36,7 @@ func run(action string, environ ...string) (ocf.ExitCode, string) {
 	var out strings.Builder
 	a := Agent{
 		Req: ocf.ParseRequest([]string{action}, environ, time.Now()), Log: ocf.NewLogger("", "", environ, &out, true),
-		Stdout: &out, Stderr: &out, Environ: environ, Cluster: published(command.Variable(environ, publishedVariable)),
+		Stdout: &out, Stderr: &out, Environ: environ, Cluster: published(runner.Variable(environ, publishedVariable)),
 	}
 	code := a.Run(context.Background())
 	return code, out.String()

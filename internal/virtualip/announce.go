@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"pgsqlms/internal/command"
+	"pgsqlms/internal/sys/runner"
 )
 
 // An announcement can be lost, so it is repeated, after pauses that double.
@@ -24,7 +24,7 @@ const (
 // clients from its new node.
 func repeatAnnouncement(ctx context.Context, ip netip.Addr) error {
 	for i := range repetitions {
-		if err := command.Pause(ctx, firstPause<<i); err != nil {
+		if err := runner.Pause(ctx, firstPause<<i); err != nil {
 			return err
 		}
 		link, err := holder(ctx, ip)

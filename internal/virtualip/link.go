@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/sys/runner"
 )
 
 // working returns an interface, with an error unless it is up and has a carrier.
@@ -69,7 +69,7 @@ func awaitLink(ctx context.Context, ip netip.Addr, timeout time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, min(linkWait, timeout*3/4))
 	defer cancel()
 	for {
-		if up, _ := HasLink(ctx, ip, ""); up || command.Pause(ctx, linkPoll) != nil {
+		if up, _ := HasLink(ctx, ip, ""); up || runner.Pause(ctx, linkPoll) != nil {
 			return
 		}
 	}

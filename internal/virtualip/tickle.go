@@ -11,7 +11,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"pgsqlms/internal/command"
+	"pgsqlms/internal/sys/runner"
 )
 
 // A client that waits for an answer of the lost primary sends nothing, so it never learns that the address has moved.
@@ -62,7 +62,7 @@ func (a Agent) resetClients(ctx context.Context, ip netip.Addr) {
 			return
 		}
 		warn(tickle(ip, list, flagsOfRound[round%len(flagsOfRound)]))
-		if command.Pause(ctx, pause) != nil {
+		if runner.Pause(ctx, pause) != nil {
 			return
 		}
 	}

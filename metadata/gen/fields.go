@@ -20,7 +20,7 @@ import (
 func viewOf(command string) string {
 	switch command {
 	case "http":
-		return "health.document"
+		return "httpserver.document"
 	case "adopt", "init", "join", "leave":
 		return "setupcmd.View"
 	case "history":
@@ -46,7 +46,7 @@ func partName(part string) string {
 	return strings.ToLower(name)
 }
 
-// source is what packages past, history, diagnosis, health and the commands declare, by qualified name. Its comments at
+// source is what package journal and the packages of the commands declare, by qualified name. Its comments at
 // the fields are the reference's text, so that a field and what is said of it stand in one place.
 type source struct {
 	types  map[string]ast.Expr
@@ -77,7 +77,7 @@ func objects(root string, commands []metadata.Command) ([]metadata.Object, error
 func readSource(root string) (source, error) {
 	s := source{types: map[string]ast.Expr{}, values: map[string][]string{}}
 	var files []string
-	for _, dir := range []string{"past", "history", "diagnosis", "health", "forecast", "operator/*", "operator/*/*"} {
+	for _, dir := range []string{"store/journal", "commands/*", "commands/*/*"} {
 		found, err := filepath.Glob(filepath.Join(root, "internal", dir, "*.go"))
 		if err != nil {
 			return s, err

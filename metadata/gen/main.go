@@ -9,9 +9,9 @@ import (
 	"slices"
 
 	"pgsqlms/internal/agent/reason"
+	"pgsqlms/internal/commands"
+	"pgsqlms/internal/commands/status"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/operator"
-	"pgsqlms/internal/operator/status"
 	"pgsqlms/metadata"
 )
 
@@ -35,17 +35,17 @@ func main() {
 
 // pages are the files to write, with everything that the agent's packages have to add to them.
 func pages(root string) (map[string]string, error) {
-	commands, exits, err := operator.Manual()
+	all, exits, err := commands.Manual()
 	if err != nil {
 		return nil, err
 	}
 	// Pacemaker's to call
-	commands = slices.DeleteFunc(commands, func(c metadata.Command) bool { return c.Name == "alert" })
-	documents, err := objects(root, commands)
+	all = slices.DeleteFunc(all, func(c metadata.Command) bool { return c.Name == "alert" })
+	documents, err := objects(root, all)
 	if err != nil {
 		return nil, err
 	}
-	facts := metadata.Facts{Reasons: reasons(), Scores: scores, Commands: commands, Exits: exits,
+	facts := metadata.Facts{Reasons: reasons(), Scores: scores, Commands: all, Exits: exits,
 		Metrics: status.Metrics(), Codes: rowsOf(codes), Checks: rowsOf(checks)}
 	return map[string]string{
 		"docs/reference.md":           metadata.Reference(facts),
@@ -54,7 +54,7 @@ func pages(root string) (map[string]string, error) {
 		"docs/reference-json.md":      metadata.JSONReference(documents),
 		"docs/dev/agent-internals.md": metadata.InternalReference(),
 		"man/ocf_heartbeat_pgsqlms.7": metadata.AgentManual(),
-		"man/pgsqlms.8":               metadata.CommandManual(commands, exits),
+		"man/pgsqlms.8":               metadata.CommandManual(all, exits),
 	}, nil
 }
 

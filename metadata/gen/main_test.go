@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/operator"
+	"pgsqlms/internal/commands"
 	"pgsqlms/metadata"
 )
 
@@ -26,16 +26,16 @@ func TestTheCheckedInPagesAreCurrent(t *testing.T) {
 
 // Every command has its fields, with the comments and the constants of the source.
 func TestFieldsOfTheCommands(t *testing.T) {
-	commands, _, err := operator.Manual()
+	all, _, err := commands.Manual()
 	require.NoError(t, err)
-	documents, err := objects("../..", commands)
+	documents, err := objects("../..", all)
 	require.NoError(t, err)
 	fields := map[string][]metadata.Field{}
 	for _, o := range documents {
 		assert.NotEmpty(t, o.Fields, o.Name)
 		fields[o.Name] = o.Fields
 	}
-	for _, c := range commands {
+	for _, c := range all {
 		if c.Name != "alert" {
 			assert.Contains(t, fields, c.Name, "its type is to be called %sView", c.Name)
 		}

@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/diagnosis"
-	"pgsqlms/internal/operator/rejoin/assess"
+	"pgsqlms/internal/commands/diagnosis"
+	"pgsqlms/internal/commands/rejoin/assess"
 )
 
 // assertExplains checks that table has a complete row for each of names, and no other.
@@ -56,9 +56,9 @@ func TestEveryCheckIsExplained(t *testing.T) {
 			names = append(names, c.Check)
 		}
 	}
-	files, err := filepath.Glob("../../internal/operator/check/*.go")
+	files, err := filepath.Glob("../../internal/commands/check/*.go")
 	require.NoError(t, err)
-	for _, name := range append(files, "../../internal/diagnosis/clone.go", "../../internal/diagnosis/fencing.go") {
+	for _, name := range append(files, "../../internal/commands/diagnosis/clone.go", "../../internal/commands/diagnosis/fencing.go") {
 		if !strings.HasSuffix(name, "_test.go") {
 			names = append(names, checksIn(t, name)...)
 		}

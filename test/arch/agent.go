@@ -32,11 +32,12 @@ var agentFloors = [][]string{
 
 // belowAgent are the other packages of ours that the agent's may import.
 var belowAgent = []string{
-	"internal/ocf", "internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command", "metadata",
-	"internal/failpoint", "internal/past", "internal/parameters", "internal/recordfile", "internal/background",
-	"internal/pg/volumes", "internal/pg/logical", "internal/pg/settings", "internal/pg/restored", "internal/pg/route",
-	"internal/topology", "internal/pg/walcopy", "internal/pg/unlogged", "internal/pg/rejoin", "internal/pg/readiness",
-	"internal/nodereport", "internal/virtualip", "internal/pg/hostlist", "internal/pool",
+	"internal/crm", "internal/election", "internal/ocf", "internal/pg", "internal/pg/hostlist", "internal/pg/logical",
+	"internal/pg/readiness", "internal/pg/rejoin", "internal/pg/restored", "internal/pg/route", "internal/pg/settings",
+	"internal/pg/unlogged", "internal/pg/volumes", "internal/pg/wal", "internal/pg/walcopy", "internal/pgbouncer",
+	"internal/resource/nodereport", "internal/resource/parameters", "internal/resource/topology",
+	"internal/store/journal", "internal/store/recordfile", "internal/sys/background", "internal/sys/failpoint",
+	"internal/sys/runner", "internal/virtualip", "metadata",
 }
 
 // floorsBelow returns the packages on the floors below that of from. If from has no floor, it returns all, and false.

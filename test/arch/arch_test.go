@@ -28,44 +28,44 @@ func TestViolations(t *testing.T) {
 	}{
 		{"cmd/pgsqlms", "pgsqlms/internal/agent", ""},
 		{"internal/agent", "pgsqlms/internal/pg", ""},
-		{"internal/pg", "pgsqlms/internal/wal", ""},
-		{"internal/agent", "pgsqlms/internal/command", ""},
+		{"internal/pg", "pgsqlms/internal/pg/wal", ""},
+		{"internal/agent", "pgsqlms/internal/sys/runner", ""},
 		{"internal/agent", "pgsqlms/metadata", ""},
-		{"internal/command", "os/exec", ""},
+		{"internal/sys/runner", "os/exec", ""},
 		{"internal/pg", "github.com/jackc/pgx/v5/pgconn", ""},
 		{"internal/crm", "github.com/beevik/etree", ""},
 		{"internal/pg", "time", ""},
 		{"internal/election", "strings", ""},
 
 		{"internal/ocf", "pgsqlms/metadata", "may not import metadata"},
-		{"internal/agent", "pgsqlms/internal/operator", "may not import internal/operator"},
+		{"internal/agent", "pgsqlms/internal/commands", "may not import internal/commands"},
 		{"internal/pg", "pgsqlms/internal/ocf", "may not import internal/ocf"},
 		{"internal/crm", "pgsqlms/internal/pg/query", "may not import internal/pg/query"},
 		{"internal/pg/datadir", "pgsqlms/internal/pg/query", "may not import internal/pg/query"},
-		{"internal/crm", "pgsqlms/internal/wal", "may not import internal/wal"},
-		{"internal/wal", "pgsqlms/internal/election", "may not import internal/election"},
+		{"internal/crm", "pgsqlms/internal/pg/wal", "may not import internal/pg/wal"},
+		{"internal/pg/wal", "pgsqlms/internal/election", "may not import internal/election"},
 		{"metadata", "pgsqlms/internal/ocf", "may not import internal/ocf"},
-		{"internal/diagnosis", "pgsqlms/internal/operator", "may not import internal/operator"},
-		{"internal/survey", "pgsqlms/internal/diagnosis", "may not import internal/diagnosis"},
-		{"internal/console", "pgsqlms/internal/crm", "may not import internal/crm"},
-		{"internal/operator/status", "pgsqlms/internal/operator/switchover",
-			"may not import internal/operator/switchover"},
-		{"internal/operator/site", "pgsqlms/internal/operator/check", "may not import internal/operator/check"},
-		{"internal/operator/check", "os", "may not import os"},
-		{"internal/diagnosis", "os", "may not import os"},
+		{"internal/commands/diagnosis", "pgsqlms/internal/commands", "may not import internal/commands"},
+		{"internal/commands/survey", "pgsqlms/internal/commands/diagnosis", "may not import internal/commands/diagnosis"},
+		{"internal/text/console", "pgsqlms/internal/crm", "may not import internal/crm"},
+		{"internal/commands/status", "pgsqlms/internal/commands/switchover",
+			"may not import internal/commands/switchover"},
+		{"internal/commands/site", "pgsqlms/internal/commands/check", "may not import internal/commands/check"},
+		{"internal/commands/check", "os", "may not import os"},
+		{"internal/commands/diagnosis", "os", "may not import os"},
 		{"internal/agent", "pgsqlms/test/lab", "may not import test/lab"},
 		{"internal/agent", "pgsqlms/internal/agent/agenttest", "may not import internal/agent/agenttest"},
 		{"internal/agent/standby", "pgsqlms/internal/agent/assembly", "may not import internal/agent/assembly"},
 		{"cmd/pgsqlms", "pgsqlms/internal/agent/assembly", "may not import internal/agent/assembly"},
-		{"internal/novelty", "pgsqlms/internal/wal", "has no place"},
-		{"internal/pg", "os/exec", "expected only in internal/command"},
-		{"internal/past", "regexp", "expected only in internal/pattern"},
-		{"internal/agent", "pgsqlms/internal/pattern", "may not import internal/pattern"},
-		{"internal/diagnosis", "pgsqlms/internal/pattern", "may not import internal/pattern"},
-		{"internal/agent", "github.com/jackc/pgx/v5", "expected only in internal/pg"},
+		{"internal/novelty", "pgsqlms/internal/pg/wal", "has no place"},
+		{"internal/pg", "os/exec", "expected only in internal/sys/runner"},
+		{"internal/store/journal", "regexp", "expected only in internal/text/pattern"},
+		{"internal/agent", "pgsqlms/internal/text/pattern", "may not import internal/text/pattern"},
+		{"internal/commands/diagnosis", "pgsqlms/internal/text/pattern", "may not import internal/text/pattern"},
+		{"internal/agent", "github.com/jackc/pgx/v5", "expected only in internal/commands/writer, internal/pg"},
 		{"internal/pg", "github.com/beevik/etree", "expected only in internal/crm"},
 		{"internal/ocf", "github.com/stretchr/testify/require", "expected only in internal/agent/agenttest"},
-		{"internal/wal", "pgregory.net/rapid", "expected only in tests"},
+		{"internal/pg/wal", "pgregory.net/rapid", "expected only in tests"},
 		{"internal/election", "time", "may not import time"},
 		{"internal/election", "os", "may not import os"},
 		{"internal/election", "net/netip", "may not import net/netip"},
@@ -88,10 +88,10 @@ func TestScan(t *testing.T) {
 		require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o755))
 		require.NoError(t, os.WriteFile(file, []byte(source), 0o600))
 	}
-	write("internal/wal/a.go", "package wal\nimport \"os/exec\"\n")
-	write("internal/wal/tagged.go", "//go:build windows && never\n\npackage wal\nimport x \"net\"\n")
-	write("internal/wal/a_test.go", "package wal\nimport \"testing\"\n")
-	write("internal/wal/testdata/b.go", "package b\nimport \"fmt\"\n")
+	write("internal/pg/wal/a.go", "package wal\nimport \"os/exec\"\n")
+	write("internal/pg/wal/tagged.go", "//go:build windows && never\n\npackage wal\nimport x \"net\"\n")
+	write("internal/pg/wal/a_test.go", "package wal\nimport \"testing\"\n")
+	write("internal/pg/wal/testdata/b.go", "package b\nimport \"fmt\"\n")
 	write("test/lab/c.go", "package lab\nimport \"os\"\n")
 	write(".cache/d.go", "package d\nimport \"os\"\n")
 	write("tools/e.go", "package e\nimport \"os\"\n")
@@ -99,7 +99,7 @@ func TestScan(t *testing.T) {
 	imports, err := scan(root)
 	require.NoError(t, err)
 	require.ElementsMatch(t, []imported{
-		{"internal/wal/a.go", "internal/wal", "os/exec"},
-		{"internal/wal/tagged.go", "internal/wal", "net"},
+		{"internal/pg/wal/a.go", "internal/pg/wal", "os/exec"},
+		{"internal/pg/wal/tagged.go", "internal/pg/wal", "net"},
 	}, imports)
 }

@@ -5,17 +5,17 @@ import "slices"
 // partsOfPg names the packages whose types make up pg.Instance, and what each may import.
 var partsOfPg = map[string][]string{
 	"internal/pg/remote": {
-		"internal/command", "internal/pg/conninfo", "internal/pg/datadir", "internal/pg/query", "internal/pg/textparse",
-		"internal/pg/conftext", "internal/wal",
+		"internal/pg/conftext", "internal/pg/conninfo", "internal/pg/datadir", "internal/pg/query",
+		"internal/pg/textparse", "internal/pg/wal", "internal/sys/runner",
 	},
 	"internal/pg/query": {
-		"internal/command", "internal/libpq", "internal/pattern", "internal/pg/conninfo", "internal/pg/datadir",
-		"internal/pg/process", "internal/pg/textparse", "internal/wal",
+		"internal/pg/conninfo", "internal/pg/datadir", "internal/pg/libpq", "internal/pg/process",
+		"internal/pg/textparse", "internal/pg/wal", "internal/sys/runner", "internal/text/pattern",
 	},
 	"internal/pg/datadir": {
-		"internal/command", "internal/libpq", "internal/pattern", "internal/pg/conftext", "internal/pg/process",
-		"internal/pg/safefile", "internal/pg/serverlog", "internal/pg/shellwords", "internal/pg/textparse",
-		"internal/pg/walfile", "internal/wal",
+		"internal/pg/conftext", "internal/pg/libpq", "internal/pg/process", "internal/pg/safefile",
+		"internal/pg/serverlog", "internal/pg/shellwords", "internal/pg/textparse", "internal/pg/wal",
+		"internal/pg/walfile", "internal/sys/runner", "internal/text/pattern",
 	},
 }
 

@@ -22,13 +22,13 @@ var changesFiles = regexp.MustCompile(`(?:^|[;:,] |\n|\(|\b(?:then|or|with|run) 
 
 // asRoot lists the files that print such a command for root, and why its path is safe.
 var asRoot = map[string]string{
-	"internal/setup/data.go: install":     "the missing data directory, without a link on the way",
-	"internal/setup/plan/files.go: rm":    "a file in a fixed directory of root's",
-	"internal/setup/plan/files.go: mkdir": "a fixed directory of root's",
-	"internal/operator/rejoin/assess/conditions.go: rm": "the last part of the path has a suffix of ours, and rm " +
+	"internal/commands/setup/data.go: install":     "the missing data directory, without a link on the way",
+	"internal/commands/setup/plan/files.go: rm":    "a file in a fixed directory of root's",
+	"internal/commands/setup/plan/files.go: mkdir": "a fixed directory of root's",
+	"internal/commands/rejoin/assess/conditions.go: rm": "the last part of the path has a suffix of ours, and rm " +
 		"follows no link there",
-	"internal/operator/check/postgres.go: rm": "the same",
-	"internal/operator/rejoin/view.go: rm":    "the same",
+	"internal/commands/check/postgres.go: rm": "the same",
+	"internal/commands/rejoin/view.go: rm":    "the same",
 }
 
 // rootCommands returns the programs in the commands of that kind that a file prints without shell.As.

@@ -1,8 +1,7 @@
 // Package arch holds the architecture: which package may import which.
 //
-// The packages stand on floors, and imports go down only: cmd over agent and operator; operator over diagnosis and
-// health over survey; all of these over past and parameters, over pg and crm, over ocf, election, wal, command, console
-// and metadata.
+// The packages stand on floors, and imports go down only: cmd over agent and commands, over store and resource, over
+// pg and crm, over ocf and election, over sys, text and metadata.
 package arch
 
 import (
@@ -13,201 +12,224 @@ import (
 
 const (
 	module    = "pgsqlms"
-	setupTest = "internal/setup/setuptest"
+	setupTest = "internal/commands/setup/setuptest"
 )
 
 // mayImport names, for each package of the agent, the packages of ours that it may import. A package that is not named
 // here is refused: give it a place first.
 var mayImport = map[string][]string{
 	"cmd/pgsqlms": {
-		"internal/agent", "internal/operator", "internal/operator/alert", "internal/operator/cli", "internal/ocf",
-		"internal/pg", "internal/crm",
-		"internal/election", "internal/wal", "internal/command", "internal/virtualip", "internal/recordfile",
-		"metadata",
+		"internal/agent", "internal/commands", "internal/commands/alert", "internal/commands/cli", "internal/crm",
+		"internal/election", "internal/ocf", "internal/pg", "internal/pg/wal", "internal/store/recordfile",
+		"internal/sys/runner", "internal/virtualip", "metadata",
 	},
 
-	"internal/virtualip": {"internal/background", "internal/ocf", "internal/command", "metadata"},
+	"internal/virtualip": {"internal/sys/background", "internal/ocf", "internal/sys/runner", "metadata"},
 
-	"internal/health": {
-		"internal/survey", "internal/topology", "internal/pg", "internal/crm", "internal/ocf", "internal/election",
-		"internal/wal", "internal/command", "internal/recordfile", "metadata",
+	"internal/commands/httpserver": {
+		"internal/commands/survey", "internal/crm", "internal/election", "internal/ocf", "internal/pg",
+		"internal/pg/wal", "internal/resource/topology", "internal/store/recordfile", "internal/sys/runner", "metadata",
 	},
-	"internal/setup": {
-		"internal/pg/logical",
-		"internal/diagnosis", "internal/parameters", "internal/recordfile", "internal/crm", "internal/ocf",
-		"internal/election", "internal/pg", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/hostlist",
-		"internal/pg/rejoin", "internal/pg/safefile", "internal/pg/settings", "internal/pg/volumes", "internal/survey",
-		"internal/command", "internal/console", "internal/libpq", "internal/pg/unlogged", "internal/wal", "metadata",
-		"internal/setup/hba", "internal/setup/host", "internal/setup/local", "internal/setup/network",
-		"internal/setup/pcs", "internal/setup/plan", "internal/virtualip", "internal/topology",
+	"internal/commands/setup": {
+		"internal/commands/diagnosis", "internal/commands/setup/hba", "internal/commands/setup/host",
+		"internal/commands/setup/local", "internal/commands/setup/network", "internal/commands/setup/pcs",
+		"internal/commands/setup/plan", "internal/commands/survey", "internal/crm", "internal/election", "internal/ocf",
+		"internal/pg", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/hostlist", "internal/pg/libpq",
+		"internal/pg/logical", "internal/pg/rejoin", "internal/pg/safefile", "internal/pg/settings",
+		"internal/pg/unlogged", "internal/pg/volumes", "internal/pg/wal", "internal/resource/parameters",
+		"internal/resource/topology", "internal/store/recordfile", "internal/sys/runner", "internal/text/console",
+		"internal/virtualip", "metadata",
 	},
-	"internal/setup/adopt": {
-		"internal/setup", "internal/setup/local", "internal/setup/plan", "internal/diagnosis", "internal/nodereport",
-		"internal/past", "internal/recordfile", "internal/crm", "internal/ocf", "internal/election", "internal/wal",
-		"internal/pg", "internal/pg/conftext", "internal/pg/settings", "internal/pg/unlogged", "internal/console",
+	"internal/commands/setup/adopt": {
+		"internal/commands/diagnosis", "internal/commands/setup", "internal/commands/setup/local",
+		"internal/commands/setup/plan", "internal/crm", "internal/election", "internal/ocf", "internal/pg",
+		"internal/pg/conftext", "internal/pg/settings", "internal/pg/unlogged", "internal/pg/wal",
+		"internal/resource/nodereport", "internal/store/journal", "internal/store/recordfile", "internal/text/console",
 		"metadata",
 	},
-	"internal/setup/leave": {
-		"internal/pg/datadir",
-		"internal/setup", "internal/setup/local", "internal/setup/network", "internal/setup/plan",
-		"internal/recordfile", "internal/crm", "internal/wal", "internal/pg/conftext", "internal/pg/query",
-		"internal/pg/settings", "internal/console", "metadata",
+	"internal/commands/setup/leave": {
+		"internal/commands/setup", "internal/commands/setup/local", "internal/commands/setup/network",
+		"internal/commands/setup/plan", "internal/crm", "internal/pg/conftext", "internal/pg/datadir",
+		"internal/pg/query", "internal/pg/settings", "internal/pg/wal", "internal/store/recordfile",
+		"internal/text/console", "metadata",
 	},
 	setupTest: {
-		"internal/setup/local", "internal/setup/plan", "internal/diagnosis", "internal/crm", "internal/pg",
-		"internal/pg/pgtest", "internal/command",
+		"internal/commands/diagnosis", "internal/commands/setup/local", "internal/commands/setup/plan", "internal/crm",
+		"internal/pg", "internal/pg/pgtest", "internal/sys/runner",
 	},
-	"internal/setup/hba": {
-		"internal/setup/network", "internal/setup/plan", "internal/crm", "internal/pg/conftext", "internal/pg/conninfo",
-		"internal/pg/query", "internal/console",
+	"internal/commands/setup/hba": {
+		"internal/commands/setup/network", "internal/commands/setup/plan", "internal/crm", "internal/pg/conftext",
+		"internal/pg/conninfo", "internal/pg/query", "internal/text/console",
 	},
-	"internal/setup/host": {"internal/setup/network", "internal/setup/plan", "internal/systemd", "internal/pg",
-		"internal/pg/process", "internal/pg/conftext", "internal/crm", "internal/command"},
-	"internal/setup/pcs": {"internal/setup/plan", "internal/crm", "internal/command", "internal/console",
-		"internal/systemd"},
-	"internal/setup/plan": {
-		"internal/setup/local", "internal/diagnosis", "internal/crm", "internal/pg/conftext", "internal/pg/rejoin",
-		"internal/pg/safefile", "internal/command", "internal/console",
+	"internal/commands/setup/host": {
+		"internal/commands/setup/network", "internal/commands/setup/plan", "internal/crm", "internal/pg",
+		"internal/pg/conftext", "internal/pg/process", "internal/sys/runner", "internal/sys/systemd",
 	},
-	"internal/setup/local": {"internal/parameters", "internal/systemd", "internal/crm", "internal/pg",
-		"internal/command", "metadata"},
-	"internal/setup/network": {"internal/pg/remote"},
-
-	"internal/diagnosis": {
-		"internal/history", "internal/nodereport", "internal/pg/readiness", "internal/parameters", "internal/survey",
-		"internal/past", "internal/pg", "internal/crm", "internal/ocf", "internal/election", "internal/wal", "metadata",
-		"internal/console", "internal/libpq", "internal/pg/logical", "internal/pg/rejoin", "internal/pg/restored",
-		"internal/pg/settings", "internal/pg/unlogged", "internal/systemd", "internal/topology",
+	"internal/commands/setup/pcs": {
+		"internal/commands/setup/plan", "internal/crm", "internal/sys/runner", "internal/sys/systemd",
+		"internal/text/console",
 	},
-	"internal/forecast": {
-		"internal/diagnosis", "internal/survey", "internal/crm", "internal/election", "internal/wal",
-		"internal/console", "internal/pg/settings", "metadata",
+	"internal/commands/setup/plan": {
+		"internal/commands/diagnosis", "internal/commands/setup/local", "internal/crm", "internal/pg/conftext",
+		"internal/pg/rejoin", "internal/pg/safefile", "internal/sys/runner", "internal/text/console",
 	},
-	"internal/writer": {"internal/libpq"},
-	"internal/survey": {
-		"internal/history", "internal/nodereport", "internal/pg/readiness", "internal/parameters", "internal/past",
-		"internal/pg", "internal/crm", "internal/ocf", "internal/wal", "internal/command", "metadata",
-		"internal/pattern", "internal/console", "internal/libpq", "internal/pg/conninfo", "internal/pg/unlogged",
-		"internal/election", "internal/pg/rejoin", "internal/pg/restored", "internal/pg/settings",
-		"internal/pg/safefile", "internal/pg/volumes", "internal/systemd", "internal/topology",
+	"internal/commands/setup/local": {
+		"internal/crm", "internal/pg", "internal/resource/parameters", "internal/sys/runner", "internal/sys/systemd",
+		"metadata",
+	},
+	"internal/commands/setup/network": {"internal/pg/remote"},
+
+	"internal/commands/diagnosis": {
+		"internal/commands/history", "internal/commands/survey", "internal/crm", "internal/election", "internal/ocf",
+		"internal/pg", "internal/pg/libpq", "internal/pg/logical", "internal/pg/readiness", "internal/pg/rejoin",
+		"internal/pg/restored", "internal/pg/settings", "internal/pg/unlogged", "internal/pg/wal",
+		"internal/resource/nodereport", "internal/resource/parameters", "internal/resource/topology",
+		"internal/store/journal", "internal/sys/systemd", "internal/text/console", "metadata",
+	},
+	"internal/commands/forecast": {
+		"internal/commands/diagnosis", "internal/commands/survey", "internal/crm", "internal/election",
+		"internal/pg/settings", "internal/pg/wal", "internal/text/console", "metadata",
+	},
+	"internal/commands/writer": {"internal/pg/libpq"},
+	"internal/commands/survey": {
+		"internal/commands/history", "internal/crm", "internal/election", "internal/ocf", "internal/pg",
+		"internal/pg/conninfo", "internal/pg/libpq", "internal/pg/readiness", "internal/pg/rejoin",
+		"internal/pg/restored", "internal/pg/safefile", "internal/pg/settings", "internal/pg/unlogged",
+		"internal/pg/volumes", "internal/pg/wal", "internal/resource/nodereport", "internal/resource/parameters",
+		"internal/resource/topology", "internal/store/journal", "internal/sys/runner", "internal/sys/systemd",
+		"internal/text/console", "internal/text/pattern", "metadata",
 	},
 
-	"internal/nodereport":   {"internal/crm", "internal/pg", "internal/pg/readiness"},
-	"internal/pg/readiness": {"internal/pg"},
+	"internal/resource/nodereport": {"internal/crm", "internal/pg", "internal/pg/readiness"},
+	"internal/pg/readiness":        {"internal/pg"},
 
-	"internal/background": {"internal/past", "internal/command", "metadata"},
+	"internal/sys/background": {"internal/store/journal", "internal/sys/runner", "metadata"},
 
-	"internal/history": {"internal/past", "internal/pg", "internal/crm", "internal/election", "internal/wal"},
+	"internal/commands/history": {
+		"internal/crm", "internal/election", "internal/pg", "internal/pg/wal", "internal/store/journal",
+	},
 
-	"internal/past": {"internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command"},
+	"internal/store/journal": {
+		"internal/crm", "internal/election", "internal/pg", "internal/pg/wal", "internal/sys/runner",
+	},
 
-	"internal/recordfile": {"internal/past", "internal/election", "internal/wal", "internal/command"},
+	"internal/store/recordfile": {
+		"internal/election", "internal/pg/wal", "internal/store/journal", "internal/sys/runner",
+	},
 
-	"internal/pool": {"internal/libpq", "internal/command", "internal/pg"},
+	"internal/pgbouncer": {"internal/pg/libpq", "internal/sys/runner", "internal/pg"},
 
 	"internal/pg": {
 		"internal/pg/conninfo", "internal/pg/process", "internal/pg/walfile", "internal/pg/safefile",
 		"internal/pg/serverlog", "internal/pg/limits", "internal/pg/shellwords", "internal/pg/textparse",
-		"internal/libpq", "internal/command", "internal/wal", "internal/pattern",
+		"internal/pg/libpq", "internal/sys/runner", "internal/pg/wal", "internal/text/pattern",
 	},
-	"internal/pg/logical": {"internal/pg", "internal/pg/conftext", "internal/pg/settings", "internal/command"},
+	"internal/pg/logical": {"internal/pg", "internal/pg/conftext", "internal/pg/settings", "internal/sys/runner"},
 	"internal/pg/rejoin": {
 		"internal/pg", "internal/pg/conninfo", "internal/pg/safefile", "internal/pg/serverlog",
-		"internal/pg/shellwords", "internal/command", "internal/pattern", "internal/pg/volumes", "internal/pg/walfile",
-		"internal/shell", "internal/wal",
+		"internal/pg/shellwords", "internal/pg/volumes", "internal/pg/wal", "internal/pg/walfile",
+		"internal/sys/runner", "internal/text/pattern", "internal/text/shell",
 	},
 	"internal/pg/hostlist": {
-		"internal/command", "internal/libpq", "internal/pg", "internal/pg/conftext", "internal/pg/route",
-		"internal/pg/safefile", "internal/secret",
+		"internal/sys/runner", "internal/pg/libpq", "internal/pg", "internal/pg/conftext", "internal/pg/route",
+		"internal/pg/safefile", "internal/text/secret",
 	},
 	"internal/pg/route": {"internal/pg", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/settings",
-		"internal/wal"},
+		"internal/pg/wal"},
 	"internal/pg/restored": {"internal/pg", "internal/pg/hook", "internal/pg/safefile", "internal/pg/walfile",
-		"internal/command", "internal/wal"},
+		"internal/sys/runner", "internal/pg/wal"},
 	"internal/pg/settings": {
-		"internal/pg", "internal/pg/conftext", "internal/pg/safefile", "internal/pg/serverlog",
-		"internal/pg/shellwords", "internal/pg/volumes", "internal/command", "internal/console",
-		"internal/pg/hook", "internal/pg/restored", "internal/pg/unlogged", "internal/pg/conninfo", "internal/pattern",
+		"internal/pg", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/hook", "internal/pg/restored",
+		"internal/pg/safefile", "internal/pg/serverlog", "internal/pg/shellwords", "internal/pg/unlogged",
+		"internal/pg/volumes", "internal/sys/runner", "internal/text/console", "internal/text/pattern",
 	},
 	"internal/pg/unlogged": {
 		"internal/pg", "internal/pg/hook", "internal/pg/safefile", "internal/pg/volumes", "internal/pg/walfile",
-		"internal/command", "internal/wal",
+		"internal/sys/runner", "internal/pg/wal",
 	},
 	"internal/pg/walcopy": {
 		"internal/pg", "internal/pg/conninfo", "internal/pg/safefile", "internal/pg/textparse", "internal/pg/walfile",
-		"internal/command", "internal/wal",
+		"internal/sys/runner", "internal/pg/wal",
 	},
-	"internal/pg/conninfo": {"internal/pg/safefile", "internal/libpq", "internal/command", "internal/pattern",
-		"internal/secret"},
-	"internal/pg/process":      {"internal/pg/safefile", "internal/pg/textparse", "internal/command", "internal/wal"},
-	"internal/pg/walfile":      {"internal/pg/safefile", "internal/wal"},
-	"internal/pg/volumes":      {"internal/pg/safefile", "internal/command", "internal/systemd"},
-	"internal/pg/limits":       {"internal/command", "internal/systemd"},
-	"internal/pg/hook":         {"internal/pg/safefile", "internal/command"},
-	"internal/pg/safefile":     {"internal/command"},
-	"internal/pg/serverlog":    {"internal/command", "internal/pg/wording"},
-	"internal/pg/wording":      {"internal/pattern", "internal/secret"},
-	"internal/pg/conftext":     nil,
-	"internal/pg/shellwords":   nil,
-	"internal/pg/textparse":    nil,
-	"internal/names/namestest": nil,                  // for tests only
-	"internal/pg/pgtest":       {"internal/command"}, // for tests only
+	"internal/pg/conninfo": {
+		"internal/pg/libpq", "internal/pg/safefile", "internal/sys/runner", "internal/text/pattern",
+		"internal/text/secret",
+	},
+	"internal/pg/process": {
+		"internal/pg/safefile", "internal/pg/textparse", "internal/pg/wal", "internal/sys/runner",
+	},
+	"internal/pg/walfile":          {"internal/pg/safefile", "internal/pg/wal"},
+	"internal/pg/volumes":          {"internal/pg/safefile", "internal/sys/runner", "internal/sys/systemd"},
+	"internal/pg/limits":           {"internal/sys/runner", "internal/sys/systemd"},
+	"internal/pg/hook":             {"internal/pg/safefile", "internal/sys/runner"},
+	"internal/pg/safefile":         {"internal/sys/runner"},
+	"internal/pg/serverlog":        {"internal/sys/runner", "internal/pg/wording"},
+	"internal/pg/wording":          {"internal/text/pattern", "internal/text/secret"},
+	"internal/pg/conftext":         nil,
+	"internal/pg/shellwords":       nil,
+	"internal/pg/textparse":        nil,
+	"internal/sys/names/namestest": nil,                     // for tests only
+	"internal/pg/pgtest":           {"internal/sys/runner"}, // for tests only
 
-	"internal/crm": {"internal/ocf", "internal/command", "internal/pattern"},
+	"internal/crm": {"internal/ocf", "internal/sys/runner", "internal/text/pattern"},
 
-	"internal/systemd": {"internal/command", "internal/pattern"},
+	"internal/sys/systemd": {"internal/sys/runner", "internal/text/pattern"},
 
-	"internal/topology": {"internal/crm", "internal/ocf", "internal/election", "metadata"},
+	"internal/resource/topology": {"internal/crm", "internal/ocf", "internal/election", "metadata"},
 
-	"internal/parameters": {"internal/ocf", "metadata"},
+	"internal/resource/parameters": {"internal/ocf", "metadata"},
 
-	"internal/ocf":       {"internal/command"},
-	"internal/election":  {"internal/wal"},
-	"internal/wal":       nil,
-	"internal/libpq":     nil,
-	"internal/names":     {"internal/command"},
-	"internal/command":   nil,
-	"internal/console":   nil,
-	"internal/failpoint": nil,
-	"internal/pattern":   nil,
-	"internal/secret":    nil,
-	"internal/shell":     nil,
-	"internal/probe":     nil,
-	"internal/spelling":  nil,
-	"metadata":           nil,
+	"internal/ocf":           {"internal/sys/runner"},
+	"internal/election":      {"internal/pg/wal"},
+	"internal/pg/wal":        nil,
+	"internal/pg/libpq":      nil,
+	"internal/sys/names":     {"internal/sys/runner"},
+	"internal/sys/runner":    nil,
+	"internal/text/console":  nil,
+	"internal/sys/failpoint": nil,
+	"internal/text/pattern":  nil,
+	"internal/text/secret":   nil,
+	"internal/text/shell":    nil,
+	"internal/sys/maybe":     nil,
+	"internal/text/spelling": nil,
+	"metadata":               nil,
 
 	// Writes the reference page, for which it collects the tables of other packages. It is no part of the agent.
-	"metadata/gen": {"metadata", "internal/ocf", "internal/agent/reason", "internal/operator",
-		"internal/operator/status", "internal/election"},
+	"metadata/gen": {"metadata", "internal/ocf", "internal/agent/reason", "internal/commands",
+		"internal/commands/status", "internal/election"},
 }
 
 // forAll names the packages that every other may import. They work on text alone, except for the one that looks up
 // host names.
-var forAll = []string{"internal/probe", "internal/secret", "internal/shell", "internal/spelling", "internal/names"}
+var forAll = []string{
+	"internal/sys/maybe", "internal/sys/names", "internal/text/secret", "internal/text/shell", "internal/text/spelling",
+}
 
 // onlyIn names the imports that have one home among the packages of the agent, or none (their home is the tests).
 // An import is meant with everything below it.
 var onlyIn = map[string][]string{
-	"os/exec": {"internal/command", agentTest, setupTest},
+	"os/exec": {"internal/sys/runner", agentTest, setupTest},
 	// read the output of programs, never our own words
-	"regexp": {"internal/pattern", "internal/crm", "metadata"},
-	"github.com/jackc/pgx": {"internal/pg", "internal/pg/query", "internal/pg/remote",
-		"internal/pg/conninfo", "internal/pg/walcopy", "internal/pool", "internal/libpq", "internal/writer"},
+	"regexp": {"internal/text/pattern", "internal/crm", "metadata"},
+	"github.com/jackc/pgx": {
+		"internal/commands/writer", "internal/pg", "internal/pg/conninfo", "internal/pg/libpq", "internal/pg/query",
+		"internal/pg/remote", "internal/pg/walcopy", "internal/pgbouncer",
+	},
 	"github.com/beevik/etree":         {"internal/crm"},
 	"github.com/vishvananda":          {"internal/virtualip"},
-	"golang.org/x/term":               {"internal/operator/setupcmd"},
-	"github.com/spf13":                {"internal/operator"},
-	"github.com/stretchr/testify":     {agentTest, operatorTest, setupTest},
+	"golang.org/x/term":               {"internal/commands/setupcmd"},
+	"github.com/spf13":                {"internal/commands"},
+	"github.com/stretchr/testify":     {agentTest, commandsTest, setupTest},
 	"github.com/rogpeppe/go-internal": nil,
 	"pgregory.net/rapid":              nil,
 }
 
 // never names what a package must do without, for a reason of its own.
 var never = map[string][]string{
-	"internal/operator/rejoin/repair": {"os", "net"},         // the simulator calls it
+	"internal/commands/rejoin/repair": {"os", "net"},         // the simulator calls it
 	"internal/election":               {"os", "time", "net"}, // decisions: no input and output, no clock
-	"internal/forecast":               {"os", "net"},         // the simulator calls it
-	"internal/diagnosis":              {"os", "net"},         // a survey is all that it knows
+	"internal/commands/forecast":      {"os", "net"},         // the simulator calls it
+	"internal/commands/diagnosis":     {"os", "net"},         // a survey is all that it knows
 }
 
 // imported is one import as it stands in a file.
@@ -240,8 +262,8 @@ func violationOfFloors(i imported, ours string) string {
 	if within(i.from, agentRoot) {
 		allowed, known = mayImportInAgent(i.from)
 	}
-	if within(i.from, operatorRoot) {
-		allowed, known = mayImportInOperator(i.from, ours), true
+	if isCommand(i.from) {
+		allowed, known = mayImportInCommands(i.from, ours), true
 	}
 	if row, isPart := partsOfPg[i.from]; isPart {
 		allowed, known = row, true

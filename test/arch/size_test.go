@@ -18,9 +18,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// mostStatements is what can be read in one sitting, for each package in and below a directory. Comments and line
-// breaks are free.
-var mostStatements = map[string]int{agentRoot: 950, operatorRoot: 1550}
+// mostStatements is what can be read in one sitting, for each package of the agent and each command. Comments and
+// line breaks are free.
+var mostStatements = map[string]int{agentRoot: 950, commandsRoot: 1550}
 
 func TestAPackageIsReadInOneSitting(t *testing.T) {
 	names, err := sources("../..")
@@ -39,7 +39,8 @@ func TestAPackageIsReadInOneSitting(t *testing.T) {
 	for root, most := range mostStatements {
 		require.NotZero(t, statements[root])
 		for name, n := range statements {
-			assert.False(t, within(name, root) && n > most,
+			_, hasRow := mayImport[name]
+			assert.False(t, within(name, root) && !hasRow && n > most,
 				"%s has %d statements without tests, expected at most %d: split it", name, n, most)
 		}
 	}

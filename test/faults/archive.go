@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/operator/status"
-	"pgsqlms/internal/wal"
-	"pgsqlms/internal/writer"
+	"pgsqlms/internal/commands/status"
+	"pgsqlms/internal/commands/writer"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/scenario"
 )

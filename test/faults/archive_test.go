@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/operator/cli"
-	"pgsqlms/internal/operator/status"
+	"pgsqlms/internal/commands/cli"
+	"pgsqlms/internal/commands/status"
 	"pgsqlms/test/lab"
 )
 

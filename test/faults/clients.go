@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"pgsqlms/internal/writer"
+	"pgsqlms/internal/commands/writer"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/scenario"
 )

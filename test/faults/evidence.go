@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"pgsqlms/internal/writer"
+	"pgsqlms/internal/commands/writer"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/workload"
 )

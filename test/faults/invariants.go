@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/wal"
-	"pgsqlms/internal/writer"
+	"pgsqlms/internal/commands/writer"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/scenario"
 )

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"pgsqlms/internal/writer"
+	"pgsqlms/internal/commands/writer"
 	"pgsqlms/test/lab"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/test/scenario"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 const postgresSample = `2026-11-21 10:54:17.239 UTC [193] LOG:  starting PostgreSQL 15.18 (Debian 15.18-0+deb12u1) on x86_64-pc-linux-gnu

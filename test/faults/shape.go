@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"pgsqlms/internal/topology"
+	"pgsqlms/internal/resource/topology"
 	"pgsqlms/metadata"
 	"pgsqlms/test/lab"
 )

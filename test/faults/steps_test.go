@@ -37,7 +37,7 @@ func quoted(t *testing.T, glob, pattern string) []string {
 // by.
 func TestFailpointsAreListed(t *testing.T) {
 	hit := quotedInAgent(t, `failpoint\.Hit\("([^"]*)"\)`)
-	assert.Equal(t, hit, quoted(t, "../../internal/failpoint/on.go", `"([a-z]+-[a-z]+)"`))
+	assert.Equal(t, hit, quoted(t, "../../internal/sys/failpoint/on.go", `"([a-z]+-[a-z]+)"`))
 	for _, name := range []string{pointNominate, pointAside, pointBoth, pointHold, pointSkipped, pointUnarchived} {
 		assert.Contains(t, hit, name)
 	}

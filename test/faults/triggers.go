@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"pgsqlms/internal/background"
+	"pgsqlms/internal/sys/background"
 	"pgsqlms/metadata"
 	"pgsqlms/test/lab"
 )

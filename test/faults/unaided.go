@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"pgsqlms/internal/operator/cli"
-	"pgsqlms/internal/operator/status"
+	"pgsqlms/internal/commands/cli"
+	"pgsqlms/internal/commands/status"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/workload"
 )

@@ -12,7 +12,7 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/recordfile"
+	"pgsqlms/internal/store/recordfile"
 	"pgsqlms/metadata"
 	"pgsqlms/test/lab"
 )

@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/pg/walfile"
-	"pgsqlms/internal/wal"
 )
 
 // firstPage returns the first page of a segment of PostgreSQL 15 with one empty record, and the end of that record.

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"pgsqlms/internal/background"
+	"pgsqlms/internal/sys/background"
 )
 
 // ReadFile reads a file of a powered node.

@@ -17,7 +17,7 @@ import (
 	"syscall"
 	"time"
 
-	"pgsqlms/internal/shell"
+	"pgsqlms/internal/text/shell"
 )
 
 // A guest is a host that boots Debian's kernel in QEMU, which runs in the node's cgroup and the switch's network

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/parameters"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/resource/parameters"
 	"pgsqlms/metadata"
 )
 

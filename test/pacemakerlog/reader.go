@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"pgsqlms/internal/pattern"
+	"pgsqlms/internal/text/pattern"
 )
 
 // Kind is what a line of Pacemaker's log tells of.

@@ -9,7 +9,7 @@ import (
 
 // sampleOutput returns a golden file of the commands, with the name that init gives the virtual IP.
 func sampleOutput(t *testing.T, golden string) string {
-	return strings.ReplaceAll(read(t, "internal/operator/testdata/"+golden+".txt"), "pgsql-vip", "pgsqld-ip")
+	return strings.ReplaceAll(read(t, "internal/commands/testdata/"+golden+".txt"), "pgsql-vip", "pgsqld-ip")
 }
 
 // Each sample of commands.md is a part of what the command prints.

@@ -7,7 +7,7 @@ import (
 	"runtime"
 	"strings"
 
-	"pgsqlms/internal/writer"
+	"pgsqlms/internal/commands/writer"
 	"pgsqlms/metadata"
 	"pgsqlms/test/lab"
 )

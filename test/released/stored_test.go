@@ -10,13 +10,13 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/commands/setup"
+	"pgsqlms/internal/commands/setup/setuptest"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg/conftext"
-	"pgsqlms/internal/recordfile"
-	"pgsqlms/internal/setup"
-	"pgsqlms/internal/setup/setuptest"
+	"pgsqlms/internal/store/journal"
+	"pgsqlms/internal/store/recordfile"
 )
 
 // stored has a directory for each release, with what that release's own code has written. The newest must read each
@@ -37,12 +37,12 @@ func TestNotesInTheCIBAreRead(t *testing.T) {
 	for _, file := range samples(t, stored+"*/cib-adoptions.txt") {
 		text := lines(t, file)[0]
 		cib := crm.CIB{Properties: map[string]string{"pgsqlms.adoptions-pgsqld": text}}
-		assert.Equal(t, text, past.AdoptionNotes(past.Adoptions(cib, "pgsqld")), file)
+		assert.Equal(t, text, journal.AdoptionNotes(journal.Adoptions(cib, "pgsqld")), file)
 	}
 	for _, file := range samples(t, stored+"*/cib-repairs.txt") {
 		text := lines(t, file)[0]
 		cib := crm.CIB{Properties: map[string]string{crm.RepairsProperty("pgsqld", "n1"): text}}
-		assert.Equal(t, text, past.RepairNotes(past.KnownRepairs(cib, "pgsqld", nil), "n1"), file)
+		assert.Equal(t, text, journal.RepairNotes(journal.KnownRepairs(cib, "pgsqld", nil), "n1"), file)
 	}
 	for _, file := range samples(t, stored+"*/cib-pools.txt") {
 		pools, err := crm.CIB{Properties: map[string]string{"pgsqlms.pools-pgsqld": lines(t, file)[0]}}.Pools("pgsqld")
@@ -64,7 +64,7 @@ func TestRecordFilesAreRead(t *testing.T) {
 
 func TestJournalsAreRead(t *testing.T) {
 	for _, file := range samples(t, stored+"*/*.journal") {
-		entries, err := past.Read(file, filepath.Join(t.TempDir(), "none"))
+		entries, err := journal.Read(file, filepath.Join(t.TempDir(), "none"))
 		require.NoError(t, err, file)
 		// The entry of an action's end replaces that of its beginning.
 		ended := slices.DeleteFunc(lines(t, file), func(s string) bool { return strings.Contains(s, `"begun":true`) })

@@ -8,13 +8,13 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/setup/setuptest"
+	"pgsqlms/internal/commands/setup/setuptest"
 )
 
 // testdata/json has the golden files of 0.5.0: its JSON for captured clusters. The newest has the same values for them.
 func TestNoValueIsLost(t *testing.T) {
 	for _, file := range samples(t, "testdata/json/*/*.json") {
-		golden := filepath.Join(top, "internal/operator/testdata", strings.TrimPrefix(file, "testdata/json"))
+		golden := filepath.Join(top, "internal/commands/testdata", strings.TrimPrefix(file, "testdata/json"))
 		found, err := Lost([]byte(setuptest.ContentOf(t, file)), []byte(setuptest.ContentOf(t, golden)))
 		require.NoError(t, err)
 		assert.Empty(t, found, file)

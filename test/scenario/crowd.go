@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"pgsqlms/internal/writer"
+	"pgsqlms/internal/commands/writer"
 )
 
 // CrowdResult is what the connections of Runner.Crowd saw from the fault on.

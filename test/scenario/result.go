@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/writer"
+	"pgsqlms/internal/commands/writer"
 	"pgsqlms/test/lab"
 )
 

@@ -7,7 +7,7 @@ import (
 	"net"
 	"time"
 
-	"pgsqlms/internal/writer"
+	"pgsqlms/internal/commands/writer"
 	"pgsqlms/test/lab"
 )
 

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"pgsqlms/internal/commands/writer"
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/writer"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/pacemakerlog"
 )

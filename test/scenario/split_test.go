@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"pgregory.net/rapid"
 
+	"pgsqlms/internal/commands/writer"
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/writer"
 )
 
 const switchoverLog = `Nov 21 08:35:10.000 n1 pacemaker-controld  [68] (do_lrm_rsc_op) 	notice: Requesting local execution of notify operation for pgsqld on n1 | transition_key=50:1:0:x op_key=pgsqld_notify_0

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"pgsqlms/internal/writer"
+	"pgsqlms/internal/commands/writer"
 	"pgsqlms/test/lab"
 )
 

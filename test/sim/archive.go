@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/test/sim/machine"
 )
 

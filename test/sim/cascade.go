@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/topology"
+	"pgsqlms/internal/resource/topology"
 	"pgsqlms/test/sim/machine"
 )
 

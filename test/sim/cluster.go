@@ -8,7 +8,7 @@ import (
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/test/sim/host"
 	"pgsqlms/test/sim/machine"
 	"pgsqlms/test/sim/pacemaker"

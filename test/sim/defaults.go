@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"pgsqlms/internal/topology"
+	"pgsqlms/internal/resource/topology"
 	"pgsqlms/metadata"
 	"pgsqlms/test/sim/machine"
 )

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/test/sim/postgres"
 )
 

@@ -12,13 +12,13 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/commands/diagnosis"
+	"pgsqlms/internal/commands/forecast"
+	"pgsqlms/internal/commands/survey"
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/forecast"
 	"pgsqlms/internal/pg"
-	"pgsqlms/internal/probe"
-	"pgsqlms/internal/survey"
+	"pgsqlms/internal/sys/maybe"
 	"pgsqlms/test/sim/machine"
 )
 
@@ -120,7 +120,7 @@ func (c *cluster) surveyForForecast(t *testing.T, on *node) (s survey.Survey) {
 		var err error
 		s, err = r.Look(p.Context(), c.world.Now())
 		assert.NoError(t, err)
-		s.Corosync, done = probe.Of(r.Cluster.Quorum(p.Context())), true
+		s.Corosync, done = maybe.Of(r.Cluster.Quorum(p.Context())), true
 		return 0
 	})
 	c.world.RunUntil(time.Minute, func() bool { return done })
@@ -129,7 +129,7 @@ func (c *cluster) surveyForForecast(t *testing.T, on *node) (s survey.Survey) {
 	for _, n := range c.nodes {
 		texts[n.Name] = c.pacemaker.Private(on.Node, n.Node, crm.StoredAttribute(c.resource))
 	}
-	s.Stored = probe.Answered(election.ParsePublishedSummaries(texts))
+	s.Stored = maybe.Answered(election.ParsePublishedSummaries(texts))
 	// The model's CIB has no fencing.
 	s.CIB.FenceDevices = []crm.FenceDevice{{Name: "fencing"}}
 	s.State.Instances = append(s.State.Instances, crm.Instance{Agent: "stonith:model", Role: crm.RoleStarted})

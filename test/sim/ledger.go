@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/test/sim/postgres"
 )
 

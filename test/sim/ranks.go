@@ -7,7 +7,7 @@ import (
 	"strconv"
 
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/topology"
+	"pgsqlms/internal/resource/topology"
 	"pgsqlms/test/sim/machine"
 )
 

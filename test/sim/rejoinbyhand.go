@@ -9,7 +9,7 @@ import (
 	"pgsqlms/internal/agent"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/nodereport"
+	"pgsqlms/internal/resource/nodereport"
 	"pgsqlms/test/sim/machine"
 )
 

@@ -7,13 +7,13 @@ import (
 
 	"pgsqlms/internal/agent"
 	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/commands/rejoin"
+	"pgsqlms/internal/commands/survey"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/operator/rejoin"
-	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
 	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/remote"
-	"pgsqlms/internal/survey"
+	"pgsqlms/internal/store/journal"
 	"pgsqlms/metadata"
 	"pgsqlms/test/sim/machine"
 	"pgsqlms/test/sim/postgres"
@@ -36,7 +36,7 @@ type repairNode struct {
 func (c *cluster) repairStandby(p *machine.Process, environ []string) {
 	r := &repairNode{cluster: c, System: c.system(p), process: p, node: c.of(p.Node)}
 	r.db = r.Open(pg.Config{})
-	lock, err := r.Host.TryLock(past.RepairLock(past.DefaultRecentDir, c.resource))
+	lock, err := r.Host.TryLock(journal.RepairLock(journal.DefaultRecentDir, c.resource))
 	if err != nil {
 		return
 	}
@@ -48,14 +48,14 @@ func (c *cluster) repairStandby(p *machine.Process, environ []string) {
 	}, agent.StatusWriterOn(r.System, environ))
 }
 
-func (r *repairNode) Read() ([]past.Entry, error) {
+func (r *repairNode) Read() ([]journal.Entry, error) {
 	if err := r.process.Call(r.process.Context(), machine.SystemIO, "ReadJournal", ""); err != nil {
 		return nil, err
 	}
 	return r.node.host.Journal(), nil
 }
 
-func (r *repairNode) Append(e past.Entry) error {
+func (r *repairNode) Append(e journal.Entry) error {
 	err := r.process.Call(r.process.Context(), machine.SystemIO, "AppendJournal", "")
 	if err == nil {
 		r.node.host.StoreEntry(e)

@@ -5,15 +5,15 @@ import (
 	"errors"
 	"time"
 
+	"pgsqlms/internal/commands/rejoin"
+	"pgsqlms/internal/commands/rejoin/assess"
+	"pgsqlms/internal/commands/survey"
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/operator/rejoin"
-	"pgsqlms/internal/operator/rejoin/assess"
-	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
 	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/remote"
-	"pgsqlms/internal/probe"
-	"pgsqlms/internal/survey"
+	"pgsqlms/internal/store/journal"
+	"pgsqlms/internal/sys/maybe"
 	"pgsqlms/test/sim/machine"
 )
 
@@ -29,10 +29,10 @@ func (r *repairNode) Look(ctx context.Context, now time.Time) (s survey.Survey, 
 		return s, err
 	}
 	s.Resource, _ = s.CIB.Resource(r.resource)
-	s.Diverged, s.Others = map[string]past.Divergence{}, map[string]survey.Answer{}
+	s.Diverged, s.Others = map[string]journal.Divergence{}, map[string]survey.Answer{}
 	for _, n := range r.nodes {
 		told := func(name string) string { return r.pacemaker.Private(r.node.Node, n.Node, name) }
-		if d, found := past.ParseDivergence(told(crm.DivergedAttribute(r.resource))); found {
+		if d, found := journal.ParseDivergence(told(crm.DivergedAttribute(r.resource))); found {
 			s.Diverged[n.Name] = d.WithAlone(told(crm.AloneAttribute(r.resource)))
 		}
 	}
@@ -69,7 +69,7 @@ func (r *repairNode) Survey(
 	}
 	f.Disk, f.DiskErr = data.RejoinControl(ctx)
 	if settings, err := r.db.Settings(ctx, list); survey.Parameters(f.Resource).Sync != "" {
-		f.Alone = past.AloneBy(settings[list], err)
+		f.Alone = journal.AloneBy(settings[list], err)
 	}
 	if f.Source = assess.SourceNode(&f.Survey); f.Source != "" && f.Source != f.Node {
 		r.askSource(ctx, &f)
@@ -101,8 +101,8 @@ func (r *repairNode) askSource(ctx context.Context, f *assess.Facts) {
 }
 
 // TrySource finds no obstacle.
-func (*repairNode) TrySource(context.Context, *assess.Facts) probe.Result[[]pgrejoin.Obstacle] {
-	return probe.Answered([]pgrejoin.Obstacle(nil))
+func (*repairNode) TrySource(context.Context, *assess.Facts) maybe.Result[[]pgrejoin.Obstacle] {
+	return maybe.Answered([]pgrejoin.Obstacle(nil))
 }
 
 func (r *repairNode) AskSourceReport(ctx context.Context, f assess.Facts) survey.Answer {

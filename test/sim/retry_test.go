@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"pgsqlms/internal/background"
+	"pgsqlms/internal/sys/background"
 	"pgsqlms/metadata"
 	"pgsqlms/test/sim/machine"
 )

@@ -4,10 +4,10 @@ import (
 	"slices"
 	"time"
 
+	"pgsqlms/internal/commands/survey"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/conninfo"
-	"pgsqlms/internal/survey"
 	"pgsqlms/test/sim/machine"
 )
 

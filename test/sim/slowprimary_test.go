@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"pgsqlms/internal/background"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/sys/background"
 	"pgsqlms/metadata"
 	"pgsqlms/test/sim/machine"
 )

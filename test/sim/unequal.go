@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/topology"
+	"pgsqlms/internal/resource/topology"
 	"pgsqlms/test/sim/machine"
 )
 

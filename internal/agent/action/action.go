@@ -9,10 +9,10 @@ import (
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/sys/runner"
 )
 
 // Request is Pacemaker's request for one action, with what can be derived from it.
@@ -63,7 +63,7 @@ func (r *Request) SoftenIfLate(err error) error {
 		return err
 	case query.IsTimeout(err):
 		return reason.CheckTimedOut.Because(refused.Err, r.Timeout)
-	case errors.Is(err, command.ErrNotRun):
+	case errors.Is(err, runner.ErrNotRun):
 		return reason.CheckNotRun.Because(refused.Err)
 	}
 	return err

@@ -10,12 +10,12 @@ import (
 
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/parameters"
-	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/resource/parameters"
+	"pgsqlms/internal/store/journal"
+	"pgsqlms/internal/sys/runner"
 	"pgsqlms/metadata"
 )
 
@@ -25,13 +25,13 @@ import (
 //
 // A pipe instead of a file would bind PostgreSQL to the agent's life, and /dev/null would lose the reason for a failed
 // start.
-const logDir = past.DefaultDir
+const logDir = journal.DefaultDir
 
 // Config holds the parsed parameters. validate-all refuses a wrong value, a monitor warns of it, and stop ignores it.
 // start refuses only those that an instance cannot run without.
 type Config struct {
 	parameters.Parameters
-	User     command.User
+	User     runner.User
 	LogPath  string
 	Problems []*ocf.Error // wrong values that refuse a start
 	Ignored  []*ocf.Error // wrong values that do not
@@ -46,7 +46,7 @@ type Config struct {
 	// system_user if that has a server in the data directory nevertheless.
 	StartRefusal *ocf.Error
 	DataOwner    system.DataOwner
-	RunsAs       *command.User
+	RunsAs       *runner.User
 }
 
 // ReadConfig parses the request's parameters and looks up the user. logs replaces logDir unless it is empty.
@@ -54,7 +54,7 @@ func ReadConfig(ctx context.Context, sys system.System, r ocf.Request, logs stri
 	value := func(name string) string { v, _ := r.Param(name); return v }
 	c := Config{
 		Parameters: parameters.Read(value),
-		LogPath:    filepath.Join(cmp.Or(logs, logDir), past.FileName(r.Instance)+".log"),
+		LogPath:    filepath.Join(cmp.Or(logs, logDir), journal.FileName(r.Instance)+".log"),
 	}
 	for _, w := range c.Wrong {
 		if refusal, ok := wrongParameters[w.Name]; ok {

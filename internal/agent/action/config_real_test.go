@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/sys/runner"
 )
 
 // A missing system user is replaced by the owner of the data, unless a third user controls the path to them.
@@ -24,7 +24,7 @@ func TestRealOwnerReplacesAMissingUser(t *testing.T) {
 	require.NoError(t, os.Mkdir(data, 0o700))
 	require.NoError(t, os.Chown(data, victim, victim))
 	require.NoError(t, os.Symlink(data, link))
-	sys := withNameService(func(context.Context) error { return command.ErrUnknownUser })
+	sys := withNameService(func(context.Context) error { return runner.ErrUnknownUser })
 	actor := func() uint32 {
 		req := ocf.ParseRequest([]string{"stop"}, []string{"OCF_RESKEY_pgdata=" + link}, time.Now())
 		c := action.ReadConfig(t.Context(), sys, req, "")

@@ -13,8 +13,8 @@ import (
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/sys/runner"
 )
 
 func hang(ctx context.Context) error {
@@ -40,7 +40,7 @@ func TestNameServiceThatHangs(t *testing.T) {
 // does not exist, but not for a failed lookup.
 func TestDemotionWithoutTheSystemUser(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		unknown := func(context.Context) error { return command.ErrUnknownUser }
+		unknown := func(context.Context) error { return runner.ErrUnknownUser }
 		broken := func(context.Context) error { return errors.New("/usr/bin/getent exited with 1: ") }
 		for _, c := range []struct {
 			answer func(context.Context) error
@@ -66,8 +66,8 @@ type nameService struct {
 	answer func(context.Context) error
 }
 
-func (n nameService) LookupUser(ctx context.Context, _ string) (command.User, error) {
-	return command.User{}, n.answer(ctx)
+func (n nameService) LookupUser(ctx context.Context, _ string) (runner.User, error) {
+	return runner.User{}, n.answer(ctx)
 }
 
 func withNameService(answer func(context.Context) error) system.System {

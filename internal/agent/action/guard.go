@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"pgsqlms/internal/agent/reason"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/sys/runner"
 )
 
 // The Go runtime ends a program that panics with exit code 2. That is OCF_ERR_ARGS, which bans the instance from the
@@ -37,8 +37,8 @@ func DieBySignal() { debug.SetTraceback("crash") }
 func WithinTimeout(req ocf.Request, do func() (ocf.ExitCode, error)) (ocf.ExitCode, error) {
 	ctx, cancel := context.WithDeadline(context.Background(), req.Overdue())
 	defer cancel()
-	code, err := command.Within(ctx, 0, do)
-	if errors.Is(err, command.ErrGivenUp) {
+	code, err := runner.Within(ctx, 0, do)
+	if errors.Is(err, runner.ErrGivenUp) {
 		return reason.Refuse(reason.ActionTimedOut.With(req.Action, req.Timeout))
 	}
 	return code, err

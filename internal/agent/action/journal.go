@@ -7,8 +7,8 @@ import (
 
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/past"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/store/journal"
 	"pgsqlms/metadata"
 )
 
@@ -16,15 +16,15 @@ import (
 // only if it fails or notes something, so a healthy one costs nothing. The Note methods may be called on a nil Journal.
 type Journal struct {
 	mu         sync.Mutex // an action that has timed out may still be running
-	entry      past.Entry
+	entry      journal.Entry
 	noteworthy bool // the entry is written whatever the result
-	write      func(past.Entry)
+	write      func(journal.Entry)
 }
 
 // NewJournal returns the Journal of an action that begins now. It records the beginning of an action that changes
 // something.
-func NewJournal(req ocf.Request, write func(past.Entry)) *Journal {
-	j := &Journal{entry: past.Entry{Time: time.Now(), Node: req.Node(), Action: req.Action}, write: write}
+func NewJournal(req ocf.Request, write func(journal.Entry)) *Journal {
+	j := &Journal{entry: journal.Entry{Time: time.Now(), Node: req.Node(), Action: req.Action}, write: write}
 	if req.Action == metadata.Notify {
 		j.entry.Phase = req.Notify.Phase()
 	}
@@ -72,7 +72,7 @@ func (j *Journal) End(code ocf.ExitCode, err error) {
 }
 
 // add changes the entry, and marks it to be written.
-func (j *Journal) add(change func(e *past.Entry)) {
+func (j *Journal) add(change func(e *journal.Entry)) {
 	if j == nil {
 		return
 	}
@@ -84,27 +84,27 @@ func (j *Journal) add(change func(e *past.Entry)) {
 
 // NotePosition notes this node's WAL position when it voted.
 func (j *Journal) NotePosition(p wal.Position) {
-	j.add(func(e *past.Entry) { e.EndOfWAL = &p })
+	j.add(func(e *journal.Entry) { e.EndOfWAL = &p })
 }
 
 // NoteCandidate notes how this candidate has classified its promotion, its WAL position, and the votes.
 func (j *Journal) NoteCandidate(t election.Transition, held wal.Position, votes []election.Vote) {
-	j.add(func(e *past.Entry) {
+	j.add(func(e *journal.Entry) {
 		e.Kind, e.EndOfWAL = t.Kind.String(), &held
 		for _, v := range votes {
-			e.Votes = append(e.Votes, past.Vote{Node: v.Node, EndOfWAL: v.Position})
+			e.Votes = append(e.Votes, journal.Vote{Node: v.Node, EndOfWAL: v.Position})
 		}
 	})
 }
 
 // NoteOutcome notes the result of an election.
 func (j *Journal) NoteOutcome(o election.Outcome) {
-	j.add(func(e *past.Entry) { e.Elected = &past.Elected{Winner: o.Winner, Text: o.String()} })
+	j.add(func(e *journal.Entry) { e.Elected = &journal.Elected{Winner: o.Winner, Text: o.String()} })
 }
 
 // NoteError notes an error in a notification, which always succeeds.
 func (j *Journal) NoteError(err error) {
-	j.add(func(e *past.Entry) { e.Text = truncate(err) })
+	j.add(func(e *journal.Entry) { e.Text = truncate(err) })
 }
 
 // truncate returns as much of an error's text as an entry has room for.
@@ -115,17 +115,17 @@ func truncate(err error) string {
 
 // NoteScores notes the promotion scores that were written.
 func (j *Journal) NoteScores(scores map[string]int) {
-	j.add(func(e *past.Entry) { e.Scores = scores })
+	j.add(func(e *journal.Entry) { e.Scores = scores })
 }
 
 // NoteNomination notes the node that was nominated for promotion.
 func (j *Journal) NoteNomination(node string) {
-	j.add(func(e *past.Entry) { e.Nominated = node })
+	j.add(func(e *journal.Entry) { e.Nominated = node })
 }
 
 // NoteDivergence notes that this node's WAL has diverged from the primary's.
-func (j *Journal) NoteDivergence(d past.Divergence) {
-	j.add(func(e *past.Entry) { e.Diverged = &d })
+func (j *Journal) NoteDivergence(d journal.Divergence) {
+	j.add(func(e *journal.Entry) { e.Diverged = &d })
 }
 
 // NoteRecord notes the cluster's record if it describes a promotion that the previous one does not. The record itself
@@ -137,5 +137,5 @@ func (j *Journal) NoteRecord(before, now string) {
 		len(previous.Past) >= len(r.Past) {
 		return
 	}
-	j.add(func(e *past.Entry) { e.Record = now })
+	j.add(func(e *journal.Entry) { e.Record = now })
 }

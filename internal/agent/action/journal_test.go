@@ -10,16 +10,16 @@ import (
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/past"
+	"pgsqlms/internal/store/journal"
 )
 
 // journalOf returns the journal of an action, and the entries that it writes.
-func journalOf(name string, env ...string) (*action.Journal, *[]past.Entry) {
-	written := &[]past.Entry{}
+func journalOf(name string, env ...string) (*action.Journal, *[]journal.Entry) {
+	written := &[]journal.Entry{}
 	req := ocf.ParseRequest([]string{name},
 		append(env, "OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=n1"),
 		time.Now())
-	return action.NewJournal(req, func(e past.Entry) { *written = append(*written, e) }), written
+	return action.NewJournal(req, func(e journal.Entry) { *written = append(*written, e) }), written
 }
 
 // A monitor with nothing to report writes nothing.

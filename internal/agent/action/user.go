@@ -8,9 +8,9 @@ import (
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/sys/runner"
 )
 
 // lookupShare is the share of an action's time that a name service such as LDAP gets to answer. Without an answer the
@@ -46,7 +46,7 @@ func (c *Config) readUser(ctx context.Context, sys system.System) {
 // lookupRefusal distinguishes a user that does not exist from a failed lookup, which bans no node. A timeout is left to
 // action.Request.SoftenIfLate.
 func lookupRefusal(err error, name string) *ocf.Error {
-	if errors.Is(err, command.ErrUnknownUser) || query.IsTimeout(err) {
+	if errors.Is(err, runner.ErrUnknownUser) || query.IsTimeout(err) {
 		return reason.User.Because(err, name)
 	}
 	return reason.CheckNotRun.Because(err)
@@ -56,7 +56,7 @@ func lookupRefusal(err error, name string) *ocf.Error {
 // chown ends none of a server's sessions and stops none of their commits. That server is queried and stopped as the
 // user that started it, while its files are read as their owner. In doubt it is assumed to exist, so that no action
 // reports that nothing runs. PostgreSQL refuses to run as root.
-func (c *Config) findServerOf(sys system.System, user command.User) {
+func (c *Config) findServerOf(sys system.System, user runner.User) {
 	if user.UID == 0 {
 		return
 	}
@@ -75,9 +75,9 @@ func (c *Config) refuseStart(why *ocf.Error, data system.DataOwner) {
 
 // trustedOwner returns the owner of the data, or root if a third user controls the path to them. Nothing then runs as
 // that owner, because substituteUser replaces root with nobody.
-func (c *Config) trustedOwner(data system.DataOwner) command.User {
+func (c *Config) trustedOwner(data system.DataOwner) runner.User {
 	if data.Untrusted != "" {
-		return command.User{}
+		return runner.User{}
 	}
 	return data.Owner
 }
@@ -90,7 +90,7 @@ func (c *Config) trustedOwner(data system.DataOwner) command.User {
 // touched with root's rights. Nor is an owner to whose data a third user may have redirected the path; see
 // system.DataOwner. A substitute never starts an instance or sets it up as a standby, so a wrong parameter can at most
 // stop one.
-func (c *Config) substituteUser(ctx context.Context, users system.Users, owner command.User) command.User {
+func (c *Config) substituteUser(ctx context.Context, users system.Users, owner runner.User) runner.User {
 	if owner.UID == 0 && users.IsRoot() {
 		owner.UID, owner.GID = nobody, nobody
 	}

@@ -14,13 +14,13 @@ import (
 	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/background"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/parameters"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/resource/parameters"
+	"pgsqlms/internal/sys/background"
+	"pgsqlms/internal/sys/runner"
 	"pgsqlms/metadata"
 )
 
@@ -31,7 +31,7 @@ type Agent struct{ *assembly.Parts }
 var LocalHost = system.LocalHost("", nil)
 
 // testUser runs the test. It is the only one that a test can act as without root.
-var testUser = command.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}
+var testUser = runner.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}
 
 // New returns an agent for a promotion on node b, and its cluster with these private attributes.
 func New(private map[string]string) (*Agent, *FakeCluster) {

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/recordfile"
+	"pgsqlms/internal/store/recordfile"
 )
 
 // FakeDisk is a record file in memory.

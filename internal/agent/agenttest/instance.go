@@ -11,7 +11,7 @@ import (
 	"pgsqlms/internal/pg/readiness"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/pg/unlogged"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // FakeInstance is a standby that answers the queries of an election.

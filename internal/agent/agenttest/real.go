@@ -17,10 +17,10 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/parameters"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/resource/parameters"
+	"pgsqlms/internal/sys/runner"
 )
 
 // RealAgent returns an agent with a running standby, fresh from initdb, with these settings. It needs root. The cluster
@@ -50,7 +50,7 @@ var binDirOverride = os.Getenv("PGSQLMS_BINDIR")
 
 // NewRealAgent returns an agent whose data directory does not exist yet.
 func NewRealAgent(t *testing.T) RealInstance {
-	user, err := command.LookupUser(t.Context(), "postgres")
+	user, err := runner.LookupUser(t.Context(), "postgres")
 	require.NoError(t, err)
 	bin := binDirOverride
 	if bin == "" {
@@ -88,7 +88,7 @@ func NewRealAgent(t *testing.T) RealInstance {
 // Run runs one of PostgreSQL's programs as the system user, and returns its output.
 func (a RealInstance) Run(t *testing.T, name string, args ...string) string {
 	t.Helper()
-	out, err := command.Run(t.Context(), command.Cmd{
+	out, err := runner.Run(t.Context(), runner.Cmd{
 		Path: filepath.Join(a.Conf.BinDir, name), Args: args, Env: []string{"PGHOST=" + a.Conf.Host},
 		User: &a.Conf.User,
 	})
@@ -173,7 +173,7 @@ func (a RealInstance) Copied(t *testing.T) RealInstance {
 // instance listens on an address. ReceiveAs returns its PID.
 func (a RealInstance) ReceiveAs(t *testing.T, name, directory string) int {
 	directory = filepath.Join(a.Conf.Host, directory)
-	_, err := command.Run(t.Context(), command.Cmd{Path: "/bin/mkdir", Args: []string{directory}, User: &a.Conf.User})
+	_, err := runner.Run(t.Context(), runner.Cmd{Path: "/bin/mkdir", Args: []string{directory}, User: &a.Conf.User})
 	require.NoError(t, err)
 	host := cmp.Or(a.SQL(t, "SHOW listen_addresses"), a.Conf.Host)
 	return a.Spawn(t, "pg_receivewal", "--synchronous", "--no-loop", "-D", directory, "-d",
@@ -183,7 +183,7 @@ func (a RealInstance) ReceiveAs(t *testing.T, name, directory string) int {
 // Spawn starts a program of PostgreSQL, which runs until the end of the test at most, and returns its PID.
 func (a RealInstance) Spawn(t *testing.T, program string, args ...string) int {
 	t.Helper()
-	started, err := command.Start(t.Context(), command.Cmd{
+	started, err := runner.Start(t.Context(), runner.Cmd{
 		Path: filepath.Join(a.Conf.BinDir, program), Args: args, User: &a.Conf.User,
 	})
 	require.NoError(t, err)

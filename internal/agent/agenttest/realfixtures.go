@@ -11,10 +11,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/sys/runner"
 )
 
 // DivergedPair returns the old primary b, which has crashed with WAL that no other node has, and the new primary c.
@@ -78,7 +78,7 @@ func (a RealInstance) HangingCommit(t *testing.T) (ended <-chan struct{}) {
 
 // SQLInBackground starts a client that runs a statement. The channel is closed when the client ends.
 func (a RealInstance) SQLInBackground(t *testing.T, sql string) (ended <-chan struct{}) {
-	client, err := command.Start(t.Context(), command.Cmd{
+	client, err := runner.Start(t.Context(), runner.Cmd{
 		Path: filepath.Join(a.Conf.BinDir, "psql"),
 		Args: []string{"-h", a.Conf.Host, "-Xc", sql, "postgres"}, User: &a.Conf.User,
 	})

@@ -10,9 +10,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/sys/runner"
 )
 
 // Conflict is a way in which a reader holds up the replay of a change to the table t.
@@ -102,7 +102,7 @@ func (a RealInstance) ReadAgainAndAgain(t *testing.T, sql string) {
 	var client sync.WaitGroup
 	t.Cleanup(client.Wait)
 	client.Go(func() {
-		for command.Pause(t.Context(), time.Millisecond) == nil {
+		for runner.Pause(t.Context(), time.Millisecond) == nil {
 			if conn, _ := a.session(t.Context(), sql+"; SELECT pg_sleep(1000)"); conn != nil {
 				conn.Close()
 			}

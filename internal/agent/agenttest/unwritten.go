@@ -10,7 +10,7 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // RecordOfA is a record of the primary a, whose commits wait for b or c.

@@ -9,9 +9,9 @@ import (
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/slots"
 	"pgsqlms/internal/agent/state"
-	"pgsqlms/internal/background"
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/sys/background"
 )
 
 const (

@@ -9,11 +9,11 @@ import (
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/background"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/sys/background"
 )
 
 // LockSuffix is the suffix of the runtime file that the backfill process locks.

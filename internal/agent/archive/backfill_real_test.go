@@ -17,7 +17,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // A primary is lost while its archiver is blocked. The new one archives what is missing, even if it does not know what

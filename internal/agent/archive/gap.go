@@ -8,7 +8,7 @@ import (
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg/datadir"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // span is the segments from one LSN up to another.

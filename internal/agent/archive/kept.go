@@ -9,7 +9,7 @@ import (
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/restored"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // A former primary keeps the segments that it has not archived; see datadir.KeptWALDir. As a rule the next primary has

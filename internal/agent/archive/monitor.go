@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/background"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/sys/background"
 )
 
 // Monitor does the upkeep of a primary, or of a standby that streams, if a check is due. An error is only logged.

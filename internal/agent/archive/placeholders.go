@@ -10,7 +10,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/restored"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // A restore looks for the latest timeline by asking for one history file after the other, and stops at the first that

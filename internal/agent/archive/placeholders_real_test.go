@@ -18,7 +18,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // skipping is a primary on timeline 2 with an archive, which is about to skip 3 and 4.

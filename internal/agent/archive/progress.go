@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"pgsqlms/internal/agent/attribute"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // Each node stores the archive's end on its disk, because attrd forgets it when all nodes restart. The position has the

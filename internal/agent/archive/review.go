@@ -9,7 +9,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // awaitPromotion removes doubtful marks and then waits for the promotion. The first checkpoint after it would remove

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"pgsqlms/internal/pg/datadir"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // segments names the segments along the primary's history: those that a restore asks for.

@@ -10,7 +10,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 const size = 16 << 20

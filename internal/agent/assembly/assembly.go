@@ -35,8 +35,8 @@ import (
 	"pgsqlms/internal/agent/vote"
 	"pgsqlms/internal/agent/vote/ballot"
 	"pgsqlms/internal/agent/vote/hold"
-	"pgsqlms/internal/background"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/sys/background"
 )
 
 // Parts holds all parts of the agent for one action.

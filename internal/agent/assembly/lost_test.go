@@ -13,8 +13,8 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/topology"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/resource/topology"
 )
 
 // withStateFile returns an agent for a monitor on b that can write its state file.

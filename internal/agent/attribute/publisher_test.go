@@ -11,7 +11,7 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/attribute"
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/nodereport"
+	"pgsqlms/internal/resource/nodereport"
 )
 
 func TestAValueIsWrittenAgainOnlyWhenItMayBeLost(t *testing.T) {

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/store/journal"
 )
 
 const (
@@ -29,7 +29,7 @@ var (
 
 func (h *Handler) CountCrash(ctx context.Context) { h.countCrash(ctx) }
 
-func (h *Handler) CountRestart(crash past.Crash) { h.countRestart(crash) }
+func (h *Handler) CountRestart(crash journal.Crash) { h.countRestart(crash) }
 
 func (h *Handler) CrashedPrimary(ctx context.Context) (datadir.ControlData, bool) {
 	return h.crashedPrimary(ctx)

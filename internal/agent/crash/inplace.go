@@ -9,7 +9,7 @@ import (
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/server/replay"
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/past"
+	"pgsqlms/internal/store/journal"
 )
 
 // countDelay is the pause before a restart in place is counted. Clients can write only once a standby has reconnected,
@@ -56,18 +56,18 @@ func (h *Handler) recoverInPlace(ctx context.Context) bool {
 }
 
 // countRestart adds a restart in place to the fail count, and records it for the commands history and explain.
-func (h *Handler) countRestart(crash past.Crash) {
+func (h *Handler) countRestart(crash journal.Crash) {
 	defer h.Log.ReleaseFile() // the watcher may wait for months
 	time.Sleep(countDelay)
 	h.countCrash(context.Background())
-	err := h.Host.Note(past.RecentPath(h.Dir.Name(), h.Req.Instance), crash.Entry())
+	err := h.Host.Note(journal.RecentPath(h.Dir.Name(), h.Req.Instance), crash.Entry())
 	if err = errors.Join(err, publishCrash(h.CRM, h.Req.Instance, crash)); err != nil {
 		h.Log.Infof("history and explain may not know on every node that the postmaster was killed: %v", err)
 	}
 }
 
 // publishCrash adds a crash to the attributes of all nodes, so that it is still known when its own node is gone.
-func publishCrash(cluster pacemaker.Client, resource string, crash past.Crash) error {
+func publishCrash(cluster pacemaker.Client, resource string, crash journal.Crash) error {
 	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
 	defer cancel()
 	name := crm.CrashesAttribute(resource)
@@ -79,6 +79,6 @@ func publishCrash(cluster pacemaker.Client, resource string, crash past.Crash) e
 	if err != nil {
 		return err
 	}
-	notes := past.CrashNotes(known, crash)
+	notes := journal.CrashNotes(known, crash)
 	return parallel.Each(members, func(node string) error { return cluster.SetPrivate(ctx, node, name, notes) })
 }

@@ -2,7 +2,7 @@ package crash
 
 import (
 	"pgsqlms/internal/agent/score"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // LastMonitor is what the primary's last monitor left in the state file. The watcher outlives many monitors, so it

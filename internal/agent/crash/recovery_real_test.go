@@ -20,7 +20,7 @@ import (
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/metadata"
 )
 

@@ -10,12 +10,12 @@ import (
 
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/sys/runner"
 )
 
 // proofTimeout bounds reading the WAL and querying the standbys. The rest of claim.WatcherTimeout is for the recovery
@@ -56,10 +56,10 @@ func proveRestart(
 	ctx, cancel := context.WithTimeout(ctx, proofTimeout)
 	defer cancel()
 	local := sync.OnceValues(func() (pg.CrashEnd, error) {
-		return command.Within(ctx, 0, func() (pg.CrashEnd, error) { return db.CrashEnd(ctx, control) })
+		return runner.Within(ctx, 0, func() (pg.CrashEnd, error) { return db.CrashEnd(ctx, control) })
 	})
 	conninfo := sync.OnceValues(func() (pg.Conninfo, error) {
-		return command.Within(ctx, 0, func() (pg.Conninfo, error) { return db.ConfiguredConninfo(ctx) })
+		return runner.Within(ctx, 0, func() (pg.Conninfo, error) { return db.ConfiguredConninfo(ctx) })
 	})
 	ask := func(node string) (s standbyEnd, err error) {
 		c, err := conninfo()
@@ -81,7 +81,7 @@ func proveRestart(
 	for n, node := range standbys {
 		asked.Go(func() {
 			// Reading a password file may hang.
-			s, err := command.Within(ctx, timing.PollInterval, func() (standbyEnd, error) { return ask(node) })
+			s, err := runner.Within(ctx, timing.PollInterval, func() (standbyEnd, error) { return ask(node) })
 			s.node, s.err = node, err
 			p.standbys[n] = s
 		})

@@ -8,7 +8,7 @@ import (
 
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 func TestARestartInPlaceNeedsProof(t *testing.T) {

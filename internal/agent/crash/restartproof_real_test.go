@@ -21,7 +21,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/pgtest"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // primaryWithStandby returns the primary b and a standby that streams from it. The standby's node name is its socket

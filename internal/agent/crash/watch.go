@@ -10,7 +10,7 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/past"
+	"pgsqlms/internal/store/journal"
 )
 
 // Watch is the body of the watcher process, which claim.Claim.EnsureWatcher launches. Only the postmaster's lifetime
@@ -55,7 +55,7 @@ func (h *Handler) watchOne(ctx context.Context, counting *sync.WaitGroup) (resta
 	defer cancel()
 	restarted, err = h.HandleDeath(ctx, postmaster)
 	if restarted {
-		crash := past.Crash{Node: h.Req.Node(), Time: died, Took: h.Host.Now().Sub(died)}
+		crash := journal.Crash{Node: h.Req.Node(), Time: died, Took: h.Host.Now().Sub(died)}
 		counting.Go(func() { h.countRestart(crash) })
 	}
 	return restarted, err

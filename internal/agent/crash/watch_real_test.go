@@ -16,8 +16,8 @@ import (
 	"pgsqlms/internal/agent/crash/claim"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/store/journal"
 )
 
 // A killed postmaster is reported once, and only where Pacemaker is to act on it.
@@ -83,13 +83,13 @@ func TestRealPrimaryIsStartedInPlace(t *testing.T) {
 	}
 	require.True(t, kill())
 	require.Equal(t, "f", a.SQL(t, "select pg_is_in_recovery() from (select count(*) from t) t"))
-	crash := past.Crash{Node: "b", Time: time.Unix(1_800_000_000, 0).UTC(), Took: time.Second}
+	crash := journal.Crash{Node: "b", Time: time.Unix(1_800_000_000, 0).UTC(), Took: time.Second}
 	a.Crashes.CountRestart(crash)
-	journal, err := past.Read(past.Path(t.TempDir(), "pgsqld"), past.RecentPath(a.RunDir, "pgsqld"))
+	entries, err := journal.Read(journal.Path(t.TempDir(), "pgsqld"), journal.RecentPath(a.RunDir, "pgsqld"))
 	require.NoError(t, err)
-	require.Equal(t, []past.Crash{crash}, past.KnownCrashes(nil, journal))
-	require.Equal(t, []past.Crash{crash},
-		past.KnownCrashes(map[string]string{"c": cluster.Attributes["c crashes-pgsqld"]}, nil), "for the other nodes")
+	require.Equal(t, []journal.Crash{crash}, journal.KnownCrashes(nil, entries))
+	require.Equal(t, []journal.Crash{crash},
+		journal.KnownCrashes(map[string]string{"c": cluster.Attributes["c crashes-pgsqld"]}, nil), "for the other nodes")
 	require.Equal(t, []string{"b pgsqld"}, cluster.Counted)
 	require.Empty(t, cluster.Failed)
 	require.False(t, kill())

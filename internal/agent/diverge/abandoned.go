@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"pgsqlms/internal/pg/datadir"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // RemoveAbandonedTimelines removes the history files that keep a stopped standby from starting although it has not

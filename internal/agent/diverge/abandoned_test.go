@@ -10,7 +10,7 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/pg/datadir"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // stoppedStandby has replayed timeline 1 up to 0/300, and has the history files in forks, each with the LSN at which it

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"pgsqlms/internal/pg/remote"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // The record has only timelines and LSNs, so it is not consulted if the primary has another system identifier: this

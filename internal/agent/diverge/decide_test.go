@@ -11,7 +11,7 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/remote"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // A diverged standby is stopped and cloned again. Compared with an old primary that still runs, or one that was

@@ -5,7 +5,7 @@ import (
 
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/datadir"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 func (j *Judge) EndPastFork(

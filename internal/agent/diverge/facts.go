@@ -8,7 +8,7 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/remote"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/remote"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // besideOldPrimary is an instance whose primary_conninfo leads to a primary on timeline 1.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/background"
+	"pgsqlms/internal/sys/background"
 	"pgsqlms/metadata"
 )
 

@@ -12,9 +12,9 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/sys/runner"
 	"pgsqlms/metadata"
 )
 
@@ -30,7 +30,7 @@ func (d repairedData) HasSafetyCopy() bool             { return d.safetyCopy }
 type slowCIB struct{ system.Cluster }
 
 func (slowCIB) CIB(ctx context.Context) (crm.CIB, error) {
-	return crm.CIB{}, command.Pause(ctx, 5*time.Second)
+	return crm.CIB{}, runner.Pause(ctx, 5*time.Second)
 }
 
 // resumeRepair returns what a probe with this timeout logs while it looks for an interrupted repair.

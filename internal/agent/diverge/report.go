@@ -6,8 +6,8 @@ import (
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/syncrep"
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg/remote"
+	"pgsqlms/internal/store/journal"
 )
 
 // Report shows and publishes a divergence, starts a repair, and returns the reason to stop the instance.
@@ -25,7 +25,7 @@ func (j *Judge) Report(ctx context.Context, divergence remote.Divergence) error 
 
 // publish sets the attributes that say how much WAL only this node holds, and whether it ran without a standby.
 func (j *Judge) publish(ctx context.Context, found remote.Divergence) {
-	divergence := past.Divergence{Left: found.Left, Bytes: found.Bytes, Alone: j.ranAlone(ctx)}
+	divergence := journal.Divergence{Left: found.Left, Bytes: found.Bytes, Alone: j.ranAlone(ctx)}
 	j.Journal.NoteDivergence(divergence)
 	ctx, cancel := j.Req.FinalContext(ctx)
 	defer cancel()
@@ -45,12 +45,12 @@ func (j *Judge) publish(ctx context.Context, found remote.Divergence) {
 
 // ranAlone returns whether this node acknowledged commits without a standby. It reads the files, because the instance
 // may be down.
-func (j *Judge) ranAlone(ctx context.Context) past.Alone {
+func (j *Judge) ranAlone(ctx context.Context) journal.Alone {
 	if !j.Records.KeepsList() {
-		return past.NotAlone
+		return journal.NotAlone
 	}
 	ctx, cancel := j.Req.FinalContext(ctx)
 	defer cancel()
 	settings, err := j.DB.Settings(ctx, syncrep.ListSetting)
-	return past.AloneBy(settings[syncrep.ListSetting], err)
+	return journal.AloneBy(settings[syncrep.ListSetting], err)
 }

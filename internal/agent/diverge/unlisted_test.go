@@ -12,7 +12,7 @@ import (
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/remote"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // stoppedOnTimeline1 is an instance whose primary_conninfo leads to n2, which has left timeline 1 at 0/200.

@@ -6,7 +6,7 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/remote"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // Occasion is the moment at which this node's WAL is compared with the cluster's.

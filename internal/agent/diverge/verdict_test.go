@@ -9,7 +9,7 @@ import (
 
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/remote"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // world has every fact that a verdict may ask for.

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"pgsqlms/internal/pg/datadir"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // TimelineToVoteFrom returns the timeline on which to start a diverged instance that PostgreSQL has refused to start,

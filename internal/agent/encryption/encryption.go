@@ -23,12 +23,12 @@ import (
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/settings"
-	"pgsqlms/internal/topology"
+	"pgsqlms/internal/resource/nodereport"
+	"pgsqlms/internal/resource/topology"
 )
 
 // Keeper keeps those lines, and publishes this node's logins. No failure here fails an action.

@@ -9,11 +9,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
-	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/settings"
+	"pgsqlms/internal/resource/nodereport"
 )
 
 // instance records the demands, and takes each for a change.

@@ -7,10 +7,10 @@ import (
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/validate"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/sys/runner"
 )
 
 // Verdict is a monitor's result.
@@ -114,7 +114,7 @@ func decideUnreadable(o Observation) Verdict {
 	switch {
 	case errors.Is(o.installErr, datadir.ErrDataDirMissing), o.probe && validate.IsNotInstalled(o.installErr):
 		return Verdict{Code: ocf.NotRunning}
-	case query.IsTimeout(o.controlErr), errors.Is(o.controlErr, command.ErrNotRun):
+	case query.IsTimeout(o.controlErr), errors.Is(o.controlErr, runner.ErrNotRun):
 		return refusal(reason.StateUnknown.Because(o.controlErr, o.dataDir))
 	case o.installErr != nil:
 		return Verdict{Code: ocf.CodeOf(o.installErr), Err: o.installErr}

@@ -10,10 +10,10 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"pgsqlms/internal/agent/reason"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/sys/runner"
 )
 
 func serverError(code, message string) error {
@@ -40,7 +40,7 @@ func TestJudge(t *testing.T) {
 		"standby, nothing answers in time": {Observation{queryErr: full, processes: alive, controlErr: slow,
 			standby: true}, ocf.Success, true},
 		"stopped, pg_control not read in time": {Observation{controlErr: slow}, ocf.ErrGeneric, false},
-		"stopped, pg_controldata was killed":   {Observation{controlErr: command.ErrNotRun}, ocf.ErrGeneric, false},
+		"stopped, pg_controldata was killed":   {Observation{controlErr: runner.ErrNotRun}, ocf.ErrGeneric, false},
 		"no data directory": {
 			Observation{controlErr: unreadable, installErr: datadir.ErrDataDirMissing}, ocf.NotRunning, false,
 		},

@@ -7,7 +7,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/shell"
+	"pgsqlms/internal/text/shell"
 )
 
 // AddressAdvice returns the commands that set pghost and pgport to where PostgreSQL listens.

@@ -17,7 +17,7 @@ import (
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/shell"
+	"pgsqlms/internal/text/shell"
 )
 
 // StorageChecker detects a primary whose storage hangs, and ends it without writing to that storage.

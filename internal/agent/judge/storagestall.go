@@ -7,7 +7,7 @@ import (
 
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // stallShown is how long a stall must last to be shown. The primary fails after timing.Hangs, which outlasts a freeze

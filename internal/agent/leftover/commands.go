@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/background"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/sys/background"
 )
 
 // Command counts the consecutive looks that have missed a part of what a running command has.

@@ -12,8 +12,8 @@ import (
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/background"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/sys/background"
 	"pgsqlms/metadata"
 )
 

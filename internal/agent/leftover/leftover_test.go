@@ -11,8 +11,8 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/background"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/sys/background"
 	"pgsqlms/metadata"
 )
 

@@ -8,7 +8,7 @@ import (
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/topology"
+	"pgsqlms/internal/resource/topology"
 )
 
 // DelayState is the DelayPublisher's part of the state file.

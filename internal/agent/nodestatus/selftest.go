@@ -8,13 +8,13 @@ import (
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/attribute"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/command"
-	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/readiness"
-	"pgsqlms/internal/topology"
+	"pgsqlms/internal/resource/nodereport"
+	"pgsqlms/internal/resource/topology"
+	"pgsqlms/internal/sys/runner"
 )
 
 // SelfTester publishes what the commands on other nodes cannot ask for: this node's disk space, its libraries, and
@@ -45,7 +45,7 @@ func (t *SelfTester) Monitor(ctx context.Context, status query.Status, all topol
 		nodes = nil
 	}
 	// After a timeout, the last result stays.
-	if found, err := t.run(ctx, nodes); !query.IsTimeout(err) && !errors.Is(err, command.ErrGivenUp) {
+	if found, err := t.run(ctx, nodes); !query.IsTimeout(err) && !errors.Is(err, runner.ErrGivenUp) {
 		report := nodereport.SelfTest{SelfTest: found}
 		if err := t.Attributes.Publish(ctx, attribute.SelfTest, report.String()); err != nil {
 			t.Log.Debugf("the result of the self-test is not published: %v", err)
@@ -88,7 +88,7 @@ func (t *SelfTester) AfterStop(ctx context.Context) {
 	reading, cancel := context.WithTimeout(ctx, walEndTimeout)
 	defer cancel()
 	var report nodereport.SelfTest
-	found, err := command.Within(reading, 0, func() (datadir.WALPosition, error) {
+	found, err := runner.Within(reading, 0, func() (datadir.WALPosition, error) {
 		return t.DB.WALPositionOnDisk(reading)
 	})
 	if err == nil && found.Read {

@@ -9,7 +9,7 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/nodereport"
+	"pgsqlms/internal/resource/nodereport"
 	"pgsqlms/metadata"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/nodestatus"
-	"pgsqlms/internal/nodereport"
+	"pgsqlms/internal/resource/nodereport"
 	"pgsqlms/metadata"
 )
 

@@ -10,7 +10,7 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/restored"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // maxBehind is by how many segments the outsider may be behind this node. A file from further back may be a remnant of

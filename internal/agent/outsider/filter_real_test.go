@@ -18,9 +18,9 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/restored"
+	"pgsqlms/internal/sys/runner"
 )
 
 // TestMain lets PostgreSQL run this program as the filter.
@@ -97,7 +97,7 @@ func startConfined(t *testing.T, a agenttest.RealInstance, denied uint32) {
 			started <- errno
 			return
 		}
-		_, err := command.Start(t.Context(), command.Cmd{
+		_, err := runner.Start(t.Context(), runner.Cmd{
 			Path: filepath.Join(a.Conf.BinDir, "postgres"), User: &a.Conf.User, Stderr: log,
 			Args: []string{"-D", a.Conf.DataDir, "-c", "restore_command=" + filter},
 		})

@@ -9,9 +9,9 @@ import (
 	"pgsqlms/internal/agent/peers"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/background"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/sys/background"
 )
 
 // Fetcher reaches the outsiders' WAL for this node.

@@ -8,10 +8,10 @@ import (
 
 	"pgsqlms/internal/agent/nodestatus"
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/background"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/sys/background"
 )
 
 const (

@@ -11,10 +11,10 @@ import (
 	"pgsqlms/internal/agent/nodestatus"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/background"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/sys/background"
 )
 
 // The outsider lacks timeline 2, which only another standby has reached.

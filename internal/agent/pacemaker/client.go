@@ -6,8 +6,8 @@ import (
 
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/sys/runner"
 	"pgsqlms/metadata"
 )
 
@@ -36,8 +36,8 @@ func (c Client) forCall(ctx context.Context) (context.Context, context.CancelFun
 	if deadline, ok := ctx.Deadline(); ok && !deadline.Equal(c.req.Deadline) {
 		return ctx, func() {}
 	}
-	if command.MaxTimeout(ctx) == 0 && !slices.Contains(urgentActions, c.req.Action) {
-		ctx = command.WithMaxTimeout(ctx, c.req.Timeout)
+	if runner.MaxTimeout(ctx) == 0 && !slices.Contains(urgentActions, c.req.Action) {
+		ctx = runner.WithMaxTimeout(ctx, c.req.Timeout)
 	}
 	return timing.ForQuery(ctx)
 }

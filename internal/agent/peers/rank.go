@@ -5,7 +5,7 @@ import (
 
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/topology"
+	"pgsqlms/internal/resource/topology"
 )
 
 // Ranked returns s with the nodes that may not be the primary, and with the priorities.

@@ -12,7 +12,7 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/topology"
+	"pgsqlms/internal/resource/topology"
 )
 
 // TopologyState is the TopologyReader's part of the state file.

@@ -9,7 +9,7 @@ import (
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // recordTimeout bounds reading the record. It is well below timing.MonitorQueryTimeout, so that a monitor stays quick

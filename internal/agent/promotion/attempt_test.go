@@ -12,7 +12,7 @@ import (
 	"pgsqlms/internal/agent/promotion"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/pg"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // unpromoted is an instance without a startup process, whose files never show a promotion.

@@ -6,7 +6,7 @@ import (
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // Promoter carries out a promotion on this node's instance.

@@ -5,7 +5,7 @@ import (
 
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/parameters"
+	"pgsqlms/internal/resource/parameters"
 	"pgsqlms/metadata"
 )
 

@@ -4,7 +4,7 @@ import (
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/state"
-	"pgsqlms/internal/background"
+	"pgsqlms/internal/sys/background"
 )
 
 // CauseFinder finds out why the primary changes, for the cluster's record and the journal.

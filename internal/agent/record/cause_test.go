@@ -11,13 +11,13 @@ import (
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/record"
-	"pgsqlms/internal/background"
+	"pgsqlms/internal/commands/history"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/history"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/past"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/store/journal"
+	"pgsqlms/internal/sys/background"
 )
 
 // The cause is found before the demotion, and ends up in the new primary's record.
@@ -137,9 +137,9 @@ func TestScoresAreJournaled(t *testing.T) {
 			"OCF_RESKEY_CRM_meta_notify_promoted_uname=a", "OCF_RESKEY_CRM_meta_notify_unpromoted_uname=b c",
 			"OCF_RESKEY_CRM_meta_notify_promote_uname=b", "OCF_RESKEY_CRM_meta_notify_demote_uname=" + c.demote,
 		}, time.Now())
-		var written []past.Entry
+		var written []journal.Entry
 		a := agenttest.On(t, &agenttest.FakeCluster{ScoreOf: scores}, req)
-		a.Journal = action.NewJournal(req, func(e past.Entry) { written = append(written, e) })
+		a.Journal = action.NewJournal(req, func(e journal.Entry) { written = append(written, e) })
 		a.Wire()
 		a.Journal.End(a.Cause.Find(t.Context()))
 		require.Len(t, written, 1, c)

@@ -8,10 +8,10 @@ import (
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/background"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/past"
+	"pgsqlms/internal/store/journal"
+	"pgsqlms/internal/sys/background"
 )
 
 // causeTimeout bounds Find's queries to Pacemaker.
@@ -64,7 +64,7 @@ func (f *CauseFinder) Find(ctx context.Context) (ocf.ExitCode, error) {
 // causeOf asks Pacemaker why a transition takes the role from the old primary. It answers for the case that this node
 // is promoted, whichever node the transition names: no other node reads the answer.
 func (f *CauseFinder) causeOf(ctx context.Context, t election.Transition) foundCause {
-	tenure := past.Tenure{From: t.OldPrimary, To: f.Req.Node()}
+	tenure := journal.Tenure{From: t.OldPrimary, To: f.Req.Node()}
 	found := foundCause{From: t.OldPrimary, FoundAt: f.Host.Now(), HasSuccessor: len(f.Req.Notify.Promote) > 0}
 	if t.Kind == election.Switchover {
 		if cib, err := f.CRM.CIB(ctx); err == nil {
@@ -83,7 +83,7 @@ func (f *CauseFinder) causeOf(ctx context.Context, t election.Transition) foundC
 
 		// What happened to the old primary before its own promotion is not why it loses the role.
 		if len(state.Fencings)+len(state.Failures) > 0 {
-			tenure.Since = past.TenureBegan(f.record(ctx))
+			tenure.Since = journal.TenureBegan(f.record(ctx))
 		}
 		found.Cause, found.Subject = tenure.EndCause(state, f.Req.Instance)
 	}

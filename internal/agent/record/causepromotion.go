@@ -6,7 +6,7 @@ import (
 
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/past"
+	"pgsqlms/internal/store/journal"
 )
 
 // causeMaxAge is how long before a promotion its cause can have been found. If fencing fails, Pacemaker begins a new
@@ -40,7 +40,7 @@ func (f *CauseFinder) OldPrimary(t election.Transition, record *election.Record)
 // stillHolds reports whether a finding is about the last primary. demoted is the node that Pacemaker takes for the last
 // primary, if any.
 func (f *CauseFinder) stillHolds(found foundCause, record *election.Record, demoted string) bool {
-	recent := system.Within(f.Host, found.FoundAt, causeMaxAge) && found.FoundAt.After(past.TenureBegan(record))
+	recent := system.Within(f.Host, found.FoundAt, causeMaxAge) && found.FoundAt.After(journal.TenureBegan(record))
 	if !recent || record == nil {
 		return false
 	}
@@ -58,7 +58,7 @@ func (f *CauseFinder) AddTo(r *election.Record, promoted time.Time) {
 	}
 	from := r.Past[0].From
 	found := f.readFinding()
-	before := past.TenureBegan(&election.Record{Past: r.Past[1:]})
+	before := journal.TenureBegan(&election.Record{Past: r.Past[1:]})
 	age := promoted.Sub(found.FoundAt)
 	isOfOtherTime := age < 0 || age > causeMaxAge || found.FoundAt.Before(before)
 	switch {

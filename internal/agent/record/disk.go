@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/recordfile"
+	"pgsqlms/internal/store/recordfile"
+	"pgsqlms/internal/sys/runner"
 	"pgsqlms/metadata"
 )
 
@@ -44,14 +44,14 @@ func (rk *Keeper) StoredIfComplete() election.Stored {
 // Store changes the record file, and returns when it is flushed. The first start after a boot also has the file copied,
 // so that no monitor reads the disk. After an error, the result is what should have been stored.
 func (rk *Keeper) Store(ctx context.Context, change func(election.Stored) election.Stored) (election.Stored, error) {
-	return rk.store(command.WithMaxTimeout(ctx, 0), change)
+	return rk.store(runner.WithMaxTimeout(ctx, 0), change)
 }
 
 // store is Store with the longer timeout that ctx may allow, for a step that fails without the write.
 func (rk *Keeper) store(
 	ctx context.Context, change func(election.Stored) election.Stored,
 ) (after election.Stored, err error) {
-	ctx, cancel := command.WithTimeout(ctx, storeTimeout)
+	ctx, cancel := runner.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	var writeErr error
 

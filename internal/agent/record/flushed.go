@@ -7,12 +7,12 @@ import (
 
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/recordfile"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/store/recordfile"
+	"pgsqlms/internal/sys/runner"
 )
 
 // A node's vote counts only if its WAL reaches as far as it has before. Each monitor notes the flushed LSN in the state
@@ -123,7 +123,7 @@ func (rk *Keeper) BoundFlushedLSN(ctx context.Context) {
 // boundByPrimary lowers the flushed LSN to the end of the primary's WAL, which has every commit that this node has
 // confirmed. The node's vote then counts again as soon as it has caught up.
 func (rk *Keeper) boundByPrimary(ctx context.Context, record *election.Record) {
-	wait, cancel := command.WithTimeout(ctx, timing.StandbyQueryTimeout)
+	wait, cancel := runner.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
 	server, err := rk.DB.FirstServer(wait)
 	ownSystem := server.System == cmp.Or(rk.Stored().System, server.System)

@@ -7,7 +7,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/remote"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // All nodes of a cluster may follow a foreign primary, such as one at another site. Then none of them is promoted, not

@@ -7,7 +7,7 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/settings"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // commitReadInterval is the time between two readings of synchronous_commit from the files. Each starts a process.

@@ -8,9 +8,9 @@ import (
 
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/sys/runner"
 )
 
 // Read returns the later of the CIB's record and this node's; nil if there is none. It writes nothing. With sync_guard,
@@ -22,7 +22,7 @@ func (rk *Keeper) Read(ctx context.Context) (*election.Record, error) {
 
 // ReadBriefly is Read within the time that a standby's monitor allows for a query.
 func (rk *Keeper) ReadBriefly(ctx context.Context) (*election.Record, error) {
-	ctx, cancel := command.WithTimeout(ctx, timing.StandbyQueryTimeout)
+	ctx, cancel := runner.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
 	return rk.Read(ctx)
 }
@@ -40,7 +40,7 @@ func (rk *Keeper) Reconcile(ctx context.Context) (*election.Record, error) {
 
 // ReconcileBriefly is Reconcile within the time that a standby's monitor allows for a query.
 func (rk *Keeper) ReconcileBriefly(ctx context.Context) (*election.Record, error) {
-	ctx, cancel := command.WithTimeout(ctx, timing.StandbyQueryTimeout)
+	ctx, cancel := runner.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
 	return rk.Reconcile(ctx)
 }

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // State caches the record and the attribute between actions, so that monitors need not ask the cluster each time.

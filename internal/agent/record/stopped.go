@@ -6,9 +6,9 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/sys/runner"
 )
 
 // No monitor runs on a stopped instance, so its node does not follow the record. The primary must not wait in vain for
@@ -35,7 +35,7 @@ func (rk *Keeper) MarkOutdated(ctx context.Context) {
 		ctx, cancel = timing.ForSlowStep(ctx, releaseShare)
 		defer cancel()
 	}
-	ctx, cancel := command.WithTimeout(ctx, timing.WithdrawTimeout)
+	ctx, cancel := runner.WithTimeout(ctx, timing.WithdrawTimeout)
 	defer cancel()
 	published, beforeUpgrade, err := rk.ownSummary(ctx)
 	summary := published

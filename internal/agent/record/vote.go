@@ -6,8 +6,8 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/sys/runner"
 )
 
 // StoredVote is the result of StoreVote.
@@ -75,7 +75,7 @@ func (rk *Keeper) publishWithVote(ctx context.Context, summary election.StoredSu
 // A node that has seen any serial is left out: its record was deleted, and it may have missed a promotion before.
 func (rk *Keeper) markRecordCurrent(ctx context.Context) {
 	if s := rk.Stored(); rk.Conf.MayPrefer() && s.LastSerial == 0 && rk.Req.Node() != "" {
-		ctx, cancel := command.WithTimeout(ctx, timing.AttrdTimeout/2) // the vote follows, and the promotion waits
+		ctx, cancel := runner.WithTimeout(ctx, timing.AttrdTimeout/2) // the vote follows, and the promotion waits
 		defer cancel()
 		rk.publishWithVote(ctx, s.StoredSummary(true))
 	}

@@ -6,7 +6,7 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // IsChecked reports whether CheckWithPrimary has nothing to do for a standby that receives timeline t.

@@ -9,7 +9,7 @@ import (
 
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/failpoint"
+	"pgsqlms/internal/sys/failpoint"
 )
 
 // Write replaces present with wanted, and sets the version of wanted. The primary calls it right after its promotion,

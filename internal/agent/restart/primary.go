@@ -10,7 +10,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/shell"
+	"pgsqlms/internal/text/shell"
 )
 
 var errNotIdlePrimary = errors.New(

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/background"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/sys/background"
 )
 
 // requestLifetime is how long a request is valid. Its age is measured between the clocks of two nodes.

@@ -9,7 +9,7 @@ import (
 	"pgsqlms/internal/agent/nodestatus"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
-	"pgsqlms/internal/background"
+	"pgsqlms/internal/sys/background"
 )
 
 // Planner publishes what a restart would change, and restarts a primary in place on request.

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/sys/failpoint"
 )
 
 // Nominate gives a node its first score. scores is the result of Read.

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // The primary's timeline begins at 500. A diverged standby is sent the timeline before

@@ -7,9 +7,9 @@ import (
 
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/failpoint"
+	"pgsqlms/internal/sys/failpoint"
+	"pgsqlms/internal/sys/runner"
 )
 
 // PreferSelf gives this node the primary's score, lowers that of the old primary, if any, and waits until the CIB has
@@ -68,7 +68,7 @@ func (k *Keeper) lowerOldPrimary(ctx context.Context, self, old string, running 
 // awaitBriefly is await for a promotion that has succeeded. Clients wait for its end, and attrd writes the score in any
 // case.
 func (k *Keeper) awaitBriefly(ctx context.Context, node string, e Event) error {
-	return k.await(command.WithMaxTimeout(ctx, 0), node, e)
+	return k.await(runner.WithMaxTimeout(ctx, 0), node, e)
 }
 
 // RetryPromotion changes this node's score when Pacemaker restarts the only promotable instance without promoting it,

@@ -5,7 +5,7 @@ import (
 
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/topology"
+	"pgsqlms/internal/resource/topology"
 )
 
 // AnyCandidate reports whether Pacemaker can promote a node by these scores. It reads the topology only if a score

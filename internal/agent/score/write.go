@@ -7,7 +7,7 @@ import (
 
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/failpoint"
+	"pgsqlms/internal/sys/failpoint"
 )
 
 // apply writes the score that an event gives one node, if any, and reports whether there was one.

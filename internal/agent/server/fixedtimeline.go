@@ -3,7 +3,7 @@ package server
 import (
 	"context"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // StartOnTimeline is StartAfterCrash for a standby that is to stay on timeline t, whatever history files it has. The

@@ -16,8 +16,8 @@ import (
 	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/server/replay"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/sys/runner"
 	"pgsqlms/metadata"
 )
 
@@ -58,7 +58,7 @@ func TestRealCheckpointAfterAReplayIsWaitedFor(t *testing.T) {
 func TestRealSyncingAllFilesIsProgress(t *testing.T) {
 	a := agenttest.RealAgent(t, "fsync = on\n")
 	many := filepath.Join(a.Conf.DataDir, "many")
-	require.NoError(t, command.AsUser(a.Conf.User, func() error {
+	require.NoError(t, runner.AsUser(a.Conf.User, func() error {
 		err := os.Mkdir(many, 0o700)
 		for n := 0; n < 5000 && err == nil; n++ {
 			err = os.WriteFile(filepath.Join(many, strconv.Itoa(n)), nil, 0o600)

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
-	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/pg/restored"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/sys/failpoint"
 )
 
 // A standby calls restore_command when it starts. If the archive does not answer, the command takes a minute or more to

@@ -10,9 +10,9 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/sys/runner"
 )
 
 const (
@@ -34,7 +34,7 @@ func (v *View) WALSenders(ctx context.Context) map[int]query.WALSender {
 	defer cancel()
 	ctx, cancelWait := context.WithTimeout(ctx, walSendersTimeout)
 	defer cancelWait()
-	found, err := command.Within(ctx, 0, func() ([]query.WALSender, error) { return v.DB.WALSenders(ctx) })
+	found, err := runner.Within(ctx, 0, func() ([]query.WALSender, error) { return v.DB.WALSenders(ctx) })
 	if err != nil {
 		v.Log.Debugf("it is not known who receives WAL: %v", err)
 	}

@@ -9,10 +9,10 @@ import (
 
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/sys/runner"
 )
 
 // A fast shutdown ends the sessions at once. It then waits, without a timeout, until the archiver has archived what is
@@ -162,7 +162,7 @@ func (s *Server) noteCheckpoint(ctx context.Context, w *shutdownWait) (pending b
 	}
 	ctx, cancel := context.WithTimeout(ctx, externalReceiverTimeout) // the disk may hang
 	defer cancel()
-	control, err := command.Within(ctx, 0, func() (datadir.ControlData, error) { return s.DB.Control(ctx) })
+	control, err := runner.Within(ctx, 0, func() (datadir.ControlData, error) { return s.DB.Control(ctx) })
 	if err == nil && control.State == datadir.StateShutDown {
 		w.checkpointed = time.Now()
 	}

@@ -12,7 +12,7 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // View queries this node's PostgreSQL, and knows when it was last promoted or restarted. It cannot start or stop it.

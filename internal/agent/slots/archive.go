@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // KeepForArchive has a standby keep the WAL from an LSN on, by the slot query.ArchiveSlot. A new slot begins at the

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // The primary does not see a cascading standby, and would keep WAL for it up to max_slot_wal_keep_size, as would all

@@ -18,8 +18,8 @@ import (
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/logical"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/topology"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/resource/topology"
 	"pgsqlms/metadata"
 )
 

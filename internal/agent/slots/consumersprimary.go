@@ -12,7 +12,7 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/logical"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // stallTime is how long a standby that lacks WAL may flush nothing before it no longer counts as following. The

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // CheckNow does what a monitor does when a check is due, and returns the error that the monitor would log.

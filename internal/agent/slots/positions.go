@@ -9,7 +9,7 @@ import (
 
 	"pgsqlms/internal/agent/attribute"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // positions are the LSNs from which a primary keeps WAL for each member, by slot name. They include the primary's own.

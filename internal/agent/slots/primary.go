@@ -8,7 +8,7 @@ import (
 	"pgsqlms/internal/agent/attribute"
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // primaryTask keeps a slot for each member that streams, and publishes from where each member needs WAL.

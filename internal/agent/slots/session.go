@@ -9,7 +9,7 @@ import (
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // session is a connection to this node's instance, and the slots that were found there.

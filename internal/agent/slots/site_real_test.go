@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
-	"pgsqlms/internal/parameters"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/resource/parameters"
 	"pgsqlms/metadata"
 )
 

@@ -10,7 +10,7 @@ import (
 	"pgsqlms/internal/agent/vote"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // electionShare is the most that an election gets of a monitor's remaining time.

@@ -6,11 +6,11 @@ import (
 	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/nodestatus"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/resource/nodereport"
 )
 
 var (

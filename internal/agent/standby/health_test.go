@@ -13,12 +13,12 @@ import (
 	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/libpq"
-	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg/libpq"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/remote"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/resource/nodereport"
 )
 
 var (

@@ -12,7 +12,7 @@ import (
 	"pgsqlms/internal/agent/standby"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 func TestAStandbyThatDoesNotStreamStoresARecord(t *testing.T) {

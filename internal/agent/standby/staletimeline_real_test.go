@@ -16,7 +16,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // A standby waits for a timeline that never began, while another node is the primary of a later one. It is restarted

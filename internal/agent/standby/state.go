@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // State is what the last monitors found. Only Step changes the fields from NotStreaming on.

@@ -6,7 +6,7 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/past"
+	"pgsqlms/internal/store/journal"
 )
 
 // Dir names the files of one resource in the run-time directory.
@@ -26,7 +26,7 @@ func (d *Dir) Name() string { return d.runDir }
 
 // Path returns the path of the resource's file with this suffix.
 func (d *Dir) Path(suffix string) string {
-	return filepath.Join(d.runDir, "pgsqlms-"+past.FileName(d.req.Instance)+suffix)
+	return filepath.Join(d.runDir, "pgsqlms-"+journal.FileName(d.req.Instance)+suffix)
 }
 
 // File is a JSON file that an action leaves for later ones on this node.

@@ -11,10 +11,10 @@ import (
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/background"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/settings"
+	"pgsqlms/internal/sys/background"
 )
 
 const (

@@ -12,8 +12,8 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/subscription"
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/background"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/sys/background"
 )
 
 // launches counts the background processes, and starts none.

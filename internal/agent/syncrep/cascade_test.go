@@ -9,7 +9,7 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/topology"
+	"pgsqlms/internal/resource/topology"
 )
 
 func TestACascadingStandbyLeavesAListThatHasOneToSpare(t *testing.T) {

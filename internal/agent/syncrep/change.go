@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/sys/failpoint"
 )
 
 // plan is a change, and the records that its steps need.

@@ -5,7 +5,7 @@ import (
 
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/topology"
+	"pgsqlms/internal/resource/topology"
 )
 
 // keepMajority sets election.Record.Majority, and reports whether it has changed.

@@ -10,9 +10,9 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/parameters"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/resource/parameters"
 	"pgsqlms/metadata"
 )
 

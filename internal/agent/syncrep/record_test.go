@@ -12,7 +12,7 @@ import (
 	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // The older rule waits for a. It is dropped once c holds everything that was acknowledged under it. Until c has been

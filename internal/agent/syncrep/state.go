@@ -5,7 +5,7 @@ import (
 
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // State is what the last actions found out about the list.

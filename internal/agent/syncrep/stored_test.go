@@ -17,8 +17,8 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/topology"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/resource/topology"
 )
 
 func TestAStoppedStandbyThatIsUnbrokenIsProbed(t *testing.T) {

@@ -12,9 +12,9 @@ import (
 	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/parameters"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/resource/parameters"
 	"pgsqlms/metadata"
 )
 

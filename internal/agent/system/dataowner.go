@@ -8,14 +8,14 @@ import (
 	"strings"
 	"syscall"
 
-	"pgsqlms/internal/command"
+	"pgsqlms/internal/sys/runner"
 )
 
 // DataOwner describes who owns the data directory.
 type DataOwner struct {
-	Exists    bool         // the directory exists
-	Owner     command.User // only UID and GID are set
-	Untrusted string       // describes the part of the path that a third user controls; empty if none does
+	Exists    bool        // the directory exists
+	Owner     runner.User // only UID and GID are set
+	Untrusted string      // describes the part of the path that a third user controls; empty if none does
 }
 
 // maxLinks is how many links the kernel follows in one path (MAXSYMLINKS).
@@ -30,7 +30,7 @@ func ownerOf(dir string) DataOwner {
 		return DataOwner{}
 	}
 	end := elements[len(elements)-1]
-	d := DataOwner{Exists: true, Owner: command.User{UID: end.stat.Uid, GID: end.stat.Gid}}
+	d := DataOwner{Exists: true, Owner: runner.User{UID: end.stat.Uid, GID: end.stat.Gid}}
 	for _, s := range elements[:len(elements)-1] {
 		if uid := s.stat.Uid; uid != 0 && uid != end.stat.Uid {
 			d.Untrusted = fmt.Sprintf("%s belongs to uid %d", s.path, uid)

@@ -6,13 +6,13 @@ import (
 	"net/netip"
 	"time"
 
-	"pgsqlms/internal/background"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/names"
-	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg/remote"
+	"pgsqlms/internal/store/journal"
+	"pgsqlms/internal/sys/background"
+	"pgsqlms/internal/sys/names"
+	"pgsqlms/internal/sys/runner"
 	"pgsqlms/internal/virtualip"
 )
 
@@ -107,20 +107,20 @@ type Processes interface {
 
 // Users looks up the machine's accounts.
 type Users interface {
-	LookupUser(ctx context.Context, name string) (command.User, error)
+	LookupUser(ctx context.Context, name string) (runner.User, error)
 	// LookupUID finds the account that has a number.
-	LookupUID(ctx context.Context, uid uint32) (account command.User, found bool)
+	LookupUID(ctx context.Context, uid uint32) (account runner.User, found bool)
 	// IsRoot reports whether this process runs as root.
 	IsRoot() bool
 	OwnerOf(dir string) DataOwner
 	// PrepareLog makes a file that the user can append to.
-	PrepareLog(path string, user command.User) error
+	PrepareLog(path string, user runner.User) error
 }
 
-// Journal stores the entries that history and explain show. past.Note, past.ToStore and past.Store document the
-// methods.
+// Journal stores the entries that history and explain show. journal.Note, journal.ToStore and journal.Store document
+// the methods.
 type Journal interface {
-	Note(recent string, e past.Entry) error
+	Note(recent string, e journal.Entry) error
 	ToStore(recent string) bool
 	Store(recent, journal string) error
 }

@@ -13,13 +13,13 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"pgsqlms/internal/background"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg/remote"
-	"pgsqlms/internal/pool"
-	"pgsqlms/internal/recordfile"
+	"pgsqlms/internal/pgbouncer"
+	"pgsqlms/internal/store/journal"
+	"pgsqlms/internal/store/recordfile"
+	"pgsqlms/internal/sys/background"
+	"pgsqlms/internal/sys/runner"
 	"pgsqlms/internal/virtualip"
 )
 
@@ -28,7 +28,7 @@ func Local(environ []string) System {
 	self, _ := background.Self() // without a path, each background process fails to start
 	return System{
 		Host:    LocalHost(self.Path, environ),
-		Cluster: crm.New(command.Variable(environ, "HA_SBIN_DIR"), environ),
+		Cluster: crm.New(runner.Variable(environ, "HA_SBIN_DIR"), environ),
 		Open:    OpenLocal,
 	}
 }
@@ -71,7 +71,7 @@ func (localHost) Connections(ip netip.Addr) (virtualip.Connections, error) {
 }
 
 func (h localHost) ResumePool(ctx context.Context, conninfo string) error {
-	p, err := pool.New(conninfo, h.environ)
+	p, err := pgbouncer.New(conninfo, h.environ)
 	if err != nil {
 		return err
 	}
@@ -82,16 +82,16 @@ func (localHost) HasLink(ctx context.Context, address crm.Address) (bool, error)
 	return virtualip.HasLink(ctx, address.IP, address.Interface)
 }
 
-func (localHost) Note(recent string, e past.Entry) error { return past.Note(recent, e) }
-func (localHost) ToStore(recent string) bool             { return past.ToStore(recent) }
-func (localHost) Store(recent, journal string) error     { return past.Store(recent, journal) }
+func (localHost) Note(recent string, e journal.Entry) error { return journal.Note(recent, e) }
+func (localHost) ToStore(recent string) bool                { return journal.ToStore(recent) }
+func (localHost) Store(recent, stored string) error         { return journal.Store(recent, stored) }
 
 func (h localHost) Start(ctx context.Context, name background.Name, environ []string) error {
-	return h.program.Start(ctx, name, command.Cmd{Env: environ})
+	return h.program.Start(ctx, name, runner.Cmd{Env: environ})
 }
 
 func (localHost) EndLockHolder(path, argument string) error {
-	holder, err := command.LockHolder(path)
+	holder, err := runner.LockHolder(path)
 	if err != nil || holder == 0 {
 		return err
 	}

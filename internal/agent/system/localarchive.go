@@ -4,13 +4,13 @@ import (
 	"context"
 	"time"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/settings"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/sys/runner"
 )
 
 func (l localPostgres) KeepUnarchived(ctx context.Context) ([]string, error) {
-	return command.Within(ctx, time.Second, func() ([]string, error) {
+	return runner.Within(ctx, time.Second, func() ([]string, error) {
 		owed, err := l.OwedSegments()
 		if err != nil || len(owed) == 0 {
 			return nil, err

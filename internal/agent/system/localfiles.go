@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"pgsqlms/internal/command"
+	"pgsqlms/internal/sys/runner"
 )
 
 type localFiles struct{}
@@ -19,7 +19,7 @@ type localFiles struct{}
 const maxFile = 1 << 20
 
 func (localFiles) ReadFile(path string) ([]byte, error) {
-	opened, err := command.OpenOwn(path, os.O_RDONLY)
+	opened, err := runner.OpenOwn(path, os.O_RDONLY)
 	if err != nil {
 		return nil, err
 	}
@@ -35,13 +35,13 @@ func (localFiles) ReplaceFile(path string, content []byte) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}
-	return command.ReplaceFile(path, content)
+	return runner.ReplaceFile(path, content)
 }
 
 func (localFiles) SetModified(path string, t time.Time) error { return os.Chtimes(path, t, t) }
 
 func (localFiles) OverwriteFile(path string, content []byte) error {
-	opened, err := command.OpenOwn(path, os.O_WRONLY)
+	opened, err := runner.OpenOwn(path, os.O_WRONLY)
 	if err != nil {
 		return err
 	}
@@ -72,11 +72,11 @@ func (localFiles) Stat(path string) (FileInfo, error) {
 	if err != nil {
 		return FileInfo{}, err
 	}
-	return FileInfo{Modified: info.ModTime(), Perm: info.Mode().Perm(), Own: command.IsOwn(info)}, nil
+	return FileInfo{Modified: info.ModTime(), Perm: info.Mode().Perm(), Own: runner.IsOwn(info)}, nil
 }
 
 func (localFiles) TryLock(path string) (Lock, error) {
-	lock, err := command.TryLock(path)
+	lock, err := runner.TryLock(path)
 	if err != nil {
 		return nil, err
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/logical"
 	"pgsqlms/internal/pg/query"
@@ -13,8 +12,9 @@ import (
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/pg/volumes"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/pg/walcopy"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/sys/runner"
 )
 
 // OpenLocal returns an instance on this machine.
@@ -34,13 +34,13 @@ func (l localPostgres) ApplySettings(
 	if beforeStart {
 		apply = settings.ApplyBeforeStart
 	}
-	return command.Within(ctx, time.Second, func() (settings.Change, error) { return apply(ctx, l.Config(), wanted) })
+	return runner.Within(ctx, time.Second, func() (settings.Change, error) { return apply(ctx, l.Config(), wanted) })
 }
 
 func (l localPostgres) ApplyAccess(
 	ctx context.Context, wanted settings.List, nodes settings.Nodes,
 ) (settings.Change, error) {
-	return command.Within(ctx, time.Second, func() (settings.Change, error) {
+	return runner.Within(ctx, time.Second, func() (settings.Change, error) {
 		return settings.ApplyAccess(ctx, l.Config(), wanted, nodes)
 	})
 }
@@ -48,13 +48,13 @@ func (l localPostgres) ApplyAccess(
 func (l localPostgres) DemandTLS(
 	ctx context.Context, d settings.TLSDemand, nodes settings.Nodes,
 ) (settings.TLSChange, error) {
-	return command.Within(ctx, time.Second, func() (settings.TLSChange, error) {
+	return runner.Within(ctx, time.Second, func() (settings.TLSChange, error) {
 		return settings.DemandTLS(ctx, l.Config(), d, nodes)
 	})
 }
 
 func (l localPostgres) TryTLSLogins(ctx context.Context, nodes []string) (remote.TLSLogins, error) {
-	return command.Within(ctx, 100*time.Millisecond, func() (remote.TLSLogins, error) {
+	return runner.Within(ctx, 100*time.Millisecond, func() (remote.TLSLogins, error) {
 		c, err := l.Conninfo(ctx)
 		if err != nil || c.Empty() {
 			return remote.TLSLogins{}, err
@@ -76,13 +76,13 @@ func (l localPostgres) GiveWay(ctx context.Context, name string) error {
 }
 
 func (l localPostgres) ConfiguredAuthorship(ctx context.Context, name string) (query.Authorship, error) {
-	return command.Within(ctx, time.Second, func() (query.Authorship, error) {
+	return runner.Within(ctx, time.Second, func() (query.Authorship, error) {
 		return settings.Authorship(ctx, l.Instance, name)
 	})
 }
 
 func (l localPostgres) DefaultSlotLimit(ctx context.Context, kept uint64) (string, error) {
-	return command.Within(ctx, time.Second, func() (string, error) {
+	return runner.Within(ctx, time.Second, func() (string, error) {
 		return settings.DefaultSlotLimit(l.Config(), kept)
 	})
 }
@@ -93,7 +93,7 @@ func (l localPostgres) FetchWAL(ctx context.Context, from pg.Conninfo, until wal
 
 // soon runs a step, and returns soon after ctx has ended, even if the storage hangs.
 func soon(ctx context.Context, step func() error) error {
-	_, err := command.Within(ctx, time.Second, func() (struct{}, error) { return struct{}{}, step() })
+	_, err := runner.Within(ctx, time.Second, func() (struct{}, error) { return struct{}{}, step() })
 	return err
 }
 
@@ -122,7 +122,7 @@ func (l localPostgres) Launch(ctx context.Context) (Launched, error) {
 }
 
 func (l localPostgres) ConfiguredSlots(ctx context.Context) (logical.State, error) {
-	return command.Within(ctx, time.Second, func() (logical.State, error) { return logical.ReadFiles(ctx, l.Instance) })
+	return runner.Within(ctx, time.Second, func() (logical.State, error) { return logical.ReadFiles(ctx, l.Instance) })
 }
 
 func (l localPostgres) PrimarySlots(ctx context.Context) (logical.State, error) {
@@ -130,7 +130,7 @@ func (l localPostgres) PrimarySlots(ctx context.Context) (logical.State, error) 
 }
 
 func (l localPostgres) SelfTest(ctx context.Context, nodes []string) (readiness.SelfTest, error) {
-	return command.Within(ctx, 100*time.Millisecond, func() (readiness.SelfTest, error) {
+	return runner.Within(ctx, 100*time.Millisecond, func() (readiness.SelfTest, error) {
 		return readiness.Test(ctx, l.Instance, nodes)
 	})
 }

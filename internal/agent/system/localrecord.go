@@ -8,10 +8,10 @@ import (
 	"path/filepath"
 	"strings"
 
-	"pgsqlms/internal/background"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/recordfile"
+	"pgsqlms/internal/store/recordfile"
+	"pgsqlms/internal/sys/background"
+	"pgsqlms/internal/sys/runner"
 )
 
 // Each node stores the newest record that it has seen, and its votes, on its own disk. A separate process writes the
@@ -28,8 +28,8 @@ const exitChanged = ocf.ErrArgs
 
 // StoreRecord is the main function of that process.
 func StoreRecord(environ []string, resource string, stderr io.Writer) ocf.ExitCode {
-	err := recordfile.Of(environ, resource).Replace(command.Variable(environ, beforeVariable),
-		command.Variable(environ, afterVariable))
+	err := recordfile.Of(environ, resource).Replace(runner.Variable(environ, beforeVariable),
+		runner.Variable(environ, afterVariable))
 	switch {
 	case err == nil:
 		return ocf.Success
@@ -48,7 +48,7 @@ type localRecordFile struct {
 }
 
 func (d localRecordFile) Replace(ctx context.Context, before, after string) error {
-	result, err := d.program.Run(ctx, background.StoreRecord, command.Cmd{Env: []string{
+	result, err := d.program.Run(ctx, background.StoreRecord, runner.Cmd{Env: []string{
 		"OCF_RESOURCE_INSTANCE=" + d.resource, beforeVariable + "=" + before, afterVariable + "=" + after,
 		recordfile.DirVariable + "=" + filepath.Dir(d.Path), "HA_RSCTMP=" + filepath.Dir(d.Copy),
 	}})

@@ -4,41 +4,41 @@ import (
 	"context"
 	"slices"
 
-	"pgsqlms/internal/command"
-	"pgsqlms/internal/names"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/hostlist"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/route"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/sys/names"
+	"pgsqlms/internal/sys/runner"
 )
 
 func (l localPostgres) Route(ctx context.Context) (pg.Route, error) {
-	return command.Within(ctx, 0, func() (pg.Route, error) { return route.Read(l.Instance) })
+	return runner.Within(ctx, 0, func() (pg.Route, error) { return route.Read(l.Instance) })
 }
 
 func (l localPostgres) SetRoute(ctx context.Context, r pg.Route) error {
-	_, err := command.Within(ctx, 0, func() (struct{}, error) { return struct{}{}, route.Set(ctx, l.Instance, r) })
+	_, err := runner.Within(ctx, 0, func() (struct{}, error) { return struct{}{}, route.Set(ctx, l.Instance, r) })
 	return err
 }
 
 func (l localPostgres) AskUpstream(ctx context.Context, r pg.Route, end wal.Position) (remote.Source, error) {
-	return command.Within(ctx, 0, func() (remote.Source, error) { return route.Ask(ctx, l.Instance, r, end) })
+	return runner.Within(ctx, 0, func() (remote.Source, error) { return route.Ask(ctx, l.Instance, r, end) })
 }
 
 func (l localPostgres) Hosts(ctx context.Context) (hostlist.List, error) {
-	return command.Within(ctx, 0, func() (hostlist.List, error) { return hostlist.Read(l.Instance) })
+	return runner.Within(ctx, 0, func() (hostlist.List, error) { return hostlist.Read(l.Instance) })
 }
 
 func (l localPostgres) SetHosts(ctx context.Context, hosts []string) error {
-	_, err := command.Within(ctx, 0, func() (struct{}, error) {
+	_, err := runner.Within(ctx, 0, func() (struct{}, error) {
 		return struct{}{}, hostlist.Set(ctx, l.Instance, hosts)
 	})
 	return err
 }
 
 func (l localPostgres) HostNames(ctx context.Context, nodes []string) ([]string, error) {
-	return command.Within(ctx, 0, func() ([]string, error) {
+	return runner.Within(ctx, 0, func() ([]string, error) {
 		c, err := l.Conninfo(ctx)
 		if err != nil || c.Empty() {
 			return nil, err

@@ -4,8 +4,8 @@ import (
 	"context"
 	"io"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/unlogged"
+	"pgsqlms/internal/sys/runner"
 )
 
 func (l localPostgres) KeepUnlogged(ctx context.Context) (needsHook bool, err error) {
@@ -13,7 +13,7 @@ func (l localPostgres) KeepUnlogged(ctx context.Context) (needsHook bool, err er
 }
 
 func (l localPostgres) KeptUnlogged(ctx context.Context) (unlogged.Kept, error) {
-	return command.Within(ctx, 0, func() (unlogged.Kept, error) { return unlogged.Look(l.Instance) })
+	return runner.Within(ctx, 0, func() (unlogged.Kept, error) { return unlogged.Look(l.Instance) })
 }
 
 func (l localPostgres) DiscardUnlogged(ctx context.Context) error {

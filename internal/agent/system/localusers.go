@@ -11,19 +11,19 @@ import (
 	"strconv"
 	"syscall"
 
-	"pgsqlms/internal/command"
+	"pgsqlms/internal/sys/runner"
 )
 
-func (localHost) LookupUser(ctx context.Context, name string) (command.User, error) {
-	return command.LookupUser(ctx, name)
+func (localHost) LookupUser(ctx context.Context, name string) (runner.User, error) {
+	return runner.LookupUser(ctx, name)
 }
 
-func (localHost) LookupUID(ctx context.Context, uid uint32) (command.User, bool) {
+func (localHost) LookupUID(ctx context.Context, uid uint32) (runner.User, bool) {
 	account, err := user.LookupId(strconv.FormatUint(uint64(uid), 10))
 	if err != nil {
-		return command.User{}, false
+		return runner.User{}, false
 	}
-	known, err := command.LookupUser(ctx, account.Username)
+	known, err := runner.LookupUser(ctx, account.Username)
 	return known, err == nil && known.UID == uid
 }
 
@@ -31,7 +31,7 @@ func (localHost) IsRoot() bool { return os.Geteuid() == 0 }
 
 func (localHost) OwnerOf(dir string) DataOwner { return ownerOf(dir) }
 
-func (localHost) PrepareLog(path string, user command.User) error {
+func (localHost) PrepareLog(path string, user runner.User) error {
 	if err := createLog(path, int(user.UID), int(user.GID)); err != nil {
 		return err
 	}
@@ -39,8 +39,8 @@ func (localHost) PrepareLog(path string, user command.User) error {
 }
 
 // canAppend opens the file as the user, the way the launch will.
-func canAppend(path string, user command.User) error {
-	return command.AsUser(user, func() error {
+func canAppend(path string, user runner.User) error {
+	return runner.AsUser(user, func() error {
 		f, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
 		if err != nil {
 			return err

@@ -14,7 +14,7 @@ import (
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/pg/unlogged"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // Postgres is this node's instance. pg.Instance documents each method.

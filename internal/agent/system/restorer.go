@@ -7,8 +7,8 @@ import (
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/restored"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/pg/walcopy"
-	"pgsqlms/internal/wal"
 )
 
 // Restorer runs the instance's restore_command; see restored.Archive. With keep, a file is also added to the running

@@ -15,7 +15,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conninfo"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 func TestRealRoute(t *testing.T) {

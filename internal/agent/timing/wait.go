@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"pgsqlms/internal/command"
+	"pgsqlms/internal/sys/runner"
 )
 
 // PollInterval is the pause between two checks that cost neither a process nor a connection.
@@ -35,7 +35,7 @@ func Poll(ctx context.Context, interval time.Duration, done func() (bool, error)
 // continue even if it hangs. Its timeout stretches in a step of ForSlowStep. Other calls need no context of their own;
 // see pacemaker.Client.
 func ForQuery(ctx context.Context) (context.Context, context.CancelFunc) {
-	return command.WithTimeout(ctx, AttrdTimeout)
+	return runner.WithTimeout(ctx, AttrdTimeout)
 }
 
 // ForSlowStep is Part for a step that must not fail for slowness. Its queries may take as long as the step.
@@ -45,7 +45,7 @@ func ForQuery(ctx context.Context) (context.Context, context.CancelFunc) {
 // after up to 25 s.
 func ForSlowStep(ctx context.Context, fraction float64) (context.Context, context.CancelFunc) {
 	if deadline, ok := ctx.Deadline(); ok {
-		ctx = command.WithMaxTimeout(ctx, time.Until(deadline))
+		ctx = runner.WithMaxTimeout(ctx, time.Until(deadline))
 	}
 	return Part(ctx, fraction)
 }
@@ -75,7 +75,7 @@ func AwaitAttributes(ctx context.Context, query func(ctx context.Context, last b
 		if complete && err == nil || last || timedOut {
 			return err
 		}
-		if err := command.Pause(ctx, AttrdPollInterval); err != nil {
+		if err := runner.Pause(ctx, AttrdPollInterval); err != nil {
 			return err
 		}
 	}

@@ -14,9 +14,9 @@ import (
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/sys/runner"
 	"pgsqlms/metadata"
 )
 
@@ -68,7 +68,7 @@ func Survey(ctx context.Context, env action.Env) {
 	defer cancel()
 	ctx, cancelSooner := context.WithTimeout(ctx, surveyTimeout)
 	defer cancelSooner()
-	_, err := command.Within(ctx, 100*time.Millisecond, func() (any, error) {
+	_, err := runner.Within(ctx, 100*time.Millisecond, func() (any, error) {
 		var both sync.WaitGroup // either may hang
 		both.Go(func() { surveyCluster(ctx, env) })
 		surveyInstance(ctx, env.DB)

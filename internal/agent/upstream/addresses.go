@@ -10,11 +10,11 @@ import (
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/background"
-	"pgsqlms/internal/command"
-	"pgsqlms/internal/names"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/sys/background"
+	"pgsqlms/internal/sys/names"
+	"pgsqlms/internal/sys/runner"
 )
 
 // AddressKeeper keeps the address book, and owns pg.Route.ByAddress. No failure here fails an action.
@@ -115,7 +115,7 @@ func (k *AddressKeeper) isFailing() bool {
 
 // setRoute also renews a route with addresses, which hides changes of them and of the administrator's primary_conninfo.
 func (k *AddressKeeper) setRoute(ctx context.Context, byAddress bool) error {
-	ctx, cancel := command.WithTimeout(ctx, timing.StandbyQueryTimeout)
+	ctx, cancel := runner.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
 	route, err := k.DB.Route(ctx)
 	if err != nil || !route.ByAddress && !byAddress {

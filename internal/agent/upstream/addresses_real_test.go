@@ -22,10 +22,10 @@ import (
 	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/names"
-	"pgsqlms/internal/names/namestest"
 	"pgsqlms/internal/pg"
-	"pgsqlms/internal/recordfile"
+	"pgsqlms/internal/store/recordfile"
+	"pgsqlms/internal/sys/names"
+	"pgsqlms/internal/sys/names/namestest"
 )
 
 // put writes a file of the system user's in the data directory.

@@ -10,9 +10,9 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/background"
-	"pgsqlms/internal/names"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/sys/background"
+	"pgsqlms/internal/sys/names"
 )
 
 // nameService is a host whose address book gives the same finding each time.

@@ -8,11 +8,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/libpq"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/hostlist"
+	"pgsqlms/internal/pg/libpq"
 )
 
 // listed is the node c with a block of init.

@@ -8,7 +8,7 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/remote"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // join leads a standby that streams from the primary to its upstream, if it has one and nothing speaks against it.

@@ -5,7 +5,7 @@ import (
 
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // whyLeave returns why an instance that is led to an upstream should go back to the primary; empty if it should stay.

@@ -6,8 +6,8 @@ import (
 
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/topology"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/resource/topology"
 )
 
 const isPrimary = "that node is the primary"

@@ -13,7 +13,7 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/remote"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // State is this package's part of the state file. Whether the standby cascades is not in it: PostgreSQL knows that.

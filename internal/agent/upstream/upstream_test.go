@@ -17,7 +17,7 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/remote"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // servers is standby c, with its upstream b and the primary a. All end at the same place.

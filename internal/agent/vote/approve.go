@@ -10,10 +10,10 @@ import (
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/agent/vote/ballot"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/sys/runner"
 )
 
 // Approve refuses a promotion that could lose commits which another node has. Otherwise it records that the promotion
@@ -25,7 +25,7 @@ import (
 // No later monitor can repeat a step of a promotion, so a slow tool may use the promotion's time instead of its usual
 // short timeout.
 func (v *Voter) Approve(ctx context.Context, status query.Status) error {
-	ctx = command.WithMaxTimeout(ctx, v.Req.Timeout)
+	ctx = runner.WithMaxTimeout(ctx, v.Req.Timeout)
 	if !v.Req.Notify.Present() && v.Req.Node() == "" { // run by hand
 		return v.checkManualPromotion(status)
 	}
@@ -193,7 +193,7 @@ func (v *Voter) awaitOwnVote(ctx context.Context, self string) (own ballot.Own, 
 	var last error
 	maxTimeout := timing.AttrdTimeout
 	err = timing.Poll(wait, ownVoteInterval, func() (bool, error) {
-		own, last = v.Ballots.OwnVote(command.WithMaxTimeout(ctx, maxTimeout), self)
+		own, last = v.Ballots.OwnVote(runner.WithMaxTimeout(ctx, maxTimeout), self)
 		if last == nil && own.Vote.Replays {
 			last = ballot.ErrReplaying
 		}

@@ -8,9 +8,9 @@ import (
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/vote/ballot"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/sys/failpoint"
 )
 
 // ownRule returns the rule by which commits will wait after this node's promotion.

@@ -12,8 +12,8 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/sys/failpoint"
 )
 
 // BeforePromote handles the notification before a promotion: this node votes. A switchover has no election, and needs

@@ -11,7 +11,7 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/datadir"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // A node that cannot vote may have more WAL than the winner, and must not connect to it before a comparison.

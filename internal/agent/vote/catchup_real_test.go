@@ -17,7 +17,7 @@ import (
 	"pgsqlms/internal/agent/vote"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/metadata"
 )
 

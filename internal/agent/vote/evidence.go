@@ -9,7 +9,7 @@ import (
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // evidence is what the other nodes have published, and by which a promotion is decided.

@@ -16,7 +16,7 @@ import (
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/remote"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // besidePrimary is an instance whose primary_conninfo leads to a primary on this timeline.

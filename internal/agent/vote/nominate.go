@@ -13,10 +13,10 @@ import (
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/agent/vote/ballot"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/failpoint"
-	"pgsqlms/internal/topology"
+	"pgsqlms/internal/resource/topology"
+	"pgsqlms/internal/sys/failpoint"
+	"pgsqlms/internal/sys/runner"
 )
 
 // NominateOptions are the options of Nominate.
@@ -42,7 +42,7 @@ func (v *Voter) Nominate(ctx context.Context, options NominateOptions) (result N
 	if v.Conf.RemotePrimary != "" {
 		return result, nil
 	}
-	ctx = command.WithMaxTimeout(ctx, v.Req.Timeout)
+	ctx = runner.WithMaxTimeout(ctx, v.Req.Timeout)
 	self, err := v.Req.NodeName(ctx)
 	if err != nil {
 		return result, err

@@ -13,7 +13,7 @@ import (
 	"pgsqlms/internal/agent/vote"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // The primary is lost, and its last scores say that no standby was current. One of them is nominated only if it is

@@ -11,7 +11,7 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 func TestElectionsWithoutACommonVoterBeginDifferentTimelines(t *testing.T) {

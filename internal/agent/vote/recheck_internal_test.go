@@ -7,7 +7,7 @@ import (
 
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/remote"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // A primary that is recovered in place may connect to itself while it still has the virtual IP.

@@ -14,7 +14,7 @@ import (
 	"pgsqlms/internal/agent/vote/ballot"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // switchoverProver proves that the candidate of a switchover has all WAL of the old primary. No other node can have

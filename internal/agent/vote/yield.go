@@ -14,7 +14,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/agent/vote/ballot"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/failpoint"
+	"pgsqlms/internal/sys/failpoint"
 	"pgsqlms/metadata"
 )
 

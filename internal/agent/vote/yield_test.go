@@ -10,11 +10,11 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/datadir"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/sys/runner"
 )
 
 // slowStandby is an instance that takes a while to say where its WAL ends.
@@ -25,7 +25,7 @@ type slowStandby struct {
 }
 
 func (s slowStandby) WALPosition(ctx context.Context) (datadir.WALPosition, error) {
-	return datadir.WALPosition{End: candidate.Position, Complete: true}, command.Pause(ctx, s.takes)
+	return datadir.WALPosition{End: candidate.Position, Complete: true}, runner.Pause(ctx, s.takes)
 }
 
 func (s slowStandby) History(wal.Timeline) (wal.History, error) { return s.history, nil }

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/secret"
+	"pgsqlms/internal/text/secret"
 )
 
 // Managed is the block of pg_hba.conf in which the agent keeps the rules for all nodes.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"strings"
 
-	"pgsqlms/internal/libpq"
-	"pgsqlms/internal/names"
+	"pgsqlms/internal/pg/libpq"
+	"pgsqlms/internal/sys/names"
 )
 
 // Names returns the hosts that libpq looks up: those that are names, and have no hostaddr.

@@ -6,10 +6,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/command"
-	"pgsqlms/internal/libpq"
-	"pgsqlms/internal/names"
-	"pgsqlms/internal/names/namestest"
+	"pgsqlms/internal/pg/libpq"
+	"pgsqlms/internal/sys/names"
+	"pgsqlms/internal/sys/names/namestest"
+	"pgsqlms/internal/sys/runner"
 )
 
 // withoutDNS leaves this process with addresses for two names, which the name server then denies.
@@ -57,7 +57,7 @@ func TestOnlyTheWALReceiverSeesTheAddressesOfARoute(t *testing.T) {
 // pg_rewind and pg_basebackup look names up themselves.
 func TestAProgramGetsTheAddresses(t *testing.T) {
 	withoutDNS(t)
-	me := command.User{Name: "me", UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}
+	me := runner.User{Name: "me", UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}
 	client := Client{Owner: me, Runner: me, DataDir: t.TempDir(), Locate: func(path string) string { return path }}
 	dsn, _, err := client.ForProgram(t.Context(), New(libpq.Values{"host": "a.test"}), "", 15)
 	require.NoError(t, err)

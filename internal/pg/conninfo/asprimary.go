@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/names"
+	"pgsqlms/internal/sys/names"
 )
 
 // AsPrimary returns the settings with which this standby would connect to a node that has become the primary. They lead

@@ -12,8 +12,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"pgsqlms/internal/command"
-	"pgsqlms/internal/libpq"
+	"pgsqlms/internal/pg/libpq"
+	"pgsqlms/internal/sys/runner"
 )
 
 const (
@@ -27,8 +27,8 @@ const (
 
 // Client is the WAL receiver of one instance, seen as a libpq client: who it is, and where it finds its files.
 type Client struct {
-	Owner   command.User // runs the programs in BinDir
-	Runner  command.User // runs the server, so files are read and sockets are opened as this user
+	Owner   runner.User // runs the programs in BinDir
+	Runner  runner.User // runs the server, so files are read and sockets are opened as this user
 	BinDir  string
 	DataDir string // relative paths start here
 
@@ -36,7 +36,7 @@ type Client struct {
 	Locate func(path string) string
 }
 
-func (cl Client) asRunner(fn func() error) error { return command.AsUser(cl.Runner, fn) }
+func (cl Client) asRunner(fn func() error) error { return runner.AsUser(cl.Runner, fn) }
 
 // walReceiverDatabase is the name under which libpq looks for the password of a
 // connection for replication.
@@ -70,7 +70,7 @@ func (cl Client) primaryDialer(ctx context.Context, requirePeer string) pgconn.D
 			if requirePeer == "" {
 				return nil
 			}
-			wanted, err := command.LookupUser(ctx, requirePeer)
+			wanted, err := runner.LookupUser(ctx, requirePeer)
 			if err == nil && wanted.UID != peer.Uid {
 				err = fmt.Errorf("requirepeer specifies %q, but the server belongs to uid %d", requirePeer, peer.Uid)
 			}

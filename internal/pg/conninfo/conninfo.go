@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/libpq"
+	"pgsqlms/internal/pg/libpq"
 )
 
 // Conninfo is a parsed primary_conninfo, merged with its service's values. It may hold a password, so it never prints

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/libpq"
+	"pgsqlms/internal/pg/libpq"
 )
 
 func TestConninfoAtAnotherHost(t *testing.T) {

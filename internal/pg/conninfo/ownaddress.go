@@ -8,7 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"pgsqlms/internal/names"
+	"pgsqlms/internal/sys/names"
 )
 
 // fromOwnAddress wraps dial so that connections come from this node's own address, as a standby's would. The primary's

@@ -8,10 +8,10 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"pgsqlms/internal/command"
-	"pgsqlms/internal/libpq"
-	"pgsqlms/internal/pattern"
+	"pgsqlms/internal/pg/libpq"
 	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/sys/runner"
+	"pgsqlms/internal/text/pattern"
 )
 
 // Read parses a primary_conninfo as the WAL receiver of a server of that major version would. With an error, the result
@@ -46,8 +46,8 @@ func (cl Client) libpqClient(ctx context.Context) libpq.Client {
 		User: cl.Runner.Name, Home: cl.Runner.Home, Dir: cl.DataDir,
 		SystemDirs: func() []string { return cl.SystemDirs(ctx) },
 		As: func(do func() error) error {
-			_, err := command.Within(ctx, 0, func() (struct{}, error) { return struct{}{}, cl.asRunner(do) })
-			if errors.Is(err, command.ErrGivenUp) {
+			_, err := runner.Within(ctx, 0, func() (struct{}, error) { return struct{}{}, cl.asRunner(do) })
+			if errors.Is(err, runner.ErrGivenUp) {
 				return ctx.Err()
 			}
 			return err
@@ -58,10 +58,10 @@ func (cl Client) libpqClient(ctx context.Context) libpq.Client {
 // SystemDirs returns the directories in which the server looks for the system-wide service file. Not every installation
 // has pg_config.
 func (cl Client) SystemDirs(ctx context.Context) []string {
-	out, err := command.Run(ctx, command.Cmd{
+	out, err := runner.Run(ctx, runner.Cmd{
 		Path: filepath.Join(cl.BinDir, "pg_config"), Args: []string{"--sysconfdir"}, User: &cl.Owner,
 	})
-	if dir := command.FirstLine(out.Stdout); err == nil && out.Code == 0 && filepath.IsAbs(dir) {
+	if dir := runner.FirstLine(out.Stdout); err == nil && out.Code == 0 && filepath.IsAbs(dir) {
 		return []string{dir}
 	}
 	return libpq.UsualSystemDirs()
@@ -78,12 +78,12 @@ var (
 
 // libpqVersion returns the major version of the libpq that PostgreSQL's programs load; 0 if they have it built in.
 func (cl Client) libpqVersion(ctx context.Context) (int, error) {
-	out, err := command.Run(ctx, command.Cmd{
+	out, err := runner.Run(ctx, runner.Cmd{
 		Path: filepath.Join(cl.BinDir, "pg_basebackup"), Args: []string{"--version"}, User: &cl.Owner,
 		Env: []string{"LD_TRACE_LOADED_OBJECTS=1"},
 	})
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded) ||
-		errors.Is(err, command.ErrNotRun) {
+		errors.Is(err, runner.ErrNotRun) {
 		return 0, err
 	}
 	if line := linkedLibpq.FindStringSubmatch(out.Stdout); line != nil {

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"strings"
 
-	"pgsqlms/internal/libpq"
-	"pgsqlms/internal/secret"
+	"pgsqlms/internal/pg/libpq"
+	"pgsqlms/internal/text/secret"
 )
 
 // Route says where the agent leads a standby, in place of the hosts that the administrator has named. The zero value

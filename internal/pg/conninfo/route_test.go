@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/libpq"
+	"pgsqlms/internal/pg/libpq"
 )
 
 func TestRouteLeadsOnlyTheReceiverToTheUpstream(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"pgsqlms/internal/command"
+	"pgsqlms/internal/sys/runner"
 )
 
 // DialSocket connects to a Unix socket as the system user. check verifies the listening process before anything is
@@ -27,7 +27,7 @@ func (cl Client) DialSocket(ctx context.Context, path string, check func(*syscal
 		if !backlogFull(err) {
 			return nil, err
 		}
-		if err := command.Pause(ctx, backlogStep); err != nil {
+		if err := runner.Pause(ctx, backlogStep); err != nil {
 			return nil, fmt.Errorf("the server does not take connections from its queue: %w", err)
 		}
 	}

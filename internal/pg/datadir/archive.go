@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"pgsqlms/internal/pg/safefile"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // PostgreSQL records what has been archived in the names of empty files in pg_wal/archive_status. A standby with

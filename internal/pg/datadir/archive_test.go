@@ -8,14 +8,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/command"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/sys/runner"
 )
 
 // The files for the archive are listed with their marks. The 1 MB segments are complete up to where their timeline was
 // left.
 func TestWALFilesAndTheirArchiveMarks(t *testing.T) {
-	d := dirOf(Config{DataDir: t.TempDir(), User: command.User{UID: uint32(os.Geteuid())}})
+	d := dirOf(Config{DataDir: t.TempDir(), User: runner.User{UID: uint32(os.Geteuid())}})
 	require.NoError(t, os.MkdirAll(d.Path(archiveStatus), 0o700))
 	write := func(name string, marks ...ArchiveMark) {
 		require.NoError(t, os.WriteFile(d.Path("pg_wal/"+name), make([]byte, 1<<20), 0o600))

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/sys/runner"
 )
 
 // archiveTimeout limits archive_command for one file.
@@ -82,16 +82,16 @@ func (d *Dir) archiveFile(ctx context.Context, line, path string) (taken bool, e
 
 // WALCommand returns archive_command or restore_command for one file, to be run through a shell as PostgreSQL does
 // (shell_archive.c). %r, the oldest file still needed, is set so that nothing can be removed.
-func WALCommand(line, name, path string) command.Cmd {
+func WALCommand(line, name, path string) runner.Cmd {
 	line = strings.NewReplacer("%%", "%", "%p", path, "%f", name, "%r", strings.Repeat("0", 24)).Replace(line)
-	return command.Cmd{Path: "/bin/sh", Args: []string{"-c", line}}
+	return runner.Cmd{Path: "/bin/sh", Args: []string{"-c", line}}
 }
 
 // RunWALCommand runs a WALCommand with the server's directory, user and environment.
-func (c Config) RunWALCommand(ctx context.Context, line, name, path string) (command.Result, error) {
+func (c Config) RunWALCommand(ctx context.Context, line, name, path string) (runner.Result, error) {
 	cmd := WALCommand(line, name, path)
 	cmd.Dir, cmd.User, cmd.Inherited = c.DataDir, &c.User, c.ServerEnvironment()
-	return command.Run(ctx, cmd)
+	return runner.Run(ctx, cmd)
 }
 
 // RunWALCommand reports whether such a command has succeeded.

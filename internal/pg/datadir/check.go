@@ -10,7 +10,7 @@ import (
 	"syscall"
 
 	"pgsqlms/internal/pg/safefile"
-	"pgsqlms/internal/shell"
+	"pgsqlms/internal/text/shell"
 )
 
 // Errors of CheckDataDir.

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/pg/walfile"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/sys/runner"
 )
 
 // A standby accepts connections when it is consistent and has a snapshot of the running transactions
@@ -36,7 +36,7 @@ func (d *Dir) ReplayEnd(ctx context.Context, c ControlData, from wal.Position) (
 	if from.LSN == 0 || c.CheckSegmentSize() != nil {
 		return from, fmt.Errorf("%s does not say where a replay begins", d.Path(ControlFile))
 	}
-	ctx, cancel := command.WithTimeout(ctx, localEndWait)
+	ctx, cancel := runner.WithTimeout(ctx, localEndWait)
 	defer cancel()
 	furthest := c.ReplayedOr(from)
 	var end wal.Position

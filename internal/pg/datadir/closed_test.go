@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/command"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/sys/runner"
 )
 
 // stalledContext lets time pass when a timeout is derived from it, as a slow machine does between setting a timeout and
@@ -31,7 +31,7 @@ func (c stalledContext) Done() <-chan struct{} {
 
 // stalled returns a context with this patience, in which a read takes twice localEndWait.
 func stalled(t *testing.T, patience time.Duration) context.Context {
-	return command.WithMaxTimeout(stalledContext{t.Context(), sync.OnceFunc(func() {
+	return runner.WithMaxTimeout(stalledContext{t.Context(), sync.OnceFunc(func() {
 		time.Sleep(2 * localEndWait)
 	})}, patience)
 }
@@ -42,7 +42,7 @@ func TestReadingWALTakesAsLongAsThePatienceAllows(t *testing.T) {
 	require.NoError(t,
 		os.WriteFile(filepath.Join(dir, "pg_wal", "000000010000000000000001"), make([]byte, 8192), 0o600))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "PG_VERSION"), []byte("15\n"), 0o600))
-	d := dirOf(Config{DataDir: dir, User: command.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}})
+	d := dirOf(Config{DataDir: dir, User: runner.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}})
 	control, from := ControlData{Timeline: 1, Segment: 16 << 20}, wal.Position{Timeline: 1, LSN: 0x1000028}
 	synctest.Test(t, func(t *testing.T) {
 		_, err := d.ReplayEnd(stalled(t, 0), control, from)
@@ -68,7 +68,7 @@ func TestOnlyMissingWALEndsAReplayAtItsBeginning(t *testing.T) {
 		dir := t.TempDir()
 		require.NoError(t, os.MkdirAll(filepath.Join(dir, c.directory), 0o700))
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "PG_VERSION"), fmt.Appendln(nil, c.major), 0o600))
-		d := dirOf(Config{DataDir: dir, User: command.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}})
+		d := dirOf(Config{DataDir: dir, User: runner.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}})
 		end, err := d.ReplayEnd(t.Context(), control, from)
 		assert.Equal(t, from, end, name)
 		assert.Equal(t, c.known, err == nil, "%s: %v", name, err)

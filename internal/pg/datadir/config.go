@@ -3,7 +3,7 @@ package datadir
 import (
 	"path/filepath"
 
-	"pgsqlms/internal/command"
+	"pgsqlms/internal/sys/runner"
 )
 
 // Config says where an instance is and how it is run.
@@ -18,16 +18,16 @@ type Config struct {
 
 	StartOpts string // options of postgres, quoted as for a shell; see SplitOptions
 
-	User    command.User // the system user, who owns the data and the processes
-	LogPath string       // file the server's output is appended to; /dev/null when empty
+	User    runner.User // the system user, who owns the data and the processes
+	LogPath string      // file the server's output is appended to; /dev/null when empty
 
 	// RunsAs is the user the server runs as, if the data directory changed owners under a running server. User is then
 	// the new owner.
-	RunsAs *command.User
+	RunsAs *runner.User
 }
 
 // Runner returns the user that the server runs as. Connections are made as that user.
-func (c Config) Runner() command.User {
+func (c Config) Runner() runner.User {
 	if c.RunsAs != nil {
 		return *c.RunsAs
 	}

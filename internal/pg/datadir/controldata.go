@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/textparse"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/pg/walfile"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/sys/runner"
 )
 
 // Errors for a bad pg_control.
@@ -139,7 +139,7 @@ func (d *Dir) Control(ctx context.Context) (ControlData, error) {
 func (d *Dir) controlWithOutput(ctx context.Context) (ControlData, string, error) {
 	c, output, err := d.controlOnce(ctx)
 	for n := 0; n < tornReads && errors.Is(err, ErrControlCRC); n++ {
-		if pauseErr := command.Pause(ctx, tornReadWait); pauseErr != nil {
+		if pauseErr := runner.Pause(ctx, tornReadWait); pauseErr != nil {
 			break
 		}
 		c, output, err = d.controlOnce(ctx)
@@ -151,7 +151,7 @@ func (d *Dir) controlWithOutput(ctx context.Context) (ControlData, string, error
 }
 
 func (d *Dir) controlOnce(ctx context.Context) (ControlData, string, error) {
-	out, err := command.Run(ctx, command.Cmd{
+	out, err := runner.Run(ctx, runner.Cmd{
 		Path: d.cfg.Program("pg_controldata"),
 		Args: []string{"-D", d.cfg.DataDir},
 		User: &d.cfg.User,
@@ -163,7 +163,7 @@ func (d *Dir) controlOnce(ctx context.Context) (ControlData, string, error) {
 		return ControlData{}, "", ErrControlCRC
 	}
 	if out.Code != 0 {
-		return ControlData{}, "", fmt.Errorf("%w: %s", ErrControlUnreadable, command.FirstLine(out.Stderr))
+		return ControlData{}, "", fmt.Errorf("%w: %s", ErrControlUnreadable, runner.FirstLine(out.Stderr))
 	}
 	c, err := ParseControlData(out.Stdout)
 	return c, out.Stdout, err

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"hash/crc32"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // controlImage is the contents of pg_control: the fields of ControlFileData (pg_control.h), their checksum, and zeros.

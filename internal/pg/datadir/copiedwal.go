@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 
-	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/pg/walfile"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/sys/runner"
 )
 
 // WithCopied extends the WAL of a running standby by what package walcopy has added, which SQL does not show before it
@@ -14,7 +14,7 @@ import (
 func (d *Dir) WithCopied(
 	ctx context.Context, replayed, known wal.Position, segment uint64,
 ) (end wal.Position, unreplayed bool) {
-	ctx, cancel := command.WithTimeout(ctx, localEndWait)
+	ctx, cancel := runner.WithTimeout(ctx, localEndWait)
 	defer cancel()
 	note, found := d.copiedBeyond(known.LSN)
 	if !found {

@@ -8,12 +8,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/command"
+	"pgsqlms/internal/sys/runner"
 )
 
 func TestAnUnreadableNoteCountsAsCopiedWAL(t *testing.T) {
 	dir := t.TempDir()
-	d := dirOf(Config{DataDir: dir, User: command.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}})
+	d := dirOf(Config{DataDir: dir, User: runner.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}})
 	_, found := d.copiedBeyond(1)
 	assert.False(t, found, "there is no note")
 

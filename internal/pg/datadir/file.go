@@ -5,13 +5,13 @@ import (
 	"io/fs"
 	"os"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/sys/runner"
 )
 
 // AsUser runs fn with the credentials of the system user.
 func (d *Dir) AsUser(fn func() error) error {
-	return command.AsUser(d.cfg.User, fn)
+	return runner.AsUser(d.cfg.User, fn)
 }
 
 // ReadFile reads a file of the data directory as the system user.

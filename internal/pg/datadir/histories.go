@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/pg/safefile"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // HistoryFile is a timeline's history file in this node's pg_wal.

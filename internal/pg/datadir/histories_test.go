@@ -10,13 +10,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/safefile"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/sys/runner"
 )
 
 func TestHistoryFiles(t *testing.T) {
-	d := dirOf(Config{DataDir: t.TempDir(), User: command.User{UID: uint32(os.Geteuid())}})
+	d := dirOf(Config{DataDir: t.TempDir(), User: runner.User{UID: uint32(os.Geteuid())}})
 	_, err := d.HistoryFiles()
 	require.ErrorIs(t, err, fs.ErrNotExist)
 

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/pg/walfile"
-	"pgsqlms/internal/wal"
 )
 
 // A primary removes no segment that it has not archived. A standby does (XLogArchiveCheckDone in xlogarchive.c), and so

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"strings"
 
-	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/pg/walfile"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/sys/runner"
 )
 
 // EndsWithShutdown reports whether the last record of the WAL, which ends at end, is the checkpoint of a clean
@@ -25,7 +25,7 @@ func (d *Dir) EndsWithShutdown(ctx context.Context, end wal.Position) (shutdown 
 }
 
 func (d *Dir) lastRecord(ctx context.Context, start wal.LSN, end wal.Position) (string, error) {
-	result, err := command.Run(ctx, command.Cmd{
+	result, err := runner.Run(ctx, runner.Cmd{
 		Path: d.cfg.Program("pg_waldump"), User: &d.cfg.User,
 		Args: []string{
 			"--path=" + d.Path("pg_wal"), fmt.Sprintf("--timeline=%d", end.Timeline), "--start=" + start.String(),
@@ -37,7 +37,7 @@ func (d *Dir) lastRecord(ctx context.Context, start wal.LSN, end wal.Position) (
 	record := lastLine(result.Stdout)
 	if record == "" {
 		return "", fmt.Errorf("pg_waldump shows no record between %s and %s: %s", start, end.LSN,
-			command.FirstLine(result.Stderr))
+			runner.FirstLine(result.Stderr))
 	}
 	return record, nil
 }

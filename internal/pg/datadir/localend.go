@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/pg/walfile"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/sys/runner"
 )
 
 // localEndWait limits reading the WAL that was not replayed. A vote waits for it; a fast disk delivers several
@@ -39,7 +39,7 @@ type endReader func(walfile.Dir, context.Context, wal.LSN) (wal.Position, error)
 func (d *Dir) localEndBy(
 	ctx context.Context, reader endReader, known WALPosition, segmentBytes uint64,
 ) (wal.Position, error) {
-	ctx, cancel := command.WithTimeout(ctx, localEndWait)
+	ctx, cancel := runner.WithTimeout(ctx, localEndWait)
 	defer cancel()
 	end := known.End
 	if wal.SegmentSuffix(0, segmentBytes) == "" {

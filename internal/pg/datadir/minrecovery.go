@@ -8,7 +8,7 @@ import (
 	"os"
 
 	"pgsqlms/internal/pg/safefile"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // RaiseMinRecovery prepares a primary that has crashed before the end of its first checkpoint for a start as a standby:

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"strconv"
 
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/pg/walfile"
-	"pgsqlms/internal/wal"
 )
 
 // WALPositionOnDisk returns the WAL position of an instance that is down or cannot be queried, from pg_control and by

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // ToReplay returns how many bytes of the WAL pg_wal holds from that file on.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/pg/walfile"
-	"pgsqlms/internal/wal"
 )
 
 // Restoring reports whether restore_command has written something within the given time. PostgreSQL removes

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/command"
-	"pgsqlms/internal/libpq"
 	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/pg/libpq"
 	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/sys/runner"
 )
 
 // EnvironmentName is the file beside postgresql.conf from which Debian's pg_ctlcluster takes a server's variables.
@@ -23,7 +23,7 @@ const EnvironmentName = "environment"
 // The system user can set any variable, so only a program of that user may get this environment.
 func (c Config) ServerEnvironment() []string {
 	own, _, _ := c.OwnVariables() // as for pg_ctlcluster, a file that the system user cannot read has none
-	return slices.Concat(slices.DeleteFunc(command.Inherited(), libpq.IsVariable), own, []string{"PGDATA=" + c.PGData})
+	return slices.Concat(slices.DeleteFunc(runner.Inherited(), libpq.IsVariable), own, []string{"PGDATA=" + c.PGData})
 }
 
 // ConfigPath returns the path of postgresql.conf, as the postmaster finds it.

@@ -7,13 +7,13 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/command"
+	"pgsqlms/internal/sys/runner"
 )
 
 func TestAServerGetsTheVariablesOfItsEnvironmentFile(t *testing.T) {
 	dir := t.TempDir()
 	c := Config{PGData: "/data", StartOpts: "-c config_file=" + dir + "/postgresql.conf",
-		User: command.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}}
+		User: runner.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}}
 	require.NoError(t, os.WriteFile(dir+"/environment", []byte("# VARIABLE = value\r\n"+
 		"WALG_Prefix = 's3://it''s' # a\r\nPGPASSWORD=a\nPGDATA=/other\nRETRIES 3"), 0o600))
 	assert.Subset(t, c.ServerEnvironment(), []string{"WALG_Prefix=s3://it's", "RETRIES=3", "PGDATA=/data"})

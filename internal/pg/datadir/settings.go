@@ -8,9 +8,9 @@ import (
 	"strings"
 	"sync"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/serverlog"
 	"pgsqlms/internal/pg/shellwords"
+	"pgsqlms/internal/sys/runner"
 )
 
 // RecoveryTargets are the settings that end a recovery before the end of the WAL.
@@ -55,7 +55,7 @@ func (d *Dir) Setting(ctx context.Context, name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	out, err := command.Run(ctx, command.Cmd{Path: d.cfg.Program("postgres"), Args: args, User: &d.cfg.User})
+	out, err := runner.Run(ctx, runner.Cmd{Path: d.cfg.Program("postgres"), Args: args, User: &d.cfg.User})
 	if err != nil {
 		return "", fmt.Errorf("cannot find out setting %s: %w", name, err)
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/command"
+	"pgsqlms/internal/sys/runner"
 )
 
 // A truncated answer counts as a timeout. It is neither a value nor a reason to ban a node.
@@ -18,7 +18,7 @@ func TestSettingsThatAreNotWhole(t *testing.T) {
 	bin := t.TempDir()
 	me, err := user.Current()
 	require.NoError(t, err)
-	account, err := command.LookupUser(t.Context(), me.Username)
+	account, err := runner.LookupUser(t.Context(), me.Username)
 	require.NoError(t, err)
 	d := dirOf(Config{BinDir: bin, PGData: bin, User: account})
 	for answer, want := range map[string]string{`/data\n`: "/data", `\n`: "", ``: "late", `/da`: "late"} {

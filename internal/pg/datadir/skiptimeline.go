@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"pgsqlms/internal/pg/safefile"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // SkipTimeline keeps later promotions of this instance from using timeline t, which another node has begun without this

@@ -9,8 +9,8 @@ import (
 
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/textparse"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/pg/walfile"
-	"pgsqlms/internal/wal"
 )
 
 // RejoinControl holds the fields of pg_control that a rejoin needs. Its system identifier, segment size, checksums and

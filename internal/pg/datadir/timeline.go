@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"pgsqlms/internal/pg/safefile"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // History parses a timeline's history file in pg_wal, read as the system user. Timeline 1 has no file and no ancestors.

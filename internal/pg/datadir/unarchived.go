@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // Recovery requests each segment from the archive on the newest timeline first, then on older ones. It replays the file

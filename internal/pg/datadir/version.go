@@ -8,11 +8,11 @@ import (
 	"strconv"
 	"strings"
 
-	"pgsqlms/internal/command"
-	"pgsqlms/internal/pattern"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/textparse"
 	"pgsqlms/internal/pg/walfile"
+	"pgsqlms/internal/sys/runner"
+	"pgsqlms/internal/text/pattern"
 )
 
 // Errors of Version and CheckVersion.
@@ -80,7 +80,7 @@ func (d *Dir) CheckVersion(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	out, err := command.Run(ctx, command.Cmd{
+	out, err := runner.Run(ctx, runner.Cmd{
 		Path: d.cfg.Program("postgres"), Args: []string{"--version"}, User: &d.cfg.User,
 	})
 	if err != nil {
@@ -98,7 +98,7 @@ func (d *Dir) CheckVersion(ctx context.Context) error {
 }
 
 func parseVersionOutput(text string) (int, error) {
-	m := versionOutput.FindStringSubmatch(command.FirstLine(text))
+	m := versionOutput.FindStringSubmatch(runner.FirstLine(text))
 	if m == nil {
 		return 0, fmt.Errorf("found %q, expected something like \"postgres (PostgreSQL) 15.6\"", textparse.Clip(text))
 	}
@@ -125,7 +125,7 @@ func isNumber(s string) bool {
 
 // ProgramVersion returns the major version of the programs in BinDir.
 func (d *Dir) ProgramVersion(ctx context.Context) (int, error) {
-	out, err := command.Run(ctx, command.Cmd{
+	out, err := runner.Run(ctx, runner.Cmd{
 		Path: d.cfg.Program("postgres"), Args: []string{"--version"}, User: &d.cfg.User,
 	})
 	if err != nil {
@@ -136,7 +136,7 @@ func (d *Dir) ProgramVersion(ctx context.Context) (int, error) {
 
 // InstalledVersion returns the version of the installed executable, formatted as in Report.
 func (d *Dir) InstalledVersion(ctx context.Context) (string, error) {
-	out, err := command.Run(ctx, command.Cmd{
+	out, err := runner.Run(ctx, runner.Cmd{
 		Path: d.cfg.Program("postgres"), Args: []string{"--version"}, User: &d.cfg.User,
 	})
 	if err != nil {
@@ -145,7 +145,7 @@ func (d *Dir) InstalledVersion(ctx context.Context) (string, error) {
 	if _, err := parseVersionOutput(out.Stdout); err != nil {
 		return "", fmt.Errorf("%s --version: %w", d.cfg.Program("postgres"), err)
 	}
-	_, version, _ := strings.Cut(command.FirstLine(out.Stdout), ") ")
+	_, version, _ := strings.Cut(runner.FirstLine(out.Stdout), ") ")
 	return version, nil
 }
 

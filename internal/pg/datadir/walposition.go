@@ -1,6 +1,6 @@
 package datadir
 
-import "pgsqlms/internal/wal"
+import "pgsqlms/internal/pg/wal"
 
 // WALPosition is how much WAL an instance holds, which it must report before a promotion.
 type WALPosition struct {

@@ -8,8 +8,8 @@ import (
 	"os"
 	"strings"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/sys/runner"
 )
 
 // Hook is a setting, and the rest of its value after the path of this program. That has no quotes, which pg_ctl restart
@@ -56,11 +56,11 @@ func (h Hook) Configured(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	result, err := command.Run(ctx, command.Cmd{Path: program, Args: append(h.Without(args), "-C", h.Setting)})
+	result, err := runner.Run(ctx, runner.Cmd{Path: program, Args: append(h.Without(args), "-C", h.Setting)})
 	value, whole := strings.CutSuffix(result.Stdout, "\n")
 	if err == nil && (result.Code != 0 || !whole || h.Is(value)) {
 		err = fmt.Errorf("postgres -C %s has not given the configured value: %s", h.Setting,
-			command.FirstLine(result.Stderr))
+			runner.FirstLine(result.Stderr))
 	}
 	return value, err
 }

@@ -9,13 +9,13 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/command"
-	"pgsqlms/internal/libpq"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/pg/libpq"
 	"pgsqlms/internal/pg/route"
 	"pgsqlms/internal/pg/safefile"
-	"pgsqlms/internal/secret"
+	"pgsqlms/internal/sys/runner"
+	"pgsqlms/internal/text/secret"
 )
 
 const setting = "primary_conninfo"
@@ -140,7 +140,7 @@ func Set(ctx context.Context, i *pg.Instance, hosts []string) error {
 		return err
 	}
 	text := f.block.Replace(conftext.Merge(f.block.Lines, []conftext.Setting{line}), conftext.Bottom)
-	if err := command.AsUser(i.Config().User, func() error {
+	if err := runner.AsUser(i.Config().User, func() error {
 		return safefile.Replace(safefile.Resolve(f.path), text, 0o600)
 	}); err != nil {
 		return err

@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"pgsqlms/internal/command"
-	"pgsqlms/internal/systemd"
+	"pgsqlms/internal/sys/runner"
+	"pgsqlms/internal/sys/systemd"
 )
 
 func write(t *testing.T, text string) string {
@@ -68,7 +68,7 @@ func seenBy(t *testing.T, s Settings) (seen string, unapplied error) {
 	defer input.Close()
 	const script = `files=$(ulimit -Sn):$(ulimit -Hn); read _; echo $files $(cat /proc/$$/oom_score_adj) ` +
 		`$PG_OOM_ADJUST_FILE $PG_OOM_ADJUST_VALUE`
-	p, all, err := s.Start(t.Context(), command.Cmd{
+	p, all, err := s.Start(t.Context(), runner.Cmd{
 		Path: "/bin/sh", Args: []string{"-c", script}, Stdin: input, Stdout: out,
 	})
 	require.NoError(t, err)

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"pgsqlms/internal/command"
+	"pgsqlms/internal/sys/runner"
 )
 
 // The variables by which the postmaster's children give up its OOM score; see fork_process.c.
@@ -30,7 +30,7 @@ const trialWait = time.Second
 
 // Start starts a postmaster with these settings. unapplied names the settings that it runs without; err means that it
 // was not started.
-func (s Settings) Start(ctx context.Context, c command.Cmd) (p *command.Process, unapplied []error, err error) {
+func (s Settings) Start(ctx context.Context, c runner.Cmd) (p *runner.Process, unapplied []error, err error) {
 	c, unapplied = s.Limited(ctx, c)
 	if s.OOMScore != nil {
 		c.Env = append(slices.Clone(c.Env), childFileVariable+"=/proc/self/oom_score_adj")
@@ -38,7 +38,7 @@ func (s Settings) Start(ctx context.Context, c command.Cmd) (p *command.Process,
 	if s.ChildScore != "" {
 		c.Env = append(slices.Clone(c.Env), childScoreVariable+"="+s.ChildScore)
 	}
-	if p, err = command.Start(ctx, c); err != nil || s.OOMScore == nil {
+	if p, err = runner.Start(ctx, c); err != nil || s.OOMScore == nil {
 		return p, unapplied, err
 	}
 	// A child that is forked before this write gets its score from the variables like all later ones.
@@ -51,7 +51,7 @@ func (s Settings) Start(ctx context.Context, c command.Cmd) (p *command.Process,
 }
 
 // Limited returns a command that runs c under the limits, and names those that it runs without.
-func (s Settings) Limited(ctx context.Context, c command.Cmd) (limited command.Cmd, unapplied []error) {
+func (s Settings) Limited(ctx context.Context, c runner.Cmd) (limited runner.Cmd, unapplied []error) {
 	if len(s.Limits) == 0 {
 		return c, nil
 	}
@@ -91,14 +91,14 @@ func limitText(n uint64) string {
 }
 
 // tryPrlimit makes sure that prlimit exists and may set the limits: its failure would otherwise be that of the start.
-func tryPrlimit(ctx context.Context, user *command.User, options []string) error {
+func tryPrlimit(ctx context.Context, user *runner.User, options []string) error {
 	ctx, cancel := context.WithTimeout(ctx, trialWait)
 	defer cancel()
-	result, err := command.Run(ctx, command.Cmd{
+	result, err := runner.Run(ctx, runner.Cmd{
 		Path: prlimit, Args: slices.Concat(options, []string{"--", "/bin/true"}), User: user,
 	})
 	if err == nil && result.Code != 0 {
-		return fmt.Errorf("%s ended with exit code %d: %s", prlimit, result.Code, command.FirstLine(result.Stderr))
+		return fmt.Errorf("%s ended with exit code %d: %s", prlimit, result.Code, runner.FirstLine(result.Stderr))
 	}
 	return err
 }

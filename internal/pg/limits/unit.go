@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"pgsqlms/internal/systemd"
+	"pgsqlms/internal/sys/systemd"
 )
 
 // Settings are what a unit sets for its processes. The zero value changes nothing.

@@ -10,12 +10,12 @@ import (
 	"strconv"
 	"strings"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/settings"
+	"pgsqlms/internal/sys/runner"
 )
 
 // Setting names the physical slots whose standbys must have flushed WAL before a slot with failover=true decodes it.
@@ -122,7 +122,7 @@ func ReadFiles(ctx context.Context, i *pg.Instance) (s State, err error) {
 	s.Mark = query.Mark(conftext.ValueIn(strings.Split(auto, "\n"), MarkName))
 	s.NoLimit = !query.SlotsBounded(found[query.SlotLimitSetting])
 	var logical []string
-	logicalErr := command.AsUser(i.Config().User, func() (err error) {
+	logicalErr := runner.AsUser(i.Config().User, func() (err error) {
 		logical, err = datadir.LogicalSlots(i.Config().DataDir)
 		return err
 	})

@@ -16,14 +16,14 @@ import (
 	"testing"
 	"time"
 
-	"pgsqlms/internal/command"
+	"pgsqlms/internal/sys/runner"
 )
 
 // Machine is the PostgreSQL installation that the tests use.
 type Machine struct {
 	Bin      string
 	Major    int
-	User     command.User
+	User     runner.User
 	Template string // a data directory fresh from initdb
 }
 
@@ -48,7 +48,7 @@ func (m *Machine) prepare(dir string) (err error) {
 	if m.Bin, err = findBin(); err != nil {
 		return err
 	}
-	if m.User, err = command.LookupUser(context.Background(), "postgres"); err != nil {
+	if m.User, err = runner.LookupUser(context.Background(), "postgres"); err != nil {
 		return err
 	}
 	//nolint:gosec // a directory
@@ -86,7 +86,7 @@ func findBin() (string, error) {
 
 // Tool runs one of PostgreSQL's programs as the system user.
 func (m *Machine) Tool(name string, args ...string) error {
-	out, err := command.Run(context.Background(), command.Cmd{
+	out, err := runner.Run(context.Background(), runner.Cmd{
 		Path: filepath.Join(m.Bin, name), Args: args, User: &m.User,
 	})
 	if err == nil && out.Code != 0 {

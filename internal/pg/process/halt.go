@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"time"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/textparse"
+	"pgsqlms/internal/sys/runner"
 )
 
 // A standby that has reported its WAL position must not acknowledge more WAL to the old primary. So its WAL receiver
@@ -39,7 +39,7 @@ var errBusy = errors.New("the WAL receiver could not be halted: it is never idle
 // HaltReceiver keeps a standby from acknowledging any more WAL until ResumeReceiver. It returns false if the startup
 // process is still replaying: that requests no receiver before the end of the WAL, so there is nothing to halt yet.
 func (t *Table) HaltReceiver(ctx context.Context) (halted bool, err error) {
-	ctx, cancel := command.WithTimeout(ctx, haltWait)
+	ctx, cancel := runner.WithTimeout(ctx, haltWait)
 	defer cancel()
 	ended := false
 	for began := time.Now(); ; {
@@ -55,7 +55,7 @@ func (t *Table) HaltReceiver(ctx context.Context) (halted bool, err error) {
 			err = t.Signal(syscall.SIGTERM, r.receiver)
 		}
 		if err == nil {
-			err = command.Pause(ctx, time.Millisecond)
+			err = runner.Pause(ctx, time.Millisecond)
 		}
 		if r.receiver == 0 && (err != nil || time.Since(began) > haltWait) {
 			return false, nil // it is still replaying

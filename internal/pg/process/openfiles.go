@@ -10,7 +10,7 @@ import (
 	"strings"
 	"syscall"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // Replaying returns the WAL segment that a running server is replaying, or "" if unknown. During crash recovery the

@@ -13,8 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/sys/runner"
 )
 
 const pidFileSample = "4711\n/var/lib/postgresql/15/main\n1763700000\n5432\n/var/run/postgresql\nlocalhost\n  " +
@@ -143,7 +143,7 @@ func newFakeProc(t *testing.T) *fakeProc {
 	f := &fakeProc{t: t, dir: t.TempDir()}
 	data := filepath.Join(t.TempDir(), "data")
 	require.NoError(t, os.Mkdir(data, 0o700))
-	me := command.User{Name: "me", UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}
+	me := runner.User{Name: "me", UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}
 	f.table = NewTable(data, me, me)
 	f.table.proc = f.dir
 	return f

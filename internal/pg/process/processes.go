@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"syscall"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/sys/runner"
 )
 
 // Processes lists the processes that run on the data directory.
@@ -79,7 +79,7 @@ func (t *Table) RunningAs(uid uint32) ([]int, error) {
 		return nil, err
 	}
 	other := *t
-	other.runner = command.User{Name: fmt.Sprintf("with uid %d", uid), UID: uid}
+	other.runner = runner.User{Name: fmt.Sprintf("with uid %d", uid), UID: uid}
 	found, err := other.scan(dir)
 	var pids []int
 	for _, p := range found {

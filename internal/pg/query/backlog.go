@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // Backlog describes the WAL files that wait for a server's archiver.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"pgsqlms/internal/command"
+	"pgsqlms/internal/sys/runner"
 )
 
 // settingWait is how long a server may take to apply a changed setting. A reload takes only a moment.
@@ -20,7 +20,7 @@ func (c *Conn) ChangeSetting(ctx context.Context, name, value string) error {
 	if _, err := c.Query(ctx, "SELECT pg_catalog.pg_reload_conf()"); err != nil {
 		return err
 	}
-	ctx, cancel := command.WithTimeout(ctx, settingWait)
+	ctx, cancel := runner.WithTimeout(ctx, settingWait)
 	defer cancel()
 	for {
 		r, err := c.Single(ctx, "SELECT pg_catalog.current_setting("+Literal(name)+", true)", 1)

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // Checkup is the part of an instance's configuration and state that decides whether replication and failover work.

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"time"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/conninfo"
+	"pgsqlms/internal/sys/runner"
 )
 
 // PostgreSQL does not show which session a standby's replay waits for: pg_blocking_pids() is empty for the startup
@@ -129,7 +129,7 @@ func (c *Conn) CommitsAwaitReplay(ctx context.Context, standby string) (bool, er
 	if err != nil {
 		return false, err
 	}
-	if err := command.Pause(ctx, replayPatience); err != nil {
+	if err := runner.Pause(ctx, replayPatience); err != nil {
 		return false, err
 	}
 	status, err := c.Status(ctx)

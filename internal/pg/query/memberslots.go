@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"pgsqlms/internal/pattern"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/text/pattern"
 )
 
 // memberSlotPrefix starts the names of the slots that the agent creates for the cluster's nodes, and distinguishes them

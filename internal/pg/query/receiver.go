@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/textparse"
+	"pgsqlms/internal/sys/runner"
 )
 
 // receiverPollInterval is the pause between checks whether a WAL receiver has exited.
@@ -35,6 +35,6 @@ func (c *Conn) AwaitNoReceiver(ctx context.Context, system string) error {
 		case !r.Bool(0):
 			return nil
 		}
-		_ = command.Pause(ctx, receiverPollInterval) // if ctx has ended, the next query fails
+		_ = runner.Pause(ctx, receiverPollInterval) // if ctx has ended, the next query fails
 	}
 }

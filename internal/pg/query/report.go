@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/probe"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/sys/maybe"
 )
 
 // Report is a detailed status of an instance for administrators. It takes two round trips and costs more than Status;
@@ -58,7 +58,7 @@ type Report struct {
 	Slots     []Slot
 
 	Archived *time.Duration        // time since it last archived a WAL file; nil if it does not archive or has not yet
-	Backlog  probe.Result[Backlog] // of a primary's archiver
+	Backlog  maybe.Result[Backlog] // of a primary's archiver
 
 	ActualAddress *ActualAddress // as in Status
 }
@@ -168,7 +168,7 @@ func (c *Conn) Report(ctx context.Context) (Report, error) {
 	p, err := readReport(tables[0], tables[1])
 	p.Slots = readSlots(tables[2])
 	if err == nil && !p.InRecovery {
-		p.Backlog = probe.Of(c.backlog(ctx))
+		p.Backlog = maybe.Of(c.backlog(ctx))
 	}
 	return p, err
 }

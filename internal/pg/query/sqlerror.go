@@ -13,7 +13,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"pgsqlms/internal/libpq"
+	"pgsqlms/internal/pg/libpq"
 )
 
 // SQLSTATEs, from appendix A of PostgreSQL's manual.

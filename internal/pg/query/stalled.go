@@ -3,7 +3,7 @@ package query
 import (
 	"slices"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // Stall describes the commits that wait for synchronous standbys. It is zero unless some have waited for a while.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 func TestAStallNeedsWaitingCommitsAndAStandbyWithoutProgress(t *testing.T) {

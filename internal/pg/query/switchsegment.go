@@ -4,7 +4,7 @@ import (
 	"context"
 	"strconv"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 const switchSegmentSQL = "SELECT pg_catalog.pg_switch_wal()"

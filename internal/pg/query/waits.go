@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"pgsqlms/internal/probe"
+	"pgsqlms/internal/sys/maybe"
 )
 
 // Waits lists what a shutdown or promotion of an instance would wait for, as far as the querying role can see.
@@ -14,7 +14,7 @@ type Waits struct {
 	Queries []Session   // a standby's readers, the oldest first, if its replay waits for one of them
 
 	// of one call of restore_command, at most pg.RestoreTimeout; asked of the local instance only
-	RestoreTime probe.Result[time.Duration]
+	RestoreTime maybe.Result[time.Duration]
 }
 
 // silentFor is longer than a working receiver takes to reply. Without --synchronous, pg_receivewal replies only every

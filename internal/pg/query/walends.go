@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // WALEnds holds the WAL positions that SQL reports.

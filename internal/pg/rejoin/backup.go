@@ -15,10 +15,10 @@ import (
 	"syscall"
 	"time"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/shellwords"
+	"pgsqlms/internal/sys/runner"
 )
 
 // Backup is a backup repository from which the data can be restored without the primary.
@@ -110,12 +110,12 @@ func (d *DataDir) toolRunner(ctx context.Context, b Backup) runFunc {
 		}
 		ctx, cancel := context.WithTimeout(ctx, catalogWait)
 		defer cancel()
-		out, err := command.Run(ctx, command.Cmd{
+		out, err := runner.Run(ctx, runner.Cmd{
 			Path: program, Args: args, User: &d.cfg.User, Inherited: d.cfg.ServerEnvironment(),
 		})
 		if err == nil && out.Code != 0 {
 			err = fmt.Errorf("%s ended with exit code %d: %s", filepath.Base(program), out.Code,
-				command.FirstLine(cmp.Or(out.Stderr, out.Stdout)))
+				runner.FirstLine(cmp.Or(out.Stderr, out.Stdout)))
 		}
 		return out.Stdout, err
 	}
@@ -239,7 +239,7 @@ func (d *DataDir) lookPath(name string) (string, error) {
 	if filepath.IsAbs(name) {
 		return name, nil
 	}
-	for _, dir := range filepath.SplitList(command.Variable(d.cfg.ServerEnvironment(), "PATH")) {
+	for _, dir := range filepath.SplitList(runner.Variable(d.cfg.ServerEnvironment(), "PATH")) {
 		if path := filepath.Join(dir, name); filepath.IsAbs(path) && d.asUser(func() error {
 			return datadir.CheckExecutable(path)
 		}) == nil {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/shell"
+	"pgsqlms/internal/text/shell"
 )
 
 // barman is a Barman server, reached by ssh as barman-wal-restore does.

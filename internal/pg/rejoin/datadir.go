@@ -9,11 +9,11 @@ import (
 	"path/filepath"
 	"strings"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/safefile"
-	"pgsqlms/internal/shell"
+	"pgsqlms/internal/sys/runner"
+	"pgsqlms/internal/text/shell"
 )
 
 // DataDir is the data directory of one instance, with what rejoins have left beside it.
@@ -26,7 +26,7 @@ type DataDir struct {
 // Of returns the data directory of an instance. It does no I/O.
 func Of(db *pg.Instance) *DataDir { return &DataDir{db: db, cfg: db.Config(), proc: "/proc"} }
 
-func (d *DataDir) asUser(fn func() error) error { return command.AsUser(d.cfg.User, fn) }
+func (d *DataDir) asUser(fn func() error) error { return runner.AsUser(d.cfg.User, fn) }
 func (d *DataDir) path(name string) string      { return filepath.Join(d.cfg.DataDir, name) }
 
 // createSignal creates standby.signal. It runs as the system user.

@@ -21,7 +21,7 @@ import (
 	"pgsqlms/internal/pg/pgtest"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/volumes"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 const stallTest = time.Minute

@@ -15,9 +15,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/sys/runner"
 )
 
 // rejoinDir is a fake data directory with a rejoin on it.
@@ -35,7 +35,7 @@ func newRejoinDir(t *testing.T) rejoinDir {
 	dir, err := filepath.EvalSymlinks(t.TempDir())
 	require.NoError(t, err)
 	i := pg.New(pg.Config{
-		BinDir: dir, PGData: filepath.Join(dir, "main"), User: command.User{
+		BinDir: dir, PGData: filepath.Join(dir, "main"), User: runner.User{
 			Name: me.Username, UID: uint32(uid), Home: dir,
 		},
 	})

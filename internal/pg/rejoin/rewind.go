@@ -11,12 +11,12 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/serverlog"
+	"pgsqlms/internal/sys/runner"
 )
 
 // Messages of pg_rewind, the same from 10 to 18 under LC_ALL=C.
@@ -118,7 +118,7 @@ func (d *DataDir) singleUser(ctx context.Context, lasting bool, more ...string) 
 	args = slices.Concat(args, options, more)
 	args = append(args, "-c", "data_directory="+d.cfg.DataDir, "-c", "logging_collector=off", "-c",
 		serverlog.EnglishOnly, conninfo.Database)
-	out, err := command.Run(ctx, command.Cmd{
+	out, err := runner.Run(ctx, runner.Cmd{
 		Path: d.cfg.Program("postgres"), Args: args, User: &d.cfg.User, Dir: d.cfg.DataDir,
 	})
 	if err == nil && out.Code != 0 {

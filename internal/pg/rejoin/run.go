@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/command"
-	"pgsqlms/internal/pattern"
+	"pgsqlms/internal/sys/runner"
+	"pgsqlms/internal/text/pattern"
 )
 
 // ErrStalled means that one of PostgreSQL's programs has reported no progress for too long.
@@ -99,7 +99,7 @@ func (d *DataDir) runWatched(
 	defer watch.Stop()
 	output := make(chan toolOutput, 1)
 	go func() { output <- read(reading, func() { watch.Reset(stall) }) }()
-	out, err := command.Run(ctx, command.Cmd{
+	out, err := runner.Run(ctx, runner.Cmd{
 		Path: path, Args: args, User: &d.cfg.User, Stdout: writing, Stderr: writing,
 		// pg_rewind runs restore_command
 		Inherited: d.cfg.ServerEnvironment(), Env: append([]string{"LC_ALL=C"}, env...),

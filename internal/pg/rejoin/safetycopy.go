@@ -14,7 +14,7 @@ import (
 
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/safefile"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // A safety copy is a copy of all data, taken before a rejoin in place changes them. It is a data directory that needs

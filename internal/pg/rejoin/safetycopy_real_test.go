@@ -14,7 +14,7 @@ import (
 
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/pgtest"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // requireOldRows starts a copy of a way back, as the manual says, and expects the rows that only the old primary had.

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/pg/walfile"
-	"pgsqlms/internal/wal"
 )
 
 // WALSelection says which WAL a rejoin in place saves. The zero value saves none.

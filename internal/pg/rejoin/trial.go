@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/pattern"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/remote"
+	"pgsqlms/internal/text/pattern"
 )
 
 // Trial has a primary open each of its files, with the functions and rights that pg_rewind uses. Nothing is read from

@@ -7,7 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"pgsqlms/internal/command"
+	"pgsqlms/internal/sys/runner"
 )
 
 const (
@@ -40,7 +40,7 @@ func (cl *Client) AwaitPrimaryAs(ctx context.Context, self StandbyState) (u Upst
 		if err == nil && u.IsNewPrimaryFor(self.End.Timeline) {
 			return u, true, nil
 		}
-		_ = command.Pause(ctx, queryInterval)
+		_ = runner.Pause(ctx, queryInterval)
 	}
 	return Upstream{}, false, nil
 }
@@ -94,7 +94,7 @@ func awaitListener(ctx context.Context, listens func(context.Context) bool) bool
 				connected()
 			}
 		}()
-		_ = command.Pause(attempts, dialInterval)
+		_ = runner.Pause(attempts, dialInterval)
 	}
 	return ctx.Err() == nil
 }

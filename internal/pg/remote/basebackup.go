@@ -76,7 +76,7 @@ func (t BackupTrial) request(major int) string {
 	return "BASE_BACKUP (" + strings.Join(options, ", ") + ", CHECKPOINT 'fast', WAIT false)"
 }
 
-// bounded calls do with a context that expires after wait. Unlike command.WithTimeout, it does not stretch the wait.
+// bounded calls do with a context that expires after wait. Unlike runner.WithTimeout, it does not stretch the wait.
 func bounded[T any](ctx context.Context, wait time.Duration, do func(context.Context) (T, error)) (T, error) {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()

@@ -1,6 +1,6 @@
 package remote
 
-import "pgsqlms/internal/wal"
+import "pgsqlms/internal/pg/wal"
 
 // LocalWAL is the WAL of a standby, or of an instance that would be started as one. Compare calls its functions only if
 // it must.

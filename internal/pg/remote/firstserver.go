@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"pgsqlms/internal/pg/conninfo"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // Server describes the server that primary_conninfo leads to.

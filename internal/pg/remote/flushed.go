@@ -8,7 +8,7 @@ import (
 
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // ConfiguredConninfo returns the primary_conninfo in the configuration, for an instance that is down.

@@ -5,7 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"pgsqlms/internal/names"
+	"pgsqlms/internal/sys/names"
 )
 
 // LookupHost returns the IP addresses of a host, in a form that does not depend on how they are spelled.

@@ -13,7 +13,7 @@ import (
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // Source describes a server to fetch data from, as seen over a replication connection like pg_basebackup's.

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/pg/datadir"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // StaleTargetTimeline returns the recovery target timeline of a standby if the primary's history does not contain it

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"pgsqlms/internal/pg/datadir"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 func TestStaleTargetTimeline(t *testing.T) {

@@ -10,12 +10,12 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/textparse"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/sys/runner"
 )
 
 // Upstream is how the server in primary_conninfo responds to this standby.
@@ -214,7 +214,7 @@ func (cl *Client) divergence(
 		FromFiles: f.Offline || f.Complete && f.Received < f.Replayed.LSN,
 		EndAfter: func(fork wal.Position, theirs wal.History) (wal.Position, bool) {
 			if f.Segment == 0 {
-				ctx, cancel := command.WithTimeout(ctx, forkTimeout)
+				ctx, cancel := runner.WithTimeout(ctx, forkTimeout)
 				defer cancel()
 				return cl.dir.EndAfter(ctx, fork, theirs), false
 			}

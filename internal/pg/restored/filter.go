@@ -10,12 +10,12 @@ import (
 	"syscall"
 	"time"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/hook"
 	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/pg/walfile"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/sys/runner"
 )
 
 // A server may be started with a filter as its restore_command: this program, which runs the configured command. The
@@ -115,7 +115,7 @@ func (o FilterOptions) isPaused() bool {
 }
 
 func (o FilterOptions) cancelOnPause(ctx context.Context, cancel func()) {
-	for command.Pause(ctx, pauseCheckInterval) == nil {
+	for runner.Pause(ctx, pauseCheckInterval) == nil {
 		if o.isPaused() {
 			cancel()
 		}
@@ -134,7 +134,7 @@ func runConfigured(ctx context.Context, name, path string) (code int, err error)
 func run(ctx context.Context, line, name, path string) (code int, err error) {
 	cmd := datadir.WALCommand(line, name, path)
 	cmd.Dir, cmd.Inherited, cmd.Stdout, cmd.Stderr = ".", os.Environ(), os.Stdout, os.Stderr
-	result, err := command.Run(ctx, cmd)
+	result, err := runner.Run(ctx, cmd)
 	if err != nil {
 		return codeAbsent, err
 	}

@@ -14,13 +14,13 @@ import (
 	"strconv"
 	"strings"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/pg/walfile"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/sys/runner"
 )
 
 const (
@@ -164,7 +164,7 @@ func (a *Archive) Has(ctx context.Context, name string) (has bool, err error) {
 	if !query.IsTimeout(err) {
 		return err == nil && result.Code == 0, err
 	}
-	_ = command.AsUser(a.config.User, func() error {
+	_ = runner.AsUser(a.config.User, func() error {
 		for _, begun := range filesFor(path) {
 			info, err := os.Lstat(begun)
 			has = has || err == nil && info.Size() > 0
@@ -180,7 +180,7 @@ func (a *Archive) temporaryFile() (relative, path string, remove func()) {
 	relative = "pg_wal/xlogtemp." + rand.Text()
 	path = filepath.Join(a.config.DataDir, relative)
 	return relative, path, func() {
-		_ = command.AsUser(a.config.User, func() error {
+		_ = runner.AsUser(a.config.User, func() error {
 			for _, written := range filesFor(path) {
 				_ = os.Remove(written)
 			}
@@ -215,7 +215,7 @@ func (a *Archive) file(ctx context.Context, name string) ([]byte, error) {
 		return nil, ErrAbsent
 	case result.Code != 0:
 		return nil, exitError{result.Code, fmt.Errorf("restore_command has ended with exit code %d for %s: %s",
-			result.Code, name, cmp.Or(command.FirstLine(result.Stderr), "it says nothing"))}
+			result.Code, name, cmp.Or(runner.FirstLine(result.Stderr), "it says nothing"))}
 	}
 	data, err := safefile.ReadAs(c.User, path, wal.MaxSegmentSize)
 	if err != nil {

@@ -18,7 +18,7 @@ import (
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/settings"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 const setting = "primary_conninfo"

@@ -5,11 +5,11 @@ import (
 	"path/filepath"
 	"slices"
 
-	"pgsqlms/internal/command"
+	"pgsqlms/internal/sys/runner"
 )
 
 // Disk is this node's files, as a user finds them.
-type Disk struct{ User command.User }
+type Disk struct{ User runner.User }
 
 func (d Disk) Read(path string) (string, error) {
 	content, err := ReadAs(d.User, d.Resolve(path), MaxLarge)
@@ -17,7 +17,7 @@ func (d Disk) Read(path string) (string, error) {
 }
 
 func (d Disk) List(dir string) (names []string, err error) {
-	err = command.AsUser(d.User, func() error {
+	err = runner.AsUser(d.User, func() error {
 		names, err = ListNames(dir)
 		names = slices.DeleteFunc(names, func(name string) bool {
 			info, err := os.Stat(filepath.Join(dir, name))
@@ -30,6 +30,6 @@ func (d Disk) List(dir string) (names []string, err error) {
 
 // Resolve returns where a path leads.
 func (d Disk) Resolve(path string) string {
-	_ = command.AsUser(d.User, func() error { path = Resolve(path); return nil })
+	_ = runner.AsUser(d.User, func() error { path = Resolve(path); return nil })
 	return path
 }

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"pgsqlms/internal/command"
+	"pgsqlms/internal/sys/runner"
 )
 
 // Size limits in bytes for files in the data directory. PostgreSQL writes far less; a larger file is somebody else's.
@@ -180,8 +180,8 @@ func FileMode(dataDir string) fs.FileMode {
 }
 
 // ReadAs reads a regular file of at most that many bytes with the credentials of user.
-func ReadAs(user command.User, path string, most int64) (data []byte, err error) {
-	err = command.AsUser(user, func() error {
+func ReadAs(user runner.User, path string, most int64) (data []byte, err error) {
+	err = runner.AsUser(user, func() error {
 		data, err = Read(path, most)
 		return err
 	})

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"pgsqlms/internal/command"
+	"pgsqlms/internal/sys/runner"
 )
 
 func newFile(t *testing.T, dir string, mode fs.FileMode) string {
@@ -32,14 +32,14 @@ func TestAReplacedFileIsNotOpenedToAnotherGroup(t *testing.T) {
 		t.Skip("only root can act as other users")
 	}
 	const own, member, foreign = 60001, 60002, 60003
-	user := command.User{Name: "owner", UID: own, GID: own, Groups: []uint32{member}}
+	user := runner.User{Name: "owner", UID: own, GID: own, Groups: []uint32{member}}
 	dir := t.TempDir()
 	require.NoError(t, os.Chmod(filepath.Dir(dir), 0o755))
 	require.NoError(t, os.Chown(dir, own, own))
 	for group, want := range map[int][2]int{member: {0o640, member}, foreign: {0o600, own}} {
 		path := newFile(t, dir, 0o640)
 		require.NoError(t, os.Chown(path, own, group))
-		require.NoError(t, command.AsUser(user, func() error { return Replace(path, "new", 0o644) }))
+		require.NoError(t, runner.AsUser(user, func() error { return Replace(path, "new", 0o644) }))
 		mode, has := accessOf(t, path)
 		assert.Equal(t, want, [2]int{mode, has})
 	}

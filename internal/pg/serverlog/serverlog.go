@@ -8,15 +8,15 @@ import (
 	"strings"
 	"sync"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/wording"
+	"pgsqlms/internal/sys/runner"
 )
 
 // EnglishOnly is the setting that makes a server log in English, which this package parses.
 const EnglishOnly = "lc_messages=C"
 
 // ExitReason returns why a server exited according to its output, or else the first line.
-func ExitReason(output string) string { return cmp.Or(FatalIn(output), command.FirstLine(output)) }
+func ExitReason(output string) string { return cmp.Or(FatalIn(output), runner.FirstLine(output)) }
 
 var (
 	// summaries are errors whose real cause is in an earlier line of level LOG.
@@ -66,7 +66,7 @@ func CrashIn(output string) string {
 	before, after, crashed := strings.Cut(lastRun(output), "LOG:  startup process (PID ")
 	fatal := FatalIn(before)
 	switch {
-	case !crashed || fatal == "" || strings.Contains(command.FirstLine(after), "by signal 9"):
+	case !crashed || fatal == "" || strings.Contains(runner.FirstLine(after), "by signal 9"):
 		// a killed process logs nothing
 		return ""
 	case strings.Contains(before, "PANIC:  "):

@@ -9,10 +9,10 @@ import (
 	"path/filepath"
 	"strings"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/sys/runner"
 )
 
 // Access is the name under which a List has the rules of pg_hba.conf for all nodes. No setting may have its prefix.
@@ -172,8 +172,8 @@ func readAccess(ctx context.Context, c pg.Config, path string) (e accessEdit, er
 // by relative paths.
 func (e accessEdit) check(ctx context.Context, nodes Nodes, place trialPlace) error {
 	candidate := filepath.Join(filepath.Dir(e.path), fmt.Sprintf("%s.pgsqlms-hba-%d", tempPrefix, os.Getpid()))
-	defer command.AsUser(e.User, func() error { return os.Remove(candidate) }) //nolint:errcheck // a temporary file
-	err := command.AsUser(e.User, func() error {
+	defer runner.AsUser(e.User, func() error { return os.Remove(candidate) }) //nolint:errcheck // a temporary file
+	err := runner.AsUser(e.User, func() error {
 		// a rename would also replace a protected file
 		f, err := safefile.Open(safefile.Resolve(e.path), os.O_WRONLY, 0)
 		if err != nil {
@@ -193,7 +193,7 @@ func (e accessEdit) check(ctx context.Context, nodes Nodes, place trialPlace) er
 // replace replaces the file atomically and durably, unless it has changed since it was read.
 func (e accessEdit) replace(ctx context.Context) error {
 	path := e.disk.Resolve(e.path)
-	return command.AsUser(e.User, func() error {
+	return runner.AsUser(e.User, func() error {
 		return safefile.ReplaceIf(path, filepath.Join(filepath.Dir(path), tempPrefix+".pgsqlms-hba"), e.after, 0o666,
 			func() error {
 				if now, err := safefile.Read(path, safefile.MaxLarge); err != nil || string(now) != e.before {

@@ -12,11 +12,11 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/remote"
+	"pgsqlms/internal/sys/runner"
 )
 
 // untilRecovery is the whole configuration of a postmaster that only reads pg_hba.conf. It does so after it has made a
@@ -45,7 +45,7 @@ func (e accessEdit) parse(ctx context.Context, place trialPlace, candidate strin
 	}
 	return withTrialDir(e.Config, place, untilRecovery, func(dir string) error {
 		block := filepath.Join(dir, "global", "rules")
-		err := command.AsUser(e.User, func() error {
+		err := runner.AsUser(e.User, func() error {
 			text := strings.Join(e.rules, "\n") + "\nlocal all all reject\n" // a file without a rule is an error
 			return errors.Join(os.Remove(filepath.Join(dir, "pg_wal")), os.WriteFile(block, []byte(text), 0o600))
 		})
@@ -55,7 +55,7 @@ func (e accessEdit) parse(ctx context.Context, place trialPlace, candidate strin
 		for _, file := range []string{candidate, block} {
 			args := append([]string{"-D", dir, "-c", "config_file=" + filepath.Join(dir, autoConfName), "-c",
 				"hba_file=" + file}, options...)
-			switch out, err := command.Run(ctx, command.Cmd{Path: e.Program("postgres"), Args: args, User: &e.User,
+			switch out, err := runner.Run(ctx, runner.Cmd{Path: e.Program("postgres"), Args: args, User: &e.User,
 				Inherited: e.ServerEnvironment()}); {
 			case err != nil:
 				return fmt.Errorf("trial start: %w", err)
@@ -98,7 +98,7 @@ func firstComplaint(output string) string {
 			return text
 		}
 	}
-	return command.FirstLine(output)
+	return runner.FirstLine(output)
 }
 
 // checkLogins refuses a candidate that may lock out the agent or another node.

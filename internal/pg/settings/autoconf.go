@@ -9,10 +9,10 @@ import (
 	"path/filepath"
 	"strings"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/sys/runner"
 )
 
 // autoConfName is the file that ALTER SYSTEM writes. PostgreSQL reads it last, so it overrides all other files.
@@ -84,7 +84,7 @@ func replaceAutoConf(ctx context.Context, c pg.Config, before, after autoConf) e
 		}
 		return ctx.Err() // the caller may have gone on
 	}
-	return command.AsUser(c.User, func() error {
+	return runner.AsUser(c.User, func() error {
 		dir, err := os.Stat(c.DataDir)
 		if err != nil {
 			return err

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/pattern"
+	"pgsqlms/internal/text/pattern"
 )
 
 // Every role can read the notes, so they have no value that PostgreSQL shows only to pg_read_all_settings.

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/safefile"
-	"pgsqlms/internal/shell"
+	"pgsqlms/internal/sys/runner"
+	"pgsqlms/internal/text/shell"
 )
 
 // lateSteps cover what a start does after it has loaded its libraries. Each costs some processes, so it runs only if a
@@ -55,7 +55,7 @@ func byValues(check func(trialServer, List) error, names ...string) lateCheck {
 		if err != nil {
 			return err
 		}
-		return command.AsUser(s.User, func() error { return check(s, values) })
+		return runner.AsUser(s.User, func() error { return check(s, values) })
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"pgsqlms/internal/pg/shellwords"
-	"pgsqlms/internal/shell"
+	"pgsqlms/internal/text/shell"
 )
 
 // List maps the names of settings, in lower case, to their values.

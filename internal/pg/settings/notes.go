@@ -6,7 +6,7 @@ import (
 
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/shell"
+	"pgsqlms/internal/text/shell"
 )
 
 // The custom settings in which a node notes what it has done. query.Report reads the first two.

@@ -10,9 +10,9 @@ import (
 	"strconv"
 	"strings"
 
-	"pgsqlms/internal/command"
-	"pgsqlms/internal/console"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/sys/runner"
+	"pgsqlms/internal/text/console"
 )
 
 // resourcePrefixes begin the settings that decide what a start asks of the kernel: memory, semaphores, files and I/O
@@ -38,7 +38,7 @@ const memoryShare = 16
 // much memory.
 func (s trialServer) checkResources(ctx context.Context) error {
 	if most := physicalMemory() / memoryShare; s.memory > most {
-		if reduced, err := s.start(ctx, command.Run, slices.Concat(besideServer, untilMemory)); err != nil ||
+		if reduced, err := s.start(ctx, runner.Run, slices.Concat(besideServer, untilMemory)); err != nil ||
 			reduced > most {
 			return err
 		}

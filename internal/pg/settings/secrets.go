@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"pgsqlms/internal/secret"
+	"pgsqlms/internal/text/secret"
 )
 
 // secretWords mark a secret in a command, or in an extension's setting.

@@ -12,9 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/restored"
+	"pgsqlms/internal/sys/runner"
 )
 
 func accept(autoConf, []string) error { return nil }
@@ -137,7 +137,7 @@ func TestAChangeOnOneNodeIsUndone(t *testing.T) {
 }
 
 func TestAConcurrentAlterSystemIsKept(t *testing.T) {
-	c := pg.Config{DataDir: t.TempDir(), User: command.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}}
+	c := pg.Config{DataDir: t.TempDir(), User: runner.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}}
 	const theirs = "synchronous_standby_names = 'n2'\n"
 	require.NoError(t, os.WriteFile(filepath.Join(c.DataDir, autoConfName), []byte(theirs), 0o600))
 	require.ErrorIs(t, replaceAutoConf(t.Context(), c, "", "a = 1\n"), errChanged)

@@ -4,14 +4,14 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/volumes"
+	"pgsqlms/internal/sys/runner"
 )
 
 // DefaultSlotLimit returns a max_slot_wal_keep_size for an instance whose slots keep so many bytes already.
 func DefaultSlotLimit(c pg.Config, kept uint64) (limit string, err error) {
-	err = command.AsUser(c.User, func() error {
+	err = runner.AsUser(c.User, func() error {
 		free, err := volumes.FreeSpace(filepath.Join(c.DataDir, "pg_wal"))
 		limit = slotLimit(free, kept)
 		return err

@@ -12,8 +12,8 @@ import (
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/restored"
 	"pgsqlms/internal/pg/unlogged"
-	"pgsqlms/internal/probe"
-	"pgsqlms/internal/secret"
+	"pgsqlms/internal/sys/maybe"
+	"pgsqlms/internal/text/secret"
 )
 
 // Snapshot is the configuration of a running instance. Its values may hold secrets: show them with Shown.
@@ -21,7 +21,7 @@ type Snapshot struct {
 	Role     string // that has asked
 	Settings map[string]Setting
 	FilesErr error // why pg_file_settings could not be read, which has the values that wait for a restart
-	Rules    probe.Result[[]Rule]
+	Rules    maybe.Result[[]Rule]
 }
 
 // Setting is one setting of an instance. Its values are normalized.
@@ -124,7 +124,7 @@ func Read(ctx context.Context, conn *query.Conn) (Snapshot, error) {
 	}
 	return Snapshot{
 		Role: role[0][0], Settings: readSettings(rows, inFiles, inOptions, filesErr == nil), FilesErr: filesErr,
-		Rules: probe.Of(ReadRules(ctx, conn)),
+		Rules: maybe.Of(ReadRules(ctx, conn)),
 	}, nil
 }
 

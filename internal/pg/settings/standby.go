@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/sys/runner"
 )
 
 // controlLabels are the settings that must be at least as high on a standby as on its primary, with pg_controldata's
@@ -120,7 +120,7 @@ func raise(ctx context.Context, c pg.Config, file autoConf) (autoConf, error) {
 
 // primaryValues returns the values that pg_control has of the primary's settings.
 func primaryValues(ctx context.Context, c pg.Config, names []string) (map[string]int, error) {
-	out, err := command.Run(ctx, command.Cmd{
+	out, err := runner.Run(ctx, runner.Cmd{
 		Path: c.Program("pg_controldata"), Args: []string{c.DataDir}, User: &c.User,
 	})
 	if err != nil {
@@ -129,7 +129,7 @@ func primaryValues(ctx context.Context, c pg.Config, names []string) (map[string
 	values := map[string]int{}
 	for _, name := range names {
 		_, rest, _ := strings.Cut(out.Stdout, "\n"+controlLabels[name]+":")
-		if values[name], err = strconv.Atoi(strings.TrimSpace(command.FirstLine(rest))); err != nil {
+		if values[name], err = strconv.Atoi(strings.TrimSpace(runner.FirstLine(rest))); err != nil {
 			return nil, fmt.Errorf("pg_controldata has printed no number for %q", controlLabels[name])
 		}
 	}

@@ -12,12 +12,12 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"pgsqlms/internal/command"
-	"pgsqlms/internal/console"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/serverlog"
-	"pgsqlms/internal/secret"
+	"pgsqlms/internal/sys/runner"
+	"pgsqlms/internal/text/console"
+	"pgsqlms/internal/text/secret"
 )
 
 // RejectedError is PostgreSQL's reason not to start with a configuration.
@@ -67,8 +67,8 @@ func try(ctx context.Context, c pg.Config, place trialPlace, file autoConf, chan
 // withTrialDir calls use with a temporary data directory that has this postgresql.auto.conf.
 func withTrialDir(c pg.Config, place trialPlace, file autoConf, use func(dir string) error) error {
 	var top, dir string
-	defer command.AsUser(c.User, func() error { return os.RemoveAll(top) }) //nolint:errcheck // a temporary directory
-	err := command.AsUser(c.User, func() (err error) {
+	defer runner.AsUser(c.User, func() error { return os.RemoveAll(top) }) //nolint:errcheck // a temporary directory
+	err := runner.AsUser(c.User, func() (err error) {
 		if top, err = place(c.DataDir); err != nil {
 			return err
 		}
@@ -82,7 +82,7 @@ func withTrialDir(c pg.Config, place trialPlace, file autoConf, use func(dir str
 }
 
 func (s trialServer) check(ctx context.Context) (err error) {
-	if s.memory, err = s.start(ctx, command.Run, untilMemory); err != nil {
+	if s.memory, err = s.start(ctx, runner.Run, untilMemory); err != nil {
 		return err
 	}
 	if has := physicalMemory(); has > 0 && s.memory > has {
@@ -94,7 +94,7 @@ func (s trialServer) check(ctx context.Context) (err error) {
 
 // start runs the postmaster until it gives up, and returns the result of judgeTrial.
 func (s trialServer) start(
-	ctx context.Context, run func(context.Context, command.Cmd) (command.Result, error), options []string,
+	ctx context.Context, run func(context.Context, runner.Cmd) (runner.Result, error), options []string,
 ) (uint64, error) {
 	args, err := datadir.SplitOptions(s.StartOpts)
 	if err != nil {
@@ -104,7 +104,7 @@ func (s trialServer) start(
 	for _, option := range slices.Concat([]string{"data_directory=" + s.dir}, trialOptions, options) {
 		args = append(args, "-c", option)
 	}
-	out, err := run(ctx, command.Cmd{
+	out, err := run(ctx, runner.Cmd{
 		Path: s.Program("postgres"), Args: args, User: &s.User, Inherited: s.ServerEnvironment(),
 	})
 	if err != nil {

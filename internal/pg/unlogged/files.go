@@ -9,10 +9,10 @@ import (
 	"strings"
 	"syscall"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/volumes"
+	"pgsqlms/internal/sys/runner"
 )
 
 // keptDir is the directory of the second names, in each database's directory: a hard link cannot leave its file system.
@@ -119,7 +119,7 @@ func inDatabases(i *pg.Instance, do func(dirs []string) error) error {
 	if err != nil {
 		return err
 	}
-	return command.AsUser(i.Config().User, func() error {
+	return runner.AsUser(i.Config().User, func() error {
 		dirs, err := databaseDirs(i.Config().DataDir, major)
 		if err != nil {
 			return err

@@ -8,12 +8,12 @@ import (
 	"path/filepath"
 	"slices"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/pg/walfile"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/sys/runner"
 )
 
 // Keep prepares a stopped instance for a start as a standby. If it was shut down cleanly as a primary, the files of its
@@ -41,7 +41,7 @@ func Keep(ctx context.Context, i *pg.Instance) (needsHook bool, err error) {
 	if err := Discard(ctx, i); err != nil {
 		return false, err
 	}
-	err = command.AsUser(i.Config().User, func() error { return link(ctx, i.Config().DataDir, control, found) })
+	err = runner.AsUser(i.Config().User, func() error { return link(ctx, i.Config().DataDir, control, found) })
 	return err == nil, err
 }
 
@@ -61,7 +61,7 @@ func keptEarlier(i *pg.Instance) (bool, error) {
 	kept, err := Look(i)
 	if kept.Moving {
 		c := i.Config()
-		return false, command.AsUser(c.User, func() error { return os.Remove(filepath.Join(c.DataDir, movingFile)) })
+		return false, runner.AsUser(c.User, func() error { return os.Remove(filepath.Join(c.DataDir, movingFile)) })
 	}
 	return kept.Usable(), err
 }
@@ -126,7 +126,7 @@ func makeDir(dir string) error {
 // ctx does, and the next call deletes the rest. It must not run while they are moved back.
 func Discard(ctx context.Context, i *pg.Instance) error {
 	c := i.Config()
-	if err := command.AsUser(c.User, func() error {
+	if err := runner.AsUser(c.User, func() error {
 		return safefile.RemoveDurably(filepath.Join(c.DataDir, noteFile))
 	}); err != nil {
 		return err

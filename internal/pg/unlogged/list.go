@@ -5,9 +5,9 @@ import (
 	"slices"
 	"sync"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/sys/runner"
 )
 
 // MaxListed is how many relations a List names.
@@ -132,7 +132,7 @@ func list(
 func listDatabase(ctx context.Context, connect connector, files Files, oid, name string) (l List) {
 	rows, err := connect.rows(ctx, name, relationsSQL, 4)
 	if err != nil {
-		return List{Unanswered: []Unanswered{{name, command.FirstLine(err.Error())}}}
+		return List{Unanswered: []Unanswered{{name, runner.FirstLine(err.Error())}}}
 	}
 	named := map[string]bool{}
 	for _, r := range rows {

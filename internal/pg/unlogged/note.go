@@ -7,11 +7,11 @@ import (
 	"os"
 	"path/filepath"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/safefile"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/sys/runner"
 )
 
 // These paths are relative to the data directory.
@@ -76,7 +76,7 @@ func (k Kept) IsOutdated(s query.Status) bool {
 // Look returns what an instance has of kept files. If it has none, that takes one system call.
 func Look(i *pg.Instance) (k Kept, err error) {
 	c := i.Config()
-	err = command.AsUser(c.User, func() error {
+	err = runner.AsUser(c.User, func() error {
 		if _, err := os.Lstat(filepath.Join(c.DataDir, markDir)); err != nil {
 			return unlessMissing(err)
 		}

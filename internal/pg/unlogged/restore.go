@@ -11,11 +11,11 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/hook"
 	"pgsqlms/internal/pg/safefile"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/sys/runner"
 )
 
 // HookArgument is the first argument of this program as recovery_end_command. %r follows.
@@ -59,7 +59,7 @@ func runConfigured(ctx context.Context, restartFile string) error {
 	if err != nil || line == "" {
 		return err
 	}
-	result, err := command.Run(ctx, command.Cmd{
+	result, err := runner.Run(ctx, runner.Cmd{
 		Path: "/bin/sh", Args: []string{"-c", strings.NewReplacer("%%", "%", "%r", restartFile).Replace(line)},
 		Dir: ".", Inherited: os.Environ(), Stdout: os.Stdout, Stderr: os.Stderr,
 	})
@@ -82,7 +82,7 @@ func restoreHere(ctx context.Context) (moved bool, err error) {
 	if err := errors.Join(err, dirErr, serverErr); err != nil {
 		return false, err
 	}
-	self := command.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}
+	self := runner.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}
 	i := pg.New(pg.Config{BinDir: filepath.Dir(program), PGData: dataDir, User: self})
 	if err := n.fits(ctx, i); err != nil {
 		return false, err

@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 	"slices"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/sys/runner"
 )
 
 // A table's file grows with its first row, before any page is written. So a table with an empty file has no rows, and
@@ -70,7 +70,7 @@ func HaveRows(ctx context.Context, i *pg.Instance) (filled bool, err error) {
 	if err != nil {
 		return true, err
 	}
-	err = command.AsUser(i.Config().User, func() error {
+	err = runner.AsUser(i.Config().User, func() error {
 		filled = slices.ContainsFunc(found, database.hasRows)
 		return nil
 	})

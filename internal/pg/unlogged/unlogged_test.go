@@ -12,11 +12,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/pg/walfile"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/sys/runner"
 )
 
 func TestScanFindsWhatARecoveryDeletes(t *testing.T) {
@@ -96,7 +96,7 @@ func writeFile(t *testing.T, path string, content []byte) {
 
 func TestNoFileOfANewerVersionIsKept(t *testing.T) {
 	dir := t.TempDir()
-	i := pg.New(pg.Config{PGData: dir, User: command.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}})
+	i := pg.New(pg.Config{PGData: dir, User: runner.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}})
 	writeFile(t, filepath.Join(dir, "PG_VERSION"), []byte(strconv.Itoa(walfile.NewestMajor+1)+"\n"))
 	writeFile(t, filepath.Join(dir, "base/5/16384"), nil)
 	_, err := Keep(t.Context(), i)

@@ -6,17 +6,17 @@ import (
 	"os"
 	"slices"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/safefile"
-	"pgsqlms/internal/systemd"
+	"pgsqlms/internal/sys/runner"
+	"pgsqlms/internal/sys/systemd"
 )
 
 // Missing returns a mount point at or above one of dirs on which fstab or a mount unit expects a file system, and
 // nothing is mounted. It returns "" if there is none, or if that cannot be told: the result only explains why a
 // directory is missing.
-func Missing(ctx context.Context, user command.User, dirs ...string) string {
+func Missing(ctx context.Context, user runner.User, dirs ...string) string {
 	resolved := slices.Clone(dirs)
-	_ = command.AsUser(user, func() error { // otherwise the paths are taken as they are
+	_ = runner.AsUser(user, func() error { // otherwise the paths are taken as they are
 		for _, dir := range dirs {
 			resolved = append(resolved, safefile.Resolve(dir))
 		}

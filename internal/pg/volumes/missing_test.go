@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"pgsqlms/internal/systemd"
+	"pgsqlms/internal/sys/systemd"
 )
 
 func TestFirstMissing(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"syscall"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/sys/runner"
 )
 
 // TablespacePrefix begins the name of the one entry that an instance of this major version has in a tablespace's
@@ -19,8 +19,8 @@ func TablespacePrefix(major int) string { return fmt.Sprintf("PG_%d_", major) }
 
 // Directories returns the directories of an instance's configuration, data, WAL and tablespaces, sorted. For a symbolic
 // link it adds the target, which need not exist. It reads as the instance's user.
-func Directories(user command.User, pgdata, dataDir string) (dirs []string, err error) {
-	err = command.AsUser(user, func() error {
+func Directories(user runner.User, pgdata, dataDir string) (dirs []string, err error) {
+	err = runner.AsUser(user, func() error {
 		links := filepath.Join(dataDir, "pg_tblspc")
 		names, err := safefile.ListNames(links)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {

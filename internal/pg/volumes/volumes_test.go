@@ -7,11 +7,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/command"
+	"pgsqlms/internal/sys/runner"
 )
 
 func TestDirectories(t *testing.T) {
-	me := command.User{UID: uint32(os.Getuid()), GID: uint32(os.Getgid())}
+	me := runner.User{UID: uint32(os.Getuid()), GID: uint32(os.Getgid())}
 	data := filepath.Join(t.TempDir(), "data")
 	dirs, err := Directories(me, data, data)
 	require.NoError(t, err)

@@ -11,7 +11,7 @@ import (
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/textparse"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 const (

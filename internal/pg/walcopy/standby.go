@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/pg/walfile"
-	"pgsqlms/internal/wal"
 )
 
 // FromStandby adds the WAL up to until from the standby that c names. It uses no slot, and confirms nothing.

@@ -14,13 +14,13 @@ import (
 	"os"
 	"path/filepath"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/pg/walfile"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/sys/runner"
 )
 
 // temporaryFile is the name of a file that is not complete. PostgreSQL removes such files after a crash
@@ -34,7 +34,7 @@ type Writer struct {
 
 	system     string
 	dir        string
-	user       command.User
+	user       runner.User
 	postmaster int
 }
 
@@ -76,7 +76,7 @@ func (w *Writer) WriteHistory(t wal.Timeline, text string) error {
 	if _, err := wal.ParseHistory(t, text); err != nil {
 		return err
 	}
-	return command.AsUser(w.user, func() error {
+	return runner.AsUser(w.user, func() error {
 		path := filepath.Join(w.dir, t.HistoryFile())
 		if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
 			return err
@@ -105,7 +105,7 @@ func (w *Writer) write(at wal.Position, data []byte) error {
 			at.LSN, w.End.LSN)
 	}
 	end := wal.Position{Timeline: at.Timeline, LSN: at.LSN + wal.LSN(len(data))}
-	return command.AsUser(w.user, func() error {
+	return runner.AsUser(w.user, func() error {
 		if err := w.compare(at.LSN, data); err != nil || end.LSN <= w.End.LSN {
 			return err
 		}

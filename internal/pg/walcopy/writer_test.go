@@ -9,9 +9,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/pg/walfile"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/sys/runner"
 )
 
 const segment = 1 << 20
@@ -22,7 +22,7 @@ func walOf(length int) []byte { return bytes.Repeat([]byte{1}, length) }
 
 // newWriter returns the Writer of a standby that has 100 bytes of its second segment.
 func newWriter(t *testing.T) *Writer {
-	self := command.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}
+	self := runner.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}
 	w := &Writer{End: at(segment + 100), Segment: segment, dir: t.TempDir(), user: self}
 	require.NoError(t, os.WriteFile(w.path(w.End), append(walOf(100), make([]byte, segment-100)...), 0o600))
 	return w

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // The records of transactions, from PostgreSQL's rmgrlist.h and xact.h.

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 
 	"pgsqlms/internal/pg/safefile"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // copiedFile is the name of the note in pg_wal. PostgreSQL ignores it, and pg_basebackup leaves it out.

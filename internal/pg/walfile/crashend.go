@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // CrashEnd is where the crash recovery of a primary would end.

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // crashedLog has 200 records of 1000 bytes on timeline 2, in segments of 64 kB, and one of five pages after them.

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // RecordEnd returns the end of the one record that starts at begin.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // Content is what a single segment file holds.

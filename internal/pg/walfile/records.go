@@ -7,7 +7,7 @@ import (
 	"sort"
 	"sync"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // The layout of the WAL, from PostgreSQL's xlog_internal.h and xlogrecord.h; the same from 10 to 19. What differs is in

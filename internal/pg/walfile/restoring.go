@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/pg/safefile"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // RestoredFile is the file in pg_wal into which restore_command writes a segment.

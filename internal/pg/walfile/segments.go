@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // ErrNoBeginning means that the files lack the WAL from which they were to be read.

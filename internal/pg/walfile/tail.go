@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // FlushTail flushes the WAL of a crashed primary, and returns the end of its last complete record. known is the end of

@@ -1,6 +1,6 @@
 // Package walfile reads the segment files in pg_wal, record by record, to find where the WAL ends. It needs no server.
 //
-// It uses the credentials of the calling thread: call it within command.AsUser.
+// It uses the credentials of the calling thread: call it within runner.AsUser.
 package walfile
 
 import (
@@ -8,7 +8,7 @@ import (
 	"context"
 	"errors"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // Dir is a pg_wal directory, read along one timeline history. For WAL of a version that is not known, no method finds

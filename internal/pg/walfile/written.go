@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"pgsqlms/internal/pg/safefile"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // Written is a segment file into which WAL was written under its name.

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/pattern"
-	"pgsqlms/internal/secret"
+	"pgsqlms/internal/text/pattern"
+	"pgsqlms/internal/text/secret"
 )
 
 // These say of an English format string, in lower case, whether its arguments are kept.

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/pattern"
-	"pgsqlms/internal/secret"
+	"pgsqlms/internal/text/pattern"
+	"pgsqlms/internal/text/secret"
 )
 
 // labels begin the parts of a message: its level, and then its additions (elog.c).

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"slices"
 
-	"pgsqlms/internal/writer"
+	"pgsqlms/internal/commands/writer"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/pages"
 	"pgsqlms/test/scenario"

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/writer"
+	"pgsqlms/internal/commands/writer"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/scenario"
 )

@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/background"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/names"
 	"pgsqlms/internal/pg/remote"
+	"pgsqlms/internal/sys/background"
+	"pgsqlms/internal/sys/names"
+	"pgsqlms/internal/sys/runner"
 	"pgsqlms/internal/virtualip"
 	"pgsqlms/test/sim/machine"
 )
@@ -38,7 +38,7 @@ type Host struct {
 	node    *machine.Node
 	files   map[string]*file
 	record  record
-	journal journal
+	journal journalFiles
 }
 
 // New returns the hosts of a world's nodes, in their order.
@@ -119,26 +119,26 @@ func (view) IsReplaced() bool           { return false }
 func (view) ReleaseMemory()             {}
 
 // postgres is the only account beside root, and owns the data.
-var postgres = command.User{Name: "postgres", UID: 101, GID: 101, Home: "/var/lib/postgresql"}
+var postgres = runner.User{Name: "postgres", UID: 101, GID: 101, Home: "/var/lib/postgresql"}
 
-func (view) LookupUser(_ context.Context, name string) (command.User, error) {
+func (view) LookupUser(_ context.Context, name string) (runner.User, error) {
 	if name != postgres.Name {
-		return command.User{}, command.ErrUnknownUser
+		return runner.User{}, runner.ErrUnknownUser
 	}
 	return postgres, nil
 }
 
-func (view) LookupUID(_ context.Context, uid uint32) (command.User, bool) {
+func (view) LookupUID(_ context.Context, uid uint32) (runner.User, bool) {
 	return postgres, uid == postgres.UID
 }
 
 func (view) IsRoot() bool { return true }
 
 func (view) OwnerOf(string) system.DataOwner {
-	return system.DataOwner{Exists: true, Owner: command.User{UID: postgres.UID, GID: postgres.GID}}
+	return system.DataOwner{Exists: true, Owner: runner.User{UID: postgres.UID, GID: postgres.GID}}
 }
 
-func (view) PrepareLog(string, command.User) error { return nil }
+func (view) PrepareLog(string, runner.User) error { return nil }
 
 // look makes a call that takes no time.
 func (v view) look(name, path string, effect func() error) (err error) {

@@ -12,7 +12,7 @@ import (
 
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/recordfile"
+	"pgsqlms/internal/store/recordfile"
 	"pgsqlms/test/sim/machine"
 )
 

@@ -5,22 +5,22 @@ import (
 	"syscall"
 	"time"
 
-	"pgsqlms/internal/past"
+	"pgsqlms/internal/store/journal"
 	"pgsqlms/test/sim/machine"
 )
 
-// journalSettled is how long after the last entry past.ToStore says yes.
+// journalSettled is how long after the last entry journal.ToStore says yes.
 const journalSettled = 10 * time.Second
 
-type journal struct {
-	recent, stored []past.Entry
+type journalFiles struct {
+	recent, stored []journal.Entry
 	noted          time.Time // the last recent entry
 }
 
-// Journal returns the entries that past.Read would find.
-func (h *Host) Journal() []past.Entry { return slices.Concat(h.journal.stored, h.journal.recent) }
+// Journal returns the entries that journal.Read would find.
+func (h *Host) Journal() []journal.Entry { return slices.Concat(h.journal.stored, h.journal.recent) }
 
-func (v view) Note(recent string, e past.Entry) error {
+func (v view) Note(recent string, e journal.Entry) error {
 	return v.look("Note", e.Action, func() error {
 		if v.RunFull {
 			return pathError("write", recent, syscall.ENOSPC)
@@ -51,8 +51,8 @@ func (v view) Store(recent, _ string) error {
 }
 
 // StoreEntry adds an entry to the journal on the disk. It replaces one of the same action and time, as it does for
-// past.Read.
-func (h *Host) StoreEntry(e past.Entry) {
-	earlier := func(other past.Entry) bool { return other.Action == e.Action && other.Time.Equal(e.Time) }
+// journal.Read.
+func (h *Host) StoreEntry(e journal.Entry) {
+	earlier := func(other journal.Entry) bool { return other.Action == e.Action && other.Time.Equal(e.Time) }
 	h.journal.stored = append(slices.DeleteFunc(h.journal.stored, earlier), e)
 }

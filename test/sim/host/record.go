@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/background"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/recordfile"
+	"pgsqlms/internal/store/recordfile"
+	"pgsqlms/internal/sys/background"
 	"pgsqlms/test/sim/machine"
 )
 
@@ -42,7 +42,9 @@ func (h *Host) Stored() election.Stored {
 }
 
 // LoseSystemDisk removes what the agent has stored on a node without power.
-func (h *Host) LoseSystemDisk() { h.record.written, h.record.flushed, h.journal = "", "", journal{} }
+func (h *Host) LoseSystemDisk() {
+	h.record.written, h.record.flushed, h.journal = "", "", journalFiles{}
+}
 
 func (v view) RecordFile(string) system.RecordFile { return recordFile{v} }
 

@@ -3,8 +3,8 @@ package pacemaker
 import (
 	"context"
 
+	"pgsqlms/internal/commands/rejoin"
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/operator/rejoin"
 	"pgsqlms/test/sim/machine"
 	"pgsqlms/test/sim/pacemaker/scheduler"
 )

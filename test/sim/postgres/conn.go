@@ -18,7 +18,7 @@ import (
 	"pgsqlms/internal/pg/readiness"
 	"pgsqlms/internal/pg/remote"
 	pgsettings "pgsqlms/internal/pg/settings"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/test/sim/machine"
 )
 

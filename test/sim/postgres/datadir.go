@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/pg/datadir"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // The settings that have an effect in the model.

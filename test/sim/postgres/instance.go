@@ -12,10 +12,10 @@ import (
 	"sync"
 
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/unlogged"
+	"pgsqlms/internal/sys/runner"
 	"pgsqlms/test/sim/machine"
 )
 
@@ -135,7 +135,7 @@ func (i *instance) ReadConninfo(_ context.Context, text string) (pg.Conninfo, er
 	if known, found := conninfos.Load(text); found {
 		return known.(pg.Conninfo), nil
 	}
-	self := command.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}
+	self := runner.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}
 	c, err := pg.New(pg.Config{PGData: os.DevNull, User: self}).ReadConninfo(context.Background(), text)
 	if err == nil {
 		conninfos.Store(text, c)

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/background"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/restored"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/sys/background"
 	"pgsqlms/test/sim/machine"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"pgsqlms/internal/pg/datadir"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/test/sim/machine"
 )
 

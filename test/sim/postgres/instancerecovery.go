@@ -8,7 +8,7 @@ import (
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/test/sim/machine"
 )
 

@@ -9,7 +9,7 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/restored"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/test/sim/machine"
 )
 

@@ -19,7 +19,7 @@ import (
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/remote"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/test/sim/machine"
 )
 

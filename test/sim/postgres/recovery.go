@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/pg/datadir"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // source is where the startup process looks for the next record (WaitForWALToBecomeAvailable in xlogrecovery.c).

@@ -10,7 +10,7 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 func TestCommitWaitsByTheList(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 const networkRate = 500 << 20 // bytes a second

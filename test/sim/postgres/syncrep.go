@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/test/sim/machine"
 )
 

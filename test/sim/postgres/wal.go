@@ -6,7 +6,7 @@ import (
 	"sort"
 	"time"
 
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 const (

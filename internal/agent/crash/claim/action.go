@@ -8,7 +8,7 @@ import (
 
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/background"
+	"pgsqlms/internal/sys/background"
 )
 
 const (

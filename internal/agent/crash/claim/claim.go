@@ -6,7 +6,7 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/state"
-	"pgsqlms/internal/background"
+	"pgsqlms/internal/sys/background"
 )
 
 // Claim is the right to handle the postmaster's death.

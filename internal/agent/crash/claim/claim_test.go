@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
-	"pgsqlms/internal/background"
-	"pgsqlms/internal/command"
+	"pgsqlms/internal/sys/background"
+	"pgsqlms/internal/sys/runner"
 )
 
 // An action never finds the server down while the watcher may still start it.
@@ -58,7 +58,7 @@ func TestAStopEndsARequestedRestart(t *testing.T) {
 	ended := make(chan error, 1)
 	go func() { ended <- restart.Wait() }()
 	require.Eventually(t, func() bool {
-		holder, err := command.LockHolder(a.Claim.LockFile())
+		holder, err := runner.LockHolder(a.Claim.LockFile())
 		line, _ := os.ReadFile("/proc/" + strconv.Itoa(holder) + "/cmdline")
 		return err == nil && strings.HasPrefix(string(line), "cat")
 	}, time.Minute, time.Millisecond)

@@ -5,7 +5,7 @@ import (
 	"io"
 
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/background"
+	"pgsqlms/internal/sys/background"
 )
 
 // BecomeWatcher makes this process the watcher until it closes the result or ends. It fails if there is another

@@ -1,6 +1,6 @@
 package claim
 
-import "pgsqlms/internal/background"
+import "pgsqlms/internal/sys/background"
 
 // State says who handles the postmaster's death.
 type State int

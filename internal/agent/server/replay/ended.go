@@ -6,7 +6,7 @@ import (
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // errReplays means that a server which accepts no connections has not come to the end of its local WAL, or is no

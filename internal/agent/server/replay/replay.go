@@ -13,7 +13,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // A server in crash recovery accepts no connections, for minutes if max_wal_size is large. Stopping it would only begin

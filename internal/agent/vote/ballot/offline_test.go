@@ -12,10 +12,10 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/vote/ballot"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/sys/runner"
 )
 
 // waitsForC returns node b, whose election waits for c. Node c is in standby mode, and a, the primary, is lost.
@@ -175,7 +175,7 @@ func TestARequestThatAnotherNodeHasDisplacedIsRepeated(t *testing.T) {
 type slowProbes struct{ *agenttest.FakeCluster }
 
 func (slowProbes) Probe(ctx context.Context, _, _ string) error {
-	return command.Pause(ctx, 10*time.Second)
+	return runner.Pause(ctx, 10*time.Second)
 }
 
 func TestTheRequestForAProbeMayTakeAsLongAsTheElection(t *testing.T) {

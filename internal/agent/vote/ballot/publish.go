@@ -9,7 +9,7 @@ import (
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/failpoint"
+	"pgsqlms/internal/sys/failpoint"
 )
 
 // PublishVote publishes a vote. It does not wait until the other nodes can read it; AwaitPublished does.

@@ -13,7 +13,7 @@ import (
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // errNoVote means that a node has published no readable vote, and ErrNoAnswer that attrd could not be asked.

@@ -9,7 +9,7 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // shortFiles is a stopped standby whose WAL ends at 0/200, before its minimum recovery point.

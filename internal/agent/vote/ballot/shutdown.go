@@ -9,7 +9,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/datadir"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // PublishShutdownLSN publishes where this demoted primary's WAL ended. The candidate of a switchover must have reached

@@ -11,7 +11,7 @@ import (
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/command"
+	"pgsqlms/internal/sys/runner"
 )
 
 // voteThenBallot is the order in which the two attributes are deleted. Example: n3 deletes its ballot first, and is
@@ -29,7 +29,7 @@ func (b *Box) Withdraw(ctx context.Context) bool {
 	if self == "" {
 		return false
 	}
-	ctx, cancel := command.WithTimeout(ctx, timing.WithdrawTimeout)
+	ctx, cancel := runner.WithTimeout(ctx, timing.WithdrawTimeout)
 	defer cancel()
 	err := parallel.Each([][]string{voteThenBallot, {judge.AttrMisses}}, func(names []string) error {
 		for _, name := range names {

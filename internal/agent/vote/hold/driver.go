@@ -6,8 +6,8 @@ import (
 
 	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/sys/failpoint"
 )
 
 // result is what an effect has done or found.

@@ -6,15 +6,15 @@ import (
 
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/sys/runner"
 )
 
 // expire handles a hold that has run out without a new primary. It extends the hold while a promotion is under way.
 // Otherwise it withdraws the vote, and then ends the hold if that is safe.
 func (h *Holder) expire(own Marker) {
 	// The follower's context has ended, and each step has its own timeout.
-	ctx := command.WithMaxTimeout(context.Background(), Timeout)
+	ctx := runner.WithMaxTimeout(context.Background(), Timeout)
 
 	// The hold of a later vote is left alone. Example: n3 votes for n2, that promotion comes to nothing, and n3 votes
 	// again. The first follower would withdraw the second vote, and resume the receiver during the second promotion.

@@ -5,11 +5,11 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/diverge"
-	"pgsqlms/internal/background"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/remote"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/sys/background"
+	"pgsqlms/internal/sys/runner"
 )
 
 // With synchronous replication no client can write until a standby streams from the new primary. By then no action runs
@@ -109,7 +109,7 @@ func (h *Holder) awaitPrimary(hold context.Context) <-chan remote.Upstream {
 				// standby gives up the slot first, or each node would wait for the other.
 				h.Slots.LeaveSlot(hold, primary.Cause)
 			}
-			if command.Pause(ctx, followDelay) != nil {
+			if runner.Pause(ctx, followDelay) != nil {
 				return primary, false, nil
 			}
 			primary, found, err = h.DB.AwaitPrimary(ctx, host)

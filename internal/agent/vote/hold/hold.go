@@ -13,8 +13,8 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/upstream"
 	"pgsqlms/internal/agent/vote/ballot"
-	"pgsqlms/internal/background"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/sys/background"
 )
 
 // Holder halts and resumes this node's WAL receiver.

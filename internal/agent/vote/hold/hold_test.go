@@ -17,15 +17,15 @@ import (
 	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/libpq"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/hostlist"
+	"pgsqlms/internal/pg/libpq"
 	"pgsqlms/internal/pg/remote"
-	"pgsqlms/internal/topology"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/resource/topology"
 )
 
 // The follower of a vote that came to nothing does not end the hold of the next vote.

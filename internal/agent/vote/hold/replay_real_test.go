@@ -15,7 +15,7 @@ import (
 	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/remote"
-	"pgsqlms/internal/wal"
+	"pgsqlms/internal/pg/wal"
 )
 
 // A new primary appears while this node still replays WAL that has diverged from it. At the end of the replay its WAL

@@ -1,0 +1,87 @@
+package diagnosis
+
+import (
+	"slices"
+	"strings"
+
+	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/metadata"
+)
+
+// This file covers the parameters sync_outsiders and permanent_slots.
+
+const OutsiderCheck = "outsiders"
+
+var syncOutsiderConditions = []Condition{
+	{Code: "outsider-is-node", Check: OutsiderCheck, Level: LevelWarning, Shown: InStatus | InCheck,
+		Find: func(d *Diagnosis) []Case {
+			nodes := slices.DeleteFunc(survey.Parameters(d.Resource).SyncOutsiders, func(name string) bool {
+				return slices.Contains(d.Outsiders(), name)
+			})
+			return ReportIf(len(nodes) > 0, metadata.SyncOutsiders+" names "+strings.Join(nodes, ", ")+
+				", which has no effect for a node",
+				"only standbys outside the cluster",
+				SetParameter(d.Resource, metadata.SyncOutsiders, strings.Join(d.Outsiders(), ",")))
+		}},
+	{Code: "outsider-unready", Check: OutsiderCheck, Level: LevelWarning, Shown: InStatus | InCheck,
+		Find: unreadyOutsiders},
+	{Code: "slot-receiver-away", Check: "archiving", Level: LevelWarning, Shown: InStatus | InCheck | InAlerts,
+		Find: absentReceivers},
+}
+
+// ResetBarman is what Barman needs after a restore. It would otherwise ask for WAL beyond the new timeline's start.
+const ResetBarman = "barman receive-wal --reset SERVER"
+
+// StartReceiver is the remedy for a permanent slot from which nothing streams.
+const StartReceiver = "start its receiver; " + barmanStarts + "; after a restore it needs: " + ResetBarman
+
+const barmanStarts = "Barman does that within a minute, or says why not: barman check SERVER"
+
+// absentReceivers reports the permanent slots from which nothing streams. Such a slot usually feeds the archive.
+func absentReceivers(d *Diagnosis) (found []Case) {
+	primary := d.ReportOf(d.PromotedNode())
+	if primary == nil || primary.InRecovery {
+		return nil
+	}
+	for _, name := range survey.Parameters(d.Resource).PermanentSlots {
+		if !slices.ContainsFunc(primary.Slots, func(s query.Slot) bool { return s.Name == name && s.Active }) {
+			found = append(found, Report("nothing receives WAL from the slot "+name+" of "+metadata.PermanentSlots,
+				"a receiver: an archive that streams from this slot lacks all WAL since it has left",
+				StartReceiver)...)
+		}
+	}
+	return found
+}
+
+// unreadyOutsiders reports the outsiders that could not confirm commits in place of a standby.
+func unreadyOutsiders(d *Diagnosis) (found []Case) {
+	if primary := d.ReportOf(d.PromotedNode()); primary == nil || primary.UnprivilegedRole != "" {
+		return nil
+	}
+	for _, name := range d.Outsiders() {
+		switch row, _, streams := d.OutsiderRow(name); {
+		case !streams:
+			found = append(found, Report(name+" does not stream from the primary",
+				"a receiver that acknowledges commits while a standby is away",
+				"start it; "+barmanStarts)...)
+		case row.LeavesUnflushed():
+			found = append(found, Report(name+" does not flush each commit",
+				"pg_receivewal --synchronous: otherwise commits hang while they wait for it",
+				"restart it while synchronous_standby_names names it; for Barman: barman receive-wal --stop SERVER; "+
+					"barman cron")...)
+		}
+	}
+	return found
+}
+
+// DeclareOutsiders returns the remedy for names in a list of synchronous standbys that are neither nodes nor declared.
+func (d *Diagnosis) DeclareOutsiders(names []string) string {
+	return "if restore_command reaches all WAL of " + strings.Join(names, ", ") + ", as with Barman: " +
+		SetParameter(d.Resource, metadata.SyncOutsiders, strings.Join(append(d.Outsiders(), names...), ","))
+}
+
+// IsPermanentSlot reports whether the parameter permanent_slots names the slot.
+func (d *Diagnosis) IsPermanentSlot(slot string) bool {
+	return slices.Contains(survey.Parameters(d.Resource).PermanentSlots, slot)
+}

@@ -1,0 +1,58 @@
+package failover
+
+import (
+	"strings"
+	"time"
+
+	"pgsqlms/internal/commands/cli"
+	"pgsqlms/internal/commands/procedure"
+	"pgsqlms/internal/text/console"
+)
+
+// View is the result of `pgsqlms failover`, and its JSON.
+type View struct {
+	Taken    time.Time `json:"time"`
+	Resource string    `json:"resource"` // the clone's name
+	failoverPlan
+	DryRun bool `json:"dry_run"`
+	// `done`, `nothing`, `dry run`, `refused`, `declined`, `incomplete`, `interrupted`, `failed`
+	Outcome procedure.Outcome `json:"outcome"`
+	Reason  string            `json:"reason,omitempty"`
+	// the primary at the end; if the outcome is `incomplete`, its commits may hang
+	Primary string  `json:"primary,omitempty"`
+	Seconds float64 `json:"seconds,omitempty"`
+	ToDo    string  `json:"to_do,omitempty"`
+}
+
+// planText returns the plan as it is shown before the confirmation prompt.
+func (v *View) planText(s console.Style) string {
+	var b strings.Builder
+	cli.WritePlanHead(s, &b, v.Resource, strings.TrimSuffix("forced failover to "+v.Target, " to "), v.Checks)
+	if len(v.Steps) == 0 {
+		return b.String()
+	}
+	var lost []cli.Remark
+	for _, text := range v.Lost {
+		lost = append(lost, cli.Remark{Text: text})
+	}
+	cli.Section(s, &b, "May be lost", console.Plain, lost)
+	s.Steps(&b, v.Steps)
+	return b.String()
+}
+
+func (v *View) EndText(s console.Style) string {
+	e := s.Ending()
+	switch {
+	case procedure.WriteNothingDone(e, v.Outcome, v.Reason, v.Checks):
+	case v.Outcome == procedure.OutcomeNothing:
+		e.Line("nothing to do: %s", v.Reason)
+	case v.Outcome == procedure.OutcomeDone:
+		e.Line("%s is the primary, after %.1f s", v.Primary, v.Seconds)
+	case v.Outcome == procedure.OutcomeIncomplete:
+		e.Line("%s is the primary, but %s", v.Primary, v.Reason)
+	default:
+		e.Line("not finished, after %.1f s: %s", v.Seconds, v.Reason)
+	}
+	e.ToDo(v.ToDo)
+	return e.String()
+}

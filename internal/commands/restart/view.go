@@ -1,0 +1,102 @@
+package restart
+
+import (
+	"strings"
+	"time"
+
+	"pgsqlms/internal/commands/cli"
+	"pgsqlms/internal/commands/pause"
+	"pgsqlms/internal/commands/procedure"
+	"pgsqlms/internal/commands/switchover"
+	"pgsqlms/internal/text/console"
+	"pgsqlms/internal/text/shell"
+)
+
+// View is the result of `pgsqlms restart`, and its JSON.
+type View struct {
+	Taken    time.Time `json:"time"`
+	Resource string    `json:"resource"` // the clone's name
+	restartPlan
+	options   restartOptions
+	primitive string
+	DryRun    bool `json:"dry_run"`
+	// `done`, `nothing`, `dry run`, `refused`, `declined`, `interrupted`, `stopped`
+	Outcome procedure.Outcome `json:"outcome"`
+	Reason  string            `json:"reason,omitempty"`
+	// the primary at the end, according to Pacemaker
+	Primary    string   `json:"primary,omitempty"`
+	Seconds    float64  `json:"seconds,omitempty"`
+	GapSeconds *float64 `json:"without_primary_seconds"`
+	GapSource  string   `json:"without_primary_measured,omitempty"`
+	// how long clients could not commit: until the new primary had its synchronous standbys and its virtual IP; null if
+	// not known
+	CommitGapSeconds *float64 `json:"without_commits_seconds"`
+	// the PgBouncers that were paused while the primary was restarted
+	Pools []pause.Pool `json:"pools,omitempty"`
+	ToDo  string       `json:"to_do,omitempty"`
+	GoOn  string       `json:"go_on,omitempty"` // the command that restarts the remaining instances
+}
+
+// planText returns the plan as it is shown before the confirmation prompt.
+func (v View) planText(s console.Style) string {
+	var b strings.Builder
+	title := "nothing to restart"
+	if names := v.nodes(false); len(names) > 0 {
+		title = "restart of " + strings.Join(names, ", ")
+	}
+	cli.WritePlanHead(s, &b, v.Resource, title, v.Checks)
+	if len(v.Steps) > 0 {
+		s.Steps(&b, v.Steps)
+	}
+	return b.String()
+}
+
+// nodes returns the nodes of the plan that were restarted, or those that were not.
+func (v View) nodes(restarted bool) (names []string) {
+	for _, i := range v.Instances {
+		if i.Restarted == restarted {
+			names = append(names, i.Node)
+		}
+	}
+	return names
+}
+
+// end shows the outcome and returns the exit code.
+func (v *View) end(c *cli.Call, o procedure.Outcome) (cli.ExitCode, error) {
+	v.Outcome = o
+	if left := v.nodes(false); len(left) > 0 && (o == procedure.OutcomeStopped || o == procedure.OutcomeInterrupted) {
+		v.GoOn = "pgsqlms restart " + shell.Line(left...)
+		if v.options.pending {
+			v.GoOn = strings.Join(append([]string{"pgsqlms restart --pending"}, v.options.nodes...), " ")
+		}
+	}
+	return procedure.PrintOutcome(c, o, v)
+}
+
+func (v View) EndText(s console.Style) string {
+	e := s.Ending()
+	done, left := v.nodes(true), v.nodes(false)
+	switch {
+	case procedure.WriteNothingDone(e, v.Outcome, v.Reason, v.Checks):
+	case v.Outcome == procedure.OutcomeNothing && v.options.pending:
+		e.Line("nothing waits for a restart")
+	case v.Outcome == procedure.OutcomeNothing:
+		e.Line("no PostgreSQL runs: nothing to restart")
+	case v.Outcome == procedure.OutcomeDone && v.From == "" && v.Primary == "": // at a standby site
+		e.Line("restarted: %s, after %.1f s", strings.Join(done, ", "), v.Seconds)
+	case v.Outcome == procedure.OutcomeDone:
+		e.Line("restarted: %s, after %.1f s; the primary is %s", strings.Join(done, ", "), v.Seconds,
+			console.OrUnknown(v.Primary, true))
+	default:
+		e.Line("stopped after %.1f s: %s", v.Seconds, v.Reason)
+		e.Line("restarted: %s; not restarted: %s; the primary is %s", console.OrNone(done), console.OrNone(left),
+			console.OrUnknown(v.Primary, true))
+	}
+	switchover.GapText(e, v.CommitGapSeconds, v.GapSeconds, v.GapSource)
+	pause.PoolsText(e, v.Pools)
+	e.ToDo(v.ToDo)
+	if v.GoOn != "" {
+		e.Line("the rest: %s", v.GoOn)
+	}
+	return e.String()
+}

@@ -1,0 +1,99 @@
+package pcs
+
+import (
+	"context"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/commands/setup/plan"
+	"pgsqlms/internal/commands/setup/setuptest"
+	"pgsqlms/internal/crm"
+)
+
+func nodeList(nodes ...string) (text string) {
+	for _, node := range nodes {
+		text += "node {\nname: " + node + "\nring0_addr: " + node + "\n}\n"
+	}
+	return text
+}
+
+const example = "node {\nname: node1\nring0_addr: 127.0.0.1\n}\n"
+
+// newPlanner returns a planner whose pcs runs a script, and appends its arguments and its input to the file PATH.calls.
+func newPlanner(t *testing.T, script string) *planner {
+	b := setuptest.NewBuilder(t)
+	setuptest.Write(t, b.Root+program, "#!/bin/sh\necho \"$@\" \"<$(cat)\" >>\"$0.calls\"\n"+script)
+	require.NoError(t, os.Chmod(b.Root+program, 0o700))
+	return &planner{Builder: &b, timeouts: timeoutsOf(Virtual, 3), Options: Options{
+		Nodes: []string{"n1", "n2", "n3"}, Password: func(context.Context) (string, error) { return "made up", nil },
+	}}
+}
+
+func TestTheTimeoutsFitTogether(t *testing.T) {
+	for nodes := leastNodes; nodes <= 32; nodes++ {
+		for _, kind := range []Machines{Virtual, Physical} {
+			chosen := timeoutsOf(kind, nodes)
+			assert.Greater(t, chosen.sbd.Timeout, chosen.token+time.Duration(nodes-2)*650*time.Millisecond)
+			assert.Equal(t, kind == Virtual, chosen.sbd.Delay > chosen.loss(), "%d %s nodes", nodes, kind)
+		}
+	}
+}
+
+func TestOnlyTheExampleClusterIsReplaced(t *testing.T) {
+	fails := func(text string) string { return "echo 'Warning: a\nError: " + text + "' >&2; exit 1" }
+	none, hasExample := fails("Error connecting - (HTTP error: 400)"), "echo '"+example+"'"
+	for name, c := range map[string]struct{ onN2, unforced, refusal, calls string }{
+		"no cluster":    {onN2: none, calls: "token=3000 <"},
+		"the example":   {onN2: hasExample, unforced: fails("n2: in a cluster"), calls: "token=3000 --force <"},
+		"a remote node": {onN2: hasExample, unforced: fails("n3: in a cluster"), refusal: "pcs: n3: in a cluster"},
+		"another":       {onN2: "echo '" + nodeList("a", "b") + "'", refusal: "n2 is in a cluster of a, b"},
+		"no answer":     {onN2: fails("Unable to connect"), refusal: "pcs: Unable to connect"},
+	} {
+		p := newPlanner(t, `case "$*" in *"corosync n2") `+c.onN2+";; *corosync*) "+none+";; *--force) ;; *) "+
+			c.unforced+";; esac")
+		p.addSetup()
+		err := p.Steps[0].Do(t.Context(), nil)
+		calls := setuptest.ContentOf(t, p.Root+program+".calls")
+		if c.refusal != "" {
+			require.EqualError(t, err, c.refusal, name)
+			assert.NotContains(t, calls, "--force", name)
+		} else {
+			require.NoError(t, err, name)
+			assert.Contains(t, calls, c.calls, name)
+		}
+	}
+}
+
+func TestThePasswordReachesNoCommandLine(t *testing.T) {
+	p := newPlanner(t, "")
+	p.addLogin()
+	require.NoError(t, p.Steps[0].Do(t.Context(), nil))
+	assert.Equal(t, "host auth n1 n2 n3 -u hacluster <made up\n", setuptest.ContentOf(t, p.Root+program+".calls"))
+}
+
+func TestAClusterOnThisNodeIsNeverReplaced(t *testing.T) {
+	const withResource = `<cib><configuration><resources><primitive id="a"/></resources></configuration></cib>`
+	for name, c := range map[string]struct{ corosync, cib, refusal string }{
+		"other nodes":             {nodeList("n1", "n2"), "", "this node is in a cluster of n1, n2"},
+		"an example that is used": {example, withResource, "Pacemaker has a configuration on this node"},
+		"the same, stopped":       {nodeList("n3", "n2", "n1"), withResource, ""},
+		"added to a cluster":      {nodeList("n1", "n2", "n3"), "", "this node has the configuration of a cluster"},
+	} {
+		p := newPlanner(t, "")
+		require.NoError(t, p.Apply(plan.FileEdit("", p.mark().Path, "of a cluster before")))
+		require.NoError(t, os.Chtimes(p.mark().Path, time.Time{}, time.Unix(1, 0)))
+		setuptest.Write(t, p.Root+crm.CorosyncKey, "key")
+		setuptest.Write(t, p.Root+crm.CorosyncFile, c.corosync)
+		if c.cib != "" {
+			setuptest.Write(t, p.Root+crm.CIBFile, c.cib)
+		}
+		Plan(t.Context(), p.Builder, p.Options)
+		assert.Empty(t, p.Steps, name)
+		assert.Equal(t, c.refusal, setuptest.RefusalsIn(p.Plan)[:len(c.refusal)], name)
+		assert.Equal(t, c.refusal != "", p.Refused(), name)
+	}
+}

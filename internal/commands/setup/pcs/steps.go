@@ -1,0 +1,173 @@
+package pcs
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"pgsqlms/internal/commands/setup/plan"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/sys/runner"
+	"pgsqlms/internal/text/console"
+	"pgsqlms/internal/text/shell"
+)
+
+const (
+	program     = "/usr/sbin/pcs"
+	clusterName = "pg"
+
+	// callWait covers several requests to a slow node, each of which pcs gives a minute.
+	callWait = 10 * time.Minute
+	// membersWait is how long nodes that have started get to find each other.
+	membersWait = time.Minute
+)
+
+// call runs pcs, and returns its output. The error has the errors that pcs has printed, without its warnings.
+func (p *planner) call(ctx context.Context, input *os.File, args ...string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, callWait)
+	defer cancel()
+	out, err := runner.Run(ctx, runner.Cmd{Path: p.Root + program, Args: args, Stdin: input})
+	if err != nil || out.Code == 0 {
+		return out.Stdout, err
+	}
+	var said []string
+	for line := range strings.Lines(out.Stderr) {
+		if text, is := strings.CutPrefix(line, "Error: "); is && !strings.HasPrefix(text, "Errors have occurred") {
+			said = append(said, strings.TrimSpace(text))
+		}
+	}
+	return "", fmt.Errorf("pcs: %s", cmp.Or(strings.Join(said, "; "), strings.TrimSpace(out.Stderr)))
+}
+
+// add appends a step whose calls have their own timeouts.
+func (p *planner) add(text, byHand, remedy string, do func(context.Context) error) {
+	p.Steps = append(p.Steps, plan.Step{Text: text, ByHand: byHand, Remedy: remedy, Do: plan.WithoutProgress(do)})
+}
+
+func byHand(args ...string) string { return "pcs " + shell.Line(args...) }
+
+func (p *planner) addCall(text, remedy string, args ...string) {
+	p.add(text, byHand(args...), remedy, func(ctx context.Context) error {
+		_, err := p.call(ctx, nil, args...)
+		return err
+	})
+}
+
+// addLogin appends the step that gives pcs the password, through a pipe.
+func (p *planner) addLogin() {
+	args := slices.Concat([]string{"host", "auth"}, p.Nodes, []string{"-u", "hacluster"})
+	p.add("let pcs log in to "+console.And(p.Nodes)+" as the user hacluster", byHand(args...),
+		"unless you have mistyped it, give hacluster the same password on every node: passwd hacluster",
+		func(ctx context.Context) error {
+			password, err := p.Password(ctx)
+			if err != nil {
+				return err
+			}
+			reading, writing, err := os.Pipe()
+			if err != nil {
+				return err
+			}
+			defer reading.Close()
+			go func() {
+				defer writing.Close()
+				fmt.Fprintln(writing, password) // pcs reports a password that it did not get
+			}()
+			_, err = p.call(ctx, reading, args...)
+			return err
+		})
+}
+
+// addSetup appends the step that writes corosync.conf.
+func (p *planner) addSetup() {
+	args := slices.Concat([]string{"cluster", "setup", clusterName}, p.Nodes,
+		[]string{"totem", "token=" + strconv.FormatInt(p.token.Milliseconds(), 10)})
+	p.add("create the cluster "+clusterName+", in place of Debian's example cluster and its resources, and of no other",
+		byHand(args...)+"\n# add --force if \"pcs cluster corosync NODE\" shows the example cluster, and never another",
+		"to give up the cluster of a node, run pcs cluster destroy there", func(ctx context.Context) error {
+			if err := p.setUp(ctx, args); err != nil {
+				return err
+			}
+			return p.Apply(p.mark())
+		})
+}
+
+// setUp calls pcs, which refuses a node that is in any cluster, and with --force destroys that cluster. So it gets
+// --force only if all the nodes that it has refused have the example.
+func (p *planner) setUp(ctx context.Context, args []string) error {
+	const noFile = "HTTP error: 400" // get_corosync_conf_remote in pcsd; pcs has one exit code for all errors
+	var withoutFile []string
+	for _, node := range p.Nodes {
+		switch text, err := p.call(ctx, nil, "cluster", "corosync", node); {
+		case err != nil && strings.Contains(err.Error(), noFile):
+			withoutFile = append(withoutFile, node) // it may still be a remote node of a cluster
+		case err != nil:
+			return err
+		case !isExample(text):
+			return fmt.Errorf("%s is in a cluster of %s", node, console.OrNone(listedNames(text)))
+		}
+	}
+	_, err := p.call(ctx, nil, args...)
+	isRefused := func(node string) bool { return strings.Contains(err.Error(), " "+node+": ") }
+	if err == nil || len(withoutFile) == len(p.Nodes) || slices.ContainsFunc(withoutFile, isRefused) {
+		return err
+	}
+	_, err = p.call(ctx, nil, append(args, "--force")...)
+	return err
+}
+
+// addFencing appends the step that configures sbd. pcs accepts SBD_SYNC_RESOURCE_STARTUP only with --force, which
+// does not skip its test of the watchdogs.
+func (p *planner) addFencing() {
+	args := []string{"stonith", "sbd", "enable", "SBD_WATCHDOG_TIMEOUT=" + seconds(p.sbd.Timeout)}
+	if p.sbd.Delay > 0 {
+		args = append(args, "SBD_DELAY_START="+seconds(p.sbd.Delay))
+	}
+	p.addCall("have the daemon sbd operate each node's watchdog",
+		addWatchdog+"; it also needs the package sbd",
+		append(args, crm.SBDSync+"=yes", "--force")...)
+}
+
+// addStart appends the steps that start the cluster. The watchdogs count as fencing only when all nodes are members,
+// because Pacemaker would otherwise take one that it cannot see for fenced.
+func (p *planner) addStart() {
+	p.Choices = p.describe(p.Machines)
+	const seeLog = "see journalctl -u corosync -u sbd -u pacemaker on a node that pcs has named"
+	p.addCall("have the cluster start at boot", seeLog, "cluster", "enable", "--all")
+	text := "start the cluster"
+	if p.sbd.Delay > 0 {
+		text += ", which waits for its delay of " + seconds(p.sbd.Delay) + " s"
+	}
+	p.addCall(text, seeLog, "cluster", "start", "--all", "--wait")
+	p.Steps = append(p.Steps, plan.Step{
+		Text: "wait until the nodes have found each other", ByHand: byHand("status", "nodes"), Timeout: membersWait,
+		Until: p.lacksMembers,
+		Remedy: "open Corosync's ports (docs/security.md#ports); " + nameNodes +
+			"; after a change of the names, run systemctl restart corosync on that node",
+	})
+	args := []string{"property", "set", "stonith-watchdog-timeout=" + seconds(p.wait())}
+	p.add("turn on fencing by the watchdogs", byHand(args...), "", func(ctx context.Context) error {
+		if _, err := p.call(ctx, nil, args...); err != nil {
+			return err
+		}
+		return os.Remove(p.mark().Path)
+	})
+}
+
+func (p *planner) lacksMembers(ctx context.Context) (missing, fatal error) {
+	state, err := p.Cluster.State(ctx)
+	if err != nil {
+		return err, nil
+	}
+	if away := slices.DeleteFunc(slices.Clone(p.Nodes), func(name string) bool {
+		node, _ := state.Node(name)
+		return node.Online
+	}); len(away) > 0 {
+		return fmt.Errorf("%s does not see %s", p.Node, console.And(away)), nil
+	}
+	return nil, nil
+}

@@ -1,0 +1,83 @@
+package pcs
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/sys/runner"
+)
+
+// Machines is the kind of the nodes, which decides the timeouts.
+type Machines string
+
+// The kinds of machines.
+const (
+	Virtual  Machines = "virtual"
+	Physical Machines = "physical"
+)
+
+// detect returns the kind of this machine. In doubt that is Virtual, whose timeouts are safe on any machine.
+func (p *planner) detect(ctx context.Context) Machines {
+	const notVirtual = 1 // see systemd-detect-virt(1)
+	out, err := runner.Run(ctx, runner.Cmd{Path: p.Root + "/usr/bin/systemd-detect-virt"})
+	if err == nil && out.Code == notVirtual && runner.FirstLine(out.Stdout) == "none" {
+		return Physical
+	}
+	return Virtual
+}
+
+// timeouts are those of a new cluster.
+type timeouts struct {
+	token     time.Duration // as corosync.conf has it
+	detection time.Duration // until a silent node is out of the membership
+	sbd       crm.SBD
+}
+
+// timeoutsOf chooses the timeouts. A hypervisor can stall a healthy machine, so a virtual one keeps Corosync's default
+// token. It also boots so quickly that it could be back before its fencing has ended, and would then leave the cluster.
+func timeoutsOf(kind Machines, nodes int) timeouts {
+	const (
+		perNode       = 650 * time.Millisecond // token_coefficient in corosync.conf(5)
+		leastWatchdog = 5 * time.Second
+		leastDelay    = 30 * time.Second
+	)
+	t := timeouts{token: time.Second}
+	if kind == Virtual {
+		t.token = 3 * time.Second
+	}
+	inEffect := t.token + time.Duration(nodes-2)*perNode
+	t.detection = inEffect * 22 / 10 // the consensus timeout is 1.2 times the token's
+	// A stall that Corosync tolerates must not reset the node.
+	t.sbd.Timeout = max(leastWatchdog, inEffect.Truncate(time.Second)+time.Second)
+	if kind == Virtual {
+		t.sbd.Delay = max(leastDelay, t.loss().Round(time.Second)+2*crm.FeedingMargin)
+	}
+	return t
+}
+
+// wait returns the value of stonith-watchdog-timeout.
+func (t timeouts) wait() time.Duration {
+	_, advised := t.sbd.WatchdogWaits(0)
+	return advised
+}
+
+// loss returns how long clients cannot write after the loss of the primary's node.
+func (t timeouts) loss() time.Duration {
+	const promotion = 2 * time.Second // see docs/performance.md
+	return t.detection + t.wait() + promotion
+}
+
+func (t timeouts) describe(kind Machines) string {
+	delay := "no delay at boot"
+	if t.sbd.Delay > 0 {
+		delay = "a delay of " + seconds(t.sbd.Delay) + " s at boot"
+	}
+	other := map[Machines]Machines{Virtual: Physical, Physical: Virtual}[kind]
+	return fmt.Sprintf("The timeouts are those for %s machines (for the others, add --machines %s): a token of %s s, "+
+		"a watchdog that resets a node after %s s, and %s. After the loss of the primary's node, clients cannot write "+
+		"for about %.0f s.", kind, other, seconds(t.token), seconds(t.sbd.Timeout), delay, t.loss().Seconds())
+}
+
+func seconds(d time.Duration) string { return fmt.Sprintf("%g", d.Seconds()) }

@@ -1,2 +1,0 @@
-// Package http implements pgsqlms http and its source. Package health has the answers.
-package http

@@ -1,3 +1,0 @@
-// Package operatortest has what the tests of the commands share: surveys of typical situations, fake tools, and golden
-// files.
-package operatortest

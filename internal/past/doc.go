@@ -1,5 +1,0 @@
-// Package past has the journal and the notes that the agent writes.
-//
-// The agent takes part in every start, stop, promotion, demotion and notification. It writes what it did, and what it
-// knew then, to a journal on its node, one Entry per line; see Path and Note. Package history interprets them.
-package past

@@ -1,0 +1,30 @@
+package background
+
+import (
+	"pgsqlms/internal/store/journal"
+	"pgsqlms/metadata"
+)
+
+// Name is the argument with which this program is started as a background process. None is an action of Pacemaker's.
+// The names must not change: see docs/dev/upgrade.md.
+type Name string
+
+// The background processes.
+const (
+	WatchPostmaster    Name = "watch-postmaster"
+	FollowNewPrimary   Name = "follow-new-primary"
+	AwaitReplay        Name = "await-replay"
+	BackfillArchive    Name = "archive-left-wal"
+	ArchiveKept        Name = "archive-kept-wal"
+	TryOutsiders       Name = "try-outsider-wal"
+	LookUpNames        Name = "look-up-names"
+	AlterSubscriptions Name = "alter-subscriptions"
+	RestartPrimary     Name = "restart-primary"
+	FindCause          Name = journal.CauseAction
+	StoreJournal       Name = journal.StoreAction
+	StoreRecord        Name = "store-record"
+	RepairStandby      Name = metadata.RepairProcess
+	KeepPools          Name = "keep-pools"
+	ResumePools        Name = "resume-pools"
+	AnnounceAddress    Name = "announce-address" // of the agent of the virtual IP
+)
