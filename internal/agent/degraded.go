@@ -16,7 +16,7 @@ import (
 func (a *agent) monitorAtActualAddress(ctx context.Context, status query.Status) (ocf.ExitCode, error) {
 	why := reason.WrongAddress.With(action.FormatAddress(status.ActualAddress.Host, status.ActualAddress.Port),
 		a.Conf.Address())
-	why.Help = a.Judge.AddressAdvice(*status.ActualAddress)
+	why.Help = a.Decider.AddressAdvice(*status.ActualAddress)
 	a.Status.SetWarning(ocf.Explain(why))
 	code, err := a.monitorRole(ctx, status)
 	if err != nil {
@@ -35,7 +35,7 @@ func (a *agent) monitorRefused(ctx context.Context, o judge.Observation, code oc
 			return reason.Refuse(err)
 		}
 	}
-	why := a.Judge.RefusalReason(o)
+	why := a.Decider.RefusalReason(o)
 	a.Status.SetWarning(ocf.Explain(why))
 	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()

@@ -26,7 +26,7 @@ func TestAPrimaryThatRefusesTheAgent(t *testing.T) {
 		cluster := a.Cluster.(*agenttest.FakeCluster)
 		cluster.ScoreOf = map[string]int{"c": 1000}
 		a.UseInstance()
-		refused := a.Judge.Examine(serverError("28P01", "no password"), pg.Processes{Postmaster: 42})
+		refused := a.Decider.Examine(serverError("28P01", "no password"), pg.Processes{Postmaster: 42})
 		code, _ := actionsOn(a.Parts).monitorRefused(t.Context(), refused, ocf.RunningPromoted)
 		require.Equal(t, want, code, featureSet)
 		require.Equal(t, map[string]int{"b": election.ScorePrimary, "c": 1000}, cluster.ScoreOf)

@@ -64,7 +64,7 @@ func TestRealDivergedAtThePromotion(t *testing.T) {
 		_, err = old.Server.Status(t.Context())
 		return query.IsAuth(err)
 	}, time.Minute, timing.PollInterval)
-	_, err = actionsOn(old.Parts).monitorRefused(t.Context(), old.Judge.Examine(err, pg.Processes{}), ocf.Success)
+	_, err = actionsOn(old.Parts).monitorRefused(t.Context(), old.Decider.Examine(err, pg.Processes{}), ocf.Success)
 	require.ErrorContains(t, err, "diverged: left timeline ")
 
 	primary.SQL(t, "SET synchronous_commit = local; ALTER ROLE postgres NOLOGIN")

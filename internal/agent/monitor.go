@@ -102,7 +102,7 @@ func (a *agent) releaseHold(ctx context.Context) {
 
 // monitorUp monitors an instance that has answered, or a closed standby.
 func (a *agent) monitorUp(ctx context.Context, status query.Status) (ocf.ExitCode, error) {
-	a.Judge.NoteAnswer()
+	a.Decider.NoteAnswer()
 	if status.Closed == datadir.NotClosed {
 		a.Server.Replay.Forget()
 	}

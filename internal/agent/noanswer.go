@@ -15,11 +15,11 @@ import (
 // monitorNoAnswer monitors an instance whose query has failed with queryErr. One that somebody is restarting at this
 // moment is queried once more. The processes must come from FindProcesses, which also claims a dead postmaster.
 func (a *agent) monitorNoAnswer(ctx context.Context, queryErr error, processes pg.Processes) (ocf.ExitCode, error) {
-	observed := a.Judge.Examine(queryErr, processes)
-	if !a.Judge.IsBeingRestarted(observed) {
+	observed := a.Decider.Examine(queryErr, processes)
+	if !a.Decider.IsBeingRestarted(observed) {
 		return a.monitorByProcesses(ctx, observed)
 	}
-	a.Judge.AwaitReturn(ctx)
+	a.Decider.AwaitReturn(ctx)
 	processes, err := a.DB.Processes()
 	if err != nil {
 		return a.stateUnknown(err)
@@ -31,7 +31,7 @@ func (a *agent) monitorNoAnswer(ctx context.Context, queryErr error, processes p
 		}
 		queryErr = err
 	}
-	return a.monitorByProcesses(ctx, a.Judge.Examine(queryErr, processes))
+	return a.monitorByProcesses(ctx, a.Decider.Examine(queryErr, processes))
 }
 
 // monitorByProcesses derives the result from the instance's processes and pg_control.
@@ -39,7 +39,7 @@ func (a *agent) monitorByProcesses(ctx context.Context, o judge.Observation) (oc
 	if o.IsStartingUp() && a.Server.Replay.Advances(ctx, o.SegmentSize()) {
 		return a.monitorReplaying(ctx, o)
 	}
-	v := a.Judge.Decide(o)
+	v := a.Decider.Decide(o)
 	if v.Err != nil && a.Req.Recurring() && !o.HasPostmaster() && a.Claim.IsReported() {
 		a.Log.Infof("the postmaster is gone, and Pacemaker has been told: %v", v.Err)
 		return o.RoleBefore(), nil
@@ -54,7 +54,7 @@ func (a *agent) applyVerdict(ctx context.Context, o judge.Observation, v judge.V
 			return a.Promoter.MonitorResult(err)
 		}
 	}
-	if v.Err == nil && a.Judge.IsPersistentlyRefused(o) {
+	if v.Err == nil && a.Decider.IsPersistentlyRefused(o) {
 		return a.monitorRefused(ctx, o, v.Code)
 	}
 	if v.Warning != "" {

@@ -456,7 +456,7 @@ func (w *lossyWorld) begin(m *machine, q Question, term Term) {
 	if w.oneIn(10) {
 		return
 	}
-	if w.keeping != Fixed && rule.IsAlone() { // see syncrep.Keeper.PrepareForPromotion
+	if w.keeping != Fixed && rule.IsAlone() { // see syncrep.Changer.PrepareForPromotion
 		m.setting = parsed(w.kept.Setting(w.kept.Rule(m.name, except(w.nodes, m.name))))
 	}
 	w.writes(m, int(last)+1)

@@ -74,7 +74,7 @@ func (c *cluster) loseStateOf(n *node) {
 		if !c.anyWritable() {
 			c.comeback.withoutWrites = stopwatch{}
 		}
-		if len(c.nodes) == 2 { // of more nodes, a majority has the record: see syncrep.Keeper.RecordForElection
+		if len(c.nodes) == 2 { // of more nodes, a majority has the record: see syncrep.Changer.RecordForElection
 			n.forgot, n.following = true, stopwatch{}
 		}
 	}

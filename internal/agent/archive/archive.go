@@ -44,15 +44,15 @@ const (
 	restoreTimeout = time.Minute
 )
 
-// Keeper keeps the WAL that the archive lacks, and has it archived.
-type Keeper struct {
+// Backfiller keeps the WAL that the archive lacks, and has it archived.
+type Backfiller struct {
 	action.Env
 	State      state.Section[State]
 	Attributes *attribute.Publisher
 	Launcher   *background.Launcher
 	Dir        *state.Dir
 	Server     *server.View
-	Scores     *score.Keeper
+	Scores     *score.Scorer
 	Slots      *slots.Manager
 }
 

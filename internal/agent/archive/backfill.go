@@ -20,14 +20,14 @@ import (
 const LockSuffix = ".archive"
 
 // StartBackfill starts the backfill process, unless it is running.
-func (ar *Keeper) StartBackfill(ctx context.Context) {
+func (ar *Backfiller) StartBackfill(ctx context.Context) {
 	if err := ar.Launcher.Start(ctx, background.BackfillArchive); err != nil {
 		ar.Log.Infof("whether the archive has all WAL is checked by a later monitor: %v", err)
 	}
 }
 
 // Backfill is the body of the backfill process.
-func (ar *Keeper) Backfill(ctx context.Context) (ocf.ExitCode, error) {
+func (ar *Backfiller) Backfill(ctx context.Context) (ocf.ExitCode, error) {
 	lock, err := ar.Host.TryLock(ar.Dir.Path(LockSuffix))
 	if err != nil {
 		return ocf.Success, nil //nolint:nilerr // another backfill is running
@@ -50,7 +50,7 @@ func (ar *Keeper) Backfill(ctx context.Context) (ocf.ExitCode, error) {
 
 // connectAfterPromotion connects to a standby that is closed until its promotion. Without SQL it removes the doubtful
 // marks first.
-func (ar *Keeper) connectAfterPromotion(ctx context.Context) (conn system.Conn, err error) {
+func (ar *Backfiller) connectAfterPromotion(ctx context.Context) (conn system.Conn, err error) {
 	ctx, cancel := context.WithTimeout(ctx, promotionTimeout)
 	defer cancel()
 	settings, err := ar.DB.Settings(ctx, "archive_mode")
@@ -74,7 +74,7 @@ func (ar *Keeper) connectAfterPromotion(ctx context.Context) (conn system.Conn, 
 
 // backfill has the WAL of earlier timelines archived, and the placeholders of skipped ones.
 type backfill struct {
-	ar   *Keeper
+	ar   *Backfiller
 	conn system.Conn
 
 	// the server archives, but not as a standby, so it has marked files as done that nobody may have archived

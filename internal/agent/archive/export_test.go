@@ -2,6 +2,6 @@ package archive
 
 import "context"
 
-func (ar *Keeper) PublishArchived(ctx context.Context, last string) error {
+func (ar *Backfiller) PublishArchived(ctx context.Context, last string) error {
 	return ar.publishArchived(ctx, last)
 }

@@ -66,7 +66,7 @@ func (v *view) hasBackupAfter(r span, isUsers func(name string) bool) bool {
 
 // noteGap notes the segments that a new primary lacks, as far as the archive does not turn out to have them. It may
 // have them, because the archive's end is published only once in checkInterval.
-func (ar *Keeper) noteGap(ctx context.Context, v *view, r span) error {
+func (ar *Backfiller) noteGap(ctx context.Context, v *view, r span) error {
 	for !r.isEmpty() && v.isInGap(v.name(r.from)) { // an earlier primary has noted it
 		r.from += v.size
 	}
@@ -81,7 +81,7 @@ func (ar *Keeper) noteGap(ctx context.Context, v *view, r span) error {
 }
 
 // restoreGaps writes back the notes that the CIB has lost, as when an administrator has pushed an older copy of it.
-func (ar *Keeper) restoreGaps(ctx context.Context, v *view) (err error) {
+func (ar *Backfiller) restoreGaps(ctx context.Context, v *view) (err error) {
 	for _, g := range ar.State.Get().ArchiveGaps {
 		if _, isNoted := v.cib.Properties[g.Property(ar.Req.Instance)]; !isNoted {
 			v.gaps = append(v.gaps, g)
@@ -93,7 +93,7 @@ func (ar *Keeper) restoreGaps(ctx context.Context, v *view) (err error) {
 }
 
 // closeGaps makes each gap as small as this node can.
-func (ar *Keeper) closeGaps(ctx context.Context, v *view) error {
+func (ar *Backfiller) closeGaps(ctx context.Context, v *view) error {
 	for _, g := range v.gaps {
 		if !v.worksOn(g) {
 			continue
@@ -125,7 +125,7 @@ func (ar *Keeper) closeGaps(ctx context.Context, v *view) error {
 
 // narrow returns what is left of a gap without the segments at its edges that the archive has, or takes now. It stops
 // after narrowTime, so that its progress is noted.
-func (ar *Keeper) narrow(ctx context.Context, v *view, r span) span {
+func (ar *Backfiller) narrow(ctx context.Context, v *view, r span) span {
 	began := ar.Host.Now()
 	delivers := func(start wal.LSN) bool {
 		return !r.isEmpty() && ar.Host.Now().Sub(began) < narrowTime && ar.deliver(ctx, v, start) == nil

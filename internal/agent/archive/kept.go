@@ -23,7 +23,7 @@ var errRefused = errors.New("archive_command has failed")
 
 // keepLate keeps the segments that are marked as ready on a running standby. That is left to do if the standby was
 // started by hand, or its start had no time or no disk space for it.
-func (ar *Keeper) keepLate(ctx context.Context, v *view) error {
+func (ar *Backfiller) keepLate(ctx context.Context, v *view) error {
 	if !slices.ContainsFunc(v.files, func(f datadir.WALFile) bool {
 		return f.Mark == datadir.ArchiveReady && f.IsSegment() && !v.keeps(f.Name)
 	}) {
@@ -35,14 +35,14 @@ func (ar *Keeper) keepLate(ctx context.Context, v *view) error {
 }
 
 // ArchiveKept is the body of the process that calls deliverOwed.
-func (ar *Keeper) ArchiveKept(ctx context.Context) (ocf.ExitCode, error) {
+func (ar *Backfiller) ArchiveKept(ctx context.Context) (ocf.ExitCode, error) {
 	if err := ar.archiveKept(ctx); err != nil {
 		ar.Log.Infof("a later monitor sees to the WAL that this node keeps for the archive: %v", err)
 	}
 	return ocf.Success, nil
 }
 
-func (ar *Keeper) archiveKept(ctx context.Context) error {
+func (ar *Backfiller) archiveKept(ctx context.Context) error {
 	lock, err := ar.Host.TryLock(ar.Dir.Path(KeptLockSuffix))
 	if err != nil {
 		return nil //nolint:nilerr // another process does it
@@ -77,7 +77,7 @@ func (v *view) isDue(name string) bool {
 // deliverOwed has the archive take what this node has of a gap, and removes the kept segments that are due.
 //
 // Each of those is tried first, since a primary that did not know the archive's end has noted no gap.
-func (ar *Keeper) deliverOwed(ctx context.Context, v *view) error {
+func (ar *Backfiller) deliverOwed(ctx context.Context, v *view) error {
 	if v.ownsArchive {
 		if err := ar.closeGaps(ctx, v); err != nil {
 			return err
@@ -106,7 +106,7 @@ func (ar *Keeper) deliverOwed(ctx context.Context, v *view) error {
 //
 // Without a restore_command, a refusal is all that an archive can say of a file that it has. The archive's end has
 // passed the segment then, and that has to do, as it does with an archive_library.
-func (ar *Keeper) settle(ctx context.Context, v *view, start wal.LSN) error {
+func (ar *Backfiller) settle(ctx context.Context, v *view, start wal.LSN) error {
 	switch err := ar.deliver(ctx, v, start); {
 	case errors.Is(err, datadir.ErrOtherWAL):
 		ar.Log.Warnf("the kept WAL file %s is removed without being archived: %v", v.name(start), err)
@@ -122,7 +122,7 @@ func (ar *Keeper) settle(ctx context.Context, v *view, start wal.LSN) error {
 }
 
 // deliver returns nil if the archive has the segment that begins at an LSN, or takes this node's copy now.
-func (ar *Keeper) deliver(ctx context.Context, v *view, start wal.LSN) error {
+func (ar *Backfiller) deliver(ctx context.Context, v *view, start wal.LSN) error {
 	name := v.name(start)
 	if mark, found := v.markOf(name); found && v.primary { // its archiver sees to it
 		if mark != datadir.ArchiveDone || !v.isReviewed() {
@@ -148,13 +148,13 @@ func (ar *Keeper) deliver(ctx context.Context, v *view, start wal.LSN) error {
 	return err
 }
 
-func (ar *Keeper) hasRestoreCommand(ctx context.Context) bool {
+func (ar *Backfiller) hasRestoreCommand(ctx context.Context) bool {
 	_, err := ar.DB.OpenRestorer(ctx)
 	return !errors.Is(err, restored.ErrNoCommand)
 }
 
 // isArchived reports whether restore_command delivers the whole segment that begins at an LSN.
-func (ar *Keeper) isArchived(ctx context.Context, v *view, start wal.LSN) bool {
+func (ar *Backfiller) isArchived(ctx context.Context, v *view, start wal.LSN) bool {
 	ctx, cancel := context.WithTimeout(ctx, restoreTimeout)
 	defer cancel()
 	restorer, err := ar.DB.OpenRestorer(ctx)

@@ -11,7 +11,7 @@ import (
 )
 
 // Monitor does the upkeep of a primary, or of a standby that streams, if a check is due. An error is only logged.
-func (ar *Keeper) Monitor(ctx context.Context, status query.Status) {
+func (ar *Backfiller) Monitor(ctx context.Context, status query.Status) {
 	st, interval := ar.State.Get(), checkInterval
 	if st.ArchiveCheckSoon {
 		interval = retryInterval
@@ -30,7 +30,7 @@ func (ar *Keeper) Monitor(ctx context.Context, status query.Status) {
 	ar.State.Update(func(st *State) { st.ArchiveCheckSoon = soon })
 }
 
-func (ar *Keeper) check(ctx context.Context, status query.Status) (*view, error) {
+func (ar *Backfiller) check(ctx context.Context, status query.Status) (*view, error) {
 	v, err := ar.look(ctx, status)
 	if err != nil {
 		return nil, err
@@ -63,7 +63,7 @@ func (ar *Keeper) check(ctx context.Context, status query.Status) (*view, error)
 
 // keepForArchive has a standby keep the WAL after the archive's end, and what it has of a gap. The slot is made even if
 // that end is not known.
-func (ar *Keeper) keepForArchive(ctx context.Context, v *view) error {
+func (ar *Backfiller) keepForArchive(ctx context.Context, v *view) error {
 	err := ar.follow(ctx, v)
 	from := v.reach(v.end)
 	for _, g := range v.gaps {
@@ -82,7 +82,7 @@ func (ar *Keeper) keepForArchive(ctx context.Context, v *view) error {
 	return err
 }
 
-func (ar *Keeper) releaseSlot(ctx context.Context, v *view, why string) error {
+func (ar *Backfiller) releaseSlot(ctx context.Context, v *view, why string) error {
 	if !v.archiving.HasSlot {
 		return nil
 	}

@@ -12,7 +12,7 @@ import (
 // the marks that it has set as a standby, and has noted what it lacks.
 
 // advance stores and publishes the archive's end on a primary that has made that review.
-func (ar *Keeper) advance(ctx context.Context, v *view) error {
+func (ar *Backfiller) advance(ctx context.Context, v *view) error {
 	if err := ar.storeEnd(ctx, v, wal.Position{Timeline: v.Timeline, LSN: v.archivedByMarks(v.files)}); err != nil {
 		return err
 	}
@@ -24,13 +24,13 @@ func (ar *Keeper) advance(ctx context.Context, v *view) error {
 
 // publishArchived sets the attribute on every node, if the file or the nodes have changed, or it has not been set for a
 // while.
-func (ar *Keeper) publishArchived(ctx context.Context, last string) error {
+func (ar *Backfiller) publishArchived(ctx context.Context, last string) error {
 	scores := ar.Scores.Last()
 	return ar.Attributes.PublishOn(ctx, attribute.Archived, last, scores.Nodes, scores.Ready)
 }
 
 // follow stores the archive's end on a standby.
-func (ar *Keeper) follow(ctx context.Context, v *view) error {
+func (ar *Backfiller) follow(ctx context.Context, v *view) error {
 	published, err := ar.published(ctx)
 	if err != nil {
 		return err
@@ -39,12 +39,12 @@ func (ar *Keeper) follow(ctx context.Context, v *view) error {
 	return ar.storeEnd(ctx, v, wal.Position{Timeline: v.At(end), LSN: end})
 }
 
-func (ar *Keeper) published(ctx context.Context) (map[string]string, error) {
+func (ar *Backfiller) published(ctx context.Context) (map[string]string, error) {
 	return ar.CRM.PrivateOfAll(ctx, ar.Req.Attribute(attribute.Archived.Name))
 }
 
 // storeEnd stores the archive's end, if that has advanced.
-func (ar *Keeper) storeEnd(ctx context.Context, v *view, end wal.Position) error {
+func (ar *Backfiller) storeEnd(ctx context.Context, v *view, end wal.Position) error {
 	if end.LSN <= v.reach(v.end) {
 		return nil
 	}
@@ -53,7 +53,7 @@ func (ar *Keeper) storeEnd(ctx context.Context, v *view, end wal.Position) error
 }
 
 // forgetEnd is for a node that has nothing to archive. What it knows would later look like the beginning of a gap.
-func (ar *Keeper) forgetEnd(ctx context.Context, v *view) error {
+func (ar *Backfiller) forgetEnd(ctx context.Context, v *view) error {
 	if v.end.IsZero() {
 		return nil
 	}
@@ -66,13 +66,13 @@ func (ar *Keeper) forgetEnd(ctx context.Context, v *view) error {
 // PublishStopped publishes what a stopped instance knows of the archive's end, for the next primary. After a restart of
 // all nodes attrd knows nothing, and the promoted node may be too new to have stored anything. The marks of a former
 // primary also show what it has archived since its last monitor.
-func (ar *Keeper) PublishStopped(ctx context.Context) {
+func (ar *Backfiller) PublishStopped(ctx context.Context) {
 	if err := ar.publishStopped(ctx); err != nil {
 		ar.Log.Debugf("the other nodes do not know how far the archive reaches: %v", err)
 	}
 }
 
-func (ar *Keeper) publishStopped(ctx context.Context) error {
+func (ar *Backfiller) publishStopped(ctx context.Context) error {
 	end, err := ar.DB.ArchiveEnd()
 	if err != nil || end.IsZero() {
 		return err

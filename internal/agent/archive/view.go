@@ -30,7 +30,7 @@ type view struct {
 }
 
 // look reads the view of an instance.
-func (ar *Keeper) look(ctx context.Context, status query.Status) (*view, error) {
+func (ar *Backfiller) look(ctx context.Context, status query.Status) (*view, error) {
 	conn, err := ar.DB.Connect(ctx)
 	if err != nil {
 		return nil, err

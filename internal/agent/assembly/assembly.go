@@ -74,22 +74,22 @@ type Parts struct {
 	Server     *server.Server
 	Demoted    *server.DemotedStarter
 	Validator  *validate.Validator
-	Scores     *score.Keeper
+	Scores     *score.Scorer
 	Cause      *record.CauseFinder
-	Records    *record.Keeper
+	Records    *record.Recorder
 	Storage    *judge.StorageChecker
 	KeptRows   *promotion.RowDiscarder
-	Judge      *judge.Judge
+	Decider    *judge.Decider
 	Promoter   *promotion.Promoter
-	Archive    *archive.Keeper
+	Archive    *archive.Backfiller
 	Outsiders  *outsider.Fetcher
 	Slots      *slots.Manager
 	Consumers  *slots.ConsumerKeeper
-	List       *syncrep.Keeper
+	List       *syncrep.Changer
 	Upstream   *upstream.Router
 	Hosts      *upstream.HostKeeper
 	Addresses  *upstream.AddressKeeper
-	Divergence *diverge.Judge
+	Divergence *diverge.Detector
 	Ballots    *ballot.Box
 	Receiver   *hold.Holder
 	CatchUp    *vote.CatchUpRunner
@@ -100,11 +100,11 @@ type Parts struct {
 	Site       *upstream.SiteFollower
 	Standby    *standby.Monitor
 	Primary    *primary.Monitor
-	TLS        *encryption.Keeper
+	TLS        *encryption.Enforcer
 	SelfTest   *nodestatus.SelfTester
 	Leftovers  *leftover.Finder
 
-	Subscriptions *subscription.Keeper
+	Subscriptions *subscription.Corrector
 }
 
 // Assemble opens the state file in RunDir, and builds the parts. The fields above State must be set.
@@ -146,7 +146,7 @@ func (a *Parts) Wire() {
 	a.SelfTest = &nodestatus.SelfTester{Env: a.Env, Attributes: a.Attributes}
 	a.Claim = &claim.Claim{Env: a.Env, Launcher: a.Launcher, Dir: a.Dir}
 	a.Settings = &server.SettingsKeeper{Env: a.Env, State: section[server.SettingsState](a)}
-	a.TLS = &encryption.Keeper{
+	a.TLS = &encryption.Enforcer{
 		Env: a.Env, State: section[encryption.State](a), Attributes: a.Attributes, Settings: a.Settings,
 	}
 	a.Site = &upstream.SiteFollower{Env: a.Env}
@@ -154,13 +154,13 @@ func (a *Parts) Wire() {
 	a.Server = &server.Server{View: view, Open: a.Open, Claim: a.Claim, Settings: a.Settings}
 	a.Demoted = &server.DemotedStarter{Env: a.Env, State: section[server.DemotedState](a), Server: a.Server}
 	a.Validator = &validate.Validator{Env: a.Env}
-	a.Scores = &score.Keeper{Env: a.Env, State: section[score.State](a), Server: view, Nodes: a.Nodes}
+	a.Scores = &score.Scorer{Env: a.Env, State: section[score.State](a), Server: view, Nodes: a.Nodes}
 	a.Cause = &record.CauseFinder{Env: a.Env, Journal: a.Journal, Launcher: a.Launcher, Dir: a.Dir, Scores: a.Scores}
-	a.Records = &record.Keeper{
+	a.Records = &record.Recorder{
 		Env: a.Env, Disk: a.Disk, Program: a.Program, State: section[record.State](a), Journal: a.Journal,
 		Attributes: a.Attributes, Peers: a.Peers, Server: view, Cause: a.Cause,
 	}
-	a.Subscriptions = &subscription.Keeper{
+	a.Subscriptions = &subscription.Corrector{
 		Env: a.Env, State: section[subscription.State](a), Launcher: a.Launcher, Dir: a.Dir, Records: a.Records,
 	}
 	a.wireProtocols()
@@ -173,12 +173,12 @@ func (a *Parts) wireProtocols() {
 		Env: a.Env, State: section[judge.StorageState](a), Dir: a.Dir, Status: a.Status, Server: a.Server,
 		Scores: a.Scores, Records: a.Records,
 	}
-	a.Judge = &judge.Judge{Env: a.Env, State: section[judge.State](a), Validator: a.Validator}
+	a.Decider = &judge.Decider{Env: a.Env, State: section[judge.State](a), Validator: a.Validator}
 	a.Promoter = &promotion.Promoter{Env: a.Env, State: section[promotion.State](a), Server: a.Server}
 	a.Slots = &slots.Manager{
 		Env: a.Env, State: section[slots.State](a), Server: view, Scores: a.Scores, Attributes: a.Attributes,
 	}
-	a.Archive = &archive.Keeper{
+	a.Archive = &archive.Backfiller{
 		Env: a.Env, State: section[archive.State](a), Launcher: a.Launcher, Dir: a.Dir, Server: view, Scores: a.Scores,
 		Attributes: a.Attributes, Slots: a.Slots,
 	}
@@ -187,7 +187,7 @@ func (a *Parts) wireProtocols() {
 		Env: a.Env, State: section[outsider.State](a), Launcher: a.Launcher, Dir: a.Dir, Nodes: a.Nodes,
 	}
 	a.Consumers = &slots.ConsumerKeeper{Env: a.Env, State: section[slots.ConsumersState](a), Nodes: a.Nodes}
-	a.List = &syncrep.Keeper{
+	a.List = &syncrep.Changer{
 		Env: a.Env, State: section[syncrep.State](a), Peers: a.Peers, Server: view, Scores: a.Scores,
 		Records: a.Records, Nodes: a.Nodes, Attributes: a.Attributes,
 	}
@@ -196,7 +196,7 @@ func (a *Parts) wireProtocols() {
 		Records: a.Records,
 	}
 	a.wireHosts()
-	a.Divergence = &diverge.Judge{
+	a.Divergence = &diverge.Detector{
 		Env: a.Env, State: section[diverge.State](a), Journal: a.Journal, Launcher: a.Launcher, Peers: a.Peers,
 		Status: a.Status, Server: view, Scores: a.Scores, Records: a.Records,
 	}

@@ -21,7 +21,7 @@ type Handler struct {
 	Dir             *state.Dir
 	Claim           *claim.Claim
 	Server          *server.Server
-	Scores          *score.Keeper
-	Records         *record.Keeper
+	Scores          *score.Scorer
+	Records         *record.Recorder
 	ReadLastMonitor func() LastMonitor
 }

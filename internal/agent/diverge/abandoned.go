@@ -20,29 +20,29 @@ import (
 //
 // Without the file the instance is as if it had never met n2, so this comes before the checks for a divergence. A
 // failure is only logged: PostgreSQL's refusal then says what is wrong.
-func (j *Judge) RemoveAbandonedTimelines(ctx context.Context, control datadir.ControlData) {
-	refused := j.refusedTimelines(control)
-	if len(refused) == 0 || j.Server.MayBeBackup() {
+func (d *Detector) RemoveAbandonedTimelines(ctx context.Context, control datadir.ControlData) {
+	refused := d.refusedTimelines(control)
+	if len(refused) == 0 || d.Server.MayBeBackup() {
 		return
 	}
 	var facts Facts
-	follows := j.decide(ctx, RefusedTimeline, &facts).Outcome == Follows
+	follows := d.decide(ctx, RefusedTimeline, &facts).Outcome == Follows
 
 	// The record must be on a later timeline than the files. A record of an earlier timeline may be outdated: in the
 	// example, timeline 6 could still be the cluster's, and the file would rightly keep n3 from starting. Nor may the
 	// record's timeline have the file's number: n1 and n2 would both be primaries of a timeline 6, and
 	// RefuseOldPrimary, which compares the numbers, could not tell that n2 has been replaced.
 	if !follows || facts.Local.Record.History.Timeline <= refused[0] {
-		j.Log.Infof("PostgreSQL refuses the timeline of pg_wal/%s. The file stays: it is not shown that the cluster "+
+		d.Log.Infof("PostgreSQL refuses the timeline of pg_wal/%s. The file stays: it is not shown that the cluster "+
 			"is on a later timeline, and that this node has not diverged from it", refused[0].HistoryFile())
 		return
 	}
 	for _, timeline := range refused {
-		if err := j.DB.RemoveHistory(ctx, timeline); err != nil {
-			j.Log.Warnf("the history file of an abandoned timeline cannot be removed: %v", err)
+		if err := d.DB.RemoveHistory(ctx, timeline); err != nil {
+			d.Log.Warnf("the history file of an abandoned timeline cannot be removed: %v", err)
 			return
 		}
-		j.Log.Warnf("removed pg_wal/%s, with which PostgreSQL does not start: this node has no WAL of timeline %d, "+
+		d.Log.Warnf("removed pg_wal/%s, with which PostgreSQL does not start: this node has no WAL of timeline %d, "+
 			"and the cluster has gone on to timeline %d without it",
 			timeline.HistoryFile(), timeline, facts.Local.Record.History.Timeline)
 	}
@@ -51,11 +51,11 @@ func (j *Judge) RemoveAbandonedTimelines(ctx context.Context, control datadir.Co
 // refusedTimelines returns the timelines whose history does not contain the point that the instance has replayed, from
 // the timeline that PostgreSQL would target down to the first that it can follow. The target is the last of a run of
 // history files without a gap (findNewestTimeLine in timeline.c).
-func (j *Judge) refusedTimelines(control datadir.ControlData) (refused []wal.Timeline) {
+func (d *Detector) refusedTimelines(control datadir.ControlData) (refused []wal.Timeline) {
 	replayed := control.Replayed()
 	replayed.LSN = max(replayed.LSN, control.Checkpoint+1) // the checkpoint record must begin before a switch point
 	for timeline := control.LatestTimeline() + 1; ; timeline++ {
-		switch history, err := j.DB.History(timeline); {
+		switch history, err := d.DB.History(timeline); {
 		case errors.Is(err, fs.ErrNotExist):
 			return refused
 		case err != nil:

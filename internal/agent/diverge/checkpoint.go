@@ -33,54 +33,54 @@ const checkpointDelay = 2 * time.Second
 // Without slots the request is left to the repair, whose plan may be to wait for an absent standby. Example: n2 is the
 // new primary, n1 has diverged, and n3 is off. The checkpoint could remove WAL that n3 needs, and n3 would need a
 // repair, too.
-func (j *Judge) askForCheckpoint(ctx context.Context, record *election.Record) {
-	repairs := j.Conf.Repair != metadata.RepairOff && j.Req.Node() != "" // an action that is run by hand has no node
-	if !repairs || !j.Conf.Slots || record == nil {
+func (d *Detector) askForCheckpoint(ctx context.Context, record *election.Record) {
+	repairs := d.Conf.Repair != metadata.RepairOff && d.Req.Node() != "" // an action that is run by hand has no node
+	if !repairs || !d.Conf.Slots || record == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
 	const limit = "max_slot_wal_keep_size" // the agent makes no slot without it
-	if found, err := j.DB.Settings(ctx, limit); err != nil || !query.SlotsBounded(found[limit]) {
+	if found, err := d.DB.Settings(ctx, limit); err != nil || !query.SlotsBounded(found[limit]) {
 		return
 	}
-	attribute := crm.CheckpointAttribute(j.Req.Instance)
-	if err := j.CRM.SetPrivate(ctx, j.Req.Node(), attribute, record.History.Timeline.String()); err != nil {
-		j.Log.Debugf("the request for the primary's checkpoint is left to the repair: %v", err)
+	attribute := crm.CheckpointAttribute(d.Req.Instance)
+	if err := d.CRM.SetPrivate(ctx, d.Req.Node(), attribute, record.History.Timeline.String()); err != nil {
+		d.Log.Debugf("the request for the primary's checkpoint is left to the repair: %v", err)
 	}
 }
 
 // HastenCheckpoint has a primary complete its first checkpoint on timeline t at once, if a rejoin waits for it. It does
 // not wait for the checkpoint, and costs nothing after it.
-func (j *Judge) HastenCheckpoint(ctx context.Context, t wal.Timeline) {
-	st := j.State.Get()
-	if st.CheckpointedOn == t || system.Within(j.Host, st.CheckpointFailedAt, checkpointDelay) ||
-		system.Within(j.Host, j.Server.PromotedAt(), checkpointDelay) {
+func (d *Detector) HastenCheckpoint(ctx context.Context, t wal.Timeline) {
+	st := d.State.Get()
+	if st.CheckpointedOn == t || system.Within(d.Host, st.CheckpointFailedAt, checkpointDelay) ||
+		system.Within(d.Host, d.Server.PromotedAt(), checkpointDelay) {
 		return
 	}
 	ctx, cancel := timing.ForSlowStep(ctx, timing.MonitorShare)
 	defer cancel()
-	done, err := j.checkpointIfAsked(ctx, t)
+	done, err := d.checkpointIfAsked(ctx, t)
 	if err != nil {
-		j.Log.Infof("a rejoin may have to wait for the first checkpoint on timeline %d: %v", t, err)
-		j.State.Update(func(st *State) { st.CheckpointFailedAt = j.Host.Now() })
+		d.Log.Infof("a rejoin may have to wait for the first checkpoint on timeline %d: %v", t, err)
+		d.State.Update(func(st *State) { st.CheckpointFailedAt = d.Host.Now() })
 	}
 	if done {
-		j.State.Update(func(st *State) { st.CheckpointedOn = t })
+		d.State.Update(func(st *State) { st.CheckpointedOn = t })
 	}
 }
 
 // checkpointIfAsked reports whether the first checkpoint on timeline t is complete, or has now been requested.
-func (j *Judge) checkpointIfAsked(ctx context.Context, t wal.Timeline) (done bool, err error) {
-	control, err := j.DB.Control(ctx)
+func (d *Detector) checkpointIfAsked(ctx context.Context, t wal.Timeline) (done bool, err error) {
+	control, err := d.DB.Control(ctx)
 	if err != nil || control.Timeline == t {
 		return err == nil, err
 	}
-	asked, err := j.CRM.PrivateOfAll(ctx, crm.CheckpointAttribute(j.Req.Instance))
+	asked, err := d.CRM.PrivateOfAll(ctx, crm.CheckpointAttribute(d.Req.Instance))
 	if err != nil || !slices.Contains(slices.Collect(maps.Values(asked)), t.String()) {
 		return false, err
 	}
-	conn, err := j.Server.ConnectToPrimary(ctx)
+	conn, err := d.Server.ConnectToPrimary(ctx)
 	if err != nil {
 		return false, err
 	}
@@ -88,6 +88,6 @@ func (j *Judge) checkpointIfAsked(ctx context.Context, t wal.Timeline) (done boo
 	if err := conn.RequestCheckpoint(ctx); err != nil {
 		return false, err
 	}
-	j.Log.Infof("a rejoin waits for the first checkpoint on timeline %d: PostgreSQL is told to complete it at once", t)
+	d.Log.Infof("a rejoin waits for the first checkpoint on timeline %d: PostgreSQL is told to complete it at once", t)
 	return true, nil
 }

@@ -14,8 +14,8 @@ import (
 	"pgsqlms/internal/sys/background"
 )
 
-// Judge compares this node's WAL with the primary's and with the record.
-type Judge struct {
+// Detector compares this node's WAL with the primary's and with the record.
+type Detector struct {
 	action.Env
 	State    state.Section[State]
 	Journal  *action.Journal
@@ -23,8 +23,8 @@ type Judge struct {
 	Peers    *peers.View
 	Status   *nodestatus.Reporter
 	Server   *server.View
-	Scores   *score.Keeper
-	Records  *record.Keeper
+	Scores   *score.Scorer
+	Records  *record.Recorder
 }
 
 // State is the time of the last repair, and what is known of a primary's first checkpoint.

@@ -12,9 +12,9 @@
 //
 // # Reading order
 //
-//  1. diverge.go and occasions.go: the Judge, and the moments at which it compares this node's WAL.
+//  1. diverge.go and occasions.go: the Detector, and the moments at which it compares this node's WAL.
 //  2. verdict.go: [Verdict] is the one pure function that decides. Each [Occasion] has its rule.
-//  3. facts.go: Judge.decide fetches the facts that the rule needs, one at a time.
+//  3. facts.go: Detector.decide fetches the facts that the rule needs, one at a time.
 //  4. oldprimary.go: a primary that has outlived its fencing.
 //  5. report.go, repair.go and checkpoint.go: what follows from a divergence.
 //  6. abandoned.go and voteonly.go: two starts that PostgreSQL would refuse because of a history file.

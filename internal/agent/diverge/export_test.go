@@ -8,14 +8,16 @@ import (
 	"pgsqlms/internal/pg/wal"
 )
 
-func (j *Judge) EndPastFork(
+func (d *Detector) EndPastFork(
 	ctx context.Context, record *election.Record, h wal.History, held datadir.WALPosition,
 ) wal.Position {
-	return j.endPastFork(ctx, record, h, held)
+	return d.endPastFork(ctx, record, h, held)
 }
 
-func (j *Judge) AskForCheckpoint(ctx context.Context, record *election.Record) {
-	j.askForCheckpoint(ctx, record)
+func (d *Detector) AskForCheckpoint(ctx context.Context, record *election.Record) {
+	d.askForCheckpoint(ctx, record)
 }
 
-func (j *Judge) Decide(ctx context.Context, o Occasion, f *Facts) Result { return j.decide(ctx, o, f) }
+func (d *Detector) Decide(ctx context.Context, o Occasion, f *Facts) Result {
+	return d.decide(ctx, o, f)
+}

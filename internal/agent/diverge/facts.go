@@ -22,42 +22,42 @@ const (
 
 // decide adds to facts what Verdict asks for, one fact at a time, and returns the final verdict. Each fact costs a
 // call, so a healthy standby pays only for the first check that decides.
-func (j *Judge) decide(ctx context.Context, occasion Occasion, facts *Facts) Result {
+func (d *Detector) decide(ctx context.Context, occasion Occasion, facts *Facts) Result {
 	var deadline time.Time // of the question to the primary, if the record has to be read within it, too
 	for {
 		switch result := Verdict(occasion, *facts); result.Need {
 		case NeedNothing:
 			return result
 		case NeedLocal:
-			local := j.readLocal(ctx, occasion)
+			local := d.readLocal(ctx, occasion)
 			facts.Local = &local
 		case NeedAnswer:
 			if occasion != BeforeStart && occasion != Halted {
 				deadline = time.Now().Add(timing.StandbyQueryTimeout)
 			}
-			answer := j.askPrimary(ctx, occasion, facts.Local)
+			answer := d.askPrimary(ctx, occasion, facts.Local)
 			facts.Answer = &answer
 		case NeedRecord:
-			record := j.readRecord(ctx, deadline)
+			record := d.readRecord(ctx, deadline)
 			facts.Record = &record
 		case NeedStored:
-			stored := j.Records.StoredIfComplete()
+			stored := d.Records.StoredIfComplete()
 			facts.Stored = &stored
 		}
 	}
 }
 
 // askPrimary asks the server in primary_conninfo. Before a start it presents the WAL on the disk, which local has.
-func (j *Judge) askPrimary(ctx context.Context, occasion Occasion, local *Local) (answer Answer) {
+func (d *Detector) askPrimary(ctx context.Context, occasion Occasion, local *Local) (answer Answer) {
 	if occasion == Halted {
-		return AskPatiently(ctx, timing.StandbyQueryTimeout, j.DB.AskPrimaryOrUseFiles)
+		return AskPatiently(ctx, timing.StandbyQueryTimeout, d.DB.AskPrimaryOrUseFiles)
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
 	if occasion == BeforeStart {
-		answer.Upstream, answer.Err = j.DB.AskPrimaryOffline(ctx, local.LocalWAL)
-	} else if answer.Upstream, answer.Err = j.Server.AskPrimary(ctx); answer.Err != nil {
-		j.Log.Infof("the primary cannot be asked whether this standby may follow: %v", answer.Err)
+		answer.Upstream, answer.Err = d.DB.AskPrimaryOffline(ctx, local.LocalWAL)
+	} else if answer.Upstream, answer.Err = d.Server.AskPrimary(ctx); answer.Err != nil {
+		d.Log.Infof("the primary cannot be asked whether this standby may follow: %v", answer.Err)
 	}
 	return answer
 }
@@ -84,80 +84,80 @@ func AskPatiently(
 }
 
 // readRecord reads the record that is to confirm the primary's answer. The deadline may be zero.
-func (j *Judge) readRecord(ctx context.Context, deadline time.Time) RecordRead {
+func (d *Detector) readRecord(ctx context.Context, deadline time.Time) RecordRead {
 	if !deadline.IsZero() {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithDeadline(ctx, deadline)
 		defer cancel()
 	}
-	record, err := j.Records.ReconcileBriefly(ctx)
+	record, err := d.Records.ReconcileBriefly(ctx)
 	if err != nil {
-		j.Log.Warnf("it is not known whether this standby can follow the primary, "+
+		d.Log.Warnf("it is not known whether this standby can follow the primary, "+
 			"as the promotion record cannot be read: %v", err)
 	}
 	return RecordRead{Record: record, Err: err}
 }
 
 // readLocal reads the local WAL position that counts on an occasion, and the record.
-func (j *Judge) readLocal(ctx context.Context, o Occasion) Local {
+func (d *Detector) readLocal(ctx context.Context, o Occasion) Local {
 	switch o {
 	case BeforeStart, RefusedTimeline:
-		return j.readFilesAtStart(ctx, o)
+		return d.readFilesAtStart(ctx, o)
 	case HoldExpired:
-		return j.readFiles(ctx)
+		return d.readFiles(ctx)
 	default:
-		return j.readReplayed(ctx)
+		return d.readReplayed(ctx)
 	}
 }
 
 // readFilesAtStart reads the WAL on the disk even if there is no record, because the primary can be asked instead.
-func (j *Judge) readFilesAtStart(ctx context.Context, occasion Occasion) Local {
-	onDisk, history, err := j.Server.WALPositionOnDisk(ctx)
+func (d *Detector) readFilesAtStart(ctx context.Context, occasion Occasion) Local {
+	onDisk, history, err := d.Server.WALPositionOnDisk(ctx)
 	if err != nil {
 		return Local{}
 	}
 	wait, cancel := context.WithTimeout(ctx, recordTimeoutAtStart)
 	defer cancel()
-	record, err := j.Records.Reconcile(wait)
+	record, err := d.Records.Reconcile(wait)
 	if err != nil && occasion == BeforeStart {
-		j.Log.Warnf("the primary is asked whether this node can follow it, "+
+		d.Log.Warnf("the primary is asked whether this node can follow it, "+
 			"as the promotion record cannot be read: %v", err)
 	}
-	end := j.endPastFork(ctx, record, history, onDisk)
+	end := d.endPastFork(ctx, record, history, onDisk)
 	return Local{Known: true, LocalWAL: onDisk, History: history, End: end, Record: record}
 }
 
 // readFiles reads the WAL on the disk, if there is a record to compare it with.
-func (j *Judge) readFiles(ctx context.Context) Local {
-	record, err := j.Records.ReconcileBriefly(ctx)
+func (d *Detector) readFiles(ctx context.Context) Local {
+	record, err := d.Records.ReconcileBriefly(ctx)
 	if err != nil || record == nil {
 		return Local{}
 	}
 	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
-	onDisk, history, err := j.Server.WALPositionOnDisk(wait)
+	onDisk, history, err := d.Server.WALPositionOnDisk(wait)
 	if err != nil {
 		return Local{}
 	}
-	end := j.endPastFork(ctx, record, history, onDisk)
+	end := d.endPastFork(ctx, record, history, onDisk)
 	return Local{Known: true, LocalWAL: onDisk, History: history, End: end, Record: record}
 }
 
 // readReplayed asks the standby for its replay position, if there is a record to compare it with.
-func (j *Judge) readReplayed(ctx context.Context) Local {
+func (d *Detector) readReplayed(ctx context.Context) Local {
 	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
-	record, err := j.Records.Reconcile(ctx)
+	record, err := d.Records.Reconcile(ctx)
 	if err != nil || record == nil {
 		return Local{}
 	}
 	var history wal.History
-	position, err := j.Server.WALPosition(ctx)
+	position, err := d.Server.WALPosition(ctx)
 	if err == nil {
-		history, err = j.Server.History(position.Replayed.Timeline)
+		history, err = d.Server.History(position.Replayed.Timeline)
 	}
 	if err != nil {
-		j.Log.Infof("this standby cannot tell whether it is on the cluster's timelines: %v", err)
+		d.Log.Infof("this standby cannot tell whether it is on the cluster's timelines: %v", err)
 		return Local{}
 	}
 	return Local{Known: true, LocalWAL: position, History: history, End: position.Replayed, Record: record}
@@ -169,7 +169,7 @@ func (j *Judge) readReplayed(ctx context.Context) Local {
 // Example: n2 has left the timeline of n1 at LSN 200, and the WAL of n1 continues up to LSN 300. The first reading
 // stops at LSN 100, because the WAL is too long to be read in time, or is damaged there. So n1 seems able to follow n2.
 // Streaming would repair the damage, and PostgreSQL would then replay the diverged rest.
-func (j *Judge) endPastFork(
+func (d *Detector) endPastFork(
 	ctx context.Context, record *election.Record, history wal.History, onDisk datadir.WALPosition,
 ) wal.Position {
 	if record == nil {
@@ -185,7 +185,7 @@ func (j *Judge) endPastFork(
 	}
 	ctx, cancel := context.WithTimeout(ctx, forkTimeout)
 	defer cancel()
-	end := j.DB.EndAfter(ctx, fork, clusterHistory)
+	end := d.DB.EndAfter(ctx, fork, clusterHistory)
 
 	// The record does not know which timeline an unfinished promotion has begun. Example: n2 is promoted at LSN 200,
 	// and n3 streams the new timeline up to LSN 300 before the record shows its number. That WAL is no divergence.

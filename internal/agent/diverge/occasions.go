@@ -17,106 +17,106 @@ import (
 // although no standby has it.
 //
 // A diverged instance can never follow, and its readers would see rows that are not in the database.
-func (j *Judge) RefuseBeforeStart(ctx context.Context) error {
+func (d *Detector) RefuseBeforeStart(ctx context.Context) error {
 	// Without a primary the start is allowed, because an election may need this node's vote. The primary of a
 	// switchover counts, although it is about to be demoted: its successor gets all of its WAL, and no election would
 	// keep a diverged node from that successor.
-	facts := Facts{Promoted: j.Peers.CurrentPrimaries(ctx)}
-	if !j.hasPrimary(facts) {
+	facts := Facts{Promoted: d.Peers.CurrentPrimaries(ctx)}
+	if !d.hasPrimary(facts) {
 		return nil
 	}
-	result := j.decide(ctx, BeforeStart, &facts)
+	result := d.decide(ctx, BeforeStart, &facts)
 	if result.Outcome == Unknown && facts.Answer != nil && facts.Answer.Err != nil {
-		j.Log.Warnf("it is not known before the start whether this node can follow the primary: %v", facts.Answer.Err)
+		d.Log.Warnf("it is not known before the start whether this node can follow the primary: %v", facts.Answer.Err)
 	}
 
 	// This server does not have the record's history, so its answer is no reason for a repair. But the standby must not
 	// connect to it.
 	if result.Outcome == Unknown && facts.servesOtherTimelineOfSameNumber() {
-		return j.refuseBeside(ctx, facts.Answer.Upstream.Address, facts.Answer.Upstream.Timeline)
+		return d.refuseBeside(ctx, facts.Answer.Upstream.Address, facts.Answer.Upstream.Timeline)
 	}
-	err := j.refuse(ctx, result)
+	err := d.refuse(ctx, result)
 	if err != nil && facts.Local != nil {
-		j.askForCheckpoint(ctx, facts.Local.Record)
+		d.askForCheckpoint(ctx, facts.Local.Record)
 	}
 	return err
 }
 
 // RefuseAfterStart returns an error if the cluster has a primary, and the running standby has diverged from it. It
 // finds what RefuseBeforeStart could not, as when neither the primary nor the record has answered in time.
-func (j *Judge) RefuseAfterStart(ctx context.Context) error {
-	facts := Facts{Promoted: j.Req.StayingPrimaries()}
-	if !j.hasPrimary(facts) {
+func (d *Detector) RefuseAfterStart(ctx context.Context) error {
+	facts := Facts{Promoted: d.Req.StayingPrimaries()}
+	if !d.hasPrimary(facts) {
 		return nil
 	}
-	j.awaitLocalWAL(ctx)
-	return j.refuse(ctx, j.decide(ctx, AfterStart, &facts))
+	d.awaitLocalWAL(ctx)
+	return d.refuse(ctx, d.decide(ctx, AfterStart, &facts))
 }
 
 // hasPrimary reports whether there is a primary to compare with, in the cluster or at the site that it follows. A
 // standby site has no promoted node, and its standbys may confirm the commits of the other site all the same.
-func (j *Judge) hasPrimary(f Facts) bool { return len(f.Promoted) > 0 || j.Conf.RemotePrimary != "" }
+func (d *Detector) hasPrimary(f Facts) bool { return len(f.Promoted) > 0 || d.Conf.RemotePrimary != "" }
 
 // awaitLocalWAL waits briefly until the standby has replayed the WAL that it was started with: a divergence does not
 // show before. A standby accepts connections earlier, at its minimum recovery point. A divergence that is missed here
 // costs one more start, which PostgreSQL then refuses.
-func (j *Judge) awaitLocalWAL(ctx context.Context) {
+func (d *Detector) awaitLocalWAL(ctx context.Context) {
 	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
-	err := timing.Poll(wait, timing.ConnectInterval, func() (bool, error) { return j.DB.ReplayedLocalWAL(wait) })
-	isClosed := query.IsStartingUp(err) && j.Server.Replay.HasEnded(ctx)
+	err := timing.Poll(wait, timing.ConnectInterval, func() (bool, error) { return d.DB.ReplayedLocalWAL(wait) })
+	isClosed := query.IsStartingUp(err) && d.Server.Replay.HasEnded(ctx)
 	if err != nil && !isClosed {
-		j.Log.Infof("the primary is asked before this instance has replayed the WAL it was started with: %v", err)
+		d.Log.Infof("the primary is asked before this instance has replayed the WAL it was started with: %v", err)
 	}
 }
 
 // RefuseNotStreaming returns an error if the primary's answer to a monitor shows that this standby has diverged.
-func (j *Judge) RefuseNotStreaming(ctx context.Context, a Answer) error {
-	return j.refuse(ctx, j.decide(ctx, NotStreaming, &Facts{Answer: &a}))
+func (d *Detector) RefuseNotStreaming(ctx context.Context, a Answer) error {
+	return d.refuse(ctx, d.decide(ctx, NotStreaming, &Facts{Answer: &a}))
 }
 
 // RefuseStillNotStreaming returns an error if the primary's answer has no history, and the record shows that this
 // standby has diverged.
-func (j *Judge) RefuseStillNotStreaming(ctx context.Context, answer Answer) error {
-	result := j.decide(ctx, StillNotStreaming, &Facts{Answer: &answer})
+func (d *Detector) RefuseStillNotStreaming(ctx context.Context, answer Answer) error {
+	result := d.decide(ctx, StillNotStreaming, &Facts{Answer: &answer})
 
 	// The record stops no instance while Pacemaker says that it has promoted no node. Example: n3 has diverged, the
 	// primary is lost, and the election needs the vote of n3. The start of n3 would succeed, so Pacemaker would restart
 	// n3 again and again, each time before it has begun an election.
-	if result.Outcome == Diverged && j.lacksPrimary(ctx) {
+	if result.Outcome == Diverged && d.lacksPrimary(ctx) {
 		return nil
 	}
-	return j.refuse(ctx, result)
+	return d.refuse(ctx, result)
 }
 
 // lacksPrimary reports whether Pacemaker says that there is no primary to compare with.
-func (j *Judge) lacksPrimary(ctx context.Context) bool {
-	promoted, answered := j.Peers.Promoted(ctx, timing.StandbyQueryTimeout)
-	return answered && !j.hasPrimary(Facts{Promoted: promoted})
+func (d *Detector) lacksPrimary(ctx context.Context) bool {
+	promoted, answered := d.Peers.Promoted(ctx, timing.StandbyQueryTimeout)
+	return answered && !d.hasPrimary(Facts{Promoted: promoted})
 }
 
 // OnNewPrimary returns the verdict for a WAL receiver that was halted for a vote, when the new primary has answered.
 // The caller passes a divergence to Report.
-func (j *Judge) OnNewPrimary(ctx context.Context, up remote.Upstream) Result {
-	return j.decide(ctx, NewPrimary, &Facts{Promoted: j.Req.Notify.Promote, Answer: &Answer{Upstream: up}})
+func (d *Detector) OnNewPrimary(ctx context.Context, up remote.Upstream) Result {
+	return d.decide(ctx, NewPrimary, &Facts{Promoted: d.Req.Notify.Promote, Answer: &Answer{Upstream: up}})
 }
 
 // OnHoldExpired returns the verdict for a WAL receiver that was halted for a vote, when no new primary has answered. It
 // compares all WAL on the disk, replayed or not, and needs no SQL. The outcome is Diverged or Unknown.
-func (j *Judge) OnHoldExpired(ctx context.Context) Result {
-	return j.decide(ctx, HoldExpired, &Facts{})
+func (d *Detector) OnHoldExpired(ctx context.Context) Result {
+	return d.decide(ctx, HoldExpired, &Facts{})
 }
 
 // WhileHalted asks the primary, and returns the verdict for a WAL receiver that stays halted because it may have
 // diverged. The caller passes a divergence to Report.
-func (j *Judge) WhileHalted(ctx context.Context) Result {
-	return j.decide(ctx, Halted, &Facts{})
+func (d *Detector) WhileHalted(ctx context.Context) Result {
+	return d.decide(ctx, Halted, &Facts{})
 }
 
 // refuse reports a divergence and returns its error. For any other outcome it returns nil.
-func (j *Judge) refuse(ctx context.Context, v Result) error {
+func (d *Detector) refuse(ctx context.Context, v Result) error {
 	if v.Outcome != Diverged {
 		return nil
 	}
-	return j.Report(ctx, v.Divergence)
+	return d.Report(ctx, v.Divergence)
 }

@@ -21,15 +21,15 @@ import (
 // standby. So the agent neither starts a standby nor resumes its WAL receiver while it would reach the old primary.
 
 // firstServer asks the server that a WAL receiver would connect to for its role and timeline.
-func (j *Judge) firstServer(ctx context.Context) (remote.Server, error) {
+func (d *Detector) firstServer(ctx context.Context) (remote.Server, error) {
 	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
-	return j.DB.FirstServer(ctx)
+	return d.DB.FirstServer(ctx)
 }
 
 // OldPrimaryAnswers returns a refusal if primary_conninfo leads to a primary on a timeline that the cluster has left.
-func (j *Judge) OldPrimaryAnswers(ctx context.Context, record *election.Record, promoted ...string) error {
-	if s, err := j.firstServer(ctx); err == nil && s.Primary && record.HasLeft(s.Timeline, promoted...) {
+func (d *Detector) OldPrimaryAnswers(ctx context.Context, record *election.Record, promoted ...string) error {
+	if s, err := d.firstServer(ctx); err == nil && s.Primary && record.HasLeft(s.Timeline, promoted...) {
 		return reason.OldPrimaryAnswers.With(s.Address, s.Timeline)
 	}
 	return nil
@@ -40,11 +40,11 @@ func (j *Judge) OldPrimaryAnswers(ctx context.Context, record *election.Record, 
 //
 // A CIB that does not answer must not pass for a cluster without a record. Example: n3 has voted for n2, and its hold
 // runs out while the CIB hangs. Only the stored vote shows that n1, which still answers, may have been replaced.
-func (j *Judge) recordOrStored(ctx context.Context) (known election.Stored, complete bool) {
-	if record, err := j.Records.ReconcileBriefly(ctx); err == nil {
+func (d *Detector) recordOrStored(ctx context.Context) (known election.Stored, complete bool) {
+	if record, err := d.Records.ReconcileBriefly(ctx); err == nil {
 		return election.Stored{Record: record}, true
 	}
-	return j.Records.Stored(), j.Records.StoredIfComplete().Record != nil
+	return d.Records.Stored(), d.Records.StoredIfComplete().Record != nil
 }
 
 // RefuseOldPrimary returns an error if a standby that is about to start would connect to a replaced primary.
@@ -52,12 +52,12 @@ func (j *Judge) recordOrStored(ctx context.Context) (known election.Stored, comp
 // Example: n1 is wrongly reported as fenced, and n2 is promoted. n3 is started on the timeline of n1, and its
 // primary_conninfo leads to n1. n3 would confirm commits that n2 never gets. A standby whose replay reaches the
 // cluster's timeline is safe, because PostgreSQL does not stream from a primary that is behind.
-func (j *Judge) RefuseOldPrimary(ctx context.Context, control datadir.ControlData) error {
-	if j.Req.Node() == "" {
+func (d *Detector) RefuseOldPrimary(ctx context.Context, control datadir.ControlData) error {
+	if d.Req.Node() == "" {
 		return nil
 	}
-	known, _ := j.recordOrStored(ctx)
-	record, promoted := known.Record, action.Without(j.Req.Notify.Promoted, j.Req.Node())
+	known, _ := d.recordOrStored(ctx)
+	record, promoted := known.Record, action.Without(d.Req.Notify.Promoted, d.Req.Node())
 
 	// If the CIB does not answer, the stored record may still name n1. The stored vote of n3 for n2 then shows the
 	// successor. A refused start lasts until a cleanup, so the vote counts only if Pacemaker has promoted n2.
@@ -71,23 +71,23 @@ func (j *Judge) RefuseOldPrimary(ctx context.Context, control datadir.ControlDat
 		leftByVote := elected && t <= record.History.Timeline
 		return record.HasLeft(t, promoted...) || leftByVote
 	}
-	if !j.mayAskFor(ctx, control, left) {
+	if !d.mayAskFor(ctx, control, left) {
 		return nil
 	}
-	server, err := j.firstServer(ctx)
+	server, err := d.firstServer(ctx)
 	if err != nil || !server.Primary {
 		return nil //nolint:nilerr // a server that does not answer gets no confirmation
 	}
 	if !left(server.Timeline) {
-		return j.refuseBesideUnlistedPrimary(ctx, record)
+		return d.refuseBesideUnlistedPrimary(ctx, record)
 	}
-	return j.refuseBeside(ctx, server.Address, server.Timeline)
+	return d.refuseBeside(ctx, server.Address, server.Timeline)
 }
 
 // refuseBeside refuses a start beside a primary that is not the cluster's, and shows the refusal in the node's status.
-func (j *Judge) refuseBeside(ctx context.Context, address string, t wal.Timeline) error {
+func (d *Detector) refuseBeside(ctx context.Context, address string, t wal.Timeline) error {
 	refusal := reason.OldPrimaryAnswers.With(address, t)
-	j.Status.ShowText(ctx, j.Req.Explain(refusal))
+	d.Status.ShowText(ctx, d.Req.Explain(refusal))
 	return refusal
 }
 
@@ -111,11 +111,11 @@ func (f Facts) servesOtherTimelineOfSameNumber() bool {
 //
 // Example: n2 has replaced n1, and is then wrongly reported as fenced. Pacemaker starts n1. If n1 has WAL past the
 // switch point, it reports that LSN to n2, and so confirms commits that neither n1 nor n3 has.
-func (j *Judge) refuseBesideUnlistedPrimary(ctx context.Context, record *election.Record) error {
-	if j.hasPrimary(Facts{Promoted: j.Peers.CurrentPrimaries(ctx)}) {
+func (d *Detector) refuseBesideUnlistedPrimary(ctx context.Context, record *election.Record) error {
+	if d.hasPrimary(Facts{Promoted: d.Peers.CurrentPrimaries(ctx)}) {
 		return nil // RefuseBeforeStart has compared the WAL
 	}
-	return j.refuse(ctx, j.decide(ctx, BeforeStart, &Facts{Promoted: []string{record.LastToldToPromote()}}))
+	return d.refuse(ctx, d.decide(ctx, BeforeStart, &Facts{Promoted: []string{record.LastToldToPromote()}}))
 }
 
 // MayMeetOldPrimary reports whether the old primary answers, and whether it may answer, if the cluster may have left
@@ -123,22 +123,22 @@ func (j *Judge) refuseBesideUnlistedPrimary(ctx context.Context, record *electio
 //
 // Example: n1 is wrongly reported as fenced. n3 halts its WAL receiver and votes, and n2 is told to promote. The hold
 // of n3 runs out before n2 answers. If the receiver were resumed, n3 would confirm commits of n1 that n2 never gets.
-func (j *Judge) MayMeetOldPrimary(ctx context.Context) (answers, may bool) {
-	known, complete := j.recordOrStored(ctx)
+func (d *Detector) MayMeetOldPrimary(ctx context.Context) (answers, may bool) {
+	known, complete := d.recordOrStored(ctx)
 	if complete && known.Record == nil {
 		return false, false
 	}
-	control, _ := j.DB.Control(ctx) // without it, any timeline may be this node's
+	control, _ := d.DB.Control(ctx) // without it, any timeline may be this node's
 	own := control.LatestTimeline()
 	left := func(t wal.Timeline) bool {
 		// Without the record or a complete copy of it, only a later timeline than this node's is safe.
 		cannotTell := !complete && t <= own
 		return known.MayHaveLeft(t) || cannotTell
 	}
-	if !j.mayAskFor(ctx, control, left) {
+	if !d.mayAskFor(ctx, control, left) {
 		return false, false
 	}
-	server, err := j.firstServer(ctx)
+	server, err := d.firstServer(ctx)
 	answers = err == nil && server.Primary && left(server.Timeline)
 	return answers, answers || isSilent(err)
 }
@@ -149,13 +149,13 @@ func (j *Judge) MayMeetOldPrimary(ctx context.Context) (answers, may bool) {
 // Example: n3 has followed n2 to timeline 6, and its last checkpoint is on timeline 5. After a restart its replay ends
 // at a damaged page of timeline 5, and n3 would stream the rest from the old primary n1. WAL that is not read in time
 // counts as damaged.
-func (j *Judge) mayAskFor(ctx context.Context, control datadir.ControlData, left func(wal.Timeline) bool) bool {
+func (d *Detector) mayAskFor(ctx context.Context, control datadir.ControlData, left func(wal.Timeline) bool) bool {
 	if latest := left(control.LatestTimeline()); latest || !left(control.Timeline) {
 		return latest
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
-	end, _ := j.DB.ReplayEnd(ctx, control, wal.Position{Timeline: control.Timeline, LSN: control.Redo})
+	end, _ := d.DB.ReplayEnd(ctx, control, wal.Position{Timeline: control.Timeline, LSN: control.Redo})
 	return left(end.Timeline)
 }
 

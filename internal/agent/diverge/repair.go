@@ -21,12 +21,12 @@ const repairInterval = time.Hour
 const cibShare = 1.0 / 3
 
 // startRepair starts the repair process, unless it is running.
-func (j *Judge) startRepair(ctx context.Context) {
-	if j.Conf.Repair == metadata.RepairOff || j.Req.Node() == "" { // an action that is run by hand has no node
+func (d *Detector) startRepair(ctx context.Context) {
+	if d.Conf.Repair == metadata.RepairOff || d.Req.Node() == "" { // an action that is run by hand has no node
 		return
 	}
-	if err := j.Launcher.Start(ctx, background.RepairStandby); err != nil {
-		j.Log.Infof("the data of this node are not repaired: %v", err)
+	if err := d.Launcher.Start(ctx, background.RepairStandby); err != nil {
+		d.Log.Infof("the data of this node are not repaired: %v", err)
 	}
 }
 
@@ -36,31 +36,31 @@ func (j *Judge) startRepair(ctx context.Context) {
 //
 // Pacemaker's failure-timeout is no alternative. It would need a change of existing clusters, would not lift the
 // constraint of a rejoin, and would start a diverged node again and again.
-func (j *Judge) AfterFailedStart(ctx context.Context) {
-	ctx, cancel := j.Req.FinalContext(ctx)
+func (d *Detector) AfterFailedStart(ctx context.Context) {
+	ctx, cancel := d.Req.FinalContext(ctx)
 	defer cancel()
-	j.startRepair(ctx)
+	d.startRepair(ctx)
 }
 
 // AfterStop starts the repair process if failures ban this node, and no primary is left. For example, n2 is off, and
 // the start of n1 is killed. No agent runs anywhere then that could have the start repeated.
-func (j *Judge) AfterStop(ctx context.Context) {
-	notify, self := j.Req.Notify, j.Req.Node()
-	continues := len(j.Req.PrimariesAfterwards()) > 0 || slices.Contains(notify.Start, self)
-	if j.Conf.Repair == metadata.RepairOff || !notify.Present() || continues {
+func (d *Detector) AfterStop(ctx context.Context) {
+	notify, self := d.Req.Notify, d.Req.Node()
+	continues := len(d.Req.PrimariesAfterwards()) > 0 || slices.Contains(notify.Start, self)
+	if d.Conf.Repair == metadata.RepairOff || !notify.Present() || continues {
 		return
 	}
-	if s, err := j.CRM.State(ctx); err == nil && s.IsBannedByFailures(j.Req.Instance, self) {
-		j.startRepair(ctx)
+	if s, err := d.CRM.State(ctx); err == nil && s.IsBannedByFailures(d.Req.Instance, self) {
+		d.startRepair(ctx)
 	}
 }
 
 // RepairLost starts a repair of a standby whose next WAL is neither on the primary nor in an archive, at most once in
 // repairInterval.
-func (j *Judge) RepairLost(ctx context.Context) {
+func (d *Detector) RepairLost(ctx context.Context) {
 	begun := func(st *State) *time.Time { return &st.RepairBegun }
-	if j.Conf.Repair != metadata.RepairOff && j.State.Due(j.Host, repairInterval, begun) {
-		j.startRepair(ctx)
+	if d.Conf.Repair != metadata.RepairOff && d.State.Due(d.Host, repairInterval, begun) {
+		d.startRepair(ctx)
 	}
 }
 
@@ -70,25 +70,25 @@ func (j *Judge) RepairLost(ctx context.Context) {
 //
 // Example: n3 loses power during its repair. After the boot, the repair's constraint still bans n3, and no process is
 // left that would remove the constraint.
-func (j *Judge) ResumeRepair(ctx context.Context) {
-	if j.Conf.Repair == metadata.RepairOff || !j.Req.Probe() {
+func (d *Detector) ResumeRepair(ctx context.Context) {
+	if d.Conf.Repair == metadata.RepairOff || !d.Req.Probe() {
 		return
 	}
-	found, err := j.DB.UnfinishedRejoin()
+	found, err := d.DB.UnfinishedRejoin()
 	isUnfinished := err == nil && found != ""
-	if isUnfinished || j.DB.HasSafetyCopy() {
-		j.startRepair(ctx)
+	if isUnfinished || d.DB.HasSafetyCopy() {
+		d.startRepair(ctx)
 		return
 	}
 	bounded, cancel := timing.Part(ctx, cibShare)
 	defer cancel()
-	cib, err := j.CRM.CIB(bounded)
+	cib, err := d.CRM.CIB(bounded)
 	if err != nil {
 		// The other nodes ask for another probe.
-		j.Log.Infof("it is not known whether a repair of this node was interrupted: %v", err)
+		d.Log.Infof("it is not known whether a repair of this node was interrupted: %v", err)
 		return
 	}
-	if r, found := cib.Resource(j.Req.Instance); found && cib.AwaitsRepair(r.Clone, j.Req.Node()) {
-		j.startRepair(ctx)
+	if r, found := cib.Resource(d.Req.Instance); found && cib.AwaitsRepair(r.Clone, d.Req.Node()) {
+		d.startRepair(ctx)
 	}
 }

@@ -17,36 +17,36 @@ import (
 // so the wait would not end.
 //
 // The result is the timeline on which the node's WAL ends, so that the vote leaves nothing out.
-func (j *Judge) TimelineToVoteFrom(ctx context.Context, failure error) (wal.Timeline, bool) {
+func (d *Detector) TimelineToVoteFrom(ctx context.Context, failure error) (wal.Timeline, bool) {
 	refusedByPostgreSQL := errors.As(failure, new(*datadir.StartupError))
-	if !refusedByPostgreSQL || !j.Req.Notify.Present() {
+	if !refusedByPostgreSQL || !d.Req.Notify.Present() {
 		return 0, false
 	}
 
 	// An election waits for a vote only with the guard, without a primary, and with synchronous replication.
-	if !j.Conf.SyncGuard || len(j.Peers.CurrentPrimaries(ctx)) > 0 {
+	if !d.Conf.SyncGuard || len(d.Peers.CurrentPrimaries(ctx)) > 0 {
 		return 0, false
 	}
-	local := j.readFiles(ctx)
+	local := d.readFiles(ctx)
 	if !local.Known || !local.LocalWAL.Read || !local.Record.Synchronous() {
 		return 0, false
 	}
 
 	// Unlike refusedTimelines, this takes the newest history file for the target even behind a gap. Of the files that
 	// restore_command has delivered to the failed start, PostgreSQL keeps only the file of its target.
-	newest, err := j.DB.NewestTimeline()
+	newest, err := d.DB.NewestTimeline()
 	if err != nil {
 		return 0, false
 	}
-	target, err := j.Server.History(newest)
+	target, err := d.Server.History(newest)
 	cannotReachTarget := err == nil && !target.Contains(local.LocalWAL.Replayed)
-	return local.End.Timeline, cannotReachTarget && !j.Server.MayBeBackup() && !j.primaryAnswers(ctx)
+	return local.End.Timeline, cannotReachTarget && !d.Server.MayBeBackup() && !d.primaryAnswers(ctx)
 }
 
 // primaryAnswers reports whether primary_conninfo leads to a primary. Pacemaker may know of no primary while one runs.
 // Example: n2 is wrongly reported as fenced, and the diverged n3 is started for its vote. n3 would connect to n2, and
 // could confirm commits that it lacks.
-func (j *Judge) primaryAnswers(ctx context.Context) bool {
-	s, err := j.firstServer(ctx)
+func (d *Detector) primaryAnswers(ctx context.Context) bool {
+	s, err := d.firstServer(ctx)
 	return err == nil && s.Primary
 }

@@ -31,15 +31,15 @@ import (
 	"pgsqlms/internal/resource/topology"
 )
 
-// Keeper keeps those lines, and publishes this node's logins. No failure here fails an action.
-type Keeper struct {
+// Enforcer keeps those lines, and publishes this node's logins. No failure here fails an action.
+type Enforcer struct {
 	action.Env
 	State      state.Section[State]
 	Attributes *attribute.Publisher
 	Settings   *server.SettingsKeeper
 }
 
-// State is the Keeper's part of the state file. It survives a start and a change of role.
+// State is the Enforcer's part of the state file. It survives a start and a change of role.
 type State struct {
 	TLSUsed  bool `json:"tlsUsed,omitempty"`  // ssl has been on, so other nodes may require TLS of this one
 	TLSEnded bool `json:"tlsEnded,omitempty"` // ssl is off, and nothing is left to undo
@@ -60,84 +60,84 @@ const (
 )
 
 // Monitor costs nothing while ssl is off, apart from reading the file once after a boot.
-func (k *Keeper) Monitor(ctx context.Context, status query.Status, nodes topology.Topology) {
+func (e *Enforcer) Monitor(ctx context.Context, status query.Status, nodes topology.Topology) {
 	switch {
-	case status.Closed != datadir.NotClosed || k.Req.Node() == "":
+	case status.Closed != datadir.NotClosed || e.Req.Node() == "":
 	case !status.SSL:
-		k.end(ctx, status.HBAFile)
+		e.end(ctx, status.HBAFile)
 	case status.InRecovery && !status.Streams(): // a failover must not wait, but the cause may be a new sslmode
-		k.publishLogins(ctx, nil)
+		e.publishLogins(ctx, nil)
 	default:
-		k.State.Update(func(s *State) { s.TLSUsed, s.TLSEnded = true, false })
-		if k.Attributes.Due(attribute.TLS, loginInterval) {
-			k.publishLogins(ctx, k.others(nodes))
+		e.State.Update(func(s *State) { s.TLSUsed, s.TLSEnded = true, false })
+		if e.Attributes.Due(attribute.TLS, loginInterval) {
+			e.publishLogins(ctx, e.others(nodes))
 		}
-		k.demand(ctx, status.HBAFile)
+		e.demand(ctx, status.HBAFile)
 	}
 }
 
 // BeforeReload removes the lines if the reload turns ssl off, since they would then reject every node.
-func (k *Keeper) BeforeReload(ctx context.Context) {
-	if st := k.State.Get(); st.TLSUsed && !st.TLSEnded {
-		_, err := k.write(ctx, settings.TLSDemand{})
-		k.warnOf(err)
+func (e *Enforcer) BeforeReload(ctx context.Context) {
+	if st := e.State.Get(); st.TLSUsed && !st.TLSEnded {
+		_, err := e.write(ctx, settings.TLSDemand{})
+		e.warnOf(err)
 	}
 }
 
-func (k *Keeper) others(nodes topology.Topology) (names []string) {
+func (e *Enforcer) others(nodes topology.Topology) (names []string) {
 	for _, n := range nodes {
-		if n.Name != k.Req.Node() && n.HasDatabase() {
+		if n.Name != e.Req.Node() && n.HasDatabase() {
 			names = append(names, n.Name)
 		}
 	}
 	return names
 }
 
-func (k *Keeper) publishLogins(ctx context.Context, nodes []string) {
+func (e *Enforcer) publishLogins(ctx context.Context, nodes []string) {
 	trying, cancel := context.WithTimeout(ctx, loginTimeout)
 	defer cancel()
-	logins, err := k.DB.TryTLSLogins(trying, nodes)
+	logins, err := e.DB.TryTLSLogins(trying, nodes)
 	if err == nil && len(nodes)+len(logins.Exempt) > 0 {
-		err = k.publish(ctx, logins)
+		err = e.publish(ctx, logins)
 	}
 	if err != nil {
-		k.Log.Debugf("the logins with TLS are not published: %v", err)
+		e.Log.Debugf("the logins with TLS are not published: %v", err)
 	}
 }
 
-func (k *Keeper) publish(ctx context.Context, logins remote.TLSLogins) error {
+func (e *Enforcer) publish(ctx context.Context, logins remote.TLSLogins) error {
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
-	return k.Attributes.Publish(ctx, attribute.TLS, nodereport.TLS{TLSLogins: logins}.String())
+	return e.Attributes.Publish(ctx, attribute.TLS, nodereport.TLS{TLSLogins: logins}.String())
 }
 
 // demand brings the lines up to date with what the nodes have published.
-func (k *Keeper) demand(ctx context.Context, file string) {
-	d, err := k.readDemand(ctx)
+func (e *Enforcer) demand(ctx context.Context, file string) {
+	d, err := e.readDemand(ctx)
 	if err != nil {
-		k.Log.Debugf("the other nodes' logins with TLS are not known: %v", err)
+		e.Log.Debugf("the other nodes' logins with TLS are not known: %v", err)
 		return
 	}
 	d.File = file
 	sum := crc32.ChecksumIEEE(fmt.Append(nil, d))
-	last := k.State.Get()
-	if last.TLSCheckedSum == sum && system.Within(k.Host, last.TLSCheckedAt, filePause) {
+	last := e.State.Get()
+	if last.TLSCheckedSum == sum && system.Within(e.Host, last.TLSCheckedAt, filePause) {
 		return
 	}
-	k.State.Update(func(s *State) { s.TLSCheckedAt, s.TLSCheckedSum = k.Host.Now(), sum })
-	k.warnOf(k.writeAndReload(ctx, d))
+	e.State.Update(func(s *State) { s.TLSCheckedAt, s.TLSCheckedSum = e.Host.Now(), sum })
+	e.warnOf(e.writeAndReload(ctx, d))
 }
 
-func (k *Keeper) readDemand(ctx context.Context) (d settings.TLSDemand, err error) {
+func (e *Enforcer) readDemand(ctx context.Context) (d settings.TLSDemand, err error) {
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
-	values, err := k.CRM.PrivateOfAll(ctx, k.Req.Attribute(attribute.TLS.Name))
+	values, err := e.CRM.PrivateOfAll(ctx, e.Req.Attribute(attribute.TLS.Name))
 	if err != nil {
 		return d, err
 	}
 	reports, err := nodereport.Decode[nodereport.TLS](values)
 	for _, node := range slices.Sorted(maps.Keys(reports)) {
-		d.Add = append(d.Add, reports[node].Proven[k.Req.Node()]...)
+		d.Add = append(d.Add, reports[node].Proven[e.Req.Node()]...)
 		d.Exempt = append(d.Exempt, reports[node].Exempt...)
 	}
 	own, _ := remote.Exemption() // a clone brings a line for this node, which might reject its agent
@@ -146,49 +146,49 @@ func (k *Keeper) readDemand(ctx context.Context) (d settings.TLSDemand, err erro
 }
 
 // end removes the lines, and has the other nodes remove theirs for this one.
-func (k *Keeper) end(ctx context.Context, file string) {
-	if st := k.State.Get(); st.TLSEnded || file == "" && !st.TLSUsed {
+func (e *Enforcer) end(ctx context.Context, file string) {
+	if st := e.State.Get(); st.TLSEnded || file == "" && !st.TLSUsed {
 		return
 	}
-	err := k.writeAndReload(ctx, settings.TLSDemand{File: file, End: true})
-	if !k.State.Get().TLSUsed { // probably there never was a line
-		k.State.Update(func(s *State) { s.TLSEnded = !query.IsTimeout(err) })
+	err := e.writeAndReload(ctx, settings.TLSDemand{File: file, End: true})
+	if !e.State.Get().TLSUsed { // probably there never was a line
+		e.State.Update(func(s *State) { s.TLSEnded = !query.IsTimeout(err) })
 		return
 	}
 	if err == nil {
 		exemption, _ := remote.Exemption() // without addresses it only withdraws the logins
-		err = k.publish(ctx, exemption)
+		err = e.publish(ctx, exemption)
 	}
-	k.State.Update(func(s *State) { *s = State{TLSUsed: true, TLSEnded: err == nil, TLSReloadDue: s.TLSReloadDue} })
-	k.warnOf(err)
+	e.State.Update(func(s *State) { *s = State{TLSUsed: true, TLSEnded: err == nil, TLSReloadDue: s.TLSReloadDue} })
+	e.warnOf(err)
 }
 
-func (k *Keeper) writeAndReload(ctx context.Context, d settings.TLSDemand) error {
-	wasDue := k.State.Get().TLSReloadDue
-	k.State.Save(func(s *State) { s.TLSReloadDue = true })
-	written, err := k.write(ctx, d)
+func (e *Enforcer) writeAndReload(ctx context.Context, d settings.TLSDemand) error {
+	wasDue := e.State.Get().TLSReloadDue
+	e.State.Save(func(s *State) { s.TLSReloadDue = true })
+	written, err := e.write(ctx, d)
 	due := written || wasDue
 	if due {
-		unloaded := k.Settings.Reload(ctx)
+		unloaded := e.Settings.Reload(ctx)
 		due, err = unloaded != nil, errors.Join(err, unloaded)
 	}
-	k.State.Update(func(s *State) { s.TLSReloadDue = due })
+	e.State.Update(func(s *State) { s.TLSReloadDue = due })
 	return err
 }
 
-func (k *Keeper) write(ctx context.Context, d settings.TLSDemand) (written bool, err error) {
-	ctx, cancel := k.Settings.ForChange(ctx)
+func (e *Enforcer) write(ctx context.Context, d settings.TLSDemand) (written bool, err error) {
+	ctx, cancel := e.Settings.ForChange(ctx)
 	defer cancel()
-	change, err := k.DB.DemandTLS(ctx, d, k.Settings.NodeNames(ctx))
+	change, err := e.DB.DemandTLS(ctx, d, e.Settings.NodeNames(ctx))
 	if change.Written {
-		k.State.Update(func(s *State) { s.TLSUsed = true })
-		k.Log.Infof("pg_hba.conf is changed, and rejects %d logins of other nodes without TLS", change.Lines)
+		e.State.Update(func(s *State) { s.TLSUsed = true })
+		e.Log.Infof("pg_hba.conf is changed, and rejects %d logins of other nodes without TLS", change.Lines)
 	}
 	return change.Written, err
 }
 
-func (k *Keeper) warnOf(err error) {
+func (e *Enforcer) warnOf(err error) {
 	if err != nil {
-		k.Log.Warnf("the lines of pg_hba.conf that require TLS from the nodes are not changed: %v", err)
+		e.Log.Warnf("the lines of pg_hba.conf that require TLS from the nodes are not changed: %v", err)
 	}
 }

@@ -1,7 +1,7 @@
 package judge
 
-func (j *Judge) CountMiss() int { return j.countMiss() }
+func (dc *Decider) CountMiss() int { return dc.countMiss() }
 
-func (j *Judge) PreviousMisses(text string) int { return j.previousMisses(text) }
+func (dc *Decider) PreviousMisses(text string) int { return dc.previousMisses(text) }
 
-func (j *Judge) RefusalPersists(err error) bool { return j.refusalPersists(err) }
+func (dc *Decider) RefusalPersists(err error) bool { return dc.refusalPersists(err) }

@@ -17,32 +17,32 @@ const restartTimeout = 3 * time.Second
 // IsBeingRestarted reports whether the server may be in the middle of an external restart: its postmaster exists but
 // does not listen, or a recurring monitor finds postmaster.pid removed after a clean shutdown. A postmaster that gives
 // up, as with restart_after_crash=off, removes that file too, but then pg_control does not show a shutdown.
-func (j *Judge) IsBeingRestarted(o Observation) bool {
+func (dc *Decider) IsBeingRestarted(o Observation) bool {
 	if o.processes.Postmaster != 0 {
-		status := j.DB.PostmasterStatus()
+		status := dc.DB.PostmasterStatus()
 		return !o.processes.Stopped && !o.probesRejoin() && !query.IsStartingUp(o.queryErr) &&
 			!query.IsTimeout(o.queryErr) &&
 			status != pg.StatusReady && status != pg.StatusStandby
 	}
-	hasPidFile, err := j.DB.HasPidFile()
+	hasPidFile, err := dc.DB.HasPidFile()
 	if !o.recurring || err != nil || o.processes.Running() {
 		return false
 	}
 	if hasPidFile { // that of a dead postmaster, or of one that has started since the processes were listed
-		now, err := j.DB.Processes()
+		now, err := dc.DB.Processes()
 		return err == nil && now.Postmaster != 0
 	}
 	return o.controlErr == nil &&
 		(o.control.State == datadir.StateShutDown || o.control.State == datadir.StateShutDownRecovery) ||
-		j.DB.PostmasterStatus() != pg.StatusNone // it is back already
+		dc.DB.PostmasterStatus() != pg.StatusNone // it is back already
 }
 
 // AwaitReturn waits until PostgreSQL accepts connections again, for restartTimeout at most.
-func (j *Judge) AwaitReturn(ctx context.Context) {
+func (dc *Decider) AwaitReturn(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, restartTimeout)
 	defer cancel()
 	_ = timing.Poll(ctx, timing.PollInterval, func() (bool, error) {
-		status := j.DB.PostmasterStatus()
+		status := dc.DB.PostmasterStatus()
 		return status == pg.StatusReady || status == pg.StatusStandby, nil
 	})
 }

@@ -19,12 +19,12 @@ func TestRealMonitorWaitsForNoDeadServer(t *testing.T) {
 		a.Down(t, how)
 		found, err := a.DB.Processes()
 		require.NoError(t, err)
-		require.Equal(t, waits, a.Judge.IsBeingRestarted(a.Judge.Examine(nil, found)), "%s", how)
+		require.Equal(t, waits, a.Decider.IsBeingRestarted(a.Decider.Examine(nil, found)), "%s", how)
 	}
 }
 
 func TestRealMonitorWaitsForAServerThatItsListOfProcessesLacks(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	a.Req.Request = agenttest.RecurringMonitor()
-	require.True(t, a.Judge.IsBeingRestarted(a.Judge.Examine(nil, pg.Processes{})))
+	require.True(t, a.Decider.IsBeingRestarted(a.Decider.Examine(nil, pg.Processes{})))
 }

@@ -7,8 +7,8 @@ import (
 	"pgsqlms/internal/agent/validate"
 )
 
-// Judge gathers the facts for decide, and counts the monitors without an answer.
-type Judge struct {
+// Decider gathers the facts for decide, and counts the monitors without an answer.
+type Decider struct {
 	action.Env
 	State     state.Section[State]
 	Validator *validate.Validator
@@ -21,15 +21,15 @@ type State struct {
 }
 
 // Decide returns the monitor's result for an observation, and counts a missed answer. A monitor calls it once.
-func (j *Judge) Decide(o Observation) Verdict {
+func (dc *Decider) Decide(o Observation) Verdict {
 	if o.missed() {
-		o.misses, o.missLimit = j.countMiss(), timing.Hangs.MonitorsAt(j.Req.UnansweredInterval())
+		o.misses, o.missLimit = dc.countMiss(), timing.Hangs.MonitorsAt(dc.Req.UnansweredInterval())
 	}
 	return decide(o)
 }
 
 // NoteAnswer resets the counts after PostgreSQL has answered. A count in the attribute expires by itself, see
 // previousMisses.
-func (j *Judge) NoteAnswer() {
-	j.State.Update(func(m *State) { m.Misses, m.Refused = 0, 0 })
+func (dc *Decider) NoteAnswer() {
+	dc.State.Update(func(m *State) { m.Misses, m.Refused = 0, 0 })
 }

@@ -22,52 +22,52 @@ const missAttributeTimeout = 500 * time.Millisecond
 // count is ignored: it may predate an answer that could not be saved either. The count is then kept in AttrMisses,
 // which needs no disk. If that fails too, every miss counts as the first. So a primary that may be healthy is not
 // restarted because the agent cannot count, and one that hangs causes a warning at every monitor.
-func (j *Judge) countMiss() int {
-	j.State.Update(func(m *State) { m.Misses++ })
-	writeErr := j.State.Flush()
+func (dc *Decider) countMiss() int {
+	dc.State.Update(func(m *State) { m.Misses++ })
+	writeErr := dc.State.Flush()
 	if writeErr == nil {
-		return j.State.Get().Misses
+		return dc.State.Get().Misses
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), missAttributeTimeout)
 	defer cancel()
-	misses, err := j.countMissInAttribute(ctx)
+	misses, err := dc.countMissInAttribute(ctx)
 	if err != nil {
-		j.Log.Warnf("monitors without an answer cannot be counted, so this one counts as the first: %v; %v",
+		dc.Log.Warnf("monitors without an answer cannot be counted, so this one counts as the first: %v; %v",
 			writeErr, err)
 		return 1
 	}
 	return misses
 }
 
-func (j *Judge) countMissInAttribute(ctx context.Context) (int, error) {
-	self, err := j.Req.NodeName(ctx)
+func (dc *Decider) countMissInAttribute(ctx context.Context) (int, error) {
+	self, err := dc.Req.NodeName(ctx)
 	if err != nil {
 		return 0, err
 	}
-	text, _, err := j.CRM.Private(ctx, self, j.Req.Attribute(AttrMisses))
+	text, _, err := dc.CRM.Private(ctx, self, dc.Req.Attribute(AttrMisses))
 	if err != nil {
 		return 0, err
 	}
-	misses := j.previousMisses(text) + 1
+	misses := dc.previousMisses(text) + 1
 	text = fmt.Sprintf("%d@%d", misses, time.Now().UnixMilli())
-	return misses, j.CRM.SetPrivate(ctx, self, j.Req.Attribute(AttrMisses), text)
+	return misses, dc.CRM.SetPrivate(ctx, self, dc.Req.Attribute(AttrMisses), text)
 }
 
 // previousMisses returns the count in a value of AttrMisses, or 0 if it has expired. The value is written at the end of
 // a monitor, and the next monitor begins one interval later; with an answered monitor in between, it is two. So a count
 // expires after one and a half intervals, and a monitor that gets an answer need not delete it. A monitor that is run
 // by hand has no interval, and uses the time that it waits for an answer.
-func (j *Judge) previousMisses(text string) int {
+func (dc *Decider) previousMisses(text string) int {
 	var misses int
 	var at int64
 	if _, err := fmt.Sscanf(text, "%d@%d", &misses, &at); err != nil {
 		return 0
 	}
-	limit := j.Req.Interval * 3 / 2
+	limit := dc.Req.Interval * 3 / 2
 	if limit <= 0 {
-		limit = j.Req.AnswerTimeout()
+		limit = dc.Req.AnswerTimeout()
 	}
-	if age := j.Req.Started.Sub(time.UnixMilli(at)); age > limit || age < -j.Req.Timeout {
+	if age := dc.Req.Started.Sub(time.UnixMilli(at)); age > limit || age < -dc.Req.Timeout {
 		return 0
 	}
 	return misses

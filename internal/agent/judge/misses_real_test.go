@@ -22,12 +22,12 @@ func TestRealMissesWithAReadOnlyStateFile(t *testing.T) {
 	a.UseRunDir(dir)
 	missed := func() int {
 		a.Next()
-		return a.Judge.CountMiss()
+		return a.Decider.CountMiss()
 	}
 	require.Equal(t, 1, missed())
 	require.Equal(t, 2, missed())
 	require.NoError(t, syscall.Mount("tmpfs", dir, "tmpfs", syscall.MS_REMOUNT|syscall.MS_RDONLY, ""))
-	a.Judge.NoteAnswer()
+	a.Decider.NoteAnswer()
 	a.Next()
 	require.Equal(t, 2, a.Remembered().Misses, "the answer could not be saved")
 	require.Equal(t, 1, missed())
@@ -45,6 +45,6 @@ func TestRealMissesOnAFullFileSystem(t *testing.T) {
 	a.UseRunDir(dir)
 	for n := range timing.Hangs.Monitors {
 		a.Next()
-		require.Equal(t, n+1, a.Judge.CountMiss())
+		require.Equal(t, n+1, a.Decider.CountMiss())
 	}
 }

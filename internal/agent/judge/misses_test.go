@@ -19,7 +19,7 @@ func TestAMissCountExpiresAfterOneInterval(t *testing.T) {
 		}
 		next, afterAnAnswer := text(time.Second), text(2*time.Second)
 		time.Sleep(8 * time.Second) // the query waits for slow storage
-		assert.Equal(t, 2, a.Judge.PreviousMisses(next))
-		assert.Zero(t, a.Judge.PreviousMisses(afterAnAnswer))
+		assert.Equal(t, 2, a.Decider.PreviousMisses(next))
+		assert.Zero(t, a.Decider.PreviousMisses(afterAnAnswer))
 	})(t)
 }

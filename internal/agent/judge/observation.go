@@ -37,20 +37,20 @@ type Observation struct {
 }
 
 // Examine collects the facts that need no answer from PostgreSQL.
-func (j *Judge) Examine(queryErr error, found pg.Processes) Observation {
+func (dc *Decider) Examine(queryErr error, found pg.Processes) Observation {
 	o := Observation{
-		queryErr: queryErr, probe: j.Req.Probe() && j.Req.Node() != "",
-		recurring: j.Req.Recurring(), promoted: j.Req.RolePromoted(),
-		dataDir: j.Conf.DataDir, waited: j.Req.Timeout, processes: found,
+		queryErr: queryErr, probe: dc.Req.Probe() && dc.Req.Node() != "",
+		recurring: dc.Req.Recurring(), promoted: dc.Req.RolePromoted(),
+		dataDir: dc.Conf.DataDir, waited: dc.Req.Timeout, processes: found,
 	}
-	o.installErr = j.Validator.CheckInstallation()
+	o.installErr = dc.Validator.CheckInstallation()
 	if !validate.IsNotInstalled(o.installErr) {
-		o.control, o.controlErr = j.readControl(o.processes.Postmaster != 0)
+		o.control, o.controlErr = dc.readControl(o.processes.Postmaster != 0)
 	}
-	o.standby, o.standbyErr = j.Validator.StandbySignal()
-	o.backupLabel, _ = j.DB.BackupLabel() // if it cannot be read, pg_control decides
+	o.standby, o.standbyErr = dc.Validator.StandbySignal()
+	o.backupLabel, _ = dc.DB.BackupLabel() // if it cannot be read, pg_control decides
 	if o.probe {
-		work, err := j.DB.UnfinishedRejoin()
+		work, err := dc.DB.UnfinishedRejoin()
 		o.rejoining = err == nil && work != ""
 	}
 	return o
@@ -58,14 +58,14 @@ func (j *Judge) Examine(queryErr error, found pg.Processes) Observation {
 
 // readControl reads pg_control. While PostgreSQL is up, the timeout is short, because standby.signal shows the role,
 // too. Otherwise it gets the rest of the action's time.
-func (j *Judge) readControl(up bool) (datadir.ControlData, error) {
+func (dc *Decider) readControl(up bool) (datadir.ControlData, error) {
 	wait := controlTimeout
 	if !up {
-		wait = max(wait, time.Until(j.Req.Deadline))
+		wait = max(wait, time.Until(dc.Req.Deadline))
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), wait)
 	defer cancel()
-	return j.DB.Control(ctx)
+	return dc.DB.Control(ctx)
 }
 
 // missed reports whether the postmaster runs and the query timed out, or was refused by a server that was up before.

@@ -20,15 +20,15 @@ func serverError(code, message string) error {
 func TestWhichRefusalsPersist(t *testing.T) {
 	a, _ := agenttest.New(map[string]string{})
 	a.Req.Request = agenttest.MonitorOf("Promoted", "3.16.1")
-	require.True(t, a.Judge.RefusalPersists(serverError("28000", "no entry")))
-	require.True(t, a.Judge.RefusalPersists(syscall.ENOENT))
-	require.True(t, a.Judge.RefusalPersists(errors.New("garbage")))
-	require.False(t, a.Judge.RefusalPersists(serverError("57P03", "the database system is starting up")))
+	require.True(t, a.Decider.RefusalPersists(serverError("28000", "no entry")))
+	require.True(t, a.Decider.RefusalPersists(syscall.ENOENT))
+	require.True(t, a.Decider.RefusalPersists(errors.New("garbage")))
+	require.False(t, a.Decider.RefusalPersists(serverError("57P03", "the database system is starting up")))
 	full := serverError("53300", "sorry, too many clients already")
 	for range a.Req.MonitorsFor(timing.Settled) - 1 {
-		require.False(t, a.Judge.RefusalPersists(full))
+		require.False(t, a.Decider.RefusalPersists(full))
 	}
-	require.True(t, a.Judge.RefusalPersists(full))
-	a.Judge.NoteAnswer()
-	require.False(t, a.Judge.RefusalPersists(full))
+	require.True(t, a.Decider.RefusalPersists(full))
+	a.Decider.NoteAnswer()
+	require.False(t, a.Decider.RefusalPersists(full))
 }

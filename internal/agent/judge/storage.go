@@ -34,8 +34,8 @@ type StorageChecker struct {
 	Dir     *state.Dir
 	Status  *nodestatus.Reporter
 	Server  *server.Server
-	Scores  *score.Keeper
-	Records *record.Keeper
+	Scores  *score.Scorer
+	Records *record.Recorder
 }
 
 // StorageState is the stall that the last monitors have seen, if any.

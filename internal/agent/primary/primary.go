@@ -13,8 +13,8 @@ import (
 type Monitor struct {
 	action.Env
 	Server  *server.View
-	Scores  *score.Keeper
-	Records *record.Keeper
-	List    *syncrep.Keeper
+	Scores  *score.Scorer
+	Records *record.Recorder
+	List    *syncrep.Changer
 	Ballots *ballot.Box
 }

@@ -14,7 +14,7 @@ import (
 // RowDiscarder deletes the rows of unlogged tables that a start has kept, once no promotion may bring them back.
 type RowDiscarder struct {
 	action.Env
-	Records *record.Keeper
+	Records *record.Recorder
 }
 
 // unloggedWait limits a look at the kept files of unlogged tables, and their deletion. The next monitor deletes what is

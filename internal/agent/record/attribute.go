@@ -11,13 +11,13 @@ import (
 )
 
 // Published returns the valid attributes of all nodes.
-func (rk *Keeper) Published(ctx context.Context) (map[string]election.StoredSummary, error) {
+func (rc *Recorder) Published(ctx context.Context) (map[string]election.StoredSummary, error) {
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
-	texts, err := rk.CRM.PrivateOfAll(ctx, crm.StoredAttribute(rk.Req.Instance))
+	texts, err := rc.CRM.PrivateOfAll(ctx, crm.StoredAttribute(rc.Req.Instance))
 	known := election.ParsePublishedSummaries(texts)
-	if own, beforeUpgrade := rk.parseOwn(texts[rk.Req.Node()]); beforeUpgrade {
-		known[rk.Req.Node()] = own
+	if own, beforeUpgrade := rc.parseOwn(texts[rc.Req.Node()]); beforeUpgrade {
+		known[rc.Req.Node()] = own
 	}
 	return known, err
 }
@@ -26,8 +26,8 @@ func (rk *Keeper) Published(ctx context.Context) (map[string]election.StoredSumm
 //
 // An earlier record is not enough. Example: n2 of two nodes is in standby mode, and its CIB lags. sync is changed from
 // strict to prefer, n1 continues alone, and is lost. n2 would still read strict, and win by its own vote.
-func (rk *Keeper) storingNodes(ctx context.Context, wanted election.Version) (nodes []string) {
-	summaries, _ := rk.Published(ctx) // without an answer, no node is known to store the record
+func (rc *Recorder) storingNodes(ctx context.Context, wanted election.Version) (nodes []string) {
+	summaries, _ := rc.Published(ctx) // without an answer, no node is known to store the record
 	for node, summary := range summaries {
 		if !summary.Version.Before(wanted) {
 			nodes = append(nodes, node)
@@ -37,39 +37,39 @@ func (rk *Keeper) storingNodes(ctx context.Context, wanted election.Version) (no
 }
 
 // ownSummary returns this node's attribute, or the zero value if it has no valid one. See parseOwn.
-func (rk *Keeper) ownSummary(ctx context.Context) (_ election.StoredSummary, beforeUpgrade bool, _ error) {
-	text, _, err := rk.CRM.Private(ctx, rk.Req.Node(), crm.StoredAttribute(rk.Req.Instance))
-	summary, beforeUpgrade := rk.parseOwn(text)
+func (rc *Recorder) ownSummary(ctx context.Context) (_ election.StoredSummary, beforeUpgrade bool, _ error) {
+	text, _, err := rc.CRM.Private(ctx, rc.Req.Node(), crm.StoredAttribute(rc.Req.Instance))
+	summary, beforeUpgrade := rc.parseOwn(text)
 	return summary, beforeUpgrade, err
 }
 
 // parseOwn parses this node's attribute. beforeUpgrade means that it names another version than this program's. It must
 // then be written anew, and its claim of a current record no longer holds: see docs/dev/upgrade.md.
-func (rk *Keeper) parseOwn(text string) (_ election.StoredSummary, beforeUpgrade bool) {
+func (rc *Recorder) parseOwn(text string) (_ election.StoredSummary, beforeUpgrade bool) {
 	summary, invalid := election.ParseStoredSummary(text)
-	beforeUpgrade = invalid == nil && text != summary.Published(rk.Program)
+	beforeUpgrade = invalid == nil && text != summary.Published(rc.Program)
 	summary.RecordIsCurrent = summary.RecordIsCurrent && !beforeUpgrade
 	return summary, beforeUpgrade
 }
 
 // publish sets this node's attribute, after the version that it names.
-func (rk *Keeper) publish(ctx context.Context, summary election.StoredSummary) error {
-	if err := rk.Attributes.Publish(ctx, attribute.Version, rk.Program); err != nil {
+func (rc *Recorder) publish(ctx context.Context, summary election.StoredSummary) error {
+	if err := rc.Attributes.Publish(ctx, attribute.Version, rc.Program); err != nil {
 		return err
 	}
 	// Forget the cached value first: after a failure it is not known which value attrd has.
-	rk.State.Update(func(st *State) { st.StoredPublished = "" })
-	return rk.CRM.SetPrivate(ctx, rk.Req.Node(), crm.StoredAttribute(rk.Req.Instance), summary.Published(rk.Program))
+	rc.State.Update(func(st *State) { st.StoredPublished = "" })
+	return rc.CRM.SetPrivate(ctx, rc.Req.Node(), crm.StoredAttribute(rc.Req.Instance), summary.Published(rc.Program))
 }
 
 // publishAndWait sets this node's attribute and waits until attrd has it, so that whatever this node reads next is
 // later than the write. CheckWithPrimary has the order of events that needs this.
-func (rk *Keeper) publishAndWait(ctx context.Context, summary election.StoredSummary) error {
-	if err := rk.publish(ctx, summary); err != nil {
+func (rc *Recorder) publishAndWait(ctx context.Context, summary election.StoredSummary) error {
+	if err := rc.publish(ctx, summary); err != nil {
 		return err
 	}
-	name := crm.StoredAttribute(rk.Req.Instance)
-	return rk.Peers.AwaitAttribute(ctx, rk.Req.Node(), name, summary.Published(rk.Program))
+	name := crm.StoredAttribute(rc.Req.Instance)
+	return rc.Peers.AwaitAttribute(ctx, rc.Req.Node(), name, summary.Published(rc.Program))
 }
 
 // PublishStored updates the attribute from the record file, and returns its new value. It keeps the claim that the
@@ -77,41 +77,41 @@ func (rk *Keeper) publishAndWait(ctx context.Context, summary election.StoredSum
 //
 // lost means that the attribute was missing although an earlier action had published it. A restart of attrd loses all
 // attributes of its node, and lost shows that up to a minute before the attribute "version" is read back.
-func (rk *Keeper) PublishStored(ctx context.Context) (summary election.StoredSummary, lost bool, err error) {
-	published, beforeUpgrade, err := rk.ownSummary(ctx)
-	before, _ := election.ParseStoredSummary(rk.State.Get().StoredPublished)
+func (rc *Recorder) PublishStored(ctx context.Context) (summary election.StoredSummary, lost bool, err error) {
+	published, beforeUpgrade, err := rc.ownSummary(ctx)
+	before, _ := election.ParseStoredSummary(rc.State.Get().StoredPublished)
 	lost = err == nil && published.Version.Serial == 0 && before.Version.Serial != 0
-	summary = rk.Stored().StoredSummary(published.RecordIsCurrent)
+	summary = rc.Stored().StoredSummary(published.RecordIsCurrent)
 	if err == nil && (summary.String() != published.String() || beforeUpgrade) {
-		err = rk.publishAndWait(ctx, summary)
+		err = rc.publishAndWait(ctx, summary)
 	}
 	return summary, lost, err
 }
 
 // PublishAsPrimary publishes the version of the primary's record. The caller has brought the record up to date.
-func (rk *Keeper) PublishAsPrimary(ctx context.Context, record election.Record) error {
+func (rc *Recorder) PublishAsPrimary(ctx context.Context, record election.Record) error {
 	if !record.Synchronous() {
 		return nil
 	}
-	stored, err := rk.storeOrWarn(ctx, election.Stored.Vouched)
+	stored, err := rc.storeOrWarn(ctx, election.Stored.Vouched)
 	if err != nil {
 		return err
 	}
-	summary, st := stored.StoredSummary(true), rk.State.Get()
+	summary, st := stored.StoredSummary(true), rc.State.Get()
 
 	// The version is that of record, even if the disk has an earlier one. Example: n1 proposes with revision 2 to
 	// continue alone, and has stored only revision 1 (see Write). If n1 published revision 1, it would vouch for a
 	// standby that knows nothing of the proposal.
 	summary.Version = record.Version()
-	isUnchanged := st.StoredPublished == summary.Published(rk.Program)
-	if isUnchanged && system.Within(rk.Host, st.StoredPublishedAt, timing.VerifyInterval) {
+	isUnchanged := st.StoredPublished == summary.Published(rc.Program)
+	if isUnchanged && system.Within(rc.Host, st.StoredPublishedAt, timing.VerifyInterval) {
 		return nil
 	}
-	if err := rk.publishAndWait(ctx, summary); err != nil {
+	if err := rc.publishAndWait(ctx, summary); err != nil {
 		return err
 	}
-	rk.State.Update(func(st *State) {
-		st.StoredPublished, st.StoredPublishedAt = summary.Published(rk.Program), rk.Host.Now()
+	rc.State.Update(func(st *State) {
+		st.StoredPublished, st.StoredPublishedAt = summary.Published(rc.Program), rc.Host.Now()
 	})
 	return nil
 }

@@ -21,5 +21,5 @@ type CauseFinder struct {
 	Journal  *action.Journal
 	Launcher *background.Launcher
 	Dir      *state.Dir
-	Scores   *score.Keeper
+	Scores   *score.Scorer
 }

@@ -17,7 +17,7 @@
 //
 // # Reading order
 //
-//  1. record.go and state.go: the Keeper, and what it remembers between actions.
+//  1. record.go and state.go: the Recorder, and what it remembers between actions.
 //  2. disk.go and attribute.go: the record file and the attribute.
 //  3. reconcile.go and write.go: reading the later of two copies, and writing a new record.
 //  4. vouch.go, stopped.go and vote.go: how a node's record comes to count as current, how that ends, and its votes.

@@ -36,15 +36,17 @@ const (
 )
 
 // FlushedLSN returns the LSN that this node's WAL must reach for its vote to count.
-func (rk *Keeper) FlushedLSN() wal.LSN { return max(rk.State.Get().FlushedLSN, rk.Stored().FlushedLSN) }
+func (rc *Recorder) FlushedLSN() wal.LSN {
+	return max(rc.State.Get().FlushedLSN, rc.Stored().FlushedLSN)
+}
 
 // CheckData raises the flushed LSN if the data of a stopped instance was replaced, or may lack a segment. It also
 // stores the data's system identifier.
-func (rk *Keeper) CheckData(ctx context.Context, control datadir.ControlData) {
+func (rc *Recorder) CheckData(ctx context.Context, control datadir.ControlData) {
 	// An empty record file belongs to a new node, or to a node that has lost its system disk. Only the record can tell
 	// whether this node should have stored something; see election.Stored.AfterSeeing.
-	if rk.Stored().IsEmpty() {
-		if _, err := rk.ReconcileBriefly(ctx); err != nil && !rk.Server.MayBeBackup() {
+	if rc.Stored().IsEmpty() {
+		if _, err := rc.ReconcileBriefly(ctx); err != nil && !rc.Server.MayBeBackup() {
 			return // the file stays empty, so that the next read of the record decides
 		}
 	}
@@ -52,26 +54,26 @@ func (rk *Keeper) CheckData(ctx context.Context, control datadir.ControlData) {
 	// A rejoin removes only WAL after the fork, and the flushed LSN may lie there. Example: n1 has flushed up to LSN
 	// 300, and is rewound to follow n2, which was promoted at LSN 200. n1 has lost no acknowledged commit, so its vote
 	// must count before n2 has written up to LSN 300.
-	rejoined := rk.DB.IsRejoined()
-	if rejoined && rk.FlushedLSN() != election.FlushedLSNUnknown {
-		rk.lowerFlushedLSN(ctx, min(rk.FlushedLSN(), control.Checkpoint))
+	rejoined := rc.DB.IsRejoined()
+	if rejoined && rc.FlushedLSN() != election.FlushedLSNUnknown {
+		rc.lowerFlushedLSN(ctx, min(rc.FlushedLSN(), control.Checkpoint))
 	}
 
 	// Any other base backup may be older than a commit that this node has confirmed since its last monitor.
-	isBaseBackup := !rejoined && rk.Server.MayBeBackup()
+	isBaseBackup := !rejoined && rc.Server.MayBeBackup()
 	var mustReach wal.LSN
-	if isBaseBackup || rk.isReplaced(ctx, control) {
+	if isBaseBackup || rc.isReplaced(ctx, control) {
 		mustReach = election.FlushedLSNUnknown
-	} else if segment := rk.DB.MissingSegment(ctx, control); segment != 0 {
+	} else if segment := rc.DB.MissingSegment(ctx, control); segment != 0 {
 		// A crash while a segment is replaced with the archive's copy leaves a gap, until the replay restores that
 		// segment again. Example: n3 has confirmed commits in segment 20, and loses segment 19 that way. Its next start
 		// removes the copy, and its WAL then seems to end with segment 18. n2 could win without those commits.
 		mustReach = segment + intoSegment
 	}
 	if mustReach != 0 {
-		rk.State.Save(func(st *State) { st.FlushedLSN = max(st.FlushedLSN, mustReach) })
+		rc.State.Save(func(st *State) { st.FlushedLSN = max(st.FlushedLSN, mustReach) })
 	}
-	rk.StoreOrLog(ctx, func(s election.Stored) election.Stored {
+	rc.StoreOrLog(ctx, func(s election.Stored) election.Stored {
 		s = s.ForSystem(control.SystemIdentifier)
 		s.FlushedLSN = max(s.FlushedLSN, mustReach)
 		return s
@@ -79,11 +81,11 @@ func (rk *Keeper) CheckData(ctx context.Context, control datadir.ControlData) {
 }
 
 // isReplaced reports whether the data is of another system, or lacks WAL that it has had.
-func (rk *Keeper) isReplaced(ctx context.Context, control datadir.ControlData) bool {
-	flushed := rk.FlushedLSN()
+func (rc *Recorder) isReplaced(ctx context.Context, control datadir.ControlData) bool {
+	flushed := rc.FlushedLSN()
 	switch {
 	// Example: n3 has confirmed commits, and gets a new instance from initdb. Its LSNs say nothing about those commits.
-	case flushed == election.FlushedLSNUnknown, !rk.Stored().IsAbout(control.SystemIdentifier):
+	case flushed == election.FlushedLSNUnknown, !rc.Stored().IsAbout(control.SystemIdentifier):
 		return true
 	case control.Replayed().LSN >= flushed:
 		return false
@@ -94,16 +96,16 @@ func (rk *Keeper) isReplaced(ctx context.Context, control datadir.ControlData) b
 	// pg_control lags behind the WAL, so the WAL itself is read. Example: n3 has flushed up to LSN 200, and its volume
 	// is reset to a snapshot that ends at LSN 100. A snapshot has no backup_label, so only its shorter WAL gives it
 	// away.
-	found, err := rk.DB.WALPositionOnDisk(ctx)
-	if err == nil && !found.Read && rk.DB.MissingSegment(ctx, control) != 0 {
-		found.End, _, err = rk.DB.Backlog(ctx, control) // the WAL ends there at the latest
+	found, err := rc.DB.WALPositionOnDisk(ctx)
+	if err == nil && !found.Read && rc.DB.MissingSegment(ctx, control) != 0 {
+		found.End, _, err = rc.DB.Backlog(ctx, control) // the WAL ends there at the latest
 		found.Read = true
 	}
 	if err != nil || !found.Read || found.End.LSN >= flushed { // the vote compares the position again
 		return false
 	}
-	rk.Log.Warnf("the WAL in %s ends at %s, but this node has held WAL up to %s: "+
-		"its vote does not count until it has caught up with a primary", rk.Conf.DataDir, found.End.LSN, flushed)
+	rc.Log.Warnf("the WAL in %s ends at %s, but this node has held WAL up to %s: "+
+		"its vote does not count until it has caught up with a primary", rc.Conf.DataDir, found.End.LSN, flushed)
 	return true
 }
 
@@ -111,89 +113,89 @@ func (rk *Keeper) isReplaced(ctx context.Context, control datadir.ControlData) b
 // flushed LSN, and after a replacement that LSN is unknown. This sets it to where the primary's WAL ends now, if the
 // primary answers: the node cannot have confirmed more than that. It is called before this node's start, and before the
 // primary's demotion. Without a record, no commit is known to be at stake.
-func (rk *Keeper) BoundFlushedLSN(ctx context.Context) {
-	if rk.FlushedLSN() != election.FlushedLSNUnknown {
+func (rc *Recorder) BoundFlushedLSN(ctx context.Context) {
+	if rc.FlushedLSN() != election.FlushedLSNUnknown {
 		return
 	}
-	if record, err := rk.ReconcileBriefly(ctx); err == nil && record != nil && !rk.Req.NoOtherPrimary() {
-		rk.boundByPrimary(ctx, record)
+	if record, err := rc.ReconcileBriefly(ctx); err == nil && record != nil && !rc.Req.NoOtherPrimary() {
+		rc.boundByPrimary(ctx, record)
 	}
 }
 
 // boundByPrimary lowers the flushed LSN to the end of the primary's WAL, which has every commit that this node has
 // confirmed. The node's vote then counts again as soon as it has caught up.
-func (rk *Keeper) boundByPrimary(ctx context.Context, record *election.Record) {
+func (rc *Recorder) boundByPrimary(ctx context.Context, record *election.Record) {
 	wait, cancel := runner.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
-	server, err := rk.DB.FirstServer(wait)
-	ownSystem := server.System == cmp.Or(rk.Stored().System, server.System)
+	server, err := rc.DB.FirstServer(wait)
+	ownSystem := server.System == cmp.Or(rc.Stored().System, server.System)
 	isOwnPrimary := err == nil && server.Primary && ownSystem
-	if !isOwnPrimary || server.End >= rk.FlushedLSN() {
+	if !isOwnPrimary || server.End >= rc.FlushedLSN() {
 		return
 	}
 
 	// The record may be from before the end of the promotion of the primary that has answered.
 	if !record.IsServedBy(server.System, server.Timeline) {
-		record, _ = rk.ReconcileBriefly(ctx)
+		record, _ = rc.ReconcileBriefly(ctx)
 	}
 
 	// Only the record's primary will do. Example: n1 has outlived its fencing at LSN 100, and n3 has confirmed commits
 	// of n2 up to LSN 200. n3 is cloned again. If it believed n1, its vote would count from LSN 100 on.
 	if record.IsServedBy(server.System, server.Timeline) {
-		rk.lowerFlushedLSN(ctx, server.End)
+		rc.lowerFlushedLSN(ctx, server.End)
 	}
 }
 
 // lowerFlushedLSN sets the flushed LSN in both files, because FlushedLSN takes the higher of the two.
-func (rk *Keeper) lowerFlushedLSN(ctx context.Context, to wal.LSN) {
-	rk.State.Update(func(st *State) { st.FlushedLSN = to })
-	rk.StoreOrLog(ctx, func(s election.Stored) election.Stored { s.FlushedLSN = to; return s })
+func (rc *Recorder) lowerFlushedLSN(ctx context.Context, to wal.LSN) {
+	rc.State.Update(func(st *State) { st.FlushedLSN = to })
+	rc.StoreOrLog(ctx, func(s election.Stored) election.Stored { s.FlushedLSN = to; return s })
 }
 
 // NoteFlushedLSN notes how far a monitor has found the WAL flushed.
-func (rk *Keeper) NoteFlushedLSN(ctx context.Context, status query.Status) {
+func (rc *Recorder) NoteFlushedLSN(ctx context.Context, status query.Status) {
 	switch {
-	case status.Flushed() >= rk.FlushedLSN():
-	case !status.InRecovery && rk.Req.RolePromoted():
+	case status.Flushed() >= rc.FlushedLSN():
+	case !status.InRecovery && rc.Req.RolePromoted():
 		// This node is the cluster's primary, as after a forced promotion. Its own WAL is now the measure.
-		rk.lowerFlushedLSN(ctx, 0)
+		rc.lowerFlushedLSN(ctx, 0)
 	case status.Streams():
 		// A standby that streams asks the primary, which may not have answered at the start.
 		asking, cancel := timing.ForSlowStep(ctx, timing.MonitorShare)
 		defer cancel()
-		rk.boundByPrimary(asking, rk.Stored().Record)
+		rc.boundByPrimary(asking, rc.Stored().Record)
 	}
-	flushed := election.FlushedLSNAfter(rk.FlushedLSN(), status.Flushed())
-	rk.State.Update(func(st *State) { st.FlushedLSN = flushed })
-	rk.storeFlushedLSN(ctx, flushed)
+	flushed := election.FlushedLSNAfter(rc.FlushedLSN(), status.Flushed())
+	rc.State.Update(func(st *State) { st.FlushedLSN = flushed })
+	rc.storeFlushedLSN(ctx, flushed)
 }
 
 // storeFlushedLSN writes the LSN to the record file if that is due. A failure only leaves an earlier LSN there.
-func (rk *Keeper) storeFlushedLSN(ctx context.Context, flushed wal.LSN) {
-	before := rk.Stored()
+func (rc *Recorder) storeFlushedLSN(ctx context.Context, flushed wal.LSN) {
+	before := rc.Stored()
 	storedAt := func(st *State) *time.Time { return &st.FlushedLSNStoredAt }
 	isWorthStoring := flushed > before.FlushedLSN && before.Record.Synchronous()
-	if !isWorthStoring || !rk.State.Due(rk.Host, flushedLSNInterval, storedAt) {
+	if !isWorthStoring || !rc.State.Due(rc.Host, flushedLSNInterval, storedAt) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, flushedLSNTimeout)
 	defer cancel()
 	after := before
 	after.FlushedLSN = flushed
-	if err := rk.Disk.Replace(ctx, recordfile.Encode(before), recordfile.Encode(after)); err != nil {
-		rk.Log.Debugf("the end of this node's WAL is not stored yet: %v", err)
+	if err := rc.Disk.Replace(ctx, recordfile.Encode(before), recordfile.Encode(after)); err != nil {
+		rc.Log.Debugf("the end of this node's WAL is not stored yet: %v", err)
 	}
 }
 
 // Identify gives a primary's record the system identifier if it lacks one, and reports whether it has added one. An
 // election needs the identifier to leave out the vote of a node with other data.
-func (rk *Keeper) Identify(ctx context.Context, r *election.Record) bool {
-	if r.System != "" || system.Within(rk.Host, rk.State.Get().SystemUnreadAt, timing.VerifyInterval) {
+func (rc *Recorder) Identify(ctx context.Context, r *election.Record) bool {
+	if r.System != "" || system.Within(rc.Host, rc.State.Get().SystemUnreadAt, timing.VerifyInterval) {
 		return false
 	}
-	control, err := rk.DB.Control(ctx)
+	control, err := rc.DB.Control(ctx)
 	if err != nil {
-		rk.State.Update(func(st *State) { st.SystemUnreadAt = rk.Host.Now() })
+		rc.State.Update(func(st *State) { st.SystemUnreadAt = rc.Host.Now() })
 	}
 	r.System = control.SystemIdentifier
 	return r.System != ""

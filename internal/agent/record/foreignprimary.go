@@ -38,8 +38,8 @@ func IsUnrecorded(record *election.Record, t wal.Timeline) bool {
 // ForeignServer returns the server in primary_conninfo, and whether it is a foreign primary or passes on the WAL of
 // one. The cluster must have no primary, so any primary is foreign. unrecorded says that this node is on a timeline
 // which the record does not explain.
-func (rk *Keeper) ForeignServer(ctx context.Context, unrecorded bool) (server remote.Server, foreign bool) {
-	server, _ = rk.DB.FirstServer(ctx)
+func (rc *Recorder) ForeignServer(ctx context.Context, unrecorded bool) (server remote.Server, foreign bool) {
+	server, _ = rc.DB.FirstServer(ctx)
 	if server.Primary || !unrecorded || server.Address == "" {
 		return server, server.Primary
 	}
@@ -47,25 +47,25 @@ func (rk *Keeper) ForeignServer(ctx context.Context, unrecorded bool) (server re
 	// On an unrecorded timeline, any server counts that answers and is not on a member. Example: another site has taken
 	// over and begun timeline 6, which n1 receives from a standby there. No primary answers n1, yet its promotion would
 	// make a second one.
-	members, err := rk.CRM.Members(ctx)
-	runsServer := func(node string) bool { return rk.Host.IsOn(ctx, server, node) }
+	members, err := rc.CRM.Members(ctx)
+	runsServer := func(node string) bool { return rc.Host.IsOn(ctx, server, node) }
 	return server, err == nil && !slices.ContainsFunc(members, runsServer)
 }
 
 // detectForeignPrimary notes whether a standby follows a foreign primary. The standby receives timeline t, for which no
 // primary of the cluster vouches. If done is false, the next monitor has to check again.
-func (rk *Keeper) detectForeignPrimary(
+func (rc *Recorder) detectForeignPrimary(
 	ctx context.Context, record *election.Record, t wal.Timeline,
 ) (done bool, err error) {
-	cluster, err := rk.CRM.State(ctx)
+	cluster, err := rc.CRM.State(ctx)
 	if err != nil {
 		return false, err
 	}
 
 	// The cluster has a primary of its own, which ends an earlier finding.
-	if len(cluster.Promoted(rk.Req.Instance)) > 0 {
-		rk.State.Update(func(st *State) { st.ForeignSeen = 0 })
-		_, err := rk.Store(ctx, func(s election.Stored) election.Stored {
+	if len(cluster.Promoted(rc.Req.Instance)) > 0 {
+		rc.State.Update(func(st *State) { st.ForeignSeen = 0 })
+		_, err := rc.Store(ctx, func(s election.Stored) election.Stored {
 			s.FollowsForeignPrimary = false
 			return s
 		})
@@ -76,28 +76,28 @@ func (rk *Keeper) detectForeignPrimary(
 	// wrongly reported as fenced. n2 records its promotion, finds that n1 still sends WAL, and gives up. Pacemaker
 	// shows no primary, but n3 streams from the cluster's own.
 	standbys := slices.DeleteFunc(append(record.Successors(), record.Node), func(node string) bool {
-		i, _ := cluster.On(rk.Req.Instance, node)
+		i, _ := cluster.On(rc.Req.Instance, node)
 		return i.Role != crm.RoleUnpromoted
 	})
-	actionIsPending := len(cluster.UnderWay(rk.Req.Instance)) > 0 // it may be a promotion or a demotion
-	if record.MayBeServedByNode(t, standbys) || actionIsPending || rk.Stored().FollowsForeignPrimary {
-		return rk.Stored().FollowsForeignPrimary, nil
+	actionIsPending := len(cluster.UnderWay(rc.Req.Instance)) > 0 // it may be a promotion or a demotion
+	if record.MayBeServedByNode(t, standbys) || actionIsPending || rc.Stored().FollowsForeignPrimary {
+		return rc.Stored().FollowsForeignPrimary, nil
 	}
-	if mistaken, err := rk.mayBeTakenForStandby(ctx, record, t); mistaken || err != nil {
+	if mistaken, err := rc.mayBeTakenForStandby(ctx, record, t); mistaken || err != nil {
 		return false, err
 	}
-	server, foreign := rk.ForeignServer(ctx, IsUnrecorded(record, t))
-	rk.State.Update(func(st *State) {
+	server, foreign := rc.ForeignServer(ctx, IsUnrecorded(record, t))
+	rc.State.Update(func(st *State) {
 		if st.ForeignSeen++; !foreign {
 			st.ForeignSeen = 0
 		}
 	})
-	if rk.State.Get().ForeignSeen < foreignMonitors {
+	if rc.State.Get().ForeignSeen < foreignMonitors {
 		return false, nil
 	}
-	rk.Log.Infof("this standby follows the server at %s, which the cluster has not promoted: "+
+	rc.Log.Infof("this standby follows the server at %s, which the cluster has not promoted: "+
 		"no node is promoted without an administrator", server.Address)
-	_, err = rk.Store(ctx, FollowingForeignPrimary)
+	_, err = rc.Store(ctx, FollowingForeignPrimary)
 	return err == nil, err
 }
 
@@ -107,19 +107,19 @@ func (rk *Keeper) detectForeignPrimary(
 // Example: a parameter is changed, and Pacemaker reloads n1. It then shows n1 as a standby until the next monitor's
 // result, and after an aborted reload until it has promoted n1 again. Meanwhile n3 streams from a primary that
 // Pacemaker does not show.
-func (rk *Keeper) mayBeTakenForStandby(ctx context.Context, record *election.Record, t wal.Timeline) (bool, error) {
+func (rc *Recorder) mayBeTakenForStandby(ctx context.Context, record *election.Record, t wal.Timeline) (bool, error) {
 	// An earlier timeline than the record's may come from the record's primary, too: n3 may lag.
 	if IsUnrecorded(record, t) {
 		return false, nil
 	}
 	node := record.LastToldToPromote()
-	scores, err := rk.CRM.Scores(ctx, rk.Req.Instance, []string{node})
-	if err != nil || node == rk.Req.Node() {
+	scores, err := rc.CRM.Scores(ctx, rc.Req.Instance, []string{node})
+	if err != nil || node == rc.Req.Node() {
 		return false, err
 	}
 
 	// The primary has its promotion score all the while. If the node is a standby after all, the score has it promoted,
 	// and the promotion looks for a foreign primary, too. Without a score its server is asked, because attrd may have
 	// lost the score.
-	return scores[node] > 0 || rk.Server.IsPrimaryOn(ctx, node), nil
+	return scores[node] > 0 || rc.Server.IsPrimaryOn(ctx, node), nil
 }

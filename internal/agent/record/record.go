@@ -12,8 +12,8 @@ import (
 	"pgsqlms/internal/election"
 )
 
-// Keeper reads the record, and is its only writer on this node.
-type Keeper struct {
+// Recorder reads the record, and is its only writer on this node.
+type Recorder struct {
 	action.Env
 	Disk       system.RecordFile
 	Program    string // this agent's version
@@ -28,12 +28,12 @@ type Keeper struct {
 // KeepsList reports whether the agent manages synchronous_standby_names. An invalid value of the parameter sync changes
 // nothing: replication that the record shows as asynchronous stays so, and any other keeps its safeguards and its
 // current list. A typing error must not turn the safeguards off.
-func (rk *Keeper) KeepsList() bool {
-	if rk.Conf.SyncUnknown() {
-		record := rk.Stored().Record
+func (rc *Recorder) KeepsList() bool {
+	if rc.Conf.SyncUnknown() {
+		record := rc.Stored().Record
 		return record == nil || record.Synchronous()
 	}
-	return rk.Conf.Sync != ""
+	return rc.Conf.Sync != ""
 }
 
 // TermByClock returns a term derived from the clock. It is later than any term begun by votes, and than one derived a
@@ -42,7 +42,7 @@ func (rk *Keeper) KeepsList() bool {
 // It orders elections that have no voter in common. Example, with two nodes and sync=strict: n1 is elected by its own
 // vote, stores its promotion, and is lost. Within the same minute n2 is elected by its own vote. If both took the same
 // term, the record of n1 could win when n1 returns. So the unit is a second.
-func (rk *Keeper) TermByClock() election.Term { return election.Term(rk.Host.Now().Unix()) }
+func (rc *Recorder) TermByClock() election.Term { return election.Term(rc.Host.Now().Unix()) }
 
 // ErrSuperseded is the reason why a primary that has been replaced does not write the record.
 var ErrSuperseded = errors.New("the cluster's record names a later primary")

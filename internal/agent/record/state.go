@@ -51,7 +51,7 @@ type State struct {
 }
 
 // BegunSerial returns the serial with which this node's promotion began, or zero if that is not known.
-func (rk *Keeper) BegunSerial() uint64 { return rk.State.Get().BegunSerial }
+func (rc *Recorder) BegunSerial() uint64 { return rc.State.Get().BegunSerial }
 
 // KeptByStart returns the part of the state that survives a start, a stop or a change of role.
 func (s State) KeptByStart() State {
@@ -91,22 +91,22 @@ func supersedes(one, other string) bool {
 }
 
 // LastSeen returns what this node last knew of the record, without asking the cluster.
-func (rk *Keeper) LastSeen() State { return rk.State.Get() }
+func (rc *Recorder) LastSeen() State { return rc.State.Get() }
 
 // SetRuleInForceAt notes an LSN that was reached while the record's rule was in force. Zero means that none is known.
-func (rk *Keeper) SetRuleInForceAt(at wal.LSN) {
-	rk.State.Update(func(st *State) { st.RuleInForceAt = at })
+func (rc *Recorder) SetRuleInForceAt(at wal.LSN) {
+	rc.State.Update(func(st *State) { st.RuleInForceAt = at })
 }
 
 // Expire makes the primary's next monitor read the record from the CIB.
-func (rk *Keeper) Expire() {
-	rk.State.Update(func(st *State) { st.Recorded = time.Time{} })
+func (rc *Recorder) Expire() {
+	rc.State.Update(func(st *State) { st.Recorded = time.Time{} })
 }
 
 // ExpireCIB makes the next call of CIBChanged report a change.
-func (rk *Keeper) ExpireCIB() {
-	rk.State.Update(func(st *State) { st.CIBWritten = time.Time{} })
+func (rc *Recorder) ExpireCIB() {
+	rc.State.Update(func(st *State) { st.CIBWritten = time.Time{} })
 }
 
 // RepublishStored makes the next monitor publish again what this node has stored.
-func (rk *Keeper) RepublishStored() { rk.State.Update(func(st *State) { st.StoredPublished = "" }) }
+func (rc *Recorder) RepublishStored() { rc.State.Update(func(st *State) { st.StoredPublished = "" }) }

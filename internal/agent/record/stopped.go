@@ -24,29 +24,29 @@ const releaseShare = 0.2
 // Example: n3 is stopped, and misses that n2 replaces n1. If n3 still claimed a current record after its start, an
 // election would take its word that there was no promotion. And as long as the claim stands, a primary may have to wait
 // for n3 before it changes its list.
-func (rk *Keeper) MarkOutdated(ctx context.Context) {
-	if rk.Req.Node() == "" {
+func (rc *Recorder) MarkOutdated(ctx context.Context) {
+	if rc.Req.Node() == "" {
 		return
 	}
-	stored := rk.Stored()
+	stored := rc.Stored()
 	forMajority := stored.Record != nil && stored.Record.Majority > 0
-	if rk.KeepsList() {
+	if rc.KeepsList() {
 		var cancel context.CancelFunc
 		ctx, cancel = timing.ForSlowStep(ctx, releaseShare)
 		defer cancel()
 	}
 	ctx, cancel := runner.WithTimeout(ctx, timing.WithdrawTimeout)
 	defer cancel()
-	published, beforeUpgrade, err := rk.ownSummary(ctx)
+	published, beforeUpgrade, err := rc.ownSummary(ctx)
 	summary := published
 	if summary.RecordIsCurrent = false; forMajority || published.InMajority {
 		summary = stored.StoredSummary(false)
 	}
 	if err == nil && (summary.String() != published.String() || beforeUpgrade) {
-		err = rk.publish(ctx, summary)
+		err = rc.publish(ctx, summary)
 	}
 	if err != nil {
-		rk.Log.Infof("the primary may wait for this stopped standby before it changes its list: %v", err)
+		rc.Log.Infof("the primary may wait for this stopped standby before it changes its list: %v", err)
 	}
 }
 
@@ -54,16 +54,16 @@ func (rk *Keeper) MarkOutdated(ctx context.Context) {
 //
 // Example, with sync=prefer: n3 is in standby mode, and still counts for the majority. n2 is lost. n1 may continue
 // alone only when n3 has stored that record, so n1 has n3 probed.
-func (rk *Keeper) FollowWhileStopped(ctx context.Context) {
-	if rk.Conf.MayPrefer() && rk.Req.Node() != "" {
+func (rc *Recorder) FollowWhileStopped(ctx context.Context) {
+	if rc.Conf.MayPrefer() && rc.Req.Node() != "" {
 		wait, cancel := timing.ForSlowStep(ctx, timing.MonitorShare)
 		defer cancel()
-		if _, err := rk.Reconcile(wait); err != nil {
-			rk.Log.Infof("the promotion record cannot be read: %v", err)
+		if _, err := rc.Reconcile(wait); err != nil {
+			rc.Log.Infof("the promotion record cannot be read: %v", err)
 		}
 	}
-	if rk.Stored().Record.Synchronous() {
-		rk.MarkOutdated(ctx)
+	if rc.Stored().Record.Synchronous() {
+		rc.MarkOutdated(ctx)
 	}
 }
 
@@ -73,39 +73,39 @@ func (rk *Keeper) FollowWhileStopped(ctx context.Context) {
 //
 // Example, with sync=prefer: n2 is off, and n3 is stopped after a failure. If n3 still counted, the commits of n1 would
 // wait until n3 has stored that n1 is alone. That takes a probe, which would erase the failure.
-func (rk *Keeper) ReleaseIfNeeded(ctx context.Context) {
-	if !rk.Stored().InMajority || rk.Req.RestartsWithoutPrimary() {
+func (rc *Recorder) ReleaseIfNeeded(ctx context.Context) {
+	if !rc.Stored().InMajority || rc.Req.RestartsWithoutPrimary() {
 		return
 	}
 	ctx, cancel := timing.ForSlowStep(ctx, releaseShare)
 	defer cancel()
 	query, cancelQuery := timing.ForQuery(ctx)
 	defer cancelQuery()
-	if cluster, err := rk.CRM.State(query); err == nil && !rk.holdsUpPrimary(cluster) {
+	if cluster, err := rc.CRM.State(query); err == nil && !rc.holdsUpPrimary(cluster) {
 		return
 	}
-	if _, err := rk.store(ctx, election.Stored.Released); err != nil {
-		rk.Log.Infof("the primary may wait for this stopped standby before it changes its list: %v", err)
+	if _, err := rc.store(ctx, election.Stored.Released); err != nil {
+		rc.Log.Infof("the primary may wait for this stopped standby before it changes its list: %v", err)
 	}
 }
 
 // holdsUpPrimary reports whether a probe of this stopped node would do harm, or would be needed at once.
-func (rk *Keeper) holdsUpPrimary(cluster crm.State) bool {
-	self, notify := rk.Req.Node(), rk.Req.Notify
+func (rc *Recorder) holdsUpPrimary(cluster crm.State) bool {
+	self, notify := rc.Req.Node(), rc.Req.Notify
 	node, _ := cluster.Node(self)
 	switch {
 	// A node that has lost the quorum is started when the quorum returns. A node that shuts down is probed when it
 	// joins.
 	case !cluster.Quorum || node.Shutdown:
 		return false
-	case rk.Peers.HasFailed(cluster, self):
+	case rc.Peers.HasFailed(cluster, self):
 		return true
 	}
 	lastStandby := len(action.Without(notify.Unpromoted, notify.Stop...)) == 0
 	// The transition may name a primary that is lost. For example, n2 is off, and then the primary n1 fails. n3 loses
 	// the quorum, and is stopped. During that stop n2 returns, and restores the quorum. n2 and n3 can rule out that n1
 	// was alone only if n3 has stayed in the majority.
-	primaryStays := slices.ContainsFunc(rk.Req.StayingPrimaries(), func(name string) bool {
+	primaryStays := slices.ContainsFunc(rc.Req.StayingPrimaries(), func(name string) bool {
 		primary, _ := cluster.Node(name)
 		return primary.Online && primary.IsKnown()
 	})

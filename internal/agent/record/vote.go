@@ -21,21 +21,21 @@ type StoredVote struct {
 
 // StoreVote stores and publishes that this node agrees to the promotion of the candidates. Without candidates it stores
 // only the record.
-func (rk *Keeper) StoreVote(ctx context.Context, record *election.Record, candidates ...string) (StoredVote, error) {
+func (rc *Recorder) StoreVote(ctx context.Context, record *election.Record, candidates ...string) (StoredVote, error) {
 	if record == nil && len(candidates) > 0 {
-		rk.markRecordCurrent(ctx)
+		rc.markRecordCurrent(ctx)
 	}
 
 	// With asynchronous replication no vote is stored. The ballot only has to tell of a foreign primary.
-	if !record.Synchronous() || rk.Req.Node() == "" {
-		if summary := rk.Stored().StoredSummary(false); record != nil && summary.FollowsForeignPrimary {
+	if !record.Synchronous() || rc.Req.Node() == "" {
+		if summary := rc.Stored().StoredSummary(false); record != nil && summary.FollowsForeignPrimary {
 			return StoredVote{StoredSummary: &summary}, nil
 		}
 		return StoredVote{}, nil
 	}
-	known, err := rk.Published(ctx)
-	stored, storeErr := rk.storeOrWarn(ctx, func(stored election.Stored) election.Stored {
-		return stored.AfterSeeingAs(rk.Req.Node(), *record).Voting(known, candidates...)
+	known, err := rc.Published(ctx)
+	stored, storeErr := rc.storeOrWarn(ctx, func(stored election.Stored) election.Stored {
+		return stored.AfterSeeingAs(rc.Req.Node(), *record).Voting(known, candidates...)
 	})
 
 	// With a managed list and sync_guard, no vote is given that the disk has not stored. Example: n3 votes for n2,
@@ -44,26 +44,26 @@ func (rk *Keeper) StoreVote(ctx context.Context, record *election.Record, candid
 	if storeErr != nil {
 		return StoredVote{}, storeErr
 	}
-	published := known[rk.Req.Node()]
+	published := known[rc.Req.Node()]
 	summary := stored.StoredSummary(published.RecordIsCurrent)
 	switch {
 	case err != nil:
 		// A part of the attributes must not pass for all of them. Example: the attribute of n3 is not read, although
 		// n3 has stored a later record, or a vote for another node. The candidate would be promoted past n3.
-		rk.Log.Infof("what the nodes have stored is not known: %v", err)
+		rc.Log.Infof("what the nodes have stored is not known: %v", err)
 		known = nil
 	case summary.String() != published.String():
-		rk.publishWithVote(ctx, summary)
+		rc.publishWithVote(ctx, summary)
 	}
 	return StoredVote{StoredSummary: &summary, Known: known}, nil
 }
 
 // publishWithVote publishes what this node has stored. An error is only logged, because the vote counts without it.
-func (rk *Keeper) publishWithVote(ctx context.Context, summary election.StoredSummary) {
+func (rc *Recorder) publishWithVote(ctx context.Context, summary election.StoredSummary) {
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
-	if err := rk.publish(ctx, summary); err != nil {
-		rk.Log.Infof("the other nodes are not told what this one has stored: %v", err)
+	if err := rc.publish(ctx, summary); err != nil {
+		rc.Log.Infof("the other nodes are not told what this one has stored: %v", err)
 	}
 }
 
@@ -73,11 +73,11 @@ func (rk *Keeper) publishWithVote(ctx context.Context, summary election.StoredSu
 // continued alone.
 //
 // A node that has seen any serial is left out: its record was deleted, and it may have missed a promotion before.
-func (rk *Keeper) markRecordCurrent(ctx context.Context) {
-	if s := rk.Stored(); rk.Conf.MayPrefer() && s.LastSerial == 0 && rk.Req.Node() != "" {
+func (rc *Recorder) markRecordCurrent(ctx context.Context) {
+	if s := rc.Stored(); rc.Conf.MayPrefer() && s.LastSerial == 0 && rc.Req.Node() != "" {
 		ctx, cancel := runner.WithTimeout(ctx, timing.AttrdTimeout/2) // the vote follows, and the promotion waits
 		defer cancel()
-		rk.publishWithVote(ctx, s.StoredSummary(true))
+		rc.publishWithVote(ctx, s.StoredSummary(true))
 	}
 }
 
@@ -86,18 +86,18 @@ func (rk *Keeper) markRecordCurrent(ctx context.Context) {
 //
 // It does not vote for a node that is only to be started. Example: n1 hands over while n3 is to be started, and that
 // start fails. A stored vote for n3 could make a later election wait for n3.
-func (rk *Keeper) ConsentToMove(ctx context.Context) error {
+func (rc *Recorder) ConsentToMove(ctx context.Context) error {
 	ctx, cancel := timing.ForSlowStep(ctx, timing.DemotionShare)
 	defer cancel()
-	transition, self := rk.Req.Transition(), rk.Req.Node()
+	transition, self := rc.Req.Transition(), rc.Req.Node()
 	var candidates []string
 	switch {
 	case transition.Kind == election.Switchover && transition.Candidate != "":
 		candidates = []string{transition.Candidate}
 	case transition.Kind == election.Handover && transition.OldPrimary == self:
-		candidates = action.Lists(rk.Req.Notify).Candidates()
+		candidates = action.Lists(rc.Req.Notify).Candidates()
 	}
-	return rk.ConsentTo(ctx, candidates)
+	return rc.ConsentTo(ctx, candidates)
 }
 
 // ConsentTo stores a vote for each of the candidates, unless the stored votes say the same already.
@@ -105,14 +105,14 @@ func (rk *Keeper) ConsentToMove(ctx context.Context) error {
 // The terms are compared, too. Example: n1 has voted for n2 and n3, and the next transition stops n3. Then n1 votes for
 // n2 again, in a later term than it has allowed n3. Otherwise the shutdown LSN of n1 would not count for n2, because n3
 // may have begun the same term.
-func (rk *Keeper) ConsentTo(ctx context.Context, candidates []string) error {
-	stored := rk.Stored()
+func (rc *Recorder) ConsentTo(ctx context.Context, candidates []string) error {
+	stored := rc.Stored()
 	if maps.Equal(stored.Voting(nil, candidates...).VotedFor, stored.VotedFor) || !stored.Record.Synchronous() {
 		return nil
 	}
-	record, err := rk.ReconcileBriefly(ctx)
+	record, err := rc.ReconcileBriefly(ctx)
 	if err == nil {
-		_, err = rk.StoreVote(ctx, record, candidates...)
+		_, err = rc.StoreVote(ctx, record, candidates...)
 	}
 	return err
 }

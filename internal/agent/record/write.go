@@ -15,50 +15,50 @@ import (
 // Write replaces present with wanted, and sets the version of wanted. The primary calls it right after its promotion,
 // and when its rule changes. proposes means that wanted only proposes a looser rule, on which the primary does not act
 // yet.
-func (rk *Keeper) Write(ctx context.Context, present, wanted *election.Record, proposes bool) error {
+func (rc *Recorder) Write(ctx context.Context, present, wanted *election.Record, proposes bool) error {
 	failpoint.Hit("monitor-record")
-	st := rk.State.Get()
+	st := rc.State.Get()
 
 	// The first record after a deletion must be later than any that a node may bring back. Example: the record is
 	// deleted while n3 is off. n3 may have stored a higher serial than any running node, so the term comes from the
 	// clock.
 	if present == nil {
-		if last := rk.lastSerial(ctx); last > 0 {
-			wanted.Serial = max(last+1, wanted.InTerm(rk.TermByClock()).Serial)
+		if last := rc.lastSerial(ctx); last > 0 {
+			wanted.Serial = max(last+1, wanted.InTerm(rc.TermByClock()).Serial)
 		}
 	}
-	if present.Version().Serial == wanted.Serial || rk.KeepsList() {
+	if present.Version().Serial == wanted.Serial || rc.KeepsList() {
 		wanted.Revision++
 	}
-	rk.Cause.AddTo(wanted, rk.Server.PromotedAt())
+	rc.Cause.AddTo(wanted, rc.Server.PromotedAt())
 
 	// The record goes to this node's disk first. Example: n1 continues alone, acknowledges commits, and loses power;
 	// the CIB loses the write. If n1 had not stored the record, its own vote would not show that it was alone.
 	//
 	// A mere proposal is not stored: a rule that never comes into force must not survive a restart of the node. An
 	// election tells by the vote of n1 whether n1 has acted on the proposal.
-	if !proposes || !rk.Stored().Record.SamePromotion(wanted) {
-		if _, err := rk.storeOrWarn(ctx, seeing(*wanted)); err != nil {
+	if !proposes || !rc.Stored().Record.SamePromotion(wanted) {
+		if _, err := rc.storeOrWarn(ctx, seeing(*wanted)); err != nil {
 			return err
 		}
 	}
-	rk.Journal.NoteRecord(st.Record, wanted.String())
-	rk.Log.Infof("the promotion record is now: %s", wanted)
+	rc.Journal.NoteRecord(st.Record, wanted.String())
+	rc.Log.Infof("the promotion record is now: %s", wanted)
 
 	// Saved first: after a timeout it is unknown whether the write happened, and restore must treat this record as the
 	// later one.
-	rk.State.Save(func(st *State) { st.Record, st.Recorded, st.RuleInForceAt = wanted.String(), time.Time{}, 0 })
-	if err := rk.CRM.SetProperty(ctx, rk.Req.Instance, wanted.String()); err != nil {
+	rc.State.Save(func(st *State) { st.Record, st.Recorded, st.RuleInForceAt = wanted.String(), time.Time{}, 0 })
+	if err := rc.CRM.SetProperty(ctx, rc.Req.Instance, wanted.String()); err != nil {
 		return err
 	}
-	rk.State.Update(func(st *State) { st.Recorded, st.BegunSerial = rk.Host.Now(), 0 })
+	rc.State.Update(func(st *State) { st.Recorded, st.BegunSerial = rc.Host.Now(), 0 })
 	return nil
 }
 
 // lastSerial returns the highest serial that any node has stored, for a record that was deleted or cannot be parsed.
-func (rk *Keeper) lastSerial(ctx context.Context) uint64 {
-	last := rk.Stored().LastSerial
-	known, _ := rk.Published(ctx) // after an error, this node's own serial is usually the latest
+func (rc *Recorder) lastSerial(ctx context.Context) uint64 {
+	last := rc.Stored().LastSerial
+	known, _ := rc.Published(ctx) // after an error, this node's own serial is usually the latest
 	for _, summary := range known {
 		last = max(last, summary.Version.Serial)
 	}
@@ -68,11 +68,11 @@ func (rk *Keeper) lastSerial(ctx context.Context) uint64 {
 // RaiseAdminEpoch makes this CIB, with its record, count as newer than any that an absent node may bring back.
 //
 // Pacemaker compares admin_epoch first, so the number of changes that the absent node has made no longer matters.
-func (rk *Keeper) RaiseAdminEpoch(ctx context.Context) error { return rk.CRM.RaiseAdminEpoch(ctx) }
+func (rc *Recorder) RaiseAdminEpoch(ctx context.Context) error { return rc.CRM.RaiseAdminEpoch(ctx) }
 
 // NoteBegun remembers the record with which this node's promotion begins; see election.Record.Overtakes.
-func (rk *Keeper) NoteBegun(next election.Record) {
-	rk.State.Update(func(st *State) { st.BegunSerial = next.Serial })
+func (rc *Recorder) NoteBegun(next election.Record) {
+	rc.State.Update(func(st *State) { st.BegunSerial = next.Serial })
 }
 
 // WriteBegun writes the record of a promotion that is about to begin, to the disk and to the CIB.
@@ -80,13 +80,13 @@ func (rk *Keeper) NoteBegun(next election.Record) {
 // The record is written before the promotion, and again by the new primary right after it. Example: n2 is promoted,
 // acknowledges commits, and is lost before its first monitor. Without the first write, those commits would be on a
 // timeline that the cluster does not know. So a promotion that cannot be recorded is refused.
-func (rk *Keeper) WriteBegun(ctx context.Context, next election.Record) error {
+func (rc *Recorder) WriteBegun(ctx context.Context, next election.Record) error {
 	// Either write may fail the promotion. Without the disk, n2 would have forgotten its own promotion after a power
 	// loss in which the CIB loses the write.
 	var storeErr error
 	err := parallel.Both(
-		func() { _, storeErr = rk.storeOrWarn(ctx, seeing(next)) },
-		func() error { return rk.writePromotion(ctx, next, rk.KeepsList()) })
+		func() { _, storeErr = rc.storeOrWarn(ctx, seeing(next)) },
+		func() error { return rc.writePromotion(ctx, next, rc.KeepsList()) })
 	return errors.Join(err, storeErr)
 }
 
@@ -94,56 +94,56 @@ func (rk *Keeper) WriteBegun(ctx context.Context, next election.Record) error {
 // which the stored votes stand in for the record (election.Record.MayLeaveUnwritten): a write to the CIB would abort
 // the transition while clients wait. The next Reconcile on this node writes the record to the CIB; see
 // HasUnwrittenPromotion.
-func (rk *Keeper) StoreUnwritten(ctx context.Context, next election.Record) bool {
-	_, err := rk.Store(ctx, seeing(next))
-	rk.Expire()
+func (rc *Recorder) StoreUnwritten(ctx context.Context, next election.Record) bool {
+	_, err := rc.Store(ctx, seeing(next))
+	rc.Expire()
 	return err == nil
 }
 
 // HasUnwrittenPromotion reports whether this node has stored the beginning of its own promotion, and has seen only an
 // earlier record in the CIB.
-func (rk *Keeper) HasUnwrittenPromotion() bool {
-	seen, err := election.ParseRecord(rk.State.Get().Record)
-	return err == nil && rk.Stored().Record.BeginsPromotionAfter(seen, rk.Req.Node())
+func (rc *Recorder) HasUnwrittenPromotion() bool {
+	seen, err := election.ParseRecord(rc.State.Get().Record)
+	return err == nil && rc.Stored().Record.BeginsPromotionAfter(seen, rc.Req.Node())
 }
 
 // writeUnwritten writes what StoreUnwritten has left out. It raises admin_epoch only with a quorum. Example: n2 is cut
 // off right after its promotion, and n1 and n3 continue without it. If n2 raised admin_epoch, the CIB of the minority
 // could replace theirs when n2 returns.
-func (rk *Keeper) writeUnwritten(ctx context.Context, next election.Record) error {
-	raise := rk.KeepsList()
+func (rc *Recorder) writeUnwritten(ctx context.Context, next election.Record) error {
+	raise := rc.KeepsList()
 	if raise {
-		cluster, err := rk.CRM.State(ctx)
+		cluster, err := rc.CRM.State(ctx)
 		raise = err == nil && cluster.Quorum
 	}
-	return rk.writePromotion(ctx, next, raise)
+	return rc.writePromotion(ctx, next, raise)
 }
 
 // writePromotion writes the record of a promotion's beginning to the CIB. For a managed list it is also told to raise
 // admin_epoch, so that no returning node's CIB replaces this node's CIB; restore has the example. admin_epoch comes
 // first, because Pacemaker saves it only with the next change.
-func (rk *Keeper) writePromotion(ctx context.Context, next election.Record, raiseAdminEpoch bool) error {
+func (rc *Recorder) writePromotion(ctx context.Context, next election.Record, raiseAdminEpoch bool) error {
 	if raiseAdminEpoch {
-		if err := rk.RaiseAdminEpoch(ctx); err != nil {
+		if err := rc.RaiseAdminEpoch(ctx); err != nil {
 			return err
 		}
 	}
-	if err := rk.CRM.SetProperty(ctx, rk.Req.Instance, next.String()); err != nil {
+	if err := rc.CRM.SetProperty(ctx, rc.Req.Instance, next.String()); err != nil {
 		return err
 	}
 	// Saved at once, or the first monitor could continue from the previous record.
-	rk.State.Save(func(st *State) { st.Record, st.Recorded = next.String(), rk.Host.Now() })
+	rc.State.Save(func(st *State) { st.Record, st.Recorded = next.String(), rc.Host.Now() })
 	return nil
 }
 
 // checkCopy returns an error unless a node's own copy of the CIB has the record.
-func (rk *Keeper) checkCopy(ctx context.Context, node, record string) error {
+func (rc *Recorder) checkCopy(ctx context.Context, node, record string) error {
 	var there string
 	var err error
-	if node == rk.Req.Node() {
-		there, _, err = rk.CRM.Property(ctx, rk.Req.Instance)
+	if node == rc.Req.Node() {
+		there, _, err = rc.CRM.Property(ctx, rc.Req.Instance)
 	} else {
-		there, err = rk.CRM.PropertyAt(ctx, node, rk.Req.Instance)
+		there, err = rc.CRM.PropertyAt(ctx, node, rc.Req.Instance)
 	}
 	if err == nil && there != record {
 		err = errors.New("it has another one")
@@ -163,30 +163,30 @@ func (rk *Keeper) checkCopy(ctx context.Context, node, record string) error {
 // A member on which only Corosync runs cannot be asked. It is left out if the others are a majority, so that it meets
 // the record when it returns. Otherwise it has a quorum without them. For example, Pacemaker is stopped on n2 of two
 // nodes, sync is set to prefer, and n1 continues alone and is lost. n2 would then be promoted by its older CIB.
-func (rk *Keeper) CheckAllCopies(ctx context.Context, record election.Record) error {
-	members, err := rk.CRM.Members(ctx)
+func (rc *Recorder) CheckAllCopies(ctx context.Context, record election.Record) error {
+	members, err := rc.CRM.Members(ctx)
 	if err != nil {
 		return err
 	}
-	cluster, err := rk.CRM.State(ctx)
+	cluster, err := rc.CRM.State(ctx)
 	if err != nil {
 		return err
 	}
 	running := slices.DeleteFunc(slices.Clone(members), func(node string) bool {
-		return cluster.HasLeft(rk.Req.Instance, node)
+		return cluster.HasLeft(rc.Req.Instance, node)
 	})
 	if 2*len(running) > cluster.Members() {
 		members = running
 	}
 	var storing []string
 	if len(members) > 1 { // a primary that is left alone has nobody to ask, and its commits are waiting
-		storing = rk.storingNodes(ctx, record.Version())
+		storing = rc.storingNodes(ctx, record.Version())
 	}
 	return parallel.Each(members, func(node string) error {
 		// What a node has published says nothing once its Pacemaker has stopped.
-		if node != rk.Req.Node() && slices.Contains(storing, node) && !cluster.HasLeft(rk.Req.Instance, node) {
+		if node != rc.Req.Node() && slices.Contains(storing, node) && !cluster.HasLeft(rc.Req.Instance, node) {
 			return nil
 		}
-		return rk.checkCopy(ctx, node, record.String())
+		return rc.checkCopy(ctx, node, record.String())
 	})
 }

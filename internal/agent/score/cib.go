@@ -13,20 +13,20 @@ import (
 // demotes the primary, and promotes nobody.
 
 // RewriteLost makes attrd write its attributes again if the CIB, from which Pacemaker chooses, lacks any of the scores.
-func (k *Keeper) RewriteLost(ctx context.Context, scores map[string]int) {
-	cib, err := k.CRM.CIB(ctx)
+func (sc *Scorer) RewriteLost(ctx context.Context, scores map[string]int) {
+	cib, err := sc.CRM.CIB(ctx)
 	if err != nil {
-		k.Log.Infof("it is not known whether the promotion scores stand in the CIB: %v", err)
+		sc.Log.Infof("it is not known whether the promotion scores stand in the CIB: %v", err)
 		return
 	}
 	for node, score := range scores {
-		if stored, found := cib.Score(node, k.Req.Instance); found && stored == score {
+		if stored, found := cib.Score(node, sc.Req.Instance); found && stored == score {
 			continue
 		}
-		k.Log.Infof("the promotion score of %s is not in the CIB: the attribute manager is told to write it again",
+		sc.Log.Infof("the promotion score of %s is not in the CIB: the attribute manager is told to write it again",
 			node)
-		if err := k.CRM.RefreshAttributes(ctx); err != nil {
-			k.Log.Infof("the attribute manager cannot be told: %v", err)
+		if err := sc.CRM.RefreshAttributes(ctx); err != nil {
+			sc.Log.Infof("the attribute manager cannot be told: %v", err)
 		}
 		return
 	}
@@ -34,23 +34,23 @@ func (k *Keeper) RewriteLost(ctx context.Context, scores map[string]int) {
 
 // KeepRole restores the score of a primary that is about to be demoted without a successor, if the CIB has lost it.
 // Pacemaker then aborts the transition before the demotion.
-func (k *Keeper) KeepRole(ctx context.Context) error {
-	n, self := k.Req.Notify, k.Req.Node()
+func (sc *Scorer) KeepRole(ctx context.Context) error {
+	n, self := sc.Req.Notify, sc.Req.Node()
 	if len(n.Promote) > 0 || !slices.Contains(n.Demote, self) || slices.Contains(n.Stop, self) {
 		return nil
 	}
 	wait, cancel := timing.Part(ctx, timing.DemotionShare)
 	defer cancel()
-	if _, stored, err := k.CRM.StoredScore(wait, self, k.Req.Instance); stored || err != nil {
+	if _, stored, err := sc.CRM.StoredScore(wait, self, sc.Req.Instance); stored || err != nil {
 		return err
 	}
-	if scores, err := k.Read(wait, []string{self}); scores[self] != election.ScorePrimary {
+	if scores, err := sc.Read(wait, []string{self}); scores[self] != election.ScorePrimary {
 		return err
 	}
-	k.Log.Infof(
+	sc.Log.Infof(
 		"the promotion score of this primary is not in the CIB: the attribute manager is told to write it again")
-	if err := k.CRM.RefreshAttributes(wait); err != nil {
+	if err := sc.CRM.RefreshAttributes(wait); err != nil {
 		return err
 	}
-	return k.await(wait, self, Promoted)
+	return sc.await(wait, self, Promoted)
 }

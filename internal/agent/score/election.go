@@ -15,13 +15,13 @@ import (
 // A node that nominates itself again first takes its score back, and reports that: after a failed promotion Pacemaker
 // restarts the instance, promotes nobody, and computes a new transition only when something changes. Other nodes must
 // not do so, since each change aborts the transition; the nominee itself is not monitored while it is being promoted.
-func (k *Keeper) Nominate(ctx context.Context, node, self string, scores map[string]int) (renewed bool, err error) {
+func (sc *Scorer) Nominate(ctx context.Context, node, self string, scores map[string]int) (renewed bool, err error) {
 	if node == self {
-		if renewed, err = k.apply(ctx, node, NominationIgnored, currentOf(scores, node)); err != nil {
+		if renewed, err = sc.apply(ctx, node, NominationIgnored, currentOf(scores, node)); err != nil {
 			return renewed, err
 		}
 	}
-	_, err = k.apply(ctx, node, Nominated, currentOf(scores, node))
+	_, err = sc.apply(ctx, node, Nominated, currentOf(scores, node))
 	return renewed, err
 }
 
@@ -31,22 +31,22 @@ func (k *Keeper) Nominate(ctx context.Context, node, self string, scores map[str
 //
 // The repeated promotions would reach migration-threshold. The one failed promotion remains, and shows which node the
 // cluster waits for.
-func (k *Keeper) SuspendAll(ctx context.Context, self string) error {
-	return k.suspendAllBut(ctx, self, nil)
+func (sc *Scorer) SuspendAll(ctx context.Context, self string) error {
+	return sc.suspendAllBut(ctx, self, nil)
 }
 
 // SuspendSelfAndStopped makes this candidate and the stopped instances unpromotable. Pacemaker chooses among the
 // others, or else the monitors nominate.
-func (k *Keeper) SuspendSelfAndStopped(ctx context.Context, self string) error {
-	return k.suspendAllBut(ctx, self, k.Req.Transition().Voters)
+func (sc *Scorer) SuspendSelfAndStopped(ctx context.Context, self string) error {
+	return sc.suspendAllBut(ctx, self, sc.Req.Transition().Voters)
 }
 
-func (k *Keeper) suspendAllBut(ctx context.Context, self string, spared []string) error {
-	members, err := k.CRM.Members(ctx)
+func (sc *Scorer) suspendAllBut(ctx context.Context, self string, spared []string) error {
+	members, err := sc.CRM.Members(ctx)
 	if err != nil {
 		return err
 	}
-	scores, err := k.Read(ctx, members)
+	scores, err := sc.Read(ctx, members)
 	events := map[string]Event{}
 	for node := range scores {
 		if !slices.Contains(spared, node) {
@@ -55,65 +55,65 @@ func (k *Keeper) suspendAllBut(ctx context.Context, self string, spared []string
 	}
 	events[self] = CandidateWaits
 	failpoint.Hit("promote-hold")
-	return errors.Join(err, k.applyAll(ctx, events, scores))
+	return errors.Join(err, sc.applyAll(ctx, events, scores))
 }
 
 // SuspendSelf makes this node unpromotable until it streams or is nominated, so that Pacemaker chooses among the
 // others.
-func (k *Keeper) SuspendSelf(ctx context.Context, self string) error {
-	_, err := k.apply(ctx, self, CandidateWaits, unread)
+func (sc *Scorer) SuspendSelf(ctx context.Context, self string) error {
+	_, err := sc.apply(ctx, self, CandidateWaits, unread)
 	return err
 }
 
 // AwaitSuspended waits until the CIB has the score that suspends this node.
-func (k *Keeper) AwaitSuspended(ctx context.Context, self string) error {
-	return k.await(ctx, self, CandidateWaits)
+func (sc *Scorer) AwaitSuspended(ctx context.Context, self string) error {
+	return sc.await(ctx, self, CandidateWaits)
 }
 
 // BanSelf bans this node from promotion, so that Pacemaker does not retry at once, and returns the refusal.
-func (k *Keeper) BanSelf(ctx context.Context, self string, refusal *ocf.Error) error {
-	if _, err := k.apply(ctx, self, CandidateRefused, unread); err != nil {
-		k.Log.Warnf("Pacemaker may try this switchover again: %v", err)
+func (sc *Scorer) BanSelf(ctx context.Context, self string, refusal *ocf.Error) error {
+	if _, err := sc.apply(ctx, self, CandidateRefused, unread); err != nil {
+		sc.Log.Warnf("Pacemaker may try this switchover again: %v", err)
 	}
 	return refusal
 }
 
 // PreferWinnerEarly makes Pacemaker prefer the winner before this node's promotion has begun, and waits until the CIB
 // has both scores.
-func (k *Keeper) PreferWinnerEarly(ctx context.Context, winner, self string) error {
-	if err := k.applyAll(ctx, map[string]Event{winner: ElectionWon, self: Outvoted}, nil); err != nil {
+func (sc *Scorer) PreferWinnerEarly(ctx context.Context, winner, self string) error {
+	if err := sc.applyAll(ctx, map[string]Event{winner: ElectionWon, self: Outvoted}, nil); err != nil {
 		return err
 	}
-	return errors.Join(k.await(ctx, winner, ElectionWon), k.await(ctx, self, Outvoted))
+	return errors.Join(sc.await(ctx, winner, ElectionWon), sc.await(ctx, self, Outvoted))
 }
 
 // PreferWinner makes Pacemaker prefer the winner when this node's promotion is refused. It writes both scores, changed
 // or not.
-func (k *Keeper) PreferWinner(ctx context.Context, winner, self string) error {
-	scores, err := k.Read(ctx, []string{winner, self})
+func (sc *Scorer) PreferWinner(ctx context.Context, winner, self string) error {
+	scores, err := sc.Read(ctx, []string{winner, self})
 	loss := Outvoted
 	if err == nil && scores[winner] == election.ScoreBest {
 		loss = OutvotedAgain
 	}
 	won, _ := For(ElectionWon, currentOf(scores, winner))
 	lost, _ := For(loss, currentOf(scores, self))
-	return k.write(ctx, nil, map[string]int{winner: won, self: lost})
+	return sc.write(ctx, nil, map[string]int{winner: won, self: lost})
 }
 
 // DisqualifySelf makes this node unpromotable, unless it is so already. It works after the action's context has ended,
 // too.
-func (k *Keeper) DisqualifySelf(ctx context.Context) {
-	ctx, cancel := k.Req.FinalContext(ctx)
+func (sc *Scorer) DisqualifySelf(ctx context.Context) {
+	ctx, cancel := sc.Req.FinalContext(ctx)
 	defer cancel()
-	self, err := k.Req.NodeName(ctx)
+	self, err := sc.Req.NodeName(ctx)
 	var scores map[string]int
 	if err == nil {
-		scores, err = k.Read(ctx, []string{self})
+		scores, err = sc.Read(ctx, []string{self})
 	}
 	if err == nil {
-		_, err = k.apply(ctx, self, Disqualified, currentOf(scores, self))
+		_, err = sc.apply(ctx, self, Disqualified, currentOf(scores, self))
 	}
 	if err != nil {
-		k.Log.Warnf("this node's promotion score cannot be taken away: %v", err)
+		sc.Log.Warnf("this node's promotion score cannot be taken away: %v", err)
 	}
 }

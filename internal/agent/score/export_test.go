@@ -7,12 +7,12 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-func (k *Keeper) KeepOrder(m *State, wanted map[string]int) map[string]int {
-	return k.keepOrder(m, wanted)
+func (sc *Scorer) KeepOrder(m *State, wanted map[string]int) map[string]int {
+	return sc.keepOrder(m, wanted)
 }
 
-func (k *Keeper) Refresh(ctx context.Context, m *State, status query.Status) (bool, error) {
-	return k.refresh(ctx, m, status)
+func (sc *Scorer) Refresh(ctx context.Context, m *State, status query.Status) (bool, error) {
+	return sc.refresh(ctx, m, status)
 }
 
-func (k *Keeper) VerifyDue(verified time.Time) bool { return k.verifyDue(verified) }
+func (sc *Scorer) VerifyDue(verified time.Time) bool { return sc.verifyDue(verified) }

@@ -22,94 +22,94 @@ const connectGrace = 10 * time.Second
 
 // Update computes the scores from the primary's status, and writes those that differ. leftovers reports that an earlier
 // election may have left attributes to clean up.
-func (k *Keeper) Update(
+func (sc *Scorer) Update(
 	ctx context.Context, self string, status query.Status, h wal.History,
 ) (leftovers bool, err error) {
-	m := k.Last()
-	newPrimary := m.Verified.IsZero() && !k.Server.PromotedAt().IsZero()
+	m := sc.Last()
+	newPrimary := m.Verified.IsZero() && !sc.Server.PromotedAt().IsZero()
 	err = parallel.Both(
-		func() { k.refreshNodes(ctx) },
-		func() (err error) { leftovers, err = k.refresh(ctx, &m, status); return err })
+		func() { sc.refreshNodes(ctx) },
+		func() (err error) { leftovers, err = sc.refresh(ctx, &m, status); return err })
 	if err != nil {
 		return false, err // a partial read is not remembered
 	}
 	failpoint.Hit("monitor-scores")
-	wanted := k.keepOrder(&m, election.Scores(k.input(self, status, m, h)))
-	k.unmarkStandbys(ctx, self, newPrimary, m.Scores, wanted)
-	err = k.write(ctx, m.Scores, wanted)
+	wanted := sc.keepOrder(&m, election.Scores(sc.input(self, status, m, h)))
+	sc.unmarkStandbys(ctx, self, newPrimary, m.Scores, wanted)
+	err = sc.write(ctx, m.Scores, wanted)
 	m.Scores = wanted
 	if err != nil {
 		m.Verified = time.Time{}
 	}
-	k.State.Update(func(r *State) { *r = m })
+	sc.State.Update(func(r *State) { *r = m })
 	return leftovers, err
 }
 
 // KeepOwn makes sure that a primary which cannot be queried has its score, without which it would be demoted. The
 // standbys' scores stay as they are: whichever is promoted next has to win an election anyway.
-func (k *Keeper) KeepOwn(ctx context.Context) {
-	m := k.Last()
-	if !k.Req.RolePromoted() || system.Within(k.Host, m.Verified, timing.VerifyInterval) {
+func (sc *Scorer) KeepOwn(ctx context.Context) {
+	m := sc.Last()
+	if !sc.Req.RolePromoted() || system.Within(sc.Host, m.Verified, timing.VerifyInterval) {
 		return
 	}
-	self, err := k.Req.NodeName(ctx)
+	self, err := sc.Req.NodeName(ctx)
 	if err == nil {
-		m.Nodes, err = k.CRM.Members(ctx)
+		m.Nodes, err = sc.CRM.Members(ctx)
 	}
 	if err == nil {
-		m.Scores, err = k.Read(ctx, m.Nodes)
+		m.Scores, err = sc.Read(ctx, m.Nodes)
 	}
 	if err == nil {
-		err = k.applyAll(ctx, map[string]Event{self: PrimaryUnverified}, m.Scores)
+		err = sc.applyAll(ctx, map[string]Event{self: PrimaryUnverified}, m.Scores)
 	}
 	if err != nil {
-		k.Log.Warnf("the promotion scores could not be brought up to date: %v", err)
+		sc.Log.Warnf("the promotion scores could not be brought up to date: %v", err)
 		return
 	}
-	m.Verified, m.Scores[self] = k.Host.Now(), election.ScorePrimary
-	k.State.Update(func(r *State) { *r = m })
+	m.Verified, m.Scores[self] = sc.Host.Now(), election.ScorePrimary
+	sc.State.Update(func(r *State) { *r = m })
 }
 
 // refreshNodes reads the topology if it may have changed. It leaves time for the scores, which then go by the last one.
-func (k *Keeper) refreshNodes(ctx context.Context) {
+func (sc *Scorer) refreshNodes(ctx context.Context) {
 	ctx, cancel := timing.Part(ctx, 0.5)
 	defer cancel()
-	if _, err := k.Nodes.Recent(ctx); err != nil {
-		k.Log.Debugf("the promotion scores go by what was read last: %v", err)
+	if _, err := sc.Nodes.Recent(ctx); err != nil {
+		sc.Log.Debugf("the promotion scores go by what was read last: %v", err)
 	}
 }
 
 // refresh reads the cluster's nodes and their scores into m, if the remembered ones may be out of date.
-func (k *Keeper) refresh(ctx context.Context, m *State, status query.Status) (leftovers bool, err error) {
+func (sc *Scorer) refresh(ctx context.Context, m *State, status query.Status) (leftovers bool, err error) {
 	ready := readyNames(status)
 	// the standbys are about to reconnect
-	same := slices.Equal(ready, m.Ready) || k.Server.RestartedWithin(timing.NewPrimaryWarmup)
+	same := slices.Equal(ready, m.Ready) || sc.Server.RestartedWithin(timing.NewPrimaryWarmup)
 	m.Ready = ready
-	due := k.verifyDue(m.Verified)
-	if !k.Req.Probe() && !due && same {
+	due := sc.verifyDue(m.Verified)
+	if !sc.Req.Probe() && !due && same {
 		return false, nil
 	}
 	known := m.Nodes
-	if m.Nodes, err = k.CRM.Members(ctx); err != nil {
+	if m.Nodes, err = sc.CRM.Members(ctx); err != nil {
 		return false, err
 	}
-	if m.Scores, err = k.Read(ctx, m.Nodes); err != nil {
+	if m.Scores, err = sc.Read(ctx, m.Nodes); err != nil {
 		return false, err
 	}
 	if !m.Verified.IsZero() && due {
-		k.RewriteLost(ctx, m.Scores)
+		sc.RewriteLost(ctx, m.Scores)
 	}
-	m.Verified = k.Host.Now()
+	m.Verified = sc.Host.Now()
 	// A probe may come after PAF, and a node that has joined may bring PAF's attributes.
-	return k.Req.Probe() || known != nil && anyJoined(known, m.Nodes), nil
+	return sc.Req.Probe() || known != nil && anyJoined(known, m.Nodes), nil
 }
 
 // verifyDue reports whether scores that were read at the given time are to be read again. That happens once early after
 // a promotion, because the CIB may have lost the score of a node that was fenced before it.
-func (k *Keeper) verifyDue(verified time.Time) bool {
-	settled := k.Server.PromotedAt().Add(2 * connectGrace)
-	return !system.Within(k.Host, verified, timing.VerifyInterval) ||
-		verified.Before(settled) && k.Host.Now().After(settled)
+func (sc *Scorer) verifyDue(verified time.Time) bool {
+	settled := sc.Server.PromotedAt().Add(2 * connectGrace)
+	return !system.Within(sc.Host, verified, timing.VerifyInterval) ||
+		verified.Before(settled) && sc.Host.Now().After(settled)
 }
 
 // anyJoined reports whether now has a node that before lacks.
@@ -130,16 +130,16 @@ func readyNames(status query.Status) []string {
 
 // input returns what election.Scores needs to know. After a promotion or a restart, standbys keep their scores while
 // they reconnect.
-func (k *Keeper) input(self string, status query.Status, m State, h wal.History) election.ScoreInput {
+func (sc *Scorer) input(self string, status query.Status, m State, h wal.History) election.ScoreInput {
 	s := election.ScoreInput{
-		Primary: self, Current: status.Current.LSN, MaxLag: k.Conf.MaxLag, Nodes: m.Nodes, Previous: m.Scores,
-		NeverPrimary: k.Nodes.Last().NeverPrimary(), Priority: k.Nodes.Last().Priorities(),
-		Cascading: k.Nodes.Last().Cascading(self),
+		Primary: self, Current: status.Current.LSN, MaxLag: sc.Conf.MaxLag, Nodes: m.Nodes, Previous: m.Scores,
+		NeverPrimary: sc.Nodes.Last().NeverPrimary(), Priority: sc.Nodes.Last().Priorities(),
+		Cascading: sc.Nodes.Last().Cascading(self),
 	}
-	if system.Within(k.Host, k.Server.PromotedAt(), connectGrace) {
-		s.Kept = k.Server.PromotedBy()
+	if system.Within(sc.Host, sc.Server.PromotedAt(), connectGrace) {
+		s.Kept = sc.Server.PromotedBy()
 	}
-	if k.Server.RestartedWithin(connectGrace) {
+	if sc.Server.RestartedWithin(connectGrace) {
 		s.Kept = m.Nodes
 	}
 	for _, b := range status.Standbys {
@@ -166,14 +166,14 @@ func Standby(b query.Standby, begin wal.LSN) election.Standby {
 // keepOrder returns the scores to write. It changes the order of the standbys at most once in timing.Settled: under
 // load they overtake each other all the time, and each change makes Pacemaker compute a transition. A change in which
 // nodes are promotable is never delayed.
-func (k *Keeper) keepOrder(m *State, wanted map[string]int) map[string]int {
+func (sc *Scorer) keepOrder(m *State, wanted map[string]int) map[string]int {
 	if !differInOrderOnly(m.Scores, wanted) {
 		return wanted
 	}
-	if system.Within(k.Host, m.ReorderedAt, timing.Settled.Span) {
+	if system.Within(sc.Host, m.ReorderedAt, timing.Settled.Span) {
 		return maps.Clone(m.Scores)
 	}
-	m.ReorderedAt = k.Host.Now()
+	m.ReorderedAt = sc.Host.Now()
 	return wanted
 }
 

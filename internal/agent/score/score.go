@@ -14,8 +14,8 @@ import (
 	"pgsqlms/internal/election"
 )
 
-// Keeper reads and writes the promotion scores of all nodes.
-type Keeper struct {
+// Scorer reads and writes the promotion scores of all nodes.
+type Scorer struct {
 	action.Env
 	State  state.Section[State]
 	Server *server.View
@@ -38,10 +38,10 @@ type State struct {
 }
 
 // NoteUpkeep sets State.UpkeepLate.
-func (k *Keeper) NoteUpkeep(late bool) { k.State.Update(func(s *State) { s.UpkeepLate = late }) }
+func (sc *Scorer) NoteUpkeep(late bool) { sc.State.Update(func(s *State) { s.UpkeepLate = late }) }
 
 // Last returns the nodes and scores that the primary's last monitor saw.
-func (k *Keeper) Last() State { return k.State.Get() }
+func (sc *Scorer) Last() State { return sc.State.Get() }
 
 // HadNoCandidate reports whether the primary's last monitor found no promotable standby.
 func (s State) HadNoCandidate(self string) bool {
@@ -49,10 +49,10 @@ func (s State) HadNoCandidate(self string) bool {
 }
 
 // Read returns the scores that attrd has for the given nodes. A node without a score is left out.
-func (k *Keeper) Read(ctx context.Context, nodes []string) (map[string]int, error) {
-	scores, err := k.CRM.Scores(ctx, k.Req.Instance, nodes)
+func (sc *Scorer) Read(ctx context.Context, nodes []string) (map[string]int, error) {
+	scores, err := sc.CRM.Scores(ctx, sc.Req.Instance, nodes)
 	if err == nil {
-		k.Log.Debugf("read the promotion scores of %q: %v", nodes, scores)
+		sc.Log.Debugf("read the promotion scores of %q: %v", nodes, scores)
 	}
 	return scores, err
 }
@@ -78,11 +78,11 @@ func AnyPromotableBut(scores map[string]int, nodes ...string) bool {
 func Ready(score int) bool { return score >= 0 || score == election.ScoreNever }
 
 // DeletePermanent deletes the scores that PAF has left as permanent attributes.
-func (k *Keeper) DeletePermanent(ctx context.Context) error {
-	if !k.CRM.MayHavePermanentScores(ctx, k.Req.Instance) {
+func (sc *Scorer) DeletePermanent(ctx context.Context) error {
+	if !sc.CRM.MayHavePermanentScores(ctx, sc.Req.Instance) {
 		return nil
 	}
-	return parallel.Each(k.State.Get().Nodes, func(node string) error {
-		return k.CRM.DeletePermanentScore(ctx, node, k.Req.Instance)
+	return parallel.Each(sc.State.Get().Nodes, func(node string) error {
+		return sc.CRM.DeletePermanentScore(ctx, node, sc.Req.Instance)
 	})
 }

@@ -14,11 +14,11 @@ import (
 
 // UnmarkSelf ends a switchover to this node, whose instance was stopped, and may keep its score. The next start would
 // be too late: the primary is demoted before it.
-func (k *Keeper) UnmarkSelf(ctx context.Context) {
-	if k.Req.Node() == "" {
+func (sc *Scorer) UnmarkSelf(ctx context.Context) {
+	if sc.Req.Node() == "" {
 		return
 	}
-	k.unmark(ctx, k.Req.Node())
+	sc.unmark(ctx, sc.Req.Node())
 }
 
 // unmarkStandbys ends a switchover to a standby that is about to become promotable again. attrd keeps the order of the
@@ -26,19 +26,19 @@ func (k *Keeper) UnmarkSelf(ctx context.Context) {
 //
 // A new primary ends one to any standby, whatever its score: the constraint also places the instances, so Pacemaker may
 // restart the primary when that standby fails.
-func (k *Keeper) unmarkStandbys(ctx context.Context, self string, newPrimary bool, have, want map[string]int) {
+func (sc *Scorer) unmarkStandbys(ctx context.Context, self string, newPrimary bool, have, want map[string]int) {
 	ctx, cancel := timing.Part(ctx, 0.5) // a failover needs the scores in any case
 	defer cancel()
-	k.unmark(ctx, slices.DeleteFunc(slices.Sorted(maps.Keys(want)), func(node string) bool {
+	sc.unmark(ctx, slices.DeleteFunc(slices.Sorted(maps.Keys(want)), func(node string) bool {
 		returns := want[node] >= 0 && !currentOf(have, node).atLeast(0)
 		return node == self || !newPrimary && !returns
 	})...)
 }
 
-func (k *Keeper) unmark(ctx context.Context, nodes ...string) {
+func (sc *Scorer) unmark(ctx context.Context, nodes ...string) {
 	if err := parallel.Each(nodes, func(node string) error {
-		return k.CRM.UnmarkTarget(ctx, node, k.Req.Instance)
+		return sc.CRM.UnmarkTarget(ctx, node, sc.Req.Instance)
 	}); err != nil {
-		k.Log.Infof("the constraint of an earlier switchover may still apply: %v", err)
+		sc.Log.Infof("the constraint of an earlier switchover may still apply: %v", err)
 	}
 }

@@ -11,38 +11,38 @@ import (
 )
 
 // apply writes the score that an event gives one node, if any, and reports whether there was one.
-func (k *Keeper) apply(ctx context.Context, node string, e Event, current Current) (written bool, err error) {
+func (sc *Scorer) apply(ctx context.Context, node string, e Event, current Current) (written bool, err error) {
 	score, write := For(e, current)
 	if !write {
 		return false, nil
 	}
-	k.Log.Debugf("promotion score of %s: %d", node, score)
-	return true, k.CRM.SetScore(ctx, node, k.Req.Instance, score)
+	sc.Log.Debugf("promotion score of %s: %d", node, score)
+	return true, sc.CRM.SetScore(ctx, node, sc.Req.Instance, score)
 }
 
 // applyAll writes the scores that events give several nodes. current is nil if the scores have not been read.
-func (k *Keeper) applyAll(ctx context.Context, events map[string]Event, current map[string]int) error {
+func (sc *Scorer) applyAll(ctx context.Context, events map[string]Event, current map[string]int) error {
 	want := map[string]int{}
 	for node, e := range events {
 		if score, write := For(e, currentOf(current, node)); write {
 			want[node] = score
 		}
 	}
-	return k.write(ctx, current, want)
+	return sc.write(ctx, current, want)
 }
 
 // write logs and writes the scores that differ. It writes them concurrently, so that Pacemaker computes fewer
 // transitions.
-func (k *Keeper) write(ctx context.Context, have, want map[string]int) error {
+func (sc *Scorer) write(ctx context.Context, have, want map[string]int) error {
 	var differ []string
 	for _, node := range slices.Sorted(maps.Keys(want)) {
 		if !currentOf(have, node).is(want[node]) {
-			k.Log.Infof("promotion score of %s: %d", node, want[node])
+			sc.Log.Infof("promotion score of %s: %d", node, want[node])
 			differ = append(differ, node)
 		}
 	}
 	return parallel.Each(differ, func(node string) error {
-		err := k.CRM.SetScore(ctx, node, k.Req.Instance, want[node])
+		err := sc.CRM.SetScore(ctx, node, sc.Req.Instance, want[node])
 		failpoint.Hit("monitor-score")
 		if have == nil {
 			failpoint.Hit("notify-score") // between two scores that are written together
@@ -53,12 +53,12 @@ func (k *Keeper) write(ctx context.Context, have, want map[string]int) error {
 
 // await waits until the CIB has the score that an event gives a node. By then the DC knows of it, or is about to. If it
 // starts the old transition's promotion all the same, that promotion is refused.
-func (k *Keeper) await(ctx context.Context, node string, e Event) error {
+func (sc *Scorer) await(ctx context.Context, node string, e Event) error {
 	score, _ := For(e, unread)
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	return timing.Poll(ctx, timing.AttrdPollInterval, func() (bool, error) {
-		stored, ok, err := k.CRM.StoredScore(ctx, node, k.Req.Instance)
+		stored, ok, err := sc.CRM.StoredScore(ctx, node, sc.Req.Instance)
 		return ok && stored == score, err
 	})
 }

@@ -28,7 +28,7 @@ type Manager struct {
 	State      state.Section[State]
 	Attributes *attribute.Publisher
 	Server     *server.View
-	Scores     *score.Keeper
+	Scores     *score.Scorer
 }
 
 // State is what the last check of the slots found.

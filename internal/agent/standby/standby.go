@@ -29,12 +29,12 @@ type Monitor struct {
 	Peers      *peers.View
 	Status     *nodestatus.Reporter
 	Server     *server.Server
-	Scores     *score.Keeper
-	Records    *record.Keeper
+	Scores     *score.Scorer
+	Records    *record.Recorder
 	Slots      *slots.Manager
-	List       *syncrep.Keeper
+	List       *syncrep.Changer
 	Upstream   *upstream.Router
-	Divergence *diverge.Judge
+	Divergence *diverge.Detector
 	Receiver   *hold.Holder
 	Voter      *vote.Voter
 	Restarts   *restart.Planner

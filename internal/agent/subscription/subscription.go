@@ -29,65 +29,65 @@ const (
 	retryPause  = 10 * time.Second       // after a failure
 )
 
-// State is the Keeper's part of the state file.
+// State is the Corrector's part of the state file.
 type State struct {
 	SubscriptionFailedAt time.Time `json:"subscriptionFailed,omitzero"`
 }
 
-// Keeper changes the synchronous_commit of subscriptions from off to on. None of its failures fails an action.
-type Keeper struct {
+// Corrector changes the synchronous_commit of subscriptions from off to on. None of its failures fails an action.
+type Corrector struct {
 	action.Env
 	State    state.Section[State]
 	Launcher *background.Launcher
 	Dir      *state.Dir
-	Records  *record.Keeper
+	Records  *record.Recorder
 }
 
 // Monitor starts the background process if a subscription needs the change. The monitor does not make it, because
 // ALTER SUBSCRIPTION may wait for a lock, and runs the database's event triggers.
-func (k *Keeper) Monitor(ctx context.Context, status query.Status) {
-	if !status.MaySubscribe || system.Within(k.Host, k.State.Get().SubscriptionFailedAt, retryPause) ||
-		status.SynchronousStandbyNames == "" && !k.Records.Stored().Record.Synchronous() {
+func (c *Corrector) Monitor(ctx context.Context, status query.Status) {
+	if !status.MaySubscribe || system.Within(c.Host, c.State.Get().SubscriptionFailedAt, retryPause) ||
+		status.SynchronousStandbyNames == "" && !c.Records.Stored().Record.Synchronous() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
 	defer cancel()
-	conn, off, err := k.findOff(ctx, "", readLimit)
+	conn, off, err := c.findOff(ctx, "", readLimit)
 	if err == nil {
 		if conn.Close(); len(off) == 0 {
 			return
 		}
 	}
 	// After an error, the process asks again with more patience.
-	k.noteFailure(k.Launcher.Start(ctx, background.AlterSubscriptions))
+	c.noteFailure(c.Launcher.Start(ctx, background.AlterSubscriptions))
 }
 
 // Alter is the body of the background process. Its commits need not be durable: after a crash or a failover, the next
 // primary finds the subscription as it was.
-func (k *Keeper) Alter(ctx context.Context) (ocf.ExitCode, error) {
-	lock, err := k.Host.TryLock(k.Dir.Path(LockSuffix))
+func (c *Corrector) Alter(ctx context.Context) (ocf.ExitCode, error) {
+	lock, err := c.Host.TryLock(c.Dir.Path(LockSuffix))
 	if err != nil {
 		return ocf.Success, nil //nolint:nilerr // another such process is running
 	}
 	defer lock.Close()
-	conn, off, err := k.findOff(ctx, "", changeLimit)
+	conn, off, err := c.findOff(ctx, "", changeLimit)
 	if err == nil {
 		conn.Close()
 	}
-	k.noteFailure(err)
+	c.noteFailure(err)
 	for _, s := range off {
-		if err := k.alter(ctx, s); err != nil {
-			k.noteFailure(fmt.Errorf("%s: %w", s, err))
+		if err := c.alter(ctx, s); err != nil {
+			c.noteFailure(fmt.Errorf("%s: %w", s, err))
 		}
 	}
 	return ocf.Success, nil
 }
 
 // alter changes one subscription, unless the administrator has done so since it was found.
-func (k *Keeper) alter(ctx context.Context, s query.Subscription) error {
+func (c *Corrector) alter(ctx context.Context, s query.Subscription) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*changeLimit)
 	defer cancel()
-	conn, off, err := k.findOff(ctx, s.Database, changeLimit)
+	conn, off, err := c.findOff(ctx, s.Database, changeLimit)
 	if err != nil {
 		return err
 	}
@@ -98,16 +98,16 @@ func (k *Keeper) alter(ctx context.Context, s query.Subscription) error {
 	if err := conn.MakeWait(ctx, s); err != nil {
 		return err
 	}
-	k.Log.Infof("synchronous_commit of %s is changed from off to on, so that a failover loses none of its rows; "+
+	c.Log.Infof("synchronous_commit of %s is changed from off to on, so that a failover loses none of its rows; "+
 		"to skip the wait for a standby, set it to local", s)
 	return nil
 }
 
 // findOff connects to a database, and returns the subscriptions of all databases whose synchronous_commit is off.
-func (k *Keeper) findOff(
+func (c *Corrector) findOff(
 	ctx context.Context, database string, limit time.Duration,
 ) (conn system.Subscriber, off []query.Subscription, err error) {
-	if conn, err = k.DB.OpenSubscriber(ctx, database); err != nil {
+	if conn, err = c.DB.OpenSubscriber(ctx, database); err != nil {
 		return nil, nil, err
 	}
 	if err = conn.LimitWaits(ctx, limit); err == nil {
@@ -121,9 +121,9 @@ func (k *Keeper) findOff(
 }
 
 // noteFailure warns of an error, if there is one, and pauses the attempts.
-func (k *Keeper) noteFailure(err error) {
+func (c *Corrector) noteFailure(err error) {
 	if err != nil {
-		k.State.Save(func(st *State) { st.SubscriptionFailedAt = k.Host.Now() })
-		k.Log.Warnf("a subscription may still have synchronous_commit off, and lose rows in a failover: %v", err)
+		c.State.Save(func(st *State) { st.SubscriptionFailedAt = c.Host.Now() })
+		c.Log.Warnf("a subscription may still have synchronous_commit off, and lose rows in a failover: %v", err)
 	}
 }

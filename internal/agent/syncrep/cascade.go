@@ -9,7 +9,7 @@ import (
 
 // cascading returns the listed nodes that have left the primary for their upstream. They count as away, so that no
 // election waits for them. streams are the nodes that stream from the primary.
-func (sy *Keeper) cascading(ctx context.Context, have election.Rule, streams []string) []string {
+func (c *Changer) cascading(ctx context.Context, have election.Rule, streams []string) []string {
 	isStreaming := func(node string) bool { return slices.Contains(streams, node) }
 	silent := slices.DeleteFunc(slices.Clone(have.Listed()), isStreaming)
 
@@ -17,10 +17,10 @@ func (sy *Keeper) cascading(ctx context.Context, have election.Rule, streams []s
 	// the list is ANY 1 (n2, n3), and n3 streams from n2. n2 fails, and n3 returns to n1. Because n3 is still listed,
 	// it confirms commits at once. To add it to the list again would take several monitors.
 	hasSpare := len(have.Listed())-len(silent) > have.Need
-	if len(silent) == 0 || !hasSpare || !sy.Req.Recurring() {
+	if len(silent) == 0 || !hasSpare || !c.Req.Recurring() {
 		return nil
 	}
-	nodes, _ := sy.Nodes.Recent(ctx) // without an answer, the last topology is used
+	nodes, _ := c.Nodes.Recent(ctx) // without an answer, the last topology is used
 	isNotSilent := func(node string) bool { return !slices.Contains(silent, node) }
 	return slices.DeleteFunc(nodes.Cascading(have.Primary), isNotSilent)
 }

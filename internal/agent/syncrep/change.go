@@ -25,49 +25,49 @@ type plan struct {
 
 // keepList brings the record and the setting up to date, in an order that loses no commit. present is the record in the
 // CIB. stopped are the nodes whose standby has just been stopped, and will not be started again.
-func (sy *Keeper) keepList(
+func (c *Changer) keepList(
 	ctx context.Context, self string, status query.Status, history wal.History, present *election.Record,
 	stopped []string,
 ) error {
 	// 1. Find the rule in force. Somebody else may have changed the setting, and a notification may come before a
 	// monitor has seen that.
-	sy.CheckOverwritten(status)
-	have, err := sy.RuleOf(status.SynchronousStandbyNames, self, sy.Scores.Last().Nodes, status.Synchronous())
+	c.CheckOverwritten(status)
+	have, err := c.RuleOf(status.SynchronousStandbyNames, self, c.Scores.Last().Nodes, status.Synchronous())
 	if err != nil {
 		return fmt.Errorf("synchronous_standby_names: %w", err)
 	}
 
 	// 2. Choose the wanted rule. If that fails, the setting stays, but the record must still get the rule in force.
 	change := plan{Change: Change{Have: have, Want: have}, present: present, setting: status.SynchronousStandbyNames}
-	owner, wantErr := sy.owner(ctx, status)
-	sy.mark(ctx, owner, status)
+	owner, wantErr := c.owner(ctx, status)
+	c.mark(ctx, owner, status)
 	switch {
 	case owner.hidden != "":
-		if want, err := sy.RuleOf(owner.hidden, self, sy.Scores.Last().Nodes, status.Synchronous()); err == nil {
+		if want, err := c.RuleOf(owner.hidden, self, c.Scores.Last().Nodes, status.Synchronous()); err == nil {
 			change.Want, change.Reorder, change.yields = want, true, true
 		}
-	case !owner.isTheirs && sy.mayChangeList(ctx, have):
-		if change.Want, err = sy.wantedRule(ctx, self, status, present, have, stopped); err != nil {
+	case !owner.isTheirs && c.mayChangeList(ctx, have):
+		if change.Want, err = c.wantedRule(ctx, self, status, present, have, stopped); err != nil {
 			wantErr = fmt.Errorf("it is not known which standbys there are: %w", err)
 		}
-		change.Reorder = sy.needsReorder(status.SynchronousStandbyNames, change.Want)
+		change.Reorder = c.needsReorder(status.SynchronousStandbyNames, change.Want)
 	}
-	change.Interrupted = sy.State.Get().ListChanging && !owner.isTheirs
-	change.KnownInForce = sy.Records.LastSeen().RuleInForceAt != 0
+	change.Interrupted = c.State.Get().ListChanging && !owner.isTheirs
+	change.KnownInForce = c.Records.LastSeen().RuleInForceAt != 0
 
 	// 3. Compute the record that has both rules.
 	record, begins := recordOfTimeline(present, self, history, have)
 	flushedLSNs := flushed(status.Standbys, history.Parent().End)
 	flushedLSNs[self] = status.Current.LSN // the rule of a primary that is alone names the primary itself
-	record, rulesChanged := record.Keep(have, change.Want, sy.inForceSince(ctx, record, have), flushedLSNs)
-	annotated := sy.Records.Annotate(ctx, &record, status, flushedLSNs)
-	majorityChanged := sy.keepMajority(ctx, &record, status)
+	record, rulesChanged := record.Keep(have, change.Want, c.inForceSince(ctx, record, have), flushedLSNs)
+	annotated := c.Records.Annotate(ctx, &record, status, flushedLSNs)
+	majorityChanged := c.keepMajority(ctx, &record, status)
 	contentChanged := begins || rulesChanged
 	labelsChanged := annotated || majorityChanged
 	change.record, change.RecordOutdated = record, contentChanged || labelsChanged
 
 	// 4. Write the record, and change the setting if that is safe by now.
-	reached, err := sy.runChange(ctx, Planned, &change)
+	reached, err := c.runChange(ctx, Planned, &change)
 	if reached < Proposed {
 		return err
 	}
@@ -76,13 +76,13 @@ func (sy *Keeper) keepList(
 
 // runChange takes the steps that Next returns, until a step fails, has to wait, or is the last. It returns the stage
 // that was reached.
-func (sy *Keeper) runChange(ctx context.Context, at Stage, p *plan) (Stage, error) {
+func (c *Changer) runChange(ctx context.Context, at Stage, p *plan) (Stage, error) {
 	for {
 		if at == Proposed && !p.Have.Same(p.Want) {
 			failpoint.Hit("monitor-list")
 		}
 		step, after := Next(at, p.Change)
-		if proceed, err := sy.take(ctx, step, p); !proceed || err != nil {
+		if proceed, err := c.take(ctx, step, p); !proceed || err != nil {
 			return at, err
 		}
 		at = after
@@ -90,35 +90,35 @@ func (sy *Keeper) runChange(ctx context.Context, at Stage, p *plan) (Stage, erro
 }
 
 // take carries out one step, and reports whether the change may proceed in this action.
-func (sy *Keeper) take(ctx context.Context, step Step, p *plan) (proceed bool, err error) {
+func (c *Changer) take(ctx context.Context, step Step, p *plan) (proceed bool, err error) {
 	if p.yields && (step == Apply || step == Reapply) {
-		return true, sy.giveWay(ctx)
+		return true, c.giveWay(ctx)
 	}
 	switch step {
 	case WriteRecord:
-		p.record.AloneSince = aloneSince(p.record, sy.Host.Now())
-		return true, sy.Records.Write(ctx, p.present, &p.record, p.Have.Loosens(p.Want))
+		p.record.AloneSince = aloneSince(p.record, c.Host.Now())
+		return true, c.Records.Write(ctx, p.present, &p.record, p.Have.Loosens(p.Want))
 	case Publish:
-		return true, sy.Records.PublishAsPrimary(ctx, p.record)
+		return true, c.Records.PublishAsPrimary(ctx, p.record)
 	case CheckStored:
-		return sy.enoughHaveStored(ctx, p.record, p.Have, p.Want)
+		return c.enoughHaveStored(ctx, p.record, p.Have, p.Want)
 	case CheckCopies:
-		return true, sy.Records.CheckAllCopies(ctx, p.record)
+		return true, c.Records.CheckAllCopies(ctx, p.record)
 	case MakeDurable:
-		return true, sy.makeDurable(ctx, p.record)
+		return true, c.makeDurable(ctx, p.record)
 	case Apply:
-		sy.State.Update(func(st *State) { st.ListAwaitedSince = time.Time{} })
-		return true, sy.changeList(ctx, p.Want, sy.Conf.SyncSpec.Setting(p.Want))
+		c.State.Update(func(st *State) { st.ListAwaitedSince = time.Time{} })
+		return true, c.changeList(ctx, p.Want, c.Conf.SyncSpec.Setting(p.Want))
 	case Reapply:
 		if p.Reorder {
-			return true, sy.changeList(ctx, p.Want, sy.Conf.SyncSpec.Setting(p.Want))
+			return true, c.changeList(ctx, p.Want, c.Conf.SyncSpec.Setting(p.Want))
 		}
 		// The text stays as it is. Example: the list is ANY 1 (*), n2 still runs PAF, and n3 is off, so the rule names
 		// only n2. If the rule replaced the text, n3 could not be added later, because the list is not changed beside
 		// PAF. Commits would wait for n2 although n3 streams.
-		return true, sy.changeList(ctx, p.Want, p.setting)
+		return true, c.changeList(ctx, p.Want, p.setting)
 	case NoteInForce:
-		return true, sy.noteInForce(ctx)
+		return true, c.noteInForce(ctx)
 	case Done:
 	}
 	return false, nil
@@ -147,8 +147,8 @@ func aloneSince(r election.Record, now time.Time) uint64 {
 
 // inForceSince returns an LSN from which commits have waited for the current list. Once enough standbys have flushed up
 // to that LSN, the record drops its older rules. Zero keeps the older rules.
-func (sy *Keeper) inForceSince(ctx context.Context, record election.Record, have election.Rule) wal.LSN {
-	at := sy.Records.LastSeen().RuleInForceAt
+func (c *Changer) inForceSince(ctx context.Context, record election.Record, have election.Rule) wal.LSN {
+	at := c.Records.LastSeen().RuleInForceAt
 	if at == 0 || !record.Alone() || have.IsAlone() {
 		return at
 	}
@@ -157,7 +157,7 @@ func (sy *Keeper) inForceSince(ctx context.Context, record election.Record, have
 	// standby has stored. Otherwise the commands would promise a failover that no standby could prove. Example: n1 is
 	// alone. n2 is started, catches up, and is listed. n1 is lost before it has vouched for the record of n2. By its
 	// own vote, n2 cannot rule out a later record in which n1 is alone again.
-	summaries, err := sy.Records.Published(ctx)
+	summaries, err := c.Records.Published(ctx)
 	hasCurrentRecord := func(node string) bool {
 		summary, found := summaries[node]
 		return !found || summary.RecordIsCurrent // an outsider publishes no summary
@@ -177,8 +177,8 @@ func (sy *Keeper) inForceSince(ctx context.Context, record election.Record, have
 // This must not happen before the standbys have stored the record. Example: n1 is cut off, and proposes a looser rule
 // that nobody stores. The administrator changes the configuration on n2. If n1 had raised admin_epoch, its CIB would
 // undo that change when n1 returns.
-func (sy *Keeper) makeDurable(ctx context.Context, proposed election.Record) error {
-	if err := sy.Records.RaiseAdminEpoch(ctx); err != nil {
+func (c *Changer) makeDurable(ctx context.Context, proposed election.Record) error {
+	if err := c.Records.RaiseAdminEpoch(ctx); err != nil {
 		return err
 	}
 
@@ -186,27 +186,27 @@ func (sy *Keeper) makeDurable(ctx context.Context, proposed election.Record) err
 	// 2.1.5 saves admin_epoch only with the next change.
 	const isProposal = false
 	again := proposed
-	return sy.Records.Write(ctx, &proposed, &again, isProposal)
+	return c.Records.Write(ctx, &proposed, &again, isProposal)
 }
 
 // changeList changes a primary's setting. It saves the state first, because this action may be killed at any point.
-func (sy *Keeper) changeList(ctx context.Context, want election.Rule, setting string) error {
+func (c *Changer) changeList(ctx context.Context, want election.Rule, setting string) error {
 	// The noted LSN is that of the old list. Example: n1 has noted LSN 500 under ANY 1 (n2, n3). n3 alone confirms a
 	// commit at LSN 700, and the list becomes ANY 1 (n2). n2 has flushed up to LSN 600. By the noted LSN the record
 	// would drop the old rule, and n2 could be elected without the commit.
-	sy.Records.SetRuleInForceAt(0)
-	sy.State.Save(func(st *State) { st.ListInputs, st.ListChanging = "", true })
-	if err := sy.setSetting(ctx, setting); err != nil {
+	c.Records.SetRuleInForceAt(0)
+	c.State.Save(func(st *State) { st.ListInputs, st.ListChanging = "", true })
+	if err := c.setSetting(ctx, setting); err != nil {
 		return err
 	}
-	sy.State.Update(func(st *State) { st.ListChanging = false })
+	c.State.Update(func(st *State) { st.ListChanging = false })
 	failpoint.Hit("monitor-listed")
 	if want.IsAlone() {
-		sy.Log.Warnf("no standby is left to acknowledge commits, " +
+		c.Log.Warnf("no standby is left to acknowledge commits, " +
 			"and this primary runs without a synchronous standby: " +
 			"no other node can be promoted until one has caught up")
 	} else {
-		sy.Log.Infof("commits wait for %d of %s", want.Need, strings.Join(want.Of, ", "))
+		c.Log.Infof("commits wait for %d of %s", want.Need, strings.Join(want.Of, ", "))
 	}
 	return nil
 }
@@ -214,13 +214,13 @@ func (sy *Keeper) changeList(ctx context.Context, want election.Rule, setting st
 // noteInForce notes an LSN that was reached while commits waited for the current list. The reload alone does not show
 // that: PostgreSQL's checkpointer tells the sessions that they have to wait, and it may be busy. The LSN is zero then,
 // and the next monitor asks again.
-func (sy *Keeper) noteInForce(ctx context.Context) error {
-	conn, err := sy.DB.Connect(ctx)
+func (c *Changer) noteInForce(ctx context.Context) error {
+	conn, err := c.DB.Connect(ctx)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
 	at, err := conn.CommitsWaitFrom(ctx)
-	sy.Records.SetRuleInForceAt(at)
+	c.Records.SetRuleInForceAt(at)
 	return err
 }

@@ -13,9 +13,9 @@
 //
 // # Reading order
 //
-//  1. syncrep.go and state.go: the Keeper, its intervals, and what it remembers between actions.
-//  2. record.go: the entry points on a primary, such as [Keeper.KeepRecord].
-//  3. stages.go and change.go: [Next] decides the order of a change's steps, and Keeper.runChange takes them.
+//  1. syncrep.go and state.go: the Changer, its intervals, and what it remembers between actions.
+//  2. record.go: the entry points on a primary, such as [Changer.KeepRecord].
+//  3. stages.go and change.go: [Next] decides the order of a change's steps, and Changer.runChange takes them.
 //  4. stored.go: the wait until the other nodes have stored the record of a looser rule.
 //  5. wanted.go: which standbys the list should name. excluded.go, cascade.go and outsiders.go have the special cases.
 //  6. setting.go: how the setting is written, and what happens if somebody else sets it. own.go: the user's list.

@@ -18,18 +18,18 @@ import (
 // The label lets a majority of the nodes rule out that an absent primary was alone. That holds only if every quorum has
 // at least half of the nodes that can store a record, and if each node, as the primary, tells half of the nodes before
 // it continues alone. So there must be three or more nodes, all with data and with this agent.
-func (sy *Keeper) keepMajority(ctx context.Context, record *election.Record, status query.Status) bool {
-	nodes, before := sy.Nodes.Last(), record.Majority
+func (c *Changer) keepMajority(ctx context.Context, record *election.Record, status query.Status) bool {
+	nodes, before := c.Nodes.Last(), record.Majority
 
 	// Example: n3 has no data, and n2 is off. n1 and n3 have a quorum, in which only n1 stores records. With the label,
 	// n1 could not continue alone.
 	hasNodeWithoutData := slices.ContainsFunc(nodes, func(n topology.Node) bool { return n.OnlyVotes })
 	switch {
 	case len(nodes) == 0: // not read yet
-	case !sy.Conf.MayPrefer() || len(nodes) < 3 || hasNodeWithoutData:
+	case !c.Conf.MayPrefer() || len(nodes) < 3 || hasNodeWithoutData:
 		record.Majority = 0
-	case sy.isMajorityCheckDue(before == uint64(len(nodes)), status):
-		switch all, ruledOut := sy.allKeepMajority(ctx, nodes); {
+	case c.isMajorityCheckDue(before == uint64(len(nodes)), status):
+		switch all, ruledOut := c.allKeepMajority(ctx, nodes); {
 		case ruledOut:
 			record.Majority = 0
 		case all:
@@ -41,35 +41,35 @@ func (sy *Keeper) keepMajority(ctx context.Context, record *election.Record, sta
 
 // isMajorityCheckDue spaces the checks, each of which starts two programs. Every monitor checks while the label is
 // about to be set: all standbys have caught up, and the last check has found no obstacle.
-func (sy *Keeper) isMajorityCheckDue(isSet bool, status query.Status) bool {
+func (c *Changer) isMajorityCheckDue(isSet bool, status query.Status) bool {
 	pause := timing.VerifyInterval
-	if !isSet && len(caughtUp(status)) >= len(sy.Nodes.Last())-1 && !sy.State.Get().MajorityRuledOut {
+	if !isSet && len(caughtUp(status)) >= len(c.Nodes.Last())-1 && !c.State.Get().MajorityRuledOut {
 		pause = 0
 	}
-	if isSet && system.Within(sy.Host, sy.Server.PromotedAt(), timing.Settled.Span) {
+	if isSet && system.Within(c.Host, c.Server.PromotedAt(), timing.Settled.Span) {
 		return false
 	}
-	return sy.State.Due(sy.Host, pause, func(st *State) *time.Time { return &st.MajorityCheckedAt })
+	return c.State.Due(c.Host, pause, func(st *State) *time.Time { return &st.MajorityCheckedAt })
 }
 
 // allKeepMajority reports whether all nodes are known to keep to the rule of Record.Majority, and whether that is ruled
 // out. If neither is true, the label stays as it is.
-func (sy *Keeper) allKeepMajority(ctx context.Context, nodes topology.Topology) (all, ruledOut bool) {
+func (c *Changer) allKeepMajority(ctx context.Context, nodes topology.Topology) (all, ruledOut bool) {
 	ctx, cancel := timing.Part(ctx, timing.MonitorShare)
 	defer cancel()
-	versions, err := sy.CRM.PrivateOfAll(ctx, crm.VersionAttribute(sy.Req.Instance))
+	versions, err := c.CRM.PrivateOfAll(ctx, crm.VersionAttribute(c.Req.Instance))
 	if err != nil {
 		return false, false
 	}
 
 	// With wait_for_all, a primary may continue alone beside a qdevice, with fewer than half of the nodes online.
-	quorum, err := sy.CRM.Quorum(ctx)
+	quorum, err := c.CRM.Quorum(ctx)
 	all, ruledOut = err == nil, quorum.Has(crm.FlagWaitForAll)
 	for _, node := range nodes {
 		// A node publishes its version in a monitor and in a probe. So a missing version may be that of a stopped
 		// instance, and decides nothing.
 		all = all && versions[node.Name] != ""
 	}
-	sy.State.Update(func(st *State) { st.MajorityRuledOut = ruledOut || err != nil })
+	c.State.Update(func(st *State) { st.MajorityRuledOut = ruledOut || err != nil })
 	return all, ruledOut
 }

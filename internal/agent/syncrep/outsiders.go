@@ -36,18 +36,18 @@ type Outsider struct {
 }
 
 // withOutsiders returns the other nodes, and the outsiders that sync_standbys names.
-func (sy *Keeper) withOutsiders(self string, nodes []string) []string {
-	return sy.Conf.SyncSpec.WithOutsiders(nodes, election.OutsidersOf(sy.Conf.SyncOutsiders, []string{self}))
+func (c *Changer) withOutsiders(self string, nodes []string) []string {
+	return c.Conf.SyncSpec.WithOutsiders(nodes, election.OutsidersOf(c.Conf.SyncOutsiders, []string{self}))
 }
 
 // confirming returns the standbys that are ready to confirm commits.
 //
 // An outsider that leaves WAL unflushed is not ready, although it streams. Example: n2 and n3 are away, and Barman's
 // receiver flushes only whole segments. If Barman counted, commits would wait for it until a segment is full.
-func (sy *Keeper) confirming(status query.Status) []string {
+func (c *Changer) confirming(status query.Status) []string {
 	return slices.DeleteFunc(caughtUp(status), func(name string) bool {
 		row, _ := rowOf(status, name)
-		return row.LeavesUnflushed() && slices.ContainsFunc(sy.Conf.SyncOutsiders, isName(name))
+		return row.LeavesUnflushed() && slices.ContainsFunc(c.Conf.SyncOutsiders, isName(name))
 	})
 }
 
@@ -65,40 +65,40 @@ func rowOf(status query.Status, name string) (row query.Standby, connected bool)
 }
 
 // addOutsiders adds the outsiders to what is known of the nodes.
-func (sy *Keeper) addOutsiders(ctx context.Context, set *election.StandbySet, status query.Status, ready []string) {
+func (c *Changer) addOutsiders(ctx context.Context, set *election.StandbySet, status query.Status, ready []string) {
 	var seen map[string]Outsider
-	for _, name := range sy.withOutsiders(set.Primary, set.Others)[len(set.Others):] {
+	for _, name := range c.withOutsiders(set.Primary, set.Others)[len(set.Others):] {
 		row, connected := rowOf(status, name)
 		confirms, isListed := slices.ContainsFunc(ready, isName(name)), slices.ContainsFunc(set.Listed, isName(name))
-		outsider := sy.State.Get().ListOutsiders[name]
-		outsider.UnreadySince = sy.since(outsider.UnreadySince, !confirms)
-		outsider.AbsentSince = sy.since(outsider.AbsentSince, !connected)
-		outsider.UnflushedSince = sy.since(outsider.UnflushedSince, row.LeavesUnflushed() && isListed)
+		outsider := c.State.Get().ListOutsiders[name]
+		outsider.UnreadySince = c.since(outsider.UnreadySince, !confirms)
+		outsider.AbsentSince = c.since(outsider.AbsentSince, !connected)
+		outsider.UnflushedSince = c.since(outsider.UnflushedSince, row.LeavesUnflushed() && isListed)
 		set.Others = append(set.Others, name)
 		if confirms {
 			set.Streams = append(set.Streams, name)
-		} else if !system.Within(sy.Host, outsider.UnreadySince, stoppedWait) {
+		} else if !system.Within(c.Host, outsider.UnreadySince, stoppedWait) {
 			set.Away = append(set.Away, name)
 		}
 		// The name stays for a while without a connection, so that Barman finds it when it restarts its receiver.
-		if connected || system.Within(sy.Host, outsider.AbsentSince, outsiderWait) {
+		if connected || system.Within(c.Host, outsider.AbsentSince, outsiderWait) {
 			set.AlwaysListed = append(set.AlwaysListed, name)
 		}
 		if seen == nil {
 			seen = map[string]Outsider{}
 		}
-		seen[name] = sy.reconnectIfUnflushed(ctx, name, outsider)
+		seen[name] = c.reconnectIfUnflushed(ctx, name, outsider)
 	}
-	sy.State.Update(func(st *State) { st.ListOutsiders = seen })
+	c.State.Update(func(st *State) { st.ListOutsiders = seen })
 }
 
 // since returns when a condition began, or zero if it does not hold. before is the last result.
-func (sy *Keeper) since(before time.Time, holds bool) time.Time {
+func (c *Changer) since(before time.Time, holds bool) time.Time {
 	switch {
 	case !holds:
 		return time.Time{}
 	case before.IsZero():
-		return sy.Host.Now()
+		return c.Host.Now()
 	}
 	return before
 }
@@ -106,16 +106,16 @@ func (sy *Keeper) since(before time.Time, holds bool) time.Time {
 // reconnectIfUnflushed ends the connection of an outsider that was started while the list lacked it, so that it is
 // started anew. Example: Barman starts its receiver while n1 is alone. n1 lists Barman later, but that receiver would
 // never flush each commit.
-func (sy *Keeper) reconnectIfUnflushed(ctx context.Context, name string, outsider Outsider) Outsider {
-	hasLasted := !outsider.UnflushedSince.IsZero() && !system.Within(sy.Host, outsider.UnflushedSince, unflushedWait)
-	if !hasLasted || system.Within(sy.Host, outsider.DisconnectedAt, reconnectPause) {
+func (c *Changer) reconnectIfUnflushed(ctx context.Context, name string, outsider Outsider) Outsider {
+	hasLasted := !outsider.UnflushedSince.IsZero() && !system.Within(c.Host, outsider.UnflushedSince, unflushedWait)
+	if !hasLasted || system.Within(c.Host, outsider.DisconnectedAt, reconnectPause) {
 		return outsider
 	}
-	sy.Log.Warnf("a synchronous standby outside the cluster does not flush each commit, "+
+	c.Log.Warnf("a synchronous standby outside the cluster does not flush each commit, "+
 		"and is disconnected so that it restarts: %s", name)
-	if _, err := sy.Server.SignalWALSendersTo(ctx, []string{name}); err != nil {
-		sy.Log.Infof("the walsender of %s is left: %v", name, err)
+	if _, err := c.Server.SignalWALSendersTo(ctx, []string{name}); err != nil {
+		c.Log.Infof("the walsender of %s is left: %v", name, err)
 	}
-	outsider.DisconnectedAt = sy.Host.Now()
+	outsider.DisconnectedAt = c.Host.Now()
 	return outsider
 }

@@ -13,25 +13,25 @@ import (
 // follows such a list, and an election allows for any list, because the other nodes may have none of their own.
 
 // authorship returns who has set this node's list. It asks PostgreSQL only after a reload of the configuration.
-func (sy *Keeper) authorship(ctx context.Context, status query.Status) (query.Authorship, error) {
-	if st := sy.State.Get(); st.ListAuthorAt != "" && st.ListAuthorAt == status.ConfigLoaded {
+func (c *Changer) authorship(ctx context.Context, status query.Status) (query.Authorship, error) {
+	if st := c.State.Get(); st.ListAuthorAt != "" && st.ListAuthorAt == status.ConfigLoaded {
 		return st.ListAuthor, nil
 	}
-	author, err := sy.readAuthorship(ctx)
+	author, err := c.readAuthorship(ctx)
 	if err != nil {
 		return author, fmt.Errorf("it is not known who has set %s: %w", ListSetting, err)
 	}
-	if sy.Conf.Sync == metadata.SyncAuto && author.Users != "" && author.Users != sy.State.Get().ListAuthor.Users {
-		sy.Log.Infof("%s is %q in your configuration, and the agent does not change it", ListSetting, author.Users)
+	if c.Conf.Sync == metadata.SyncAuto && author.Users != "" && author.Users != c.State.Get().ListAuthor.Users {
+		c.Log.Infof("%s is %q in your configuration, and the agent does not change it", ListSetting, author.Users)
 	}
-	sy.State.Update(func(st *State) { st.ListAuthor, st.ListAuthorAt = author, status.ConfigLoaded })
+	c.State.Update(func(st *State) { st.ListAuthor, st.ListAuthorAt = author, status.ConfigLoaded })
 	return author, nil
 }
 
-func (sy *Keeper) readAuthorship(ctx context.Context) (query.Authorship, error) {
-	conn, err := sy.DB.Connect(ctx)
+func (c *Changer) readAuthorship(ctx context.Context) (query.Authorship, error) {
+	conn, err := c.DB.Connect(ctx)
 	if query.IsStartingUp(err) { // a closed standby
-		return sy.DB.ConfiguredAuthorship(ctx, ListSetting)
+		return c.DB.ConfiguredAuthorship(ctx, ListSetting)
 	}
 	if err != nil {
 		return query.Authorship{}, err
@@ -48,12 +48,12 @@ type listOwner struct {
 }
 
 // owner returns whose list this node has. With an error the list counts as the user's, unless sync says otherwise.
-func (sy *Keeper) owner(ctx context.Context, status query.Status) (listOwner, error) {
-	author, err := sy.authorship(ctx, status)
-	if sy.Conf.Sync != metadata.SyncAuto {
+func (c *Changer) owner(ctx context.Context, status query.Status) (listOwner, error) {
+	author, err := c.authorship(ctx, status)
+	if c.Conf.Sync != metadata.SyncAuto {
 		return listOwner{unmarked: err == nil && !author.Agents && status.SynchronousStandbyNames != ""}, nil
 	}
-	owner := listOwner{isTheirs: err != nil || author.Users != "" || sy.Conf.BesidePAF}
+	owner := listOwner{isTheirs: err != nil || author.Users != "" || c.Conf.BesidePAF}
 	if author.HidesUsers() {
 		owner.hidden = author.Users
 	}
@@ -61,51 +61,51 @@ func (sy *Keeper) owner(ctx context.Context, status query.Status) (listOwner, er
 }
 
 // IsUsersList reports whether the agent leaves this node's list as it is, because it is or may be the user's.
-func (sy *Keeper) IsUsersList(ctx context.Context) bool {
-	if sy.Conf.Sync != metadata.SyncAuto {
+func (c *Changer) IsUsersList(ctx context.Context) bool {
+	if c.Conf.Sync != metadata.SyncAuto {
 		return false
 	}
-	owner, _ := sy.owner(ctx, query.Status{})
+	owner, _ := c.owner(ctx, query.Status{})
 	return owner.isTheirs
 }
 
 // WasUsersList reports whether the last look has found a list of the user's, which the agent leaves as it is.
-func (sy *Keeper) WasUsersList() bool {
-	return sy.Conf.Sync == metadata.SyncAuto && sy.State.Get().ListAuthor.Users != ""
+func (c *Changer) WasUsersList() bool {
+	return c.Conf.Sync == metadata.SyncAuto && c.State.Get().ListAuthor.Users != ""
 }
 
 // mark notes that the list in force is the agent's, if that is missing. The user can then remove the parameter sync.
-func (sy *Keeper) mark(ctx context.Context, owner listOwner, status query.Status) {
+func (c *Changer) mark(ctx context.Context, owner listOwner, status query.Status) {
 	if !owner.unmarked {
 		return
 	}
-	if err := sy.DB.MarkSetting(ctx, ListSetting, status.SynchronousStandbyNames); err != nil {
-		sy.Log.Infof("%s is not marked as the agent's: %v", ListSetting, err)
+	if err := c.DB.MarkSetting(ctx, ListSetting, status.SynchronousStandbyNames); err != nil {
+		c.Log.Infof("%s is not marked as the agent's: %v", ListSetting, err)
 	}
-	sy.State.Update(func(st *State) { st.ListAuthor.Agents = true }) // until the next reload, even after an error
+	c.State.Update(func(st *State) { st.ListAuthor.Agents = true }) // until the next reload, even after an error
 }
 
 // giveWay brings the user's list into force.
-func (sy *Keeper) giveWay(ctx context.Context) error {
-	sy.Records.SetRuleInForceAt(0)
-	sy.State.Save(func(st *State) { st.ListAuthorAt, st.ListManaged.Known, st.ListChanging = "", false, false })
-	return sy.DB.GiveWay(ctx, ListSetting)
+func (c *Changer) giveWay(ctx context.Context) error {
+	c.Records.SetRuleInForceAt(0)
+	c.State.Save(func(st *State) { st.ListAuthorAt, st.ListManaged.Known, st.ListChanging = "", false, false })
+	return c.DB.GiveWay(ctx, ListSetting)
 }
 
 // ReleaseIfOff removes the agent's list if sync is false. Nothing would keep that list up to date, and replication
 // would stay synchronous.
-func (sy *Keeper) ReleaseIfOff(ctx context.Context, status query.Status) {
-	if sy.Conf.Sync != "" || status.ConfigLoaded == "" { // a closed standby's files would be read by each monitor
+func (c *Changer) ReleaseIfOff(ctx context.Context, status query.Status) {
+	if c.Conf.Sync != "" || status.ConfigLoaded == "" { // a closed standby's files would be read by each monitor
 		return
 	}
 	ctx, cancel := timing.ForSlowStep(ctx, timing.MonitorShare)
 	defer cancel()
-	author, err := sy.authorship(ctx, status)
+	author, err := c.authorship(ctx, status)
 	if err == nil && author.Agents {
-		sy.Log.Infof("%s is false, and the agent removes its value of %s", metadata.Sync, ListSetting)
-		err = sy.giveWay(ctx)
+		c.Log.Infof("%s is false, and the agent removes its value of %s", metadata.Sync, ListSetting)
+		err = c.giveWay(ctx)
 	}
 	if err != nil {
-		sy.Log.Infof("%s is left as it is: %v", ListSetting, err)
+		c.Log.Infof("%s is left as it is: %v", ListSetting, err)
 	}
 }

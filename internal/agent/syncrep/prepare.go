@@ -23,31 +23,31 @@ const cannotStream = "lost-wal"
 // Example: n1 needs 1 of n2, and has removed the WAL that n2 needs next. Pacemaker shows n2 as running, so it would not
 // count as away, and commits would wait even with sync=prefer. A standby that cannot reach the primary says nothing:
 // that may be the primary's fault, and a failover must then stay possible.
-func (sy *Keeper) NoteCannotStream(ctx context.Context) {
-	if published, _ := sy.Attributes.Last(attribute.KeepsList); !sy.Records.KeepsList() || published == cannotStream {
+func (c *Changer) NoteCannotStream(ctx context.Context) {
+	if published, _ := c.Attributes.Last(attribute.KeepsList); !c.Records.KeepsList() || published == cannotStream {
 		return
 	}
 	ctx, cancel := timing.Part(ctx, timing.MonitorShare)
 	defer cancel()
-	if err := sy.publish(ctx, cannotStream); err != nil {
-		sy.Log.Infof("commits may wait for this standby: %v", err)
+	if err := c.publish(ctx, cannotStream); err != nil {
+		c.Log.Infof("commits may wait for this standby: %v", err)
 	}
 }
 
 // publish writes keeps-list. Commits may depend on its value, so the cache must be right even if this action is killed.
-func (sy *Keeper) publish(ctx context.Context, value string) error {
-	sy.Attributes.Doubt(attribute.KeepsList)
-	return sy.Attributes.Write(ctx, attribute.KeepsList, value)
+func (c *Changer) publish(ctx context.Context, value string) error {
+	c.Attributes.Doubt(attribute.KeepsList)
+	return c.Attributes.Write(ctx, attribute.KeepsList, value)
 }
 
 // unableToStream returns the standbys that do not stream, and have said so by NoteCannotStream. They count as away.
-func (sy *Keeper) unableToStream(ctx context.Context, set election.StandbySet) []string {
+func (c *Changer) unableToStream(ctx context.Context, set election.StandbySet) []string {
 	silent := action.Without(set.Others, slices.Concat(set.Streams, set.Away)...)
 	if len(silent) == 0 {
 		return nil
 	}
 	// Without an answer, commits still wait.
-	published, _ := sy.CRM.PrivateOfAll(ctx, sy.Req.Attribute(attribute.KeepsList.Name))
+	published, _ := c.CRM.PrivateOfAll(ctx, c.Req.Attribute(attribute.KeepsList.Name))
 	return slices.DeleteFunc(silent, func(node string) bool { return published[node] != cannotStream })
 }
 
@@ -57,60 +57,60 @@ func (sy *Keeper) unableToStream(ctx context.Context, set election.StandbySet) [
 //
 // Example: n1 shortens its list to ANY 1 (n2), and later hands over to n2. Then n2 is lost. If n1 were promoted with
 // its old setting, commits would wait for n2 although n3 streams.
-func (sy *Keeper) PrepareStandby(ctx context.Context, status query.Status) {
-	if !sy.Records.KeepsList() || !sy.Req.Recurring() {
+func (c *Changer) PrepareStandby(ctx context.Context, status query.Status) {
+	if !c.Records.KeepsList() || !c.Req.Recurring() {
 		return
 	}
 	ctx, cancel := timing.ForSlowStep(ctx, timing.MonitorShare)
 	defer cancel()
-	excluded := sy.excluded(ctx)
-	owner, unknown := sy.owner(ctx, status)
-	sy.mark(ctx, owner, status)
-	inputs := fmt.Sprint(sy.Conf.WantedList(), excluded, owner.isTheirs, owner.hidden)
-	published, _ := sy.Attributes.Last(attribute.KeepsList)
-	if published == attribute.ListPrepared && sy.State.Get().ListReadyFor == inputs {
+	excluded := c.excluded(ctx)
+	owner, unknown := c.owner(ctx, status)
+	c.mark(ctx, owner, status)
+	inputs := fmt.Sprint(c.Conf.WantedList(), excluded, owner.isTheirs, owner.hidden)
+	published, _ := c.Attributes.Last(attribute.KeepsList)
+	if published == attribute.ListPrepared && c.State.Get().ListReadyFor == inputs {
 		return
 	}
 	var err error
 	switch {
 	case owner.hidden != "":
-		err = sy.giveWay(ctx)
+		err = c.giveWay(ctx)
 	case !owner.isTheirs:
-		err = sy.prepareList(ctx, status, excluded)
+		err = c.prepareList(ctx, status, excluded)
 	}
 
 	// The attribute comes last: the primary adds this node to its list only when it finds the attribute.
 	if err == nil {
-		err = sy.publish(ctx, attribute.ListPrepared)
+		err = c.publish(ctx, attribute.ListPrepared)
 	}
 	if err == nil {
-		sy.State.Update(func(st *State) { st.ListReadyFor = inputs })
+		c.State.Update(func(st *State) { st.ListReadyFor = inputs })
 	}
 	if err := errors.Join(err, unknown); err != nil {
-		sy.Log.Infof("this standby's synchronous_standby_names is not ready for a promotion yet: %v", err)
+		c.Log.Infof("this standby's synchronous_standby_names is not ready for a promotion yet: %v", err)
 	}
 }
 
 // prepareList sets a standby's list.
-func (sy *Keeper) prepareList(ctx context.Context, status query.Status, excluded []string) error {
-	self, err := sy.Req.NodeName(ctx)
+func (c *Changer) prepareList(ctx context.Context, status query.Status, excluded []string) error {
+	self, err := c.Req.NodeName(ctx)
 	if err != nil {
 		return err
 	}
-	cluster, err := sy.CRM.State(ctx)
+	cluster, err := c.CRM.State(ctx)
 	if err != nil {
 		return err
 	}
 	var others []string
-	for _, node := range sy.standbyNodes(cluster, self) {
+	for _, node := range c.standbyNodes(cluster, self) {
 		others = append(others, node.Name)
 	}
-	others = sy.withOutsiders(self, others)
-	want := sy.Conf.SyncSpec.Rule(self, sy.Conf.SyncSpec.Eligible(others, excluded))
+	others = c.withOutsiders(self, others)
+	want := c.Conf.SyncSpec.Rule(self, c.Conf.SyncSpec.Eligible(others, excluded))
 	have, err := election.RuleFor(status.SynchronousStandbyNames, self, nil, nil)
 	differs := err != nil || !have.Same(want)
-	if !sy.Conf.ListUnknown() && len(want.Of) > 0 && differs {
-		if err := sy.setList(ctx, want); err != nil && !sy.isListFixed(ctx) {
+	if !c.Conf.ListUnknown() && len(want.Of) > 0 && differs {
+		if err := c.setList(ctx, want); err != nil && !c.isListFixed(ctx) {
 			return err
 		}
 	}
@@ -118,9 +118,9 @@ func (sy *Keeper) prepareList(ctx context.Context, status query.Status, excluded
 }
 
 // BeginAlone empties the list before a promotion whose record says that the new primary is alone.
-func (sy *Keeper) BeginAlone(ctx context.Context, self string) {
-	if err := sy.setList(ctx, election.AloneRule(self)); err != nil {
-		sy.Log.Infof("commits may wait for standbys that are lost: %v", err)
+func (c *Changer) BeginAlone(ctx context.Context, self string) {
+	if err := c.setList(ctx, election.AloneRule(self)); err != nil {
+		c.Log.Infof("commits may wait for standbys that are lost: %v", err)
 	}
 }
 
@@ -129,23 +129,23 @@ func (sy *Keeper) BeginAlone(ctx context.Context, self string) {
 //
 // Example: somebody empties the setting on the standby n2, and n2 is promoted before a monitor has set it again. n2
 // would acknowledge commits alone, although no other node has stored a record that says so.
-func (sy *Keeper) PrepareForPromotion(ctx context.Context, rule election.Rule, before *election.Record) error {
-	withData := slices.DeleteFunc(action.Without(sy.Req.Notify.Available, rule.Primary), sy.onlyVotes)
-	others := sy.withOutsiders(rule.Primary, withData)
-	if !sy.Records.KeepsList() || !rule.IsAlone() || len(others) == 0 {
+func (c *Changer) PrepareForPromotion(ctx context.Context, rule election.Rule, before *election.Record) error {
+	withData := slices.DeleteFunc(action.Without(c.Req.Notify.Available, rule.Primary), c.onlyVotes)
+	others := c.withOutsiders(rule.Primary, withData)
+	if !c.Records.KeepsList() || !rule.IsAlone() || len(others) == 0 {
 		return nil
 	}
-	err := sy.setList(ctx, sy.Conf.SyncSpec.Rule(rule.Primary, sy.Conf.SyncSpec.Eligible(others, sy.excluded(ctx))))
+	err := c.setList(ctx, c.Conf.SyncSpec.Rule(rule.Primary, c.Conf.SyncSpec.Eligible(others, c.excluded(ctx))))
 	if err == nil {
 		return nil
 	}
 
 	// The setting cannot be changed. With the guard, only a primary that was alone before may stay alone.
-	guarded := sy.Conf.SyncGuard && before.Synchronous()
+	guarded := c.Conf.SyncGuard && before.Synchronous()
 	wasAloneItself := before.Alone() && before.PromotedLast(rule.Primary)
 	if guarded && !wasAloneItself {
 		return fmt.Errorf("its synchronous_standby_names is empty, expected the other nodes: %w", err)
 	}
-	sy.Log.Warnf("this primary starts without a synchronous standby: %v", err)
+	c.Log.Warnf("this primary starts without a synchronous standby: %v", err)
 	return nil
 }

@@ -18,47 +18,47 @@ import (
 
 // KeepRecord brings the record up to date in the monitor of the promoted instance. With a managed list it also changes
 // the setting.
-func (sy *Keeper) KeepRecord(ctx context.Context, self string, status query.Status, history wal.History) error {
+func (c *Changer) KeepRecord(ctx context.Context, self string, status query.Status, history wal.History) error {
 	// Only the primary that Pacemaker has promoted writes the record. Example: n2 is promoted by hand beside n1. If its
 	// monitor wrote the record, the timeline of n2 would become the cluster's, and n1 would count as replaced.
-	if !sy.Req.RolePromoted() {
+	if !c.Req.RolePromoted() {
 		return nil
 	}
-	present, err := sy.ownRecord(ctx, self, history)
+	present, err := c.ownRecord(ctx, self, history)
 	if err != nil {
 		return err
 	}
-	if sy.Records.KeepsList() && !sy.staysAsynchronous(ctx, status, present) {
-		return sy.keepList(ctx, self, status, history, present, nil)
+	if c.Records.KeepsList() && !c.staysAsynchronous(ctx, status, present) {
+		return c.keepList(ctx, self, status, history, present, nil)
 	}
 
 	// The administrator sets the list, so the record can only follow it. Until this monitor has run, an election would
 	// not know the new rule, and may miss commits.
-	rule, err := election.RuleFor(status.SynchronousStandbyNames, self, sy.Scores.Last().Nodes, status.Synchronous())
+	rule, err := election.RuleFor(status.SynchronousStandbyNames, self, c.Scores.Last().Nodes, status.Synchronous())
 	if err != nil {
 		return fmt.Errorf("synchronous_standby_names: %w", err)
 	}
-	lastSeen, flushedLSNs := sy.Records.LastSeen(), flushed(status.Standbys, history.Parent().End)
+	lastSeen, flushedLSNs := c.Records.LastSeen(), flushed(status.Standbys, history.Parent().End)
 	wanted, changed := present.Promoted(self, history, rule), true
 	if present.Describes(self, history) && len(present.Next) == 0 {
 		wanted, changed = present.Update(rule, lastSeen.RuleInForceAt, flushedLSNs)
 	}
-	if annotated := sy.Records.Annotate(ctx, &wanted, status, flushedLSNs); !changed && !annotated {
+	if annotated := c.Records.Annotate(ctx, &wanted, status, flushedLSNs); !changed && !annotated {
 		// An earlier monitor has recorded the rule. The older rules go once the standbys have flushed this far.
 		if lastSeen.RuleInForceAt == 0 {
-			sy.Records.SetRuleInForceAt(status.Current.LSN)
+			c.Records.SetRuleInForceAt(status.Current.LSN)
 		}
-	} else if err := sy.Records.Write(ctx, present, &wanted, false); err != nil {
+	} else if err := c.Records.Write(ctx, present, &wanted, false); err != nil {
 		return err
 	}
-	return sy.Records.PublishAsPrimary(ctx, wanted)
+	return c.Records.PublishAsPrimary(ctx, wanted)
 }
 
 // ownRecord reads the record, and returns an error if the record shows a successor of this primary. Example: n1 is
 // wrongly reported as fenced, and n2 is promoted. n1 joins the cluster again, still as a primary. It must not write its
 // own record over that of n2.
-func (sy *Keeper) ownRecord(ctx context.Context, self string, h wal.History) (*election.Record, error) {
-	present, err := sy.Records.ReconcileIfChanged(ctx)
+func (c *Changer) ownRecord(ctx context.Context, self string, h wal.History) (*election.Record, error) {
+	present, err := c.Records.ReconcileIfChanged(ctx)
 	if err == nil && present.Replaces(self, h) {
 		err = record.ErrSuperseded
 	}
@@ -68,22 +68,22 @@ func (sy *Keeper) ownRecord(ctx context.Context, self string, h wal.History) (*e
 // AfterStop handles the post-stop notification on the primary: commits need no longer wait for a standby that was
 // stopped or lost. A monitor would remove that standby only after stoppedWait, because it cannot know whether a start
 // follows.
-func (sy *Keeper) AfterStop(ctx context.Context) error {
-	notify, self := sy.Req.Notify, sy.Req.Node()
+func (c *Changer) AfterStop(ctx context.Context) error {
+	notify, self := c.Req.Notify, c.Req.Node()
 	losesRole := slices.Contains(notify.Demote, self) || slices.Contains(notify.Stop, self)
 	staysPrimary := slices.Contains(notify.Promoted, self) && !losesRole
-	if !sy.Records.KeepsList() || !staysPrimary {
+	if !c.Records.KeepsList() || !staysPrimary {
 		return nil
 	}
-	if len(sy.stoppedNodes()) == 0 || !sy.Records.Stored().Record.Synchronous() { // only a monitor begins to manage
+	if len(c.stoppedNodes()) == 0 || !c.Records.Stored().Record.Synchronous() { // only a monitor begins to manage
 		return nil
 	}
-	return sy.shortenList(ctx, timing.NotificationShare)
+	return c.shortenList(ctx, timing.NotificationShare)
 }
 
 // stoppedNodes returns the nodes whose instances this transition stops and does not start again.
-func (sy *Keeper) stoppedNodes() []string {
-	return action.Without(sy.Req.Notify.Stop, sy.Req.Notify.Start...)
+func (c *Changer) stoppedNodes() []string {
+	return action.Without(c.Req.Notify.Stop, c.Req.Notify.Start...)
 }
 
 // PromotesWithoutStandby reports whether the list is managed, and a transition promotes this node while no other node
@@ -101,36 +101,36 @@ func PromotesWithoutStandby(r ocf.Request) bool {
 //
 // The monitors would empty it, too, but on a slow machine they have too little time for all steps. The virtual IP waits
 // for this notification, and is of no use to a commit before.
-func (sy *Keeper) AfterPromote(ctx context.Context) error {
-	failed := sy.Server.PromotedAt().IsZero() // Pacemaker notifies all the same
-	if failed || !sy.Records.KeepsList() {
+func (c *Changer) AfterPromote(ctx context.Context) error {
+	failed := c.Server.PromotedAt().IsZero() // Pacemaker notifies all the same
+	if failed || !c.Records.KeepsList() {
 		return nil
 	}
-	mayContinueAlone := sy.Conf.MayPrefer() && sy.Records.Stored().Record.Synchronous()
+	mayContinueAlone := c.Conf.MayPrefer() && c.Records.Stored().Record.Synchronous()
 	if !mayContinueAlone {
 		return nil
 	}
-	return sy.shortenList(ctx, timing.AnswerShare)
+	return c.shortenList(ctx, timing.AnswerShare)
 }
 
 // shortenList is keepList for a notification, within the given share of its time.
-func (sy *Keeper) shortenList(ctx context.Context, share float64) error {
+func (c *Changer) shortenList(ctx context.Context, share float64) error {
 	ctx, cancel := timing.ForSlowStep(ctx, share)
 	defer cancel()
-	self := sy.Req.Node()
-	status, err := sy.Server.Status(ctx)
+	self := c.Req.Node()
+	status, err := c.Server.Status(ctx)
 	if err != nil || status.InRecovery {
 		return err
 	}
-	history, err := sy.Server.History(status.Current.Timeline)
+	history, err := c.Server.History(status.Current.Timeline)
 	if err != nil {
 		return err
 	}
-	present, err := sy.ownRecord(ctx, self, history)
+	present, err := c.ownRecord(ctx, self, history)
 	if err != nil {
 		return err
 	}
-	return sy.keepList(ctx, self, status, history, present, sy.stoppedNodes())
+	return c.keepList(ctx, self, status, history, present, c.stoppedNodes())
 }
 
 // staysAsynchronous reports whether replication stays asynchronous although sync is on, because a standby still
@@ -138,17 +138,17 @@ func (sy *Keeper) shortenList(ctx context.Context, share float64) error {
 //
 // Example: the administrator sets sync while n2 still runs PAF. The list of n1 stays empty until n2 is migrated. An
 // empty managed list would be recorded as "n1 is alone", and no other node could be promoted meanwhile.
-func (sy *Keeper) staysAsynchronous(ctx context.Context, status query.Status, record *election.Record) bool {
+func (c *Changer) staysAsynchronous(ctx context.Context, status query.Status, record *election.Record) bool {
 	if status.SynchronousStandbyNames != "" || record.Synchronous() {
 		return false
 	}
-	allSupport, err := sy.allSupportSync(ctx, action.Without(caughtUp(status), sy.Conf.SyncOutsiders...))
+	allSupport, err := c.allSupportSync(ctx, action.Without(caughtUp(status), c.Conf.SyncOutsiders...))
 	return err != nil || !allSupport
 }
 
 // RuleOf returns the rule that a primary's synchronous_standby_names expresses.
-func (sy *Keeper) RuleOf(setting, primary string, nodes, connected []string) (election.Rule, error) {
-	if sy.Records.KeepsList() {
+func (c *Changer) RuleOf(setting, primary string, nodes, connected []string) (election.Rule, error) {
+	if c.Records.KeepsList() {
 		return election.KeptRule(setting, primary, nodes, connected)
 	}
 	return election.RuleFor(setting, primary, nodes, connected)

@@ -12,11 +12,11 @@ import (
 // Example: the list is ANY 2 (n2, n3). n2 confirms a commit that still waits for n3, and loses power. n2 is started
 // again, and confirms the commit on its new connection, too. n1 would acknowledge the commit, and an election by the
 // vote of n3 would lose it.
-func (sy *Keeper) BeforeStart(ctx context.Context) error {
-	if !sy.Req.IsPromoted() {
+func (c *Changer) BeforeStart(ctx context.Context) error {
+	if !c.Req.IsPromoted() {
 		return nil
 	}
-	if err := sy.Server.EndWALSendersTo(ctx, sy.Req.Notify.Start, "is about to be started again"); err != nil {
+	if err := c.Server.EndWALSendersTo(ctx, c.Req.Notify.Start, "is about to be started again"); err != nil {
 		return fmt.Errorf("a standby's old walsender is left to wal_sender_timeout: %w", err)
 	}
 	return nil

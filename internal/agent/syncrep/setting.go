@@ -15,117 +15,117 @@ import (
 )
 
 // managedList returns the setting synchronous_standby_names.
-func (sy *Keeper) managedList() server.ManagedSetting {
-	last := state.Field(sy.State, func(s *State) *server.ManagedValue { return &s.ListManaged })
-	return server.ManagedSetting{Name: ListSetting, Parameter: metadata.Sync, Log: sy.Log, Last: last}
+func (c *Changer) managedList() server.ManagedSetting {
+	last := state.Field(c.State, func(s *State) *server.ManagedValue { return &s.ListManaged })
+	return server.ManagedSetting{Name: ListSetting, Parameter: metadata.Sync, Log: c.Log, Last: last}
 }
 
 // setList changes the setting of this node's instance to a rule.
-func (sy *Keeper) setList(ctx context.Context, want election.Rule) error {
-	return sy.setSetting(ctx, sy.Conf.SyncSpec.Setting(want))
+func (c *Changer) setList(ctx context.Context, want election.Rule) error {
+	return c.setSetting(ctx, c.Conf.SyncSpec.Setting(want))
 }
 
 var errUsersList = errors.New("the agent leaves the list in your configuration as it is")
 
 // setSetting changes the setting of this node's instance to a value.
-func (sy *Keeper) setSetting(ctx context.Context, value string) error {
-	if sy.IsUsersList(ctx) { // it may be new, and not reloaded yet
+func (c *Changer) setSetting(ctx context.Context, value string) error {
+	if c.IsUsersList(ctx) { // it may be new, and not reloaded yet
 		return errUsersList
 	}
-	if err := sy.DB.MarkSetting(ctx, ListSetting, value); err != nil && sy.Conf.Sync == metadata.SyncAuto {
+	if err := c.DB.MarkSetting(ctx, ListSetting, value); err != nil && c.Conf.Sync == metadata.SyncAuto {
 		return err
 	}
-	conn, err := sy.DB.Connect(ctx)
+	conn, err := c.DB.Connect(ctx)
 
 	// A closed standby accepts no connection, so its setting is changed in postgresql.auto.conf, with a reload.
-	if query.IsStartingUp(err) && sy.Server.Replay.HasEnded(ctx) {
-		return sy.managedList().Change(ctx, sy.DB, value)
+	if query.IsStartingUp(err) && c.Server.Replay.HasEnded(ctx) {
+		return c.managedList().Change(ctx, c.DB, value)
 	}
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	return sy.managedList().Change(ctx, conn, value)
+	return c.managedList().Change(ctx, conn, value)
 }
 
 // CheckOverwritten warns if somebody else has changed the setting. A standby then sets it again; a primary does so
 // anyway.
-func (sy *Keeper) CheckOverwritten(status query.Status) {
-	if !sy.Records.KeepsList() {
-		sy.State.Update(func(st *State) { st.ListManaged = server.ManagedValue{} })
+func (c *Changer) CheckOverwritten(status query.Status) {
+	if !c.Records.KeepsList() {
+		c.State.Update(func(st *State) { st.ListManaged = server.ManagedValue{} })
 		return
 	}
-	if last := sy.State.Get().ListManaged; !last.Known || last.Value != status.SynchronousStandbyNames {
+	if last := c.State.Get().ListManaged; !last.Known || last.Value != status.SynchronousStandbyNames {
 		// Commits may have waited for another list since the noted LSN. Example: n1 has noted LSN 500 under
 		// ANY 1 (n2, n3). n3 alone confirms a commit at LSN 700, and the administrator narrows the list to n2. n2 has
 		// flushed up to LSN 600. By the noted LSN the record would drop the old rule, and n2 could be elected without
 		// the commit.
-		sy.Records.SetRuleInForceAt(0)
+		c.Records.SetRuleInForceAt(0)
 	}
-	if sy.Conf.Sync == metadata.SyncAuto && status.SynchronousStandbyNames != "" { // a list of the user's stays
-		sy.State.Update(func(st *State) { st.ListManaged.Known = false })
+	if c.Conf.Sync == metadata.SyncAuto && status.SynchronousStandbyNames != "" { // a list of the user's stays
+		c.State.Update(func(st *State) { st.ListManaged.Known = false })
 	}
-	if sy.managedList().CheckOverwritten(status.SynchronousStandbyNames) {
-		sy.Attributes.Doubt(attribute.KeepsList) // so that a standby prepares its setting again
+	if c.managedList().CheckOverwritten(status.SynchronousStandbyNames) {
+		c.Attributes.Doubt(attribute.KeepsList) // so that a standby prepares its setting again
 	}
 }
 
 // mayChangeList reports whether the agent may change the setting. It may not if start_opts sets it, or if the
 // parameters are invalid. Example: sync_standbys asks for two standbys, and the administrator mistypes a new value. By
 // the defaults, commits would wait for only one.
-func (sy *Keeper) mayChangeList(ctx context.Context, have election.Rule) bool {
+func (c *Changer) mayChangeList(ctx context.Context, have election.Rule) bool {
 	// Any standby is better than none, so a primary that is alone with invalid parameters manages the list by the
 	// defaults from then on. Otherwise n1 would stay alone when n2 returns.
-	sy.State.Update(func(st *State) {
+	c.State.Update(func(st *State) {
 		isOrWasAlone := st.ListByDefault || have.IsAlone()
-		st.ListByDefault = sy.Conf.ListUnknown() && isOrWasAlone
+		st.ListByDefault = c.Conf.ListUnknown() && isOrWasAlone
 	})
-	knowsWhatToSet := !sy.Conf.ListUnknown() || sy.State.Get().ListByDefault
-	return knowsWhatToSet && !sy.stillFixed(ctx)
+	knowsWhatToSet := !c.Conf.ListUnknown() || c.State.Get().ListByDefault
+	return knowsWhatToSet && !c.stillFixed(ctx)
 }
 
 // needsReorder reports whether a setting with the right standbys has another method or order than sync_standbys asks
 // for.
-func (sy *Keeper) needsReorder(setting string, want election.Rule) bool {
+func (c *Changer) needsReorder(setting string, want election.Rule) bool {
 	found, _ := election.ParseSyncSpec(setting) // the caller has parsed it already
 	ranksStandbys := found.Priority && len(want.Of) > 1
-	orderMatters := sy.Conf.SyncSpec.IsSet() || ranksStandbys
+	orderMatters := c.Conf.SyncSpec.IsSet() || ranksStandbys
 	if !orderMatters || len(want.Of) == 0 {
 		return false
 	}
-	allSupport := sy.State.Get().ListUnsupportedSince.IsZero() // see allSupportSync
-	return allSupport && setting != sy.Conf.SyncSpec.Setting(want)
+	allSupport := c.State.Get().ListUnsupportedSince.IsZero() // see allSupportSync
+	return allSupport && setting != c.Conf.SyncSpec.Setting(want)
 }
 
 // stillFixed reports whether start_opts overrides the setting. PostgreSQL is asked only after a change has failed.
-func (sy *Keeper) stillFixed(ctx context.Context) bool {
-	st := sy.State.Get()
-	if system.Within(sy.Host, st.ListFixedAt, fixedPause) {
+func (c *Changer) stillFixed(ctx context.Context) bool {
+	st := c.State.Get()
+	if system.Within(c.Host, st.ListFixedAt, fixedPause) {
 		return true
 	}
 	mayBeFixed := st.ListChanging || !st.ListFixedAt.IsZero()
-	return mayBeFixed && sy.isListFixed(ctx)
+	return mayBeFixed && c.isListFixed(ctx)
 }
 
 // isListFixed asks PostgreSQL whether the setting is on its command line, which overrides whatever the agent sets.
-func (sy *Keeper) isListFixed(ctx context.Context) bool {
-	found, err := sy.DB.Checkup(ctx)
+func (c *Changer) isListFixed(ctx context.Context) bool {
+	found, err := c.DB.Checkup(ctx)
 	if err != nil {
 		return false
 	}
 	if found.Places[ListSetting] != metadata.StartOpts {
-		sy.State.Update(func(st *State) { st.ListFixedAt = time.Time{} })
+		c.State.Update(func(st *State) { st.ListFixedAt = time.Time{} })
 		return false
 	}
 	// The value that had no effect is replaced by the value in force. Example: start_opts sets ANY 1 (n2), and the
 	// agent has written ANY 1 (n2, n3) in vain. That value would come into force at a start without the option, and the
 	// record would not have its rule.
-	if sy.setSetting(ctx, found.Settings[ListSetting]) != nil {
+	if c.setSetting(ctx, found.Settings[ListSetting]) != nil {
 		return false
 	}
-	if sy.State.Get().ListFixedAt.IsZero() {
-		sy.Log.Infof("synchronous_standby_names is left as it is: start_opts sets it; pgsqlms status says what to do")
+	if c.State.Get().ListFixedAt.IsZero() {
+		c.Log.Infof("synchronous_standby_names is left as it is: start_opts sets it; pgsqlms status says what to do")
 	}
-	sy.State.Update(func(st *State) { st.ListFixedAt, st.ListChanging = sy.Host.Now(), false })
+	c.State.Update(func(st *State) { st.ListFixedAt, st.ListChanging = c.Host.Now(), false })
 	return true
 }

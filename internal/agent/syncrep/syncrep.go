@@ -50,14 +50,14 @@ const (
 	storeWait = 30 * time.Second
 )
 
-// Keeper changes the list of synchronous standbys in an order that loses no commit.
-type Keeper struct {
+// Changer changes the list of synchronous standbys in an order that loses no commit.
+type Changer struct {
 	action.Env
 	State      state.Section[State]
 	Peers      *peers.View
 	Server     *server.View
-	Scores     *score.Keeper
-	Records    *record.Keeper
+	Scores     *score.Scorer
+	Records    *record.Recorder
 	Nodes      *peers.TopologyReader
 	Attributes *attribute.Publisher
 }

@@ -19,37 +19,37 @@ import (
 
 // wantedRule returns the rule that commits should wait by, given the rule in force. stopped are the nodes whose standby
 // has just been stopped and will not be started again.
-func (sy *Keeper) wantedRule(
+func (c *Changer) wantedRule(
 	ctx context.Context, self string, status query.Status, record *election.Record, have election.Rule,
 	stopped []string,
 ) (election.Rule, error) {
-	st := sy.State.Get()
-	ready, excluded := sy.confirming(status), sy.excluded(ctx)
+	st := c.State.Get()
+	ready, excluded := c.confirming(status), c.excluded(ctx)
 
 	// 1. A question to Pacemaker starts a process. So the rule in force stays for a while if nothing has changed.
-	prefer := sy.prefers(self, record, have)
-	inputs := fmt.Sprint(ready, have.Of, sy.Conf.SyncStandbys, excluded, prefer)
+	prefer := c.prefers(self, record, have)
+	inputs := fmt.Sprint(ready, have.Of, c.Conf.SyncStandbys, excluded, prefer)
 	listed, pause := have.Listed(), changedInterval
-	specified := sy.Conf.SyncSpec.Rule(self, action.Without(ready, excluded...)).Of
+	specified := c.Conf.SyncSpec.Rule(self, action.Without(ready, excluded...)).Of
 	isUnlisted := func(node string) bool { return !slices.Contains(listed, node) }
 	if len(specified) == len(listed) && !slices.ContainsFunc(specified, isUnlisted) {
 		pause = steadyInterval
 	}
-	if len(stopped) == 0 && st.ListInputs == inputs && system.Within(sy.Host, st.ListCheckedAt, pause) {
+	if len(stopped) == 0 && st.ListInputs == inputs && system.Within(c.Host, st.ListCheckedAt, pause) {
 		return have, nil
 	}
 
 	// 2. Find out which standbys stream, and which are away.
-	set, err := sy.standbySet(ctx, self, status, have, stopped, prefer)
+	set, err := c.standbySet(ctx, self, status, have, stopped, prefer)
 	if err != nil {
 		return have, err
 	}
-	sy.State.Update(func(st *State) { st.ListInputs, st.ListCheckedAt = inputs, sy.Host.Now() })
-	allSupport, err := sy.allSupportSync(ctx, set.Streams)
+	c.State.Update(func(st *State) { st.ListInputs, st.ListCheckedAt = inputs, c.Host.Now() })
+	allSupport, err := c.allSupportSync(ctx, set.Streams)
 	if err != nil || !allSupport {
 		return have, err
 	}
-	sy.addOutsiders(ctx, &set, status, ready)
+	c.addOutsiders(ctx, &set, status, ready)
 	set.IsAlone, set.Excluded = have.IsAlone() && record.Alone(), excluded
 
 	// 3. Let package election choose.
@@ -58,7 +58,7 @@ func (sy *Keeper) wantedRule(
 		// The next action must choose again. Example: n1 records a looser rule, and waits for the standbys to store it.
 		// If the next monitor found the same inputs, it would take the rule in force for the wanted rule, and revert
 		// the record.
-		sy.State.Update(func(st *State) { st.ListInputs, st.ListChosenAt = "", status.Current.LSN })
+		c.State.Update(func(st *State) { st.ListInputs, st.ListChosenAt = "", status.Current.LSN })
 	}
 	return want, nil
 }
@@ -67,12 +67,12 @@ func (sy *Keeper) wantedRule(
 //
 // With sync=auto that depends on the number of nodes, and they wait if that is not known. The last node, whose
 // promotion the administrator has forced, stays alone until a standby is back.
-func (sy *Keeper) prefers(self string, record *election.Record, have election.Rule) bool {
-	if sy.Conf.Sync != metadata.SyncAuto {
-		return sy.Conf.MayPrefer()
+func (c *Changer) prefers(self string, record *election.Record, have election.Rule) bool {
+	if c.Conf.Sync != metadata.SyncAuto {
+		return c.Conf.MayPrefer()
 	}
 	forcedAlone := have.IsAlone() && record.Alone() && record.LeadsByForce(self)
-	return forcedAlone || sy.Nodes.Last().AutoSync() == metadata.SyncPrefer
+	return forcedAlone || c.Nodes.Last().AutoSync() == metadata.SyncPrefer
 }
 
 // caughtUp returns the standbys that stream and have flushed nearly everything.
@@ -95,14 +95,14 @@ func streamsNear(s query.Standby, at wal.LSN) bool {
 }
 
 // isFarBehind reports whether a node's standby is connected, and has yet to catch up.
-func (sy *Keeper) isFarBehind(status query.Status, have election.Rule, node string) (behind bool) {
+func (c *Changer) isFarBehind(status query.Status, have election.Rule, node string) (behind bool) {
 	goal := status.Current.LSN
 
 	// For a listed standby, only the WAL from before the choice of the list counts. Example: n1 needs 1 of n2, and a
 	// bulk load leaves n2 far behind. If n2 counted as away, n1 would continue alone, and nothing would slow the
 	// writers down any more. A standby joins within maxJoinLag of that LSN, so it does not join and leave in turn.
 	if have.WaitsFor(node) {
-		goal = sy.State.Get().ListChosenAt
+		goal = c.State.Get().ListChosenAt
 	}
 	for _, standby := range status.Standbys {
 		if standby.ApplicationName != node || !standby.Receives() {
@@ -118,69 +118,69 @@ func (sy *Keeper) isFarBehind(status query.Status, have election.Rule, node stri
 
 // standbySet asks Pacemaker for the state of the other nodes. A node that neither streams nor is away keeps its place,
 // in the list or outside of it.
-func (sy *Keeper) standbySet(
+func (c *Changer) standbySet(
 	ctx context.Context, self string, status query.Status, have election.Rule, stopped []string, prefer bool,
 ) (set election.StandbySet, err error) {
-	cluster, err := sy.CRM.State(ctx)
+	cluster, err := c.CRM.State(ctx)
 	if err != nil {
 		return set, err
 	}
-	set = election.StandbySet{Primary: self, Listed: have.Listed(), Spec: sy.Conf.SyncSpec, Prefer: prefer}
-	ready, before, since := sy.confirming(status), sy.State.Get().ListAwaySince, map[string]time.Time{}
+	set = election.StandbySet{Primary: self, Listed: have.Listed(), Spec: c.Conf.SyncSpec, Prefer: prefer}
+	ready, before, since := c.confirming(status), c.State.Get().ListAwaySince, map[string]time.Time{}
 	hasLasted := func(node string, wait time.Duration) bool {
-		since[node] = sy.since(before[node], true)
-		return !system.Within(sy.Host, since[node], wait)
+		since[node] = c.since(before[node], true)
+		return !system.Within(c.Host, since[node], wait)
 	}
-	for _, node := range sy.standbyNodes(cluster, self, set.Listed...) {
+	for _, node := range c.standbyNodes(cluster, self, set.Listed...) {
 		set.Others = append(set.Others, node.Name)
 		away := false
 		switch {
 		case !node.IsKnown():
 			// A node that awaits its fencing may still run, and is not away. A node on which only Corosync runs is
 			// shown as pending, too, and is away unless its standby streams.
-			left := cluster.HasLeft(sy.Req.Instance, node.Name) && !slices.Contains(ready, node.Name)
+			left := cluster.HasLeft(c.Req.Instance, node.Name) && !slices.Contains(ready, node.Name)
 			away = left && hasLasted(node.Name, stoppedWait)
-		case !node.Online, sy.awaitsClone(cluster, node.Name):
+		case !node.Online, c.awaitsClone(cluster, node.Name):
 			away = true
-		case cluster.IsStopped(sy.Req.Instance, node.Name):
+		case cluster.IsStopped(c.Req.Instance, node.Name):
 			// Example: with sync=prefer, n1 needs 1 of n2, and n2 is restarted. If n2 left the list at once, n1 would
 			// be alone, and no failover would be possible until n2 has caught up.
 			away = hasLasted(node.Name, stoppedWait) || slices.Contains(stopped, node.Name)
 		case slices.Contains(ready, node.Name):
 			set.Streams = append(set.Streams, node.Name)
-		case set.Prefer && sy.isFarBehind(status, have, node.Name):
+		case set.Prefer && c.isFarBehind(status, have, node.Name):
 			away = hasLasted(node.Name, behindWait)
 		}
 		if away {
 			set.Away = append(set.Away, node.Name)
 		}
 	}
-	sy.State.Update(func(st *State) { st.ListAwaySince = since })
-	set.Away = append(set.Away, sy.cascading(ctx, have, set.Streams)...)
-	set.Away = append(set.Away, sy.unableToStream(ctx, set)...)
+	c.State.Update(func(st *State) { st.ListAwaySince = since })
+	set.Away = append(set.Away, c.cascading(ctx, have, set.Streams)...)
+	set.Away = append(set.Away, c.unableToStream(ctx, set)...)
 
 	// Only a valid value of sync lets commits wait for fewer standbys. Example: the administrator mistypes sync=strict,
 	// and n2 and n3 are stopped. An invalid value may stand for prefer, but n1 must not continue alone.
-	set.AwayNodesWillKnow = !sy.Conf.SyncUnknown() && sy.awayNodesWillKnow(ctx, cluster)
+	set.AwayNodesWillKnow = !c.Conf.SyncUnknown() && c.awayNodesWillKnow(ctx, cluster)
 	return set, nil
 }
 
 // awaitsClone reports whether adopt keeps a node's instance stopped, so that no commit needs to wait for its restart.
-func (sy *Keeper) awaitsClone(s crm.State, node string) bool {
-	return s.HasOldData(node) && sy.Peers.IsBanned(s, node) && s.IsStopped(sy.Req.Instance, node)
+func (c *Changer) awaitsClone(s crm.State, node string) bool {
+	return s.HasOldData(node) && c.Peers.IsBanned(s, node) && s.IsStopped(c.Req.Instance, node)
 }
 
 // standbyNodes returns the other nodes that may run an instance, without the nodes that exist only for the quorum. A
 // listed node counts even while a constraint bans PostgreSQL from it, as during a rejoin.
-func (sy *Keeper) standbyNodes(cluster crm.State, self string, listed ...string) []crm.Node {
+func (c *Changer) standbyNodes(cluster crm.State, self string, listed ...string) []crm.Node {
 	others := slices.DeleteFunc(slices.Clone(cluster.Nodes), func(n crm.Node) bool {
-		return n.Name == self || n.Remote || sy.onlyVotes(n.Name)
+		return n.Name == self || n.Remote || c.onlyVotes(n.Name)
 	})
 	allowed := slices.DeleteFunc(slices.Clone(others), func(n crm.Node) bool {
-		_, runs := cluster.On(sy.Req.Instance, n.Name)
-		return sy.Peers.IsBanned(cluster, n.Name) && !runs && !slices.Contains(listed, n.Name)
+		_, runs := cluster.On(c.Req.Instance, n.Name)
+		return c.Peers.IsBanned(cluster, n.Name) && !runs && !slices.Contains(listed, n.Name)
 	})
-	if len(allowed) < sy.Conf.SyncSpec.Need { // a ban does not lower the number in sync_standbys
+	if len(allowed) < c.Conf.SyncSpec.Need { // a ban does not lower the number in sync_standbys
 		return others
 	}
 	return allowed
@@ -188,7 +188,7 @@ func (sy *Keeper) standbyNodes(cluster crm.State, self string, listed ...string)
 
 // awayNodesWillKnow reports whether an absent node can neither keep running, nor get a quorum without a node that is
 // online now. Otherwise the absent node could act on its own, older copy of the record.
-func (sy *Keeper) awayNodesWillKnow(ctx context.Context, cluster crm.State) bool {
+func (c *Changer) awayNodesWillKnow(ctx context.Context, cluster crm.State) bool {
 	// Example: fencing is disabled, and n1 is cut off. It sees n2 and n3 as offline, although they still run. If n1
 	// continued alone, it would acknowledge commits while n2 and n3 elect a primary by the old rule.
 	if !cluster.Fencing || !cluster.Settled() {
@@ -200,7 +200,7 @@ func (sy *Keeper) awayNodesWillKnow(ctx context.Context, cluster crm.State) bool
 			continue
 		}
 		online++
-		if cluster.HasLeft(sy.Req.Instance, node.Name) {
+		if cluster.HasLeft(c.Req.Instance, node.Name) {
 			onlyCorosync = true
 		} else if !node.Shutdown {
 			staying++
@@ -222,29 +222,29 @@ func (sy *Keeper) awayNodesWillKnow(ctx context.Context, cluster crm.State) bool
 
 	// Example: in a cluster of two, n2 is off, and n1 continues alone and is lost. Only wait_for_all keeps n2 from
 	// getting a quorum by itself when it boots.
-	quorum, err := sy.CRM.Quorum(ctx)
+	quorum, err := c.CRM.Quorum(ctx)
 	return err == nil && (quorum.Has(crm.FlagWaitForAll) || quorum.HasGivenUpOthers())
 }
 
 // allSupportSync reports whether the agents on these nodes support the parameter sync. The list stays as it is until
 // they do: a node with PAF that is promoted would leave the setting to the administrator.
-func (sy *Keeper) allSupportSync(ctx context.Context, nodes []string) (bool, error) {
-	published, err := sy.CRM.PrivateOfAll(ctx, sy.Req.Attribute(attribute.KeepsList.Name))
+func (c *Changer) allSupportSync(ctx context.Context, nodes []string) (bool, error) {
+	published, err := c.CRM.PrivateOfAll(ctx, c.Req.Attribute(attribute.KeepsList.Name))
 	if err != nil {
 		return false, err
 	}
 	unsupported := slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return published[n] != "" })
-	st := sy.State.Get()
+	st := c.State.Get()
 	switch {
 	case len(unsupported) == 0:
-		sy.State.Update(func(st *State) { st.ListUnsupportedSince, st.ListUnsupportedLogged = time.Time{}, false })
+		c.State.Update(func(st *State) { st.ListUnsupportedSince, st.ListUnsupportedLogged = time.Time{}, false })
 		return true, nil
 	case st.ListUnsupportedSince.IsZero():
-		sy.State.Update(func(st *State) { st.ListUnsupportedSince = sy.Host.Now() })
-	case !system.Within(sy.Host, st.ListUnsupportedSince, unsupportedWait) && !st.ListUnsupportedLogged:
-		sy.Log.Warnf("synchronous_standby_names is left as it is: the agent on %s does not know the parameter sync",
+		c.State.Update(func(st *State) { st.ListUnsupportedSince = c.Host.Now() })
+	case !system.Within(c.Host, st.ListUnsupportedSince, unsupportedWait) && !st.ListUnsupportedLogged:
+		c.Log.Warnf("synchronous_standby_names is left as it is: the agent on %s does not know the parameter sync",
 			strings.Join(unsupported, " and "))
-		sy.State.Update(func(st *State) { st.ListUnsupportedLogged = true })
+		c.State.Update(func(st *State) { st.ListUnsupportedLogged = true })
 	}
 	return false, nil
 }

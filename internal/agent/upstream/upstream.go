@@ -35,8 +35,8 @@ type Router struct {
 	State   state.Section[State]
 	Peers   *peers.View
 	Nodes   *peers.TopologyReader
-	Scores  *score.Keeper
-	Records *record.Keeper
+	Scores  *score.Scorer
+	Records *record.Recorder
 }
 
 // Monitor chooses where an instance streams from. Its WAL receiver must not be halted. No failure here fails the

@@ -28,7 +28,7 @@ type switchoverProver struct {
 	action.Env
 	Dir     *state.Dir
 	Server  *server.View
-	Scores  *score.Keeper
+	Scores  *score.Scorer
 	Ballots *ballot.Box
 }
 

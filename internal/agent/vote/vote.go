@@ -27,10 +27,10 @@ type Voter struct {
 	Peers      *peers.View
 	Status     *nodestatus.Reporter
 	Server     *server.View
-	Scores     *score.Keeper
+	Scores     *score.Scorer
 	Cause      *record.CauseFinder
-	Records    *record.Keeper
-	List       *syncrep.Keeper
+	Records    *record.Recorder
+	List       *syncrep.Changer
 	Ballots    *ballot.Box
 	Receiver   *hold.Holder
 	Outsiders  *outsider.Fetcher

@@ -19,9 +19,9 @@ type Box struct {
 	Journal *action.Journal
 	Peers   *peers.View
 	Server  *server.View
-	Scores  *score.Keeper
-	Records *record.Keeper
-	Archive *archive.Keeper
+	Scores  *score.Scorer
+	Records *record.Recorder
+	Archive *archive.Backfiller
 }
 
 // State is this package's part of the state file.

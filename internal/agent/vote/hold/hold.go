@@ -23,8 +23,8 @@ type Holder struct {
 	Launcher   *background.Launcher
 	Dir        *state.Dir
 	Replay     *replay.Tracker
-	Records    *record.Keeper
-	Divergence *diverge.Judge
+	Records    *record.Recorder
+	Divergence *diverge.Detector
 	Ballots    *ballot.Box
 	Upstream   *upstream.Router
 	Hosts      *upstream.HostKeeper
