@@ -79,10 +79,9 @@ const (
 	backRest        = "pgbackrest --config=" + backRestConf + " --stanza=main "
 )
 
-// productionConf are PostgreSQL's settings of a production cluster with so many MB of dirty buffers.
-func productionConf(mb int) map[string]string {
+// backRestSettings are PostgreSQL's settings for that archive.
+func backRestSettings() map[string]string {
 	return map[string]string{
-		"shared_buffers":  fmt.Sprintf("%dMB", sharedBuffers(mb)),
 		"archive_mode":    "on",
 		"archive_command": archiveDelay + "test ! -e " + backRestConf + " || " + backRest + "archive-push %p",
 		"restore_command": archiveDelay + "test -e " + backRestConf + " && " + backRest + `archive-get %f "%p"`,

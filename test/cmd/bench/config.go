@@ -20,6 +20,9 @@ func (o options) configOf(a agent) lab.Config {
 	return c
 }
 
+// quickStartToken is the one that init chooses for virtual machines.
+const quickStartToken = 3 * time.Second
+
 // manualConfigOf is the same with the lab's own setup, which is alike for all systems.
 func (o options) manualConfigOf(a agent) lab.Config {
 	c := lab.Config{Name: o.name, Suite: o.suite, Agent: a.Path, Sync: o.sync,
@@ -27,18 +30,19 @@ func (o options) manualConfigOf(a agent) lab.Config {
 	if name, value, set := strings.Cut(a.Param, "="); set {
 		c.Params = map[string]string{name: value}
 	}
+	if a.underLoad() {
+		c.Token, c.PGConf = quickStartToken, a.confUnderLoad(o.loadMB)
+	}
 	if a.Settings == production {
-		c.Packages, c.PGConf = []string{backRestPackage}, productionConf(o.loadMB)
+		c.Packages = []string{backRestPackage}
 	}
 	if a.Path == lab.AgentPAF {
 		c.FenceReboot = -1 // see rebuildIfOff
 	}
-	if a.Settings == equal || o.published != nil {
-		c.Ops = atOurIntervals(lab.RecommendedOps(a.Path))
-	}
 	if a.Settings != equal {
 		return c
 	}
+	c.Ops = atOurIntervals(lab.RecommendedOps(a.Path))
 	c.ExactToken = true
 	// Corosync forms a membership without a dead node after its token and a consensus of 1.2 times that.
 	c.Token = time.Duration(float64(o.detection) / 2.2).Truncate(time.Millisecond)
@@ -65,6 +69,16 @@ func atOurIntervals(ops []lab.Op) []lab.Op {
 		}
 	}
 	return ops
+}
+
+// confUnderLoad returns PostgreSQL's settings for so many MB of dirty buffers, and for the archive if there is one.
+func (a agent) confUnderLoad(mb int) map[string]string {
+	conf := map[string]string{}
+	if a.Settings == production {
+		conf = backRestSettings()
+	}
+	conf["shared_buffers"] = fmt.Sprintf("%dMB", sharedBuffers(mb))
+	return conf
 }
 
 // heavyConf lets so many MB of buffers become dirty and stay so: nothing but the agents makes a checkpoint.

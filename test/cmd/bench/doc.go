@@ -11,7 +11,7 @@
 //     repairs, three turns; no turn begins after 90 min (-for); about an hour, and 18 GB of disk
 //   - bin/bench -suite testing -published bin/pgsqlms: all figures of docs/performance.md, and the targets; 70 min, 18
 //     GB of disk. Run it in the source tree, after make packages. With -what and -settings it measures only some. The
-//     rows on hosts run Debian 12, whatever -suite says
+//     rows on hosts run the release that PGSQLMS_SUITE names, whatever -suite says
 //   - bin/bench -what switchover -cpu 25 -n 1 -repeat 6 -swap -agents old,new: what a change gains; a minute for the
 //     cluster, and one for each file. The spread is the distance between the extremes, as a share of the median
 //   - bin/bench -what repairs -agents bin/pgsqlms,patroni: only the repairs, at 0.5 and 5 GB (-repair-mb)
@@ -41,6 +41,8 @@
 // buffers (-load-mb) are dirty on all nodes, and pgbench runs 200 transactions a second beside the client that is
 // measured. pgbench ends at the fault, so the new primary has only that client. The archiver has no backlog when the
 // delay begins. Only the light figures and those on hosts are measured so, and kill-pg replays the WAL of that load.
+//
+// -settings loaded is the same without any archive. Both have the token that init chooses for virtual machines, 3 s.
 //
 // -what archives shows what the archive alone costs, without load. That cluster's commands take every file and find
 // none. They answer at once in switchover and kill-node, after a second in the forms that end with slow-archive, and
@@ -79,8 +81,6 @@
 //     the wiki page sets, is left at its default: the meta-data says that it makes a failover slower.
 //   - Patroni: ttl 20, loop_wait 1, retry_timeout 3, the least that its documentation has. It restarts a crashed
 //     primary, as it does by default.
-//
-// With -published, PAF's monitors run as often as this agent's.
 //
 // With -settings equal, all notice a failure at the same time: monitors run as often as this agent's (loop_wait 1),
 // with each agent's own operations and time-outs besides, and a lost node is waited for as long as -detection says, 5 s

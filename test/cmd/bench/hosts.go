@@ -57,7 +57,12 @@ func (c *cluster) quickStart(ctx context.Context, virtual bool, loadMB int) erro
 		return err
 	}
 	if c.agent.Settings == production {
-		if err := errors.Join(r.Install(backRestPackage), r.Configure(productionConf(loadMB))); err != nil {
+		if err := r.Install(backRestPackage); err != nil {
+			return err
+		}
+	}
+	if c.agent.underLoad() {
+		if err := r.Configure(c.agent.confUnderLoad(loadMB)); err != nil {
 			return err
 		}
 	}

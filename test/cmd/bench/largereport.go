@@ -73,7 +73,9 @@ func (r *report) largeText() string {
 // largeBudgets compare the commands that copy data with the program that does the copying.
 func (r *report) largeBudgets(a agent) (all []budget) {
 	for _, database := range r.largeDatabases() {
-		for _, pair := range [][2]string{{joinCommand, bareClone}, {rejoinInPlace, bareRewind}} {
+		for _, pair := range [][2]string{
+			{joinCommand, bareClone}, {rejoinInPlace, bareRewind}, {rejoinBeside, bareRewind},
+		} {
 			own, bare := r.largeTook(database, pair[0]), r.largeTook(database, pair[1])
 			if own.N == 0 || bare.N == 0 {
 				continue

@@ -74,10 +74,11 @@ var groups = map[string][]string{
 const (
 	recommended = "recommended" // what its own documentation recommends for a quick failover
 	equal       = "equal"       // the same time until a failure is noticed, for all
-	production  = "production"  // the recommended ones, with pgBackRest and under load
+	loaded      = "loaded"      // the recommended ones with the quick start's token, under load
+	production  = "production"  // the same with pgBackRest
 )
 
-var allSettings = []string{recommended, equal, production}
+var allSettings = []string{recommended, equal, loaded, production}
 
 // agent is one of those compared.
 type agent struct {
@@ -90,9 +91,11 @@ type agent struct {
 	Suite string `json:"suite,omitempty"` // the Debian release of its nodes, if that is not the lab's own choice
 }
 
+func (a agent) underLoad() bool { return a.Settings == loaded || a.Settings == production }
+
 // peer is what another system is called that is measured under the same conditions.
 func (a agent) peer(name string) string {
-	if a.Settings == production || a.Settings == equal && name != floorName { // by hand nothing is detected
+	if a.underLoad() || a.Settings == equal && name != floorName { // by hand nothing is detected
 		name += " " + a.Settings
 	}
 	if a.Suite != "" {
@@ -112,7 +115,7 @@ func (a agent) can(what string) bool {
 	if slices.Contains(onHosts, what) {
 		return a.ours() && a.Settings != equal && a.CPU == 0 && a.Param == ""
 	}
-	if a.Settings == production && !slices.Contains(light, what) {
+	if a.underLoad() && !slices.Contains(light, what) {
 		return false
 	}
 	if a.CPU > 0 && slices.Contains(repairs, what) {
@@ -231,7 +234,8 @@ func parse(args []string, stderr io.Writer) (options, error) {
 func (o *options) heavyFlags(flags *flag.FlagSet) {
 	flags.IntVar(&o.dirtyMB, "dirty-mb", 2048, "dirty buffers of "+whatKillNodeDirty+", and the clean ones of "+
 		whatKillNodeClean+"; less where memory is short")
-	flags.IntVar(&o.loadMB, "load-mb", 300, "dirty buffers of "+whatSwitchoverLoad+" and of the settings "+production)
+	flags.IntVar(&o.loadMB, "load-mb", 300,
+		"dirty buffers of "+whatSwitchoverLoad+" and of the settings "+loaded+" and "+production)
 	flags.IntVar(&o.backlogMB, "backlog-mb", 512, "WAL that the standbys have not replayed in "+whatKillNodeBacklog)
 	flags.IntVar(&o.replayMB, "replay-mb", 3072, "WAL that the primary of "+whatKillPGDirty+" has to replay")
 	flags.IntVar(&o.largeMB, "large-mb", 5000, "the size of the first database of "+whatLarge+"; 0 for none")

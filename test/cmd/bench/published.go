@@ -13,24 +13,26 @@ import (
 // samples says how often each thing is measured in a turn.
 type samples map[string]int
 
-// publishedComparisons are those of docs/performance.md. The systems of each are measured under the same conditions.
-// Switchovers alternate between two nodes, of which one may be the DC, so those that are judged have an even number.
-// Of two numbers for the same system, the later one counts.
+// publishedComparisons are those of docs/performance.md and of the targets. The systems of each are measured under
+// the same conditions. Switchovers alternate between two nodes, of which one may be the DC, so those that are judged
+// have an even number. Of two numbers for the same system, the later one counts.
 var publishedComparisons = []struct {
 	peers    string // what follows this agent in -agents
 	settings string
 	cpus     []int
 	samples  samples
 }{
-	{"," + lab.AgentPAF + "," + lab.AgentPatroni, production, []int{100}, samples{
-		whatIdle: 3, whatSwitchover: 4, whatKillPG: 3, whatKillNode: 3, whatWatchdog: 3, whatBMC: 3, whatIPMI: 3,
+	{"," + lab.AgentPatroni, production, []int{100}, samples{
+		whatIdle: 3, whatSwitchover: 6, whatKillPG: 3, whatKillNode: 3, whatWatchdog: 3, whatBMC: 3, whatIPMI: 3,
 	}},
-	{"," + lab.AgentPatroni, production, []int{100}, samples{whatSwitchover: 6}},
 	{"", production, []int{100}, samples{whatKillNode: 5}},
+	{"," + lab.AgentPatroni, loaded, []int{100}, samples{
+		whatSwitchover: 6, whatKillPG: 3, whatKillNode: 3, whatWatchdog: 3,
+	}},
 	{"", recommended, []int{100}, samples{
 		whatSwitchover: 4, whatKillNode: 3,
 		whatSwitchoverSlow: 4, whatKillNodeSlow: 3, whatSwitchoverHung: 4, whatKillNodeHung: 3,
-		whatKillNodeCrowd: 5, whatKillNodePool: 5, whatSwitchoverPool: 5, whatRestartPool: 5,
+		whatKillNodeCrowd: 5, whatKillNodePool: 5, whatSwitchoverPool: 5, whatRestartPool: 5, whatLarge: 1,
 	}},
 	{"," + lab.AgentPatroni, recommended, []int{100}, samples{whatRepair: 3}},
 	{"," + lab.AgentPatroni, equal, []int{100}, samples{whatSwitchover: 4, whatKillNode: 3}},

@@ -11,8 +11,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-
-	"pgsqlms/test/lab"
 )
 
 func agentFile(t *testing.T, name string) string {
@@ -46,29 +44,33 @@ func planned(o options) (lines []string) {
 func TestWhatIsMeasuredForThePublishedFigures(t *testing.T) {
 	file := agentFile(t, "pgsqlms")
 	o := parsed(t, "-published", file)
-	rounds := strings.Repeat(" idle", 3) + strings.Repeat(" switchover kill-pg kill-node", 3) + " switchover"
+	idle, rounds := strings.Repeat(" idle", 3), strings.Repeat(" switchover kill-pg kill-node", 3)+" switchover"
 	slow := strings.Repeat(" switchover kill-node switchover-slow-archive kill-node-slow-archive"+
 		" switchover-hung-archive kill-node-hung-archive", 3)
 	alike, six := strings.Repeat(" switchover kill-node", 3)+" switchover", strings.Repeat(" switchover", 6)
 	assert.Equal(t, []string{
-		"pgsqlms production:" + rounds + " kill-node switchover kill-node switchover", "paf production:" + rounds,
-		"patroni production:" + rounds + " switchover switchover",
+		"pgsqlms production:" + idle + rounds + " kill-node switchover kill-node switchover",
+		"patroni production:" + idle + rounds + " switchover switchover",
+		"pgsqlms loaded:" + rounds + " switchover switchover", "patroni loaded:" + rounds + " switchover switchover",
 		"pgsqlms:" + slow + " switchover switchover-slow-archive switchover-hung-archive",
 		"pgsqlms equal:" + alike + " pgsqlms equal at 25 %:" + six,
 		"patroni equal:" + alike + " patroni equal at 25 %:" + six,
 		"pgsqlms production:" + strings.Repeat(" kill-node-watchdog", 3),
+		"pgsqlms loaded:" + strings.Repeat(" kill-node-watchdog", 3),
 		"pgsqlms production:" + strings.Repeat(" kill-node-bmc", 3) + strings.Repeat(" kill-node-ipmi", 3),
 		"pgsqlms:" + strings.Repeat(" kill-node-1000 kill-node-pgbouncer switchover-pgbouncer restart-pgbouncer", 5),
-		"pgsqlms: repair repair repair", "patroni: repair repair repair",
+		"pgsqlms: large", "pgsqlms: repair repair repair", "patroni: repair repair repair",
 	}, planned(o))
 	assert.Equal(t, []int{5000}, o.repairMB)
-	for _, a := range o.agents[:3] {
-		assert.Contains(t, o.configOf(a).PGConf["archive_command"], "pgbackrest", a.Name)
+	for _, a := range o.agents[:4] {
+		config := o.configOf(a)
+		assert.Equal(t, a.Settings == production, strings.Contains(config.PGConf["archive_command"], "pgbackrest"))
+		assert.Equal(t, "887MB", config.PGConf["shared_buffers"], a.Name)
+		assert.Equal(t, 3*time.Second, config.Token, a.Name)
 	}
 	assert.Equal(t, 1, o.n)
 	assert.Equal(t, leastTTL, o.detection)
-	assert.Equal(t, time.Second, lab.MonitorInterval(o.configOf(o.agents[1]).Ops, "Promoted"), "PAF's")
-	repair := o.repairConfig(o.agents[3])
+	repair := o.repairConfig(o.agents[4])
 	assert.True(t, repair.Init && repair.Params == nil && repair.PGConf == nil, "the defaults of init: %+v", repair)
 	assert.ErrorContains(t, o.hasPackage(), "make packages")
 

@@ -236,10 +236,11 @@ func (s *series) describe(ctx context.Context, c *cluster) error {
 	}
 	s.report.configured(c.agent, c.Settings())
 	s.report.configured(c.agent, database)
+	if c.agent.underLoad() {
+		s.report.configured(c.agent, map[string]string{"pgbench": scenario.PgbenchRate + " transactions a second"})
+	}
 	if c.agent.Settings == production {
-		s.report.configured(c.agent, map[string]string{
-			"archive": "pgBackRest, 1 s more for each call", "pgbench": scenario.PgbenchRate + " transactions a second",
-		})
+		s.report.configured(c.agent, map[string]string{"archive": "pgBackRest, 1 s more for each call"})
 	}
 	if c.corosync != nil {
 		s.report.configured(c.agent, map[string]string{
@@ -312,14 +313,17 @@ var errFinding = errors.New("measured, but then")
 // faultOn is a fault with what the cluster's agent and settings add to it.
 func (o options) faultOn(c *cluster, what string) scenario.Scenario {
 	fault := o.fault(what)
-	if what == whatKillPG && c.agent.Settings == production {
+	if what == whatKillPG && c.agent.underLoad() {
 		fault = scenario.KillPostgres() // the load leaves WAL to replay
 	}
 	if slices.Contains(onPhysical, what) {
 		fault = c.hosts.withIPMI(fault, what == whatIPMI)
 	}
+	if c.agent.underLoad() {
+		fault = scenario.WithLoad(fault, o.loadMB)
+	}
 	if c.agent.Settings == production {
-		fault = withArchive(scenario.WithLoad(fault, o.loadMB), archiveSlow)
+		fault = withArchive(fault, archiveSlow)
 	}
 	if c.agent.ours() {
 		fault = withoutRestorePause(fault)

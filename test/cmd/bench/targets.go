@@ -17,7 +17,7 @@ func (r *report) targets() []budget {
 		case !a.ours():
 		case a.Settings == equal:
 			all = append(all, r.equalTargets(a)...)
-		case a.CPU > 0:
+		case a.CPU > 0, a.Settings == loaded:
 		case a.Settings == production:
 			all = append(all, r.productionTargets(a)...)
 		default:
