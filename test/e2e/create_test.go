@@ -29,7 +29,7 @@ pcs -f "$cib" resource create pgsqld ocf:heartbeat:pgsqlms \
     op monitor interval=1s timeout=10s role=Promoted op monitor interval=2s timeout=10s role=Unpromoted \
     op notify timeout=60s promotable
 pcs -f "$cib" resource meta pgsqld-clone notify=true resource-stickiness=2000
-pcs -f "$cib" resource create pgsqld-ip ocf:heartbeat:IPaddr2 ip=192.0.2.10 cidr_netmask=24 op monitor interval=10s meta failure-timeout=30s
+pcs -f "$cib" resource create pgsqld-ip ocf:heartbeat:IPaddr2 ip=192.0.2.10 cidr_netmask=24 op monitor interval=2s meta failure-timeout=30s
 pcs -f "$cib" constraint colocation add pgsqld-ip with Promoted pgsqld-clone
 pcs -f "$cib" constraint order promote pgsqld-clone then start pgsqld-ip symmetrical=false kind=Mandatory
 pcs -f "$cib" constraint order demote pgsqld-clone then stop pgsqld-ip symmetrical=false kind=Optional
@@ -45,7 +45,7 @@ rm "$cib"
         op monitor interval=1s timeout=10s role=Promoted op monitor interval=2s timeout=10s role=Unpromoted \
         op notify timeout=60s interval=0
     clone pgsqld-clone pgsqld meta promotable=true notify=true resource-stickiness=2000
-    primitive pgsqld-ip IPaddr2 params ip=192.0.2.10 cidr_netmask=24 op monitor interval=10s meta failure-timeout=30s
+    primitive pgsqld-ip IPaddr2 params ip=192.0.2.10 cidr_netmask=24 op monitor interval=2s meta failure-timeout=30s
     colocation ip-with-primary inf: pgsqld-ip pgsqld-clone:Promoted
     order promote-then-ip Mandatory: pgsqld-clone:promote pgsqld-ip:start symmetrical=false
     order demote-then-ip Optional: pgsqld-clone:demote pgsqld-ip:stop symmetrical=false
