@@ -474,7 +474,7 @@ var checks = []problem{
 		"Correct `pg_hba.conf`, the password, the certificate or the network"},
 	{"restore_command", "PostgreSQL calls the agent as its `restore_command`, and the agent or your command cannot " +
 		"be started there",
-		"Read PostgreSQL's log. Correct the command, its permissions, or [its labels](manual-operations.md#selinux)"},
+		"Read PostgreSQL's log. Correct the command, its permissions, or [its labels](install.md#selinux)"},
 	{"service", "systemd would start PostgreSQL at boot, or the running instance was started outside Pacemaker's " +
 		"systemd unit",
 		"Disable that service, or restart the instance as the finding says"},

@@ -20,8 +20,6 @@ func TestAdjustmentsOnHosts(t *testing.T) {
 		{"setup.md", "Switch to IPaddr2", h.switchToIPaddr2},
 		{"setup.md", "Change the networks of the clients", h.changeClientNetworks},
 		{"security.md", "Require TLS", h.keepStricterTLS},
-		{"manual-operations.md", "Rotate the password by hand", h.rotateByHand},
-		{"manual-operations.md", "Reload with systemctl", h.reloadWithSystemctl},
 	})
 }
 
@@ -71,22 +69,4 @@ func (h inUse) keepStricterTLS(k task) {
 	h.unnoticedSteps(k, back)
 	assert.Equal(h.t, before, files())
 	h.as("n3", cd+"cp -p /root/pg_hba.conf /root/postgresql.conf .; systemctl reload postgresql")
-}
-
-func (h inUse) rotateByHand(k task) {
-	h.rename("replicator", "pgsqlms_replicator")
-	h.unnoticedSteps(k, h.stepsOf(k))
-	h.assertStandbysReconnect()
-}
-
-// reloadWithSystemctl first leaves n2's service as the manual setup does.
-func (h inUse) reloadWithSystemctl(k task) {
-	const started = "select pg_postmaster_start_time()"
-	h.as("n2", "rm -f /etc/systemd/system/postgresql.service.d/pgsqlms-pgsqld.conf; systemctl disable --now postgresql")
-	before, now := h.sqlOn("n2", started), h.sqlOn("n2", "select now()")
-	h.apply(k)
-	assert.Equal(h.t, "t", h.sqlOn("n2", "select pg_conf_load_time() > '"+now+"'"))
-	h.revert(k)
-	assert.NotContains(h.t, h.output("n2", "systemctl show --property=ExecReload postgresql"), "pg_ctlcluster")
-	assert.Equal(h.t, before, h.sqlOn("n2", started))
 }

@@ -22,7 +22,6 @@ type backupMethod struct {
 
 var (
 	withPgBackRest  = backupMethod{"pgBackRest", "barman"}
-	withSharedRepo  = backupMethod{"pgBackRest without a backup machine", "barman"}
 	withBarmanRsync = backupMethod{"Barman with rsync", "pgbackrest"}
 	withBarmanSlot  = backupMethod{"Barman with a slot", "pgbackrest"}
 )
@@ -142,8 +141,7 @@ func (r *reader) backUp(m backupMethod, deadNode string) {
 	steps := slices.DeleteFunc(r.backupSteps(m.task(), m.otherTool), func(s step) bool { return s.kind != "on" })
 	job := steps[len(steps)-1]
 	job.words = slices.DeleteFunc(job.words, func(node string) bool { return node == deadNode })
-	const list = "echo /var/lib/pgbackrest/backup/main/*F /srv/shared/pgbackrest/backup/main/*F " +
-		"/var/lib/barman/main/base/*"
+	const list = "echo /var/lib/pgbackrest/backup/main/*F /var/lib/barman/main/base/*"
 	before := r.output(job.words[0], list)
 	require.NoError(r.t, lab.Await(r.ctx, stateBound, time.Second, func(context.Context) error {
 		err := r.run(job)

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -58,7 +59,6 @@ func TestClientsOnHosts(t *testing.T) {
 			"pgsqlms-http@one.service pgsqlms-http-source.socket pgsqlms-http-source.service")
 		r.awaitHealth("n1", "n3")
 	})
-	r.part("restrict", r.restrictHealthChecks)
 	r.part("haproxy", func() { c.unnoticed(haproxySetup) })
 	r.part("pgbouncer", func() {
 		c.unnoticed(task{"clients.md", "PgBouncer"})
@@ -90,18 +90,6 @@ func (r *reader) repeatBlock(k task, text string) {
 // curlRefused is curl's exit code for a closed port.
 const curlRefused = 7
 
-func (r *reader) restrictHealthChecks() {
-	const dropIns, ask = "/etc/systemd/system/pgsqlms-http.socket.d", "curl -sf http://127.0.0.1:8008/primary"
-	k := task{"clients.md", "Restrict the health checks"}
-	r.as("n1", "mkdir -p "+dropIns)
-	r.perform(k)
-	r.awaitHealth("n1", "n3")
-	r.asked("n1", curlRefused, "", ask)
-	r.as("n1", "rm "+dropIns+"/listen.conf")
-	r.repeatBlock(k, "systemctl restart")
-	r.asked("n1", 0, "primary", ask)
-}
-
 // hookAndPause has one switchover serve both procedures. The pool's clients see no error, nor on the way back.
 func (c *clients) hookAndPause() {
 	r := c.r
@@ -128,12 +116,12 @@ func (c *clients) hookAndPause() {
 	assert.NotContains(r.t, r.output("n1", "journalctl -t on-promotion"), "is the primary")
 }
 
-// undoRoutes types the ways back of Prometheus, PgBouncer, HAProxy and the health checks.
+// undoRoutes undoes the setup of Prometheus, PgBouncer, HAProxy and the health checks.
 func (r *reader) undoRoutes() {
 	r.as(balancer, "for f in "+balancerFiles+"; do cp $f.before $f; done")
 	r.repeatBlock(prometheusSetup, "promtool check")
 	r.asked(balancer, 0, `"groups":[]`, "curl -sf http://localhost:9090/api/v1/rules")
-	r.typeFromText("clients.md", balancer, "systemctl restart pgbouncer")
+	r.as(balancer, "systemctl restart pgbouncer")
 	r.repeatBlock(haproxySetup, "haproxy -c")
 	closed := []string{haproxyAddress, pgbouncerAddress}
 	for _, n := range r.Nodes() {
@@ -383,9 +371,11 @@ func (r *reader) askedOften(t *testing.T) {
 // write, and tells for how long none was done.
 func (r *reader) hostList(ctx context.Context, t *testing.T, epoch time.Time) func(fault time.Time) time.Duration {
 	t.Helper()
+	timeouts := regexp.MustCompile("connect_timeout=3 keepalives[^`]+").FindString(read(t, "docs/clients.md"))
+	require.NotEmpty(t, timeouts)
 	script := `while sleep 0.2; do
 		last=false; [ -e /tmp/enough ] && last=true
-		psql -qAt "host=n1,n2,n3 user=shop target_session_attrs=read-write ` + blockUnder(read(t, "docs/clients.md"), "Timeouts") + `" \
+		psql -qAt "host=n1,n2,n3 user=shop target_session_attrs=read-write ` + timeouts + `" \
 			-c 'set statement_timeout = 1000' -c 'create temporary table written ()' >/dev/null 2>&1 && date +%s.%N && $last && exit
 	done`
 	r.as(balancer, "rm -f /tmp/enough")

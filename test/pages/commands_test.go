@@ -16,13 +16,9 @@ func sampleOutput(t *testing.T, golden string) string {
 func TestSamplesAreRealOutput(t *testing.T) {
 	page := read(t, "docs/commands.md")
 	for title, golden := range map[string]string{
-		"pgsqlms status":       "status/healthy",
-		"An unhealthy cluster": "status/diverged",
-		"pgsqlms check":        "check/badly",
-		"pgsqlms switchover":   "switchover/healthy",
-		"pgsqlms rejoin":       "rejoin/diverged",
-		"pgsqlms explain":      "explain/failover",
-		"pgsqlms history":      "history/full",
+		"pgsqlms status":  "status/healthy",
+		"pgsqlms check":   "check/badly",
+		"pgsqlms history": "history/full",
 	} {
 		sample := blockUnder(page, title)
 		assert.True(t, sample != "" && strings.Contains(sampleOutput(t, golden), sample), "%s does not have:\n%s",

@@ -49,20 +49,3 @@ func TestForcedPromotion(t *testing.T) {
 	require.NoError(t, r.await([]string{"primary n3", "streams n2", "candidate n2", "idle"}))
 	require.NoError(t, r.write("n3", "create table forced ()"))
 }
-
-// The manual setup for Enterprise Linux from its second step on: its paths, with Debian's programs.
-func TestManualSetupEL(t *testing.T) {
-	r := newReader(t, "e", lab.Config{NoResources: true})
-	r.enterpriseLinux()
-	r.tryManualSetupEL()
-	r.as("n1", "su postgres -c '/usr/pgsql-15/bin/pg_controldata /var/lib/pgsql/15/data' | grep -x 'Data page "+
-		"checksum version: *1'")
-}
-
-// From ocf:heartbeat:pgsql, set up as its documentation says.
-func TestMigrationFromPgsql(t *testing.T) {
-	r := newReader(t, "m", lab.Config{Agent: lab.AgentShell, Sync: true})
-	r.firstIsPrimary()
-	r.rename("/var/lib/pgsql/tmp", "/var/lib/postgresql/tmp") // the lab's tmpdir
-	r.perform(task{"migration.md", "From ocf:heartbeat:pgsql"})
-}

@@ -51,7 +51,7 @@ func TestFencingOnHosts(t *testing.T) {
 	h.part("IPMI alone", h.c.waitForConfirmation)
 }
 
-var watchdogSetup = task{"manual-operations.md", "Set up the watchdog"}
+var watchdogSetup = task{"fencing.md", "Set up the watchdog"}
 
 func (h inUse) fenceByWatchdog() {
 	frozen := h.c.failOver("freeze")

@@ -30,18 +30,11 @@ var interrupted context.Context
 
 const testBound = time.Hour
 
-// The manual setup for Debian from its second step on, and the role that replaces its superuser.
+// The manual setup for Debian from its second step on, and the grants for a replication role.
 func TestManualSetupDebian(t *testing.T) {
-	r, role := newDebian(t, "d"), task{"manual-operations.md", "Create a replication role"}
-	r.perform(role, r.stepsOf(role)[0])
-}
-
-// newDebian is a reader who has gone through the manual setup for Debian.
-func newDebian(t *testing.T, suffix string, packages ...string) *reader {
-	r := newReader(t, suffix, lab.Config{NoResources: true, Packages: packages})
+	r := newReader(t, "d", lab.Config{NoResources: true})
 	r.debian()
 	r.try("manual-setup.md")
-	return r
 }
 
 // reader is a Reader in a lab of its own, which fails a test.
@@ -95,7 +88,7 @@ func newReader(t *testing.T, suffix string, config lab.Config) *reader {
 		"qnetd.example.com", "n3"}
 	r.faults = map[string]func(context.Context, string) error{"ipmi": r.createFenceDevices}
 	for _, name := range []string{
-		"postgresql/15", "postgresql-15", "postgresql@15", "pgsql-15", "pgsql/15", "15/main", "15 main",
+		"postgresql/15", "postgresql-15", "postgresql@15", "15/main", "15 main",
 	} {
 		r.pair = append(r.pair, name, strings.Replace(name, "15", r.major(), 1))
 	}
@@ -151,19 +144,6 @@ func (r *reader) debian() {
 		r.as(n.Name, "systemctl stop corosync; rm -rf /etc/postgresql/15/main /var/lib/postgresql/15 "+
 			"/etc/corosync/corosync.conf; "+
 			"pg_createcluster --locale C.UTF-8 15 main")
-	}
-}
-
-// enterpriseLinux leaves Enterprise Linux's paths, behind which are Debian's programs, no cluster, and pcsd.
-func (r *reader) enterpriseLinux() {
-	for _, n := range r.Nodes() {
-		require.NoError(r.t, r.WriteFile(n.Name, r.here.Replace("/usr/pgsql-15/bin/postgresql-15-setup"),
-			[]byte(r.here.Replace(setupEL)), 0o755, ""))
-		r.as(n.Name, "rm -rf /var/lib/postgresql/* /etc/postgresql; "+
-			"for f in /usr/lib/postgresql/15/bin/*; do ln -s $f /usr/pgsql-15/bin/; done; "+
-			"install -d -o postgres -g postgres /var/lib/pgsql /var/lib/pgsql/15; "+
-			"sed -i 's,:/var/lib/postgresql:,:/var/lib/pgsql:,' /etc/passwd; "+
-			"systemctl stop corosync; rm -f /etc/corosync/corosync.conf /var/lib/pacemaker/cib/*; systemctl start pcsd")
 	}
 }
 
@@ -236,7 +216,6 @@ start() {
 			n=$((n + 1)); [ $n -lt 60 ] || exit 1; sleep 0.5
 		done ;;
 	postgresql@15-main) su postgres -c 'pg_ctlcluster 15 main start' ;;
-	postgresql-15) su postgres -c '/usr/pgsql-15/bin/pg_ctl start -w -s -D /var/lib/pgsql/15/data -l /tmp/startup.log' ;;
 	*) echo "start of $1 is not known here" >&2; return 1 ;;
 	esac
 }
@@ -251,7 +230,6 @@ stop() {
 	corosync) ended pacemakerd; ended corosync ;;
 	corosync-qdevice) ! runs "$1" || pkill -f /usr/sbin/corosync-qdevice ;;
 	postgresql@15-main) su postgres -c 'pg_ctlcluster 15 main stop -m fast' ;;
-	postgresql-15) su postgres -c '/usr/pgsql-15/bin/pg_ctl stop -w -s -m fast -D /var/lib/pgsql/15/data' ;;
 	*) echo "stop of $1 is not known here" >&2; return 1 ;;
 	esac
 }
@@ -283,11 +261,4 @@ for word; do
 		esac ;;
 	esac
 done
-`
-
-// setupEL stands for the script of the PGDG's packages.
-const setupEL = `#!/bin/sh
-[ "$1" = initdb ] || exit 1
-su postgres -c "/usr/lib/postgresql/15/bin/initdb -D /var/lib/pgsql/15/data --auth-local peer --auth-host scram-sha-256 \
-	$PGSETUP_INITDB_OPTIONS >/tmp/initdb.log"
 `

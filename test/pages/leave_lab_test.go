@@ -4,7 +4,6 @@ package pages
 
 import (
 	"context"
-	"strings"
 	"testing"
 	"time"
 
@@ -14,12 +13,12 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// A timer makes n2 the primary of the quick start's cluster. That node then becomes a single server, and outlives the
-// others.
+// n2 becomes the primary of the quick start's cluster, then a single server, and outlives the others.
 func TestLeaveOnHosts(t *testing.T) {
 	r := newHosts(t, "l", lab.HostsInstalled)
 	c := r.quickStart()
-	c.switchOverByTimer()
+	r.giveRole("n2")
+	require.NoError(t, r.await([]string{"ready", "primary n2", "idle"}))
 
 	r.expect(step{words: []string{"n1"}, script: "pgsqlms leave --yes", code: 1}, "n1 is not the primary")
 	_, lost := c.during("an interrupted leave, and the way back", func() {
@@ -75,19 +74,6 @@ func TestLeaveOnHosts(t *testing.T) {
 	assert.Equal(t, "n2", c.write())
 	c.assertAllKept()
 	r.as(lab.Client, "PGPASSWORD="+password+" psql -h "+r.VIP()+" -U shop -c 'insert into orders values (1)'")
-}
-
-// switchOverByTimer sets a timer and cancels it, and then has one fire.
-func (c *clients) switchOverByTimer() {
-	r, page := c.r, read(c.r.t, "docs/"+timedSwitchover.page)
-	require.NoError(r.t, r.await([]string{"ready", "idle"}))
-	r.as("n3", blockUnder(page, timedSwitchover.heading))
-	r.as("n3", blockUnder(page, "Cancel the timer"))
-	assert.Empty(r.t, r.output("n3", "systemctl list-timers --all --no-legend switchover.timer"))
-
-	r.here = strings.NewReplacer("'2036-03-16 03:00'", `"$(date -d '10 seconds' '+%F %T')"`)
-	_, lost := c.during("a switchover at a set time", func() { r.perform(timedSwitchover) })
-	assert.Empty(r.t, lost)
 }
 
 // killLeaveAt runs pgsqlms leave, and kills it when it begins a step. The step's text appears twice, first in the plan.

@@ -15,24 +15,16 @@ import (
 	"pgsqlms/test/lab"
 )
 
-var (
-	plainArchive    = task{"backups.md", "A plain archive"}
-	pointInTime     = task{"restore.md", "Point-in-time recovery"}
-	plainRecovery   = task{"restore.md", "Point-in-time recovery with a plain archive"}
-	ontoNewMachines = task{"restore.md", "Restore onto new machines"}
-)
+var ontoNewMachines = task{"restore.md", "Restore onto new machines"}
 
-// The quick start's cluster loses all its nodes, and is restored onto new machines: from pgBackRest and Barman with its
-// saved configuration, and from a plain archive without. The plain archive also takes it back in time.
+// The quick start's cluster loses all its nodes, and is restored onto new machines: from pgBackRest and Barman, with
+// its saved configuration.
 func TestNewMachinesOnHosts(t *testing.T) {
 	r := newHosts(t, "w", lab.HostsEquipped)
 	c := r.quickStart()
-	r.rename("backup.example.com", lab.Client, "$(date +%F)", "2027-01-15")
+	r.rename("backup.example.com", lab.Client)
 	r.part("pgbackrest-setup", func() { r.shareRootsKey(); c.setUpBackups(withPgBackRest) })
 	r.part("pgbackrest-machines", func() { c.newMachinesFromTool(withPgBackRest) })
-	r.part("plain-setup", c.setUpPlainArchive)
-	r.part("plain-recovery", c.dropAndRecoverPlain)
-	r.part("plain-machines", c.newMachinesFromPlainArchive)
 	r.part("barman-setup", func() {
 		c.stopArchiving()
 		r.giveRole("n1")
@@ -47,7 +39,7 @@ func (c *clients) newMachinesFromTool(m backupMethod) {
 	r, setup := c.r, m.task()
 	r.giveRole(c.nextTarget())
 	r.as("n2", "tar -C / -cf /srv/shared/etc.tar etc/postgresql")
-	steps := r.ontoNewMachinesWith(setup, m.otherTool, "pg_verifybackup")
+	steps := r.ontoNewMachinesWith(setup, m.otherTool)
 	c.restoresAfterLoss(func() {
 		archive := r.stepsOf(droppedTable, m.otherTool)[0]
 		if archive.words[0] != lab.Client {
@@ -65,73 +57,21 @@ func (c *clients) newMachinesFromTool(m backupMethod) {
 	r.backUp(m, "") // it waits for its WAL in the archive
 }
 
-// ontoNewMachinesWith returns the steps without the blocks of other tools, and with a setup's archive settings.
-func (r *reader) ontoNewMachinesWith(setup task, otherTools ...string) (steps []step) {
+// ontoNewMachinesWith returns the steps without the blocks of the other tool, and with a setup's archive settings.
+func (r *reader) ontoNewMachinesWith(setup task, otherTool string) (steps []step) {
 	kept := true
 	for _, s := range r.stepsOf(ontoNewMachines) {
 		if strings.Contains(s.script, "config set") && setup.heading != withPgBackRest.heading {
 			s.script = r.stepWith(setup, "config set").script
 		}
 		if s.kind == "on" { // what a block shows goes with it
-			kept = !slices.ContainsFunc(otherTools, func(tool string) bool { return strings.Contains(s.script, tool) })
+			kept = !strings.Contains(s.script, otherTool)
 		}
 		if kept {
 			steps = append(steps, s)
 		}
 	}
 	return steps
-}
-
-func (c *clients) setUpPlainArchive() {
-	r := c.r
-	c.stopArchiving()
-	c.losesNoMore(plainArchive.heading, func() {
-		r.perform(plainArchive, r.stepsOf(plainArchive, "pg_switch_wal")...)
-	})
-	r.giveRole("n1")
-	r.perform(task{"backups.md", "pg_basebackup"})
-	r.as("n1", "cp -a /var/backups/pg /srv/shared/")
-}
-
-// archivePlain types the check that the primary's latest WAL arrives.
-func (c *clients) archivePlain() {
-	check := c.r.stepWith(plainArchive, "pg_switch_wal")
-	check.words = []string{c.write()}
-	c.r.perform(plainArchive, check)
-}
-
-// dropAndRecoverPlain wants all commits from before the target back, which is on a later timeline than the backup.
-func (c *clients) dropAndRecoverPlain() {
-	r := c.r
-	r.giveRole("n2")
-	r.sqlInShop("n2", "insert into orders values (1)")
-	rows, history := r.sqlInShop("n2", "select count(*) from orders"), c.History()
-	earlier := c.lostRows(history)
-	r.rename(targetOnPage, r.sqlOn("n2", "select now()"))
-	c.write() // so the recovery pauses before the table is locked
-	r.sqlInShop("n2", "drop table orders")
-	c.during(plainRecovery.heading, func() {
-		c.archivePlain()
-		steps := r.stepsOf(pointInTime, "pgbackrest", "barman")
-		start := slices.IndexFunc(steps, func(s step) bool { return strings.Contains(s.script, "main start") })
-		r.perform(pointInTime, slices.Insert(steps, start, r.stepsOf(plainRecovery)...)...)
-	})
-	assert.Equal(r.t, rows, r.sqlInShop("n1", "select count(*) from orders"))
-	assert.Equal(r.t, earlier, c.lostRows(history))
-	r.as("n3", "pgsqlms join --discard-data --yes")
-	r.asked("n1", 0, "all is well", "pgsqlms status")
-	c.archivePlain()
-}
-
-// newMachinesFromPlainArchive uses the backup from before the recovery, so the replay passes a timeline that was given
-// up.
-func (c *clients) newMachinesFromPlainArchive() {
-	r := c.r
-	c.restoresAfterLoss(c.archivePlain, func() {
-		r.as("n1", "cp -a /srv/shared/pg /var/backups/")
-		r.perform(ontoNewMachines, r.ontoNewMachinesWith(plainArchive, "pgbackrest", "barman")...)
-	})
-	c.archivePlain()
 }
 
 // restoresAfterLoss replaces all machines, and wants restore to bring back exactly what archive has archived. It leaves

@@ -27,19 +27,14 @@ func TestOperationsOnHosts(t *testing.T) {
 		{"operations.md", "Check status", h.c.unnoticed},
 		{"operations.md", "Switchover", h.withDowntime},
 		{"operations.md", "Stop and start the cluster", h.stopAndStart},
-		{"nodes.md", "Turn the slots off", h.slotsOff},
-		{"manual-operations.md", "Turn on replication slots", h.slotsOn},
 		{"operations.md", "Maintenance mode", h.c.unnoticed},
 		{"nodes.md", "Change the monitor intervals", h.monitors},
-		{"nodes.md", "Data on a separate volume", h.c.unnoticed},
-		{"manual-operations.md", "Create a replication role", h.replaceRole},
 		{"security.md", "Replace the certificates", h.certificates},
 		{"security.md", "Require TLS", h.requireTLS},
 		{"security.md", "Rotate the replication password", h.rotatePassword},
 		{"upgrades.md", "Upgrade pgsqlms", h.upgradeAgent},
 		{"operations.md", "Take a node out of service", h.withDowntime},
 		{"configuration.md", "Change a setting", h.changeSetting},
-		{"production.md", "Limits of the operating system", h.limits},
 		{"configuration.md", "Show and unset", h.unsetSetting},
 		{"upgrades.md", "Upgrade the system or Pacemaker", h.upgradeSystem},
 	})
@@ -79,31 +74,6 @@ func (r *reader) recommendedMonitors(k task) {
 	r.rename("=5s", "=1s", "=6s", "=2s")
 	r.expect(r.stepsOf(k)[0], "interval=2s")
 	assert.Equal(r.t, 2, strings.Count(r.said, "monitor:"))
-}
-
-// slotsOn gives the last step more time than a question has: the standbys may take a minute to use their slots.
-func (h inUse) slotsOn(k task) {
-	steps := h.stepsOf(k)
-	assert.Less(h.t, h.c.keepsRows(k, steps[:2]), briefGap)
-	require.NoError(h.t, lab.Await(h.ctx, stateBound, time.Second, func(context.Context) error {
-		_, err := h.doAll(k.page, steps[2:])
-		return err
-	}))
-}
-
-func (h inUse) slotsOff(k task) {
-	h.c.unnoticed(k)
-	h.assertOnAll("", "select slot_name from pg_replication_slots")
-}
-
-func (h inUse) replaceRole(k task) {
-	const roles = "select array_agg(usename) from pg_stat_replication"
-	h.c.unnoticed(k)
-	h.answers("n1", roles, "{replicator,replicator}")
-	steps := h.stepsOf(k)
-	h.rename("user=replicator", "user=pgsqlms_replicator")
-	h.perform(k, steps[len(steps)-1])
-	h.answers("n1", roles, "{pgsqlms_replicator,pgsqlms_replicator}")
 }
 
 func (h inUse) certificates(k task) {
@@ -159,14 +129,7 @@ func (h inUse) changeSetting(k task) {
 	h.assertOnAll("256MB", "show shared_buffers")
 }
 
-const hasFileLimit = "select pg_read_file('/proc/self/limits') ~ 'open files +4096 '"
-
-// limits and unsetSetting leave the restart of their way back to upgradeMinor.
-func (h inUse) limits(k task) {
-	h.withDowntime(k)
-	h.assertOnAll("t", hasFileLimit)
-}
-
+// unsetSetting leaves its restart to upgradeMinor.
 func (h inUse) unsetSetting(k task) {
 	h.rename("unset work_mem", "unset work_mem shared_buffers")
 	h.unnoticedSteps(k, h.stepsOf(k))
@@ -196,7 +159,6 @@ func (h inUse) upgradeMinor(k task) {
 	h.c.keepsRows(k, forth[1:])
 	require.NoError(h.t, h.onAll("apt-mark showhold | grep -x postgresql-15"))
 	h.assertOnAll("128MB", "show shared_buffers")
-	h.assertOnAll("f", hasFileLimit)
 }
 
 func (h inUse) upgradeSystem(k task) {

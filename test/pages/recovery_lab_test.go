@@ -16,8 +16,7 @@ import (
 // recovery.md, troubleshooting.md and data-safety.md in the quick start's cluster. After the first failover, n2 is the
 // primary and n1 is repaired.
 func TestRecoveryOnHosts(t *testing.T) {
-	r := newHostsWithSpares(t, "b", lab.HostsInstalled, 1)
-	r.part("spare", func() { r.as("n4", "systemctl stop pacemaker corosync pcsd pcsd-ruby postgresql@15-main") })
+	r := newHosts(t, "b", lab.HostsInstalled)
 	r.part("archive", r.archiveFromStart)
 	c := r.quickStart()
 	r.part("commits hang", c.standbysAreBlocked)
@@ -44,7 +43,6 @@ func TestRecoveryOnHosts(t *testing.T) {
 	r.part("by hand", func() { c.divergeByHand(); c.unnoticed(rejoinByHand) })
 	r.part("failed rewind", c.rewindFails)
 	r.part("re-clone", func() { c.unnoticed(reclone) })
-	r.part("another database", c.anotherDatabase)
 	r.part("ban", c.roleIsBanned)
 	r.part("adopt", c.promotionIsKept)
 	r.part("socket", c.socketIsRemoved)
@@ -52,7 +50,6 @@ func TestRecoveryOnHosts(t *testing.T) {
 	r.part("replacement", func() { r.newMachine(); r.as("n2", linkArchive); c.unnoticed(replaceNode) })
 	r.part("switch back", func() { c.losesNoMore("a switchover to the new machine", func() { r.giveRole("n2") }) })
 	r.part("wrong fencing", c.primaryOutlivesPacemaker)
-	r.part("outside", c.followsForeignPrimary)
 }
 
 // fencingFails loses the primary while the watchdog does not count as fencing.
@@ -108,16 +105,6 @@ func (c *clients) rewindFails() {
 	c.unnoticed(task{"recovery.md", "Re-clone by hand"})
 	assert.Equal(r.t, "n1", r.sqlOn("n1", "show own.setting"))
 	r.sqlOn("n1", "alter system reset own.setting")
-}
-
-func (c *clients) anotherDatabase() {
-	r := c.r
-	r.as("n1", `crm_standby --update on; crm_resource --wait
-		su - postgres -c 'rm -r 15/main && /usr/lib/postgresql/15/bin/initdb --no-sync 15/main && rm 15/main/pg_*.conf 15/main/postgresql.conf'
-		crm_standby --delete; crm_resource --wait`)
-	r.asked("n1", 1, "system identifier", "pgsqlms rejoin --dry-run")
-	c.unnoticed(replaceDatabase)
-	r.as("n1", "test -f ~postgres/15/other/global/pg_control")
 }
 
 // blockStandbys has a firewall end the replication from n1.
@@ -254,32 +241,4 @@ func (c *clients) primaryOutlivesPacemaker() {
 		r.awaitSuccess("n1", "crm_mon -1A | grep -E 'still sends|since: a primary|Promoted: . n[13]'")
 		r.perform(wrongFencing)
 	})
-}
-
-// followsForeignPrimary hands the primary's role to n4, without a word to pgsqlms, and takes it back after the
-// procedure.
-func (c *clients) followsForeignPrimary() {
-	const outside = "192.0.2.4"
-	r, primary := c.r, c.write()
-	r.rename("198.51.100.10", outside)
-	require.NoError(r.t, r.WriteFile("n4", "/var/lib/postgresql/.pgpass",
-		[]byte(r.output(primary, "cat ~postgres/.pgpass")), 0o600, "postgres"))
-	r.as("n4", `su - postgres -c 'rm -r 15/main && pg_basebackup -D 15/main -h `+primary+` -U pgsqlms_replicator -c fast -R --no-sync'
-		sed -i '/^primary_conninfo/!d' ~postgres/15/main/postgresql.auto.conf
-		echo 'host all,replication pgsqlms_replicator samenet scram-sha-256' >>/etc/postgresql/15/main/pg_hba.conf
-		pg_conftool set listen_addresses '*'; pg_conftool set wal_log_hints on; pg_ctlcluster 15 main start`)
-	r.sqlOn("n4", "select pg_create_physical_replication_slot('pgsqlms_n' || n, true) from generate_series(1, 3) n")
-	r.answers("n4", "select status from pg_stat_wal_receiver", "streaming")
-	c.losesNoMore(outsidePrimary.heading, func() {
-		r.as("n1", "crm_resource --meta -r pgsqld-clone -p target-role -v Unpromoted; crm_resource --wait")
-		r.sqlOn("n4", "select pg_promote()")
-		require.NoError(r.t, r.onAll(`su - postgres -c "sed -i '/^primary_conninfo/s/host=[^ ]*/host=`+outside+`/' /etc/postgresql/15/main/postgresql.conf &&
-			psql -c 'select pg_reload_conf()'"`))
-		r.awaitSuccess("n1", "grep 'follows the server at "+outside+"' /var/log/pacemaker/pacemaker.log")
-		r.perform(outsidePrimary)
-		r.sqlOn("n4", "create table outside ()")
-		r.as("n4", "pg_ctlcluster 15 main stop")
-		r.as("n1", "pgsqlms site promote --yes --allow-data-loss")
-	})
-	r.sqlOn(c.write(), "table outside")
 }

@@ -3,8 +3,6 @@
 package pages
 
 import (
-	"slices"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -22,9 +20,9 @@ func TestRestoreOnHosts(t *testing.T) {
 	r.rename("backup.example.com", lab.Client)
 	r.shareRootsKey()
 	r.part("delayed-table", c.dropAndGetFromDelayed)
-	r.part("basebackup", c.dropAndRestoreBaseBackup)
 
 	r.part("pgbackrest-setup", func() {
+		r.giveRole("n1")
 		c.setUpBackups(withPgBackRest) // includes a switchover
 		r.answers("n1", "select slot_name from pg_stat_wal_receiver", "pgsqlms_n1")
 		r.reachesArchive("pgbackrest --stanza=main info", "status: ok")
@@ -34,16 +32,7 @@ func TestRestoreOnHosts(t *testing.T) {
 	r.part("pgbackrest-standby", func() { r.standbyFromBackup("n3", "pgBackRest") })
 	r.part("pgbackrest-restore", c.restoreAndUndo)
 
-	r.part("shared-setup", func() {
-		r.giveRole("n1")
-		require.NoError(r.t, r.onAll(`sed -i '/^\[main\]/,$d' /etc/pgbackrest.conf`))
-		c.setUpBackups(withSharedRepo)
-	})
-	r.part("shared-standby", func() { r.standbyFromBackup("n3", "pgBackRest") })
-	r.part("shared-table", func() { c.dropAndGetBack(withSharedRepo) })
-	r.part("shared-switchover", func() { c.backUpAfterSwitchover(withSharedRepo) })
-	r.part("shared-follows", func() { c.backUpAfterFailover(withSharedRepo) })
-	r.part("stop-archiving", c.stopArchiving)
+	r.part("stop-archiving", func() { r.giveRole("n1"); c.stopArchiving() })
 
 	r.part("barman-role", func() { r.giveRole("n1"); c.keepsPrimary(task{"backups.md", "Prepare for Barman"}) })
 	r.part("slot-setup", func() { assert.Less(r.t, c.setUpBackups(withBarmanSlot), briefGap) })
@@ -84,7 +73,6 @@ func TestRestoreOnHosts(t *testing.T) {
 		assert.Equal(r.t, r.sqlInShop("n1", "select count(*) from orders"),
 			r.sqlInShop("n2", "select count(*) from orders"))
 	})
-	r.part("barman-back", func() { r.typeFromText("backups.md", "n1", "su - postgres -c 'dropuser barman'") })
 }
 
 // reachesArchive types the test of the archive that nodes.md has for a new machine.
@@ -101,29 +89,6 @@ func (c *clients) restoreAndUndo() {
 	c.during("undoing the restore", func() { r.typeForBackups(undoRestore, "barman") })
 	assert.ElementsMatch(r.t, givenUp, c.lostRows(beforeRestore))
 	r.sqlInShop("n3", "set role shop; create table orders as select 1 as n") // fails unless it is dropped again
-}
-
-// dropAndRestoreBaseBackup gets a table back from a backup of n3, whose slot name n1 must not keep.
-// A second restore is undone before its adopt.
-func (c *clients) dropAndRestoreBaseBackup() {
-	r, restore := c.r, task{"restore.md", "Restore without an archive"}
-	r.giveRole("n1")
-	r.answers("n3", "show primary_slot_name", "pgsqlms_n3")
-	r.typeForBackups(task{"backups.md", "pg_basebackup"}, "barman", "$(date +%F)", "2027-01-15")
-	r.sqlInShop("n1", "drop table orders")
-	c.during("restore with pg_basebackup", func() { r.perform(restore) })
-	r.sqlInShop("n3", "table orders")
-	assert.Empty(r.t, r.sqlOn("n1", "show primary_slot_name"))
-	require.NoError(r.t, r.await([]string{"ready", "idle"}))
-
-	steps := r.stepsOf(restore)
-	adopt := slices.IndexFunc(steps, func(s step) bool { return strings.Contains(s.script, "pgsqlms adopt") })
-	c.losesNoMore("undoing a restore before its adopt", func() {
-		r.perform(restore, steps[:adopt]...)
-		r.typeFromText(restore.page, "n1", "pg_ctlcluster 15 main stop")
-		r.perform(undoRestore)
-	})
-	r.giveRole("n1")
 }
 
 // killedAdopt kills an adopt once it has banned n3. The next one must keep that node without being told.

@@ -20,7 +20,6 @@ type task struct{ page, heading string }
 // Tasks that tests refer to.
 var (
 	clusterWithPcs   = task{"setup.md", "Create the cluster with pcs"}
-	timedSwitchover  = task{"operations.md", "Switchover at a set time"}
 	forcedPromotion  = task{"recovery.md", "Force a promotion"}
 	twoLost          = task{"recovery.md", "Two of three nodes are lost"}
 	replaceNode      = task{"nodes.md", "Replace a node"}
@@ -41,16 +40,14 @@ var (
 	rejoinDiverged  = task{"recovery.md", "Rejoin a diverged node"}
 	rejoinInPlace   = task{"recovery.md", "Rejoin in place"}
 	reclone         = task{"recovery.md", "Re-clone a standby"}
-	replaceDatabase = task{"recovery.md", "Replace another database"}
 	rejoinByHand    = task{"recovery.md", "Rejoin by hand"}
 	saveRows        = task{"recovery.md", "Save the rows of a diverged node"}
 	adoptData       = task{"recovery.md", "Adopt one node's data"}
 	bannedRole      = task{"troubleshooting.md", "A constraint bans the promoted role"}
 	lostQuorum      = task{"troubleshooting.md", "The cluster has no quorum"}
 	uncountedVote   = task{"troubleshooting.md", "A vote does not count"}
-	outsidePrimary  = task{"troubleshooting.md", "A primary outside the cluster answers"}
 	wrongFencing    = task{"troubleshooting.md", "After a wrongly reported fencing"}
-	hangWithOwnList = task{"manual-operations.md", "Commits hang with your own list"}
+	hangWithOwnList = task{"troubleshooting.md", "Commits hang with your own list"}
 	hangingCommits  = task{"troubleshooting.md", "Commits hang"}
 	failedFencing   = task{"troubleshooting.md", "Fencing does not work"}
 	keepPromotion   = task{"troubleshooting.md", "A standby was promoted by hand"}
@@ -67,7 +64,6 @@ var (
 	nodeAttributes     = task{"topologies.md", "Node attributes"}
 	delayedStandby     = task{"topologies.md", "A delayed standby"}
 	promoteDelayed     = task{"topologies.md", "Promote a delayed standby"}
-	qdeviceWithoutSBD  = task{"two-nodes.md", "A qdevice without watchdogs"}
 	readOnlyIP         = task{"topologies.md", "A read-only virtual IP"}
 	twoNodes           = task{"two-nodes.md", "Fence devices instead of watchdogs"}
 	qdevice            = task{"two-nodes.md", "A qdevice"}
@@ -77,12 +73,7 @@ var (
 )
 
 // typedWhole are the pages whose tests go through all headings.
-var typedWhole = []string{"quickstart.md", "manual-setup.md", "manual-setup-el.md"}
-
-// beyondTheLab are the procedures that need SELinux or a hypervisor. The list of what is untested has them.
-var beyondTheLab = []task{
-	{"manual-operations.md", "SELinux"}, {"fencing.md", "Virtual machines"}, {"fencing.md", "The hypervisor's fence agent"},
-}
+var typedWhole = []string{"quickstart.md", "manual-setup.md"}
 
 var (
 	taskInSource  = regexp.MustCompile(`(?:task|\t)\{"([a-z-]+\.md)", "([^"]+)"`)
@@ -108,7 +99,6 @@ func testSources(t *testing.T) (sources []string) {
 // A heading that is renamed or added would otherwise be noticed only in the lab, or not be typed at all.
 func TestEveryTaskHasATest(t *testing.T) {
 	sources, found := testSources(t), map[task]bool{}
-	_, untested, _ := strings.Cut(read(t, "docs/install.md"), "**Untested** are:")
 	for _, page := range namesIn(t, "docs", "*.md") {
 		text := read(t, "docs/"+page)
 		steps, err := parse(text)
@@ -119,9 +109,7 @@ func TestEveryTaskHasATest(t *testing.T) {
 		for _, section := range strings.Split(text, "\n## ")[1:] {
 			title, body, _ := strings.Cut(section, "\n")
 			if k := (task{page, title}); numberedSteps.MatchString(body) {
-				isListed := strings.Contains(untested, "("+page+"#"+anchor(title)+")")
-				assert.True(t, found[k] || slices.Contains(beyondTheLab, k) && isListed,
-					"%v has numbered steps, but no marked block", k)
+				assert.True(t, found[k], "%v has numbered steps, but no marked block", k)
 			}
 		}
 	}

@@ -98,13 +98,6 @@ func TestTwoNodesOnHosts(t *testing.T) {
 		r.asked("n2", 0, "Quorate WaitForAll AutoTieBreaker", "corosync-quorumtool -s")
 	})
 	r.part("two nodes", h.twoNodes)
-	r.part("no watchdogs", func() {
-		h.apply(qdeviceWithoutSBD)
-		assert.NotContains(r.t, r.output("n2", "cat /etc/corosync/corosync.conf"), "two_node")
-		h.cutOffPrimary()
-		h.revert(qdeviceWithoutSBD)
-		r.asked("n2", 0, "2Node Quorate", "corosync-quorumtool -s")
-	})
 	r.part("fence race", h.fenceRace)
 	r.part("boots alone", h.bootsAlone)
 }

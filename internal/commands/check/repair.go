@@ -37,7 +37,7 @@ func (j *checker) repairNeeds() {
 			" run pg_rewind",
 		Expected: "the right to call four functions, for " + setting,
 		ToDo: "on the primary: " + initAgain + "; for a role of your own: " +
-			"docs/manual-operations.md#create-a-replication-role",
+			"docs/manual-setup.md#a-replication-role-of-your-own",
 	})
 	if n.InPlace {
 		j.repairRoomInPlace(setting)
