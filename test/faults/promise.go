@@ -119,7 +119,7 @@ func (p *Play) returnToHangingCommit(ctx context.Context, old, primary, blocked 
 
 // startByHand does what the agent has refused. PostgreSQL connects to the primary by itself. It gets no archive: with
 // the new timeline's history file from there, the segment switch does not stop it ("Diverged node started" in
-// docs/reference-limits.md).
+// docs/dev/rare-limits.md).
 func (p *Play) startByHand(ctx context.Context, commit <-chan error, old, primary string) error {
 	p.Allow.Starts[old]++
 	if err := p.Lab.WriteFile(old, p.Lab.PGData()+"/standby.signal", nil, 0o600, "postgres"); err != nil {

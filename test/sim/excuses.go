@@ -17,8 +17,8 @@ import (
 )
 
 // This file has what docs/reference-limits.md takes out of the guarantee, as far as the simulator can make it happen.
-// The names in quotes are headings of that page and of docs/dev/wrong-fencing.md. Nothing else is excused. Asynchronous
-// commits never enter the ledger.
+// The names in quotes are headings of that page, of docs/dev/rare-limits.md and of docs/dev/wrong-fencing.md. Nothing
+// else is excused. Asynchronous commits never enter the ledger.
 
 // never is the time of what has not happened.
 const never time.Duration = -1

@@ -8,8 +8,8 @@ import (
 
 // This file decides whether the cluster owes its clients a promotion. It goes by the ledger, and by what has happened
 // to PostgreSQL and Pacemaker. It reads nothing that the agent has stored or published, so a wrong or unreadable record
-// excuses no wait. Each exception stands in docs/reference-limits.md, under "When a promotion waits" or "Limits of
-// Barman as a synchronous standby". The names in quotes are that page's headings.
+// excuses no wait. Each exception stands under "When a promotion waits", in docs/reference-limits.md or
+// docs/dev/rare-limits.md. The names in quotes are headings of those pages.
 
 // owedWinner returns a node that an election among these voters has to find, or nil if the election may wait.
 func (c *cluster) owedWinner(voters []*node) *node {

@@ -10,8 +10,8 @@ import (
 )
 
 // This file checks the second guarantee of docs/data-safety.md. Some clusters are set up as pgsqlms init does it, and
-// no administrator cleans up or rejoins there. Each exception in this file stands in docs/reference-limits.md, whose
-// headings are the names in quotes.
+// no administrator cleans up or rejoins there. Each exception in this file stands in docs/reference-limits.md or
+// docs/dev/rare-limits.md, whose headings are the names in quotes.
 
 const (
 	// writesWithin is the guarantee's minute. It counts from the last fault, on a stopwatch.
