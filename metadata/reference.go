@@ -139,8 +139,7 @@ const whatIsChecked = "\n## What is checked, and when\n\n" +
 const (
 	parametersHead = "No parameter is required. If you change a parameter whose type is marked as unique, Pacemaker " +
 		"restarts PostgreSQL. If you change any other parameter, Pacemaker only calls the action `reload`, and the " +
-		"agent uses the new value from its next action on. A default applies if the parameter is not set; `pgsqlms " +
-		"init` sets some parameters, such as `sync`, to other values."
+		"agent uses the new value from its next action on. A default applies if the parameter is not set."
 	actionsHead = "Pacemaker controls PostgreSQL by calling these actions of the agent. The timeouts and intervals " +
 		"are the recommended ones; do not set lower values."
 )

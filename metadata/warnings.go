@@ -139,7 +139,7 @@ var warnings = []Warning{
 			"simpler form. Otherwise check pacemaker-attrd and pacemaker-based"},
 	{[]string{"no standby is left to acknowledge commits, and this primary runs without a synchronous standby"},
 		"`sync=prefer` allows that, as does the default with two nodes. Bring a standby back, or wait for it to " +
-			"catch up. See [what that means for your data](data-safety.md#managed-synchronous-replication)"},
+			"catch up. See [what that means for your data](data-safety.md#prefer-or-strict)"},
 	{[]string{"synchronous_standby_names is left as it is: the agent on ... does not know the parameter sync"},
 		"If that node runs PAF, finish the migration. Otherwise check its monitors and pacemaker-attrd"},
 	{[]string{"somebody else has changed ... from ... to ...: the agent manages this setting"},

@@ -182,7 +182,7 @@ func (e *Enforcer) write(ctx context.Context, d settings.TLSDemand) (written boo
 	change, err := e.DB.DemandTLS(ctx, d, e.Settings.NodeNames(ctx))
 	if change.Written {
 		e.State.Update(func(s *State) { s.TLSUsed = true })
-		e.Log.Infof("pg_hba.conf is changed, and rejects %d logins of other nodes without TLS", change.Lines)
+		e.Log.Infof("pg_hba.conf now has %d lines that require TLS from the other nodes", change.Lines)
 	}
 	return change.Written, err
 }
