@@ -172,6 +172,9 @@ type Fencing struct {
 	Completed time.Time // zero while it is pending
 }
 
+// IsPending reports whether the fencing has not ended yet.
+func (f Fencing) IsPending() bool { return f.Status == "pending" }
+
 // Ban is a location constraint that keeps a resource off a node, as Pacemaker has evaluated it, including rules,
 // patterns and resource sets.
 type Ban struct {

@@ -43,6 +43,10 @@ func TestCauseOfAPromotion(t *testing.T) {
 			crm.CIB{}, election.CauseShutdown, ""},
 		"standby": {election.Handover, crm.State{Nodes: []crm.Node{{Name: "a", Online: true, Standby: true}}},
 			crm.CIB{}, election.CauseStandby, ""},
+		"back before its fencing has ended": {election.Failover, crm.State{
+			Nodes:    []crm.Node{{Name: "a", Online: true, Standby: true}},
+			Fencings: []crm.Fencing{{Action: "reboot", Target: "a", Status: "pending"}},
+		}, crm.CIB{}, "", ""},
 		"failed": {election.Failover, crm.State{
 			Failures: []crm.Failure{{Operation: "pgsqld_monitor_15000", Task: "monitor", Node: "a", At: time.Now()}},
 		},

@@ -8,6 +8,7 @@ import (
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/store/journal"
@@ -78,7 +79,8 @@ func (f *CauseFinder) causeOf(ctx context.Context, t election.Transition) foundC
 	if state, err := f.CRM.State(ctx); err == nil {
 		tenure.Until = f.Host.Now().Add(time.Second) // a fencing may have ended meanwhile
 		if node, _ := state.Node(t.OldPrimary); node.Online && node.IsKnown() {
-			state.Fencings = nil // the node has rejoined since it was last fenced
+			// The node has rejoined since its last fencing ended. It can be back before a pending one ends.
+			state.Fencings = slices.DeleteFunc(state.Fencings, func(one crm.Fencing) bool { return !one.IsPending() })
 		}
 
 		// What happened to the old primary before its own promotion is not why it loses the role.

@@ -149,7 +149,7 @@ func (s Sources) fencings(known []Step) (steps []Step) {
 			continue
 		}
 		step := Step{
-			Kind: KindFencing, Node: f.Target, From: end, To: end, StartUnknown: true, Open: f.Status == "pending",
+			Kind: KindFencing, Node: f.Target, From: end, To: end, StartUnknown: true, Open: f.IsPending(),
 			Text: f.Reason,
 		}
 		if f.Status == "failed" {

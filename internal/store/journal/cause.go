@@ -68,7 +68,7 @@ func (g Tenure) EndCause(s crm.State, resource string) (cause election.Cause, su
 func isInGoodOrder(node crm.Node, s crm.State) bool {
 	return node.Online && !node.Pending && !node.StandbyOnFail &&
 		!slices.ContainsFunc(s.Fencings, func(f crm.Fencing) bool {
-			return f.Target == node.Name && f.Status == "pending"
+			return f.Target == node.Name && f.IsPending()
 		})
 }
 
