@@ -17,7 +17,6 @@ import (
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/text/shell"
 )
 
 // StorageChecker detects a primary whose storage hangs, and ends it without writing to that storage.
@@ -74,9 +73,7 @@ func (c *StorageChecker) check(ctx context.Context, now sample) error {
 	if v == stallFail {
 		_ = c.hungFile().Replace(s) // without the file, the shutdown runs into its timeouts and the node is fenced
 		why := reason.StorageHangs.With(timing.Hangs.Span, s.Waiters[0].PID)
-		why.Help = fmt.Sprintf("%s; then crm_resource --cleanup -r %s --node %s",
-			reason.RepairStorageHelp, shell.Word(c.Req.Instance), shell.Word(c.Req.Node()))
-		c.Status.ShowText(ctx, ocf.Explain(why))
+		c.Status.ShowText(ctx, c.Req.Explain(why))
 		return why
 	}
 	c.ForgetHang()
