@@ -120,7 +120,9 @@ func RunOn(ctx context.Context, sys system.System, p Process) ocf.ExitCode {
 			a := newAgent(ctx, sys, p, req, log, journal)
 			defer a.SaveState()
 			a.yieldToPAF(ctx)
-			return do(a, ctx)
+			code, err := do(a, ctx)
+			a.Req.NameNodeIn(ctx, err)
+			return code, err
 		})
 	})
 	defer journal.End(code, err)

@@ -55,14 +55,21 @@ func (r Request) Explain(err error) string {
 // Fill replaces the placeholders of a Reason's remedy: RESOURCE, and NODE for the node that has refused. One whose
 // value is empty stays.
 func Fill(help, resource, node string) string {
-	var pairs []string
-	if resource != "" {
-		pairs = append(pairs, " RESOURCE", " "+shell.Word(resource))
+	return strings.NewReplacer(append(filling("RESOURCE", resource), filling("NODE", node)...)...).Replace(help)
+}
+
+// filling returns the arguments of a strings.Replacer for one placeholder; none if the value is empty.
+func filling(placeholder, value string) []string {
+	if value == "" {
+		return nil
 	}
-	if node != "" {
-		pairs = append(pairs, " NODE", " "+shell.Word(node))
-	}
-	return strings.NewReplacer(pairs...).Replace(help)
+	return []string{" " + placeholder, " " + shell.Word(value)}
+}
+
+// Naming fills in a placeholder of the remedy that Request.Explain has no value for, and returns e.
+func (e *Error) Naming(placeholder, value string) *Error {
+	e.Help = strings.NewReplacer(filling(placeholder, value)...).Replace(e.Help)
+	return e
 }
 
 // With returns the error for this reason, with args filled into its text.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"pgsqlms/internal/agent/reason"
@@ -48,6 +49,19 @@ func (r *Request) NodeName(ctx context.Context) (string, error) {
 
 // CachedNodeName returns the node's name without asking the cluster. It is empty if that is not known yet.
 func (r *Request) CachedNodeName() string { return r.nodeName }
+
+// NameNodeIn puts this node's name into the remedy of an action that a person has run, to which Pacemaker passes none.
+func (r *Request) NameNodeIn(ctx context.Context, err error) {
+	refused, is := errors.AsType[*ocf.Error](err)
+	if !is || r.Node() != "" || !strings.Contains(refused.Help, "NODE") {
+		return
+	}
+	ctx, cancel := r.FinalContext(ctx)
+	defer cancel()
+	if name, err := r.NodeName(ctx); err == nil { // otherwise the placeholder stays
+		refused.Naming("NODE", name)
+	}
+}
 
 // FinalContext returns a context for writing attributes at the end of an action, when ctx may have expired.
 func (r *Request) FinalContext(ctx context.Context) (context.Context, context.CancelFunc) {

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg/remote"
 )
 
 func TestAnExitReasonNamesItsResourceAndNode(t *testing.T) {
@@ -15,4 +16,9 @@ func TestAnExitReasonNamesItsResourceAndNode(t *testing.T) {
 		assert.NotRegexp(t, `RESOURCE|NODE|CLONE`, req.Explain(r.With()), r.Name)
 	}
 	assert.Regexp(t, `my NODE.*--cleanup -r two --node n3`, req.Explain(StorageStillHangs.With("my NODE")))
+}
+
+func TestARemedyNamesTheHostThatAnswers(t *testing.T) {
+	server := remote.Server{Address: "[2001:db8::1]:5432"}
+	assert.Contains(t, PrimaryAnswers.With(server.Address).Naming("HOST", server.Host()).Help, "follow 2001:db8::1. ")
 }

@@ -91,7 +91,7 @@ func (v *Voter) refuseLivePrimary(
 			v.Log.Warnf("a node may be promoted when the primary at %s no longer answers: %v", server.Address, err)
 		}
 	}
-	return v.abandonPromotion(ctx, reason.PrimaryAnswers.With(server.Address))
+	return v.abandonPromotion(ctx, reason.PrimaryAnswers.With(server.Address).Naming("HOST", server.Host()))
 }
 
 // refuseAfterTakeover refuses the promotion if this node has the history file of another site's takeover, which

@@ -19,11 +19,17 @@ type Server struct {
 	Primary  bool
 }
 
+// Host returns the address without its port; empty if it has no such form.
+func (s Server) Host() string {
+	host, _, _ := net.SplitHostPort(s.Address)
+	return host
+}
+
 // IsOn reports whether the server's host is name, or shares an address with it.
 func (s Server) IsOn(ctx context.Context, name string) bool {
-	host, _, err := net.SplitHostPort(s.Address)
-	if err != nil || strings.EqualFold(host, name) {
-		return err == nil
+	host := s.Host()
+	if host == "" || strings.EqualFold(host, name) {
+		return host != ""
 	}
 	own, _ := LookupHost(ctx, host)
 	theirs, _ := LookupHost(ctx, name)
