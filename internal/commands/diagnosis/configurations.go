@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/settings"
@@ -67,16 +68,30 @@ func DescribeAll(all settings.Snapshots, name string) string {
 }
 
 // SameToDo returns how to give a setting the same value on all nodes: that of the primary, if it can be shown.
+// A value with the primary's own name is not for the others: two nodes would share an archive, for example.
 func (d *Diagnosis) SameToDo(name string) string {
 	value := "VALUE"
-	if one, set := d.Snapshots(d.Primary)[d.Primary].Settings[name]; set && !one.Unknown &&
-		settings.Shown(name, one.Value) == one.Value {
+	one, set := d.Snapshots(d.Primary)[d.Primary].Settings[name]
+	if set && !one.Unknown && settings.Shown(name, one.Value) == one.Value {
 		value = one.Value
 	}
 	if r := settings.Refuse(name, value); r != nil {
 		return r.ToDo
 	}
+	if hasWord(one.Value, d.Primary) {
+		return "give each node the " + name + " of " + d.Primary + " in its own configuration file, with that " +
+			"node's name in place of " + d.Primary + "; then reload"
+	}
 	return "pgsqlms config set " + shell.Word(name+"="+value)
+}
+
+// hasWord reports whether text contains word, with no letter or digit next to it.
+func hasWord(text, word string) bool {
+	spaced := func(s string) string {
+		words := strings.FieldsFunc(s, func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
+		return " " + strings.Join(words, " ") + " "
+	}
+	return word != "" && strings.Contains(spaced(text), spaced(word))
 }
 
 // RuleDifference describes how a node's pg_hba.conf differs from that of base. It is empty if they agree, or one was

@@ -63,3 +63,16 @@ func TestATargetThatHasNotAnsweredIsNotCompared(t *testing.T) {
 	require.Len(t, found, 1)
 	assert.Contains(t, found[0].Found, "not compared")
 }
+
+func TestANodesOwnValueIsNotAdvisedForAll(t *testing.T) {
+	f := healthy(t)
+	for value, todo := range map[string]string{
+		"/log/n1":  "in its own configuration file",
+		"/n1_log":  "in its own configuration file",
+		"/log/n12": "pgsqlms config set log_directory=/log/n12",
+		"/main1":   "pgsqlms config set log_directory=/main1",
+	} {
+		f.configured("log_directory", value, "log", "log")
+		assert.Contains(t, diagnosis.Of(f.Survey).SameToDo("log_directory"), todo)
+	}
+}
