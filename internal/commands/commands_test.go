@@ -134,7 +134,7 @@ func tools(t *testing.T, cib string) []string {
 		require.NoError(t,
 			commandtest.WriteProgram(filepath.Join(sbin, name), []byte("#!/bin/sh\n"+script+"\n"), 0o755))
 	}
-	return []string{"HA_SBIN_DIR=" + sbin}
+	return []string{"HA_SBIN_DIR=" + sbin, "PGSQLMS_STATE_DIR=" + t.TempDir()}
 }
 
 func TestWhichResource(t *testing.T) {
@@ -149,7 +149,7 @@ func TestWhichResource(t *testing.T) {
 		got.errout)
 	two := tools(t,
 		wrap(commandtest.Primitive("a", "")+commandtest.Primitive("b", `<nvpair name="pgdata" value="data"/>`)))
-	got = runCommand(t, two, "status")
+	got = runCommand(t, two, "switchover", "--dry-run")
 	require.Equal(t, cli.ExitUsage, got.code)
 	require.Contains(t, got.errout, "say which with --resource, one of a, b")
 	got = runCommand(t, two, "status", "--watch", "--resource", "c")

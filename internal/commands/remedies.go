@@ -10,12 +10,12 @@ import (
 	"pgsqlms/internal/commands/survey"
 )
 
-// remediesOf returns what completes the remedies of a call. A call without --resource needs none: it is refused if the
-// cluster has several resources. The question runs beside the command's own, so that a Pacemaker that hangs delays the
-// output only once.
+// remediesOf returns what completes the remedies of a call. A call without --resource needs none, unless the command
+// chooses among several resources, and then sets them itself. The question runs beside the command's own, so that a
+// Pacemaker that hangs delays the output only once.
 func remediesOf(ctx context.Context, c *cli.Call) cli.Remedies {
 	if c.Resource == "" || slices.Contains(internalCommands, c.Name) {
-		return cli.Remedies{Commands: pathsOf("", commands())} // for check --all
+		return cli.Remedies{Commands: pathsOf("", commands())} // for status and check --all
 	}
 	s := survey.NewSurveyor(c.Environ, c.Resource)
 	needed := sync.OnceValue(func() bool { return s.NeedsName(ctx) })

@@ -9,6 +9,8 @@ import (
 
 	"pgsqlms/internal/commands/cli"
 	"pgsqlms/internal/commands/commandtest"
+	"pgsqlms/internal/commands/httpserver"
+	"pgsqlms/internal/crm"
 )
 
 func forTwo() cli.Remedies {
@@ -72,4 +74,23 @@ func TestAnotherInstanceChangesOnlyTheRemedies(t *testing.T) {
 	got := runCommand(t, two.Call.Environ, "switchover", "n9", "--dry-run", "--resource", "pgsqld")
 	require.Contains(t, got.out, "pgsqlms status --resource pgsqld")
 	require.Contains(t, runCommand(t, two.Call.Environ, "status", "--resource", "two").out, "two-ip_start_0")
+}
+
+// Monitoring calls status without --resource, and must not change its subject when a resource is added.
+func TestStatusShowsTheEldestResource(t *testing.T) {
+	one, two := commandtest.NewFakeCluster(t).Call.Environ, withSecondInstance(t).Call.Environ
+	for form, says := range map[string]string{
+		"text": "this is pgsqld; for two, add --resource", "json": `"resource": "pgsqld"`, "nagios": " - pgsqld: ",
+		"prometheus": `{resource="pgsqld"}`,
+	} {
+		alone, beside := runCommand(t, one, "status", "--output", form), runCommand(t, two, "status", "--output", form)
+		assert.Equal(t, alone.code, beside.code, form)
+		assert.Contains(t, beside.out, says)
+		assert.NotContains(t, alone.out, "--resource")
+	}
+
+	two = withSecondInstance(t).Call.Environ
+	httpserver.NewSeniority(two).Eldest(crm.CIB{Resources: []crm.Resource{{Name: "two"}}})
+	got := runCommand(t, two, "status", "--output", "nagios")
+	assert.Regexp(t, " - two: .*to do: pgsqlms status --resource two", got.out)
 }

@@ -92,7 +92,8 @@ func NewFakeCluster(t *testing.T) *FakeCluster {
 	w.Tool("crm_mon", `cat "$d/now.mon"`)
 	w.Tool("crm_node", "echo n1")
 	w.Tool("cibadmin", `cat "$d/now.cib"`)
-	w.Call = cli.NewCall(cli.Process{Environ: []string{"HA_SBIN_DIR=" + w.Dir}, Stdout: &w.Out, Stderr: &w.Out})
+	environ := []string{"HA_SBIN_DIR=" + w.Dir, "PGSQLMS_STATE_DIR=" + t.TempDir()}
+	w.Call = cli.NewCall(cli.Process{Environ: environ, Stdout: &w.Out, Stderr: &w.Out})
 	return w
 }
 

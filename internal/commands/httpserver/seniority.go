@@ -14,9 +14,9 @@ import (
 	"pgsqlms/internal/sys/runner"
 )
 
-// Seniority chooses the resource for a request that names none: the one that this node has known longest. So another
-// resource does not change the answers that a load balancer relies on. The order in the CIB would not do, since any
-// edit can change it.
+// Seniority chooses the resource for a request or a status that names none: the one that this node has known longest.
+// So another resource does not change the answers that a load balancer or monitoring relies on. The order in the CIB
+// would not do, since any edit can change it.
 type Seniority struct {
 	file string // has the names in the order in which they appeared, also those that are gone and may return
 

@@ -17,7 +17,7 @@ import (
 
 // nagios runs status as a Nagios plugin, which prints one line and has Nagios' exit codes.
 func nagios(ctx context.Context, c *cli.Call, s survey.Surveyor) (cli.ExitCode, error) {
-	found, err := s.Look(ctx, c.Now())
+	found, others, err := look(ctx, c, s)
 	if ctx.Err() != nil {
 		err = cli.ErrInterrupted
 	}
@@ -28,6 +28,9 @@ func nagios(ctx context.Context, c *cli.Call, s survey.Surveyor) (cli.ExitCode, 
 	d := diagnosis.Of(found)
 	v := ViewOf(d)
 	code, said := NagiosVerdict(d, v)
+	if len(others) > 0 {
+		said = v.Resource + ": " + said
+	}
 	c.NagiosLine(code, said, nagiosPerfData(d, v))
 	return code, nil
 }

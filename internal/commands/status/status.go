@@ -11,6 +11,7 @@ import (
 
 	"pgsqlms/internal/commands/cli"
 	"pgsqlms/internal/commands/diagnosis"
+	"pgsqlms/internal/commands/httpserver"
 	"pgsqlms/internal/commands/survey"
 	"pgsqlms/internal/text/console"
 )
@@ -77,10 +78,27 @@ func status(ctx context.Context, c *cli.Call, again watchFlag) (cli.ExitCode, er
 		return cli.ExitUsage, cli.Usagef("--watch: expected --output text or json with it, found %s", c.Output)
 	}
 	c.OneLine = again.on
+	s := survey.NewSurveyor(c.Environ, c.Resource)
+	s.Default = httpserver.NewSeniority(c.Environ).Eldest // a second resource must not break the first one's monitoring
 	if c.Output == cli.OutputNagios {
-		return nagios(ctx, c, survey.NewSurveyor(c.Environ, c.Resource))
+		return nagios(ctx, c, s)
 	}
-	return watch(ctx, c, again, survey.NewSurveyor(c.Environ, c.Resource))
+	return watch(ctx, c, again, s)
+}
+
+// look takes a survey, and returns the resources that were passed over for lack of --resource. The remedies then need
+// that flag.
+func look(ctx context.Context, c *cli.Call, s survey.Surveyor) (found survey.Survey, others []string, err error) {
+	if found, err = s.Look(ctx, c.Now()); c.Resource != "" || found.Resource.Name == "" {
+		return found, nil, err
+	}
+	for _, r := range found.CIB.Resources {
+		if r.Name != found.Resource.Name {
+			others = append(others, r.Name)
+		}
+	}
+	c.Remedies.Resource, c.Remedies.Needed = found.Resource.Name, func() bool { return len(others) > 0 }
+	return found, others, err
 }
 
 // watch shows the status once, or with --watch until it is interrupted. An interrupted survey does not count: the exit
@@ -107,7 +125,7 @@ func watch(ctx context.Context, c *cli.Call, again watchFlag, s survey.Surveyor)
 }
 
 func statusOnce(ctx context.Context, c *cli.Call, redraw bool, s survey.Surveyor) (cli.ExitCode, error) {
-	found, err := s.Look(ctx, c.Now())
+	found, others, err := look(ctx, c, s)
 	if ctx.Err() != nil {
 		return cli.ExitUnknown, cli.ErrInterrupted
 	}
@@ -119,6 +137,7 @@ func statusOnce(ctx context.Context, c *cli.Call, redraw bool, s survey.Surveyor
 	}
 	d := diagnosis.Of(found)
 	v := ViewOf(d)
+	v.others = others
 	text := v.Text
 	if c.Output == cli.OutputPrometheus {
 		text = func(console.Style) string { return PrometheusText(d, v, c.Version) }

@@ -31,6 +31,9 @@ func (v View) Text(s console.Style) string {
 	for _, line := range v.summaryLines() {
 		s.Labelled(&b, line.label, line.text)
 	}
+	if len(v.others) > 0 {
+		s.Labelled(&b, "Resources", "this is "+v.Resource+"; for "+console.And(v.others)+", add --resource")
+	}
 	return b.String()
 }
 

@@ -37,6 +37,7 @@ type View struct {
 
 	causes     []diagnosis.Cause // the same findings for people
 	noFailover bool              // there are other nodes, and none could take the primary's place
+	others     []string          // the resources that were passed over for lack of --resource
 }
 
 // The values of pacemakerView.Source.
