@@ -197,7 +197,7 @@ func (c Cause) rank() int {
 	switch {
 	case c.Covers(TwoPrimaries):
 		return 0
-	case c.isVirtualIPDown() || slices.ContainsFunc(c.Covered, Case.isVirtualIPDown):
+	case c.IsVirtualIPDown() || slices.ContainsFunc(c.Covered, Case.IsVirtualIPDown):
 		return 1
 	case c.Covers(NoPrimary) || c.Covers(CommitsHang):
 		return 2

@@ -47,8 +47,8 @@ var followerConditions = []Condition{
 	{Code: followerAway, Level: LevelError, Shown: InStatus,
 		Find: ofFollowers(func(d *Diagnosis, f Follower) []Case {
 			if f.disabled && misplaced(d, f) {
-				return stranded(d, f, Report(f.Name+" is disabled, and is to run with the primary", "",
-					"crm_resource -r "+shell.Word(f.Name)+" --meta -d target-role"))
+				return Report(f.Name+" is disabled, and is to run with the primary", "",
+					"crm_resource -r "+shell.Word(f.Name)+" --meta -d target-role")
 			}
 			where := "on " + console.And(f.Nodes)
 			if len(f.Nodes) == 0 {
@@ -141,12 +141,13 @@ func (d *Diagnosis) bansOfAllAddresses(node string) (ids []string) {
 	return ids
 }
 
-func (c Case) isVirtualIPDown() bool {
+// IsVirtualIPDown reports whether the finding is that a virtual IP has failed, or does not run with the primary.
+func (c Case) IsVirtualIPDown() bool {
 	return c.virtualIP != "" && (c.Code == followerFailed || c.Code == followerAway)
 }
 
 // LacksVirtualIP reports whether a virtual IP has failed, or does not run with the primary.
-func (d *Diagnosis) LacksVirtualIP() bool { return len(d.Select(Case.isVirtualIPDown)) > 0 }
+func (d *Diagnosis) LacksVirtualIP() bool { return len(d.Select(Case.IsVirtualIPDown)) > 0 }
 
 func (d *Diagnosis) FollowersOfPrimary() []Follower {
 	all := []Follower{}

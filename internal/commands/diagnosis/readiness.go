@@ -15,6 +15,9 @@ import (
 
 const (
 	loginRefused Code = "login-refused"
+	// NotSelfTested is the code for a node of which it is unknown whether it could serve. It is only a notice, because
+	// each start is followed by it.
+	NotSelfTested Code = "not-self-tested"
 
 	readinessCheck = "next primary"
 )
@@ -35,7 +38,7 @@ var readinessConditions = []Condition{
 		Find: func(d *Diagnosis) []Case {
 			return append(sortOrders(d, readiness.Libc, "the C library"), sortOrders(d, readiness.ICU, "ICU")...)
 		}},
-	{Code: "not-self-tested", Check: readinessCheck, Level: LevelWarning, Shown: InStatus, Blocks: WarnsSwitchover,
+	{Code: NotSelfTested, Check: readinessCheck, Level: LevelWarning, Shown: InStatus, Blocks: WarnsSwitchover,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			_, err := d.Readiness.Published.Get()
 			tested := v.Here || d.SelfTestOf(v.Name).Libraries != nil

@@ -88,6 +88,9 @@ func TestTheLossOfNamedNodes(t *testing.T) {
 			votes(crm.Quorum{Flags: []string{crm.FlagTwoNode}, Expected: 2, Total: 2, Needed: 1})(f)
 			f.CIB.Properties["have-watchdog"] = "true"
 		}, []string{"n1"}, forecast.NoQuorum, cli.ExitWrong, "sbd resets the last of two nodes"},
+		"sbd's file is not read": {func(f *survey.Survey) {
+			f.CIB.Properties["have-watchdog"], f.SBD = "true", maybe.Failed[crm.SBD](commandtest.ErrSlow)
+		}, []string{"n2", "n3"}, forecast.NoQuorum, cli.ExitUnknown, "sbd is taken to have no disk"},
 		"synchronous_commit is local": {func(f *survey.Survey) {
 			f.Configurations = map[string]maybe.Result[settings.Snapshot]{"n1": maybe.Answered(settings.Snapshot{
 				Settings: map[string]settings.Setting{"synchronous_commit": {Value: "local"}},
@@ -149,6 +152,14 @@ func TestWhatStatusKnowsGoesIntoTheVerdict(t *testing.T) {
 	paused := func(f *survey.Survey) {
 		commandtest.ChangeReport(f, "n3", func(r *query.Report) { r.ReplayPaused = true })
 	}
+	virtualIP := func(change func(*crm.Instance)) func(*survey.Survey) {
+		return func(f *survey.Survey) { commandtest.EachInstance(f, f.CIB.MandatoryFollowers(f.Resource)[0], change) }
+	}
+	failedIP := virtualIP(func(i *crm.Instance) { i.Failed = true })
+	stoppedIP := virtualIP(func(i *crm.Instance) { i.Role, i.Node = crm.RoleStopped, "" })
+	disabledIP := virtualIP(func(i *crm.Instance) { i.Role, i.Node, i.Disabled = crm.RoleStopped, "", true })
+	unmanagedIP := virtualIP(func(i *crm.Instance) { i.Managed = false })
+	untested := func(f *survey.Survey) { f.Readiness.Published = maybe.Answered(map[string]nodereport.SelfTest{}) }
 	preferring := func(change func(*survey.Survey)) func(*survey.Survey) {
 		return func(f *survey.Survey) {
 			change(f)
@@ -208,15 +219,20 @@ func TestWhatStatusKnowsGoesIntoTheVerdict(t *testing.T) {
 				r.SettingsRefused = settings.List{settings.Access: "'" + rule + "': read-only"}.String()
 			})
 		}, "n1", forecast.Hindered, cli.ExitWrong, "pg_hba.conf are not applied"},
-		"a disabled virtual IP": {func(f *survey.Survey) {
-			commandtest.EachInstance(f, f.CIB.MandatoryFollowers(f.Resource)[0], func(i *crm.Instance) {
-				i.Role, i.Node, i.Disabled = crm.RoleStopped, "", true
-			})
-		}, "n1", forecast.Hindered, cli.ExitWrong, "-d target-role"},
-		"an unmanaged virtual IP": {func(f *survey.Survey) {
-			commandtest.EachInstance(f, f.CIB.MandatoryFollowers(f.Resource)[0],
-				func(i *crm.Instance) { i.Managed = false })
-		}, "n1", forecast.Hindered, cli.ExitWrong, "-d is-managed"},
+		"a disabled IP":                {disabledIP, "n1", forecast.Hindered, cli.ExitWrong, "-d target-role"},
+		"a disabled IP, no failover":   {disabledIP, "n2", forecast.Hindered, cli.ExitWrong, "-d target-role"},
+		"a failed IP":                  {failedIP, "n1", forecast.Hindered, cli.ExitWrong, "has failed"},
+		"a failed IP, no failover":     {failedIP, "n2", forecast.Hindered, cli.ExitWrong, "has failed"},
+		"a stopped IP":                 {stoppedIP, "n1", forecast.Hindered, cli.ExitWrong, "runs nowhere"},
+		"a stopped IP, no failover":    {stoppedIP, "n2", forecast.Hindered, cli.ExitWrong, "runs nowhere"},
+		"an unmanaged IP":              {unmanagedIP, "n1", forecast.Hindered, cli.ExitWrong, "-d is-managed"},
+		"an unmanaged IP, no failover": {unmanagedIP, "n2", forecast.Synchronous, cli.ExitWell, "stay the primary\n"},
+		"no self-test":                 {untested, "n1", forecast.Synchronous, cli.ExitUnknown, "n3: its agent"},
+		"no self-test, no failover":    {untested, "n2", forecast.Synchronous, cli.ExitWell, "stay the primary\n"},
+		"no self-test of a candidate's standby": {func(f *survey.Survey) {
+			untested(f)
+			commandtest.BanRole(f, "n3")
+		}, "n1", forecast.Synchronous, cli.ExitUnknown, "n3: its agent has not"},
 		"the agents' reports are not read": {func(f *survey.Survey) {
 			f.Readiness.Published = maybe.Failed[map[string]nodereport.SelfTest](commandtest.ErrSlow)
 		}, "n1", forecast.Synchronous, cli.ExitUnknown, "libraries and logins of the other nodes"},

@@ -70,12 +70,11 @@ func (f *forecaster) rule(primary string, confirming []string) election.Rule {
 func (f *forecaster) managedRule(primary string, have election.Rule, confirming []string, prefer bool) election.Rule {
 	d := f.d
 	spec, _ := election.ParseSyncSpec(d.Resource.Params[metadata.SyncStandbys]) // status reports an error
-	quorum, _ := d.Corosync.Get()
 	set := election.StandbySet{
 		Primary: primary, Spec: spec, Prefer: prefer, Streams: confirming, IsAlone: have.IsAlone(),
 		Excluded: d.Topology.Unsynchronized(spec.HasName),
 		AwayNodesWillKnow: d.CIB.Fencing() && len(f.unfenced()) == 0 &&
-			(f.hasMajority() || quorum.Has(crm.FlagWaitForAll)),
+			(f.hasMajority() || f.quorumHas(crm.FlagWaitForAll)),
 	}
 	for _, n := range d.Nodes {
 		if n.Name == primary || n.Description.OnlyVotes {

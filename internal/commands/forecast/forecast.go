@@ -9,6 +9,7 @@ import (
 
 	"pgsqlms/internal/commands/diagnosis"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/sys/maybe"
 	"pgsqlms/internal/text/console"
 )
 
@@ -76,6 +77,9 @@ func (f Forecast) Writes() bool {
 	return f.Commits != CommitsWait && f.Commits != Hindered && f.Commits != NoCommits
 }
 
+// IsObstructed reports whether there are obstacles, and clients could not write in spite of them.
+func (f Forecast) IsObstructed() bool { return len(f.Obstacles) > 0 && !f.Writes() }
+
 // IsHarmful reports whether clients or standbys would need an administrator, or an acknowledged commit could be lost.
 func (f Forecast) IsHarmful() bool {
 	return !f.Writes() || len(f.Obstacles) > 0 || f.Acknowledged != Safe
@@ -140,16 +144,28 @@ func (f *forecaster) isLost(node string) bool { return slices.Contains(f.Lost, n
 // survivorResets reports whether sbd would reset the other node of two. Without a disk, sbd does not trust the quorum
 // that two_node gives to one node (sbd-cluster.c).
 func (f *forecaster) survivorResets() bool {
-	quorum, _ := f.d.Corosync.Get()
-	return f.sbdIsDiskless() && quorum.Has(crm.FlagTwoNode) && len(f.lostMembers()) > 0
+	return f.quorumHas(crm.FlagTwoNode) && len(f.lostMembers()) > 0 && f.sbdIsDiskless()
+}
+
+// quorumHas reports whether Corosync is known to have a flag. If it has not answered, countQuorum lists that as
+// unknown.
+func (f *forecaster) quorumHas(flag string) bool {
+	quorum, err := f.d.Corosync.Get()
+	return err == nil && quorum.Has(flag)
 }
 
 // sbdIsDiskless reports whether sbd runs without a shared disk. It then resets a node that has lost the quorum, under
 // every no-quorum-policy. While it can read a disk, it never does (inquisitor_child in sbd-inquisitor.c).
 func (f *forecaster) sbdIsDiskless() bool {
 	usesDisk := func(d crm.FenceDevice) bool { return d.Agent == "fence_sbd" || d.Agent == "external/sbd" }
-	sbd, _ := f.d.SBD.Get() // without its file, the fence devices tell
-	return f.d.CIB.HasWatchdog() && !sbd.HasDisk() && !slices.ContainsFunc(f.d.CIB.FenceDevices, usesDisk)
+	if !f.d.CIB.HasWatchdog() || slices.ContainsFunc(f.d.CIB.FenceDevices, usesDisk) {
+		return false
+	}
+	sbd, err := f.d.SBD.Get()
+	if maybe.Failure(err) != nil {
+		f.Unknown = append(f.Unknown, "sbd is taken to have no disk: "+console.FirstLine(err))
+	}
+	return err != nil || !sbd.HasDisk()
 }
 
 // withQuorum forecasts for nodes on which Pacemaker continues to act.

@@ -22,13 +22,14 @@ func (f *forecaster) serve() {
 // weigh adds a finding to the forecast, according to what it blocks. What stands against a switchover to a candidate,
 // but is not known to harm after a failover, becomes a note.
 func (f *forecaster) weigh(one diagnosis.Case) {
-	stopsClients := slices.ContainsFunc(f.Candidates, one.StopsClients) ||
+	stopsClients := one.IsVirtualIPDown() || slices.ContainsFunc(f.Candidates, one.StopsClients) ||
 		one.About == f.Primary && one.StopsClients(f.Primary)
 	stopsStandby := slices.ContainsFunc(f.Candidates, func(primary string) bool {
 		return slices.ContainsFunc(f.standbysOf(primary), func(n string) bool { return one.StopsStreaming(n, primary) })
 	})
 	switch {
-	case stopsClients && one.Level == diagnosis.LevelUnknown:
+	case stopsClients && one.Level == diagnosis.LevelUnknown,
+		one.Code == diagnosis.NotSelfTested && f.takesPartInFailover(one.About):
 		f.Unknown = append(f.Unknown, one.Sentence())
 	case stopsClients || stopsStandby:
 		if f.Obstacles = append(f.Obstacles, one.Finding); stopsClients && f.Writes() {
@@ -39,6 +40,13 @@ func (f *forecaster) weigh(one diagnosis.Case) {
 	}):
 		f.Notes = append(f.Notes, one.Sentence())
 	}
+}
+
+// takesPartInFailover reports whether a node is a candidate, or would be the standby of one.
+func (f *forecaster) takesPartInFailover(node string) bool {
+	return slices.ContainsFunc(f.Candidates, func(primary string) bool {
+		return node == primary || slices.Contains(f.standbysOf(primary), node)
+	})
 }
 
 // standbysOf returns the nodes that stream now, and would be the standbys of that primary.
@@ -66,7 +74,8 @@ func (f *forecaster) staysBehind(standby string) bool {
 		slices.ContainsFunc(f.findings(), func(one diagnosis.Case) bool { return one.StopsReplay(standby) }))
 }
 
-// findings returns those that would outlast the lost nodes.
+// findings returns those that would outlast the lost nodes. Nothing says that a virtual IP which is down would start
+// on another node.
 func (f *forecaster) findings() []diagnosis.Case {
-	return f.d.Select(func(one diagnosis.Case) bool { return !f.isLost(one.About) })
+	return f.d.Select(func(one diagnosis.Case) bool { return !f.isLost(one.About) || one.IsVirtualIPDown() })
 }

@@ -63,9 +63,6 @@ func TestNoErrorOfAProbeIsDropped(t *testing.T) {
 		assert.Contains(t, noErrors, call, "%s: keep the error, with maybe.Of", place)
 	}
 	for place, call := range droppedLast(t, "../*.go", "../*/*.go", "../*/*/*.go") {
-		if strings.HasPrefix(place, "../forecast/") || strings.HasPrefix(place, "../setup/") {
-			continue
-		}
 		assert.NotEqual(t, "Get", call, "%s: without an answer the value is zero, which reads as healthy", place)
 	}
 }
