@@ -16,12 +16,12 @@ func failoverReady(d *diagnosis.Diagnosis) bool {
 		return false
 	}
 	loss := forecast.IfLost(d, d.Primary)
-	return loss.Outcome == forecast.Failover && len(loss.Obstacles) == 0
+	return loss.Outcome == forecast.Failover && !loss.IsObstructed()
 }
 
-// mayPromoteUnfit reports whether something is known to hinder the next primary or its standbys.
+// mayPromoteUnfit reports whether something is known to keep clients from writing on the next primary.
 func mayPromoteUnfit(d *diagnosis.Diagnosis) bool {
-	return d.Live() && d.Primary != "" && len(forecast.IfLost(d, d.Primary).Obstacles) > 0
+	return d.Live() && d.Primary != "" && forecast.IfLost(d, d.Primary).IsObstructed()
 }
 
 // hasPromotableStandby reports whether nothing prevents the promotion of at least one standby.

@@ -31,6 +31,11 @@ import (
 func TestStatusForMonitoring(t *testing.T) {
 	var lines strings.Builder
 	all := commandtest.Situations(t)
+	lagging := all["lagging"] // after a failover, commits would wait for its paused standby
+	commandtest.ChangeReport(&lagging, "n2", func(r *query.Report) {
+		r.SynchronousStandbyNames = lagging.Local.Report.SynchronousStandbyNames
+	})
+	all["lagging"] = lagging
 	for _, name := range []string{
 		"healthy", "lagging", "diverged", "primary-down", "maintenance", "no-pacemaker", "nothing",
 	} {
@@ -101,7 +106,8 @@ func TestFailoverReady(t *testing.T) {
 		"healthy":     {true, func(*survey.Survey) {}},
 		"no fencing":  {false, func(f *survey.Survey) { f.CIB.Properties["stonith-enabled"] = "false" }},
 		"maintenance": {false, func(f *survey.Survey) { f.CIB.Properties["maintenance-mode"] = "true" }},
-		"a paused standby": {false, func(f *survey.Survey) {
+		"a paused standby that commits need": {false, func(f *survey.Survey) {
+			f.Local.Report.SynchronousStandbyNames = f.Others["n1"].Report.SynchronousStandbyNames
 			commandtest.ChangeReport(f, "n3", func(r *query.Report) { r.ReplayPaused = true })
 		}},
 		"no quorum": {false, func(f *survey.Survey) { f.State.Quorum = false }},
@@ -213,6 +219,17 @@ func TestNagiosAndFailoverReadyLookAhead(t *testing.T) {
 		says   string
 		ready  bool
 	}{
+		"a paused standby that commits do not need": {func(f *survey.Survey) {
+			for _, node := range f.NodeNames() {
+				commandtest.ChangeReport(f, node, func(r *query.Report) {
+					r.SynchronousStandbyNames, r.ReplayPaused = "", node == "n3"
+				})
+			}
+			f.Resource.Params["sync"] = "prefer"
+		}, cli.NagiosWarning, "replay is paused", true},
+		"no self-test yet": {func(f *survey.Survey) {
+			f.Readiness.Published = maybe.Answered(map[string]nodereport.SelfTest{})
+		}, cli.NagiosOK, "n1 is the primary", true},
 		"sync_guard off": {func(f *survey.Survey) {
 			f.Resource.Params["sync_guard"] = "false"
 		}, cli.NagiosWarning, "sync_guard=false", true},

@@ -28,7 +28,7 @@ var metrics = []metadata.Metric{
 		"full volume, and its commits do not hang for lack of a standby."},
 	{Name: "pgsqlms_failover_ready",
 		Help: "1 if another node would be promoted automatically after the loss of the primary's node, and " +
-			"nothing is known to hinder it or its standbys."},
+			"no known obstacle would keep clients from writing there."},
 	{Name: "pgsqlms_standby_site",
 		Help: "1 if the cluster is the standby of another site. It is then neither writable nor ready for a failover."},
 	{Name: "pgsqlms_primary", Labels: "node", Help: "1 for the node that the promotion record names as the primary."},
