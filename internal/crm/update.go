@@ -1,6 +1,7 @@
 package crm
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/beevik/etree"
@@ -81,6 +82,7 @@ func (u *updater) setOperation(primitive *etree.Element, r Resource, want Op) {
 	name := want.Title()
 	at := r.operationIndex(want.Name, want.Role)
 	if at < 0 {
+		want.Timeout = u.longerTimeout(primitive, want)
 		list := primitive.SelectElement("operations")
 		if list == nil {
 			u.addOperation(part(u.mirror(primitive), "operations"), r.Name, want)
@@ -105,6 +107,17 @@ func (u *updater) setOperation(primitive *etree.Element, r Resource, want Op) {
 		u.mirror(e).CreateAttr("timeout", want.Timeout)
 		u.lacks = append(u.lacks, "timeout="+want.Timeout+" for "+name)
 	}
+}
+
+// longerTimeout returns the timeout for an operation that is added. Until then, the one of op_defaults has applied.
+func (u *updater) longerTimeout(primitive *etree.Element, want Op) string {
+	absent := addElement(&etree.Element{}, "op", "name", want.Name, "interval", cmp.Or(want.Interval, "0s"))
+	inherited := u.reader("").operation(absent, primitive, nil).Timeout
+	have, _ := Duration(inherited)
+	if shortest, _ := Duration(want.Timeout); have > shortest {
+		return inherited
+	}
+	return want.Timeout
 }
 
 // CloneUpdate returns the update of a promotable clone that init has not made.

@@ -31,3 +31,19 @@ func TestALaterRunAddsOnlyAbsentOperations(t *testing.T) {
 	})
 	assert.Equal(t, []string{"the operation monitor Promoted"}, found[0].Lacks)
 }
+
+func TestAnAddedOperationShortensNoDefaultTimeout(t *testing.T) {
+	const onlyStart = `<rule id="r" score="1"><op_expression id="e" name="start"/></rule>`
+	for _, c := range []struct{ rule, timeout, want string }{
+		{"", "10min", "10min"}, {"", "20s", "60s"}, {onlyStart, "10min", "60s"},
+	} {
+		cib, err := ParseCIB(`<cib><configuration><resources><clone id="c"><primitive id="p" type="pgsqlms"/></clone>
+			</resources><op_defaults><meta_attributes id="d">` + c.rule + `<nvpair name="timeout" value="` + c.timeout +
+			`"/></meta_attributes></op_defaults></configuration></cib>`)
+		require.NoError(t, err)
+		r, stop := cib.Resources[0], []Op{{Name: "stop", Timeout: "60s"}}
+		for _, u := range []Update{cib.CloneUpdate(r, stop, 0), cib.Restorations(r, stop)[0]} {
+			assert.Contains(t, u.Change.XML, `timeout="`+c.want+`"`, c)
+		}
+	}
+}
