@@ -21,7 +21,7 @@ var followerConditions = []Condition{
 				found = append(found,
 					ReportOn(node, Report("a remote node, and nothing keeps "+d.Resource.Name+
 						" from it: Pacemaker starts an instance there, which can neither vote nor be promoted",
-						"a constraint that keeps it off", keepOff(d.Resource, node)))...)
+						"a constraint that keeps it off", KeepOff(d.Resource, node)))...)
 			}
 			return found
 		}},

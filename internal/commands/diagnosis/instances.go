@@ -52,7 +52,7 @@ var instanceConditions = []Condition{
 			}
 			awaits := d.HasNotJoined(v.Name) || d.CIB.HasJoinBan(d.Resource.Clone, v.Name)
 			return ReportIf(awaits, "it has not joined, and runs no PostgreSQL of this cluster", "",
-				"pgsqlms join, on "+v.Name+"; or, if it is only there for the quorum: "+keepOff(d.Resource, v.Name))
+				"pgsqlms join, on "+v.Name+"; or, if it is only there for the quorum: "+KeepOff(d.Resource, v.Name))
 		}},
 	{Code: StorageHangs, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion | BlocksMoveFrom,
 		OfNode: func(_ *Diagnosis, v *Node) []Case { return v.statusOf(election.StatusStorageHangs, "", "") }},

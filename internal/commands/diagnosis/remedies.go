@@ -104,8 +104,8 @@ func GrantMonitor(r crm.Resource, primary, role string) string {
 // ManualSetup is where the package installs the page that shows each part of a setup.
 const ManualSetup = "docs/manual-setup.md (/usr/share/doc/pgsqlms)"
 
-// keepOff returns the command that permanently keeps the resource, and its probes, off a node.
-func keepOff(r crm.Resource, node string) string {
+// KeepOff returns the command that permanently keeps the resource, and its probes, off a node.
+func KeepOff(r crm.Resource, node string) string {
 	of := r.TopLevelName()
 	return "cibadmin --create --scope constraints --xml-text " +
 		shell.Word(

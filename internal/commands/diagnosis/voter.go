@@ -32,7 +32,7 @@ var voterConditions = []Condition{
 			optedOut := d.KeptOffBy(v.Name) != "" && !d.Bans(v.Name) && !v.Description.OnlyVotes
 			return ReportIf(optedOut && d.Sync() != "",
 				"it runs no PostgreSQL, but may have data: an election may wait for its vote",
-				"a constraint with resource-discovery=never, if it has no data", keepOff(d.Resource, v.Name))
+				"a constraint with resource-discovery=never, if it has no data", KeepOff(d.Resource, v.Name))
 		}},
 }
 

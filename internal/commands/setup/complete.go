@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"pgsqlms/internal/commands/diagnosis"
 	"pgsqlms/internal/commands/setup/plan"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
@@ -109,13 +110,14 @@ func (p *Planner) addUpdates(all ...crm.Update) {
 // changeLogin appends the steps after which this node streams as the role, if all other nodes admit that. The last node
 // to do so also writes the constraints.
 func (p *initPlanner) changeLogin(ctx context.Context) error {
+	nodes := p.CIB.DatabaseNodes(p.Resource)
+	if p.warnOfKeptOff(nodes) {
+		return nil
+	}
 	own, err := p.DB.ConfiguredConninfo(ctx)
 	if err != nil {
 		return err
 	}
-	nodes := slices.DeleteFunc(p.CIB.DatabaseNodes(p.Resource), func(node string) bool {
-		return p.CIB.KeptOffBy(p.State, p.Primitive, node) != ""
-	})
 	var closed, unchanged []string
 	for _, node := range slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return node == p.Node }) {
 		if user, err := p.userOf(ctx, node, own); err != nil {
@@ -144,6 +146,23 @@ func (p *initPlanner) changeLogin(ctx context.Context) error {
 		p.Next = append(p.Next, "pgsqlms check, on every node")
 	}
 	return nil
+}
+
+// warnOfKeptOff reports whether a node that may have data is kept from running. Left out of the constraints, it would
+// count as a node without data: it would never start again, and an election that needs its vote would not get it.
+func (p *initPlanner) warnOfKeptOff(nodes []string) (found bool) {
+	for _, node := range nodes {
+		if why := p.CIB.KeptOffBy(p.State, p.Primitive, node); why != "" {
+			found = true
+			p.Checks.Warn("resource", node, "init cannot finish while PostgreSQL is kept off "+node+" ("+why+")",
+				"a node that runs PostgreSQL, or is declared to have no data",
+				"if "+node+" has data, let PostgreSQL run there, and run pgsqlms init there; if it has none: "+
+					diagnosis.KeepOff(p.Primitive, node))
+			p.Next = append(p.Next,
+				"pgsqlms init, again here, once "+node+" runs PostgreSQL or is declared to have no data")
+		}
+	}
+	return found
 }
 
 // userOf logs in to another node as a standby and pg_rewind would, and returns the user in its primary_conninfo.
