@@ -84,6 +84,8 @@ var addressMonitor = Op{Name: "monitor", Interval: "2s", Timeout: "20s"}
 
 func addressName(resource string) string { return resource + "-ip" }
 
+func colocationID(address string) string { return address + "-with-primary" }
+
 func stopOrderID(address string) string { return address + "-after-demote" }
 
 // addVirtualIP adds an address that starts after a promotion, and stops after a demotion, so that whoever streams
@@ -101,12 +103,16 @@ func (c CIB) addVirtualIP(resources, constraints *etree.Element, r NewResource) 
 	addSet(address, "meta_attributes", name+"-meta", name, values{
 		"migration-threshold": migrationThreshold, "failure-timeout": addressFailureTimeout,
 	})
-	addElement(constraints, "rsc_colocation", "id", name+"-with-primary",
-		"score", "INFINITY", "rsc", name, "with-rsc", r.Clone(), "with-rsc-role", c.roleName(RolePromoted))
+	c.addColocation(constraints, r.Clone(), name)
 	for _, o := range addressOrders(r.Clone(), name) {
 		o.addTo(constraints)
 	}
 	addLinkRule(constraints, name)
+}
+
+func (c CIB) addColocation(constraints *etree.Element, clone, address string) {
+	addElement(constraints, "rsc_colocation", "id", colocationID(address),
+		"score", "INFINITY", "rsc", address, "with-rsc", clone, "with-rsc-role", c.roleName(RolePromoted))
 }
 
 func addressOrders(clone, address string) []Order {

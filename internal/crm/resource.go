@@ -29,6 +29,9 @@ func (c CIB) TypeOf(resource string) (name string) {
 
 // withPrimitive calls do for the primitive of that name, if there is one, with its template or nil.
 func (c CIB) withPrimitive(name string, do func(e, template *etree.Element)) {
+	if c.root == nil {
+		return
+	}
 	eachPrimitive(c.root, func(e, template *etree.Element) {
 		if attr(e, "id") == name {
 			do(e, template)

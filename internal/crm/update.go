@@ -11,7 +11,7 @@ import (
 type Update struct {
 	Resource string
 	Lacks    []string // for people; empty if there is nothing to change
-	Change   Change   // restarts no resource
+	Change   Change   // restarts no resource, except that a ColocationUpdate may move one
 }
 
 // updater collects the parts of an Update.
@@ -162,8 +162,33 @@ func (c CIB) Restorations(of Resource, ops []Op) []Update {
 	return all
 }
 
+// ColocationUpdate returns the update that ties a resource's own virtual IP to the primary, if it has no colocation at
+// all. Colocations with resource sets are not read, and may have it. A member of a group is the administrator's.
+func (c CIB) ColocationUpdate(of Resource) Update {
+	name := addressName(of.Name)
+	return c.update(name, func(u *updater, primitive *etree.Element, _ Resource) {
+		if of.Clone == "" || c.TypeOf(name) != AddressType || primitive.Parent().Tag != "resources" ||
+			len(c.ColocationSets) > 0 || c.HasID(colocationID(name)) ||
+			slices.ContainsFunc(c.Colocations, func(l Colocation) bool {
+				return l.Resource == name || l.With == name && l.Resource == of.Clone
+			}) {
+			return
+		}
+		c.addColocation(part(u.configuration, "constraints"), of.Clone, name)
+		u.lacks = append(u.lacks, "the colocation with the primary")
+	})
+}
+
+// IntendedFollowers returns the MandatoryFollowers that a resource has after its ColocationUpdate.
+func (c CIB) IntendedFollowers(of Resource) []string {
+	if u := c.ColocationUpdate(of); len(u.Lacks) > 0 {
+		return append(c.MandatoryFollowers(of), u.Resource)
+	}
+	return c.MandatoryFollowers(of)
+}
+
 func (c CIB) virtualIPs(of Resource) []string {
-	return slices.DeleteFunc(c.MandatoryFollowers(of), func(name string) bool {
+	return slices.DeleteFunc(c.IntendedFollowers(of), func(name string) bool {
 		return !slices.Contains([]string{AddressType, IPaddr2}, c.TypeOf(name))
 	})
 }
@@ -185,7 +210,7 @@ func (c CIB) AddressUpdates(of Resource) (all []Update) {
 func (c CIB) AddressUpdate(of Resource) Update {
 	const formerInterval = "10s"
 	name := addressName(of.Name)
-	if !c.NeedsJoin(of) || !c.HasID(name+"-with-primary") || !slices.Contains(c.MandatoryFollowers(of), name) {
+	if !c.NeedsJoin(of) || !c.HasID(colocationID(name)) || !slices.Contains(c.MandatoryFollowers(of), name) {
 		return Update{Resource: name}
 	}
 	return c.update(name, func(u *updater, primitive *etree.Element, address Resource) {

@@ -47,3 +47,28 @@ func TestAnAddedOperationShortensNoDefaultTimeout(t *testing.T) {
 		}
 	}
 }
+
+func TestADeletedColocationIsRestored(t *testing.T) {
+	const address = `<primitive id="p-ip" type="` + AddressType + `"/>`
+	for name, c := range map[string]struct {
+		resource, constraint string
+		restored             bool
+	}{
+		"deleted":       {address, "", true},
+		"replaced":      {address, `<rsc_colocation id="x" rsc="p-ip" with-rsc="c" score="5"/>`, false},
+		"in a set":      {address, `<rsc_colocation id="x" score="5"><resource_set id="s"/></rsc_colocation>`, false},
+		"in a group":    {`<group id="g">` + address + `</group>`, "", false},
+		"another agent": {`<primitive id="p-ip" type="Dummy"/>`, "", false},
+	} {
+		cib, err := ParseCIB(`<cib><configuration><resources><clone id="c"><primitive id="p" type="pgsqlms"/></clone>` +
+			c.resource + `</resources><constraints>` + c.constraint + `</constraints></configuration></cib>`)
+		require.NoError(t, err)
+		r := cib.Resources[0]
+		u := cib.ColocationUpdate(r)
+		require.Equal(t, c.restored, len(u.Lacks) > 0, name)
+		if c.restored {
+			assert.Contains(t, u.Change.XML, `score="INFINITY" rsc="p-ip" with-rsc="c" with-rsc-role="Promoted"`)
+			assert.Len(t, cib.Restorations(r, nil), 2, "the same run restores the orders")
+		}
+	}
+}

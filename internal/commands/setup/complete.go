@@ -33,7 +33,7 @@ func (p *initPlanner) complete(ctx context.Context) error {
 			"pgsqlms status; to add this node: pgsqlms join")
 		return nil
 	}
-	p.compareOptions(p.CIB.MandatoryFollowers(p.Primitive))
+	p.compareOptions(p.CIB.IntendedFollowers(p.Primitive))
 	if p.chooseLogin(p.o.Password, true); !p.ReadPlaces(ctx) {
 		return nil
 	}
@@ -90,6 +90,7 @@ func (p *initPlanner) completeResource(context.Context) error {
 		return nil
 	}
 	p.addUpdates(p.CIB.CloneUpdate(p.Primitive, recommendedOperations(), election.ScorePrimary+1))
+	p.restoreColocation()
 	for _, u := range p.CIB.AddressUpdates(p.Primitive) {
 		if p.addUpdates(u); len(u.Lacks) > 0 && p.CIB.TypeOf(u.Resource) == crm.IPaddr2 {
 			p.Next = append(p.Next, "so that "+u.Resource+" resets the connections of a lost primary, give it the "+
@@ -97,6 +98,13 @@ func (p *initPlanner) completeResource(context.Context) error {
 		}
 	}
 	return nil
+}
+
+func (p *initPlanner) restoreColocation() {
+	if u := p.CIB.ColocationUpdate(p.Primitive); len(u.Lacks) > 0 {
+		p.AddChange("give "+u.Resource+" "+u.Lacks[0]+"; if they run on different nodes, Pacemaker moves one of them",
+			u.Change)
+	}
 }
 
 func (p *Planner) addUpdates(all ...crm.Update) {
