@@ -2,7 +2,10 @@ package setup
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -146,8 +149,40 @@ func (p *joinPlanner) differences(primarys sourceConfig, files conftext.Files, r
 	if err != nil {
 		return nil, fmt.Errorf("on %s, %w", p.Node, err)
 	}
+	variables, err := differingVariables(primarys, files, roots)
+	if err != nil {
+		return nil, fmt.Errorf("on %s, %w", p.Node, err)
+	}
 	return slices.Concat(p.differingSettings(own, theirs, primarys.running), p.differingLine(own.Rules, theirs.Rules),
-		p.differingLine(own.Maps, theirs.Maps)), nil
+		p.differingLine(own.Maps, theirs.Maps), variables), nil
+}
+
+// differingVariables names the variables of the primary's environment file that have another value here, or none. A
+// variable that only this node has is no difference, since a primary that an older init has set up sends no such file.
+func differingVariables(primarys sourceConfig, files conftext.Files, roots conftext.Roots) (found []string, _ error) {
+	theirs, path := variablesIn(primarys.files[primarys.environmentFile()]), environmentBeside(roots)
+	if len(theirs) == 0 {
+		return nil, nil
+	}
+	text, err := files.Read(path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	own := variablesIn(text)
+	for _, name := range slices.Sorted(maps.Keys(theirs)) {
+		if value, isSet := own[name]; !isSet || value != theirs[name] {
+			found = append(found, fmt.Sprintf("the variable %s (%s)", name, path))
+		}
+	}
+	return found, nil
+}
+
+func variablesIn(text string) Values {
+	all := Values{}
+	for _, v := range conftext.Variables(text) {
+		all[v.Name] = v.Value
+	}
+	return all
 }
 
 // withoutManagedRules hides the rules of pgsqlms config hba, which the agent writes before a start. Other lines keep

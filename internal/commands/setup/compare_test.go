@@ -56,3 +56,20 @@ func TestManagedRulesAreNotCompared(t *testing.T) {
 		assert.Equal(t, []string{"the rule at " + whole.Rules[len(whole.Rules)-1].Place()}, found)
 	}
 }
+
+func TestTheEnvironmentIsComparedWithoutItsValues(t *testing.T) {
+	p, roots := &joinPlanner{Planner: *newPlanner(t)}, conftext.Roots{Config: "/etc/main.conf"}
+	primarys := sourceConfig{roots: roots, files: texts{roots.Config: "", "/etc/environment": "A = 'x'\nB = 'y'"}}
+	const a, b = "the variable A (/etc/environment)", "the variable B (/etc/environment)"
+	for text, want := range map[string][]string{
+		"": {a, b}, "A = 'x'\nB = 'z'": {b}, "B = y # note\nA = x\nC = z": nil,
+	} {
+		own := texts{roots.Config: ""}
+		if text != "" {
+			own["/etc/environment"] = text
+		}
+		found, err := p.differences(primarys, own, roots)
+		require.NoError(t, err)
+		assert.Equal(t, want, found, text)
+	}
+}

@@ -45,8 +45,10 @@ func readSourceConfig(ctx context.Context, conn *query.Conn, roots conftext.Root
 	return c, err
 }
 
-func (c sourceConfig) environmentFile() string {
-	return filepath.Join(filepath.Dir(c.roots.Config), datadir.EnvironmentName)
+func (c sourceConfig) environmentFile() string { return environmentBeside(c.roots) }
+
+func environmentBeside(roots conftext.Roots) string {
+	return filepath.Join(filepath.Dir(roots.Config), datadir.EnvironmentName)
 }
 
 // hba returns the text of pg_hba.conf; empty if that cannot be read.
