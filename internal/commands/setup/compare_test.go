@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -8,6 +9,8 @@ import (
 
 	"pgsqlms/internal/commands/setup/setuptest"
 	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/pg/settings"
+	"pgsqlms/internal/sys/maybe"
 )
 
 func TestACloneIsRefusedIfTheNodesOwnFilesChangeItsConfiguration(t *testing.T) {
@@ -72,4 +75,11 @@ func TestTheEnvironmentIsComparedWithoutItsValues(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, want, found, text)
 	}
+}
+
+func TestUnreadRulesOfThePrimaryAreNotTakenForCorrect(t *testing.T) {
+	p := &joinPlanner{Planner: *newPlanner(t)}
+	p.source.config.running.Rules = maybe.Failed[[]settings.Rule](errors.New("timeout"))
+	p.checkSourceContents(conftext.Configuration{})
+	assert.Contains(t, p.Checks[0].Found, "is not checked for errors: timeout")
 }

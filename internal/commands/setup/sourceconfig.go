@@ -96,8 +96,12 @@ func (p *joinPlanner) checkSourceConfig(context.Context) error {
 // checkSourceContents checks that a node could run with the primary's files, which the primary may not have read yet.
 func (p *joinPlanner) checkSourceContents(loaded conftext.Configuration) {
 	s := p.source
-	rules, _ := s.config.running.Rules.Get() // without the right to this view, the standby's start tells
-	if slices.ContainsFunc(rules, settings.Rule.SpoilsFile) {
+	if rules, err := s.config.running.Rules.Get(); err != nil {
+		if !query.IsNoPrivilege(err) { // without the right to this view, the standby's start tells
+			p.Checks.Warn(checkConfiguration, "", s.config.roots.HBA+" on "+s.node+" is not checked for errors: "+
+				console.FirstLine(err), "an answer from pg_hba_file_rules", "there: "+settings.ShowRuleErrors)
+		}
+	} else if slices.ContainsFunc(rules, settings.Rule.SpoilsFile) {
 		p.Checks.Fail(checkConfiguration, "", s.config.roots.HBA+" on "+s.node+" has an error",
 			"rules with which PostgreSQL starts", "there: "+settings.ShowRuleErrors)
 	}
