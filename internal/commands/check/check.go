@@ -101,7 +101,7 @@ func check(ctx context.Context, c *cli.Call, resource string, o flags) (cli.Exit
 		return cli.ExitUnknown, err
 	}
 	found.Waits, found.Configurations = found.AskWaits(ctx), found.AskConfigurations(ctx)
-	f := gather(ctx, s.Cluster, found, c.Version)
+	f := gather(ctx, s.Cluster, found, c.Version, c.Environ)
 	if ctx.Err() != nil {
 		return cli.ExitUnknown, cli.ErrInterrupted
 	}

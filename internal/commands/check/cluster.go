@@ -385,5 +385,16 @@ func (j *checker) address() {
 	}
 }
 
+// pools warns of a stored pool that this node cannot pause. That refuses a switchover, but hinders no failover.
+func (j *checker) pools() {
+	for _, f := range j.Pools {
+		if f.Level == diagnosis.LevelOK {
+			j.Pass(f.Check, j.Node, f.Found)
+		} else {
+			j.Warn("pool-not-pausable", f.Check, j.Node, f.Found, f.Expected, f.ToDo)
+		}
+	}
+}
+
 // initAgain returns the command that completes the resource.
 const initAgain = "pgsqlms init"

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -27,4 +28,14 @@ func TestAVirtualIPWithoutItsColocationIsAnError(t *testing.T) {
 		Check: "virtual IP", Level: diagnosis.LevelError, Found: "p-ip lacks the colocation with the primary",
 		Expected: "that constraint: without it, the address can run on a standby", ToDo: "on the primary: pgsqlms init",
 	})
+}
+
+func TestAStoredPoolThatDoesNotAnswerIsAWarning(t *testing.T) {
+	dir := t.TempDir()
+	s := surveyOf(t, `<nvpair name="`+crm.PoolsProperty("p")+`" value='["host=`+dir+` port=6432 user=admin"]'/>`, "")
+	found := ViewOf(gather(t.Context(), crm.New(dir, nil), s, "v1", []string{"HOME=" + dir})).Findings
+	found = slices.DeleteFunc(found, func(f diagnosis.Finding) bool { return f.Check != "pool" })
+	require.Len(t, found, 1)
+	assert.Equal(t, diagnosis.LevelWarning, found[0].Level)
+	assert.Contains(t, found[0].ToDo, "check that PgBouncer runs")
 }

@@ -79,6 +79,7 @@ func Conditions(f *Facts) diagnosis.Own {
 			setup("repair-needs", (*checker).repairNeeds),
 			setup("restore-filter", (*checker).restoreFilter),
 			setup("name-service", (*checker).nameService),
+			setup("pools", (*checker).pools),
 		},
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"pgsqlms/internal/commands/diagnosis"
+	"pgsqlms/internal/commands/pause"
 	"pgsqlms/internal/commands/survey"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
@@ -58,6 +60,7 @@ type Facts struct {
 	HealthSocket maybe.Result[HealthSocket]
 	Host         Host
 	Watchdog     Watchdog
+	Pools        diagnosis.Findings // what a switchover from this node would find of the stored pools
 }
 
 // askCheckups asks this node's instance directly, and the other nodes by conninfo.
@@ -75,7 +78,7 @@ func askCheckups(
 }
 
 // gather concurrently queries what a check needs beyond the survey.
-func gather(ctx context.Context, cluster *crm.Cluster, s survey.Survey, version string) Facts {
+func gather(ctx context.Context, cluster *crm.Cluster, s survey.Survey, version string, environ []string) Facts {
 	f := Facts{Survey: s, Version: version}
 	longer, cancelLonger := runner.WithTimeout(ctx, outsiderWait)
 	defer cancelLonger()
@@ -98,6 +101,7 @@ func gather(ctx context.Context, cluster *crm.Cluster, s survey.Survey, version 
 	}
 	asked.Go(func() { f.Watchdog = askWatchdog(ctx, &s, cluster) })
 	asked.Go(func() { f.HealthSocket = askHealthSocket(ctx) })
+	asked.Go(func() { f.Pools = askPools(ctx, &s, environ) })
 	if s.HasTwoNodes() {
 		asked.Go(func() { f.Quorum = maybe.Of(cluster.Quorum(ctx)) })
 	}
@@ -147,6 +151,11 @@ func gather(ctx context.Context, cluster *crm.Cluster, s survey.Survey, version 
 	asked.Wait()
 	f.Resolve(context.WithoutCancel(ctx), survey.LookWait, strings.Split(f.Hosts, ",")...)
 	return f
+}
+
+func askPools(ctx context.Context, s *survey.Survey, environ []string) (found diagnosis.Findings) {
+	pause.CheckPools(ctx, &found, pause.Stored(&found, *s, environ, ""), s.VirtualIPs(), "")
+	return found
 }
 
 func tryFilter(ctx context.Context, i survey.Instance) maybe.Result[bool] {

@@ -30,7 +30,7 @@ func TestCheckOnStorageThatHangs(t *testing.T) {
 		h.Still.Store(true)
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 		defer cancel()
-		facts := gather(ctx, crm.New(t.TempDir(), nil), f, "v1")
+		facts := gather(ctx, crm.New(t.TempDir(), nil), f, "v1", nil)
 		require.ErrorIs(t, facts.SpaceErr, survey.ErrHangs)
 		require.ErrorIs(t, facts.ConninfoErr, survey.ErrHangs)
 		require.ErrorIs(t, facts.Checkups["n2"].Err, survey.ErrHangs)
