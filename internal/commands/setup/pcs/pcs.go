@@ -60,7 +60,7 @@ func Plan(ctx context.Context, b *plan.Builder, o Options) crm.SBD {
 	case err != nil:
 		p.Checks.Fail(check, "", err.Error(), "a file that can be read, or none", "correct that file")
 	case slices.Equal(listed, slices.Sorted(slices.Values(p.Nodes))):
-		p.resume(ctx)
+		p.resume(ctx, o.Machines)
 	default:
 		p.Checks.Fail(check, "", "this node is in a cluster of "+console.OrNone(listed), "no cluster yet",
 			"to use that cluster, leave out --nodes; to give it up with all its resources: pcs cluster destroy --all")
@@ -108,11 +108,12 @@ func (p *planner) create(ctx context.Context, hasExample bool) {
 	p.addSetup()
 	p.addFencing()
 	p.addStart()
+	p.Choices = p.describe(p.Machines, "for the others, add --machines "+string(p.Machines.other()))
 }
 
 // resume plans for a node whose corosync.conf lists the nodes. Only a cluster that an earlier run has begun, and that
-// nobody has completed since, gets steps.
-func (p *planner) resume(ctx context.Context) {
+// nobody has completed since, gets steps. It keeps its kind of machines, because corosync.conf has their token.
+func (p *planner) resume(ctx context.Context, asked Machines) {
 	cib, err := crm.CIBOnDisk(p.Root + crm.CIBFile)
 	hasRun := !errors.Is(err, fs.ErrNotExist)
 	if _, wait := cib.WatchdogWait(); hasRun && (err != nil || !cib.IsEmpty() || wait != 0) {
@@ -127,6 +128,11 @@ func (p *planner) resume(ctx context.Context) {
 		}
 		return
 	}
+	if asked != "" && asked != kind {
+		p.Checks.Fail(check, "", fmt.Sprintf("an earlier init has begun this cluster for %s machines", kind),
+			string(asked)+" ones, as --machines says",
+			"to continue, leave out --machines; to begin again: pcs cluster destroy --all")
+	}
 	p.Machines, p.timeouts = kind, timeoutsOf(kind, len(p.Nodes))
 	if p.checkMachines(ctx); p.Refused() {
 		return
@@ -137,6 +143,7 @@ func (p *planner) resume(ctx context.Context) {
 		p.addFencing()
 	}
 	p.addStart()
+	p.Choices = p.describe(kind, "as the earlier run has chosen")
 }
 
 // mark is the file that has the kind of the machines, from the creation of a cluster until its fencing is on.

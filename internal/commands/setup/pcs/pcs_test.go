@@ -3,6 +3,7 @@ package pcs
 import (
 	"context"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -95,5 +96,18 @@ func TestAClusterOnThisNodeIsNeverReplaced(t *testing.T) {
 		assert.Empty(t, p.Steps, name)
 		assert.Equal(t, c.refusal, setuptest.RefusalsIn(p.Plan)[:len(c.refusal)], name)
 		assert.Equal(t, c.refusal != "", p.Refused(), name)
+	}
+}
+
+func TestAResumedRunRefusesAnotherKindOfMachines(t *testing.T) {
+	for asked, refused := range map[Machines]bool{"": false, Physical: false, Virtual: true} {
+		p := newPlanner(t, "")
+		p.Nodes = nil // so that no name is looked up
+		setuptest.Write(t, p.Root+crm.CorosyncKey, "key")
+		setuptest.Write(t, p.Root+crm.CorosyncFile, "")
+		setuptest.Write(t, p.mark().Path, string(Physical))
+		p.Machines = asked
+		Plan(t.Context(), p.Builder, p.Options)
+		assert.Equal(t, refused, strings.Contains(setuptest.RefusalsIn(p.Plan), "for physical machines"), asked)
 	}
 }

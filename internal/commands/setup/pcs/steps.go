@@ -135,7 +135,6 @@ func (p *planner) addFencing() {
 // addStart appends the steps that start the cluster. The watchdogs count as fencing only when all nodes are members,
 // because Pacemaker would otherwise take one that it cannot see for fenced.
 func (p *planner) addStart() {
-	p.Choices = p.describe(p.Machines)
 	const seeLog = "see journalctl -u corosync -u sbd -u pacemaker on a node that pcs has named"
 	p.addCall("have the cluster start at boot", seeLog, "cluster", "enable", "--all")
 	text := "start the cluster"

@@ -18,6 +18,13 @@ const (
 	Physical Machines = "physical"
 )
 
+func (m Machines) other() Machines {
+	if m == Virtual {
+		return Physical
+	}
+	return Virtual
+}
+
 // detect returns the kind of this machine. In doubt that is Virtual, whose timeouts are safe on any machine.
 func (p *planner) detect(ctx context.Context) Machines {
 	const notVirtual = 1 // see systemd-detect-virt(1)
@@ -69,15 +76,14 @@ func (t timeouts) loss() time.Duration {
 	return t.detection + t.wait() + promotion
 }
 
-func (t timeouts) describe(kind Machines) string {
+func (t timeouts) describe(kind Machines, remark string) string {
 	delay := "no delay at boot"
 	if t.sbd.Delay > 0 {
 		delay = "a delay of " + seconds(t.sbd.Delay) + " s at boot"
 	}
-	other := map[Machines]Machines{Virtual: Physical, Physical: Virtual}[kind]
-	return fmt.Sprintf("The timeouts are those for %s machines (for the others, add --machines %s): a token of %s s, "+
+	return fmt.Sprintf("The timeouts are those for %s machines (%s): a token of %s s, "+
 		"a watchdog that resets a node after %s s, and %s. After the loss of the primary's node, clients cannot write "+
-		"for about %.0f s.", kind, other, seconds(t.token), seconds(t.sbd.Timeout), delay, t.loss().Seconds())
+		"for about %.0f s.", kind, remark, seconds(t.token), seconds(t.sbd.Timeout), delay, t.loss().Seconds())
 }
 
 func seconds(d time.Duration) string { return fmt.Sprintf("%g", d.Seconds()) }
