@@ -198,8 +198,8 @@ func tryOutsiders(ctx context.Context, s *survey.Survey) map[string]maybe.Result
 // Watchdog is what decides when this node's watchdog resets it.
 type Watchdog struct {
 	SBD         maybe.Result[crm.SBD]
-	QdeviceSync maybe.Result[time.Duration]     // 0 without a qdevice
-	Sleeps      maybe.Result[map[string]string] // of Corosync's service; not asked unless sbd has a delay
+	QdeviceSync maybe.Result[time.Duration]  // 0 without a qdevice
+	Sleeps      maybe.Result[systemd.Sleeps] // of Corosync's service; not asked unless sbd has a delay
 }
 
 // askWatchdog queries nothing in a cluster without sbd, or on a node that is left out of the fencing by watchdog.
@@ -209,7 +209,7 @@ func askWatchdog(ctx context.Context, s *survey.Survey, cluster *crm.Cluster) Wa
 	}
 	w := Watchdog{SBD: maybe.Of(crm.ReadSBD("")), QdeviceSync: maybe.Of(cluster.QdeviceSync(ctx))}
 	if sbd, err := w.SBD.Get(); err == nil && sbd.Delay > 0 && systemd.Booted() {
-		w.Sleeps = maybe.Of(systemd.System.Sleeps(ctx, systemd.Corosync))
+		w.Sleeps = maybe.Of(systemd.System.Sleeps(ctx, systemd.Corosync, systemd.CorosyncDelayFile))
 	}
 	return w
 }

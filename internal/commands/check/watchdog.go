@@ -42,13 +42,12 @@ func (j *checker) watchdogTimeouts() {
 	}
 }
 
-// corosyncDelay checks that Corosync starts as late as sbd. A delay of the administrator's counts, however long it is.
+// corosyncDelay checks that Corosync starts as late as sbd. A longer delay of the administrator's counts.
 func (j *checker) corosyncDelay(sbd crm.SBD) {
 	sleeps, err := j.Watchdog.Sleeps.Get()
 	j.unanswered("corosync-delay-unasked", WatchdogCheck, "whether Corosync's start is delayed", err,
 		"systemctl cat "+systemd.Corosync)
-	own, written := sleeps[systemd.CorosyncDelayFile]
-	if err == nil && sleeps != nil && (len(sleeps) == 0 || written && own != systemd.Delay(sbd.Delay)) {
+	if err == nil && (sleeps.Own < sleeps.Needed(sbd.Delay) || sleeps.Own > sbd.Delay) {
 		j.Warn("corosync-not-delayed", WatchdogCheck, j.Node,
 			fmt.Sprintf("sbd delays Pacemaker's start by %g s, and Corosync does not wait as long",
 				sbd.Delay.Seconds()),

@@ -49,13 +49,17 @@ func TestWatchdogTimeouts(t *testing.T) {
 
 func TestCorosyncStartsAsLateAsSBD(t *testing.T) {
 	for _, c := range []struct {
-		sleeps map[string]string
+		sleeps systemd.Sleeps
 		warns  bool
 	}{
-		{map[string]string{}, true},
-		{map[string]string{systemd.CorosyncDelayFile: "/bin/sleep 30"}, true},
-		{map[string]string{systemd.CorosyncDelayFile: "/bin/sleep 45"}, false},
-		{map[string]string{"/etc/own.conf": "/bin/sleep 30"}, false},
+		{systemd.Sleeps{}, true},
+		{systemd.Sleeps{Own: 30 * time.Second}, true},
+		{systemd.Sleeps{Own: 45 * time.Second}, false},
+		{systemd.Sleeps{Own: time.Minute}, true},
+		{systemd.Sleeps{Others: time.Second}, true},
+		{systemd.Sleeps{Others: time.Second, Own: 44 * time.Second}, false},
+		{systemd.Sleeps{Others: time.Minute}, false},
+		{systemd.Sleeps{Unreadable: true}, false},
 	} {
 		f := healthy(t)
 		f.Watchdog = check.Watchdog{

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -110,22 +111,53 @@ func (p Properties) eachSetting(do func(path, name, value string)) (err error) {
 	return err
 }
 
-// Sleeps returns the commands with sleep that run before a service starts, by the path of their file.
-func (s Systemctl) Sleeps(ctx context.Context, unit string) (map[string]string, error) {
+// Sleeps is how long a service waits before its start.
+type Sleeps struct {
+	Own, Others time.Duration // by pgsqlms's file, and by the administrator's
+	Unreadable  bool          // the administrator has a command with sleep that is no plain "sleep N"
+}
+
+// Needed returns how long pgsqlms's file has to wait for a delay in all. An unreadable command is trusted to do that.
+func (s Sleeps) Needed(delay time.Duration) time.Duration {
+	if s.Unreadable {
+		return 0
+	}
+	return max(0, delay-s.Others)
+}
+
+// Sleeps adds up the commands with sleep that run before a service starts. ownFile is the path of pgsqlms's drop-in.
+func (s Systemctl) Sleeps(ctx context.Context, unit, ownFile string) (found Sleeps, _ error) {
 	shown, err := s.Show(ctx, []string{unit}, "DropInPaths", "FragmentPath")
 	if err != nil {
-		return nil, err
+		return found, err
 	}
-	found := map[string]string{}
 	err = shown[0].eachSetting(func(path, name, value string) {
-		if name == "ExecStartPre" && strings.Contains(value, "sleep ") {
-			found[path] = value
+		if name != "ExecStartPre" || !strings.Contains(value, "sleep ") {
+			return
+		}
+		if length, plain := plainSleep(value); path == ownFile {
+			found.Own += length
+		} else {
+			found.Others, found.Unreadable = found.Others+length, found.Unreadable || !plain
 		}
 	})
 	if errors.Is(err, fs.ErrNotExist) { // deleted since systemd has read it
 		err = nil
 	}
 	return found, err
+}
+
+// plainSleep reads a command such as "/bin/sleep 30" or "-sleep 1m".
+func plainSleep(command string) (_ time.Duration, plain bool) {
+	program, length, _ := strings.Cut(strings.TrimLeft(command, "-+!:"), " ")
+	if length = strings.TrimSpace(length); strings.TrimRight(length, "smh") == length {
+		length += "s"
+	}
+	d, err := time.ParseDuration(length)
+	if err != nil || filepath.Base(program) != "sleep" {
+		return 0, false
+	}
+	return d, true
 }
 
 // Delay returns the command by which a service waits before its start.

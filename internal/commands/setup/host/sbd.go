@@ -22,13 +22,12 @@ func (h Editor) suitSBD(ctx context.Context) (changed bool, _ error) {
 		h.Next = append(h.Next, "so that sbd recognizes a clean stop of "+h.Node+", restart the cluster there when it "+
 			"is not the primary: "+crm.RestartWithSBD)
 	}
-	sleeps, err := h.Systemctl().Sleeps(ctx, systemd.Corosync)
-	delete(sleeps, path)
-	switch wanted := h.SBD.Delay > 0 && len(sleeps) == 0; { // a delay of the administrator's stays the only one
+	sleeps, err := h.Systemctl().Sleeps(ctx, systemd.Corosync, path)
+	switch needed := sleeps.Needed(h.SBD.Delay); {
 	case err != nil:
 		return false, err
-	case wanted:
-		return h.AddEdit(delayEdit(path, h.SBD.Delay)), nil
+	case needed > 0:
+		return h.AddEdit(delayEdit(path, needed, h.SBD.Delay)), nil
 	case !isMissing(path):
 		h.AddRemoval("the delay of Corosync, which is not needed any more", path)
 		return true, nil
@@ -49,10 +48,11 @@ func (h Editor) cleanStopEdit() plan.Edit {
 func (h Editor) corosyncDropIn() string { return filepath.Join(h.Root, systemd.CorosyncDelayFile) }
 
 // delayEdit returns the edit by which Corosync waits as long as sbd. Otherwise a node that boots quickly is a member
-// again before its Pacemaker runs, and a failover waits until that has probed the virtual IP.
-func delayEdit(path string, delay time.Duration) plan.Edit {
+// again before its Pacemaker runs, and a failover waits until that has probed the virtual IP. The file's own
+// sleep is what the administrator's lack of that delay.
+func delayEdit(path string, own, delay time.Duration) plan.Edit {
 	const startTimeout = 90 * time.Second // systemd's default
 	return plan.FileEdit(fmt.Sprintf("delay Corosync's start by %g s, like that of sbd", delay.Seconds()), path,
-		fmt.Sprintf("[Service]\nExecStartPre=%s\nTimeoutStartSec=%g\n", systemd.Delay(delay),
+		fmt.Sprintf("[Service]\nExecStartPre=%s\nTimeoutStartSec=%g\n", systemd.Delay(own),
 			(delay+startTimeout).Seconds()))
 }

@@ -38,9 +38,16 @@ func TestCorosyncWaitsAsLongAsSBDAndOnlyOnce(t *testing.T) {
 	assert.Equal(t, 1, run("SBD_DELAY_START=1\nSBD_PACEMAKER=no"), "sbd would not start with that line")
 	assert.Equal(t, 10*time.Second, p.SBD.Delay)
 
-	setuptest.Write(t, usersFile, "[Service]\nExecStartPre=/bin/sleep 20\n")
-	run("")
-	assert.NoFileExists(t, p.corosyncDropIn())
+	for _, enough := range []string{"/bin/sleep 20", "sleep 1m", "/bin/sh -c 'sleep 1'", "/bin/sleep $DELAY"} {
+		setuptest.Write(t, usersFile, "[Service]\nExecStartPre=/bin/sleep 1\nExecStartPre=-sleep 2s\n")
+		run("")
+		assert.Contains(t, setuptest.ContentOf(t, p.corosyncDropIn()), "ExecStartPre=/bin/sleep 7\n")
+		assert.Zero(t, run(""))
+
+		setuptest.Write(t, usersFile, "[Service]\nExecStartPre="+enough+"\n")
+		run("")
+		assert.NoFileExists(t, p.corosyncDropIn(), enough)
+	}
 	require.NoError(t, os.Remove(usersFile))
 	assert.Zero(t, run("SBD_DELAY_START=no\nSBD_SYNC_RESOURCE_STARTUP=no"))
 }
