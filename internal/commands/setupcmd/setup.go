@@ -169,23 +169,28 @@ func (p *setupProcedure) runSteps(ctx context.Context) procedure.Outcome {
 			stepCtx = context.WithoutCancel(ctx)
 		}
 		p.Say("%s", step.Text)
-		err := p.runStep(stepCtx, step)
-		if err == nil && n+1 == p.preparing {
-			err = p.planRest(ctx)
-		}
-		if err != nil {
-			p.v.Reason = fmt.Sprintf("step %d, %s: %v", n+1, step.Text, err)
+		if err := p.runStep(stepCtx, step); err != nil {
 			p.v.down, p.v.remedy = step.Down, step.Remedy
-			if stepCtx.Err() != nil {
-				return procedure.OutcomeInterrupted
-			}
-			return procedure.OutcomeFailed
+			return p.failAt(stepCtx, fmt.Sprintf("step %d, %s", n+1, step.Text), err)
 		}
 		if p.v.StepsDone++; step.Down {
 			p.v.DownSeconds += p.Seconds() - began
 		}
+		if n+1 == p.preparing {
+			if err := p.planRest(ctx); err != nil {
+				return p.failAt(ctx, fmt.Sprintf("the checks before step %d", n+2), err)
+			}
+		}
 	}
 	return procedure.OutcomeDone
+}
+
+func (p *setupProcedure) failAt(ctx context.Context, place string, err error) procedure.Outcome {
+	p.v.Reason = fmt.Sprintf("%s: %v", place, err)
+	if ctx.Err() != nil {
+		return procedure.OutcomeInterrupted
+	}
+	return procedure.OutcomeFailed
 }
 
 // runStep carries a step out, and waits again for as long as it makes headway.

@@ -134,3 +134,13 @@ func TestAForecastIsPlannedAgainAndMustHold(t *testing.T) {
 		assert.Equal(t, want, strings.Join(done, " "))
 	}
 }
+
+func TestAFailedForecastIsNotBlamedOnTheStepBefore(t *testing.T) {
+	p := newSetupProcedure(&cli.Call{Output: cli.OutputJSON, Now: time.Now}, false,
+		func(context.Context) (plan.Plan, error) { return plan.Plan{}, nil })
+	p.steps, p.preparing = []plan.Step{{Text: "create", Remedy: "of the step"}, {Text: "restart"}}, 1
+	assert.Equal(t, procedure.OutcomeFailed, p.runSteps(t.Context()))
+	assert.Equal(t, "the checks before step 2: other steps have become necessary", p.v.Reason)
+	assert.Equal(t, 1, p.v.StepsDone)
+	assert.Empty(t, p.v.remedy)
+}
