@@ -61,8 +61,8 @@ func Parse(conninfos, environ []string) (pools []*pgbouncer.Pool, err error) {
 // withoutPools is the way past a stored pool that cannot be paused.
 const withoutPools = "; or add --no-pool, and let the pools' clients see errors"
 
-// Check returns the chosen pools, and adds a finding for each. moving are the addresses that move with the primary.
-func (c Choice) Check(
+// check returns the chosen pools, and adds a finding for each. moving are the addresses that move with the primary.
+func (c Choice) check(
 	ctx context.Context, checks *diagnosis.Findings, found survey.Survey, moving []string,
 ) []*pgbouncer.Pool {
 	if c.none || len(c.given) > 0 {
@@ -72,6 +72,17 @@ func (c Choice) Check(
 	pools := Stored(checks, found, c.environ, withoutPools)
 	CheckPools(ctx, checks, pools, moving, withoutPools)
 	return pools
+}
+
+// CheckForPlan returns the chosen pools, and adds their findings. An error refuses the plan, which then has no steps.
+func (c Choice) CheckForPlan(
+	ctx context.Context, checks *diagnosis.Findings, steps *[]string, found survey.Survey, followers []string,
+) (_ []*pgbouncer.Pool, refused bool) {
+	pools := c.check(ctx, checks, found, found.CIB.Addresses(followers))
+	if checks.HasError() {
+		*steps = []string{}
+	}
+	return pools, checks.HasError()
 }
 
 // Stored returns the pools of pgsqlms config pool, and adds a finding for each that this node cannot parse. otherwise

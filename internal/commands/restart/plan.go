@@ -124,10 +124,7 @@ func (p *restartPlan) withPools(ctx context.Context, pools pause.Choice, found s
 	if n < 0 {
 		return
 	}
-	p.pools = pools.Check(ctx, &p.Checks, found, found.CIB.Addresses(p.along))
-	if p.Refused = p.Checks.HasError(); p.Refused {
-		p.Steps = []string{}
-	}
+	p.pools, p.Refused = pools.CheckForPlan(ctx, &p.Checks, &p.Steps, found, p.along)
 	if p.Refused || len(p.pools) == 0 {
 		return
 	}

@@ -226,10 +226,7 @@ func (p *Plan) WithPools(ctx context.Context, pools pause.Choice, found survey.S
 	if p.Done {
 		return
 	}
-	p.pools = pools.Check(ctx, &p.Checks, found, found.CIB.Addresses(p.Followers))
-	if p.Refused = p.Checks.HasError(); p.Refused {
-		p.Steps = []string{}
-	}
+	p.pools, p.Refused = pools.CheckForPlan(ctx, &p.Checks, &p.Steps, found, p.Followers)
 	if p.Refused || len(p.pools) == 0 {
 		return
 	}
