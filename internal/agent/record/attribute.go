@@ -36,11 +36,22 @@ func (rc *Recorder) storingNodes(ctx context.Context, wanted election.Version) (
 	return nodes
 }
 
-// ownSummary returns this node's attribute, or the zero value if it has no valid one. See parseOwn.
-func (rc *Recorder) ownSummary(ctx context.Context) (_ election.StoredSummary, beforeUpgrade bool, _ error) {
+// ownAttribute is what this node has published. See parseOwn.
+type ownAttribute struct {
+	election.StoredSummary
+	beforeUpgrade bool
+}
+
+// needsWrite reports whether the attribute must be written in order to say wanted.
+func (a ownAttribute) needsWrite(wanted election.StoredSummary) bool {
+	return wanted.String() != a.String() || a.beforeUpgrade
+}
+
+// ownSummary returns this node's attribute, or the zero value if it has no valid one.
+func (rc *Recorder) ownSummary(ctx context.Context) (ownAttribute, error) {
 	text, _, err := rc.CRM.Private(ctx, rc.Req.Node(), crm.StoredAttribute(rc.Req.Instance))
 	summary, beforeUpgrade := rc.parseOwn(text)
-	return summary, beforeUpgrade, err
+	return ownAttribute{summary, beforeUpgrade}, err
 }
 
 // parseOwn parses this node's attribute. beforeUpgrade means that it names another version than this program's. It must
@@ -78,11 +89,11 @@ func (rc *Recorder) publishAndWait(ctx context.Context, summary election.StoredS
 // lost means that the attribute was missing although an earlier action had published it. A restart of attrd loses all
 // attributes of its node, and lost shows that up to a minute before the attribute "version" is read back.
 func (rc *Recorder) PublishStored(ctx context.Context) (summary election.StoredSummary, lost bool, err error) {
-	published, beforeUpgrade, err := rc.ownSummary(ctx)
+	published, err := rc.ownSummary(ctx)
 	before, _ := election.ParseStoredSummary(rc.State.Get().StoredPublished)
 	lost = err == nil && published.Version.Serial == 0 && before.Version.Serial != 0
 	summary = rc.Stored().StoredSummary(published.RecordIsCurrent)
-	if err == nil && (summary.String() != published.String() || beforeUpgrade) {
+	if err == nil && published.needsWrite(summary) {
 		err = rc.publishAndWait(ctx, summary)
 	}
 	return summary, lost, err

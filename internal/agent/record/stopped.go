@@ -37,12 +37,12 @@ func (rc *Recorder) MarkOutdated(ctx context.Context) {
 	}
 	ctx, cancel := runner.WithTimeout(ctx, timing.WithdrawTimeout)
 	defer cancel()
-	published, beforeUpgrade, err := rc.ownSummary(ctx)
-	summary := published
+	published, err := rc.ownSummary(ctx)
+	summary := published.StoredSummary
 	if summary.RecordIsCurrent = false; forMajority || published.InMajority {
 		summary = stored.StoredSummary(false)
 	}
-	if err == nil && (summary.String() != published.String() || beforeUpgrade) {
+	if err == nil && published.needsWrite(summary) {
 		err = rc.publish(ctx, summary)
 	}
 	if err != nil {
