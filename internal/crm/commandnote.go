@@ -27,25 +27,25 @@ import (
 // The commands' other private attributes need no note, because they are harmless when late: restart names one run of
 // the server, and checkpoint one timeline.
 type CommandNote struct {
-	Constraint string    // the id
-	Node       string    // where the command runs
-	On         string    // the node that the constraint names
-	Command    string    // which has asked for a switchover, as in restart; empty for other constraints
-	Until      time.Time // by when the constraint expires; zero if it does not
+	ID      string    // of the constraint, or a PauseID
+	Node    string    // where the command runs
+	On      string    // the node that the constraint names
+	Command string    // which has asked for a switchover, as in restart; empty for other constraints
+	Until   time.Time // by when the constraint expires; zero if it does not
 }
 
 // commandNotePrefix begins the name of the property and of the attribute. No record's name has that dot.
 const commandNotePrefix = "pgsqlms.command-"
 
 // Name returns the name of the property and of the attribute.
-func (n CommandNote) Name() string { return commandNotePrefix + n.Constraint }
+func (n CommandNote) Name() string { return commandNotePrefix + n.ID }
 
 // Subject names what the note is about.
 func (n CommandNote) Subject() string {
 	if n.IsPause() {
 		return "the pause of the pools"
 	}
-	return "constraint " + n.Constraint
+	return "constraint " + n.ID
 }
 
 // String returns the value of the property.
@@ -62,7 +62,7 @@ func (n CommandNote) String() string {
 
 // Describes reports whether a constraint is the command's. An administrator's crm_resource --move has the same id.
 func (n CommandNote) Describes(l Location) bool {
-	return l.ID == n.Constraint && l.Node == n.On && l.Until.IsZero() == n.Until.IsZero() && !l.Until.After(n.Until)
+	return l.ID == n.ID && l.Node == n.On && l.Until.IsZero() == n.Until.IsZero() && !l.Until.After(n.Until)
 }
 
 // CommandNotes returns the notes, ordered by their constraints. It leaves out those that it cannot read.
@@ -74,7 +74,7 @@ func (c CIB) CommandNotes() (notes []CommandNote) {
 			continue
 		}
 		note := CommandNote{
-			Constraint: id, Node: fields.Get("node"), On: fields.Get("on"), Command: fields.Get("command"),
+			ID: id, Node: fields.Get("node"), On: fields.Get("on"), Command: fields.Get("command"),
 		}
 		if seconds, err := strconv.ParseInt(fields.Get("until"), 10, 64); err == nil {
 			note.Until = time.Unix(seconds, 0)
@@ -87,7 +87,7 @@ func (c CIB) CommandNotes() (notes []CommandNote) {
 // CommandOf returns the command that a note names for the constraint with this id, or "".
 func (c CIB) CommandOf(id string) string {
 	for _, n := range c.CommandNotes() {
-		if n.Constraint == id && slices.ContainsFunc(c.Locations, n.Describes) {
+		if n.ID == id && slices.ContainsFunc(c.Locations, n.Describes) {
 			return n.Command
 		}
 	}
@@ -108,11 +108,11 @@ func (c *Cluster) DeleteCommandNote(ctx context.Context, n CommandNote) error {
 // and get the second. If that copy wins later, it has a constraint that no note marks as a command's. A missing one is
 // not an error.
 func (c *Cluster) DeleteNoteAndConstraint(ctx context.Context, n CommandNote) error {
-	if err := checkXPathSafe(n.Constraint); err != nil {
+	if err := checkXPathSafe(n.ID); err != nil {
 		return err
 	}
 	both := fmt.Sprintf("//constraints/rsc_location[@id='%s'] | //crm_config//nvpair[@name='%s']",
-		n.Constraint, n.Name())
+		n.ID, n.Name())
 	_, err := c.run(ctx, "cibadmin", "--delete-all", "--force", "--xpath", both)
 	if isAbsent(err) {
 		return nil

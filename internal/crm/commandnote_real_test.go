@@ -20,7 +20,7 @@ func TestRealANoteAndItsConstraintGoInOneChange(t *testing.T) {
 	}
 	before := c.read()
 	r := before.Resources[0]
-	note := CommandNote{Constraint: MoveID(r.Clone), Node: "n1", On: "n2", Until: time.Now().Add(time.Hour)}
+	note := CommandNote{ID: MoveID(r.Clone), Node: "n1", On: "n2", Until: time.Now().Add(time.Hour)}
 	require.NoError(t, c.WriteCommandNote(t.Context(), note))
 	require.NoError(t, c.MovePromoted(t.Context(), before, r, note.On, note.Until))
 	require.Len(t, c.read().CommandNotes(), 1)

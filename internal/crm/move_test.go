@@ -84,6 +84,6 @@ func TestAMoveAppliesOnlyToAMarkedTarget(t *testing.T) {
 		require.Empty(t, read(schema, string(written), "other").InEffect(State{Asked: time.Now()}, r))
 		found := read(schema, string(written), TargetAttribute("db")).InEffect(State{Asked: time.Now()}, r)
 		require.Len(t, found, 1)
-		require.True(t, CommandNote{Constraint: MoveID("db-clone"), On: "n2", Until: until}.Describes(found[0]))
+		require.True(t, CommandNote{ID: MoveID("db-clone"), On: "n2", Until: until}.Describes(found[0]))
 	}
 }

@@ -36,4 +36,4 @@ const pausePrefix = "pause-of-"
 func PauseID(resource string) string { return pausePrefix + resource }
 
 // IsPause reports whether the note has the PauseID of a resource.
-func (n CommandNote) IsPause() bool { return strings.HasPrefix(n.Constraint, pausePrefix) }
+func (n CommandNote) IsPause() bool { return strings.HasPrefix(n.ID, pausePrefix) }

@@ -225,7 +225,7 @@ func (i *injection) constrain(
 			return
 		}
 		on.After(0, func() { // not while it is frozen
-			i.pacemaker.Unban(on, note.Constraint)
+			i.pacemaker.Unban(on, note.ID)
 			i.pacemaker.SetProperty(on, note.Name(), "")
 			i.pacemaker.SetPrivate(on, on, note.Name(), "")
 			end(false)
@@ -249,7 +249,7 @@ func switchover(i *injection) func() {
 		i.lastTarget = i.find(i.fault.With)
 		on = i.lastTarget.Node
 	}
-	note := crm.CommandNote{Constraint: crm.MoveID(i.clone), On: to.Name, Until: on.Now().Add(moveLifetime)}
+	note := crm.CommandNote{ID: crm.MoveID(i.clone), On: to.Name, Until: on.Now().Add(moveLifetime)}
 	create := func() bool {
 		return i.pacemaker.SetTarget(on, to.Node, "true") && i.pacemaker.MoveToTarget(on, to.Node, note.Until)
 	}
@@ -311,9 +311,9 @@ func restart(i *injection) func() {
 	}
 	on := i.console()
 	note := crm.CommandNote{
-		Constraint: crm.RestartBanID(i.clone, n.Name), On: n.Name, Until: on.Now().Add(2 * commandWait),
+		ID: crm.RestartBanID(i.clone, n.Name), On: n.Name, Until: on.Now().Add(2 * commandWait),
 	}
-	ban := func() bool { return i.pacemaker.Ban(on, note.Constraint, n.Node, note.Until) }
+	ban := func() bool { return i.pacemaker.Ban(on, note.ID, n.Node, note.Until) }
 	i.constrain(note, on, ban, func() bool { return !n.server.running() && i.pacemaker.Idle() }, func(bool) {})
 	return nil
 }

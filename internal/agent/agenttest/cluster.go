@@ -57,7 +57,7 @@ func (f *FakeCluster) SetArchiveGap(_ context.Context, resource string, g crm.Ar
 
 func (f *FakeCluster) DeleteNoteAndConstraint(ctx context.Context, n crm.CommandNote) error {
 	f.Configuration.Locations = slices.DeleteFunc(f.Configuration.Locations, func(l crm.Location) bool {
-		return l.ID == n.Constraint
+		return l.ID == n.ID
 	})
 	return f.DeleteCommandNote(ctx, n)
 }

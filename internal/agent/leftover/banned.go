@@ -113,7 +113,7 @@ func (f *Finder) bannedNodes(cib crm.CIB, s crm.State) (nodes []string) {
 	}
 	for _, n := range s.Nodes {
 		byHand := slices.ContainsFunc(cib.CommandNotes(), func(note crm.CommandNote) bool {
-			return note.Constraint == crm.RejoinID(r.Clone, n.Name)
+			return note.ID == crm.RejoinID(r.Clone, n.Name)
 		})
 		wanted := n.Online && !n.Standby && !n.Maintenance && !n.Shutdown && n.Name != f.Req.Node()
 		if wanted && !byHand && s.IsStopped(r.Name, n.Name) &&

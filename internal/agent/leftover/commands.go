@@ -30,7 +30,7 @@ func (f *Finder) endCommands(ctx context.Context, cib crm.CIB, s crm.State, note
 	for _, note := range notes {
 		values, err := f.CRM.PrivateOfAll(ctx, note.Name())
 		present := slices.ContainsFunc(cib.Locations, note.Describes)
-		c := before[note.Constraint]
+		c := before[note.ID]
 		c = Command{
 			timing.CountIf(err == nil && values[note.Node] == "", c.NoAttribute),
 			timing.CountIf(!present, c.NoConstraint),
@@ -43,7 +43,7 @@ func (f *Finder) endCommands(ctx context.Context, cib crm.CIB, s crm.State, note
 		}
 		expired := present && !note.Until.IsZero() && f.Host.Now().After(note.Until)
 		if failed = errors.Join(failed, err); err != nil || !ended && (!expired || c.NoAttribute > 0) {
-			watched[note.Constraint] = c
+			watched[note.ID] = c
 		}
 	}
 	f.State.Update(func(st *State) { st.Commands = watched })
@@ -62,9 +62,9 @@ func (f *Finder) end(ctx context.Context, cib crm.CIB, note crm.CommandNote, has
 	if !hasConstraint {
 		err = f.CRM.DeleteCommandNote(ctx, cib, note)
 	} else if err = f.CRM.DeleteNoteAndConstraint(ctx, cib, note); err == nil {
-		f.Log.Warnf("constraint %s is removed: the command on %s that created it has ended", note.Constraint, note.Node)
+		f.Log.Warnf("constraint %s is removed: the command on %s that created it has ended", note.ID, note.Node)
 	}
-	if err != nil || !crm.IsMove(note.Constraint) {
+	if err != nil || !crm.IsMove(note.ID) {
 		return err
 	}
 	return f.CRM.UnmarkTarget(ctx, note.On, f.Req.Instance)

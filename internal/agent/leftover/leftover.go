@@ -100,7 +100,7 @@ func (f *Finder) takeUp(ctx context.Context, mayBeBanned bool) error {
 		return err
 	}
 	notes := slices.DeleteFunc(cib.CommandNotes(), func(n crm.CommandNote) bool {
-		return n.IsPause() && n.Constraint != crm.PauseID(f.Req.Instance) // that resource's agent has to resume them
+		return n.IsPause() && n.ID != crm.PauseID(f.Req.Instance) // that resource's agent has to resume them
 	})
 	if len(notes) == 0 && !mayBeBanned {
 		f.State.Update(func(st *State) { st.Commands = nil })

@@ -66,11 +66,11 @@ func (w *world) monitors(lasting time.Duration, each ...func()) {
 // move has a switchover to c run on a.
 func (w *world) move() crm.CommandNote {
 	until := w.now.Add(10 * time.Minute).Truncate(time.Second)
-	note := crm.CommandNote{Constraint: crm.MoveID("db"), Node: "a", On: "c", Until: until}
+	note := crm.CommandNote{ID: crm.MoveID("db"), Node: "a", On: "c", Until: until}
 	w.cluster.Attributes["a "+note.Name()], w.cluster.Configuration.Properties[note.Name()] = note.String(),
 		note.String()
 	w.cluster.Attributes["c "+crm.TargetAttribute("pgsqld")] = "true"
-	w.cluster.Configuration.Locations = []crm.Location{{ID: note.Constraint, Node: "c", Until: until.Add(-time.Minute)}}
+	w.cluster.Configuration.Locations = []crm.Location{{ID: note.ID, Node: "c", Until: until.Add(-time.Minute)}}
 	return note
 }
 
@@ -119,7 +119,7 @@ func TestACommandsConstraintEndsWithItsNode(t *testing.T) {
 func TestPoolsAreResumedWhenTheNodeThatPausedThemIsLost(t *testing.T) {
 	for resource, resumed := range map[string][]background.Name{"pgsqld": {background.ResumePools}, "other": nil} {
 		w := newWorld(t)
-		note := crm.CommandNote{Constraint: crm.PauseID(resource), Node: "a"}
+		note := crm.CommandNote{ID: crm.PauseID(resource), Node: "a"}
 		w.cluster.Attributes["a "+note.Name()] = note.String()
 		w.cluster.Configuration.Properties[note.Name()] = note.String()
 		w.monitors(time.Minute)
@@ -197,7 +197,7 @@ func TestABannedNodeWithoutARepairProcessIsProbed(t *testing.T) {
 				[]crm.Location{{ID: "pgsqlms-rebuild-db-on-a", Node: "a"}}
 		}, 1},
 		"a person's rejoin": {func(w *world) {
-			note := crm.CommandNote{Constraint: crm.RejoinID("db", "a"), Node: "a", On: "a"}
+			note := crm.CommandNote{ID: crm.RejoinID("db", "a"), Node: "a", On: "a"}
 			w.cluster.Attributes["a "+note.Name()], w.cluster.Configuration.Properties[note.Name()] = note.String(),
 				note.String()
 			banByRejoin(w)

@@ -21,7 +21,7 @@ func TestTheConstraintOfARunningSwitchoverIsLeftAlone(t *testing.T) {
 			Until: time.Now().Add(time.Hour).Truncate(time.Second),
 		}
 		f.CIB.Locations = append(f.CIB.Locations, l)
-		if note := (crm.CommandNote{Constraint: l.ID, Node: "n2", On: target, Until: l.Until}); noted {
+		if note := (crm.CommandNote{ID: l.ID, Node: "n2", On: target, Until: l.Until}); noted {
 			f.CIB.Properties[note.Name()] = note.String()
 		}
 		return f.remedy("constraint")

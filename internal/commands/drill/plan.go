@@ -317,7 +317,7 @@ func leftovers(f facts) []string {
 		left = append(left, "the resource "+crm.WatchdogTest+" (a node on which it still runs then reboots)")
 	}
 	for _, note := range ownNotes(f.Diagnosis) {
-		left = append(left, "the constraint "+note.Constraint)
+		left = append(left, "the constraint "+note.ID)
 	}
 	if f.staleLock {
 		left = append(left, "its lock")
@@ -328,6 +328,6 @@ func leftovers(f facts) []string {
 // ownNotes returns the notes of a drill's switchovers.
 func ownNotes(d *diagnosis.Diagnosis) []crm.CommandNote {
 	return slices.DeleteFunc(d.CIB.CommandNotes(), func(n crm.CommandNote) bool {
-		return n.Command != drillName || n.Constraint != crm.MoveID(d.Resource.Clone)
+		return n.Command != drillName || n.ID != crm.MoveID(d.Resource.Clone)
 	})
 }

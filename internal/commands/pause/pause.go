@@ -104,7 +104,7 @@ func noteStoredPools(ctx context.Context, run *procedure.Runner, found survey.Su
 		return func() {}
 	}
 	cluster := survey.NewSurveyor(run.Call.Environ, run.Call.Resource).Cluster
-	note := crm.CommandNote{Constraint: crm.PauseID(found.Resource.Name), Node: found.Node}
+	note := crm.CommandNote{ID: crm.PauseID(found.Resource.Name), Node: found.Node}
 	return run.NoteConstraint(ctx, cluster, note)
 }
 

@@ -132,7 +132,7 @@ func (r *rejoiner) execute(ctx context.Context, planned *planLock) (cli.ExitCode
 	forget := func() {}
 	if !r.automatic { // the agents resume the repair process instead
 		forget = r.NoteConstraint(ctx, r.crm,
-			crm.CommandNote{Constraint: r.constraint(), Node: r.plan.Node, On: r.plan.Node})
+			crm.CommandNote{ID: r.constraint(), Node: r.plan.Node, On: r.plan.Node})
 	}
 	r.Call.Constraint.Store(&cli.ActiveConstraint{Constraint: r.constraint(), Remove: r.unbanOnce,
 		ByHand: diagnosis.Deletion(r.constraint()), Rest: "whatever it has made in " + r.work.Dir() +

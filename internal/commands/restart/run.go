@@ -158,7 +158,7 @@ func (r *restarter) halt(ctx context.Context, found survey.Survey, node string) 
 	untilCreated := cli.Slowness(ctx, cli.NoteAnswers+1+cli.CreationAnswers) // one is for stillStandby
 	until := r.Call.Now().Add(untilCreated + haltWait + found.DCClockAhead(ctx))
 	forget := r.NoteConstraint(ctx, r.s.Cluster, crm.CommandNote{
-		Constraint: crm.RestartBanID(clone, node), Node: found.Node, On: node, Until: until,
+		ID: crm.RestartBanID(clone, node), Node: found.Node, On: node, Until: until,
 	})
 	defer forget()
 	if err := r.stillStandby(ctx, found.Resource.Name, node); err != nil {

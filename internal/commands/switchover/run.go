@@ -71,7 +71,7 @@ func (m *mover) run(ctx context.Context, name string) error {
 	until := m.Call.Now().Add(m.v.lifetime + procedure.NoteMargin +
 		cli.Slowness(ctx, cli.NoteAnswers+markAnswers+cli.CreationAnswers))
 	forget := m.NoteConstraint(ctx, m.crm, crm.CommandNote{
-		Constraint: crm.MoveID(m.found.Resource.Clone), Node: m.found.Node, On: m.v.Target, Command: name, Until: until,
+		ID: crm.MoveID(m.found.Resource.Clone), Node: m.found.Node, On: m.v.Target, Command: name, Until: until,
 	})
 	defer forget()
 	defer m.unmarkTarget(ctx)

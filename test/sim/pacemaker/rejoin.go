@@ -36,16 +36,16 @@ func (t tools) SetRepairs(ctx context.Context, resource, node, value string) err
 }
 
 func (t tools) DeleteNoteAndConstraint(ctx context.Context, n crm.CommandNote) error {
-	return t.configure(ctx, "DeleteNoteAndConstraint", n.Constraint, func(c *configuration) bool {
-		hadConstraint := deleteLocation(n.Constraint)(c)
+	return t.configure(ctx, "DeleteNoteAndConstraint", n.ID, func(c *configuration) bool {
+		hadConstraint := deleteLocation(n.ID)(c)
 		return setClusterProperty(n.Name(), "")(c) || hadConstraint
 	})
 }
 
 func (t tools) WriteCommandNote(ctx context.Context, n crm.CommandNote) error {
-	return t.configure(ctx, "WriteCommandNote", n.Constraint, setClusterProperty(n.Name(), n.String()))
+	return t.configure(ctx, "WriteCommandNote", n.ID, setClusterProperty(n.Name(), n.String()))
 }
 
 func (t tools) DeleteCommandNote(ctx context.Context, n crm.CommandNote) error {
-	return t.configure(ctx, "DeleteCommandNote", n.Constraint, setClusterProperty(n.Name(), ""))
+	return t.configure(ctx, "DeleteCommandNote", n.ID, setClusterProperty(n.Name(), ""))
 }
