@@ -11,6 +11,7 @@ import (
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/pg/pgtest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -135,4 +136,22 @@ func TestRealDemandForTLS(t *testing.T) {
 	text, err := os.ReadFile(path)
 	require.NoError(t, err)
 	assert.Equal(t, own, string(text))
+}
+
+func TestRealALatin1NameInTheRulesOfAServerWithoutEncoding(t *testing.T) {
+	s := newServer(t)
+	require.NoError(t, os.RemoveAll(s.DataDir))
+	require.NoError(t, machine.Tool("initdb", "-D", s.DataDir, "--no-sync", "--encoding=SQL_ASCII", "--locale=C"))
+	require.NoError(t, machine.Configure(filepath.Join(s.DataDir, "postgresql.conf"), pgtest.Basics(s.DataDir)...))
+	const name = "m\xfcller"
+	rules := "local all all peer\nlocal all " + name + " reject\n"
+	require.NoError(t, os.WriteFile(filepath.Join(s.DataDir, "pg_hba.conf"), []byte(rules), 0o600))
+	require.NoError(t, s.control("start"))
+
+	snapshot, err := s.snapshot("NONE")
+	require.NoError(t, err)
+	read, err := snapshot.Rules.Get()
+	require.NoError(t, err)
+	require.Len(t, read, 2)
+	assert.Equal(t, name, read[1].Users)
 }
