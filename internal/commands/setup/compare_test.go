@@ -81,5 +81,6 @@ func TestUnreadRulesOfThePrimaryAreNotTakenForCorrect(t *testing.T) {
 	p := &joinPlanner{Planner: *newPlanner(t)}
 	p.source.config.running.Rules = maybe.Failed[[]settings.Rule](errors.New("timeout"))
 	p.checkSourceContents(conftext.Configuration{})
+	require.NotEmpty(t, p.Checks)
 	assert.Contains(t, p.Checks[0].Found, "is not checked for errors: timeout")
 }
