@@ -161,6 +161,7 @@ func statusInCheck(s status.View) diagnosis.Case {
 	switch {
 	case len(s.Problems) > 0:
 		f.Level, f.Expected, f.ToDo = diagnosis.LevelError, "none", "pgsqlms status"
+		f.Found += ", such as: " + s.FirstProblem() // it may be gone when somebody reads the timer's log
 	case !s.Well:
 		f.Level, f.Found, f.ToDo = diagnosis.LevelUnknown, s.UnknownText(), "pgsqlms status"
 	}

@@ -196,9 +196,10 @@ var primaryConditions = []Condition{
 		}},
 	{Code: "target-role", Level: LevelError, Shown: InStatus, Blocks: BlocksFailover,
 		Find: func(d *Diagnosis) []Case {
-			role := d.TargetRole()
-			return ReportIf(unpromoted(d) && (role == crm.RoleStopped || role == crm.RoleUnpromoted),
-				"the resource may not be promoted: its target-role is "+d.Resource.Meta["target-role"], "",
+			state, forbids := map[crm.Role]string{
+				crm.RoleStopped: "is disabled", crm.RoleUnpromoted: "may not be promoted",
+			}[d.TargetRole()]
+			return ReportIf(unpromoted(d) && forbids, "the resource "+state+": its target-role is "+d.Resource.Meta["target-role"], "",
 				enableToDo(d, d.Resource.UnsetCommand("target-role")))
 		}},
 	{Code: "all-stopped", Level: LevelError, Shown: InStatus, Blocks: BlocksFailover,

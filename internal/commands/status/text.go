@@ -305,6 +305,14 @@ func (v View) failureRemarks() (remarks []cli.Remark) {
 	return remarks
 }
 
+// FirstProblem returns the most urgent problem, or "".
+func (v View) FirstProblem() string {
+	if causes := cli.CausesAt(diagnosis.LevelError, v.causes); len(causes) > 0 {
+		return causes[0].Sentence()
+	}
+	return ""
+}
+
 // ProblemsText counts the problems by their causes, as in "2 problems".
 func (v View) ProblemsText() string {
 	return console.Plural(len(cli.CausesAt(diagnosis.LevelError, v.causes)), "problem")
