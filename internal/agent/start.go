@@ -92,8 +92,7 @@ func (a *agent) startStopped(ctx context.Context) (ocf.ExitCode, error) {
 		return reason.Refuse(err)
 	}
 
-	// Example: n1 is wrongly reported as fenced, and n2 is promoted. n3 is restarted before it has any WAL of n2, and
-	// its primary_conninfo still leads to n1. n3 would confirm commits of n1, which n2 lacks.
+	// After a wrong fencing, a standby without any WAL of the new primary would stream from the old one (invariant 5).
 	if err := a.Divergence.RefuseOldPrimary(ctx, control); err != nil {
 		return reason.Refuse(err)
 	}

@@ -80,7 +80,8 @@ func (a *agent) withdraw(ctx context.Context) {
 	a.Background.Go(func() { a.Scores.UnmarkSelf(ctx) })
 	a.Background.Go(func() {
 		a.List.ForgetContactIfRestarted(ctx) // this stop may follow a probe that was killed
-		// Failures may keep the instance stopped, and the other nodes have only their own version probed.
+		// Failures may keep the instance stopped. The primary has a node probed for a repair only if that node has
+		// published its version, since it may run PAF otherwise.
 		if a.Conf.Repair != metadata.RepairOff {
 			a.Status.PublishVersionAgain(ctx)
 		}

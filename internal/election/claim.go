@@ -55,10 +55,8 @@ func (r *Record) IsPrimary(node string, h wal.History) bool {
 }
 
 // Replaces reports whether the record proves that node, which runs as a primary on the timeline of h, has been
-// replaced: another node has been told to promote since, or has taken the cluster to another timeline.
-//
-// Example: n1 is wrongly reported as fenced, and n2 is promoted. When the node of n1 joins the cluster again, n1 finds
-// n2 in the record and shuts down. Otherwise clients could write to both.
+// replaced: another node has been told to promote since, or has taken the cluster to another timeline. Such a node
+// shuts down when it joins the cluster again, or clients could write to both (wrong fencing, invariant 5).
 func (r *Record) Replaces(node string, h wal.History) bool {
 	switch {
 	case r == nil:
@@ -74,13 +72,13 @@ func (r *Record) Replaces(node string, h wal.History) bool {
 
 // Overtakes reports whether the promotion of node has taken effect too late: another node was elected meanwhile, and
 // node has streamed from that new primary before it began its own timeline. h is the history of that timeline. begun is
-// the serial with which the promotion of node began, or zero for a promotion by hand. This is one of the defenses
-// against a fencing that reports success wrongly, which is outside the fault model.
+// the serial with which the promotion of node began, or zero for a promotion by hand. This takes a wrong fencing
+// (invariant 5).
 //
-// Example: n2 wins an election, and its node freezes just before PostgreSQL is promoted. n2 is wrongly reported as
-// fenced. n3 is elected, begins timeline 6 and acknowledges commits. n2 wakes up, streams a part of timeline 6, and
-// then carries out its promotion, which begins timeline 7. Replaces does not catch that, because n2 has the higher
-// timeline. n2 would keep the role, and the later commits of n3 would be lost.
+// Example: n2 wins an election, freezes just before PostgreSQL is promoted, and counts as fenced. n3 is elected, begins
+// timeline 6 and acknowledges commits. n2 wakes up, streams a part of timeline 6, and then carries out its promotion,
+// which begins timeline 7. Replaces does not catch that, because n2 has the higher timeline. n2 would keep the role,
+// and the later commits of n3 would be lost.
 func (r *Record) Overtakes(node string, begun uint64, h wal.History) bool {
 	if r == nil || begun == 0 {
 		return false
@@ -104,10 +102,8 @@ func (r *Record) LastToldToPromote() string {
 }
 
 // HasLeft reports whether the cluster has moved on from timeline t. promoted are the nodes that Pacemaker considers
-// promoted: the record may not show the end of their promotion yet.
-//
-// Example: n1 is wrongly reported as fenced, and n2 is promoted. n3 is about to be started, and its primary_conninfo
-// still leads to n1 on timeline 5. The start is refused, because n3 would confirm commits of n1 that n2 never gets.
+// promoted: the record may not show the end of their promotion yet. No standby is started while its primary_conninfo
+// leads to a primary on such a timeline (wrong fencing, invariant 5).
 func (r *Record) HasLeft(t wal.Timeline, promoted ...string) bool {
 	recordIsPast := r != nil && t < r.History.Timeline
 	return recordIsPast || r.IsLeaving(t, promoted...)
@@ -137,9 +133,9 @@ func (r *Record) Successors() (nodes []string) {
 // record's primary, or any node that has been told to promote since. standbys are the nodes that are known to run as
 // standbys.
 //
-// Example: n2 is promoted, and is wrongly reported as fenced before the record shows its timeline 6. n3 streams that
-// timeline, although Pacemaker shows no primary. If n3 took n2 for a foreign primary, no node would be promoted without
-// an administrator.
+// After a wrong fencing (invariant 5), a standby may stream a timeline that the record does not show yet, while
+// Pacemaker shows no primary. If the standby took that for a foreign primary, no node would be promoted without an
+// administrator.
 func (r *Record) MayBeServedByNode(t wal.Timeline, standbys []string) bool {
 	if r == nil {
 		return false

@@ -150,13 +150,12 @@ func (s Stored) MayHaveLeft(timeline wal.Timeline) bool {
 	if record == nil {
 		return false
 	}
-	// Example: n1 is wrongly reported as fenced, and keeps running. n3 votes for n2, and has not seen what came of
-	// that. n2 may be the primary by now, although the record on n3 still names n1.
+	// This node has not seen what came of its vote. The candidate may be the primary by now, although the record still
+	// names the old one, and that one runs (wrong fencing, invariant 5).
 	votedAgainstPrimary := len(s.VotedFor.without(record.Node)) > 0 && timeline <= record.History.Timeline
 
-	// During an unfinished promotion the replaced primary may be on any later timeline. Example: the record has n1 on
-	// timeline 4, and the promotion of n2 as begun. n2 runs on timeline 5, and is wrongly reported as fenced. n3 votes
-	// for n1, so timeline 5 may have been left, too.
+	// During an unfinished promotion the replaced primary may be on any later timeline. If this node has voted against
+	// the node that was told to promote, that node's timeline may have been left, too.
 	votedAgainstSuccessor := len(record.Next) > 0 && len(s.VotedFor.without(record.LastToldToPromote())) > 0
 
 	return votedAgainstPrimary || votedAgainstSuccessor || record.HasLeft(timeline, record.Successors()...)

@@ -141,14 +141,10 @@ func (d doubt) needsTerm() bool {
 // electsItself reports whether the election has a single vote, while the record says that its primary may have been
 // alone. Only the primary's own vote settles that rule, so a single vote that wins is the primary's.
 //
-// An election that may have missed a record normally begins a new term. This election does not, unless it has another
-// reason for a term. If a majority knows that the primary was alone, no other node has held an election, so no term is
-// needed. If no majority knows, the other nodes can still hold an election, and their record must be the later record.
-//
-// Example: n2 is promoted with an empty list, so its record says that it may be alone. No other node sees that record.
-// n2 is restarted several times, and each time its own vote elects it. Then n2 is lost, and n1 and n3 hold an election
-// by the record from before. If n2 had begun a term each time, its record would win when it returns, although n2 lacks
-// the commits of their new primary.
+// Such an election needs no new term for a missed record. If a majority knows that the primary was alone, no other node
+// has held an election. Otherwise the others can still hold one, and their record must be the later one: a primary that
+// began a term at each of its restarts would outrank them when it returns, although it lacks their commits
+// (invariant 4).
 func (d doubt) electsItself() bool {
 	return d.record.Majority > 0 && d.record.Alone() && len(d.votes) == 1
 }

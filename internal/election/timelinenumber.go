@@ -79,9 +79,9 @@ func (r *Record) TimelineReplacedBy(candidate string) wal.Timeline {
 		// The record already shows the candidate's promotion, which has skipped the numbers of all earlier attempts.
 		return r.lastSkipped()
 	}
-	// The replaced primary was still promoting. Example: the record is on timeline 4, and shows the promotion of n2 as
-	// begun. n2 runs on timeline 5, and is wrongly reported as fenced. n3 votes for n1. Going by timeline 4, n3 would
-	// take n2 for the new primary, resume its WAL receiver, and confirm commits that n1 lacks.
+	// The replaced primary was still promoting, so it may run on a later timeline than the record's. Going by the
+	// record's, a voter would take it for the new primary after a wrong fencing, and resume its WAL receiver
+	// (invariant 5).
 	return r.lastSkipped() + 1
 }
 

@@ -16,9 +16,9 @@ import (
 	"pgsqlms/internal/pg/wal"
 )
 
-// A primary that was wrongly reported as fenced keeps running beside its successor. It acknowledges no commit as long
-// as no standby confirms one. But PostgreSQL streams from any primary in primary_conninfo that is not behind the
-// standby. So the agent neither starts a standby nor resumes its WAL receiver while it would reach the old primary.
+// This file is a defense against wrong fencing (invariant 5; docs/dev/wrong-fencing.md). PostgreSQL streams from any
+// primary in primary_conninfo that is not behind the standby. So the agent neither starts a standby nor resumes its WAL
+// receiver while it would reach the old primary.
 
 // firstServer asks the server that a WAL receiver would connect to for its role and timeline.
 func (d *Detector) firstServer(ctx context.Context) (remote.Server, error) {
@@ -47,11 +47,9 @@ func (d *Detector) recordOrStored(ctx context.Context) (known election.Stored, c
 	return d.Records.Stored(), d.Records.StoredIfComplete().Record != nil
 }
 
-// RefuseOldPrimary returns an error if a standby that is about to start would connect to a replaced primary.
-//
-// Example: n1 is wrongly reported as fenced, and n2 is promoted. n3 is started on the timeline of n1, and its
-// primary_conninfo leads to n1. n3 would confirm commits that n2 never gets. A standby whose replay reaches the
-// cluster's timeline is safe, because PostgreSQL does not stream from a primary that is behind.
+// RefuseOldPrimary returns an error if a standby that is about to start would connect to a replaced primary (wrong
+// fencing, invariant 5). A standby whose replay reaches the cluster's timeline is safe, because PostgreSQL does not
+// stream from a primary that is behind.
 func (d *Detector) RefuseOldPrimary(ctx context.Context, control datadir.ControlData) error {
 	if d.Req.Node() == "" {
 		return nil
@@ -107,10 +105,8 @@ func (f Facts) servesOtherTimelineOfSameNumber() bool {
 }
 
 // refuseBesideUnlistedPrimary is RefuseBeforeStart for the record's last primary, which answers although Pacemaker
-// lists no primary.
-//
-// Example: n2 has replaced n1, and is then wrongly reported as fenced. Pacemaker starts n1. If n1 has WAL past the
-// switch point, it reports that LSN to n2, and so confirms commits that neither n1 nor n3 has.
+// lists no primary. After its wrong fencing, a node with WAL past the switch point would report that LSN to it, and so
+// confirm commits that no standby has (invariant 2).
 func (d *Detector) refuseBesideUnlistedPrimary(ctx context.Context, record *election.Record) error {
 	if d.hasPrimary(Facts{Promoted: d.Peers.CurrentPrimaries(ctx)}) {
 		return nil // RefuseBeforeStart has compared the WAL
@@ -119,10 +115,8 @@ func (d *Detector) refuseBesideUnlistedPrimary(ctx context.Context, record *elec
 }
 
 // MayMeetOldPrimary reports whether the old primary answers, and whether it may answer, if the cluster may have left
-// this standby's timeline. A halted WAL receiver must not be resumed then.
-//
-// Example: n1 is wrongly reported as fenced. n3 halts its WAL receiver and votes, and n2 is told to promote. The hold
-// of n3 runs out before n2 answers. If the receiver were resumed, n3 would confirm commits of n1 that n2 never gets.
+// this standby's timeline. A halted WAL receiver must not be resumed then, even if its hold runs out before the new
+// primary answers (wrong fencing, invariant 5).
 func (d *Detector) MayMeetOldPrimary(ctx context.Context) (answers, may bool) {
 	known, complete := d.recordOrStored(ctx)
 	if complete && known.Record == nil {

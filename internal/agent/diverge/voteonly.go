@@ -43,9 +43,9 @@ func (d *Detector) TimelineToVoteFrom(ctx context.Context, failure error) (wal.T
 	return local.End.Timeline, cannotReachTarget && !d.Server.MayBeBackup() && !d.primaryAnswers(ctx)
 }
 
-// primaryAnswers reports whether primary_conninfo leads to a primary. Pacemaker may know of no primary while one runs.
-// Example: n2 is wrongly reported as fenced, and the diverged n3 is started for its vote. n3 would connect to n2, and
-// could confirm commits that it lacks.
+// primaryAnswers reports whether primary_conninfo leads to a primary. After a wrong fencing, one runs that Pacemaker
+// does not know of. A diverged node that is started for its vote would connect to that primary, and could confirm
+// commits that it lacks (invariant 2).
 func (d *Detector) primaryAnswers(ctx context.Context) bool {
 	s, err := d.firstServer(ctx)
 	return err == nil && s.Primary

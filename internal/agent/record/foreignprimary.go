@@ -72,9 +72,9 @@ func (rc *Recorder) detectForeignPrimary(
 		return true, err
 	}
 
-	// A node that the record names may still be a primary, unless Pacemaker runs it as a standby. Example: n1 is
-	// wrongly reported as fenced. n2 records its promotion, finds that n1 still sends WAL, and gives up. Pacemaker
-	// shows no primary, but n3 streams from the cluster's own.
+	// A node that the record names may still be a primary, unless Pacemaker runs it as a standby. After a wrong
+	// fencing, the candidate may record its promotion and then give up. Pacemaker shows no primary, but the standbys
+	// stream from the cluster's own (invariant 5).
 	standbys := slices.DeleteFunc(append(record.Successors(), record.Node), func(node string) bool {
 		i, _ := cluster.On(rc.Req.Instance, node)
 		return i.Role != crm.RoleUnpromoted

@@ -157,8 +157,8 @@ func (rc *Recorder) checkCopy(ctx context.Context, node, record string) error {
 // CheckAllCopies returns an error unless every node of the partition has stored the record, or has it in its own copy
 // of the CIB. A stopped instance stores nothing unless it is probed, and reads the parameter sync from that copy.
 //
-// This node's own copy is always checked. Example: n1 is wrongly reported as fenced while it changes its list, and n2
-// records its own promotion. The next step of n1 would write over the record of n2.
+// This node's own copy is always checked: after a wrong fencing, this primary's next step would write over its
+// successor's record (invariant 5).
 //
 // A member on which only Corosync runs cannot be asked. It is left out if the others are a majority, so that it meets
 // the record when it returns. Otherwise it has a quorum without them. For example, Pacemaker is stopped on n2 of two

@@ -54,9 +54,8 @@ func (c *Changer) KeepRecord(ctx context.Context, self string, status query.Stat
 	return c.Records.PublishAsPrimary(ctx, wanted)
 }
 
-// ownRecord reads the record, and returns an error if the record shows a successor of this primary. Example: n1 is
-// wrongly reported as fenced, and n2 is promoted. n1 joins the cluster again, still as a primary. It must not write its
-// own record over that of n2.
+// ownRecord reads the record, and returns an error if the record shows a successor of this primary. A primary that
+// joins the cluster again after a wrong fencing must not write over its successor's record (invariant 5).
 func (c *Changer) ownRecord(ctx context.Context, self string, h wal.History) (*election.Record, error) {
 	present, err := c.Records.ReconcileIfChanged(ctx)
 	if err == nil && present.Replaces(self, h) {

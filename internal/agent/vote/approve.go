@@ -19,8 +19,8 @@ import (
 // Approve refuses a promotion that could lose commits which another node has. Otherwise it records that the promotion
 // has begun, and the caller tells PostgreSQL to promote. The safety of a promotion rests on the order of these steps.
 //
-// Step 3 comes before the record is written. Example: n1 is wrongly reported as fenced, and n2 is refused. If the
-// record already showed the promotion of n2, later elections would have to allow for a primary that never existed.
+// Step 3 comes before the record is written. If the record showed a promotion that is then refused for a wrong fencing
+// (invariant 5), later elections would have to allow for a primary that never existed.
 //
 // No later monitor can repeat a step of a promotion, so a slow tool may use the promotion's time instead of its usual
 // short timeout.

@@ -100,9 +100,9 @@ func (v *Voter) leaveUnwritten(
 	failpoint.Hit("promote-record")
 	t := v.Req.Transition()
 
-	// The record's primary must be down, with no more WAL than this node. Example: n1 is wrongly reported as fenced.
-	// Once Pacemaker shows n2 as promoted, n3 extends its hold only if the record shows that promotion, too. Without
-	// the record, a hold that runs out would let n3 confirm commits to n1 again.
+	// The record's primary must be down, with no more WAL than this node. Once Pacemaker shows this node as promoted, a
+	// voter extends its hold only if the record shows that promotion, too. Without the record, the hold could run out
+	// while the old primary still runs (wrong fencing, invariant 5).
 	primaryIsDown := a.hasAllWAL && t.OldPrimary == record.Node
 
 	// If too few standbys run, commits wait for the monitor's writes in any case, and nothing is gained.

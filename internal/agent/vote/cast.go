@@ -37,8 +37,8 @@ func (v *Voter) BeforePromote(ctx context.Context) error {
 
 // castVote halts the WAL receiver and publishes where this node's WAL ends. The candidate checks its candidacy instead.
 //
-// The halt comes first, so that the vote never understates. Example: n1 is wrongly reported as fenced. n3 votes
-// LSN 100, and then confirms a commit at LSN 200 to n1. n2 would win with LSN 100, and lack an acknowledged commit.
+// The halt comes first, so that the vote never understates, even if the old primary still sends WAL (wrong fencing,
+// invariant 3).
 func (v *Voter) castVote(ctx context.Context) error {
 	self, t := v.Req.Node(), v.Req.Transition()
 	if !slices.Contains(t.Voters, self) {

@@ -17,10 +17,8 @@ import (
 )
 
 // checkNoNewWAL refuses the promotion if anybody has sent WAL since the vote. Fencing was reported by then, so a sender
-// proves that report wrong, and two primaries are worse than none.
-//
-// Example: n1 is wrongly reported as fenced, and n2 votes LSN 100. n1 continues to serve clients, and sends WAL up to
-// LSN 200. Either n2 has written that WAL, or it waits unread in the socket of the halted WAL receiver.
+// proves a wrong fencing, and two primaries are worse than none (invariant 5). Either this node has written that WAL,
+// or it waits unread in the socket of the halted WAL receiver.
 func (v *Voter) checkNoNewWAL(
 	ctx context.Context, me election.Vote, votes []election.Vote, record *election.Record,
 ) error {
@@ -83,9 +81,9 @@ func (v *Voter) refuseLivePrimary(
 	}
 
 	// A foreign primary is stored, and no node is promoted until the record is deleted: from here, the loss of that
-	// primary looks like the loss of the link to it. A node of the cluster must not be stored. Example: n1 is wrongly
-	// reported as fenced, and n2 is promoted. n2 is restarted, and finds n1 before its next promotion. If n2 stored n1
-	// as a foreign primary, no node would be promoted even after n1 is off.
+	// primary looks like the loss of the link to it. A node of the cluster must not be stored: a restarted candidate
+	// may find its predecessor after a wrong fencing (invariant 5), and no node would be promoted even after that one
+	// is off.
 	if !isClusterNode(server, me, votes, last) {
 		if _, err := v.Records.Store(ctx, record.FollowingForeignPrimary); err != nil {
 			v.Log.Warnf("a node may be promoted when the primary at %s no longer answers: %v", server.Address, err)
@@ -154,9 +152,9 @@ var errVotesChanged = errors.New("another node has taken back the vote that it g
 // checkVotesUnchanged reads the votes a second time, after the record shows that this promotion has begun. A vote that
 // was replaced refuses the promotion. So does a withdrawn vote, unless the candidate wins without it and has a quorum.
 //
-// Example: n1 is wrongly reported as fenced, and n2 is slow to write the record. n3 cannot read the cluster's state for
-// a minute, so its hold runs out. n3 withdraws its vote, and confirms a commit to n1. By the first reading, n2 would be
-// promoted without that commit.
+// While this node is slow to write the record, the hold of a voter that cannot read the cluster's state may run out.
+// That voter withdraws its vote, and after a wrong fencing confirms commits that the first reading lacks (invariants 3
+// and 9).
 //
 // No third reading is needed: a node that reads the record after the write extends its hold, and keeps its vote. If the
 // record is left to the first monitor, the old primary is down and sends nothing.

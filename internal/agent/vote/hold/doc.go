@@ -1,11 +1,9 @@
-// Package hold keeps a standby that has voted from confirming more WAL to the old primary. Package election defines the
-// terms. As there, the examples assume that n1 is the primary, and that its commits wait for ANY 1 (n2, n3).
+// Package hold keeps a standby that has voted from confirming more WAL to the old primary, which still runs after a
+// wrong fencing (invariants 3 and 5; docs/dev/wrong-fencing.md). Package election defines the terms. As there, the
+// examples assume that n1 is the primary, and that its commits wait for ANY 1 (n2, n3).
 //
-// Example: n1 is reported as fenced, but still runs. n2 and n3 vote LSN 100, and n2 wins. If n3 continued to stream, it
-// would confirm a commit at LSN 200 to n1. The client would see that commit acknowledged, and n2 would lack it.
-//
-// So the WAL receiver is halted before the vote is given. The time for which it stays halted is the hold. The receiver
-// is resumed when there is a new primary that the standby can follow, or when the promotion has come to nothing. A
+// The WAL receiver is halted before the vote is given. The time for which it stays halted is the hold. The receiver is
+// resumed when there is a new primary that the standby can follow, or when the promotion has come to nothing. A
 // background process, the follower, waits for either. If the follower is killed, a monitor ends the hold.
 //
 // The package owns the marker file, .promise in the runtime directory.

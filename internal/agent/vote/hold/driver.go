@@ -91,8 +91,8 @@ func resumeIf(safe bool) event {
 
 // haltWithFollower begins a hold.
 func (h *Holder) haltWithFollower(ctx context.Context, m Marker) error {
-	// Without a marker nothing is halted, because no process would end that hold. A commit can then be lost only if
-	// fencing was reported wrongly.
+	// Without a marker nothing is halted, because no process would end that hold. A commit can then be lost only after
+	// a wrong fencing (invariant 3).
 	if h.Write(m) != nil {
 		return nil
 	}

@@ -96,9 +96,8 @@ func (h *Holder) awaitPrimary(hold context.Context) <-chan remote.Upstream {
 	await := func(host string) (remote.Upstream, bool, error) {
 		primary, found, err := h.DB.AwaitPrimary(ctx, host)
 		for found {
-			// A later timeline than this standby's is not enough. Example: n1 has begun timeline 2, which n3 has not
-			// reached yet. n1 is wrongly reported as fenced, and n3 votes for n2. n3 would take n1 for the new primary,
-			// and confirm commits that n2 lacks.
+			// A later timeline than this standby's is not enough: the old primary may have begun one that this standby
+			// has not reached yet. After a wrong fencing, the standby would take it for the new primary (invariant 5).
 			isNew := primary.Timeline > replaced
 			if isNew && !primary.LacksSlot() {
 				h.Hosts.Addresses.BeforeConnect(ctx)
