@@ -61,6 +61,44 @@ type Parameter struct {
 	Long   string   // the meaning, in one paragraph
 	Cases  []Case   // the values
 	Limits []string // requirements and exceptions
+
+	// Read parses the value into its field. The fields of the earlier rows are set already.
+	Read func(v *Values, in Input)
+	// IfWrong is nil for a text, which cannot be wrong, and for a path, without which no instance is started.
+	IfWrong *IfWrong
+}
+
+// IfWrong has the texts for a value that cannot be used. A start proceeds with such a value, because the exit code for
+// a wrong configuration would make Pacemaker stop the instances on all nodes.
+type IfWrong struct {
+	Expected  string // follows "expected"
+	Meanwhile string // what the agent does until the value is corrected
+	Advice    string // follows "to do:"
+}
+
+// Input is the value of one parameter, or its default. Each parser notes a wrong value, and returns what stands for
+// that value. Package parameters implements them.
+type Input interface {
+	Text() string
+	// Path parses an absolute path. fallback stands for a parameter without a value or a default.
+	Path(fallback string) string
+	// Flag parses a boolean. The default stands for a wrong value.
+	Flag() bool
+	// Positive parses a number above 0 that fits into the bits. The default stands for a wrong value.
+	Positive(bits int) int
+	// Size and Rate parse a limit in bytes, and in bytes per second. 0, which is no limit, stands for a wrong value.
+	Size() uint64
+	Rate() uint64
+	// Choice parses one of several words. The first of them stands for a wrong value.
+	Choice(of ...string) string
+	// Mode is like Choice, but also accepts a boolean: false means off, and true means cautious.
+	Mode(off, cautious string, others ...string) string
+	// SlotNames and ApplicationNames parse a list, separated by commas or white space. A wrong name is left out.
+	SlotNames() []string
+	ApplicationNames() []string
+
+	IsSet() bool   // the value is not just the default
+	IsWrong() bool // a parser has refused the value
 }
 
 // Case is the effect of one value of a parameter.

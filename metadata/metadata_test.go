@@ -1,53 +1,61 @@
 package metadata
 
 import (
+	"os"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 )
 
-// An existing resource keeps its meaning when the file of the agent is swapped, so these values are a promise.
+type declaration struct {
+	name, def string
+	kind      Type
+	unique    bool
+}
+
+// An existing resource keeps its meaning when the file of the agent is swapped, so these values are a promise. The
+// other parameters are compared with the last release, in test/released.
+var ofPAF = []declaration{
+	{"system_user", "postgres", TypeString, false},
+	{"bindir", "/usr/bin", TypeString, false},
+	{"pgdata", "/var/lib/pgsql/data", TypeString, true},
+	{"datadir", "", TypeString, true},
+	{"pghost", "/tmp", TypeString, false},
+	{"pgport", "5432", TypeInteger, false},
+	{"recovery_template", "", TypeString, true},
+	{"start_opts", "", TypeString, false},
+	{"maxlag", "0", TypeInteger, false},
+}
+
 func TestParametersAreThoseOfPAF(t *testing.T) {
-	type row struct {
-		name, def string
-		kind      Type
-		unique    bool
-	}
-	var got []row
+	var got []declaration
 	for _, p := range Parameters() {
 		require.False(t, p.Required, p.Name)
-		got = append(got, row{p.Name, p.Default, p.Type, p.Unique})
+		got = append(got, declaration{p.Name, p.Default, p.Type, p.Unique})
 	}
-	require.ElementsMatch(t, []row{
-		{"system_user", "postgres", TypeString, false},
-		{"bindir", "/usr/bin", TypeString, false},
-		{"pgdata", "/var/lib/pgsql/data", TypeString, true},
-		{"datadir", "", TypeString, true},
-		{"pghost", "/tmp", TypeString, false},
-		{"pgport", "5432", TypeInteger, false},
-		{"recovery_template", "", TypeString, true},
-		{"start_opts", "", TypeString, false},
-		{"maxlag", "0", TypeInteger, false},
-		{"sync_guard", "true", TypeBoolean, false}, // not PAF's
-		{"after_crash", "auto", TypeString, false}, // nor is this
-		{"sync", "auto", TypeString, false},        // nor is this
-		{"sync_standbys", "", TypeString, false},
-		{"sync_outsiders", "", TypeString, false},
-		{"repair", "auto", TypeString, false},
-		{"repair_attempts", "3", TypeInteger, false},
-		{"repair_keep", "2", TypeInteger, false},
-		{"repair_in_place", "true", TypeBoolean, false},
-		{"clone_max_rate", "0", TypeString, false},
-		{"slots", "true", TypeBoolean, false},
-		{"permanent_slots", "", TypeString, false},
-		{"logical_failover", "true", TypeBoolean, false},
-		{"pause_restore_command", "true", TypeBoolean, false},
-		{"settings", "", TypeString, false},
-		{"remote_primary", "", TypeString, false},
-	}, got)
+	require.Subset(t, got, ofPAF)
+	for _, d := range got {
+		require.True(t, !d.unique || slices.Contains(ofPAF, d), "a change of %s would restart PostgreSQL", d.name)
+	}
+}
+
+func TestTheWayBackToPAFDeletesEachParameterThatPAFLacks(t *testing.T) {
+	page, err := os.ReadFile("../docs/migration.md")
+	require.NoError(t, err)
+	deleted := []string{RemotePrimary} // PAF cannot run a standby site, and `site promote` deletes this one
+	loops := regexp.MustCompile(`for name in ([^;]+); do\s+.*--delete-parameter`)
+	for _, loop := range loops.FindAllSubmatch(page, -1) {
+		deleted = append(deleted, strings.Fields(string(loop[1]))...)
+	}
+	for _, p := range Parameters() {
+		if !slices.ContainsFunc(ofPAF, func(d declaration) bool { return d.name == p.Name }) {
+			require.Contains(t, deleted, p.Name, "add it to the last step of the way back in docs/migration.md")
+		}
+	}
 }
 
 func TestActionsAreThoseOfPAF(t *testing.T) {

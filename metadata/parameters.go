@@ -1,36 +1,41 @@
 package metadata
 
-import "slices"
-
-// The names of the parameters. Code that reads one uses these, so that a wrong name does not compile.
-const (
-	SystemUser       = "system_user"
-	BinDir           = "bindir"
-	PGData           = "pgdata"
-	DataDir          = "datadir"
-	PGHost           = "pghost"
-	PGPort           = "pgport"
-	RecoveryTemplate = "recovery_template"
-	StartOpts        = "start_opts"
-	MaxLag           = "maxlag"
-	SyncGuard        = "sync_guard"
-	AfterCrash       = "after_crash"
-	Sync             = "sync"
-	SyncStandbys     = "sync_standbys"
-	Repair           = "repair"
-	RepairAttempts   = "repair_attempts"
-	RepairKeep       = "repair_keep"
-	RepairInPlace    = "repair_in_place"
-	CloneMaxRate     = "clone_max_rate"
-	Slots            = "slots"
-	PermanentSlots   = "permanent_slots"
-	SyncOutsiders    = "sync_outsiders"
-	LogicalFailover  = "logical_failover"
-	Settings         = "settings"
-	RemotePrimary    = "remote_primary"
-
-	PauseRestoreCommand = "pause_restore_command"
+import (
+	"path/filepath"
+	"slices"
 )
+
+// Values are the parameters, parsed. Each field is set by a row of the table below.
+type Values struct {
+	SystemUser string
+	BinDir     string
+	PGData     string
+	DataDir    string
+	Host       string
+	Port       int
+	Template   string
+	StartOpts  string
+	MaxLag     uint64
+	SyncGuard  bool
+	AfterCrash string // a value of the parameter after_crash
+	// a value of the parameter sync, or SyncUnknown; empty if it is false
+	Sync           string
+	SyncStandbys   string
+	Repair         string // a value of the parameter repair
+	RepairAttempts int
+	RepairKeep     int
+	RepairInPlace  bool
+	CloneMaxRate   uint64 // in bytes per second; 0 for no limit
+	Slots          bool
+	PermanentSlots []string
+	SyncOutsiders  []string // application names
+	Settings       string   // as settings.Parse reads it
+	RemotePrimary  string   // the hosts of the site that this cluster follows; empty if there is none
+
+	LogicalFailover     bool
+	LogicalFailoverSet  bool // it is true by the administrator's choice, and not by default
+	PauseRestoreCommand bool
+}
 
 // The values of after_crash.
 const (
@@ -45,6 +50,10 @@ const (
 	SyncStrict = "strict"
 	SyncPrefer = "prefer"
 )
+
+// SyncUnknown stands for an invalid value of the parameter sync. That differs from "not set", because it may have been
+// strict or prefer before.
+const SyncUnknown = "unknown"
 
 // The values of repair.
 const (
@@ -61,54 +70,79 @@ const RepairProcess = "repair-standby"
 // Parameters returns the agent's parameters in the order in which they are shown.
 func Parameters() []Parameter { return slices.Clone(parameters) }
 
+var parameters []Parameter
+
+// addParameter adds a row to the table, and returns its name.
+func addParameter(p Parameter) string {
+	parameters = append(parameters, p)
+	return p.Name
+}
+
+const (
+	trueOrFalse = "true or false"
+	atLeastOne  = "a whole number, at least 1"
+)
+
 const unparsedSync = "If the value cannot be parsed, the agent leaves `synchronous_standby_names` as it is. The " +
 	"exception is a primary that runs without a synchronous standby: the agent then manages the setting with default " +
 	"values, so that a returning standby becomes synchronous again."
 
+// The table of the parameters. Each variable holds the name of its parameter, so that a wrong name does not compile.
 // Names, types and defaults are those of PAF, so that an existing resource keeps its meaning; those from sync_guard to
-// settings are new.
-var parameters = []Parameter{
-	{
-		Name: SystemUser, Type: TypeString, Default: "postgres",
+// remote_primary are new.
+var (
+	SystemUser = addParameter(Parameter{
+		Name: "system_user", Type: TypeString, Default: "postgres",
 		Short: "Operating system user that owns the instance",
 		Long: "The owner of the data directory. As this user, the agent runs PostgreSQL's binaries, reads and " +
 			"writes the files of the data directory, and connects to the database. A database role of the same name " +
 			"must exist, and be a superuser.",
-	},
-	{
-		Name: BinDir, Type: TypeString, Default: "/usr/bin",
+		Read: func(v *Values, in Input) { v.SystemUser = in.Text() },
+	})
+	BinDir = addParameter(Parameter{
+		Name: "bindir", Type: TypeString, Default: "/usr/bin",
 		Short: "Directory of the PostgreSQL binaries",
 		Long: "The directory of `pg_ctl`, `postgres` and `pg_controldata`, for example " +
 			"`/usr/lib/postgresql/15/bin` on Debian, or `/usr/pgsql-15/bin` with the packages of the PGDG.",
-	},
-	{
-		Name: PGData, Type: TypeString, Default: "/var/lib/pgsql/data", Unique: true,
+		Read: func(v *Values, in Input) { v.BinDir = in.Path("") },
+	})
+	PGData = addParameter(Parameter{
+		Name: "pgdata", Type: TypeString, Default: "/var/lib/pgsql/data", Unique: true,
 		Short: "Data directory, or directory of postgresql.conf",
 		Long: "The directory that is given to `pg_ctl -D`, which is usually the data directory. If " +
 			"`postgresql.conf` is kept elsewhere, as on Debian, give the directory of that file, and set `datadir` " +
 			"as well.",
-	},
-	{
-		Name: DataDir, Type: TypeString, DefaultFrom: "the value of `pgdata`", Unique: true,
+		Read: func(v *Values, in Input) { v.PGData = in.Path("") },
+	})
+	DataDir = addParameter(Parameter{
+		Name: "datadir", Type: TypeString, DefaultFrom: "the value of `pgdata`", Unique: true,
 		Short: "Data directory, if postgresql.conf is kept elsewhere",
 		Long: "The value of `data_directory` in `postgresql.conf`. It is needed only if `postgresql.conf` lies " +
 			"outside the data directory.",
-	},
-	{
-		Name: PGHost, Type: TypeString, Default: "/tmp",
+		Read: func(v *Values, in Input) { v.DataDir = in.Path(v.PGData) },
+	})
+	PGHost = addParameter(Parameter{
+		Name: "pghost", Type: TypeString, Default: "/tmp",
 		Short: "Socket directory or host name to connect to",
 		Long: "The directory of the instance's Unix socket, or a host name or address of this node at which the " +
 			"instance listens. The packages of Debian and of the PGDG place the socket in `/var/run/postgresql`. The " +
 			"agent verifies that it is connected to this node's own instance, so do not name a virtual IP or a " +
 			"connection pooler.",
-	},
-	{
-		Name: PGPort, Type: TypeInteger, Default: "5432",
+		Read: func(v *Values, in Input) { v.Host = in.Text() },
+	})
+	PGPort = addParameter(Parameter{
+		Name: "pgport", Type: TypeInteger, Default: "5432",
 		Short: "Port of the instance",
 		Long:  "The port on which the instance listens. The port is also part of the name of the Unix socket.",
-	},
-	{
-		Name: MaxLag, Type: TypeInteger, Default: "0",
+		Read:  func(v *Values, in Input) { v.Port = in.Positive(16) },
+		IfWrong: &IfWrong{
+			Expected:  "a number from 1 to 65535",
+			Meanwhile: "the agent looks for PostgreSQL at port 5432",
+			Advice:    "set pgport to the port PostgreSQL listens on",
+		},
+	})
+	MaxLag = addParameter(Parameter{
+		Name: "maxlag", Type: TypeInteger, Default: "0",
 		Short: "Do not promote a standby that lags by more than this number of bytes",
 		Long: "If a standby's WAL is behind the primary's by more than this number of bytes, the standby gets a " +
 			"negative promotion score and is not promoted. PostgreSQL's units can be used, as in `16MB`. `0` sets no " +
@@ -120,9 +154,15 @@ var parameters = []Parameter{
 				"standby holds every acknowledged commit, or if the primary was shut down and the standby holds all " +
 				"its WAL.",
 		},
-	},
-	{
-		Name: SyncGuard, Type: TypeBoolean, Default: "true",
+		Read: func(v *Values, in Input) { v.MaxLag = in.Size() },
+		IfWrong: &IfWrong{
+			Expected:  "a number of bytes or a size such as 16MB, 0 for no limit",
+			Meanwhile: "a standby can be promoted however far it lags",
+			Advice:    "set maxlag to a whole number of bytes, or to a number with one of the units kB, MB, GB and TB",
+		},
+	})
+	SyncGuard = addParameter(Parameter{
+		Name: "sync_guard", Type: TypeBoolean, Default: "true",
 		Short: "Promote a standby only if it is proved to hold every acknowledged commit",
 		Long: "Decides whether a failover waits for proof that no acknowledged commit is missing. With synchronous " +
 			"replication, a commit is acknowledged when it is on the primary and on as many standbys as " +
@@ -137,9 +177,15 @@ var parameters = []Parameter{
 		Limits: []string{
 			"Without synchronous replication, the parameter has no effect.",
 		},
-	},
-	{
-		Name: AfterCrash, Type: TypeString, Default: AfterCrashAuto,
+		Read: func(v *Values, in Input) { v.SyncGuard = in.Flag() },
+		IfWrong: &IfWrong{
+			Expected:  trueOrFalse,
+			Meanwhile: "it counts as true",
+			Advice:    "set sync_guard to true, or leave it out",
+		},
+	})
+	AfterCrash = addParameter(Parameter{
+		Name: "after_crash", Type: TypeString, Default: AfterCrashAuto,
 		Short: "After a crash of the primary: auto, recover or failover",
 		Long: "Decides what happens if the primary's PostgreSQL crashes while its node keeps running: PostgreSQL is " +
 			"either restarted in place, or replaced by a standby. A restart has to replay the WAL since the last " +
@@ -174,9 +220,17 @@ var parameters = []Parameter{
 			"After a failover, the crashed node may hold WAL that the new primary lacks. The node then needs an " +
 				"automatic repair or `pgsqlms rejoin`.",
 		},
-	},
-	{
-		Name: Sync, Type: TypeString, Default: SyncAuto,
+		Read: func(v *Values, in Input) {
+			v.AfterCrash = in.Choice(AfterCrashAuto, AfterCrashRecover, AfterCrashFailover)
+		},
+		IfWrong: &IfWrong{
+			Expected:  "auto, recover or failover",
+			Meanwhile: "it counts as auto",
+			Advice:    "set after_crash to an expected value, or leave it out",
+		},
+	})
+	Sync = addParameter(Parameter{
+		Name: "sync", Type: TypeString, Default: SyncAuto,
 		Short: "Synchronous replication: auto, strict, prefer or false",
 		Long: "The agent manages `synchronous_standby_names`, with `ALTER SYSTEM` and a reload. A commit waits for " +
 			"any one of the streaming standbys, and the agent takes stopped or lost standbys out of the setting. The " +
@@ -203,9 +257,20 @@ var parameters = []Parameter{
 			"`prefer` needs fencing. In a cluster of two nodes, it also needs Corosync's `wait_for_all`.",
 			unparsedSync,
 		},
-	},
-	{
-		Name: SyncStandbys, Type: TypeString,
+		Read: func(v *Values, in Input) {
+			v.Sync = in.Mode("", SyncStrict, SyncPrefer, SyncAuto)
+			if in.IsWrong() {
+				v.Sync = SyncUnknown
+			}
+		},
+		IfWrong: &IfWrong{
+			Expected:  "auto, strict, prefer or false",
+			Meanwhile: "synchronous_standby_names stays as it is, also if a standby is lost",
+			Advice:    "set sync to prefer or strict, or leave it out",
+		},
+	})
+	SyncStandbys = addParameter(Parameter{
+		Name: "sync_standbys", Type: TypeString,
 		Short: "How many standbys a commit waits for, and which",
 		Long: "Where the agent manages the list, this says how many standbys a commit waits for, and which. Write it " +
 			"like `synchronous_standby_names`, with the names of nodes: `ANY 2 (*)`, or `FIRST 1 (n1, n2, n3)`. If " +
@@ -219,9 +284,10 @@ var parameters = []Parameter{
 			"Commits never wait for more standbys than there are other nodes.",
 			unparsedSync,
 		},
-	},
-	{
-		Name: SyncOutsiders, Type: TypeString,
+		Read: func(v *Values, in Input) { v.SyncStandbys = in.Text() },
+	})
+	SyncOutsiders = addParameter(Parameter{
+		Name: "sync_outsiders", Type: TypeString,
 		Short: "Synchronous standbys outside the cluster, such as Barman",
 		Long: "Names synchronous standbys outside the cluster by their `application_name`, separated by commas, such " +
 			"as `barman_receive_wal`. Such a standby cannot vote in an election. So if it may hold commits that the " +
@@ -234,9 +300,15 @@ var parameters = []Parameter{
 			"The last segment may have the suffix `.partial`: the agent asks for that name, too.",
 			"The standby must also be named in `synchronous_standby_names` or in `sync_standbys`.",
 		},
-	},
-	{
-		Name: Repair, Type: TypeString, Default: RepairAuto,
+		Read: func(v *Values, in Input) { v.SyncOutsiders = in.ApplicationNames() },
+		IfWrong: &IfWrong{
+			Expected:  "application names without quotes, separated by commas",
+			Meanwhile: "only the valid names count",
+			Advice:    "set sync_outsiders to names such as barman_receive_wal, or leave it out",
+		},
+	})
+	Repair = addParameter(Parameter{
+		Name: "repair", Type: TypeString, Default: RepairAuto,
 		Short: "Automatic repair of a standby: auto, rewind, copy or off",
 		Long: "Decides whether the agent repairs a standby that can never follow the primary again. Such a standby " +
 			"holds WAL that the primary lacks, or lacks WAL that the primary has removed. Unless it is `off`, " +
@@ -261,9 +333,15 @@ var parameters = []Parameter{
 			"`repair_attempts` limits how often the agent tries, and `repair_keep` limits how many old data " +
 				"directories are kept.",
 		},
-	},
-	{
-		Name: RepairAttempts, Type: TypeInteger, Default: "3",
+		Read: func(v *Values, in Input) { v.Repair = in.Mode(RepairOff, RepairRewind, RepairCopy, RepairAuto) },
+		IfWrong: &IfWrong{
+			Expected:  "auto, rewind, copy or off",
+			Meanwhile: "no standby is repaired automatically",
+			Advice:    "set repair to rewind, copy or off, or leave it out",
+		},
+	})
+	RepairAttempts = addParameter(Parameter{
+		Name: "repair_attempts", Type: TypeInteger, Default: "3",
 		Short: "With repair: how often a node may be repaired in 24 hours",
 		Long: "How often the agent may repair one node within 24 hours; at least 1. Each promotion starts a new " +
 			"count. If the node needs more, the agent gives up, and the standby waits for `pgsqlms rejoin` or for " +
@@ -273,9 +351,15 @@ var parameters = []Parameter{
 			"A repair does not count if it was interrupted, or if the primary was lost meanwhile. But the agent also " +
 				"gives up after ten such repairs.",
 		},
-	},
-	{
-		Name: RepairKeep, Type: TypeInteger, Default: "2",
+		Read: func(v *Values, in Input) { v.RepairAttempts = in.Positive(31) },
+		IfWrong: &IfWrong{
+			Expected:  atLeastOne,
+			Meanwhile: "it counts as 3",
+			Advice:    "set repair_attempts to a number such as 3, or leave it out",
+		},
+	})
+	RepairKeep = addParameter(Parameter{
+		Name: "repair_keep", Type: TypeInteger, Default: "2",
 		Short: "With repair: how many old data directories a node keeps",
 		Long: "The number of old data directories that a node keeps from automatic repairs; at least 1. After a " +
 			"repair, the agent removes the directories beyond this number, and with them any commits that only this " +
@@ -289,9 +373,15 @@ var parameters = []Parameter{
 				"command keeps.",
 			"If the value cannot be parsed, nothing is removed.",
 		},
-	},
-	{
-		Name: RepairInPlace, Type: TypeBoolean, Default: "true",
+		Read: func(v *Values, in Input) { v.RepairKeep = in.Positive(31) },
+		IfWrong: &IfWrong{
+			Expected:  atLeastOne,
+			Meanwhile: "no old data directory is removed",
+			Advice:    "set repair_keep to a number such as 2, or leave it out",
+		},
+	})
+	RepairInPlace = addParameter(Parameter{
+		Name: "repair_in_place", Type: TypeBoolean, Default: "true",
 		Short: "With repair: work in the data directory, and keep only the diverged WAL",
 		Long: "With `true`, an automatic repair does what `pgsqlms rejoin --in-place` does. Such a repair also works " +
 			"if the data directory is a mount point, has tablespaces, or has a symbolic link as `pg_wal`. Of the old " +
@@ -303,9 +393,15 @@ var parameters = []Parameter{
 			"Without such a standby, the repair keeps a copy of the data until the node streams. If there is no disk " +
 				"space for the copy, the repair waits.",
 		},
-	},
-	{
-		Name: CloneMaxRate, Type: TypeString, Default: "0",
+		Read: func(v *Values, in Input) { v.RepairInPlace = in.Flag() && !in.IsWrong() },
+		IfWrong: &IfWrong{
+			Expected:  trueOrFalse,
+			Meanwhile: "a repair keeps the old data",
+			Advice:    "set repair_in_place to true, or leave it out",
+		},
+	})
+	CloneMaxRate = addParameter(Parameter{
+		Name: "clone_max_rate", Type: TypeString, Default: "0",
 		Short: "How much a clone may read from the primary per second; 0 for no limit",
 		Long: "Limits `pg_basebackup` in `pgsqlms join`, `pgsqlms rejoin` and the automatic repair, so that a clone " +
 			"leaves the primary's disk and network to the applications. The value is a size from `32kB` to `1GB`, " +
@@ -316,9 +412,15 @@ var parameters = []Parameter{
 			"The limit does not apply to the WAL, to `pg_rewind`, or to a restore from a backup.",
 			"A clone that has begun keeps its limit.",
 		},
-	},
-	{
-		Name: Slots, Type: TypeBoolean, Default: "true",
+		Read: func(v *Values, in Input) { v.CloneMaxRate = in.Rate() },
+		IfWrong: &IfWrong{
+			Expected:  "a size from 32kB to 1GB with its unit, or 0 for no limit",
+			Meanwhile: "a clone has no limit",
+			Advice:    "set clone_max_rate to a size such as 100MB, or leave it out",
+		},
+	})
+	Slots = addParameter(Parameter{
+		Name: "slots", Type: TypeBoolean, Default: "true",
 		Short: "On every node, keep WAL for standbys that are away",
 		Long: "With `true`, each node has a physical replication slot for every other node that has streamed, and " +
 			"advances the slot as that node receives WAL. So a standby that was away can still get the WAL that it " +
@@ -330,9 +432,15 @@ var parameters = []Parameter{
 				"already. If you set it to -1, and before PostgreSQL 13, no slot is made.",
 			"The agent sets `primary_slot_name` on each node with `ALTER SYSTEM`, unless you have set it yourself.",
 		},
-	},
-	{
-		Name: PermanentSlots, Type: TypeString,
+		Read: func(v *Values, in Input) { v.Slots = in.Flag() },
+		IfWrong: &IfWrong{
+			Expected:  trueOrFalse,
+			Meanwhile: "it counts as true",
+			Advice:    "set slots to true, or leave it out",
+		},
+	})
+	PermanentSlots = addParameter(Parameter{
+		Name: "permanent_slots", Type: TypeString,
 		Short: "Replication slots of servers outside the cluster, kept on every node",
 		Long: "A comma-separated list of replication slots that every node keeps, such as the slot of Barman. On the " +
 			"primary, such a slot advances only as its consumer reads. Once a minute, the standbys advance their own " +
@@ -342,9 +450,15 @@ var parameters = []Parameter{
 			"Without a limit in `max_slot_wal_keep_size`, a consumer that stays away fills the disks of all nodes.",
 			"If you remove a name, the standbys drop that slot, but the primary keeps it.",
 		},
-	},
-	{
-		Name: LogicalFailover, Type: TypeBoolean, Default: "true",
+		Read: func(v *Values, in Input) { v.PermanentSlots = in.SlotNames() },
+		IfWrong: &IfWrong{
+			Expected:  "names of a to z, 0 to 9 and _, not beginning with pgsqlms_",
+			Meanwhile: "only the valid names count, and no slot is dropped",
+			Advice:    "set permanent_slots to names such as barman, or leave it out",
+		},
+	})
+	LogicalFailover = addParameter(Parameter{
+		Name: "logical_failover", Type: TypeBoolean, Default: "true",
 		Short: "Let the consumers of logical slots go on after a failover",
 		Long: "On each node that has a logical slot with `failover=true`, the agent sets " +
 			"`synchronized_standby_slots` with `ALTER SYSTEM`. Such a " +
@@ -359,9 +473,18 @@ var parameters = []Parameter{
 			"PostgreSQL copies slots to the standbys only with further settings. `init` makes them if `wal_level` is " +
 				"`logical`, and `pgsqlms check` names any that is missing.",
 		},
-	},
-	{
-		Name: PauseRestoreCommand, Type: TypeBoolean, Default: "true",
+		Read: func(v *Values, in Input) {
+			v.LogicalFailover = in.Flag()
+			v.LogicalFailoverSet = v.LogicalFailover && in.IsSet() && !in.IsWrong()
+		},
+		IfWrong: &IfWrong{
+			Expected:  trueOrFalse,
+			Meanwhile: "it counts as not set",
+			Advice:    "set logical_failover to true, or leave it out",
+		},
+	})
+	PauseRestoreCommand = addParameter(Parameter{
+		Name: "pause_restore_command", Type: TypeBoolean, Default: "true",
 		Short: "Do not wait for restore_command while the primary changes",
 		Long: "With `true`, the standbys do not call `restore_command` during a switchover or failover. A standby " +
 			"also skips the command while commits wait for that standby, provided that the primary has the WAL that " +
@@ -373,9 +496,15 @@ var parameters = []Parameter{
 			"`SHOW restore_command` therefore shows the agent. `pgsqlms config show` and `pg_file_settings` show " +
 				"your command.",
 		},
-	},
-	{
-		Name: Settings, Type: TypeString,
+		Read: func(v *Values, in Input) { v.PauseRestoreCommand = in.Flag() },
+		IfWrong: &IfWrong{
+			Expected:  trueOrFalse,
+			Meanwhile: "it counts as true",
+			Advice:    "set pause_restore_command to true, or leave it out",
+		},
+	})
+	Settings = addParameter(Parameter{
+		Name: "settings", Type: TypeString,
 		Short: "PostgreSQL settings for all nodes",
 		Long: "The PostgreSQL settings for all nodes. Change them with `pgsqlms config set` and `pgsqlms config " +
 			"unset`, which validate first. The agent keeps the settings in `postgresql.auto.conf` on every node, and " +
@@ -385,27 +514,31 @@ var parameters = []Parameter{
 			"If a setting would keep PostgreSQL from starting, the agent does not apply that setting, and `pgsqlms " +
 				"status` reports it.",
 		},
-	},
-	{
-		Name: RemotePrimary, Type: TypeString,
+		Read: func(v *Values, in Input) { v.Settings = in.Text() },
+	})
+	RemotePrimary = addParameter(Parameter{
+		Name: "remote_primary", Type: TypeString,
 		Short: "Address of the primary at another site",
 		Long: "While this parameter is set, the standbys stream from the host that it names, and hold no election. " +
 			"If the parameter names several hosts, separated by commas, the standbys stream from the host that is " +
 			"the primary. `pgsqlms site follow` sets the parameter, and `pgsqlms site promote` removes it; do not " +
 			"change it by hand.",
-	},
-	{
-		Name: RecoveryTemplate, Type: TypeString, DefaultFrom: "`recovery.conf.pcmk` in the directory `pgdata`",
+		Read: func(v *Values, in Input) { v.RemotePrimary = in.Text() },
+	})
+	RecoveryTemplate = addParameter(Parameter{
+		Name: "recovery_template", Type: TypeString, DefaultFrom: "`recovery.conf.pcmk` in the directory `pgdata`",
 		Unique: true,
 		Short:  "Template of recovery.conf, which must not exist",
 		Long: "If this file exists, the agent refuses to start the instance. The parameter comes from PAF, the agent " +
 			"that pgsqlms replaces, which copies the file to `recovery.conf` for PostgreSQL 11 and older. pgsqlms " +
 			"supports only PostgreSQL 12 and newer, which take the recovery settings from `postgresql.conf`.",
-	},
-	{
-		Name: StartOpts, Type: TypeString,
+		Read: func(v *Values, in Input) { v.Template = in.Path(filepath.Join(v.PGData, "recovery.conf.pcmk")) },
+	})
+	StartOpts = addParameter(Parameter{
+		Name: "start_opts", Type: TypeString,
 		Short: "Additional options of the postgres process",
 		Long: "Options for `postgres`, which apply from its next start. For example, Debian keeps the " +
 			"configuration apart from the data, so set `-c config_file=/etc/postgresql/15/main/postgresql.conf` there.",
-	},
-}
+		Read: func(v *Values, in Input) { v.StartOpts = in.Text() },
+	})
+)

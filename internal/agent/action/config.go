@@ -57,8 +57,8 @@ func ReadConfig(ctx context.Context, sys system.System, r ocf.Request, logs stri
 		LogPath:    filepath.Join(cmp.Or(logs, logDir), journal.FileName(r.Instance)+".log"),
 	}
 	for _, w := range c.Wrong {
-		if refusal, ok := wrongParameters[w.Name]; ok {
-			c.Ignored = append(c.Ignored, refusal.With(w.Value))
+		if row, _ := metadata.ParameterNamed(w.Name); row.IfWrong != nil {
+			c.Ignored = append(c.Ignored, reason.WrongValue(row).With(w.Value))
 		} else {
 			c.addProblem(reason.Path.With(w.Name, w.Value))
 		}
@@ -67,26 +67,6 @@ func ReadConfig(ctx context.Context, sys system.System, r ocf.Request, logs stri
 	c.SyncSpec, c.SyncSpecInvalid = spec, err != nil
 	c.readUser(ctx, sys)
 	return c
-}
-
-// wrongParameters maps each parameter, except the paths, to the reason for refusing its value.
-var wrongParameters = map[string]ocf.Reason{
-	metadata.PGPort:         reason.Port,
-	metadata.MaxLag:         reason.MaxLag,
-	metadata.SyncGuard:      reason.SyncGuard,
-	metadata.AfterCrash:     reason.AfterCrash,
-	metadata.Sync:           reason.Sync,
-	metadata.Repair:         reason.Repair,
-	metadata.RepairAttempts: reason.RepairAttempts,
-	metadata.RepairKeep:     reason.RepairKeep,
-	metadata.RepairInPlace:  reason.RepairInPlace,
-	metadata.CloneMaxRate:   reason.CloneMaxRate,
-	metadata.PermanentSlots: reason.PermanentSlots,
-	metadata.SyncOutsiders:  reason.SyncOutsiders,
-	metadata.Slots:          reason.Slots,
-
-	metadata.LogicalFailover:     reason.LogicalFailover,
-	metadata.PauseRestoreCommand: reason.PauseRestoreCommand,
 }
 
 func (c *Config) addProblem(e *ocf.Error) { c.Problems = append(c.Problems, e) }
@@ -138,7 +118,7 @@ func isSet(r ocf.Request, parameter string) bool {
 }
 
 // SyncUnknown reports whether the parameter sync has an invalid value.
-func (c *Config) SyncUnknown() bool { return c.Sync == parameters.SyncUnknown }
+func (c *Config) SyncUnknown() bool { return c.Sync == metadata.SyncUnknown }
 
 // MayPrefer reports whether a primary may have continued without standbys, under this value of sync or the one before
 // an invalid one. With auto it may, however many nodes there are now.
@@ -147,7 +127,7 @@ func (c *Config) MayPrefer() bool { return election.SyncModeOf(c.Sync) == electi
 // WantedList returns a text that changes whenever a standby's synchronous_standby_names has to be checked again.
 func (c *Config) WantedList() string {
 	if c.SyncUnknown() {
-		return parameters.SyncUnknown
+		return metadata.SyncUnknown
 	}
 	return c.SyncStandbys + strings.Join(c.SyncOutsiders, " ")
 }

@@ -1,11 +1,10 @@
 package reason
 
 import (
-	"slices"
+	"strings"
 
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/resource/parameters"
 	"pgsqlms/metadata"
 )
 
@@ -23,81 +22,6 @@ var (
 		Name: "system-user", Code: ocf.ErrInstalled,
 		Text: "parameter system_user: no user %q on this node",
 		Help: "create the user, or set system_user to the owner of the data directory",
-	})
-	Port = register(ocf.Reason{
-		Name: "pgport", Code: ocf.ErrConfigured,
-		Text: wrongValue(metadata.PGPort),
-		Help: "set pgport to the port PostgreSQL listens on",
-	})
-	MaxLag = register(ocf.Reason{
-		Name: "maxlag", Code: ocf.ErrConfigured,
-		Text: wrongValue(metadata.MaxLag),
-		Help: "set maxlag to a whole number of bytes, or to a number with one of the units kB, MB, GB and TB",
-	})
-	SyncGuard = register(ocf.Reason{
-		Name: "sync-guard", Code: ocf.ErrConfigured,
-		Text: wrongValue(metadata.SyncGuard),
-		Help: "set sync_guard to true, or leave it out",
-	})
-	AfterCrash = register(ocf.Reason{
-		Name: "after-crash", Code: ocf.ErrConfigured,
-		Text: wrongValue(metadata.AfterCrash),
-		Help: "set after_crash to an expected value, or leave it out",
-	})
-	Sync = register(ocf.Reason{
-		Name: "sync", Code: ocf.ErrConfigured,
-		Text: wrongValue(metadata.Sync),
-		Help: "set sync to prefer or strict, or leave it out",
-	})
-	Repair = register(ocf.Reason{
-		Name: "repair", Code: ocf.ErrConfigured,
-		Text: wrongValue(metadata.Repair),
-		Help: "set repair to rewind, copy or off, or leave it out",
-	})
-	RepairAttempts = register(ocf.Reason{
-		Name: "repair-attempts", Code: ocf.ErrConfigured,
-		Text: wrongValue(metadata.RepairAttempts),
-		Help: "set repair_attempts to a number such as 3, or leave it out",
-	})
-	RepairKeep = register(ocf.Reason{
-		Name: "repair-keep", Code: ocf.ErrConfigured,
-		Text: wrongValue(metadata.RepairKeep),
-		Help: "set repair_keep to a number such as 2, or leave it out",
-	})
-	RepairInPlace = register(ocf.Reason{
-		Name: "repair-in-place", Code: ocf.ErrConfigured,
-		Text: wrongValue(metadata.RepairInPlace),
-		Help: "set repair_in_place to true, or leave it out",
-	})
-	CloneMaxRate = register(ocf.Reason{
-		Name: "clone-max-rate", Code: ocf.ErrConfigured,
-		Text: wrongValue(metadata.CloneMaxRate),
-		Help: "set clone_max_rate to a size such as 100MB, or leave it out",
-	})
-	PauseRestoreCommand = register(ocf.Reason{
-		Name: "pause-restore-command", Code: ocf.ErrConfigured,
-		Text: wrongValue(metadata.PauseRestoreCommand),
-		Help: "set pause_restore_command to true, or leave it out",
-	})
-	Slots = register(ocf.Reason{
-		Name: "slots", Code: ocf.ErrConfigured,
-		Text: wrongValue(metadata.Slots),
-		Help: "set slots to true, or leave it out",
-	})
-	PermanentSlots = register(ocf.Reason{
-		Name: "permanent-slots", Code: ocf.ErrConfigured,
-		Text: wrongValue(metadata.PermanentSlots),
-		Help: "set permanent_slots to names such as barman, or leave it out",
-	})
-	SyncOutsiders = register(ocf.Reason{
-		Name: "sync-outsiders", Code: ocf.ErrConfigured,
-		Text: wrongValue(metadata.SyncOutsiders),
-		Help: "set sync_outsiders to names such as barman_receive_wal, or leave it out",
-	})
-	LogicalFailover = register(ocf.Reason{
-		Name: "logical-failover", Code: ocf.ErrConfigured,
-		Text: wrongValue(metadata.LogicalFailover),
-		Help: "set logical_failover to true, or leave it out",
 	})
 	Path = register(ocf.Reason{
 		Name: "path", Code: ocf.ErrArgs,
@@ -575,13 +499,24 @@ var (
 	})
 )
 
-// wrongValue returns the text of the reason for a parameter's invalid value.
-func wrongValue(name string) string {
-	return "parameter " + name + ": found %q, expected " + parameters.Expected(name)
+// WrongValue returns the reason for refusing the value of a parameter that has a metadata.IfWrong.
+func WrongValue(p metadata.Parameter) ocf.Reason {
+	return ocf.Reason{
+		Name: strings.ReplaceAll(p.Name, "_", "-"), Code: ocf.ErrConfigured,
+		Text: "parameter " + p.Name + ": found %q, expected " + p.IfWrong.Expected,
+		Help: p.IfWrong.Advice,
+	}
 }
 
-// All returns all reasons in the order of their declaration, for the reference page.
-func All() []ocf.Reason { return slices.Clone(reasons) }
+// All returns all reasons for the reference page: those of the parameters, and then the table above.
+func All() (all []ocf.Reason) {
+	for _, p := range metadata.Parameters() {
+		if p.IfWrong != nil {
+			all = append(all, WrongValue(p))
+		}
+	}
+	return append(all, reasons...)
+}
 
 var reasons []ocf.Reason
 

@@ -14,7 +14,6 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/wal"
-	"pgsqlms/internal/resource/parameters"
 	"pgsqlms/metadata"
 )
 
@@ -121,7 +120,7 @@ func TestWhomCommitsWaitFor(t *testing.T) {
 				unknown = c.prefer
 			}
 			for mode, want := range map[string]election.Rule{
-				metadata.SyncStrict: c.strict, metadata.SyncPrefer: c.prefer, parameters.SyncUnknown: unknown,
+				metadata.SyncStrict: c.strict, metadata.SyncPrefer: c.prefer, metadata.SyncUnknown: unknown,
 			} {
 				a, cluster := agenttest.New(map[string]string{
 					"a keeps-list-pgsqld": "yes", "c keeps-list-pgsqld": "yes",
@@ -199,7 +198,7 @@ func TestAWrongValueOfSyncChangesNothing(t *testing.T) {
 		require.NoError(t, a.List.KeepRecord(t.Context(), "b", status, wal.History{Timeline: 1}))
 		before := a.Records.Stored().Record.Sync
 
-		a.Conf.Sync = parameters.SyncUnknown
+		a.Conf.Sync = metadata.SyncUnknown
 		_ = a.List.KeepRecord(t.Context(), "b", status, wal.History{Timeline: 1}) // there is no server to ask
 		assert.Equal(t, before, a.Records.Stored().Record.Sync, "a change of the list begins in the record")
 		assert.Equal(t, setting != "", a.Records.KeepsList())

@@ -19,7 +19,6 @@ import (
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/restored"
 	"pgsqlms/internal/pg/settings"
-	"pgsqlms/internal/resource/parameters"
 	"pgsqlms/internal/sys/maybe"
 	"pgsqlms/internal/text/console"
 	"pgsqlms/internal/text/shell"
@@ -433,7 +432,7 @@ func (j *checker) synchronous() {
 // managedList checks the list that the agent keeps in the setting of this name.
 func (j *checker) managedList(check, name, mode string) {
 	switch configured := j.Resource.Params[metadata.SyncStandbys]; {
-	case j.Has(diagnosis.ListFixed) || j.Has(diagnosis.BadSyncStandbys) || mode == parameters.SyncUnknown:
+	case j.Has(diagnosis.ListFixed) || j.Has(diagnosis.BadSyncStandbys) || mode == metadata.SyncUnknown:
 	case configured != "" && mode == metadata.SyncStrict:
 		j.enoughStandbys(check, metadata.SyncStandbys+"='"+configured+"'", configured,
 			"name more nodes or a smaller number in "+metadata.SyncStandbys+", or set "+metadata.Sync+"="+

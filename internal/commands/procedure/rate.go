@@ -12,7 +12,7 @@ import (
 
 // RateFlag declares the flag that limits a clone. The rate, in bytes per second, stays nil unless the flag is given.
 func RateFlag(f *pflag.FlagSet, rate **uint64) {
-	const usage = "limit a clone to this `size` per second, as in 100MB, or 0; by default " + metadata.CloneMaxRate
+	usage := "limit a clone to this `size` per second, as in 100MB, or 0; by default " + metadata.CloneMaxRate
 	f.Func("max-rate", usage, func(text string) error {
 		bytes, ok := parameters.Rate(text)
 		if !ok {

@@ -9,14 +9,14 @@ import (
 // maxName is the longest name that PostgreSQL keeps whole (NAMEDATALEN).
 const maxName = 63
 
-// names parses a list whose names are separated by commas or white space. An invalid name is noted and left out.
-func (p *Parameters) names(parameter, value string, valid func(string) bool) (names []string) {
-	for _, name := range strings.FieldsFunc(value, func(r rune) bool { return r == ',' || unicode.IsSpace(r) }) {
+func (in *input) SlotNames() []string        { return in.names(isPermanentSlot) }
+func (in *input) ApplicationNames() []string { return in.names(isOutsider) }
+
+func (in *input) names(valid func(string) bool) (names []string) {
+	for _, name := range strings.FieldsFunc(in.Text(), func(r rune) bool { return r == ',' || unicode.IsSpace(r) }) {
 		switch {
 		case len(name) > maxName || !valid(name):
-			if !p.IsWrong(parameter) {
-				p.wrong(parameter, value)
-			}
+			in.wrong = true
 		case !slices.Contains(names, name):
 			names = append(names, name)
 		}

@@ -1,6 +1,7 @@
 package parameters
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -16,7 +17,7 @@ func TestWhatIsWrongIsTheDefault(t *testing.T) {
 	}
 	assert.Equal(t, Parameters{
 		SystemUser: "postgres", BinDir: "bin", PGData: "/data", DataDir: "/data", Host: "/tmp", Port: 5432,
-		Template: "/data/recovery.conf.pcmk", SyncGuard: true, AfterCrash: metadata.AfterCrashAuto, Sync: SyncUnknown,
+		Template: "/data/recovery.conf.pcmk", SyncGuard: true, AfterCrash: metadata.AfterCrashAuto, Sync: metadata.SyncUnknown,
 		Repair: metadata.RepairOff, RepairAttempts: 3, RepairKeep: 2,
 		RepairInPlace: true, Slots: true, PauseRestoreCommand: true, LogicalFailover: true,
 		Wrong: []Wrong{
@@ -24,6 +25,22 @@ func TestWhatIsWrongIsTheDefault(t *testing.T) {
 			{"sync", "stirct"}, {"repair", "always"}, {"repair_attempts", "0"}, {"repair_keep", "-1"}, {"slots", "all"},
 		},
 	}, Read(func(name string) string { return given[name] }))
+}
+
+func TestEachRowIsComplete(t *testing.T) {
+	assert.Empty(t, read("", "").Wrong, "the defaults")
+	for _, row := range metadata.Parameters() {
+		garbage, absolute := read(row.Name, "?"), read(row.Name, "/?")
+		if row.IfWrong == nil {
+			assert.Empty(t, absolute.Wrong, "%s is neither a text nor a path, so it needs IfWrong", row.Name)
+			continue
+		}
+		assert.Equal(t, []Wrong{{row.Name, "?"}}, garbage.Wrong)
+		assert.NotContains(t, []string{row.IfWrong.Expected, row.IfWrong.Meanwhile, row.IfWrong.Advice}, "", row.Name)
+		if value, says := strings.CutPrefix(row.IfWrong.Meanwhile, "it counts as "); says {
+			assert.Equal(t, read(row.Name, strings.TrimSuffix(value, "not set")).Values, garbage.Values, row.Name)
+		}
+	}
 }
 
 func read(name, value string) Parameters {
