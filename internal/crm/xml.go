@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/beevik/etree"
+
+	"pgsqlms/internal/text/excerpt"
 )
 
 // rootOf parses a document and returns its root, which must have the given name.
@@ -19,7 +21,7 @@ func rootOf(text, name string) (*etree.Element, error) {
 	if root == nil || root.Tag != name {
 		found := "nothing"
 		if root != nil {
-			found = "<" + clip(root.Tag) + ">"
+			found = "<" + excerpt.Of(root.Tag) + ">"
 		}
 		return nil, fmt.Errorf("its XML begins with %s, expected <%s>", found, name)
 	}
@@ -64,15 +66,6 @@ func parseTime(s string) time.Time {
 func unescapeAgain(s string) string { return entities.Replace(s) }
 
 var entities = strings.NewReplacer("&quot;", `"`, "&apos;", "'", "&lt;", "<", "&gt;", ">", "&amp;", "&")
-
-// clip shortens input that is quoted in an error, since it may have any length.
-func clip(s string) string {
-	const most = 64
-	if len(s) <= most {
-		return s
-	}
-	return s[:most] + "..."
-}
 
 // addElement appends a child element to parent. attributes are pairs of name and value.
 func addElement(parent *etree.Element, tag string, attributes ...string) *etree.Element {

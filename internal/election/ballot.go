@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/text/excerpt"
 )
 
 // Vote is what a node reports about itself before a promotion: where its WAL ends, and the history of that timeline.
@@ -106,7 +107,7 @@ func ParseBallot(node, text string) (Vote, error) {
 	vote.Position = wal.Position{Timeline: vote.History.Timeline, LSN: fields.lsn("lsn", true)}
 	if offline, found := fields.text("witness", false); found {
 		if vote.Offline = offline == "yes"; !vote.Offline {
-			fields.fail("witness=%s: expected yes", clip(offline))
+			fields.fail("witness=%s: expected yes", excerpt.Of(offline))
 		}
 	}
 	if replays, _ := fields.text("replays", false); replays == "yes" {
@@ -123,7 +124,7 @@ func ParseBallot(node, text string) (Vote, error) {
 		vote.StoredSummary = &summary
 	}
 	if fields.err != nil {
-		return Vote{}, fmt.Errorf("the ballot of %s, %q: %w", node, clip(text), fields.err)
+		return Vote{}, fmt.Errorf("the ballot of %s, %q: %w", node, excerpt.Of(text), fields.err)
 	}
 	return vote, nil
 }

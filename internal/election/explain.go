@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"pgsqlms/internal/text/excerpt"
 )
 
 // This file puts an outcome into words, for the log, the status and Pacemaker's exit reason. It decides nothing.
@@ -259,7 +261,7 @@ func nameText(name string) string {
 	if name != "" && all(name, isNameByte) {
 		return name
 	}
-	return strconv.QuoteToASCII(clip(name))
+	return strconv.QuoteToASCII(excerpt.Of(name))
 }
 
 func nonEmpty(texts []string) (kept []string) {

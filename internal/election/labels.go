@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/text/excerpt"
 )
 
 // A record and a ballot are written as "label=value label=value", in ASCII without quotes, so that they pass unchanged
@@ -29,9 +30,9 @@ func readLabels(text string, repeated ...string) *labels {
 		hasValue := value != "" && isPlain(value)
 		switch {
 		case !hasLabel || !hasValue:
-			l.fail("%q: expected label=value", clip(field))
+			l.fail("%q: expected label=value", excerpt.Of(field))
 		case len(l.values[label]) > 0 && !slices.Contains(repeated, label):
-			l.fail("label %q comes twice", clip(label))
+			l.fail("label %q comes twice", excerpt.Of(label))
 		}
 		l.values[label] = append(l.values[label], value)
 	}
@@ -64,7 +65,7 @@ func (l *labels) number(label string, needed bool) uint64 {
 	}
 	n, err := strconv.ParseUint(s, 10, 64)
 	if err != nil || strconv.FormatUint(n, 10) != s {
-		l.fail("%s=%s: expected a decimal number", label, clip(s))
+		l.fail("%s=%s: expected a decimal number", label, excerpt.Of(s))
 	}
 	return n
 }
@@ -133,14 +134,14 @@ func (l *labels) switchPoints(label, text string) (ancestors []wal.Ancestor) {
 		timeline, timelineErr := wal.ParseTimeline(timelineText)
 		end, endErr := wal.ParseLSN(endText)
 		if !found || timelineErr != nil || endErr != nil {
-			l.fail("%s: %q: expected timeline@LSN", label, clip(place))
+			l.fail("%s: %q: expected timeline@LSN", label, excerpt.Of(place))
 			return nil
 		}
 		if len(ancestors) > 0 {
 			// Two timelines may be left at the same LSN, if the later timeline has no WAL.
 			if older := ancestors[len(ancestors)-1]; timeline <= older.Timeline || end < older.End {
 				l.fail("%s: %s: timelines and the places where they were left go down from left to right",
-					label, clip(place))
+					label, excerpt.Of(place))
 				return nil
 			}
 		}
@@ -153,7 +154,7 @@ func (l *labels) switchPoints(label, text string) (ancestors []wal.Ancestor) {
 func (l *labels) rule(label, text string) Rule {
 	parts := strings.Split(text, ":")
 	if len(parts) < 2 || len(parts) > 3 {
-		l.fail("%s=%s: expected primary:number:names", label, clip(text))
+		l.fail("%s=%s: expected primary:number:names", label, excerpt.Of(text))
 		return Rule{}
 	}
 	rule, hasNames := Rule{Primary: l.name(parts[0])}, len(parts) == 3
@@ -161,7 +162,7 @@ func (l *labels) rule(label, text string) Rule {
 	isPlainNumber := err == nil && need >= 0 && strconv.Itoa(int(need)) == parts[1] // not +1 or 01
 	isAsynchronousWithNames := need == 0 && hasNames
 	if !isPlainNumber || isAsynchronousWithNames {
-		l.fail("%s=%s: expected a number of standbys, 0 without names", label, clip(text))
+		l.fail("%s=%s: expected a number of standbys, 0 without names", label, excerpt.Of(text))
 	}
 	rule.Need = int(need)
 	if hasNames {
@@ -177,7 +178,7 @@ func (l *labels) rule(label, text string) Rule {
 func (l *labels) attempt(label, text string) Attempt {
 	colon := strings.LastIndexByte(text, ':')
 	if colon < 0 {
-		l.fail("%s=%s: expected primary:number:names:timeline@LSN", label, clip(text))
+		l.fail("%s=%s: expected primary:number:names:timeline@LSN", label, excerpt.Of(text))
 		return Attempt{}
 	}
 	attempt := Attempt{Rule: l.rule(label, text[:colon])}
@@ -195,7 +196,7 @@ func (l *labels) attempt(label, text string) Attempt {
 func (l *labels) name(s string) string {
 	name, ok := unescape(s)
 	if !ok {
-		l.fail("%q is not how a name is written: letters, digits, . _ - and %%XX", clip(s))
+		l.fail("%q is not how a name is written: letters, digits, . _ - and %%XX", excerpt.Of(s))
 	}
 	return name
 }

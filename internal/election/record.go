@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/text/excerpt"
 )
 
 // MaxAncestors is how many of a timeline's latest ancestors a record or a ballot names. The limit keeps the value
@@ -268,7 +269,7 @@ func ParseRecord(text string) (Record, error) {
 		record.Past = readPast(past)
 	}
 	if fields.err != nil {
-		return Record{}, fmt.Errorf("%w %q: %w", ErrRecord, clip(text), fields.err)
+		return Record{}, fmt.Errorf("%w %q: %w", ErrRecord, excerpt.Of(text), fields.err)
 	}
 	return record, nil
 }

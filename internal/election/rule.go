@@ -161,7 +161,7 @@ func union(lists ...[]string) (all []string) {
 	return all
 }
 
-// except returns the names that are not among others.
+// except returns the names that are not among others, by sameName.
 func except(names []string, others ...string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(n string) bool { return containsName(others, n) })
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/text/excerpt"
 )
 
 // The CIB carries the record from node to node, but is not trusted to keep it: a write may be lost, reach only a
@@ -234,7 +235,7 @@ func ParseStoredSummary(text string) (StoredSummary, error) {
 	fields := readLabels(text)
 	summary := fields.storedSummary()
 	if fields.err != nil {
-		return StoredSummary{}, fmt.Errorf("what a node has stored, %q: %w", clip(text), fields.err)
+		return StoredSummary{}, fmt.Errorf("what a node has stored, %q: %w", excerpt.Of(text), fields.err)
 	}
 	return summary, nil
 }
@@ -267,14 +268,14 @@ func (l *labels) storedSummary() (summary StoredSummary) {
 	summary.Version.Serial, serialErr = strconv.ParseUint(serial, 10, 64)
 	summary.Version.Revision, revisionErr = strconv.ParseUint(revision, 10, 64)
 	if serialErr != nil || revisionErr != nil {
-		l.fail("stored=%s: expected serial.revision", clip(version))
+		l.fail("stored=%s: expected serial.revision", excerpt.Of(version))
 	}
 	if names, found := l.text("for", false); found {
 		for vote := range strings.SplitSeq(names, ",") {
 			name, number, _ := strings.Cut(vote, ":")
 			term, err := strconv.ParseUint(number, 10, 32)
 			if err != nil || term == 0 { // term 0 would mean no vote: see HasVotedFor
-				l.fail("for: %q: expected name:term", clip(vote))
+				l.fail("for: %q: expected name:term", excerpt.Of(vote))
 			}
 			summary.VotedFor = summary.VotedFor.with(CandidateTerms{l.name(name): Term(term)})
 		}

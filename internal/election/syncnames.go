@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"pgsqlms/internal/text/excerpt"
 )
 
 // StandbyNames is a parsed value of synchronous_standby_names, not yet applied to a cluster.
@@ -37,7 +39,7 @@ func ParseSynchronousStandbyNames(setting string) (StandbyNames, error) {
 			return s, nil
 		}
 	}
-	return StandbyNames{}, fmt.Errorf("synchronous_standby_names = %q: %w", clip(setting), err)
+	return StandbyNames{}, fmt.Errorf("synchronous_standby_names = %q: %w", excerpt.Of(setting), err)
 }
 
 type tokenKind int
@@ -60,7 +62,7 @@ func (t nameToken) String() string {
 	if t.kind == tokenEnd {
 		return "its end"
 	}
-	return strconv.Quote(clip(t.text))
+	return strconv.Quote(excerpt.Of(t.text))
 }
 
 // scanNames splits a setting into tokens. ANY 1 (n2, "n-3") becomes the keyword ANY, the number 1, a sign, the name n2,
@@ -199,7 +201,7 @@ func (p *nameParser) number() (int, error) {
 	}
 	n, err := strconv.ParseInt(t.text, 10, 32)
 	if err != nil || n < 1 {
-		return 0, fmt.Errorf("the number of standbys is %s, expected 1 to 2147483647", clip(t.text))
+		return 0, fmt.Errorf("the number of standbys is %s, expected 1 to 2147483647", excerpt.Of(t.text))
 	}
 	return int(n), nil
 }
@@ -224,13 +226,4 @@ func (p *nameParser) list() (names []string, err error) {
 		}
 		p.next()
 	}
-}
-
-// clip shortens input that is quoted in an error, since it may have any length.
-func clip(s string) string {
-	const most = 64
-	if len(s) <= most {
-		return s
-	}
-	return s[:most] + "..."
 }

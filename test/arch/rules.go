@@ -187,6 +187,7 @@ var mayImport = map[string][]string{
 	"internal/sys/runner":    nil,
 	"internal/text/console":  nil,
 	"internal/sys/failpoint": nil,
+	"internal/text/excerpt":  nil,
 	"internal/text/pattern":  nil,
 	"internal/text/secret":   nil,
 	"internal/text/shell":    nil,
@@ -202,7 +203,8 @@ var mayImport = map[string][]string{
 // forAll names the packages that every other may import. They work on text alone, except for the one that looks up
 // host names.
 var forAll = []string{
-	"internal/sys/maybe", "internal/sys/names", "internal/text/secret", "internal/text/shell", "internal/text/spelling",
+	"internal/sys/maybe", "internal/sys/names", "internal/text/excerpt", "internal/text/secret", "internal/text/shell",
+	"internal/text/spelling",
 }
 
 // onlyIn names the imports that have one home among the packages of the agent, or none (their home is the tests).

@@ -66,7 +66,8 @@ func (r *Request) NoOtherPrimary() bool {
 	return len(Without(n.Promoted, self)) == 0 && len(Without(n.Promote, self)) == 0
 }
 
-// Without returns a copy of nodes that lacks the others.
+// Without returns a copy of nodes that lacks the others. It heeds case, as Pacemaker's lists of nodes and the names of
+// slots do. Package election ignores case, because it compares the names of standbys as PostgreSQL does.
 func Without(nodes []string, others ...string) []string {
 	return slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return slices.Contains(others, n) })
 }

@@ -13,6 +13,7 @@ import (
 	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/pg/walfile"
 	"pgsqlms/internal/sys/runner"
+	"pgsqlms/internal/text/excerpt"
 )
 
 // Errors for a bad pg_control.
@@ -229,7 +230,7 @@ type labelReader struct {
 
 func (r *labelReader) fail(label, reason string) {
 	if r.err == nil {
-		r.err = fmt.Errorf("%q: found %q, %s", label, textparse.Clip(strings.Join(r.values[label], ", ")), reason)
+		r.err = fmt.Errorf("%q: found %q, %s", label, excerpt.Of(strings.Join(r.values[label], ", ")), reason)
 	}
 }
 

@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"pgsqlms/internal/pg/safefile"
-	"pgsqlms/internal/pg/textparse"
 	"pgsqlms/internal/pg/walfile"
 	"pgsqlms/internal/sys/runner"
+	"pgsqlms/internal/text/excerpt"
 	"pgsqlms/internal/text/pattern"
 )
 
@@ -60,7 +60,7 @@ func ParseVersionFile(text string) (int, error) {
 	digits, minor, old := strings.Cut(text, ".")
 	major, err := parseMajor(digits)
 	if err != nil || (old && !isNumber(minor)) {
-		return 0, fmt.Errorf("%w: found %q, expected a number such as 15", ErrVersionGarbage, textparse.Clip(text))
+		return 0, fmt.Errorf("%w: found %q, expected a number such as 15", ErrVersionGarbage, excerpt.Of(text))
 	}
 	if major < OldestMajor || old {
 		return 0, fmt.Errorf("%w: found %s, expected %d or later", ErrVersionUnsupported, text, OldestMajor)
@@ -100,7 +100,7 @@ func (d *Dir) CheckVersion(ctx context.Context) error {
 func parseVersionOutput(text string) (int, error) {
 	m := versionOutput.FindStringSubmatch(runner.FirstLine(text))
 	if m == nil {
-		return 0, fmt.Errorf("found %q, expected something like \"postgres (PostgreSQL) 15.6\"", textparse.Clip(text))
+		return 0, fmt.Errorf("found %q, expected something like \"postgres (PostgreSQL) 15.6\"", excerpt.Of(text))
 	}
 	return parseMajor(m[1])
 }
@@ -154,7 +154,7 @@ func MajorOf(version string) (int, error) {
 	digits := version[:len(version)-len(strings.TrimLeft(version, "0123456789"))]
 	major, err := parseMajor(digits)
 	if err != nil {
-		return 0, fmt.Errorf("the server's version is %q, expected something like 15.6", textparse.Clip(version))
+		return 0, fmt.Errorf("the server's version is %q, expected something like 15.6", excerpt.Of(version))
 	}
 	return major, nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/textparse"
+	"pgsqlms/internal/text/excerpt"
 )
 
 // process is one server process of this data directory.
@@ -189,7 +190,7 @@ func parseStatusFile(text string) (processStatus, error) {
 	}
 	state := field("State", 0)
 	if len(state) != 1 || state[0] < 'A' || state[0] > 'z' { // a letter, see proc(5)
-		return processStatus{}, fmt.Errorf("process status without a state: %q", textparse.Clip(state))
+		return processStatus{}, fmt.Errorf("process status without a state: %q", excerpt.Of(state))
 	}
 	return processStatus{parent: parent, uid: uint32(uid), state: state[0]}, nil
 }

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"pgsqlms/internal/pg/textparse"
+	"pgsqlms/internal/text/excerpt"
 )
 
 // sharedMemory identifies a System V shared memory segment. Every server has a small one, which PostgreSQL itself uses
@@ -70,7 +70,7 @@ func attached(table string, segment sharedMemory, uid uint32, creator int) (int,
 		}
 		count, err := strconv.Atoi(value("nattch"))
 		if err != nil {
-			return 0, fmt.Errorf("no column nattch in the table of shared memory segments: %q", textparse.Clip(head))
+			return 0, fmt.Errorf("no column nattch in the table of shared memory segments: %q", excerpt.Of(head))
 		}
 		return count, nil
 	}

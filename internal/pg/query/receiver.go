@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"pgsqlms/internal/pg/conninfo"
-	"pgsqlms/internal/pg/textparse"
 	"pgsqlms/internal/sys/runner"
+	"pgsqlms/internal/text/excerpt"
 )
 
 // receiverPollInterval is the pause between checks whether a WAL receiver has exited.
@@ -31,7 +31,7 @@ func (c *Conn) AwaitNoReceiver(ctx context.Context, system string) error {
 		case err != nil:
 			return err
 		case r.Text(1) != system:
-			return fmt.Errorf("found the system identifier %s, expected %s", textparse.Clip(r.Text(1)), system)
+			return fmt.Errorf("found the system identifier %s, expected %s", excerpt.Of(r.Text(1)), system)
 		case !r.Bool(0):
 			return nil
 		}

@@ -13,9 +13,9 @@ import (
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/pg/textparse"
 	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/sys/runner"
+	"pgsqlms/internal/text/excerpt"
 )
 
 // Upstream is how the server in primary_conninfo responds to this standby.
@@ -158,7 +158,7 @@ func (cl *Client) ask(ctx context.Context, c *query.Conn, f StandbyState, u *Ups
 	if found != f.SystemIdentifier {
 		u.Refusal = fmt.Sprintf("database system identifier differs between the primary and standby (the primary's "+
 			"is %s, the standby's %s)",
-			textparse.Clip(found), f.SystemIdentifier)
+			excerpt.Of(found), f.SystemIdentifier)
 		u.Foreign = true
 		return nil
 	}

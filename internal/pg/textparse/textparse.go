@@ -14,12 +14,3 @@ func Labelled(output string) map[string][]string {
 	}
 	return values
 }
-
-// Clip shortens what is quoted in an error: the input may be anything.
-func Clip(s string) string {
-	const most = 64
-	if len(s) <= most {
-		return s
-	}
-	return s[:most] + "..."
-}

@@ -3,6 +3,8 @@ package wal
 import (
 	"fmt"
 	"strings"
+
+	"pgsqlms/internal/text/excerpt"
 )
 
 // Ancestor is a timeline from which a later one descends, with the LSN at which it was left. Both share the WAL before
@@ -63,7 +65,8 @@ func parseAncestor(line string) (a Ancestor, blank bool, err error) {
 	}
 	fields := strings.FieldsFunc(line, isBlank)
 	if len(fields) < 2 {
-		return Ancestor{}, false, fmt.Errorf("%q: expected a timeline and the LSN at which it was left", clip(line))
+		return Ancestor{}, false, fmt.Errorf("%q: expected a timeline and the LSN at which it was left",
+			excerpt.Of(line))
 	}
 	if a.Timeline, err = ParseTimeline(fields[0]); err != nil {
 		return Ancestor{}, false, err

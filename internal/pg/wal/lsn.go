@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"pgsqlms/internal/text/excerpt"
 )
 
 // LSN is a log sequence number: a byte offset in the WAL. Zero is PostgreSQL's invalid LSN.
@@ -14,15 +16,15 @@ type LSN uint64
 func ParseLSN(s string) (LSN, error) {
 	high, low, found := strings.Cut(s, "/")
 	if !found {
-		return 0, fmt.Errorf("LSN %q has no slash, expected the form 0/46351A8", clip(s))
+		return 0, fmt.Errorf("LSN %q has no slash, expected the form 0/46351A8", excerpt.Of(s))
 	}
 	h, err := parseHex32(high)
 	if err != nil {
-		return 0, fmt.Errorf("LSN %q: high half: %w", clip(s), err)
+		return 0, fmt.Errorf("LSN %q: high half: %w", excerpt.Of(s), err)
 	}
 	l, err := parseHex32(low)
 	if err != nil {
-		return 0, fmt.Errorf("LSN %q: low half: %w", clip(s), err)
+		return 0, fmt.Errorf("LSN %q: low half: %w", excerpt.Of(s), err)
 	}
 	return LSN(h)<<32 | LSN(l), nil
 }
@@ -32,7 +34,7 @@ func ParseLSN(s string) (LSN, error) {
 func ParseDecimalLSN(s string) (LSN, error) {
 	n, err := parseDecimal(s, 64)
 	if err != nil {
-		return 0, fmt.Errorf("LSN %q: %w", clip(s), err)
+		return 0, fmt.Errorf("LSN %q: %w", excerpt.Of(s), err)
 	}
 	return LSN(n), nil
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
+
+	"pgsqlms/internal/text/excerpt"
 )
 
 // Position is an LSN on a timeline. As the end of an instance's WAL, it is the first byte that the instance does not
@@ -18,15 +20,15 @@ type Position struct {
 func ParsePosition(s string) (Position, error) {
 	timeline, lsn, found := strings.Cut(s, "#")
 	if !found {
-		return Position{}, fmt.Errorf("position %q has no #, expected the form 2#73617832", clip(s))
+		return Position{}, fmt.Errorf("position %q has no #, expected the form 2#73617832", excerpt.Of(s))
 	}
 	t, err := ParseTimeline(timeline)
 	if err != nil {
-		return Position{}, fmt.Errorf("position %q: %w", clip(s), err)
+		return Position{}, fmt.Errorf("position %q: %w", excerpt.Of(s), err)
 	}
 	l, err := ParseDecimalLSN(lsn)
 	if err != nil {
-		return Position{}, fmt.Errorf("position %q: %w", clip(s), err)
+		return Position{}, fmt.Errorf("position %q: %w", excerpt.Of(s), err)
 	}
 	return Position{Timeline: t, LSN: l}, nil
 }

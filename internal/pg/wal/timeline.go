@@ -3,6 +3,8 @@ package wal
 import (
 	"fmt"
 	"strconv"
+
+	"pgsqlms/internal/text/excerpt"
 )
 
 // Timeline is a timeline ID. PostgreSQL counts them from 1; zero means that
@@ -13,10 +15,10 @@ type Timeline uint32
 func ParseTimeline(s string) (Timeline, error) {
 	n, err := parseDecimal(s, 32)
 	if err != nil {
-		return 0, fmt.Errorf("timeline %q: %w", clip(s), err)
+		return 0, fmt.Errorf("timeline %q: %w", excerpt.Of(s), err)
 	}
 	if n == 0 {
-		return 0, fmt.Errorf("timeline %q: timelines count from 1", clip(s))
+		return 0, fmt.Errorf("timeline %q: timelines count from 1", excerpt.Of(s))
 	}
 	return Timeline(n), nil
 }
@@ -36,11 +38,11 @@ func (t Timeline) HistoryFile() string {
 // upper-case hexadecimal digits, of which the first eight are the timeline.
 func TimelineOfSegment(name string) (Timeline, error) {
 	if len(name) != 24 || !all(name, isUpperHex) {
-		return 0, fmt.Errorf("WAL file name %q: expected 24 upper-case hexadecimal digits", clip(name))
+		return 0, fmt.Errorf("WAL file name %q: expected 24 upper-case hexadecimal digits", excerpt.Of(name))
 	}
 	n, err := parseHex32(name[:8])
 	if err != nil || n == 0 {
-		return 0, fmt.Errorf("WAL file name %q: timelines count from 1", clip(name))
+		return 0, fmt.Errorf("WAL file name %q: timelines count from 1", excerpt.Of(name))
 	}
 	return Timeline(n), nil
 }

@@ -10,8 +10,8 @@ import (
 
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/pg/textparse"
 	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/text/excerpt"
 )
 
 const (
@@ -67,7 +67,7 @@ func (s *source) identify(ctx context.Context, system string) (err error) {
 		return err
 	}
 	if found != system {
-		return fmt.Errorf("found the system identifier %s, expected %s", textparse.Clip(found), system)
+		return fmt.Errorf("found the system identifier %s, expected %s", excerpt.Of(found), system)
 	}
 	s.sendable = sendable
 	return nil
