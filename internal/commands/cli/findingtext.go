@@ -60,6 +60,15 @@ func Section(s console.Style, b *strings.Builder, heading string, c console.Colo
 	}
 }
 
+// WriteLosses writes what a plan may lose.
+func WriteLosses(s console.Style, b *strings.Builder, lost ...string) {
+	var remarks []Remark
+	for _, text := range lost {
+		remarks = append(remarks, Remark{Text: text})
+	}
+	Section(s, b, "May be lost", console.Plain, remarks)
+}
+
 // WritePlanHead writes the title of a plan and its checks.
 func WritePlanHead(s console.Style, b *strings.Builder, resource, title string, checks diagnosis.Findings) {
 	fmt.Fprintf(b, "%s: %s\n", s.Paint(console.Clean(resource), console.Bold), console.Clean(title))

@@ -50,16 +50,14 @@ func (r *configurer) Plan(ctx context.Context) (procedure.Outcome, error) {
 		Taken: found.Taken, Resource: found.Resource.Name, configPlan: plan, DryRun: r.o.DryRun,
 		Nodes: []configProgress{}, Pending: []string{},
 	}
-	switch {
-	case err != nil:
+	if err != nil {
 		return procedure.Proceed, err
-	case plan.Refused:
-		return procedure.OutcomeRefused, nil
-	case plan.Done:
-		r.v.notePending(&found)
-		return procedure.OutcomeNothing, nil
 	}
-	return procedure.Proceed, nil
+	o := procedure.OutcomeOfPlan(plan.Refused, plan.Done)
+	if o == procedure.OutcomeNothing {
+		r.v.notePending(&found)
+	}
+	return o, nil
 }
 
 func (r *configurer) PlanText(s console.Style) string { return r.v.planText(s, r.o) }

@@ -57,13 +57,7 @@ func (r *driller) Plan(ctx context.Context) (procedure.Outcome, error) {
 		Taken: f.Taken, Resource: f.Resource.Clone, AskedOn: f.Node, Plan: planOf(f, r.o), DryRun: r.o.DryRun,
 		Setup: setupOf(f.Diagnosis, r.Call.Version), Steps: []Result{}, cleanup: r.o.cleanup,
 	}
-	switch {
-	case r.v.Refused:
-		return procedure.OutcomeRefused, nil
-	case r.o.cleanup && len(r.v.Left) == 0:
-		return procedure.OutcomeNothing, nil
-	}
-	return procedure.Proceed, nil
+	return procedure.OutcomeOfPlan(r.v.Refused, r.o.cleanup && len(r.v.Left) == 0), nil
 }
 
 func (r *driller) PlanText(s console.Style) string { return r.v.planText(s) }

@@ -31,11 +31,7 @@ func (v *View) planText(s console.Style) string {
 	if len(v.Steps) == 0 {
 		return b.String()
 	}
-	var lost []cli.Remark
-	for _, text := range v.Lost {
-		lost = append(lost, cli.Remark{Text: text})
-	}
-	cli.Section(s, &b, "May be lost", console.Plain, lost)
+	cli.WriteLosses(s, &b, v.Lost...)
 	s.Steps(&b, v.Steps)
 	return b.String()
 }

@@ -45,6 +45,17 @@ const (
 	OutcomeInterrupted Outcome = "interrupted"
 )
 
+// OutcomeOfPlan returns the outcome of a plan that is refused or has nothing to do, and Proceed for any other.
+func OutcomeOfPlan(refused, done bool) Outcome {
+	switch {
+	case refused:
+		return OutcomeRefused
+	case done:
+		return OutcomeNothing
+	}
+	return Proceed
+}
+
 // exitCode returns the exit code of a command that ends with this outcome.
 func (o Outcome) exitCode() cli.ExitCode {
 	switch o {

@@ -68,13 +68,7 @@ func (r *restarter) Plan(ctx context.Context) (procedure.Outcome, error) {
 		restartPlan: plan, Taken: found.Taken, Resource: found.Resource.Clone, primitive: found.Resource.Name,
 		DryRun: r.o.DryRun, options: r.o,
 	}
-	switch {
-	case plan.Refused:
-		return procedure.OutcomeRefused, nil
-	case plan.Done:
-		return procedure.OutcomeNothing, nil
-	}
-	return procedure.Proceed, nil
+	return procedure.OutcomeOfPlan(plan.Refused, plan.Done), nil
 }
 
 func (r *restarter) PlanText(s console.Style) string { return r.v.planText(s) }

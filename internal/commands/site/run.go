@@ -87,16 +87,14 @@ func (r *siteChanger) Plan(ctx context.Context) (procedure.Outcome, error) {
 		Taken: found.Taken, Resource: found.Resource.Clone, sitePlan: plan, DryRun: r.o.DryRun,
 		follows: r.o.address != "",
 	}
-	switch {
-	case err != nil:
+	if err != nil {
 		return procedure.Proceed, err
-	case plan.Refused:
-		return procedure.OutcomeRefused, nil
-	case plan.Done:
-		r.v.note(diagnosis.Of(found))
-		return procedure.OutcomeNothing, nil
 	}
-	return procedure.Proceed, nil
+	o := procedure.OutcomeOfPlan(plan.Refused, plan.Done)
+	if o == procedure.OutcomeNothing {
+		r.v.note(diagnosis.Of(found))
+	}
+	return o, nil
 }
 
 func (r *siteChanger) PlanText(s console.Style) string { return r.v.planText(s) }

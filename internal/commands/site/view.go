@@ -67,14 +67,11 @@ func (v *View) planText(s console.Style) string {
 	if len(v.Steps) == 0 {
 		return b.String()
 	}
-	lost := []cli.Remark{}
-	for _, text := range v.Lost {
-		lost = append(lost, cli.Remark{Text: text})
-	}
+	lost := v.Lost
 	if len(lost) == 0 {
-		lost = append(lost, cli.Remark{Text: "nothing"})
+		lost = []string{"nothing"}
 	}
-	cli.Section(s, &b, "May be lost", console.Plain, lost)
+	cli.WriteLosses(s, &b, lost...)
 	s.Steps(&b, v.Steps)
 	return b.String()
 }

@@ -93,14 +93,11 @@ func (p *switchoverProcedure) Plan(ctx context.Context) (procedure.Outcome, erro
 		Plan: plan, Taken: found.Taken, Resource: found.Resource.Clone, primitive: found.Resource.Name,
 		DryRun: p.dryRun,
 	}
-	switch {
-	case plan.Refused:
-		return procedure.OutcomeRefused, nil
-	case plan.Done:
+	o := procedure.OutcomeOfPlan(plan.Refused, plan.Done)
+	if o == procedure.OutcomeNothing {
 		p.v.Primary = plan.From
-		return procedure.OutcomeNothing, nil
 	}
-	return procedure.Proceed, nil
+	return o, nil
 }
 
 func (p *switchoverProcedure) PlanText(s console.Style) string { return p.v.PlanText(s) }

@@ -38,10 +38,7 @@ func (r *Rejoin) InPlace() *InPlace { return &InPlace{r: r} }
 // It changes no data. After an interrupted rejoin that has changed them, what that one has saved stays.
 func (p *InPlace) Begin(ctx context.Context, save WALSelection, primary Tablespaces) error {
 	r := p.r
-	if err := p.checkSafe(); err != nil {
-		return err
-	}
-	prefix, err := p.tablespacePrefix(ctx)
+	prefix, err := p.prefixIfSafe(ctx)
 	if err != nil {
 		return err
 	}
@@ -78,6 +75,14 @@ func (p *InPlace) checkSafe() error {
 		return err
 	}
 	return p.r.checkNoMountIn(p.r.work)
+}
+
+// prefixIfSafe returns tablespacePrefix, unless checkSafe objects.
+func (p *InPlace) prefixIfSafe(ctx context.Context) (string, error) {
+	if err := p.checkSafe(); err != nil {
+		return "", err
+	}
+	return p.tablespacePrefix(ctx)
 }
 
 // save fills the work directory, and returns this node's tablespaces. It runs as the system user.

@@ -29,10 +29,7 @@ const (
 // of pg_wal and of the tablespaces. primary has the tablespaces' directories there.
 func (p *InPlace) Clone(ctx context.Context, c Clone, primary Tablespaces) error {
 	r := p.r
-	if err := p.checkSafe(); err != nil {
-		return err
-	}
-	prefix, err := p.tablespacePrefix(ctx)
+	prefix, err := p.prefixIfSafe(ctx)
 	if err != nil {
 		return err
 	}
