@@ -3,6 +3,7 @@ package arch
 import (
 	"go/ast"
 	"go/token"
+	"go/types"
 	"regexp"
 	"strconv"
 	"strings"
@@ -131,13 +132,26 @@ func isSafe(value ast.Expr, constants map[string]bool) bool {
 func constantsOf(file *ast.File, own, all map[string]bool) {
 	for _, decl := range file.Decls {
 		group, is := decl.(*ast.GenDecl)
-		if !is || group.Tok != token.CONST {
+		if !is {
 			continue
 		}
 		for _, spec := range group.Specs {
-			for _, name := range spec.(*ast.ValueSpec).Names {
+			value, is := spec.(*ast.ValueSpec)
+			if !is || group.Tok != token.CONST && !namesParameter(value) {
+				continue
+			}
+			for _, name := range value.Names {
 				own[name.Name], all[file.Name.Name+"."+name.Name] = true, true
 			}
 		}
 	}
+}
+
+// namesParameter reports whether a variable holds the name of a row in the table of parameters, which is a literal.
+func namesParameter(value *ast.ValueSpec) bool {
+	if len(value.Values) != 1 {
+		return false
+	}
+	call, is := value.Values[0].(*ast.CallExpr)
+	return is && types.ExprString(call.Fun) == "addParameter"
 }
