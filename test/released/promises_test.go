@@ -13,6 +13,9 @@ import (
 
 	"github.com/beevik/etree"
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/reason"
+	"pgsqlms/internal/ocf"
 )
 
 const top = "../.."
@@ -54,7 +57,7 @@ func names(t *testing.T) []string {
 	build := exec.CommandContext(t.Context(), "go", "build", "-buildvcs=false", "-o", agent, top+"/cmd/pgsqlms")
 	out, err := build.CombinedOutput()
 	require.NoError(t, err, "%s", out)
-	found := slices.Concat(words(t), commands(t, agent), metadata(t, agent))
+	found := slices.Concat(words(t), configurationReasons(), commands(t, agent), metadata(t, agent))
 	for n, name := range found {
 		found[n] = strings.Join(strings.Fields(name), " ")
 	}
@@ -88,6 +91,16 @@ func words(t *testing.T) (found []string) {
 			return err
 		})
 		require.NoError(t, err)
+	}
+	return found
+}
+
+// configurationReasons include those that are made from the table of parameters, which words cannot find.
+func configurationReasons() (found []string) {
+	for _, r := range reason.All() {
+		if r.Code == ocf.ErrConfigured {
+			found = append(found, "reason "+r.Name, "code "+r.Name+" ErrConfigured")
+		}
 	}
 	return found
 }
