@@ -15,6 +15,7 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/resource/topology"
 	"pgsqlms/internal/text/shell"
 	"pgsqlms/metadata"
@@ -164,39 +165,9 @@ func CommitsWait(s query.Status) error {
 	return nil
 }
 
-// replay follows the WAL that a new standby replays before it streams. After a long clone, or from an archive, that can
-// take hours.
-type replay struct {
-	segment string    // the furthest that was seen
-	since   time.Time // when it was seen first
-	began   time.Time
-}
-
-const (
-	// headwayEvery is how often a wait tells of the replay.
-	headwayEvery = time.Minute
-	// longestReplay ends the wait for a standby that cannot stream, and follows the archive instead.
-	longestReplay = 24 * time.Hour
-)
-
-// headway returns plan.Headway if the replay has moved on to this segment, but no more often than headwayEvery.
-func (r *replay) headway(segment string, now time.Time) error {
-	if segment <= r.segment || now.Sub(r.since) < headwayEvery {
-		return nil
-	}
-	if r.segment, r.since = segment, now; r.began.IsZero() {
-		r.began = now
-		return nil
-	}
-	if now.Sub(r.began) > longestReplay {
-		return nil
-	}
-	return plan.Headway("the standby is still in recovery, at " + segment)
-}
-
 // addWaitForStreaming appends the step that waits until this node's instance streams from the primary.
 func (p *joinPlanner) addWaitForStreaming() {
-	var seen replay
+	var seen rejoin.Replay
 	until := func(ctx context.Context) (missing, fatal error) {
 		isOpen := false
 		if missing, fatal = p.notStarted(ctx); missing == nil {
@@ -205,7 +176,9 @@ func (p *joinPlanner) addWaitForStreaming() {
 		// After a clone, the standby opens when it has replayed what it holds.
 		if missing != nil && fatal == nil && (p.o.FromBackup || !isOpen) {
 			segment, _ := p.DB.Replaying() // without it, the wait ends in time
-			fatal = seen.headway(segment, time.Now())
+			if seen.MovesOn(segment, time.Now()) {
+				fatal = plan.Headway("the standby is still in recovery, at " + segment)
+			}
 		}
 		return missing, fatal
 	}

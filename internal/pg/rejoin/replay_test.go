@@ -1,4 +1,4 @@
-package setup
+package rejoin
 
 import (
 	"testing"
@@ -8,7 +8,7 @@ import (
 )
 
 func TestOnlyAReplayThatMovesOnIsHeadway(t *testing.T) {
-	var r replay
+	var r Replay
 	now := time.Unix(1e9, 0)
 	for _, look := range []struct {
 		after   time.Duration
@@ -17,9 +17,9 @@ func TestOnlyAReplayThatMovesOnIsHeadway(t *testing.T) {
 	}{
 		{0, "", false}, {time.Hour, "02", false}, {time.Second, "03", false}, {time.Minute, "04", true},
 		{time.Minute, "04", false}, {time.Minute, "", false}, {time.Minute, "03", false}, {0, "05", true},
-		{longestReplay, "06", false},
+		{LongestReplay, "06", false},
 	} {
 		now = now.Add(look.after)
-		assert.Equal(t, look.headway, r.headway(look.segment, now) != nil, look)
+		assert.Equal(t, look.headway, r.MovesOn(look.segment, now), look)
 	}
 }
