@@ -15,6 +15,7 @@ import (
 	"pgsqlms/internal/commands/survey"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg/query"
+	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/resource/nodereport"
 	"pgsqlms/internal/sys/runner"
@@ -67,12 +68,11 @@ func (r *rejoiner) awaitStreaming(ctx context.Context) error {
 	defer cancel()
 	over := time.AfterFunc(wait, cancel)
 	defer over.Stop()
-	var furthest string
+	var replay pgrejoin.Replay
 	var compared time.Time
 	missing, err := r.Eagerly().Poll(bounded, func(ctx context.Context) (missing, fatal error) {
 		doubt, missing := r.checkStreaming(ctx)
-		if segment := r.catchesUpAt(ctx); missing != nil && segment > furthest {
-			furthest = segment
+		if missing != nil && replay.MovesOn(r.catchesUpAt(ctx), time.Now()) {
 			over.Reset(wait)
 		}
 		if missing == nil {

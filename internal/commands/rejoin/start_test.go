@@ -53,20 +53,23 @@ func TestRewindInPlaceClearsFailuresEarly(t *testing.T) {
 }
 
 func TestRejoinWaitsWhileACloneReplays(t *testing.T) {
-	commandtest.InBubble(t, func(t *testing.T) {
-		w := newRejoinFixture(t)
-		began := time.Now()
-		w.r.askSelf = func(context.Context) (query.Report, error) {
-			return query.Report{}, &pgconn.PgError{Code: "57P03"}
-		}
-		w.r.askReplay = func(context.Context) (string, error) {
-			return fmt.Sprintf("%024X", int64(min(time.Since(began), time.Hour)/time.Minute)), nil
-		}
-		w.r.found.Restore, w.r.Every, w.r.crm = "false", time.Minute, silentCluster{w.r.crm}
-		w.r.askPrimary = func(context.Context, assess.Facts) survey.Answer { return commandtest.NoAnswer(io.EOF) }
-		require.ErrorContains(t, w.r.awaitStreaming(t.Context()), "not within")
-		require.Greater(t, time.Since(began), time.Hour)
-	})
+	for replay, waits := range map[time.Duration]time.Duration{time.Hour: time.Hour, 30 * time.Hour: 24 * time.Hour} {
+		commandtest.InBubble(t, func(t *testing.T) {
+			w := newRejoinFixture(t)
+			began := time.Now()
+			w.r.askSelf = func(context.Context) (query.Report, error) {
+				return query.Report{}, &pgconn.PgError{Code: "57P03"}
+			}
+			w.r.askReplay = func(context.Context) (string, error) {
+				return fmt.Sprintf("%024X", int64(min(time.Since(began), replay)/time.Minute)), nil
+			}
+			w.r.found.Restore, w.r.Every, w.r.crm = "false", 2*time.Minute, silentCluster{w.r.crm}
+			w.r.askPrimary = func(context.Context, assess.Facts) survey.Answer { return commandtest.NoAnswer(io.EOF) }
+			require.ErrorContains(t, w.r.awaitStreaming(t.Context()), "not within")
+			require.Greater(t, time.Since(began), waits)
+			require.Less(t, time.Since(began), waits+time.Hour)
+		})
+	}
 }
 
 // silentCluster does not tell its state.
