@@ -88,11 +88,20 @@ func (r removal) otherRemovals(f future) (commands []string) {
 		rest = "--replace " + rest
 	}
 	for _, other := range r.CIB.Resources {
-		if other.Name != r.Resource.Name && r.isMemberOf(other) {
+		if other.Name != r.Resource.Name && r.hasYetToLeave(other) {
 			commands = append(commands, "pgsqlms remove --resource "+shell.Word(other.Name)+" "+rest)
 		}
 	}
 	return commands
+}
+
+// hasYetToLeave reports whether an instance may still depend on the node. The ban does not prove the contrary: it is
+// the first step of a removal, and stays if that fails or is interrupted.
+func (r removal) hasYetToLeave(of crm.Resource) bool {
+	text := r.CIB.Record(of.Name)
+	record, err := election.ParseRecord(text)
+	return r.isMemberOf(of) || r.CIB.HasID(crm.JoinedID(of.Clone, r.node)) ||
+		text != "" && (err != nil || record.Names(r.node))
 }
 
 func (p *planner) checkCluster() {

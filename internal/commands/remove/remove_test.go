@@ -249,12 +249,28 @@ func TestRemoveSaysWhenThePrimaryMayGoOnAlone(t *testing.T) {
 }
 
 func TestANodeLeavesTheOtherInstancesBeforeTheCluster(t *testing.T) {
-	next := func(constraints string) []string {
+	const without, with = "serial=1 timeline=1 node=n1 sync=n1:1:n2", "serial=1 timeline=1 node=n1 sync=n1:1:n2,n3"
+	banned, first := crm.BanForJoin("two-clone", "n3").XML, crm.Join("two-clone", "n1").XML
+	for name, c := range map[string]struct {
+		constraints, record string
+		left                bool
+	}{
+		"a member":                        {"", without, false},
+		"banned, and still in the record": {banned, with, false},
+		"banned, and still joined":        {banned + first + crm.Join("two-clone", "n3").XML, without, false},
+		"banned, and a damaged record":    {banned, "?", false},
+		"removed after a manual setup":    {banned, without, true},
+		"removed":                         {first, without, true},
+		"never promoted":                  {first, "", true},
+	} {
 		f := cluster(t, "")
 		f.CIB = commandtest.CIBWith(t, "healthy", "</resources>\n    <constraints>", `<clone id="two-clone">`+
-			commandtest.Primitive("two", "")+"</clone></resources><constraints>"+allJoined+constraints)
-		return planRemoval(f, "n3", host{}).Next
+			commandtest.Primitive("two", "")+"</clone></resources><constraints>"+allJoined+c.constraints)
+		f.CIB.Properties["pgsqlms-two"] = c.record
+		want := []string{"pgsqlms remove --resource two n3", "pcs cluster node remove n3"}
+		if c.left {
+			want = want[1:]
+		}
+		assert.Equal(t, want, planRemoval(f, "n3", host{}).Next, name)
 	}
-	assert.Equal(t, []string{"pgsqlms remove --resource two n3", "pcs cluster node remove n3"}, next(""))
-	assert.Equal(t, []string{"pcs cluster node remove n3"}, next(crm.BanForJoin("two-clone", "n3").XML))
 }
