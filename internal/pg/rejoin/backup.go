@@ -9,8 +9,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -177,7 +179,26 @@ func (d *DataDir) restore(
 	if b.silent {
 		stall = silentWait
 	}
-	return d.runWatched(ctx, program, b.tool.restoreArgs(to), nil, stall, readRestoreOutput)
+	said, err := d.runWatched(ctx, program, b.tool.restoreArgs(to), nil, stall, readRestoreOutput)
+	if err != nil {
+		return said, err
+	}
+	return said, d.asUser(func() error { return d.flush(to.dir) })
+}
+
+// flush writes restored data to disk, with their WAL and tablespaces, which may be on other file systems. Barman syncs
+// nothing, and after a power loss the damaged data would pass for a complete standby.
+func (d *DataDir) flush(dir string) error {
+	places := []string{dir}
+	if _, err := os.Readlink(filepath.Join(dir, walDir)); err == nil {
+		places = append(places, filepath.Join(dir, walDir))
+	}
+	for _, place := range slices.AppendSeq(places, maps.Values(linkedTablespaces(dir))) {
+		if err := d.syncFileSystem(place); err != nil {
+			return fmt.Errorf("the restored data in %s cannot be written to disk: %w", place, err)
+		}
+	}
+	return nil
 }
 
 // deltaOf reports whether the restore can start from the data that Take moved. If not, those must be removed, so it

@@ -1,8 +1,12 @@
 package rejoin
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -63,4 +67,28 @@ func TestBackupOf(t *testing.T) {
 		args := b.tool.restoreArgs(restoreTarget{dir: "/new", user: "postgres", node: "n1"})
 		assert.Equal(t, want, b.Tool+": "+b.program+" "+strings.Join(args, " "), restore)
 	}
+}
+
+// backupBy returns a repository whose tool is a script.
+func backupBy(t *testing.T, tool backupTool, script string) Backup {
+	syscall.ForkLock.RLock() // a process that is forked meanwhile would keep the script open for writing
+	defer syscall.ForkLock.RUnlock()
+	b := Backup{Tool: "the tool", program: filepath.Join(t.TempDir(), "tool"), tool: tool}
+	require.NoError(t, os.WriteFile(b.program, []byte("#!/bin/sh\n"+script+"\n"), 0o700))
+	return b
+}
+
+func TestARestoreEndsWithItsDataOnDisk(t *testing.T) {
+	d, wal, space := newRejoinDir(t).data, t.TempDir(), t.TempDir()
+	dir := d.cfg.DataDir
+	b := backupBy(t, pgBackRest{}, "cd "+dir+" && mkdir -p pg_tblspc && ln -sfn "+wal+" pg_wal && ln -sfn "+space+
+		" pg_tblspc/16384")
+	var flushed []string
+	flush := d.syncFileSystem
+	d.syncFileSystem = func(dir string) error { flushed = append(flushed, dir); return flush(dir) }
+	require.NoError(t, d.Restore(t.Context(), b, "n1", time.Minute))
+	assert.Equal(t, []string{dir, dir + "/pg_wal", space}, flushed)
+
+	d.syncFileSystem = func(string) error { return syscall.EIO }
+	require.ErrorIs(t, d.Restore(t.Context(), b, "n1", time.Minute), syscall.EIO)
 }

@@ -21,10 +21,14 @@ type DataDir struct {
 	db   *pg.Instance
 	cfg  pg.Config
 	proc string // mount point of the proc file system; tests replace it
+
+	syncFileSystem func(dir string) error // tests replace it
 }
 
 // Of returns the data directory of an instance. It does no I/O.
-func Of(db *pg.Instance) *DataDir { return &DataDir{db: db, cfg: db.Config(), proc: "/proc"} }
+func Of(db *pg.Instance) *DataDir {
+	return &DataDir{db: db, cfg: db.Config(), proc: "/proc", syncFileSystem: safefile.SyncFileSystem}
+}
 
 func (d *DataDir) asUser(fn func() error) error { return runner.AsUser(d.cfg.User, fn) }
 func (d *DataDir) path(name string) string      { return filepath.Join(d.cfg.DataDir, name) }
