@@ -139,6 +139,7 @@ func (r *rejoiner) restore(ctx context.Context) error {
 	if err := r.verifySource(ctx); err != nil {
 		return err
 	}
+	r.plan.FromBackup.System = r.found.Upstream.System
 	if err := r.beforeRestore(ctx); err != nil {
 		return err
 	}

@@ -35,6 +35,7 @@ func (p *joinPlanner) chooseBackup(ctx context.Context) error {
 			rejoin.BackupCommands, rejoin.NoBackupToDo)
 		return nil
 	}
+	p.backup.System = s.report.System
 	for _, name := range tlsFileSettings {
 		if file := p.tlsFiles()[name]; file != "" && isBelow(file, p.Layout.DataDir) {
 			p.Checks.Warn(checkBackup, "", file+" is restored as it was at the backup", "the file that "+s.node+" has",
@@ -45,9 +46,9 @@ func (p *joinPlanner) chooseBackup(ctx context.Context) error {
 		return nil // the tool can be asked only once that file is copied
 	}
 	if err := rejoin.Of(p.DB).FindBackup(ctx, p.backup); err != nil {
-		p.Checks.Fail(checkBackup, "", console.FirstLine(err), "a backup that this node can read",
+		p.Checks.Fail(checkBackup, "", console.FirstLine(err), "a backup of this cluster that this node can read",
 			"set "+p.backup.Tool+" up here with the configuration and keys that "+s.node+" has, and take a backup if "+
-				"there is none; or leave --from-backup out")
+				"this cluster has none; or leave --from-backup out")
 		return nil
 	}
 	p.Checks.Pass(checkBackup, "", p.backup.Tool+" has a backup")

@@ -25,7 +25,8 @@ import (
 
 // Backup is a backup repository from which the data can be restored without the primary.
 type Backup struct {
-	Tool string // the tool's name, for messages
+	Tool   string // the tool's name, for messages
+	System string // the system identifier that FindBackup expects of the last backup; empty for any
 
 	program string
 	tool    backupTool
@@ -34,8 +35,9 @@ type Backup struct {
 
 // backupTool builds the command lines of a program that restores backups.
 type backupTool interface {
-	// hasBackup returns an error if there is no backup to restore.
-	hasBackup(runFunc) error
+	// lastBackup returns the system identifier of the backup to restore, which is empty if the tool does not tell it.
+	// It returns an error if there is no backup.
+	lastBackup(runFunc) (system string, err error)
 	delta(runFunc) (deltaRestore, error)
 	restoreArgs(restoreTarget) []string
 }
@@ -93,10 +95,16 @@ const (
 	catalogWait = 5 * time.Minute
 )
 
-// FindBackup returns an error if there is no backup to restore. Call it before removing old data to make room for one.
+// FindBackup returns an error if there is no backup to restore, or the last is known to be of another database system.
+// Call it before removing old data to make room for one.
 func (d *DataDir) FindBackup(ctx context.Context, b Backup) error {
-	if err := b.tool.hasBackup(d.toolRunner(ctx, b)); err != nil {
+	system, err := b.tool.lastBackup(d.toolRunner(ctx, b))
+	if err != nil {
 		return fmt.Errorf("%s shows no backup to restore, and nothing was removed: %w", b.Tool, err)
+	}
+	if system != "" && b.System != "" && system != b.System {
+		return fmt.Errorf("the last backup of %s has the system identifier %s instead of the primary's %s, and "+
+			"nothing was removed", b.Tool, system, b.System)
 	}
 	return nil
 }

@@ -92,3 +92,37 @@ func TestARestoreEndsWithItsDataOnDisk(t *testing.T) {
 	d.syncFileSystem = func(string) error { return syscall.EIO }
 	require.ErrorIs(t, d.Restore(t.Context(), b, "n1", time.Minute), syscall.EIO)
 }
+
+func TestABackupOfAnotherSystemIsNotFound(t *testing.T) {
+	const (
+		ours, other = "7300000000000000001", "7300000000000000002"
+		systems     = `[{"db":[{"id":1,"repo-key":1,"system-id":` + other + `},{"id":2,"repo-key":1,"system-id":` + ours +
+			`},{"id":1,"repo-key":2,"system-id":` + ours + `}],"backup":[`
+		first, upgraded = `{"database":{"id":1,"repo-key":1}}`, `{"database":{"id":2,"repo-key":1}}`
+		elsewhere       = `{"database":{"id":1,"repo-key":2}}`
+	)
+	d, main := newRejoinDir(t).data, barman{server: "main"}
+	for _, c := range []struct {
+		tool    backupTool
+		says    string
+		foreign bool
+	}{
+		{pgBackRest{}, systems + first + "]}]", true},
+		{pgBackRest{}, systems + first + "," + upgraded + "]}]", false},
+		{pgBackRest{}, systems + first + "," + elsewhere + "]}]", true},
+		{pgBackRest{}, systems + elsewhere + "]}]", false},
+		{pgBackRest{}, `[{"backup":[{}]}]`, false},
+		{main, `{"_WARNING":["w"],"main":{"system_id":"` + other + `"}}`, true},
+		{main, `{"main":{"system_id":"` + ours + `"}}`, false},
+		{main, `{"main":{"status":"DONE"}}`, false},
+		{main, "Welcome", false},
+	} {
+		b := backupBy(t, c.tool, "echo '"+c.says+"'")
+		b.System = ours
+		if err := d.FindBackup(t.Context(), b); c.foreign {
+			require.ErrorContains(t, err, "system identifier "+other, c.says)
+		} else {
+			require.NoError(t, err, c.says)
+		}
+	}
+}

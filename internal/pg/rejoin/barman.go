@@ -1,6 +1,7 @@
 package rejoin
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -115,9 +116,18 @@ func (b barman) ssh(words ...string) []string {
 	return append(args, b.user+"@"+b.host, line+shell.Exact(words...))
 }
 
-func (b barman) hasBackup(ask runFunc) error {
-	_, err := ask(b.ssh("show-backup", b.server, "latest"))
-	return err
+// lastBackup asks twice, because with JSON an error is no line that a message could quote. Older versions show no
+// system_id (JsonOutputWriter.result_show_backup in output.py).
+func (b barman) lastBackup(ask runFunc) (system string, err error) {
+	if _, err := ask(b.ssh("show-backup", b.server, "latest")); err != nil {
+		return "", err
+	}
+	var servers map[string]struct {
+		System string `json:"system_id"`
+	}
+	text, _ := ask(b.ssh("--format", "json", "show-backup", b.server, "latest"))
+	_ = json.Unmarshal([]byte(text), &servers) // it goes on after a member of another type, such as _WARNING
+	return servers[b.server].System, nil
 }
 
 // delta derives support for delta restore from Barman's version. 3.15 rejects a directory that is not empty, and later

@@ -35,25 +35,55 @@ func isOptionValue(word string) bool {
 	return word != "archive-get" && !strings.HasPrefix(word, "-") && !strings.HasPrefix(word, "%")
 }
 
-func (p pgBackRest) hasBackup(ask runFunc) error {
+// stanzaInfo is a stanza in the output of pgbackrest info.
+type stanzaInfo struct {
+	Backup []struct{ Database databaseKey } // the oldest first
+	DB     []struct {
+		databaseKey
+		System json.Number `json:"system-id"`
+	}
+	Status struct{ Message string }
+}
+
+// databaseKey names one of the database systems that a stanza has had in a repository.
+type databaseKey struct {
+	ID         int
+	Repository int `json:"repo-key"`
+}
+
+func (p pgBackRest) lastBackup(ask runFunc) (system string, err error) {
 	text, err := ask(append(slices.Clone(p.options), "--output=json", "--log-level-console=off", "info"))
 	if err != nil {
-		return err
+		return "", err
 	}
-	var stanzas []struct {
-		Backup []struct{}
-		Status struct{ Message string }
-	}
+	var stanzas []stanzaInfo
 	if err := json.Unmarshal([]byte(text), &stanzas); err != nil {
-		return fmt.Errorf("pgbackrest info: %w", err)
+		return "", fmt.Errorf("pgbackrest info: %w", err)
 	}
 	switch {
 	case len(stanzas) == 0:
-		return errors.New("pgbackrest info shows no stanza")
+		return "", errors.New("pgbackrest info shows no stanza")
 	case len(stanzas[0].Backup) == 0:
-		return fmt.Errorf("pgbackrest info says: %s", stanzas[0].Status.Message)
+		return "", fmt.Errorf("pgbackrest info says: %s", stanzas[0].Status.Message)
 	}
-	return nil
+	return stanzas[0].restoredSystem(), nil
+}
+
+// restoredSystem returns the system identifier of the backup that a restore takes: the last of the first repository
+// that has one.
+func (s stanzaInfo) restoredSystem() string {
+	last := s.Backup[0].Database
+	for _, backup := range s.Backup {
+		if backup.Database.Repository <= last.Repository {
+			last = backup.Database
+		}
+	}
+	for _, db := range s.DB {
+		if db.databaseKey == last {
+			return db.System.String()
+		}
+	}
+	return ""
 }
 
 func (pgBackRest) delta(runFunc) (deltaRestore, error) { return deltaRestore{possible: true}, nil }
