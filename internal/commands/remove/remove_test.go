@@ -274,3 +274,12 @@ func TestANodeLeavesTheOtherInstancesBeforeTheCluster(t *testing.T) {
 		assert.Equal(t, want, planRemoval(f, "n3", host{}).Next, name)
 	}
 }
+
+// A join that waits for the only standby advises this.
+func TestTheOnlyStandbyCanBeRemovedWhenItIsLost(t *testing.T) {
+	f := cluster(t, joined("n1", "n3"), dead("n3"), list("n1", ""), record("node=n1 sync=n1:0"),
+		onNode("n2", func(i *crm.Instance, _ *crm.Node) { i.Role = crm.RoleStopped }))
+	plan := planRemoval(f, "n3", host{})
+	assert.Empty(t, procedure.ErrorsSincePrompt(plan.Checks))
+	assert.Contains(t, plan.Steps, "constraint pgsqld-clone-joined-by-n3 is deleted")
+}

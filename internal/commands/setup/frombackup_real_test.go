@@ -76,6 +76,17 @@ func TestRealAJoinFromABackupHasTodaysConfiguration(t *testing.T) {
 	assert.Contains(t, rules, "# today")
 	assert.FileExists(t, filepath.Join(n.Layout.DataDir, datadir.StandbySignalFile))
 	assert.NoFileExists(t, n.Layout.DataDir+"/recovery.signal")
+
+	// What the admission measures: the label, or without it pg_control.
+	now, err := n.reportOf(t.Context(), primary.Root)
+	require.NoError(t, err)
+	for range 2 {
+		start, err := n.DB.ReplayStart(t.Context())
+		require.NoError(t, err)
+		assert.Less(t, uint64(now.End.LSN-start), uint64(64<<20))
+		assert.NotZero(t, start)
+		_ = os.Remove(n.Layout.DataDir + "/backup_label")
+	}
 }
 
 func TestRealAJoinTakesNoBackupOfAnotherDatabase(t *testing.T) {

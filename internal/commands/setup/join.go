@@ -225,7 +225,7 @@ func (p *joinPlanner) admit(context.Context) error {
 	p.addCleanup(p.Resource)
 	text := "let Pacemaker start PostgreSQL on " + p.Node
 	if p.CIB.AwaitsJoin(p.Primitive, p.Node) {
-		p.AddChange(text+p.syncChange(), crm.Join(clone, p.Node))
+		p.addAdmission(text)
 	}
 	if p.CIB.HasOldData(clone, p.Node) { // that ban must not come back, and have the new data deleted
 		p.AddAdminEpoch()

@@ -2,6 +2,8 @@ package datadir
 
 import (
 	"bytes"
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -10,6 +12,7 @@ import (
 	"syscall"
 
 	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/text/shell"
 )
 
@@ -94,6 +97,23 @@ func (d *Dir) BackupLabel() (bool, error) {
 	return d.FileExists("backup_label")
 }
 
+func (d *Dir) readLabel() ([]byte, error) {
+	const most = 1 << 16
+	return d.ReadFile("backup_label", most)
+}
+
+// ReplayStart returns where the next start begins to replay WAL. A base backup has that in backup_label, because its
+// pg_control may be from the end of the copy. PostgreSQL reads the same line (read_backup_label).
+func (d *Dir) ReplayStart(ctx context.Context) (wal.LSN, error) {
+	var start string
+	label, _ := d.readLabel() // data that were started have none
+	if _, err := fmt.Sscanf(string(label), "START WAL LOCATION: %s", &start); err == nil {
+		return wal.ParseLSN(start)
+	}
+	control, err := d.Control(ctx)
+	return cmp.Or(control.Redo, control.Checkpoint), err
+}
+
 // RejoinLabel is the label of a base backup that a rejoin takes of the cluster's primary, while this node's instance is
 // stopped.
 const RejoinLabel = OwnLabel + " rejoin"
@@ -110,8 +130,7 @@ func (d *Dir) IsUsersBackup(name string) bool {
 // IsRejoined reports whether backup_label is that of pg_rewind, or of a base backup with RejoinLabel. Such data have
 // all that the primary had, unlike a backup that is restored. PostgreSQL reads the same lines (read_backup_label).
 func (d *Dir) IsRejoined() bool {
-	const most = 1 << 16
-	label, err := d.ReadFile("backup_label", most)
+	label, err := d.readLabel()
 	return err == nil &&
 		(bytes.Contains(label, []byte("\nBACKUP METHOD: pg_rewind\n")) ||
 			bytes.Contains(label, []byte("\nLABEL: "+RejoinLabel+"\n")))
