@@ -157,7 +157,7 @@ func (b backlog) stopsCommits(cib crm.CIB, r crm.Resource) error {
 	}
 	nodes := topology.Read(cib, b.state, r.Name)
 	others := slices.DeleteFunc(nodes.Databases(), func(node string) bool { return node == b.primary })
-	spec, _ := election.ParseSyncSpec(ParametersOf(r.Params).SyncStandbys) // the agent, too, goes by the zero value then
+	spec, _ := election.ParseSyncSpec(ParametersOf(r.Params).SyncStandbys) // status reports an error
 	excluded := slices.DeleteFunc(nodes.Unsynchronized(spec.HasName), func(node string) bool { return node == b.node })
 	rule := spec.Rule(b.primary, spec.Eligible(append(slices.Clone(others), b.node), excluded))
 	streaming := slices.DeleteFunc(slices.Clone(rule.Of), func(node string) bool {

@@ -36,8 +36,9 @@ func newJoinedCluster(nodes ...string) *joinedCluster {
 func (c *joinedCluster) CIB(context.Context) (crm.CIB, error) {
 	return crm.ParseCIB(`<cib><configuration><nodes><node id="1" uname="n1"/><node id="2" uname="n2"/>
 		<node id="3" uname="n3"/></nodes><resources><clone id="db">
-		<primitive id="pgsqld" class="ocf" provider="heartbeat" type="pgsqlms"><instance_attributes id="p">` + c.params +
-		`</instance_attributes></primitive></clone></resources><constraints>` + c.constraints +
+		<primitive id="pgsqld" class="ocf" provider="heartbeat" type="pgsqlms">
+		<instance_attributes id="p">` + c.params + `</instance_attributes>
+		</primitive></clone></resources><constraints>` + c.constraints +
 		`</constraints></configuration></cib>`)
 }
 

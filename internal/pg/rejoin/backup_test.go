@@ -96,8 +96,8 @@ func TestARestoreEndsWithItsDataOnDisk(t *testing.T) {
 func TestABackupOfAnotherSystemIsNotFound(t *testing.T) {
 	const (
 		ours, other = "7300000000000000001", "7300000000000000002"
-		systems     = `[{"db":[{"id":1,"repo-key":1,"system-id":` + other + `},{"id":2,"repo-key":1,"system-id":` + ours +
-			`},{"id":1,"repo-key":2,"system-id":` + ours + `}],"backup":[`
+		systems     = `[{"db":[{"id":1,"repo-key":1,"system-id":` + other + `},{"id":2,"repo-key":1,"system-id":` +
+			ours + `},{"id":1,"repo-key":2,"system-id":` + ours + `}],"backup":[`
 		first, upgraded = `{"database":{"id":1,"repo-key":1}}`, `{"database":{"id":2,"repo-key":1}}`
 		elsewhere       = `{"database":{"id":1,"repo-key":2}}`
 	)
