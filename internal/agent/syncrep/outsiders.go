@@ -47,7 +47,7 @@ func (c *Changer) withOutsiders(self string, nodes []string) []string {
 func (c *Changer) confirming(status query.Status) []string {
 	return slices.DeleteFunc(caughtUp(status), func(name string) bool {
 		row, _ := rowOf(status, name)
-		return row.LeavesUnflushed() && slices.ContainsFunc(c.Conf.SyncOutsiders, isName(name))
+		return row.LeavesUnflushed() && c.isOutsider(name)
 	})
 }
 
@@ -118,4 +118,9 @@ func (c *Changer) reconnectIfUnflushed(ctx context.Context, name string, outside
 	}
 	outsider.DisconnectedAt = c.Host.Now()
 	return outsider
+}
+
+// isOutsider reports whether sync_outsiders has this application name, as PostgreSQL compares them.
+func (c *Changer) isOutsider(name string) bool {
+	return slices.ContainsFunc(c.Conf.SyncOutsiders, isName(name))
 }

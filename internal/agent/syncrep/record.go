@@ -141,7 +141,7 @@ func (c *Changer) staysAsynchronous(ctx context.Context, status query.Status, re
 	if status.SynchronousStandbyNames != "" || record.Synchronous() {
 		return false
 	}
-	allSupport, err := c.allSupportSync(ctx, action.Without(caughtUp(status), c.Conf.SyncOutsiders...))
+	allSupport, err := c.allSupportSync(ctx, slices.DeleteFunc(caughtUp(status), c.isOutsider))
 	return err != nil || !allSupport
 }
 

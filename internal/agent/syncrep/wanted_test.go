@@ -171,6 +171,8 @@ func TestReplicationStaysAsynchronousUntilAllAgentsKnowTheParameter(t *testing.T
 	a.UseInstance()
 	a.Remember(func(m *assembly.ActionState) { m.Nodes = []string{"a", "b", "c"} })
 	status := query.Status{Current: wal.Position{Timeline: 1, LSN: 1000}, Standbys: standbys(1000, "a", "c")}
+	a.Conf.SyncOutsiders = []string{"Barman"} // it has no agent, and PostgreSQL ignores the case of its name
+	status.Standbys = append(status.Standbys, standbys(1000, "barman")...)
 	record := func() *election.Record {
 		// there is no server whose list could be changed
 		_ = a.List.KeepRecord(t.Context(), "b", status, wal.History{Timeline: 1})
