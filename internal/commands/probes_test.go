@@ -18,7 +18,7 @@ import (
 var plainFacts = map[reflect.Type]string{
 	reflect.TypeFor[survey.Survey](): "Taken Waited CIB FromDisk Resource Instance NoInstance WatchdogWait " +
 		"BeingReplaced Beside",
-	reflect.TypeFor[check.Facts]():       "Version AppName Hosts Sessions Database SelfTried",
+	reflect.TypeFor[check.Facts]():       "Version AppName Hosts Sessions Database SelfTried Pools",
 	reflect.TypeFor[restart.Facts]():     "",
 	reflect.TypeFor[check.RepairNeeds](): "Allowed InPlace Source",
 }
@@ -30,7 +30,7 @@ func TestNewFactsAreProbes(t *testing.T) {
 			_, hasErr := facts.FieldByName(f.Name + "Err")
 			assert.True(t, !f.IsExported() || hasErr || commandtest.HasProbes(f.Type) ||
 				slices.Contains(strings.Fields(plain), f.Name),
-				"%s.%s: make it a probe.Result; if no probe fills it, add it to plainFacts", facts, f.Name)
+				"%s.%s: make it a maybe.Result; if no probe fills it, add it to plainFacts", facts, f.Name)
 		}
 	}
 }

@@ -59,7 +59,7 @@ func (r *Request) NameNodeIn(ctx context.Context, err error) {
 	ctx, cancel := r.FinalContext(ctx)
 	defer cancel()
 	if name, err := r.NodeName(ctx); err == nil { // otherwise the placeholder stays
-		refused.Naming("NODE", name)
+		refused.Help = ocf.Fill(refused.Help, "", name)
 	}
 }
 

@@ -91,11 +91,7 @@ func gather(ctx context.Context, cluster *crm.Cluster, s survey.Survey, version 
 		})
 	}
 	asked.Go(func() { f.Detection = maybe.Of(cluster.Detection(ctx)) })
-	asked.Go(func() {
-		f.Fencers = survey.OfEach(s.NodesToFence(), func(node string) maybe.Result[[]string] {
-			return maybe.Of(cluster.Fencers(ctx, node))
-		})
-	})
+	asked.Go(func() { f.Fencers = askFencers(ctx, &s, cluster) })
 	if s.StateErr == nil && s.Node != "" && survey.Parameters(s.Resource).Sync != "" {
 		asked.Go(func() { f.OwnCopy = maybe.Of(cluster.PropertyAt(ctx, s.Node, s.Resource.Name)) })
 	}
@@ -151,6 +147,12 @@ func gather(ctx context.Context, cluster *crm.Cluster, s survey.Survey, version 
 	asked.Wait()
 	f.Resolve(context.WithoutCancel(ctx), survey.LookWait, strings.Split(f.Hosts, ",")...)
 	return f
+}
+
+func askFencers(ctx context.Context, s *survey.Survey, cluster *crm.Cluster) map[string]maybe.Result[[]string] {
+	return survey.OfEach(s.NodesToFence(), func(node string) maybe.Result[[]string] {
+		return maybe.Of(cluster.Fencers(ctx, node))
+	})
 }
 
 func askPools(ctx context.Context, s *survey.Survey, environ []string) (found diagnosis.Findings) {
