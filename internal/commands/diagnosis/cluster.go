@@ -199,7 +199,8 @@ var primaryConditions = []Condition{
 			state, forbids := map[crm.Role]string{
 				crm.RoleStopped: "is disabled", crm.RoleUnpromoted: "may not be promoted",
 			}[d.TargetRole()]
-			return ReportIf(unpromoted(d) && forbids, "the resource "+state+": its target-role is "+d.Resource.Meta["target-role"], "",
+			return ReportIf(unpromoted(d) && forbids,
+				"the resource "+state+": its target-role is "+d.Resource.Meta["target-role"], "",
 				enableToDo(d, d.Resource.UnsetCommand("target-role")))
 		}},
 	{Code: "all-stopped", Level: LevelError, Shown: InStatus, Blocks: BlocksFailover,
