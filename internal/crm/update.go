@@ -11,7 +11,7 @@ import (
 type Update struct {
 	Resource string
 	Lacks    []string // for people; empty if there is nothing to change
-	Change   Change   // restarts no resource, except that a ColocationUpdate may move one
+	Change   Change   // restarts no resource; a ColocationUpdate needs the address stopped or with the primary
 }
 
 // updater collects the parts of an Update.

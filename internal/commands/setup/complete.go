@@ -16,6 +16,7 @@ import (
 	"pgsqlms/internal/pg/libpq"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/text/console"
+	"pgsqlms/internal/text/shell"
 )
 
 // A resource from PAF or from pcs resource create is completed by runs of init on each node, in any order, since a run
@@ -100,11 +101,23 @@ func (p *initPlanner) completeResource(context.Context) error {
 	return nil
 }
 
+// restoreColocation refuses while the address runs on another node than the primary. With the colocation, its
+// stickiness would count for that node's promotion, and Pacemaker could move the primary instead of the address.
 func (p *initPlanner) restoreColocation() {
-	if u := p.CIB.ColocationUpdate(p.Primitive); len(u.Lacks) > 0 {
-		p.AddChange("give "+u.Resource+" "+u.Lacks[0]+"; if they run on different nodes, Pacemaker moves one of them",
-			u.Change)
+	u := p.CIB.ColocationUpdate(p.Primitive)
+	if len(u.Lacks) == 0 {
+		return
 	}
+	for _, n := range p.State.Nodes {
+		if n.Online && n.Name != p.Primary() && !p.State.IsStopped(u.Resource, n.Name) {
+			p.Checks.Fail("virtual IP", "", u.Resource+" lacks "+u.Lacks[0]+", and runs on "+n.Name,
+				"it to be stopped or with the primary, or else that constraint could move the primary",
+				"pcs resource disable "+shell.Word(u.Resource)+"; run this again; then pcs resource enable "+
+					shell.Word(u.Resource))
+			return
+		}
+	}
+	p.addUpdates(u)
 }
 
 func (p *Planner) addUpdates(all ...crm.Update) {
