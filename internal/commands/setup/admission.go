@@ -43,8 +43,10 @@ type admission struct {
 	askPrimary     func(ctx context.Context, node string) (query.Report, error)
 	replayStart    func(context.Context) (wal.LSN, error)
 
-	told bool // why it waits
+	toldUnknown, toldHang bool // why it waits
 }
+
+var errWouldHang = errors.New("commits would hang")
 
 // addAdmission appends the step that lets Pacemaker run the resource on a node that has yet to join.
 func (p *joinPlanner) addAdmission(text string) {
@@ -67,12 +69,17 @@ func (p *joinPlanner) reportOf(ctx context.Context, node string) (query.Report, 
 	return conn.Report(ctx)
 }
 
-// try admits the node, or returns why it has to wait. It has that said once.
+// try admits the node, or returns why it has to wait. It has each kind of reason said once.
 func (a *admission) try(ctx context.Context) (missing, fatal error) {
 	ctx, cancel := context.WithTimeout(ctx, plan.StepWait)
 	defer cancel()
-	if missing, fatal = a.admit(ctx); missing != nil && fatal == nil && !a.told {
-		a.told, fatal = true, plan.Headway("waits, because "+missing.Error())
+	missing, fatal = a.admit(ctx)
+	told := &a.toldUnknown
+	if errors.Is(missing, errWouldHang) {
+		told = &a.toldHang
+	}
+	if missing != nil && fatal == nil && !*told {
+		*told, fatal = true, plan.Headway("waits, because "+missing.Error())
 	}
 	return missing, fatal
 }
@@ -80,7 +87,7 @@ func (a *admission) try(ctx context.Context) (missing, fatal error) {
 func (a *admission) admit(ctx context.Context) (missing, fatal error) {
 	cib, err := a.cluster.CIB(ctx)
 	if err != nil {
-		return nil, err
+		return fmt.Errorf("the CIB cannot be read: %w", err), nil
 	}
 	r, _ := cib.Resource(a.resource)
 	b := backlog{node: a.node}
@@ -105,8 +112,8 @@ func (a *admission) yield(ctx context.Context, b backlog, r crm.Resource) (missi
 	ctx, cancel := context.WithTimeout(ctx, withdrawWait)
 	defer cancel()
 	cib, err := a.cluster.CIB(ctx)
-	if err != nil {
-		return nil, err
+	if err != nil { // by a later try, this node could have confirmed commits, so it stays
+		return nil, nil
 	}
 	own, later := crm.JoinedID(r.Clone, a.node), false
 	cib.Locations = slices.DeleteFunc(slices.Clone(cib.Locations), func(l crm.Location) bool {
@@ -172,6 +179,6 @@ func (b backlog) stopsCommits(cib crm.CIB, r crm.Resource) error {
 		todo = "wait until " + others[0] + " streams; if that node is lost for good, run on " + b.primary + ": " +
 			shell.Line("pgsqlms", "remove", "--resource", r.Name, others[0]) + "; or " + todo
 	}
-	return fmt.Errorf("commits would hang until %s has replayed %s of WAL: with a third database node they wait for "+
-		"a standby, and too few stream; to do: %s", b.node, console.Bytes(b.bytes), todo)
+	return fmt.Errorf("%w until %s has replayed %s of WAL: with a third database node they wait for "+
+		"a standby, and too few stream; to do: %s", errWouldHang, b.node, console.Bytes(b.bytes), todo)
 }

@@ -21,7 +21,7 @@ import (
 type joinedCluster struct {
 	constraints, params string
 	report              query.Report
-	silent              error
+	silent, noCIB       error
 	beforeApply         func()
 }
 
@@ -34,6 +34,9 @@ func newJoinedCluster(nodes ...string) *joinedCluster {
 }
 
 func (c *joinedCluster) CIB(context.Context) (crm.CIB, error) {
+	if c.noCIB != nil {
+		return crm.CIB{}, c.noCIB
+	}
 	return crm.ParseCIB(`<cib><configuration><nodes><node id="1" uname="n1"/><node id="2" uname="n2"/>
 		<node id="3" uname="n3"/></nodes><resources><clone id="db">
 		<primitive id="pgsqld" class="ocf" provider="heartbeat" type="pgsqlms">
@@ -95,8 +98,9 @@ func TestAThirdNodeIsNotAdmittedWhileCommitsWouldHang(t *testing.T) {
 		for _, still := range []func(){
 			func() { c.connects("n2", "catchup") },
 			func() { c.connects("outsider", "streaming") },
-			func() { c.connects("n2", "streaming"); c.silent = io.EOF },
-			func() { c.silent, c.params = nil, param("sync_standbys", "ANY 2 (*)") },
+			func() { c.connects("n2", "streaming"); c.silent, a.toldUnknown = io.EOF, true },
+			func() { c.silent, c.noCIB = nil, io.EOF },
+			func() { c.noCIB, c.params = nil, param("sync_standbys", "ANY 2 (*)") },
 		} {
 			still()
 			missing, fatal = a.try(t.Context())
@@ -109,6 +113,19 @@ func TestAThirdNodeIsNotAdmittedWhileCommitsWouldHang(t *testing.T) {
 		missing, fatal = a.try(t.Context())
 		assert.Equal(t, []any{nil, nil, true}, []any{missing, fatal, c.has("n3")}, name)
 	}
+}
+
+func TestAPassingErrorHidesNoRemedyAndFailsNoJoin(t *testing.T) {
+	c := newJoinedCluster("n1", "n2")
+	a := c.admission("n3", longBacklog)
+	for _, c.noCIB = range []error{io.EOF, nil} {
+		_, fatal := a.try(t.Context())
+		require.ErrorAs(t, fatal, new(plan.Headway))
+	}
+	c.connects("n2", "streaming")
+	c.beforeApply = func() { c.noCIB = io.EOF }
+	missing, fatal := a.try(t.Context())
+	assert.Equal(t, []any{nil, nil, true}, []any{missing, fatal, c.has("n3")})
 }
 
 func TestANodeThatStreamsSoonIsAdmittedBesideALostStandby(t *testing.T) {
