@@ -198,6 +198,10 @@ func TestCompareRules(t *testing.T) {
 	}
 	assert.True(t,
 		CompareRules(append(ofNode("10.0.0.1"), app), append(ofNode("10.0.0.2"), app, app), "replicator").None())
+	formerRole := host("postgres,postgres", "former", "10.0.0.1", "reject")
+	assert.False(t, CompareRules([]Rule{formerRole}, nil, "replicator").None())
+	formerRole.Type = "hostnossl"
+	assert.True(t, CompareRules([]Rule{formerRole}, nil, "replicator").None(), "the agent's line")
 	assert.Equal(t, []Rule{backup}, CompareRules([]Rule{app, backup}, []Rule{app}, "replicator").Lacks)
 	assert.True(t, CompareRules([]Rule{app, deny}, []Rule{deny, app}, "replicator").Reordered)
 }
