@@ -32,11 +32,22 @@ func (t TLSRule) canBeWritten() bool {
 		t.Role[0] != '/' && !strings.ContainsFunc(t.Role, unicode.IsControl)
 }
 
+// asTLSRule returns the agent's rule for the same login.
+func (l Listed) asTLSRule() TLSRule {
+	network, _ := netip.ParsePrefix(l.Address)
+	database, _, _ := strings.Cut(l.Databases, ",")
+	return TLSRule{Database: database, Role: l.Users, From: network.Addr()}
+}
+
+// IsTLSRule reports whether one of the agent's rules is listed like this.
+func (l Listed) IsTLSRule() bool {
+	t := l.asTLSRule()
+	return t.canBeWritten() && l == ListedAs(t.line())
+}
+
 // asTLSRule reports whether the rule is one of the agent's.
 func (r Rule) asTLSRule() (TLSRule, bool) {
-	network, _ := r.Network()
-	database, _, _ := strings.Cut(r.Databases, ",")
-	t := TLSRule{Database: database, Role: dequote(r.Users), From: network.Addr()}
+	t := Listed{Databases: r.Databases, Users: dequote(r.Users), Address: r.Address}.asTLSRule()
 	return t, !r.Disabled && t.canBeWritten() && r.Brief() == t.line()
 }
 

@@ -98,19 +98,14 @@ type RuleDifference struct {
 // None reports whether the rules are the same.
 func (d RuleDifference) None() bool { return len(d.Lacks)+len(d.Adds) == 0 && !d.Reordered }
 
-// requiresTLS reports whether the rule is a conftext.TLSRule. Each node has those of the others, also for a role that
-// they have used before.
-func (r Rule) requiresTLS() bool {
-	first, second, _ := strings.Cut(r.Databases, ",")
-	return r.Type == "hostnossl" && r.Method == "reject" && first == second
-}
-
 // CompareRules returns how other differs from base, apart from the rules that may name a node. role is the replication
 // role.
 func CompareRules(base, other []Rule, role string) RuleDifference {
 	shared := func(rules []Rule) (kept []Rule) {
 		for _, r := range rules {
-			if !r.isOfNode(role) && !r.requiresTLS() && !slices.Contains(kept, r) { // a repeated rule has no effect
+			// each node requires TLS of the others, also for a role that they have used before
+			namesNode := r.isOfNode(role) || r.Listed().IsTLSRule()
+			if !namesNode && !slices.Contains(kept, r) { // a repeated rule has no effect
 				kept = append(kept, r)
 			}
 		}

@@ -202,6 +202,8 @@ func TestCompareRules(t *testing.T) {
 	assert.False(t, CompareRules([]Rule{formerRole}, nil, "replicator").None())
 	formerRole.Type = "hostnossl"
 	assert.True(t, CompareRules([]Rule{formerRole}, nil, "replicator").None(), "the agent's line")
+	formerRole.Netmask = "255.255.255.0"
+	assert.False(t, CompareRules([]Rule{formerRole}, nil, "replicator").None(), "a user's line for a network")
 	assert.Equal(t, []Rule{backup}, CompareRules([]Rule{app, backup}, []Rule{app}, "replicator").Lacks)
 	assert.True(t, CompareRules([]Rule{app, deny}, []Rule{deny, app}, "replicator").Reordered)
 }
