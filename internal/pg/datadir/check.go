@@ -1,9 +1,6 @@
 package datadir
 
 import (
-	"bytes"
-	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -12,7 +9,6 @@ import (
 	"syscall"
 
 	"pgsqlms/internal/pg/safefile"
-	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/text/shell"
 )
 
@@ -89,49 +85,4 @@ func (d *Dir) statDirectory(path string) (info fs.FileInfo, err error) {
 		return nil, fmt.Errorf("%w: %s is %s", ErrNotDirectory, path, safefile.Kind(info.Mode()))
 	}
 	return info, nil
-}
-
-// BackupLabel reports whether backup_label is there: the directory is a base backup that was never started, or one was
-// being taken from it.
-func (d *Dir) BackupLabel() (bool, error) {
-	return d.FileExists("backup_label")
-}
-
-func (d *Dir) readLabel() ([]byte, error) {
-	const most = 1 << 16
-	return d.ReadFile("backup_label", most)
-}
-
-// ReplayStart returns where the next start begins to replay WAL. A base backup has that in backup_label, because its
-// pg_control may be from the end of the copy. PostgreSQL reads the same line (read_backup_label).
-func (d *Dir) ReplayStart(ctx context.Context) (wal.LSN, error) {
-	var start string
-	label, _ := d.readLabel() // data that were started have none
-	if _, err := fmt.Sscanf(string(label), "START WAL LOCATION: %s", &start); err == nil {
-		return wal.ParseLSN(start)
-	}
-	control, err := d.Control(ctx)
-	return cmp.Or(control.Redo, control.Checkpoint), err
-}
-
-// RejoinLabel is the label of a base backup that a rejoin takes of the cluster's primary, while this node's instance is
-// stopped.
-const RejoinLabel = OwnLabel + " rejoin"
-
-// OwnLabel begins the label of every base backup that pgsqlms takes. None of them is kept as a backup.
-const OwnLabel = "pgsqlms"
-
-// IsUsersBackup reports whether a backup history file in pg_wal is known to be of another program's backup.
-func (d *Dir) IsUsersBackup(name string) bool {
-	text, err := d.ReadFile("pg_wal/"+name, safefile.MaxSmall)
-	return err == nil && !bytes.Contains(text, []byte("\nLABEL: "+OwnLabel))
-}
-
-// IsRejoined reports whether backup_label is that of pg_rewind, or of a base backup with RejoinLabel. Such data have
-// all that the primary had, unlike a backup that is restored. PostgreSQL reads the same lines (read_backup_label).
-func (d *Dir) IsRejoined() bool {
-	label, err := d.readLabel()
-	return err == nil &&
-		(bytes.Contains(label, []byte("\nBACKUP METHOD: pg_rewind\n")) ||
-			bytes.Contains(label, []byte("\nLABEL: "+RejoinLabel+"\n")))
 }
