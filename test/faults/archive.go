@@ -14,6 +14,7 @@ import (
 
 	"pgsqlms/internal/commands/status"
 	"pgsqlms/internal/commands/writer"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/wal"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/scenario"
@@ -154,11 +155,7 @@ func checkNoGap(shared, last string) error {
 	if err != nil {
 		return err
 	}
-	var start string
-	if _, err := fmt.Sscanf(string(label), "START WAL LOCATION: %s", &start); err != nil {
-		return fmt.Errorf("backup_label: %w", err)
-	}
-	at, err := wal.ParseLSN(start)
+	at, err := datadir.BackupStart(label)
 	for ; err == nil && wal.SegmentSuffix(at, segment) < last[8:]; at += segment {
 		pattern := filepath.Join(shared, archiveName, "????????"+wal.SegmentSuffix(at, segment))
 		if files, _ := filepath.Glob(pattern); len(files) == 0 { // the pattern is valid

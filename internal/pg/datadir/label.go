@@ -21,13 +21,22 @@ func (d *Dir) readLabel() ([]byte, error) {
 	return d.ReadFile("backup_label", most)
 }
 
-// ReplayStart returns where the next start begins to replay WAL. A base backup has that in backup_label, because its
-// pg_control may be from the end of the copy. PostgreSQL reads the same line (read_backup_label).
-func (d *Dir) ReplayStart(ctx context.Context) (wal.LSN, error) {
+// BackupStart returns where the WAL begins that a backup with this backup_label needs. PostgreSQL reads the same line
+// (read_backup_label).
+func BackupStart(label []byte) (wal.LSN, error) {
 	var start string
+	if _, err := fmt.Sscanf(string(label), "START WAL LOCATION: %s", &start); err != nil {
+		return 0, fmt.Errorf("backup_label: %w", err)
+	}
+	return wal.ParseLSN(start)
+}
+
+// ReplayStart returns where the next start begins to replay WAL. A base backup has that in backup_label, because its
+// pg_control may be from the end of the copy.
+func (d *Dir) ReplayStart(ctx context.Context) (wal.LSN, error) {
 	label, _ := d.readLabel() // data that were started have none
-	if _, err := fmt.Sscanf(string(label), "START WAL LOCATION: %s", &start); err == nil {
-		return wal.ParseLSN(start)
+	if start, err := BackupStart(label); err == nil {
+		return start, nil
 	}
 	control, err := d.Control(ctx)
 	return cmp.Or(control.Redo, control.Checkpoint), err
