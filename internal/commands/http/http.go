@@ -86,7 +86,7 @@ func exitOf(err error) (cli.ExitCode, error) {
 // localSource returns the source for a resource on this node. An empty name means the eldest resource.
 func localSource(c *cli.Call, resource string) *httpserver.Local {
 	s := survey.NewSurveyor(c.Environ, resource)
-	s.Default = httpserver.NewSeniority(c.Environ).Eldest
+	s.Default = survey.NewSeniority(c.Environ).Eldest
 	name := "pgsqlms-http"
 	if resource != "" {
 		name += "-" + journal.FileName(resource)

@@ -11,10 +11,7 @@ import (
 
 	"pgsqlms/internal/commands/cli"
 	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/httpserver"
 	"pgsqlms/internal/commands/survey"
-	"pgsqlms/internal/crm"
-	"pgsqlms/internal/sys/runner"
 	"pgsqlms/internal/text/console"
 )
 
@@ -81,23 +78,11 @@ func status(ctx context.Context, c *cli.Call, again watchFlag) (cli.ExitCode, er
 	}
 	c.OneLine = again.on
 	s := survey.NewSurveyor(c.Environ, c.Resource)
-	s.Default = eldest(ctx, c.Environ)
+	s.Default = survey.NewSeniority(c.Environ).InTime(ctx)
 	if c.Output == cli.OutputNagios {
 		return nagios(ctx, c, s)
 	}
 	return watch(ctx, c, again, s)
-}
-
-// eldest chooses among several resources, so that a second one does not break the first one's monitoring. It chooses
-// none if the disk with their order hangs.
-func eldest(ctx context.Context, environ []string) func(crm.CIB) string {
-	seniority := httpserver.NewSeniority(environ)
-	return func(cib crm.CIB) string {
-		ctx, cancel := runner.WithTimeout(ctx, survey.LookWait)
-		defer cancel()
-		name, _ := runner.Within(ctx, 0, func() (string, error) { return seniority.Eldest(cib), nil })
-		return name
-	}
 }
 
 // look takes a survey, and returns the resources that were passed over for lack of --resource. The remedies then need

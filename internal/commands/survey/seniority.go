@@ -1,7 +1,8 @@
-package httpserver
+package survey
 
 import (
 	"cmp"
+	"context"
 	"io"
 	"os"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"sync"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/store/recordfile"
 	"pgsqlms/internal/sys/runner"
 )
@@ -61,12 +63,22 @@ func (s *Seniority) Eldest(cib crm.CIB) string {
 	return ""
 }
 
+// InTime returns Eldest for a command that has to end. It chooses no resource if the disk with their order hangs.
+func (s *Seniority) InTime(ctx context.Context) func(crm.CIB) string {
+	return func(cib crm.CIB) string {
+		ctx, cancel := runner.WithTimeout(ctx, LookWait)
+		defer cancel()
+		name, _ := runner.Within(ctx, 0, func() (string, error) { return s.Eldest(cib), nil })
+		return name
+	}
+}
+
 func (s *Seniority) read() []string {
 	f, err := runner.OpenOwn(s.file, os.O_RDONLY)
 	if err != nil {
 		return nil
 	}
 	defer f.Close()
-	text, _ := io.ReadAll(io.LimitReader(f, maxSnapshot))
+	text, _ := io.ReadAll(io.LimitReader(f, safefile.MaxSmall))
 	return strings.Fields(string(text))
 }
