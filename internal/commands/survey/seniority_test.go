@@ -36,6 +36,13 @@ func TestTheEldestResourceStaysTheDefault(t *testing.T) {
 	}
 }
 
+func TestNoResourceIsChosenWhileTheirOrderCannotBeRead(t *testing.T) {
+	s := &Seniority{file: t.TempDir()}
+	s.mu.Lock() // as a read that hangs does
+	defer s.mu.Unlock()
+	require.Empty(t, s.InTime(t.Context())(cibWith("a main")))
+}
+
 func TestOfTwoNewResourcesTheOneInUseIsTheDefault(t *testing.T) {
 	text, err := os.ReadFile("../../crm/testdata/healthy.cib.xml")
 	require.NoError(t, err)
