@@ -44,6 +44,7 @@ type admission struct {
 	replayStart    func(context.Context) (wal.LSN, error)
 
 	toldUnknown, toldHang bool // why it waits
+	stays                 bool // it is admitted, whatever a later try would find
 }
 
 var errWouldHang = errors.New("commits would hang")
@@ -71,6 +72,9 @@ func (p *joinPlanner) reportOf(ctx context.Context, node string) (query.Report, 
 
 // try admits the node, or returns why it has to wait. It has each kind of reason said once.
 func (a *admission) try(ctx context.Context) (missing, fatal error) {
+	if a.stays {
+		return nil, nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, plan.StepWait)
 	defer cancel()
 	missing, fatal = a.admit(ctx)
@@ -113,7 +117,9 @@ func (a *admission) yield(ctx context.Context, b backlog, r crm.Resource) (missi
 	defer cancel()
 	cib, err := a.cluster.CIB(ctx)
 	if err != nil { // by a later try, this node could have confirmed commits, so it stays
-		return nil, nil
+		a.stays = true
+		return nil, plan.Headway("if another node has joined at the same moment, commits may wait until a standby " +
+			"streams; that is not known, because the CIB cannot be read: " + console.FirstLine(err))
 	}
 	own, later := crm.JoinedID(r.Clone, a.node), false
 	cib.Locations = slices.DeleteFunc(slices.Clone(cib.Locations), func(l crm.Location) bool {

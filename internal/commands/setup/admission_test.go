@@ -124,6 +124,8 @@ func TestAPassingErrorHidesNoRemedyAndFailsNoJoin(t *testing.T) {
 	}
 	c.connects("n2", "streaming")
 	c.beforeApply = func() { c.noCIB = io.EOF }
+	_, fatal := a.try(t.Context())
+	require.ErrorAs(t, fatal, new(plan.Headway), "it says what it could not check")
 	missing, fatal := a.try(t.Context())
 	assert.Equal(t, []any{nil, nil, true}, []any{missing, fatal, c.has("n3")})
 }
