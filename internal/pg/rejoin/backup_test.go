@@ -126,3 +126,8 @@ func TestABackupOfAnotherSystemIsNotFound(t *testing.T) {
 		}
 	}
 }
+
+func TestBarmansBackupIsNotTakenUncompared(t *testing.T) {
+	b := backupBy(t, barman{server: "main"}, `case "$*" in *json*) echo 'Connection closed' >&2; exit 255;; esac`)
+	require.ErrorContains(t, newRejoinDir(t).data.FindBackup(t.Context(), b), "Connection closed")
+}

@@ -1,6 +1,7 @@
 package rejoin
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -116,16 +117,16 @@ func (b barman) ssh(words ...string) []string {
 	return append(args, b.user+"@"+b.host, line+shell.Exact(words...))
 }
 
-// lastBackup asks twice, because with JSON an error is no line that a message could quote. Older versions show no
-// system_id (JsonOutputWriter.result_show_backup in output.py).
+// lastBackup returns no system where Barman shows no system_id (JsonOutputWriter.result_show_backup in output.py).
 func (b barman) lastBackup(ask runFunc) (system string, err error) {
-	if _, err := ask(b.ssh("show-backup", b.server, "latest")); err != nil {
-		return "", err
+	text, err := ask(b.ssh("--format", "json", "show-backup", b.server, "latest"))
+	if err != nil { // with JSON, the error is no line that a message could quote
+		_, asText := ask(b.ssh("show-backup", b.server, "latest"))
+		return "", cmp.Or(asText, err)
 	}
 	var servers map[string]struct {
 		System string `json:"system_id"`
 	}
-	text, _ := ask(b.ssh("--format", "json", "show-backup", b.server, "latest"))
 	_ = json.Unmarshal([]byte(text), &servers) // it goes on after a member of another type, such as _WARNING
 	return servers[b.server].System, nil
 }
