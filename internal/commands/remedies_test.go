@@ -9,7 +9,7 @@ import (
 
 	"pgsqlms/internal/commands/cli"
 	"pgsqlms/internal/commands/commandtest"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/seniority"
 	"pgsqlms/internal/crm"
 )
 
@@ -90,7 +90,7 @@ func TestStatusShowsTheEldestResource(t *testing.T) {
 	}
 
 	two = withSecondInstance(t).Call.Environ
-	survey.NewSeniority(two).Eldest(crm.CIB{Resources: []crm.Resource{{Name: "two"}}})
+	seniority.Of(two).Eldest(crm.CIB{Resources: []crm.Resource{{Name: "two"}}})
 	got := runCommand(t, two, "status", "--output", "nagios")
 	assert.Regexp(t, " - two: .*to do: pgsqlms status --resource two", got.out)
 }

@@ -22,7 +22,8 @@ var commandsFloors = [][]string{
 // belowCommands are the other packages of ours that the commands may import.
 var belowCommands = []string{
 	"internal/commands/diagnosis", "internal/commands/forecast", "internal/commands/history",
-	"internal/commands/httpserver", "internal/commands/setup", "internal/commands/setup/adopt",
+	"internal/commands/httpserver", "internal/commands/seniority", "internal/commands/setup",
+	"internal/commands/setup/adopt",
 	"internal/commands/setup/leave", "internal/commands/setup/local", "internal/commands/setup/pcs",
 	"internal/commands/setup/plan", "internal/commands/survey", "internal/commands/writer", "internal/crm",
 	"internal/election", "internal/ocf", "internal/pg", "internal/pg/conftext", "internal/pg/conninfo",

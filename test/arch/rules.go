@@ -30,6 +30,10 @@ var mayImport = map[string][]string{
 		"internal/commands/survey", "internal/crm", "internal/election", "internal/ocf", "internal/pg",
 		"internal/pg/wal", "internal/resource/topology", "internal/store/recordfile", "internal/sys/runner", "metadata",
 	},
+	"internal/commands/seniority": {
+		"internal/commands/survey", "internal/crm", "internal/pg/safefile", "internal/store/recordfile",
+		"internal/sys/runner",
+	},
 	"internal/commands/setup": {
 		"internal/commands/diagnosis", "internal/commands/setup/hba", "internal/commands/setup/host",
 		"internal/commands/setup/local", "internal/commands/setup/network", "internal/commands/setup/pcs",
@@ -96,8 +100,8 @@ var mayImport = map[string][]string{
 		"internal/pg/conninfo", "internal/pg/libpq", "internal/pg/readiness", "internal/pg/rejoin",
 		"internal/pg/restored", "internal/pg/safefile", "internal/pg/settings", "internal/pg/unlogged",
 		"internal/pg/volumes", "internal/pg/wal", "internal/resource/nodereport", "internal/resource/parameters",
-		"internal/resource/topology", "internal/store/journal", "internal/store/recordfile", "internal/sys/runner",
-		"internal/sys/systemd", "internal/text/console", "internal/text/pattern", "metadata",
+		"internal/resource/topology", "internal/store/journal", "internal/sys/runner", "internal/sys/systemd",
+		"internal/text/console", "internal/text/pattern", "metadata",
 	},
 
 	"internal/resource/nodereport": {"internal/crm", "internal/pg", "internal/pg/readiness"},

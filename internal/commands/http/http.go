@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/commands/cli"
 	"pgsqlms/internal/commands/diagnosis"
 	"pgsqlms/internal/commands/httpserver"
+	"pgsqlms/internal/commands/seniority"
 	"pgsqlms/internal/commands/status"
 	"pgsqlms/internal/commands/survey"
 	"pgsqlms/internal/store/journal"
@@ -86,7 +87,7 @@ func exitOf(err error) (cli.ExitCode, error) {
 // localSource returns the source for a resource on this node. An empty name means the eldest resource.
 func localSource(c *cli.Call, resource string) *httpserver.Local {
 	s := survey.NewSurveyor(c.Environ, resource)
-	s.Default = survey.NewSeniority(c.Environ).Eldest
+	s.Default = seniority.Of(c.Environ).Eldest
 	name := "pgsqlms-http"
 	if resource != "" {
 		name += "-" + journal.FileName(resource)

@@ -11,6 +11,7 @@ import (
 
 	"pgsqlms/internal/commands/cli"
 	"pgsqlms/internal/commands/diagnosis"
+	"pgsqlms/internal/commands/seniority"
 	"pgsqlms/internal/commands/survey"
 	"pgsqlms/internal/text/console"
 )
@@ -78,7 +79,7 @@ func status(ctx context.Context, c *cli.Call, again watchFlag) (cli.ExitCode, er
 	}
 	c.OneLine = again.on
 	s := survey.NewSurveyor(c.Environ, c.Resource)
-	s.Default = survey.NewSeniority(c.Environ).InTime(ctx)
+	s.Default = seniority.Of(c.Environ).InTime(ctx)
 	if c.Output == cli.OutputNagios {
 		return nagios(ctx, c, s)
 	}

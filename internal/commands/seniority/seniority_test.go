@@ -1,4 +1,4 @@
-package survey
+package seniority
 
 import (
 	"os"
@@ -20,7 +20,7 @@ func cibWith(names string) (cib crm.CIB) {
 
 func TestTheEldestResourceStaysTheDefault(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "new", "names")
-	running := &Seniority{file: t.TempDir()} // it cannot write its file
+	running := &Order{file: t.TempDir()} // it cannot write its file
 	for _, step := range []struct{ what, resources, want string }{
 		{"none yet", "", ""},
 		{"the only one", "main", "main"},
@@ -31,15 +31,14 @@ func TestTheEldestResourceStaysTheDefault(t *testing.T) {
 		{"and that one gets a second", "c b", "b"},
 	} {
 		require.Equal(t, step.want, running.Eldest(cibWith(step.resources)), step.what)
-		restarted := &Seniority{file: file}
+		restarted := &Order{file: file}
 		require.Equal(t, step.want, restarted.Eldest(cibWith(step.resources)), "%s, after a restart", step.what)
 	}
 }
 
 func TestNoResourceIsChosenWhileTheirOrderCannotBeRead(t *testing.T) {
-	s := &Seniority{file: t.TempDir()}
-	s.mu.Lock() // as a read that hangs does
-	defer s.mu.Unlock()
+	s := &Order{file: t.TempDir()}
+	s.mu.Lock() // for ever, as a read that hangs does
 	require.Empty(t, s.InTime(t.Context())(cibWith("a main")))
 }
 
@@ -49,5 +48,5 @@ func TestOfTwoNewResourcesTheOneInUseIsTheDefault(t *testing.T) {
 	cib, err := crm.ParseCIB(string(text))
 	require.NoError(t, err)
 	cib.Resources = append(cibWith("new").Resources, cib.Resources...)
-	require.Equal(t, "pgsqld", (&Seniority{file: filepath.Join(t.TempDir(), "names")}).Eldest(cib))
+	require.Equal(t, "pgsqld", (&Order{file: filepath.Join(t.TempDir(), "names")}).Eldest(cib))
 }

@@ -1,4 +1,6 @@
-package survey
+// Package seniority chooses the resource for a request or a status that names none: the one that this node has known
+// longest. So another resource does not change the answers that a load balancer or monitoring relies on.
+package seniority
 
 import (
 	"cmp"
@@ -10,30 +12,29 @@ import (
 	"strings"
 	"sync"
 
+	"pgsqlms/internal/commands/survey"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/store/recordfile"
 	"pgsqlms/internal/sys/runner"
 )
 
-// Seniority chooses the resource for a request or a status that names none: the one that this node has known longest.
-// So another resource does not change the answers that a load balancer or monitoring relies on. The order in the CIB
-// would not do, since any edit can change it.
-type Seniority struct {
+// Order is the order in which the resources have appeared. That in the CIB would not do, since any edit can change it.
+type Order struct {
 	file string // has the names in the order in which they appeared, also those that are gone and may return
 
 	mu    sync.Mutex
 	names []string
 }
 
-// NewSeniority returns this node's Seniority, for a process with this environment.
-func NewSeniority(environ []string) *Seniority {
+// Of returns this node's Order, for a process with this environment.
+func Of(environ []string) *Order {
 	dir := cmp.Or(runner.Variable(environ, recordfile.DirVariable), recordfile.DefaultDir)
-	return &Seniority{file: filepath.Join(dir, "http-resources")}
+	return &Order{file: filepath.Join(dir, "http-resources")}
 }
 
 // Eldest returns the name of that resource, and notes the new ones. It is empty if the CIB has none.
-func (s *Seniority) Eldest(cib crm.CIB) string {
+func (s *Order) Eldest(cib crm.CIB) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.names == nil {
@@ -64,16 +65,16 @@ func (s *Seniority) Eldest(cib crm.CIB) string {
 }
 
 // InTime returns Eldest for a command that has to end. It chooses no resource if the disk with their order hangs.
-func (s *Seniority) InTime(ctx context.Context) func(crm.CIB) string {
+func (s *Order) InTime(ctx context.Context) func(crm.CIB) string {
 	return func(cib crm.CIB) string {
-		ctx, cancel := runner.WithTimeout(ctx, LookWait)
+		ctx, cancel := runner.WithTimeout(ctx, survey.LookWait)
 		defer cancel()
 		name, _ := runner.Within(ctx, 0, func() (string, error) { return s.Eldest(cib), nil })
 		return name
 	}
 }
 
-func (s *Seniority) read() []string {
+func (s *Order) read() []string {
 	f, err := runner.OpenOwn(s.file, os.O_RDONLY)
 	if err != nil {
 		return nil
