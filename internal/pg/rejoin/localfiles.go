@@ -16,6 +16,8 @@ type Files struct {
 	Obstacles []Obstacle
 	Bytes     uint64 // what a copy takes
 	Complete  bool   // false after a timeout
+
+	outside uint64 // the part of Bytes that is behind the links of pg_wal and the tablespaces
 }
 
 // Files looks at the instance's files as the target of a repair, and as the source of another node's. The end of ctx is
@@ -31,7 +33,7 @@ func (d *DataDir) Files(ctx context.Context) (found Files, err error) {
 // scanFiles walks a data directory with pg_wal and the tablespaces. With asSource it also reads through all other
 // links, as pg_rewind does on its source. It runs as the system user.
 func scanFiles(ctx context.Context, dir string, asSource bool) Files {
-	s := scan{root: dir, asSource: asSource}
+	s := scan{root: dir, user: uint32(os.Geteuid()), asSource: asSource}
 	s.directory(ctx, ".", false)
 	s.Complete = ctx.Err() == nil
 	return s.Files
@@ -40,6 +42,7 @@ func scanFiles(ctx context.Context, dir string, asSource bool) Files {
 type scan struct {
 	Files
 	root     string
+	user     uint32 // this thread's
 	asSource bool
 }
 
@@ -76,7 +79,8 @@ func (s *scan) entry(ctx context.Context, file string, isLink, linked bool) {
 		}
 	}
 	var about unix.Statx_t
-	err := unix.Statx(unix.AT_FDCWD, filepath.Join(s.root, file), 0, unix.STATX_TYPE|unix.STATX_SIZE, &about)
+	before := s.Bytes
+	err := unix.Statx(unix.AT_FDCWD, filepath.Join(s.root, file), 0, unix.STATX_BASIC_STATS, &about)
 	switch kind := about.Mode & unix.S_IFMT; {
 	case errors.Is(err, fs.ErrNotExist):
 	case err != nil:
@@ -88,6 +92,9 @@ func (s *scan) entry(ctx context.Context, file string, isLink, linked bool) {
 	case isFetched(file):
 		s.add(file, Special)
 	}
+	if isLink {
+		s.outside += s.Bytes - before
+	}
 }
 
 func (s *scan) regular(file string, about *unix.Statx_t, linked bool) {
@@ -98,6 +105,7 @@ func (s *scan) regular(file string, about *unix.Statx_t, linked bool) {
 	switch {
 	case !linked && about.Attributes&(unix.STATX_ATTR_IMMUTABLE|unix.STATX_ATTR_APPEND) != 0:
 		s.add(file, Stuck)
+	case about.Uid == s.user && about.Mode&0o600 == 0o600: // nearly all files, so this saves half of the calls
 	case !denies(full, unix.R_OK|unix.W_OK):
 	case denies(full, unix.R_OK):
 		s.add(file, Unreadable)

@@ -190,13 +190,8 @@ func (p *DataDirState) measure(ctx context.Context, dir string, leftovers []stri
 		if ctx.Err() == nil {
 			p.OwnErr = err
 		}
-		size, stuck, err := sizeOf(ctx, dir)
-		p.Size, p.Unremovable = size, stuck
 		p.WAL, _ = walfile.ListWritten(ctx, filepath.Join(dir, walDir)) // only for an estimate
-		errs = append(errs, err)
-	}
-	if p.Exists && !p.Changed {
-		p.Files = scanFiles(ctx, dir, false)
+		errs = append(errs, p.walk(ctx, dir))
 	}
 	for _, left := range leftovers {
 		size, stuck, err := sizeOf(ctx, left)
@@ -210,6 +205,19 @@ func (p *DataDirState) measure(ctx context.Context, dir string, leftovers []stri
 	if p.Sized = err == nil; ctx.Err() != nil {
 		return nil
 	}
+	return err
+}
+
+// walk looks at each file. That takes seconds with 300,000 of them, so it is done only once if nothing is in the way.
+func (p *DataDirState) walk(ctx context.Context, dir string) (err error) {
+	if !p.Changed {
+		p.Files = scanFiles(ctx, dir, false)
+	}
+	if p.Files.Complete && len(p.Files.Obstacles) == 0 {
+		p.Size = p.Files.Bytes - p.Files.outside
+		return nil
+	}
+	p.Size, p.Unremovable, err = sizeOf(ctx, dir)
 	return err
 }
 

@@ -20,6 +20,21 @@ func slotState(name string, database, persistency uint32) []byte {
 	return binary.NativeEndian.AppendUint32(binary.NativeEndian.AppendUint32(state, database), persistency)
 }
 
+func TestTheSizeOfADataDirectoryLeavesItsLinksOut(t *testing.T) {
+	dir, log, space, other := t.TempDir(), t.TempDir(), t.TempDir(), t.TempDir()
+	for place, size := range map[string]int{dir: 1, log: 20, space: 300, other: 4000} {
+		require.NoError(t, os.WriteFile(filepath.Join(place, "file"), make([]byte, size), 0o600))
+	}
+	require.NoError(t, os.Mkdir(filepath.Join(dir, tablespaceDir), 0o700))
+	for link, target := range map[string]string{walDir: log, tablespaceDir + "/16384": space, "log": other} {
+		require.NoError(t, os.Symlink(target, filepath.Join(dir, link)))
+	}
+	whole, changed := DataDirState{}, DataDirState{Changed: true}
+	require.NoError(t, whole.walk(t.Context(), dir))
+	require.NoError(t, changed.walk(t.Context(), dir))
+	require.Equal(t, []uint64{1, 1, 321}, []uint64{whole.Size, changed.Size, whole.Files.Bytes})
+}
+
 // A slot whose state file cannot be parsed is listed with an unknown kind.
 func TestOwnSlots(t *testing.T) {
 	dir := t.TempDir()
