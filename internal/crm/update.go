@@ -162,21 +162,44 @@ func (c CIB) Restorations(of Resource, ops []Op) []Update {
 	return all
 }
 
-// ColocationUpdate returns the update that ties a resource's own virtual IP to the primary, if it has no colocation at
-// all. Colocations with resource sets are not read, and may have it. A member of a group is the administrator's.
-func (c CIB) ColocationUpdate(of Resource) Update {
-	name := addressName(of.Name)
-	return c.update(name, func(u *updater, primitive *etree.Element, _ Resource) {
-		if of.Clone == "" || c.TypeOf(name) != AddressType || primitive.Parent().Tag != "resources" ||
-			len(c.ColocationSets) > 0 || c.HasID(colocationID(name)) ||
-			slices.ContainsFunc(c.Colocations, func(l Colocation) bool {
-				return l.Resource == name || l.With == name && l.Resource == of.Clone
-			}) {
-			return
+// ColocationUpdate returns the update that ties a resource's virtual IP to the primary, if it has no colocation at all.
+// That address has the name which init gives it, or starts after the promotion. A member of a group is the
+// administrator's.
+func (c CIB) ColocationUpdate(of Resource) (found Update) {
+	names := []string{addressName(of.Name)}
+	for _, o := range c.Orders {
+		if o.First == of.Clone && o.FirstAction == "promote" && o.ThenAction == "start" {
+			names = append(names, o.Then)
 		}
-		c.addColocation(part(u.configuration, "constraints"), of.Clone, name)
-		u.lacks = append(u.lacks, "the colocation with the primary")
-	})
+	}
+	for _, name := range names {
+		if of.Clone == "" || len(found.Lacks) > 0 || !c.isAddress(name) || c.mayBePlaced(name, of) {
+			continue
+		}
+		found = c.update(name, func(u *updater, primitive *etree.Element, _ Resource) {
+			if primitive.Parent().Tag == "resources" {
+				c.addColocation(part(u.configuration, "constraints"), of.Clone, name)
+				u.lacks = append(u.lacks, "the colocation with the primary")
+			}
+		})
+	}
+	return found
+}
+
+// mayBePlaced reports whether a colocation or an administrator's rule may decide where an address runs. Colocations
+// with resource sets are not read.
+func (c CIB) mayBePlaced(address string, of Resource) bool {
+	return len(c.ColocationSets) > 0 || c.HasID(colocationID(address)) ||
+		slices.ContainsFunc(c.Colocations, func(l Colocation) bool {
+			return l.Resource == address || l.With == address && l.Resource == of.Clone
+		}) ||
+		slices.ContainsFunc(c.Locations, func(l Location) bool {
+			return l.Resource == address && l.Rule && l.ID != linkRuleID(address)
+		})
+}
+
+func (c CIB) isAddress(name string) bool {
+	return slices.Contains([]string{AddressType, IPaddr2}, c.TypeOf(name))
 }
 
 // IntendedFollowers returns the MandatoryFollowers that a resource has after its ColocationUpdate.
@@ -188,9 +211,7 @@ func (c CIB) IntendedFollowers(of Resource) []string {
 }
 
 func (c CIB) virtualIPs(of Resource) []string {
-	return slices.DeleteFunc(c.IntendedFollowers(of), func(name string) bool {
-		return !slices.Contains([]string{AddressType, IPaddr2}, c.TypeOf(name))
-	})
+	return slices.DeleteFunc(c.IntendedFollowers(of), func(name string) bool { return !c.isAddress(name) })
 }
 
 // AddressUpdates returns the updates of all virtual IPs of a resource that init has not made.

@@ -50,6 +50,12 @@ func TestAnAddedOperationShortensNoDefaultTimeout(t *testing.T) {
 
 func TestADeletedColocationIsRestored(t *testing.T) {
 	const address = `<primitive id="p-ip" type="` + AddressType + `"/>`
+	const byHand = `<primitive id="vip" type="IPaddr2"/>`
+	const order = `<rsc_order id="o" first="c" first-action="promote" then="vip" then-action="start"/>`
+	rule := func(id string) string {
+		return `<rsc_location id="` + id + `" rsc="vip"><rule id="r" score="-INFINITY">
+			<expression id="e" attribute="a" operation="eq" value="b"/></rule></rsc_location>`
+	}
 	for name, c := range map[string]struct {
 		resource, constraint string
 		restored             bool
@@ -59,6 +65,9 @@ func TestADeletedColocationIsRestored(t *testing.T) {
 		"in a set":      {address, `<rsc_colocation id="x" score="5"><resource_set id="s"/></rsc_colocation>`, false},
 		"in a group":    {`<group id="g">` + address + `</group>`, "", false},
 		"another agent": {`<primitive id="p-ip" type="Dummy"/>`, "", false},
+		"by hand":       {byHand, order + rule("vip-needs-link"), true},
+		"by a rule":     {byHand, order + rule("own"), false},
+		"unrelated":     {byHand, "", false},
 	} {
 		cib, err := ParseCIB(`<cib><configuration><resources><clone id="c"><primitive id="p" type="pgsqlms"/></clone>` +
 			c.resource + `</resources><constraints>` + c.constraint + `</constraints></configuration></cib>`)
@@ -67,7 +76,7 @@ func TestADeletedColocationIsRestored(t *testing.T) {
 		u := cib.ColocationUpdate(r)
 		require.Equal(t, c.restored, len(u.Lacks) > 0, name)
 		if c.restored {
-			assert.Contains(t, u.Change.XML, `score="INFINITY" rsc="p-ip" with-rsc="c" with-rsc-role="Promoted"`)
+			assert.Contains(t, u.Change.XML, `score="INFINITY" rsc="`+u.Resource+`" with-rsc="c" with-rsc-role="Promoted"`)
 			assert.Len(t, cib.Restorations(r, nil), 2, "the same run restores the orders")
 		}
 	}
