@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -69,6 +70,42 @@ func TestResourcesCreatedAsInTheQuickStart(t *testing.T) {
 		c.shell(t, "crm configure <<'END'\n"+c.here(withCrmsh)+"END\n")
 		c.assertAsInTheQuickStart(t)
 	})
+}
+
+// init completes the resource that pcs has created, without a restart. Later it restores a deleted colocation.
+func TestInitCompletesAResourceOfPcs(t *testing.T) {
+	c := beginBare(t, 3)
+	c.shell(t, withDBus+c.here(withPcs))
+	require.NoError(t, c.WaitWhole(c.ctx))
+	c.markLogs()
+	c.before = c.look()
+	complete := func(node string) string {
+		return c.run(node, "sh", "-c", "echo made-up >/root/password; pgsqlms init --yes --password-file /root/password")
+	}
+	awaitNoWarning := func() {
+		for _, n := range c.Nodes() {
+			c.await("check is content on "+n.Name, func() error {
+				if said := c.command(n.Name, "check", "--strict"); said.Code != 0 {
+					return errors.New(said.Stdout)
+				}
+				return nil
+			})
+		}
+	}
+	for _, node := range []string{"n1", "n2", "n3", "n1", "n2"} {
+		t.Log(complete(node))
+	}
+	awaitNoWarning()
+
+	c.run("n1", "cibadmin", "--delete", "--xpath", "//rsc_colocation")
+	assert.Contains(t, c.command("n2", "check").Stdout, "lacks the colocation")
+	assert.Contains(t, complete("n1"), "the colocation with the primary")
+	awaitNoWarning()
+	now := c.look()
+	assert.Equal(t, c.before.timeline, now.timeline)
+	assert.Empty(t, c.restarted(now))
+	c.run("n1", "pgsqlms", "switchover", "--yes", "n2")
+	assert.Contains(t, c.run("n2", "ip", "-o", "address"), " "+c.VIP()+"/")
 }
 
 // alwaysWarned is what pcs says whenever defaults are set, and of every clone.
