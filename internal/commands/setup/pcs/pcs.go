@@ -42,6 +42,8 @@ type planner struct {
 	*plan.Builder
 	Options
 	timeouts
+
+	password string
 }
 
 // Plan appends the steps that the cluster still needs, and names this node. It returns what sbd's settings will be.
@@ -102,7 +104,7 @@ func (p *planner) create(ctx context.Context, hasExample bool) {
 		return
 	}
 	if hasExample { // while pcs takes this node for a member, it sends the logins to that cluster, and fails
-		p.addCall("remove the example cluster of Debian's packages from this node", "", "cluster", "destroy")
+		p.addRemoval()
 	}
 	p.addLogin()
 	p.addSetup()
@@ -140,6 +142,7 @@ func (p *planner) resume(ctx context.Context, asked Machines) {
 	// The step after that one enables the service. sbd may run by then, and its file must not change under it.
 	shown, err := p.Systemctl().Show(ctx, []string{systemd.Pacemaker}, "UnitFileState")
 	if err != nil || shown[0]["UnitFileState"] != "enabled" {
+		p.addCall("give corosync.conf to the nodes that an interruption has left without it", "", "cluster", "sync")
 		p.addFencing()
 	}
 	p.addStart()
@@ -149,6 +152,14 @@ func (p *planner) resume(ctx context.Context, asked Machines) {
 // mark is the file that has the kind of the machines, from the creation of a cluster until its fencing is on.
 func (p *planner) mark() plan.Edit {
 	return plan.FileEdit("", p.Root+"/var/lib/pgsqlms/new-cluster", string(p.Machines))
+}
+
+// writeMark writes the mark for a cluster whose key is not newer than until.
+func (p *planner) writeMark(until time.Time) error {
+	if err := p.Apply(p.mark()); err != nil {
+		return err
+	}
+	return os.Chtimes(p.mark().Path, time.Time{}, until)
 }
 
 // readMark reports whether the mark is about this node's cluster. pcs writes a new key with each other one.

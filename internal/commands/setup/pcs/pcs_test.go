@@ -30,7 +30,8 @@ func newPlanner(t *testing.T, script string) *planner {
 	setuptest.Write(t, b.Root+program, "#!/bin/sh\necho \"$@\" \"<$(cat)\" >>\"$0.calls\"\n"+script)
 	require.NoError(t, os.Chmod(b.Root+program, 0o700))
 	return &planner{Builder: &b, timeouts: timeoutsOf(Virtual, 3), Options: Options{
-		Nodes: []string{"n1", "n2", "n3"}, Password: func(context.Context) (string, error) { return "made up", nil },
+		Nodes: []string{"n1", "n2", "n3"}, Machines: Virtual,
+		Password: func(context.Context) (string, error) { return "made up", nil },
 	}}
 }
 
@@ -74,6 +75,44 @@ func TestThePasswordReachesNoCommandLine(t *testing.T) {
 	p.addLogin()
 	require.NoError(t, p.Steps[0].Do(t.Context(), nil))
 	assert.Equal(t, "host auth n1 n2 n3 -u hacluster <made up\n", setuptest.ContentOf(t, p.Root+program+".calls"))
+}
+
+func TestThePasswordIsAskedForOnceBeforeAnyCall(t *testing.T) {
+	p, asked := newPlanner(t, ""), 0
+	p.Password = func(context.Context) (string, error) {
+		asked++
+		assert.NoFileExists(t, p.Root+program+".calls")
+		return "made up", nil
+	}
+	p.addRemoval()
+	p.addLogin()
+	for _, step := range p.Steps {
+		require.NoError(t, step.Do(t.Context(), nil))
+	}
+	assert.Equal(t, 1, asked)
+}
+
+// pcs writes its key in each case, even if init is gone by then.
+func TestOnlyAnInterruptedCreationLeavesItsMarkToALaterKey(t *testing.T) {
+	interrupted, cancel := context.WithCancel(t.Context())
+	cancel()
+	for name, c := range map[string]struct {
+		ctx   context.Context
+		setUp string
+		begun bool
+	}{
+		"interrupted": {interrupted, "true", true},
+		"failed":      {t.Context(), "false", false},
+		"done":        {t.Context(), "true", false},
+	} {
+		p := newPlanner(t, `case "$*" in *corosync*) echo '`+example+"';; *) "+c.setUp+";; esac")
+		p.addSetup()
+		_ = p.Steps[0].Do(c.ctx, nil)
+		setuptest.Write(t, p.Root+crm.CorosyncKey, "key")
+		require.NoError(t, os.Chtimes(p.Root+crm.CorosyncKey, time.Time{}, time.Now().Add(time.Minute)))
+		_, begun := p.readMark()
+		assert.Equal(t, c.begun, begun, name)
+	}
 }
 
 func TestAClusterOnThisNodeIsNeverReplaced(t *testing.T) {

@@ -3,6 +3,7 @@ package pcs
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -58,14 +59,35 @@ func (p *planner) addCall(text, remedy string, args ...string) {
 	})
 }
 
+// askPassword gets the password of hacluster, unless an earlier step has.
+func (p *planner) askPassword(ctx context.Context) (err error) {
+	if p.password == "" {
+		p.password, err = p.Password(ctx)
+	}
+	return err
+}
+
+// addRemoval appends the step that removes the example cluster. That takes many seconds, in which the terminal would
+// show a password that is typed ahead. So the step asks for the password first.
+func (p *planner) addRemoval() {
+	args := []string{"cluster", "destroy"}
+	p.add("remove the example cluster of Debian's packages from this node", byHand(args...), "",
+		func(ctx context.Context) error {
+			if err := p.askPassword(ctx); err != nil {
+				return err
+			}
+			_, err := p.call(ctx, nil, args...)
+			return err
+		})
+}
+
 // addLogin appends the step that gives pcs the password, through a pipe.
 func (p *planner) addLogin() {
 	args := slices.Concat([]string{"host", "auth"}, p.Nodes, []string{"-u", "hacluster"})
 	p.add("let pcs log in to "+console.And(p.Nodes)+" as the user hacluster", byHand(args...),
 		"unless you have mistyped it, give hacluster the same password on every node: passwd hacluster",
 		func(ctx context.Context) error {
-			password, err := p.Password(ctx)
-			if err != nil {
+			if err := p.askPassword(ctx); err != nil {
 				return err
 			}
 			reading, writing, err := os.Pipe()
@@ -75,7 +97,7 @@ func (p *planner) addLogin() {
 			defer reading.Close()
 			go func() {
 				defer writing.Close()
-				fmt.Fprintln(writing, password) // pcs reports a password that it did not get
+				fmt.Fprintln(writing, p.password) // pcs reports a password that it did not get
 			}()
 			_, err = p.call(ctx, reading, args...)
 			return err
@@ -89,10 +111,18 @@ func (p *planner) addSetup() {
 	p.add("create the cluster "+clusterName+", in place of Debian's example cluster and its resources, and of no other",
 		byHand(args...)+"\n# add --force if \"pcs cluster corosync NODE\" shows the example cluster, and never another",
 		"to give up the cluster of a node, run pcs cluster destroy there", func(ctx context.Context) error {
-			if err := p.setUp(ctx, args); err != nil {
+			// pcs may finish after an interruption, so the mark covers any key that it can write until then.
+			if err := p.writeMark(time.Now().Add(callWait)); err != nil {
 				return err
 			}
-			return p.Apply(p.mark())
+			switch err := p.setUp(ctx, args); {
+			case err == nil:
+				return p.writeMark(time.Now())
+			case ctx.Err() == nil:
+				return errors.Join(err, os.Remove(p.mark().Path))
+			default:
+				return err
+			}
 		})
 }
 
