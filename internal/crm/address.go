@@ -87,7 +87,6 @@ func addressName(resource string) string { return resource + "-ip" }
 func colocationID(address string) string { return address + "-with-primary" }
 
 func stopOrderID(address string) string { return address + "-after-demote" }
-func linkRuleID(address string) string  { return address + "-needs-link" }
 
 // addVirtualIP adds an address that starts after a promotion, and stops after a demotion, so that whoever streams
 // through it receives the old primary's last WAL. The second order is optional: a mandatory one blocks the stop while
@@ -135,7 +134,7 @@ func addressOrders(clone, address string) []Order {
 // Failures of the address could not replace the rule: Pacemaker would promote each node to try the address there, and
 // again whenever a failure expires.
 func addLinkRule(constraints *etree.Element, address string) {
-	id := linkRuleID(address)
+	id := address + "-needs-link"
 	rule := addElement(addElement(constraints, "rsc_location", "id", id, "rsc", address), "rule", "id", id+"-rule",
 		"score", "-INFINITY")
 	addElement(rule, "expression", "id", id+"-down", "attribute", LinkAttribute(address), "operation", "eq",

@@ -163,38 +163,41 @@ func (c CIB) Restorations(of Resource, ops []Op) []Update {
 }
 
 // ColocationUpdate returns the update that ties a resource's virtual IP to the primary, if it has no colocation at all.
-// That address has the name which init gives it, or starts after the promotion. A member of a group is the
-// administrator's.
-func (c CIB) ColocationUpdate(of Resource) (found Update) {
+// A member of a group is the administrator's.
+func (c CIB) ColocationUpdate(of Resource) Update {
 	names := []string{addressName(of.Name)}
 	for _, o := range c.Orders {
-		if o.First == of.Clone && o.FirstAction == "promote" && o.ThenAction == "start" {
-			names = append(names, o.Then)
-		}
+		names = append(names, o.Then)
 	}
-	for _, name := range names {
-		if of.Clone == "" || len(found.Lacks) > 0 || !c.isAddress(name) || c.mayBePlaced(name, of) {
-			continue
-		}
-		found = c.update(name, func(u *updater, primitive *etree.Element, _ Resource) {
-			if primitive.Parent().Tag == "resources" {
-				c.addColocation(part(u.configuration, "constraints"), of.Clone, name)
-				u.lacks = append(u.lacks, "the colocation with the primary")
-			}
-		})
+	at := slices.IndexFunc(names, func(name string) bool {
+		return of.Clone != "" && c.isAddress(name) && c.isMeantFor(of, name) && !c.mayBeColocated(name, of)
+	})
+	if at < 0 {
+		return Update{}
 	}
-	return found
+	return c.update(names[at], func(u *updater, primitive *etree.Element, address Resource) {
+		if primitive.Parent().Tag == "resources" {
+			c.addColocation(part(u.configuration, "constraints"), of.Clone, address.Name)
+			u.lacks = append(u.lacks, "the colocation with the primary")
+		}
+	})
 }
 
-// mayBePlaced reports whether a colocation or an administrator's rule may decide where an address runs. Colocations
-// with resource sets are not read.
-func (c CIB) mayBePlaced(address string, of Resource) bool {
+// isMeantFor reports whether an address belongs with a resource's primary. It has the name that init gives it, or else
+// it starts after the promotion, and the administrator has not placed it by a location constraint.
+func (c CIB) isMeantFor(of Resource, address string) bool {
+	_, ordered := c.OrderOf(of, address, "promote", "start")
+	placed := slices.ContainsFunc(c.allLocationsOf(Resource{Name: address}), func(l Location) bool {
+		return !l.NeedsLink()
+	})
+	return address == addressName(of.Name) || ordered && !placed
+}
+
+// mayBeColocated is true beside any colocation with resource sets, since those are not read.
+func (c CIB) mayBeColocated(address string, of Resource) bool {
 	return len(c.ColocationSets) > 0 || c.HasID(colocationID(address)) ||
 		slices.ContainsFunc(c.Colocations, func(l Colocation) bool {
 			return l.Resource == address || l.With == address && l.Resource == of.Clone
-		}) ||
-		slices.ContainsFunc(c.Locations, func(l Location) bool {
-			return l.Resource == address && l.Rule && l.ID != linkRuleID(address)
 		})
 }
 

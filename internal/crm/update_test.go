@@ -52,9 +52,9 @@ func TestADeletedColocationIsRestored(t *testing.T) {
 	const address = `<primitive id="p-ip" type="` + AddressType + `"/>`
 	const byHand = `<primitive id="vip" type="IPaddr2"/>`
 	const order = `<rsc_order id="o" first="c" first-action="promote" then="vip" then-action="start"/>`
-	rule := func(id string) string {
-		return `<rsc_location id="` + id + `" rsc="vip"><rule id="r" score="-INFINITY">
-			<expression id="e" attribute="a" operation="eq" value="b"/></rule></rsc_location>`
+	rule := func(resource, attribute string) string {
+		return `<rsc_location id="l" rsc="` + resource + `"><rule id="r" score="-INFINITY">
+			<expression id="e" attribute="` + attribute + `" operation="eq" value="` + linkDown + `"/></rule></rsc_location>`
 	}
 	for name, c := range map[string]struct {
 		resource, constraint string
@@ -65,8 +65,10 @@ func TestADeletedColocationIsRestored(t *testing.T) {
 		"in a set":      {address, `<rsc_colocation id="x" score="5"><resource_set id="s"/></rsc_colocation>`, false},
 		"in a group":    {`<group id="g">` + address + `</group>`, "", false},
 		"another agent": {`<primitive id="p-ip" type="Dummy"/>`, "", false},
-		"by hand":       {byHand, order + rule("vip-needs-link"), true},
-		"by a rule":     {byHand, order + rule("own"), false},
+		"by hand":       {byHand, order + rule("vip", LinkAttribute("vip")), true},
+		"by a rule":     {byHand, order + rule("vip", "own"), false},
+		"on one node":   {byHand, order + `<rsc_location id="l" rsc="vip" node="n2" score="50"/>`, false},
+		"with a rule":   {address, rule("p-ip", "own"), true},
 		"unrelated":     {byHand, "", false},
 	} {
 		cib, err := ParseCIB(`<cib><configuration><resources><clone id="c"><primitive id="p" type="pgsqlms"/></clone>` +
