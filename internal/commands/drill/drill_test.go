@@ -270,3 +270,26 @@ func TestADrillNamesItsLoss(t *testing.T) {
 	require.NoError(t, lossy.losesMore(f.Diagnosis, crash))
 	require.ErrorContains(t, harmless.losesMore(f.Diagnosis, crash), "app.public.import")
 }
+
+func TestAFailureThatOutlastsTheCleanupIsClearedAgain(t *testing.T) {
+	w, f := commandtest.NewFakeCluster(t), healthy(t, unchanged)
+	w.Tool("crm_resource", "")
+	var err error
+	f.CIB, err = crm.ParseCIB(`<cib><configuration/><status><node_state uname="` + f.Node + `"><transient_attributes>
+		<instance_attributes><nvpair name="fail-count-pgsqld#monitor_1000" value="1"/></instance_attributes>
+		</transient_attributes></node_state></status></cib>`)
+	require.NoError(t, err)
+	r := &driller{Runner: procedure.NewRunner(w.Call), s: survey.NewSurveyor(w.Call.Environ, ""), cleanups: 2}
+
+	f.State.Instances[0].Pending = "Promoting"
+	require.NoError(t, r.clearCrash(t.Context(), f.Diagnosis))
+	require.NoFileExists(t, filepath.Join(w.Dir, "calls"))
+
+	f.State.Instances[0].Pending = ""
+	for range 3 {
+		require.NoError(t, r.clearCrash(t.Context(), f.Diagnosis))
+	}
+	calls, err := os.ReadFile(filepath.Join(w.Dir, "calls"))
+	require.NoError(t, err)
+	assert.Equal(t, 2, strings.Count(string(calls), "--cleanup"))
+}

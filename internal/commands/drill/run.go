@@ -35,7 +35,7 @@ type driller struct {
 
 	request atomic.Pointer[string] // what an interrupted drill has to finish first; nil for nothing
 
-	hasCrashed bool // the drill has killed PostgreSQL, and has not cleared that failure yet
+	cleanups int // how often the drill may still clear the failure that its crash has caused
 }
 
 var _ procedure.Lossy = (*driller)(nil)
@@ -262,13 +262,17 @@ func (r *driller) awaitReadiness(ctx context.Context) (ready *diagnosis.Diagnosi
 	return ready, err
 }
 
+// cleanupsOfACrash is more than one, because a cleanup cancels the monitor, and Pacemaker counts that as a failure if
+// it has just scheduled the monitor. It is small, so that the drill hides no failure that keeps coming back.
+const cleanupsOfACrash = 3
+
 // clearCrash has Pacemaker forget the failure that the drill's crash has caused. There was none before.
 func (r *driller) clearCrash(ctx context.Context, d *diagnosis.Diagnosis) error {
-	if !r.hasCrashed || d.CIB.FailCount(d.Node, d.Resource.Name) == 0 {
+	if r.cleanups == 0 || d.CIB.FailCount(d.Node, d.Resource.Name) == 0 || len(d.State.UnderWay("")) > 0 {
 		return nil
 	}
 	r.Say("clears the fail count of the crash")
-	r.hasCrashed = false
+	r.cleanups--
 	return procedure.Change(ctx, func(ctx context.Context) error {
 		return r.s.Cluster.Cleanup(ctx, d.Resource.Name, d.Node)
 	})

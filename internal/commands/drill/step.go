@@ -113,7 +113,7 @@ func (r *driller) strike(ctx context.Context, d *diagnosis.Diagnosis, result *Re
 // crash kills the primary's processes, which are on this node.
 func (r *driller) crash(ctx context.Context, d *diagnosis.Diagnosis) error {
 	r.Say("kills PostgreSQL with SIGKILL")
-	r.hasCrashed = true
+	r.cleanups = cleanupsOfACrash
 	_, err := survey.Ask(ctx, d.Instance, func(i *pg.Instance) (pg.Processes, error) {
 		running, err := i.Processes()
 		if err == nil && !running.Running() {
