@@ -24,6 +24,7 @@ func TestDrillOnHosts(t *testing.T) {
 		assert.Contains(r.t, said, "other client")
 		assert.Contains(r.t, r.output("n1", "cat /root/drill.md; rm /root/drill.md"), "| reset of n")
 		r.assertDrillHasReset()
+		r.assertHistoryInventsNoCause()
 		c.assertAllKept()
 	})
 	r.part("watchdog fails", func() { r.drillWithDeadWatchdogs(); c.assertAllKept() })
@@ -120,9 +121,10 @@ func (r *reader) drillWithDeadWatchdogs() {
 
 // interruptDrills ends drills while another node is the primary, or about to be.
 func (r *reader) interruptDrills() {
-	r.as("n1", `mkfifo /run/said; pgsqlms drill --yes >/run/said 2>&1 & exec 3</run/said; rm /run/said
-		grep -m 1 'n1 is demoted' <&3; kill -TERM $!; cat <&3; wait $! || code=$?; [ "$code" = 3 ]`)
-	assert.NoError(r.t, r.shows("waits for the end of the switchover to n"))
+	const interrupt = `mkfifo /run/said; env --default-signal=INT pgsqlms drill --yes >/run/said 2>&1 &
+		exec 3</run/said; rm /run/said; grep -m 1 'n1 is demoted' <&3; kill -INT $!; cat <&3; wait $!`
+	r.asked("n1", 0, "all is well", "pgsqlms status")
+	r.expect(step{words: []string{"n1"}, script: interrupt, code: 3}, "waits for the end of the switchover to n")
 	r.asked("n1", 0, "Standby", "pgsqlms status | grep ' n1 .*streaming'")
 	r.assertNoDrillIsLeft()
 	r.returnToFirst()

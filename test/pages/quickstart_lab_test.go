@@ -32,10 +32,12 @@ func TestQuickStartOnHosts(t *testing.T) {
 	require.NoError(t, r.PlugCord(r.ctx, "n1"))
 	r.awaitWhole()
 	assert.False(t, c.waitForQuickBoot())
+	r.assertHistoryInventsNoCause()
 	c.assertAllKept()
 }
 
-// Each refusal of init --nodes names its cause and leaves PostgreSQL alone, and a later run succeeds.
+// Each refusal of init --nodes names its cause and leaves PostgreSQL alone. A later run succeeds, also after a
+// power loss.
 func TestRefusalsOfANewClusterOnHosts(t *testing.T) {
 	r := newHosts(t, "qr", lab.HostsInstalled)
 	r.installAgent()
@@ -60,11 +62,29 @@ func TestRefusalsOfANewClusterOnHosts(t *testing.T) {
 	r.as("n2", "sed -i.example s/node1/other/ /etc/corosync/corosync.conf")
 	refused(",n3", inStep, "n2 is in a cluster of other")
 	r.as("n2", "grep other /etc/corosync/corosync.conf; mv /etc/corosync/corosync.conf.example /etc/corosync/corosync.conf")
+
+	// The power fails when pcs has written corosync.conf, before init learns of it. n3 has not got that file.
+	r.as("n1", `setsid `+create+`,n3 >/root/out 2>&1 & for try in $(seq 30000); do
+		if grep -qs n3 /etc/corosync/corosync.conf; then kill -STOP $!; exit; fi; sleep 0.01; done; cat /root/out; exit 1`)
+	require.NoError(t, r.PullCord(r.ctx, "n1"))
+	require.NoError(t, r.PlugCord(r.ctx, "n1"))
+	require.NoError(t, r.AwaitBoot(r.ctx, "n1"))
+	r.as("n3", "rm -f /etc/corosync/corosync.conf")
+	before = r.sqlOn("n1", started)
+
 	r.as("n3", "mount --bind /etc/hostname /dev/watchdog")
 	refused(",n3", inStep, "on node 'n3'")
 	r.as("n3", "umount /dev/watchdog")
 	r.expect(step{words: []string{"n1"}, script: create + ",n3"}, "done in")
 	r.expect(step{words: []string{"n1"}, script: create + ",n3"}, "nothing to do")
+}
+
+// assertHistoryInventsNoCause is for nodes that were back from a reset before their fencing had ended.
+func (r *reader) assertHistoryInventsNoCause() {
+	for _, n := range r.Nodes() {
+		r.asked(n.Name, 0, "", "COLUMNS=200 pgsqlms history")
+		assert.NotRegexp(r.t, "standby mode|shut down", r.said)
+	}
 }
 
 // waitForQuickBoot boots the primary's node right after its loss. It reports whether the clients write again only when

@@ -41,6 +41,7 @@ func TestRestoreOnHosts(t *testing.T) {
 		r.asked("n1", 0, "archive_mode is off", "pgsqlms check | tr -s ' \\n' ' '")
 		c.losesNoMore(heading, func() { r.perform(task{"backups.md", heading}) })
 	})
+	r.part("slot-receiver", r.stopBarmansReceiver)
 	r.part("slot-table", func() { r.giveRole("n2"); c.dropAndGetBack(withBarmanSlot) })
 	r.part("slot-switchover", func() { c.backUpAfterSwitchover(withBarmanSlot) })
 	r.part("slot-follows", func() { c.backUpAfterFailover(withBarmanSlot) })
@@ -73,6 +74,17 @@ func TestRestoreOnHosts(t *testing.T) {
 		assert.Equal(r.t, r.sqlInShop("n1", "select count(*) from orders"),
 			r.sqlInShop("n2", "select count(*) from orders"))
 	})
+}
+
+// stopBarmansReceiver wants status to miss the receiver for as long as it is away.
+func (r *reader) stopBarmansReceiver() {
+	r.asked(lab.Client, 0, "", "su - barman -c 'barman cron'")
+	r.asked("n2", 0, "all is well", "pgsqlms status")
+	r.as(lab.Client, "barman receive-wal --stop main")
+	r.asked("n2", 0, "barman receive-wal --reset", "pgsqlms status")
+	assert.NotContains(r.t, r.said, "all is well")
+	r.as(lab.Client, "su - barman -c 'barman cron'")
+	r.asked("n2", 0, "all is well", "pgsqlms status")
 }
 
 // reachesArchive types the test of the archive that nodes.md has for a new machine.
