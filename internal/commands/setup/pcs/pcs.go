@@ -61,7 +61,7 @@ func Plan(ctx context.Context, b *plan.Builder, o Options) crm.SBD {
 		p.create(ctx, err == nil)
 	case err != nil:
 		p.Checks.Fail(check, "", err.Error(), "a file that can be read, or none", "correct that file")
-	case slices.Equal(listed, slices.Sorted(slices.Values(p.Nodes))):
+	case p.listsNodes(string(text)):
 		p.resume(ctx, o.Machines)
 	default:
 		p.Checks.Fail(check, "", "this node is in a cluster of "+console.OrNone(listed), "no cluster yet",
@@ -75,6 +75,10 @@ func listedNames(corosyncConf string) (listed []string) {
 		listed = append(listed, node.Name)
 	}
 	return slices.Sorted(slices.Values(listed))
+}
+
+func (p *planner) listsNodes(corosyncConf string) bool {
+	return slices.Equal(listedNames(corosyncConf), slices.Sorted(slices.Values(p.Nodes)))
 }
 
 // isExample reports whether a corosync.conf is that of Debian's package, whose only node is on the loopback.
@@ -142,7 +146,7 @@ func (p *planner) resume(ctx context.Context, asked Machines) {
 	// The step after that one enables the service. sbd may run by then, and its file must not change under it.
 	shown, err := p.Systemctl().Show(ctx, []string{systemd.Pacemaker}, "UnitFileState")
 	if err != nil || shown[0]["UnitFileState"] != "enabled" {
-		p.addCall("give corosync.conf to the nodes that an interruption has left without it", "", "cluster", "sync")
+		p.addSync()
 		p.addFencing()
 	}
 	p.addStart()

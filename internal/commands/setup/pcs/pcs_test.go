@@ -70,6 +70,16 @@ func TestOnlyTheExampleClusterIsReplaced(t *testing.T) {
 	}
 }
 
+func TestAResumedRunOverwritesNoOtherCluster(t *testing.T) {
+	const none = "echo 'Error: (HTTP error: 400)' >&2; exit 1"
+	for onN3, synced := range map[string]bool{nodeList("n1", "n2", "n3"): true, nodeList("n3", "n4", "n5"): false} {
+		p := newPlanner(t, `case "$*" in *n3) echo '`+onN3+"';; *corosync*) "+none+";; esac")
+		p.addSync()
+		assert.Equal(t, synced, p.Steps[0].Do(t.Context(), nil) == nil)
+		assert.Equal(t, synced, strings.Contains(setuptest.ContentOf(t, p.Root+program+".calls"), "cluster sync"))
+	}
+}
+
 func TestThePasswordReachesNoCommandLine(t *testing.T) {
 	p := newPlanner(t, "")
 	p.addLogin()

@@ -22,6 +22,8 @@ const (
 	program     = "/usr/sbin/pcs"
 	clusterName = "pg"
 
+	giveUpCluster = "to give up the cluster of a node, run pcs cluster destroy there"
+
 	// callWait covers several requests to a slow node, each of which pcs gives a minute.
 	callWait = 10 * time.Minute
 	// membersWait is how long nodes that have started get to find each other.
@@ -110,8 +112,8 @@ func (p *planner) addSetup() {
 		[]string{"totem", "token=" + strconv.FormatInt(p.token.Milliseconds(), 10)})
 	p.add("create the cluster "+clusterName+", in place of Debian's example cluster and its resources, and of no other",
 		byHand(args...)+"\n# add --force if \"pcs cluster corosync NODE\" shows the example cluster, and never another",
-		"to give up the cluster of a node, run pcs cluster destroy there", func(ctx context.Context) error {
-			// pcs may finish after an interruption, so the mark covers any key that it can write until then.
+		giveUpCluster, func(ctx context.Context) error {
+			// An interruption can come after pcs has written its key, so the mark covers any key of this step.
 			if err := p.writeMark(time.Now().Add(callWait)); err != nil {
 				return err
 			}
@@ -126,22 +128,44 @@ func (p *planner) addSetup() {
 		})
 }
 
-// setUp calls pcs, which refuses a node that is in any cluster, and with --force destroys that cluster. So it gets
-// --force only if all the nodes that it has refused have the example.
-func (p *planner) setUp(ctx context.Context, args []string) error {
+// withoutCorosyncConf returns the nodes that lack that file. It is an error if a node has one that does not fit.
+func (p *planner) withoutCorosyncConf(ctx context.Context, fits func(text string) bool) (nodes []string, _ error) {
 	const noFile = "HTTP error: 400" // get_corosync_conf_remote in pcsd; pcs has one exit code for all errors
-	var withoutFile []string
 	for _, node := range p.Nodes {
 		switch text, err := p.call(ctx, nil, "cluster", "corosync", node); {
 		case err != nil && strings.Contains(err.Error(), noFile):
-			withoutFile = append(withoutFile, node) // it may still be a remote node of a cluster
+			nodes = append(nodes, node)
 		case err != nil:
-			return err
-		case !isExample(text):
-			return fmt.Errorf("%s is in a cluster of %s", node, console.OrNone(listedNames(text)))
+			return nil, err
+		case !fits(text):
+			return nil, fmt.Errorf("%s is in a cluster of %s", node, console.OrNone(listedNames(text)))
 		}
 	}
-	_, err := p.call(ctx, nil, args...)
+	return nodes, nil
+}
+
+// addSync appends the step that completes an interrupted creation. pcs would overwrite the file of any other cluster.
+func (p *planner) addSync() {
+	args := []string{"cluster", "sync"}
+	p.add("give corosync.conf to the nodes that an interruption has left without it", byHand(args...), giveUpCluster,
+		func(ctx context.Context) error {
+			nodes, err := p.withoutCorosyncConf(ctx, p.listsNodes)
+			if len(nodes) > 0 {
+				_, err = p.call(ctx, nil, args...)
+			}
+			return err
+		})
+}
+
+// setUp calls pcs, which refuses a node that is in any cluster, and with --force destroys that cluster. So it gets
+// --force only if all the nodes that it has refused have the example. A node without the file may still be a remote
+// node of a cluster.
+func (p *planner) setUp(ctx context.Context, args []string) error {
+	withoutFile, err := p.withoutCorosyncConf(ctx, isExample)
+	if err != nil {
+		return err
+	}
+	_, err = p.call(ctx, nil, args...)
 	isRefused := func(node string) bool { return strings.Contains(err.Error(), " "+node+": ") }
 	if err == nil || len(withoutFile) == len(p.Nodes) || slices.ContainsFunc(withoutFile, isRefused) {
 		return err
