@@ -215,6 +215,7 @@ func (r *driller) playIfNeeded(ctx context.Context, step Step) error {
 	if err = cmp.Or(ctx.Err(), err); err != nil {
 		return err
 	}
+	r.cleanups = 0 // the cluster is ready, so a later failure is not that of an earlier crash
 	r.Call.Say("")
 	r.Call.Say(fmt.Sprintf("Step %d: %s", len(r.v.Steps)+1, step.title()))
 	r.v.Steps = append(r.v.Steps, r.play(ctx, d, step))
