@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/store/recordfile"
 )
 
 func cibWith(names string) (cib crm.CIB) {
@@ -40,6 +41,14 @@ func TestNoResourceIsChosenWhileTheirOrderCannotBeRead(t *testing.T) {
 	s := &Order{file: t.TempDir()}
 	s.mu.Lock() // for ever, as a read that hangs does
 	require.Empty(t, s.InTime(t.Context())(cibWith("a main")))
+}
+
+func TestTheStoredOrderIsRead(t *testing.T) {
+	text, err := os.ReadFile("../../../test/released/testdata/stored/0.6.0/http-resources")
+	require.NoError(t, err)
+	dir := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "http-resources"), text, 0o600))
+	require.Equal(t, "pgsqld", Of([]string{recordfile.DirVariable + "=" + dir}).Eldest(cibWith("reports pgsqld")))
 }
 
 func TestOfTwoNewResourcesTheOneInUseIsTheDefault(t *testing.T) {

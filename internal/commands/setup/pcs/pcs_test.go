@@ -148,6 +148,15 @@ func TestAClusterOnThisNodeIsNeverReplaced(t *testing.T) {
 	}
 }
 
+func TestTheStoredMarkIsRead(t *testing.T) {
+	p := newPlanner(t, "")
+	setuptest.Write(t, p.Root+crm.CorosyncKey, "key")
+	setuptest.Write(t, p.Root+"/var/lib/pgsqlms/new-cluster",
+		setuptest.ContentOf(t, "../../../../test/released/testdata/stored/0.6.0/new-cluster"))
+	kind, begun := p.readMark()
+	assert.Equal(t, []any{Virtual, true}, []any{kind, begun})
+}
+
 func TestAResumedRunRefusesAnotherKindOfMachines(t *testing.T) {
 	for asked, refused := range map[Machines]bool{"": false, Physical: false, Virtual: true} {
 		p := newPlanner(t, "")
