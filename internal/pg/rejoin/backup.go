@@ -9,10 +9,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -191,22 +189,7 @@ func (d *DataDir) restore(
 	if err != nil {
 		return said, err
 	}
-	return said, d.asUser(func() error { return d.flush(to.dir) })
-}
-
-// flush writes restored data to disk, with their WAL and tablespaces, which may be on other file systems. Barman syncs
-// nothing, and after a power loss the damaged data would pass for a complete standby.
-func (d *DataDir) flush(dir string) error {
-	places := []string{dir}
-	if _, err := os.Readlink(filepath.Join(dir, walDir)); err == nil {
-		places = append(places, filepath.Join(dir, walDir))
-	}
-	for _, place := range slices.AppendSeq(places, maps.Values(linkedTablespaces(dir))) {
-		if err := d.syncFileSystem(place); err != nil {
-			return fmt.Errorf("the restored data in %s cannot be written to disk: %w", place, err)
-		}
-	}
-	return nil
+	return said, d.flush(ctx, to.dir, stall) // Barman syncs nothing
 }
 
 // deltaOf reports whether the restore can start from the data that Take moved. If not, those must be removed, so it

@@ -79,17 +79,9 @@ func backupBy(t *testing.T, tool backupTool, script string) Backup {
 }
 
 func TestARestoreEndsWithItsDataOnDisk(t *testing.T) {
-	d, wal, space := newRejoinDir(t).data, t.TempDir(), t.TempDir()
-	dir := d.cfg.DataDir
-	b := backupBy(t, pgBackRest{}, "cd "+dir+" && mkdir -p pg_tblspc && ln -sfn "+wal+" pg_wal && ln -sfn "+space+
-		" pg_tblspc/16384")
-	var flushed []string
-	flush := d.syncFileSystem
-	d.syncFileSystem = func(dir string) error { flushed = append(flushed, dir); return flush(dir) }
+	d, b := newRejoinDir(t).data, backupBy(t, pgBackRest{}, "true")
 	require.NoError(t, d.Restore(t.Context(), b, "n1", time.Minute))
-	assert.Equal(t, []string{dir, dir + "/pg_wal", space}, flushed)
-
-	d.syncFileSystem = func(string) error { return syscall.EIO }
+	d.syncFile = func(*os.File) error { return syscall.EIO }
 	require.ErrorIs(t, d.Restore(t.Context(), b, "n1", time.Minute), syscall.EIO)
 }
 

@@ -69,7 +69,9 @@ func (d *DataDir) clone(ctx context.Context, c Clone, dir string, before func() 
 	if err := d.asUser(before); err != nil {
 		return err
 	}
-	args := slices.Concat([]string{"--pgdata=" + dir, "--dbname=" + dsn, "--no-password"}, c.Options(), more)
-	_, err = d.runTool(ctx, "pg_basebackup", args, env, c.Stall, c.Told)
-	return err
+	args := slices.Concat([]string{"--pgdata=" + dir, "--dbname=" + dsn, "--no-password", noSync}, c.Options(), more)
+	if _, err := d.runTool(ctx, "pg_basebackup", args, env, c.Stall, c.Told); err != nil {
+		return err
+	}
+	return d.flush(ctx, dir, c.Stall)
 }

@@ -22,12 +22,12 @@ type DataDir struct {
 	cfg  pg.Config
 	proc string // mount point of the proc file system; tests replace it
 
-	syncFileSystem func(dir string) error // tests replace it
+	syncFile func(*os.File) error // tests replace it
 }
 
 // Of returns the data directory of an instance. It does no I/O.
 func Of(db *pg.Instance) *DataDir {
-	return &DataDir{db: db, cfg: db.Config(), proc: "/proc", syncFileSystem: safefile.SyncFileSystem}
+	return &DataDir{db: db, cfg: db.Config(), proc: "/proc", syncFile: (*os.File).Sync}
 }
 
 func (d *DataDir) asUser(fn func() error) error { return runner.AsUser(d.cfg.User, fn) }

@@ -127,10 +127,12 @@ func (d *DataDir) singleUser(ctx context.Context, lasting bool, more ...string) 
 	return err
 }
 
+const dryRun = "--dry-run"
+
 // Rewindable runs pg_rewind --dry-run on the data directory, which must be shut down. Its errors are those of Rewind,
 // including ErrRewindNotNeeded.
 func (r *Rejoin) Rewindable(ctx context.Context, c pg.Conninfo, stall time.Duration) error {
-	_, err := r.rewind(ctx, r.dir, c, stall, nil, "--dry-run")
+	_, err := r.rewind(ctx, r.dir, c, stall, nil, dryRun)
 	return err
 }
 
@@ -186,7 +188,7 @@ func (r *Rejoin) rewind(
 	if err != nil {
 		return false, err
 	}
-	args := append([]string{"--target-pgdata=" + dir, "--source-server=" + dsn}, more...)
+	args := append([]string{"--target-pgdata=" + dir, "--source-server=" + dsn, noSync}, more...)
 	if major >= ensureShutdownMajor {
 		args = append(args, "--no-ensure-shutdown")
 	}
@@ -203,8 +205,10 @@ func (r *Rejoin) rewind(
 		return said.working, ErrRewindNotNeeded
 	case !contains(said.tail, rewindDoneText):
 		return true, fmt.Errorf("pg_rewind did not say that it was done, but: %s", strings.Join(said.tail, "; "))
+	case slices.Contains(more, dryRun):
+		return false, nil
 	}
-	return true, nil
+	return true, r.data.flush(ctx, dir, stall)
 }
 
 // The first versions of pg_rewind that restore missing WAL from an archive, and that can do so with a configuration

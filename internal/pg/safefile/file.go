@@ -10,8 +10,6 @@ import (
 	"syscall"
 
 	"pgsqlms/internal/sys/runner"
-
-	"golang.org/x/sys/unix"
 )
 
 // Size limits in bytes for files in the data directory. PostgreSQL writes far less; a larger file is somebody else's.
@@ -126,15 +124,6 @@ func SyncDirectory(dir string) error {
 		return err
 	}
 	return errors.Join(d.Sync(), d.Close())
-}
-
-// SyncFileSystem writes all of a directory's file system to disk. That is far quicker than a sync of each file.
-func SyncFileSystem(dir string) error {
-	d, err := OpenDirectory(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(os.NewSyscallError("syncfs", unix.Syncfs(int(d.Fd()))), d.Close())
 }
 
 // maxLinks is how many symbolic links are followed; the kernel also gives up after 40.
