@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/wal"
@@ -34,9 +36,11 @@ func BackupStart(label []byte) (wal.LSN, error) {
 // ReplayStart returns where the next start begins to replay WAL. A base backup has that in backup_label, because its
 // pg_control may be from the end of the copy.
 func (d *Dir) ReplayStart(ctx context.Context) (wal.LSN, error) {
-	label, _ := d.readLabel() // data that were started have none
-	if start, err := BackupStart(label); err == nil {
-		return start, nil
+	switch label, err := d.readLabel(); {
+	case err == nil:
+		return BackupStart(label)
+	case !errors.Is(err, fs.ErrNotExist): // data that were started have none
+		return 0, err
 	}
 	control, err := d.Control(ctx)
 	return cmp.Or(control.Redo, control.Checkpoint), err
