@@ -1,6 +1,7 @@
 package rejoin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -16,15 +17,20 @@ type Files struct {
 	Obstacles []Obstacle
 	Bytes     uint64 // what a copy takes
 	Complete  bool   // false after a timeout
+}
 
-	outside uint64 // the part of Bytes that is behind the links of pg_wal and the tablespaces
+// tree is what a directory holds, without following any link.
+type tree struct {
+	bytes uint64
+	stuck string // the first directory that the system user cannot empty, such as one of root's
+	err   error  // why bytes is too low
 }
 
 // Files looks at the instance's files as the target of a repair, and as the source of another node's. The end of ctx is
 // no error.
 func (d *DataDir) Files(ctx context.Context) (found Files, err error) {
 	err = d.asUser(func() error {
-		found = scanFiles(ctx, d.cfg.DataDir, true)
+		found = scanFiles(ctx, d.cfg.DataDir, true).Files
 		return nil
 	})
 	return found, err
@@ -32,15 +38,16 @@ func (d *DataDir) Files(ctx context.Context) (found Files, err error) {
 
 // scanFiles walks a data directory with pg_wal and the tablespaces. With asSource it also reads through all other
 // links, as pg_rewind does on its source. It runs as the system user.
-func scanFiles(ctx context.Context, dir string, asSource bool) Files {
+func scanFiles(ctx context.Context, dir string, asSource bool) scan {
 	s := scan{root: dir, user: uint32(os.Geteuid()), asSource: asSource}
 	s.directory(ctx, ".", false)
 	s.Complete = ctx.Err() == nil
-	return s.Files
+	return s
 }
 
 type scan struct {
 	Files
+	inside   tree
 	root     string
 	user     uint32 // this thread's
 	asSource bool
@@ -59,8 +66,13 @@ func (s *scan) directory(ctx context.Context, dir string, linked bool) {
 		return
 	case err != nil, len(entries) > 0 && denies(full, unix.X_OK):
 		s.add(dir, Unreadable)
+		s.inside.stuck, s.inside.err = cmp.Or(s.inside.stuck, full), cmp.Or(s.inside.err, err)
 		return
-	case !linked && denies(full, unix.W_OK) && (len(entries) > 0 || isData(topOf(dir))):
+	case linked || !denies(full, unix.W_OK):
+	case len(entries) > 0:
+		s.inside.stuck = cmp.Or(s.inside.stuck, full)
+		fallthrough
+	case isData(topOf(dir)):
 		s.add(dir, Stuck)
 	}
 	for _, below := range []bool{false, true} { // the top comes first, in case the time runs out
@@ -79,7 +91,7 @@ func (s *scan) entry(ctx context.Context, file string, isLink, linked bool) {
 		}
 	}
 	var about unix.Statx_t
-	before := s.Bytes
+	before := s.inside
 	err := unix.Statx(unix.AT_FDCWD, filepath.Join(s.root, file), 0, unix.STATX_BASIC_STATS, &about)
 	switch kind := about.Mode & unix.S_IFMT; {
 	case errors.Is(err, fs.ErrNotExist):
@@ -93,13 +105,14 @@ func (s *scan) entry(ctx context.Context, file string, isLink, linked bool) {
 		s.add(file, Special)
 	}
 	if isLink {
-		s.outside += s.Bytes - before
+		s.inside = before
 	}
 }
 
 func (s *scan) regular(file string, about *unix.Statx_t, linked bool) {
 	if !linked {
 		s.Bytes += about.Size
+		s.inside.bytes += about.Size
 	}
 	full := filepath.Join(s.root, file)
 	switch {

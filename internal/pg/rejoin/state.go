@@ -2,6 +2,7 @@ package rejoin
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -191,33 +192,21 @@ func (p *DataDirState) measure(ctx context.Context, dir string, leftovers []stri
 			p.OwnErr = err
 		}
 		p.WAL, _ = walfile.ListWritten(ctx, filepath.Join(dir, walDir)) // only for an estimate
-		errs = append(errs, p.walk(ctx, dir))
+		found := scanFiles(ctx, dir, false)
+		p.Size, p.Unremovable, errs = found.inside.bytes, found.inside.stuck, append(errs, found.inside.err)
+		if !p.Changed {
+			p.Files = found.Files
+		}
 	}
 	for _, left := range leftovers {
-		size, stuck, err := sizeOf(ctx, left)
-		p.Left += size
-		if p.StuckInWork == "" {
-			p.StuckInWork = stuck
-		}
-		errs = append(errs, err)
+		found := scanFiles(ctx, left, false).inside
+		p.Left += found.bytes
+		p.StuckInWork, errs = cmp.Or(p.StuckInWork, found.stuck), append(errs, found.err)
 	}
 	err := errors.Join(errs...)
-	if p.Sized = err == nil; ctx.Err() != nil {
+	if p.Sized = err == nil && ctx.Err() == nil; ctx.Err() != nil {
 		return nil
 	}
-	return err
-}
-
-// walk looks at each file. That takes seconds with 300,000 of them, so it is done only once if nothing is in the way.
-func (p *DataDirState) walk(ctx context.Context, dir string) (err error) {
-	if !p.Changed {
-		p.Files = scanFiles(ctx, dir, false)
-	}
-	if p.Files.Complete && len(p.Files.Obstacles) == 0 {
-		p.Size = p.Files.Bytes - p.Files.outside
-		return nil
-	}
-	p.Size, p.Unremovable, err = sizeOf(ctx, dir)
 	return err
 }
 
@@ -367,35 +356,4 @@ func otherDevice(a, b string) (bool, error) {
 	var x, y syscall.Stat_t
 	err := errors.Join(syscall.Stat(a, &x), syscall.Stat(b, &y))
 	return x.Dev != y.Dev, err
-}
-
-// sizeOf adds up the sizes of the files below dir, and finds the first directory that the system user cannot empty,
-// such as one of root's.
-func sizeOf(ctx context.Context, dir string) (bytes uint64, stuck string, err error) {
-	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-		if err == nil {
-			err = ctx.Err()
-		}
-		if stuck == "" && d != nil && d.IsDir() && !canEmpty(path) {
-			stuck = path
-		}
-		if err != nil || !d.Type().IsRegular() {
-			return ignoreNotExist(err) // a temporary directory of a server that runs
-		}
-		if info, err := d.Info(); err == nil { // else it is gone
-			bytes += uint64(max(info.Size(), 0))
-		}
-		return nil
-	})
-	return bytes, stuck, err
-}
-
-// canEmpty reports whether this user can remove the entries of a directory. That is true for an empty or missing one.
-func canEmpty(dir string) bool {
-	err := syscall.Faccessat(unix.AT_FDCWD, dir, unix.W_OK|unix.X_OK, unix.AT_EACCESS)
-	if err == nil || errors.Is(err, fs.ErrNotExist) {
-		return true
-	}
-	names, err := safefile.ListNames(dir)
-	return err == nil && len(names) == 0
 }

@@ -29,9 +29,9 @@ func TestTheSizeOfADataDirectoryLeavesItsLinksOut(t *testing.T) {
 	for link, target := range map[string]string{walDir: log, tablespaceDir + "/16384": space, "log": other} {
 		require.NoError(t, os.Symlink(target, filepath.Join(dir, link)))
 	}
-	whole, changed := DataDirState{}, DataDirState{Changed: true}
-	require.NoError(t, whole.walk(t.Context(), dir))
-	require.NoError(t, changed.walk(t.Context(), dir))
+	whole, changed := DataDirState{Exists: true}, DataDirState{Exists: true, Changed: true}
+	require.NoError(t, whole.measure(t.Context(), dir, nil))
+	require.NoError(t, changed.measure(t.Context(), dir, nil))
 	require.Equal(t, []uint64{1, 1, 321}, []uint64{whole.Size, changed.Size, whole.Files.Bytes})
 }
 
