@@ -13,6 +13,7 @@ import (
 
 	"pgsqlms/internal/commands/setup/plan"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/store/recordfile"
 	"pgsqlms/internal/sys/names"
 	"pgsqlms/internal/sys/systemd"
 	"pgsqlms/internal/text/console"
@@ -155,7 +156,7 @@ func (p *planner) resume(ctx context.Context, asked Machines) {
 
 // mark is the file that has the kind of the machines, from the creation of a cluster until its fencing is on.
 func (p *planner) mark() plan.Edit {
-	return plan.FileEdit("", p.Root+"/var/lib/pgsqlms/new-cluster", string(p.Machines))
+	return plan.FileEdit("", p.Root+recordfile.DefaultDir+"/new-cluster", string(p.Machines))
 }
 
 // writeMark writes the mark for a cluster whose key is not newer than until.

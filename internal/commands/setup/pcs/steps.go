@@ -55,10 +55,12 @@ func (p *planner) add(text, byHand, remedy string, do func(context.Context) erro
 func byHand(args ...string) string { return "pcs " + shell.Line(args...) }
 
 func (p *planner) addCall(text, remedy string, args ...string) {
-	p.add(text, byHand(args...), remedy, func(ctx context.Context) error {
-		_, err := p.call(ctx, nil, args...)
-		return err
-	})
+	p.add(text, byHand(args...), remedy, func(ctx context.Context) error { return p.run(ctx, args) })
+}
+
+func (p *planner) run(ctx context.Context, args []string) error {
+	_, err := p.call(ctx, nil, args...)
+	return err
 }
 
 // askPassword gets the password of hacluster, unless an earlier step has.
@@ -78,8 +80,7 @@ func (p *planner) addRemoval() {
 			if err := p.askPassword(ctx); err != nil {
 				return err
 			}
-			_, err := p.call(ctx, nil, args...)
-			return err
+			return p.run(ctx, args)
 		})
 }
 
