@@ -56,7 +56,7 @@ func (c addressCIB) read() CIB {
 
 func (c addressCIB) update() Update {
 	cib := c.read()
-	return cib.AddressUpdate(cib.Resources[0])
+	return cib.AddressesOf(cib.Resources[0]).UpdateOfOwn()
 }
 
 // promoted lets Pacemaker act on the scores and links of the nodes, and returns the primary. A node without a link has
@@ -144,7 +144,7 @@ func TestRealAResourceFromPAFIsCompleted(t *testing.T) {
 	}
 	updates := func() []Update {
 		cib := c.read()
-		return append(cib.AddressUpdates(cib.Resources[0]), cib.CloneUpdate(cib.Resources[0], ops, 1002))
+		return append(cib.AddressesOf(cib.Resources[0]).Completions(), cib.CloneUpdate(cib.Resources[0], ops, 1002))
 	}
 	for _, u := range updates() {
 		require.NoError(t, c.Apply(t.Context(), u.Change), u.Change.XML)

@@ -6,87 +6,97 @@ import (
 	"github.com/beevik/etree"
 )
 
+// Addresses are the virtual IPs that follow a resource's primary, or are meant to.
+type Addresses struct {
+	cib CIB
+	of  Resource
+}
+
+// AddressesOf returns the virtual IPs of a resource.
+func (c CIB) AddressesOf(of Resource) Addresses { return Addresses{c, of} }
+
 // ColocationUpdate returns the update that ties a resource's virtual IP to the primary, if it has no colocation at all.
 // A member of a group is the administrator's.
-func (c CIB) ColocationUpdate(of Resource) Update {
-	names := []string{addressName(of.Name)}
-	for _, o := range c.Orders {
+func (a Addresses) ColocationUpdate() Update {
+	names := []string{addressName(a.of.Name)}
+	for _, o := range a.cib.Orders {
 		names = append(names, o.Then)
 	}
 	at := slices.IndexFunc(names, func(name string) bool {
-		return of.Clone != "" && c.isAddress(name) && c.isMeantFor(of, name) && !c.mayBeColocated(name, of)
+		return a.of.Clone != "" && a.isAddress(name) && a.isMeantForPrimary(name) && !a.mayBeColocated(name)
 	})
 	if at < 0 {
 		return Update{}
 	}
-	return c.update(names[at], func(u *updater, primitive *etree.Element, address Resource) {
+	return a.cib.update(names[at], func(u *updater, primitive *etree.Element, address Resource) {
 		if primitive.Parent().Tag == "resources" {
-			c.addColocation(part(u.configuration, "constraints"), of.Clone, address.Name)
+			a.cib.addColocation(part(u.configuration, "constraints"), a.of.Clone, address.Name)
 			u.lacks = append(u.lacks, "the colocation with the primary")
 		}
 	})
 }
 
-// isMeantFor reports whether an address belongs with a resource's primary. It has the name that init gives it, or else
-// it starts after the promotion, and the administrator has not placed it by a location constraint.
-func (c CIB) isMeantFor(of Resource, address string) bool {
-	_, ordered := c.OrderOf(of, address, "promote", "start")
-	placed := slices.ContainsFunc(c.allLocationsOf(Resource{Name: address}), func(l Location) bool {
+// isMeantForPrimary reports whether an address belongs with a resource's primary. It has the name that init gives it,
+// or else it starts after the promotion, and the administrator has not placed it by a location constraint.
+func (a Addresses) isMeantForPrimary(address string) bool {
+	_, ordered := a.cib.OrderOf(a.of, address, "promote", "start")
+	placed := slices.ContainsFunc(a.cib.allLocationsOf(Resource{Name: address}), func(l Location) bool {
 		return !l.NeedsLink()
 	})
-	return address == addressName(of.Name) || ordered && !placed
+	return address == addressName(a.of.Name) || ordered && !placed
 }
 
 // mayBeColocated is true beside any colocation with resource sets, since those are not read.
-func (c CIB) mayBeColocated(address string, of Resource) bool {
-	return len(c.ColocationSets) > 0 || c.HasID(colocationID(address)) ||
-		slices.ContainsFunc(c.Colocations, func(l Colocation) bool {
-			return l.Resource == address || l.With == address && l.Resource == of.Clone
+func (a Addresses) mayBeColocated(address string) bool {
+	return len(a.cib.ColocationSets) > 0 || a.cib.HasID(colocationID(address)) ||
+		slices.ContainsFunc(a.cib.Colocations, func(l Colocation) bool {
+			return l.Resource == address || l.With == address && l.Resource == a.of.Clone
 		})
 }
 
-func (c CIB) isAddress(name string) bool {
-	return slices.Contains([]string{AddressType, IPaddr2}, c.TypeOf(name))
+func (a Addresses) isAddress(name string) bool {
+	return slices.Contains([]string{AddressType, IPaddr2}, a.cib.TypeOf(name))
 }
 
 // IntendedFollowers returns the MandatoryFollowers that a resource has after its ColocationUpdate.
-func (c CIB) IntendedFollowers(of Resource) []string {
-	if u := c.ColocationUpdate(of); len(u.Lacks) > 0 {
-		return append(c.MandatoryFollowers(of), u.Resource)
+func (a Addresses) IntendedFollowers() []string {
+	if u := a.ColocationUpdate(); len(u.Lacks) > 0 {
+		return append(a.cib.MandatoryFollowers(a.of), u.Resource)
 	}
-	return c.MandatoryFollowers(of)
+	return a.cib.MandatoryFollowers(a.of)
 }
 
-func (c CIB) virtualIPs(of Resource) []string {
-	return slices.DeleteFunc(c.IntendedFollowers(of), func(name string) bool { return !c.isAddress(name) })
+func (a Addresses) names() []string {
+	return slices.DeleteFunc(a.IntendedFollowers(), func(name string) bool { return !a.isAddress(name) })
 }
 
-// AddressUpdates returns the updates of all virtual IPs of a resource that init has not made.
-func (c CIB) AddressUpdates(of Resource) (all []Update) {
-	for _, name := range c.virtualIPs(of) {
-		all = append(all, c.update(name, func(u *updater, primitive *etree.Element, address Resource) {
+// Completions returns the updates of all virtual IPs of a resource that init has not made.
+func (a Addresses) Completions() (all []Update) {
+	for _, name := range a.names() {
+		all = append(all, a.cib.update(name, func(u *updater, primitive *etree.Element, address Resource) {
 			u.completeAddress(primitive, address)
 			u.setOperation(primitive, address, addressMonitor)
-			u.setOrders(of, name)
+			u.setOrders(a.of, name)
 		}))
 	}
 	return all
 }
 
-// AddressUpdate returns the update of the virtual IP that `pgsqlms init` has made for a resource. It keeps an order
+// UpdateOfOwn returns the update of the virtual IP that `pgsqlms init` has made for a resource. It keeps an order
 // that has been replaced, and an interval other than the one that init has set before.
-func (c CIB) AddressUpdate(of Resource) Update {
+func (a Addresses) UpdateOfOwn() Update {
 	const formerInterval = "10s"
-	name := addressName(of.Name)
-	if !c.NeedsJoin(of) || !c.HasID(colocationID(name)) || !slices.Contains(c.MandatoryFollowers(of), name) {
+	name := addressName(a.of.Name)
+	if !a.cib.NeedsJoin(a.of) || !a.cib.HasID(colocationID(name)) ||
+		!slices.Contains(a.cib.MandatoryFollowers(a.of), name) {
 		return Update{Resource: name}
 	}
-	return c.update(name, func(u *updater, primitive *etree.Element, address Resource) {
+	return a.cib.update(name, func(u *updater, primitive *etree.Element, address Resource) {
 		u.completeAddress(primitive, address)
 		if op, _ := address.Operation("monitor", ""); op.Interval == formerInterval {
 			u.setOperation(primitive, address, Op{Name: op.Name, Interval: addressMonitor.Interval})
 		}
-		if slices.ContainsFunc(c.Orders, func(o Order) bool { return o.ID == stopOrderID(name) && o.Mandatory }) {
+		if slices.ContainsFunc(a.cib.Orders, func(o Order) bool { return o.ID == stopOrderID(name) && o.Mandatory }) {
 			addElement(part(u.configuration, "constraints"), "rsc_order", "id", stopOrderID(name), "kind", "Optional")
 			u.lacks = append(u.lacks, "kind=Optional in "+stopOrderID(name))
 		}

@@ -152,7 +152,7 @@ func (c CIB) Restorations(of Resource, ops []Op) []Update {
 			u.setOperation(primitive, r, op)
 		}
 	})}
-	for _, name := range c.virtualIPs(of) {
+	for _, name := range c.AddressesOf(of).names() {
 		all = append(all, c.update(name, func(u *updater, primitive *etree.Element, address Resource) {
 			u.keeps = true
 			u.setOperation(primitive, address, addressMonitor)

@@ -75,7 +75,7 @@ func TestADeletedColocationIsRestored(t *testing.T) {
 			c.resource + `</resources><constraints>` + c.constraint + `</constraints></configuration></cib>`)
 		require.NoError(t, err)
 		r := cib.Resources[0]
-		u := cib.ColocationUpdate(r)
+		u := cib.AddressesOf(r).ColocationUpdate()
 		require.Equal(t, c.restored, len(u.Lacks) > 0, name)
 		if c.restored {
 			assert.Contains(t, u.Change.XML, `score="INFINITY" rsc="`+u.Resource+`" with-rsc="c" with-rsc-role="Promoted"`)

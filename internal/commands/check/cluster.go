@@ -373,11 +373,11 @@ func (j *checker) ordersOf(follower string) {
 
 // address reports a virtual IP that init would complete.
 func (j *checker) address() {
-	if u := j.CIB.ColocationUpdate(j.Resource); len(u.Lacks) > 0 {
+	if u := j.CIB.AddressesOf(j.Resource).ColocationUpdate(); len(u.Lacks) > 0 {
 		j.Fail("address-not-colocated", "virtual IP", "", u.Resource+" lacks "+u.Lacks[0],
 			"that constraint: without it, the address can run on a standby", "on the primary: "+initAgain)
 	}
-	if u := j.CIB.AddressUpdate(j.Resource); len(u.Lacks) > 0 {
+	if u := j.CIB.AddressesOf(j.Resource).UpdateOfOwn(); len(u.Lacks) > 0 {
 		j.Warn("address-outdated", "virtual IP", "", u.Resource+" lacks "+strings.Join(u.Lacks, "; "),
 			"what init sets: without it, the address can stay away after a fault of the network, or block a "+
 				"node's shutdown",

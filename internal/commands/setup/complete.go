@@ -34,7 +34,7 @@ func (p *initPlanner) complete(ctx context.Context) error {
 			"pgsqlms status; to add this node: pgsqlms join")
 		return nil
 	}
-	p.compareOptions(p.CIB.IntendedFollowers(p.Primitive))
+	p.compareOptions(p.CIB.AddressesOf(p.Primitive).IntendedFollowers())
 	if p.chooseLogin(p.o.Password, true); !p.ReadPlaces(ctx) {
 		return nil
 	}
@@ -92,7 +92,7 @@ func (p *initPlanner) completeResource(context.Context) error {
 	}
 	p.addUpdates(p.CIB.CloneUpdate(p.Primitive, recommendedOperations(), election.ScorePrimary+1))
 	p.restoreColocation()
-	for _, u := range p.CIB.AddressUpdates(p.Primitive) {
+	for _, u := range p.CIB.AddressesOf(p.Primitive).Completions() {
 		if p.addUpdates(u); len(u.Lacks) > 0 && p.CIB.TypeOf(u.Resource) == crm.IPaddr2 {
 			p.Next = append(p.Next, "so that "+u.Resource+" resets the connections of a lost primary, give it the "+
 				"agent "+crm.AddressType+": the way back in docs/setup.md#switch-to-ipaddr2")
@@ -104,7 +104,7 @@ func (p *initPlanner) completeResource(context.Context) error {
 // restoreColocation refuses while the address runs on another node than the primary. With the colocation, its
 // stickiness would count for that node's promotion, and Pacemaker could move the primary instead of the address.
 func (p *initPlanner) restoreColocation() {
-	u := p.CIB.ColocationUpdate(p.Primitive)
+	u := p.CIB.AddressesOf(p.Primitive).ColocationUpdate()
 	if len(u.Lacks) == 0 {
 		return
 	}

@@ -233,14 +233,14 @@ func (p *initPlanner) checkJoined(context.Context) error {
 
 // finish plans what may be left once the resource exists.
 func (p *initPlanner) finish(ctx context.Context) error {
-	followers := p.CIB.IntendedFollowers(p.Primitive)
+	followers := p.CIB.AddressesOf(p.Primitive).IntendedFollowers()
 	p.compareOptions(followers)
 	if err := p.Refresh(ctx, p.o.Password, p.o.Clients, p.o.Password != ""); err != nil || p.Refused() {
 		return err
 	}
 	p.restoreColocation()
 	p.addUpdates(p.CIB.Restorations(p.Primitive, recommendedOperations())...)
-	p.addUpdates(p.CIB.AddressUpdate(p.Primitive))
+	p.addUpdates(p.CIB.AddressesOf(p.Primitive).UpdateOfOwn())
 	p.adviseJoin(slices.DeleteFunc(p.others(), func(node string) bool { return !p.CIB.AwaitsJoin(p.Primitive, node) }))
 	primary := p.Primary()
 	if primary == "" && p.Primitive.Params[metadata.RemotePrimary] != "" { // a standby site promotes no node
