@@ -26,8 +26,6 @@ func TestACloneKeepsItsRate(t *testing.T) {
 	c.run(node, "crm_resource", "--resource", "pgsqld", "--delete-parameter", "clone_max_rate")
 	require.NoError(t, c.WaitWhole(c.ctx))
 	byFlag := c.rejoin(node, 0, "--yes", "--clone", "--discard-old", "--checkpoint", "--max-rate", rate)
-	require.NoError(t, c.WaitWhole(c.ctx))
-	c.rejoin(node, 0, "--yes", "--clone", "--discard-old", "--checkpoint") // for the log
 
 	assert.Greater(t, byParameter.Seconds, 0.9*seconds)
 	assert.Greater(t, byFlag.Seconds, 0.9*seconds)

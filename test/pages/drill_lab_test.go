@@ -121,13 +121,15 @@ func (r *reader) drillWithDeadWatchdogs() {
 
 // interruptDrills ends drills while another node is the primary, or about to be.
 func (r *reader) interruptDrills() {
-	const interrupt = `mkfifo /run/said; env --default-signal=INT pgsqlms drill --yes >/run/said 2>&1 &
-		exec 3</run/said; rm /run/said; grep -m 1 'n1 is demoted' <&3; kill -INT $!; cat <&3; wait $!`
-	r.asked("n1", 0, "all is well", "pgsqlms status")
-	r.expect(step{words: []string{"n1"}, script: interrupt, code: 3}, "waits for the end of the switchover to n")
-	r.asked("n1", 0, "Standby", "pgsqlms status | grep ' n1 .*streaming'")
-	r.assertNoDrillIsLeft()
-	r.returnToFirst()
+	for _, signal := range []string{"INT", "TERM"} {
+		interrupt := `mkfifo /run/said; env --default-signal=INT pgsqlms drill --yes >/run/said 2>&1 &
+			exec 3</run/said; rm /run/said; grep -m 1 'n1 is demoted' <&3; kill -` + signal + ` $!; cat <&3; wait $!`
+		r.asked("n1", 0, "all is well", "pgsqlms status")
+		r.expect(step{words: []string{"n1"}, script: interrupt, code: 3}, "waits for the end of the switchover to n")
+		r.asked("n1", 0, "Standby", "pgsqlms status | grep ' n1 .*streaming'")
+		r.assertNoDrillIsLeft()
+		r.returnToFirst()
+	}
 
 	r.killAt("n1", "pgsqlms drill --yes", "kills PostgreSQL", 1)
 	r.drill("n1", "--steps crash", 0, "removed the role and the schema")
