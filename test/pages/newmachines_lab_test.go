@@ -46,6 +46,7 @@ func (c *clients) newMachinesFromTool(m backupMethod) {
 			archive.words = []string{c.write()}
 		}
 		require.NoError(r.t, r.do(archive))
+		r.awaitEarlierTimelinesArchived(c.write())
 	}, func() {
 		if m == withPgBackRest {
 			r.perform(setup, r.stepsOf(setup)[0])
@@ -55,6 +56,13 @@ func (c *clients) newMachinesFromTool(m backupMethod) {
 		r.perform(ontoNewMachines, steps[1:]...)
 	})
 	r.backUp(m, "") // it waits for its WAL in the archive
+}
+
+// awaitEarlierTimelinesArchived waits until the primary publishes an end of the archive on its own timeline. A
+// switchover does not wait for the archive, so the old primary's last segment can arrive after later ones.
+func (r *reader) awaitEarlierTimelinesArchived(primary string) {
+	timeline := r.sqlOn(primary, "select left(pg_walfile_name(pg_current_wal_lsn()), 8)")
+	r.asked(primary, 0, `value="`+timeline, "attrd_updater --query --name archived-"+lab.Resource)
 }
 
 // ontoNewMachinesWith returns the steps without the blocks of the other tool, and with a setup's archive settings.
