@@ -66,6 +66,12 @@ func TestClientsOnHosts(t *testing.T) {
 		r.reachesBothRoles()
 	})
 	r.part("prometheus", func() { c.unnoticed(prometheusSetup); r.scraped("n1") })
+	r.part("replay lag", r.replayLagAlerts)
+	r.part("daily check", r.dailyCheck)
+	r.part("journal", func() {
+		r.typeFromText("troubleshooting.md", "n1", "journalctl -t pgsqlms")
+		assert.Regexp(r.t, `pgsqlms\[\d+\]: .*promot`, r.said)
+	})
 	r.part("nagios", func() {
 		require.NoError(r.t, r.onAll("id nagios || useradd --system nagios"))
 		c.unnoticed(task{"monitoring.md", "Nagios and Icinga"})
