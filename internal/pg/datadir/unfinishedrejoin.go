@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"syscall"
 
 	"pgsqlms/internal/pg/safefile"
@@ -14,7 +13,7 @@ import (
 // RealDataDir returns the data directory's path with symbolic links resolved, whether it exists or not. It runs as the
 // system user.
 func (c Config) RealDataDir() (string, error) {
-	path := safefile.Resolve(filepath.Clean(c.DataDir))
+	path := safefile.Resolve(c.DataDir)
 	if _, err := os.Readlink(path); err == nil { // a loop of links
 		return "", fmt.Errorf("%s: %w", c.DataDir, syscall.ELOOP)
 	}

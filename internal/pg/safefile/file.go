@@ -131,6 +131,7 @@ const maxLinks = 40
 
 // resolve is Resolve, following at most that many links.
 func resolve(path string, links int) string {
+	path = filepath.Clean(path) // with a slash at its end, Dir and Base would both have the last name
 	if dir := filepath.Dir(path); dir != path {
 		path = filepath.Join(resolve(dir, links), filepath.Base(path))
 	}

@@ -60,7 +60,7 @@ func Unmounted(fstab string, mounted []string, dir string) (found []string) {
 		if !filepath.IsAbs(point) || filepath.Clean(point) == "/" {
 			continue // "none" or "swap"; the root is always mounted
 		}
-		point = safefile.Resolve(filepath.Clean(point))
+		point = safefile.Resolve(point)
 		if (IsWithin(dir, point) || IsWithin(point, dir)) && !slices.Contains(mounted, point) {
 			found = append(found, point)
 		}
