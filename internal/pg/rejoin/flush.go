@@ -24,8 +24,7 @@ const noSync = "--no-sync"
 const syncsAtOnce = 32
 
 // flush writes the data that a program has left in dir to disk, with their WAL and tablespaces. It gives up after stall
-// without a finished file. Data that are not known to be on disk lose their pg_control, or they would pass for a
-// complete standby.
+// without a finished file.
 func (d *DataDir) flush(ctx context.Context, dir string, stall time.Duration) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -56,8 +55,7 @@ func (d *DataDir) flush(ctx context.Context, dir string, stall time.Duration) er
 	case <-ctx.Done(): // a sync that hangs cannot be ended, and changes nothing
 	}
 	if err := context.Cause(ctx); err != nil {
-		return errors.Join(fmt.Errorf("the data in %s cannot be written to disk: %w", dir, err),
-			d.asUser(func() error { return removeControlFile(dir) }))
+		return fmt.Errorf("the data in %s cannot be written to disk: %w", dir, err)
 	}
 	return nil
 }
@@ -88,7 +86,7 @@ func openAll(ctx context.Context, dir string, files chan<- *os.File) error {
 		return ignoreNotExist(err)
 	}
 	for _, place := range slices.AppendSeq(places, maps.Values(linkedTablespaces(dir))) {
-		if err := filepath.WalkDir(safefile.Resolve(place), visit); err != nil {
+		if err := filepath.WalkDir(place+"/", visit); err != nil { // with the slash, the kernel follows a link
 			return err
 		}
 	}

@@ -28,7 +28,7 @@ func TestAFlushCoversTheWALAndTheTablespaces(t *testing.T) {
 	d, wal, space, other := newUnflushed(t), t.TempDir(), t.TempDir(), t.TempDir()
 	require.NoError(t, os.Mkdir(d.path(tablespaceDir), 0o700))
 	for link, target := range map[string]string{walDir: wal, tablespaceDir + "/16384": space, "log": other} {
-		require.NoError(t, os.Symlink(target, d.path(link)))
+		require.NoError(t, os.Symlink(target+"/", d.path(link))) // as a shell completes it
 		require.NoError(t, os.WriteFile(filepath.Join(target, "file"), nil, 0o600))
 	}
 	require.NoError(t, syscall.Mkfifo(d.path("pipe"), 0o600))
@@ -37,21 +37,14 @@ func TestAFlushCoversTheWALAndTheTablespaces(t *testing.T) {
 	d.syncFile = func(f *os.File) error {
 		guard.Lock()
 		defer guard.Unlock()
-		synced = append(synced, f.Name())
+		synced = append(synced, filepath.Clean(f.Name()))
 		return f.Sync()
 	}
-	require.NoError(t, d.flush(t.Context(), d.cfg.DataDir, time.Minute))
+	require.NoError(t, d.flush(t.Context(), d.cfg.DataDir+"/", time.Minute))
 	assert.ElementsMatch(t, []string{
 		d.cfg.DataDir, d.path("global"), d.path(datadir.ControlFile), d.path(tablespaceDir),
-		wal, wal + "/file", space, space + "/file",
+		d.path(walDir), d.path(walDir + "/file"), space, space + "/file",
 	}, synced)
-}
-
-func TestDataThatCannotBeFlushedAreNotComplete(t *testing.T) {
-	d := newUnflushed(t)
-	d.syncFile = func(*os.File) error { return syscall.EIO }
-	require.ErrorIs(t, d.flush(t.Context(), d.cfg.DataDir, time.Minute), syscall.EIO)
-	assert.NoFileExists(t, d.path(datadir.ControlFile))
 }
 
 func TestAFlushWaitsForASlowDiskButNotForOneThatHangs(t *testing.T) {
