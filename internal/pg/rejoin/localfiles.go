@@ -30,16 +30,24 @@ type tree struct {
 // no error.
 func (d *DataDir) Files(ctx context.Context) (found Files, err error) {
 	err = d.asUser(func() error {
-		found = scanFiles(ctx, d.cfg.DataDir, true).Files
+		found = scanFiles(ctx, d.cfg.DataDir, allLinks).Files
 		return nil
 	})
 	return found, err
 }
 
-// scanFiles walks a data directory with pg_wal and the tablespaces. With asSource it also reads through all other
-// links, as pg_rewind does on its source. It runs as the system user.
-func scanFiles(ctx context.Context, dir string, asSource bool) scan {
-	s := scan{root: dir, user: uint32(os.Geteuid()), asSource: asSource}
+// links says which symbolic links a scan follows.
+type links int
+
+const (
+	noLinks   links = iota
+	dataLinks       // those of pg_wal and the tablespaces
+	allLinks        // as pg_rewind does on its source
+)
+
+// scanFiles walks a data directory. It runs as the system user.
+func scanFiles(ctx context.Context, dir string, follows links) scan {
+	s := scan{root: dir, user: uint32(os.Geteuid()), follows: follows}
 	s.directory(ctx, ".", false)
 	s.Complete = ctx.Err() == nil
 	return s
@@ -47,10 +55,10 @@ func scanFiles(ctx context.Context, dir string, asSource bool) scan {
 
 type scan struct {
 	Files
-	inside   tree
-	root     string
-	user     uint32 // this thread's
-	asSource bool
+	inside  tree
+	root    string
+	user    uint32 // this thread's
+	follows links
 }
 
 func (s *scan) add(file string, kind ObstacleKind) {
@@ -85,8 +93,11 @@ func (s *scan) directory(ctx context.Context, dir string, linked bool) {
 }
 
 func (s *scan) entry(ctx context.Context, file string, isLink, linked bool) {
+	if isLink && s.follows == noLinks {
+		return
+	}
 	if isLink && file != walDir && path.Dir(file) != tablespaceDir {
-		if linked = true; !s.asSource {
+		if linked = true; s.follows != allLinks {
 			return
 		}
 	}
@@ -97,6 +108,7 @@ func (s *scan) entry(ctx context.Context, file string, isLink, linked bool) {
 	case errors.Is(err, fs.ErrNotExist):
 	case err != nil:
 		s.add(file, Unreadable)
+		s.inside.err = cmp.Or(s.inside.err, error(&fs.PathError{Op: "statx", Path: file, Err: err}))
 	case kind == unix.S_IFDIR:
 		s.directory(ctx, file, linked)
 	case kind == unix.S_IFREG:

@@ -192,14 +192,20 @@ func (p *DataDirState) measure(ctx context.Context, dir string, leftovers []stri
 			p.OwnErr = err
 		}
 		p.WAL, _ = walfile.ListWritten(ctx, filepath.Join(dir, walDir)) // only for an estimate
-		found := scanFiles(ctx, dir, false)
-		p.Size, p.Unremovable, errs = found.inside.bytes, found.inside.stuck, append(errs, found.inside.err)
-		if !p.Changed {
+		var found scan
+		if p.Changed {
+			found = scanFiles(ctx, dir, noLinks)
+		} else {
+			found = scanFiles(ctx, dir, dataLinks)
 			p.Files = found.Files
 		}
+		p.Size, p.Unremovable, errs = found.inside.bytes, found.inside.stuck, append(errs, found.inside.err)
 	}
 	for _, left := range leftovers {
-		found := scanFiles(ctx, left, false).inside
+		if is, _ := isDirectory(left); !is { // a file or a link of that name is simply removed
+			continue
+		}
+		found := scanFiles(ctx, left, noLinks).inside
 		p.Left += found.bytes
 		p.StuckInWork, errs = cmp.Or(p.StuckInWork, found.stuck), append(errs, found.err)
 	}

@@ -35,6 +35,16 @@ func TestTheSizeOfADataDirectoryLeavesItsLinksOut(t *testing.T) {
 	require.Equal(t, []uint64{1, 1, 321}, []uint64{whole.Size, changed.Size, whole.Files.Bytes})
 }
 
+func TestALeftoverThatIsNoDirectoryIsNotInTheWay(t *testing.T) {
+	dir := t.TempDir()
+	file, link := filepath.Join(dir, "file"), filepath.Join(dir, "link")
+	require.NoError(t, os.WriteFile(file, []byte("text"), 0o600))
+	require.NoError(t, os.Symlink(dir, link))
+	var p DataDirState
+	require.NoError(t, p.measure(t.Context(), "", []string{file, link}))
+	require.Equal(t, DataDirState{Sized: true}, p)
+}
+
 // A slot whose state file cannot be parsed is listed with an unknown kind.
 func TestOwnSlots(t *testing.T) {
 	dir := t.TempDir()
