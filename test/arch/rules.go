@@ -70,8 +70,8 @@ var mayImport = map[string][]string{
 		"internal/pg/conftext", "internal/pg/process", "internal/sys/runner", "internal/sys/systemd",
 	},
 	"internal/commands/setup/pcs": {
-		"internal/commands/setup/plan", "internal/crm", "internal/sys/runner", "internal/sys/systemd",
-		"internal/text/console",
+		"internal/commands/setup/plan", "internal/crm", "internal/store/recordfile", "internal/sys/runner",
+		"internal/sys/systemd", "internal/text/console",
 	},
 	"internal/commands/setup/plan": {
 		"internal/commands/diagnosis", "internal/commands/setup/local", "internal/crm", "internal/pg/conftext",

@@ -18,8 +18,7 @@ const remoteUnit = "pacemaker_remote.service"
 func (j *checker) postmasterUnit() {
 	const check = "service"
 	unit, err := j.Host.Unit.Get()
-	j.unanswered("unit-unasked", check, "in which unit PostgreSQL runs", err,
-		"systemctl status PID, with the first line of postmaster.pid")
+	j.unanswered("unit-unasked", check, "in which unit PostgreSQL runs", err, "ps -o unit,pid,args -C postgres")
 	if unit == "" {
 		return
 	}

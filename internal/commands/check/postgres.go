@@ -693,7 +693,7 @@ func (j *checker) slotOf(check, node string, c survey.Checkup) {
 		if other == node || !answered || hasSlot(there, slot) {
 			continue
 		}
-		found, todo := "no slot", diagnosis.MakeSlot(j.Resource, other, slot, "")
+		found, todo := "no slot", diagnosis.MakeSlots(j.Resource, other, "", slot)
 		if slices.ContainsFunc(there.Slots, func(s query.Slot) bool { return s.Name == slot }) {
 			found, todo = "a logical slot", "another primary_slot_name in postgresql.conf on "+node
 		}

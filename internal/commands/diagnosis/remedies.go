@@ -74,9 +74,13 @@ func PsqlIn(r crm.Resource, node, database, sql string) string {
 // KeepFromNow is the extra argument that makes a slot reserve WAL from its creation, not from its first use.
 const KeepFromNow = ", true"
 
-// MakeSlot returns the command that creates a slot on a node. more is empty, or KeepFromNow.
-func MakeSlot(r crm.Resource, node, slot, more string) string {
-	return Psql(r, node, fmt.Sprintf("select pg_create_physical_replication_slot(%s%s)", query.Literal(slot), more))
+// MakeSlots returns the command that creates slots on a node. more is empty, or KeepFromNow.
+func MakeSlots(r crm.Resource, node, more string, slots ...string) string {
+	var calls []string
+	for _, slot := range slots {
+		calls = append(calls, "pg_create_physical_replication_slot("+query.Literal(slot)+more+")")
+	}
+	return Psql(r, node, "select "+strings.Join(calls, ", "))
 }
 
 // RecreateSlot returns the command that drops and recreates a slot, to release its WAL or to replace one that has lost

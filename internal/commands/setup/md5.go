@@ -15,7 +15,7 @@ import (
 func (p *Planner) warnOfMD5(ctx context.Context) {
 	const check, expected, longest = "passwords", "SCRAM passwords, which the rules of --clients demand", 200
 	const todo = "afterwards, with password_encryption = " + hba.SCRAM +
-		", set each such password again: \\password ROLE in psql"
+		", set each such password again in psql, as in \\password "
 	var roles []string
 	err := p.WithConn(ctx, func(conn *query.Conn) (err error) {
 		roles, err = conn.RolesWithMD5(ctx)
@@ -27,7 +27,8 @@ func (p *Planner) warnOfMD5(ctx context.Context) {
 			expected, "run the command again once PostgreSQL runs")
 	case len(roles) > 0:
 		p.Checks.Warn(check, "", console.Plural(len(roles), "role")+" with an MD5 password: "+
-			console.Clip(strings.Trim(fmt.Sprintf("%q", roles), "[]"), longest), expected, todo)
+			console.Clip(strings.Trim(fmt.Sprintf("%q", roles), "[]"), longest), expected,
+			todo+query.RoleInSQL(roles[0]))
 	}
 }
 

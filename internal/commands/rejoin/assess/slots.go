@@ -44,7 +44,7 @@ func (j *checker) upstreamSlot() {
 		j.unseenSlot(unseen)
 	case n < 0:
 		j.badSlot("slot-missing", "no slot "+j.Slot+" on "+j.Source, j.slotToStreamBy(),
-			diagnosis.MakeSlot(j.Resource, j.Source, j.Slot, diagnosis.KeepFromNow))
+			diagnosis.MakeSlots(j.Resource, j.Source, diagnosis.KeepFromNow, j.Slot))
 	default:
 		j.seenSlot(j.UpstreamSQL.Slots[n])
 	}
@@ -106,7 +106,7 @@ func (j *checker) seenSlot(found query.Slot) {
 // concern the slot. The remedy drops only an invalidated slot, which nobody can use any more: any other may hold
 // somebody's position in the WAL.
 func (j *checker) unseenSlot(why error) {
-	said, create := j.Asked.Refusal, diagnosis.MakeSlot(j.Resource, j.Source, j.Slot, diagnosis.KeepFromNow)
+	said, create := j.Asked.Refusal, diagnosis.MakeSlots(j.Resource, j.Source, diagnosis.KeepFromNow, j.Slot)
 	var todo string
 	switch j.Asked.Cause {
 	default:
@@ -143,8 +143,8 @@ func (j *checker) ownSlots() {
 		kind       rejoin.SlotKind
 		what, anew string
 	}{
-		{rejoin.SlotPhysical, "physical replication slots", "re-create each, once this node streams, with " +
-			diagnosis.MakeSlot(j.Resource, j.Node, "NAME", "")},
+		{rejoin.SlotPhysical, "physical replication slots", "re-create them, once this node streams, with " +
+			diagnosis.MakeSlots(j.Resource, j.Node, "", kinds[rejoin.SlotPhysical]...)},
 		{rejoin.SlotLogical, "logical replication slots",
 			"a slot that is synced from the primary comes back automatically; any other must be re-created by its " +
 				"consumer"},

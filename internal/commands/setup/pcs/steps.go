@@ -112,7 +112,8 @@ func (p *planner) addSetup() {
 	args := slices.Concat([]string{"cluster", "setup", clusterName}, p.Nodes,
 		[]string{"totem", "token=" + strconv.FormatInt(p.token.Milliseconds(), 10)})
 	p.add("create the cluster "+clusterName+", in place of Debian's example cluster and its resources, and of no other",
-		byHand(args...)+"\n# add --force if \"pcs cluster corosync NODE\" shows the example cluster, and never another",
+		byHand(args...)+"\n# add --force if this shows the example cluster, and never another:\n# for node in "+
+			shell.Exact(p.Nodes...)+"; do pcs cluster corosync $node; done",
 		giveUpCluster, func(ctx context.Context) error {
 			// An interruption can come after pcs has written its key, so the mark covers any key of this step.
 			if err := p.writeMark(time.Now().Add(callWait)); err != nil {
