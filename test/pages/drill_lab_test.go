@@ -4,6 +4,7 @@ package pages
 
 import (
 	"fmt"
+	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -176,6 +177,9 @@ func (r *reader) drillAsynchronously() {
 	r.expect(step{words: []string{"n1"}, script: reset + " --allow-data-loss", code: 1}, "rows lost")
 	assert.NoError(r.t, r.shows("a failover can lose acknowledged commits"))
 	assert.Regexp(r.t, `reset of n\d +FAILED +[\d.]+ s +[1-9]\d* `, r.said)
+	assert.NoError(r.t, r.shows("it holds asynchronous commits"))
+	victim := regexp.MustCompile(`reset of (n\d)`).FindStringSubmatch(r.said)[1]
 	r.assertNoDrillIsLeft()
+	r.as(victim, "pgsqlms rejoin --yes --checkpoint")
 	r.returnToFirst()
 }

@@ -22,10 +22,12 @@ import (
 	"pgsqlms/internal/commands/survey"
 	"pgsqlms/internal/commands/switchover"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/sys/maybe"
 	"pgsqlms/internal/text/console"
+	"pgsqlms/metadata"
 )
 
 func titles(steps []Step) string {
@@ -292,4 +294,16 @@ func TestAFailureThatOutlastsTheCleanupIsClearedAgain(t *testing.T) {
 	calls, err := os.ReadFile(filepath.Join(w.Dir, "calls"))
 	require.NoError(t, err)
 	assert.Equal(t, 2, strings.Count(string(calls), "--cleanup"))
+}
+
+func TestADrillWaitsForARepairUntilThatGivesUp(t *testing.T) {
+	for said, ends := range map[string]bool{"not repaired yet: ": false, election.NotRepaired: true} {
+		f := commandtest.Situation(t, "diverged")
+		f.CIB = commandtest.CIBWith(t, "diverged", `value="diverged: `, `value="diverged; `+said)
+		f.Resource.Params[metadata.Repair] = metadata.RepairAuto
+		r := &driller{Runner: procedure.NewRunner(commandtest.NewFakeCluster(t).Call)}
+		missing, fatal := r.followNodes(diagnosis.Of(f), map[string]string{})
+		require.Error(t, missing)
+		assert.Equal(t, ends, fatal != nil, "%s%v", said, fatal)
+	}
 }

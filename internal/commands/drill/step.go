@@ -15,6 +15,7 @@ import (
 	"pgsqlms/internal/commands/survey"
 	"pgsqlms/internal/commands/switchover"
 	"pgsqlms/internal/commands/writer"
+	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/text/console"
 	"pgsqlms/metadata"
@@ -229,7 +230,8 @@ func (r *driller) followNodes(d *diagnosis.Diagnosis, told map[string]string) (m
 	}
 	repairs := survey.Parameters(d.Resource).Repair != metadata.RepairOff
 	for _, one := range d.Select(func(one diagnosis.Case) bool {
-		return one.Code == diagnosis.CommitsAtRisk || one.Code == diagnosis.Diverged && !repairs
+		givenUp := !repairs || election.NeedsManualRepair(d.StatusOf(one.About).Text)
+		return one.Code == diagnosis.CommitsAtRisk || one.Code == diagnosis.Diverged && givenUp
 	}) {
 		fatal = errors.New(one.Sentence())
 	}

@@ -402,7 +402,7 @@ func (r *repairer) noteInCIB(ctx context.Context, found repairSurvey, last journ
 
 // giveUp reports that the standby needs a manual repair.
 func (r *repairer) giveUp(ctx context.Context, found repairSurvey, why string) {
-	r.showReason(ctx, found, "; not repaired without a person: "+why)
+	r.showReason(ctx, found, "; "+election.NotRepaired+why)
 	if found.plan.Risk != "" {
 		why += ocf.HelpMark + diagnosis.SaveFirst(found.Node)
 	}
