@@ -6,11 +6,13 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/sys/runner"
 )
 
 // pg_control of a base backup is from the end of the copy, so it must not stand in for a damaged label.
 func TestReplayStartsWhereTheLabelSays(t *testing.T) {
-	d := New(&Config{DataDir: t.TempDir()}, nil)
+	d := dirOf(Config{DataDir: t.TempDir(), User: runner.User{UID: uint32(os.Geteuid())}})
 	require.NoError(t, os.WriteFile(d.Path("backup_label"), []byte("START WAL LOCATION: 0/5000028 (file 5)\n"), 0o600))
 	start, err := d.ReplayStart(t.Context())
 	require.NoError(t, err)

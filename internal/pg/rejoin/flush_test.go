@@ -14,11 +14,12 @@ import (
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/sys/runner"
 )
 
 // newUnflushed returns a data directory with pg_control.
 func newUnflushed(t *testing.T) *DataDir {
-	d := Of(pg.New(pg.Config{PGData: t.TempDir()}))
+	d := Of(pg.New(pg.Config{PGData: t.TempDir(), User: runner.User{UID: uint32(os.Geteuid())}}))
 	require.NoError(t, os.Mkdir(d.path("global"), 0o700))
 	require.NoError(t, os.WriteFile(d.path(datadir.ControlFile), nil, 0o600))
 	return d
