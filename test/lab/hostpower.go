@@ -27,7 +27,7 @@ func (m *machine) asHost(labDir string, p plan) {
 	}
 	m.subnet = bmcPrefix + "0/24"
 	m.root.Binds = []Bind{
-		{Host: sharedDir(labDir), Inside: "/srv/shared", Write: true},
+		{Host: sharedDir(labDir), Inside: SharedInNode, Write: true},
 		{Host: watchdogDir(m.dir), Inside: watchdogDirInNode},
 	}
 }

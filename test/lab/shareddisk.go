@@ -13,7 +13,7 @@ import (
 )
 
 // SharedDisk is where hosts find the block device of AttachSharedDisk.
-const SharedDisk = "/srv/shared/disk"
+const SharedDisk = SharedInNode + "/disk"
 
 // AttachSharedDisk gives all hosts one small, empty loop device, as sbd can use it. Hosts cannot make a device file
 // themselves.

@@ -26,25 +26,23 @@ const syncsAtOnce = 32
 // flush writes the data that a program has left in dir to disk, with their WAL and tablespaces. It gives up after stall
 // without a finished file.
 func (d *DataDir) flush(ctx context.Context, dir string, stall time.Duration) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	watch := time.AfterFunc(stall, func() { cancel(fmt.Errorf("%w for %s", ErrStalled, stall)) })
-	defer watch.Stop()
+	ctx, alive, end := untilStalled(ctx, stall)
+	defer end(nil)
 	files := make(chan *os.File, syncsAtOnce)
 	var workers sync.WaitGroup
 	workers.Go(func() {
 		defer close(files)
 		if err := d.asUser(func() error { return openAll(ctx, dir, files) }); err != nil {
-			cancel(err)
+			end(err)
 		}
 	})
 	for range syncsAtOnce {
 		workers.Go(func() {
 			for f := range files {
 				if err := errors.Join(d.syncFile(f), f.Close()); err != nil {
-					cancel(err)
+					end(err)
 				}
-				watch.Reset(stall)
+				alive()
 			}
 		})
 	}

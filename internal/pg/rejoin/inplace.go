@@ -132,7 +132,7 @@ func (p *InPlace) Rewind(ctx context.Context, c pg.Conninfo, stall time.Duration
 	}
 	changed := false
 	if err = r.data.asUser(func() error { return removeUnwritable(r.dir) }); err == nil {
-		changed, err = r.rewind(ctx, r.dir, c, stall, told, "--progress")
+		changed, err = r.rewind(ctx, r.dir, c, stall, told)
 	}
 	return errors.Join(err, r.data.asUser(func() error {
 		switch {

@@ -127,12 +127,10 @@ func (d *DataDir) singleUser(ctx context.Context, lasting bool, more ...string) 
 	return err
 }
 
-const dryRun = "--dry-run"
-
 // Rewindable runs pg_rewind --dry-run on the data directory, which must be shut down. Its errors are those of Rewind,
 // including ErrRewindNotNeeded.
 func (r *Rejoin) Rewindable(ctx context.Context, c pg.Conninfo, stall time.Duration) error {
-	_, err := r.rewind(ctx, r.dir, c, stall, nil, dryRun)
+	_, err := r.runRewind(ctx, r.dir, c, stall, nil, "--dry-run")
 	return err
 }
 
@@ -151,7 +149,7 @@ func (r *Rejoin) Rewind(ctx context.Context, c pg.Conninfo, stall time.Duration,
 	}
 	changed, dir := false, filepath.Join(r.work, newData)
 	if err = r.data.asUser(func() error { return removeUnwritable(dir) }); err == nil {
-		changed, err = r.rewind(ctx, dir, c, stall, told, "--progress")
+		changed, err = r.rewind(ctx, dir, c, stall, told)
 	}
 	if err != nil && whole && !changed {
 		err = errors.Join(err, r.data.asUser(func() error {
@@ -176,8 +174,18 @@ func (r *Rejoin) putOwnBack(dir string) error {
 // without the node's start_opts.
 const ensureShutdownMajor = 13
 
-// rewind runs pg_rewind on dir and reports whether it may have changed anything.
+// rewind rewinds the data in dir, and flushes them. It reports whether it may have changed anything.
 func (r *Rejoin) rewind(
+	ctx context.Context, dir string, c pg.Conninfo, stall time.Duration, told Progress,
+) (changed bool, err error) {
+	if changed, err = r.runRewind(ctx, dir, c, stall, told, "--progress"); err != nil {
+		return changed, err
+	}
+	return true, r.data.flush(ctx, dir, stall)
+}
+
+// runRewind runs pg_rewind on dir and reports whether it may have changed anything.
+func (r *Rejoin) runRewind(
 	ctx context.Context, dir string, c pg.Conninfo, stall time.Duration, told Progress, more ...string,
 ) (changed bool, err error) {
 	major, err := r.data.db.ProgramVersion(ctx)
@@ -205,10 +213,8 @@ func (r *Rejoin) rewind(
 		return said.working, ErrRewindNotNeeded
 	case !contains(said.tail, rewindDoneText):
 		return true, fmt.Errorf("pg_rewind did not say that it was done, but: %s", strings.Join(said.tail, "; "))
-	case slices.Contains(more, dryRun):
-		return false, nil
 	}
-	return true, r.data.flush(ctx, dir, stall)
+	return true, nil
 }
 
 // The first versions of pg_rewind that restore missing WAL from an archive, and that can do so with a configuration

@@ -20,6 +20,13 @@ import (
 // ErrStalled means that one of PostgreSQL's programs has reported no progress for too long.
 var ErrStalled = errors.New("no progress")
 
+// untilStalled returns a context that ends with ErrStalled if alive is not called for stall.
+func untilStalled(ctx context.Context, stall time.Duration) (_ context.Context, alive func(), end func(cause error)) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	watch := time.AfterFunc(stall, func() { cancel(fmt.Errorf("%w for %s", ErrStalled, stall)) })
+	return ctx, func() { watch.Reset(stall) }, func(cause error) { watch.Stop(); cancel(cause) }
+}
+
 // Progress receives the bytes done and the total. The total is 0 while unknown, and may grow.
 type Progress func(done, total uint64)
 
@@ -93,12 +100,10 @@ func (d *DataDir) runWatched(
 		return toolOutput{complete: true}, err
 	}
 	defer reading.Close()
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	watch := time.AfterFunc(stall, func() { cancel(fmt.Errorf("%s: %w for %s", name, ErrStalled, stall)) })
-	defer watch.Stop()
+	ctx, alive, end := untilStalled(ctx, stall)
+	defer end(nil)
 	output := make(chan toolOutput, 1)
-	go func() { output <- read(reading, func() { watch.Reset(stall) }) }()
+	go func() { output <- read(reading, alive) }()
 	out, err := runner.Run(ctx, runner.Cmd{
 		Path: path, Args: args, User: &d.cfg.User, Stdout: writing, Stderr: writing,
 		// pg_rewind runs restore_command
@@ -109,7 +114,7 @@ func (d *DataDir) runWatched(
 	said := <-output
 	switch {
 	case errors.Is(context.Cause(ctx), ErrStalled):
-		return said, context.Cause(ctx)
+		return said, fmt.Errorf("%s: %w", name, context.Cause(ctx))
 	case err == nil && out.Code != 0:
 		said.failed = true
 		err = Failed(name, out.Code, said.tail...)
