@@ -202,7 +202,7 @@ func (p *DataDirState) measure(ctx context.Context, dir string, leftovers []stri
 		p.Size, p.Unremovable, errs = found.inside.bytes, found.inside.stuck, append(errs, found.inside.err)
 	}
 	for _, left := range leftovers {
-		if is, _ := isDirectory(left); !is { // a file or a link of that name is simply removed
+		if about, err := os.Lstat(left); err == nil && !about.IsDir() { // a file or a link is simply removed
 			continue
 		}
 		found := scanFiles(ctx, left, noLinks).inside
