@@ -54,12 +54,6 @@ func ShowsNoStreaming(status string) bool {
 	return strings.HasPrefix(status, noStreaming) && !strings.HasPrefix(status, noStreaming+" yet")
 }
 
-// NotRepaired is part of the status of a standby whose automatic repair has given up. The reason follows.
-const NotRepaired = "not repaired without a person: "
-
-// NeedsManualRepair reports whether a status says that the automatic repair has given up.
-func NeedsManualRepair(status string) bool { return strings.Contains(status, NotRepaired) }
-
 // closedSourceStatus is part of the status of an election that lacks the WAL of a closed standby. The node's name
 // follows.
 const closedSourceStatus = "no WAL can be fetched from a standby that accepts no connections " +

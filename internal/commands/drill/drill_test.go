@@ -22,9 +22,9 @@ import (
 	"pgsqlms/internal/commands/survey"
 	"pgsqlms/internal/commands/switchover"
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/settings"
+	"pgsqlms/internal/resource/nodereport"
 	"pgsqlms/internal/sys/maybe"
 	"pgsqlms/internal/text/console"
 	"pgsqlms/metadata"
@@ -297,13 +297,15 @@ func TestAFailureThatOutlastsTheCleanupIsClearedAgain(t *testing.T) {
 }
 
 func TestADrillWaitsForARepairUntilThatGivesUp(t *testing.T) {
-	for said, ends := range map[string]bool{"not repaired yet: ": false, election.NotRepaired: true} {
+	for code, ends := range map[nodereport.Code]bool{"": false, nodereport.RepairGivenUp: true} {
 		f := commandtest.Situation(t, "diverged")
-		f.CIB = commandtest.CIBWith(t, "diverged", `value="diverged: `, `value="diverged; `+said)
+		f.Statuses = maybe.Answered(map[string]nodereport.Status{
+			"n1": {Text: f.CIB.Status("n1", f.Resource.Name), Code: code},
+		})
 		f.Resource.Params[metadata.Repair] = metadata.RepairAuto
 		r := &driller{Runner: procedure.NewRunner(commandtest.NewFakeCluster(t).Call)}
 		missing, fatal := r.followNodes(diagnosis.Of(f), map[string]string{})
 		require.Error(t, missing)
-		assert.Equal(t, ends, fatal != nil, "%s%v", said, fatal)
+		assert.Equal(t, ends, fatal != nil, "%s: %v", code, fatal)
 	}
 }

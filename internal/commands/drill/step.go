@@ -15,8 +15,8 @@ import (
 	"pgsqlms/internal/commands/survey"
 	"pgsqlms/internal/commands/switchover"
 	"pgsqlms/internal/commands/writer"
-	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/resource/nodereport"
 	"pgsqlms/internal/text/console"
 	"pgsqlms/metadata"
 )
@@ -230,7 +230,7 @@ func (r *driller) followNodes(d *diagnosis.Diagnosis, told map[string]string) (m
 	}
 	repairs := survey.Parameters(d.Resource).Repair != metadata.RepairOff
 	for _, one := range d.Select(func(one diagnosis.Case) bool {
-		givenUp := !repairs || election.NeedsManualRepair(d.StatusOf(one.About).Text)
+		givenUp := !repairs || d.StatusOf(one.About).Code == nodereport.RepairGivenUp
 		return one.Code == diagnosis.CommitsAtRisk || one.Code == diagnosis.Diverged && givenUp
 	}) {
 		fatal = errors.New(one.Sentence())

@@ -402,7 +402,7 @@ func (r *repairer) noteInCIB(ctx context.Context, found repairSurvey, last journ
 
 // giveUp reports that the standby needs a manual repair.
 func (r *repairer) giveUp(ctx context.Context, found repairSurvey, why string) {
-	r.showReason(ctx, found, "; "+election.NotRepaired+why)
+	r.showReason(ctx, found, nodereport.RepairGivenUp, "; not repaired without a person: "+why)
 	if found.plan.Risk != "" {
 		why += ocf.HelpMark + diagnosis.SaveFirst(found.Node)
 	}
@@ -417,13 +417,13 @@ func (r *repairer) giveUp(ctx context.Context, found repairSurvey, why string) {
 // showWait shows what the repair waits for, and logs it when the status changes.
 func (r *repairer) showWait(ctx context.Context, found repairSurvey, why string) {
 	before := r.shown
-	if r.showReason(ctx, found, "; not repaired yet: "+why); r.shown != before {
+	if r.showReason(ctx, found, "", "; not repaired yet: "+why); r.shown != before {
 		r.log.Infof("repair: waits: %s", why)
 	}
 }
 
 // showReason adds to the node's status why it is not repaired.
-func (r *repairer) showReason(ctx context.Context, found repairSurvey, why string) {
+func (r *repairer) showReason(ctx context.Context, found repairSurvey, code nodereport.Code, why string) {
 	const mark = "not repaired "
 	base, _, _ := strings.Cut(found.StatusOf(found.Node).Text, ocf.HelpMark)
 	base, _, _ = strings.Cut(base, mark)
@@ -434,7 +434,8 @@ func (r *repairer) showReason(ctx context.Context, found repairSurvey, why strin
 	if found.plan.Risk != "" {
 		todo = diagnosis.SaveFirst(found.Node)
 	}
-	r.setStatus(ctx, found, strings.TrimPrefix(cmp.Or(found.plan.Problem, base)+why, "; ")+ocf.HelpMark+todo)
+	text := strings.TrimPrefix(cmp.Or(found.plan.Problem, base)+why, "; ") + ocf.HelpMark + todo
+	r.publish(ctx, found, nodereport.Status{Text: text, Code: code})
 }
 
 // setStatus sets the node's status, unless the text is unchanged.

@@ -33,6 +33,8 @@ const (
 	WALRemoved   Code = "wal-removed"
 	SlotRefused  Code = "slot-refused"
 
+	RepairGivenUp Code = "repair-given-up" // the automatic repair leaves the standby to a person
+
 	RebuildRefused Code = "rebuild-refused" // after pgsqlms adopt: a person has to correct something on this node
 	RebuildFailed  Code = "rebuild-failed"  // the next attempt may succeed
 )
