@@ -81,7 +81,7 @@ func backupBy(t *testing.T, tool backupTool, script string) Backup {
 func TestARestoreEndsWithItsDataOnDisk(t *testing.T) {
 	d, b := newRejoinDir(t).data, backupBy(t, pgBackRest{}, "true")
 	require.NoError(t, d.Restore(t.Context(), b, "n1", time.Minute))
-	d.syncFile = func(*os.File) error { return syscall.EIO }
+	d.disk.syncFileSystem = func(*os.File) error { return syscall.EIO }
 	require.ErrorIs(t, d.Restore(t.Context(), b, "n1", time.Minute), syscall.EIO)
 }
 

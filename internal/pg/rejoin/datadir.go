@@ -21,13 +21,12 @@ type DataDir struct {
 	db   *pg.Instance
 	cfg  pg.Config
 	proc string // mount point of the proc file system; tests replace it
-
-	syncFile func(*os.File) error // tests replace it
+	disk disk   // tests replace it
 }
 
 // Of returns the data directory of an instance. It does no I/O.
 func Of(db *pg.Instance) *DataDir {
-	return &DataDir{db: db, cfg: db.Config(), proc: "/proc", syncFile: (*os.File).Sync}
+	return &DataDir{db: db, cfg: db.Config(), proc: "/proc", disk: disk{safefile.AwaitWrites, safefile.SyncFileSystem}}
 }
 
 func (d *DataDir) asUser(fn func() error) error { return runner.AsUser(d.cfg.User, fn) }

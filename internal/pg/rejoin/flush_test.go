@@ -3,7 +3,7 @@ package rejoin
 import (
 	"os"
 	"path/filepath"
-	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -14,6 +14,7 @@ import (
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/sys/runner"
 )
 
@@ -33,34 +34,34 @@ func TestAFlushCoversTheWALAndTheTablespaces(t *testing.T) {
 		require.NoError(t, os.WriteFile(filepath.Join(target, "file"), nil, 0o600))
 	}
 	require.NoError(t, syscall.Mkfifo(d.path("pipe"), 0o600))
-	var synced []string
-	var guard sync.Mutex
-	d.syncFile = func(f *os.File) error {
-		guard.Lock()
-		defer guard.Unlock()
-		synced = append(synced, filepath.Clean(f.Name()))
-		return f.Sync()
+	var awaited []string
+	var syncs atomic.Int32
+	d.disk.awaitWrites = func(dir *os.File, name string) error {
+		awaited = append(awaited, filepath.Join(dir.Name(), name))
+		return safefile.AwaitWrites(dir, name)
 	}
+	d.disk.syncFileSystem = func(*os.File) error { syncs.Add(1); return nil }
 	require.NoError(t, d.flush(t.Context(), d.cfg.DataDir+"/", time.Minute))
-	assert.ElementsMatch(t, []string{
-		d.cfg.DataDir, d.path("global"), d.path(datadir.ControlFile), d.path(tablespaceDir),
-		d.path(walDir), d.path(walDir + "/file"), space, space + "/file",
-	}, synced)
+	assert.ElementsMatch(t, []string{d.path(datadir.ControlFile), d.path(walDir + "/file"), space + "/file"}, awaited)
+	assert.EqualValues(t, 1, syncs.Load(), "they share a file system")
+}
+
+func TestAFlushReportsAWriteErrorThatSyncfsHasMissed(t *testing.T) {
+	d := newUnflushed(t)
+	d.disk.awaitWrites = func(*os.File, string) error { return syscall.EIO }
+	require.ErrorIs(t, d.flush(t.Context(), d.cfg.DataDir, time.Minute), syscall.EIO)
 }
 
 func TestAFlushWaitsForASlowDiskButNotForOneThatHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, disk := newUnflushed(t), make(chan struct{}, 1)
-		d.syncFile = func(*os.File) error {
-			disk <- struct{}{}
-			time.Sleep(50 * time.Second)
-			<-disk
-			return nil
-		}
+		d, back := newUnflushed(t), make(chan struct{})
+		require.NoError(t, os.WriteFile(d.path("PG_VERSION"), nil, 0o600))
+		d.disk.awaitWrites = func(*os.File, string) error { time.Sleep(50 * time.Second); return nil }
+		d.disk.syncFileSystem = func(*os.File) error { time.Sleep(150 * time.Second); return nil }
 		require.NoError(t, d.flush(t.Context(), d.cfg.DataDir, time.Minute))
 
-		d.syncFile = func(*os.File) error { <-disk; return nil }
+		d.disk.syncFileSystem = func(*os.File) error { <-back; return nil }
 		require.ErrorIs(t, d.flush(t.Context(), d.cfg.DataDir, time.Minute), ErrStalled)
-		close(disk)
+		close(back)
 	})
 }

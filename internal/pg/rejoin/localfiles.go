@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
+
+	"pgsqlms/internal/pg/safefile"
 )
 
 // Files is the result of looking at every file of this node's instance, on all its volumes.
@@ -68,7 +70,10 @@ func (s *scan) add(file string, kind ObstacleKind) {
 // directory looks at a directory's entries. Those that are linked from elsewhere are only read, and never changed.
 func (s *scan) directory(ctx context.Context, dir string, linked bool) {
 	full := filepath.Join(s.root, dir)
-	entries, err := os.ReadDir(full)
+	open, entries, err := safefile.OpenEntries(full)
+	if err == nil {
+		defer open.Close()
+	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return
@@ -86,13 +91,13 @@ func (s *scan) directory(ctx context.Context, dir string, linked bool) {
 	for _, below := range []bool{false, true} { // the top comes first, in case the time runs out
 		for _, entry := range entries {
 			if entry.IsDir() == below && ctx.Err() == nil {
-				s.entry(ctx, path.Join(dir, entry.Name()), entry.Type()&fs.ModeSymlink != 0, linked)
+				s.entry(ctx, open, path.Join(dir, entry.Name()), entry.Type()&fs.ModeSymlink != 0, linked)
 			}
 		}
 	}
 }
 
-func (s *scan) entry(ctx context.Context, file string, isLink, linked bool) {
+func (s *scan) entry(ctx context.Context, parent *os.File, file string, isLink, linked bool) {
 	if isLink && s.follows == noLinks {
 		return
 	}
@@ -103,7 +108,7 @@ func (s *scan) entry(ctx context.Context, file string, isLink, linked bool) {
 	}
 	var about unix.Statx_t
 	before := s.inside
-	err := unix.Statx(unix.AT_FDCWD, filepath.Join(s.root, file), 0, unix.STATX_BASIC_STATS, &about)
+	err := unix.Statx(int(parent.Fd()), path.Base(file), 0, unix.STATX_BASIC_STATS, &about)
 	switch kind := about.Mode & unix.S_IFMT; {
 	case errors.Is(err, fs.ErrNotExist):
 	case err != nil:
@@ -126,13 +131,13 @@ func (s *scan) regular(file string, about *unix.Statx_t, linked bool) {
 		s.Bytes += about.Size
 		s.inside.bytes += about.Size
 	}
-	full := filepath.Join(s.root, file)
+	lacks := func(right uint32) bool { return denies(filepath.Join(s.root, file), right) }
 	switch {
 	case !linked && about.Attributes&(unix.STATX_ATTR_IMMUTABLE|unix.STATX_ATTR_APPEND) != 0:
 		s.add(file, Stuck)
 	case about.Uid == s.user && about.Mode&0o600 == 0o600: // nearly all files, so this saves half of the calls
-	case !denies(full, unix.R_OK|unix.W_OK):
-	case denies(full, unix.R_OK):
+	case !lacks(unix.R_OK | unix.W_OK):
+	case lacks(unix.R_OK):
 		s.add(file, Unreadable)
 	case !linked && isData(topOf(file)): // removeUnwritable takes the node's own out of pg_rewind's way
 		s.add(file, ReadOnly)

@@ -7,6 +7,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"syscall"
 
 	"pgsqlms/internal/sys/runner"
@@ -115,6 +117,21 @@ func ListNames(path string) ([]string, error) {
 	}
 	defer d.Close()
 	return d.Readdirnames(-1)
+}
+
+// OpenEntries returns an open directory, and its entries sorted by name. With very many files, calls that are relative
+// to the directory take a third of the time of those with a whole path.
+func OpenEntries(path string) (*os.File, []fs.DirEntry, error) {
+	dir, err := OpenDirectory(path)
+	if err != nil {
+		return nil, nil, err
+	}
+	entries, err := dir.ReadDir(-1)
+	if err != nil {
+		return nil, nil, errors.Join(err, dir.Close())
+	}
+	slices.SortFunc(entries, func(a, b fs.DirEntry) int { return strings.Compare(a.Name(), b.Name()) })
+	return dir, entries, nil
 }
 
 // SyncDirectory writes a directory to disk, so that new names and renames in it survive a crash.
