@@ -26,7 +26,7 @@ type DataDir struct {
 
 // Of returns the data directory of an instance. It does no I/O.
 func Of(db *pg.Instance) *DataDir {
-	return &DataDir{db: db, cfg: db.Config(), proc: "/proc", disk: disk{safefile.AwaitWrites, safefile.SyncFileSystem}}
+	return &DataDir{db: db, cfg: db.Config(), proc: "/proc", disk: realDisk}
 }
 
 func (d *DataDir) asUser(fn func() error) error { return runner.AsUser(d.cfg.User, fn) }

@@ -3,6 +3,7 @@ package rejoin
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -47,9 +48,36 @@ func TestAFlushCoversTheWALAndTheTablespaces(t *testing.T) {
 }
 
 func TestAFlushReportsAWriteErrorThatSyncfsHasMissed(t *testing.T) {
+	for _, errno := range []error{syscall.EIO, syscall.EACCES} { // NFS can refuse a write that it has buffered
+		d := newUnflushed(t)
+		d.disk.awaitWrites = func(*os.File, string) error { return &os.PathError{Op: "sync", Err: errno} }
+		require.ErrorIs(t, d.flush(t.Context(), d.cfg.DataDir, time.Minute), errno)
+	}
 	d := newUnflushed(t)
-	d.disk.awaitWrites = func(*os.File, string) error { return syscall.EIO }
+	d.disk.sync = func(string) error { return syscall.EIO }
 	require.ErrorIs(t, d.flush(t.Context(), d.cfg.DataDir, time.Minute), syscall.EIO)
+}
+
+func TestAFlushEndsWithTheFilesThatSyncfsDoesNotVouchFor(t *testing.T) {
+	for whole, want := range map[bool][]string{
+		true: {"", "global", "global/1"}, false: {"", "global", "global/1", datadir.ControlFile},
+	} {
+		d := newUnflushed(t)
+		require.NoError(t, os.WriteFile(d.path("global/1"), nil, 0o600))
+		var synced []string
+		var isWritten atomic.Bool
+		d.disk.fileSystemOf = func(*os.File) (safefile.FileSystem, error) {
+			return safefile.FileSystem{SyncsAsAWhole: whole}, nil
+		}
+		d.disk.syncFileSystem = func(*os.File) error { isWritten.Store(true); return nil }
+		d.disk.sync = func(path string) error {
+			assert.True(t, isWritten.Load(), "the file system comes first")
+			synced = append(synced, strings.TrimPrefix(strings.TrimPrefix(path, d.cfg.DataDir), "/"))
+			return safefile.Sync(path)
+		}
+		require.NoError(t, d.flush(t.Context(), d.cfg.DataDir, time.Minute))
+		assert.Equal(t, want, synced)
+	}
 }
 
 func TestAFlushWaitsForASlowDiskButNotForOneThatHangs(t *testing.T) {

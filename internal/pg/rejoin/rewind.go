@@ -130,7 +130,7 @@ func (d *DataDir) singleUser(ctx context.Context, lasting bool, more ...string) 
 // Rewindable runs pg_rewind --dry-run on the data directory, which must be shut down. Its errors are those of Rewind,
 // including ErrRewindNotNeeded.
 func (r *Rejoin) Rewindable(ctx context.Context, c pg.Conninfo, stall time.Duration) error {
-	_, err := r.runRewind(ctx, r.dir, c, stall, nil, "--dry-run")
+	_, err := r.pgRewind(ctx, r.dir, c, stall, nil, "--dry-run")
 	return err
 }
 
@@ -178,14 +178,14 @@ const ensureShutdownMajor = 13
 func (r *Rejoin) rewind(
 	ctx context.Context, dir string, c pg.Conninfo, stall time.Duration, told Progress,
 ) (changed bool, err error) {
-	if changed, err = r.runRewind(ctx, dir, c, stall, told, "--progress"); err != nil {
+	if changed, err = r.pgRewind(ctx, dir, c, stall, told, "--progress"); err != nil {
 		return changed, err
 	}
 	return true, r.data.flush(ctx, dir, stall)
 }
 
-// runRewind runs pg_rewind on dir and reports whether it may have changed anything.
-func (r *Rejoin) runRewind(
+// pgRewind runs pg_rewind on dir and reports whether it may have changed anything.
+func (r *Rejoin) pgRewind(
 	ctx context.Context, dir string, c pg.Conninfo, stall time.Duration, told Progress, more ...string,
 ) (changed bool, err error) {
 	major, err := r.data.db.ProgramVersion(ctx)
