@@ -30,6 +30,14 @@ func (d *DataDir) mounts() ([]string, error) {
 	return points, nil
 }
 
+// hasNoInnerMount reports whether it is known that nothing is mounted below the data directory.
+func (d *DataDir) hasNoInnerMount() bool {
+	mounted, err := d.mounts()
+	var dir string
+	err = errors.Join(err, d.asUser(func() (err error) { dir, err = d.cfg.RealDataDir(); return err }))
+	return err == nil && !slices.ContainsFunc(within(mounted, dir), func(point string) bool { return point != dir })
+}
+
 // within returns the paths that lie in a directory, or are that directory.
 func within(paths []string, dir string) (found []string) {
 	for _, path := range paths {

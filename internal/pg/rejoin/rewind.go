@@ -96,7 +96,9 @@ func (d *DataDir) recoverKeepingWAL(ctx context.Context, lasting bool) error {
 		return d.singleUser(ctx, lasting, "-c", "wal_keep_segments="+most)
 	}
 	args := []string{"-c", "wal_keep_size=" + most}
-	if major >= syncFSMajor { // otherwise the recovery begins with a sync of each file: 10 s for 300,000 of them
+	// Otherwise the recovery begins with a sync of each file: 10 s for 300,000 of them. But PostgreSQL's syncfs skips a
+	// mounted pg_wal. It could then write pages whose WAL a power loss takes, and pg_rewind would miss those pages.
+	if major >= syncFSMajor && d.hasNoInnerMount() {
 		args = append(args, "-c", "recovery_init_sync_method=syncfs")
 	}
 	return d.singleUser(ctx, lasting, args...)
