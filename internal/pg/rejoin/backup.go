@@ -185,6 +185,7 @@ func (d *DataDir) restore(
 	if b.silent {
 		stall = silentWait
 	}
+	d.forgetWriteErrors(ctx, to.dir, stall)
 	said, err := d.runWatched(ctx, program, b.tool.restoreArgs(to), nil, stall, readRestoreOutput)
 	if err != nil {
 		return said, err

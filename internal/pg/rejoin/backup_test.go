@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -80,6 +81,20 @@ func backupBy(t *testing.T, tool backupTool, script string) Backup {
 
 func TestARestoreEndsWithItsDataOnDisk(t *testing.T) {
 	d, b := newRejoinDir(t).data, backupBy(t, pgBackRest{}, "true")
+	require.NoError(t, d.Restore(t.Context(), b, "n1", time.Minute))
+	d.disk.sync = func(string) error { return syscall.EIO }
+	require.ErrorIs(t, d.Restore(t.Context(), b, "n1", time.Minute), syscall.EIO)
+}
+
+func TestAnEarlierWriteErrorDoesNotFailARestore(t *testing.T) {
+	d, b := newUnflushed(t), backupBy(t, pgBackRest{}, "true")
+	var reported atomic.Bool
+	d.disk.syncFileSystem = func(*os.File) error {
+		if reported.Swap(true) {
+			return nil
+		}
+		return syscall.EIO
+	}
 	require.NoError(t, d.Restore(t.Context(), b, "n1", time.Minute))
 	d.disk.syncFileSystem = func(*os.File) error { return syscall.EIO }
 	require.ErrorIs(t, d.Restore(t.Context(), b, "n1", time.Minute), syscall.EIO)

@@ -70,6 +70,7 @@ func (d *DataDir) clone(ctx context.Context, c Clone, dir string, before func() 
 		return err
 	}
 	args := slices.Concat([]string{"--pgdata=" + dir, "--dbname=" + dsn, "--no-password", noSync}, c.Options(), more)
+	d.forgetWriteErrors(ctx, dir, c.Stall)
 	if _, err := d.runTool(ctx, "pg_basebackup", args, env, c.Stall, c.Told); err != nil {
 		return err
 	}

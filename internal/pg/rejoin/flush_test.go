@@ -24,6 +24,9 @@ func newUnflushed(t *testing.T) *DataDir {
 	d := Of(pg.New(pg.Config{PGData: t.TempDir(), User: runner.User{UID: uint32(os.Geteuid())}}))
 	require.NoError(t, os.Mkdir(d.path("global"), 0o700))
 	require.NoError(t, os.WriteFile(d.path(datadir.ControlFile), nil, 0o600))
+	d.disk.fileSystemOf = func(*os.File) (safefile.FileSystem, error) { // whatever has the temporary directory
+		return safefile.FileSystem{SyncsAsAWhole: true}, nil
+	}
 	return d
 }
 
@@ -71,7 +74,7 @@ func TestAFlushEndsWithTheFilesThatSyncfsDoesNotVouchFor(t *testing.T) {
 		}
 		d.disk.syncFileSystem = func(*os.File) error { isWritten.Store(true); return nil }
 		d.disk.sync = func(path string) error {
-			assert.True(t, isWritten.Load(), "the file system comes first")
+			assert.Equal(t, whole, isWritten.Load(), "the file system comes first")
 			synced = append(synced, strings.TrimPrefix(strings.TrimPrefix(path, d.cfg.DataDir), "/"))
 			return safefile.Sync(path)
 		}

@@ -376,11 +376,11 @@ func TestARecoveryWithAMountedWALSyncsEachFile(t *testing.T) {
 	w.data.proc = t.TempDir()
 	postgres := backupBy(t, nil, `[ "$1" = --single ] || exec echo 'postgres (PostgreSQL) 15.6'; echo "$@" >"$0.args"`)
 	require.NoError(t, os.Rename(postgres.program, w.data.cfg.Program("postgres")))
-	for point, quick := range map[string]bool{w.dir: true, w.dir + "/pg_wal": false} {
+	for point, method := range map[string]string{w.dir: "syncfs", w.dir + "/pg_wal": "fsync"} {
 		w.file(filepath.Join(w.data.proc, "self/mountinfo"), "36 22 98:0 / "+point+" rw - ext4 /dev/sdb rw\n")
 		require.NoError(t, w.data.recoverKeepingWAL(t.Context(), true))
 		args, err := os.ReadFile(w.data.cfg.Program("postgres.args"))
 		require.NoError(t, err)
-		require.Equal(t, quick, strings.Contains(string(args), "syncfs"), point)
+		require.Contains(t, string(args), "recovery_init_sync_method="+method, point)
 	}
 }

@@ -96,10 +96,14 @@ func (d *DataDir) recoverKeepingWAL(ctx context.Context, lasting bool) error {
 		return d.singleUser(ctx, lasting, "-c", "wal_keep_segments="+most)
 	}
 	args := []string{"-c", "wal_keep_size=" + most}
-	// Otherwise the recovery begins with a sync of each file: 10 s for 300,000 of them. But PostgreSQL's syncfs skips a
-	// mounted pg_wal. It could then write pages whose WAL a power loss takes, and pg_rewind would miss those pages.
-	if major >= syncFSMajor && d.hasNoInnerMount() {
-		args = append(args, "-c", "recovery_init_sync_method=syncfs")
+	// With fsync, the recovery begins with a sync of each file: 10 s for 300,000 of them. But PostgreSQL's syncfs skips
+	// a mounted pg_wal. It could then write pages whose WAL a power loss takes, and pg_rewind would miss those pages.
+	method := "syncfs"
+	if !d.hasNoInnerMount() {
+		method = "fsync"
+	}
+	if major >= syncFSMajor {
+		args = append(args, "-c", "recovery_init_sync_method="+method)
 	}
 	return d.singleUser(ctx, lasting, args...)
 }
@@ -180,13 +184,14 @@ const ensureShutdownMajor = 13
 func (r *Rejoin) rewind(
 	ctx context.Context, dir string, c pg.Conninfo, stall time.Duration, told Progress,
 ) (changed bool, err error) {
+	r.data.forgetWriteErrors(ctx, dir, stall)
 	if changed, err = r.pgRewind(ctx, dir, c, stall, told, "--progress"); err != nil {
 		return changed, err
 	}
 	return true, r.data.flush(ctx, dir, stall)
 }
 
-// pgRewind runs pg_rewind on dir and reports whether it may have changed anything.
+// pgRewind runs pg_rewind on dir. With an error, it reports whether pg_rewind may have changed anything.
 func (r *Rejoin) pgRewind(
 	ctx context.Context, dir string, c pg.Conninfo, stall time.Duration, told Progress, more ...string,
 ) (changed bool, err error) {

@@ -43,6 +43,8 @@ func TestALeftoverThatIsNoDirectoryIsNotInTheWay(t *testing.T) {
 	var p DataDirState
 	require.NoError(t, p.measure(t.Context(), "", []string{file, link}))
 	require.Equal(t, DataDirState{Sized: true}, p)
+	require.Error(t, p.measure(t.Context(), "", []string{file + "/below"}), "it cannot be examined")
+	require.False(t, p.Sized)
 }
 
 // A slot whose state file cannot be parsed is listed with an unknown kind.

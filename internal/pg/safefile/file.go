@@ -135,12 +135,16 @@ func OpenEntries(path string) (*os.File, []fs.DirEntry, error) {
 }
 
 // SyncDirectory writes a directory to disk, so that new names and renames in it survive a crash.
-func SyncDirectory(dir string) error {
-	d, err := OpenDirectory(dir)
+func SyncDirectory(dir string) error { return syncOpened(OpenDirectory(dir)) }
+
+// Sync writes a file or a directory to disk.
+func Sync(path string) error { return syncOpened(os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)) }
+
+func syncOpened(f *os.File, err error) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(d.Sync(), d.Close())
+	return errors.Join(f.Sync(), f.Close())
 }
 
 // maxLinks is how many symbolic links are followed; the kernel also gives up after 40.

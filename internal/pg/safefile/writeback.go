@@ -2,7 +2,6 @@ package safefile
 
 import (
 	"cmp"
-	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -50,13 +49,4 @@ func AwaitWrites(dir *os.File, name string) error {
 		return failed("sync", err)
 	}
 	return nil
-}
-
-// Sync writes a file or a directory to disk.
-func Sync(path string) error {
-	f, err := os.OpenFile(path, os.O_RDONLY|unix.O_NONBLOCK, 0)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
 }
