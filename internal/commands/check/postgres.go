@@ -655,7 +655,7 @@ func (j *checker) lostSlot(check, node string, slot query.Slot) {
 // dropped only if that standby never comes back.
 func (j *checker) unusedSlotAdvice(node string, slot query.Slot) (expected, todo string) {
 	if j.IsPermanentSlot(slot.Name) { // the agent would create it again, without the WAL that its receiver lacks
-		return "a receiver: " + metadata.PermanentSlots + " names the slot", diagnosis.StartReceiver
+		return "a receiver: " + metadata.PermanentSlots + " names the slot", diagnosis.StartReceiver(j.Resource)
 	}
 	drop := diagnosis.DropSlot(j.Resource, node, slot.Name)
 	var notQueried []string

@@ -41,8 +41,7 @@ func (j *checker) logicalSlots() {
 		expected, todo := "a consumer that can start over after a failover",
 			"upgrade to PostgreSQL 17 or newer, which copies logical slots to the standbys"
 		if datadir.Major(primary.Settings["server_version"]) >= query.SlotSyncMajor {
-			expected, todo = "failover=true, with which the standbys have the slot, too",
-				"on the subscriber, while the subscription is disabled: alter subscription NAME set (failover = true)"
+			expected, todo = "failover=true, with which the standbys have the slot, too", diagnosis.EnableFailover
 		}
 		j.Warn("logical-slot-not-copied", check, j.Primary, "a failover loses "+slotsText(left), expected, todo)
 	}

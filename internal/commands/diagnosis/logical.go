@@ -87,13 +87,16 @@ const (
 	LossUnknown    SlotLoss = "unknown"
 )
 
+// EnableFailover is the remedy for a logical slot that the standbys do not copy. Only the subscriber knows the name.
+const EnableFailover = "on the subscriber, while the subscription is disabled: " +
+	"alter subscription NAME set (failover = true)"
+
 // lossTexts has the explanation and the remedy of each loss.
 var lossTexts = map[SlotLoss]struct{ why, todo string }{
 	LossVersion: {"PostgreSQL before 17 copies no slots",
 		"stop the writes and let its consumer catch up first; afterwards re-create the slot on the new primary"},
-	LossNoFailover: {"it was made without failover=true",
-		"on the subscriber, while the subscription is disabled: alter subscription NAME set (failover = true)"},
-	LossNoCopy: {"that node has no valid copy of it", "pgsqlms check, which says what the standby lacks"},
+	LossNoFailover: {"it was made without failover=true", EnableFailover},
+	LossNoCopy:     {"that node has no valid copy of it", "pgsqlms check, which says what the standby lacks"},
 	LossNotReady: {"the copy on that node is not ready yet",
 		"run the command again when the consumer has read some more"},
 	LossUnknown: {"that node has not said whether it has a copy", "pgsqlms status"},

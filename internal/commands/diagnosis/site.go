@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"pgsqlms/internal/commands/history"
 	"pgsqlms/internal/commands/survey"
@@ -165,19 +166,27 @@ func noPrimaryToDo(d *Diagnosis) string {
 	if d.TargetRole() != "" {
 		return enableToDo(d, d.Resource.UnsetCommand("target-role"))
 	}
-	if len(d.State.Promoted(d.Resource.Name)) == 0 && d.ByAddress.OK() && !d.ByAddress.Report.InRecovery {
+	if d.reachesOtherPrimary() {
 		return "a primary answers where primary_conninfo leads; if it is another site's: pgsqlms site follow " +
 			shell.Word(d.OutsideHost())
 	}
 	return "pgsqlms explain; if an election waits, bring back the nodes that it names, or see pgsqlms failover"
 }
 
-// OutsideHost returns the host outside the cluster from which a standby streams, or else a placeholder.
+// reachesOtherPrimary reports whether a primary answers where primary_conninfo leads, although no node is promoted.
+func (d *Diagnosis) reachesOtherPrimary() bool {
+	return len(d.State.Promoted(d.Resource.Name)) == 0 && d.ByAddress.OK() && !d.ByAddress.Report.InRecovery
+}
+
+// OutsideHost returns the host outside the cluster from which a standby streams or would stream, or else a placeholder.
 func (d *Diagnosis) OutsideHost() string {
 	for _, node := range d.StreamingFromOutside() {
 		if r := d.ReportOf(node).Receiver; r != nil && r.Host != "" {
 			return r.Host
 		}
+	}
+	if d.reachesOtherPrimary() && d.Address != "" && !strings.Contains(d.Address, ",") && d.NodeAt(d.Address) == "" {
+		return d.Address
 	}
 	return "HOST"
 }

@@ -95,4 +95,10 @@ func TestAnUndeclaredStandbySiteIsToldTheCommand(t *testing.T) {
 	f.ByAddress = leads("n1", "n2", "n3")
 	found := diagnosis.Of(f.Survey).Select(func(one diagnosis.Case) bool { return one.Code == "no-primary" })
 	assert.Contains(t, found[0].ToDo, "pgsqlms site follow 10.77.0.100")
+
+	f.Local, f.Others = survey.Answer{Err: errSilent}, nil // no standby streams
+	for address, want := range map[string]string{"db.example.com": "db.example.com", "a,b": "HOST", "n1": "HOST"} {
+		f.Address = address
+		assert.Equal(t, want, diagnosis.Of(f.Survey).OutsideHost())
+	}
 }

@@ -1,11 +1,16 @@
 package diagnosis
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
 	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/settings"
+	"pgsqlms/internal/text/shell"
 	"pgsqlms/metadata"
 )
 
@@ -30,13 +35,25 @@ var syncOutsiderConditions = []Condition{
 		Find: absentReceivers},
 }
 
-// ResetBarman is what Barman needs after a restore. It would otherwise ask for WAL beyond the new timeline's start.
-const ResetBarman = "barman receive-wal --reset SERVER"
+// barman returns a command of Barman's for the instance. Its name there is known if "pgsqlms config" has set
+// restore_command.
+func barman(r crm.Resource, command string) string {
+	list, _ := settings.Parse(r.Params[metadata.Settings])
+	return "barman " + command + " " + shell.Word(cmp.Or(rejoin.BarmanServer(list["restore_command"]), "SERVER"))
+}
 
-// StartReceiver is the remedy for a permanent slot from which nothing streams.
-const StartReceiver = "start its receiver; " + barmanStarts + "; after a restore it needs: " + ResetBarman
+// ResetBarman returns what Barman needs after a restore. It would otherwise ask for WAL beyond the new timeline's
+// start.
+func ResetBarman(r crm.Resource) string { return barman(r, "receive-wal --reset") }
 
-const barmanStarts = "Barman does that within a minute, or says why not: barman check SERVER"
+// StartReceiver returns the remedy for a permanent slot from which nothing streams.
+func StartReceiver(r crm.Resource) string {
+	return "start its receiver; " + barmanStarts(r) + "; after a restore it needs: " + ResetBarman(r)
+}
+
+func barmanStarts(r crm.Resource) string {
+	return "Barman does that within a minute, or says why not: " + barman(r, "check")
+}
 
 // absentReceivers reports the permanent slots from which nothing streams. Such a slot usually feeds the archive.
 func absentReceivers(d *Diagnosis) (found []Case) {
@@ -48,7 +65,7 @@ func absentReceivers(d *Diagnosis) (found []Case) {
 		if !slices.ContainsFunc(primary.Slots, func(s query.Slot) bool { return s.Name == name && s.Active }) {
 			found = append(found, Report("nothing receives WAL from the slot "+name+" of "+metadata.PermanentSlots,
 				"a receiver: an archive that streams from this slot lacks all WAL since it has left",
-				StartReceiver)...)
+				StartReceiver(d.Resource))...)
 		}
 	}
 	return found
@@ -64,12 +81,12 @@ func unreadyOutsiders(d *Diagnosis) (found []Case) {
 		case !streams:
 			found = append(found, Report(name+" does not stream from the primary",
 				"a receiver that acknowledges commits while a standby is away",
-				"start it; "+barmanStarts)...)
+				"start it; "+barmanStarts(d.Resource))...)
 		case row.LeavesUnflushed():
 			found = append(found, Report(name+" does not flush each commit",
 				"pg_receivewal --synchronous: otherwise commits hang while they wait for it",
-				"restart it while synchronous_standby_names names it; for Barman: barman receive-wal --stop SERVER; "+
-					"barman cron")...)
+				"restart it while synchronous_standby_names names it; for Barman: "+
+					barman(d.Resource, "receive-wal --stop")+"; barman cron")...)
 		}
 	}
 	return found

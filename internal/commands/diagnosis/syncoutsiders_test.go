@@ -45,3 +45,10 @@ func TestAPermanentSlotNeedsItsReceiver(t *testing.T) {
 		assert.Equal(t, !active, check.Diagnose(f.Facts).Has("slot-receiver-away"))
 	}
 }
+
+func TestARemedyHasBarmansNameForTheInstance(t *testing.T) {
+	r := healthy(t).Resource
+	assert.Equal(t, "barman receive-wal --reset SERVER", diagnosis.ResetBarman(r))
+	r.Params["settings"] = "restore_command='barman-wal-restore -U barman backup.example.com main %f %p'"
+	assert.Equal(t, "barman receive-wal --reset main", diagnosis.ResetBarman(r))
+}

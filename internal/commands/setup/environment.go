@@ -38,13 +38,17 @@ func (p *initPlanner) checkEnvironment(ctx context.Context) {
 				lost = append(lost, name)
 			}
 		}
+		example := "NAME"
+		if len(lost) > 0 {
+			example = lost[0]
+		}
 		if files := unit.List("EnvironmentFiles"); len(files) > 0 && len(given) == 0 {
 			lost = append(lost, "the variables in "+files[0])
 		}
 		if len(lost) > 0 {
 			p.Checks.Warn(check, "", "PostgreSQL will not get "+console.And(lost)+" from "+unit["Id"],
 				"no variable that archive_command or restore_command needs",
-				"write them into "+file+", as in NAME = 'value'")
+				"write them into "+file+", as in "+example+" = 'value'")
 		}
 	}
 }

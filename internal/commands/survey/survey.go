@@ -75,6 +75,7 @@ type Survey struct {
 	Others    map[string]Answer                    // by node
 	Waits     map[string]maybe.Result[query.Waits] // by node
 	ByAddress Answer                               // from the address in primary_conninfo, whose node is not known
+	Address   string                               // that address; it may be a list
 	Site      SiteAnswer                           // from the site that this cluster follows, if it does
 	Resolved  Resolved                             // the hosts that are compared with the cluster's own
 
@@ -364,6 +365,7 @@ func (s *Survey) askOtherNodes(ctx context.Context) {
 	defer cancel()
 	var asked sync.WaitGroup
 	if err == nil && (!s.Local.OK() || s.Local.Report.InRecovery) {
+		s.Address = conninfo.Host()
 		asked.Go(func() { s.ByAddress = s.Ask(ctx, conninfo) })
 	}
 	s.Others = OfEach(s.QueryableNodes(), func(node string) Answer {

@@ -17,6 +17,13 @@ type barman struct {
 	server           string
 }
 
+// BarmanServer returns Barman's name for the instance, if a restore_command has it.
+func BarmanServer(restoreCommand string) string {
+	b, _ := BackupOf(restoreCommand)
+	tool, _ := b.tool.(barman)
+	return tool.server
+}
+
 // walRestoreOption is a command-line option of barman-wal-restore.
 type walRestoreOption struct {
 	long, short string

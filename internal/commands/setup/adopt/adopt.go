@@ -256,7 +256,7 @@ func (p *planner) finish(ctx context.Context) {
 func (p *planner) addWaitForRecord() {
 	if len(setup.ParametersOf(p.Primitive.Params).PermanentSlots) > 0 {
 		p.Next = append(p.Next, "if Barman streams the WAL, run on its machine, before the next backup: "+
-			diagnosis.ResetBarman)
+			diagnosis.ResetBarman(p.Primitive))
 	}
 	p.AddWaitForPrimary(p.Primitive.Params, p.CIB.MandatoryFollowers(p.Primitive))
 	until := func(ctx context.Context) (missing, fatal error) {
@@ -293,7 +293,7 @@ func (p *planner) banStandbys(mayRebuild func(node string) bool) (rebuilt []stri
 	if len(rebuilt) > 0 {
 		p.Checks.Warn("standbys", "", "on "+console.And(rebuilt)+", any data in "+p.Layout.DataDir+
 			" is deleted",
-			"that you do not need that data", "to keep a node's data, add --keep NODE")
+			"that you do not need that data", "to keep a node's data, name it, as in --keep "+shell.Word(rebuilt[0]))
 	}
 	return rebuilt
 }
