@@ -106,6 +106,7 @@ func (d *DataDir) runWatched(
 	go func() { output <- read(reading, alive) }()
 	out, err := runner.Run(ctx, runner.Cmd{
 		Path: path, Args: args, User: &d.cfg.User, Stdout: writing, Stderr: writing,
+		Forks: true, // pg_basebackup's WAL streamer would fill the disk
 		// pg_rewind runs restore_command
 		Inherited: d.cfg.ServerEnvironment(), Env: append([]string{"LC_ALL=C"}, env...),
 	})

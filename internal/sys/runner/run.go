@@ -44,6 +44,9 @@ type Cmd struct {
 	Env  []string // KEY=value, on top of the clean environment
 	Dir  string   // "/" when empty
 
+	// Forks is set for a program whose children would work on if it were killed with this process.
+	Forks bool
+
 	// Inherited replaces the clean environment if it is set; see the function Inherited.
 	Inherited []string
 
@@ -65,13 +68,17 @@ type Result struct {
 // is a Result, not an error. An error means that the program could not be
 // started, was killed by a signal (see ErrNotRun), wrote too much, or had not ended
 // when ctx did: then its whole process group is killed, and the error wraps ctx.Err().
-// When this process is killed, so is the program, though not what it has started.
+// When this process is killed, so is the program, though what it has started only with Cmd.Forks.
 //
 // The program gets a clean environment (LC_ALL=C, a fixed PATH, HOME, USER and
 // LOGNAME of the user, and Env), and a session of its own.
 func Run(ctx context.Context, c Cmd) (Result, error) {
 	if err := ctx.Err(); err != nil {
 		return Result{}, fmt.Errorf("%s not started: %w", c.Path, err)
+	}
+	program, atDeath := c.Path, syscall.SIGKILL
+	if c.Forks { // timeout(1) without a limit passes the signal on to its whole process group
+		c.Path, c.Args, atDeath = "/usr/bin/timeout", append([]string{"0", c.Path}, c.Args...), syscall.SIGTERM
 	}
 	cmd, err := build(ctx, c)
 	if err != nil {
@@ -81,18 +88,21 @@ func Run(ctx context.Context, c Cmd) (Result, error) {
 	// locked: otherwise AsUser could take it over, and it would exit when that work is done.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL
+	cmd.SysProcAttr.Pdeathsig = atDeath
 	cmd.Cancel = func() error { return killGroup(cmd.Process.Pid) }
 	cmd.WaitDelay = outputDelay
 	direct(cmd, c.Stdin, nil, nil)
 	stdout, stderr := capture(&cmd.Stdout, c.Stdout), capture(&cmd.Stderr, c.Stderr)
-	err = cmd.Run()
+	if err = cmd.Run(); err != nil && c.Forks && cmd.Process != nil { // the program alone may have been killed
+		_ = killGroup(cmd.Process.Pid)
+	}
+	cmd.Path = program // for the errors
 	result := Result{Stdout: stdout.String(), Stderr: stderr.String()}
 	if cmd.ProcessState != nil {
 		result.Code = cmd.ProcessState.ExitCode()
 	}
 	if err = outcome(ctx, cmd, err); err == nil && stdout.cut {
-		err = fmt.Errorf("%s: %w", c.Path, ErrOutputTooLarge)
+		err = fmt.Errorf("%s: %w", program, ErrOutputTooLarge)
 	}
 	return result, err
 }

@@ -275,7 +275,13 @@ const asParent = "PGSQLMS_TEST_PARENT_OF"
 
 func TestMain(m *testing.M) {
 	if file := os.Getenv(asParent); file != "" {
-		_, _ = Run(context.Background(), sh("echo $$ >"+file+".new; mv "+file+".new "+file+"; exec sleep 1000"))
+		tell := " >" + file + ".new; mv " + file + ".new " + file
+		c := sh("echo $$" + tell + "; exec sleep 1000")
+		if filepath.Base(file) == "child" {
+			c = sh("sleep 1000 & echo $!" + tell + "; wait")
+			c.Forks = true
+		}
+		_, _ = Run(context.Background(), c)
 		os.Exit(1)
 	}
 	os.Exit(m.Run())
@@ -283,7 +289,25 @@ func TestMain(m *testing.M) {
 
 // The programs die with the agent, although they are not in the process group that Pacemaker kills.
 func TestRunLeavesNothingBehindWhenKilled(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "pid")
+	for _, which := range []string{"program", "child"} {
+		t.Run(which, func(t *testing.T) { requireDiesWithParent(t, filepath.Join(t.TempDir(), which)) })
+	}
+}
+
+func TestAProgramThatForksKeepsItsNameAndItsCode(t *testing.T) {
+	c := sh("exit 3")
+	c.Forks = true
+	out, err := Run(t.Context(), c)
+	require.NoError(t, err)
+	require.Equal(t, 3, out.Code)
+
+	c.Args = sh("kill -9 $$").Args
+	_, err = Run(t.Context(), c)
+	require.ErrorIs(t, err, ErrNotRun)
+	require.ErrorContains(t, err, c.Path+" was ended")
+}
+
+func requireDiesWithParent(t *testing.T, file string) {
 	parent := exec.Command(os.Args[0])
 	parent.Env = append(os.Environ(), asParent+"="+file)
 	require.NoError(t, parent.Start())
