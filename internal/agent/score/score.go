@@ -4,6 +4,8 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"pgsqlms/internal/agent/action"
@@ -52,7 +54,11 @@ func (s State) HadNoCandidate(self string) bool {
 func (sc *Scorer) Read(ctx context.Context, nodes []string) (map[string]int, error) {
 	scores, err := sc.CRM.Scores(ctx, sc.Req.Instance, nodes)
 	if err == nil {
-		sc.Log.Debugf("read the promotion scores of %q: %v", nodes, scores)
+		var found []string
+		for _, node := range slices.Sorted(maps.Keys(scores)) {
+			found = append(found, node+"="+strconv.Itoa(scores[node]))
+		}
+		sc.Log.Debugf("read the promotion scores of %s: %s", strings.Join(nodes, ", "), strings.Join(found, " "))
 	}
 	return scores, err
 }
