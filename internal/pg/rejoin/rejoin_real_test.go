@@ -106,6 +106,7 @@ func settledAt(t *testing.T, s *server) {
 	require.True(t, source.CheckpointedOnTimeline())
 	require.True(t, source.Allowed && source.FullPageWrites && source.MayCheckpoint)
 	require.Zero(t, source.Tablespaces)
+	require.GreaterOrEqual(t, source.WALBytes, uint64(1<<20), "a segment at least")
 	size, err := s.AskSize(t.Context(), s.conninfo())
 	require.NoError(t, err)
 	require.Positive(t, size)

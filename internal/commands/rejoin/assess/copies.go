@@ -41,7 +41,7 @@ func (j *checker) copies() {
 		}
 		j.Fail("no-room-for-way-back", "space", "", NoSafetyCopyText(j.NoSafetyCopy, j.Source),
 			"a second standby that streams, or disk space for a copy of the data until this node streams",
-			todo+", or start another standby; or take the risk: "+inPlaceCommand)
+			todo+", or start another standby; or take the risk: "+j.inPlaceCommand())
 		return
 	}
 	j.SafetyCopy = true

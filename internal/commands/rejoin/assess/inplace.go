@@ -13,8 +13,13 @@ import (
 	"pgsqlms/internal/text/shell"
 )
 
-// inPlaceCommand is the remedy for data that cannot be repaired beside the data directory.
-const inPlaceCommand = "pgsqlms rejoin --in-place"
+// inPlaceCommand returns the remedy for data that cannot be repaired beside the data directory.
+func (j *checker) inPlaceCommand() string {
+	if j.options.Clone { // without it, a standby that streams has nothing to repair
+		return "pgsqlms rejoin --clone --in-place"
+	}
+	return "pgsqlms rejoin --in-place"
+}
 
 // worksInPlace reports whether the data directory is repaired where it is. Only such a rejoin can finish an interrupted
 // one, or remove leftovers beside a directory that cannot be moved.
@@ -187,12 +192,17 @@ func (j *checker) estimate() {
 		space = console.Bytes(j.ExtraDisk)
 	}
 	j.Cost = []string{copying + "; " + space + " more disk space"}
+	own := rejoin.WALSelection{Diverged: true}.Bytes(d.WAL)
+	if theirs := j.UpstreamSQL.WALBytes; j.Way == ByRewind && theirs > own {
+		j.Cost = append(j.Cost, "pg_wal grows by up to "+console.Bytes(theirs-own)+
+			", because pg_rewind fetches the WAL files of "+j.Source)
+	}
 	if why, _ := InPlaceObstacle(d.Layout); j.NoCopy || j.Way != ByRewind || why != "" {
 		return
 	}
 	saved := rejoin.WALSelection{Diverged: true, From: j.diverged.Left.LSN}.Bytes(d.WAL)
 	if j.Bytes > muchCheaper+saved && j.Bytes > 10*saved {
-		j.Cost = append(j.Cost, inPlaceCommand+" needs no copy: it keeps only this node's WAL since the fork, "+
+		j.Cost = append(j.Cost, j.inPlaceCommand()+" needs no copy: it keeps only this node's WAL since the fork, "+
 			console.Bytes(saved))
 	}
 }

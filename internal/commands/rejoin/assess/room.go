@@ -70,7 +70,7 @@ func (j *checker) roomBeside() {
 	const check = "directory"
 	j.must("directory-unwritable", check, d.Writable, ParentOf(d.DataDir)+" "+
 		map[bool]string{true: "can", false: "cannot"}[d.Writable]+" be written to by "+j.Instance.User.Name,
-		"the right to write: the new data are made in "+d.Work, inPlaceCommand)
+		"the right to write: the new data are made in "+d.Work, j.inPlaceCommand())
 	j.mounted()
 	j.ownFiles()
 	j.volume()
@@ -87,9 +87,9 @@ func (j *checker) roomBeside() {
 				shell.As(j.Instance.User.Name, "ln", "-sfn", "TARGET", d.DataDir+"/"+d.Relative))
 		}
 	case j.Way == ByRewind && DataOutside(d.Elsewhere) != "":
-		j.Fail("data-elsewhere", check, "", DataOutside(d.Elsewhere), "all data in the data directory", inPlaceCommand)
+		j.Fail("data-elsewhere", check, "", DataOutside(d.Elsewhere), "all data in the data directory", j.inPlaceCommand())
 	case j.Way == ByClone && j.NoClone != "":
-		j.Fail("copy-impossible", check, "", j.NoClone, "all data in the data directory", inPlaceCommand)
+		j.Fail("copy-impossible", check, "", j.NoClone, "all data in the data directory", j.inPlaceCommand())
 	case !j.DeltaRestore:
 		j.space()
 	}
@@ -133,7 +133,7 @@ func (j *checker) mounted() {
 		if point == d.DataDir {
 			expected = "a directory below the mount point: a mount point cannot be renamed"
 		}
-		j.Fail("directory-mounted", check, "", point+" is a file system of its own", expected, inPlaceCommand)
+		j.Fail("directory-mounted", check, "", point+" is a file system of its own", expected, j.inPlaceCommand())
 	}
 }
 
@@ -221,7 +221,7 @@ func (j *checker) space() {
 		todo += ", but leave " + d.Work + "/own, this node's own files"
 	}
 	if !j.options.Discard && d.Exists {
-		todo += ", or: " + inPlaceCommand
+		todo += ", or: " + j.inPlaceCommand()
 	}
 	need, free := j.Bytes+2*d.Own+Slack, d.Free+d.Left // this node's own files are saved, and copied back from there
 	if !sized {

@@ -144,7 +144,7 @@ func (j *checker) ownSlots() {
 		what, anew string
 	}{
 		{rejoin.SlotPhysical, "physical replication slots", "re-create them, once this node streams, with " +
-			diagnosis.MakeSlots(j.Resource, j.Node, "", kinds[rejoin.SlotPhysical]...)},
+			diagnosis.MakeSlots(j.Resource, j.Node, diagnosis.KeepFromNow, kinds[rejoin.SlotPhysical]...)},
 		{rejoin.SlotLogical, "logical replication slots",
 			"a slot that is synced from the primary comes back automatically; any other must be re-created by its " +
 				"consumer"},
