@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -44,7 +45,7 @@ type Cmd struct {
 	Env  []string // KEY=value, on top of the clean environment
 	Dir  string   // "/" when empty
 
-	// Forks is set for a program whose children would work on if it were killed with this process.
+	// Forks makes what the program has started end with it, also if this process is killed.
 	Forks bool
 
 	// Inherited replaces the clean environment if it is set; see the function Inherited.
@@ -76,10 +77,6 @@ func Run(ctx context.Context, c Cmd) (Result, error) {
 	if err := ctx.Err(); err != nil {
 		return Result{}, fmt.Errorf("%s not started: %w", c.Path, err)
 	}
-	program, atDeath := c.Path, syscall.SIGKILL
-	if c.Forks { // timeout(1) without a limit passes the signal on to its whole process group
-		c.Path, c.Args, atDeath = "/usr/bin/timeout", append([]string{"0", c.Path}, c.Args...), syscall.SIGTERM
-	}
 	cmd, err := build(ctx, c)
 	if err != nil {
 		return Result{}, err
@@ -88,23 +85,41 @@ func Run(ctx context.Context, c Cmd) (Result, error) {
 	// locked: otherwise AsUser could take it over, and it would exit when that work is done.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	cmd.SysProcAttr.Pdeathsig = atDeath
+	cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL
 	cmd.Cancel = func() error { return killGroup(cmd.Process.Pid) }
 	cmd.WaitDelay = outputDelay
 	direct(cmd, c.Stdin, nil, nil)
 	stdout, stderr := capture(&cmd.Stdout, c.Stdout), capture(&cmd.Stderr, c.Stderr)
-	if err = cmd.Run(); err != nil && c.Forks && cmd.Process != nil { // the program alone may have been killed
-		_ = killGroup(cmd.Process.Pid)
+	if err = cmd.Start(); err == nil {
+		if c.Forks {
+			defer watchGroup(ctx, c.User, cmd.Process.Pid)()
+		}
+		err = cmd.Wait()
 	}
-	cmd.Path = program // for the errors
 	result := Result{Stdout: stdout.String(), Stderr: stderr.String()}
 	if cmd.ProcessState != nil {
 		result.Code = cmd.ProcessState.ExitCode()
 	}
 	if err = outcome(ctx, cmd, err); err == nil && stdout.cut {
-		err = fmt.Errorf("%s: %w", program, ErrOutputTooLarge)
+		err = fmt.Errorf("%s: %w", c.Path, ErrOutputTooLarge)
 	}
 	return result, err
+}
+
+// watchGroup starts a shell that kills a process group when its input ends: when this process dies, or calls end. If
+// the shell cannot be started, the program runs without it.
+func watchGroup(ctx context.Context, user *User, group int) (end func()) {
+	shell, err := build(context.WithoutCancel(ctx), Cmd{
+		Path: "/bin/sh", Args: []string{"-c", "read _; kill -9 -" + strconv.Itoa(group)}, User: user,
+	})
+	if err != nil {
+		return func() {}
+	}
+	input, err := shell.StdinPipe()
+	if err != nil || shell.Start() != nil {
+		return func() {}
+	}
+	return func() { _, _ = input.Close(), shell.Wait() } // it fails if the group is empty, as it usually is
 }
 
 // build prepares what Run and Start have in common.

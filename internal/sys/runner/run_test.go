@@ -278,7 +278,7 @@ func TestMain(m *testing.M) {
 		tell := " >" + file + ".new; mv " + file + ".new " + file
 		c := sh("echo $$" + tell + "; exec sleep 1000")
 		if filepath.Base(file) == "child" {
-			c = sh("sleep 1000 & echo $!" + tell + "; wait")
+			c = sh("trap '' TERM; sleep 1000 & echo $!" + tell + "; wait")
 			c.Forks = true
 		}
 		_, _ = Run(context.Background(), c)
