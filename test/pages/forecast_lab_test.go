@@ -82,6 +82,12 @@ func (h inUse) lose(policy string, want aftermath, lost ...string) {
 		assert.Equal(h.t, f.Primary, h.c.write())
 	}
 
+	// Without a quorum, nothing has fenced them. These hosts boot in seconds, so a fencing would hit one that is back.
+	nodes := h.Nodes()
+	survivor := nodes[slices.IndexFunc(nodes, func(n lab.Node) bool { return !slices.Contains(lost, n.Name) })].Name
+	for _, node := range lost {
+		h.asked(survivor, 0, "", "crmadmin --dc_lookup --timeout 10s && stonith_admin --confirm "+node)
+	}
 	for _, node := range lost {
 		require.NoError(h.t, h.PlugCord(h.ctx, node))
 	}
