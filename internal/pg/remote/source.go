@@ -101,7 +101,6 @@ type RewindSource struct {
 	Checkpoint     wal.Timeline      // of its last checkpoint
 	Tablespaces    int               // other than the two that every server has
 	Locations      map[string]string // the directories of those outside the data directory, by OID
-	WALBytes       uint64            // in pg_wal, which pg_rewind fetches; 0 if that is not known
 	Slots          []query.Slot
 	SlotsErr       error // why Slots is unknown
 }
@@ -123,11 +122,6 @@ SELECT (SELECT ` + query.MayRewindSQL + ` FROM pg_catalog.pg_roles WHERE rolname
        (SELECT coalesce(pg_catalog.json_object_agg(oid, location), '{}')
         FROM pg_catalog.pg_tablespace, pg_catalog.pg_tablespace_location(oid) AS location WHERE location LIKE '/%')`
 
-// walBytesSQL needs only pg_rewind's rights, unlike pg_ls_waldir.
-const walBytesSQL = `
-SELECT sum(size) FROM pg_catalog.pg_ls_dir('pg_wal', true, false) AS name,
-    pg_catalog.pg_stat_file('pg_wal/' || name, true) WHERE NOT isdir`
-
 // AskRewindSource queries a primary's RewindSource over SQL.
 func (cl *Client) AskRewindSource(ctx context.Context, c conninfo.Conninfo) (s RewindSource, err error) {
 	conn, err := cl.ConnectRemote(ctx, c)
@@ -141,11 +135,6 @@ func (cl *Client) AskRewindSource(ctx context.Context, c conninfo.Conninfo) (s R
 	}
 	s.Slots, s.SlotsErr = conn.Slots(ctx)
 	s.Allowed, s.MayCheckpoint, s.FullPageWrites = r.Bool(0), r.Bool(1), r.Bool(2)
-	if s.Allowed {
-		if size, err := conn.Single(ctx, walBytesSQL, 1); err == nil { // only for an estimate
-			s.WALBytes, _ = strconv.ParseUint(size.Text(0), 10, 64)
-		}
-	}
 	if s.Timeline, err = wal.TimelineOfSegment(r.Text(3)); err != nil {
 		return s, err
 	}
@@ -163,12 +152,26 @@ SELECT sum(pg_catalog.pg_database_size(oid)) FROM pg_catalog.pg_database
 // AskSize returns the total size in bytes of the databases that the role may connect to. The server stats each of their
 // files for that.
 func (cl *Client) AskSize(ctx context.Context, c conninfo.Conninfo) (bytes uint64, err error) {
+	return cl.askBytes(ctx, c, sizeSQL)
+}
+
+// walSizeSQL needs only pg_rewind's rights, unlike pg_ls_waldir.
+const walSizeSQL = `
+SELECT sum(size) FROM pg_catalog.pg_ls_dir('pg_wal', true, false) AS name,
+    pg_catalog.pg_stat_file('pg_wal/' || name, true) WHERE NOT isdir`
+
+// AskWALSize returns the size in bytes of the files in pg_wal, which pg_rewind fetches.
+func (cl *Client) AskWALSize(ctx context.Context, c conninfo.Conninfo) (bytes uint64, err error) {
+	return cl.askBytes(ctx, c, walSizeSQL)
+}
+
+func (cl *Client) askBytes(ctx context.Context, c conninfo.Conninfo, sql string) (uint64, error) {
 	conn, err := cl.ConnectRemote(ctx, c)
 	if err != nil {
 		return 0, err
 	}
 	defer conn.Close()
-	r, err := conn.Single(ctx, sizeSQL, 1)
+	r, err := conn.Single(ctx, sql, 1)
 	if err != nil {
 		return 0, err
 	}

@@ -193,7 +193,7 @@ func (j *checker) estimate() {
 	}
 	j.Cost = []string{copying + "; " + space + " more disk space"}
 	own := rejoin.WALSelection{Diverged: true}.Bytes(d.WAL)
-	if theirs := j.UpstreamSQL.WALBytes; j.Way == ByRewind && theirs > own {
+	if theirs := j.UpstreamWAL; j.Way == ByRewind && theirs > own {
 		j.Cost = append(j.Cost, "pg_wal grows by up to "+console.Bytes(theirs-own)+
 			", because pg_rewind fetches the WAL files of "+j.Source)
 	}

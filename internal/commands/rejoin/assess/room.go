@@ -87,7 +87,8 @@ func (j *checker) roomBeside() {
 				shell.As(j.Instance.User.Name, "ln", "-sfn", "TARGET", d.DataDir+"/"+d.Relative))
 		}
 	case j.Way == ByRewind && DataOutside(d.Elsewhere) != "":
-		j.Fail("data-elsewhere", check, "", DataOutside(d.Elsewhere), "all data in the data directory", j.inPlaceCommand())
+		j.Fail("data-elsewhere", check, "", DataOutside(d.Elsewhere), "all data in the data directory",
+			j.inPlaceCommand())
 	case j.Way == ByClone && j.NoClone != "":
 		j.Fail("copy-impossible", check, "", j.NoClone, "all data in the data directory", j.inPlaceCommand())
 	case !j.DeltaRestore:
