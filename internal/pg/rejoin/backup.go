@@ -185,12 +185,12 @@ func (d *DataDir) restore(
 	if b.silent {
 		stall = silentWait
 	}
-	d.forgetWriteErrors(ctx, to.dir, stall)
-	said, err := d.runWatched(ctx, program, b.tool.restoreArgs(to), nil, stall, readRestoreOutput)
-	if err != nil {
-		return said, err
-	}
-	return said, d.flush(ctx, to.dir, stall) // Barman syncs nothing
+	var said toolOutput
+	err := d.fill(ctx, to.dir, stall, func() (err error) { // Barman syncs nothing
+		said, err = d.runWatched(ctx, program, b.tool.restoreArgs(to), nil, stall, readRestoreOutput)
+		return err
+	})
+	return said, err
 }
 
 // deltaOf reports whether the restore can start from the data that Take moved. If not, those must be removed, so it

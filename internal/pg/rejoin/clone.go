@@ -70,9 +70,8 @@ func (d *DataDir) clone(ctx context.Context, c Clone, dir string, before func() 
 		return err
 	}
 	args := slices.Concat([]string{"--pgdata=" + dir, "--dbname=" + dsn, "--no-password", noSync}, c.Options(), more)
-	d.forgetWriteErrors(ctx, dir, c.Stall)
-	if _, err := d.runTool(ctx, "pg_basebackup", args, env, c.Stall, c.Told); err != nil {
+	return d.fill(ctx, dir, c.Stall, func() error {
+		_, err := d.runTool(ctx, "pg_basebackup", args, env, c.Stall, c.Told)
 		return err
-	}
-	return d.flush(ctx, dir, c.Stall)
+	})
 }

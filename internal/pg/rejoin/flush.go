@@ -19,6 +19,15 @@ import (
 // noSync keeps pg_basebackup and pg_rewind from syncing what they have written, because flush does that.
 const noSync = "--no-sync"
 
+// fill runs a program that writes data into dir, and flushes them if it succeeds.
+func (d *DataDir) fill(ctx context.Context, dir string, stall time.Duration, program func() error) error {
+	d.forgetWriteErrors(ctx, dir, stall)
+	if err := program(); err != nil {
+		return err
+	}
+	return d.flush(ctx, dir, stall)
+}
+
 // flush writes the data that a program has left in dir to disk, with their WAL and tablespaces. It gives up after stall
 // without a finished file.
 //

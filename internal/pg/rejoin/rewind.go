@@ -184,14 +184,14 @@ const ensureShutdownMajor = 13
 func (r *Rejoin) rewind(
 	ctx context.Context, dir string, c pg.Conninfo, stall time.Duration, told Progress,
 ) (changed bool, err error) {
-	r.data.forgetWriteErrors(ctx, dir, stall)
-	if changed, err = r.pgRewind(ctx, dir, c, stall, told, "--progress"); err != nil {
-		return changed, err
-	}
-	return true, r.data.flush(ctx, dir, stall)
+	err = r.data.fill(ctx, dir, stall, func() (err error) {
+		changed, err = r.pgRewind(ctx, dir, c, stall, told, "--progress")
+		return err
+	})
+	return changed, err
 }
 
-// pgRewind runs pg_rewind on dir. With an error, it reports whether pg_rewind may have changed anything.
+// pgRewind runs pg_rewind on dir. Without --dry-run, it reports whether pg_rewind may have changed anything.
 func (r *Rejoin) pgRewind(
 	ctx context.Context, dir string, c pg.Conninfo, stall time.Duration, told Progress, more ...string,
 ) (changed bool, err error) {
