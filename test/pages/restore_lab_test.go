@@ -81,7 +81,7 @@ func (r *reader) stopBarmansReceiver() {
 	r.asked(lab.Client, 0, "", "su - barman -c 'barman cron'")
 	r.asked("n2", 0, "all is well", "pgsqlms status")
 	r.as(lab.Client, "barman receive-wal --stop main")
-	r.asked("n2", 0, "barman receive-wal --reset main", "pgsqlms status")
+	r.asked("n2", 0, "barman receive-wal --reset SERVER", "pgsqlms status")
 	assert.NotContains(r.t, r.said, "all is well")
 	r.as(lab.Client, "su - barman -c 'barman cron'")
 	r.asked("n2", 0, "all is well", "pgsqlms status")
