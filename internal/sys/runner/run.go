@@ -92,7 +92,8 @@ func Run(ctx context.Context, c Cmd) (Result, error) {
 	stdout, stderr := capture(&cmd.Stdout, c.Stdout), capture(&cmd.Stderr, c.Stderr)
 	if err = cmd.Start(); err == nil {
 		if c.Forks {
-			defer watchGroup(ctx, c.User, cmd.Process.Pid)()
+			endGroup := watchGroup(ctx, c.User, cmd.Process.Pid)
+			defer endGroup()
 		}
 		err = cmd.Wait()
 	}
