@@ -17,7 +17,7 @@ import (
 // plainFacts are the fields that are no probes, or that have their error beside them under another name.
 var plainFacts = map[reflect.Type]string{
 	reflect.TypeFor[survey.Survey](): "Taken Waited CIB FromDisk Resource Instance NoInstance WatchdogWait " +
-		"BeingReplaced Beside",
+		"BeingReplaced Beside Address",
 	reflect.TypeFor[check.Facts]():       "Version AppName Hosts Sessions Database SelfTried Pools",
 	reflect.TypeFor[restart.Facts]():     "",
 	reflect.TypeFor[check.RepairNeeds](): "Allowed InPlace Source",

@@ -22,6 +22,7 @@ import (
 	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/sys/maybe"
 	"pgsqlms/internal/text/console"
 )
 
@@ -659,7 +660,7 @@ const walRemoved = "requested WAL segment 000000020000000000000001 has already b
 
 func TestARewindNamesTheWALThatItFetches(t *testing.T) {
 	f := divergedFacts(t)
-	f.DataDirState.WAL, f.UpstreamWAL = []pgrejoin.Segment{{Size: 32 << 20}}, 576<<20
+	f.DataDirState.WAL, f.UpstreamWAL = []pgrejoin.Segment{{Size: 32 << 20}}, maybe.Answered[uint64](576<<20)
 	require.Contains(t, planRejoin(f, rejoinOptions{inPlace: true}).Cost,
 		"pg_wal grows by up to 544 MB, because pg_rewind fetches the WAL files of n3")
 }

@@ -75,7 +75,7 @@ type Survey struct {
 	Others    map[string]Answer                    // by node
 	Waits     map[string]maybe.Result[query.Waits] // by node
 	ByAddress Answer                               // from the address in primary_conninfo, whose node is not known
-	Address   string                               // that address; it may be a list
+	Address   string                               // that address, or a list; valid if ByAddress is OK
 	Site      SiteAnswer                           // from the site that this cluster follows, if it does
 	Resolved  Resolved                             // the hosts that are compared with the cluster's own
 

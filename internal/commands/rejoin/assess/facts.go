@@ -52,7 +52,8 @@ type Facts struct {
 	UpstreamSQL  remote.RewindSource // what the primary reports over SQL
 	SQLErr       error
 	UpstreamSize uint64 // bytes in its databases; 0 if it did not answer in time, or was not asked
-	UpstreamWAL  uint64 // bytes in its pg_wal; 0 if that is not known
+
+	UpstreamWAL maybe.Result[uint64] // bytes in its pg_wal
 
 	SourceFiles maybe.Result[[]rejoin.Obstacle] // see TrySource; asked only if nothing else prevents the rejoin
 	// why the primary would give pg_basebackup no connections; nil if not asked
@@ -172,7 +173,7 @@ func (f *Facts) askSource(ctx context.Context, i survey.Instance, held HeldWAL) 
 		bounded, cancel = runner.WithTimeout(ctx, SourceWait)
 		f.UpstreamSQL, f.SQLErr = Queries{f.Instance}.AskRewindSource(bounded, from)
 		if f.MayTrySource() { // only for an estimate
-			f.UpstreamWAL, _ = survey.QueryAt(bounded, f.Instance, (*pg.Instance).AskWALSize, from)
+			f.UpstreamWAL = maybe.Of(survey.QueryAt(bounded, f.Instance, (*pg.Instance).AskWALSize, from))
 		}
 		cancel()
 		return

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/sys/maybe"
 	"pgsqlms/internal/text/console"
 	"pgsqlms/internal/text/shell"
 )
@@ -192,10 +193,8 @@ func (j *checker) estimate() {
 		space = console.Bytes(j.ExtraDisk)
 	}
 	j.Cost = []string{copying + "; " + space + " more disk space"}
-	own := rejoin.WALSelection{Diverged: true}.Bytes(d.WAL)
-	if theirs := j.UpstreamWAL; j.Way == ByRewind && theirs > own {
-		j.Cost = append(j.Cost, "pg_wal grows by up to "+console.Bytes(theirs-own)+
-			", because pg_rewind fetches the WAL files of "+j.Source)
+	if j.Way == ByRewind {
+		j.estimateFetchedWAL()
 	}
 	if why, _ := InPlaceObstacle(d.Layout); j.NoCopy || j.Way != ByRewind || why != "" {
 		return
@@ -204,5 +203,18 @@ func (j *checker) estimate() {
 	if j.Bytes > muchCheaper+saved && j.Bytes > 10*saved {
 		j.Cost = append(j.Cost, j.inPlaceCommand()+" needs no copy: it keeps only this node's WAL since the fork, "+
 			console.Bytes(saved))
+	}
+}
+
+// estimateFetchedWAL adds the primary's WAL files to the cost of a rewind.
+func (j *checker) estimateFetchedWAL() {
+	own := rejoin.WALSelection{Diverged: true}.Bytes(j.DataDirState.WAL)
+	switch theirs, err := j.UpstreamWAL.Get(); {
+	case maybe.Failure(err) != nil:
+		j.Warn("room-unknown", "space", "", "the size of pg_wal on "+j.Source+" is not known: "+console.FirstLine(err),
+			"room for it here: pg_rewind fetches those files", "")
+	case err == nil && theirs > own:
+		j.Cost = append(j.Cost, "pg_wal grows by up to "+console.Bytes(theirs-own)+
+			", because pg_rewind fetches the WAL files of "+j.Source)
 	}
 }
