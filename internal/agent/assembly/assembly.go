@@ -223,7 +223,7 @@ func (a *Parts) wireProtocols() {
 	}
 	a.Restarts = &restart.Planner{
 		Env: a.Env, State: section[restart.State](a), Launcher: a.Launcher, Status: a.Status, Claim: a.Claim,
-		Server: a.Server, Attributes: a.Attributes,
+		Server: a.Server, Attributes: a.Attributes, List: a.List,
 	}
 	a.Standby = &standby.Monitor{
 		Env: a.Env, State: section[standby.State](a), Peers: a.Peers, Status: a.Status, Server: a.Server,

@@ -35,7 +35,7 @@ func (p *Planner) RestartPrimary(ctx context.Context) (ocf.ExitCode, error) {
 	if err := p.Server.CheckpointBeforeRestart(ctx); err != nil {
 		return reason.Refuse(fmt.Errorf("the primary is not restarted: %w", err))
 	}
-	if err := errors.Join(p.Server.CheckInPlace(ctx), p.keepList(ctx)); err != nil {
+	if err := errors.Join(p.Server.CheckInPlace(ctx), p.List.PrepareRestart(ctx)); err != nil {
 		return reason.Refuse(fmt.Errorf("the primary is not restarted: %w", err))
 	}
 	advice := p.fallbackAdvice(ctx)
@@ -53,29 +53,6 @@ func (p *Planner) RestartPrimary(ctx context.Context) (ocf.ExitCode, error) {
 	p.Status.ShowText(ctx, "")
 	p.Log.Infof("the primary was restarted in place")
 	return ocf.Success, nil
-}
-
-// keepList writes a managed list back if it was emptied in a file, without a reload. A monitor would do the same, but
-// the first commits after the restart would wait for no standby.
-func (p *Planner) keepList(ctx context.Context) error {
-	const name = query.StandbyNamesSetting
-	if p.Conf.Sync == "" {
-		return nil
-	}
-	status, err := p.Server.Status(ctx)
-	if err != nil || status.SynchronousStandbyNames == "" {
-		return err
-	}
-	next, err := p.DB.Settings(ctx, name)
-	if err != nil || next[name] != "" {
-		return err
-	}
-	p.Log.Infof("%s is empty in the files, and is set to '%s' again: the agent manages this setting", name,
-		status.SynchronousStandbyNames)
-	if err := p.DB.MarkSetting(ctx, name, status.SynchronousStandbyNames); err != nil {
-		return err
-	}
-	return p.DB.ChangeSetting(ctx, name, status.SynchronousStandbyNames)
 }
 
 // fallbackAdvice returns how to start the instance as a standby if it does not come back as the primary. Pacemaker will

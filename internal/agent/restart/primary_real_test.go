@@ -127,3 +127,20 @@ func TestRealARestartInPlaceKeepsAnEmptiedList(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "ANY 1 (a, c)", a.SQL(t, "SHOW synchronous_standby_names"))
 }
+
+// Beside PAF the list is the user's, so the agent neither writes it nor lets commits go without a standby.
+func TestRealNoRestartInPlaceWithAnEmptiedListOfTheUser(t *testing.T) {
+	a := agenttest.RealAgent(t, "synchronous_standby_names = 'ANY 1 (a, c)'\n")
+	a.Promoted(t)
+	a.Cluster.(*agenttest.FakeCluster).ClusterState = agenttest.PromotedOn("b")
+	a.Conf.Sync, a.Conf.BesidePAF = "auto", true
+	before := a.SQL(t, "select pg_postmaster_start_time()")
+	a.Configure(t, "synchronous_standby_names = ''\n") // without a reload
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	_, err := a.Restarts.RestartPrimary(ctx)
+	require.ErrorContains(t, err, "found an empty synchronous_standby_names in the files")
+	require.Equal(t, before, a.SQL(t, "select pg_postmaster_start_time()"))
+	require.Equal(t, "0", a.SQL(t, "select count(*) from pg_file_settings "+
+		"where name = 'synchronous_standby_names' and sourcefile like '%auto.conf'"))
+}

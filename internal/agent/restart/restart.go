@@ -9,6 +9,7 @@ import (
 	"pgsqlms/internal/agent/nodestatus"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/agent/syncrep"
 	"pgsqlms/internal/sys/background"
 )
 
@@ -21,6 +22,7 @@ type Planner struct {
 	Status     *nodestatus.Reporter
 	Claim      *claim.Claim
 	Server     *server.Server
+	List       *syncrep.Changer
 }
 
 // State is what the monitors know of the next start.

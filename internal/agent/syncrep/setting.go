@@ -3,6 +3,7 @@ package syncrep
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"pgsqlms/internal/agent/attribute"
@@ -46,6 +47,28 @@ func (c *Changer) setSetting(ctx context.Context, value string) error {
 	}
 	defer conn.Close()
 	return c.managedList().Change(ctx, conn, value)
+}
+
+// PrepareRestart writes a primary's list back if it was emptied in a file, without a reload. A monitor would do the
+// same, but the first commits after a restart in place would wait for no standby.
+func (c *Changer) PrepareRestart(ctx context.Context) error {
+	if c.Conf.Sync == "" {
+		return nil
+	}
+	status, err := c.Server.Status(ctx)
+	inForce := status.SynchronousStandbyNames
+	if err != nil || inForce == "" {
+		return err
+	}
+	next, err := c.DB.Settings(ctx, ListSetting)
+	if err != nil || next[ListSetting] != "" {
+		return err
+	}
+	if err := c.setSetting(ctx, inForce); err != nil {
+		return fmt.Errorf("found an empty %s in the files: %w; set it to '%s' again", ListSetting, err, inForce)
+	}
+	c.Log.Infof("%s was empty in the files, and is '%s' again: the agent manages this setting", ListSetting, inForce)
+	return nil
 }
 
 // CheckOverwritten warns if somebody else has changed the setting. A standby then sets it again; a primary does so
