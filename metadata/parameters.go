@@ -216,8 +216,8 @@ var (
 				"have flushed. To find that out, the agent connects to the standbys in the same way as `pgsqlms " +
 				"status`.",
 			"With synchronous replication, the agent does not restart the primary in place if " +
-				"`synchronous_standby_names` is empty in its files, or if PostgreSQL is older than 13.21, 14.18, " +
-				"15.13, 16.9 or 17.5. Its first commits might then wait for no standby.",
+				"`synchronous_standby_names` is empty in its files, or if PostgreSQL is older than 13.21, or a " +
+				"release of 14 before 14.18. Its first commits might then wait for no standby.",
 			"If you have set the monitor's option `on-fail` to anything but `restart`, the agent does not handle the " +
 				"crash itself. The next monitor reports the crash, and Pacemaker reacts as `on-fail` says.",
 			"After a failover, the crashed node may hold WAL that the new primary lacks. The node then needs an " +

@@ -27,6 +27,8 @@ func (n nextStart) Settings(context.Context, ...string) (map[string]string, erro
 
 func (n nextStart) HasFix(_ context.Context, f datadir.Fix) bool { return f.IsIn(n.version) }
 
+func (n nextStart) Version() (int, error) { return datadir.Major(n.version), nil }
+
 func (nextStart) Processes() (pg.Processes, error) { return pg.Processes{}, nil }
 
 func (nextStart) CrashEnd(context.Context, datadir.ControlData) (pg.CrashEnd, error) {
@@ -36,10 +38,11 @@ func (nextStart) CrashEnd(context.Context, datadir.ControlData) (pg.CrashEnd, er
 func TestNoRestartInPlaceAfterWhichCommitsMayNotWait(t *testing.T) {
 	const waits, alone, asynchronous = "b:1:a,c", "b:1:b", "b:0"
 	for _, c := range []struct{ rule, list, version, want string }{
-		{waits, "ANY 1 (a, c)", "15.13 (Debian 15.13-0+deb12u1)", "the proof has begun"},
+		{waits, "ANY 1 (a, c)", "13.21 (Debian 13.21-0+deb11u1)", "the proof has begun"},
+		{waits, "ANY 1 (a, c)", "15.0", "the proof has begun"},
 		{waits, "ANY 1 (a, c)", "19beta1", "the proof has begun"},
 		{waits, "", "18.1", "empty synchronous_standby_names"},
-		{waits, "ANY 1 (a, c)", "15.12", "this release of PostgreSQL"},
+		{waits, "ANY 1 (a, c)", "14.17", "this release of PostgreSQL"},
 		{waits, "ANY 1 (a, c)", "12.22", "this release of PostgreSQL"},
 		{waits, "ANY 1 (a, c)", "", "this release of PostgreSQL"},
 		{alone, "", "12.22", "the proof has begun"},

@@ -58,6 +58,10 @@ func (h *Handler) checkRestart(ctx context.Context, control datadir.ControlData,
 	return err
 }
 
+// checkpointerRecoveryMajor is the first version whose crash recovery waits for the checkpointer, which therefore knows
+// the list before any client is let in (PerformRecoveryXLogAction in xlog.c).
+const checkpointerRecoveryMajor = 15
+
 // checkCommitsWillWait returns an error if the record expects commits to wait for standbys, and those after a restart
 // in place might not. A promotion makes sure that they do.
 func (h *Handler) checkCommitsWillWait(ctx context.Context, recordText string) error {
@@ -65,13 +69,14 @@ func (h *Handler) checkCommitsWillWait(ctx context.Context, recordText string) e
 	if err != nil || !record.Synchronous() || record.Alone() {
 		return nil //nolint:nilerr // proveRestart objects to the record
 	}
+	major, _ := h.DB.Version() // zero if it is not known
 	next, err := h.DB.Settings(ctx, query.StandbyNamesSetting)
 	switch {
 	case err != nil:
 		return err
 	case next[query.StandbyNamesSetting] == "":
 		return errors.New("found an empty synchronous_standby_names in its files, expected standbys")
-	case !h.DB.HasFix(ctx, datadir.EarlyCommitFix):
+	case major < checkpointerRecoveryMajor && !h.DB.HasFix(ctx, datadir.EarlyCommitFix):
 		return errors.New("this release of PostgreSQL may acknowledge its first commits without a standby")
 	}
 	return nil
