@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/test/lab"
 )
 
@@ -60,6 +61,14 @@ func beginOn(t *testing.T, config lab.Config) *cluster {
 	c.before = c.look()
 	require.Empty(t, c.before.failures, "failed actions left over by an earlier test")
 	return c
+}
+
+// mayRestartInPlace reports whether the first commits of a restarted primary wait for a standby with this PostgreSQL.
+func (c *cluster) mayRestartInPlace() bool {
+	c.t.Helper()
+	corrected, err := c.HasFix(c.ctx, c.before.primary, datadir.EarlyCommitFix)
+	require.NoError(c.t, err)
+	return corrected
 }
 
 // afterFailure keeps the logs of a test that failed, and lets the next one begin with a new cluster.

@@ -28,6 +28,9 @@ const (
 // crashes again soon, the cluster decides.
 func TestPrimarysPostmasterCrashes(t *testing.T) {
 	c := begin(t)
+	if !c.mayRestartInPlace() {
+		t.Skip("with this release of PostgreSQL the cluster decides at once, which the fault run F1 checks")
+	}
 	primary := c.before.primary
 	// A restart in place by an earlier test would make this crash the second within five minutes.
 	c.run(primary, "rm", "-f", "/run/resource-agents/pgsqlms-"+lab.Resource+".restarted")

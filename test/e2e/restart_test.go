@@ -98,6 +98,13 @@ func TestRestartPending(t *testing.T) {
 
 	c.before = c.look()
 	c.set("max_connections", was)
+	if !c.mayRestartInPlace() {
+		s, err := c.restarts(c.ctx, on, 1, "--pending")
+		require.NoError(t, err)
+		assert.Equal(t, "refused", s.Outcome)
+		c.set("max_connections", "150")
+		return
+	}
 	s = c.restartsPending(on)
 	require.Equal(t, "done", s.Outcome)
 	assert.Equal(t, c.before.primary, s.Instances[0].Node, "the primary first")

@@ -103,7 +103,7 @@ func (p *Play) outlastOldSender(ctx context.Context, primary, standby string) {
 	}
 }
 
-// cascade has a standby stream from another one. The lab counts it as missing until endCascade.
+// cascade has a standby stream from another one.
 func (p *Play) cascade(ctx context.Context, standby, upstream string) error {
 	// In a new cluster the upstream's agent may take a minute to make the slot.
 	_, err := p.Lab.SQL(ctx, upstream, fmt.Sprintf("select pg_create_physical_replication_slot('%[1]s', true) "+

@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/test/lab"
 )
 
@@ -34,6 +35,13 @@ func crashOfPostmaster() Fault {
 			p.Allow = Allowance{
 				Promotions: Exactly(0), Starts: each(1, p.Primary), Serve: p.monitor() + promoteTime, Whole: streamTime,
 			}
+			corrected, err := p.Lab.HasFix(ctx, p.Primary, datadir.EarlyCommitFix)
+			if err != nil {
+				return err
+			}
+			if !corrected { // with synchronous replication, the cluster decides the first time, too
+				p.Allow.Promotions.Max++
+			}
 			kill := p.Lab.KillPostgres
 			if p.Variant == orphans {
 				kill = p.Lab.KillPostmaster
@@ -44,14 +52,14 @@ func crashOfPostmaster() Fault {
 					return kill(ctx, p.Primary)
 				})
 			}
-			_, err := inject()
+			_, err = inject()
 			if err == nil {
 				err = p.awaitWrites(ctx, time.Now(), p.Allow.Serve+30*time.Second)
 			}
 			if err != nil || p.Variant != twice {
 				return err
 			}
-			p.Allow.Promotions, p.Allow.Starts = Exactly(1), each(2, p.Primary)
+			p.Allow.Promotions, p.Allow.Starts = Range{Min: 1, Max: p.Allow.Promotions.Max + 1}, each(2, p.Primary)
 			p.Allow.Reasons = []string{`monitor on ` + p.Primary + `: .+|asyncmon on ` + p.Primary}
 			began, err := inject()
 			if err != nil {

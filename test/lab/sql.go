@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"pgsqlms/internal/pg/datadir"
 )
 
 // SQL runs statements as the superuser on a node's own database, from inside of
@@ -56,4 +58,10 @@ func joinRow(row [][]byte) string {
 		cols[i] = string(c)
 	}
 	return strings.Join(cols, "|")
+}
+
+// HasFix reports whether a node's running PostgreSQL has a correction. That of Debian 11 lacks some.
+func (l *Lab) HasFix(ctx context.Context, node string, f datadir.Fix) (bool, error) {
+	version, err := l.SQL(ctx, node, "show server_version")
+	return f.IsIn(version), err
 }

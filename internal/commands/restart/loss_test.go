@@ -19,7 +19,7 @@ import (
 // withSlot gives the primary a failover slot, of which these standbys have a copy.
 func withSlot(f *Facts, copies ...string) {
 	commandtest.ChangeReport(&f.Survey, "n1", func(r *query.Report) {
-		r.Version, r.Slots = "17.2", []query.Slot{{Name: "cdc", Logical: true, Failover: true}}
+		r.Version, r.Slots = "17.6", []query.Slot{{Name: "cdc", Logical: true, Failover: true}}
 	})
 	for _, node := range copies {
 		commandtest.ChangeReport(&f.Survey, node, func(r *query.Report) {

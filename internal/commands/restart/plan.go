@@ -89,6 +89,7 @@ func planRestart(f Facts, o restartOptions) restartPlan {
 	p.checkUnanswered()
 	p.checkDelayed()
 	p.checkSizes()
+	p.checkRelease()
 	d, move := p.Diagnosis, switchover.Move{}
 	if p.needsSwitchover() {
 		d, move = switchover.Diagnose(f.Survey, "")

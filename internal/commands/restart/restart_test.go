@@ -40,7 +40,7 @@ func restartable(t *testing.T) Facts {
 	f.Next = maybe.Answered(map[string]pg.NextStart{})
 	for _, node := range []string{"n1", "n2", "n3"} {
 		commandtest.ChangeReport(&f.Survey, node, func(r *query.Report) {
-			r.Version, r.Sizes = "15.6", map[string]int{
+			r.Version, r.Sizes = "15.16", map[string]int{
 				"max_connections": 100, "max_worker_processes": 8, "max_wal_senders": 10,
 			}
 		})
@@ -116,10 +116,10 @@ func TestRestartPlans(t *testing.T) {
 			pendingOn(f, "n1", nil, "shared_buffers")
 		}, restartOptions{pending: true}, nil, false, "less than the 200 of a standby that may be the next primary"},
 		"a newer program": {func(f *Facts) {
-			publishNextStart(f, "n3", pg.NextStart{Version: "15.7"})
+			publishNextStart(f, "n3", pg.NextStart{Version: "15.17"})
 		}, restartOptions{pending: true}, []string{"n3"}, false, ""},
 		"the same program, installed again": {func(f *Facts) {
-			publishNextStart(f, "n3", pg.NextStart{Version: "15.6"})
+			publishNextStart(f, "n3", pg.NextStart{Version: "15.16"})
 		}, restartOptions{pending: true}, nil, false, ""},
 		"maintenance mode": {func(f *Facts) {
 			f.CIB.Properties["maintenance-mode"] = "true"
@@ -152,7 +152,7 @@ func TestRestartPlanText(t *testing.T) {
 		for _, node := range []string{"n1", "n2", "n3"} {
 			pendingOn(&f, node, map[string]int{"max_connections": 200}, "max_connections")
 		}
-		publishNextStart(&f, "n3", pg.NextStart{Version: "15.7", Sizes: map[string]int{"max_connections": 200}})
+		publishNextStart(&f, "n3", pg.NextStart{Version: "15.17", Sizes: map[string]int{"max_connections": 200}})
 		commandtest.ChangeReport(&f.Survey, "n1", func(r *query.Report) {
 			r.SynchronousStandbyNames = sync
 			for n := range r.Standbys {
@@ -171,18 +171,18 @@ func TestAnUpgradeThatNotAllAgentsHavePublishedIsNoticed(t *testing.T) {
 		published []string
 		differ    bool
 	}{
-		"no upgrade":                {"15.6", nil, false},
-		"no agent has published it": {"15.7", nil, true},
-		"one agent has not":         {"15.7", []string{"n1", "n2"}, true},
+		"no upgrade":                {"15.16", nil, false},
+		"no agent has published it": {"15.17", nil, true},
+		"one agent has not":         {"15.17", []string{"n1", "n2"}, true},
 		"asked without binaries":    {"", []string{"n1", "n2"}, true},
-		"all have":                  {"15.7", []string{"n1", "n2", "n3"}, false},
+		"all have":                  {"15.17", []string{"n1", "n2", "n3"}, false},
 	} {
 		f := restartable(t)
 		if c.installed != "" {
 			f.Installed = maybe.Answered(c.installed)
 		}
 		for _, node := range c.published {
-			publishNextStart(&f, node, pg.NextStart{Version: "15.7"})
+			publishNextStart(&f, node, pg.NextStart{Version: "15.17"})
 		}
 		require.Equal(t, c.differ, f.ProgramsDiffer(), name)
 	}

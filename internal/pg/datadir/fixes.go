@@ -34,6 +34,13 @@ func (f Fix) IsIn(version string) bool {
 	return err == nil && minor >= first
 }
 
+// FirstRelease returns the first release with the correction that has the same major version, as in "15.13".
+func (f Fix) FirstRelease(version string) (release string, exists bool) {
+	major := Major(version)
+	minor, exists := f[major]
+	return fmt.Sprintf("%d.%d", major, minor), exists
+}
+
 // HasFix reports whether the installed programs are known to have a correction.
 func (d *Dir) HasFix(ctx context.Context, f Fix) bool {
 	if major, _ := d.Version(); major >= firstMajorWithFixes {
