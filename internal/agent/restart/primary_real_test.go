@@ -141,6 +141,5 @@ func TestRealNoRestartInPlaceWithAnEmptiedListOfTheUser(t *testing.T) {
 	_, err := a.Restarts.RestartPrimary(ctx)
 	require.ErrorContains(t, err, "found an empty synchronous_standby_names in the files")
 	require.Equal(t, before, a.SQL(t, "select pg_postmaster_start_time()"))
-	require.Equal(t, "0", a.SQL(t, "select count(*) from pg_file_settings "+
-		"where name = 'synchronous_standby_names' and sourcefile like '%auto.conf'"))
+	require.Empty(t, a.SQL(t, "select setting from pg_file_settings where applied and name like '%standby_names'"))
 }
