@@ -296,6 +296,8 @@ var codes = []problem{
 		"Check the link, and `pg_hba.conf` there. Promote this site only if that primary is lost or stopped"},
 	{"site-without-primary", "The other site's address leads to a standby, or to the wrong server",
 		"Check the address. If neither site is active, [promote one](second-site.md)"},
+	{"slot-invalidated", "A replication slot of yours is lost, so its consumer cannot go on",
+		"Drop the slot, and have its consumer start over"},
 	{"slot-receiver-away", "Nothing streams from a slot of `permanent_slots`, so its archive gets no WAL",
 		"Start the receiver. After [a restore](restore.md#point-in-time-recovery), Barman needs " +
 			"`barman receive-wal --reset`"},

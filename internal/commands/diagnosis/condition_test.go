@@ -454,6 +454,9 @@ var examples = map[diagnosis.Code]func(*cluster){
 	"logical-failover-unused":   func(f *cluster) { f.Resource.Params["logical_failover"] = "true" },
 	"slots-refused":             func(f *cluster) { f.Resource.Params["slots"] = "true" },
 	diagnosis.CommitLowered:     func(f *cluster) { f.CIB.Properties[crm.PropertyName("pgsqld")] += " lowered=off" },
+	"slot-invalidated": func(f *cluster) {
+		f.hasSlots("n1", query.Slot{Name: "barman", Status: query.SlotLost})
+	},
 	diagnosis.ListFixed: func(f *cluster) {
 		f.Resource.Params["sync"], f.Resource.Params["start_opts"] = "strict", "-c synchronous_standby_names=n1"
 	},
@@ -686,4 +689,23 @@ func TestANodeThatOnlyVotesNeedsNoAgent(t *testing.T) {
 	assert.NotContains(t, f.shown(), diagnosis.Code("follower-not-installed"))
 	f.onlyVotes("n3")
 	assert.NotContains(t, f.shown(), diagnosis.Code("follower-not-installed"))
+}
+
+func TestOnlyALostSlotThatNobodyRecreatesIsAProblem(t *testing.T) {
+	for name, c := range map[string]struct {
+		node string
+		slot query.Slot
+		want bool
+	}{
+		"a logical slot":      {"n1", query.Slot{Name: "cdc", Logical: true}, true},
+		"a slot on a standby": {"n3", query.Slot{Name: "barman"}, true},
+		"the agent's slot":    {"n1", query.Slot{Name: query.MemberSlot("n3")}, false},
+		"a synchronized copy": {"n3", query.Slot{Name: "cdc", Logical: true, Synced: true}, false},
+	} {
+		f := healthy(t)
+		c.slot.Status = query.SlotLost
+		f.hasSlots(c.node, c.slot)
+		_, shown := f.shownCodes()["slot-invalidated"]
+		assert.Equal(t, c.want, shown, name)
+	}
 }

@@ -25,6 +25,28 @@ var slotConditions = []Condition{
 				Psql(d.Resource, v.Name, "alter system set "+query.SlotLimitSetting+" = '10GB'")+"; then "+
 					Psql(d.Resource, v.Name, "select pg_reload_conf()"))
 		}},
+	{Code: "slot-invalidated", Check: "kept WAL", Level: LevelError, Shown: InStatus, OfNode: usersLostSlots},
+}
+
+// usersLostSlots reports the lost slots whose consumers cannot go on. The agent re-creates its own, and on a standby
+// it or PostgreSQL re-creates the copies of the primary's.
+func usersLostSlots(d *Diagnosis, v *Node) (found []Case) {
+	if !v.hasAnswered() {
+		return nil
+	}
+	for _, slot := range v.report.Slots {
+		isCopy := v.report.InRecovery && (slot.Synced || d.IsPermanentSlot(slot.Name) || isLeftBehind(d, v, slot))
+		if !slot.Lost() || d.IsManagedSlot(slot.Name) || isCopy {
+			continue
+		}
+		toDo := "pgsqlms check, which says how to re-create it"
+		if slot.Logical {
+			toDo = DropSlot(d.Resource, v.Name, slot.Name) + "; then have its consumer start over"
+		}
+		found = append(found, Report("slot "+slot.Name+" is lost"+ReasonOfSlot(slot)+": its consumer cannot go on",
+			"a slot that has the WAL which its consumer lacks", toDo)...)
+	}
+	return found
 }
 
 // ManagesSlots reports whether the agent creates and drops slots for the nodes.
