@@ -430,9 +430,9 @@ var (
 			"needs, even after a failover. The slots of a node that has left the cluster are dropped. With " +
 			"`archive_mode=on`, each standby has one more slot, which keeps the WAL that the archive lacks.",
 		Limits: []string{
-			"`max_slot_wal_keep_size` limits the WAL that is kept, by your own slots, too. If you have not set it, " +
-				"the agent sets it to a quarter of the free space, between 1 and 64 GB, plus what a slot keeps " +
-				"already. If you set it to -1, and before PostgreSQL 13, no slot is made.",
+			"Unless you set `max_slot_wal_keep_size`, the agent has it follow " +
+				"[the free space of each node](operations.md#wal-for-absent-standbys). If you set it to -1, and " +
+				"before PostgreSQL 13, no slot is made.",
 			"The agent sets `primary_slot_name` on each node with `ALTER SYSTEM`, unless you have set it yourself.",
 		},
 		Read: func(v *Values, in Input) { v.Slots = in.Flag() },

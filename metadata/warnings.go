@@ -111,6 +111,9 @@ var warnings = []Warning{
 	{[]string{"no replication slot is made"},
 		"Slots need a limit: remove your `max_slot_wal_keep_size` or set it above 0, then reload. See " +
 			"[Replication slots](operations.md#wal-for-absent-standbys)"},
+	{[]string{"a replication slot keeps more WAL than there is room for, and is dropped"},
+		"A standby or the archive has been away for too long. Bring it back: the standby is repaired, and the " +
+			"primary still has what the archive lacks. See [Replication slots](operations.md#wal-for-absent-standbys)"},
 	{[]string{"the replication slots of the cluster's nodes could not be brought up to date"},
 		"The cause is at the end of the line. If it names `max_replication_slots`, raise that setting on every node. " +
 			"The next monitors try again"},

@@ -6,6 +6,8 @@
 // monitors advance their slots to them. A slot is created only for a member that streams: not for a node that runs no
 // PostgreSQL, and not again for one that has been away so long that its slot is lost.
 //
+// How much WAL the slots may keep follows the free space of each node (limit.go, room.go).
+//
 // It also keeps the slots that the parameter permanent_slots names, for consumers outside the cluster (permanent.go),
 // and the one by which a standby keeps the WAL that the archive lacks (archive.go).
 //

@@ -40,7 +40,7 @@ func (ss *session) noteLimit() {
 
 // releaseXmin clears the xmin of inactive slots: with hot_standby_feedback, VACUUM would remove no row until the
 // standby is back. The slot of a standby that is away keeps its catalog_xmin, because PostgreSQL would otherwise
-// invalidate that standby's logical slots. That ends with the slot, at max_slot_wal_keep_size.
+// invalidate that standby's logical slots. That ends with the slot; see room.share.
 func (ss *session) releaseXmin(ctx context.Context, away func(slot string) bool) {
 	for _, name := range slices.Sorted(maps.Keys(ss.slots.ByName)) {
 		slot := ss.slots.ByName[name]

@@ -40,6 +40,9 @@ type State struct {
 	// check failed.
 	SlotsCheckSoon bool `json:"slotsAwaited,omitempty"`
 
+	SlotsFreeSpace   uint64        `json:"slotsFreeSpace,omitempty"`   // the bytes that were free for pg_wal then
+	SlotsIdleTimeout time.Duration `json:"slotsIdleTimeout,omitempty"` // idle_replication_slot_timeout
+
 	// the max_slot_wal_keep_size because of which no slot was created
 	SlotsRefusedLimit string `json:"slotsRefused,omitempty"`
 
@@ -62,7 +65,7 @@ func (sl *Manager) MonitorStandby(ctx context.Context, status query.Status) {
 
 // monitor runs a task if a check is due. An error is only logged.
 func (sl *Manager) monitor(ctx context.Context, run task) {
-	if !sl.isDue() {
+	if !sl.isDue(ctx) {
 		return
 	}
 	ready := sl.Scores.Last().Ready
@@ -76,8 +79,8 @@ func (sl *Manager) monitor(ctx context.Context, run task) {
 }
 
 // isDue reports whether this monitor checks the slots. A new primary does so at once, and whenever its standbys have
-// changed.
-func (sl *Manager) isDue() bool {
+// changed. So does any node whose disk is filling up.
+func (sl *Manager) isDue(ctx context.Context) bool {
 	if !sl.Conf.Slots || !sl.Req.Recurring() {
 		return false
 	}
@@ -85,8 +88,11 @@ func (sl *Manager) isDue() bool {
 	if st.SlotsCheckSoon {
 		pause = retryInterval
 	}
+	if st.SlotsIdleTimeout > 0 {
+		pause = min(pause, st.SlotsIdleTimeout/3)
+	}
 	return !system.Within(sl.Host, st.SlotsCheckedAt, pause) || st.SlotsCheckedAt.Before(sl.Server.PromotedAt()) ||
-		!slices.Equal(st.SlotsStandbys, sl.Scores.Last().Ready)
+		!slices.Equal(st.SlotsStandbys, sl.Scores.Last().Ready) || sl.hasSpaceShrunk(ctx)
 }
 
 // task is work on the slots of this node's instance.
@@ -95,8 +101,8 @@ type task = func(context.Context, *session) error
 // withSlots runs a task on the members' slots.
 func (sl *Manager) withSlots(ctx context.Context, run task) error {
 	return sl.withSession(ctx, func(ctx context.Context, ss *session) error {
-		if err := ss.keepLimit(ctx); err != nil {
-			sl.Log.Infof("%s is left as it is: %v", query.SlotLimitSetting, err)
+		if err := ss.fitIntoRoom(ctx); err != nil {
+			sl.Log.Infof("the next check limits the WAL that the slots keep: %v", err)
 		}
 		ss.noteLimit()
 		return run(ctx, ss)

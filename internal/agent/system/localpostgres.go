@@ -2,6 +2,7 @@ package system
 
 import (
 	"context"
+	"path/filepath"
 	"time"
 
 	"pgsqlms/internal/pg"
@@ -81,9 +82,13 @@ func (l localPostgres) ConfiguredAuthorship(ctx context.Context, name string) (q
 	})
 }
 
-func (l localPostgres) DefaultSlotLimit(ctx context.Context, kept uint64) (string, error) {
-	return runner.Within(ctx, time.Second, func() (string, error) {
-		return settings.DefaultSlotLimit(l.Config(), kept)
+func (l localPostgres) WALSpace(ctx context.Context) (volumes.Space, error) {
+	return runner.Within(ctx, time.Second, func() (space volumes.Space, err error) {
+		err = runner.AsUser(l.Config().User, func() error {
+			space, err = volumes.SpaceOf(filepath.Join(l.Config().DataDir, "pg_wal"))
+			return err
+		})
+		return space, err
 	})
 }
 

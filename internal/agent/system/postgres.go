@@ -14,6 +14,7 @@ import (
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/pg/unlogged"
+	"pgsqlms/internal/pg/volumes"
 	"pgsqlms/internal/pg/wal"
 )
 
@@ -39,11 +40,12 @@ type Postgres interface {
 
 	// ChangeSetting is settings.Alter. It, too, returns soon after ctx has ended.
 	ChangeSetting(ctx context.Context, name, value string) error
-	// These are settings.Authorship, Mark, GiveWay and DefaultSlotLimit, and return as soon.
+	// These are settings.Authorship, Mark and GiveWay, and return as soon.
 	ConfiguredAuthorship(ctx context.Context, name string) (query.Authorship, error)
 	MarkSetting(ctx context.Context, name, value string) error
 	GiveWay(ctx context.Context, name string) error
-	DefaultSlotLimit(ctx context.Context, kept uint64) (string, error)
+	// WALSpace returns the space of the file system of pg_wal, as soon.
+	WALSpace(ctx context.Context) (volumes.Space, error)
 
 	ConfiguredSlots(ctx context.Context) (logical.State, error) // see logical.ReadFiles
 	Connect(ctx context.Context) (Conn, error)
@@ -248,6 +250,7 @@ type Conn interface {
 	SwitchSegment(ctx context.Context) error
 	SwitchSegmentIfSynchronous(ctx context.Context) error
 	CommitsWaitFrom(ctx context.Context) (wal.LSN, error)
+	WALUse(ctx context.Context) (query.WALUse, error)
 }
 
 // Subscriber is a connection that reads and changes subscriptions. query.Conn documents each method.

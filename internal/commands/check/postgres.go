@@ -615,8 +615,8 @@ func (j *checker) slotBehind(check, node string, slot query.Slot, most uint64) {
 		Found: fmt.Sprintf("slot %s is %s behind, %s=%s", slot.Name, console.Bytes(slot.Retained),
 			query.SlotLimitSetting, console.Bytes(most)),
 		Expected: "less than half of that: beyond it the slot is lost",
-		ToDo: "raise " + query.SlotLimitSetting +
-			" in postgresql.conf on every node, then reload; and find out what holds up the standby",
+		ToDo: "find out what holds up its consumer; free some disk space, or raise " + query.SlotLimitSetting +
+			" if you have set it",
 	})
 }
 

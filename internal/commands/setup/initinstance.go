@@ -143,7 +143,7 @@ func (p *initPlanner) askRunning(ctx context.Context) {
 		slots, err := conn.SlotNames(ctx)
 		if len(slots) > 0 {
 			p.Checks.Warn("slots", "", "the instance has the replication slots "+strings.Join(slots, ", ")+
-				", which a failover loses and max_slot_wal_keep_size limits",
+				", which a failover loses",
 				"none, or consumers that can bear that", "keep the slot of a standby until that has joined, and then "+
 					"drop it; for any other: docs/operations.md#wal-for-absent-standbys")
 		}

@@ -48,7 +48,6 @@ type MemberSlots struct {
 	Redo   wal.LSN // from where the instance would replay after a crash: a new slot keeps WAL from there
 	Used   string  // primary_slot_name
 	ByName map[string]MemberSlotState
-	Kept   uint64                     // the most bytes of WAL that any slot keeps, a logical one included
 	Others map[string]MemberSlotState // the physical slots that are not those of members
 }
 
@@ -84,9 +83,7 @@ const SlotStatusSQL = `(SELECT CASE
 const memberSlotsSQL = `
 SELECT pg_catalog.current_setting('max_slot_wal_keep_size', true), (pg_catalog.pg_control_checkpoint()).redo_lsn,
        pg_catalog.current_setting('primary_slot_name'),
-         pg_catalog.txid_snapshot_xmax(pg_catalog.txid_current_snapshot()),
-       (SELECT pg_catalog.max(CASE WHEN pg_catalog.pg_is_in_recovery() THEN pg_catalog.pg_last_wal_replay_lsn()
-           ELSE pg_catalog.pg_current_wal_lsn() END - restart_lsn) FROM pg_catalog.pg_replication_slots);
+         pg_catalog.txid_snapshot_xmax(pg_catalog.txid_current_snapshot());
 SELECT slot_name, active, ` + SlotStatusSQL + ` = '` + SlotLost + `', restart_lsn, xmin IS NOT NULL,
     COALESCE(catalog_xmin, '0')
 FROM pg_catalog.pg_replication_slots s WHERE slot_type = 'physical' AND NOT temporary`
@@ -111,7 +108,6 @@ func (c *Conn) MemberSlots(ctx context.Context) (m MemberSlots, err error) {
 	}
 	m = MemberSlots{Limit: r.Text(0), Redo: orZero(redo), Used: r.Text(2), ByName: map[string]MemberSlotState{}}
 	m.Others = map[string]MemberSlotState{}
-	m.Kept, _ = strconv.ParseUint(r.Text(4), 10, 64) // NULL without a slot
 	for _, r := range tables[1] {
 		into := m.Others
 		if IsMemberSlot(r.Text(0)) && r.Text(0) != ArchiveSlot {

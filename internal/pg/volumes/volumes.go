@@ -39,11 +39,21 @@ func Directories(user runner.User, pgdata, dataDir string) (dirs []string, err e
 	return slices.Compact(dirs), err
 }
 
-// FreeSpace returns the bytes that are free on a directory's file system, for users other than root.
-func FreeSpace(dir string) (uint64, error) {
+// Space is the size of a file system, and what users other than root may still write there, in bytes.
+type Space struct{ Size, Free uint64 }
+
+// SpaceOf returns the space of a directory's file system.
+func SpaceOf(dir string) (Space, error) {
 	var s syscall.Statfs_t
 	if err := syscall.Statfs(dir, &s); err != nil {
-		return 0, &fs.PathError{Op: "statfs", Path: dir, Err: err}
+		return Space{}, &fs.PathError{Op: "statfs", Path: dir, Err: err}
 	}
-	return s.Bavail * uint64(max(s.Bsize, 0)), nil
+	block := uint64(max(s.Bsize, 0))
+	return Space{Size: s.Blocks * block, Free: s.Bavail * block}, nil
+}
+
+// FreeSpace returns the Free of SpaceOf.
+func FreeSpace(dir string) (uint64, error) {
+	space, err := SpaceOf(dir)
+	return space.Free, err
 }

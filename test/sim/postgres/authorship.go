@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"context"
-	"errors"
 
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/test/sim/machine"
@@ -47,8 +46,4 @@ func (i *instance) GiveWay(ctx context.Context, name string) error {
 	}
 	delete(i.data.autoConf, query.MarkPrefix+name)
 	return nil
-}
-
-func (*instance) DefaultSlotLimit(context.Context, uint64) (string, error) {
-	return "", errors.New("every simulated server has a limit")
 }

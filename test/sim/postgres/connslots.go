@@ -2,11 +2,13 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/volumes"
 	"pgsqlms/internal/pg/wal"
 	"pgsqlms/test/sim/machine"
 )
@@ -106,3 +108,12 @@ func (c *Cluster) DropSlots(m *machine.Node) { clear(c.on(m).data.slots) }
 
 // SlotCount returns how many it has.
 func (c *Cluster) SlotCount(m *machine.Node) int { return len(c.on(m).data.slots) }
+
+// errNoSpaceModel makes the agent leave the limit of the slots as it is.
+var errNoSpaceModel = errors.New("a simulated disk has no size")
+
+func (*instance) WALSpace(context.Context) (volumes.Space, error) {
+	return volumes.Space{}, errNoSpaceModel
+}
+
+func (*conn) WALUse(context.Context) (query.WALUse, error) { return query.WALUse{}, errNoSpaceModel }
