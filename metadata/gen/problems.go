@@ -349,7 +349,7 @@ var codes = []problem{
 	{"two-primaries", "More than one node runs a primary",
 		"Keep clients away, and see [Two primaries](troubleshooting.md#two-primaries)"},
 	{"unarchived-not-kept", "The archive fails or hangs, and no standby keeps the WAL that waits for it",
-		"Repair the archive at once. Until then, raise `max_slot_wal_keep_size` if the disks allow it"},
+		"Repair the archive at once. Until then, free disk space on the standbys"},
 	{"under-repair", "An automatic repair of the node is running",
 		"Wait"},
 	{"under-way", "Pacemaker is running an action on the instance",
