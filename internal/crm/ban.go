@@ -45,7 +45,7 @@ func (c *Cluster) banUntil(ctx context.Context, kind banKind, clone, node string
 	}
 	addElement(rule, "expression", "id", id+"-node", "attribute", "#uname", "operation", "eq", "value", node)
 	addElement(rule, "date_expression", "id", id+"-end", "operation", "lt", "end",
-		until.UTC().Format("2006-01-02 15:04:05Z"))
+		until.UTC().Format(ruleTime))
 	return c.writeConstraint(ctx, doc, "--modify", "--allow-create")
 }
 

@@ -10,6 +10,9 @@ import (
 	"github.com/beevik/etree"
 )
 
+// ruleTime is the layout of a time in UTC in the rules that are written here.
+const ruleTime = "2006-01-02 15:04:05Z"
+
 // MoveID returns the id of the constraint that `crm_resource --move` creates. There is one per resource, so a second
 // move replaces the first.
 func MoveID(resource string) string { return "cli-prefer-" + resource }
@@ -61,7 +64,7 @@ func (c *Cluster) MovePromoted(ctx context.Context, cib CIB, r Resource, node st
 		"type", "string")
 	addElement(rule, "expression", "id", id("target"), "attribute", TargetAttribute(r.Name), "operation", "defined")
 	addElement(rule, "date_expression", "id", id("lifetime-end"), "operation", "lt", "end",
-		until.UTC().Format("2006-01-02 15:04:05Z"))
+		until.UTC().Format(ruleTime))
 	return c.writeConstraint(ctx, doc, "--modify", "--allow-create")
 }
 

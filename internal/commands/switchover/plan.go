@@ -156,6 +156,10 @@ func (p *switchoverPlanner) isWorthKnowing(one diagnosis.Case) bool {
 
 // steps lists the steps of the plan.
 func (p *switchoverPlanner) steps() {
+	if sticky := p.CIB.TooSticky(p.Resource); len(sticky) > 0 {
+		p.Steps = append(p.Steps, fmt.Sprintf("%s: resource-stickiness is %d until the switchover has ended, or it "+
+			"could keep the primary on %s", strings.Join(sticky, ", "), crm.SwitchoverStickiness, p.From))
+	}
 	p.Steps = append(p.Steps,
 		fmt.Sprintf("%s makes a checkpoint and is shut down cleanly: its clients lose their connections, and no "+
 			"client can write", p.From),

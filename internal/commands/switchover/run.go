@@ -76,6 +76,10 @@ func (m *mover) run(ctx context.Context, name string) error {
 	defer forget()
 	defer m.unmarkTarget(ctx)
 	err := m.markTarget(ctx)
+	if err == nil && len(m.found.CIB.TooSticky(m.found.Resource)) > 0 {
+		defer m.restoreStickiness(ctx)
+		err = m.limitStickiness(ctx, until)
+	}
 	if err == nil {
 		task := pause.Task{From: m.v.From, Target: m.v.Target, Followers: m.v.Followers}
 		m.keeper, m.v.Pools, err = pause.Start(ctx, &m.Runner, m.found, m.v.pools, task)
@@ -109,6 +113,19 @@ func (m *mover) unmarkTarget(ctx context.Context) {
 	ctx, cancel := runner.WithTimeout(context.WithoutCancel(ctx), cli.RemovalWait)
 	defer cancel()
 	_ = m.crm.UnmarkTarget(ctx, m.v.Target, m.found.Resource.Name) // it does nothing without the constraint
+}
+
+// limitStickiness keeps the colocated resources from holding the role where it is.
+func (m *mover) limitStickiness(ctx context.Context, until time.Time) error {
+	ctx, cancel := runner.WithTimeout(ctx, cli.ConstraintWait)
+	defer cancel()
+	return m.crm.LimitStickiness(ctx, m.found.CIB, m.found.Resource, until)
+}
+
+func (m *mover) restoreStickiness(ctx context.Context) {
+	ctx, cancel := runner.WithTimeout(context.WithoutCancel(ctx), cli.RemovalWait)
+	defer cancel()
+	_ = m.crm.RestoreStickiness(ctx, m.found.Resource.Clone) // the limit expires, and the next switchover removes it
 }
 
 // move creates the constraint, waits for the result, and removes the constraint. It is removed on every path, even

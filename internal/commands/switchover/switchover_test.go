@@ -173,6 +173,20 @@ func TestSwitchoverDone(t *testing.T) {
 	w.requireConstraintRemoved()
 }
 
+func TestSwitchoverLimitsTheStickinessMeanwhile(t *testing.T) {
+	w := newSwitchoverFixture(t)
+	cib, err := crm.ParseCIB(strings.Replace(commandtest.Capture(t, "healthy.cib.xml"),
+		`name="resource-stickiness" value="10"`, `name="resource-stickiness" value="INFINITY"`, 1))
+	require.NoError(t, err)
+	w.m.found.CIB = cib
+	require.Contains(t, NewPlan(w.m.found, "n2").Steps[0], "pgsql-vip: resource-stickiness is 10000 until")
+	code, err := w.m.execute(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, cli.ExitWell, code, w.out.String())
+	require.Regexp(t, `(?s)name="resource-stickiness" value="10000".*<rsc_location id="cli-prefer-pgsqld-clone"`+
+		`.*--delete --xpath //constraints.*--delete-all --force --xpath //resources//meta_attributes`, w.Calls())
+}
+
 // A colocated resource that cannot start does not keep the constraint in place, and does not undo the switchover.
 func TestSwitchoverWithoutItsFollower(t *testing.T) {
 	commandtest.InBubble(t, func(t *testing.T) {
