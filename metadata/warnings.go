@@ -362,7 +362,7 @@ var warnings = []Warning{
 		"The next monitor writes the promotion record. If this persists, check pacemaker-based"},
 	{[]string{"this node has no link to the network of"},
 		"Pacemaker avoids promoting this node until [the link](setup.md#when-the-network-fails) is back. Check the " +
-			"interface, its cable and its switch: `ip -brief link`"},
+			"interface, its cable and its switch: `ip -brief link`. If all nodes log this, check the address, too"},
 	{[]string{"the virtual IP gets the prefix of its network"},
 		"The virtual IP works, but its parameter `cidr_netmask` differs from the network's prefix, and is ignored. " +
 			"Remove the parameter; Pacemaker then restarts the virtual IP: `pcs resource update pgsqld-ip " +

@@ -106,6 +106,7 @@ func (a *agent) beforeDemote(ctx context.Context) error {
 	role := errors.Join(a.Primary.SettleTwoPrimaries(ctx), a.Scores.KeepRole(ctx))
 	defer a.Background.Wait()
 	a.Background.Go(func() { a.Promoter.AskArchiveBeforeSwitchover(ctx) })
+	a.Background.Go(func() { a.Links.BeforeSwitchover(ctx) })
 	var vote error
 	checkpoint := parallel.Both(
 		func() {

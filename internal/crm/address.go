@@ -3,6 +3,7 @@ package crm
 import (
 	"context"
 	"net/netip"
+	"slices"
 	"strconv"
 	"time"
 
@@ -26,15 +27,29 @@ const (
 // The delay also hides a loss of a few seconds.
 const LinkDelay = 5 * time.Second
 
-// SetLink sets the LinkAttribute of a node until its next reboot.
-func (c *Cluster) SetLink(ctx context.Context, node, address string, up bool) error {
+// SetLink sets the LinkAttribute of a node until its next reboot. The delay applies to the values of all nodes, until
+// the next call.
+func (c *Cluster) SetLink(ctx context.Context, node, address string, up bool, delay time.Duration) error {
 	value := linkDown
 	if up {
 		value = linkUp
 	}
 	_, err := c.run(ctx, "attrd_updater", "-n", LinkAttribute(address), "-N", node, "--update-both="+value,
-		"--delay="+LinkDelay.String())
+		"--delay="+delay.String())
 	return err
+}
+
+// HasLink reports whether the rule about the link lets a virtual IP run on a node.
+func (c CIB) HasLink(node, address string) bool {
+	value, _ := c.Attribute(node, LinkAttribute(address))
+	return value != linkDown
+}
+
+// AddLinkRule creates the rule that keeps a virtual IP off the nodes without a link. Several nodes may do that at once.
+func (c *Cluster) AddLinkRule(ctx context.Context, address string) error {
+	constraints := etree.NewElement("constraints")
+	addLinkRule(constraints, address)
+	return c.Apply(ctx, changeOf(constraints, "--modify", "--scope", "constraints"))
 }
 
 // Address is a virtual IP.
@@ -48,6 +63,16 @@ type Address struct {
 // their LinkAttribute.
 func (c CIB) LinkedAddresses(resource, node string) []Address {
 	return c.addresses(resource, node, func(name string) bool { return c.UsesAttribute(LinkAttribute(name)) })
+}
+
+// FailedWithoutLinkRule returns the virtual IPs of a resource that have failed on the primary's node, and that
+// `pgsqlms init` would give the rule about the link. Their parameters are those for node.
+func (c CIB) FailedWithoutLinkRule(resource, primary, node string) []Address {
+	r, _ := c.Resource(resource)
+	return c.addresses(resource, node, func(name string) bool {
+		return slices.Contains(c.AddressesOf(r).names(), name) && c.GroupOf(name) == name &&
+			c.FailCount(primary, name) > 0 && !c.UsesAttribute(LinkAttribute(name))
+	})
 }
 
 // OwnAddresses returns the virtual IPs of a resource that have the agent AddressType.

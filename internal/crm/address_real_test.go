@@ -98,6 +98,16 @@ func TestRealTheWinnerOfAnElectionNeedsNoLink(t *testing.T) {
 	}
 }
 
+func TestRealTheLinkRuleIsAddedOnce(t *testing.T) {
+	c := newAddressCIB(t)
+	before := c.read().Locations
+	require.NoError(t, c.DeleteLocation(t.Context(), "p-ip-needs-link"))
+	for range 2 {
+		require.NoError(t, c.AddLinkRule(t.Context(), "p-ip"))
+		assert.ElementsMatch(t, before, c.read().Locations)
+	}
+}
+
 func TestRealAnIncompleteAddressIsUpdated(t *testing.T) {
 	c := newAddressCIB(t)
 	require.Empty(t, c.update().Lacks)

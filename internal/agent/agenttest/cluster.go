@@ -166,12 +166,14 @@ func (f *FakeCluster) StoredScore(_ context.Context, node, _ string) (int, bool,
 	return v, ok, f.Failing
 }
 
-func (f *FakeCluster) SetLink(_ context.Context, node, address string, up bool) error {
+func (f *FakeCluster) SetLink(_ context.Context, node, address string, up bool, _ time.Duration) error {
 	f.Mu.Lock()
 	defer f.Mu.Unlock()
 	f.Attributes[node+" "+crm.LinkAttribute(address)] = map[bool]string{true: "up", false: "down"}[up]
 	return f.Failing
 }
+
+func (f *FakeCluster) AddLinkRule(context.Context, string) error { return f.Failing }
 
 func (f *FakeCluster) RefreshAttributes(context.Context) error {
 	f.Mu.Lock()

@@ -14,6 +14,7 @@ import (
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/crm"
 )
 
 // State is what this node has published.
@@ -161,11 +162,17 @@ func (p *Publisher) PublishLink(ctx context.Context, resource string, up bool) (
 		return false, true, nil
 	}
 	links[resource] = up
-	if err = p.CRM.SetLink(ctx, p.Req.Node(), resource, up); err != nil {
+	if err = p.CRM.SetLink(ctx, p.Req.Node(), resource, up, crm.LinkDelay); err != nil {
 		delete(links, resource) // attrd may have the value all the same
 	}
 	p.State.Update(func(s *State) { s.PublishedLinks = links })
 	return err == nil, wasKnown, err
+}
+
+// PublishLinkAtOnce has that attribute written to the CIB without the delay, which the next PublishLink restores.
+func (p *Publisher) PublishLinkAtOnce(ctx context.Context, resource string, up bool) error {
+	p.State.Update(func(s *State) { s.PublishedLinks = nil })
+	return p.CRM.SetLink(ctx, p.Req.Node(), resource, up, 0)
 }
 
 // Reset forgets all values, so that each attribute is published again when its owner next checks it. The status

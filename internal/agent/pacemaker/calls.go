@@ -2,6 +2,7 @@ package pacemaker
 
 import (
 	"context"
+	"time"
 
 	"pgsqlms/internal/crm"
 )
@@ -124,10 +125,10 @@ func (c Client) SetStatus(ctx context.Context, node, resource, text string) erro
 }
 
 // SetLink sets the attribute for the link of a virtual IP.
-func (c Client) SetLink(ctx context.Context, node, address string, up bool) error {
+func (c Client) SetLink(ctx context.Context, node, address string, up bool, delay time.Duration) error {
 	ctx, cancel := c.forCall(ctx)
 	defer cancel()
-	return c.cluster.SetLink(ctx, node, address, up)
+	return c.cluster.SetLink(ctx, node, address, up, delay)
 }
 
 // Promoted returns the nodes that Pacemaker has promoted.

@@ -55,6 +55,7 @@ func (accepting) BanPromotion(context.Context, string, string, time.Time) error 
 func (accepting) SetNodeAttribute(context.Context, string, string, string) error { return nil }
 func (accepting) DeleteCommandNote(context.Context, crm.CommandNote) error       { return nil }
 func (accepting) DeleteNoteAndConstraint(context.Context, crm.CommandNote) error { return nil }
+func (accepting) AddLinkRule(context.Context, string) error                      { return nil }
 func (accepting) LetCrashedStart(context.Context, string, string) error          { return nil }
 
 func TestAMinorityDoesNotWriteToTheConfiguration(t *testing.T) {
@@ -75,6 +76,7 @@ func TestAMinorityDoesNotWriteToTheConfiguration(t *testing.T) {
 			client.SetNodeAttribute(ctx, cib, "n1", "name", "value"),
 			client.DeleteCommandNote(ctx, cib, crm.CommandNote{}),
 			client.DeleteNoteAndConstraint(ctx, cib, crm.CommandNote{}),
+			client.AddLinkRule(ctx, cib, "ip"),
 			client.RemoveCrashedBan(ctx, cib, "clone", "n1"),
 		} {
 			assert.Equal(t, c.expect, err, "write %d with %+v", n, c)

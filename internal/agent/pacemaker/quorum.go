@@ -37,6 +37,13 @@ func (c Client) SetNodeAttribute(ctx context.Context, cib crm.CIB, node, name, v
 	})
 }
 
+// AddLinkRule keeps a virtual IP off the nodes without a link.
+func (c Client) AddLinkRule(ctx context.Context, cib crm.CIB, address string) error {
+	return c.withQuorum(ctx, cib, func(ctx context.Context) error {
+		return c.cluster.AddLinkRule(ctx, address)
+	})
+}
+
 // SetArchiveGap notes a gap in the archive, or that it is closed.
 func (c Client) SetArchiveGap(ctx context.Context, cib crm.CIB, resource string, g crm.ArchiveGap) error {
 	return c.withQuorum(ctx, cib, func(ctx context.Context) error {

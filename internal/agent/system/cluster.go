@@ -38,7 +38,8 @@ type Cluster interface {
 	SetProperty(ctx context.Context, resource, value string) error
 	SetArchiveGap(ctx context.Context, resource string, g crm.ArchiveGap) error
 	SetStatus(ctx context.Context, node, resource, text string) error
-	SetLink(ctx context.Context, node, address string, up bool) error
+	SetLink(ctx context.Context, node, address string, up bool, delay time.Duration) error
+	AddLinkRule(ctx context.Context, address string) error
 	Promoted(ctx context.Context, resource string) (nodes []string, err error)
 	State(ctx context.Context) (crm.State, error)
 	ReportedFailures(ctx context.Context, node, resource string) (int, error)

@@ -141,7 +141,8 @@ func Removal(l crm.Location, r crm.Resource) string {
 			"minute: " + Deletion(l.ID)
 	case l.NeedsLink():
 		return "bring that node's interface to the network of " + l.Resource +
-			" up, and check its cable and switch: ip -brief link; the ban then ends by itself"
+			" up, and check its cable and switch: ip -brief link; if the address is wrong, correct it: " +
+			shell.Line("pcs", "resource", "update", l.Resource) + " ip=ADDRESS; the ban then ends by itself"
 	case l.Rule && l.Score < 0:
 		return "leave it, it expires; repair what its rule checks: crm_mon -1A, and cibadmin --query --xpath " +
 			shell.Double("//rsc_location[@id='"+l.ID+"']")

@@ -2,7 +2,9 @@ package pacemaker
 
 import (
 	"context"
+	"errors"
 	"strconv"
+	"time"
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/test/sim/pacemaker/scheduler"
@@ -96,7 +98,10 @@ func (t tools) SetStatus(ctx context.Context, node, resource, text string) error
 }
 
 // SetLink does nothing: no simulated constraint refers to that attribute.
-func (tools) SetLink(context.Context, string, string, bool) error { return nil }
+func (tools) SetLink(context.Context, string, string, bool, time.Duration) error { return nil }
+
+// AddLinkRule is refused: every simulated node has a link, so none has a reason for it.
+func (tools) AddLinkRule(context.Context, string) error { return errors.ErrUnsupported }
 
 func (t tools) RefreshAttributes(ctx context.Context) error {
 	a, err := t.attrd(ctx, "StoreAgain", "")
