@@ -11,15 +11,15 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// trouble is something wrong around PostgreSQL, which itself is well.
-type trouble struct {
+// obstacle is something wrong around PostgreSQL, which itself is well.
+type obstacle struct {
 	name  string
 	begin func(p *Play, ctx context.Context, node string) error
 	end   func(p *Play, ctx context.Context, node string) error
 }
 
-// troubles keep the agent from asking PostgreSQL; clients over TCP notice nothing.
-var troubles = []trouble{
+// obstacles keep the agent from asking PostgreSQL; clients over TCP notice nothing.
+var obstacles = []obstacle{
 	{"its socket is removed", (*Play).hideSocket, (*Play).showSocket},
 	{"local connections want a password", (*Play).closeLocal, (*Play).openLocal},
 	{"pghost is mistyped", (*Play).mistypeHost, (*Play).correctHost},
@@ -31,10 +31,10 @@ const andLost = ", then the primary's node is destroyed"
 // deafAgent is what a cleaner of temporary directories, a hardening guide and a typing error have in common.
 func deafAgent() Fault {
 	var variants []string
-	for _, t := range troubles {
+	for _, t := range obstacles {
 		variants = append(variants, t.name)
 	}
-	for _, t := range troubles {
+	for _, t := range obstacles {
 		variants = append(variants, t.name+andLost)
 	}
 	return Fault{
@@ -43,7 +43,7 @@ func deafAgent() Fault {
 		Play: func(ctx context.Context, p *Play) error {
 			p.Allow = Allowance{Serve: promoteTime, Whole: streamTime}
 			name, lost := strings.CutSuffix(p.Variant, andLost)
-			for _, t := range troubles {
+			for _, t := range obstacles {
 				if t.name == name {
 					return p.aroundPostgres(ctx, t, lost)
 				}
@@ -54,7 +54,7 @@ func deafAgent() Fault {
 }
 
 // aroundPostgres has the trouble on all nodes for a while, and mends it as an administrator would who reads of it.
-func (p *Play) aroundPostgres(ctx context.Context, t trouble, lost bool) error {
+func (p *Play) aroundPostgres(ctx context.Context, t obstacle, lost bool) error {
 	err := p.inject(t.name, func() error {
 		return p.eachOf(p.nodes(), func(node string) error { return t.begin(p, ctx, node) })
 	})
