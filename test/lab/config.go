@@ -88,6 +88,8 @@ type Config struct {
 	Init bool
 	// Disks makes a power loss drop what was not flushed, below /var/lib/postgresql and /var/lib/pgsqlms: see disk.go.
 	Disks bool
+	// DiskSize is that of /var/lib/postgresql with Disks, in bytes: 32 GB.
+	DiskSize int64
 
 	Sync      bool          // synchronous replication, ANY 1 of all nodes
 	SyncNames string        // synchronous_standby_names, when Sync's is not wanted

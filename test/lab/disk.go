@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,7 +39,7 @@ func (p plan) disks(labDir string, n Node) []disk {
 	}
 	dir := nodeDir(labDir, n.Name)
 	disks := []disk{
-		{volume(filepath.Join(dir, "data")), dataInNode, 32 << 30},
+		{volume(filepath.Join(dir, "data")), dataInNode, cmp.Or(p.Config.DiskSize, 32<<30)},
 		{volume(filepath.Join(dir, "state")), stateInNode, 256 << 20},
 	}
 	if p.hasVolume(n) {
