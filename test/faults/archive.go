@@ -191,6 +191,7 @@ func gapsIn(view status.View) (texts []string) {
 // recoveryScript sets no recovery target and no timeline. It prints the ids.
 const recoveryScript = `cd ` + backupDir + `
 touch recovery.signal
+mkdir -m 0700 ` + tablespaceDir + ` # as whoever restores a database with that tablespace would
 echo 'local all all trust' >pg_hba.conf
 cat >postgresql.conf <<END
 restore_command = '` + restoreCommand + `'

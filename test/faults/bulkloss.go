@@ -61,6 +61,7 @@ func (p *Play) powerLossAt(ctx context.Context, primary, moment string, brink fu
 		err = brink()
 	}
 	err = errors.Join(err, p.Lab.KillNode(context.WithoutCancel(ctx), primary))
+	p.clientsHeld.Store(false)
 	p.noteWALEnds(ctx, primary)
 	return err
 }

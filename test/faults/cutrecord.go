@@ -47,6 +47,7 @@ func (p *Play) stopAtSegmentEnd(ctx context.Context, primary string) error {
 	if err != nil {
 		return err
 	}
+	p.clientsHeld.Store(true)
 	if err := p.Lab.HoldClients(ctx, primary); err != nil {
 		return err
 	}

@@ -27,10 +27,12 @@ const (
 
 	I10 Invariant = "I10" // commits wait for a standby after each promotion and restart
 	I11 Invariant = "I11" // PostgreSQL does not panic
+	I12 Invariant = "I12" // a trouble costs nothing that one PostgreSQL would keep
+	I13 Invariant = "I13" // status does not say "all is well" while something is lost, or nobody can write
 )
 
 // Invariants are all of them, in order.
-var Invariants = []Invariant{I1, I2, I3, I4, I5, I6, I7, I8, I9, I10, I11}
+var Invariants = []Invariant{I1, I2, I3, I4, I5, I6, I7, I8, I9, I10, I11, I12, I13}
 
 // Breach is an invariant that did not hold. It is an error, so that a scenario can end with it.
 type Breach struct {
@@ -65,6 +67,8 @@ type Evidence struct {
 	Diverged []Divergence       // nodes that could not follow
 	Repairs  []Repair           // that the agents made
 	Probes   []Probe            // whether commits wait
+	Losses   []Loss             // what the troubles have cost
+	Verdicts []Verdict          // of status, while nobody seemed to write
 	Rejoined []string           // nodes on which the runner ran "pgsqlms rejoin"
 	Started  int                // nodes whose Pacemaker had ended for good and was started by hand
 	// a node may hear of its own fencing: it was frozen, boots within a second, or the device lied

@@ -162,6 +162,9 @@ func (p Plan) allowance(all []string, steps []done) Allowance {
 		a.busyCheckpointers(all)
 	}
 	for _, node := range all {
+		if p.has(localTablespace) { // a standby ends at its record, and may do so once more
+			a.Starts[node] += 2
+		}
 		a.Recoveries[node] += a.Starts[node]
 	}
 	return a

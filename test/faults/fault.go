@@ -41,6 +41,8 @@ type Fault struct {
 	// Play injects and waits until the cluster has dealt with it. It returns a Breach for what the cluster did wrong,
 	// and another error for what kept the scenario from being played.
 	Play func(ctx context.Context, p *Play) error
+	// Inspect, if set, is done when all nodes stream again, while the clients still write.
+	Inspect func(ctx context.Context, p *Play) error
 	// Restore, if set, undoes what Prepare did to the cluster.
 	Restore func(ctx context.Context, p *Play) error
 	// Spoils says that the cluster is of no use afterwards.

@@ -64,11 +64,28 @@ func repairOfReclone(value string) func(context.Context, *Play) error {
 
 // beginOutage takes the archive away, and returns when wal_keep_size has run out. The runner calls endOutage.
 func (p *Play) beginOutage(ctx context.Context) error {
-	err := p.Lab.ConfigurePostgres(ctx, settings(p.Lab, p.Mode, map[string]string{"wal_keep_size": outageKeepSize}))
-	if err != nil {
+	if err := p.keepLittleWAL(ctx, nil); err != nil {
 		return err
 	}
-	err = p.eachOf(p.nodes(), func(node string) error {
+	if err := p.inject("the archive is away", func() error { return p.takeArchiveAway(ctx) }); err != nil {
+		return err
+	}
+	return p.outlastKeptWAL(ctx)
+}
+
+func (p *Play) takeArchiveAway(context.Context) error {
+	p.outage = true
+	return removeArchive(p.Lab)
+}
+
+// keepLittleWAL sets wal_keep_size to outageKeepSize, and further settings.
+func (p *Play) keepLittleWAL(ctx context.Context, more map[string]string) error {
+	all := settings(p.Lab, p.Mode, more)
+	all["wal_keep_size"] = outageKeepSize
+	if err := p.Lab.ConfigurePostgres(ctx, all); err != nil {
+		return err
+	}
+	return p.eachOf(p.nodes(), func(node string) error {
 		return lab.Await(ctx, 15*time.Second, 100*time.Millisecond, func(ctx context.Context) error {
 			if size, err := p.Lab.SQL(ctx, node, "show wal_keep_size"); err != nil || size != outageKeepSize {
 				return errors.Join(fmt.Errorf("wal_keep_size of %s is %q, not %s", node, size, outageKeepSize), err)
@@ -76,14 +93,6 @@ func (p *Play) beginOutage(ctx context.Context) error {
 			return nil
 		})
 	})
-	if err != nil {
-		return err
-	}
-	p.outage = true
-	if err := p.inject("the archive is away", func() error { return removeArchive(p.Lab) }); err != nil {
-		return err
-	}
-	return p.outlastKeptWAL(ctx)
 }
 
 // endOutage is called when all nodes stream again. Before the archive returns, wal_keep_size runs out once more: a
@@ -155,16 +164,7 @@ func (p *Play) rebootPrimary(ctx context.Context) error {
 	if err := p.awaitRole(ctx, old, "Stopped"); err != nil {
 		return err
 	}
-	err := p.inject("shutdown of "+old, func() error {
-		if err := p.Lab.StopCluster(ctx, old); err != nil {
-			return err
-		}
-		if _, err := p.Lab.Run(ctx, old, "sync", "--file-system", p.Lab.PGData(), "/var/lib/pgsqlms"); err != nil {
-			return err
-		}
-		return p.Lab.KillNode(ctx, old)
-	})
-	if err != nil {
+	if err := p.inject("shutdown of "+old, func() error { return p.shutDown(ctx, old) }); err != nil {
 		return err
 	}
 	if err := p.boot(ctx, old); err != nil {
@@ -175,6 +175,17 @@ func (p *Play) rebootPrimary(ctx context.Context) error {
 		p.Allow.Serve += time.Since(began)
 	}
 	return p.standbyMode(ctx, old, "off")
+}
+
+// shutDown takes a node's power when all is stopped and flushed.
+func (p *Play) shutDown(ctx context.Context, node string) error {
+	if err := p.Lab.StopCluster(ctx, node); err != nil {
+		return err
+	}
+	if _, err := p.Lab.Run(ctx, node, "sync", "--file-system", p.Lab.PGData(), "/var/lib/pgsqlms"); err != nil {
+		return err
+	}
+	return p.Lab.KillNode(ctx, node)
 }
 
 // loseDiverged takes the primary's power away when it has WAL that no standby has.

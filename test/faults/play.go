@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"pgsqlms/internal/commands/writer"
@@ -55,6 +56,12 @@ type Play struct {
 	armed    string         // what the failpoint's file says
 	rejoined []string       // nodes on which the runner ran "pgsqlms rejoin"
 	started  map[string]int // how often Pacemaker of a node was started after it had ended for good
+	losses   []Loss
+	verdicts []Verdict // watchStatus has them until endMeanwhile
+
+	absent      atomic.Pointer[string] // the node of the trouble absentStandby, until it returns
+	clientsHeld atomic.Bool            // by the runner's packet filter, of which the cluster cannot know
+	beside      []func()               // each ends something that meanwhile has begun
 
 	noting sync.Mutex // the prober notes, too
 	// injecting is shared by injections, and held alone by a probe: the standbys lag during that.
@@ -121,11 +128,31 @@ func (p *Play) breached(i Invariant, format string, args ...any) {
 	p.note("BREACH %s", b)
 }
 
-// nodes are the names of all.
+// meanwhile does something beside the scenario, until endMeanwhile ends its context.
+func (p *Play) meanwhile(ctx context.Context, do func(context.Context)) {
+	ctx, cancel := context.WithCancel(ctx)
+	var done sync.WaitGroup
+	done.Go(func() { do(ctx) })
+	p.beside = append(p.beside, func() {
+		cancel()
+		done.Wait()
+	})
+}
+
+func (p *Play) endMeanwhile() {
+	for _, end := range p.beside {
+		end()
+	}
+}
+
+// nodes are the names of all but an absent one, which no fault meets, and for which nothing waits.
 func (p *Play) nodes() []string {
 	var names []string
+	absent := p.absent.Load()
 	for _, n := range p.Lab.Nodes() {
-		names = append(names, n.Name)
+		if absent == nil || n.Name != *absent {
+			names = append(names, n.Name)
+		}
 	}
 	return names
 }
@@ -319,7 +346,7 @@ func (p *Play) gather(ctx context.Context, vip, all writer.History) Evidence {
 	e := Evidence{
 		Mode: p.Mode, Fault: p.fault, Calm: p.injected, Before: p.Primary, VIP: vip, All: all, Diverged: p.diverged,
 		Started: len(p.started), Rejoined: p.rejoined, Changes: p.changes, Remarks: p.remarks,
-		Probes: p.prober.probes,
+		Probes: p.prober.probes, Losses: p.losses, Verdicts: p.verdicts,
 	}
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second+replayBound)
 	defer cancel()

@@ -21,9 +21,13 @@ func Random(plan Plan) Fault {
 	return Fault{
 		ID: "random", Title: "steps drawn by chance", Modes: []Mode{plan.Mode}, Bound: 12 * time.Minute,
 		Spoils: plan.Overlapping, // so that a seed means the same wherever it stands, without any cleanup
+		Needs:  plan.needs(),
 		Prepare: func(ctx context.Context, p *Play) error {
 			p.Load, p.Steady, p.Endless = plan.Load, plan.Steady, plan.Overlapping
 			p.toldLate = plan.Reboot <= time.Second
+			if err := p.prepareTroubles(ctx, plan); err != nil {
+				return err
+			}
 			if plan.BusyCheckpointers {
 				return restartWithoutList(ctx, p)
 			}
@@ -35,10 +39,11 @@ func Random(plan Plan) Fault {
 			if err := p.Lab.SetFencing(ctx, plan.fencing()); err != nil {
 				return err
 			}
-			if plan.ArchiveAway {
-				if err := p.beginOutage(ctx); err != nil {
-					return err
-				}
+			if plan.Overlapping {
+				p.meanwhile(ctx, p.watchStatus)
+			}
+			if err := p.beginTroubles(ctx, plan); err != nil {
+				return err
 			}
 			if plan.Cascade {
 				upstream, standby := p.cascading()
@@ -53,8 +58,12 @@ func Random(plan Plan) Fault {
 				}
 				defer await()
 			}
-			return p.carryOut(ctx, plan)
+			if err := p.carryOut(ctx, plan); err != nil {
+				return err
+			}
+			return p.returnAbsentStandby(ctx, plan)
 		},
+		Inspect: func(ctx context.Context, p *Play) error { return p.lookForLosses(ctx, plan) },
 	}
 }
 

@@ -20,8 +20,8 @@ type Plan struct {
 	Steps   []Step
 	// Overlapping says that it is one of DrawOverlapping: every step is done and taken back as soon as that can be.
 	Overlapping bool
-	// ArchiveAway says that the steps fall into an outage of the archive, which ends when all nodes stream again.
-	ArchiveAway bool
+	// Troubles are the names of those that the cluster has before and during the steps.
+	Troubles []string
 	// Cascade says that the second standby streams from the first one until the steps are over.
 	Cascade bool
 	// BusyCheckpointers says that the standbys have started without a list, and their checkpointers are busy when the
@@ -173,9 +173,9 @@ func Draw(seed uint64) Plan {
 // longestStep keeps a run short. It is more than the cluster needs to react to a fault, and less than managerKilled.
 const longestStep = 20 * time.Second
 
-// DrawOverlapping makes the plan of a seed for a cluster that has to come back by itself: two or three faults. The
-// first one stops an instance, and each further one begins while the one before lasts, or while the cluster reacts to
-// it.
+// DrawOverlapping makes the plan of a seed for a cluster that has to come back by itself: two or three faults amid
+// one or two troubles. The first fault stops an instance, and each further one begins while the one before lasts, or
+// while the cluster reacts to it.
 //
 // No node boots within a second: it would hear of its own fencing, and Pacemaker then stays down until a person starts
 // it.
@@ -200,7 +200,10 @@ func DrawOverlapping(seed uint64) Plan {
 		p.Steps = append(p.Steps, s)
 		at += time.Duration(r.Int64N(s.reach().Milliseconds())) * time.Millisecond
 	}
-	p.ArchiveAway = r.IntN(4) == 0
+	if r.IntN(4) == 0 {
+		p.Troubles = []string{absentArchive}
+	}
+	p.Troubles = drawTroubles(seed, p.Troubles)
 	if r.IntN(3) == 0 {
 		p.aimAtPromotion(r)
 	}
@@ -281,8 +284,8 @@ func (s Step) String() string {
 
 func (p Plan) String() string {
 	var steps []string
-	if p.ArchiveAway {
-		steps = append(steps, "the archive is away")
+	if len(p.Troubles) > 0 {
+		steps = append(steps, "troubles: "+strings.Join(p.Troubles, ","))
 	}
 	if p.Cascade {
 		steps = append(steps, "a standby cascades")

@@ -83,21 +83,6 @@ func TestOverlappingPlans(t *testing.T) {
 	assert.Len(t, kinds, len(effects))
 }
 
-func TestTheArchiveIsAwayInSomePlansOrInAll(t *testing.T) {
-	some, all := NewRunner(Options{}), NewRunner(Options{ArchiveAway: true})
-	away := 0
-	for seed := range uint64(1000) {
-		plan := some.plan(seed)
-		if plan.ArchiveAway {
-			away++
-		}
-		plan.ArchiveAway = true
-		assert.Equal(t, plan, all.plan(seed), "a seed has the same steps with and without the outage")
-		assert.False(t, NewRunner(Options{Manual: true}).plan(seed).ArchiveAway)
-	}
-	assert.InDelta(t, 250, away, 50)
-}
-
 func TestNoStepNeedsAnAddressThatIsNotThere(t *testing.T) {
 	for seed := range uint64(200) {
 		for _, s := range DrawOverlapping(seed).withoutAddress().Steps {

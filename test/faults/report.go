@@ -21,7 +21,7 @@ type Report struct {
 
 // Outcomes of a run, the worst first.
 const (
-	OutcomeLost     = "lost"     // acknowledged rows are gone
+	OutcomeLost     = "lost"     // acknowledged rows are gone, or a slot of the user's
 	OutcomeSplit    = "split"    // two nodes acknowledged
 	OutcomeUnsafe   = "unsafe"   // commits do not wait for a standby
 	OutcomePanic    = "panic"    // of PostgreSQL
@@ -30,6 +30,7 @@ const (
 	OutcomeStuck    = "stuck"    // it does not go on without a person
 	OutcomeDiverged = "diverged" // an instance that has left the primary's history is not seen
 	OutcomeLate     = "late"     // later than the manual promises
+	OutcomeBlind    = "blind"    // status says that all is well, and it is not
 	OutcomeAstray   = "astray"   // a promotion or a refusal is not the one that the scenario tests, or a node is banned
 	OutcomeError    = "error"    // it could not be played
 	OutcomeGood     = "ok"
@@ -45,10 +46,10 @@ func (r Run) Outcome() string {
 		is   bool
 		name string
 	}{
-		{breached[I1], OutcomeLost}, {breached[I2], OutcomeSplit}, {breached[I10], OutcomeUnsafe},
+		{breached[I1] || breached[I12], OutcomeLost}, {breached[I2], OutcomeSplit}, {breached[I10], OutcomeUnsafe},
 		{breached[I11], OutcomePanic}, {breached[I9], OutcomeBackup},
 		{breached[I3], OutcomeWrong}, {breached[I5] || breached[I6] && r.GapOpen, OutcomeStuck},
-		{breached[I4], OutcomeDiverged}, {breached[I6], OutcomeLate},
+		{breached[I4], OutcomeDiverged}, {breached[I6], OutcomeLate}, {breached[I13], OutcomeBlind},
 		{breached[I7] || breached[I8], OutcomeAstray}, {r.Error != "", OutcomeError},
 	} {
 		if step.is {

@@ -36,8 +36,8 @@ type Options struct {
 	RestToken bool   // the same
 	Evidence  string // a directory, made when something has to be kept
 	Say       func(string)
-	// ArchiveAway gives every plan of the random mode an outage of the archive. It needs the cluster that init makes.
-	ArchiveAway bool
+	// Troubles, unless nil, replace those of every plan of the random mode. They need the cluster that init makes.
+	Troubles []string
 }
 
 // Run is one scenario played once, as it is reported.
@@ -206,6 +206,7 @@ func (r *Runner) course(whole context.Context, f Fault, p *Play, run *Run) {
 	p.prober = p.startProber(ctx)
 	took, err := r.underWriters(ctx, f, p)
 	p.prober.stop()
+	p.endMeanwhile()
 	vip, all := clients.stop()
 	p.work.Stop()
 	if p.fault.IsZero() {
@@ -285,13 +286,7 @@ func (r *Runner) underWriters(ctx context.Context, f Fault, p *Play) (whole time
 		return 0, err
 	}
 	if whole, err = p.whole(ctx); err == nil {
-		if err := p.worksAgain(ctx); err != nil {
-			return whole, err
-		}
-		if err := p.prober.finish(ctx); err != nil {
-			return whole, err
-		}
-		return whole, p.endOutage(ctx)
+		return whole, p.whenWhole(ctx, f)
 	}
 	if ctx.Err() == nil {
 		if _, is := asBreach(err); !is {
@@ -299,6 +294,22 @@ func (r *Runner) underWriters(ctx context.Context, f Fault, p *Play) (whole time
 		}
 	}
 	return whole, err
+}
+
+// whenWhole is the last part while the clients write.
+func (p *Play) whenWhole(ctx context.Context, f Fault) error {
+	if err := p.worksAgain(ctx); err != nil {
+		return err
+	}
+	if err := p.prober.finish(ctx); err != nil {
+		return err
+	}
+	if f.Inspect != nil {
+		if err := f.Inspect(ctx, p); err != nil {
+			return err
+		}
+	}
+	return p.endOutage(ctx)
 }
 
 // notWhole says what was missing when the wait for all nodes was over.
@@ -388,7 +399,10 @@ func (r *Runner) plan(seed uint64) Plan {
 	switch {
 	case r.config.Init:
 		plan := DrawOverlapping(seed).kept(r.options.Nodes)
-		plan.ArchiveAway = plan.ArchiveAway || r.options.ArchiveAway
+		if r.options.Troubles != nil {
+			plan.Troubles = r.options.Troubles
+		}
+		plan = plan.fitted(r.options.Nodes)
 		if r.config.HostList {
 			return plan.withoutAddress()
 		}

@@ -17,6 +17,8 @@ type Shape struct {
 	KeepList string // the agent's parameter sync
 	// As in lab.Config.
 	HostList, WALVolume, OtherSite bool
+	// SmallDisks are data disks of smallDiskMB. Logical is wal_level = logical.
+	SmallDisks, Logical bool
 	// Manual is the manual setup in place of init's. NoRepair is init's with repair=off.
 	Manual, NoRepair bool
 }
@@ -31,6 +33,19 @@ func (s Shape) on(c lab.Config) lab.Config {
 	}
 	if s.NoRepair && c.Init {
 		c = withParam(c, metadata.Repair, metadata.RepairOff)
+	}
+	return s.withStorage(c)
+}
+
+func (s Shape) withStorage(c lab.Config) lab.Config {
+	if s.SmallDisks {
+		c.DiskSize = smallDiskMB * megabyte
+	}
+	if s.Logical {
+		conf := map[string]string{}
+		maps.Copy(conf, c.PGConf)
+		conf["wal_level"] = "logical"
+		c.PGConf = conf
 	}
 	return c
 }
@@ -55,6 +70,7 @@ func shapeOf(c lab.Config) Shape {
 	s := Shape{
 		Nodes: cmp.Or(c.Nodes, 3), KeepList: c.Params[metadata.Sync], HostList: c.HostList, WALVolume: c.WALVolume,
 		OtherSite: c.OtherSite, Manual: !c.Init, NoRepair: c.Params[metadata.Repair] == metadata.RepairOff,
+		SmallDisks: c.DiskSize != 0, Logical: c.PGConf["wal_level"] == "logical",
 	}
 	switch {
 	case s.KeepList == lab.SyncOff:
@@ -88,6 +104,12 @@ func (s Shape) String() string {
 	}
 	if s.WALVolume {
 		text += ", a volume for pg_wal"
+	}
+	if s.SmallDisks {
+		text += ", small disks"
+	}
+	if s.Logical {
+		text += ", wal_level=logical"
 	}
 	if s.OtherSite {
 		text += ", another site"

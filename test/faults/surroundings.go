@@ -154,8 +154,7 @@ func (p *Play) localMethod(ctx context.Context, node, from, to string) error {
 // may not be one that answers.
 func localMethod(l *lab.Lab, from, to string) string {
 	return fmt.Sprintf(`sed -i 's/^\(local  *all .*\) %s$/\1 %s/' %s/pg_hba.conf
-pid=$(head -n 1 %s/postmaster.pid 2>/dev/null) && grep -qx postgres "/proc/$pid/comm" && kill -HUP "$pid" || true`,
-		from, to, l.PGConf(), l.PGData())
+%s`, from, to, l.PGConf(), reload(l))
 }
 
 // The parameter is the cluster's: it is set once, for the first node.

@@ -88,7 +88,7 @@ func play(ctx context.Context, o options, report *faults.Report, stdout io.Write
 			Agent: agent, Manual: o.manual, Name: o.name, Suite: o.suite, Monitor: o.monitor, Modes: o.modes,
 			Rounds: o.rounds, Seed: o.seed, Every: o.every, Wish: o.wish, RestToken: o.restToken, Size: o.size,
 			HostList: o.hostList, KeepList: o.keepList, Nodes: o.nodes, Evidence: o.evidence, Say: say,
-			ArchiveAway: o.away,
+			Troubles: o.troubles,
 		})
 		done := func(run faults.Run) {
 			report.Runs = append(report.Runs, run)
@@ -114,5 +114,9 @@ func printCatalogue(out io.Writer) {
 		for _, v := range f.Variants {
 			fmt.Fprintf(out, "     - %s\n", v)
 		}
+	}
+	fmt.Fprintln(out, "\ntroubles of the random mode:")
+	for _, t := range faults.Troubles() {
+		fmt.Fprintf(out, "     %-18s %s\n", t.Name, t.Title)
 	}
 }

@@ -42,7 +42,7 @@ type options struct {
 	name       string
 	list       bool
 	brief      bool
-	away       bool // the archive, in every random run
+	troubles   []string // of every random run; nil for those of its seed
 }
 
 // comparing says that PAF takes part: what it does wrong is a result, and no failure of the run.
@@ -71,14 +71,17 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	flags.StringVar(&o.variant, "variant", "", "only those variants of the scenarios whose name contains this")
 	flags.IntVar(&o.runs, "runs", 0, "the random mode: so many runs, each with a seed of its own, the first with -seed")
 	flags.DurationVar(&o.length, "for", 0, "the random mode: begin no further run after this time")
-	flags.BoolVar(&o.away, "archive-away", false,
-		"the random mode: the archive is away in every run, not only in one of four")
+	flags.Func("troubles", "the random mode: comma-separated `names` in place of those that the seed draws, or "+
+		faults.NoTroubles+"; -list has them", func(list string) (err error) {
+		o.troubles, err = faults.ParseTroubles(list)
+		return err
+	})
 	flags.StringVar(&o.failpoints, "failpoints", "bin/pgsqlms-failpoint", "the agent built with -tags failpoint, for "+
 		faults.StepsID)
 	flags.StringVar(&o.json, "json", "", "write the result to this file")
 	flags.StringVar(&o.evidence, "evidence", "",
 		"keep what failed below this directory (default: a new one in the temporary directory)")
-	flags.BoolVar(&o.list, "list", false, "tell what scenarios there are")
+	flags.BoolVar(&o.list, "list", false, "tell what scenarios and troubles there are")
 	o.clusterFlags(flags)
 	o.sizeFlags(flags)
 	if err := flags.Parse(args); err != nil {
@@ -108,8 +111,8 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	if !o.manual && o.monitor != time.Second {
 		return o, fmt.Errorf("-monitor %s: init sets its own interval; add -manual", o.monitor)
 	}
-	if o.away && (!o.random() || o.manual || o.comparing()) {
-		return o, errors.New("-archive-away needs -runs or -for, and the cluster that init makes")
+	if o.troubles != nil && (!o.random() || o.manual || o.comparing()) {
+		return o, errors.New("-troubles needs -runs or -for, and the cluster that init makes")
 	}
 	return o, nil
 }
