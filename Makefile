@@ -38,6 +38,10 @@ VERSION ?= $(shell tools/version.sh)
 
 BUILD = $(GO) build -trimpath -buildvcs=auto -ldflags='-s -w -X main.packaged=$(VERSION)'
 
+# The agent has this version of Go's cryptographic module, because later ones make each action map 32 MB more
+# (docs/dev/design.md). cmd/pgsqlms turns the FIPS mode off again.
+AGENT_ENV = GOFIPS140=v1.0.0
+
 # How long each fuzz target runs. A number of executions and not a time, because "go test" sometimes takes the end of
 # the time for a failure.
 FUZZTIME ?= 20000x
@@ -52,11 +56,11 @@ FUZZTIME ?= 20000x
 .PHONY: build
 ## build bin/pgsqlms, the agent, and bin/lab, the cluster to try it in
 build:
-	$(BUILD) -o bin/pgsqlms ./cmd/pgsqlms
+	$(AGENT_ENV) $(BUILD) -o bin/pgsqlms ./cmd/pgsqlms
 	$(BUILD) -o bin/lab ./test/cmd/lab
 
 bin/pgsqlms:
-	$(BUILD) -o $@ ./cmd/pgsqlms
+	$(AGENT_ENV) $(BUILD) -o $@ ./cmd/pgsqlms
 
 # Whatever is in bin/ is installed, without building it again: root's environment often has no Go. The agent's file is
 # replaced in one step, since Pacemaker may run it at any moment; it takes no notice of names that begin with a dot.
@@ -321,15 +325,15 @@ qemu: root packages
 # For tests alone: it can be told to die at a named step.
 .PHONY: failpoint-agent
 failpoint-agent:
-	$(BUILD) -tags failpoint -o bin/pgsqlms-failpoint ./cmd/pgsqlms
+	$(AGENT_ENV) $(BUILD) -tags failpoint -o bin/pgsqlms-failpoint ./cmd/pgsqlms
 
 # Git's state is in the version already; whether Go finds it depends on the kind of checkout, and would change the
 # bytes.
 # The binary is checked to be static, and without failpoints, before it is packed.
 .PHONY: package-%
 package-%: $(NFPM)
-	GOOS=linux GOARCH=$* $(GO) build -trimpath -buildvcs=false -ldflags='-s -w -X main.packaged=$(VERSION)' \
-		-o $(DIST)/build/$*/pgsqlms ./cmd/pgsqlms
+	$(AGENT_ENV) GOOS=linux GOARCH=$* $(GO) build -trimpath -buildvcs=false \
+		-ldflags='-s -w -X main.packaged=$(VERSION)' -o $(DIST)/build/$*/pgsqlms ./cmd/pgsqlms
 	$(GO) run ./test/cmd/static $* $(DIST)/build/$*/pgsqlms
 	GO="$(GO)" VERSION="$(VERSION)" tools/packages.sh $* $(DIST)/build/$*/pgsqlms $(NFPM) $(DIST)
 

@@ -1,6 +1,8 @@
 // Command pgsqlms is the resource agent ocf:heartbeat:pgsqlms. Pacemaker runs it with an action as its only argument,
 // and everything else in the environment. An administrator runs the same program with a command, such as status. Under
 // the name pgsqlms-ip, it is the agent of a virtual IP.
+//
+//go:debug fips140=off
 package main
 
 import (
