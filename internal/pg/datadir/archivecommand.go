@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -87,11 +89,26 @@ func WALCommand(line, name, path string) runner.Cmd {
 	return runner.Cmd{Path: "/bin/sh", Args: []string{"-c", line}}
 }
 
-// RunWALCommand runs a WALCommand with the server's directory, user and environment.
+// RunWALCommand runs a WALCommand with the server's directory, user, umask and environment.
 func (c Config) RunWALCommand(ctx context.Context, line, name, path string) (runner.Result, error) {
-	cmd := WALCommand(line, name, path)
+	cmd := WALCommand("umask "+c.serverUmask()+"; "+line, name, path)
 	cmd.Dir, cmd.User, cmd.Inherited = c.DataDir, &c.User, c.ServerEnvironment()
 	return runner.Run(ctx, cmd)
+}
+
+// serverUmask returns the umask that a postmaster takes from the mode of its data directory
+// (SetDataDirectoryCreatePerm in file_perm.c).
+func (c Config) serverUmask() string {
+	const groupAccess = 0o750
+	var dir fs.FileInfo
+	err := runner.AsUser(c.User, func() (err error) {
+		dir, err = os.Stat(c.DataDir)
+		return err
+	})
+	if err == nil && dir.Mode()&groupAccess == groupAccess {
+		return "027"
+	}
+	return "077"
 }
 
 // RunWALCommand reports whether such a command has succeeded.
