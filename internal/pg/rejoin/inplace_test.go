@@ -134,6 +134,24 @@ func TestAVacantPlaceIsFound(t *testing.T) {
 	require.False(t, w.state().Changed)
 }
 
+func TestAnArchiversScratchIsNoObstacle(t *testing.T) {
+	const segment = "000000010000000000000001"
+	for file, isObstacle := range map[string]bool{
+		".wal-g/prefetch/running/" + segment:        false,
+		"walg_data/walg_archive_status/" + segment:  false,
+		".wal-e/prefetch/" + segment:                false,
+		"pbk_prefetch/" + segment:                   false,
+		"spool/archive/main/out/" + segment + ".ok": false,
+		"archive/main/in/" + segment:                false,
+		"repo/archive/main/archive.info":            true,
+		"walg_data.saved/" + segment:                true,
+	} {
+		w := newSpreadDir(t)
+		w.file(filepath.Join(w.dir, walDir, file), "")
+		require.Equal(t, isObstacle, w.state().OtherInWAL != "", file)
+	}
+}
+
 func TestOnlyThisInstancesFilesAreRemoved(t *testing.T) {
 	w := newSpreadDir(t)
 	archive := filepath.Join(w.dir, walDir, "archive")

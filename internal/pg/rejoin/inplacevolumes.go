@@ -12,6 +12,7 @@ import (
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/volumes"
+	"pgsqlms/internal/text/pattern"
 )
 
 // A repair in place must not write into the mount point of a volume that is not mounted. Once it is, the volume would
@@ -79,7 +80,26 @@ func vacantPlace(dir string, spaces Tablespaces) string {
 	return ""
 }
 
-// foreignInWAL returns a directory in pg_wal that is not PostgreSQL's, such as an archive on the same volume; empty if
+// archiversScratch matches a path in which an archiver keeps what it has fetched ahead, or its notes of what it has
+// sent ahead. It makes them anew if they are gone. These are the directories of WAL-G, WAL-E and pg_probackup, and the
+// queues of a pgBackRest whose spool-path lies in pg_wal.
+var archiversScratch = pattern.New(
+	`^pg_wal/(\.wal-g|walg_data|\.wal-e|pbk_prefetch|([^/]+/)*archive/[^/]+/(in|out))(/|$)`)
+
+// isScratch reports whether a path in the data directory is an archiver's scratch, or a directory with nothing else.
+func isScratch(dir, path string) bool {
+	if archiversScratch.MatchString(path) {
+		return true
+	}
+	if found, _ := isDirectory(filepath.Join(dir, path)); !found {
+		return false
+	}
+	names, err := safefile.ListNames(filepath.Join(dir, path))
+	isOther := func(name string) bool { return !isScratch(dir, filepath.Join(path, name)) }
+	return err == nil && len(names) > 0 && !slices.ContainsFunc(names, isOther)
+}
+
+// foreignInWAL returns a directory in pg_wal that somebody may miss, such as an archive on the same volume; empty if
 // there is none. Both pg_rewind and a new copy would remove it.
 func foreignInWAL(dir string) string {
 	log := filepath.Join(dir, walDir)
@@ -87,7 +107,7 @@ func foreignInWAL(dir string) string {
 	slices.Sort(names)
 	known := []string{"archive_status", "summaries", lostAndFound, stagingDir, datadir.KeptWALDir}
 	for _, name := range names {
-		if slices.Contains(known, name) {
+		if slices.Contains(known, name) || isScratch(dir, filepath.Join(walDir, name)) {
 			continue
 		}
 		if found, _ := isDirectory(filepath.Join(log, name)); found {

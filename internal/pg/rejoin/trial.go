@@ -211,7 +211,8 @@ func (s *sourceScan) directory(ctx context.Context, dir string) error {
 		case row[1] == "t":
 			dirs = append(dirs, file)
 		case !isFetched(file):
-		case row[2] == "f", isStartupFile(file), isData(topOf(file)) && generatedName.MatchString(name):
+		case row[2] == "f", isStartupFile(file), isData(topOf(file)) && generatedName.MatchString(name),
+			archiversScratch.MatchString(file):
 			files = append(files, file)
 		case strings.HasPrefix(name, ".s.PGSQL.") && !strings.HasSuffix(name, ".lock"):
 			s.found = append(s.found, Obstacle{file, Special})

@@ -39,6 +39,9 @@ func TestRealObstaclesAreFound(t *testing.T) {
 	version, c := filepath.Join(space, versions[0].Name()), s.asReplicator()
 	s.plant("an empty file's name", "")
 	s.plant("pg_stat_tmp/unfetched", "")
+	require.NoError(t, os.Mkdir(s.data("pg_wal/walg_data"), 0o700))
+	s.own(s.data("pg_wal/walg_data"))
+	s.plant("pg_wal/walg_data/000000010000000000000001.ok", "")
 
 	roots := func(text string) func(string) error {
 		return func(path string) error { return os.WriteFile(path, []byte(text), 0o600) }
