@@ -136,7 +136,7 @@ func (ar *Backfiller) deliver(ctx context.Context, v *view, start wal.LSN) error
 	if !v.holds(start) {
 		return fmt.Errorf("this node does not have %s", name)
 	}
-	taken, err := ar.DB.ArchiveSegment(ctx, name)
+	taken, err := ar.DB.ArchiveSegment(ctx, name, v.History)
 	switch {
 	case taken:
 		ar.Log.Infof("%s is archived from this node's copy", name)

@@ -18,6 +18,7 @@ import (
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/wal"
 )
 
 // pair is a primary and its standby that keep no WAL by wal_keep_size, with an archive that refuses copies.
@@ -350,9 +351,31 @@ func TestRealOtherWALIsNotArchived(t *testing.T) {
 	require.NoError(t, a.DB.(interface{ LinkSegments([]string) error }).LinkSegments([]string{name}))
 	const other = "0000000200000000000000F0"
 	require.NoError(t, os.Rename(inWAL(a, datadir.KeptWALDir+"/"+name), inWAL(a, datadir.KeptWALDir+"/"+other)))
-	_, err := a.DB.ArchiveSegment(t.Context(), other)
+	_, err := a.DB.ArchiveSegment(t.Context(), other, wal.History{Timeline: 2})
 	require.ErrorIs(t, err, datadir.ErrOtherWAL)
 	require.NoFileExists(t, filepath.Join(archive, other))
+}
+
+// The archiver sends every file that is marked as ready, and the cluster has left this node's timeline in the second.
+func TestRealAnArchiverThatSendsAheadGetsNoDivergedWAL(t *testing.T) {
+	p := newPair(t, false)
+	owed := p.outage()
+	p.primary.Down(t, pg.Fast)
+	require.NoError(t, os.Rename(p.archive+".away", p.archive))
+	p.primary.Configure(t, "archive_command = 'cd $(dirname %p) && for f in archive_status/*.ready; do "+
+		"cp $(basename $f .ready) "+p.archive+"; done'\n")
+	fork, err := wal.ParseSegmentFile(owed[1], 1<<20)
+	require.NoError(t, err)
+	h, err := p.primary.Server.History(fork.Timeline)
+	require.NoError(t, err)
+
+	taken, err := p.primary.DB.ArchiveSegment(t.Context(), owed[0], h.After(fork.Timeline+1, fork.LSN+100))
+	require.NoError(t, err)
+	require.True(t, taken)
+	p.requireArchived(owed[:1])
+	for _, name := range owed[1:] {
+		require.NoFileExists(t, filepath.Join(p.archive, name))
+	}
 }
 
 // Without an archive, nothing would advance the slot.

@@ -207,7 +207,7 @@ type WALArchive interface {
 	WritePlaceholder(t wal.Timeline) error
 
 	ArchiveEnd() (wal.Position, error)
-	ArchiveSegment(ctx context.Context, name string) (taken bool, err error)
+	ArchiveSegment(ctx context.Context, name string, h wal.History) (taken bool, err error)
 	DiscardSegment(name string) error
 	IsUsersBackup(name string) bool
 	KeptSegments() ([]string, error)

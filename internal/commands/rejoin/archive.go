@@ -54,7 +54,11 @@ func (r *rejoiner) runArchiveCommand(ctx context.Context) {
 	r.say("archive_command gets %s", filesNamed(left))
 	ctx, cancel := context.WithTimeout(ctx, archiveWait)
 	defer cancel()
-	refused, err := r.found.Instance.Instance.Archive(ctx, left)
+	db := r.found.Instance.Instance
+	refused, err := left, db.Withhold(clusterWAL(r.found))
+	if err == nil {
+		refused, err = db.Archive(ctx, left)
+	}
 	r.result.Archived, r.result.Unarchived = len(left)-len(refused), refused
 	if err != nil {
 		r.say("not archived: %s", console.FirstLine(err))

@@ -14,7 +14,7 @@ import (
 )
 
 // The old primary's archiver was behind. The archive gets all before the segment of the fork, also of data without
-// pg_control.
+// pg_control. Like WAL-G, the command sends every file that is marked as ready.
 func TestRejoinArchivesNoDivergedWAL(t *testing.T) {
 	const before, fork, after = "000000020000000000000016", "000000020000000000000017", "000000020000000000000018"
 	for name, damaged := range map[string]bool{"diverged": false, "damaged": true} {
@@ -25,8 +25,8 @@ func TestRejoinArchivesNoDivergedWAL(t *testing.T) {
 				w.Write("data/pg_wal/"+file, strings.Repeat("x", 1<<20))
 				w.Write("data/pg_wal/archive_status/"+file+".ready", "")
 			}
-			w.Tool("postgres", `case "$*" in *archive_mode*) echo on;; *archive_command*) echo "echo %f >> `+
-				`$d/archive";; *) echo "postgres (PostgreSQL) 15.6";; esac`)
+			w.Tool("postgres", `case "$*" in *archive_mode*) echo on;; *archive_command*) echo "ls pg_wal/`+
+				`archive_status >> $d/archive";; *) echo "postgres (PostgreSQL) 15.6";; esac`)
 			f := &w.r.found
 			state, err := assess.Queries{Instance: f.Instance}.DataDirState(t.Context())
 			require.NoError(t, err)
@@ -45,7 +45,7 @@ func TestRejoinArchivesNoDivergedWAL(t *testing.T) {
 			w.runUntilCleanup()
 			archived, err := os.ReadFile(filepath.Join(w.Dir, "archive"))
 			require.NoError(t, err, w.out.String())
-			assert.Equal(t, before+"\n", string(archived))
+			assert.Equal(t, before+".ready\n", string(archived))
 			assert.Equal(t, []string{fork, after}, w.r.result.Withheld)
 			assert.FileExists(t, filepath.Join(w.r.result.Kept, "pg_wal", fork))
 		})

@@ -27,8 +27,11 @@ const archiveNameChars = "0123456789ABCDEF.abcehikloprstuy"
 
 // Unarchived returns the WAL files in a data directory that are marked as ready for archiving. It runs as the system
 // user.
-func Unarchived(dir string) (names []string) {
-	marks, _ := safefile.ListNames(filepath.Join(dir, archiveStatus))
+func Unarchived(dir string) []string { return readyIn(filepath.Join(dir, archiveStatus)) }
+
+// readyIn returns the files that are marked as ready in a directory of marks.
+func readyIn(status string) (names []string) {
+	marks, _ := safefile.ListNames(status)
 	for _, mark := range marks {
 		if name, found := strings.CutSuffix(mark, string(ArchiveReady)); found && timelineOfFile(name) != 0 &&
 			strings.Trim(name, archiveNameChars) == "" {

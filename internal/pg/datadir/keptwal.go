@@ -165,8 +165,9 @@ func (d *Dir) SegmentPath(name string) (string, error) {
 }
 
 // ArchiveSegment runs archive_command for a segment that is kept, or in pg_wal, whatever the instance's role. It
-// returns ErrOtherWAL for a file that PostgreSQL has recycled, or that is left from another cluster.
-func (d *Dir) ArchiveSegment(ctx context.Context, name string) (taken bool, err error) {
+// returns ErrOtherWAL for a file that PostgreSQL has recycled, or that is left from another cluster. It withholds the
+// files beside it that are not of the cluster's history h.
+func (d *Dir) ArchiveSegment(ctx context.Context, name string, h wal.History) (taken bool, err error) {
 	line, err := d.archiveCommand(ctx)
 	if err != nil {
 		return false, err
@@ -177,8 +178,10 @@ func (d *Dir) ArchiveSegment(ctx context.Context, name string) (taken bool, err 
 	}
 	var path string
 	if err := d.AsUser(func() error {
-		path, err = d.offerSegment(name, control)
-		return err
+		if path, err = d.offerSegment(name, control); err != nil {
+			return err
+		}
+		return ClusterWAL{History: h, Segment: control.Segment}.withhold(filepath.Dir(d.markBeside(path)))
 	}); err != nil {
 		return false, err
 	}

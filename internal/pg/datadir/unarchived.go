@@ -56,6 +56,26 @@ func (c ClusterWAL) shares(name string) bool {
 	return !ends || segment < wal.SegmentSuffix(end, c.Segment)
 }
 
+// Withhold removes the marks as ready from the files in pg_wal that are not the cluster's. It must precede a call of
+// archive_command for any file there: pgBackRest with archive-async, and WAL-G, also send the other files that are
+// marked beside it.
+//
+// If this WAL becomes the cluster's after all, it is still archived; see Unmarked.
+func (d *Dir) Withhold(of ClusterWAL) error {
+	return d.AsUser(func() error { return of.withhold(d.Path(archiveStatus)) })
+}
+
+// withhold is Withhold for a directory of marks. It runs as the system user.
+func (c ClusterWAL) withhold(status string) error {
+	_, diverged := c.Split(readyIn(status))
+	for _, name := range diverged {
+		if err := markFile(filepath.Join(status, name), Unmarked); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // SegmentSize returns the size of the first segment among the files, for data without pg_control; 0 if there is none.
 // It runs as the system user.
 func SegmentSize(dir string, names []string) uint64 {

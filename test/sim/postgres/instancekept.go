@@ -78,7 +78,7 @@ func (i *instance) DiscardSegment(name string) error {
 	return err
 }
 
-func (i *instance) ArchiveSegment(ctx context.Context, name string) (taken bool, err error) {
+func (i *instance) ArchiveSegment(ctx context.Context, name string, _ wal.History) (taken bool, err error) {
 	if err := i.caller.Call(ctx, machine.DataExec, "ArchiveSegment", name); err != nil {
 		return false, err
 	}
