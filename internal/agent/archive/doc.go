@@ -6,7 +6,8 @@
 // publishes the archive's end: the position before which every segment is archived, or in a noted gap. Every node
 // stores that position (progress.go), and no node removes later WAL:
 //   - A standby keeps it by a replication slot, up to max_slot_wal_keep_size.
-//   - A former primary keeps its unarchived segments outside PostgreSQL's reach, without a limit (kept.go).
+//   - A former primary keeps its unarchived segments outside PostgreSQL's reach, without a limit (kept.go). So does a
+//     standby with those of a gap.
 //
 // A promotion starts the backfill process, which has the WAL after the archive's end archived. An archive may refuse a
 // file that it already has, and PostgreSQL then archives nothing after it. The backfill finds such files and marks them

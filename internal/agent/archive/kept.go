@@ -12,26 +12,39 @@ import (
 	"pgsqlms/internal/pg/wal"
 )
 
-// A former primary keeps the segments that it has not archived; see datadir.KeptWALDir. As a rule the next primary has
-// them, too. So they are left alone until the archive's end has passed them, because two nodes should not archive one
-// file at the same time. Only the segments of a gap are archived at once.
+// A former primary keeps the segments that it has not archived, and every standby those of a gap; see
+// datadir.KeptWALDir. As a rule the next primary has the former, too. So they are left alone until the archive's end
+// has passed them, because two nodes should not archive one file at the same time. Only the segments of a gap are
+// archived at once.
 
 // KeptLockSuffix is the suffix of the runtime file that the process of ArchiveKept locks.
 const KeptLockSuffix = ".kept-wal"
 
 var errRefused = errors.New("archive_command has failed")
 
-// keepLate keeps the segments that are marked as ready on a running standby. That is left to do if the standby was
-// started by hand, or its start had no time or no disk space for it.
+// keepLate keeps what a standby has of a gap, which may be the only copy, and the segments that are marked as ready.
+// Those are left to keep if the standby was started by hand, or its start had no time or no disk space for it.
 func (ar *Backfiller) keepLate(ctx context.Context, v *view) error {
-	if !slices.ContainsFunc(v.files, func(f datadir.WALFile) bool {
+	ofGaps := v.unkeptOfGaps()
+	if len(ofGaps) == 0 && !slices.ContainsFunc(v.files, func(f datadir.WALFile) bool {
 		return f.Mark == datadir.ArchiveReady && f.IsSegment() && !v.keeps(f.Name)
 	}) {
 		return nil
 	}
-	kept, err := ar.DB.KeepUnarchived(ctx)
+	_, err := ar.DB.KeepUnarchived(ctx, ofGaps...)
+	kept, unlisted := ar.DB.KeptSegments()
 	v.kept = slices.Compact(slices.Sorted(slices.Values(append(kept, v.kept...))))
-	return errors.Join(err, ar.DB.Reload(ctx))
+	return errors.Join(err, unlisted, ar.DB.Reload(ctx))
+}
+
+// unkeptOfGaps returns the segments in pg_wal that are in a gap, and are not kept.
+func (v *view) unkeptOfGaps() (names []string) {
+	for _, f := range v.files {
+		if v.isInGap(f.Name) && !v.keeps(f.Name) {
+			names = append(names, f.Name)
+		}
+	}
+	return names
 }
 
 // ArchiveKept is the body of the process that calls deliverOwed.

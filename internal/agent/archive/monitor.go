@@ -44,7 +44,7 @@ func (ar *Backfiller) check(ctx context.Context, status query.Status) (*view, er
 	case !v.ownsArchive:
 		err = errors.Join(ar.forgetEnd(ctx, v), ar.releaseSlot(ctx, v, "this node has nothing to archive"))
 	case !v.primary:
-		err = errors.Join(ar.keepForArchive(ctx, v), ar.keepLate(ctx, v))
+		err = errors.Join(ar.keepLate(ctx, v), ar.keepForArchive(ctx, v))
 	case v.isReviewed():
 		err = errors.Join(ar.advance(ctx, v), ar.releaseSlot(ctx, v, "a primary keeps what it has not archived"))
 	}
@@ -61,15 +61,14 @@ func (ar *Backfiller) check(ctx context.Context, status query.Status) (*view, er
 	return v, err
 }
 
-// keepForArchive has a standby keep the WAL after the archive's end, and what it has of a gap. The slot is made even if
-// that end is not known.
+// keepForArchive has a standby keep the WAL after the archive's end, and the segments of a gap that could not be
+// linked. The slot is made even if that end is not known.
 func (ar *Backfiller) keepForArchive(ctx context.Context, v *view) error {
 	err := ar.follow(ctx, v)
 	from := v.reach(v.end)
-	for _, g := range v.gaps {
-		if r, valid := v.rangeOf(g); valid && v.holdsEdgeOf(r) {
-			from = min(from, r.from)
-		}
+	for _, name := range v.unkeptOfGaps() {
+		start, _ := v.start(name)
+		from = min(from, start)
 	}
 	if ar.Conf.Slots || v.archiving.HasSlot {
 		if failed := ar.Slots.KeepForArchive(ctx, from); failed != nil {

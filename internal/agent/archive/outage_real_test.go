@@ -260,6 +260,32 @@ func TestRealAFailureRemovesNoKeptSegment(t *testing.T) {
 	require.NoDirExists(t, beside)
 }
 
+// The standby has the only copies of a gap's segments, and its slot reaches the limit.
+func TestRealAStandbyKeepsAGapBeyondItsSlot(t *testing.T) {
+	p := newPair(t, true)
+	owed := p.outage()
+	p.primary.Down(t, pg.Fast)
+	for _, name := range owed {
+		require.NoError(t, os.Remove(inWAL(p.primary, name)))
+		require.NoError(t, p.primary.DB.MarkWALFile(name, datadir.Unmarked))
+	}
+	require.NoError(t, p.primary.Server.StartStandby(t.Context()))
+	p.promote(p.primary)
+	require.Len(t, p.gaps(), 1)
+	p.write(1)
+	p.monitors()
+
+	p.standby.Configure(t, "max_slot_wal_keep_size = '1MB'\n")
+	require.NoError(t, p.standby.DB.Reload(t.Context()))
+	p.write(2)
+	p.age()
+	require.NoFileExists(t, inWAL(p.standby, owed[0]))
+	p.archiveReturns()
+	p.monitors()
+	p.requireArchived(owed)
+	require.Empty(t, p.gaps())
+}
+
 // The old primary was started by hand.
 func TestRealAMonitorKeepsWhatTheStartHasNot(t *testing.T) {
 	p := newPair(t, false)

@@ -9,10 +9,10 @@ import (
 	"pgsqlms/internal/sys/runner"
 )
 
-func (l localPostgres) KeepUnarchived(ctx context.Context) ([]string, error) {
+func (l localPostgres) KeepUnarchived(ctx context.Context, more ...string) ([]string, error) {
 	return runner.Within(ctx, time.Second, func() ([]string, error) {
 		owed, err := l.OwedSegments()
-		if err != nil || len(owed) == 0 {
+		if owed = append(owed, more...); err != nil || len(owed) == 0 {
 			return nil, err
 		}
 		// With "always", PostgreSQL keeps and archives them itself.

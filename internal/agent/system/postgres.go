@@ -212,9 +212,9 @@ type WALArchive interface {
 	IsUsersBackup(name string) bool
 	KeptSegments() ([]string, error)
 
-	// KeepUnarchived links the segments that the instance has yet to archive, and pauses their recycling; see
+	// KeepUnarchived links the segments that the instance has yet to archive, and more, and pauses their recycling; see
 	// datadir.KeptWALDir. It returns soon after ctx has ended, even if the storage hangs, and so do the next two.
-	KeepUnarchived(ctx context.Context) ([]string, error)
+	KeepUnarchived(ctx context.Context, more ...string) ([]string, error)
 	ResumeRecycling(ctx context.Context) error // see settings.ResumeRecycling
 	NoteArchiveEnd(ctx context.Context, end wal.Position) error
 }

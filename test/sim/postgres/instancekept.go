@@ -55,15 +55,19 @@ func union(a, b []string) []string {
 
 func (d *dataDir) kept() []string { return union(d.linked, d.unarchived) }
 
-func (i *instance) KeepUnarchived(ctx context.Context) ([]string, error) {
+func (i *instance) KeepUnarchived(ctx context.Context, more ...string) ([]string, error) {
 	owed, err := look(i, "OwedSegments", i.data.owedSegments)
-	if err != nil || len(owed) == 0 {
+	if owed = append(owed, more...); err != nil || len(owed) == 0 {
 		return nil, err
 	}
 	if err := i.caller.Call(ctx, machine.DataExec, "KeepUnarchived", ""); err != nil {
 		return nil, err
 	}
-	i.data.linked = union(i.data.linked, i.data.owedSegments())
+	present := slices.DeleteFunc(slices.Clone(more), func(name string) bool {
+		_, found := i.data.files[name]
+		return !found
+	})
+	i.data.linked = union(i.data.linked, append(i.data.owedSegments(), present...))
 	return owed, nil
 }
 
