@@ -92,6 +92,10 @@ var warnings = []Warning{
 		"The new primary does not have WAL that the last one may not have archived. Another node archives that " +
 			"WAL if it has a copy. If `pgsqlms status` keeps reporting " +
 			"[the gap](backups.md#a-gap-in-the-archive), take a new backup"},
+	{[]string{"pg_wal is nearly full, and its old WAL stays for now"},
+		"This node needs disk space to stream, or to be promoted. Repair the archive: the agent then " +
+			"[archives and removes the old WAL](backups.md#when-the-archive-has-filled-a-disk). " +
+			"Remove nothing by hand"},
 	{[]string{"the kept WAL file ... is removed without being archived"},
 		"PostgreSQL has recycled the file because `wal_recycle` was turned on, or the file is left from another " +
 			"cluster. If `pgsqlms status` reports a gap in the archive, take a new backup"},

@@ -43,6 +43,9 @@ func (a *agent) recallConstraints(ctx context.Context) {
 // leaves it, too, if no primary is left, because a start may have been killed.
 func (a *agent) startOrRepair(ctx context.Context) (ocf.ExitCode, error) {
 	code, err := a.start(ctx)
+	if !a.Storage.HasHung() {
+		a.Archive.MakeRoom(ctx)
+	}
 	if code != ocf.Success {
 		a.Divergence.AfterFailedStart(ctx)
 		a.SelfTest.AfterFailure(ctx, err)

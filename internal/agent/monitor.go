@@ -87,6 +87,7 @@ func (a *agent) monitorInstance(ctx context.Context) (ocf.ExitCode, error) {
 	if code == ocf.NotRunning && a.Req.Probe() {
 		a.Ballots.PublishOfflineLSN(ctx)
 		a.Archive.PublishStopped(ctx)
+		a.Archive.MakeRoom(ctx)
 	}
 	return code, err
 }
@@ -187,6 +188,9 @@ func (a *agent) monitorRole(ctx context.Context, status query.Status) (ocf.ExitC
 		if status.Streams() && a.Receiver.State() == hold.Streaming && !a.Storage.IsStalled() {
 			a.Archive.Monitor(ctx, status)
 		}
+	}
+	if !status.Streams() && !a.Storage.IsStalled() {
+		a.Archive.MakeRoom(ctx)
 	}
 	a.SelfTest.Monitor(ctx, status, a.Nodes.Last())
 	return ocf.Success, nil

@@ -63,7 +63,7 @@ func processes() []process {
 		{
 			name:    background.ArchiveKept,
 			lock:    func(a *assembly.Parts) string { return a.Dir.Path(archive.KeptLockSuffix) },
-			timeout: archive.BackfillTimeout,
+			timeout: archive.KeptTimeout,
 			run:     func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Archive.ArchiveKept(ctx) },
 		},
 		{

@@ -141,7 +141,7 @@ var mayImport = map[string][]string{
 	"internal/pg/route": {"internal/pg", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/settings",
 		"internal/pg/wal"},
 	"internal/pg/restored": {"internal/pg", "internal/pg/hook", "internal/pg/safefile", "internal/pg/walfile",
-		"internal/sys/runner", "internal/pg/wal"},
+		"internal/sys/runner", "internal/pg/volumes", "internal/pg/wal"},
 	"internal/pg/settings": {
 		"internal/pg", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/hook", "internal/pg/restored",
 		"internal/pg/safefile", "internal/pg/serverlog", "internal/pg/shellwords", "internal/pg/unlogged",

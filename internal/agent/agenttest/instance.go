@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/pg/readiness"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/pg/unlogged"
+	"pgsqlms/internal/pg/volumes"
 	"pgsqlms/internal/pg/wal"
 )
 
@@ -34,6 +35,11 @@ func (f *FakeInstance) KeptUnlogged(context.Context) (unlogged.Kept, error) {
 }
 
 func (*FakeInstance) MarkSetting(context.Context, string, string) error { return nil }
+
+// WALSpace finds plenty.
+func (*FakeInstance) WALSpace(context.Context) (volumes.Space, error) {
+	return volumes.Space{Size: 1 << 40, Free: 1 << 40}, nil
+}
 
 func (f *FakeInstance) IsRejoined() bool { return false }
 

@@ -1,15 +1,18 @@
 package archive
 
 import (
+	"context"
 	"time"
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/attribute"
+	"pgsqlms/internal/agent/record"
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/slots"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/sys/background"
 )
@@ -30,8 +33,12 @@ const (
 	// another one.
 	promotionTimeout = 5 * time.Minute
 
-	// BackfillTimeout bounds the backfill, and the process of ArchiveKept.
+	// BackfillTimeout bounds the backfill, and the work of ArchiveKept beside a running server.
 	BackfillTimeout = time.Hour
+
+	// KeptTimeout bounds the process of ArchiveKept. It waits for the archive nearly as long as the repair process
+	// waits for disk space. When that has ended, the node is started again, and with it both processes.
+	KeptTimeout = 26 * time.Hour
 
 	// archiverRetries is how often PostgreSQL tries one file before it pauses (NUM_ARCHIVE_RETRIES in pgarch.c).
 	archiverRetries = 3
@@ -54,6 +61,10 @@ type Backfiller struct {
 	Server     *server.View
 	Scores     *score.Scorer
 	Slots      *slots.Manager
+	Records    *record.Recorder
+
+	// PresentVotes is that of package ballot, which stands above this one.
+	PresentVotes func(ctx context.Context, nodes []string) ([]election.Vote, error)
 }
 
 // State is what this node knows about the archive.

@@ -16,4 +16,6 @@
 //
 // What the new primary lacks of that WAL is a gap (gap.go). Any node that has such a segment runs archive_command for
 // it. A gap is closed when the archive has its segments, or by a later backup.
+//
+// A node whose pg_wal is too full to stream archives and removes its old segments without a server (room.go).
 package archive

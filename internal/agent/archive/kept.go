@@ -47,7 +47,7 @@ func (v *view) unkeptOfGaps() (names []string) {
 	return names
 }
 
-// ArchiveKept is the body of the process that calls deliverOwed.
+// ArchiveKept is the body of the process that calls awaitRoom and deliverOwed.
 func (ar *Backfiller) ArchiveKept(ctx context.Context) (ocf.ExitCode, error) {
 	if err := ar.archiveKept(ctx); err != nil {
 		ar.Log.Infof("a later monitor sees to the WAL that this node keeps for the archive: %v", err)
@@ -61,6 +61,11 @@ func (ar *Backfiller) archiveKept(ctx context.Context) error {
 		return nil //nolint:nilerr // another process does it
 	}
 	defer lock.Close()
+	if err := ar.awaitRoom(ctx); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, BackfillTimeout)
+	defer cancel()
 	status, err := ar.Server.Status(ctx)
 	if err != nil || status.InRecovery && !status.Streams() { // its history may be outdated
 		return err
@@ -136,6 +141,17 @@ func (ar *Backfiller) settle(ctx context.Context, v *view, start wal.LSN) error 
 
 // deliver returns nil if the archive has the segment that begins at an LSN, or takes this node's copy now.
 func (ar *Backfiller) deliver(ctx context.Context, v *view, start wal.LSN) error {
+	if slices.Contains(v.taken, v.name(start)) { // this node may have removed it by now
+		return nil
+	}
+	err := ar.tryArchive(ctx, v, start)
+	if err == nil {
+		v.taken = append(v.taken, v.name(start))
+	}
+	return err
+}
+
+func (ar *Backfiller) tryArchive(ctx context.Context, v *view, start wal.LSN) error {
 	name := v.name(start)
 	if mark, found := v.markOf(name); found && v.primary { // its archiver sees to it
 		if mark != datadir.ArchiveDone || !v.isReviewed() {

@@ -95,5 +95,10 @@ func (ar *Backfiller) publishStopped(ctx context.Context) error {
 	if end.LSN < s.size {
 		return nil
 	}
-	return ar.Attributes.Write(ctx, attribute.Archived, s.name(end.LSN-s.size))
+	return ar.publishOwn(ctx, s.name(end.LSN-s.size))
+}
+
+// publishOwn sets the attribute on this node only.
+func (ar *Backfiller) publishOwn(ctx context.Context, last string) error {
+	return ar.Attributes.Write(ctx, attribute.Archived, last)
 }

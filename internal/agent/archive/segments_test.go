@@ -129,3 +129,23 @@ func TestWhenAPrimaryNeedsTheBackfill(t *testing.T) {
 	v.end.Timeline = 1
 	assert.True(t, v.owesEarlierWAL(), "its marks are those of a standby")
 }
+
+func TestWhatAFullNodeKnowsToBeArchived(t *testing.T) {
+	v := &fullView{view: *primaryWith(old3+".done", old4+".done", old5+".ready", own6+".done"), mode: "on"}
+	known := func() (names []string) {
+		for _, f := range v.files {
+			if start, _ := v.start(f.Name); v.isKnownArchived(start) {
+				names = append(names, f.Name)
+			}
+		}
+		return names
+	}
+	v.end.LSN = 6 * size
+	assert.Equal(t, []string{old3, old4}, known())
+	v.gaps = []crm.ArchiveGap{{FoundOn: 2, From: old4, To: old5}}
+	assert.Equal(t, []string{old3}, known())
+
+	v.end.LSN, v.gaps = 7*size, []crm.ArchiveGap{{FoundOn: 3, From: own6, To: own7}}
+	v.endAtLaterGaps()
+	assert.Equal(t, []string{old3, old4}, known(), "the record lacks the primary that has noted the gap")
+}

@@ -20,8 +20,9 @@ type view struct {
 	// ownsArchive means that a primary of this cluster archives for all nodes. At a standby site none does.
 	ownsArchive bool
 
-	end  wal.Position // as this node has stored it
-	kept []string     // see kept.go
+	end   wal.Position // as this node has stored it
+	kept  []string     // see kept.go
+	taken []string     // the segments that the archive was seen to have since the view was read
 
 	// These are read only with archive_mode=on.
 	files []datadir.WALFile // in pg_wal
@@ -48,18 +49,24 @@ func (ar *Backfiller) look(ctx context.Context, status query.Status) (*view, err
 	if v.History, err = ar.Server.History(t); err != nil {
 		return nil, err
 	}
+	return v, ar.lookAtFiles(ctx, v, v.archiving.On)
+}
+
+// lookAtFiles completes a view that has its history. It reads the marks and the gaps only for an instance that
+// archives.
+func (ar *Backfiller) lookAtFiles(ctx context.Context, v *view, archives bool) (err error) {
 	if v.end, err = ar.DB.ArchiveEnd(); err != nil {
-		return nil, err
+		return err
 	}
-	if v.kept, err = ar.DB.KeptSegments(); err != nil || !v.archiving.On {
-		return v, err
+	if v.kept, err = ar.DB.KeptSegments(); err != nil || !archives {
+		return err
 	}
 	if v.files, err = ar.DB.WALFiles(v.History); err != nil {
-		return nil, err
+		return err
 	}
 	v.cib, err = ar.CRM.CIB(ctx)
 	v.gaps = v.cib.ArchiveGaps(ar.Req.Instance)
-	return v, err
+	return err
 }
 
 // isReviewed reports whether a primary has reviewed its marks; see progress.go.

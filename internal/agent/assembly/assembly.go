@@ -180,7 +180,7 @@ func (a *Parts) wireProtocols() {
 	}
 	a.Archive = &archive.Backfiller{
 		Env: a.Env, State: section[archive.State](a), Launcher: a.Launcher, Dir: a.Dir, Server: view, Scores: a.Scores,
-		Attributes: a.Attributes, Slots: a.Slots,
+		Attributes: a.Attributes, Slots: a.Slots, Records: a.Records,
 	}
 	a.KeptRows = &promotion.RowDiscarder{Env: a.Env, Records: a.Records}
 	a.Outsiders = &outsider.Fetcher{
@@ -204,6 +204,7 @@ func (a *Parts) wireProtocols() {
 		Env: a.Env, State: section[ballot.State](a), Journal: a.Journal, Peers: a.Peers, Server: view, Scores: a.Scores,
 		Records: a.Records, Archive: a.Archive,
 	}
+	a.Archive.PresentVotes = a.Ballots.PresentVotes
 	a.Receiver = &hold.Holder{
 		Env: a.Env, Launcher: a.Launcher, Dir: a.Dir, Server: view, Replay: view.Replay, Records: a.Records,
 		Divergence: a.Divergence, Ballots: a.Ballots, Upstream: a.Upstream, Hosts: a.Hosts, Slots: a.Slots,

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/sys/runner"
@@ -33,4 +34,12 @@ func (l localPostgres) ResumeRecycling(ctx context.Context) error {
 
 func (l localPostgres) NoteArchiveEnd(ctx context.Context, end wal.Position) error {
 	return soon(ctx, func() error { return l.Instance.NoteArchiveEnd(end) })
+}
+
+func (l localPostgres) LockData() (unlock func(), err error) {
+	lock, err := rejoin.Of(l.Instance).Lock()
+	if err != nil {
+		return nil, err
+	}
+	return lock.Close, nil
 }

@@ -211,6 +211,9 @@ type WALArchive interface {
 	DiscardSegment(name string) error
 	IsUsersBackup(name string) bool
 	KeptSegments() ([]string, error)
+	LockData() (unlock func(), err error) // excludes a rejoin
+	RemoveSegment(name string) error
+	SpareSegments(ctx context.Context, of datadir.ClusterWAL) ([]string, error)
 
 	// KeepUnarchived links the segments that the instance has yet to archive, and more, and pauses their recycling; see
 	// datadir.KeptWALDir. It returns soon after ctx has ended, even if the storage hangs, and so do the next two.

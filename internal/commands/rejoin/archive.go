@@ -43,6 +43,11 @@ func (r *rejoiner) archive(ctx context.Context) (err error) {
 		return fmt.Errorf("the WAL that this node has not archived cannot be kept, so the data was not changed; "+
 			"repair the archive, or free disk space: %w", err)
 	}
+	if r.plan.NoCopy && r.plan.Way == assess.ByRewind {
+		if err := r.work.MakeRoom(ctx, clusterWAL(r.found)); err != nil {
+			r.say("the old WAL stays: %s", console.FirstLine(err))
+		}
+	}
 	return nil
 }
 

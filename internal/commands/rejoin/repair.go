@@ -150,6 +150,8 @@ type repairer struct {
 	journal        RepairJournal
 	resource, node string
 	starts         startPace
+	segments       int    // in pg_wal, at the last survey
+	hasMoreRoom    bool   // segments were removed since the last attempt
 	lastWord       string // the value of crm.RepairingAttribute when the process has ended
 	began          time.Time
 	shown          string // the status that it last set for the node
@@ -171,6 +173,7 @@ func (r *repairer) run(ctx context.Context) cli.ExitCode {
 		}
 		if now.Repair {
 			now, pause = r.attempt(ctx, found), max(pause, failedRepairPause)
+			r.segments, r.hasMoreRoom = 0, false
 		}
 		waited := r.c.Now().Sub(r.began)
 		switch {
@@ -180,7 +183,11 @@ func (r *repairer) run(ctx context.Context) cli.ExitCode {
 			r.setStatus(ctx, found, "")
 			return cli.ExitWell
 		case now.Final, waited > repairTimeout:
-			if r.lastWord = crm.RepairEnded(uint32(found.Upstream.End.Timeline)); now.Final || r.concernsData(found) {
+			// Without the last word the primary has this node started again. The archive may be away for days.
+			if now.Final || len(found.DataDirState.Unarchived) == 0 {
+				r.lastWord = crm.RepairEnded(uint32(found.Upstream.End.Timeline))
+			}
+			if now.Final || r.concernsData(found) {
 				r.giveUp(ctx, found, now.Reason)
 			}
 			return cli.ExitWrong
@@ -317,7 +324,8 @@ func (r *repairer) judgePlan(found repairSurvey) (_ repairSurvey, now repair.Ver
 			Reason: "the journal, which tells how often it was tried, cannot be read: " + console.FirstLine(err),
 		}
 	}
-	found.Elapsed = r.c.Now().Sub(r.began)
+	r.noteRoom(found)
+	found.Elapsed, found.HasMoreRoom = r.c.Now().Sub(r.began), r.hasMoreRoom
 	return found, repair.Judge(allowed, found.Situation, r.c.Now())
 }
 

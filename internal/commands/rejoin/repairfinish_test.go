@@ -334,6 +334,25 @@ func TestWithoutAPrimaryAStartIsNotPutOff(t *testing.T) {
 	}
 }
 
+func TestFreedDiskSpaceEndsThePauses(t *testing.T) {
+	now := time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
+	failed := attempt(now.Add(-time.Second), journal.Repair{Way: "rewind", Ended: true})
+	failed.Text = "the WAL cannot be kept"
+	r := &repairer{starts: startPace{pause: longestStartPause}}
+	isRepairedWith := func(segments int) bool {
+		found := toRepair(t, metadata.RepairCopy, nil)
+		found.Journal, found.DataDirState.WAL = []journal.Entry{failed, failed}, make([]pgrejoin.Segment, segments)
+		r.noteRoom(found)
+		found.HasMoreRoom = r.hasMoreRoom
+		return repair.Judge(metadata.RepairCopy, found.Situation, now).Repair
+	}
+	assert.False(t, isRepairedWith(9))
+	assert.False(t, isRepairedWith(9))
+	assert.Equal(t, longestStartPause, r.starts.pause)
+	assert.True(t, isRepairedWith(3))
+	assert.Zero(t, r.starts.pause)
+}
+
 func TestAClosedStandbyIsClonedWhenItsArchiveHasNoMore(t *testing.T) {
 	for _, awaits := range []bool{false, true} {
 		found := toRepair(t, metadata.RepairCopy, func(f *repairSurvey) {

@@ -81,3 +81,16 @@ func (r *repairer) startAgain(ctx context.Context, found repairSurvey) {
 	}
 	r.starts.last, r.starts.pause = r.c.Now(), min(max(firstStartPause, 2*r.starts.pause), longest)
 }
+
+// noteRoom ends the pauses between two starts and between two repairs when pg_wal has shrunk. They may have failed on a
+// full disk, which the agent frees once the archive is back.
+func (r *repairer) noteRoom(found repairSurvey) {
+	if !found.DataDirState.Sized {
+		return
+	}
+	segments := len(found.DataDirState.WAL)
+	if segments < r.segments {
+		r.starts, r.hasMoreRoom = startPace{}, true
+	}
+	r.segments = segments
+}

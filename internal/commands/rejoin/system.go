@@ -77,6 +77,7 @@ type Work interface {
 	Placed() bool
 	TakeBack() error
 	KeepUnarchived(ctx context.Context, of datadir.ClusterWAL) (dir string, err error)
+	MakeRoom(ctx context.Context, of datadir.ClusterWAL) error
 	RecoverInPlace(ctx context.Context) error
 	Rewindable(ctx context.Context, c pg.Conninfo, stall time.Duration) error
 	InPlace() InPlaceWork

@@ -210,8 +210,11 @@ func (d *Dir) offerSegment(name string, control ControlData) (path string, err e
 	if err = os.MkdirAll(filepath.Dir(d.markBeside(path)), 0o750); err == nil && isOutside {
 		err = safefile.Replace(d.Path(path), string(data), safefile.FileMode(d.cfg.DataDir))
 	}
-	if err != nil {
-		return "", err
+	if err != nil { // as on a full disk, where the file in pg_wal needs no space
+		path = filepath.Join("pg_wal", name)
+		if _, unusable := readSegment(d.Path(path), control); unusable != nil {
+			return "", err
+		}
 	}
 	return path, markFile(d.markBeside(path), ArchiveReady)
 }

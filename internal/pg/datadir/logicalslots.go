@@ -7,14 +7,31 @@ import (
 	"path/filepath"
 
 	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/pg/wal"
 )
 
-// slotDatabaseOffset is where a slot's file has the OID of its database: after a header of 16 bytes, and the name
-// (ReplicationSlotOnDisk in slot.c).
-const slotDatabaseOffset = 16 + 64
+// Where a slot's file has the OID of its database, and restart_lsn. The first follows a header of 16 bytes and the
+// name (ReplicationSlotOnDisk in slot.c).
+const (
+	slotDatabaseOffset = 16 + 64
+	slotRestartOffset  = slotDatabaseOffset + 16
+)
+
+type logicalSlot struct {
+	name    string
+	restart wal.LSN // as of the last checkpoint
+}
 
 // LogicalSlots returns the names of the logical slots in a data directory of any version. Call it as the system user.
-func LogicalSlots(dataDir string) (logical []string, err error) {
+func LogicalSlots(dataDir string) (names []string, err error) {
+	slots, err := logicalSlots(dataDir)
+	for _, slot := range slots {
+		names = append(names, slot.name)
+	}
+	return names, err
+}
+
+func logicalSlots(dataDir string) (logical []logicalSlot, err error) {
 	dir := filepath.Join(dataDir, "pg_replslot")
 	names, err := safefile.ListNames(dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -22,9 +39,9 @@ func LogicalSlots(dataDir string) (logical []string, err error) {
 	}
 	for _, name := range names {
 		state, unread := safefile.Read(filepath.Join(dir, name, "state"), safefile.MaxSmall)
-		if err = errors.Join(err, unread); len(state) >= slotDatabaseOffset+4 &&
+		if err = errors.Join(err, unread); len(state) >= slotRestartOffset+8 &&
 			binary.NativeEndian.Uint32(state[slotDatabaseOffset:]) != 0 {
-			logical = append(logical, name)
+			logical = append(logical, logicalSlot{name, wal.LSN(binary.NativeEndian.Uint64(state[slotRestartOffset:]))})
 		}
 	}
 	return logical, err

@@ -72,3 +72,24 @@ func (r *Rejoin) copySegment(ctx context.Context, name, dir string) error {
 	}
 	return os.Rename(next, to)
 }
+
+// MakeRoom removes the segments that pg_rewind does not read, if their volume is low on space. pg_rewind would remove
+// them only after it has fetched the primary's. KeepUnarchived must precede it.
+func (r *Rejoin) MakeRoom(ctx context.Context, of datadir.ClusterWAL) error {
+	var space volumes.Space
+	err := r.data.asUser(func() (err error) {
+		space, err = volumes.SpaceOf(r.data.path(walDir))
+		return err
+	})
+	if err != nil || space.Free >= space.Size/100*datadir.LowPercent {
+		return err
+	}
+	db := r.data.db
+	names, err := db.SpareSegments(ctx, of)
+	for _, name := range names {
+		if err == nil {
+			err = db.RemoveSegment(name)
+		}
+	}
+	return err
+}

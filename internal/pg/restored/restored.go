@@ -11,6 +11,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -18,6 +19,7 @@ import (
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/pg/volumes"
 	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/pg/walfile"
 	"pgsqlms/internal/sys/runner"
@@ -189,6 +191,27 @@ func (a *Archive) temporaryFile() (relative, path string, remove func()) {
 	}
 }
 
+// roomyFile is temporaryFile, but on another file system if pg_wal has no room. A node with a full disk must find out
+// that the archive has a segment before it removes its own copy.
+func (a *Archive) roomyFile() (name, path string, remove func()) {
+	hasRoom := func(dir string) bool {
+		free, err := volumes.FreeSpace(dir)
+		return err == nil && free >= 2*a.control.Segment
+	}
+	places, dir := []string{filepath.Join(a.config.DataDir, "pg_wal"), "/tmp", "/dev/shm"}, ""
+	err := runner.AsUser(a.config.User, func() (err error) {
+		if n := slices.IndexFunc(places, hasRoom); n > 0 {
+			dir, err = os.MkdirTemp(places[n], "pgsqlms-")
+		}
+		return err
+	})
+	if err != nil || dir == "" {
+		return a.temporaryFile()
+	}
+	path = filepath.Join(dir, "restored")
+	return path, path, func() { _ = runner.AsUser(a.config.User, func() error { return os.RemoveAll(dir) }) }
+}
+
 // filesFor returns the files that restore_command has written for a path. Some programs use a longer name first.
 func filesFor(path string) (found []string) {
 	names, _ := safefile.ListNames(filepath.Dir(path))
@@ -203,7 +226,7 @@ func filesFor(path string) (found []string) {
 // file runs restore_command for one name.
 func (a *Archive) file(ctx context.Context, name string) ([]byte, error) {
 	c := a.config
-	temporary, path, remove := a.temporaryFile()
+	temporary, path, remove := a.roomyFile()
 	defer remove()
 	result, err := c.RunWALCommand(ctx, a.line, name, temporary)
 	switch {

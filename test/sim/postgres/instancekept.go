@@ -17,6 +17,15 @@ func (i *instance) ResumeRecycling(context.Context) error { return nil }
 // IsUsersBackup is never needed, because nobody takes a backup.
 func (*instance) IsUsersBackup(string) bool { return false }
 
+// LockData and the next two are never needed, because no disk fills up.
+func (*instance) LockData() (unlock func(), err error) { return nil, errNoSpaceModel }
+
+func (*instance) RemoveSegment(string) error { return errNoSpaceModel }
+
+func (*instance) SpareSegments(context.Context, datadir.ClusterWAL) ([]string, error) {
+	return nil, errNoSpaceModel
+}
+
 func (i *instance) ArchiveEnd() (wal.Position, error) {
 	return look(i, "ArchiveEnd", func() wal.Position { return i.data.archiveEnd })
 }

@@ -157,6 +157,9 @@ func (r *Rejoin) KeepUnarchived(ctx context.Context, of datadir.ClusterWAL) (dir
 	return "", err
 }
 
+// MakeRoom has nothing to do, because no volume fills up in the model.
+func (*Rejoin) MakeRoom(context.Context, datadir.ClusterWAL) error { return nil }
+
 // step lets the time of an access to the data pass. PostgreSQL must not run.
 func (r *Rejoin) step(ctx context.Context, name string) error {
 	if err := r.caller.Call(ctx, machine.DataIO, name, ""); err != nil {

@@ -73,7 +73,7 @@ func judgeAttempts(f Situation, way assess.Way, most int, now time.Time) Verdict
 			Final:  true,
 			Reason: fmt.Sprintf("%d repairs were cut short within 24 h%s", a.cutShort, lastTime(f.Journal)),
 		}
-	case a.repeats > 0 && since >= 0 && since < pause:
+	case a.repeats > 0 && since >= 0 && since < pause && !f.HasMoreRoom:
 		return Verdict{
 			Reason: fmt.Sprintf("it has failed %d times for one cause, and is repeated after %s: %s", a.repeats+1,
 				console.Duration(pause), a.last.Text),

@@ -31,6 +31,8 @@ type Situation struct {
 	assess.Facts
 	Journal []journal.Entry // this node's journal, which lists the earlier repairs
 	Elapsed time.Duration   // since the repair process started
+
+	HasMoreRoom bool // disk space was freed since the last repair
 }
 
 // Verdict is the result of Judge. If neither Repair nor Final is set, the caller waits and asks again.
