@@ -44,6 +44,7 @@ func TestSample(t *testing.T) {
 	r := NewRunner(Options{
 		Agent: agentUnderTest(t), Name: fmt.Sprintf("f%d", os.Getpid()%1_000_000), Suite: lab.DefaultSuite(),
 		Monitor: time.Second, Size: Size{Switchovers: 3, ReplayMB: 50}, Say: func(text string) { t.Log(text) },
+		Troubles: []string{}, // the seed has an absent standby, with which no failover would follow
 	})
 	defer func() { assert.NoError(t, r.Close(ctx)) }()
 	play := func(f Fault, mode Mode, seed uint64) {
