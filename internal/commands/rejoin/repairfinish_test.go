@@ -210,6 +210,43 @@ func TestAStandbyLeavesTheListFirst(t *testing.T) {
 	assert.False(t, electionNeeds(record+" sync=n3:1:n1", "n1", nil), "no other standby can take its place")
 }
 
+// The record keeps this node until another standby confirms commits, so without one there is nothing to wait for.
+func TestNoWaitForAListThatCannotChange(t *testing.T) {
+	end := commandtest.At(3, 0x1742340)
+	behind := commandtest.PrimaryAt(end, commandtest.StreamingAt("n2", end.LSN-8))
+	stalled := behind
+	stalled.Report.WaitingCommits = 3
+	for name, c := range map[string]struct {
+		listed  string
+		primary survey.Answer
+		waits   bool
+	}{
+		"no standby":        {"n1,n2", commandtest.PrimaryAt(end), false},
+		"a stranger":        {"n1,n2", commandtest.PrimaryAt(end, commandtest.StreamingAt("n4", end.LSN)), false},
+		"its own walsender": {"n1,n2", commandtest.PrimaryAt(end, commandtest.StreamingAt("n1", end.LSN)), false},
+		"a stalled standby": {"n1,n2", stalled, false},
+		"a working standby": {"n1,n2", behind, true},
+		"one to be listed":  {"n1", behind, true},
+		"no answer":         {"n1,n2", commandtest.NoAnswer(commandtest.ErrSlow), true},
+	} {
+		w := newRejoinFixture(t)
+		w.r.found.Resource.Params[metadata.Sync] = metadata.SyncStrict
+		w.Tool("cibadmin", `sed "s/sync=n3:1:n1,n2/sync=n3:1:`+c.listed+`/" "$d/kept"`)
+		ctx, cancel := context.WithCancel(t.Context())
+		questions := 0
+		w.r.askPrimary = func(context.Context, assess.Facts) survey.Answer {
+			if questions++; questions == 4 {
+				cancel()
+			}
+			return c.primary
+		}
+		err := w.r.awaitOffList(ctx)
+		assert.Equal(t, c.waits, ctx.Err() != nil, "%s: %v", name, err)
+		assert.True(t, c.waits || err == nil, "%s: %v", name, err)
+		cancel()
+	}
+}
+
 // Without a primary the list stays as it is, and the election may wait for this node.
 func TestTheWaitForTheListEndsWithThePrimary(t *testing.T) {
 	w := newRejoinFixture(t)
