@@ -45,10 +45,10 @@ func (i *Instance) connectTo(ctx context.Context, more map[string]string) (*quer
 		return nil, err
 	}
 	maps.Copy(config.RuntimeParams, more)
-	conn, err := conninfo.Open(ctx, config)
+	conn, err := i.open(ctx, config)
 	if query.SQLState(err) == query.CodeNoDatabase && i.cfg.Database == "" { // dropped, or renamed
 		config.Database = templateDatabase
-		conn, err = conninfo.Open(ctx, config)
+		conn, err = i.open(ctx, config)
 	}
 	if err != nil {
 		return nil, &query.ConnectError{Address: i.address(), Err: err}
@@ -61,6 +61,18 @@ func (i *Instance) connectTo(ctx context.Context, more map[string]string) (*quer
 		}
 	}
 	return c, nil
+}
+
+// open gets into a primary whose connection slots are all taken, since only its agent can list the standby that its
+// commits wait for. A standby gets no such session: its promotion ends every walsender.
+func (i *Instance) open(ctx context.Context, config *pgconn.Config) (*pgconn.PgConn, error) {
+	conn, err := conninfo.Open(ctx, config)
+	if query.IsTooManyConnections(err) && config.RuntimeParams["replication"] == "" {
+		if standby, unknown := i.StandbySignal(); unknown == nil && !standby {
+			return conninfo.OpenInWALSender(ctx, config, err)
+		}
+	}
+	return conn, err
 }
 
 // connConfig builds the complete pgconn configuration for the local server.

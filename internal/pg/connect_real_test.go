@@ -104,6 +104,11 @@ func TestRealTooManyConnections(t *testing.T) {
 			break
 		}
 	}
+	for range 2 { // the walsenders are left, unless the release is too old for that
+		if conn, err := s.Connect(t.Context()); err == nil {
+			defer conn.Close()
+		}
+	}
 	_, err := s.Connect(t.Context())
 	require.True(t, query.IsTooManyConnections(err), err)
 	require.False(t, query.IsStartingUp(err) || query.IsRefused(err) || query.IsTimeout(err) || query.IsAuth(err) ||

@@ -129,8 +129,9 @@ var mayImport = map[string][]string{
 		"internal/pg/libpq", "internal/sys/runner", "internal/pg/wal", "internal/text/pattern",
 	},
 	"internal/pg/logical": {"internal/pg", "internal/pg/conftext", "internal/pg/settings", "internal/sys/runner"},
+	"internal/pg/relay":   {"internal/pg/libpq", "internal/pg/query", "internal/sys/runner"},
 	"internal/pg/rejoin": {
-		"internal/pg", "internal/pg/conninfo", "internal/pg/safefile", "internal/pg/serverlog",
+		"internal/pg", "internal/pg/conninfo", "internal/pg/relay", "internal/pg/safefile", "internal/pg/serverlog",
 		"internal/pg/shellwords", "internal/pg/volumes", "internal/pg/wal", "internal/pg/walfile",
 		"internal/sys/runner", "internal/text/pattern", "internal/text/shell",
 	},
@@ -219,7 +220,7 @@ var onlyIn = map[string][]string{
 	"regexp": {"internal/text/pattern", "internal/crm", "metadata"},
 	"github.com/jackc/pgx": {
 		"internal/commands/writer", "internal/pg", "internal/pg/conninfo", "internal/pg/libpq", "internal/pg/query",
-		"internal/pg/remote", "internal/pg/walcopy", "internal/pgbouncer",
+		"internal/pg/relay", "internal/pg/remote", "internal/pg/walcopy", "internal/pgbouncer",
 	},
 	"github.com/beevik/etree":         {"internal/crm"},
 	"github.com/vishvananda":          {"internal/virtualip"},

@@ -44,5 +44,5 @@ func (c *Conn) queryWALSenders(ctx context.Context, sql string) ([]WALSender, er
 	return all, nil
 }
 
-// noLoginTestSQL leaves the connections of TryStandbyLogin out of pg_stat_replication.
+// noLoginTestSQL leaves the connections of TryStandbyLogin and conninfo.OpenInWALSender out of pg_stat_replication.
 const noLoginTestSQL = `(state = 'startup' AND application_name = '` + conninfo.ApplicationName + `') IS NOT TRUE`

@@ -14,6 +14,7 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/relay"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/serverlog"
 	"pgsqlms/internal/sys/runner"
@@ -203,7 +204,7 @@ func (r *Rejoin) pgRewind(
 	if err != nil {
 		return false, err
 	}
-	args := append([]string{"--target-pgdata=" + dir, "--source-server=" + dsn, noSync}, more...)
+	args := append([]string{"--target-pgdata=" + dir, noSync}, more...)
 	if major >= ensureShutdownMajor {
 		args = append(args, "--no-ensure-shutdown")
 	}
@@ -212,7 +213,15 @@ func (r *Rejoin) pgRewind(
 		at = r.new()
 	}
 	args = append(args, at.restoreArgs(ctx, major)...)
-	said, err := r.data.runTool(ctx, "pg_rewind", args, env, stall, told)
+	var said toolOutput
+	run := func(dsn string) (err error) {
+		args := slices.Insert(slices.Clone(args), 1, "--source-server="+dsn)
+		said, err = r.data.runTool(ctx, "pg_rewind", args, env, stall, told)
+		return err
+	}
+	if err = run(dsn); errors.Is(err, ErrConnectionLost) && said.complete && !said.working {
+		err = r.overOwnSession(ctx, c, run, err)
+	}
 	switch {
 	case err != nil:
 		return said.working || !said.complete, err
@@ -222,6 +231,22 @@ func (r *Rejoin) pgRewind(
 		return true, fmt.Errorf("pg_rewind did not say that it was done, but: %s", strings.Join(said.tail, "; "))
 	}
 	return true, nil
+}
+
+// sessionWait limits the login of overOwnSession.
+const sessionWait = 15 * time.Second
+
+// overOwnSession runs pg_rewind again after its connection has failed, over a session that this process opens. That
+// gets in even if waiting commits have taken the server's connection slots, and only the repair can release them.
+func (r *Rejoin) overOwnSession(ctx context.Context, c pg.Conninfo, run func(dsn string) error, failure error) error {
+	bounded, cancel := runner.WithTimeout(ctx, sessionWait)
+	defer cancel()
+	server, err := r.data.db.ConnectRemote(bounded, c)
+	if err != nil {
+		return failure
+	}
+	defer server.Close()
+	return relay.Run(ctx, server, r.data.cfg.User, run)
 }
 
 // The first versions of pg_rewind that restore missing WAL from an archive, and that can do so with a configuration

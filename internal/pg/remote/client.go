@@ -19,7 +19,7 @@ func New(dir *datadir.Dir) *Client { return &Client{dir: dir} }
 
 // ConnectRemote opens an SQL connection to database postgres on another server, as the system user and with the
 // settings of c. The server's pg_hba.conf must allow that, separately from replication. Unsupported settings are an
-// error; see conninfo.Client.Configs.
+// error; see conninfo.Client.Configs. The session may be a walsender; see conninfo.OpenInWALSender.
 func (cl *Client) ConnectRemote(ctx context.Context, c conninfo.Conninfo) (*query.Conn, error) {
 	configs, err := cl.Configs(ctx, c)
 	if err != nil {
@@ -32,6 +32,9 @@ func (cl *Client) ConnectRemote(ctx context.Context, c conninfo.Conninfo) (*quer
 		}
 		config.Database = cmp.Or(cl.dir.Config().Database, config.Database)
 		conn, err := conninfo.Open(ctx, config)
+		if query.IsTooManyConnections(err) {
+			conn, err = conninfo.OpenInWALSender(ctx, config, err)
+		}
 		if err == nil {
 			return &query.Conn{PgConn: conn}, nil
 		}
