@@ -109,6 +109,7 @@ const (
 func Open(ctx context.Context, config *pgconn.Config) (*pgconn.PgConn, error) {
 	conn, err := pgconn.ConnectConfig(ctx, config)
 	if err != nil {
+		err = cause(err)
 		if fewer := withoutRefused(config, err); len(fewer.RuntimeParams) < len(config.RuntimeParams) {
 			return Open(ctx, fewer)
 		}

@@ -25,10 +25,14 @@ func badCertificate(format string, args ...any) error {
 	return certificateError{fmt.Errorf(format, args...)}
 }
 
-// CertificateCause returns the certificate error among the errors of several attempts; nil if there is none.
+// CertificateCause returns the certificate error among the errors of several attempts; nil if there is none. An alert
+// of TLS counts, too: it is how a server refuses the client's certificate.
 func CertificateCause(err error) error {
 	if cause, ok := errors.AsType[certificateError](err); ok {
 		return cause
+	}
+	if alert, ok := errors.AsType[*net.OpError](err); ok && alert.Op == "remote error" {
+		return alert
 	}
 	return nil
 }

@@ -64,7 +64,9 @@ func NotConnected(err error) string {
 }
 
 // IsCertificate reports whether a certificate is why a connection, or its attempt with TLS, failed.
-func IsCertificate(err error) bool { return errors.Is(err, libpq.ErrCertificate) }
+func IsCertificate(err error) bool {
+	return errors.Is(err, libpq.ErrCertificate) || libpq.CertificateCause(err) != nil
+}
 
 // AfterCertificate returns text to append to a server's refusal of an unencrypted connection, if the attempt with TLS
 // had failed on a certificate.
