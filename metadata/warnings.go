@@ -156,6 +156,9 @@ var warnings = []Warning{
 			"[`sync_standbys`](reference.md#sync_standbys)"},
 	{[]string{"this primary starts without a synchronous standby"},
 		"The primary's `synchronous_standby_names` was empty and could not be changed. The next monitor tries again"},
+	{[]string{"the WAL receiver fails with ..."},
+		"That file is meant for another server, and the agent cannot change `primary_conninfo`. Move the file, " +
+			"or see [TLS between the nodes](security.md#tls-between-the-nodes)"},
 	{[]string{"... counts as absent"},
 		"That node took no part in an election, or its vote was not understood. Its own log says why"},
 	{[]string{"PostgreSQL (postmaster ...) runs but did not answer the monitor"},

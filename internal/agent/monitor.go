@@ -156,6 +156,7 @@ func (a *agent) keepHosts(ctx context.Context, status query.Status) {
 	if a.Receiver.State() == hold.Streaming {
 		a.Addresses.Monitor(ctx, status)
 		a.Hosts.Monitor(ctx, status)
+		a.TLS.KeepUnrelatedFilesOut(ctx, status)
 	}
 }
 

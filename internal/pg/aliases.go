@@ -9,8 +9,9 @@ import (
 
 // Types of the packages below pg that appear in the methods of Instance.
 type (
-	Conninfo = conninfo.Conninfo
-	Route    = conninfo.Route
+	Conninfo  = conninfo.Conninfo
+	Route     = conninfo.Route
+	UserFiles = conninfo.UserFiles
 
 	MovedAwayError   = process.MovedAwayError
 	PostmasterStatus = process.PostmasterStatus

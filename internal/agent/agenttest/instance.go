@@ -74,6 +74,11 @@ func (*FakeInstance) DemandTLS(context.Context, settings.TLSDemand, settings.Nod
 	return settings.TLSChange{}, nil
 }
 
+// UnrelatedFiles finds none.
+func (*FakeInstance) UnrelatedFiles(context.Context, pg.UserFiles) (pg.UserFiles, error) {
+	return pg.UserFiles{}, nil
+}
+
 // ClearReplay finds no reader.
 func (*FakeInstance) ClearReplay(context.Context, func() bool) (int, error) { return 0, nil }
 

@@ -6,6 +6,9 @@
 // A line is written only for a login that another node has made with TLS, and has published. So no working connection
 // is lost to PAF, an unusable certificate or a node with ssl=off. The line then stays, until either node has
 // ssl=off, or the other one's primary_conninfo avoids TLS.
+//
+// The lines also refuse libpq's second try, which hides a failure of TLS on any other server. So the package keeps the
+// WAL receiver from files in ~/.postgresql that make TLS fail, and owns pg.Route.Ignores.
 package encryption
 
 import (
@@ -23,6 +26,7 @@ import (
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/remote"
@@ -49,6 +53,10 @@ type State struct {
 	// When pg_hba.conf was last checked, and a checksum of the demand at that time.
 	TLSCheckedAt  time.Time `json:"tlsChecked,omitzero"`
 	TLSCheckedSum uint32    `json:"tlsCheckedSum,omitempty"`
+
+	// When the files in ~/.postgresql were last tried, and the unrelated ones that the WAL receiver still takes.
+	TLSFilesTriedAt time.Time    `json:"tlsFilesTried,omitzero"`
+	TLSHinderedBy   pg.UserFiles `json:"tlsHinderedBy,omitzero"`
 }
 
 const (
@@ -96,13 +104,20 @@ func (e *Enforcer) others(nodes topology.Topology) (names []string) {
 func (e *Enforcer) publishLogins(ctx context.Context, nodes []string) {
 	trying, cancel := context.WithTimeout(ctx, loginTimeout)
 	defer cancel()
-	logins, err := e.DB.TryTLSLogins(trying, nodes)
+	logins, err := e.logins(trying, nodes)
 	if err == nil && len(nodes)+len(logins.Exempt) > 0 {
 		err = e.publish(ctx, logins)
 	}
 	if err != nil {
 		e.Log.Debugf("the logins with TLS are not published: %v", err)
 	}
+}
+
+func (e *Enforcer) logins(ctx context.Context, nodes []string) (remote.TLSLogins, error) {
+	if e.State.Get().TLSHinderedBy != (pg.UserFiles{}) {
+		return remote.Exemption()
+	}
+	return e.DB.TryTLSLogins(ctx, nodes)
 }
 
 func (e *Enforcer) publish(ctx context.Context, logins remote.TLSLogins) error {

@@ -64,6 +64,19 @@ func (l localPostgres) TryTLSLogins(ctx context.Context, nodes []string) (remote
 	})
 }
 
+func (l localPostgres) UnrelatedFiles(ctx context.Context, ignored pg.UserFiles) (pg.UserFiles, error) {
+	return runner.Within(ctx, 100*time.Millisecond, func() (pg.UserFiles, error) {
+		if found, err := l.Libpq().UserFiles(ctx, pg.Conninfo{}); err != nil || found == (pg.UserFiles{}) {
+			return pg.UserFiles{}, err
+		}
+		c, err := l.Conninfo(ctx)
+		if err != nil || c.Empty() {
+			return pg.UserFiles{}, err
+		}
+		return l.Libpq().Unrelated(ctx, c, ignored)
+	})
+}
+
 func (l localPostgres) ChangeSetting(ctx context.Context, name, value string) error {
 	return soon(ctx, func() error { return settings.Alter(ctx, l.Instance, name, value) })
 }

@@ -37,6 +37,8 @@ type Postgres interface {
 	DemandTLS(ctx context.Context, d settings.TLSDemand, nodes settings.Nodes) (settings.TLSChange, error)
 	// TryTLSLogins uses the primary_conninfo in effect, and returns as soon.
 	TryTLSLogins(ctx context.Context, nodes []string) (remote.TLSLogins, error)
+	// UnrelatedFiles is conninfo.Client.Unrelated for the primary_conninfo in effect, and returns as soon.
+	UnrelatedFiles(ctx context.Context, ignored pg.UserFiles) (pg.UserFiles, error)
 
 	// ChangeSetting is settings.Alter. It, too, returns soon after ctx has ended.
 	ChangeSetting(ctx context.Context, name, value string) error

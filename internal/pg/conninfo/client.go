@@ -4,11 +4,14 @@ package conninfo
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net"
+	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -45,8 +48,8 @@ const walReceiverDatabase = "replication"
 // primaryConfigs returns the settings for a replication connection to each server in c, in order. It ignores this
 // process's environment, and reads the system user's files as that user. See libpq.Client.Configs for what is not
 // supported.
-func (cl Client) primaryConfigs(ctx context.Context, c Conninfo) ([]*pgconn.Config, error) {
-	configs, err := cl.libpqClient(ctx).Configs(c.values.WithPaths(cl.Locate), walReceiverDatabase)
+func (cl Client) primaryConfigs(ctx context.Context, c Conninfo, ignored UserFiles) ([]*pgconn.Config, error) {
+	configs, err := cl.libpqClient(ctx).Configs(c.values.Ignoring(ignored).WithPaths(cl.Locate), walReceiverDatabase)
 	if err != nil {
 		return nil, conninfoError{err}
 	}
@@ -55,6 +58,12 @@ func (cl Client) primaryConfigs(ctx context.Context, c Conninfo) ([]*pgconn.Conf
 		config.RuntimeParams["replication"] = "true"
 		config.MaxProtocolMessageBodyLen = MaxMessage
 		config.DialFunc = cl.primaryDialer(ctx, c.values["requirepeer"])
+		if c.virtualIP != "" {
+			config.DialFunc = fromOwnAddress(config.DialFunc, c.virtualIP)
+		}
+		if c.onlyTLS {
+			config.Fallbacks = nil
+		}
 	}
 	return configs, nil
 }
@@ -81,17 +90,28 @@ func (cl Client) primaryDialer(ctx context.Context, requirePeer string) pgconn.D
 
 // Configs returns the settings for a replication connection to each server that c names. Enforcing target_session_attrs
 // is left to the caller. Its errors wrap ErrConninfo.
+//
+// Of the UserFiles, the root certificate is ignored. If TLS fails with the client's certificate, it is tried without.
 func (cl Client) Configs(ctx context.Context, c Conninfo) ([]*pgconn.Config, error) {
-	configs, err := cl.primaryConfigs(ctx, c)
+	found, err := cl.UserFiles(ctx, c)
 	if err != nil {
-		return nil, err
+		return nil, conninfoError{err}
 	}
-	if c.virtualIP != "" {
-		for _, config := range configs {
-			config.DialFunc = fromOwnAddress(config.DialFunc, c.virtualIP)
+	anonymous, err := cl.primaryConfigs(ctx, c, found)
+	if err != nil || !found.Identity {
+		return anonymous, err
+	}
+	configs, err := cl.primaryConfigs(ctx, c, UserFiles{Roots: found.Roots})
+	if errors.Is(err, libpq.ErrCertificate) {
+		return anonymous, nil
+	}
+	for n, config := range configs {
+		if config.TLSConfig != nil {
+			second := &pgconn.FallbackConfig{Host: config.Host, Port: config.Port, TLSConfig: anonymous[n].TLSConfig}
+			config.Fallbacks = slices.Insert(config.Fallbacks, 0, second)
 		}
 	}
-	return configs, nil
+	return configs, err
 }
 
 // ForSQL turns the settings for a replication connection into those for an SQL connection. A password for that database
@@ -109,6 +129,9 @@ func (cl Client) ForSQL(ctx context.Context, config *pgconn.Config, c Conninfo) 
 // requireAuthMajor is the first version whose libpq knows require_auth.
 const requireAuthMajor = 16
 
+// programTrialTimeout limits the logins that show which UserFiles a program must ignore.
+const programTrialTimeout = 30 * time.Second
+
 // ForProgram returns a connection string without the password for PostgreSQL's client programs, and environment
 // variables that hold the password: other users can read a process's arguments but not its environment. Its errors wrap
 // ErrConninfo or ErrWithheld.
@@ -118,9 +141,15 @@ func (cl Client) ForProgram(
 	if err := c.Withheld(); err != nil {
 		return "", nil, err
 	}
-	configs, err := cl.primaryConfigs(ctx, c)
+	configs, err := cl.Configs(ctx, c)
 	if err != nil {
 		return "", nil, err
+	}
+	trying, cancel := runner.WithTimeout(ctx, programTrialTimeout)
+	defer cancel()
+	unrelated, err := cl.Unrelated(trying, c, UserFiles{})
+	if err != nil {
+		return "", nil, conninfoError{err}
 	}
 	if len(configs) == 1 { // with several servers each may have its own password, which libpq looks up
 		if database != "" {
@@ -132,8 +161,7 @@ func (cl Client) ForProgram(
 	} else if c.values["password"] != "" {
 		env = []string{"PGPASSWORD=" + c.values["password"]}
 	}
-	values := libpq.Values{}
-	maps.Copy(values, c.values.WithPaths(cl.Locate))
+	values := c.values.WithPaths(cl.Locate).Ignoring(unrelated)
 	if addresses, needed := c.Addresses(ctx); needed {
 		maps.Copy(values, addresses)
 	}

@@ -16,6 +16,7 @@ type Conninfo struct {
 	values    libpq.Values
 	major     int    // the version that its servers are expected to have at least; 0 if unknown
 	virtualIP string // set by At: the original single host, an address that moves with the primary
+	onlyTLS   bool   // set by RequiringTLS
 }
 
 // String returns a fixed text, to hide the contents.
@@ -120,13 +121,10 @@ func (c Conninfo) AvoidsTLS() bool {
 	return c.values["sslmode"] == "disable" || c.values["sslmode"] == "allow" || c.values["gssencmode"] == "require"
 }
 
-// RequiringTLS returns the same settings without libpq's fallback from TLS to an unencrypted connection. c must not be
-// empty.
+// RequiringTLS returns the same settings without the fallback from TLS to an unencrypted connection. That holds for
+// Client.Configs only.
 func (c Conninfo) RequiringTLS() Conninfo {
-	if mode := c.values["sslmode"]; (mode == "" || mode == "prefer") && !c.AvoidsTLS() {
-		c.values = maps.Clone(c.values)
-		c.values["sslmode"] = "require"
-	}
+	c.onlyTLS = !c.AvoidsTLS()
 	return c
 }
 

@@ -24,6 +24,10 @@ type Route struct {
 	// ByAddress gives the WAL receiver the addresses of its hosts, so that it needs no name service. Client.Read leaves
 	// them out, too.
 	ByAddress bool
+
+	// Ignores are the files that the WAL receiver does without, unless the administrator asks for them. Client.Read
+	// leaves that out, too.
+	Ignores UserFiles
 }
 
 // Each part of a route begins with a keyword that the WAL receiver overrides (libpqrcv_connect).
@@ -33,6 +37,7 @@ const (
 	// UpstreamMark is in a primary_conninfo that leads to a standby.
 	UpstreamMark = " fallback_application_name=pgsqlms-upstream "
 
+	filesMark   = " fallback_application_name=pgsqlms-files "
 	addressMark = " fallback_application_name=pgsqlms-addresses "
 )
 
@@ -65,6 +70,9 @@ func (r Route) Apply(own, port string) (string, error) {
 	if r.Upstream != "" {
 		text += UpstreamMark + to(r.Upstream)
 	}
+	if ignored := r.Ignores.And(values.Unasked()); ignored != (UserFiles{}) {
+		text += filesMark + libpq.Format(libpq.Values{}.Ignoring(ignored))
+	}
 	return text, nil
 }
 
@@ -75,24 +83,33 @@ func WithAddresses(text string, addresses libpq.Values) string {
 
 // RouteOf returns the route in a primary_conninfo.
 func RouteOf(text string) Route {
-	hostOf := func(part string) string { values, _ := libpq.Parse(part); return values["host"] }
+	in := func(part string) libpq.Values { values, _ := libpq.Parse(part); return values }
 	text, _, byAddress := strings.Cut(text, addressMark)
+	text, files, _ := strings.Cut(text, filesMark)
 	text, upstream, _ := strings.Cut(text, UpstreamMark)
 	_, primary, _ := strings.Cut(text, primaryMark)
-	return Route{Primary: hostOf(primary), Upstream: hostOf(upstream), ByAddress: byAddress}
+	return Route{
+		Primary: in(primary)["host"], Upstream: in(upstream)["host"], ByAddress: byAddress,
+		Ignores: in(files).Ignored(),
+	}
 }
 
 // OfReceiver returns a primary_conninfo in a form that Client.Read takes whole, so that it leads to where the WAL
 // receiver connects.
 func OfReceiver(text string) string {
-	text, _, _ = strings.Cut(text, addressMark)
-	return strings.Replace(text, UpstreamMark, " ", 1)
+	return strings.Replace(onlyHosts(text), UpstreamMark, " ", 1)
 }
 
-// ofPrimary returns a primary_conninfo without the route's upstream and addresses.
-func ofPrimary(text string) string {
+// onlyHosts returns a primary_conninfo without the route's files and addresses.
+func onlyHosts(text string) string {
 	text, _, _ = strings.Cut(text, addressMark)
-	text, _, _ = strings.Cut(text, UpstreamMark)
+	text, _, _ = strings.Cut(text, filesMark)
+	return text
+}
+
+// ofPrimary is onlyHosts without the route's upstream.
+func ofPrimary(text string) string {
+	text, _, _ = strings.Cut(onlyHosts(text), UpstreamMark)
 	return text
 }
 

@@ -17,10 +17,10 @@ func (c Client) readIdentity(v Values) (*tls.Certificate, error) {
 	if v["sslcertmode"] == "disable" {
 		return nil, nil
 	}
-	certPath := cmp.Or(v["sslcert"], c.inHome(".postgresql/postgresql.crt"))
+	certPath := cmp.Or(v["sslcert"], c.inHome(userCertificate))
 	keyPath := cmp.Or(v["sslkey"], c.inHome(".postgresql/postgresql.key"))
 	cert, err := c.read(certPath)
-	if err != nil || errors.Is(cert.err, fs.ErrNotExist) || errors.Is(cert.err, syscall.ENOTDIR) {
+	if err != nil || cert.isMissing() {
 		return nil, err
 	}
 	key, err := c.read(keyPath)

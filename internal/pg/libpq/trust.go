@@ -53,7 +53,7 @@ func (c Client) readTrust(v Values, s Server) (t trust, err error) {
 	if v.sslMode() == "verify-full" {
 		t.host = s.Host
 	}
-	t.source, t.intermediates = cmp.Or(v["sslrootcert"], c.inHome(".postgresql/root.crt")), x509.NewCertPool()
+	t.source, t.intermediates = cmp.Or(v["sslrootcert"], c.inHome(userRoots)), x509.NewCertPool()
 	if t.source == systemRoots {
 		t.source = "the system's authorities"
 		t.roots, err = x509.SystemCertPool()

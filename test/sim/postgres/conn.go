@@ -116,6 +116,10 @@ func (*instance) TryTLSLogins(context.Context, []string) (remote.TLSLogins, erro
 	return remote.TLSLogins{}, nil
 }
 
+func (*instance) UnrelatedFiles(context.Context, pg.UserFiles) (pg.UserFiles, error) {
+	return pg.UserFiles{}, nil
+}
+
 // ApplySettings changes nothing: no simulated cluster has the parameter settings.
 func (*instance) ApplySettings(context.Context, pgsettings.List, bool) (pgsettings.Change, error) {
 	return pgsettings.Change{}, nil
