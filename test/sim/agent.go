@@ -98,6 +98,7 @@ func (c *cluster) checkAction(r pacemaker.Result) {
 		c.noteStop(c.of(r.Node)) // the quorum may have come back meanwhile
 	}
 	if r.Task == scheduler.Promote && r.Code != ocf.Success {
+		c.result.FailedActions++
 		c.noteReturnToUnfenced(c.of(r.Node))
 		c.checkPromotion(r)
 		c.checkFirstAttempt(r)
@@ -113,6 +114,7 @@ func (c *cluster) checkAction(r pacemaker.Result) {
 		}
 	}
 	n := c.of(r.Node)
+	c.result.FailedActions++
 	if n.wasHealthy && !c.harmed(n) && !c.excusesFailure(n, r) {
 		c.violate(HealthyStopped, "the monitor on %s has ended with %d after %s: %s", n.Name, r.Code,
 			r.Took.Round(time.Millisecond), r.Reason)

@@ -21,6 +21,7 @@ const (
 	Freeze          Kind = "frozen node"
 	Partition       Kind = "partition"
 	CorosyncCut     Kind = "partition of Corosync's network alone"
+	Outage          Kind = "outage of the whole network"
 	ReplicationCut  Kind = "cut between two PostgreSQL servers"
 	Unreachable     Kind = "cut between one PostgreSQL server and all others"
 	DataDiskHang    Kind = "hanging data disk"
@@ -128,6 +129,7 @@ var kinds = []kind{
 	{kind: Tap, inject: tapStandby, lasts: true, ownStream: true},
 	{kind: Reload, inject: reloadByHand, ownStream: true},
 	{kind: Unreachable, inject: cutAllReplication, lasts: true, ownStream: true},
+	{kind: Outage, inject: cutAll, lasts: true, ownStream: true},
 	{kind: SiteFollow}, // injectAll carries out these two
 	{kind: SitePromote},
 	{kind: AbortTransition, inject: abortTransition, share: 0.25},

@@ -46,6 +46,9 @@ var features = map[string]func(Plan) bool{
 	"removal": func(p Plan) bool {
 		return slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind == Removal })
 	},
+	"outage": func(p Plan) bool {
+		return slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind == Outage })
+	},
 	"site": func(p Plan) bool {
 		return slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind == SiteFollow })
 	},

@@ -18,7 +18,7 @@ func NewPlan(seed uint64) Plan { return newPlan(seed, stateLossShare) }
 // newPlan is NewPlan, with the share of the seeds that lose state files.
 func newPlan(seed uint64, losingState float64) Plan {
 	plan := planOfEpisodes(seed).withArchiveAway(machine.NewRand(seed, "archive away"))
-	plan = plan.withDefaults(machine.NewRand(seed, "defaults"))
+	plan = plan.withDefaults(machine.NewRand(seed, "defaults")).withOutages(machine.NewRand(seed, "outages"))
 	if machine.NewRand(seed, "loses state").Chance(losingState) {
 		return plan.withStateLosses()
 	}

@@ -63,7 +63,9 @@ type Result struct {
 	Digest uint64
 	// LongestGap is the longest time without an acknowledged commit, from the first fault on.
 	LongestGap time.Duration
-	Timeline   []machine.Entry
+	// FailedActions counts the promotions and the recurring monitors that have failed.
+	FailedActions int
+	Timeline      []machine.Entry
 }
 
 // Counts are the figures of one or more runs.
