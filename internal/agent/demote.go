@@ -1,7 +1,9 @@
 package agent
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"sync"
 
 	"pgsqlms/internal/agent/action"
@@ -18,7 +20,7 @@ import (
 
 // demote makes the primary a standby, by a clean shutdown and a start as a standby. If the transition stops the
 // instance next, it is left down: a start would cost a second shutdown, and after a crash a second crash recovery. In a
-// switchover a later action starts it.
+// switchover, or if the stop does not come, a later action starts it.
 func (a *agent) demote(ctx context.Context) (ocf.ExitCode, error) {
 	failpoint.Hit("demote-begin")
 	peers.CompleteStops(a.Req, a.Dir)
@@ -86,6 +88,7 @@ func (a *agent) demoteDown(ctx context.Context, deferral server.Deferral) (ocf.E
 		if control.State == datadir.StateShutDown { // else the last checkpoint is not the end of its WAL
 			a.Ballots.PublishShutdownLSN(ctx, ballot.ShutdownLSNOf(control))
 		}
+		a.Demoted.LeaveDown()
 		return ocf.Success, nil
 	}
 	end, known := a.DB.ShutdownEnd(ctx, control)
@@ -104,6 +107,25 @@ func (a *agent) demoteDown(ctx context.Context, deferral server.Deferral) (ocf.E
 	failpoint.Hit("demote-started")
 	return ocf.Success, nil
 }
+
+// startDemoted is server.DemotedStarter.StartIfDeferred. That makes none of the checks of the start action, which the
+// old primary of a switchover does not need. One that was left down may have WAL that no standby has received. So it
+// is started only while it has no successor, and is otherwise left for Pacemaker to recover.
+//
+// Example: n1 is demoted at LSN 300, and misses the notification of the promotion of n2 at LSN 200. If its monitor
+// started it, n1 would confirm the commits of n2 up to LSN 300.
+func (a *agent) startDemoted(ctx context.Context) (unfinished bool) {
+	if a.Demoted.IsLeftDown() {
+		record, err := a.Records.Read(ctx)
+		if err != nil || !record.PromotedLast(a.Req.Node()) {
+			a.Log.Infof("the old primary is not started as a standby: %v", cmp.Or(err, errSucceeded))
+			return false
+		}
+	}
+	return a.Demoted.StartIfDeferred(ctx)
+}
+
+var errSucceeded = errors.New("another node may have been promoted since its demotion")
 
 // demoteStopped demotes an instance that has crashed or was stopped by hand.
 func (a *agent) demoteStopped(ctx context.Context) (ocf.ExitCode, error) {

@@ -58,7 +58,7 @@ func (a *agent) monitorInstance(ctx context.Context) (ocf.ExitCode, error) {
 		return ocf.NotRunning, nil
 	}
 	a.releaseHold(ctx)
-	if a.Req.Recurring() && a.Demoted.StartIfDeferred(ctx) {
+	if a.Req.Recurring() && a.startDemoted(ctx) {
 		a.Log.Debugf("the start after the demotion is unfinished: the instance is a standby, as that has reported")
 		return ocf.Success, nil
 	}

@@ -79,7 +79,7 @@ func (a *agent) afterStop(ctx context.Context) error {
 // beforePromote has this node vote.
 func (a *agent) beforePromote(ctx context.Context) error {
 	a.Server.PauseRestore()
-	a.Demoted.StartIfDeferred(ctx)
+	a.startDemoted(ctx)
 	return a.Voter.BeforePromote(ctx)
 }
 
@@ -90,7 +90,7 @@ func (a *agent) afterPromote(ctx context.Context) error {
 	}
 	a.Hosts.AfterSwitchover(ctx)
 	if a.Demoted.Deferral() == server.UntilPromotion {
-		a.Demoted.StartIfDeferred(ctx)
+		a.startDemoted(ctx)
 	}
 	return a.Standby.AfterPromote(ctx)
 }
@@ -101,7 +101,7 @@ func (a *agent) beforeDemote(ctx context.Context) error {
 	a.Server.PauseRestore() // a standby turns to the archive as soon as its primary is gone
 	noted := peers.NoteStops(a.Req, a.Dir, a.Req.Notify.Demote)
 	a.Cause.FindLater(ctx)
-	a.Demoted.StartIfDeferred(ctx)
+	a.startDemoted(ctx)
 	a.Primary.WriteUnwrittenPromotion(ctx)
 	role := errors.Join(a.Primary.SettleTwoPrimaries(ctx), a.Scores.KeepRole(ctx))
 	defer a.Background.Wait()

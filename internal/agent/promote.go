@@ -41,7 +41,7 @@ func (a *agent) promoteStandby(ctx context.Context) (ocf.ExitCode, error) {
 	failpoint.Hit("promote-begin")
 	defer a.Background.Wait()
 	peers.CompleteStops(a.Req, a.Dir) // beside fencing, Pacemaker names only one of the nodes that it stops
-	a.Demoted.StartIfDeferred(ctx)
+	a.startDemoted(ctx)
 	conn, status, err := a.Promoter.Connect(ctx)
 	if err != nil {
 		conn = nil

@@ -11,7 +11,7 @@ import (
 //
 // It must not fail because a parameter has a wrong new value: Pacemaker recovers from a failed reload by a restart.
 func (a *agent) reload(ctx context.Context) (ocf.ExitCode, error) {
-	a.Demoted.StartIfDeferred(ctx)
+	a.startDemoted(ctx)
 	processes, err := a.DB.Processes()
 	if err != nil {
 		return a.stateUnknown(err)

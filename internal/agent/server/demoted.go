@@ -22,6 +22,8 @@ const (
 	// the notification after it, which also comes if maintenance mode begins meanwhile
 	UntilPromotion Deferral = "promotion"
 	UntilMonitor   Deferral = "monitor" // for a cluster whose virtual IP would wait for that notification
+	// Pacemaker is to stop the instance next, which ends the deferral. It omits that if the transition is aborted.
+	UnlessStopped Deferral = "unless-stopped"
 )
 
 // StartStep is what a deferred start has to do next.
@@ -98,12 +100,26 @@ func (s *DemotedStarter) DeferStart(ctx context.Context, until Deferral) error {
 	return nil
 }
 
+// LeaveDown notes that a cleanly shut down instance is left to the stop that is to follow. If that does not come,
+// Pacemaker takes the instance for a running standby, and StartIfDeferred makes it one.
+//
+// Example: the network is away for seconds, and n1 is demoted and to be stopped for the lack of a quorum. The quorum
+// returns during the demotion. The next transition only promotes n1, which would fail.
+func (s *DemotedStarter) LeaveDown() {
+	s.State.Update(func(m *DemotedState) { m.StartDeferred = UnlessStopped })
+}
+
+// IsLeftDown reports whether nothing has happened since LeaveDown.
+func (s *DemotedStarter) IsLeftDown() bool {
+	return s.State.Get() == DemotedState{StartDeferred: UnlessStopped}
+}
+
 // Deferral returns until when the start of the standby is deferred.
 func (s *DemotedStarter) Deferral() Deferral { return s.State.Get().StartDeferred }
 
-// StartIfDeferred starts the standby that DeferStart has left. A monitor's timeout is not meant for a start, so
-// monitors may leave it unfinished for timing.Hangs, and the next action continues it. A failure is only logged: the
-// caller then finds a server that is down or still starting, and judges it like any other.
+// StartIfDeferred starts the standby that DeferStart or LeaveDown has left. A monitor's timeout is not meant for a
+// start, so monitors may leave it unfinished for timing.Hangs, and the next action continues it. A failure is only
+// logged: the caller then finds a server that is down or still starting, and judges it like any other.
 func (s *DemotedStarter) StartIfDeferred(ctx context.Context) (unfinished bool) {
 	due := s.State.Get()
 	if due.StartDeferred == NotDeferred {
