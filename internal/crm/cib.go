@@ -46,6 +46,7 @@ type CIB struct {
 	nodeIDs        map[string]string            // node names by node id
 	nodeAttributes map[string]map[string]string // permanent attributes by node
 	transient      map[string]map[string]string // transient attributes by node
+	removed        []string                     // the nodes that WithoutRemovedNodes has left out
 	history        []Operation
 	defaults       map[string]string // meta attributes from rsc_defaults
 }
@@ -65,13 +66,14 @@ type Operation struct {
 	Took     time.Duration
 }
 
-// CIB queries the live CIB. It fails if the cluster does not run on this node.
+// CIB queries the live CIB, and applies WithoutRemovedNodes. It fails if the cluster does not run on this node.
 func (c *Cluster) CIB(ctx context.Context) (CIB, error) {
 	out, err := c.run(ctx, "cibadmin", "--query")
 	if err != nil {
 		return CIB{}, err
 	}
-	return ParseCIB(out)
+	cib, err := ParseCIB(out)
+	return cib.WithoutRemovedNodes(c.corosyncFile), err
 }
 
 // CIBFile is where every node keeps its copy of the configuration.

@@ -20,6 +20,8 @@ type Cluster struct {
 	sbin     string
 	env      []string
 	features featureSet
+
+	corosyncFile string
 }
 
 // New returns a Cluster that runs the tools in sbin, or in DefaultSbinDir if that is empty. Of environ it passes on
@@ -29,7 +31,7 @@ func New(sbin string, environ []string) *Cluster {
 		sbin = DefaultSbinDir
 	}
 	return &Cluster{
-		sbin: sbin, env: clusterEnvironment(environ),
+		sbin: sbin, env: clusterEnvironment(environ), corosyncFile: CorosyncFile,
 		features: parseFeatureSet(runner.Variable(environ, featureSetVariable)),
 	}
 }
@@ -74,11 +76,20 @@ func (c *Cluster) Members(ctx context.Context) ([]string, error) {
 }
 
 // KnownNodes returns the names of all nodes that the cluster layer knows, also of those that are down.
-func (c *Cluster) KnownNodes(ctx context.Context) (nodes []string, err error) {
+func (c *Cluster) KnownNodes(ctx context.Context) (names []string, err error) {
+	nodes, err := c.cachedNodes(ctx)
+	for _, n := range nodes {
+		names = append(names, n.name)
+	}
+	return names, err
+}
+
+// cachedNodes returns the nodes in the cache of this node's controller.
+func (c *Cluster) cachedNodes(ctx context.Context) (nodes []knownNode, err error) {
 	out, err := c.run(ctx, "crm_node", "-l")
 	for line := range strings.Lines(out) {
 		if fields := strings.Fields(line); len(fields) > 1 { // ID, name, state
-			nodes = append(nodes, fields[1])
+			nodes = append(nodes, knownNode{number(fields[0]), fields[1]})
 		}
 	}
 	return nodes, err

@@ -201,7 +201,7 @@ func (c *Cluster) State(ctx context.Context) (State, error) {
 	}
 	s, err := ParseState(result.Stdout)
 	s.Asked = asked
-	return s, err
+	return c.withoutRemovedNodes(ctx, s), err
 }
 
 // errorMessageOf returns the error message in crm_mon's XML output.

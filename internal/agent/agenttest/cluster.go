@@ -28,6 +28,9 @@ type FakeCluster struct {
 	ClusterState    crm.State
 	Configuration   crm.CIB
 
+	Removed   []string // the nodes that Pacemaker knows, and Corosync does not
+	Forgotten []string // the arguments of ForgetNode
+
 	QuorumState crm.Quorum
 	Behind      string // the node whose own CIB lacks the record
 
@@ -46,6 +49,13 @@ type FakeCluster struct {
 func (f *FakeCluster) State(context.Context) (crm.State, error) { return f.ClusterState, f.Failing }
 
 func (f *FakeCluster) CIB(context.Context) (crm.CIB, error) { return f.Configuration, f.Failing }
+
+func (f *FakeCluster) RemovedNodes(context.Context) ([]string, error) { return f.Removed, f.Failing }
+
+func (f *FakeCluster) ForgetNode(_ context.Context, node string) error {
+	f.Forgotten = append(f.Forgotten, node)
+	return f.Failing
+}
 
 func (f *FakeCluster) SetArchiveGap(_ context.Context, resource string, g crm.ArchiveGap) error {
 	properties := map[string]string{}

@@ -1,6 +1,6 @@
 // Package leftover takes up what a process on another node has left behind: the constraint and the paused pools of a
-// command whose node is lost, and a banned instance that no repair process looks after. No agent on that node can,
-// because Pacemaker runs no action there.
+// command whose node is lost, a banned instance that no repair process looks after, and a removed node that Pacemaker
+// still knows. No agent on that node can, because Pacemaker runs no action there.
 package leftover
 
 import (
@@ -22,6 +22,10 @@ type State struct {
 	LeftoversLookedAt time.Time `json:"leftoversLooked,omitzero"` // or since when a look may be needed
 	// the modification time of the CIB file at the last look
 	LeftoversCIB time.Time `json:"leftoversCIB,omitzero"`
+
+	// the same for removed nodes; NodesCIB is set by a look that has found none
+	NodesLookedAt time.Time `json:"nodesLooked,omitzero"`
+	NodesCIB      time.Time `json:"nodesCIB,omitzero"`
 
 	Commands map[string]Command `json:"commands,omitempty"` // by constraint
 	Banned   map[string]Banned  `json:"banned,omitempty"`   // by node
@@ -47,6 +51,7 @@ type Finder struct {
 // MonitorPrimary looks once after each change of the CIB, and again as long as there is a reason. allStream says that
 // no member lacks a standby.
 func (f *Finder) MonitorPrimary(ctx context.Context, allStream bool) {
+	defer f.forgetRemovedNodes(ctx)
 	if saved, changed := system.CIBChanged(f.Host, f.State.Get().LeftoversCIB, cibQuiet); changed {
 		if f.look(ctx, !allStream) {
 			f.State.Update(func(st *State) { st.LeftoversCIB = saved })

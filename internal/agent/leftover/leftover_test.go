@@ -237,3 +237,32 @@ func TestAStandbyThatKeepsFailingIsStartedLessAndLessOften(t *testing.T) {
 	w.monitors(45 * time.Second)
 	assert.NotEmpty(t, w.cluster.Probed, "without a primary")
 }
+
+func TestPacemakerIsToldToForgetARemovedNodeUntilItHas(t *testing.T) {
+	w := newWorld(t)
+	w.cluster.Removed = []string{"d"}
+	w.monitors(10 * time.Second)
+	assert.Equal(t, []string{"d", "d"}, w.cluster.Forgotten)
+
+	w.cluster.Removed = nil
+	w.monitors(10 * time.Second)
+	w.cluster.Removed = []string{"e"}
+	w.monitors(time.Minute)
+	assert.NotContains(t, w.cluster.Forgotten, "e", "no look is due")
+	w.saved = w.now
+	w.monitors(5 * time.Second)
+	assert.Contains(t, w.cluster.Forgotten, "e")
+}
+
+func TestNoNodeIsForgottenBeforeItsFencingOrWithoutAQuorum(t *testing.T) {
+	for name, spoil := range map[string]func(*crm.State){
+		"unfenced":  func(s *crm.State) { s.Nodes = append(s.Nodes, crm.Node{Name: "d", Unclean: true}) },
+		"no quorum": func(s *crm.State) { s.Quorum = false },
+	} {
+		w := newWorld(t)
+		w.cluster.Removed = []string{"d"}
+		spoil(&w.cluster.ClusterState)
+		w.monitors(time.Minute)
+		assert.Empty(t, w.cluster.Forgotten, name)
+	}
+}

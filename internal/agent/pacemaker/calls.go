@@ -173,6 +173,13 @@ func (c Client) CorrectDoubleCount(ctx context.Context, node, resource string, b
 	return c.cluster.CorrectDoubleCount(ctx, node, resource, before)
 }
 
+// RemovedNodes returns the nodes that Pacemaker knows, and Corosync does not.
+func (c Client) RemovedNodes(ctx context.Context) ([]string, error) {
+	ctx, cancel := c.forCall(ctx)
+	defer cancel()
+	return c.cluster.RemovedNodes(ctx)
+}
+
 // CIB reads this node's copy of the CIB.
 func (c Client) CIB(ctx context.Context) (crm.CIB, error) {
 	ctx, cancel := c.forCall(ctx)

@@ -57,6 +57,7 @@ func (accepting) DeleteCommandNote(context.Context, crm.CommandNote) error      
 func (accepting) DeleteNoteAndConstraint(context.Context, crm.CommandNote) error { return nil }
 func (accepting) AddLinkRule(context.Context, string) error                      { return nil }
 func (accepting) LetCrashedStart(context.Context, string, string) error          { return nil }
+func (accepting) ForgetNode(context.Context, string) error                       { return nil }
 
 func TestAMinorityDoesNotWriteToTheConfiguration(t *testing.T) {
 	ctx, client := t.Context(), pacemaker.NewClient(accepting{}, &ocf.Request{})
@@ -78,6 +79,7 @@ func TestAMinorityDoesNotWriteToTheConfiguration(t *testing.T) {
 			client.DeleteNoteAndConstraint(ctx, cib, crm.CommandNote{}),
 			client.AddLinkRule(ctx, cib, "ip"),
 			client.RemoveCrashedBan(ctx, cib, "clone", "n1"),
+			client.ForgetNode(ctx, cib, "n4"),
 		} {
 			assert.Equal(t, c.expect, err, "write %d with %+v", n, c)
 		}

@@ -65,6 +65,11 @@ func (c Client) DeleteNoteAndConstraint(ctx context.Context, cib crm.CIB, n crm.
 	})
 }
 
+// ForgetNode removes a node that Corosync no longer has.
+func (c Client) ForgetNode(ctx context.Context, cib crm.CIB, node string) error {
+	return c.withQuorum(ctx, cib, func(ctx context.Context) error { return c.cluster.ForgetNode(ctx, node) })
+}
+
 // RemoveCrashedBan removes a constraint of KeepCrashedDown that any node has left behind.
 func (c Client) RemoveCrashedBan(ctx context.Context, cib crm.CIB, clone, node string) error {
 	return c.withQuorum(ctx, cib, func(ctx context.Context) error {

@@ -46,5 +46,7 @@ type Cluster interface {
 	ReportFailure(ctx context.Context, node, resource string) error
 	CountFailure(ctx context.Context, node, resource string) error
 	CorrectDoubleCount(ctx context.Context, node, resource string, before int) error
+	RemovedNodes(ctx context.Context) ([]string, error)
+	ForgetNode(ctx context.Context, node string) error
 	CIB(ctx context.Context) (crm.CIB, error)
 }

@@ -15,11 +15,13 @@ import (
 )
 
 // lookAtNodes fills d.Nodes with the cluster nodes, and with the remote nodes that have a running or failed instance.
+// A removed node is among them only while Pacemaker waits for its fencing.
 func (d *Diagnosis) lookAtNodes() {
 	names := d.NodeNames()
 	for _, node := range d.State.Nodes {
 		placed, found := d.State.On(d.Resource.Name, node.Name)
-		if node.Remote && (found && placed.Role != crm.RoleStopped || d.hasFailed(node.Name)) {
+		hasInstance := found && placed.Role != crm.RoleStopped || d.hasFailed(node.Name)
+		if node.Remote && hasInstance || node.Unclean && d.CIB.IsRemoved(node.Name) {
 			names = append(names, node.Name)
 		}
 	}

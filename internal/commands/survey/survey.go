@@ -250,7 +250,7 @@ func (s Surveyor) askPacemaker(ctx context.Context, f *Survey) {
 	if f.cibErr != nil {
 		live := f.cibErr
 		if f.CIB, f.cibErr = crm.CIBOnDisk(s.CIBFile); f.cibErr == nil {
-			f.FromDisk, f.LiveCIBErr = true, live
+			f.CIB, f.FromDisk, f.LiveCIBErr = f.CIB.WithoutRemovedNodes(s.CorosyncFile), true, live
 		} else {
 			f.cibErr = fmt.Errorf("%w; and %w", live, f.cibErr)
 		}

@@ -2,6 +2,7 @@ package pacemaker
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -115,6 +116,11 @@ func (t tools) Members(ctx context.Context) (names []string, err error) {
 	}
 	return names, nil
 }
+
+// RemovedNodes finds none: Corosync's nodes never change in a run.
+func (tools) RemovedNodes(context.Context) ([]string, error) { return nil, nil }
+
+func (tools) ForgetNode(context.Context, string) error { return errors.ErrUnsupported }
 
 func (t tools) Quorum(ctx context.Context) (q crm.Quorum, err error) {
 	if err := t.process.Call(ctx, machine.Exec, "Quorum", ""); err != nil {
