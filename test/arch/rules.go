@@ -35,6 +35,7 @@ var mayImport = map[string][]string{
 		"internal/sys/runner",
 	},
 	"internal/commands/setup": {
+		"internal/pg/blocks",
 		"internal/commands/diagnosis", "internal/commands/setup/hba", "internal/commands/setup/host",
 		"internal/commands/setup/local", "internal/commands/setup/network", "internal/commands/setup/pcs",
 		"internal/commands/setup/plan", "internal/commands/survey", "internal/crm", "internal/election", "internal/ocf",
@@ -52,6 +53,7 @@ var mayImport = map[string][]string{
 		"metadata",
 	},
 	"internal/commands/setup/leave": {
+		"internal/pg/blocks",
 		"internal/commands/setup", "internal/commands/setup/local", "internal/commands/setup/network",
 		"internal/commands/setup/plan", "internal/crm", "internal/pg/conftext", "internal/pg/datadir",
 		"internal/pg/query", "internal/pg/settings", "internal/pg/wal", "internal/store/recordfile",
@@ -62,6 +64,7 @@ var mayImport = map[string][]string{
 		"internal/pg", "internal/pg/pgtest", "internal/sys/runner",
 	},
 	"internal/commands/setup/hba": {
+		"internal/pg/blocks",
 		"internal/commands/setup/network", "internal/commands/setup/plan", "internal/crm", "internal/pg/conftext",
 		"internal/pg/conninfo", "internal/pg/query", "internal/text/console",
 	},
@@ -134,6 +137,10 @@ var mayImport = map[string][]string{
 		"internal/pg", "internal/pg/conninfo", "internal/pg/relay", "internal/pg/safefile", "internal/pg/serverlog",
 		"internal/pg/shellwords", "internal/pg/volumes", "internal/pg/wal", "internal/pg/walfile",
 		"internal/sys/runner", "internal/text/pattern", "internal/text/shell",
+	},
+	"internal/pg/blocks": {
+		"internal/pg", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/libpq", "internal/pg/safefile",
+		"internal/pg/settings", "internal/sys/runner",
 	},
 	"internal/pg/hostlist": {
 		"internal/sys/runner", "internal/pg/libpq", "internal/pg", "internal/pg/conftext", "internal/pg/route",

@@ -6,27 +6,19 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"pgsqlms/internal/commands/setup/hba"
 	"pgsqlms/internal/commands/setup/plan"
+	"pgsqlms/internal/pg/blocks"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/store/recordfile"
 	"pgsqlms/internal/text/console"
 )
-
-// BlockCopy holds the lines of the blocks as the last run has left them, so that the next one can restore them after a
-// configuration tool has overwritten a file. The administrator may have put secrets there.
-type BlockCopy struct {
-	DataDir  string   `json:"data_directory"`
-	Settings []string `json:"settings,omitempty"`
-	hba.RulesCopy
-}
 
 func (p *Planner) BlockCopyFile() plan.Edit {
 	return plan.Edit{Path: filepath.Join(p.Root, recordfile.DefaultDir, p.Resource+".blocks"), Root: true, Mode: 0o600}
 }
 
 // LastBlocks returns the copy of this instance's blocks; an empty one if there is none.
-func (p *Planner) LastBlocks() (c BlockCopy) {
+func (p *Planner) LastBlocks() (c blocks.Copy) {
 	file := p.BlockCopyFile()
 	text, err := p.Read(file)
 	if text != "" {
@@ -37,7 +29,7 @@ func (p *Planner) LastBlocks() (c BlockCopy) {
 			"a copy of the blocks that init and join have written", "")
 	}
 	if err != nil || c.DataDir != p.Layout.DataDir {
-		return BlockCopy{}
+		return blocks.Copy{}
 	}
 	return c
 }
@@ -53,12 +45,12 @@ func (p *Planner) CopyBlocks() error {
 	settings, _ := conftext.Cluster.Find(config) // the edit of a block reports broken marks
 	nodes, _ := conftext.Cluster.Find(rules)
 	file.Change = func(old string) (string, error) {
-		var last BlockCopy
+		var last blocks.Copy
 		if json.Unmarshal([]byte(old), &last) != nil || last.DataDir != l.DataDir {
-			last = BlockCopy{}
+			last = blocks.Copy{}
 		}
-		c := BlockCopy{DataDir: l.DataDir, Settings: settings.Lines, RulesCopy: last.After(rules)}
-		c.OtherRules = hba.BriefsOf(others)
+		c := blocks.Copy{DataDir: l.DataDir, Settings: settings.Lines, RulesCopy: last.After(rules)}
+		c.OtherRules = blocks.BriefsOf(others)
 		if len(last.Nodes) > 0 && !nodes.Exists {
 			c.Nodes, c.OtherRules = last.Nodes, last.OtherRules
 		}

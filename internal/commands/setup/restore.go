@@ -8,6 +8,7 @@ import (
 
 	"pgsqlms/internal/commands/setup/plan"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/blocks"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/libpq"
 	"pgsqlms/internal/pg/query"
@@ -20,7 +21,7 @@ import (
 
 // lostSettings returns the lines for a postgresql.conf without the block: those of the copy, and the needed ones that
 // it lacks.
-func (p *Planner) lostSettings(ctx context.Context, copied BlockCopy) ([]string, error) {
+func (p *Planner) lostSettings(ctx context.Context, copied blocks.Copy) ([]string, error) {
 	text, _ := p.Read(plan.Edit{Path: p.Layout.ConfigFile})
 	if found, err := conftext.Cluster.Find(text); err != nil || len(found.Lines) > 0 {
 		return nil, nil //nolint:nilerr // the edit of that file reports its errors

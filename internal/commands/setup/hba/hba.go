@@ -10,6 +10,7 @@ import (
 	"pgsqlms/internal/commands/setup/network"
 	"pgsqlms/internal/commands/setup/plan"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/pg/blocks"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/text/secret"
 )
@@ -27,6 +28,10 @@ type Editor struct {
 	RequireTLS bool   // the usual rules are hostssl
 }
 
+func (h Editor) nodes() blocks.Nodes {
+	return blocks.Nodes{Others: h.Others, Own: h.Network.Own, Of: h.Network.Of}
+}
+
 // Occasion is what is known of a pg_hba.conf before it is edited.
 type Occasion struct {
 	Text              string // what it holds, or will hold once an earlier step has copied it
@@ -35,7 +40,7 @@ type Occasion struct {
 	Primary, Primarys string // for a joining node: the primary's node, and its pg_hba.conf
 
 	Lost map[conftext.Block][]string // the lines that a missing block gets back
-	Last RulesCopy                   // tells which rules have left a block
+	Last blocks.RulesCopy            // tells which rules have left a block
 }
 
 // Current returns the occasion for the file that this node has now.
@@ -46,7 +51,7 @@ func (h Editor) Current() Occasion {
 
 // AccessEdits returns the edits of pg_hba.conf for the nodes, and for the clients if there are any.
 func (h Editor) AccessEdits(on Occasion, clients []netip.Prefix) []plan.Edit {
-	admit := func(f hbaFile) (admission, error) { return h.admitNodes(f, on) }
+	admit := func(f blocks.RulesFile) (admission, error) { return h.admitNodes(f, on) }
 	return append([]plan.Edit{h.rulesEdit("let the other nodes replicate", conftext.Cluster, conftext.Top, on, admit)},
 		h.ClientEdits(on, clients)...)
 }
@@ -55,9 +60,9 @@ func (h Editor) ClientEdits(on Occasion, clients []netip.Prefix) []plan.Edit {
 	if len(clients) == 0 && len(on.Lost[conftext.Clients]) == 0 {
 		return nil
 	}
-	admit := func(f hbaFile) (admission, error) {
+	admit := func(f blocks.RulesFile) (admission, error) {
 		if len(clients) == 0 {
-			return admission{rules: f.inside}, nil
+			return admission{rules: f.Inside}, nil
 		}
 		return admitClients(f, clients, on.First, withTLS(clientRules, h.RequireTLS))
 	}
@@ -69,25 +74,26 @@ func (h Editor) ClientEdits(on Occasion, clients []netip.Prefix) []plan.Edit {
 
 // rulesEdit returns the edit of a block, which stays where it is. It adds the findings about what gets no rule.
 func (h Editor) rulesEdit(
-	text string, block conftext.Block, place conftext.Place, on Occasion, admit func(hbaFile) (admission, error),
+	text string, block conftext.Block, place conftext.Place, on Occasion,
+	admit func(blocks.RulesFile) (admission, error),
 ) plan.Edit {
 	path := h.Layout.HBAFile
 	rewrite := func(old string) (admission, string, error) {
-		f, err := splitRules(block, old)
+		f, err := blocks.SplitRules(block, old)
 		if lost := on.Lost[block]; err == nil && !f.Exists && len(lost) > 0 {
 			old = f.Replace(lost, place)
-			f, err = splitRules(block, old)
+			f, err = blocks.SplitRules(block, old)
 		}
 		if err != nil {
 			return admission{}, "", err
 		}
-		strays := f.takeBack(block, on.Last)
-		before := linesOf(f.inside)
+		strays := f.TakeBack(block, on.Last)
+		before := blocks.LinesOf(f.Inside)
 		a, err := admit(f)
-		if slices.Equal(linesOf(a.rules), before) {
+		if slices.Equal(blocks.LinesOf(a.rules), before) {
 			return a, old, err
 		}
-		return a, f.with(a.rules, strays, place), err
+		return a, f.With(a.rules, strays, place), err
 	}
 	planned, _, err := rewrite(on.Text)
 	if errors.Is(err, errRulesDiffer) {
@@ -100,7 +106,7 @@ func (h Editor) rulesEdit(
 	if len(planned.removed) > 0 {
 		text += ", and remove the rules for " + strings.Join(planned.removed, ", ")
 	}
-	shown := secret.Hide(plan.ShowBlock(path, block, place, linesOf(planned.rules)))
+	shown := secret.Hide(plan.ShowBlock(path, block, place, blocks.LinesOf(planned.rules)))
 	return plan.Edit{Text: text, Path: path, Mode: 0o600, Shown: shown, Change: func(old string) (string, error) {
 		_, changed, err := rewrite(old)
 		return changed, err

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"pgsqlms/internal/pg/blocks"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/text/console"
@@ -35,7 +36,7 @@ func (h Editor) CheckRuleOrder(files conftext.Files, first bool) {
 	}
 	for _, node := range h.Others {
 		own := slices.DeleteFunc(slices.Clone(rules), func(e conftext.Entry) bool {
-			return !isForNodes(e.Rule) || !h.matches(e.Rule, node)
+			return !blocks.IsForNodes(e.Rule) || !h.nodes().Matches(e.Rule, node)
 		})
 		if slices.ContainsFunc(own, conftext.Entry.Allows) && own[0].Rejects() {
 			h.Checks.Warn(checkAccess, "",
@@ -45,11 +46,11 @@ func (h Editor) CheckRuleOrder(files conftext.Files, first bool) {
 		}
 	}
 	text, _ := files.Read(h.Layout.HBAFile)
-	block, _ := splitRules(conftext.Clients, text) // the edit of that block reports its errors
-	for _, r := range block.inside {
+	block, _ := blocks.SplitRules(conftext.Clients, text) // the edit of that block reports its errors
+	for _, r := range block.Inside {
 		n := slices.IndexFunc(rules, func(e conftext.Entry) bool { return e.Brief() == r.Brief() })
 		if clients, known := r.Network(); known && r.Allows() && n >= 0 {
-			h.checkLinesAbove(without(rules[:n], BriefsOf(block.inside)), clients, first)
+			h.checkLinesAbove(blocks.Without(rules[:n], blocks.BriefsOf(block.Inside)), clients, first)
 		}
 	}
 }
@@ -58,7 +59,7 @@ func (h Editor) CheckRuleOrder(files conftext.Files, first bool) {
 func (h Editor) checkLinesAbove(above []conftext.Entry, clients netip.Prefix, first bool) {
 	for _, e := range above {
 		some, all := h.covers(e.Rule, clients)
-		all = all && isForAll(e.Rule)
+		all = all && blocks.IsForAll(e.Rule)
 		line := fmt.Sprintf("the line %q in %s", e.Brief(), e.File)
 		switch {
 		case !some || !hindersClients(e.Rule):
@@ -85,8 +86,8 @@ func (h Editor) checkLinesAbove(above []conftext.Entry, clients netip.Prefix, fi
 // hindersClients reports whether a rule rejects clients on other machines, or demands more than a password of all its
 // clients.
 func hindersClients(r conftext.Rule) bool {
-	return !isLoopback(r) && r.Databases != "replication" && r.Users != query.ReplicationRole &&
-		(r.Rejects() || isForAll(r) && !takesPassword(r))
+	return !blocks.IsLoopback(r) && r.Databases != "replication" && r.Users != query.ReplicationRole &&
+		(r.Rejects() || blocks.IsForAll(r) && !takesPassword(r))
 }
 
 // takesPassword reports whether a rule admits a role that has only its password, without having it sent in clear text.
@@ -94,38 +95,14 @@ func takesPassword(r conftext.Rule) bool {
 	return slices.Contains([]string{SCRAM, "md5", "trust"}, r.Method) && len(r.Options) == 0
 }
 
-// rangesOf returns the networks that a rule's address stands for. It reports whether they are known, as those of a host
-// name are not.
-func (h Editor) rangesOf(r conftext.Rule) ([]netip.Prefix, bool) {
-	if r.Address == "samenet" {
-		return h.Network.Own, true
-	}
-	own, known := r.Network()
-	return []netip.Prefix{own}, known
-}
-
 // covers reports whether a rule's address may match some of a network, and whether it matches all of it.
 func (h Editor) covers(r conftext.Rule, clients netip.Prefix) (some, all bool) {
-	ranges, known := h.rangesOf(r)
+	ranges, known := h.nodes().RangesOf(r)
 	if !known {
 		return true, r.Address == "all"
 	}
 	return slices.ContainsFunc(ranges, clients.Overlaps), slices.ContainsFunc(ranges, func(one netip.Prefix) bool {
-		return isWithin(clients, one)
-	})
-}
-
-func BriefsOf[R interface{ Brief() string }](rules []R) (briefs []string) {
-	for _, r := range rules {
-		briefs = append(briefs, r.Brief())
-	}
-	return briefs
-}
-
-// without returns the entries that are none of those in briefs.
-func without(entries []conftext.Entry, briefs []string) []conftext.Entry {
-	return slices.DeleteFunc(slices.Clone(entries), func(e conftext.Entry) bool {
-		return slices.Contains(briefs, e.Brief())
+		return blocks.IsWithin(clients, one)
 	})
 }
 

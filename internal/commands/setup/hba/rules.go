@@ -2,10 +2,10 @@ package hba
 
 import (
 	"errors"
-	"net/netip"
 	"slices"
 	"strings"
 
+	"pgsqlms/internal/pg/blocks"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/query"
 )
@@ -30,24 +30,6 @@ var (
 	}
 )
 
-// hbaFile is a pg_hba.conf, split at one of its blocks.
-type hbaFile struct {
-	conftext.Found
-	above, inside, below []conftext.Rule
-}
-
-func splitRules(block conftext.Block, text string) (hbaFile, error) {
-	found, err := block.Find(text)
-	above, below := found.Around()
-	f := hbaFile{Found: found, above: conftext.Rules(above), below: conftext.Rules(below)}
-	if len(found.Lines) > 0 {
-		f.inside = conftext.Rules(strings.Join(found.Lines, "\n") + "\n")
-	}
-	return f, err
-}
-
-func (f hbaFile) all() []conftext.Rule { return slices.Concat(f.above, f.inside, f.below) }
-
 // admission is what a block should hold.
 type admission struct {
 	rules    []conftext.Rule
@@ -59,13 +41,6 @@ type admission struct {
 type withheld struct {
 	name    string
 	because string // the line that shows the decision; empty if that is the lack of one
-}
-
-func linesOf(rules []conftext.Rule) (lines []string) {
-	for _, r := range rules {
-		lines = append(lines, r.Line())
-	}
-	return lines
 }
 
 func rulesAt(model []conftext.Rule, addresses ...string) (rules []conftext.Rule) {
@@ -84,7 +59,7 @@ var errRulesDiffer = errors.New(
 // otherwise these. It returns none if no rule allows anything.
 func modelOf(rules, usual []conftext.Rule) (model []conftext.Rule, err error) {
 	same := func(a, b []conftext.Rule) bool {
-		return slices.Equal(linesOf(rulesAt(a, "all")), linesOf(rulesAt(b, "all")))
+		return slices.Equal(blocks.LinesOf(rulesAt(a, "all")), blocks.LinesOf(rulesAt(b, "all")))
 	}
 	for _, allowing := range rules {
 		if !allowing.Allows() {
@@ -122,26 +97,8 @@ func atLeastUsual(r conftext.Rule) conftext.Rule {
 }
 
 // usualIn returns the usual rules for a file that has no model for them: with TLS, if any of its rules demands that.
-func usualIn(f hbaFile, usual []conftext.Rule) []conftext.Rule {
-	return withTLS(usual, slices.ContainsFunc(f.all(), func(r conftext.Rule) bool {
+func usualIn(f blocks.RulesFile, usual []conftext.Rule) []conftext.Rule {
+	return withTLS(usual, slices.ContainsFunc(f.All(), func(r conftext.Rule) bool {
 		return r.Allows() && r.Type == "hostssl"
 	}))
-}
-
-func isLoopback(r conftext.Rule) bool {
-	network, _ := r.Network()
-	return network.Addr().IsLoopback() || r.Address == "localhost" || r.Address == "samehost"
-}
-
-// firstLine returns the first rule that matches. It reports whether there is one.
-func firstLine(rules []conftext.Rule, matches func(conftext.Rule) bool) (string, bool) {
-	if n := slices.IndexFunc(rules, matches); n >= 0 {
-		return rules[n].Brief(), true
-	}
-	return "", false
-}
-
-// isWithin reports whether a network is another one, or a part of it.
-func isWithin(inner, outer netip.Prefix) bool {
-	return outer.Contains(inner.Addr()) && inner.Bits() >= outer.Bits()
 }

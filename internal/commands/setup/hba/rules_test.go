@@ -12,6 +12,7 @@ import (
 	"pgsqlms/internal/commands/diagnosis"
 	"pgsqlms/internal/commands/setup/network"
 	"pgsqlms/internal/commands/setup/plan"
+	"pgsqlms/internal/pg/blocks"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/query"
 )
@@ -163,17 +164,17 @@ func TestThePlanNamesTheNetworksWhoseRulesGo(t *testing.T) {
 func TestRulesThatHaveLeftTheBlockOfTheClients(t *testing.T) {
 	const first, second = "hostssl all all 192.0.2.0/24 scram;", "hostssl all all 198.51.100.0/24 scram;"
 	const own = "host all bob all reject;"
-	last := RulesCopy{Clients: strings.Split(strings.ReplaceAll(first+second, "scram", SCRAM), ";")[:2]}
+	last := blocks.RulesCopy{Clients: strings.Split(strings.ReplaceAll(first+second, "scram", SCRAM), ";")[:2]}
 	for name, c := range map[string]struct {
 		hbaCase
-		last    RulesCopy
+		last    blocks.RulesCopy
 		clients string
 	}{
 		"kept":    {hbaCase{before: "[]" + first + own}, last, "192.0.2.0/24"},
 		"removed": {hbaCase{before: "[]" + first + second + own, after: first + own + "[]"}, last, "192.0.2.0/24"},
 		"replaced": {hbaCase{before: "[]" + first + own, after: own + "[hostssl all all 203.0.113.0/24 scram;]"}, last,
 			"203.0.113.0/24"},
-		"no copy": {hbaCase{"[]" + first, first + "[hostssl all all 203.0.113.0/24 scram;]", warning}, RulesCopy{},
+		"no copy": {hbaCase{"[]" + first, first + "[hostssl all all 203.0.113.0/24 scram;]", warning}, blocks.RulesCopy{},
 			"203.0.113.0/24"},
 		"a twin": {hbaCase{second + "[" + first + second + "]", second + "[" + first + "]", warning}, last,
 			"192.0.2.0/24"},
@@ -187,8 +188,8 @@ func TestRulesThatHaveLeftTheBlockOfTheClients(t *testing.T) {
 		})
 	}
 	next := last.After(conftext.Clients.Text(nil) + last.Clients[0])
-	assert.Equal(t, RulesCopy{Clients: last.Clients[:1], Strays: last.Clients[:1]}, next)
+	assert.Equal(t, blocks.RulesCopy{Clients: last.Clients[:1], Strays: last.Clients[:1]}, next)
 	assert.Len(t, next.After(last.Clients[0]+"\n"+conftext.Clients.Text(last.Clients[1:])).Clients, 2)
 	assert.Equal(t, conftext.Cluster.Text(nil),
-		RulesCopy{Nodes: last.Clients}.WithoutStrays(conftext.Cluster.Text(nil)+last.Clients[0], "all"))
+		blocks.RulesCopy{Nodes: last.Clients}.WithoutStrays(conftext.Cluster.Text(nil)+last.Clients[0], "all"))
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"pgsqlms/internal/pg/blocks"
 	"pgsqlms/internal/pg/conftext"
 )
 
@@ -20,7 +21,7 @@ func withTLS(rules []conftext.Rule, required bool) []conftext.Rule {
 
 // admitsWithoutTLS reports whether a rule lets another machine log in without encryption.
 func admitsWithoutTLS(r conftext.Rule) bool {
-	return r.Allows() && !isLoopback(r) && r.Type != "hostssl" && r.Type != "hostgssenc"
+	return r.Allows() && !blocks.IsLoopback(r) && r.Type != "hostssl" && r.Type != "hostgssenc"
 }
 
 // CheckTLS checks that the instance can demand TLS, and names the lines that do not. No run changes an existing rule,
@@ -32,8 +33,8 @@ func (h Editor) CheckTLS() {
 		return
 	}
 	for _, block := range []conftext.Block{conftext.Cluster, conftext.Clients} {
-		f, _ := splitRules(block, h.Current().Text) // the edit of that block reports its errors
-		if line, found := firstLine(f.inside, admitsWithoutTLS); found {
+		f, _ := blocks.SplitRules(block, h.Current().Text) // the edit of that block reports its errors
+		if line, found := blocks.FirstLine(f.Inside, admitsWithoutTLS); found {
 			h.Checks.Fail(checkAccess, "", fmt.Sprintf("%s has the line %q of an earlier run", h.Layout.HBAFile, line),
 				"hostssl, as --require-tls says",
 				"on every node, write hostssl in such lines, add sslmode=require to primary_conninfo, and reload "+

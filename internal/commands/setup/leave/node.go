@@ -14,6 +14,7 @@ import (
 	"pgsqlms/internal/commands/setup/local"
 	"pgsqlms/internal/commands/setup/network"
 	"pgsqlms/internal/commands/setup/plan"
+	"pgsqlms/internal/pg/blocks"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
@@ -62,7 +63,7 @@ func (p *planner) storeNote(ctx context.Context) error {
 }
 
 // decode reads a file of JSON, unless it is missing.
-func decode[T leaveNote | setup.BlockCopy](p *planner, file plan.Edit, into *T) error {
+func decode[T leaveNote | blocks.Copy](p *planner, file plan.Edit, into *T) error {
 	text, err := p.Read(file)
 	if text != "" {
 		err = json.Unmarshal([]byte(text), into)
@@ -109,11 +110,11 @@ func (p *planner) chooseRemains(context.Context) error {
 
 // finishLeaving plans what is left on this node once the resource is deleted.
 func (p *planner) finishLeaving(ctx context.Context) error {
-	var blocks setup.BlockCopy
-	if err := errors.Join(decode(p, p.noteFile(), &p.note), decode(p, p.BlockCopyFile(), &blocks)); err != nil {
+	var copied blocks.Copy
+	if err := errors.Join(decode(p, p.noteFile(), &p.note), decode(p, p.BlockCopyFile(), &copied)); err != nil {
 		return err
 	}
-	if p.note.Params == nil && blocks.DataDir == "" && !p.Host().IsPrepared() {
+	if p.note.Params == nil && copied.DataDir == "" && !p.Host().IsPrepared() {
 		// the name may be mistyped, or that of the deleted clone
 		found := "neither the CIB nor this node has anything of " + p.Resource
 		if names := p.remains(); len(names) > 0 {
@@ -127,7 +128,7 @@ func (p *planner) finishLeaving(ctx context.Context) error {
 	params := setup.ParametersOf(p.note.Params)
 	user, found := p.SystemUser(ctx, params.SystemUser)
 	if p.Layout = local.LayoutOf(user, params); found && p.note.Params == nil {
-		p.ChooseInstance(ctx, user, blocks.DataDir, "")
+		p.ChooseInstance(ctx, user, copied.DataDir, "")
 	}
 	return p.Run(ctx, p.CheckPrograms, p.startIfLastPrimary, p.cleanUp)
 }
