@@ -118,6 +118,9 @@ func (a *agent) monitorUp(ctx context.Context, status query.Status) (ocf.ExitCod
 		a.storeJournalLater(ctx)
 		a.Crashes.CorrectDoubleCount(ctx) // of a crash that both the watcher and a monitor have reported
 		a.List.CheckOverwritten(status)
+		if !a.Storage.IsStalled() {
+			a.Settings.MonitorBlocks(ctx)
+		}
 		a.Site.Monitor(ctx, status)
 	}
 	if status.ActualAddress != nil {

@@ -34,6 +34,8 @@ func (a *agent) start(ctx context.Context) (ocf.ExitCode, error) {
 		// These may repair what the next check refuses, such as another node's primary_conninfo in a restored backup.
 		a.Settings.BeforeStart(ctx)
 		a.Addresses.BeforeConnect(ctx)
+	} else {
+		a.Settings.MonitorBlocks(ctx)
 	}
 	if err := a.Validator.CheckSettings(ctx); err != nil {
 		return reason.Refuse(err)

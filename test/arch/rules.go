@@ -144,7 +144,7 @@ var mayImport = map[string][]string{
 	},
 	"internal/pg/hostlist": {
 		"internal/sys/runner", "internal/pg/libpq", "internal/pg", "internal/pg/conftext", "internal/pg/route",
-		"internal/pg/safefile", "internal/text/secret",
+		"internal/pg/safefile", "internal/pg/settings", "internal/text/secret",
 	},
 	"internal/pg/route": {"internal/pg", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/settings",
 		"internal/pg/wal"},

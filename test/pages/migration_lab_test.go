@@ -97,9 +97,10 @@ func (r *reader) awaitPatroni(primary string) {
 // completeResource first makes the cluster one as PAF's manual sets it up, which the way back to PAF has not done.
 func (r *reader) completeResource(_ context.Context, node string) error {
 	require.NoError(r.t, r.onAll(`cd `+r.PGConf()+`; sed -i -E '/^# (BEGIN|END) pgsqlms/d; /pgsqlms_replicator/d' *.conf
+		rm /var/lib/pgsqlms/*.blocks
 		echo 'host replication replicator all scram-sha-256' >>pg_hba.conf
 		echo "primary_conninfo = 'host=`+r.VIP()+` user=replicator application_name=$(uname -n)'" >>postgresql.conf
-		echo '*:*:*:replicator:`+password+`' >~postgres/.pgpass; rm /var/lib/pgsqlms/*.blocks; systemctl reload postgresql`))
+		echo '*:*:*:replicator:`+password+`' >~postgres/.pgpass; systemctl reload postgresql`))
 	r.answers(node, "select array_agg(usename) from pg_stat_replication", "{replicator,replicator}")
 	r.as(node, `su - postgres -c 'psql -c "drop owned by pgsqlms_replicator" -c "drop role pgsqlms_replicator"'
 		cibadmin --delete-all --force --xpath '//rsc_location | //nvpair[@name="resource-stickiness"]'

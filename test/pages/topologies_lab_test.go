@@ -163,7 +163,10 @@ func (h inUse) template() {
 	const block = "'/^# BEGIN pgsqlms/,/^# END pgsqlms/"
 	file := h.PGConf() + "/postgresql.conf"
 	before := h.output("n2", "sed -n "+block+"p' "+file+"; sed -i "+block+"d' "+file)
-	h.apply(task{"setup.md", "If a template overwrites a file"})
+	h.sqlOn("n2", "select pg_reload_conf()")
+	h.answers("n2", "select sourcefile like '%.auto.conf' from pg_settings where name = 'primary_conninfo'", "t")
+	h.answers("n2", "select status from pg_stat_wal_receiver", "streaming")
+	h.as("n2", "pgsqlms join --yes")
 	assert.Equal(h.t, before, h.output("n2", "sed -n "+block+"p' "+file))
 }
 

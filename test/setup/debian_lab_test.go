@@ -43,7 +43,7 @@ func TestDebianWithADatabaseInUse(t *testing.T) {
 	c.refused("n2", initDebian, "pgsqlms join")
 	c.continuesAfterTheCIBUpdate()
 
-	c.copiesNoOverwrittenFile("n2")
+	c.copiesNoFilesWithoutConninfo("n2")
 	c.joinsOnlyIfToldToDiscard("n2")
 	c.joinsAfterAKill("n3")
 	c.requireIdempotent("n2", "pgsqlms join --yes --discard-data")
@@ -137,11 +137,11 @@ func (c *cluster) continuesAfterTheCIBUpdate() {
 	assert.Contains(c.t, c.run("n1", initDebian+" --output json"), `"steps_done": 2,`)
 }
 
-// copiesNoOverwrittenFile has the primary lose its block, which it does not notice.
-func (c *cluster) copiesNoOverwrittenFile(node string) {
-	c.run("n1", "sed -i '/^# BEGIN pgsqlms/,/^# END/d' /etc/postgresql/$V/main/postgresql.conf")
+// copiesNoFilesWithoutConninfo has the primary lose that setting, which it does not notice.
+func (c *cluster) copiesNoFilesWithoutConninfo(node string) {
+	c.run("n1", `sql "alter system set primary_conninfo = ''"`)
 	c.refused(node, "pgsqlms join --yes", "on n1 has no primary_conninfo")
-	c.run("n1", initDebian)
+	c.run("n1", `sql "alter system reset primary_conninfo"; sql "select pg_reload_conf()"`)
 }
 
 func (c *cluster) joinsOnlyIfToldToDiscard(node string) {

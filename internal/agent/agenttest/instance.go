@@ -6,6 +6,7 @@ import (
 
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/blocks"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/hostlist"
 	"pgsqlms/internal/pg/readiness"
@@ -77,6 +78,11 @@ func (*FakeInstance) DemandTLS(context.Context, settings.TLSDemand, settings.Nod
 // UnrelatedFiles finds none.
 func (*FakeInstance) UnrelatedFiles(context.Context, pg.UserFiles) (pg.UserFiles, error) {
 	return pg.UserFiles{}, nil
+}
+
+// KeepBlocks finds no block.
+func (*FakeInstance) KeepBlocks(context.Context, blocks.Member) (blocks.Change, error) {
+	return blocks.Change{}, nil
 }
 
 // ClearReplay finds no reader.

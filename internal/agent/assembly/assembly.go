@@ -145,7 +145,7 @@ func (a *Parts) Wire() {
 	}
 	a.SelfTest = &nodestatus.SelfTester{Env: a.Env, Attributes: a.Attributes}
 	a.Claim = &claim.Claim{Env: a.Env, Launcher: a.Launcher, Dir: a.Dir}
-	a.Settings = &server.SettingsKeeper{Env: a.Env, State: section[server.SettingsState](a)}
+	a.Settings = &server.SettingsKeeper{Env: a.Env, State: section[server.SettingsState](a), Nodes: a.Nodes}
 	a.TLS = &encryption.Enforcer{
 		Env: a.Env, State: section[encryption.State](a), Attributes: a.Attributes, Settings: a.Settings,
 	}

@@ -21,8 +21,9 @@ func (s *Server) RestartInPlace(ctx context.Context) error {
 
 // CheckInPlace returns an error unless the next start is known to have WAL senders. Without them, PostgreSQL
 // acknowledges commits at once, whatever synchronous_standby_names says (SyncRepRequested in syncrep.h). A restart in
-// place passes neither the checks of a start nor those of a promotion.
+// place passes neither the checks of a start nor those of a promotion, so this also makes up for a lost block.
 func (s *Server) CheckInPlace(ctx context.Context) error {
+	s.Settings.KeepBlocks(ctx)
 	next, err := s.DB.Settings(ctx, "max_wal_senders")
 	switch {
 	case err != nil:

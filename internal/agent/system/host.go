@@ -28,6 +28,8 @@ type Host interface {
 	RecordFile(resource string) RecordFile
 	// AddressBook returns the last known addresses of the hosts that a resource needs.
 	AddressBook(resource string) AddressBook
+	// BlockCopy returns the path of a resource's blocks.Copy.
+	BlockCopy(resource string) string
 	// CIBSaved returns when Pacemaker last saved the CIB on this node.
 	CIBSaved() (time.Time, error)
 	// IsOn reports whether a server runs on the host of that name.

@@ -54,6 +54,10 @@ func (h localHost) AddressBook(resource string) AddressBook {
 	return recordfile.AddressBook(h.environ, resource)
 }
 
+func (h localHost) BlockCopy(resource string) string {
+	return recordfile.BlockCopy(h.environ, resource)
+}
+
 func (localHost) CIBSaved() (time.Time, error) {
 	info, err := os.Stat(crm.CIBFile)
 	if err != nil {

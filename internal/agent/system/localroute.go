@@ -3,8 +3,10 @@ package system
 import (
 	"context"
 	"slices"
+	"time"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/blocks"
 	"pgsqlms/internal/pg/hostlist"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/route"
@@ -35,6 +37,10 @@ func (l localPostgres) SetHosts(ctx context.Context, hosts []string) error {
 		return struct{}{}, hostlist.Set(ctx, l.Instance, hosts)
 	})
 	return err
+}
+
+func (l localPostgres) KeepBlocks(ctx context.Context, m blocks.Member) (blocks.Change, error) {
+	return runner.Within(ctx, time.Second, func() (blocks.Change, error) { return blocks.Keep(ctx, l.Instance, m) })
 }
 
 func (l localPostgres) HostNames(ctx context.Context, nodes []string) ([]string, error) {

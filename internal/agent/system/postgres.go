@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/blocks"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/hostlist"
 	"pgsqlms/internal/pg/logical"
@@ -31,6 +32,8 @@ type Postgres interface {
 	// ApplySettings is settings.Apply, or settings.ApplyBeforeStart. It returns soon after ctx has ended, even if the
 	// storage hangs.
 	ApplySettings(ctx context.Context, wanted settings.List, beforeStart bool) (settings.Change, error)
+	// KeepBlocks is blocks.Keep, and returns as soon.
+	KeepBlocks(ctx context.Context, m blocks.Member) (blocks.Change, error)
 	// ApplyAccess is settings.ApplyAccess, and returns as soon.
 	ApplyAccess(ctx context.Context, wanted settings.List, nodes settings.Nodes) (settings.Change, error)
 	// DemandTLS is settings.DemandTLS, and returns as soon.

@@ -1,9 +1,67 @@
 package blocks
 
-// Copy holds the lines of the blocks as the last run has left them, so that the next one can restore them after a
-// configuration tool has overwritten a file. The administrator may have put secrets there.
+import (
+	"encoding/json"
+	"errors"
+	"path/filepath"
+
+	"pgsqlms/internal/pg/conftext"
+)
+
+// Copy holds the lines of the blocks as the files last had them. The administrator may have put secrets there. Users
+// have stored it, so the keys never change.
 type Copy struct {
 	DataDir  string   `json:"data_directory"`
 	Settings []string `json:"settings,omitempty"`
+
+	// Overridden are the administrator's values that gave way to those lines. Only a value that has been set since can
+	// be meant to replace one.
+	Overridden map[string]string `json:"overridden,omitempty"`
+
 	RulesCopy
+}
+
+// Decode returns the copy in a file's text. It is empty if the text is, or if it is that of another data directory.
+func Decode(text, dataDir string) (c Copy, err error) {
+	if text != "" {
+		err = json.Unmarshal([]byte(text), &c)
+	}
+	if err != nil || c.DataDir != dataDir {
+		c = Copy{}
+	}
+	return c, err
+}
+
+// Encode returns the text of the file.
+func (c Copy) Encode() string {
+	text, _ := json.MarshalIndent(c, "", "  ") // strings have no error
+	return string(text) + "\n"
+}
+
+// Renewed returns the copy of the blocks that a node's files have now. It keeps what c has of a lost block.
+func (c Copy) Renewed(files conftext.Files, roots conftext.Roots, node string) (Copy, error) {
+	config, configErr := readConfig(files, roots)
+	rules, rulesErr := c.RulesCopy.renewed(files, roots)
+	c = c.withSettingsOf(config, node)
+	c.RulesCopy = rules
+	return c, errors.Join(configErr, rulesErr)
+}
+
+// withoutBlocks are files of which one has empty blocks.
+type withoutBlocks struct {
+	conftext.Files
+	path string
+}
+
+func (w withoutBlocks) Read(path string) (string, error) {
+	text, err := w.Files.Read(path)
+	if path != filepath.Clean(w.path) {
+		return text, err
+	}
+	for _, block := range []conftext.Block{conftext.Cluster, conftext.Clients, conftext.Managed} {
+		if found, _ := block.Find(text); found.Exists {
+			text = found.Replace(nil, conftext.Top)
+		}
+	}
+	return text, err
 }

@@ -38,10 +38,10 @@ func (n Nodes) Matches(r conftext.Rule, node string) bool {
 	return name == "all" || strings.HasPrefix(name, ".") || strings.HasPrefix(name+".", strings.ToLower(node)+".")
 }
 
-// DecidedBy reports whether a rule for another node's replication takes the block's place. It does if it names the
+// decidedBy reports whether a rule for another node's replication takes the block's place. It does if it names the
 // role, or rejects a group. Any other may be a template's, and counts only if the file also admits the role to the
 // database postgres.
-func (n Nodes) DecidedBy(r conftext.Rule, all []conftext.Entry) bool {
+func (n Nodes) decidedBy(r conftext.Rule, all []conftext.Entry) bool {
 	return IsForNodes(r) && slices.ContainsFunc(n.Others, func(node string) bool {
 		return n.Matches(r, node) &&
 			(namesOwnRole(r) || r.Rejects() && r.Users != "all" || r.Allows() && n.mayQuery(all, node, r.Users))

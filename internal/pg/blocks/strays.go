@@ -9,7 +9,7 @@ import (
 // Ansible's module postgresql_pg_hba moves all comments to the top of the file, and sorts the rules below them. So the
 // rules of a block become strays. They still count as the block's, and stay where the module has put them.
 
-// RulesCopy holds the lines of the blocks of pg_hba.conf as the last run has left them.
+// RulesCopy holds the lines of the blocks of pg_hba.conf as the file last had them.
 type RulesCopy struct {
 	Nodes   []string `json:"nodes,omitempty"`
 	Clients []string `json:"clients,omitempty"`

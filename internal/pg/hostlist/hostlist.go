@@ -1,5 +1,6 @@
 // Package hostlist reads and changes the hosts of the primary_conninfo that init and join have written to their block
-// in postgresql.conf. A line outside that block is the administrator's, and is never changed.
+// in postgresql.conf, or of its stand-in; see package blocks. Any other line is the administrator's, and is never
+// changed.
 package hostlist
 
 import (
@@ -14,6 +15,7 @@ import (
 	"pgsqlms/internal/pg/libpq"
 	"pgsqlms/internal/pg/route"
 	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/sys/runner"
 	"pgsqlms/internal/text/secret"
 )
@@ -88,14 +90,19 @@ func In(value string) []string {
 
 // file is postgresql.conf.
 type file struct {
-	path  string
-	block conftext.Found
-	value string // of the block's line
+	path     string
+	block    conftext.Found
+	standIns settings.StandIns
+	value    string // of the block's line, or of its stand-in
 }
 
 // read finds the file as the postmaster does, without starting a program.
 func read(c pg.Config) (f file, err error) {
 	f.path = c.ConfigPath()
+	if f.standIns, err = settings.ReadStandIns(c); err != nil || f.hasStandIn() {
+		f.value = f.standIns.Values[setting]
+		return f, err
+	}
 	text, err := safefile.Disk{User: c.User}.Read(f.path)
 	if err != nil {
 		return f, err
@@ -105,7 +112,17 @@ func read(c pg.Config) (f file, err error) {
 	return f, err
 }
 
-// Read returns the list. It reads one file, and PG_VERSION if there is a list.
+func (f file) hasStandIn() bool { return f.standIns.Values[setting] != "" }
+
+func (f file) write(ctx context.Context, c pg.Config, line conftext.Setting) error {
+	if f.hasStandIn() {
+		return f.standIns.Replace(ctx, c, f.standIns.Values.With(settings.List{setting: line.Value}))
+	}
+	text := f.block.Replace(conftext.Merge(f.block.Lines, []conftext.Setting{line}), conftext.Bottom)
+	return runner.AsUser(c.User, func() error { return safefile.Replace(safefile.Resolve(f.path), text, 0o600) })
+}
+
+// Read returns the list. It reads two files, and PG_VERSION if there is a list.
 func Read(i *pg.Instance) (List, error) {
 	f, err := read(i.Config())
 	hosts := In(f.value)
@@ -139,10 +156,7 @@ func Set(ctx context.Context, i *pg.Instance, hosts []string) error {
 	if err != nil {
 		return err
 	}
-	text := f.block.Replace(conftext.Merge(f.block.Lines, []conftext.Setting{line}), conftext.Bottom)
-	if err := runner.AsUser(i.Config().User, func() error {
-		return safefile.Replace(safefile.Resolve(f.path), text, 0o600)
-	}); err != nil {
+	if err := f.write(ctx, i.Config(), line); err != nil {
 		return err
 	}
 	return route.Renew(ctx, i)

@@ -168,26 +168,46 @@ func readAccess(ctx context.Context, c pg.Config, path string) (e accessEdit, er
 	return e, err
 }
 
-// check writes the new text to a file of its own, and tries it. That file is beside pg_hba.conf, which may name others
-// by relative paths.
+// check tries the new text.
 func (e accessEdit) check(ctx context.Context, nodes Nodes, place trialPlace) error {
-	candidate := filepath.Join(filepath.Dir(e.path), fmt.Sprintf("%s.pgsqlms-hba-%d", tempPrefix, os.Getpid()))
-	defer runner.AsUser(e.User, func() error { return os.Remove(candidate) }) //nolint:errcheck // a temporary file
 	err := runner.AsUser(e.User, func() error {
 		// a rename would also replace a protected file
 		f, err := safefile.Open(safefile.Resolve(e.path), os.O_WRONLY, 0)
 		if err != nil {
 			return err
 		}
-		return errors.Join(f.Close(), safefile.ReplaceWithMode(candidate, e.after, 0o600))
+		return f.Close()
 	})
 	if err != nil {
 		return fmt.Errorf("%s cannot write pg_hba.conf: %w", e.User.Name, err)
 	}
-	if err := e.parse(ctx, place, candidate); err != nil {
+	return e.withCandidate(func(candidate string) error {
+		if err := e.parse(ctx, place, candidate); err != nil {
+			return err
+		}
+		return e.checkLogins(ctx, nodes, candidate)
+	})
+}
+
+// withCandidate calls use with a file that has the new text. That file is beside pg_hba.conf, which may name others by
+// relative paths.
+func (e accessEdit) withCandidate(use func(path string) error) error {
+	candidate := filepath.Join(filepath.Dir(e.path), fmt.Sprintf("%s.pgsqlms-hba-%d", tempPrefix, os.Getpid()))
+	defer runner.AsUser(e.User, func() error { return os.Remove(candidate) }) //nolint:errcheck // a temporary file
+	err := runner.AsUser(e.User, func() error { return safefile.ReplaceWithMode(candidate, e.after, 0o600) })
+	if err != nil {
+		return fmt.Errorf("%s cannot write pg_hba.conf: %w", e.User.Name, err)
+	}
+	return use(candidate)
+}
+
+// ReplaceRules replaces the text of the pg_hba.conf at path, if PostgreSQL can parse the new one. It reloads no server.
+func ReplaceRules(ctx context.Context, c pg.Config, path, before, after string) error {
+	e := accessEdit{Config: c, disk: safefile.Disk{User: c.User}, path: path, before: before, after: after}
+	if err := e.withCandidate(func(candidate string) error { return e.parse(ctx, inDataDir, candidate) }); err != nil {
 		return err
 	}
-	return e.checkLogins(ctx, nodes, candidate)
+	return e.replace(ctx)
 }
 
 // replace replaces the file atomically and durably, unless it has changed since it was read.

@@ -49,6 +49,11 @@ func AddressBook(environ []string, resource string) names.Book {
 	return names.Book(named(environ, journal.FileName(resource)+".addresses"))
 }
 
+// BlockCopy returns the path of the file beside it that has the copy of the blocks of init and join.
+func BlockCopy(environ []string, resource string) string {
+	return named(environ, resource+".blocks").Path
+}
+
 func named(environ []string, name string) File {
 	return File{
 		Path: cmp.Or(runner.Variable(environ, DirVariable), DefaultDir) + "/" + name,

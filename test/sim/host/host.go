@@ -161,6 +161,8 @@ func (v view) change(name, path string, effect func() error) error {
 
 func pathError(op, path string, err error) error { return &fs.PathError{Op: op, Path: path, Err: err} }
 
+func (view) BlockCopy(string) string { return "" }
+
 func (view) AddressBook(string) system.AddressBook { return emptyBook{} }
 
 // emptyBook is the address book of a host without a name service.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/blocks"
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/hostlist"
@@ -116,3 +117,8 @@ func (i *instance) describe(s *server, slot string, replayed, end wal.Position) 
 
 // HostNames returns none, because the model has no name service.
 func (i *instance) HostNames(context.Context, []string) ([]string, error) { return nil, nil }
+
+// KeepBlocks changes nothing: no simulated file has a block.
+func (*instance) KeepBlocks(context.Context, blocks.Member) (blocks.Change, error) {
+	return blocks.Change{}, nil
+}

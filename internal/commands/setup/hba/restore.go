@@ -3,9 +3,7 @@ package hba
 import (
 	"errors"
 	"slices"
-	"strings"
 
-	"pgsqlms/internal/commands/setup/plan"
 	"pgsqlms/internal/pg/blocks"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/query"
@@ -13,18 +11,7 @@ import (
 
 // RulesOutsideBlocks returns the administrator's own rules.
 func (h Editor) RulesOutsideBlocks() ([]conftext.Entry, error) {
-	emptied := plan.Edit{Path: h.Layout.HBAFile, Change: func(text string) (string, error) {
-		for _, block := range []conftext.Block{conftext.Cluster, conftext.Clients, conftext.Managed} {
-			if found, _ := block.Find(text); found.Exists {
-				text = found.Replace(nil, conftext.Top)
-			}
-		}
-		return text, nil
-	}}
-	loaded, err := conftext.Load(plan.Edited{Files: h.Disk(), Edits: []plan.Edit{emptied}}, conftext.Roots{
-		HBA: h.Layout.HBAFile, Major: h.Layout.Major,
-	})
-	return loaded.Rules, err
+	return blocks.RulesOutside(h.Disk(), conftext.Roots{HBA: h.Layout.HBAFile, Major: h.Layout.Major})
 }
 
 // LostRules returns the blocks to restore in a pg_hba.conf that lacks the block for the nodes. If only that for the
@@ -35,15 +22,9 @@ func (h Editor) LostRules(text string, last blocks.RulesCopy) map[conftext.Block
 	if errors.Join(err, loadErr) != nil || found.Exists { // the edit and CheckRuleOrder report these errors
 		return nil
 	}
-	var added blocks.RulesFile
-	appeared := blocks.Without(outside, last.OtherRules)
-	for _, e := range appeared {
-		added.Above = append(added.Above, e.Rule)
-	}
 	lost := map[conftext.Block][]string{}
-	moved := func(e conftext.Entry) bool { return h.nodes().DecidedBy(e.Rule, outside) }
 	switch known := len(last.Nodes) > 0; {
-	case slices.ContainsFunc(appeared, moved), !known && slices.ContainsFunc(outside, moved):
+	case last.IsReplacedBy(outside, h.nodes()):
 	case !known && slices.ContainsFunc(outside, func(e conftext.Entry) bool {
 		return blocks.IsForNodes(e.Rule) && !blocks.IsLoopback(e.Rule)
 	}):
@@ -56,13 +37,9 @@ func (h Editor) LostRules(text string, last blocks.RulesCopy) map[conftext.Block
 		lost[conftext.Cluster] = last.Nodes
 		h.WarnOfLoss(h.Layout.HBAFile, last.Nodes)
 	}
-	for _, r := range conftext.Rules(strings.Join(last.Clients, "\n")) {
-		network, known := r.Network()
-		if line, decided := blocks.DecidedOutside(added, network); known && r.Allows() && decided {
-			h.warnOfWithheld(withheld{network.String(), line})
-		} else {
-			lost[conftext.Clients] = append(lost[conftext.Clients], r.Line())
-		}
+	withhold := func(network, because string) { h.warnOfWithheld(withheld{network, because}) }
+	if clients := last.LostClients(outside, withhold); len(clients) > 0 {
+		lost[conftext.Clients] = clients
 	}
 	return lost
 }
