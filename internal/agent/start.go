@@ -100,6 +100,11 @@ func (a *agent) startStopped(ctx context.Context) (ocf.ExitCode, error) {
 	// A standby whose WAL ends within a record must begin the primary's timeline at the fork.
 	a.prepareToFollow(ctx, control)
 
+	// A standby that lacks the directory of a new tablespace would come up, and end again a moment later.
+	if _, err := a.Server.MakeTablespaces(ctx); err != nil {
+		return reason.Refuse(err)
+	}
+
 	// 5. Correct what this node's votes rest on. The offline vote is withdrawn only now, because it stays true if the
 	// start is refused. It must not outlast the start. Example: n3 has said that its WAL ends at LSN 100, is started,
 	// and confirms a commit at LSN 200. An election by the old answer would overlook the commit.

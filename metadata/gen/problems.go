@@ -310,7 +310,7 @@ var codes = []problem{
 		"Wait: Pacemaker recovers an instance that it monitors"},
 	{"standby-closed", "The standby accepts no connections until a transaction on the primary ends",
 		"Wait, or end that transaction"},
-	{"standby-crashed", "The replay on a standby has ended with an error, such as a tablespace's missing directory",
+	{"standby-crashed", "The replay on a standby has ended with an error",
 		"Repair the cause that `pgsqlms status` quotes; then [clear the failures](recovery.md#clear-failures)"},
 	{"standby-inconsistent", "The standby needs WAL from a primary to become consistent",
 		"Wait until there is a primary"},

@@ -80,6 +80,8 @@ func (*FakeInstance) UnrelatedFiles(context.Context, pg.UserFiles) (pg.UserFiles
 	return pg.UserFiles{}, nil
 }
 
+func (*FakeInstance) TablespacesToReplay(context.Context) ([]string, error) { return nil, nil }
+
 // KeepBlocks finds no block.
 func (*FakeInstance) KeepBlocks(context.Context, blocks.Member) (blocks.Change, error) {
 	return blocks.Change{}, nil

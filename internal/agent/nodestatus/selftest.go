@@ -12,6 +12,7 @@ import (
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/readiness"
+	"pgsqlms/internal/pg/volumes"
 	"pgsqlms/internal/resource/nodereport"
 	"pgsqlms/internal/resource/topology"
 	"pgsqlms/internal/sys/runner"
@@ -64,6 +65,9 @@ func (t *SelfTester) AfterFailure(ctx context.Context, why error) {
 	failure := nodereport.Failure{Text: why.Error()}
 	if refusal, ok := errors.AsType[*ocf.Error](why); ok {
 		failure.Reason, failure.ToDo = refusal.Name, ocf.Fill(refusal.Help, t.Req.Instance, t.Req.Node())
+	}
+	if unusable, ok := errors.AsType[*volumes.TablespaceError](why); ok {
+		failure.Tablespace = unusable.Dir
 	}
 	found, _ := t.run(ctx, nil) // the server is probably down
 	t.publishUntilMonitor(ctx, nodereport.SelfTest{SelfTest: found, Failure: failure})

@@ -171,6 +171,12 @@ var (
 		Help: "repair what PostgreSQL names, then crm_resource --cleanup -r RESOURCE --node NODE; the first messages " +
 			"of a start are in the file that the reason names, later ones in PostgreSQL's own log",
 	})
+	TablespaceDirectory = register(ocf.Reason{
+		Name: "tablespace-directory", Code: ocf.ErrGeneric,
+		Text: "a new tablespace lacks its directory",
+		Help: "on this node, mount its volume if it has one, and create that directory with PostgreSQL's user as " +
+			"its owner; then crm_resource --cleanup -r RESOURCE --node NODE",
+	})
 	StartOnPrimary = register(ocf.Reason{
 		Name: "start-on-primary", Code: ocf.ErrGeneric,
 		Text: "the instance in %s already runs as a primary, expected a stopped instance or a standby",

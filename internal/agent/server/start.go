@@ -65,7 +65,14 @@ func (s *Server) startStandby(ctx context.Context, wait time.Duration) (replayin
 	if errors.Is(err, errArchiveHangs) {
 		return starter.bypassArchive(ctx, wait)
 	}
-	if err != nil && killed {
+	mended := false
+	if err != nil && !killed { // it may have received a CREATE TABLESPACE meanwhile
+		var refusal error
+		if mended, refusal = s.MakeTablespaces(ctx); refusal != nil {
+			return false, refusal
+		}
+	}
+	if err != nil && (killed || mended) {
 		// Often the kernel has killed it for lack of memory. A failed start would keep the instance off this node until
 		// an administrator cleans up (start-failure-is-fatal).
 		s.Log.Warnf("%v: it is started once more", err)

@@ -169,6 +169,14 @@ func (l localPostgres) MissingVolume() string {
 	return volumes.Missing(ctx, c.User, c.DataDir, c.PGData)
 }
 
+func (l localPostgres) TablespacesToReplay(ctx context.Context) ([]string, error) {
+	return runner.Within(ctx, time.Second, func() ([]string, error) { return l.Instance.TablespacesToReplay(ctx) })
+}
+
+func (l localPostgres) MakeTablespace(ctx context.Context, dir string) (bool, error) {
+	return runner.Within(ctx, 0, func() (bool, error) { return volumes.MakeTablespace(ctx, l.Config().User, dir) })
+}
+
 func (l localPostgres) Watch() (Watched, error) {
 	postmaster, err := l.Instance.Watch()
 	if err != nil {

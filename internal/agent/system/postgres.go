@@ -114,6 +114,10 @@ type DataDirectory interface {
 	FileType(path string) (fs.FileMode, error)
 	IsDataDir(path string) (bool, error)
 	MissingVolume() (mountPoint string) // see volumes.Missing
+
+	// These two return soon after ctx has ended, even if the storage hangs. The second is volumes.MakeTablespace.
+	TablespacesToReplay(ctx context.Context) (dirs []string, err error)
+	MakeTablespace(ctx context.Context, dir string) (made bool, err error)
 }
 
 // Postmaster starts, inspects and signals the server's processes.

@@ -18,7 +18,7 @@ func ViewOf(d *diagnosis.Diagnosis) View {
 		Clone: d.Resource.Clone, Nodes: append([]diagnosis.Node{}, d.Nodes...), Pacemaker: pacemakerOf(d),
 		Record: recordOf(d), Site: followedSiteOf(d), Followers: d.FollowersOfPrimary(), Failures: []failureView{},
 		Constraints: constraintsOf(d), Problems: []cli.Remark{}, Notices: []cli.Remark{}, Unknown: []cli.Remark{},
-		causes: d.Causes(),
+		causes: d.Causes(), tablespaces: d.LackedTablespaces(),
 	}
 	for _, one := range d.Found {
 		if one.Shown&diagnosis.InStatus == 0 {

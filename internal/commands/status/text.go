@@ -45,8 +45,12 @@ func (v View) title(s console.Style) string {
 	if v.Cluster != "" {
 		name += " in cluster " + v.Cluster
 	}
+	verdict, color := v.verdict()
+	if v.tablespaces != "" { // that stops all standbys at once, and takes a person
+		verdict += " (" + console.Clean(v.tablespaces) + ")"
+	}
 	return fmt.Sprintf("%s, %s: %s\n\n", s.Paint(console.Clean(name), console.Bold), console.Time(v.Taken),
-		s.Paint(v.verdict()))
+		s.Paint(verdict, color))
 }
 
 const notReadyYet = "not ready yet"

@@ -16,6 +16,8 @@ import (
 	"pgsqlms/internal/commands/survey"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/resource/nodereport"
+	"pgsqlms/internal/sys/maybe"
 	"pgsqlms/internal/text/console"
 )
 
@@ -304,4 +306,22 @@ func TestStatusOfARemoteNode(t *testing.T) {
 	require.Equal(t, "far", Of(f).Nodes[3].Name)
 	f.State.Bans = []crm.Ban{{ID: "off", Resource: "pgsqld-clone", Node: "far", Score: -crm.Infinity}}
 	require.Empty(t, f.OpenRemotes())
+}
+
+func TestTheFirstLineNamesTheDirectoryOfATablespace(t *testing.T) {
+	f := commandtest.Situation(t, "healthy")
+	f.Readiness.Published = maybe.Answered(map[string]nodereport.SelfTest{
+		"n3": {Failure: nodereport.Failure{Text: "no directory", Tablespace: "/srv/space"}},
+	})
+	firstLine := func() string {
+		line, _, _ := strings.Cut(Of(f).Text(console.Style{Columns: 100}), "\n")
+		return line
+	}
+	require.NotContains(t, firstLine(), "/srv/space", "that standby runs again")
+
+	f.Others["n3"] = commandtest.NoAnswer(commandtest.ErrConnRefused)
+	commandtest.ChangeReport(&f, "n1", func(r *query.Report) { r.Standbys = nil })
+	commandtest.Change(f.State, "n3", func(i *crm.Instance, _ *crm.Node) { i.Role = crm.RoleStopped })
+	f.State.Failures = []crm.Failure{{Node: "n3", Operation: f.Resource.Name + "_start_0", Task: "start", Reason: "no directory"}}
+	require.Regexp(t, `problems? \(the tablespace directory /srv/space is needed on n3\)$`, firstLine())
 }

@@ -35,9 +35,10 @@ type View struct {
 	// what cannot be determined on this node, and where to ask instead
 	Unknown []cli.Remark `json:"unknown"`
 
-	causes     []diagnosis.Cause // the same findings for people
-	noFailover bool              // there are other nodes, and none could take the primary's place
-	others     []string          // the resources that were passed over for lack of --resource
+	causes      []diagnosis.Cause // the same findings for people
+	tablespaces string            // see Diagnosis.LackedTablespaces
+	noFailover  bool              // there are other nodes, and none could take the primary's place
+	others      []string          // the resources that were passed over for lack of --resource
 }
 
 // The values of pacemakerView.Source.

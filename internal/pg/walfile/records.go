@@ -19,9 +19,10 @@ const (
 	pageContinues = 0x1 // the page begins with the rest of a record
 	pageIsLong    = 0x2
 
-	recordHeader = 24
-	recordCRC    = 20 // where the checksum stands, the last field
-	recordAlign  = 8
+	recordHeader  = 24
+	recordManager = 17
+	recordCRC     = 20 // where the checksum stands, the last field
+	recordAlign   = 8
 
 	managerXLOG = 0
 	infoMask    = 0xF0
@@ -119,7 +120,8 @@ type record struct {
 	info, manager      byte
 	checksum, computed uint32
 	end                wal.LSN
-	overwritten        bool // only its start was written; the next record starts at end
+	overwritten        bool   // only its start was written; the next record starts at end
+	body               string // only of a record about a tablespace
 }
 
 var castagnoli = sync.OnceValue(func() *crc32.Table { return crc32.MakeTable(crc32.Castagnoli) })
@@ -141,16 +143,22 @@ func (r *recordReader) read(begin wal.LSN) (record, error) {
 	var head [recordHeader]byte
 	var got int
 	var crc uint32
+	var body string
 	end := begin
 	for {
 		take := min(uint64(left), uint64(len(part)))
 		taken := copy(head[got:], part[:take])
 		got += taken
 		crc = crc32.Update(crc, castagnoli(), part[taken:take])
+		if head[recordManager] == managerTablespace && len(body) < maxTablespaceBody {
+			body += string(part[taken:take])
+		}
 		left -= uint32(take)
 		end += wal.LSN(take)
 		if left == 0 {
-			return decode(head[:], crc, roundUp(end, recordAlign)), nil
+			rec := decode(head[:], crc, roundUp(end, recordAlign))
+			rec.body = body
+			return rec, nil
 		}
 		var h pageHeader
 		if page, h, err = r.header(end); err != nil {
@@ -171,7 +179,7 @@ func decode(head []byte, crc uint32, end wal.LSN) record {
 	return record{
 		before:   wal.LSN(binary.NativeEndian.Uint64(head[8:])),
 		info:     head[16],
-		manager:  head[17],
+		manager:  head[recordManager],
 		checksum: binary.NativeEndian.Uint32(head[recordCRC:]),
 		computed: crc32.Update(crc, castagnoli(), head[:recordCRC]),
 		end:      end,

@@ -14,6 +14,8 @@ type Failure struct {
 	Reason string `json:"reason,omitempty"` // its name
 	Text   string `json:"text"`
 	ToDo   string `json:"toDo,omitempty"`
+
+	Tablespace string `json:"tablespace,omitempty"` // the directory without which the start was refused
 }
 
 // SelfTestAttribute returns the name of the private attribute that has a SelfTest.

@@ -122,3 +122,8 @@ func (i *instance) HostNames(context.Context, []string) ([]string, error) { retu
 func (*instance) KeepBlocks(context.Context, blocks.Member) (blocks.Change, error) {
 	return blocks.Change{}, nil
 }
+
+// TablespacesToReplay returns none, because the model has no tablespaces.
+func (*instance) TablespacesToReplay(context.Context) ([]string, error) { return nil, nil }
+
+func (*instance) MakeTablespace(context.Context, string) (bool, error) { return false, nil }
