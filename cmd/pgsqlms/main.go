@@ -31,6 +31,7 @@ func main() {
 		os.Exit(runAddressAgent())
 	}
 	names.Default.Books = recordfile.AddressBook(os.Environ(), "*")
+	names.Default.Links = func() names.Links { return crm.NodeLinks(crm.CorosyncFile) }
 	os.Exit(run(os.Args[1:], os.Environ(), os.Stdout, os.Stderr))
 }
 

@@ -426,9 +426,8 @@ var checks = []problem{
 		"Set this meta attribute, for example to 5"},
 	{"mounts", "At boot, Pacemaker does not wait for a volume of the instance",
 		"Add the printed line with `systemctl edit pacemaker`"},
-	{"name service", "DNS is slow or fails on this node, so the agent uses [the last known " +
-		"addresses](setup.md#when-dns-fails)",
-		"Repair DNS, or add the names to `/etc/hosts`"},
+	{"name service", "DNS is slow or fails on this node, or has a wrong address for another node, so the agent uses " +
+		"[other addresses](setup.md#when-dns-fails)", "Repair DNS, or add the nodes' names to `/etc/hosts`"},
 	{"needrestart", "After the upgrade of a library, needrestart may restart Pacemaker and Corosync, which stops " +
 		"PostgreSQL",
 		"Run the command that the finding prints. It adds the exception that the package of pgsqlms normally installs"},

@@ -21,7 +21,8 @@ import (
 //
 // A WAL receiver looks its hosts up each time it connects, and heeds no signal meanwhile. So it gets the addresses as
 // soon as the name service fails, even if it streams: after a crash of the primary it would be in a lookup at once, and
-// a promotion would wait for it. While the name service works, primary_conninfo is as the administrator has written it.
+// a promotion would wait for it. It also gets them while a node's name has a wrong address. While the name service
+// works, primary_conninfo is as the administrator has written it.
 type AddressKeeper struct {
 	action.Env
 	State    state.Section[AddressesState]
@@ -90,7 +91,7 @@ func (k *AddressKeeper) noteNames(ctx context.Context) {
 func (k *AddressKeeper) BeforeConnect(ctx context.Context) {
 	wasFailing := k.isFailing()
 	found := k.Host.AddressBook(k.Req.Instance).Compare(ctx, k.State.Get().Names)
-	if len(found.Failing) > 0 {
+	if len(found.Failing)+len(found.Wrong) > 0 {
 		k.State.Update(func(st *AddressesState) { st.NamesFailedAt = k.Host.Now() })
 	}
 	err := k.setRoute(ctx, k.isFailing())
@@ -101,6 +102,9 @@ func (k *AddressKeeper) BeforeConnect(ctx context.Context) {
 		k.Log.Warnf("the addresses in primary_conninfo are not changed: %v", err)
 	case failing != "" && !wasFailing:
 		k.Log.Warnf("the name service is slow or fails for %s, so the last known addresses are used", failing)
+	case len(found.Wrong) > 0 && !wasFailing:
+		k.Log.Warnf("the name service lacks the address that Corosync has for %s, so that one is used; to do: correct "+
+			"DNS or /etc/hosts", strings.Join(found.Wrong, ", "))
 	}
 	if found.Outdated {
 		if err := k.Launcher.Start(ctx, background.LookUpNames); err != nil {

@@ -90,6 +90,13 @@ func TestAStandbyThatMustConnectGetsTheAddressesAtOnce(t *testing.T) {
 	}
 }
 
+func TestAStandbyThatStreamsGetsTheAddressesIfANameIsWrong(t *testing.T) {
+	l, dns := withNameService(t)
+	dns.finding.Wrong = []string{"a"}
+	l.Addresses.Monitor(t.Context(), l.status)
+	require.True(t, l.route.ByAddress)
+}
+
 func TestAChangeOfSitesKeepsTheAddresses(t *testing.T) {
 	l, _ := withNameService(t)
 	l.route = pg.Route{Upstream: "b", ByAddress: true}

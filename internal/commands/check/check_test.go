@@ -182,6 +182,7 @@ func TestCheckFindsEach(t *testing.T) {
 		"slow DNS": {"name service", diagnosis.LevelWarning, func(f *Facts) {
 			f.Remembered = maybe.Answered([]string{"n1"})
 		}},
+		"wrong address": {"name service", diagnosis.LevelWarning, func(f *Facts) { f.Misnamed = []string{"n1"} }},
 		"sync wildcard": {"synchronous", diagnosis.LevelWarning, everywhere("synchronous_standby_names", "ANY 1 (*)")},
 		"sync stranger": {"synchronous", diagnosis.LevelWarning,
 			everywhere("synchronous_standby_names", "ANY 1 (n1, n2, n3, backup)")},

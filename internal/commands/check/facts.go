@@ -54,6 +54,7 @@ type Facts struct {
 	Filter maybe.Result[bool] // see restored.TryFilter; of this node's server
 
 	Remembered maybe.Result[[]string] // the hosts for which the name service is slow or fails
+	Misnamed   []string               // the nodes for which it lacks the address that Corosync has
 
 	Subscriptions maybe.Result[[]query.Subscription] // from this node's instance, which has the primary's catalog
 
@@ -126,7 +127,7 @@ func gather(ctx context.Context, cluster *crm.Cluster, s survey.Survey, version 
 		f.AppName, f.Hosts, f.Sessions, f.Database = conninfo.ApplicationName(), conninfo.Host(),
 			conninfo.TargetSessionAttrs(), conninfo.Database()
 		there = s.QueryableNodes()
-		asked.Go(func() { f.Remembered = rememberedAmong(ctx, slices.Concat(s.CIB.NodeNames, conninfo.Names())) })
+		asked.Go(func() { f.lookUp(ctx, slices.Concat(s.CIB.NodeNames, conninfo.Names())) })
 		asked.Go(func() { f.Repair = askRepairNeeds(ctx, &s, conninfo) })
 	}
 	if s.Local.OK() {
@@ -164,11 +165,13 @@ func tryFilter(ctx context.Context, i survey.Instance) maybe.Result[bool] {
 	return maybe.Of(survey.Ask(ctx, i, func(of *pg.Instance) (bool, error) { return restored.TryFilter(ctx, of) }))
 }
 
-// rememberedAmong returns the hosts that this node reaches only by their last known addresses.
-func rememberedAmong(ctx context.Context, hosts []string) maybe.Result[[]string] {
+// lookUp finds the hosts that this node reaches only by other addresses than the name service gives.
+func (f *Facts) lookUp(ctx context.Context, hosts []string) {
 	hosts = names.Among(hosts...)
 	known := names.Default.Known(ctx, hosts)
-	return maybe.Of(slices.DeleteFunc(hosts, func(host string) bool { return !known[host].Remembered }), ctx.Err())
+	f.Misnamed = slices.DeleteFunc(slices.Clone(hosts), func(host string) bool { return !known[host].Corrected })
+	f.Remembered = maybe.Of(slices.DeleteFunc(hosts, func(host string) bool { return !known[host].Remembered }),
+		ctx.Err())
 }
 
 // outsiderWait limits the tests of restore_command, which may log in to another machine three times.

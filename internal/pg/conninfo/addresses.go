@@ -24,7 +24,8 @@ func (c Conninfo) Names() []string {
 // The names stay, because the password file and the servers' certificates are for those. A name with several addresses
 // is listed once for each, and one without a known address is left to libpq.
 //
-// It returns nil if it has no address to add. needed reports whether the name service has failed for any.
+// It returns nil if it has no address to add. needed reports whether the name service has failed or is wrong for
+// any.
 func (c Conninfo) Addresses(ctx context.Context) (values libpq.Values, needed bool) {
 	known := names.Default.Known(ctx, c.Names())
 	var hosts, addresses, ports []string
@@ -32,7 +33,7 @@ func (c Conninfo) Addresses(ctx context.Context) (values libpq.Values, needed bo
 	for n, host := range strings.Split(c.values["host"], ",") {
 		own := []string{listEntry(c.values["hostaddr"], n)}
 		if answer := known[host]; own[0] == "" && len(answer.Addresses) > 0 {
-			own, adds, needed = nil, true, needed || answer.Remembered
+			own, adds, needed = nil, true, needed || answer.Remembered || answer.Corrected
 			for _, a := range answer.Addresses {
 				own = append(own, a.String())
 			}

@@ -70,6 +70,7 @@ func (b Book) find(host string) []netip.Addr {
 // Finding is how the name service compares with a book.
 type Finding struct {
 	Failing  []string // the hosts in the book for which it has given no addresses promptly
+	Wrong    []string // the nodes for which it lacks the address that Corosync has
 	Outdated bool     // Update has work, or may have: only a longer wait tells what a slow name service says
 }
 
@@ -93,6 +94,9 @@ func (b Book) Compare(ctx context.Context, hosts []string) (f Finding) {
 			fallthrough
 		default:
 			f.Outdated = f.Outdated || !ended
+		}
+		if Default.known(ctx, l, host).Corrected {
+			f.Wrong = append(f.Wrong, host)
 		}
 	}
 	return f

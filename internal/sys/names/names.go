@@ -1,7 +1,8 @@
 // Package names looks up host names for the agent and the commands, so that none of their timeouts depends on DNS.
 //
 // The name service is always asked, so an address that changes is followed. If it fails or does not answer promptly,
-// the addresses that it gave last are used: to this process, or to the agent, which keeps them in a Book.
+// the addresses that it gave last are used: to this process, or to the agent, which keeps them in a Book. A wrong
+// address for a node gives way to the one that Corosync has.
 package names
 
 import (
@@ -32,6 +33,9 @@ type Resolver struct {
 	// Books has patterns for the paths of the books of all resources. They are read only if the name service fails.
 	Books Book
 
+	// Links returns what Corosync knows of the nodes. It may be nil.
+	Links func() Links
+
 	// NameServer is asked in place of those in resolv.conf, if it is set. Tests set it.
 	NameServer string
 
@@ -49,6 +53,9 @@ type Answer struct {
 
 	// Remembered means that the name service has not given the addresses in time, so libpq would not get them either.
 	Remembered bool
+
+	// Corrected means that the first address is Corosync's, which libpq would not get.
+	Corrected bool
 }
 
 // lookup is one question to the name service. All callers share it, and it outlasts them, so only the first one waits
@@ -195,12 +202,20 @@ func (r *Resolver) startAll(hosts []string) map[string]*lookup {
 	return all
 }
 
-// known also distrusts the answer that there is no such name. A second name server that lacks the cluster's zone gives
-// that answer as soon as the first one is dead.
 func (r *Resolver) known(ctx context.Context, l *lookup, host string) Answer {
+	return r.corrected(ctx, host, r.answer(ctx, l, host))
+}
+
+// answer also distrusts the answer that there is no such name. A second name server that lacks the cluster's zone gives
+// that answer as soon as the first one is dead.
+func (r *Resolver) answer(ctx context.Context, l *lookup, host string) Answer {
 	if l.endsPromptly(ctx) && l.err == nil {
 		return Answer{Addresses: slices.Clone(l.found)}
 	}
+	return r.remembered(ctx, host)
+}
+
+func (r *Resolver) remembered(ctx context.Context, host string) Answer {
 	ctx, cancel := context.WithTimeout(ctx, diskWait)
 	defer cancel()
 	last, _ := runner.Within(ctx, 0, func() ([]netip.Addr, error) { return r.Books.find(host), nil })

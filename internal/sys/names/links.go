@@ -1,0 +1,74 @@
+package names
+
+import (
+	"context"
+	"maps"
+	"net"
+	"net/netip"
+	"slices"
+)
+
+// Links has the addresses of each node's links in Corosync, in their order. A link that has a name is the zero value.
+type Links map[string][]netip.Addr
+
+// corrected puts Corosync's address first if the answer for another node lacks it, as after a mistake in /etc/hosts.
+// Nothing may show such a mistake until that node is promoted, and all commits wait for the standby that cannot find
+// it.
+//
+// Corosync may have a network of its own, which must not get the replication. So its address counts only on a link to
+// which the name of some other node leads.
+func (r *Resolver) corrected(ctx context.Context, host string, a Answer) Answer {
+	if r.Links == nil {
+		return a
+	}
+	links := r.Links()
+	own := links[host]
+	if !slices.ContainsFunc(own, netip.Addr.IsValid) || linkOf(own, a.Addresses) >= 0 || isThisMachine(own) {
+		return a
+	}
+	others := slices.DeleteFunc(slices.Sorted(maps.Keys(links)), func(node string) bool { return node == host })
+	answers := r.answers(ctx, others, a.Remembered)
+	for _, node := range others {
+		n := linkOf(links[node], answers[node].Addresses)
+		if n < 0 || n >= len(own) || !own[n].IsValid() {
+			continue
+		}
+		a.Addresses = slices.DeleteFunc(a.Addresses, func(given netip.Addr) bool {
+			return given.IsLoopback() || slices.ContainsFunc(others, func(other string) bool {
+				return slices.Contains(links[other], given)
+			})
+		})
+		a.Addresses, a.Corrected = slices.Insert(a.Addresses, 0, own[n]), true
+		break
+	}
+	return a
+}
+
+// answers returns what is known of hosts, without a correction. A name service that has failed is not waited for again.
+func (r *Resolver) answers(ctx context.Context, hosts []string, hasFailed bool) map[string]Answer {
+	all := map[string]Answer{}
+	if hasFailed {
+		for _, host := range hosts {
+			all[host] = r.remembered(ctx, host)
+		}
+		return all
+	}
+	for host, l := range r.startAll(hosts) {
+		all[host] = r.answer(ctx, l, host)
+	}
+	return all
+}
+
+// linkOf returns the first link that has one of the addresses, or -1.
+func linkOf(links, addresses []netip.Addr) int {
+	return slices.IndexFunc(links, func(link netip.Addr) bool { return slices.Contains(addresses, link) })
+}
+
+// isThisMachine reports whether these are its own links. Debian gives a machine's own name a loopback address.
+func isThisMachine(links []netip.Addr) bool {
+	own, _ := net.InterfaceAddrs() // without them, a needless correction does no harm
+	return slices.ContainsFunc(own, func(a net.Addr) bool {
+		network, err := netip.ParsePrefix(a.String())
+		return err == nil && slices.Contains(links, network.Addr())
+	})
+}
