@@ -35,7 +35,7 @@ func (a *agent) monitorRefused(ctx context.Context, o judge.Observation, code oc
 			return reason.Refuse(err)
 		}
 	}
-	a.Settings.MonitorBlocks(ctx)
+	a.Templates.Monitor(ctx, a.Settings)
 	why := a.Decider.RefusalReason(o)
 	a.Status.SetWarning(ocf.Explain(why))
 	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)

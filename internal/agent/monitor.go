@@ -119,7 +119,7 @@ func (a *agent) monitorUp(ctx context.Context, status query.Status) (ocf.ExitCod
 		a.Crashes.CorrectDoubleCount(ctx) // of a crash that both the watcher and a monitor have reported
 		a.List.CheckOverwritten(status)
 		if !a.Storage.IsStalled() {
-			a.Settings.MonitorBlocks(ctx)
+			a.Templates.Monitor(ctx, a.Settings)
 		}
 		a.Site.Monitor(ctx, status)
 	}

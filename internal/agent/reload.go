@@ -19,7 +19,7 @@ func (a *agent) reload(ctx context.Context) (ocf.ExitCode, error) {
 	if processes.Postmaster == 0 {
 		return reason.Refuse(reason.NotRunning.With(a.Conf.DataDir, "reload"))
 	}
-	a.Settings.KeepBlocks(ctx)
+	a.Templates.Keep(ctx)
 	a.Settings.Write(ctx)
 	a.TLS.BeforeReload(ctx)
 	if err := a.Settings.Reload(ctx); err != nil {

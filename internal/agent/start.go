@@ -5,6 +5,7 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/reason"
+	"pgsqlms/internal/agent/server/tablespace"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/sys/failpoint"
@@ -32,10 +33,11 @@ func (a *agent) start(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	if processes.Postmaster == 0 {
 		// These may repair what the next check refuses, such as another node's primary_conninfo in a restored backup.
+		a.Templates.Keep(ctx)
 		a.Settings.BeforeStart(ctx)
 		a.Addresses.BeforeConnect(ctx)
 	} else {
-		a.Settings.MonitorBlocks(ctx)
+		a.Templates.Monitor(ctx, a.Settings)
 	}
 	if err := a.Validator.CheckSettings(ctx); err != nil {
 		return reason.Refuse(err)
@@ -101,7 +103,7 @@ func (a *agent) startStopped(ctx context.Context) (ocf.ExitCode, error) {
 	a.prepareToFollow(ctx, control)
 
 	// A standby that lacks the directory of a new tablespace would come up, and end again a moment later.
-	if _, err := a.Server.MakeTablespaces(ctx); err != nil {
+	if _, err := tablespace.Make(ctx, a.Env); err != nil {
 		return reason.Refuse(err)
 	}
 

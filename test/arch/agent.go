@@ -18,6 +18,7 @@ var agentFloors = [][]string{
 	{"state", "validate"},
 	{"attribute"},
 	{"peers", "nodestatus", "clients", "crash/claim", "leftover", "server/replay"},
+	{"server/template", "server/tablespace"},
 	{"server"},
 	{"score", "encryption"},
 	{"record", "slots", "outsider"},

@@ -24,6 +24,7 @@ import (
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/server/replay"
+	"pgsqlms/internal/agent/server/template"
 	"pgsqlms/internal/agent/slots"
 	"pgsqlms/internal/agent/standby"
 	"pgsqlms/internal/agent/state"
@@ -97,6 +98,7 @@ type Parts struct {
 	Crashes    *crash.Handler
 	Restarts   *restart.Planner
 	Settings   *server.SettingsKeeper
+	Templates  *template.Keeper
 	Site       *upstream.SiteFollower
 	Standby    *standby.Monitor
 	Primary    *primary.Monitor
@@ -145,13 +147,14 @@ func (a *Parts) Wire() {
 	}
 	a.SelfTest = &nodestatus.SelfTester{Env: a.Env, Attributes: a.Attributes}
 	a.Claim = &claim.Claim{Env: a.Env, Launcher: a.Launcher, Dir: a.Dir}
-	a.Settings = &server.SettingsKeeper{Env: a.Env, State: section[server.SettingsState](a), Nodes: a.Nodes}
+	a.Settings = &server.SettingsKeeper{Env: a.Env, State: section[server.SettingsState](a)}
+	a.Templates = &template.Keeper{Env: a.Env, State: section[template.State](a), Nodes: a.Nodes}
 	a.TLS = &encryption.Enforcer{
 		Env: a.Env, State: section[encryption.State](a), Attributes: a.Attributes, Settings: a.Settings,
 	}
 	a.Site = &upstream.SiteFollower{Env: a.Env}
 	view := server.NewView(a.Env, a.Dir, section[server.State](a), section[replay.State](a))
-	a.Server = &server.Server{View: view, Open: a.Open, Claim: a.Claim, Settings: a.Settings}
+	a.Server = &server.Server{View: view, Open: a.Open, Claim: a.Claim, Settings: a.Settings, Templates: a.Templates}
 	a.Demoted = &server.DemotedStarter{Env: a.Env, State: section[server.DemotedState](a), Server: a.Server}
 	a.Validator = &validate.Validator{Env: a.Env}
 	a.Scores = &score.Scorer{Env: a.Env, State: section[score.State](a), Server: view, Nodes: a.Nodes}

@@ -20,6 +20,7 @@ import (
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/server/replay"
+	"pgsqlms/internal/agent/server/template"
 	"pgsqlms/internal/agent/slots"
 	"pgsqlms/internal/agent/standby"
 	"pgsqlms/internal/agent/state"
@@ -65,6 +66,7 @@ type ActionState struct {
 	upstream.AddressesState
 	OutsiderState
 	server.SettingsState
+	TemplateState
 	peers.TopologyState
 	peers.PAFState
 	nodestatus.DelayState
@@ -106,6 +108,7 @@ type (
 	SubscriptionState = subscription.State
 	EncryptionState   = encryption.State
 	ClientsState      = clients.State
+	TemplateState     = template.State
 )
 
 // section returns the part of the state file that has the type T.

@@ -37,7 +37,7 @@ func newTemplated(t *testing.T) templated {
 		a.templates[name] = a.read(t, name)
 		a.write(t, name, a.templates[name]+conftext.Cluster.Text(lines))
 	}
-	a.Settings.MonitorBlocks(t.Context())
+	a.Templates.Monitor(t.Context(), a.Settings)
 	return a
 }
 
@@ -62,7 +62,7 @@ func TestRealTheBlocksStayInForceAfterATemplate(t *testing.T) {
 	withBlock := a.read(t, "postgresql.conf")
 	a.runPlaybook(t)
 	a.SQL(t, "SELECT pg_reload_conf()")
-	a.Settings.MonitorBlocks(ctx)
+	a.Templates.Monitor(ctx, a.Settings)
 	a.AwaitSQL(t, "SHOW primary_conninfo", "host=/a,/c application_name=b")
 	require.Equal(t, a.templates["postgresql.conf"], a.read(t, "postgresql.conf"))
 	require.Contains(t, a.read(t, "pg_hba.conf"), nodeRule)
@@ -71,12 +71,12 @@ func TestRealTheBlocksStayInForceAfterATemplate(t *testing.T) {
 	require.NoError(t, a.DB.SetRoute(ctx, pg.Route{Upstream: "/upstream"}))
 	a.SQL(t, "ALTER SYSTEM SET wal_keep_size = '2GB'")
 	require.NoError(t, a.DB.SetHosts(ctx, []string{"/c", "/a"}))
-	a.Settings.MonitorBlocks(ctx)
+	a.Templates.Monitor(ctx, a.Settings)
 	require.Regexp(t, "host='?/c,/a.*/upstream", a.SQL(t, "SHOW primary_conninfo"))
 	require.NoError(t, a.DB.SetRoute(ctx, pg.Route{}))
 
 	a.write(t, "postgresql.conf", withBlock)
-	a.Settings.MonitorBlocks(ctx)
+	a.Templates.Monitor(ctx, a.Settings)
 	a.AwaitSQL(t, "SHOW wal_keep_size", "2GB")
 	require.NotRegexp(t, "primary_conninfo|pgsqlms", a.read(t, "postgresql.auto.conf"))
 }
@@ -94,7 +94,7 @@ func TestRealAStartAfterATemplate(t *testing.T) {
 func TestRealAMistypedLineGetsNoStandIn(t *testing.T) {
 	a := newTemplated(t)
 	a.write(t, "postgresql.conf", conftext.Cluster.Text([]string{"wal_kep_size = 1", "primary_conninfo = 'application_name=b'"}))
-	a.Settings.KeepBlocks(t.Context())
+	a.Templates.Keep(t.Context())
 	a.Down(t, pg.Fast)
 	a.runPlaybook(t)
 	require.NoError(t, a.Server.StartStandby(t.Context()))
@@ -111,7 +111,7 @@ func TestRealAnotherInstanceGetsNoLinesOfTheCluster(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "1", found.System)
 	a.runPlaybook(t)
-	a.Settings.KeepBlocks(t.Context())
+	a.Templates.Keep(t.Context())
 	require.NotContains(t, a.read(t, "postgresql.auto.conf"), "primary_conninfo")
 	require.NotContains(t, a.read(t, "pg_hba.conf"), nodeRule)
 }

@@ -4,7 +4,6 @@
 // The package owns State and the files .restarted and .restore-paused, and creates standby.signal and the file for the
 // postmaster's output.
 //
-// DemotedStarter starts the old primary of a switchover. SettingsKeeper applies the parameter settings, and keeps the
-// blocks of init and join in force. ManagedSetting changes a setting that the agent manages, and notices when somebody
-// else has changed it.
+// DemotedStarter starts the old primary of a switchover. SettingsKeeper applies the parameter settings. ManagedSetting
+// changes a setting that the agent manages, and notices when somebody else has changed it.
 package server

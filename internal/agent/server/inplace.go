@@ -23,7 +23,7 @@ func (s *Server) RestartInPlace(ctx context.Context) error {
 // acknowledges commits at once, whatever synchronous_standby_names says (SyncRepRequested in syncrep.h). A restart in
 // place passes neither the checks of a start nor those of a promotion, so this also makes up for a lost block.
 func (s *Server) CheckInPlace(ctx context.Context) error {
-	s.Settings.KeepBlocks(ctx)
+	s.Templates.Keep(ctx)
 	next, err := s.DB.Settings(ctx, "max_wal_senders")
 	switch {
 	case err != nil:

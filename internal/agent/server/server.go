@@ -5,6 +5,7 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/crash/claim"
+	"pgsqlms/internal/agent/server/template"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/pg"
 )
@@ -12,9 +13,10 @@ import (
 // Server starts and stops this node's PostgreSQL.
 type Server struct {
 	*View
-	Open     func(pg.Config) system.Postgres
-	Claim    *claim.Claim
-	Settings *SettingsKeeper
+	Open      func(pg.Config) system.Postgres
+	Claim     *claim.Claim
+	Settings  *SettingsKeeper
+	Templates *template.Keeper
 
 	overrides []setting // what this copy's starts set in place of the configuration
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/peers"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/pg/settings"
@@ -21,13 +20,11 @@ const settingsShare = 3
 // postgres.
 const rulesPause = time.Minute
 
-// SettingsKeeper keeps the settings of the resource's parameter settings in this node's configuration, and the lines
-// that init and join have written. No failure here fails an action: PostgreSQL goes on with the values that it has, and
-// `pgsqlms status` shows what is missing.
+// SettingsKeeper keeps the settings of the resource's parameter settings in this node's configuration. No failure here
+// fails an action: PostgreSQL goes on with the values that it has, and `pgsqlms status` shows what is missing.
 type SettingsKeeper struct {
 	action.Env
 	State state.Section[SettingsState]
-	Nodes *peers.TopologyReader
 
 	rulesChecked bool // by this action; a start applies the settings three times
 }
@@ -45,23 +42,22 @@ type SettingsState struct {
 	// That check has found a pg_hba.conf which must not be loaded. Its repair changes a note, which causes the reload
 	// that was left out.
 	RulesLockOut bool `json:"rulesLockOut,omitempty"`
-
-	// When a monitor has last failed to keep the blocks in force, and whether the server has yet to read a change.
-	BlocksFailedAt  time.Time `json:"blocksFailed,omitzero"`
-	BlocksReloadDue bool      `json:"blocksReloadDue,omitempty"`
 }
 
 // BeforeStart writes the settings with which a standby can start. AfterStart has to follow.
-func (k *SettingsKeeper) BeforeStart(ctx context.Context) {
-	k.KeepBlocks(ctx)
-	k.apply(ctx, true)
-}
+func (k *SettingsKeeper) BeforeStart(ctx context.Context) { k.apply(ctx, true) }
 
 // AfterStart writes the values that were too low for the start.
 func (k *SettingsKeeper) AfterStart(ctx context.Context) { k.applyAndReload(ctx) }
 
 // Write writes the settings for a caller that calls Reload in any case.
 func (k *SettingsKeeper) Write(ctx context.Context) { k.apply(ctx, false) }
+
+// RewriteRules is Write after pg_hba.conf has been overwritten.
+func (k *SettingsKeeper) RewriteRules(ctx context.Context) {
+	k.State.Update(func(s *SettingsState) { s.RulesCheckedAt = time.Time{} })
+	k.Write(ctx)
+}
 
 // Reload reloads PostgreSQL, unless its pg_hba.conf may lock the cluster out. That is no error, since Pacemaker would
 // restart the instance with that file.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/reason"
+	"pgsqlms/internal/agent/server/tablespace"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
@@ -58,6 +59,7 @@ func (s *Server) startStandby(ctx context.Context, wait time.Duration) (replayin
 		return false, reason.Start.Because(err, s.Conf.DataDir)
 	}
 	s.raiseMinRecovery(ctx)
+	s.Templates.Keep(ctx)
 	s.Settings.BeforeStart(ctx)
 	s.keepUnarchived(ctx)
 	starter := s.withOutput().keepingUnlogged(ctx)
@@ -68,7 +70,7 @@ func (s *Server) startStandby(ctx context.Context, wait time.Duration) (replayin
 	mended := false
 	if err != nil && !killed { // it may have received a CREATE TABLESPACE meanwhile
 		var refusal error
-		if mended, refusal = s.MakeTablespaces(ctx); refusal != nil {
+		if mended, refusal = tablespace.Make(ctx, s.Env); refusal != nil {
 			return false, refusal
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/server/tablespace"
 	"pgsqlms/internal/pg"
 )
 
@@ -38,12 +39,12 @@ func TestRealAStandbyGetsTheDirectoriesOfNewTablespaces(t *testing.T) {
 		require.NoError(t, os.RemoveAll(dir))
 	}
 
-	_, err = standby.Server.MakeTablespaces(ctx)
+	_, err = tablespace.Make(ctx, standby.Env)
 	require.ErrorContains(t, err, dirs[1])
 	require.DirExists(t, dirs[0])
 
 	require.NoError(t, os.Remove(filepath.Dir(dirs[1])))
-	made, err := standby.Server.MakeTablespaces(ctx)
+	made, err := tablespace.Make(ctx, standby.Env)
 	require.NoError(t, err)
 	require.True(t, made)
 	require.NoError(t, standby.Server.StartStandby(ctx))
