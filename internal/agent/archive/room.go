@@ -76,8 +76,9 @@ type fullView struct {
 	vacant bool   // the cluster has no primary
 
 	// Without a primary, these say which WAL no election can give up.
-	record  *election.Record
-	flushed map[string]wal.LSN // by node
+	wasPrimary bool // this node was the last primary
+	record     *election.Record
+	flushed    map[string]wal.LSN // by node
 }
 
 // freeWAL removes the segments that the instance does not need, as far as the archive has them or takes them now. It
@@ -171,25 +172,42 @@ func (v *fullView) isKnownArchived(start wal.LSN) bool {
 // gets past those; see refused.go.
 func (ar *Backfiller) secure(ctx context.Context, v *fullView, start wal.LSN) error {
 	name := v.name(start)
-	switch {
+	switch status, err := ar.Server.Status(ctx); {
+	case err == nil && !status.InRecovery: // by the history of this view, its new WAL would be withheld
+		return errors.New("this node has been promoted meanwhile")
 	case v.ownsArchive && v.isDue(name):
 		return ar.settle(ctx, &v.view, start)
 	case v.isInGap(name):
 	case !v.vacant:
 		return errors.New("the primary has yet to archive WAL")
-	case !v.outlastsElection(start + v.size):
+	case !v.outlastsElection(v.sentWith(start)):
 		return errors.New("too few standbys are known to have it, so the next primary may give it up")
 	}
 	return ar.deliver(ctx, &v.view, start)
 }
 
+// sentWith returns the end of the WAL that a call of archive_command for a segment may send. An asynchronous archiver
+// also takes the other files that are marked as ready.
+func (v *fullView) sentWith(start wal.LSN) wal.LSN {
+	for _, f := range v.files {
+		if at, own := v.start(f.Name); own && f.Mark == datadir.ArchiveReady {
+			start = max(start, at)
+		}
+	}
+	return start + v.size
+}
+
 // outlastsElection reports whether the next primary will have the WAL up to an LSN: the last one has begun with it, or
-// as many standbys have it as a commit needs. A promotion that was begun may have succeeded.
+// as many standbys have it as a commit needs. A promotion that was begun may have succeeded. With asynchronous
+// replication, only what a standby has counts.
 func (v *fullView) outlastsElection(end wal.LSN) bool {
 	if slices.ContainsFunc(v.record.Next, func(a election.Attempt) bool { return v.reach(a.At) < end }) {
 		return false
 	}
-	return end <= v.first() || len(v.record.Sync) == 0 || v.record.Sync[0].HasFlushed(end, v.flushed)
+	if len(v.record.Sync) == 0 || v.record.Sync[0].Need == 0 {
+		return end <= v.first() || !v.wasPrimary
+	}
+	return end <= v.first() || v.record.Sync[0].HasFlushed(end, v.flushed)
 }
 
 // passEnd moves the archive's end past a segment that begins there, while no primary does. Otherwise the next one would
@@ -270,7 +288,7 @@ func (ar *Backfiller) lookAtCluster(ctx context.Context) (*fullView, error) {
 	case record == nil, len(promoted) > 0 && (len(record.Next) > 0 || !slices.Contains(promoted, record.Node)):
 		return nil, errors.New("the promotion record does not name the last primary yet")
 	}
-	return &fullView{record: record, vacant: len(promoted) == 0}, nil
+	return &fullView{record: record, vacant: len(promoted) == 0, wasPrimary: record.Node == ar.Req.Node()}, nil
 }
 
 // lookAtVotes finds out how much WAL the standbys have, if there is no primary.
@@ -283,8 +301,8 @@ func (ar *Backfiller) lookAtVotes(ctx context.Context, v *fullView) error {
 	for _, vote := range votes {
 		v.flushed[vote.Node] = v.reach(vote.Position)
 	}
-	if self := ar.Req.Node(); self != v.record.Node {
-		v.flushed[self] = math.MaxUint64 // it has every segment that it is asked about
+	if !v.wasPrimary {
+		v.flushed[ar.Req.Node()] = math.MaxUint64 // it has every segment that it is asked about
 	}
 	return err
 }

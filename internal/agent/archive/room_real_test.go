@@ -132,15 +132,15 @@ func TestRealFullNodesMakeRoomWithoutAPrimary(t *testing.T) {
 	require.ErrorContains(t, p.standby.Archive.FreeWAL(t.Context()), "archive_command has failed")
 	p.requireInWAL(p.standby, owed, true)
 
-	// The last primary archives only what a standby has voted with.
+	// The last primary archives nothing until a standby has voted with all that is marked as ready.
 	require.NoError(t, os.Rename(p.archive+".away", p.archive))
 	p.record("b", "a", h, false)
 	voted, err := wal.ParseSegmentFile(owed[1], 1<<20)
 	require.NoError(t, err)
 	p.cluster.Attributes["a lsn_location-pgsqld"] = voted.String()
 	require.ErrorContains(t, p.primary.Archive.FreeWAL(t.Context()), "too few standbys")
-	p.requireInWAL(p.primary, owed[:1], false)
-	require.NoFileExists(t, filepath.Join(p.archive, owed[1]))
+	p.requireInWAL(p.primary, owed, true)
+	require.NoFileExists(t, filepath.Join(p.archive, owed[0]))
 
 	// No gap is noted for what the standby has removed, although the archive cannot be asked.
 	p.record("a", "b", h, false)
