@@ -109,10 +109,8 @@ func (s *DemotedStarter) LeaveDown() {
 	s.State.Update(func(m *DemotedState) { m.StartDeferred = UnlessStopped })
 }
 
-// IsLeftDown reports whether nothing has happened since LeaveDown.
-func (s *DemotedStarter) IsLeftDown() bool {
-	return s.State.Get() == DemotedState{StartDeferred: UnlessStopped}
-}
+// IsLeftDown reports whether the start that LeaveDown has deferred is still to be done, or to be finished.
+func (s *DemotedStarter) IsLeftDown() bool { return s.Deferral() == UnlessStopped }
 
 // Deferral returns until when the start of the standby is deferred.
 func (s *DemotedStarter) Deferral() Deferral { return s.State.Get().StartDeferred }
