@@ -16,7 +16,7 @@ type Links map[string][]netip.Addr
 // it.
 //
 // Corosync may have a network of its own, which must not get the replication. So its address counts only on a link to
-// which the name of some other node leads.
+// which the name of a third node leads.
 func (r *Resolver) corrected(ctx context.Context, host string, a Answer) Answer {
 	if r.Links == nil {
 		return a
@@ -29,6 +29,9 @@ func (r *Resolver) corrected(ctx context.Context, host string, a Answer) Answer 
 	others := slices.DeleteFunc(slices.Sorted(maps.Keys(links)), func(node string) bool { return node == host })
 	answers := r.answers(ctx, others, a.Remembered)
 	for _, node := range others {
+		if isThisMachine(links[node]) { // its own name may lead to all its addresses
+			continue
+		}
 		n := linkOf(links[node], answers[node].Addresses)
 		if n < 0 || n >= len(own) || !own[n].IsValid() {
 			continue
