@@ -126,6 +126,7 @@ func TestLostRules(t *testing.T) {
 		"the demand for TLS is left":     {local, tls + local, tls + nodes + local + clients},
 		"one rule is lost":               {local, conftext.Cluster.Text([]string{queries}) + clients, nodes + clients},
 		"a rule is commented out":        {local, strings.Replace(nodes, "host repl", "#host repl", 1), asItIs},
+		"a rule is made to reject":       {local, strings.Replace(nodes, "scram-sha-256", "reject", 1), asItIs},
 		"the clients' block is deleted":  {local, nodes + local, asItIs},
 		"the rules are sorted":           {local, conftext.Cluster.Text(nil) + local + replication + "\n", asItIs},
 		"new rules admit the nodes":      {local, broad, asItIs},

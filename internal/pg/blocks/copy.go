@@ -41,7 +41,7 @@ func (c Copy) Encode() string {
 // Renewed returns the copy of the blocks that a node's files have now. It keeps what c has of a lost block.
 func (c Copy) Renewed(files conftext.Files, roots conftext.Roots, node string) (Copy, error) {
 	config, configErr := readConfig(files, roots)
-	rules, rulesErr := c.RulesCopy.renewed(files, roots)
+	rules, rulesErr := c.renewed(files, roots)
 	c = c.withSettingsOf(config, node)
 	c.RulesCopy = rules
 	return c, errors.Join(configErr, rulesErr)

@@ -95,6 +95,9 @@ func (k *keeper) keepSettings(ctx context.Context, last Copy, f config, present 
 	if maps.Equal(wanted, present.Values) {
 		return nil
 	}
+	if text, err := k.disk.Read(k.roots.Config); err != nil || text == "" { // a reload would reset every setting
+		return err
+	}
 	if err := k.checkData(ctx); err != nil {
 		return err
 	}
@@ -130,7 +133,8 @@ func (k *keeper) restoreRules(ctx context.Context, last RulesCopy, text string) 
 		return err
 	}
 	nodes, err := k.nodes(ctx)
-	if err != nil || last.IsReplacedBy(outside, nodes) {
+	isAlone := len(nodes.Others) == 0 // no standby needs the rules, and nothing shows whether they were replaced
+	if err != nil || isAlone || last.IsReplacedBy(outside, nodes) {
 		return err
 	}
 	restored, err := last.restoredIn(text, outside)

@@ -28,9 +28,12 @@ func (c RulesCopy) renewed(files conftext.Files, roots conftext.Roots) (RulesCop
 }
 
 // isLostIn reports whether a pg_hba.conf has lost the block for the nodes, or its rules for replication. A rule that is
-// commented out is not lost.
+// commented out, or made to reject, is not lost.
 func (c RulesCopy) isLostIn(text string) bool {
-	replicates := func(r conftext.Rule) bool { return r.Includes() || r.ForReplication() && r.Method != "reject" }
+	replicates := func(r conftext.Rule) bool {
+		isOwnRejection := r.Method == "reject" && IsLoopback(r)
+		return r.Includes() || r.ForReplication() && !isOwnRejection
+	}
 	f, _ := SplitRules(conftext.Cluster, text) // with broken marks, there is no block
 	f.TakeBack(conftext.Cluster, c)
 	had := slices.ContainsFunc(conftext.Rules(strings.Join(c.Nodes, "\n")), replicates)
