@@ -14,6 +14,9 @@ const (
 	// leastReserve is in segments. A start and a promotion write a few, and so do the clients until a checkpoint has
 	// removed the WAL of a slot that was given up.
 	leastReserve = 8
+
+	// mostReserve is in bytes. With more free space than that, no slot of the user's is ended.
+	mostReserve = 1 << 30
 )
 
 // room decides how much WAL the slots of a node may keep. It does no I/O.
@@ -23,9 +26,9 @@ type room struct {
 }
 
 // reserve is the space that no slot may use. PostgreSQL enforces a limit only at checkpoints, between which it writes
-// up to max_wal_size. If that is a large part of the disk, a monitor's checkpoint has to do.
+// up to max_wal_size. If that is much, a monitor's checkpoint has to do.
 func (r room) reserve() uint64 {
-	return max(leastReserve*r.Segment, min(r.MaxSize, r.disk.Size/20))
+	return max(leastReserve*r.Segment, min(r.MaxSize, r.disk.Size/20, mostReserve))
 }
 
 // whole is the size up to which pg_wal can grow. It stays the same while only the WAL grows. Even on a full disk, a

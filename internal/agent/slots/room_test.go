@@ -45,7 +45,7 @@ func TestTheLimitFollowsTheRoom(t *testing.T) {
 func TestALargeMaxWALSizeDoesNotEndTheUsersSlot(t *testing.T) {
 	r := roomOf(100, 200, query.Slot{Name: "cdc", Retained: 100 * gigabyte})
 	r.MaxSize = 400 * gigabyte
-	assert.EqualValues(t, 250*gigabyte, r.limit())
+	assert.EqualValues(t, 299*gigabyte, r.limit())
 }
 
 func TestTheLimitIsChangedOnlyWhenThatMatters(t *testing.T) {
