@@ -18,7 +18,7 @@ import (
 var plainFacts = map[reflect.Type]string{
 	reflect.TypeFor[survey.Survey](): "Taken Waited CIB FromDisk Resource Instance NoInstance WatchdogWait " +
 		"BeingReplaced Beside Address",
-	reflect.TypeFor[check.Facts]():       "Version AppName Hosts Sessions Database SelfTried Pools",
+	reflect.TypeFor[check.Facts]():       "Version AppName Hosts Misnamed Sessions Database SelfTried Pools",
 	reflect.TypeFor[restart.Facts]():     "",
 	reflect.TypeFor[check.RepairNeeds](): "Allowed InPlace Source",
 }

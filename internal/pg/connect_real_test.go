@@ -106,7 +106,7 @@ func TestRealTooManyConnections(t *testing.T) {
 	}
 	for range 2 { // the walsenders are left, unless the release is too old for that
 		if conn, err := s.Connect(t.Context()); err == nil {
-			defer conn.Close()
+			t.Cleanup(conn.Close)
 		}
 	}
 	_, err := s.Connect(t.Context())

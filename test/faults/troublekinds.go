@@ -65,8 +65,8 @@ func (p *Play) lostSlot(ctx context.Context) (*Loss, error) {
 	return slotLoss(primary, status, moved), nil
 }
 
-// slotLoss judges the wal_status of the user's slot, which is empty if the primary has no such slot. No plan writes more
-// WAL for that slot than the disk has room for.
+// slotLoss judges the wal_status of the user's slot, which is empty if the primary has no such slot. No plan writes
+// more WAL for that slot than the disk has room for.
 func slotLoss(primary, status string, moved bool) *Loss {
 	switch {
 	case status == "lost":

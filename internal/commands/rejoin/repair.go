@@ -183,13 +183,7 @@ func (r *repairer) run(ctx context.Context) cli.ExitCode {
 			r.setStatus(ctx, found, "")
 			return cli.ExitWell
 		case now.Final, waited > repairTimeout:
-			// Without the last word the primary has this node started again. The archive may be away for days.
-			if now.Final || len(found.DataDirState.Unarchived) == 0 {
-				r.lastWord = crm.RepairEnded(uint32(found.Upstream.End.Timeline))
-			}
-			if now.Final || r.concernsData(found) {
-				r.giveUp(ctx, found, now.Reason)
-			}
+			r.endUnrepaired(ctx, found, now)
 			return cli.ExitWrong
 		case waited > repairDelayShown && r.concernsData(found):
 			r.showWait(ctx, found, now.Reason)
@@ -200,6 +194,17 @@ func (r *repairer) run(ctx context.Context) cli.ExitCode {
 		case <-time.After(pause):
 		}
 		pause *= 2
+	}
+}
+
+// endUnrepaired leaves the last word, and says why the node is not repaired.
+func (r *repairer) endUnrepaired(ctx context.Context, found repairSurvey, now repair.Verdict) {
+	// Without the last word the primary has this node started again. The archive may be away for days.
+	if now.Final || len(found.DataDirState.Unarchived) == 0 {
+		r.lastWord = crm.RepairEnded(uint32(found.Upstream.End.Timeline))
+	}
+	if now.Final || r.concernsData(found) {
+		r.giveUp(ctx, found, now.Reason)
 	}
 }
 

@@ -73,7 +73,8 @@ func serve(ctx context.Context, listener net.Listener, server *query.Conn) {
 		return
 	}
 	defer client.Close()
-	defer context.AfterFunc(ctx, func() { client.Close() })()
+	stop := context.AfterFunc(ctx, func() { client.Close() })
+	defer stop()
 	s := session{client: pgproto3.NewBackend(client, client), server: server.PgConn, prepared: map[string]string{}}
 	err = s.run(ctx)
 	_ = s.send(&pgproto3.ErrorResponse{Severity: "FATAL", Code: codeConnectionFailure, Message: err.Error()})
