@@ -29,6 +29,7 @@ func newTemplated(t *testing.T) templated {
 	a := templated{agenttest.RealAgent(t, ""), map[string]string{}}
 	a.NeedsReload(t)
 	a.Host = system.LocalHost("", []string{recordfile.DirVariable + "=" + t.TempDir(), "HA_RSCTMP=" + t.TempDir()})
+	a.Cluster.(*agenttest.FakeCluster).Configuration.NodeNames = []string{"b", "192.0.2.3"}
 	a.Assemble()
 	for name, lines := range map[string][]string{
 		"postgresql.conf": {"wal_keep_size = '1GB'", "primary_conninfo = 'host=/a,/c application_name=b'"},
