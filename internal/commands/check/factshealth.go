@@ -17,6 +17,7 @@ import (
 
 	"pgsqlms/internal/commands/survey"
 	"pgsqlms/internal/sys/maybe"
+	"pgsqlms/internal/sys/names"
 	"pgsqlms/internal/sys/runner"
 	"pgsqlms/internal/sys/systemd"
 )
@@ -125,14 +126,11 @@ func askLiveness(ctx context.Context, address string) (code int, said string, er
 func listensHere(at netip.AddrPort) error {
 	ip := at.Addr().WithZone("")
 	if !ip.IsUnspecified() && !ip.IsLoopback() {
-		own, err := net.InterfaceAddrs()
+		own, err := names.OwnNetworks()
 		if err != nil {
 			return err
 		}
-		if !slices.ContainsFunc(own, func(a net.Addr) bool {
-			n, ok := a.(*net.IPNet)
-			return ok && n.IP.Equal(ip.AsSlice())
-		}) {
+		if !own.HasAny(ip.Unmap()) {
 			return ErrForeignAddress
 		}
 	}

@@ -4,24 +4,22 @@ import (
 	"context"
 	"net"
 	"net/netip"
+	"slices"
 
 	"pgsqlms/internal/commands/setup/network"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/sys/names"
 	"pgsqlms/internal/virtualip"
 )
 
 // LookAtNetwork resolves the names of the nodes, by which the commands and the standbys reach them.
 func (p *Planner) LookAtNetwork(ctx context.Context) error {
-	addresses, err := net.InterfaceAddrs()
+	own, err := names.OwnNetworks()
 	if err != nil {
 		return err
 	}
-	for _, a := range addresses {
-		if own, err := netip.ParsePrefix(a.String()); err == nil && !own.Addr().IsLoopback() {
-			p.network.Own = append(p.network.Own, own)
-		}
-	}
+	p.network.Own = slices.DeleteFunc(own, func(network netip.Prefix) bool { return network.Addr().IsLoopback() })
 	p.network.Of = map[string][]netip.Addr{}
 	for _, node := range p.CIB.NodeNames {
 		for _, a := range p.Resolve(ctx, node) {

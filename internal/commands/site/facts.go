@@ -26,14 +26,12 @@ import (
 func furtherAddresses(s survey.Surveyor) ([]string, error) {
 	// a connection to these two leads to this machine
 	found := append(crm.LinkAddresses(s.CorosyncFile), "0.0.0.0", "::")
-	local, err := net.InterfaceAddrs()
+	local, err := names.OwnNetworks()
 	if err != nil {
 		return nil, fmt.Errorf("this machine's addresses cannot be listed: %w", err)
 	}
-	for _, a := range local {
-		if network, isIP := a.(*net.IPNet); isIP {
-			found = append(found, network.IP.String())
-		}
+	for _, a := range local.Addresses() {
+		found = append(found, a.String())
 	}
 	return found, nil
 }

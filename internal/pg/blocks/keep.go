@@ -8,7 +8,6 @@ import (
 	"io"
 	"io/fs"
 	"maps"
-	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -151,12 +150,8 @@ func (k *keeper) restoreRules(ctx context.Context, last RulesCopy, text string) 
 
 func (k *keeper) nodes(ctx context.Context) (Nodes, error) {
 	others, err := k.Others()
-	own, ownErr := net.InterfaceAddrs()
-	n := Nodes{Others: others, Of: map[string][]netip.Addr{}}
-	for _, a := range own {
-		network, _ := netip.ParsePrefix(a.String()) // the zero value matches nothing
-		n.Own = append(n.Own, network)
-	}
+	own, ownErr := names.OwnNetworks()
+	n := Nodes{Others: others, Own: own, Of: map[string][]netip.Addr{}}
 	for node, answer := range names.Default.Known(ctx, others) {
 		n.Of[node] = answer.Addresses
 	}

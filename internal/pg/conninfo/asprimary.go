@@ -3,7 +3,6 @@ package conninfo
 import (
 	"cmp"
 	"context"
-	"net"
 	"net/netip"
 	"slices"
 	"strings"
@@ -41,9 +40,8 @@ func listEntry(list string, n int) string {
 
 // inOneNetwork reports whether two addresses are in the network of one of this machine's interfaces.
 func inOneNetwork(a, b netip.Addr) bool {
-	addresses, _ := net.InterfaceAddrs() // without them no network is known
-	return slices.ContainsFunc(addresses, func(one net.Addr) bool {
-		network, is := one.(*net.IPNet)
-		return is && network.Contains(a.AsSlice()) && network.Contains(b.AsSlice())
+	own, _ := names.OwnNetworks() // without them no network is known
+	return slices.ContainsFunc(own, func(network netip.Prefix) bool {
+		return network.Contains(a.Unmap().WithZone("")) && network.Contains(b.Unmap().WithZone(""))
 	})
 }

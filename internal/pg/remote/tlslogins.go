@@ -3,13 +3,13 @@ package remote
 import (
 	"cmp"
 	"context"
-	"net"
 	"net/netip"
 	"sync"
 
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/sys/names"
 )
 
 // TLSLogins says where a node can do without unencrypted connections. Agents publish its JSON.
@@ -22,14 +22,9 @@ type TLSLogins struct {
 }
 
 // Exemption returns the TLSLogins of this node if TLS must not be required of it.
-func Exemption() (l TLSLogins, err error) {
-	own, err := net.InterfaceAddrs()
-	for _, a := range own {
-		if network, err := netip.ParsePrefix(a.String()); err == nil {
-			l.Exempt = append(l.Exempt, network.Addr())
-		}
-	}
-	return l, err
+func Exemption() (TLSLogins, error) {
+	own, err := names.OwnNetworks()
+	return TLSLogins{Exempt: own.Addresses()}, err
 }
 
 // TryTLSLogins logs in at the nodes with TLS, in each way in which this node connects to them.

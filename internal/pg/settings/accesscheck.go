@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -16,6 +15,7 @@ import (
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/remote"
+	"pgsqlms/internal/sys/names"
 	"pgsqlms/internal/sys/runner"
 )
 
@@ -112,22 +112,18 @@ func (e accessEdit) checkLogins(ctx context.Context, nodes Nodes, candidate stri
 	major, versionErr := db.Version()
 	before, beforeErr := conftext.Load(e.disk, conftext.Roots{HBA: e.path, Major: major})
 	after, afterErr := conftext.Load(e.disk, conftext.Roots{HBA: candidate, Major: major})
-	names, namesErr := nodes()
-	own, ownErr := net.InterfaceAddrs()
+	nodeNames, namesErr := nodes()
+	own, ownErr := names.OwnNetworks()
 	if err := cmp.Or(upstreamErr, versionErr, beforeErr, afterErr, namesErr, ownErr); err != nil {
 		return err
 	}
 	g := loginGuard{before: before.Rules, after: after.Rules, ssl: values["ssl"] == "on"}
-	l := conftext.Login{Role: e.Runner().Name, Database: conninfo.Database, TLS: g.ssl}
-	for _, a := range own {
-		network, _ := netip.ParsePrefix(a.String()) // the zero value matches nothing
-		l.Server = append(l.Server, network)
-	}
+	l := conftext.Login{Role: e.Runner().Name, Database: conninfo.Database, TLS: g.ssl, Server: own}
 	if g.agent = []conftext.Login{l}; !filepath.IsAbs(e.Host) {
 		g.agent = loginsFrom(ctx, l, e.Host)
 	}
 	l.Role, l.TLS = cmp.Or(upstream.Value("user"), l.Role), g.ssl && upstream.Value("sslmode") != "disable"
-	g.nodes = loginsFrom(ctx, l, names...)
+	g.nodes = loginsFrom(ctx, l, nodeNames...)
 	return g.check()
 }
 

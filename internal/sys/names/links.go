@@ -3,7 +3,6 @@ package names
 import (
 	"context"
 	"maps"
-	"net"
 	"net/netip"
 	"slices"
 )
@@ -69,9 +68,6 @@ func linkOf(links, addresses []netip.Addr) int {
 
 // isThisMachine reports whether these are its own links. Debian gives a machine's own name a loopback address.
 func isThisMachine(links []netip.Addr) bool {
-	own, _ := net.InterfaceAddrs() // without them, a needless correction does no harm
-	return slices.ContainsFunc(own, func(a net.Addr) bool {
-		network, err := netip.ParsePrefix(a.String())
-		return err == nil && slices.Contains(links, network.Addr())
-	})
+	own, _ := OwnNetworks() // without them, a needless correction does no harm
+	return own.HasAny(links...)
 }

@@ -186,15 +186,10 @@ func (p *planner) checkMachines(ctx context.Context) {
 	if _, err := os.Stat(p.Root + watchdog); err != nil {
 		p.Checks.Fail("fencing", "", "this node has no "+watchdog, "a watchdog on every node", addWatchdog)
 	}
-	own, _ := net.InterfaceAddrs() // without them, no name is this node's
+	own, _ := names.OwnNetworks() // without them, no name is this node's
 	for _, node := range p.Nodes {
-		for _, a := range p.reach(ctx, node) {
-			if slices.ContainsFunc(own, func(one net.Addr) bool {
-				network, _ := netip.ParsePrefix(one.String())
-				return network.Addr() == a
-			}) {
-				p.Node = node
-			}
+		if own.HasAny(p.reach(ctx, node)...) {
+			p.Node = node
 		}
 	}
 	if p.Node == "" && !p.Refused() {
