@@ -25,14 +25,20 @@ var errRefused = errors.New("archive_command has failed")
 // keepLate keeps what a standby has of a gap, which may be the only copy, and the segments that are marked as ready.
 // Those are left to keep if the standby was started by hand, or its start had no time or no disk space for it.
 func (ar *Backfiller) keepLate(ctx context.Context, v *view) error {
-	ofGaps := v.unkeptOfGaps()
-	if len(ofGaps) == 0 && !slices.ContainsFunc(v.files, func(f datadir.WALFile) bool {
+	isUnkept := func(f datadir.WALFile) bool {
 		return f.Mark == datadir.ArchiveReady && f.IsSegment() && !v.keeps(f.Name)
-	}) {
+	}
+	names := v.unkeptOfGaps()
+	if v.archiving.Recycles { // the action that has kept these may have ended before its reload
+		names = append(names, slices.DeleteFunc(slices.Clone(v.kept), func(name string) bool {
+			return !v.hasInWAL(name)
+		})...)
+	}
+	if len(names) == 0 && !slices.ContainsFunc(v.files, isUnkept) {
 		return nil
 	}
-	_, err := ar.DB.KeepUnarchived(ctx, ofGaps...)
-	kept, unlisted := ar.DB.KeptSegments()
+	_, err := ar.DB.KeepUnarchived(ctx, names...)
+	kept, unlisted := ar.DB.KeptSegments() // also what a failure has left
 	v.kept = slices.Compact(slices.Sorted(slices.Values(append(kept, v.kept...))))
 	return errors.Join(err, unlisted, ar.DB.Reload(ctx))
 }

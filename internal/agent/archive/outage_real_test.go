@@ -300,6 +300,20 @@ func TestRealAMonitorKeepsWhatTheStartHasNot(t *testing.T) {
 	p.archiveReturns()
 }
 
+// An action has linked the segments, and has ended before its reload.
+func TestRealAMonitorPausesTheRecyclingOfKeptSegments(t *testing.T) {
+	p := newPair(t, false)
+	p.outage()
+	p.changeRoles()
+	require.NoError(t, p.standby.DB.SetStandby(t.Context()))
+	p.standby.Run(t, "pg_ctl", "start", "-D", p.standby.Conf.DataDir, "-l", p.standby.Conf.LogPath)
+	_, err := p.standby.DB.KeepUnarchived(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, "on", p.standby.SQL(t, "SHOW wal_recycle"))
+	p.monitors()
+	p.standby.AwaitSQL(t, "SHOW wal_recycle", "off")
+}
+
 // The standby has removed segments that were archived after the last monitor.
 func TestRealNoGapIsNotedThatDoesNotExist(t *testing.T) {
 	p := newPair(t, false)

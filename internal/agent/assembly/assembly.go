@@ -180,6 +180,7 @@ func (a *Parts) wireProtocols() {
 	a.Promoter = &promotion.Promoter{Env: a.Env, State: section[promotion.State](a), Server: a.Server}
 	a.Slots = &slots.Manager{
 		Env: a.Env, State: section[slots.State](a), Server: view, Scores: a.Scores, Attributes: a.Attributes,
+		Settings: a.Settings,
 	}
 	a.Archive = &archive.Backfiller{
 		Env: a.Env, State: section[archive.State](a), Launcher: a.Launcher, Dir: a.Dir, Server: view, Scores: a.Scores,

@@ -62,13 +62,16 @@ func (k *SettingsKeeper) RewriteRules(ctx context.Context) {
 // Reload reloads PostgreSQL, unless its pg_hba.conf may lock the cluster out. That is no error, since Pacemaker would
 // restart the instance with that file.
 func (k *SettingsKeeper) Reload(ctx context.Context) error {
-	if k.State.Get().RulesLockOut {
+	if !k.MayReload() {
 		k.Log.Warnf("the cluster's settings are not applied here: the reload waits until pg_hba.conf admits the " +
 			"agent and the standbys")
 		return nil
 	}
 	return k.DB.Reload(ctx)
 }
+
+// MayReload reports whether a reload is not known to lock the cluster out.
+func (k *SettingsKeeper) MayReload() bool { return !k.State.Get().RulesLockOut }
 
 // Monitor makes up for what the other actions have missed, as before the installation of a
 // library. And Pacemaker sends no reload to an instance whose last action was a demotion. Monitor does nothing while

@@ -44,6 +44,7 @@ func (ss *session) fitIntoRoom(ctx context.Context) error {
 	dropped, err := ss.tendIdleSlots(ctx, r, most)
 	err = errors.Join(err, authorErr)
 	switch {
+	case !ss.sl.Settings.MayReload():
 	case author.HidesUsers():
 		ss.sl.Log.Infof("%s is %s in your configuration, and the agent removes its own value", query.SlotLimitSetting,
 			author.Users)

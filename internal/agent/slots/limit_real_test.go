@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
@@ -33,7 +34,15 @@ func TestRealAMissingLimitIsSetUntilTheUserSetsOne(t *testing.T) {
 	_, err = f.WriteString("max_slot_wal_keep_size = -1\n")
 	require.NoError(t, err)
 	s.check(s.a)
-	s.await(s.a, "SHOW max_slot_wal_keep_size", "-1")
+	s.a.AwaitSQL(s.t, "SHOW max_slot_wal_keep_size", "-1")
+	s.check(s.a)
+	assert.Equal(t, "-1", s.a.SQL(t, "SHOW max_slot_wal_keep_size"))
+}
+
+func TestRealTheLimitWaitsWhileAReloadWouldLockOut(t *testing.T) {
+	s := newSlotCluster(t, "")
+	s.a.Since(t, 13, "max_slot_wal_keep_size")
+	s.a.Settings.State.Update(func(st *server.SettingsState) { st.RulesLockOut = true })
 	s.check(s.a)
 	assert.Equal(t, "-1", s.a.SQL(t, "SHOW max_slot_wal_keep_size"))
 }
@@ -92,7 +101,7 @@ func TestRealAnAbsentStandbyLosesItsSlotWhenTheTablesHaveGrown(t *testing.T) {
 	megabytes = 428
 	s.monitor(s.a)
 	assert.Equal(t, "pgsqlms_b", s.slots(s.a))
-	s.await(s.a, "SHOW max_slot_wal_keep_size", "151MB")
+	s.a.AwaitSQL(s.t, "SHOW max_slot_wal_keep_size", "151MB")
 	s.awaitLittleWAL(s.a)
 }
 
@@ -130,7 +139,7 @@ func TestRealAnEarlierLimitOfTheAgentMayBecomeTheUsers(t *testing.T) {
 	set := func() {
 		s.a.SQL(t, "ALTER SYSTEM SET max_slot_wal_keep_size = '900GB'")
 		s.a.SQL(t, "SELECT pg_reload_conf()")
-		s.await(s.a, "SHOW max_slot_wal_keep_size", "900GB")
+		s.a.AwaitSQL(s.t, "SHOW max_slot_wal_keep_size", "900GB")
 		s.check(s.a)
 	}
 	set()
@@ -144,7 +153,7 @@ func TestRealTheIdleTimeoutDoesNotEndTheAgentsSlots(t *testing.T) {
 	s.a.Since(t, 18, "idle_replication_slot_timeout")
 	s.a.SQL(t, "ALTER SYSTEM SET idle_replication_slot_timeout = 6")
 	s.a.SQL(t, "SELECT pg_reload_conf()")
-	s.await(s.a, "SHOW idle_replication_slot_timeout", "6s")
+	s.a.AwaitSQL(s.t, "SHOW idle_replication_slot_timeout", "6s")
 	s.monitor(s.a)
 	s.c.Down(t, pg.Fast)
 	s.a.SQL(t, "SELECT pg_create_physical_replication_slot('unused', true)")

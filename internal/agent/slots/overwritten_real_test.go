@@ -22,7 +22,7 @@ func TestRealOverwrittenSlotNameIsWarnedOf(t *testing.T) {
 
 	s.b.SQL(t, "ALTER SYSTEM RESET primary_slot_name")
 	s.b.SQL(t, "SELECT pg_reload_conf()")
-	s.await(s.b, "SHOW primary_slot_name", "")
+	s.b.AwaitSQL(s.t, "SHOW primary_slot_name", "")
 	s.check(s.b, s.b)
 	assert.Equal(t, 1, strings.Count(log.String(),
 		`WARNING: somebody else has changed primary_slot_name from "pgsqlms_b" to ""`), log.String())

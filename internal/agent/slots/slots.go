@@ -28,6 +28,7 @@ type Manager struct {
 	State      state.Section[State]
 	Attributes *attribute.Publisher
 	Server     *server.View
+	Settings   *server.SettingsKeeper
 	Scores     *score.Scorer
 }
 

@@ -254,13 +254,6 @@ func TestRealUnusedSlotsKeepNoRows(t *testing.T) {
 	require.Contains(t, s.slots(s.a), "pgsqlms_b pgsqlms_c")
 }
 
-func (s *slotCluster) await(i agenttest.RealInstance, query, want string) {
-	s.t.Helper()
-	require.Eventually(s.t, func() bool {
-		return i.SQL(s.t, query) == want
-	}, time.Minute, timing.PollInterval, "%s is %s", query, want)
-}
-
 const ofC = " FROM pg_replication_slots WHERE slot_name = 'pgsqlms_c'"
 
 // Only the primary keeps catalog rows for a standby that is away. On any other node that would never end.
@@ -281,7 +274,7 @@ func TestRealCatalogRowsAreKeptForAStandbyThatIsAway(t *testing.T) {
 	require.False(t, keeps(s.b), "a standby")
 	require.False(t, keeps(s.a), "c streams, and not by its slot")
 	s.c.Down(t, pg.Fast)
-	s.await(s.a, "SELECT count(*) FROM pg_stat_replication", "1")
+	s.a.AwaitSQL(s.t, "SELECT count(*) FROM pg_stat_replication", "1")
 	require.True(t, keeps(s.a))
 }
 
@@ -291,7 +284,7 @@ func TestRealLogicalSlotOfAStandbySurvivesItsRestart(t *testing.T) {
 		"on\nwal_receiver_status_interval = 1\n")
 	s.a.Since(t, 16, "a standby has logical slots")
 	s.check(s.a, s.c)
-	s.await(s.a, "SELECT active"+ofC, "t")
+	s.a.AwaitSQL(s.t, "SELECT active"+ofC, "t")
 	made := make(chan struct{})
 	go func() {
 		defer close(made)
@@ -302,16 +295,16 @@ func TestRealLogicalSlotOfAStandbySurvivesItsRestart(t *testing.T) {
 			s.c.SQL(t, "SELECT count(confirmed_flush_lsn) FROM pg_replication_slots") == "1"
 	}, time.Minute, timing.PollInterval)
 	<-made
-	s.await(s.a, "SELECT xmin IS NOT NULL AND catalog_xmin IS NOT NULL"+ofC, "t")
+	s.a.AwaitSQL(s.t, "SELECT xmin IS NOT NULL AND catalog_xmin IS NOT NULL"+ofC, "t")
 
 	s.c.Down(t, pg.Fast)
-	s.await(s.a, "SELECT active"+ofC, "f")
+	s.a.AwaitSQL(s.t, "SELECT active"+ofC, "f")
 	s.check(s.a)
 	require.Empty(t, s.a.SQL(t, "SELECT xmin"+ofC))
 	s.a.SQL(t, "CREATE TABLE dropped ()")
 	// a row that dies in its own transaction conflicts with nothing
 	s.a.SQL(t, "DROP TABLE dropped")
-	s.await(s.a, "SELECT count(*) FROM pg_stat_replication WHERE age(backend_xmin) > 0", "0") // b holds nothing back
+	s.a.AwaitSQL(s.t, "SELECT count(*) FROM pg_stat_replication WHERE age(backend_xmin) > 0", "0") // b holds nothing back
 	s.a.SQL(t, "VACUUM pg_class")
 	require.NoError(t, s.c.Server.StartStandby(t.Context()))
 	s.write()
@@ -324,7 +317,7 @@ func TestRealLogicalSlotOfAStandbySurvivesItsRestart(t *testing.T) {
 func TestRealInvalidatedSlotIsRecreated(t *testing.T) {
 	s := newSlotCluster(t, "max_slot_wal_keep_size = '32MB'\nmax_wal_size = '32MB'\nmin_wal_size = '32MB'\n")
 	s.check(s.a, s.c)
-	s.await(s.a, "SELECT active"+ofC, "t")
+	s.a.AwaitSQL(s.t, "SELECT active"+ofC, "t")
 	s.b.Configure(t, "wal_keep_size = '1GB'\n")
 	s.b.SQL(t, "SELECT pg_reload_conf()")
 	s.c.Down(t, pg.Fast)
@@ -333,7 +326,7 @@ func TestRealInvalidatedSlotIsRecreated(t *testing.T) {
 		s.stream(s.b)
 	}
 	s.a.SQL(t, "CHECKPOINT")
-	s.await(s.a, "SELECT wal_status"+ofC, "lost")
+	s.a.AwaitSQL(s.t, "SELECT wal_status"+ofC, "lost")
 	s.stream(s.b)
 	s.c.Configure(t, "restore_command = 'cp "+s.b.Conf.DataDir+"/pg_wal/%f %p'\n")
 	require.NoError(t, s.c.Server.StartStandby(t.Context()))
@@ -353,7 +346,7 @@ func TestRealInvalidatedSlotIsRecreated(t *testing.T) {
 		return s.a.SQL(t, "SELECT active AND wal_status = 'reserved'"+ofC) == "t"
 	}, 30*time.Second, timing.PollInterval)
 	s.c.Down(t, pg.Fast)
-	s.await(s.a, "SELECT active"+ofC, "f")
+	s.a.AwaitSQL(s.t, "SELECT active"+ofC, "f")
 	require.Equal(t, "reserved", s.a.SQL(t, "SELECT wal_status"+ofC))
 }
 

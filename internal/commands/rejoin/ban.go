@@ -10,6 +10,7 @@ import (
 
 	"pgsqlms/internal/commands/cli"
 	"pgsqlms/internal/commands/procedure"
+	"pgsqlms/internal/commands/rejoin/repair"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/sys/runner"
 	"pgsqlms/internal/text/console"
@@ -40,7 +41,24 @@ func (r *rejoiner) ban(ctx context.Context) error {
 	if slices.ContainsFunc(cib.Locations, r.isOurs) {
 		return nil
 	}
-	return r.crm.BanForRejoin(ctx, r.found.Resource.Clone, r.plan.Node)
+	if err := r.crm.BanForRejoin(ctx, r.found.Resource.Clone, r.plan.Node); err != nil || !r.automatic {
+		return err
+	}
+	return r.yieldToEarlierRejoin(ctx, state)
+}
+
+// yieldToEarlierRejoin decides between two repairs that have begun at the same moment. All nodes have the constraints
+// in the order in which they were created.
+func (r *rejoiner) yieldToEarlierRejoin(ctx context.Context, state crm.State) error {
+	cib, err := r.crm.CIB(ctx)
+	if err != nil {
+		return fmt.Errorf("%w: %w", err, errPrevented)
+	}
+	earlier := cib.Locations[:max(0, slices.IndexFunc(cib.Locations, r.isOurs))]
+	if other := repair.RejoinElsewhere(earlier, state, r.plan.Node); other != "" {
+		return fmt.Errorf("a rejoin of %s has begun first: %w", other, errPrevented)
+	}
+	return nil
 }
 
 // unban removes the constraint.

@@ -359,6 +359,24 @@ func TestALateObstacleIsNoAttempt(t *testing.T) {
 	}
 }
 
+// Neither repair has seen the other's constraint in its survey.
+func TestOfTwoRepairsThatBeginAtOnceTheSecondYields(t *testing.T) {
+	const (
+		own   = `<rsc_location id="pgsqlms-rejoin-pgsqld-clone-on-n1" rsc="pgsqld-clone" node="n1" score="-INFINITY"/>`
+		other = `<rsc_location id="pgsqlms-rejoin-pgsqld-clone-on-n3" rsc="pgsqld-clone" node="n3" score="-INFINITY"/>`
+	)
+	for constraints, yields := range map[string]bool{other + own: true, own + other: false} {
+		w := newSoleCopy(t, metadata.RepairCopy)
+		banned, err := os.ReadFile(filepath.Join(w.Dir, "kept"))
+		require.NoError(t, err)
+		w.Write("kept", strings.Replace(string(banned), own, constraints, 1))
+		verdict := w.repairer.attempt(t.Context(), w.survey())
+		require.Equal(t, yields, strings.Contains(verdict.Reason, "a rejoin of n3 has begun first"), verdict.Reason)
+		require.Equal(t, yields, len(journal.Repairs(w.survey().Journal)) == 0, "it counts as no attempt")
+		w.requireBanRemoved()
+	}
+}
+
 func TestAFailedRewindIsNotRepeatedWhileItsCauseHolds(t *testing.T) {
 	w := newSoleCopy(t, metadata.RepairRewind)
 	w.Tool("pg_rewind", `echo "pg_rewind: error: could not find previous WAL record at 0/1742110" >&2; exit 1`)

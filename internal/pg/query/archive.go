@@ -15,6 +15,7 @@ type Archiving struct {
 	HasCommand bool   // archive_command or archive_library is set
 	Library    bool   // archive_library is set, which no other process can call
 	HasSlot    bool   // it has ArchiveSlot
+	Recycles   bool   // wal_recycle is on
 	Segment    uint64 // the size of a segment in bytes
 }
 
@@ -26,17 +27,19 @@ const archivingSQL = `SELECT pg_catalog.current_setting('archive_mode') = 'on',
     pg_catalog.current_setting('archive_library', true)) <> '',
   EXISTS (SELECT FROM pg_catalog.pg_replication_slots WHERE slot_name = '` + ArchiveSlot + `'),
   pg_catalog.pg_size_bytes(pg_catalog.current_setting('wal_segment_size')),
-  pg_catalog.current_setting('archive_library', true) <> ''`
+  pg_catalog.current_setting('archive_library', true) <> '',
+  pg_catalog.current_setting('wal_recycle') = 'on'`
 
 // Archiving queries how the server is set up to archive.
 func (c *Conn) Archiving(ctx context.Context) (Archiving, error) {
-	r, err := c.Single(ctx, archivingSQL, 5)
+	r, err := c.Single(ctx, archivingSQL, 6)
 	if err != nil {
 		return Archiving{}, err
 	}
 	segment, err := strconv.ParseUint(r.Text(3), 10, 64)
 	return Archiving{
 		On: r.Bool(0), HasCommand: r.Bool(1), HasSlot: r.Bool(2), Segment: segment, Library: r.Bool(4),
+		Recycles: r.Bool(5),
 	}, err
 }
 

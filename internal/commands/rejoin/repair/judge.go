@@ -74,7 +74,7 @@ func Judge(mode string, f Situation, now time.Time) Verdict {
 	case byAttempts.Reason != "":
 		return byAttempts
 	}
-	if other := rejoinElsewhere(&f.Survey); other != "" {
+	if other := RejoinElsewhere(f.CIB.Locations, f.State, f.Node); other != "" {
 		return Verdict{Reason: "a rejoin of " + other + " is under way, or was interrupted"}
 	}
 	return Verdict{Repair: true}
@@ -217,11 +217,11 @@ func CanClearUp(f Situation) bool {
 	return f.Source == "" && f.Stopped() && d.Unfinished && (d.Filled || !d.Changed) && isUnfinished(f.Journal)
 }
 
-// rejoinElsewhere returns another node whose data are being rebuilt; empty for none. A node that has left the cluster
+// RejoinElsewhere returns another node whose data are being rebuilt; empty for none. A node that has left the cluster
 // does not count: nothing runs there, and it may never come back to remove its constraint.
-func rejoinElsewhere(f *survey.Survey) string {
-	for _, l := range f.CIB.Locations {
-		if node, _ := f.State.Node(l.Node); crm.IsRejoin(l.ID) && l.Node != f.Node && node.Online {
+func RejoinElsewhere(constraints []crm.Location, state crm.State, self string) string {
+	for _, l := range constraints {
+		if node, _ := state.Node(l.Node); crm.IsRejoin(l.ID) && l.Node != self && node.Online {
 			return l.Node
 		}
 	}
