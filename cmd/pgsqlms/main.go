@@ -31,7 +31,7 @@ func main() {
 		os.Exit(runAddressAgent())
 	}
 	names.Default.Books = recordfile.AddressBook(os.Environ(), "*")
-	names.Default.Links = func() names.Links { return crm.NodeLinks(crm.CorosyncFile) }
+	names.Default.Links = crm.New(os.Getenv("HA_SBIN_DIR"), os.Environ()).LinkReader()
 	os.Exit(run(os.Args[1:], os.Environ(), os.Stdout, os.Stderr))
 }
 

@@ -2,12 +2,9 @@ package crm
 
 import (
 	"fmt"
-	"net/netip"
 	"os"
 	"strconv"
 	"strings"
-
-	"pgsqlms/internal/sys/names"
 )
 
 // CorosyncFile is Corosync's configuration, which every user may read.
@@ -74,20 +71,6 @@ func LinkAddresses(path string) (found []string) {
 		found = append(found, node.Addresses...)
 	}
 	return found
-}
-
-// NodeLinks returns the links of the nodes in corosync.conf; none if that cannot be read.
-func NodeLinks(path string) names.Links {
-	text, _ := os.ReadFile(path)
-	links := names.Links{}
-	for _, node := range ListedNodes(string(text)) {
-		for _, link := range node.Addresses {
-			address, _ := netip.ParseAddr(link) // a name is the zero value
-			links[node.Name] = append(links[node.Name], address)
-		}
-	}
-	delete(links, "") // such a node is named by its first link
-	return links
 }
 
 // HasQdevice reports whether corosync.conf configures a quorum device.

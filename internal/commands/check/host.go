@@ -88,7 +88,7 @@ func (j *checker) nameService() {
 			"an answer within "+names.Prompt.String(), "repair DNS, or add the names to /etc/hosts, on "+j.Node)
 	case len(j.Misnamed) > 0:
 		j.Warn("name-service-wrong", check, j.Node,
-			"lookups of "+strings.Join(j.Misnamed, ", ")+" lack the address in corosync.conf, so that one is used",
+			"lookups of "+strings.Join(j.Misnamed, ", ")+" lack the address that Corosync has, so that one is used",
 			"the same address in both", "correct DNS or /etc/hosts, on "+j.Node)
 	}
 }

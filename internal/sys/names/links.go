@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// Links has the addresses of each node's links in Corosync, in their order. A link that has a name is the zero value.
+// Links has the addresses of each node's links in Corosync, in their order. An unknown one is the zero value.
 type Links map[string][]netip.Addr
 
 // corrected puts Corosync's address first if the answer for another node lacks it, as after a mistake in /etc/hosts.
@@ -15,20 +15,24 @@ type Links map[string][]netip.Addr
 // it.
 //
 // Corosync may have a network of its own, which must not get the replication. So its address counts only on a link to
-// which the name of a third node leads.
+// which the name of a third node leads, and not against an answer in another network of this machine.
 func (r *Resolver) corrected(ctx context.Context, host string, a Answer) Answer {
 	if r.Links == nil {
 		return a
 	}
-	links := r.Links()
+	links := r.Links(ctx)
 	own := links[host]
-	if !slices.ContainsFunc(own, netip.Addr.IsValid) || linkOf(own, a.Addresses) >= 0 || isThisMachine(own) {
+	if !slices.ContainsFunc(own, netip.Addr.IsValid) || linkOf(own, a.Addresses) >= 0 {
+		return a
+	}
+	machine, _ := r.ownNetworks()                                     // without them, a needless correction is likelier
+	if machine.HasAny(own...) || machine.hasApart(a.Addresses, own) { // Debian gives its own name a loopback address
 		return a
 	}
 	others := slices.DeleteFunc(slices.Sorted(maps.Keys(links)), func(node string) bool { return node == host })
 	answers := r.answers(ctx, others, a.Remembered)
 	for _, node := range others {
-		if isThisMachine(links[node]) { // its own name may lead to all its addresses
+		if machine.HasAny(links[node]...) { // its own name may lead to all its addresses
 			continue
 		}
 		n := linkOf(links[node], answers[node].Addresses)
@@ -66,8 +70,17 @@ func linkOf(links, addresses []netip.Addr) int {
 	return slices.IndexFunc(links, func(link netip.Addr) bool { return slices.Contains(addresses, link) })
 }
 
-// isThisMachine reports whether these are its own links. Debian gives a machine's own name a loopback address.
-func isThisMachine(links []netip.Addr) bool {
-	own, _ := OwnNetworks() // without them, a needless correction does no harm
-	return own.HasAny(links...)
+// hasApart reports whether one of a node's addresses is in a network that has none of the node's links.
+func (n Networks) hasApart(addresses, links []netip.Addr) bool {
+	return slices.ContainsFunc(n, func(network netip.Prefix) bool {
+		hasLink := slices.ContainsFunc(links, network.Contains)
+		return !hasLink && !network.Addr().IsLoopback() && slices.ContainsFunc(addresses, network.Contains)
+	})
+}
+
+func (r *Resolver) ownNetworks() (Networks, error) {
+	if r.Own != nil {
+		return r.Own, nil
+	}
+	return OwnNetworks()
 }

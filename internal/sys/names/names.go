@@ -34,7 +34,10 @@ type Resolver struct {
 	Books Book
 
 	// Links returns what Corosync knows of the nodes. It may be nil.
-	Links func() Links
+	Links func(context.Context) Links
+
+	// Own stands for the networks of this machine, if it is set. Tests set it.
+	Own Networks
 
 	// NameServer is asked in place of those in resolv.conf, if it is set. Tests set it.
 	NameServer string

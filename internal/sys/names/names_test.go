@@ -138,19 +138,21 @@ func TestCorosyncCorrectsTheAddressOfANode(t *testing.T) {
 		}
 		return links
 	}
+	machine := names.Networks{netip.MustParsePrefix("127.0.0.1/8"), netip.MustParsePrefix("10.1.0.3/24")}
 	shared := names.Links{"n1.test": at("192.0.2.1"), "n2.test": at("203.0.113.2")}
 	for name, c := range map[string]struct {
 		links       names.Links
 		given, want string
 	}{
-		"right":           {shared, "203.0.113.2", "[203.0.113.2]"},
-		"mistyped":        {shared, "203.0.113.22", "[203.0.113.2 203.0.113.22]"},
-		"another node's":  {shared, "192.0.2.1", "[203.0.113.2]"},
-		"the loopback":    {shared, "127.0.1.1", "[203.0.113.2]"},
-		"its own network": {names.Links{"n1.test": at("198.51.100.1"), "n2.test": at("198.51.100.2")}, "203.0.113.2", "[203.0.113.2]"},
-		"the second link": {names.Links{"n1.test": at("198.51.100.1", "192.0.2.1"), "n2.test": at("198.51.100.2", "203.0.113.2")}, "203.0.113.22", "[203.0.113.2 203.0.113.22]"},
-		"a link by name":  {names.Links{"n1.test": at("192.0.2.1"), "n2.test": at("n2.test")}, "203.0.113.22", "[203.0.113.22]"},
-		"this machine":    {names.Links{"n1.test": at("192.0.2.1"), "n2.test": at("127.0.0.1")}, "127.0.1.1", "[127.0.1.1]"},
+		"right":            {shared, "203.0.113.2", "[203.0.113.2]"},
+		"mistyped":         {shared, "203.0.113.22", "[203.0.113.2 203.0.113.22]"},
+		"another node's":   {shared, "192.0.2.1", "[203.0.113.2]"},
+		"a second network": {shared, "10.1.0.2", "[10.1.0.2]"},
+		"the loopback":     {shared, "127.0.1.1", "[203.0.113.2]"},
+		"its own network":  {names.Links{"n1.test": at("198.51.100.1"), "n2.test": at("198.51.100.2")}, "203.0.113.2", "[203.0.113.2]"},
+		"the second link":  {names.Links{"n1.test": at("198.51.100.1", "192.0.2.1"), "n2.test": at("198.51.100.2", "203.0.113.2")}, "203.0.113.22", "[203.0.113.2 203.0.113.22]"},
+		"a link by name":   {names.Links{"n1.test": at("192.0.2.1"), "n2.test": at("n2.test")}, "203.0.113.22", "[203.0.113.22]"},
+		"this machine":     {names.Links{"n1.test": at("192.0.2.1"), "n2.test": at("127.0.0.1")}, "127.0.1.1", "[127.0.1.1]"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dns, book := known(t)
@@ -159,7 +161,8 @@ func TestCorosyncCorrectsTheAddressOfANode(t *testing.T) {
 			for _, delay := range []time.Duration{0, namestest.Dead} {
 				dns.Delay(delay)
 				dns.NewProcess()
-				names.Default.Links = func() names.Links { return c.links }
+				names.Default.Links = func(context.Context) names.Links { return c.links }
+				names.Default.Own = machine
 				require.Equal(t, c.want, lookUp(t, "n2.test"))
 				wrong := book.Compare(t.Context(), both).Wrong
 				require.Equal(t, c.want != "["+c.given+"]", slices.Contains(wrong, "n2.test"))
