@@ -23,6 +23,10 @@ func (p *Play) prepareTroubles(ctx context.Context, plan Plan) error {
 		}
 	}
 	switch {
+	case plan.has(fullDisks) && !plan.has(absentArchive): // with the wal_keep_size of init
+		small := settings(p.Lab, p.Mode, smallWAL)
+		delete(small, "wal_keep_size")
+		return p.Lab.ConfigurePostgres(ctx, small)
 	case plan.has(fullDisks): // by the defaults, one PostgreSQL would fill such a disk, too
 		return p.keepLittleWAL(ctx, smallWAL)
 	case plan.nightRounds() > 0:

@@ -37,6 +37,8 @@ func (f *FakeInstance) KeptUnlogged(context.Context) (unlogged.Kept, error) {
 
 func (*FakeInstance) MarkSetting(context.Context, string, string) error { return nil }
 
+func (*FakeInstance) IsMarked(context.Context, string) (bool, error) { return false, nil }
+
 // WALSpace finds plenty.
 func (*FakeInstance) WALSpace(context.Context) (volumes.Space, error) {
 	return volumes.Space{Size: 1 << 40, Free: 1 << 40}, nil

@@ -43,6 +43,19 @@ func (ar *Backfiller) keepLate(ctx context.Context, v *view) error {
 	return errors.Join(err, unlisted, ar.DB.Reload(ctx))
 }
 
+// KeepGaps is keepLate for a caller that is about to give up the slot for the archive.
+func (ar *Backfiller) KeepGaps(ctx context.Context) error {
+	status, err := ar.Server.Status(ctx)
+	if err != nil || !status.InRecovery {
+		return err
+	}
+	v, err := ar.look(ctx, status)
+	if err != nil || !v.ownsArchive {
+		return err
+	}
+	return ar.keepLate(ctx, v)
+}
+
 // unkeptOfGaps returns the segments in pg_wal that are in a gap, and are not kept.
 func (v *view) unkeptOfGaps() (names []string) {
 	for _, f := range v.files {

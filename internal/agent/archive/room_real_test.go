@@ -154,15 +154,23 @@ func TestRealFullNodesMakeRoomWithoutAPrimary(t *testing.T) {
 	require.NoError(t, <-p.backfilled)
 }
 
-func TestRealARewindGetsRoomButALogicalSlotKeepsItsWAL(t *testing.T) {
+func TestRealARewindGetsRoomButTheUsersSlotKeepsItsWAL(t *testing.T) {
+	t.Run("logical", func(t *testing.T) { makeRoomBeside(t, "pg_create_logical_replication_slot('users', 'pgoutput')") })
+	t.Run("physical", func(t *testing.T) { makeRoomBeside(t, "pg_create_physical_replication_slot('barman', true)") })
+}
+
+func makeRoomBeside(t *testing.T, createSlot string) {
+	t.Helper()
 	a := agenttest.RealAgent(t, "wal_level = logical\nwal_keep_size = '1GB'\n")
 	a.Promoted(t)
 	segment := func() string {
 		a.SQL(t, "CREATE TABLE written (); DROP TABLE written")
 		return a.SQL(t, "SELECT pg_walfile_name(pg_switch_wal())")
 	}
+	a.SQL(t, "SELECT pg_create_physical_replication_slot('pgsqlms_n2', true)")
 	spare := segment()
-	a.SQL(t, "SELECT pg_create_logical_replication_slot('users', 'pgoutput')")
+	a.SQL(t, "CHECKPOINT") // a physical slot begins there
+	a.SQL(t, "SELECT "+createSlot)
 	needed := segment()
 	h := historyOf(t, a)
 	a.Down(t, pg.Fast)

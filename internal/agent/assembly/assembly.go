@@ -180,12 +180,13 @@ func (a *Parts) wireProtocols() {
 	a.Promoter = &promotion.Promoter{Env: a.Env, State: section[promotion.State](a), Server: a.Server}
 	a.Slots = &slots.Manager{
 		Env: a.Env, State: section[slots.State](a), Server: view, Scores: a.Scores, Attributes: a.Attributes,
-		Settings: a.Settings,
+		Settings: a.Settings, Templates: a.Templates,
 	}
 	a.Archive = &archive.Backfiller{
 		Env: a.Env, State: section[archive.State](a), Launcher: a.Launcher, Dir: a.Dir, Server: view, Scores: a.Scores,
 		Attributes: a.Attributes, Slots: a.Slots, Records: a.Records,
 	}
+	a.Slots.KeepGaps = a.Archive.KeepGaps
 	a.KeptRows = &promotion.RowDiscarder{Env: a.Env, Records: a.Records}
 	a.Outsiders = &outsider.Fetcher{
 		Env: a.Env, State: section[outsider.State](a), Launcher: a.Launcher, Dir: a.Dir, Nodes: a.Nodes,

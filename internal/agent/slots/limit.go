@@ -1,11 +1,13 @@
 package slots
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/pg/blocks"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/settings"
 )
@@ -35,14 +37,20 @@ func (ss *session) fitIntoRoom(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	author, authorErr := ss.limitAuthor(ctx)
+	author, authorErr := ss.author(ctx, query.SlotLimitSetting)
 	isAgentsLimit := authorErr == nil && author.Users == ""
 	most := r.whole() // a larger limit of the user's counts, as long as the disk has room
 	if isAgentsLimit {
 		most = r.share()
 	}
+	if r.keptBy(query.ArchiveSlot) > min(most, r.limit()) {
+		if err := ss.sl.KeepGaps(ctx); err != nil {
+			return fmt.Errorf("the slot for the archive may have the only copy of some WAL: %w", err)
+		}
+	}
 	dropped, err := ss.tendIdleSlots(ctx, r, most)
-	err = errors.Join(err, authorErr)
+	lowered, keepErr := ss.fitKeepSize(ctx, r)
+	err = errors.Join(err, authorErr, keepErr)
 	switch {
 	case !ss.sl.Settings.MayReload():
 	case author.HidesUsers():
@@ -52,7 +60,7 @@ func (ss *session) fitIntoRoom(ctx context.Context) error {
 	case isAgentsLimit && r.isLimitOutdated():
 		err = errors.Join(err, ss.setLimit(ctx, r.limit()))
 	}
-	if dropped || isAgentsLimit && r.kept() > r.limit() {
+	if dropped || lowered || isAgentsLimit && r.kept() > r.limit() {
 		err = errors.Join(err, ss.sl.requestCheckpoint(ctx))
 	}
 	return err
@@ -68,14 +76,14 @@ func (ss *session) measureRoom(ctx context.Context) (r room, err error) {
 	return r, err
 }
 
-// limitAuthor returns who has set the limit. A value of the parameter settings is the user's, even if the agent has
+// author returns who has set a setting. A value of the parameter settings is the user's, even if the agent has
 // chosen the same.
-func (ss *session) limitAuthor(ctx context.Context) (query.Authorship, error) {
+func (ss *session) author(ctx context.Context, name string) (query.Authorship, error) {
 	forAll, _ := settings.Parse(ss.sl.Conf.Settings) // the keeper of the settings reports an error
-	if value, isSet := forAll[query.SlotLimitSetting]; isSet {
+	if value, isSet := forAll[name]; isSet {
 		return query.Authorship{Users: value}, nil
 	}
-	return ss.conn.Authorship(ctx, query.SlotLimitSetting)
+	return ss.conn.Authorship(ctx, name)
 }
 
 // tendIdleSlots drops the agent's unused slots that keep more than so many bytes. It advances the others to where they
@@ -98,20 +106,76 @@ func (ss *session) tendIdleSlots(ctx context.Context, r room, most uint64) (drop
 	return dropped, err
 }
 
-// setLimit writes an odd number of megabytes. PostgreSQL shows that as it is, and a value that the user sets later is
-// unlikely to be the same, and so to pass for the agent's. For the same reason the mark forgets the earlier value.
 func (ss *session) setLimit(ctx context.Context, bytes uint64) error {
-	const name = query.SlotLimitSetting
-	limit := fmt.Sprintf("%dMB", bytes/megabyte|1)
-	if err := ss.sl.DB.MarkSetting(ctx, name, limit); err != nil {
-		return err
+	limit, err := ss.setSize(ctx, query.SlotLimitSetting, bytes)
+	if limit != "" {
+		ss.slots.Limit = limit
 	}
-	if err := ss.conn.ChangeSetting(ctx, name, limit); err != nil {
-		return err
+	return err
+}
+
+// setSize returns the new value once that is in force. It writes an odd number of megabytes. PostgreSQL shows that as
+// it is, and a value that the user sets later is unlikely to be the same, and so to pass for the agent's. For the same
+// reason the mark forgets the earlier value.
+func (ss *session) setSize(ctx context.Context, name string, bytes uint64) (string, error) {
+	size := fmt.Sprintf("%dMB", bytes/megabyte|1)
+	if err := ss.sl.DB.MarkSetting(ctx, name, size); err != nil {
+		return "", err
 	}
-	ss.sl.Log.Infof("%s is now %s, by the free space: the most WAL that a replication slot keeps", name, limit)
-	ss.slots.Limit = limit
-	return ss.sl.DB.MarkSetting(ctx, name, limit)
+	if err := ss.conn.ChangeSetting(ctx, name, size); err != nil {
+		return "", err
+	}
+	ss.sl.Log.Infof("%s is now %s, by the free space", name, size)
+	return size, ss.sl.DB.MarkSetting(ctx, name, size)
+}
+
+// fitKeepSize keeps the wal_keep_size of init within the share, since PostgreSQL keeps that much whatever the limit of
+// the slots is (KeepLogSeg in xlog.c). It reports whether it has lowered the setting.
+func (ss *session) fitKeepSize(ctx context.Context, r room) (lowered bool, err error) {
+	const name = query.KeepSizeSetting
+	isOverridden, err := ss.sl.DB.IsMarked(ctx, name)
+	if err != nil || !ss.sl.Settings.MayReload() || !isOverridden && r.Keep <= r.share() {
+		return false, err
+	}
+	author, err := ss.author(ctx, name)
+	if err != nil {
+		return false, err
+	}
+	isInits := cmp.Or(author.Users, blocks.KeepSize) == blocks.KeepSize &&
+		ss.sl.Templates.ValueOf(name) == blocks.KeepSize
+	switch {
+	case isInits && r.share() < blocks.KeepBytes:
+		if isFar(r.Keep, r.share(), r.share()/4) {
+			_, err = ss.setSize(ctx, name, r.share())
+			lowered = r.Keep > r.share()
+		}
+	case author.Agents:
+		err = ss.sl.DB.GiveWay(ctx, name)
+	}
+	return lowered, err
+}
+
+// withdrawLimits removes the agent's values after the slots were turned off, since nothing has them follow the room any
+// more. They stay while the agent has slots.
+func (sl *Manager) withdrawLimits(ctx context.Context) error {
+	for _, name := range []string{query.KeepSizeSetting, query.SlotLimitSetting} {
+		if isMarked, err := sl.DB.IsMarked(ctx, name); err != nil || !isMarked {
+			continue
+		}
+		err := sl.withSession(ctx, func(ctx context.Context, ss *session) error {
+			author, err := ss.author(ctx, name)
+			hasSlots := len(ss.slots.ByName) > 0 || len(sl.Conf.PermanentSlots) > 0
+			if err != nil || hasSlots || !author.Agents || !sl.Settings.MayReload() {
+				return err
+			}
+			sl.Log.Infof("the slots are off, so the agent removes its value of %s", name)
+			return sl.DB.GiveWay(ctx, name)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // requestCheckpoint has PostgreSQL remove the WAL that no slot may keep any more, without waiting for that.

@@ -14,11 +14,14 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/agent/slots"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/blocks"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/volumes"
+	"pgsqlms/internal/store/recordfile"
 )
 
 func TestRealAMissingLimitIsSetUntilTheUserSetsOne(t *testing.T) {
@@ -103,6 +106,58 @@ func TestRealAnAbsentStandbyLosesItsSlotWhenTheTablesHaveGrown(t *testing.T) {
 	assert.Equal(t, "pgsqlms_b", s.slots(s.a))
 	s.a.AwaitSQL(s.t, "SHOW max_slot_wal_keep_size", "151MB")
 	s.awaitLittleWAL(s.a)
+}
+
+func TestRealTheKeepSizeOfInitFollowsTheRoom(t *testing.T) {
+	megabytes := uint64(2176)
+	s := withAbsentStandby(t, &megabytes, "wal_keep_size = 1GB\n")
+	megabytes = 428
+	s.check(s.a)
+	assert.Equal(t, "1GB", s.a.SQL(t, "SHOW wal_keep_size"), "the user's value")
+
+	s.a.Templates.Host = system.LocalHost("", []string{recordfile.DirVariable + "=" + t.TempDir()})
+	written := blocks.Copy{DataDir: s.a.Conf.DataDir, Settings: []string{"wal_keep_size = '1GB'"}}
+	path := s.a.Templates.Host.BlockCopy(s.a.Req.Instance)
+	require.NoError(t, os.WriteFile(path, []byte(written.Encode()), 0o600))
+	s.check(s.a)
+	s.a.AwaitSQL(t, "SHOW wal_keep_size", "151MB")
+
+	megabytes = 4096
+	s.check(s.a)
+	s.a.AwaitSQL(t, "SHOW wal_keep_size", "1GB")
+}
+
+func TestRealTheAgentsLimitEndsWithItsSlots(t *testing.T) {
+	s := newSlotCluster(t, "")
+	s.a.Since(t, 13, "max_slot_wal_keep_size")
+	s.check(s.a)
+	s.a.Slots.Conf.Slots = false
+	check := func() {
+		s.a.Slots.State.Update(func(st *slots.State) { st.SlotsCheckedAt = time.Time{} })
+		s.monitor(s.a)
+	}
+	check()
+	assert.Regexp(t, `^\d+MB$`, s.a.SQL(t, "SHOW max_slot_wal_keep_size"), "while it has slots")
+
+	s.b.Down(t, pg.Fast)
+	s.c.Down(t, pg.Fast)
+	s.a.AwaitSQL(t, "SELECT count(*) FROM pg_replication_slots WHERE active", "0")
+	s.a.SQL(t, "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots")
+	check()
+	s.a.AwaitSQL(t, "SHOW max_slot_wal_keep_size", "-1")
+}
+
+func TestRealTheSlotForTheArchiveStaysUntilTheGapsAreKept(t *testing.T) {
+	megabytes := uint64(2176)
+	s := withAbsentStandby(t, &megabytes, "")
+	s.a.SQL(t, "SELECT pg_copy_physical_replication_slot('pgsqlms_c', '"+query.ArchiveSlot+"')")
+	megabytes = 428
+	s.a.Slots.KeepGaps = func(context.Context) error { return context.DeadlineExceeded }
+	s.check(s.a)
+	assert.Contains(t, s.slots(s.a), query.ArchiveSlot)
+	s.a.Slots.KeepGaps = s.a.Archive.KeepGaps
+	s.check(s.a)
+	assert.NotContains(t, s.slots(s.a), query.ArchiveSlot)
 }
 
 func TestRealTheUsersSlotLastsAsLongAsTheDiskHasRoom(t *testing.T) {

@@ -1,6 +1,8 @@
 package slots
 
 import (
+	"slices"
+
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/volumes"
 )
@@ -73,7 +75,17 @@ func (r room) kept() (most uint64) {
 func (r room) isLimitOutdated() bool {
 	want := r.limit()
 	tolerance := max((want-min(want, r.kept()))/4, 2*r.Segment)
-	return r.Limit == 0 || max(want, r.Limit)-min(want, r.Limit) > tolerance
+	return r.Limit == 0 || isFar(r.Limit, want, tolerance)
+}
+
+func isFar(a, b, tolerance uint64) bool { return max(a, b)-min(a, b) > tolerance }
+
+// keptBy returns the WAL that one slot keeps.
+func (r room) keptBy(name string) uint64 {
+	if n := slices.IndexFunc(r.Slots, func(slot query.Slot) bool { return slot.Name == name }); n >= 0 {
+		return r.Slots[n].Retained
+	}
+	return 0
 }
 
 // idleSlots returns the agent's valid slots that nobody streams by.

@@ -9,6 +9,7 @@ import (
 	"pgsqlms/internal/agent/attribute"
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/agent/server/template"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
@@ -30,6 +31,10 @@ type Manager struct {
 	Server     *server.View
 	Settings   *server.SettingsKeeper
 	Scores     *score.Scorer
+	Templates  *template.Keeper
+
+	// KeepGaps is that of package archive, which stands above this one.
+	KeepGaps func(ctx context.Context) error
 }
 
 // State is what the last check of the slots found.
@@ -66,6 +71,9 @@ func (sl *Manager) MonitorStandby(ctx context.Context, status query.Status) {
 
 // monitor runs a task if a check is due. An error is only logged.
 func (sl *Manager) monitor(ctx context.Context, run task) {
+	if !sl.Conf.Slots {
+		sl.monitorWithoutSlots(ctx)
+	}
 	if !sl.isDue(ctx) {
 		return
 	}
@@ -76,6 +84,18 @@ func (sl *Manager) monitor(ctx context.Context, run task) {
 	if err := sl.withSlots(ctx, run); err != nil {
 		sl.State.Update(func(st *State) { st.SlotsCheckSoon = true })
 		sl.Log.Warnf("the replication slots of the cluster's nodes could not be brought up to date: %v", err)
+	}
+}
+
+func (sl *Manager) monitorWithoutSlots(ctx context.Context) {
+	checked := func(st *State) *time.Time { return &st.SlotsCheckedAt }
+	if !sl.Req.Recurring() || !sl.State.Due(sl.Host, checkInterval, checked) {
+		return
+	}
+	ctx, cancel := timing.ForUpkeep(ctx, false)
+	defer cancel()
+	if err := sl.withdrawLimits(ctx); err != nil {
+		sl.Log.Infof("the next check removes the agent's limits for the WAL: %v", err)
 	}
 }
 

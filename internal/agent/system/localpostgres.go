@@ -95,6 +95,10 @@ func (l localPostgres) ConfiguredAuthorship(ctx context.Context, name string) (q
 	})
 }
 
+func (l localPostgres) IsMarked(ctx context.Context, name string) (bool, error) {
+	return runner.Within(ctx, time.Second, func() (bool, error) { return settings.IsMarked(l.Config(), name) })
+}
+
 func (l localPostgres) WALSpace(ctx context.Context) (volumes.Space, error) {
 	return runner.Within(ctx, time.Second, func() (space volumes.Space, err error) {
 		err = runner.AsUser(l.Config().User, func() error {

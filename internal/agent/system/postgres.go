@@ -45,9 +45,10 @@ type Postgres interface {
 
 	// ChangeSetting is settings.Alter. It, too, returns soon after ctx has ended.
 	ChangeSetting(ctx context.Context, name, value string) error
-	// These are settings.Authorship, Mark and GiveWay, and return as soon.
+	// These are settings.Authorship, Mark, IsMarked and GiveWay, and return as soon.
 	ConfiguredAuthorship(ctx context.Context, name string) (query.Authorship, error)
 	MarkSetting(ctx context.Context, name, value string) error
+	IsMarked(ctx context.Context, name string) (bool, error)
 	GiveWay(ctx context.Context, name string) error
 	// WALSpace returns the space of the file system of pg_wal, as soon.
 	WALSpace(ctx context.Context) (volumes.Space, error)

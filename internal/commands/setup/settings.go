@@ -12,6 +12,7 @@ import (
 	"pgsqlms/internal/commands/setup/hba"
 	"pgsqlms/internal/commands/setup/plan"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/blocks"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/hostlist"
@@ -130,7 +131,7 @@ func recommendedSettings(have Values, n needs) (missing []conftext.Setting) {
 	set(n.scram && have[encryptionSetting] != hba.SCRAM, encryptionSetting, hba.SCRAM,
 		"the rules for the clients demand it")
 	const keep = "for a standby that has no slot yet"
-	set(have["wal_keep_size"] == "0", "wal_keep_size", "1GB", keep)
+	set(have["wal_keep_size"] == "0", "wal_keep_size", blocks.KeepSize, keep)
 	set(have["wal_keep_segments"] == "0", "wal_keep_segments", "64", keep)
 	for _, name := range []string{"sync_replication_slots", "hot_standby_feedback"} {
 		set(n.logical && have["wal_level"] == "logical" && have[name] != "on", name, "on",

@@ -8,6 +8,12 @@ import (
 	"pgsqlms/internal/pg/conftext"
 )
 
+// KeepSize is the wal_keep_size that init and join write, and KeepBytes is the same in bytes.
+const (
+	KeepSize  = "1GB"
+	KeepBytes = 1 << 30
+)
+
 // Copy holds the lines of the blocks as the files last had them. The administrator may have put secrets there. Users
 // have stored it, so the keys never change.
 type Copy struct {
@@ -31,6 +37,9 @@ func Decode(text, dataDir string) (c Copy, err error) {
 	}
 	return c, err
 }
+
+// ValueOf returns the block's value for a setting; empty if it has none.
+func (c Copy) ValueOf(name string) string { return conftext.ValueIn(c.Settings, name) }
 
 // Encode returns the text of the file.
 func (c Copy) Encode() string {

@@ -54,7 +54,7 @@ type keeper struct {
 func Keep(ctx context.Context, i *pg.Instance, m Member) (Change, error) {
 	c := i.Config()
 	k := keeper{Member: m, db: i, disk: safefile.Disk{User: c.User}, roots: conftext.Roots{Config: c.ConfigPath()}}
-	last, err := readCopy(m.CopyPath, c.DataDir)
+	last, err := ReadCopy(m.CopyPath, c.DataDir)
 	if err != nil {
 		return Change{}, err
 	}
@@ -173,8 +173,8 @@ func (k *keeper) checkData(ctx context.Context) error {
 	return err
 }
 
-// readCopy takes a damaged file for an empty one.
-func readCopy(path, dataDir string) (Copy, error) {
+// ReadCopy takes a damaged file for an empty one.
+func ReadCopy(path, dataDir string) (Copy, error) {
 	f, err := runner.OpenOwn(path, os.O_RDONLY)
 	if errors.Is(err, fs.ErrNotExist) {
 		return Copy{}, nil

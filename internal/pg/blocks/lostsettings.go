@@ -55,7 +55,7 @@ func (c Copy) hasLost(f config, node string) bool {
 		return false
 	case len(f.lines) == 0:
 		return true
-	case !isFor(node, conftext.ValueIn(c.Settings, conninfoSetting)):
+	case !isFor(node, c.ValueOf(conninfoSetting)):
 		return false
 	case inBlock:
 		return !isFor(node, own)

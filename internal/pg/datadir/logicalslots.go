@@ -17,21 +17,24 @@ const (
 	slotRestartOffset  = slotDatabaseOffset + 16
 )
 
-type logicalSlot struct {
+type storedSlot struct {
 	name    string
+	logical bool
 	restart wal.LSN // as of the last checkpoint
 }
 
 // LogicalSlots returns the names of the logical slots in a data directory of any version. Call it as the system user.
 func LogicalSlots(dataDir string) (names []string, err error) {
-	slots, err := logicalSlots(dataDir)
+	slots, err := storedSlots(dataDir)
 	for _, slot := range slots {
-		names = append(names, slot.name)
+		if slot.logical {
+			names = append(names, slot.name)
+		}
 	}
 	return names, err
 }
 
-func logicalSlots(dataDir string) (logical []logicalSlot, err error) {
+func storedSlots(dataDir string) (slots []storedSlot, err error) {
 	dir := filepath.Join(dataDir, "pg_replslot")
 	names, err := safefile.ListNames(dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -39,10 +42,14 @@ func logicalSlots(dataDir string) (logical []logicalSlot, err error) {
 	}
 	for _, name := range names {
 		state, unread := safefile.Read(filepath.Join(dir, name, "state"), safefile.MaxSmall)
-		if err = errors.Join(err, unread); len(state) >= slotRestartOffset+8 &&
-			binary.NativeEndian.Uint32(state[slotDatabaseOffset:]) != 0 {
-			logical = append(logical, logicalSlot{name, wal.LSN(binary.NativeEndian.Uint64(state[slotRestartOffset:]))})
+		err = errors.Join(err, unread)
+		if len(state) >= slotRestartOffset+8 {
+			slots = append(slots, storedSlot{
+				name:    name,
+				logical: binary.NativeEndian.Uint32(state[slotDatabaseOffset:]) != 0,
+				restart: wal.LSN(binary.NativeEndian.Uint64(state[slotRestartOffset:])),
+			})
 		}
 	}
-	return logical, err
+	return slots, err
 }

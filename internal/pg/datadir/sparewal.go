@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/wal"
@@ -17,8 +18,8 @@ import (
 // A standby removes WAL only at a restartpoint, for which it must receive more WAL first. So PostgreSQL never frees a
 // standby's full disk, and the old segments have to be removed for it.
 
-// SpareSegments returns the segments in pg_wal that neither a start, nor pg_rewind, nor a logical slot needs, oldest
-// first. All lie before the point at which this node's WAL leaves the cluster's. The archive may lack them.
+// SpareSegments returns the segments in pg_wal that neither a start, nor pg_rewind, nor a slot of the user's needs,
+// oldest first. All lie before the point at which this node's WAL leaves the cluster's. The archive may lack them.
 func (d *Dir) SpareSegments(ctx context.Context, of ClusterWAL) (names []string, err error) {
 	if isBackup, err := d.BackupLabel(); err != nil || isBackup { // pg_control does not say where its replay begins
 		return nil, err
@@ -32,12 +33,13 @@ func (d *Dir) SpareSegments(ctx context.Context, of ClusterWAL) (names []string,
 		return nil, err
 	}
 	err = d.AsUser(func() error {
-		slots, err := logicalSlots(d.cfg.DataDir)
+		slots, err := storedSlots(d.cfg.DataDir)
 		if err != nil {
 			return err
 		}
 		for _, slot := range slots {
-			if slot.restart != 0 { // otherwise it is lost
+			isLost := slot.restart == 0
+			if !isLost && !strings.HasPrefix(slot.name, wal.AgentSlotPrefix) {
 				needed = min(needed, slot.restart)
 			}
 		}

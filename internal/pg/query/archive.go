@@ -3,11 +3,13 @@ package query
 import (
 	"context"
 	"strconv"
+
+	"pgsqlms/internal/pg/wal"
 )
 
 // ArchiveSlot is the slot by which a standby keeps the WAL that the archive lacks. No node's name begins with an
 // underscore, so it is no member's.
-const ArchiveSlot = memberSlotPrefix + "_archive"
+const ArchiveSlot = wal.AgentSlotPrefix + "_archive"
 
 // Archiving is how a server is set up to archive.
 type Archiving struct {

@@ -13,6 +13,7 @@ import (
 const (
 	StandbyNamesSetting = "synchronous_standby_names"
 	SlotLimitSetting    = "max_slot_wal_keep_size"
+	KeepSizeSetting     = "wal_keep_size"
 )
 
 // MarkPrefix and the name of a setting make the name of the custom setting that holds its Mark.

@@ -12,17 +12,13 @@ import (
 	"pgsqlms/internal/text/pattern"
 )
 
-// memberSlotPrefix starts the names of the slots that the agent creates for the cluster's nodes, and distinguishes them
-// from all others.
-const memberSlotPrefix = "pgsqlms_"
-
 // maxSlotName is the longest name that PostgreSQL takes (NAMEDATALEN).
 const maxSlotName = 63
 
 // MemberSlot returns the name of the slot that keeps WAL for a node. If the node's name has characters that a slot's
 // cannot, part of its hash is appended to distinguish pg-1 from pg_1.
 func MemberSlot(node string) string {
-	name := memberSlotPrefix + node
+	name := wal.AgentSlotPrefix + node
 	if IsSlotName(name) {
 		return name
 	}
@@ -39,7 +35,7 @@ func MemberSlot(node string) string {
 
 // IsMemberSlot reports whether name has the form of the agent's slot names.
 func IsMemberSlot(name string) bool {
-	return strings.HasPrefix(name, memberSlotPrefix) && IsSlotName(name)
+	return strings.HasPrefix(name, wal.AgentSlotPrefix) && IsSlotName(name)
 }
 
 // MemberSlots holds the slots that the agent has created on an instance, and the settings needed to manage them.
@@ -148,7 +144,7 @@ func (c *Conn) MakeSlot(ctx context.Context, name string) error {
 // MakeSlotUpTo is MakeSlot, but creates nothing if the slot would begin past limit. A checkpoint can move that
 // beginning at any moment, so a temporary slot is created first, and then copied. That needs two free slots.
 func (c *Conn) MakeSlotUpTo(ctx context.Context, name string, limit wal.LSN) (made bool, err error) {
-	const trial = "'new_" + memberSlotPrefix + "' || pg_catalog.pg_backend_pid()"
+	const trial = "'new_" + wal.AgentSlotPrefix + "' || pg_catalog.pg_backend_pid()"
 	tables, err := c.Query(ctx, "SELECT pg_catalog.pg_copy_physical_replication_slot(slot_name, "+
 		Literal(name)+", false)"+
 		" FROM pg_catalog.pg_create_physical_replication_slot("+trial+", true, true) WHERE lsn <= "+

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"pgsqlms/internal/pg/wal"
 )
 
 // ReplicationRole is the role that `pgsqlms init` creates: standbys, pg_rewind and the commands connect as it.
@@ -42,7 +44,7 @@ GRANT EXECUTE ON FUNCTION ` + configurationFilesFunction + ` TO ` + ReplicationR
 // DropReplicationSQL drops the slots of the nodes, and what ReplicationRoleSQL has created. Objects that somebody has
 // put into the schema stay. A role that owns objects, or has rights in another database, only loses its login.
 const DropReplicationSQL = `SELECT pg_catalog.pg_drop_replication_slot(slot_name) FROM pg_catalog.pg_replication_slots
-  WHERE slot_type = 'physical' AND pg_catalog.starts_with(slot_name, '` + memberSlotPrefix + `');
+  WHERE slot_type = 'physical' AND pg_catalog.starts_with(slot_name, '` + wal.AgentSlotPrefix + `');
 DROP FUNCTION IF EXISTS ` + configurationFilesFunction + `;
 DO $$ BEGIN DROP SCHEMA IF EXISTS pgsqlms; EXCEPTION WHEN dependent_objects_still_exist THEN NULL; END $$;
 DO $$ BEGIN

@@ -63,3 +63,9 @@ func GiveWay(ctx context.Context, i *pg.Instance, name string) error {
 	}
 	return remove(query.MarkPrefix + name)
 }
+
+// IsMarked reports whether postgresql.auto.conf has the mark of a setting.
+func IsMarked(c pg.Config, name string) (bool, error) {
+	text, err := readAutoConf(c)
+	return text.sources(name).Mark != "", err
+}

@@ -36,6 +36,10 @@ func (i *instance) MarkSetting(ctx context.Context, name, value string) error {
 	return nil
 }
 
+func (i *instance) IsMarked(_ context.Context, name string) (bool, error) {
+	return i.data.autoConf[query.MarkPrefix+name] != "", nil
+}
+
 func (i *instance) GiveWay(ctx context.Context, name string) error {
 	if err := i.caller.Call(ctx, machine.DataIO, "WriteAutoConf", name); err != nil {
 		return err

@@ -78,6 +78,12 @@ func (k *Keeper) Monitor(ctx context.Context, settings Settings) {
 	}
 }
 
+// ValueOf returns the value that the block of postgresql.conf has, or had, for a setting; empty if none is known.
+func (k *Keeper) ValueOf(name string) string {
+	c, _ := blocks.ReadCopy(k.Host.BlockCopy(k.Req.Instance), k.Conf.DataDir) // Monitor reports that error
+	return c.ValueOf(name)
+}
+
 func (k *Keeper) warnOfBlocks(err error) {
 	k.Log.Warnf("the lines of init and join may not be in force here: %v", err)
 }
