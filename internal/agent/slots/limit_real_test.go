@@ -31,11 +31,7 @@ func TestRealAMissingLimitIsSetUntilTheUserSetsOne(t *testing.T) {
 	assert.Regexp(t, `^\d+MB$`, s.a.SQL(t, "SHOW max_slot_wal_keep_size"))
 	assert.Equal(t, "2", s.a.SQL(t, "SELECT count(*) FROM pg_replication_slots"))
 
-	f, err := os.OpenFile(filepath.Join(s.a.Conf.DataDir, "postgresql.conf"), os.O_APPEND|os.O_WRONLY, 0)
-	require.NoError(t, err)
-	defer f.Close()
-	_, err = f.WriteString("max_slot_wal_keep_size = -1\n")
-	require.NoError(t, err)
+	s.addToFile("max_slot_wal_keep_size = -1\n")
 	s.check(s.a)
 	s.a.AwaitSQL(s.t, "SHOW max_slot_wal_keep_size", "-1")
 	s.check(s.a)
@@ -48,6 +44,16 @@ func TestRealTheLimitWaitsWhileAReloadWouldLockOut(t *testing.T) {
 	s.a.Settings.State.Update(func(st *server.SettingsState) { st.RulesLockOut = true })
 	s.check(s.a)
 	assert.Equal(t, "-1", s.a.SQL(t, "SHOW max_slot_wal_keep_size"))
+}
+
+// addToFile appends lines to the primary's postgresql.conf.
+func (s *slotCluster) addToFile(lines string) {
+	s.t.Helper()
+	f, err := os.OpenFile(filepath.Join(s.a.Conf.DataDir, "postgresql.conf"), os.O_APPEND|os.O_WRONLY, 0)
+	require.NoError(s.t, err)
+	defer f.Close()
+	_, err = f.WriteString(lines)
+	require.NoError(s.t, err)
 }
 
 // smallDisk is an instance whose disk has so many megabytes for WAL, of which 128 are the reserve.
@@ -110,7 +116,11 @@ func TestRealAnAbsentStandbyLosesItsSlotWhenTheTablesHaveGrown(t *testing.T) {
 
 func TestRealTheKeepSizeOfInitFollowsTheRoom(t *testing.T) {
 	megabytes := uint64(2176)
-	s := withAbsentStandby(t, &megabytes, "wal_keep_size = 1GB\n")
+	s := withAbsentStandby(t, &megabytes, "")
+	s.addToFile("wal_keep_size = 1GB\n")
+	s.a.SQL(t, "ALTER SYSTEM RESET wal_keep_size")
+	s.a.SQL(t, "SELECT pg_reload_conf()")
+	s.a.AwaitSQL(t, "SHOW wal_keep_size", "1GB")
 	megabytes = 428
 	s.check(s.a)
 	assert.Equal(t, "1GB", s.a.SQL(t, "SHOW wal_keep_size"), "the user's value")
