@@ -170,6 +170,18 @@ func TestRealAVoteDoesNotCountBeforeAGap(t *testing.T) {
 	assertBegunAtFork(c.Standby, t)
 }
 
+// A promotion recycles the later segments of a dropped record. Each may get the same number on the new timeline, and
+// then has the right address in its first page.
+func TestRealTheRecycledSegmentsOfADroppedRecordAreNoGap(t *testing.T) {
+	c := agenttest.BeforeCut(t, "")
+	c.Cut(t, 3, c.Candidate, c.Standby)
+	c.TakeOver(t)
+	c.Candidate.Down(t, pg.Kill)
+	control, err := c.Candidate.DB.Control(t.Context())
+	require.NoError(t, err)
+	assert.False(t, c.Candidate.DB.HasGap(t.Context(), control))
+}
+
 // The standby is ended when it has received only the first page of the new timeline's first segment.
 func TestRealAStartWithHalfOfTheFirstSegment(t *testing.T) {
 	c := agenttest.BeforeCut(t, "")

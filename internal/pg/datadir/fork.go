@@ -246,12 +246,12 @@ func (d *Dir) HasGap(ctx context.Context, c ControlData) bool {
 	return err == nil || errors.Is(err, walfile.ErrNoBeginning)
 }
 
-// lastSegmentOf returns the start of the last segment of a timeline that has WAL, or zero.
+// lastSegmentOf returns the start of the last segment that begins with WAL of a timeline, or zero.
 func (d *Dir) lastSegmentOf(ctx context.Context, t wal.Timeline) (start wal.LSN) {
 	_ = d.AsUser(func() error {
 		written, err := walfile.ListWritten(ctx, d.Path("pg_wal"))
 		for _, w := range written {
-			if of, err := wal.TimelineOfSegment(w.Name); err == nil && of == t {
+			if of, err := wal.TimelineOfSegment(w.Name); err == nil && of == t && w.Begun == t {
 				start = max(start, w.Start)
 			}
 		}

@@ -20,6 +20,11 @@ type Written struct {
 	Name  string
 	Start wal.LSN
 	Size  uint64
+
+	// Begun is the timeline in its first page. That is an earlier one than the name's in the segment of a fork. It is
+	// so, too, if a promotion has recycled a segment beyond the fork under the same number (RemoveNonParentXlogFiles in
+	// xlog.c).
+	Begun wal.Timeline
 }
 
 // End returns the LSN after the segment's last byte.
@@ -62,6 +67,8 @@ func readWritten(path string) (Written, error) {
 		return Written{}, err
 	}
 	size, err := file.Seek(0, io.SeekEnd)
-	return Written{Name: filepath.Base(path), Start: wal.LSN(binary.NativeEndian.Uint64(header[8:])),
-		Size: uint64(max(size, 0))}, err
+	return Written{
+		Name: filepath.Base(path), Start: wal.LSN(binary.NativeEndian.Uint64(header[8:])), Size: uint64(max(size, 0)),
+		Begun: wal.Timeline(binary.NativeEndian.Uint32(header[4:])),
+	}, err
 }

@@ -37,9 +37,9 @@ func TestListWritten(t *testing.T) {
 	found, err := ListWritten(t.Context(), dir)
 	require.NoError(t, err)
 	require.Equal(t, []Written{
-		{"000000010000000000000003", 3 * size, size},
-		{"000000010000000100000000.partial", 1 << 32, size},
-		{"000000020000000000000003", 3 * size, size},
+		{"000000010000000000000003", 3 * size, size, 0},
+		{"000000010000000100000000.partial", 1 << 32, size, 0},
+		{"000000020000000000000003", 3 * size, size, 0},
 	}, found)
 
 	require.NoError(t, os.Mkdir(filepath.Join(dir, "000000010000000000000008"), 0o700))
