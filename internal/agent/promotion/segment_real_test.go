@@ -72,3 +72,23 @@ func TestRealSegmentIsSwitchedOnlyWhereNeeded(t *testing.T) {
 		})
 	}
 }
+
+func TestRealASwitchAtTheLastBytesOfASegment(t *testing.T) {
+	a := agenttest.RealAgent(t, "autovacuum = off\nwal_writer_delay = 1ms\nwal_writer_flush_after = 0\n")
+	a.Promoted(t)
+	conn, err := a.DB.Connect(t.Context())
+	require.NoError(t, err)
+	defer conn.Close()
+	before := a.SegmentNow(t)
+
+	// Such a message has 52 bytes beside its text. The last one leaves 24 bytes.
+	a.SQL(t, `DO $$ DECLARE rest int; BEGIN LOOP
+  rest := 16777216 - (pg_current_wal_insert_lsn() - '0/0') % 16777216 - 24;
+  EXIT WHEN rest = 0;
+  PERFORM pg_logical_emit_message(false, 'p', repeat('x',
+    CASE WHEN rest > 20000 THEN 8000 WHEN rest > 200 THEN 0 ELSE rest - 52 END));
+END LOOP; END $$`)
+	require.NoError(t, conn.SwitchSegment(t.Context()))
+	a.AwaitSQL(t, "SELECT pg_walfile_name(pg_current_wal_flush_lsn()) > '"+before+"'", "t")
+	assert.NotContains(t, a.Logged(t), "past end", "a WAL writer that has just started panics then")
+}

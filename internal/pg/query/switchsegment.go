@@ -7,7 +7,13 @@ import (
 	"pgsqlms/internal/pg/wal"
 )
 
-const switchSegmentSQL = "SELECT pg_catalog.pg_switch_wal()"
+// switchSegmentSQL makes no switch if its record of 24 bytes would just fill the segment. PostgreSQL then takes the
+// record to end after the next segment's header, and its WAL writer panics (seen on 15.18). A restore point does not
+// fit there, and so begins the next segment, too.
+const switchSegmentSQL = `SELECT CASE WHEN is_safe THEN pg_catalog.pg_switch_wal()
+  ELSE pg_catalog.pg_create_restore_point('pgsqlms') END
+FROM (SELECT (pg_catalog.pg_current_wal_insert_lsn() - '0/0' + 24) %
+  pg_catalog.pg_size_bytes(pg_catalog.current_setting('wal_segment_size')) <> 0 AS is_safe) AS place`
 
 // SwitchSegment makes a primary switch to the next WAL segment.
 func (c *Conn) SwitchSegment(ctx context.Context) error {
