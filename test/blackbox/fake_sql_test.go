@@ -31,7 +31,7 @@ func (s *server) answer(backend *pgproto3.Backend, sql string, replication bool)
 			time.Sleep(duration(long))
 			s.mu.Lock()
 		}
-		s.send(backend, table{{"f", "f", "f", "16777216", "f"}})
+		s.send(backend, table{{"f", "f", "f", "16777216", "f", "t"}})
 	case strings.Contains(sql, "pg_postmaster_start_time"): // what it would tell its primary
 		s.send(backend, table{{s.read("upstream"), "", strconv.Itoa(systemIdentifier), "", "f"}})
 	case strings.Contains(sql, "pg_control_checkpoint"):
