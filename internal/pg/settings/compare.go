@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"pgsqlms/internal/pg/query"
 )
 
 // Snapshots are the configurations of several nodes, by node.
@@ -17,7 +19,8 @@ func (all Snapshots) Differing() (names []string) {
 	}
 	slices.Sort(names)
 	return slices.DeleteFunc(slices.Compact(names), func(name string) bool {
-		return !isCompared(name) || !all.differIn(name)
+		followsRoom := name == query.KeepSizeSetting && all.Have(query.MarkPrefix+name)
+		return !isCompared(name) || followsRoom || !all.differIn(name)
 	})
 }
 

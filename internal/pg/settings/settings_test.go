@@ -182,6 +182,16 @@ func TestDiffering(t *testing.T) {
 	}
 }
 
+func TestTheAgentsKeepSizeIsNoDifference(t *testing.T) {
+	all := Snapshots{
+		"n1": {Settings: map[string]Setting{"wal_keep_size": {Value: "1GB"}}},
+		"n2": {Settings: map[string]Setting{"wal_keep_size": {Value: "209MB"}}},
+	}
+	assert.Equal(t, []string{"wal_keep_size"}, all.Differing())
+	all["n2"].Settings["pgsqlms.wal_keep_size"] = Setting{Value: "|209MB|"}
+	assert.Empty(t, all.Differing())
+}
+
 func TestCompareRules(t *testing.T) {
 	host := func(databases, users, address, method string) Rule {
 		return Rule{
