@@ -107,7 +107,7 @@ var mayImport = map[string][]string{
 		"internal/text/console", "internal/text/pattern", "metadata",
 	},
 
-	"internal/resource/nodereport": {"internal/crm", "internal/pg", "internal/pg/readiness"},
+	"internal/resource/nodereport": {"internal/crm", "internal/pg", "internal/pg/follow", "internal/pg/readiness"},
 	"internal/pg/readiness":        {"internal/pg"},
 
 	"internal/sys/background": {"internal/store/journal", "internal/sys/runner", "metadata"},
@@ -141,6 +141,10 @@ var mayImport = map[string][]string{
 	"internal/pg/blocks": {
 		"internal/pg", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/libpq", "internal/pg/safefile",
 		"internal/pg/settings", "internal/sys/runner",
+	},
+	"internal/pg/follow": {
+		"internal/pg", "internal/pg/conftext", "internal/pg/safefile", "internal/pg/settings", "internal/pg/wal",
+		"internal/sys/runner", "internal/text/console", "internal/text/pattern",
 	},
 	"internal/pg/hostlist": {
 		"internal/sys/runner", "internal/pg/libpq", "internal/pg", "internal/pg/conftext", "internal/pg/route",

@@ -1,12 +1,17 @@
 package nodereport
 
-import "pgsqlms/internal/pg/readiness"
+import (
+	"pgsqlms/internal/pg/follow"
+	"pgsqlms/internal/pg/readiness"
+)
 
 // SelfTest is the result of an agent's last test of its node.
 type SelfTest struct {
 	readiness.SelfTest
 	Failure Failure `json:"failure,omitzero"` // if the test has followed one
 	WALEnd  string  `json:"walEnd,omitempty"` // a wal.Position, in place of a test after all instances were stopped
+
+	Unfollowed []follow.Problem `json:"unfollowed,omitempty"` // the changes of the primary's configuration that it lacks
 }
 
 // Failure is the whole exit reason of an action.
