@@ -463,12 +463,15 @@ var (
 	LogicalFailover = addParameter(Parameter{
 		Name: "logical_failover", Type: TypeBoolean, Default: "true",
 		Short: "Let the consumers of logical slots go on after a failover",
-		Long: "On each node that has a logical slot with `failover=true`, the agent sets " +
+		Long: "The agent gives `failover=true` to each logical slot of the primary, as soon as " +
+			"[the slot is not in use](topologies.md#slots-without-the-failover-option). " +
+			"On each node that has a logical slot with `failover=true`, the agent sets " +
 			"`synchronized_standby_slots` with `ALTER SYSTEM`. Such a " +
 			"slot then delivers only changes that are as safe as an acknowledged commit. If a " +
 			"standby is lost and commits continue without it, the slot also continues to deliver changes. After a " +
 			"failover or switchover, the former primary drops each such slot that the new primary has too, so that " +
-			"PostgreSQL can copy the slot from the new primary.",
+			"PostgreSQL can copy the slot from the new primary. If a standby's copy is ahead of the new " +
+			"primary's slot, that slot is advanced to the position that its consumer had confirmed.",
 		Limits: []string{
 			"The parameter has no effect before PostgreSQL 17, or with `slots=false`.",
 			"By default, a `synchronized_standby_slots` of your own stays. If you set the parameter to `true` " +

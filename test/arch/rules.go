@@ -131,8 +131,11 @@ var mayImport = map[string][]string{
 		"internal/pg/serverlog", "internal/pg/limits", "internal/pg/shellwords", "internal/pg/textparse",
 		"internal/pg/libpq", "internal/sys/runner", "internal/pg/wal", "internal/text/pattern",
 	},
-	"internal/pg/logical": {"internal/pg", "internal/pg/conftext", "internal/pg/settings", "internal/sys/runner"},
-	"internal/pg/relay":   {"internal/pg/libpq", "internal/pg/query", "internal/sys/runner"},
+	"internal/pg/logical": {
+		"internal/pg", "internal/pg/conftext", "internal/pg/settings", "internal/pg/wal", "internal/sys/runner",
+		"internal/text/pattern",
+	},
+	"internal/pg/relay": {"internal/pg/libpq", "internal/pg/query", "internal/sys/runner"},
 	"internal/pg/rejoin": {
 		"internal/pg", "internal/pg/conninfo", "internal/pg/relay", "internal/pg/safefile", "internal/pg/serverlog",
 		"internal/pg/shellwords", "internal/pg/volumes", "internal/pg/wal", "internal/pg/walfile",

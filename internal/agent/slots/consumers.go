@@ -14,6 +14,7 @@ import (
 	"pgsqlms/internal/pg/logical"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/settings"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/metadata"
 )
 
@@ -23,11 +24,15 @@ type ConsumersState struct {
 	// on a primary: the standbys that lack WAL, by name
 	ConsumersBehind  map[string]flush    `json:"consumersBehind,omitempty"`
 	ConsumersManaged server.ManagedValue `json:"consumersManaged,omitzero"` // the value that the agent has set
+	// the logical slots that this node has seen with failover=true
+	ConsumersCopied []string `json:"consumersCopied,omitempty"`
+	// on a standby: the last timeline on which no copy was ahead of the primary's slot
+	ConsumersAlignedOn wal.Timeline `json:"consumersAlignedOn,omitzero"`
 }
 
 // ConsumerKeeper lets the consumers of logical slots go on after a change of the primary (logical_failover). It
-// keeps the setting synchronized_standby_slots, and drops a former primary's logical slots that are in the way of their
-// copies. None of its failures fails an action.
+// gives the slots failover=true, keeps the setting synchronized_standby_slots, and clears what keeps a standby from
+// copying the slots. None of its failures fails an action.
 //
 // A consumer gets WAL only when that is as safe as an acknowledged commit. If commits wait for k of some standbys, the
 // setting names at least k of them, so the election's proof covers what consumers have received. The list follows the
@@ -130,11 +135,16 @@ func (s *consumerSession) release(ctx context.Context) error {
 	return s.await(ctx, nil)
 }
 
-// await sets the slots for which consumers wait, unless the setting is the administrator's.
-func (s *consumerSession) await(ctx context.Context, slots []string) error {
+// leavesSetting reports whether the setting is the administrator's.
+func (s *consumerSession) leavesSetting() bool {
 	forAll, _ := settings.Parse(s.Conf.Settings) // a value that cannot be parsed sets nothing
 	_, isForAll := forAll[logical.Setting]
-	if isForAll || s.found.Fixed || s.found.IsAdministrators() && !s.Conf.LogicalFailoverSet {
+	return isForAll || s.found.Fixed || s.found.IsAdministrators() && !s.Conf.LogicalFailoverSet
+}
+
+// await sets the slots for which consumers wait, unless the setting is the administrator's.
+func (s *consumerSession) await(ctx context.Context, slots []string) error {
+	if s.leavesSetting() {
 		return nil
 	}
 	last := state.Field(s.State, func(st *ConsumersState) *server.ManagedValue { return &st.ConsumersManaged })

@@ -31,6 +31,7 @@ type instance struct {
 	primaryErr error
 	dropped    []string
 	refusal    error
+	changed    []string // the slots that have got failover=true, or were advanced on the primary
 }
 
 type conn struct {

@@ -28,6 +28,8 @@ type flush struct {
 // MonitorPrimary has the consumers wait for the right standbys. It must come before the monitor's work on the record.
 func (k *ConsumerKeeper) MonitorPrimary(ctx context.Context, status query.Status) {
 	k.run(ctx, status, func(ctx context.Context, s *consumerSession) error {
+		s.noteCopied()
+		s.setFailover(ctx, status)
 		if !s.isNeeded() {
 			return s.release(ctx)
 		}

@@ -10,6 +10,7 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/pg/logical"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/wal"
 )
 
 // copyCheckInterval is the time between two checks on a standby.
@@ -23,7 +24,8 @@ func (k *ConsumerKeeper) MonitorStandby(ctx context.Context, status query.Status
 	}
 	k.run(ctx, status, func(ctx context.Context, s *consumerSession) error {
 		k.State.Update(func(st *ConsumersState) { st.ConsumersCheckedAt = k.Host.Now() })
-		return errors.Join(s.awaitAll(ctx), s.dropReplaced(ctx))
+		s.noteCopied()
+		return errors.Join(s.awaitAll(ctx), s.dropReplaced(ctx), s.alignPrimary(ctx, status.Receiver.Timeline))
 	})
 }
 
@@ -67,4 +69,68 @@ func (s *consumerSession) dropReplaced(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// alignPrimary advances those slots of a new primary that are behind their copies here, because it had not copied the
+// last position before its promotion. Until their consumers read again, PostgreSQL's worker ends with an error at such
+// a copy (synchronize_one_slot in slotsync.c), and a copy cannot be dropped.
+//
+// The consumer has confirmed the copy's position, so it misses nothing. That holds only up to the beginning of the
+// timeline: a later position may be one in WAL that the primary never had.
+func (s *consumerSession) alignPrimary(ctx context.Context, timeline wal.Timeline) error {
+	if timeline <= 1 || timeline == s.State.Get().ConsumersAlignedOn {
+		return nil
+	}
+	copies, err := s.copiesBefore(timeline)
+	if err == nil && len(copies) > 0 {
+		err = s.advanceTo(ctx, copies)
+	}
+	switch {
+	case errors.Is(err, logical.ErrNoPrimary), errors.Is(err, errInUse):
+		return nil
+	case err == nil:
+		s.State.Update(func(st *ConsumersState) { st.ConsumersAlignedOn = timeline })
+	}
+	return err
+}
+
+// copiesBefore returns the valid copies whose positions are from before a timeline.
+func (s *consumerSession) copiesBefore(timeline wal.Timeline) ([]logical.Slot, error) {
+	copies := slices.DeleteFunc(slices.Clone(s.found.Slots), func(slot logical.Slot) bool {
+		return !slot.Synced || !slot.Valid
+	})
+	if len(copies) == 0 {
+		return nil, nil
+	}
+	history, err := s.DB.History(timeline)
+	if err != nil || len(history.Ancestors) == 0 {
+		return nil, err
+	}
+	begin := history.Ancestors[len(history.Ancestors)-1].End
+	return slices.DeleteFunc(copies, func(slot logical.Slot) bool { return slot.Confirmed > begin }), nil
+}
+
+// errInUse means that a consumer reads a slot, and will probably advance it.
+var errInUse = errors.New("the slot is in use")
+
+// advanceTo advances the primary's slots to the positions of these copies.
+func (s *consumerSession) advanceTo(ctx context.Context, copies []logical.Slot) (later error) {
+	primary, err := s.DB.PrimarySlots(ctx)
+	if err != nil {
+		return fmt.Errorf("it is not known how far the primary's logical slot %s is: %w", copies[0].Name, err)
+	}
+	for _, here := range copies {
+		switch there, _ := primary.Slot(here.Name); {
+		case !there.Failover || !there.Valid || there.Confirmed == 0 || there.Confirmed >= here.Confirmed:
+		case !there.Resting:
+			later = errInUse
+		default:
+			s.Log.Infof("the primary's logical slot %s is advanced from %s to %s, which its consumer had confirmed",
+				here.Name, there.Confirmed, here.Confirmed)
+			if err := s.DB.AdvancePrimarySlot(ctx, here.Name, here.Confirmed); err != nil {
+				return fmt.Errorf("%s: %w", here.Name, err)
+			}
+		}
+	}
+	return later
 }

@@ -155,6 +155,10 @@ func (l localPostgres) PrimarySlots(ctx context.Context) (logical.State, error) 
 	return logical.ReadPrimary(ctx, l.Instance)
 }
 
+func (l localPostgres) AdvancePrimarySlot(ctx context.Context, slot string, to wal.LSN) error {
+	return logical.AdvanceOnPrimary(ctx, l.Instance, slot, to)
+}
+
 func (l localPostgres) SelfTest(ctx context.Context, nodes []string) (readiness.SelfTest, error) {
 	return runner.Within(ctx, 100*time.Millisecond, func() (readiness.SelfTest, error) {
 		return readiness.Test(ctx, l.Instance, nodes)

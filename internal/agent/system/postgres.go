@@ -64,6 +64,7 @@ type Postgres interface {
 	NextSizes(ctx context.Context) (map[string]int, error)
 	ReleaseXmin(ctx context.Context, slot string, catalogXmin uint64) error
 	Report(ctx context.Context) (query.Report, error)
+	SetSlotFailover(ctx context.Context, slot string) error
 
 	// SelfTest is readiness.Test. It, too, returns soon after ctx has ended.
 	SelfTest(ctx context.Context, nodes []string) (readiness.SelfTest, error)
@@ -175,6 +176,7 @@ type Recovery interface {
 
 // Upstream queries other servers with the instance's primary_conninfo.
 type Upstream interface {
+	AdvancePrimarySlot(ctx context.Context, slot string, to wal.LSN) error // see logical.AdvanceOnPrimary
 	AskPrimary(ctx context.Context) (remote.Upstream, error)
 	AskPrimaryClosed(ctx context.Context, held datadir.WALPosition) (remote.Upstream, error)
 	AskPrimaryOrUseFiles(ctx context.Context) (remote.Upstream, error)

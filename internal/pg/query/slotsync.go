@@ -27,6 +27,11 @@ func (c *Conn) EndSlotSyncSessions(ctx context.Context) (bool, error) {
 	return err == nil && len(tables) == 1 && len(tables[0]) > 0, err
 }
 
+// SlotFailoverCommand returns the replication command that gives a slot failover=true. SQL has no equivalent.
+func SlotFailoverCommand(slot string) string {
+	return "ALTER_REPLICATION_SLOT " + quotedName(slot) + " (FAILOVER)"
+}
+
 // SlotSyncMajor is the first version that copies logical slots to the standbys.
 const SlotSyncMajor = 17
 

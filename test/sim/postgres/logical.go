@@ -10,6 +10,7 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/pg/logical"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/test/sim/machine"
 )
 
@@ -43,6 +44,14 @@ func (i *instance) ConfiguredSlots(ctx context.Context) (logical.State, error) {
 
 // PrimarySlots is never needed, because no node has a logical slot.
 func (*instance) PrimarySlots(context.Context) (logical.State, error) { return logical.State{}, nil }
+
+// AdvancePrimarySlot is never needed either.
+func (*instance) AdvancePrimarySlot(context.Context, string, wal.LSN) error {
+	return errors.ErrUnsupported
+}
+
+// SetSlotFailover is never needed either.
+func (*instance) SetSlotFailover(context.Context, string) error { return errors.ErrUnsupported }
 
 // OpenSubscriber is never needed, because no node has a subscription.
 func (*instance) OpenSubscriber(context.Context, string) (system.Subscriber, error) {
