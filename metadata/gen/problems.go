@@ -128,8 +128,13 @@ var codes = []problem{
 		"Raise `--query-timeout`"},
 	{"logical-failover-unused", "`logical_failover=true` has no effect",
 		"Use PostgreSQL 17 or newer, leave `slots` on, and leave `synchronized_standby_slots` to the agent"},
+	{"logical-slot-at-risk", "A failover would lose a logical slot that could survive it",
+		"Give the slot `failover = true`, or let the standby [copy it](topologies.md#logical-replication)"},
 	{"logical-slot-left-behind", "A standby has a logical slot from its time as the primary",
 		"Drop the slot there"},
+	{"logical-slot-unprotected", "A failover would lose a logical slot: PostgreSQL is older than 17, or the slot " +
+		"lacks `failover = true` and `logical_failover` is `false`",
+		"Upgrade PostgreSQL, or give the slot `failover = true`. Otherwise re-create the slot after a failover"},
 	{"login-refused", "A node would be unable to log in as a standby after a switchover, a failover or a restart",
 		"Correct the password, role, certificate or `pg_hba.conf`, as `pgsqlms status` says"},
 	{"login-unanswered", "The node did not answer a standby's test login, or had no free WAL sender",

@@ -38,8 +38,7 @@ func (j *checker) logicalSlots() {
 	}
 	copied, left := logicalSlotNames(primary.Slots)
 	if len(left) > 0 {
-		expected, todo := "a consumer that can start over after a failover",
-			"upgrade to PostgreSQL 17 or newer, which copies logical slots to the standbys"
+		expected, todo := "a consumer that can start over after a failover", diagnosis.UpgradeForSlots
 		if datadir.Major(primary.Settings["server_version"]) >= query.SlotSyncMajor {
 			expected, todo = "failover=true, with which the standbys have the slot, too", diagnosis.EnableFailover
 		}

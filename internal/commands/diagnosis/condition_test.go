@@ -451,9 +451,14 @@ var examples = map[diagnosis.Code]func(*cluster){
 	"unlogged-will-be-emptied":  func(f *cluster) { f.Unlogged = maybe.Answered(unlogged.List{Count: 1}) },
 	"logical-slot-will-be-lost": func(f *cluster) { f.hasSlots("n1", query.Slot{Name: "cdc", Logical: true}) },
 	diagnosis.SlotLeftBehind:    func(f *cluster) { f.hasSlots("n3", query.Slot{Name: "cdc", Logical: true}) },
+	"logical-slot-unprotected":  func(f *cluster) { f.hasSlots("n1", query.Slot{Name: "cdc", Logical: true}) },
 	"logical-failover-unused":   func(f *cluster) { f.Resource.Params["logical_failover"] = "true" },
 	"slots-refused":             func(f *cluster) { f.Resource.Params["slots"] = "true" },
 	diagnosis.CommitLowered:     func(f *cluster) { f.CIB.Properties[crm.PropertyName("pgsqld")] += " lowered=off" },
+	"logical-slot-at-risk": func(f *cluster) {
+		f.runs("17.2")
+		f.hasSlots("n1", query.Slot{Name: "cdc", Logical: true})
+	},
 	"slot-invalidated": func(f *cluster) {
 		f.hasSlots("n1", query.Slot{Name: "barman", Status: query.SlotLost})
 	},

@@ -23,6 +23,10 @@ const (
 // logicalConditions concern the logical slots that a change of the primary has lost, or would lose.
 var logicalConditions = []Condition{
 	{Code: SlotLeftBehind, Check: LogicalCheck, Level: LevelWarning, Shown: InStatus, OfNode: slotsLeftBehind},
+	{Code: "logical-slot-at-risk", Check: LogicalCheck, Level: LevelWarning, Shown: InStatus | InAlerts,
+		Find: func(d *Diagnosis) []Case { return d.slotsAtRisk(true) }},
+	{Code: "logical-slot-unprotected", Check: LogicalCheck, Level: LevelWarning, Shown: InStatus,
+		Find: func(d *Diagnosis) []Case { return d.slotsAtRisk(false) }},
 	{Code: "logical-failover-unused", Check: LogicalCheck, Level: LevelWarning, Shown: InStatus | InCheck,
 		Find: func(d *Diagnosis) []Case {
 			why, todo := d.whyNoLogicalFailover()
@@ -89,14 +93,20 @@ const (
 
 // EnableFailover is the remedy for a logical slot that the standbys do not copy. Only the subscriber knows the name.
 const EnableFailover = "on the subscriber, while the subscription is disabled: " +
-	"alter subscription NAME set (failover = true)"
+	"alter subscription NAME set (failover = true); for another consumer, while it is stopped, on the primary: " +
+	`psql "dbname=postgres replication=database" -c 'ALTER_REPLICATION_SLOT NAME (FAILOVER)'`
+
+// UpgradeForSlots is the remedy before PostgreSQL 17.
+const UpgradeForSlots = "upgrade to PostgreSQL 17 or newer, which copies logical slots to the standbys; until then, " +
+	"re-create the slot after a failover, and let its consumer copy the data again"
 
 // lossTexts has the explanation and the remedy of each loss.
 var lossTexts = map[SlotLoss]struct{ why, todo string }{
 	LossVersion: {"PostgreSQL before 17 copies no slots",
 		"stop the writes and let its consumer catch up first; afterwards re-create the slot on the new primary"},
-	LossNoFailover: {"it was made without failover=true", EnableFailover},
-	LossNoCopy:     {"that node has no valid copy of it", "pgsqlms check, which says what the standby lacks"},
+	LossNoFailover: {"it does not have failover=true", EnableFailover},
+	LossNoCopy: {"that node has no valid copy of it",
+		"if that lasts a minute: pgsqlms check, and see what the slotsync worker writes to that node's PostgreSQL log"},
 	LossNotReady: {"the copy on that node is not ready yet",
 		"run the command again when the consumer has read some more"},
 	LossUnknown: {"that node has not said whether it has a copy", "pgsqlms status"},
@@ -113,6 +123,60 @@ func (l LostSlot) Finding() Finding {
 		Found:    "logical slot " + l.Slot + verb + " when " + l.Target + " becomes the primary: " + text.why,
 		Expected: "a synchronized copy: without one, its consumer receives nothing more", ToDo: text.todo,
 	}
+}
+
+// SlotsLostInFailover returns a finding for each logical slot that is lost if one of the candidates is promoted now.
+func (d *Diagnosis) SlotsLostInFailover(candidates []string) (found Findings) {
+	for _, lost := range d.lostInFailover(candidates) {
+		found = append(found, lost.inFailover())
+	}
+	return found
+}
+
+// lostInFailover has a slot only once, and without a target, if no standby can have it.
+func (d *Diagnosis) lostInFailover(candidates []string) (all LostSlots) {
+	for _, target := range candidates {
+		for _, lost := range d.SlotsLostBy(d.Primary, target) {
+			if lost.Reason == LossVersion || lost.Reason == LossNoFailover {
+				lost.Target = ""
+			}
+			if !slices.Contains(all, lost) && !logical.IsForTableSync(lost.Slot) {
+				all = append(all, lost)
+			}
+		}
+	}
+	return all
+}
+
+// inFailover is Finding for a change of the primary that nobody has planned.
+func (l LostSlot) inFailover() Finding {
+	found := l.Finding()
+	if l.Target == "" {
+		found.Found = "a failover loses logical slot " + l.Slot + ": " + lossTexts[l.Reason].why
+	}
+	if l.Reason == LossVersion {
+		found.ToDo = UpgradeForSlots
+	}
+	return found
+}
+
+// slotsAtRisk reports the slots that a failover to a standby would lose: either those that are meant to survive it, or
+// the others. A standby that has not answered has its own finding.
+func (d *Diagnosis) slotsAtRisk(meant bool) (found []Case) {
+	var standbys []string
+	for _, v := range d.Nodes {
+		if v.hasAnswered() && v.report.InRecovery && v.Name != d.Primary && d.Topology.Node(v.Name).MayBePrimary() {
+			standbys = append(standbys, v.Name)
+		}
+	}
+	for _, lost := range d.lostInFailover(standbys) {
+		accepted := lost.Reason == LossVersion ||
+			lost.Reason == LossNoFailover && !survey.Parameters(d.Resource).LogicalFailover
+		if accepted != meant {
+			found = append(found, Case{Finding: lost.inFailover()})
+		}
+	}
+	return found
 }
 
 // SlotsLostBy returns the logical slots that a switchover between two nodes loses. It leaves out those that are invalid

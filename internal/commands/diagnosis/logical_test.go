@@ -97,3 +97,32 @@ func TestSlotLeftBehind(t *testing.T) {
 		assert.Equal(t, c.want, diagnosis.Of(f.Survey).Has(diagnosis.SlotLeftBehind), name)
 	}
 }
+
+func TestStatusNamesTheSlotsThatAFailoverLoses(t *testing.T) {
+	plain := query.Slot{Name: "cdc", Logical: true}
+	copied := query.Slot{Name: "cdc", Logical: true, Failover: true, Synced: true}
+	for name, c := range map[string]struct {
+		version          string
+		primary, standby query.Slot
+		want             []diagnosis.Code
+	}{
+		"before 17":        {"16.4", plain, query.Slot{}, []diagnosis.Code{"logical-slot-unprotected"}},
+		"without failover": {"17.2", plain, query.Slot{}, []diagnosis.Code{"logical-slot-at-risk"}},
+		"a table's copy":   {"17.2", query.Slot{Name: "pg_1_sync_2_3", Logical: true}, query.Slot{}, nil},
+		"one copy":         {"17.2", copied, query.Slot{}, []diagnosis.Code{"logical-slot-at-risk"}},
+		"two copies":       {"17.2", copied, copied, nil},
+	} {
+		f := healthy(t)
+		f.runs(c.version)
+		f.hasSlots("n1", c.primary)
+		f.hasSlots("n3", c.standby)
+		f.Local.Report.Slots = []query.Slot{copied}
+		var codes []diagnosis.Code
+		for _, one := range diagnosis.Of(f.Survey).Causes() {
+			codes = append(codes, one.Code)
+			assert.Equal(t, diagnosis.LevelWarning, one.Level, name)
+			assert.Contains(t, one.Found, "logical slot cdc", name)
+		}
+		assert.Equal(t, c.want, codes, name)
+	}
+}

@@ -302,6 +302,19 @@ func TestTheTieBreakerDecidesBetweenHalves(t *testing.T) {
 	}
 }
 
+func TestTheForecastNamesLostSlots(t *testing.T) {
+	d := withVotes(t, "healthy", func(f *survey.Survey) {
+		primary := f.Others["n1"]
+		primary.Report.Slots = []query.Slot{{Name: "cdc", Logical: true}}
+		f.Others["n1"] = primary
+	})
+	notes := forecast.IfLost(d, "n1").Notes
+	require.Len(t, notes, 1)
+	assert.Contains(t, notes[0], "a failover loses logical slot cdc")
+	assert.Contains(t, notes[0], diagnosis.UpgradeForSlots)
+	assert.Empty(t, forecast.IfLost(d, "n2").Notes)
+}
+
 func TestThereIsNoForecast(t *testing.T) {
 	_, err := lossViewOf(withVotes(t, "healthy", unchanged), []string{"n4"})
 	assert.True(t, cli.IsUsage(err), err)

@@ -202,13 +202,16 @@ func (f *forecaster) lostMembers() []string {
 	})
 }
 
-// noteRisksOfFailover adds what a failover depends on.
+// noteRisksOfFailover adds what a failover depends on, and the logical slots that it loses.
 func (f *forecaster) noteRisksOfFailover() {
 	for _, node := range f.lostMembers() {
 		if f.d.FencingNeedsPower(node) {
 			f.Notes = append(f.Notes, "if the management controller of "+node+" loses its power too, the fencing "+
 				"fails, and no node is promoted until an administrator confirms that the node is off")
 		}
+	}
+	for _, lost := range f.d.SlotsLostInFailover(f.Candidates) {
+		f.Notes = append(f.Notes, lost.Sentence()+"; to do: "+lost.ToDo)
 	}
 }
 
