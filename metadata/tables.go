@@ -18,6 +18,12 @@ var attributes = []Attribute{
 	{"RESOURCE-status", "node attribute, until the node's reboot",
 		"what is wrong with a standby, or for which vote it waits; absent when all is well"},
 	{"RESOURCE-apply-delay", "node attribute, permanent", "a standby's `recovery_min_apply_delay`; absent without one"},
+	{"RESOURCE-flaws", "node attribute, permanent",
+		"what [ranks the node down](commands.md#could-the-next-primary-serve), such as `library:1`; " +
+			"absent on a sound node"},
+	{"RESOURCE-inventory", "node attribute, permanent",
+		"a checksum that the primary writes when its libraries or failover slots change, so that the standbys " +
+			"compare theirs again"},
 	{"ADDRESS-link", "node attribute, until the node's reboot",
 		"whether the node's link to the network of the virtual IP is `up` or `down`. ADDRESS stands for the name of " +
 			"the virtual IP's resource. The attribute exists only if [a constraint refers to " +

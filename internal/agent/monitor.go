@@ -196,7 +196,7 @@ func (a *agent) monitorRole(ctx context.Context, status query.Status) (ocf.ExitC
 	if !status.Streams() && !a.Storage.IsStalled() {
 		a.Archive.MakeRoom(ctx)
 	}
-	a.SelfTest.Monitor(ctx, status, a.Nodes.Last())
+	a.Flaws.Monitor(ctx, status, a.SelfTest.Monitor(ctx, status, a.Nodes.Last()))
 	return ocf.Success, nil
 }
 
@@ -228,7 +228,7 @@ func (a *agent) monitorPrimary(ctx context.Context, status query.Status) (ocf.Ex
 		a.Archive.Monitor(ctx, status)
 		a.Slots.MonitorPrimary(ctx, status)
 		a.Divergence.HastenCheckpoint(ctx, status.Current.Timeline)
-		a.SelfTest.Monitor(ctx, status, a.Nodes.Last())
+		a.Flaws.Monitor(ctx, status, a.SelfTest.Monitor(ctx, status, a.Nodes.Last()))
 		a.Ballots.AllowPromotion(ctx)
 		a.Subscriptions.Monitor(ctx, status)
 	}

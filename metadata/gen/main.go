@@ -69,8 +69,8 @@ func reasons() []metadata.Reason {
 var scores = []metadata.Score{
 	{Value: election.ScorePrimary, Meaning: "is the primary"},
 	{Value: election.ScoreBest,
-		Meaning: "is the best standby. Standbys are ranked by their priority, and at equal priority by their amount " +
-			"of WAL; the next ones have 990, 980, and so on"},
+		Meaning: "is the best standby. Standbys are ranked by their flaws, then by their priority, and then by " +
+			"their amount of WAL; the next ones have 990, 980, and so on"},
 	{Value: election.ScoreFirstStart,
 		Meaning: "is to be promoted, because it was the last primary or has won the election. This score is used " +
 			"while no other node has a score yet"},

@@ -115,7 +115,7 @@ var codes = []problem{
 	{"just-started", "The standby was started less than 10 s ago, and does not stream yet",
 		"Wait"},
 	{"libraries-differ",
-		"The node lacks a library that the primary's node has. The first ten databases do not use the library, but " +
+		"The node lacks a library that another node has. The first ten databases do not use the library, but " +
 			"the other databases were not checked",
 		"Install the same packages on all nodes"},
 	{"libraries-unknown", "The node lacks a library, and it is not known whether a database uses it",

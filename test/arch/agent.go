@@ -22,7 +22,7 @@ var agentFloors = [][]string{
 	{"server"},
 	{"score", "encryption"},
 	{"record", "slots", "outsider"},
-	{"judge", "promotion", "syncrep", "upstream", "crash", "archive", "subscription"},
+	{"judge", "promotion", "syncrep", "upstream", "crash", "archive", "subscription", "flaws"},
 	{"diverge", "vote/ballot", "restart"},
 	{"vote/hold", "primary"},
 	{"vote"},

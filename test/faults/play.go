@@ -57,6 +57,7 @@ type Play struct {
 	rejoined []string       // nodes on which the runner ran "pgsqlms rejoin"
 	started  map[string]int // how often Pacemaker of a node was started after it had ended for good
 	losses   []Loss
+	lack     lack      // of the trouble missingLibrary
 	verdicts []Verdict // watchStatus has them until endMeanwhile
 
 	absent      atomic.Pointer[string] // the node of the trouble absentStandby, until it returns

@@ -121,11 +121,53 @@ func (p *Play) createExtension(ctx context.Context) error {
 func (p *Play) removeLibrary(ctx context.Context) error {
 	node := pick(p.Rand, p.Standbys)
 	p.note("%s lacks hstore", node)
-	return p.script(ctx, node, "rm "+p.Lab.PGBin()+"/../lib/hstore.so")
+	if err := p.script(ctx, node, "rm "+p.Lab.PGBin()+"/../lib/hstore.so"); err != nil {
+		return err
+	}
+	err := lab.Await(ctx, time.Minute, time.Second, func(ctx context.Context) error {
+		return p.script(ctx, node, "crm_attribute -t nodes -N "+node+" -n "+lab.Resource+"-flaws -Gq | grep -q library")
+	})
+	p.lack = lack{node: node, ranked: time.Now().Add(scoredWithin)}
+	return errors.Join(err, lab.Pause(ctx, scoredWithin))
+}
+
+// scoredWithin is how soon the primary's monitor has given the scores for a flaw.
+const scoredWithin = 5 * time.Second
+
+// lack is the standby without the library, and since when it is ranked last.
+type lack struct {
+	node   string
+	ranked time.Time
+}
+
+// passedOver returns a standby that should have got the first promotion instead of the one without the library: it has
+// run all along, and has voted with as much WAL. One with less may have failed to fetch the rest.
+func (l lack) passedOver(logs map[string]NodeLog, standbys []string) string {
+	all := allPromotions(logs)
+	first := slices.IndexFunc(all, func(p promotion) bool { return p.At.After(l.ranked) })
+	if first < 0 || all[first].node != l.node {
+		return ""
+	}
+	mine, elected := candidacy(logs[l.node], l.ranked, all[first].At)
+	votes := votesAgainst(logs, nil, all[first], l.ranked)
+	for _, node := range standbys {
+		vote, voted := votes[node]
+		restarted := slices.ContainsFunc(logs[node].Starts, func(at time.Time) bool {
+			return at.After(l.ranked) && at.Before(all[first].At)
+		})
+		if elected && voted && !restarted && vote.Position.Compare(mine.Position) >= 0 {
+			return node
+		}
+	}
+	return ""
 }
 
 func (p *Play) lostExtension(ctx context.Context) (*Loss, error) {
 	const undefinedFile = "58P01"
+	if sound := p.lack.passedOver(p.logs(), p.Standbys); sound != "" {
+		what := p.lack.node + " was promoted without the library of an extension, although " + sound + " was sound"
+		return &Loss{What: what, Traceless: true}, nil
+	}
 	primary, err := p.Lab.Primary(ctx)
 	if err != nil {
 		return nil, err

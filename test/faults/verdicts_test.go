@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"pgsqlms/internal/commands/writer"
+	"pgsqlms/internal/pg/wal"
 )
 
 const (
@@ -75,5 +76,27 @@ func TestLosses(t *testing.T) {
 	assert.Equal(t, []Invariant{I12, I13}, invariants(breachesOf(e, a)), "a loss counts once, and each verdict on it")
 	for _, status := range []string{"reserved", "extended", "unreserved"} {
 		assert.Nil(t, slotLoss("n1", status, false), status)
+	}
+}
+
+func TestASoundStandbyIsPassedOver(t *testing.T) {
+	ranked := time.Now()
+	at := func(seconds time.Duration) time.Time { return ranked.Add(seconds * time.Second) }
+	for name, c := range map[string]struct {
+		sound NodeLog
+		want  string
+	}{
+		"the same WAL":   {NodeLog{Votes: []Vote{{At: at(5), Position: wal.Position{LSN: 100}}}}, "n3"},
+		"less WAL":       {NodeLog{Votes: []Vote{{At: at(5), Position: wal.Position{LSN: 99}}}}, ""},
+		"it has no vote": {NodeLog{}, ""},
+		"it has restarted": {
+			NodeLog{Starts: []time.Time{at(4)}, Votes: []Vote{{At: at(5), Position: wal.Position{LSN: 100}}}}, "",
+		},
+	} {
+		logs := map[string]NodeLog{"n3": c.sound, "n2": {
+			Votes:      []Vote{{At: at(5), Candidate: true, Position: wal.Position{LSN: 100}}},
+			Promotions: []Promotion{{At: at(6)}},
+		}}
+		assert.Equal(t, c.want, lack{node: "n2", ranked: ranked}.passedOver(logs, []string{"n2", "n3"}), name)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/agent/crash/claim"
 	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/encryption"
+	"pgsqlms/internal/agent/flaws"
 	"pgsqlms/internal/agent/judge"
 	"pgsqlms/internal/agent/leftover"
 	"pgsqlms/internal/agent/nodestatus"
@@ -104,6 +105,7 @@ type Parts struct {
 	Primary    *primary.Monitor
 	TLS        *encryption.Enforcer
 	SelfTest   *nodestatus.SelfTester
+	Flaws      *flaws.Publisher
 	Leftovers  *leftover.Finder
 
 	Subscriptions *subscription.Corrector
@@ -187,6 +189,7 @@ func (a *Parts) wireProtocols() {
 		Attributes: a.Attributes, Slots: a.Slots, Records: a.Records,
 	}
 	a.Slots.KeepGaps = a.Archive.KeepGaps
+	a.Flaws = &flaws.Publisher{Env: a.Env, State: section[flaws.State](a), Nodes: a.Nodes, Records: a.Records}
 	a.KeptRows = &promotion.RowDiscarder{Env: a.Env, Records: a.Records}
 	a.Outsiders = &outsider.Fetcher{
 		Env: a.Env, State: section[outsider.State](a), Launcher: a.Launcher, Dir: a.Dir, Nodes: a.Nodes,

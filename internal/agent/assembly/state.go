@@ -9,6 +9,7 @@ import (
 	"pgsqlms/internal/agent/crash"
 	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/encryption"
+	"pgsqlms/internal/agent/flaws"
 	"pgsqlms/internal/agent/judge"
 	"pgsqlms/internal/agent/leftover"
 	"pgsqlms/internal/agent/nodestatus"
@@ -76,6 +77,7 @@ type ActionState struct {
 	SubscriptionState
 	EncryptionState
 	ClientsState
+	FlawsState
 
 	CreatedAt time.Time `json:"created,omitzero"` // see state.Store.CreatedAt
 }
@@ -89,6 +91,7 @@ type (
 	ReplayState     = replay.State
 	PromotionState  = promotion.State
 	RecordState     = record.State
+	FlawsState      = flaws.State
 	JudgeState      = judge.State
 	StandbyState    = standby.State
 	BallotState     = ballot.State
@@ -130,6 +133,7 @@ func (m ActionState) keptByStart() ActionState {
 		HostsState:      m.HostsState,
 		ArchiveState:    m.ArchiveState.KeptByStart(),
 		AddressesState:  m.AddressesState,
+		FlawsState:      flaws.State{Inventory: m.Inventory},
 		DelayState:      m.DelayState,
 		AttributeState:  m.AttributeState.KeptByStart(),
 		CreatedAt:       m.CreatedAt,

@@ -19,8 +19,7 @@ import (
 )
 
 // SelfTester publishes what the commands on other nodes cannot ask for: this node's disk space, its libraries, and
-// whether it could log in at the other nodes. No decision of an agent depends on it, and no failure here fails an
-// action.
+// whether it could log in at the other nodes. No failure here fails an action.
 type SelfTester struct {
 	action.Env
 	Attributes *attribute.Publisher
@@ -34,10 +33,10 @@ const (
 )
 
 // Monitor runs the test if it is due, with a login at each node that may be the primary. It starts no process unless
-// the result has changed.
-func (t *SelfTester) Monitor(ctx context.Context, status query.Status, all topology.Topology) {
+// the result has changed. It returns the result, or nil if there is no new one.
+func (t *SelfTester) Monitor(ctx context.Context, status query.Status, all topology.Topology) *nodereport.SelfTest {
 	if !t.Req.Recurring() || t.Req.Node() == "" || !t.Attributes.Due(attribute.SelfTest, selfTestInterval) {
-		return
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
 	defer cancel()
@@ -51,7 +50,9 @@ func (t *SelfTester) Monitor(ctx context.Context, status query.Status, all topol
 		if err := t.Attributes.Publish(ctx, attribute.SelfTest, report.String()); err != nil {
 			t.Log.Debugf("the result of the self-test is not published: %v", err)
 		}
+		return &report
 	}
+	return nil
 }
 
 // AfterFailure publishes why an action has failed, and the disk space, which may be the cause. Perhaps no monitor

@@ -37,6 +37,9 @@ type TopologyReader struct {
 // Last returns the topology that was read last, which is empty if there is none.
 func (r *TopologyReader) Last() topology.Topology { return r.State.Get().Topology }
 
+// ReadAt returns when Last was read.
+func (r *TopologyReader) ReadAt() time.Time { return r.State.Get().TopologyReadAt }
+
 // LinkedAddresses returns the virtual IPs that were read with Last.
 func (r *TopologyReader) LinkedAddresses() []crm.Address { return r.State.Get().LinkedAddresses }
 

@@ -34,7 +34,11 @@ func (sc *Scorer) Update(
 		return false, err // a partial read is not remembered
 	}
 	failpoint.Hit("monitor-scores")
-	wanted := sc.keepOrder(&m, election.Scores(sc.input(self, status, m, h)))
+	input := sc.input(self, status, m, h)
+	if !maps.Equal(input.Priority, m.Priorities) { // only an order by the amount of WAL can wait
+		m.Priorities, m.ReorderedAt = input.Priority, time.Time{}
+	}
+	wanted := sc.keepOrder(&m, election.Scores(input))
 	sc.unmarkStandbys(ctx, self, newPrimary, m.Scores, wanted)
 	err = sc.write(ctx, m.Scores, wanted)
 	m.Scores = wanted

@@ -30,7 +30,8 @@ type State struct {
 	Scores      map[string]int `json:"scores,omitempty"`
 	Nodes       []string       `json:"nodes,omitempty"`
 	Verified    time.Time      `json:"verified,omitzero"`
-	ReorderedAt time.Time      `json:"ordered,omitzero"` // when the order of the standbys last changed
+	ReorderedAt time.Time      `json:"ordered,omitzero"`     // when the order of the standbys last changed
+	Priorities  map[string]int `json:"priorities,omitempty"` // by which the last monitor has ordered them
 
 	// The standbys that streamed or caught up at the last monitor. When that changes, a node may have come back without
 	// its score.

@@ -165,6 +165,10 @@ func (l localPostgres) SelfTest(ctx context.Context, nodes []string) (readiness.
 	})
 }
 
+func (l localPostgres) Needs(ctx context.Context) (readiness.Needs, error) {
+	return readiness.ReadNeeds(ctx, l.Instance)
+}
+
 func (l localPostgres) HasSafetyCopy() bool { return rejoin.Of(l.Instance).HasSafetyCopy() }
 
 // volumeWait limits the query to systemd, which only improves an exit reason.

@@ -68,6 +68,7 @@ type Postgres interface {
 
 	// SelfTest is readiness.Test. It, too, returns soon after ctx has ended.
 	SelfTest(ctx context.Context, nodes []string) (readiness.SelfTest, error)
+	Needs(ctx context.Context) (readiness.Needs, error) // see readiness.ReadNeeds
 }
 
 // Installation reads PostgreSQL's programs and configuration.

@@ -10,7 +10,6 @@ import (
 	"pgsqlms/internal/agent/nodestatus"
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/peers"
-	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/agent/vote/ballot"
 	"pgsqlms/internal/election"
@@ -157,8 +156,8 @@ func (v *Voter) nominateAmong(
 		return result, err
 	}
 
-	// A standby that lagged under the last primary loses its priority.
-	vacancy.Setup = peers.Ranked(vacancy.Setup, score.HealthyRanks(described, scores))
+	// A standby that lagged under the last primary loses its rank.
+	vacancy.Setup = peers.Ranked(vacancy.Setup, described.HealthyRanks(scores))
 	vacancy.Setup.Unfetchable = !v.Outsiders.Fetchable()
 	if nomination, forced := v.forcedNomination(permit, vacancy); forced {
 		return v.giveFirstScore(ctx, vacancy, nomination, scores)

@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
-	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
@@ -217,7 +216,7 @@ func TestAnOldScoreOfADelayedStandbyIsNoCandidacy(t *testing.T) {
 
 func TestAStandbyThatLaggedLosesItsPriority(t *testing.T) {
 	all := topology.Topology{{Name: "b", Priority: 1}, {Name: "c", Priority: 2}}
-	kept := score.HealthyRanks(all, map[string]int{"b": election.ScoreSuspended, "c": election.ScoreNotReady})
+	kept := all.HealthyRanks(map[string]int{"b": election.ScoreSuspended, "c": election.ScoreNotReady})
 	assert.Equal(t, map[string]int{"b": 1}, kept.Priorities())
 }
 

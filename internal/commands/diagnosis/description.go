@@ -24,6 +24,8 @@ type Description struct {
 	NoLoadBalance bool    `json:"noloadbalance"`      // it is kept out of the health check /replica
 	Upstream      string  `json:"upstream,omitempty"` // the node from which a cascading standby is to stream
 	NotJoined     bool    `json:"-"`                  // it is without PostgreSQL only until pgsqlms join
+	// why other nodes are promoted first, whatever their priority
+	Flaws []string `json:"flaws,omitempty"`
 }
 
 // describe fills in what a node is for. A standby's own answer has a delay that its agent has not published yet.
@@ -36,6 +38,9 @@ func (d *Diagnosis) describe(v *Node) {
 		MayBePrimary: n.MayBePrimary(), OnlyVotes: n.OnlyVotes, BannedBy: n.BannedBy, DelaySeconds: n.Delay.Seconds(),
 		Priority: n.Priority, NoSync: n.NoSync, NoLoadBalance: n.NoLoadBalance, Upstream: n.Upstream,
 		NotJoined: d.HasNotJoined(v.Name),
+	}
+	if d.Topology.IsOutranked(n) {
+		v.Description.Flaws = n.Flaws.Texts()
 	}
 	holdsWAL := v.report == nil || v.report.AwaitsDelay() // any other cause is soon in the status of its agent
 	v.AwaitsDelay = n.Delay > 0 && v.State == StateNotStreaming && v.withoutStatus() &&
@@ -60,6 +65,7 @@ func (n Description) String() string {
 	}
 	add(!n.MayBePrimary && !n.NotJoined, "never the primary ("+n.whyNeverPrimary()+")")
 	add(n.Priority != 0, fmt.Sprintf("priority %d", n.Priority))
+	add(len(n.Flaws) > 0, "ranked down for "+console.And(n.Flaws))
 	add(n.NoSync, "nosync")
 	add(n.NoLoadBalance, "noloadbalance")
 	add(n.Upstream != "", "upstream "+n.Upstream)

@@ -37,6 +37,11 @@ func (d *Diagnosis) ElectionSetup() election.Setup {
 	}
 }
 
+// HealthyPriorities returns the priorities by which the agents nominate: a node that has lagged has no advantage.
+func (d *Diagnosis) HealthyPriorities() map[string]int {
+	return d.Topology.HealthyRanks(promotionScores(d)).Priorities()
+}
+
 // MayVoteOffline reports whether an election could get a vote from the files of an instance that is stopped on
 // purpose. That takes a probe, which a node does not get after a failure.
 func (d *Diagnosis) MayVoteOffline(v *Node) bool {

@@ -64,7 +64,7 @@ var readinessConditions = []Condition{
 			}
 			return Unanswered("whether a database uses a library that it lacks ("+strings.Join(lacking, ", ")+")",
 				d.Readiness.Needs.Failure(),
-				"install the same packages on "+v.Name+" as on "+d.PromotedNode()+"; or "+askLonger)
+				"install the same packages on "+v.Name+" as on "+d.NodeWithLibrary(lacking[0])+"; or "+askLonger)
 		}},
 	{Code: LoginUnanswered, Check: readinessCheck, Level: LevelWarning, Shown: InStatus, Blocks: WarnsSwitchover,
 		OfNode: unansweredLogins},
@@ -205,7 +205,7 @@ func missingLibraries(d *Diagnosis, v *Node) (found []Case) {
 			found = append(found,
 				Report(fmt.Sprintf("the library %q is missing, which is used in %s", library, databasesText(databases)),
 					"the libraries that the databases use", "install its package on "+v.Name+", as on "+
-						d.PromotedNode())...)
+						d.NodeWithLibrary(library))...)
 		}
 	}
 	return found
@@ -218,10 +218,14 @@ func differentLibraries(d *Diagnosis, v *Node) []Case {
 	lacking := slices.DeleteFunc(d.LibrariesLacking(v.Name), func(library string) bool {
 		return len(needs.Libraries[library]) > 0
 	})
-	return ReportIf(err == nil && needs.Unsearched > 0 && len(lacking) > 0,
+	if err != nil || needs.Unsearched == 0 || len(lacking) == 0 {
+		return nil
+	}
+	other := d.NodeWithLibrary(lacking[0])
+	return Report(
 		fmt.Sprintf("it lacks libraries that %s has (%s); whether one of %s uses them was not checked",
-			d.PromotedNode(), strings.Join(lacking, ", "), console.Plural(needs.Unsearched, "further database")),
-		"the same libraries on all nodes", "install the same packages on "+v.Name+" as on "+d.PromotedNode())
+			other, strings.Join(lacking, ", "), console.Plural(needs.Unsearched, "further database")),
+		"the same libraries on all nodes", "install the same packages on "+v.Name+" as on "+other)
 }
 
 // databasesText names the first of some databases. An empty name stands for a role's sessions.

@@ -126,3 +126,21 @@ func TestOnlyCollationsInUseMustAgree(t *testing.T) {
 		assert.Equal(t, differs, diagnosis.Of(f.Survey).Has("nodes-differ-in-sort-order"))
 	}
 }
+
+func TestAFlawOutweighsThePriorityOfATarget(t *testing.T) {
+	f := healthy(t)
+	f.attribute("n2", "flaws", "slot:1")
+	f.attribute("n3", "priority", "-5")
+	d, move := switchover.Diagnose(f.Survey, "")
+	assert.Equal(t, "n3", move.Target)
+	assert.Equal(t, "ranked down for no ready copy of a logical slot", d.Nodes[1].Description.String())
+}
+
+func TestAPrimaryWithoutALibraryIsAProblem(t *testing.T) {
+	f := healthy(t)
+	f.tested("n1", func(t *nodereport.SelfTest) { t.Libraries = []string{"plpgsql"} })
+	f.Readiness.Needs = maybe.Answered(readiness.Needs{Libraries: map[string][]string{"hstore": {"shop"}}})
+	d, move := switchover.Diagnose(f.Survey, "")
+	assert.True(t, diagnosis.Of(f.Survey).Has("library-missing"))
+	assert.Empty(t, d.Select(func(one diagnosis.Case) bool { return one.StopsSwitchover("n1", move.Target) }))
+}

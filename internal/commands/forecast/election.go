@@ -59,6 +59,7 @@ func (f *forecaster) elect() {
 		f.Outcome, f.Reason = NoFailover, n.Node+" has the most WAL, and lags by more than maxlag"
 	case n.Node != "":
 		f.Outcome, f.Primary, f.Candidates = Failover, n.Node, f.candidates(v, n.Node)
+		f.notePassedOver()
 		if n.Outcome.Fetch.Needed() {
 			f.Notes = append(f.Notes, "the promotion needs "+n.Outcome.Fetch.Subject()+", from restore_command")
 		}
@@ -66,6 +67,18 @@ func (f *forecaster) elect() {
 		f.Outcome, f.Awaited, f.Reason = ElectionWaits, election.AwaitedNodes(n.Awaits), n.Outcome.AwaitedText()
 	default:
 		f.Outcome, f.Reason = NoFailover, "none of the other nodes may be promoted; pgsqlms explain --verbose says why"
+	}
+}
+
+// notePassedOver names the standbys that their flaws keep from being candidates. One of them is promoted after all if
+// it has more WAL than the others, and they fail to fetch that.
+func (f *forecaster) notePassedOver() {
+	for _, n := range f.left {
+		flaws := n.Description.Flaws
+		if len(flaws) > 0 && n.Follows() && n.Description.MayBePrimary && !slices.Contains(f.Candidates, n.Name) {
+			f.Notes = append(f.Notes, n.Name+" has "+console.And(flaws)+": it is promoted only if "+f.Primary+
+				" cannot get all WAL in time")
+		}
 	}
 }
 
@@ -103,6 +116,7 @@ func (f *forecaster) vacancy() election.Vacancy {
 	}
 	_, unguarded := f.d.GuardOff()
 	v := election.Vacancy{Record: &record, Guard: !unguarded, Setup: f.d.ElectionSetup()}
+	v.Setup.Priority = f.d.HealthyPriorities()
 	byScore := func(a, b *diagnosis.Node) int { return cmp.Compare(b.ScoreOrNegative(), a.ScoreOrNegative()) }
 	for _, n := range slices.SortedStableFunc(slices.Values(f.left), byScore) {
 		if runs := n.Role == diagnosis.RoleStandby && !n.IsDiverged(); runs || f.d.MayVoteOffline(n) {
@@ -110,9 +124,6 @@ func (f *forecaster) vacancy() election.Vacancy {
 		}
 		if slices.ContainsFunc(f.d.PromotionBlockers(n.Name), isLasting) {
 			v.Setup.NeverPrimary = append(v.Setup.NeverPrimary, n.Name)
-		}
-		if n.Score != nil && election.Lagged(*n.Score) && v.Setup.Priority[n.Name] > 0 {
-			delete(v.Setup.Priority, n.Name)
 		}
 	}
 	return v

@@ -147,12 +147,23 @@ func (s *Survey) SelfTestOf(node string) (t nodereport.SelfTest) {
 	return t
 }
 
-// LibrariesLacking returns the libraries that the primary's node has, and this one is known to lack.
+// LibrariesLacking returns the libraries that another node has, and this one is known to lack.
 func (s *Survey) LibrariesLacking(node string) []string {
-	ofPrimary, own := s.SelfTestOf(s.PromotedNode()), s.SelfTestOf(node)
-	return slices.DeleteFunc(slices.Clone(ofPrimary.Libraries), func(name string) bool {
-		return own.Libraries == nil || slices.Contains(own.Libraries, name)
-	})
+	all := map[string]nodereport.SelfTest{}
+	for _, name := range s.NodeNames() {
+		all[name] = s.SelfTestOf(name)
+	}
+	return nodereport.LibrariesLacking(s.SelfTestOf(node).SelfTest, all)
+}
+
+// NodeWithLibrary returns a node that has a library: the primary's, if it does.
+func (s *Survey) NodeWithLibrary(name string) string {
+	for _, node := range append([]string{s.PromotedNode()}, s.NodeNames()...) {
+		if slices.Contains(s.SelfTestOf(node).Libraries, name) {
+			return node
+		}
+	}
+	return ""
 }
 
 // CollationVersions returns the nodes by their version of a provider's collations.

@@ -88,21 +88,21 @@ func planMove(d *diagnosis.Diagnosis, s *Move) {
 	s.Target = cmp.Or(s.Target, bestStandby(d))
 }
 
-// bestStandby returns the streaming standby that may be promoted and has the highest priority, and then score. One that
-// could not serve comes last. It returns "" if there is none.
+// bestStandby returns the streaming standby that may be promoted and has the least flaws, and then the highest priority
+// and score. One that could not serve comes last. It returns "" if there is none.
 func bestStandby(d *diagnosis.Diagnosis) string {
 	blockers := map[string]int{}
 	for _, one := range diagnosis.Of(d.Survey).ServiceBlockers() {
 		blockers[one.About] = 1
 	}
-	best := diagnosis.Node{}
+	best, priority := diagnosis.Node{}, d.Topology.Priorities()
 	for _, n := range d.Nodes {
 		if n.Role != diagnosis.RoleStandby || n.State != diagnosis.StateStreaming || n.ScoreOrNegative() <= 0 ||
 			!n.Description.MayBePrimary {
 			continue
 		}
 		if best.Name == "" || cmp.Or(blockers[best.Name]-blockers[n.Name],
-			n.Description.Priority-best.Description.Priority, n.ScoreOrNegative()-best.ScoreOrNegative()) > 0 {
+			priority[n.Name]-priority[best.Name], n.ScoreOrNegative()-best.ScoreOrNegative()) > 0 {
 			best = n
 		}
 	}

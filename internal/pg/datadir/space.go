@@ -83,6 +83,9 @@ func (s Space) LacksInodes() bool {
 	return s.Files > 0 && s.FreeFiles/(s.Files/100+1) < NearlyFullPercent
 }
 
+// IsNearlyFull reports whether the space or the inodes are nearly used up.
+func (s Space) IsNearlyFull() bool { return s.HasLessThan(NearlyFullPercent) || s.LacksInodes() }
+
 // IsFull reports whether writes fail, or will with the next file.
 func (s Space) IsFull() bool {
 	return s.HasLessThan(NearlyFullPercent) && s.Free < fullBytes || s.Files > 0 && s.FreeFiles == 0

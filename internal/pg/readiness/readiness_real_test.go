@@ -14,6 +14,7 @@ import (
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/pgtest"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/remote"
 )
 
@@ -131,4 +132,24 @@ func TestRealLoginAsAStandby(t *testing.T) {
 	usual, err := i.Conninfo(t.Context())
 	require.NoError(t, err)
 	assert.Equal(t, remote.LoginUnanswered, i.TryStandbyLogin(t.Context(), usual, "127.0.0.2").Cause)
+}
+
+func TestRealOnlyLastingFailoverSlotsAreListed(t *testing.T) {
+	if machine.Major < query.SlotSyncMajor {
+		t.Skip("this version copies no slots")
+	}
+	i, run := started(t, "wal_level = logical")
+	run("", "SELECT pg_create_logical_replication_slot('plain', 'pgoutput')",
+		"SELECT pg_create_logical_replication_slot('copied', 'pgoutput', failover => true)")
+	found, err := Test(t.Context(), i, nil)
+	require.NoError(t, err)
+	assert.Equal(t, []string{"copied"}, found.Slots)
+
+	// A former primary's own slot is no copy.
+	require.NoError(t, os.WriteFile(filepath.Join(i.Config().DataDir, "standby.signal"), nil, 0o644))
+	require.NoError(t, machine.Tool("pg_ctl", "restart", "-D", i.Config().DataDir, "-l",
+		filepath.Join(i.Config().DataDir, "log")))
+	found, err = Test(t.Context(), i, nil)
+	require.NoError(t, err)
+	assert.Empty(t, found.Slots)
 }

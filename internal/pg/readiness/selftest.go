@@ -11,6 +11,7 @@ import (
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/remote"
 )
 
@@ -20,6 +21,7 @@ type SelfTest struct {
 	LowSpace  []datadir.Space `json:"lowSpace,omitempty"`
 	Libraries []string        `json:"libraries,omitempty"` // nil if the server has not answered
 	Locales   Locales         `json:"locales,omitzero"`    // for a command that cannot ask the server
+	Slots     []string        `json:"slots,omitempty"`     // the failover slots that are ready for use
 	// by the node that would refuse this one as its standby
 	Refusals map[string]remote.LoginRefusal `json:"refusals,omitempty"`
 
@@ -57,6 +59,9 @@ func (t *SelfTest) askServers(ctx context.Context, i *pg.Instance, nodes []strin
 		return err
 	}
 	t.Locales = locales
+	if t.Slots, err = readySlots(ctx, conn, major); err != nil {
+		return err
+	}
 	if t.Libraries, err = installedLibraries(ctx, conn); err != nil || len(nodes) == 0 {
 		return err
 	}
@@ -69,6 +74,22 @@ func (t *SelfTest) askServers(ctx context.Context, i *pg.Instance, nodes []strin
 		t.Refusals = tryLogins(ctx, i, conninfo, nodes)
 	}
 	return err
+}
+
+// readySlotsSQL leaves out a former primary's own slots, which have stood still since.
+const readySlotsSQL = `
+SELECT slot_name FROM pg_replication_slots
+WHERE failover AND NOT temporary AND invalidation_reason IS NULL AND (synced OR NOT pg_is_in_recovery()) ORDER BY 1`
+
+func readySlots(ctx context.Context, conn *query.Conn, major int) (names []string, err error) {
+	if major < query.SlotSyncMajor {
+		return nil, nil
+	}
+	found, err := conn.Rows(ctx, readySlotsSQL, 1)
+	for _, r := range found {
+		names = append(names, r[0])
+	}
+	return names, err
 }
 
 // roundDown keeps the five highest bits of a number, which is exact to about 6 %.

@@ -1,6 +1,8 @@
 package nodereport
 
 import (
+	"slices"
+
 	"pgsqlms/internal/pg/follow"
 	"pgsqlms/internal/pg/readiness"
 )
@@ -21,6 +23,20 @@ type Failure struct {
 	ToDo   string `json:"toDo,omitempty"`
 
 	Tablespace string `json:"tablespace,omitempty"` // the directory without which the start was refused
+}
+
+// LibrariesLacking returns the sorted libraries that any node has, and one node is known to lack. The primary alone is
+// no measure, because it may have been promoted without a library.
+func LibrariesLacking(own readiness.SelfTest, all map[string]SelfTest) (lacking []string) {
+	for _, other := range all {
+		for _, name := range other.Libraries {
+			if own.Libraries != nil && !slices.Contains(own.Libraries, name) {
+				lacking = append(lacking, name)
+			}
+		}
+	}
+	slices.Sort(lacking)
+	return slices.Compact(lacking)
 }
 
 // SelfTestAttribute returns the name of the private attribute that has a SelfTest.

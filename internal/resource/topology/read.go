@@ -13,13 +13,15 @@ import (
 // Attribute is the end of a node attribute's name, which begins with the resource's.
 type Attribute string
 
-// The node attributes. The agent writes Delay, and the administrator the others.
+// The node attributes. The agent writes Delay, KnownFlaws and Inventory, and the administrator the others.
 const (
 	Priority      Attribute = "priority"
 	NoSync        Attribute = "nosync"
 	NoLoadBalance Attribute = "noloadbalance"
 	Upstream      Attribute = "upstream"
 	Delay         Attribute = "apply-delay"
+	KnownFlaws    Attribute = "flaws"
+	Inventory     Attribute = "inventory"
 )
 
 // Of returns the attribute's name for a resource, as in pgsqld-priority.
@@ -84,6 +86,8 @@ func (n *Node) readAttributes(cib crm.CIB, resource string, databases []string) 
 		n.Delay = max(delay, 0)
 		return err == nil && delay >= 0
 	})
+	flaws, _ := cib.Attribute(n.Name, KnownFlaws.Of(resource))
+	n.Flaws = parseFlaws(flaws)
 }
 
 // readBool reads a boolean as Pacemaker does, and reports whether text is one.

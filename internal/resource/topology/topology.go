@@ -34,6 +34,9 @@ type Node struct {
 	// Priority ranks the standbys for a promotion: the highest comes first.
 	Priority int `json:"priority,omitempty"`
 
+	// Flaws are those that the node's agent has last published. They rank it behind the nodes that have none.
+	Flaws Flaws `json:"flaws,omitzero"`
+
 	NoSync        bool `json:"noSync,omitempty"`        // the administrator keeps it out of the synchronous list
 	NoLoadBalance bool `json:"noLoadBalance,omitempty"` // the administrator keeps it out of the health check /replica
 
@@ -105,17 +108,6 @@ func (t Topology) Cascading(primary string) (nodes []string) {
 		}
 	}
 	return nodes
-}
-
-// Priorities returns the priorities other than zero.
-func (t Topology) Priorities() map[string]int {
-	found := map[string]int{}
-	for _, n := range t {
-		if n.Priority != 0 {
-			found[n.Name] = n.Priority
-		}
-	}
-	return found
 }
 
 // Node returns a node's description. A node that it lacks is an ordinary one.

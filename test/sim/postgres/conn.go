@@ -136,7 +136,7 @@ func (i *instance) NextSizes(ctx context.Context) (map[string]int, error) {
 	return nil, nil
 }
 
-// SelfTest finds nothing wrong, but takes as long as the real one if a node is out of reach.
+// SelfTest finds nothing wrong but a missing library. It takes as long as the real one if a node is out of reach.
 func (i *instance) SelfTest(ctx context.Context, nodes []string) (readiness.SelfTest, error) {
 	_, err := i.connect(ctx, "SelfTest")
 	if err != nil {
@@ -145,8 +145,20 @@ func (i *instance) SelfTest(ctx context.Context, nodes []string) (readiness.Self
 	if n := slices.IndexFunc(nodes, func(node string) bool { return i.node.reach(node) == nil }); n >= 0 {
 		_, _ = i.dial(ctx, "SelfTest", nodes[n]) // no agent acts on the result
 	}
+	if i.node.lacksLibrary {
+		return readiness.SelfTest{Libraries: []string{}}, nil
+	}
 	return readiness.SelfTest{Libraries: []string{"plpgsql"}}, nil
 }
+
+// Needs has the only library.
+func (i *instance) Needs(ctx context.Context) (readiness.Needs, error) {
+	_, err := i.connect(ctx, "Needs")
+	return readiness.Needs{Libraries: map[string][]string{"plpgsql": {"postgres"}}}, err
+}
+
+// RemoveLibrary takes a library that is in use from a node.
+func (c *Cluster) RemoveLibrary(m *machine.Node) { c.on(m).lacksLibrary = true }
 
 // Report has only what the agent reads of it.
 func (i *instance) Report(ctx context.Context) (query.Report, error) {

@@ -88,6 +88,8 @@ type node struct {
 	hosts   []string      // of primary_conninfo
 	data    *dataDir
 
+	lacksLibrary bool
+
 	postmaster *postmaster // nil while none runs
 	lingering  []*process  // children of an earlier server that may not have exited yet
 	changed    machine.Signal
