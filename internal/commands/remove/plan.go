@@ -42,6 +42,7 @@ type host struct {
 	qdevice  bool
 	sbd      crm.SBD // zero if it cannot be read
 	corosync corosyncFile
+	access   access
 }
 
 type planner struct {
@@ -209,6 +210,7 @@ func (p *planner) planSteps() {
 	for _, id := range p.obsoleteConstraints() {
 		step("constraint %s is deleted", id)
 	}
+	p.planLockOut()
 	if nodes := p.nodesWithSlot(); len(nodes) > 0 {
 		step("replication slot %s is dropped on %s", query.MemberSlot(p.node), console.OrNone(nodes))
 	}

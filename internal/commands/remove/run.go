@@ -19,10 +19,11 @@ import (
 // remover is the procedure. Each step goes by the state of the cluster, so another run continues an interrupted one.
 type remover struct {
 	procedure.Runner
-	s    survey.Surveyor
-	o    options
-	last removal // by the latest survey
-	v    View
+	s      survey.Surveyor
+	o      options
+	last   removal // by the latest survey
+	access access
+	v      View
 }
 
 func (r *remover) Plan(ctx context.Context) (procedure.Outcome, error) {
@@ -33,6 +34,7 @@ func (r *remover) Plan(ctx context.Context) (procedure.Outcome, error) {
 			return ""
 		}
 		r.last = removal{diagnosis.New(found), r.v.Node}
+		r.access = r.lookAtAccess(ctx)
 		r.v.Taken, r.v.Resource, r.v.removalPlan = found.Taken, found.Resource.Clone,
 			planRemoval(found, r.v.Node, r.lookAtHost())
 		return r.v.passing
@@ -53,7 +55,10 @@ func (r *remover) Plan(ctx context.Context) (procedure.Outcome, error) {
 func (r *remover) lookAtHost() host {
 	qdevice, _ := crm.HasQdevice(r.s.CorosyncFile)
 	sbd, _ := crm.ReadSBD("")
-	return host{future: r.o.future, qdevice: qdevice, sbd: sbd, corosync: readCorosyncFile(r.s.CorosyncFile, r.v.Node)}
+	return host{
+		future: r.o.future, qdevice: qdevice, sbd: sbd, corosync: readCorosyncFile(r.s.CorosyncFile, r.v.Node),
+		access: r.access,
+	}
 }
 
 func (r *remover) PlanText(s console.Style) string { return r.v.planText(s) }
@@ -74,7 +79,8 @@ func (r *remover) Execute(ctx context.Context) (cli.ExitCode, error) {
 	defer stop()
 	again := "pgsqlms remove " + shell.Word(r.v.Node) +
 		map[future]string{replaced: " --replace", stays: " --keep-node"}[r.o.future]
-	for _, step := range []procedure.Step{r.ban, r.awaitRelease, r.deleteConstraints, r.dropSlots, r.unlist} {
+	steps := []procedure.Step{r.ban, r.awaitRelease, r.deleteConstraints, r.lockOut, r.dropSlots, r.unlist}
+	for _, step := range steps {
 		err := step(ctx)
 		switch r.v.Seconds = r.Seconds(); {
 		case ctx.Err() != nil:

@@ -66,6 +66,7 @@ func (v *View) writeRest(e *console.Ending) {
 	switch v.future {
 	case leaves:
 		e.Line("to replace the machine once it is off: pgsqlms remove --replace %s", node)
+		e.Line("the machine keeps the replication password; before others get its disks, change that: %s", passwordPage)
 		v.writeNext(e, "to take it out of the cluster for good, run:")
 	case replaced:
 		e.Line("this node's corosync.conf lacks %s until pcs adds it again: do not reload or restart Corosync before "+

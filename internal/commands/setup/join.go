@@ -71,6 +71,10 @@ func (p *Planner) ChooseResource(context.Context) error {
 // chooseWay plans by what the node has. It never replaces data of this cluster that may hold WAL which no other node
 // has.
 func (p *joinPlanner) chooseWay(ctx context.Context) error {
+	if own := p.ownLockOuts(); len(own) > 0 && p.Primary() != "" && !p.o.Rebuild {
+		p.letInAgain(own)
+		return nil
+	}
 	if p.isMember(ctx) {
 		return p.keepMember(ctx)
 	}

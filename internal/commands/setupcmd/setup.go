@@ -68,6 +68,7 @@ type setupProcedure struct {
 
 	steps     []plan.Step
 	preparing int // see plan.Plan.Preparing
+	openEnded bool
 	remember  func() error
 	loss      string
 	v         View
@@ -87,6 +88,7 @@ func (p *setupProcedure) Plan(ctx context.Context) (procedure.Outcome, error) {
 		return procedure.Proceed, err
 	}
 	p.steps, p.preparing, p.remember, p.loss = plan.Steps, plan.Preparing, plan.Remember, plan.Loss
+	p.openEnded = plan.OpenEnded
 	p.v.show(plan, p.Call.Now())
 	switch {
 	case plan.Refused():
@@ -102,7 +104,7 @@ func (p *setupProcedure) awaitPlan(ctx context.Context) (plan plan.Plan, err err
 	return plan, procedure.SurveyError(ctx, err)
 }
 
-// planRest replaces the steps that were a forecast, once the cluster runs. They must be the ones that were agreed to.
+// planRest replaces the steps that were a forecast, once they can be planned. They must be those agreed to.
 func (p *setupProcedure) planRest(ctx context.Context) error {
 	rest, err := p.awaitPlan(ctx)
 	switch {
@@ -110,6 +112,14 @@ func (p *setupProcedure) planRest(ctx context.Context) error {
 		return err
 	case rest.Refused():
 		return errors.New(rest.Checks.FirstError())
+	case p.openEnded && rest.Loss == p.loss && rest.Preparing == 0:
+		rest.Steps = slices.Concat(p.steps[:p.preparing], rest.Steps)
+		p.steps, p.remember = rest.Steps, rest.Remember
+		p.v.show(rest, p.Call.Now())
+		if p.Call.Output == cli.OutputText {
+			fmt.Fprintf(p.Call.Stdout, "\n%s\n", p.Call.Remedies.InText(p.PlanText(p.Call.Style())))
+		}
+		return nil
 	case rest.Loss != p.loss ||
 		!slices.EqualFunc(p.steps[p.preparing:], rest.Steps, func(a, b plan.Step) bool { return a.Text == b.Text }):
 		return errors.New("other steps have become necessary")
@@ -159,7 +169,8 @@ func (p *setupProcedure) Execute(ctx context.Context) (cli.ExitCode, error) {
 // runSteps runs the steps until one fails. An interruption ends them too, but not before the end of a downtime that has
 // begun.
 func (p *setupProcedure) runSteps(ctx context.Context) procedure.Outcome {
-	for n, step := range p.steps {
+	for n := 0; n < len(p.steps); n++ { // planRest may change their number
+		step := p.steps[n]
 		inDowntime := step.Down && n > 0 && p.steps[n-1].Down
 		if ctx.Err() != nil && !inDowntime {
 			return procedure.OutcomeInterrupted

@@ -144,3 +144,21 @@ func TestAFailedForecastIsNotBlamedOnTheStepBefore(t *testing.T) {
 	assert.Equal(t, 1, p.v.StepsDone)
 	assert.Empty(t, p.v.remedy)
 }
+
+func TestAnOpenEndedPlanGoesOnWithTheStepsThatAreThenKnown(t *testing.T) {
+	var done []string
+	step := func(text string) plan.Step {
+		return plan.Step{Text: text, Do: plan.WithoutProgress(func(context.Context) error {
+			done = append(done, text)
+			return nil
+		})}
+	}
+	var out strings.Builder
+	p := newSetupProcedure(&cli.Call{Stdout: &out, Output: cli.OutputText, Now: time.Now}, false,
+		func(context.Context) (plan.Plan, error) {
+			return plan.Plan{Steps: []plan.Step{step("clone"), step("admit")}}, nil
+		})
+	p.steps, p.preparing, p.openEnded = []plan.Step{step("let in"), step("forecast")}, 1, true
+	assert.Equal(t, procedure.OutcomeDone, p.runSteps(t.Context()))
+	assert.Equal(t, []string{"let in", "clone", "admit"}, done)
+}

@@ -65,7 +65,7 @@ func IsForAll(r conftext.Rule) bool { return r.Databases == "all" && r.Users == 
 
 // IsForNodes reports whether a rule decides on replication by the role of the nodes.
 func IsForNodes(r conftext.Rule) bool {
-	return !r.Disabled && r.ForReplication() && r.MayName(query.ReplicationRole)
+	return !r.Disabled && r.ForReplication() && r.MayName(query.ReplicationRole) && !r.IsLockOut()
 }
 
 // IsWithin reports whether a network is another one, or a part of it.

@@ -66,7 +66,7 @@ func IsDirective(word string) bool {
 const maxDepth = 10
 
 // Load reads a configuration with all that it includes, as guc-file.l, hba.c and conffiles.c do. It does not check the
-// syntax. It leaves out each TLSRule, which differs between the nodes, and decides no login that they make.
+// syntax. It leaves out each TLSRule and LockOut, which are the agent's, and decide no login that the nodes make.
 func Load(files Files, roots Roots) (Configuration, error) {
 	l := loader{
 		from: files, continues: roots.Major == 0 || roots.Major >= continuationMajor, Configuration: Configuration{
@@ -149,7 +149,7 @@ func (l *loader) entriesTo(list *[]Entry) parser {
 		for _, r := range splitRules(text, l.continues) {
 			if f := l.expand(fields(joinLines(r.Text)), path); len(f) == 2 && IsDirective(dequote(f[0])) {
 				l.follow(dequote(f[0]), dequote(f[1]), path, l.entriesTo(list))
-			} else if _, isAgents := r.asTLSRule(); len(f) > 0 && !isAgents {
+			} else if _, isAgents := r.asTLSRule(); len(f) > 0 && !isAgents && !r.IsLockOut() {
 				*list = append(*list, Entry{Rule: parseRule(strings.Join(f, " ")), File: path, Number: number})
 			}
 			number += 1 + strings.Count(r.Text, "\n")

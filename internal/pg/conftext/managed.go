@@ -71,8 +71,22 @@ func (f Found) withoutStrays() Found {
 }
 
 // WithManagedRules returns a pg_hba.conf that has these rules in that block, and no such block without a rule. A new
-// block goes before all rules but those for the nodes, because the first rule that matches decides.
+// block goes before all rules but those for the nodes, because the first rule that matches decides. A LockOut goes
+// before those, too.
 func WithManagedRules(text string, rules []string) (string, error) {
+	var lockOuts, others []string
+	for _, rule := range rules {
+		if _, is := AsLockOut(rule); is {
+			lockOuts = append(lockOuts, rule)
+		} else {
+			others = append(others, rule)
+		}
+	}
+	text, err := withManagedBlock(WithoutRules(text, Rule.IsLockOut), others)
+	return withLockOuts(text, lockOuts), err
+}
+
+func withManagedBlock(text string, rules []string) (string, error) {
 	found, err := Managed.Find(text)
 	found, sums := found.withoutStrays(), checksumsMark
 	for _, rule := range rules {

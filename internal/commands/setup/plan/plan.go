@@ -28,9 +28,10 @@ type Plan struct {
 	Next     []string // what to do after the steps
 	Loss     string   // the data that the steps lose; empty for none
 
-	// Preparing counts the first steps, which create the cluster. The others are then only a forecast: the command
-	// plans again when it gets to them.
+	// Preparing counts the first steps, such as those that create the cluster. The others are then only a forecast:
+	// the command plans again when it gets to them.
 	Preparing int
+	OpenEnded bool // the forecast only describes the other steps, so they need not be the same
 
 	Passing string             // the refusal that probably ends within seconds, if there is one
 	Ignored diagnosis.Findings // those of Checks that say why a flag has no effect
