@@ -87,7 +87,9 @@ func (c CIB) DeletionOf(r Resource) (d Deletion) {
 			d.Obstacles = append(d.Obstacles, attr(e.Parent(), "id"))
 		}
 	}
-	properties := []string{PropertyName(r.Name), AdoptionsProperty(r.Name), PoolsProperty(r.Name)}
+	properties := []string{
+		PropertyName(r.Name), AdoptionsProperty(r.Name), PoolsProperty(r.Name), ChangesProperty(r.Name),
+	}
 	for _, e := range c.root.FindElements("./configuration/crm_config//nvpair") {
 		name := attr(e, "name")
 		if _, isGap := archiveGapNamed(name, r.Name); isGap || slices.Contains(properties, name) ||
@@ -111,4 +113,12 @@ func (d Deletion) Args(more ...string) []string {
 func (c *Cluster) Delete(ctx context.Context, d Deletion) error {
 	_, err := c.run(ctx, "cibadmin", d.Args()...)
 	return err
+}
+
+// HasResourcesBut reports whether the cluster has a resource besides the named ones and the fence devices.
+func (c CIB) HasResourcesBut(names []string) bool {
+	all := c.root.FindElements("./configuration/resources//primitive")
+	return slices.ContainsFunc(all, func(e *etree.Element) bool {
+		return attr(e, "class") != "stonith" && !slices.Contains(names, attr(e, "id"))
+	}) || c.root.FindElement("./configuration/resources/bundle") != nil
 }

@@ -57,8 +57,12 @@ func (c *Cluster) UnbanSite(ctx context.Context, clone string) error {
 // site the active one.
 func TakeoverAttribute(resource string) string { return "takeover-" + resource }
 
-// DeleteRecord removes a resource's record. A missing one is not an error.
+// DeleteRecord removes a resource's record, and the count of its changes, which goes by timelines too. A missing one is
+// not an error.
 func (c *Cluster) DeleteRecord(ctx context.Context, resource string) error {
+	if err := c.AnnounceChanges(ctx, resource, ""); err != nil {
+		return err
+	}
 	return c.deleteClusterProperty(ctx, PropertyName(resource))
 }
 

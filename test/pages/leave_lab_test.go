@@ -39,6 +39,7 @@ func TestLeaveOnHosts(t *testing.T) {
 		r.expect(step{words: []string{"n2"}, script: "pgsqlms leave --yes"}, "nothing to do")
 		r.as("n1", "pgsqlms leave --yes")
 		r.as("n3", "pgsqlms leave --yes")
+		r.as("n2", "pcs cluster enable; pcs cluster start --wait")
 		r.as("n2", "systemctl disable --now pgsqlms-pgsqld-ip; pgsqlms init --yes --virtual-ip 192.0.2.10 --clients "+
 			"192.0.2.0/24")
 		require.NoError(t, r.run(step{words: []string{"n1", "n3"}, script: "pgsqlms join --yes --discard-data"}))

@@ -49,6 +49,11 @@ func AddressBook(environ []string, resource string) names.Book {
 	return names.Book(named(environ, journal.FileName(resource)+".addresses"))
 }
 
+// Changes returns the path of the file beside it that has the changes of the primary's configuration.
+func Changes(environ []string, resource string) string {
+	return named(environ, journal.FileName(resource)+".changes").Path
+}
+
 // BlockCopy returns the path of the file beside it that has the copy of the blocks of init and join.
 func BlockCopy(environ []string, resource string) string {
 	return named(environ, resource+".blocks").Path

@@ -89,3 +89,23 @@ func (h Editor) Release(ctx context.Context, shared bool) (err error) {
 	h.addDaemonReload()
 	return err
 }
+
+// EndCluster appends the steps that stop the cluster's services on this node for good. sbd lets the watchdog reset a
+// node that loses its quorum, even without any resource. It disarms the watchdog when it stops together with Corosync.
+func (h Editor) EndCluster(ctx context.Context) error {
+	const qdevice = "corosync-qdevice.service" // it would start Corosync, and with that sbd
+	units := []string{systemd.Pacemaker, systemd.Corosync, qdevice}
+	shown, err := h.Systemctl().Show(ctx, units, "UnitFileState")
+	systemctl, disable := string(h.Systemctl()), []string{"disable"}
+	for n, unit := range shown {
+		if unit["UnitFileState"] == "enabled" {
+			disable = append(disable, units[n])
+		}
+	}
+	if len(disable) > 1 {
+		h.AddProgram("keep the cluster's services from starting at boot", nil, systemctl, disable...)
+	}
+	h.AddProgram("stop the cluster's services on this server, which ends its watchdog", nil, systemctl, "stop",
+		systemd.Pacemaker, systemd.Corosync)
+	return err
+}

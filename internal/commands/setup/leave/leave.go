@@ -30,6 +30,8 @@ type planner struct {
 	note     leaveNote
 	unit     string // the distribution's service for the instance
 	liveCIB  bool   // Pacemaker has answered
+
+	fencingEnds bool // the plan stops the cluster on this node
 }
 
 // Plan plans what undoes init and join. While the cluster has the resource, that begins on the primary, which becomes a
@@ -53,7 +55,7 @@ func Plan(ctx context.Context, m local.Machine, resource string) (plan.Plan, err
 	}
 	err = p.Run(ctx, p.LookAtCluster, p.checkLeaving, p.TakeResourcesInstance, p.CheckPrograms, p.findService,
 		p.findAddresses,
-		p.takeFromPacemaker, p.startAlone, p.cleanUp, p.adviseDestroy)
+		p.takeFromPacemaker, p.startAlone, p.endFencing, p.cleanUp, p.adviseDestroy)
 	for _, node := range p.CIB.NodeNames {
 		if id := crm.LeaveID(p.Primitive.Clone, node); p.Refused() && p.CIB.HasID(id) {
 			p.Checks.Warn("resource", "", "an unfinished run on "+node+
@@ -270,19 +272,4 @@ func (p *planner) deleteResource(ctx context.Context) error {
 // isShared reports whether the cluster has another resource of this agent.
 func (p *planner) isShared() bool {
 	return slices.ContainsFunc(p.CIB.Resources, func(r crm.Resource) bool { return r.Name != p.Resource })
-}
-
-// adviseDestroy says how fencing ends. systemd stops sbd right after Pacemaker, while pcs can take so long that the
-// watchdog fires.
-func (p *planner) adviseDestroy(context.Context) error {
-	if len(p.CIB.NodeNames) == 0 || p.isShared() {
-		return nil
-	}
-	const destroy = "on the server that you keep, before you switch off any node, end fencing and any other " +
-		"resources: systemctl stop corosync; pcs cluster destroy --all"
-	p.Checks.Warn("fencing", "",
-		"it stays on, and can reset this server; a watchdog does so when the other nodes are switched off",
-		"none on a single server", "afterwards, "+destroy)
-	p.Next = slices.Insert(p.Next, 0, destroy)
-	return nil
 }
