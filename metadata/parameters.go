@@ -8,6 +8,7 @@ import (
 // Values are the parameters, parsed. Each field is set by a row of the table below.
 type Values struct {
 	SystemUser string
+	Superuser  string
 	BinDir     string
 	PGData     string
 	DataDir    string
@@ -95,8 +96,8 @@ var (
 		Name: "system_user", Type: TypeString, Default: "postgres",
 		Short: "Operating system user that owns the instance",
 		Long: "The owner of the data directory. As this user, the agent runs PostgreSQL's binaries, reads and " +
-			"writes the files of the data directory, and connects to the database. A database role of the same name " +
-			"must exist, and be a superuser.",
+			"writes the files of the data directory, and connects to the database. Unless `superuser` is set, " +
+			"a database role of the same name must exist, and be a superuser.",
 		Read: func(v *Values, in Input) { v.SystemUser = in.Text() },
 	})
 	BinDir = addParameter(Parameter{
@@ -521,6 +522,14 @@ var (
 				"status` reports it.",
 		},
 		Read: func(v *Values, in Input) { v.Settings = in.Text() },
+	})
+	Superuser = addParameter(Parameter{
+		Name: "superuser", Type: TypeString, DefaultFrom: "the value of `system_user`",
+		Short: "Database superuser as which the agent logs in",
+		Long: "The role as which the agent and the commands log in to this node's instance. It must be a superuser, " +
+			"and `pg_hba.conf` must admit `system_user` as that role, for example by `peer` with a map. `pgsqlms " +
+			"init` sets the parameter if the instance needs it.",
+		Read: func(v *Values, in Input) { v.Superuser = in.Text() },
 	})
 	RemotePrimary = addParameter(Parameter{
 		Name: "remote_primary", Type: TypeString,

@@ -82,12 +82,12 @@ func (i *Instance) connConfig() (*pgconn.Config, error) {
 		return nil, err
 	}
 	config.Host, config.Port = i.cfg.Host, uint16(i.cfg.Port)
-	config.Database, config.User = cmp.Or(i.cfg.Database, conninfo.Database), i.cfg.Runner().Name
+	config.Database, config.User = cmp.Or(i.cfg.Database, conninfo.Database), i.cfg.Role()
 	major, _ := i.Version() // if it is unknown, conninfo.Open asks the server
 	config.RuntimeParams = conninfo.Session{Major: major, Superuser: true}.Settings()
 	config.Fallbacks = nil
 	config.MaxProtocolMessageBodyLen = conninfo.MaxMessage
-	if config.Password, err = i.Libpq().LocalPassword(i.cfg.Host, i.cfg.Port); err != nil {
+	if config.Password, err = i.Libpq().LocalPassword(i.cfg.Host, i.cfg.Port, config.User); err != nil {
 		return nil, err
 	}
 	if i.overSocket() {

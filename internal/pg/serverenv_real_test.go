@@ -123,7 +123,7 @@ func TestRealLinkedSecrets(t *testing.T) {
 	} {
 		require.NoError(t, os.Symlink(s.file(to), s.file(link)))
 	}
-	password, err := s.Libpq().LocalPassword(s.cfg.Host, s.cfg.Port)
+	password, err := s.Libpq().LocalPassword(s.cfg.Host, s.cfg.Port, s.cfg.Role())
 	require.NoError(t, err)
 	require.Equal(t, "open", password, "under the path of its socket, as libpq looks it up")
 	configs, err := s.Configs(t.Context(), conninfo.New(map[string]string{"host": "127.0.0.1", "sslmode": "require"}))

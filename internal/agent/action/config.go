@@ -82,7 +82,7 @@ func LogProblems(log *ocf.Logger, problems ...[]*ocf.Error) {
 func (c *Config) Instance() pg.Config {
 	return pg.Config{
 		BinDir: c.BinDir, PGData: c.PGData, DataDir: c.DataDir, Host: c.Host, Port: c.Port,
-		StartOpts: c.StartOpts, User: c.User, RunsAs: c.RunsAs, LogPath: c.LogPath,
+		StartOpts: c.StartOpts, User: c.User, RunsAs: c.RunsAs, LogPath: c.LogPath, Superuser: c.Superuser,
 	}
 }
 

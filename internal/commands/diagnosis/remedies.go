@@ -63,7 +63,11 @@ func PsqlIn(r crm.Resource, node, database, sql string) string {
 		database = libpq.Pair("dbname", database)
 	}
 	p := survey.Parameters(r)
-	text := fmt.Sprintf(`psql -h %s -p %d -d %s -c %s, as %s`, shell.Word(p.Host), p.Port, shell.Word(database),
+	psql := "psql"
+	if p.Superuser != "" {
+		psql += " -U " + shell.Word(p.Superuser)
+	}
+	text := fmt.Sprintf(`%s -h %s -p %d -d %s -c %s, as %s`, psql, shell.Word(p.Host), p.Port, shell.Word(database),
 		shell.Double(sql), p.SystemUser)
 	if node != "" {
 		text += ", on " + node

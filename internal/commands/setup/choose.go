@@ -18,6 +18,7 @@ import (
 	"pgsqlms/internal/sys/runner"
 	"pgsqlms/internal/text/console"
 	"pgsqlms/internal/text/shell"
+	"pgsqlms/metadata"
 )
 
 const checkInstance = "instance"
@@ -29,8 +30,12 @@ func (p *Planner) SystemUser(ctx context.Context, name string) (runner.User, boo
 		err = fmt.Errorf("%q is root", name)
 	}
 	if err != nil {
+		todo := "install PostgreSQL's server package"
+		if name != metadata.Default(metadata.SystemUser) {
+			todo = shell.Line("useradd", "--system", "--create-home", name)
+		}
 		p.Checks.Fail(checkInstance, "", "no owner for the data: "+console.FirstLine(err), "the system user "+name,
-			"install PostgreSQL's server package")
+			todo)
 	}
 	return user, err == nil
 }

@@ -54,7 +54,7 @@ func (p *Planner) LookAtData(ctx context.Context) (err error) {
 	p.Data, err = p.readData(ctx)
 	if err != nil {
 		p.Checks.Fail(DataCheck, "", console.FirstLine(err), "a directory that "+p.Layout.User.Name+" can read",
-			"correct its owner and mode")
+			p.unreadableToDo(ctx))
 	}
 	return nil
 }

@@ -23,13 +23,8 @@ import (
 	"pgsqlms/metadata"
 )
 
-// systemUserName is the owner of the data in every distribution's packages.
-const systemUserName = "postgres"
-
 func (p *initPlanner) findInstance(ctx context.Context) error {
-	if user, found := p.SystemUser(ctx, systemUserName); found {
-		p.ChooseInstance(ctx, user, p.o.DataDir, p.o.BinDir)
-	}
+	p.FindInstance(ctx, p.o.DataDir, p.o.BinDir)
 	return nil
 }
 
@@ -57,6 +52,9 @@ func (p *initPlanner) lookAtInstance(ctx context.Context) (err error) {
 		p.Checks.Fail(DataCheck, "", "the instance in "+l.DataDir+" is a standby", "the primary",
 			"pgsqlms init, on the primary's node; then pgsqlms join here")
 	case p.ReadPlaces(ctx):
+		if err = p.chooseSuperuser(ctx); err != nil {
+			return err
+		}
 		if p.have, err = p.currentValues(ctx); err != nil {
 			return err
 		}
@@ -127,6 +125,9 @@ func (p *initPlanner) describeExisting(ctx context.Context) {
 func (p *initPlanner) askRunning(ctx context.Context) {
 	user := p.Layout.User.Name
 	err := p.WithConn(ctx, func(conn *query.Conn) error {
+		if err := isSuperuser(conn); err != nil {
+			return err
+		}
 		places, err := conn.ConfigurationErrors(ctx)
 		if err != nil {
 			return err
@@ -151,8 +152,7 @@ func (p *initPlanner) askRunning(ctx context.Context) {
 	})
 	if err != nil {
 		p.Checks.Fail(checkInstance, "", "the agent cannot ask it: "+console.FirstLine(err),
-			"the system user "+user+" to connect as a superuser of that name",
-			"put the line \"local all "+user+" peer\" first in "+p.Layout.HBAFile+", and reload")
+			"the system user "+user+" to connect as a superuser", p.loginToDo())
 	}
 }
 

@@ -134,6 +134,9 @@ func (p *Planner) SQLByHand(sql string) string {
 	psql := runner.Cmd{
 		Path: l.Program("psql"), Args: []string{"-h", l.Host, "-p", l.PortText(), "-d", "postgres"}, User: &l.User,
 	}
+	if l.Superuser != "" {
+		psql.Args = append(psql.Args, "-U", l.Superuser)
+	}
 	return plan.ByHand(psql) + " " + shell.Input(sql)
 }
 

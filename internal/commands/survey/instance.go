@@ -67,7 +67,7 @@ func openInstance(ctx context.Context, r crm.Resource) (Instance, error) {
 	}
 	instance := pg.New(pg.Config{
 		BinDir: p.BinDir, PGData: p.PGData, DataDir: p.DataDir, Host: p.Host, Port: p.Port,
-		StartOpts: p.StartOpts, User: user,
+		StartOpts: p.StartOpts, User: user, Superuser: p.Superuser,
 	})
 	return Instance{Instance: instance, User: user, DataDir: p.DataDir, BinDir: p.BinDir, StartOpts: p.StartOpts}, nil
 }

@@ -10,9 +10,9 @@ import (
 // LocalPassword looks up the role's password for the local server in the system user's ~/.pgpass, as that user. It
 // returns "" if there is no file, no entry, or a file that libpq would ignore because group or others can read it. Peer
 // and trust authentication need no password.
-func (cl Client) LocalPassword(host string, port int) (string, error) {
+func (cl Client) LocalPassword(host string, port int, role string) (string, error) {
 	client := cl.libpqClient(context.Background())
-	to := &pgconn.Config{Host: host, Port: uint16(port), Database: Database, User: cl.Runner.Name}
+	to := &pgconn.Config{Host: host, Port: uint16(port), Database: Database, User: role}
 	password, err := client.Password(nil, to)
 	if password == "" && err == nil && filepath.IsAbs(host) {
 		// a socket is always local, so an entry for localhost applies

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"path/filepath"
 
 	"pgsqlms/internal/sys/runner"
@@ -15,6 +16,8 @@ type Config struct {
 	Port    int
 
 	Database string // that SQL connections go to; postgres when empty
+
+	Superuser string // the role of local connections; that of the system user's name when empty
 
 	StartOpts string // options of postgres, quoted as for a shell; see SplitOptions
 
@@ -33,6 +36,9 @@ func (c Config) Runner() runner.User {
 	}
 	return c.User
 }
+
+// Role returns the role as which local connections log in.
+func (c Config) Role() string { return cmp.Or(c.Superuser, c.Runner().Name) }
 
 // Program returns the path of one of PostgreSQL's programs.
 func (c Config) Program(name string) string {

@@ -118,11 +118,12 @@ func (e accessEdit) checkLogins(ctx context.Context, nodes Nodes, candidate stri
 		return err
 	}
 	g := loginGuard{before: before.Rules, after: after.Rules, ssl: values["ssl"] == "on"}
-	l := conftext.Login{Role: e.Runner().Name, Database: conninfo.Database, TLS: g.ssl, Server: own}
+	l := conftext.Login{Role: e.Role(), Database: conninfo.Database, TLS: g.ssl, Server: own}
 	if g.agent = []conftext.Login{l}; !filepath.IsAbs(e.Host) {
 		g.agent = loginsFrom(ctx, l, e.Host)
 	}
-	l.Role, l.TLS = cmp.Or(upstream.Value("user"), l.Role), g.ssl && upstream.Value("sslmode") != "disable"
+	l.Role = cmp.Or(upstream.Value("user"), e.Runner().Name)
+	l.TLS = g.ssl && upstream.Value("sslmode") != "disable"
 	g.nodes = loginsFrom(ctx, l, nodeNames...)
 	return g.check()
 }

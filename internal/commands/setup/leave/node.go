@@ -53,7 +53,6 @@ func (p *planner) storeNote(ctx context.Context) error {
 	p.note.Timeline = control.Timeline
 	p.note.Params = p.Layout.Parameters()
 	p.note.Params[metadata.PGData], p.note.Params[metadata.DataDir] = p.Layout.PGData, p.Layout.DataDir
-	p.note.Params[metadata.SystemUser] = p.Layout.User.Name
 	file := p.noteFile()
 	file.Change = func(string) (string, error) {
 		text, err := json.Marshal(p.note)
@@ -125,10 +124,11 @@ func (p *planner) finishLeaving(ctx context.Context) error {
 		}
 		return nil
 	}
-	params := setup.ParametersOf(p.note.Params)
-	user, found := p.SystemUser(ctx, params.SystemUser)
-	if p.Layout = local.LayoutOf(user, params); found && p.note.Params == nil {
-		p.ChooseInstance(ctx, user, copied.DataDir, "")
+	if params := setup.ParametersOf(p.note.Params); p.note.Params == nil {
+		p.FindInstance(ctx, copied.DataDir, "")
+	} else {
+		user, _ := p.SystemUser(ctx, params.SystemUser)
+		p.Layout = local.LayoutOf(user, params)
 	}
 	return p.Run(ctx, p.CheckPrograms, p.startIfLastPrimary, p.cleanUp)
 }
@@ -141,7 +141,7 @@ func (p *planner) startIfLastPrimary(ctx context.Context) error {
 			return err
 		}
 		if p.note.Params != nil && control.Timeline == p.note.Timeline && (p.note.Deleted || p.liveCIB) {
-			return p.Run(ctx, p.findService, p.startAlone)
+			return p.Run(ctx, p.findService, p.startAlone, p.endFencing)
 		}
 		p.Checks.Warn(setup.DataCheck, "", "this node is no standby, and is not known to be the last primary",
 			"that pgsqlms leave has deleted the resource",
@@ -222,7 +222,8 @@ func (p *planner) cleanUp(ctx context.Context) error {
 	err := p.Host().Release(ctx, p.isShared())
 	record, book := recordfile.Of(p.Environ, p.Resource), recordfile.AddressBook(p.Environ, p.Resource)
 	p.AddRemoval("what pgsqlms has stored of the resource", p.Root+record.Copy, p.Root+record.Path,
-		p.Root+book.Copy, p.Root+book.Path, p.BlockCopyFile().Path, p.noteFile().Path)
+		p.Root+book.Copy, p.Root+book.Path, p.BlockCopyFile().Path,
+		p.Root+recordfile.Changes(p.Environ, p.Resource), p.noteFile().Path)
 	return err
 }
 
@@ -252,6 +253,7 @@ func (p *planner) rulesEdit() plan.Edit {
 	})
 	unblock, last := e.Change, p.LastBlocks()
 	e.Change = func(old string) (string, error) {
+		old = conftext.WithoutRules(old, conftext.Rule.IsLockOut)
 		return unblock(conftext.WithTLSRules(last.WithoutStrays(old, query.ReplicationRole), nil))
 	}
 	return e

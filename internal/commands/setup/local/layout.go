@@ -73,7 +73,7 @@ func DebianLayout(user runner.User, binDir, dataDir, configDir string) Layout {
 func LayoutOf(user runner.User, p parameters.Parameters) Layout {
 	return Layout{Config: pg.Config{
 		User: user, BinDir: p.BinDir, PGData: p.PGData, DataDir: p.DataDir, Host: p.Host, Port: p.Port,
-		StartOpts: p.StartOpts,
+		StartOpts: p.StartOpts, Superuser: p.Superuser,
 	}}
 }
 
@@ -84,6 +84,12 @@ func (l Layout) Parameters() map[string]string {
 	}
 	if l.StartOpts != "" {
 		all[metadata.StartOpts] = l.StartOpts
+	}
+	if l.User.Name != metadata.Default(metadata.SystemUser) {
+		all[metadata.SystemUser] = l.User.Name
+	}
+	if l.Superuser != "" {
+		all[metadata.Superuser] = l.Superuser
 	}
 	return all
 }
