@@ -52,7 +52,7 @@ func newNode(t *testing.T, published string) *node {
 	n.agent, n.cluster = agenttest.New(map[string]string{ofPrimary: sound().String()})
 	n.agent.DB = n
 	n.agent.Wire()
-	n.agent.Remember(func(s *assembly.ActionState) { s.RecordState.Record = "serial=1 timeline=1 node=a sync=a:0" })
+	n.agent.Remember(func(s *assembly.ActionState) { s.Record = "serial=1 timeline=1 node=a sync=a:0" })
 	cib, err := crm.ParseCIB(`<cib><configuration><nodes><node uname="b"><instance_attributes>
 		<nvpair name="pgsqld-flaws" value="` + published + `"/></instance_attributes></node></nodes></configuration></cib>`)
 	require.NoError(t, err)
