@@ -17,6 +17,7 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/restored"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/sys/maybe"
@@ -288,6 +289,10 @@ func (j *checker) settingsOf(node string) {
 		"on: otherwise a standby cannot be asked anything")
 	must("fsync", s["fsync"] == "on", diagnosis.LevelError, "on: otherwise a crash loses acknowledged commits")
 	must("full_page_writes", s["full_page_writes"] == "on", diagnosis.LevelWarning, "on")
+	for _, ip := range j.CIB.Addresses(j.CIB.MandatoryFollowers(j.Resource)) {
+		must("listen_addresses", !remote.ParseListened(s["listen_addresses"]).Lacks(ip), diagnosis.LevelError,
+			"the virtual IP "+ip+" among them, which pgsqlms join adds to the list that init has written")
+	}
 	senders := len(j.DatabaseNodes())
 	must("max_wal_senders", diagnosis.Number(s["max_wal_senders"]) >= senders, diagnosis.LevelError,
 		fmt.Sprintf("%d or more: one for each standby, and one for pgsqlms", senders))
@@ -532,7 +537,7 @@ func quoted(names []string) (all []string) {
 // restartSettings are those of the checked settings that take effect only at a server start.
 var restartSettings = []string{
 	"wal_level", "hot_standby", "max_wal_senders", "wal_log_hints", "max_connections", "max_locks_per_transaction",
-	"max_prepared_transactions", "max_worker_processes", "port", "data_checksums",
+	"max_prepared_transactions", "max_worker_processes", "port", "data_checksums", "listen_addresses",
 }
 
 // settingToDo returns the remedy for a setting: where to change it, and how to make it take effect. Without a node it

@@ -14,6 +14,7 @@ import (
 	"pgsqlms/internal/commands/setup/host"
 	"pgsqlms/internal/commands/setup/local"
 	"pgsqlms/internal/commands/setup/plan"
+	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/safefile"
@@ -24,16 +25,23 @@ import (
 )
 
 // checkDisposable checks that what the data directory holds may be removed.
-func (p *joinPlanner) checkDisposable(context.Context) error {
+func (p *joinPlanner) checkDisposable(ctx context.Context) error {
 	dir := p.Layout.DataDir
-	const expected = "an empty directory, or an instance without user data"
+	const expected = "an empty directory, or an instance that nobody has changed"
 	todo := "to delete the data, add --discard-data; to keep it: " + p.moveDataAway()
+	var touched error
+	if p.Data.Contents == UnusedData && !p.o.DiscardData {
+		touched = p.checkUntouched(ctx, p.Data)
+	}
 	switch d := p.Data; {
+	case touched != nil:
+		p.Checks.Fail(DataCheck, "", dir+" has an instance that may be in use: "+console.FirstLine(touched), expected,
+			todo)
 	case d.Contents == NoData:
 		p.Checks.Pass(DataCheck, "", dir+" is empty")
 	case d.Contents == UnfinishedData:
 		p.Checks.Pass(DataCheck, "", dir+" has what an interrupted run has left, which is removed")
-	case d.Contents == UnusedData:
+	case d.Contents == UnusedData && !p.o.DiscardData:
 		p.Checks.Pass(DataCheck, "",
 			dir+" has an instance without user data, which is removed with all files in that directory")
 	case d.Contents == ForeignData && !local.Exists(p.Layout.User, filepath.Join(dir, "PG_VERSION")):
@@ -69,7 +77,6 @@ func (p *joinPlanner) checkPlaces(ctx context.Context) error {
 	dirs := slices.Concat([]string{l.DataDir, l.User.Home, filepath.Dir(l.ConfigFile), filepath.Dir(l.HBAFile)},
 		s.tablespaces)
 	p.checkCopies()
-	p.checkListening()
 	p.checkTablespaces()
 	if err := p.checkVolumes(); err != nil {
 		return err
@@ -90,19 +97,6 @@ func (p *joinPlanner) checkPlaces(ctx context.Context) error {
 		return err
 	}
 	return p.checkRoom(ctx)
-}
-
-// checkListening warns if the primary listens only on some addresses. The copy of that setting is not widened, and may
-// not suit this node.
-func (p *joinPlanner) checkListening() {
-	listed := p.source.settings["listen_addresses"]
-	if !slices.ContainsFunc(strings.Split(listed, ","), func(a string) bool {
-		return slices.Contains([]string{"*", "0.0.0.0", "::"}, strings.TrimSpace(a))
-	}) {
-		p.Checks.Warn("files", "", fmt.Sprintf("listen_addresses is %q on %s, and is copied as it is", listed,
-			p.source.node), "this node's addresses among them",
-			"correct it here afterwards; then pgsqlms restart "+shell.Word(p.Node))
-	}
 }
 
 // checkTablespaces checks that the directories of the primary's tablespaces hold nothing that has to stay.
@@ -195,9 +189,14 @@ func (p *joinPlanner) clone(ctx context.Context) error {
 	if p.IsDebian() && p.Data.IsVacant() {
 		p.AddEdit(p.Host().ManualStartEdit())
 	}
+	listened := p.clonesListening(ctx)
 	p.addConfigurationCopy()
 	p.addBaseBackup()
-	edits := p.ownEdits(p.source.config.hba())
+	edits := p.ownEdits(p.source.config.hba(), listened...)
+	if auto, read := p.source.config.files[p.source.config.roots.AutoConfig]; len(listened) > 0 &&
+		(!read || conftext.Sets(auto, listenSetting)) {
+		edits = append(edits, p.ResetEdit(listenSetting))
+	}
 	for _, e := range edits {
 		p.AddLateEdit(e)
 	}
@@ -280,10 +279,14 @@ func (p *joinPlanner) checkStillDisposable(ctx context.Context) error {
 		return err
 	}
 	now, err := p.readData(ctx)
-	if err == nil && !p.o.DiscardData &&
-		!slices.Contains([]Contents{NoData, UnfinishedData, UnusedData}, now.Contents) {
-		err = fmt.Errorf("%s may have got user data since the plan was made, and was not removed",
-			shell.Word(p.Layout.DataDir))
+	if err != nil || p.o.DiscardData || now.IsVacant() {
+		return err
 	}
-	return err
+	if now.Contents == UnusedData {
+		if err = p.checkUntouched(ctx, now); err == nil {
+			return nil
+		}
+	}
+	return errors.Join(fmt.Errorf("%s may have got user data since the plan was made, and was not removed",
+		shell.Word(p.Layout.DataDir)), err)
 }

@@ -1,25 +1,18 @@
 package setup
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/setup/plan"
 	"pgsqlms/internal/commands/survey"
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/datadir"
-	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/sys/maybe"
-	"pgsqlms/internal/sys/runner"
 	"pgsqlms/internal/text/console"
 	"pgsqlms/internal/text/shell"
-	"pgsqlms/metadata"
 )
 
 // agentDir is where Pacemaker looks for the agents of the provider heartbeat.
@@ -171,30 +164,6 @@ func (p *Planner) Primary() string {
 // others returns the names of the other nodes.
 func (p *Planner) others() []string {
 	return slices.DeleteFunc(slices.Clone(p.CIB.NodeNames), func(node string) bool { return node == p.Node })
-}
-
-// AddValidation appends the step that checks the instance, so that a start does not fail for a known reason.
-func (p *Planner) AddValidation(params map[string]string) {
-	c := runner.Cmd{Path: p.Root + agentDir + crm.AgentType, Args: []string{metadata.ValidateAll}}
-	c.Env = []string{"OCF_ROOT=/usr/lib/ocf", "OCF_RESOURCE_INSTANCE=" + p.Resource,
-		"OCF_RESKEY_crm_feature_set=" + p.CIB.FeatureSet()}
-	for _, parameter := range metadata.Parameters() {
-		if value, set := params[parameter.Name]; set {
-			c.Env = append(c.Env, "OCF_RESKEY_"+parameter.Name+"="+value)
-		}
-	}
-	p.Add("check that PostgreSQL and the resource agent accept the configuration", plan.ByHand(c),
-		func(ctx context.Context) error {
-			out, err := runner.Run(ctx, c)
-			if err != nil {
-				return err
-			}
-			if out.Code == 0 { // the agent loads neither libraries nor certificates
-				return settings.TryStart(ctx, p.DB.Config())
-			}
-			log, reason, _ := strings.Cut(out.Stderr, ocf.ReasonPrefix)
-			return errors.New(strings.TrimSpace(cmp.Or(reason, log)))
-		})
 }
 
 const createCluster = "pgsqlms init --nodes with the names of all nodes, on the first node"

@@ -34,7 +34,7 @@ func (p *initPlanner) complete(ctx context.Context) error {
 			"pgsqlms status; to add this node: pgsqlms join")
 		return nil
 	}
-	p.compareOptions(p.CIB.AddressesOf(p.Primitive).IntendedFollowers())
+	p.compareOptions(ctx, p.CIB.AddressesOf(p.Primitive).IntendedFollowers())
 	if p.chooseLogin(p.o.Password, true); !p.ReadPlaces(ctx) {
 		return nil
 	}

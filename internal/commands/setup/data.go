@@ -30,7 +30,7 @@ const (
 	NoData         Contents = iota // the directory is empty or missing
 	UnfinishedData                 // what an interrupted init or join was creating or removing
 	ForeignData                    // files, but no instance whose pg_control can be read
-	UnusedData                     // an instance without a database, table or large object of a user
+	UnusedData                     // an instance without a user's database, table or large object
 	UndecidedData                  // the same, but it has WAL to replay, which may create some
 	UsedData                       // an instance with user data
 )

@@ -182,3 +182,28 @@ func TestRealAJoinWithoutRightsReadsABackupFirst(t *testing.T) {
 	i.Data.Contents = UnusedData
 	require.ErrorContains(t, i.primaryFiller().verify(t.Context()), "root.bak")
 }
+
+func TestRealOnlyAnUntouchedInstanceIsDisposable(t *testing.T) {
+	for _, c := range [][3]string{
+		{"postgres", "vacuum freeze analyze", ""},
+		{"postgres", "create role analyst", "pg_authid"},
+		{"postgres", "comment on database postgres is 'mine'", "pg_shdescription"},
+		{"postgres", "select lo_create(0)", "pg_largeobject_metadata"},
+		{"template1", "grant create on schema public to public", "pg_namespace"},
+		{"postgres", "alter system set work_mem = '5MB'", "work_mem"},
+		{"postgres", "select pg_create_physical_replication_slot('mine')", "slot mine"},
+	} {
+		i := newInstance(t)
+		i.Ctl("start")
+		i.SQL(c[0], c[1])
+		i.SQL(c[0], "vacuum freeze")
+		require.NoError(t, i.Run(t.Context(), i.LookAtData, i.checkDisposable))
+		require.Equal(t, c[2] != "", i.Refused(), "%s: %v", c[1], i.Checks)
+		require.Contains(t, i.Checks[0].Found, c[2])
+		if i.Ctl("stop"); c[2] == "" {
+			require.NoError(t, i.checkStillDisposable(t.Context()))
+		} else {
+			require.ErrorContains(t, i.checkStillDisposable(t.Context()), c[2])
+		}
+	}
+}

@@ -15,8 +15,10 @@ import (
 	"pgsqlms/internal/commands/setup/plan"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/sys/runner"
 	"pgsqlms/internal/text/console"
 	"pgsqlms/internal/text/shell"
@@ -53,6 +55,7 @@ type initPlanner struct {
 	have      Values // the instance's settings
 	receivers int    // see needs
 	created   crm.NewResource
+	wanted    []conftext.Setting // what init writes to postgresql.conf
 }
 
 // Init plans what makes this node's PostgreSQL the primary of a new resource.
@@ -70,8 +73,7 @@ func Init(ctx context.Context, m local.Machine, o InitOptions) (plan.Plan, error
 			return p.Run(ctx, p.checkJoined, p.TakeResourcesInstance, p.CheckPrograms, rest, p.checkTLS)
 		}
 		return p.Run(ctx, p.findInstance, p.CheckPrograms, p.LookAtData, p.lookAtInstance, p.checkTLS, p.CheckPort,
-			p.describeResource,
-			p.prepareInstance, p.handOver)
+			p.describeResource, p.prepareInstance, p.checkStart, p.handOver)
 	}))
 }
 
@@ -125,7 +127,7 @@ func (p *initPlanner) describeResource(ctx context.Context) error {
 		p.Checks.Fail(AddressCheck, "", "symmetric-cluster="+optIn+", so a new virtual IP could run nowhere", "true",
 			"leave out --virtual-ip, and add the virtual IP yourself")
 	}
-	p.created = r
+	p.created, p.newIP = r, p.o.VirtualIP
 	return nil
 }
 
@@ -234,7 +236,7 @@ func (p *initPlanner) checkJoined(context.Context) error {
 // finish plans what may be left once the resource exists.
 func (p *initPlanner) finish(ctx context.Context) error {
 	followers := p.CIB.AddressesOf(p.Primitive).IntendedFollowers()
-	p.compareOptions(followers)
+	p.compareOptions(ctx, followers)
 	if err := p.Refresh(ctx, p.o.Password, p.o.Clients, p.o.Password != ""); err != nil || p.Refused() {
 		return err
 	}
@@ -263,19 +265,30 @@ func (p *initPlanner) finish(ctx context.Context) error {
 }
 
 // compareOptions warns of options that an existing resource does not have, since init leaves that as it is.
-func (p *initPlanner) compareOptions(followers []string) {
+func (p *initPlanner) compareOptions(ctx context.Context, followers []string) {
 	chosen := p.chosenParameters()
 	for _, name := range slices.Sorted(maps.Keys(chosen)) {
 		if has := cmp.Or(p.Primitive.Params[name], metadata.Default(name)); has != chosen[name] {
-			p.Checks.Warn("resource", "", fmt.Sprintf("it has %s=%s, and keeps that", name, has),
+			p.Ignore("resource", fmt.Sprintf("it has %s=%s, and keeps that", name, has),
 				chosen[name]+", as the flags say",
 				"to change it: "+diagnosis.SetParameter(p.Primitive, name, chosen[name]))
 		}
 	}
 	if a := p.o.VirtualIP; a.IsValid() && !slices.Contains(p.CIB.Addresses(followers), a.String()) {
-		p.Checks.Warn(AddressCheck, "", "the resource exists without "+a.String()+", and keeps its addresses",
+		p.Ignore(AddressCheck, "the resource exists without "+a.String()+", and keeps its addresses",
 			"that address, as the flags say",
 			`to change it: docs/nodes.md#change-the-virtual-ip`)
+	}
+	if dir := p.o.BinDir; dir != "" && safefile.Resolve(dir) != safefile.Resolve(p.Layout.BinDir) {
+		p.Ignore("resource", "it has bindir="+p.Layout.BinDir+", and keeps that", dir+", as the flags say",
+			"for another major version: docs/upgrades.md; otherwise "+
+				diagnosis.SetParameter(p.Primitive, metadata.BinDir, dir))
+	}
+	if !p.o.Checksums {
+		if control, err := p.DB.Control(ctx); err != nil || control.Checksums {
+			p.Ignore("checksums", "init does not turn them off in an instance that exists",
+				"off, as --no-checksums says", "leave out --no-checksums")
+		}
 	}
 	if dir := p.o.DataDir; dir != "" && dir != p.Layout.DataDir && !strings.Contains(p.Layout.StartOpts, dir+"/") {
 		p.Checks.Fail("resource", "", "the cluster has the resource "+p.Resource+" already, with the data in "+

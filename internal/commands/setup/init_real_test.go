@@ -14,7 +14,10 @@ import (
 
 	"pgsqlms/internal/commands/setup/hba"
 	"pgsqlms/internal/commands/setup/local"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/settings"
 )
@@ -180,4 +183,37 @@ func TestRealAJoinGetsTheEnvironmentIfThatHasVariables(t *testing.T) {
 	i.askAs(&i.joinPlanner)
 	assert.Contains(t, i.source.config.files, i.Layout.EnvironmentFile())
 	assert.False(t, i.Refused())
+}
+
+func TestRealInitRefusesWhatALaterStepWouldFailAt(t *testing.T) {
+	for found, files := range map[string]texts{
+		"":                {local.ConfigName: "wal_level = minimal\n"}, // init corrects that
+		"from the agent":  {local.ConfigName: "recovery_target_name = 'a'\n"},
+		"no_such_library": {local.ConfigName: "shared_preload_libraries = 'no_such_library'\n"},
+		"has an error":    {"pg_hba.conf": "host all all nonsense\n"},
+		"restore_command": {"recovery.signal": ""},
+		"agent log in":    {"pg_hba.conf": "local all all md5\n"},
+	} {
+		i := newInstance(t)
+		p := i.lookedAt(InitOptions{})
+		if i.append(files); files["pg_hba.conf"] != "" {
+			i.overwrite(texts{i.Layout.HBAFile: files["pg_hba.conf"]})
+		}
+		require.NoError(t, os.MkdirAll(i.Root+agentDir, 0o755))
+		require.NoError(t, os.WriteFile(i.Root+agentDir+crm.AgentType, []byte("#!/bin/sh\n! grep -q ^recovery_target "+
+			i.Layout.ConfigFile+" || { echo "+ocf.ReasonPrefix+"from the agent >&2; exit 2; }"), 0o755))
+		p.CIB, _ = crm.CIBOfNewCluster(nil)
+		p.created.Params, p.wanted = p.Layout.Parameters(), []conftext.Setting{{Name: "wal_level", Value: "replica"}}
+		require.NoError(t, p.checkStart(t.Context()))
+		assert.Equal(t, found != "", p.Refused(), p.Checks)
+		assert.Contains(t, p.Checks.FirstError(), found)
+	}
+}
+
+func TestRealFlagsWithoutEffectAreNamed(t *testing.T) {
+	i := newInstance(t)
+	p := &initPlanner{Planner: i.Planner, o: InitOptions{Sync: "prefer", Repair: "off", BinDir: "/other",
+		VirtualIP: netip.MustParseAddr("192.0.2.10"), Checksums: true}}
+	p.compareOptions(t.Context(), nil)
+	assert.Len(t, p.Ignored, 6, "also --no-slots and --no-repair-in-place")
 }

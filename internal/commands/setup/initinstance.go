@@ -160,7 +160,8 @@ func (p *initPlanner) askRunning(ctx context.Context) {
 // server.
 func (p *initPlanner) prepareInstance(ctx context.Context) (err error) {
 	p.chooseLogin(p.o.Password, false)
-	wanted, l := p.settings(), p.Layout
+	p.wanted = append(p.ownListening(ctx, p.have, p.o.Clients), p.settings()...)
+	wanted, l := p.wanted, p.Layout
 	on := p.hba().Current()
 	on.First = true
 	edits := append([]plan.Edit{p.SettingsEdit(wanted)}, p.hba().AccessEdits(on, p.o.Clients)...)
@@ -203,7 +204,7 @@ func (p *initPlanner) notesEdit() plan.Edit {
 	return e
 }
 
-// settings returns what init writes to postgresql.conf.
+// settings returns what init writes to postgresql.conf, besides listen_addresses.
 func (p *initPlanner) settings() []conftext.Setting {
 	n := p.needs(p.created.Params, p.Data.Control.Checksums || p.enablesChecksums() || p.isNew() && p.o.Checksums)
 	n.scram, n.receivers = len(p.o.Clients) > 0, p.receivers

@@ -162,7 +162,7 @@ func (p *joinPlanner) takeInStandby(ctx context.Context) error {
 // it.
 func (p *joinPlanner) lackingSettings(ctx context.Context) ([]conftext.Setting, error) {
 	if p.isUncomparedClone() { // it has the primary's configuration
-		return nil, nil
+		return p.clonesListening(ctx), nil
 	}
 	have, err := p.currentValues(ctx)
 	theirs := p.source.report.Sizes
@@ -171,7 +171,7 @@ func (p *joinPlanner) lackingSettings(ctx context.Context) ([]conftext.Setting, 
 	if err := errors.Join(err, sizesErr); err != nil {
 		return nil, err
 	}
-	settings, sizes := missingSettings(have, n), map[string]int{}
+	settings, sizes := append(p.ownListening(ctx, have, p.o.Clients), missingSettings(have, n)...), map[string]int{}
 	for name := range own {
 		sizes[name] = Values(own).Number(name)
 	}

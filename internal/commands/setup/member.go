@@ -68,6 +68,7 @@ func (p *Planner) refreshBlocks(ctx context.Context, clients []netip.Prefix) (pg
 		p.Next = append(p.Next, "pgsqlms restart --pending, if PostgreSQL was started without the block")
 	}
 	p.AddEdit(p.hostsEdit(restored...))
+	p.refreshListening(ctx, restored, clients)
 	on := p.hba().Current()
 	on.Lost, on.Last = p.hba().LostRules(on.Text, last.RulesCopy), last.RulesCopy
 	edits := p.hba().AccessEdits(on, clients)

@@ -51,9 +51,9 @@ func TestLogicalSlotsAreCopiedIfTheVersionAndWALLevelAllowIt(t *testing.T) {
 
 func TestOnlyMissingSettingsAreWritten(t *testing.T) {
 	n := needs{nodes: 3, checksums: true}
-	assert.Equal(t, Values{"listen_addresses": "*", "wal_retrieve_retry_interval": "200ms", "wal_keep_size": "1GB"},
+	assert.Equal(t, Values{"wal_retrieve_retry_interval": "200ms", "wal_keep_size": "1GB"},
 		changes(defaultValues(15), n))
-	assert.Equal(t, Values{"listen_addresses": "*", "wal_retrieve_retry_interval": "200ms", "wal_keep_segments": "64"},
+	assert.Equal(t, Values{"wal_retrieve_retry_interval": "200ms", "wal_keep_segments": "64"},
 		changes(defaultValues(12), n))
 
 	tuned := defaultValues(15)
@@ -72,13 +72,6 @@ func TestTheLimitsLeaveRoomBesideTheReceiversInUse(t *testing.T) {
 		found := changes(defaultValues(15), needs{nodes: 3, receivers: receivers})
 		assert.Equal(t, []string{want, want}, []string{found["max_wal_senders"], found["max_replication_slots"]})
 	}
-}
-
-func TestALaterRunKeepsNarrowedListenAddresses(t *testing.T) {
-	have := defaultValues(15)
-	have["listen_addresses"] = "localhost, n1"
-	assert.Contains(t, changes(have, needs{}), "listen_addresses")
-	assert.NotContains(t, changes(have, needs{again: true}), "listen_addresses")
 }
 
 func TestTheSlotLimitHasBounds(t *testing.T) {

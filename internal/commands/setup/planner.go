@@ -2,6 +2,7 @@ package setup
 
 import (
 	"context"
+	"net/netip"
 	"time"
 
 	"pgsqlms/internal/commands/setup/hba"
@@ -38,8 +39,9 @@ type Planner struct {
 	Data      Data
 	login     login
 	network   network.Addresses
-	ssl       string  // the instance's value of that setting
-	sbd       crm.SBD // zero if the cluster has none
+	newIP     netip.Addr // the virtual IP that init creates
+	ssl       string     // the instance's value of that setting
+	sbd       crm.SBD    // zero if the cluster has none
 
 	requireTLS     bool
 	hasUsersList   bool // init has found a synchronous_standby_names of the user's

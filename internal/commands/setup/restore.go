@@ -12,6 +12,7 @@ import (
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/libpq"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/text/secret"
 )
@@ -72,9 +73,14 @@ func (p *Planner) neededSettings(ctx context.Context, hasCopy bool) ([]conftext.
 	n := p.needs(p.Primitive.Params, control.Checksums)
 	missing := missingSettings
 	if hasCopy {
-		missing, n.again = requiredSettings, true
+		missing = requiredSettings
 	}
-	return append(missing(have, n), p.conninfo("", pg.Conninfo{})), errors.Join(err, controlErr)
+	needed := append(missing(have, n), p.conninfo("", pg.Conninfo{}))
+	if before := remote.ParseListened(have[listenSetting]); err == nil && before.IsOnlyLoopback() {
+		listened := conftext.Setting{Name: listenSetting, Value: p.listening(ctx, before, nil).String()}
+		needed = slices.Insert(needed, 0, listened)
+	}
+	return needed, errors.Join(err, controlErr)
 }
 
 // replaces reports whether a primary_conninfo is meant for this node in this cluster. earlier is the block's, if that
@@ -96,7 +102,7 @@ func (p *Planner) tightenedSince(ctx context.Context, lines []string) (changed [
 	if !p.replaces(running[ConninfoSetting], conftext.ValueIn(lines, ConninfoSetting)) {
 		return nil
 	}
-	for _, name := range []string{"listen_addresses", ConninfoSetting} {
+	for _, name := range []string{listenSetting, ConninfoSetting} {
 		if value, last := running[name], conftext.ValueIn(lines, name); value != "" && last != "" && value != last {
 			changed = append(changed, conftext.Setting{Name: name, Value: value})
 		}

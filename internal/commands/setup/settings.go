@@ -43,7 +43,7 @@ func (v Values) Number(name string) int {
 // defaultValues returns the settings that init looks at, with PostgreSQL's defaults.
 func defaultValues(major int) Values {
 	v := Values{
-		"listen_addresses": "localhost", "wal_level": "replica", "hot_standby": "on", "max_wal_senders": "10",
+		listenSetting: "localhost", "wal_level": "replica", "hot_standby": "on", "max_wal_senders": "10",
 		"max_replication_slots": "10", "wal_log_hints": "off", "wal_retrieve_retry_interval": "5000",
 		"recovery_target_timeline": "latest", "logging_collector": "off", "log_destination": "stderr",
 		query.CommitSetting: "on",
@@ -74,14 +74,11 @@ type needs struct {
 	logical   bool   // the standbys are to copy logical slots
 	logFile   string // where the distribution's service has the server's output written; empty if nowhere
 	scram     bool   // clients get rules with that method
-	again     bool   // an earlier run has written its settings
 }
 
 // needs returns the needs of this node's instance under a resource with these parameters.
 func (p *Planner) needs(params map[string]string, checksums bool) needs {
-	text, _ := p.Read(plan.Edit{Path: p.Layout.ConfigFile}) // the edit of that file reports these errors
-	earlier, _ := conftext.Cluster.Find(text)
-	n := needs{nodes: len(p.CIB.NodeNames), checksums: checksums, again: earlier.Exists}
+	n := needs{nodes: len(p.CIB.NodeNames), checksums: checksums}
 	if major, name := p.DebianName(p.Layout); major != "" {
 		n.logFile = "/var/log/postgresql/" + DebianLogName(major, name)
 	}
@@ -104,9 +101,6 @@ func (v Values) collector(missing *[]conftext.Setting) func(lacking bool, name, 
 // stays.
 func requiredSettings(have Values, n needs) (missing []conftext.Setting) {
 	set := have.collector(&missing)
-	listens := strings.Split(strings.ReplaceAll(have["listen_addresses"], " ", ""), ",")
-	narrowed := n.again && have["listen_addresses"] != "localhost"
-	set(!slices.Contains(listens, "*") && !narrowed, "listen_addresses", "*", "pg_hba.conf decides who may connect")
 	set(have["wal_level"] == "minimal", "wal_level", "replica", "")
 	set(have["hot_standby"] != "on", "hot_standby", "on", "")
 	set(have["recovery_target_timeline"] != "latest", "recovery_target_timeline", "latest", "")

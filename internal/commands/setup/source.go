@@ -127,7 +127,7 @@ func (p *joinPlanner) readSource(ctx context.Context, conn *query.Conn) (err err
 	}
 	s.settings = Values{}
 	for _, name := range slices.Concat(rootSettings, tlsFileSettings,
-		[]string{"listen_addresses", "ssl", ConninfoSetting}) {
+		[]string{listenSetting, "ssl", ConninfoSetting}) {
 		if s.settings[name], err = conn.CurrentSetting(ctx, name); err != nil {
 			return err
 		}

@@ -110,9 +110,11 @@ func (v *View) EndText(s console.Style) string {
 func (v *View) writeSuccess(s console.Style, e *console.Ending) {
 	seconds := func(n float64) string { return console.Duration(time.Duration(n * float64(time.Second))) }
 	switch {
+	case v.Outcome == procedure.OutcomeNothing && len(v.ignored) > 0:
+		e.Line("nothing was changed, and not all flags are applied")
+		cli.WriteFindings(s, &e.Builder, v.ignored)
 	case v.Outcome == procedure.OutcomeNothing:
 		e.Line("nothing to do")
-		cli.WriteFindings(s, &e.Builder, v.ignored)
 	case v.DownSeconds > 0:
 		e.Line("done in %s; PostgreSQL was unavailable for %s", seconds(v.Seconds), seconds(v.DownSeconds))
 	default:

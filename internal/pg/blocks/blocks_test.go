@@ -145,3 +145,14 @@ func TestLostRules(t *testing.T) {
 		assert.Equal(t, c.want, got, name)
 	}
 }
+
+func TestAStandInOpensNoOtherNetwork(t *testing.T) {
+	block := conftext.Without(blockWith(ownConninfo), listenSetting)
+	last := renewed(t, Copy{}, template+block, "")
+	assert.Equal(t, "10.0.0.1", standIns(t, last, "", nil)[listenSetting])
+	assert.Equal(t, "localhost,n1", standIns(t, renewed(t, Copy{}, block, ""), "", nil)[listenSetting])
+
+	last = renewed(t, Copy{}, strings.Replace(blockWith(ownConninfo), "*", "10.0.0.1", 1), "")
+	ofAnother := strings.Replace(blockWith("application_name=n2"), "*", "10.0.0.2", 1)
+	assert.Equal(t, "10.0.0.1", standIns(t, last, ofAnother, nil)[listenSetting])
+}

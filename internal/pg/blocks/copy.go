@@ -24,6 +24,9 @@ type Copy struct {
 	// be meant to replace one.
 	Overridden map[string]string `json:"overridden,omitempty"`
 
+	// Listened is the administrator's last listen_addresses with which the cluster worked, if the block had none.
+	Listened string `json:"listen_addresses,omitempty"`
+
 	RulesCopy
 }
 

@@ -1,18 +1,22 @@
 package blocks
 
 import (
+	"cmp"
 	"errors"
 	"maps"
-	"net/netip"
 	"slices"
 	"strings"
 
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/libpq"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/settings"
 )
 
-const conninfoSetting = "primary_conninfo"
+const (
+	conninfoSetting = "primary_conninfo"
+	listenSetting   = "listen_addresses"
+)
 
 // config is what postgresql.conf says, with the files that it includes.
 type config struct {
@@ -68,13 +72,21 @@ func (c Copy) withSettingsOf(f config, node string) Copy {
 	if c.hasLost(f, node) {
 		return c
 	}
-	c.Settings, c.Overridden = f.lines, map[string]string{}
+	c.Settings, c.Overridden, c.Listened = f.lines, map[string]string{}, cmp.Or(f.ownListened(), c.Listened)
 	for name, value := range f.block {
 		if theirs, set := f.outside[name]; set && theirs.Value != value && f.all[name].Value == value {
 			c.Overridden[name] = theirs.Value
 		}
 	}
 	return c
+}
+
+// ownListened returns the administrator's listen_addresses, if the cluster runs by that.
+func (f config) ownListened() string {
+	if value := f.all[listenSetting].Value; len(f.lines) > 0 && f.block[listenSetting] == "" && !isOnlyLoopback(value) {
+		return value
+	}
+	return ""
 }
 
 // requirement is a setting that has values with which no cluster works.
@@ -85,7 +97,7 @@ type requirement struct {
 }
 
 var requirements = map[string]requirement{
-	"listen_addresses":         {"localhost", "*", isOnlyLoopback},
+	listenSetting:              {"localhost", "", isOnlyLoopback},
 	"hot_standby":              {"on", "on", isOff},
 	"wal_level":                {"replica", "replica", func(v string) bool { return strings.EqualFold(v, "minimal") }},
 	"max_wal_senders":          {"10", "10", isOff},
@@ -100,13 +112,7 @@ func isOff(value string) bool {
 		func(word string) bool { return strings.HasPrefix(word, value) })
 }
 
-func isOnlyLoopback(addresses string) bool {
-	return !slices.ContainsFunc(strings.Split(addresses, ","), func(host string) bool {
-		host = strings.Trim(host, "\" \t")
-		address, _ := netip.ParseAddr(host)
-		return host != "" && !strings.EqualFold(host, "localhost") && !address.IsLoopback()
-	})
-}
+func isOnlyLoopback(addresses string) bool { return remote.ParseListened(addresses).IsOnlyLoopback() }
 
 // isUnfit reports whether the cluster cannot work with what the files say of a setting.
 func (f config) isUnfit(name, node string) bool {
@@ -115,6 +121,9 @@ func (f config) isUnfit(name, node string) bool {
 	switch {
 	case name == conninfoSetting:
 		return !isFor(node, theirs.Value)
+	case name == listenSetting && f.block[name] != "" && !strings.Contains(theirs.Value, "*") &&
+		f.isUnfit(conninfoSetting, node): // the block has another node's addresses
+		return true
 	case !required:
 		return false
 	case !set:
@@ -155,6 +164,9 @@ func (c Copy) lostValues(f config, node string) settings.List {
 		if f.isUnfit(name, node) {
 			values[name] = r.usual
 		}
+	}
+	if _, unfit := values[listenSetting]; unfit { // '*' could open another network
+		values[listenSetting] = cmp.Or(c.Listened, "localhost,"+node)
 	}
 	values = values.With(valuesOf(c.Settings))
 	if !isFor(node, values[conninfoSetting]) {

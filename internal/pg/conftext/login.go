@@ -86,6 +86,13 @@ func (l Login) MayPass(rules []Entry) bool {
 		func(r Rule) bool { return !r.Rejects() })
 }
 
+// MayPassWithoutPassword is MayPass for a login over the socket that has no password.
+func (l Login) MayPassWithoutPassword(rules []Entry) bool {
+	return slices.ContainsFunc(l.deciders(rules), func(r Rule) bool {
+		return !slices.Contains([]string{"reject", "password", "md5", "scram-sha-256"}, r.Method)
+	})
+}
+
 // LockedOutBy returns a rule that may refuse the login after a change of the file, although it was admitted before. A
 // rule without a text means that none matches.
 func (l Login) LockedOutBy(before, after []Entry) (Rule, bool) {

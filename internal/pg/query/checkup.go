@@ -86,7 +86,7 @@ WHERE name LIKE 'recovery\_target%' OR name IN ('wal_level', 'hot_standby', 'max
     'archive_mode',
   'max_connections', 'max_worker_processes', 'max_prepared_transactions', 'max_locks_per_transaction',
   'sync_replication_slots', 'hot_standby_feedback', 'synchronized_standby_slots', 'allow_alter_system',
-  'port', 'ssl', 'shared_preload_libraries', 'archive_command', 'archive_library');
+  'port', 'ssl', 'shared_preload_libraries', 'archive_command', 'archive_library', 'listen_addresses');
 ` + slotsSQL + `;
 SELECT last_failed_wal FROM pg_catalog.pg_stat_archiver
 WHERE (pg_catalog.current_setting('archive_mode') = 'always'

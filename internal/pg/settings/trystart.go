@@ -15,3 +15,12 @@ func TryStart(ctx context.Context, c pg.Config) error {
 	}
 	return try(ctx, c, inTempDir, file, nil)
 }
+
+// TryRules returns an error unless PostgreSQL can read the instance's pg_hba.conf. It needs no running server.
+func TryRules(ctx context.Context, c pg.Config) error {
+	path, err := pg.New(c).Setting(ctx, "hba_file")
+	if err != nil {
+		return err
+	}
+	return accessEdit{Config: c, path: path}.parse(ctx, inTempDir, path)
+}

@@ -68,3 +68,17 @@ func narrows(r conftext.Rule, network netip.Prefix, named []netip.Prefix) bool {
 	}
 	return own == network || blocks.IsWithin(own, network) && !slices.Contains(named, own)
 }
+
+// ClientNetworks returns the networks that --clients names, or else those that it has left in a pg_hba.conf.
+func ClientNetworks(text string, named []netip.Prefix) (networks []netip.Prefix) {
+	if len(named) > 0 {
+		return named
+	}
+	f, _ := blocks.SplitRules(conftext.Clients, text) // the edit of that file reports its errors
+	for _, r := range f.Inside {
+		if network, known := r.Network(); known && r.Allows() {
+			networks = append(networks, network)
+		}
+	}
+	return networks
+}

@@ -102,6 +102,9 @@ func (h Editor) rulesEdit(
 	}
 	for _, w := range planned.withheld {
 		h.warnOfWithheld(w)
+		if block == conftext.Clients { // --clients has named it
+			h.Ignored = append(h.Ignored, h.Checks[len(h.Checks)-1])
+		}
 	}
 	if len(planned.removed) > 0 {
 		text += ", and remove the rules for " + strings.Join(planned.removed, ", ")

@@ -44,7 +44,7 @@ func (h Editor) CheckTLS() {
 	outside, _ := h.RulesOutsideBlocks() // CheckRuleOrder reports that error
 	for _, e := range outside {
 		if admitsWithoutTLS(e.Rule) {
-			h.Checks.Warn(checkAccess, "", fmt.Sprintf("the line %q in %s admits clients without TLS", e.Brief(),
+			h.Ignore(checkAccess, fmt.Sprintf("the line %q in %s admits clients without TLS", e.Brief(),
 				e.File), "hostssl, as --require-tls says",
 				"change that line, and reload PostgreSQL")
 		}

@@ -74,7 +74,8 @@ func isMissing(path string) bool {
 // Release appends the steps that undo Prepare. If the host is shared with another resource, what that needs too stays.
 // The holds on a node that was set up by hand are the administrator's.
 func (h Editor) Release(ctx context.Context, shared bool) (err error) {
-	files := []string{h.dropIn(debianService), h.dropIn(systemd.Pacemaker)}
+	files := []string{h.dropIn(debianService), h.dropIn(systemd.Pacemaker), h.bindingFile("ipv4"),
+		h.bindingFile("ipv6")}
 	if !shared {
 		files = append(files, h.corosyncDropIn())
 	}

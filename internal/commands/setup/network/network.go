@@ -146,3 +146,44 @@ func (n Addresses) SourcesFor(ctx context.Context, host string) (from []netip.Ad
 	}
 	return from
 }
+
+// OfCluster returns this node's networks that have a node or one of the virtual IPs.
+func (n Addresses) OfCluster(virtualIPs []netip.Addr) (networks []netip.Prefix) {
+	for _, own := range n.Own {
+		if slices.ContainsFunc(append(n.Nodes(), virtualIPs...), own.Contains) {
+			networks = append(networks, own.Masked())
+		}
+	}
+	return networks
+}
+
+// OwnInCluster returns the addresses at which the other nodes reach this one: those of its name, or else those in their
+// networks.
+func (n Addresses) OwnInCluster(node string) []netip.Addr {
+	named := n.ownWhere(func(own netip.Prefix) bool { return slices.Contains(n.Of[node], own.Addr()) })
+	if named != nil {
+		return named
+	}
+	return n.OwnBeside(n.Nodes())
+}
+
+// OwnBeside returns this node's addresses in the networks of some others.
+func (n Addresses) OwnBeside(others []netip.Addr) []netip.Addr {
+	return n.ownWhere(func(own netip.Prefix) bool { return slices.ContainsFunc(others, own.Contains) })
+}
+
+// OwnNear returns this node's addresses in these networks. One that stands for all addresses names none.
+func (n Addresses) OwnNear(networks []netip.Prefix) []netip.Addr {
+	return n.ownWhere(func(own netip.Prefix) bool {
+		return slices.ContainsFunc(networks, func(one netip.Prefix) bool { return one.Bits() > 0 && one.Overlaps(own) })
+	})
+}
+
+func (n Addresses) ownWhere(matches func(netip.Prefix) bool) (found []netip.Addr) {
+	for _, own := range n.Own {
+		if own.Addr().IsGlobalUnicast() && matches(own) {
+			found = append(found, own.Addr())
+		}
+	}
+	return found
+}

@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"pgsqlms/internal/commands/setup/plan"
@@ -64,6 +65,11 @@ func Plan(ctx context.Context, b *plan.Builder, o Options) crm.SBD {
 		p.Checks.Fail(check, "", err.Error(), "a file that can be read, or none", "correct that file")
 	case p.listsNodes(string(text)):
 		p.resume(ctx, o.Machines)
+		if o.Machines != "" && len(p.Steps) == 0 && !p.Refused() && !p.hasToken(string(text)) {
+			p.Ignore(check, "it exists with another token, and keeps its timeouts",
+				p.token.String()+", as --machines says",
+				"to change them: docs/fencing.md#change-the-token")
+		}
 	default:
 		p.Checks.Fail(check, "", "this node is in a cluster of "+console.OrNone(listed), "no cluster yet",
 			"to use that cluster, leave out --nodes; to give it up with all its resources: pcs cluster destroy --all")
@@ -80,6 +86,11 @@ func listedNames(corosyncConf string) (listed []string) {
 
 func (p *planner) listsNodes(corosyncConf string) bool {
 	return slices.Equal(listedNames(corosyncConf), slices.Sorted(slices.Values(p.Nodes)))
+}
+
+func (p *planner) hasToken(corosyncConf string) bool {
+	return strings.Contains(strings.Join(strings.Fields(corosyncConf), " "),
+		fmt.Sprintf(" token: %d ", p.token.Milliseconds()))
 }
 
 // isExample reports whether a corosync.conf is that of Debian's package, whose only node is on the loopback.
