@@ -15,7 +15,6 @@ import (
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
-	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/sys/names"
@@ -67,7 +66,9 @@ func Keep(ctx context.Context, i *pg.Instance, m Member) (Change, error) {
 	if err := cmp.Or(configErr, err, versionErr); err != nil {
 		return Change{}, err
 	}
-	k.roots.HBA, k.roots.Major = hbaPath(c, f, standIns), major
+	const hbaFile = "hba_file"
+	k.roots.HBA = settings.PathOf(c, hbaFile, cmp.Or(standIns.Others[hbaFile], f.all[hbaFile].Value))
+	k.roots.Major = major
 
 	settingsErr := k.keepSettings(ctx, last, f, standIns)
 	next := last.withSettingsOf(f, m.Name)
@@ -75,18 +76,6 @@ func Keep(ctx context.Context, i *pg.Instance, m Member) (Change, error) {
 	var rulesErr error
 	next.RulesCopy, rulesErr = k.keepRules(ctx, last.RulesCopy)
 	return k.Change, errors.Join(settingsErr, rulesErr, k.store(ctx, last, next))
-}
-
-// hbaPath finds pg_hba.conf as the postmaster does, without starting a program.
-func hbaPath(c pg.Config, f config, auto settings.StandIns) string {
-	const name = "hba_file"
-	options, _ := datadir.SplitOptions(c.StartOpts) // a start reports that error
-	path := cmp.Or(datadir.SettingsInOptions(options)[name], auto.Others[name], f.all[name].Value,
-		filepath.Join(c.PGData, "pg_hba.conf"))
-	if filepath.IsAbs(path) {
-		return path
-	}
-	return filepath.Join(c.DataDir, path)
 }
 
 func (k *keeper) keepSettings(ctx context.Context, last Copy, f config, present settings.StandIns) error {

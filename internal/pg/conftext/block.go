@@ -27,12 +27,31 @@ const (
 	Bottom
 )
 
-func (b Block) begin() string { return "# BEGIN " + string(b) }
-func (b Block) end() string   { return "# END " + string(b) }
+// Begin returns the block's first mark.
+func (b Block) Begin() string { return "# BEGIN " + string(b) }
+
+// End returns its last mark.
+func (b Block) End() string { return "# END " + string(b) }
+
+// IsMark reports whether a line is that mark.
+func IsMark(line, mark string) bool { return strings.TrimSpace(line) == mark }
+
+// BlockAfter returns the block that holds what follows a line, given the one that holds the line; empty for none.
+func BlockAfter(line string, before Block) Block {
+	for _, b := range []Block{Cluster, Clients, Managed} {
+		if IsMark(line, b.Begin()) {
+			return b
+		}
+	}
+	if IsMark(line, before.End()) {
+		return ""
+	}
+	return before
+}
 
 // Text returns the block with these lines in it.
 func (b Block) Text(lines []string) string {
-	return strings.Join(slices.Concat([]string{b.begin()}, lines, []string{b.end()}), "\n") + "\n"
+	return strings.Join(slices.Concat([]string{b.Begin()}, lines, []string{b.End()}), "\n") + "\n"
 }
 
 // Found is a file's text, split at a block.
@@ -51,9 +70,9 @@ func (b Block) Find(text string) (Found, error) {
 	var begins, ends []int
 	for n, line := range lines {
 		switch strings.TrimSpace(line) {
-		case b.begin():
+		case b.Begin():
 			begins = append(begins, n)
-		case b.end():
+		case b.End():
 			ends = append(ends, n)
 		}
 	}
@@ -62,7 +81,7 @@ func (b Block) Find(text string) (Found, error) {
 	}
 	if len(begins) != 1 || len(ends) != 1 || ends[0] < begins[0] {
 		return Found{}, fmt.Errorf("found %d of the line %q and %d of %q, expected one of each, in that order",
-			len(begins), b.begin(), len(ends), b.end())
+			len(begins), b.Begin(), len(ends), b.End())
 	}
 	f := Found{
 		Exists: true, block: b, before: strings.Join(lines[:begins[0]], ""), after: strings.Join(lines[ends[0]+1:], ""),
@@ -94,7 +113,7 @@ func (f Found) Move(lines []string, place Place) string {
 func Unmarked(text string) string {
 	return strings.Join(slices.DeleteFunc(slices.Collect(strings.Lines(text)), func(line string) bool {
 		line = strings.TrimSpace(line) + " " // the name of every block begins with the word of Cluster
-		return strings.HasPrefix(line, Cluster.begin()+" ") || strings.HasPrefix(line, Cluster.end()+" ")
+		return strings.HasPrefix(line, Cluster.Begin()+" ") || strings.HasPrefix(line, Cluster.End()+" ")
 	}), "")
 }
 

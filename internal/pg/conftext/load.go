@@ -34,6 +34,36 @@ type Configuration struct {
 	Rules, Maps []Entry               // of pg_hba.conf and pg_ident.conf, in their order
 
 	Files, Directories []string // all that were read
+
+	Lines      []Line               // all but comments, directives and each TLSRule, in their order
+	Inclusions map[string]Inclusion // by the file that a directive has included
+}
+
+// Kind is what a line holds.
+type Kind string
+
+// The kinds.
+const (
+	SettingLine Kind = "setting"
+	RuleLine    Kind = "rule"
+	MapLine     Kind = "map"  // of pg_ident.conf
+	ListLine    Kind = "list" // of an @file
+)
+
+// Line is a line as it was typed, with those that continue it.
+type Line struct {
+	Kind   Kind
+	File   string
+	Number int
+	Text   string
+	Words  string // with single blanks, and without a comment; empty for a setting
+}
+
+// Inclusion is a directive, and one of the files that it includes. Nodes exchange its JSON.
+type Inclusion struct {
+	Caller    string `json:"caller"`
+	Directive string `json:"directive"` // the whole line
+	File      string `json:"file"`
 }
 
 // Assignment is the line that decides a setting.
@@ -70,13 +100,13 @@ const maxDepth = 10
 func Load(files Files, roots Roots) (Configuration, error) {
 	l := loader{
 		from: files, continues: roots.Major == 0 || roots.Major >= continuationMajor, Configuration: Configuration{
-			Settings: map[string]Assignment{},
+			Settings: map[string]Assignment{}, Inclusions: map[string]Inclusion{},
 		},
 	}
 	l.file(roots.Config, true, l.settings)
 	l.file(roots.AutoConfig, false, l.settings)
-	l.file(roots.HBA, true, l.entriesTo(&l.Rules))
-	l.file(roots.Ident, false, l.entriesTo(&l.Maps))
+	l.file(roots.HBA, true, l.entriesTo(RuleLine, &l.Rules))
+	l.file(roots.Ident, false, l.entriesTo(MapLine, &l.Maps))
 	return l.Configuration, l.err
 }
 
@@ -132,25 +162,44 @@ func (l *loader) follow(directive, path, caller string, parse parser) {
 	}
 }
 
+// included returns a parser that also notes the directive by which its file is read.
+func (l *loader) included(caller, directive string, parse parser) parser {
+	return func(path, text string) {
+		if _, known := l.Inclusions[path]; !known {
+			l.Inclusions[path] = Inclusion{Caller: caller, Directive: directive, File: path}
+		}
+		parse(path, text)
+	}
+}
+
 func (l *loader) settings(path, text string) {
+	number := 0
 	for line := range strings.Lines(text) {
+		number++
+		line = strings.TrimSuffix(line, "\n")
 		if name, value := Split(line); IsDirective(name) {
-			l.follow(name, value, path, l.settings)
+			l.follow(name, value, path, l.included(path, line, l.settings))
 		} else if name != "" {
 			l.Settings[name] = Assignment{Value: value, File: path}
+			l.Lines = append(l.Lines, Line{Kind: SettingLine, File: path, Number: number, Text: line})
 		}
 	}
 }
 
 // entriesTo returns the parser that appends the lines of a pg_hba.conf, a pg_ident.conf or an @file to a list.
-func (l *loader) entriesTo(list *[]Entry) parser {
+func (l *loader) entriesTo(kind Kind, list *[]Entry) parser {
 	return func(path, text string) {
 		number := 1
 		for _, r := range splitRules(text, l.continues) {
-			if f := l.expand(fields(joinLines(r.Text)), path); len(f) == 2 && IsDirective(dequote(f[0])) {
-				l.follow(dequote(f[0]), dequote(f[1]), path, l.entriesTo(list))
-			} else if _, isAgents := r.asTLSRule(); len(f) > 0 && !isAgents && !r.IsLockOut() {
+			words := fields(joinLines(r.Text))
+			f := l.expand(words, path)
+			_, isAgents := r.asTLSRule()
+			switch {
+			case len(f) == 2 && IsDirective(dequote(f[0])):
+				l.follow(dequote(f[0]), dequote(f[1]), path, l.included(path, r.Text, l.entriesTo(kind, list)))
+			case len(f) > 0 && !isAgents && !r.IsLockOut():
 				*list = append(*list, Entry{Rule: parseRule(strings.Join(f, " ")), File: path, Number: number})
+				l.Lines = append(l.Lines, Line{kind, path, number, r.Text, strings.Join(words, " ")})
 			}
 			number += 1 + strings.Count(r.Text, "\n")
 		}
@@ -167,7 +216,7 @@ func (l *loader) expand(line []string, caller string) (expanded []string) {
 				continue
 			}
 			var listed []Entry
-			l.follow(include, dequote(token[1:]), caller, l.entriesTo(&listed))
+			l.follow(include, dequote(token[1:]), caller, l.entriesTo(ListLine, &listed))
 			for _, e := range listed {
 				names = append(names, fields(e.Text)...)
 			}

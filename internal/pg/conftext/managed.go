@@ -56,18 +56,69 @@ func checksumOf(rule string) string {
 	return fmt.Sprintf("%.6x", sha256.Sum256(fmt.Appendf(nil, "%q", MeaningOf(rule))))
 }
 
-// withoutStrays returns the text around the block without the rules that have left the block.
-func (f Found) withoutStrays() Found {
-	var strays []string
+// checksums returns those in the block's first line.
+func (f Found) checksums() (sums []string) {
 	for _, line := range f.Lines {
-		if sums, found := strings.CutPrefix(line, checksumsMark); found {
-			strays = strings.Fields(sums)
+		if listed, found := strings.CutPrefix(line, checksumsMark); found {
+			sums = strings.Fields(listed)
 		}
 	}
+	return sums
+}
+
+// strays returns the test for a rule that has left the block.
+func (f Found) strays() func(rule string) bool {
+	strays := f.checksums()
 	for _, line := range f.Lines {
 		strays = slices.DeleteFunc(strays, func(sum string) bool { return sum == checksumOf(line) })
 	}
-	return f.WithoutRules(func(r Rule) bool { return slices.Contains(strays, checksumOf(r.Text)) })
+	return func(rule string) bool { return len(strays) > 0 && slices.Contains(strays, checksumOf(rule)) }
+}
+
+// ManagedStrays returns the test for a rule that has left the managed block of a pg_hba.conf.
+func ManagedStrays(text string) func(rule string) bool {
+	found, _ := Managed.Find(text) // with broken marks, there is no block
+	return found.strays()
+}
+
+// withoutStrays returns the text around the block without the rules that have left the block.
+func (f Found) withoutStrays() Found {
+	isStray := f.strays()
+	return f.WithoutRules(func(r Rule) bool { return isStray(r.Text) })
+}
+
+// EditedManagedRules returns the rules that the block has after somebody has added or removed one. written are those
+// that the agent has put there. A missing block, that of another list, and a rule that it cannot hold are no such edit.
+func EditedManagedRules(text string, written []string) (rules []string, isEdited bool) {
+	found, _ := Managed.Find(text)
+	if !slices.Equal(found.checksums(), checksumsOf(written)) {
+		return nil, false
+	}
+	for _, r := range Rules(strings.Join(found.Lines, "\n")) {
+		if words := fields(joinLines(r.Text)); len(words) > 0 {
+			rule, err := ManagedRule(strings.Join(words, " "))
+			if err != nil {
+				return nil, false
+			}
+			rules = append(rules, rule)
+		}
+	}
+	isStray, outside := found.strays(), Rules(found.before+found.after)
+	for _, rule := range written {
+		isSame := func(r Rule) bool { return !r.Disabled && checksumOf(r.Text) == checksumOf(rule) }
+		if isStray(rule) && slices.ContainsFunc(outside, isSame) {
+			rules = append(rules, rule)
+		}
+	}
+	sorted := func(rules []string) []string { return slices.Sorted(slices.Values(checksumsOf(rules))) }
+	return rules, !slices.Equal(sorted(rules), sorted(written))
+}
+
+func checksumsOf(rules []string) (sums []string) {
+	for _, rule := range rules {
+		sums = append(sums, checksumOf(rule))
+	}
+	return sums
 }
 
 // WithManagedRules returns a pg_hba.conf that has these rules in that block, and no such block without a rule. A new
@@ -88,11 +139,8 @@ func WithManagedRules(text string, rules []string) (string, error) {
 
 func withManagedBlock(text string, rules []string) (string, error) {
 	found, err := Managed.Find(text)
-	found, sums := found.withoutStrays(), checksumsMark
-	for _, rule := range rules {
-		sums += " " + checksumOf(rule)
-	}
-	lines := append([]string{sums}, rules...)
+	found = found.withoutStrays()
+	lines := append([]string{checksumsMark + " " + strings.Join(checksumsOf(rules), " ")}, rules...)
 	switch {
 	case err != nil:
 		return "", err

@@ -19,3 +19,14 @@ const (
 
 // OwnMark is the comment by which a line belongs to its node.
 const OwnMark = "# pgsqlms: own"
+
+// String returns the problem for a person.
+func (p Problem) String() string {
+	switch p.Cause {
+	case Conflict:
+		return p.What + " was changed on the primary, and differs here"
+	case Unfetched:
+		return "the last changes could not be fetched: " + p.Why
+	}
+	return "the change of " + p.What + " is not made: " + p.Why
+}

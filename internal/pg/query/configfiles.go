@@ -165,3 +165,13 @@ func (c *Conn) column(ctx context.Context, sql string) ([]string, error) {
 	rows, err := c.Rows(ctx, sql, 1)
 	return slices.Concat(rows...), err
 }
+
+// ReadFile returns at most so many bytes of a file in the data directory; none if it is missing.
+func (c *Conn) ReadFile(ctx context.Context, path string, most int) ([]byte, error) {
+	r, err := c.Single(ctx, fmt.Sprintf("SELECT pg_catalog.encode(pg_catalog.pg_read_binary_file(%s, 0, "+
+		"LEAST(%d, (pg_catalog.pg_stat_file(%[1]s, true)).size), true), 'hex')", Literal(path), most), 1)
+	if err != nil {
+		return nil, err
+	}
+	return hex.DecodeString(r.Text(0))
+}

@@ -83,6 +83,15 @@ func (s Status) Streams() bool {
 		s.Receiver.End != nil && *s.Receiver.End >= *s.Replay
 }
 
+// LoadedAt returns ConfigLoaded as a time; zero if it is not known.
+func (s Status) LoadedAt() time.Time {
+	at, err := time.Parse("2006-01-02 15:04:05Z07", s.ConfigLoaded)
+	if err != nil { // a time zone with minutes
+		at, _ = time.Parse("2006-01-02 15:04:05Z07:00", s.ConfigLoaded)
+	}
+	return at
+}
+
 // Flushed returns how far the WAL is known to be on the instance's disk. A restarted standby may have more.
 func (s Status) Flushed() wal.LSN { return max(s.Flush, orZero(s.Receive), orZero(s.Replay)) }
 

@@ -210,16 +210,7 @@ func ReplaceRules(ctx context.Context, c pg.Config, path, before, after string) 
 	return e.replace(ctx)
 }
 
-// replace replaces the file atomically and durably, unless it has changed since it was read.
+// replace is ReplaceFile for this edit.
 func (e accessEdit) replace(ctx context.Context) error {
-	path := e.disk.Resolve(e.path)
-	return runner.AsUser(e.User, func() error {
-		return safefile.ReplaceIf(path, filepath.Join(filepath.Dir(path), tempPrefix+".pgsqlms-hba"), e.after, 0o666,
-			func() error {
-				if now, err := safefile.Read(path, safefile.MaxLarge); err != nil || string(now) != e.before {
-					return errors.New(path + " was changed meanwhile")
-				}
-				return ctx.Err() // the caller may have gone on
-			})
-	})
+	return runner.AsUser(e.User, func() error { return ReplaceFile(ctx, e.path, e.before, e.after, 0o600) })
 }

@@ -39,33 +39,52 @@ const noWALMessage = `required WAL directory "pg_wal" does not exist`
 // parse has PostgreSQL read the whole candidate, since a reload ignores a file with any error. After a failure it tries
 // the block alone, because a message about another line may quote a password.
 func (e accessEdit) parse(ctx context.Context, place trialPlace, candidate string) error {
+	return e.withParser(ctx, place, func(dir string, read parser) error {
+		said, err := read("hba_file=" + candidate)
+		if err != nil || strings.Contains(said, noWALMessage) {
+			return err
+		}
+		block := filepath.Join(dir, "global", "rules")
+		text := strings.Join(e.rules, "\n") + "\nlocal all all reject\n" // a file without a rule is an error
+		if err := runner.AsUser(e.User, func() error { return os.WriteFile(block, []byte(text), 0o600) }); err != nil {
+			return err
+		}
+		switch said, err := read("hba_file=" + block); {
+		case err != nil:
+			return err
+		case !strings.Contains(said, noWALMessage):
+			return errors.New("PostgreSQL does not accept the rules: " + firstComplaint(said))
+		}
+		return fmt.Errorf("%s has an error outside the block %q: %s", e.path, conftext.Managed, ShowRuleErrors)
+	})
+}
+
+// parser runs a postmaster with untilRecovery and further settings, and returns its messages.
+type parser func(settings ...string) (string, error)
+
+// withParser calls use with that postmaster's directory.
+func (e accessEdit) withParser(ctx context.Context, place trialPlace, use func(dir string, read parser) error) error {
 	options, err := e.optionsOfRules(ctx)
 	if err != nil {
 		return err
 	}
 	return withTrialDir(e.Config, place, untilRecovery, func(dir string) error {
-		block := filepath.Join(dir, "global", "rules")
-		err := runner.AsUser(e.User, func() error {
-			text := strings.Join(e.rules, "\n") + "\nlocal all all reject\n" // a file without a rule is an error
-			return errors.Join(os.Remove(filepath.Join(dir, "pg_wal")), os.WriteFile(block, []byte(text), 0o600))
-		})
-		if err != nil {
+		if err := runner.AsUser(e.User, func() error { return os.Remove(filepath.Join(dir, "pg_wal")) }); err != nil {
 			return err
 		}
-		for _, file := range []string{candidate, block} {
-			args := append([]string{"-D", dir, "-c", "config_file=" + filepath.Join(dir, autoConfName), "-c",
-				"hba_file=" + file}, options...)
-			switch out, err := runner.Run(ctx, runner.Cmd{Path: e.Program("postgres"), Args: args, User: &e.User,
-				Inherited: e.ServerEnvironment()}); {
-			case err != nil:
-				return fmt.Errorf("trial start: %w", err)
-			case file == candidate && strings.Contains(out.Stderr, noWALMessage):
-				return nil
-			case file == block && !strings.Contains(out.Stderr, noWALMessage):
-				return errors.New("PostgreSQL does not accept the rules: " + firstComplaint(out.Stderr))
+		return use(dir, func(settings ...string) (string, error) {
+			args := append([]string{"-D", dir, "-c", "config_file=" + filepath.Join(dir, autoConfName)}, options...)
+			for _, setting := range settings {
+				args = append(args, "-c", setting)
 			}
-		}
-		return fmt.Errorf("%s has an error outside the block %q: %s", e.path, conftext.Managed, ShowRuleErrors)
+			out, err := runner.Run(ctx, runner.Cmd{
+				Path: e.Program("postgres"), Args: args, User: &e.User, Inherited: e.ServerEnvironment(),
+			})
+			if err != nil {
+				return "", fmt.Errorf("trial start: %w", err)
+			}
+			return out.Stderr, nil
+		})
 	})
 }
 

@@ -57,13 +57,11 @@ func Validate(ctx context.Context, c pg.Config, wanted List) (List, error) {
 
 func (f autoConf) notes() Notes {
 	values := f.values()
-	n := parseNotes(values[appliedNote], values[refusedNote])
-	n.unset, _ = Parse(values[unsetNote])
-	return n
+	return parseNotes(values[appliedNote], values[refusedNote])
 }
 
 func (f autoConf) withNotes(n Notes) autoConf {
-	return f.with(n.list(), appliedNote, refusedNote, unsetNote)
+	return f.with(n.list(), appliedNote, refusedNote)
 }
 
 // trial tries a file in which the named settings have changed.
@@ -72,14 +70,17 @@ type trial func(file autoConf, names []string) error
 // revise returns the file with as many of the wanted changes as the rules and the trial allow, and with its notes.
 func revise(file autoConf, wanted List, try trial) (autoConf, Change, error) {
 	wanted = wanted.With(nil, Access) // left to ApplyAccess
+	wasRaised := len(file.raised()) > 0
+	file = file.lowered()
 	old, differing := file.notes(), wanted.Differing(file.values())
+	edited := file.values().withDigests().Differing(old.Applied.withDigests())
 	var open []string
 	reasons := List{}
 	for _, name := range Names(wanted, old.Applied) {
 		value, set := wanted[name]
 		if r := Refuse(name, value); set && r != nil { // a refused setting that is in the file can still be removed
 			reasons[name] = r.Found
-		} else if slices.Contains(differing, name) {
+		} else if slices.Contains(differing, name) && (set || !slices.Contains(edited, name)) { // else not the agent's
 			open = append(open, name)
 		}
 	}
@@ -99,7 +100,7 @@ func revise(file autoConf, wanted List, try trial) (autoConf, Change, error) {
 	}
 	change.Managed, change.HasRules = len(notes.list()) > 0,
 		slices.Contains(Names(notes.Applied, notes.refused), Access)
-	change.Written = len(change.Changed) > 0 || !maps.Equal(notes.list(), old.list())
+	change.Written = wasRaised || len(change.Changed) > 0 || !maps.Equal(notes.list(), old.list())
 	return file.withNotes(notes), change, nil
 }
 

@@ -1,12 +1,10 @@
 package settings
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"strings"
 
 	"pgsqlms/internal/pg"
@@ -47,7 +45,7 @@ func (f autoConf) with(from List, names ...string) autoConf {
 
 // readAutoConf reads the file as the system user. A missing file is an empty one.
 func readAutoConf(c pg.Config) (autoConf, error) {
-	text, err := safefile.ReadAs(c.User, filepath.Join(c.DataDir, autoConfName), safefile.MaxLarge)
+	text, err := safefile.ReadAs(c.User, AutoConfPath(c), safefile.MaxLarge)
 	if errors.Is(err, fs.ErrNotExist) {
 		err = nil
 	}
@@ -65,31 +63,14 @@ func ReplaceAutoConf(ctx context.Context, c pg.Config, before, after string) err
 	return replaceAutoConf(ctx, c, autoConf(before), autoConf(after))
 }
 
-// errChanged means that ALTER SYSTEM has written the file since it was read.
-var errChanged = errors.New(autoConfName + " was changed meanwhile")
-
-// replaceAutoConf replaces the file atomically and durably, as the system user, if it still has the text before.
-//
-// The comparison is made a moment before the rename. The agent's own ALTER SYSTEM cannot come in between: it runs in
-// actions, which Pacemaker runs one after the other.
+// replaceAutoConf is ReplaceFile for that file, as the system user.
 func replaceAutoConf(ctx context.Context, c pg.Config, before, after autoConf) error {
-	path := filepath.Join(c.DataDir, autoConfName)
-	next := filepath.Join(c.DataDir, tempPrefix+".pgsqlms")
-	unchanged := func() error {
-		switch now, err := safefile.Read(path, safefile.MaxLarge); {
-		case err != nil && !errors.Is(err, fs.ErrNotExist):
-			return err
-		case !bytes.Equal(now, []byte(before)):
-			return errChanged
-		}
-		return ctx.Err() // the caller may have gone on
-	}
 	return runner.AsUser(c.User, func() error {
 		dir, err := os.Stat(c.DataDir)
 		if err != nil {
 			return err
 		}
 		// The group may read the file if it may read the directory, as with PostgreSQL's own files.
-		return safefile.ReplaceIf(path, next, string(after), dir.Mode().Perm()&0o640, unchanged)
+		return replaceIfUnchanged(ctx, AutoConfPath(c), string(before), string(after), dir.Mode().Perm()&0o640)
 	})
 }

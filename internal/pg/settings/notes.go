@@ -14,14 +14,12 @@ const (
 	notePrefix  = "pgsqlms."
 	appliedNote = notePrefix + "settings"
 	refusedNote = notePrefix + "settings_refused"
-	unsetNote   = notePrefix + "settings_unset"
 )
 
 // Notes say what a node has made of the wanted settings.
 type Notes struct {
 	Applied List // with digests of hidden values; a stored note may have the values instead
 	refused List // by name: the request, and the reason; see refusal
-	unset   List // those of controlLabels that were removed, until a standby starts without them; see ApplyBeforeStart
 }
 
 // NotesOf returns the notes that a running instance has loaded.
@@ -35,7 +33,7 @@ func AppliedIn(c conftext.Configuration) List {
 // WithoutNotes returns the text of postgresql.auto.conf without the agent's notes and marked values. The
 // cluster's settings that it has applied stay.
 func WithoutNotes(text string) string {
-	text = string(autoConf(text).recycling()) // nothing would end the pause without its note
+	text = string(autoConf(text).recycling().lowered()) // nothing would end the pause without its note
 	notes := autoConf(text).values()
 	for name := range notes {
 		if autoConf(text).sources(name).Authorship().Agents { // without its mark it would pass for the user's
@@ -56,7 +54,7 @@ func parseNotes(applied, refused string) (n Notes) {
 // list returns the notes as settings, without an empty one.
 func (n Notes) list() List {
 	list := List{}
-	for name, note := range map[string]List{appliedNote: n.Applied, refusedNote: n.refused, unsetNote: n.unset} {
+	for name, note := range map[string]List{appliedNote: n.Applied, refusedNote: n.refused} {
 		if len(note) > 0 {
 			list[name] = note.String()
 		}
@@ -74,8 +72,6 @@ func (n Notes) after(wanted, reasons List) Notes {
 		}
 	}
 	next.Applied = next.Applied.withDigests()
-	next.unset = n.unset.With(n.Applied, Names(next.Applied)...)
-	maps.DeleteFunc(next.unset, func(name, _ string) bool { return controlLabels[name] == "" })
 	return next
 }
 

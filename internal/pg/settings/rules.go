@@ -66,9 +66,9 @@ func Refuse(name, value string) *Refusal {
 	return refuseValue(name, value, byHand)
 }
 
-// refuseValue is Refuse for a setting that may have other values. Without WAL senders, PostgreSQL acknowledges commits
-// at once, whatever synchronous_standby_names says (SyncRepRequested in syncrep.h).
-func refuseValue(name, value, byHand string) *Refusal {
+// endangers returns why the cluster cannot work with a value, or nil. Without WAL senders, PostgreSQL acknowledges
+// commits at once, whatever synchronous_standby_names says (SyncRepRequested in syncrep.h).
+func endangers(name, value string) *Refusal {
 	const alone = "no standby could stream, and commits would wait for none"
 	switch {
 	case name == "wal_level" && strings.EqualFold(value, "minimal"):
@@ -79,6 +79,15 @@ func refuseValue(name, value, byHand string) *Refusal {
 		}
 	case name == "allow_alter_system" && plainBool(strings.ToLower(value)) != "on":
 		return &Refusal{"without allow_alter_system, " + WithoutAlterSystem, "on", "leave it on"}
+	}
+	return nil
+}
+
+// refuseValue is Refuse for a setting that may have other values.
+func refuseValue(name, value, byHand string) *Refusal {
+	switch {
+	case endangers(name, value) != nil:
+		return endangers(name, value)
 	case holdsSecret(name, value):
 		return &Refusal{name + " seems to hold a secret, which would be in the CIB and in Pacemaker's log",
 			"a value without a secret",

@@ -229,7 +229,7 @@ func TestARefusedSettingCanBeRemoved(t *testing.T) {
 	file, change, err := revise(autoConf("").with(old, Names(old)...).withNotes(Notes{Applied: old}), nil, accept)
 	require.NoError(t, err)
 	assert.Equal(t, Names(old), change.Changed)
-	assert.Equal(t, []string{unsetNote}, Names(file.values()))
+	assert.Empty(t, file.values())
 }
 
 func TestCaution(t *testing.T) {

@@ -5,13 +5,13 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/sys/runner"
 )
 
@@ -46,13 +46,12 @@ func ApplyBeforeStart(ctx context.Context, c pg.Config, wanted List) (Change, er
 	if trialErr != nil || !change.Written {
 		after = before
 	}
-	if after, err = raise(ctx, c, after); err == nil && after != before {
-		err = replaceAutoConf(ctx, c, before, after)
+	if after = raise(ctx, c, after); after != before {
+		if err := replaceAutoConf(ctx, c, before, after); err != nil {
+			return Change{}, err
+		}
 	}
-	if err != nil {
-		return Change{}, err
-	}
-	change.Written, change.Managed = after != before, len(after.notes().list()) > 0
+	change.Written, change.Managed = after != before, len(after.notes().list())+len(after.raised()) > 0
 	return change, trialErr
 }
 
@@ -85,37 +84,57 @@ func halfOf(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithCancel(ctx)
 }
 
-// raise returns the file in which no setting that is or was set for all nodes is too low for a standby.
-func raise(ctx context.Context, c pg.Config, file autoConf) (autoConf, error) {
-	notes, values := file.notes(), file.values()
-	limited := slices.DeleteFunc(Names(notes.Applied, notes.unset), func(name string) bool {
-		return controlLabels[name] == ""
-	})
-	if len(limited) == 0 {
-		return file, nil
+// raisedNote has each value that is raised for a start, and after a colon the line's former value, or wasUnset.
+const raisedNote = notePrefix + "settings_raised"
+
+// leastDefaults are the lowest defaults of those settings in any version.
+var leastDefaults = List{
+	"max_connections": "100", "max_worker_processes": "8", "max_wal_senders": "10", "max_prepared_transactions": "0",
+	"max_locks_per_transaction": "64",
+}
+
+// raise returns the file in which no setting is too low for a standby. If that cannot be found out, the start tells.
+func raise(ctx context.Context, c pg.Config, file autoConf) autoConf {
+	least, controlErr := primaryValues(ctx, c, Names(controlLabels))
+	others, err := conftext.Load(safefile.Disk{User: c.User}, conftext.Roots{Config: c.ConfigPath()})
+	if err != nil || controlErr != nil {
+		return file
 	}
-	least, err := primaryValues(ctx, c, limited)
-	if err != nil {
-		return file, err
-	}
-	// The directory global has no postgresql.auto.conf, so these are the values of the other files.
-	others, err := valuesWith(ctx, c, filepath.Join(c.DataDir, "global"),
-		slices.DeleteFunc(slices.Clone(limited), func(name string) bool { return values[name] != "" })...)
-	if err != nil {
-		return file, err
-	}
-	raised := List{}
-	for _, name := range limited {
-		foreign := values[name] != "" && notes.Applied[name] == "" // of ALTER SYSTEM, and would be lost
-		if !foreign && !AtLeast(cmp.Or(values[name], others[name]), least[name]) {
-			raised[name] = strconv.Itoa(least[name])
+	file = file.lowered()
+	values, raised, note := file.values(), List{}, List{}
+	for name, needed := range least {
+		if !AtLeast(cmp.Or(values[name], others.Settings[name].Value, leastDefaults[name]), needed) {
+			raised[name] = strconv.Itoa(needed)
+			note[name] = raised[name] + ":" + cmp.Or(values[name], wasUnset)
 		}
 	}
-	if len(raised)+len(notes.unset) == 0 {
-		return file, nil
+	if len(raised) == 0 {
+		return file
 	}
-	notes.Applied, notes.unset = notes.Applied.With(raised), nil
-	return file.with(raised, Names(raised)...).withNotes(notes), nil
+	return file.with(raised, Names(raised)...).with(List{raisedNote: note.String()}, raisedNote)
+}
+
+func (f autoConf) raised() List {
+	note, _ := Parse(f.values()[raisedNote]) // the values of a damaged note stay
+	return note
+}
+
+// lowered returns the file as it was before raise. A value that ALTER SYSTEM has changed since stays.
+func (f autoConf) lowered() autoConf {
+	note, values := f.raised(), f.values()
+	for _, name := range Names(note) {
+		switch raised, before, _ := strings.Cut(note[name], ":"); {
+		case values[name] != raised:
+		case before == wasUnset:
+			f = f.with(nil, name)
+		default:
+			f = f.with(List{name: before}, name)
+		}
+	}
+	if len(note) == 0 {
+		return f
+	}
+	return f.with(nil, raisedNote)
 }
 
 // primaryValues returns the values that pg_control has of the primary's settings.
