@@ -36,6 +36,7 @@ type Values struct {
 	LogicalFailover     bool
 	LogicalFailoverSet  bool // it is true by the administrator's choice, and not by default
 	PauseRestoreCommand bool
+	FollowConfiguration bool
 }
 
 // The values of after_crash.
@@ -530,6 +531,20 @@ var (
 			"and `pg_hba.conf` must admit `system_user` as that role, for example by `peer` with a map. `pgsqlms " +
 			"init` sets the parameter if the instance needs it.",
 		Read: func(v *Values, in Input) { v.Superuser = in.Text() },
+	})
+	FollowConfiguration = addParameter(Parameter{
+		Name: "follow_configuration", Type: TypeBoolean, Default: "true",
+		Short: "Let all nodes follow the changes of the primary's configuration",
+		Long: "With `true`, a change that `ALTER SYSTEM`, or an edit and a reload, makes on the primary is " +
+			"[made on the other nodes, too](configuration.md). That covers settings, `pg_hba.conf` and " +
+			"`pg_ident.conf`, with the files that they include. What is changed while the parameter is `false` stays " +
+			"on its node.",
+		Read: func(v *Values, in Input) { v.FollowConfiguration = in.Flag() },
+		IfWrong: &IfWrong{
+			Expected:  trueOrFalse,
+			Meanwhile: "it counts as not set",
+			Advice:    "set follow_configuration to true, or leave it out",
+		},
 	})
 	RemotePrimary = addParameter(Parameter{
 		Name: "remote_primary", Type: TypeString,

@@ -16,6 +16,9 @@ var warnings = []Warning{
 	{[]string{"the cluster's settings are not applied here", "setting ... is left as it is here"},
 		"PostgreSQL goes on with its earlier values, and each monitor tries again. Repair the cause, or [take the " +
 			"setting back](configuration.md)"},
+	{[]string{"this node does not follow the primary's configuration"},
+		"PostgreSQL goes on with its own files; see " +
+			"[If a node does not follow](configuration.md#if-a-node-does-not-follow)"},
 	{[]string{"the lines of pg_hba.conf that require TLS from the nodes are not changed"},
 		"PostgreSQL keeps its rules, and the agent tries again within a minute. Repair the cause; see " +
 			"[TLS between the nodes](security.md#tls-between-the-nodes)"},

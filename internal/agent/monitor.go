@@ -144,6 +144,7 @@ func (a *agent) monitorUp(ctx context.Context, status query.Status) (ocf.ExitCod
 		a.Links.Publish(ctx, a.Nodes.LinkedAddresses())
 		if !a.Storage.IsStalled() {
 			a.Records.NoteFlushedLSN(ctx, status)
+			a.Follower.Monitor(ctx, status) // before the parameter settings undoes an edit
 			a.Settings.Monitor(ctx)
 			a.List.ReleaseIfOff(ctx, status)
 			a.keepHosts(ctx, status)

@@ -80,7 +80,7 @@ func (a *agent) afterStop(ctx context.Context) error {
 func (a *agent) beforePromote(ctx context.Context) error {
 	a.Server.PauseRestore()
 	a.startDemoted(ctx)
-	return a.Voter.BeforePromote(ctx)
+	return parallel.Both(func() { a.Follower.BeforePromote(ctx) }, func() error { return a.Voter.BeforePromote(ctx) })
 }
 
 // afterPromote handles the end of a promotion: on a new primary without a standby, and on the standbys of a switchover.
@@ -107,6 +107,7 @@ func (a *agent) beforeDemote(ctx context.Context) error {
 	defer a.Background.Wait()
 	a.Background.Go(func() { a.Promoter.AskArchiveBeforeSwitchover(ctx) })
 	a.Background.Go(func() { a.Links.BeforeSwitchover(ctx) })
+	a.Background.Go(func() { a.Follower.BeforeDemote(ctx) })
 	var vote error
 	checkpoint := parallel.Both(
 		func() {

@@ -34,6 +34,7 @@ func (a *agent) start(ctx context.Context) (ocf.ExitCode, error) {
 	if processes.Postmaster == 0 {
 		// These may repair what the next check refuses, such as another node's primary_conninfo in a restored backup.
 		a.Templates.Keep(ctx)
+		a.Follower.BeforeStart(ctx)
 		a.Settings.BeforeStart(ctx)
 		a.Addresses.BeforeConnect(ctx)
 	} else {

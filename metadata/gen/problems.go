@@ -55,6 +55,8 @@ var codes = []problem{
 	{"commits-hang", "Commits hang, because too few synchronous standbys are connected, or the connected ones do not " +
 		"answer",
 		"Bring a standby back, repair the network to it, or see [Commits hang](troubleshooting.md#commits-hang)"},
+	{"configuration-not-followed", "The node lacks a change of the primary's configuration, and ranks last",
+		"[Resolve the conflict, or repair the cause](configuration.md#if-a-node-does-not-follow)"},
 	{"conninfo-refused", "libpq would refuse `primary_conninfo`, so the node cannot stream",
 		"Correct the setting, or the file that the setting names, and reload"},
 	{"constraint", "A constraint restricts where PostgreSQL or the primary may run. It is a ban, or was left behind " +

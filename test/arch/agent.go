@@ -21,7 +21,7 @@ var agentFloors = [][]string{
 	{"server/template", "server/tablespace"},
 	{"server"},
 	{"score", "encryption"},
-	{"record", "slots", "outsider"},
+	{"record", "slots", "outsider", "follower"},
 	{"judge", "promotion", "syncrep", "upstream", "crash", "archive", "subscription", "flaws"},
 	{"diverge", "vote/ballot", "restart"},
 	{"vote/hold", "primary"},

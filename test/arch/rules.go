@@ -91,7 +91,7 @@ var mayImport = map[string][]string{
 		"internal/pg", "internal/pg/libpq", "internal/pg/logical", "internal/pg/readiness", "internal/pg/rejoin",
 		"internal/pg/restored", "internal/pg/settings", "internal/pg/unlogged", "internal/pg/wal",
 		"internal/resource/nodereport", "internal/resource/parameters", "internal/resource/topology",
-		"internal/store/journal", "internal/sys/systemd", "internal/text/console", "metadata",
+		"internal/store/journal", "internal/sys/systemd", "internal/text/console", "metadata", "internal/pg/follow",
 	},
 	"internal/commands/forecast": {
 		"internal/commands/diagnosis", "internal/commands/survey", "internal/crm", "internal/election",

@@ -31,6 +31,8 @@ type FakeCluster struct {
 	Removed   []string // the nodes that Pacemaker knows, and Corosync does not
 	Forgotten []string // the arguments of ForgetNode
 
+	Parameters []string // the calls of SetParameter, as name=value
+
 	QuorumState crm.Quorum
 	Behind      string // the node whose own CIB lacks the record
 
@@ -54,6 +56,17 @@ func (f *FakeCluster) RemovedNodes(context.Context) ([]string, error) { return f
 
 func (f *FakeCluster) ForgetNode(_ context.Context, node string) error {
 	f.Forgotten = append(f.Forgotten, node)
+	return f.Failing
+}
+
+func (f *FakeCluster) AnnounceChanges(_ context.Context, resource, value string) error {
+	f.Configuration.Properties = maps.Collect(maps.All(f.Configuration.Properties))
+	f.Configuration.Properties[crm.ChangesProperty(resource)] = value
+	return f.Failing
+}
+
+func (f *FakeCluster) SetParameter(_ context.Context, _, name, value string) error {
+	f.Parameters = append(f.Parameters, name+"="+value)
 	return f.Failing
 }
 

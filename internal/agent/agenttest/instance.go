@@ -3,11 +3,13 @@ package agenttest
 import (
 	"context"
 	"os"
+	"time"
 
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/blocks"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/follow"
 	"pgsqlms/internal/pg/hostlist"
 	"pgsqlms/internal/pg/readiness"
 	"pgsqlms/internal/pg/settings"
@@ -88,6 +90,13 @@ func (*FakeInstance) TablespacesToReplay(context.Context) ([]string, error) { re
 func (*FakeInstance) KeepBlocks(context.Context, blocks.Member) (blocks.Change, error) {
 	return blocks.Change{}, nil
 }
+
+// Follow finds no change.
+func (*FakeInstance) Follow(context.Context, follow.Member) (follow.Result, error) {
+	return follow.Result{}, nil
+}
+
+func (*FakeInstance) AlteredAt(context.Context) time.Time { return time.Time{} }
 
 // ClearReplay finds no reader.
 func (*FakeInstance) ClearReplay(context.Context, func() bool) (int, error) { return 0, nil }

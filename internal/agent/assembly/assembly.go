@@ -12,6 +12,7 @@ import (
 	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/encryption"
 	"pgsqlms/internal/agent/flaws"
+	"pgsqlms/internal/agent/follower"
 	"pgsqlms/internal/agent/judge"
 	"pgsqlms/internal/agent/leftover"
 	"pgsqlms/internal/agent/nodestatus"
@@ -100,6 +101,7 @@ type Parts struct {
 	Restarts   *restart.Planner
 	Settings   *server.SettingsKeeper
 	Templates  *template.Keeper
+	Follower   *follower.Follower
 	Site       *upstream.SiteFollower
 	Standby    *standby.Monitor
 	Primary    *primary.Monitor
@@ -157,6 +159,11 @@ func (a *Parts) Wire() {
 	a.Site = &upstream.SiteFollower{Env: a.Env}
 	view := server.NewView(a.Env, a.Dir, section[server.State](a), section[replay.State](a))
 	a.Server = &server.Server{View: view, Open: a.Open, Claim: a.Claim, Settings: a.Settings, Templates: a.Templates}
+	a.Follower = &follower.Follower{
+		Env: a.Env, State: section[follower.State](a), Attributes: a.Attributes, Nodes: a.Nodes, Server: view,
+		Settings: a.Settings, Templates: a.Templates, TLS: a.TLS,
+	}
+	a.SelfTest.Unfollowed = a.Follower.Problems
 	a.Demoted = &server.DemotedStarter{Env: a.Env, State: section[server.DemotedState](a), Server: a.Server}
 	a.Validator = &validate.Validator{Env: a.Env}
 	a.Scores = &score.Scorer{Env: a.Env, State: section[score.State](a), Server: view, Nodes: a.Nodes}

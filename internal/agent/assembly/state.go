@@ -10,6 +10,7 @@ import (
 	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/encryption"
 	"pgsqlms/internal/agent/flaws"
+	"pgsqlms/internal/agent/follower"
 	"pgsqlms/internal/agent/judge"
 	"pgsqlms/internal/agent/leftover"
 	"pgsqlms/internal/agent/nodestatus"
@@ -68,6 +69,7 @@ type ActionState struct {
 	OutsiderState
 	server.SettingsState
 	TemplateState
+	FollowerState
 	peers.TopologyState
 	peers.PAFState
 	nodestatus.DelayState
@@ -112,6 +114,7 @@ type (
 	EncryptionState   = encryption.State
 	ClientsState      = clients.State
 	TemplateState     = template.State
+	FollowerState     = follower.State
 )
 
 // section returns the part of the state file that has the type T.
@@ -127,6 +130,7 @@ func (m ActionState) keptByStart() ActionState {
 		SyncrepState:    m.SyncrepState.KeptByStart(),
 		SlotsState:      m.SlotsState.KeptByStart(),
 		SettingsState:   m.SettingsState,
+		FollowerState:   m.FollowerState.KeptByStart(),
 		EncryptionState: m.EncryptionState,
 		TopologyState:   m.TopologyState,
 		PAFState:        m.PAFState,

@@ -10,6 +10,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/follow"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/readiness"
 	"pgsqlms/internal/pg/volumes"
@@ -23,6 +24,9 @@ import (
 type SelfTester struct {
 	action.Env
 	Attributes *attribute.Publisher
+
+	// Unfollowed is that of package follower, which stands above this one.
+	Unfollowed func() []follow.Problem
 }
 
 const (
@@ -46,7 +50,7 @@ func (t *SelfTester) Monitor(ctx context.Context, status query.Status, all topol
 	}
 	// After a timeout, the last result stays.
 	if found, err := t.run(ctx, nodes); !query.IsTimeout(err) && !errors.Is(err, runner.ErrGivenUp) {
-		report := nodereport.SelfTest{SelfTest: found}
+		report := nodereport.SelfTest{SelfTest: found, Unfollowed: t.Unfollowed()}
 		if err := t.Attributes.Publish(ctx, attribute.SelfTest, report.String()); err != nil {
 			t.Log.Debugf("the result of the self-test is not published: %v", err)
 		}

@@ -51,6 +51,20 @@ func (c Client) SetArchiveGap(ctx context.Context, cib crm.CIB, resource string,
 	})
 }
 
+// AnnounceChanges notes which changes of the configuration there are.
+func (c Client) AnnounceChanges(ctx context.Context, cib crm.CIB, resource, value string) error {
+	return c.withQuorum(ctx, cib, func(ctx context.Context) error {
+		return c.cluster.AnnounceChanges(ctx, resource, value)
+	})
+}
+
+// SetParameter sets a parameter of the resource, or deletes it if value is empty.
+func (c Client) SetParameter(ctx context.Context, cib crm.CIB, resource, name, value string) error {
+	return c.withQuorum(ctx, cib, func(ctx context.Context) error {
+		return c.cluster.SetParameter(ctx, resource, name, value)
+	})
+}
+
 // DeleteCommandNote removes the note of a command that has ended.
 func (c Client) DeleteCommandNote(ctx context.Context, cib crm.CIB, n crm.CommandNote) error {
 	return c.withQuorum(ctx, cib, func(ctx context.Context) error {

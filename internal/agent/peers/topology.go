@@ -26,6 +26,8 @@ type TopologyState struct {
 
 	LinkedAddresses []crm.Address `json:"linkedAddresses,omitempty"`
 	OwnAddresses    []crm.Address `json:"ownAddresses,omitempty"`
+
+	AnnouncedChanges string `json:"announcedChanges,omitempty"`
 }
 
 // TopologyReader reads the cluster's topology for the agent, and remembers it between monitors.
@@ -45,6 +47,9 @@ func (r *TopologyReader) LinkedAddresses() []crm.Address { return r.State.Get().
 
 // OwnAddresses returns crm.CIB.OwnAddresses, as of Last.
 func (r *TopologyReader) OwnAddresses() []crm.Address { return r.State.Get().OwnAddresses }
+
+// AnnouncedChanges returns the value of crm.ChangesProperty, as of Last.
+func (r *TopologyReader) AnnouncedChanges() string { return r.State.Get().AnnouncedChanges }
 
 // retryInterval is how long Recent waits after a failed read, and how long it trusts a ban. A ban by a rule, as for a
 // ping resource, ends without a change of the configuration.
@@ -99,6 +104,7 @@ func (r *TopologyReader) Read(ctx context.Context) (topology.Topology, error) {
 	r.State.Update(func(st *TopologyState) {
 		*st = TopologyState{Topology: t, TopologyReadAt: r.Host.Now(), TopologyCIBSaved: saved, TopologyByRule: byRule}
 		st.LinkedAddresses = cib.LinkedAddresses(r.Req.Instance, r.Req.Node())
+		st.AnnouncedChanges = cib.Properties[crm.ChangesProperty(r.Req.Instance)]
 		st.OwnAddresses = cib.OwnAddresses(r.Req.Instance, r.Req.Node())
 	})
 	return t, nil

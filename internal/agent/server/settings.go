@@ -42,6 +42,10 @@ type SettingsState struct {
 	// That check has found a pg_hba.conf which must not be loaded. Its repair changes a note, which causes the reload
 	// that was left out.
 	RulesLockOut bool `json:"rulesLockOut,omitempty"`
+
+	// When the primary has had the parameter give way to an edit, and a checksum of the parameter before that.
+	GaveWayAt  time.Time `json:"gaveWay,omitzero"`
+	GaveWaySum uint32    `json:"gaveWaySum,omitempty"`
 }
 
 // BeforeStart writes the settings with which a standby can start. AfterStart has to follow.
@@ -51,7 +55,10 @@ func (k *SettingsKeeper) BeforeStart(ctx context.Context) { k.apply(ctx, true) }
 func (k *SettingsKeeper) AfterStart(ctx context.Context) { k.applyAndReload(ctx) }
 
 // Write writes the settings for a caller that calls Reload in any case.
-func (k *SettingsKeeper) Write(ctx context.Context) { k.apply(ctx, false) }
+func (k *SettingsKeeper) Write(ctx context.Context) {
+	k.State.Update(func(s *SettingsState) { s.GaveWayAt = time.Time{} })
+	k.apply(ctx, false)
+}
 
 // RewriteRules is Write after pg_hba.conf has been overwritten.
 func (k *SettingsKeeper) RewriteRules(ctx context.Context) {
@@ -77,10 +84,22 @@ func (k *SettingsKeeper) MayReload() bool { return !k.State.Get().RulesLockOut }
 // library. And Pacemaker sends no reload to an instance whose last action was a demotion. Monitor does nothing while
 // nothing is set, and reads one file if all is applied; for pg_hba.conf, see rulesPause.
 func (k *SettingsKeeper) Monitor(ctx context.Context) {
-	if k.Conf.Settings != "" || k.State.Get().HasSettings {
+	last := k.State.Get()
+	isOutdated := last.GaveWaySum == k.parameterSum() && system.Within(k.Host, last.GaveWayAt, parameterWait)
+	if !isOutdated && (k.Conf.Settings != "" || last.HasSettings) {
 		k.applyAndReload(ctx)
 	}
 }
+
+// parameterWait is how long Pacemaker may take to pass a changed parameter on.
+const parameterWait = time.Minute
+
+// AwaitParameter keeps the monitors from undoing an edit, until the parameter has given way to it.
+func (k *SettingsKeeper) AwaitParameter() {
+	k.State.Update(func(s *SettingsState) { s.GaveWayAt, s.GaveWaySum = k.Host.Now(), k.parameterSum() })
+}
+
+func (k *SettingsKeeper) parameterSum() uint32 { return crc32.ChecksumIEEE([]byte(k.Conf.Settings)) }
 
 func (k *SettingsKeeper) applyAndReload(ctx context.Context) {
 	if !k.apply(ctx, false) {
@@ -141,7 +160,7 @@ func (k *SettingsKeeper) apply(ctx context.Context, beforeStart bool) bool {
 
 // applyAccess writes the rules of pg_hba.conf, and reports whether a file has changed.
 func (k *SettingsKeeper) applyAccess(ctx context.Context, wanted settings.List) bool {
-	sum := crc32.ChecksumIEEE([]byte(k.Conf.Settings))
+	sum := k.parameterSum()
 	if last := k.State.Get(); (k.Req.Interval > 0 || k.rulesChecked) && last.RulesCheckedSum == sum &&
 		system.Within(k.Host, last.RulesCheckedAt, rulesPause) {
 		return false

@@ -37,6 +37,8 @@ type Cluster interface {
 	Quorum(ctx context.Context) (crm.Quorum, error)
 	SetProperty(ctx context.Context, resource, value string) error
 	SetArchiveGap(ctx context.Context, resource string, g crm.ArchiveGap) error
+	AnnounceChanges(ctx context.Context, resource, value string) error
+	SetParameter(ctx context.Context, resource, name, value string) error
 	SetStatus(ctx context.Context, node, resource, text string) error
 	SetLink(ctx context.Context, node, address string, up bool, delay time.Duration) error
 	AddLinkRule(ctx context.Context, address string) error

@@ -30,6 +30,8 @@ type Host interface {
 	AddressBook(resource string) AddressBook
 	// BlockCopy returns the path of a resource's blocks.Copy.
 	BlockCopy(resource string) string
+	// ChangeLog returns the path of the file in which package follow keeps a resource's changes.
+	ChangeLog(resource string) string
 	// CIBSaved returns when Pacemaker last saved the CIB on this node.
 	CIBSaved() (time.Time, error)
 	// IsOn reports whether a server runs on the host of that name.

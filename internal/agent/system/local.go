@@ -58,6 +58,10 @@ func (h localHost) BlockCopy(resource string) string {
 	return recordfile.BlockCopy(h.environ, resource)
 }
 
+func (h localHost) ChangeLog(resource string) string {
+	return recordfile.Changes(h.environ, resource)
+}
+
 func (localHost) CIBSaved() (time.Time, error) {
 	info, err := os.Stat(crm.CIBFile)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/blocks"
+	"pgsqlms/internal/pg/follow"
 	"pgsqlms/internal/pg/hostlist"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/route"
@@ -41,6 +42,15 @@ func (l localPostgres) SetHosts(ctx context.Context, hosts []string) error {
 
 func (l localPostgres) KeepBlocks(ctx context.Context, m blocks.Member) (blocks.Change, error) {
 	return runner.Within(ctx, time.Second, func() (blocks.Change, error) { return blocks.Keep(ctx, l.Instance, m) })
+}
+
+func (l localPostgres) Follow(ctx context.Context, m follow.Member) (follow.Result, error) {
+	return runner.Within(ctx, time.Second, func() (follow.Result, error) { return follow.Run(ctx, l.Instance, m) })
+}
+
+func (l localPostgres) AlteredAt(ctx context.Context) time.Time {
+	at, _ := runner.Within(ctx, 0, func() (time.Time, error) { return follow.AlteredAt(l.Config()), nil })
+	return at
 }
 
 func (l localPostgres) HostNames(ctx context.Context, nodes []string) ([]string, error) {

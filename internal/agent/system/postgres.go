@@ -8,6 +8,7 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/blocks"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/follow"
 	"pgsqlms/internal/pg/hostlist"
 	"pgsqlms/internal/pg/logical"
 	"pgsqlms/internal/pg/query"
@@ -34,6 +35,9 @@ type Postgres interface {
 	ApplySettings(ctx context.Context, wanted settings.List, beforeStart bool) (settings.Change, error)
 	// KeepBlocks is blocks.Keep, and returns as soon.
 	KeepBlocks(ctx context.Context, m blocks.Member) (blocks.Change, error)
+	// These are follow.Run and follow.AlteredAt, and return as soon.
+	Follow(ctx context.Context, m follow.Member) (follow.Result, error)
+	AlteredAt(ctx context.Context) time.Time
 	// ApplyAccess is settings.ApplyAccess, and returns as soon.
 	ApplyAccess(ctx context.Context, wanted settings.List, nodes settings.Nodes) (settings.Change, error)
 	// DemandTLS is settings.DemandTLS, and returns as soon.

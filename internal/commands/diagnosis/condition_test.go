@@ -19,6 +19,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/follow"
 	"pgsqlms/internal/pg/libpq"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/readiness"
@@ -186,6 +187,10 @@ var examples = map[diagnosis.Code]func(*cluster){
 	"setting-refused": func(f *cluster) {
 		f.Resource.Params["settings"] = "ssl=on"
 		f.report("n3", func(r *query.Report) { r.SettingsRefused = "ssl='on: no certificate'" })
+	},
+	diagnosis.NotFollowed: func(f *cluster) {
+		lacks := []follow.Problem{{Cause: follow.Conflict, What: "the setting work_mem"}}
+		f.Readiness.Published = maybe.Answered(map[string]nodereport.SelfTest{"n3": {Unfollowed: lacks}})
 	},
 	"outsider-is-node":     func(f *cluster) { f.Resource.Params["sync_outsiders"] = "n3" },
 	"outsider-unready":     func(f *cluster) { f.Resource.Params["sync_outsiders"] = "barman_receive_wal" },

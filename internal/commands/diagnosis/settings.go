@@ -3,6 +3,7 @@ package diagnosis
 import (
 	"slices"
 
+	"pgsqlms/internal/pg/follow"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/text/shell"
 	"pgsqlms/metadata"
@@ -46,11 +47,36 @@ var settingConditions = []Condition{
 				" is not applied", "within seconds of the change",
 				NotAppliedToDo(v.Name))
 		}},
+	{Code: NotFollowed, Check: ConfigCheck, Level: LevelError, Shown: InStatus | InCheck, Blocks: WarnsSwitchover,
+		OfNode: func(d *Diagnosis, v *Node) (found []Case) {
+			for _, p := range d.SelfTestOf(v.Name).Unfollowed {
+				toDo := d.followToDo(v.Name, p)
+				found = append(found, Report(p.String(), "the primary's changes on all nodes", toDo)...)
+			}
+			return found
+		}},
 	{Code: "drill-unfinished", Check: ConfigCheck, Level: LevelWarning, Shown: InCheck,
 		Find: func(d *Diagnosis) []Case {
 			return ReportIf(d.HasDrillRule(), "pg_hba.conf admits "+DrillRole+": a drill is running, or was killed", "",
 				"unless it is running: "+DrillCleanup+", on the node that ran it")
 		}},
+}
+
+// NotFollowed is the code for a node that lacks a change of the primary's configuration.
+const NotFollowed Code = "configuration-not-followed"
+
+func (d *Diagnosis) followToDo(node string, p follow.Problem) string {
+	keep := "end its line in the file on " + node + " with the comment " + shell.Word(follow.OwnMark) + ", and reload"
+	switch p.Cause {
+	case follow.Conflict:
+		return "make it the same on " + node + " as on the primary, and reload; or, to keep the difference, " + keep
+	case follow.Unfetched:
+		return "bring back the node on which the change was made; the role in primary_conninfo needs " +
+			"the rights for pg_rewind; or make the change on " + node + " yourself, and " +
+			SetParameter(d.Resource, metadata.FollowConfiguration, "false")
+	}
+	return "repair that on " + node + ", where the agent tries again every minute; or take the change back on the " +
+		"primary; or make it on " + node + " yourself, and reload"
 }
 
 // What pgsqlms drill adds for its client, and the command that removes it.

@@ -95,6 +95,7 @@ func planRestart(f Facts, o restartOptions) restartPlan {
 		d, move = switchover.Diagnose(f.Survey, "")
 		p.plan.Target, p.plan.along = move.Target, move.Along
 	}
+	p.checkFollowed()
 	p.checkOtherTargets()
 	p.plan.Checks = append(switchover.ChecksOfMove(d, move), p.plan.Checks...)
 	p.plan.Refused = p.plan.Checks.HasError()

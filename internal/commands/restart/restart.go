@@ -92,7 +92,8 @@ const newValuesWait = 15 * time.Second
 
 // surveyAndPlan surveys the cluster and plans the restarts. If another node has a pending setting whose new value
 // decides the order, it waits for that node's agent to publish the value. With --pending it waits for a new version
-// of PostgreSQL too, or it would leave out a node that has just got one.
+// of PostgreSQL too, or it would leave out a node that has just got one. It also waits for the standbys to follow a
+// change that is pending on the primary.
 func (r *restarter) surveyAndPlan(ctx context.Context) (Facts, restartPlan, error) {
 	idle := &procedure.IdleWait{Cluster: r.s.Cluster, AllResources: true, Say: r.Call.Say}
 	for {
@@ -104,7 +105,7 @@ func (r *restarter) surveyAndPlan(ctx context.Context) (Facts, restartPlan, erro
 		found.Waits, found.Configurations = found.AskWaits(ctx), found.AskConfigurations(ctx)
 		found.Unlogged = found.AskUnlogged(ctx)
 		f := gather(ctx, r.s, found)
-		unpublished := len(f.NodesWithUnknownSizes()) > 0
+		unpublished := len(f.NodesWithUnknownSizes()) > 0 || f.awaitsFollowers()
 		if r.o.pending && !unpublished {
 			f.askInstalled(ctx)
 			unpublished = f.ProgramsDiffer()

@@ -131,6 +131,7 @@ func (s *Survey) SelfTestOf(node string) (t nodereport.SelfTest) {
 	}
 	if i, runs := s.State.On(s.Resource.Name, node); !runs || i.Role == crm.RoleStopped || !i.Managed {
 		low := t.LowSpace
+		t.Unfollowed = nil
 		if t.SelfTest = (readiness.SelfTest{Fatal: t.Fatal}); slices.ContainsFunc(s.State.Failures,
 			func(f crm.Failure) bool { return f.Node == node }) {
 			t.LowSpace = low

@@ -13,7 +13,7 @@ type SelfTest struct {
 	Failure Failure `json:"failure,omitzero"` // if the test has followed one
 	WALEnd  string  `json:"walEnd,omitempty"` // a wal.Position, in place of a test after all instances were stopped
 
-	Unfollowed []follow.Problem `json:"unfollowed,omitempty"` // the changes of the primary's configuration that it lacks
+	Unfollowed []follow.Problem `json:"unfollowed,omitempty"` // the primary's changes that it lacks
 }
 
 // Failure is the whole exit reason of an action.

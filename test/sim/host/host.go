@@ -163,6 +163,8 @@ func pathError(op, path string, err error) error { return &fs.PathError{Op: op, 
 
 func (view) BlockCopy(string) string { return "" }
 
+func (view) ChangeLog(string) string { return "" }
+
 func (view) AddressBook(string) system.AddressBook { return emptyBook{} }
 
 // emptyBook is the address book of a host without a name service.

@@ -103,6 +103,13 @@ func (tools) SetLink(context.Context, string, string, bool, time.Duration) error
 // AddLinkRule is refused: every simulated node has a link, so none has a reason for it.
 func (tools) AddLinkRule(context.Context, string) error { return errors.ErrUnsupported }
 
+// AnnounceChanges and SetParameter are refused, too: nobody changes a simulated node's configuration.
+func (tools) AnnounceChanges(context.Context, string, string) error { return errors.ErrUnsupported }
+
+func (tools) SetParameter(context.Context, string, string, string) error {
+	return errors.ErrUnsupported
+}
+
 func (t tools) RefreshAttributes(ctx context.Context) error {
 	a, err := t.attrd(ctx, "StoreAgain", "")
 	if err == nil {

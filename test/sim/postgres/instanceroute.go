@@ -4,11 +4,13 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/blocks"
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/follow"
 	"pgsqlms/internal/pg/hostlist"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/wal"
@@ -127,3 +129,10 @@ func (*instance) KeepBlocks(context.Context, blocks.Member) (blocks.Change, erro
 func (*instance) TablespacesToReplay(context.Context) ([]string, error) { return nil, nil }
 
 func (*instance) MakeTablespace(context.Context, string) (bool, error) { return false, nil }
+
+// Follow finds no change: the model has no configuration files.
+func (*instance) Follow(context.Context, follow.Member) (follow.Result, error) {
+	return follow.Result{}, nil
+}
+
+func (*instance) AlteredAt(context.Context) time.Time { return time.Time{} }

@@ -78,6 +78,9 @@ func (k *Keeper) Monitor(ctx context.Context, settings Settings) {
 	}
 }
 
+// HasFailed reports whether the last attempt of a monitor has failed.
+func (k *Keeper) HasFailed() bool { return !k.State.Get().BlocksFailedAt.IsZero() }
+
 // ValueOf returns the value that the block of postgresql.conf has, or had, for a setting; empty if none is known.
 func (k *Keeper) ValueOf(name string) string {
 	c, _ := blocks.ReadCopy(k.Host.BlockCopy(k.Req.Instance), k.Conf.DataDir) // Monitor reports that error
