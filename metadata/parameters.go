@@ -517,7 +517,8 @@ var (
 		Long: "The PostgreSQL settings for all nodes. Change them with `pgsqlms config set` and `pgsqlms config " +
 			"unset`, which validate first. The agent keeps the settings in `postgresql.auto.conf` on every node, and " +
 			"reloads. The value consists of words of the form `name=value`, quoted as for a shell. The entry named " +
-			"`pgsqlms.hba` holds the rules of `pgsqlms config hba`.",
+			"`pgsqlms.hba` holds the rules of `pgsqlms config hba`. An `ALTER SYSTEM` on the primary removes its " +
+			"setting from this parameter.",
 		Limits: []string{
 			"If a setting would keep PostgreSQL from starting, the agent does not apply that setting, and `pgsqlms " +
 				"status` reports it.",

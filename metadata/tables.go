@@ -75,6 +75,8 @@ var attributes = []Attribute{
 		"the node's last five repairs, for `pgsqlms history`"},
 	{"pgsqlms.pools-RESOURCE", "property in the CIB, permanent",
 		"[the pools that are paused](clients.md#pause-the-pool-for-a-switchover), as a JSON array"},
+	{"pgsqlms.changes-RESOURCE", "property in the CIB, permanent",
+		"how many [changes of the configuration](configuration.md#change-the-primary) each timeline has"},
 	{"clients-ADDRESS", private,
 		"the connections that the virtual IP with the resource ADDRESS has on another node, for their reset"},
 	{"misses-RESOURCE", private, "monitors in a row without an answer, where `/run` cannot be written to"},

@@ -47,8 +47,8 @@ var warnings = []Warning{
 		"The standby streams from the wrong site, or from none. Repair the cause; each monitor tries again. See " +
 			"[what both sites need](second-site.md#what-both-sites-need)"},
 	{[]string{"... was changed outside the agent on this node"},
-		"The agent has restored the value that is set for all nodes. To change the setting, use [`pgsqlms " +
-			"config`](configuration.md)"},
+		"The agent has restored the value that is set for all nodes. [Change the setting](configuration.md) on " +
+			"the primary, or with `pgsqlms config`"},
 	{[]string{"the CIB has an older promotion record (...) than this node has seen"},
 		"A node that was cut off returned with an older configuration, and Pacemaker copied it to all nodes. The " +
 			"agent writes the newer record back. Check whether recent changes to constraints, parameters and " +
