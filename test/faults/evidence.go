@@ -29,10 +29,11 @@ const (
 	I11 Invariant = "I11" // PostgreSQL does not panic
 	I12 Invariant = "I12" // a trouble costs nothing that one PostgreSQL would keep
 	I13 Invariant = "I13" // status does not say "all is well" while something is lost, or nobody can write
+	I14 Invariant = "I14" // every node has the settings and rules that were last made on the primary
 )
 
 // Invariants are all of them, in order.
-var Invariants = []Invariant{I1, I2, I3, I4, I5, I6, I7, I8, I9, I10, I11, I12, I13}
+var Invariants = []Invariant{I1, I2, I3, I4, I5, I6, I7, I8, I9, I10, I11, I12, I13, I14}
 
 // Breach is an invariant that did not hold. It is an error, so that a scenario can end with it.
 type Breach struct {
@@ -69,6 +70,7 @@ type Evidence struct {
 	Probes   []Probe            // whether commits wait
 	Losses   []Loss             // what the troubles have cost
 	Verdicts []Verdict          // of status, while nobody seemed to write
+	Edits    Edits              // of the configuration
 	Rejoined []string           // nodes on which the runner ran "pgsqlms rejoin"
 	Started  int                // nodes whose Pacemaker had ended for good and was started by hand
 	// a node may hear of its own fencing: it was frozen, boots within a second, or the device lied
@@ -114,6 +116,8 @@ type Finding struct {
 	Breaches  []Breach  `json:"breaches,omitempty"`
 	// Remarks fail no run: a time budget that is exceeded, a needless restart, a failure without a reason.
 	Remarks []string `json:"remarks,omitempty"`
+	// Untested says that the run was to test the invariant and has not. That is neither a pass nor a breach.
+	Untested bool `json:"untested,omitempty"`
 }
 
 func (f *Finding) remark(format string, args ...any) {

@@ -18,7 +18,7 @@ import (
 var checks = map[Invariant]func(Evidence, Allowance, *Finding){
 	I1: nothingLost, I2: onePrimary, I3: bestPromoted, I4: divergedSeen,
 	I5: wholeAgain, I6: inTime, I7: nothingNeedless, I8: reasonsGiven, I9: allRestored,
-	I10: commitsWait, I11: noPanic, I12: troublesCostNothing, I13: statusTells,
+	I10: commitsWait, I11: noPanic, I12: troublesCostNothing, I13: statusTells, I14: editsFollowed,
 }
 
 // Check holds the evidence against all invariants.

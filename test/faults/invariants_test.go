@@ -79,7 +79,7 @@ func TestAGoodFailover(t *testing.T) {
 		I5: "all streamed", I6: "gap 5.0 of 10 s, whole 10.0 of 20 s, back 4.5 of 60 s",
 		I7: "1 timelines, starts n1:1, fencings n1:1",
 		I8: "0 failed actions", I9: "not restored", I10: "0 of 0 commits waited", I11: "0 panics",
-		I12: "0 losses", I13: "0 verdicts",
+		I12: "0 losses", I13: "0 verdicts", I14: "0 changes",
 	}, figures)
 }
 

@@ -59,6 +59,7 @@ type Play struct {
 	losses   []Loss
 	lack     lack      // of the trouble missingLibrary
 	verdicts []Verdict // watchStatus has them until endMeanwhile
+	editor   editor
 
 	absent      atomic.Pointer[string] // the node of the trouble absentStandby, until it returns
 	clientsHeld atomic.Bool            // by the runner's packet filter, of which the cluster cannot know
@@ -129,15 +130,17 @@ func (p *Play) breached(i Invariant, format string, args ...any) {
 	p.note("BREACH %s", b)
 }
 
-// meanwhile does something beside the scenario, until endMeanwhile ends its context.
-func (p *Play) meanwhile(ctx context.Context, do func(context.Context)) {
+// meanwhile does something beside the scenario, until end or endMeanwhile ends its context.
+func (p *Play) meanwhile(ctx context.Context, do func(context.Context)) (end func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var done sync.WaitGroup
 	done.Go(func() { do(ctx) })
-	p.beside = append(p.beside, func() {
+	end = func() {
 		cancel()
 		done.Wait()
-	})
+	}
+	p.beside = append(p.beside, end)
+	return end
 }
 
 func (p *Play) endMeanwhile() {
@@ -347,7 +350,7 @@ func (p *Play) gather(ctx context.Context, vip, all writer.History) Evidence {
 	e := Evidence{
 		Mode: p.Mode, Fault: p.fault, Calm: p.injected, Before: p.Primary, VIP: vip, All: all, Diverged: p.diverged,
 		Started: len(p.started), Rejoined: p.rejoined, Changes: p.changes, Remarks: p.remarks,
-		Probes: p.prober.probes, Losses: p.losses, Verdicts: p.verdicts,
+		Probes: p.prober.probes, Losses: p.losses, Verdicts: p.verdicts, Edits: p.editor.Edits,
 	}
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second+replayBound)
 	defer cancel()

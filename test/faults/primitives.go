@@ -63,7 +63,12 @@ func Random(plan Plan) Fault {
 			}
 			return p.returnAbsentStandby(ctx, plan)
 		},
-		Inspect: func(ctx context.Context, p *Play) error { return p.lookForLosses(ctx, plan) },
+		Inspect: func(ctx context.Context, p *Play) error {
+			if err := p.lookForLosses(ctx, plan); err != nil {
+				return err
+			}
+			return p.editor.finish(ctx)
+		},
 	}
 }
 

@@ -31,6 +31,7 @@ const (
 	OutcomeDiverged = "diverged" // an instance that has left the primary's history is not seen
 	OutcomeLate     = "late"     // later than the manual promises
 	OutcomeBlind    = "blind"    // status says that all is well, and it is not
+	OutcomeStale    = "stale"    // a node lacks a change of the primary's configuration
 	OutcomeAstray   = "astray"   // a promotion or a refusal is not the one that the scenario tests, or a node is banned
 	OutcomeError    = "error"    // it could not be played
 	OutcomeGood     = "ok"
@@ -50,6 +51,7 @@ func (r Run) Outcome() string {
 		{breached[I11], OutcomePanic}, {breached[I9], OutcomeBackup},
 		{breached[I3], OutcomeWrong}, {breached[I5] || breached[I6] && r.GapOpen, OutcomeStuck},
 		{breached[I4], OutcomeDiverged}, {breached[I6], OutcomeLate}, {breached[I13], OutcomeBlind},
+		{breached[I14], OutcomeStale},
 		{breached[I7] || breached[I8], OutcomeAstray}, {r.Error != "", OutcomeError},
 	} {
 		if step.is {
@@ -155,12 +157,17 @@ func cells(runs []Run) []string {
 
 // Breaches counts those of each invariant over all runs, and the runs that could not be played.
 func (r *Report) Breaches() (total int, text string) {
-	n := map[Invariant]int{}
+	n, untested := map[Invariant]int{}, map[Invariant]int{}
 	failed := 0
 	for _, run := range r.Runs {
 		for _, b := range run.Breaches() {
 			n[b.Invariant]++
 			total++
+		}
+		for _, f := range run.Findings {
+			if f.Untested {
+				untested[f.Invariant]++
+			}
 		}
 		if run.Error != "" {
 			failed++
@@ -169,7 +176,11 @@ func (r *Report) Breaches() (total int, text string) {
 	}
 	var parts []string
 	for _, i := range Invariants {
-		parts = append(parts, fmt.Sprintf("%s %d", i, n[i]))
+		part := fmt.Sprintf("%s %d", i, n[i])
+		if untested[i] > 0 {
+			part += fmt.Sprintf(" (not tested in %d of %d runs)", untested[i], len(r.Runs))
+		}
+		parts = append(parts, part)
 	}
 	return total, fmt.Sprintf("breaches: %s; not played to their end: %d", strings.Join(parts, ", "), failed)
 }

@@ -65,8 +65,8 @@ func TestReport(t *testing.T) {
 	assert.Equal(t, []string{"F2", "another", "async", "pgsqlms", "1", "-", "-", "0", "0", "error:1", "0", "0"}, rows[4])
 	total, text := r.Breaches()
 	assert.Equal(t, 2, total)
-	assert.Equal(t, "breaches: I1 1, I2 0, I3 0, I4 0, I5 0, I6 0, I7 0, I8 0, I9 0, I10 0, I11 0, I12 0, I13 0; "+
-		"not played to their end: 1", text)
+	assert.Equal(t, "breaches: I1 1, I2 0, I3 0, I4 0, I5 0, I6 0, I7 0, I8 0, I9 0, I10 0, I11 0, I12 0, I13 0, "+
+		"I14 0; not played to their end: 1", text)
 }
 
 func TestCatalogue(t *testing.T) {

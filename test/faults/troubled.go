@@ -35,10 +35,14 @@ func (p *Play) prepareTroubles(ctx context.Context, plan Plan) error {
 	return nil
 }
 
-// beginTroubles returns when the cluster has lived with them for a night.
+// beginTroubles returns when the cluster has lived with them for a night. The editor begins with them.
 func (p *Play) beginTroubles(ctx context.Context, plan Plan) error {
 	if len(plan.Troubles) == 0 {
 		return nil
+	}
+	p.editor = editor{Edits: Edits{Expected: true}, play: p, plan: plan, owed: values{}}
+	if err := p.editor.round(ctx, beforeTroubles); err != nil {
+		return err
 	}
 	for _, t := range plan.troubles() {
 		if t.begin == nil {
@@ -57,6 +61,10 @@ func (p *Play) beginTroubles(ctx context.Context, plan Plan) error {
 	if err := p.passNight(ctx, plan); err != nil {
 		return cmp.Or(ctx.Err(), error(breach(I6, "the cluster fails by the troubles alone: %v", err)))
 	}
+	if err := p.editor.round(ctx, amidTroubles); err != nil {
+		return err
+	}
+	p.editor.watch(ctx)
 	return p.lookForLosses(ctx, plan)
 }
 
