@@ -39,7 +39,8 @@ func (p *Planner) virtualIPs() (all []netip.Addr) {
 
 // listening returns the listen_addresses for an instance that has listened at these.
 func (p *Planner) listening(ctx context.Context, before remote.Listened, clients []netip.Prefix) remote.Listened {
-	open := p.admitsOtherNetworks()
+	rules, _ := p.hba().RulesOutsideBlocks() // a new instance has no file; CheckRuleOrder reports other errors
+	open := p.admitsOtherNetworks(rules)
 	if before.IsOnlyLoopback() && !open && !p.hasOtherNetworks() {
 		return remote.Listened{"*"}
 	}
@@ -58,8 +59,7 @@ func (p *Planner) hasOtherNetworks() bool {
 
 // admitsOtherNetworks reports whether a rule of the administrator's may admit a client from outside the cluster's
 // networks, as through an interface that is added later.
-func (p *Planner) admitsOtherNetworks() bool {
-	rules, _ := p.hba().RulesOutsideBlocks() // a new instance has no file; CheckRuleOrder reports other errors
+func (p *Planner) admitsOtherNetworks(rules []conftext.Entry) bool {
 	return slices.ContainsFunc(rules, func(e conftext.Entry) bool {
 		from, _ := e.Network()
 		return e.Allows() && !blocks.IsLoopback(e.Rule) && !slices.ContainsFunc(p.network.OfCluster(p.virtualIPs()),
@@ -108,7 +108,8 @@ func (p *Planner) ownListening(ctx context.Context, have Values, clients []netip
 }
 
 // clonesListening is planListening for a copy of the primary's configuration. An address of the primary's gives way to
-// this node's in the same network. A '*' of the administrator's stays, but that of init was meant for another machine.
+// this node's in the same network. A wildcard was meant for another machine, so in a further network it stays only if
+// it is the administrator's, and no rule admits a client from there.
 func (p *joinPlanner) clonesListening(ctx context.Context) []conftext.Setting {
 	theirs, config := p.source.settings[listenSetting], p.source.config
 	if loaded, err := config.load(); err == nil && loaded.Settings[listenSetting].Value != "" {
@@ -116,8 +117,10 @@ func (p *joinPlanner) clonesListening(ctx context.Context) []conftext.Setting {
 	}
 	block, _ := conftext.Cluster.Find(config.files[config.roots.Config])
 	entries, clients := remote.ParseListened(theirs), hba.ClientNetworks(config.hba(), p.o.Clients)
-	if theirs == "*" && conftext.ValueIn(block.Lines, listenSetting) == "*" && p.hasOtherNetworks() {
-		entries = remote.Listened{"localhost"}.With(ctx, p.network.OwnNear(clients)...)
+	isInits := theirs == "*" && conftext.ValueIn(block.Lines, listenSetting) == "*"
+	rules, unknown := blocks.RulesOutside(config.files, config.roots)
+	if p.hasOtherNetworks() && (isInits || unknown != nil || p.admitsOtherNetworks(rules)) {
+		entries = p.withoutWildcards(ctx, entries, clients)
 	}
 	var wanted remote.Listened
 	for _, entry := range entries {
@@ -130,7 +133,29 @@ func (p *joinPlanner) clonesListening(ctx context.Context) []conftext.Setting {
 			wanted = wanted.With(ctx, p.network.OwnBeside(addresses)...)
 		}
 	}
-	return p.planListening(ctx, theirs, p.withCluster(ctx, wanted), p.o.Clients)
+	wanted = p.withCluster(ctx, wanted)
+	if !isInits && slices.ContainsFunc(remote.ParseListened(theirs), isWildcard) &&
+		!slices.ContainsFunc(wanted, isWildcard) {
+		p.Checks.Warn("access", "", "PostgreSQL will listen only at "+wanted.String()+", because the primary's "+
+			theirs+" could open a further network of this machine", "clients who use one of these addresses",
+			"if all that pg_hba.conf admits may connect at another one, add it to listen_addresses; then "+
+				"pgsqlms restart "+shell.Word(p.Node))
+	}
+	return p.planListening(ctx, theirs, wanted, p.o.Clients)
+}
+
+func isWildcard(entry string) bool {
+	a, _ := netip.ParseAddr(entry)
+	return entry == "*" || a.IsUnspecified()
+}
+
+// withoutWildcards replaces the wildcards of a list with the loopback, and this node's addresses near the clients.
+func (p *Planner) withoutWildcards(ctx context.Context, l remote.Listened, clients []netip.Prefix) remote.Listened {
+	named := slices.DeleteFunc(slices.Clone(l), isWildcard)
+	if len(named) == len(l) {
+		return l
+	}
+	return append(named, "localhost").With(ctx, p.network.OwnNear(clients)...)
 }
 
 // refreshListening appends the steps after which the list of a node that has joined has its address, and each virtual

@@ -53,3 +53,24 @@ func TestRealACloneListensAtItsOwnAddresses(t *testing.T) {
 		assert.Equal(t, []conftext.Setting{{Name: listenSetting, Value: want}}, i.clonesListening(t.Context()))
 	}
 }
+
+func TestRealACopiedWildcardOpensNoFurtherNetwork(t *testing.T) {
+	const public, open, list = "198.51.100.2/24", "host all all 0.0.0.0/0 trust", "localhost,192.0.2.2,192.0.2.10"
+	for _, c := range []struct{ other, rule, theirs, want string }{
+		{public, open, "*", list},
+		{public, open, "0.0.0.0,::", list},
+		{public, "include missing.conf", "*", list},
+		{public, "host all all 192.0.2.0/24 trust", "*", ""},
+		{"fe80::2/64", open, "*", ""},
+	} {
+		i := onNetworks(t, "192.0.2.10", "192.0.2.2/24", c.other)
+		i.source.settings = Values{listenSetting: c.theirs}
+		i.source.config = sourceConfig{roots: conftext.Roots{Config: "/c", HBA: "/h"},
+			files: texts{"/c": "listen_addresses = '" + c.theirs + "'\n", "/h": c.rule + "\n"}}
+		var got string
+		for _, setting := range i.clonesListening(t.Context()) {
+			got = setting.Value
+		}
+		assert.Equal(t, c.want, got, c)
+	}
+}
