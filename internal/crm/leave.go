@@ -115,10 +115,16 @@ func (c *Cluster) Delete(ctx context.Context, d Deletion) error {
 	return err
 }
 
-// HasResourcesBut reports whether the cluster has a resource besides the named ones and the fence devices.
+// observers are the OCF agents that only watch a node or report on the cluster, and so serve no client.
+var observers = []string{"ping", "pingd", "ethmonitor", "ifspeed", "attribute", "SysInfo", "NodeUtilization",
+	"HealthCPU", "HealthIOWait", "HealthSMART", "SystemHealth", "storage-mon", "azure-events", "azure-events-az",
+	"ClusterMon", "MailTo"}
+
+// HasResourcesBut reports whether the cluster has a resource besides the named ones, fence devices and observers.
 func (c CIB) HasResourcesBut(names []string) bool {
 	all := c.root.FindElements("./configuration/resources//primitive")
 	return slices.ContainsFunc(all, func(e *etree.Element) bool {
-		return attr(e, "class") != "stonith" && !slices.Contains(names, attr(e, "id"))
+		observes := attr(e, "class") == "ocf" && slices.Contains(observers, attr(e, "type"))
+		return attr(e, "class") != "stonith" && !observes && !slices.Contains(names, attr(e, "id"))
 	}) || c.root.FindElement("./configuration/resources/bundle") != nil
 }

@@ -13,8 +13,11 @@ import (
 
 func TestTheWatchdogEndsUnlessTheClusterHasOtherResources(t *testing.T) {
 	const stonith = `<primitive id="f" class="stonith" type="fence_ipmilan"/>`
+	const ping = `<clone id="c"><primitive id="p" class="ocf" provider="pacemaker" type="ping"/></clone>`
 	for resources, want := range map[string]string{
-		"":      `^\S+ disable pacemaker.service corosync.service .*;\S+ stop pacemaker.service corosync.service;$`,
+		"":   `^\S+ disable pacemaker.service corosync.service .*;\S+ stop pacemaker.service corosync.service;$`,
+		ping: ` stop pacemaker.service corosync.service;$`,
+		ping + `<primitive id="ip" class="ocf" provider="heartbeat" type="IPaddr2"/>`: `^$`,
 		stonith: `^\S+ --name stonith-enabled --update false;.* stop `,
 		`<group id="g"><primitive id="web" class="systemd" type="nginx"/></group>`: `^$`,
 	} {
