@@ -45,13 +45,18 @@ func (h inUse) switchToIPaddr2(k task) {
 }
 
 func (h inUse) changeClientNetworks(k task) {
-	const networks = "select address from pg_hba_file_rules where netmask = '255.255.255.0' order by 1"
+	const networks = "select array_agg(address order by address) from pg_hba_file_rules where netmask = '255.255.255.0'"
+	awaitOnAll := func(want string) { // a standby may follow the first change after it has made the second
+		for _, n := range h.Nodes() {
+			h.answers(n.Name, networks, want)
+		}
+	}
 	h.c.unnoticed(k)
-	h.assertOnAll("192.0.2.0\n198.51.100.0", networks)
+	awaitOnAll("{192.0.2.0,198.51.100.0}")
 	h.rename(",198.51.100.0/24", "")
 	h.unnoticedSteps(k, h.stepsOf(k))
 	assert.Contains(h.t, h.said, "198.51.100.0/24", "the plan names what it removes")
-	h.assertOnAll("192.0.2.0", networks)
+	awaitOnAll("{192.0.2.0}")
 }
 
 // keepStricterTLS gives n3 its own sslmode and hostssl rule. They outlast the steps, a repetition, and the way back.
