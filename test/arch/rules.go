@@ -35,7 +35,7 @@ var mayImport = map[string][]string{
 		"internal/sys/runner",
 	},
 	"internal/commands/setup": {
-		"internal/pg/blocks",
+		"internal/pg/blocks", "internal/pg/follow",
 		"internal/commands/diagnosis", "internal/commands/setup/hba", "internal/commands/setup/host",
 		"internal/commands/setup/local", "internal/commands/setup/network", "internal/commands/setup/pcs",
 		"internal/commands/setup/plan", "internal/commands/survey", "internal/crm", "internal/election", "internal/ocf",

@@ -164,6 +164,7 @@ func (w *world) makeInstance(dir, port string) error {
 	conninfo := "host=/nonexistent user=replication password=" + secret + " application_name=n1"
 	return errors.Join(
 		w.writeOwned(in("PG_VERSION"), "15\n"),
+		w.writeOwned(in("pg_hba.conf"), "local all all peer\n"),
 		w.writeOwned(in("postgresql.conf"),
 			"port = "+port+"\nunix_socket_directories = '"+w.sockets()+"'\nprimary_conninfo = '"+conninfo+"'\n"),
 		w.writeControl(in(controlName), "shut down in recovery"),

@@ -59,6 +59,9 @@ const (
 	// fetchWait is used up if the node with the changes is down. It grows after each failure, for a slow machine.
 	fetchWait = time.Second
 
+	// startFetchWait is longer, since no application waits for a start, and clients come right after it.
+	startFetchWait = 5 * time.Second
+
 	// authorWait is how long a new primary waits for a change that only its predecessor has.
 	authorWait = time.Minute
 
@@ -97,7 +100,8 @@ func (f *Follower) isRetryDue() bool {
 
 // BeforeStart has a stopped instance catch up, so that it serves no client with old rules.
 func (f *Follower) BeforeStart(ctx context.Context) {
-	f.run(ctx, follow.Member{Restored: f.Server.MayBeBackup() && !f.DB.IsRejoined()}, f.announced(ctx))
+	isRestored := f.Server.MayBeBackup() && !f.DB.IsRejoined()
+	f.run(ctx, follow.Member{Restored: isRestored, FetchWait: startFetchWait}, f.announced(ctx))
 }
 
 // BeforeDemote has the primary add its last changes to the log, and the next one catch up.
@@ -113,14 +117,10 @@ func (f *Follower) BeforeDemote(ctx context.Context) {
 	}
 }
 
-// BeforePromote has the next primary catch up. That costs nothing if its monitors have done so.
+// BeforePromote has the next primary catch up, and store its files' items, so that its own edits stay its own.
 func (f *Follower) BeforePromote(ctx context.Context) {
-	if !slices.Contains(f.Req.Notify.Promote, f.Req.Node()) {
-		return
-	}
-	announced, last := f.announced(ctx), f.State.Get()
-	if announced != last.FollowAnnounced || last.FollowFailures > 0 {
-		f.run(ctx, f.withReload(ctx, follow.Member{}), announced)
+	if slices.Contains(f.Req.Notify.Promote, f.Req.Node()) {
+		f.run(ctx, f.withReload(ctx, follow.Member{}), f.announced(ctx))
 	}
 }
 
@@ -149,7 +149,7 @@ func (f *Follower) run(ctx context.Context, m follow.Member, announced string) {
 	failures := f.State.Get().FollowFailures
 	m.Name, m.Path, m.Off = f.Req.Node(), f.Host.ChangeLog(f.Req.Instance), !f.Conf.FollowConfiguration
 	m.Others, m.Nodes = action.Without(f.Nodes.Last().Databases(), m.Name), f.Settings.NodeNames(ctx)
-	m.Announced, m.FetchWait = follow.ParseHeads(announced), fetchWait<<min(failures, 2)
+	m.Announced, m.FetchWait = follow.ParseHeads(announced), max(m.FetchWait, fetchWait<<min(failures, 2))
 	m.ForAll, _ = settings.Parse(f.Conf.Settings) // the keeper of the settings reports an error
 	found, err := f.DB.Follow(ctx, m)
 	f.log(found, err)

@@ -106,7 +106,7 @@ func TestRealAMistakeDoesNotSpread(t *testing.T) {
 	p := newPair(t)
 	for _, setting := range []string{
 		"shared_preload_libraries = 'missing'", "restore_command = 'missing --password=hunter2'", "fsync = 'no'",
-		"work_mem = '9MB'",
+		"default_transaction_isolation = 'serializable'", "work_mem = '9MB'",
 	} {
 		p.primary.SQL(t, "ALTER SYSTEM SET "+setting)
 	}
@@ -117,18 +117,30 @@ func TestRealAMistakeDoesNotSpread(t *testing.T) {
 	p.standby.AwaitSQL(t, "SHOW work_mem", "9MB")
 	assert.NotContains(t, p.read(p.standby, "postgresql.auto.conf"), "missing")
 	assert.Equal(t, before, p.read(p.standby, "pg_hba.conf"))
-	for _, what := range []string{"shared_preload_libraries", "restore_command", "fsync", "pg_hba.conf"} {
+	for _, what := range []string{"shared_preload_libraries", "restore_command", "fsync", "pg_hba.conf", "isolation"} {
 		assert.Contains(t, p.problems(), what)
 	}
 	assert.NotContains(t, p.problems(), "hunter2")
 
 	p.write(p.primary, "pg_hba.conf", before)
-	for _, name := range []string{"shared_preload_libraries", "restore_command", "fsync"} {
+	for _, name := range []string{
+		"shared_preload_libraries", "restore_command", "fsync", "default_transaction_isolation",
+	} {
 		p.primary.SQL(t, "ALTER SYSTEM RESET "+name)
 	}
 	p.reload(p.primary)
 	p.monitors()
 	assert.Equal(t, "[]", p.problems())
+}
+
+func TestRealAnEmptiedFileIsNoChange(t *testing.T) {
+	p := newPair(t)
+	before := p.read(p.primary, "postgresql.conf")
+	p.write(p.primary, "postgresql.conf", "")
+	p.reload(p.primary)
+	p.monitors()
+	p.write(p.primary, "postgresql.conf", before)
+	assert.Empty(t, p.cluster.Configuration.Properties[crm.ChangesProperty("pgsqld")])
 }
 
 func TestRealNoRuleIsFollowedThatLocksTheStandbysOut(t *testing.T) {

@@ -66,7 +66,8 @@ var settingConditions = []Condition{
 const NotFollowed Code = "configuration-not-followed"
 
 func (d *Diagnosis) followToDo(node string, p follow.Problem) string {
-	keep := "end its line in the file on " + node + " with the comment " + shell.Word(follow.OwnMark) + ", and reload"
+	keep := "give it a line in postgresql.conf or pg_hba.conf on " + node + " that ends with " +
+		shell.Word(follow.OwnMark) + ", and reload"
 	switch p.Cause {
 	case follow.Conflict:
 		return "make it the same on " + node + " as on the primary, and reload; or, to keep the difference, " + keep

@@ -35,7 +35,7 @@ func (p *restartPlanner) checkFollowed() {
 	settings := p.Snapshots(p.plan.Target)[p.plan.Target].Settings
 	isFollowing := len(p.SelfTestOf(p.plan.Target).Unfollowed) == 0
 	lacked := slices.DeleteFunc(lackedBy(&p.Survey, p.plan.From, p.plan.Target), func(name string) bool {
-		return isFollowing && (!settings[name].Default || !survey.Parameters(p.Resource).FollowConfiguration)
+		return isFollowing && !settings[name].Default
 	})
 	if len(lacked) > 0 {
 		p.plan.Checks.Fail("pending", p.plan.Target,

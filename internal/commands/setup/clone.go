@@ -256,6 +256,9 @@ func (p *joinPlanner) addBaseBackup() {
 			if err := errors.Join(by.verify(ctx), p.checkStillOrdered(ctx)); err != nil {
 				return err
 			}
+			if err := p.renewChanges(); err != nil {
+				return err
+			}
 			return p.refill(f, func() error {
 				if err := by.fill(ctx, progress); err != nil {
 					return err

@@ -91,7 +91,8 @@ func (f Found) withoutStrays() Found {
 // that the agent has put there. A missing block, that of another list, and a rule that it cannot hold are no such edit.
 func EditedManagedRules(text string, written []string) (rules []string, isEdited bool) {
 	found, _ := Managed.Find(text)
-	if !slices.Equal(found.checksums(), checksumsOf(written)) {
+	lockOuts, written := splitLockOuts(written)
+	if len(written) == 0 || !slices.Equal(found.checksums(), checksumsOf(written)) {
 		return nil, false
 	}
 	for _, r := range Rules(strings.Join(found.Lines, "\n")) {
@@ -111,7 +112,7 @@ func EditedManagedRules(text string, written []string) (rules []string, isEdited
 		}
 	}
 	sorted := func(rules []string) []string { return slices.Sorted(slices.Values(checksumsOf(rules))) }
-	return rules, !slices.Equal(sorted(rules), sorted(written))
+	return append(lockOuts, rules...), !slices.Equal(sorted(rules), sorted(written))
 }
 
 func checksumsOf(rules []string) (sums []string) {
@@ -125,7 +126,12 @@ func checksumsOf(rules []string) (sums []string) {
 // block goes before all rules but those for the nodes, because the first rule that matches decides. A LockOut goes
 // before those, too.
 func WithManagedRules(text string, rules []string) (string, error) {
-	var lockOuts, others []string
+	lockOuts, others := splitLockOuts(rules)
+	text, err := withManagedBlock(WithoutRules(text, Rule.IsLockOut), others)
+	return withLockOuts(text, lockOuts), err
+}
+
+func splitLockOuts(rules []string) (lockOuts, others []string) {
 	for _, rule := range rules {
 		if _, is := AsLockOut(rule); is {
 			lockOuts = append(lockOuts, rule)
@@ -133,8 +139,7 @@ func WithManagedRules(text string, rules []string) (string, error) {
 			others = append(others, rule)
 		}
 	}
-	text, err := withManagedBlock(WithoutRules(text, Rule.IsLockOut), others)
-	return withLockOuts(text, lockOuts), err
+	return lockOuts, others
 }
 
 func withManagedBlock(text string, rules []string) (string, error) {

@@ -26,6 +26,9 @@ func (c Change) describe() string {
 	case conftext.SettingLine:
 		return "the setting " + c.Key
 	case conftext.RuleLine:
+		if conftext.MeaningOf(i.Line).Method == "" { // any of its words may be a password
+			return "a line of pg_hba.conf"
+		}
 		return fmt.Sprintf("the rule %q", conftext.Rules(i.Line + "\n")[0].Brief())
 	case conftext.MapLine:
 		return "a line of pg_ident.conf"
@@ -36,7 +39,6 @@ func (c Change) describe() string {
 // pass is one walk through the open changes of a part.
 type pass struct {
 	*files
-	node     string
 	closed   []ID
 	followed []string // what was edited
 	problems []Problem
@@ -100,6 +102,10 @@ func (p *pass) follow(c Change, chain []Change) (fits bool, err error) {
 		return true, nil
 	case isMove:
 		c.To = own
+	case hasValue(own, c.From) && c.uncoversEdit():
+		if own.Beneath != c.From.Beneath && own.Beneath != c.To.place() && own.File == autoConfName {
+			return false, nil
+		}
 	case hasValue(own, c.From):
 	case hasValue(own, c.translated(c.From, p.node)):
 		c.To = c.translated(c.To, p.node)
@@ -108,6 +114,12 @@ func (p *pass) follow(c Change, chain []Change) (fits bool, err error) {
 	}
 	p.followed = append(p.followed, c.describe())
 	return true, p.edit(c)
+}
+
+// uncoversEdit reports whether a RESET has brought a line into force that was edited while it was hidden.
+func (c Change) uncoversEdit() bool {
+	return c.From != nil && c.To != nil && c.From.File == autoConfName && c.To.File != autoConfName &&
+		c.From.Beneath != c.To.place()
 }
 
 func hasValue(own, other *Item) bool {
@@ -173,7 +185,7 @@ func (n *node) applyAccess(ctx context.Context) (*pass, error) {
 // walk returns the files as they would be after the open changes of a part.
 func (n *node) walk(of part, without settings.List) (*pass, error) {
 	f, err := n.read()
-	p := &pass{files: f, node: n.Name}
+	p := &pass{files: f}
 	if err != nil {
 		return p, err
 	}

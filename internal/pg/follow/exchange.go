@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/sys/runner"
@@ -25,10 +26,22 @@ type stored struct {
 	Log
 	Open []ID `json:"open,omitempty"` // the changes that this node has yet to make
 
+	Copied Heads `json:"copied,omitempty"` // the changes that its files had when they were copied from the primary
+
 	// Items are those that were last seen in force. AsPrimary means that no other node has been seen as the primary
 	// since this one was.
 	Items     map[part][]Item `json:"items,omitempty"`
 	AsPrimary bool            `json:"as_primary,omitempty"`
+}
+
+// OfClone returns the stored file for a node whose configuration is a copy of the primary's. It must not make the
+// changes that were announced by then, since the primary may have undone one while nobody followed.
+func OfClone(announced string) string { return stored{Copied: ParseHeads(announced)}.encode() }
+
+// take merges another node's log, and opens the changes that are new to this node.
+func (s *stored) take(other Log) {
+	isCopied := func(id ID) bool { return id.Serial <= s.Copied[id.Timeline] }
+	s.Open = append(s.Open, slices.DeleteFunc(s.merge(other), isCopied)...)
 }
 
 func (s stored) encode() string {
@@ -98,7 +111,7 @@ func (n *node) fetch(ctx context.Context) error {
 	var failed error
 	for range n.Others {
 		a := <-answers
-		n.stored.Open = append(n.stored.Open, n.stored.merge(a.log)...)
+		n.stored.take(a.log)
 		if !n.stored.Heads.Lacks(n.Announced) {
 			return nil
 		}

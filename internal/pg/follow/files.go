@@ -23,6 +23,7 @@ type line struct {
 type files struct {
 	disk  conftext.Files
 	roots conftext.Roots
+	node  string
 
 	onDisk map[string]string  // the texts as they were read, by path
 	lines  map[string][]*line // of each file that was read or created
@@ -31,8 +32,8 @@ type files struct {
 	agents settings.AgentsLines // of postgresql.auto.conf
 }
 
-func readFiles(disk conftext.Files, roots conftext.Roots) (*files, error) {
-	f := &files{disk: disk, roots: roots, onDisk: map[string]string{}, lines: map[string][]*line{}}
+func readFiles(disk conftext.Files, roots conftext.Roots, node string) (*files, error) {
+	f := &files{disk: disk, roots: roots, node: node, onDisk: map[string]string{}, lines: map[string][]*line{}}
 	return f, f.parse()
 }
 
@@ -155,7 +156,7 @@ func (f *files) itemOf(t conftext.Line, block conftext.Block, isStray func(rule 
 		if meaning.Method == "" { // PostgreSQL will not accept it
 			i.Key = t.Words
 		}
-		i.Own = i.Own || settings.RejectsNode(t.Text)
+		i.Own = i.Own || settings.RejectsItself(t.Text, f.node)
 		if block == conftext.Managed || isStray(t.Text) {
 			i.Key, i.Own = managedPrefix+i.Key, true
 		}

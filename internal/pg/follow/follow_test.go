@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"encoding/json"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -46,7 +47,7 @@ func (d disk) read(t testing.TB) *files {
 	t.Helper()
 	f, err := readFiles(d, conftext.Roots{
 		Config: "/etc/" + conf, AutoConfig: "/etc/" + auto, HBA: "/etc/" + hba, Ident: "/etc/" + ident,
-	})
+	}, "n2")
 	require.NoError(t, err)
 	return f
 }
@@ -69,7 +70,7 @@ func (d disk) follow(t testing.TB, log Log, closed ...ID) (after disk, conflicts
 	}
 	after = maps.Clone(d)
 	for _, of := range []part{settingsPart, accessPart} {
-		p := pass{files: after.read(t), node: "n2"}
+		p := pass{files: after.read(t)}
 		require.NoError(t, p.walk(log, open, of, nil))
 		for _, path := range p.edited() {
 			after[strings.TrimPrefix(path, "/etc/")] = joinLines(p.lines[path])
@@ -105,6 +106,23 @@ func TestAStandbyFollowsChangesAndKeepsWhatIsItsOwn(t *testing.T) {
 		"a value":      {before: disk{conf: "a = 1 # why\nb = 2\n"}, after: disk{conf: "a = 3 # now\nb = 2\n"}},
 		"ALTER SYSTEM": {before: disk{conf: "a = 1\n"}, after: disk{conf: "a = 1\n", auto: "a = '2'\n"}},
 		"a removal":    {before: disk{conf: "a = 1\nb = 2\n"}, after: disk{conf: "b = 2\n"}},
+		"a reset uncovers an edit": {
+			before: disk{conf: "a = 1\n", auto: "a = 2\n"}, after: disk{conf: "a = 3\n", auto: ""},
+		},
+		"a reset uncovers an edit of both": {
+			before: disk{conf: "a = 1\n", auto: "a = 2\n"}, after: disk{conf: "a = 3\n", auto: ""},
+			own: disk{conf: "a = 0\n", auto: "a = 2\n"}, want: disk{conf: "a = 0\n", auto: "a = 2\n"},
+			conflict: "the setting a",
+		},
+		"a replication client is rejected": {
+			before: disk{hba: "host replication barman 192.0.2.99/32 md5\n"},
+			after:  disk{hba: "host replication barman 192.0.2.99/32 reject\n"},
+		},
+		"a node rejects itself": {
+			before: disk{hba: rules("a")},
+			after:  disk{hba: rules("host replication all n2 reject", "host replication all 127.0.0.1/32 reject", "a")},
+			own:    disk{hba: rules("a")}, want: disk{hba: rules("a")},
+		},
 		"a reset uncovers the node's own value": {
 			before: disk{conf: "a = 1\n", auto: "a = 2\n"}, after: disk{conf: "a = 1\n", auto: ""},
 			own: disk{conf: "a = 0\n", auto: "a = 2\n"}, want: disk{conf: "a = 0\n", auto: ""},
@@ -171,10 +189,6 @@ func TestAStandbyFollowsChangesAndKeepsWhatIsItsOwn(t *testing.T) {
 			before: disk{hba: rules("a", "b")}, after: disk{hba: rules("b")},
 			own: disk{hba: rules(trusted, "b")}, want: disk{hba: rules(trusted, "b")}, conflict: `the rule "host all a all md5"`,
 		},
-		"the rejection of the primary itself": {
-			before: disk{hba: rules("a")}, after: disk{hba: rules("host replication all 192.0.2.1/32 reject", "a")},
-			want: disk{hba: rules("a")},
-		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if c.own == nil {
@@ -235,6 +249,48 @@ func TestAnAbsentNodeGetsTheRulesInThePrimarysOrder(t *testing.T) {
 		require.Equal(t, last, after)
 		require.Empty(t, conflicts)
 	}
+}
+
+func TestACloneMakesOnlyTheChangesAfterItsCopy(t *testing.T) {
+	var log Log
+	record(t, &log, "n1", 1, disk{}, disk{conf: "a = 1\nb = 2\n"})
+	var s stored
+	require.NoError(t, json.Unmarshal([]byte(OfClone("1:1")), &s))
+	s.take(log)
+	assert.Equal(t, []ID{{1, 2}}, s.Open)
+	assert.Equal(t, log, s.Log)
+}
+
+func TestAnEditThatAlterSystemHidesIsAChangeAfterTheReset(t *testing.T) {
+	items := disk{conf: "a = 1\n", auto: "a = 2\n"}.read(t).items(settingsPart)
+	items = disk{conf: "a = 3\n", auto: "a = 2\n"}.read(t).itemsAfter(items, settingsPart)
+	f := disk{conf: "a = 3\n"}.read(t)
+	var log Log
+	log.add(f.changesSince(items, f.itemsAfter(items, settingsPart)), "n1", 1, nil)
+	after, _ := disk{conf: "a = 1\n", auto: "a = 2\n"}.follow(t, log)
+	assert.Equal(t, disk{conf: "a = 3\n", auto: ""}, after)
+}
+
+func TestAMistypedRuleIsNamedWithoutItsSecret(t *testing.T) {
+	for _, text := range []string{"radiussecrets=hunter2", "hunter2", "host all all ldap ldapbindpasswd=hunter2"} {
+		var log Log
+		record(t, &log, "n1", 1, disk{}, disk{hba: text + "\n"})
+		require.Len(t, log.Changes, 1)
+		assert.NotContains(t, log.Changes[0].describe(), "hunter2")
+	}
+}
+
+// TestAStoredFileOpensWhole has the format that the first release with this file has written.
+func TestAStoredFileOpensWhole(t *testing.T) {
+	const text = `{"heads":{"2":2},"changes":[{"id":{"timeline":2,"serial":2},"after":{"timeline":2,"serial":1},
+		"author":"n1","kind":"rule","key":"k","from":{"kind":"rule","key":"k","value":"md5","line":"l"},
+		"to":{"kind":"rule","key":"k","value":"peer","line":"m","file":"f","block":"pgsqlms clients"},
+		"placed":true,"below":"b","above":"a"}],"open":[{"timeline":2,"serial":2}],"copied":{"2":1},
+		"items":{"settings":[{"kind":"setting","key":"a","value":"1","line":"a = 1","own":true,"beneath":"b"}]},
+		"as_primary":true}`
+	var s stored
+	require.NoError(t, json.Unmarshal([]byte(text), &s))
+	assert.JSONEq(t, text, s.encode())
 }
 
 func TestTheLogKeepsTheLastChangeOfEachItem(t *testing.T) {

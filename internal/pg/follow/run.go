@@ -108,7 +108,7 @@ func (n *node) read() (*files, error) {
 	if err != nil {
 		return nil, err
 	}
-	return readFiles(disk, roots)
+	return readFiles(disk, roots, n.Name)
 }
 
 // note renews the stored items, and returns the parts for which it has. A primary adds the differences to the log. A
@@ -130,7 +130,7 @@ func (n *node) note() (inForce []part, err error) {
 		if isPrimary && !isFirst && !n.isInForce(f, of) {
 			continue
 		}
-		now := f.withLent(f.items(of), n.stored.Items[of])
+		now := f.itemsAfter(n.stored.Items[of], of)
 		if isPrimary && !isFirst {
 			n.record(f.changesSince(n.stored.Items[of], now))
 		}
@@ -146,11 +146,17 @@ func (n *node) note() (inForce []part, err error) {
 	return inForce, nil
 }
 
-// withLent returns items in which each setting whose line the agent has borrowed is as it was before.
-func (f *files) withLent(items, before []Item) []Item {
+// itemsAfter returns the items of a part that replace the stored ones. A setting whose line the agent has borrowed
+// stays as it was. So does what ALTER SYSTEM hides, so that an edit there is a change once a RESET uncovers it.
+func (f *files) itemsAfter(before []Item, of part) []Item {
 	isLent := func(i Item) bool { return i.Kind == conftext.SettingLine && f.agents.Lent[i.Key] }
-	return append(slices.DeleteFunc(items, isLent),
-		slices.DeleteFunc(slices.Clone(before), func(i Item) bool { return !isLent(i) })...)
+	items, earlier := slices.DeleteFunc(f.items(of), isLent), byName(before)
+	for n, i := range items {
+		if was := earlier[i.Name]; was != nil && was.File == autoConfName && i.File == autoConfName {
+			items[n].Beneath = was.Beneath
+		}
+	}
+	return append(items, slices.DeleteFunc(slices.Clone(before), func(i Item) bool { return !isLent(i) })...)
 }
 
 func (n *node) record(changes []Change) {
@@ -160,8 +166,12 @@ func (n *node) record(changes []Change) {
 	}
 }
 
-// isInForce reports whether no file of a part has changed since the last reload. ALTER SYSTEM counts at once.
+// isInForce reports whether no file of a part has changed since the last reload. ALTER SYSTEM counts at once. An
+// empty postgresql.conf is what a full disk leaves of an edit, and no removal of all settings.
 func (n *node) isInForce(f *files, of part) bool {
+	if of == settingsPart && f.onDisk[f.roots.Config] == "" {
+		return false
+	}
 	paths := []string{f.roots.Config}
 	if of == accessPart {
 		paths = []string{f.roots.HBA, f.roots.Ident}
@@ -231,7 +241,7 @@ func (n *node) apply(ctx context.Context, of part, inForce []part) error {
 	n.stored.Open = slices.DeleteFunc(n.stored.Open, func(id ID) bool { return closed[id] })
 	n.Followed = append(n.Followed, p.followed...)
 	if n.stored.Items != nil && (n.Timeline == 0 && len(p.followed) > 0 || slices.Contains(inForce, of)) {
-		n.stored.Items[of] = p.withLent(p.items(of), n.stored.Items[of])
+		n.stored.Items[of] = p.itemsAfter(n.stored.Items[of], of)
 	}
 	return nil
 }

@@ -15,6 +15,7 @@ import (
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/shellwords"
+	"pgsqlms/internal/sys/names"
 	"pgsqlms/internal/sys/runner"
 	"pgsqlms/internal/text/secret"
 	"pgsqlms/internal/text/shell"
@@ -28,12 +29,19 @@ func IsFollowed(name string) bool {
 		!beginsWithAny(name, []string{notePrefix, "recovery_target"})
 }
 
-// RejectsNode reports whether a line of pg_hba.conf may be the one that keeps a node from replicating from itself.
-func RejectsNode(line string) bool {
+// RejectsItself reports whether a line of pg_hba.conf keeps this node from replicating from itself, as PAF requires.
+func RejectsItself(line, node string) bool {
 	r := conftext.Rules(line + "\n")[0]
-	network, isNetwork := r.Network()
-	isOneHost := network.IsSingleIP() || !isNetwork && r.Address != "all" && r.Address != "samenet"
-	return r.Rejects() && isOneHost && (r.ForReplication() || r.Users == query.ReplicationRole)
+	if !r.Rejects() || !r.ForReplication() {
+		return false
+	}
+	if network, isNetwork := r.Network(); isNetwork {
+		own, err := names.OwnNetworks()
+		return network.IsSingleIP() && (err != nil || own.HasAny(network.Addr()))
+	}
+	host, _, _ := strings.Cut(r.Address, ".")
+	short, _, _ := strings.Cut(node, ".")
+	return strings.EqualFold(host, short)
 }
 
 // AgentsLines are the settings whose line in postgresql.auto.conf is not the administrator's.
@@ -78,7 +86,7 @@ func AfterEdits(wanted List, auto, rules string) List {
 			delete(after, name)
 		}
 	}
-	if written, err := wanted.AccessRules(); err == nil && len(written) > 0 && applied[Access] == noted[Access] {
+	if written, err := wanted.AccessRules(); err == nil && applied[Access] == noted[Access] {
 		if edited, isEdited := conftext.EditedManagedRules(rules, written); isEdited {
 			after = after.WithAccessRules(edited)
 		}
@@ -141,9 +149,11 @@ var standbyCommands = []string{"restore_command", "archive_cleanup_command", "re
 
 // whyNotFollowed returns what speaks against a value that a trial start would accept; empty if nothing does.
 func whyNotFollowed(ctx context.Context, c pg.Config, name, value string) string {
-	switch {
-	case endangers(name, value) != nil:
-		return endangers(name, value).Found
+	switch danger := endangers(name, value); {
+	case danger != nil:
+		return danger.Found
+	case name == "default_transaction_isolation" && strings.EqualFold(value, "serializable"):
+		return "with serializable as the default, every query on a standby would fail"
 	case name == "fsync" && IsOff(value):
 		return "with fsync=off, a standby would confirm commits that a power loss can take"
 	case slices.Contains(lockOut, name) && !IsOff(value), name == "local_preload_libraries" && value != "":

@@ -85,9 +85,9 @@ func endangers(name, value string) *Refusal {
 
 // refuseValue is Refuse for a setting that may have other values.
 func refuseValue(name, value, byHand string) *Refusal {
-	switch {
-	case endangers(name, value) != nil:
-		return endangers(name, value)
+	switch danger := endangers(name, value); {
+	case danger != nil:
+		return danger
 	case holdsSecret(name, value):
 		return &Refusal{name + " seems to hold a secret, which would be in the CIB and in Pacemaker's log",
 			"a value without a secret",
