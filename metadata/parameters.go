@@ -478,8 +478,9 @@ var (
 			"The parameter has no effect before PostgreSQL 17, or with `slots=false`.",
 			"By default, a `synchronized_standby_slots` of your own stays. If you set the parameter to `true` " +
 				"yourself, the agent replaces that value, and does not wait for a logical slot to appear.",
-			"PostgreSQL copies slots to the standbys only with further settings. `init` makes them if `wal_level` is " +
-				"`logical`, and `pgsqlms check` names any that is missing.",
+			"While there is a logical slot to copy, the agent turns on `sync_replication_slots` and " +
+				"`hot_standby_feedback`, unless you have set one of them to `off`. `pgsqlms check` names any setting " +
+				"that is missing.",
 		},
 		Read: func(v *Values, in Input) {
 			v.LogicalFailover = in.Flag()

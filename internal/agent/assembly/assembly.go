@@ -196,12 +196,16 @@ func (a *Parts) wireProtocols() {
 		Attributes: a.Attributes, Slots: a.Slots, Records: a.Records,
 	}
 	a.Slots.KeepGaps = a.Archive.KeepGaps
-	a.Flaws = &flaws.Publisher{Env: a.Env, State: section[flaws.State](a), Nodes: a.Nodes, Records: a.Records}
+	a.Flaws = &flaws.Publisher{
+		Env: a.Env, State: section[flaws.State](a), Nodes: a.Nodes, Records: a.Records, Settings: a.Settings,
+	}
 	a.KeptRows = &promotion.RowDiscarder{Env: a.Env, Records: a.Records}
 	a.Outsiders = &outsider.Fetcher{
 		Env: a.Env, State: section[outsider.State](a), Launcher: a.Launcher, Dir: a.Dir, Nodes: a.Nodes,
 	}
-	a.Consumers = &slots.ConsumerKeeper{Env: a.Env, State: section[slots.ConsumersState](a), Nodes: a.Nodes}
+	a.Consumers = &slots.ConsumerKeeper{
+		Env: a.Env, State: section[slots.ConsumersState](a), Nodes: a.Nodes, Settings: a.Settings,
+	}
 	a.List = &syncrep.Changer{
 		Env: a.Env, State: section[syncrep.State](a), Peers: a.Peers, Server: view, Scores: a.Scores,
 		Records: a.Records, Nodes: a.Nodes, Attributes: a.Attributes,

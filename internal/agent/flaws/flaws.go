@@ -3,7 +3,8 @@
 // primary. A flaw only changes the order of the nodes. It forbids no promotion, and no failure here fails an action.
 //
 // A standby compares its self-test with the others. It reads them only if its own has changed, or the topology was read
-// anew. So a primary whose libraries or failover slots change writes their checksum to the CIB.
+// anew. So a primary whose libraries or failover slots change writes a checksum to the CIB, and so does a standby
+// when the nodes that refuse its login change.
 package flaws
 
 import (
@@ -19,6 +20,7 @@ import (
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/peers"
 	"pgsqlms/internal/agent/record"
+	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
@@ -32,22 +34,25 @@ import (
 // State is the package's part of the state file.
 type State struct {
 	Inventory  string     `json:"inventory,omitempty"` // the checksum of this node's libraries and failover slots
+	RefusedBy  string     `json:"refusedBy,omitempty"` // the nodes that refused this standby, as last announced
 	Comparison comparison `json:"comparison,omitzero"`
 }
 
-// comparison is what this node lacks: libraries of any other node, and slots of the primary.
+// comparison is what this node lacks: libraries of any other node, slots of the primary, and access for standbys.
 type comparison struct {
 	Of        string   `json:"of"` // while this is the same, the result holds
 	Libraries []string `json:"libraries,omitempty"`
 	Slots     int      `json:"slots,omitempty"`
+	Refused   int      `json:"refused,omitempty"`
 }
 
 // Publisher keeps this node's flaws up to date.
 type Publisher struct {
 	action.Env
-	State   state.Section[State]
-	Nodes   *peers.TopologyReader
-	Records *record.Recorder
+	State    state.Section[State]
+	Nodes    *peers.TopologyReader
+	Records  *record.Recorder
+	Settings *server.SettingsKeeper
 }
 
 // needsTimeout bounds the search of the databases. No notification begins on this node meanwhile.
@@ -56,7 +61,13 @@ const needsTimeout = 1500 * time.Millisecond
 // Monitor judges a self-test, which is nil if none was due. A standby that does not stream keeps its flaws, because an
 // election may be under way.
 func (p *Publisher) Monitor(ctx context.Context, status query.Status, test *nodereport.SelfTest) {
-	if test == nil || status.InRecovery && !status.Streams() {
+	if test == nil {
+		return
+	}
+	if status.InRecovery && !status.Streams() {
+		if p.State.Get().RefusedBy != "" { // this test has tried no login, and a node may take that for a repair
+			p.State.Update(func(s *State) { s.RefusedBy = "unknown" })
+		}
 		return
 	}
 	ctx, cancel := timing.ForQuery(ctx)
@@ -76,13 +87,13 @@ func (p *Publisher) update(ctx context.Context, isStandby bool, test nodereport.
 	found := published
 	found[topology.FullVolume] = oneIf(slices.ContainsFunc(test.LowSpace, datadir.Space.IsFull))
 	found[topology.NearlyFullVolume] = oneIf(slices.ContainsFunc(test.LowSpace, datadir.Space.IsNearlyFull))
-	found[topology.UnfollowedConfiguration] = oneIf(len(test.Unfollowed) > 0)
+	found[topology.UnfollowedConfiguration] = oneIf(len(test.Unfollowed) > 0 || p.Settings.LacksRules())
 	if test.Libraries != nil { // the server has answered
 		found[topology.MissingLocale] = len(test.Locales.Missing)
 		if isStandby {
-			err = p.countLacking(ctx, test.SelfTest, &found)
+			err = errors.Join(p.countLacking(ctx, test.SelfTest, &found), p.noteRefusals(ctx, test.SelfTest))
 		} else {
-			found[topology.MissingLibrary], found[topology.MissingSlot] = 0, 0
+			found[topology.MissingLibrary], found[topology.MissingSlot], found[topology.RefusedStandby] = 0, 0, 0
 		}
 		err = errors.Join(err, p.noteInventory(ctx, isStandby, inventoryOf(test.SelfTest)))
 	}
@@ -107,8 +118,10 @@ func oneIf(is bool) int {
 	return 0
 }
 
-func inventoryOf(test readiness.SelfTest) string {
-	return strconv.FormatUint(uint64(crc32.ChecksumIEEE(fmt.Append(nil, test.Libraries, test.Slots))), 10)
+func inventoryOf(test readiness.SelfTest) string { return checksum(test.Libraries, test.Slots) }
+
+func checksum(of ...any) string {
+	return strconv.FormatUint(uint64(crc32.ChecksumIEEE(fmt.Append(nil, of...))), 10)
 }
 
 // noteInventory remembers the checksum. If a primary's has changed, it makes the standbys compare again.
@@ -122,13 +135,26 @@ func (p *Publisher) noteInventory(ctx context.Context, isStandby bool, inventory
 	return nil
 }
 
-// countLacking counts a standby's missing slots and libraries. It opens databases only if it lacks a library.
+// noteRefusals makes the other standbys compare again, if the nodes that refuse this one have changed.
+func (p *Publisher) noteRefusals(ctx context.Context, own readiness.SelfTest) error {
+	refusedBy := strings.Join(own.RefusedBy(), " ")
+	if refusedBy == p.State.Get().RefusedBy {
+		return nil
+	}
+	if err := p.write(ctx, topology.Inventory, checksum(refusedBy, p.Host.Now())); err != nil {
+		return err
+	}
+	p.State.Update(func(s *State) { s.RefusedBy = refusedBy })
+	return nil
+}
+
+// countLacking counts the flaws that a comparison shows. It opens databases only if this standby lacks a library.
 func (p *Publisher) countLacking(ctx context.Context, own readiness.SelfTest, found *topology.Flaws) error {
 	lacks, err := p.compare(ctx, own)
 	if err != nil {
 		return err
 	}
-	found[topology.MissingSlot] = lacks.Slots
+	found[topology.MissingSlot], found[topology.RefusedStandby] = lacks.Slots, lacks.Refused
 	var needs readiness.Needs
 	if len(lacks.Libraries) > 0 {
 		ctx, cancel := context.WithTimeout(ctx, needsTimeout)
@@ -169,6 +195,11 @@ func (p *Publisher) compare(ctx context.Context, own readiness.SelfTest) (compar
 	found := comparison{
 		Of: of, Libraries: nodereport.LibrariesLacking(own, tests),
 		Slots: len(action.Without(primary.Slots, own.Slots...)),
+	}
+	for node, test := range tests {
+		if node != seen.Node && slices.Contains(test.RefusedBy(), p.Req.Node()) { // a lost primary need not log in
+			found.Refused++
+		}
 	}
 	p.State.Update(func(s *State) { s.Comparison = found })
 	return found, nil

@@ -15,6 +15,7 @@ import (
 	"pgsqlms/internal/pg/follow"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/readiness"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/resource/nodereport"
 )
 
@@ -123,4 +124,47 @@ func TestASoundStandbyComparesOnlyAfterAChange(t *testing.T) {
 	assert.Equal(t, untouched, primary.monitor(t, query.Status{}, sound(), "inventory"))
 	assert.NotEqual(t, untouched, primary.monitor(t, query.Status{}, more, "inventory"))
 	assert.Equal(t, untouched, primary.monitor(t, query.Status{}, more, "inventory"))
+}
+
+func refusedAt(node string, cause remote.LoginCause) *report {
+	test := sound()
+	test.Refusals = map[string]remote.LoginRefusal{node: {Cause: cause}}
+	return test
+}
+
+func TestRefusingAnotherStandbyIsAFlaw(t *testing.T) {
+	for name, c := range map[string]struct {
+		from string
+		test *report
+		want string
+	}{
+		"a rule":        {"c", refusedAt("b", remote.LoginRule), "login:1"},
+		"a certificate": {"c", refusedAt("b", remote.LoginCertificate), "login:1"},
+		"all refuse":    {"c", refusedAt("b", remote.LoginPassword), untouched},
+		"no answer":     {"c", refusedAt("b", remote.LoginUnanswered), untouched},
+		"another node":  {"c", refusedAt("d", remote.LoginRule), untouched},
+		"the primary":   {"a", refusedAt("b", remote.LoginRule), untouched},
+	} {
+		n := newNode(t, "")
+		n.cluster.Attributes[c.from+" self-test-pgsqld"] = c.test.String()
+		assert.Equal(t, c.want, n.monitor(t, streaming, sound(), "flaws"), name)
+	}
+	assert.Empty(t, newNode(t, "login:1").monitor(t, streaming, sound(), "flaws"))
+	assert.Empty(t, newNode(t, "login:1").monitor(t, query.Status{}, sound(), "flaws"))
+}
+
+func TestARefusedStandbyMakesTheOthersCompare(t *testing.T) {
+	n, refused := newNode(t, ""), refusedAt("c", remote.LoginRule)
+	assert.Equal(t, untouched, n.monitor(t, streaming, sound(), "inventory"))
+	assert.NotEqual(t, untouched, n.monitor(t, streaming, refused, "inventory"))
+	assert.Equal(t, untouched, n.monitor(t, streaming, refused, "inventory"))
+	assert.Equal(t, untouched, n.monitor(t, query.Status{InRecovery: true}, sound(), "inventory"))
+	assert.NotEqual(t, untouched, n.monitor(t, streaming, refused, "inventory"), "it streams again")
+	assert.NotEqual(t, untouched, n.monitor(t, streaming, sound(), "inventory"), "repaired")
+}
+
+func TestLackingTheClustersRulesIsAFlaw(t *testing.T) {
+	n := newNode(t, "")
+	n.agent.Remember(func(s *assembly.ActionState) { s.RulesRefused = true })
+	assert.Equal(t, "configuration:1", n.monitor(t, streaming, sound(), "flaws"))
 }

@@ -42,6 +42,8 @@ type SettingsState struct {
 	// That check has found a pg_hba.conf which must not be loaded. Its repair changes a note, which causes the reload
 	// that was left out.
 	RulesLockOut bool `json:"rulesLockOut,omitempty"`
+	// That check has left the cluster's rules out.
+	RulesRefused bool `json:"rulesRefused,omitempty"`
 
 	// When the primary has had the parameter give way to an edit, and a checksum of the parameter before that.
 	GaveWayAt  time.Time `json:"gaveWay,omitzero"`
@@ -79,6 +81,9 @@ func (k *SettingsKeeper) Reload(ctx context.Context) error {
 
 // MayReload reports whether a reload is not known to lock the cluster out.
 func (k *SettingsKeeper) MayReload() bool { return !k.State.Get().RulesLockOut }
+
+// LacksRules reports whether the cluster's rules for pg_hba.conf are known not to be applied here.
+func (k *SettingsKeeper) LacksRules() bool { return k.State.Get().RulesRefused }
 
 // Monitor makes up for what the other actions have missed, as before the installation of a
 // library. And Pacemaker sends no reload to an instance whose last action was a demotion. Monitor does nothing while
@@ -173,6 +178,7 @@ func (k *SettingsKeeper) applyAccess(ctx context.Context, wanted settings.List) 
 			s.RulesCheckedAt, s.RulesCheckedSum = k.Host.Now(), sum
 		}
 		s.RulesLockOut = change.LocksOut || err != nil && s.RulesLockOut
+		s.RulesRefused = refused || err != nil && s.RulesRefused
 	})
 	switch {
 	case err != nil:

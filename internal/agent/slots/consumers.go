@@ -2,6 +2,7 @@ package slots
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -28,6 +29,8 @@ type ConsumersState struct {
 	ConsumersCopied []string `json:"consumersCopied,omitempty"`
 	// on a standby: the last timeline on which no copy was ahead of the primary's slot
 	ConsumersAlignedOn wal.Timeline `json:"consumersAlignedOn,omitzero"`
+	// the agent may have turned on the settings that copy slots
+	ConsumersCopying bool `json:"consumersCopying,omitempty"`
 }
 
 // ConsumerKeeper lets the consumers of logical slots go on after a change of the primary (logical_failover). It
@@ -40,8 +43,9 @@ type ConsumersState struct {
 // monitor, which has changed this list before.
 type ConsumerKeeper struct {
 	action.Env
-	State state.Section[ConsumersState]
-	Nodes *peers.TopologyReader
+	State    state.Section[ConsumersState]
+	Nodes    *peers.TopologyReader
+	Settings *server.SettingsKeeper
 }
 
 // consumerSession is a connection to this node's instance, and what was found there.
@@ -64,14 +68,17 @@ func (k *ConsumerKeeper) run(
 	ctx context.Context, status query.Status, task func(context.Context, *consumerSession) error,
 ) {
 	if !mayHaveConsumers(k.Conf, status) {
-		if !status.MayCopySlots {
+		if !status.MayCopySlots && !k.State.Get().ConsumersCopying {
 			return
 		}
 		task = func(ctx context.Context, s *consumerSession) error { return s.release(ctx) }
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
 	defer cancel()
-	if err := k.inSession(ctx, task); err != nil {
+	err := k.inSession(ctx, func(ctx context.Context, s *consumerSession) error {
+		return errors.Join(task(ctx, s), s.keepCopying(ctx, status))
+	})
+	if err != nil {
 		k.Log.Warnf("the logical slots could not be prepared for a failover: %v", err)
 	}
 }

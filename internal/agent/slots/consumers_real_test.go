@@ -7,6 +7,10 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/assembly"
+	"pgsqlms/internal/resource/topology"
 )
 
 func TestRealASlotGetsFailoverOnce(t *testing.T) {
@@ -31,4 +35,42 @@ func TestRealASlotGetsFailoverOnce(t *testing.T) {
 	a.Run(t, "psql", "-d", "dbname=postgres replication=database", "-c",
 		`ALTER_REPLICATION_SLOT "1st" (FAILOVER false)`)
 	require.Equal(t, "f", failoverAfterMonitor())
+}
+
+func TestRealSlotsAreCopiedWhileThereIsOne(t *testing.T) {
+	s := newSlotCluster(t, "max_slot_wal_keep_size = '1GB'\nwal_level = logical\n")
+	s.a.Since(t, 17, "PostgreSQL copies slots")
+	expect := func(i agenttest.RealInstance, missing int, want string) {
+		t.Helper()
+		i.Conf.LogicalFailover = true
+		i.Remember(func(m *assembly.ActionState) {
+			m.ConsumersCheckedAt, m.TopologyReadAt, m.TopologyFailedAt = time.Time{}, time.Time{}, time.Now()
+			m.Topology = topology.Topology{{Name: "a"}, {Name: "b"}, {Name: "c"}}
+			m.Topology[1].Flaws[topology.MissingSlot], m.Topology[2].Flaws[topology.MissingSlot] = missing, missing
+		})
+		status, err := i.Server.Status(t.Context())
+		require.NoError(t, err)
+		if status.InRecovery {
+			i.Consumers.MonitorStandby(t.Context(), status)
+		} else {
+			i.Consumers.MonitorPrimary(t.Context(), status)
+		}
+		i.AwaitSQL(t, "SELECT current_setting('hot_standby_feedback') || ' ' || "+
+			"current_setting('sync_replication_slots')", want)
+	}
+	expect(s.a, 0, "off off")
+	expect(s.b, 0, "off off")
+	s.a.SQL(t, "SELECT pg_create_logical_replication_slot('cdc', 'pgoutput')")
+	expect(s.a, 0, "on on")
+	expect(s.b, 1, "on on")
+	expect(s.c, 1, "on on")
+
+	s.c.Configure(t, "hot_standby_feedback = off\n")
+	expect(s.c, 1, "off off")
+	expect(s.c, 1, "off off")
+
+	s.a.SQL(t, "SELECT pg_drop_replication_slot('cdc')")
+	expect(s.a, 0, "off off")
+	s.b.SQL(t, "ALTER SYSTEM SET hot_standby_feedback = on")
+	expect(s.b, 0, "on off")
 }

@@ -67,6 +67,10 @@ func (c conn) ChangeSetting(ctx context.Context, name, value string) error {
 	return c.instance.ChangeSetting(ctx, name, value)
 }
 
+func (conn) Authorship(context.Context, string) (query.Authorship, error) {
+	return query.Authorship{Users: "off"}, nil
+}
+
 func (c conn) DropSlot(_ context.Context, name string) error {
 	c.dropped = append(c.dropped, name)
 	return nil

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg/blocks"
 	"pgsqlms/internal/pg/query"
@@ -76,14 +78,18 @@ func (ss *session) measureRoom(ctx context.Context) (r room, err error) {
 	return r, err
 }
 
-// author returns who has set a setting. A value of the parameter settings is the user's, even if the agent has
-// chosen the same.
 func (ss *session) author(ctx context.Context, name string) (query.Authorship, error) {
-	forAll, _ := settings.Parse(ss.sl.Conf.Settings) // the keeper of the settings reports an error
+	return authorOf(ctx, ss.sl.Conf, ss.conn, name)
+}
+
+// authorOf returns who has set a setting. A value of the parameter settings is the user's, even if the agent has
+// chosen the same.
+func authorOf(ctx context.Context, conf *action.Config, conn system.Conn, name string) (query.Authorship, error) {
+	forAll, _ := settings.Parse(conf.Settings) // the keeper of the settings reports an error
 	if value, isSet := forAll[name]; isSet {
 		return query.Authorship{Users: value}, nil
 	}
-	return ss.conn.Authorship(ctx, name)
+	return conn.Authorship(ctx, name)
 }
 
 // tendIdleSlots drops the agent's unused slots that keep more than so many bytes. It advances the others to where they

@@ -29,13 +29,15 @@ const MarkName = query.MarkPrefix + Setting
 
 // State is what an instance says of its slots.
 type State struct {
-	Version int    // server_version_num
-	Setting string // its value
-	Fixed   bool   // it is on the server's command line, which overrides ALTER SYSTEM
-	Mark    query.Mark
-	NoLimit bool   // max_slot_wal_keep_size sets none, so the agent makes no slots for the standbys
-	Copies  bool   // sync_replication_slots is on
-	Slots   []Slot // without temporary ones
+	Version     int    // server_version_num
+	Setting     string // its value
+	Fixed       bool   // it is on the server's command line, which overrides ALTER SYSTEM
+	Mark        query.Mark
+	NoLimit     bool   // max_slot_wal_keep_size sets none, so the agent makes no slots for the standbys
+	Copies      bool   // sync_replication_slots is on
+	Feedback    bool   // hot_standby_feedback is on
+	AgentCopies bool   // the agent has marked one of these two
+	Slots       []Slot // without temporary ones
 }
 
 // Slot is a replication slot.
@@ -91,7 +93,10 @@ SELECT pg_catalog.current_setting('server_version_num'), pg_catalog.current_sett
        EXISTS (SELECT FROM pg_catalog.pg_settings WHERE name = '` + Setting + `' AND source = 'command line'),
        pg_catalog.current_setting('` + MarkName + `', true),
        pg_catalog.current_setting('` + query.SlotLimitSetting + `', true),
-       pg_catalog.current_setting('sync_replication_slots', true) = 'on'`
+       pg_catalog.current_setting('` + query.SlotSyncSetting + `', true) = 'on',
+       pg_catalog.current_setting('` + query.FeedbackSetting + `') = 'on',
+       pg_catalog.concat(pg_catalog.current_setting('` + query.MarkPrefix + query.SlotSyncSetting + `', true),
+           pg_catalog.current_setting('` + query.MarkPrefix + query.FeedbackSetting + `', true)) <> ''`
 
 const slotsSQL = `
 SELECT s.slot_name, s.slot_type = 'physical', s.invalidation_reason IS NULL, s.active, r.application_name, s.failover,
@@ -102,7 +107,7 @@ WHERE NOT s.temporary ORDER BY s.slot_name`
 
 // Read asks a server.
 func Read(ctx context.Context, conn *query.Conn) (s State, err error) {
-	rows, err := conn.Rows(ctx, settingSQL, 6)
+	rows, err := conn.Rows(ctx, settingSQL, 8)
 	if err != nil {
 		return s, err
 	}
@@ -113,6 +118,7 @@ func Read(ctx context.Context, conn *query.Conn) (s State, err error) {
 		return s, err
 	}
 	s.Setting, s.Fixed, s.Copies = rows[0][1], rows[0][2] == "t", rows[0][5] == "t"
+	s.Feedback, s.AgentCopies = rows[0][6] == "t", rows[0][7] == "t"
 	s.Mark, s.NoLimit = query.Mark(rows[0][3]), !query.SlotsBounded(rows[0][4])
 	rows, err = conn.Rows(ctx, slotsSQL, 10)
 	for _, r := range rows {

@@ -16,6 +16,15 @@ const (
 	KeepSizeSetting     = "wal_keep_size"
 )
 
+// The settings with which a standby copies logical slots.
+const (
+	SlotSyncSetting = "sync_replication_slots"
+	FeedbackSetting = "hot_standby_feedback"
+)
+
+// AgentsOn is how the agent spells "on", so that a later "on" of the user's does not pass for the agent's.
+const AgentsOn = "yes"
+
 // MarkPrefix and the name of a setting make the name of the custom setting that holds its Mark.
 const MarkPrefix = "pgsqlms."
 

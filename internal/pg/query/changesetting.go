@@ -27,7 +27,7 @@ func (c *Conn) ChangeSetting(ctx context.Context, name, value string) error {
 		switch {
 		case err != nil:
 			return fmt.Errorf("%s was changed to %q, and the server does not go by it: %w", name, value, err)
-		case r.Text(0) == value:
+		case r.Text(0) == value, value == AgentsOn && r.Text(0) == "on":
 			return nil
 		}
 		select {

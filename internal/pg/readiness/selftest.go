@@ -28,6 +28,18 @@ type SelfTest struct {
 	Fatal string `json:"fatal,omitempty"` // if the server has not answered: the error with which it has crashed, if any
 }
 
+// RefusedBy returns the sorted nodes that refuse the login for a reason of their own. No answer is no refusal, since
+// each restart of a node causes that.
+func (t *SelfTest) RefusedBy() (nodes []string) {
+	for node, refusal := range t.Refusals {
+		if refusal.Cause != remote.LoginUnanswered && !refusal.Cause.OfAllNodes() {
+			nodes = append(nodes, node)
+		}
+	}
+	slices.Sort(nodes)
+	return nodes
+}
+
 // Test tests the instance, and its login at other nodes. With an error it returns what it has found.
 func Test(ctx context.Context, i *pg.Instance, nodes []string) (t SelfTest, err error) {
 	spaces, spaceErr := i.Space()

@@ -11,6 +11,9 @@ import (
 // Snapshots are the configurations of several nodes, by node.
 type Snapshots map[string]Snapshot
 
+// byNeed are the settings that the agent may fill in on one node, and not on another.
+var byNeed = []string{query.KeepSizeSetting, query.SlotSyncSetting, query.FeedbackSetting}
+
 // Differing returns the sorted names of the settings that should be the same on all nodes, and are known not to be. It
 // goes by the values after a pending restart. A value that differs only by the node's own name counts as the same.
 func (all Snapshots) Differing() (names []string) {
@@ -19,8 +22,8 @@ func (all Snapshots) Differing() (names []string) {
 	}
 	slices.Sort(names)
 	return slices.DeleteFunc(slices.Compact(names), func(name string) bool {
-		followsRoom := name == query.KeepSizeSetting && all.Have(query.MarkPrefix+name)
-		return !isCompared(name) || followsRoom || !all.differIn(name)
+		followsNode := slices.Contains(byNeed, name) && all.Have(query.MarkPrefix+name)
+		return !isCompared(name) || followsNode || !all.differIn(name)
 	})
 }
 

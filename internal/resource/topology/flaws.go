@@ -14,7 +14,8 @@ type Flaw int
 
 // The flaws, the worst first.
 const (
-	FullVolume Flaw = iota
+	FullVolume     Flaw = iota
+	RefusedStandby      // it would not let another standby log in
 	MissingLocale
 	MissingLibrary
 	MissingSlot // no ready copy of one of the primary's failover slots
@@ -26,6 +27,7 @@ const (
 // flawWords has each flaw's name in the attribute, which stays, and its text for people.
 var flawWords = [flawKinds]struct{ name, text string }{
 	FullVolume:              {"full-volume", "a full volume"},
+	RefusedStandby:          {"login", "a refusal of another standby's login"},
 	MissingLocale:           {"locale", "a missing locale"},
 	MissingLibrary:          {"library", "a missing library"},
 	MissingSlot:             {"slot", "no ready copy of a logical slot"},
