@@ -5,7 +5,7 @@
 //
 // A line is written only for a login that another node has made with TLS, and has published. So no working connection
 // is lost to PAF, an unusable certificate or a node with ssl=off. The line then stays, until either node has
-// ssl=off, or the other one's primary_conninfo avoids TLS.
+// ssl=off, or the other one's primary_conninfo avoids TLS. A file that admits that login only with TLS gets no line.
 //
 // The lines also refuse libpq's second try, which hides a failure of TLS on any other server. So the package keeps the
 // WAL receiver from files in ~/.postgresql that make TLS fail, and owns pg.Route.Ignores.
@@ -50,7 +50,7 @@ type State struct {
 
 	TLSReloadDue bool `json:"tlsReloadDue,omitempty"` // an action may have been killed between the write and the reload
 
-	// When pg_hba.conf was last checked, and a checksum of the demand at that time.
+	// When pg_hba.conf was last checked, and a checksum of the demand and the last reload at that time.
 	TLSCheckedAt  time.Time `json:"tlsChecked,omitzero"`
 	TLSCheckedSum uint32    `json:"tlsCheckedSum,omitempty"`
 
@@ -63,7 +63,7 @@ const (
 	loginInterval = 30 * time.Second
 	// loginTimeout is used up if a node is down. No notification begins on this node meanwhile.
 	loginTimeout = 700 * time.Millisecond
-	// filePause is how long pg_hba.conf is left alone while the demand stays the same.
+	// filePause is how long pg_hba.conf is left alone while the demand stays the same, and nobody reloads.
 	filePause = time.Minute
 )
 
@@ -80,7 +80,7 @@ func (e *Enforcer) Monitor(ctx context.Context, status query.Status, nodes topol
 		if e.Attributes.Due(attribute.TLS, loginInterval) {
 			e.publishLogins(ctx, e.others(nodes))
 		}
-		e.demand(ctx, status.HBAFile)
+		e.demand(ctx, status)
 	}
 }
 
@@ -126,15 +126,15 @@ func (e *Enforcer) publish(ctx context.Context, logins remote.TLSLogins) error {
 	return e.Attributes.Publish(ctx, attribute.TLS, nodereport.TLS{TLSLogins: logins}.String())
 }
 
-// demand brings the lines up to date with what the nodes have published.
-func (e *Enforcer) demand(ctx context.Context, file string) {
+// demand brings the lines up to date with what the nodes have published, and with the rules of the last reload.
+func (e *Enforcer) demand(ctx context.Context, status query.Status) {
 	d, err := e.readDemand(ctx)
 	if err != nil {
 		e.Log.Debugf("the other nodes' logins with TLS are not known: %v", err)
 		return
 	}
-	d.File = file
-	sum := crc32.ChecksumIEEE(fmt.Append(nil, d))
+	d.File = status.HBAFile
+	sum := crc32.ChecksumIEEE(fmt.Append(nil, d, status.ConfigLoaded))
 	last := e.State.Get()
 	if last.TLSCheckedSum == sum && system.Within(e.Host, last.TLSCheckedAt, filePause) {
 		return

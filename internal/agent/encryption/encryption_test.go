@@ -64,3 +64,14 @@ func TestTLSIsRequiredOfProvenLoginsWhileSSLIsOn(t *testing.T) {
 	assert.Contains(t, cluster.Attributes["b tls-pgsqld"], "exempt")
 	assert.Equal(t, 3, db.reloads)
 }
+
+func TestAReloadMayHaveOpenedTheRules(t *testing.T) {
+	a, _ := agenttest.New(map[string]string{})
+	db := &instance{}
+	a.DB = db
+	a.Wire()
+	for _, loaded := range []string{"first", "first", "second", "second"} {
+		a.TLS.Monitor(t.Context(), query.Status{SSL: true, HBAFile: "/hba", ConfigLoaded: loaded}, nil)
+	}
+	assert.Len(t, db.demands, 2)
+}

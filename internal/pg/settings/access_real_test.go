@@ -136,6 +136,19 @@ func TestRealDemandForTLS(t *testing.T) {
 	text, err := os.ReadFile(path)
 	require.NoError(t, err)
 	assert.Equal(t, own, string(text))
+
+	const strict = "local all all peer\nhostssl replication all 203.0.113.0/24 md5\n"
+	for more, want := range map[string]string{
+		"":                       "",
+		"host all all all md5\n": "",
+		"host replication rep all reject\nhost replication all all md5\n": "",
+		"host replication rep 203.0.113.3/32 md5\n":                       "203.0.113.3",
+		"host replication +group all md5\n":                               "203.0.113.2 203.0.113.3",
+		"host replication rep alias.example md5\n":                        "203.0.113.2 203.0.113.3",
+	} {
+		require.NoError(t, os.WriteFile(path, []byte(strict+more), 0o600))
+		assert.Equal(t, want, demand("on", both), "only what this admits without TLS gets a line: %s", more)
+	}
 }
 
 func TestRealALatin1NameInTheRulesOfAServerWithoutEncoding(t *testing.T) {

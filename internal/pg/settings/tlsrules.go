@@ -1,21 +1,23 @@
 package settings
 
 import (
+	"cmp"
 	"context"
 	"net/netip"
 	"slices"
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/sys/names"
 )
 
 // TLSDemand is a change of the lines of pg_hba.conf that reject other nodes without TLS. The lines that it does not
 // mention stay, so that no failure of TLS ends the demand.
 type TLSDemand struct {
-	File   string // the path of pg_hba.conf, if it is known
-	Add    []conftext.TLSRule
-	Exempt []netip.Addr // these lose their lines
-	End    bool         // all lines go, as they also do if the configuration has ssl=off
+	File   string             // the path of pg_hba.conf, if it is known
+	Add    []conftext.TLSRule // each only if the file may admit that login without TLS
+	Exempt []netip.Addr       // these lose their lines
+	End    bool               // all lines go, as they also do if the configuration has ssl=off
 }
 
 // TLSChange is what DemandTLS has done.
@@ -30,7 +32,7 @@ func DemandTLS(ctx context.Context, c pg.Config, d TLSDemand, nodes Nodes) (TLSC
 	if err != nil {
 		return TLSChange{}, err
 	}
-	rules := slices.DeleteFunc(append(conftext.TLSRules(e.before), d.Add...), func(r conftext.TLSRule) bool {
+	rules := slices.DeleteFunc(append(conftext.TLSRules(e.before), e.needed(d.Add)...), func(r conftext.TLSRule) bool {
 		return d.End || slices.Contains(d.Exempt, r.From)
 	})
 	if len(rules) > 0 {
@@ -50,4 +52,22 @@ func DemandTLS(ctx context.Context, c pg.Config, d TLSDemand, nodes Nodes) (TLSC
 	}
 	change.Written = change.Written && err == nil
 	return change, err
+}
+
+// needed leaves out the rules whose logins the file rejects anyway, so that a template of it can stay as it is. In
+// doubt, all are needed.
+func (e accessEdit) needed(rules []conftext.TLSRule) []conftext.TLSRule {
+	if len(rules) == 0 {
+		return nil
+	}
+	major, versionErr := pg.New(e.Config).Version()
+	loaded, loadErr := conftext.Load(e.disk, conftext.Roots{HBA: e.path, Major: major})
+	own, ownErr := names.OwnNetworks()
+	if cmp.Or(versionErr, loadErr, ownErr) != nil {
+		return rules
+	}
+	return slices.DeleteFunc(slices.Clone(rules), func(r conftext.TLSRule) bool {
+		plain := conftext.Login{Role: r.Role, Database: r.Database, Host: r.From.String(), Address: r.From, Server: own}
+		return !plain.MayPass(loaded.Rules)
+	})
 }
