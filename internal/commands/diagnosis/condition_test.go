@@ -551,6 +551,16 @@ func TestTheAdviceForAWaitForAClosedStandby(t *testing.T) {
 	assert.Contains(t, found[0].ToDo, "set its recovery_min_apply_delay to 0 and reload, or remove its ban")
 }
 
+// A node rejects a typing mistake too, which nobody should repeat there.
+func TestTheAdviceForARejectedChangeBeginsWithThePrimary(t *testing.T) {
+	f := healthy(t)
+	lacks := []follow.Problem{{Cause: follow.Rejected, What: "the setting work_mem", Why: "invalid value"}}
+	f.Readiness.Published = maybe.Answered(map[string]nodereport.SelfTest{"n3": {Unfollowed: lacks}})
+	found := diagnosis.Of(f.Survey).Select(func(one diagnosis.Case) bool { return one.Code == diagnosis.NotFollowed })
+	require.Len(t, found, 1)
+	assert.Regexp(t, "^if the change is a mistake, correct it on the primary", found[0].ToDo)
+}
+
 // While Pacemaker starts the instance here, it is no problem that nobody listens yet.
 func TestInstanceBeingStarted(t *testing.T) {
 	for name, c := range map[string]struct {

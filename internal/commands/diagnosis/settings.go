@@ -76,8 +76,9 @@ func (d *Diagnosis) followToDo(node string, p follow.Problem) string {
 			"the rights for pg_rewind; or make the change on " + node + " yourself, and " +
 			SetParameter(d.Resource, metadata.FollowConfiguration, "false")
 	}
-	return "repair that on " + node + ", where the agent tries again every minute; or take the change back on the " +
-		"primary; or make it on " + node + " yourself, and reload"
+	return "if the change is a mistake, correct it on the primary, whose next start may fail otherwise; if it is " +
+		"not, repair that on " + node + ", where the agent tries again every minute, or make the change there " +
+		"yourself, and reload"
 }
 
 // What pgsqlms drill adds for its client, and the command that removes it.
