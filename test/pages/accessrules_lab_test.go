@@ -64,6 +64,7 @@ func TestAccessRulesOnHosts(t *testing.T) {
 	assert.Empty(t, lost)
 	assert.Empty(t, logsIn("disable"))
 	assert.Equal(t, before, state())
-	assert.Contains(t, r.output("n1", "cat "+r.PGConf()+"/pg_hba.conf"), "hostnossl replication,replication")
+	assert.NotContains(t, r.output("n1", "cat "+r.PGConf()+"/pg_hba.conf"), "hostnossl replication,replication",
+		"these rules require TLS by themselves")
 	r.asked("n2", 0, "all is well", "pgsqlms status")
 }
