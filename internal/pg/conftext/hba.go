@@ -135,9 +135,6 @@ func (r Rule) Brief() string {
 		f = fields(strings.TrimLeft(joinLines(r.Text), " \t#"))
 		f = f[:min(len(f), 4)]
 	}
-	if option := slices.IndexFunc(f, func(field string) bool { return strings.Contains(field, "=") }); option >= 0 {
-		f = f[:option] // a field is missing, or the line is the rest of another
-	}
 	return map[bool]string{true: "#"}[r.Disabled] + strings.Join(f, " ")
 }
 

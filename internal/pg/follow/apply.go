@@ -26,10 +26,11 @@ func (c Change) describe() string {
 	case conftext.SettingLine:
 		return "the setting " + c.Key
 	case conftext.RuleLine:
-		if conftext.MeaningOf(i.Line).Method == "" { // any of its words may be a password
+		brief := conftext.Rules(i.Line + "\n")[0].Brief()
+		if conftext.MeaningOf(i.Line).Method == "" || strings.Contains(brief, "=") { // a word may be a password
 			return "a line of pg_hba.conf"
 		}
-		return fmt.Sprintf("the rule %q", conftext.Rules(i.Line + "\n")[0].Brief())
+		return fmt.Sprintf("the rule %q", brief)
 	case conftext.MapLine:
 		return "a line of pg_ident.conf"
 	}

@@ -19,7 +19,7 @@ func TestWhatIsWrongIsTheDefault(t *testing.T) {
 		SystemUser: "postgres", BinDir: "bin", PGData: "/data", DataDir: "/data", Host: "/tmp", Port: 5432,
 		Template: "/data/recovery.conf.pcmk", SyncGuard: true, AfterCrash: metadata.AfterCrashAuto, Sync: metadata.SyncUnknown,
 		Repair: metadata.RepairOff, RepairAttempts: 3, RepairKeep: 2,
-		RepairInPlace: true, Slots: true, PauseRestoreCommand: true, LogicalFailover: true,
+		RepairInPlace: true, Slots: true, PauseRestoreCommand: true, LogicalFailover: true, FollowConfiguration: true,
 		Wrong: []Wrong{
 			{"bindir", "bin"}, {"pgport", "0"}, {"maxlag", "1e3"}, {"sync_guard", "perhaps"}, {"after_crash", "wait"},
 			{"sync", "stirct"}, {"repair", "always"}, {"repair_attempts", "0"}, {"repair_keep", "-1"}, {"slots", "all"},
