@@ -80,7 +80,9 @@ func (a *agent) afterStop(ctx context.Context) error {
 func (a *agent) beforePromote(ctx context.Context) error {
 	a.Server.PauseRestore()
 	a.startDemoted(ctx)
-	return parallel.Both(func() { a.Follower.BeforePromote(ctx) }, func() error { return a.Voter.BeforePromote(ctx) })
+	vote := a.Voter.BeforePromote(ctx)
+	a.Follower.BeforePromote(ctx) // not beside the vote: both may write postgresql.auto.conf
+	return vote
 }
 
 // afterPromote handles the end of a promotion: on a new primary without a standby, and on the standbys of a switchover.
