@@ -215,6 +215,12 @@ func (a *Parts) wireProtocols() {
 		Records: a.Records,
 	}
 	a.wireHosts()
+	a.wireElection()
+}
+
+// wireElection builds the parts that vote, and the monitors, which use all others.
+func (a *Parts) wireElection() {
+	view := a.Server.View
 	a.Divergence = &diverge.Detector{
 		Env: a.Env, State: section[diverge.State](a), Journal: a.Journal, Launcher: a.Launcher, Peers: a.Peers,
 		Status: a.Status, Server: view, Scores: a.Scores, Records: a.Records,

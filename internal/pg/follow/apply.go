@@ -95,19 +95,15 @@ func (p *pass) mustWait(c Change) bool {
 // item.
 func (p *pass) follow(c Change, chain []Change) (fits bool, err error) {
 	own := deciding(p.linesOf(c.Name))
-	isMove := c.From != nil && c.To != nil && c.From.Value == c.To.Value
 	switch {
-	case own != nil && own.Own, own == nil && isMove:
+	case c.isNeedless(own, p.node):
 		return true, nil
-	case hasValue(own, c.To) && !isMove, hasValue(own, c.translated(c.To, p.node)) && !isMove:
-		return true, nil
-	case isMove:
+	case c.isMove():
 		c.To = own
-	case hasValue(own, c.From) && c.uncoversEdit():
-		if own.Beneath != c.From.Beneath && own.Beneath != c.To.place() && own.File == autoConfName {
+	case hasValue(own, c.From):
+		if c.uncoversEdit() && c.replacesHidden(own) {
 			return false, nil
 		}
-	case hasValue(own, c.From):
 	case hasValue(own, c.translated(c.From, p.node)):
 		c.To = c.translated(c.To, p.node)
 	case !slices.ContainsFunc(chain, func(other Change) bool { return c.overlooks(other) && hasValue(own, other.To) }):
@@ -115,6 +111,25 @@ func (p *pass) follow(c Change, chain []Change) (fits bool, err error) {
 	}
 	p.followed = append(p.followed, c.describe())
 	return true, p.edit(c)
+}
+
+// isMove reports whether only the place of a rule has changed.
+func (c Change) isMove() bool { return c.From != nil && c.To != nil && c.From.Value == c.To.Value }
+
+// isNeedless reports whether a node with this item has nothing to do.
+func (c Change) isNeedless(own *Item, node string) bool {
+	switch {
+	case own != nil && own.Own:
+		return true
+	case c.isMove():
+		return own == nil
+	}
+	return hasValue(own, c.To) || hasValue(own, c.translated(c.To, node))
+}
+
+// replacesHidden reports whether ALTER SYSTEM hides a line of the node's own, which the change would replace.
+func (c Change) replacesHidden(own *Item) bool {
+	return own.File == autoConfName && own.Beneath != c.From.Beneath && own.Beneath != c.To.place()
 }
 
 // uncoversEdit reports whether a RESET has brought a line into force that was edited while it was hidden.
