@@ -80,9 +80,7 @@ func (a *agent) afterStop(ctx context.Context) error {
 func (a *agent) beforePromote(ctx context.Context) error {
 	a.Server.PauseRestore()
 	a.startDemoted(ctx)
-	vote := a.Voter.BeforePromote(ctx)
-	a.Follower.BeforePromote(ctx) // not beside the vote: both may write postgresql.auto.conf
-	return vote
+	return a.Follower.AfterVote(ctx, func() error { return a.Voter.BeforePromote(ctx) })
 }
 
 // afterPromote handles the end of a promotion: on a new primary without a standby, and on the standbys of a switchover.

@@ -12,6 +12,7 @@ import (
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/attribute"
 	"pgsqlms/internal/agent/encryption"
+	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/peers"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/server/template"
@@ -107,7 +108,9 @@ func (f *Follower) BeforeStart(ctx context.Context) {
 // BeforeDemote has the primary add its last changes to the log, and the next one catch up.
 func (f *Follower) BeforeDemote(ctx context.Context) {
 	if !f.Req.IsPromoted() {
-		f.BeforePromote(ctx)
+		if f.isNextPrimary() {
+			f.catchUp(ctx, f.announced(ctx))
+		}
 		return
 	}
 	asking, cancel := timing.ForQuery(ctx)
@@ -117,11 +120,23 @@ func (f *Follower) BeforeDemote(ctx context.Context) {
 	}
 }
 
-// BeforePromote has the next primary catch up, and store its files' items, so that its own edits stay its own.
-func (f *Follower) BeforePromote(ctx context.Context) {
-	if slices.Contains(f.Req.Notify.Promote, f.Req.Node()) {
-		f.run(ctx, f.withReload(ctx, follow.Member{}), f.announced(ctx))
+// AfterVote runs a vote, and then has the next primary catch up, since both may write postgresql.auto.conf. The CIB is
+// read beside the vote, because clients wait.
+func (f *Follower) AfterVote(ctx context.Context, vote func() error) error {
+	if !f.isNextPrimary() {
+		return vote()
 	}
+	var announced string
+	err := parallel.Both(func() { announced = f.announced(ctx) }, vote)
+	f.catchUp(ctx, announced)
+	return err
+}
+
+func (f *Follower) isNextPrimary() bool { return slices.Contains(f.Req.Notify.Promote, f.Req.Node()) }
+
+// catchUp also stores the items of the next primary's files, so that its own edits stay its own.
+func (f *Follower) catchUp(ctx context.Context, announced string) {
+	f.run(ctx, f.withReload(ctx, follow.Member{}), announced)
 }
 
 // announced starts a process only after the CIB has changed.
