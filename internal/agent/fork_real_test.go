@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -140,14 +141,21 @@ func TestRealAStartWithACutRecordWaitsForASilentPrimary(t *testing.T) {
 	assert.Equal(t, hold.Halted, c.Standby.Receiver.State())
 }
 
-// The standby has not received the cut record, but the archive has its segment.
+// The standby has not received the cut record, but the archive has its segment. The new primary answers late.
 func TestRealTheArchiveHasTheCutRecord(t *testing.T) {
 	c := agenttest.BeforeCut(t, "")
 	c.Standby.Down(t, pg.Fast)
 	c.Cut(t, 0, c.Candidate)
 	c.TakeOver(t)
 	c.Standby.Configure(t, fmt.Sprintf("restore_command = 'cp %s/pg_wal/%%f %%p'\n", c.Old.Conf.DataDir))
-	_, err := actionsOn(c.Standby.Parts).startStopped(t.Context())
+	processes, _, err := c.Candidate.Server.FindProcesses(t.Context())
+	require.NoError(t, err)
+	require.NoError(t, syscall.Kill(processes.Postmaster, syscall.SIGSTOP))
+	time.AfterFunc(4*timing.StandbyQueryTimeout, func() { _ = syscall.Kill(processes.Postmaster, syscall.SIGCONT) })
+
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	_, err = actionsOn(c.Standby.Parts).startStopped(ctx)
 	require.NoError(t, err)
 	assertBegunAtFork(c.Standby, t)
 }

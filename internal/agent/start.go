@@ -6,6 +6,7 @@ import (
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/server/tablespace"
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/sys/failpoint"
@@ -172,14 +173,22 @@ func (a *agent) resetUpstream(ctx context.Context) {
 	a.Hosts.BeforeStart(ctx)
 }
 
+// forkShare is the share of a start's time that a slow primary gets in prepareToFollow.
+const forkShare = 0.4
+
 // prepareToFollow gets the beginnings of the primary's later timelines before a start. If the primary does not answer,
 // a standby with a cut record is started within a hold. A standby site does not wait for its primary in that way: it
 // may follow by the archive while the link is down.
+//
+// A slow primary is waited for. Example: the archive has the cut record, and this standby has not. Started without the
+// primary's first segment, it would restore that record, and then stream from beyond the fork.
 func (a *agent) prepareToFollow(ctx context.Context, control datadir.ControlData) {
 	a.Server.ResumeRestore() // the archive may show that another site has taken over, and a backup needs it
-	answer := a.Divergence.AskForLaterTimeline(ctx, control)
+	asking, cancel := timing.ForSlowStep(ctx, forkShare)
+	defer cancel()
+	answer := a.Divergence.AskForLaterTimeline(asking, control)
 	answered := answer.Err == nil && !answer.Upstream.RefusedConnection()
-	knowsForks := answered && a.Server.FetchForks(ctx, answer.Upstream) == nil
+	knowsForks := answered && a.Server.FetchForks(asking, answer.Upstream) == nil
 	if !knowsForks && a.Conf.RemotePrimary == "" {
 		a.Receiver.HaltAtCutRecord(ctx)
 	}

@@ -124,7 +124,9 @@ func (d *Detector) AskForLaterTimeline(ctx context.Context, control datadir.Cont
 	if !d.hasPrimary(Facts{Promoted: promoted}) || isComplete && record.History.Timeline == replayed.Timeline {
 		return Answer{}
 	}
-	return d.askPrimary(ctx, BeforeStart, &Local{LocalWAL: datadir.WALPosition{End: replayed, Replayed: replayed}})
+	return AskPatiently(ctx, timing.StandbyQueryTimeout, func(ctx context.Context) (remote.Upstream, error) {
+		return d.DB.AskPrimaryOffline(ctx, datadir.WALPosition{End: replayed, Replayed: replayed})
+	})
 }
 
 // refuse reports a divergence and returns its error. For any other outcome it returns nil.
