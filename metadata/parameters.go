@@ -465,8 +465,8 @@ var (
 	LogicalFailover = addParameter(Parameter{
 		Name: "logical_failover", Type: TypeBoolean, Default: "true",
 		Short: "Let the consumers of logical slots go on after a failover",
-		Long: "The agent gives `failover=true` to each logical slot of the primary, as soon as " +
-			"[the slot is not in use](topologies.md#slots-without-the-failover-option). " +
+		Long: "The agent gives `failover=true` to each logical slot of the primary. For that, " +
+			"[a consumer that streams has to reconnect once](topologies.md#slots-without-the-failover-option). " +
 			"On each node that has a logical slot with `failover=true`, the agent sets " +
 			"`synchronized_standby_slots` with `ALTER SYSTEM`. Such a " +
 			"slot then delivers only changes that are as safe as an acknowledged commit. If a " +

@@ -1,18 +1,13 @@
 package pg
 
-import (
-	"context"
+import "context"
 
-	"pgsqlms/internal/pg/query"
-)
-
-// SetSlotFailover gives a primary's logical slot failover=true. PostgreSQL refuses while the slot is in use.
+// SetSlotFailover gives a primary's logical slot failover=true. A consumer that streams by it has to reconnect.
 func (i *Instance) SetSlotFailover(ctx context.Context, slot string) error {
 	c, err := i.connect(ctx, map[string]string{"replication": "database"})
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	_, err = c.Query(ctx, query.SlotFailoverCommand(slot))
-	return err
+	return c.SetSlotFailover(ctx, slot)
 }

@@ -27,6 +27,8 @@ type ConsumersState struct {
 	ConsumersManaged server.ManagedValue `json:"consumersManaged,omitzero"` // the value that the agent has set
 	// the logical slots that this node has seen with failover=true
 	ConsumersCopied []string `json:"consumersCopied,omitempty"`
+	// those without it whose consumer the agent has disconnected
+	ConsumersCut []string `json:"consumersCut,omitempty"`
 	// on a standby: the last timeline on which no copy was ahead of the primary's slot
 	ConsumersAlignedOn wal.Timeline `json:"consumersAlignedOn,omitzero"`
 	// the agent may have turned on the settings that copy slots

@@ -37,6 +37,29 @@ func TestRealASlotGetsFailoverOnce(t *testing.T) {
 	require.Equal(t, "f", failoverAfterMonitor())
 }
 
+// A subscription of the same server stands for one elsewhere. It must then use a slot that exists.
+func TestRealARunningSubscriptionGetsFailover(t *testing.T) {
+	a := newSlotCluster(t, "max_slot_wal_keep_size = '1GB'\nwal_level = logical\n").a
+	a.Since(t, 17, "PostgreSQL copies slots")
+	a.Conf.LogicalFailover = true
+	a.SQL(t, "CREATE TABLE orders (id int); CREATE PUBLICATION orders FOR TABLE orders")
+	a.SQL(t, "CREATE DATABASE warehouse")
+	a.SQL(t, "SELECT pg_create_logical_replication_slot('orders', 'pgoutput')")
+	a.Run(t, "psql", "-d", "warehouse", "-c", "CREATE TABLE orders (id int)", "-c", "CREATE SUBSCRIPTION orders "+
+		"CONNECTION 'host="+a.Conf.Host+" dbname=postgres' PUBLICATION orders WITH (create_slot = false)")
+	streams := "SELECT failover FROM pg_replication_slots JOIN pg_stat_replication ON pid = active_pid " +
+		"WHERE slot_name = 'orders' AND state = 'streaming'"
+	a.AwaitSQL(t, streams, "f")
+
+	for range 2 { // the first one turns sync_replication_slots on
+		status, err := a.Server.Status(t.Context())
+		require.NoError(t, err)
+		a.Consumers.MonitorPrimary(t.Context(), status)
+		a.AwaitSQL(t, "SHOW sync_replication_slots", "on")
+	}
+	a.AwaitSQL(t, streams, "t")
+}
+
 func TestRealSlotsAreCopiedWhileThereIsOne(t *testing.T) {
 	s := newSlotCluster(t, "max_slot_wal_keep_size = '1GB'\nwal_level = logical\n")
 	s.a.Since(t, 17, "PostgreSQL copies slots")

@@ -12,18 +12,24 @@ import (
 // failoverShare is the most that setFailover gets of a task's time. The setting must still be kept if it hangs.
 const failoverShare = 0.3
 
-// setFailover gives failover=true to the slots whose consumers have not asked for it. A consumer does not notice that,
-// except that it waits for the standbys from then on.
+// setFailover gives failover=true to the slots whose consumers have not asked for it. They wait for the standbys from
+// then on.
 //
-// PostgreSQL alters only a slot that is not in use (ReplicationSlotAlter in slot.c), so this waits for a pause. Ending
-// the connection would stop some consumers for good, and the primary cannot tell them from the others: a subscription
-// with disable_on_error (start_apply in worker.c), or pg_recvlogical --no-loop.
+// PostgreSQL alters only a slot that is not in use, and a subscription never pauses. So a consumer that streams is
+// disconnected, but only once, whatever the result. With its defaults it reconnects at once. A subscription with
+// disable_on_error does not (start_apply in worker.c), as after any restart of its publisher. The primary cannot tell
+// the two apart. Without the flag both would lose their slots in a failover, and have to copy all data again.
 func (s *consumerSession) setFailover(ctx context.Context, status query.Status) {
 	ctx, cancel := timing.Part(ctx, failoverShare)
 	defer cancel()
 	for n, slot := range s.found.Slots {
 		if !s.mayGetFailover(slot) || !s.mayHoldBack(status) {
 			continue
+		}
+		if slot.Streams {
+			s.Log.Infof("the consumer of logical slot %s has to reconnect, so that the slot gets failover=true",
+				slot.Name)
+			s.State.Update(func(st *ConsumersState) { st.ConsumersCut = append(st.ConsumersCut, slot.Name) })
 		}
 		if err := s.DB.SetSlotFailover(ctx, slot.Name); err != nil {
 			s.Log.Infof("logical slot %s has not got failover=true yet: %v", slot.Name, err)
@@ -39,8 +45,11 @@ func (s *consumerSession) setFailover(ctx context.Context, status query.Status) 
 // likely to be used again at once, which would fail during the change. If a slot has had the flag, somebody has taken
 // it away on purpose.
 func (s *consumerSession) mayGetFailover(slot logical.Slot) bool {
-	return !slot.Physical && !slot.Failover && slot.Valid && slot.Resting && !logical.IsForTableSync(slot.Name) &&
-		(!slot.TwoPhase || s.found.CopiesTwoPhase()) && !slices.Contains(s.State.Get().ConsumersCopied, slot.Name)
+	seen := s.State.Get()
+	lacksFlag := !slot.Physical && !slot.Failover && !slices.Contains(seen.ConsumersCopied, slot.Name)
+	canBeCopied := slot.Valid && !logical.IsForTableSync(slot.Name) && (!slot.TwoPhase || s.found.CopiesTwoPhase())
+	isAtHand := slot.Resting || slot.Streams && !slices.Contains(seen.ConsumersCut, slot.Name)
+	return lacksFlag && canBeCopied && isAtHand
 }
 
 // mayHoldBack reports whether it is of use, and harmless, that consumers wait for the standbys. The administrator's
@@ -55,14 +64,17 @@ func (s *consumerSession) mayHoldBack(status query.Status) bool {
 	return err == nil && len(s.Conf.SyncOutsiders) == 0 && (rule.Need == 0 || nodes == len(rule.Listed()))
 }
 
-// noteCopied remembers each slot with failover=true for as long as the slot exists.
+// noteCopied remembers each slot with failover=true for as long as the slot exists. It forgets the disconnections of
+// slots that are gone, so that a new slot of the same name gets the flag, too.
 func (s *consumerSession) noteCopied() {
-	before := s.State.Get().ConsumersCopied
-	var names []string
+	before := s.State.Get()
+	var copied, cut []string
 	for _, slot := range s.found.Slots {
-		if slot.Failover || slices.Contains(before, slot.Name) {
-			names = append(names, slot.Name)
+		if slot.Failover || slices.Contains(before.ConsumersCopied, slot.Name) {
+			copied = append(copied, slot.Name)
+		} else if slices.Contains(before.ConsumersCut, slot.Name) {
+			cut = append(cut, slot.Name)
 		}
 	}
-	s.State.Update(func(st *ConsumersState) { st.ConsumersCopied = names })
+	s.State.Update(func(st *ConsumersState) { st.ConsumersCopied, st.ConsumersCut = copied, cut })
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/pg/logical"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/wal"
@@ -41,11 +42,16 @@ func TestWhichSlotsGetFailover(t *testing.T) {
 		change func(scene)
 		gets   bool
 	}{
-		"by default":         {func(scene) {}, true},
-		"synchronous":        {func(s scene) { s.status.SynchronousStandbyNames = "ANY 1 (a, c)" }, true},
-		"two-phase on 18":    {func(s scene) { s.slot.TwoPhase, s.found.Version = true, 180001 }, true},
-		"two-phase on 17":    {func(s scene) { s.slot.TwoPhase = true }, false},
-		"in use":             {func(s scene) { s.slot.Resting = false }, false},
+		"by default":      {func(scene) {}, true},
+		"synchronous":     {func(s scene) { s.status.SynchronousStandbyNames = "ANY 1 (a, c)" }, true},
+		"two-phase on 18": {func(s scene) { s.slot.TwoPhase, s.found.Version = true, 180001 }, true},
+		"two-phase on 17": {func(s scene) { s.slot.TwoPhase = true }, false},
+		"in use":          {func(s scene) { s.slot.Resting = false }, false},
+		"streaming":       {func(s scene) { s.slot.Resting, s.slot.Streams = false, true }, true},
+		"disconnected before": {func(s scene) {
+			s.slot.Resting, s.slot.Streams = false, true
+			s.Remember(func(m *assembly.ActionState) { m.ConsumersCut = []string{"cdc"} })
+		}, false},
 		"invalid":            {func(s scene) { s.slot.Valid = false }, false},
 		"physical":           {func(s scene) { s.slot.Physical = true }, false},
 		"for a table's copy": {func(s scene) { s.slot.Name = "pg_16390_sync_16385_7412" }, false},

@@ -52,6 +52,7 @@ type Slot struct {
 
 	Confirmed wal.LSN // how far its consumer has got; zero for a physical slot, and while it is being made
 	Resting   bool    // nobody has used it for a second
+	Streams   bool    // a WAL sender has it, and has caught up
 	TwoPhase  bool
 }
 
@@ -101,7 +102,7 @@ SELECT pg_catalog.current_setting('server_version_num'), pg_catalog.current_sett
 const slotsSQL = `
 SELECT s.slot_name, s.slot_type = 'physical', s.invalidation_reason IS NULL, s.active, r.application_name, s.failover,
     s.synced, coalesce(s.confirmed_flush_lsn, '0/0'),
-    s.inactive_since < pg_catalog.now() - interval '1 s', s.two_phase
+    s.inactive_since < pg_catalog.now() - interval '1 s', s.two_phase, r.state = 'streaming'
 FROM pg_catalog.pg_replication_slots AS s LEFT JOIN pg_catalog.pg_stat_replication AS r ON r.pid = s.active_pid
 WHERE NOT s.temporary ORDER BY s.slot_name`
 
@@ -120,7 +121,7 @@ func Read(ctx context.Context, conn *query.Conn) (s State, err error) {
 	s.Setting, s.Fixed, s.Copies = rows[0][1], rows[0][2] == "t", rows[0][5] == "t"
 	s.Feedback, s.AgentCopies = rows[0][6] == "t", rows[0][7] == "t"
 	s.Mark, s.NoLimit = query.Mark(rows[0][3]), !query.SlotsBounded(rows[0][4])
-	rows, err = conn.Rows(ctx, slotsSQL, 10)
+	rows, err = conn.Rows(ctx, slotsSQL, 11)
 	for _, r := range rows {
 		confirmed, err := wal.ParseLSN(r[7])
 		if err != nil {
@@ -129,7 +130,7 @@ func Read(ctx context.Context, conn *query.Conn) (s State, err error) {
 		s.Slots = append(s.Slots, Slot{
 			Name: r[0], Physical: r[1] == "t", Valid: r[2] == "t", Active: r[3] == "t", Client: r[4],
 			Failover: r[5] == "t", Synced: r[6] == "t",
-			Confirmed: confirmed, Resting: r[8] == "t", TwoPhase: r[9] == "t",
+			Confirmed: confirmed, Resting: r[8] == "t", TwoPhase: r[9] == "t", Streams: r[10] == "t",
 		})
 	}
 	return s, err

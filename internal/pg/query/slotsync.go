@@ -27,9 +27,22 @@ func (c *Conn) EndSlotSyncSessions(ctx context.Context) (bool, error) {
 	return err == nil && len(tables) == 1 && len(tables[0]) > 0, err
 }
 
-// SlotFailoverCommand returns the replication command that gives a slot failover=true. SQL has no equivalent.
-func SlotFailoverCommand(slot string) string {
-	return "ALTER_REPLICATION_SLOT " + quotedName(slot) + " (FAILOVER)"
+const endSlotSenderSQL = `
+SELECT pg_catalog.pg_terminate_backend(r.pid)
+FROM pg_catalog.pg_replication_slots AS s JOIN pg_catalog.pg_stat_replication AS r ON r.pid = s.active_pid
+WHERE r.state = 'streaming' AND s.slot_name = `
+
+// SetSlotFailover gives a logical slot failover=true. It needs a replication connection to a database, because SQL has
+// no such command.
+//
+// PostgreSQL alters a slot only when it is released (ReplicationSlotAlter in slot.c), so a WAL sender that streams by
+// it is terminated first. The command then waits for the slot, and so gets it before the consumer has reconnected.
+func (c *Conn) SetSlotFailover(ctx context.Context, slot string) error {
+	if _, err := c.Query(ctx, endSlotSenderSQL+Literal(slot)); err != nil {
+		return err
+	}
+	_, err := c.Query(ctx, "ALTER_REPLICATION_SLOT "+quotedName(slot)+" (FAILOVER)")
+	return err
 }
 
 // SlotSyncMajor is the first version that copies logical slots to the standbys.

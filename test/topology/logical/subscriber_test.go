@@ -126,7 +126,8 @@ func (c *cluster) subscribe() {
 	c.sql(subscriber, "create table orders (id int)")
 	c.sql(subscriber, "create subscription warehouse connection 'host="+c.VIP()+
 		" user=postgres dbname=postgres keepalives_idle=2' "+
-		"publication orders with (failover = true, copy_data = false)")
+		"publication orders with (copy_data = false)")
+	c.await("n1", "select failover from pg_replication_slots where slot_name = 'warehouse'", isTrue)
 }
 
 // write inserts rows at whichever node takes them, until the returned function is called.
