@@ -26,11 +26,17 @@ func (r *Router) whyDirect(ctx context.Context, upstream string, t wal.Timeline)
 	if record.Node == upstream && record.History.Timeline == t {
 		return isPrimary
 	}
-	if !record.Synchronous() || r.followsForeignPrimary() {
+	if r.followsForeignPrimary() {
+		return ""
+	}
+	all, self := r.Nodes.Last(), r.Req.Node()
+	if !all.Node(self).NoSync && all.OutranksDirectStandbys(self, record.Node) {
+		return "the primary's other standbys have flaws, so a failover needs this one"
+	}
+	if !record.Synchronous() {
 		return ""
 	}
 	rule := latestRule(record)
-	all, self := r.Nodes.Last(), r.Req.Node()
 	if r.Records.KeepsList() && !all.Node(self).NoSync { // it would be listed when it streams from the primary
 		rule.Need = max(rule.Need, r.Conf.SyncSpec.Need)
 	} else if !rule.WaitsFor(self) {

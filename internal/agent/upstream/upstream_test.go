@@ -18,6 +18,7 @@ import (
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/resource/topology"
 )
 
 // servers is standby c, with its upstream b and the primary a. All end at the same place.
@@ -155,7 +156,11 @@ func TestWhatLeadsAStandbyBackToThePrimary(t *testing.T) {
 		"it is the primary":     {func(s *servers) { s.status = query.Status{} }, 1},
 		"the attribute is gone": {func(s *servers) { s.name("", "") }, 1},
 		"commits need it":       {func(s *servers) { delete(s.cluster.ScoreOf, "b") }, 1},
-		"a password was added":  {func(s *servers) { s.refused = errors.New("password"); s.pauseEnds() }, 1},
+		"the others have flaws": {func(s *servers) {
+			library := topology.Flaws{topology.MissingLibrary: 1}
+			s.Remember(func(m *assembly.ActionState) { m.Topology[1].Flaws, m.Topology[3].Flaws = library, library })
+		}, 1},
+		"a password was added": {func(s *servers) { s.refused = errors.New("password"); s.pauseEnds() }, 1},
 	} {
 		s := newServers(t, "a:1:b")
 		require.Equal(t, "b", s.monitors(1), name)

@@ -98,6 +98,17 @@ func (t Topology) IsOutranked(n Node) bool {
 	})
 }
 
+// OutranksDirectStandbys reports whether a cascading standby has lesser flaws than each standby that streams from the
+// primary and could be promoted. Only those get a promotion score. It is false if there is no such standby.
+func (t Topology) OutranksDirectStandbys(name, primary string) bool {
+	node, cascading := t.Node(name), t.Cascading(primary)
+	direct := slices.DeleteFunc(slices.Clone(t), func(n Node) bool {
+		isCandidate := n.HasDatabase() && n.MayBePrimary()
+		return !isCandidate || n.Name == primary || slices.Contains(cascading, n.Name)
+	})
+	return node.MayBePrimary() && len(direct) > 0 && compareFlaws(node, slices.MinFunc(direct, compareFlaws)) < 0
+}
+
 // countBetter returns how many nodes come before n.
 func (t Topology) countBetter(n Node) (count int) {
 	for _, other := range t {

@@ -34,6 +34,28 @@ func TestFlawsWeighMoreThanPriorities(t *testing.T) {
 	assert.Empty(t, alike.Priorities())
 }
 
+func TestACascadingStandbyOutranksOnlyFlawedOnes(t *testing.T) {
+	library := Flaws{MissingLibrary: 1}
+	for name, c := range map[string]struct {
+		others   []Node
+		own      Node
+		outranks bool
+	}{
+		"its upstream is sound": {others: []Node{{Name: "b"}}},
+		"its upstream is not":   {others: []Node{{Name: "b", Flaws: library}}, outranks: true},
+		"another one is sound":  {others: []Node{{Name: "b", Flaws: library}, {Name: "d"}}},
+		"it has the flaw, too":  {others: []Node{{Name: "b", Flaws: library}}, own: Node{Flaws: library}},
+		"it is banned":          {others: []Node{{Name: "b", Flaws: library}}, own: Node{BannedBy: "x"}},
+		"the sound one cascades": {
+			others: []Node{{Name: "b", Flaws: library}, {Name: "d", Upstream: "b"}}, outranks: true,
+		},
+	} {
+		c.own.Name, c.own.Upstream = "c", "b"
+		nodes := append(Topology{{Name: "a"}, c.own}, c.others...)
+		assert.Equal(t, c.outranks, nodes.OutranksDirectStandbys("c", "a"), name)
+	}
+}
+
 func TestTheAttributeOfTheFlaws(t *testing.T) {
 	flaws := Flaws{MissingLibrary: 1, MissingSlot: 2}
 	assert.Equal(t, "library:1,slot:2", flaws.String())
