@@ -165,3 +165,13 @@ func addLinkRule(constraints *etree.Element, address string) {
 	addElement(rule, "expression", "id", id+"-down", "attribute", LinkAttribute(address), "operation", "eq",
 		"value", linkDown)
 }
+
+// VirtualIPs returns the addresses that follow a resource's primary, or are meant to.
+func (c CIB) VirtualIPs(of Resource) (all []netip.Addr) {
+	for _, text := range c.Addresses(c.AddressesOf(of).IntendedFollowers()) {
+		if a, err := netip.ParseAddr(text); err == nil {
+			all = append(all, a)
+		}
+	}
+	return all
+}

@@ -216,10 +216,10 @@ func (p *joinPlanner) ownEdits(rules string, more ...conftext.Setting) []plan.Ed
 // admit appends the last steps, which let Pacemaker start the standby.
 func (p *joinPlanner) admit(context.Context) error {
 	clone := p.Primitive.Clone
-	for _, text := range p.CIB.Addresses(p.CIB.MandatoryFollowers(p.Primitive)) {
-		if a, err := netip.ParseAddr(text); err == nil && !p.network.IsNear(a) {
+	for _, a := range p.CIB.VirtualIPs(p.Primitive) {
+		if !p.network.IsNear(a) {
 			p.Checks.Warn(AddressCheck, "",
-				text+" is in none of this node's networks, so clients may not reach a primary here",
+				a.String()+" is in none of this node's networks, so clients may not reach a primary here",
 				"a node in that network", "")
 		}
 	}

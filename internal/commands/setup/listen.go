@@ -22,19 +22,14 @@ import (
 const listenSetting = "listen_addresses"
 
 // virtualIPs returns the addresses that follow the primary, or will.
-func (p *Planner) virtualIPs() (all []netip.Addr) {
+func (p *Planner) virtualIPs() []netip.Addr {
 	if p.newIP.IsValid() {
 		return []netip.Addr{p.newIP}
 	}
 	if p.Primitive.Name == "" {
 		return nil
 	}
-	for _, text := range p.CIB.Addresses(p.CIB.AddressesOf(p.Primitive).IntendedFollowers()) {
-		if a, err := netip.ParseAddr(text); err == nil {
-			all = append(all, a)
-		}
-	}
-	return all
+	return p.CIB.VirtualIPs(p.Primitive)
 }
 
 // listening returns the listen_addresses for an instance that has listened at these.
@@ -134,8 +129,8 @@ func (p *joinPlanner) clonesListening(ctx context.Context) []conftext.Setting {
 		}
 	}
 	wanted = p.withCluster(ctx, wanted)
-	if !isInits && slices.ContainsFunc(remote.ParseListened(theirs), isWildcard) &&
-		!slices.ContainsFunc(wanted, isWildcard) {
+	if !isInits && slices.ContainsFunc(remote.ParseListened(theirs), remote.IsWildcard) &&
+		!slices.ContainsFunc(wanted, remote.IsWildcard) {
 		p.Checks.Warn("access", "", "PostgreSQL will listen only at "+wanted.String()+", because the primary's "+
 			theirs+" could open a further network of this machine", "clients who use one of these addresses",
 			"if all that pg_hba.conf admits may connect at another one, add it to listen_addresses; then "+
@@ -144,14 +139,9 @@ func (p *joinPlanner) clonesListening(ctx context.Context) []conftext.Setting {
 	return p.planListening(ctx, theirs, wanted, p.o.Clients)
 }
 
-func isWildcard(entry string) bool {
-	a, _ := netip.ParseAddr(entry)
-	return entry == "*" || a.IsUnspecified()
-}
-
 // withoutWildcards replaces the wildcards of a list with the loopback, and this node's addresses near the clients.
 func (p *Planner) withoutWildcards(ctx context.Context, l remote.Listened, clients []netip.Prefix) remote.Listened {
-	named := slices.DeleteFunc(slices.Clone(l), isWildcard)
+	named := slices.DeleteFunc(slices.Clone(l), remote.IsWildcard)
 	if len(named) == len(l) {
 		return l
 	}

@@ -23,9 +23,6 @@ import (
 	"pgsqlms/metadata"
 )
 
-// toDoMark precedes the remedy in an exit reason of the agent.
-const toDoMark = "; to do: "
-
 // AddValidation appends the step that checks the instance, so that a start does not fail for a known reason.
 func (p *Planner) AddValidation(params map[string]string) {
 	c := p.validation(params)
@@ -82,7 +79,7 @@ func (p *initPlanner) checkStart(ctx context.Context) error {
 		err = p.checkUnvalidated(ctx)
 	}
 	if err != nil && ctx.Err() == nil {
-		found, advice, _ := strings.Cut(err.Error(), toDoMark)
+		found, advice, _ := strings.Cut(err.Error(), ocf.HelpMark)
 		p.Checks.Fail(checkInstance, "", "it would not start in the cluster: "+console.Clean(found),
 			"an instance that PostgreSQL and the resource agent accept",
 			cmp.Or(strings.TrimSpace(advice), "correct that"))
@@ -112,7 +109,7 @@ func (p *initPlanner) checkUnvalidated(ctx context.Context) error {
 	})
 	agent := conftext.Login{Role: role, Database: conninfo.Database}
 	if err == nil && !agent.MayPassWithoutPassword(loaded.Rules) && (!hasPassword || !agent.MayPass(loaded.Rules)) {
-		err = errors.New("no rule lets the agent log in as " + role + toDoMark + p.loginToDo())
+		err = errors.New("no rule lets the agent log in as " + role + ocf.HelpMark + p.loginToDo())
 	}
 	return err
 }

@@ -35,8 +35,14 @@ func (l Listened) IsOnlyLoopback() bool {
 func (l Listened) HasWildcardFor(a netip.Addr) bool {
 	return slices.ContainsFunc(l, func(entry string) bool {
 		address, _ := netip.ParseAddr(entry)
-		return entry == "*" || address.IsUnspecified() && address.Is4() == a.Is4()
+		return IsWildcard(entry) && (!address.IsValid() || address.Is4() == a.Is4())
 	})
+}
+
+// IsWildcard reports whether an entry of listen_addresses stands for all addresses, or for all of one family.
+func IsWildcard(entry string) bool {
+	address, _ := netip.ParseAddr(entry)
+	return entry == "*" || address.IsUnspecified()
 }
 
 // Covers reports whether a server with these entries listens at an address.
