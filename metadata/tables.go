@@ -24,6 +24,9 @@ var attributes = []Attribute{
 	{"RESOURCE-inventory", "node attribute, permanent",
 		"a checksum that the primary writes when its libraries or failover slots change, so that the standbys " +
 			"compare theirs again"},
+	{"RESOURCE-addresses", "node attribute, permanent",
+		"the machine's address in each network, which [`pgsqlms remove` shuts out](security.md#removed-machines); " +
+			"absent if it has only one"},
 	{"ADDRESS-link", "node attribute, until the node's reboot",
 		"whether the node's link to the network of the virtual IP is `up` or `down`. ADDRESS stands for the name of " +
 			"the virtual IP's resource. The attribute exists only if [a constraint refers to " +

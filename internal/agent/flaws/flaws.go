@@ -100,7 +100,7 @@ func (p *Publisher) update(ctx context.Context, isStandby bool, test nodereport.
 	if found == published {
 		return err
 	}
-	if unwritten := p.write(ctx, topology.KnownFlaws, found.String()); unwritten != nil {
+	if unwritten := p.Nodes.Publish(ctx, topology.KnownFlaws, found.String()); unwritten != nil {
 		return errors.Join(err, unwritten)
 	}
 	if found == (topology.Flaws{}) {
@@ -127,7 +127,7 @@ func checksum(of ...any) string {
 // noteInventory remembers the checksum. If a primary's has changed, it makes the standbys compare again.
 func (p *Publisher) noteInventory(ctx context.Context, isStandby bool, inventory string) error {
 	if last := p.State.Get().Inventory; !isStandby && last != "" && last != inventory {
-		if err := p.write(ctx, topology.Inventory, inventory); err != nil {
+		if err := p.Nodes.Publish(ctx, topology.Inventory, inventory); err != nil {
 			return err
 		}
 	}
@@ -141,7 +141,7 @@ func (p *Publisher) noteRefusals(ctx context.Context, own readiness.SelfTest) er
 	if refusedBy == p.State.Get().RefusedBy {
 		return nil
 	}
-	if err := p.write(ctx, topology.Inventory, checksum(refusedBy, p.Host.Now())); err != nil {
+	if err := p.Nodes.Publish(ctx, topology.Inventory, checksum(refusedBy, p.Host.Now())); err != nil {
 		return err
 	}
 	p.State.Update(func(s *State) { s.RefusedBy = refusedBy })
@@ -203,16 +203,4 @@ func (p *Publisher) compare(ctx context.Context, own readiness.SelfTest) (compar
 	}
 	p.State.Update(func(s *State) { s.Comparison = found })
 	return found, nil
-}
-
-// write sets a permanent attribute of this node, or deletes it if value is empty.
-func (p *Publisher) write(ctx context.Context, a topology.Attribute, value string) error {
-	cib, err := p.CRM.CIB(ctx)
-	if err != nil {
-		return err
-	}
-	if has, _ := cib.Attribute(p.Req.Node(), a.Of(p.Req.Instance)); has == value {
-		return nil
-	}
-	return p.CRM.SetNodeAttribute(ctx, cib, p.Req.Node(), a.Of(p.Req.Instance), value)
 }

@@ -109,3 +109,15 @@ func (r *TopologyReader) Read(ctx context.Context) (topology.Topology, error) {
 	})
 	return t, nil
 }
+
+// Publish sets a permanent attribute of this node, or deletes it if value is empty.
+func (r *TopologyReader) Publish(ctx context.Context, a topology.Attribute, value string) error {
+	cib, err := r.CRM.CIB(ctx)
+	if err != nil {
+		return err
+	}
+	if has, _ := cib.Attribute(r.Req.Node(), a.Of(r.Req.Instance)); has == value {
+		return nil
+	}
+	return r.CRM.SetNodeAttribute(ctx, cib, r.Req.Node(), a.Of(r.Req.Instance), value)
+}

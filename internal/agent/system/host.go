@@ -36,6 +36,8 @@ type Host interface {
 	CIBSaved() (time.Time, error)
 	// IsOn reports whether a server runs on the host of that name.
 	IsOn(ctx context.Context, server remote.Server, name string) bool
+	// Networks returns the addresses of this machine.
+	Networks() (names.Networks, error)
 	// HasLink reports whether the interface for a virtual IP is up and has a carrier.
 	HasLink(ctx context.Context, address crm.Address) (bool, error)
 	// Connections returns the connections that other machines have to an address of this node.

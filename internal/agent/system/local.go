@@ -19,6 +19,7 @@ import (
 	"pgsqlms/internal/store/journal"
 	"pgsqlms/internal/store/recordfile"
 	"pgsqlms/internal/sys/background"
+	"pgsqlms/internal/sys/names"
 	"pgsqlms/internal/sys/runner"
 	"pgsqlms/internal/virtualip"
 )
@@ -85,6 +86,8 @@ func (h localHost) ResumePool(ctx context.Context, conninfo string) error {
 	}
 	return p.Resume(ctx)
 }
+
+func (localHost) Networks() (names.Networks, error) { return names.OwnNetworks() }
 
 func (localHost) HasLink(ctx context.Context, address crm.Address) (bool, error) {
 	return virtualip.HasLink(ctx, address.IP, address.Interface)

@@ -2,6 +2,7 @@ package upstream
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/resource/topology"
 	"pgsqlms/internal/sys/background"
 	"pgsqlms/internal/sys/names"
 	"pgsqlms/internal/sys/runner"
@@ -64,6 +66,32 @@ func (k *AddressKeeper) Monitor(ctx context.Context, status query.Status) {
 	}
 	if due || status.InRecovery && !status.Streams() {
 		k.BeforeConnect(ctx)
+	}
+	if due && (status.Streams() || len(status.Standbys) > 0) { // a write to the CIB would disturb an election
+		k.publishOwn(ctx)
+	}
+}
+
+// publishOwn tells `pgsqlms remove` which addresses to shut out, also when this machine is lost by then. Its name and
+// Corosync give only those in the cluster's networks, and the nodes admit every network that they share.
+func (k *AddressKeeper) publishOwn(ctx context.Context) {
+	networks, err := k.Host.Networks()
+	own := networks.Sources()
+	if len(own) == 1 {
+		own = nil
+	}
+	nodes := k.Nodes.Last()
+	if err != nil || len(nodes) == 0 || slices.Equal(own, nodes.Node(k.Req.Node()).Addresses) {
+		return
+	}
+	var texts []string
+	for _, a := range own {
+		texts = append(texts, a.String())
+	}
+	ctx, cancel := timing.ForQuery(ctx)
+	defer cancel()
+	if err := k.Nodes.Publish(ctx, topology.Addresses, strings.Join(texts, " ")); err != nil {
+		k.Log.Debugf("this machine's addresses are not published yet: %v", err)
 	}
 }
 

@@ -2,6 +2,8 @@ package upstream_test
 
 import (
 	"context"
+	"net/netip"
+	"strings"
 	"testing"
 	"time"
 
@@ -21,7 +23,10 @@ type nameService struct {
 	finding names.Finding
 	asked   []string
 	started []background.Name
+	own     names.Networks
 }
+
+func (n *nameService) Networks() (names.Networks, error) { return n.own, nil }
 
 func (n *nameService) AddressBook(string) system.AddressBook  { return n }
 func (n *nameService) Update(context.Context, []string) error { return nil }
@@ -107,4 +112,19 @@ func TestAChangeOfSitesKeepsTheAddresses(t *testing.T) {
 	l.Conf.RemotePrimary, l.status.Route = "", l.route
 	l.Site.Monitor(t.Context(), l.status)
 	require.Equal(t, pg.Route{ByAddress: true}, l.route)
+}
+
+func TestAMachineInSeveralNetworksPublishesItsAddresses(t *testing.T) {
+	for own, want := range map[string]string{
+		"127.0.0.1/8 192.0.2.3/24 192.0.2.10/24 198.51.100.9/32 fe80::1/64": "",
+		"198.51.100.3/24 198.51.100.10/24 192.0.2.3/24 2001:db8::3/64":      "192.0.2.3 198.51.100.3 2001:db8::3",
+	} {
+		l, host := withNameService(t)
+		l.cluster.Configuration.Quorum = true
+		for text := range strings.FieldsSeq(own) {
+			host.own = append(host.own, netip.MustParsePrefix(text))
+		}
+		l.Addresses.Monitor(t.Context(), l.status)
+		require.Equal(t, want, l.cluster.Attributes["c pgsqld-addresses"], own)
+	}
 }

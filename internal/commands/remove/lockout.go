@@ -40,7 +40,7 @@ func (r *remover) lookAtAccess(ctx context.Context) (a access) {
 	of := r.s.Cluster.LinkReader()(ctx)
 	known := names.Default.Known(ctx, r.last.CIB.NodeNames)
 	for _, from := range r.last.ownAddresses(func(node string) []netip.Addr {
-		return slices.Concat(known[node].Addresses, of[node])
+		return slices.Concat(known[node].Addresses, of[node], r.last.Topology.Node(node).Addresses)
 	}) {
 		a.lockOuts = append(a.lockOuts, conftext.LockOut{Role: role, From: from})
 	}
@@ -57,10 +57,10 @@ func (r removal) nodesRole(ctx context.Context) (string, error) {
 	return cmp.Or(own.Value("user"), r.Instance.User.Name), err
 }
 
-// ownAddresses returns the node's addresses, without any that another node may use.
+// ownAddresses returns the node's addresses, without any that another node may use, such as a virtual IP.
 func (r removal) ownAddresses(of func(node string) []netip.Addr) (own []netip.Addr) {
 	plain := func(a netip.Addr) netip.Addr { return a.Unmap().WithZone("") }
-	var taken []netip.Addr
+	taken := r.CIB.VirtualIPs(r.Resource)
 	for _, node := range r.others() {
 		for _, a := range of(node) {
 			taken = append(taken, plain(a))

@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,7 +14,7 @@ import (
 // Attribute is the end of a node attribute's name, which begins with the resource's.
 type Attribute string
 
-// The node attributes. The agent writes Delay, KnownFlaws and Inventory, and the administrator the others.
+// The node attributes. The administrator writes the first four, and the agent the others.
 const (
 	Priority      Attribute = "priority"
 	NoSync        Attribute = "nosync"
@@ -22,6 +23,7 @@ const (
 	Delay         Attribute = "apply-delay"
 	KnownFlaws    Attribute = "flaws"
 	Inventory     Attribute = "inventory"
+	Addresses     Attribute = "addresses"
 )
 
 // Of returns the attribute's name for a resource, as in pgsqld-priority.
@@ -88,6 +90,12 @@ func (n *Node) readAttributes(cib crm.CIB, resource string, databases []string) 
 	})
 	flaws, _ := cib.Attribute(n.Name, KnownFlaws.Of(resource))
 	n.Flaws = parseFlaws(flaws)
+	addresses, _ := cib.Attribute(n.Name, Addresses.Of(resource))
+	for text := range strings.FieldsSeq(addresses) {
+		if a, err := netip.ParseAddr(text); err == nil {
+			n.Addresses = append(n.Addresses, a)
+		}
+	}
 }
 
 // readBool reads a boolean as Pacemaker does, and reports whether text is one.

@@ -20,7 +20,10 @@ type Unknown struct {
 // UnknownAttributes returns such attributes of a node. It leaves out those of other resources, and those that the
 // configuration refers to.
 func UnknownAttributes(cib crm.CIB, r crm.Resource, node string) (found []Unknown) {
-	known := []string{Delay.Of(r.Name), KnownFlaws.Of(r.Name), Inventory.Of(r.Name), crm.StatusAttribute(r.Name)}
+	known := []string{
+		Delay.Of(r.Name), KnownFlaws.Of(r.Name), Inventory.Of(r.Name), Addresses.Of(r.Name),
+		crm.StatusAttribute(r.Name),
+	}
 	var endings []string
 	for _, a := range Settable() {
 		known, endings = append(known, a.Of(r.Name)), append(endings, string(a))

@@ -165,6 +165,8 @@ func (view) BlockCopy(string) string { return "" }
 
 func (view) ChangeLog(string) string { return "" }
 
+func (view) Networks() (names.Networks, error) { return nil, nil }
+
 func (view) AddressBook(string) system.AddressBook { return emptyBook{} }
 
 // emptyBook is the address book of a host without a name service.
