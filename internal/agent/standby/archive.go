@@ -54,6 +54,7 @@ func (sb *Monitor) archiveUse(status query.Status) ArchiveUse {
 	return ArchiveUse{
 		Prevented: halted || status.ReplayPaused || status.Conflict || sb.Server.MayRestoreBePaused() ||
 			sb.DB.RunsWithout(restored.Setting) > 0 || err != nil || unlisted != nil,
+		Absent:     status.NoArchive,
 		AttemptAge: max(sb.DB.RestoreRunsFor(), recovery.ReceiverAge), Segments: segments,
 	}
 }

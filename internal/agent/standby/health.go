@@ -97,6 +97,9 @@ type ArchiveUse struct {
 	// agent has it do without the archive. It is also set if that is not known.
 	Prevented bool
 
+	// Absent means that there is no restore_command.
+	Absent bool
+
 	// AttemptAge is the age of a running restore_command, or of a WAL receiver, whose end the next call waits for.
 	AttemptAge time.Duration
 
@@ -296,7 +299,12 @@ func (s State) askTimeout(interval time.Duration) time.Duration {
 //
 // It proves nothing that the replay has run out of WAL once. Example: n3 catches up from the archive, and a failover
 // pauses its restore_command for some seconds.
+//
+// Without an archive there is nothing to wait for but a second monitor that agrees. Commits may hang meanwhile.
 func (s State) isBeyondHelp(o Observation) bool {
+	if o.Archive.Absent {
+		return s.OutOfWALCount >= timing.Settled.Monitors
+	}
 	stood := time.Duration(s.OutOfWALCount-1) * o.Interval
 	return hasSettled(s.OutOfWALCount, o.Interval) && o.Archive.AttemptAge <= stood/2
 }

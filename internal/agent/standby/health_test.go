@@ -286,6 +286,16 @@ func TestRemovedWALIsRepairedOnlyAfterAWhile(t *testing.T) {
 	assert.True(t, asked(&s, time.Minute, removed, 0).Repair)
 }
 
+func TestWithoutAnArchiveTheSecondMonitorRepairs(t *testing.T) {
+	removed := diverge.Answer{Upstream: remote.Upstream{Refusal: "removed", Cause: query.CauseRemoved}}
+	s, replay := State{NotStreaming: true}, wal.LSN(1)
+	for _, want := range []bool{false, true} {
+		d := play(&s, 2*time.Second, Observation{Event: PrimaryExpected, Replay: &replay},
+			Observation{Event: PrimaryAsked, Answer: removed, Archive: ArchiveUse{Absent: true}})
+		assert.Equal(t, want, d.Remedies.Repair)
+	}
+}
+
 // A reason is shown when it has lasted for some time, whatever the interval.
 func TestWhyItDoesNotStreamIsShownAfterAWhile(t *testing.T) {
 	s := State{NotStreaming: true}
