@@ -25,7 +25,7 @@ var attributes = []Attribute{
 		"a checksum that the primary writes when its libraries or failover slots change, so that the standbys " +
 			"compare theirs again"},
 	{"RESOURCE-addresses", "node attribute, permanent",
-		"the machine's address in each network, which [`pgsqlms remove` shuts out](security.md#removed-machines); " +
+		"the machine's own addresses, which [`pgsqlms remove` shuts out](security.md#removed-machines); " +
 			"absent if it has only one"},
 	{"ADDRESS-link", "node attribute, until the node's reboot",
 		"whether the node's link to the network of the virtual IP is `up` or `down`. ADDRESS stands for the name of " +

@@ -181,7 +181,8 @@ const forkShare = 0.4
 // may follow by the archive while the link is down.
 //
 // A slow primary is waited for. Example: the archive has the cut record, and this standby has not. Started without the
-// primary's first segment, it would restore that record, and then stream from beyond the fork.
+// primary's first segment, it would restore that record, and then stream from beyond the fork. The price is that a
+// primary which hangs right then holds the start, and so its own failover, up for some 13 s.
 func (a *agent) prepareToFollow(ctx context.Context, control datadir.ControlData) {
 	a.Server.ResumeRestore() // the archive may show that another site has taken over, and a backup needs it
 	asking, cancel := timing.ForSlowStep(ctx, forkShare)

@@ -167,11 +167,25 @@ func addLinkRule(constraints *etree.Element, address string) {
 }
 
 // VirtualIPs returns the addresses that follow a resource's primary, or are meant to.
-func (c CIB) VirtualIPs(of Resource) (all []netip.Addr) {
-	for _, text := range c.Addresses(c.AddressesOf(of).IntendedFollowers()) {
+func (c CIB) VirtualIPs(of Resource) []netip.Addr {
+	return c.parsedAddresses(c.AddressesOf(of).IntendedFollowers())
+}
+
+func (c CIB) parsedAddresses(resources []string) (all []netip.Addr) {
+	for _, text := range c.Addresses(resources) {
 		if a, err := netip.ParseAddr(text); err == nil {
 			all = append(all, a)
 		}
 	}
 	return all
+}
+
+// ResourceIPs returns the addresses of all resources. They move between the nodes, and belong to none.
+func (c CIB) ResourceIPs() []netip.Addr {
+	if c.root == nil {
+		return nil
+	}
+	var names []string
+	eachPrimitive(c.root, func(e, _ *etree.Element) { names = append(names, attr(e, "id")) })
+	return c.parsedAddresses(names)
 }

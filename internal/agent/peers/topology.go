@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -26,6 +27,7 @@ type TopologyState struct {
 
 	LinkedAddresses []crm.Address `json:"linkedAddresses,omitempty"`
 	OwnAddresses    []crm.Address `json:"ownAddresses,omitempty"`
+	ResourceIPs     []netip.Addr  `json:"resourceIPs,omitempty"`
 
 	AnnouncedChanges string `json:"announcedChanges,omitempty"`
 }
@@ -47,6 +49,9 @@ func (r *TopologyReader) LinkedAddresses() []crm.Address { return r.State.Get().
 
 // OwnAddresses returns crm.CIB.OwnAddresses, as of Last.
 func (r *TopologyReader) OwnAddresses() []crm.Address { return r.State.Get().OwnAddresses }
+
+// ResourceIPs returns crm.CIB.ResourceIPs, as of Last.
+func (r *TopologyReader) ResourceIPs() []netip.Addr { return r.State.Get().ResourceIPs }
 
 // AnnouncedChanges returns the value of crm.ChangesProperty, as of Last.
 func (r *TopologyReader) AnnouncedChanges() string { return r.State.Get().AnnouncedChanges }
@@ -105,7 +110,7 @@ func (r *TopologyReader) Read(ctx context.Context) (topology.Topology, error) {
 		*st = TopologyState{Topology: t, TopologyReadAt: r.Host.Now(), TopologyCIBSaved: saved, TopologyByRule: byRule}
 		st.LinkedAddresses = cib.LinkedAddresses(r.Req.Instance, r.Req.Node())
 		st.AnnouncedChanges = cib.Properties[crm.ChangesProperty(r.Req.Instance)]
-		st.OwnAddresses = cib.OwnAddresses(r.Req.Instance, r.Req.Node())
+		st.OwnAddresses, st.ResourceIPs = cib.OwnAddresses(r.Req.Instance, r.Req.Node()), cib.ResourceIPs()
 	})
 	return t, nil
 }

@@ -26,9 +26,8 @@ type ConsumersState struct {
 	ConsumersBehind  map[string]flush    `json:"consumersBehind,omitempty"`
 	ConsumersManaged server.ManagedValue `json:"consumersManaged,omitzero"` // the value that the agent has set
 	// the logical slots that this node has seen with failover=true
-	ConsumersCopied []string `json:"consumersCopied,omitempty"`
-	// those without it whose consumer the agent has disconnected
-	ConsumersCut []string `json:"consumersCut,omitempty"`
+	ConsumersCopied   []string  `json:"consumersCopied,omitempty"`
+	ConsumersFailedAt time.Time `json:"consumersFailed,omitzero"` // when a slot could not be given failover=true
 	// on a standby: the last timeline on which no copy was ahead of the primary's slot
 	ConsumersAlignedOn wal.Timeline `json:"consumersAlignedOn,omitzero"`
 	// the agent may have turned on the settings that copy slots

@@ -3,7 +3,9 @@ package slots
 import (
 	"context"
 	"slices"
+	"time"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg/logical"
 	"pgsqlms/internal/pg/query"
@@ -12,32 +14,37 @@ import (
 // failoverShare is the most that setFailover gets of a task's time. The setting must still be kept if it hangs.
 const failoverShare = 0.3
 
+// disconnectPause is how long no consumer is disconnected after a change has failed.
+const disconnectPause = 10 * time.Minute
+
 // setFailover gives failover=true to the slots whose consumers have not asked for it. They wait for the standbys from
 // then on.
 //
 // PostgreSQL alters only a slot that is not in use, and a subscription never pauses. So a consumer that streams is
-// disconnected, but only once, whatever the result. With its defaults it reconnects at once. A subscription with
-// disable_on_error does not (start_apply in worker.c), as after any restart of its publisher. The primary cannot tell
-// the two apart. Without the flag both would lose their slots in a failover, and have to copy all data again.
+// disconnected. With its defaults it reconnects at once. A subscription with disable_on_error does not (start_apply in
+// worker.c), as after any restart of its publisher. The primary cannot tell the two apart. Without the flag both would
+// lose their slots in a failover, and have to copy all data again.
+//
+// A monitor disconnects only one consumer, so that its time suffices for the change.
 func (s *consumerSession) setFailover(ctx context.Context, status query.Status) {
 	ctx, cancel := timing.Part(ctx, failoverShare)
 	defer cancel()
 	for n, slot := range s.found.Slots {
-		if !s.mayGetFailover(slot) || !s.mayHoldBack(status) {
+		if !s.mayGetFailover(slot) || !s.mayHoldBack(status) || ctx.Err() != nil {
 			continue
-		}
-		if slot.Streams {
-			s.Log.Infof("the consumer of logical slot %s has to reconnect, so that the slot gets failover=true",
-				slot.Name)
-			s.State.Update(func(st *ConsumersState) { st.ConsumersCut = append(st.ConsumersCut, slot.Name) })
 		}
 		if err := s.DB.SetSlotFailover(ctx, slot.Name); err != nil {
 			s.Log.Infof("logical slot %s has not got failover=true yet: %v", slot.Name, err)
+			s.State.Update(func(st *ConsumersState) { st.ConsumersFailedAt = s.Host.Now() })
 			continue
 		}
 		s.Log.Infof("logical slot %s has got failover=true, so that the standbys copy it", slot.Name)
 		s.found.Slots[n].Failover = true
 		s.noteCopied()
+		if slot.Streams {
+			s.Log.Infof("the consumer of logical slot %s was disconnected for that, and has to reconnect", slot.Name)
+			return
+		}
 	}
 }
 
@@ -48,7 +55,7 @@ func (s *consumerSession) mayGetFailover(slot logical.Slot) bool {
 	seen := s.State.Get()
 	lacksFlag := !slot.Physical && !slot.Failover && !slices.Contains(seen.ConsumersCopied, slot.Name)
 	canBeCopied := slot.Valid && !logical.IsForTableSync(slot.Name) && (!slot.TwoPhase || s.found.CopiesTwoPhase())
-	isAtHand := slot.Resting || slot.Streams && !slices.Contains(seen.ConsumersCut, slot.Name)
+	isAtHand := slot.Resting || slot.Streams && !system.Within(s.Host, seen.ConsumersFailedAt, disconnectPause)
 	return lacksFlag && canBeCopied && isAtHand
 }
 
@@ -64,17 +71,14 @@ func (s *consumerSession) mayHoldBack(status query.Status) bool {
 	return err == nil && len(s.Conf.SyncOutsiders) == 0 && (rule.Need == 0 || nodes == len(rule.Listed()))
 }
 
-// noteCopied remembers each slot with failover=true for as long as the slot exists. It forgets the disconnections of
-// slots that are gone, so that a new slot of the same name gets the flag, too.
+// noteCopied remembers each slot with failover=true for as long as the slot exists.
 func (s *consumerSession) noteCopied() {
-	before := s.State.Get()
-	var copied, cut []string
+	before := s.State.Get().ConsumersCopied
+	var names []string
 	for _, slot := range s.found.Slots {
-		if slot.Failover || slices.Contains(before.ConsumersCopied, slot.Name) {
-			copied = append(copied, slot.Name)
-		} else if slices.Contains(before.ConsumersCut, slot.Name) {
-			cut = append(cut, slot.Name)
+		if slot.Failover || slices.Contains(before, slot.Name) {
+			names = append(names, slot.Name)
 		}
 	}
-	s.State.Update(func(st *ConsumersState) { st.ConsumersCopied, st.ConsumersCut = copied, cut })
+	s.State.Update(func(st *ConsumersState) { st.ConsumersCopied = names })
 }

@@ -48,10 +48,14 @@ func TestWhichSlotsGetFailover(t *testing.T) {
 		"two-phase on 17": {func(s scene) { s.slot.TwoPhase = true }, false},
 		"in use":          {func(s scene) { s.slot.Resting = false }, false},
 		"streaming":       {func(s scene) { s.slot.Resting, s.slot.Streams = false, true }, true},
-		"disconnected before": {func(s scene) {
+		"streaming, after a failure": {func(s scene) {
 			s.slot.Resting, s.slot.Streams = false, true
-			s.Remember(func(m *assembly.ActionState) { m.ConsumersCut = []string{"cdc"} })
+			s.Remember(func(m *assembly.ActionState) { m.ConsumersFailedAt = time.Now() })
 		}, false},
+		"one of two that stream": {func(s scene) {
+			s.slot.Resting, s.slot.Streams = false, true
+			s.found.Slots = append(s.found.Slots, logical.Slot{Name: "other", Valid: true, Streams: true})
+		}, true},
 		"invalid":            {func(s scene) { s.slot.Valid = false }, false},
 		"physical":           {func(s scene) { s.slot.Physical = true }, false},
 		"for a table's copy": {func(s scene) { s.slot.Name = "pg_16390_sync_16385_7412" }, false},

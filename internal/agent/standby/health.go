@@ -344,9 +344,11 @@ func (s State) notice(o Observation) (why nodestatus.Notice) {
 	switch up := a.Upstream; {
 	case a.Err != nil && s.hasLasted(a.Err, interval):
 		why = notStreaming(a, a.Err.Error())
-	case up.Cause.Removed() && !s.isBeyondHelp(o): // at once, since no failover explains it
+	case up.Cause.Removed() && !o.Archive.Absent && !s.isBeyondHelp(o): // at once, since no failover explains it
 		why.Text = "does not stream: it is behind the primary's oldest WAL, and needs the archive to catch up" +
 			ocf.HelpMark + "wait; without progress it needs a re-clone, which is automatic by default"
+	case s.isBeyondHelp(o):
+		why = notStreaming(a, up.Refusal)
 	case a.Err != nil || !hasSettled(s.NotStreamingCount, interval):
 	case up.Refusal != "":
 		why = notStreaming(a, up.Refusal)

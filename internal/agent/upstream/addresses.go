@@ -2,6 +2,7 @@ package upstream
 
 import (
 	"context"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -76,7 +77,10 @@ func (k *AddressKeeper) Monitor(ctx context.Context, status query.Status) {
 // Corosync give only those in the cluster's networks, and the nodes admit every network that they share.
 func (k *AddressKeeper) publishOwn(ctx context.Context) {
 	networks, err := k.Host.Networks()
-	own := networks.Sources()
+	own := slices.DeleteFunc(networks.Addresses(), func(a netip.Addr) bool {
+		return !a.IsGlobalUnicast() || slices.Contains(k.Nodes.ResourceIPs(), a)
+	})
+	slices.SortFunc(own, netip.Addr.Compare)
 	if len(own) == 1 {
 		own = nil
 	}

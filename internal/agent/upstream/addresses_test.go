@@ -116,11 +116,12 @@ func TestAChangeOfSitesKeepsTheAddresses(t *testing.T) {
 
 func TestAMachineInSeveralNetworksPublishesItsAddresses(t *testing.T) {
 	for own, want := range map[string]string{
-		"127.0.0.1/8 192.0.2.3/24 192.0.2.10/24 198.51.100.9/32 fe80::1/64": "",
-		"198.51.100.3/24 198.51.100.10/24 192.0.2.3/24 2001:db8::3/64":      "192.0.2.3 198.51.100.3 2001:db8::3",
+		"127.0.0.1/8 192.0.2.3/24 192.0.2.10/24 fe80::1/64":         "",
+		"198.51.100.3/24 192.0.2.10/24 192.0.2.3/24 2001:db8::3/64": "192.0.2.3 198.51.100.3 2001:db8::3",
 	} {
 		l, host := withNameService(t)
 		l.cluster.Configuration.Quorum = true
+		l.Remember(func(m *assembly.ActionState) { m.ResourceIPs = []netip.Addr{netip.MustParseAddr("192.0.2.10")} })
 		for text := range strings.FieldsSeq(own) {
 			host.own = append(host.own, netip.MustParsePrefix(text))
 		}

@@ -30,7 +30,7 @@ func (r *Router) whyDirect(ctx context.Context, upstream string, t wal.Timeline)
 		return ""
 	}
 	all, self := r.Nodes.Last(), r.Req.Node()
-	if !all.Node(self).NoSync && all.OutranksDirectStandbys(self, record.Node) {
+	if all.OutranksDirectStandbys(self, record.Node) {
 		return "the primary's other standbys have flaws, so a failover needs this one"
 	}
 	if !record.Synchronous() {

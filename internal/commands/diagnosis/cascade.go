@@ -40,6 +40,8 @@ func whyUpstreamUnused(d *Diagnosis, v *Node) (why, todo string) {
 		return fmt.Sprintf("%s is in state %q", v.wantedUpstream, d.Nodes[n].State), ""
 	case commitsNeed(d, v):
 		return "commits need this standby", ""
+	case d.Topology.OutranksDirectStandbys(v.Name, d.Primary):
+		return "the primary's other standbys have flaws, so a failover needs this one", ""
 	}
 	return "a start or a change was too recent, or " + v.wantedUpstream + " cannot serve it",
 		"if it stays, read why in the agent's log on " + v.Name

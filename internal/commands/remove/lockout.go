@@ -60,7 +60,7 @@ func (r removal) nodesRole(ctx context.Context) (string, error) {
 // ownAddresses returns the node's addresses, without any that another node may use, such as a virtual IP.
 func (r removal) ownAddresses(of func(node string) []netip.Addr) (own []netip.Addr) {
 	plain := func(a netip.Addr) netip.Addr { return a.Unmap().WithZone("") }
-	taken := r.CIB.VirtualIPs(r.Resource)
+	taken := r.CIB.ResourceIPs()
 	for _, node := range r.others() {
 		for _, a := range of(node) {
 			taken = append(taken, plain(a))

@@ -99,14 +99,19 @@ func (t Topology) IsOutranked(n Node) bool {
 }
 
 // OutranksDirectStandbys reports whether a cascading standby has lesser flaws than each standby that streams from the
-// primary and could be promoted. Only those get a promotion score. It is false if there is no such standby.
+// primary and could be promoted. Only those get a promotion score. It is false if there is no such standby, or the node
+// is never to confirm commits. Its own missing slots do not count, because it copies them once it is on the primary.
 func (t Topology) OutranksDirectStandbys(name, primary string) bool {
 	node, cascading := t.Node(name), t.Cascading(primary)
+	node.Flaws[MissingSlot] = 0
 	direct := slices.DeleteFunc(slices.Clone(t), func(n Node) bool {
 		isCandidate := n.HasDatabase() && n.MayBePrimary()
 		return !isCandidate || n.Name == primary || slices.Contains(cascading, n.Name)
 	})
-	return node.MayBePrimary() && len(direct) > 0 && compareFlaws(node, slices.MinFunc(direct, compareFlaws)) < 0
+	if node.NoSync || !node.MayBePrimary() || len(direct) == 0 {
+		return false
+	}
+	return compareFlaws(node, slices.MinFunc(direct, compareFlaws)) < 0
 }
 
 // countBetter returns how many nodes come before n.

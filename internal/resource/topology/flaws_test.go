@@ -46,6 +46,11 @@ func TestACascadingStandbyOutranksOnlyFlawedOnes(t *testing.T) {
 		"another one is sound":  {others: []Node{{Name: "b", Flaws: library}, {Name: "d"}}},
 		"it has the flaw, too":  {others: []Node{{Name: "b", Flaws: library}}, own: Node{Flaws: library}},
 		"it is banned":          {others: []Node{{Name: "b", Flaws: library}}, own: Node{BannedBy: "x"}},
+		"it has nosync":         {others: []Node{{Name: "b", Flaws: library}}, own: Node{NoSync: true}},
+		"it has copied no slot": {
+			others: []Node{{Name: "b", Flaws: Flaws{NearlyFullVolume: 1}}}, own: Node{Flaws: Flaws{MissingSlot: 1}},
+			outranks: true,
+		},
 		"the sound one cascades": {
 			others: []Node{{Name: "b", Flaws: library}, {Name: "d", Upstream: "b"}}, outranks: true,
 		},

@@ -38,8 +38,7 @@ type Node struct {
 	// Flaws are those that the node's agent has last published. They rank it behind the nodes that have none.
 	Flaws Flaws `json:"flaws,omitzero"`
 
-	// Addresses are those from which the machine connects, as its agent has last published them. A machine in one
-	// network publishes none.
+	// Addresses are the machine's own, as its agent has last published them. A machine with only one publishes none.
 	Addresses []netip.Addr `json:"addresses,omitempty"`
 
 	NoSync        bool `json:"noSync,omitempty"`        // the administrator keeps it out of the synchronous list

@@ -28,19 +28,6 @@ func (n Networks) Addresses() (addresses []netip.Addr) {
 	return addresses
 }
 
-// Sources returns the addresses from which the machine connects to others, in order: the first one in each network.
-// A virtual IP is added later, and a host route has no neighbors.
-func (n Networks) Sources() (sources []netip.Addr) {
-	for i, own := range n {
-		isFirst := !slices.ContainsFunc(n[:i], func(earlier netip.Prefix) bool { return earlier.Contains(own.Addr()) })
-		if isFirst && own.Addr().IsGlobalUnicast() && !own.IsSingleIP() {
-			sources = append(sources, own.Addr())
-		}
-	}
-	slices.SortFunc(sources, netip.Addr.Compare)
-	return sources
-}
-
 // HasAny reports whether the machine has one of the addresses.
 func (n Networks) HasAny(addresses ...netip.Addr) bool {
 	return slices.ContainsFunc(n, func(own netip.Prefix) bool { return slices.Contains(addresses, own.Addr()) })
