@@ -47,16 +47,24 @@ func (sb *Monitor) useArchive(ctx context.Context) error {
 }
 
 // archiveUse finds out whether the replay can use the archive.
-func (sb *Monitor) archiveUse(status query.Status) ArchiveUse {
+func (sb *Monitor) archiveUse(ctx context.Context, status query.Status) ArchiveUse {
 	_, halted := sb.Receiver.Current()
 	recovery, err := sb.DB.Recovery()
 	segments, unlisted := sb.DB.CompleteSegments()
+	absent := sb.lacksRestoreCommand(ctx)
+	withheld := !absent && (sb.Server.MayRestoreBePaused() || sb.DB.RunsWithout(restored.Setting) > 0)
 	return ArchiveUse{
-		Prevented: halted || status.ReplayPaused || status.Conflict || sb.Server.MayRestoreBePaused() ||
-			sb.DB.RunsWithout(restored.Setting) > 0 || err != nil || unlisted != nil,
-		Absent:     status.NoArchive,
-		AttemptAge: max(sb.DB.RestoreRunsFor(), recovery.ReceiverAge), Segments: segments,
+		Prevented: halted || status.ReplayPaused || status.Conflict || withheld || err != nil || unlisted != nil,
+		Absent:    absent, AttemptAge: max(sb.DB.RestoreRunsFor(), recovery.ReceiverAge), Segments: segments,
 	}
+}
+
+// lacksRestoreCommand reads the files, because the running server has the agent's filter as that setting.
+func (sb *Monitor) lacksRestoreCommand(ctx context.Context) bool {
+	ctx, cancel := timing.ForQuery(ctx)
+	defer cancel()
+	values, err := sb.DB.Settings(ctx, restored.Setting)
+	return err == nil && values[restored.Setting] == ""
 }
 
 // writesWaitForThisNode reports whether the primary needs more standbys for a commit than it has without this one.

@@ -126,7 +126,7 @@ func (sb *Monitor) run(ctx context.Context, status query.Status, o Observation) 
 		case AskPrimary:
 			o = Observation{Event: PrimaryAsked, Answer: diverge.AskPatiently(ctx, d.Timeout, sb.Server.AskPrimary)}
 			if o.Answer.Upstream.Cause.Removed() {
-				o.Archive = sb.archiveUse(status)
+				o.Archive = sb.archiveUse(ctx, status)
 			}
 		case ShowAwaited:
 			sb.Status.Show(ctx, o.Awaited)

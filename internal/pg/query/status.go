@@ -38,7 +38,6 @@ type Status struct {
 	ReplayPaused bool
 	Conflict     bool          // replay waits for a reader
 	ApplyDelay   time.Duration // recovery_min_apply_delay
-	NoArchive    bool          // restore_command is empty
 
 	// MayCopySlots means that it can have logical slots, and that its version copies them to the standbys.
 	MayCopySlots bool
@@ -142,8 +141,7 @@ SELECT role.standby,
        CASE WHEN NOT role.standby THEN ` + maySubscribeSQL + ` END,
        CASE WHEN NOT role.standby THEN ` + serverCommitSQL + ` END,
        ` + mayCopySlotsSQL + `,
-       pg_catalog.pg_conf_load_time(),
-       pg_catalog.current_setting('restore_command') = ''
+       pg_catalog.pg_conf_load_time()
 FROM role LEFT JOIN ` + connectedReceiverSQL + ` ON role.standby;
 SELECT application_name, state, sync_state, sent_lsn, write_lsn, flush_lsn, replay_lsn
 FROM (SELECT w.*, a.application_name FROM pg_catalog.pg_stat_get_wal_senders() w,
@@ -231,7 +229,6 @@ func (s *Status) readStandbySide(r Row) (err error) {
 		return err
 	}
 	s.ReplayPaused, s.ApplyDelay, s.Conflict = r.Bool(6), parseTime(r.Text(13)), r.Bool(15)
-	s.NoArchive = r.Bool(20)
 	if r.null(7) {
 		return nil
 	}
