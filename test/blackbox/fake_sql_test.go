@@ -41,7 +41,7 @@ func (s *server) answer(backend *pgproto3.Backend, sql string, replication bool)
 	case strings.HasPrefix(sql, "SELECT pid FROM pg_catalog."):
 		s.send(backend, table{})
 	case strings.Contains(sql, "pg_stat_replication") && strings.Contains(sql, "primary_conninfo"):
-		s.send(backend, s.status(), s.standbys(), table{{s.read("upstream")}})
+		s.send(backend, s.status(), s.standbys(), table{{s.read("upstream"), s.read("ssl")}})
 	case sql == "SELECT pg_catalog.pg_is_in_recovery()":
 		s.send(backend, table{{boolean(s.standby)}})
 	case sql == "SHOW transaction_read_only":

@@ -77,11 +77,26 @@ func (e *Enforcer) Monitor(ctx context.Context, status query.Status, nodes topol
 		e.publishLogins(ctx, nil)
 	default:
 		e.State.Update(func(s *State) { s.TLSUsed, s.TLSEnded = true, false })
-		if e.Attributes.Due(attribute.TLS, loginInterval) {
-			e.publishLogins(ctx, e.others(nodes))
+		others, due := e.others(nodes), e.Attributes.Due(attribute.TLS, loginInterval)
+		if due {
+			e.publishLogins(ctx, others)
 		}
-		e.demand(ctx, status)
+		// Reading the attributes costs a process. A standby that is missing may be waiting for its exemption.
+		reloaded := !status.LoadedAt().Before(e.State.Get().TLSCheckedAt)
+		if due || reloaded || !status.InRecovery && lacksStandby(status, nodes, others) {
+			e.demand(ctx, status)
+		}
 	}
+}
+
+// lacksStandby reports whether one of the other nodes is meant to stream from this primary, and does not.
+func lacksStandby(status query.Status, nodes topology.Topology, others []string) bool {
+	return slices.ContainsFunc(others, func(name string) bool {
+		isConnected := slices.ContainsFunc(status.Standbys, func(s query.Standby) bool {
+			return s.ApplicationName == name
+		})
+		return !isConnected && nodes.Node(name).Upstream == ""
+	})
 }
 
 // BeforeReload removes the lines if the reload turns ssl off, since they would then reject every node.

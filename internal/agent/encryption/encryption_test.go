@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/netip"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -14,6 +15,7 @@ import (
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/resource/nodereport"
+	"pgsqlms/internal/resource/topology"
 )
 
 // instance records the demands, and takes each for a change.
@@ -45,7 +47,9 @@ func TestTLSIsRequiredOfProvenLoginsWhileSSLIsOn(t *testing.T) {
 	db := &instance{}
 	a.DB = db
 	a.Wire()
-	monitor := func(ssl bool) { a.TLS.Monitor(t.Context(), query.Status{SSL: ssl, HBAFile: "/hba"}, nil) }
+	monitor := func(ssl bool) { // of a primary that lacks its standby
+		a.TLS.Monitor(t.Context(), query.Status{SSL: ssl, HBAFile: "/hba"}, topology.Topology{{Name: "a"}})
+	}
 
 	monitor(true)
 	monitor(true)
@@ -70,8 +74,11 @@ func TestAReloadMayHaveOpenedTheRules(t *testing.T) {
 	db := &instance{}
 	a.DB = db
 	a.Wire()
-	for _, loaded := range []string{"first", "first", "second", "second"} {
-		a.TLS.Monitor(t.Context(), query.Status{SSL: true, HBAFile: "/hba", ConfigLoaded: loaded}, nil)
+	for range 2 {
+		loaded := time.Now().UTC().Format("2006-01-02 15:04:05.999999999Z07")
+		status := query.Status{SSL: true, HBAFile: "/hba", ConfigLoaded: loaded}
+		a.TLS.Monitor(t.Context(), status, nil)
+		a.TLS.Monitor(t.Context(), status, nil)
 	}
 	assert.Len(t, db.demands, 2)
 }
