@@ -23,7 +23,7 @@ func (a Addresses) ColocationUpdate() Update {
 		names = append(names, o.Then)
 	}
 	at := slices.IndexFunc(names, func(name string) bool {
-		return a.of.Clone != "" && a.isAddress(name) && a.isMeantForPrimary(name) && !a.mayBeColocated(name)
+		return a.of.Clone != "" && a.isAddress(name) && a.isMeantForPrimary(name) && !a.isColocated(name)
 	})
 	if at < 0 {
 		return Update{}
@@ -46,9 +46,8 @@ func (a Addresses) isMeantForPrimary(address string) bool {
 	return address == addressName(a.of.Name) || ordered && !placed
 }
 
-// mayBeColocated is true beside any colocation with resource sets, since those are not read.
-func (a Addresses) mayBeColocated(address string) bool {
-	return len(a.cib.ColocationSets) > 0 || a.cib.HasID(colocationID(address)) ||
+func (a Addresses) isColocated(address string) bool {
+	return a.cib.HasID(colocationID(address)) ||
 		slices.ContainsFunc(a.cib.Colocations, func(l Colocation) bool {
 			return l.Resource == address || l.With == address && l.Resource == a.of.Clone
 		})

@@ -29,11 +29,9 @@ type CIB struct {
 	Resources  []Resource
 	Locations  []Location
 
-	Colocations []Colocation // those between two resources; resource sets are not read
+	Colocations []Colocation // a constraint with resource sets gives several
 	Orders      []Order      // likewise
 	OrderSets   []string     // ids of the order constraints with resource sets
-
-	ColocationSets []string // ids of the colocation constraints with resource sets
 
 	FenceDevices []FenceDevice
 	prioritized  bool // some resource has a priority

@@ -11,15 +11,6 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// Colocation is a colocation constraint: Resource runs where With does.
-type Colocation struct {
-	ID       string
-	Resource string
-	With     string
-	WithRole Role // the role of With; empty for any
-	Score    int
-}
-
 // Order is an order constraint: an action of Then waits for an action of First.
 type Order struct {
 	ID                 string
@@ -61,16 +52,7 @@ func (c *CIB) readRules(root *etree.Element) {
 		}
 	}
 	for _, e := range root.FindElements("./configuration/constraints/rsc_colocation") {
-		l := Colocation{
-			ID: attr(e, "id"), Resource: attr(e, "rsc"), With: attr(e, "with-rsc"),
-			WithRole: roleOf(attr(e, "with-rsc-role")),
-		}
-		l.Score, _ = parseScore(attr(e, "score"))
-		if l.Resource == "" { // a constraint with resource sets, which are not read
-			c.ColocationSets = append(c.ColocationSets, l.ID)
-			continue
-		}
-		c.Colocations = append(c.Colocations, l)
+		c.Colocations = append(c.Colocations, readColocations(root, e)...)
 	}
 	for _, e := range root.FindElements("./configuration/constraints/rsc_order") {
 		o := Order{
@@ -110,8 +92,8 @@ func orderKind(e *etree.Element) string {
 	return "mandatory"
 }
 
-// Followers returns the resources that are colocated with the promoted instance of r, such as a virtual IP. A group is
-// replaced by its members.
+// Followers returns the resources that are colocated with the promoted instance of r, directly or through each other,
+// such as a virtual IP. A group is replaced by its members.
 func (c CIB) Followers(r Resource) (names []string) { return c.followers(r, 1) }
 
 // MandatoryFollowers returns the Followers whose colocation has the score INFINITY, so that they run nowhere else.
@@ -128,14 +110,24 @@ func (c CIB) WithPromoted(r Resource, least int) (found []Colocation) {
 }
 
 func (c CIB) followers(r Resource, least int) (names []string) {
-	for _, l := range c.WithPromoted(r, least) {
+	add := func(l Colocation) {
 		members := c.groups[l.Resource]
 		if members == nil {
 			members = []string{l.Resource}
 		}
 		for _, name := range members {
-			if !slices.Contains(names, name) {
+			if !slices.Contains(names, name) && name != r.Name && name != r.Clone {
 				names = append(names, name)
+			}
+		}
+	}
+	for _, l := range c.WithPromoted(r, least) {
+		add(l)
+	}
+	for i := 0; i < len(names); i++ { // the list grows meanwhile
+		for _, l := range c.Colocations {
+			if l.Score >= least && (l.With == names[i] || l.With == c.GroupOf(names[i])) {
+				add(l)
 			}
 		}
 	}

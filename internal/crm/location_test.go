@@ -94,7 +94,6 @@ func TestOptionsOfOperations(t *testing.T) {
 			"interval": "15s", "role": "Master", "enabled": "false",
 		}},
 	}, cib.Resources[0].Ops)
-	require.Equal(t, []string{"sets"}, cib.ColocationSets)
 }
 
 // The constraint that crm_resource 2.1.5 made of --move --promoted --node n2 --lifetime PT1080S is n2's, and over when

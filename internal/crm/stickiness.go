@@ -48,31 +48,17 @@ func (c CIB) dependents(r Resource) []string {
 	}
 	for before := 0; before < len(found); {
 		before = len(found)
-		for _, e := range c.root.FindElements("./configuration/constraints/rsc_colocation") {
-			placed, with := sidesOf(e)
-			if scoreOf(e) < 0 || !slices.ContainsFunc(with, isFound) {
+		for _, l := range c.Colocations {
+			if l.Score < 0 || !isFound(l.With) {
 				continue
 			}
-			for _, id := range placed {
-				for _, name := range c.primitivesIn(c.GroupOf(id)) {
-					found[name] = true
-				}
+			for _, name := range c.primitivesIn(c.GroupOf(l.Resource)) {
+				found[name] = true
 			}
 		}
 	}
 	delete(found, r.Name)
 	return slices.Sorted(maps.Keys(found))
-}
-
-// sidesOf returns what a colocation places, and with what. A member of a resource set counts for both.
-func sidesOf(colocation *etree.Element) (placed, with []string) {
-	for _, ref := range colocation.FindElements("./resource_set/resource_ref") {
-		placed = append(placed, attr(ref, "id"))
-	}
-	if placed != nil {
-		return placed, placed
-	}
-	return []string{attr(colocation, "rsc")}, []string{attr(colocation, "with-rsc")}
 }
 
 // LimitStickiness gives the TooSticky resources SwitchoverStickiness until a time, by the DC's clock. Each gets an

@@ -18,8 +18,8 @@ func TestWhichResourcesAreTooSticky(t *testing.T) {
 		"through another": {"INFINITY", `<rsc_colocation id="2" score="100" rsc="app" with-rsc="ip"/>` + follows,
 			[]string{"app", "ip"}},
 		"kept apart": {"INFINITY", `<rsc_colocation id="2" score="-INFINITY" rsc="app" with-rsc="c"/>`, nil},
-		"a set": {"INFINITY", `<rsc_colocation id="2" score="INFINITY"><resource_set id="s" role="Promoted">
-			<resource_ref id="c"/></resource_set><resource_set id="t"><resource_ref id="ip"/></resource_set>
+		"a set": {"INFINITY", `<rsc_colocation id="2" score="INFINITY"><resource_set id="t"><resource_ref id="ip"/>
+			</resource_set><resource_set id="s" role="Promoted"><resource_ref id="c"/></resource_set>
 			</rsc_colocation>`, []string{"ip"}},
 	} {
 		cib, err := ParseCIB(`<cib><configuration><resources><clone id="c"><primitive id="p" type="pgsqlms"/></clone>

@@ -52,6 +52,8 @@ func TestADeletedColocationIsRestored(t *testing.T) {
 	const address = `<primitive id="p-ip" type="` + AddressType + `"/>`
 	const byHand = `<primitive id="vip" type="IPaddr2"/>`
 	const order = `<rsc_order id="o" first="c" first-action="promote" then="vip" then-action="start"/>`
+	const inSet = `<rsc_colocation id="x" score="5"><resource_set id="s"><resource_ref id="c"/>
+		<resource_ref id="p-ip"/></resource_set></rsc_colocation>`
 	rule := func(resource, attribute string) string {
 		return `<rsc_location id="l" rsc="` + resource + `"><rule id="r" score="-INFINITY">
 			<expression id="e" attribute="` + attribute + `" operation="eq" value="` + linkDown + `"/></rule></rsc_location>`
@@ -62,7 +64,7 @@ func TestADeletedColocationIsRestored(t *testing.T) {
 	}{
 		"deleted":       {address, "", true},
 		"replaced":      {address, `<rsc_colocation id="x" rsc="p-ip" with-rsc="c" score="5"/>`, false},
-		"in a set":      {address, `<rsc_colocation id="x" score="5"><resource_set id="s"/></rsc_colocation>`, false},
+		"in a set":      {address, inSet, false},
 		"in a group":    {`<group id="g">` + address + `</group>`, "", false},
 		"another agent": {`<primitive id="p-ip" type="Dummy"/>`, "", false},
 		"by hand":       {byHand, order + rule("vip", LinkAttribute("vip")), true},

@@ -727,14 +727,15 @@ func TestCheckAcceptsAReadOnlyAddress(t *testing.T) {
 	}
 }
 
-// check reports that it does not evaluate colocation sets.
-func TestCheckNamesColocationSets(t *testing.T) {
+// The usual remedy would delete the colocations of the set's other members.
+func TestCheckKeepsAColocationSet(t *testing.T) {
 	f := wellSetUp(t)
-	f.CIB.ColocationSets = []string{"all-together"}
+	f.CIB.Colocations = append(f.CIB.Colocations,
+		crm.Colocation{ID: "together", Resource: "app", With: f.Resource.Clone, Score: crm.Infinity, OfSeveral: true})
 	n := slices.IndexFunc(ViewOf(f).Findings, func(one diagnosis.Finding) bool {
-		return one.Check == "constraints" && one.Level == diagnosis.LevelUnknown
+		return strings.HasPrefix(one.Found, "together: app runs with any")
 	})
-	require.Contains(t, ViewOf(f).Findings[n].Found, "all-together")
+	require.Contains(t, ViewOf(f).Findings[n].ToDo, "give the constraint together")
 }
 
 // A slot that was idle for too long has not lost a standby's WAL: no rejoin is needed.

@@ -299,6 +299,9 @@ func (j *checker) colocations() {
 			"score=INFINITY, or crm configure delete %[1]s; crm configure colocation %[2]s-with-primary inf: %[2]s "+
 			"%[3]s:%[4]s",
 			shell.Word(l.ID), shell.Word(l.Resource), shell.Word(j.Resource.TopLevelName()), shell.Word(role))
+		if l.OfSeveral {
+			fix = "give the constraint " + l.ID + " the score INFINITY, and " + l.With + " the role " + role + " in it"
+		}
 		switch {
 		case !ours || l.Score <= 0:
 		case l.WithRole == "" || l.WithRole == crm.RoleStarted:
@@ -311,10 +314,6 @@ func (j *checker) colocations() {
 			j.Warn("colocated-loosely", check, "", fmt.Sprintf("%s: %s prefers to run with the primary (%d)", l.ID,
 				l.Resource, l.Score), "INFINITY: with less, it may stay on a node that has become a standby", fix)
 		}
-	}
-	if len(j.CIB.ColocationSets) > 0 {
-		j.notAsked("colocation-sets", check, "", "colocation sets are not read ("+
-			strings.Join(j.CIB.ColocationSets, ", ")+")", "pcs constraint config, or crm configure show")
 	}
 }
 
