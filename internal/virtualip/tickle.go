@@ -5,7 +5,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"net/netip"
+	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/vishvananda/netlink"
@@ -61,11 +63,22 @@ func (a Agent) resetClients(ctx context.Context, ip netip.Addr) {
 		if _, err := holder(ctx, ip); errors.Is(err, errAbsent) {
 			return
 		}
+		if tracksStrictly() {
+			warn(tickle(ip, list, flagSYN))
+		}
 		warn(tickle(ip, list, flagsOfRound[round%len(flagsOfRound)]))
 		if runner.Pause(ctx, pause) != nil {
 			return
 		}
 	}
+}
+
+// tracksStrictly reports whether this node's connection tracking takes no connection up in the middle. Its own firewall
+// then drops the client's acknowledgment as invalid, unless a SYN from here has begun an entry. In that entry's state
+// an acknowledgment passes (tcp_conntracks in nf_conntrack_proto_tcp.c).
+func tracksStrictly() bool {
+	loose, _ := os.ReadFile("/proc/sys/net/netfilter/nf_conntrack_tcp_loose") // without the module nothing is tracked
+	return strings.TrimSpace(string(loose)) == "0"
 }
 
 func (a Agent) published(ctx context.Context, ip netip.Addr) (Connections, error) {

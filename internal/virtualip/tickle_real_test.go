@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/netip"
+	"os"
 	"os/exec"
 	"syscall"
 	"testing"
@@ -73,6 +74,15 @@ func (n network) setRepairMode(c *net.TCPConn, mode int) {
 	}))
 }
 
+func (n network) assertReset(clients ...*net.TCPConn) {
+	deadline := time.Now().Add(time.Minute)
+	for _, client := range clients {
+		require.NoError(n, client.SetDeadline(deadline))
+		_, err := client.Read(make([]byte, 1))
+		require.ErrorIs(n, err, unix.ECONNRESET)
+	}
+}
+
 func (n network) assertStartResetsLostConnections(count int) {
 	ip := n.virtual.Addr()
 	n.expect(ocf.Success, "start")
@@ -86,12 +96,7 @@ func (n network) assertStartResetsLostConnections(count int) {
 	}
 	n.misleadClient()
 	n.expect(ocf.Success, "start", publishedVariable+"="+Published(ip, time.Now(), list.String()))
-	deadline := time.Now().Add(time.Minute)
-	for _, client := range clients[1:] {
-		require.NoError(n, client.SetDeadline(deadline))
-		_, err := client.Read(make([]byte, 1))
-		require.ErrorIs(n, err, unix.ECONNRESET)
-	}
+	n.assertReset(clients[1:]...)
 	_, err = servers[0].Write([]byte("x"))
 	require.NoError(n, err)
 	_, err = clients[0].Read(make([]byte, 1))
@@ -140,12 +145,12 @@ func inRepairMode(from net.Addr) *net.Dialer {
 }
 
 // dropInClient has the client's firewall drop the packets that match.
-func (n network) dropInClient(match string) {
-	n.inClient(func() {
-		out, err := exec.Command("nft", "add table inet f; add chain inet f in { type filter hook input priority 0; }; "+
-			"add rule inet f in "+match+" drop").CombinedOutput()
-		require.NoError(n, err, "%s", out)
-	})
+func (n network) dropInClient(match string) { n.inClient(func() { n.drop(match) }) }
+
+func (n network) drop(match string) {
+	out, err := exec.Command("nft", "add table inet f; add chain inet f in { type filter hook input priority 0; }; "+
+		"add rule inet f in "+match+" drop").CombinedOutput()
+	require.NoError(n, err, "%s", out)
 }
 
 func TestRealResetPassesAFirewallThatDropsInvalidPackets(t *testing.T) {
@@ -178,5 +183,21 @@ func TestRealResetEndsWhenTheAddressIsStartedAgain(t *testing.T) {
 		defer cancel()
 		Agent{Cluster: restarting{n}}.resetClients(ctx, n.virtual.Addr())
 		assert.NoError(n, ctx.Err())
+	})
+}
+
+func TestRealResetPassesStrictTrackingOnThisNode(t *testing.T) {
+	inEachFamily(t, func(n network) {
+		n.dropInClient("ct state invalid")
+		ip := n.virtual.Addr()
+		n.expect(ocf.Success, "start")
+		clients, servers := n.connect(ip, 1)
+		list, err := Established(ip)
+		require.NoError(n, err)
+		n.vanish(servers[0])
+		n.drop("ct state invalid")
+		require.NoError(n, os.WriteFile("/proc/sys/net/netfilter/nf_conntrack_tcp_loose", []byte("0"), 0))
+		n.expect(ocf.Success, "start", publishedVariable+"="+Published(ip, time.Now(), list.String()))
+		n.assertReset(clients...)
 	})
 }
