@@ -6,6 +6,7 @@ import (
 
 	"pgsqlms/internal/agent/archive"
 	"pgsqlms/internal/agent/assembly"
+	"pgsqlms/internal/agent/clients"
 	"pgsqlms/internal/agent/leftover"
 	"pgsqlms/internal/agent/outsider"
 	"pgsqlms/internal/agent/server/replay"
@@ -83,6 +84,14 @@ func processes() []process {
 			lock:    func(a *assembly.Parts) string { return a.Dir.Path(subscription.LockSuffix) },
 			timeout: subscription.Timeout,
 			run:     func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Subscriptions.Alter(ctx) },
+		},
+		{
+			name:    background.StoreClients,
+			lock:    func(a *assembly.Parts) string { return a.Dir.Path(clients.LockSuffix) },
+			timeout: clients.StoreTimeout,
+			run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) {
+				return a.Clients.Store(ctx, a.Nodes.OwnAddresses())
+			},
 		},
 		{
 			name:    background.ResumePools,

@@ -23,6 +23,9 @@ func (a *agent) stop(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	a.Ballots.ClearOfflineLSN(ctx) // the next start would not know that it was published
 	a.Forget()
+	if len(a.Nodes.OwnAddresses()) > 0 && a.Req.NoOtherPrimary() {
+		a.Clients.StoreLater(ctx)
+	}
 	if a.Storage.HasHung() {
 		return a.stopHung(ctx)
 	}

@@ -146,7 +146,7 @@ func Published(ip netip.Addr, at time.Time, list string) string {
 }
 
 // publishedFor returns the connections to an address that the values of ClientsAttribute name, if they are recent.
-func publishedFor(ip netip.Addr, values map[string]string, now time.Time) Connections {
+func publishedFor(ip netip.Addr, values []string, now time.Time) Connections {
 	var all []Connection
 	for _, value := range values {
 		var address string

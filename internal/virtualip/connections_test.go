@@ -29,10 +29,10 @@ func TestALongListIsCutBetweenTwoConnections(t *testing.T) {
 
 func TestOnlyARecentListOfTheSameAddressIsUsed(t *testing.T) {
 	ip, now := netip.MustParseAddr("192.0.2.10"), time.Unix(1800000000, 0)
-	assert.Equal(t, "5432/192.0.2.50/1,2", publishedFor(ip, map[string]string{
-		"n1": Published(ip, now, "5432/192.0.2.50/1"),
-		"n2": Published(ip, now.Add(time.Hour), "5432/192.0.2.50/1,2"),
-		"n3": Published(ip, now.Add(-maxAge), "5432/192.0.2.50/3"),
-		"n4": Published(ip.Next(), now, "5432/192.0.2.50/4"),
+	assert.Equal(t, "5432/192.0.2.50/1,2", publishedFor(ip, []string{
+		Published(ip, now, "5432/192.0.2.50/1"),
+		Published(ip, now.Add(time.Hour), "5432/192.0.2.50/1,2"),
+		Published(ip, now.Add(-maxAge), "5432/192.0.2.50/3"),
+		Published(ip.Next(), now, "5432/192.0.2.50/4"),
 	}, now).String())
 }

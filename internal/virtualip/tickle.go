@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"maps"
 	"net/netip"
 	"os"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
+	"pgsqlms/internal/store/recordfile"
 	"pgsqlms/internal/sys/runner"
 )
 
@@ -81,11 +83,16 @@ func tracksStrictly() bool {
 	return strings.TrimSpace(string(loose)) == "0"
 }
 
+// published reads the disk only if attrd knows no connection, because a disk may hang.
 func (a Agent) published(ctx context.Context, ip netip.Addr) (Connections, error) {
 	ctx, cancel := context.WithTimeout(ctx, a.Req.Timeout)
 	defer cancel()
 	values, err := a.Cluster.PrivateOfAll(ctx, ClientsAttribute(a.Req.Instance))
-	return publishedFor(ip, values, time.Now()), err
+	if list := publishedFor(ip, slices.Collect(maps.Values(values)), time.Now()); len(list) > 0 || err != nil {
+		return list, err
+	}
+	stored, err := readStoredClients(recordfile.Clients(a.Environ, a.Req.Instance))
+	return publishedFor(ip, stored, time.Now()), err
 }
 
 // onRemoval calls do when this node loses the address. Polling would miss a removal that the next start undoes, and

@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/store/recordfile"
 )
 
 // publishedVariable hands the attribute to the background process of a start.
@@ -198,6 +199,22 @@ func TestRealResetPassesStrictTrackingOnThisNode(t *testing.T) {
 		n.drop("ct state invalid")
 		require.NoError(n, os.WriteFile("/proc/sys/net/netfilter/nf_conntrack_tcp_loose", []byte("0"), 0))
 		n.expect(ocf.Success, "start", publishedVariable+"="+Published(ip, time.Now(), list.String()))
+		n.assertReset(clients...)
+	})
+}
+
+func TestRealStartResetsTheStoredConnectionsAfterABoot(t *testing.T) {
+	inEachFamily(t, func(n network) {
+		ip, environ := n.virtual.Addr(), []string{recordfile.DirVariable + "=" + n.TempDir(), "OCF_RESOURCE_INSTANCE=ip"}
+		n.expect(ocf.Success, "start")
+		clients, servers := n.connect(ip, 1)
+		list, err := Established(ip)
+		require.NoError(n, err)
+		n.vanish(servers[0])
+		for _, value := range []string{Published(ip, time.Now(), list.String()), ""} {
+			require.NoError(n, StoreClients(recordfile.Clients(environ, "ip"), map[string]string{"n2": value}))
+		}
+		n.expect(ocf.Success, "start", environ...)
 		n.assertReset(clients...)
 	})
 }

@@ -144,7 +144,7 @@ func (a *Parts) Wire() {
 	a.Nodes = &peers.TopologyReader{Env: a.Env, State: section[peers.TopologyState](a)}
 	a.PAF = &peers.PAFFinder{Env: a.Env, State: section[peers.PAFState](a), Nodes: a.Nodes}
 	a.Delay = &nodestatus.DelayPublisher{Env: a.Env, State: section[nodestatus.DelayState](a)}
-	a.Clients = &clients.Publisher{Env: a.Env, State: section[clients.State](a)}
+	a.Clients = &clients.Publisher{Env: a.Env, State: section[clients.State](a), Launcher: a.Launcher, Dir: a.Dir}
 	a.Links = &nodestatus.LinkPublisher{Env: a.Env, Attributes: a.Attributes}
 	a.Status = &nodestatus.Reporter{
 		Env: a.Env, Version: a.Program, State: section[nodestatus.State](a), Attributes: a.Attributes,

@@ -15,6 +15,7 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/sys/background"
 	"pgsqlms/internal/virtualip"
 )
 
@@ -41,7 +42,9 @@ type addressState struct {
 // Publisher publishes the connections in the primary's monitor.
 type Publisher struct {
 	action.Env
-	State state.Section[State]
+	State    state.Section[State]
+	Launcher *background.Launcher
+	Dir      *state.Dir
 }
 
 // Monitor starts no process unless a new connection has lasted since the previous monitor, the nodes have changed, or a
@@ -90,6 +93,7 @@ func (p *Publisher) monitor(
 		st.PublishedOn = ""
 		p.Log.Infof("the other nodes are told later which connections %s has: %v", address.Resource, err)
 	}
+	p.StoreLater(ctx)
 	return st
 }
 

@@ -42,6 +42,8 @@ type Host interface {
 	HasLink(ctx context.Context, address crm.Address) (bool, error)
 	// Connections returns the connections that other machines have to an address of this node.
 	Connections(ip netip.Addr) (virtualip.Connections, error)
+	// StoreClients writes the values of virtualip.ClientsAttribute for the resource of an address to the disk.
+	StoreClients(address string, values map[string]string) error
 	// ResumePool resumes a PgBouncer, and tries again until ctx ends.
 	ResumePool(ctx context.Context, conninfo string) error
 }

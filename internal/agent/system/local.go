@@ -79,6 +79,10 @@ func (localHost) Connections(ip netip.Addr) (virtualip.Connections, error) {
 	return virtualip.Established(ip)
 }
 
+func (h localHost) StoreClients(address string, values map[string]string) error {
+	return virtualip.StoreClients(recordfile.Clients(h.environ, address), values)
+}
+
 func (h localHost) ResumePool(ctx context.Context, conninfo string) error {
 	p, err := pgbouncer.New(conninfo, h.environ)
 	if err != nil {

@@ -54,6 +54,11 @@ func Changes(environ []string, resource string) string {
 	return named(environ, journal.FileName(resource)+".changes").Path
 }
 
+// Clients returns the path of the file beside it that has the last known connections to the resource of a virtual IP.
+func Clients(environ []string, address string) string {
+	return named(environ, journal.FileName(address)+".clients").Path
+}
+
 // BlockCopy returns the path of the file beside it that has the copy of the blocks of init and join.
 func BlockCopy(environ []string, resource string) string {
 	return named(environ, resource+".blocks").Path

@@ -22,6 +22,7 @@ const (
 	RestartPrimary     Name = "restart-primary"
 	FindCause          Name = journal.CauseAction
 	StoreJournal       Name = journal.StoreAction
+	StoreClients       Name = "store-clients"
 	StoreRecord        Name = "store-record"
 	RepairStandby      Name = metadata.RepairProcess
 	KeepPools          Name = "keep-pools"

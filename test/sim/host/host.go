@@ -165,6 +165,8 @@ func (view) BlockCopy(string) string { return "" }
 
 func (view) ChangeLog(string) string { return "" }
 
+func (view) StoreClients(string, map[string]string) error { return nil }
+
 func (view) Networks() (names.Networks, error) { return nil, nil }
 
 func (view) AddressBook(string) system.AddressBook { return emptyBook{} }
