@@ -11,6 +11,12 @@ const (
 	AddressBits = "cidr_netmask"
 )
 
+// The actions by which Pacemaker adds the address to its next node before it stops it on the last one.
+const (
+	MigrateTo   = "migrate_to"
+	MigrateFrom = "migrate_from"
+)
+
 // AddressXML renders the meta-data of that agent.
 func AddressXML(version string) string {
 	const timeout = 20 * time.Second
@@ -29,6 +35,7 @@ func AddressXML(version string) string {
 		actions: []Action{
 			{Name: Start, Timeout: timeout}, {Name: Stop, Timeout: timeout},
 			{Name: Monitor, Timeout: timeout, Interval: 10 * time.Second},
+			{Name: MigrateTo, Timeout: timeout}, {Name: MigrateFrom, Timeout: timeout},
 			{Name: MetaData, Timeout: 5 * time.Second}, {Name: ValidateAll, Timeout: 5 * time.Second},
 		},
 	}.xml(version)

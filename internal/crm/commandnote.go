@@ -106,14 +106,14 @@ func (c *Cluster) DeleteCommandNote(ctx context.Context, n CommandNote) error {
 
 // DeleteNoteAndConstraint deletes both in one change. Of two changes, another node's copy of the CIB may miss the first
 // and get the second. If that copy wins later, it has a constraint that no note marks as a command's. A missing one is
-// not an error. What LimitStickiness has added for the constraint goes with it.
+// not an error. What Override has added for the constraint goes with it.
 func (c *Cluster) DeleteNoteAndConstraint(ctx context.Context, n CommandNote) error {
 	if err := checkXPathSafe(n.ID); err != nil {
 		return err
 	}
 	both := fmt.Sprintf("//constraints/rsc_location[@id='%s'] | //crm_config//nvpair[@name='%s']",
 		n.ID, n.Name())
-	return c.deleteAll(ctx, both+" | "+stickinessPath(n.ID))
+	return c.deleteAll(ctx, both+" | "+overridePath(n.ID))
 }
 
 // deleteAll removes the elements that xpath selects. It is no error if there are none.

@@ -1,12 +1,8 @@
 package crm
 
 import (
-	"context"
-	"fmt"
 	"maps"
 	"slices"
-	"strconv"
-	"time"
 
 	"github.com/beevik/etree"
 )
@@ -17,14 +13,6 @@ import (
 // SwitchoverStickiness is the most that a colocated resource has during a switchover. It still outweighs the promotion
 // scores, and the sum for dozens of resources is finite.
 const SwitchoverStickiness = 10_000
-
-// stickinessPrefix begins the ids of the attribute sets that belong to a constraint.
-func stickinessPrefix(constraint string) string { return constraint + "-stickiness-of-" }
-
-// stickinessPath selects those sets.
-func stickinessPath(constraint string) string {
-	return fmt.Sprintf("//resources//meta_attributes[starts-with(@id, '%s')]", stickinessPrefix(constraint))
-}
 
 // TooSticky returns the resources whose stickiness could keep the primary of r from moving. They include those for
 // which an interrupted switchover has limited it.
@@ -59,29 +47,4 @@ func (c CIB) dependents(r Resource) []string {
 	}
 	delete(found, r.Name)
 	return slices.Sorted(maps.Keys(found))
-}
-
-// LimitStickiness gives the TooSticky resources SwitchoverStickiness until a time, by the DC's clock. Each gets an
-// attribute set of its own for that, so the administrator's values and defaults stay as they are.
-func (c *Cluster) LimitStickiness(ctx context.Context, cib CIB, r Resource, until time.Time) error {
-	u := &updater{CIB: cib, configuration: etree.NewElement("configuration")}
-	for _, name := range cib.TooSticky(r) {
-		cib.withPrimitive(name, func(e, _ *etree.Element) {
-			id := stickinessPrefix(MoveID(r.Clone)) + name
-			set := addElement(u.mirror(e), "meta_attributes", "id", id, "score", "INFINITY")
-			addElement(addElement(set, "rule", "id", id+"-rule", "score", "0"), "date_expression", "id", id+"-end",
-				"operation", "lt", "end", until.UTC().Format(ruleTime))
-			addElement(set, "nvpair", "id", id+"-value", "name", "resource-stickiness",
-				"value", strconv.Itoa(SwitchoverStickiness))
-		})
-	}
-	return c.Apply(ctx, changeOf(u.configuration, "--modify", "--scope", "configuration"))
-}
-
-// RestoreStickiness removes what LimitStickiness has added. It is no error if there is nothing.
-func (c *Cluster) RestoreStickiness(ctx context.Context, clone string) error {
-	if err := checkXPathSafe(clone); err != nil {
-		return err
-	}
-	return c.deleteAll(ctx, stickinessPath(MoveID(clone)))
 }

@@ -33,17 +33,17 @@ func TestRealASwitchoverOutweighsAnyStickiness(t *testing.T) {
 
 	c.tool("crm_attribute", "--type", "status", "--node", "n2", "--name", TargetAttribute("p"), "--update", "true")
 	require.NoError(t, c.MovePromoted(ctx, c.read(), r, "n2", until))
-	require.NoError(t, c.LimitStickiness(ctx, c.read(), r, time.Now().Add(-time.Hour)))
+	require.NoError(t, c.Override(ctx, c.read(), r, Overrides{Sticky: c.read().TooSticky(r)}, time.Now().Add(-time.Hour)))
 	require.Equal(t, "n1", promoted(), "the limit has expired")
-	require.NoError(t, c.LimitStickiness(ctx, c.read(), r, until))
+	require.NoError(t, c.Override(ctx, c.read(), r, Overrides{Sticky: c.read().TooSticky(r)}, until))
 	assert.Equal(t, "n2", promoted())
 	assert.Len(t, c.read().TooSticky(r), 3, "a limit that is left behind is renewed and removed")
 
 	for range 2 {
-		require.NoError(t, c.RestoreStickiness(ctx, r.Clone))
+		require.NoError(t, c.EndOverrides(ctx, r.Clone))
 		assert.Equal(t, before, resources())
 	}
-	require.NoError(t, c.LimitStickiness(ctx, c.read(), r, until))
+	require.NoError(t, c.Override(ctx, c.read(), r, Overrides{Sticky: c.read().TooSticky(r)}, until))
 	require.NoError(t, c.DeleteNoteAndConstraint(ctx, CommandNote{ID: MoveID(r.Clone), Node: "n1"}))
 	assert.Equal(t, before, resources(), "after the loss of the command")
 }

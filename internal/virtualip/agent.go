@@ -37,6 +37,8 @@ var achieved = map[string]string{
 	metadata.Start:       "this node has the address",
 	metadata.Stop:        errAbsent.Error(),
 	metadata.Monitor:     "this node has the address, on an interface that works",
+	metadata.MigrateTo:   "this node keeps the address until its stop",
+	metadata.MigrateFrom: "this node has the address",
 	metadata.ValidateAll: "the parameters have passed the checks",
 
 	string(background.AnnounceAddress): "the address is announced",
@@ -106,7 +108,9 @@ func (a Agent) act(ctx context.Context) error {
 	case metadata.ValidateAll:
 		_, network, _ := place(ctx, ip) // a node may lack the network for now
 		return cmp.Or(wrong, checkBits(bits, network))
-	case metadata.Start:
+	case metadata.MigrateTo: // until the next node announces the address, this one refuses connections at once
+		return nil
+	case metadata.Start, metadata.MigrateFrom:
 		if wrong != nil {
 			return wrong
 		}
@@ -124,8 +128,8 @@ func (a Agent) act(ctx context.Context) error {
 	}
 	return &ocf.Error{
 		Code: ocf.ErrUnimplemented,
-		Text: fmt.Sprintf("unknown action %q, expected one of start, stop, monitor, meta-data, validate-all",
-			a.Req.Action),
+		Text: fmt.Sprintf("unknown action %q, expected one of start, stop, monitor, migrate_to, migrate_from, "+
+			"meta-data, validate-all", a.Req.Action),
 	}
 }
 

@@ -128,6 +128,16 @@ func TestRealStartAndStopAreRepeatable(t *testing.T) {
 	})
 }
 
+func TestRealAMigrationAddsTheAddressAndRemovesNone(t *testing.T) {
+	inEachFamily(t, func(n network) {
+		n.misleadClient()
+		n.expect(ocf.Success, "migrate_from")
+		pgtest.WaitFor(n.T, "an announcement", n.clientKnows)
+		n.expect(ocf.Success, "migrate_to")
+		n.expect(ocf.Success, "monitor")
+	})
+}
+
 func TestRealAStartAnnouncesMoreThanOnce(t *testing.T) {
 	inEachFamily(t, func(n network) {
 		n.misleadClient()

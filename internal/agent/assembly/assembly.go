@@ -164,7 +164,9 @@ func (a *Parts) Wire() {
 		Settings: a.Settings, Templates: a.Templates, TLS: a.TLS,
 	}
 	a.SelfTest.Unfollowed = a.Follower.Problems
-	a.Demoted = &server.DemotedStarter{Env: a.Env, State: section[server.DemotedState](a), Server: a.Server}
+	a.Demoted = &server.DemotedStarter{
+		Env: a.Env, State: section[server.DemotedState](a), Server: a.Server, Addresses: a.Nodes.OwnAddresses,
+	}
 	a.Validator = &validate.Validator{Env: a.Env}
 	a.Scores = &score.Scorer{Env: a.Env, State: section[score.State](a), Server: view, Nodes: a.Nodes}
 	a.Cause = &record.CauseFinder{Env: a.Env, Journal: a.Journal, Launcher: a.Launcher, Dir: a.Dir, Scores: a.Scores}

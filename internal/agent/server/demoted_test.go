@@ -1,16 +1,23 @@
 package server_test
 
 import (
+	"context"
 	"io/fs"
+	"net/netip"
 	"os"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/sys/names"
 )
 
 func TestWhenAStartIsDeferred(t *testing.T) {
@@ -63,5 +70,42 @@ func TestADeferredStartIsTriedOnce(t *testing.T) {
 				assert.Equal(t, c.launches, db.Launches)
 			}
 		})
+	}
+}
+
+// holder is a node that has the virtual IP.
+type holder struct {
+	system.Host
+	own names.Networks
+}
+
+func (h *holder) Networks() (names.Networks, error) { return h.own, nil }
+
+func TestTheOldPrimaryIsNoStandbyAtTheVirtualIP(t *testing.T) {
+	for name, leaves := range map[string]bool{"it migrates": true, "it stays for good": false} {
+		t.Run(name, agenttest.InBubble(func(t *testing.T) {
+			a, _ := agenttest.WithoutServer(t)
+			db, address := a.UseDownInstance(), netip.MustParsePrefix("192.0.2.10/24")
+			host := &holder{Host: a.Host, own: names.Networks{address}}
+			a.Req.Request = agenttest.RecurringMonitor()
+			a.Demoted.Host = host
+			a.Demoted.Addresses = func() []crm.Address { return []crm.Address{{IP: address.Addr()}} }
+			monitor := func() bool {
+				ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+				defer cancel()
+				return a.Demoted.StartIfDeferred(ctx)
+			}
+			require.NoError(t, a.Demoted.DeferStart(t.Context(), server.UntilMonitor))
+			require.True(t, monitor())
+			require.Zero(t, db.Launches)
+			monitors := timing.Hangs.MonitorsAt(a.Req.UnansweredInterval())
+			if leaves {
+				host.own, monitors = nil, 1
+			}
+			for range monitors {
+				monitor()
+			}
+			assert.Equal(t, 1, db.Launches)
+		}))
 	}
 }

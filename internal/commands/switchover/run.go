@@ -74,11 +74,12 @@ func (m *mover) run(ctx context.Context, name string) error {
 		ID: crm.MoveID(m.found.Resource.Clone), Node: m.found.Node, On: m.v.Target, Command: name, Until: until,
 	})
 	defer forget()
+	overrides := crm.Overrides{Sticky: m.found.CIB.TooSticky(m.found.Resource), Migrating: m.migrating(ctx)}
 	defer m.unmarkTarget(ctx)
 	err := m.markTarget(ctx)
-	if err == nil && len(m.found.CIB.TooSticky(m.found.Resource)) > 0 {
-		defer m.restoreStickiness(ctx)
-		err = m.limitStickiness(ctx, until)
+	if err == nil && overrides.Any() {
+		defer m.endOverrides(ctx)
+		err = m.override(ctx, overrides, until)
 	}
 	if err == nil {
 		task := pause.Task{From: m.v.From, Target: m.v.Target, Followers: m.v.Followers}
@@ -115,17 +116,32 @@ func (m *mover) unmarkTarget(ctx context.Context) {
 	_ = m.crm.UnmarkTarget(ctx, m.v.Target, m.found.Resource.Name) // it does nothing without the constraint
 }
 
-// limitStickiness keeps the colocated resources from holding the role where it is.
-func (m *mover) limitStickiness(ctx context.Context, until time.Time) error {
-	ctx, cancel := runner.WithTimeout(ctx, cli.ConstraintWait)
-	defer cancel()
-	return m.crm.LimitStickiness(ctx, m.found.CIB, m.found.Resource, until)
+// migrating returns the virtual IPs that are to migrate. An older agent would fail at that, so both nodes must have
+// published this program's version.
+func (m *mover) migrating(ctx context.Context) []string {
+	addresses := m.found.CIB.MayMigrate(m.found.Resource, m.v.Target)
+	if len(addresses) == 0 {
+		return nil
+	}
+	versions, err := survey.Bounded(ctx, survey.ToolWait, func(ctx context.Context) (map[string]string, error) {
+		return m.crm.PrivateOfAll(ctx, crm.VersionAttribute(m.found.Resource.Name))
+	})
+	if err != nil || versions[m.v.From] != m.Call.Version || versions[m.v.Target] != m.Call.Version {
+		return nil
+	}
+	return addresses
 }
 
-func (m *mover) restoreStickiness(ctx context.Context) {
+func (m *mover) override(ctx context.Context, o crm.Overrides, until time.Time) error {
+	ctx, cancel := runner.WithTimeout(ctx, cli.ConstraintWait)
+	defer cancel()
+	return m.crm.Override(ctx, m.found.CIB, m.found.Resource, o, until)
+}
+
+func (m *mover) endOverrides(ctx context.Context) {
 	ctx, cancel := runner.WithTimeout(context.WithoutCancel(ctx), cli.RemovalWait)
 	defer cancel()
-	_ = m.crm.RestoreStickiness(ctx, m.found.Resource.Clone) // the limit expires, and the next switchover removes it
+	_ = m.crm.EndOverrides(ctx, m.found.Resource.Clone) // they expire, and the next switchover removes them
 }
 
 // move creates the constraint, waits for the result, and removes the constraint. It is removed on every path, even

@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -185,6 +186,32 @@ func TestSwitchoverLimitsTheStickinessMeanwhile(t *testing.T) {
 	require.Equal(t, cli.ExitWell, code, w.out.String())
 	require.Regexp(t, `(?s)name="resource-stickiness" value="10000".*<rsc_location id="cli-prefer-pgsqld-clone"`+
 		`.*--delete --xpath //constraints.*--delete-all --force --xpath //resources//meta_attributes`, w.Calls())
+}
+
+func TestTheAddressMigratesIfBothAgentsCan(t *testing.T) {
+	for name, c := range map[string]struct {
+		agent, meta, ofTarget string
+		migrates              bool
+	}{
+		"by default":      {agent: "pgsqlms-ip", ofTarget: "0.7.0", migrates: true},
+		"an older target": {agent: "pgsqlms-ip", ofTarget: "0.6.0"},
+		"IPaddr2":         {agent: "IPaddr2", ofTarget: "0.7.0"},
+		"it is forbidden": {agent: "pgsqlms-ip", ofTarget: "0.7.0", meta: `<meta_attributes id="m">` +
+			`<nvpair id="n" name="allow-migrate" value="false"/></meta_attributes>`},
+	} {
+		w := newSwitchoverFixture(t)
+		cib, err := crm.ParseCIB(regexp.MustCompile(`type="IPaddr2"([^>]*)>`).ReplaceAllString(
+			commandtest.Capture(t, "healthy.cib.xml"), `type="`+c.agent+`"$1>`+c.meta))
+		require.NoError(t, err)
+		w.m.found.CIB, w.m.Call.Version = cib, "0.7.0"
+		w.Tool("attrd_updater", `echo 'name="version-pgsqld" host="n1" value="0.7.0"'
+echo 'name="version-pgsqld" host="n2" value="`+c.ofTarget+`"'`)
+		_, err = w.m.execute(t.Context())
+		require.NoError(t, err)
+		during := regexp.MustCompile(`(?s)name="allow-migrate" value="true".*<rsc_location.*` +
+			`--delete-all --force --xpath //resources//meta_attributes`)
+		require.Equal(t, c.migrates, during.MatchString(w.Calls()), name)
+	}
 }
 
 // A colocated resource that cannot start does not keep the constraint in place, and does not undo the switchover.
