@@ -27,7 +27,7 @@ func (h inUse) changeToken(k task) {
 	const token = "corosync-cmapctl -g runtime.config.totem.token | grep -w "
 	h.c.unnoticed(k)
 	require.NoError(h.t, h.onAll(token+"3650"))
-	h.rename("token=3000", "token=1000")
+	h.rename("token=3650", "token=1650")
 	h.unnoticedSteps(k, h.stepsOf(k)[:1])
 	require.NoError(h.t, h.onAll(token+"1650"))
 }

@@ -21,7 +21,7 @@ var soakFor = flag.Duration("soak", 20*time.Minute, "how long the load lasts; at
 func TestLoadFencesNoNodeOnHosts(t *testing.T) {
 	r := newHosts(t, "k", lab.HostsInstalled)
 	c := r.quickStart()
-	require.Contains(t, r.output("n1", "corosync-cmapctl -g totem.token"), "= 1000\n")
+	require.Contains(t, r.output("n1", "corosync-cmapctl -g totem.token"), "= 1500\n")
 	state := func() []string { // a node that leaves the membership, however briefly, changes its join_count
 		started, err := r.SQL(r.ctx, c.write(), "select pg_postmaster_start_time()")
 		require.NoError(t, err)

@@ -39,7 +39,13 @@ func TestTheTimeoutsFitTogether(t *testing.T) {
 	for nodes := leastNodes; nodes <= 32; nodes++ {
 		for _, kind := range []Machines{Virtual, Physical} {
 			chosen := timeoutsOf(kind, nodes)
-			assert.Greater(t, chosen.sbd.Timeout, chosen.token+time.Duration(nodes-2)*650*time.Millisecond)
+			assert.Greater(t, chosen.sbd.Timeout, chosen.token)
+
+			// With Corosync's own coefficient and pings, a stall may last the detection less two and a half pings.
+			usual := map[Machines]time.Duration{Virtual: 3 * time.Second, Physical: time.Second}[kind] +
+				time.Duration(nodes-2)*650*time.Millisecond
+			assert.Less(t, chosen.detection, usual*22/10)
+			assert.GreaterOrEqual(t, chosen.detection-600*time.Millisecond, usual*22/10-usual*5/8)
 			assert.Equal(t, kind == Virtual, chosen.sbd.Delay > chosen.loss(), "%d %s nodes", nodes, kind)
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -109,8 +108,7 @@ func (p *planner) addLogin() {
 
 // addSetup appends the step that writes corosync.conf.
 func (p *planner) addSetup() {
-	args := slices.Concat([]string{"cluster", "setup", clusterName}, p.Nodes,
-		[]string{"totem", "token=" + strconv.FormatInt(p.token.Milliseconds(), 10)})
+	args := slices.Concat([]string{"cluster", "setup", clusterName}, p.Nodes, p.corosyncOptions())
 	p.add("create the cluster "+clusterName+", in place of Debian's example cluster and its resources, and of no other",
 		byHand(args...)+"\n# add --force if this shows the example cluster, and never another:\n# for node in "+
 			shell.Exact(p.Nodes...)+"; do pcs cluster corosync $node; done",

@@ -37,7 +37,7 @@ func (p *planner) detect(ctx context.Context) Machines {
 
 // timeouts are those of a new cluster.
 type timeouts struct {
-	token     time.Duration // as corosync.conf has it
+	token     time.Duration // in effect, and as corosync.conf has it
 	detection time.Duration // until a silent node is out of the membership
 	sbd       crm.SBD
 }
@@ -46,22 +46,36 @@ type timeouts struct {
 // token. It also boots so quickly that it could be back before its fencing has ended, and would then leave the cluster.
 func timeoutsOf(kind Machines, nodes int) timeouts {
 	const (
-		perNode       = 650 * time.Millisecond // token_coefficient in corosync.conf(5)
+		perNode       = 500 * time.Millisecond
 		leastWatchdog = 5 * time.Second
 		leastDelay    = 30 * time.Second
 	)
-	t := timeouts{token: time.Second}
+	t := timeouts{token: 1500 * time.Millisecond}
 	if kind == Virtual {
 		t.token = 3 * time.Second
 	}
-	inEffect := t.token + time.Duration(nodes-2)*perNode
-	t.detection = inEffect * 22 / 10 // the consensus timeout is 1.2 times the token's
+	t.token += time.Duration(max(nodes-leastNodes, 0)) * perNode
+	t.detection = t.token * 22 / 10 // the consensus timeout is 1.2 times the token's
 	// A stall that Corosync tolerates must not reset the node.
-	t.sbd.Timeout = max(leastWatchdog, inEffect.Truncate(time.Second)+time.Second)
+	t.sbd.Timeout = max(leastWatchdog, t.token.Truncate(time.Second)+time.Second)
 	if kind == Virtual {
 		t.sbd.Delay = max(leastDelay, t.loss().Round(time.Second)+2*crm.FeedingMargin)
 	}
 	return t
+}
+
+// corosyncOptions returns the arguments of `pcs cluster setup` that set the timeouts.
+//
+// A node survives a stall for the time of the detection, less two or three of knet's pings: a silent link is taken
+// down, and needs answers to come up again. By default those pings are a quarter of the token apart. With frequent
+// ones, a token without Corosync's 650 ms for each node tolerates the same stalls, and finds a lost node sooner.
+func (t timeouts) corosyncOptions() []string {
+	const pingInterval = 200 * time.Millisecond
+	option := func(name string, d time.Duration) string { return fmt.Sprintf("%s=%d", name, d.Milliseconds()) }
+	return []string{
+		"transport", "knet", "link", option("ping_interval", pingInterval), option("ping_timeout", t.token/2),
+		"totem", "token_coefficient=0", option("token", t.token),
+	}
 }
 
 // wait returns the value of stonith-watchdog-timeout.
