@@ -3,6 +3,8 @@ package crm
 import (
 	"slices"
 
+	"pgsqlms/metadata"
+
 	"github.com/beevik/etree"
 )
 
@@ -67,6 +69,19 @@ func (a Addresses) IntendedFollowers() []string {
 
 func (a Addresses) names() []string {
 	return slices.DeleteFunc(a.IntendedFollowers(), func(name string) bool { return !a.isAddress(name) })
+}
+
+// Replaceable returns those with the agent IPaddr2 whose parameters the agent AddressType has, too.
+func (a Addresses) Replaceable() []string {
+	return slices.DeleteFunc(a.names(), func(name string) (stays bool) {
+		a.cib.withPrimitive(name, func(e, template *etree.Element) {
+			params := a.cib.reader("").resource(e, template).Params
+			delete(params, metadata.AddressIP)
+			delete(params, metadata.AddressBits)
+			stays = attr(e, "type") != IPaddr2 || len(params) > 0
+		})
+		return stays
+	})
 }
 
 // Completions returns the updates of all virtual IPs of a resource that init has not made.

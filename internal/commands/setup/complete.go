@@ -92,13 +92,19 @@ func (p *initPlanner) completeResource(context.Context) error {
 	}
 	p.addUpdates(p.CIB.CloneUpdate(p.Primitive, recommendedOperations(), election.ScorePrimary+1))
 	p.restoreColocation()
-	for _, u := range p.CIB.AddressesOf(p.Primitive).Completions() {
-		if p.addUpdates(u); len(u.Lacks) > 0 && p.CIB.TypeOf(u.Resource) == crm.IPaddr2 {
-			p.Next = append(p.Next, "so that "+u.Resource+" resets the connections of a lost primary, give it the "+
-				"agent "+crm.AddressType+": the way back in docs/setup.md#switch-to-ipaddr2")
-		}
-	}
+	p.addUpdates(p.CIB.AddressesOf(p.Primitive).Completions()...)
+	p.offerOwnAgent()
 	return nil
+}
+
+// offerOwnAgent names the change of each virtual IP that has the agent IPaddr2, and needs none of its parameters. That
+// change restarts the address, so it is left to the administrator.
+func (p *initPlanner) offerOwnAgent() {
+	for _, name := range p.CIB.AddressesOf(p.Primitive).Replaceable() {
+		p.Next = append(p.Next, "so that "+name+" resets the connections of a lost primary, give it the agent "+
+			crm.AddressType+" once all nodes have that; the address is restarted: "+shell.Line("cibadmin", "--modify",
+			"--xml-text", `<primitive id="`+name+`" type="`+crm.AddressType+`"/>`))
+	}
 }
 
 // restoreColocation refuses while the address runs on another node than the primary. With the colocation, its
