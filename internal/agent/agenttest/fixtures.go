@@ -74,3 +74,11 @@ func MonitorOf(role, featureSet string) ocf.Request {
 		"OCF_RESKEY_CRM_meta_role=" + role, "OCF_RESKEY_crm_feature_set=" + featureSet,
 	}, time.Now())
 }
+
+// RecurringMonitor returns the request for a recurring monitor on node b, with a timeout of a minute.
+func RecurringMonitor() ocf.Request {
+	return ocf.ParseRequest([]string{"monitor"}, []string{
+		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_interval=15000",
+		"OCF_RESKEY_CRM_meta_timeout=60000",
+	}, time.Now())
+}

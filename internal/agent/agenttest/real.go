@@ -17,7 +17,6 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/resource/parameters"
 	"pgsqlms/internal/sys/runner"
@@ -35,14 +34,6 @@ func RealAgent(t *testing.T, settings string) RealInstance {
 
 // RealInstance is an agent with helpers that act on its real instance.
 type RealInstance struct{ *Agent }
-
-// RecurringMonitor returns the request for a recurring monitor on node b, with a timeout of a minute.
-func RecurringMonitor() ocf.Request {
-	return ocf.ParseRequest([]string{"monitor"}, []string{
-		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_interval=15000",
-		"OCF_RESKEY_CRM_meta_timeout=60000",
-	}, time.Now())
-}
 
 // binDirOverride is read at start-up, because a connection removes all variables that libpq might know from the
 // environment.
