@@ -1,6 +1,7 @@
 package pcs
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"strings"
@@ -51,38 +52,75 @@ func TestTheTimeoutsFitTogether(t *testing.T) {
 	}
 }
 
+func fails(text string) string { return "echo 'Error: " + text + "' >&2; exit 1" }
+
+// warns answers "pcs cluster corosync NODE" as pcs 0.12.4 does, which has one error for all causes.
+func warns(text string) string {
+	return `echo "Warning: ` + text + `" >&2; ` + fails("Unable to perform operation on any available node/host")
+}
+
+// withoutFile has the answers to "pcs cluster corosync NODE" about a new node.
+var withoutFile = map[string]string{
+	"pcs 0.12.3": fails("Error connecting - (HTTP error: 400)"),
+	"pcs 0.12.4": warns("$3: Unable to read Corosync configuration '/etc/corosync/corosync.conf': " +
+		"No such file or directory"),
+	"pcs 0.12.4 with an older pcsd": warns("$3: Unable to read corosync.conf"),
+}
+
 func TestOnlyTheExampleClusterIsReplaced(t *testing.T) {
-	fails := func(text string) string { return "echo 'Warning: a\nError: " + text + "' >&2; exit 1" }
-	none, hasExample := fails("Error connecting - (HTTP error: 400)"), "echo '"+example+"'"
-	for name, c := range map[string]struct{ onN2, unforced, refusal, calls string }{
-		"no cluster":    {onN2: none, calls: "token=3000 <"},
-		"the example":   {onN2: hasExample, unforced: fails("n2: in a cluster"), calls: "token=3000 --force <"},
-		"a remote node": {onN2: hasExample, unforced: fails("n3: in a cluster"), refusal: "pcs: n3: in a cluster"},
-		"another":       {onN2: "echo '" + nodeList("a", "b") + "'", refusal: "n2 is in a cluster of a, b"},
-		"no answer":     {onN2: fails("Unable to connect"), refusal: "pcs: Unable to connect"},
-	} {
-		p := newPlanner(t, `case "$*" in *"corosync n2") `+c.onN2+";; *corosync*) "+none+";; *--force) ;; *) "+
-			c.unforced+";; esac")
-		p.addSetup()
-		err := p.Steps[0].Do(t.Context(), nil)
-		calls := setuptest.ContentOf(t, p.Root+program+".calls")
-		if c.refusal != "" {
-			require.EqualError(t, err, c.refusal, name)
-			assert.NotContains(t, calls, "--force", name)
-		} else {
-			require.NoError(t, err, name)
-			assert.Contains(t, calls, c.calls, name)
+	hasExample, refusesN2 := "echo '"+example+"'", fails("n2: in a cluster")
+	for version, none := range withoutFile {
+		for name, c := range map[string]struct{ onN2, onN3, unforced, refusal, calls string }{
+			"no cluster":    {onN2: none, calls: "token=3000 <"},
+			"unknown words": {onN2: fails("it is new"), calls: "token=3000 <"},
+			"the example":   {onN2: hasExample, unforced: refusesN2, calls: "token=3000 --force <"},
+			"a remote node": {
+				onN2: hasExample, unforced: fails("n2: in a cluster\nError: n3: in a cluster"),
+				refusal: "pcs: n2: in a cluster; n3: in a cluster",
+			},
+			"a refusal in unknown words": {onN2: hasExample, unforced: fails("n3 is used"), refusal: "pcs: n3 is used"},
+			"another": {
+				onN2: fails("Unable to connect"), onN3: "echo '" + nodeList("a", "b") + "'",
+				refusal: "n3 is in a cluster of a, b",
+			},
+			"no answer": {
+				onN2: hasExample, onN3: warns("n3: Connection timeout"), unforced: refusesN2,
+				refusal: "cannot tell whether n3 is in a cluster: pcs: Unable to perform operation on any available " +
+					"node/host; warning: n3: Connection timeout; pcs: n2: in a cluster",
+			},
+		} {
+			t.Run(version+"/"+name, func(t *testing.T) {
+				p := newPlanner(t, `case "$*" in *"corosync n2") `+c.onN2+`;; *"corosync n3") `+cmp.Or(c.onN3, none)+
+					";; *corosync*) "+none+";; *--force) ;; *) "+c.unforced+";; esac")
+				p.addSetup()
+				err := p.Steps[0].Do(t.Context(), nil)
+				calls := setuptest.ContentOf(t, p.Root+program+".calls")
+				if c.refusal != "" {
+					require.EqualError(t, err, c.refusal)
+					assert.NotContains(t, calls, "--force")
+				} else {
+					require.NoError(t, err)
+					assert.Contains(t, calls, c.calls)
+				}
+			})
 		}
 	}
 }
 
 func TestAResumedRunOverwritesNoOtherCluster(t *testing.T) {
-	const none = "echo 'Error: (HTTP error: 400)' >&2; exit 1"
-	for onN3, synced := range map[string]bool{nodeList("n1", "n2", "n3"): true, nodeList("n3", "n4", "n5"): false} {
-		p := newPlanner(t, `case "$*" in *n3) echo '`+onN3+"';; *corosync*) "+none+";; esac")
-		p.addSync()
-		assert.Equal(t, synced, p.Steps[0].Do(t.Context(), nil) == nil)
-		assert.Equal(t, synced, strings.Contains(setuptest.ContentOf(t, p.Root+program+".calls"), "cluster sync"))
+	for version, none := range withoutFile {
+		for onN3, synced := range map[string]bool{
+			"echo '" + nodeList("n1", "n2", "n3") + "'":         true,
+			"echo '" + nodeList("n3", "n4", "n5") + "'":         false,
+			warns("n3: Connection timeout"):                     false,
+			fails("Unable to read /etc/corosync/corosync.conf"): false, // on this node
+		} {
+			p := newPlanner(t, `case "$*" in *n3) `+onN3+";; *corosync*) "+none+";; esac")
+			p.addSync()
+			assert.Equal(t, synced, p.Steps[0].Do(t.Context(), nil) == nil, "%s: %s", version, onN3)
+			calls := setuptest.ContentOf(t, p.Root+program+".calls")
+			assert.Equal(t, synced, strings.Contains(calls, "cluster sync"), "%s: %s", version, onN3)
+		}
 	}
 }
 

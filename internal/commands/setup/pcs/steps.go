@@ -1,7 +1,6 @@
 package pcs
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,6 +20,9 @@ const (
 	program     = "/usr/sbin/pcs"
 	clusterName = "pg"
 
+	// warning precedes each of pcs's warnings in an error.
+	warning = "warning: "
+
 	giveUpCluster = "to give up the cluster of a node, run pcs cluster destroy there"
 
 	// callWait covers several requests to a slow node, each of which pcs gives a minute.
@@ -29,7 +31,7 @@ const (
 	membersWait = time.Minute
 )
 
-// call runs pcs, and returns its output. The error has the errors that pcs has printed, without its warnings.
+// call runs pcs, and returns its output. The error has the errors that pcs has printed, and then its warnings.
 func (p *planner) call(ctx context.Context, input *os.File, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, callWait)
 	defer cancel()
@@ -37,13 +39,19 @@ func (p *planner) call(ctx context.Context, input *os.File, args ...string) (str
 	if err != nil || out.Code == 0 {
 		return out.Stdout, err
 	}
-	var said []string
+	var said, warnings []string
 	for line := range strings.Lines(out.Stderr) {
 		if text, is := strings.CutPrefix(line, "Error: "); is && !strings.HasPrefix(text, "Errors have occurred") {
 			said = append(said, strings.TrimSpace(text))
+		} else if text, is := strings.CutPrefix(line, "Warning: "); is {
+			warnings = append(warnings, warning+strings.TrimSpace(text))
 		}
 	}
-	return "", fmt.Errorf("pcs: %s", cmp.Or(strings.Join(said, "; "), strings.TrimSpace(out.Stderr)))
+	if len(said) == 0 {
+		said = []string{strings.TrimSpace(out.Stderr)}
+		warnings = nil
+	}
+	return "", fmt.Errorf("pcs: %s", strings.Join(append(said, warnings...), "; "))
 }
 
 // add appends a step whose calls have their own timeouts.
@@ -128,20 +136,33 @@ func (p *planner) addSetup() {
 		})
 }
 
-// withoutCorosyncConf returns the nodes that lack that file. It is an error if a node has one that does not fit.
-func (p *planner) withoutCorosyncConf(ctx context.Context, fits func(text string) bool) (nodes []string, _ error) {
-	const noFile = "HTTP error: 400" // get_corosync_conf_remote in pcsd; pcs has one exit code for all errors
+// warnsOfCorosyncConf reports whether pcs quotes a node's answer that it cannot read that file. Since pcs 0.12.4, only
+// this warning tells such a node from one that cannot be reached.
+func warnsOfCorosyncConf(node string, err error) bool {
+	_, answer, _ := strings.Cut(err.Error(), warning+node+": ")
+	return strings.Contains(answer, "corosync.conf")
+}
+
+// withoutCorosyncConf returns the nodes that lack that file. It is an error if a node has one that does not fit. If a
+// node has neither shown its file nor said that it has none, doubt has the reason.
+func (p *planner) withoutCorosyncConf(
+	ctx context.Context, fits func(text string) bool,
+) (nodes []string, doubt, _ error) {
+	const noFile = "HTTP error: 400" // up to pcs 0.12.3; pcs has one exit code for all errors
 	for _, node := range p.Nodes {
 		switch text, err := p.call(ctx, nil, "cluster", "corosync", node); {
-		case err != nil && strings.Contains(err.Error(), noFile):
+		case err == nil && !fits(text):
+			return nil, nil, fmt.Errorf("%s is in a cluster of %s", node, console.OrNone(listedNames(text)))
+		case err == nil:
+		case ctx.Err() != nil:
+			return nil, nil, err
+		case strings.Contains(err.Error(), noFile) || warnsOfCorosyncConf(node, err):
 			nodes = append(nodes, node)
-		case err != nil:
-			return nil, err
-		case !fits(text):
-			return nil, fmt.Errorf("%s is in a cluster of %s", node, console.OrNone(listedNames(text)))
+		case doubt == nil:
+			doubt = fmt.Errorf("cannot tell whether %s is in a cluster: %w", node, err)
 		}
 	}
-	return nodes, nil
+	return nodes, doubt, nil
 }
 
 // addSync appends the step that completes an interrupted creation. pcs would overwrite the file of any other cluster.
@@ -149,29 +170,33 @@ func (p *planner) addSync() {
 	args := []string{"cluster", "sync"}
 	p.add("give corosync.conf to the nodes that an interruption has left without it", byHand(args...), giveUpCluster,
 		func(ctx context.Context) error {
-			nodes, err := p.withoutCorosyncConf(ctx, p.listsNodes)
-			if len(nodes) > 0 {
-				_, err = p.call(ctx, nil, args...)
+			nodes, doubt, err := p.withoutCorosyncConf(ctx, p.listsNodes)
+			if err = errors.Join(err, doubt); err != nil || len(nodes) == 0 {
+				return err
 			}
-			return err
+			return p.run(ctx, args)
 		})
 }
 
 // setUp calls pcs, which refuses a node that is in any cluster, and with --force destroys that cluster. So it gets
-// --force only if all the nodes that it has refused have the example. A node without the file may still be a remote
-// node of a cluster.
+// --force only if no node is in doubt, and it has refused nodes by name that all have the example. A node without the
+// file may still be a remote node of a cluster. If pcs changes its words, only the call with --force is lost.
 func (p *planner) setUp(ctx context.Context, args []string) error {
-	withoutFile, err := p.withoutCorosyncConf(ctx, isExample)
+	withoutFile, doubt, err := p.withoutCorosyncConf(ctx, isExample)
 	if err != nil {
 		return err
 	}
-	_, err = p.call(ctx, nil, args...)
+	if err = p.run(ctx, args); err == nil {
+		return nil
+	}
+	if doubt != nil {
+		return fmt.Errorf("%w; %w", doubt, err)
+	}
 	isRefused := func(node string) bool { return strings.Contains(err.Error(), " "+node+": ") }
-	if err == nil || len(withoutFile) == len(p.Nodes) || slices.ContainsFunc(withoutFile, isRefused) {
+	if !slices.ContainsFunc(p.Nodes, isRefused) || slices.ContainsFunc(withoutFile, isRefused) {
 		return err
 	}
-	_, err = p.call(ctx, nil, append(args, "--force")...)
-	return err
+	return p.run(ctx, append(args, "--force"))
 }
 
 // addFencing appends the step that configures sbd. pcs accepts SBD_SYNC_RESOURCE_STARTUP only with --force, which
