@@ -194,7 +194,8 @@ var codes = []problem{
 			"it](nodes.md#replace-a-node)"},
 	{"nodes-differ-in-sort-order", "Collation versions differ, so a promotion can corrupt indexes on text",
 		"Run the same system release on all nodes. Until then, `REINDEX` after each change of the primary"},
-	{"none-within-limit", "No node is promoted, because every standby that may be promoted lags by more than `maxlag`",
+	{"none-within-limit", "No node is promoted, because commits may be missing: when the primary was lost, each " +
+		"standby that may be promoted did not stream, or lagged by more than `maxlag`",
 		"Bring the old primary back, with its data"},
 	{"not-asked", "The instance could not be queried from here",
 		"`pgsqlms status` on that node"},
