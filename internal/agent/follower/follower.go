@@ -66,6 +66,9 @@ const (
 	// authorWait is how long a new primary waits for a change that only its predecessor has.
 	authorWait = time.Minute
 
+	// repeatShare is the share of a monitor's time for a run that is repeated.
+	repeatShare = 0.8
+
 	// mostNamed is how many problems a node publishes, and how many items a line of its log names.
 	mostNamed = 10
 )
@@ -93,7 +96,7 @@ func (f *Follower) Monitor(ctx context.Context, status query.Status) {
 func (f *Follower) isRetryDue() bool {
 	last := f.State.Get()
 	if last.FollowFailures > 0 {
-		pause := min(time.Duration(last.FollowFailures)*failurePause, problemPause)
+		pause := min(time.Duration(last.FollowFailures-1)*failurePause, problemPause)
 		return !system.Within(f.Host, last.FollowRanAt, pause)
 	}
 	return len(last.Unfollowed) > 0 && !system.Within(f.Host, last.FollowRanAt, problemPause)
@@ -159,9 +162,9 @@ func (f *Follower) run(ctx context.Context, m follow.Member, announced string) {
 	if f.Req.Node() == "" {
 		return
 	}
-	ctx, cancel := f.Settings.ForChange(ctx)
-	defer cancel()
 	failures := f.State.Get().FollowFailures
+	ctx, cancel := f.forRun(ctx, m)
+	defer cancel()
 	m.Name, m.Path, m.Off = f.Req.Node(), f.Host.ChangeLog(f.Req.Instance), !f.Conf.FollowConfiguration
 	m.Others, m.Nodes = action.Without(f.Nodes.Last().Databases(), m.Name), f.Settings.NodeNames(ctx)
 	m.Announced, m.FetchWait = follow.ParseHeads(announced), max(m.FetchWait, fetchWait<<min(failures, 2))
@@ -186,6 +189,16 @@ func (f *Follower) run(ctx context.Context, m follow.Member, announced string) {
 	if !query.IsTimeout(err) || failures > 0 {
 		f.noteProblems(found.Problems, err)
 	}
+}
+
+// forRun returns the context for a run. Each run begins its trials anew, so after a failure it gets most of a monitor's
+// time, or a slow machine would never finish one. A standby that does not stream gets no more than the first time,
+// because a failover may wait for its monitor.
+func (f *Follower) forRun(ctx context.Context, m follow.Member) (context.Context, context.CancelFunc) {
+	if f.State.Get().FollowFailures > 0 && m.Streams {
+		return timing.ForSlowStep(ctx, repeatShare)
+	}
+	return f.Settings.ForChange(ctx)
 }
 
 func (f *Follower) log(found follow.Result, err error) {
