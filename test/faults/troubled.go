@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"pgsqlms/test/lab"
@@ -44,7 +45,31 @@ func (p *Play) beginTroubles(ctx context.Context, plan Plan) error {
 	if err := p.editor.round(ctx, beforeTroubles); err != nil {
 		return err
 	}
-	for _, t := range plan.troubles() {
+	if err := p.liveWith(ctx, slices.DeleteFunc(plan.troubles(), Trouble.isAfterNight)); err != nil {
+		return err
+	}
+	if err := p.passNight(ctx, plan); err != nil {
+		return cmp.Or(ctx.Err(), error(breach(I6, "the cluster fails by the troubles alone: %v", err)))
+	}
+	if at := slices.IndexFunc(plan.troubles(), Trouble.isAfterNight); at >= 0 {
+		if err := p.liveWith(ctx, plan.troubles()[at:at+1]); err != nil {
+			return err
+		}
+	}
+	if err := p.editor.round(ctx, amidTroubles); err != nil {
+		return err
+	}
+	p.editor.watch(ctx)
+	return p.lookForLosses(ctx, plan)
+}
+
+// isAfterNight is true of the trouble that restarts the standbys. They answer no query during the long transaction
+// then, and the night needs their checkpoints.
+func (t Trouble) isAfterNight() bool { return t.Name == localTablespace }
+
+// liveWith begins troubles, and waits until the cluster works with them.
+func (p *Play) liveWith(ctx context.Context, troubles []Trouble) error {
+	for _, t := range troubles {
 		if t.begin == nil {
 			continue
 		}
@@ -55,17 +80,7 @@ func (p *Play) beginTroubles(ctx context.Context, plan Plan) error {
 	if err := lab.Pause(ctx, 2*p.monitor()+time.Second); err != nil { // each role's monitor meets them
 		return err
 	}
-	if err := p.livesWithTroubles(ctx); err != nil {
-		return err
-	}
-	if err := p.passNight(ctx, plan); err != nil {
-		return cmp.Or(ctx.Err(), error(breach(I6, "the cluster fails by the troubles alone: %v", err)))
-	}
-	if err := p.editor.round(ctx, amidTroubles); err != nil {
-		return err
-	}
-	p.editor.watch(ctx)
-	return p.lookForLosses(ctx, plan)
+	return p.livesWithTroubles(ctx)
 }
 
 func (p *Play) passNight(ctx context.Context, plan Plan) error {
