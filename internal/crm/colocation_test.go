@@ -22,17 +22,18 @@ func TestWhatFollowsThePrimary(t *testing.T) {
 			`" with-rsc-role="Promoted"/>`
 	}
 	for name, c := range map[string]struct{ constraints, want string }{
-		"a set of equals":        {sets(set(`sequential="false"`, "ip app"), primary), "ip app"},
-		"a chain":                {sets(set("", "ip app"), primary), "ip app"},
-		"a loose chain":          {sets(set(`score="10"`, "ip app"), primary), "ip"},
-		"a reversed chain":       {sets(set(`ordering="listed"`, "ip app"), primary), "ip"},
-		"three sets":             {sets(set("", "app"), set("", "ip"), primary), "ip app"},
-		"the primary follows":    {sets(primary, set("", "ip")), ""},
-		"with any instance":      {sets(set("", "ip"), set("", "c")), ""},
-		"a tag":                  {pair("both", "c"), "ip app"},
-		"a tag in a set":         {sets(set(`sequential="false"`, "both"), primary), "ip app"},
-		"through a pair":         {pair("app", "ip") + pair("ip", "c"), "ip app"},
-		"each follows the other": {pair("c", "ip") + pair("ip", "c"), "ip"},
+		"a set of equals":           {sets(set(`sequential="false"`, "ip app"), primary), "ip app"},
+		"a chain":                   {sets(set("", "ip app"), primary), "ip app"},
+		"a loose chain":             {sets(set(`score="10"`, "ip app"), primary), "ip"},
+		"a reversed chain":          {sets(set(`ordering="listed"`, "ip app"), primary), "ip"},
+		"three sets":                {sets(set("", "app"), set("", "ip"), primary), "ip app"},
+		"the primary follows":       {sets(primary, set("", "ip")), ""},
+		"with any instance":         {sets(set("", "ip"), set("", "c")), ""},
+		"with a follower's standby": {pair("ip", "c") + sets(set("", "app"), set(`role="Unpromoted"`, "ip")), "ip"},
+		"a tag":                     {pair("both", "c"), "ip app"},
+		"a tag in a set":            {sets(set(`sequential="false"`, "both"), primary), "ip app"},
+		"through a pair":            {pair("app", "ip") + pair("ip", "c"), "ip app"},
+		"each follows the other":    {pair("c", "ip") + pair("ip", "c"), "ip"},
 	} {
 		cib, err := ParseCIB(`<cib><configuration><resources><clone id="c"><primitive id="p" type="pgsqlms"/></clone>
 			<primitive id="ip"/><primitive id="app"/></resources><constraints>` + c.constraints + `</constraints>

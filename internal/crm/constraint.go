@@ -126,7 +126,8 @@ func (c CIB) followers(r Resource, least int) (names []string) {
 	}
 	for i := 0; i < len(names); i++ { // the list grows meanwhile
 		for _, l := range c.Colocations {
-			if l.Score >= least && (l.With == names[i] || l.With == c.GroupOf(names[i])) {
+			isWithFollower := l.With == names[i] || l.With == c.GroupOf(names[i])
+			if l.Score >= least && isWithFollower && l.WithRole != RoleUnpromoted {
 				add(l)
 			}
 		}

@@ -22,6 +22,8 @@ const (
 	// the notification after it, which also comes if maintenance mode begins meanwhile
 	UntilPromotion Deferral = "promotion"
 	UntilMonitor   Deferral = "monitor" // for a cluster whose virtual IP would wait for that notification
+	// a monitor that finds the virtual IP gone; it migrates, and so leaves only after the promotion
+	UntilMigrated Deferral = "migrated"
 	// Pacemaker is to stop the instance next, which ends the deferral. It omits that if the transition is aborted.
 	UnlessStopped Deferral = "unless-stopped"
 )
@@ -82,6 +84,8 @@ func (s *DemotedStarter) Choose(ctx context.Context) Deferral {
 		return NotDeferred
 	case len(cib.Followers(resource)) == 0:
 		return UntilPromotion
+	case cib.Migrates(resource):
+		return UntilMigrated
 	}
 	return UntilMonitor
 }
@@ -126,11 +130,13 @@ func (s *DemotedStarter) StartIfDeferred(ctx context.Context) (unfinished bool) 
 	if due.StartDeferred == NotDeferred {
 		return false
 	}
-	mayGoOn := s.Req.Recurring() && due.StartMonitors < timing.Hangs.MonitorsAt(s.Req.UnansweredInterval())
-	if mayGoOn && due.StartDeferred == UntilMonitor && due.StartStep == stepLaunch && !s.awaitAddressesGone(ctx) {
-		s.Log.Infof("the old primary is started as a standby when the virtual IP has left this node")
-		s.State.Update(func(m *DemotedState) { m.StartMonitors++ })
-		return true
+	if due.StartDeferred == UntilMigrated {
+		if s.Req.Recurring() && due.StartMonitors < timing.Hangs.Monitors && !s.awaitAddressesGone(ctx) {
+			s.Log.Infof("the old primary is started as a standby when the virtual IP has left this node")
+			s.State.Update(func(m *DemotedState) { m.StartMonitors++ })
+			return true
+		}
+		due = DemotedState{StartDeferred: UntilMonitor}
 	}
 	s.State.Save(func(m *DemotedState) { *m = DemotedState{} })
 	ctx, cancel := timing.Part(ctx, deferredStartShare)
@@ -140,7 +146,7 @@ func (s *DemotedStarter) StartIfDeferred(ctx context.Context) (unfinished bool) 
 		return false
 	}
 	next, continues := s.stepAfter(ctx, err)
-	if continues && mayGoOn {
+	if continues && s.Req.Recurring() && due.StartMonitors < timing.Hangs.MonitorsAt(s.Req.UnansweredInterval()) {
 		due.StartStep, due.StartMonitors = next, due.StartMonitors+1
 		s.State.Update(func(m *DemotedState) { *m = due })
 		if s.State.Flush() == nil {

@@ -95,10 +95,10 @@ func TestTheOldPrimaryIsNoStandbyAtTheVirtualIP(t *testing.T) {
 				defer cancel()
 				return a.Demoted.StartIfDeferred(ctx)
 			}
-			require.NoError(t, a.Demoted.DeferStart(t.Context(), server.UntilMonitor))
+			require.NoError(t, a.Demoted.DeferStart(t.Context(), server.UntilMigrated))
 			require.True(t, monitor())
 			require.Zero(t, db.Launches)
-			monitors := timing.Hangs.MonitorsAt(a.Req.UnansweredInterval())
+			monitors := timing.Hangs.Monitors
 			if leaves {
 				host.own, monitors = nil, 1
 			}

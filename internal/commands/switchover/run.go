@@ -3,6 +3,7 @@ package switchover
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -116,8 +117,8 @@ func (m *mover) unmarkTarget(ctx context.Context) {
 	_ = m.crm.UnmarkTarget(ctx, m.v.Target, m.found.Resource.Name) // it does nothing without the constraint
 }
 
-// migrating returns the virtual IPs that are to migrate. An older agent would fail at that, so both nodes must have
-// published this program's version.
+// migrating returns the virtual IPs that are to migrate. An older agent would fail at that, and any node may be
+// promoted in the end, so all must have published this program's version.
 func (m *mover) migrating(ctx context.Context) []string {
 	addresses := m.found.CIB.MayMigrate(m.found.Resource, m.v.Target)
 	if len(addresses) == 0 {
@@ -126,7 +127,8 @@ func (m *mover) migrating(ctx context.Context) []string {
 	versions, err := survey.Bounded(ctx, survey.ToolWait, func(ctx context.Context) (map[string]string, error) {
 		return m.crm.PrivateOfAll(ctx, crm.VersionAttribute(m.found.Resource.Name))
 	})
-	if err != nil || versions[m.v.From] != m.Call.Version || versions[m.v.Target] != m.Call.Version {
+	isOther := func(node string) bool { return versions[node] != m.Call.Version }
+	if err != nil || slices.ContainsFunc(m.found.CIB.DatabaseNodes(m.found.Resource.Name), isOther) {
 		return nil
 	}
 	return addresses

@@ -188,15 +188,15 @@ func TestSwitchoverLimitsTheStickinessMeanwhile(t *testing.T) {
 		`.*--delete --xpath //constraints.*--delete-all --force --xpath //resources//meta_attributes`, w.Calls())
 }
 
-func TestTheAddressMigratesIfBothAgentsCan(t *testing.T) {
+func TestTheAddressMigratesIfAllAgentsCan(t *testing.T) {
 	for name, c := range map[string]struct {
-		agent, meta, ofTarget string
-		migrates              bool
+		agent, meta, ofThird string
+		migrates             bool
 	}{
-		"by default":      {agent: "pgsqlms-ip", ofTarget: "0.7.0", migrates: true},
-		"an older target": {agent: "pgsqlms-ip", ofTarget: "0.6.0"},
-		"IPaddr2":         {agent: "IPaddr2", ofTarget: "0.7.0"},
-		"it is forbidden": {agent: "pgsqlms-ip", ofTarget: "0.7.0", meta: `<meta_attributes id="m">` +
+		"by default":    {agent: "pgsqlms-ip", ofThird: "0.7.0", migrates: true},
+		"an older node": {agent: "pgsqlms-ip", ofThird: "0.6.0"},
+		"IPaddr2":       {agent: "IPaddr2", ofThird: "0.7.0"},
+		"it is forbidden": {agent: "pgsqlms-ip", ofThird: "0.7.0", meta: `<meta_attributes id="m">` +
 			`<nvpair id="n" name="allow-migrate" value="false"/></meta_attributes>`},
 	} {
 		w := newSwitchoverFixture(t)
@@ -205,7 +205,8 @@ func TestTheAddressMigratesIfBothAgentsCan(t *testing.T) {
 		require.NoError(t, err)
 		w.m.found.CIB, w.m.Call.Version = cib, "0.7.0"
 		w.Tool("attrd_updater", `echo 'name="version-pgsqld" host="n1" value="0.7.0"'
-echo 'name="version-pgsqld" host="n2" value="`+c.ofTarget+`"'`)
+echo 'name="version-pgsqld" host="n2" value="0.7.0"'
+echo 'name="version-pgsqld" host="n3" value="`+c.ofThird+`"'`)
 		_, err = w.m.execute(t.Context())
 		require.NoError(t, err)
 		during := regexp.MustCompile(`(?s)name="allow-migrate" value="true".*<rsc_location.*` +
