@@ -33,7 +33,7 @@ type process struct {
 
 // processes returns the table of all background processes. Package background starts them.
 func processes() []process {
-	return []process{
+	return append(storingProcesses(), []process{
 		{
 			name:      background.WatchPostmaster, // package claim takes its lock
 			unbounded: watchPostmaster,
@@ -86,14 +86,6 @@ func processes() []process {
 			run:     func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Subscriptions.Alter(ctx) },
 		},
 		{
-			name:    background.StoreClients,
-			lock:    func(a *assembly.Parts) string { return a.Dir.Path(clients.LockSuffix) },
-			timeout: clients.StoreTimeout,
-			run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) {
-				return a.Clients.Store(ctx, a.Nodes.OwnAddresses())
-			},
-		},
-		{
 			name:    background.ResumePools,
 			timeout: leftover.ResumeTimeout,
 			run:     func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Leftovers.ResumePools(ctx) },
@@ -102,16 +94,30 @@ func processes() []process {
 			name: background.FindCause,
 			run:  func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Cause.Find(ctx) },
 		},
+		{
+			name: background.RepairStandby, // package commands runs it
+			lock: func(a *assembly.Parts) string { return journal.RepairLock(a.RunDir, a.Req.Instance) },
+		},
+		{name: background.KeepPools}, // package commands starts and runs it
+	}...)
+}
+
+// storingProcesses returns those that write to a disk, so that no action hangs with it.
+func storingProcesses() []process {
+	return []process{
 		{name: background.StoreJournal, unbounded: storeJournal},
 		{
 			name:      background.StoreRecord, // a vote waits for its exit code
 			unbounded: storeRecord,
 		},
 		{
-			name: background.RepairStandby, // package commands runs it
-			lock: func(a *assembly.Parts) string { return journal.RepairLock(a.RunDir, a.Req.Instance) },
+			name:    background.StoreClients,
+			lock:    func(a *assembly.Parts) string { return a.Dir.Path(clients.LockSuffix) },
+			timeout: clients.StoreTimeout,
+			run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) {
+				return a.Clients.Store(ctx, a.Nodes.OwnAddresses())
+			},
 		},
-		{name: background.KeepPools}, // package commands starts and runs it
 	}
 }
 
