@@ -112,7 +112,7 @@ func writeFiles(p *page) {
 	p.item("/etc/needrestart/conf.d/10-pgsqlms.conf", "Keeps needrestart from restarting the cluster.")
 	p.item("/var/lib/pgsqlms/RESOURCE.record",
 		"The newest promotion record that this node has seen, and the votes that it has given.")
-	p.item("/var/lib/pgsqlms/ADDRESS.clients", "The last known connections to a virtual IP, to reset them after a boot.")
+	p.item("/var/lib/pgsqlms/ADDRESS.clients", "The last connections to a virtual IP, to reset them after a boot.")
 	p.item("/var/lib/pgsqlms/RESOURCE.addresses", "The last known addresses of the nodes, for a time without DNS.")
 	p.item("/var/log/pacemaker/pacemaker.log", "Pacemaker's log, which has the agent's messages.")
 }

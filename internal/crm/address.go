@@ -180,8 +180,11 @@ func (c CIB) parsedAddresses(resources []string) (all []netip.Addr) {
 	return all
 }
 
-// ResourceIPs returns the addresses of all resources. They move between the nodes, and belong to none.
-func (c CIB) ResourceIPs() []netip.Addr {
+// ResourceIPs are the addresses of resources. They move between the nodes, and belong to none.
+type ResourceIPs []netip.Addr
+
+// ResourceIPs returns those of all resources.
+func (c CIB) ResourceIPs() ResourceIPs {
 	if c.root == nil {
 		return nil
 	}

@@ -3,8 +3,6 @@ package crm
 import (
 	"slices"
 
-	"pgsqlms/metadata"
-
 	"github.com/beevik/etree"
 )
 
@@ -76,8 +74,8 @@ func (a Addresses) Replaceable() []string {
 	return slices.DeleteFunc(a.names(), func(name string) (stays bool) {
 		a.cib.withPrimitive(name, func(e, template *etree.Element) {
 			params := a.cib.reader("").resource(e, template).Params
-			delete(params, metadata.AddressIP)
-			delete(params, metadata.AddressBits)
+			delete(params, "ip")
+			delete(params, "cidr_netmask")
 			stays = attr(e, "type") != IPaddr2 || len(params) > 0
 		})
 		return stays

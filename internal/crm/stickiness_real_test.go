@@ -33,7 +33,8 @@ func TestRealASwitchoverOutweighsAnyStickiness(t *testing.T) {
 
 	c.tool("crm_attribute", "--type", "status", "--node", "n2", "--name", TargetAttribute("p"), "--update", "true")
 	require.NoError(t, c.MovePromoted(ctx, c.read(), r, "n2", until))
-	require.NoError(t, c.Override(ctx, c.read(), r, Overrides{Sticky: c.read().TooSticky(r)}, time.Now().Add(-time.Hour)))
+	require.NoError(t, c.Override(ctx, c.read(), r, Overrides{Sticky: c.read().TooSticky(r)},
+		time.Now().Add(-time.Hour)))
 	require.Equal(t, "n1", promoted(), "the limit has expired")
 	require.NoError(t, c.Override(ctx, c.read(), r, Overrides{Sticky: c.read().TooSticky(r)}, until))
 	assert.Equal(t, "n2", promoted())

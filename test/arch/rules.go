@@ -24,7 +24,9 @@ var mayImport = map[string][]string{
 		"internal/sys/runner", "internal/virtualip", "metadata",
 	},
 
-	"internal/virtualip": {"internal/sys/background", "internal/ocf", "internal/sys/runner", "metadata"},
+	"internal/virtualip": {
+		"internal/sys/background", "internal/store/recordfile", "internal/ocf", "internal/sys/runner", "metadata",
+	},
 
 	"internal/commands/httpserver": {
 		"internal/commands/survey", "internal/crm", "internal/election", "internal/ocf", "internal/pg",

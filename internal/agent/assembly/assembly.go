@@ -165,7 +165,8 @@ func (a *Parts) Wire() {
 	}
 	a.SelfTest.Unfollowed = a.Follower.Problems
 	a.Demoted = &server.DemotedStarter{
-		Env: a.Env, State: section[server.DemotedState](a), Server: a.Server, Addresses: a.Nodes.OwnAddresses,
+		Env: a.Env, State: section[server.DemotedState](a), Server: a.Server,
+		AwaitAddressesGone: a.Nodes.AwaitAddressesGone,
 	}
 	a.Validator = &validate.Validator{Env: a.Env}
 	a.Scores = &score.Scorer{Env: a.Env, State: section[score.State](a), Server: view, Nodes: a.Nodes}

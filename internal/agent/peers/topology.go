@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/netip"
 	"slices"
 	"time"
 
@@ -25,9 +24,9 @@ type TopologyState struct {
 	TopologyByRule   bool      `json:"topologyByRule,omitempty"`
 	TopologyFailedAt time.Time `json:"topologyFailed,omitzero"` // when a later read has failed
 
-	LinkedAddresses []crm.Address `json:"linkedAddresses,omitempty"`
-	OwnAddresses    []crm.Address `json:"ownAddresses,omitempty"`
-	ResourceIPs     []netip.Addr  `json:"resourceIPs,omitempty"`
+	LinkedAddresses []crm.Address   `json:"linkedAddresses,omitempty"`
+	OwnAddresses    []crm.Address   `json:"ownAddresses,omitempty"`
+	ResourceIPs     crm.ResourceIPs `json:"resourceIPs,omitempty"`
 
 	AnnouncedChanges string `json:"announcedChanges,omitempty"`
 }
@@ -51,7 +50,20 @@ func (r *TopologyReader) LinkedAddresses() []crm.Address { return r.State.Get().
 func (r *TopologyReader) OwnAddresses() []crm.Address { return r.State.Get().OwnAddresses }
 
 // ResourceIPs returns crm.CIB.ResourceIPs, as of Last.
-func (r *TopologyReader) ResourceIPs() []netip.Addr { return r.State.Get().ResourceIPs }
+func (r *TopologyReader) ResourceIPs() crm.ResourceIPs { return r.State.Get().ResourceIPs }
+
+// addressShare is the share of a monitor's time for which it waits for the end of a migration.
+const addressShare = 0.15
+
+// AwaitAddressesGone reports whether this node has lost its OwnAddresses, and waits for that a moment.
+func (r *TopologyReader) AwaitAddressesGone(ctx context.Context) bool {
+	ctx, cancel := timing.Part(ctx, addressShare)
+	defer cancel()
+	return timing.Poll(ctx, timing.PollInterval, func() (bool, error) {
+		own, err := r.Host.Networks()
+		return !slices.ContainsFunc(r.OwnAddresses(), func(a crm.Address) bool { return own.HasAny(a.IP) }), err
+	}) == nil
+}
 
 // AnnouncedChanges returns the value of crm.ChangesProperty, as of Last.
 func (r *TopologyReader) AnnouncedChanges() string { return r.State.Get().AnnouncedChanges }

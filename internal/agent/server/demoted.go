@@ -64,8 +64,9 @@ type DemotedStarter struct {
 	State  state.Section[DemotedState]
 	Server *Server
 
-	// Addresses returns the virtual IPs that a switchover may migrate.
-	Addresses func() []crm.Address
+	// AwaitAddressesGone reports whether the virtual IPs have left this node. A client that reached the standby by one
+	// would hang when it moves.
+	AwaitAddressesGone func(context.Context) bool
 }
 
 // Choose returns how long this demotion can defer the start. It does so only if another node's promotion waits for it,
@@ -131,7 +132,7 @@ func (s *DemotedStarter) StartIfDeferred(ctx context.Context) (unfinished bool) 
 		return false
 	}
 	if due.StartDeferred == UntilMigrated {
-		if s.Req.Recurring() && due.StartMonitors < timing.Hangs.Monitors && !s.awaitAddressesGone(ctx) {
+		if s.Req.Recurring() && due.StartMonitors < timing.Hangs.Monitors && !s.AwaitAddressesGone(ctx) {
 			s.Log.Infof("the old primary is started as a standby when the virtual IP has left this node")
 			s.State.Update(func(m *DemotedState) { m.StartMonitors++ })
 			return true
@@ -156,20 +157,6 @@ func (s *DemotedStarter) StartIfDeferred(ctx context.Context) (unfinished bool) 
 	}
 	s.Log.Warnf("the old primary is not up as a standby: %v", err)
 	return false
-}
-
-// addressShare is the share of a monitor's time for which it waits for the end of a migration.
-const addressShare = 0.15
-
-// awaitAddressesGone reports whether this node has lost its virtual IPs. One that migrates stays here until after the
-// promotion, and a client that reached the standby by it would hang when it moves.
-func (s *DemotedStarter) awaitAddressesGone(ctx context.Context) bool {
-	ctx, cancel := timing.Part(ctx, addressShare)
-	defer cancel()
-	return timing.Poll(ctx, timing.PollInterval, func() (bool, error) {
-		own, err := s.Host.Networks()
-		return !slices.ContainsFunc(s.Addresses(), func(a crm.Address) bool { return own.HasAny(a.IP) }), err
-	}) == nil
 }
 
 // take carries the start out from this step on.

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
@@ -88,8 +89,8 @@ func TestTheOldPrimaryIsNoStandbyAtTheVirtualIP(t *testing.T) {
 			db, address := a.UseDownInstance(), netip.MustParsePrefix("192.0.2.10/24")
 			host := &holder{Host: a.Host, own: names.Networks{address}}
 			a.Req.Request = agenttest.RecurringMonitor()
-			a.Demoted.Host = host
-			a.Demoted.Addresses = func() []crm.Address { return []crm.Address{{IP: address.Addr()}} }
+			a.Nodes.Host = host
+			a.Remember(func(m *assembly.ActionState) { m.OwnAddresses = []crm.Address{{IP: address.Addr()}} })
 			monitor := func() bool {
 				ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 				defer cancel()

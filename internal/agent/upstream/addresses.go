@@ -2,7 +2,6 @@ package upstream
 
 import (
 	"context"
-	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -77,10 +76,7 @@ func (k *AddressKeeper) Monitor(ctx context.Context, status query.Status) {
 // Corosync give only those in the cluster's networks, and the nodes admit every network that they share.
 func (k *AddressKeeper) publishOwn(ctx context.Context) {
 	networks, err := k.Host.Networks()
-	own := slices.DeleteFunc(networks.Addresses(), func(a netip.Addr) bool {
-		return !a.IsGlobalUnicast() || slices.Contains(k.Nodes.ResourceIPs(), a)
-	})
-	slices.SortFunc(own, netip.Addr.Compare)
+	own := networks.Reachable(k.Nodes.ResourceIPs())
 	if len(own) == 1 {
 		own = nil
 	}

@@ -28,6 +28,15 @@ func (n Networks) Addresses() (addresses []netip.Addr) {
 	return addresses
 }
 
+// Reachable returns the addresses that other machines can see, in order, and without the given ones.
+func (n Networks) Reachable(without []netip.Addr) []netip.Addr {
+	addresses := slices.DeleteFunc(n.Addresses(), func(a netip.Addr) bool {
+		return !a.IsGlobalUnicast() || slices.Contains(without, a)
+	})
+	slices.SortFunc(addresses, netip.Addr.Compare)
+	return addresses
+}
+
 // HasAny reports whether the machine has one of the addresses.
 func (n Networks) HasAny(addresses ...netip.Addr) bool {
 	return slices.ContainsFunc(n, func(own netip.Prefix) bool { return slices.Contains(addresses, own.Addr()) })
