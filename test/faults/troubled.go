@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"pgsqlms/test/lab"
@@ -45,31 +44,7 @@ func (p *Play) beginTroubles(ctx context.Context, plan Plan) error {
 	if err := p.editor.round(ctx, beforeTroubles); err != nil {
 		return err
 	}
-	if err := p.liveWith(ctx, slices.DeleteFunc(plan.troubles(), Trouble.isAfterNight)); err != nil {
-		return err
-	}
-	if err := p.passNight(ctx, plan); err != nil {
-		return cmp.Or(ctx.Err(), error(breach(I6, "the cluster fails by the troubles alone: %v", err)))
-	}
-	if at := slices.IndexFunc(plan.troubles(), Trouble.isAfterNight); at >= 0 {
-		if err := p.liveWith(ctx, plan.troubles()[at:at+1]); err != nil {
-			return err
-		}
-	}
-	if err := p.editor.round(ctx, amidTroubles); err != nil {
-		return err
-	}
-	p.editor.watch(ctx)
-	return p.lookForLosses(ctx, plan)
-}
-
-// isAfterNight is true of the trouble that restarts the standbys. They answer no query during the long transaction
-// then, and the night needs their checkpoints.
-func (t Trouble) isAfterNight() bool { return t.Name == localTablespace }
-
-// liveWith begins troubles, and waits until the cluster works with them.
-func (p *Play) liveWith(ctx context.Context, troubles []Trouble) error {
-	for _, t := range troubles {
+	for _, t := range plan.troubles() {
 		if t.begin == nil {
 			continue
 		}
@@ -80,7 +55,39 @@ func (p *Play) liveWith(ctx context.Context, troubles []Trouble) error {
 	if err := lab.Pause(ctx, 2*p.monitor()+time.Second); err != nil { // each role's monitor meets them
 		return err
 	}
-	return p.livesWithTroubles(ctx)
+	if err := p.livesWithTroubles(ctx); err != nil {
+		return err
+	}
+	if plan.has(localTablespace) {
+		if err := p.openStandbys(ctx); err != nil {
+			return err
+		}
+	}
+	if err := p.passNight(ctx, plan); err != nil {
+		return cmp.Or(ctx.Err(), error(breach(I6, "the cluster fails by the troubles alone: %v", err)))
+	}
+	if err := p.editor.round(ctx, amidTroubles); err != nil {
+		return err
+	}
+	p.editor.watch(ctx)
+	return p.lookForLosses(ctx, plan)
+}
+
+// openStandbys ends the workload's long transaction once. A standby that was restarted within it answers no query until
+// a checkpoint after its end, and the later steps ask the standbys.
+func (p *Play) openStandbys(ctx context.Context) error {
+	_, err := p.Lab.SQL(ctx, p.Primary,
+		"select pg_terminate_backend(pid) from pg_locks where relation = 'lab_long'::regclass")
+	if err != nil {
+		return err
+	}
+	return lab.Await(ctx, guaranteedTime, time.Second, func(ctx context.Context) error {
+		_, err := p.Lab.SQL(ctx, p.Primary, "checkpoint")
+		return errors.Join(err, p.eachOf(p.nodes(), func(node string) error {
+			_, err := p.Lab.SQL(ctx, node, "select 1")
+			return err
+		}))
+	})
 }
 
 func (p *Play) passNight(ctx context.Context, plan Plan) error {
