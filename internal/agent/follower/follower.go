@@ -66,9 +66,6 @@ const (
 	// authorWait is how long a new primary waits for a change that only its predecessor has.
 	authorWait = time.Minute
 
-	// repeatShare is the share of a monitor's time for a run that is repeated.
-	repeatShare = 0.8
-
 	// mostNamed is how many problems a node publishes, and how many items a line of its log names.
 	mostNamed = 10
 )
@@ -191,12 +188,12 @@ func (f *Follower) run(ctx context.Context, m follow.Member, announced string) {
 	}
 }
 
-// forRun returns the context for a run. Each run begins its trials anew, so after a failure it gets most of a monitor's
-// time, or a slow machine would never finish one. A standby that does not stream gets no more than the first time,
-// because a failover may wait for its monitor.
+// forRun returns the context for a run. Each run begins its trials anew, so after a failure it gets more time. Most of
+// the monitor's would be too much: on a slow machine the monitor would then time out, and the standby be restarted. A
+// standby that does not stream gets no more than the first time, because a failover may wait for its monitor.
 func (f *Follower) forRun(ctx context.Context, m follow.Member) (context.Context, context.CancelFunc) {
 	if f.State.Get().FollowFailures > 0 && m.Streams {
-		return timing.ForSlowStep(ctx, repeatShare)
+		return timing.ForSlowStep(ctx, timing.MonitorShare)
 	}
 	return f.Settings.ForChange(ctx)
 }

@@ -13,7 +13,7 @@ import (
 	"pgsqlms/internal/sys/runner"
 )
 
-// slowMachine needs half of a monitor's time for its trials.
+// slowMachine needs two fifths of a monitor's time for its trials.
 type slowMachine struct {
 	agenttest.FakeInstance
 	followed bool
@@ -24,7 +24,7 @@ const monitorTime = 10 * time.Second
 func (*slowMachine) AlteredAt(context.Context) time.Time { return time.Time{} }
 
 func (m *slowMachine) Follow(ctx context.Context, _ follow.Member) (follow.Result, error) {
-	err := runner.Pause(ctx, monitorTime/2)
+	err := runner.Pause(ctx, monitorTime*2/5)
 	m.followed = err == nil
 	return follow.Result{}, err
 }
