@@ -1,6 +1,6 @@
 // Command pgsqlms is the resource agent ocf:heartbeat:pgsqlms. Pacemaker runs it with an action as its only argument,
 // and everything else in the environment. An administrator runs the same program with a command, such as status. Under
-// the name pgsqlms-ip, it is the agent of a virtual IP.
+// the name pgsqlms-ip, it is the agent of a virtual IP, and as fence_pgsqlms a fence agent.
 //
 //go:debug fips140=off
 package main
@@ -18,9 +18,11 @@ import (
 	"pgsqlms/internal/commands"
 	"pgsqlms/internal/commands/alert"
 	"pgsqlms/internal/commands/cli"
+	"pgsqlms/internal/commands/leasing"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/store/recordfile"
+	"pgsqlms/internal/sys/background"
 	"pgsqlms/internal/sys/names"
 	"pgsqlms/internal/virtualip"
 	"pgsqlms/metadata"
@@ -31,8 +33,23 @@ func main() {
 		os.Exit(runAddressAgent())
 	}
 	names.Default.Books = recordfile.AddressBook(os.Environ(), "*")
-	names.Default.Links = crm.New(os.Getenv("HA_SBIN_DIR"), os.Environ()).LinkReader()
-	os.Exit(run(os.Args[1:], os.Environ(), os.Stdout, os.Stderr))
+	cluster := crm.New(os.Getenv("HA_SBIN_DIR"), os.Environ())
+	names.Default.Links = cluster.LinkReader()
+	switch {
+	case filepath.Base(os.Args[0]) == crm.LeaseAgent:
+		os.Exit(leasing.FenceAgent(context.Background(), cluster, os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
+	case len(os.Args) == 2 && os.Args[1] == string(background.HoldLease):
+		holdLease(cluster)
+	default:
+		os.Exit(run(os.Args[1:], os.Environ(), os.Stdout, os.Stderr))
+	}
+}
+
+func holdLease(cluster *crm.Cluster) {
+	req := ocf.ParseRequest(os.Args[1:], os.Environ(), time.Now())
+	log := ocf.NewLogger(metadata.Name, req.Instance, os.Environ(), os.Stderr, false)
+	defer log.Close()
+	leasing.Hold(context.Background(), cluster, req, os.Environ(), log)
 }
 
 func runAddressAgent() int {

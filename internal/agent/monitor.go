@@ -15,6 +15,7 @@ import (
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/sys/background"
 )
 
 // monitor reports the state of the instance. While PostgreSQL answers, that costs one connection and no other process,
@@ -30,9 +31,29 @@ func (a *agent) monitor(ctx context.Context) (ocf.ExitCode, error) {
 		a.SelfTest.AfterFailure(ctx, err)
 	}
 	if code == ocf.RunningPromoted && a.Req.RolePromoted() {
+		a.ensureLeaseHolder(ctx)
 		a.publishClients(ctx)
 	}
 	return code, err
+}
+
+// ensureLeaseHolder starts the process that holds a primary's lease, and gives its virtual IPs up with the quorum. A
+// new primary's clients come first.
+func (a *agent) ensureLeaseHolder(ctx context.Context) {
+	hasJob := a.Nodes.HasLeaseDevice() || len(a.Nodes.OwnAddresses()) > 0
+	if hasJob && !system.Within(a.Host, a.Server.PromotedAt(), timing.NewPrimaryWarmup) {
+		if err := a.Launcher.Start(ctx, background.HoldLease); err != nil {
+			a.Log.Debugf("the loss of the quorum is left to Pacemaker: %v", err)
+		}
+	}
+}
+
+// liftGate ends the silence that the lease of an earlier primary on this node has left. That primary has ended, and
+// Pacemaker has decided anew.
+func (a *agent) liftGate() {
+	if a.Nodes.HasLeaseDevice() {
+		a.Host.LiftGate(a.Conf.Port)
+	}
 }
 
 // publishClients needs neither PostgreSQL nor its storage: pools open the most connections while those are in trouble.

@@ -98,6 +98,10 @@ func processes() []process {
 			name: background.RepairStandby, // package commands runs it
 			lock: func(a *assembly.Parts) string { return journal.RepairLock(a.RunDir, a.Req.Instance) },
 		},
+		{
+			name: background.HoldLease, // package leasing runs it
+			lock: func(a *assembly.Parts) string { return background.LeaseLock(a.RunDir, a.Req.Instance) },
+		},
 		{name: background.KeepPools}, // package commands starts and runs it
 	}...)
 }

@@ -75,6 +75,7 @@ func (a *agent) promoteStandby(ctx context.Context) (ocf.ExitCode, error) {
 		return reason.Refuse(err)
 	}
 	failpoint.Hit("promote-decided")
+	a.liftGate()
 
 	if err := a.promoteServer(ctx, attempt); err != nil {
 		startup, goesOn := a.Promoter.GoesOn(attempt, err)

@@ -61,6 +61,7 @@ func (a *agent) startStopped(ctx context.Context) (ocf.ExitCode, error) {
 	if err := a.Server.EndOrphans(ctx); err != nil {
 		return reason.Refuse(err)
 	}
+	a.liftGate()
 	control, err := a.DB.Control(ctx)
 	if err != nil {
 		return reason.Refuse(a.Req.SoftenIfLate(reason.Control.Because(err, a.Conf.DataDir)))

@@ -37,10 +37,9 @@ func (d FenceDevice) Names(node string) bool {
 
 func (r reader) fenceDevices() (found []FenceDevice) {
 	eachPrimitive(r.root, func(e, template *etree.Element) {
-		if agentAttribute(e, template, "class") == "stonith" {
-			found = append(found, FenceDevice{
-				attr(e, "id"), agentAttribute(e, template, "type"), r.resource(e, template).Params,
-			})
+		agent := agentAttribute(e, template, "type")
+		if agentAttribute(e, template, "class") == "stonith" && agent != LeaseAgent {
+			found = append(found, FenceDevice{attr(e, "id"), agent, r.resource(e, template).Params})
 		}
 	})
 	return found

@@ -2,6 +2,7 @@ package virtualip
 
 import (
 	"cmp"
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -85,11 +86,25 @@ func forgetClosed(ip netip.Addr, list Connections) {
 	closed, _ := sockets(ip, netlink.TCP_TIME_WAIT)
 	for c, named := range closed {
 		if list.Has(c) {
-			request := nl.NewNetlinkRequest(nl.SOCK_DESTROY, unix.NLM_F_ACK)
-			request.AddData(&named)
-			_, _ = request.Execute(unix.NETLINK_INET_DIAG, 0) // not every kernel can; see longestPause
+			destroy(named) // otherwise see longestPause
 		}
 	}
+}
+
+// destroy ends a socket, and resets its connection if that is open. Not every kernel can.
+func destroy(named diagRequest) {
+	request := nl.NewNetlinkRequest(nl.SOCK_DESTROY, unix.NLM_F_ACK)
+	request.AddData(&named)
+	_, _ = request.Execute(unix.NETLINK_INET_DIAG, 0)
+}
+
+// GiveUp resets the connections to an address of this node, and removes it. The resets need the address.
+func GiveUp(ctx context.Context, ip netip.Addr) error {
+	established, err := sockets(ip, netlink.TCP_ESTABLISHED)
+	for _, named := range established {
+		destroy(named)
+	}
+	return errors.Join(err, remove(ctx, ip))
 }
 
 // maxText bounds the text of a list. That is room for 5,000 connections of a few machines, or 1,200 machines with IPv4.

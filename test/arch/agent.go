@@ -39,6 +39,7 @@ var belowAgent = []string{
 	"internal/resource/nodereport", "internal/resource/parameters", "internal/resource/topology",
 	"internal/store/journal", "internal/store/recordfile", "internal/sys/background", "internal/sys/failpoint",
 	"internal/sys/runner", "internal/virtualip", "metadata", "internal/pg/blocks", "internal/pg/follow",
+	"internal/sys/gate",
 }
 
 // floorsBelow returns the packages on the floors below that of from. If from has no floor, it returns all, and false.

@@ -21,8 +21,16 @@ var mayImport = map[string][]string{
 	"cmd/pgsqlms": {
 		"internal/agent", "internal/commands", "internal/commands/alert", "internal/commands/cli", "internal/crm",
 		"internal/election", "internal/ocf", "internal/pg", "internal/pg/wal", "internal/store/recordfile",
+		"internal/sys/runner", "internal/virtualip", "metadata", "internal/commands/leasing", "internal/sys/background",
+	},
+
+	"internal/commands/leasing": {
+		"internal/commands/survey", "internal/crm", "internal/election", "internal/ocf", "internal/pg",
+		"internal/resource/lease", "internal/store/journal", "internal/sys/background", "internal/sys/gate",
 		"internal/sys/runner", "internal/virtualip", "metadata",
 	},
+	"internal/resource/lease": {"internal/crm", "internal/election", "internal/resource/parameters", "metadata"},
+	"internal/sys/gate":       {"internal/sys/runner"},
 
 	"internal/virtualip": {
 		"internal/sys/background", "internal/store/recordfile", "internal/ocf", "internal/sys/runner", "metadata",
@@ -37,7 +45,7 @@ var mayImport = map[string][]string{
 		"internal/sys/runner",
 	},
 	"internal/commands/setup": {
-		"internal/pg/blocks", "internal/pg/follow",
+		"internal/pg/blocks", "internal/pg/follow", "internal/resource/lease",
 		"internal/commands/diagnosis", "internal/commands/setup/hba", "internal/commands/setup/host",
 		"internal/commands/setup/local", "internal/commands/setup/network", "internal/commands/setup/pcs",
 		"internal/commands/setup/plan", "internal/commands/survey", "internal/crm", "internal/election", "internal/ocf",

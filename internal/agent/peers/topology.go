@@ -28,6 +28,8 @@ type TopologyState struct {
 	OwnAddresses    []crm.Address   `json:"ownAddresses,omitempty"`
 	ResourceIPs     crm.ResourceIPs `json:"resourceIPs,omitempty"`
 
+	HasLeaseDevice bool `json:"leaseDevice,omitempty"`
+
 	AnnouncedChanges string `json:"announcedChanges,omitempty"`
 }
 
@@ -64,6 +66,9 @@ func (r *TopologyReader) AwaitAddressesGone(ctx context.Context) bool {
 		return !slices.ContainsFunc(r.OwnAddresses(), func(a crm.Address) bool { return own.HasAny(a.IP) }), err
 	}) == nil
 }
+
+// HasLeaseDevice reports whether the cluster has a crm.CIB.LeaseDevice, as of Last.
+func (r *TopologyReader) HasLeaseDevice() bool { return r.State.Get().HasLeaseDevice }
 
 // AnnouncedChanges returns the value of crm.ChangesProperty, as of Last.
 func (r *TopologyReader) AnnouncedChanges() string { return r.State.Get().AnnouncedChanges }
@@ -121,6 +126,7 @@ func (r *TopologyReader) Read(ctx context.Context) (topology.Topology, error) {
 	r.State.Update(func(st *TopologyState) {
 		*st = TopologyState{Topology: t, TopologyReadAt: r.Host.Now(), TopologyCIBSaved: saved, TopologyByRule: byRule}
 		st.LinkedAddresses = cib.LinkedAddresses(r.Req.Instance, r.Req.Node())
+		st.HasLeaseDevice = cib.LeaseDevice() != ""
 		st.AnnouncedChanges = cib.Properties[crm.ChangesProperty(r.Req.Instance)]
 		st.OwnAddresses, st.ResourceIPs = cib.OwnAddresses(r.Req.Instance, r.Req.Node()), cib.ResourceIPs()
 	})

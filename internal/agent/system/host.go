@@ -44,6 +44,8 @@ type Host interface {
 	Connections(ip netip.Addr) (virtualip.Connections, error)
 	// StoreClients writes the values of virtualip.ClientsAttribute for the resource of an address to the disk.
 	StoreClients(address string, values map[string]string) error
+	// LiftGate lifts the gate.Gate of a port.
+	LiftGate(port int)
 	// ResumePool resumes a PgBouncer, and tries again until ctx ends.
 	ResumePool(ctx context.Context, conninfo string) error
 }

@@ -19,6 +19,7 @@ import (
 	"pgsqlms/internal/store/journal"
 	"pgsqlms/internal/store/recordfile"
 	"pgsqlms/internal/sys/background"
+	"pgsqlms/internal/sys/gate"
 	"pgsqlms/internal/sys/names"
 	"pgsqlms/internal/sys/runner"
 	"pgsqlms/internal/virtualip"
@@ -82,6 +83,8 @@ func (localHost) Connections(ip netip.Addr) (virtualip.Connections, error) {
 func (h localHost) StoreClients(address string, values map[string]string) error {
 	return virtualip.StoreClients(recordfile.Clients(h.environ, address), values)
 }
+
+func (localHost) LiftGate(port int) { gate.Gate{Port: port}.Lift() }
 
 func (h localHost) ResumePool(ctx context.Context, conninfo string) error {
 	p, err := pgbouncer.New(conninfo, h.environ)

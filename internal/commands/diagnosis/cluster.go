@@ -142,7 +142,8 @@ func underWay(d *Diagnosis, instances []crm.Instance) []Case {
 func fenceDevices(d *Diagnosis) (up, down []string) {
 	for _, i := range d.State.Instances {
 		switch {
-		case !strings.HasPrefix(i.Agent, "stonith:"), i.Agent == "stonith:"+crm.WatchdogAgent:
+		case !strings.HasPrefix(i.Agent, "stonith:"), i.Agent == "stonith:"+crm.WatchdogAgent,
+			i.Agent == "stonith:"+crm.LeaseAgent:
 		case (i.Role == crm.RoleStarted || i.Pending == crm.Starting) && !i.Failed:
 			// as when it moves away from a lost node
 			up = append(up, i.Resource+" on "+i.Node)

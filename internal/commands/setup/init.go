@@ -243,6 +243,7 @@ func (p *initPlanner) finish(ctx context.Context) error {
 	p.restoreColocation()
 	p.addUpdates(p.CIB.Restorations(p.Primitive, recommendedOperations())...)
 	p.addUpdates(p.CIB.AddressesOf(p.Primitive).UpdateOfOwn())
+	p.addLeaseDevice(ctx, false)
 	p.adviseJoin(slices.DeleteFunc(p.others(), func(node string) bool { return !p.CIB.AwaitsJoin(p.Primitive, node) }))
 	primary := p.Primary()
 	if primary == "" && p.Primitive.Params[metadata.RemotePrimary] != "" { // a standby site promotes no node

@@ -122,6 +122,7 @@ func (p *joinPlanner) keepMember(ctx context.Context) error {
 		p.addCleanup(p.Resource)
 		p.addWaitForStreaming()
 	}
+	p.addLeaseDevice(ctx, false)
 	return nil
 }
 
@@ -214,7 +215,7 @@ func (p *joinPlanner) ownEdits(rules string, more ...conftext.Setting) []plan.Ed
 }
 
 // admit appends the last steps, which let Pacemaker start the standby.
-func (p *joinPlanner) admit(context.Context) error {
+func (p *joinPlanner) admit(ctx context.Context) error {
 	clone := p.Primitive.Clone
 	for _, a := range p.CIB.VirtualIPs(p.Primitive) {
 		if !p.network.IsNear(a) {
@@ -244,6 +245,7 @@ func (p *joinPlanner) admit(context.Context) error {
 		p.AddChange(text+" again", crm.UnbanAfterJoin(clone, p.Node))
 	}
 	p.addWaitForStreaming()
+	p.addLeaseDevice(ctx, true)
 	if p.usesOwnRole() {
 		p.Remember = p.CopyBlocks
 	}

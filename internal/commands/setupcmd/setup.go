@@ -58,7 +58,8 @@ func lockSetup() (io.Closer, error) {
 }
 
 func thisMachine(c *cli.Call) local.Machine {
-	return local.Machine{Cluster: survey.NewSurveyor(c.Environ, c.Resource).Cluster, Environ: c.Environ}
+	cluster := survey.NewSurveyor(c.Environ, c.Resource).Cluster
+	return local.Machine{Cluster: cluster, Environ: c.Environ, Version: c.Version}
 }
 
 // setupProcedure is the procedure of init and join.

@@ -32,7 +32,7 @@ func (s Surveyor) Here(ctx context.Context, node string) (Survey, error) {
 
 // Open returns this node's instance of a known resource.
 func (s Surveyor) Open(ctx context.Context, r crm.Resource) (Instance, error) {
-	i, err := openInstance(ctx, r)
+	i, err := OpenInstance(ctx, r)
 	i.Hanging = s.Hanging
 	return i, err
 }

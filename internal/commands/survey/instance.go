@@ -42,8 +42,8 @@ func wrongParameter(r crm.Resource, name string, why error) error {
 	return OpenError{Parameter: name, Err: fmt.Errorf("parameter %s of %s: %w", name, r.Name, why)}
 }
 
-// openInstance builds the local instance from the resource's parameters. It does not query it yet.
-func openInstance(ctx context.Context, r crm.Resource) (Instance, error) {
+// OpenInstance builds the local instance from the resource's parameters. It does not query it yet.
+func OpenInstance(ctx context.Context, r crm.Resource) (Instance, error) {
 	if err := undecided(r); err != nil {
 		return Instance{}, OpenError{Err: err}
 	}

@@ -35,6 +35,6 @@ func (s Surveyor) systemUser(ctx context.Context) (runner.User, error) {
 			return runner.User{}, err
 		}
 	}
-	i, err := openInstance(ctx, f.Resource)
+	i, err := OpenInstance(ctx, f.Resource)
 	return i.User, err
 }

@@ -229,7 +229,7 @@ func (s Surveyor) Begin(ctx context.Context, now time.Time) (Survey, error) {
 			f.Resource.Name)
 	}
 	s.askParameters(ctx, &f)
-	if f.Instance, err = openInstance(ctx, f.Resource); err != nil {
+	if f.Instance, err = OpenInstance(ctx, f.Resource); err != nil {
 		f.Local.Err = err
 	}
 	f.Instance.Hanging = s.Hanging

@@ -202,3 +202,10 @@ func Unanswered(err error) string {
 	}
 	return oneLine(err)
 }
+
+// IsEndedByServer reports whether the server has closed the session. A reset does not count: a firewall may send that.
+func IsEndedByServer(err error) bool {
+	said, isServers := errors.AsType[*pgconn.PgError](err)
+	isFatal := isServers && said.SeverityUnlocalized == "FATAL"
+	return isFatal || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF)
+}

@@ -1,6 +1,8 @@
 package background
 
 import (
+	"path/filepath"
+
 	"pgsqlms/internal/store/journal"
 	"pgsqlms/metadata"
 )
@@ -24,8 +26,14 @@ const (
 	StoreJournal       Name = journal.StoreAction
 	StoreClients       Name = "store-clients"
 	StoreRecord        Name = "store-record"
+	HoldLease          Name = "hold-lease"
 	RepairStandby      Name = metadata.RepairProcess
 	KeepPools          Name = "keep-pools"
 	ResumePools        Name = "resume-pools"
 	AnnounceAddress    Name = "announce-address" // of the agent of the virtual IP
 )
+
+// LeaseLock returns the file in a directory below /run that the process HoldLease of a resource locks.
+func LeaseLock(dir, resource string) string {
+	return filepath.Join(dir, "pgsqlms-"+journal.FileName(resource)+".lease")
+}

@@ -167,6 +167,8 @@ func (view) ChangeLog(string) string { return "" }
 
 func (view) StoreClients(string, map[string]string) error { return nil }
 
+func (view) LiftGate(int) {}
+
 func (view) Networks() (names.Networks, error) { return nil, nil }
 
 func (view) AddressBook(string) system.AddressBook { return emptyBook{} }

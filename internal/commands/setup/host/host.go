@@ -28,6 +28,7 @@ type Editor struct {
 
 // Prepare appends the steps that make the operating system fit for an instance with files in these directories.
 func (h Editor) Prepare(ctx context.Context, dirs []string) error {
+	h.linkFenceAgent()
 	if err := h.prepareUnits(ctx, dirs, true); err != nil {
 		return err
 	}

@@ -93,4 +93,7 @@ func (h Editor) dropIn(unit string) string {
 }
 
 // MendUnits is prepareUnits for a node that may have been set up by hand, and then gets no drop-in of the resource.
-func (h Editor) MendUnits(ctx context.Context) error { return h.prepareUnits(ctx, nil, h.IsPrepared()) }
+func (h Editor) MendUnits(ctx context.Context) error {
+	h.linkFenceAgent()
+	return h.prepareUnits(ctx, nil, h.IsPrepared())
+}

@@ -211,5 +211,6 @@ func (m Machine) BootUnits(ctx context.Context, l Layout) []string {
 type Machine struct {
 	Cluster *crm.Cluster
 	Environ []string
+	Version string // this program's
 	Root    string // is put before the paths that distributions fix; empty except in tests
 }

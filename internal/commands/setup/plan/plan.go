@@ -139,8 +139,12 @@ func (b *Builder) AddProgram(text string, user *runner.User, path string, args .
 
 // AddChange appends a step that changes the CIB.
 func (b *Builder) AddChange(text string, change crm.Change) {
-	script := "cibadmin " + shell.Line(change.Args...) + " --xml-pipe " + shell.Input(change.XML)
-	b.Add(text, script, func(ctx context.Context) error { return b.Cluster.Apply(ctx, change) })
+	b.Add(text, ChangeByHand(change), func(ctx context.Context) error { return b.Cluster.Apply(ctx, change) })
+}
+
+// ChangeByHand returns the command that changes the CIB.
+func ChangeByHand(change crm.Change) string {
+	return "cibadmin " + shell.Line(change.Args...) + " --xml-pipe " + shell.Input(change.XML)
 }
 
 // ByHand returns the command line that runs a program.

@@ -1,0 +1,208 @@
+package leasing
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/netip"
+	"os"
+	"sync"
+	"syscall"
+	"time"
+
+	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/resource/lease"
+	"pgsqlms/internal/store/journal"
+	"pgsqlms/internal/sys/background"
+	"pgsqlms/internal/sys/gate"
+	"pgsqlms/internal/sys/runner"
+)
+
+const (
+	// toolTimeout bounds a query to Pacemaker or Corosync, and the connections to the standbys.
+	toolTimeout = 5 * time.Second
+
+	// retryPause is the time between two attempts to get a lease.
+	retryPause = 2 * time.Second
+
+	// planInterval is how long a plan is trusted while the CIB's file stays the same, as it does on a full disk.
+	planInterval = time.Minute
+
+	// niceness lets the process renew the lease on a machine whose CPUs are busy.
+	niceness = -10
+)
+
+// plan is what the cluster's configuration asks of the process.
+type plan struct {
+	readAt, cibSaved time.Time
+
+	isManaged bool         // Pacemaker manages this node's instance
+	stops     bool         // and stops it when the quorum is lost
+	addresses []netip.Addr // the virtual IPs
+	standbys  []string     // those of the lease; none if there is to be no lease
+	terms     lease.Terms
+}
+
+// holder is the process on the primary's node.
+type holder struct {
+	cluster  *crm.Cluster
+	log      *ocf.Logger
+	resource string
+	node     string
+	db       *pg.Instance
+	gate     gate.Gate
+
+	lastTrouble string // which was logged
+
+	mu         sync.Mutex // also orders the gate's opening and the loss of the quorum
+	plan       plan
+	lostQuorum bool
+}
+
+// Hold is the background process background.HoldLease, which a primary's monitor starts. It ends with the postmaster,
+// or when Pacemaker no longer manages the instance.
+func Hold(ctx context.Context, cluster *crm.Cluster, req ocf.Request, environ []string, log *ocf.Logger) {
+	runDir := cmp.Or(runner.Variable(environ, "HA_RSCTMP"), journal.DefaultRecentDir)
+	lock, err := runner.TryLock(background.LeaseLock(runDir, req.Instance))
+	if err != nil {
+		return // another such process is running
+	}
+	defer lock.Close()
+	_ = syscall.Setpriority(syscall.PRIO_PGRP, 0, niceness) // a container may forbid it
+	h := &holder{cluster: cluster, log: log, resource: req.Instance}
+	if err := h.run(ctx); err != nil {
+		log.Debugf("this primary holds no lease: %v", err)
+		_ = runner.Pause(ctx, retryPause) // the next monitor starts another process
+	}
+}
+
+func (h *holder) run(ctx context.Context) error {
+	if err := h.open(ctx); err != nil {
+		return err
+	}
+	postmaster, err := h.db.Watch()
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() {
+		_ = postmaster.Ended(ctx)
+		cancel()
+	}()
+	if err := h.readPlan(ctx); err != nil {
+		return err
+	}
+	go h.watchQuorum(ctx)
+	go h.watchPlan(ctx)
+	defer h.removeGate(ctx)
+	for p := h.current(); p.isManaged && ctx.Err() == nil; p = h.current() {
+		if len(p.standbys) > 0 {
+			h.noteTrouble(h.holdLease(ctx, p))
+		}
+		_ = runner.Pause(ctx, retryPause)
+	}
+	return nil
+}
+
+// open finds the instance.
+func (h *holder) open(ctx context.Context) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, toolTimeout)
+	defer cancel()
+	if h.node, err = h.cluster.NodeName(ctx); err != nil {
+		return err
+	}
+	cib, err := h.cluster.CIB(ctx)
+	if err != nil {
+		return err
+	}
+	r, _ := cib.Resource(h.resource)
+	instance, err := survey.OpenInstance(ctx, r)
+	h.db, h.gate = instance.Instance, gate.Gate{Port: survey.Parameters(r).Port}
+	return err
+}
+
+func (h *holder) current() plan {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.plan
+}
+
+// watchPlan reads the plan again when the configuration has changed. Without an answer the last plan holds.
+func (h *holder) watchPlan(ctx context.Context) {
+	for runner.Pause(ctx, lease.Interval) == nil {
+		if p := h.current(); !cibSaved().Equal(p.cibSaved) || time.Since(p.readAt) > planInterval {
+			_ = h.readPlan(ctx)
+		}
+	}
+}
+
+func cibSaved() time.Time {
+	info, err := os.Stat(crm.CIBFile)
+	if err != nil {
+		return time.Time{}
+	}
+	return info.ModTime()
+}
+
+func (h *holder) readPlan(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, toolTimeout)
+	defer cancel()
+	p := plan{readAt: time.Now(), cibSaved: cibSaved()}
+	cib, err := h.cluster.CIB(ctx)
+	if err != nil {
+		return err
+	}
+	state, err := h.cluster.State(ctx)
+	if err != nil {
+		return err
+	}
+	r, exists := cib.Resource(h.resource)
+	instance, isShown := state.On(h.resource, h.node)
+	p.isManaged = exists && !state.Maintenance && (!isShown || instance.Managed)
+	p.stops = p.isManaged && cib.NoQuorumPolicy() == crm.NoQuorumStop
+	for _, a := range cib.OwnAddresses(h.resource, h.node) {
+		if a.IP.IsValid() {
+			p.addresses = append(p.addresses, a.IP)
+		}
+	}
+	if p.isManaged && cib.TriesLeaseFirst(h.node) && lease.Unsuitable(cib, r) == nil {
+		detection, err := h.cluster.Detection(ctx)
+		if err != nil {
+			return err
+		}
+		report, err := h.db.Report(ctx)
+		if err != nil {
+			return err
+		}
+		if _, wait := cib.WatchdogWait(); !report.HasUsersList() { // with sync=auto, only the primary can tell
+			p.standbys, p.terms = others(cib.NodeNames, h.node), lease.TermsFor(detection.Total(), wait)
+		}
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.plan = p
+	return nil
+}
+
+// noteTrouble logs why there is no lease, once for each reason.
+func (h *holder) noteTrouble(err error) {
+	if err == nil || errors.Is(err, context.Canceled) {
+		h.lastTrouble = ""
+	} else if text := runner.FirstLine(err.Error()); text != h.lastTrouble {
+		h.lastTrouble = text
+		h.log.Infof("this primary holds no lease for now, so its failover would wait for the watchdog: %s", text)
+	}
+}
+
+// removeGate leaves a gate whose timers run: the standbys may rely on it.
+func (h *holder) removeGate(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), toolTimeout)
+	defer cancel()
+	if h.gate.IsInstalled() && !h.gate.IsGuarded() {
+		_ = h.gate.Remove(ctx) // without its timers it does nothing
+	}
+}

@@ -1,0 +1,108 @@
+package crm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/beevik/etree"
+)
+
+// LeaseAgent is the name under which this program is a fence agent. Its device resets no node: it confirms that the
+// lease of a lost primary has run out. So it is not among the FenceDevices.
+const LeaseAgent = "fence_pgsqlms"
+
+// LeaseDevice returns the name of the device with the LeaseAgent, or "" if there is none.
+func (c CIB) LeaseDevice() (name string) {
+	if c.root == nil {
+		return ""
+	}
+	eachPrimitive(c.root, func(e, template *etree.Element) {
+		if agentAttribute(e, template, "type") == LeaseAgent {
+			name = attr(e, "id")
+		}
+	})
+	return name
+}
+
+// TriesLeaseFirst reports whether the LeaseDevice is a node's first level of fencing, and its watchdog the second. The
+// administrator may have disabled the device.
+func (c CIB) TriesLeaseFirst(node string) bool {
+	name, isDisabled := c.LeaseDevice(), false
+	c.withPrimitive(name, func(e, template *etree.Element) {
+		isDisabled = strings.EqualFold(c.reader("").resource(e, template).Meta["target-role"], "Stopped")
+	})
+	return !isDisabled && slices.EqualFunc(c.FencingLevels(node), [][]string{{name}, {WatchdogDevice}}, slices.Equal)
+}
+
+// MayGetLeaseDevice reports whether the cluster has no fence device and no levels yet, and a Pacemaker that takes the
+// watchdog as a level. That is 2.1.2 or newer.
+func (c CIB) MayGetLeaseDevice() bool {
+	hasLevels := slices.ContainsFunc(c.NodeNames, func(node string) bool { return len(c.FencingLevels(node)) > 0 })
+	isRecent := parseFeatureSet(c.FeatureSet()).atLeast(featureSet{3, 13})
+	return isRecent && c.WatchdogFencing() && len(c.FenceDevices) == 0 && c.LeaseDevice() == "" && !hasLevels
+}
+
+// NewLeaseDevice returns the change that adds the device for a resource, and those levels for every node, also a future
+// one. Levels that name a node take their place.
+//
+// The device has no monitor, which could only fail. It is tried once, because the watchdog's time begins after it.
+func NewLeaseDevice(resource string) Change {
+	name, configuration := resource+"-lease", etree.NewElement("configuration")
+	device := addElement(part(configuration, "resources"), "primitive", "id", name, "class", "stonith",
+		"type", LeaseAgent)
+	addSet(device, "instance_attributes", name+"-instance_attributes", name+"-instance_attributes", values{
+		"pcmk_host_check": "none", "pcmk_reboot_retries": "1", "pcmk_off_retries": "1",
+		"pcmk_reboot_timeout": "10s", "pcmk_off_timeout": "10s",
+	})
+	addSet(device, "meta_attributes", name+"-meta", name, values{"resource-stickiness": "100"})
+	for i, level := range []string{name, WatchdogDevice} {
+		index := strconv.Itoa(i + 1)
+		addElement(part(configuration, "fencing-topology"), "fencing-level", "id", name+"-level-"+index,
+			"target-pattern", ".*", "index", index, "devices", level)
+	}
+	return changeOf(configuration, "--modify", "--scope", "configuration")
+}
+
+// RingDir is where Corosync writes the id of each new membership.
+const RingDir = "/var/lib/corosync"
+
+// Ring returns that id, as bytes that are only good for a comparison.
+func Ring() (string, error) {
+	paths, _ := filepath.Glob(RingDir + "/ringid_*") // the pattern is valid
+	if len(paths) == 0 {
+		return "", errors.New(RingDir + " has no id of a membership")
+	}
+	var all []byte
+	for _, path := range paths {
+		id, err := os.ReadFile(path)
+		if err != nil {
+			return "", err
+		}
+		all = append(all, id...)
+	}
+	return string(all), nil
+}
+
+// AwaitTokenRound returns when Corosync's token has gone round since the call. attrd shows a value only after Corosync
+// has delivered it, for which this node needs the token. One such visit may be by a token that was already here, so
+// there are two. attribute is a private one that serves nothing else.
+func (c *Cluster) AwaitTokenRound(ctx context.Context, node, attribute string, marks [2]string) error {
+	for _, mark := range marks {
+		if err := c.SetPrivate(ctx, node, attribute, mark); err != nil {
+			return err
+		}
+		for shown := ""; shown != mark; { // each query takes some milliseconds, and fails when ctx has ended
+			var err error
+			if shown, _, err = c.Private(ctx, node, attribute); err != nil {
+				return fmt.Errorf("Corosync has not delivered a message: %w", err) //nolint:staticcheck // a name
+			}
+		}
+	}
+	return nil
+}
