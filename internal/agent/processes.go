@@ -2,11 +2,13 @@ package agent
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"pgsqlms/internal/agent/archive"
 	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/clients"
+	"pgsqlms/internal/agent/follower"
 	"pgsqlms/internal/agent/leftover"
 	"pgsqlms/internal/agent/outsider"
 	"pgsqlms/internal/agent/server/replay"
@@ -33,7 +35,7 @@ type process struct {
 
 // processes returns the table of all background processes. Package background starts them.
 func processes() []process {
-	return append(storingProcesses(), []process{
+	return slices.Concat(storingProcesses(), commandsProcesses(), []process{
 		{
 			name:      background.WatchPostmaster, // package claim takes its lock
 			unbounded: watchPostmaster,
@@ -74,6 +76,12 @@ func processes() []process {
 			run:     func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Outsiders.RunTrial(ctx) },
 		},
 		{
+			name:    background.TryChanges,
+			lock:    func(a *assembly.Parts) string { return a.Dir.Path(follower.LockSuffix) },
+			timeout: follower.TrialTimeout,
+			run:     func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Follower.Try(ctx) },
+		},
+		{
 			name:    background.LookUpNames,
 			lock:    func(a *assembly.Parts) string { return a.Dir.Path(upstream.LockSuffix) },
 			timeout: upstream.LookupTimeout,
@@ -94,6 +102,12 @@ func processes() []process {
 			name: background.FindCause,
 			run:  func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Cause.Find(ctx) },
 		},
+	})
+}
+
+// commandsProcesses returns those whose code is in the packages of the commands.
+func commandsProcesses() []process {
+	return []process{
 		{
 			name: background.RepairStandby, // package commands runs it
 			lock: func(a *assembly.Parts) string { return journal.RepairLock(a.RunDir, a.Req.Instance) },
@@ -103,7 +117,7 @@ func processes() []process {
 			lock: func(a *assembly.Parts) string { return background.LeaseLock(a.RunDir, a.Req.Instance) },
 		},
 		{name: background.KeepPools}, // package commands starts and runs it
-	}...)
+	}
 }
 
 // storingProcesses returns those that write to a disk, so that no action hangs with it.

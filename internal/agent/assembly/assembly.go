@@ -160,6 +160,7 @@ func (a *Parts) Wire() {
 	view := server.NewView(a.Env, a.Dir, section[server.State](a), section[replay.State](a))
 	a.Server = &server.Server{View: view, Open: a.Open, Claim: a.Claim, Settings: a.Settings, Templates: a.Templates}
 	a.Follower = &follower.Follower{
+		Launcher: a.Launcher, Dir: a.Dir,
 		Env: a.Env, State: section[follower.State](a), Attributes: a.Attributes, Nodes: a.Nodes, Server: view,
 		Settings: a.Settings, Templates: a.Templates, TLS: a.TLS,
 	}

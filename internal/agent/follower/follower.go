@@ -19,9 +19,11 @@ import (
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/follow"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/settings"
+	"pgsqlms/internal/sys/background"
 	"pgsqlms/internal/sys/runner"
 	"pgsqlms/metadata"
 )
@@ -36,6 +38,8 @@ type Follower struct {
 	Settings   *server.SettingsKeeper
 	Templates  *template.Keeper
 	TLS        *encryption.Enforcer
+	Launcher   *background.Launcher
+	Dir        *state.Dir
 }
 
 // State is this package's part of the state file.
@@ -52,6 +56,12 @@ type State struct {
 
 // KeptByStart returns the part of the state that survives a start, a stop or a change of role.
 func (s State) KeptByStart() State { return State{Unfollowed: s.Unfollowed} }
+
+const (
+	// LockSuffix names the file that the process which makes the trials locks, and TrialTimeout bounds that process.
+	LockSuffix   = ".trying"
+	TrialTimeout = 5 * time.Minute
+)
 
 const (
 	failurePause = 5 * time.Second
@@ -84,9 +94,15 @@ func (f *Follower) Monitor(ctx context.Context, status query.Status) {
 	altered := f.DB.AlteredAt(looking)
 	seen := fmt.Sprint(status.ConfigLoaded, altered.UnixNano(), m.Timeline, m.Streams, f.Conf.FollowConfiguration)
 	announced, last := f.announced(ctx), f.State.Get()
-	if seen != last.FollowSeen || announced != last.FollowAnnounced || f.isRetryDue() {
-		f.State.Update(func(s *State) { s.FollowSeen = seen })
-		f.run(ctx, f.withReload(ctx, m), announced)
+	isDue := seen != last.FollowSeen || announced != last.FollowAnnounced || f.isRetryDue()
+	if !isDue || f.isTrying() {
+		return
+	}
+	f.State.Update(func(s *State) { s.FollowSeen = seen })
+	if isLate := f.run(ctx, f.withReload(ctx, m), announced); isLate {
+		if err := f.Launcher.Start(ctx, background.TryChanges); err != nil {
+			f.Log.Debugf("the trials are left to the monitors: %v", err)
+		}
 	}
 }
 
@@ -155,18 +171,20 @@ func (f *Follower) withReload(ctx context.Context, m follow.Member) follow.Membe
 	return m
 }
 
-func (f *Follower) run(ctx context.Context, m follow.Member, announced string) {
+// run reports whether it has run out of time.
+func (f *Follower) run(ctx context.Context, m follow.Member, announced string) (isLate bool) {
 	if f.Req.Node() == "" {
-		return
+		return false
 	}
 	failures := f.State.Get().FollowFailures
-	ctx, cancel := f.forRun(ctx, m)
+	ctx, cancel := f.Settings.ForChange(ctx)
 	defer cancel()
 	m.Name, m.Path, m.Off = f.Req.Node(), f.Host.ChangeLog(f.Req.Instance), !f.Conf.FollowConfiguration
 	m.Others, m.Nodes = action.Without(f.Nodes.Last().Databases(), m.Name), f.Settings.NodeNames(ctx)
 	m.Announced, m.FetchWait = follow.ParseHeads(announced), max(m.FetchWait, fetchWait<<min(failures, 2))
 	m.ForAll, _ = settings.Parse(f.Conf.Settings) // the keeper of the settings reports an error
 	found, err := f.DB.Follow(ctx, m)
+	isLate = err != nil && ctx.Err() != nil
 	f.log(found, err)
 	if err != nil && !query.IsTimeout(err) {
 		found.Problems = append(found.Problems,
@@ -186,16 +204,34 @@ func (f *Follower) run(ctx context.Context, m follow.Member, announced string) {
 	if !query.IsTimeout(err) || failures > 0 {
 		f.noteProblems(found.Problems, err)
 	}
+	return isLate
 }
 
-// forRun returns the context for a run. Each run begins its trials anew, so after a failure it gets more time. Most of
-// the monitor's would be too much: on a slow machine the monitor would then time out, and the standby be restarted. A
-// standby that does not stream gets no more than the first time, because a failover may wait for its monitor.
-func (f *Follower) forRun(ctx context.Context, m follow.Member) (context.Context, context.CancelFunc) {
-	if f.State.Get().FollowFailures > 0 && m.Streams {
-		return timing.ForSlowStep(ctx, timing.MonitorShare)
+// Try is the body of the background process that makes the trials for which a monitor had too little time.
+func (f *Follower) Try(ctx context.Context) (ocf.ExitCode, error) {
+	lock, err := f.Host.TryLock(f.Dir.Path(LockSuffix))
+	if err != nil {
+		return ocf.Success, nil //nolint:nilerr // another such process is running
 	}
-	return f.Settings.ForChange(ctx)
+	defer lock.Close()
+	m := follow.Member{Name: f.Req.Node(), Path: f.Host.ChangeLog(f.Req.Instance), Nodes: f.Settings.NodeNames(ctx)}
+	m.ForAll, _ = settings.Parse(f.Conf.Settings)
+	if err := f.DB.TryChanges(ctx, m); err != nil {
+		f.Log.Debugf("the next monitor reports this: %v", err)
+	}
+	return ocf.Success, nil
+}
+
+// isTrying reports whether that process runs. A monitor's own trials would only slow it down.
+func (f *Follower) isTrying() bool {
+	if f.State.Get().FollowFailures == 0 {
+		return false
+	}
+	lock, err := f.Host.TryLock(f.Dir.Path(LockSuffix))
+	if err == nil {
+		lock.Close()
+	}
+	return err != nil
 }
 
 func (f *Follower) log(found follow.Result, err error) {

@@ -102,6 +102,34 @@ func TestRealAChangeIsFollowedOnceItIsInForce(t *testing.T) {
 	assert.Equal(t, "[]", p.problems())
 }
 
+// A postgres that takes a minute stands for a slow machine.
+func TestRealAMonitorTakesTheVerdictsOfTheProcess(t *testing.T) {
+	p := newPair(t)
+	p.append(p.primary, "pg_hba.conf", "host shop shop 198.51.100.0/24 md5\n")
+	p.primary.SQL(t, "ALTER SYSTEM SET work_mem = '9MB'")
+	p.reload(p.primary)
+	p.monitor(p.primary)
+
+	program := filepath.Join(p.standby.Conf.BinDir, "postgres")
+	slowly := func(do func()) {
+		require.NoError(t, os.Rename(program, program+".real"))
+		defer func() { require.NoError(t, os.Rename(program+".real", program)) }()
+		require.NoError(t, os.WriteFile(program, []byte("#!/bin/sh\ncase \"$*\" in *' -C '*|-V|--version) "+
+			"exec $0.real \"$@\";; esac\nexec sleep 60\n"), 0o755))
+		p.standby.Req.Deadline = time.Now().Add(15 * time.Second)
+		do()
+	}
+	slowly(func() { p.monitor(p.standby) })
+	require.NotContains(t, p.read(p.standby, "pg_hba.conf"), "shop")
+
+	_, err := p.standby.Follower.Try(t.Context())
+	require.NoError(t, err)
+	require.NotContains(t, p.read(p.standby, "pg_hba.conf"), "shop", "the process edits nothing")
+	slowly(func() { p.monitor(p.standby) })
+	assert.Contains(t, p.read(p.standby, "pg_hba.conf"), "shop")
+	p.standby.AwaitSQL(t, "SHOW work_mem", "9MB")
+}
+
 func TestRealAMistakeDoesNotSpread(t *testing.T) {
 	p := newPair(t)
 	for _, setting := range []string{

@@ -8,41 +8,49 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/pg/follow"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/sys/background"
 	"pgsqlms/internal/sys/runner"
 )
 
-// slowMachine needs two fifths of a monitor's time for its trials.
-type slowMachine struct {
+// machine needs some time for its trials.
+type machine struct {
 	agenttest.FakeInstance
-	followed bool
+	needs time.Duration
 }
 
-const monitorTime = 10 * time.Second
+func (*machine) AlteredAt(context.Context) time.Time { return time.Time{} }
 
-func (*slowMachine) AlteredAt(context.Context) time.Time { return time.Time{} }
-
-func (m *slowMachine) Follow(ctx context.Context, _ follow.Member) (follow.Result, error) {
-	err := runner.Pause(ctx, monitorTime*2/5)
-	m.followed = err == nil
-	return follow.Result{}, err
+func (m *machine) Follow(ctx context.Context, _ follow.Member) (follow.Result, error) {
+	return follow.Result{}, runner.Pause(ctx, m.needs)
 }
 
-func TestASlowStandbyFollowsInItsSecondMonitor(t *testing.T) {
-	for name, receiver := range map[string]*query.Receiver{"it streams": {Status: "streaming"}, "it does not": nil} {
-		t.Run(name, agenttest.InBubble(func(t *testing.T) {
+// launching is a host that notes which processes it is to start.
+type launching struct {
+	system.Host
+	started []background.Name
+}
+
+func (l *launching) Start(_ context.Context, name background.Name, _ []string) error {
+	l.started = append(l.started, name)
+	return nil
+}
+
+func TestOnlyASlowMachineLeavesItsTrialsToAProcess(t *testing.T) {
+	for needs, want := range map[time.Duration][]background.Name{
+		time.Second: nil, time.Minute: {background.TryChanges},
+	} {
+		t.Run(needs.String(), agenttest.InBubble(func(t *testing.T) {
 			a, _ := agenttest.New(nil)
-			db := &slowMachine{}
-			a.DB = db
-			a.Wire()
-			for _, want := range []bool{false, receiver != nil} {
-				a.Req.Deadline = time.Now().Add(monitorTime)
-				ctx, cancel := context.WithDeadline(t.Context(), a.Req.Deadline)
-				a.Follower.Monitor(ctx, query.Status{InRecovery: true, Receiver: receiver})
-				cancel()
-				assert.Equal(t, want, db.followed)
-			}
+			host := &launching{Host: a.Host}
+			a.UseRunDir(t.TempDir())
+			a.DB, a.Host = &machine{needs: needs}, host
+			a.Assemble()
+			a.Req.Deadline = time.Now().Add(10 * time.Second)
+			a.Follower.Monitor(t.Context(), query.Status{InRecovery: true})
+			assert.Equal(t, want, host.started)
 		}))
 	}
 }

@@ -48,6 +48,10 @@ func (l localPostgres) Follow(ctx context.Context, m follow.Member) (follow.Resu
 	return runner.Within(ctx, time.Second, func() (follow.Result, error) { return follow.Run(ctx, l.Instance, m) })
 }
 
+func (l localPostgres) TryChanges(ctx context.Context, m follow.Member) error {
+	return soon(ctx, func() error { return follow.Try(ctx, l.Instance, m) })
+}
+
 func (l localPostgres) AlteredAt(ctx context.Context) time.Time {
 	at, _ := runner.Within(ctx, 0, func() (time.Time, error) { return follow.AlteredAt(l.Config()), nil })
 	return at

@@ -37,6 +37,8 @@ type Postgres interface {
 	KeepBlocks(ctx context.Context, m blocks.Member) (blocks.Change, error)
 	// These are follow.Run and follow.AlteredAt, and return as soon.
 	Follow(ctx context.Context, m follow.Member) (follow.Result, error)
+	// TryChanges is follow.Try.
+	TryChanges(ctx context.Context, m follow.Member) error
 	AlteredAt(ctx context.Context) time.Time
 	// ApplyAccess is settings.ApplyAccess, and returns as soon.
 	ApplyAccess(ctx context.Context, wanted settings.List, nodes settings.Nodes) (settings.Change, error)

@@ -169,7 +169,9 @@ func (n *node) applySettings(ctx context.Context) (*pass, error) {
 	if err != nil {
 		return p, err
 	}
-	refused, err := settings.TryChange(ctx, n.db.Config(), before.values(), p.values())
+	refused, err := n.tried(ctx, settingsPart, p, func() (settings.List, error) {
+		return settings.TryChange(ctx, n.db.Config(), before.values(), p.values())
+	})
 	if err != nil || len(refused) == 0 {
 		return p, err
 	}
@@ -195,7 +197,10 @@ func (n *node) applyAccess(ctx context.Context) (*pass, error) {
 	if err != nil || len(p.edited()) == 0 {
 		return p, err
 	}
-	return p, settings.TryAccess(ctx, n.db.Config(), p.roots.HBA, p.loaded, n.Nodes)
+	_, err = n.tried(ctx, accessPart, p, func() (settings.List, error) {
+		return nil, settings.TryAccess(ctx, n.db.Config(), p.roots.HBA, p.loaded, n.Nodes)
+	})
+	return p, err
 }
 
 // walk returns the files as they would be after the open changes of a part.

@@ -57,6 +57,8 @@ type node struct {
 
 	stored stored
 	saved  string // the text of the stored file
+
+	storesVerdicts bool // it is a call of Try
 }
 
 // Run adds a primary's changes to the log, fetches the announced changes that the node lacks, and makes the open ones.

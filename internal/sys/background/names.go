@@ -19,6 +19,7 @@ const (
 	BackfillArchive    Name = "archive-left-wal"
 	ArchiveKept        Name = "archive-kept-wal"
 	TryOutsiders       Name = "try-outsider-wal"
+	TryChanges         Name = "try-changes"
 	LookUpNames        Name = "look-up-names"
 	AlterSubscriptions Name = "alter-subscriptions"
 	RestartPrimary     Name = "restart-primary"

@@ -135,4 +135,6 @@ func (*instance) Follow(context.Context, follow.Member) (follow.Result, error) {
 	return follow.Result{}, nil
 }
 
+func (*instance) TryChanges(context.Context, follow.Member) error { return nil }
+
 func (*instance) AlteredAt(context.Context) time.Time { return time.Time{} }
