@@ -49,7 +49,9 @@ func holdLease(cluster *crm.Cluster) {
 	req := ocf.ParseRequest(os.Args[1:], os.Environ(), time.Now())
 	log := ocf.NewLogger(metadata.Name, req.Instance, os.Environ(), os.Stderr, false)
 	defer log.Close()
-	leasing.Hold(context.Background(), cluster, req, os.Environ(), log)
+	ctx, _, stop := interruptible()
+	defer stop()
+	leasing.Hold(ctx, cluster, req, os.Environ(), log)
 }
 
 func runAddressAgent() int {

@@ -52,13 +52,15 @@ func (c CIB) MayGetLeaseDevice() bool {
 // one. Levels that name a node take their place.
 //
 // The device has no monitor, which could only fail. It is tried once, because the watchdog's time begins after it.
+// The agent bounds itself. Its timeouts are long because they bound both levels up to Pacemaker 2.1.5
+// (get_op_total_timeout in fenced_remote.c).
 func NewLeaseDevice(resource string) Change {
 	name, configuration := resource+"-lease", etree.NewElement("configuration")
 	device := addElement(part(configuration, "resources"), "primitive", "id", name, "class", "stonith",
 		"type", LeaseAgent)
 	addSet(device, "instance_attributes", name+"-instance_attributes", name+"-instance_attributes", values{
 		"pcmk_host_check": "none", "pcmk_reboot_retries": "1", "pcmk_off_retries": "1",
-		"pcmk_reboot_timeout": "10s", "pcmk_off_timeout": "10s",
+		"pcmk_reboot_timeout": "120s", "pcmk_off_timeout": "120s",
 	})
 	addSet(device, "meta_attributes", name+"-meta", name, values{"resource-stickiness": "100"})
 	for i, level := range []string{name, WatchdogDevice} {

@@ -51,6 +51,15 @@ func HasLink(ctx context.Context, ip netip.Addr, name string) (bool, error) {
 	return err == nil, err
 }
 
+// InterfaceFor returns the name of the working interface in an address's network, or "" if there is none.
+func InterfaceFor(ctx context.Context, ip netip.Addr) string {
+	link, _, err := place(ctx, ip)
+	if err != nil {
+		return ""
+	}
+	return link.Name
+}
+
 // A monitor waits this long for a lost link. A switch that all nodes have lost must not fail the address on the
 // primary's node before Pacemaker knows of the others; see crm.LinkDelay. Pacemaker does not wait for a recurring
 // monitor, and ends it before a stop.

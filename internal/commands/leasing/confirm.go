@@ -86,14 +86,14 @@ func confirm(ctx context.Context, standbys connections, primary string, watchdog
 func leaseLeft(
 	ctx context.Context, standbys connections, primary string, watchdogWait time.Duration,
 ) (left time.Duration, err error) {
-	var last *query.LeaseSession
+	var last query.LeaseSession
 	for node, conn := range standbys {
 		sessions, err := conn.LeaseSessions(ctx, lease.SessionPrefix(primary))
-		if err != nil || len(sessions) == 0 {
-			return 0, errors.Join(errors.New("it holds no lease on "+node), err)
+		if err != nil || len(sessions) == 0 || last.Name != "" && sessions[0].Name != last.Name {
+			return 0, errors.Join(errors.New("it does not hold one lease on all standbys, such as "+node), err)
 		}
-		if last == nil || sessions[0].Silent < last.Silent {
-			last = &sessions[0]
+		if last.Name == "" || sessions[0].Silent < last.Silent {
+			last = sessions[0]
 		}
 	}
 	terms, err := lease.TermsIn(last.Name, primary)

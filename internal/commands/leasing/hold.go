@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"net/netip"
 	"os"
 	"sync"
 	"syscall"
@@ -19,6 +18,7 @@ import (
 	"pgsqlms/internal/sys/background"
 	"pgsqlms/internal/sys/gate"
 	"pgsqlms/internal/sys/runner"
+	"pgsqlms/internal/virtualip"
 )
 
 const (
@@ -39,10 +39,10 @@ const (
 type plan struct {
 	readAt, cibSaved time.Time
 
-	isManaged bool         // Pacemaker manages this node's instance
-	stops     bool         // and stops it when the quorum is lost
-	addresses []netip.Addr // the virtual IPs
-	standbys  []string     // those of the lease; none if there is to be no lease
+	isManaged bool           // Pacemaker manages this node's instance
+	stops     bool           // and stops it when the quorum is lost
+	addresses []gate.Address // the virtual IPs that Pacemaker manages, and so would start again
+	standbys  []string       // those of the lease; none if there is to be no lease
 	terms     lease.Terms
 }
 
@@ -135,7 +135,9 @@ func (h *holder) current() plan {
 func (h *holder) watchPlan(ctx context.Context) {
 	for runner.Pause(ctx, lease.Interval) == nil {
 		if p := h.current(); !cibSaved().Equal(p.cibSaved) || time.Since(p.readAt) > planInterval {
-			_ = h.readPlan(ctx)
+			if h.readPlan(ctx) != nil {
+				_ = runner.Pause(ctx, toolTimeout)
+			}
 		}
 	}
 }
@@ -164,12 +166,14 @@ func (h *holder) readPlan(ctx context.Context) error {
 	instance, isShown := state.On(h.resource, h.node)
 	p.isManaged = exists && !state.Maintenance && (!isShown || instance.Managed)
 	p.stops = p.isManaged && cib.NoQuorumPolicy() == crm.NoQuorumStop
-	for _, a := range cib.OwnAddresses(h.resource, h.node) {
-		if a.IP.IsValid() {
-			p.addresses = append(p.addresses, a.IP)
+	all := cib.OwnAddresses(h.resource, h.node)
+	for _, a := range all {
+		if address, isShown := state.On(a.Resource, h.node); a.IP.IsValid() && (!isShown || address.Managed) {
+			p.addresses = append(p.addresses, gate.Address{IP: a.IP, Interface: virtualip.InterfaceFor(ctx, a.IP)})
 		}
 	}
-	if p.isManaged && cib.TriesLeaseFirst(h.node) && lease.Unsuitable(cib, r) == nil {
+	hasAllAddresses := len(p.addresses) == len(all)
+	if p.isManaged && hasAllAddresses && cib.TriesLeaseFirst(h.node) && lease.Unsuitable(cib, r) == nil {
 		detection, err := h.cluster.Detection(ctx)
 		if err != nil {
 			return err

@@ -97,8 +97,8 @@ func (h *holder) giveUp(ctx context.Context, why string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), toolTimeout)
 	defer cancel()
 	var failures error
-	for _, ip := range h.current().addresses {
-		failures = errors.Join(failures, virtualip.GiveUp(ctx, ip))
+	for _, a := range h.current().addresses {
+		failures = errors.Join(failures, virtualip.GiveUp(ctx, a.IP))
 	}
 	h.log.Warnf("this primary has stopped serving at its virtual IPs: %s", why)
 	if failures != nil {
@@ -112,14 +112,9 @@ func ring() string {
 	return id
 }
 
-// proveMembership returns nil if this node is still in that membership. No other node has then begun to fence it.
-func (h *holder) proveMembership(ctx context.Context, id string) error {
+func (h *holder) awaitTokenRound(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, proofTimeout)
 	defer cancel()
 	mark := strconv.FormatInt(time.Now().UnixNano(), 10)
-	err := h.cluster.AwaitTokenRound(ctx, h.node, "lease-"+h.resource, [2]string{mark + "a", mark + "b"})
-	if err == nil && (id == "" || ring() != id) {
-		err = errors.New("the membership has changed")
-	}
-	return err
+	return h.cluster.AwaitTokenRound(ctx, h.node, "lease-"+h.resource, [2]string{mark + "a", mark + "b"})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -56,7 +57,7 @@ func (h *holder) holdLease(ctx context.Context, p plan) error {
 	connecting, cancel := context.WithTimeout(ctx, toolTimeout)
 	defer cancel()
 	sessions, err := connectAll(connecting, h.db, h.node, p.standbys)
-	t := &tenure{holder: h, plan: p, idle: sessions, name: p.terms.SessionName(h.node), ring: ring()}
+	t := &tenure{holder: h, plan: p, idle: sessions, name: p.terms.SessionName(h.node, rand.Uint32()), ring: ring()}
 	t.answers = make(chan answer, len(sessions))
 	asking, endQuestions := context.WithCancel(context.WithoutCancel(ctx))
 	defer t.closeSessions()
@@ -132,14 +133,14 @@ func (t *tenure) renew(ctx, asking context.Context) (trouble error) {
 				t.gate.Lift()
 				return trouble
 			}
-			if t.name == "" {
+			if isLate := time.Since(a.askedAt) > lease.Interval; t.name == "" || isLate {
 				t.ask(asking)
 			}
 		case <-ticks.C:
+			t.ask(asking)
 			if over := t.tick(ctx); over {
 				return errors.New("no standby has answered")
 			}
-			t.ask(asking)
 		}
 	}
 }
@@ -215,15 +216,16 @@ func (t *tenure) tick(ctx context.Context) (over bool) {
 		return false
 	}
 
-	// The lease has run out. If this node is still in its membership, only the standbys or their network are at fault.
-	mayLift := time.Since(t.askedAt) > t.plan.terms.Latest()
-	switch err := t.proveMembership(ctx, t.ring); {
-	case err == nil && mayLift:
+	// The lease has run out. If Corosync's token still goes round, only the standbys or their network are at fault.
+	// If it does so in the same membership, no node has begun to fence this one, and none relies on the lease by now.
+	isTooLate := time.Since(t.askedAt) > t.plan.terms.Latest()
+	switch err := t.awaitTokenRound(ctx); {
+	case err == nil && isTooLate && t.ring != "" && ring() == t.ring:
 		t.gate.Lift()
 		return true
-	case err != nil && !t.gaveUp:
+	case err != nil && !t.gaveUp && len(t.answers) == 0:
 		t.gaveUp = true
-		t.giveUp(ctx, "no standby has renewed its lease, and it may be out of the cluster")
+		t.giveUp(ctx, "no standby has renewed its lease, and Corosync delivers no message")
 	}
 	return false
 }

@@ -63,9 +63,9 @@ func SessionPrefix(node string) string {
 }
 
 // SessionName returns that application_name. It states the terms, so that the standbys go by those that the primary
-// keeps.
-func (t Terms) SessionName(node string) string {
-	return fmt.Sprintf("%s%.0f %.0f", SessionPrefix(node), t.Open.Seconds(), t.Shut.Seconds())
+// keeps. id tells the sessions of one lease from those that an earlier one has left.
+func (t Terms) SessionName(node string, id uint32) string {
+	return fmt.Sprintf("%s%.0f %.0f %08x", SessionPrefix(node), t.Open.Seconds(), t.Shut.Seconds(), id)
 }
 
 // TermsIn returns the terms in such a name.
@@ -103,6 +103,8 @@ func Unsuitable(cib crm.CIB, r crm.Resource) error {
 			" is off")
 	case len(p.SyncOutsiders) > 0 || p.RemotePrimary != "":
 		return errors.New("a standby outside the cluster confirms commits, or the cluster follows another site")
+	case !p.PauseRestoreCommand: // the old primary archives WAL during the election
+		return errors.New("the parameter " + metadata.PauseRestoreCommand + " is off")
 	case cib.HasResourcesBut(own):
 		return errors.New("the cluster has a resource besides " + r.Name + " and addresses with the agent " +
 			crm.AddressType)

@@ -2,8 +2,9 @@
 // shuts even if every process of the machine stands still.
 //
 // The gate is a table of nftables with two timers. While the guard runs and the opening does not, the table drops what
-// the machine sends from the port and the addresses. When the guard has run out too, the gate is gone: a process that
-// dies cannot silence a server for good.
+// the machine sends from the port and the addresses, and ARP requests for the addresses.
+//
+// When the guard has run out too, the gate is gone: a process that dies cannot silence a server for good.
 //
 // A change of nftables takes milliseconds, and writes an audit record. So the timers are set by the table's own rules,
 // for UDP packets that root sends to the loopback. A packet's length is the order, and a rule that has obeyed drops the
@@ -16,7 +17,6 @@ import (
 	"fmt"
 	"net/netip"
 	"os"
-	"strings"
 	"syscall"
 	"time"
 
@@ -41,62 +41,64 @@ const (
 // Gate is the gate of the server at one port.
 type Gate struct{ Port int }
 
+// Address is one that the gate silences.
+type Address struct {
+	IP        netip.Addr
+	Interface string // on which neighbors ask for it; empty if there is none
+}
+
 // Shape is what a gate is installed with.
 type Shape struct {
-	Addresses []netip.Addr
+	Addresses []Address
 	Longest   time.Duration // opening
 	Guard     time.Duration // how long the gate lasts after each call of Open
 }
 
-func (g Gate) table() string { return fmt.Sprintf("inet pgsqlms_%d", g.Port) }
+// The orders go to these addresses. A table for IP does not see ARP, so that has a table of its own, with the same
+// timers. Its orders are not answered.
+var (
+	forIP  = netip.AddrFrom4([4]byte{127, 0, 0, 1})
+	forARP = netip.AddrFrom4([4]byte{127, 0, 0, 2})
+)
 
-// Install creates the table, or replaces its rules. Timers that run go on.
-func (g Gate) Install(ctx context.Context, s Shape) error {
-	const key = "meta mark & 0" // a constant: each set has at most one element
-	const udpHeader = 8
-	const isGuarded = key + " @guard"
-	const isShut = isGuarded + " " + key + " != @open"
-	var text strings.Builder
-	add := func(kind, format string, args ...any) {
-		fmt.Fprintf(&text, "%s %s %s\n", kind, g.table(), fmt.Sprintf(format, args...))
-	}
-	order := func(length int, rule string) { add("add rule", "orders udp length %d %s drop", udpHeader+length, rule) }
-	timer := func(set string, d time.Duration) string {
-		return fmt.Sprintf("update @%s { %s timeout %dms }", set, key, d.Milliseconds())
-	}
+// rootsMark shows that an order for ARP is root's, since only root can mark a packet.
+const rootsMark = 0x70670000
 
-	add("add table", "")
-	for _, set := range []string{"open", "guard"} {
-		add("add set", "%s { type mark; flags dynamic, timeout; size 256; }", set)
-	}
-	add("add chain", "output { type filter hook output priority -400; }") // before any firewall could drop an order
-	add("add chain", "orders")
-	add("add chain", "shut")
-	for _, chain := range []string{"output", "orders", "shut"} {
-		add("flush chain", "%s", chain)
-	}
-	add("add rule", "output oif lo meta skuid 0 udp dport %d jump orders", g.Port)
-	add("add rule", "output %s jump shut", isShut)
-
-	order(askInstalled, "")
-	order(askGuarded, isGuarded)
-	order(askShut, isShut)
-	order(lift, "delete @guard { "+key+" }")
-	order(open, timer("guard", s.Guard)+" delete @open { "+key+" }")
-	for steps := 1; steps <= int(s.Longest/Step); steps++ {
-		order(open+steps, timer("open", time.Duration(steps)*Step)+" "+timer("guard", s.Guard))
-	}
-
-	add("add rule", "shut tcp flags & rst == rst accept") // a reset tells a client nothing but to try again
-	add("add rule", "shut tcp sport %d drop", g.Port)
-	for _, a := range s.Addresses {
-		add("add rule", "shut %s saddr %s drop", map[bool]string{true: "ip", false: "ip6"}[a.Is4()], a)
-	}
-	return run(ctx, text.String())
+func (g Gate) tables() (ip, arp *table) {
+	return &table{name: fmt.Sprintf("inet pgsqlms_%d", g.Port)}, &table{name: fmt.Sprintf("netdev pgsqlms_%d", g.Port)}
 }
 
-// Remove deletes the table.
-func (g Gate) Remove(ctx context.Context) error { return run(ctx, "delete table "+g.table()) }
+// Install creates the tables, or replaces their rules. Timers that run go on.
+func (g Gate) Install(ctx context.Context, s Shape) error {
+	ip, arp := g.tables()
+	ip.addTimers(s)
+	ip.addChain("shut", "", "tcp flags & rst == rst accept", fmt.Sprintf("tcp sport %d drop", g.Port))
+	ip.addChain("output", "hook output", // the priority is before any firewall's, which could drop an order
+		fmt.Sprintf("meta skuid 0 ip daddr %s udp dport %d jump orders", forIP, g.Port), isShut+" jump shut")
+
+	arp.addTimers(s)
+	arp.addChain("loopback", "hook ingress device lo",
+		fmt.Sprintf("meta mark %d ip daddr %s udp dport %d jump orders", rootsMark, forARP, g.Port))
+	for n, a := range s.Addresses {
+		if a.IP.Is6() { // a neighbor advertisement comes from the address
+			ip.add("add rule", "shut ip6 saddr %s drop", a.IP)
+			continue
+		}
+		ip.add("add rule", "shut ip saddr %s drop", a.IP)
+		if a.Interface != "" {
+			name := fmt.Sprintf("address_%d_%x", n, a.Interface)
+			hook := fmt.Sprintf("hook ingress device %q", a.Interface)
+			arp.addChain(name, hook, fmt.Sprintf("arp daddr ip %s %s drop", a.IP, isShut))
+		}
+	}
+	return run(ctx, ip.String()+arp.String())
+}
+
+// Remove deletes the tables.
+func (g Gate) Remove(ctx context.Context) error {
+	ip, arp := g.tables()
+	return run(ctx, "delete table "+ip.name+"\ndelete table "+arp.name)
+}
 
 // run loads commands in one transaction.
 func run(ctx context.Context, commands string) error {
@@ -129,6 +131,12 @@ func (g Gate) obeys(order int) bool {
 		return false
 	}
 	defer syscall.Close(socket)
-	loopback := &syscall.SockaddrInet4{Port: g.Port, Addr: [4]byte{127, 0, 0, 1}}
-	return errors.Is(syscall.Sendto(socket, make([]byte, order), 0, loopback), os.ErrPermission)
+	send := func(to netip.Addr) error {
+		return syscall.Sendto(socket, make([]byte, order), 0, &syscall.SockaddrInet4{Port: g.Port, Addr: to.As4()})
+	}
+	obeyed := errors.Is(send(forIP), os.ErrPermission)
+	if obeyed && order >= lift && syscall.SetsockoptInt(socket, syscall.SOL_SOCKET, syscall.SO_MARK, rootsMark) == nil {
+		_ = send(forARP)
+	}
+	return obeyed
 }

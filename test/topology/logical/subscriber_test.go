@@ -40,7 +40,8 @@ func TestSubscriberGoesOn(t *testing.T) {
 	c.sql("n1", "select pg_create_logical_replication_slot('plain', 'pgoutput')")
 	c.await("n1", "select failover from pg_replication_slots where slot_name = 'plain'", isTrue)
 	c.run("n1", "runuser", "-u", "postgres", "--", c.PGBin()+"/psql", "-c",
-		"ALTER_REPLICATION_SLOT plain (FAILOVER false)", "host=/var/run/postgresql dbname=postgres replication=database")
+		"ALTER_REPLICATION_SLOT plain (FAILOVER false)",
+		"host=/var/run/postgresql dbname=postgres replication=database")
 	c.sql("n3", "select pg_create_logical_replication_slot('on_standby', 'pgoutput')")
 	require.Equal(t, []lostSlot{{"plain", "no failover"}}, c.switchover("n2", "--allow-data-loss"))
 	status := c.run("n3", "pgsqlms", "status")
