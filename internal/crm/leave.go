@@ -53,13 +53,15 @@ func (c CIB) VirtualIP(resource, node string) (ip, netmask, nic string) {
 // Deletion is what is deleted together with a resource.
 type Deletion struct {
 	VirtualIPs []string // the resources of AddressType or IPaddr2 that run with the primary, outside a group
+	Devices    []string // the LeaseDevice, if it is the resource's
 	// ids of the constraints, sets and tags that tie something else to the resource or its virtual IPs
 	Obstacles []string
 
 	ids []string
 }
 
-// DeletionOf returns the deletion of a clone with its virtual IPs, their constraints, and its cluster properties.
+// DeletionOf returns the deletion of a clone with its virtual IPs and the device of its lease, their constraints and
+// fencing levels, and its cluster properties.
 func (c CIB) DeletionOf(r Resource) (d Deletion) {
 	addresses := slices.DeleteFunc(c.root.FindElements("./configuration/resources/primitive"),
 		func(e *etree.Element) bool {
@@ -69,9 +71,11 @@ func (c CIB) DeletionOf(r Resource) (d Deletion) {
 		return byID(addresses, name) == nil
 	})
 	d.ids = append([]string{r.Clone}, d.VirtualIPs...)
-	isOwn := func(name string) bool {
-		return name == r.Name || name == r.Clone || slices.Contains(d.VirtualIPs, name)
+	if ids := c.leaseIDs(r); len(ids) > 0 {
+		d.Devices, d.ids = ids[:1], append(d.ids, ids...)
 	}
+	own := append([]string{r.Name}, d.ids...)
+	isOwn := func(name string) bool { return slices.Contains(own, name) }
 	for _, e := range c.root.FindElements("./configuration/constraints/*") {
 		switch named := []string{attr(e, "rsc"), attr(e, "with-rsc"), attr(e, "first"), attr(e, "then")}; {
 		case !slices.ContainsFunc(named, isOwn):
@@ -100,6 +104,21 @@ func (c CIB) DeletionOf(r Resource) (d Deletion) {
 	return d
 }
 
+// leaseIDs returns the ids of the LeaseDevice and of its levels, unless the device is another resource's.
+func (c CIB) leaseIDs(r Resource) []string {
+	device := c.LeaseDevice()
+	if device == "" || len(c.Resources) > 1 && device != r.Name+"-lease" {
+		return nil
+	}
+	ids := []string{device}
+	for _, e := range c.root.FindElements("./configuration/fencing-topology/fencing-level") {
+		if id := attr(e, "id"); attr(e, "devices") == device || strings.HasPrefix(id, device+"-level-") {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
 // Args returns cibadmin's arguments for the deletion, and for that of more elements. An XML id cannot have a quotation
 // mark.
 func (d Deletion) Args(more ...string) []string {
@@ -120,11 +139,13 @@ var observers = []string{"ping", "pingd", "ethmonitor", "ifspeed", "attribute", 
 	"HealthCPU", "HealthIOWait", "HealthSMART", "SystemHealth", "storage-mon", "azure-events", "azure-events-az",
 	"ClusterMon", "MailTo"}
 
-// HasResourcesBut reports whether the cluster has a resource besides the named ones, fence devices and observers.
+// HasResourcesBut reports whether the cluster has a resource besides the named ones, fence devices, observers
+// and the WatchdogTest.
 func (c CIB) HasResourcesBut(names []string) bool {
 	all := c.root.FindElements("./configuration/resources//primitive")
 	return slices.ContainsFunc(all, func(e *etree.Element) bool {
-		observes := attr(e, "class") == "ocf" && slices.Contains(observers, attr(e, "type"))
+		observes := attr(e, "class") == "ocf" && slices.Contains(observers, attr(e, "type")) ||
+			attr(e, "id") == WatchdogTest
 		return attr(e, "class") != "stonith" && !observes && !slices.Contains(names, attr(e, "id"))
 	}) || c.root.FindElement("./configuration/resources/bundle") != nil
 }

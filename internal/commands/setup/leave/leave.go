@@ -194,7 +194,8 @@ func (p *planner) takeFromPacemaker(ctx context.Context) (err error) {
 		Until: p.notStopped, Timeout: plan.ShutdownWait,
 	})
 	p.AddAdminEpoch()
-	p.Add("delete "+console.And(p.deleted())+" from the CIB, with the constraints and the promotion record",
+	p.Add("delete "+console.And(append(p.deleted(), p.deletion.Devices...))+
+		" from the CIB, with the constraints and the promotion record",
 		"cibadmin "+shell.Line(p.deletion.Args(id)...), p.deleteResource)
 	p.MarkDown(firstDown)
 	return err
