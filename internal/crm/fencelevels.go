@@ -40,12 +40,12 @@ func (c CIB) DevicesFor(node string) (names []string) {
 }
 
 // WatchdogWaitFor returns how long Pacemaker waits for a lost node's watchdog, or 0 if it does not or that is unknown.
-// always is false if a device may fence the node first.
+// always is false if a device may fence the node first, or its lease may run out.
 func (c CIB) WatchdogWaitFor(node string) (wait time.Duration, always bool) {
 	if _, wait = c.WatchdogWait(); wait <= 0 || !c.WatchdogCovers(node) {
 		return 0, false
 	}
-	return wait, len(c.DevicesFor(node)) == 0
+	return wait, len(c.DevicesFor(node)) == 0 && !c.TriesLeaseFirst(node)
 }
 
 // FencingLevels returns the devices of each fencing level of a node, in the order in which the levels are tried. All

@@ -119,6 +119,9 @@ func lostNode(d *Diagnosis, node string) []Case {
 	todo := "wait for the fencing: " + fencingHistory(node)
 	if wait, always := d.CIB.WatchdogWaitFor(node); always {
 		todo = "wait: Pacemaker gives its watchdog " + console.Duration(wait) + "; " + fencingHistory(node)
+	} else if wait > 0 && d.CIB.TriesLeaseFirst(node) {
+		todo = "wait: Pacemaker gives its watchdog " + console.Duration(wait) +
+			", unless it is a primary whose lease has run out; " + fencingHistory(node)
 	}
 	if awaitsQuorum(d) {
 		todo = "Pacemaker does not fence it without a quorum; start it, or see " + LostMajority

@@ -137,8 +137,11 @@ func (e *explainer) addUnknown(v *changeView, c history.Change) {
 		add("when the fencing was requested: the agent did not run on this node then",
 			"pgsqlms explain, on "+e.otherNode(v.From))
 		if wait, _ := e.CIB.WatchdogWaitFor(v.From); wait > 0 {
-			add("whether Pacemaker has also waited "+console.Duration(wait)+
-				" for the watchdog, as it does if the fence devices fail", "")
+			when := "if the fence devices fail"
+			if e.CIB.TriesLeaseFirst(v.From) {
+				when = "unless the end of the primary's lease is confirmed"
+			}
+			add("whether Pacemaker has also waited "+console.Duration(wait)+" for the watchdog, as it does "+when, "")
 		}
 	}
 	voted := has(func(s history.Step) bool { return s.Entry != nil && s.Entry.Kind != "" })

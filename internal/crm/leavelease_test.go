@@ -1,0 +1,32 @@
+package crm
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// withLease returns a cluster of n1 with the device of the resource db, and more resources.
+func withLease(t *testing.T, resources string) CIB {
+	cib, err := ParseCIB("<cib>" + strings.Replace(NewLeaseDevice("db").XML, "<resources>",
+		`<resources><clone id="c"><primitive id="db" type="pgsqlms"/></clone>`+resources, 1) + "</cib>")
+	require.NoError(t, err)
+	return cib
+}
+
+func TestTheDeletionOfAResourceTakesItsLease(t *testing.T) {
+	cib := withLease(t, `<clone id="d"><primitive id="other" type="pgsqlms"/></clone>`)
+	assert.Equal(t, []string{"c", "db-lease", "db-lease-level-1", "db-lease-level-2"},
+		cib.DeletionOf(Resource{Name: "db", Clone: "c"}).ids)
+	assert.Equal(t, []string{"d"}, cib.DeletionOf(Resource{Name: "other", Clone: "d"}).ids)
+}
+
+func TestALeaseMayEndTheWaitForTheWatchdog(t *testing.T) {
+	cib := withLease(t, "")
+	cib.Properties = map[string]string{"have-watchdog": "true", "stonith-watchdog-timeout": "10"}
+	wait, always := cib.WatchdogWaitFor("n1")
+	assert.NotZero(t, wait)
+	assert.False(t, always)
+}
