@@ -423,6 +423,9 @@ var checks = []problem{
 	{"kept WAL", "A replication slot is missing, unused or lost, or may keep WAL without a limit. Or too little WAL " +
 		"is kept for a standby",
 		"Bring the slot's consumer back, or correct the named slot or limit"},
+	{"lease", "A failover would wait for the watchdog although the primary could hold " +
+		"[a lease](fencing.md#the-lease), or the lease's fencing levels keep another fence device from being used",
+		"Follow the finding: install nftables, run `pgsqlms init` on the primary, or add the device's levels"},
 	{"logical slots", "A failover would lose a logical slot, the slot's consumer is kept waiting, or the consumer " +
 		"can receive changes that the next primary may lack",
 		"Correct the named slot or setting; see [`logical_failover`](reference.md#logical_failover)"},

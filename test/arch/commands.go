@@ -32,6 +32,7 @@ var belowCommands = []string{
 	"internal/pg/wording", "internal/pgbouncer", "internal/resource/nodereport", "internal/resource/parameters",
 	"internal/resource/topology", "internal/store/journal", "internal/sys/background", "internal/sys/runner",
 	"internal/sys/systemd", "internal/text/console", "internal/text/pattern", "metadata",
+	"internal/resource/lease", "internal/sys/gate",
 }
 
 // mayImportInCommands returns what a package of the commands may import. The table of commands may import each one that

@@ -84,7 +84,7 @@ var mayImport = map[string][]string{
 	},
 	"internal/commands/setup/pcs": {
 		"internal/commands/setup/plan", "internal/crm", "internal/store/recordfile", "internal/sys/runner",
-		"internal/sys/systemd", "internal/text/console",
+		"internal/sys/systemd", "internal/text/console", "internal/resource/lease",
 	},
 	"internal/commands/setup/plan": {
 		"internal/commands/diagnosis", "internal/commands/setup/local", "internal/crm", "internal/pg/conftext",
@@ -114,7 +114,7 @@ var mayImport = map[string][]string{
 		"internal/pg/restored", "internal/pg/safefile", "internal/pg/settings", "internal/pg/unlogged",
 		"internal/pg/volumes", "internal/pg/wal", "internal/resource/nodereport", "internal/resource/parameters",
 		"internal/resource/topology", "internal/store/journal", "internal/sys/runner", "internal/sys/systemd",
-		"internal/text/console", "internal/text/pattern", "metadata",
+		"internal/text/console", "internal/text/pattern", "metadata", "internal/resource/lease",
 	},
 
 	"internal/resource/nodereport": {"internal/crm", "internal/pg", "internal/pg/follow", "internal/pg/readiness"},

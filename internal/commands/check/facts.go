@@ -61,6 +61,7 @@ type Facts struct {
 	HealthSocket maybe.Result[HealthSocket]
 	Host         Host
 	Watchdog     Watchdog
+	Lease        Lease
 	Pools        diagnosis.Findings // what a switchover from this node would find of the stored pools
 }
 
@@ -97,6 +98,7 @@ func gather(ctx context.Context, cluster *crm.Cluster, s survey.Survey, version 
 		asked.Go(func() { f.OwnCopy = maybe.Of(cluster.PropertyAt(ctx, s.Node, s.Resource.Name)) })
 	}
 	asked.Go(func() { f.Watchdog = askWatchdog(ctx, &s, cluster) })
+	asked.Go(func() { f.Lease = askLease(ctx, &s) })
 	asked.Go(func() { f.HealthSocket = askHealthSocket(ctx) })
 	asked.Go(func() { f.Pools = askPools(ctx, &s, environ) })
 	if s.HasTwoNodes() {
@@ -152,7 +154,9 @@ func gather(ctx context.Context, cluster *crm.Cluster, s survey.Survey, version 
 
 func askFencers(ctx context.Context, s *survey.Survey, cluster *crm.Cluster) map[string]maybe.Result[[]string] {
 	return survey.OfEach(s.NodesToFence(), func(node string) maybe.Result[[]string] {
-		return maybe.Of(cluster.Fencers(ctx, node))
+		devices, err := cluster.Fencers(ctx, node)
+		resetsNothing := func(name string) bool { return name == s.CIB.LeaseDevice() }
+		return maybe.Of(slices.DeleteFunc(devices, resetsNothing), err)
 	})
 }
 
