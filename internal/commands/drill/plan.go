@@ -14,6 +14,7 @@ import (
 	"pgsqlms/internal/commands/survey"
 	"pgsqlms/internal/commands/switchover"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/resource/lease"
 	"pgsqlms/internal/sys/maybe"
 	"pgsqlms/internal/sys/runner"
 	"pgsqlms/internal/text/console"
@@ -297,6 +298,9 @@ func (f facts) expected(step Step) time.Duration {
 	const restart = 3 * time.Second // a shutdown or a crash recovery, and a promotion
 	if step.Kind != Reset {
 		return restart
+	}
+	if f.CIB.TriesLeaseFirst(step.Node) && f.LeaseUnsuitable(f.Primary) == nil {
+		return (lease.TermsFor(f.detection, watchdogWait(f.Diagnosis)).Earliest() + restart).Round(time.Second)
 	}
 	if usesWatchdog(f.CIB, step.Node) {
 		return (f.detection + watchdogWait(f.Diagnosis) + restart).Round(time.Second)

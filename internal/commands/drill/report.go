@@ -18,7 +18,7 @@ type Setup struct {
 	PostgreSQL  string   `json:"postgresql_version"`
 	Pacemaker   string   `json:"pacemaker_version"`
 	Replication string   `json:"replication"`
-	Fencing     []string `json:"fencing"` // the fence devices with their agents, and the watchdog
+	Fencing     []string `json:"fencing"` // the fence devices with their agents, the lease, and the watchdog
 }
 
 func setupOf(d *diagnosis.Diagnosis, version string) Setup {
@@ -34,6 +34,9 @@ func setupOf(d *diagnosis.Diagnosis, version string) Setup {
 	}
 	for _, device := range d.CIB.FenceDevices {
 		s.Fencing = append(s.Fencing, device.Name+" ("+device.Agent+")")
+	}
+	if d.ExpectsLease(d.Primary) {
+		s.Fencing = append(s.Fencing, "the primary's lease ("+d.CIB.LeaseDevice()+")")
 	}
 	if slices.ContainsFunc(s.Nodes, d.WatchdogFences) {
 		s.Fencing = append(s.Fencing, "SBD with a watchdog")
@@ -69,6 +72,9 @@ func (v *View) describeSteps() (played, leftOut string) {
 		"drill asked for that, so the write gap lacks the time that the cluster needs to notice a failed machine."
 	if v.ByWatchdog {
 		reset = "the watchdog reset the primary's machine without a shutdown, and a standby took its place."
+	}
+	if slices.ContainsFunc(v.Steps, func(r Result) bool { return r.WaitedFor == forLease }) {
+		reset += " The cluster waited only until that primary's lease, its permission to serve clients, had run out."
 	}
 	meanings := map[Kind]string{
 		Crash:      "**Crash:** the primary's database processes were killed without warning.",

@@ -69,7 +69,7 @@ func (r *driller) reset(ctx context.Context, d *diagnosis.Diagnosis, result *Res
 		return err
 	}
 	if usesWatchdog(d.CIB, node) {
-		return r.resetByWatchdog(ctx, node, watchdogWait(d), stillRuns)
+		return r.resetAndFence(ctx, d, result, stillRuns)
 	}
 	return r.resetByDevice(ctx, d, result, stillRuns)
 }
@@ -106,8 +106,11 @@ func (r *driller) resetByDevice(
 	return nil
 }
 
-// errFallback fails a step whose failover still takes place, and is measured.
-var errFallback = errors.New("the fence device has failed")
+// These errors fail a step whose failover still takes place, and is measured.
+var (
+	errFallback    = errors.New("the fence device has failed")
+	errUnconfirmed = errors.New("the end of the lease was not confirmed")
+)
 
 // fencedBy finds out what has carried out the request with this tag.
 func (r *driller) fencedBy(ctx context.Context, tag string) crm.FencedBy {
@@ -139,16 +142,19 @@ func endOf(path string) ([]byte, error) {
 // freezeWait is how long Pacemaker gets to start the test, and to notice the reset.
 const freezeWait = 2 * time.Minute
 
-// resetByWatchdog freezes sbd on a node, and waits until the cluster has lost that node. Pacemaker would promote
-// another node after the time wait, so the watchdog must not take longer.
+// resetByWatchdog freezes sbd on a node, and waits until the cluster has lost that node. It returns when the node was
+// last seen. Pacemaker would promote another node after the time wait, so the watchdog must not take longer.
+//
+// A lease cannot hide a watchdog that does not fire: the node then stays a member, and goes on renewing its lease.
 func (r *driller) resetByWatchdog(
 	ctx context.Context, node string, wait time.Duration, stillRuns func(context.Context) bool,
-) error {
+) (seen time.Time, _ error) {
+	seen = r.Call.Now()
 	r.Say("asks Pacemaker to freeze sbd on %s, so that nothing feeds its watchdog", node)
 	if err := procedure.Change(ctx, func(ctx context.Context) error {
 		return r.s.Cluster.StartWatchdogTest(ctx, node)
 	}); err != nil {
-		return err
+		return seen, err
 	}
 	r.request.Store(new("removes " + crm.WatchdogTest + ", while " + node + " is reset all the same"))
 	defer func() {
@@ -158,6 +164,7 @@ func (r *driller) resetByWatchdog(
 	}()
 	var frozen time.Time // at the latest
 	missing, fatal := r.Await(ctx, wait+freezeWait+cli.Slowness(ctx, 4), func(ctx context.Context) (_, fatal error) {
+		asked := r.Call.Now()
 		state, err := survey.Bounded(ctx, survey.ToolWait, r.s.Cluster.State)
 		member, _ := state.Node(node)
 		test, _ := state.On(crm.WatchdogTest, node)
@@ -165,7 +172,6 @@ func (r *driller) resetByWatchdog(
 		case err != nil:
 			return err, nil
 		case member.Unclean || !member.Online:
-			r.Say("the cluster has lost %s, and waits %s for its watchdog", node, console.Duration(wait))
 			return nil, nil
 		case failed:
 			return nil, fmt.Errorf("%s.service has not started on %s (%s); that node needs the package of pgsqlms",
@@ -176,7 +182,8 @@ func (r *driller) resetByWatchdog(
 			return nil, fmt.Errorf("the watchdog has not reset %s within %s, so a failover could leave two primaries",
 				node, console.Duration(wait))
 		}
+		seen = asked
 		return errors.New(node + " is still in the cluster"), nil
 	})
-	return cmp.Or(fatal, missing)
+	return seen, cmp.Or(fatal, missing)
 }

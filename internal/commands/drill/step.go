@@ -48,6 +48,8 @@ type Result struct {
 	Reason  string    `json:"reason,omitempty"`  // why it has not passed
 	Note    string    `json:"note,omitempty"`    // what the step could not prove
 	Primary string    `json:"primary,omitempty"` // the primary after the step
+	// after a reset by a watchdog, what the failover has waited for: `lease`, `watchdog`; absent if that is not known
+	WaitedFor string `json:"waited_for,omitempty"`
 	// the longest time in which the test client had no row acknowledged; for a switchover before that client has
 	// started, the downtime that pgsqlms switchover measures
 	GapSeconds *float64 `json:"write_gap_seconds"`
@@ -100,7 +102,7 @@ func (r *driller) strike(ctx context.Context, d *diagnosis.Diagnosis, result *Re
 	case Reset:
 		err = r.reset(bounded, d, result)
 	}
-	if err == nil || errors.Is(err, errFallback) {
+	if err == nil || errors.Is(err, errFallback) || errors.Is(err, errUnconfirmed) {
 		err = errors.Join(err, r.awaitRecovery(bounded, result))
 	} else if after, unknown := look(ctx, r.Call, r.s); unknown == nil {
 		result.Primary = after.Primary
