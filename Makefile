@@ -69,7 +69,7 @@ COMMAND_DIR = $(DESTDIR)/usr/sbin
 UNIT_DIR    = $(DESTDIR)/usr/lib/systemd/system
 
 .PHONY: install
-## install the agent below $(DESTDIR)/usr/lib/ocf, a link to it in $(DESTDIR)/usr/sbin, and drop-ins for Pacemaker's
+## install the agent below $(DESTDIR)/usr/lib/ocf, links to it in $(DESTDIR)/usr/sbin, and drop-ins for Pacemaker's
 ## unit and needrestart
 install: bin/pgsqlms
 	install -d -m 0755 "$(AGENT_DIR)"
@@ -78,6 +78,7 @@ install: bin/pgsqlms
 	ln -f "$(AGENT_DIR)/pgsqlms" "$(AGENT_DIR)/pgsqlms-ip"
 	install -d -m 0755 "$(COMMAND_DIR)"
 	ln -sfn "$(OCF_ROOT)/resource.d/heartbeat/pgsqlms" "$(COMMAND_DIR)/pgsqlms"
+	ln -sfn "$(OCF_ROOT)/resource.d/heartbeat/pgsqlms" "$(COMMAND_DIR)/fence_pgsqlms"
 	install -D -m 0644 packaging/pgsqlms-pacemaker.conf "$(UNIT_DIR)/pacemaker.service.d/10-pgsqlms.conf"
 	install -D -m 0644 packaging/pgsqlms-pacemaker.conf "$(UNIT_DIR)/pacemaker_remote.service.d/10-pgsqlms.conf"
 	install -m 0644 packaging/pgsqlms-watchdog-test.service "$(UNIT_DIR)"

@@ -14,6 +14,9 @@ description: |-
   lacks what another one still holds. It takes the place of PAF's agent of the same name, with the same parameters.
   "pgsqlms --help" says where to report a bug.
 
+# It enforces the primary's lease. Without it, a failover waits for the watchdog.
+recommends: [nftables]
+
 contents:
   - src: ${STAGE}/pgsqlms
     dst: /usr/lib/ocf/resource.d/heartbeat/pgsqlms
@@ -21,6 +24,9 @@ contents:
     expand: true
   - src: ../lib/ocf/resource.d/heartbeat/pgsqlms
     dst: /usr/sbin/pgsqlms
+    type: symlink
+  - src: ../lib/ocf/resource.d/heartbeat/pgsqlms
+    dst: /usr/sbin/fence_pgsqlms
     type: symlink
   - src: ${STAGE}/completions/pgsqlms.bash
     dst: /usr/share/bash-completion/completions/pgsqlms

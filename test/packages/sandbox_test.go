@@ -109,6 +109,8 @@ func TestDebTakesThePlaceOfPAF(t *testing.T) {
 		crm_resource --list-agents ocf:heartbeat | grep '^pgsqlms'
 		stat -c '%A %U:%G %n' $agent
 		stat -c '%A %N' /usr/sbin/pgsqlms
+		/usr/sbin/fence_pgsqlms -o metadata | grep '<resource-agent'
+		dpkg-query -W -f 'recommends ${Recommends}\n' pgsqlms
 		crm_resource --show-metadata ocf:heartbeat:pgsqlms | grep '<resource-agent'
 		dpkg --verify pgsqlms`)
 	require.Contains(t, out, "resource-agents-paf was install ok installed\n")
@@ -117,6 +119,8 @@ func TestDebTakesThePlaceOfPAF(t *testing.T) {
 	require.Contains(t, out, "nor anything of it there\n")
 	require.Contains(t, out, "-rwxr-xr-x root:root /usr/lib/ocf/resource.d/heartbeat/pgsqlms\n")
 	require.Contains(t, out, "lrwxrwxrwx '/usr/sbin/pgsqlms' -> '../lib/ocf/resource.d/heartbeat/pgsqlms'\n")
+	require.Contains(t, out, `<resource-agent name="fence_pgsqlms"`)
+	require.Contains(t, out, "recommends nftables\n")
 	version := strings.Split(filepath.Base(deb(t)), "_")[1]
 	require.Contains(t, out, `<resource-agent name="pgsqlms" version="`+version+`">`)
 }
@@ -267,6 +271,7 @@ func TestRpm(t *testing.T) {
 		rpm --root /tmp/root -U --nodeps /rpm
 		rpm --root /tmp/root -V --nodeps pgsqlms
 		cmp root$agent root/usr/sbin/pgsqlms
+		cmp root$agent root/usr/sbin/fence_pgsqlms
 		test root$agent-ip -ef root$agent
 		rpm --root /tmp/root -qc pgsqlms
 		cluster "$ours" 'echo false'
