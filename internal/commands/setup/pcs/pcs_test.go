@@ -47,9 +47,13 @@ func TestTheTimeoutsFitTogether(t *testing.T) {
 				time.Duration(nodes-2)*650*time.Millisecond
 			assert.Less(t, chosen.detection, usual*22/10)
 			assert.GreaterOrEqual(t, chosen.detection-600*time.Millisecond, usual*22/10-usual*5/8)
-			assert.Equal(t, kind == Virtual, chosen.sbd.Delay > chosen.loss(), "%d %s nodes", nodes, kind)
+			assert.Equal(t, kind == Virtual, chosen.sbd.Delay > chosen.lossWithoutLease(), "%d %s nodes", nodes, kind)
 		}
 	}
+}
+
+func TestTheDowntimeIsToldWithAndWithoutTheLease(t *testing.T) {
+	assert.Contains(t, timeoutsOf(Virtual, 3).describe(Virtual, ""), "about 10 s, or 19 s if the primary holds no lease")
 }
 
 func fails(text string) string { return "echo 'Error: " + text + "' >&2; exit 1" }

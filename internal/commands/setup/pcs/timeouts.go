@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/resource/lease"
 	"pgsqlms/internal/sys/runner"
 )
 
@@ -59,7 +60,7 @@ func timeoutsOf(kind Machines, nodes int) timeouts {
 	// A stall that Corosync tolerates must not reset the node.
 	t.sbd.Timeout = max(leastWatchdog, t.token.Truncate(time.Second)+time.Second)
 	if kind == Virtual {
-		t.sbd.Delay = max(leastDelay, t.loss().Round(time.Second)+2*crm.FeedingMargin)
+		t.sbd.Delay = max(leastDelay, t.lossWithoutLease().Round(time.Second)+2*crm.FeedingMargin)
 	}
 	return t
 }
@@ -84,11 +85,16 @@ func (t timeouts) wait() time.Duration {
 	return advised
 }
 
+// promotion is the time from the end of a fencing until the first commit; see docs/performance.md.
+const promotion = 2 * time.Second
+
 // loss returns how long clients cannot write after the loss of the primary's node.
 func (t timeouts) loss() time.Duration {
-	const promotion = 2 * time.Second // see docs/performance.md
-	return t.detection + t.wait() + promotion
+	return lease.TermsFor(t.detection, t.wait()).Earliest() + promotion
 }
+
+// lossWithoutLease returns the same if Pacemaker waits for the watchdog, as it always does for a standby's node.
+func (t timeouts) lossWithoutLease() time.Duration { return t.detection + t.wait() + promotion }
 
 func (t timeouts) describe(kind Machines, remark string) string {
 	delay := "no delay at boot"
@@ -97,7 +103,8 @@ func (t timeouts) describe(kind Machines, remark string) string {
 	}
 	return fmt.Sprintf("The timeouts are those for %s machines (%s): a token of %s s, "+
 		"a watchdog that resets a node after %s s, and %s. After the loss of the primary's node, clients cannot write "+
-		"for about %.0f s.", kind, remark, seconds(t.token), seconds(t.sbd.Timeout), delay, t.loss().Seconds())
+		"for about %.0f s, or %.0f s if the primary holds no lease.", kind, remark, seconds(t.token),
+		seconds(t.sbd.Timeout), delay, t.loss().Seconds(), t.lossWithoutLease().Seconds())
 }
 
 func seconds(d time.Duration) string { return fmt.Sprintf("%g", d.Seconds()) }
