@@ -49,8 +49,8 @@ type diagRequest [56]byte
 func (r *diagRequest) Len() int          { return len(r) }
 func (r *diagRequest) Serialize() []byte { return r[:] }
 
-// sockets asks the kernel for the connections in one state that other machines have to an address of this node. With
-// each, it returns the request that names it.
+// sockets asks the kernel for the connections in one state that other machines have to an address of this node, or to
+// any address of the family if ip is unspecified. With each, it returns the request that names it.
 func sockets(ip netip.Addr, state int) (map[Connection]diagRequest, error) {
 	question := diagRequest{byte(familyOf(ip)), unix.IPPROTO_TCP}
 	binary.NativeEndian.PutUint32(question[4:], 1<<state)
@@ -61,7 +61,7 @@ func sockets(ip netip.Addr, state int) (map[Connection]diagRequest, error) {
 		id, size := message[4:], ip.BitLen()/8 // inet_diag_sockid: two ports, and two addresses of 16 bytes
 		own, _ := netip.AddrFromSlice(id[4:][:size])
 		peer, _ := netip.AddrFromSlice(id[20:][:size])
-		if own == ip && peer != ip {
+		if (own == ip || ip.IsUnspecified()) && peer != own {
 			port, peerPort, named := binary.BigEndian.Uint16(id), binary.BigEndian.Uint16(id[2:]), question
 			copy(named[8:], id)
 			found[Connection{port, netip.AddrPortFrom(peer, peerPort)}] = named
@@ -105,6 +105,18 @@ func GiveUp(ctx context.Context, ip netip.Addr) error {
 		destroy(named)
 	}
 	return errors.Join(err, remove(ctx, ip))
+}
+
+// ResetPort resets the connections that other machines have to a port, at any address of this node.
+func ResetPort(port int) {
+	for _, everywhere := range []netip.Addr{netip.IPv4Unspecified(), netip.IPv6Unspecified()} {
+		established, _ := sockets(everywhere, netlink.TCP_ESTABLISHED) // a kernel may lack IPv6
+		for c, named := range established {
+			if int(c.Port) == port {
+				destroy(named)
+			}
+		}
+	}
 }
 
 // maxText bounds the text of a list. That is room for 5,000 connections of a few machines, or 1,200 machines with IPv4.

@@ -11,6 +11,7 @@ import (
 
 	"pgsqlms/internal/commands/survey"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/resource/lease"
@@ -39,11 +40,12 @@ const (
 type plan struct {
 	readAt, cibSaved time.Time
 
-	isManaged bool           // Pacemaker manages this node's instance
-	stops     bool           // and stops it when the quorum is lost
-	addresses []gate.Address // the virtual IPs that Pacemaker manages, and so would start again
-	standbys  []string       // those of the lease; none if there is to be no lease
-	terms     lease.Terms
+	isReplaced bool           // the record shows that another node was promoted, or is being
+	isManaged  bool           // Pacemaker manages this node's instance
+	stops      bool           // and stops it when the quorum is lost
+	addresses  []gate.Address // the virtual IPs that Pacemaker manages, and so would start again
+	standbys   []string       // those of the lease; none if there is to be no lease
+	terms      lease.Terms
 }
 
 // holder is the process on the primary's node.
@@ -164,6 +166,8 @@ func (h *holder) readPlan(ctx context.Context) error {
 	}
 	r, exists := cib.Resource(h.resource)
 	instance, isShown := state.On(h.resource, h.node)
+	record, err := election.ParseRecord(cib.Record(h.resource))
+	p.isReplaced = err == nil && record.Node != "" && !record.PromotedLast(h.node)
 	p.isManaged = exists && !state.Maintenance && (!isShown || instance.Managed)
 	p.stops = p.isManaged && cib.NoQuorumPolicy() == crm.NoQuorumStop
 	all := cib.OwnAddresses(h.resource, h.node)

@@ -93,6 +93,9 @@ func (h *holder) openFor(d time.Duration) bool {
 
 // giveUp takes the virtual IPs off this node, and resets their connections: the other nodes do not know the latest
 // ones. If this primary goes on, Pacemaker starts the addresses again.
+//
+// It also resets the connections at the node's own addresses. If the network heals, a demotion would take the dead
+// walsenders among them for those of standbys, and wait for them, while the new primary waits for the virtual IP.
 func (h *holder) giveUp(ctx context.Context, why string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), toolTimeout)
 	defer cancel()
@@ -100,6 +103,7 @@ func (h *holder) giveUp(ctx context.Context, why string) {
 	for _, a := range h.current().addresses {
 		failures = errors.Join(failures, virtualip.GiveUp(ctx, a.IP))
 	}
+	virtualip.ResetPort(h.gate.Port)
 	h.log.Warnf("this primary has stopped serving at its virtual IPs: %s", why)
 	if failures != nil {
 		h.log.Warnf("a virtual IP is left to Pacemaker: %v", failures)

@@ -68,8 +68,10 @@ func (h *holder) holdLease(ctx context.Context, p plan) error {
 	if err != nil {
 		return err
 	}
-	h.log.Infof("this primary holds a lease: it serves for %s after the last answer of a standby", p.terms.Open)
-	h.lastTrouble = ""
+	if t.name != "" {
+		h.log.Infof("this primary holds a lease: it serves for %s after the last answer of a standby", p.terms.Open)
+		h.lastTrouble = ""
+	}
 	return t.renew(ctx, asking)
 }
 
@@ -213,6 +215,9 @@ func (t *tenure) tick(ctx context.Context) (over bool) {
 	case !t.gate.IsGuarded():
 		return true
 	case !t.gate.IsShut() || t.hasLostQuorum():
+		return false
+	case now.isReplaced: // the network has healed, so no reset comes, and the demotion may take long
+		t.gate.Open(0)
 		return false
 	}
 
