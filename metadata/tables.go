@@ -82,6 +82,7 @@ var attributes = []Attribute{
 		"how many [changes of the configuration](configuration.md#change-the-primary) each timeline has"},
 	{"clients-ADDRESS", private,
 		"the connections that the virtual IP with the resource ADDRESS has on another node, for their reset"},
+	{"lease-RESOURCE", private, "a mark by which a primary whose lease has run out tests whether Corosync delivers"},
 	{"misses-RESOURCE", private, "monitors in a row without an answer, where `/run` cannot be written to"},
 }
 

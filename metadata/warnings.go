@@ -423,6 +423,9 @@ var warnings = []Warning{
 	{[]string{"alert: the promotion record does not tell of the", "alert: ...; using ..."},
 		"[The hook](hooks.md) still runs. After the first message, the hook is not " +
 			"told the timeline and LSN. After the second, `hook_timeout` has a wrong value, and its default applies"},
+	{[]string{"this primary has stopped serving at its virtual IPs", "a virtual IP is left to Pacemaker"},
+		"The node is cut off from the others, and has reset its clients' connections; see " +
+			"[the lease](fencing.md#the-lease). If it returns in time, Pacemaker starts the addresses again"},
 	{[]string{"promoted by hand: no node was asked whether it holds more WAL"},
 		"`crm_resource --force-promote` was used. Commits that only another node held are lost. Run `pgsqlms status` " +
 			"before clients connect"},

@@ -40,12 +40,12 @@ func (c CIB) TriesLeaseFirst(node string) bool {
 	return !isDisabled && slices.EqualFunc(c.FencingLevels(node), [][]string{{name}, {WatchdogDevice}}, slices.Equal)
 }
 
-// MayGetLeaseDevice reports whether the cluster has no fence device and no levels yet, and a Pacemaker that takes the
-// watchdog as a level. That is 2.1.2 or newer.
+// MayGetLeaseDevice reports whether the cluster has no other fence device and no levels, and a Pacemaker that takes
+// the watchdog as a level. That is 2.1.2 or newer. The device itself may be left from levels that were cleared.
 func (c CIB) MayGetLeaseDevice() bool {
 	hasLevels := slices.ContainsFunc(c.NodeNames, func(node string) bool { return len(c.FencingLevels(node)) > 0 })
 	isRecent := parseFeatureSet(c.FeatureSet()).atLeast(featureSet{3, 13})
-	return isRecent && c.WatchdogFencing() && len(c.FenceDevices) == 0 && c.LeaseDevice() == "" && !hasLevels
+	return isRecent && c.WatchdogFencing() && len(c.FenceDevices) == 0 && !hasLevels
 }
 
 // NewLeaseDevice returns the change that adds the device for a resource, and those levels for every node, also a future

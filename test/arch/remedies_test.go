@@ -22,9 +22,10 @@ var changesFiles = regexp.MustCompile(`(?:^|[;:,] |\n|\(|\b(?:then|or|with|run) 
 
 // asRoot lists the files that print such a command for root, and why its path is safe.
 var asRoot = map[string]string{
-	"internal/commands/setup/data.go: install":     "the missing data directory, without a link on the way",
-	"internal/commands/setup/plan/files.go: rm":    "a file in a fixed directory of root's",
-	"internal/commands/setup/plan/files.go: mkdir": "a fixed directory of root's",
+	"internal/commands/setup/data.go: install":       "the missing data directory, without a link on the way",
+	"internal/commands/setup/plan/files.go: rm":      "a file in a fixed directory of root's",
+	"internal/commands/setup/plan/files.go: mkdir":   "a fixed directory of root's",
+	"internal/commands/setup/host/fenceagent.go: ln": "a fixed directory of root's",
 	"internal/commands/rejoin/assess/conditions.go: rm": "the last part of the path has a suffix of ours, and rm " +
 		"follows no link there",
 	"internal/commands/check/postgres.go: rm": "the same",

@@ -36,8 +36,8 @@ func (j *checker) primaryLease() {
 	case unsuitable != nil:
 		j.withoutLease(unsuitable.Error())
 	case j.CIB.MayGetLeaseDevice():
-		j.Warn("lease-device-missing", LeaseCheck, "", "the cluster has no fence device for the primary's lease",
-			"that device"+otherwiseWaits, "when all nodes have the same version, on the primary: pgsqlms init")
+		j.Warn("lease-device-missing", LeaseCheck, "", "the cluster has no fencing levels for the primary's lease",
+			"those levels"+otherwiseWaits, "when all nodes have the same version, on the primary: pgsqlms init")
 	case device == "":
 		j.withoutLease("the cluster has a fence device or levels of its own, or a Pacemaker older than 2.1.2")
 	case !slices.ContainsFunc(nodes, j.CIB.TriesLeaseFirst):
