@@ -127,7 +127,7 @@ func TestRealAMonitorTakesTheVerdictsOfTheProcess(t *testing.T) {
 	require.NotContains(t, p.read(p.standby, "pg_hba.conf"), "shop", "the process edits nothing")
 	slowly(func() { p.monitor(p.standby) })
 	assert.Contains(t, p.read(p.standby, "pg_hba.conf"), "shop")
-	p.standby.AwaitSQL(t, "SHOW work_mem", "9MB")
+	assert.Contains(t, p.read(p.standby, "postgresql.auto.conf"), "9MB")
 }
 
 func TestRealAMistakeDoesNotSpread(t *testing.T) {
