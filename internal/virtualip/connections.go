@@ -2,11 +2,9 @@ package virtualip
 
 import (
 	"cmp"
-	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"maps"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -49,22 +47,27 @@ type diagRequest [56]byte
 func (r *diagRequest) Len() int          { return len(r) }
 func (r *diagRequest) Serialize() []byte { return r[:] }
 
-// sockets asks the kernel for the connections in one state that other machines have to an address of this node, or to
-// any address of the family if ip is unspecified. With each, it returns the request that names it.
-func sockets(ip netip.Addr, state int) (map[Connection]diagRequest, error) {
+// socket is a connection that another machine has to this node.
+type socket struct {
+	Connection
+	own   netip.Addr
+	named diagRequest // names it to the kernel
+}
+
+// sockets asks the kernel for those in one state, at all addresses of the family of ip.
+func sockets(ip netip.Addr, state int) (found []socket, err error) {
 	question := diagRequest{byte(familyOf(ip)), unix.IPPROTO_TCP}
 	binary.NativeEndian.PutUint32(question[4:], 1<<state)
 	request := nl.NewNetlinkRequest(nl.SOCK_DIAG_BY_FAMILY, unix.NLM_F_DUMP)
 	request.AddData(&question)
-	found := map[Connection]diagRequest{}
-	err := request.ExecuteIter(unix.NETLINK_INET_DIAG, nl.SOCK_DIAG_BY_FAMILY, func(message []byte) bool {
+	err = request.ExecuteIter(unix.NETLINK_INET_DIAG, nl.SOCK_DIAG_BY_FAMILY, func(message []byte) bool {
 		id, size := message[4:], ip.BitLen()/8 // inet_diag_sockid: two ports, and two addresses of 16 bytes
 		own, _ := netip.AddrFromSlice(id[4:][:size])
 		peer, _ := netip.AddrFromSlice(id[20:][:size])
-		if (own == ip || ip.IsUnspecified()) && peer != own {
+		if peer != own {
 			port, peerPort, named := binary.BigEndian.Uint16(id), binary.BigEndian.Uint16(id[2:]), question
 			copy(named[8:], id)
-			found[Connection{port, netip.AddrPortFrom(peer, peerPort)}] = named
+			found = append(found, socket{Connection{port, netip.AddrPortFrom(peer, peerPort)}, own, named})
 		}
 		return true
 	})
@@ -77,16 +80,22 @@ func sockets(ip netip.Addr, state int) (map[Connection]diagRequest, error) {
 // Established returns the connections that other machines have to an address of this node.
 func Established(ip netip.Addr) (Connections, error) {
 	found, err := sockets(ip, netlink.TCP_ESTABLISHED)
-	return sorted(slices.Collect(maps.Keys(found))), err
+	var list []Connection
+	for _, s := range found {
+		if s.own == ip {
+			list = append(list, s.Connection)
+		}
+	}
+	return sorted(list), err
 }
 
 // forgetClosed removes this node's sockets in TIME_WAIT that have the ports of a listed connection. They are left if
 // the node had the address less than a minute ago, and the kernel would answer with an acknowledgment, not a reset.
 func forgetClosed(ip netip.Addr, list Connections) {
 	closed, _ := sockets(ip, netlink.TCP_TIME_WAIT)
-	for c, named := range closed {
-		if list.Has(c) {
-			destroy(named) // otherwise see longestPause
+	for _, s := range closed {
+		if s.own == ip && list.Has(s.Connection) {
+			destroy(s.named) // otherwise see longestPause
 		}
 	}
 }
@@ -96,27 +105,6 @@ func destroy(named diagRequest) {
 	request := nl.NewNetlinkRequest(nl.SOCK_DESTROY, unix.NLM_F_ACK)
 	request.AddData(&named)
 	_, _ = request.Execute(unix.NETLINK_INET_DIAG, 0)
-}
-
-// GiveUp resets the connections to an address of this node, and removes it. The resets need the address.
-func GiveUp(ctx context.Context, ip netip.Addr) error {
-	established, err := sockets(ip, netlink.TCP_ESTABLISHED)
-	for _, named := range established {
-		destroy(named)
-	}
-	return errors.Join(err, remove(ctx, ip))
-}
-
-// ResetPort resets the connections that other machines have to a port, at any address of this node.
-func ResetPort(port int) {
-	for _, everywhere := range []netip.Addr{netip.IPv4Unspecified(), netip.IPv6Unspecified()} {
-		established, _ := sockets(everywhere, netlink.TCP_ESTABLISHED) // a kernel may lack IPv6
-		for c, named := range established {
-			if int(c.Port) == port {
-				destroy(named)
-			}
-		}
-	}
 }
 
 // maxText bounds the text of a list. That is room for 5,000 connections of a few machines, or 1,200 machines with IPv4.

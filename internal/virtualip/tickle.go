@@ -1,6 +1,7 @@
 package virtualip
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -65,14 +66,18 @@ func (a Agent) resetClients(ctx context.Context, ip netip.Addr) {
 		if _, err := holder(ctx, ip); errors.Is(err, errAbsent) {
 			return
 		}
-		if tracksStrictly() {
-			warn(tickle(ip, list, flagSYN))
-		}
-		warn(tickle(ip, list, flagsOfRound[round%len(flagsOfRound)]))
+		warn(tickleRound(ip, list, round))
 		if runner.Pause(ctx, pause) != nil {
 			return
 		}
 	}
+}
+
+func tickleRound(ip netip.Addr, list Connections, round int) (err error) {
+	if tracksStrictly() {
+		err = tickle(ip, list, flagSYN)
+	}
+	return cmp.Or(tickle(ip, list, flagsOfRound[round%len(flagsOfRound)]), err)
 }
 
 // tracksStrictly reports whether this node's connection tracking takes no connection up in the middle. Its own firewall

@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg/pgtest"
 	"pgsqlms/internal/store/recordfile"
 )
 
@@ -216,5 +217,44 @@ func TestRealStartResetsTheStoredConnectionsAfterABoot(t *testing.T) {
 		}
 		n.expect(ocf.Success, "start", environ...)
 		n.assertReset(clients...)
+	})
+}
+
+func TestRealANodeThatGivesUpResetsItsClients(t *testing.T) {
+	inEachFamily(t, func(n network) {
+		n.expect(ocf.Success, "start")
+		atVirtual, _ := n.connect(n.virtual.Addr(), 2)
+		atPort, _ := n.connect(n.own.Addr(), 2)
+		other, otherServer := n.connect(n.own.Addr(), 1)
+		_, err := GiveUp(n.Context(), atPort[0].RemoteAddr().(*net.TCPAddr).Port, []netip.Addr{n.virtual.Addr()})
+		require.NoError(n, err)
+		n.assertReset(append(atVirtual, atPort...)...)
+		n.expect(ocf.NotRunning, "monitor")
+		_, err = otherServer[0].Write([]byte("x"))
+		require.NoError(n, err)
+		_, err = other[0].Read(make([]byte, 1))
+		assert.NoError(n, err, "a connection to another port stays")
+	})
+}
+
+func TestRealAClientThatHasMissedItsResetIsReminded(t *testing.T) {
+	inEachFamily(t, func(n network) {
+		n.expect(ocf.Success, "start")
+		clients, _ := n.connect(n.virtual.Addr(), 1)
+		n.dropInClient("tcp flags & rst == rst limit rate 1/hour burst 1 packets")
+		abandoned, err := GiveUp(n.Context(), 0, []netip.Addr{n.virtual.Addr()})
+		require.NoError(n, err)
+		n.expect(ocf.Success, "start")
+
+		ctx, stop := context.WithCancel(n.Context())
+		var readErr error
+		require.NoError(n, clients[0].SetDeadline(time.Now().Add(pgtest.Patience)))
+		go func() {
+			defer stop()
+			_, readErr = clients[0].Read(make([]byte, 1))
+		}()
+		abandoned.Remind(ctx) // in this thread, which is in the node's namespace
+		<-ctx.Done()
+		assert.ErrorIs(n, readErr, unix.ECONNRESET)
 	})
 }

@@ -215,7 +215,8 @@ func TestRealALaterAlterSystemHoldsAgainstTheParameter(t *testing.T) {
 		}
 		p.monitors()
 	}
-	p.cluster.Configuration.Resources = []crm.Resource{{Name: "pgsqld", Params: map[string]string{"settings": "work_mem=8MB"}}}
+	params := map[string]string{"settings": "work_mem=8MB"}
+	p.cluster.Configuration.Resources = []crm.Resource{{Name: "pgsqld", Params: params}}
 	setParameter("work_mem=8MB")
 	assert.Empty(t, p.cluster.Configuration.Properties, "the agent's lines are no changes")
 

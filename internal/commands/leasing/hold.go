@@ -56,6 +56,7 @@ type holder struct {
 	node     string
 	db       *pg.Instance
 	gate     gate.Gate
+	remind   func(virtualip.Abandoned) // also after the postmaster's end
 
 	lastTrouble string // which was logged
 
@@ -72,9 +73,12 @@ func Hold(ctx context.Context, cluster *crm.Cluster, req ocf.Request, environ []
 	if err != nil {
 		return // another such process is running
 	}
+	var reminding sync.WaitGroup
+	defer reminding.Wait() // without the lock, since the instance may be promoted again meanwhile
 	defer lock.Close()
 	_ = syscall.Setpriority(syscall.PRIO_PGRP, 0, niceness) // a container may forbid it
 	h := &holder{cluster: cluster, log: log, resource: req.Instance}
+	h.remind = func(all virtualip.Abandoned) { reminding.Go(func() { all.Remind(ctx) }) }
 	if err := h.run(ctx); err != nil {
 		log.Debugf("this primary holds no lease: %v", err)
 		_ = runner.Pause(ctx, retryPause) // the next monitor starts another process

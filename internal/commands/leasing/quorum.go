@@ -2,7 +2,7 @@ package leasing
 
 import (
 	"context"
-	"errors"
+	"net/netip"
 	"os"
 	"strconv"
 	"syscall"
@@ -99,11 +99,12 @@ func (h *holder) openFor(d time.Duration) bool {
 func (h *holder) giveUp(ctx context.Context, why string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), toolTimeout)
 	defer cancel()
-	var failures error
+	var addresses []netip.Addr
 	for _, a := range h.current().addresses {
-		failures = errors.Join(failures, virtualip.GiveUp(ctx, a.IP))
+		addresses = append(addresses, a.IP)
 	}
-	virtualip.ResetPort(h.gate.Port)
+	abandoned, failures := virtualip.GiveUp(ctx, h.gate.Port, addresses)
+	h.remind(abandoned)
 	h.log.Warnf("this primary has stopped serving at its virtual IPs: %s", why)
 	if failures != nil {
 		h.log.Warnf("a virtual IP is left to Pacemaker: %v", failures)
