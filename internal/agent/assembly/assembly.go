@@ -272,5 +272,6 @@ func (a *Parts) wireHosts() {
 	}
 	a.Hosts = &upstream.HostKeeper{
 		Env: a.Env, State: section[upstream.HostsState](a), Peers: a.Peers, Nodes: a.Nodes, Addresses: a.Addresses,
+		Records: a.Records,
 	}
 }

@@ -7,10 +7,12 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/peers"
+	"pgsqlms/internal/agent/record"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg/hostlist"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/wal"
 )
 
 // HostKeeper keeps the list of hosts that init or join has written: it names the cluster's other nodes.
@@ -19,14 +21,16 @@ import (
 // primary is put first whenever the standby has to connect anyway; a new order would end a working connection. No
 // failure here fails an action.
 //
-// A WAL receiver does not heed connect_timeout; the 3 s are tcp_user_timeout. No node is dropped for being dead, so the
-// checks for a primary that has outlived its fencing still reach it.
+// A WAL receiver does not heed connect_timeout; the 3 s are tcp_user_timeout. No node is dropped for being dead. But
+// the old primary may outlive its fencing, so a voter names only the successor until it has reached the new timeline:
+// see Confine.
 type HostKeeper struct {
 	action.Env
 	State     state.Section[HostsState]
 	Peers     *peers.View
 	Nodes     *peers.TopologyReader
 	Addresses *AddressKeeper
+	Records   *record.Recorder
 }
 
 // HostsState is the HostKeeper's part of the state file. It survives a start and a change of role.
@@ -44,7 +48,8 @@ func (k *HostKeeper) BeforeStart(ctx context.Context) {
 	if list := k.read(ctx); len(list.Hosts) > 0 {
 		k.readNodes(ctx)
 		if hosts, ours := k.wanted(list); ours {
-			k.set(ctx, list, withFirst(hosts, k.Req.StayingPrimaries()...))
+			promoted := k.Req.StayingPrimaries()
+			k.set(ctx, list, withFirst(k.admitted(ctx, list, hosts, promoted, 0), promoted...))
 		}
 	}
 }
@@ -59,9 +64,39 @@ func (k *HostKeeper) Monitor(ctx context.Context, status query.Status) {
 	if stuck { // the monitor of a standby that streams has done that
 		k.readNodes(ctx)
 	}
-	if hosts, ours := k.wanted(list); ours {
-		k.set(ctx, list, withFirst(hosts, k.primariesFor(ctx, status, list, hosts, stuck)...))
+	hosts, ours := k.wanted(list)
+	if !ours {
+		return
 	}
+	promoted := k.primariesFor(ctx, status, list, hosts, stuck)
+	if status.Streams() {
+		hosts = k.admitted(ctx, list, hosts, promoted, status.Receiver.Timeline)
+	} else if status.InRecovery {
+		hosts = k.admitted(ctx, list, hosts, promoted, 0)
+	}
+	k.set(ctx, list, withFirst(hosts, promoted...))
+}
+
+// admitted returns hosts without those that a standby must not add to its list yet. streamed is the timeline that it
+// streams, or zero.
+//
+// A standby on the cluster's timeline may add any node, because PostgreSQL does not stream from a primary that is
+// behind. Any other one adds only the primary on which Pacemaker and the record agree.
+func (k *HostKeeper) admitted(
+	ctx context.Context, list hostlist.List, hosts, promoted []string, streamed wal.Timeline,
+) []string {
+	missing := action.Without(hosts, list.Hosts...)
+	if len(missing) == 0 || len(missing) == len(hosts) { // a list cannot be empty
+		return hosts
+	}
+	r, err := k.Records.ReadBriefly(ctx)
+	if err == nil && (r == nil || streamed != 0 && !r.HasLeft(streamed, r.Successors()...)) {
+		return hosts
+	}
+	if err == nil && slices.Contains(promoted, r.LastToldToPromote()) {
+		missing = action.Without(missing, r.LastToldToPromote())
+	}
+	return action.Without(hosts, missing...)
 }
 
 // staysApart reports whether this monitor and the last one have found a standby that does not stream. One is not
@@ -95,8 +130,8 @@ func (k *HostKeeper) AfterSwitchover(ctx context.Context) {
 	}
 }
 
-// CanLead reports whether Lead would change where the WAL receiver connects: the list is in effect, and no later line
-// overrides it.
+// CanLead reports whether Lead or Confine would change where the WAL receiver connects: the list is in effect, and no
+// later line overrides it.
 func (k *HostKeeper) CanLead(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
@@ -113,6 +148,16 @@ func (k *HostKeeper) Lead(ctx context.Context, primary string) bool {
 	list := k.read(ctx)
 	hosts, ours := k.wanted(list)
 	return ours && !list.NeedsRestart && k.set(ctx, list, append([]string{primary}, action.Without(hosts, primary)...))
+}
+
+// Confine makes a candidate the only host, and reports whether it is. The monitors add the other nodes again.
+//
+// To come first is not enough. Example: n2 replaces n1, which has outlived its fencing. n3 resumes its WAL receiver,
+// and n2 does not answer that. n3 would go on to n1, and confirm commits that n2 lacks (invariant 5).
+func (k *HostKeeper) Confine(ctx context.Context, candidate string) bool {
+	list := k.read(ctx)
+	_, ours := k.wanted(list)
+	return ours && !list.NeedsRestart && k.setQuietly(ctx, list, []string{candidate})
 }
 
 func (k *HostKeeper) read(ctx context.Context) hostlist.List {
@@ -142,7 +187,8 @@ func (k *HostKeeper) wanted(list hostlist.List) (hosts []string, ours bool) {
 		nodes = append(nodes, n.Name)
 	}
 	if len(list.Hosts) == 0 || !slices.Contains(nodes, k.Req.Node()) {
-		return nil, false
+		// The state file may be lost. The candidate is a node all the same, and must come before the old primary.
+		return list.Hosts, slices.Contains(list.Hosts, k.Req.Transition().Candidate)
 	}
 	known := slices.Concat(nodes, k.State.Get().ListedNodes)
 	ours = slices.ContainsFunc(list.Hosts, func(host string) bool { return slices.Contains(known, host) })
@@ -161,16 +207,22 @@ func withFirst(hosts []string, first ...string) (ordered []string) {
 
 // set makes hosts the list, and reports whether they are.
 func (k *HostKeeper) set(ctx context.Context, list hostlist.List, hosts []string) bool {
+	done := k.setQuietly(ctx, list, hosts)
+	if done && !list.Has(hosts) {
+		k.Log.Infof("the hosts in primary_conninfo are now %s, instead of %s", strings.Join(hosts, ","),
+			strings.Join(list.Hosts, ","))
+	}
+	return done
+}
+
+// setQuietly is set for a change for which clients may wait: logging starts a program.
+func (k *HostKeeper) setQuietly(ctx context.Context, list hostlist.List, hosts []string) bool {
 	if !slices.Equal(hosts, list.Hosts) {
 		ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 		defer cancel()
 		if err := k.DB.SetHosts(ctx, hosts); err != nil {
 			k.Log.Warnf("the hosts in primary_conninfo are not changed to %s: %v", strings.Join(hosts, ","), err)
 			return false
-		}
-		if !list.Has(hosts) { // clients may wait for a new order, and logging starts a program
-			k.Log.Infof("the hosts in primary_conninfo are now %s, instead of %s", strings.Join(hosts, ","),
-				strings.Join(list.Hosts, ","))
 		}
 	}
 	k.State.Update(func(st *HostsState) { st.ListedNodes = slices.Sorted(slices.Values(hosts)) })

@@ -107,3 +107,23 @@ func TestASwitchoverChangesTheOrderOnlyForANodeThatIsAway(t *testing.T) {
 		require.Equal(t, want, l.hosts())
 	}
 }
+
+func TestAConfinedListIsCompletedOnTheClustersTimeline(t *testing.T) {
+	l := newListed(t, "b,a", "a,b,c")
+	require.True(t, l.Agent.Hosts.Confine(t.Context(), "a"))
+	require.Equal(t, "a", l.hosts())
+
+	receiver := *l.status.Receiver
+	l.status.Receiver = nil
+	require.Equal(t, "a", l.monitored(), "it does not stream")
+	behind := receiver
+	behind.Timeline--
+	l.status.Receiver = &behind
+	require.Equal(t, "a", l.monitored(), "b may still serve that timeline")
+	l.status.Receiver = &receiver
+	require.Equal(t, "a,b", l.monitored())
+
+	require.True(t, l.Agent.Hosts.Confine(t.Context(), "b"))
+	l.status.Receiver = nil
+	require.Equal(t, "a,b", l.monitored(), "the promotion of b has come to nothing")
+}

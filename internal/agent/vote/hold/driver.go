@@ -94,9 +94,13 @@ func resumeIf(safe bool) event {
 
 // haltWithFollower begins a hold.
 func (h *Holder) haltWithFollower(ctx context.Context, m Marker) error {
-	// Without a marker nothing is halted, because no process would end that hold. A commit can then be lost only after
-	// a wrong fencing (invariant 3).
+	// Without a marker nothing is halted, because no process would end that hold. The receiver is led away from the old
+	// primary instead. If that fails too, a commit can be lost only after a wrong fencing (invariant 3).
 	if h.Write(m) != nil {
+		if candidate := h.Req.Transition().Candidate; candidate != "" && candidate != h.Req.Node() {
+			h.Upstream.Leave(ctx, "this standby has voted")
+			h.Hosts.Confine(ctx, candidate)
+		}
 		return nil
 	}
 

@@ -123,20 +123,20 @@ func (h *Holder) awaitPrimary(hold context.Context) <-chan remote.Upstream {
 		return primary, found, err
 	}
 	go func() {
-		// If the agent keeps the list of hosts, only the candidate is asked, and then put first. The lost n1 would
-		// delay each query, and then the WAL receiver. The order changes only once the candidate is the primary: after
+		// If the agent keeps the list of hosts, only the candidate is asked, and then named alone. The lost n1 would
+		// delay each query, and then the WAL receiver. The list changes only once the candidate is the primary: after
 		// an earlier reload, the replay would stop until the halted receiver has exited.
 		if candidate != "" && candidate != h.Req.Node() && h.Hosts.CanLead(ctx) {
 			if primary, found, _ := await(candidate); found {
 				staysHalted := primary.Divergence != nil
-				if staysHalted || h.Hosts.Lead(ctx, candidate) {
+				if staysHalted || h.Hosts.Confine(ctx, candidate) {
 					appeared <- primary
 					return
 				}
 			}
 		}
 
-		// If the order cannot be changed, the candidate's answer does not tell where the receiver connects. So all
+		// If the list cannot be changed, the candidate's answer does not tell where the receiver connects. So all
 		// hosts are asked.
 		if primary, found, err := await(""); found {
 			appeared <- primary

@@ -255,7 +255,7 @@ func TestTheFollowerPassesOverTheLostNodeOnlyIfTheReceiverWill(t *testing.T) {
 	}
 	led := follow(nil)
 	require.Equal(t, []string{"next"}, led.asked)
-	require.Equal(t, []string{"next", "lost"}, led.hosts)
+	require.Equal(t, []string{"next"}, led.hosts)
 	require.Equal(t, []string{"next", ""}, follow(errors.New("no space left")).asked)
 }
 
@@ -284,7 +284,7 @@ func TestTheFollowerAddsTheAddressesBeforeItChangesTheOrder(t *testing.T) {
 	})
 	<-a.Receiver.AwaitPrimary(t.Context())
 	require.Equal(t, []string{"lost", "next"}, instance.listedThen)
-	require.Equal(t, []string{"next", "lost"}, instance.hosts)
+	require.Equal(t, []string{"next"}, instance.hosts)
 }
 
 func TestTheEndOfAHoldShortensNoQuestionToAHost(t *testing.T) {
