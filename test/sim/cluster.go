@@ -44,6 +44,7 @@ type cluster struct {
 	splits              []*split
 	slowCIBs            []*slowCIB
 	aborts              *machine.Rand                    // while ManyAborts lasts
+	slowDemotions       *machine.Rand                    // while SlowDemotion lasts
 	stateLosses         *stateLosses                     // while StateLost lasts
 	trigger             func(machine.Call) time.Duration // of the fault that waits for a call
 	progress            progress
@@ -189,6 +190,9 @@ func (c *cluster) pacemakerConfig() pacemaker.Config {
 	if config.Watchdog = s.Watchdog; s.Watchdog {
 		// the quick start has a faster machine wait until its fencing has ended
 		fastestBoot = slowestBoot - time.Second
+	}
+	if s.FirstLevel {
+		config.ConfirmsEarly = c.confirmsEarly
 	}
 	config.PowerCycle = func(n *machine.Node) { c.fence(c.of(n), reboots.Between(fastestBoot, slowestBoot)) }
 	return config

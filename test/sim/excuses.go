@@ -26,6 +26,7 @@ const never time.Duration = -1
 // exposure is what has happened to a node, as far as a check has to know.
 type exposure struct {
 	liedAt         time.Duration   // when it was reported as fenced, and ran on
+	confirmedEarly bool            // by the first level of fencing, since its last boot or promotion
 	reachableSince []time.Duration // from each node; never while it is not
 	startBegan     time.Duration   // the last start action
 	haltedAt       time.Duration   // its WAL receiver, if that has not been resumed since
@@ -59,7 +60,7 @@ func newExposure(nodes int) exposure {
 func (c *cluster) watchExposure(change machine.Change) {
 	if change.Kind == machine.PoweredOff {
 		n := c.of(change.Node)
-		n.liedAt, n.abandoned = never, false
+		n.liedAt, n.abandoned, n.confirmedEarly = never, false, false
 	}
 	c.observeAll()
 }
@@ -145,7 +146,7 @@ func (c *cluster) noteUnfenced(promoted *node) {
 		shown, _ := state.Node(n.Name)
 		takenForDown := state.Quorum && !shown.Unclean && (!shown.Online || shown.Pending)
 		neverStopped := !n.saidStopped && (n.abandoned || c.pacemaker.IsUp(n.Node))
-		if n.liedAt == never && takenForDown && c.postgres.IsPrimary(n.Node) && neverStopped {
+		if n.liedAt == never && !n.confirmedEarly && takenForDown && c.postgres.IsPrimary(n.Node) && neverStopped {
 			n.Notef("is not fenced")
 			n.liedAt = c.world.Elapsed()
 		}
@@ -397,7 +398,7 @@ func (n *node) waitsForRecordFile() bool {
 
 // excusesFailure reports whether the manual admits that this monitor of a healthy PostgreSQL fails.
 func (c *cluster) excusesFailure(n *node, r pacemaker.Result) bool {
-	return r.Code == ocf.FailedPromoted && c.yieldsToRecord(n) ||
+	return r.Code == ocf.FailedPromoted && (c.yieldsToRecord(n) || n.confirmedEarly) ||
 		r.Took >= timing.StandbyQueryTimeout && n.waitsForRecordFile() ||
 		c.divergedByLie(n)
 }

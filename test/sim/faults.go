@@ -130,6 +130,8 @@ var kinds = []kind{
 	{kind: Reload, inject: reloadByHand, ownStream: true},
 	{kind: Unreachable, inject: cutAllReplication, lasts: true, ownStream: true},
 	{kind: Outage, inject: cutAll, lasts: true, ownStream: true},
+	{kind: OneWay, inject: cutOneWay, lasts: true, ownStream: true},
+	{kind: SlowDemotion, inject: slowDownDemotions, lasts: true, ownStream: true},
 	{kind: SiteFollow}, // injectAll carries out these two
 	{kind: SitePromote},
 	{kind: AbortTransition, inject: abortTransition, share: 0.25},
@@ -190,6 +192,7 @@ func freeze(i *injection) func() {
 type split struct {
 	side, other    []*node
 	corosync, data bool
+	leaks          bool // data still pass from side to other
 }
 
 // partition cuts off the target, and perhaps others with it.
@@ -199,6 +202,9 @@ func partition(i *injection) func() {
 	with := machine.Pick(i.random, 0, i.random.IntN(len(others)))
 	if partner := slices.Index(others, i.find(i.fault.With)); i.fault.With != "" && partner >= 0 && len(others) > 1 {
 		others[0], others[partner], with = others[partner], others[0], 1
+	}
+	if i.fault.With == Nobody {
+		with = 0
 	}
 	for _, n := range others[:with] {
 		n.Notef("is on the side of %s", i.node.Name)
@@ -229,6 +235,10 @@ func (c *cluster) cut(s *split) (mend func()) {
 		}
 		c.world.Corosync.SetCuts(func(a, b *machine.Node) bool {
 			return separates(a, b, func(s *split) bool { return s.corosync })
+		})
+		c.world.Data.SetLeaks(func(from, to *machine.Node) bool {
+			return !separates(from, to, func(s *split) bool { return s.data && !s.leaks }) &&
+				!separates(to, from, func(s *split) bool { return s.data })
 		})
 		c.world.Data.SetCuts(func(a, b *machine.Node) bool {
 			return separates(a, b, func(s *split) bool { return s.data })

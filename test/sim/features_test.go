@@ -23,6 +23,7 @@ var features = map[string]func(Plan) bool{
 	},
 	"init":              func(p Plan) bool { return p.Setup.Init },
 	"watchdog":          func(p Plan) bool { return p.Setup.Watchdog },
+	"first-level":       func(p Plan) bool { return p.Setup.FirstLevel },
 	"outsider":          func(p Plan) bool { return p.Setup.Outsider },
 	"logical":           func(p Plan) bool { return p.Setup.LogicalFailover },
 	"long-transactions": func(p Plan) bool { return p.Setup.LongTransactions },

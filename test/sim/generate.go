@@ -19,6 +19,7 @@ func NewPlan(seed uint64) Plan { return newPlan(seed, stateLossShare) }
 func newPlan(seed uint64, losingState float64) Plan {
 	plan := planOfEpisodes(seed).withArchiveAway(machine.NewRand(seed, "archive away"))
 	plan = plan.withDefaults(machine.NewRand(seed, "defaults")).withOutages(machine.NewRand(seed, "outages"))
+	plan = plan.withFirstLevel(machine.NewRand(seed, "first level"))
 	if machine.NewRand(seed, "loses state").Chance(losingState) {
 		return plan.withStateLosses()
 	}

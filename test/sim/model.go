@@ -13,14 +13,19 @@ func withinModel(failed Result, play func(Plan) Result) Result {
 	if !slices.ContainsFunc(plan.Faults, func(f Fault) bool { return slices.Contains(outsideModel, f.Kind) }) {
 		return failed
 	}
-	plan.Faults = slices.Clone(plan.Faults)
-	for at := len(plan.Faults) - 1; at >= 0; at-- {
-		switch kind := plan.Faults[at].Kind; {
+	return play(plan.withinModel())
+}
+
+// withinModel returns the plan without those faults.
+func (p Plan) withinModel() Plan {
+	p.Faults = slices.Clone(p.Faults)
+	for at := len(p.Faults) - 1; at >= 0; at-- {
+		switch kind := p.Faults[at].Kind; {
 		case kind == DamagedWAL: // its crash is within the model
-			plan.Faults[at].Kind = Crash
+			p.Faults[at].Kind = Crash
 		case slices.Contains(outsideModel, kind):
-			plan.Faults = without(plan.Faults, at, 1)
+			p.Faults = without(p.Faults, at, 1)
 		}
 	}
-	return play(plan)
+	return p
 }

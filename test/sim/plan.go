@@ -58,6 +58,7 @@ const (
 	Furthest Target = "the standby with the most WAL"
 	Cascaded Target = "a standby that streams from another one" // if there is none, a running one
 	DC       Target = "the DC"
+	Nobody   Target = "nobody"    // only for With
 	Caller   Target = "that node" // of the call that has triggered the fault, or else of the fault before
 )
 

@@ -284,6 +284,7 @@ func (c *cluster) checkCall(call machine.Call) {
 		if n.promotedBy, n.promotedAt = r.Serial, c.world.Elapsed(); n.liedAt != never {
 			c.noteFencedPromotion(n, r)
 		}
+		n.confirmedEarly = n.confirmedEarly && !c.pacemaker.Quorate(n.Node)
 		c.noteUnfenced(n)
 		if c.isBanned(n) {
 			c.violate(BannedPromoted, "%s", n.Name)

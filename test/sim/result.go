@@ -76,6 +76,8 @@ type Counts struct {
 	Faults      int
 	Commits     int // acknowledged
 	Excused     int // of those, lost in a way that the manual allows
+	Confirmed   int // fencings by the first level
+	Outlived    int // of those, the ones whose target still ran as a primary
 	Simulated   time.Duration
 }
 
@@ -87,6 +89,8 @@ func (c *Counts) Add(other Counts) {
 	c.Faults += other.Faults
 	c.Commits += other.Commits
 	c.Excused += other.Excused
+	c.Confirmed += other.Confirmed
+	c.Outlived += other.Outlived
 	c.Simulated += other.Simulated
 }
 

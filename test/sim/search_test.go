@@ -44,6 +44,7 @@ var (
 	saveDir   = flag.String("save", "", "write the plan of each violation to this directory")
 	with      = flag.String("with", "", "play only the seeds that have one of these features, such as delayed,site")
 	loseShare = flag.Float64("lose-state", stateLossShare, "the share of the seeds that lose state files, from 0 to 1")
+	early     = flag.Bool("confirm-early", false, "give each seed a first level of fencing, and many episodes for it")
 	isWorker  = flag.Bool("worker", false, "play the seeds on standard input; for the search itself")
 )
 
@@ -107,6 +108,8 @@ func checkFlags() error {
 	case givenAnyOf("for") && *searchFor <= 0, givenAnyOf("runs") && *runs == 0, givenAnyOf("seed") && *firstSeed == 0,
 		*workers < 1:
 		return errors.New("-for, -runs, -seed and -workers must be greater than zero")
+	case *early && *planFile != "":
+		return errors.New("-confirm-early changes the plan of a seed; leave out -plan")
 	case searches && givenAnyOf("detail"):
 		return errors.New("-detail is for the replay of one seed or plan; leave out FOR and RUNS")
 	case !searches && givenAnyOf("digests", "keep-going", "with", "workers"):
@@ -131,7 +134,7 @@ func checkFeatures() error {
 // isWanted reports whether -with lets a seed be played.
 func isWanted(seed uint64) bool {
 	return *with == "" || slices.ContainsFunc(wantedFeatures(), func(name string) bool {
-		return features[name](newPlan(seed, *loseShare))
+		return features[name](drawPlan(seed))
 	})
 }
 
@@ -154,10 +157,18 @@ func checkPaths() error {
 	return nil
 }
 
+// drawPlan returns the plan of a seed, as the flags have it.
+func drawPlan(seed uint64) Plan {
+	if *early {
+		return planWithFirstLevel(seed, *loseShare)
+	}
+	return newPlan(seed, *loseShare)
+}
+
 // planFor returns the plan of a seed, or the one that -plan names.
 func planFor(t *testing.T, seed uint64) Plan {
 	if *planFile == "" {
-		return newPlan(seed, *loseShare)
+		return drawPlan(seed)
 	}
 	plan, err := ReadPlan(*planFile)
 	require.NoError(t, err)
@@ -222,6 +233,7 @@ type searcher struct {
 	mu             sync.Mutex
 	counts         Counts
 	played, failed int
+	confirmedIn    int      // so many seeds had an early confirmation
 	outside        []uint64 // the seeds that are counted apart
 	cpu            time.Duration
 }
@@ -254,6 +266,8 @@ func (s *searcher) run(t *testing.T) {
 		float64(c.Failovers)/took.Minutes(),
 		*workers, (s.cpu / time.Duration(max(1, c.Failovers))).Round(time.Millisecond), s.failed,
 		took.Round(time.Second))
+	fmt.Printf("%d early confirmations in %d seeds, %d of them while the old primary still ran\n", c.Confirmed,
+		s.confirmedIn, c.Outlived)
 	if s.excuses {
 		slices.Sort(s.outside)
 		fmt.Printf("%d seeds need a fault outside the fault model, and are counted apart: %v\n", len(s.outside),
@@ -285,7 +299,7 @@ func (s *searcher) useWorker() error {
 	var output bytes.Buffer
 	cmd := exec.Command(os.Args[0], "-test.run=^TestSearch$", "-worker",
 		"-shrink="+strconv.FormatBool(*shrink), "-plan="+*planFile, "-save="+*saveDir,
-		fmt.Sprint("-lose-state=", *loseShare))
+		fmt.Sprint("-lose-state=", *loseShare), fmt.Sprint("-confirm-early=", *early))
 	cmd.Env, cmd.ExtraFiles, cmd.Stdout, cmd.Stderr = append(os.Environ(), "GOMAXPROCS=1"), []*os.File{theirEnd},
 		&output, &output
 	seeds, err := cmd.StdinPipe()
@@ -338,6 +352,7 @@ func (s *searcher) add(seed uint64, o outcome) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.played++
+	s.confirmedIn += min(1, o.Counts.Confirmed)
 	s.counts.Add(o.Counts)
 	if *digests {
 		fmt.Printf("digest %d %016x\n", seed, o.Digest)
@@ -349,8 +364,8 @@ func (s *searcher) add(seed uint64, o outcome) {
 		again := fmt.Sprintf("make sim SEED=%d", seed)
 		if *planFile != "" {
 			again += fmt.Sprintf(" SIMFLAGS=%q", "-plan "+*planFile)
-		} else if givenAnyOf("lose-state") {
-			again += fmt.Sprintf(" SIMFLAGS=-lose-state=%v", *loseShare)
+		} else if givenAnyOf("lose-state", "confirm-early") {
+			again += fmt.Sprintf(` SIMFLAGS="-lose-state=%v -confirm-early=%t"`, *loseShare, *early)
 		}
 		fmt.Printf("%sfound after %s; to replay it: %s\n\n", o.Report, time.Since(s.began).Round(time.Second), again)
 	}

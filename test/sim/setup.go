@@ -19,6 +19,8 @@ type Setup struct {
 	Init bool `json:",omitempty"`
 	// Watchdog says that the nodes are fenced by their watchdogs, as in the quick start, and not by a fence device.
 	Watchdog bool `json:",omitempty"`
+	// FirstLevel says that a first level of fencing precedes the watchdog; see confirmsEarly.
+	FirstLevel bool `json:",omitempty"`
 	// List is a fixed synchronous_standby_names. Without it and without Sync, replication is asynchronous.
 	List string
 	// The agent's parameters. Sync and Repair are empty for off, and the others for their default.
@@ -166,6 +168,9 @@ func (s Setup) String() string {
 	}
 	if s.Watchdog {
 		parts = append(parts, "watchdog")
+	}
+	if s.FirstLevel {
+		parts = append(parts, "first level of fencing")
 	}
 	if s.NoQuorumFreeze {
 		parts = append(parts, "no-quorum-policy=freeze")

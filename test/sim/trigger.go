@@ -62,6 +62,7 @@ func (c *cluster) onCall(call machine.Call) (delay time.Duration) {
 	if c.trigger != nil {
 		delay = c.trigger(call)
 	}
+	delay += c.delayDemotion(call)
 	for _, s := range c.slowCIBs {
 		delay += s.delay(call)
 	}

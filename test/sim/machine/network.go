@@ -2,12 +2,13 @@ package machine
 
 import "time"
 
-// Network connects each two nodes by a link that can be cut. A cut drops packets in both directions, and nobody is
-// told.
+// Network connects each two nodes by a link that can be cut. A cut drops packets in both directions, unless it
+// leaks, and nobody is told.
 type Network struct {
 	world   *World
 	random  *Rand
 	cut     [][]bool
+	leaks   func(from, to *Node) bool
 	arrival [][]time.Duration // of the last message from one node to another
 }
 
@@ -47,10 +48,18 @@ func (net *Network) SetCuts(cut func(a, b *Node) bool) {
 	net.world.changed(LinksChanged, nil)
 }
 
+// SetLeaks says in which directions packets pass a link although it is cut.
+func (net *Network) SetLeaks(leaks func(from, to *Node) bool) { net.leaks = leaks }
+
+// Leaks reports whether a link is cut, and still carries packets in this direction.
+func (net *Network) Leaks(from, to *Node) bool {
+	return !net.Linked(from, to) && net.leaks != nil && net.leaks(from, to)
+}
+
 // Send runs deliver on the node to, a fraction of a millisecond later. Messages between two nodes keep their order. One
 // is lost if the link is cut or the receiver has no power when it is sent, and waits for a receiver that is frozen.
 func (net *Network) Send(from, to *Node, deliver func()) {
-	if !net.Linked(from, to) {
+	if !net.Linked(from, to) && !net.Leaks(from, to) {
 		return
 	}
 	now, last := net.world.Elapsed(), &net.arrival[from.Index][to.Index]

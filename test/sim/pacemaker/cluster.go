@@ -35,6 +35,9 @@ type Config struct {
 	PowerCycle     func(*machine.Node)
 	AddressChanged func(n *machine.Node, has bool)
 	Finished       func(Result)
+	// ConfirmsEarly is the first level of fencing, before the watchdog. It is asked only about a node that has left a
+	// partition with a quorum. If it agrees, that node counts as fenced, and runs on.
+	ConfirmsEarly func(by, target *machine.Node) bool
 	// Moves is called for a transition that demotes a node only because of the constraint of Move.
 	Moves func(from *machine.Node)
 }
@@ -109,6 +112,7 @@ type node struct {
 	saveDelay  time.Duration
 	attrdDelay time.Duration
 	hasAddress bool
+	unaware    *machine.Timer // until it can notice that it is alone
 }
 
 // New installs the cluster. Corosync and Pacemaker start on each node whenever it boots.

@@ -113,10 +113,12 @@ func (c *Cluster) checkRings() {
 	c.reformAfter(c.random.Between(20*time.Millisecond, 400*time.Millisecond))
 }
 
-// tokenLost waits for the consensus timeout, 1.2 times the token's, before it gives up on the silent members.
+func (c *Cluster) consensusTimeout() time.Duration { return c.tokenTimeout() * 6 / 5 }
+
+// tokenLost waits for the consensus timeout before it gives up on the silent members.
 func (c *Cluster) tokenLost(r *ring) {
 	r.expired = true
-	r.timeout = c.world.After(c.tokenTimeout()*6/5, c.reform)
+	r.timeout = c.world.After(c.consensusTimeout(), c.reform)
 	c.reformAfter(c.random.Between(20*time.Millisecond, 400*time.Millisecond))
 }
 
@@ -140,7 +142,8 @@ func (c *Cluster) reform() {
 			}
 		}
 		unchanged := s.ring.intact() && slices.Equal(members, s.ring.members)
-		if unchanged || slices.ContainsFunc(members, (*corosync).awaitsMember) {
+		unaware := len(members) == 1 && n.unaware.Pending()
+		if unchanged || unaware || slices.ContainsFunc(members, (*corosync).awaitsMember) {
 			continue
 		}
 		// A node that the others have dropped, such as a frozen one, is alone before it joins them again.

@@ -87,6 +87,14 @@ func (c *Cluster) SetFencing(f Fencing) {
 	}
 }
 
+// NoticeLate has a node that is cut off now keep its membership and its quorum so much longer than the others need to
+// drop it.
+func (c *Cluster) NoticeLate(on *machine.Node, by time.Duration) {
+	n := c.nodes[on.Index]
+	n.unaware.Stop()
+	n.unaware = c.world.After(c.tokenTimeout()+c.consensusTimeout()+by, c.reform)
+}
+
 // KillCorosync kills a node's Corosync. Pacemaker ends at once and stops nothing (crmd_cs_destroy); the others wait for
 // the token.
 func (c *Cluster) KillCorosync(on *machine.Node) {

@@ -18,6 +18,9 @@ type Fencing struct {
 const (
 	maxFenceAttempts = 10 // stonith-max-attempts
 	defaultDowntime  = 20 * time.Second
+
+	// firstLevelWait is the longest time after which the first level tests its conditions.
+	firstLevelWait = 2500 * time.Millisecond
 )
 
 // fence has a node of the partition run the fence agent: the DC, unless that is the target and there is another.
@@ -29,27 +32,49 @@ func (l *leader) fence(a *scheduler.Action) {
 		by = l.peers[i]
 	}
 	device, boots := c.fencing, target.Boots()
-	finish := func() {
-		record := crm.Fencing{Action: "reboot", Target: target.Name, By: l.Name, Status: "failed", Completed: by.Now()}
-		if !device.Fails {
-			record.Status = "success"
-			c.cutPower(target, device.Early)
-		}
+	report := func(status string) {
+		record := crm.Fencing{Action: "reboot", Target: target.Name, By: l.Name, Status: status, Completed: by.Now()}
 		by.Notef("fencing of %s: %s", target.Name, record.Status)
 		if by.alive() {
 			by.broadcast(func(to *daemons) { to.fencingEnded(a, record, target.Boots() == boots) })
 		}
+	}
+	finish := func() {
+		if device.Fails {
+			report("failed")
+			return
+		}
+		c.cutPower(target, device.Early)
+		report("success")
 	}
 	if c.config.Watchdog && slices.Contains(l.peers, target.daemons) {
 		// a target that hears of its fencing resets itself
 		l.sendTo(target, func(*daemons) { target.After(0, target.resetByWatchdog) })
 	}
 	// The fence agent goes on when Pacemaker ends. If its node is lost, the DC gives up after stonith-timeout.
-	by.After(by.fencingTime()+c.world.Delay(device.Delay), finish)
+	useDevice := func() { by.After(by.fencingTime()+c.world.Delay(device.Delay), finish) }
+	if c.config.ConfirmsEarly == nil {
+		useDevice()
+	} else {
+		by.tryFirstLevel(target, func() { report("success") }, useDevice)
+	}
 	if by != l.daemons {
 		l.transition.fencer = by
 		l.after(time.Minute+device.Delay, func() { l.acknowledge(a, true) })
 	}
+}
+
+// tryFirstLevel does nothing to the target. Its conditions may have ceased to hold when its answer arrives.
+func (d *daemons) tryFirstLevel(target *node, confirmed, declined func()) {
+	d.After(d.random.Between(0, firstLevelWait), func() {
+		hasLeft := d.alive() && d.corosync.ring.quorate && !slices.ContainsFunc(d.corosync.ring.members,
+			func(s *corosync) bool { return s.node == target })
+		if hasLeft && d.cluster.config.ConfirmsEarly(d.Node, target.Node) {
+			d.After(d.latency(5, 100), confirmed)
+		} else {
+			declined()
+		}
+	})
 }
 
 func (c *Cluster) cutPower(target *node, wait time.Duration) {

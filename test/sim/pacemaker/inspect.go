@@ -35,10 +35,11 @@ func (c *Cluster) CIBSaved(on *machine.Node) time.Time { return c.nodes[on.Index
 // Lies returns how often fencing has reported success too early.
 func (c *Cluster) Lies() int { return c.lies }
 
-// DC returns the DC of a partition with a quorum, or nil. A frozen node does not count.
+// DC returns the DC of a partition with a quorum, or nil. A frozen node does not count, nor does one of NoticeLate.
 func (c *Cluster) DC() *machine.Node {
 	for _, n := range c.nodes {
-		if d := n.daemons; d != nil && d.leader != nil && n.Running() && n.corosync.ring.quorate {
+		if d := n.daemons; d != nil && d.leader != nil && n.Running() && n.corosync.ring.quorate &&
+			!(n.unaware.Pending() && n.corosync.ring.expired) {
 			return n.Node
 		}
 	}

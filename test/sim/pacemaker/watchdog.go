@@ -15,6 +15,9 @@ const (
 	// feedsOn is how long sbd may still trust the last good report about Pacemaker.
 	feedsOn = 4 * time.Second
 
+	// stalledFeedsOn is the same as it was seen on a stalled machine.
+	stalledFeedsOn = 11 * time.Second
+
 	// watchdogFencing is stonith-watchdog-timeout, after which the other nodes take a lost node for fenced.
 	watchdogFencing = 10 * time.Second
 )
@@ -43,9 +46,18 @@ func (c *Cluster) feedWatchdogs() {
 		case stalled:
 			w.reset = c.world.After(watchdogTimeout, n.resetByWatchdog)
 		default:
-			w.reset = c.world.After(n.random.Between(0, feedsOn)+watchdogTimeout, n.resetByWatchdog)
+			w.reset = c.world.After(n.untilObjection()+watchdogTimeout, n.resetByWatchdog)
 		}
 	}
+}
+
+// untilObjection returns how long sbd goes on feeding the watchdog. With a first level of fencing, no commit may depend
+// on that time.
+func (n *node) untilObjection() time.Duration {
+	if n.cluster.config.ConfirmsEarly != nil && n.random.Chance(0.3) {
+		return n.random.Between(feedsOn, stalledFeedsOn)
+	}
+	return n.random.Between(0, feedsOn)
 }
 
 func (n *node) resetByWatchdog() {

@@ -97,7 +97,9 @@ func (s *socket) flush(waited time.Duration) {
 
 // destination returns the node at which this end's packets arrive, or nil.
 func (s *socket) destination() *node {
-	switch {
+	switch peer := s.peer.node; {
+	case peer.Running() && peer.Boots() == s.peer.boot && s.node.World.Data.Leaks(s.node.Node, peer.Node):
+		return peer // for longer than a real sender's window would allow
 	case s.client:
 		return s.node.reach(s.host)
 	case s.peer.node.reach(s.host) == s.node:
