@@ -59,7 +59,8 @@ var attributes = []Attribute{
 		"`pgsqlms restart` asks the agent there to restart the primary in place; gone within seconds"},
 	{"status-RESOURCE", private, "the whole of `RESOURCE-status`, with its code and values, for `pgsqlms status`"},
 	{"self-test-RESOURCE", private,
-		"the node's low volumes, its libraries, the nodes that refuse its login, and why its standby has failed"},
+		"the node's low volumes, its libraries, the nodes that refuse its login, why its standby has failed, and " +
+			"whether the agent keeps its list of nodes"},
 	{"tls-RESOURCE", private,
 		"the nodes at which this one has logged in with TLS, so that they require that"},
 	{"next-start-RESOURCE", private,

@@ -175,7 +175,8 @@ type restarting struct{ network }
 func (r restarting) PrivateOfAll(context.Context, string) (map[string]string, error) {
 	r.expect(ocf.Success, "stop")
 	r.expect(ocf.Success, "start")
-	return map[string]string{"n2": Published(r.virtual.Addr(), time.Now(), "5432/"+r.own.Addr().Next().String()+"/1")}, nil
+	list := "5432/" + r.own.Addr().Next().String() + "/1"
+	return map[string]string{"n2": Published(r.virtual.Addr(), time.Now(), list)}, nil
 }
 
 func TestRealResetEndsWhenTheAddressIsStartedAgain(t *testing.T) {
@@ -206,7 +207,8 @@ func TestRealResetPassesStrictTrackingOnThisNode(t *testing.T) {
 
 func TestRealStartResetsTheStoredConnectionsAfterABoot(t *testing.T) {
 	inEachFamily(t, func(n network) {
-		ip, environ := n.virtual.Addr(), []string{recordfile.DirVariable + "=" + n.TempDir(), "OCF_RESOURCE_INSTANCE=ip"}
+		ip := n.virtual.Addr()
+		environ := []string{recordfile.DirVariable + "=" + n.TempDir(), "OCF_RESOURCE_INSTANCE=ip"}
 		n.expect(ocf.Success, "start")
 		clients, servers := n.connect(ip, 1)
 		list, err := Established(ip)

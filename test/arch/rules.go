@@ -27,10 +27,12 @@ var mayImport = map[string][]string{
 	"internal/commands/leasing": {
 		"internal/commands/survey", "internal/crm", "internal/election", "internal/ocf", "internal/pg",
 		"internal/resource/lease", "internal/store/journal", "internal/sys/background", "internal/sys/gate",
-		"internal/sys/runner", "internal/virtualip", "metadata",
+		"internal/sys/runner", "internal/virtualip", "metadata", "internal/resource/nodereport",
 	},
-	"internal/resource/lease": {"internal/crm", "internal/election", "internal/resource/parameters", "metadata"},
-	"internal/sys/gate":       {"internal/sys/runner"},
+	"internal/resource/lease": {
+		"internal/crm", "internal/election", "internal/resource/nodereport", "internal/resource/parameters", "metadata",
+	},
+	"internal/sys/gate": {"internal/sys/runner"},
 
 	"internal/virtualip": {
 		"internal/sys/background", "internal/store/recordfile", "internal/ocf", "internal/sys/runner", "metadata",

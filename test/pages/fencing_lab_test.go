@@ -54,6 +54,7 @@ func TestFencingOnHosts(t *testing.T) {
 var watchdogSetup = task{"fencing.md", "Set up the watchdog"}
 
 func (h inUse) fenceByWatchdog() {
+	h.apply(leaseOptOut)
 	frozen := h.c.failOver("freeze")
 	h.assertResetBeforePromotion(frozen, lab.ByWatchdog)
 	h.awaitWhole()
@@ -129,12 +130,17 @@ func (r *reader) assertResetBeforePromotion(old string, by ...string) {
 	assert.Contains(r.t, by, reset.By)
 	primary, err := r.Primary(r.ctx)
 	require.NoError(r.t, err)
+	margin := r.promotionTime(primary).Sub(reset.Answered)
+	r.t.Logf("%s was reset by %s %.1f s before %s was promoted", old, reset.By, margin.Seconds(), primary)
+	assert.Positive(r.t, margin)
+}
+
+// promotionTime returns when a primary began its timeline.
+func (r *reader) promotionTime(primary string) time.Time {
 	written, err := strconv.ParseFloat(strings.TrimSpace(r.output(primary,
 		`stat --format %.3Y "$(ls `+r.PGData()+`/pg_wal/*.history | tail -n 1)"`)), 64)
 	require.NoError(r.t, err)
-	margin := time.UnixMilli(int64(written * 1000)).Sub(reset.Answered)
-	r.t.Logf("%s was reset by %s %.1f s before %s was promoted", old, reset.By, margin.Seconds(), primary)
-	assert.Positive(r.t, margin)
+	return time.UnixMilli(int64(written * 1000))
 }
 
 // waitForConfirmation pulls the primary's cord in a cluster that has only IPMI. No node is promoted until a person

@@ -30,6 +30,7 @@ var (
 	droppedTable     = task{"restore.md", "Get a dropped table back"}
 	restoreInTime    = task{"restore.md", "Point-in-time recovery"}
 	undoRestore      = task{"restore.md", "Undo a restore"}
+	leaseOptOut      = task{"fencing.md", "The lease"}
 	networkWork      = task{"operations.md", "Network work"}
 )
 

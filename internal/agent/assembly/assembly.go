@@ -275,4 +275,5 @@ func (a *Parts) wireHosts() {
 		Env: a.Env, State: section[upstream.HostsState](a), Peers: a.Peers, Nodes: a.Nodes, Addresses: a.Addresses,
 		Records: a.Records,
 	}
+	a.SelfTest.KeepsHosts = a.Hosts.CanLead
 }

@@ -27,10 +27,13 @@ type SelfTester struct {
 
 	// Unfollowed is that of package follower, which stands above this one.
 	Unfollowed func() []follow.Problem
+
+	// KeepsHosts is CanLead of package upstream, for the same reason.
+	KeepsHosts func(context.Context) bool
 }
 
 const (
-	// selfTestInterval is the time between two tests. Each costs two local connections, and one to each other node.
+	// selfTestInterval is the time between two tests. Each costs three local connections, and one to each other node.
 	selfTestInterval = 10 * time.Second
 	// selfTestTimeout bounds a test, which uses it up if a node is down. No notification begins on this node meanwhile.
 	selfTestTimeout = 700 * time.Millisecond
@@ -51,6 +54,9 @@ func (t *SelfTester) Monitor(ctx context.Context, status query.Status, all topol
 	// After a timeout, the last result stays.
 	if found, err := t.run(ctx, nodes); !query.IsTimeout(err) && !errors.Is(err, runner.ErrGivenUp) {
 		report := nodereport.SelfTest{SelfTest: found, Unfollowed: t.Unfollowed()}
+		if keeps := t.KeepsHosts(ctx); ctx.Err() == nil {
+			report.KeepsHosts = &keeps
+		}
 		if err := t.Attributes.Publish(ctx, attribute.SelfTest, report.String()); err != nil {
 			t.Log.Debugf("the result of the self-test is not published: %v", err)
 		}

@@ -16,6 +16,7 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/resource/lease"
+	"pgsqlms/internal/resource/nodereport"
 	"pgsqlms/metadata"
 )
 
@@ -68,6 +69,9 @@ func confirmLoss(ctx context.Context, cluster *crm.Cluster, target string) error
 	if members, err := cluster.Members(ctx); err != nil || slices.Contains(members, target) {
 		return cmp.Or(err, errors.New("it is a member of the cluster"))
 	}
+	if err := unconfined(ctx, cluster, r.Name, others(cib.NodeNames, target)); err != nil {
+		return err
+	}
 	self, err := cluster.NodeName(ctx)
 	if err != nil {
 		return err
@@ -96,6 +100,15 @@ func coveredResource(cib crm.CIB, target string) (crm.Resource, error) {
 	r := cib.Resources[0]
 	record, err := election.ParseRecord(cib.Record(r.Name))
 	return r, cmp.Or(lease.Unsuitable(cib, r), err, lease.Unprotected(&record, target, cib.NodeNames))
+}
+
+func unconfined(ctx context.Context, cluster *crm.Cluster, resource string, standbys []string) error {
+	values, err := cluster.PrivateOfAll(ctx, nodereport.SelfTestAttribute(resource))
+	if err != nil {
+		return err
+	}
+	tests, err := nodereport.Decode[nodereport.SelfTest](values)
+	return cmp.Or(err, lease.Unconfined(tests, standbys))
 }
 
 func others(nodes []string, but string) []string {

@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,7 +22,10 @@ func (s *Survey) LeaseUnsuitable(primary string) error {
 	if report := s.ReportOf(primary); report != nil && report.HasUsersList() {
 		return errors.New("synchronous_standby_names is not managed by the agent")
 	}
-	return lease.Unsuitable(s.CIB, s.Resource)
+	tests, _ := s.Readiness.Published.Get()
+	isUnknown := func(node string) bool { return node == primary || tests[node].KeepsHosts == nil }
+	standbys := slices.DeleteFunc(s.NodeNames(), isUnknown)
+	return cmp.Or(lease.Unsuitable(s.CIB, s.Resource), lease.Unconfined(tests, standbys))
 }
 
 // ExpectsLease reports whether the configuration asks the primary to hold a lease.

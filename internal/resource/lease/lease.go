@@ -15,6 +15,7 @@ import (
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/resource/nodereport"
 	"pgsqlms/internal/resource/parameters"
 	"pgsqlms/metadata"
 )
@@ -114,16 +115,27 @@ func Unsuitable(cib crm.CIB, r crm.Resource) error {
 
 // Unprotected returns why the votes may not protect every commit of a node's instance, by the promotion record.
 func Unprotected(record *election.Record, node string, nodes []string) error {
+	isOutside := func(name string) bool { return !slices.Contains(nodes, name) }
+	isTooWeak := func(r election.Rule) bool {
+		return r.Need == 0 || r.IsAlone() || slices.ContainsFunc(r.Of, isOutside)
+	}
 	switch {
 	case !record.PromotedLast(node) || len(record.Next) > 0:
 		return errors.New(node + " is not the primary, or its promotion is not recorded as complete")
 	case record.Lowered != "":
 		return errors.New("synchronous_commit is " + record.Lowered)
+	case len(record.Sync) == 0 || slices.ContainsFunc(record.Sync, isTooWeak):
+		return errors.New("commits do not wait for a standby of the cluster")
 	}
-	for _, rule := range record.Sync {
-		isOutside := func(name string) bool { return !slices.Contains(nodes, name) }
-		if rule.Need == 0 || rule.IsAlone() || slices.ContainsFunc(rule.Of, isOutside) {
-			return errors.New("commits do not wait for a standby of the cluster")
+	return nil
+}
+
+// Unconfined returns why one of the standbys could return to the old primary after its vote, by their self-tests. The
+// agent prevents that by the hosts in primary_conninfo, so these have to be its own list.
+func Unconfined(tests map[string]nodereport.SelfTest, standbys []string) error {
+	for _, node := range standbys {
+		if keeps := tests[node].KeepsHosts; keeps == nil || !*keeps {
+			return errors.New("the agent does not keep the list of nodes in the primary_conninfo of " + node)
 		}
 	}
 	return nil

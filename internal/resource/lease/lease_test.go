@@ -10,6 +10,7 @@ import (
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/resource/nodereport"
 )
 
 func TestTheLeaseOutlastsWhatCorosyncTolerates(t *testing.T) {
@@ -76,9 +77,17 @@ func TestWhenTheVotesDoNotProtectEveryCommit(t *testing.T) {
 		"node=n1 sync=n1:1:n2,n3 next=n2:1:n1,n3:2@0/500": "not the primary",
 		"node=n1 sync=n1:1:n2,n3 lowered=off":             "synchronous_commit",
 		"node=n1 sync=n1:1:n2,barman":                     "do not wait",
-		"node=n1 sync=n1:0":                              "do not wait",
+		"node=n1 sync=n1:0":                               "do not wait",
 	} {
 		assert.ErrorContains(t, unprotected(fields), why, fields)
 	}
 	assert.ErrorContains(t, unprotected("node=n1"), "do not wait", "a record without a rule")
+}
+
+func TestEveryStandbyHasToBeKnownToKeepItsList(t *testing.T) {
+	tests := map[string]nodereport.SelfTest{"n2": {KeepsHosts: new(true)}, "n3": {KeepsHosts: new(false)}, "n4": {}}
+	require.NoError(t, Unconfined(tests, []string{"n2"}))
+	for _, node := range []string{"n3", "n4", "n5"} {
+		assert.ErrorContains(t, Unconfined(tests, []string{"n2", node}), node)
+	}
 }

@@ -14,6 +14,7 @@ type SelfTest struct {
 	WALEnd  string  `json:"walEnd,omitempty"` // a wal.Position, in place of a test after all instances were stopped
 
 	Unfollowed []follow.Problem `json:"unfollowed,omitempty"` // the primary's changes that it lacks
+	KeepsHosts *bool            `json:"keepsHosts,omitempty"` // in primary_conninfo; nil if not known
 }
 
 // Failure is the whole exit reason of an action.
