@@ -95,6 +95,14 @@ func (r *Reader) AddIPMI() error {
 // AfterPowerLoss types what is to be done when a BMC has power again.
 func (r *Reader) AfterPowerLoss() error { return r.fencingTask("After a power loss") }
 
+// AwaitLease waits until check finds that the primary holds its lease.
+func (r *Reader) AwaitLease(primary string) error {
+	return lab.Await(r.ctx, stateBound, lookEvery, func(ctx context.Context) error {
+		_, err := r.Run(ctx, primary, "sh", "-c", "pgsqlms check --verbose | grep 'holds a lease of'")
+		return err
+	})
+}
+
 func (r *Reader) fencingTask(task string) error { return r.followForth(fencingPage, task) }
 
 // followForth types a task without its way back.

@@ -27,13 +27,8 @@ func TestLeaseOnHosts(t *testing.T) {
 		h.assertResetBeforePromotion(h.c.failOver("freeze"), lab.ByWatchdog)
 		h.awaitWhole()
 		h.revert(leaseOptOut)
-		h.awaitLease(h.c.write())
+		require.NoError(h.t, h.AwaitLease(h.c.write()))
 	})
-}
-
-func (r *reader) awaitLease(primary string) {
-	r.as(primary, `for i in $(seq 60); do
-		pgsqlms check --verbose | grep -q 'holds a lease of' && exit; sleep 1; done; false`)
 }
 
 // readOldPrimary notes the time of each answer on one connection to the node's own address.
@@ -46,7 +41,7 @@ const readOldPrimary = `(while echo 'select extract(epoch from now());'; do slee
 // to come before its reset.
 func (h inUse) cutWithLease(script string) {
 	old := h.c.write()
-	h.awaitLease(old)
+	require.NoError(h.t, h.AwaitLease(old))
 	h.as(old, "rm -f /var/tmp/read; "+readOldPrimary)
 	confirmed := h.confirmationsOf(old)
 	h.as(old, script)

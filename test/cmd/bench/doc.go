@@ -222,6 +222,9 @@
 // -what idle reads from the cgroup of the primary's node what all of it uses in 10 s without a client: PostgreSQL, and
 // Pacemaker, Corosync and the agents, or Patroni and etcd. -cpu does not limit it.
 //
+// -what pgbench has four clients run 3,000 transactions each, as fast as they can. The nodes share the CPUs, so all
+// that their cluster software uses is missing to PostgreSQL.
+//
 // -what instances runs 1 to 20 primaries on one node under Pacemaker, first without monitors and then with one every
 // second for each, and reads from the node's cgroup what CPU time all of it used in 20 s. The difference is what
 // monitoring costs, Pacemaker's and PostgreSQL's share included.

@@ -27,6 +27,7 @@ const (
 	whatKillNodeSlow    = "kill-node-slow-archive"
 	whatSwitchoverHung  = "switchover-hung-archive"
 	whatKillNodeHung    = "kill-node-hung-archive"
+	whatThroughput      = "pgbench"
 	whatSwitchoverLoad  = "switchover-load"
 	whatKillPGDirty     = "kill-pg-dirty"
 	whatKillNodeClean   = "kill-node-clean"
@@ -53,7 +54,7 @@ var (
 	heavy = []string{whatSwitchoverLoad, whatKillPGDirty, whatKillNodeClean, whatKillNodeDirty, whatKillNodeBacklog}
 	// archives are played on the cluster of the light things, with which they are compared.
 	archives       = []string{whatSwitchoverSlow, whatKillNodeSlow, whatSwitchoverHung, whatKillNodeHung}
-	onLightCluster = slices.Concat(light, archives)
+	onLightCluster = slices.Concat(light, archives, []string{whatThroughput})
 	// apart are what needs clusters of its own kind.
 	apart = []string{whatStopNode, whatInstances, whatLarge}
 	// The quick start has settings for each kind of machine, and only physical ones have a BMC.
@@ -137,7 +138,7 @@ func (a agent) has(what string) bool {
 	}
 	switch a.Path {
 	case lab.AgentHand:
-		return what == whatSwitchover || what == whatSwitchoverLoad
+		return what == whatSwitchover || what == whatSwitchoverLoad || what == whatThroughput
 	case lab.AgentPatroni:
 		return what != whatMonitor && what != whatInstances && what != whatStopNode
 	case lab.AgentShell:
@@ -180,8 +181,8 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.SetOutput(stderr)
 	flags.StringVar(&what, "what", "light,repairs", "comma-separated, of "+strings.Join(everything, ", ")+
-		"; or light (the first five), archives (the next four), heavy (the next five), hosts (the next three), "+
-		"applications (the next four), repairs (repair and rejoin), all")
+		"; or light (the first five), archives (the next four), heavy (the five after pgbench), "+
+		"hosts (the next three), applications (the next four), repairs (repair and rejoin), all")
 	flags.StringVar(&published, "published", "",
 		"measure all figures of docs/performance.md, with this file as the agent; -what and -settings choose some of "+
 			"them; excludes -agents, -cpu and -detection")

@@ -23,11 +23,10 @@ var publishedComparisons = []struct {
 	samples  samples
 }{
 	{"," + lab.AgentPatroni, production, []int{100}, samples{
-		whatIdle: 3, whatSwitchover: 6, whatKillPG: 3, whatKillNode: 3, whatWatchdog: 3, whatBMC: 3, whatIPMI: 3,
+		whatIdle: 5, whatSwitchover: 6, whatKillPG: 5, whatKillNode: 5, whatWatchdog: 5, whatBMC: 3, whatIPMI: 3,
 	}},
-	{"", production, []int{100}, samples{whatKillNode: 5}},
 	{"," + lab.AgentPatroni, loaded, []int{100}, samples{
-		whatSwitchover: 6, whatKillPG: 3, whatKillNode: 3, whatWatchdog: 3,
+		whatSwitchover: 6, whatKillPG: 5, whatKillNode: 5, whatWatchdog: 5,
 	}},
 	{"", recommended, []int{100}, samples{
 		whatSwitchover: 4, whatKillNode: 3,
@@ -37,6 +36,7 @@ var publishedComparisons = []struct {
 	{"," + lab.AgentPatroni, recommended, []int{100}, samples{whatRepair: 3}},
 	{"," + lab.AgentPatroni, equal, []int{100}, samples{whatSwitchover: 4, whatKillNode: 3}},
 	{"," + lab.AgentPatroni, equal, []int{25}, samples{whatSwitchover: 6}},
+	{"," + lab.AgentHand, recommended, []int{100}, samples{whatThroughput: 5}},
 }
 
 // publishedRepairMB is the size of the database that is repaired.

@@ -44,19 +44,19 @@ func planned(o options) (lines []string) {
 func TestWhatIsMeasuredForThePublishedFigures(t *testing.T) {
 	file := agentFile(t, "pgsqlms")
 	o := parsed(t, "-published", file)
-	idle, rounds := strings.Repeat(" idle", 3), strings.Repeat(" switchover kill-pg kill-node", 3)+" switchover"
+	idle, rounds := strings.Repeat(" idle", 5), strings.Repeat(" switchover kill-pg kill-node", 5)+" switchover"
+	pgbench := strings.Repeat(" pgbench", 5)
 	slow := strings.Repeat(" switchover kill-node switchover-slow-archive kill-node-slow-archive"+
 		" switchover-hung-archive kill-node-hung-archive", 3)
 	alike, six := strings.Repeat(" switchover kill-node", 3)+" switchover", strings.Repeat(" switchover", 6)
 	assert.Equal(t, []string{
-		"pgsqlms production:" + idle + rounds + " kill-node switchover kill-node switchover",
-		"patroni production:" + idle + rounds + " switchover switchover",
-		"pgsqlms loaded:" + rounds + " switchover switchover", "patroni loaded:" + rounds + " switchover switchover",
-		"pgsqlms:" + slow + " switchover switchover-slow-archive switchover-hung-archive",
+		"pgsqlms production:" + idle + rounds, "patroni production:" + idle + rounds,
+		"pgsqlms loaded:" + rounds, "patroni loaded:" + rounds,
+		"pgsqlms:" + pgbench + slow + " switchover switchover-slow-archive switchover-hung-archive",
 		"pgsqlms equal:" + alike + " pgsqlms equal at 25 %:" + six,
-		"patroni equal:" + alike + " patroni equal at 25 %:" + six,
-		"pgsqlms production:" + strings.Repeat(" kill-node-watchdog", 3),
-		"pgsqlms loaded:" + strings.Repeat(" kill-node-watchdog", 3),
+		"patroni equal:" + alike + " patroni equal at 25 %:" + six, "floor:" + pgbench,
+		"pgsqlms production:" + strings.Repeat(" kill-node-watchdog", 5),
+		"pgsqlms loaded:" + strings.Repeat(" kill-node-watchdog", 5),
 		"pgsqlms production:" + strings.Repeat(" kill-node-bmc", 3) + strings.Repeat(" kill-node-ipmi", 3),
 		"pgsqlms:" + strings.Repeat(" kill-node-1000 kill-node-pgbouncer switchover-pgbouncer restart-pgbouncer", 5),
 		"pgsqlms: large", "pgsqlms: repair repair repair", "patroni: repair repair repair",
@@ -100,7 +100,7 @@ func TestASecondCrashNeedsAReboot(t *testing.T) {
 
 func TestTargets(t *testing.T) {
 	r := newReport(nil, parsed(t, "-published", agentFile(t, "pgsqlms"), "-repair-mb", "500,5000"))
-	assert.Equal(t, 19, strings.Count(r.text(), notMeasured))
+	assert.Equal(t, 25, strings.Count(r.text(), notMeasured))
 	gaps := func(what, agent string, gaps ...float64) {
 		for _, gap := range gaps {
 			r.Faults = append(r.Faults, faultFigures{What: what, Agent: agent, Measured: gap > 0, Gap: gap,
@@ -122,6 +122,13 @@ func TestTargets(t *testing.T) {
 	gaps(whatWatchdog, "pgsqlms production", 15, 17)
 	gaps(whatKillNode, "patroni production", 20)
 	gaps(whatIPMI, "pgsqlms production", 22, 23, 45)
+	gaps(whatWatchdog, "pgsqlms loaded", 11)
+	gaps(whatKillNode, "patroni loaded", 20)
+	gaps(whatSwitchover, "pgsqlms loaded", 1)
+	gaps(whatSwitchover, "patroni loaded", 2)
+	gaps(whatKillPG, "pgsqlms loaded", 2, 2, 4)
+	gaps(whatKillPG, "patroni loaded", 4)
+	r.Throughput = []throughputFigure{{"pgsqlms", 900}, {floorName, 1000}}
 	gaps(whatSwitchover, "pgsqlms", 1)
 	gaps(whatSwitchoverSlow, "pgsqlms", 4)
 	gaps(whatSwitchoverHung, "pgsqlms", 7.5)
@@ -145,10 +152,12 @@ func TestTargets(t *testing.T) {
 	assert.Equal(t, []string{
 		"1.00 s (1.00 to 1.00, n=1), and 1 with a connection that hung: not met",
 		"2.00 s (2.00 to 2.00, n=1), and 1 without an end: not met", "0.40: not met",
-		"0.80: not met", "23.00 s (22.00 to 45.00, n=3): not met", "2.00: not met",
+		"0.80: not met", "23.00 s (22.00 to 45.00, n=3): not met", "2.00: met",
+		"11.00 s (11.00 to 11.00, n=1): met", "0.55: not met", "0.50: met", "2.00 s (2.00 to 4.00, n=3): not met",
+		"0.50: met",
 		"3.00 s: met", "3.50 s: not met", "6.50 s: not met", "6.00 s: met",
 		"5.50 s (5.50 to 5.50, n=1): not met", "4.00 s (4.00 to 4.00, n=1): met", "0 at most: met",
-		"1 at most: not met", "0.80: met", "1.20: not met",
+		"1 at most: not met", "0.90: not met", "0.80: met", "1.20: not met",
 		"0.50: not met", "0.90: met", "1.10: met",
 	}, found)
 	assert.Len(t, r.bars(whatWatchdog), 2, "beside Patroni's lost node")

@@ -15,18 +15,19 @@ import (
 
 // report is everything that was measured, as it is saved.
 type report struct {
-	Run       runFigures                   `json:"run"`
-	Settings  map[string]map[string]string `json:"settings"` // by system
-	Agents    []agent                      `json:"agents"`
-	Rows      []row                        `json:"summary"`
-	Targets   []budget                     `json:"targets"`
-	Budgets   []budget                     `json:"budgets"`
-	Faults    []faultFigures               `json:"faults"`
-	Monitors  []monitorFigures             `json:"monitors"`
-	Idle      []idleFigure                 `json:"idle,omitempty"`
-	Instances []instancesFigure            `json:"instances,omitempty"`
-	Repairs   []repairFigures              `json:"repairs,omitempty"`
-	Large     []largeFigure                `json:"large,omitempty"`
+	Run        runFigures                   `json:"run"`
+	Settings   map[string]map[string]string `json:"settings"` // by system
+	Agents     []agent                      `json:"agents"`
+	Rows       []row                        `json:"summary"`
+	Targets    []budget                     `json:"targets"`
+	Budgets    []budget                     `json:"budgets"`
+	Faults     []faultFigures               `json:"faults"`
+	Monitors   []monitorFigures             `json:"monitors"`
+	Idle       []idleFigure                 `json:"idle,omitempty"`
+	Throughput []throughputFigure           `json:"throughput,omitempty"`
+	Instances  []instancesFigure            `json:"instances,omitempty"`
+	Repairs    []repairFigures              `json:"repairs,omitempty"`
+	Large      []largeFigure                `json:"large,omitempty"`
 }
 
 // row is one line of the summary: one figure of one agent.
@@ -60,6 +61,7 @@ func newReport(args []string, o options) *report {
 // summary gives a row for each figure and agent that there is something of.
 func (r *report) summary() []row {
 	rows := r.rowsOf("idle CPU of the primary's node", "%", r.idle)
+	rows = append(rows, r.rowsOf("pgbench, transactions a second", "", r.throughput)...)
 	for _, what := range everything {
 		if what == whatMonitor {
 			rows = append(rows, r.monitorRows()...)

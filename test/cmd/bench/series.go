@@ -266,6 +266,9 @@ func (s *series) measure(ctx context.Context, c *cluster, t task) error {
 	if t.what == whatIdle {
 		return s.measureIdle(ctx, c, t)
 	}
+	if t.what == whatThroughput {
+		return s.measureThroughput(ctx, c)
+	}
 	if t.what == whatMonitor {
 		c.say("monitor")
 		samples, err := monitorCosts(ctx, c.Lab, s.options.monitors)
@@ -318,6 +321,11 @@ func (o options) faultOn(c *cluster, what string) scenario.Scenario {
 	}
 	if slices.Contains(onPhysical, what) {
 		fault = c.hosts.withIPMI(fault, what == whatIPMI)
+	}
+	if what == whatWatchdog {
+		fault.Prepare = scenario.Then(fault.Prepare, func(_ context.Context, p *scenario.Play) error {
+			return c.hosts.reader.AwaitLease(p.Primary)
+		})
 	}
 	if c.agent.underLoad() {
 		fault = scenario.WithLoad(fault, o.loadMB)

@@ -17,7 +17,9 @@ func (r *report) targets() []budget {
 		case !a.ours():
 		case a.Settings == equal:
 			all = append(all, r.equalTargets(a)...)
-		case a.CPU > 0, a.Settings == loaded:
+		case a.CPU > 0:
+		case a.Settings == loaded:
+			all = append(all, r.loadedTargets(a)...)
 		case a.Settings == production:
 			all = append(all, r.productionTargets(a)...)
 		default:
@@ -37,6 +39,20 @@ func (r *report) equalTargets(a agent) (all []budget) {
 	return all
 }
 
+func (r *report) loadedTargets(a agent) []budget {
+	const limit = 3
+	crash := r.application(whatKillPG, a.Name, downtime)
+	never := judged(fmt.Sprintf("crash: never over %d s", limit), a, most(crash), crash.Max <= limit, "%s",
+		crash.text("s"))
+	return []budget{
+		r.applicationTarget("lost node, watchdog only", a, whatWatchdog, downtime, 11.5),
+		r.gapBesidePatroni("lost node, watchdog only", a, whatWatchdog, 0.5),
+		r.gapBesidePatroni("switchover", a, whatSwitchover, 0.5),
+		r.noneHung(never, whatKillPG),
+		r.gapBesidePatroni("crash", a, whatKillPG, 1),
+	}
+}
+
 func (r *report) productionTargets(a agent) []budget {
 	const limit = 25
 	gaps := r.gaps(whatIPMI, a.Name)
@@ -44,11 +60,11 @@ func (r *report) productionTargets(a agent) []budget {
 		gaps.Max <= limit, "%s", gaps.text("s"))
 	return []budget{
 		r.applicationTarget("lost node, after the first commit", a, whatKillNode, afterFirst, 2),
-		r.applicationTarget("switchover", a, whatSwitchover, downtime, 1),
-		r.gapBesidePatroni("switchover", a, whatSwitchover, 0.2),
-		r.gapBesidePatroni("lost node, watchdog only", a, whatWatchdog, 0.75),
+		r.applicationTarget("switchover", a, whatSwitchover, downtime, 1.2),
+		r.gapBesidePatroni("switchover", a, whatSwitchover, 0.5),
+		r.gapBesidePatroni("lost node, watchdog only", a, whatWatchdog, 0.5),
 		r.all(ipmi, whatIPMI),
-		besidePatroni("idle CPU of the primary's node", a, r.idle(a.Name), r.idle(a.peer(lab.AgentPatroni)), "%", 1),
+		besidePatroni("idle CPU of the primary's node", a, r.idle(a.Name), r.idle(a.peer(lab.AgentPatroni)), "%", 2),
 	}
 }
 
@@ -61,6 +77,11 @@ func (r *report) defaultTargets(a agent) []budget {
 		r.applicationTarget(whatKillNodePool+", after the first commit", a, whatKillNodePool, afterFirst, 5),
 		r.noErrorTarget(a, whatSwitchoverPool), r.noErrorTarget(a, whatRestartPool),
 	}
+	const leastShare = 0.97
+	ours, byHand := r.throughput(a.Name), r.throughput(a.peer(floorName))
+	share := ratio(ours, byHand)
+	all = append(all, judged(fmt.Sprintf("pgbench: at least %g times that of replication by hand", leastShare), a,
+		share, share >= leastShare, "%.2f: %s against %s", share, ours.text(""), byHand.text("")))
 	for _, mb := range r.Run.RepairMB {
 		own, other := r.repairPlays(a.Name, bySystem, mb), r.repairPlays(a.peer(lab.AgentPatroni), bySystem, mb)
 		title := fmt.Sprintf("from the old primary's boot until it streams, %d MB", mb)

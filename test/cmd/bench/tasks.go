@@ -26,7 +26,7 @@ func (o options) samplesOf(a agent, what string) int {
 
 // stages put all samples of a thing before or after the rounds of the others: faults leave work behind, and the
 // frequent monitors of a fence device stay once they are set.
-var stages = map[string]int{whatIdle: -1, whatIPMI: 1}
+var stages = map[string]int{whatIdle: -2, whatThroughput: -1, whatIPMI: 1}
 
 // tasksOf returns an agent's samples of some things, round by round.
 func (o options) tasksOf(a agent, things []string) (tasks []task) {
