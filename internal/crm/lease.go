@@ -2,7 +2,6 @@ package crm
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -37,8 +36,26 @@ func (c CIB) TriesLeaseFirst(node string) bool {
 	c.withPrimitive(name, func(e, template *etree.Element) {
 		isDisabled = strings.EqualFold(c.reader("").resource(e, template).Meta["target-role"], "Stopped")
 	})
-	return !isDisabled && slices.EqualFunc(c.FencingLevels(node), [][]string{{name}, {WatchdogDevice}}, slices.Equal)
+	return !isDisabled && c.hasLeaseLevels(node)
 }
+
+func (c CIB) hasLeaseLevels(node string) bool {
+	return slices.EqualFunc(c.FencingLevels(node), [][]string{{c.LeaseDevice()}, {WatchdogDevice}}, slices.Equal)
+}
+
+// HiddenByLease returns the fence devices that Pacemaker does not use, because those levels do not name them.
+func (c CIB) HiddenByLease() (devices []string) {
+	for _, node := range c.NodeNames {
+		if c.hasLeaseLevels(node) {
+			devices = append(devices, c.DevicesFor(node)...)
+		}
+	}
+	slices.Sort(devices)
+	return slices.Compact(devices)
+}
+
+// DeletionOfLease returns the deletion of a resource's LeaseDevice and its levels.
+func (c CIB) DeletionOfLease(r Resource) Deletion { return Deletion{ids: c.leaseIDs(r)} }
 
 // MayGetLeaseDevice reports whether the cluster has no other fence device and no levels, and a Pacemaker that takes
 // the watchdog as a level. That is 2.1.2 or newer. The device itself may be left from levels that were cleared.
@@ -74,21 +91,17 @@ func NewLeaseDevice(resource string) Change {
 // RingDir is where Corosync writes the id of each new membership.
 const RingDir = "/var/lib/corosync"
 
-// Ring returns that id, as bytes that are only good for a comparison.
-func Ring() (string, error) {
+// Ring returns that id, as bytes that are only good for a comparison. It is empty if it cannot be read.
+func Ring() (all string) {
 	paths, _ := filepath.Glob(RingDir + "/ringid_*") // the pattern is valid
-	if len(paths) == 0 {
-		return "", errors.New(RingDir + " has no id of a membership")
-	}
-	var all []byte
 	for _, path := range paths {
 		id, err := os.ReadFile(path)
 		if err != nil {
-			return "", err
+			return ""
 		}
-		all = append(all, id...)
+		all += string(id)
 	}
-	return string(all), nil
+	return all
 }
 
 // AwaitTokenRound returns when Corosync's token has gone round since the call. attrd shows a value only after Corosync

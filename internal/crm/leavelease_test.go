@@ -30,3 +30,14 @@ func TestALeaseMayEndTheWaitForTheWatchdog(t *testing.T) {
 	assert.NotZero(t, wait)
 	assert.False(t, always)
 }
+
+func TestTheLevelsOfTheLeaseHideALaterDevice(t *testing.T) {
+	cib := withLease(t, "")
+	cib.NodeNames = []string{"n1"}
+	assert.Empty(t, cib.HiddenByLease())
+	cib = withLease(t, `<primitive id="bmc" class="stonith" type="fence_ipmilan"/>`)
+	cib.NodeNames = []string{"n1"}
+	assert.Equal(t, []string{"bmc"}, cib.HiddenByLease())
+	assert.Equal(t, []string{"db-lease", "db-lease-level-1", "db-lease-level-2"},
+		cib.DeletionOfLease(cib.Resources[0]).ids)
+}

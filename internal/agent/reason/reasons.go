@@ -328,8 +328,8 @@ var (
 		Name: "old-primary-lives", Code: ocf.ErrGeneric,
 		Text: "not promoted: the old primary still sends WAL, from %s, though Pacemaker says that it is stopped or " +
 			"fenced",
-		Help: "switch the old primary's node off by hand; then find out why its fence device reports success while " +
-			"the node runs (stonith_admin --history '*', and its delay and power_wait parameters)",
+		Help: "if this lasts, switch the old primary's node off by hand; then find out why its fence device reports " +
+			"success while the node runs (stonith_admin --history '*', and its delay and power_wait parameters)",
 	})
 	PrimaryAnswers = register(ocf.Reason{
 		Name: "primary-answers", Code: ocf.ErrGeneric,

@@ -69,10 +69,12 @@ func (k *HostKeeper) Monitor(ctx context.Context, status query.Status) {
 		return
 	}
 	promoted := k.primariesFor(ctx, status, list, hosts, stuck)
+	var streamed wal.Timeline
 	if status.Streams() {
-		hosts = k.admitted(ctx, list, hosts, promoted, status.Receiver.Timeline)
-	} else if status.InRecovery {
-		hosts = k.admitted(ctx, list, hosts, promoted, 0)
+		streamed = status.Receiver.Timeline
+	}
+	if status.InRecovery {
+		hosts = k.admitted(ctx, list, hosts, promoted, streamed)
 	}
 	k.set(ctx, list, withFirst(hosts, promoted...))
 }

@@ -17,7 +17,7 @@ import (
 )
 
 // checkNoNewWAL refuses the promotion if anybody has sent WAL since the vote. Fencing was reported by then, so a sender
-// proves a wrong fencing, and two primaries are worse than none (invariant 5). Either this node has written that WAL,
+// has outlived its fencing, and two primaries are worse than none (invariant 5). Either this node has written that WAL,
 // or it waits unread in the socket of the halted WAL receiver.
 func (v *Voter) checkNoNewWAL(
 	ctx context.Context, me election.Vote, votes []election.Vote, record *election.Record,

@@ -25,7 +25,7 @@ const (
 func (j *checker) primaryLease() {
 	j.unanswered("lease-unasked", LeaseCheck, "whether the primary holds a lease", j.Lease.Held.Failure(),
 		"pgsqlms status")
-	if !j.Live() || !j.CIB.WatchdogFencing() || j.warnsOfUnusedDevices() {
+	if !j.Live() || j.warnsOfUnusedDevices() || !j.CIB.WatchdogFencing() {
 		return
 	}
 	nodes, device := j.NodeNames(), j.CIB.LeaseDevice()
@@ -49,18 +49,12 @@ func (j *checker) primaryLease() {
 
 func (j *checker) withoutLease(why string) { j.Pass(LeaseCheck, "", waitsForWatchdog+": "+why) }
 
-// warnsOfUnusedDevices warns of fence devices that were added after the lease's levels, which apply to every node.
+// warnsOfUnusedDevices warns of fence devices that were added after the lease's levels, until a primary deletes those.
 func (j *checker) warnsOfUnusedDevices() bool {
-	var unused []string
-	ours := [][]string{{j.CIB.LeaseDevice()}, {crm.WatchdogDevice}}
-	for _, node := range j.NodeNames() {
-		if slices.EqualFunc(j.CIB.FencingLevels(node), ours, slices.Equal) {
-			unused = append(unused, j.CIB.DevicesFor(node)...)
-		}
-	}
-	if slices.Sort(unused); len(unused) > 0 {
+	unused := j.CIB.HiddenByLease()
+	if len(unused) > 0 {
 		j.Warn("lease-hides-devices", LeaseCheck, "",
-			"Pacemaker never uses "+console.And(slices.Compact(unused))+
+			"Pacemaker never uses "+console.And(unused)+
 				", because the fencing levels name only the lease and the watchdog",
 			"fencing levels for each node that name its device", "docs/fencing.md#the-watchdog-as-the-second-level")
 	}

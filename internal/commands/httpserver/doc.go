@@ -9,5 +9,5 @@
 // Pacemaker and PostgreSQL are asked twice a second at most. One call of cibadmin tells of the quorum, the record and a
 // demotion under way; PostgreSQL is asked what a monitor asks. Under load Pacemaker's tools take seconds, and load
 // balancers drop a node that answers late. So Pacemaker's last answer counts for 15 s, and PostgreSQL's for 5 s.
-// Fencing makes that safe: no other node is promoted before the lost one is off.
+// Fencing makes that safe: no other node is promoted before the lost one is off, or its PostgreSQL silent.
 package httpserver

@@ -14,8 +14,8 @@ import (
 )
 
 // longestWait is how long the fence agent waits for the end of a lease. One that lasts longer was renewed after
-// Corosync had lost the node, and may be renewed again.
-const longestWait = 2500 * time.Millisecond
+// Corosync had lost the node, and may be renewed again. It suffices for the shortest lease with a token of a second.
+const longestWait = 3500 * time.Millisecond
 
 // endPoll is the pause between two looks for sessions that are being terminated.
 const endPoll = 5 * time.Millisecond

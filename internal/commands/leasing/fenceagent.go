@@ -21,7 +21,7 @@ import (
 )
 
 // confirmTimeout bounds a call of the fence agent. The watchdog's time begins only after it.
-const confirmTimeout = 4 * time.Second
+const confirmTimeout = longestWait + 2*time.Second
 
 // FenceAgent is the program under the name crm.LeaseAgent. Pacemaker's fencer gives it lines of NAME=VALUE, and pcs the
 // arguments -o ACTION. It returns the exit code.

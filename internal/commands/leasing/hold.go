@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -169,6 +170,7 @@ func (h *holder) readPlan(ctx context.Context) error {
 		return err
 	}
 	r, exists := cib.Resource(h.resource)
+	h.yieldToDevices(ctx, cib, r)
 	instance, isShown := state.On(h.resource, h.node)
 	record, err := election.ParseRecord(cib.Record(h.resource))
 	p.isReplaced = err == nil && record.Node != "" && !record.PromotedLast(h.node)
@@ -198,6 +200,15 @@ func (h *holder) readPlan(ctx context.Context) error {
 	defer h.mu.Unlock()
 	h.plan = p
 	return nil
+}
+
+// yieldToDevices deletes the lease's device and levels when the administrator has added a fence device. Pacemaker would
+// never use that one, and could not fence at all once the watchdog is turned off.
+func (h *holder) yieldToDevices(ctx context.Context, cib crm.CIB, r crm.Resource) {
+	if hidden := cib.HiddenByLease(); len(hidden) > 0 && h.cluster.Delete(ctx, cib.DeletionOfLease(r)) == nil {
+		h.log.Infof("%s and its fencing levels are deleted, so that Pacemaker uses %s", cib.LeaseDevice(),
+			strings.Join(hidden, ", "))
+	}
 }
 
 // noteTrouble logs why there is no lease, once for each reason.

@@ -111,12 +111,6 @@ func (h *holder) giveUp(ctx context.Context, why string) {
 	}
 }
 
-// ring returns Corosync's membership, or "" if that is not known.
-func ring() string {
-	id, _ := crm.Ring()
-	return id
-}
-
 func (h *holder) awaitTokenRound(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, proofTimeout)
 	defer cancel()

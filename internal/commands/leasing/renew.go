@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/resource/lease"
 	"pgsqlms/internal/sys/gate"
@@ -57,8 +58,10 @@ func (h *holder) holdLease(ctx context.Context, p plan) error {
 	connecting, cancel := context.WithTimeout(ctx, toolTimeout)
 	defer cancel()
 	sessions, err := connectAll(connecting, h.db, h.node, p.standbys)
-	t := &tenure{holder: h, plan: p, idle: sessions, name: p.terms.SessionName(h.node, rand.Uint32()), ring: ring()}
-	t.answers = make(chan answer, len(sessions))
+	t := &tenure{
+		holder: h, plan: p, idle: sessions, answers: make(chan answer, len(sessions)),
+		name: p.terms.SessionName(h.node, rand.Uint32()), ring: crm.Ring(),
+	}
 	asking, endQuestions := context.WithCancel(context.WithoutCancel(ctx))
 	defer t.closeSessions()
 	defer endQuestions()
@@ -196,7 +199,7 @@ func (t *tenure) take(a answer) (isReleased bool) {
 func (t *tenure) extend(askedAt time.Time) {
 	if until := askedAt.Add(t.plan.terms.Open); until.After(t.openUntil) && t.openFor(time.Until(until)) {
 		t.openUntil, t.gaveUp = until, false
-		t.ring = ring()
+		t.ring = crm.Ring()
 	}
 }
 
@@ -225,7 +228,7 @@ func (t *tenure) tick(ctx context.Context) (over bool) {
 	// If it does so in the same membership, no node has begun to fence this one, and none relies on the lease by now.
 	isTooLate := time.Since(t.askedAt) > t.plan.terms.Latest()
 	switch err := t.awaitTokenRound(ctx); {
-	case err == nil && isTooLate && t.ring != "" && ring() == t.ring:
+	case err == nil && isTooLate && t.ring != "" && crm.Ring() == t.ring:
 		t.gate.Lift()
 		return true
 	case err != nil && !t.gaveUp && len(t.answers) == 0:

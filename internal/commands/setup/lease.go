@@ -13,8 +13,7 @@ import (
 // needs the fence agent for that, so the step does nothing until the last one has joined or is upgraded. joins means
 // that this node does so in an earlier step.
 func (p *Planner) addLeaseDevice(ctx context.Context, joins bool) {
-	const leastNodes = 3
-	mayBeDue := joins && len(p.CIB.NodeNames) >= leastNodes || p.isReadyForLease(ctx, p.CIB)
+	mayBeDue := joins && len(p.CIB.NodeNames) >= lease.LeastNodes || p.isReadyForLease(ctx, p.CIB)
 	if !p.CIB.MayGetLeaseDevice() || !mayBeDue {
 		return
 	}

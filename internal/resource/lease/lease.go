@@ -34,7 +34,8 @@ const (
 	// window is for how long after the end of a lease the standbys may still rely on it.
 	window = 4 * time.Second
 
-	leastNodes = 3
+	// LeastNodes is the size of the smallest cluster with a lease.
+	LeastNodes = 3
 )
 
 // Terms are the times of a lease, which count from the primary's last question.
@@ -95,7 +96,7 @@ func Unsuitable(cib crm.CIB, r crm.Resource) error {
 		return errors.New("the nodes are not fenced by their watchdogs, with a fixed timeout")
 	case cib.NoQuorumPolicy() != crm.NoQuorumStop:
 		return errors.New(crm.NoQuorumProperty + " is not " + crm.NoQuorumStop)
-	case len(nodes) < leastNodes || len(nodes) != len(cib.NodeNames):
+	case len(nodes) < LeastNodes || len(nodes) != len(cib.NodeNames):
 		return errors.New("the cluster has fewer than three nodes, or a node without this database")
 	case r.ByRule:
 		return errors.New("a rule sets parameters of " + r.Name)
