@@ -48,7 +48,7 @@ func (d *dataDir) makeSlot(name string) error {
 	if d.slots[name] != nil {
 		return slotError("42710", name, "already exists")
 	}
-	d.slots[name] = &slot{restart: d.checkpoint.begin}
+	d.slots[name] = &slot{restart: d.checkpoint.begin, saved: d.checkpoint.begin}
 	return nil
 }
 

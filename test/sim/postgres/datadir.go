@@ -56,6 +56,7 @@ type historyFile struct {
 // slot is a physical replication slot.
 type slot struct {
 	restart wal.LSN // 0 once it is invalidated
+	saved   wal.LSN // restart as the disk has it, from the last checkpoint (CheckPointReplicationSlots in slot.c)
 	user    *sender
 }
 
@@ -125,6 +126,7 @@ func (d *dataDir) flush(upTo *record, mark datadir.ArchiveMark) {
 
 // removeOldWAL removes the segments that neither the last checkpoint, wal_keep_size, a slot nor the archiver needs
 // (KeepLogSeg and RemoveOldXlogFiles in xlog.c). archives says that a file without a mark is still to be archived.
+// It also saves the slots.
 func (d *dataDir) removeOldWAL(config Config, archives bool) {
 	end := d.wal.last().end
 	keep := segmentStart(min(d.checkpoint.begin, end-min(end, wal.LSN(config.WALKeep))))
@@ -135,6 +137,7 @@ func (d *dataDir) removeOldWAL(config Config, archives bool) {
 		} else {
 			keep = min(keep, segmentStart(s.restart))
 		}
+		s.saved = s.restart
 	}
 	d.wal.oldest = max(d.wal.oldest, keep)
 	suffix := wal.SegmentSuffix(keep, segmentSize)

@@ -182,6 +182,24 @@ func TestSlotKeepsWAL(t *testing.T) {
 	}
 }
 
+func TestACrashSetsASlotBackToTheLastCheckpoint(t *testing.T) {
+	play(t, "", func(f *fixture) {
+		const name = "pgsqlms_n3"
+		advance := func() wal.LSN {
+			to := f.commit(f.n1).Position.LSN
+			f.inSession(f.n1, func(c system.Conn, ctx context.Context) error { return c.AdvanceSlot(ctx, name, to) })
+			return f.on(f.n1).data.slots[name].restart
+		}
+		f.inSession(f.n1, func(c system.Conn, ctx context.Context) error { return c.MakeSlot(ctx, name) })
+		saved := advance()
+		f.inSession(f.n1, system.Conn.Checkpoint)
+		require.Greater(f, advance(), saved)
+		f.KillBackend(f.n1)
+		f.w.Run(time.Second)
+		require.Equal(f, saved, f.on(f.n1).data.slots[name].restart)
+	})
+}
+
 func TestOnlyThePrimaryArchives(t *testing.T) {
 	play(t, "", func(f *fixture) {
 		files := noContext(func(db system.Postgres) ([]datadir.WALFile, error) {

@@ -40,6 +40,9 @@ func (p *postmaster) startServer() {
 	n := p.node
 	s := &server{node: n, data: n.data, postmaster: p, backend: n.fork(), checkpointer: n.fork(), walWriter: n.fork()}
 	p.server = s
+	for _, slot := range n.data.slots {
+		slot.restart = slot.saved
+	}
 	s.loadStandbyNames()
 	s.beginLongCheckpoint()
 	s.recovery = newRecovery(s)
