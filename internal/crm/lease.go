@@ -2,6 +2,7 @@ package crm
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -36,17 +37,15 @@ func (c CIB) TriesLeaseFirst(node string) bool {
 	c.withPrimitive(name, func(e, template *etree.Element) {
 		isDisabled = strings.EqualFold(c.reader("").resource(e, template).Meta["target-role"], "Stopped")
 	})
-	return !isDisabled && c.hasLeaseLevels(node)
+	return !isDisabled && slices.EqualFunc(c.FencingLevels(node), [][]string{{name}, {WatchdogDevice}}, slices.Equal)
 }
 
-func (c CIB) hasLeaseLevels(node string) bool {
-	return slices.EqualFunc(c.FencingLevels(node), [][]string{{c.LeaseDevice()}, {WatchdogDevice}}, slices.Equal)
-}
-
-// HiddenByLease returns the fence devices that Pacemaker does not use, because those levels do not name them.
+// HiddenByLease returns the fence devices that Pacemaker does not use, because those levels do not name them. The
+// second level is left if the administrator has deleted the LeaseDevice.
 func (c CIB) HiddenByLease() (devices []string) {
+	isOther := func(device string) bool { return device != c.LeaseDevice() && device != WatchdogDevice }
 	for _, node := range c.NodeNames {
-		if c.hasLeaseLevels(node) {
+		if named := slices.Concat(c.FencingLevels(node)...); len(named) > 0 && !slices.ContainsFunc(named, isOther) {
 			devices = append(devices, c.DevicesFor(node)...)
 		}
 	}
@@ -54,8 +53,14 @@ func (c CIB) HiddenByLease() (devices []string) {
 	return slices.Compact(devices)
 }
 
-// DeletionOfLease returns the deletion of a resource's LeaseDevice and its levels.
-func (c CIB) DeletionOfLease(r Resource) Deletion { return Deletion{ids: c.leaseIDs(r)} }
+// DeleteLease deletes a resource's LeaseDevice and its levels.
+func (c *Cluster) DeleteLease(ctx context.Context, cib CIB, r Resource) error {
+	ids := cib.leaseIDs(r)
+	if len(ids) == 0 {
+		return errors.New("the fencing levels are the administrator's")
+	}
+	return c.Delete(ctx, Deletion{ids: ids})
+}
 
 // MayGetLeaseDevice reports whether the cluster has no other fence device and no levels, and a Pacemaker that takes
 // the watchdog as a level. That is 2.1.2 or newer. The device itself may be left from levels that were cleared.

@@ -1,6 +1,7 @@
 package crm
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -71,8 +72,9 @@ func (c CIB) DeletionOf(r Resource) (d Deletion) {
 		return byID(addresses, name) == nil
 	})
 	d.ids = append([]string{r.Clone}, d.VirtualIPs...)
-	if ids := c.leaseIDs(r); len(ids) > 0 {
-		d.Devices, d.ids = ids[:1], append(d.ids, ids...)
+	d.ids = append(d.ids, c.leaseIDs(r)...)
+	if slices.Contains(d.ids, c.LeaseDevice()) {
+		d.Devices = []string{c.LeaseDevice()}
 	}
 	own := append([]string{r.Name}, d.ids...)
 	isOwn := func(name string) bool { return slices.Contains(own, name) }
@@ -104,13 +106,17 @@ func (c CIB) DeletionOf(r Resource) (d Deletion) {
 	return d
 }
 
-// leaseIDs returns the ids of the LeaseDevice and of its levels, unless the device is another resource's.
-func (c CIB) leaseIDs(r Resource) []string {
-	device := c.LeaseDevice()
-	if device == "" || len(c.Resources) > 1 && device != r.Name+"-lease" {
+// leaseIDs returns the ids of the LeaseDevice and of its levels, unless the device is another resource's. A level may
+// be left of a device that is deleted.
+func (c CIB) leaseIDs(r Resource) (ids []string) {
+	usual := r.Name + "-lease"
+	device := cmp.Or(c.LeaseDevice(), usual)
+	if len(c.Resources) > 1 && device != usual {
 		return nil
 	}
-	ids := []string{device}
+	if c.LeaseDevice() != "" {
+		ids = append(ids, device)
+	}
 	for _, e := range c.root.FindElements("./configuration/fencing-topology/fencing-level") {
 		if id := attr(e, "id"); attr(e, "devices") == device || strings.HasPrefix(id, device+"-level-") {
 			ids = append(ids, id)

@@ -38,6 +38,5 @@ func TestTheLevelsOfTheLeaseHideALaterDevice(t *testing.T) {
 	cib = withLease(t, `<primitive id="bmc" class="stonith" type="fence_ipmilan"/>`)
 	cib.NodeNames = []string{"n1"}
 	assert.Equal(t, []string{"bmc"}, cib.HiddenByLease())
-	assert.Equal(t, []string{"db-lease", "db-lease-level-1", "db-lease-level-2"},
-		cib.DeletionOfLease(cib.Resources[0]).ids)
+	assert.Equal(t, []string{"db-lease", "db-lease-level-1", "db-lease-level-2"}, cib.leaseIDs(cib.Resources[0]))
 }

@@ -169,3 +169,20 @@ func TestRealAReplacedPrimaryStaysSilent(t *testing.T) {
 	})
 	assert.True(t, held.gate.IsShut())
 }
+
+func TestRealTheGateDoesNotRunForStandbysThatGrantNothing(t *testing.T) {
+	held := newTenure(t, startStandbys(t), brief)
+	for _, conn := range held.idle {
+		_, err := conn.Query(t.Context(), "BEGIN; SELECT 1/0") // each further statement fails
+		require.Error(t, err)
+	}
+	require.ErrorContains(t, held.begin(t.Context()), "grants none")
+	assert.False(t, held.gate.IsGuarded())
+}
+
+func TestRealAPrimaryGoesOnWhenItsPacemakerHasEnded(t *testing.T) {
+	h := newTenure(t, nil, brief).holder
+	h.plan.isManaged, h.plan.stops = true, true
+	h.recheckPlan(t.Context())
+	assert.False(t, h.current().stops)
+}

@@ -54,33 +54,19 @@ func cibSaved() time.Time {
 	return info.ModTime()
 }
 
+// readPlan reads the whole plan. What Pacemaker says takes effect even if the terms cannot be found: a replaced
+// primary has to stay silent although it answers no query.
 func (h *holder) readPlan(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, toolTimeout)
 	defer cancel()
-	p := plan{readAt: time.Now(), cibSaved: cibSaved()}
-	cib, err := h.cluster.CIB(ctx)
+	readAt, saved := time.Now(), cibSaved()
+	cib, wantsLease, err := h.askPacemaker(ctx)
 	if err != nil {
 		return err
 	}
-	state, err := h.cluster.State(ctx)
-	if err != nil {
-		return err
-	}
-	r, exists := cib.Resource(h.resource)
-	h.yieldToDevices(ctx, cib, r)
-	instance, isShown := state.On(h.resource, h.node)
-	record, err := election.ParseRecord(cib.Record(h.resource))
-	p.isReplaced = err == nil && record.Node != "" && !record.PromotedLast(h.node)
-	p.isManaged = exists && !state.Maintenance && (!isShown || instance.Managed)
-	p.stops = p.isManaged && cib.NoQuorumPolicy() == crm.NoQuorumStop
-	all := cib.OwnAddresses(h.resource, h.node)
-	for _, a := range all {
-		if address, isShown := state.On(a.Resource, h.node); a.IP.IsValid() && (!isShown || address.Managed) {
-			p.addresses = append(p.addresses, gate.Address{IP: a.IP, Interface: virtualip.InterfaceFor(ctx, a.IP)})
-		}
-	}
-	hasAllAddresses := len(p.addresses) == len(all)
-	if p.isManaged && hasAllAddresses && cib.TriesLeaseFirst(h.node) && lease.Unsuitable(cib, r) == nil {
+	var standbys []string
+	var terms lease.Terms
+	if wantsLease {
 		detection, err := h.cluster.Detection(ctx)
 		if err != nil {
 			return err
@@ -90,20 +76,57 @@ func (h *holder) readPlan(ctx context.Context) error {
 			return err
 		}
 		if _, wait := cib.WatchdogWait(); !report.HasUsersList() { // with sync=auto, only the primary can tell
-			p.standbys, p.terms = others(cib.NodeNames, h.node), lease.TermsFor(detection.Total(), wait)
+			standbys, terms = others(cib.NodeNames, h.node), lease.TermsFor(detection.Total(), wait)
 		}
 	}
+	h.change(func(p *plan) { p.readAt, p.cibSaved, p.standbys, p.terms = readAt, saved, standbys, terms })
+	return nil
+}
+
+// askPacemaker updates the plan but for its terms, and reports whether the configuration asks for a lease.
+func (h *holder) askPacemaker(ctx context.Context) (cib crm.CIB, wantsLease bool, err error) {
+	if cib, err = h.cluster.CIB(ctx); err != nil {
+		return cib, false, err
+	}
+	state, err := h.cluster.State(ctx)
+	if err != nil {
+		return cib, false, err
+	}
+	r, exists := cib.Resource(h.resource)
+	h.yieldToDevices(ctx, cib, r)
+	instance, isShown := state.On(h.resource, h.node)
+	isManaged := exists && !state.Maintenance && (!isShown || instance.Managed)
+	var managed []gate.Address
+	all := cib.OwnAddresses(h.resource, h.node)
+	for _, a := range all {
+		if address, isShown := state.On(a.Resource, h.node); a.IP.IsValid() && (!isShown || address.Managed) {
+			managed = append(managed, gate.Address{IP: a.IP, Interface: virtualip.InterfaceFor(ctx, a.IP)})
+		}
+	}
+	wantsLease = isManaged && len(managed) == len(all) && cib.TriesLeaseFirst(h.node) && lease.Unsuitable(cib, r) == nil
+	record, recordErr := election.ParseRecord(cib.Record(h.resource))
+	h.change(func(p *plan) {
+		p.isReplaced = recordErr == nil && record.Node != "" && !record.PromotedLast(h.node)
+		p.isManaged, p.addresses = isManaged, managed
+		p.stops = isManaged && cib.NoQuorumPolicy() == crm.NoQuorumStop
+		if !wantsLease {
+			p.standbys = nil
+		}
+	})
+	return cib, wantsLease, nil
+}
+
+func (h *holder) change(edit func(*plan)) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.plan = p
-	return nil
+	edit(&h.plan)
 }
 
 // yieldToDevices deletes the lease's device and levels when the administrator has added a fence device. Pacemaker would
 // never use that one, and could not fence at all once the watchdog is turned off.
 func (h *holder) yieldToDevices(ctx context.Context, cib crm.CIB, r crm.Resource) {
-	if hidden := cib.HiddenByLease(); len(hidden) > 0 && h.cluster.Delete(ctx, cib.DeletionOfLease(r)) == nil {
-		h.log.Infof("%s and its fencing levels are deleted, so that Pacemaker uses %s", cib.LeaseDevice(),
-			strings.Join(hidden, ", "))
+	hidden := cib.HiddenByLease()
+	if len(hidden) > 0 && h.cluster.DeleteLease(ctx, cib, r) == nil {
+		h.log.Infof("the lease's device and levels are deleted, so that Pacemaker uses %s", strings.Join(hidden, ", "))
 	}
 }

@@ -19,6 +19,9 @@ const (
 	firstQuorumPause = 10 * time.Millisecond
 	quorumQuestions  = 8
 
+	// recheckTimeout is how long a primary without a quorum waits for Pacemaker before it gives up.
+	recheckTimeout = 500 * time.Millisecond
+
 	// proofTimeout is how long this node gets to show that it is in its membership. The other nodes need longer to
 	// confirm its loss, promote a standby and start the virtual IP.
 	proofTimeout = 700 * time.Millisecond
@@ -65,6 +68,9 @@ func (h *holder) noteQuorum(ctx context.Context) {
 	if err != nil {
 		return
 	}
+	if !quorum.Has(crm.FlagQuorate) && !h.hasLostQuorum() {
+		h.recheckPlan(ctx)
+	}
 	h.mu.Lock()
 	hadLost := h.lostQuorum
 	h.lostQuorum = h.plan.stops && !quorum.Has(crm.FlagQuorate)
@@ -75,6 +81,16 @@ func (h *holder) noteQuorum(ctx context.Context) {
 	h.mu.Unlock()
 	if isNew {
 		h.giveUp(ctx, "this node has lost the quorum")
+	}
+}
+
+// recheckPlan precedes the end of a primary. Example: maintenance mode was set a moment ago, and the cluster is being
+// stopped around a PostgreSQL that is to go on. If Pacemaker only hangs, the last plan holds.
+func (h *holder) recheckPlan(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, recheckTimeout)
+	defer cancel()
+	if _, _, err := h.askPacemaker(ctx); err != nil && ctx.Err() == nil {
+		h.change(func(p *plan) { *p = plan{} })
 	}
 }
 

@@ -84,6 +84,11 @@ func (h *holder) holdLease(ctx context.Context, p plan) error {
 // session proves nothing. Example: n1 is cut off, n2 is promoted, and the network heals. n3 would grant n1 a new lease.
 func (t *tenure) begin(ctx context.Context) error {
 	errShut := errors.New("an earlier lease has run out, and the gate is still shut")
+	for node, conn := range t.idle { // a lease that cannot be given back either would silence this primary
+		if granted, err := conn.RenewLease(ctx, ""); err != nil || !granted {
+			return errors.Join(errors.New(node+" grants none"), err)
+		}
+	}
 	if err := t.install(ctx); err != nil {
 		return err
 	}
@@ -227,11 +232,12 @@ func (t *tenure) tick(ctx context.Context) (over bool) {
 	// The lease has run out. If Corosync's token still goes round, only the standbys or their network are at fault.
 	// If it does so in the same membership, no node has begun to fence this one, and none relies on the lease by now.
 	isTooLate := time.Since(t.askedAt) > t.plan.terms.Latest()
+	isOverdue := time.Since(t.openUntil) > lease.Interval // TCP repeats a question late, also after a short outage
 	switch err := t.awaitTokenRound(ctx); {
 	case err == nil && isTooLate && t.ring != "" && crm.Ring() == t.ring:
 		t.gate.Lift()
 		return true
-	case err != nil && !t.gaveUp && len(t.answers) == 0:
+	case err != nil && isOverdue && !t.gaveUp:
 		t.gaveUp = true
 		t.giveUp(ctx, "no standby has renewed its lease, and Corosync delivers no message")
 	}

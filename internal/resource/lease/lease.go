@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -107,6 +108,8 @@ func Unsuitable(cib crm.CIB, r crm.Resource) error {
 		return errors.New("a standby outside the cluster confirms commits, or the cluster follows another site")
 	case !p.PauseRestoreCommand: // the old primary archives WAL during the election
 		return errors.New("the parameter " + metadata.PauseRestoreCommand + " is off")
+	case !filepath.IsAbs(p.Host): // the gate would silence the monitors, too
+		return errors.New("the parameter " + metadata.PGHost + " is not the directory of a socket")
 	case cib.HasResourcesBut(own):
 		return errors.New("the cluster has a resource besides " + r.Name + " and addresses with the agent " +
 			crm.AddressType)
