@@ -28,7 +28,7 @@ func TestTheLease(t *testing.T) {
 		warns  bool
 	}{
 		"holds a lease of 7 s":  {func(*Facts) {}, false},
-		"has no fencing levels":   {with(false, ""), true},
+		"has no fencing levels": {with(false, ""), true},
 		"a resource besides":    {with(false, `<primitive id="web" class="systemd" type="nginx"/>`), false},
 		"never uses bmc":        {with(true, `<primitive id="bmc" class="stonith" type="fence_ipmilan"/>`), true},
 		"nft is missing":        {func(f *Facts) { f.Lease.Lacks = []string{gate.Program} }, true},
