@@ -61,7 +61,6 @@ func (a *agent) startStopped(ctx context.Context) (ocf.ExitCode, error) {
 	if err := a.Server.EndOrphans(ctx); err != nil {
 		return reason.Refuse(err)
 	}
-	a.liftGate()
 	control, err := a.DB.Control(ctx)
 	if err != nil {
 		return reason.Refuse(a.Req.SoftenIfLate(reason.Control.Because(err, a.Conf.DataDir)))
@@ -168,6 +167,7 @@ func (a *agent) startStopped(ctx context.Context) (ocf.ExitCode, error) {
 
 // resetUpstream forgets the hold of the last run, and makes primary_conninfo lead to the primary.
 func (a *agent) resetUpstream(ctx context.Context) {
+	a.liftGate()
 	a.Receiver.Drop()
 	a.Upstream.Leave(ctx, "this standby is started")
 	a.Site.BeforeStart(ctx)

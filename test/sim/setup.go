@@ -134,6 +134,19 @@ func (s Setup) parameters() (set [][2]string) {
 	return set
 }
 
+func (s Setup) describeFencing() (parts []string) {
+	if s.Watchdog {
+		parts = append(parts, "watchdog")
+	}
+	if s.FirstLevel {
+		parts = append(parts, "first level of fencing")
+	}
+	if s.NoQuorumFreeze {
+		parts = append(parts, "no-quorum-policy=freeze")
+	}
+	return parts
+}
+
 func (s Setup) String() string {
 	parts := []string{fmt.Sprintf("%d nodes", s.Nodes)}
 	switch {
@@ -166,15 +179,7 @@ func (s Setup) String() string {
 	if s.BusyRewinds {
 		parts = append(parts, "writes during rewinds")
 	}
-	if s.Watchdog {
-		parts = append(parts, "watchdog")
-	}
-	if s.FirstLevel {
-		parts = append(parts, "first level of fencing")
-	}
-	if s.NoQuorumFreeze {
-		parts = append(parts, "no-quorum-policy=freeze")
-	}
+	parts = append(parts, s.describeFencing()...)
 	address := "virtual IP"
 	if s.HostList {
 		address = "host list"

@@ -109,17 +109,7 @@ func gather(ctx context.Context, cluster *crm.Cluster, s survey.Survey, version 
 		asked.Wait()
 		return f
 	}
-	asked.Go(func() { f.Space, f.SpaceErr = survey.Look(ctx, s.Instance, (*pg.Instance).Space) })
-	asked.Go(func() {
-		f.OldData = maybe.Of(survey.Look(ctx, s.Instance, func(of *pg.Instance) ([]rejoin.Kept, error) {
-			return rejoin.Of(of).KeptData()
-		}))
-	})
-	asked.Go(func() {
-		f.Files = maybe.Of(survey.Ask(ctx, s.Instance, func(of *pg.Instance) (rejoin.Files, error) {
-			return rejoin.Of(of).Files(ctx)
-		}))
-	})
+	f.askDisks(ctx, &s, &asked)
 	asked.Go(func() { f.Units = maybe.Of(enabledUnits(ctx, s.Instance)) })
 	asked.Go(func() { f.OutsiderWAL = tryOutsiders(longer, &s) })
 	asked.Go(func() { f.Host = askHost(ctx, s.Instance) })
@@ -221,4 +211,19 @@ func askWatchdog(ctx context.Context, s *survey.Survey, cluster *crm.Cluster) Wa
 		w.Sleeps = maybe.Of(systemd.System.Sleeps(ctx, systemd.Corosync, systemd.CorosyncDelayFile))
 	}
 	return w
+}
+
+// askDisks starts the looks at this node's volumes and files.
+func (f *Facts) askDisks(ctx context.Context, s *survey.Survey, asked *sync.WaitGroup) {
+	asked.Go(func() { f.Space, f.SpaceErr = survey.Look(ctx, s.Instance, (*pg.Instance).Space) })
+	asked.Go(func() {
+		f.OldData = maybe.Of(survey.Look(ctx, s.Instance, func(of *pg.Instance) ([]rejoin.Kept, error) {
+			return rejoin.Of(of).KeptData()
+		}))
+	})
+	asked.Go(func() {
+		f.Files = maybe.Of(survey.Ask(ctx, s.Instance, func(of *pg.Instance) (rejoin.Files, error) {
+			return rejoin.Of(of).Files(ctx)
+		}))
+	})
 }

@@ -96,14 +96,8 @@ func (h *holder) askPacemaker(ctx context.Context) (cib crm.CIB, wantsLease bool
 	h.yieldToDevices(ctx, cib, r)
 	instance, isShown := state.On(h.resource, h.node)
 	isManaged := exists && !state.Maintenance && (!isShown || instance.Managed)
-	var managed []gate.Address
-	all := cib.OwnAddresses(h.resource, h.node)
-	for _, a := range all {
-		if address, isShown := state.On(a.Resource, h.node); a.IP.IsValid() && (!isShown || address.Managed) {
-			managed = append(managed, gate.Address{IP: a.IP, Interface: virtualip.InterfaceFor(ctx, a.IP)})
-		}
-	}
-	wantsLease = isManaged && len(managed) == len(all) && cib.TriesLeaseFirst(h.node) && lease.Unsuitable(cib, r) == nil
+	managed, areAll := h.managedAddresses(ctx, cib, state)
+	wantsLease = isManaged && areAll && cib.TriesLeaseFirst(h.node) && lease.Unsuitable(cib, r) == nil
 	record, recordErr := election.ParseRecord(cib.Record(h.resource))
 	h.change(func(p *plan) {
 		p.isReplaced = recordErr == nil && record.Node != "" && !record.PromotedLast(h.node)
@@ -114,6 +108,17 @@ func (h *holder) askPacemaker(ctx context.Context) (cib crm.CIB, wantsLease bool
 		}
 	})
 	return cib, wantsLease, nil
+}
+
+// managedAddresses returns the virtual IPs that Pacemaker manages, and whether there are no others.
+func (h *holder) managedAddresses(ctx context.Context, cib crm.CIB, state crm.State) (found []gate.Address, _ bool) {
+	all := cib.OwnAddresses(h.resource, h.node)
+	for _, a := range all {
+		if address, isShown := state.On(a.Resource, h.node); a.IP.IsValid() && (!isShown || address.Managed) {
+			found = append(found, gate.Address{IP: a.IP, Interface: virtualip.InterfaceFor(ctx, a.IP)})
+		}
+	}
+	return found, len(found) == len(all)
 }
 
 func (h *holder) change(edit func(*plan)) {

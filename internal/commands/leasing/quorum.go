@@ -35,7 +35,8 @@ func (h *holder) watchQuorum(ctx context.Context) {
 		return
 	}
 	defer changes.Close()
-	defer context.AfterFunc(ctx, func() { changes.Close() })()
+	stop := context.AfterFunc(ctx, func() { changes.Close() })
+	defer stop()
 	for events := make([]byte, 4096); ; {
 		if _, err := changes.Read(events); err != nil {
 			return

@@ -228,9 +228,13 @@ func (t *tenure) tick(ctx context.Context) (over bool) {
 		t.gate.Open(0)
 		return false
 	}
+	return t.afterExpiry(ctx)
+}
 
-	// The lease has run out. If Corosync's token still goes round, only the standbys or their network are at fault.
-	// If it does so in the same membership, no node has begun to fence this one, and none relies on the lease by now.
+// afterExpiry is a tick while the gate is shut. If Corosync's token still goes round, only the standbys or their
+// network are at fault. If it does so in the same membership, no node has begun to fence this one, and none relies on
+// the lease after its latest time.
+func (t *tenure) afterExpiry(ctx context.Context) (over bool) {
 	isTooLate := time.Since(t.askedAt) > t.plan.terms.Latest()
 	isOverdue := time.Since(t.openUntil) > lease.Interval // TCP repeats a question late, also after a short outage
 	switch err := t.awaitTokenRound(ctx); {

@@ -84,7 +84,6 @@ func TermsIn(name, node string) (Terms, error) {
 // the old primary's node still runs during the failover. So the votes alone must protect every commit, and nothing else
 // in the cluster may rely on that node being off.
 func Unsuitable(cib crm.CIB, r crm.Resource) error {
-	p := parameters.Read(func(name string) string { return r.Params[name] })
 	nodes := cib.DatabaseNodes(r.Name)
 	own := []string{r.Name}
 	for _, a := range cib.OwnAddresses(r.Name, "") {
@@ -99,6 +98,16 @@ func Unsuitable(cib crm.CIB, r crm.Resource) error {
 		return errors.New(crm.NoQuorumProperty + " is not " + crm.NoQuorumStop)
 	case len(nodes) < LeastNodes || len(nodes) != len(cib.NodeNames):
 		return errors.New("the cluster has fewer than three nodes, or a node without this database")
+	case cib.HasResourcesBut(own):
+		return errors.New("the cluster has a resource besides " + r.Name + " and addresses with the agent " +
+			crm.AddressType)
+	}
+	return unsuitableParameters(r)
+}
+
+func unsuitableParameters(r crm.Resource) error {
+	p := parameters.Read(func(name string) string { return r.Params[name] })
+	switch {
 	case r.ByRule:
 		return errors.New("a rule sets parameters of " + r.Name)
 	case p.Sync != metadata.SyncAuto && p.Sync != metadata.SyncStrict || !p.SyncGuard:
@@ -110,9 +119,6 @@ func Unsuitable(cib crm.CIB, r crm.Resource) error {
 		return errors.New("the parameter " + metadata.PauseRestoreCommand + " is off")
 	case !filepath.IsAbs(p.Host): // the gate would silence the monitors, too
 		return errors.New("the parameter " + metadata.PGHost + " is not the directory of a socket")
-	case cib.HasResourcesBut(own):
-		return errors.New("the cluster has a resource besides " + r.Name + " and addresses with the agent " +
-			crm.AddressType)
 	}
 	return nil
 }

@@ -138,7 +138,7 @@ func (a agent) has(what string) bool {
 	}
 	switch a.Path {
 	case lab.AgentHand:
-		return what == whatSwitchover || what == whatSwitchoverLoad || what == whatThroughput
+		return slices.Contains([]string{whatSwitchover, whatSwitchoverLoad, whatThroughput}, what)
 	case lab.AgentPatroni:
 		return what != whatMonitor && what != whatInstances && what != whatStopNode
 	case lab.AgentShell:

@@ -38,8 +38,12 @@ func (c *Cluster) Lies() int { return c.lies }
 // DC returns the DC of a partition with a quorum, or nil. A frozen node does not count, nor does one of NoticeLate.
 func (c *Cluster) DC() *machine.Node {
 	for _, n := range c.nodes {
-		if d := n.daemons; d != nil && d.leader != nil && n.Running() && n.corosync.ring.quorate &&
-			!(n.unaware.Pending() && n.corosync.ring.expired) {
+		d := n.daemons
+		if d == nil || d.leader == nil || !n.Running() {
+			continue
+		}
+		isUnaware := n.unaware.Pending() && n.corosync.ring.expired
+		if n.corosync.ring.quorate && !isUnaware {
 			return n.Node
 		}
 	}
