@@ -18,7 +18,8 @@ import (
 
 func TestEachProcessIsRunByTheAgentOrByACommand(t *testing.T) {
 	for _, p := range processes() {
-		assert.NotEqual(t, p.run != nil || p.unbounded != nil, commands.Knows([]string{string(p.name)}), p.name)
+		isElsewhere := commands.Knows([]string{string(p.name)}) || p.name == background.HoldLease // main runs that
+		assert.NotEqual(t, p.run != nil || p.unbounded != nil, isElsewhere, p.name)
 	}
 }
 

@@ -165,7 +165,7 @@ func (a *agent) startStopped(ctx context.Context) (ocf.ExitCode, error) {
 	return ocf.Success, nil
 }
 
-// resetUpstream forgets the hold of the last run, and makes primary_conninfo lead to the primary.
+// resetUpstream ends the gate and the hold of the last run, and makes primary_conninfo lead to the primary.
 func (a *agent) resetUpstream(ctx context.Context) {
 	a.liftGate()
 	a.Receiver.Drop()

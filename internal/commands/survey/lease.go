@@ -22,7 +22,10 @@ func (s *Survey) LeaseUnsuitable(primary string) error {
 	if report := s.ReportOf(primary); report != nil && report.HasUsersList() {
 		return errors.New("synchronous_standby_names is not managed by the agent")
 	}
-	tests, _ := s.Readiness.Published.Get()
+	tests, err := s.Readiness.Published.Get()
+	if err != nil {
+		return cmp.Or(lease.Unsuitable(s.CIB, s.Resource), s.Readiness.Published.Failure())
+	}
 	isUnknown := func(node string) bool { return node == primary || tests[node].KeepsHosts == nil }
 	standbys := slices.DeleteFunc(s.NodeNames(), isUnknown)
 	return cmp.Or(lease.Unsuitable(s.CIB, s.Resource), lease.Unconfined(tests, standbys))
@@ -39,8 +42,8 @@ func (s *Survey) AskLease(ctx context.Context, primary string) (found Lease, _ e
 		return conn.LeaseSessions(ctx, lease.SessionPrefix(primary))
 	})
 	for _, node := range slices.DeleteFunc(s.NodeNames(), func(node string) bool { return node == primary }) {
-		sessions, _ := answers[node].Get()
-		if err := answers[node].Failure(); err != nil {
+		sessions, err := answers[node].Get()
+		if answers[node].Failure() != nil {
 			return Lease{}, fmt.Errorf("%s: %w", node, err)
 		}
 		if len(sessions) > 0 {
