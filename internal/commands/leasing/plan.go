@@ -38,12 +38,16 @@ func (h *holder) current() plan {
 // watchPlan reads the plan again when the configuration has changed. Without an answer the last plan holds.
 func (h *holder) watchPlan(ctx context.Context) {
 	for runner.Pause(ctx, lease.Interval) == nil {
-		if p := h.current(); !cibSaved().Equal(p.cibSaved) || time.Since(p.readAt) > planInterval {
+		if h.current().isOutdated() {
 			if h.readPlan(ctx) != nil {
 				_ = runner.Pause(ctx, toolTimeout)
 			}
 		}
 	}
+}
+
+func (p plan) isOutdated() bool {
+	return !cibSaved().Equal(p.cibSaved) || time.Since(p.readAt) > planInterval
 }
 
 func cibSaved() time.Time {

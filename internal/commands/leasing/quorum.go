@@ -87,7 +87,12 @@ func (h *holder) noteQuorum(ctx context.Context) {
 
 // recheckPlan precedes the end of a primary. Example: maintenance mode was set a moment ago, and the cluster is being
 // stopped around a PostgreSQL that is to go on. If Pacemaker only hangs, the last plan holds.
+//
+// A plan that is up to date is not read again: a quick fence device leaves this node no time for that.
 func (h *holder) recheckPlan(ctx context.Context) {
+	if !h.current().isOutdated() {
+		return
+	}
 	ctx, cancel := context.WithTimeout(ctx, recheckTimeout)
 	defer cancel()
 	if _, _, err := h.askPacemaker(ctx); err != nil && ctx.Err() == nil {
