@@ -169,7 +169,9 @@ func (a *agent) monitorUp(ctx context.Context, status query.Status) (ocf.ExitCod
 			a.Settings.Monitor(ctx)
 			a.List.ReleaseIfOff(ctx, status)
 			a.keepHosts(ctx, status)
-			a.keepTLS(ctx, status)
+			if !a.isNewPrimary() {
+				a.TLS.Monitor(ctx, status, a.Nodes.Last())
+			}
 			a.KeptRows.DiscardOutdated(ctx, status)
 		}
 	}
@@ -185,11 +187,9 @@ func (a *agent) keepHosts(ctx context.Context, status query.Status) {
 	}
 }
 
-// keepTLS leaves a new primary alone, while the virtual IP starts and the node that it replaces may be down.
-func (a *agent) keepTLS(ctx context.Context, status query.Status) {
-	if !system.Within(a.Host, a.Server.PromotedAt(), timing.NewPrimaryWarmup) {
-		a.TLS.Monitor(ctx, status, a.Nodes.Last())
-	}
+// isNewPrimary reports whether the logins at other nodes have to wait.
+func (a *agent) isNewPrimary() bool {
+	return system.Within(a.Host, a.Server.PromotedAt(), timing.NewPrimaryLogins)
 }
 
 // monitorRole does the work of the role that PostgreSQL has reported.
@@ -250,7 +250,9 @@ func (a *agent) monitorPrimary(ctx context.Context, status query.Status) (ocf.Ex
 		a.Archive.Monitor(ctx, status)
 		a.Slots.MonitorPrimary(ctx, status)
 		a.Divergence.HastenCheckpoint(ctx, status.Current.Timeline)
-		a.Flaws.Monitor(ctx, status, a.SelfTest.Monitor(ctx, status, a.Nodes.Last()))
+		if !a.isNewPrimary() {
+			a.Flaws.Monitor(ctx, status, a.SelfTest.Monitor(ctx, status, a.Nodes.Last()))
+		}
 		a.Ballots.AllowPromotion(ctx)
 		a.Subscriptions.Monitor(ctx, status)
 	}

@@ -57,3 +57,7 @@ const WithdrawTimeout = time.Second
 // NewPrimaryWarmup is the time in which a new primary's virtual IP is started and its standbys connect. Clients wait
 // for both.
 const NewPrimaryWarmup = time.Second
+
+// NewPrimaryLogins is how long a new primary tries no login at other nodes. The node that it replaces may use up their
+// timeouts, and a busy Pacemaker starts the virtual IP only when the first monitor has ended.
+const NewPrimaryLogins = 5 * time.Second
