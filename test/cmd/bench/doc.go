@@ -9,7 +9,7 @@
 //
 //   - make bench: the light five (idle, monitor, switchover, kill-pg, kill-node) for all systems and the floor, and the
 //     repairs, three turns; no turn begins after 90 min (-for); about an hour, and 18 GB of disk
-//   - bin/bench -suite testing -published bin/pgsqlms: all figures of docs/performance.md, and the targets; 2 h, 18
+//   - bin/bench -suite testing -published bin/pgsqlms: all figures of docs/performance.md, and the targets; 3 h, 18
 //     GB of disk. Run it in the source tree, after make packages. With -what and -settings it measures only some. The
 //     rows on hosts run the release that PGSQLMS_SUITE names, whatever -suite says
 //   - bin/bench -what switchover -cpu 25 -n 1 -repeat 6 -swap -agents old,new: what a change gains; a minute for the

@@ -53,7 +53,7 @@ func TestTheTimeoutsFitTogether(t *testing.T) {
 }
 
 func TestTheDowntimeIsToldWithAndWithoutTheLease(t *testing.T) {
-	assert.Contains(t, timeoutsOf(Virtual, 3).describe(Virtual, ""), "about 10 s, or 19 s if the primary holds no lease")
+	assert.Contains(t, timeoutsOf(Virtual, 3).describe(Virtual, ""), "about 11 s, or 20 s if the primary holds no lease")
 }
 
 func fails(text string) string { return "echo 'Error: " + text + "' >&2; exit 1" }

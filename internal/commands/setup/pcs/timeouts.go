@@ -85,8 +85,8 @@ func (t timeouts) wait() time.Duration {
 	return advised
 }
 
-// promotion is the time from the end of a fencing until the first commit; see docs/performance.md.
-const promotion = 2 * time.Second
+// promotion is the time that Pacemaker's reaction, the promotion and the virtual IP add; see docs/performance.md.
+const promotion = 3800 * time.Millisecond
 
 // loss returns how long clients cannot write after the loss of the primary's node.
 func (t timeouts) loss() time.Duration {
