@@ -68,6 +68,9 @@ func (h *holder) readPlan(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if cib.Quorum && h.current().isManaged {
+		h.yieldToDevices(ctx, cib)
+	}
 	var standbys []string
 	var terms lease.Terms
 	if wantsLease {
@@ -97,7 +100,6 @@ func (h *holder) askPacemaker(ctx context.Context) (cib crm.CIB, wantsLease bool
 		return cib, false, err
 	}
 	r, exists := cib.Resource(h.resource)
-	h.yieldToDevices(ctx, cib, r)
 	instance, isShown := state.On(h.resource, h.node)
 	isManaged := exists && !state.Maintenance && (!isShown || instance.Managed)
 	managed, areAll := h.managedAddresses(ctx, cib, state)
@@ -133,7 +135,8 @@ func (h *holder) change(edit func(*plan)) {
 
 // yieldToDevices deletes the lease's device and levels when the administrator has added a fence device. Pacemaker would
 // never use that one, and could not fence at all once the watchdog is turned off.
-func (h *holder) yieldToDevices(ctx context.Context, cib crm.CIB, r crm.Resource) {
+func (h *holder) yieldToDevices(ctx context.Context, cib crm.CIB) {
+	r, _ := cib.Resource(h.resource)
 	hidden := cib.HiddenByLease()
 	if len(hidden) > 0 && h.cluster.DeleteLease(ctx, cib, r) == nil {
 		h.log.Infof("the lease's device and levels are deleted, so that Pacemaker uses %s", strings.Join(hidden, ", "))

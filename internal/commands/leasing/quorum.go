@@ -96,7 +96,7 @@ func (h *holder) recheckPlan(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, recheckTimeout)
 	defer cancel()
 	if _, _, err := h.askPacemaker(ctx); err != nil && ctx.Err() == nil {
-		h.change(func(p *plan) { *p = plan{} })
+		h.change(func(p *plan) { p.isManaged, p.stops, p.standbys = false, false, nil })
 	}
 }
 

@@ -241,7 +241,7 @@ func (t *tenure) afterExpiry(ctx context.Context) (over bool) {
 	case err == nil && isTooLate && t.ring != "" && crm.Ring() == t.ring:
 		t.gate.Lift()
 		return true
-	case err != nil && isOverdue && !t.gaveUp:
+	case err != nil && isOverdue && !t.gaveUp && len(t.answers) == 0:
 		t.gaveUp = true
 		t.giveUp(ctx, "no standby has renewed its lease, and Corosync delivers no message")
 	}
