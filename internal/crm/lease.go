@@ -17,6 +17,9 @@ import (
 // lease of a lost primary has run out. So it is not among the FenceDevices.
 const LeaseAgent = "fence_pgsqlms"
 
+// LeaseAgentPath is where Pacemaker looks for that agent.
+const LeaseAgentPath = "/usr/sbin/" + LeaseAgent
+
 // LeaseDevice returns the name of the device with the LeaseAgent, or "" if there is none.
 func (c CIB) LeaseDevice() (name string) {
 	if c.root == nil {

@@ -22,9 +22,6 @@ const (
 	forWatchdog = "watchdog"
 )
 
-// leaseWait is how long the primary gets for its lease. The step before has just promoted it.
-const leaseWait = 30 * time.Second
-
 // resetAndFence has the watchdog reset the primary's node, and finds out what the failover waits for.
 func (r *driller) resetAndFence(
 	ctx context.Context, d *diagnosis.Diagnosis, result *Result, stillRuns func(context.Context) bool,
@@ -64,7 +61,7 @@ func (r *driller) resetAndFence(
 
 // awaitLease returns nil once all standbys show the primary's lease.
 func (r *driller) awaitLease(ctx context.Context, d *diagnosis.Diagnosis) error {
-	missing, _ := r.Await(ctx, leaseWait+cli.Slowness(ctx, 1), func(ctx context.Context) (missing, _ error) {
+	missing, _ := r.Await(ctx, lease.FirstWait+cli.Slowness(ctx, 1), func(ctx context.Context) (missing, _ error) {
 		if held, err := d.AskLease(ctx, d.Primary); err != nil || len(held.Missing) > 0 {
 			return errors.New("the standbys have not shown its lease; run pgsqlms check on that node"), nil
 		}

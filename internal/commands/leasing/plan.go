@@ -38,10 +38,8 @@ func (h *holder) current() plan {
 // watchPlan reads the plan again when the configuration has changed. Without an answer the last plan holds.
 func (h *holder) watchPlan(ctx context.Context) {
 	for runner.Pause(ctx, lease.Interval) == nil {
-		if h.current().isOutdated() {
-			if h.readPlan(ctx) != nil {
-				_ = runner.Pause(ctx, toolTimeout)
-			}
+		if h.current().isOutdated() && h.readPlan(ctx) != nil {
+			_ = runner.Pause(ctx, toolTimeout)
 		}
 	}
 }

@@ -29,6 +29,9 @@ const (
 	// that were sent just before its end.
 	Margin = 500 * time.Millisecond
 
+	// FirstWait is how long the commands give a new primary to get its lease.
+	FirstWait = 30 * time.Second
+
 	// shortest is the least lease. A shorter one would silence the primary of a busy cluster too readily.
 	shortest = 5 * time.Second
 
