@@ -211,6 +211,10 @@ func (p *planner) addFencing() {
 		append(args, crm.SBDSync+"=yes", "--force")...)
 }
 
+// noThrottling keeps Pacemaker from running one action at a time on a busy node. That protects a node with hundreds of
+// resources. Here it would only make the virtual IP, and thus the clients, wait for a monitor.
+const noThrottling = "load-threshold=10000%"
+
 // addStart appends the steps that start the cluster. The watchdogs count as fencing only when all nodes are members,
 // because Pacemaker would otherwise take one that it cannot see for fenced.
 func (p *planner) addStart() {
@@ -227,7 +231,7 @@ func (p *planner) addStart() {
 		Remedy: "open Corosync's ports (docs/security.md#ports); " + nameNodes +
 			"; after a change of the names, run systemctl restart corosync on that node",
 	})
-	args := []string{"property", "set", "stonith-watchdog-timeout=" + seconds(p.wait())}
+	args := []string{"property", "set", "stonith-watchdog-timeout=" + seconds(p.wait()), noThrottling}
 	p.add("turn on fencing by the watchdogs", byHand(args...), "", func(ctx context.Context) error {
 		if _, err := p.call(ctx, nil, args...); err != nil {
 			return err
