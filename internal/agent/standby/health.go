@@ -284,10 +284,16 @@ func (s State) showAwaited(interval time.Duration) Decision {
 	return Decision{}
 }
 
-// askTimeout returns how long the primary gets to answer. One that was unreachable gets a short timeout, but the full
-// one once in each period, because some networks take longer.
+// quickQuestions is the number of questions to the primary that may fall into a failover.
+const quickQuestions = 3
+
+// askTimeout returns how long the primary gets to answer. A standby that has lost its stream has most likely lost its
+// primary, and the failover waits for this monitor. So the timeout is short until the primary has answered. After the
+// quickQuestions, the primary gets the full timeout once in each period, because some networks take longer.
 func (s State) askTimeout(interval time.Duration) time.Duration {
-	if s.PrimaryUnreachableCount == 0 || (s.NotStreamingCount-1)%period(interval) == 0 {
+	hasAnswered := s.NotStreamingCount > 1 && s.PrimaryUnreachableCount == 0
+	afterQuick := s.NotStreamingCount - quickQuestions - 1
+	if hasAnswered || afterQuick >= 0 && afterQuick%period(interval) == 0 {
 		return timing.StandbyQueryTimeout
 	}
 	return timing.SilentPrimaryTimeout

@@ -185,7 +185,7 @@ func TestAnUnreachablePrimaryGetsTheFullTimeoutPeriodically(t *testing.T) {
 		}
 		play(&s, time.Second, Observation{Event: PrimaryAsked, Answer: noAnswer})
 	}
-	assert.Equal(t, []int{1, 16, 31}, full)
+	assert.Equal(t, []int{4, 19, 34}, full)
 }
 
 // A connection that takes longer than a monitor interval gets the time to be established.

@@ -47,8 +47,8 @@ const DemotionShare = 0.2
 // MonitorShare is the share of a monitor's remaining time for a step on which a later failover depends.
 const MonitorShare = 0.5
 
-// SilentPrimaryTimeout bounds the query to a primary that did not answer the previous monitor. While a monitor runs, no
-// notification of a failover begins on this node.
+// SilentPrimaryTimeout bounds the query to a primary that may be lost. While a monitor runs, no notification of a
+// failover begins on this node.
 const SilentPrimaryTimeout = 300 * time.Millisecond
 
 // WithdrawTimeout bounds the withdrawal of a node's attributes: three processes that take milliseconds.
