@@ -130,6 +130,11 @@ func (r *Reader) AdmitClient() (writer.Config, error) {
 	if _, err := r.SQL(r.ctx, primary, "create role app superuser login password '"+password+"'"); err != nil {
 		return login, err
 	}
-	return login, r.onAll("echo 'host postgres app client scram-sha-256' >>" + r.PGConf() + "/pg_hba.conf; " +
+	return login, r.admit("client")
+}
+
+// admit lets the application in from an address of pg_hba.conf.
+func (r *Reader) admit(address string) error {
+	return r.onAll("echo 'host postgres app " + address + " scram-sha-256' >>" + r.PGConf() + "/pg_hba.conf; " +
 		`su - postgres -c "psql -c 'select pg_reload_conf()'"`)
 }

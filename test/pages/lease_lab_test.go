@@ -3,6 +3,9 @@
 package pages
 
 import (
+	"context"
+	"fmt"
+	"net"
 	"strconv"
 	"strings"
 	"testing"
@@ -11,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/commands/writer"
 	"pgsqlms/test/lab"
 )
 
@@ -18,10 +22,10 @@ import (
 func TestLeaseOnHosts(t *testing.T) {
 	r := newHosts(t, "le", lab.HostsInstalled)
 	h := inUse{r, r.quickStart()}
-	h.part("a cut", func() { h.cutWithLease("true") })
-	h.part("a cut while its processes stand still", func() {
-		h.cutWithLease(`pkill -STOP '^pacemaker'; pkill -STOP -f 'pgsqlms (hold-lease|watch-postmaster)$'`)
-	})
+	require.NoError(t, r.admit("samehost"))
+	for _, f := range leaseFaults {
+		h.part(f.name, func() { h.loseWithLease(f) })
+	}
 	h.part("without the lease", func() {
 		h.apply(leaseOptOut)
 		h.assertResetBeforePromotion(h.c.failOver("freeze"), lab.ByWatchdog)
@@ -31,35 +35,118 @@ func TestLeaseOnHosts(t *testing.T) {
 	})
 }
 
-// readOldPrimary notes the time of each answer on one connection to the node's own address.
-const readOldPrimary = `(while echo 'select extract(epoch from now());'; do sleep 0.05; done |
-	PGPASSWORD=` + password + ` timeout 60 psql -h "$(hostname)" -U shop -XAt >/var/tmp/read
-	) >/dev/null 2>&1 </dev/null &
-	for i in $(seq 100); do [ -s /var/tmp/read ] && exit; sleep 0.1; done; false`
+// leaseFault is a way to lose the primary while its node still runs.
+type leaseFault struct {
+	name   string
+	script string // runs on the primary's node first
+	then   string // a fault of the lab; see Reader.fault
 
-// cutWithLease cuts the primary off after a script has run there. It has to be silent before the promotion, which has
-// to come before its reset.
-func (h inUse) cutWithLease(script string) {
+	// mayDecline is set if the lease may be renewed after Corosync has lost the node, so that the watchdog fences it.
+	mayDecline bool
+
+	healsEarly bool // between the promotion and the reset
+}
+
+// drop returns a script that has the node drop the packets of a hook of nftables, except those of loopback.
+func drop(hook, device string) string {
+	return fmt.Sprintf(`nft "table inet fault { chain c { type filter hook %s priority 0; %s != lo drop; }; }"`,
+		hook, device)
+}
+
+// inBackground returns a script that starts another one, and ends it after a minute and a half.
+func inBackground(script string) string {
+	return "timeout 90 sh >/dev/null 2>&1 <<'END' &\n" + script + "\nEND\n"
+}
+
+var leaseFaults = []leaseFault{
+	{name: "a cut that heals before the reset", then: "cut", healsEarly: true},
+	{name: "a cut", then: "cut"},
+	{
+		name: "a cut while its processes stand still", then: "cut",
+		script: `pkill -STOP '^pacemaker'; pkill -STOP -f 'pgsqlms (hold-lease|watch-postmaster)$'`,
+	},
+	{
+		name: "a cut while its CPUs are starved", then: "cut", mayDecline: true,
+		script: strings.Repeat(inBackground("while :; do :; done"), 8),
+	},
+	{name: "it receives nothing", script: drop("input", "iif"), mayDecline: true},
+	{name: "it sends nothing", script: drop("output", "oif")},
+	{
+		name: "a flapping link", mayDecline: true,
+		script: inBackground(fmt.Sprintf("for i in 1 2 3; do %[1]s; sleep 2; nft delete table inet fault; sleep 0.4; "+
+			"done; %[1]s", drop("input", "iif"))),
+	},
+	{name: "Corosync stands still", script: "pkill -STOP corosync", mayDecline: true},
+	{name: "a frozen node", then: "freeze"},
+}
+
+// readOldPrimary notes the time of each answer that the node gives as a primary at its own address. It connects again
+// after an error.
+var readOldPrimary = "rm -f /var/tmp/read; " + inBackground(`export PGPASSWORD=`+password+` PGCONNECT_TIMEOUT=2
+	while sleep 0.1; do
+		while echo 'select extract(epoch from now()) where not pg_is_in_recovery();'; do sleep 0.05; done |
+			psql -h "$(hostname)" -U shop -XAt
+	done >/var/tmp/read`) + "for i in $(seq 100); do [ -s /var/tmp/read ] && exit; sleep 0.1; done; false"
+
+// loseWithLease plays a fault while a second client writes on the old primary's side. That primary has to be silent
+// before the promotion, and no commit of either client may be lost.
+func (h inUse) loseWithLease(f leaseFault) {
 	old := h.c.write()
 	require.NoError(h.t, h.AwaitLease(old))
-	h.as(old, "rm -f /var/tmp/read; "+readOldPrimary)
 	confirmed := h.confirmationsOf(old)
-	h.as(old, script)
-	require.NoError(h.t, h.Cut(h.ctx, old))
-	successor := h.c.write()
-	require.NotEqual(h.t, old, successor)
-	h.c.assertAllKept()
-	promoted := h.promotionTime(successor)
-	assert.Equal(h.t, confirmed+1, h.confirmationsOf(old), "by the lease")
+	h.as(old, readOldPrimary)
+	inside := h.c.writeInside(old)
 
-	require.NoError(h.t, h.await([]string{"fenced " + old}))
-	require.NoError(h.t, h.Heal(h.ctx, old))
+	h.as(old, f.script)
+	if f.then != "" {
+		require.NoError(h.t, h.fault(f.then, old))
+	}
+	successor := h.c.writeElsewhere(old)
+	if f.healsEarly {
+		require.NoError(h.t, h.Heal(h.ctx, old))
+	}
+	promoted := h.promotionTime(successor)
+	isEarly := h.confirmationsOf(old) > confirmed
+	assert.True(h.t, isEarly || f.mayDecline, "the lease has not confirmed the fencing")
+
+	if !f.healsEarly {
+		require.NoError(h.t, h.await([]string{"fenced " + old}))
+		require.NoError(h.t, h.Heal(h.ctx, old))
+	}
 	h.awaitWhole()
+	assert.Empty(h.t, h.c.lostRows(writer.Merge(h.c.History(), inside.Stop())), "acknowledged commits that are lost")
 	last, err := strconv.ParseFloat(strings.TrimSpace(h.output(old, "tail -n 1 /var/tmp/read")), 64)
 	require.NoError(h.t, err)
 	silent := promoted.Sub(time.UnixMilli(int64(last * 1000)))
-	h.t.Logf("%s was silent %.1f s before the promotion", old, silent.Seconds())
+	h.t.Logf("%s was silent %.1f s before the promotion; confirmed by the lease: %t", old, silent.Seconds(), isEarly)
 	assert.Positive(h.t, silent)
+}
+
+// writeInside starts a client on a node that writes to that node's own address, so that no cut is between them.
+func (c *clients) writeInside(node string) *writer.Writer {
+	config := c.config
+	config.Name, config.Address = node+"-inside", net.JoinHostPort(c.r.addressOf(node), "5432")
+	config.Dial, config.StatementTimeout = c.r.Dialer(node), time.Minute
+	config.Epoch, config.Pinned, config.Quiet = c.History().Epoch, true, true
+	w, err := writer.Start(config)
+	require.NoError(c.r.t, err)
+	c.r.t.Cleanup(func() { w.Stop() })
+	ctx, cancel := context.WithTimeout(c.r.ctx, askBound)
+	defer cancel()
+	_, err = w.AwaitAck(ctx, time.Now())
+	require.NoError(c.r.t, err)
+	return w
+}
+
+// writeElsewhere waits for a commit on another node, and returns that node.
+func (c *clients) writeElsewhere(old string) string {
+	for deadline := time.Now().Add(stateBound); time.Now().Before(deadline); {
+		if node := c.write(); node != old {
+			return node
+		}
+	}
+	require.FailNow(c.r.t, old+" still acknowledges commits")
+	return ""
 }
 
 // confirmationsOf counts the fence agent's confirmations for a node. Pacemaker's history names no devices.
