@@ -20,6 +20,8 @@ const LeaseAgent = "fence_pgsqlms"
 // LeaseAgentPath is where Pacemaker looks for that agent.
 const LeaseAgentPath = "/usr/sbin/" + LeaseAgent
 
+const levelsPath = "./configuration/fencing-topology/fencing-level"
+
 // LeaseDevice returns the name of the device with the LeaseAgent, or "" if there is none.
 func (c CIB) LeaseDevice() (name string) {
 	if c.root == nil {
@@ -33,14 +35,19 @@ func (c CIB) LeaseDevice() (name string) {
 	return name
 }
 
-// TriesLeaseFirst reports whether the LeaseDevice is a node's first level of fencing, and its watchdog the second. The
-// administrator may have disabled the device.
-func (c CIB) TriesLeaseFirst(node string) bool {
-	name, isDisabled := c.LeaseDevice(), false
-	c.withPrimitive(name, func(e, template *etree.Element) {
-		isDisabled = strings.EqualFold(c.reader("").resource(e, template).Meta["target-role"], "Stopped")
+// IsLeaseDisabled reports whether the administrator has disabled the LeaseDevice.
+func (c CIB) IsLeaseDisabled() (is bool) {
+	c.withPrimitive(c.LeaseDevice(), func(e, template *etree.Element) {
+		is = strings.EqualFold(c.reader("").resource(e, template).Meta["target-role"], "Stopped")
 	})
-	return !isDisabled && slices.EqualFunc(c.FencingLevels(node), [][]string{{name}, {WatchdogDevice}}, slices.Equal)
+	return is
+}
+
+// TriesLeaseFirst reports whether the LeaseDevice is enabled and a node's first level of fencing, and its watchdog the
+// second.
+func (c CIB) TriesLeaseFirst(node string) bool {
+	levels := [][]string{{c.LeaseDevice()}, {WatchdogDevice}}
+	return !c.IsLeaseDisabled() && slices.EqualFunc(c.FencingLevels(node), levels, slices.Equal)
 }
 
 // HiddenByLease returns the fence devices that Pacemaker does not use, because those levels do not name them. The
@@ -66,9 +73,12 @@ func (c *Cluster) DeleteLease(ctx context.Context, cib CIB, r Resource) error {
 }
 
 // MayGetLeaseDevice reports whether the cluster has no other fence device and no levels, and a Pacemaker that takes
-// the watchdog as a level. That is 2.1.2 or newer. The device itself may be left from levels that were cleared.
+// the watchdog as a level. That is 2.1.2 or newer. The device itself may be left from levels that were cleared, and
+// the second level from a device that was deleted.
 func (c CIB) MayGetLeaseDevice() bool {
-	hasLevels := slices.ContainsFunc(c.NodeNames, func(node string) bool { return len(c.FencingLevels(node)) > 0 })
+	hasLevels := c.root != nil && slices.ContainsFunc(c.root.FindElements(levelsPath), func(level *etree.Element) bool {
+		return c.LeaseDevice() != "" || !strings.HasSuffix(attr(level, "id"), "-lease-level-2")
+	})
 	isRecent := parseFeatureSet(c.FeatureSet()).atLeast(featureSet{3, 13})
 	return isRecent && c.WatchdogFencing() && len(c.FenceDevices) == 0 && !hasLevels
 }

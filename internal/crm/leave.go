@@ -117,7 +117,7 @@ func (c CIB) leaseIDs(r Resource) (ids []string) {
 	if c.LeaseDevice() != "" {
 		ids = append(ids, device)
 	}
-	for _, e := range c.root.FindElements("./configuration/fencing-topology/fencing-level") {
+	for _, e := range c.root.FindElements(levelsPath) {
 		if id := attr(e, "id"); attr(e, "devices") == device || strings.HasPrefix(id, device+"-level-") {
 			ids = append(ids, id)
 		}
@@ -145,13 +145,17 @@ var observers = []string{"ping", "pingd", "ethmonitor", "ifspeed", "attribute", 
 	"HealthCPU", "HealthIOWait", "HealthSMART", "SystemHealth", "storage-mon", "azure-events", "azure-events-az",
 	"ClusterMon", "MailTo"}
 
-// HasResourcesBut reports whether the cluster has a resource besides the named ones, fence devices, observers
-// and the WatchdogTest.
-func (c CIB) HasResourcesBut(names []string) bool {
-	all := c.root.FindElements("./configuration/resources//primitive")
-	return slices.ContainsFunc(all, func(e *etree.Element) bool {
-		observes := attr(e, "class") == "ocf" && slices.Contains(observers, attr(e, "type")) ||
-			attr(e, "id") == WatchdogTest
-		return attr(e, "class") != "stonith" && !observes && !slices.Contains(names, attr(e, "id"))
-	}) || c.root.FindElement("./configuration/resources/bundle") != nil
+// ResourcesBut returns the cluster's resources besides the named ones, fence devices, observers and the WatchdogTest.
+func (c CIB) ResourcesBut(names []string) (others []string) {
+	for _, e := range c.root.FindElements("./configuration/resources//primitive") {
+		id, class := attr(e, "id"), attr(e, "class")
+		observes := class == "ocf" && slices.Contains(observers, attr(e, "type")) || id == WatchdogTest
+		if class != "stonith" && !observes && !slices.Contains(names, id) {
+			others = append(others, id)
+		}
+	}
+	for _, e := range c.root.FindElements("./configuration/resources/bundle") {
+		others = append(others, attr(e, "id"))
+	}
+	return others
 }

@@ -40,3 +40,13 @@ func TestTheLevelsOfTheLeaseHideALaterDevice(t *testing.T) {
 	assert.Equal(t, []string{"bmc"}, cib.HiddenByLease())
 	assert.Equal(t, []string{"db-lease", "db-lease-level-1", "db-lease-level-2"}, cib.leaseIDs(cib.Resources[0]))
 }
+
+func TestTheLevelOfADeletedDeviceIsNotTheAdministrators(t *testing.T) {
+	for id, mayGet := range map[string]bool{"db-lease-level-2": true, "fl-n1-2": false} {
+		cib, err := ParseCIB(`<cib crm_feature_set="3.16.2"><configuration><fencing-topology><fencing-level id="` + id +
+			`" target-pattern=".*" index="2" devices="watchdog"/></fencing-topology></configuration></cib>`)
+		require.NoError(t, err)
+		cib.Properties = map[string]string{"have-watchdog": "true", "stonith-watchdog-timeout": "10"}
+		assert.Equal(t, mayGet, cib.MayGetLeaseDevice(), id)
+	}
+}

@@ -56,6 +56,7 @@ type View struct {
 	Noticed float64 `json:"lost_node_noticed_after"`
 
 	unanswered diagnosis.Findings // the unknown findings whose probe has failed
+	lease      string             // whether a failover would wait for the watchdog, unless that is a warning
 	verbose    bool
 	noInstance bool // this node has no PostgreSQL
 }
@@ -145,6 +146,9 @@ func ViewOf(f Facts) View {
 		if one.Level == diagnosis.LevelUnknown && !one.NotAsked {
 			v.unanswered = append(v.unanswered, one.Finding)
 		}
+		if one.Code == leaseCode {
+			v.lease = one.Found
+		}
 	}
 	v.Findings = v.Findings.InOrder(checkOrder)
 	v.Errors, v.Warnings, v.Unknown = v.Findings.Count(diagnosis.LevelError), v.Findings.Count(diagnosis.LevelWarning),
@@ -227,6 +231,9 @@ func (v View) list(b *strings.Builder, s console.Style) {
 	if v.Noticed > 0 {
 		fmt.Fprintf(b, "A lost node is noticed after %.1f s (Corosync's token and consensus), and then fenced.\n",
 			v.Noticed)
+	}
+	if v.lease != "" {
+		fmt.Fprintf(b, "The lease: %s.\n", console.Clean(v.lease))
 	}
 	fmt.Fprintf(b, "%s found what was expected. All of them: pgsqlms check --verbose\n",
 		console.Plural(v.Findings.Count(diagnosis.LevelOK), "check"))

@@ -50,7 +50,7 @@ func Conditions(f *Facts) diagnosis.Own {
 			setup("two-nodes", (*checker).twoNodes),
 			setup("detection", (*checker).detection),
 			setup("watchdog-timeouts", (*checker).watchdogTimeouts),
-			setup("lease", (*checker).primaryLease),
+			setup(leaseCode, (*checker).primaryLease),
 			setup("clone", (*checker).CheckClone),
 			setup("stickiness", (*checker).stickiness),
 			setup("operations", (*checker).operations),

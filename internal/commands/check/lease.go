@@ -15,6 +15,8 @@ import (
 // LeaseCheck is the check of the primary's lease.
 const LeaseCheck = "lease"
 
+const leaseCode diagnosis.Code = "lease"
+
 const (
 	waitsForWatchdog = "a failover waits for the watchdog"
 	otherwiseWaits   = ": otherwise " + waitsForWatchdog
@@ -40,8 +42,10 @@ func (j *checker) primaryLease() {
 			"those levels"+otherwiseWaits, "when all nodes have the same version, on the primary: pgsqlms init")
 	case device == "":
 		j.withoutLease("the cluster has a fence device or levels of its own, or a Pacemaker older than 2.1.2")
+	case j.CIB.IsLeaseDisabled():
+		j.withoutLease(device + " is disabled; to undo that: pcs stonith enable " + shell.Word(device))
 	case !slices.ContainsFunc(nodes, j.CIB.TriesLeaseFirst):
-		j.withoutLease(device + " is disabled, or is not the fencing level before the watchdog")
+		j.withoutLease(device + " is not the fencing level before the watchdog")
 	case !j.warnsOfLeasePrograms() && !j.warnsOfLeaseDevice(device):
 		j.heldLease()
 	}
@@ -88,7 +92,7 @@ func (j *checker) warnsOfLeaseDevice(device string) bool {
 // heldLease judges what the standbys show.
 func (j *checker) heldLease() {
 	held, err := j.Lease.Held.Get()
-	isAway := func(n diagnosis.Node) bool { return n.Name != j.Primary && !n.Follows() }
+	away := slices.IndexFunc(j.Nodes, func(n diagnosis.Node) bool { return n.Name != j.Primary && !n.Follows() })
 	primary, _ := j.State.On(j.Resource.Name, j.Primary)
 	switch unprotected := lease.Unprotected(&j.Record, j.Primary, j.CIB.NodeNames); {
 	case err != nil:
@@ -98,8 +102,8 @@ func (j *checker) heldLease() {
 		j.Pass(LeaseCheck, "", fmt.Sprintf(
 			"%s holds a lease of %g s on all standbys, so a failover does not wait for its watchdog",
 			j.Primary, held.Terms.Open.Seconds()))
-	case slices.ContainsFunc(j.Nodes, isAway):
-		j.withoutLease("the lease needs all standbys")
+	case away >= 0:
+		j.withoutLease("the lease needs all standbys, and " + j.Nodes[away].Name + " does not stream")
 	case j.State.Maintenance || !primary.Managed:
 		j.withoutLease("a primary that Pacemaker does not manage holds no lease")
 	case j.Lease.IsNew:

@@ -2,6 +2,7 @@ package check
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"pgsqlms/internal/resource/lease"
 	"pgsqlms/internal/sys/gate"
 	"pgsqlms/internal/sys/maybe"
+	"pgsqlms/internal/text/console"
 )
 
 func TestTheLease(t *testing.T) {
@@ -29,7 +31,7 @@ func TestTheLease(t *testing.T) {
 	}{
 		"holds a lease of 7 s":  {func(*Facts) {}, false},
 		"has no fencing levels": {with(false, ""), true},
-		"a resource besides":    {with(false, `<primitive id="web" class="systemd" type="nginx"/>`), false},
+		"has the resource web":  {with(false, `<primitive id="web" class="systemd" type="nginx"/>`), false},
 		"never uses bmc":        {with(true, `<primitive id="bmc" class="stonith" type="fence_ipmilan"/>`), true},
 		"nft is missing":        {func(f *Facts) { f.Lease.Lacks = []string{gate.Program} }, true},
 		"holds no lease on n3":  {func(f *Facts) { f.Lease.Held = missing }, true},
@@ -48,6 +50,7 @@ func TestTheLease(t *testing.T) {
 		require.Len(t, found, 1, says)
 		assert.Contains(t, found[0].Found, says)
 		assert.Equal(t, c.warns, found[0].Level == diagnosis.LevelWarning, says)
+		assert.Contains(t, strings.Join(strings.Fields(ViewOf(f).text(console.Style{})), " "), says, "without --verbose")
 	}
 }
 

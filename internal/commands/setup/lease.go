@@ -18,7 +18,8 @@ func (p *Planner) addLeaseDevice(ctx context.Context, joins bool) {
 		return
 	}
 	change := crm.NewLeaseDevice(p.Resource)
-	p.Add("once all nodes have joined, let a lost primary be replaced as soon as its lease has run out",
+	p.Add("if all nodes have joined, create the fence device "+p.Resource+
+		"-lease, with which a failover need not wait for the watchdog",
 		plan.ChangeByHand(change), func(ctx context.Context) error {
 			cib, err := p.Cluster.CIB(ctx)
 			if err != nil || !cib.MayGetLeaseDevice() || !p.isReadyForLease(ctx, cib) {

@@ -92,6 +92,7 @@ func Unsuitable(cib crm.CIB, r crm.Resource) error {
 	for _, a := range cib.OwnAddresses(r.Name, "") {
 		own = append(own, a.Resource)
 	}
+	others := cib.ResourcesBut(own)
 	_, wait := cib.WatchdogWait()
 	lacksWatchdog := func(node string) bool { return !cib.WatchdogCovers(node) }
 	switch {
@@ -101,9 +102,8 @@ func Unsuitable(cib crm.CIB, r crm.Resource) error {
 		return errors.New(crm.NoQuorumProperty + " is not " + crm.NoQuorumStop)
 	case len(nodes) < LeastNodes || len(nodes) != len(cib.NodeNames):
 		return errors.New("the cluster has fewer than three nodes, or a node without this database")
-	case cib.HasResourcesBut(own):
-		return errors.New("the cluster has a resource besides " + r.Name + " and addresses with the agent " +
-			crm.AddressType)
+	case len(others) > 0:
+		return errors.New("the cluster also has the resource " + others[0] + ", which may rely on a node being off")
 	}
 	return unsuitableParameters(r)
 }

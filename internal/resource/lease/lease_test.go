@@ -60,7 +60,7 @@ func TestWhatRulesALeaseOut(t *testing.T) {
 		{parameter, `name="sync_outsiders" value="barman"`, "outside the cluster"},
 		{parameter, `name="pause_restore_command" value="false"`, "pause_restore_command"},
 		{parameter, `name="pghost" value="localhost"`, "pghost"},
-		{`</resources>`, `<primitive id="fs" class="ocf" type="Filesystem"/></resources>`, "a resource besides"},
+		{`</resources>`, `<primitive id="fs" class="ocf" type="Filesystem"/></resources>`, "the resource fs"},
 	} {
 		assert.ErrorContains(t, unsuitable(c[0], c[1]), c[2], c[1])
 	}

@@ -8,7 +8,7 @@ import (
 // endFencing appends the steps after which nothing resets the single server, unless the cluster has other work to do.
 // The other nodes would fence a server that is missing when they start.
 func (p *planner) endFencing(ctx context.Context) error {
-	if len(p.CIB.NodeNames) == 0 || p.CIB.HasResourcesBut(p.deleted()) {
+	if len(p.CIB.NodeNames) == 0 || len(p.CIB.ResourcesBut(p.deleted())) > 0 {
 		return nil
 	}
 	if p.liveCIB && p.CIB.Fencing() && len(p.CIB.FenceDevices) > 0 {
