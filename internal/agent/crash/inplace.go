@@ -8,6 +8,7 @@ import (
 	"pgsqlms/internal/agent/pacemaker"
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/server/replay"
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/store/journal"
 )
@@ -47,12 +48,25 @@ func (h *Handler) recoverInPlace(ctx context.Context) bool {
 		// progress.
 		wait, cancel := context.WithTimeout(context.WithoutCancel(ctx), replay.WatchTimeout)
 		defer cancel()
+		defer h.preferRecovery(wait)()
 		err = h.Server.AwaitInPlace(wait, launched)
 	}
 	if err != nil {
 		h.Log.Warnf("the crashed primary could not be started in place: %v", err)
 	}
 	return err == nil
+}
+
+// preferRecovery lets the crash recovery have the CPUs until end is called. All clients try to connect meanwhile, and
+// the postmaster starts a process and a TLS handshake for each attempt, only to refuse it.
+func (h *Handler) preferRecovery(ctx context.Context) (end func()) {
+	if err := timing.Poll(ctx, timing.PollInterval, func() (bool, error) {
+		tooEarly, err := h.DB.PreferRecovery(true)
+		return !tooEarly, err
+	}); err != nil { // a container may forbid it
+		h.Log.Infof("the crash recovery has no higher priority than the clients: %v", err)
+	}
+	return func() { _, _ = h.DB.PreferRecovery(false) }
 }
 
 // countRestart adds a restart in place to the fail count, and records it for the commands history and explain.

@@ -146,6 +146,7 @@ type Postmaster interface {
 	LeftPidFile(pid int) (bool, error)
 	OnlyKilled(p pg.Processes) bool
 	PostmasterStatus() pg.PostmasterStatus
+	PreferRecovery(prefer bool) (tooEarly bool, err error)
 	Processes() (pg.Processes, error)
 	Reload(ctx context.Context) error
 	RunningAs(uid uint32) ([]int, error)

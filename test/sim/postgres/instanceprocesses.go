@@ -47,6 +47,8 @@ func (i *instance) Processes() (pg.Processes, error) { return look(i, "Processes
 
 func (i *instance) RunningAs(uint32) ([]int, error) { return nil, nil }
 
+func (i *instance) PreferRecovery(bool) (bool, error) { return false, nil }
+
 func (i *instance) PostmasterStatus() pg.PostmasterStatus {
 	status, _ := look(i, "PostmasterStatus", func() pg.PostmasterStatus {
 		if p := i.node.postmaster; p != nil {
