@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/commands/writer"
+	"pgsqlms/metadata"
 	"pgsqlms/test/lab"
 )
 
@@ -116,6 +117,20 @@ func Switchover(to string) Scenario {
 		// The location rule that this leaves goes once all is quiet: taken back earlier it aborts the transition.
 		TidyUp: func(ctx context.Context, p *Play) error { return p.Lab.ClearMove(ctx, p.Target) },
 	}
+}
+
+// SwitchoverByCommand is a Switchover by "pgsqlms switchover", which also lets the virtual IP migrate.
+func SwitchoverByCommand() Scenario {
+	s := Switchover("")
+	s.Inject = func(ctx context.Context, p *Play) error {
+		if err := p.choose(ctx, ""); err != nil {
+			return err
+		}
+		_, err := p.Lab.Run(ctx, p.Primary, metadata.Name, "switchover", p.Target, "--yes")
+		return err
+	}
+	s.TidyUp = nil
+	return s
 }
 
 // StopNode stops the cluster services of the primary's node, as its reboot does, and starts them again once another

@@ -315,7 +315,7 @@ var errFinding = errors.New("measured, but then")
 
 // faultOn is a fault with what the cluster's agent and settings add to it.
 func (o options) faultOn(c *cluster, what string) scenario.Scenario {
-	fault := o.fault(what)
+	fault := o.fault(c.agent, what)
 	if what == whatKillPG && c.agent.underLoad() {
 		fault = scenario.KillPostgres() // the load leaves WAL to replay
 	}
@@ -352,20 +352,24 @@ func rebuildIfOff(ctx context.Context, p *scenario.Play) error {
 	return p.Lab.Rebuild(ctx, p.Primary)
 }
 
-func (o options) fault(what string) scenario.Scenario {
+func (o options) fault(a agent, what string) scenario.Scenario {
+	switchover := scenario.Switchover("")
+	if a.ours() {
+		switchover = scenario.SwitchoverByCommand()
+	}
 	switch what {
 	case whatSwitchover:
-		return scenario.Switchover("")
+		return switchover
 	case whatSwitchoverSlow:
-		return withArchive(scenario.Switchover(""), archiveSlow)
+		return withArchive(switchover, archiveSlow)
 	case whatKillNodeSlow:
 		return withArchive(scenario.KillNode(), archiveSlow)
 	case whatSwitchoverHung:
-		return withArchive(scenario.Switchover(""), archiveHung)
+		return withArchive(switchover, archiveHung)
 	case whatKillNodeHung:
 		return withArchive(scenario.KillNode(), archiveHung)
 	case whatSwitchoverLoad:
-		return scenario.WithLoad(scenario.Switchover(""), o.loadMB)
+		return scenario.WithLoad(switchover, o.loadMB)
 	case whatWatchdog, whatIPMI:
 		return scenario.PullCord()
 	case whatSwitchoverPool, whatRestartPool:

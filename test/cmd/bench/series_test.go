@@ -89,7 +89,7 @@ func TestKillNodeWithoutMoreComesFirst(t *testing.T) {
 	o := options{dirtyMB: 10, loadMB: 20, backlogMB: 30, replayMB: 40}
 	names := map[string]string{}
 	for _, what := range append(light[2:], heavy...) {
-		names[o.fault(what).Name] = what
+		names[o.fault(agent{Path: lab.AgentPAF}, what).Name] = what
 	}
 	assert.Len(t, names, 8, "%v", names)
 }
