@@ -31,20 +31,21 @@ func isRule(r conftext.Rule) bool { return r.Allows() || r.Rejects() }
 
 // isAmong returns the test for a rule that means the same as one of the lines.
 func isAmong(lines []string) func(conftext.Rule) bool {
-	return func(r conftext.Rule) bool {
-		return isRule(r) && slices.ContainsFunc(lines, func(line string) bool {
-			return !conftext.Rules(line + "\n")[0].Disabled && conftext.MeaningOf(line) == conftext.MeaningOf(r.Line())
-		})
+	meanings := map[conftext.Meaning]bool{}
+	for _, line := range lines {
+		if !conftext.Rules(line + "\n")[0].Disabled {
+			meanings[conftext.MeaningOf(line)] = true
+		}
 	}
+	return func(r conftext.Rule) bool { return isRule(r) && meanings[conftext.MeaningOf(r.Line())] }
 }
 
 // TakeBack counts the strays of a block as inside it, and returns their lines. Beside a block that still has rules, a
 // line that the copy has for it may be the administrator's twin, unless it is a known stray.
 func (f *RulesFile) TakeBack(block conftext.Block, last RulesCopy) []string {
 	sorted := !slices.ContainsFunc(f.Inside, isRule)
-	isStray := func(r conftext.Rule) bool {
-		return f.Exists && isAmong(last.linesOf(block))(r) && (sorted || isAmong(last.Strays)(r))
-	}
+	wasInBlock, wasStray := isAmong(last.linesOf(block)), isAmong(last.Strays)
+	isStray := func(r conftext.Rule) bool { return f.Exists && wasInBlock(r) && (sorted || wasStray(r)) }
 	strays := slices.DeleteFunc(slices.Concat(f.Above, f.Below), func(r conftext.Rule) bool { return !isStray(r) })
 	f.Inside = append(f.Inside, strays...)
 	f.Above, f.Below = slices.DeleteFunc(f.Above, isStray), slices.DeleteFunc(f.Below, isStray)

@@ -47,9 +47,11 @@ func WithoutRules(text string, goes func(Rule) bool) string {
 	return kept.String()
 }
 
+var continuations = strings.NewReplacer("\\\r\n", "", "\\\n", "")
+
 // joinLines returns a rule's text as one line.
 func joinLines(text string) string {
-	return strings.NewReplacer("\\\r\n", "", "\\\n", "").Replace(text)
+	return continuations.Replace(text)
 }
 
 func parseRule(text string) Rule {
@@ -78,21 +80,21 @@ func WithPrefixLength(address, netmask string) string {
 
 // fields splits a line as next_token in hba.c does: double quotes protect blanks and #, and a comma continues a field.
 func fields(line string) (all []string) {
-	field, quoted := "", false
+	field, quoted := make([]byte, 0, len(line)), false
 	for _, c := range []byte(line) {
 		if c == '#' && !quoted {
 			break
 		}
 		quoted = quoted != (c == '"')
 		switch {
-		case quoted || !strings.ContainsRune(" \t\r", rune(c)):
-			field += string([]byte{c})
-		case field != "" && !strings.HasSuffix(field, ","):
-			all, field = append(all, field), ""
+		case quoted || c != ' ' && c != '\t' && c != '\r':
+			field = append(field, c)
+		case len(field) > 0 && field[len(field)-1] != ',':
+			all, field = append(all, string(field)), field[:0]
 		}
 	}
-	if field != "" {
-		all = append(all, field)
+	if len(field) > 0 {
+		all = append(all, string(field))
 	}
 	return all
 }
