@@ -56,7 +56,7 @@ func (c CIB) FencingLevels(node string) (levels [][]string) {
 		return nil
 	}
 	byName, byRule := map[int][]string{}, map[int][]string{}
-	for _, e := range c.root.FindElements("./configuration/fencing-topology/fencing-level") {
+	for _, e := range c.root.FindElements(levelsPath) {
 		index, devices := number(attr(e, "index")), strings.Fields(strings.ReplaceAll(attr(e, "devices"), ",", " "))
 		value, hasAttribute := c.nodeAttributes[node][attr(e, "target-attribute")]
 		switch {

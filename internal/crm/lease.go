@@ -75,9 +75,9 @@ func (c *Cluster) DeleteLease(ctx context.Context, cib CIB, r Resource) error {
 // MayGetLeaseDevice reports whether the cluster has no other fence device and no levels, and a Pacemaker that takes
 // the watchdog as a level. That is 2.1.2 or newer. The device itself may be left from levels that were cleared, and
 // the second level from a device that was deleted.
-func (c CIB) MayGetLeaseDevice() bool {
+func (c CIB) MayGetLeaseDevice(resource string) bool {
 	hasLevels := c.root != nil && slices.ContainsFunc(c.root.FindElements(levelsPath), func(level *etree.Element) bool {
-		return c.LeaseDevice() != "" || !strings.HasSuffix(attr(level, "id"), "-lease-level-2")
+		return c.LeaseDevice() != "" || attr(level, "id") != resource+"-lease-level-2"
 	})
 	isRecent := parseFeatureSet(c.FeatureSet()).atLeast(featureSet{3, 13})
 	return isRecent && c.WatchdogFencing() && len(c.FenceDevices) == 0 && !hasLevels

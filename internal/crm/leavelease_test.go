@@ -47,6 +47,6 @@ func TestTheLevelOfADeletedDeviceIsNotTheAdministrators(t *testing.T) {
 			`" target-pattern=".*" index="2" devices="watchdog"/></fencing-topology></configuration></cib>`)
 		require.NoError(t, err)
 		cib.Properties = map[string]string{"have-watchdog": "true", "stonith-watchdog-timeout": "10"}
-		assert.Equal(t, mayGet, cib.MayGetLeaseDevice(), id)
+		assert.Equal(t, mayGet, cib.MayGetLeaseDevice("db"), id)
 	}
 }

@@ -26,6 +26,11 @@ func TestLeaseOnHosts(t *testing.T) {
 	for _, f := range leaseFaults {
 		h.part(f.name, func() { h.loseWithLease(f) })
 	}
+	h.part("init restores a deleted device", func() {
+		primary := h.c.write()
+		h.as(primary, "pcs stonith delete pgsqld-lease; pgsqlms init --yes")
+		require.NoError(h.t, h.AwaitLease(primary))
+	})
 	h.part("without the lease", func() {
 		h.apply(leaseOptOut)
 		h.assertResetBeforePromotion(h.c.failOver("freeze"), lab.ByWatchdog)
@@ -41,7 +46,8 @@ type leaseFault struct {
 	script string // runs on the primary's node first
 	then   string // a fault of the lab; see Reader.fault
 
-	// mayDecline is set if the lease may be renewed after Corosync has lost the node, so that the watchdog fences it.
+	// mayDecline is set if the watchdog may fence the node: the lease may be renewed after Corosync has lost the node,
+	// or the lab's other nodes, which share its CPUs, may be too late to confirm.
 	mayDecline bool
 
 	healsEarly bool // between the promotion and the reset
@@ -80,21 +86,28 @@ var leaseFaults = []leaseFault{
 	{name: "a frozen node", then: "freeze"},
 }
 
-// readOldPrimary notes the time of each answer that the node gives as a primary at its own address. It connects again
-// after an error.
-var readOldPrimary = "rm -f /var/tmp/read; " + inBackground(`export PGPASSWORD=`+password+` PGCONNECT_TIMEOUT=2
+// readOldPrimary returns a script that notes the time of each answer of the node's running server at an address, in a
+// file of that name. It connects again after an error.
+func readOldPrimary(address string) string {
+	file := "/var/tmp/" + address
+	return "rm -f " + file + "; " + inBackground(`export PGPASSWORD=`+password+` PGCONNECT_TIMEOUT=2
+	ask() { psql -h `+address+` -U shop -XAt "$@"; }
+	this="pg_postmaster_start_time() = '$(ask -c 'select pg_postmaster_start_time()')'"
 	while sleep 0.1; do
-		while echo 'select extract(epoch from now()) where not pg_is_in_recovery();'; do sleep 0.05; done |
-			psql -h "$(hostname)" -U shop -XAt
-	done >/var/tmp/read`) + "for i in $(seq 100); do [ -s /var/tmp/read ] && exit; sleep 0.1; done; false"
+		while echo "select extract(epoch from now()) where $this;"; do sleep 0.05; done | ask
+	done >`+file) + "for i in $(seq 100); do [ -s " + file + " ] && exit; sleep 0.1; done; false"
+}
 
 // loseWithLease plays a fault while a second client writes on the old primary's side. That primary has to be silent
-// before the promotion, and no commit of either client may be lost.
+// before the promotion, at its own address and at the virtual IP. No commit of either client may be lost.
 func (h inUse) loseWithLease(f leaseFault) {
 	old := h.c.write()
 	require.NoError(h.t, h.AwaitLease(old))
 	confirmed := h.confirmationsOf(old)
-	h.as(old, readOldPrimary)
+	resets, addresses := h.resetCount(), []string{h.addressOf(old), h.VIP()}
+	for _, address := range addresses {
+		h.as(old, readOldPrimary(address))
+	}
 	inside := h.c.writeInside(old)
 
 	h.as(old, f.script)
@@ -115,11 +128,14 @@ func (h inUse) loseWithLease(f leaseFault) {
 	}
 	h.awaitWhole()
 	assert.Empty(h.t, h.c.lostRows(writer.Merge(h.c.History(), inside.Stop())), "acknowledged commits that are lost")
-	last, err := strconv.ParseFloat(strings.TrimSpace(h.output(old, "tail -n 1 /var/tmp/read")), 64)
-	require.NoError(h.t, err)
-	silent := promoted.Sub(time.UnixMilli(int64(last * 1000)))
-	h.t.Logf("%s was silent %.1f s before the promotion; confirmed by the lease: %t", old, silent.Seconds(), isEarly)
-	assert.Positive(h.t, silent)
+	assert.Equal(h.t, f.healsEarly, h.resetCount() == resets, "whether the node has escaped its reset")
+	for _, address := range addresses {
+		last, err := strconv.ParseFloat(strings.TrimSpace(h.output(old, "tail -n 1 /var/tmp/"+address)), 64)
+		require.NoError(h.t, err)
+		silent := promoted.Sub(time.UnixMilli(int64(last * 1000)))
+		h.t.Logf("silent at %s %.1f s before the promotion; by the lease: %t", address, silent.Seconds(), isEarly)
+		assert.Positive(h.t, silent, address)
+	}
 }
 
 // writeInside starts a client on a node that writes to that node's own address, so that no cut is between them.

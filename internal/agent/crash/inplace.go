@@ -60,6 +60,8 @@ func (h *Handler) recoverInPlace(ctx context.Context) bool {
 // preferRecovery lets the crash recovery have the CPUs until end is called. All clients try to connect meanwhile, and
 // the postmaster starts a process and a TLS handshake for each attempt, only to refuse it.
 func (h *Handler) preferRecovery(ctx context.Context) (end func()) {
+	ctx, cancel := timing.ForQuery(ctx) // the postmaster may hang before it starts any process
+	defer cancel()
 	if err := timing.Poll(ctx, timing.PollInterval, func() (bool, error) {
 		tooEarly, err := h.DB.PreferRecovery(true)
 		return !tooEarly, err

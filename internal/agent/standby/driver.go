@@ -10,6 +10,7 @@ import (
 	"pgsqlms/internal/agent/vote"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/wal"
 )
 
@@ -124,7 +125,7 @@ func (sb *Monitor) run(ctx context.Context, status query.Status, o Observation) 
 		case Elect:
 			o = sb.elect(ctx, d, o.AgentRefused, o.Replay)
 		case AskPrimary:
-			o = Observation{Event: PrimaryAsked, Answer: diverge.AskPatiently(ctx, d.Timeout, sb.Server.AskPrimary)}
+			o = Observation{Event: PrimaryAsked, Answer: sb.askPrimary(ctx, d)}
 			if o.Answer.Upstream.Cause.Removed() {
 				o.Archive = sb.archiveUse(ctx, status)
 			}
@@ -137,6 +138,13 @@ func (sb *Monitor) run(ctx context.Context, status query.Status, o Observation) 
 			return nil
 		}
 	}
+}
+
+func (sb *Monitor) askPrimary(ctx context.Context, d Decision) diverge.Answer {
+	if d.DialTimeout > 0 {
+		ctx = remote.WithDialTimeout(ctx, d.DialTimeout)
+	}
+	return diverge.AskPatiently(ctx, d.Timeout, sb.Server.AskPrimary)
 }
 
 // elect finds out whether there is a primary, and takes part in an election if there is none.

@@ -126,6 +126,8 @@ type Decision struct {
 	Timeout  time.Duration // of Elect and AskPrimary; zero leaves the caller's deadline
 	Election Election      // with Elect
 	Remedies Remedies      // with Remedy
+
+	DialTimeout time.Duration // with AskPrimary: the part of Timeout for each server to accept; zero for no limit
 }
 
 // Election is how a monitor takes part in an election.
@@ -211,7 +213,7 @@ func stepElection(s State, o Observation) (State, Decision) {
 		return s.withReplay(nil), s.showAwaited(o.Interval)
 	case PrimaryExpected:
 		s.NoPrimaryCount, s.NotStreamingCount = 0, s.NotStreamingCount+1
-		return s.withReplay(o.Replay), Decision{Action: AskPrimary, Timeout: s.askTimeout(o.Interval)}
+		return s.withReplay(o.Replay), s.ask(o.Interval)
 	default:
 		return s, Decision{}
 	}
@@ -287,16 +289,24 @@ func (s State) showAwaited(interval time.Duration) Decision {
 // quickQuestions is the number of questions to the primary that may fall into a failover.
 const quickQuestions = 3
 
-// askTimeout returns how long the primary gets to answer. A standby that has lost its stream has most likely lost its
-// primary, and the failover waits for this monitor. So the timeout is short until the primary has answered. After the
-// quickQuestions, the primary gets the full timeout once in each period, because some networks take longer.
+// askTimeout returns how long the primary gets to answer. One that was unreachable gets a short timeout. It gets the
+// full one after the quickQuestions, and then once in each period, because some networks take longer.
 func (s State) askTimeout(interval time.Duration) time.Duration {
-	hasAnswered := s.NotStreamingCount > 1 && s.PrimaryUnreachableCount == 0
-	afterQuick := s.NotStreamingCount - quickQuestions - 1
-	if hasAnswered || afterQuick >= 0 && afterQuick%period(interval) == 0 {
+	if s.PrimaryUnreachableCount == 0 || (s.NotStreamingCount-quickQuestions-1)%period(interval) == 0 {
 		return timing.StandbyQueryTimeout
 	}
 	return timing.SilentPrimaryTimeout
+}
+
+// ask returns the decision to ask the primary. A standby that has just lost its stream has most likely lost its
+// primary, and the failover waits for this monitor. So at first a server has only a short time to accept the
+// connection, unless the next monitor is far away.
+func (s State) ask(interval time.Duration) Decision {
+	d := Decision{Action: AskPrimary, Timeout: s.askTimeout(interval)}
+	if s.NotStreamingCount == 1 && period(interval) > quickQuestions {
+		d.DialTimeout = timing.SilentPrimaryTimeout
+	}
+	return d
 }
 
 // isBeyondHelp reports whether neither the primary nor the archive has the standby's next WAL: its replay has stood

@@ -180,12 +180,23 @@ func TestAnUnreachablePrimaryGetsTheFullTimeoutPeriodically(t *testing.T) {
 	s := State{NotStreaming: true}
 	var full []int
 	for n := 1; n <= 40; n++ {
-		if play(&s, time.Second, Observation{Event: PrimaryExpected}).Timeout == timing.StandbyQueryTimeout {
+		d := play(&s, time.Second, Observation{Event: PrimaryExpected})
+		if d.Timeout == timing.StandbyQueryTimeout && d.DialTimeout == 0 {
 			full = append(full, n)
 		}
 		play(&s, time.Second, Observation{Event: PrimaryAsked, Answer: noAnswer})
 	}
 	assert.Equal(t, []int{4, 19, 34}, full)
+}
+
+func TestAPrimaryThatAcceptsTheFirstConnectionGetsTheFullTimeout(t *testing.T) {
+	first := func(interval time.Duration) Decision {
+		return play(&State{NotStreaming: true}, interval, Observation{Event: PrimaryExpected})
+	}
+	full := Decision{Action: AskPrimary, Timeout: timing.StandbyQueryTimeout}
+	assert.Equal(t, full, first(16*time.Second), "the next question is far away")
+	full.DialTimeout = timing.SilentPrimaryTimeout
+	assert.Equal(t, full, first(2*time.Second))
 }
 
 // A connection that takes longer than a monitor interval gets the time to be established.

@@ -37,7 +37,7 @@ func (j *checker) primaryLease() {
 	case slices.ContainsFunc(nodes, hasDevice), slices.ContainsFunc(nodes, awaitsJoin):
 	case unsuitable != nil:
 		j.withoutLease(unsuitable.Error())
-	case j.CIB.MayGetLeaseDevice():
+	case j.CIB.MayGetLeaseDevice(j.Resource.Name):
 		j.Warn("lease-device-missing", LeaseCheck, "", "the cluster has no fencing levels for the primary's lease",
 			"those levels"+otherwiseWaits, "when all nodes have the same version, on the primary: pgsqlms init")
 	case device == "":

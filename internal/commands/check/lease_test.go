@@ -37,6 +37,11 @@ func TestTheLease(t *testing.T) {
 		"holds no lease on n3":  {func(f *Facts) { f.Lease.Held = missing }, true},
 		"holds no lease yet":    {func(f *Facts) { f.Lease.Held, f.Lease.IsNew = missing, true }, false},
 		"does not wait for its": {with(true, `<primitive id="`+crm.WatchdogTest+`" class="systemd"/>`), false},
+		"and n3 does not stream": {func(f *Facts) {
+			f.Lease.Held = missing
+			commandtest.ChangeReport(&f.Survey, "n3", func(r *query.Report) { r.Receiver = nil })
+			commandtest.ChangeReport(&f.Survey, "n1", func(r *query.Report) { r.Standbys = r.Standbys[:1] })
+		}, false},
 		"stopped, or has failed": {func(f *Facts) {
 			f.State.Instances = append(f.State.Instances, crm.Instance{Resource: "pgsqld-lease", Failed: true})
 		}, true},

@@ -14,7 +14,7 @@ import (
 // that this node does so in an earlier step.
 func (p *Planner) addLeaseDevice(ctx context.Context, joins bool) {
 	mayBeDue := joins && len(p.CIB.NodeNames) >= lease.LeastNodes || p.isReadyForLease(ctx, p.CIB)
-	if !p.CIB.MayGetLeaseDevice() || !mayBeDue {
+	if !p.CIB.MayGetLeaseDevice(p.Resource) || !mayBeDue {
 		return
 	}
 	change := crm.NewLeaseDevice(p.Resource)
@@ -22,7 +22,7 @@ func (p *Planner) addLeaseDevice(ctx context.Context, joins bool) {
 		"-lease, with which a failover need not wait for the watchdog",
 		plan.ChangeByHand(change), func(ctx context.Context) error {
 			cib, err := p.Cluster.CIB(ctx)
-			if err != nil || !cib.MayGetLeaseDevice() || !p.isReadyForLease(ctx, cib) {
+			if err != nil || !cib.MayGetLeaseDevice(p.Resource) || !p.isReadyForLease(ctx, cib) {
 				return err
 			}
 			return p.Cluster.Apply(ctx, change)

@@ -103,7 +103,8 @@ func Unsuitable(cib crm.CIB, r crm.Resource) error {
 	case len(nodes) < LeastNodes || len(nodes) != len(cib.NodeNames):
 		return errors.New("the cluster has fewer than three nodes, or a node without this database")
 	case len(others) > 0:
-		return errors.New("the cluster also has the resource " + others[0] + ", which may rely on a node being off")
+		return errors.New("the cluster also has the resource " + others[0] +
+			"; the lease allows only virtual IPs with the agent " + crm.AddressType)
 	}
 	return unsuitableParameters(r)
 }

@@ -134,8 +134,8 @@
 // Replication is synchronous (ANY 1) unless -sync=false is given. Corosync's token is 1 s.
 //
 //   - switchover: pgsqlms switchover to the standby that scores best. PAF: crm_resource --move --promoted, whose
-//     constraint is taken back once all is quiet. Patroni: POST /switchover; ocf:heartbeat:pgsql: a ban of the role, since no preference wins
-//     against its stickiness
+//     constraint is taken back once all is quiet. Patroni: POST /switchover; ocf:heartbeat:pgsql: a ban of the role,
+//     since no preference wins against its stickiness
 //   - kill-pg: SIGKILL to the primary's postmaster and its children, after 50 MB of writes. It may wait for the next
 //     monitor: the turns put the fault at evenly spread phases of its interval, the same for every system
 //   - kill-node: the primary's link goes down, then all its processes are killed; fencing confirms it and boots it
