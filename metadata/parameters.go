@@ -497,7 +497,8 @@ var (
 		Short: "Do not wait for restore_command while the primary changes",
 		Long: "With `true`, the standbys do not call `restore_command` during a switchover or failover. A standby " +
 			"also skips the command while commits wait for that standby, provided that the primary has the WAL that " +
-			"the standby needs. The node that is to be promoted still checks once whether the archive has the next " +
+			"the standby needs. A synchronous standby that loses its stream skips the command for up to a minute. " +
+			"The node that is to be promoted still checks once whether the archive has the next " +
 			"timeline's history file or, in a failover, more WAL.",
 		Limits: []string{
 			"The parameter takes effect at each instance's next start. PostgreSQL then calls the agent as its " +

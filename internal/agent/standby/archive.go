@@ -15,6 +15,19 @@ import (
 // archiveRetryInterval is how long a standby runs without restore_command before that is tried again.
 const archiveRetryInterval = 10 * time.Minute
 
+// pauseArchiveAtLoss pauses restore_command on a synchronous standby that has just lost its stream. The standby calls
+// it twice between two attempts to connect, and a primary that is restarted in place is back within seconds.
+func (sb *Monitor) pauseArchiveAtLoss() {
+	isNew := sb.Req.Recurring() && sb.State.Get().Health() == Streaming
+	if !isNew || sb.Server.MayRestoreBePaused() {
+		return
+	}
+	record := sb.Records.Stored().Record
+	if record != nil && len(record.Sync) > 0 && record.Sync[0].WaitsFor(sb.Req.Node()) {
+		sb.Server.PauseRestore()
+	}
+}
+
 // bypassArchive has the standby do without restore_command if that runs, and commits on the primary wait for this node.
 // The standby is restarted only if the command hangs and cannot be paused.
 func (sb *Monitor) bypassArchive(ctx context.Context) error {

@@ -4,9 +4,11 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/wal"
 )
 
@@ -39,4 +41,22 @@ func TestForWhomWritesWait(t *testing.T) {
 	cluster.ScoreOf = map[string]int{"c": 1001}
 	cluster.Record = "serial=8 timeline=1 node=a sync=a:1:b,c next=c:1:a,b:1@0/500"
 	assert.True(t, a.Standby.WritesWaitForThisNode(t.Context()), "c has just been promoted")
+}
+
+func TestASynchronousStandbyPausesItsArchiveWhenItLosesTheStream(t *testing.T) {
+	for rule, pauses := range map[string]bool{"b:1:a,c": true, "b:1:c": false, "b:0": false} {
+		a, _, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node=b sync="+rule, map[string]string{})
+		a.Conf.DataDir, a.Conf.Host, a.Conf.Port, a.Conf.PauseRestoreCommand = t.TempDir(), t.TempDir(), 5432, true
+		a.UseInstance()
+		a.UseRunDir(t.TempDir())
+		a.Wire()
+		_, err := a.Standby.Monitor(t.Context(), query.Status{InRecovery: true})
+		require.NoError(t, err)
+		assert.Equal(t, pauses, a.Server.MayRestoreBePaused(), rule)
+
+		a.Server.ResumeRestore()
+		_, err = a.Standby.Monitor(t.Context(), query.Status{InRecovery: true})
+		require.NoError(t, err)
+		assert.False(t, a.Server.MayRestoreBePaused(), "it may need the archive by now")
+	}
 }

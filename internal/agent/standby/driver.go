@@ -32,6 +32,7 @@ func (sb *Monitor) check(ctx context.Context, status query.Status) error {
 		lacksPrimary, settled = sb.streamsWithoutPrimary(ctx, status)
 	}
 	if lacksPrimary {
+		sb.pauseArchiveAtLoss()
 		return sb.run(ctx, status, Observation{Event: DoesNotStream, Replay: status.Replay})
 	}
 	sb.ClearTrouble(ctx)
