@@ -56,14 +56,15 @@ func emptyArchiveConf() map[string]string {
 	}
 }
 
-// withoutRestorePause ends the pause of restore_command that an earlier fault has left, as the agent would within a
-// minute. It would spare this fault the calls that are under way when the change of the primary begins.
-func withoutRestorePause(s scenario.Scenario) scenario.Scenario {
+// longAfterTheLastFault removes two files of an earlier fault, which count only for some minutes. A pause of
+// restore_command would spare this fault the calls that are under way when the change of the primary begins. And after
+// a restart in place, the agent would leave a crash to Pacemaker.
+func longAfterTheLastFault(s scenario.Scenario) scenario.Scenario {
 	s.Prepare = scenario.Then(s.Prepare, func(ctx context.Context, p *scenario.Play) error {
 		var errs []error
 		for _, n := range p.Lab.Nodes() {
 			_, err := p.Lab.Run(ctx, n.Name, "find", "/run/", "-ignore_readdir_race",
-				"-name", "pgsqlms-*.restore-paused", "-delete")
+				"(", "-name", "pgsqlms-*.restore-paused", "-o", "-name", "pgsqlms-*.restarted", ")", "-delete")
 			errs = append(errs, err)
 		}
 		return errors.Join(errs...)

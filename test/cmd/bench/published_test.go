@@ -91,11 +91,11 @@ func TestFilesShareAClusterOnlyWithSwap(t *testing.T) {
 		planned(parsed(t, append(args, "-swap")...)))
 }
 
-func TestASecondCrashNeedsAReboot(t *testing.T) {
-	tasks := []task{
-		{what: whatKillPG}, {what: whatKillNode}, {what: whatKillPG}, {what: whatSwitchover}, {what: whatKillPG},
-	}
-	assert.Equal(t, tasks[:4], untilSecondCrash(tasks))
+func TestTheWatchdogsFigureBringsItsCounterpart(t *testing.T) {
+	o := parsed(t, "-published", agentFile(t, "a"), "-settings", loaded, "-what", whatWatchdog)
+	ours, patroni := o.agents[0], o.agents[1]
+	assert.Zero(t, o.samplesOf(ours, whatKillNode))
+	assert.Equal(t, o.samplesOf(ours, whatWatchdog), o.samplesOf(patroni, whatKillNode))
 }
 
 func TestTargets(t *testing.T) {

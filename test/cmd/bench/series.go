@@ -112,7 +112,7 @@ type cluster struct {
 func (s *series) onClusters(ctx context.Context, turn int, configOf func(agent) lab.Config, tasks []task) []error {
 	return untilDone(ctx, tasks, func(left []task) (done int, err error) {
 		err = s.withLab(ctx, turn, left[0], configOf(left[0].agent), func(c *cluster) error {
-			for _, one := range untilSecondCrash(left) {
+			for _, one := range left {
 				done++
 				if err := s.handOver(ctx, c, one.agent); err != nil {
 					return err
@@ -334,7 +334,7 @@ func (o options) faultOn(c *cluster, what string) scenario.Scenario {
 		fault = withArchive(fault, archiveSlow)
 	}
 	if c.agent.ours() {
-		fault = withoutRestorePause(fault)
+		fault = longAfterTheLastFault(fault)
 	}
 	if c.agent.Path == lab.AgentPAF {
 		fault.Mend = scenario.Then(fault.Mend, rebuildIfOff)

@@ -18,7 +18,9 @@ func (o options) samplesOf(a agent, what string) int {
 	if o.published != nil {
 		usual = o.published[a.Name][what]
 	}
-	if usual == 0 || !a.can(what) || !slices.Contains(o.what, what) {
+	isCompared := slices.Contains(o.what, whatWatchdog) && what == counterpart(whatWatchdog, a.Path)
+	isAsked := isCompared || slices.Contains(o.what, what)
+	if usual == 0 || !a.can(what) || !isAsked {
 		return 0
 	}
 	return cmp.Or(o.repeat, usual)
@@ -57,19 +59,6 @@ func (o options) clustersOf(things []string) (clusters [][]task) {
 // mayShare reports whether two agents differ only in their share of the CPUs or, with -swap, in their file.
 func (o options) mayShare(a, b agent) bool {
 	return a.Settings == b.Settings && a.Param == b.Param && (a.Path == b.Path || o.swap && a.ours() && b.ours())
-}
-
-// untilSecondCrash returns the tasks before a second crash of PostgreSQL without a reboot in between. This agent would
-// leave that one to Pacemaker, so it needs a fresh cluster.
-func untilSecondCrash(tasks []task) []task {
-	crashed := false
-	for i, t := range tasks {
-		if crashed && crashes(t.what) {
-			return tasks[:i]
-		}
-		crashed = crashes(t.what) || crashed && !losesNode(t.what)
-	}
-	return tasks
 }
 
 func crashes(what string) bool { return what == whatKillPG || what == whatKillPGDirty }
