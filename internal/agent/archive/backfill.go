@@ -14,6 +14,7 @@ import (
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/sys/background"
+	"pgsqlms/internal/sys/runner"
 )
 
 // LockSuffix is the suffix of the runtime file that the backfill process locks.
@@ -82,6 +83,9 @@ type backfill struct {
 
 	size wal.LSN // of a segment
 
+	// the server has just been promoted, and its first commits wait for a standby
+	clientsWait bool
+
 	seen []string // the files whose .done mark has been removed once
 
 	heldBack []string // the files that the archiver is to try only when they are offered
@@ -101,6 +105,7 @@ func (bf *backfill) run(ctx context.Context) error {
 		if status, err = bf.awaitPromotion(ctx); err != nil {
 			return err
 		}
+		bf.clientsWait = status.SynchronousStandbyNames != ""
 	} else if status.InRecovery { // no mark is in doubt, and a monitor of the primary asks for the placeholders
 		return nil
 	}
@@ -134,6 +139,9 @@ func (bf *backfill) run(ctx context.Context) error {
 func (bf *backfill) archiveFirstSegment(ctx context.Context, h wal.History) {
 	if len(h.Ancestors) == 0 {
 		return
+	}
+	if bf.clientsWait { // the standby would have to receive the rest of the segment first
+		_ = runner.Pause(ctx, 2*timing.NewPrimaryWarmup)
 	}
 	if err := bf.endSegment(ctx, h.Parent().End); err != nil {
 		bf.ar.Log.Infof("the archive gets the first WAL file of timeline %d only when that is full: %v",
