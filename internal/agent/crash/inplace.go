@@ -48,8 +48,9 @@ func (h *Handler) recoverInPlace(ctx context.Context) bool {
 		// progress.
 		wait, cancel := context.WithTimeout(context.WithoutCancel(ctx), replay.WatchTimeout)
 		defer cancel()
-		defer h.preferRecovery(wait)()
+		h.preferRecovery(wait)
 		err = h.Server.AwaitInPlace(wait, launched)
+		_, _ = h.DB.PreferRecovery(false) // a higher priority does no harm
 	}
 	if err != nil {
 		h.Log.Warnf("the crashed primary could not be started in place: %v", err)
@@ -57,9 +58,9 @@ func (h *Handler) recoverInPlace(ctx context.Context) bool {
 	return err == nil
 }
 
-// preferRecovery lets the crash recovery have the CPUs until end is called. All clients try to connect meanwhile, and
-// the postmaster starts a process and a TLS handshake for each attempt, only to refuse it.
-func (h *Handler) preferRecovery(ctx context.Context) (end func()) {
+// preferRecovery lets the crash recovery have the CPUs. All clients try to connect meanwhile, and the postmaster
+// starts a process for each attempt, only to refuse it.
+func (h *Handler) preferRecovery(ctx context.Context) {
 	ctx, cancel := timing.ForQuery(ctx) // the postmaster may hang before it starts any process
 	defer cancel()
 	if err := timing.Poll(ctx, timing.PollInterval, func() (bool, error) {
@@ -68,7 +69,6 @@ func (h *Handler) preferRecovery(ctx context.Context) (end func()) {
 	}); err != nil { // a container may forbid it
 		h.Log.Infof("the crash recovery has no higher priority than the clients: %v", err)
 	}
-	return func() { _, _ = h.DB.PreferRecovery(false) }
 }
 
 // countRestart adds a restart in place to the fail count, and records it for the commands history and explain.

@@ -352,11 +352,15 @@ func rebuildIfOff(ctx context.Context, p *scenario.Play) error {
 	return p.Lab.Rebuild(ctx, p.Primary)
 }
 
-func (o options) fault(a agent, what string) scenario.Scenario {
-	switchover := scenario.Switchover("")
+func (a agent) switchover() scenario.Scenario {
 	if a.ours() {
-		switchover = scenario.SwitchoverByCommand()
+		return scenario.SwitchoverByCommand()
 	}
+	return scenario.Switchover("")
+}
+
+func (o options) fault(a agent, what string) scenario.Scenario {
+	switchover := a.switchover()
 	switch what {
 	case whatSwitchover:
 		return switchover
