@@ -179,7 +179,11 @@ func (a *agent) monitorUp(ctx context.Context, status query.Status) (ocf.ExitCod
 }
 
 // keepHosts leaves primary_conninfo alone during a vote: replay would stop until the halted WAL receiver has exited.
+// Only a standby that stays halted for lack of a primary has to be shown the way.
 func (a *agent) keepHosts(ctx context.Context, status query.Status) {
+	if a.Receiver.StaysHalted() {
+		a.Hosts.ConfineAnew(ctx)
+	}
 	if a.Receiver.State() == hold.Streaming {
 		a.Addresses.Monitor(ctx, status)
 		a.Hosts.Monitor(ctx, status)

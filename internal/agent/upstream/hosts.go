@@ -162,6 +162,30 @@ func (k *HostKeeper) Confine(ctx context.Context, candidate string) bool {
 	return ours && !list.NeedsRestart && k.setQuietly(ctx, list, []string{candidate})
 }
 
+// ConfineAnew replaces the only host by the primary on which Pacemaker and the record agree.
+//
+// Example: n3 names only n2, which is lost in turn. n3 cannot write its list when n4 is promoted. It would ask n2 for
+// ever whether it may follow, and so would stay halted.
+func (k *HostKeeper) ConfineAnew(ctx context.Context) {
+	list := k.read(ctx)
+	if len(list.Hosts) != 1 || k.Conf.RemotePrimary != "" {
+		return
+	}
+	r, err := k.Records.ReadBriefly(ctx)
+	if err != nil || r == nil {
+		return
+	}
+	primary := r.LastToldToPromote()
+	if primary == list.Hosts[0] || primary == k.Req.Node() {
+		return
+	}
+	k.readNodes(ctx)
+	promoted, _ := k.Peers.Promoted(ctx, timing.StandbyQueryTimeout)
+	if slices.Contains(promoted, primary) && k.Confine(ctx, primary) {
+		k.Log.Infof("the host in primary_conninfo is now %s, instead of %s", primary, list.Hosts[0])
+	}
+}
+
 func (k *HostKeeper) read(ctx context.Context) hostlist.List {
 	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()

@@ -127,3 +127,16 @@ func TestAConfinedListIsCompletedOnTheClustersTimeline(t *testing.T) {
 	l.status.Receiver = nil
 	require.Equal(t, "a,b", l.monitored(), "the promotion of b has come to nothing")
 }
+
+func TestAHaltedStandbyIsConfinedToThePrimaryThatItHasMissed(t *testing.T) {
+	for hosts, want := range map[string]string{"b": "a", "b,a": "b,a", "other-site": "other-site"} {
+		l := newListed(t, hosts, "a,b,c")
+		l.Agent.Hosts.ConfineAnew(t.Context())
+		require.Equal(t, want, l.hosts())
+	}
+
+	l := newListed(t, "b", "a,b,c")
+	l.cluster.PromotedNodes = nil
+	l.Agent.Hosts.ConfineAnew(t.Context())
+	require.Equal(t, "b", l.hosts(), "the record's primary is lost, and may have outlived its fencing")
+}
