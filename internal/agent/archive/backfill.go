@@ -83,8 +83,7 @@ type backfill struct {
 
 	size wal.LSN // of a segment
 
-	// the server has just been promoted, and its first commits wait for a standby
-	clientsWait bool
+	sawPromotion bool // the server has become the primary while this process ran
 
 	seen []string // the files whose .done mark has been removed once
 
@@ -105,7 +104,7 @@ func (bf *backfill) run(ctx context.Context) error {
 		if status, err = bf.awaitPromotion(ctx); err != nil {
 			return err
 		}
-		bf.clientsWait = status.SynchronousStandbyNames != ""
+		bf.sawPromotion = true
 	} else if status.InRecovery { // no mark is in doubt, and a monitor of the primary asks for the placeholders
 		return nil
 	}
@@ -130,6 +129,27 @@ func (bf *backfill) run(ctx context.Context) error {
 	return bf.ar.archiveKept(ctx) // the archive may just have come back, and be asked for the segments of a gap
 }
 
+// awaitClients gives the clients of a new primary the time to reconnect before its first segment is ended. Their first
+// commits would otherwise wait until a standby has received the rest of that segment. It returns an error if the
+// server has ended meanwhile, so that the next backfill ends the segment.
+func (bf *backfill) awaitClients(ctx context.Context, h wal.History) error {
+	if !bf.sawPromotion || len(h.Ancestors) == 0 {
+		return nil
+	}
+	status, err := bf.conn.Status(ctx)
+	if err != nil || status.SynchronousStandbyNames == "" {
+		return err
+	}
+	if isEnded := status.Current.LSN/bf.size > h.Parent().End/bf.size; isEnded { // as by the promotion of a failover
+		return nil
+	}
+	if err := runner.Pause(ctx, 2*timing.NewPrimaryWarmup); err != nil {
+		return err
+	}
+	_, err = bf.conn.Status(ctx)
+	return err
+}
+
 // archiveFirstSegment has the first segment of the new timeline archived soon. An old primary that was cut off may
 // archive its own segment for that position, and a restore follows it past the switch point as long as there is no
 // other; see datadir.ClusterWAL.
@@ -139,9 +159,6 @@ func (bf *backfill) run(ctx context.Context) error {
 func (bf *backfill) archiveFirstSegment(ctx context.Context, h wal.History) {
 	if len(h.Ancestors) == 0 {
 		return
-	}
-	if bf.clientsWait { // the standby would have to receive the rest of the segment first
-		_ = runner.Pause(ctx, 2*timing.NewPrimaryWarmup)
 	}
 	if err := bf.endSegment(ctx, h.Parent().End); err != nil {
 		bf.ar.Log.Infof("the archive gets the first WAL file of timeline %d only when that is full: %v",

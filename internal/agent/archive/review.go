@@ -48,6 +48,9 @@ func (bf *backfill) review(ctx context.Context, v *view) error {
 	if err != nil {
 		return err
 	}
+	if err := bf.awaitClients(ctx, v.History); err != nil {
+		return err
+	}
 	bf.archiveFirstSegment(ctx, v.History)
 	if v.files, err = bf.ar.DB.WALFiles(v.History); err != nil { // a checkpoint may have come first
 		return err

@@ -17,9 +17,9 @@ const archiveRetryInterval = 10 * time.Minute
 
 // pauseArchiveAtLoss pauses restore_command on a synchronous standby that has just lost its stream. The standby calls
 // it twice between two attempts to connect, and a primary that is restarted in place is back within seconds.
-func (sb *Monitor) pauseArchiveAtLoss() {
-	isNew := sb.Req.Recurring() && sb.State.Get().Health() == Streaming
-	if !isNew || sb.Server.MayRestoreBePaused() {
+func (sb *Monitor) pauseArchiveAtLoss(status query.Status) {
+	hasStreamed := status.Receive != nil && sb.State.Get().Health() == Streaming
+	if !sb.Req.Recurring() || !hasStreamed || sb.Server.MayRestoreBePaused() {
 		return
 	}
 	record := sb.Records.Stored().Record

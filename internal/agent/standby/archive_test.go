@@ -44,18 +44,24 @@ func TestForWhomWritesWait(t *testing.T) {
 }
 
 func TestASynchronousStandbyPausesItsArchiveWhenItLosesTheStream(t *testing.T) {
-	for rule, pauses := range map[string]bool{"b:1:a,c": true, "b:1:c": false, "b:0": false} {
-		a, _, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node=b sync="+rule, map[string]string{})
+	received := new(wal.LSN(0x5000))
+	for _, c := range []struct {
+		rule     string
+		received *wal.LSN
+		pauses   bool
+	}{{"b:1:a,c", received, true}, {"b:1:a,c", nil, false}, {"b:1:c", received, false}, {"b:0", received, false}} {
+		a, _, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node=b sync="+c.rule, map[string]string{})
 		a.Conf.DataDir, a.Conf.Host, a.Conf.Port, a.Conf.PauseRestoreCommand = t.TempDir(), t.TempDir(), 5432, true
 		a.UseInstance()
 		a.UseRunDir(t.TempDir())
 		a.Wire()
-		_, err := a.Standby.Monitor(t.Context(), query.Status{InRecovery: true})
+		status := query.Status{InRecovery: true, Receive: c.received}
+		_, err := a.Standby.Monitor(t.Context(), status)
 		require.NoError(t, err)
-		assert.Equal(t, pauses, a.Server.MayRestoreBePaused(), rule)
+		assert.Equal(t, c.pauses, a.Server.MayRestoreBePaused(), c)
 
 		a.Server.ResumeRestore()
-		_, err = a.Standby.Monitor(t.Context(), query.Status{InRecovery: true})
+		_, err = a.Standby.Monitor(t.Context(), status)
 		require.NoError(t, err)
 		assert.False(t, a.Server.MayRestoreBePaused(), "it may need the archive by now")
 	}

@@ -32,7 +32,7 @@ func (sb *Monitor) check(ctx context.Context, status query.Status) error {
 		lacksPrimary, settled = sb.streamsWithoutPrimary(ctx, status)
 	}
 	if lacksPrimary {
-		sb.pauseArchiveAtLoss()
+		sb.pauseArchiveAtLoss(status)
 		return sb.run(ctx, status, Observation{Event: DoesNotStream, Replay: status.Replay})
 	}
 	sb.ClearTrouble(ctx)
