@@ -44,7 +44,7 @@ func (j *checker) compareVersions() {
 			own = text
 		}
 		l := diagnosis.LevelWarning
-		if majorOf(text) != majorOf(own) {
+		if datadir.Major(text) != datadir.Major(own) {
 			l = diagnosis.LevelError
 		}
 		j.Verify("postgresql-versions", text == own, diagnosis.Finding{
@@ -81,11 +81,6 @@ func (j *checker) compareVersions() {
 			ToDo:     "upgrade the other one",
 		})
 	}
-}
-
-func majorOf(version string) string {
-	major, _, _ := strings.Cut(version, ".")
-	return major
 }
 
 // applicationNames checks the application names by which the primary identifies its standbys.
