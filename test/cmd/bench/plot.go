@@ -66,6 +66,9 @@ func (r *report) bars(what string) []bar {
 			bars = append(bars, b)
 		}
 	}
+	if len(bars) == 1 && what == counterpart(whatWatchdog, bars[0].agent.Path) && !bars[0].agent.ours() {
+		return nil // it stands beside the watchdog's figure
+	}
 	return bars
 }
 
