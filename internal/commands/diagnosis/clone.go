@@ -13,6 +13,8 @@ import (
 	"pgsqlms/metadata"
 )
 
+const notifyOff Code = "notify-off"
+
 // CheckClone checks the clone's meta attributes, under their old and new names.
 func (j *Collector) CheckClone() {
 	r := j.Resource
@@ -26,7 +28,7 @@ func (j *Collector) CheckClone() {
 		return fmt.Sprintf("crm_resource --meta -r %s -p %s -v ", shell.Word(r.TopLevelName()), shell.Word(name))
 	}
 	notify := strings.ToLower(r.Meta["notify"])
-	j.Verify("notify-off", ocf.IsTrue(notify), Finding{
+	j.Verify(notifyOff, ocf.IsTrue(notify), Finding{
 		Check: "notify", Level: LevelError,
 		Found:    "notify=" + console.OrUnset(notify),
 		Expected: "true: without it there is no vote before a promotion",

@@ -19,7 +19,7 @@ const FencingPage = "docs/fencing.md (/usr/share/doc/pgsqlms)"
 func Fencing(f survey.Survey) []Case {
 	d := &Diagnosis{Survey: f}
 	conditions := slices.DeleteFunc(slices.Clone(clusterConditions), func(c Condition) bool {
-		return c.Check != "fencing" && c.Check != FenceDevicesCheck
+		return !slices.Contains(ofFencing, c.Code)
 	})
 	d.lookFor(conditions, 0, nil)
 	j := Collector{Diagnosis: d}

@@ -28,6 +28,9 @@ type Finding struct {
 // Sentence returns what was found, prefixed with the node's name.
 func (f Finding) Sentence() string { return strings.TrimPrefix(f.Node+": "+f.Found, ": ") }
 
+// HasLabel is false for a finding that only status lists, which shows no labels.
+func (f Finding) HasLabel() bool { return f.Check != "" }
+
 // Findings is a list of check results.
 type Findings []Finding
 

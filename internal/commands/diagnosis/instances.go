@@ -340,8 +340,9 @@ const (
 // or blocked), or "" if it can.
 func (d *Diagnosis) WhyUnfit(node string) string {
 	for _, one := range d.Found {
-		if one.Level != LevelOK && one.About == node && one.Blocks&BlocksMoveTo != 0 &&
-			(one.Check == "node" || one.Code == InstanceBlocked || one.Code == InstanceFailed) {
+		blocksNode := one.Level != LevelOK && one.About == node && one.Blocks&BlocksMoveTo != 0
+		isUnfit := OfMembership.Has(one) || one.Code == InstanceBlocked || one.Code == InstanceFailed
+		if blocksNode && isUnfit {
 			return node + ": " + one.Found
 		}
 	}

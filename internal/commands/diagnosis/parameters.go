@@ -125,11 +125,11 @@ func wrongMeta(d *Diagnosis) (found []Case) {
 	j := Collector{Diagnosis: d}
 	j.CheckClone()
 	for _, one := range j.Cases {
-		if one.Level == LevelError && one.Check != "promoted-node-max" {
+		if one.Level == LevelError && one.Code != "promoted-node-max" {
 			found = append(found,
 				Report("the clone has "+one.Found+
 					": the next start of any instance fails, and Pacemaker then stops all", one.Expected, one.ToDo)...)
-			if one.Check == "notify" { // no node would vote
+			if one.Code == notifyOff { // no node would vote
 				found[len(found)-1].Blocks = BlocksFailover
 			}
 		}

@@ -121,7 +121,7 @@ func missingSettings(d *Diagnosis, v *Node) (refused settings.List, waiting []st
 // be read.
 func (d *Diagnosis) OfSettings() (all Findings) {
 	for _, one := range d.Select(func(one Case) bool {
-		return one.Check == ConfigCheck || one.Code == "pacemaker-silent" || one.Code == "cib-unknown"
+		return ofSettings.Has(one) || one.Code == "pacemaker-silent" || one.Code == "cib-unknown"
 	}) {
 		all = append(all, one.Finding)
 	}

@@ -74,9 +74,6 @@ func TestTheLimitsLeaveRoomBesideTheReceiversInUse(t *testing.T) {
 	}
 }
 
-func TestTheSlotLimitHasBounds(t *testing.T) {
-}
-
 func TestConninfoKeepsAddressAndEncryption(t *testing.T) {
 	p := plannerIn(t, "10.0.0.3")
 	earlier := conninfo.New(map[string]string{

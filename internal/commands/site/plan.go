@@ -153,7 +153,7 @@ func (p *sitePlanner) planFollow() {
 		return
 	}
 	p.refuseFor(func(one diagnosis.Case) bool {
-		return p.Primary != "" && one.About == p.Primary && one.Check == "managed"
+		return p.Primary != "" && one.About == p.Primary && diagnosis.OfManagement.Has(one)
 	})
 	p.checkHostsAreOthers()
 	p.checkSiteToFollow()

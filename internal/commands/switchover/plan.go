@@ -52,15 +52,11 @@ func NewPlan(f survey.Survey, target string) Plan {
 	p.Steps, p.Checks = []string{}, diagnosis.Findings{}
 	p.conditions()
 	if p.Target != "" && p.Target == p.From {
-		p.Done = !slices.ContainsFunc(p.Checks, func(f diagnosis.Finding) bool {
-			// other errors do not take the role away
-			return f.Level == diagnosis.LevelError &&
-				slices.Contains([]string{"pacemaker", "quorum", "primary"}, f.Check)
-		})
+		p.Done = !p.isRoleInDoubt
 		p.Refused = !p.Done
 		return p.Plan
 	}
-	if p.Live() && !slices.ContainsFunc(p.Checks, func(f diagnosis.Finding) bool { return f.Check == "constraints" }) {
+	if p.Live() && !p.showsConstraint {
 		p.Checks.Pass("constraints", "", "none in the way")
 	}
 	p.LostSlots, p.Unlogged = d.SlotsLostBy(p.From, p.Target), diagnosis.UnloggedOf(f.Unlogged)
@@ -109,12 +105,23 @@ func moveLifetime(bound, ahead time.Duration) time.Duration {
 type switchoverPlanner struct {
 	*diagnosis.Diagnosis
 	Plan
+
+	isRoleInDoubt   bool // an error concerns who the primary is; other errors do not take the role away
+	showsConstraint bool
 }
+
+// The conditions by their subject, with those that only a switchover has.
+var (
+	ofRole = slices.Concat(diagnosis.OfPacemaker, diagnosis.OfPrimary,
+		diagnosis.Codes{"switchover-at-standby-site", "not-one-primary"})
+	ofConstraints  = slices.Concat(diagnosis.OfConstraints, diagnosis.Codes{"stays-behind", "takes-role-back"})
+	ofAvailability = slices.Concat(diagnosis.OfMembership, diagnosis.OfManagement)
+)
 
 // ChecksOfMove returns the checks that a plan shows. Without nodes in move, they are those that concern the whole
 // cluster.
 func ChecksOfMove(d *diagnosis.Diagnosis, move Move) diagnosis.Findings {
-	p := switchoverPlanner{d, Plan{From: move.From, Target: move.Target}}
+	p := switchoverPlanner{Diagnosis: d, Plan: Plan{From: move.From, Target: move.Target}}
 	p.conditions()
 	return p.Checks.InOrder(switchoverChecks)
 }
@@ -122,7 +129,7 @@ func ChecksOfMove(d *diagnosis.Diagnosis, move Move) diagnosis.Findings {
 // conditions adds the checks: errors for what prevents the switchover, and warnings for other problems.
 func (p *switchoverPlanner) conditions() {
 	for _, one := range p.Found {
-		f := one.Finding
+		f := p.withOverride(one)
 		switch {
 		case one.StopsSwitchover(p.From, p.Target) && f.Level != diagnosis.LevelOK:
 			f.Level, f.Expected = diagnosis.LevelError, cmp.Or(f.Expected, "a standby that can be promoted")
@@ -133,18 +140,41 @@ func (p *switchoverPlanner) conditions() {
 			}
 		case one.Shown&diagnosis.InStatus != 0 && p.isWorthKnowing(one):
 			f.Check, f.Level, f.Expected = "status", diagnosis.LevelWarning, ""
+			p.Checks = append(p.Checks, f)
+			continue
 		default:
 			continue
 		}
-		if slices.Contains([]string{"", "node", "managed"}, f.Check) {
-			f.Check = map[bool]string{true: "primary", false: "target"}[one.About == p.From]
-		}
-		if one.Code == diagnosis.UnarchivedNotOnTarget && p.Target != "" {
-			f.ToDo += "; to switch over anyway: " +
-				moveCommand(p.Survey, p.Target, moveLifetime(procedure.SwitchoverBound(p.Resource), 0))
-		}
-		p.Checks = append(p.Checks, f)
+		p.add(one, f)
 	}
+}
+
+// add adds the finding of a condition that concerns the switchover. One that is only about a node is shown under that
+// node's part in it.
+func (p *switchoverPlanner) add(one diagnosis.Case, f diagnosis.Finding) {
+	isOfNode := ofAvailability.Has(one) || !one.HasLabel()
+	isOfPrimary := isOfNode && one.About == p.From
+	switch {
+	case isOfPrimary:
+		f.Check = "primary"
+	case isOfNode:
+		f.Check = "target"
+	}
+	if f.Level == diagnosis.LevelError && (isOfPrimary || ofRole.Has(one)) {
+		p.isRoleInDoubt = true
+	}
+	p.showsConstraint = p.showsConstraint || ofConstraints.Has(one)
+	p.Checks = append(p.Checks, f)
+}
+
+// withOverride adds to a remedy how to switch over all the same, where that is the administrator's decision.
+func (p *switchoverPlanner) withOverride(one diagnosis.Case) diagnosis.Finding {
+	f := one.Finding
+	if one.Code == diagnosis.UnarchivedNotOnTarget && p.Target != "" {
+		f.ToDo += "; to switch over anyway: " +
+			moveCommand(p.Survey, p.Target, moveLifetime(procedure.SwitchoverBound(p.Resource), 0))
+	}
+	return f
 }
 
 // isWorthKnowing reports whether a finding of status is repeated as a warning: anything unknown, and problems of nodes
