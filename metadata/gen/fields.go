@@ -147,12 +147,28 @@ func (s source) fields(name, prefix string) (all []metadata.Field) {
 		embedded, ok := kind.(*ast.Ident)
 		switch {
 		case len(f.Names) == 0 && ok: // its fields are the struct's own
-			all = append(all, s.fields(embedded.Name, prefix)...)
+			all = append(all, explained(s.fields(embedded.Name, prefix), f.Doc.Text())...)
 		case f.Tag != nil:
 			all = append(all, s.field(f, prefix)...)
 		}
 	}
 	return all
+}
+
+// explained gives the fields of an embedded struct the meanings that they have at this place. In the comment, each
+// meaning begins a line with the field's key and a colon.
+func explained(fields []metadata.Field, comment string) []metadata.Field {
+	var field *metadata.Field
+	for line := range strings.Lines(comment) {
+		key, meaning, _ := strings.Cut(strings.TrimSpace(line), ": ")
+		if n := slices.IndexFunc(fields, func(f metadata.Field) bool { return f.Path == key }); n >= 0 {
+			field = &fields[n]
+			field.Meaning = meaning
+		} else if field != nil {
+			field.Meaning += " " + strings.TrimSpace(line)
+		}
+	}
+	return fields
 }
 
 // field is the row of a field, and the rows of what it holds.

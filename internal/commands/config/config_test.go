@@ -84,8 +84,8 @@ func TestConfigPlan(t *testing.T) {
 	} {
 		f, o := configurable(t), configOptions{set: settings.List{"work_mem": "8MB"}}
 		c.change(&f, &o)
-		v := View{configPlan: planConfig(f, o)}
-		text := v.planText(console.Style{Columns: 200}, o)
+		v := View{configPlan: planConfig(f, o), options: o}
+		text := v.PlanText(console.Style{Columns: 200})
 		assert.Equal(t, c.refused, v.Refused, "%s: %s", name, text)
 		assert.Contains(t, strings.Join(strings.Fields(text), " "), c.says, name)
 		document, err := json.Marshal(v)

@@ -51,25 +51,30 @@ func poolCommand() cli.Command {
 
 // poolsView is the result of `pgsqlms config pool show`, and its JSON.
 type poolsView struct {
-	Taken    time.Time          `json:"time"`
-	Resource string             `json:"resource"`
-	Pools    []string           `json:"pools"`  // their connection strings
-	Checks   diagnosis.Findings `json:"checks"` // whether this node can pause them
+	Taken    time.Time `json:"time"`
+	Resource string    `json:"resource"`
+	poolList
 }
 
-func newPoolsView(found survey.Survey, conninfos []string) poolsView {
-	v := poolsView{Taken: found.Taken, Resource: found.Resource.Name, Pools: []string{}, Checks: diagnosis.Findings{}}
+// poolList is the pools, as they are or are to be.
+type poolList struct {
+	Pools  []string           `json:"pools"`  // their connection strings
+	Checks diagnosis.Findings `json:"checks"` // whether this node can pause them
+}
+
+func newPoolList(conninfos []string) poolList {
+	v := poolList{Pools: []string{}, Checks: diagnosis.Findings{}}
 	for _, one := range conninfos {
 		v.Pools = append(v.Pools, secret.Hide(one))
 	}
 	return v
 }
 
-func (v *poolsView) check(ctx context.Context, found survey.Survey, pools []*pgbouncer.Pool) {
+func (v *poolList) check(ctx context.Context, found survey.Survey, pools []*pgbouncer.Pool) {
 	pause.CheckPools(ctx, &v.Checks, pools, found.VirtualIPs(), "")
 }
 
-func (v *poolsView) list() string {
+func (v *poolList) list() string {
 	if len(v.Pools) == 0 {
 		return "switchover, restart and drill pause no pool\n"
 	}
@@ -79,7 +84,7 @@ func (v *poolsView) list() string {
 func showPools(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
 	return show(ctx, c, func(found survey.Survey) (diagnosis.Findings, error) {
 		conninfos, _ := found.CIB.Pools(found.Resource.Name) // a finding has the error
-		v := newPoolsView(found, conninfos)
+		v := poolsView{Taken: found.Taken, Resource: found.Resource.Name, poolList: newPoolList(conninfos)}
 		v.check(ctx, found, pause.Stored(&v.Checks, found, c.Environ, ""))
 		return v.Checks, c.Print(v, func(s console.Style) string {
 			var b strings.Builder
@@ -92,10 +97,21 @@ func showPools(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
 
 // poolChange is the result of `pgsqlms config pool set` and `unset`, and its JSON.
 type poolChange struct {
-	poolsView
-	DryRun  bool              `json:"dry_run"`
-	Outcome procedure.Outcome `json:"outcome"` // `done`, `nothing`, `dry run`, `refused`, `declined`, `failed`
-	Reason  string            `json:"reason,omitempty"`
+	// outcome: `done`, `nothing`, `dry run`, `refused`, `declined`, `failed`
+	procedure.Summary
+
+	poolList
+}
+
+func (v *poolChange) Findings() diagnosis.Findings { return v.Checks }
+
+func (v *poolChange) PlanText(s console.Style) string {
+	var b strings.Builder
+	cli.WritePlanHead(s, &b, v.Resource, "change of the pools", v.Checks)
+	if !v.Checks.HasError() {
+		b.WriteString("\nafterwards, " + v.list())
+	}
+	return b.String()
 }
 
 func (v *poolChange) EndText(s console.Style) string {
@@ -117,7 +133,7 @@ func (v *poolChange) EndText(s console.Style) string {
 
 // poolSetter is the procedure of set and unset.
 type poolSetter struct {
-	c     *cli.Call
+	procedure.Runner
 	s     survey.Surveyor
 	pools []*pgbouncer.Pool // of the operands
 	v     poolChange
@@ -139,7 +155,8 @@ func poolSetup(sets bool) func(*pflag.FlagSet) cli.Action {
 				return cli.ExitUsage, err
 			}
 			return procedure.Run(ctx, c, consent, &poolSetter{
-				c: c, s: survey.NewSurveyor(c.Environ, c.Resource), pools: pools, v: poolChange{DryRun: consent.DryRun},
+				Runner: procedure.NewRunner(c), s: survey.NewSurveyor(c.Environ, c.Resource), pools: pools,
+				v: poolChange{DryRun: consent.DryRun},
 			})
 		}
 	}
@@ -167,12 +184,12 @@ func mayStore(ctx context.Context, pools []*pgbouncer.Pool) error {
 }
 
 func (p *poolSetter) Plan(ctx context.Context) (procedure.Outcome, error) {
-	found, err := p.s.Look(ctx, p.c.Now())
+	found, err := p.s.Look(ctx, p.Call.Now())
 	if err := procedure.SurveyError(ctx, err); err != nil {
 		return procedure.Proceed, err
 	}
-	p.v.poolsView = newPoolsView(found, p.c.Operands)
-	if before, err := found.CIB.Pools(found.Resource.Name); err == nil && slices.Equal(before, p.c.Operands) {
+	p.v.Taken, p.v.Resource, p.v.poolList = found.Taken, found.Resource.Name, newPoolList(p.Call.Operands)
+	if before, err := found.CIB.Pools(found.Resource.Name); err == nil && slices.Equal(before, p.Call.Operands) {
 		return procedure.OutcomeNothing, nil
 	}
 	if p.v.check(ctx, found, p.pools); p.v.Checks.HasError() {
@@ -181,30 +198,20 @@ func (p *poolSetter) Plan(ctx context.Context) (procedure.Outcome, error) {
 	return procedure.Proceed, nil
 }
 
-func (p *poolSetter) PlanText(s console.Style) string {
-	var b strings.Builder
-	cli.WritePlanHead(s, &b, p.v.Resource, "change of the pools", p.v.Checks)
-	if !p.v.Checks.HasError() {
-		b.WriteString("\nafterwards, " + p.v.list())
-	}
-	return b.String()
-}
+func (p *poolSetter) View() procedure.View { return &p.v }
 
-// Recheck has nothing to compare: the new list replaces any other.
-func (p *poolSetter) Recheck(context.Context) (procedure.Outcome, error) {
-	return procedure.Proceed, nil
-}
+// Agree needs no second plan: the pools replace whatever is stored by then.
+func (p *poolSetter) Agree() procedure.Difference { return nil }
 
 func (p *poolSetter) Execute(ctx context.Context) (cli.ExitCode, error) {
-	store := func(ctx context.Context) error { return p.s.Cluster.SetPools(ctx, p.v.Resource, p.c.Operands) }
-	if err := procedure.Change(ctx, store); err != nil {
-		p.v.Reason = fmt.Sprintf("the pools may not be stored: %s", console.FirstLine(err))
-		return p.End(procedure.OutcomeFailed)
-	}
-	return p.End(procedure.OutcomeDone)
+	return p.Perform(ctx, &p.v, p.store)
 }
 
-func (p *poolSetter) End(o procedure.Outcome) (cli.ExitCode, error) {
-	p.v.Outcome = o
-	return procedure.PrintOutcome(p.c, o, &p.v)
+func (p *poolSetter) store(ctx context.Context) procedure.Outcome {
+	set := func(ctx context.Context) error { return p.s.Cluster.SetPools(ctx, p.v.Resource, p.Call.Operands) }
+	if err := procedure.Change(ctx, set); err != nil {
+		p.v.Reason = fmt.Sprintf("the pools may not be stored: %s", console.FirstLine(err))
+		return procedure.OutcomeFailed
+	}
+	return procedure.OutcomeDone
 }

@@ -59,7 +59,7 @@ func TestAPoolThatDoesNotAnswerIsNotStored(t *testing.T) {
 	w.Call.Operands = []string{"host=127.0.0.1 port=2 user=admin"}
 	pools, err := pause.Parse(w.Call.Operands, nil)
 	require.NoError(t, err)
-	setter := &poolSetter{c: w.Call, s: survey.NewSurveyor(w.Call.Environ, ""), pools: pools}
+	setter := &poolSetter{Runner: procedure.NewRunner(w.Call), s: survey.NewSurveyor(w.Call.Environ, ""), pools: pools}
 	outcome, err := setter.Plan(t.Context())
 	require.NoError(t, err)
 	assert.Equal(t, procedure.OutcomeRefused, outcome)

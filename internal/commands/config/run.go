@@ -48,7 +48,7 @@ func (r *configurer) Plan(ctx context.Context) (procedure.Outcome, error) {
 	found, plan, err := r.surveyAndPlan(ctx)
 	r.v = View{
 		Taken: found.Taken, Resource: found.Resource.Name, configPlan: plan, DryRun: r.o.DryRun,
-		Nodes: []configProgress{}, Pending: []string{},
+		Nodes: []configProgress{}, Pending: []string{}, options: r.o,
 	}
 	if err != nil {
 		return procedure.Proceed, err
@@ -60,34 +60,21 @@ func (r *configurer) Plan(ctx context.Context) (procedure.Outcome, error) {
 	return o, nil
 }
 
-func (r *configurer) PlanText(s console.Style) string { return r.v.planText(s, r.o) }
+func (r *configurer) View() procedure.View { return &r.v }
 
-func (r *configurer) Recheck(ctx context.Context) (procedure.Outcome, error) {
-	_, now, err := r.surveyAndPlan(ctx)
-	if err != nil {
-		return procedure.Proceed, err
+// Agree refuses if somebody else changes the settings before the confirmation, because that change would be undone.
+func (r *configurer) Agree() procedure.Difference {
+	agreed := r.v.before
+	return func(now procedure.Outcome) string {
+		if now == procedure.OutcomeRefused || maps.Equal(r.v.before, agreed) {
+			return ""
+		}
+		return "since you were asked, somebody else has changed " + settings.Described(r.v.before.Differing(agreed)...)
 	}
-	if r.v.Reason = procedure.ErrorsSincePrompt(now.Checks); r.v.Reason == "" && !maps.Equal(now.before, r.v.before) {
-		r.v.Reason = "since you were asked, somebody else has changed " +
-			settings.Described(now.before.Differing(r.v.before)...)
-	}
-	if r.v.Reason != "" {
-		return procedure.OutcomeRefused, nil
-	}
-	return procedure.Proceed, nil
-}
-
-func (r *configurer) End(o procedure.Outcome) (cli.ExitCode, error) {
-	r.v.Outcome = o
-	return procedure.PrintOutcome(r.Call, o, &r.v)
 }
 
 func (r *configurer) Execute(ctx context.Context) (cli.ExitCode, error) {
-	stop := r.Begin()
-	defer stop()
-	o := r.change(ctx)
-	r.v.Seconds = r.Seconds()
-	return r.End(o)
+	return r.Perform(ctx, &r.v, r.change)
 }
 
 // change sets the parameter, and waits until each running node has applied or refused the change.

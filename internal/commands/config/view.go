@@ -3,7 +3,6 @@ package config
 import (
 	"slices"
 	"strings"
-	"time"
 
 	"pgsqlms/internal/commands/cli"
 	"pgsqlms/internal/commands/diagnosis"
@@ -15,17 +14,15 @@ import (
 
 // View is the result of `pgsqlms config set`, `unset`, `hba add` and `hba remove`, and its JSON.
 type View struct {
-	Taken    time.Time `json:"time"`
-	Resource string    `json:"resource"`
+	// outcome: `done`, `nothing`, `dry run`, `refused`, `declined`, `incomplete`, `timeout`, `interrupted`, `failed`
+	procedure.Summary
+
 	configPlan
-	DryRun bool `json:"dry_run"`
-	// `done`, `nothing`, `dry run`, `refused`, `declined`, `incomplete`, `timeout`, `interrupted`, `failed`
-	Outcome procedure.Outcome `json:"outcome"`
-	Reason  string            `json:"reason,omitempty"`
-	Nodes   []configProgress  `json:"nodes"`           // each node's state after the change
-	Pending []string          `json:"pending_restart"` // the settings that wait for a restart on any node
-	Seconds float64           `json:"seconds,omitempty"`
-	ToDo    string            `json:"to_do,omitempty"`
+	Nodes   []configProgress `json:"nodes"`           // each node's state after the change
+	Pending []string         `json:"pending_restart"` // the settings that wait for a restart on any node
+	ToDo    string           `json:"to_do,omitempty"`
+
+	options configOptions
 }
 
 // configState is what a node has made of a change.
@@ -82,17 +79,20 @@ func (v *View) nodesIn(states ...configState) (names []string) {
 	return names
 }
 
-// planText returns the plan as it is shown before the confirmation prompt.
-func (v *View) planText(s console.Style, o configOptions) string {
+func (v *View) Findings() diagnosis.Findings { return v.Checks }
+
+// PlanText returns the plan as it is shown before the confirmation prompt.
+func (v *View) PlanText(s console.Style) string {
 	var b strings.Builder
-	cli.WritePlanHead(s, &b, v.Resource, "change of "+settings.Described(o.names()...)+" on all nodes", v.Checks)
+	cli.WritePlanHead(s, &b, v.Resource, "change of "+settings.Described(v.options.names()...)+" on all nodes",
+		v.Checks)
 	if !v.Refused {
 		b.WriteString("\n")
 		writeSettings(s, &b, v.Settings, "New value", "by postgresql.conf")
 		if len(v.removed) > 0 {
 			b.WriteString("rules that are removed:\n" + cli.Indent(strings.Join(v.removed, "\n")+"\n", "     "))
 		}
-		if o.editsRules() {
+		if v.options.editsRules() {
 			writeRules(&b, "rules for all nodes, afterwards", v.Rules)
 		}
 	}

@@ -120,7 +120,7 @@ func TestThePlan(t *testing.T) {
 	f.usage = maybe.Answered(usage{clients: 2, roles: "app, shop", hasObjects: true})
 	v := View{Resource: f.Resource.Clone, AskedOn: f.Node, Plan: planOf(f, options{chosen: allKinds})}
 	require.False(t, v.Refused, v.Checks)
-	commandtest.Golden(t, "drill-plan.txt", v.planText(style))
+	commandtest.Golden(t, "drill-plan.txt", v.PlanText(style))
 }
 
 func TestRefusals(t *testing.T) {

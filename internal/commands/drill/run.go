@@ -60,7 +60,7 @@ func (r *driller) Plan(ctx context.Context) (procedure.Outcome, error) {
 	return procedure.OutcomeOfPlan(r.v.Refused, r.o.cleanup && len(r.v.Left) == 0), nil
 }
 
-func (r *driller) PlanText(s console.Style) string { return r.v.planText(s) }
+func (r *driller) View() procedure.View { return &r.v }
 
 func (r *driller) Loss() string { return r.v.loss }
 
@@ -68,34 +68,26 @@ func (r *driller) Refuse(check diagnosis.Finding, reason string) {
 	r.v.Checks, r.v.Refused, r.v.Reason = append(r.v.Checks, check), true, reason
 }
 
-func (r *driller) Recheck(ctx context.Context) (procedure.Outcome, error) {
-	f, err := r.gather(ctx)
-	if err := procedure.SurveyError(ctx, err); err != nil {
-		return procedure.Proceed, err
+// Agree keeps the steps that were confirmed, even if another standby has the best score by now.
+func (r *driller) Agree() procedure.Difference {
+	agreed := r.v
+	return func(procedure.Outcome) string {
+		now, before := r.v.switchover, agreed.switchover
+		now.From, now.Checks, before.From = r.v.From, r.v.Checks, agreed.From
+		r.v = agreed
+		return now.ChangedFrom(before)
 	}
-	now, agreed := planOf(f, r.o), r.v.switchover
-	now.switchover.From, now.switchover.Checks, agreed.From = now.From, now.Checks, r.v.From
-	if r.v.Reason = now.switchover.ChangedFrom(agreed); r.v.Reason != "" {
-		r.v.Refused = true
-		return procedure.OutcomeRefused, nil
-	}
-	return procedure.Proceed, nil
-}
-
-func (r *driller) End(o procedure.Outcome) (cli.ExitCode, error) {
-	r.v.Outcome = o
-	return procedure.PrintOutcome(r.Call, o, &r.v)
 }
 
 func (r *driller) Execute(ctx context.Context) (cli.ExitCode, error) {
 	unlock, err := r.lock(ctx)
 	defer unlock()
 	if ctx.Err() != nil {
-		return r.End(procedure.OutcomeInterrupted)
+		return procedure.End(r.Call, &r.v, procedure.OutcomeInterrupted)
 	}
 	if err != nil {
 		r.v.Refused, r.v.Reason = true, err.Error()
-		return r.End(procedure.OutcomeRefused)
+		return procedure.End(r.Call, &r.v, procedure.OutcomeRefused)
 	}
 	stop := r.Begin()
 	defer stop()
@@ -104,7 +96,7 @@ func (r *driller) Execute(ctx context.Context) (cli.ExitCode, error) {
 	r.conclude(ctx, r.playAll(ctx))
 	stopAnswering()
 	unsaved := r.saveReport()
-	code, err := r.End(r.v.Outcome)
+	code, err := procedure.End(r.Call, &r.v, r.v.Outcome)
 	if unsaved != nil {
 		return max(code, cli.ExitUnknown), fmt.Errorf("the report was not saved: %w", unsaved)
 	}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"pgsqlms/internal/commands/cli"
 	"pgsqlms/internal/commands/diagnosis"
@@ -15,21 +14,19 @@ import (
 
 // View is the result of `pgsqlms drill`, and its JSON.
 type View struct {
-	Taken    time.Time `json:"time"`
-	Resource string    `json:"resource"` // the clone's name
-	AskedOn  string    `json:"asked_on"`
-	Setup    Setup     `json:"setup"`
+	// resource: the clone's name
+	// outcome: `done` if all steps have passed, `stopped` if not; `nothing`, `dry run`, `refused`, `declined`,
+	// `interrupted`
+	// reason: why the drill ended early; absent if a step gives the reason
+	procedure.Summary
+
+	AskedOn string `json:"asked_on"`
+	Setup   Setup  `json:"setup"`
 	Plan
-	DryRun bool `json:"dry_run"`
-	// `done` if all steps have passed, `stopped` if not; `nothing`, `dry run`, `refused`, `declined`, `interrupted`
-	Outcome procedure.Outcome `json:"outcome"`
-	// why the drill ended early; absent if a step gives the reason
-	Reason       string   `json:"reason,omitempty"`
 	Steps        []Result `json:"steps"`
 	Primary      string   `json:"primary,omitempty"` // the primary at the end
 	CleanedUp    bool     `json:"cleaned_up"`        // the role, the schema and the rule were removed
 	CleanupError string   `json:"cleanup_error,omitempty"`
-	Seconds      float64  `json:"seconds,omitempty"`
 	Report       string   `json:"report,omitempty"` // the file that was saved
 	ToDo         string   `json:"to_do,omitempty"`
 
@@ -50,7 +47,9 @@ func (v *View) totals() (rows, lost int) {
 	return rows, lost
 }
 
-func (v *View) planText(s console.Style) string {
+func (v *View) Findings() diagnosis.Findings { return v.Checks }
+
+func (v *View) PlanText(s console.Style) string {
 	var b strings.Builder
 	cli.WritePlanHead(s, &b, v.Resource, "drill on "+console.OrUnknown(v.AskedOn, false), v.Checks)
 	if v.Refused {

@@ -33,7 +33,7 @@ func waiting(t *testing.T) facts {
 }
 
 func says(p failoverPlan) string {
-	return strings.Join(strings.Fields((&View{failoverPlan: p}).planText(console.Style{})), " ")
+	return strings.Join(strings.Fields((&View{failoverPlan: p}).PlanText(console.Style{})), " ")
 }
 
 func TestThePlanNeedsConsentToTheLoss(t *testing.T) {
@@ -160,10 +160,10 @@ func planned(t *testing.T) (*commandtest.FakeCluster, *forcer) {
 func TestAConfirmationIsForOneElection(t *testing.T) {
 	w, r := planned(t)
 	w.Write("ballot", ballot("0/1774500"))
-	o, err := r.Recheck(t.Context())
+	difference := r.Agree()
+	o, err := r.Plan(t.Context())
 	require.NoError(t, err)
-	assert.Equal(t, procedure.OutcomeRefused, o)
-	assert.Contains(t, r.v.Reason, "the election has changed")
+	assert.Contains(t, difference(o), "the election has changed")
 }
 
 func TestThePermitIsRemovedAfterAFailure(t *testing.T) {

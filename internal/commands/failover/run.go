@@ -68,34 +68,30 @@ func (r *forcer) Plan(ctx context.Context) (procedure.Outcome, error) {
 	return outcome, procedure.SurveyError(ctx, nil)
 }
 
-func (r *forcer) PlanText(s console.Style) string { return r.v.planText(s) }
+func (r *forcer) View() procedure.View { return &r.v }
 
-func (r *forcer) Recheck(ctx context.Context) (procedure.Outcome, error) {
-	confirmed := r.v.failoverPlan
-	o, err := r.Plan(ctx)
-	switch {
-	case o == procedure.OutcomeRefused:
-		r.v.Reason = procedure.ErrorsSincePrompt(r.v.Checks)
-	case o == procedure.Proceed && (r.v.Target != confirmed.Target || r.v.permit.String() != confirmed.permit.String()):
-		o, r.v.Reason = procedure.OutcomeRefused, "since you were asked, the election has changed; run it again"
+func (r *forcer) Agree() procedure.Difference {
+	agreed := r.v.failoverPlan
+	return func(now procedure.Outcome) string {
+		isSame := r.v.Target == agreed.Target && r.v.permit.String() == agreed.permit.String()
+		if now == procedure.Proceed && !isSame {
+			return "since you were asked, the election has changed; run it again"
+		}
+		return ""
 	}
-	return o, err
-}
-
-func (r *forcer) End(o procedure.Outcome) (cli.ExitCode, error) {
-	r.v.Outcome = o
-	return procedure.PrintOutcome(r.Call, o, &r.v)
 }
 
 func (r *forcer) Execute(ctx context.Context) (cli.ExitCode, error) {
-	stop := r.Begin()
-	defer stop()
+	return r.Perform(ctx, &r.v, r.force)
+}
+
+// force permits the promotion, and waits until clients can commit.
+func (r *forcer) force(ctx context.Context) procedure.Outcome {
 	r.v.ToDo = "pgsqlms explain"
 	outcome, err := procedure.OutcomeFailed, r.promote(ctx)
 	if err == nil {
 		outcome, err = procedure.OutcomeIncomplete, r.awaitCommits(ctx)
 	}
-	r.v.Seconds = r.Seconds()
 	switch {
 	case err == nil:
 		outcome, r.v.ToDo = procedure.OutcomeDone, ""
@@ -105,7 +101,7 @@ func (r *forcer) Execute(ctx context.Context) (cli.ExitCode, error) {
 	default:
 		r.v.Reason = err.Error()
 	}
-	return r.End(outcome)
+	return outcome
 }
 
 // promote gives the target a permit for as long as it waits for a primary. That may be an awaited node, if it returns

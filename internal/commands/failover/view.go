@@ -2,30 +2,29 @@ package failover
 
 import (
 	"strings"
-	"time"
 
 	"pgsqlms/internal/commands/cli"
+	"pgsqlms/internal/commands/diagnosis"
 	"pgsqlms/internal/commands/procedure"
 	"pgsqlms/internal/text/console"
 )
 
 // View is the result of `pgsqlms failover`, and its JSON.
 type View struct {
-	Taken    time.Time `json:"time"`
-	Resource string    `json:"resource"` // the clone's name
+	// resource: the clone's name
+	// outcome: `done`, `nothing`, `dry run`, `refused`, `declined`, `incomplete`, `interrupted`, `failed`
+	procedure.Summary
+
 	failoverPlan
-	DryRun bool `json:"dry_run"`
-	// `done`, `nothing`, `dry run`, `refused`, `declined`, `incomplete`, `interrupted`, `failed`
-	Outcome procedure.Outcome `json:"outcome"`
-	Reason  string            `json:"reason,omitempty"`
 	// the primary at the end; if the outcome is `incomplete`, its commits may hang
-	Primary string  `json:"primary,omitempty"`
-	Seconds float64 `json:"seconds,omitempty"`
-	ToDo    string  `json:"to_do,omitempty"`
+	Primary string `json:"primary,omitempty"`
+	ToDo    string `json:"to_do,omitempty"`
 }
 
-// planText returns the plan as it is shown before the confirmation prompt.
-func (v *View) planText(s console.Style) string {
+func (v *View) Findings() diagnosis.Findings { return v.Checks }
+
+// PlanText returns the plan as it is shown before the confirmation prompt.
+func (v *View) PlanText(s console.Style) string {
 	var b strings.Builder
 	cli.WritePlanHead(s, &b, v.Resource, strings.TrimSuffix("forced failover to "+v.Target, " to "), v.Checks)
 	if len(v.Steps) == 0 {

@@ -2,14 +2,13 @@ package procedure
 
 import (
 	"cmp"
-	"strings"
 
 	"pgsqlms/internal/commands/cli"
 	"pgsqlms/internal/commands/diagnosis"
 	"pgsqlms/internal/text/console"
 )
 
-// Outcome is how a switchover, a restart or a rejoin ended.
+// Outcome is how a procedure ended.
 type Outcome string
 
 // The outcome that only a rejoin has.
@@ -65,23 +64,6 @@ func (o Outcome) exitCode() cli.ExitCode {
 		return cli.ExitUnknown
 	}
 	return cli.ExitWrong
-}
-
-// Result is the view of a procedure that has ended. With --output json it is printed itself.
-type Result interface {
-	EndText(s console.Style) string
-}
-
-// PrintOutcome prints the result of a procedure, and returns the exit code.
-func PrintOutcome(c *cli.Call, o Outcome, v Result) (cli.ExitCode, error) {
-	text := v.EndText
-	if o == OutcomeNothing { // usually no plan stands above it
-		text = func(s console.Style) string { return strings.TrimPrefix(v.EndText(s), "\n") }
-	}
-	if err := c.Print(v, text); err != nil {
-		return cli.ExitUnknown, err
-	}
-	return o.exitCode(), nil
 }
 
 // WriteNothingDone writes the closing line for an outcome with which nothing was changed. It returns false for other

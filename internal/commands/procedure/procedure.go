@@ -1,33 +1,34 @@
 package procedure
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 
 	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/text/console"
 )
 
-// Procedure is a command that changes the cluster: switchover, restart or rejoin. Run calls its methods in the
-// order in which they are listed.
+// Procedure is a command that changes the cluster. It supplies a plan and its steps; Run does the rest.
 type Procedure interface {
-	// Plan surveys the cluster and makes the plan. It returns proceed, or the outcome with which the command ends.
+	// Plan surveys the cluster, and puts the plan into the view. It returns Proceed, or the outcome with which the
+	// command ends.
 	Plan(ctx context.Context) (Outcome, error)
 
-	// PlanText returns the plan as it is shown before the confirmation prompt.
-	PlanText(s console.Style) string
+	// View returns what the command shows of its latest plan.
+	View() View
 
-	// Recheck plans again after a confirmation, which may have come hours later. It returns proceed if the plan that
-	// was confirmed still holds.
-	Recheck(ctx context.Context) (Outcome, error)
+	// Agree is called when the plan is confirmed, which may be hours after it was made. Run then plans again, and asks
+	// the Difference. Nil means that no second plan is needed.
+	Agree() Difference
 
-	// Execute carries out the plan and prints the result.
+	// Execute carries out the plan, and ends the command; see Runner.Perform.
 	Execute(ctx context.Context) (cli.ExitCode, error)
-
-	// End prints an outcome and returns its exit code.
-	End(o Outcome) (cli.ExitCode, error)
 }
+
+// Difference says why the second plan, which has this outcome, is not the one that was confirmed; empty if it is. It
+// need not name the plan's errors.
+type Difference func(now Outcome) string
 
 // Run plans, shows the plan, asks for confirmation, checks again, and executes the plan.
 func Run(ctx context.Context, c *cli.Call, a Consent, p Procedure) (cli.ExitCode, error) {
@@ -42,13 +43,13 @@ func Run(ctx context.Context, c *cli.Call, a Consent, p Procedure) (cli.ExitCode
 	style.Brief = !a.Verbose
 	// A failure leaves no plan to show.
 	if o != OutcomeFailed && (o != OutcomeNothing || a.Verbose) && c.Output == cli.OutputText {
-		fmt.Fprint(c.Stdout, c.Remedies.InText(p.PlanText(style)))
+		fmt.Fprint(c.Stdout, c.Remedies.InText(p.View().PlanText(style)))
 	}
 	switch {
 	case o != Proceed:
-		return p.End(o)
+		return End(c, p.View(), o)
 	case a.DryRun:
-		return p.End(outcomeDryRun)
+		return End(c, p.View(), outcomeDryRun)
 	case a.Yes:
 		return p.Execute(ctx)
 	}
@@ -59,9 +60,9 @@ func Run(ctx context.Context, c *cli.Call, a Consent, p Procedure) (cli.ExitCode
 func askAndExecute(ctx context.Context, c *cli.Call, a Consent, p Procedure) (cli.ExitCode, error) {
 	accepted := a.openLoss(p)
 	if !confirmed(ctx, c, accepted) {
-		return p.End(outcomeDeclined)
+		return End(c, p.View(), outcomeDeclined)
 	}
-	o, err := p.Recheck(ctx)
+	o, err := recheck(ctx, p)
 	if err == nil && o == Proceed && accepted == "" {
 		o = a.refuseLoss(p, "since you were asked, the plan has changed, and would lose ")
 	}
@@ -71,9 +72,27 @@ func askAndExecute(ctx context.Context, c *cli.Call, a Consent, p Procedure) (cl
 	case err != nil:
 		return cli.ExitUnknown, fmt.Errorf("%w; nothing was done", err)
 	case o != Proceed:
-		return p.End(o)
+		return End(c, p.View(), o)
 	}
 	return p.Execute(ctx)
+}
+
+// recheck plans again after a confirmation. It returns Proceed if the plan that was confirmed still holds.
+func recheck(ctx context.Context, p Procedure) (Outcome, error) {
+	difference := p.Agree()
+	if difference == nil {
+		return Proceed, nil
+	}
+	o, err := p.Plan(ctx)
+	if err != nil {
+		return Proceed, err
+	}
+	newErrors := ErrorsSincePrompt(p.View().Findings())
+	if reason := cmp.Or(difference(o), newErrors); reason != "" {
+		p.View().summary().Reason = reason
+		return OutcomeRefused, nil
+	}
+	return o, nil
 }
 
 // ErrNothingDone is returned by a command that was interrupted before it changed anything.

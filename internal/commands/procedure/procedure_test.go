@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/commands/cli"
+	"pgsqlms/internal/commands/diagnosis"
 	"pgsqlms/internal/text/console"
 )
 
@@ -19,32 +20,35 @@ import (
 type scriptedProcedure struct {
 	planned, rechecked  Outcome
 	planErr, recheckErr error
+	difference          string
+	checks              diagnosis.Findings // of the second plan
 	calls               []string
+	Summary
 }
 
 func (p *scriptedProcedure) Plan(context.Context) (Outcome, error) {
+	if len(p.calls) > 0 {
+		p.calls = append(p.calls, "recheck")
+		return p.rechecked, p.recheckErr
+	}
 	p.calls = append(p.calls, "plan")
 	return p.planned, p.planErr
 }
+
+func (p *scriptedProcedure) View() View                   { return p }
+func (p *scriptedProcedure) Findings() diagnosis.Findings { return p.checks }
+func (p *scriptedProcedure) Agree() Difference            { return func(Outcome) string { return p.difference } }
+func (p *scriptedProcedure) EndText(console.Style) string { return "" }
+func (p *scriptedProcedure) Conclude()                    { p.calls = append(p.calls, string(p.Outcome)) }
 
 func (p *scriptedProcedure) PlanText(console.Style) string {
 	p.calls = append(p.calls, "show")
 	return ""
 }
 
-func (p *scriptedProcedure) Recheck(context.Context) (Outcome, error) {
-	p.calls = append(p.calls, "recheck")
-	return p.rechecked, p.recheckErr
-}
-
 func (p *scriptedProcedure) Execute(context.Context) (cli.ExitCode, error) {
 	p.calls = append(p.calls, "execute")
 	return cli.ExitWell, nil
-}
-
-func (p *scriptedProcedure) End(o Outcome) (cli.ExitCode, error) {
-	p.calls = append(p.calls, string(o))
-	return o.exitCode(), nil
 }
 
 // A plan is executed only with --yes, or after a confirmation and a second check.
@@ -57,6 +61,7 @@ func TestProcedureSteps(t *testing.T) {
 		calls  string
 		code   cli.ExitCode
 		err    string
+		reason string
 	}{
 		"--yes":         {a: yes, calls: "plan show execute"},
 		"confirmed":     {answer: "yes", calls: "plan show recheck execute"},
@@ -73,6 +78,15 @@ func TestProcedureSteps(t *testing.T) {
 			err: "broken"},
 		"changed": {p: scriptedProcedure{rechecked: OutcomeRefused}, answer: "yes",
 			calls: "plan show recheck refused", code: cli.ExitWrong},
+		"another plan": {p: scriptedProcedure{difference: "another target"}, answer: "yes",
+			calls: "plan show recheck refused", code: cli.ExitWrong, reason: "another target"},
+		"a new error": {
+			p: scriptedProcedure{
+				rechecked: OutcomeRefused, checks: diagnosis.Findings{{Level: diagnosis.LevelError, Found: "no quorum"}},
+			},
+			answer: "yes", calls: "plan show recheck refused", code: cli.ExitWrong,
+			reason: "since you were asked, no quorum",
+		},
 		"no second plan": {
 			p: scriptedProcedure{recheckErr: broken}, answer: "yes", calls: "plan show recheck", code: cli.ExitUnknown,
 			err: "broken; nothing was done",
@@ -89,6 +103,7 @@ func TestProcedureSteps(t *testing.T) {
 		code, err := Run(t.Context(), terminal, c.a, &c.p)
 		require.Equal(t, c.calls, strings.Join(c.p.calls, " "), name)
 		require.Equal(t, c.code, code, name)
+		require.Equal(t, c.reason, c.p.Reason, name)
 		require.Equal(t, c.err, console.FirstLine(err), name)
 	}
 }

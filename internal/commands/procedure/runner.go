@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/commands/cli"
+	"pgsqlms/internal/sys/runner"
 	"pgsqlms/internal/text/console"
 )
 
@@ -42,6 +43,15 @@ func (r *Runner) Begin() (stop func()) {
 	stop = IgnorePipeAndSuspend()
 	r.Began = r.Call.Now()
 	return stop
+}
+
+// Perform carries out the steps of a plan between Begin and End.
+func (r *Runner) Perform(ctx context.Context, v View, steps func(context.Context) Outcome) (cli.ExitCode, error) {
+	stop := r.Begin()
+	defer stop()
+	o := steps(ctx)
+	v.summary().Seconds = r.Seconds()
+	return End(r.Call, v, o)
 }
 
 // Seconds returns the time since begin.
@@ -88,10 +98,7 @@ func (r *Runner) Pause(ctx context.Context) {
 	if !r.eager.IsZero() {
 		pause = min(pause, max(eagerInterval, time.Since(r.eager)/10))
 	}
-	select {
-	case <-ctx.Done():
-	case <-time.After(pause):
-	}
+	_ = runner.Pause(ctx, pause)
 }
 
 // IgnorePipeAndSuspend ignores SIGPIPE and SIGTSTP until stop is called. Otherwise a closed pipe would end the process,

@@ -492,7 +492,7 @@ func TestRejoinPlanOfEachSituation(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p := planRejoin(c.facts, c.rejoinOptions)
 			v := View{rejoinPlan: p, Resource: "pgsqld-clone"}
-			commandtest.Golden(t, "rejoin/"+name+".txt", v.planText(console.Style{Columns: console.LeastColumns}))
+			commandtest.Golden(t, "rejoin/"+name+".txt", v.PlanText(console.Style{Columns: console.LeastColumns}))
 			require.Equal(t, contains(refused, name), p.Refused)
 			require.Equal(t, name == "streaming" || name == "streaming-unseen", p.Nothing)
 			require.Equal(t, !p.Refused && !p.Nothing, len(p.Steps) > 0)

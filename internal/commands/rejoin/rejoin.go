@@ -15,7 +15,6 @@ import (
 	"pgsqlms/internal/commands/rejoin/assess"
 	"pgsqlms/internal/commands/survey"
 	"pgsqlms/internal/sys/runner"
-	"pgsqlms/internal/text/console"
 )
 
 func Command() cli.Command {
@@ -108,7 +107,7 @@ func (p *rejoinProcedure) Plan(ctx context.Context) (procedure.Outcome, error) {
 	return p.yieldToOtherRejoin(), nil
 }
 
-func (p *rejoinProcedure) PlanText(s console.Style) string { return p.v.planText(s) }
+func (p *rejoinProcedure) View() procedure.View { return &p.v }
 
 var _ procedure.Lossy = (*rejoinProcedure)(nil)
 
@@ -124,18 +123,11 @@ func (p *rejoinProcedure) Refuse(check diagnosis.Finding, reason string) {
 	p.v.Checks, p.v.Refused, p.v.Reason = append(p.v.Checks, check), true, reason
 }
 
-// Recheck leaves the check to rejoiner.execute, which makes it under the lock of the data directory.
-func (p *rejoinProcedure) Recheck(context.Context) (procedure.Outcome, error) {
-	return procedure.Proceed, nil
-}
+// Agree leaves the check to rejoiner.execute, which makes it under the lock of the data directory.
+func (p *rejoinProcedure) Agree() procedure.Difference { return nil }
 
 func (p *rejoinProcedure) Execute(ctx context.Context) (cli.ExitCode, error) {
 	return newRejoiner(p.c, p.s, p.o, p.found.facts, p.found.plan).execute(ctx, p.found.lock)
-}
-
-func (p *rejoinProcedure) End(o procedure.Outcome) (cli.ExitCode, error) {
-	p.v.Outcome = o
-	return p.v.end(p.c)
 }
 
 // plannedRejoin is a plan with the facts from which it was made.

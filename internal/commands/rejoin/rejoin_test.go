@@ -37,7 +37,7 @@ import (
 func TestRejoinEndings(t *testing.T) {
 	var b strings.Builder
 	base := View{rejoinPlan: rejoinPlan{Node: "n1", Primary: "n3"}, Resource: "pgsqld-clone"}
-	base.Cleared, base.Seconds = true, 83
+	base.Cleared, base.Summary.Seconds = true, 83
 	show := func(change func(v *View)) {
 		v := base
 		change(&v)

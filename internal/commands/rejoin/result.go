@@ -9,10 +9,11 @@ import (
 
 // rejoinResult is what a rejoin has done, and how it has ended. The repair process decides by it, and View shows it.
 type rejoinResult struct {
-	// `done`, `nothing`, `dry run`, `refused`, `declined`, `interrupted`, `failed`, `not streaming`
-	Outcome procedure.Outcome `json:"outcome"`
-	Reason  string            `json:"reason,omitempty"`
-	Seconds float64           `json:"seconds,omitempty"` // from the request to the end
+	// resource: the clone's name
+	// outcome: `done`, `nothing`, `dry run`, `refused`, `declined`, `interrupted`, `failed`, `not streaming`
+	// seconds: from the request to the end
+	procedure.Summary
+
 	// the method that was used in the end: `rewind` or `clone`
 	Used   assess.Way `json:"used,omitempty"`
 	Copied uint64     `json:"bytes_copied,omitempty"`  // the bytes that were copied or fetched

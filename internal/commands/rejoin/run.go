@@ -152,9 +152,8 @@ func (r *rejoiner) execute(ctx context.Context, planned *planLock) (cli.ExitCode
 
 // end completes the result, shows it, and returns the exit code.
 func (r *rejoiner) end(o procedure.Outcome) (cli.ExitCode, error) {
-	r.result.Outcome = o
-	v := View{Taken: r.plannedAt, Resource: r.found.Resource.Clone, rejoinPlan: r.plan, rejoinResult: r.result}
-	return v.end(r.Call)
+	r.result.Taken, r.result.Resource, r.result.Outcome = r.plannedAt, r.found.Resource.Clone, o
+	return procedure.End(r.Call, &View{rejoinPlan: r.plan, rejoinResult: r.result}, o)
 }
 
 // endUnchanged ends a rejoin that has changed nothing, with the reason.

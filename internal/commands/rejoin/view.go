@@ -16,16 +16,15 @@ import (
 
 // View is what `pgsqlms rejoin` shows of its plan and its result, and its JSON.
 type View struct {
-	Taken    time.Time `json:"time"`
-	Resource string    `json:"resource"` // the clone's name
 	rejoinPlan
-	DryRun bool `json:"dry_run"`
 	rejoinResult
 	ToDo string `json:"to_do,omitempty"`
 }
 
-// planText returns the plan as it is shown before the confirmation prompt.
-func (v View) planText(s console.Style) string {
+func (v *View) Findings() diagnosis.Findings { return v.Checks }
+
+// PlanText returns the plan as it is shown before the confirmation prompt.
+func (v View) PlanText(s console.Style) string {
 	var b strings.Builder
 	title := fmt.Sprintf("rejoin of %s", console.OrUnknown(v.Node, true))
 	if v.Primary != "" && v.Primary != v.Node {
@@ -52,11 +51,7 @@ func (v View) planText(s console.Style) string {
 	return b.String()
 }
 
-// end shows the outcome and returns the exit code.
-func (v View) end(c *cli.Call) (cli.ExitCode, error) {
-	v.ToDo = v.todo()
-	return procedure.PrintOutcome(c, v.Outcome, v)
-}
+func (v *View) Conclude() { v.ToDo = v.todo() }
 
 func (v View) todo() string {
 	switch {
@@ -107,7 +102,7 @@ func (v View) EndText(s console.Style) string {
 
 // outcomeText writes the line that states the outcome.
 func (v View) outcomeText(e *console.Ending) {
-	took := console.Duration(time.Duration(v.Seconds * float64(time.Second)))
+	took := console.Duration(time.Duration(v.Summary.Seconds * float64(time.Second)))
 	switch {
 	case v.unchanged && v.Outcome == procedure.OutcomeRefused:
 		e.Line("refused, nothing was done: %s", v.Reason)

@@ -61,37 +61,34 @@ func (r *remover) lookAtHost() host {
 	}
 }
 
-func (r *remover) PlanText(s console.Style) string { return r.v.planText(s) }
+func (r *remover) View() procedure.View { return &r.v }
 
-func (r *remover) Recheck(ctx context.Context) (procedure.Outcome, error) {
-	o, err := r.Plan(ctx)
-	r.v.Reason = procedure.ErrorsSincePrompt(r.v.Checks)
-	return o, err
-}
-
-func (r *remover) End(o procedure.Outcome) (cli.ExitCode, error) {
-	r.v.Outcome = o
-	return procedure.PrintOutcome(r.Call, o, &r.v)
+// Agree accepts any plan without an error: each step does only what is left to do.
+func (r *remover) Agree() procedure.Difference {
+	return func(procedure.Outcome) string { return "" }
 }
 
 func (r *remover) Execute(ctx context.Context) (cli.ExitCode, error) {
-	stop := r.Begin()
-	defer stop()
+	return r.Perform(ctx, &r.v, r.remove)
+}
+
+// remove takes the steps in turn, up to the first that fails.
+func (r *remover) remove(ctx context.Context) procedure.Outcome {
 	again := "pgsqlms remove " + shell.Word(r.v.Node) +
 		map[future]string{replaced: " --replace", stays: " --keep-node"}[r.o.future]
 	steps := []procedure.Step{r.ban, r.awaitRelease, r.deleteConstraints, r.lockOut, r.dropSlots, r.unlist}
 	for _, step := range steps {
 		err := step(ctx)
-		switch r.v.Seconds = r.Seconds(); {
+		switch {
 		case ctx.Err() != nil:
 			r.v.Reason, r.v.ToDo, r.v.Next = "interrupted", again, []string{}
-			return r.End(procedure.OutcomeInterrupted)
+			return procedure.OutcomeInterrupted
 		case err != nil:
 			r.v.Reason, r.v.ToDo, r.v.Next = err.Error(), "pgsqlms status; repair the cause, then "+again, []string{}
-			return r.End(procedure.OutcomeFailed)
+			return procedure.OutcomeFailed
 		}
 	}
-	return r.End(procedure.OutcomeDone)
+	return procedure.OutcomeDone
 }
 
 // ban has Pacemaker stop the instance. It uses the constraint of `pgsqlms join`, so that a join undoes the removal at

@@ -3,7 +3,6 @@ package remove
 import (
 	"slices"
 	"strings"
-	"time"
 
 	"pgsqlms/internal/commands/cli"
 	"pgsqlms/internal/commands/diagnosis"
@@ -14,22 +13,21 @@ import (
 
 // View is the result of `pgsqlms remove`, and its JSON.
 type View struct {
-	Taken    time.Time `json:"time"`
-	Resource string    `json:"resource"` // the clone's name
-	Node     string    `json:"node"`     // the node that is removed
+	// resource: the clone's name
+	// outcome: `done`, `nothing`, `dry run`, `refused`, `declined`, `interrupted`, `failed`
+	procedure.Summary
+
+	Node string `json:"node"` // the node that is removed
 	removalPlan
-	DryRun bool `json:"dry_run"`
-	// `done`, `nothing`, `dry run`, `refused`, `declined`, `interrupted`, `failed`
-	Outcome procedure.Outcome `json:"outcome"`
-	Reason  string            `json:"reason,omitempty"`
-	Seconds float64           `json:"seconds,omitempty"`
-	ToDo    string            `json:"to_do,omitempty"`
+	ToDo string `json:"to_do,omitempty"`
 
 	future future
 }
 
-// planText returns the plan as it is shown before the confirmation prompt.
-func (v *View) planText(s console.Style) string {
+func (v *View) Findings() diagnosis.Findings { return v.Checks }
+
+// PlanText returns the plan as it is shown before the confirmation prompt.
+func (v *View) PlanText(s console.Style) string {
 	var b strings.Builder
 	cli.WritePlanHead(s, &b, v.Resource, "removal of "+v.Node, v.Checks)
 	if len(v.Steps) > 0 {

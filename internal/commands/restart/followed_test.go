@@ -25,6 +25,6 @@ func TestNoSwitchoverUndoesAPendingSetting(t *testing.T) {
 		}
 		plan := planRestart(f, restartOptions{})
 		assert.Equal(t, isRefused, f.awaitsFollowers())
-		assert.Equal(t, isRefused, plan.Refused, View{restartPlan: plan}.planText(console.Style{}))
+		assert.Equal(t, isRefused, plan.Refused, View{restartPlan: plan}.PlanText(console.Style{}))
 	}
 }

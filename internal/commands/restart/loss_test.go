@@ -47,7 +47,7 @@ func TestThePrimaryRestartsInPlaceIfASwitchoverLosesData(t *testing.T) {
 		require.True(t, last.Primary)
 		assert.Equal(t, loss != "", last.InPlace, loss)
 		assert.Equal(t, loss != "", plan.Target == "", loss)
-		assert.Contains(t, inOneLine(View{restartPlan: plan}.planText(console.Style{})), loss)
+		assert.Contains(t, inOneLine(View{restartPlan: plan}.PlanText(console.Style{})), loss)
 		assert.Equal(t, loss, switchover.NewPlan(f.Survey, "").Loss)
 	}
 }
@@ -57,7 +57,7 @@ func TestOnlyAnAgentThatCannotRestartInPlaceIsWarnedOf(t *testing.T) {
 		f := restartable(t)
 		withSlot(&f)
 		commandtest.AnswerOf(t, f.Versions)["n1"] = version
-		text := inOneLine(View{restartPlan: planRestart(f, restartOptions{})}.planText(console.Style{}))
+		text := inOneLine(View{restartPlan: planRestart(f, restartOptions{})}.PlanText(console.Style{}))
 		assert.Equal(t, warns, strings.Contains(text, "install pgsqlms on n1"), version)
 	}
 }

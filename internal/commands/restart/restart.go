@@ -71,20 +71,17 @@ func (r *restarter) Plan(ctx context.Context) (procedure.Outcome, error) {
 	return procedure.OutcomeOfPlan(plan.Refused, plan.Done), nil
 }
 
-func (r *restarter) PlanText(s console.Style) string { return r.v.planText(s) }
+func (r *restarter) View() procedure.View { return &r.v }
 
-func (r *restarter) Recheck(ctx context.Context) (procedure.Outcome, error) {
-	_, now, err := r.surveyAndPlan(ctx)
-	if err := procedure.SurveyError(ctx, err); err != nil {
-		return procedure.Proceed, err
+// Agree keeps the order of the restarts that was confirmed.
+func (r *restarter) Agree() procedure.Difference {
+	agreed := r.v
+	return func(procedure.Outcome) string {
+		now := r.v.restartPlan
+		r.v = agreed
+		return now.changedFrom(agreed.restartPlan)
 	}
-	if r.v.Reason = now.changedFrom(r.v.restartPlan); r.v.Reason != "" {
-		return procedure.OutcomeRefused, nil
-	}
-	return procedure.Proceed, nil
 }
-
-func (r *restarter) End(o procedure.Outcome) (cli.ExitCode, error) { return r.v.end(r.Call, o) }
 
 // newValuesWait is how long the agents get to publish new values of settings, or a new version of PostgreSQL. Their
 // monitors check every ten seconds.

@@ -161,7 +161,7 @@ func TestRestartPlanText(t *testing.T) {
 		})
 		v := View{restartPlan: planRestart(f, restartOptions{pending: true}), Resource: "pgsqld-clone"}
 		require.Equal(t, name == "needed", v.Instances[0].WritesWait)
-		commandtest.Golden(t, "restart/"+name+".txt", v.planText(console.Style{Columns: console.LeastColumns}))
+		commandtest.Golden(t, "restart/"+name+".txt", v.PlanText(console.Style{Columns: console.LeastColumns}))
 	}
 }
 
@@ -246,7 +246,7 @@ func TestRestartEnding(t *testing.T) {
 				"repair that; "+diagnosis.Cleanup("pgsqld", "n2")
 		}
 		w := commandtest.NewFakeCluster(t)
-		_, err := v.end(w.Call, c.outcome)
+		_, err := procedure.End(w.Call, &v, c.outcome)
 		require.NoError(t, err)
 		require.Equal(t, c.goOn, v.GoOn, name)
 		commandtest.Golden(t, "restart/"+name+".txt", w.Out.String())

@@ -37,8 +37,11 @@ func newRestarter(c *cli.Call, s survey.Surveyor, o restartOptions) *restarter {
 
 // Execute restarts one instance after the other, and stops at the first error.
 func (r *restarter) Execute(ctx context.Context) (cli.ExitCode, error) {
-	stop := r.Begin()
-	defer stop()
+	return r.Perform(ctx, &r.v, r.restartAll)
+}
+
+// restartAll restarts the instances in turn, up to the first that fails.
+func (r *restarter) restartAll(ctx context.Context) procedure.Outcome {
 	var err error
 	for n := range r.v.Instances {
 		i := &r.v.Instances[n]
@@ -54,17 +57,16 @@ func (r *restarter) Execute(ctx context.Context) (cli.ExitCode, error) {
 			break
 		}
 	}
-	r.v.Seconds = r.Seconds()
 	r.v.Primary = r.primary(context.WithoutCancel(ctx))
 	switch {
 	case err == nil:
-		return r.End(procedure.OutcomeDone)
+		return procedure.OutcomeDone
 	case ctx.Err() != nil:
 		r.v.Reason = "interrupted"
-		return r.End(procedure.OutcomeInterrupted)
+		return procedure.OutcomeInterrupted
 	}
 	r.v.Reason = err.Error()
-	return r.End(procedure.OutcomeStopped)
+	return procedure.OutcomeStopped
 }
 
 func (r *restarter) primary(ctx context.Context) string {

@@ -41,7 +41,7 @@ func TestPlansNameUnloggedTables(t *testing.T) {
 	assert.Empty(t, move.ChangedFrom(move))
 
 	stays := planRestart(f, restartOptions{nodes: []string{"n2"}})
-	assert.NotContains(t, View{restartPlan: stays}.planText(console.Style{}), "unlogged")
+	assert.NotContains(t, View{restartPlan: stays}.PlanText(console.Style{}), "unlogged")
 	assert.Nil(t, switchover.NewPlan(f.Survey, "n1").Unlogged, "n1 is the primary already")
 }
 

@@ -2,9 +2,9 @@ package restart
 
 import (
 	"strings"
-	"time"
 
 	"pgsqlms/internal/commands/cli"
+	"pgsqlms/internal/commands/diagnosis"
 	"pgsqlms/internal/commands/pause"
 	"pgsqlms/internal/commands/procedure"
 	"pgsqlms/internal/commands/switchover"
@@ -14,18 +14,15 @@ import (
 
 // View is the result of `pgsqlms restart`, and its JSON.
 type View struct {
-	Taken    time.Time `json:"time"`
-	Resource string    `json:"resource"` // the clone's name
+	// resource: the clone's name
+	// outcome: `done`, `nothing`, `dry run`, `refused`, `declined`, `interrupted`, `stopped`
+	procedure.Summary
+
 	restartPlan
 	options   restartOptions
 	primitive string
-	DryRun    bool `json:"dry_run"`
-	// `done`, `nothing`, `dry run`, `refused`, `declined`, `interrupted`, `stopped`
-	Outcome procedure.Outcome `json:"outcome"`
-	Reason  string            `json:"reason,omitempty"`
 	// the primary at the end, according to Pacemaker
 	Primary    string   `json:"primary,omitempty"`
-	Seconds    float64  `json:"seconds,omitempty"`
 	GapSeconds *float64 `json:"without_primary_seconds"`
 	GapSource  string   `json:"without_primary_measured,omitempty"`
 	// how long clients could not commit: until the new primary had its synchronous standbys and its virtual IP; null if
@@ -37,8 +34,10 @@ type View struct {
 	GoOn  string       `json:"go_on,omitempty"` // the command that restarts the remaining instances
 }
 
-// planText returns the plan as it is shown before the confirmation prompt.
-func (v View) planText(s console.Style) string {
+func (v *View) Findings() diagnosis.Findings { return v.Checks }
+
+// PlanText returns the plan as it is shown before the confirmation prompt.
+func (v View) PlanText(s console.Style) string {
 	var b strings.Builder
 	title := "nothing to restart"
 	if names := v.nodes(false); len(names) > 0 {
@@ -61,16 +60,15 @@ func (v View) nodes(restarted bool) (names []string) {
 	return names
 }
 
-// end shows the outcome and returns the exit code.
-func (v *View) end(c *cli.Call, o procedure.Outcome) (cli.ExitCode, error) {
-	v.Outcome = o
-	if left := v.nodes(false); len(left) > 0 && (o == procedure.OutcomeStopped || o == procedure.OutcomeInterrupted) {
+// Conclude names the command that restarts the remaining instances.
+func (v *View) Conclude() {
+	hasEndedEarly := v.Outcome == procedure.OutcomeStopped || v.Outcome == procedure.OutcomeInterrupted
+	if left := v.nodes(false); len(left) > 0 && hasEndedEarly {
 		v.GoOn = "pgsqlms restart " + shell.Line(left...)
 		if v.options.pending {
 			v.GoOn = strings.Join(append([]string{"pgsqlms restart --pending"}, v.options.nodes...), " ")
 		}
 	}
-	return procedure.PrintOutcome(c, o, v)
 }
 
 func (v View) EndText(s console.Style) string {

@@ -70,7 +70,6 @@ type setupProcedure struct {
 	steps     []plan.Step
 	preparing int // see plan.Plan.Preparing
 	openEnded bool
-	remember  func() error
 	loss      string
 	v         View
 }
@@ -88,7 +87,7 @@ func (p *setupProcedure) Plan(ctx context.Context) (procedure.Outcome, error) {
 	if err != nil {
 		return procedure.Proceed, err
 	}
-	p.steps, p.preparing, p.remember, p.loss = plan.Steps, plan.Preparing, plan.Remember, plan.Loss
+	p.steps, p.preparing, p.v.remember, p.loss = plan.Steps, plan.Preparing, plan.Remember, plan.Loss
 	p.openEnded = plan.OpenEnded
 	p.v.show(plan, p.Call.Now())
 	switch {
@@ -115,10 +114,10 @@ func (p *setupProcedure) planRest(ctx context.Context) error {
 		return errors.New(rest.Checks.FirstError())
 	case p.openEnded && rest.Loss == p.loss && rest.Preparing == 0:
 		rest.Steps = slices.Concat(p.steps[:p.preparing], rest.Steps)
-		p.steps, p.remember = rest.Steps, rest.Remember
+		p.steps, p.v.remember = rest.Steps, rest.Remember
 		p.v.show(rest, p.Call.Now())
 		if p.Call.Output == cli.OutputText {
-			fmt.Fprintf(p.Call.Stdout, "\n%s\n", p.Call.Remedies.InText(p.PlanText(p.Call.Style())))
+			fmt.Fprintf(p.Call.Stdout, "\n%s\n", p.Call.Remedies.InText(p.v.PlanText(p.Call.Style())))
 		}
 		return nil
 	case rest.Loss != p.loss ||
@@ -126,11 +125,11 @@ func (p *setupProcedure) planRest(ctx context.Context) error {
 		return errors.New("other steps have become necessary")
 	}
 	copy(p.steps[p.preparing:], rest.Steps)
-	p.remember = rest.Remember
+	p.v.remember = rest.Remember
 	return nil
 }
 
-func (p *setupProcedure) PlanText(s console.Style) string { return p.v.planText(s) }
+func (p *setupProcedure) View() procedure.View { return &p.v }
 
 var _ procedure.Lossy = (*setupProcedure)(nil)
 
@@ -140,31 +139,20 @@ func (p *setupProcedure) Refuse(check diagnosis.Finding, reason string) {
 	p.v.Checks, p.v.Reason, p.v.Next = append(p.v.Checks, check), reason, nil
 }
 
-// Recheck lets the execution begin only if the same steps are planned again.
-func (p *setupProcedure) Recheck(ctx context.Context) (procedure.Outcome, error) {
+func (p *setupProcedure) Agree() procedure.Difference {
 	shown := p.v.Steps
-	o, err := p.Plan(ctx)
-	if err != nil || o == procedure.OutcomeNothing {
-		return o, err
+	return func(now procedure.Outcome) string {
+		areSame := slices.EqualFunc(shown, p.v.Steps, func(a, b setupStep) bool { return a.Text == b.Text })
+		if now == procedure.Proceed && !areSame {
+			return "since you were asked, other steps have become necessary; run it again to see them"
+		}
+		return ""
 	}
-	if o == procedure.OutcomeRefused {
-		p.v.Reason = procedure.ErrorsSincePrompt(p.v.Checks)
-		return o, nil
-	}
-	if !slices.EqualFunc(shown, p.v.Steps, func(a, b setupStep) bool { return a.Text == b.Text }) {
-		p.v.Reason = "since you were asked, other steps have become necessary; run it again to see them"
-		return procedure.OutcomeRefused, nil
-	}
-	return procedure.Proceed, nil
 }
 
 func (p *setupProcedure) Execute(ctx context.Context) (cli.ExitCode, error) {
-	stop := p.Begin()
-	defer stop()
 	p.Call.Say("")
-	o := p.runSteps(ctx)
-	p.v.Seconds = p.Seconds()
-	return p.End(o)
+	return p.Perform(ctx, &p.v, p.runSteps)
 }
 
 // runSteps runs the steps until one fails. An interruption ends them too, but not before the end of a downtime that has
@@ -255,14 +243,4 @@ func (p *setupProcedure) awaitStep(ctx context.Context, step plan.Step) error {
 		return fmt.Errorf("not within %s: %w", console.Duration(step.Timeout), last)
 	}
 	return errors.Join(missing, err)
-}
-
-func (p *setupProcedure) End(o procedure.Outcome) (cli.ExitCode, error) {
-	if (o == procedure.OutcomeDone || o == procedure.OutcomeNothing) && !p.v.DryRun && p.remember != nil {
-		if err := p.remember(); err != nil {
-			o, p.v.Reason = procedure.OutcomeFailed, err.Error()
-		}
-	}
-	p.v.Outcome = o
-	return procedure.PrintOutcome(p.Call, o, &p.v)
 }

@@ -15,30 +15,28 @@ import (
 
 // View is the result of init or join, and its JSON.
 type View struct {
-	Taken    time.Time          `json:"time"`
-	Resource string             `json:"resource"`
-	Node     string             `json:"node"`
-	Checks   diagnosis.Findings `json:"checks"`
+	// outcome: `done`, `nothing`, `dry run`, `refused`, `declined`, `interrupted`, `failed`
+	// seconds: from the first step to the end
+	procedure.Summary
+
+	Node   string             `json:"node"`
+	Checks diagnosis.Findings `json:"checks"`
 	// the steps that were still to do when this run began; steps_done says how many of them the run has completed
 	Steps []setupStep `json:"steps"`
 	// the timeouts that init has chosen for a new cluster, in words
 	Choices string `json:"choices,omitempty"`
 	// for how long a running PostgreSQL will be down, in words
-	Downtime string `json:"downtime,omitempty"`
-	DryRun   bool   `json:"dry_run"`
-	// `done`, `nothing`, `dry run`, `refused`, `declined`, `interrupted`, `failed`
-	Outcome   procedure.Outcome `json:"outcome"`
-	Reason    string            `json:"reason,omitempty"`
-	StepsDone int               `json:"steps_done"`
-	Seconds   float64           `json:"seconds,omitempty"` // from the first step to the end
+	Downtime  string `json:"downtime,omitempty"`
+	StepsDone int    `json:"steps_done"`
 	// from the shutdown until the primary was ready again
 	DownSeconds float64  `json:"down_seconds,omitempty"`
 	Next        []string `json:"next,omitempty"` // what to do after a success
 
-	command string
-	ignored diagnosis.Findings // see plan.Plan.Ignored
-	remedy  string             // of the step that failed
-	down    bool               // the step that failed was part of the downtime
+	command  string
+	remember func() error       // see plan.Plan.Remember
+	ignored  diagnosis.Findings // see plan.Plan.Ignored
+	remedy   string             // of the step that failed
+	down     bool               // the step that failed was part of the downtime
 }
 
 // setupStep is a step of init or join.
@@ -57,8 +55,21 @@ func (v *View) show(p plan.Plan, now time.Time) {
 	}
 }
 
-// planText returns the plan as it is shown before the confirmation prompt. A dry run adds how to do each step by hand.
-func (v View) planText(s console.Style) string {
+// Conclude stores what a later run needs to know of one that has succeeded.
+func (v *View) Conclude() {
+	hasSucceeded := v.Outcome == procedure.OutcomeDone || v.Outcome == procedure.OutcomeNothing
+	if !hasSucceeded || v.DryRun || v.remember == nil {
+		return
+	}
+	if err := v.remember(); err != nil {
+		v.Outcome, v.Reason = procedure.OutcomeFailed, err.Error()
+	}
+}
+
+func (v *View) Findings() diagnosis.Findings { return v.Checks }
+
+// PlanText returns the plan as it is shown before the confirmation prompt. A dry run adds how to do each step by hand.
+func (v View) PlanText(s console.Style) string {
 	var b strings.Builder
 	cli.WritePlanHead(s, &b, cmp.Or(v.Resource, "pgsqlms"), v.command+" on "+cmp.Or(v.Node, "this node"), v.Checks)
 	var texts []string

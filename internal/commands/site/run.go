@@ -97,7 +97,7 @@ func (r *siteChanger) Plan(ctx context.Context) (procedure.Outcome, error) {
 	return o, nil
 }
 
-func (r *siteChanger) PlanText(s console.Style) string { return r.v.planText(s) }
+func (r *siteChanger) View() procedure.View { return &r.v }
 
 var _ procedure.Lossy = (*siteChanger)(nil)
 
@@ -107,31 +107,25 @@ func (r *siteChanger) Refuse(check diagnosis.Finding, reason string) {
 	r.v.Checks, r.v.Refused, r.v.Reason = append(r.v.Checks, check), true, reason
 }
 
-func (r *siteChanger) Recheck(ctx context.Context) (procedure.Outcome, error) {
-	found, now, err := r.surveyAndPlan(ctx, nil)
-	if err != nil {
-		return procedure.Proceed, err
+func (r *siteChanger) Agree() procedure.Difference {
+	agreed := r.v.sitePlan
+	return func(now procedure.Outcome) string {
+		if now == procedure.OutcomeRefused {
+			return ""
+		}
+		return cmp.Or(r.v.Unlogged.Since(agreed.Unlogged), r.v.since(agreed))
 	}
-	r.v.Reason = cmp.Or(procedure.ErrorsSincePrompt(now.Checks), now.Unlogged.Since(r.v.Unlogged),
-		now.since(r.v.sitePlan))
-	if r.v.Reason != "" {
-		return procedure.OutcomeRefused, nil
-	}
-	r.found, r.v.sitePlan = found, now
-	return procedure.Proceed, nil
-}
-
-func (r *siteChanger) End(o procedure.Outcome) (cli.ExitCode, error) {
-	r.v.Outcome = o
-	return procedure.PrintOutcome(r.Call, o, &r.v)
 }
 
 // errIncomplete means that the site has its new role, and some standbys do not stream.
 var errIncomplete = errors.New("not all standbys stream")
 
 func (r *siteChanger) Execute(ctx context.Context) (cli.ExitCode, error) {
-	stop := r.Begin()
-	defer stop()
+	return r.Perform(ctx, &r.v, r.change)
+}
+
+// change takes the steps in turn, up to the first that fails.
+func (r *siteChanger) change(ctx context.Context) procedure.Outcome {
 	steps, again := []procedure.Step{r.leaveSite, r.nominate, r.awaitPrimary, r.awaitStandbys}, "pgsqlms site promote"
 	if r.v.follows {
 		steps, again = []procedure.Step{r.demote, r.forget, r.leadToSite, r.awaitStandbys},
@@ -143,19 +137,18 @@ func (r *siteChanger) Execute(ctx context.Context) (cli.ExitCode, error) {
 			err = step(ctx)
 		}
 	}
-	r.v.Seconds = r.Seconds()
 	switch {
 	case err == nil:
-		return r.End(procedure.OutcomeDone)
+		return procedure.OutcomeDone
 	case ctx.Err() != nil:
 		r.v.Reason, r.v.ToDo = "interrupted", again
-		return r.End(procedure.OutcomeInterrupted)
+		return procedure.OutcomeInterrupted
 	case errors.Is(err, errIncomplete):
 		r.v.Reason = err.Error()
-		return r.End(procedure.OutcomeIncomplete)
+		return procedure.OutcomeIncomplete
 	}
 	r.v.Reason, r.v.ToDo = err.Error(), cmp.Or(r.v.ToDo, "pgsqlms status; repair the cause, then "+again)
-	return r.End(procedure.OutcomeFailed)
+	return procedure.OutcomeFailed
 }
 
 // demote creates the constraint, and waits until no node is a primary. Raising admin_epoch keeps the CIB of a node that

@@ -63,7 +63,7 @@ func lostSite(t *testing.T, constraints string) siteFacts {
 }
 
 func siteSays(plan sitePlan) string {
-	return strings.Join(strings.Fields((&View{sitePlan: plan}).planText(console.Style{})), " ")
+	return strings.Join(strings.Fields((&View{sitePlan: plan}).PlanText(console.Style{})), " ")
 }
 
 func TestSitePromoteRefusesWhileTheOtherSiteMayHaveAPrimary(t *testing.T) {

@@ -3,7 +3,6 @@ package site
 import (
 	"errors"
 	"strings"
-	"time"
 
 	"pgsqlms/internal/commands/cli"
 	"pgsqlms/internal/commands/diagnosis"
@@ -15,19 +14,16 @@ import (
 
 // View is the result of `pgsqlms site follow` and `pgsqlms site promote`, and its JSON.
 type View struct {
-	Taken    time.Time `json:"time"`
-	Resource string    `json:"resource"` // the clone's name
+	// resource: the clone's name
+	// outcome: `done`, `nothing`, `dry run`, `refused`, `declined`, `incomplete`, `interrupted`, `failed`
+	procedure.Summary
+
 	sitePlan
-	DryRun bool `json:"dry_run"`
-	// `done`, `nothing`, `dry run`, `refused`, `declined`, `incomplete`, `interrupted`, `failed`
-	Outcome procedure.Outcome `json:"outcome"`
-	Reason  string            `json:"reason,omitempty"`
-	Primary string            `json:"primary,omitempty"` // this cluster's primary at the end
+	Primary string `json:"primary,omitempty"` // this cluster's primary at the end
 	// where this cluster's WAL ends, while neither site has a primary; pass it as `--lsn` to site promote at the other
 	// site
 	End      string   `json:"end_of_wal,omitempty"`
 	Diverged []string `json:"diverged,omitempty"` // the nodes that need a rejoin
-	Seconds  float64  `json:"seconds,omitempty"`
 	ToDo     string   `json:"to_do,omitempty"`
 
 	follows bool // the command is site follow
@@ -56,8 +52,10 @@ func (v *View) note(d *diagnosis.Diagnosis) {
 	}
 }
 
-// planText returns the plan as it is shown before the confirmation prompt.
-func (v *View) planText(s console.Style) string {
+func (v *View) Findings() diagnosis.Findings { return v.Checks }
+
+// PlanText returns the plan as it is shown before the confirmation prompt.
+func (v *View) PlanText(s console.Style) string {
 	var b strings.Builder
 	title := "this cluster becomes the active site"
 	if v.follows {

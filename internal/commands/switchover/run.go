@@ -60,7 +60,7 @@ func (m *mover) execute(ctx context.Context) (cli.ExitCode, error) {
 	defer stop()
 	if err := m.run(ctx, switchoverName); err != nil {
 		m.v.Refused, m.v.Reason = true, err.Error()
-		return m.v.end(m.Call, procedure.OutcomeRefused)
+		return procedure.End(m.Call, &m.v, procedure.OutcomeRefused)
 	}
 	return m.finish()
 }
@@ -339,7 +339,7 @@ func (m *mover) recordPrimary(ctx context.Context) (known bool) {
 
 // finish prints the outcome. A constraint or a paused pool that is left behind makes the exit code ExitWrong.
 func (m *mover) finish() (cli.ExitCode, error) {
-	code, err := m.v.end(m.Call, m.v.Outcome)
+	code, err := procedure.End(m.Call, &m.v, m.v.Outcome)
 	if code == cli.ExitWell && (!m.v.Cleared || pause.NotResumed(m.v.Pools) != nil) {
 		code = cli.ExitWrong
 	}

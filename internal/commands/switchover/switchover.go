@@ -13,7 +13,6 @@ import (
 	"pgsqlms/internal/commands/survey"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/sys/maybe"
-	"pgsqlms/internal/text/console"
 )
 
 const switchoverName = "switchover"
@@ -100,7 +99,7 @@ func (p *switchoverProcedure) Plan(ctx context.Context) (procedure.Outcome, erro
 	return o, nil
 }
 
-func (p *switchoverProcedure) PlanText(s console.Style) string { return p.v.PlanText(s) }
+func (p *switchoverProcedure) View() procedure.View { return &p.v }
 
 func (p *switchoverProcedure) Loss() string { return p.v.Loss }
 
@@ -108,25 +107,16 @@ func (p *switchoverProcedure) Refuse(check diagnosis.Finding, reason string) {
 	p.v.Checks, p.v.Refused, p.v.Reason = append(p.v.Checks, check), true, reason
 }
 
-// Recheck plans for the target that was confirmed, even if another standby has the best score by now.
-func (p *switchoverProcedure) Recheck(ctx context.Context) (procedure.Outcome, error) {
-	found, plan, err := p.look(ctx, p.v.Target)
-	if err := procedure.SurveyError(ctx, err); err != nil {
-		return procedure.Proceed, err
-	}
-	p.v.Reason = plan.ChangedFrom(p.v.Plan)
-	p.found, p.v.Plan, p.v.Taken = found, plan, found.Taken
-	if p.v.Refused = p.v.Reason != ""; p.v.Refused {
-		return procedure.OutcomeRefused, nil
-	}
-	return procedure.Proceed, nil
+// Agree has the next plan use the target that was confirmed, even if another standby has the best score by now.
+func (p *switchoverProcedure) Agree() procedure.Difference {
+	agreed := p.v.Plan
+	p.target = agreed.Target
+	return func(procedure.Outcome) string { return p.v.ChangedFrom(agreed) }
 }
 
 func (p *switchoverProcedure) Execute(ctx context.Context) (cli.ExitCode, error) {
 	return newMover(p.c, p.s, p.found, p.v).execute(ctx)
 }
-
-func (p *switchoverProcedure) End(o procedure.Outcome) (cli.ExitCode, error) { return p.v.end(p.c, o) }
 
 // SurveyAndPlan surveys the cluster and plans a switchover. An empty target means the best standby.
 func SurveyAndPlan(

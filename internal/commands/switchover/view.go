@@ -15,21 +15,18 @@ import (
 
 // View is the result of `pgsqlms switchover`, and its JSON.
 type View struct {
-	Taken    time.Time `json:"time"`
-	Resource string    `json:"resource"` // the clone's name
+	// resource: the clone's name
+	// outcome: `done`, `nothing`, `dry run`, `refused`, `declined`, `interrupted`, `failed`, `timeout`, `cancelled`,
+	// `not followed`, `elsewhere`, `returned`
+	// seconds: from the request to the outcome, without the cleanup and the wait for standbys
+	procedure.Summary
+
 	Plan
 	primitive string
 	byAgent   bool // the target's agent cancelled the switchover
-	DryRun    bool `json:"dry_run"`
-	// `done`, `nothing`, `dry run`, `refused`, `declined`, `interrupted`, `failed`, `timeout`, `cancelled`,
-	// `not followed`, `elsewhere`, `returned`
-	Outcome procedure.Outcome `json:"outcome"`
-	Reason  string            `json:"reason,omitempty"`
 	// the followers that did not start on the target
 	NotStarted []string `json:"not_started,omitempty"`
 	Primary    string   `json:"primary,omitempty"` // the primary at the end, according to Pacemaker
-	// from the request to the outcome, without the cleanup and the wait for standbys
-	Seconds    float64  `json:"seconds,omitempty"`
 	GapSeconds *float64 `json:"without_primary_seconds"`
 	GapSource  string   `json:"without_primary_measured,omitempty"`
 	// how long clients could not commit: until the new primary had its synchronous standbys and its virtual IP; null if
@@ -80,6 +77,8 @@ func GapText(e *console.Ending, withoutCommits, withoutPrimary *float64, source 
 	}
 }
 
+func (v *View) Findings() diagnosis.Findings { return v.Checks }
+
 // PlanText returns the plan as it is shown before the confirmation prompt.
 func (v View) PlanText(s console.Style) string {
 	var b strings.Builder
@@ -99,12 +98,7 @@ func (v View) PlanText(s console.Style) string {
 	return b.String()
 }
 
-// end shows the outcome and returns the exit code.
-func (v *View) end(c *cli.Call, o procedure.Outcome) (cli.ExitCode, error) {
-	v.Outcome = o
-	v.ToDo = v.Remedy()
-	return procedure.PrintOutcome(c, o, v)
-}
+func (v *View) Conclude() { v.ToDo = v.Remedy() }
 
 func (v View) Remedy() string {
 	switch v.Outcome {
