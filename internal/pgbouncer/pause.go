@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"time"
 
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/sys/runner"
 )
 
 // A pool is resumed on the connection that has paused it. A new one may reach another process. And a user whom
@@ -101,10 +101,8 @@ func (p *Pool) Resume(ctx context.Context) error {
 		if why == nil || ctx.Err() == nil { // an attempt that ctx cut short is less informative than the one before
 			why = err
 		}
-		select {
-		case <-ctx.Done():
+		if runner.Pause(ctx, retryWait) != nil {
 			return why
-		case <-time.After(retryWait):
 		}
 	}
 }

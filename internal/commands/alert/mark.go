@@ -13,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"pgsqlms/internal/sys/runner"
 )
 
 // markWait bounds the wait for another alert that holds the lock of the mark file.
@@ -82,14 +84,12 @@ func lock(ctx context.Context, f *os.File) error {
 	ctx, cancel := context.WithTimeout(ctx, markWait)
 	defer cancel()
 	for {
-		err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
-		if !errors.Is(err, syscall.EWOULDBLOCK) {
+		err := runner.TryLockFile(f)
+		if !runner.IsLocked(err) {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if runner.Pause(ctx, 10*time.Millisecond) != nil {
 			return fmt.Errorf("%s: held by another process for %s", f.Name(), markWait)
-		case <-time.After(10 * time.Millisecond):
 		}
 	}
 }

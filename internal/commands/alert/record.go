@@ -12,6 +12,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/wal"
+	"pgsqlms/internal/sys/runner"
 )
 
 // awaitRecord waits until the record shows the promotion as complete. Until then the record's node is the previous
@@ -47,13 +48,11 @@ func (a *alerter) awaitRecord(ctx context.Context, cib crm.CIB, r crm.Resource) 
 				return c, by
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if runner.Pause(ctx, recordEvery) != nil {
 			a.log.Warnf(
 				"alert: the promotion record does not tell of the %s within %s: the hook is not told the timeline", c,
 				a.wait)
 			return c, ""
-		case <-time.After(recordEvery):
 		}
 		if now, _, err := a.Cluster.Property(ctx, r.Name); err == nil {
 			text = now

@@ -66,10 +66,8 @@ func (c *Call) RemoveConstraint(ctx context.Context) (trouble string, gone bool)
 			return trouble, true
 		}
 		trouble = console.FirstLine(err)
-		select {
-		case <-ctx.Done():
+		if runner.Pause(ctx, retryWait) != nil {
 			return trouble, false
-		case <-time.After(retryWait):
 		}
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
-	"syscall"
 	"time"
 
 	"pgsqlms/internal/sys/runner"
@@ -145,7 +144,7 @@ func (s *Cache) tryLock() (unlock func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+	if err := runner.TryLockFile(f); err != nil {
 		f.Close()
 		return nil, nil //nolint:nilerr // another process has it
 	}

@@ -19,6 +19,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pgbouncer"
 	"pgsqlms/internal/sys/background"
+	"pgsqlms/internal/sys/runner"
 	"pgsqlms/internal/text/console"
 )
 
@@ -267,10 +268,7 @@ func (k *poolKeeper) awaitPrimary(left context.Context) {
 		case k.now().Sub(quiet) >= procedure.QuietWait:
 			return
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(pausedPollInterval):
-		}
+		_ = runner.Pause(ctx, pausedPollInterval)
 	}
 }
 

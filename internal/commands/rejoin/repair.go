@@ -188,10 +188,8 @@ func (r *repairer) run(ctx context.Context) cli.ExitCode {
 		case waited > repairDelayShown && r.concernsData(found):
 			r.showWait(ctx, found, now.Reason)
 		}
-		select {
-		case <-ctx.Done():
+		if runner.Pause(ctx, pause) != nil {
 			return cli.ExitUnknown
-		case <-time.After(pause):
 		}
 		pause *= 2
 	}

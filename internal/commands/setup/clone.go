@@ -136,7 +136,7 @@ func (p *joinPlanner) checkVolumes() error {
 	}
 	mounts, err := volumes.Mounted("/proc")
 	for _, point := range mounts {
-		if isBelow(point, dir) {
+		if volumes.IsBelow(point, dir) {
 			p.Checks.Fail(DataCheck, "", point+" is a mount point inside the data directory",
 				"none: pg_basebackup needs an empty directory", "mount that volume elsewhere")
 		}

@@ -14,6 +14,7 @@ import (
 	"pgsqlms/internal/commands/setup/local"
 	"pgsqlms/internal/commands/setup/plan"
 	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/pg/volumes"
 	"pgsqlms/internal/text/shell"
 )
 
@@ -34,7 +35,9 @@ func (p *joinPlanner) has(path string) bool {
 
 // outsideData returns those of the paths that no base backup has.
 func (p *joinPlanner) outsideData(paths []string) []string {
-	return slices.DeleteFunc(slices.Clone(paths), func(path string) bool { return isBelow(path, p.Layout.DataDir) })
+	return slices.DeleteFunc(slices.Clone(paths), func(path string) bool {
+		return volumes.IsBelow(path, p.Layout.DataDir)
+	})
 }
 
 // checkCopies checks that each of the primary's files and included directories can be written here, unless the node has

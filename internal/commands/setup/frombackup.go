@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/commands/setup/plan"
 	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/pg/volumes"
 	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/sys/runner"
 	"pgsqlms/internal/text/console"
@@ -37,7 +38,7 @@ func (p *joinPlanner) chooseBackup(ctx context.Context) error {
 	}
 	p.backup.System = s.report.System
 	for _, name := range tlsFileSettings {
-		if file := p.tlsFiles()[name]; file != "" && isBelow(file, p.Layout.DataDir) {
+		if file := p.tlsFiles()[name]; file != "" && volumes.IsBelow(file, p.Layout.DataDir) {
 			p.Checks.Warn(checkBackup, "", file+" is restored as it was at the backup", "the file that "+s.node+" has",
 				"if it has changed since: take a new backup first")
 		}
@@ -103,7 +104,7 @@ func isAbandoned(at wal.Position, h wal.History) bool {
 // archive_command off in it, and pgBackRest adds a restore_command of its own. It runs as the system user.
 func (p *joinPlanner) removeRestoredConfiguration() (err error) {
 	s := p.source
-	outside := func(path string) bool { return !isBelow(path, p.Layout.DataDir) }
+	outside := func(path string) bool { return !volumes.IsBelow(path, p.Layout.DataDir) }
 	var paths []string
 	for _, path := range append(s.config.files.paths(), s.config.roots.AutoConfig) {
 		inData := filepath.Join(p.Layout.DataDir, filepath.Base(path)) // where Barman puts a file from elsewhere

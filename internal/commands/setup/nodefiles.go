@@ -6,9 +6,9 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/pg/volumes"
 )
 
 // texts are files in memory, by path. Every directory exists.
@@ -41,7 +41,7 @@ type cloned struct {
 }
 
 func (c cloned) Read(path string) (string, error) {
-	if text, err := c.primarys.Read(path); err == nil || isBelow(path, c.dataDir) {
+	if text, err := c.primarys.Read(path); err == nil || volumes.IsBelow(path, c.dataDir) {
 		return text, err
 	}
 	return c.own.Read(path)
@@ -50,11 +50,8 @@ func (c cloned) Read(path string) (string, error) {
 func (c cloned) List(dir string) ([]string, error) {
 	names, _ := c.primarys.List(dir)
 	own, err := c.own.List(dir)
-	if isBelow(dir+"/", c.dataDir) || errors.Is(err, fs.ErrNotExist) {
+	if volumes.IsWithin(dir, filepath.Clean(c.dataDir)) || errors.Is(err, fs.ErrNotExist) {
 		return names, nil
 	}
 	return slices.Compact(slices.Sorted(slices.Values(append(names, own...)))), err
 }
-
-// isBelow reports whether path is inside a directory.
-func isBelow(path, dir string) bool { return strings.HasPrefix(path, filepath.Clean(dir)+"/") }

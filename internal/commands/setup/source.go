@@ -13,6 +13,7 @@ import (
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/volumes"
 	"pgsqlms/internal/text/console"
 )
 
@@ -141,8 +142,8 @@ func (p *joinPlanner) readSource(ctx context.Context, conn *query.Conn) (err err
 	}
 	dataDir := s.settings["data_directory"]
 	s.config, err = readSourceConfig(ctx, conn, rootsOf(s.settings))
-	if query.IsNoPrivilege(err) && isBelow(s.settings["config_file"], dataDir) &&
-		isBelow(s.settings["hba_file"], dataDir) {
+	if query.IsNoPrivilege(err) && volumes.IsBelow(s.settings["config_file"], dataDir) &&
+		volumes.IsBelow(s.settings["hba_file"], dataDir) {
 		s.config.unread, err = err, nil
 	}
 	return err

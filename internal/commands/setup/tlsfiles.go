@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/commands/setup/local"
 	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/remote"
+	"pgsqlms/internal/pg/volumes"
 	"pgsqlms/internal/text/console"
 )
 
@@ -42,7 +43,7 @@ func (p *joinPlanner) tlsFiles() Values {
 func (p *joinPlanner) checkTLSFiles(ctx context.Context) {
 	l, node, files := p.Layout, p.source.node, p.tlsFiles()
 	for _, name := range slices.Sorted(maps.Keys(files)) {
-		if file := files[name]; !isBelow(file, l.DataDir) && !local.Exists(l.User, file) {
+		if file := files[name]; !volumes.IsBelow(file, l.DataDir) && !local.Exists(l.User, file) {
 			p.Checks.Fail("files", "", fmt.Sprintf("%s does not find %s, the %s of %s", l.User.Name, file, name, node),
 				"that file on every node", "install this node's own")
 		}
@@ -76,7 +77,7 @@ func (p *joinPlanner) verifyTLSFiles(ctx context.Context) error {
 // follows links, so only the beginning of a base backup tells.
 func (p *joinPlanner) linkedTLSFiles(ctx context.Context) (string, error) {
 	files := p.tlsFiles()
-	maps.DeleteFunc(files, func(_, file string) bool { return !isBelow(file, p.Layout.DataDir) })
+	maps.DeleteFunc(files, func(_, file string) bool { return !volumes.IsBelow(file, p.Layout.DataDir) })
 	if len(files) == 0 {
 		return "", nil
 	}

@@ -13,6 +13,7 @@ import (
 	"pgsqlms/internal/commands/diagnosis"
 	"pgsqlms/internal/commands/seniority"
 	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/sys/runner"
 	"pgsqlms/internal/text/console"
 )
 
@@ -116,10 +117,8 @@ func watch(ctx context.Context, c *cli.Call, again watchFlag, s survey.Surveyor)
 			c.Warn("status", "%v", wrong)
 		}
 		last, err = code, nil
-		select {
-		case <-ctx.Done():
+		if runner.Pause(ctx, again.every) != nil {
 			return last, nil
-		case <-time.After(again.every):
 		}
 	}
 }

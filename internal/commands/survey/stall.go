@@ -7,6 +7,7 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/sys/maybe"
+	"pgsqlms/internal/sys/runner"
 )
 
 // stallWatch is the time between the two reports by which a standby counts as making no progress.
@@ -19,9 +20,8 @@ func (s *Survey) askStall(ctx context.Context) maybe.Result[query.Stall] {
 	if before == nil || before.WaitingCommits == 0 {
 		return maybe.Answered(query.Stall{})
 	}
-	select {
-	case <-ctx.Done():
-	case <-time.After(stallWatch):
+	if err := runner.Pause(ctx, stallWatch); err != nil {
+		return maybe.Of(query.Stall{}, err)
 	}
 	after, err := Bounded(ctx, InstanceWait, func(ctx context.Context) (query.Report, error) {
 		if primary == s.Node {

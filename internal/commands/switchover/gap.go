@@ -12,6 +12,7 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/sys/runner"
 )
 
 // PrimaryProbe asks one instance for its report.
@@ -76,10 +77,7 @@ func StartGap(ctx context.Context, c *cli.Call, probes [2]PrimaryProbe) *Gap {
 			defer func() { c.CleanUpAfterPanic(switchoverName, recover()) }()
 			for ctx.Err() == nil {
 				g.once(ctx, ask, n == 0)
-				select {
-				case <-ctx.Done():
-				case <-time.After(procedure.ProbeInterval):
-				}
+				_ = runner.Pause(ctx, procedure.ProbeInterval)
 			}
 		})
 	}

@@ -30,10 +30,8 @@ func (c *Conn) ChangeSetting(ctx context.Context, name, value string) error {
 		case r.Text(0) == value, value == AgentsOn && r.Text(0) == "on":
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if runner.Pause(ctx, 5*time.Millisecond) != nil {
 			return fmt.Errorf("%s was changed to %q by ALTER SYSTEM, and is still %q", name, value, r.Text(0))
-		case <-time.After(5 * time.Millisecond):
 		}
 	}
 }

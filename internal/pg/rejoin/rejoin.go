@@ -7,11 +7,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"syscall"
 	"time"
 
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/sys/runner"
 )
 
 // A rejoin creates new data for an instance that can no longer follow its primary. It
@@ -71,8 +71,8 @@ func (d *DataDir) Lock() (*Rejoin, error) {
 		if r.parent, err = safefile.OpenDirectory(filepath.Dir(r.dir)); err != nil {
 			return err
 		}
-		err = syscall.Flock(int(r.parent.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
-		if errors.Is(err, syscall.EWOULDBLOCK) {
+		err = runner.TryLockFile(r.parent)
+		if runner.IsLocked(err) {
 			err = fmt.Errorf("%w: %s is locked", ErrRejoining, filepath.Dir(r.dir))
 		}
 		if err != nil {

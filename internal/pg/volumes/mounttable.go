@@ -50,8 +50,11 @@ func unescapeOctal(s string) string {
 func isOctal(c byte) bool { return c >= '0' && c <= '7' }
 
 // IsWithin reports whether path is dir or below it. Both must be free of symbolic links.
-func IsWithin(path, dir string) bool {
-	return path == dir || strings.HasPrefix(path, strings.TrimSuffix(dir, "/")+"/")
+func IsWithin(path, dir string) bool { return path == dir || IsBelow(path, dir) }
+
+// IsBelow is IsWithin without dir itself.
+func IsBelow(path, dir string) bool {
+	return strings.HasPrefix(path, strings.TrimSuffix(filepath.Clean(dir), "/")+"/")
 }
 
 // Unmounted returns the mount points in fstab that are at, above or below dir and have nothing mounted.
