@@ -17,6 +17,7 @@ linters:
     - gocyclo
     - gosec
     - misspell
+    - modernize
     - nolintlint
     - revive
     - sqlclosecheck
@@ -49,6 +50,9 @@ linters:
       config:
         G302: "0644"
         G306: "0644"
+    modernize:
+      disable:
+        - stringsbuilder # a few short strings read better with +=
     nolintlint:
       require-explanation: true
       require-specific: true

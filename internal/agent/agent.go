@@ -165,7 +165,7 @@ func newAgent(
 ) *agent {
 	conf := action.ReadConfig(ctx, sys, req, runner.Variable(p.Environ, "PGSQLMS_LOG_DIR"))
 	a := &assembly.Parts{
-		Env:     action.Env{Req: action.New(req, sys.Cluster), Conf: &conf, Log: log, Host: sys.Host},
+		Req: action.New(req, sys.Cluster), Conf: &conf, Log: log, Host: sys.Host,
 		Cluster: sys.Cluster, Journal: journal, Open: sys.Open, Disk: sys.Host.RecordFile(req.Instance),
 		RunDir:  runDir(p.Environ),
 		Environ: p.Environ, Program: p.Version, LimitsOf: limitsOf,

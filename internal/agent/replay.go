@@ -41,7 +41,7 @@ func (a *agent) awaitReplay(ctx context.Context) (ocf.ExitCode, error) {
 	ctx, cancel := context.WithTimeout(ctx, replay.WatchTimeout)
 	defer cancel()
 	if err := a.Server.AwaitEndOfStartup(ctx); err != nil {
-		return ocf.Success, nil //nolint:nilerr // the monitors report the problem
+		return ocf.Success, nil // the monitors report the problem
 	}
 	// Actions run beside this process, so a vote that takes long may be out of date. On a slower machine, a monitor
 	// holds the election.

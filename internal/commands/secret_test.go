@@ -35,7 +35,7 @@ func TestAWrongCommandLineShowsNoPassword(t *testing.T) {
 
 func TestJSONShowsNoPassword(t *testing.T) {
 	var out bytes.Buffer
-	require.NoError(t, cli.WriteJSON(&cli.Call{Process: cli.Process{Stdout: &out}},
+	require.NoError(t, cli.WriteJSON(&cli.Call{Stdout: &out},
 		[]string{`role "password=hunter2" does not exist`}))
 	require.True(t, json.Valid(out.Bytes()))
 	require.Contains(t, out.String(), "does not exist")

@@ -49,7 +49,7 @@ func (i *Instance) ClearReplay(ctx context.Context, clientsWait func() bool) (in
 			}
 		}
 		if replay.Rests || time.Now().After(end) || runner.Pause(ctx, clearInterval) != nil {
-			return len(ended), nil //nolint:nilerr // the caller sees the end of ctx itself
+			return len(ended), nil // the caller sees the end of ctx itself
 		}
 	}
 }

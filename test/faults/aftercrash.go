@@ -95,7 +95,7 @@ func (p *Play) keptDown() string {
 func (p *Play) killWatcherWhileKeptDown(ctx context.Context) error {
 	if p.script(ctx, p.Primary, "for i in $(seq 20); do "+p.keptDown()+" && exit; done; exit 1") != nil {
 		p.note("%s is not kept down, so its watcher is left alone", p.Primary)
-		return nil //nolint:nilerr // the rest is played without
+		return nil // the rest is played without
 	}
 	return p.inject("kill -9 of the watcher of "+p.Primary, func() error {
 		return p.script(ctx, p.Primary, "pkill -9 --full '/pgsqlms watch-postmaster$'")

@@ -13,7 +13,7 @@ var three = []string{"n1", "n2", "n3"}
 func step(kind, node string) done { return stepAt(kind, node, "n1") }
 
 func stepAt(kind, node, primary string) done {
-	s := done{Step: Step{Kind: kind, Target: FirstStandby, Length: 10 * time.Second}, Node: node, Primary: primary}
+	s := done{Kind: kind, Target: FirstStandby, Length: 10 * time.Second, Node: node, Primary: primary}
 	switch {
 	case kind == stepBlackout:
 		s.Target = AllNodes

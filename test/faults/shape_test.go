@@ -22,7 +22,7 @@ func TestStepsOfAKeptListNeedOne(t *testing.T) {
 }
 
 func TestEitherOfTwoNodesMayBeFencedAfterACut(t *testing.T) {
-	cut := []done{{Step: Step{Kind: stepCut, Target: FirstStandby}, Node: "n2", Primary: "n1"}}
+	cut := []done{{Kind: stepCut, Target: FirstStandby, Node: "n2", Primary: "n1"}}
 	assert.Equal(t, 1, Plan{}.allowance([]string{"n1", "n2"}, cut).Fencings["n1"])
 	assert.Zero(t, Plan{}.allowance([]string{"n1", "n2", "n3"}, cut).Fencings["n1"])
 }

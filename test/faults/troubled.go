@@ -40,7 +40,7 @@ func (p *Play) beginTroubles(ctx context.Context, plan Plan) error {
 	if len(plan.Troubles) == 0 {
 		return nil
 	}
-	p.editor = editor{Edits: Edits{Expected: true}, play: p, plan: plan, owed: values{}}
+	p.editor = editor{Expected: true, play: p, plan: plan, owed: values{}}
 	if err := p.editor.round(ctx, beforeTroubles); err != nil {
 		return err
 	}

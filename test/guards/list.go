@@ -60,7 +60,7 @@ func Read(root string) ([]Guard, error) {
 
 func appendList(all []Guard, list, text string) ([]Guard, error) {
 	for paragraph := range strings.SplitSeq(text, "\n\n") {
-		e := entry{Guard: Guard{List: list}}
+		e := entry{List: list}
 		for line := range strings.Lines(paragraph) {
 			key, value, _ := strings.Cut(strings.TrimSpace(line), " ")
 			if key == "" || key == "#" {

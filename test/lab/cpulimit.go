@@ -105,7 +105,7 @@ func oldCPUGroup(lab string) (string, error) {
 func removeOldCPUGroup(ctx context.Context, lab string) error {
 	dir, err := oldCPUGroup(lab)
 	if err != nil {
-		return nil //nolint:nilerr // then there is none
+		return nil // then there is none
 	}
 	return Await(ctx, 5*time.Second, time.Millisecond, func(context.Context) error {
 		err := os.Remove(dir) // busy for a moment after the last process is gone

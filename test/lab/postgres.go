@@ -132,7 +132,7 @@ func (l *Lab) ConfigurePostgres(ctx context.Context, settings map[string]string)
 		}
 		postmaster, _, err := l.postgresProcesses(n.Name)
 		if err != nil {
-			return nil //nolint:nilerr // the next start reads it
+			return nil // the next start reads it
 		}
 		return kill(unix.SIGHUP, postmaster) // a standby may answer no query
 	})

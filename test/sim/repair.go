@@ -42,7 +42,7 @@ func (c *cluster) repairStandby(p *machine.Process, environ []string) {
 	}
 	defer lock.Close()
 	rejoin.RepairOn(p.Context(), rejoin.RepairSystem{
-		System: rejoin.System{Cluster: c.pacemaker.ForRejoin(p), Node: r}, Journal: r,
+		Cluster: c.pacemaker.ForRejoin(p), Node: r, Journal: r,
 		Log:     ocf.NewLogger(metadata.Name, c.resource, nil, agentLog{c, p, io.Discard}, false),
 		Request: ocf.ParseRequest([]string{metadata.RepairProcess}, environ, c.world.Now()),
 	}, agent.StatusWriterOn(r.System, environ))

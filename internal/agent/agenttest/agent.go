@@ -18,7 +18,6 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/wal"
-	"pgsqlms/internal/resource/parameters"
 	"pgsqlms/internal/sys/background"
 	"pgsqlms/internal/sys/runner"
 	"pgsqlms/metadata"
@@ -42,9 +41,9 @@ func New(private map[string]string) (*Agent, *FakeCluster) {
 	log := ocf.NewLogger("pgsqlms", "pgsqld", nil, &bytes.Buffer{}, true)
 	req := ocf.ParseRequest([]string{"promote"}, []string{
 		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b"}, time.Now())
-	conf := action.Config{Parameters: parameters.Parameters{SyncGuard: true}}
+	conf := action.Config{SyncGuard: true}
 	a := &Agent{&assembly.Parts{
-		Env:      action.Env{Req: action.New(req, cluster), Conf: &conf, Log: log},
+		Req: action.New(req, cluster), Conf: &conf, Log: log,
 		Cluster:  cluster,
 		LimitsOf: func(*assembly.Parts, background.Name) background.Limits { return background.Limits{} },
 	}}

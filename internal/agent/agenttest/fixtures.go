@@ -4,8 +4,6 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/assembly"
-	"pgsqlms/internal/agent/record"
-	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
@@ -14,10 +12,8 @@ import (
 // FollowedByTwo returns the state of the primary b while its commits wait for a or c.
 func FollowedByTwo() assembly.ActionState {
 	return assembly.ActionState{
-		RecordState: record.State{Record: "serial=2 timeline=2 node=b from=1@0/1000 sync=b:1:a,c"},
-		ScoreState: score.State{
-			Scores: map[string]int{"a": election.ScoreBest, "b": election.ScorePrimary, "c": election.ScoreBest},
-		},
+		Record: "serial=2 timeline=2 node=b from=1@0/1000 sync=b:1:a,c",
+		Scores: map[string]int{"a": election.ScoreBest, "b": election.ScorePrimary, "c": election.ScoreBest},
 	}
 }
 

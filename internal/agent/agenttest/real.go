@@ -18,7 +18,6 @@ import (
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
-	"pgsqlms/internal/resource/parameters"
 	"pgsqlms/internal/sys/runner"
 )
 
@@ -59,8 +58,8 @@ func NewRealAgent(t *testing.T) RealInstance {
 	data := filepath.Join(dir, "data")
 	a, _ := New(map[string]string{})
 	*a.Conf = action.Config{
-		Parameters: parameters.Parameters{BinDir: bin, PGData: data, DataDir: data, Host: dir, Port: 5432},
-		User:       user, LogPath: filepath.Join(dir, "log"),
+		BinDir: bin, PGData: data, DataDir: data, Host: dir, Port: 5432,
+		User: user, LogPath: filepath.Join(dir, "log"),
 	}
 	a.UseRunDir(t.TempDir())
 	a.Req.Deadline = time.Now().Add(time.Minute)

@@ -31,7 +31,7 @@ func (ar *Backfiller) StartBackfill(ctx context.Context) {
 func (ar *Backfiller) Backfill(ctx context.Context) (ocf.ExitCode, error) {
 	lock, err := ar.Host.TryLock(ar.Dir.Path(LockSuffix))
 	if err != nil {
-		return ocf.Success, nil //nolint:nilerr // another backfill is running
+		return ocf.Success, nil // another backfill is running
 	}
 	defer lock.Close()
 	conn, err := ar.DB.Connect(ctx)

@@ -77,7 +77,7 @@ func (ar *Backfiller) ArchiveKept(ctx context.Context) (ocf.ExitCode, error) {
 func (ar *Backfiller) archiveKept(ctx context.Context) error {
 	lock, err := ar.Host.TryLock(ar.Dir.Path(KeptLockSuffix))
 	if err != nil {
-		return nil //nolint:nilerr // another process does it
+		return nil // another process does it
 	}
 	defer lock.Close()
 	if err := ar.awaitRoom(ctx); err != nil {

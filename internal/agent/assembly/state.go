@@ -137,7 +137,7 @@ func (m ActionState) keptByStart() ActionState {
 		HostsState:      m.HostsState,
 		ArchiveState:    m.ArchiveState.KeptByStart(),
 		AddressesState:  m.AddressesState,
-		FlawsState:      flaws.State{Inventory: m.Inventory},
+		Inventory:       m.Inventory,
 		DelayState:      m.DelayState,
 		AttributeState:  m.AttributeState.KeptByStart(),
 		CreatedAt:       m.CreatedAt,

@@ -14,26 +14,18 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/assembly"
-	"pgsqlms/internal/agent/judge"
-	"pgsqlms/internal/agent/promotion"
-	"pgsqlms/internal/agent/record"
-	"pgsqlms/internal/agent/score"
-	"pgsqlms/internal/agent/server/replay"
-	"pgsqlms/internal/agent/standby"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/agent/vote"
-	"pgsqlms/internal/agent/vote/ballot"
 )
 
 func TestStateSurvivesAnAction(t *testing.T) {
 	a, _ := agenttest.New(nil)
 	a.UseRunDir(t.TempDir())
 	assert.Equal(t, assembly.ActionState{}, a.Remembered(), "none yet")
-	m := assembly.ActionState{ScoreState: score.State{
+	m := assembly.ActionState{
 		Scores: map[string]int{"n1": 1001}, Verified: time.Now().UTC().Round(0),
-	},
-		JudgeState: judge.State{Misses: 2}, StandbyState: standby.State{Restarted: 7}}
+		Misses: 2, Restarted: 7,
+	}
 	a.Remember(func(now *assembly.ActionState) { *now = m })
 	a.Next()
 	m.CreatedAt = a.Remembered().CreatedAt
@@ -41,7 +33,7 @@ func TestStateSurvivesAnAction(t *testing.T) {
 	assert.Equal(t, m, a.Remembered())
 	a.Forget()
 	a.Killed()
-	assert.Equal(t, assembly.ActionState{StandbyState: standby.State{Restarted: 7}, CreatedAt: m.CreatedAt},
+	assert.Equal(t, assembly.ActionState{Restarted: 7, CreatedAt: m.CreatedAt},
 		a.Remembered())
 }
 
@@ -52,19 +44,14 @@ func TestStateKeys(t *testing.T) {
 		"began":"2026-11-21T14:04:39Z","leftOnce":8}`
 	at := time.Date(2026, 11, 21, 14, 4, 37, 0, time.UTC)
 	m := assembly.ActionState{
-		StandbyState: standby.State{
-			NotStreaming: true, NoPrimaryCount: 1, NotStreamingCount: 2, LastReplayLSN: 3, SameReplayCount: 4,
-			PrimaryUnreachableCount: 5, PrimaryAcceptsCount: 6,
-		},
-		VoteState: vote.State{WasPrimary: true}, BallotState: ballot.State{Voted: true}, RecordState: record.State{
-			RuleInForceAt: 7,
-		},
-		PromotionState: promotion.State{Promoting: "recovering", PromotingSince: at},
-		ReplayState: replay.State{
-			ReplayFile: "000000020000000000000001", ReplayFileSince: at.Add(time.Second),
-			ReplayFirstSeen:    at.Add(2 * time.Second),
-			ReplayBytesAtFirst: 8,
-		},
+		NotStreaming: true, NoPrimaryCount: 1, NotStreamingCount: 2, LastReplayLSN: 3, SameReplayCount: 4,
+		PrimaryUnreachableCount: 5, PrimaryAcceptsCount: 6,
+		WasPrimary: true, Voted: true,
+		RuleInForceAt: 7,
+		Promoting:     "recovering", PromotingSince: at,
+		ReplayFile: "000000020000000000000001", ReplayFileSince: at.Add(time.Second),
+		ReplayFirstSeen:    at.Add(2 * time.Second),
+		ReplayBytesAtFirst: 8,
 	}
 	f := stateFileIn(t.TempDir())
 	require.NoError(t, os.WriteFile(f.Path, []byte(text), 0o600))
@@ -104,7 +91,7 @@ func TestStateFileOnAFullFileSystem(t *testing.T) {
 		}
 		require.NoError(t, a.WriteState())
 		found := agenttest.ReadState(a.StateFile())
-		assert.Equal(t, assembly.ActionState{JudgeState: judge.State{Misses: misses}, CreatedAt: found.CreatedAt},
+		assert.Equal(t, assembly.ActionState{Misses: misses, CreatedAt: found.CreatedAt},
 			found)
 	}
 }
@@ -164,8 +151,8 @@ func TestStateOfConcurrentProcesses(t *testing.T) {
 	other.SaveState()
 	one.SaveState()
 	assert.Equal(t, assembly.ActionState{
-		JudgeState: judge.State{Misses: 2}, PromotionState: promotion.State{Promoting: "recovering"},
-		BallotState: ballot.State{Voted: true}, RecordState: record.State{Record: newer},
+		Misses: 2, Promoting: "recovering",
+		Voted: true, Record: newer,
 		CreatedAt: other.Remembered().CreatedAt,
 	}, agenttest.ReadState(one.StateFile()))
 }

@@ -31,7 +31,7 @@ func (p *Publisher) StoreLater(ctx context.Context) {
 func (p *Publisher) Store(ctx context.Context, addresses []crm.Address) (ocf.ExitCode, error) {
 	lock, err := p.Host.TryLock(p.Dir.Path(LockSuffix))
 	if err != nil {
-		return ocf.Success, nil //nolint:nilerr // another such process is running
+		return ocf.Success, nil // another such process is running
 	}
 	defer lock.Close()
 	for _, address := range addresses {

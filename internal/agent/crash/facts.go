@@ -67,7 +67,7 @@ const checkpointerRecoveryMajor = 15
 func (h *Handler) checkCommitsWillWait(ctx context.Context, recordText string) error {
 	record, err := election.ParseRecord(recordText)
 	if err != nil || !record.Synchronous() || record.Alone() {
-		return nil //nolint:nilerr // proveRestart objects to the record
+		return nil // proveRestart objects to the record
 	}
 	major, _ := h.DB.Version() // zero if it is not known
 	next, err := h.DB.Settings(ctx, query.StandbyNamesSetting)

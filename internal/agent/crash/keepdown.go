@@ -83,7 +83,7 @@ func (h *Handler) awaitSuccessor(ctx context.Context, began time.Time) (last crm
 	_ = timing.Poll(ctx, keepDownPollInterval, func() (bool, error) {
 		s, err := h.CRM.State(ctx)
 		if err != nil {
-			return false, nil //nolint:nilerr // the next poll tries again
+			return false, nil // the next poll tries again
 		}
 		last = s
 		promoted := len(action.Without(s.Primaries(h.Req.Instance), h.Req.Node())) > 0

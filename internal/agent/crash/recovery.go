@@ -35,10 +35,9 @@ func (h *Handler) killIncident(
 	ctx context.Context, control datadir.ControlData, last LastMonitor, s crm.State,
 ) *incident {
 	_, backlog, err := h.DB.Backlog(ctx, control)
-	return &incident{control: control, last: last, cluster: s, facts: facts{
+	return &incident{control: control, last: last, cluster: s,
 		trigger: postmasterKilled, afterCrash: cmp.Or(last.Parameters.AfterCrash, h.Conf.AfterCrash), backlog: backlog,
-		answers: map[question]bool{backlogKnown: err == nil},
-	}}
+		answers: map[question]bool{backlogKnown: err == nil}}
 }
 
 // ShouldFailOver reports whether a start need not wait for the end of the replay, because another node is to be

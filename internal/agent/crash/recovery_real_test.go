@@ -13,8 +13,6 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/crash"
-	"pgsqlms/internal/agent/score"
-	"pgsqlms/internal/agent/server/replay"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
@@ -108,7 +106,7 @@ func TestRealCrashedPrimaryIsKeptDownByWhatThereIsToReplay(t *testing.T) {
 	require.Equal(t, []bool{true, false, true}, decisions(control))
 	require.Equal(t, []crash.Recovery{crash.FailOver, crash.RestartInPlace, crash.FailOver}, recoveries(unproved))
 	alone := assembly.ActionState{
-		ScoreState: score.State{Scores: map[string]int{"b": election.ScorePrimary, "c": election.ScoreNotConnected}},
+		Scores: map[string]int{"b": election.ScorePrimary, "c": election.ScoreNotConnected},
 	}
 	require.Equal(t, []crash.Recovery{crash.RestartInPlace, crash.RestartInPlace, crash.FailOver}, recoveries(alone),
 		"no standby could take over")
@@ -128,7 +126,7 @@ func TestRealCrashedPrimaryIsKeptDownByWhatThereIsToReplay(t *testing.T) {
 		"asynchronous": {"b:0", metadata.AfterCrashAuto, election.ScoreBest, false},
 	} {
 		a.Remember(func(m *assembly.ActionState) {
-			*m = assembly.ActionState{ReplayState: replay.State{ReplayFile: first}}
+			*m = assembly.ActionState{ReplayFile: first}
 		})
 		a.Disk = &agenttest.FakeDisk{}
 		a.Wire()

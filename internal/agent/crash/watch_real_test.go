@@ -109,7 +109,7 @@ func TestRealReplayInPlaceOutlastsTheWatchersTimeout(t *testing.T) {
 
 // expiresOnLaunch is a context that expires when the watcher gives up its claim.
 type expiresOnLaunch struct {
-	context.Context //nolint:containedctx // it is a context itself
+	context.Context // it is a context itself
 	claim           *claim.Claim
 }
 

@@ -74,7 +74,7 @@ func (d *Detector) RefuseOldPrimary(ctx context.Context, control datadir.Control
 	}
 	server, err := d.firstServer(ctx)
 	if err != nil || !server.Primary {
-		return nil //nolint:nilerr // a server that does not answer gets no confirmation
+		return nil // a server that does not answer gets no confirmation
 	}
 	if !left(server.Timeline) {
 		return d.refuseBesideUnlistedPrimary(ctx, record)

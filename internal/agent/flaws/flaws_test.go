@@ -38,7 +38,7 @@ func (n *node) Needs(context.Context) (readiness.Needs, error) {
 }
 
 func sound() *report {
-	return &report{SelfTest: readiness.SelfTest{Libraries: []string{"citext", "hstore"}, Slots: []string{"sub"}}}
+	return &report{Libraries: []string{"citext", "hstore"}, Slots: []string{"sub"}}
 }
 
 const (

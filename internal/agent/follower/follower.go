@@ -211,7 +211,7 @@ func (f *Follower) run(ctx context.Context, m follow.Member, announced string) (
 func (f *Follower) Try(ctx context.Context) (ocf.ExitCode, error) {
 	lock, err := f.Host.TryLock(f.Dir.Path(LockSuffix))
 	if err != nil {
-		return ocf.Success, nil //nolint:nilerr // another such process is running
+		return ocf.Success, nil // another such process is running
 	}
 	defer lock.Close()
 	m := follow.Member{Name: f.Req.Node(), Path: f.Host.ChangeLog(f.Req.Instance), Nodes: f.Settings.NodeNames(ctx)}

@@ -44,7 +44,7 @@ func (s stall) after(now sample, passed time.Duration) stall {
 		return stall{sample: now, Samples: 1}
 	}
 	return stall{
-		sample:  sample{Written: cmp.Or(now.Written, s.Written), WALWriter: now.WALWriter, Waiters: still},
+		Written: cmp.Or(now.Written, s.Written), WALWriter: now.WALWriter, Waiters: still,
 		Samples: s.Samples + 1, For: s.For + passed,
 	}
 }

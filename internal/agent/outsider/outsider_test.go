@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
@@ -26,10 +25,10 @@ func TestTheVoteAfterAFetchIsChecked(t *testing.T) {
 		return election.Vote{Serial: serial, Position: wal.Position{Timeline: 1, LSN: end}}
 	}
 	fetch := func(after election.Vote) error {
-		f := Fetcher{Env: action.Env{
+		f := Fetcher{
 			DB:  restoring{archive: &archive{ends: []wal.LSN{5600}}},
 			Log: ocf.NewLogger("pgsqlms", "pgsqld", nil, io.Discard, true),
-		}}
+		}
 		job := election.Fetch{Outsiders: []string{"barman"}, Lineage: wal.History{Timeline: 1}}
 		_, err := f.Fetch(t.Context(), job, vote(1, 5500), func() (election.Vote, error) { return after, nil })
 		return err

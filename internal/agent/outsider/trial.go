@@ -86,7 +86,7 @@ func (f *Fetcher) Try(
 func (f *Fetcher) RunTrial(ctx context.Context) (ocf.ExitCode, error) {
 	lock, err := f.Host.TryLock(f.Dir.Path(LockSuffix))
 	if err != nil {
-		return ocf.Success, nil //nolint:nilerr // another trial is running
+		return ocf.Success, nil // another trial is running
 	}
 	defer lock.Close()
 	before := f.State.Get()

@@ -25,7 +25,7 @@ func TestATrialReliesOnACatchUpOnlyWhenTheReplayStandsStill(t *testing.T) {
 	}}
 	host := system.LocalHost("", nil)
 	f := Fetcher{
-		Env: action.Env{DB: restoring{archive: &archive{ends: []wal.LSN{5600}}}, Host: host},
+		DB: restoring{archive: &archive{ends: []wal.LSN{5600}}}, Host: host,
 		Dir: state.NewDir(action.New(ocf.Request{}, nil), host, t.TempDir()),
 		State: state.Section[State]{
 			Update: func(change func(*State)) { change(&stored) }, Flush: func() error { return nil },
@@ -48,7 +48,7 @@ func TestATrialIsRenewedBeforeItExpires(t *testing.T) {
 		host := system.LocalHost("", nil)
 		limits := func(background.Name) background.Limits { return background.Limits{} }
 		f := Fetcher{
-			Env:      action.Env{Host: host},
+			Host:     host,
 			State:    state.Section[State]{Update: func(change func(*State)) { change(&stored) }},
 			Launcher: background.New(notingHost{host, &started}, nil, limits, func() {}),
 		}

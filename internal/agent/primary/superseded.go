@@ -30,7 +30,7 @@ func (pm *Monitor) RefuseSuperseded(ctx context.Context, status query.Status) er
 	defer cancel()
 	record, err := pm.Records.ReconcileIfChanged(wait)
 	if err != nil {
-		return nil //nolint:nilerr // a record that cannot be read is not overwritten either
+		return nil // a record that cannot be read is not overwritten either
 	}
 	h, err := pm.DB.History(status.Current.Timeline)
 	if err != nil {
@@ -63,7 +63,7 @@ func (pm *Monitor) SettleTwoPrimaries(ctx context.Context) error {
 	defer cancel()
 	status, err := pm.Server.Status(wait)
 	if err != nil || status.InRecovery {
-		return nil //nolint:nilerr // the next monitor reports it
+		return nil // the next monitor reports it
 	}
 	return pm.RefuseSuperseded(ctx, status)
 }

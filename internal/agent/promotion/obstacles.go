@@ -141,7 +141,7 @@ func (p *Promoter) restoreTimeout(ctx context.Context, a *Attempt) time.Duration
 // standby.signal is gone the new timeline has begun, and it is too late for a restart.
 func (p *Promoter) restartWithoutArchive(ctx context.Context, a *Attempt, w pg.Worker) error {
 	if standby, err := p.DB.StandbySignal(); err != nil || !standby {
-		return nil //nolint:nilerr // the promotion continues undisturbed
+		return nil // the promotion continues undisturbed
 	}
 	p.warnOfArchive(w.Names())
 	if err := p.restart(ctx, a, p.Server.RestartStandbyWithoutArchive); err != nil {

@@ -22,9 +22,7 @@ func TestAPartialReadIsNotRemembered(t *testing.T) {
 	a, cluster := agenttest.New(map[string]string{})
 	cluster.Failing = errors.New("could not connect to the cluster")
 	before := assembly.ActionState{
-		ScoreState: score.State{
-			Nodes: []string{"b", "c"}, Scores: map[string]int{"b": 1001, "c": 1000}, Ready: []string{"c"},
-		},
+		Nodes: []string{"b", "c"}, Scores: map[string]int{"b": 1001, "c": 1000}, Ready: []string{"c"},
 	}
 	a.Remember(func(m *assembly.ActionState) { *m = before })
 	_, err := a.Scores.Update(t.Context(), "b", query.Status{}, wal.History{Timeline: 2})

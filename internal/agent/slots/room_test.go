@@ -14,8 +14,8 @@ const gigabyte = 1 << 30
 // roomOf returns the room on a disk of 1000 GB with PostgreSQL's defaults, whose reserve is 1 GB.
 func roomOf(files, free uint64, slots ...query.Slot) room {
 	return room{
-		WALUse: query.WALUse{Files: files * gigabyte, Segment: 16 * megabyte, MaxSize: gigabyte, Slots: slots},
-		disk:   volumes.Space{Size: 1000 * gigabyte, Free: free * gigabyte},
+		Files: files * gigabyte, Segment: 16 * megabyte, MaxSize: gigabyte, Slots: slots,
+		disk: volumes.Space{Size: 1000 * gigabyte, Free: free * gigabyte},
 	}
 }
 

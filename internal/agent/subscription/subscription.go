@@ -67,7 +67,7 @@ func (c *Corrector) Monitor(ctx context.Context, status query.Status) {
 func (c *Corrector) Alter(ctx context.Context) (ocf.ExitCode, error) {
 	lock, err := c.Host.TryLock(c.Dir.Path(LockSuffix))
 	if err != nil {
-		return ocf.Success, nil //nolint:nilerr // another such process is running
+		return ocf.Success, nil // another such process is running
 	}
 	defer lock.Close()
 	conn, off, err := c.findOff(ctx, "", changeLimit)

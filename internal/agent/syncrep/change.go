@@ -38,7 +38,7 @@ func (c *Changer) keepList(
 	}
 
 	// 2. Choose the wanted rule. If that fails, the setting stays, but the record must still get the rule in force.
-	change := plan{Change: Change{Have: have, Want: have}, present: present, setting: status.SynchronousStandbyNames}
+	change := plan{Have: have, Want: have, present: present, setting: status.SynchronousStandbyNames}
 	owner, wantErr := c.owner(ctx, status)
 	c.mark(ctx, owner, status)
 	switch {

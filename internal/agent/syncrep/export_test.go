@@ -39,7 +39,7 @@ func (c *Changer) MayChangeList(ctx context.Context, have election.Rule) bool {
 func (c *Changer) ContinueProposed(
 	ctx context.Context, record election.Record, have, want election.Rule,
 ) (Stage, error) {
-	return c.runChange(ctx, Proposed, &plan{Change: Change{Have: have, Want: want}, record: record})
+	return c.runChange(ctx, Proposed, &plan{Have: have, Want: want, record: record})
 }
 
 func (c *Changer) WantedRule(

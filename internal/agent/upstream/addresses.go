@@ -151,7 +151,7 @@ func (k *AddressKeeper) setRoute(ctx context.Context, byAddress bool) error {
 	defer cancel()
 	route, err := k.DB.Route(ctx)
 	if err != nil || !route.ByAddress && !byAddress {
-		return nil //nolint:nilerr // PostgreSQL cannot read that file either, and says so
+		return nil // PostgreSQL cannot read that file either, and says so
 	}
 	route.ByAddress = byAddress
 	return k.DB.SetRoute(ctx, route)
@@ -162,7 +162,7 @@ func (k *AddressKeeper) setRoute(ctx context.Context, byAddress bool) error {
 func (k *AddressKeeper) LookUp(ctx context.Context) (ocf.ExitCode, error) {
 	lock, err := k.Host.TryLock(k.Dir.Path(LockSuffix))
 	if err != nil {
-		return ocf.Success, nil //nolint:nilerr // another such process is running
+		return ocf.Success, nil // another such process is running
 	}
 	defer lock.Close()
 	if err := k.Host.AddressBook(k.Req.Instance).Update(ctx, k.State.Get().Names); err != nil {

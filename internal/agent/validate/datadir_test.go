@@ -50,7 +50,7 @@ func TestVolumeThatIsNotMounted(t *testing.T) {
 		"root's, with data": {dataDir{wrong: ofRoot, hasData: true, unmounted: "/data"},
 			"data-directory-permissions", false},
 	} {
-		v := Validator{Env: action.Env{Conf: &action.Config{}, DB: c.dataDir}}
+		v := Validator{Conf: &action.Config{}, DB: c.dataDir}
 		err := v.CheckInstallation()
 		var refusal *ocf.Error
 		require.ErrorAs(t, err, &refusal, name)

@@ -101,10 +101,10 @@ func (v *Voter) refuseLivePrimary(
 func (v *Voter) refuseAfterTakeover(ctx context.Context, last *election.Record) error {
 	newest, err := v.DB.NewestTimeline()
 	if err != nil || !record.IsUnrecorded(last, newest) { // the promotion itself reports an error
-		return nil //nolint:nilerr // see above
+		return nil // see above
 	}
 	if h, err := v.Server.History(newest); err != nil || !last.IsTakenOverBy(h) {
-		return nil //nolint:nilerr // PostgreSQL cannot follow a file that is unreadable
+		return nil // PostgreSQL cannot follow a file that is unreadable
 	}
 	_, err = v.Records.Store(ctx, record.FollowingForeignPrimary)
 	why := "another site has taken over, and is on timeline " + newest.String()

@@ -47,8 +47,8 @@ func newAlertFixture(t *testing.T, inCIB, then string) *alertFixture {
 	hook := a.file("hook", "#!/bin/sh\nenv | grep ^PGSQLMS | sort >>"+a.told+"\necho moved the pool\necho more\n",
 		0o755)
 	a.alerter = alerter{
-		Surveyor: survey.Surveyor{Cluster: crm.New(filepath.Join(a.top, "sbin"), nil), CIBFile: "/nonexistent"},
-		marks:    filepath.Join(a.top, "marks"), top: a.top,
+		Cluster: crm.New(filepath.Join(a.top, "sbin"), nil), CIBFile: "/nonexistent",
+		marks: filepath.Join(a.top, "marks"), top: a.top,
 		log:  ocf.NewLogger("pgsqlms", "pgsqld", nil, &a.said, true),
 		wait: time.Minute, event: eventOf(commandtest.AlertEnv(hook), time.Now()),
 	}
@@ -395,8 +395,8 @@ func TestOtherAlerts(t *testing.T) {
 func TestAlertsAreNotRoots(t *testing.T) {
 	var errout bytes.Buffer
 	c := &cli.Call{
-		Process: cli.Process{Args: Arguments(), Environ: commandtest.AlertEnv("/bin/true"), Stderr: &errout},
-		Now:     time.Now, UID: func() int { return 0 },
+		Args: Arguments(), Environ: commandtest.AlertEnv("/bin/true"), Stderr: &errout,
+		Now: time.Now, UID: func() int { return 0 },
 	}
 	code, err := runAlert(t.Context(), c)
 	require.Equal(t, cli.ExitUsage, code)

@@ -31,6 +31,7 @@ import (
 	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/restored"
+	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/sys/maybe"
 	"pgsqlms/internal/text/console"
 	"pgsqlms/metadata"
@@ -72,7 +73,7 @@ func wellSetUp(t *testing.T) Facts {
 		f.Replication[node] = survey.ReplicationTest{System: "7001"}
 	}
 	for _, node := range []string{"n1", "n2", "n3"} {
-		f.Checkups[node] = survey.Checkup{Checkup: query.Checkup{Settings: goodSettings(), Doubt: time.Millisecond}}
+		f.Checkups[node] = survey.Checkup{Settings: goodSettings(), Doubt: time.Millisecond}
 		commandtest.ChangeReport(&f.Survey, node, func(r *query.Report) {
 			r.SynchronousStandbyNames = goodSettings()["synchronous_standby_names"]
 		})
@@ -105,9 +106,7 @@ func badlySetUp(t *testing.T) Facts {
 		"wal_log_hints": "off", "max_wal_senders": "2", "wal_keep_size": "0", "synchronous_standby_names": "*",
 	})
 	f.Checkups["n1"] = survey.Checkup{
-		Checkup: query.Checkup{
-			Settings: s, Ahead: 5 * time.Second, Slots: []query.Slot{{Name: "old", Retained: 9 << 30}},
-		},
+		Settings: s, Ahead: 5 * time.Second, Slots: []query.Slot{{Name: "old", Retained: 9 << 30}},
 	}
 	f.Checkups["n3"] = survey.Checkup{Err: commandtest.ErrPgHba}
 	f.Space = []datadir.Space{
@@ -148,7 +147,7 @@ func TestCheckOfEachSituation(t *testing.T) {
 	}
 	require.Zero(t, ViewOf(wellSetUp(t)).Warnings)
 	var out bytes.Buffer
-	require.NoError(t, cli.WriteJSON(&cli.Call{Process: cli.Process{Stdout: &out}}, ViewOf(wellSetUp(t))))
+	require.NoError(t, cli.WriteJSON(&cli.Call{Stdout: &out}, ViewOf(wellSetUp(t))))
 	var back View
 	require.NoError(t, json.Unmarshal(out.Bytes(), &back))
 	require.Equal(t, ViewOf(wellSetUp(t)).Findings, back.Findings)
@@ -194,14 +193,14 @@ func TestCheckFindsEach(t *testing.T) {
 			f.Checkups["n3"].Settings["wal_level"] = "minimal"
 		}},
 		"clock": {"clock", diagnosis.LevelError, func(f *Facts) {
-			f.Checkups["n3"] = survey.Checkup{Checkup: query.Checkup{Settings: goodSettings(), Ahead: -2 * time.Minute}}
+			f.Checkups["n3"] = survey.Checkup{Settings: goodSettings(), Ahead: -2 * time.Minute}
 		}},
 		"minor": {"versions", diagnosis.LevelWarning, version("15.7")},
 		"major": {"versions", diagnosis.LevelError, version("16.1")},
 		"lag": {"kept WAL", diagnosis.LevelError, func(f *Facts) {
 			f.Checkups["n1"].Settings["wal_keep_size"] = "16"
-			f.Others["n1"].Report.Standbys[1].Flush = commandtest.LSN(0x100000)
-			f.Others["n1"].Report.Standbys[1].Replay = commandtest.LSN(0x100000)
+			f.Others["n1"].Report.Standbys[1].Flush = new(wal.LSN(0x100000))
+			f.Others["n1"].Report.Standbys[1].Replay = new(wal.LSN(0x100000))
 		}},
 		"slot that is nowhere": {"kept WAL", diagnosis.LevelError, func(f *Facts) {
 			f.Checkups["n2"].Settings["primary_slot_name"] = "n2"
@@ -218,8 +217,8 @@ func TestCheckFindsEach(t *testing.T) {
 		}},
 		"lag beside another's slot": {"kept WAL", diagnosis.LevelError, func(f *Facts) {
 			everywhere("wal_keep_size", "16")(f)
-			f.Others["n1"].Report.Standbys[1].Flush = commandtest.LSN(0x100000)
-			f.Others["n1"].Report.Standbys[1].Replay = commandtest.LSN(0x100000)
+			f.Others["n1"].Report.Standbys[1].Flush = new(wal.LSN(0x100000))
+			f.Others["n1"].Report.Standbys[1].Replay = new(wal.LSN(0x100000))
 			f.Checkups["n2"].Settings["primary_slot_name"] = "n2"
 			withSlot(f, "n1", query.Slot{Name: "n2", Active: true})
 			withSlot(f, "n3", query.Slot{Name: "n2"})
@@ -358,7 +357,7 @@ func TestCheckFindsEach(t *testing.T) {
 		"a repair beside a mount point": {"repair", diagnosis.LevelWarning,
 			repairOf(false, pgrejoin.Layout{DataDir: "/data", Writable: true, Mounted: []string{"/data"}})},
 		"a repair with a linked pg_wal": {"repair", diagnosis.LevelWarning,
-			repairOf(false, pgrejoin.Layout{Writable: true, Elsewhere: pgrejoin.Elsewhere{WALLink: "/wal"}})},
+			repairOf(false, pgrejoin.Layout{Writable: true, WALLink: "/wal"})},
 		"a repair in place, with logs on a volume": {"repair", diagnosis.LevelWarning,
 			repairOf(true, pgrejoin.Layout{DataDir: "/data", Mounted: []string{"/data/log"}})},
 		"a repair with root's lost+found": {"repair", diagnosis.LevelWarning,

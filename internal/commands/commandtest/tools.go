@@ -85,7 +85,7 @@ type FakeCluster struct {
 
 func NewFakeCluster(t *testing.T) *FakeCluster {
 	t.Helper()
-	w := &FakeCluster{FakeTools: FakeTools{T: t, Dir: t.TempDir()}}
+	w := &FakeCluster{T: t, Dir: t.TempDir()}
 	w.Write("now.mon", Capture(t, "healthy.mon.xml"))
 	w.Write("now.cib", IsolatedCIB(t, "healthy.cib.xml", NoInstance))
 	w.Tool("attrd_updater", "")
@@ -206,10 +206,6 @@ func At(timeline wal.Timeline, lsn wal.LSN) wal.Position {
 	return wal.Position{Timeline: timeline, LSN: lsn}
 }
 
-func LSN(l wal.LSN) *wal.LSN { return &l }
-
-func length(d time.Duration) *time.Duration { return &d }
-
 // PrimaryAt returns the answer of a primary with these standbys.
 func PrimaryAt(p wal.Position, standbys ...query.StandbyReport) survey.Answer {
 	return survey.Answer{Report: query.Report{
@@ -218,15 +214,15 @@ func PrimaryAt(p wal.Position, standbys ...query.StandbyReport) survey.Answer {
 }
 
 func StreamingAt(name string, l wal.LSN) query.StandbyReport {
-	return query.StandbyReport{Standby: query.Standby{
-		ApplicationName: name, State: "streaming", SyncState: "quorum", Sent: LSN(l), Write: LSN(l), Flush: LSN(l),
-		Replay: LSN(l),
-	}}
+	return query.StandbyReport{
+		ApplicationName: name, State: "streaming", SyncState: "quorum", Sent: new(l), Write: new(l), Flush: new(l),
+		Replay: new(l),
+	}
 }
 
 func StandbyAt(p wal.Position) survey.Answer {
 	return survey.Answer{Report: query.Report{
-		System: "7001", InRecovery: true, End: p, Receive: p.LSN, Replay: p.LSN, Behind: length(0),
+		System: "7001", InRecovery: true, End: p, Receive: p.LSN, Replay: p.LSN, Behind: new(time.Duration(0)),
 		Receiver: &query.ReceiverReport{Status: "streaming", Timeline: p.Timeline, Host: "10.77.0.100", Port: "5432"},
 	}}
 }
@@ -274,7 +270,7 @@ func inMaintenanceMode(t *testing.T) survey.Survey {
 func laggingStandby(t *testing.T) survey.Survey {
 	f := Captured(t, "healthy", "n1")
 	far := StreamingAt("n3", 0x1742228)
-	far.State, far.Replay, far.ReplayLag = "catchup", LSN(0x1000000), length(83*time.Second)
+	far.State, far.Replay, far.ReplayLag = "catchup", new(wal.LSN(0x1000000)), new(83*time.Second)
 	f.Local = PrimaryAt(At(2, 0x5F742228), StreamingAt("n2", 0x5F742228), far)
 	f.Others["n2"] = StandbyAt(At(2, 0x5F742228))
 	f.Others["n3"] = StandbyAt(At(2, 0x1742228))

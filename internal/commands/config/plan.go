@@ -51,9 +51,8 @@ type configPlanner struct {
 // planConfig makes the plan from the facts.
 func planConfig(f configFacts, o configOptions) configPlan {
 	p := configPlanner{
-		configFacts: f, o: o, configPlan: configPlan{
-			Checks: diagnosis.Findings{}, Settings: []settingView{}, Steps: []string{},
-		},
+		configFacts: f, o: o,
+		Checks: diagnosis.Findings{}, Settings: []settingView{}, Steps: []string{},
 	}
 	p.running = procedure.RunningNodes(&f.Survey)
 	p.checkCluster()

@@ -276,7 +276,7 @@ func (d *Diagnosis) Has(code Code) bool {
 
 // Report returns one finding: what was found, what was expected, and the remedy.
 func Report(found, expected, todo string) []Case {
-	return []Case{{Finding: Finding{Found: found, Expected: expected, ToDo: todo}}}
+	return []Case{{Found: found, Expected: expected, ToDo: todo}}
 }
 
 // ReportIf returns a finding if the condition holds, and nil otherwise.
@@ -289,7 +289,7 @@ func ReportIf(is bool, found, expected, todo string) []Case {
 
 // AsExpected returns a finding at LevelOK.
 func AsExpected(found string) []Case {
-	return []Case{{Finding: Finding{Level: LevelOK, Found: found}}}
+	return []Case{{Level: LevelOK, Found: found}}
 }
 
 // ReportOn marks findings as being about node, and returns them.

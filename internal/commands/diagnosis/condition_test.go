@@ -75,9 +75,7 @@ func leads(standbys ...string) survey.Answer {
 	for _, name := range standbys {
 		at := end
 		r.Standbys = append(r.Standbys, query.StandbyReport{
-			Standby: query.Standby{
-				ApplicationName: name, State: "streaming", SyncState: "quorum", Flush: &at, Replay: &at,
-			},
+			ApplicationName: name, State: "streaming", SyncState: "quorum", Flush: &at, Replay: &at,
 		})
 	}
 	return survey.Answer{Report: r}
@@ -503,7 +501,7 @@ func (f *cluster) onlyStreamsToBarman() {
 	f.report("n1", func(r *query.Report) {
 		r.Backlog = maybe.Answered(query.Backlog{Off: true})
 		r.Standbys = append(r.Standbys, query.StandbyReport{
-			Standby: query.Standby{ApplicationName: "barman_receive_wal", State: "streaming"},
+			ApplicationName: "barman_receive_wal", State: "streaming",
 		})
 	})
 }
@@ -637,7 +635,7 @@ func TestEachCondition(t *testing.T) {
 // Whoever looks for one of the settings in which the nodes differ finds it by its code.
 func TestEachDifferenceHasItsCode(t *testing.T) {
 	has := func(value string) survey.Checkup {
-		c := survey.Checkup{Checkup: query.Checkup{Settings: map[string]string{}}}
+		c := survey.Checkup{Settings: map[string]string{}}
 		for _, one := range check.SharedSettings {
 			c.Settings[one.Name] = value
 		}

@@ -168,10 +168,9 @@ func (d *Diagnosis) NotCompared(node string) []Case {
 		role := query.RoleInSQL(snapshot.Role)
 		level, todo = LevelWarning, Psql(d.Resource, d.Primary, grantFiles+role+"; "+grantCalls+role)
 	}
-	return []Case{{Code: "not-compared", About: node, Finding: Finding{
+	return []Case{{Code: "not-compared", About: node,
 		Check: ConfigCheck, Level: level, Node: node, Found: what + " not compared: " + console.FirstLine(err),
-		Expected: "an answer", ToDo: todo,
-	}}}
+		Expected: "an answer", ToDo: todo}}
 }
 
 const NodesCheck = "nodes"

@@ -20,7 +20,7 @@ import (
 func (f *cluster) tested(node string, change func(*nodereport.SelfTest)) {
 	all, err := f.Readiness.Published.Get()
 	if err != nil {
-		well := nodereport.SelfTest{SelfTest: readiness.SelfTest{Libraries: []string{"hstore", "plpgsql"}}}
+		well := nodereport.SelfTest{Libraries: []string{"hstore", "plpgsql"}}
 		all = map[string]nodereport.SelfTest{"n1": well, "n2": well, "n3": well}
 	}
 	one := all[node]

@@ -16,10 +16,10 @@ import (
 
 func TestCommitsOutsideTheGuarantee(t *testing.T) {
 	f := healthy(t)
-	c := survey.Checkup{Checkup: query.Checkup{Settings: map[string]string{query.CommitSetting: "remote_write"},
+	c := survey.Checkup{Settings: map[string]string{query.CommitSetting: "remote_write"},
 		CommitDefaults: []query.SessionDefault{
 			{Role: "app", Value: "FALSE"}, {Database: "shop", Value: "local"}, {Role: "bank", Value: "remote_apply"},
-		}}}
+		}}
 	f.Checkups = map[string]survey.Checkup{"n1": c, "n2": c}
 	assert.Empty(t, f.checked("commit-default"), "an asynchronous cluster promises nothing")
 

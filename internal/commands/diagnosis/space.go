@@ -47,9 +47,8 @@ func Shortages(s datadir.Space) (found []Case) {
 		state, blocks = "a volume is full: ", BlocksService
 	}
 	add := func(code Code, level Level, text string, percent int, todo string) {
-		found = append(found, Case{Code: code, Blocks: blocks, Finding: Finding{
-			Check: SpaceCheck, Level: level, Found: text, Expected: fmt.Sprintf("%d %% or more", percent), ToDo: todo,
-		}})
+		found = append(found, Case{Code: code, Blocks: blocks,
+			Check: SpaceCheck, Level: level, Found: text, Expected: fmt.Sprintf("%d %% or more", percent), ToDo: todo})
 	}
 	todo := "free disk space, or enlarge the file system: df " + shell.Word(s.Path) +
 		"; in pg_wal remove nothing by hand"

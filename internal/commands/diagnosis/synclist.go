@@ -102,7 +102,7 @@ func syncStandbysProblem(d *Diagnosis) []Case {
 
 // invalidSyncStandbys reports an invalid sync_standbys, with the same severity as any other invalid parameter.
 func invalidSyncStandbys(found, expected, todo string) []Case {
-	return []Case{{Finding: Finding{Level: LevelError, Found: found, Expected: expected, ToDo: todo},
+	return []Case{{Level: LevelError, Found: found, Expected: expected, ToDo: todo,
 		Blocks: BlocksSwitchover}}
 }
 

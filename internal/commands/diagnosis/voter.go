@@ -23,9 +23,8 @@ var voterConditions = []Condition{
 			if !d.NoInstance {
 				return nil
 			}
-			return []Case{{NotAsked: true, Finding: Finding{
-				Found: "no instance is checked from a node without PostgreSQL", ToDo: "pgsqlms check, on another node",
-			}}}
+			return []Case{{NotAsked: true,
+				Found: "no instance is checked from a node without PostgreSQL", ToDo: "pgsqlms check, on another node"}}
 		}},
 	{Code: "voter-undeclared", Check: topologyCheck, Level: LevelWarning, Shown: InCheck,
 		OfNode: func(d *Diagnosis, v *Node) []Case {

@@ -14,7 +14,6 @@ import (
 
 	"pgsqlms/internal/commands/cli"
 	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/survey"
 	"pgsqlms/internal/commands/writer"
 	"pgsqlms/internal/crm"
 )
@@ -30,7 +29,7 @@ func withAddress(t *testing.T, agent string) *diagnosis.Diagnosis {
 	cib, err := crm.ParseCIB(`<cib><configuration><resources><clone id="c"><primitive id="p" type="pgsqlms"/></clone>` +
 		address + `</resources><constraints>` + colocation + `</constraints></configuration></cib>`)
 	require.NoError(t, err)
-	return &diagnosis.Diagnosis{Survey: survey.Survey{CIB: cib, Resource: cib.Resources[0]}}
+	return &diagnosis.Diagnosis{CIB: cib, Resource: cib.Resources[0]}
 }
 
 func TestAHangingConnectionFailsTheDrillOnlyBehindAVirtualIP(t *testing.T) {
@@ -54,7 +53,7 @@ func TestAHangingConnectionFailsTheDrillOnlyBehindAVirtualIP(t *testing.T) {
 			defer crowd.Stop()
 			var said strings.Builder
 			var r driller
-			r.Call = &cli.Call{Process: cli.Process{Stdout: &said}, Output: cli.OutputText, Now: time.Now}
+			r.Call = &cli.Call{Stdout: &said, Output: cli.OutputText, Now: time.Now}
 			var result Result
 			var failure string
 			if err := r.judgeCrowd(t.Context(), withAddress(t, c.agent), crowd, &result); err != nil {

@@ -115,7 +115,7 @@ func TestExplainEachSituation(t *testing.T) {
 func TestExplainAsJSON(t *testing.T) {
 	var out bytes.Buffer
 	v := ViewOf(explanations(t)["failover"], "", 1)
-	require.NoError(t, cli.WriteJSON(&cli.Call{Process: cli.Process{Stdout: &out}}, v))
+	require.NoError(t, cli.WriteJSON(&cli.Call{Stdout: &out}, v))
 	commandtest.Golden(t, "explain/failover.json", out.String())
 	require.True(t, json.Valid(out.Bytes()))
 	for _, list := range []string{"because", "nodes", "changes", "spent", "steps", "why_there", "unknown", "notes"} {

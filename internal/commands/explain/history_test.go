@@ -100,7 +100,7 @@ func TestHistoryOfEachPast(t *testing.T) {
 func TestHistoryAsJSON(t *testing.T) {
 	var out bytes.Buffer
 	require.NoError(t,
-		cli.WriteJSON(&cli.Call{Process: cli.Process{Stdout: &out}}, HistoryOf(historySituations(t)["full"])))
+		cli.WriteJSON(&cli.Call{Stdout: &out}, HistoryOf(historySituations(t)["full"])))
 	commandtest.Golden(t, "history/full.json", out.String())
 	require.True(t, json.Valid(out.Bytes()))
 }

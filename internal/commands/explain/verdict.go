@@ -57,9 +57,7 @@ func (e *explainer) causesToShow(v View) []diagnosis.Cause {
 	for _, r := range v.Because {
 		if !isTold(problems, r) && (r != noneCanBePromoted || len(problems) == 0) {
 			added = append(added, diagnosis.Cause{
-				Case: diagnosis.Case{
-					Code: diagnosis.Code(r.Code), Finding: diagnosis.Finding{Node: r.Node, Found: r.Text, ToDo: r.ToDo},
-				},
+				Code: diagnosis.Code(r.Code), Node: r.Node, Found: r.Text, ToDo: r.ToDo,
 			})
 		}
 	}

@@ -38,7 +38,7 @@ func says(p failoverPlan) string {
 
 func TestThePlanNeedsConsentToTheLoss(t *testing.T) {
 	for _, allowed := range []bool{false, true} {
-		p := makePlan(waiting(t), options{Consent: procedure.Consent{AllowLoss: allowed}})
+		p := makePlan(waiting(t), options{AllowLoss: allowed})
 		assert.Equal(t, !allowed, p.Refused, says(p))
 		assert.Equal(t, []string{"n1", "n2"}, p.Awaited)
 		assert.Contains(t, says(p), "all commits after 0/1774488 on timeline 4, where the WAL of n3 ends: at least 256")
@@ -72,7 +72,7 @@ func TestRefusals(t *testing.T) {
 			f.Survey, o.node = commandtest.HealthyCluster(t), "n2"
 		},
 	} {
-		f, o := waiting(t), options{Consent: procedure.Consent{AllowLoss: true}}
+		f, o := waiting(t), options{AllowLoss: true}
 		change(&f, &o)
 		p := makePlan(f, o)
 		assert.True(t, p.Refused, text)
@@ -190,7 +190,7 @@ func TestAnInterruptedCommandGivesNoPermit(t *testing.T) {
 
 func TestANodeInStandbyModeIsToBeBroughtBack(t *testing.T) {
 	f := waiting(t)
-	text := says(makePlan(f, options{node: "n2", Consent: procedure.Consent{AllowLoss: true}}))
+	text := says(makePlan(f, options{node: "n2", AllowLoss: true}))
 	assert.Regexp(t, "may have more WAL than n3.*pcs node unstandby n2", text)
 	assert.NotContains(t, text, "failover n3")
 

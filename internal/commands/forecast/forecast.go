@@ -95,10 +95,9 @@ type forecaster struct {
 // IfLost returns the forecast for a cluster that has a primary, and whose Pacemaker has answered. It is more precise
 // after survey.Surveyor.AskForForecast.
 func IfLost(d *diagnosis.Diagnosis, lost ...string) Forecast {
-	f := forecaster{d: d, Forecast: Forecast{
+	f := forecaster{d: d,
 		Lost: lost, Commits: NoCommits, Acknowledged: Safe, Obstacles: diagnosis.Findings{},
-		Candidates: []string{}, Awaited: []string{}, Notes: []string{}, Unknown: []string{},
-	}}
+		Candidates: []string{}, Awaited: []string{}, Notes: []string{}, Unknown: []string{}}
 	for n := range d.Nodes {
 		if !f.isLost(d.Nodes[n].Name) {
 			f.left = append(f.left, &d.Nodes[n])

@@ -51,7 +51,7 @@ func TestOnlyWhatIsProvedIsACause(t *testing.T) {
 
 func TestALaterStateOfANodeIsNoCause(t *testing.T) {
 	for _, node := range []crm.Node{{Name: "n1", Online: true, Standby: true}, {Name: "n1", Unclean: true}} {
-		h := builder{Sources: Sources{State: crm.State{Nodes: []crm.Node{node}}}}
+		h := builder{State: crm.State{Nodes: []crm.Node{node}}}
 		all := []Promotion{{From: "n1", To: "n2", Time: time.Now().Add(-time.Hour)}}
 		h.explainLast(all)
 		assert.Empty(t, all[0].Cause, node)

@@ -146,7 +146,7 @@ func (s *Cache) tryLock() (unlock func(), err error) {
 	}
 	if err := runner.TryLockFile(f); err != nil {
 		f.Close()
-		return nil, nil //nolint:nilerr // another process has it
+		return nil, nil // another process has it
 	}
 	return func() { f.Close() }, nil
 }

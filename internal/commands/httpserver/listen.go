@@ -59,7 +59,7 @@ func serveForSystemd(ctx context.Context, environment []string, talk protocol) (
 	}
 	if listens, err := syscall.GetsockoptInt(first, syscall.SOL_SOCKET, syscall.SO_ACCEPTCONN); err != nil ||
 		listens == 0 {
-		return false, nil //nolint:nilerr // not a listening socket
+		return false, nil // not a listening socket
 	}
 	var listeners []net.Listener
 	for n := range count {

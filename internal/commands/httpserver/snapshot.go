@@ -225,7 +225,7 @@ func askDatabase(ctx context.Context, i survey.Instance, c Cluster) (Database, e
 	case err != nil && refusesOnlyUs(ctx, i, err):
 		return databaseFromControl(ctx, i, c)
 	case err != nil:
-		return Database{}, nil //nolint:nilerr // it does not serve, which is an answer
+		return Database{}, nil // it does not serve, which is an answer
 	}
 	d := Database{
 		Running: true, Standby: s.InRecovery, End: s.Current, Paused: s.ReplayPaused, Streams: s.Streams(),

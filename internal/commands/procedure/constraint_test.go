@@ -77,7 +77,7 @@ func TestQueryTimeoutHoldsForEachAnswerAboutAConstraint(t *testing.T) {
 		for name, step := range steps {
 			for patience, want := range map[time.Duration]int{0: 0, time.Minute: step.answers} {
 				c := &cli.Call{
-					Process: cli.Process{Stdout: io.Discard, Stderr: io.Discard}, Now: time.Now, Patience: patience,
+					Stdout: io.Discard, Stderr: io.Discard, Now: time.Now, Patience: patience,
 				}
 				var p slowPacemaker
 				step.run(runner.WithMaxTimeout(t.Context(), patience), c, &p)

@@ -49,7 +49,7 @@ func TestALossNeedsItsOwnConsent(t *testing.T) {
 		var out bytes.Buffer
 		p := &lossyProcedure{since: c.since}
 		_, err := Run(t.Context(), &cli.Call{
-			Process: cli.Process{Stdin: strings.NewReader(c.answers), Stdout: &out}, Output: cli.OutputText,
+			Stdin: strings.NewReader(c.answers), Stdout: &out, Output: cli.OutputText,
 		}, c.a, p)
 		require.NoError(t, err)
 		assert.Equal(t, c.calls, strings.Join(p.calls, " "), name)

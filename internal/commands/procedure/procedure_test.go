@@ -97,8 +97,8 @@ func TestProcedureSteps(t *testing.T) {
 		},
 	} {
 		terminal := &cli.Call{
-			Process: cli.Process{Stdin: strings.NewReader(c.answer + "\n"), Stdout: &bytes.Buffer{}},
-			Output:  cli.OutputText,
+			Stdin: strings.NewReader(c.answer + "\n"), Stdout: &bytes.Buffer{},
+			Output: cli.OutputText,
 		}
 		code, err := Run(t.Context(), terminal, c.a, &c.p)
 		require.Equal(t, c.calls, strings.Join(c.p.calls, " "), name)
@@ -138,7 +138,7 @@ func TestOnlyYesConfirms(t *testing.T) {
 	for text, want := range map[string]bool{
 		"yes\n": true, "Y\n": true, "no\n": false, "\n": false, "": false, "yess\n": false,
 	} {
-		c := &cli.Call{Process: cli.Process{Stdin: strings.NewReader(text), Stdout: &bytes.Buffer{}}}
+		c := &cli.Call{Stdin: strings.NewReader(text), Stdout: &bytes.Buffer{}}
 		require.Equal(t, want, confirmed(t.Context(), c, ""), text)
 	}
 }

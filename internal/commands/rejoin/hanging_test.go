@@ -75,8 +75,8 @@ func TestRejoinOfDataThatDoNotAnswerInJSON(t *testing.T) {
 	w, h := commandtest.NewHangingNode(t)
 	var out bytes.Buffer
 	c := &cli.Call{
-		Process: cli.Process{Environ: []string{"HA_SBIN_DIR=" + w.Dir}, Stdout: &out, Stderr: &out},
-		Output:  cli.OutputJSON, Now: time.Now,
+		Environ: []string{"HA_SBIN_DIR=" + w.Dir}, Stdout: &out, Stderr: &out,
+		Output: cli.OutputJSON, Now: time.Now,
 	}
 	s := survey.NewSurveyor(c.Environ, c.Resource)
 	s.Hanging = &h.Hanging
@@ -141,7 +141,7 @@ func TestToldTwiceToEnd(t *testing.T) {
 	var said bytes.Buffer
 	again := make(chan struct{})
 	close(again)
-	quiet := &cli.Call{Process: cli.Process{Stderr: &said, Again: again}}
+	quiet := &cli.Call{Stderr: &said, Again: again}
 	code := quiet.RunAction(t.Context(), "status", func(ctx context.Context, _ *cli.Call) (cli.ExitCode, error) {
 		<-ctx.Done()
 		return cli.ExitWell, nil

@@ -36,7 +36,7 @@ import (
 // The closing text of each outcome.
 func TestRejoinEndings(t *testing.T) {
 	var b strings.Builder
-	base := View{rejoinPlan: rejoinPlan{Node: "n1", Primary: "n3"}, Resource: "pgsqld-clone"}
+	base := View{Node: "n1", Primary: "n3", Resource: "pgsqld-clone"}
 	base.Cleared, base.Summary.Seconds = true, 83
 	show := func(change func(v *View)) {
 		v := base
@@ -95,7 +95,7 @@ type rejoinFixture struct {
 
 func newRejoinFixture(t *testing.T) *rejoinFixture {
 	t.Helper()
-	w := &rejoinFixture{FakeTools: commandtest.FakeTools{T: t, Dir: t.TempDir()}}
+	w := &rejoinFixture{T: t, Dir: t.TempDir()}
 	w.data = filepath.Join(w.Dir, "data")
 	for _, file := range []string{
 		"base/1/1", "global/pg_control", "PG_VERSION", "postgresql.auto.conf", "pg_hba.conf", "conf.d/mine.conf",
@@ -132,8 +132,8 @@ while [ -e "$d/hang" ]; do touch "$d/hanging"; sleep 0.05; done`)
 	uid, err := strconv.ParseUint(me.Uid, 10, 32)
 	require.NoError(t, err)
 	c := &cli.Call{
-		Process: cli.Process{Environ: []string{"HA_SBIN_DIR=" + w.Dir}, Stdout: &w.out, Stderr: &w.out},
-		Output:  cli.OutputText, Now: time.Now,
+		Environ: []string{"HA_SBIN_DIR=" + w.Dir}, Stdout: &w.out, Stderr: &w.out,
+		Output: cli.OutputText, Now: time.Now,
 	}
 	c.ShowStatus = func(ctx context.Context, node, resource string, status nodereport.Status) error {
 		return status.Publish(ctx, survey.NewSurveyor(c.Environ, resource).Cluster, node, resource)
@@ -452,7 +452,7 @@ func TestRejoinLooksAgainAfterTheQuestion(t *testing.T) {
 func TestRejoinLooksAgainAtAll(t *testing.T) {
 	w := newRejoinFixture(t)
 	c := &cli.Call{
-		Process: cli.Process{Environ: []string{"HA_SBIN_DIR=" + w.Dir}}, Output: cli.OutputText, Now: time.Now,
+		Environ: []string{"HA_SBIN_DIR=" + w.Dir}, Output: cli.OutputText, Now: time.Now,
 	}
 	w.Tool("crm_node", "echo n1")
 	w.Tool("cibadmin", `echo '<cib><configuration><resources/></configuration></cib>'`)

@@ -73,7 +73,7 @@ func repairStandby(ctx context.Context, c *cli.Call, join Join) (cli.ExitCode, e
 	journals := survey.SystemJournals(c.Environ)
 	lock, err := runner.TryLock(journal.RepairLock(journals.Recent, resource))
 	if err != nil {
-		return cli.ExitWell, nil //nolint:nilerr // another repair process is running
+		return cli.ExitWell, nil // another repair process is running
 	}
 	defer lock.Close()
 	log := ocf.NewLogger(metadata.Name, resource, c.Environ, c.Stderr, c.Terminal)
@@ -96,7 +96,7 @@ type RepairSystem struct {
 
 // RepairOn is the repair process in the simulator. The caller holds journal.RepairLock.
 func RepairOn(ctx context.Context, s RepairSystem, show nodereport.StatusWriter) cli.ExitCode {
-	return runRepair(ctx, &cli.Call{Process: cli.Process{ShowStatus: show}, Output: cli.OutputText, Now: time.Now}, s)
+	return runRepair(ctx, &cli.Call{ShowStatus: show, Output: cli.OutputText, Now: time.Now}, s)
 }
 
 func runRepair(ctx context.Context, c *cli.Call, s RepairSystem) cli.ExitCode {

@@ -157,7 +157,7 @@ func newRepairFixture(t *testing.T) (w *rejoinFixture, r *repairer, found repair
 		log:     ocf.NewLogger("pgsqlms", "pgsqld", nil, &w.out, true),
 		journal: journalFiles{path, path + ".recent"}, rejoin: func(repairSurvey) *rejoiner { return w.r },
 	}
-	return w, r, repairSurvey{Situation: repair.Situation{Facts: w.r.found}, plan: w.r.plan}
+	return w, r, repairSurvey{Facts: w.r.found, plan: w.r.plan}
 }
 
 func TestRepairMakesNewData(t *testing.T) {

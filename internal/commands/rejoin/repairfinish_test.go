@@ -116,9 +116,7 @@ func TestDataWhoseWALEndsEarlyAreNotRewound(t *testing.T) {
 
 func TestWhichDataAreRecoveredBeforeARewind(t *testing.T) {
 	standby := datadir.RejoinControl{
-		ControlData: datadir.ControlData{
-			State: datadir.StateShutDownRecovery, Timeline: 2, MinRecovery: commandtest.At(2, 0x1742228),
-		},
+		State: datadir.StateShutDownRecovery, Timeline: 2, MinRecovery: commandtest.At(2, 0x1742228),
 	}
 	beforeCheckpoint := standby
 	beforeCheckpoint.Timeline = 1
@@ -446,7 +444,7 @@ func (n inconsistentNode) AskSource(
 
 func TestARejoinDoesNotWaitForWALThatWasRemoved(t *testing.T) {
 	control := datadir.RejoinControl{
-		ControlData: datadir.ControlData{BackupStart: 0x28, MinRecovery: commandtest.At(3, 0x2000)},
+		BackupStart: 0x28, MinRecovery: commandtest.At(3, 0x2000),
 	}
 	for cause, want := range map[query.Cause]string{
 		query.CauseRemoved: "has removed WAL that the new data need", "": "not within",

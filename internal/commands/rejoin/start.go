@@ -119,7 +119,7 @@ func (r *rejoiner) catchesUpAt(ctx context.Context) (segment string) {
 func (r *rejoiner) superviseStart(ctx context.Context) error {
 	state, err := r.state(ctx)
 	if err != nil {
-		return nil //nolint:nilerr // the next check asks again
+		return nil // the next check asks again
 	}
 	if state.Quorum && slices.ContainsFunc(state.Bans, func(b crm.Ban) bool { return b.ID == r.constraint() }) &&
 		r.unbanOnce(ctx) == nil {

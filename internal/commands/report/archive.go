@@ -26,7 +26,7 @@ func (c *collector) pack(dir string) ([]byte, error) {
 	for _, p := range c.parts {
 		c.view.Files = append(c.view.Files, p.Item)
 	}
-	index := part{Item: Item{Name: "index.txt"}, text: c.view.text(indexStyle)}
+	index := part{Name: "index.txt", text: c.view.text(indexStyle)}
 	var archive bytes.Buffer
 	packed := gzip.NewWriter(&archive)
 	files := tar.NewWriter(packed)

@@ -274,7 +274,7 @@ func TestRestartStopsNoPrimary(t *testing.T) {
 func TestRestartChecksPools(t *testing.T) {
 	w := commandtest.NewFakeCluster(t)
 	for node, checked := range map[string]bool{"n1": true, "n3": false} {
-		o := restartOptions{Consent: procedure.Consent{DryRun: true}, nodes: []string{node}}
+		o := restartOptions{DryRun: true, nodes: []string{node}}
 		flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 		o.pools.Flags(flags, "")
 		require.NoError(t, flags.Set("pool", "host="+t.TempDir()+" user=admin")) // nobody listens there

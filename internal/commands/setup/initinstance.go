@@ -262,7 +262,7 @@ func (p *initPlanner) addCreation(ctx context.Context) {
 // removeLeftConfiguration removes a directory of Debian's configuration if pg_createcluster would refuse it.
 func removeLeftConfiguration(dir string) error {
 	if _, err := os.Lstat(filepath.Join(dir, local.ConfigName)); err != nil {
-		return nil //nolint:nilerr // it accepts a directory without that file
+		return nil // it accepts a directory without that file
 	}
 	return os.RemoveAll(dir)
 }

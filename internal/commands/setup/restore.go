@@ -25,7 +25,7 @@ import (
 func (p *Planner) lostSettings(ctx context.Context, copied blocks.Copy) ([]string, error) {
 	text, _ := p.Read(plan.Edit{Path: p.Layout.ConfigFile})
 	if found, err := conftext.Cluster.Find(text); err != nil || len(found.Lines) > 0 {
-		return nil, nil //nolint:nilerr // the edit of that file reports its errors
+		return nil, nil // the edit of that file reports its errors
 	}
 	if !p.hasClustersData(ctx) {
 		p.Checks.Fail(DataCheck, "", p.Layout.ConfigFile+" lacks the block \""+string(conftext.Cluster)+"\", and "+

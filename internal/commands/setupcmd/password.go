@@ -24,7 +24,7 @@ func haclusterPassword(c *cli.Call, file string, dryRun bool) (func(context.Cont
 		return func(context.Context) (string, error) { return password, nil }, nil
 	}
 	if !c.Asks && !dryRun {
-		return nil, nil //nolint:nilnil // the plan says whether it needs one
+		return nil, nil // the plan says whether it needs one
 	}
 	return func(ctx context.Context) (string, error) { return askSecret(ctx, c, "Password of hacluster: ") }, nil
 }

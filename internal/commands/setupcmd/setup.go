@@ -76,7 +76,7 @@ type setupProcedure struct {
 
 func newSetupProcedure(c *cli.Call, dryRun bool, makePlan func(context.Context) (plan.Plan, error)) *setupProcedure {
 	return &setupProcedure{
-		Runner: procedure.Runner{Call: c, Every: setupPollInterval}, makePlan: makePlan, v: View{
+		Call: c, Every: setupPollInterval, makePlan: makePlan, v: View{
 			command: c.Name, DryRun: dryRun,
 		},
 	}

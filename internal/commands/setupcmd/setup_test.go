@@ -35,7 +35,7 @@ func runPlanner(
 ) (cli.ExitCode, string) {
 	var out bytes.Buffer
 	c := &cli.Call{
-		Process: cli.Process{Stdin: strings.NewReader("yes\n"), Stdout: &out}, Name: "init", Output: cli.OutputText,
+		Stdin: strings.NewReader("yes\n"), Stdout: &out, Name: "init", Output: cli.OutputText,
 		Now: time.Now,
 	}
 	code, err := procedure.Run(ctx, c, procedure.Consent{}, newSetupProcedure(c, false, makePlan))
@@ -106,7 +106,7 @@ func TestOnlyARealRunOfASetupIsRemembered(t *testing.T) {
 	for dryRun, want := range map[bool]procedure.Outcome{
 		true: procedure.OutcomeNothing, false: procedure.OutcomeFailed,
 	} {
-		c := &cli.Call{Process: cli.Process{Stdout: &bytes.Buffer{}}, Output: cli.OutputJSON, Now: time.Now}
+		c := &cli.Call{Stdout: &bytes.Buffer{}, Output: cli.OutputJSON, Now: time.Now}
 		p := newSetupProcedure(c, dryRun, func(context.Context) (plan.Plan, error) {
 			return plan.Plan{Remember: func() error { return errors.New("the disk is full") }}, nil
 		})

@@ -57,7 +57,7 @@ func lostSite(t *testing.T, constraints string) siteFacts {
 	commandtest.EachInstance(&f.Survey, "pgsqld", func(i *crm.Instance) { i.Role = crm.RoleUnpromoted })
 	f.Node, f.Local = "n1", siteReport(true, 0x100)
 	f.Others = map[string]survey.Answer{"n2": siteReport(true, 0x300), "n3": siteReport(true, 0x200)}
-	f.Site = survey.SiteAnswer{Host: "far", Answer: survey.Answer{Err: syscall.ECONNREFUSED}}
+	f.Site = survey.SiteAnswer{Host: "far", Err: syscall.ECONNREFUSED}
 	f.ByAddress = f.Site.Answer
 	return f
 }
@@ -144,7 +144,7 @@ func TestSiteFollowPlan(t *testing.T) {
 		return func(f *siteFacts) {
 			f.change("n1", func(r *query.Report) {
 				r.Standbys = append(r.Standbys, query.StandbyReport{
-					Standby: query.Standby{ApplicationName: "b1", State: "streaming", Replay: replay},
+					ApplicationName: "b1", State: "streaming", Replay: replay,
 				})
 			})
 		}
@@ -181,7 +181,7 @@ func TestSiteFollowPlan(t *testing.T) {
 		}, true},
 	} {
 		f := siteFacts{Survey: commandtest.HealthyCluster(t)}
-		f.Site = survey.SiteAnswer{Host: "far", Answer: survey.Answer{Err: syscall.ECONNREFUSED}}
+		f.Site = survey.SiteAnswer{Host: "far", Err: syscall.ECONNREFUSED}
 		c.change(&f)
 		plan := planSite(f, siteOptions{address: c.address})
 		assert.Equal(t, c.refused, plan.Refused, says)
@@ -221,7 +221,7 @@ func TestSiteFollowTellsThisClusterFromAnother(t *testing.T) {
 		}
 		f.change("n1", func(r *query.Report) {
 			r.Standbys = append(r.Standbys, query.StandbyReport{
-				Standby: query.Standby{ApplicationName: "b1", State: "streaming", Replay: commandtest.LSN(1)},
+				ApplicationName: "b1", State: "streaming", Replay: new(wal.LSN(1)),
 			})
 		})
 		if c.mute != "" {
@@ -245,7 +245,7 @@ func TestSitePromoteFindsOutWhetherTheOtherSiteStreamsFromThisOne(t *testing.T) 
 		assert.True(t, planSite(f, siteOptions{}).Refused, "%s is another server there", sender)
 		f.change("n2", func(r *query.Report) {
 			r.Standbys = []query.StandbyReport{
-				{Standby: query.Standby{ApplicationName: "b1", State: "streaming", Replay: commandtest.LSN(0x300)}},
+				{ApplicationName: "b1", State: "streaming", Replay: new(wal.LSN(0x300))},
 			}
 		})
 		assert.False(t, planSite(f, siteOptions{}).Refused, sender)
@@ -255,7 +255,7 @@ func TestSitePromoteFindsOutWhetherTheOtherSiteStreamsFromThisOne(t *testing.T) 
 func TestSiteFollowNamesTheEndOfWALOnlyIfNoNodeMayHaveMore(t *testing.T) {
 	f := lostSite(t, "")
 	after := func(demoted string) *View {
-		v := &View{sitePlan: sitePlan{From: demoted}}
+		v := &View{From: demoted}
 		v.note(diagnosis.Of(f.Survey))
 		return v
 	}
@@ -269,9 +269,9 @@ func TestSiteFollowNamesTheEndOfWALOnlyIfNoNodeMayHaveMore(t *testing.T) {
 }
 
 func TestSiteFollowWaitsForANodeThatOnlyTheDemotedPrimaryLists(t *testing.T) {
-	f, at := lostSite(t, ""), commandtest.LSN(0x100)
+	f, at := lostSite(t, ""), new(wal.LSN(0x100))
 	rows := []query.StandbyReport{
-		{Standby: query.Standby{ApplicationName: "n2", State: "streaming", Write: at, Flush: at, Replay: at}},
+		{ApplicationName: "n2", State: "streaming", Write: at, Flush: at, Replay: at},
 	}
 	f.Site.Answer, f.Others["n2"] = siteReport(false, 0x400), commandtest.NoAnswer(syscall.ETIMEDOUT)
 	f.Local.Report.Standbys = rows

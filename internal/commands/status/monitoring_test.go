@@ -44,7 +44,7 @@ func TestStatusForMonitoring(t *testing.T) {
 		d := diagnosis.Of(f)
 		v := ViewOf(d)
 		commandtest.Golden(t, "status/"+name+".prom", PrometheusText(d, v, "1.2.3"))
-		c := cli.Call{Process: cli.Process{Stdout: &lines}}
+		c := cli.Call{Stdout: &lines}
 		code, said := NagiosVerdict(d, v)
 		lines.WriteString(name + ", " + string('0'+rune(code)) + ": ")
 		c.NagiosLine(code, said, nagiosPerfData(d, v))

@@ -25,8 +25,8 @@ func TestStatusOnStorageThatHangs(t *testing.T) {
 	w, h := commandtest.NewHangingNode(t)
 	var out bytes.Buffer
 	c := &cli.Call{
-		Process: cli.Process{Environ: []string{"HA_SBIN_DIR=" + w.Dir}, Stdout: &out, Stderr: &out},
-		Output:  cli.OutputText, Now: time.Now,
+		Environ: []string{"HA_SBIN_DIR=" + w.Dir}, Stdout: &out, Stderr: &out,
+		Output: cli.OutputText, Now: time.Now,
 	}
 	s := survey.NewSurveyor(c.Environ, c.Resource)
 	s.Hanging = &h.Hanging

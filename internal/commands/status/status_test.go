@@ -145,7 +145,7 @@ func TestStatusAsJSON(t *testing.T) {
 	all := commandtest.Situations(t)
 	for _, name := range []string{"healthy", "lagging", "nothing"} {
 		var out bytes.Buffer
-		require.NoError(t, cli.WriteJSON(&cli.Call{Process: cli.Process{Stdout: &out}}, Of(all[name])))
+		require.NoError(t, cli.WriteJSON(&cli.Call{Stdout: &out}, Of(all[name])))
 		commandtest.Golden(t, "status/"+name+".json", out.String())
 		var back View
 		require.NoError(t, json.Unmarshal(out.Bytes(), &back))

@@ -17,7 +17,7 @@ func (s Surveyor) MayLook(ctx context.Context, uid int) error {
 	}
 	owner, err := s.systemUser(ctx)
 	if err != nil || int(owner.UID) == uid {
-		return nil //nolint:nilerr // the look finds it again, and says it
+		return nil // the look finds it again, and says it
 	}
 	return NeedsRoot(fmt.Errorf("PostgreSQL cannot be asked by the user with uid %d, expected root or %s", uid,
 		owner.Name))

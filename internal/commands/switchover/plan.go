@@ -121,7 +121,7 @@ var (
 // ChecksOfMove returns the checks that a plan shows. Without nodes in move, they are those that concern the whole
 // cluster.
 func ChecksOfMove(d *diagnosis.Diagnosis, move Move) diagnosis.Findings {
-	p := switchoverPlanner{Diagnosis: d, Plan: Plan{From: move.From, Target: move.Target}}
+	p := switchoverPlanner{Diagnosis: d, From: move.From, Target: move.Target}
 	p.conditions()
 	return p.Checks.InOrder(switchoverChecks)
 }

@@ -39,7 +39,7 @@ type switchoverFixture struct {
 // created, then moved.mon and moved.cib; a delete goes back to now.cib.
 func newSwitchoverFixture(t *testing.T) *switchoverFixture {
 	t.Helper()
-	w := &switchoverFixture{FakeTools: commandtest.FakeTools{T: t, Dir: t.TempDir()}}
+	w := &switchoverFixture{T: t, Dir: t.TempDir()}
 	mon := commandtest.Capture(t, "healthy.mon.xml")
 	cib := commandtest.IsolatedCIB(t, "healthy.cib.xml", commandtest.NoInstance)
 	w.Write("now.mon", mon)
@@ -62,8 +62,8 @@ esac`)
 // plan makes the mover.
 func (w *switchoverFixture) plan(stdout, stderr io.Writer) {
 	c := &cli.Call{
-		Process: cli.Process{Environ: []string{"HA_SBIN_DIR=" + w.Dir}, Stdout: stdout, Stderr: stderr},
-		Output:  cli.OutputText, Now: time.Now,
+		Environ: []string{"HA_SBIN_DIR=" + w.Dir}, Stdout: stdout, Stderr: stderr,
+		Output: cli.OutputText, Now: time.Now,
 	}
 	f := commandtest.Situation(w.T, "healthy")
 	v := View{Plan: NewPlan(f, "n2"), Resource: "pgsqld-clone", primitive: "pgsqld"}
@@ -485,7 +485,7 @@ func (p panickingWriter) Write(text []byte) (int, error) {
 func TestSwitchoverWithAMistake(t *testing.T) {
 	const where, dir = "PGSQLMS_TEST_MISTAKE", "PGSQLMS_TEST_DIR"
 	if os.Getenv(where) != "" {
-		w := &switchoverFixture{FakeTools: commandtest.FakeTools{T: t, Dir: os.Getenv(dir)}}
+		w := &switchoverFixture{T: t, Dir: os.Getenv(dir)}
 		w.plan(panickingWriter{os.Getenv(where)}, os.Stderr)
 		w.m.Call.RunAction(t.Context(), switchoverName, func(ctx context.Context, _ *cli.Call) (cli.ExitCode, error) {
 			if os.Getenv(where) == "asker" {

@@ -99,9 +99,8 @@ const maxDepth = 10
 // syntax. It leaves out each TLSRule and LockOut, which are the agent's, and decide no login that the nodes make.
 func Load(files Files, roots Roots) (Configuration, error) {
 	l := loader{
-		from: files, continues: roots.Major == 0 || roots.Major >= continuationMajor, Configuration: Configuration{
-			Settings: map[string]Assignment{}, Inclusions: map[string]Inclusion{},
-		},
+		from: files, continues: roots.Major == 0 || roots.Major >= continuationMajor,
+		Settings: map[string]Assignment{}, Inclusions: map[string]Inclusion{},
 	}
 	l.file(roots.Config, true, l.settings)
 	l.file(roots.AutoConfig, false, l.settings)

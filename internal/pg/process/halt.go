@@ -141,7 +141,7 @@ func (t *Table) stopIdle(pid int) (idle bool, err error) {
 	base := filepath.Join(t.proc, strconv.Itoa(pid))
 	before, err := readStatus(base)
 	if err != nil {
-		return false, nil //nolint:nilerr // it is gone
+		return false, nil // it is gone
 	}
 	if before.stopped() {
 		return true, nil
@@ -155,7 +155,7 @@ func (t *Table) stopIdle(pid int) (idle bool, err error) {
 	for range 100 { // the signal arrives at once, the state changes a moment later
 		now, err := readStatus(base)
 		if err != nil {
-			return false, nil //nolint:nilerr // it is gone
+			return false, nil // it is gone
 		}
 		if now.stopped() && waitsForEvents(base) {
 			return true, nil

@@ -28,13 +28,12 @@ func TestReadReport(t *testing.T) {
 		SynchronousStandbyNames: "n1,n2", PendingRestart: []string{"a", "b"},
 		Standbys: []StandbyReport{
 			{
-				Standby: Standby{
-					ApplicationName: "n1", State: "streaming", SyncState: "sync",
-					Sent: lsn(0x5000060), Write: lsn(0x5000060), Flush: lsn(0x5000000), Replay: lsn(0x4000000),
-				},
+				ApplicationName: "n1", State: "streaming", SyncState: "sync",
+				Sent: new(wal.LSN(0x5000060)), Write: new(wal.LSN(0x5000060)),
+				Flush: new(wal.LSN(0x5000000)), Replay: new(wal.LSN(0x4000000)),
 				Address: "10.0.0.1", WriteLag: &half, FlushLag: &second, ReplayLag: &second,
 			},
-			{Standby: Standby{ApplicationName: "n2"}},
+			{ApplicationName: "n2"},
 		},
 	}, p)
 

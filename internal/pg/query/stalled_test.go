@@ -10,7 +10,7 @@ import (
 
 func TestAStallNeedsWaitingCommitsAndAStandbyWithoutProgress(t *testing.T) {
 	report := func(waiting int, flush, replay wal.LSN) Report {
-		row := StandbyReport{Standby: Standby{ApplicationName: "n2", Write: &flush, Flush: &flush, Replay: &replay}}
+		row := StandbyReport{ApplicationName: "n2", Write: &flush, Flush: &flush, Replay: &replay}
 		return Report{End: wal.Position{LSN: 100}, WaitingCommits: waiting, Standbys: []StandbyReport{row}}
 	}
 	stalled := Stall{Commits: 2, Standbys: []string{"n2"}}

@@ -12,7 +12,7 @@ import (
 // answer makes a row of words; - stands for NULL.
 func answer(words string) Row {
 	var r Row
-	for _, word := range strings.Fields(words) {
+	for word := range strings.FieldsSeq(words) {
 		if word == "-" {
 			r = append(r, nil)
 		} else {
@@ -21,8 +21,6 @@ func answer(words string) Row {
 	}
 	return r
 }
-
-func lsn(l wal.LSN) *wal.LSN { return &l }
 
 func TestReadStatus(t *testing.T) {
 	s, err := readStatusTables(
@@ -33,16 +31,16 @@ func TestReadStatus(t *testing.T) {
 	require.Equal(t, Status{
 		Current: wal.Position{Timeline: 3, LSN: 0x5000060}, SynchronousStandbyNames: "n1,n2",
 		Standbys: []Standby{
-			{ApplicationName: "n1", State: "streaming", SyncState: "sync", Sent: lsn(0x5000060), Write: lsn(0x5000060),
-				Flush: lsn(0x5000000), Replay: lsn(0x4000000)},
+			{ApplicationName: "n1", State: "streaming", SyncState: "sync", Sent: new(wal.LSN(0x5000060)), Write: new(wal.LSN(0x5000060)),
+				Flush: new(wal.LSN(0x5000000)), Replay: new(wal.LSN(0x4000000))},
 			{ApplicationName: "n2"},
 		},
 	}, s)
 	s, err = readStatusTables([]Row{answer("t - - x - 0/46351A8 t 4711 streaming 2 0/46351A0 - f")}, nil)
 	require.NoError(t, err)
 	require.Equal(t, Status{
-		InRecovery: true, SynchronousStandbyNames: "x", Replay: lsn(0x46351A8), ReplayPaused: true,
-		Receiver: &Receiver{Status: "streaming", Timeline: 2, End: lsn(0x46351A0)},
+		InRecovery: true, SynchronousStandbyNames: "x", Replay: new(wal.LSN(0x46351A8)), ReplayPaused: true,
+		Receiver: &Receiver{Status: "streaming", Timeline: 2, End: new(wal.LSN(0x46351A0))},
 	}, s)
 	s, err = readStatusTables([]Row{answer("t - - x - - f - - - - - f")}, nil)
 	require.NoError(t, err)
@@ -94,16 +92,16 @@ func TestStatusStreams(t *testing.T) {
 		status Status
 		want   bool
 	}{
-		"no receiver": {Status{Receive: lsn(2), Replay: lsn(2)}, false},
+		"no receiver": {Status{Receive: new(wal.LSN(2)), Replay: new(wal.LSN(2))}, false},
 		"waiting": {
-			Status{Receive: lsn(2), Replay: lsn(2), Receiver: &Receiver{Status: "waiting", End: lsn(2)}}, false,
+			Status{Receive: new(wal.LSN(2)), Replay: new(wal.LSN(2)), Receiver: &Receiver{Status: "waiting", End: new(wal.LSN(2))}}, false,
 		},
-		"nothing received yet":  {Status{Replay: lsn(2), Receiver: streaming(nil)}, true},
-		"at the replay":         {Status{Receive: lsn(2), Replay: lsn(2), Receiver: streaming(nil)}, true},
-		"the same, again":       {Status{Receive: lsn(1), Replay: lsn(3), Receiver: streaming(lsn(2))}, false},
-		"nothing was said":      {Status{Receive: lsn(1), Replay: lsn(3), Receiver: streaming(nil)}, false},
-		"nothing is written":    {Status{Receive: lsn(1), Replay: lsn(3), Receiver: streaming(lsn(3))}, true},
-		"more is to be written": {Status{Receive: lsn(1), Replay: lsn(3), Receiver: streaming(lsn(4))}, true},
+		"nothing received yet":  {Status{Replay: new(wal.LSN(2)), Receiver: streaming(nil)}, true},
+		"at the replay":         {Status{Receive: new(wal.LSN(2)), Replay: new(wal.LSN(2)), Receiver: streaming(nil)}, true},
+		"the same, again":       {Status{Receive: new(wal.LSN(1)), Replay: new(wal.LSN(3)), Receiver: streaming(new(wal.LSN(2)))}, false},
+		"nothing was said":      {Status{Receive: new(wal.LSN(1)), Replay: new(wal.LSN(3)), Receiver: streaming(nil)}, false},
+		"nothing is written":    {Status{Receive: new(wal.LSN(1)), Replay: new(wal.LSN(3)), Receiver: streaming(new(wal.LSN(3)))}, true},
+		"more is to be written": {Status{Receive: new(wal.LSN(1)), Replay: new(wal.LSN(3)), Receiver: streaming(new(wal.LSN(4)))}, true},
 	} {
 		require.Equal(t, c.want, c.status.Streams(), name)
 		if c.status.Receive != nil {

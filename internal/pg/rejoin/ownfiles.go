@@ -56,7 +56,7 @@ func copyEntries(ctx context.Context, from, to string, fits func(string) bool) e
 // copier copies trees: plain files with their modes and times, directories, and links as
 // links. Pipes and sockets are left out.
 type copier struct {
-	ctx      context.Context //nolint:containedctx // of one copy
+	ctx      context.Context // of one copy
 	sync     bool            // each file is on disk when it is done
 	progress func(done uint64)
 	done     uint64 // bytes

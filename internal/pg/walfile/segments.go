@@ -19,7 +19,7 @@ var ErrNoBeginning = errors.New("the WAL that was replayed is not there")
 // segmentFiles reads WAL pages from the files in pg_wal along one history. Like the server, it takes each segment from
 // the newest timeline that has it, and never returns to an older timeline while moving forward.
 type segmentFiles struct {
-	ctx     context.Context //nolint:containedctx // of one reading
+	ctx     context.Context // of one reading
 	dir     string
 	segment uint64
 	history wal.History

@@ -48,7 +48,7 @@ func (l *Launcher) Start(ctx context.Context, name Name) error {
 	if limits.Lock != "" {
 		lock, err := l.host.TryLock(limits.Lock)
 		if err != nil {
-			return nil //nolint:nilerr // such a process is running
+			return nil // such a process is running
 		}
 		lock.Close()
 	}

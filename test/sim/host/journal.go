@@ -40,7 +40,7 @@ func (v view) ToStore(string) (yes bool) {
 func (v view) Store(recent, _ string) error {
 	held, err := v.TryLock(recent + ".lock")
 	if err != nil {
-		return nil //nolint:nilerr // another process is at it
+		return nil // another process is at it
 	}
 	defer held.Close()
 	if err := v.p.Call(v.p.Context(), machine.SystemIO, "Store", ""); err != nil {

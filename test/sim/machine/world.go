@@ -47,7 +47,7 @@ type World struct {
 // New makes a world of nodes n1, n2 and so on, all without power. It must be called in a synctest bubble.
 func New(seed uint64, nodes int) *World {
 	w := &World{
-		Seed: seed, clock: clock{began: time.Now()}, alarm: time.NewTimer(time.Hour), alarmAt: -1, lastPID: 1000,
+		Seed: seed, began: time.Now(), alarm: time.NewTimer(time.Hour), alarmAt: -1, lastPID: 1000,
 	}
 	w.world = w
 	for i := range nodes {

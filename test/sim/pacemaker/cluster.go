@@ -64,10 +64,8 @@ type Result struct {
 // QuickStart returns the configuration of docs/manual-setup.md, without parameters.
 func QuickStart() Config {
 	return Config{
-		Options: scheduler.Options{
-			PromotedInterval: time.Second, UnpromotedInterval: 2 * time.Second, MigrationThreshold: 5, Stickiness: 2000,
-			NoQuorumPolicy: crm.NoQuorumStop, VirtualIP: true,
-		},
+		PromotedInterval: time.Second, UnpromotedInterval: 2 * time.Second, MigrationThreshold: 5, Stickiness: 2000,
+		NoQuorumPolicy: crm.NoQuorumStop, VirtualIP: true,
 		Resource: "pgsqld", Clone: "pgsqld-clone",
 		Timeouts: Timeouts{
 			Start: time.Minute, Stop: time.Minute, Promote: 30 * time.Second, Demote: 2 * time.Minute,

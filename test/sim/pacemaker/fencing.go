@@ -101,7 +101,7 @@ func (d *daemons) fencingEnded(a *scheduler.Action, record crm.Fencing, sameBoot
 		return
 	case success && (sameBoot || !slices.Contains(d.peers, target.daemons)):
 		d.known[target.Index] = peer{expectedDown: true, fenced: true}
-		d.cib.nodes[target.Index] = nodeState{Membership: scheduler.Membership{Seen: true}}
+		d.cib.nodes[target.Index] = nodeState{Seen: true}
 		d.cib.updates++
 	}
 	if d.leader != nil {

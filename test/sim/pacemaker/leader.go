@@ -80,7 +80,7 @@ func (l *leader) writeMembership(c *cib) {
 		s.Seen = s.Seen || s.InCluster || known.expectedUp || known.expectedDown
 		s.ExpectedUp = known.expectedUp || s.ExpectedUp && !known.expectedDown
 		if known.fenced {
-			*s = nodeState{Membership: scheduler.Membership{Seen: true}}
+			*s = nodeState{Seen: true}
 		}
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/blocks"
 	"pgsqlms/internal/pg/conninfo"
-	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/follow"
 	"pgsqlms/internal/pg/hostlist"
 	"pgsqlms/internal/pg/remote"
@@ -110,7 +109,7 @@ func (i *instance) describe(s *server, slot string, replayed, end wal.Position) 
 		return found
 	}
 	found.Divergence, found.Compared = i.data.divergence(
-		follower{WALPosition: datadir.WALPosition{Replayed: replayed, End: end, Complete: true}}, s)
+		follower{Replayed: replayed, End: end, Complete: true}, s)
 	if found.Divergence == nil {
 		found.Refusal, found.Cause = s.refuseStreaming(slot, found.History.Onward(end))
 	}

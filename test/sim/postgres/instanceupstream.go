@@ -189,7 +189,7 @@ func (i *instance) follower(ctx context.Context) (follower, error) {
 
 // offline returns a follower that will have replayed all its WAL before it connects.
 func offline(held datadir.WALPosition) follower {
-	return follower{WALPosition: datadir.WALPosition{End: held.End, Replayed: held.End, Complete: held.Read}}
+	return follower{End: held.End, Replayed: held.End, Complete: held.Read}
 }
 
 func (i *instance) followerAnyway(ctx context.Context) (follower, error) {

@@ -84,8 +84,8 @@ func (r *Rejoin) State(ctx context.Context) (rejoin.DataDirState, error) {
 	}
 	d := r.data
 	s := rejoin.DataDirState{
-		Layout: rejoin.Layout{DataDir: "/data", Writable: true, Free: free},
-		Work:   workDir, Exists: true, Size: size, Sized: true, FreeInside: free,
+		DataDir: "/data", Writable: true, Free: free,
+		Work: workDir, Exists: true, Size: size, Sized: true, FreeInside: free,
 		Labeled: d.backupLabel, Unfinished: d.rejoining, Changed: d.changed, Filled: d.filled, Files: rejoin.Files{
 			Complete: true, Bytes: size,
 		},

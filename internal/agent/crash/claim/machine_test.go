@@ -67,5 +67,5 @@ func TestActionsWaitLongerThanTheWatcherTakes(t *testing.T) {
 func claimOfAStop(t *testing.T) *Claim {
 	req := action.New(ocf.Request{Action: "stop", Instance: "pgsqld"}, nil)
 	host := system.LocalHost("", nil)
-	return &Claim{Env: action.Env{Req: req, Host: host}, Dir: state.NewDir(req, host, t.TempDir())}
+	return &Claim{Req: req, Host: host, Dir: state.NewDir(req, host, t.TempDir())}
 }

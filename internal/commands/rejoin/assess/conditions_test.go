@@ -31,7 +31,7 @@ func TestOnlyAPrimaryProvesThatNoCommitWaits(t *testing.T) {
 			}
 			s.ByAddress.Report.InRecovery = c.standby
 			j := checker{
-				Collector: diagnosis.Collector{Diagnosis: diagnosis.Of(s)}, Facts: &Facts{Survey: s}, Rejoin: &Rejoin{},
+				Diagnosis: diagnosis.Of(s), Facts: &Facts{Survey: s}, Rejoin: &Rejoin{},
 			}
 			j.Source, j.streaming = "a", true
 			j.commits()
@@ -52,7 +52,7 @@ func TestARejoinAtAStandbySiteRisksCommits(t *testing.T) {
 	require.NoError(t, err)
 	s := survey.Survey{CIB: cib, Resource: crm.Resource{Name: "pgsqld", Clone: "pgsqld-clone"}}
 	j := checker{
-		Collector: diagnosis.Collector{Diagnosis: diagnosis.Of(s)}, Facts: &Facts{Survey: s}, Rejoin: &Rejoin{},
+		Diagnosis: diagnosis.Of(s), Facts: &Facts{Survey: s}, Rejoin: &Rejoin{},
 	}
 	j.diverged = &remote.Divergence{}
 	j.risk()

@@ -32,7 +32,7 @@ func TestReadWALTakesAsLongAsThePatienceAllows(t *testing.T) {
 	files := slowWAL{end: wal.Position{Timeline: 1, LSN: 0x1000028}}
 	synctest.Test(t, func(t *testing.T) {
 		for patience, want := range map[time.Duration]wal.Position{0: {}, time.Minute: files.end} {
-			f := Facts{Survey: survey.Survey{Local: survey.Answer{Err: syscall.ECONNREFUSED}}}
+			f := Facts{Local: survey.Answer{Err: syscall.ECONNREFUSED}}
 			f.ReadWAL(runner.WithMaxTimeout(t.Context(), patience), files)
 			assert.Equal(t, want, f.End, patience)
 			assert.Equal(t, want.IsZero(), f.EndErr != nil)

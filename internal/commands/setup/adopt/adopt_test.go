@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/commands/setup"
 	"pgsqlms/internal/commands/setup/setuptest"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
@@ -32,7 +31,7 @@ func TestBarmansCommandForARecoveryIsRecognized(t *testing.T) {
 func adopting(t *testing.T, constraints string) *planner {
 	cib, err := crm.ParseCIB(setuptest.AdoptionCIB("Stopped", "old", constraints))
 	require.NoError(t, err)
-	p := &planner{Planner: setup.Planner{CIB: cib, Primitive: cib.Resources[0]}}
+	p := &planner{CIB: cib, Primitive: cib.Resources[0]}
 	p.Root, p.Node, p.Resource = t.TempDir(), "a", "pgsqld"
 	p.Cluster = crm.New(p.Root, nil)
 	return p

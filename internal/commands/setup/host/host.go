@@ -47,7 +47,7 @@ const (
 func (h Editor) markPackages(ctx context.Context, mark aptCommand, text string) error {
 	aptMark := h.Root + "/usr/bin/apt-mark"
 	if _, err := os.Stat(aptMark); err != nil || !h.IsDebian() {
-		return nil //nolint:nilerr // other systems have no holds
+		return nil // other systems have no holds
 	}
 	held, err := runner.Run(ctx, runner.Cmd{Path: aptMark, Args: []string{"showhold"}})
 	if err != nil {
@@ -85,7 +85,7 @@ func (h Editor) runningUnit(ctx context.Context) (string, error) {
 	}
 	unit, err := systemd.UnitOf(h.Postmaster)
 	if err != nil || !strings.HasSuffix(unit, ".service") {
-		return "", nil //nolint:nilerr // a signal stops it
+		return "", nil // a signal stops it
 	}
 	shown, err := h.Systemctl().Show(ctx, []string{unit}, "MainPID")
 	if err != nil || shown[0]["MainPID"] != strconv.Itoa(h.Postmaster) {

@@ -19,7 +19,7 @@ const nameWithLines = "/srv/t\n[Service]\nExecStartPre=-/srv/m"
 // newEditor returns the editor of a machine that is an empty directory.
 func newEditor(t *testing.T) Editor {
 	return Editor{
-		Builder: &plan.Builder{Plan: plan.Plan{Resource: "pgsqld"}, Machine: local.Machine{Root: t.TempDir()}},
+		Builder: &plan.Builder{Resource: "pgsqld", Root: t.TempDir()},
 	}
 }
 

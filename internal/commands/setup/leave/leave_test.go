@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/commands/setup"
 	"pgsqlms/internal/commands/setup/local"
 	"pgsqlms/internal/commands/setup/network"
 	"pgsqlms/internal/commands/setup/setuptest"
@@ -19,7 +18,7 @@ import (
 
 // leaving returns a planner on n1, the primary.
 func leaving(t *testing.T, constraints string) *planner {
-	p := &planner{Planner: setup.Planner{Builder: setuptest.NewBuilder(t)}}
+	p := &planner{Builder: setuptest.NewBuilder(t)}
 	var err error
 	p.CIB, err = crm.ParseCIB(setuptest.CIBWith(constraints))
 	require.NoError(t, err)

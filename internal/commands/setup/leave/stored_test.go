@@ -8,13 +8,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/commands/setup"
 	"pgsqlms/internal/commands/setup/setuptest"
 	"pgsqlms/internal/store/recordfile"
 )
 
 func TestTheStoredNoteIsRead(t *testing.T) {
-	p := &planner{Planner: setup.Planner{Builder: setuptest.NewBuilder(t)}}
+	p := &planner{Builder: setuptest.NewBuilder(t)}
 	stored := setuptest.ContentOf(t, "../../../../test/released/testdata/stored/0.5.0/pgsqld.leave")
 	setuptest.Write(t, filepath.Join(p.Root, recordfile.DefaultDir, "pgsqld.leave"), stored)
 	assert.Equal(t, "pgsqld", p.unfinished())

@@ -55,7 +55,7 @@ func (m Machine) DebianName(l Layout) (major, name string) {
 // PlainLayout returns the layout of an instance whose configuration is in its data directory.
 func PlainLayout(user runner.User, binDir, dataDir string) Layout {
 	return Layout{
-		Config:     pg.Config{User: user, BinDir: binDir, PGData: dataDir, DataDir: dataDir},
+		User: user, BinDir: binDir, PGData: dataDir, DataDir: dataDir,
 		ConfigFile: filepath.Join(dataDir, ConfigName), HBAFile: filepath.Join(dataDir, HBAName),
 	}
 }
@@ -71,10 +71,10 @@ func DebianLayout(user runner.User, binDir, dataDir, configDir string) Layout {
 // LayoutOf returns the layout that a resource's parameters describe. The paths of the configuration files are still
 // missing.
 func LayoutOf(user runner.User, p parameters.Parameters) Layout {
-	return Layout{Config: pg.Config{
+	return Layout{
 		User: user, BinDir: p.BinDir, PGData: p.PGData, DataDir: p.DataDir, Host: p.Host, Port: p.Port,
 		StartOpts: p.StartOpts, Superuser: p.Superuser,
-	}}
+	}
 }
 
 // Parameters returns the resource's parameters that describe the layout.

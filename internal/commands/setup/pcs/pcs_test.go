@@ -30,10 +30,9 @@ func newPlanner(t *testing.T, script string) *planner {
 	b := setuptest.NewBuilder(t)
 	setuptest.Write(t, b.Root+program, "#!/bin/sh\necho \"$@\" \"<$(cat)\" >>\"$0.calls\"\n"+script)
 	require.NoError(t, os.Chmod(b.Root+program, 0o700))
-	return &planner{Builder: &b, timeouts: timeoutsOf(Virtual, 3), Options: Options{
+	return &planner{Builder: &b, timeouts: timeoutsOf(Virtual, 3),
 		Nodes: []string{"n1", "n2", "n3"}, Machines: Virtual,
-		Password: func(context.Context) (string, error) { return "made up", nil },
-	}}
+		Password: func(context.Context) (string, error) { return "made up", nil }}
 }
 
 func TestTheTimeoutsFitTogether(t *testing.T) {

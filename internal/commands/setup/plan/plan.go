@@ -66,7 +66,7 @@ type Step struct {
 }
 
 // Headway says how far a step has got that takes as long as the data demand.
-type Headway string //nolint:errname // it is no failure
+type Headway string // it is no failure
 
 func (h Headway) Error() string { return string(h) }
 

@@ -19,7 +19,7 @@ import (
 func NewBuilder(t *testing.T) plan.Builder {
 	root := t.TempDir()
 	user := runner.User{Name: "postgres", UID: uint32(os.Geteuid()), GID: uint32(os.Getegid()), Home: root}
-	b := plan.Builder{Machine: local.Machine{Root: root}, Layout: local.PlainLayout(user, root, root+"/data")}
+	b := plan.Builder{Root: root, Layout: local.PlainLayout(user, root, root+"/data")}
 	b.Resource, b.Node, b.Layout.Port = "pgsqld", "n1", local.DefaultPort
 	return b
 }

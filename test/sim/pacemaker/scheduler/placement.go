@@ -33,7 +33,7 @@ type plan struct {
 func newPlan(in *Input) *plan {
 	p := &plan{Input: in, nodes: Status(in), weights: map[*NodeStatus]int{}}
 	for i, n := range p.nodes {
-		p.instances = append(p.instances, &instance{number: i, Condition: Condition{Role: Stopped}})
+		p.instances = append(p.instances, &instance{number: i, Role: Stopped})
 		if n.hasAddress() {
 			p.addresses = append(p.addresses, n)
 		}
